@@ -1,5 +1,4 @@
 // Requests to the REST API.
-import { byLink, live } from "./figures.js";
 import { state } from "./state.js";
 
 // RequestError is an error response. login reports that the request needs a user.
@@ -40,45 +39,32 @@ export const ask = (path) => call(path, {}, {}, 10000);
 export const send = (method, path, body, limit) =>
   call(path, { method, body: JSON.stringify(body) }, { "Content-Type": "application/json", "X-Hawser-Console": "1" }, limit || 30000);
 
-const statusesMax = 50; // requests in each refresh
+/** @param {string} name */
+export const linkPath = (name) => state.seen.root + "/" + encodeURIComponent(name);
 
-// statusesOf reads which cluster of each link is live. If there are too many links, those with topics that are not mirrored come first.
-/** @param {string} root @param {import("./types.js").Link[]} links @param {import("./types.js").Mirror[]} mirrors @returns {Promise<import("./types.js").LinkStatus[]>} */
-async function statusesOf(root, links, mirrors) {
-  const odd = new Set(mirrors.filter((m) => m.mirror_status !== "ACTIVE").map((m) => m.link_name));
-  const names = links.filter((l) => !l.destination_cluster_id).map((l) => l.link_name).sort((a, b) => Number(odd.has(b)) - Number(odd.has(a)));
-  const all = await Promise.all(names.slice(0, statusesMax).map((name) => ask(root + "/" + encodeURIComponent(name) + "/status").catch((e) =>
-    e.status === 404 || e.status === 400 ? null : { link_name: name, state: "UNKNOWN", live: "", summary: "The status cannot be read: " + e.message, causes: /** @type {any[]} */ ([]) })));
-  return all.filter(Boolean);
+/** lacks says why the user may not do something with the cluster, or is empty. @param {string} operation */
+export const lacks = (operation) => !state.seen.may || state.seen.may.includes(operation) ? "" : "Your user is not allowed to " + operation + " on the cluster. Ask for an ALLOW ACL for this operation.";
+
+// statusOf reads which cluster of a link is live, and what to do next. A link that only hands out topics has no status.
+/** @param {import("./types.js").Link} l @returns {Promise<any>} */
+export async function statusOf(l) {
+  if (l.destination_cluster_id) return undefined;
+  return ask(linkPath(l.link_name) + "/status").catch((e) => ({ summary: "The status cannot be read: " + e.message }));
 }
 
-// addFailbacks gives stopped mirror topics their running failbacks.
-/** @param {string} root @param {import("./types.js").Mirror[]} mirrors */
-async function addFailbacks(root, mirrors) {
-  const stopped = [...byLink(mirrors.filter((m) => !live(m)))].slice(0, statusesMax);
-  await Promise.all(stopped.map(async ([link, topics]) => {
-    /** @type {any[]} */
-    const pushes = await ask(root + "/" + encodeURIComponent(link) + "/pushes").then((list) => list.data || [], () => /** @type {any[]} */ ([]));
-    const running = new Map(pushes.filter((p) => p.type === "FAILBACK" && !["COMPLETE", "CANCELED", "FAILED"].includes(p.state)).map((p) => [p.topic_name, p]));
-    for (const m of topics) m.failback = running.get(m.mirror_topic_name);
-  }));
+/** eventsOf reads the latest events of a link, or with "" of the cluster. @param {string} link @returns {Promise<import("./types.js").Event[]>} */
+export async function eventsOf(link) {
+  const path = "/kafka/v3/clusters/" + encodeURIComponent(state.seen.cluster) + "/events?limit=30" + (link ? "&link_name=" + encodeURIComponent(link) : "");
+  // A source that fails has an event for each partition. They must not push out the one of the link.
+  const lists = await Promise.all([path, path + "&partitions=false"].map((one) => ask(one).then((list) => list.data, () => /** @type {any[]} */ ([]))));
+  return [...new Map(lists.flat().map((e) => [e.sequence, e])).values()].sort((a, b) => a.sequence - b.sequence);
 }
 
-// look reads all that the page about links shows.
+// look reads what every page needs.
 /** @returns {Promise<import("./types.js").Seen>} */
 export async function look() {
-  const clusters = await ask("/kafka/v3/clusters");
-  const cluster = clusters.data[0].cluster_id;
-  const root = "/kafka/v3/clusters/" + encodeURIComponent(cluster) + "/links";
-  const happened = (/** @type {string} */ query) => ask("/kafka/v3/clusters/" + encodeURIComponent(cluster) + "/events?limit=30" + query).then((list) => list.data, () => /** @type {any[]} */ ([]));
   const failing = "The bucket or etcd of this broker does not work. Producers and mirror topics wait. ";
   const healthy = ask("/health/ready").then((health) => [health.message && failing + health.message, health.restore].filter(Boolean).join(" "), () => "");
-  const [links, mirrors, parts, wide, trouble] = await Promise.all([ask(root), ask(root + "/-/mirrors"), happened(""), happened("&partitions=false"), healthy]);
-  // A source that fails has an event for each partition. They must not push out the one of the link.
-  const events = [...new Map([...parts, ...wide].map((e) => [e.sequence, e])).values()].sort((a, b) => a.sequence - b.sequence);
-  const statuses = statusesOf(root, links.data, mirrors.data), failbacks = addFailbacks(root, mirrors.data);
-  const detailed = await Promise.all(links.data.map((/** @type {import("./types.js").Link} */ l, /** @type {number} */ i) =>
-    i < 20 ? ask(root + "/" + encodeURIComponent(l.link_name) + "?include_tasks=true").catch(() => l) : l));
-  await failbacks;
-  return { cluster, root, links: detailed, statuses: await statuses, mirrors: mirrors.data, events, trouble };
+  const [own] = (await ask("/kafka/v3/clusters?include_authorized_operations=true")).data, root = "/kafka/v3/clusters/" + encodeURIComponent(own.cluster_id) + "/links";
+  return { cluster: own.cluster_id, may: own.authorized_operations, root, links: (await ask(root)).data, trouble: await healthy };
 }

@@ -1,7 +1,7 @@
 // Where the applications of a link are, during an outage and shortly after it.
 import { make } from "./dom.js";
 import { count } from "./figures.js";
-import { button, table } from "./form.js";
+import { press, table } from "./form.js";
 import { opened } from "./state.js";
 
 const urgentMax = 5; // rows that are shown without a click
@@ -22,11 +22,10 @@ export function drawApplications(link, apps, redraw) {
   const line = make("p", "", make("b", "", "Applications: "), numbers.join(", ") + "." + limits + " ");
   const urgent = apps.data.filter((a) => a.place !== "ARRIVED").slice(0, urgentMax);
   if (urgent.length < apps.data.length) {
-    const toggle = button(all ? "Show fewer" : "List applications", () => {
+    const toggle = press(all ? "Show fewer" : "List applications", id, () => {
       if (!opened.delete(id)) opened.add(id);
       redraw();
-    });
-    toggle.dataset.id = id;
+    }, "small");
     toggle.setAttribute("aria-expanded", String(all));
     line.append(toggle);
   }

@@ -4,10 +4,11 @@ import { age, count, seconds, totalLag } from "./figures.js";
 import { recoveredLines } from "./recovery.js";
 import { state } from "./state.js";
 
-// commandsFor lists the commands to offer in a status. The broker still checks each command.
-/** @param {string} status @param {boolean} bidirectional */
-export function commandsFor(status, bidirectional) {
-  if (status === "STOPPED") return bidirectional ? ["truncate-and-restore"] : [];
+// commandsFor lists the commands to offer for a topic. The broker still checks each command.
+/** @param {import("./types.js").Mirror} m @param {boolean} bidirectional */
+export function commandsFor(m, bidirectional) {
+  const status = m.mirror_status;
+  if (status === "STOPPED") return bidirectional ? ["truncate-and-restore"] : m.failback ? ["failback", "cancel-failback"] : ["failback"];
   if (status === "PAUSED") return ["resume", "failover"];
   if (status === "FAILED") return ["resume", "failover"];
   if (["SOURCE_UNAVAILABLE", "LINK_FAILED", "LINK_PAUSED"].includes(status)) return ["failover", "pause"]; // a promotion would only wait
@@ -32,7 +33,7 @@ export const trying = "?validate_only=true&include_partition_level_truncation_da
 export const some = (lines) => lines.length <= 11 ? lines : [...lines.slice(0, 10), "and " + count(lines.length - 10) + " more"];
 
 /** @param {number} n @param {string} is @param {string} are */
-export const records = (n, is, are) => count(n) + (n === 1 ? " record " + is : " records " + are);
+const records = (n, is, are) => count(n) + (n === 1 ? " record " + is : " records " + are);
 
 // leftLines say what a mirror does not have yet.
 /** @param {import("./types.js").Outcome} would */
@@ -71,7 +72,8 @@ export function alsoLines(would) {
 // names are what the page calls the commands.
 /** @type {Record<string, string>} */
 export const names = {
-  failover: "Fail over", promote: "Promote", pause: "Pause", resume: "Resume", "reverse-and-start": "Reverse", "reverse-and-pause": "Reverse and pause", "truncate-and-restore": "Restore",
+  promote: "Promote", failover: "Fail over", pause: "Pause", resume: "Resume", "reverse-and-start": "Reverse", "reverse-and-pause": "Reverse and pause", "truncate-and-restore": "Restore",
+  failback: "Fail back", "cancel-failback": "Cancel the failback",
 };
 
 /** @param {string} verb */

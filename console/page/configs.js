@@ -11,9 +11,9 @@ const shown = (c) => c.is_sensitive && !c.is_default ? "hidden" : c.is_sensitive
 
 /**
  * configsCard lists the configs below a path of the REST API. Configs that are set come first. changed is called after each change.
- * @param {string} title @param {string} path @param {() => any} [changed]
+ * @param {string} title @param {string} path @param {() => any} [changed] @param {string} [denied] why the user cannot edit them
  */
-export async function configsCard(title, path, changed) {
+export async function configsCard(title, path, changed, denied) {
   const said = message();
   const load = async () => (await ask(path + "/configs")).data.sort((/** @type {Config} */ a, /** @type {Config} */ b) => Number(a.is_default) - Number(b.is_default));
   /** @param {Config} c @param {any} cell */
@@ -46,7 +46,7 @@ export async function configsCard(title, path, changed) {
   };
   /** @param {Config} c @param {any} cell */
   const view = (c, cell) => {
-    if (c.is_read_only) return [shown(c)];
+    if (c.is_read_only || denied) return [shown(c)];
     const start = button("Edit", () => edit(c, cell));
     start.setAttribute("aria-label", "Edit " + c.name);
     start.dataset.id = "edit " + c.name;

@@ -101,22 +101,25 @@ export function connectionFields(now) {
 }
 
 /**
- * adminFields asks for another user of a link's source. read returns the configs, or undefined if no credentials were entered.
- * @param {string} at the path of the link @param {string} hint
+ * otherUser asks for another user of a link's source. read returns the configs, or undefined if no credentials were entered.
+ * @param {Configs} now those of the link, without secrets @param {string} hint
  */
-export async function adminFields(at, hint) {
-  /** @type {Configs} */
-  const now = Object.fromEntries((await ask(at + "/configs")).data.filter((/** @type {any} */ c) => !c.is_sensitive).map((/** @type {any} */ c) => [c.name, c.value || ""]));
+export function otherUser(now, hint) {
   const login = loginFields(now), file = textArea(3);
-  const node = make("details", "", make("summary", "", "Credentials for the source (--admin-config)"), make("p", "quiet", hint), field("Authentication", login.mechanism), ...login.nodes,
+  const node = make("details", "", make("summary", "", "Credentials that may change the source (--admin-config)"), make("p", "quiet", hint), field("Authentication", login.mechanism), ...login.nodes,
     field("Properties", file, "Optional. A client properties file, such as one with a client certificate. It overrides the fields above."));
-  const read = () => {
+  const read = (protocol = now["security.protocol"]) => {
     const pasted = clientConfigs(file.value).configs, typed = login.read(pasted);
     if (Object.keys({ ...typed, ...pasted }).every((name) => name === "sasl.mechanism")) return undefined;
-    if (login.mechanism.value && !now["security.protocol"].startsWith("SASL")) typed["security.protocol"] = "SASL_" + now["security.protocol"];
+    if (login.mechanism.value && !protocol.startsWith("SASL")) typed["security.protocol"] = "SASL_" + protocol;
     return asList({ ...typed, ...pasted });
   };
   return { node, read };
+}
+
+/** adminFields is otherUser for a link that exists. @param {string} at its path @param {string} hint */
+export async function adminFields(at, hint) {
+  return otherUser(Object.fromEntries((await ask(at + "/configs")).data.filter((/** @type {any} */ c) => !c.is_sensitive).map((/** @type {any} */ c) => [c.name, c.value || ""])), hint);
 }
 
 /** asList is the form of configs in requests. @param {Configs} configs */

@@ -1,43 +1,10 @@
-// The start of the console: what clicks and keys do.
-import { $, make } from "./dom.js";
-import { key } from "./figures.js";
-import { draw } from "./links.js";
+// The start of the console: what keys and the login do.
+import { $ } from "./dom.js";
 import { handOver, logOut, takeOver } from "./login.js";
 import { showPage } from "./pages.js";
 import { once, refresh } from "./refresh.js";
-import { give, restore } from "./run_command.js";
-import { opened, state, unfolded } from "./state.js";
-import { statuses } from "./status.js";
+import { state } from "./state.js";
 
-for (const s of statuses) {
-  const option = make("option", "", s === "STOPPED" ? "writable (stopped)" : s.replaceAll("_", " ").toLowerCase());
-  option.value = s;
-  $("status").append(option);
-}
-$("words").addEventListener("input", draw);
-$("status").addEventListener("change", draw);
-$("filter").addEventListener("submit", (/** @type {Event} */ e) => e.preventDefault());
-$("links").addEventListener("click", (/** @type {any} */ e) => {
-  const button = e.target.closest("button");
-  if (!button) return;
-  if (button.dataset.unfold !== undefined) unfolded.set(button.dataset.unfold, Number(button.dataset.rows));
-  if (button.dataset.sort) state.sorting = button.dataset.sort;
-  if (button.dataset.command) {
-    const m = state.seen.mirrors.find((one) => key(one) === button.dataset.of);
-    if (m) give(button.dataset.command, m.link_name, m.mirror_topic_name);
-    return;
-  }
-  if (button.dataset.restore) {
-    restore(button.dataset.restore);
-    return;
-  }
-  const mirror = button.dataset.mirror;
-  if (mirror && !opened.delete(mirror)) opened.add(mirror);
-  draw();
-});
-$("standby").addEventListener("click", (/** @type {any} */ e) => {
-  if (e.target.closest("a")?.hash === location.hash) showPage(); // the same action again changes no address
-});
 $("login").addEventListener("submit", (/** @type {Event} */ e) => {
   e.preventDefault();
   state.login = "Basic " + btoa(String.fromCharCode(...new TextEncoder().encode($("user").value + ":" + $("password").value)));
@@ -45,14 +12,15 @@ $("login").addEventListener("submit", (/** @type {Event} */ e) => {
   once();
 });
 document.addEventListener("keydown", (/** @type {any} */ e) => {
-  const typing = e.target.closest("input, select, textarea, dialog");
-  if (e.key !== "/" || typing || e.ctrlKey || e.metaKey || e.altKey) return;
+  const typing = e.target.closest("input, select, textarea, dialog"), search = /** @type {HTMLElement} */ (document.querySelector("input[type=search]"));
+  if (e.key !== "/" || typing || !search || e.ctrlKey || e.metaKey || e.altKey) return;
   e.preventDefault();
-  $("words").focus();
+  search.focus();
 });
 addEventListener("hashchange", () => {
   showPage();
   scrollTo(0, 0);
+  $("page").focus({ preventScroll: true }); // the link that had the focus may be gone
 });
 $("logout").addEventListener("click", logOut);
 addEventListener("pagehide", handOver);

@@ -6,16 +6,15 @@ import { $, focused, make, refocus } from "./dom.js";
 export async function sure(title, lines, yes, light) {
   $("ask-yes").textContent = yes;
   $("ask-yes").className = "button" + (light ? "" : " grave");
-  return await answer(title, lines.map((line) => make("p", "", line)), true) === "yes";
+  return await answer(title, lines.map((line) => make("p", "", line))) === "yes";
 }
 
 // answer shows the dialog, and is the value of the button that closed it.
-/** @param {string} title @param {Node[]} nodes @param {boolean} yes */
-export function answer(title, nodes, yes) {
+/** @param {string} title @param {Node[]} nodes */
+function answer(title, nodes) {
   const dialog = $("ask"), opener = focused().id;
   $("ask-title").textContent = title;
   $("ask-words").replaceChildren(...nodes);
-  $("ask-yes").hidden = !yes;
   dialog.returnValue = "no";
   dialog.showModal();
   return new Promise((done) => dialog.addEventListener("close", () => {

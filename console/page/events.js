@@ -5,6 +5,7 @@ import { opened } from "./state.js";
 
 /** @typedef {import("./types.js").Event} Event */
 
+const shownMax = 5; // lines
 const apart = 60000; // ms: events that are further apart are not of one outage
 
 /** causeOf is the end of an error. Its beginning says what was tried, and at which broker. @param {Event} e */
@@ -15,8 +16,9 @@ const causeOf = (e) => e.text.includes(": ") ? e.text.slice(e.text.lastIndexOf("
 function likeness(e) {
   const cause = causeOf(e);
   if (cause && ["mirror_fault", "mirror_state_changed", "task_state_changed", "partition_out_of_service"].includes(e.name)) return e.link_name + cause;
-  if (e.name === "task_state_changed") return e.link_name + e.text.slice(e.text.lastIndexOf(" to "));
-  return ["mirror_healed", "partition_in_service"].includes(e.name) ? e.link_name + " " + e.name : "";
+  if (["task_state_changed", "mirror_state_changed"].includes(e.name)) return e.name + e.text.slice(e.text.lastIndexOf(" link "));
+  if (e.name === "push_stage_changed") return e.level === "WARN" ? "" : e.link_name + " " + e.name;
+  return ["mirror_healed", "partition_in_service", "mirror_created", "topic_created", "mirror_stopped", "fence_changed"].includes(e.name) ? e.link_name + " " + e.name + e.level : "";
 }
 
 /** grouped returns lists of like events, with the newest first. @param {Event[]} events oldest first */
@@ -40,26 +42,31 @@ function grouped(events) {
 /** @param {Event} e */
 const words = (e) => (e.broker_id === undefined ? "" : "Broker " + e.broker_id + ": ") + e.text;
 
-/** others can be opened to show the rest of a group. It stays open when the page is drawn again. @param {Event[]} group */
-function others(group) {
-  const id = "events " + group[group.length - 1].sequence, summary = make("summary", "", "and " + count(group.length - 1) + " more like this");
-  const box = make("details", "", summary, ...group.slice(1).map((e) => make("p", "quiet", moment(e.time_ms) + " " + words(e).replace(causeOf(e), ""))));
+/** folded stays open when the page is drawn again. @param {string} id @param {string} title @param {...Node} nodes */
+function folded(id, title, ...nodes) {
+  const summary = make("summary", "", title), box = make("details", "folded", summary, ...nodes);
   summary.dataset.id = id;
   box.open = opened.has(id);
-  box.addEventListener("toggle", () => box.open ? opened.add(id) : opened.delete(id));
+  summary.onclick = () => {
+    if (!opened.delete(id)) opened.add(id);
+  };
   return box;
 }
 
-/** @param {import("./types.js").Seen} now */
-export function drawEvents(now) {
-  if (now.events.length === 0) return null;
-  const list = make("ol", "events");
-  list.tabIndex = 0; // so that the keyboard scrolls it
-  list.setAttribute("aria-label", "Events");
-  list.dataset.id = "events";
-  for (const group of grouped(now.events)) {
-    const e = group[0];
-    list.append(make("li", e.level === "WARN" ? "warn" : "", make("time", "quiet", moment(e.time_ms)), make("div", "", make("span", "", words(e)), group.length > 1 ? others(group) : null)));
-  }
-  return make("article", "link", make("div", "head", make("h2", "", "Events")), list);
+/** @param {Event[]} group */
+const others = (group) => folded("events " + group[group.length - 1].sequence, "and " + count(group.length - 1) + " more like this",
+  ...group.slice(1).map((e) => make("p", "quiet", moment(e.time_ms) + " " + words(e).replace(causeOf(e), ""))));
+
+// An event about a log that hawser keeps for itself comes with one about the link.
+/** @param {Event} e */
+const isInternal = (e) => Boolean(e.topic_name?.startsWith("__") && (e.link_name || e.level !== "WARN"));
+
+/** @param {Event[]} events oldest first */
+export function drawEvents(events) {
+  const items = grouped(events.filter((e) => !isInternal(e))).map((group) => {
+    const e = group[0], warning = e.level === "WARN" ? make("span", "badge wait", "Warning") : null;
+    return make("li", "", make("time", "quiet", moment(e.time_ms)), make("div", "", warning, warning && " ", words(e), group.length > 1 ? others(group) : null));
+  });
+  return make("div", "", make("ol", "events", ...items.slice(0, shownMax)),
+    items.length > shownMax ? folded("older events", "Older events", make("ol", "events", ...items.slice(shownMax))) : null);
 }

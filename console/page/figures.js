@@ -18,20 +18,8 @@ export const rate = (n) => n === null ? "unknown" : bytes(n) + "/s";
 /** @typedef {import("./types.js").Mirror} Mirror */
 /** @typedef {import("./types.js").Lag} Lag */
 
-/** @param {Mirror} m */
-export const key = (m) => m.link_name + "/" + m.mirror_topic_name;
-
-/** byLink groups mirror topics by the name of their link. @param {Mirror[]} mirrors */
-export function byLink(mirrors) {
-  /** @type {Map<string, Mirror[]>} */
-  const groups = new Map();
-  for (const m of mirrors) {
-    const group = groups.get(m.link_name);
-    if (group) group.push(m);
-    else groups.set(m.link_name, [m]);
-  }
-  return groups;
-}
+/** @param {number} n @param {string} noun */
+export const several = (n, noun) => count(n) + " " + noun + (n === 1 ? "" : "s");
 
 /** @param {Mirror} m */
 export const live = (m) => m.mirror_status !== "STOPPED"; // what a stopped one lacked then is nothing that it is behind now
@@ -46,9 +34,6 @@ export const addLags = (lags) => lags.reduce((sum, l) => ({ records: sum.records
 /** @param {{mirror_lags: import("./types.js").PartitionLag[]}} m */
 export const totalLag = (m) => addLags(m.mirror_lags.map(lagOf));
 
-/** @param {Mirror} m @returns {Lag} */
-export const maxLag = (m) => ({ records: Math.max(0, ...m.mirror_lags.map((l) => lagOf(l).records)), unknown: m.mirror_lags.some((l) => l.lag < 0) });
-
 /** @param {Lag} lag */
 export const lagWords = (lag) => !lag.unknown ? count(lag.records) : lag.records > 0 ? "at least " + count(lag.records) : "unknown";
 
@@ -57,13 +42,6 @@ export const lagWords = (lag) => !lag.unknown ? count(lag.records) : lag.records
 export function age(m) {
   if (m.mirror_lags.length === 0 || m.mirror_lags.some((l) => l.rpo_ms === undefined)) return null;
   return Math.max(...m.mirror_lags.map((l) => l.rpo_ms));
-}
-
-// worstAge is the largest RPO of several mirrors; null if that of any is unknown.
-/** @param {Mirror[]} mirrors @returns {number | null} */
-export function worstAge(mirrors) {
-  const ages = mirrors.map(age);
-  return ages.includes(null) ? null : Math.max(0, ...ages);
 }
 
 /** @param {number | null} ms */

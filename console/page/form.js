@@ -63,6 +63,54 @@ export function button(text, act, classes) {
   return node;
 }
 
+/**
+ * press is a button for the parts of a page that are drawn again. With a reason, it is off.
+ * @param {string} text @param {string} id @param {() => any} act @param {string} [classes] @param {string} [reason] @returns {any}
+ */
+export function press(text, id, act, classes, reason) {
+  const node = make("button", (classes === "sort" || classes === "toggle" ? "" : "button ") + (classes || ""), text);
+  node.type = "button";
+  node.dataset.id = id;
+  node.onclick = reason ? null : act;
+  if (!reason) return node;
+  node.classList.add("off");
+  node.setAttribute("aria-disabled", "true"); // the keyboard still reaches it, and a screen reader says why
+  node.title = reason;
+  return node;
+}
+
+/** whyOff says why the buttons beside it are off. @param {string | undefined} reason */
+export const whyOff = (reason) => reason ? make("p", "why-off", "Buttons are off: " + reason) : null;
+
+/** @param {"wait" | "bad"} mood @param {string[]} texts */
+export const notices = (mood, texts) => texts.length > 0 ? [make("ul", "notice " + mood, ...texts.map((text) => make("li", "", text)))] : [];
+
+/** more folds options that few need. @param {Node[]} nodes */
+export const more = (nodes) => make("details", "", make("summary", "", "More options"), ...nodes);
+
+/** stepList numbers the steps of a way, and marks the current one. @param {{title: string, current?: boolean}[]} steps */
+export function stepList(steps) {
+  return make("ol", "way", ...steps.map((step, i) => {
+    const item = make("li", "", make("span", "number", String(i + 1)), make("span", "", step.title));
+    if (step.current) item.setAttribute("aria-current", "step");
+    return item;
+  }));
+}
+
+/** radios has one box for each option. @param {string} label @param {[string, string, string][]} options value, title and text @param {string} first @param {(value: string) => void} changed */
+export function radios(label, options, first, changed) {
+  const name = "radios-" + ++last;
+  let chosen = first;
+  const node = make("div", "choices", ...options.map(([value, title, text]) => {
+    const radio = Object.assign(input("radio", value), { name, checked: value === first });
+    radio.addEventListener("change", () => changed(chosen = value));
+    return make("label", "choice", radio, make("span", "", make("b", "", title), " ", make("span", "quiet", text)));
+  }));
+  node.setAttribute("role", "radiogroup");
+  node.setAttribute("aria-label", label);
+  return { node, read: () => chosen };
+}
+
 // message is a line that screen readers announce when it changes.
 export function message() {
   const node = make("p", "message");
@@ -71,7 +119,7 @@ export function message() {
     node,
     /** @param {string} text @param {"good" | "bad" | ""} [mood] */
     say(text, mood) {
-      node.className = "message " + (mood || "");
+      node.className = "message " + (text && mood || "");
       node.textContent = text;
     },
   };
@@ -102,7 +150,7 @@ export function table(caption, columns, rows) {
 }
 
 /** @param {string} title @param {...any} children */
-export const card = (title, ...children) => make("section", "link", make("div", "head", make("h2", "", title)), make("div", "inside", ...children));
+export const card = (title, ...children) => make("section", "card", make("div", "head", make("h2", "", title)), make("div", "inside", ...children));
 
 /** @param {any} shown a card, whose title a screen reader should read next */
 export function focusTitle(shown) {

@@ -26,7 +26,7 @@ function runs(points) {
 export function graph(of) {
   const last = of.points[of.points.length - 1], known = of.points.filter((p) => p.value !== null), most = known.reduce((n, p) => Math.max(n, p.value), 0);
   const highest = known.length ? of.words(most) : "unknown", now = of.words(last.value);
-  const x = (/** @type {number} */ at) => Math.max(0, width * (at - of.from) / Math.max(1, last.at - of.from));
+  const x = (/** @type {number} */ at) => last.at <= of.from ? width : Math.max(0, width * (at - of.from) / (last.at - of.from));
   const y = (/** @type {number} */ v) => height - 1 - (v / Math.max(most, of.least)) * (height - 3);
   const svg = svgNode("svg", { viewBox: "0 0 " + width + " " + height, preserveAspectRatio: "none", role: "img",
     "aria-label": of.title + " over the last " + of.span + ": now " + now + ", at most " + highest });
@@ -37,7 +37,7 @@ export function graph(of) {
   }
   const value = make("b", "", now), left = make("span", "", of.span + " ago");
   if (of.time) point(svg, of, x, value, left);
-  return make("div", "plot", make("div", "words", make("span", "", of.title), value), svg, make("div", "words faint", left, make("span", "", "max " + highest)));
+  return make("div", "plot", make("div", "words", make("span", "", of.title), value), svg, make("div", "words faint", left, make("span", "", known.length ? "max " + highest : "")));
 }
 
 /** point shows the value that a person points at. @param {any} svg @param {Graph} of @param {(at: number) => number} x @param {any} value @param {any} left */

@@ -1,14 +1,14 @@
 // The list of consumer groups, and the page about one group.
-import { ask, send } from "./api.js";
+import { ask, linkPath, send } from "./api.js";
 import { sure } from "./dialog.js";
 import { make } from "./dom.js";
 import { count } from "./figures.js";
-import { button, card, each, message } from "./form.js";
+import { button, card, message } from "./form.js";
 import { resetCard } from "./group_reset.js";
 import { again, back, listCard, listed, number, pageLink, root, words } from "./list.js";
-import { state } from "./state.js";
 import { badge } from "./status.js";
 import { nextStep } from "./steps.js";
+import { groupLags } from "./topic_groups.js";
 
 /** @typedef {import("./types.js").GroupLag} GroupLag */
 
@@ -17,12 +17,10 @@ const lagEvery = 5000; // ms
 /** @param {any} box @param {string} name */
 export async function groupsPage(box, name) {
   if (name) return groupPage(box, name);
-  const groups = (await ask(root() + "/consumer-groups?all_types=true")).data, lags = new Map();
-  const load = (/** @type {any[]} */ shown) => each(shown.filter((g) => !lags.has(g.consumer_group_id)), async (g) => {
-    lags.set(g.consumer_group_id, await ask(root() + "/consumer-groups/" + encodeURIComponent(g.consumer_group_id) + "/lag-summary").then((s) => number(s.total_lag), () => "unknown"));
-  });
-  box.replaceChildren(listCard({ title: "Consumer groups", columns: ["Group", "Type", "State", "#Lag"], items: groups, name: (g) => g.consumer_group_id,
-    row: (g) => [pageLink("groups", g.consumer_group_id), words(g.type), words(g.state), lags.get(g.consumer_group_id) || "…"], load, empty: "No consumer groups yet. A group appears here when its first consumer joins or commits an offset." }));
+  const [{ data: groups }, all] = await Promise.all([ask(root() + "/consumer-groups?all_types=true"), groupLags()]);
+  const lags = new Map(all.data.map((g) => [g.consumer_group_id, g.total_lag]));
+  box.replaceChildren(listCard({ title: "Consumer groups", columns: ["Group", "Type", "State", "#Lag"], items: groups, name: (/** @type {any} */ g) => g.consumer_group_id,
+    row: (/** @type {any} */ g) => [pageLink("groups", g.consumer_group_id), words(g.type), words(g.state), number(lags.get(g.consumer_group_id))], empty: "No consumer groups yet. A group appears here when its first consumer joins or commits an offset." }));
 }
 
 /** @param {any} box @param {string} name */
@@ -30,7 +28,9 @@ async function groupPage(box, name) {
   const at = root() + "/consumer-groups/" + encodeURIComponent(name);
   const load = async () => {
     const [group, lags, members] = await Promise.all([ask(at), ask(at + "/lags"), ask(at + "/consumers")]);
-    return { group, lags: /** @type {GroupLag[]} */ (lags.data), members: /** @type {any[]} */ (members.data) };
+    const names = new Set(lags.data.map((/** @type {GroupLag} */ l) => l.synced_by_link).filter(Boolean));
+    const links = await Promise.all([...names].map((one) => ask(linkPath(one) + "?include_tasks=true").catch(() => ({ link_name: one }))));
+    return { group, links, lags: /** @type {GroupLag[]} */ (lags.data), members: /** @type {any[]} */ (members.data) };
   };
   let now = await load();
   const summary = make("p", "quiet"), sync = make("div"), said = message();
@@ -43,7 +43,7 @@ async function groupPage(box, name) {
   const draw = () => {
     const total = now.lags.some((l) => l.lag < 0) ? "unknown" : count(now.lags.reduce((n, l) => n + l.lag, 0));
     summary.textContent = "State " + words(now.group.state) + ", " + words(now.group.type) + " protocol, total lag " + total + (shared ? ". The lag leaves out finished records above the start offset." : "");
-    sync.replaceChildren(...syncStatus(name, now.lags));
+    sync.replaceChildren(...syncStatus(name, now.lags, now.links));
   };
   const refresh = async () => {
     now = await load();
@@ -74,13 +74,12 @@ function owned(lags, member) {
 }
 
 // syncStatus says which links sync the offsets of the group, and what hinders them.
-/** @param {string} group @param {GroupLag[]} lags */
-function syncStatus(group, lags) {
-  const links = [...new Set(lags.map((l) => l.synced_by_link).filter(Boolean))];
+/** @param {string} group @param {GroupLag[]} lags @param {import("./types.js").Link[]} links */
+function syncStatus(group, lags, links) {
   if (links.length === 0) return [make("p", "quiet", "No link syncs the offsets of this group. A link syncs the offsets on its mirror topics if its config consumer.offset.sync.enable is true and consumer.offset.group.filters includes the group.")];
-  return links.map((name) => {
-    const parts = lags.filter((l) => l.synced_by_link === name).length, link = state.seen.links.find((l) => l.link_name === name);
-    const task = link && (link.tasks || []).find((one) => one.task_name === "ConsumerOffsetSync");
+  return links.map((link) => {
+    const name = link.link_name, parts = lags.filter((l) => l.synced_by_link === name).length;
+    const task = (link.tasks || []).find((one) => one.task_name === "ConsumerOffsetSync");
     const line = make("div", "", "Link ", make("b", "", name), " syncs the offsets on " + count(parts) + (parts === 1 ? " partition " : " partitions "), task ? badge(task.state) : null);
     if (!task) return line;
     const about = task.errors.filter((e) => e.error_message.includes(group)), errors = about.length ? about : task.errors;

@@ -1,77 +1,83 @@
-// The page about one link: its connection and configs, and its deletion.
-import { ask, send } from "./api.js";
-import { some } from "./commands.js";
-import { configsCard } from "./configs.js";
-import { asList, connectionFields } from "./connection_form.js";
-import { sure } from "./dialog.js";
-import { make } from "./dom.js";
-import { count, lagWords, live, totalLag } from "./figures.js";
-import { attempt, button, card, checkbox, message } from "./form.js";
-import { back } from "./list.js";
-import { actionLink } from "./standby.js";
+// The page of one link. All that happens to the link happens here.
+import { ask, eventsOf, lacks, linkPath, statusOf } from "./api.js";
+import { announce, make, patch, refocus } from "./dom.js";
+import { drawEvents } from "./events.js";
+import { live } from "./figures.js";
+import { card } from "./form.js";
+import { history } from "./history.js";
+import { settingsCard } from "./link_settings.js";
+import { drawStatus } from "./link_status.js";
+import { topicsCard } from "./link_topics.js";
+import { back, follow } from "./list.js";
+import { panel } from "./panel.js";
 import { state } from "./state.js";
-import { badge, remote } from "./status.js";
+import { purposes, viewOf } from "./status.js";
+import { drawGroups, groupLags } from "./topic_groups.js";
+
+/** @typedef {import("./types.js").Mirror} Mirror */
+
+const groupsEvery = 5000; // ms: the broker reads the lag of every group for this
+
+/** mirrorsOf reads the mirror topics of a link. Stopped ones get their running failbacks. @param {string} at @returns {Promise<Mirror[]>} */
+async function mirrorsOf(at) {
+  /** @type {Mirror[]} */
+  const mirrors = (await ask(at + "/mirrors")).data;
+  if (mirrors.every(live)) return mirrors;
+  /** @type {any[]} */
+  const pushes = await ask(at + "/pushes").then((list) => list.data || [], () => /** @type {any[]} */ ([]));
+  const running = new Map(pushes.filter((p) => p.type === "FAILBACK" && !["COMPLETE", "CANCELED", "FAILED"].includes(p.state)).map((p) => [p.topic_name, p]));
+  return mirrors.map((m) => ({ ...m, failback: running.get(m.mirror_topic_name) }));
+}
 
 /** @param {any} box @param {string} name */
 export async function linkPage(box, name) {
-  const at = state.seen.root + "/" + encodeURIComponent(name), connection = make("div"), configs = make("div"), said = message();
-  // Each of the two cards shows what the other one changes.
-  const drawConfigs = async () => configs.replaceChildren(await configsCard("Configs", at, drawConnection));
-  const drawConnection = async () => {
-    const [link, list] = await Promise.all([ask(at), ask(at + "/configs")]);
-    const now = Object.fromEntries(list.data.filter((/** @type {any} */ c) => !c.is_sensitive).map((/** @type {any} */ c) => [c.name, c.value]));
-    connection.replaceChildren(...about(link, now), connectionForm(at, now, said, async () => {
-      await Promise.all([drawConnection(), drawConfigs()]);
-      connection.querySelector(".main").focus();
-    }));
+  const title = make("div", "title"), top = make("div"), groups = make("div"), events = make("div"), plots = history(name);
+  /** @type {import("./types.js").LinkPage} */
+  const page = { name, at: linkPath(name), link: null, status: undefined, mirrors: [], selected: new Set(), denied: "",
+    panel: panel(() => {
+      page.draw();
+      return state.follow?.() ?? Promise.resolve();
+    }),
+    draw() {
+      if (!box.isConnected) return;
+      const view = viewOf(page.link, page.status);
+      document.title = (view.mood === "BAD" ? "(!) " : "") + name + " · hawser";
+      announce("states", "Link " + name + ": " + view.title + "."); // only the state, because the other lines change with every refresh
+      patch(title, make("h2", "", "Link " + name), purposes[page.status?.purpose] ? make("span", "tag", "Purpose: " + page.status.purpose) : null);
+      patch(top, drawStatus(page));
+      topics.draw();
+      settings.draw();
+    },
+    reveal(part) {
+      if (part === "settings") settings.node.open = true;
+      refocus(part, true);
+    } };
+  const topics = topicsCard(page), settings = settingsCard(page), groupsCard = card("Consumer groups", groups);
+  let groupsAt = 0;
+  // Groups and events come when they are ready. The state does not wait for them.
+  const loadRest = () => {
+    eventsOf(name).then((list) => patch(events, list.length ? drawEvents(list) : make("p", "quiet", "No events yet.")));
+    if (Date.now() - groupsAt < groupsEvery) return;
+    groupsAt = Date.now();
+    groupLags().then((all) => patch(groups, drawGroups(all, new Set(page.mirrors.map((m) => m.mirror_topic_name)), page.status?.migration?.groups_on_source || [])));
   };
-  await Promise.all([drawConnection(), drawConfigs()]);
-  box.replaceChildren(back("", "All links"), card("Link " + name, connection, said.node), standbyCard(name), deleteCard(at, name), configs);
-}
-
-/** @param {string} name */
-function standbyCard(name) {
-  if (state.seen.links.find((l) => l.link_name === name)?.destination_cluster_id) return "";
-  return card("Standby", make("p", "", "Make this cluster the standby of the whole source, and store the credentials for a fence and a failback."), make("div", "buttons", actionLink(name, "protect")));
-}
-
-/** @param {import("./types.js").Link} link @param {Record<string, string>} now */
-function about(link, now) {
-  const how = now["connection.mode"] === "INBOUND" ? "The other cluster opens the connections." : "Connects to " + now["bootstrap.servers"] + " with " + now["security.protocol"] + ".";
-  return [make("p", "message", badge(link.link_state), " ", how, " ", make("span", "quiet", "(" + remote(link) + ")")), link.link_error_message ? make("p", "message bad", link.link_error_message) : ""];
-}
-
-/** @param {string} at @param {Record<string, string>} now @param {ReturnType<typeof message>} said @param {() => Promise<void>} saved */
-function connectionForm(at, now, said, saved) {
-  const fields = connectionFields(now), blind = checkbox("Save without a test, for a cluster that is down");
-  /** @param {boolean} only test the connection only */
-  const request = (only) => attempt(said, async () => {
-    const data = asList(fields.read()).filter((c) => c.value !== now[c.name]);
-    if (data.length === 0) data.push({ name: "security.protocol", value: now["security.protocol"] }); // a request needs a config
-    said.say("Connecting to every source broker …");
-    await send("PUT", at + "/configs:alter?validate_link=" + (only || !blind.box.checked), { data, validate_only: only });
-    if (!only) await saved();
-    said.say(only ? "The connection works. Nothing was saved." : "The connection is saved.", "good");
-  });
-  return make("div", "", make("h3", "", "Change the connection"), make("p", "quiet", "Passwords, keys and certificates are never shown. Leave their fields empty to keep them."),
-    ...fields.nodes, make("div", "field", blind.node), fields.more, make("div", "buttons last", button("Test connection", () => request(true)), button("Save connection", () => request(false), "main")));
-}
-
-/** @param {string} at @param {string} name */
-function deleteCard(at, name) {
-  const said = message();
-  const remove = () => attempt(said, async () => {
-    const active = /** @type {import("./types.js").Mirror[]} */ ((await ask(at + "/mirrors")).data).filter(live);
-    const request = at + "?force=" + (active.length > 0); // so that a mirror topic that is created meanwhile is not failed over unasked
-    await send("DELETE", request + "&validate_only=true", undefined);
-    const lines = ["The link and its credentials are deleted. All topics stay, with their records."];
-    if (active.length > 0) {
-      lines.push(count(active.length) + (active.length === 1 ? " mirror topic is" : " mirror topics are") + " failed over first. Records that are not mirrored yet are never copied:",
-        ...some(active.map((m) => m.mirror_topic_name + ": lag " + lagWords(totalLag(m)))));
+  await follow(box, async (current) => {
+    const listed = state.seen.links.find((l) => l.link_name === name);
+    if (!listed) {
+      box.replaceChildren(back("", "All links"), make("p", "empty", "This cluster has no link " + name + "."));
+      return;
     }
-    if (!await sure("Delete link " + name + "?", lines, active.length ? "Fail over and delete" : "Delete")) return;
-    await send("DELETE", request, undefined, 120000);
-    location.hash = "";
+    const [link, status, mirrors] = await Promise.all([ask(page.at + "?include_tasks=true").catch((e) => e.status === 404 ? listed : Promise.reject(e)), statusOf(listed),
+      listed.destination_cluster_id ? [] : mirrorsOf(page.at).catch((e) => e.status === 404 ? page.mirrors : Promise.reject(e))]);
+    if (!current()) return;
+    const released = viewOf(link, status).lines.some((line) => line.code === "SOURCE_RELEASED") && !status.view.here.takes_writes;
+    Object.assign(page, { link, status, mirrors: released ? mirrors.map((m) => ({ ...m, released })) : mirrors, denied: lacks("ALTER") });
+    topics.node.hidden = groupsCard.hidden = Boolean(link.destination_cluster_id);
+    patch(topics.plots, status?.view && mirrors.some(live) ? plots(status) : null); // with only stopped topics, an RPO of 0 would look like good news
+    page.draw();
+    if (!top.isConnected) box.replaceChildren(back("", "All links"), title, page.panel.told, top, page.panel.node, topics.node, groupsCard, card("Events", events), settings.node);
+    loadRest();
   });
-  return card("Delete", make("div", "buttons", button("Delete the link", remove, "grave")), said.node);
+  if (state.left?.link === name && state.left.text) page.panel.tell(state.left.text, "bad");
+  state.left = null;
 }

@@ -1,7 +1,7 @@
 // Lists of topics, groups and other objects of the cluster, with a filter and pages.
 import { make } from "./dom.js";
 import { count } from "./figures.js";
-import { button, card, field, input, table } from "./form.js";
+import { button, card, field, input, press, table } from "./form.js";
 import { state } from "./state.js";
 
 const pageRows = 100; // a cluster can have 10,000 topics
@@ -17,7 +17,7 @@ export function pageLink(page, name, text) {
 }
 
 /** @param {string} page @param {string} text */
-export const back = (page, text) => make("p", "", pageLink(page, "", "← " + text));
+export const back = (page, text) => make("p", "back", pageLink(page, "", "← " + text));
 
 /** @param {string} constant such as PREPARING_REBALANCE */
 export const words = (constant) => constant.replaceAll("_", " ").toLowerCase();
@@ -83,4 +83,26 @@ export async function again(box, every, refresh) {
     const busy = document.visibilityState !== "visible" || !getSelection().isCollapsed || box.querySelector(".scroll:focus-within"); // do not take away what a person reads or selects
     if (!busy) await refresh().catch(() => {}); // the top of the page says that the broker does not respond
   }
+}
+
+/** pager turns the pages of a list that is drawn again. @param {number} first @param {number} rows @param {number} all @param {(first: number) => any} turn */
+export function pager(first, rows, all, turn) {
+  if (all <= rows) return null;
+  return make("div", "buttons pager", make("span", "quiet", count(first + 1) + " to " + count(Math.min(first + rows, all)) + " of " + count(all)),
+    press("Previous", "previous", () => turn(first - rows), "small", first === 0 ? "This is the first page." : ""),
+    press("Next", "next", () => turn(first + rows), "small", first + rows >= all ? "This is the last page." : ""));
+}
+
+// follow loads a page now and in every refresh. When its responses have come, load asks whether later ones have not overtaken them.
+/** @param {any} box @param {(current: () => boolean) => Promise<void>} load */
+export function follow(box, load) {
+  let begun = 0, drawn = 0;
+  state.follow = () => {
+    const mine = ++begun;
+    return load(() => {
+      drawn = Math.max(drawn, mine);
+      return drawn === mine && box.isConnected;
+    });
+  };
+  return state.follow();
 }

@@ -1,36 +1,45 @@
 // Shows the page that the address names after the #.
 import { brokersPage } from "./brokers_page.js";
-import { createPage } from "./create_page.js";
-import { disasterPage } from "./disaster_page.js";
-import { $, make } from "./dom.js";
+import { $, announce, make } from "./dom.js";
 import { groupsPage } from "./groups_page.js";
 import { linkPage } from "./link_page.js";
+import { mapPage } from "./map_page.js";
+import { newLinkPage } from "./new_link_page.js";
 import { permissionsPage } from "./permissions_page.js";
-import { drawStandby } from "./standby.js";
 import { state } from "./state.js";
-import { switchPage } from "./switch_page.js";
 import { topicsPage } from "./topics_page.js";
 import { trendsPage } from "./trends_page.js";
 
 /** @type {Record<string, (box: any, rest: string) => any>} */
-const pages = { link: linkPage, switch: switchPage, create: createPage, disaster: disasterPage, topics: topicsPage, groups: groupsPage, permissions: permissionsPage, brokers: brokersPage, trends: trendsPage };
+const pages = { link: linkPage, new: newLinkPage, topics: topicsPage, groups: groupsPage, permissions: permissionsPage, brokers: brokersPage, trends: trendsPage };
+
+// moved returns the address of a page that earlier versions had. Runbooks link to them.
+/** @param {string} name @param {string[]} rest */
+function moved(name, rest) {
+  if (!["create", "disaster", "switch"].includes(name)) return "";
+  const links = state.seen.links, link = rest.slice(name === "switch" ? 1 : 0).join("/") || (links.length === 1 ? encodeURIComponent(links[0].link_name) : "");
+  return link ? "#link/" + link : name === "create" && links.length === 0 ? "#new" : "#";
+}
 
 // showPage shows the page of the address. Before the first response of the broker it shows nothing.
 export async function showPage() {
-  const [name, ...rest] = location.hash.slice(1).split("/"), page = Object.hasOwn(pages, name) ? pages[name] : null;
-  $("overview").hidden = page !== null;
-  $("page").hidden = page === null;
+  const [name, ...rest] = location.hash.slice(1).split("/"), known = Object.hasOwn(pages, name);
   for (const link of document.querySelectorAll("nav a")) {
-    if (link.getAttribute("href") === "#" + (name === "switch" ? "disaster" : page && name !== "link" ? name : "")) link.setAttribute("aria-current", "page");
+    if (link.getAttribute("href") === "#" + (known && name !== "link" && name !== "new" ? name : "")) link.setAttribute("aria-current", "page");
     else link.removeAttribute("aria-current");
   }
-  state.planning = false;
-  drawStandby();
-  const box = make("div", "", make("p", "quiet", "Loading …"));
+  state.follow = null;
+  document.title = "hawser";
+  announce("states", "");
+  const box = make("div", "", state.seen ? make("p", "quiet", "Loading …") : null);
   $("page").replaceChildren(box); // a page that still loads writes to a box that is gone
-  if (!page || !state.seen) return;
+  if (!state.seen) return;
+  if (moved(name, rest)) {
+    location.replace(moved(name, rest));
+    return;
+  }
   try {
-    await page(box, decodeURIComponent(rest.join("/")));
+    await (known ? pages[name] : mapPage)(box, decodeURIComponent(rest.join("/")));
   } catch (e) {
     box.replaceChildren(make("p", "message bad", e.message));
   }

@@ -3,12 +3,11 @@ import { make } from "./dom.js";
 import { count } from "./figures.js";
 import { field } from "./form.js";
 
-/** recoveryOptions asks for the state of a failover. read returns null for all that was mirrored. @param {() => void} changed */
-export function recoveryOptions(changed) {
+/** recoveryOptions asks for the state of a failover. read returns null for all that was mirrored. */
+export function recoveryOptions() {
   const time = make("input"), whole = make("input");
   Object.assign(time, { type: "datetime-local", step: "1" });
   whole.type = "checkbox";
-  for (const input of [time, whole]) input.addEventListener("change", changed);
   const node = make("div", "", field("Return to a time (UTC)", time, "Leave it empty to keep the newest records. The link needs recovery.window.ms."),
     make("label", "choice", whole, make("span", "", make("b", "", "Keep transactions whole"), make("span", "quiet", "The link needs transaction.sync.enable."))));
   const read = () => {

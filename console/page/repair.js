@@ -1,92 +1,84 @@
-// The page of a repair. It shows the plan, asks, and repeats the request until it needs no more time.
-import { send } from "./api.js";
+// The plan of a repair, and the choices about the records that it holds back.
+import { ask, send } from "./api.js";
 import { adminFields } from "./connection_form.js";
-import { sure } from "./dialog.js";
 import { make } from "./dom.js";
-import { count } from "./figures.js";
-import { attempt, button, card, focusTitle, message } from "./form.js";
-import { back } from "./list.js";
-import { drawStandby } from "./standby.js";
-import { state } from "./state.js";
+import { count, moment, several } from "./figures.js";
+import { button, more, notices, table } from "./form.js";
+import { pageLink, root } from "./list.js";
+import { short, value } from "./record.js";
 import { repairOptions } from "./switch_options.js";
+import { drawLines } from "./switch_plan.js";
 
-/** @typedef {{lines: {verb: string, text: string}[], warnings: string[], errors: string[], written: number, held: number, more?: boolean, plan_id?: string, choices?: Choice[]}} Repair */
+/** @typedef {{lines: import("./types.js").PlanLine[], warnings: string[], errors: string[], written: number, held: number, more?: boolean, plan_id?: string, choices?: Choice[]}} Repair */
 /** @typedef {{topic_name: string, quarantine_topic_names?: string[], records: number, unread: number, lack?: Counts, twice?: Counts, maybe_twice?: Counts, unknown_readers?: boolean, older_keys?: number}} Choice */
-/** @typedef {Record<string, number>} Counts */
+/** @typedef {Record<string, number>} Counts @typedef {import("./panel.js").Plan} Plan @typedef {import("./panel.js").Go} Go */
 
-/** @param {string} mood @param {string[]} texts */
-const notices = (mood, texts) => texts.length > 0 ? [make("ul", "notice " + mood, ...texts.map((text) => make("li", "", text)))] : [];
+const recordsMax = 5; // of a choice. The page of its quarantine topic has all
+const readMax = 10; // choices and partitions whose records are read
+
+const ways = [["deliver_unread", "Deliver unread", "Writes only the records that some reader may lack."], ["deliver_all", "Deliver all", "Writes all of them, also those that were read."],
+  ["discard", "Discard", "Writes none of them."]];
+
+/** firstRecords shows the beginning of a quarantine topic. @param {string} topic */
+async function firstRecords(topic) {
+  const at = root() + "/topics/" + encodeURIComponent(topic) + "/partitions";
+  /** @type {import("./types.js").Partition[]} */
+  const parts = (await ask(at)).data.filter((/** @type {any} */ p) => p.end_offset > p.start_offset).slice(0, readMax);
+  const found = await Promise.all(parts.map(async (p) => (await ask(at + "/" + p.partition_id + "/records?limit=" + recordsMax + "&offset=" + p.start_offset)).data
+    .map((/** @type {any} */ r) => [String(p.partition_id), moment(r.timestamp_ms), short(r.key), value(r)])));
+  return table("First records of " + topic, ["Partition", "Time", "Key", "Value"], found.flat().slice(0, recordsMax));
+}
+
+/** @param {Choice} c @param {boolean} reads @param {(field: string, title: string) => unknown} choose */
+async function drawChoice(c, reads, choose) {
+  const groups = (/** @type {Counts | undefined} */ counts) => counts && Object.entries(counts).map(([name, n]) => name + " (" + count(n) + ")").join(", ");
+  const facts = [["Held back", several(c.records, "record") + ", of which " + count(c.unread) + " may be unread"], ["Groups that lack them", groups(c.lack)], ["Groups that would get them twice", groups(c.twice)],
+    ["Groups that may get them twice", groups(c.maybe_twice)], ["Other readers", c.unknown_readers && "unknown"], ["Keys that would get an older value", c.older_keys === undefined ? "unknown" : count(c.older_keys)]];
+  const node = make("section", "choose", make("h3", "", (c.quarantine_topic_names ? "Choose for " : "You will choose afterwards for ") + c.topic_name),
+    make("dl", "plan", ...facts.filter(([, text]) => text).flatMap(([term, text]) => [make("dt", "", term), make("dd", "", text)])));
+  if (!c.quarantine_topic_names) return node;
+  if (reads) node.append(await firstRecords(c.quarantine_topic_names[0]).catch((e) => make("p", "why", "The records cannot be shown: " + e.message)));
+  node.append(make("p", "quiet", "All records are kept in ", ...c.quarantine_topic_names.flatMap((name) => [pageLink("topics", name), " "])),
+    make("div", "ways", ...ways.map(([field, title, text]) => make("div", "", button(title, () => choose(field, title)), make("p", "quiet", text)))));
+  return node;
+}
 
 /** @param {Repair} r */
-const drawRepair = (r) => [make("dl", "plan", ...r.lines.flatMap((line) => [make("dt", "", line.verb), make("dd", "", line.text)])),
-  ...notices("wait", r.warnings), ...notices("bad", r.errors)];
+const drawRepair = (r) => [r.lines.length ? drawLines("ul", r.lines) : null, ...notices("wait", r.warnings), ...notices("bad", r.errors)];
 
-/** @param {string} label @param {Counts | undefined} counts */
-const groups = (label, counts) => counts ? [make("dt", "", label), make("dd", "", Object.entries(counts).map(([name, n]) => name + " " + count(n)).join(", "))] : [];
-
-/** @param {Choice} c @param {(field: string, what: string) => unknown} choose */
-const drawChoice = (c, choose) => make("section", "", make("h3", "", "Choose for " + c.topic_name),
-  make("dl", "plan", make("dt", "", "Held back"), make("dd", "", count(c.records) + ", of which " + count(c.unread) + " are unread"),
-    ...groups("Lack them", c.lack), ...groups("Would get them twice", c.twice), ...groups("May get them twice", c.maybe_twice),
-    ...c.unknown_readers ? [make("dt", "", "Other readers"), make("dd", "", "unknown")] : [],
-    make("dt", "", "Keys that would get an older value"), make("dd", "", c.older_keys === undefined ? "unknown" : count(c.older_keys)),
-    ...c.quarantine_topic_names ? [make("dt", "", "Kept in"), make("dd", "", c.quarantine_topic_names.join(", "))] : []),
-  ...c.quarantine_topic_names ? [make("div", "buttons", button("Deliver unread", () => choose("deliver_unread", "Deliver the unread records")),
-    button("Deliver all", () => choose("deliver_all", "Deliver all records")), button("Discard", () => choose("discard", "Discard the records")))] : []);
-
-/** @param {Repair} a @param {Repair} b @returns {Repair} */
-const sum = (a, b) => ({ ...b, lines: [...a.lines, ...b.lines], warnings: [...new Set([...a.warnings, ...b.warnings])], written: a.written + b.written, held: a.held + b.held });
-
-/** @param {any} box @param {string} link */
-export async function repairPage(box, link) {
-  const at = state.seen.root + "/" + encodeURIComponent(link), options = repairOptions();
-  const admin = await adminFields(at, "A repair of the source needs a user that may write there. Without one, the link's stored credentials are used.");
-  const said = message(), shown = make("div"), go = make("span");
-  const form = make("div", "", admin.node, make("details", "", make("summary", "", "More options"), ...options.nodes));
-  const read = () => ({ advised: true, ...options.read(), admin_configs: admin.read() });
-  /** @param {any} request @param {boolean} dry @returns {Promise<Repair>} */
-  const post = (request, dry) => send("POST", at + "/repairs?validate_only=" + dry, request, 300000);
-  /** @param {Repair} r @returns {void} */
-  const show = (r) => shown.replaceChildren(...drawRepair(r), ...(r.choices || []).map((c) => drawChoice(c, (field, what) => attempt(said, async () => {
-    const request = { [field]: [c.topic_name], admin_configs: admin.read() }, plan = await post(request, true);
-    await start({ ...request, plan_id: plan.plan_id }, what + " of " + c.topic_name + "?", plan.lines.map((line) => line.verb + " " + line.text + "."));
-  }))));
-  /** @param {any} request @param {string} question @param {string[]} lines @returns {Promise<unknown>} */
-  const start = (request, question = "Repair link " + link + "?", lines = []) => attempt(said, async () => {
-    if (!await sure(question, [...lines, "The plan changes the live cluster. Records that it writes cannot be taken back."], "Repair")) return;
-    go.replaceChildren();
-    said.say("Repairing. Keep this page open …");
+/** @param {import("./types.js").LinkPage} page @param {import("./types.js").Action} action */
+export async function repair(page, action) {
+  const options = repairOptions(action.names || []), admin = await adminFields(page.at, "A repair of the source needs a user that may write there. Without one, the link's stored credentials are used.");
+  /** @param {object} request @param {boolean} dry @returns {Promise<Repair>} */
+  const post = (request, dry) => send("POST", page.at + "/repairs?validate_only=" + dry, { ...request, admin_configs: admin.read() }, 300000);
+  /** @type {(go: Go) => Promise<void>} */
+  let press;
+  /** @param {Repair} r @returns {Promise<Node[]>} */
+  const choices = (r) => Promise.all((r.choices || []).map((c, i) => drawChoice(c, i < readMax, (field, title) => press({ title, run: async () => {
+    const request = { [field]: [c.topic_name] }, plan = await post(request, true);
+    return { nodes: [make("h3", "", title + ": " + c.topic_name), ...drawRepair(plan), make("p", "", "This cannot be taken back.")],
+      go: [{ title: "Confirm: " + title.toLowerCase(), classes: "main grave", run: (say) => start({ ...request, plan_id: plan.plan_id }, say) }] };
+  } }))));
+  /** start repeats the request until it needs no more time. @param {object} request @param {(text: string) => void} say @returns {Promise<string | Plan>} */
+  const start = async (request, say) => {
+    say("Repairing. Keep this page open …");
     let done = await post(request, false);
-    while (done.more && whole.isConnected) {
-      said.say("Records written so far: " + count(done.written) + ". Keep this page open …");
-      done = sum(done, await post(request, false));
+    while (done.more && page.panel.node.isConnected) {
+      say("Records written so far: " + count(done.written) + ". Keep this page open …");
+      const next = await post(request, false);
+      done = { ...next, warnings: [...new Set([...done.warnings, ...next.warnings])], written: done.written + next.written, held: done.held + next.held };
     }
-    show(done);
-    focusTitle(whole);
     const result = "Records written: " + count(done.written) + ". Held back: " + count(done.held) + ".";
-    if (done.errors.length > 0) said.say(result + " Correct the errors, and check again.", "bad");
-    else said.say("The repair is complete. " + result);
-  });
-  const check = () => attempt(said, async () => {
-    go.replaceChildren();
-    const request = read();
-    said.say("Reading what the live cluster lacks. Nothing is changed …");
-    const plan = await post(request, true);
-    if (JSON.stringify(request) !== JSON.stringify(read())) return; // it would look like the plan of the new options
-    show(plan);
-    const nothing = plan.choices?.length ? "Held-back records wait for your choice." : plan.warnings.length > 0 ? "Nothing can be repaired now. See the warnings." : "There is nothing to repair.";
-    said.say(plan.more ? "There are more records than the plan could read in its time." : plan.lines.length + plan.errors.length === 0 ? nothing : "");
-    if (plan.lines.length > 0) go.append(button("Start the repair", () => start({ ...request, plan_id: plan.plan_id }), "main"));
-  });
-  form.addEventListener("input", () => {
-    go.replaceChildren();
-    said.say("The options have changed. Check again to see their plan.");
-  });
-  const whole = card("Repair link " + link, shown, form, make("div", "buttons last", go, button("Check again", check)), said.node);
-  box.replaceChildren(back("", "All links"), whole);
-  if (!box.isConnected) return;
-  state.planning = true;
-  drawStandby();
-  focusTitle(whole);
-  await check();
+    if (done.errors.length > 0) return { nodes: [make("p", "", result + " Correct the errors, and check again."), ...drawRepair(done)] };
+    if (!done.choices?.length) return ["The repair is complete. " + result, ...done.warnings].join("\n");
+    return { nodes: [make("p", "", "The repair is complete. " + result), ...await choices(done)] };
+  };
+  await page.panel.open({ title: action.name === "CHOOSE" ? "Held-back records" : "Repair", form: [admin.node, more(options.nodes)], check: async (run) => {
+    press = run;
+    const request = { advised: true, ...options.read() }, plan = await post(request, true);
+    const nothing = plan.choices?.length ? "These records wait for your choice." : plan.warnings.length > 0 ? "Nothing can be repaired now. See the warnings." : "There is nothing to repair.";
+    const says = plan.lines.length + plan.errors.length === 0 ? nothing : "A repair gives the live cluster what it lacks. Records that it writes cannot be taken back.";
+    return { nodes: [make("p", "", says + (plan.more ? " There are more records than the plan could read in its time." : "")), ...drawRepair(plan), ...await choices(plan)],
+      go: plan.lines.length > 0 ? [{ title: "Start the repair", run: (say) => start({ ...request, plan_id: plan.plan_id }, say) }] : [] };
+  } });
 }

@@ -1,8 +1,5 @@
-// States of links and mirror topics.
+// States of links and mirror topics. Each has a word and a sign, so that color is never the only signal.
 import { make } from "./dom.js";
-
-export const statuses = ["ACTIVE", "PAUSED", "LINK_PAUSED", "SOURCE_UNAVAILABLE", "LINK_FAILED", "FAILED", "PENDING_STOPPED",
-  "PENDING_SYNCHRONIZE", "PENDING_MIRROR", "PENDING_SETUP_FOR_RESTORE", "PENDING_RESTORE", "STOPPED"];
 
 /** @param {string} state */
 export function mood(state) {
@@ -15,26 +12,40 @@ export function mood(state) {
 /** @param {string} state */
 export const badge = (state) => make("span", "badge " + mood(state), state.replaceAll("_", " ").toLowerCase());
 
-/** @param {import("./types.js").Mirror} m */
-export const writable = (m) => m.mirror_status === "STOPPED" && !["DRAINING", "HANDING_OVER", "OPENING", "FETCHING", "REPLACING"].includes(m.failback?.state);
+/** @type {Record<string, string>} */
+export const plainWords = { ACTIVE: "mirroring", PAUSED: "not mirroring", LINK_PAUSED: "waits for the link", SOURCE_UNAVAILABLE: "waits for the source",
+  LINK_FAILED: "waits for the link", FAILED: "cannot mirror", PENDING_STOPPED: "about to be writable", PENDING_SYNCHRONIZE: "taking over",
+  PENDING_MIRROR: "handing over", PENDING_SETUP_FOR_RESTORE: "comparing", PENDING_RESTORE: "restoring", STOPPED: "writable" };
 
-// topicBadge says what a topic does. Only the mirroring of a STOPPED one has stopped: it may serve production.
 /** @param {import("./types.js").Mirror} m */
-export function topicBadge(m) {
-  if (m.mirror_status !== "STOPPED") return badge(m.mirror_status);
-  const node = writable(m) ? make("span", "badge good", m.failback ? "writable, copying back" : "writable") : make("span", "badge wait", "read-only, returning");
-  node.title = "Mirror status: STOPPED";
-  return node;
+function plainWord(m) {
+  if (m.mirror_status !== "STOPPED") return plainWords[m.mirror_status] || "";
+  if (m.released) return "read-only";
+  if (!m.failback) return "writable";
+  return ["DRAINING", "HANDING_OVER", "OPENING", "FETCHING", "REPLACING"].includes(m.failback.state) ? "read-only, returning" : "writable, copying back";
 }
+
+// topicState has the status of a mirror topic as REST and the command line name it, and what that means.
+/** @param {import("./types.js").Mirror} m */
+export const topicState = (m) => make("span", "state", make("span", "badge " + mood(m.mirror_status), m.mirror_status), " ", plainWord(m));
 
 // bothWays reports whether a link is bidirectional, so that its topics can be reversed and restored.
 /** @param {import("./types.js").Link | undefined} l */
 export const bothWays = (l) => Boolean(l && l.remote_cluster_id && !l.source_cluster_id && !l.destination_cluster_id);
 
-/** remote says which cluster is at the other end of a link. @param {import("./types.js").Link} l */
-export function remote(l) {
-  if (l.source_cluster_id) return "from " + l.source_cluster_id;
-  if (l.destination_cluster_id) return "to " + l.destination_cluster_id;
-  if (l.remote_cluster_id) return "bidirectional with " + l.remote_cluster_id;
-  return "The id of the other cluster is not known yet";
+/** @type {Record<string, string>} */
+export const moods = { GOOD: "good", BUSY: "wait", BAD: "bad" };
+
+/** @type {Record<string, string>} */
+export const purposes = { standby: "Standby", migration: "Migration", sharing: "Sharing" };
+
+// viewOf returns what the broker says about a link. Without a status, it has only what the list of links says.
+/** @param {import("./types.js").Link} l @param {import("./types.js").LinkStatus | undefined} s @returns {import("./types.js").View} */
+export function viewOf(l, s) {
+  if (s?.view) return s.view;
+  const lines = l.link_error_message ? [{ severity: "ERROR", text: l.link_error_message }] : [], unknown = { role: "Unknown" };
+  if (!l.destination_cluster_id) return { mood: "", title: "Status unknown", summary: s?.summary || "", here: unknown, source: unknown, lines, offers: [] };
+  const works = l.link_state === "ACTIVE";
+  return { mood: works ? "GOOD" : "BAD", title: works ? "Connected" : "Not connected", summary: "The other cluster gets copies of topics of this one.", lines, offers: [],
+    here: { role: "Takes writes", takes_writes: true }, source: { role: "Gets copies" }, direction: "SOURCE", interrupted: !works };
 }

@@ -1,7 +1,7 @@
 // The options of a failover or failback of a whole link, and the fields that remove its obstacles. The labels name the flags that
 // the texts of the broker mention.
 import { make } from "./dom.js";
-import { checkbox, field, input, select } from "./form.js";
+import { checkbox, field, input, Mistake, select } from "./form.js";
 
 /** @typedef {import("./types.js").Obstacle} Obstacle */
 
@@ -19,6 +19,13 @@ const rows = (...boxes) => boxes.map((one) => make("div", "field", one.node));
 /** @param {string} text */
 const namesIn = (text) => text.split(",").map((name) => name.trim()).filter(Boolean);
 
+// principalOption asks for the name of a user on the source, if hawser cannot derive it from the credentials.
+export function principalOption() {
+  const name = input("text");
+  name.autocomplete = "off";
+  return { node: field("Name of hawser's user on the source (--principal)", name, "Such as User:hawser. Only if the plan asks for it."), read: () => name.value.trim() || undefined };
+}
+
 export function protectOptions() {
   const only = checkbox("Only store the credentials, and keep the configs of the link");
   return { nodes: rows(only), read: () => ({ only_admin: only.box.checked }) };
@@ -27,25 +34,33 @@ export function protectOptions() {
 export function failoverOptions() {
   const loss = checkbox("Do not wait for the source. Records that are not mirrored are lost (--accept-loss)"), torn = checkbox("Keep every mirrored record, also parts of transactions (--keep-torn)");
   const open = checkbox("Do not fence the source. Its producers can still write there (--no-fence)");
-  const left = input("text");
+  const left = input("text"), pause = input("number"), time = Object.assign(input("datetime-local"), { step: "1" }), principal = principalOption();
   left.autocomplete = "off";
-  return {
-    nodes: [...rows(loss, torn, open), field("Topics to leave on the source (--leave)", left, "Names separated by commas. These topics are not fenced.")],
-    read: () => ({ mode: loss.box.checked ? "EMERGENCY" : undefined, keep_torn: torn.box.checked, no_fence: open.box.checked, leave: namesIn(left.value) }),
+  pause.min = "1";
+  const read = () => {
+    if (!pause.validity.valid) throw new Mistake(pause, "Enter the seconds as a whole number above 0.");
+    if (time.validity.badInput) throw new Mistake(time, "The time is not complete.");
+    return { mode: loss.box.checked ? "EMERGENCY" : undefined, keep_torn: torn.box.checked, no_fence: open.box.checked, leave: namesIn(left.value), source_principal: principal.read(),
+      max_pause_ms: pause.value ? pause.value * 1000 : undefined, as_of_ms: time.value ? Date.parse(time.value + "Z") : undefined };
   };
+  return { read, nodes: [...rows(loss, torn, open), make("div", "fields", field("Topics to leave on the source (--leave)", left, "Names separated by commas. These topics are not fenced."),
+    field("Return to a time, in UTC (--as-of)", time, "Leave it empty to keep the newest records.")),
+  make("div", "fields", field("Longest pause of writes, in seconds (--max-pause)", pause, "For a planned failover. Empty means the default."), principal.node)] };
 }
 
 export function returnOptions() {
   const gone = input("text"), noLock = checkbox("Do not lock the source topics. Their producers are stopped (--no-lock)"), differs = checkbox("Allow a failback that undoes a failover to an earlier time (--accept-difference)");
+  const principal = principalOption();
   gone.autocomplete = "off";
   return {
-    nodes: [field("Topics to delete on the source (--delete)", gone, "Names of topics that were deleted here, separated by commas. Others stay on the source."), ...rows(noLock, differs)],
-    read: () => ({ delete: namesIn(gone.value), no_lock: noLock.box.checked, accept_difference: differs.box.checked }),
+    nodes: [field("Topics to delete on the source (--delete)", gone, "Names of topics that were deleted here, separated by commas. Others stay on the source."), principal.node, ...rows(noLock, differs)],
+    read: () => ({ delete: namesIn(gone.value), no_lock: noLock.box.checked, accept_difference: differs.box.checked, source_principal: principal.read() }),
   };
 }
 
-export function repairOptions() {
-  const topics = input("text");
+/** @param {string[]} names */
+export function repairOptions(names) {
+  const topics = input("text", names.join(", "));
   topics.autocomplete = "off";
   return {
     nodes: [field("Only these topics (--topics)", topics, "Names separated by commas. A topic that was deleted comes back.")],

@@ -2,29 +2,31 @@
 import { ask, send } from "./api.js";
 import { make } from "./dom.js";
 import { bytes, count } from "./figures.js";
-import { button, card, each, field, input, message, select } from "./form.js";
-import { listCard, pageLink, root } from "./list.js";
+import { button, card, checkbox, field, input, message, select } from "./form.js";
+import { listed, pageLink, root } from "./list.js";
 import { state } from "./state.js";
-import { topicPage } from "./topic_page.js";
+import { kindOf, topicPage } from "./topic_page.js";
 
 /** @param {any} box @param {string} name */
 export async function topicsPage(box, name) {
   if (name) return topicPage(box, name);
-  const topics = (await ask(root() + "/topics")).data, mirrors = new Map(state.seen.mirrors.map((m) => [m.mirror_topic_name, m]));
+  /** @type {[any[], import("./types.js").Mirror[]]} */
+  const [topics, mirrored] = await Promise.all([ask(root() + "/topics").then((list) => list.data), ask(state.seen.root + "/-/mirrors").then((list) => list.data)]);
+  const mirrors = new Map(mirrored.map((m) => [m.mirror_topic_name, m])), usual = topics.filter((t) => !t.is_internal && !t.is_quarantine);
   /** @type {Map<string, string>} */
   const sizes = new Map(); // of the topics that were shown
-  const load = (/** @type {any[]} */ shown) => each(shown.map((t) => t.topic_name).filter((one) => !sizes.has(one)), async (one) => void sizes.set(one, await sizeOf(one)));
-  box.replaceChildren(listCard({ title: "Topics", columns: ["Topic", "Kind", "#Partitions", "#Replication factor", "#Size"], items: topics, load, name: (t) => t.topic_name, row: (t) => {
-    const m = mirrors.get(t.topic_name);
-    return [pageLink("topics", t.topic_name), t.is_internal ? "internal" : m && m.mirror_status !== "STOPPED" ? "mirror topic of " + m.link_name : "regular", count(t.partitions_count), count(t.replication_factor), sizes.get(t.topic_name) || "…"];
-  }, empty: "No topics yet." }), createCard());
-}
-
-/** @param {string} topic */
-async function sizeOf(topic) {
-  /** @type {import("./types.js").Partition[] | undefined} */
-  const parts = (await ask(root() + "/topics/" + encodeURIComponent(topic) + "/partitions").catch(() => ({}))).data;
-  return !parts || parts.some((p) => p.size_bytes === undefined) ? "unknown" : bytes(parts.reduce((n, p) => n + p.size_bytes, 0));
+  const load = async (/** @type {any[]} */ shown) => {
+    const names = shown.map((t) => t.topic_name).filter((one) => !sizes.has(one));
+    if (names.length === 0) return;
+    const sized = await ask(root() + "/topics?size_of=" + encodeURIComponent(names.join(","))).then((list) => list.data, () => /** @type {any[]} */ ([]));
+    for (const one of names) sizes.set(one, "unknown");
+    for (const t of sized) if (t.size_bytes !== undefined) sizes.set(t.topic_name, bytes(t.size_bytes));
+  };
+  const list = listed({ title: "Topics", columns: ["Topic", "Kind", "#Partitions", "#Replication factor", "#Size"], items: usual, load, name: (t) => t.topic_name, empty: "No topics yet.",
+    row: (t) => [pageLink("topics", t.topic_name), kindOf(t, mirrors.get(t.topic_name)), count(t.partitions_count), count(t.replication_factor), sizes.get(t.topic_name) || "…"] });
+  const hidden = checkbox("Show internal and quarantine topics (" + count(topics.length - usual.length) + ")");
+  hidden.box.addEventListener("change", () => list.update(hidden.box.checked ? topics : usual));
+  box.replaceChildren(card("Topics", usual.length < topics.length ? hidden.node : null, list.node), createCard());
 }
 
 const day = 86400000; // ms

@@ -1,17 +1,18 @@
 // The graphs of the last 24 hours, which the broker stores.
 import { ask } from "./api.js";
 import { make } from "./dom.js";
-import { count, rate, seconds } from "./figures.js";
+import { count, long, rate, seconds } from "./figures.js";
 import { card, field, select, table } from "./form.js";
 import { graph } from "./graph.js";
 import { again, back, listed, pageLink, root } from "./list.js";
+import { state } from "./state.js";
 
 /** @typedef {import("./types.js").Trend} Trend @typedef {import("./types.js").Trends} Trends */
 /** @typedef {{title: string, values: (number | null)[], words: (value: number | null) => string, least: number}} Line */
 
 /** @type {[string, string][]} */
-const spans = [["1440", "24 hours"], ["360", "6 hours"], ["60", "60 minutes"]];
-let minutes = "1440"; // what the person chose last
+const spans = [["", "All that has data"], ["1440", "24 hours"], ["360", "6 hours"], ["60", "60 minutes"]];
+let minutes = ""; // what the person chose last
 
 const refreshEvery = 60000; // ms: the broker adds a value a minute
 
@@ -32,6 +33,19 @@ function lines(t, lag) {
   return /** @type {Line[]} */ (all.filter((line) => line.values));
 }
 
+/** firstValue is the index of the earliest known value. @param {((number | null)[] | undefined)[]} lists */
+const firstValue = (lists) => Math.min(...lists.map((values) => values ? values.findIndex((v) => v !== null) : -1).filter((i) => i >= 0));
+
+// read asks for some minutes, or with "" for those that have data. The broker draws a shorter time with more points.
+/** @param {string} span @returns {Promise<Trends>} */
+async function read(span) {
+  /** @type {Trends} */
+  const trends = await ask(root() + "/trends?minutes=" + (span || 1440)), first = firstValue(trends.data.flatMap((t) => lines(t, "").map((line) => line.values)));
+  if (span || first === 0 || first === Infinity) return trends;
+  const since = Date.now() - state.ahead - trends.start_time_ms - first * trends.interval_ms;
+  return read(String(Math.max(2, Math.min(1440, Math.ceil(since / refreshEvery)))));
+}
+
 /** @param {any} box @param {string} of the object, or empty for the overview */
 export async function trendsPage(box, of) {
   const choice = select(spans), graphs = make("div"), others = make("div");
@@ -42,12 +56,11 @@ export async function trendsPage(box, of) {
   /** @type {ReturnType<typeof listed<Trend>> | null} */
   let list = null;
   const refresh = async () => {
-    /** @type {Trends} */
-    const trends = await ask(root() + "/trends?minutes=" + choice.value);
+    const trends = await read(choice.value);
     const one = (/** @type {string} */ subject) => trends.data.find((t) => t.subject === subject);
     const shown = of ? lines(trends.data.find((t) => kinds[t.subject] && path(t) === of), "Lag in records") :
       [...lines(one("MIRROR_TOPICS"), "Lag of all mirror topics"), ...lines(one("CONSUMER_GROUPS"), "Lag of all consumer groups"), ...lines(one("BROKER"), "")];
-    graphs.replaceChildren(trends.metadata.missing ? make("p", "message bad", "These numbers can be too low. " + trends.metadata.missing) : "", ...draw(shown, trends, spans.find(([value]) => value === choice.value)[1], of !== ""));
+    graphs.replaceChildren(trends.metadata.missing ? make("p", "message bad", "These numbers can be too low. " + trends.metadata.missing) : "", ...draw(shown, trends, choice.value === "", of !== ""));
     const objects = trends.data.filter((t) => kinds[t.subject]);
     others.hidden = of !== "" || objects.length === 0;
     if (list) list.update(objects);
@@ -74,15 +87,16 @@ function objectList(objects) {
     row: (t) => [pageLink("trends", path(t), name(t)), kinds[t.subject] + (t.subject === "MIRROR_TOPIC" ? " of " + t.link_name : ""), most(t.lag, records), most(t.rpo_ms, seconds)] });
 }
 
-/** draw draws the lines, and lists their values in a table. @param {Line[]} shown @param {Trends} trends @param {string} span @param {boolean} single */
-function draw(shown, trends, span, single) {
+/** draw draws the lines, and lists their values in a table. @param {Line[]} shown @param {Trends} trends @param {boolean} fit @param {boolean} single */
+function draw(shown, trends, fit, single) {
   if (shown.length === 0) {
     return [make("p", "quiet", single ? "The broker has no values of this time. It keeps the graphs of those with the highest RPO, lag or throughput." : "No values yet. The broker adds one every minute.")];
   }
   const at = (/** @type {number} */ i) => trends.start_time_ms + i * trends.interval_ms;
   const clock = (/** @type {number} */ ms) => new Date(ms).toLocaleTimeString([], { hour: "2-digit", minute: "2-digit" });
-  const graphs = shown.map((line) => graph({ ...line, span, from: at(0), time: clock, points: line.values.map((value, i) => ({ at: at(i), value })) }));
-  const length = shown[0].values.length, step = Math.ceil(length / 24), rows = [];
+  const length = shown[0].values.length, first = fit ? firstValue(shown.map((line) => line.values)) : 0, step = Math.ceil(length / 24), rows = [];
+  const span = long((length - first) * trends.interval_ms);
+  const graphs = shown.map((line) => graph({ ...line, span, from: at(first), time: clock, points: line.values.map((value, i) => ({ at: at(i), value })).slice(first) }));
   for (let i = 0; i < length; i += step) {
     const highest = shown.map((line) => line.values.slice(i, i + step).reduce((best, v) => v === null ? best : Math.max(v, best || 0), null));
     if (highest.some((v) => v !== null)) rows.push([clock(at(i)), ...highest.map((v, n) => shown[n].words(v))]);

@@ -5,15 +5,15 @@
  *   rpo_ms?: number, records_lost?: number, error_message?: string, partition_state?: string}} PartitionLag
  * @typedef {{link_name: string, mirror_topic_name: string, source_topic_name: string, num_partitions: number, mirror_lags: PartitionLag[],
  *   recovery_window?: {earliest_ms: number, bytes?: number},
- *   mirror_status: string, mirror_topic_error: string, mirror_topic_error_message?: string, state_time_ms: number, failback?: Failback}} Mirror
- * @typedef {{state: string, lag: number}} Failback
+ *   mirror_status: string, mirror_topic_error: string, mirror_topic_error_message?: string, state_time_ms: number, failback?: Failback, released?: boolean}} Mirror
+ * @typedef {{state: string, lag: number, error?: CodedError, waiting_for?: CodedError, quarantine_topic_name?: string, warnings?: string[]}} Failback
  * @typedef {{arrived: number, left_behind: number, refused: number, missing: number, source_known: boolean, incomplete?: boolean,
  *   data: {kind: string, name: string, place: string, detail?: string}[]}} Applications
  * @typedef {{error_code: string, error_message: string}} CodedError
  * @typedef {{task_name: string, state: string, errors: CodedError[]}} Task
  * @typedef {{link_name: string, link_state: string, link_error: string, link_error_message?: string, source_cluster_id: string | null,
  *   destination_cluster_id: string | null, remote_cluster_id: string | null, remote_link_state?: string, tasks?: Task[]}} Link
- * @typedef {{sequence: number, time_ms: number, name: string, level: string, text: string, link_name?: string, partition_id?: number, broker_id?: number}} Event
+ * @typedef {{sequence: number, time_ms: number, name: string, level: string, text: string, link_name?: string, topic_name?: string, partition_id?: number, broker_id?: number}} Event
  * @typedef {{partition_id: number, offset_truncated_to: number, messages_truncated: number, full_copy?: boolean, full_copy_reason?: string}} Truncation
  * @typedef {{mirror_topic_name: string, error_code: number | null, error_message: string | null, mirror_lags: PartitionLag[],
  *   messages_truncated: number | null, needs_confirmation?: boolean, partition_level_truncation_data: Truncation[],
@@ -24,15 +24,26 @@
  * @typedef {{as_of_ms?: number, removed: {from_offset: number, to_offset: number}[], group_offsets?: {group_id: string}[]}} Recovered
  * @typedef {{bytes: number, bytes_per_second: number, left_ms: number | null}} Backlog
  * @typedef {{step: string, topics: number, topics_done: number, lag: number | null, left_ms: number | null}} SwitchProgress
- * @typedef {{link_name: string, state: string, live: string, summary: string, causes: {code: string, severity: string, message: string}[], has_standby?: boolean,
- *   next_action?: string, next_command?: string, topics_here?: number, topics_on_source?: number, protects?: boolean, has_admin?: boolean,
- *   switching?: boolean, progress?: SwitchProgress, backlog?: Backlog, failover_ms?: number, has_report?: boolean, applications?: Applications,
- *   purpose?: string, healthy?: boolean, headline?: string, not_a_standby?: boolean, details?: string[]}} LinkStatus
+ * @typedef {{name?: string, address?: string}} LinkCluster
+ * @typedef {{name: string, title: string, names?: string[], configs?: {name: string, value: string | null}[], denied?: string}} Action
+ * @typedef {{role: string, takes_writes?: boolean, down?: boolean, detail?: string}} Side
+ * @typedef {{severity: string, text: string, code?: string, actions?: Action[]}} Line
+ * @typedef {{mood: string, title: string, summary: string, here: Side, source: Side, direction?: string, interrupted?: boolean, lines: Line[], next?: Action, advice?: string, offers: Action[]}} View
+ * @typedef {{summary: string, view?: View, live?: string, clusters?: {here: LinkCluster, source: LinkCluster}, topics_here?: number, topics_on_source?: number,
+ *   protects?: boolean, has_admin?: boolean, switching?: boolean, progress?: SwitchProgress, backlog?: Backlog, has_report?: boolean, applications?: Applications,
+ *   purpose?: string, not_a_standby?: boolean, rpo_ms?: number | null, steps?: {title: string, current?: boolean}[], flow?: {bytes_per_second: number | null, lag: number | null},
+ *   migration?: {can_move: string[], groups_on_source: string[], written_on_source: string[]}}} LinkStatus
  * @typedef {{code: string, message: string, names?: string[], passing?: boolean}} Obstacle
- * @typedef {{mode?: string, done: boolean, summary: string, lines: {verb: string, text: string}[], warnings: string[], obstacles: Obstacle[],
- *   topics?: {topic_name: string, changes?: string[]}[], acls?: {verb: string, text: string}[], risks?: {code: string, names?: string[]}[]}} SwitchPlan
- * @typedef {{cluster: string, root: string, links: Link[], statuses: LinkStatus[], mirrors: Mirror[], events: Event[],
- *   trouble: string}} Seen what the page about links shows. trouble is what fails in the broker's bucket or etcd, or waits after a restore
+ * @typedef {{verb: string, text: string, view_text?: string}} PlanLine
+ * @typedef {{title?: string, summary: string, losses: PlanLine[], duties: PlanLine[], steps: PlanLine[], steps_summary: string, changes_source: boolean, warnings: string[]}} PlanParts
+ * @typedef {{mode?: string, done: boolean, summary: string, lines: PlanLine[], warnings: string[], obstacles: Obstacle[], parts?: PlanParts,
+ *   topics?: {topic_name: string, changes?: string[]}[], acls?: PlanLine[], risks?: {code: string, names?: string[]}[]}} SwitchPlan
+ * @typedef {{cluster: string, root: string, links: Link[], may?: string[], trouble: string}} Seen what every page needs. may has the user's operations on
+ *   the cluster. trouble is what fails in the broker's bucket or etcd, or waits after a restore
+ * @typedef {{name: string, at: string, link: Link, status?: LinkStatus, mirrors: Mirror[], selected: Set<string>, denied: string, draw: () => void,
+ *   reveal: (part: string) => void, panel: ReturnType<typeof import("./panel.js").panel>}} LinkPage denied says why the user cannot change the link
+ * @typedef {{metadata: {missing?: string}, data: {consumer_group_id: string, total_lag: number,
+ *   topics?: {topic_name: string, lag: number, has_members: boolean, synced_by_link?: string}[]}[]}} GroupLags
  * @typedef {{topic_name: string, partition_id: number, current_offset: number, log_end_offset: number, lag: number, consumer_id: string, client_id: string, synced_by_link?: string}} GroupLag
  * @typedef {{partition_id: number, leader: {related: string} | null, start_offset?: number, end_offset?: number, size_bytes?: number}} Partition
  * @typedef {{subject: string, link_name?: string, mirror_topic_name?: string, consumer_group_id?: string, lag?: (number | null)[], rpo_ms?: (number | null)[],

@@ -53,20 +53,6 @@ func (p *Page) Type(text string) error {
 	return p.Call("Input.insertText", map[string]any{"text": text}, nil)
 }
 
-// keys are the codes of the keys that Press knows.
-var keys = map[string]int{"Backspace": 8, "Tab": 9, "Enter": 13, "Delete": 46}
-
-// Press presses a key.
-func (p *Page) Press(key string) error {
-	for _, kind := range []string{"rawKeyDown", "keyUp"} {
-		event := map[string]any{"type": kind, "key": key, "code": key, "windowsVirtualKeyCode": keys[key]}
-		if err := p.Call("Input.dispatchKeyEvent", event, nil); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // aim returns where the element with a name is. It scrolls there, and finds nothing that another element covers. Until endClickGuard is
 // called, clicks on other elements are dropped. That function reports whether the click has missed.
 const aim = `(() => {

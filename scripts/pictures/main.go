@@ -1,5 +1,5 @@
-// Command pictures makes docs/img: the console with a link at work, and the plot of lag and RPO while a source dies.
-// It runs two brokers of bin/hawser and Debian's Chromium. With a URL it only takes a picture of that page.
+// Command pictures makes docs/img: the console of 'hawser demo', and the plot of lag and RPO while a source dies.
+// It runs bin/hawser and Debian's Chromium. With a URL it only takes a picture of that page.
 package main
 
 import (
@@ -26,6 +26,7 @@ import (
 
 func main() {
 	dir := flag.String("dir", "docs/img", "where the pictures go")
+	withPlot := flag.Bool("plot", true, "also draw the plot, which takes two minutes")
 	url := flag.String("url", "", "take a picture of this page only")
 	out := flag.String("out", "page.png", "its file")
 	script := flag.String("script", "", "what to run in the page before")
@@ -39,7 +40,10 @@ func main() {
 	if *url != "" {
 		err = shoot(ctx, *url, *out, sight{*script, *wait, *width, *height, *dark})
 	} else {
-		err = all(ctx, *dir)
+		err = photographDemo(ctx, filepath.Join(*dir, "console.png"))
+	}
+	if err == nil && *url == "" && *withPlot {
+		err = plotLoss(ctx, *dir)
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "make pictures:", err)
@@ -88,8 +92,8 @@ const (
 	program                 = "bin/hawser"
 )
 
-// all runs the two clusters and takes both pictures.
-func all(ctx context.Context, dir string) error {
+// plotLoss runs two clusters, and kills the source.
+func plotLoss(ctx context.Context, dir string) error {
 	data, err := os.MkdirTemp("", "hawser-pictures-")
 	if err != nil {
 		return err
@@ -113,19 +117,8 @@ func all(ctx context.Context, dir string) error {
 	writing.Go(func() { write(traffic) })
 	defer writing.Wait()
 	defer quiet()
-	p, err := browser.Open(ctx, "http://"+mirrorHTTP, 1240, 1000)
-	if err != nil {
-		return err
-	}
-	defer p.Close()
-	if err := p.Run(`setTimeout(() => [...document.querySelectorAll("button[data-mirror]")].find((b) => b.textContent === "orders").click(), 5000)`); err != nil {
-		return err
-	}
 	samples, err := watch(ctx, killAfter, 0)
 	if err != nil {
-		return err
-	}
-	if err := p.Picture(filepath.Join(dir, "console.png"), 1240, 1000); err != nil {
 		return err
 	}
 	quiet()
@@ -185,7 +178,7 @@ func prepare(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// awaitRPO waits until every partition of the mirror topics has caught up once, so that the page knows each RPO.
+// awaitRPO waits until every partition of the mirror topics has caught up once, so that each RPO is known.
 func awaitRPO(ctx context.Context) error {
 	for range 300 {
 		list, err := get("http://" + mirrorHTTP + "/kafka/v3/clusters/dr-eu-2/links/-/mirrors")

@@ -43,7 +43,7 @@ func TestProtect_ShowsWhereTheApplicationsAre(t *testing.T) {
 		h.waitSays("link status prod", line)
 	}
 	t.Run("console", func(t *testing.T) {
-		person := atPage(t, h.HTTP)
+		person := atPage(t, h.HTTP+"/#link/prod")
 		person.sees("Group billing")
 		person.clicks("List applications")
 		person.sees("Producer shop")

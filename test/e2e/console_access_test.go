@@ -3,13 +3,10 @@
 package e2e
 
 import (
-	"encoding/json"
 	"fmt"
 	"os"
-	"strings"
 	"testing"
 
-	"github.com/hawserio/hawser/internal/browser"
 	"github.com/hawserio/hawser/internal/tier"
 	"github.com/twmb/franz-go/pkg/kadm"
 )
@@ -31,7 +28,7 @@ func TestConsole_IsAccessible(t *testing.T) {
 	committed.AddOffset("orders", 0, 3, -1)
 	fatal(t, kadm.NewClient(byHand(t, h.Kafka)).CommitAllOffsets(testContext(t), "billing", committed))
 	person := atPage(t, h.HTTP)
-	person.sees("Mirror topic")
+	person.sees("1 link")
 	fatal(t, person.page.Run(string(axe)))
 	screens := []struct {
 		width  int
@@ -44,7 +41,7 @@ func TestConsole_IsAccessible(t *testing.T) {
 		fatal(t, person.page.Resize(screen.width, 900))
 		fatal(t, person.page.Prefer(screen.scheme))
 		for _, at := range []struct{ hash, shows string }{
-			{"", "Mirror topic"}, {"link/east", "Change the connection"}, {"create", "Choose source topics"}, {"disaster", "Check what would happen"}, {"trends", "Time"}, {"topics", "Create a topic"}, {"topics/orders", "Show records"},
+			{"", "1 link"}, {"link/east", "Not being synced"}, {"new", "What is the link for?"}, {"new/standby", "Source brokers"}, {"trends", "Time"}, {"topics", "Create a topic"}, {"topics/orders", "Show records"},
 			{"groups", "billing"}, {"groups/billing", "Preview the reset"}, {"permissions", "Save user"}, {"brokers", "Rack"}, {"brokers/1", "Configs of broker 1"},
 		} {
 			fatal(t, person.page.Run(fmt.Sprintf("location.hash = %q", at.hash)))
@@ -54,16 +51,4 @@ func TestConsole_IsAccessible(t *testing.T) {
 			}
 		}
 	}
-}
-
-// findings lists what axe-core calls serious or critical, and a page that is wider than the screen.
-func findings(t *testing.T, page *browser.Page) string {
-	t.Helper()
-	var raw string
-	fatal(t, page.Eval(`axe.run().then((result) => JSON.stringify(result.violations.filter((v) => v.impact === "serious" || v.impact === "critical")
-		.map((v) => v.id + ": " + v.nodes.map((n) => n.html.slice(0, 200) + " " + n.failureSummary).join("; "))
-		.concat(document.documentElement.scrollWidth > innerWidth ? ["the page is wider than the screen"] : [])))`, &raw))
-	var list []string
-	fatal(t, json.Unmarshal([]byte(raw), &list))
-	return strings.Join(list, "\n")
 }

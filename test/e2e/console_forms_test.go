@@ -13,24 +13,6 @@ import (
 	"github.com/hawserio/hawser/internal/backoff"
 )
 
-// fills replaces the text of a field.
-func (p *person) fills(label, text string) {
-	p.t.Helper()
-	p.clicks(label)
-	fatal(p.t, p.page.Run(`document.activeElement.select()`))
-	p.types(text)
-}
-
-// chooses sets a list or a date. Their pop-ups are not part of the page, so the test cannot click in them.
-func (p *person) chooses(label, value string) {
-	p.t.Helper()
-	fatal(p.t, p.page.Run(fmt.Sprintf(`{
-		const field = [...document.querySelectorAll("label")].find((one) => one.textContent === %q).control;
-		field.value = %q;
-		field.dispatchEvent(new Event("change"));
-	}`, label, value)))
-}
-
 // TestConsole_FindsRecords searches a topic by offset, by time and by key.
 func TestConsole_FindsRecords(t *testing.T) {
 	t.Parallel()
@@ -71,16 +53,18 @@ func TestConsole_MirrorsWhatThePreviewShows(t *testing.T) {
 	for _, topic := range []string{"orders", "orders-test", "payments"} {
 		CreateTopic(t, byHand(t, src.Kafka), topic, 1, 1, nil)
 	}
-	person := atPage(t, h.HTTP+"/#create")
+	person := atPage(t, h.HTTP+"/#create") // a page of earlier versions
+	person.clicks("Share topics*")
+	person.clicks("Next: connection")
 	person.fills("Source brokers", src.Kafka)
-	person.clicks("Create link")
-	person.clicks("Mirror current and new topics automatically")
-	person.sees("Selects 3 of 3 current topics")
+	person.clicks("Next: topics")
+	person.clicks("Topics by prefix*")
 	person.fills("Topics that start with", "ord")
 	person.fills("Except those that start with", "orders-")
 	person.sees("Selects 1 of 3 current topics: orders")
-	person.clicks("Mirror these topics automatically")
-	person.sees("The link now creates these mirror topics.")
+	person.clicks("Next: summary")
+	person.clicks("Create link")
+	person.sees("Link source\n")
 	h.WaitStatus("source", "orders", "ACTIVE", time.Minute)
 	if out, _ := h.CLI("mirror", "list"); strings.Contains(out, "orders-test") || strings.Contains(out, "payments") {
 		t.Errorf("the link mirrors more than the preview showed:\n%s", out)
@@ -112,60 +96,27 @@ func TestConsole_FailsBackToKafka(t *testing.T) {
 	CreateTopic(t, w.source, topic, 1, 1, nil)
 	w.failOver(topic, 1, "")
 	produce(t, w.mirror, texts(topic, "during", 0, 5)...)
-	person := atPage(t, w.h.HTTP+"/#disaster")
-	person.clicks("Is the link ready?")
-	person.sees("Readiness of east")
-	person.clicks("Fail backWrite the records*")
-	person.clicks("Check what would happen")
-	person.sees("cannot be locked")
-	person.clicks("Do not lock the source topics*")
-	person.clicks("Check what would happen")
-	person.sees("Append the records of about 5 offsets")
-	person.clicks("Prepare 1 topic")
-	person.sees("copying")
-	person.clicks("Finish the failback")
-	person.sees("1 of 1 mirror the source again.")
+	person := atPage(t, w.h.HTTP+"/#link/east")
+	person.clicks("Check the link")
+	person.sees("Check of link east", "ready for a failover.")
+	person.inspects("check")
+	person.clicks("Select " + topic)
+	for _, last := range []string{"Prepare 1 topic", "Fail back 1 topic"} {
+		person.clicks("Fail back")
+		person.clicks("Do not lock the source topics*")
+		if last == "Prepare 1 topic" {
+			person.sees("Append the records of about 5 offsets")
+			person.clicks("Do not lock the source topics*")
+			person.sees("cannot be locked")
+			person.clicks("Do not lock the source topics*")
+		}
+		person.clicks(last)
+		person.sees(map[string]string{"Prepare 1 topic": "writable, copying back", "Fail back 1 topic": "ACTIVE mirroring"}[last])
+	}
 	SameAll(t, w.source, w.mirror, topic, 1)
 }
 
-// TestConsole_RestoresAWholeLink restores the topics of a link after a failover, and then reverses them.
-func TestConsole_RestoresAWholeLink(t *testing.T) {
-	t.Parallel()
-	a, b := StartHawser(t), StartHawser(t)
-	source := byHand(t, a.Kafka)
-	a.mustCreateLink("both", b.Cluster, map[string]string{"link.mode": "BIDIRECTIONAL", "bootstrap.servers": b.Kafka})
-	b.mustCreateLink("both", a.Cluster, map[string]string{"link.mode": "BIDIRECTIONAL", "bootstrap.servers": a.Kafka})
-	topics := []string{"orders", "payments"}
-	for _, topic := range topics {
-		CreateTopic(t, source, topic, 1, 1, nil)
-		b.CreateMirror("both", topic)
-		write(t, source, topic, 0, 5, "v")
-		WaitCaughtUp(t, source, Client(t, b.Kafka), topic, 1, time.Minute)
-		b.Command("both", "failover", topic)
-		b.WaitStatus("both", topic, "STOPPED", time.Minute)
-		write(t, source, topic, 0, 3, "only here")
-		a.eventuallyOrder("both", "truncate-and-restore?validate_only=true", topic)
-	}
-	person := atPage(t, a.HTTP+"/#disaster")
-	person.clicks("RestoreTurn topics*")
-	person.clicks("Check what would happen")
-	person.sees("6\nrecords removed here")
-	person.clicks("Restore 2 topics")
-	person.sees("2 of 2 topics mirror the other cluster. Done.")
-
-	for _, topic := range topics {
-		a.eventuallyOrder("both", "reverse-and-start-mirror?validate_only=true", topic)
-	}
-	person.clicks("ReverseAccept writes*")
-	person.clicks("Check what would happen")
-	person.clicks("Reverse 2 topics")
-	person.sees("2 of 2 topics accept writes. Done.")
-	for _, topic := range topics {
-		b.WaitStatus("both", topic, "ACTIVE", time.Minute)
-	}
-}
-
-// TestConsole_FailsOverToAnEarlierTime removes bad records with the page for disasters.
+// TestConsole_FailsOverToAnEarlierTime removes bad records.
 func TestConsole_FailsOverToAnEarlierTime(t *testing.T) {
 	t.Parallel()
 	topic := again("console-earlier")
@@ -179,13 +130,16 @@ func TestConsole_FailsOverToAnEarlierTime(t *testing.T) {
 	backoff.Sleep(testContext(t), time.Until(asOf))
 	produce(t, w.source, allKeys(topic, "bad", 3)...)
 	w.level(topic, 1)
-	person := atPage(t, w.h.HTTP+"/#disaster")
-	person.sees("Return to a time (UTC)")
+	person := atPage(t, w.h.HTTP+"/#link/east")
+	person.clicks("Select " + topic)
+	person.clicks("Fail over")
+	person.sees("Confirm: fail over")
+	person.clicks("More options")
 	person.chooses("Return to a time (UTC)", asOf.UTC().Format("2006-01-02T15:04:05"))
-	person.clicks("Check what would happen")
+	person.seesNot("Confirm: fail over") // that was the plan of other options
+	person.clicks("Check again")
 	person.sees("The records of 3 offsets go to a quarantine topic.")
-	person.photographs("earlier")
-	person.clicks("Fail over 1 topic")
+	person.clicks("Confirm: fail over")
 	w.h.WaitStatus("east", topic, "STOPPED", time.Minute)
 	if got := visible(t, w.h.Kafka, topic, 0); len(got) != 5 {
 		t.Errorf("the topic has %q", valuesOf(got))

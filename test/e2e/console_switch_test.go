@@ -20,56 +20,7 @@ import (
 	"github.com/hawserio/hawser/rest/api"
 )
 
-// inspects checks a state of the page with axe-core, and takes its pictures.
-func (p *person) inspects(name string) {
-	p.t.Helper()
-	p.photographs(name)
-	axe, err := os.ReadFile(os.Getenv("HAWSER_AXE"))
-	if err != nil {
-		return // TestConsole_IsAccessible says that it is missing
-	}
-	var loaded bool
-	fatal(p.t, p.page.Eval(`"axe" in window`, &loaded))
-	if !loaded {
-		fatal(p.t, p.page.Run(string(axe)))
-	}
-	if found := findings(p.t, p.page); found != "" {
-		p.t.Errorf("%s:\n%s", name, found)
-	}
-}
-
-// seesGreen checks whether the page shows good news at its top.
-func (p *person) seesGreen(want bool) {
-	p.t.Helper()
-	var green bool
-	fatal(p.t, p.page.Eval(`[...document.querySelectorAll(".banner.good, .verdict.good")].some((node) => node.checkVisibility())`, &green))
-	if green != want {
-		text, _ := p.page.Text()
-		p.t.Errorf("the page is green: %v, want %v:\n%s", green, want, text)
-	}
-}
-
-func (p *person) seesNot(text string) {
-	p.t.Helper()
-	if now, err := p.page.Text(); err != nil || strings.Contains(now, text) {
-		p.t.Errorf("the page says %q, %v:\n%s", text, err, now)
-	}
-}
-
-// checksUntil asks for the plan again until it has a text, as a person does while a link finds its source.
-func (p *person) checksUntil(text string) {
-	p.t.Helper()
-	eventually.Within(p.t, 2*time.Minute, "the plan has "+text, func() (bool, string) {
-		now, err := p.page.Text()
-		fatal(p.t, err)
-		if !strings.Contains(now, text) && !strings.Contains(now, "Checking with both") {
-			p.clicks("Check again")
-		}
-		return strings.Contains(now, text), now
-	})
-}
-
-// TestConsole_LeadsThroughADisaster follows the banner from a bare link to a standby, through an outage, and back. The link's own user
+// TestConsole_LeadsThroughADisaster follows the page of a link from a bare link to a standby, through an outage, and back. The link's own user
 // can only read.
 func TestConsole_LeadsThroughADisaster(t *testing.T) {
 	t.Parallel()
@@ -79,7 +30,7 @@ func TestConsole_LeadsThroughADisaster(t *testing.T) {
 	acls := []string{"--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "--set", "super.users=User:ANONYMOUS;User:admin"}
 	src := StartHawser(t, append(acls, "--set", fmt.Sprintf("listeners=PLAINTEXT://127.0.0.1:%d,SASL_PLAINTEXT://%s", ports[0], login), "--set", "hawser.http.authentication=none",
 		"--set", `sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required user_link="reads" user_admin="writes";`)...)
-	h := StartHawser(t, acls...)
+	h := StartHawser(t, append(acls, "--set", "hawser.cluster.name=west")...)
 	source := byHand(t, src.Kafka)
 	for _, topic := range []string{"orders", "payments"} {
 		CreateTopic(t, source, topic, 1, 1, nil)
@@ -101,39 +52,24 @@ func TestConsole_LeadsThroughADisaster(t *testing.T) {
 	h.CreateLink("prod", login, map[string]string{"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN",
 		"sasl.jaas.config": `org.apache.kafka.common.security.plain.PlainLoginModule required username="link" password="reads";`})
 	h.CreateMirror("prod", "orders")
-	person := atPage(t, h.HTTP)
-	person.sees("1 mirror topic is up to date.") // it is not meant as a standby yet
-
-	person.clicks("Create mirror topics")
-	person.clicks("Protect: link prod")
-	person.sees("Protect the source\n")
-	person.inspects("protect")
+	person := atPage(t, h.HTTP+"/#link/prod")
+	person.sees("The link has no purpose")
+	person.inspects("no-purpose")
 	person.clicks("Protect the source")
-	person.sees("The link has the configs of a standby.")
-	person.clicks("Links")
-	person.sees("Link prod\nPROTECTED")
+	person.highlights("Apply")
+	person.inspects("protect")
+	person.clicks("Apply")
+	person.sees("The link has the configs of a standby.", "Protected\n")
 	person.seesGreen(true)
-	person.inspects("protected")
 
 	src.Kill()
-	person.sees("SOURCE DOWN")
-	person.sees("Next: hawser link failover prod")
+	person.sees("The source does not answer")
 	person.seesGreen(false)
-	person.sees("standby for prod")
-	person.inspects("source-down")
-	person.tabsTo("page: Fail over: link prod")
-	person.refreshes()
-	person.presses("Enter")
-	person.isAt("Fail over link prod: Fail over link prod")
-	person.sees("Start the failover")
-	person.inspects("failover-plan")
-	person.tabsTo("Fail over link prod: Start the failover")
-	person.presses("Enter")
-	person.isAt("Fail over link prod?: Cancel")
-	person.sees("This is an emergency failover.")
-	person.tabsTo("Fail over link prod?: Fail over")
-	person.presses("Enter")
-	person.sees("FAILED OVER")
+	person.follows("Fail over to west")
+	person.isAt("Fail over to west: Fail over to west")
+	person.sees("may be lost")
+	person.follows("Start the failover")
+	person.sees("Failed over, with no standby")
 	here := byHand(t, h.Kafka)
 	CreateTopic(t, here, "loyalty", 1, 1, nil)
 	write(t, here, "loyalty", 0, 3, "new")
@@ -141,34 +77,23 @@ func TestConsole_LeadsThroughADisaster(t *testing.T) {
 	addUser("loyal")
 
 	src.Start()
-	person.clicks("Links")
-	person.sees("Next: hawser link failback prod --prepare")
-	person.sees("no standby\n")
+	person.highlights("Prepare the failback")
 	person.seesGreen(false)
-	person.sees("live cluster for prod")
-	person.sees("topics accept writes here")
-	person.inspects("failed-over")
-	person.clicks("Prepare the failback: link prod")
+	person.seesLive("west")
+	person.clicks("Prepare the failback")
 	person.sees("Blocked. Nothing was changed")
 	person.inspects("blocked")
 	person.fills("User", "admin")
 	person.fills("Password", "writes")
 	person.checksUntil("Start copying")
 	person.clicks("Start copying")
-	person.sees("PREPARED")
+	person.sees("Ready to fail back", "writable, copying back", " to copy back")
 	person.seesGreen(true)
-	person.inspects("prepared")
-	person.clicks("Links")
-	person.sees("writable, copying back")
-	person.sees("offsets to copy back")
-	person.inspects("copying-back")
 
-	person.clicks("Fail back: link prod")
+	person.follows("Fail back to the source")
 	person.clicks("I have set these users and their passwords on the source: loyal")
 	person.checksUntil("Start the failback")
-	person.inspects("failback-plan")
 	person.clicks("Start the failback")
-	person.clicks("Fail back")
 	for _, topic := range []string{"orders", "payments", "loyalty"} {
 		h.WaitStatus("prod", topic, "ACTIVE", 2*time.Minute)
 	}
@@ -189,9 +114,13 @@ func TestConsole_LeadsThroughADisaster(t *testing.T) {
 func TestConsole_ShowsStatesThatPassQuickly(t *testing.T) {
 	t.Parallel()
 	src, h := StartHawser(t), StartHawser(t)
-	CreateTopic(t, byHand(t, src.Kafka), "orders", 1, 1, nil)
 	h.CreateLink("prod", src.Kafka, nil)
-	h.CreateMirror("prod", "orders")
+	for _, topic := range []string{"a", "b"} {
+		CreateTopic(t, byHand(t, src.Kafka), topic, 1, 1, nil)
+		h.CreateMirror("prod", topic)
+		h.Command("prod", "failover", topic)
+		h.WaitStatus("prod", topic, "STOPPED", time.Minute)
+	}
 	target, err := url.Parse(h.HTTP)
 	fatal(t, err)
 	var status atomic.Pointer[api.LinkStatus]
@@ -214,12 +143,12 @@ func TestConsole_ShowsStatesThatPassQuickly(t *testing.T) {
 			json.NewDecoder(r.Body).Decode(&rq)
 			plan := api.SwitchPlan{Mode: api.Planned, Summary: "All 26 topics move.", Lines: []api.PlanLine{{Verb: "Create", Text: "1 topic: loyalty"}},
 				Warnings: []string{"Stop the group billing first."}, Obstacles: []api.Obstacle{}}
-			if verb == "failback" && (len(rq.Recreate) == 0 || rq.NewClusterID == "") {
+			if verb == "failback" && !rq.FalseAlarm && (len(rq.Recreate) == 0 || rq.NewClusterID == "") {
 				plan.Obstacles = []api.Obstacle{{Code: api.NeedsMethod, Message: "_schemas: ID 3 has two schemas.", Names: []string{"_schemas"}},
 					{Code: api.NeedsClusterID, Message: "The source has another cluster ID.", Names: []string{"rebuilt"}}}
 			}
 			if r.URL.Query().Get("validate_only") == "false" {
-				sent <- fmt.Sprintf("%s %s %v %s", verb, rq.Mode, rq.Recreate, rq.NewClusterID)
+				sent <- fmt.Sprintf("%s %s %v %s %v", verb, rq.Mode, rq.Recreate, rq.NewClusterID, rq.FalseAlarm)
 			}
 			json.NewEncoder(w).Encode(plan)
 		})
@@ -239,7 +168,7 @@ func TestConsole_ShowsStatesThatPassQuickly(t *testing.T) {
 	})
 	server := httptest.NewServer(mux)
 	defer server.Close()
-	person := atPage(t, server.URL)
+	person := atPage(t, server.URL+"/#link/prod")
 	sends := func(want string) {
 		t.Helper()
 		eventually.Within(t, time.Minute, "the page sends a command", func() (bool, int) { return len(sent) > 0, len(sent) })
@@ -248,64 +177,72 @@ func TestConsole_ShowsStatesThatPassQuickly(t *testing.T) {
 		}
 	}
 	person.sees("The status cannot be read: The coordinator is moving.")
+	person.clicks("Settings")
 	person.sees("Delete the existing topic")
 	person.seesGreen(false)
+	person.clicks("Settings")
 
-	status.Store(&api.LinkStatus{LinkName: "prod", State: api.Split, Live: api.LiveBoth, Summary: "2 of 26 topics accept writes here.", TopicsHere: 2, TopicsOnSource: 24,
-		Causes: []api.Cause{{Severity: "ERROR", Message: "These have no standby: a, b."}}, NextAction: api.ActionFailback, NextCommand: "hawser link failback prod"})
-	person.sees("These have no standby: a, b.")
+	const markup = `<img src=x onerror="window.ran=1">`
+	live := api.ViewSide{TakesWrites: true, Role: "Takes writes"}
+	clusters := api.LinkClusters{Here: api.LinkCluster{Name: "west"}, Source: api.LinkCluster{Name: markup}}
+	status.Store(&api.LinkStatus{Live: api.LiveBoth, Clusters: clusters, View: &api.LinkView{Mood: api.MoodBad, Title: markup, Summary: markup, Here: live, Source: live,
+		Lines:  []api.ViewLine{{Severity: "ERROR", Text: "These have no standby: " + markup}},
+		Next:   &api.Action{Name: api.ActionFailback, Title: "Fail back to east"},
+		Offers: []api.Action{{Name: api.ActionFailover, Title: "Fail over to west"}, {Name: api.ActionUndoFailover, Title: "Undo the failover"}}}})
+	person.sees("These have no standby: " + markup)
+	if evaluate[bool](person, `Boolean(window.ran || document.querySelector("#page img"))`) {
+		t.Error("a name has become markup")
+	}
 	person.seesGreen(false)
-	person.inspects("split")
-	person.clicks("Fail over: link prod")
-	person.clicks("Start the failover")
-	person.clicks("Cancel") // of the dialog
-	person.clicks("Start the failover")
-	person.tabsTo("Fail over link prod?: Fail over")
-	person.presses("Enter")
-	sends("failover PLANNED [] ")
-	person.clicks("Fail over: link prod") // again, as after the loss of the source
+	person.clicks("Fail over to west")
 	person.sees("Start the failover")
+	person.clicks("Close")
+	person.clicks("Fail over to west")
+	person.follows("Start the failover")
+	sends("failover PLANNED []  false") // the mode that was shown
+	person.clicks("Undo the failover")
+	person.follows("Undo it")
+	sends("failback  []  true")
 
-	person.clicks("Links")
-	person.clicks("Fail back: link prod")
+	person.follows("Fail back to east")
 	person.sees("ID 3 has two schemas")
 	person.chooses("Topic _schemas", "recreate")
 	person.clicks("The source was built again*")
-	person.inspects("decisions")
 	person.checksUntil("Start the failback")
-	person.clicks("Start the failback")
 	person.sees("These topics are deleted on the source: _schemas.")
-	person.clicks("Fail back")
-	sends("failback  [_schemas] rebuilt")
+	person.clicks("Start the failback")
+	sends("failback  [_schemas] rebuilt false")
 
-	status.Store(&api.LinkStatus{LinkName: "prod", State: api.Returning, Live: api.LiveHere, Summary: "The source has caught up with 20 of 26 topics.", TopicsHere: 26,
-		Causes: []api.Cause{}, Switching: true, Progress: &api.SwitchProgress{Step: "COPYING", Topics: 26, TopicsDone: 20, Lag: new(int64(81000)), LeftMs: new(int64(200000))}})
+	clusters.Source.Name = "east"
+	status.Store(&api.LinkStatus{Live: api.LiveHere, Clusters: clusters, TopicsHere: 26, Switching: true,
+		Progress: &api.SwitchProgress{Step: "COPYING", Topics: 26, TopicsDone: 20, Lag: new(int64(81000)), LeftMs: new(int64(200000))},
+		View: &api.LinkView{Mood: api.MoodBusy, Title: "Failing back", Summary: "This cluster (west) is live. The source (east) has caught up with 20 of 26 topics.",
+			Here: live, Source: api.ViewSide{Role: "Read-only copy"}, Direction: api.LiveSource, Lines: []api.ViewLine{},
+			Offers: []api.Action{{Name: api.ActionCancel, Title: "Cancel the switch"}}}})
 	person.sees("Copying: 20 of 26 topics, 81,000 offsets to copy, about 3 min left")
 	person.seesGreen(false)
 	person.inspects("returning")
-	person.clicks("Cancel: link prod")
 	person.clicks("Cancel the switch")
-	sends("cancel  [] ")
+	person.follows("Cancel it")
+	sends("cancel  []  false")
 
-	person.clicks("Links")
+	person.clicks("Settings")
 	person.sees("AutoCreateMirror")
 	person.seesNot("Delete the existing topic") // it is live
+	person.clicks("Settings")
 
-	person.clicks("Fail over")
-	person.clicks("Fail backWrite the records*")
-	person.sees("Credentials for the source")
-	person.clicks("Check what would happen")
+	person.clicks("Select all that match")
+	person.clicks("Fail back")
 	person.sees("Only 1 of 2 topics can fail back.")
 	person.seesNot("Fail back 1 topic")
-	person.inspects("partial")
 	person.clicks("Split the link between both clusters")
 	person.sees("Fail back 1 topic")
-	person.clicks("Credentials for the source*")
+	person.clicks("Credentials that may change the source*")
 	person.chooses("Authentication", "PLAIN")
 	person.fills("User", "admin")
 	person.fills("Password", "writes")
-	person.clicks("Check what would happen")
-	person.sees("Fail back 2 topics")
+	person.clicks("Check again")
+	person.highlights("Fail back 2 topics")
 }
 
 func TestConsole_KeepsItsLoginInAReload(t *testing.T) {

@@ -3,26 +3,12 @@
 package e2e
 
 import (
-	"os/exec"
 	"testing"
 	"time"
 
-	"github.com/hawserio/hawser/internal/browser"
 	"github.com/hawserio/hawser/internal/eventually"
 	"github.com/twmb/franz-go/pkg/kadm"
 )
-
-// atPage opens a page of a console for a person who only clicks and types.
-func atPage(t *testing.T, url string) *person {
-	t.Helper()
-	if _, err := exec.LookPath("chromium"); err != nil {
-		t.Skip("this machine has no chromium")
-	}
-	page, err := browser.Open(testContext(t), url, 1240, 900)
-	fatal(t, err)
-	t.Cleanup(page.Close)
-	return &person{t, page}
-}
 
 // TestConsole_DailyWork creates a topic, reads its records, changes a config, resets a consumer group and manages a user.
 func TestConsole_DailyWork(t *testing.T) {

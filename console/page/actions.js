@@ -1,0 +1,138 @@
+// What the buttons of a link do. The broker says which to show.
+import { ask, call, lacks, look, send } from "./api.js";
+import { some } from "./commands.js";
+import { adminFields } from "./connection_form.js";
+import { make } from "./dom.js";
+import { failBackTopics } from "./failback.js";
+import { count, lagWords, live, several, totalLag } from "./figures.js";
+import { checkbox, more, notices, press, table, whyOff } from "./form.js";
+import { repair } from "./repair.js";
+import { state } from "./state.js";
+import { principalOption } from "./switch_options.js";
+import { drawLines, isSwitch, protect, switchLink } from "./switch_plan.js";
+import { createMirrors, topicChoice } from "./topic_choice.js";
+import { commandTopics } from "./topic_commands.js";
+
+/** @typedef {import("./types.js").LinkPage} LinkPage @typedef {import("./types.js").Action} Action */
+
+const findingsMax = 100;
+
+/** @param {LinkPage} page @param {{name: string, value: string | null}[]} configs @param {boolean} [dry] */
+const alter = (page, configs, dry) => send("PUT", page.at + "/configs:alter", { validate_only: dry, data: configs.map((c) => c.value === null ? { name: c.name, operation: "DELETE" } : c) });
+
+/** @param {LinkPage} page @param {string} name @returns {Promise<string>} */
+const configOf = async (page, name) => (await ask(page.at + "/configs/" + name)).value || "";
+
+/** @param {LinkPage} page @param {Action} a */
+const configure = (page, a) => page.panel.open({ title: a.title, fixed: true, check: async () => {
+  await alter(page, a.configs, true);
+  return { nodes: [drawLines("ul", a.configs.map((c) => c.value === null ? { verb: "Remove", text: c.name } : { verb: "Set", text: c.name + "=" + c.value }))],
+    go: [{ title: "Apply", run: () => alter(page, a.configs).then(() => "The configs of the link are changed.") }] };
+} });
+
+/** @param {LinkPage} page @param {Action} a */
+const acknowledge = (page, a) => page.panel.open({ title: "Accept a finding", fixed: true, check: async () => ({
+  nodes: [make("p", "", "The link no longer counts this as a problem: " + a.names.join(", ") + ". To undo that, edit its config check.acknowledged.")],
+  go: [{ title: "Accept it", run: async () => {
+    const all = new Set([...(await configOf(page, "check.acknowledged")).split(",").filter(Boolean), ...a.names]);
+    await alter(page, [{ name: "check.acknowledged", value: [...all].join(",") }]);
+    return "The finding is accepted.";
+  } }] }) });
+
+/** @param {LinkPage} page */
+const check = (page) => page.panel.open({ title: "Check of link " + page.name, check: async () => {
+  const report = await call(page.at + "/readiness?refresh=true", {}, {}, 60000), open = report.findings.filter((/** @type {any} */ f) => !f.acknowledged), denied = lacks("ALTER");
+  const row = (/** @type {any} */ f) => {
+    const accept = { name: "ACKNOWLEDGE", title: "Accept", names: [f.code + (f.subject ? ":" + f.subject : "")], denied }, fix = f.action && f.action.name !== "CHECK" && { ...f.action, denied };
+    return [make("span", "badge " + (f.severity === "ERROR" ? "bad" : "wait"), f.severity.toLowerCase()),
+      make("span", "", f.subject ? make("b", "", f.subject + ": ") : null, f.message, fix ? null : make("span", "line quiet", f.fix)),
+      make("div", "buttons", ...[fix, accept].filter(Boolean).map((one) => actionButton(page, one, "small")))];
+  };
+  return { nodes: [make("p", "", "The link is " + (report.ready ? "" : "not ") + "ready for " + (report.ready_for || "a failover") + "." + (open.length > findingsMax ? " These are the first " + findingsMax + " of " + count(open.length) + " findings." : "")),
+    open.length ? table("Findings", ["Severity", "Finding", "Action"], open.slice(0, findingsMax).map(row)) : null, open.length ? whyOff(denied) : null] };
+} });
+
+/** @param {LinkPage} page @param {Action} a */
+const follow = (page, a) => page.panel.open({ title: a.title, check: async () => {
+  const plan = await send("POST", page.at + "/source:follow?validate_only=true", { topics: a.names }, 120000);
+  if (plan.lines.length === 0) return { nodes: [make("p", "", "The link keeps nothing that the source has lost.")] };
+  return { nodes: [make("p", "", "This cluster gives up what only it still has. This cannot be undone."), drawLines("ul", plan.lines)],
+    go: [{ title: "Give them up", classes: "main grave", run: () => send("POST", page.at + "/source:follow", { topics: a.names, plan_id: plan.id }, 120000).then(() => "The link follows its source again.") }] };
+} });
+
+/** @param {LinkPage} page @param {Action} a */
+async function fence(page, a) {
+  const lifts = a.name === "UNFENCE", admin = await adminFields(page.at, "This needs a user that may change ACLs on the source. Without one, the link's stored credentials are used.");
+  const principal = principalOption();
+  await page.panel.open({ title: a.title, form: [admin.node, more([principal.node])], check: async () => {
+    const request = { topic_names: a.names, configs: admin.read(), principal: principal.read() }, path = page.at + "/fences:" + (lifts ? "delete" : "create");
+    /** @type {{source_topic_name: string, locked_out: string[], warnings?: string[]}[]} */
+    const fences = (await send("POST", path + "?validate_only=true", request, 120000)).data;
+    if (fences.length === 0) return { nodes: [make("p", "", lifts ? "The link has no fence." : "No topic can be fenced now.")] };
+    return { nodes: [make("p", "", lifts ? "This removes hawser's ACLs from the source. Producers can then write to these topics there again:" : "This adds ACLs on the source that deny writes to these topics:"),
+      make("p", "", some(fences.map((f) => f.source_topic_name)).join(", ")), ...notices("wait", [...new Set(fences.flatMap((f) => f.warnings || []))])],
+    go: [{ title: "Change the ACLs of the source", run: () => send("POST", path, request, 120000).then(() => lifts ? "The fence is being lifted." : "The source is being fenced.") }] };
+  } });
+}
+
+/** @param {LinkPage} page */
+const addTopics = (page) => page.panel.open({ title: "Add topics", fixed: true, check: async () => {
+  const [list, automatic] = await Promise.all([call(page.at + "/source-topics", {}, {}, 30000), configOf(page, "auto.create.mirror.topics.enable")]);
+  const choice = topicChoice(list.data, "", "hand", new Set(page.mirrors.filter(live).map((m) => m.source_topic_name)));
+  const run = async (/** @type {(text: string) => void} */ say) => {
+    const { configs, topics } = choice.read();
+    if (Object.keys(configs).length > 0) {
+      await alter(page, Object.entries(configs).map(([name, value]) => ({ name, value })));
+      return "The link now creates these mirror topics, and finds new ones by itself.";
+    }
+    if (topics.length === 0) throw new Error("Select at least one source topic.");
+    const failed = await createMirrors(page.at, topics, say), says = "Created " + count(topics.length - failed.length) + " of " + several(topics.length, "mirror topic") + ".";
+    return failed.length ? { nodes: [make("p", "", says), ...notices("bad", some(failed))] } : says;
+  };
+  return { nodes: [choice.node, automatic === "true" ? make("p", "quiet", "The link has filters for new topics. All topics and Topics by prefix replace them.") : null], go: [{ title: "Mirror these topics", run }] };
+} });
+
+/** @param {LinkPage} page */
+function deleteLink(page) {
+  const force = checkbox("Delete it although it has fences, which then stay on the source (--force)");
+  return page.panel.open({ title: "Delete link " + page.name, form: [more([make("div", "field", force.node)])], check: () => planDeletion(page, force.box.checked) });
+}
+
+/** @param {LinkPage} page @param {boolean} force */
+async function planDeletion(page, force) {
+  const active = /** @type {import("./types.js").Mirror[]} */ ((await ask(page.at + "/mirrors")).data).filter(live);
+  const request = page.at + "?force=" + (force || active.length > 0); // so that a mirror topic that is created meanwhile is not failed over unasked
+  await send("DELETE", request + "&validate_only=true", undefined);
+  const run = async () => {
+    await send("DELETE", request, undefined, 120000);
+    state.seen = await look().catch(() => state.seen);
+    location.hash = "";
+    return "";
+  };
+  return { nodes: [make("p", "", "The link and its credentials are deleted. All topics stay, with their records."), ...notices("bad", active.length === 0 ? [] :
+    [count(active.length) + (active.length === 1 ? " mirror topic is" : " mirror topics are") + " failed over first. Records that are not mirrored yet are never copied:",
+      ...some(active.map((m) => m.mirror_topic_name + ": lag " + lagWords(totalLag(m))))])], go: [{ title: active.length ? "Fail over and delete" : "Delete", classes: "main grave", run }] };
+}
+
+/** @type {Record<string, (page: LinkPage, a: Action) => any>} */
+const runs = {
+  PROTECT: protect, REPAIR: repair, CHOOSE: repair, FOLLOW: follow, FENCE: fence, UNFENCE: fence, CONFIGURE: configure, ACKNOWLEDGE: acknowledge, CHECK: check,
+  ADD_TOPICS: addTopics, DELETE_LINK: deleteLink, MIRROR_AGAIN: (page, a) => failBackTopics(page, a.names || [], true),
+  PROMOTE: (page, a) => commandTopics(page, "promote", a.names), RESUME: (page, a) => commandTopics(page, "resume", a.names || []),
+  SHOW_TOPICS: (page) => page.reveal("topics"), SHOW_SETTINGS: (page) => page.reveal("settings"),
+};
+
+/** guarded shows the error of an action that fails before it has a plan. @param {LinkPage} page @param {() => any} act */
+export const guarded = (page, act) => async () => {
+  try {
+    await act();
+  } catch (e) {
+    page.panel.tell(e.message, "bad");
+  }
+};
+
+/** @param {LinkPage} page @param {Action} a @param {string} classes @param {string} [place] tells two buttons of one action apart */
+export function actionButton(page, a, classes, place) {
+  const run = isSwitch(a.name) ? switchLink : runs[a.name];
+  return run ? press(a.title, (place || "") + a.name, guarded(page, () => run(page, a)), classes, a.denied) : null; // a newer broker may know more actions
+}

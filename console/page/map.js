@@ -1,0 +1,90 @@
+// Draws clusters as boxes, and links as arrows.
+import { make } from "./dom.js";
+import { rate, seconds, several } from "./figures.js";
+import { pageLink } from "./list.js";
+import { state } from "./state.js";
+import { moods, viewOf } from "./status.js";
+
+/** @typedef {import("./types.js").Link} Link @typedef {import("./types.js").LinkStatus} LinkStatus @typedef {import("./types.js").Side} Side */
+/** @typedef {{id: string, name: string, address: string}} Cluster address is empty if it is the name */
+/** @typedef {{link: Link, status?: LinkStatus, view: import("./types.js").View, here: Cluster, other: Cluster}} Joined a link with both its clusters */
+
+/** @param {import("./types.js").LinkCluster | undefined} c @param {string} id @returns {Cluster} */
+function cluster(c, id) {
+  const address = (c?.address || "").split(",")[0];
+  return { id: id || address, name: c?.name || address || id || "Unknown cluster", address: c?.name ? address : "" };
+}
+
+/** @param {Link} link @param {LinkStatus | undefined} status @returns {Joined} */
+export const joined = (link, status) => ({ link, status, view: viewOf(link, status), here: cluster(status?.clusters?.here, state.seen.cluster),
+  other: cluster(status?.clusters?.source, link.source_cluster_id || link.destination_cluster_id || link.remote_cluster_id) });
+
+/** @param {Cluster} c @param {string} kind @param {[Side, string][]} sides its role in each link, with the name of that link */
+function box(c, kind, sides) {
+  /** @type {Map<string, {side: Side, links: string[]}>} */
+  const roles = new Map();
+  for (const [side, link] of sides) {
+    const key = side.role + side.detail;
+    roles.set(key, { side, links: [...roles.get(key)?.links || [], link] });
+  }
+  const role = (/** @type {{side: Side, links: string[]}} */ { side, links }) => make("p", "role-line",
+    make("span", "role" + (side.takes_writes ? " live" : side.down ? " down" : ""), side.role), " ",
+    make("span", "quiet", [side.detail, roles.size > 1 && (links.length > 1 ? "links " : "link ") + links.join(", ")].filter(Boolean).join(" · ")));
+  const classes = sides.some(([side]) => side.takes_writes) ? " live" : sides.every(([side]) => side.down) ? " down" : "";
+  return make("div", "cluster" + classes, make("p", "kind", kind), make("p", "name", c.name), c.address ? make("p", "quiet", c.address) : null, ...[...roles.values()].map(role));
+}
+
+/** figures says what flows. @param {Joined} j @returns {{rate: string, lag: string}} */
+export function figures({ status: s, view }) {
+  if (!view.direction) return { rate: s?.view ? "Nothing is copied" : "", lag: "" };
+  if (view.direction === "SOURCE") {
+    const left = s?.progress?.lag ?? null;
+    return { rate: view.interrupted ? "Interrupted" : s?.progress ? "Copying back" : "Copying", lag: left === null ? "" : several(left, "offset") + " to copy back" };
+  }
+  if (s.topics_on_source === 0) return { rate: view.interrupted ? "Interrupted" : "No topics yet", lag: "" };
+  const bytes = s.flow?.bytes_per_second ?? null, lag = s.flow?.lag ?? null;
+  return { rate: view.interrupted ? "Interrupted" : bytes === null ? "No traffic seen" : rate(bytes),
+    lag: "lag " + (lag === null ? "unknown" : several(lag, "record")) + (s.not_a_standby ? "" : " · RPO " + seconds(s.rpo_ms ?? null)) };
+}
+
+/** @param {import("./types.js").View} view */
+export const verdict = (view) => make("span", "badge " + (moods[view.mood] || ""), view.title);
+
+/** @param {Joined} j @param {boolean} named it leads to the page of its link */
+function arrow(j, named) {
+  const { view, link } = j, now = figures(j), [from, to] = view.direction === "SOURCE" ? [j.here, j.other] : [j.other, j.here];
+  const line = make("div", "shaft" + (view.direction ? " to-" + view.direction.toLowerCase() : " idle") + (view.interrupted ? " cut" : ""));
+  line.setAttribute("role", "img");
+  line.setAttribute("aria-label", view.direction ? "From " + from.name + " to " + to.name : "No direction");
+  if (!named) return make("div", "arrow", make("div", "above", make("b", "", now.rate)), line, make("div", "below", now.lag));
+  const open = pageLink("link", link.link_name), next = view.next && pageLink("link", link.link_name, "Next: " + view.next.title);
+  open.dataset.id = "link " + link.link_name;
+  return make("div", "arrow", make("div", "above", open, " ", verdict(view)), line,
+    make("div", "below", make("b", "", now.rate), now.lag ? " · " + now.lag : "", next ? make("p", "next", next) : null));
+}
+
+/** @param {Joined} j */
+const otherKind = (j) => j.link.source_cluster_id ? "Source cluster" : "Other cluster";
+
+/** pair draws one link. @param {Joined} j @param {boolean} named */
+export const pair = (j, named) => make("div", "map pair", box(j.other, otherKind(j), [[j.view.source, j.link.link_name]]), arrow(j, named),
+  box(j.here, "This cluster", [[j.view.here, j.link.link_name]]));
+
+/** map draws each cluster once. A phone has no room for that, and gets one link below the other. @param {Joined[]} all */
+export function map(all) {
+  if (all.length <= 1 || matchMedia("(max-width: 44rem)").matches) return make("div", "pairs", ...all.map((j) => pair(j, true)));
+  const node = make("div", "map");
+  /** @param {any} part @param {number} column @param {number} first @param {number} rows */
+  const put = (part, column, first, rows) => {
+    part.style.gridArea = first + " / " + column + " / span " + rows;
+    node.append(part);
+  };
+  let row = 1;
+  for (const id of new Set(all.map((j) => j.other.id))) {
+    const links = all.filter((j) => j.other.id === id), named = links.find((j) => j.other.address) || links[0];
+    put(box(named.other, otherKind(named), links.map((j) => [j.view.source, j.link.link_name])), 1, row, links.length);
+    for (const j of links) put(arrow(j, true), 2, row++, 1);
+  }
+  put(box((all.find((j) => j.status?.clusters) || all[0]).here, "This cluster", all.map((j) => [j.view.here, j.link.link_name])), 3, 1, all.length);
+  return node;
+}

@@ -1,0 +1,92 @@
+// The plans of the actions for a whole link: protect, fail over, prepare, fail back, undo and cancel.
+import { send } from "./api.js";
+import { adminFields } from "./connection_form.js";
+import { make } from "./dom.js";
+import { more, notices } from "./form.js";
+import { decisions, failoverOptions, protectOptions, returnOptions } from "./switch_options.js";
+
+/** @typedef {import("./types.js").SwitchPlan} SwitchPlan @typedef {import("./types.js").PlanLine} PlanLine @typedef {import("./types.js").LinkPage} LinkPage */
+
+/** @type {Record<string, {path: string, go: string, grave?: boolean, asks?: object}>} */
+const switches = {
+  FAILOVER: { path: "failover", go: "Start the failover", grave: true },
+  EMERGENCY_FAILOVER: { path: "failover", go: "Start the failover", grave: true, asks: { mode: "EMERGENCY" } },
+  PREPARE: { path: "failback", go: "Start copying", asks: { prepare: true } },
+  FAILBACK: { path: "failback", go: "Start the failback", grave: true },
+  UNDO_FAILOVER: { path: "failback", go: "Undo it", grave: true, asks: { false_alarm: true } },
+  CANCEL: { path: "cancel", go: "Cancel it" },
+};
+
+/** @param {string} name */
+export const isSwitch = (name) => Object.hasOwn(switches, name);
+
+/** @param {PlanLine} line */
+const sentence = (line) => {
+  const text = (line.view_text || line.text).replace(/\.?$/, ".");
+  return line.verb && !line.view_text ? [make("b", "", line.verb), " " + text] : [text];
+};
+
+/** @param {string} tag @param {PlanLine[]} lines */
+export const drawLines = (tag, lines) => make(tag, "steps-of-plan", ...lines.map((line) => make("li", "", ...sentence(line))));
+
+/** @param {SwitchPlan} plan */
+function drawParts(plan) {
+  const p = plan.parts, each = [...(plan.topics || []).filter((t) => t.changes).map((t) => ({ verb: t.topic_name, text: t.changes.join(" ") })), ...plan.acls || []];
+  const part = (/** @type {string} */ title, /** @type {string} */ tag, /** @type {PlanLine[]} */ lines, /** @type {string} */ classes) =>
+    make("div", "part-of-plan " + (lines.length ? classes : ""), make("h3", "", title), lines.length ? drawLines(tag, lines) : make("p", "", "Nothing."));
+  return [make("p", "", [p.title, p.summary].filter(Boolean).join(" ")),
+    make("div", "parts-of-plan", part("What you can lose", "ul", p.losses, "loses"), part("What you must do, in order", "ol", p.duties, "")),
+    make("details", "own", make("summary", "", make("b", "", "What hawser does: "), p.steps_summary + ". " + (p.changes_source ? "It changes the source." : "It does not change the source.")),
+      drawLines("ul", p.steps), each.length ? make("h3", "", "Each change on the source") : null, each.length ? drawLines("ul", each) : null), ...notices("wait", p.warnings)];
+}
+
+/** @param {SwitchPlan} plan */
+function drawPlan(plan) {
+  const blocked = plan.obstacles.length === 0 ? [] : [make("h3", "blocked", "Blocked. Nothing was changed"),
+    ...notices("bad", plan.obstacles.map((o) => o.message + (o.passing ? " This usually ends by itself." : "")))];
+  const rest = plan.parts ? drawParts(plan) : [make("p", "", plan.summary), drawLines("ul", plan.lines), ...notices("wait", plan.warnings)];
+  return blocked.length ? [...blocked, plan.parts ? make("details", "", make("summary", "", "The rest of the plan"), ...rest) : make("div", "", ...rest)] : rest;
+}
+
+/** @param {LinkPage} page @param {boolean} stores */
+const credentials = (page, stores) => adminFields(page.at, page.status?.has_admin ? "The link has stored credentials. Enter others only to replace them." :
+  "A fence and a failback need a user that may change ACLs and write on the source." + (stores ? " The link stores these credentials." : " Without one, the link's user is tried."));
+
+/** @param {LinkPage} page @param {import("./types.js").Action} action */
+export async function switchLink(page, action) {
+  const of = switches[action.name], returns = action.name === "PREPARE" || action.name === "FAILBACK", decided = decisions();
+  const options = of.path === "failover" ? failoverOptions() : returns ? returnOptions() : null, admin = of.path === "cancel" ? null : await credentials(page, false);
+  /** @param {object} request @param {boolean} dry @returns {Promise<SwitchPlan>} */
+  const post = (request, dry) => send("POST", page.at + "/switchover:" + of.path + "?validate_only=" + dry, of.path === "cancel" ? undefined : request, 180000);
+  /** @param {SwitchPlan} plan */
+  const shown = (plan) => {
+    decided.add(plan.obstacles);
+    if (admin && plan.obstacles.some((o) => o.code === "NEEDS_CREDENTIALS")) admin.node.open = true;
+    return drawPlan(plan);
+  };
+  await page.panel.open({ title: action.title, form: [decided.node, admin?.node, options && more(options.nodes)], check: async () => {
+    /** @type {any} */
+    const request = { ...options?.read(), ...returns ? decided.read() : {}, ...of.asks, admin_configs: admin?.read() }, plan = await post(request, true), nodes = shown(plan);
+    if (plan.obstacles.length > 0 || plan.done) return { nodes, blocked: !plan.done, waits: !plan.done && plan.obstacles.every((o) => o.passing) };
+    const deleted = [...request.recreate || [], ...request.delete || []];
+    if (deleted.length > 0) nodes.push(...notices("bad", ["These topics are deleted on the source: " + deleted.join(", ") + "."]));
+    const run = async () => {
+      // With the mode and the risks that were shown, a planned failover is refused if the source has gone meanwhile.
+      const result = await post({ ...request, ...of.path === "failover" ? { mode: plan.mode } : {}, confirmed: plan.risks }, false);
+      return result.obstacles.length > 0 ? { nodes: shown(result), blocked: true } : "";
+    };
+    return { nodes, go: [{ title: of.go, classes: of.grave || deleted.length > 0 ? "main grave" : "main", run }] };
+  } });
+}
+
+/** @param {LinkPage} page @param {import("./types.js").Action} action */
+export async function protect(page, action) {
+  const options = protectOptions(), admin = await credentials(page, true);
+  await page.panel.open({ title: action.title, form: [admin.node, more(options.nodes)], check: async () => {
+    const request = { ...options.read(), admin_configs: admin.read() }, plan = await send("POST", page.at + "/protection?validate_only=true", request, 180000);
+    const lines = (/** @type {string} */ verb, /** @type {string[]} */ texts) => texts.map((text) => ({ verb, text }));
+    const run = () => send("POST", page.at + "/protection", request, 180000).then(() => request.only_admin ? "The credentials are stored." : "The link has the configs of a standby.");
+    return { nodes: [make("p", "", request.only_admin ? "The configs of the link stay as they are." : "With these configs, this cluster is the standby of the whole source."),
+      drawLines("ul", [...lines("", plan.set), ...lines("Not set:", plan.not_set)]), ...notices("wait", plan.warnings)], go: [{ title: "Apply", run }] };
+  } });
+}

@@ -1,0 +1,101 @@
+// The choice of the source topics that a link mirrors: all, some by their prefixes, or some by hand.
+import { send } from "./api.js";
+import { make } from "./dom.js";
+import { count, several } from "./figures.js";
+import { button, checkbox, each, field, input, Mistake, radios, table } from "./form.js";
+
+const shownMax = 200; // rows: a cluster may have 10,000 topics
+
+/** @typedef {{source_topic_name: string, mirror_topic_name: string, partitions_count: number, is_internal: boolean, obstacle?: string}} SourceTopic */
+/** @typedef {{configs: Record<string, string>, topics: SourceTopic[], words: string}} Chosen configs of the link, and mirror topics to create */
+
+/** @param {string} list */
+const prefixes = (list) => list.split(",").map((one) => one.trim()).filter(Boolean);
+
+/** @param {string} include @param {string} exclude prefixes, separated by commas. "*" is all topics */
+function automatic(include, exclude) {
+  const filters = (/** @type {string} */ list, /** @type {string} */ filterType) => prefixes(list).map((name) => ({ name, patternType: name === "*" ? "LITERAL" : "PREFIXED", filterType }));
+  return { "auto.create.mirror.topics.enable": "true",
+    "auto.create.mirror.topics.filters": JSON.stringify({ topicFilters: [...filters(include, "INCLUDE"), ...filters(exclude, "EXCLUDE")] }) };
+}
+
+/** @param {string[]} names */
+const listed = (names) => names.slice(0, 20).join(", ") + (names.length > 20 ? " …" : "");
+
+/** @param {SourceTopic[]} topics */
+function byPrefix(topics) {
+  const include = input("text"), exclude = input("text"), preview = make("p", "quiet");
+  const draw = () => {
+    const begins = (/** @type {string} */ name, /** @type {string} */ list) => prefixes(list).some((one) => one === "*" || name.startsWith(one));
+    const names = topics.map((t) => t.source_topic_name).filter((name) => begins(name, include.value) && !begins(name, exclude.value));
+    preview.textContent = names.length === 0 ? "Selects none of the current topics." : "Selects " + count(names.length) + " of " + count(topics.length) + " current topics: " + listed(names);
+  };
+  for (const one of [include, exclude]) one.addEventListener("input", draw);
+  draw();
+  /** @returns {Chosen} */
+  const read = () => {
+    if (prefixes(include.value).length === 0) throw new Mistake(include, "Enter at least one prefix, or * for all topics.");
+    return { configs: automatic(include.value, exclude.value), topics: [], words: preview.textContent + " Also new topics with these prefixes." };
+  };
+  return { read, node: make("div", "", make("div", "fields", field("Topics that start with", include, "Prefixes, separated by commas. * is all topics."), field("Except those that start with", exclude)), preview) };
+}
+
+/** @param {SourceTopic[]} topics @param {Set<string>} mirrored */
+function byHand(topics, mirrored) {
+  const chosen = new Set(), filter = input("search"), list = make("div", "tall"), total = make("span", "quiet");
+  const fitting = () => topics.filter((t) => t.source_topic_name.toLowerCase().includes(filter.value.trim().toLowerCase()));
+  const sum = () => total.textContent = count(chosen.size) + " selected. " + count(topics.filter((t) => !t.obstacle).length) + " of " + count(topics.length) + " topics can be mirrored.";
+  const draw = () => {
+    const fits = fitting(), rows = fits.slice(0, shownMax).map((t) => {
+      const pick = checkbox(t.source_topic_name, chosen.has(t));
+      pick.box.disabled = Boolean(t.obstacle);
+      pick.box.addEventListener("change", () => {
+        if (!chosen.delete(t)) chosen.add(t);
+        sum();
+      });
+      return [pick.node, t.obstacle ? make("span", "quiet", mirrored.has(t.source_topic_name) ? "Already mirrored" : t.obstacle) : t.mirror_topic_name, count(t.partitions_count)];
+    });
+    list.replaceChildren(rows.length ? table("Source topics", ["Source topic", "Name on this cluster", "#Partitions"], rows) : make("p", "quiet", topics.length ? "No topic matches the search." : "The link cannot read any topic of the source cluster."),
+      fits.length > shownMax ? make("p", "quiet", "Showing " + shownMax + " of " + count(fits.length) + " topics. Search to see others.") : "");
+    sum();
+  };
+  filter.placeholder = "Search source topics";
+  filter.setAttribute("aria-label", filter.placeholder);
+  filter.addEventListener("input", draw);
+  draw();
+  const all = button("Select all that match", () => {
+    for (const t of fitting()) if (!t.obstacle) chosen.add(t);
+    draw();
+  });
+  const none = button("Select none", () => {
+    chosen.clear();
+    draw();
+  });
+  /** @returns {Chosen} */
+  const read = () => ({ configs: {}, topics: [...chosen], words: chosen.size === 0 ? "None yet. You can add topics on the page of the link." : several(chosen.size, "topic") + ": " + listed([...chosen].map((t) => t.source_topic_name)) });
+  return { read, node: make("div", "", make("div", "buttons", filter, all, none), list, make("p", "", total)) };
+}
+
+/** @param {SourceTopic[]} all @param {string} purpose @param {string} first the way that is chosen at first @param {Set<string>} mirrored names of source topics */
+export function topicChoice(all, purpose, first, mirrored) {
+  const topics = all.filter((t) => !t.is_internal), standby = purpose === "standby";
+  // The purpose standby has filters of its own, which include the topic of a schema registry.
+  const every = { node: make("div"), read: () => /** @type {Chosen} */ ({ configs: standby ? {} : automatic("*", ""), topics: [], words: "All " + several(topics.length, "topic") + ", and new ones." }) };
+  /** @type {Record<string, typeof every>} */
+  const ways = { all: every, prefix: byPrefix(topics), hand: byHand(topics, mirrored) }, shown = make("div", "", ways[first].node);
+  const way = radios("Which topics", [["all", "All topics", "The source has " + count(topics.length) + ". New ones are mirrored too."], ["prefix", "Topics by prefix", "New ones that match are mirrored too."],
+    ...standby ? [] : /** @type {[string, string, string][]} */ ([["hand", "Choose topics", "Only the topics that you select."]])], first, (value) => shown.replaceChildren(ways[value].node));
+  return { node: make("div", "", way.node, shown), read: () => ways[way.read()].read() };
+}
+
+/** createMirrors returns an error text for each topic that failed. @param {string} at the path of the link @param {SourceTopic[]} topics @param {(text: string) => void} say */
+export async function createMirrors(at, topics, say) {
+  /** @type {string[]} */
+  const failed = [];
+  let done = 0;
+  await each(topics, async (t) => {
+    await send("POST", at + "/mirrors", { source_topic_name: t.source_topic_name, mirror_topic_name: t.mirror_topic_name }).then(() => done++, (e) => failed.push(t.source_topic_name + ": " + e.message));
+    say("Created " + count(done) + " of " + count(topics.length) + " mirror topics …");
+  });
+  return failed;
+}

@@ -1,0 +1,80 @@
+// The plan of a command for some mirror topics, from its dry run.
+import { ask } from "./api.js";
+import { alsoLines, consequences, cutLines, grave, leftLines, names, sendCommand, some, trying } from "./commands.js";
+import { make } from "./dom.js";
+import { addLags, count, lagWords, several, totalLag } from "./figures.js";
+import { checkbox, more, notices, table } from "./form.js";
+import { recoveryOptions } from "./recovery.js";
+
+/** @typedef {import("./types.js").Outcome} Outcome @typedef {import("./types.js").LinkPage} LinkPage */
+
+const rowsMax = 50;
+
+/** @param {Outcome[]} list */
+const truncated = (list) => list.reduce((n, one) => n + (one.messages_truncated || 0), 0);
+
+/** losses says what the command can lose in all topics together. @param {string} verb @param {Outcome[]} list */
+function losses(verb, list) {
+  if (verb === "truncate-and-restore") {
+    return list.some((one) => one.messages_truncated === null) ? "An unknown number of records is removed here." : truncated(list) ? several(truncated(list), "record") + " removed here, and kept in quarantine topics." : "";
+  }
+  if (verb !== "failover") return "";
+  const lag = addLags(list.map((one) => one.mirror_lags.length ? totalLag(one) : { records: 0, unknown: true }));
+  return "Records that are not mirrored stay on the source. Their number is now " + lagWords(lag) + ".";
+}
+
+/** groupsLine says where consumer groups continue once the topics accept writes. @param {LinkPage} page */
+async function groupsLine(page) {
+  /** @type {import("./types.js").Link} */
+  const link = await ask(page.at + "?include_tasks=true"), sync = link.tasks.find((task) => task.task_name === "ConsumerOffsetSync").state;
+  if (sync === "ACTIVE") return "Consumer groups that the link syncs continue at their synced offsets.";
+  if (sync === "NOT_CONFIGURED") return "Consumer groups are not synced by this link. Without committed offsets on this cluster, they start as configured by auto.offset.reset.";
+  return "Consumer groups that the link syncs continue at their last synced offsets, and may read records again. The offset sync is " + sync + ".";
+}
+
+/** @param {LinkPage} page @param {string} verb @param {Outcome[]} can @param {(topic: string) => any} cell */
+async function drawPlan(page, verb, can, cell) {
+  const opens = verb === "promote" || verb === "failover" || verb.startsWith("reverse"), lost = losses(verb, can), address = page.status?.clusters?.here.address;
+  const lines = (/** @type {Outcome} */ one) => [...verb === "truncate-and-restore" ? cutLines(one) : leftLines(one), ...alsoLines(one)].map((line) => make("span", "line", line));
+  const duties = opens ? [verb === "failover" ? "Keep producers away from the source topics. This command sets no fence." : "Stop the producers and consumers of these topics on the source.",
+    "When the topics are STOPPED, start their applications with the address of this cluster" + (address ? " (bootstrap.servers=" + address + ")." : "."),
+    await groupsLine(page).catch((e) => "The state of the offset sync is unknown: " + e.message)] : [];
+  return [make("p", "", consequences[verb]), !grave(verb) ? null : make("div", "parts-of-plan",
+    make("div", "part-of-plan" + (lost ? " loses" : ""), make("h3", "", "What you can lose"), make("p", "", lost || (verb === "promote" ? "Only records that producers write to the source afterwards. They stay there." : "Nothing."))),
+    make("div", "part-of-plan", make("h3", "", "What you must do, in order"), duties.length ? make("ol", "steps-of-plan", ...duties.slice(0, 2).map((text) => make("li", "", text))) : make("p", "", "Move the producers of these topics to the other cluster."),
+      duties.length ? make("p", "quiet", duties[2]) : null)),
+  table("Plan", ["Topic", "What hawser finds and does"], can.slice(0, rowsMax).map((one) => [cell(one.mirror_topic_name), make("span", "", ...lines(one))])),
+  can.length > rowsMax ? make("p", "quiet", "and " + count(can.length - rowsMax) + " more") : null];
+}
+
+/** @param {LinkPage} page @param {string} verb @param {string[]} topics none for all that the command fits. The person then picks among them */
+export function commandTopics(page, verb, topics) {
+  const earlier = verb === "failover" ? recoveryOptions() : null;
+  const whole = verb === "failover" && page.status?.protects ? ["This link is a standby. To move the whole cluster with a fence, close this plan, and fail over the link at the top of the page."] : [];
+  return page.panel.open({ title: names[verb] + " " + (topics.length === 1 ? topics[0] : topics.length ? several(topics.length, "topic") : "topics"), form: [earlier && more([earlier.node])], check: async () => {
+    const recovery = earlier?.read() || undefined, left = new Set();
+    /** @type {Outcome[]} */
+    const would = await sendCommand(verb, page.name, topics.length ? { mirror_topic_names: topics, recovery } : { mirror_topic_name_pattern: ".*" }, trying);
+    const can = would.filter((one) => !one.error_message), refused = notices("bad", some(would.filter((one) => one.error_message).map((one) => one.error_message)));
+    if (can.length === 0) return { nodes: [make("p", "", "No topic can take this command now."), ...refused] };
+    const pick = (/** @type {string} */ topic) => {
+      const one = checkbox(topic, true);
+      one.box.addEventListener("change", () => left.delete(topic) || left.add(topic));
+      return one.node;
+    };
+    const run = async () => {
+      const picked = can.filter((one) => !left.has(one.mirror_topic_name)), unsure = picked.filter((one) => one.needs_confirmation);
+      if (picked.length === 0) throw new Error("Select at least one topic.");
+      /** @type {Outcome[]} */
+      const done = await sendCommand(verb, page.name, { mirror_topic_names: picked.map((one) => one.mirror_topic_name), recovery }, unsure.length ? "?confirm_truncated=" + truncated(unsure) : "")
+        .catch((e) => Promise.reject(e.answered ? e : new Error(e.message + ". The command may have reached some topics. Check again before you repeat it.")));
+      const failed = done.filter((one) => one.error_message), says = "“" + names[verb] + "” was accepted for " + several(done.length - failed.length, "topic") + ".";
+      page.selected.clear();
+      return failed.length ? { nodes: [make("p", "", says), ...notices("bad", some(failed.map((one) => one.error_message)))] } : says;
+    };
+    const live = can.filter((one) => one.needs_confirmation).map((one) => one.mirror_topic_name);
+    return { nodes: [...notices("wait", whole), ...notices("bad", live.length ? ["This cluster is or may be the live one for " + some(live).join(", ") + ". A restore belongs on the other cluster."] : []),
+      ...await drawPlan(page, verb, can, topics.length ? (topic) => topic : pick), ...refused],
+    go: [{ title: "Confirm: " + names[verb].toLowerCase(), classes: verb === "failover" || verb === "truncate-and-restore" ? "main grave" : "main", run }] };
+  } });
+}
