@@ -11,10 +11,10 @@ import (
 
 func TestAPreviewNamesSecretsAndCreatesNothing(t *testing.T) {
 	c := resttest.New(t)
-	const body = `{"configs":[{"name":"bootstrap.servers","value":"b:1"},{"name":"ssl.key.password","value":"p"}]}`
+	const body = `{"configs":[{"name":"bootstrap.servers","value":"b:1"},{"name":"sasl.jaas.config","value":"p"}]}`
 	mustDo(t, c, 400, "POST", base+"/links?link_name=l&preview=true", body)
 	got := must[api.LinkPreview](t, c, 200, "POST", base+"/links?link_name=l&preview=true&validate_only=true", body)
-	if !slices.Equal(got.SecretConfigs, []string{"ssl.key.password"}) {
+	if !slices.Equal(got.SecretConfigs, []string{"sasl.jaas.config"}) {
 		t.Errorf("got %+v", got)
 	}
 	mustDo(t, c, 404, "GET", base+"/links/l", "")
