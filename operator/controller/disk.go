@@ -52,7 +52,8 @@ func (r *hawserReconciler) createClaim(ctx context.Context, h *v1alpha1.Hawser) 
 	return client.IgnoreAlreadyExists(r.Create(ctx, &claim))
 }
 
-// resize enlarges the disk to the size of the spec. A claim that is larger already stays as it is.
+// resize enlarges the disk to the size of the spec. A claim that is larger already stays as it is. So does one that was made by hand, if the
+// spec has no size.
 func (r *hawserReconciler) resize(ctx context.Context, h *v1alpha1.Hawser) error {
 	if h.Spec.Bucket != nil {
 		return nil
@@ -61,18 +62,20 @@ func (r *hawserReconciler) resize(ctx context.Context, h *v1alpha1.Hawser) error
 	if err := r.Uncached.Get(ctx, client.ObjectKey{Namespace: h.Namespace, Name: claimName(h)}, &claim); err != nil {
 		return client.IgnoreNotFound(err)
 	}
-	if want := sizeOr(h.Spec.Storage.Size, defaultSize); claim.Spec.Resources.Requests.Storage().Cmp(want) < 0 {
+	if want := h.Spec.Storage.Size; claim.Spec.Resources.Requests.Storage().Cmp(want) < 0 {
 		before := claim.DeepCopy()
 		claim.Spec.Resources.Requests = corev1.ResourceList{corev1.ResourceStorage: want}
 		err := r.Patch(ctx, &claim, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{}))
-		if apierrors.IsForbidden(err) || apierrors.IsInvalid(err) {
+		switch refused := apierrors.IsForbidden(err) || apierrors.IsInvalid(err); {
+		case refused && before.Status.Capacity.Storage().Cmp(want) >= 0: // a volume that an administrator has provided can exceed its claim
+		case refused:
 			return problemf("NotResized", "Kubernetes does not enlarge the claim %s: %v. Set allowVolumeExpansion in its StorageClass, or set "+
 				"storage.size back to %s", claim.Name, err, before.Spec.Resources.Requests.Storage())
-		}
-		if err != nil {
+		case err != nil:
 			return err
+		default:
+			r.say(h, "Resized", "the claim %s now asks for %s", claim.Name, &want)
 		}
-		r.say(h, "Resized", "the claim %s now asks for %s", claim.Name, &want)
 	}
 	if want, have := h.Spec.Storage.ClassName, claim.Spec.StorageClassName; want != nil && have != nil && *want != *have {
 		return problemf("OtherClass", "the claim %s has the class %q, which cannot be changed. Set storage.className to that, or restore a "+

@@ -124,16 +124,13 @@ func jobIs(job *batchv1.Job, kind batchv1.JobConditionType) bool {
 
 // copying says how a Job that is not complete is doing.
 func (r *hawserReconciler) copying(ctx context.Context, h *v1alpha1.Hawser, job *batchv1.Job) (working string, err error) {
-	var pods corev1.PodList
-	if err := r.Uncached.List(ctx, &pods, client.InNamespace(h.Namespace), client.MatchingLabels(roleLabels(h, migrateRole))); err != nil {
+	last, err := r.lastPod(ctx, h, migrateRole)
+	if err != nil {
 		return "", err
 	}
 	var trouble string
-	if len(pods.Items) > 0 {
-		last := slices.MaxFunc(pods.Items, func(a, b corev1.Pod) int { return a.CreationTimestamp.Compare(b.CreationTimestamp.Time) })
-		if text := troubleOf(&last, "the copy"); last.Status.Phase == corev1.PodFailed || last.Status.Phase == corev1.PodPending {
-			trouble = " Its last pod: " + strings.TrimSuffix(text, ".") + "."
-		}
+	if last.Status.Phase == corev1.PodFailed || last.Status.Phase == corev1.PodPending {
+		trouble = " Its last pod: " + strings.TrimSuffix(troubleOf(last, "the copy"), ".") + "."
 	}
 	if strings.Contains(trouble, "already has the metadata of this cluster") {
 		// The command advises to start the broker on that copy, because it cannot know that the disk was used since.

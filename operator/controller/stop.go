@@ -3,6 +3,7 @@ package controller
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -81,13 +82,24 @@ func (r *hawserReconciler) stop(ctx context.Context, h *v1alpha1.Hawser, g given
 		return "", err
 	}
 	if now := tools.Status; now.ObservedGeneration < tools.Generation || now.UpdatedReplicas == 0 || now.ReadyReplicas == 0 {
-		return fmt.Sprintf("the brokers are stopped, and the pod of Deployment %s is not ready yet", tools.Name), nil
+		last, err := r.lastPod(ctx, h, toolsRole)
+		return fmt.Sprintf("the brokers are stopped, and the pod of Deployment %s is not ready: %s", tools.Name, troubleOf(last, "it")), err
 	}
 	if err := r.resize(ctx, h); err != nil {
 		return "", err
 	}
 	return "", problemf(stoppedReason, "the brokers are stopped. Run commands with 'kubectl exec deploy/%s -- hawser'. To start the brokers, "+
 		"remove stopped", tools.Name)
+}
+
+// lastPod returns the newest pod of a role, which is empty if there is none.
+func (r *hawserReconciler) lastPod(ctx context.Context, h *v1alpha1.Hawser, role string) (*corev1.Pod, error) {
+	var pods corev1.PodList
+	err := r.Uncached.List(ctx, &pods, client.InNamespace(h.Namespace), client.MatchingLabels(roleLabels(h, role)))
+	if err != nil || len(pods.Items) == 0 {
+		return &corev1.Pod{}, err
+	}
+	return new(slices.MaxFunc(pods.Items, func(a, b corev1.Pod) int { return a.CreationTimestamp.Compare(b.CreationTimestamp.Time) })), nil
 }
 
 // Reasons of states that the user has asked for.

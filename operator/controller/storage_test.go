@@ -49,6 +49,31 @@ spec: {image: 'hawser:1', storage: {size: 10Gi, className: growing}}
 	k.kubectl(t, "", "delete", "hawser", "dr")
 }
 
+// TestAClaimMadeByHandStays has a Hawser without a size, which is no wish for the default size.
+func TestAClaimMadeByHandStays(t *testing.T) {
+	t.Parallel()
+	k := inNamespace(t, "by-hand")
+	k.kubectl(t, `apiVersion: storage.k8s.io/v1
+kind: StorageClass
+metadata: {name: by-hand}
+provisioner: example.com/none
+allowVolumeExpansion: true
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata: {name: data-dr-0}
+spec: {accessModes: [ReadWriteOnce], storageClassName: by-hand, resources: {requests: {storage: 1Gi}}}
+---
+`+hawserYAML("dr", "hawser:1"), "create", "-f", "-")
+	const claim, size = "persistentvolumeclaims/data-dr-0", "{.spec.resources.requests.storage}."
+	k.kubectl(t, "", "patch", claim, "--subresource=status", "--type=merge", "-p", `{"status":{"phase":"Bound"}}`)
+	k.until(t, "hawser/dr", says, "Progressing", k.reconciler(t, "dr"))
+	if got := k.get(t, claim, size); got != "1Gi." {
+		t.Errorf("the claim asks for %s", got)
+	}
+	k.kubectl(t, "", "delete", "hawser", "dr")
+}
+
 // TestNoBrokerStartsOnAnIncompleteCopy plays the controller of Jobs. The suite in test/kubelet runs the real copy.
 func TestNoBrokerStartsOnAnIncompleteCopy(t *testing.T) {
 	t.Parallel()
@@ -150,6 +175,16 @@ spec: {hawser: protector, protect: true, adminSecret: admin, config: {bootstrap.
 	has(true)
 	k.patch(t, "clusterlink/prod", `{"adminSecret":null}`)
 	has(false)
+
+	// The purpose of the resource wins over that of protect, and ends no protection.
+	for _, c := range [][2]string{{`"Migration"`, "migration"}, {"null", "standby"}} {
+		k.patch(t, "clusterlink/prod", `{"purpose":`+c[0]+`}`)
+		step()
+		k.until(t, "clusterlink/prod", isReady, "True", step)
+		if now, err := here.Client().LinkStatus(t.Context(), "prod", false); err != nil || now.Purpose != c[1] || !now.Protects {
+			t.Errorf("with the purpose %s, the link has %q, and protects: %v (%v)", c[0], now.Purpose, now.Protects, err)
+		}
+	}
 
 	// In a disaster, the resource does not need the source.
 	k.until(t, "clusterlink/prod", "{.status.mirrorTopics}", "1", step)
