@@ -34,6 +34,17 @@ jobs:
         with: {go-version: "1.26"}
       - uses: mamba-org/setup-micromamba@v2
       - name: Run the suite as root, because some tests create namespaces
+        if: matrix.suite != 'kubelet'
         run: |
           sudo git config --system --add safe.directory "$PWD"
           sudo env "PATH=$PATH" scripts/nightly ${{ matrix.suite }}
+      # The node needs a volume, because containerd cannot keep images on an overlay. If it cannot start, the suite says why, and the job fails.
+      - name: Run the suite on Debian 12
+        if: matrix.suite == 'kubelet'
+        run: |
+          docker run --rm --init --privileged --cgroupns=host --volume /var/cache/hawser-node --volume "$PWD:$PWD" --workdir "$PWD" \
+            --volume "$(command -v micromamba):/usr/local/bin/micromamba:ro" golang:1.26-bookworm sh -ec '
+              apt-get update -qq
+              apt-get install -y -qq python3-venv
+              git config --system --add safe.directory "$PWD"
+              scripts/nightly kubelet'
