@@ -122,10 +122,14 @@ func (b *Broker) limitStop() {
 	}
 }
 
-// storeTroubles lists the requests to the bucket that currently fail, its damaged objects, and what threatens etcd.
+// storeTroubles lists the requests to the bucket that currently fail, its damaged objects, what threatens etcd, and a stall.
 func (b *Broker) storeTroubles() []string {
+	list := b.meta.Troubles()
 	if st, ok := b.store.(*object.Store); ok {
-		return slices.Concat(st.Troubles(), b.damage.Troubles(), b.meta.Troubles())
+		list = slices.Concat(st.Troubles(), b.damage.Troubles(), list)
 	}
-	return b.meta.Troubles()
+	if b.owner.StalledFor() > 0 {
+		list = append(list, "the storage makes no records durable, so producers are refused")
+	}
+	return list
 }

@@ -36,6 +36,7 @@ func (e stalled) Is(target error) bool { return target == ErrStalled }
 type stallState struct {
 	pause    time.Duration // how long a healthy store can wait before it begins a sync
 	awaited  int           // partitions that clients wait for
+	anyFrom  time.Time     // when they became 1
 	manyFrom time.Time     // when they became stalledPartitions
 	synced   time.Time     // when records of any partition last became durable
 	backlog  int64         // bytes that were unsynced then
@@ -59,7 +60,10 @@ func (s *syncer) enter(p *Partition) {
 	}
 	w.since = time.Now()
 	s.stall.awaited++
-	if s.stall.awaited == stalledPartitions {
+	switch s.stall.awaited {
+	case 1:
+		s.stall.anyFrom = w.since
+	case stalledPartitions:
 		s.stall.manyFrom = w.since
 	}
 }
@@ -99,8 +103,19 @@ func (s *syncer) refusal(p *Partition) error {
 			since = all
 		}
 	}
-	if since.IsZero() {
+	waited := s.overdue(since)
+	if waited == 0 {
 		return nil
+	}
+	s.stall.refused = time.Now()
+	return stalled{kafka.Errorf(kafka.NotEnoughReplicas, "Partition %s accepts no records, because the storage of its broker has made none durable "+
+		"for %v. Nothing was appended. Try again.", p.name, waited.Round(time.Second))}
+}
+
+// overdue returns how long the store has made no progress for a wait that began at since, or 0 if that is no stall. It needs mu.
+func (s *syncer) overdue(since time.Time) time.Duration {
+	if since.IsZero() {
+		return 0
 	}
 	// A partition that waits behind others makes progress with them. In a bucket, only uploads count for that: fast acknowledgements of
 	// other partitions do not bring it closer.
@@ -110,15 +125,27 @@ func (s *syncer) refusal(p *Partition) error {
 	}
 	waited := time.Since(latest(since, moved))
 	if waited < s.stall.pause+min(stallAfter+time.Duration(backlog/stallBytesPerSecond)*time.Second, stallAfterMax) {
-		return nil
+		return 0
 	}
-	s.stall.refused = time.Now()
-	return stalled{kafka.Errorf(kafka.NotEnoughReplicas, "Partition %s accepts no records, because the storage of its broker has made none durable "+
-		"for %v. Nothing was appended. Try again.", p.name, waited.Round(time.Second))}
+	return waited
 }
 
-// Stalled reports whether a partition has refused an append lately.
+// StalledFor returns how long clients have waited while nothing became durable, or 0 if that is no stall.
+func (o *Owner) StalledFor() time.Duration {
+	s := o.syncer
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.stall.awaited == 0 {
+		return 0
+	}
+	return s.overdue(latest(s.stall.anyFrom, s.stall.synced))
+}
+
+// Stalled reports whether the store has stalled now or lately. A client that still waits for its response causes no refusal.
 func (o *Owner) Stalled() bool {
+	if o.StalledFor() > 0 {
+		return true
+	}
 	s := o.syncer
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -68,6 +68,29 @@ func TestAppendsAreRefusedWhileSyncsHang(t *testing.T) {
 	})
 }
 
+// Otherwise, a transaction is aborted while its producer waits for a response, and nobody is alerted.
+func TestAStallIsKnownWithoutARefusal(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b, end := hangingBed(t, 1, "sync")
+		want := func(d time.Duration) {
+			t.Helper()
+			if got := b.Owner.StalledFor(); got != d || b.Owner.Stalled() != (d > 0) {
+				t.Errorf("stalled is %v, for %v, want %v", b.Owner.Stalled(), got, d)
+			}
+		}
+		time.Sleep(time.Hour)
+		want(0)
+		b.must(b.offer(0))
+		time.Sleep(stallAfter - time.Second)
+		want(0)
+		time.Sleep(time.Second)
+		want(stallAfter)
+		end()
+		time.Sleep(time.Hour)
+		want(0)
+	})
+}
+
 func (b *bed) produceUnsynced(m made) {
 	b.t.Helper()
 	b.must(errOf(b.p(0).Append(b.t.Context(), batch.Batches(m.build(b.t)), yes)))
@@ -132,6 +155,9 @@ func TestASlowDiskRefusesNothing(t *testing.T) {
 		for i := range int32(600) {
 			b.must(b.offer(i % partitions))
 			time.Sleep(time.Second)
+			if b.Owner.Stalled() {
+				t.Fatalf("stalled after %d s", i)
+			}
 		}
 	})
 }

@@ -75,7 +75,7 @@ type Env struct {
 	InOrder bool
 	// Alive is as in package coordinator.
 	Alive func() bool
-	// Stalled reports whether the store of this broker refuses appends. It can be nil.
+	// Stalled reports whether the store of this broker makes nothing durable. It can be nil.
 	Stalled func() bool
 	// Refuse returns an error if no transaction can use the partition now, because it is about to become read-only (rule R5); nil:
 	// always allowed.

@@ -102,6 +102,7 @@ var (
 	metricBusy       = desc("hawser_kafka_request_seconds_total", "Total duration of requests in seconds, including wait times.", "api")
 	metricThrottle   = desc("hawser_kafka_throttle_seconds_total", "Total throttle time in seconds that clients got from their quotas.", "api")
 	metricSyncs      = desc("hawser_log_sync_seconds", "Duration of syncs of a partition log to disk.")
+	metricStalled    = desc("hawser_log_stalled_seconds", "For how long clients have waited while nothing became durable. 0 until the broker refuses records.")
 	metricEvents     = desc("hawser_events_total", "Events, by the name that the log and the console show.", "event")
 	metricBuild      = desc("hawser_build_info", "Always 1. The label contains the version.", "version")
 	metricProduce    = desc("hawser_kafka_produce_seconds", "Duration of produce requests, including the wait for the sync to disk.")
@@ -118,7 +119,7 @@ func desc(name, help string, labels ...string) *prometheus.Desc {
 func (c *collector) Describe(out chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{metricUp, metricRestore, metricTopics, metricPartitions, metricUnsynced,
 		metricConns, metricRequests, metricBusy, metricThrottle, metricBytes, metricProduce, metricFetch, metricSyncs, metricEvents,
-		metricBuild, metricCertEnd, metricDiskSize, metricDiskFree} {
+		metricBuild, metricCertEnd, metricDiskSize, metricDiskFree, metricStalled} {
 		out <- d
 	}
 }
@@ -130,6 +131,7 @@ func (c *collector) Collect(out chan<- prometheus.Metric) {
 	}
 	gauge(metricUp, time.Since(c.env.Started).Seconds())
 	gauge(metricUnsynced, float64(c.env.Partitions.UnsyncedBytes()))
+	gauge(metricStalled, c.env.Partitions.StalledFor().Seconds())
 	if total, usable := c.env.Space(); total > 0 {
 		gauge(metricDiskSize, float64(total))
 		gauge(metricDiskFree, float64(usable))

@@ -203,6 +203,12 @@ groups:
         annotations:
           summary: 'Syncs to disk take {{ $value | humanizeDuration }} on {{ $labels.instance }}'
           description: Records are synced to disk before they are acknowledged, so producers and mirror topics wait for the disk.
+      - alert: HawserStorageHangs
+        expr: hawser_log_stalled_seconds > 60 unless hawser_store_failing > 0
+        labels: {severity: critical}
+        annotations:
+          summary: 'The storage of {{ $labels.instance }} has made nothing durable for {{ $value | humanizeDuration }}'
+          description: The broker refuses records and commits. Check its disk or bucket. Hawser continues automatically when that works again.
       - alert: HawserCertificateExpires
         expr: hawser_certificate_end_seconds - time() < 30 * 24 * 3600
         labels: {severity: warning}

@@ -194,6 +194,8 @@ var cases = map[string]row{
 	"HawserClusterGone": {one("up", []float64{1, gone}), append(one("up", []float64{1, gone}, "pod", "old"), one("up", always(1), "pod", "new")...)},
 	"HawserDiskFilling": {append(one("hawser_disk_free_bytes", always(9)), one("hawser_disk_size_bytes", always(100))...),
 		append(one("hawser_disk_free_bytes", always(11)), one("hawser_disk_size_bytes", always(100))...)},
+	"HawserStorageHangs": {one("hawser_log_stalled_seconds", always(61)),
+		append(one("hawser_log_stalled_seconds", always(61)), one("hawser_store_failing", always(1))...)},
 
 	"HawserDeletionLacksSpace": {one("hawser_link_hold_shortened_topics", always(1), on()...), one("hawser_link_hold_shortened_topics", always(0), on()...)},
 	"HawserStandbyRemoved": {one("hawser_link_protected", []float64{1, gone}, on("state", "PROTECTED")...),
