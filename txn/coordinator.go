@@ -42,6 +42,8 @@ type entry struct {
 	timer *time.Timer   // aborts an ongoing transaction at its time-out
 	// hindered says that the time-out came during an outage of this broker's storage.
 	hindered bool
+	// turnedAway is the producer whose next transaction could not begin, because the storage or the markers of the last one hang.
+	turnedAway *identity
 	// arrival is set until a new instance of the producer starts.
 	arrival arrival
 }

@@ -160,6 +160,12 @@ func (c *Coordinator) addAll(ctx context.Context, wanted addition) kafka.ErrorCo
 			c.arm(e)
 		}
 	}
+	switch {
+	case e.t.state == Ongoing:
+		e.turnedAway = nil
+	case e.t.check(wanted.who) == kafka.None:
+		e.turnedAway = &wanted.who
+	}
 	end := e.End
 	c.leave(e)
 	if wanted.followed {

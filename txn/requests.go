@@ -151,6 +151,11 @@ func (c *Coordinator) endTxn(ctx context.Context, id string, who identity, commi
 		}
 	}
 	next, changed, decided := e.t.decideEnd(who, commit, version, fresh, time.Now().UnixMilli())
+	if !commit && decided == kafka.InvalidTxnState && e.turnedAway != nil && *e.turnedAway == who {
+		// It aborts the transaction that could not begin, and not the last one. The error would end the producer.
+		c.leave(e)
+		return who, kafka.None
+	}
 	if decided == kafka.None && changed {
 		if err := c.write(ctx, e, &next); err != nil {
 			decided = code(err)

@@ -209,6 +209,8 @@ func (t transaction) decideEndBumping(who identity, commit bool, version int16, 
 	}
 	valid := t.epoch == who.epoch
 	switch {
+	case t.state.preparing() && valid && !commit && t.version >= 2:
+		return t, false, kafka.ConcurrentTransactions // it has the epoch of its next transaction, which cannot begin while markers hang
 	case t.state.preparing():
 		valid = bumped
 	case t.state == CompleteCommit || t.state == CompleteAbort:

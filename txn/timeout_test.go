@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/kafka/batch"
 )
 
 func TestATransactionThatTimesOutDuringAStallCanStillEnd(t *testing.T) {
@@ -29,4 +30,43 @@ func TestATransactionThatTimesOutDuringAStallCanStillEnd(t *testing.T) {
 			t.Errorf("the transaction of a dead producer is %s", d.State)
 		}
 	})
+}
+
+// The records of the next transaction time out while the markers of the last one hang. Its abort must not end the producer.
+func TestATransactionThatCouldNotBeginCanBeAborted(t *testing.T) {
+	for _, version := range []int16{3, 5} {
+		synctest.Test(t, func(t *testing.T) {
+			w, ctx := newWorld(t), t.Context()
+			defer w.Close()
+			allow := func(writes int) {
+				w.mu.Lock()
+				defer w.mu.Unlock()
+				w.budget = writes
+			}
+			who := w.mustInit(t, "x")
+			w.addTo(ctx, "x", who, tp("a", 0))
+			allow(2) // the decision and its sync
+			next, code := w.endTo(ctx, "x", who, true, version)
+			want(t, "commit", code, kafka.None)
+			_, code = w.endTo(ctx, "x", who, false, version)
+			want(t, "abort of the committed transaction", code, kafka.InvalidTxnState)
+
+			want(t, "begin the next one", w.addTo(ctx, "x", next, tp("a", 1)), kafka.ConcurrentTransactions)
+			if _, code = w.endTo(ctx, "x", next, false, version); code != kafka.None && code != kafka.ConcurrentTransactions {
+				t.Errorf("version %d: its abort gets %v while the markers hang", version, code)
+			}
+			allow(-1)
+			time.Sleep(2 * retryMax)
+			next, code = w.endTo(ctx, "x", next, false, version)
+			want(t, "its abort afterwards", code, kafka.None)
+			if got := w.markersOn(tp("a", 0)); len(got) != 1 || got[0].marker != batch.Commit {
+				t.Errorf("version %d: the committed transaction has the markers %v", version, got)
+			}
+
+			want(t, "begin again", w.addTo(ctx, "x", next, tp("a", 1)), kafka.None)
+			w.endTo(ctx, "x", next, true, version)
+			_, code = w.endTo(ctx, "x", next, false, version)
+			want(t, "abort after that commit", code, kafka.InvalidTxnState)
+		})
+	}
 }
