@@ -6,10 +6,13 @@ import (
 	"bufio"
 	"context"
 	"fmt"
+	"io"
 	"maps"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -30,6 +33,8 @@ const (
 	// hangDuplicatesMax is what a producer writes in 75 s: hawser refuses after 10 s, and a connection whose first write hangs is used until
 	// its client gives up, after up to 60 s.
 	hangDuplicatesMax = int(75 * time.Second / appPause)
+	// hangAbandonedMax limits the requests with expired records that a producer gives up after the outage. Only load causes more than one.
+	hangAbandonedMax = 10
 	// hangSettles is when hawser must have stopped appending.
 	hangSettles = 20 * time.Second
 	// hangRecovers is how long a producer may take to write again.
@@ -46,6 +51,7 @@ type hangCase struct {
 	hang      func() (end func())
 	apps      []*runningApp
 	from, to  time.Time       // of the outage
+	told      error           // nil if the broker has reported the outage
 	ended     map[string]bool // the producers that have not written again, by application and role
 }
 
@@ -70,18 +76,19 @@ func TestBucket_HangingStorageMultipliesNothing(t *testing.T) {
 			end := c.hang()
 			c.from = time.Now()
 			backoff.Sleep(t.Context(), lasts)
+			c.told = c.tellsOfStall(t.Context())
 			c.to = time.Now()
 			end()
 			c.ended = c.silent(time.Now())
 		})
 	}
 	all.Wait()
-	var onKafka map[string]bool
+	onKafka := &hangCase{}
 	if long {
-		onKafka = cases[len(cases)-1].ended
+		onKafka = cases[len(cases)-1]
 	}
 	for _, c := range cases {
-		c.judge(t, onKafka)
+		t.Run(c.name, func(t *testing.T) { c.judge(t, onKafka) })
 	}
 }
 
@@ -97,7 +104,7 @@ func hangCases(t *testing.T, lasts time.Duration, long bool) (cases []*hangCase)
 	etcd := startEtcd(t)
 	add("etcd", broker(bucketArgs(etcd, startS3(t))...), pausing(t, etcd.process))
 	if dir, err := freezableVolume(t); err != nil {
-		t.Logf("no disk hangs, because this machine does not let us mount one: %v", err)
+		t.Run("disk", func(t *testing.T) { t.Skipf("this machine does not let us mount a disk: %v", err) })
 	} else {
 		h := broker()
 		fatal(t, os.Symlink(dir, h.data()))
@@ -114,6 +121,34 @@ func hangCases(t *testing.T, lasts time.Duration, long bool) (cases []*hangCase)
 		"transaction.state.log.min.isr=2",
 		"replica.lag.time.max.ms=30000", "broker.session.timeout.ms=9000"}}) // the times are Kafka's defaults
 	return append(cases, &hangCase{name: "Kafka's follower", bootstrap: k.Address(1), hang: pausing(t, k.nodes[1].process)})
+}
+
+// tellsOfStall asks a broker during the outage. Without etcd, it refuses for another reason.
+func (c *hangCase) tellsOfStall(ctx context.Context) error {
+	if c.name != "disk" && c.name != "bucket" {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
+	defer cancel()
+	for path, want := range map[string]string{"/health/ready": "makes no records durable", "/metrics": `\nhawser_log_stalled_seconds [1-9]`} {
+		for !answersWith(ctx, c.hawser.HTTP+path, regexp.MustCompile(want)) {
+			if !backoff.Sleep(ctx, time.Second) {
+				return fmt.Errorf("%s lacks %q", path, want)
+			}
+		}
+	}
+	return nil
+}
+
+func answersWith(ctx context.Context, url string, want *regexp.Regexp) bool {
+	rq, _ := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	rs, err := http.DefaultClient.Do(rq)
+	if err != nil {
+		return false
+	}
+	defer rs.Body.Close()
+	text, err := io.ReadAll(rs.Body)
+	return err == nil && want.Match(text)
 }
 
 func pausing(t *testing.T, p *process) func() func() {
@@ -168,7 +203,7 @@ func freezing(t *testing.T, dir string, lasts time.Duration) func() func() {
 	}
 }
 
-// hangApps have the default timeouts of their libraries, except for the one that the name says.
+// hangApps have the default timeouts of their libraries, except for the delivery timeout that a name says.
 func hangApps(long bool) []appKind {
 	plain, both := []string{roleProducer}, []string{roleProducer, roleTransactions}
 	program := func(name, libs string, roles []string, configs ...string) appKind {
@@ -181,6 +216,8 @@ func hangApps(long bool) []appKind {
 	}
 	if long {
 		kinds = append(kinds, program("librdkafka-idempotent", "", both), program("librdkafka-idempotent-30s", "", plain, "delivery.timeout.ms=30000"),
+			program("librdkafka-15m", "", plain, "enable.idempotence=false", "delivery.timeout.ms=900000"),
+			program("librdkafka-idempotent-15m", "", plain, "delivery.timeout.ms=900000"),
 			program("java", "HAWSER_KAFKA_LIBS", plain, "enable.idempotence=false"), program("java-idempotent", "HAWSER_KAFKA_LIBS", both))
 	}
 	return kinds
@@ -234,26 +271,39 @@ func createLedByFirst(t *testing.T, client *kgo.Client, topic string) {
 func (c *hangCase) silent(since time.Time) (silent map[string]bool) {
 	for deadline := time.Now().Add(hangRecovers); ; time.Sleep(250 * time.Millisecond) {
 		silent = map[string]bool{}
+		awaited := false
 		for _, a := range c.apps {
 			for _, role := range a.roles {
 				// A producer can end just after its backlog was acknowledged.
 				if !slices.ContainsFunc(slices.Collect(maps.Values(a.doneBy(role))), since.Add(3*time.Second).Before) {
 					silent[a.name+" "+role] = true
+					awaited = awaited || role != roleProducer || !brokeOnExpiry(a)
 				}
 			}
 		}
-		if len(silent) == 0 || time.Now().After(deadline) {
+		if !awaited || time.Now().After(deadline) {
 			return silent
 		}
 	}
+}
+
+// brokeOnExpiry reports a fatal error within librdkafka's idempotent producer. It comes by chance while records of a repeated batch expire.
+func brokeOnExpiry(a *runningApp) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return !strings.HasSuffix(a.name, "-15m") &&
+		slices.ContainsFunc(a.said, func(line string) bool { return strings.Contains(line, "Unable to reconstruct MessageSet") })
 }
 
 // hangResult counts the records of one producer.
 type hangResult struct {
 	acknowledged, lost int
 	duplicates         int
-	early              int // duplicates of records that were first appended before the end of the outage
 	late               int // records that were appended although hawser should have refused them
+	// librdkafka gives a request only the time that its oldest record has left. So after an outage as long as its delivery timeout, it
+	// gives up on a request that a healthy broker has appended, reports the oldest records as failed, and sends the others again.
+	abandoned int // such requests
+	resent    int // the duplicates that they have caused
 }
 
 func (c *hangCase) count(t *testing.T, a *runningApp, role string) (r hangResult) {
@@ -261,52 +311,61 @@ func (c *hangCase) count(t *testing.T, a *runningApp, role string) (r hangResult
 	if role == roleTransactions {
 		each = 2
 	}
-	copies, early := map[int]int{}, map[int]bool{}
+	type batchID struct {
+		partition int32
+		appended  int64
+	}
+	copies, abandoned, last := map[int]int{}, map[batchID]bool{}, map[int]batchID{}
+	repeated := map[batchID]bool{}
+	expires := role == roleProducer && strings.HasPrefix(a.name, "librdkafka")
 	for _, record := range readCommitted(t, c.bootstrap, a.name+topicOfRole[role], 2) {
 		n, err := strconv.Atoi(string(record.Value))
 		fatal(t, err)
-		copies[n]++
-		if record.Timestamp.Before(c.to.Truncate(time.Millisecond)) {
-			early[n] = true
-			if record.Timestamp.After(c.from.Add(hangSettles)) {
-				r.late++
+		during := record.Timestamp.Before(c.to.Truncate(time.Millisecond))
+		if during && record.Timestamp.After(c.from.Add(hangSettles)) {
+			r.late++
+		}
+		batch := batchID{record.Partition, record.Timestamp.UnixMilli()}
+		if _, known := abandoned[batch]; !known {
+			abandoned[batch] = expires && !during && acknowledged[n].IsZero()
+		}
+		if copies[n]++; copies[n] > each {
+			r.duplicates++
+			if abandoned[last[n]] {
+				r.resent++
+				repeated[last[n]] = true
 			}
 		}
+		last[n] = batch
 	}
-	r.acknowledged = len(acknowledged)
+	r.acknowledged, r.abandoned = len(acknowledged), len(repeated)
 	for n := range acknowledged {
 		r.lost += max(each-copies[n], 0)
-	}
-	for n, count := range copies {
-		r.duplicates += max(count-each, 0)
-		if early[n] {
-			r.early += max(count-each, 0)
-		}
 	}
 	return r
 }
 
-func (c *hangCase) judge(t *testing.T, endedOnKafka map[string]bool) {
+func (c *hangCase) judge(t *testing.T, onKafka *hangCase) {
+	if c.told != nil {
+		t.Errorf("during the outage: %v", c.told)
+	}
 	for _, a := range c.apps {
 		for _, role := range a.roles {
 			who, r := a.name+" "+role, c.count(t, a, role)
 			t.Logf("%-18s %-38s %+v, ended: %v", c.name, who, r, c.ended[who])
-			limit, doubled := hangDuplicatesMax, r.duplicates
-			switch {
-			case role == roleTransactions, a.name == "franz-idempotent": // the others give up on records, and then begin an epoch
+			limit := hangDuplicatesMax
+			// The others give up on records, and then begin an epoch.
+			if role == roleTransactions || a.name == "franz-idempotent" || a.name == "librdkafka-idempotent-15m" {
 				limit = 0
-			case strings.HasPrefix(a.name, "librdkafka"):
-				// It gives a request only the time that its oldest record has left. After an outage as long as its delivery timeout, it can
-				// so repeat its whole backlog to a healthy broker, also to Kafka.
-				doubled = r.early
 			}
 			switch {
 			case c.hawser == nil:
-			case r.lost > 0, doubled > limit, r.late > 0 && c.name != withFastAcks:
-				t.Errorf("%s: %s has %+v", c.name, who, r)
-			case c.ended[who] && !endedOnKafka[who]:
+			case r.lost > 0, r.duplicates-r.resent > limit, r.abandoned > hangAbandonedMax, r.late > 0 && c.name != withFastAcks:
+				t.Errorf("%s has %+v", who, r)
+			case role == roleProducer && brokeOnExpiry(a) && slices.ContainsFunc(onKafka.apps, brokeOnExpiry):
+			case c.ended[who] && !onKafka.ended[who]:
 				a.mu.Lock()
-				t.Errorf("%s: %s does not write again: %s\n%s", c.name, who, a.failed[role], strings.Join(a.said, "\n"))
+				t.Errorf("%s does not write again: %s\n%s", who, a.failed[role], strings.Join(a.said, "\n"))
 				a.mu.Unlock()
 			}
 		}
