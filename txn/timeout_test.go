@@ -52,7 +52,8 @@ func TestATransactionThatCouldNotBeginCanBeAborted(t *testing.T) {
 			want(t, "abort of the committed transaction", code, kafka.InvalidTxnState)
 
 			want(t, "begin the next one", w.addTo(ctx, "x", next, tp("a", 1)), kafka.ConcurrentTransactions)
-			if _, code = w.endTo(ctx, "x", next, false, version); code != kafka.None && code != kafka.ConcurrentTransactions {
+			_, code = w.endTo(ctx, "x", next, false, version)
+			if code != kafka.None && code != kafka.ConcurrentTransactions {
 				t.Errorf("version %d: its abort gets %v while the markers hang", version, code)
 			}
 			allow(-1)

@@ -329,7 +329,8 @@ func (c *hangCase) count(t *testing.T, a *runningApp, role string) (r hangResult
 		if _, known := abandoned[batch]; !known {
 			abandoned[batch] = expires && !during && acknowledged[n].IsZero()
 		}
-		if copies[n]++; copies[n] > each {
+		copies[n]++
+		if copies[n] > each {
 			r.duplicates++
 			if abandoned[last[n]] {
 				r.resent++
