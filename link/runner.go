@@ -99,7 +99,7 @@ func newRunner(ls *Links, rec *meta.Link) *runner {
 	r.tasks.Leftovers = r.pushes.Leftovers
 	r.pushes.Schemas = r.schemas
 	r.pushes.Blind = r.ls.arrivals.Blind
-	r.stranded = &stranded.Watcher{Broker: ls.broker, Link: rec.ID, Name: rec.Name, Source: r.readableSource}
+	r.stranded = &stranded.Watcher{Broker: ls.broker, Link: rec.ID, Name: rec.Name, Source: r.readableSource, Back: r.sourceBack}
 	r.checker = r.newChecker()
 	r.forwarder, r.moving = forward.New(ls.broker, procedures, rec.ID, rec.Name), r.newMoving()
 	r.rewinder, r.hidden = r.newRewinder(), &transactionSync{runner: r, failed: map[string]string{}}
@@ -124,6 +124,13 @@ func (r *runner) readableSource() stranded.Source {
 		return src
 	}
 	return nil
+}
+
+func (r *runner) sourceBack() time.Time {
+	if h := r.remote.Health(); h.State == mirror.LinkActive {
+		return h.Since
+	}
+	return time.Time{}
 }
 
 // fetchLink is a link as the fetching of its partitions uses it.

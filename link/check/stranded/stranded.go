@@ -176,6 +176,8 @@ type Watcher struct {
 	Name   string // the link's
 	// Source returns nil while the source cannot be asked.
 	Source func() Source
+	// Back returns when the source has answered again. It is zero while that is down, and if it has never been.
+	Back func() time.Time
 
 	searches map[searched][]Search // used by Run alone
 
@@ -183,7 +185,8 @@ type Watcher struct {
 	fenced map[stop]fencedEnd
 	counts map[stop]int64
 	reused map[stop][]apps.Reused
-	due    int // looks, of firstLooks
+	back   time.Time // what Back said before the last look
+	looks  int       // since then
 }
 
 // stop identifies one failover or promotion of a topic.
@@ -219,10 +222,11 @@ func (w *Watcher) Count(rec *meta.Mirror) (n int64, known bool) {
 
 // Comparing reports whether the count of a topic is unknown only because its source has just come back.
 func (w *Watcher) Comparing(rec *meta.Mirror) bool {
+	back := w.Back()
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	_, known := w.counts[stopOf(rec)]
-	return !known && w.due > 0
+	return !known && !back.IsZero() && (!back.Equal(w.back) || w.looks < firstLooks)
 }
 
 // Run watches until ctx ends.
@@ -236,15 +240,22 @@ func (w *Watcher) Run(ctx context.Context) {
 		case <-ticker.C:
 		}
 		if src := w.Source(); src != nil {
+			back := w.Back()
 			bounded, cancel := context.WithTimeout(ctx, lookMax)
 			w.look(bounded, src)
 			cancel()
-		} else {
-			w.mu.Lock()
-			w.due = firstLooks
-			w.mu.Unlock()
+			w.looked(back)
 		}
 	}
+}
+
+func (w *Watcher) looked(back time.Time) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if !back.Equal(w.back) {
+		w.back, w.looks = back, 0
+	}
+	w.looks++
 }
 
 func (w *Watcher) look(ctx context.Context, src Source) {
@@ -294,7 +305,6 @@ func (w *Watcher) look(ctx context.Context, src Source) {
 	defer w.mu.Unlock()
 	w.reused = reused
 	w.fenced = fenced
-	w.due = max(w.due-1, 0)
 	w.searches, w.counts = searches, counts
 }
 
