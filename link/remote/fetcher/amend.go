@@ -8,7 +8,7 @@ import (
 // A response for many quiet partitions has only a few of them, and building a fetch looks at all. So the loop amends its last fetch for a
 // while, which is longer the more there is to save. A long poll already uses positions that are as old as that.
 const (
-	amendEach = 200 * time.Microsecond // for each partition
+	amendEach = 200 * time.Microsecond // for each partition of the source broker
 	amendMost = 500 * time.Millisecond
 )
 
@@ -23,7 +23,7 @@ type basis struct {
 
 func (l *loop) basis(x *exchange, changes int64, now time.Time) basis {
 	n := len(l.parts)
-	lasts := min(amendEach*time.Duration(n), amendMost)
+	lasts := min(amendEach*time.Duration(max(n, l.sessions.Partitions)), amendMost)
 	b := basis{changes: changes, parts: n, partitionMax: l.frame.partitionMax(l.pool.cfg.Load(), n)}
 	switch {
 	case len(x.wants) == n:
@@ -38,7 +38,8 @@ func (l *loop) basis(x *exchange, changes int64, now time.Time) basis {
 // amend returns the handled exchange x as the next one, with new positions for the partitions of its response. It returns nil if the next
 // one must be built.
 func (l *loop) amend(x *exchange, now time.Time) *exchange {
-	if x == nil || x.err != nil || !now.Before(x.basis.expires) || x.basis.changes != l.pool.changes.Load() || x.basis.parts != len(l.parts) {
+	if x == nil || x.err != nil || !now.Before(x.basis.expires) || x.basis.changes != l.pool.changes.Load() || x.basis.parts != len(l.parts) ||
+		l.arrivals.Load() {
 		return nil
 	}
 	cfg := l.pool.cfg.Load()
@@ -61,28 +62,5 @@ func (l *loop) amend(x *exchange, now time.Time) *exchange {
 	}
 	slices.Sort(changed)
 	return &exchange{wants: x.wants, index: x.index, limit: x.limit, session: x.session, basis: x.basis, changed: changed,
-		wait: max(x.basis.due.Sub(now), 0)}
-}
-
-// Kafka looks at all partitions of a session for each fetch, however few have changed. So the small fetches of a large session keep a
-// distance, which adds to the lag. It begins with the response, because the time before that is the work of a busy source.
-const (
-	spacedFrom = 1000                  // partitions
-	spaceEach  = 40 * time.Microsecond // for each further one
-	spaceMost  = 200 * time.Millisecond
-)
-
-// spacing returns the pause between a response and the next fetch. A partition that is behind or that clients wait for allows none. A full
-// response may have left out such partitions, and an empty one has waited at the source.
-func (l *loop) spacing(x *exchange) time.Duration {
-	pause := min(time.Duration(len(l.parts)-spacedFrom)*spaceEach, spaceMost)
-	if pause <= 0 || l.at.preferred || len(x.answers) == 0 || bytesOf(x.answers) > x.limit/2 {
-		return 0
-	}
-	for i := range x.answers {
-		if behind(&x.answers[i]) > 0 {
-			return 0
-		}
-	}
-	return pause
+		joinable: x.joinable, wait: max(x.basis.due.Sub(now), 0)}
 }

@@ -7,25 +7,35 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
+	"github.com/hawserio/hawser/link/state/plan"
 )
 
-func TestOnlyLargeSessionsThatAreCaughtUpPause(t *testing.T) {
+func TestOnlySessionsThatAreCaughtUpPause(t *testing.T) {
 	one, err := batch.Build(batch.Spec{ProducerID: kafka.NoProducerID}, []batch.Record{{}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, c := range []struct {
-		parts     int
-		end       kafka.Offset
-		preferred bool
-		answers   int // there is room for 4
-		wantMs    int64
-	}{{1000, 1, false, 1, 0}, {3000, 1, false, 1, 80}, {100_000, 1, false, 2, 200}, {3000, 2, false, 1, 0}, {3000, 1, true, 1, 0},
-		{3000, 1, false, 0, 0}, {3000, 1, false, 3, 0}} {
-		l := &loop{parts: make([]*part, c.parts), at: slot{preferred: c.preferred}}
-		x := &exchange{elapsed: time.Second, limit: 4 * len(one), answers: slices.Repeat([]Fetched{{Batches: batch.Batches(one), HighWatermark: c.end}}, c.answers)}
+		end     kafka.Offset
+		answers int // there is room for 4
+		wantMs  int64
+	}{{1, 1, 80}, {1, 2, 80}, {2, 1, 0}, {1, 0, 0}, {1, 3, 0}} {
+		l := &loop{parts: make([]*part, 3000), sessions: plan.Sessions{Partitions: 3000}, haste: plan.Haste(time.Hour)}
+		x := &exchange{limit: 4 * len(one), answers: slices.Repeat([]Fetched{{Batches: batch.Batches(one), HighWatermark: c.end}}, c.answers)}
 		if got := l.spacing(x); got != time.Duration(c.wantMs)*time.Millisecond {
 			t.Errorf("%+v: a pause of %v", c, got)
+		}
+	}
+}
+
+// TestOnlyAnOlderConnectionInheritsTheComparison checks rule E6. The source may have been restored before a newer one was opened.
+func TestOnlyAnOlderConnectionInheritsTheComparison(t *testing.T) {
+	vouched := time.Now()
+	for opened, want := range map[*time.Time]bool{new(vouched.Add(-time.Millisecond)): false, &vouched: true, nil: true} {
+		l, q := &loop{serial: 2}, &part{vouched: vouched}
+		l.opened.Store(opened)
+		if q.enter(l); q.unproven.Load() != want {
+			t.Errorf("on a connection from %v, it is compared again: %v", opened, !want)
 		}
 	}
 }

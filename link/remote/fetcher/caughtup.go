@@ -189,7 +189,7 @@ func (q *part) uncompared(epoch kafka.LeaderEpoch) string {
 	switch {
 	case fault != plan.NoFault:
 		return fmt.Sprintf("%s is not mirrored now: %v", q.Mirror, err)
-	case q.line.Load() == nil || q.leader.Load().Epoch < epoch || q.unproven.Load():
+	case !q.isFetched() || q.leader.Load().Epoch < epoch || q.unproven.Load():
 		return fmt.Sprintf("%s is still being compared with its source", q.Mirror)
 	}
 	return ""

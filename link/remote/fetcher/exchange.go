@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/state/plan"
 )
 
 const (
@@ -23,6 +24,8 @@ type exchange struct {
 	index map[kafka.TopicPartition]entry
 	wait  time.Duration // until a partition that was left out can be fetched; 0 for none
 	limit int           // bytes
+	// joinable says that it is a small fetch of a main loop that has others beside it.
+	joinable bool
 
 	basis   basis
 	changed []int // not nil if it is an earlier exchange with new positions at these indexes of wants
@@ -31,6 +34,7 @@ type exchange struct {
 	done    chan struct{} // closed after the response, for a fetch that was sent ahead
 	answers []Fetched
 	err     error
+	sent    time.Time
 	elapsed time.Duration
 	asOf    time.Time // the omitted partitions were unchanged until then; zero if the response does not show that
 	memory  *Memory   // memory for the response; used again after its batches are appended
@@ -53,6 +57,7 @@ type position struct {
 // build returns a fetch for all partitions that are due.
 func (l *loop) build(now time.Time) *exchange {
 	cfg := l.pool.cfg.Load()
+	l.review(now)
 	l.size(cfg)
 	l.regroup.Store(false)
 	x := &exchange{
@@ -64,7 +69,7 @@ func (l *loop) build(now time.Time) *exchange {
 			x.wait = wait
 		}
 	}
-	var leaving []*part
+	leaving := map[*part]bool{}
 	for _, q := range l.parts {
 		if q.off.Load() {
 			continue
@@ -73,7 +78,7 @@ func (l *loop) build(now time.Time) *exchange {
 			q.take(*hint, q.topicID)
 		}
 		if q.slot(cfg) != l.at {
-			leaving = append(leaving, q)
+			leaving[q] = true
 			continue
 		}
 		if wait := q.notBefore.Sub(now); wait > 0 {
@@ -100,9 +105,12 @@ func (l *loop) build(now time.Time) *exchange {
 		}
 		x.index[q.Source] = e
 	}
-	for _, q := range leaving {
-		l.remove(q)
-		l.pool.place(q)
+	x.joinable = l.at == l.at.main() && l.sessions.Quiet > 0 && len(x.wants) <= plan.SmallSession
+	if len(leaving) > 0 {
+		l.parts = slices.DeleteFunc(l.parts, func(q *part) bool { return leaving[q] })
+	}
+	for q := range leaving {
+		l.handOver(q)
 	}
 	return x
 }
@@ -110,7 +118,7 @@ func (l *loop) build(now time.Time) *exchange {
 // ask sends a fetch and waits for the response.
 func (l *loop) ask(x *exchange) {
 	expected := l.last
-	if !l.answered && !l.at.preferred { // it may have a backlog
+	if !l.answered && !l.at.preferred && l.at.quiet == 0 { // it may have a backlog
 		expected = l.pool.paced(l.at, x.limit)
 	}
 	x.err = l.pool.awaitBacklog(l.pool.ctx, l.at, expected)
@@ -130,6 +138,9 @@ func (l *loop) ask(x *exchange) {
 	if x.wait > 0 {
 		ask.MaxWait = min(ask.MaxWait, x.wait)
 	}
+	if x.joinable {
+		ask.MaxWait = min(ask.MaxWait, joinPoll)
+	}
 	if time.Since(l.renewed) > renewAge {
 		l.renewed = time.Now()
 		_, x.err = x.session.Fetch(l.pool.ctx, nil, ask)
@@ -145,7 +156,7 @@ func (l *loop) ask(x *exchange) {
 	}
 	l.pay(cfg.RateMax, x.answers, reserved)
 	l.pool.payBacklog(l.at, x.answers, expected)
-	x.elapsed = time.Since(begun)
+	x.sent, x.elapsed = begun, time.Since(begun)
 	if x.err != nil {
 		x.err = fmt.Errorf("fetch from source broker %d: %w", l.at.broker, x.err)
 	}
@@ -176,6 +187,10 @@ func (l *loop) learn(x *exchange) {
 		if unheard := x.noteUnchanged(now); unheard {
 			l.renewed = time.Time{}
 		}
+	}
+	l.lastAsked = x.sent
+	if l.opened.Load() == nil {
+		l.opened.Store(new(time.Now()))
 	}
 	if l.failures > 0 {
 		l.failures = 0

@@ -58,7 +58,10 @@ func (l *loop) size(cfg *Config) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.spare += l.frame.held
-	base := min(int64(cfg.ResponseMax), max(cfg.MemoryMax/int64(max(len(p.loops), 1))/2, frameLeast))
+	base := min(int64(cfg.ResponseMax), max(cfg.MemoryMax/int64(max(len(p.loops)-p.survey.quietLoops, 1))/2, frameLeast))
+	if l.at.quiet > 0 { // together, they get as much as their main loop
+		base = min(base, max(base/int64(max(l.sessions.Quiet, 1)), frameLeast))
+	}
 	grown := max(base, int64(l.frame.want))
 	if l.frame.slow > 0 {
 		grown = min(grown, int64(l.frame.slow))

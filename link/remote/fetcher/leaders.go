@@ -206,7 +206,7 @@ func (q *part) take(leader Leader, id kafka.TopicID) {
 	if known := q.leader.Load(); known == nil || *known != leader {
 		q.unproven.Store(true) // first, so that uncompared never sees the new leader with the old proof
 		q.leader.Store(&leader)
-		q.aligned = false
+		q.aligned, q.quiet = false, 0
 	}
 	if !id.IsZero() {
 		q.topicID = id

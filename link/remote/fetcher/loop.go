@@ -36,6 +36,9 @@ type loop struct {
 	regroup atomic.Bool // a partition has become preferred since the last fetch was built
 	frame   frame
 
+	arrivals atomic.Bool               // inbox is not empty
+	opened   atomic.Pointer[time.Time] // when the connection had its first response; nil before that
+
 	inbox []*part // new partitions; guarded by Pool.mu
 
 	// used only by run
@@ -48,6 +51,11 @@ type loop struct {
 	answered bool
 	inFlight *exchange // a fetch that was sent while the response before it is appended
 	memory   []*Memory // for the next responses; at most two, like the exchanges
+
+	lastAsked time.Time // when the last answered fetch was sent
+	reviewed  time.Time
+	sessions  plan.Sessions // as of then
+	haste     plan.Haste
 
 	ahead map[*part]position // set while a fetch is built beside an append
 }
@@ -162,6 +170,7 @@ func (l *loop) receive() {
 	l.pool.mu.Lock()
 	fresh := l.inbox
 	l.inbox = nil
+	l.arrivals.Store(false)
 	l.pool.mu.Unlock()
 	if len(fresh) > 0 {
 		l.parts = append(l.parts, fresh...)
@@ -171,6 +180,7 @@ func (l *loop) receive() {
 		for _, q := range fresh {
 			q.turn++
 			q.line.Store(l)
+			q.moving.Store(false)
 		}
 	}
 }
@@ -205,12 +215,17 @@ func (l *loop) retire() bool {
 		return false
 	}
 	delete(l.pool.loops, l.at)
+	if l.at.quiet > 0 {
+		l.pool.survey.quietLoops--
+	}
 	return true
 }
 
+// remove takes a partition out of the loop for a lookup, a repair or lanes. It then begins in the main loop again.
 func (l *loop) remove(q *part) {
 	l.parts = slices.DeleteFunc(l.parts, func(other *part) bool { return other == q })
 	q.line.Store(nil)
+	q.quiet, q.vouched = 0, time.Time{}
 }
 
 func (l *loop) sleep(wait time.Duration) {
@@ -242,14 +257,29 @@ func (l *loop) disconnect() {
 		l.session.Close()
 		l.session = nil
 	}
+	l.opened.Store(nil)
 }
 
 // failed closes the connection and waits. findLeaders gets the partitions, because they may have other leaders now.
 func (l *loop) failed(err error) {
+	refused := l.noteRefusal()
 	l.disconnect()
 	if l.pool.ctx.Err() != nil {
 		return
 	}
+	if !refused {
+		l.backOff(err)
+	}
+	lost := l.parts
+	l.parts = nil // at once, because remove searches the list
+	for _, q := range lost {
+		l.remove(q)
+		l.pool.lose(q)
+	}
+}
+
+// backOff shows the failure of a connection if it lasts, and waits.
+func (l *loop) backOff(err error) {
 	l.failures++
 	fault := faultOf(err)
 	most := l.pool.cfg.Load().Backoff
@@ -266,12 +296,6 @@ func (l *loop) failed(err error) {
 		}
 	}
 	l.sleepFull(wait)
-	lost := l.parts
-	l.parts = nil // at once, because remove searches the list
-	for _, q := range lost {
-		l.remove(q)
-		l.pool.lose(q)
-	}
 }
 
 // sleepFull is like sleep, but new partitions do not shorten it.

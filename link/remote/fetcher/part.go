@@ -33,6 +33,10 @@ type part struct {
 	backlogged atomic.Bool // it is too far behind to be preferred; written by the owner
 	cold       atomic.Bool // it has a backlog in the sense of Config.BacklogMax; written by the owner
 
+	moving       atomic.Bool  // it is on its way from one loop to another, and stays compared
+	quietBatches atomic.Int32 // that it got since the last survey, while it was not busy
+	hash         uint32       // of the source topic
+
 	report report
 	start  logStart
 
@@ -56,6 +60,10 @@ type part struct {
 	odd       oddEpoch          // the last suspicious epoch
 
 	caughtUp bool // it has been near the end of its source since it was assigned
+
+	activity plan.Activity
+	quiet    int       // slot.quiet of the loop that it belongs in
+	vouched  time.Time // when its last loop sent a fetch that was answered while the partition was compared; zero for none
 }
 
 // silence is how long a response can take beyond its long poll before the lag counts as unknown.
@@ -79,7 +87,7 @@ type lastEpoch struct {
 }
 
 func (p *Pool) newPart(a Assignment) *part {
-	q := &part{Assignment: a, pool: p, topicID: a.SourceID, proven: kafka.NoEpoch}
+	q := &part{Assignment: a, pool: p, topicID: a.SourceID, proven: kafka.NoEpoch, hash: hashOf(a.Source.Topic)}
 	q.unproven.Store(true)
 	q.start.begin(q)
 	q.report.begin(time.Now())
@@ -155,7 +163,7 @@ func (q *part) wait(most time.Duration) {
 // statusNow returns the status, with the values that depend on the time.
 func (q *part) statusNow() Status {
 	s := q.report.read(q.pool.cfg.Load().MaxWait+silence, q.Target)
-	s.Compared = q.line.Load() != nil && s.Fault == plan.NoFault && s.SourceEnd >= 0 && !q.unproven.Load()
+	s.Compared = q.isFetched() && s.Fault == plan.NoFault && s.SourceEnd >= 0 && !q.unproven.Load()
 	return s
 }
 

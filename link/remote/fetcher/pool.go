@@ -46,7 +46,7 @@ type Pool struct {
 	backlogs      backlogLimit
 
 	refining atomic.Int64 // appends whose epochs are being refined beside the loops
-	changes  atomic.Int64 // rises after a partition got a loop or a hint, or was dropped, and after Reconfigure
+	changes  atomic.Int64 // rises after a partition got a hint, or was dropped, and after Reconfigure
 
 	mu     sync.Mutex // guards the following fields; never held while waiting
 	parts  map[kafka.TopicPartition]*part
@@ -54,6 +54,7 @@ type Pool struct {
 	lost   []*part         // partitions without a loop, for findLeaders
 	spare  int64           // bytes of MemoryMax that no loop uses; negative after a Reconfigure until the loops shrink
 	lanes  map[slot]*lanes // by source broker, with and without the limit for backlogs
+	survey survey
 	closed bool
 }
 
@@ -63,6 +64,7 @@ type slot struct {
 	n         int
 	preferred bool
 	limited   bool // its partitions have a backlog, and the link limits the rate of those
+	quiet     int  // the number of a session for quiet partitions, as in plan.Sessions
 }
 
 // New returns a pool without partitions, and starts nothing. events is called from one goroutine, in order.
@@ -251,17 +253,24 @@ func (p *Pool) place(q *part) {
 		l = newLoop(p, at)
 		p.loops[at] = l
 		p.wg.Go(l.run)
+		if at.quiet > 0 {
+			p.survey.quietLoops++
+		}
 	}
 	l.inbox = append(l.inbox, q)
-	p.changes.Add(1)
+	l.arrivals.Store(true)
 	wakeup.Send(l.wake)
 }
 
-func slotOf(tp kafka.TopicPartition, slots int) int {
+func hashOf(topic string) uint32 {
 	h := fnv.New32a()
-	h.Write([]byte(tp.Topic))
-	// The partitions of a topic use the slots in turn, so that busy partitions are spread evenly.
-	return int((h.Sum32() + uint32(tp.Partition)) % uint32(slots))
+	h.Write([]byte(topic))
+	return h.Sum32()
+}
+
+// fetcher returns slot.n. The partitions of a topic use the slots in turn, so that busy partitions are spread evenly.
+func (q *part) fetcher(cfg *Config) int {
+	return int((q.hash + uint32(q.Source.Partition)) % uint32(cfg.Fetchers))
 }
 
 // emit queues an event.

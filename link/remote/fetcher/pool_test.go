@@ -284,13 +284,16 @@ func TestIdlePartitionsCostLittle(t *testing.T) {
 		b.pool.Assign(list)
 		b.stub.Partition(kafka.TopicPartition{Topic: "t", Partition: partitions - 1}).Produce(1, "v")
 		b.reach(targets[partitions-1], 1)
+		<-time.NewTimer(5 * time.Second).C // the partitions find their sessions
 		before := b.stub.Requests(1)
-		timer := time.NewTimer(time.Second)
-		<-timer.C
-		if n := b.stub.Requests(1) - before; n > 30 {
-			t.Errorf("%d fetches in an idle second", n)
+		<-time.NewTimer(5 * time.Second).C
+		if n := b.stub.Requests(1) - before; n > 11*plan.QuietSessionsMost { // so each partition is visited twice a second
+			t.Errorf("%d fetches in 5 idle seconds", n)
 		}
-		if n := runtime.NumGoroutine() - goroutines; n > 50 {
+		if n := b.stub.Broker(1).Accepted(); n > plan.QuietSessionsMost+3 {
+			t.Errorf("%d connections", n)
+		}
+		if n := runtime.NumGoroutine() - goroutines; n > 8*plan.QuietSessionsMost {
 			t.Errorf("%d goroutines more", n)
 		}
 	})

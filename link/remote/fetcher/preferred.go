@@ -40,7 +40,11 @@ func (p *Pool) Prefer(mirror kafka.TopicPartition) {
 
 // slot returns the connection that must fetch the partition.
 func (q *part) slot(cfg *Config) slot {
-	return slot{broker: q.leader.Load().Broker, n: slotOf(q.Source, cfg.Fetchers), preferred: q.isPreferred(), limited: q.isLimited(cfg)}
+	at := slot{broker: q.leader.Load().Broker, n: q.fetcher(cfg), preferred: q.isPreferred(), limited: q.isLimited(cfg)}
+	if at == at.main() {
+		at.quiet = q.quiet
+	}
+	return at
 }
 
 func (q *part) isPreferred() bool {

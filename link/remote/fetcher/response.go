@@ -35,8 +35,7 @@ const (
 func (q *part) want(l *loop, cfg *Config) (Want, bool) {
 	o := q.Target.Offsets()
 	if q.serial != l.serial {
-		q.serial = l.serial
-		q.unproven.Store(q.unproven.Load() || !q.aligned)
+		q.enter(l)
 	}
 	if !q.start.follow(o, cfg) {
 		return Want{}, false
@@ -71,7 +70,9 @@ func (q *part) want(l *loop, cfg *Config) (Want, bool) {
 		}
 	}
 	unproven := q.unproven.Load()
-	if !unproven && !q.noEpoch {
+	// Kafka looks the epoch up in each visit. A source diverges only with a new leader epoch, which takes a partition to the main loop.
+	needless := l.at.quiet > 0 && leader.Epoch != kafka.NoEpoch
+	if !unproven && !q.noEpoch && !needless {
 		w.LastEpoch = q.lastEpoch(o)
 	}
 	if ahead {
@@ -257,6 +258,9 @@ func (q *part) append(f *Fetched, c parsed) bool {
 	}
 	if err == nil {
 		q.appended(c.whole, c.last)
+		if n := q.activity.Add(c.count); !q.activity.Busy && q.Source.Topic != kafka.ConsumerOffsetsTopic {
+			q.quietBatches.Add(int32(n))
+		}
 		q.pool.refine(q, q.asked.generation, gaps)
 		return true
 	}

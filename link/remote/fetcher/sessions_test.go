@@ -1,0 +1,161 @@
+package fetcher_test
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/hawserio/hawser/internal/backoff"
+	"github.com/hawserio/hawser/internal/bubble"
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/remote/fetcher"
+	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
+	"github.com/hawserio/hawser/link/state/plan"
+)
+
+// manyPartitions get four sessions for quiet ones.
+const manyPartitions = 320
+
+// counted is a source that knows the partitions of its sessions, and can limit them.
+type counted struct {
+	fetcher.Source
+	most int
+
+	mu       sync.Mutex
+	sizes    []int // of each session that was opened
+	refused  int
+	compared int // reads of the first batch
+}
+
+type countedSession struct {
+	fetcher.Session
+	of *counted
+	n  int
+}
+
+func (c *counted) Session(ctx context.Context, broker int32) (fetcher.Session, error) {
+	s, err := c.Source.Session(ctx, broker)
+	if err != nil {
+		return nil, err
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(c.sizes) == c.most {
+		s.Close()
+		c.refused++
+		return nil, errors.New("too many connections")
+	}
+	c.sizes = append(c.sizes, 0)
+	return countedSession{s, c, len(c.sizes) - 1}, nil
+}
+
+func (s countedSession) Fetch(ctx context.Context, wanted []fetcher.Want, ask fetcher.Ask) ([]fetcher.Fetched, error) {
+	list, err := s.Session.Fetch(ctx, wanted, ask)
+	s.of.mu.Lock()
+	defer s.of.mu.Unlock()
+	s.of.sizes[s.n] = len(wanted)
+	for _, f := range list {
+		if f.Offset == 0 && len(f.Batches) > 0 {
+			s.of.compared++
+		}
+	}
+	return list, err
+}
+
+func (c *counted) seen() (sizes []int, refused, compared int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Clone(c.sizes), c.refused, c.compared
+}
+
+// large mirrors manyPartitions with one batch each, over at most so many connections.
+func (b *bench) large(connections int) (*counted, []kafka.TopicPartition, []*stubtest.Target) {
+	source := &counted{Source: b.cluster, most: connections}
+	b.pool = fetcher.New(source, fetcher.Config{Backoff: 100 * time.Millisecond}, b.note)
+	b.Cleanup(b.pool.Close)
+	b.stub.Create("t", topicID, manyPartitions)
+	var all []kafka.TopicPartition
+	for p := range int32(manyPartitions) {
+		all = append(all, kafka.TopicPartition{Topic: "t", Partition: p})
+		b.stub.Partition(all[p]).Produce(1, "first")
+	}
+	targets := b.mirror(topicID, all...)
+	for _, target := range targets {
+		b.reach(target, 1)
+	}
+	return source, all, targets
+}
+
+func TestQuietPartitionsLeaveTheSessionOfABusyOne(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		b := newBench(t, 1, nil)
+		source, all, targets := b.large(100)
+		for n := range kafka.Offset(60) {
+			b.stub.Partition(zero).Produce(1, "busy")
+			b.reach(targets[0], n+2)
+			backoff.Sleep(b.ctx, 100*time.Millisecond)
+			uncompared := slices.DeleteFunc(slices.Clone(all), func(tp kafka.TopicPartition) bool { return b.pool.Status(tp).Compared })
+			if len(uncompared) > 4 {
+				t.Fatalf("%d partitions count as not compared while they move", len(uncompared))
+			}
+		}
+		sizes, _, compared := source.seen()
+		if !slices.Equal(slices.Sorted(slices.Values(sizes)), []int{1, 79, 80, 80, 80}) || compared > manyPartitions+4 {
+			t.Fatalf("the sessions have %v partitions, and %d batches were read again", sizes, compared-manyPartitions)
+		}
+		begun := time.Now()
+		for p := 1; p < manyPartitions; p += 40 {
+			b.stub.Partition(all[p]).Produce(1, "quiet")
+			b.reach(targets[p], 2)
+			b.same(targets[p], all[p])
+		}
+		if took := time.Since(begun); took > 0 {
+			t.Errorf("single batches of quiet partitions have waited for %v", took)
+		}
+	})
+}
+
+// TestQuietPartitionsAreComparedAfterARestart checks rule E6.
+func TestQuietPartitionsAreComparedAfterARestart(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		b := newBench(t, 1, nil)
+		_, all, targets := b.large(100)
+		backoff.Sleep(b.ctx, 5*time.Second)
+		b.stub.Broker(1).Down()
+		for _, tp := range all[:20] {
+			p := b.stub.Partition(tp)
+			p.Cut(0)
+			p.Produce(1, "other")
+			p.Produce(1, "other")
+		}
+		b.stub.Broker(1).Up()
+		b.stub.Partition(all[20]).Produce(1, "more")
+		b.reach(targets[20], 2)
+		backoff.Sleep(b.ctx, 5*time.Second)
+		for p, tp := range all[:20] {
+			if end, s := targets[p].Offsets().LogEnd, b.pool.Status(tp); end != 1 || s.Fault != plan.Truncated {
+				t.Fatalf("%s continued to %d behind a record that the source does not have: %+v", tp, end, s)
+			}
+		}
+	})
+}
+
+func TestOneConnectionIsEnoughForALargeLink(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		b := newBench(t, 1, nil)
+		source, all, targets := b.large(1)
+		backoff.Sleep(b.ctx, 10*time.Second)
+		for p, tp := range all {
+			b.stub.Partition(tp).Produce(1, "more")
+			b.reach(targets[p], 2)
+		}
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		if _, refused, _ := source.seen(); refused == 0 || refused > 4 || len(b.events) > 0 {
+			t.Errorf("%d connections were refused, and the events are %v", refused, b.events)
+		}
+	})
+}
