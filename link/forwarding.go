@@ -71,15 +71,21 @@ func (r *runner) checkForwarded(ctx context.Context, p *failover.Promotion) {
 // does not cover a group that has moved before its first sync.
 func (l procedureLink) CheckOffsets(ctx context.Context, list []*failover.Promotion) {
 	l.Tasks.CheckOffsets(ctx, list)
-	err := l.DropGone(ctx, failover.Mirrors(slices.DeleteFunc(slices.Clone(list), func(p *failover.Promotion) bool { return !p.Facts.OffsetsDone })))
+	l.dropGone(ctx, list)
 	for _, p := range list {
-		if err != nil && p.Facts.OffsetsDone {
-			p.Facts.OffsetProblems = append(p.Facts.OffsetProblems, plan.Problem{Code: errcode.Of(err), Text: "cannot compare the groups: " + err.Error()})
-		}
 		if p.Mirror.Rec.HeldMs != 0 {
 			p.Facts.OffsetProblems = slices.DeleteFunc(p.Facts.OffsetProblems, func(one plan.Problem) bool {
 				return one.Code == string(mirror.ConsumerGroupInUse)
 			})
+		}
+	}
+}
+
+func (l procedureLink) dropGone(ctx context.Context, list []*failover.Promotion) {
+	synced := slices.DeleteFunc(slices.Clone(list), func(p *failover.Promotion) bool { return !p.Facts.OffsetsDone })
+	if err := l.DropGone(ctx, failover.Mirrors(synced)); err != nil {
+		for _, p := range synced {
+			p.Facts.OffsetProblems = append(p.Facts.OffsetProblems, plan.Problem{Code: errcode.Of(err), Text: "cannot compare the groups: " + err.Error()})
 		}
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
+	"sync"
 
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/mirror"
@@ -196,6 +198,20 @@ func (w linkMirrors) ChangeStates(ctx context.Context, job protect.Job) error {
 		}
 	}
 	return err
+}
+
+// CheckLast asks its questions at the same time, because producers wait. Only a deletion of groups needs the results of the others.
+func (w linkMirrors) CheckLast(ctx context.Context, list []*failover.Promotion) {
+	l, gone := w.procedures(), false
+	w.tasks.CheckTogether(ctx, list, func() {
+		var groups sync.WaitGroup
+		groups.Go(func() { gone = w.tasks.MayHaveGone(ctx, failover.Mirrors(list)) })
+		l.CheckRecords(ctx, list)
+		groups.Wait()
+	})
+	if gone {
+		l.dropGone(ctx, slices.DeleteFunc(slices.Clone(list), func(p *failover.Promotion) bool { return !p.Facts.CaughtUp || len(p.Facts.ConfigProblems) > 0 }))
+	}
 }
 
 func (w linkMirrors) CreateMirror(ctx context.Context, source string) error {

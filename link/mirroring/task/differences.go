@@ -215,6 +215,14 @@ func (t *Tasks) DropGone(ctx context.Context, mirrors []stored.Mirror) error {
 	return cmp.Or(runErr, err)
 }
 
+// MayHaveGone is false if DropGone would find nothing. It changes nothing.
+func (t *Tasks) MayHaveGone(ctx context.Context, mirrors []stored.Mirror) bool {
+	ctx, cancel := context.WithTimeout(ctx, checkMax)
+	defer cancel()
+	c, err := t.newComparison(mirrors)
+	return err != nil || c.readSynced(ctx) != nil || len(plan.Differ(c.SwitchFacts).Gone) > 0
+}
+
 func (c *comparison) dropGone(ctx context.Context) (err error) {
 	if err := c.readSynced(ctx); err != nil {
 		return err

@@ -1,6 +1,7 @@
 package task
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -36,8 +37,7 @@ func (t *Tasks) LastSync(ctx context.Context, mirrors []stored.Mirror) map[kafka
 	for i, m := range mirrors {
 		list[i] = &failover.Promotion{Mirror: m}
 	}
-	t.CheckConfigs(ctx, list)
-	t.CheckOffsets(ctx, list)
+	t.CheckTogether(ctx, list, func() {})
 	found := map[kafka.TopicID][]plan.Problem{}
 	for _, p := range list {
 		if problems := slices.Concat(p.Facts.ConfigProblems, p.Facts.OffsetProblems); len(problems) > 0 {
@@ -45,6 +45,18 @@ func (t *Tasks) LastSync(ctx context.Context, mirrors []stored.Mirror) map[kafka
 		}
 	}
 	return found
+}
+
+// CheckTogether is CheckConfigs and CheckOffsets in fewer round trips, because producers may be waiting. It calls next when the offsets are
+// synced, while configs may still be read.
+func (t *Tasks) CheckTogether(ctx context.Context, list []*failover.Promotion, next func()) {
+	var beside sync.WaitGroup
+	defer beside.Wait()
+	beside.Go(func() { t.CheckConfigs(ctx, list) })
+	if t.checkOffsets(ctx, list) {
+		beside.Go(func() { t.checkGroupConfigs(ctx, list) })
+	}
+	next()
 }
 
 // CheckConfigs syncs the configs of topics once more before they are promoted. It fills in what prevents that.
@@ -82,27 +94,42 @@ func offsetProblem(err error) []plan.Problem {
 // CheckOffsets syncs the committed offsets of topics once more, after their records were complete. A later commit on the source does not start
 // another sync.
 func (t *Tasks) CheckOffsets(ctx context.Context, list []*failover.Promotion) {
-	wanted := t.link.Settings().Offsets.Wanted()
-	var ready []*failover.Promotion
-	for _, p := range list {
-		p.Facts.OffsetsWanted = wanted
-		if len(p.Facts.ConfigProblems) == 0 {
-			ready = append(ready, p)
+	ready := slices.DeleteFunc(slices.Clone(list), func(p *failover.Promotion) bool { return len(p.Facts.ConfigProblems) > 0 })
+	if t.checkOffsets(ctx, ready) {
+		t.checkGroupConfigs(ctx, ready)
+	}
+}
+
+// checkGroupConfigs needs the list of groups that checkOffsets has read.
+func (t *Tasks) checkGroupConfigs(ctx context.Context, list []*failover.Promotion) {
+	if t.roles().Busy() { // in a reversal, producers wait
+		return
+	}
+	bounded, cancel := context.WithTimeout(ctx, checkMax)
+	defer cancel()
+	var err error
+	runErr := t.runners.offsets.Exclusive(bounded, func(ctx context.Context) { err = t.syncGroupConfigs(ctx) })
+	if err = cmp.Or(runErr, err); err != nil {
+		for _, p := range list {
+			p.Facts.OffsetsDone, p.Facts.OffsetProblems = false, offsetProblem(err)
 		}
 	}
+}
+
+// checkOffsets reports whether it has read the groups of the source.
+func (t *Tasks) checkOffsets(ctx context.Context, ready []*failover.Promotion) bool {
+	wanted := t.link.Settings().Offsets.Wanted()
+	for _, p := range ready {
+		p.Facts.OffsetsWanted = wanted
+	}
 	if !wanted || len(ready) == 0 {
-		return
+		return false
 	}
 	bounded, cancel := context.WithTimeout(ctx, checkMax)
 	defer cancel()
 	var found []GroupProblem
 	var err error
-	runErr := t.runners.offsets.Exclusive(bounded, func(ctx context.Context) {
-		found, _, err = t.offsets.Sync(ctx, taskMirrors(ready))
-		if err == nil && !t.roles().Busy() { // in a reversal, producers wait
-			err = t.syncGroupConfigs(ctx)
-		}
-	})
+	runErr := t.runners.offsets.Exclusive(bounded, func(ctx context.Context) { found, _, err = t.offsets.Sync(ctx, taskMirrors(ready)) })
 	if runErr != nil {
 		err = runErr
 	}
@@ -125,6 +152,7 @@ func (t *Tasks) CheckOffsets(ctx context.Context, list []*failover.Promotion) {
 		p.Facts.OffsetsDone = true
 		p.Facts.OffsetProblems = slices.Concat(general, byTopic[p.Mirror.Topic.Name])
 	}
+	return err == nil
 }
 
 func taskMirrors(list []*failover.Promotion) []Mirror {

@@ -156,7 +156,7 @@ func (f *Facts) unwritable(topics []Topic) (list []TopicText) {
 
 // drain fences the source, and decides that this cluster is live once it has all that the plan has promised.
 func (d *stepping) drain(terms meta.Terms) {
-	if d.awaitsTopics() || d.fencesFirst() && d.awaitsFences(terms) {
+	if d.awaitsQuiet() || d.awaitsTopics() || d.fencesFirst() && d.awaitsFences(terms) {
 		return
 	}
 	if d.awaits(Action{Verb: AskEnds, Topics: names(d.Topics, follows)}) || d.awaitsStorage() {
@@ -190,6 +190,9 @@ func (d *stepping) drain(terms meta.Terms) {
 	for _, kind := range []Kind{TopicGone, EndsUnknown, StillWritten, RecordsLeft, TransactionOpen} {
 		if list := lacking[kind]; len(list) > 0 {
 			d.waitInDrain(Note{Kind: kind, Names: list, Text: d.Ends[list[0]].Why})
+			if kind == StillWritten {
+				d.Memory.Written = those(list, func(name string) bool { return !terms.MayLoseAll(name) })
+			}
 			return
 		}
 	}
@@ -211,6 +214,15 @@ func (d *stepping) drain(terms meta.Terms) {
 	default:
 		d.awaits(last)
 	}
+}
+
+// awaitsQuiet lets the look begin at the moment when the quiet time ends. It decides nothing, because all questions follow.
+func (d *stepping) awaitsQuiet() bool {
+	within := min(d.Settings.Quiet, graceMax)
+	if d.within != 0 {
+		within = min(within, d.within/2) // the questions need time too
+	}
+	return len(d.written) > 0 && within > 0 && d.needs(Action{Verb: AwaitQuiet, Topics: d.written, Within: within})
 }
 
 func (d *stepping) waitInDrain(n Note) {

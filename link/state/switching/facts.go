@@ -26,6 +26,7 @@ const (
 	AskFence      Verb = "ask-fence"      // Fencing
 	AskGroups     Verb = "ask-groups"     // ActiveGroups
 	AskEnds       Verb = "ask-ends"       // Ends
+	AwaitQuiet    Verb = "await-quiet"    // none: it ends when its topics have had their quiet time
 	PlanCut       Verb = "plan-cut"       // Cut
 	AskReturning  Verb = "ask-returning"  // Returning
 	AskOther      Verb = "ask-other"      // MirroredThere, Pairs
@@ -48,7 +49,7 @@ const (
 const (
 	MirrorTopics   Verb = "mirror"      // by their names on the source
 	SyncBefore     Verb = "sync-before" // configs and group offsets
-	SyncLast       Verb = "sync-last"   // the same, between two comparisons of the records
+	SyncLast       Verb = "sync-last"   // the same after AskEnds, and then a comparison of the records
 	FenceTopics    Verb = "fence"       // fills Fencing.Refusal
 	LiftFences     Verb = "lift-fences"
 	ForgetFences   Verb = "forget-fences" // that have no ACL

@@ -22,6 +22,8 @@ type Memory struct {
 	FencedMs int64 // the drain whose fences this coordinator has stored
 	IssuedMs int64 // the failback whose command all topics have got
 	RetryMs  int64 // when to repeat something costly that was refused
+	// Written has the topics whose quiet time the last look of a drain was waiting for.
+	Written []string
 }
 
 // retryAfter is the time until then.
@@ -40,14 +42,17 @@ type stepping struct {
 	Move
 	before Wait          // of the last look
 	within time.Duration // limits each action, while no cluster accepts writes
+	// written is Memory.Written of the last look.
+	written []string
 }
 
 // Step decides what a link does next.
 func Step(s State, m Memory, f *Facts) Move {
 	d := &stepping{asking: asking{State: s, Facts: f}, Move: Move{Memory: m}}
 	if m.Wait.Step == s.Step {
-		d.before = m.Wait
+		d.before, d.written = m.Wait, m.Written
 	}
+	d.Memory.Written = nil
 	d.Memory.Wait = Wait{Step: s.Step}
 	if s.restoreWaits() && s.Step != plan.StepStopping {
 		d.stuck(Note{Kind: RestoreUnconfirmed, Text: meta.RestoreWaits})

@@ -75,14 +75,8 @@ func (p *Promotion) Obstacles() []plan.Problem { return plan.PromoteObstacles(p.
 // Examine checks mirror topics once, all together, and changes no state. The order is that of rule G2: records, then configs and offsets as they
 // are after that, then the records again, because the source may have been written to meanwhile.
 func (c *Promotions) Examine(ctx context.Context, mirrors []stored.Mirror) []*Promotion {
-	list := make([]*Promotion, len(mirrors))
-	for i, m := range mirrors {
-		list[i] = &Promotion{Mirror: m, Facts: plan.PromoteFacts{Topic: m.Topic.Name, MirrorPartitions: m.Topic.Partitions}}
-	}
-	if problem, is := c.Link.Blocked(); is {
-		for _, p := range list {
-			p.Facts.Blocked = &problem
-		}
+	list, blocked := c.begin(mirrors)
+	if blocked {
 		return list
 	}
 	c.Link.CheckRecords(ctx, list)
@@ -91,6 +85,28 @@ func (c *Promotions) Examine(ctx context.Context, mirrors []stored.Mirror) []*Pr
 	c.Link.CheckOffsets(ctx, caughtUp)
 	c.Link.CheckRecords(ctx, slices.DeleteFunc(caughtUp, func(p *Promotion) bool { return len(p.Obstacles()) > 0 }))
 	return list
+}
+
+// Confirm is Examine for topics whose log ends the caller has just found equal on both clusters. check makes the other checks, and compares the
+// records after it has read the offsets.
+func (c *Promotions) Confirm(ctx context.Context, mirrors []stored.Mirror, check func(context.Context, []*Promotion)) []*Promotion {
+	list, blocked := c.begin(mirrors)
+	if !blocked {
+		check(ctx, list)
+	}
+	return list
+}
+
+func (c *Promotions) begin(mirrors []stored.Mirror) (list []*Promotion, blocked bool) {
+	problem, blocked := c.Link.Blocked()
+	for _, m := range mirrors {
+		p := &Promotion{Mirror: m, Facts: plan.PromoteFacts{Topic: m.Topic.Name, MirrorPartitions: m.Topic.Partitions}}
+		if blocked {
+			p.Facts.Blocked = &problem
+		}
+		list = append(list, p)
+	}
+	return list, blocked
 }
 
 // Check examines the PENDING_STOPPED topics in the list, and stops those without obstacles.

@@ -52,6 +52,8 @@ type Keeper struct {
 	Pushes   Pushes
 	// Storing counts the commands that have stored only some of their topics. The missing ones would split the patterns.
 	Storing atomic.Int32
+	// Due makes the next Step look at all fences. Any goroutine may set it.
+	Due atomic.Bool
 
 	begun     atomic.Bool            // the stored doubts are loaded
 	finished  sync.Map               // the stage in which a push has finished, by run
@@ -112,6 +114,9 @@ func (k *Keeper) Step(ctx context.Context) time.Duration {
 }
 
 func (k *Keeper) keepFences(ctx context.Context) time.Duration {
+	if due := k.Due.Swap(false); due {
+		k.checkedAt = time.Time{}
+	}
 	l, began := k.view(), k.Broker.Now()
 	p, all := k.newPass(l), began.Sub(k.checkedAt) >= plan.FenceAgain
 	p.keeps = true

@@ -82,8 +82,11 @@ func accessIn(img *meta.Image, o *meta.Outage) *meta.Access {
 }
 
 // unusedPages removes the pages of outages that have ended, or that a crash has kept from being stored.
-func unusedPages(img *meta.Image, ours func(link kafka.TopicID) bool) (changes []meta.Change) {
+func unusedPages(img *meta.Image, ours func(link kafka.TopicID) bool, coming []kafka.TopicID) (changes []meta.Change) {
 	used := map[kafka.TopicID]bool{}
+	for _, id := range coming {
+		used[id] = true
+	}
 	for _, o := range img.Outages {
 		for _, id := range o.Pages {
 			used[id] = true

@@ -42,6 +42,7 @@ type Keeper struct {
 
 	mu        sync.Mutex  // guards unwritten, and keeps Look from ending an outage whose topics are not stored yet
 	unwritten []*snapshot // oldest first
+	prepared  accessCopy  // also guarded by mu
 }
 
 // Run calls Look until ctx ends.
@@ -58,7 +59,7 @@ func (k *Keeper) Run(ctx context.Context) {
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.unwritten = nil // another broker coordinates the link now
+	k.unwritten, k.prepared = nil, accessCopy{} // another broker coordinates the link now
 }
 
 // Look finishes the record, finds out whether the source was there at the last stop, and ends the outage of topics that have returned.
@@ -67,15 +68,17 @@ func (k *Keeper) Look(ctx context.Context) error {
 	followed := FollowsSource(metadata.Image(), k.Link)
 	k.mu.Lock()
 	unwritten := k.write(ctx)
+	k.prepare(ctx)
+	coming := k.prepared.keys
 	k.mu.Unlock()
 	err := cmp.Or(unwritten, k.CheckSource(ctx))
-	for err == nil && len(ending(metadata.Image(), k.Link)) > 0 {
+	for err == nil && len(ending(metadata.Image(), k.Link, coming)) > 0 {
 		k.mu.Lock()
 		if len(k.unwritten) > 0 {
 			k.mu.Unlock()
 			break
 		}
-		err = metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) { return ending(img, k.Link), ctx.Err() })
+		err = metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) { return ending(img, k.Link, coming), ctx.Err() })
 		k.mu.Unlock()
 	}
 	if !followed && FollowsSource(metadata.Image(), k.Link) {

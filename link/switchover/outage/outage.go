@@ -94,8 +94,9 @@ func lastAway(img *meta.Image) map[kafka.TopicID]int64 {
 	return last
 }
 
-// ending returns the changes that end the outage of a link as far as its topics have returned, and those of deleted links.
-func ending(img *meta.Image, link kafka.TopicID) (changes []meta.Change) {
+// ending returns the changes that end the outage of a link as far as its topics have returned, and those of deleted links. coming has the pages
+// that are prepared for the next one.
+func ending(img *meta.Image, link kafka.TopicID, coming []kafka.TopicID) (changes []meta.Change) {
 	away := lastAway(img)
 	ours := func(id kafka.TopicID) bool { return id == link || img.Links[id] == nil }
 	for id, o := range img.Outages {
@@ -122,7 +123,7 @@ func ending(img *meta.Image, link kafka.TopicID) (changes []meta.Change) {
 			changes = append(changes, meta.PutHistory(empty))
 		}
 	}
-	changes = append(changes, unusedPages(img, ours)...)
+	changes = append(changes, unusedPages(img, ours, coming)...)
 	return changes[:min(len(changes), stored.BatchMax)]
 }
 

@@ -24,10 +24,7 @@ type snapshot struct {
 	groups    map[string]map[string]map[int32]kafka.Offset // by topic
 	sizes     map[string]int
 	forgotten map[string][]string // groups by topic
-	// access is nil unless the stop begins an outage. pages has the same, and keys their IDs if there are several.
-	access *meta.Access
-	pages  []*meta.AccessPage
-	keys   []kafka.TopicID
+	accessCopy
 	joined bool // the outage is stored
 }
 
@@ -80,13 +77,7 @@ func (k *Keeper) take(ctx context.Context, stopping []stored.Mirror) *snapshot {
 	s.groups, s.sizes = byTopic(append(positions, k.sharePositions(ctx, s.stopping)...)) // all kinds of groups have one namespace
 	s.forgotten = k.forgottenGroups(ctx, s)
 	if Of(img, k.Link) == nil && len(k.unwritten) == 0 {
-		s.access = accessOf(img)
-		s.pages = pagesOf(k.Link, s.access)
-	}
-	if len(s.pages) > 1 {
-		for range s.pages {
-			s.keys = append(s.keys, k.Broker.NewID())
-		}
+		s.accessCopy = k.copyAccess(img)
 	}
 	return s
 }
@@ -157,8 +148,8 @@ func (s *snapshot) lacks(img *meta.Image, m stored.Mirror) bool {
 }
 
 func (k *Keeper) writeOutage(ctx context.Context, s *snapshot) error {
-	if len(s.keys) > 0 && k.Broker.Require != nil {
-		switch err := k.Broker.Require(ctx, meta.PagedOutages); {
+	if len(s.keys) > 0 {
+		switch err := k.requirePages(ctx); {
 		case hasOldBrokers(err):
 			s.keys = nil
 			if len(s.access.ACLs)+len(s.access.Quotas)+len(s.access.Users) > UnpagedMax {
@@ -168,19 +159,7 @@ func (k *Keeper) writeOutage(ctx context.Context, s *snapshot) error {
 			return err
 		}
 	}
-	written := k.Broker.Metadata.Image().AccessPages
-	g := k.transactions()
-	for i, key := range s.keys {
-		if written[key] != nil {
-			continue
-		}
-		g.Go(func() error {
-			return k.Broker.Metadata.Update(ctx, func(*meta.Image) ([]meta.Change, error) {
-				return []meta.Change{meta.PutAccessPage(key, s.pages[i])}, nil
-			})
-		})
-	}
-	if err := g.Wait(); err != nil {
+	if err := k.writePages(ctx, s.accessCopy); err != nil {
 		return err
 	}
 	return k.Broker.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {

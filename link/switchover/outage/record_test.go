@@ -3,12 +3,14 @@ package outage
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"testing"
 
 	"github.com/hawserio/hawser/group"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -61,6 +63,35 @@ func TestALargeRecordIsFinishedAfterTheTopicsHaveOpened(t *testing.T) {
 		c.waits(false, "all have returned")
 		if len(c.img.AccessPages) > 0 {
 			t.Errorf("%d pages are left", len(c.img.AccessPages))
+		}
+	}
+}
+
+func TestAPlannedFailoverStoresItsPagesEarly(t *testing.T) {
+	const acls = 5000
+	for _, then := range []string{"stop", "grant", "give up"} {
+		c := withACLs(t, acls)
+		c.change(meta.PutSwitchover(meta.Switchover{Link: linkID, Step: string(plan.StepFencing), Terms: &meta.Terms{DrainMs: 1}}))
+		c.waits(false, "it drains")
+		early, want := slices.Collect(maps.Keys(c.img.AccessPages)), acls
+		switch then {
+		case "give up":
+			c.change(meta.PutSwitchover(meta.Switchover{Link: linkID, Step: string(plan.StepEnded)}))
+			if c.waits(false, then); len(early) == 0 || len(c.img.AccessPages) > 0 {
+				t.Errorf("%d of %d pages are left", len(c.img.AccessPages), len(early))
+			}
+			continue
+		case "grant":
+			c.change() // the next image
+			c.img.ACLs = maps.Clone(c.img.ACLs)
+			c.img.ACLs[kafka.NewTopicID()] = &meta.ACL{Principal: "User:new"}
+			want++
+		}
+		c.stop("a", true)
+		c.waits(false, "one topic still mirrors")
+		pages := c.img.Outages[linkID].Pages
+		if got := len(AccessAtStop(c.img, linkID).ACLs); got != want || len(c.img.AccessPages) != len(pages) || slices.Contains(early, pages[0]) != (then == "stop") {
+			t.Errorf("%s: the record has %d ACLs in %d of %d pages", then, got, len(pages), len(c.img.AccessPages))
 		}
 	}
 }

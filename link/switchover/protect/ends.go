@@ -74,6 +74,26 @@ func (r *Runner) askEnds(ctx context.Context, job Job) error {
 	return ctx.Err()
 }
 
+// awaitQuiet uses the quiet time for work that would otherwise delay the last checks. A comparison opens their connections. The fence and
+// the ACLs get their periodic looks now, because those list all ACLs of the source.
+func (r *Runner) awaitQuiet(ctx context.Context, job Job) error {
+	const every = 10 * time.Millisecond // it watches one topic at a time, so that it can look often
+	following := slices.DeleteFunc(stored.Mirrors(job.State.Image, r.ID), func(m stored.Mirror) bool { return !m.State.Follows() })
+	r.Partitions.CompareAll(ctx, following)
+	r.Tasks.Poke()
+	r.Pushes.CheckFences()
+	for left := job.mirrors(); ctx.Err() == nil; {
+		written := r.Partitions.Written(ctx, left)
+		left = slices.DeleteFunc(left, func(m stored.Mirror) bool { return len(written[m.Topic.ID]) == 0 })
+		if len(left) == 0 {
+			break
+		}
+		for backoff.Sleep(ctx, every) && len(r.Partitions.Written(ctx, left[:1])) > 0 {
+		}
+	}
+	return nil
+}
+
 func askSome(ctx context.Context, all []*comparison, lacks func(*comparison) bool, ask func(context.Context, []kafka.TopicPartition) []source.End,
 	into func(*comparison) *source.End) {
 	ctx, cancel := context.WithTimeout(ctx, endsMax)

@@ -70,9 +70,10 @@ func (r *Runner) syncBefore(ctx context.Context, job Job) error {
 	return ctx.Err()
 }
 
-// syncLast makes the checks of a promotion. Topics that cannot catch up get only their configs and groups.
+// syncLast makes the checks of a promotion, whose first comparison AskEnds has made. Topics that cannot catch up get only their configs and
+// groups.
 func (r *Runner) syncLast(ctx context.Context, job Job) error {
-	for _, p := range r.Promotions.Examine(ctx, job.mirrors()) {
+	for _, p := range r.Promotions.Confirm(ctx, job.mirrors(), r.Mirrors.CheckLast) {
 		if list := plan.PromoteObstacles(p.Facts); len(list) > 0 {
 			job.Refuse(p.Mirror.Topic.Name, list[0].Text)
 		}

@@ -39,6 +39,8 @@ type Mirrors interface {
 	Seen() map[string]switching.Seen
 	// ChangeStates carries out an action that stops, promotes, reverses or restores topics, or plans their restore.
 	ChangeStates(ctx context.Context, job Job) error
+	// CheckLast makes the checks of a promotion that follow its first comparison of the records.
+	CheckLast(ctx context.Context, list []*failover.Promotion)
 	// Takeovers says which of two hawser clusters took each topic over last.
 	Takeovers(ctx context.Context) (map[string]plan.Pair, error)
 	CreateMirror(ctx context.Context, source string) error
@@ -181,6 +183,7 @@ var actions = map[switching.Verb]func(*Runner, context.Context, Job) error{
 	switching.AskDeletedGroups: (*Runner).askDeletedGroups,
 	switching.AskHere:          (*Runner).askHere,
 	switching.AskEnds:          (*Runner).askEnds,
+	switching.AwaitQuiet:       (*Runner).awaitQuiet,
 	switching.AskGroups:        asAdmin((*Runner).askGroups),
 	switching.AskFence:         asAdmin((*Runner).askFence),
 	switching.FenceTopics:      (*Runner).fence,

@@ -41,6 +41,12 @@ func (r *Runner) Fence(ctx context.Context, cmd fence.Command) ([]fence.Info, er
 	return r.fences.Command(ctx, img, cmd, e.login)
 }
 
+// CheckFences begins the next periodic look at the fences now.
+func (r *Runner) CheckFences() {
+	r.fences.Due.Store(true)
+	r.Wake()
+}
+
 // Principal is logins.Connect.Principal for the link.
 func (r *tracker) Principal(ctx context.Context, configs map[string]string) string {
 	return r.leader.Connect.Principal(ctx, r.broker.Metadata.Image().Links[r.id], configs)
