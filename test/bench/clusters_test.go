@@ -41,6 +41,7 @@ type place struct {
 	within  []string // the command that runs it there, empty for none
 	dialer  func(ctx context.Context, network, address string) (net.Conn, error)
 	line    *distance.Line // through which clients reach it; nil for none
+	tap     *tap           // a second way to it; nil for none
 	more    string         // further lines of its properties
 }
 
@@ -54,7 +55,7 @@ func startKafka(t *testing.T, name string) *kafkaBroker {
 
 func startKafkaAt(t *testing.T, name string, at place) *kafkaBroker {
 	t.Helper()
-	dir, ports := filepath.Join(t.TempDir(), name), freePorts(t, 2)
+	dir, ports := filepath.Join(t.TempDir(), name), freePorts(t, 3)
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		t.Fatal(err)
 	}
@@ -85,6 +86,9 @@ log.segment.delete.delay.ms=1000
 socket.send.buffer.bytes=%[5]d
 socket.receive.buffer.bytes=%[5]d
 `, ports[0], ports[1], filepath.Join(dir, "data"), at.host, at.buffers, advertised) + at.more
+	if at.tap != nil {
+		text += at.tap.serve(t, advertised, ports[1], ports[2])
+	}
 	properties := filepath.Join(dir, "server.properties")
 	if err := os.WriteFile(properties, []byte(text), 0o644); err != nil {
 		t.Fatal(err)

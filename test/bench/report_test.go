@@ -104,6 +104,13 @@ func (tb *table) publish(t *testing.T, programs, names []string, below string) b
 	return true
 }
 
+func (f figures) line() (text string) {
+	for i, name := range f.names {
+		text += fmt.Sprintf("%s %s, ", name, rounded(f.values[i]))
+	}
+	return text + fmt.Sprintf("load %.1f", load())
+}
+
 // sideBySide measures the programs in turn. It prints each run and then the medians, and publishes those that are shown.
 func sideBySide(t *testing.T, programs, shown []string, measure func(t *testing.T, program string) figures) (tb table) {
 	for run := range envInt(t, "HAWSER_BENCH_RUNS", runsLeast) {
@@ -114,10 +121,7 @@ func sideBySide(t *testing.T, programs, shown []string, measure func(t *testing.
 			}
 			t.Run(program, func(t *testing.T) {
 				f := measure(t, program)
-				for i, name := range f.names {
-					fmt.Printf("%s %s, ", name, rounded(f.values[i]))
-				}
-				fmt.Printf("load %.1f\n", load())
+				fmt.Println(f.line())
 				if !t.Failed() {
 					tb.add(program, f)
 				}
@@ -126,7 +130,9 @@ func sideBySide(t *testing.T, programs, shown []string, measure func(t *testing.
 	}
 	text, _ := tb.markdown(tb.programs, tb.figures)
 	fmt.Printf("%s, median (range):\n%s", t.Name(), text)
-	tb.publish(t, programs, shown, "")
+	if len(shown) > 0 {
+		tb.publish(t, programs, shown, "")
+	}
 	return tb
 }
 

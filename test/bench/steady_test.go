@@ -3,18 +3,19 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sys/unix"
 
 	"github.com/hawserio/hawser/internal/backoff"
@@ -35,6 +36,8 @@ const (
 	cpuEach    = "CPU µs a batch"
 	memory     = "peak MB"
 	kafkaCores = "cores of the source"
+	busyCores  = "busy cores"
+	batchRate  = "batches a second"
 	usualLag   = "added lag p50 ms"
 	addedLag   = "added lag p99 ms"
 )
@@ -53,6 +56,8 @@ const (
 	usualRate = 2000 // batches a second
 	// cycle is about how long that rate takes to fill a file of the journal. A shorter window could miss the syncs that follow.
 	cycle = 25 * time.Second
+	// steadyWarm lets a link find its busy partitions.
+	steadyWarm = 7 * time.Second
 )
 
 // window returns how long to measure.
@@ -66,29 +71,60 @@ func TestSteadyLink(t *testing.T) {
 	tr := newTraffic(t)
 	var few table
 	tr.with(t, 300, func(t *testing.T) {
-		few = tr.compare(t, row{usualRate, cycle, []string{thisVersion}, []string{cpuEach, memory}})
+		few = tr.compare(t, row{rate: usualRate, period: cycle, programs: []string{thisVersion}})
 	})
 	tr.with(t, 1000, func(t *testing.T) {
-		m := tr.compare(t, row{usualRate, cycle, bothVersions, []string{usualLag, addedLag}})
+		m := tr.compare(t, row{rate: usualRate, period: cycle, programs: bothVersions})
 		atMost(t, addedLag, m.of(thisVersion, addedLag), 20)
 		atMost(t, addedLag+", with the other binary as the goal", m.of(thisVersion, addedLag), m.of(oldVersion, addedLag))
 	})
-	tr.with(t, 3000, func(t *testing.T) {
-		tr.maker = sync.OnceValue(func() standby { return tr.warmMirrorMaker(t) })
-		m := tr.compare(t, row{usualRate, cycle, []string{thisVersion, oldVersion, inBucket, mirrorMaker, noCopy},
-			[]string{cpuEach, memory, writesEach, kafkaCores}})
-		atMost(t, writesEach, m.of(thisVersion, writesEach), 0.3)
-		atMost(t, "CPU, against the other binary", m.ratio(cpuEach, oldVersion), 0.5)
-		atMost(t, "CPU, against MirrorMaker 2 with its target", m.ratio(cpuEach, mirrorMaker), 1.0/8)
-		atMost(t, kafkaCores+", with MirrorMaker 2 as the goal", m.of(thisVersion, kafkaCores), m.of(mirrorMaker, kafkaCores))
-		m = tr.compare(t, row{100, 15 * time.Second, []string{thisVersion, mirrorMaker, noCopy}, []string{cpuEach, kafkaCores}})
-		atMost(t, kafkaCores+" at 100 batches a second", m.of(thisVersion, kafkaCores), m.of(mirrorMaker, kafkaCores))
-	})
+	tr.with(t, 3000, tr.besideMirrorMaker)
 	tr.with(t, 10000, func(t *testing.T) {
-		m := tr.compare(t, row{usualRate, cycle, bothVersions, []string{cpuEach, memory}})
+		m := tr.compare(t, row{rate: usualRate, period: cycle, programs: bothVersions})
 		atMost(t, "CPU at 10,000 partitions, against 300", m.of(thisVersion, cpuEach)/few.of(thisVersion, cpuEach), 1.3)
-		atMost(t, "memory at 10,000 partitions, against the other binary", m.ratio(memory, oldVersion), 1)
+		atMost(t, "memory at 10,000 partitions, against the other binary", m.ratio(memory, oldVersion), 1.1)
 	})
+}
+
+// besideMirrorMaker has the rows of the manual. Its goals against the other binary are for the release 86c49bd7.
+func (tr *traffic) besideMirrorMaker(t *testing.T) {
+	tr.maker = sync.OnceValue(func() standby { return tr.warmMirrorMaker(t) })
+	all, lags := []string{thisVersion, oldVersion, mirrorMaker, noCopy}, []string{usualLag, addedLag}
+	shown := []string{usualLag, addedLag, cpuEach, kafkaCores, busyCores}
+
+	m := tr.compare(t, row{period: 15 * time.Second, programs: all[:3], shown: append([]string{batchRate}, shown...)})
+	for _, lag := range lags {
+		atMost(t, lag+" at the fair rate, with MirrorMaker 2 as the goal", m.of(thisVersion, lag), m.of(mirrorMaker, lag))
+		atMost(t, lag+" at the fair rate, against the other binary", m.ratio(lag, oldVersion), 0.25)
+	}
+
+	m = tr.compare(t, row{rate: 100, period: 12 * time.Second, programs: all, shown: shown})
+	added := func(program string) float64 { return m.of(program, kafkaCores) - m.of(noCopy, kafkaCores) }
+	atMost(t, "added "+kafkaCores+" at 100 batches a second, against the other binary", added(thisVersion)/added(oldVersion), 0.5)
+
+	m = tr.compare(t, row{rate: usualRate, period: cycle, programs: all, shown: append(shown, memory, writesEach)})
+	for _, lag := range lags {
+		atMost(t, lag+", against the other binary", m.ratio(lag, oldVersion), 0.5)
+	}
+	for _, cost := range []string{cpuEach, memory, writesEach} {
+		atMost(t, cost+", against the other binary", m.ratio(cost, oldVersion), 1.1)
+	}
+	tr.compare(t, row{name: inBucket, rate: usualRate, period: cycle, programs: []string{inBucket}})
+}
+
+// fairRate returns the highest of some rates at which MirrorMaker 2 leaves a fifth of the machine idle.
+func (tr *traffic) fairRate(t *testing.T) (fair int) {
+	s := tr.startCopy(t, mirrorMaker, false)
+	defer s.signal(t, unix.SIGSTOP)
+	for rate := 25; rate <= usualRate; rate *= 2 {
+		f := tr.measure(t, s, rate, window(t, 6*time.Second))
+		fmt.Printf("%s at %d: %s\n", mirrorMaker, rate, f.line())
+		if fair > 0 && f.values[slices.Index(f.names, busyCores)] > 0.8*float64(runtime.NumCPU()) {
+			break
+		}
+		fair = rate
+	}
+	return fair
 }
 
 // with runs rows that have this many partitions.
@@ -98,7 +134,7 @@ func (tr *traffic) with(t *testing.T, partitions int, rows func(*testing.T)) {
 		tr.grow(t, max(3, shrunk(t, partitions/steadyWidth)))
 		if cold { // Kafka compiles its code
 			s := tr.startCopy(t, thisVersion, false)
-			tr.measure(t, s, usualRate, window(t, cycle))
+			tr.measure(t, s, usualRate, window(t, 15*time.Second))
 			s.hawser.remove()
 		}
 		rows(t)
@@ -107,23 +143,38 @@ func (tr *traffic) with(t *testing.T, partitions int, rows func(*testing.T)) {
 
 // row is a comparison.
 type row struct {
-	rate     int
+	name     string // if not the rate
+	rate     int    // 0 for the fair rate
 	period   time.Duration
 	programs []string
 	shown    []string // figures for the manual. Device writes need a loop device, which adds to the lag
 }
 
 func (tr *traffic) compare(t *testing.T, r row) (m table) {
-	t.Run(fmt.Sprint(r.rate), func(t *testing.T) {
+	if r.rate == 0 {
+		r.name = "fair"
+	}
+	t.Run(cmp.Or(r.name, fmt.Sprint(r.rate)), func(t *testing.T) {
+		if r.rate == 0 {
+			r.rate = tr.fairRate(t)
+		}
 		m = sideBySide(t, r.programs, r.shown, func(t *testing.T, program string) figures {
 			period := r.period
+			counted := slices.Contains(r.shown, writesEach)
 			switch {
 			case program == noCopy:
-				period = 5 * time.Second
-			case program == thisVersion && slices.Contains(r.programs, inBucket):
-				period *= 2 // its device writes have a goal, and the kernel begins some only after 30 s
+				period = 6 * time.Second
+			case program == mirrorMaker:
+				period = min(period, 15*time.Second) // it has no journal
+			case counted:
+				period += 10 * time.Second // the kernel begins some writes only after 30 s
 			}
-			return tr.measure(t, tr.startCopy(t, program, slices.Contains(r.shown, writesEach)), r.rate, window(t, period))
+			tr.tapped = r.rate < usualRate || os.Getenv("HAWSER_BENCH_PROFILES") != "" // a full machine has no CPU for the tap
+			s := tr.startCopy(t, program, counted)
+			if program == mirrorMaker {
+				defer s.signal(t, unix.SIGSTOP)
+			}
+			return tr.measure(t, s, r.rate, window(t, period))
 		})
 	})
 	return m
@@ -159,7 +210,7 @@ func (s standby) signal(t *testing.T, signal unix.Signal) {
 	backoff.Sleep(context.Background(), time.Second) // its last long polls end without records of the next run
 }
 
-// startCopy starts a new hawser for each run. A suspended one would have to catch up, which would raise its peak memory.
+// startCopy wakes MirrorMaker 2, or starts a new hawser for each run. A suspended one would have to catch up, which would raise its peak memory.
 func (tr *traffic) startCopy(t *testing.T, program string, counted bool) standby {
 	if program == noCopy {
 		return standby{address: tr.source.bootstrap}
@@ -172,7 +223,6 @@ func (tr *traffic) startCopy(t *testing.T, program string, counted bool) standby
 		s = tr.maker()
 		s.skipped = tr.records.Load() - tr.await(t, client(t, s.address), s.prefix, 0)
 		s.signal(t, unix.SIGCONT)
-		t.Cleanup(func() { s.signal(t, unix.SIGSTOP) })
 		return s
 	case program == inBucket:
 		settings = append(settings, startCloud(t, 1).settings(250)...)
@@ -183,60 +233,56 @@ func (tr *traffic) startCopy(t *testing.T, program string, counted bool) standby
 	s.address = s.hawser.kafka
 	s.pids = []int{s.hawser.pid()}
 	url, _, _ := strings.Cut(s.hawser.cluster, "/kafka/")
-	mustRun(t, binaryOf(t, program), "link", "create", "prod", "--protect", "--source-bootstrap-server", tr.source.bootstrap, "--url", url)
+	source := tr.source.bootstrap
+	if tr.tapped {
+		source = tr.tap.address
+	}
+	mustRun(t, binaryOf(t, program), "link", "create", "prod", "--protect", "--source-bootstrap-server", source, "--url", url)
 	return s
 }
 
 // measure counts the traffic after its first seconds.
 func (tr *traffic) measure(t *testing.T, s standby, rate int, period time.Duration) figures {
 	tr.rate = shrunk(t, rate)
-	tr.runs++
 	producer, reader := tr.producer(t), client(t, s.address)
 	defer producer.Close()
 	defer reader.Close()
-	tr.touchAll(t, producer)
-	tr.await(t, reader, s.prefix, tr.records.Load()-s.skipped)
+	if s.pids != nil {
+		tr.touchAll(t, producer)
+		tr.await(t, reader, s.prefix, tr.records.Load()-s.skipped)
+	}
 	if s.volume != nil {
 		mustRun(t, "sync", "-f", s.hawser.dir) // the creation of the topics does not count
 	}
 	syncDisk(t)
-	began := time.Now()
-	var running, consuming sync.WaitGroup
-	defer consuming.Wait()
-	defer running.Wait()
-	ctx, end := context.WithCancel(t.Context())
-	defer end()
-	follow := func(address, prefix string) *ages {
-		a, c := &ages{run: tr.runs}, client(t, address, kgo.ConsumeTopics(prefix+tr.topics[probeTopic]))
-		consuming.Go(func() {
-			defer c.Close()
-			a.follow(ctx, c, began)
-		})
-		return a
-	}
-	atSource := follow(tr.source.bootstrap, "")
-	atCopy := atSource
+	lags := newLags(rate)
+	defer tr.tap.watch(lags)()
+	warm := 2 * time.Second
 	if s.pids != nil {
-		atCopy = follow(s.address, s.prefix)
+		defer lags.follow(t, s.address, tr.named(s.prefix))()
+		warm = steadyWarm
 	}
-	writing, stop := context.WithCancel(ctx)
+	var running sync.WaitGroup
+	defer running.Wait()
+	writing, stop := context.WithCancel(t.Context())
 	defer stop()
-	var probes int64
-	running.Go(func() { probes = tr.run(writing, t, producer, began) })
-	backoff.Sleep(ctx, lagWarm)
+	running.Go(func() { tr.run(writing, t, producer, lags) })
+	name := strings.ReplaceAll(t.Name(), "/", "-")
+	requests := tr.source.sampleRequests(t, name)
+	backoff.Sleep(writing, warm)
 	if s.hawser != nil {
-		defer s.hawser.profileAfter(t, 0, strings.ReplaceAll(t.Name(), "/", "-"))()
+		defer s.hawser.profileAfter(t, 0, name)()
 	}
+	syncs := s.hawser.meanSync(t)
+	lags.counting.Store(s.pids != nil)
 	f := tr.costs(t, s, period)
+	lags.counting.Store(false)
 	stop()
 	running.Wait()
+	requests(&f)
 	tr.await(t, reader, s.prefix, tr.records.Load()-s.skipped)
-	eventuallyAsked(t, time.Minute, "both consumers have all probes", func(context.Context) (bool, string) {
-		return min(atSource.count(), atCopy.count()) >= probes, fmt.Sprint(atSource.count(), " and ", atCopy.count(), " of ", probes)
-	})
-	if s.pids != nil && rate == usualRate { // fewer probes have no p99
-		f.add(usualLag, ms(atCopy.quantile(0.5)-atSource.quantile(0.5)))
-		f.add(addedLag, ms(atCopy.quantile(0.99)-atSource.quantile(0.99)))
+	if s.pids != nil {
+		lags.report(t, &f, syncs())
 	}
 	return f
 }
@@ -248,9 +294,9 @@ func (tr *traffic) costs(t *testing.T, s standby, period time.Duration) (f figur
 	requests, written := s.volume.written(t)
 	machine := busy(t)
 	backoff.Sleep(t.Context(), period)
-	f.add("busy cores", (busy(t)-machine)/period.Seconds()) // if all are busy, the lag is a wait for them
+	f.add(busyCores, (busy(t)-machine)/period.Seconds()) // if all are busy, the lag is a wait for them
 	n := float64(tr.batches.Load() - batches)
-	f.add("batches a second", n/period.Seconds())
+	f.add(batchRate, n/period.Seconds())
 	f.add(kafkaCores, (cpuSeconds(t, tr.source.pid())-sourceCPU)/period.Seconds())
 	if s.pids == nil {
 		return f

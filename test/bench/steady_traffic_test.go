@@ -5,7 +5,6 @@ package bench
 import (
 	"context"
 	"crypto/rand"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"math"
@@ -26,18 +25,18 @@ const (
 	steadyWidth       = 10 // partitions of a topic
 	steadyGroups      = 200
 	steadyCommitEvery = 5 * time.Second
-	steadyProbeEvery  = 20 // batches
 
 	transactionTopic = 0
-	probeTopic       = 1 // has the records whose lag is measured
+	firstPlain       = 1 // the first topic without transactions
 )
 
 // traffic is what applications do to a Kafka.
 type traffic struct {
 	source  *kafkaBroker
+	tap     *tap
+	tapped  bool // the next hawser reaches the source through the tap
 	topics  []string
 	maker   func() standby // returns the suspended MirrorMaker 2
-	runs    uint64
 	rate    int            // records per second, each sent without waiting for others
 	ends    []atomic.Int64 // by partition of all topics
 	records atomic.Int64   // outside of transactions
@@ -48,7 +47,8 @@ type traffic struct {
 func newTraffic(t *testing.T) *traffic {
 	at := here
 	at.more = "log.retention.check.interval.ms=86400000\n" // or a run would pay for deleting the segments of the one before it
-	return &traffic{source: startKafkaAt(t, "source", at)}
+	at.tap = new(tap)
+	return &traffic{source: startKafkaAt(t, "source", at), tap: at.tap}
 }
 
 // grow adds topics until there are this many.
@@ -84,7 +84,7 @@ func (tr *traffic) await(t *testing.T, c *kgo.Client, prefix string, want int64)
 	t.Helper()
 	eventuallyAsked(t, copyWithin, "all records have arrived", func(ctx context.Context) (bool, string) {
 		backoff.Sleep(ctx, 500*time.Millisecond)
-		list, err := kadm.NewClient(c).ListEndOffsets(ctx, tr.named(prefix)[probeTopic:]...)
+		list, err := kadm.NewClient(c).ListEndOffsets(ctx, tr.named(prefix)[firstPlain:]...)
 		sum = 0
 		list.Each(func(o kadm.ListedOffset) { sum += o.Offset })
 		return err == nil && list.Error() == nil && sum >= want, fmt.Sprint(sum, " of ", want, err, list.Error())
@@ -115,7 +115,7 @@ func (tr *traffic) producer(t *testing.T, more ...kgo.Opt) *kgo.Client {
 		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.WithHooks(tr))...)
 }
 
-func (tr *traffic) send(t *testing.T, c *kgo.Client, partition int, value []byte) {
+func (tr *traffic) send(t *testing.T, c *kgo.Client, partition int, value []byte, acked func()) {
 	tr.records.Add(1)
 	record := &kgo.Record{Topic: tr.topics[partition/steadyWidth], Partition: int32(partition % steadyWidth), Value: value}
 	c.Produce(t.Context(), record, func(r *kgo.Record, err error) {
@@ -123,13 +123,14 @@ func (tr *traffic) send(t *testing.T, c *kgo.Client, partition int, value []byte
 			t.Error(err)
 		}
 		tr.ends[partition].Store(r.Offset + 1)
+		acked()
 	})
 }
 
 // touchAll gives each partition a record, so that the copy has created its files before the measurement.
 func (tr *traffic) touchAll(t *testing.T, c *kgo.Client) {
 	for p := steadyWidth; p < len(tr.ends); p++ {
-		tr.send(t, c, p, []byte("first"))
+		tr.send(t, c, p, []byte("first"), func() {})
 	}
 	if err := c.Flush(t.Context()); err != nil {
 		t.Fatal(err)
@@ -145,30 +146,24 @@ func paced(ctx context.Context, every time.Duration, do func(n int)) {
 	}
 }
 
-// run works until ctx ends. A tenth of the partitions gets almost half of the batches. Probes have the times since began, as ages needs them.
-func (tr *traffic) run(ctx context.Context, t *testing.T, c *kgo.Client, began time.Time) (probes int64) {
+// run works until ctx ends. A tenth of the partitions gets almost half of the batches. Their times are random, because fixed ones would
+// never let a batch wait behind another.
+func (tr *traffic) run(ctx context.Context, t *testing.T, c *kgo.Client, lags *lags) {
 	var beside sync.WaitGroup
 	defer beside.Wait()
 	beside.Go(func() { tr.commit(ctx, t) })
 	beside.Go(func() { tr.transact(ctx, t) })
 	random, values := mathrand.New(mathrand.NewPCG(1, 2)), make([]byte, 16<<10)
 	rand.Read(values)
-	paced(ctx, time.Second/time.Duration(tr.rate), func(n int) {
-		if n%steadyProbeEvery > 0 {
-			p := 2*steadyWidth + int(math.Pow(random.Float64(), 3)*float64(len(tr.ends)-2*steadyWidth))
-			tr.send(t, c, p, values[:int(1024*math.Pow(16, random.Float64()))])
-			return
-		}
-		probe := make([]byte, recordBytes)
-		probes++
-		binary.BigEndian.PutUint64(probe, tr.runs)
-		binary.BigEndian.PutUint64(probe[8:], uint64(time.Since(began)))
-		tr.send(t, c, probeTopic*steadyWidth+n/steadyProbeEvery%steadyWidth, probe)
-	})
+	for due := time.Now(); backoff.Sleep(ctx, time.Until(due)); {
+		p := steadyWidth + int(math.Pow(random.Float64(), 3)*float64(len(tr.ends)-steadyWidth))
+		value, acked := lags.mark(p, values[:int(1024*math.Pow(16, random.Float64()))])
+		tr.send(t, c, p, value, acked)
+		due = due.Add(time.Duration(random.ExpFloat64() * float64(time.Second) / float64(tr.rate)))
+	}
 	if err := c.Flush(t.Context()); err != nil {
 		t.Error(err)
 	}
-	return probes
 }
 
 // commit lets each group commit the ends of one topic.
@@ -176,7 +171,7 @@ func (tr *traffic) commit(ctx context.Context, t *testing.T) {
 	admin := kadm.NewClient(tr.source.client)
 	paced(ctx, steadyCommitEvery/steadyGroups, func(n int) {
 		var offsets kadm.Offsets
-		topic := probeTopic + n%steadyGroups%(len(tr.topics)-1)
+		topic := firstPlain + n%steadyGroups%(len(tr.topics)-1)
 		for p := range steadyWidth {
 			offsets.AddOffset(tr.topics[topic], int32(p), tr.ends[topic*steadyWidth+p].Load(), -1)
 		}

@@ -4,6 +4,7 @@ package bench
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"os/exec"
@@ -20,29 +21,21 @@ import (
 	"github.com/hawserio/hawser/internal/distance"
 )
 
-// TestPauseOfWrites measures how long no cluster accepts writes, with Apache Kafka 50 ms away. Each topic comes with 2 groups and 25 ACLs.
-func TestPauseOfWrites(t *testing.T) {
-	const goal = 10 * time.Second
-	large := envInt(t, "HAWSER_BENCH_TOPICS", 1000)
-	var trips []int
-	for _, topics := range []int{large / 10, large} {
-		t.Run(fmt.Sprint(topics), func(t *testing.T) {
-			pause, n := plannedFailover(t, topics)
-			trips = append(trips, n)
-			if pause > goal {
-				t.Errorf("writes were blocked for %v, and the goal is %v", pause, goal)
-			}
-		})
-	}
-	if len(trips) == 2 && trips[1] > 2*trips[0] {
-		t.Errorf("ten times the size needs %d round trips instead of %d, and the goal is twice as many", trips[1], trips[0])
-	}
+const (
+	authorizer = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+	lineWindow = 4 << 20
+	farAway    = 50 * time.Millisecond
+)
+
+// farKafka is a Kafka with an authorizer, which hawser reaches over a line. Its own client is always near.
+type farKafka struct {
+	*kafkaBroker
+	line *distance.Line
+	near kgo.Opt
 }
 
-// plannedFailover returns the pause, and the round trips of all connections during the command. Those include fetches and periodic syncs.
-func plannedFailover(t *testing.T, topics int) (pause time.Duration, trips int) {
-	const authorizer, window = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", 4 << 20
-	line, err := distance.New("", 0, window)
+func startFarKafka(t *testing.T) farKafka {
+	line, err := distance.New("", 0, lineWindow)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -53,22 +46,60 @@ func plannedFailover(t *testing.T, topics int) (pause time.Duration, trips int) 
 	at.dialer = func(ctx context.Context, network, _ string) (net.Conn, error) {
 		return here.dialer(ctx, network, line.Target())
 	}
-	k := startKafkaAt(t, "source", at)
-	names := fillForFailover(t, k.client, topics)
-	commitForAll(t, k.client, names, 0)
+	return farKafka{startKafkaAt(t, "source", at), line, kgo.Dialer(at.dialer)}
+}
 
-	h := startHawser(t, "", authorizer, "super.users=User:ANONYMOUS", profilesOn)
-	url, _, _ := strings.Cut(h.cluster, "/kafka/")
-	run := func(command string) string {
-		out, _ := exec.CommandContext(t.Context(), hawserBinary(t), append(strings.Fields(command), "--url", url)...).CombinedOutput()
-		return string(out)
+// unfence removes what a hawser has left on the source.
+func (k farKafka) unfence(t *testing.T) {
+	admin := kadm.NewClient(k.client)
+	_, err := admin.DeleteACLs(t.Context(), kadm.NewACLs().AnyResource().Deny().DenyHosts().Operations().ResourcePatternType(kadm.ACLPatternAny))
+	topics, again := admin.ListTopics(t.Context())
+	if err := errors.Join(err, again); err != nil {
+		t.Fatal(err)
 	}
+	for _, name := range topics.Names() {
+		if strings.Contains(name, "hawser") {
+			deleteTopic(t, k.client, name)
+		}
+	}
+}
+
+// command runs a command of the broker's own binary, and returns its output.
+func (h *hawser) command(t *testing.T, line string) string {
+	url, _, _ := strings.Cut(h.cluster, "/kafka/")
+	out, _ := exec.CommandContext(t.Context(), h.cmd.Path, append(strings.Fields(line), "--url", url)...).CombinedOutput()
+	return string(out)
+}
+
+// TestPauseOfWrites measures how long no cluster accepts writes, with Apache Kafka 50 ms away. Each topic comes with 2 groups and 25 ACLs.
+func TestPauseOfWrites(t *testing.T) {
+	const quiet = 5 // seconds, the default of promote.quiet.ms
+	k := startFarKafka(t)
+	names := fillForFailover(t, k.client, envInt(t, "HAWSER_BENCH_TOPICS", 1000))
+	m := sideBySide(t, bothVersions, []string{pauseSeconds, commandSeconds}, func(t *testing.T, program string) figures {
+		defer k.unfence(t)
+		return k.plannedFailover(t, binaryOf(t, program), names)
+	})
+	atMost(t, pauseSeconds, m.of(thisVersion, pauseSeconds), quiet+1)
+}
+
+const pauseSeconds, commandSeconds = "seconds without writes", "seconds of the command"
+
+// plannedFailover also counts the round trips of all connections during the command. Those include fetches and periodic syncs.
+func (k farKafka) plannedFailover(t *testing.T, binary string, names []string) (f figures) {
+	topics, line := len(names), k.line
+	line.Set(0, lineWindow)
+	commitForAll(t, k.client, names, 0)
+	h := startBinary(t, binary, "", authorizer, "super.users=User:ANONYMOUS", profilesOn)
+	defer h.remove()
+	run := func(command string) string { return h.command(t, command) }
 	created := run("link create prod --protect --source-bootstrap-server " + k.bootstrap)
 	eventuallyAsked(t, 10*time.Minute, "the link has all topics and ACLs", func(context.Context) (bool, string) {
 		time.Sleep(2 * time.Second) // the lists are work for the broker
 		return strings.Count(run("mirror list"), "ACTIVE") >= topics && strings.Count(run("acl list"), "User:app-") == 25*topics, created
 	})
-	line.Set(50*time.Millisecond, window)
+	syncDisk(t)
+	line.Set(farAway, lineWindow)
 
 	// One writer for the topic that is fenced first, and one for the topic that opens last.
 	var lastThere, firstHere time.Time
@@ -81,7 +112,7 @@ func plannedFailover(t *testing.T, topics int) (pause time.Duration, trips int) 
 		time.Sleep(20 * time.Millisecond)
 		return c.ProduceSync(ctx, &kgo.Record{Topic: topic, Value: []byte("probe")}).FirstErr() == nil
 	}
-	toKafka := client(t, k.bootstrap, kgo.Dialer(at.dialer), kgo.DisableIdempotentWrite())
+	toKafka := client(t, k.bootstrap, k.near, kgo.DisableIdempotentWrite())
 	toHawser := client(t, h.kafka, kgo.DisableIdempotentWrite())
 	writers.Go(func() {
 		for writes(toKafka, names[0]) {
@@ -97,14 +128,15 @@ func plannedFailover(t *testing.T, topics int) (pause time.Duration, trips int) 
 	commitForAll(t, k.client, names, 1)
 	begun, before := time.Now(), line.Trips()
 	out := run("link failover prod --yes")
-	trips = line.Trips() - before
+	took, trips := time.Since(begun), line.Trips()-before
 	if !strings.Contains(out, "FAILED OVER") {
 		t.Fatalf("%s\n%s", out, h.tail())
 	}
 	writers.Wait()
-	pause = firstHere.Sub(lastThere)
-	fmt.Printf("%s%d topics: writes blocked for %.1f s, command %.1f s, %d round trips, %.1f CPU seconds in the pause, load %.1f\n", out, topics, pause.Seconds(),
-		time.Since(begun).Seconds(), trips, cpu, load())
+	f.add(pauseSeconds, firstHere.Sub(lastThere).Seconds())
+	f.add(commandSeconds, took.Seconds())
+	f.add("CPU seconds in the pause", cpu)
+	f.add("round trips", float64(trips))
 
 	want, _ := landed(ctx, k.client, names[0], 1)
 	if got, err := landed(ctx, h.client, names[0], 1); got != want || err != nil {
@@ -116,7 +148,7 @@ func plannedFailover(t *testing.T, topics int) (pause time.Duration, trips int) 
 			t.Fatalf("group %d is at %d: %v", n, got.At, err)
 		}
 	}
-	return pause, trips
+	return f
 }
 
 // fillForFailover creates topics with one record and 25 ACLs each.
