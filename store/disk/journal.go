@@ -3,6 +3,7 @@ package disk
 import (
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hawserio/hawser/internal/plant"
@@ -20,6 +21,8 @@ type journal struct {
 	room    func(n int64) error
 	reserve func(n int64) error
 	limit   int64 // bytes in the active file at which it is retired
+
+	closing atomic.Bool // close may be waiting for upkeep
 
 	upkeep sync.Mutex   // held while the journal starts, stops or retires a file. It guards the next two fields
 	spare  *journalFile // empty, unless its retirement runs or has failed

@@ -24,6 +24,8 @@ const (
 	upkeepEvery  = time.Minute
 	// filesAtOnce is how many files are synced in parallel. Rounds wait for the same disk.
 	filesAtOnce = 4
+	// A retirement leaves the disk to the rounds for restEach after some files, and for restsMost in all.
+	restEach, restsMost = 20 * time.Millisecond, 5 * time.Second
 )
 
 var errClosed = errors.New("the data directory is closed")
@@ -94,7 +96,7 @@ func (j *journal) retire() error {
 	j.free = nil // a burst may have made it large
 	first := j.next.number
 	j.mu.Unlock()
-	if err := j.flushAll(); err != nil {
+	if err := j.flushAll(j.hasTime); err != nil {
 		return err
 	}
 	if err := j.spare.renew(j.spare.generation + 2); err != nil {
@@ -106,8 +108,15 @@ func (j *journal) retire() error {
 	return nil
 }
 
+// hasTime reports whether nobody waits for the end of a retirement.
+func (j *journal) hasTime() bool {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.accepting && j.used < j.limit/2 && !j.closing.Load()
+}
+
 // flushAll makes the bytes that the journal has so far durable in their own files.
-func (j *journal) flushAll() error {
+func (j *journal) flushAll(rests func() bool) error {
 	if plant.On("journal-dropped-early") {
 		return nil
 	}
@@ -118,12 +127,16 @@ func (j *journal) flushAll() error {
 	const together = 16
 	var all errgroup.Group
 	all.SetLimit(filesAtOnce)
+	rest := min(restEach, restsMost/time.Duration(len(holds)/together+1))
 	for some := range slices.Chunk(holds, together) {
 		for _, h := range some {
 			h.file.StartWriteback(0, h.file.Size())
 		}
 		for _, h := range some {
 			all.Go(h.file.flush)
+		}
+		if len(some) == together && rests() {
+			time.Sleep(rest)
 		}
 	}
 	return all.Wait()
@@ -173,7 +186,7 @@ func (j *journal) stop() error {
 	j.mu.Lock()
 	j.accepting = false
 	j.mu.Unlock()
-	if err := j.flushAll(); err != nil {
+	if err := j.flushAll(func() bool { return false }); err != nil {
 		return err
 	}
 	if err := errors.Join(j.closeFiles(), removeJournal(j.root)); err != nil {
@@ -201,6 +214,7 @@ func (j *journal) closeFiles() error {
 
 // close leaves a directory without a journal, which older versions can open too.
 func (j *journal) close() error {
+	j.closing.Store(true)
 	j.upkeep.Lock()
 	defer j.upkeep.Unlock()
 	if j.closed {

@@ -89,16 +89,16 @@ func TestSteadyLink(t *testing.T) {
 // besideMirrorMaker has the rows of the manual. Its goals against the other binary are for the release 86c49bd7.
 func (tr *traffic) besideMirrorMaker(t *testing.T) {
 	tr.maker = sync.OnceValue(func() standby { return tr.warmMirrorMaker(t) })
-	all, lags := []string{thisVersion, oldVersion, mirrorMaker, noCopy}, []string{usualLag, addedLag}
+	all, lags := []string{thisVersion, oldVersion, mirrorMaker}, []string{usualLag, addedLag}
 	shown := []string{usualLag, addedLag, cpuEach, kafkaCores, busyCores}
 
-	m := tr.compare(t, row{period: 15 * time.Second, programs: all[:3], shown: append([]string{batchRate}, shown...)})
+	m := tr.compare(t, row{period: 12 * time.Second, programs: all, shown: append([]string{batchRate}, shown...)})
 	for _, lag := range lags {
 		atMost(t, lag+" at the fair rate, with MirrorMaker 2 as the goal", m.of(thisVersion, lag), m.of(mirrorMaker, lag))
 		atMost(t, lag+" at the fair rate, against the other binary", m.ratio(lag, oldVersion), 0.25)
 	}
 
-	m = tr.compare(t, row{rate: 100, period: 12 * time.Second, programs: all, shown: shown})
+	m = tr.compare(t, row{rate: 100, period: 12 * time.Second, programs: []string{thisVersion, oldVersion, noCopy}, shown: shown})
 	added := func(program string) float64 { return m.of(program, kafkaCores) - m.of(noCopy, kafkaCores) }
 	atMost(t, "added "+kafkaCores+" at 100 batches a second, against the other binary", added(thisVersion)/added(oldVersion), 0.5)
 
@@ -117,7 +117,7 @@ func (tr *traffic) fairRate(t *testing.T) (fair int) {
 	s := tr.startCopy(t, mirrorMaker, false)
 	defer s.signal(t, unix.SIGSTOP)
 	for rate := 25; rate <= usualRate; rate *= 2 {
-		f := tr.measure(t, s, rate, window(t, 6*time.Second))
+		f := tr.measure(t, s, rate, window(t, 5*time.Second))
 		fmt.Printf("%s at %d: %s\n", mirrorMaker, rate, f.line())
 		if fair > 0 && f.values[slices.Index(f.names, busyCores)] > 0.8*float64(runtime.NumCPU()) {
 			break
@@ -163,11 +163,11 @@ func (tr *traffic) compare(t *testing.T, r row) (m table) {
 			counted := slices.Contains(r.shown, writesEach)
 			switch {
 			case program == noCopy:
-				period = 6 * time.Second
+				period = 8 * time.Second
 			case program == mirrorMaker:
-				period = min(period, 15*time.Second) // it has no journal
+				period = min(period, 12*time.Second) // it has no journal
 			case counted:
-				period += 10 * time.Second // the kernel begins some writes only after 30 s
+				period += 3 * time.Second // with the warm-up, this covers the writes that the kernel begins after 30 s
 			}
 			tr.tapped = r.rate < usualRate || os.Getenv("HAWSER_BENCH_PROFILES") != "" // a full machine has no CPU for the tap
 			s := tr.startCopy(t, program, counted)
@@ -198,7 +198,7 @@ func (tr *traffic) warmMirrorMaker(t *testing.T) standby {
 	mm := startMirrorMaker(t, "src", tr.source, target, "steady-.*", "5", "dst.producer.batch.size=32768", "producer.override.batch.size=32768",
 		"dst.session.timeout.ms=1800000", "dst.rebalance.timeout.ms=1800000")
 	s := standby{address: target.bootstrap, prefix: "src.", skipped: tr.records.Load(), pids: []int{mm.pid(), target.pid()}}
-	tr.measure(t, s, usualRate, window(t, time.Minute))
+	tr.measure(t, s, usualRate, window(t, 45*time.Second))
 	s.signal(t, unix.SIGSTOP)
 	return s
 }
@@ -260,6 +260,9 @@ func (tr *traffic) measure(t *testing.T, s standby, rate int, period time.Durati
 	warm := 2 * time.Second
 	if s.pids != nil {
 		defer lags.follow(t, s.address, tr.named(s.prefix))()
+		warm = 4 * time.Second
+	}
+	if s.hawser != nil {
 		warm = steadyWarm
 	}
 	var running sync.WaitGroup

@@ -95,7 +95,7 @@ func besideRuns(t *testing.T, source *kafkaBroker, bulk copied, runs int, beside
 	t.Helper()
 	binaries := [2]string{hawserBinary(t), beside}
 	hawserRun(t, source, bulk)
-	var rates, cpus []float64
+	var rates, cpus, shares []float64
 	for run := range runs {
 		var pair [2]result
 		for i := range pair {
@@ -103,12 +103,17 @@ func besideRuns(t *testing.T, source *kafkaBroker, bulk copied, runs int, beside
 			syncDisk(t)
 			pair[at] = binaryRun(t, binaries[at], source, bulk)
 		}
+		syncDisk(t)
+		disk := diskInStepsRun(t, bulk.records*recordBytes)
+		shares = append(shares, pair[0].mbs/disk.mbs)
+		fmt.Printf("turn %d  disk   %s\n", run+1, disk)
 		rates, cpus = append(rates, pair[0].mbs/pair[1].mbs), append(cpus, pair[0].cpu/pair[1].cpu)
 		fmt.Printf("turn %d  hawser %s\n        beside %s\n        ratio  %.2f of the rate, %.2f of the CPU\n", run+1, pair[0], pair[1], rates[run], cpus[run])
 	}
 	slices.Sort(rates)
 	slices.Sort(cpus)
-	fmt.Printf("median of %d turns: %.2f of the rate, %.2f of the CPU seconds per GB\n", runs, rates[runs/2], cpus[runs/2])
+	slices.Sort(shares)
+	fmt.Printf("median of %d turns: %.2f of the rate, %.2f of the CPU seconds per GB, %.2f of the disk\n", runs, rates[runs/2], cpus[runs/2], shares[runs/2])
 }
 
 func (r result) figures() (f figures) {

@@ -70,9 +70,7 @@ func (q *part) want(l *loop, cfg *Config) (Want, bool) {
 		}
 	}
 	unproven := q.unproven.Load()
-	// Kafka looks the epoch up in each visit. A source diverges only with a new leader epoch, which takes a partition to the main loop.
-	needless := l.at.quiet > 0 && leader.Epoch != kafka.NoEpoch
-	if !unproven && !q.noEpoch && !needless {
+	if !unproven && !q.noEpoch {
 		w.LastEpoch = q.lastEpoch(o)
 	}
 	if ahead {
