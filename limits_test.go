@@ -58,6 +58,7 @@ var limitTests = map[string]string{
 	"Links: response":                  "link/remote/source.TestResponseAboveTheLimitIsNotRead",
 	"Links: connections that read":     "link/remote/fetcher.TestNumberOfConnectionsFollowsTheNetwork",
 	"Links: connections that a source": "link/remote/reverseconn.TestConnectionsAreBounded",
+	"Links: fetch sessions":            "link/remote/fetcher.TestIdlePartitionsCostLittle",
 	"Links: quota":                     "link.TestTooManyQuotasAreReported",
 	"Links: schemas":                   "link/schemas.TestResponsesAreBounded",
 	"Failover: transactions":           "link/recovery/rewind.TestAScanHasALimit",

@@ -34,7 +34,8 @@ func TestOnlyAnOlderConnectionInheritsTheComparison(t *testing.T) {
 	for opened, want := range map[*time.Time]bool{new(vouched.Add(-time.Millisecond)): false, &vouched: true, nil: true} {
 		l, q := &loop{serial: 2}, &part{vouched: vouched}
 		l.opened.Store(opened)
-		if q.enter(l); q.unproven.Load() != want {
+		q.enter(l)
+		if q.unproven.Load() != want {
 			t.Errorf("on a connection from %v, it is compared again: %v", opened, !want)
 		}
 	}

@@ -19,7 +19,8 @@ func TestSessionsFollowSizeAndTraffic(t *testing.T) {
 		{3000, 200, 100, 4}, {3000, 200, 100, 4}, {3000, 200, 100, 4}, {1000, 500, 100, 0},
 		{3000, 50, 100, 4}, {3000, 50, 100, 4}, {3000, 50, 100, 32},
 	} {
-		if s = s.Next(c.partitions, c.rate, c.most); s.Quiet != c.want {
+		s = s.Next(c.partitions, c.rate, c.most)
+		if s.Quiet != c.want {
 			t.Fatalf("survey %d, %+v: %+v", i, c, s)
 		}
 	}
@@ -59,7 +60,8 @@ func TestOnlyQuickResponsesOfLargeLinksPause(t *testing.T) {
 		pauses bool
 	}{{0, false}, {0, false}, {0, false}, {0, true}, {50 * ms, true}, {500 * ms, false}, {0, false}} {
 		var pauses bool
-		if h, pauses = h.After(c.took, 80*ms); pauses != c.pauses {
+		h, pauses = h.After(c.took, 80*ms)
+		if pauses != c.pauses {
 			t.Errorf("response %d pauses: %v", i, pauses)
 		}
 	}

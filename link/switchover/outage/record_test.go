@@ -77,7 +77,8 @@ func TestAPlannedFailoverStoresItsPagesEarly(t *testing.T) {
 		switch then {
 		case "give up":
 			c.change(meta.PutSwitchover(meta.Switchover{Link: linkID, Step: string(plan.StepEnded)}))
-			if c.waits(false, then); len(early) == 0 || len(c.img.AccessPages) > 0 {
+			c.waits(false, then)
+			if len(early) == 0 || len(c.img.AccessPages) > 0 {
 				t.Errorf("%d of %d pages are left", len(c.img.AccessPages), len(early))
 			}
 			continue
