@@ -271,7 +271,7 @@ func TestStretchesWithAGapAreDropped(t *testing.T) {
 func TestIdlePartitionsCostLittle(t *testing.T) {
 	bubble.Alone(t, func(t *testing.T) {
 		b := newBench(t, 1, func(cfg *fetcher.Config) { cfg.MaxWait = 500 * time.Millisecond })
-		const partitions = 5000
+		const partitions = 2000 // the most that get small sessions
 		b.stub.Create("t", topicID, partitions)
 		var list []fetcher.Assignment
 		targets := make([]*stubtest.Target, partitions)
@@ -287,7 +287,7 @@ func TestIdlePartitionsCostLittle(t *testing.T) {
 		<-time.NewTimer(5 * time.Second).C // the partitions find their sessions
 		before := b.stub.Requests(1)
 		<-time.NewTimer(5 * time.Second).C
-		if n := b.stub.Requests(1) - before; n > 11*plan.QuietSessionsMost { // so each partition is visited twice a second
+		if n := b.stub.Requests(1) - before; n > 11*(partitions/plan.SmallSession+1) { // each partition is visited twice a second
 			t.Errorf("%d fetches in 5 idle seconds", n)
 		}
 		if n := b.stub.Broker(1).Accepted(); n > plan.QuietSessionsMost+3 {

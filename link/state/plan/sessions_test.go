@@ -13,11 +13,11 @@ func TestSessionsFollowSizeAndTraffic(t *testing.T) {
 		most, want int
 	}{
 		{256, 0, 100, 0}, {300, 0, 100, 4}, {250, 0, 100, 4}, {150, 0, 100, 0}, // it does not flap at the limit
-		{3000, 0, 100, 32}, {2900, 0, 100, 32}, {100_000, 0, 100, 32}, {3000, 0, 5, 5}, {3000, 0, 0, 0},
-		{3000, 5000, 100, 32}, {3000, 5000, 100, 32}, {3000, 100, 100, 32}, // a burst
-		{3000, 500, 100, 32}, {3000, 500, 100, 32}, {3000, 500, 100, 4},
+		{2000, 0, 100, 21}, {1900, 0, 100, 21}, {2000, 0, 5, 5}, {2000, 0, 0, 0}, {100_000, 0, 100, 1}, {1900, 0, 100, 1}, {1400, 0, 100, 15},
+		{3000, 5000, 100, 1}, {3000, 5000, 100, 1}, {3000, 100, 100, 1}, // a burst
+		{3000, 500, 100, 1}, {3000, 500, 100, 1}, {3000, 500, 100, 4}, {100_000, 500, 100, 32},
 		{3000, 200, 100, 4}, {3000, 200, 100, 4}, {3000, 200, 100, 4}, {1000, 500, 100, 0},
-		{3000, 50, 100, 4}, {3000, 50, 100, 4}, {3000, 50, 100, 32},
+		{3000, 50, 100, 4}, {3000, 50, 100, 4}, {3000, 50, 100, 1},
 	} {
 		s = s.Next(c.partitions, c.rate, c.most)
 		if s.Quiet != c.want {
@@ -27,8 +27,8 @@ func TestSessionsFollowSizeAndTraffic(t *testing.T) {
 }
 
 func TestBusyPartitionsAndCommitsAreApart(t *testing.T) {
-	s, sizes := Sessions{}.Next(3200, 0, 100), map[int]int{}
-	for p := range int32(3200) {
+	s, sizes := Sessions{}.Next(1920, 0, 100), map[int]int{}
+	for p := range int32(1920) {
 		sizes[s.Of(7, p, false)]++
 	}
 	for session := 1; session <= s.Quiet; session++ {
@@ -53,6 +53,10 @@ func TestOnlyQuickResponsesOfLargeLinksPause(t *testing.T) {
 	}
 	if s := (Sessions{Partitions: 3000}); s.Pause(0, 10) > 10*ms {
 		t.Errorf("a few busy partitions pause for %v", s.Pause(0, 10))
+	}
+	spared := Sessions{}.Next(3000, 0, 100)
+	if spared.Pause(1, 3000) != 300*ms || spared.OfCommits(7, 0, true) != 1 {
+		t.Errorf("light traffic on many partitions does not spare the source: %+v", spared)
 	}
 	var h Haste
 	for i, c := range []struct {
