@@ -47,15 +47,15 @@ func (t *Tasks) LastSync(ctx context.Context, mirrors []stored.Mirror) map[kafka
 	return found
 }
 
-// CheckTogether is CheckConfigs and CheckOffsets in fewer round trips, because producers may be waiting. It calls next when the offsets are
-// synced, while configs may still be read.
+// CheckTogether is CheckConfigs and CheckOffsets in fewer round trips, because producers may be waiting. It calls next when both are
+// synced, because the records must be compared last (rule G2).
 func (t *Tasks) CheckTogether(ctx context.Context, list []*failover.Promotion, next func()) {
 	var beside sync.WaitGroup
-	defer beside.Wait()
 	beside.Go(func() { t.CheckConfigs(ctx, list) })
 	if t.checkOffsets(ctx, list) {
-		beside.Go(func() { t.checkGroupConfigs(ctx, list) })
+		t.checkGroupConfigs(ctx, list)
 	}
+	beside.Wait()
 	next()
 }
 
