@@ -16,8 +16,8 @@ const (
 	reviewEvery = time.Second
 	// quietLoopsMost limits the loops for quiet partitions of a pool, for all source brokers together.
 	quietLoopsMost = 128
-	// refusedFor is how long a pool opens no such loop after one could not connect. The source may limit its connections.
-	refusedFor = time.Minute
+	// refusedFor is how long a pool has no such loops after a refused connection. The source may limit those, and promotions need some too.
+	refusedFor = time.Hour
 	// joinPoll limits the long poll of a small main loop, because a partition that has become busy joins it only between two fetches.
 	joinPoll = 100 * time.Millisecond
 )
@@ -51,6 +51,9 @@ func (p *Pool) sessionsOf(at slot, now time.Time) plan.Sessions {
 	// Their smallest frames get a quarter of the memory. Each main loop can have one more, for the offsets topic.
 	all := min(quietLoopsMost, int(cfg.MemoryMax/4/(2*frameLeast)))
 	most := min(all/max(len(counts), 1)-1, (plan.QuietSessionsMost+1)/cfg.Fetchers-1)
+	if cfg.RateMax > 0 || now.Sub(p.survey.refused) < refusedFor { // each waiting fetch could exceed the rate
+		most = 0
+	}
 	next := make(map[slot]plan.Sessions, len(counts))
 	for main, c := range counts {
 		next[main] = p.survey.sessions[main].Next(c.partitions, float64(c.batches)/elapsed.Seconds(), most)
@@ -139,13 +142,18 @@ func (q *part) isFetched() bool { return q.moving.Load() || q.line.Load() != nil
 
 // noteRefusal reports whether the failure of a loop only means that its partitions stay in the main one.
 func (l *loop) noteRefusal() bool {
-	if l.at.quiet == 0 || l.opened.Load() != nil {
+	if l.opened.Load() != nil {
 		return false
 	}
 	l.pool.mu.Lock()
 	defer l.pool.mu.Unlock()
-	l.pool.survey.refused = time.Now()
-	return true
+	for at, other := range l.pool.loops {
+		if at.broker == l.at.broker && at.quiet+l.at.quiet > 0 && other.opened.Load() != nil { // so the broker is not down
+			l.pool.survey.refused = time.Now()
+			return l.at.quiet > 0
+		}
+	}
+	return false
 }
 
 // spacing returns the pause between a response and the next fetch. It begins with the response, because the time before that is the work of

@@ -26,14 +26,21 @@ type counted struct {
 
 	mu       sync.Mutex
 	sizes    []int // of each session that was opened
+	open     int
 	refused  int
 	compared int // reads of the first batch
 }
 
 type countedSession struct {
 	fetcher.Session
-	of *counted
-	n  int
+	of   *counted
+	n    int
+	free func()
+}
+
+func (s countedSession) Close() {
+	s.Session.Close()
+	s.free()
 }
 
 func (c *counted) Session(ctx context.Context, broker int32) (fetcher.Session, error) {
@@ -43,13 +50,18 @@ func (c *counted) Session(ctx context.Context, broker int32) (fetcher.Session, e
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if len(c.sizes) == c.most {
+	if c.open == c.most {
 		s.Close()
 		c.refused++
 		return nil, errors.New("too many connections")
 	}
 	c.sizes = append(c.sizes, 0)
-	return countedSession{s, c, len(c.sizes) - 1}, nil
+	c.open++
+	return countedSession{s, c, len(c.sizes) - 1, sync.OnceFunc(func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.open--
+	})}, nil
 }
 
 func (s countedSession) Fetch(ctx context.Context, wanted []fetcher.Want, ask fetcher.Ask) ([]fetcher.Fetched, error) {
@@ -71,10 +83,10 @@ func (c *counted) seen() (sizes []int, refused, compared int) {
 	return slices.Clone(c.sizes), c.refused, c.compared
 }
 
-// large mirrors manyPartitions with one batch each, over at most so many connections.
-func (b *bench) large(connections int) (*counted, []kafka.TopicPartition, []*stubtest.Target) {
+// large mirrors manyPartitions with one batch each, over at most so many connections. rateMax is 0 for no limit.
+func (b *bench) large(connections int, rateMax int64) (*counted, []kafka.TopicPartition, []*stubtest.Target) {
 	source := &counted{Source: b.cluster, most: connections}
-	b.pool = fetcher.New(source, fetcher.Config{Backoff: 100 * time.Millisecond}, b.note)
+	b.pool = fetcher.New(source, fetcher.Config{Backoff: 100 * time.Millisecond, RateMax: rateMax}, b.note)
 	b.Cleanup(b.pool.Close)
 	b.stub.Create("t", topicID, manyPartitions)
 	var all []kafka.TopicPartition
@@ -92,7 +104,7 @@ func (b *bench) large(connections int) (*counted, []kafka.TopicPartition, []*stu
 func TestQuietPartitionsLeaveTheSessionOfABusyOne(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		b := newBench(t, 1, nil)
-		source, all, targets := b.large(100)
+		source, all, targets := b.large(100, 0)
 		for n := range kafka.Offset(60) {
 			b.stub.Partition(zero).Produce(1, "busy")
 			b.reach(targets[0], n+2)
@@ -122,7 +134,7 @@ func TestQuietPartitionsLeaveTheSessionOfABusyOne(t *testing.T) {
 func TestQuietPartitionsAreComparedAfterARestart(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		b := newBench(t, 1, nil)
-		_, all, targets := b.large(100)
+		_, all, targets := b.large(100, 0)
 		backoff.Sleep(b.ctx, 5*time.Second)
 		b.stub.Broker(1).Down()
 		for _, tp := range all[:20] {
@@ -146,7 +158,7 @@ func TestQuietPartitionsAreComparedAfterARestart(t *testing.T) {
 func TestOneConnectionIsEnoughForALargeLink(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		b := newBench(t, 1, nil)
-		source, all, targets := b.large(1)
+		source, all, targets := b.large(1, 0)
 		backoff.Sleep(b.ctx, 10*time.Second)
 		for p, tp := range all {
 			b.stub.Partition(tp).Produce(1, "more")
@@ -156,6 +168,28 @@ func TestOneConnectionIsEnoughForALargeLink(t *testing.T) {
 		defer b.mu.Unlock()
 		if _, refused, _ := source.seen(); refused == 0 || refused > 4 || len(b.events) > 0 {
 			t.Errorf("%d connections were refused, and the events are %v", refused, b.events)
+		}
+	})
+}
+
+func TestASourceThatLimitsConnectionsHasOneLeftForAPromotion(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		b := newBench(t, 1, nil)
+		source, _, _ := b.large(3, 0)
+		backoff.Sleep(t.Context(), 20*time.Second)
+		verdicts := b.pool.CaughtUp(t.Context(), []fetcher.Checked{{Topic: "t", Led: []int32{0}, Count: manyPartitions}})
+		if _, refused, _ := source.seen(); refused == 0 || !verdicts[0].CaughtUp() {
+			t.Errorf("%d connections were refused, and the verdict is %+v", refused, verdicts[0])
+		}
+	})
+}
+
+func TestALinkWithARateLimitHasOneSession(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		source, _, _ := newBench(t, 1, nil).large(100, 100<<10)
+		backoff.Sleep(t.Context(), 10*time.Second)
+		if sizes, _, _ := source.seen(); len(sizes) != 1 {
+			t.Errorf("the sessions have %v partitions, and each can fetch the bytes of a whole second", sizes)
 		}
 	})
 }
