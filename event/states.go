@@ -16,7 +16,7 @@ var (
 		"HANDED_OVER": "has handed over to the other cluster", "PENDING_SETUP_FOR_RESTORE": "is compared with its source for a restore",
 		"PENDING_RESTORE": "is being restored", "REOPENING": "is about to accept writes again"}
 
-	fenceTexts = map[string]string{"PENDING": "is not set yet", "FENCED": "is set, and denies writes there", "LIFTING": "is being lifted",
+	fenceTexts = map[string]string{"PENDING": "is pending: not set yet, or open for a failback", "FENCED": "is set, and denies writes there", "LIFTING": "is being lifted",
 		FenceLifted: "is lifted"}
 
 	pushTexts = map[string]string{"LOCKING": "locks the topic on the other cluster", "CHECKING": "compares both clusters",

@@ -157,7 +157,7 @@ func (w linkMirrors) Seen() map[string]switching.Seen {
 		case len(info.TransitionErrors) > 0 && (m.State.Live() || m.Rec.Hold != nil):
 			t.Problem = info.TransitionErrors[0].Text
 		case m.State == mirror.Paused:
-			t.Problem = "It is paused."
+			t.Problem = switching.PausedProblem
 		case info.Err != string(mirror.NoError) && (m.State.Live() || info.Err == string(mirror.StorageError)):
 			t.Problem = info.Err + ": " + info.ErrText
 		}

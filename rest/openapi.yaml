@@ -2696,7 +2696,7 @@ components:
       additionalProperties: false
       required: [mood, title, summary, here, source, lines, offers]
       properties:
-        mood: {type: string, enum: [GOOD, BUSY, BAD]}
+        mood: {type: string, enum: [GOOD, WARN, BUSY, BAD]}
         title: {type: string}
         summary: {type: string}
         here: {$ref: '#/components/schemas/ViewSide'}
@@ -2723,6 +2723,7 @@ components:
       required: [takes_writes, role]
       properties:
         takes_writes: {type: boolean, description: 'Producers belong there, for some or all topics'}
+        unguarded: {type: boolean, description: 'They do not, but it may accept their writes'}
         down: {type: boolean}
         role: {type: string}
         detail: {type: string}
@@ -2974,6 +2975,7 @@ components:
             losses: {type: array, items: {$ref: '#/components/schemas/PlanLine'}, description: What can be lost. A whole sentence has no verb}
             duties: {type: array, items: {$ref: '#/components/schemas/PlanLine'}, description: 'What the operator must do, in order'}
             steps: {type: array, items: {$ref: '#/components/schemas/PlanLine'}, description: What hawser does}
+            duties_before: {type: integer, description: How many of the duties come before the plan is confirmed}
             steps_summary: {type: string}
             changes_source: {type: boolean}
             warnings: {type: array, items: {type: string}}
@@ -2989,6 +2991,8 @@ components:
               names: {type: array, items: {type: string}}
               remedies: {type: array, items: {type: string}}
               passing: {type: boolean, description: It usually ends by itself}
+              view_text: {type: string, description: 'Replaces the message on a screen with buttons, if it quotes a command'}
+              actions: {type: array, items: {$ref: '#/components/schemas/Action'}}
         next_command: {type: string}
         needs_choice: {type: boolean, description: A person must decide whether the options of next_command are right}
         topics: {type: array, items: {$ref: '#/components/schemas/PushOutcome'}}

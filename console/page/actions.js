@@ -10,7 +10,7 @@ import { repair } from "./repair.js";
 import { state } from "./state.js";
 import { principalOption } from "./switch_options.js";
 import { drawLines, isSwitch, protect, switchLink } from "./switch_plan.js";
-import { createMirrors, topicChoice } from "./topic_choice.js";
+import { addFilters, createMirrors, topicChoice } from "./topic_choice.js";
 import { commandTopics } from "./topic_commands.js";
 
 /** @typedef {import("./types.js").LinkPage} LinkPage @typedef {import("./types.js").Action} Action */
@@ -75,32 +75,58 @@ async function fence(page, a) {
   } });
 }
 
+/** mirrorByFilters asks first if the link would mirror less afterwards. @param {LinkPage} page @param {Record<string, string>} chosen */
+async function mirrorByFilters(page, chosen) {
+  const [enabled, now] = await Promise.all(["enable", "filters"].map((name) => configOf(page, "auto.create.mirror.topics." + name)));
+  const { configs, narrows, excluded } = addFilters(chosen, now, enabled.trim().toLowerCase() === "true");
+  const run = async () => {
+    await alter(page, Object.entries(configs).map(([name, value]) => ({ name, value })));
+    return "The link now creates these mirror topics, and finds new ones by itself." + (excluded.length ? " Its filters still exclude " + some(excluded).join(", ") + "." : "");
+  };
+  return narrows.length === 0 ? run() : { go: [{ title: "Exclude them", classes: "main grave", run }],
+    nodes: notices("bad", ["An exception applies to all filters of the link. It will no longer mirror new topics that start with " + narrows.join(", ") + ", and they will have no copy here."]) };
+}
+
 /** @param {LinkPage} page */
 const addTopics = (page) => page.panel.open({ title: "Add topics", fixed: true, check: async () => {
   const [list, automatic] = await Promise.all([call(page.at + "/source-topics", {}, {}, 30000), configOf(page, "auto.create.mirror.topics.enable")]);
   const choice = topicChoice(list.data, "", "hand", new Set(page.mirrors.filter(live).map((m) => m.source_topic_name)));
   const run = async (/** @type {(text: string) => void} */ say) => {
     const { configs, topics } = choice.read();
-    if (Object.keys(configs).length > 0) {
-      await alter(page, Object.entries(configs).map(([name, value]) => ({ name, value })));
-      return "The link now creates these mirror topics, and finds new ones by itself.";
-    }
+    if (Object.keys(configs).length > 0) return mirrorByFilters(page, configs);
     if (topics.length === 0) throw new Error("Select at least one source topic.");
     const failed = await createMirrors(page.at, topics, say), says = "Created " + count(topics.length - failed.length) + " of " + several(topics.length, "mirror topic") + ".";
     return failed.length ? { nodes: [make("p", "", says), ...notices("bad", some(failed))] } : says;
   };
-  return { nodes: [choice.node, automatic === "true" ? make("p", "quiet", "The link has filters for new topics. All topics and Topics by prefix replace them.") : null], go: [{ title: "Mirror these topics", run }] };
+  return { nodes: [choice.node, automatic === "true" ? make("p", "quiet", "The link has filters for new topics. All topics and Topics by prefix add to them.") : null], go: [{ title: "Mirror these topics", run }] };
 } });
 
 /** @param {LinkPage} page */
 function deleteLink(page) {
-  const force = checkbox("Delete it although it has fences, which then stay on the source (--force)");
+  const force = checkbox("Delete it although it has fences or failbacks, whose changes then stay on the source (--force)");
   return page.panel.open({ title: "Delete link " + page.name, form: [more([make("div", "field", force.node)])], check: () => planDeletion(page, force.box.checked) });
+}
+
+/** bonds lists what only a forced deletion passes, beside mirror topics. @param {LinkPage} page @param {any[]} mirrors */
+async function bonds(page, mirrors) {
+  /** @type {any[][]} */
+  const [fences, pushes] = await Promise.all(["/fences", "/pushes"].map(async (path) => (await ask(page.at + path)).data || []));
+  const about = (/** @type {string} */ text, /** @type {string[]} */ topics) => topics.length ? [text + some(topics).join(", ") + "."] : [];
+  return [...about("A deletion leaves fences on the source, which deny writes to ", fences.map((f) => f.source_topic_name)),
+    ...about("A deletion ends the running failback or push of ", pushes.filter((p) => !["COMPLETE", "CANCELED", "FAILED"].includes(p.state)).map((p) => p.topic_name)),
+    ...about("The other cluster is still restoring its topic from ", mirrors.filter((m) => m.mirror_state_transition_errors?.some((/** @type {any} */ e) => e.error_code === "PLEDGED_TO_RESTORE")).map((m) => m.mirror_topic_name))];
 }
 
 /** @param {LinkPage} page @param {boolean} force */
 async function planDeletion(page, force) {
-  const active = /** @type {import("./types.js").Mirror[]} */ ((await ask(page.at + "/mirrors")).data).filter(live);
+  /** @type {import("./types.js").Mirror[]} */
+  const mirrors = (await ask(page.at + "/mirrors?include_state_transition_errors=true")).data;
+  // The request that fails mirror topics over also passes all other refusals of the broker.
+  const active = mirrors.filter(live), bound = force || active.length > 0 ? await bonds(page, mirrors) : [];
+  if (bound.length > 0 && !force) {
+    return { blocked: true, nodes: [make("h3", "blocked", "Blocked. Nothing was changed"), ...notices("bad", bound), make("p", "", "End that first. If the source is gone for good, force the deletion under More options.")] };
+  }
+  const owed = (page.status?.view?.lines || []).filter((line) => line.actions?.some((a) => a.name === "REPAIR" || a.name === "CHOOSE")).map((line) => line.text + " Without the link, no repair is possible.");
   const request = page.at + "?force=" + (force || active.length > 0); // so that a mirror topic that is created meanwhile is not failed over unasked
   await send("DELETE", request + "&validate_only=true", undefined);
   const run = async () => {
@@ -109,12 +135,12 @@ async function planDeletion(page, force) {
     location.hash = "";
     return "";
   };
-  return { nodes: [make("p", "", "The link and its credentials are deleted. All topics stay, with their records."), ...notices("bad", active.length === 0 ? [] :
+  return { nodes: [make("p", "", "The link and its credentials are deleted. All topics stay, with their records."), ...notices("wait", [...bound, ...owed]), ...notices("bad", active.length === 0 ? [] :
     [count(active.length) + (active.length === 1 ? " mirror topic is" : " mirror topics are") + " failed over first. Records that are not mirrored yet are never copied:",
       ...some(active.map((m) => m.mirror_topic_name + ": lag " + lagWords(totalLag(m))))])], go: [{ title: active.length ? "Fail over and delete" : "Delete", classes: "main grave", run }] };
 }
 
-/** @type {Record<string, (page: LinkPage, a: Action) => any>} */
+/** @type {Record<string, (page: LinkPage, a: Action, offer: (other: Action) => any) => any>} */
 const runs = {
   PROTECT: protect, REPAIR: repair, CHOOSE: repair, FOLLOW: follow, FENCE: fence, UNFENCE: fence, CONFIGURE: configure, ACKNOWLEDGE: acknowledge, CHECK: check,
   ADD_TOPICS: addTopics, DELETE_LINK: deleteLink, MIRROR_AGAIN: (page, a) => failBackTopics(page, a.names || [], true),
@@ -134,5 +160,5 @@ export const guarded = (page, act) => async () => {
 /** @param {LinkPage} page @param {Action} a @param {string} classes @param {string} [place] tells two buttons of one action apart */
 export function actionButton(page, a, classes, place) {
   const run = isSwitch(a.name) ? switchLink : runs[a.name];
-  return run ? press(a.title, (place || "") + a.name, guarded(page, () => run(page, a)), classes, a.denied) : null; // a newer broker may know more actions
+  return run ? press(a.title, (place || "") + a.name, guarded(page, () => run(page, a, (other) => actionButton(page, other, "", "plan "))), classes, a.denied) : null; // a newer broker may know more actions
 }

@@ -12,14 +12,14 @@ const kinds = { GROUP: "Group", PRODUCER: "Producer", CLIENT: "Client", TOPIC_PR
 /** @type {Record<string, string>} */
 const moods = { ARRIVED: "good", MISSING: "wait" };
 
-/** @param {string} link @param {import("./types.js").Applications} apps @param {() => void} redraw */
-export function drawApplications(link, apps, redraw) {
+/** @param {string} link @param {import("./types.js").Applications} apps @param {string} at the live cluster @param {() => void} redraw */
+export function drawApplications(link, apps, at, redraw) {
   const id = "applications " + link, all = opened.has(id);
-  const numbers = [count(apps.arrived) + " arrived", count(apps.refused) + " refused"];
+  const numbers = [count(apps.arrived) + " arrived on " + at, count(apps.refused) + " refused"];
   if (apps.source_known || apps.left_behind > 0) numbers.push(count(apps.left_behind) + " left behind");
   if (apps.missing > 0) numbers.push(count(apps.missing) + " missing");
   const limits = (apps.source_known ? "" : " The groups on the source are unknown.") + (apps.incomplete ? " The list is incomplete." : "");
-  const line = make("p", "", make("b", "", "Applications: "), numbers.join(", ") + "." + limits + " ");
+  const line = make("p", "", make("b", "", "Applications: "), (apps.data.length > 0 ? numbers.join(", ") : "none seen yet") + "." + limits + " ");
   const urgent = apps.data.filter((a) => a.place !== "ARRIVED").slice(0, urgentMax);
   if (urgent.length < apps.data.length) {
     const toggle = press(all ? "Show fewer" : "List applications", id, () => {

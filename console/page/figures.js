@@ -59,9 +59,11 @@ export function long(ms) {
   return Math.floor(s / 86400) + " d";
 }
 
-// moment is a time of today, or of another day.
+// moment is a time of today, or of another day. It is in UTC, like the times in the broker's sentences.
 /** @param {number} ms */
 export function moment(ms) {
-  const at = new Date(ms);
-  return (at.toDateString() === new Date().toDateString() ? "" : at.toLocaleDateString() + " ") + at.toLocaleTimeString();
+  const at = new Date(ms).toJSON(); // a producer can set a timestamp that is no date
+  if (!at) return count(ms) + " ms";
+  const [day, time] = at.split("T");
+  return (new Date().toJSON().startsWith(day) ? "" : day + " ") + time.slice(0, 8) + " UTC";
 }

@@ -90,8 +90,9 @@ export const more = (nodes) => make("details", "", make("summary", "", "More opt
 
 /** stepList numbers the steps of a way, and marks the current one. @param {{title: string, current?: boolean}[]} steps */
 export function stepList(steps) {
+  const current = steps.findIndex((step) => step.current);
   return make("ol", "way", ...steps.map((step, i) => {
-    const item = make("li", "", make("span", "number", String(i + 1)), make("span", "", step.title));
+    const item = make("li", i < current ? "passed" : "", make("span", "number", i < current ? "✓" : String(i + 1)), make("span", "", step.title));
     if (step.current) item.setAttribute("aria-current", "step");
     return item;
   }));

@@ -53,13 +53,23 @@ export async function linkPage(box, name) {
       refocus(part, true);
     } };
   const topics = topicsCard(page), settings = settingsCard(page), groupsCard = card("Consumer groups", groups);
-  let groupsAt = 0;
+  let groupsAt = 0, groupsIn = "";
+  /** @type {import("./types.js").GroupLags | null} */
+  let lags = null;
+  const namesOf = (/** @type {Mirror[]} */ list) => new Set(list.map((m) => m.mirror_topic_name));
+  const showGroups = () => lags && patch(groups, drawGroups(lags, namesOf(page.mirrors), page.status?.migration?.groups_on_source || [], namesOf(page.mirrors.filter((m) => !live(m)))));
   // Groups and events come when they are ready. The state does not wait for them.
   const loadRest = () => {
     eventsOf(name).then((list) => patch(events, list.length ? drawEvents(list) : make("p", "quiet", "No events yet.")));
-    if (Date.now() - groupsAt < groupsEvery) return;
+    showGroups(); // with the same status as the top of the page
+    const now = viewOf(page.link, page.status).title;
+    if (Date.now() - groupsAt < groupsEvery && now === groupsIn) return;
     groupsAt = Date.now();
-    groupLags().then((all) => patch(groups, drawGroups(all, new Set(page.mirrors.map((m) => m.mirror_topic_name)), page.status?.migration?.groups_on_source || [])));
+    groupsIn = now;
+    groupLags().then((all) => {
+      lags = all;
+      showGroups();
+    });
   };
   await follow(box, async (current) => {
     const listed = state.seen.links.find((l) => l.link_name === name);

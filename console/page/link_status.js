@@ -36,10 +36,20 @@ function otherLinkLine({ link, status }) {
     (status?.clusters?.here.address || "of this cluster") + "." }];
 }
 
-/** @param {LinkPage} page @param {Line} line @param {number} n */
-function drawLine(page, line, n) {
+/** taskLines names the failing tasks of a link whose status is good, because they do not endanger its purpose. @param {LinkPage} page @returns {Line[]} */
+function taskLines({ link, status }) {
+  if (status?.view?.mood !== "GOOD" || status.view.direction !== "HERE") return [];
+  return (link.tasks || []).filter((task) => task.state === "IN_ERROR").map((task) => ({ severity: "WARNING", code: task.task_name,
+    text: "The task " + task.task_name + " has an error. Topics are mirrored in spite of it.", actions: [{ name: "SHOW_SETTINGS", title: "Show the tasks" }] }));
+}
+
+/** @param {import("./types.js").Action} a */
+const keyOf = (a) => JSON.stringify([a.name, a.title, a.names, a.configs]);
+
+/** @param {LinkPage} page @param {Line} line @param {number} n @param {Set<string>} shown the actions that have a button already */
+function drawLine(page, line, n, shown) {
   const [mood, word] = severities[line.severity] || severities.INFO, end = line.text.search(/\. [A-Z“]/) + 1 || line.text.length;
-  const actions = page.panel.isOpen() ? [] : (line.actions || []).map((a) => actionButton(page, a, "small", (line.code || n) + " "));
+  const actions = page.panel.isOpen() ? [] : (line.actions || []).filter((a) => !shown.has(keyOf(a)) && shown.add(keyOf(a))).map((a) => actionButton(page, a, "small", (line.code || n) + " "));
   return make("li", "", make("span", "badge " + mood, word), make("span", "text", line.text.slice(0, end), make("span", "rest", line.text.slice(end))), make("span", "buttons", ...actions));
 }
 
@@ -53,16 +63,16 @@ export function drawStatus(page) {
   title.tabIndex = -1;
   title.dataset.id = "state";
   // Above a plan, another action would look like the way to start it.
-  const planning = page.panel.isOpen(), lines = [...otherLinkLine(page), ...view.lines, ...s?.backlog ? [backlogLine(s.backlog)] : []];
+  const planning = page.panel.isOpen(), tasks = taskLines(page), lines = [...otherLinkLine(page), ...tasks, ...view.lines, ...s?.backlog ? [backlogLine(s.backlog)] : []];
   const next = !planning && view.next && actionButton(page, view.next, "main large", "next ");
-  const advice = !planning && view.advice ? make("b", "", view.advice) : null;
+  const advice = !planning && view.advice && tasks.length === 0 ? make("b", "", view.advice) : null, shown = new Set(next ? [keyOf(view.next)] : []);
   const others = planning ? [] : [...view.offers.map((a) => actionButton(page, a, "")), ...s?.has_report ? [reportButton(page)] : []];
   const denied = planning || view.next?.denied ? "" : [...view.offers, ...lines.flatMap((line) => line.actions || [])].find((a) => a?.denied)?.denied;
   return make("section", "card status " + (moods[view.mood] || ""),
     make("div", "headline", make("div", "words", title, make("p", "", view.summary)), make("div", "act", next || advice ? make("span", "quiet", "Next step") : null, next || advice), next ? whyOff(view.next.denied) : null),
     make("div", "canvas", pair(j, false)),
     make("div", "padded", s?.steps ? stepList(s.steps) : null, s?.progress && s.switching ? drawProgress(s.progress) : null),
-    make("ul", "findings", ...lines.map((line, n) => drawLine(page, line, n))),
-    make("div", "padded", s?.applications && !planning ? drawApplications(page.name, s.applications, page.draw) : null),
+    make("ul", "findings", ...lines.map((line, n) => drawLine(page, line, n, shown))),
+    make("div", "padded", s?.applications && !planning ? drawApplications(page.name, s.applications, (view.here.takes_writes ? j.here : j.other).name, page.draw) : null),
     make("div", "foot", ...others.length ? [make("span", "quiet", "Other actions"), ...others] : [], whyOff(denied)));
 }

@@ -4,7 +4,7 @@ import { lacks } from "./api.js";
 import { commandsFor, names } from "./commands.js";
 import { make, patch } from "./dom.js";
 import { cancelFailbacks, failBackTopics } from "./failback.js";
-import { age, bytes, count, lagOf, lagWords, live, seconds, since, totalLag } from "./figures.js";
+import { age, bytes, count, lagOf, lagWords, live, seconds, several, since, totalLag } from "./figures.js";
 import { input, press, select, whyOff } from "./form.js";
 import { pageLink, pager } from "./list.js";
 import { utc } from "./recovery.js";
@@ -108,9 +108,10 @@ export function topicsCard(page) {
     const fits = all.filter((m) => (!status.value || m.mirror_status === status.value) && m.mirror_topic_name.toLowerCase().includes(wanted))
       .map((m) => ({ m, weight: weights[sorting](m) })).sort((a, b) => b.weight - a.weight).map((one) => one.m);
     if (first >= fits.length) first = 0;
+    const counted = all.every(live) && !bothWays(page.link) ? count(all.length) : several(all.length, "topic") + " from the link. Those that were created here are not listed.";
     title.tabIndex = -1;
     title.dataset.id = "topics";
-    patch(head, title, make("span", "quiet", count(all.length)), make("div", "buttons end",
+    patch(head, title, make("span", "quiet", counted), make("div", "buttons end",
       bothWays(page.link) ? press("Restore topics", "restore", guarded(page, () => commandTopics(page, "truncate-and-restore", [])), "", page.denied) : null,
       actionButton(page, { name: "CHECK", title: "Check the link", denied: page.denied && lacks("DESCRIBE_CONFIGS") }, "", "topics "),
       actionButton(page, { name: "ADD_TOPICS", title: "Add topics", denied: adding }, "", "topics ")), whyOff(adding));

@@ -28,7 +28,7 @@ function box(c, kind, sides) {
     roles.set(key, { side, links: [...roles.get(key)?.links || [], link] });
   }
   const role = (/** @type {{side: Side, links: string[]}} */ { side, links }) => make("p", "role-line",
-    make("span", "role" + (side.takes_writes ? " live" : side.down ? " down" : ""), side.role), " ",
+    make("span", "role" + (side.takes_writes ? " live" : side.down ? " down" : side.unguarded ? " unguarded" : ""), side.role), " ",
     make("span", "quiet", [side.detail, roles.size > 1 && (links.length > 1 ? "links " : "link ") + links.join(", ")].filter(Boolean).join(" · ")));
   const classes = sides.some(([side]) => side.takes_writes) ? " live" : sides.every(([side]) => side.down) ? " down" : "";
   return make("div", "cluster" + classes, make("p", "kind", kind), make("p", "name", c.name), c.address ? make("p", "quiet", c.address) : null, ...[...roles.values()].map(role));
@@ -41,7 +41,7 @@ export function figures({ status: s, view }) {
     const left = s?.progress?.lag ?? null;
     return { rate: view.interrupted ? "Interrupted" : s?.progress ? "Copying back" : "Copying", lag: left === null ? "" : several(left, "offset") + " to copy back" };
   }
-  if (s.topics_on_source === 0) return { rate: view.interrupted ? "Interrupted" : "No topics yet", lag: "" };
+  if (s.topics_on_source === 0) return { rate: view.interrupted ? "Interrupted" : s.topics_here > 0 ? "Mirroring the other topics" : "No topics yet", lag: "" };
   const bytes = s.flow?.bytes_per_second ?? null, lag = s.flow?.lag ?? null;
   return { rate: view.interrupted ? "Interrupted" : bytes === null ? "No traffic seen" : rate(bytes),
     lag: "lag " + (lag === null ? "unknown" : several(lag, "record")) + (s.not_a_standby ? "" : " · RPO " + seconds(s.rpo_ms ?? null)) };

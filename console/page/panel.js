@@ -41,8 +41,13 @@ export function panel(changed) {
       running = true;
       asked++;
       said.say("Sending the command …");
-      const result = await go.run(said.say).finally(() => running = false);
+      // The person can close the plan meanwhile.
+      const result = await go.run(said.say).finally(() => running = false).catch((e) => {
+        if (!whole.isConnected) tell(q.title + ": " + e.message, "bad");
+        throw e;
+      });
       if (typeof result === "string") return close(result);
+      if (!whole.isConnected) return tell(q.title + ": something is left to do. Open the plan again to see what.", "bad");
       show(result);
       focusTitle(whole);
     });

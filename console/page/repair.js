@@ -16,8 +16,8 @@ import { drawLines } from "./switch_plan.js";
 const recordsMax = 5; // of a choice. The page of its quarantine topic has all
 const readMax = 10; // choices and partitions whose records are read
 
-const ways = [["deliver_unread", "Deliver unread", "Writes only the records that some reader may lack."], ["deliver_all", "Deliver all", "Writes all of them, also those that were read."],
-  ["discard", "Discard", "Writes none of them."]];
+const ways = [["deliver_unread", "Deliver unread", "Appends to the live topic only the records that some reader may not have read yet."],
+  ["deliver_all", "Deliver all", "Appends all of them to the live topic. Readers that have read one before get it twice."], ["discard", "Discard", "Appends none of them. The live topic stays as it is."]];
 
 /** firstRecords shows the beginning of a quarantine topic. @param {string} topic */
 async function firstRecords(topic) {
@@ -33,7 +33,8 @@ async function firstRecords(topic) {
 async function drawChoice(c, reads, choose) {
   const groups = (/** @type {Counts | undefined} */ counts) => counts && Object.entries(counts).map(([name, n]) => name + " (" + count(n) + ")").join(", ");
   const facts = [["Held back", several(c.records, "record") + ", of which " + count(c.unread) + " may be unread"], ["Groups that lack them", groups(c.lack)], ["Groups that would get them twice", groups(c.twice)],
-    ["Groups that may get them twice", groups(c.maybe_twice)], ["Other readers", c.unknown_readers && "unknown"], ["Keys that would get an older value", c.older_keys === undefined ? "unknown" : count(c.older_keys)]];
+    ["Groups that may get them twice", groups(c.maybe_twice)], ["Other readers", c.unknown_readers && "unknown: hawser sees only readers that commit offsets in a group"],
+    ["Keys that would get an older value", c.older_keys === undefined ? "unknown" : count(c.older_keys)]];
   const node = make("section", "choose", make("h3", "", (c.quarantine_topic_names ? "Choose for " : "You will choose afterwards for ") + c.topic_name),
     make("dl", "plan", ...facts.filter(([, text]) => text).flatMap(([term, text]) => [make("dt", "", term), make("dd", "", text)])));
   if (!c.quarantine_topic_names) return node;
@@ -71,7 +72,7 @@ export async function repair(page, action) {
     const result = "Records written: " + count(done.written) + ". Held back: " + count(done.held) + ".";
     if (done.errors.length > 0) return { nodes: [make("p", "", result + " Correct the errors, and check again."), ...drawRepair(done)] };
     if (!done.choices?.length) return ["The repair is complete. " + result, ...done.warnings].join("\n");
-    return { nodes: [make("p", "", "The repair is complete. " + result), ...await choices(done)] };
+    return { nodes: [make("p", "", done.held > 0 ? "The repair is complete. " + result : "Records written: " + count(done.written) + ". Other records still wait for your choice."), ...await choices(done)] };
   };
   await page.panel.open({ title: action.name === "CHOOSE" ? "Held-back records" : "Repair", form: [admin.node, more(options.nodes)], check: async (run) => {
     press = run;
@@ -79,6 +80,6 @@ export async function repair(page, action) {
     const nothing = plan.choices?.length ? "These records wait for your choice." : plan.warnings.length > 0 ? "Nothing can be repaired now. See the warnings." : "There is nothing to repair.";
     const says = plan.lines.length + plan.errors.length === 0 ? nothing : "A repair gives the live cluster what it lacks. Records that it writes cannot be taken back.";
     return { nodes: [make("p", "", says + (plan.more ? " There are more records than the plan could read in its time." : "")), ...drawRepair(plan), ...await choices(plan)],
-      go: plan.lines.length > 0 ? [{ title: "Start the repair", run: (say) => start({ ...request, plan_id: plan.plan_id }, say) }] : [] };
+      go: plan.lines.length > 0 ? [{ title: "Start the repair", classes: "main grave", run: (say) => start({ ...request, plan_id: plan.plan_id }, say) }] : [] };
   } });
 }

@@ -17,24 +17,30 @@ export const plainWords = { ACTIVE: "mirroring", PAUSED: "not mirroring", LINK_P
   LINK_FAILED: "waits for the link", FAILED: "cannot mirror", PENDING_STOPPED: "about to be writable", PENDING_SYNCHRONIZE: "taking over",
   PENDING_MIRROR: "handing over", PENDING_SETUP_FOR_RESTORE: "comparing", PENDING_RESTORE: "restoring", STOPPED: "writable" };
 
+// A topic stays ACTIVE for a while after its first error.
+/** @param {import("./types.js").Mirror} m */
+const falters = (m) => m.mirror_status === "ACTIVE" && Boolean(m.mirror_topic_error_message);
+
 /** @param {import("./types.js").Mirror} m */
 function plainWord(m) {
+  if (falters(m)) return m.mirror_topic_error === "SOURCE_UNREACHABLE" ? plainWords.SOURCE_UNAVAILABLE : "mirroring, with an error";
   if (m.mirror_status !== "STOPPED") return plainWords[m.mirror_status] || "";
   if (m.released) return "read-only";
-  if (!m.failback) return "writable";
+  if (!m.failback) return "writable, no longer a mirror";
   return ["DRAINING", "HANDING_OVER", "OPENING", "FETCHING", "REPLACING"].includes(m.failback.state) ? "read-only, returning" : "writable, copying back";
 }
 
 // topicState has the status of a mirror topic as REST and the command line name it, and what that means.
 /** @param {import("./types.js").Mirror} m */
-export const topicState = (m) => make("span", "state", make("span", "badge " + mood(m.mirror_status), m.mirror_status), " ", plainWord(m));
+export const topicState = (m) => make("span", "state", make("span", "badge " + (falters(m) ? "wait" : mood(m.mirror_status)), m.mirror_status), " ",
+  make(m.mirror_status === "STOPPED" ? "b" : "span", "", plainWord(m))); // alone, STOPPED reads as an outage
 
 // bothWays reports whether a link is bidirectional, so that its topics can be reversed and restored.
 /** @param {import("./types.js").Link | undefined} l */
 export const bothWays = (l) => Boolean(l && l.remote_cluster_id && !l.source_cluster_id && !l.destination_cluster_id);
 
 /** @type {Record<string, string>} */
-export const moods = { GOOD: "good", BUSY: "wait", BAD: "bad" };
+export const moods = { GOOD: "good", WARN: "wait warns", BUSY: "wait", BAD: "bad" };
 
 /** @type {Record<string, string>} */
 export const purposes = { standby: "Standby", migration: "Migration", sharing: "Sharing" };

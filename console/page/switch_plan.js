@@ -29,22 +29,28 @@ const sentence = (line) => {
 /** @param {string} tag @param {PlanLine[]} lines */
 export const drawLines = (tag, lines) => make(tag, "steps-of-plan", ...lines.map((line) => make("li", "", ...sentence(line))));
 
-/** @param {SwitchPlan} plan */
-function drawParts(plan) {
+/** duties has the place of the button among what the person must do. @param {import("./types.js").PlanParts} p @param {string} go */
+function duties(p, go) {
+  const at = p.duties_before || 0;
+  return go && p.duties.length ? [...p.duties.slice(0, at), { verb: "Press", text: "“" + go + "” below" }, ...p.duties.slice(at)] : p.duties;
+}
+
+/** @param {SwitchPlan} plan @param {string} go the button that moves the writes, if the plan has one */
+function drawParts(plan, go) {
   const p = plan.parts, each = [...(plan.topics || []).filter((t) => t.changes).map((t) => ({ verb: t.topic_name, text: t.changes.join(" ") })), ...plan.acls || []];
   const part = (/** @type {string} */ title, /** @type {string} */ tag, /** @type {PlanLine[]} */ lines, /** @type {string} */ classes) =>
     make("div", "part-of-plan " + (lines.length ? classes : ""), make("h3", "", title), lines.length ? drawLines(tag, lines) : make("p", "", "Nothing."));
   return [make("p", "", [p.title, p.summary].filter(Boolean).join(" ")),
-    make("div", "parts-of-plan", part("What you can lose", "ul", p.losses, "loses"), part("What you must do, in order", "ol", p.duties, "")),
-    make("details", "own", make("summary", "", make("b", "", "What hawser does: "), p.steps_summary + ". " + (p.changes_source ? "It changes the source." : "It does not change the source.")),
+    make("div", "parts-of-plan", part("What you can lose", "ul", p.losses, "loses"), part("What you must do, in order", "ol", duties(p, go), "")),
+    make("details", "own", make("summary", "", make("b", "", "What hawser does: "), p.steps_summary + ". " + (p.changes_source ? "Some of that is written to the source cluster." : "Nothing is written to the source cluster.")),
       drawLines("ul", p.steps), each.length ? make("h3", "", "Each change on the source") : null, each.length ? drawLines("ul", each) : null), ...notices("wait", p.warnings)];
 }
 
-/** @param {SwitchPlan} plan */
-function drawPlan(plan) {
+/** @param {SwitchPlan} plan @param {string} go */
+function drawPlan(plan, go) {
   const blocked = plan.obstacles.length === 0 ? [] : [make("h3", "blocked", "Blocked. Nothing was changed"),
-    ...notices("bad", plan.obstacles.map((o) => o.message + (o.passing ? " This usually ends by itself." : "")))];
-  const rest = plan.parts ? drawParts(plan) : [make("p", "", plan.summary), drawLines("ul", plan.lines), ...notices("wait", plan.warnings)];
+    ...notices("bad", plan.obstacles.map((o) => (o.view_text || o.message) + (o.passing ? " This usually ends by itself." : "")))];
+  const rest = plan.parts ? drawParts(plan, blocked.length || plan.done ? "" : go) : [make("p", "", plan.summary), drawLines("ul", plan.lines), ...notices("wait", plan.warnings)];
   return blocked.length ? [...blocked, plan.parts ? make("details", "", make("summary", "", "The rest of the plan"), ...rest) : make("div", "", ...rest)] : rest;
 }
 
@@ -52,8 +58,8 @@ function drawPlan(plan) {
 const credentials = (page, stores) => adminFields(page.at, page.status?.has_admin ? "The link has stored credentials. Enter others only to replace them." :
   "A fence and a failback need a user that may change ACLs and write on the source." + (stores ? " The link stores these credentials." : " Without one, the link's user is tried."));
 
-/** @param {LinkPage} page @param {import("./types.js").Action} action */
-export async function switchLink(page, action) {
+/** @param {LinkPage} page @param {import("./types.js").Action} action @param {(other: import("./types.js").Action) => any} offer makes the button of another action */
+export async function switchLink(page, action, offer) {
   const of = switches[action.name], returns = action.name === "PREPARE" || action.name === "FAILBACK", decided = decisions();
   const options = of.path === "failover" ? failoverOptions() : returns ? returnOptions() : null, admin = of.path === "cancel" ? null : await credentials(page, false);
   /** @param {object} request @param {boolean} dry @returns {Promise<SwitchPlan>} */
@@ -62,7 +68,8 @@ export async function switchLink(page, action) {
   const shown = (plan) => {
     decided.add(plan.obstacles);
     if (admin && plan.obstacles.some((o) => o.code === "NEEDS_CREDENTIALS")) admin.node.open = true;
-    return drawPlan(plan);
+    const remedies = new Map(plan.obstacles.flatMap((o) => o.actions || []).filter((a) => a.name !== action.name).map((a) => [JSON.stringify(a), a]));
+    return [...drawPlan(plan, of.grave ? of.go : ""), remedies.size ? make("div", "buttons last", ...[...remedies.values()].map(offer)) : null];
   };
   await page.panel.open({ title: action.title, form: [decided.node, admin?.node, options && more(options.nodes)], check: async () => {
     /** @type {any} */
@@ -75,7 +82,8 @@ export async function switchLink(page, action) {
       const result = await post({ ...request, ...of.path === "failover" ? { mode: plan.mode } : {}, confirmed: plan.risks }, false);
       return result.obstacles.length > 0 ? { nodes: shown(result), blocked: true } : "";
     };
-    return { nodes, go: [{ title: of.go, classes: of.grave || deleted.length > 0 ? "main grave" : "main", run }] };
+    const loses = of.grave && (!plan.parts || plan.parts.losses.length > 0);
+    return { nodes, go: [{ title: of.go, classes: loses || deleted.length > 0 ? "main grave" : "main", run }] };
   } });
 }
 

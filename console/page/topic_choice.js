@@ -19,6 +19,23 @@ function automatic(include, exclude) {
     "auto.create.mirror.topics.filters": JSON.stringify({ topicFilters: [...filters(include, "INCLUDE"), ...filters(exclude, "EXCLUDE")] }) };
 }
 
+/** @typedef {{name: string, patternType: string, filterType: string}} Filter */
+
+/**
+ * addFilters returns configs that add the chosen filters to those of a link, and the exclusions that are new or stay.
+ * @param {Record<string, string>} chosen @param {string} now the link's filters @param {boolean} enabled otherwise its inclusions select nothing, and must not begin to
+ */
+export function addFilters(chosen, now, enabled) {
+  const key = "auto.create.mirror.topics.filters", excludes = (/** @type {Filter} */ f) => String(f.filterType).toUpperCase() === "EXCLUDE";
+  /** @type {Filter[] | undefined} */
+  const old = now.trim() ? JSON.parse(now).topicFilters : [];
+  if (!old) throw new Error("The filters of the link cannot be read. Edit " + key + " in its settings.");
+  const kept = old.filter((f) => enabled || excludes(f));
+  const added = /** @type {Filter[]} */ (JSON.parse(chosen[key]).topicFilters).filter((f) => !kept.some((k) => k.name === f.name && k.patternType === f.patternType && k.filterType === f.filterType));
+  return { configs: { ...chosen, [key]: JSON.stringify({ topicFilters: [...kept, ...added] }) },
+    narrows: enabled ? added.filter(excludes).map((f) => f.name) : [], excluded: kept.filter(excludes).map((f) => f.name) };
+}
+
 /** @param {string[]} names */
 const listed = (names) => names.slice(0, 20).join(", ") + (names.length > 20 ? " …" : "");
 

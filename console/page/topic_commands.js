@@ -23,6 +23,23 @@ function losses(verb, list) {
   return "Records that are not mirrored stay on the source. Their number is now " + lagWords(lag) + ".";
 }
 
+/** sideEffects adds up what the rows say, because not all of them are shown. @param {Outcome[]} list */
+function sideEffects(list) {
+  const sum = (/** @type {(one: Outcome) => number | undefined} */ of, /** @type {string} */ text) => {
+    const n = list.reduce((total, one) => total + (of(one) || 0), 0);
+    return n > 0 ? [text + ": " + count(n) + "."] : [];
+  };
+  return [...sum((one) => one.open_transactions?.length, "Open transactions that are aborted"), ...sum((one) => one.group_offsets_lowered?.length, "Committed offsets that are lowered"),
+    ...sum((one) => one.recovered?.removed.reduce((n, p) => n + p.to_offset - p.from_offset, 0), "Offsets whose records go to quarantine topics"),
+    ...sum((one) => one.missing_acls?.length, "Permissions that the link lacks"), ...list.length > rowsMax ? sum((one) => one.warnings?.length, "Warnings") : []];
+}
+
+/** urgency puts the rows first that a person must read. @param {Outcome} one */
+const urgency = (one) => one.needs_confirmation ? 2 : Number(alsoLines(one).length > 0);
+
+/** @param {string} text */
+const drawLine = (text) => text.startsWith("Warning: ") ? make("span", "line", make("span", "badge wait", "Warning"), text.slice("Warning:".length)) : make("span", "line", text);
+
 /** groupsLine says where consumer groups continue once the topics accept writes. @param {LinkPage} page */
 async function groupsLine(page) {
   /** @type {import("./types.js").Link} */
@@ -34,13 +51,14 @@ async function groupsLine(page) {
 
 /** @param {LinkPage} page @param {string} verb @param {Outcome[]} can @param {(topic: string) => any} cell */
 async function drawPlan(page, verb, can, cell) {
-  const opens = verb === "promote" || verb === "failover" || verb.startsWith("reverse"), lost = losses(verb, can), address = page.status?.clusters?.here.address;
-  const lines = (/** @type {Outcome} */ one) => [...verb === "truncate-and-restore" ? cutLines(one) : leftLines(one), ...alsoLines(one)].map((line) => make("span", "line", line));
+  const opens = verb === "promote" || verb === "failover" || verb.startsWith("reverse"), lost = losses(verb, can), effects = sideEffects(can), address = page.status?.clusters?.here.address;
+  const lines = (/** @type {Outcome} */ one) => [...verb === "truncate-and-restore" ? cutLines(one) : leftLines(one), ...alsoLines(one)].map(drawLine);
   const duties = opens ? [verb === "failover" ? "Keep producers away from the source topics. This command sets no fence." : "Stop the producers and consumers of these topics on the source.",
-    "When the topics are STOPPED, start their applications with the address of this cluster" + (address ? " (bootstrap.servers=" + address + ")." : "."),
+    "Confirm below. When the topics are writable (STOPPED), start their applications with the address of this cluster" + (address ? " (bootstrap.servers=" + address + ")." : "."),
     await groupsLine(page).catch((e) => "The state of the offset sync is unknown: " + e.message)] : [];
   return [make("p", "", consequences[verb]), !grave(verb) ? null : make("div", "parts-of-plan",
-    make("div", "part-of-plan" + (lost ? " loses" : ""), make("h3", "", "What you can lose"), make("p", "", lost || (verb === "promote" ? "Only records that producers write to the source afterwards. They stay there." : "Nothing."))),
+    make("div", "part-of-plan" + (lost || effects.length ? " loses" : ""), make("h3", "", "What you can lose"), make("p", "", lost || (verb === "promote" ? "Only records that producers write to the source afterwards. They stay there." : effects.length ? "" : "Nothing.")),
+      ...effects.map((text) => make("p", "", text))),
     make("div", "part-of-plan", make("h3", "", "What you must do, in order"), duties.length ? make("ol", "steps-of-plan", ...duties.slice(0, 2).map((text) => make("li", "", text))) : make("p", "", "Move the producers of these topics to the other cluster."),
       duties.length ? make("p", "quiet", duties[2]) : null)),
   table("Plan", ["Topic", "What hawser finds and does"], can.slice(0, rowsMax).map((one) => [cell(one.mirror_topic_name), make("span", "", ...lines(one))])),
@@ -55,10 +73,12 @@ export function commandTopics(page, verb, topics) {
     const recovery = earlier?.read() || undefined, left = new Set();
     /** @type {Outcome[]} */
     const would = await sendCommand(verb, page.name, topics.length ? { mirror_topic_names: topics, recovery } : { mirror_topic_name_pattern: ".*" }, trying);
-    const can = would.filter((one) => !one.error_message), refused = notices("bad", some(would.filter((one) => one.error_message).map((one) => one.error_message)));
+    const can = would.filter((one) => !one.error_message).sort((a, b) => urgency(b) - urgency(a)), refused = notices("bad", some(would.filter((one) => one.error_message).map((one) => one.error_message)));
     if (can.length === 0) return { nodes: [make("p", "", "No topic can take this command now."), ...refused] };
+    const live = can.filter((one) => one.needs_confirmation).map((one) => one.mirror_topic_name);
+    if (topics.length === 0) for (const topic of live) left.add(topic); // nobody has chosen them
     const pick = (/** @type {string} */ topic) => {
-      const one = checkbox(topic, true);
+      const one = checkbox(topic, !left.has(topic));
       one.box.addEventListener("change", () => left.delete(topic) || left.add(topic));
       return one.node;
     };
@@ -72,8 +92,7 @@ export function commandTopics(page, verb, topics) {
       page.selected.clear();
       return failed.length ? { nodes: [make("p", "", says), ...notices("bad", some(failed.map((one) => one.error_message)))] } : says;
     };
-    const live = can.filter((one) => one.needs_confirmation).map((one) => one.mirror_topic_name);
-    return { nodes: [...notices("wait", whole), ...notices("bad", live.length ? ["This cluster is or may be the live one for " + some(live).join(", ") + ". A restore belongs on the other cluster."] : []),
+    return { nodes: [...notices("wait", whole), ...notices("bad", live.length ? ["This cluster is or may be the live one for " + some(live).join(", ") + ". A restore belongs on the other cluster." + (topics.length ? "" : " So they are not selected.")] : []),
       ...await drawPlan(page, verb, can, topics.length ? (topic) => topic : pick), ...refused],
     go: [{ title: "Confirm: " + names[verb].toLowerCase(), classes: verb === "failover" || verb === "truncate-and-restore" ? "main grave" : "main", run }] };
   } });

@@ -18,7 +18,7 @@ import { drawGroups, groupLags } from "./topic_groups.js";
 export function kindOf(t, m) {
   if (t.is_internal) return make("span", "tag", "internal");
   if (t.is_quarantine) return make("span", "", make("span", "tag", "quarantine"), " records that a link has set aside");
-  return m ? make("span", "", topicState(m), m.mirror_status === "STOPPED" ? ", was mirrored by link " : " over link ", pageLink("link", m.link_name)) : "regular";
+  return m ? make("span", "", topicState(m), m.mirror_status === "STOPPED" ? " · link " : " over link ", pageLink("link", m.link_name)) : "regular";
 }
 
 /** @param {any} box @param {string} name */
@@ -29,7 +29,7 @@ export async function topicPage(box, name) {
   /** @type {import("./types.js").Mirror | undefined} */
   const mirrored = mirrors.data.find((/** @type {any} */ m) => m.mirror_topic_name === name), mirror = mirrored?.mirror_status === "STOPPED" ? undefined : mirrored;
   const kind = make("p", "quiet", "Kind: ", kindOf(topic, mirrored), mirror && mirror.source_topic_name !== name ? ", from " + mirror.source_topic_name : null);
-  const groups = card("Consumer groups", drawGroups(await lags, new Set([name]), []));
+  const groups = card("Consumer groups", drawGroups(await lags, new Set([name]), [], new Set(mirror ? [] : [name])));
   const leader = (/** @type {Partition} */ p) => p.leader ? String(p.leader.related.split("/").pop()) : "none";
   const list = listed({ title: "Partitions", columns: ["Partition", "Leader", "#First offset", "#End offset", "#Size"], items: /** @type {Partition[]} */ (parts.data), name: (p) => String(p.partition_id),
     row: (p) => [String(p.partition_id), leader(p), number(p.start_offset), number(p.end_offset), p.size_bytes === undefined ? "unknown" : bytes(p.size_bytes)] });

@@ -93,7 +93,7 @@ function draw(shown, trends, fit, single) {
     return [make("p", "quiet", single ? "The broker has no values of this time. It keeps the graphs of those with the highest RPO, lag or throughput." : "No values yet. The broker adds one every minute.")];
   }
   const at = (/** @type {number} */ i) => trends.start_time_ms + i * trends.interval_ms;
-  const clock = (/** @type {number} */ ms) => new Date(ms).toLocaleTimeString([], { hour: "2-digit", minute: "2-digit" });
+  const clock = (/** @type {number} */ ms) => new Date(ms).toLocaleTimeString([], { hour: "2-digit", minute: "2-digit", hourCycle: "h23", timeZone: "UTC", timeZoneName: "short" });
   const length = shown[0].values.length, first = fit ? firstValue(shown.map((line) => line.values)) : 0, step = Math.ceil(length / 24), rows = [];
   const span = long((length - first) * trends.interval_ms);
   const graphs = shown.map((line) => graph({ ...line, span, from: at(first), time: clock, points: line.values.map((value, i) => ({ at: at(i), value })).slice(first) }));

@@ -26,16 +26,16 @@
  * @typedef {{step: string, topics: number, topics_done: number, lag: number | null, left_ms: number | null}} SwitchProgress
  * @typedef {{name?: string, address?: string}} LinkCluster
  * @typedef {{name: string, title: string, names?: string[], configs?: {name: string, value: string | null}[], denied?: string}} Action
- * @typedef {{role: string, takes_writes?: boolean, down?: boolean, detail?: string}} Side
+ * @typedef {{role: string, takes_writes?: boolean, unguarded?: boolean, down?: boolean, detail?: string}} Side
  * @typedef {{severity: string, text: string, code?: string, actions?: Action[]}} Line
  * @typedef {{mood: string, title: string, summary: string, here: Side, source: Side, direction?: string, interrupted?: boolean, lines: Line[], next?: Action, advice?: string, offers: Action[]}} View
  * @typedef {{summary: string, view?: View, live?: string, clusters?: {here: LinkCluster, source: LinkCluster}, topics_here?: number, topics_on_source?: number,
  *   protects?: boolean, has_admin?: boolean, switching?: boolean, progress?: SwitchProgress, backlog?: Backlog, has_report?: boolean, applications?: Applications,
  *   purpose?: string, not_a_standby?: boolean, rpo_ms?: number | null, steps?: {title: string, current?: boolean}[], flow?: {bytes_per_second: number | null, lag: number | null},
  *   migration?: {can_move: string[], groups_on_source: string[], written_on_source: string[]}}} LinkStatus
- * @typedef {{code: string, message: string, names?: string[], passing?: boolean}} Obstacle
+ * @typedef {{code: string, message: string, names?: string[], passing?: boolean, view_text?: string, actions?: Action[]}} Obstacle
  * @typedef {{verb: string, text: string, view_text?: string}} PlanLine
- * @typedef {{title?: string, summary: string, losses: PlanLine[], duties: PlanLine[], steps: PlanLine[], steps_summary: string, changes_source: boolean, warnings: string[]}} PlanParts
+ * @typedef {{title?: string, summary: string, losses: PlanLine[], duties: PlanLine[], duties_before?: number, steps: PlanLine[], steps_summary: string, changes_source: boolean, warnings: string[]}} PlanParts
  * @typedef {{mode?: string, done: boolean, summary: string, lines: PlanLine[], warnings: string[], obstacles: Obstacle[], parts?: PlanParts,
  *   topics?: {topic_name: string, changes?: string[]}[], acls?: PlanLine[], risks?: {code: string, names?: string[]}[]}} SwitchPlan
  * @typedef {{cluster: string, root: string, links: Link[], may?: string[], trouble: string}} Seen what every page needs. may has the user's operations on

@@ -8,6 +8,8 @@ type PlanParts struct {
 	// Losses is what can be lost, and Duties what the operator must do, in order. Verb is empty if Text is a whole sentence.
 	Losses []PlanLine `json:"losses"`
 	Duties []PlanLine `json:"duties"`
+	// DutiesBefore is how many of the duties come before the plan is confirmed.
+	DutiesBefore int `json:"duties_before,omitempty"`
 	// Steps is what hawser does itself. StepsSummary has the main ones in one line.
 	Steps        []PlanLine `json:"steps"`
 	StepsSummary string     `json:"steps_summary"`

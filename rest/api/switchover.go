@@ -267,6 +267,9 @@ type Obstacle struct {
 	Passing bool `json:"passing,omitempty"`
 	// Remedies names what removes it, with the least harmful one first. Message has them in words.
 	Remedies []string `json:"remedies,omitempty"`
+	// ViewText and Actions replace Message on a screen with buttons, if it quotes a command.
+	ViewText string   `json:"view_text,omitempty"`
+	Actions  []Action `json:"actions,omitempty"`
 }
 
 // What a failover did to transactions.

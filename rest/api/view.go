@@ -13,7 +13,7 @@ type LinkView struct {
 	// Interrupted says that no records flow in that direction at present.
 	Interrupted bool       `json:"interrupted,omitempty"`
 	Lines       []ViewLine `json:"lines"`
-	// Next does what NextCommand does. Offers are the other actions that fit the state.
+	// Next does what NextCommand does, unless a choice or a paused topic comes first. Offers are the other actions that fit the state.
 	Next   *Action  `json:"next,omitempty"`
 	Offers []Action `json:"offers"`
 	// Advice says what to do if that is no action.
@@ -23,6 +23,7 @@ type LinkView struct {
 // The moods of a link.
 const (
 	MoodGood = "GOOD" // it does what it is for
+	MoodWarn = "WARN" // it works, but somebody should look at it
 	MoodBusy = "BUSY" // it is on its way, and needs nobody
 	MoodBad  = "BAD"
 )
@@ -30,10 +31,12 @@ const (
 // ViewSide is what one cluster of a link does at present.
 type ViewSide struct {
 	// TakesWrites says that producers belong there, for some or all topics.
-	TakesWrites bool   `json:"takes_writes"`
-	Down        bool   `json:"down,omitempty"`
-	Role        string `json:"role"`
-	Detail      string `json:"detail,omitempty"`
+	TakesWrites bool `json:"takes_writes"`
+	// Unguarded says that they do not, but that it may accept their writes.
+	Unguarded bool   `json:"unguarded,omitempty"`
+	Down      bool   `json:"down,omitempty"`
+	Role      string `json:"role"`
+	Detail    string `json:"detail,omitempty"`
 }
 
 // SeverityInfo marks a line that is no problem.

@@ -164,6 +164,7 @@ func shareInConsole(t *testing.T, k *Kafka, open journeyer) {
 	p.clicks("Pause")
 	p.follows("Confirm: pause")
 	p.sees("PAUSED not mirroring", "It is paused.")
+	p.highlights("Resume rates")
 	p.inspects("paused")
 	if out, _ := h.CLI("topic", "list"); strings.Contains(out, "salaries") {
 		t.Errorf("a topic that nobody chose is mirrored:\n%s", out)
@@ -209,7 +210,7 @@ func surviveInConsole(t *testing.T, k *Kafka, open journeyer) {
 	p.looksAtMap("map-source-down", "")
 
 	p.follows("Fail over to west")
-	p.sees("What you can lose", "What you must do, in order", "What hawser does", addressOf(h))
+	p.sees("What you can lose", "What you must do, in order", "Press “Start the failover”", "What hawser does", addressOf(h))
 	p.inspects("failover-plan")
 	p.follows("Start the failover")
 	p.seesLive("west")
@@ -250,5 +251,6 @@ func surviveInConsole(t *testing.T, k *Kafka, open journeyer) {
 	shop.stop["producers"]()
 	shop.settle(2)
 	eventually.Within(t, time.Minute, "the link is green again", func() (bool, string) { return p.green(".headline") != "", "" })
+	p.sees("Synced by link prod")
 	p.inspects("returned")
 }

@@ -89,7 +89,7 @@ func TestConsole_KeyboardAlone(t *testing.T) {
 		p.tabsTo("Pause orders: Confirm: pause")
 		p.presses("Enter")
 		p.sees("PAUSED")
-		p.isAt("Mirroring, with a problem: Mirroring, with a problem") // its button is gone
+		p.isAt("Mirroring, with 1 paused topic: Mirroring, with 1 paused topic") // its button is gone
 	})
 	h.WaitStatus("east", "orders", "PAUSED", time.Minute)
 	step("edit a config", func(p *person) {

@@ -56,6 +56,7 @@ func TestConsole_ManagesALink(t *testing.T) {
 	person.sees("ACTIVE mirroring")
 	configIs("acl.sync.enable", "true")
 
+	person.sees("The task AclSync has an error.") // the source has no authorizer
 	person.clicks("Settings")
 	person.sees("Connects to " + sasl + " with SASL_PLAINTEXT.")
 	person.inspects("settings")

@@ -77,7 +77,7 @@ func TestConsole_Repair(t *testing.T) {
 	person.clicks("Close")
 	person.sees("2 records of rows wait for your choice.")
 	person.inspects("held-back")
-	person.clicks("Choose")
+	person.follows("Choose")
 	person.sees("Choose for rows", "row-0", "row-1")
 	person.inspects("repair-choice")
 	person.clicks("Deliver all")

@@ -183,7 +183,7 @@ type Watcher struct {
 
 	mu     sync.Mutex // guards the fields below
 	fenced map[stop]fencedEnd
-	counts map[stop]int64
+	counts map[stop]spans
 	reused map[stop][]apps.Reused
 	back   time.Time // what Back said before the last look
 	looks  int       // since then
@@ -212,12 +212,12 @@ func searchedOf(img *meta.Image, rec *meta.Mirror) searched {
 func stopOf(rec *meta.Mirror) stop { return stop{rec.Topic, rec.StateMs} }
 
 // Count returns the number of offsets from the first stranded record of each partition to the source's end, without those of a canceled
-// failback. It stays while the source is down.
+// failback, and without those that a repair has taken since the last look. It stays while the source is down.
 func (w *Watcher) Count(rec *meta.Mirror) (n int64, known bool) {
 	w.mu.Lock()
-	defer w.mu.Unlock()
-	n, known = w.counts[stopOf(rec)]
-	return n, known
+	found, known := w.counts[stopOf(rec)]
+	w.mu.Unlock()
+	return found.left(w.Broker.Metadata.Image(), rec), known
 }
 
 // Comparing reports whether the count of a topic is unknown only because its source has just come back.
@@ -262,7 +262,7 @@ func (w *Watcher) look(ctx context.Context, src Source) {
 	img := w.Broker.Metadata.Image()
 	var stopped []stored.Mirror
 	var asked []kafka.TopicPartition
-	searches, counts := map[searched][]Search{}, map[stop]int64{}
+	searches, counts := map[searched][]Search{}, map[stop]spans{}
 	for _, m := range stored.Mirrors(img, w.Link) {
 		if m.State.Live() || stored.Running(img.FailbackOf(m.Topic.ID)) { // a failback makes its own comparison
 			continue
@@ -286,18 +286,19 @@ func (w *Watcher) look(ctx context.Context, src Source) {
 	fenced := map[stop]fencedEnd{}
 	for _, m := range stopped {
 		list := searches[searchedOf(img, m.Rec)]
-		before, known := w.Count(m.Rec)
-		n, err := count(ctx, src, m.Rec, list, ends[:len(list)])
+		before, known := w.counts[stopOf(m.Rec)] // only this goroutine changes the map
+		found, err := count(ctx, src, m.Rec, list, ends[:len(list)])
+		n := found.left(img, m.Rec)
 		reused[stopOf(m.Rec)] = w.findReused(ctx, src, img, m, ends[:len(list)])
 		fenced[stopOf(m.Rec)] = w.behindFence(img, m.Rec, ends[:len(list)], n > 0)
 		ends = ends[len(list):]
 		switch {
 		case err == nil:
-			counts[stopOf(m.Rec)] = n
+			counts[stopOf(m.Rec)] = found
 		case known && !errors.Is(err, errRecreated):
 			counts[stopOf(m.Rec)] = before
 		}
-		if err == nil && n > 0 && before == 0 {
+		if err == nil && n > 0 && len(before) == 0 {
 			w.Broker.Events.Emit(event.RecordsStranded{Link: w.Name, Topic: m.Topic.Name, Records: n})
 		}
 	}
@@ -308,28 +309,49 @@ func (w *Watcher) look(ctx context.Context, src Source) {
 	w.searches, w.counts = searches, counts
 }
 
-func count(ctx context.Context, src Source, rec *meta.Mirror, searches []Search, ends []source.End) (n int64, _ error) {
+func count(ctx context.Context, src Source, rec *meta.Mirror, searches []Search, ends []source.End) (found spans, _ error) {
 	for p, end := range ends {
 		s := &searches[p]
 		switch {
 		case kafka.CodeOf(end.Err) == kafka.UnknownTopicOrPartition:
 			continue
 		case end.Err != nil:
-			return 0, end.Err
+			return nil, end.Err
 		case !rec.SourceTopicID.IsZero() && end.TopicID != rec.SourceTopicID:
-			return 0, errRecreated
+			return nil, errRecreated
 		case end.Offset > s.Next && !s.Found:
 			if err := s.Continue(ctx, src, rec, int32(p)); err != nil {
-				return 0, err
+				return nil, err
 			}
 		}
-		n += s.Count(end.Offset)
+		if n := s.Count(end.Offset); n > 0 {
+			found = append(found, span{partition: int32(p), from: s.Next, offsets: n})
+		}
 	}
-	if n == 0 {
-		return 0, nil
+	if len(found) == 0 {
+		return nil, nil
 	}
 	if follows, err := Follows(ctx, src, rec.SourceTopic); follows || err != nil {
-		return 0, err
+		return nil, err
 	}
-	return n, nil
+	return found, nil
+}
+
+// span is where a look has found stranded records in one partition.
+type span struct {
+	partition int32
+	from      kafka.Offset
+	offsets   int64
+}
+
+type spans []span
+
+// left counts the offsets that no stored repair or replay has covered.
+func (list spans) left(img *meta.Image, rec *meta.Mirror) (n int64) {
+	for _, one := range list {
+		s := Search{Next: one.from}
+		s.skipReplayed(img, rec, one.partition)
+		n += max(one.offsets-int64(s.Next-one.from), 0)
+	}
+	return n
 }

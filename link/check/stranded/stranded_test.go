@@ -8,6 +8,7 @@ import (
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/meta"
 )
 
 // letters is a partition with a letter for each offset: r and c are a record and a marker of the source, p and m those of a push.
@@ -48,5 +49,19 @@ func TestTheOffsetsOfAPushAreFoundWithFewReads(t *testing.T) {
 	}
 	if _, err := PushedFrom(&letters{log: "r"}, 0, 5); err == nil {
 		t.Error("an empty response is accepted")
+	}
+}
+
+func TestAStoredRepairCountsBeforeTheNextLook(t *testing.T) {
+	rec := &meta.Mirror{Topic: kafka.TopicID{1}, SourceTopicID: kafka.TopicID{2}}
+	stopped := meta.Partition{Role: meta.RoleOpen, Stop: &meta.StopPoint{Offset: 100}}
+	img := &meta.Image{Partitions: map[kafka.TopicID]*meta.Partitions{rec.Topic: {List: []meta.Partition{stopped, stopped}}}}
+	found := spans{{partition: 0, from: 102, offsets: 17}, {partition: 1, from: 100, offsets: 3}}
+	for repaired, want := range map[kafka.Offset]int64{100: 20, 102: 20, 110: 12, 119: 3, 150: 3} {
+		replay := &meta.Replay{Topic: rec.Topic, Origin: rec.SourceTopicID, From: 100, Done: meta.ReplayMark{Next: repaired}}
+		img.Replays = map[kafka.TopicID]*meta.Replay{replay.ID(): replay}
+		if got := found.left(img, rec); got != want {
+			t.Errorf("after a repair up to offset %d, %d are left, want %d", repaired, got, want)
+		}
 	}
 }

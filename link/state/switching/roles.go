@@ -32,6 +32,8 @@ type Roles struct {
 	Interrupted bool
 	// WasLive says that a silent source was the only live cluster.
 	WasLive bool
+	// CopiesBack says that a failback writes to the source. Only ACLs keep producers from that, and not all of them.
+	CopiesBack bool
 }
 
 // Roles returns the roles of both clusters. Two hawsers that reach each other name the same live one.
@@ -58,7 +60,9 @@ func (s Status) rolesIfAnswering() Roles {
 		return Roles{Here: RoleTakesOver, Source: RoleHandsOver, Direction: api.LiveHere}
 	case s.Says.has(IsSwitching):
 		return Roles{Here: RoleHandsOver, Source: RoleTakesOver, Direction: api.LiveSource}
-	case s.Says.has(IsCopying), s.Says.has(IsPrepared), s.Says.has(IsLiveOfTwo) && there == 0:
+	case s.Says.has(IsCopying), s.Says.has(IsPrepared):
+		return Roles{Here: RoleLive, Source: follower, Direction: api.LiveSource, CopiesBack: true}
+	case s.Says.has(IsLiveOfTwo) && there == 0:
 		return Roles{Here: RoleLive, Source: follower, Direction: api.LiveSource}
 	case s.Says.has(IsOpening), s.Says.has(IsRestoring):
 		return Roles{Here: RoleCopy, Source: RoleLive, Direction: api.LiveHere}
@@ -68,7 +72,7 @@ func (s Status) rolesIfAnswering() Roles {
 		return Roles{Here: RoleLeft, Source: RoleLive}
 	case here > 0 && there > 0:
 		both := Roles{Here: RoleLive, Source: RoleLive, TopicsHere: here, TopicsThere: there}
-		if s.TopicsOnSource > 0 {
+		if s.TopicsOnSource+s.leftOut() > 0 {
 			both.Direction = api.LiveHere
 		}
 		return both
@@ -90,13 +94,48 @@ func (s Status) liveCounts() (here, there int) {
 	case m != nil:
 		return m.TopicsMoved, m.Topics - m.TopicsMoved
 	}
-	return s.TopicsHere, s.TopicsOnSource
+	return s.TopicsHere, s.TopicsOnSource + s.leftOut()
+}
+
+// leftOut counts the topics that a failover has left on the source. TopicsOnSource lacks them.
+func (s Status) leftOut() (n int) {
+	for _, note := range s.Warnings {
+		if note.Kind == StillMirrored {
+			n += len(note.Names)
+		}
+	}
+	return n
+}
+
+// PausedProblem is the problem of a topic that somebody has paused.
+const PausedProblem = "It is paused."
+
+// Paused lists the topics of a note that somebody has paused.
+func (n Note) Paused() (topics []string) {
+	for _, one := range n.Each {
+		if n.Kind == TopicProblem && one.Text == PausedProblem {
+			topics = append(topics, one.Topic)
+		}
+	}
+	return topics
+}
+
+// OnlyPaused lists the paused topics, if the link has no other error.
+func (s Status) OnlyPaused() []string {
+	if len(s.Errors) == 1 && len(s.Errors[0].Paused()) == len(s.Errors[0].Each) {
+		return s.Errors[0].Paused()
+	}
+	return nil
 }
 
 // Mood says whether somebody must look at the link.
 func (s Status) Mood() string {
 	waiting := func(n Note) bool { return n.Kind == NotChecked }
+	lasting := func(n Note) bool { return n.Kind != NotChecked && n.Kind != CheckingAgain }
 	switch {
+	// The headline of a standby is a promise, which a warning does not take back, and which a paused topic breaks.
+	case s.NotAStandby && (s.Healthy && slices.ContainsFunc(s.Warnings, lasting) || len(s.OnlyPaused()) > 0):
+		return api.MoodWarn
 	case s.Healthy:
 		return api.MoodGood
 	case s.Switching && len(s.Errors) == 0, len(s.Errors) > 0 && !slices.ContainsFunc(s.Errors, not(waiting)):

@@ -114,6 +114,7 @@ func parts(link string, cmd sw.Command, p sw.Plan) *api.PlanParts {
 	out.Summary = strings.Join(messages(link, summary...), " ")
 	out.Losses = plainly(link, p.Clusters, items(link, lost))
 	out.Duties = plainly(link, p.Clusters, items(link, naming(p.Clusters, slices.Concat(early, p.Before, late, p.After))))
+	out.DutiesBefore = len(early) + len(p.Before)
 	out.Steps = lines(link, steps)
 	out.StepsSummary = inOneLine(link, steps)
 	out.Warnings = messages(link, warnings...)

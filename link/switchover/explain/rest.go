@@ -38,6 +38,9 @@ func Plan(link string, cmd sw.Command, p sw.Plan) api.SwitchPlan {
 		out.NeedsChoice = out.NextCommand != "" && out.NextCommand != Typed(link, obstacle.MirrorAgain, sw.Note{}) &&
 			out.NextCommand != Typed(link, obstacle.UndoFailover, sw.Note{})
 	}
+	for i, o := range out.Obstacles {
+		out.Obstacles[i] = withRemedies(link, p.Clusters, o, out.NextCommand)
+	}
 	return out
 }
 

@@ -20,10 +20,13 @@ var roleWords = map[sw.Role]api.ViewSide{
 	sw.RoleCopy:      {Role: "Read-only copy"},
 	sw.RoleSilent:    {Down: true, Role: "Does not answer"},
 	sw.RoleFenced:    {Role: "Fenced", Detail: "refuses producers"},
-	sw.RoleLeft:      {Role: "No longer live", Detail: "keep producers away"},
+	sw.RoleLeft:      {Unguarded: true, Role: "May still accept writes", Detail: "no longer live: keep producers away"},
 	sw.RoleHandsOver: {Role: "Handing over", Detail: "writes end here"},
 	sw.RoleTakesOver: {Role: "Taking over", Detail: "writes go here next"},
 }
+
+// stillAccepts replaces the role of a cluster that was left, where the other hawser knows that it does.
+const stillAccepts = "Still accepts writes"
 
 // shortWords has the text of a note that has buttons beside it, where replacing its commands would not read well. does is the first button.
 var shortWords = map[sw.Kind]struct {
@@ -44,8 +47,8 @@ var shortWords = map[sw.Kind]struct {
 	sw.OtherNotChecked: {text: "Only the other cluster knows its lag and its logins. Open its console too."},
 	sw.ChooseTopics:    {text: "{{if .Yes}}No topic is mirrored yet{{else}}The link mirrors each topic that matches its filters, when it finds one{{end}}."},
 	sw.NotMirroredYet:  {"Only on the source: {{.List}}.", obstacle.MirrorAll},
-	sw.Overtaken: {"The other cluster{{.SourceLabel}} took over {{.List}} last, but producers can still write here. Stop the applications here, " +
-		"or move them there.", obstacle.FailBack},
+	sw.Overtaken: {"The other cluster{{.SourceLabel}} took over {{.List}} last, but producers can still write here. Stop the applications here " +
+		"first. A failback then copies the records of the other cluster, and makes this one live again.", obstacle.FailBack},
 	sw.StillMirrored: {"The failover has left {{.Count `topic`}} on the source: {{.List}}. You can fail over single topics.", obstacle.ListMirrors},
 	sw.NoTopics:      {does: obstacle.MirrorAll},
 	sw.LinkPaused:    {does: obstacle.ResumeLink},
@@ -72,15 +75,31 @@ func View(s sw.Status, next string) *api.LinkView {
 	out := &api.LinkView{Mood: s.Mood(), Title: cmp.Or(titles[state], strings.TrimSuffix(Sentence(strings.ToLower(strings.ReplaceAll(state, "_", " "))), ".")),
 		Here: side(roles.Here, roles.TopicsHere), Source: side(roles.Source, roles.TopicsThere), Direction: roles.Direction,
 		Interrupted: roles.Interrupted, Next: v.action(next), Offers: []api.Action{}}
-	if roles.WasLive {
+	switch {
+	case roles.WasLive:
 		out.Source.Detail = "took writes until now"
+	case roles.CopiesBack && roles.Source == sw.RoleCopy:
+		out.Source = api.ViewSide{Role: "Gets a copy", Detail: "keep producers away"}
+	case roles.CopiesBack && roles.Source == sw.RoleStandby:
+		out.Source.Detail = "keep producers away"
+	case roles.Here == sw.RoleLeft:
+		out.Here.Role = stillAccepts
+	case roles.Source == sw.RoleLeft && v.has(sw.Overtakes):
+		out.Source.Role = stillAccepts
 	}
 	var summary []string
 	for _, line := range v.lines("", s.Says) {
 		summary = append(summary, line.Text)
 	}
+	if s.FailoverMode == api.Emergency && s.State == api.FailedOver && s.Next == obstacle.Repair && !out.Source.Down && len(s.Errors) == 0 {
+		summary = append(summary, "The source answers again.")
+	}
 	out.Summary = strings.Join(summary, " ")
-	out.Lines = slices.Concat(v.lines(api.SeverityError, s.Errors), v.lines(api.SeverityWarning, s.Warnings), v.lines(api.SeverityInfo, s.Details))
+	worst := api.SeverityError
+	if out.Mood == api.MoodWarn {
+		worst = api.SeverityWarning
+	}
+	out.Lines = slices.Concat(v.lines(worst, s.Errors), v.lines(api.SeverityWarning, s.Warnings), v.lines(api.SeverityInfo, s.Details))
 	switch {
 	case out.Next == nil && next != "":
 		out.Lines = append(out.Lines, api.ViewLine{Severity: api.SeverityInfo, Code: api.CodeNext, Text: "Next, run '" + next + "'."})
@@ -91,8 +110,15 @@ func View(s sw.Status, next string) *api.LinkView {
 	case roles.Here == sw.RoleLeft:
 		out.Title = "The other cluster has taken over"
 	}
-	if out.Mood == api.MoodBad && s.NotAStandby && titles[state] == "" {
-		out.Title += ", with a problem"
+	if s.NotAStandby && titles[state] == "" {
+		out.Title += v.caveat()
+	}
+	switch paused := s.OnlyPaused(); {
+	case len(paused) > 0 && s.Next == obstacle.ListMirrors:
+		out.Next = resume(paused)
+	case s.Next == obstacle.Prepare && out.Next != nil && v.has(sw.HeldBack): // the live cluster lacks those records until then
+		out.Offers = append(out.Offers, *out.Next)
+		out.Next = v.remedy(obstacle.Choose)
 	}
 	if out.Lines == nil {
 		out.Lines = []api.ViewLine{}
@@ -112,6 +138,27 @@ func View(s sw.Status, next string) *api.LinkView {
 	return out
 }
 
+func (v viewing) has(kinds ...sw.Kind) bool {
+	return slices.ContainsFunc(slices.Concat(v.Errors, v.Warnings), func(n sw.Note) bool { return slices.Contains(kinds, n.Kind) })
+}
+
+// caveat follows a title that only says what the link is for.
+func (v viewing) caveat() string {
+	switch mood := v.Mood(); {
+	case mood == api.MoodBad:
+		return ", with a problem"
+	case mood != api.MoodWarn:
+		return ""
+	case len(v.OnlyPaused()) > 0:
+		return ", with " + Count(len(v.OnlyPaused()), "paused topic")
+	}
+	return ", with warnings"
+}
+
+func resume(topics []string) *api.Action {
+	return &api.Action{Name: api.ActionResume, Title: "Resume " + topicsOf(topics), Names: topics}
+}
+
 // advice is for a status whose next step is no command.
 func (v viewing) advice(roles sw.Roles) string {
 	switch {
@@ -119,6 +166,8 @@ func (v viewing) advice(roles sw.Roles) string {
 		return "Wait. This goes on by itself."
 	case v.State == api.FailedOver && roles.Source == sw.RoleSilent:
 		return "Move the applications to " + called(v.Clusters.Here, "this cluster") + ", and bring " + called(v.Clusters.Source, "the source") + " back."
+	case roles.Source == sw.RoleLeft && v.has(sw.Overtakes):
+		return "Keep producers away from " + called(v.Clusters.Source, "the other cluster") + ". To fail back, open its console."
 	case v.Migration != nil && len(v.Migration.GroupsOnSource)+len(v.Migration.WrittenOnSource) > 0:
 		return "Stop the applications of a topic on " + called(v.Clusters.Source, "the source") + "."
 	case v.Healthy && v.Migration == nil && len(v.Warnings) == 0:
@@ -141,8 +190,7 @@ func (v viewing) action(command string) *api.Action {
 
 // aimed corrects the direction of a failback between two hawsers, which runs on the cluster that gets the topics.
 func (v viewing) aimed(a *api.Action) *api.Action {
-	takesBack := slices.ContainsFunc(slices.Concat(v.Errors, v.Warnings), func(n sw.Note) bool { return n.Kind == sw.Overtaken || n.Kind == sw.OtherMayBeLive })
-	if a != nil && a.Name == api.ActionFailback && (takesBack || v.LiveTopics != nil) {
+	if a != nil && a.Name == api.ActionFailback && (v.has(sw.Overtaken, sw.OtherMayBeLive) || v.LiveTopics != nil) {
 		a.Title = "Fail back to " + called(v.Clusters.Here, "this cluster")
 	}
 	return a
@@ -177,6 +225,9 @@ func (v viewing) lines(severity string, notes sw.Notes) (list []api.ViewLine) {
 				before := line.Actions[i].Title
 				line.Text = strings.Replace(line.Text, before, v.aimed(&line.Actions[i]).Title, 1)
 			}
+			if paused := n.Paused(); len(paused) > 0 && strings.Contains(text, sw.PausedProblem) {
+				line.Actions = []api.Action{*resume(paused)}
+			}
 			if a := v.remedy(short.does); a != nil && len(line.Actions) == 0 {
 				line.Actions = []api.Action{*a}
 			}
@@ -194,4 +245,19 @@ func plainly(link string, clusters api.LinkClusters, lines []api.PlanLine) []api
 		}
 	}
 	return lines
+}
+
+// withRemedies gives an obstacle the buttons of the commands that it means. Only a status knows in which direction a failback goes.
+func withRemedies(link string, clusters api.LinkClusters, o api.Obstacle, next string) api.Obstacle {
+	text, actions := withButtons(link, clusters, o.Message)
+	if a := Action(link, clusters, next); a != nil && strings.Contains(text, "he next command") {
+		title := "“" + a.Title + "”"
+		text = strings.NewReplacer("the next command", title, "The next command", title).Replace(text)
+		actions = append(actions, *a)
+	}
+	if text != o.Message && !slices.ContainsFunc(actions, func(a api.Action) bool { return a.Name == api.ActionFailback }) {
+		o.ViewText = text
+		o.Actions = actions
+	}
+	return o
 }

@@ -58,13 +58,15 @@ func TestAViewNamesButtonsAndTheLiveCluster(t *testing.T) {
 	}
 	a := []string{"a"}
 	for want, s := range map[string]sw.Status{
-		"Takes writes, Does not answer: ":                 status(api.FailedOver, sw.IsFailedOver, 1, 0, nil, sw.Note{Kind: sw.DownInOutage}),
-		"Takes writes, No longer live: REPAIR FOLLOW ":    status(api.FailedOver, sw.IsFailedOver, 1, 0, nil, sw.Note{Kind: sw.Unrepaired, Names: a}),
-		"Takes writes, Takes writes: ACKNOWLEDGE ":        status(api.Split, sw.IsSplit, 1, 1, nil, sw.Note{Kind: sw.SplitTopics, Names: a}),
-		"No longer live, Takes writes: FAILBACK ":         status(api.NotProtected, sw.IsOvertaken, 1, 0, &api.LiveTopics{There: a}, sw.Note{Kind: sw.Overtaken, Names: a}),
-		"Takes writes, No longer live: ":                  status(api.FailedOver, sw.IsAloneOfTwo, 1, 0, &api.LiveTopics{Here: a}, sw.Note{Kind: sw.Overtakes, Names: a}),
-		"Handing over, Taking over: ":                     status(api.Returning, sw.IsSwitching, 1, 0, nil),
-		"Read-only copy, Does not answer: SHOW_SETTINGS ": status(api.SourceDown, sw.IsDown, 0, 1, nil, sw.Note{Kind: sw.LinkFails}),
+		"Takes writes, Does not answer: ":                       status(api.FailedOver, sw.IsFailedOver, 1, 0, nil, sw.Note{Kind: sw.DownInOutage}),
+		"Takes writes, May still accept writes: REPAIR FOLLOW ": status(api.FailedOver, sw.IsFailedOver, 1, 0, nil, sw.Note{Kind: sw.Unrepaired, Names: a}),
+		"Takes writes, Takes writes: ACKNOWLEDGE ":              status(api.Split, sw.IsSplit, 1, 1, nil, sw.Note{Kind: sw.SplitTopics, Names: a}),
+		"Still accepts writes, Takes writes: FAILBACK ":         status(api.NotProtected, sw.IsOvertaken, 1, 0, &api.LiveTopics{There: a}, sw.Note{Kind: sw.Overtaken, Names: a}),
+		"Takes writes, Still accepts writes: ":                  status(api.FailedOver, sw.IsAloneOfTwo, 1, 0, &api.LiveTopics{Here: a}, sw.Note{Kind: sw.Overtakes, Names: a}),
+		"Takes writes, Gets a copy: ":                           status(api.Returning, sw.IsCopying, 1, 0, nil),
+		"Takes writes, Takes writes: SHOW_TOPICS ":              status(api.FailedOver, sw.IsFailedOver, 1, 0, nil, sw.Note{Kind: sw.StillMirrored, Names: a}),
+		"Handing over, Taking over: ":                           status(api.Returning, sw.IsSwitching, 1, 0, nil),
+		"Read-only copy, Does not answer: SHOW_SETTINGS ":       status(api.SourceDown, sw.IsDown, 0, 1, nil, sw.Note{Kind: sw.LinkFails}),
 	} {
 		v := Status(s).View
 		got := v.Here.Role + ", " + v.Source.Role + ": "
@@ -79,5 +81,41 @@ func TestAViewNamesButtonsAndTheLiveCluster(t *testing.T) {
 		if got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
+	}
+}
+
+func TestAViewHighlightsWhatComesFirst(t *testing.T) {
+	paused := sw.TopicText{Topic: "a", Text: sw.PausedProblem}
+	problems := func(each ...sw.TopicText) sw.Notes { return sw.Notes{{Kind: sw.TopicProblem, Each: each}} }
+	sharing := api.LinkStatus{State: api.Sharing, NotAStandby: true, TopicsOnSource: 2}
+	healthy := sharing
+	healthy.Healthy = true
+	for want, s := range map[string]sw.Status{
+		"GOOD Sharing: ":                              {LinkStatus: healthy, Warnings: sw.Notes{{Kind: sw.NotChecked}}},
+		"WARN Sharing, with warnings: ":               {LinkStatus: healthy, Warnings: sw.Notes{{Kind: sw.NoTopics}}},
+		"WARN Sharing, with 1 paused topic: Resume a": {LinkStatus: sharing, Errors: problems(paused), Next: obstacle.ListMirrors},
+		"BAD Sharing, with a problem: Show the topics": {LinkStatus: sharing, Errors: problems(paused, sw.TopicText{Topic: "b", Text: "It fails."}),
+			Next: obstacle.ListMirrors},
+		"BAD Not protected: Resume a": {LinkStatus: api.LinkStatus{State: api.NotProtected}, Errors: problems(paused), Next: obstacle.ListMirrors},
+		"BAD Failed over, with no standby: Choose": {LinkStatus: api.LinkStatus{State: api.FailedOver}, Next: obstacle.Prepare,
+			Warnings: sw.Notes{{Kind: sw.HeldBack, N: 2, Names: []string{"a"}}}},
+	} {
+		s.LinkName = "prod"
+		v := Status(s).View
+		got := v.Mood + " " + v.Title + ": "
+		if v.Next != nil {
+			got += v.Next.Title
+		}
+		if got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestAnObstacleHasTheButtonOfItsRemedy(t *testing.T) {
+	blocked := sw.Plan{Obstacles: sw.Notes{{Kind: sw.WasReleased, Remedies: []obstacle.Remedy{obstacle.UndoFailover}}}}
+	o := Plan("prod", sw.Command{Failback: &api.FailbackRequest{}}, blocked).Obstacles[0]
+	if !strings.Contains(o.ViewText, "“Undo the failover”") || len(o.Actions) == 0 || o.Actions[len(o.Actions)-1].Name != api.ActionUndoFailover {
+		t.Errorf("the obstacle is %+v", o)
 	}
 }
