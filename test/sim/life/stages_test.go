@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
@@ -87,6 +88,7 @@ func (w *world) watchCells(reached map[cell]bool) {
 
 // TestEveryCellIsReached causes each event in each stage that it ends. No record may be lost by that, and the advice must end a failback well.
 func TestEveryCellIsReached(t *testing.T) {
+	tier.Long(t, "it simulates a failback for each cell")
 	t.Parallel()
 	reached := map[cell]bool{}
 	for _, row := range slices.Backward(plan.StageTable()) { // the way to a late stage passes early cells
