@@ -113,9 +113,13 @@ func (f figures) line() (text string) {
 
 // sideBySide measures the programs in turn. It prints each run and then the medians, and publishes those that are shown.
 func sideBySide(t *testing.T, programs, shown []string, measure func(t *testing.T, program string) figures) (tb table) {
+	all := programs
+	if slices.Contains(programs, thisVersion) {
+		all = slices.Concat(programs, variants())
+	}
 	for run := range envInt(t, "HAWSER_BENCH_RUNS", runsLeast) {
-		for i := range programs {
-			program := programs[(run+i)%len(programs)]
+		for i := range all {
+			program := all[(run+i)%len(all)]
 			if binaryOf(t, program) == "" {
 				continue
 			}

@@ -19,7 +19,7 @@ func TestReturn(t *testing.T) {
 	const nearby, gap = "nearby", 100_000
 	const plainRate, commitRate, gapTime, repairRate = "failback MB/s", "failback, commits a second", "seconds for the gap", "repair, records a second"
 	k, run := startFarKafka(t), 0
-	sideBySide(t, []string{nearby, "50 ms"}, nil, func(t *testing.T, place string) (f figures) {
+	sideBySide(t, []string{nearby, "50 ms"}, []string{plainRate, commitRate, gapTime, repairRate}, func(t *testing.T, place string) (f figures) {
 		run++
 		k.line.Set(0, lineWindow)
 		h := startHawser(t, k.bootstrap)

@@ -43,17 +43,32 @@ const (
 )
 
 func binaryOf(t *testing.T, program string) string {
-	if program == oldVersion {
+	switch {
+	case program == oldVersion:
 		return os.Getenv("HAWSER_BENCH_BESIDE")
+	case slices.Contains(variants(), program):
+		return filepath.Join(os.Getenv("HAWSER_BENCH_VARIANTS"), program)
 	}
 	return hawserBinary(t)
+}
+
+// variants returns the names of further binaries, such as builds with other constants. They join each comparison, but not the manual.
+func variants() (names []string) {
+	files, _ := os.ReadDir(os.Getenv("HAWSER_BENCH_VARIANTS"))
+	for _, file := range files {
+		names = append(names, file.Name())
+	}
+	return names
 }
 
 // shrunk divides a size of Steady, to try the benchmark itself.
 func shrunk(t *testing.T, n int) int { return max(1, n/envInt(t, "HAWSER_STEADY_SHRINK", 1)) }
 
 const (
-	usualRate = 2000 // batches a second
+	usualRate, lightRate = 2000, 100 // batches a second
+	lightPeriod          = 16 * time.Second
+	// sparingLag is the longest pause of a link that spares its source, and time for a fetch, in ms.
+	sparingLag = 400
 	// cycle is about how long that rate takes to fill a file of the journal. A shorter window could miss the syncs that follow.
 	cycle = 25 * time.Second
 	// steadyWarm lets a link find its busy partitions.
@@ -92,15 +107,19 @@ func (tr *traffic) besideMirrorMaker(t *testing.T) {
 	all, lags := []string{thisVersion, oldVersion, mirrorMaker}, []string{usualLag, addedLag}
 	shown := []string{usualLag, addedLag, cpuEach, kafkaCores, busyCores}
 
-	m := tr.compare(t, row{period: 12 * time.Second, programs: all, shown: append([]string{batchRate}, shown...)})
-	for _, lag := range lags {
-		atMost(t, lag+" at the fair rate, with MirrorMaker 2 as the goal", m.of(thisVersion, lag), m.of(mirrorMaker, lag))
-		atMost(t, lag+" at the fair rate, against the other binary", m.ratio(lag, oldVersion), 0.25)
-	}
-
-	m = tr.compare(t, row{rate: 100, period: 12 * time.Second, programs: []string{thisVersion, oldVersion, noCopy}, shown: shown})
+	m := tr.compare(t, row{rate: lightRate, period: lightPeriod, programs: append(all, noCopy), shown: shown})
 	added := func(program string) float64 { return m.of(program, kafkaCores) - m.of(noCopy, kafkaCores) }
-	atMost(t, "added "+kafkaCores+" at 100 batches a second, against the other binary", added(thisVersion)/added(oldVersion), 0.5)
+	atMost(t, "added "+kafkaCores+" under light traffic, against the other binary", added(thisVersion)/added(oldVersion), 0.5)
+	atMost(t, addedLag+" under light traffic", m.of(thisVersion, addedLag), sparingLag)
+
+	t.Run("fair", func(t *testing.T) {
+		if fair := tr.fairRate(t); fair != lightRate {
+			m = tr.compare(t, row{name: "rate", rate: fair, period: lightPeriod, programs: all, shown: append([]string{batchRate}, shown...)})
+		}
+		for _, lag := range lags { // these have no limit, because the source comes first (ADR 0077)
+			fmt.Printf("%s at the fair rate: %.3g of MirrorMaker 2, %.3g of the other binary\n", lag, m.ratio(lag, mirrorMaker), m.ratio(lag, oldVersion))
+		}
+	})
 
 	m = tr.compare(t, row{rate: usualRate, period: cycle, programs: all, shown: append(shown, memory, writesEach)})
 	for _, lag := range lags {
@@ -112,17 +131,21 @@ func (tr *traffic) besideMirrorMaker(t *testing.T) {
 	tr.compare(t, row{name: inBucket, rate: usualRate, period: cycle, programs: []string{inBucket}})
 }
 
-// fairRate returns the highest of some rates at which MirrorMaker 2 leaves a fifth of the machine idle.
+// fairRate returns the highest of some rates at which MirrorMaker 2 keeps up, and leaves a fifth of the machine idle.
 func (tr *traffic) fairRate(t *testing.T) (fair int) {
 	s := tr.startCopy(t, mirrorMaker, false)
 	defer s.signal(t, unix.SIGSTOP)
 	for rate := 25; rate <= usualRate; rate *= 2 {
 		f := tr.measure(t, s, rate, window(t, 5*time.Second))
 		fmt.Printf("%s at %d: %s\n", mirrorMaker, rate, f.line())
-		if fair > 0 && f.values[slices.Index(f.names, busyCores)] > 0.8*float64(runtime.NumCPU()) {
+		of := func(figure string) float64 { return f.values[slices.Index(f.names, figure)] }
+		if of(busyCores) > 0.8*float64(runtime.NumCPU()) || of(addedLag) > ms(time.Second) {
 			break
 		}
 		fair = rate
+	}
+	if fair == 0 {
+		t.Fatal("MirrorMaker 2 has no CPU to spare at any rate. Use a machine that does nothing else")
 	}
 	return fair
 }
@@ -144,28 +167,20 @@ func (tr *traffic) with(t *testing.T, partitions int, rows func(*testing.T)) {
 // row is a comparison.
 type row struct {
 	name     string // if not the rate
-	rate     int    // 0 for the fair rate
+	rate     int
 	period   time.Duration
 	programs []string
 	shown    []string // figures for the manual. Device writes need a loop device, which adds to the lag
 }
 
 func (tr *traffic) compare(t *testing.T, r row) (m table) {
-	if r.rate == 0 {
-		r.name = "fair"
-	}
 	t.Run(cmp.Or(r.name, fmt.Sprint(r.rate)), func(t *testing.T) {
-		if r.rate == 0 {
-			r.rate = tr.fairRate(t)
-		}
 		m = sideBySide(t, r.programs, r.shown, func(t *testing.T, program string) figures {
 			period := r.period
 			counted := slices.Contains(r.shown, writesEach)
 			switch {
-			case program == noCopy:
-				period = 8 * time.Second
 			case program == mirrorMaker:
-				period = min(period, 12*time.Second) // it has no journal
+				period = min(period, lightPeriod) // it has no journal
 			case counted:
 				period += 3 * time.Second // with the warm-up, this covers the writes that the kernel begins after 30 s
 			}

@@ -38,8 +38,8 @@ func TestThroughput(t *testing.T) {
 	source := startKafka(t, "source")
 	records := fill(t, source, size)
 	bulk := copied{bulkTopic, bulkPartitions, records}
-	if beside := os.Getenv("HAWSER_BENCH_BESIDE"); beside != "" {
-		besideRuns(t, source, bulk, runs, beside)
+	if os.Getenv("HAWSER_BENCH_BESIDE") != "" {
+		besideRuns(t, source, bulk)
 		return
 	}
 	destination := startKafka(t, "destination")
@@ -89,31 +89,18 @@ func TestThroughput(t *testing.T) {
 	}
 }
 
-// besideRuns copies the topic with two binaries in turn, and prints the ratios of their figures. On a shared machine, only ratios are
-// reliable.
-func besideRuns(t *testing.T, source *kafkaBroker, bulk copied, runs int, beside string) {
-	t.Helper()
-	binaries := [2]string{hawserBinary(t), beside}
+// besideRuns copies the topic with each binary in turn, beside the disk alone. On a shared machine, only ratios are reliable.
+func besideRuns(t *testing.T, source *kafkaBroker, bulk copied) {
+	const disk, rate = "disk", "MB/s"
 	hawserRun(t, source, bulk)
-	var rates, cpus, shares []float64
-	for run := range runs {
-		var pair [2]result
-		for i := range pair {
-			at := (run + i) % 2 // who is first changes from turn to turn
-			syncDisk(t)
-			pair[at] = binaryRun(t, binaries[at], source, bulk)
-		}
+	m := sideBySide(t, []string{thisVersion, oldVersion, disk}, nil, func(t *testing.T, program string) figures {
 		syncDisk(t)
-		disk := diskInStepsRun(t, bulk.records*recordBytes)
-		shares = append(shares, pair[0].mbs/disk.mbs)
-		fmt.Printf("turn %d  disk   %s\n", run+1, disk)
-		rates, cpus = append(rates, pair[0].mbs/pair[1].mbs), append(cpus, pair[0].cpu/pair[1].cpu)
-		fmt.Printf("turn %d  hawser %s\n        beside %s\n        ratio  %.2f of the rate, %.2f of the CPU\n", run+1, pair[0], pair[1], rates[run], cpus[run])
-	}
-	slices.Sort(rates)
-	slices.Sort(cpus)
-	slices.Sort(shares)
-	fmt.Printf("median of %d turns: %.2f of the rate, %.2f of the CPU seconds per GB, %.2f of the disk\n", runs, rates[runs/2], cpus[runs/2], shares[runs/2])
+		if program == disk {
+			return diskInStepsRun(t, bulk.records*recordBytes).figures()
+		}
+		return binaryRun(t, binaryOf(t, program), source, bulk).figures()
+	})
+	fmt.Printf("hawser: %.2f of the rate of the other binary, %.2f of the disk\n", m.ratio(rate, oldVersion), m.ratio(rate, disk))
 }
 
 func (r result) figures() (f figures) {
