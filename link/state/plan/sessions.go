@@ -14,7 +14,7 @@ const (
 	// QuietSessionsMost limits the sessions for quiet partitions on one source broker. Its cache has 1,000 for all followers and consumers.
 	QuietSessionsMost = 32
 	// A small session has about SmallSession partitions, and a large one largeSession.
-	SmallSession, largeSession = 96, 768
+	SmallSession, largeSession = 96, 1536
 	// fetchVisits is what a fetch costs apart from its partitions, in visits of a partition.
 	fetchVisits = 30
 	// quietVisitsMost is how many visits a second small sessions may cost. Above that, few large ones that pause cost less.
