@@ -45,8 +45,7 @@ func (q *part) checkAlignment(f *Fetched) verdict {
 	}
 }
 
-// compareAt compares the batches of the mirror and the source at an offset. It uses its own connection, because no loop has the partition
-// during a repair.
+// compareAt compares the batches of the mirror and the source at an offset.
 func (q *part) compareAt(leader Leader, at kafka.Offset) (plan.Likeness, error) {
 	own, err := q.Target.HeaderAt(at)
 	if err != nil || own == nil {
@@ -55,23 +54,31 @@ func (q *part) compareAt(leader Leader, at kafka.Offset) (plan.Likeness, error) 
 	if own.BaseOffset() > at {
 		return plan.CompactedBatch, nil
 	}
-	session, err := q.pool.src.Session(q.ctx, leader.Broker)
+	f, err := q.fetchOne(leader, at)
 	if err != nil {
 		return 0, err
+	}
+	if len(f.Batches) < batch.HeaderSize {
+		return 0, fmt.Errorf("the source has sent no batch for offset %d", at) // the high watermark of a new leader can be behind
+	}
+	return plan.Compare(own, f.Batches), nil
+}
+
+// fetchOne returns the batch of the source at an offset, if there is one. It uses its own connection, because no loop has the partition during
+// a repair.
+func (q *part) fetchOne(leader Leader, at kafka.Offset) (*Fetched, error) {
+	session, err := q.pool.src.Session(q.ctx, leader.Broker)
+	if err != nil {
+		return nil, err
 	}
 	defer session.Close()
 	// Kafka sends the first batch completely, whatever the limit is.
 	want := Want{TopicPartition: q.Source, Offset: at, LastEpoch: kafka.NoEpoch, CurrentEpoch: leader.Epoch, MaxBytes: batch.HeaderSize}
 	answers, err := session.Fetch(q.ctx, []Want{want}, Ask{MaxBytes: want.MaxBytes, Pipelined: true})
-	switch {
-	case err != nil:
-		return 0, err
-	case len(answers) == 1 && answers[0].Err != nil:
-		return 0, answers[0].Err
-	case len(answers) != 1 || len(answers[0].Batches) < batch.HeaderSize:
-		return 0, fmt.Errorf("the source has sent no batch for offset %d", at) // the high watermark of a new leader can be behind
+	if err != nil || len(answers) != 1 {
+		return &Fetched{}, err
 	}
-	return plan.Compare(own, answers[0].Batches), nil
+	return &answers[0], answers[0].Err
 }
 
 // comparison is what a partition remembers between comparisons of its history with that of the source.

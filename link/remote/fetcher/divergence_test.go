@@ -80,7 +80,7 @@ func TestTransactionThatTheSourceHasForgottenEnds(t *testing.T) {
 }
 
 // TestLogStartInsideABatch moves the log start of the source into a batch, as DeleteRecords can. The mirror gets this batch completely,
-// whether it has older records or not.
+// whether it has older records or not. One that keeps its records loses nothing, and never ends inside the batch.
 func TestLogStartInsideABatch(t *testing.T) {
 	for _, keep := range []string{"emptied", "kept"} {
 		t.Run(keep, func(t *testing.T) {
@@ -98,9 +98,12 @@ func TestLogStartInsideABatch(t *testing.T) {
 				b.reach(target, 2000)
 				b.stub.Partition(zero).Produce(10, "v")
 				b.reach(target, 2010)
-				want := kafka.Offset(1500)
+				want, lost := kafka.Offset(1500), int64(500)
 				if keep == "kept" {
-					want = 0
+					want, lost = 0, 0
+				}
+				if got := b.pool.Status(zero).LostRecords; got != lost {
+					t.Errorf("%d records counted as lost", got)
 				}
 				b.startsAt(target, want)
 			})

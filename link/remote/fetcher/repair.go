@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/partition"
 )
@@ -52,10 +53,7 @@ func (q *part) waitUntilDue() bool {
 func (q *part) align() {
 	f, err := q.gather()
 	if err != nil {
-		q.wait(q.pool.cfg.Load().Backoff)
-		if fault := q.patient(faultOf(err)); fault != plan.NoFault && (!final(fault) || q.seenTwice(fault, err)) {
-			q.show(fault, fmt.Errorf("compare the history of source partition %s with the mirror's: %w", q.Source, err))
-		}
+		q.compareFailed(err)
 		return
 	}
 	v := plan.Align(f)
@@ -87,6 +85,14 @@ func (q *part) align() {
 		q.truncate(f, v)
 	case plan.ShowFault:
 		q.showDifference(v)
+	}
+}
+
+// compareFailed waits, and shows an error of the source if it lasts.
+func (q *part) compareFailed(err error) {
+	q.wait(q.pool.cfg.Load().Backoff)
+	if fault := q.patient(faultOf(err)); fault != plan.NoFault && (!final(fault) || q.seenTwice(fault, err)) {
+		q.show(fault, fmt.Errorf("compare the history of source partition %s with the mirror's: %w", q.Source, err))
 	}
 }
 
@@ -157,8 +163,16 @@ func (q *part) gather() (plan.Histories, error) {
 // jump continues at the log start of the source, or at the end of the mirror if it only must end transactions (rule D5).
 func (q *part) jump(f plan.Histories, v plan.Aligned) {
 	to, keep := v.To, v.Keep || q.pool.cfg.Load().KeepHoles
+	around, err := q.batchAround(f, to, keep)
+	if err != nil {
+		q.compareFailed(err)
+		return
+	}
+	if around != nil {
+		to = batch.Batch(around.Batches).BaseOffset()
+	}
 	var lost int64
-	err := q.target(func() (err error) {
+	err = q.target(func() (err error) {
 		lost, err = q.Target.JumpTo(q.ctx, f.Generation, to, keep)
 		return err
 	})
@@ -168,14 +182,34 @@ func (q *part) jump(f plan.Histories, v plan.Aligned) {
 	q.unproven.Store(true)
 	q.last.known, q.noEpoch = false, true
 	q.report.noteLost(lost)
-	if lost == 0 { // only transactions were ended
-		q.noteSuccess()
-		return
+	if lost > 0 { // otherwise, only transactions were ended
+		q.pool.emit(Event{Mirror: q.Mirror, Kind: Lost, From: f.MirrorEnd, To: to,
+			Err: fmt.Errorf("the source deleted offsets %d to %d of %s before they were mirrored. %d records are "+
+				"lost", f.MirrorEnd, to-1, q.Source, lost)})
 	}
-	q.pool.emit(Event{Mirror: q.Mirror, Kind: Lost, From: f.MirrorEnd, To: to,
-		Err: fmt.Errorf("the source deleted offsets %d to %d of %s before they were mirrored. %d records are "+
-			"lost", f.MirrorEnd, to-1, q.Source, lost)})
+	if around != nil {
+		q.asked = asked{generation: q.Target.Offsets().Generation, offset: to, epoch: f.SourceEpoch}
+		if !q.append(around, around.parse()) {
+			return
+		}
+	}
 	q.noteSuccess()
+}
+
+// batchAround returns the batch of the source that its log start is inside of, or nil. A mirror that keeps its records skips only to that batch.
+// If its end were inside the batch for a moment, its own mirrors would pass that offset, and could never append the batch.
+func (q *part) batchAround(f plan.Histories, start kafka.Offset, keep bool) (*Fetched, error) {
+	if !keep || start <= f.MirrorEnd || start >= f.SourceEnd {
+		return nil, nil
+	}
+	found, err := q.fetchOne(Leader{Broker: q.leader.Load().Broker, Epoch: f.SourceEpoch}, start)
+	if err != nil {
+		return nil, err
+	}
+	if first := batch.Batch(found.parse().whole); len(first) == 0 || first.BaseOffset() >= start || first.BaseOffset() < f.MirrorEnd {
+		return nil, nil
+	}
+	return found, nil
 }
 
 // truncate removes records that the source lost (rule E2).
