@@ -160,7 +160,8 @@ func (a *app) linkDelete() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "delete <link-1> [link-2 …]", Short: "Delete links", Args: atLeastOne("<link>"),
 		Long: "Delete links. The command fails if a link still has mirror topics that are not STOPPED, and lists them.\n" +
-			"The topics are kept. The mirror status of stopped topics is deleted, and the bootstrap address of the link closes.",
+			"The topics are kept. The mirror status of stopped topics is deleted, and the bootstrap address of the link closes.\n" +
+			"Records that wait for a repair or a choice can no longer be delivered. A dry run names them.",
 	}
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "validate the change without applying it")
 	cmd.Flags().BoolVar(&withMirrors, "with-live-mirrors", false, "delete the link even if it has mirror topics that are not STOPPED. These topics are failed over.")
@@ -190,8 +191,12 @@ func (a *app) linkDelete() *cobra.Command {
 // deleteLink deletes a link, and warns of what its clients lose.
 func (a *app) deleteLink(ctx context.Context, c *client.Client, name string, opts client.DeleteOptions) error {
 	configs, _ := c.LinkConfigs(ctx, name) // the deletion reports a link that is missing
+	status, _ := c.LinkStatus(ctx, name, false)
 	if err := c.DeleteLink(ctx, name, opts); err != nil {
 		return err
+	}
+	for _, warning := range status.DeletionWarnings() {
+		fmt.Fprintln(a.err, "Warning:", clean(warning))
 	}
 	for _, one := range configs {
 		if warning := config.DeletionWarning(one.Name, one.Value); warning != "" {

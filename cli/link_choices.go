@@ -86,7 +86,11 @@ func (r *repairRun) offerChoices(ctx context.Context, choices []api.RepairChoice
 	if len(open) == 1 {
 		topic = open[0]
 	}
-	fmt.Fprintln(r.out, "\nThe records wait until you choose. A regular expression chooses for many topics.")
+	waiting := "The records wait until you choose."
+	if r.dryRun {
+		waiting = "After the repair, you can list these records and choose."
+	}
+	fmt.Fprintf(r.out, "\n%s A regular expression chooses for many topics.\n", waiting)
 	for _, option := range [][2]string{{"--view", "list them"}, {"--deliver-unread", "write those that some reader lacks"}, {"--deliver-all", "write all"},
 		{"--discard", "write none"}} {
 		fmt.Fprintf(r.out, "  %s  # %s\n", clean(shellword.Command("hawser link repair", r.link, option[0], topic)), option[1])
@@ -132,7 +136,7 @@ func (r *repairRun) viewChoices(ctx context.Context) error {
 		return err
 	}
 	if len(planned.Quarantines) == 0 {
-		return r.say("No records of these topics are held back.")
+		return r.say("No records of these topics are held back. If a plan names some, you can list them after that repair.")
 	}
 	return r.viewRecords(ctx, planned.Quarantines)
 }

@@ -115,8 +115,12 @@ func deleteLink(c *call) error {
 		return err
 	}
 	configs, _ := c.Links.Configs(c.linkName()) // Delete reports a link that is missing
+	status, _ := c.Links.Status(c.r.Context(), c.linkName(), false)
 	if err := c.Links.Delete(c.r.Context(), c.linkName(), force, validateOnly); err != nil {
 		return err
+	}
+	for _, text := range status.DeletionWarnings() {
+		c.warn(text)
 	}
 	for _, one := range configs {
 		if text := config.DeletionWarning(one.Name, one.Value); text != "" {

@@ -126,6 +126,18 @@ type Cause struct {
 	Message  string `json:"message"`
 }
 
+// DeletionWarnings names the records that the live cluster lacks, and that no repair can deliver after the link is deleted.
+func (s LinkStatus) DeletionWarnings() (list []string) {
+	for _, c := range s.Causes {
+		switch c.Code {
+		case "RECORDS_STRANDED", "RECORDS_HELD_BACK", "NAME_HAS_NEW_READERS", "SOURCE_LOST_RECORDS", "SOURCE_MASS_DELETION", "SOURCE_TOPIC_DELETED",
+			"SOURCE_TOPIC_REPLACED", "SOURCE_DELETED_RECORDS":
+			list = append(list, "Without the link, no repair can deliver these records. "+c.Message)
+		}
+	}
+	return list
+}
+
 // SwitchProgress says how far a failover or failback is.
 type SwitchProgress struct {
 	Step       string `json:"step"`
