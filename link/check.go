@@ -140,6 +140,7 @@ func (r *runner) knownHere() readiness.Here {
 		here.Route = readiness.BootstrapRoute{Address: c.Address(), Listener: listener, Servers: c.Servers()}
 	}
 	here.Login.Listener = settings.Entrance(link).Link
+	here.Principal, _ = settings.Principal(link, nil)
 	if strings.HasPrefix(here.Login.Protocol, "SASL") {
 		here.Login.Mechanisms = []string{settings.Value(link.Configs, "sasl.mechanism")}
 	}

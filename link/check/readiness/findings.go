@@ -107,6 +107,7 @@ type Here struct {
 	Users       map[string][]string // the SCRAM mechanisms of each
 	Listeners   []Listener
 	Login       Listener // how the link connects to the source; zero if it opens no connections
+	Principal   string   // of that login; "" if unknown
 	Quotas      map[meta.QuotaEntity]*meta.Quota
 	QuotaFactor float64   // of quota sync; 0 if it is off
 	Certificate time.Time // when the link's own ends; zero for none

@@ -273,3 +273,19 @@ func TestAGapMustLastTenSeconds(t *testing.T) {
 		}
 	}
 }
+
+func TestTheLinksOwnUserGetsAQuestion(t *testing.T) {
+	here := Here{Link: "prod", Principal: "User:link"}
+	here.Authorizer = true
+	var f findings
+	f.users(here, There{Users: map[string][]string{"link": {"SCRAM-SHA-256"}, "app": {"SCRAM-SHA-256"}}})
+	for _, one := range f {
+		asks := strings.Contains(one.Fix, "hawser link check prod --acknowledge NO_CREDENTIALS:User:link")
+		if one.Severity != Error || asks != (one.Subject == here.Principal) {
+			t.Errorf("%+v", one)
+		}
+	}
+	if len(f) != 2 {
+		t.Errorf("%+v", f)
+	}
+}

@@ -45,6 +45,10 @@ func (f *findings) users(here Here, there There) {
 			f.add(severity[guarded && withACLs[name]], codeReserved, "User:"+name,
 				"rename hawser's user and import again, or import with --allow-reserved "+shellword.Quote(name),
 				"The user of the source cannot log in here. An import leaves it out, because hawser's super.users or sasl.jaas.config has its name.")
+		case len(missing) == len(mechanisms) && "User:"+name == here.Principal: // only the operator knows whether applications share it
+			acknowledge := shellword.Command("hawser link check", here.Link, "--acknowledge", codeNoCredentials+":"+here.Principal)
+			f.add(severity[guarded], codeNoCredentials, here.Principal, "if no application uses it: "+acknowledge+". Otherwise, import it",
+				"The link's own user has no password here. If no application logs in with it, acknowledge this.")
 		case len(missing) == len(mechanisms):
 			f.add(severity[guarded], codeNoCredentials, "User:"+name, importKRaft, "The user has a SCRAM password on the source, but none here.")
 		case len(missing) > 0:

@@ -27,8 +27,8 @@ var standbyWords = map[sw.Kind]words{
 	sw.WasUnlocked: {"SOURCE_UNLOCKED", "Someone has unlocked the source, so the copy has stopped. If the source is live, run '{{.Run `release`}}' " +
 		"with its address. Otherwise, repeat '{{.Run `failback` `--prepare`}}'."},
 	sw.StandbyAge: {"", "Its RPO is {{.Duration}}."},
-	sw.StandbyBehind: {"STANDBY_BEHIND", "The groups of the source wait until it has all of their output. Its RPO is {{.Duration}}. An open " +
-		"transaction can be the reason."},
+	sw.StandbyBehind: {"STANDBY_BEHIND", "The groups of the source wait until it has all of their output. Its RPO is {{.Duration}}. Filling a gap, or " +
+		"an open transaction, can be the reason."},
 	sw.NoUndo:          {"NO_UNDO", "If this cluster is lost, 'hawser link release' may not unlock the source: {{.Sentence}}"},
 	sw.KeysNotRepaired: {"KEYS_NOT_REPAIRED", "Until the switch, the source keeps the values of unmirrored records, and does not compact: {{.List}}."},
 	sw.UnmirroredExpire: {"RECORDS_STRANDED", "From {{.Date}} on, the source can delete unmirrored records of {{.List}}. To keep them, run " +
