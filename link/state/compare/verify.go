@@ -349,9 +349,15 @@ func (c *Comparison) unlike() {
 		lower = Mirror
 	}
 	at := &c.sides[lower]
-	c.differ(at.batches[0].BaseOffset(), "only the %s has a batch of offsets %d to %d", lower, at.batches[0].BaseOffset(),
-		at.batches[0].LastOffset())
+	if alone := at.batches[0]; !endsGap(alone) {
+		c.differ(alone.BaseOffset(), "only the %s has a batch of offsets %d to %d", lower, alone.BaseOffset(), alone.LastOffset())
+	}
 	at.batches = at.batches[1:]
+}
+
+// endsGap recognizes the empty batch that a hawser sends, but does not store, while its log ends with lost offsets. Its mirrors store it.
+func endsGap(b batch.Batch) bool {
+	return b.Count() == 0 && b.BaseOffset() == b.LastOffset() && b.ProducerID() == kafka.NoProducerID && b.CheckCRC() == nil
 }
 
 // how names the first field in which two batches with the same base offset differ.

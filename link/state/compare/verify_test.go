@@ -243,6 +243,19 @@ func spoil(rng *rand.Rand, mirror, source []made, compacted bool) []made {
 	return out
 }
 
+func TestTheEndOfAGapIsNoDifference(t *testing.T) {
+	at := func(offset kafka.Offset, records ...batch.Record) made {
+		return made{base: offset, last: offset, producer: kafka.NoProducerID, records: records}
+	}
+	source := []made{at(0, batch.Record{}), at(5, batch.Record{Offset: 5})}
+	for differences, extra := range []made{at(4), at(4, batch.Record{Offset: 4})} {
+		r := compare(t, rand.New(rand.NewPCG(1, 1)), Spec{To: 6}, source, []made{source[0], extra, source[1]})
+		if r.Differences != int64(differences) || r.Batches != 2 {
+			t.Errorf("with %d records in it: %+v", len(extra.records), r)
+		}
+	}
+}
+
 func TestDamageOnDiskIsNamed(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 4))
 	log := write(rng, 5)
