@@ -129,7 +129,12 @@ func (g *Guard) endedACLs(img *meta.Image, until time.Time) (list []*meta.Remove
 
 // forgetACLs drops the endedACLs.
 func (g *Guard) forgetACLs(ctx context.Context, until time.Time) error {
-	for some := range slices.Chunk(g.endedACLs(g.Broker.Metadata.Image(), until), stored.BatchMax) {
+	return g.forget(ctx, g.endedACLs(g.Broker.Metadata.Image(), until))
+}
+
+// forget drops notes of removed ACLs, unless they have changed.
+func (g *Guard) forget(ctx context.Context, notes []*meta.RemovedACL) error {
+	for some := range slices.Chunk(notes, stored.BatchMax) {
 		err := g.Broker.Metadata.Update(ctx, func(img *meta.Image) (changes []meta.Change, _ error) {
 			for _, r := range some {
 				if now := img.RemovedACLs[r.ACL.Key()]; now != nil && *now == *r {

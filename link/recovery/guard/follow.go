@@ -30,6 +30,7 @@ type following struct {
 	live     bool // this cluster is live, so its ACLs stay
 	erased   []stored.Aside
 	chosen   []stored.Mirror
+	acls     []*meta.RemovedACL // of named topics that the source has deleted
 	findings []loss.Finding
 	found    leaders.Parts[surveyed]
 }
@@ -65,7 +66,7 @@ func (g *Guard) Follow(ctx context.Context, rq api.FollowRequest, validateOnly b
 		}
 	}
 	if f.named || f.live {
-		return p, nil
+		return p, f.forget(ctx, f.acls)
 	}
 	return p, f.followAccess(ctx)
 }
@@ -108,6 +109,12 @@ func (f *following) choose(ctx context.Context, topics []string) (err error) {
 	f.chosen = slices.DeleteFunc(f.mirrors(img), func(m stored.Mirror) bool {
 		return !named(m.Topic.Name) && (f.named || m.Rec.Spared == nil && stored.Unmirrored(img, m.Rec) == nil)
 	})
+	for _, r := range img.RemovedACLs {
+		if f.wasForDeletedTopic(img, r.ACL) && named(r.ACL.Resource) {
+			f.acls = append(f.acls, r)
+		}
+	}
+	slices.SortFunc(f.acls, func(a, b *meta.RemovedACL) int { return cmp.Compare(stored.PlanACL(&a.ACL).String(), stored.PlanACL(&b.ACL).String()) })
 	if i := slices.IndexFunc(topics, func(name string) bool { return !known[name] }); i >= 0 {
 		return refuse("Link '%s' protects no mirror topic '%s', and keeps none. Nothing was changed.", f.Name, topics[i])
 	}
@@ -120,6 +127,12 @@ func (f *following) choose(ctx context.Context, topics []string) (err error) {
 	f.findings = f.Findings()
 	f.found, err = surveyQuery.Await(ctx, f.Guard, leaders.Of(f.chosen...), nil)
 	return err
+}
+
+// wasForDeletedTopic reports whether a removed ACL concerns only one topic, which is gone. After a mass deletion, a repair needs them all.
+func (f *following) wasForDeletedTopic(img *meta.Image, a meta.ACL) bool {
+	return a.Link == f.ID && a.ResourceType == "TOPIC" && a.PatternType == "LITERAL" && a.Resource != "*" && img.TopicByName(a.Resource) == nil &&
+		!f.live && stored.MassDeletion(img, f.ID) == nil
 }
 
 // deleted counts the offsets of a topic below the log starts of its source.
@@ -162,6 +175,9 @@ func (f *following) plan() api.FollowPlan {
 				add(map[loss.Kind]string{loss.ACLsRemoved: "Forget", loss.SyncWaits: "Remove"}[one.Kind], "ACL %s", a)
 			}
 		}
+	}
+	for _, r := range f.acls {
+		add("Forget", "ACL %s", stored.PlanACL(&r.ACL))
 	}
 	for _, a := range f.erased {
 		p.Topics = append(p.Topics, a.Name)
