@@ -86,7 +86,8 @@ func (j *verifying) checkStranded(ctx context.Context) error {
 		return search.Continue(ctx, src, j.m.Rec, j.partition)
 	})
 	if err == nil && search.Found {
-		return fmt.Errorf("the source has up to %d records from offset %d on, which were not mirrored", search.Count(j.sourceEnd), search.Next)
+		return fmt.Errorf("the source has up to %d records from offset %d on, which were not mirrored. A repair gives them other offsets, "+
+			"so this result stays after it", search.Count(j.sourceEnd), search.Next)
 	}
 	return err
 }

@@ -29,7 +29,7 @@ var purposeWords = map[sw.Kind]words{
 	sw.CanMove: {"", "Can move now: {{.List}}. Make sure that their producers have stopped. After the promotion, start them with {{.HereAddress}}."},
 	sw.GroupsOnSource: {"", "Groups that still read on the source: {{.List}}. Stop the consumers of a group, wait until its offsets are synced, and " +
 		"start them with {{.HereAddress}}."},
-	sw.WrittenOnSource: {"", "Topics that still get records on the source: {{.List}}. Stop the producers of a topic when its groups have moved."},
+	sw.WrittenOnSource: {"", "Topics that may still get records on the source: {{.List}}. Stop the producers of a topic when its groups have moved."},
 	sw.NotMirroredYet: {"", "Only on the source: {{.List}}.{{if .Yes}} Mirror one with '{{.CreateMirror}}'. If it stays " +
 		"there, run '{{.Run `check` `--acknowledge` `TOPIC_NOT_MIRRORED:TOPIC`}}'.{{end}}"},
 	sw.StrandedAfterMove: {"RECORDS_STRANDED", "Only the source has up to {{.Number `record`}} of {{.List}}, which moved here. Move those producers " +
