@@ -13,13 +13,17 @@ import (
 // jumpsMax is how many gaps an entry remembers.
 const jumpsMax = 256
 
+// Keeps reports whether JumpTo keeps the older records in any case, as for a standby or a recovery window.
+func (p *Partition) Keeps() bool {
+	_, is := p.kept()
+	return is
+}
+
 // JumpTo continues a mirror at offset, because the source has deleted the records between. offset is at least LogEnd. With keep, the
 // older records stay before the gap. Otherwise, the log is emptied and starts at offset. Open transactions are aborted without a
 // marker (rule D5), even if offset is LogEnd. lost is the number of skipped offsets.
 func (p *Partition) JumpTo(ctx context.Context, generation int64, offset kafka.Offset, keep bool) (lost int64, err error) {
-	if _, is := p.kept(); is {
-		keep = true
-	}
+	keep = keep || p.Keeps()
 	var from, start kafka.Offset
 	var ended int
 	w := &transition{p: p, prepare: func() error {

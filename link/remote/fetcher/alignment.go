@@ -75,8 +75,11 @@ func (q *part) fetchOne(leader Leader, at kafka.Offset) (*Fetched, error) {
 	// Kafka sends the first batch completely, whatever the limit is.
 	want := Want{TopicPartition: q.Source, Offset: at, LastEpoch: kafka.NoEpoch, CurrentEpoch: leader.Epoch, MaxBytes: batch.HeaderSize}
 	answers, err := session.Fetch(q.ctx, []Want{want}, Ask{MaxBytes: want.MaxBytes, Pipelined: true})
-	if err != nil || len(answers) != 1 {
-		return &Fetched{}, err
+	if err != nil {
+		return nil, err
+	}
+	if len(answers) != 1 { // as under a quota
+		return nil, fmt.Errorf("the source has sent nothing for offset %d", at)
 	}
 	return &answers[0], answers[0].Err
 }

@@ -118,6 +118,7 @@ type Target interface {
 	EpochEnd(epoch kafka.LeaderEpoch) (kafka.LeaderEpoch, kafka.Offset)
 	RefineEpochs(generation int64, starts []kafka.EpochStart) error
 	Compacts() bool
+	Keeps() bool
 	LastBatch() (batch.Batch, error)
 	HeaderAt(at kafka.Offset) (batch.Batch, error)
 }

@@ -162,7 +162,7 @@ func (q *part) gather() (plan.Histories, error) {
 
 // jump continues at the log start of the source, or at the end of the mirror if it only must end transactions (rule D5).
 func (q *part) jump(f plan.Histories, v plan.Aligned) {
-	to, keep := v.To, v.Keep || q.pool.cfg.Load().KeepHoles
+	to, keep := v.To, v.Keep || q.pool.cfg.Load().KeepHoles || q.Target.Keeps()
 	around, err := q.batchAround(f, to, keep)
 	if err != nil {
 		q.compareFailed(err)

@@ -57,6 +57,37 @@ func fetchedOf(resp kmsg.Response, f func(*kmsg.FetchResponseTopicPartition) boo
 	return f(p)
 }
 
+// A source that enforces a quota leaves everything out of a response. That does not say that its log starts between two batches.
+func TestWithheldResponseDoesNotEndAMirrorInsideABatch(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		b := newBench(t, 1, func(cfg *fetcher.Config) { cfg.KeepHoles = true })
+		b.stub.Create("t", topicID, 1)
+		b.stub.Partition(zero).Produce(1000, "v")
+		target := b.mirror(topicID, zero)[0]
+		b.reach(target, 1000)
+		b.pool.Drop("t")
+		b.stub.Partition(zero).Produce(1000, "v")
+		b.stub.Partition(zero).Trim(1500)
+		withheld := &once{most: 1}
+		b.stub.Lie(func(resp kmsg.Response) {
+			withheld.tell(func() bool {
+				if !fetchedOf(resp, func(p *kmsg.FetchResponseTopicPartition) bool { return len(p.RecordBatches) > 0 }) {
+					return false
+				}
+				resp.(*kmsg.FetchResponse).Topics = nil
+				return true
+			})
+		})
+		target.Restart()
+		b.pool.Assign(b.list)
+		withheld.await(t)
+		b.reach(target, 2000)
+		if got := b.pool.Status(zero).LostRecords; got != 0 {
+			t.Errorf("%d records counted as lost", got)
+		}
+	})
+}
+
 // A single response with a wrong value must not end mirroring or remove records.
 func TestSingleWrongResponseHasNoEffect(t *testing.T) {
 	for _, c := range []struct {

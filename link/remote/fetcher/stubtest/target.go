@@ -63,6 +63,9 @@ func (t *Target) Offsets() partition.Offsets {
 // Compacts is false: the partition has no cleaner.
 func (t *Target) Compacts() bool { return false }
 
+// Keeps is false: the partition has no recovery window.
+func (t *Target) Keeps() bool { return false }
+
 // OpenFrom simulates a transaction that is open since offset, until JumpTo ends it.
 func (t *Target) OpenFrom(offset kafka.Offset) {
 	t.mu.Lock()
