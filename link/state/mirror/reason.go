@@ -80,7 +80,7 @@ type Explained struct {
 // reasons has all error codes, in the order of the docs.
 var reasons = []Explained{
 	{NoError, "There is no error.", "Nothing to do."},
-	{SourceTopicMayBeDeleted, "The source topic has been missing for longer than cluster.link.retry.timeout.ms.",
+	{SourceTopicMayBeDeleted, "The source topic is missing. After cluster.link.retry.timeout.ms, the mirror topic becomes FAILED.",
 		"If the source topic was deleted, fail over or delete the mirror topic. If the source topic exists again, resume the mirror topic."},
 	{SourceTopicIDChanged, "The source topic was deleted and created again with the same name. No records of the new topic were copied.",
 		"To keep the old copy, fail over the mirror topic. To copy the new source topic, delete the mirror topic and create it again."},
