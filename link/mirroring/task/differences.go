@@ -103,7 +103,10 @@ func (c *comparison) readSynced(ctx context.Context) error {
 	if damaged || stored.HasLoss(img, c.id) || stored.MassDeletion(img, c.id) != nil || !c.link.Settings().Offsets.Wanted() {
 		return nil
 	}
-	following := slices.DeleteFunc(slices.Clone(c.mirrors), func(m stored.Mirror) bool { return !m.State.Follows() })
+	// A topic that was a source can have positions of that time. Nothing tells them from those that the sync has written.
+	following := slices.DeleteFunc(slices.Clone(c.mirrors), func(m stored.Mirror) bool {
+		return !m.State.Follows() || m.Rec.RoleChange != nil
+	})
 	positions, err := leaders.Positions(ctx, c.broker, following)
 	asked := map[string]bool{}
 	for _, p := range positions {

@@ -268,3 +268,25 @@ func TestTwoHawsersNameTheSameLiveCluster(t *testing.T) {
 		})
 	}
 }
+
+// The other cluster never had this offset, so its absence there is no deletion (rule G8).
+func TestAPromotionKeepsAnOffsetFromBeforeARestore(t *testing.T) {
+	t.Parallel()
+	simulate(t, 0, func(w *world) {
+		p := newTwoSites(w)
+		defer p.east.stop()
+		defer p.west.stop()
+		p.link()
+		w.must(p.east.put("orders"))
+		time.Sleep(2 * time.Second)
+		p.east.do("group reset-offsets billing --topic orders --to-latest")
+		p.west.do("mirror failover orders --wait")
+		p.east.do("mirror truncate-and-restore orders --link prod --wait")
+		p.east.do("link update prod --sync-groups billing")
+		time.Sleep(10 * time.Second)
+		p.east.do("mirror promote orders --wait")
+		if shown := p.east.do("group describe billing"); !strings.Contains(shown, "orders") {
+			t.Errorf("the group has lost its offset:\n%s", shown)
+		}
+	})
+}
