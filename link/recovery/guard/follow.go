@@ -114,7 +114,9 @@ func (f *following) choose(ctx context.Context, topics []string) (err error) {
 			f.acls = append(f.acls, r)
 		}
 	}
-	slices.SortFunc(f.acls, func(a, b *meta.RemovedACL) int { return cmp.Compare(stored.PlanACL(&a.ACL).String(), stored.PlanACL(&b.ACL).String()) })
+	slices.SortFunc(f.acls, func(a, b *meta.RemovedACL) int {
+		return cmp.Compare(stored.PlanACL(&a.ACL).String(), stored.PlanACL(&b.ACL).String())
+	})
 	if i := slices.IndexFunc(topics, func(name string) bool { return !known[name] }); i >= 0 {
 		return refuse("Link '%s' protects no mirror topic '%s', and keeps none. Nothing was changed.", f.Name, topics[i])
 	}
