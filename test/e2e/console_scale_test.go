@@ -19,7 +19,7 @@ const largeCluster = `{
 		const response = await real(path.replace(/link-\d+/, "east"), options), list = path.split("?")[0].split("/").pop();
 		const length = { links: 1000, mirrors: 10000, topics: 10000 }[list];
 		if (!length || path.includes("size_of")) return response;
-		const [first] = (await response.json()).data;
+		const first = (await response.json()).data.find((one) => !one.is_internal); // the page would hide all
 		return Response.json({ data: Array.from({ length }, (_, i) =>
 			({ ...first, link_name: "link-" + i % 1000, mirror_topic_name: "topic-" + i, topic_name: "topic-" + i })) });
 	};
