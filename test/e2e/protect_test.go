@@ -206,8 +206,8 @@ func TestProtect_TheSourceIsBuiltAgain(t *testing.T) {
 	creating.Close()
 	produce(t, producerFor(t, b.Kafka), texts("orders", "here", 0, 3)...)
 
-	if len(a.others) > 0 {
-		t.Skip("the rest needs a source that can be emptied")
+	if os.Getenv("HAWSER_E2E_STORE") != "" {
+		t.Skip("the rest needs a source whose data is in its directory")
 	}
 	fatal(t, os.RemoveAll(a.data()))
 	a.Start()
