@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/broker"
+	"github.com/hawserio/hawser/internal/ports"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -22,7 +23,7 @@ import (
 
 func start(t *testing.T, dir string, settings map[string]string) *broker.Broker {
 	t.Helper()
-	b, err := broker.Start(t.Context(), broker.Config{Dir: dir, Kafka: "127.0.0.1:0", HTTP: "127.0.0.1:0", NodeID: 1, Settings: settings})
+	b, err := broker.Start(t.Context(), broker.Config{Dir: dir, Kafka: ports.Address(t), HTTP: "127.0.0.1:0", NodeID: 1, Settings: settings})
 	if err != nil {
 		t.Fatal(err)
 	}

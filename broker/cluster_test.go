@@ -18,6 +18,7 @@ import (
 
 	"github.com/hawserio/hawser/broker"
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/ports"
 	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/meta/metatest"
@@ -46,7 +47,7 @@ func startSeveral(t *testing.T, n int32, settings map[string]string, own ...func
 		for _, change := range own {
 			change(id, mine)
 		}
-		return broker.Config{Dir: t.TempDir(), Kafka: "127.0.0.1:0", HTTP: "127.0.0.1:0", NodeID: id, Settings: mine, Version: "test"}
+		return broker.Config{Dir: t.TempDir(), Kafka: ports.Address(t), HTTP: "127.0.0.1:0", NodeID: id, Settings: mine, Version: "test"}
 	}}
 	s.brokers[0] = s.start(1) // it creates the cluster
 	var starting sync.WaitGroup

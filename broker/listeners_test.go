@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/hawserio/hawser/broker"
+	"github.com/hawserio/hawser/internal/ports"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
@@ -13,14 +14,7 @@ import (
 // TestControllerListenerIsNotOpened: in a server.properties of a combined KRaft node, the controller's listener has no
 // authentication. Opened for clients, it would give everyone full access.
 func TestControllerListenerIsNotOpened(t *testing.T) {
-	free, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	controller := free.Addr().String()
-	if err := free.Close(); err != nil {
-		t.Fatal(err)
-	}
+	controller := ports.Address(t)
 	b := start(t, t.TempDir(), map[string]string{
 		"process.roles":                  "broker,controller",
 		"controller.listener.names":      "CONTROLLER",

@@ -12,6 +12,7 @@ import (
 	"github.com/hawserio/hawser/broker"
 	"github.com/hawserio/hawser/internal/eventually"
 	"github.com/hawserio/hawser/internal/outage"
+	"github.com/hawserio/hawser/internal/ports"
 	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/store/object"
@@ -101,7 +102,7 @@ func TestAStartWaitsForEtcdWhileItRegisters(t *testing.T) {
 func TestTheBootstrapAddressDoesNotNeedTheBucket(t *testing.T) {
 	t.Parallel()
 	s := newCloud(t)
-	source, b, address := s.onDisk(t.TempDir(), nil), s.start(1), s.freeAddress()
+	source, b, address := s.onDisk(t.TempDir(), nil), s.start(1), ports.Address(s.t)
 	s.says(b, 0, "", "link", "create", "l", "--source-bootstrap-server", source.KafkaAddress(), "--config", "client.bootstrap.listener="+address)
 	eventually.True(t, "the side is stored", func() bool { return b.Image().LinkByName("l").Clients != "" })
 	stop(t, b)
@@ -122,7 +123,7 @@ func TestSyncedOffsetsDoNotExpireInAnOutageOfTheSource(t *testing.T) {
 	t.Parallel()
 	outage.Each(t, func(t *testing.T, shape outage.Shape) {
 		s := &cloud{t: t}
-		address := s.freeAddress()
+		address := ports.Address(s.t)
 		proxy := outage.Before(t, address, outage.None)
 		source := s.onDisk(t.TempDir(), map[string]string{"listeners": "PLAINTEXT://" + address, "advertised.listeners": "PLAINTEXT://" + proxy.Address()})
 		b := s.onDisk(t.TempDir(), nil)

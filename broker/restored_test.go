@@ -19,12 +19,6 @@ import (
 	"github.com/hawserio/hawser/store/storetest"
 )
 
-func (s *cloud) freeAddress() string {
-	port, err := ports.Free()
-	s.ok(err)
-	return fmt.Sprint("127.0.0.1:", port)
-}
-
 func accepts(address string) bool {
 	conn, err := net.Dial("tcp", address)
 	return err == nil && conn.Close() == nil
@@ -57,7 +51,7 @@ func (s *cloud) soonSays(b *broker.Broker, want string, args ...string) {
 func TestACopyFencesAndDirectsClientsOnlyAfterItsConfirmation(t *testing.T) {
 	t.Parallel()
 	s, dir := &cloud{t: t}, t.TempDir()
-	source, b, address := startOpenWithACLs(t), s.onDisk(dir, nil), s.freeAddress()
+	source, b, address := startOpenWithACLs(t), s.onDisk(dir, nil), ports.Address(s.t)
 	create(t, client(t, source), "t", 1)
 	s.says(source, 0, "", "acl", "create", "--allow", "--principal", "User:ANONYMOUS", "--operations", "ALL", "--topic", "t")
 	s.says(b, 0, "", "link", "create", "l", "--source-bootstrap-server", source.KafkaAddress(), "--config", "client.bootstrap.listener="+address)

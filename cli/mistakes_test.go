@@ -5,23 +5,18 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/hawserio/hawser/cli"
+	"github.com/hawserio/hawser/internal/ports"
 	"github.com/hawserio/hawser/rest/resttest"
 )
 
 func TestNoAnswerSaysWhichURLAndHowToSetIt(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	url := "http://" + l.Addr().String()
-	l.Close()
+	url := "http://" + ports.Address(t)
 	r := hawser(t, url, "link", "list")
 	for _, words := range []string{url, "connection refused", "hawser serve", "--url", "HAWSER_REST_URL", "--bootstrap-server"} {
 		if r.code != 1 || !strings.Contains(r.err, words) {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"net"
 	"strings"
 	"sync"
 	"testing"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/hawserio/hawser/cluster/peers"
 	"github.com/hawserio/hawser/handler"
+	"github.com/hawserio/hawser/internal/ports"
 	"github.com/hawserio/hawser/kafka"
 )
 
@@ -54,17 +54,6 @@ func caller(t *testing.T, address func(int32) (string, error)) *peers.Peers {
 	p := peers.New(peers.Config{ClusterID: "c", Address: address, Timeout: 10 * time.Second})
 	t.Cleanup(p.Close)
 	return p
-}
-
-// closedAddress is one where nobody listens any longer.
-func closedAddress(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
 }
 
 func always(address string) func(int32) (string, error) {
@@ -112,7 +101,7 @@ func TestCallsThatAreNotAnswered(t *testing.T) {
 		{"a newer method", "Broker 2 does not answer: its version does not know newer", true, 2, callable(t, methods, nil)},
 		{"a broker without calls", "Broker 2 does not answer: its version does not know newer", true, 2, callable(t, nil, nil)},
 		{"another broker at the address", "Broker 3 does not answer: broker 2 has its address now", true, 3, callable(t, methods, nil)},
-		{"nobody at the address", "Broker 2 does not answer", true, 2, closedAddress(t)},
+		{"nobody at the address", "Broker 2 does not answer", true, 2, ports.Address(t)},
 		{"no permission", "super user", false, 2, callable(t, methods, func(d *handler.Deps) { d.Authorizer = noRights{} })},
 		{"another cluster", "belongs to cluster other", false, 2, callable(t, methods, func(d *handler.Deps) { d.ClusterID = "other" })},
 	} {

@@ -41,3 +41,24 @@ func Free() (int, error) {
 	}
 	return 0, errors.New("find a free port: all ports for tests are in use")
 }
+
+// Address returns the loopback address with a port from Free, or ends the test.
+func Address(t interface{ Fatal(...any) }) string {
+	port, err := Free()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return net.JoinHostPort("127.0.0.1", strconv.Itoa(port))
+}
+
+// Listen is net.Listen for a server that restarts. Port 0 stands for a port from Free.
+func Listen(network, address string) (net.Listener, error) {
+	if host, port, _ := net.SplitHostPort(address); port == "0" { // net.Listen reports a wrong address
+		free, err := Free()
+		if err != nil {
+			return nil, err
+		}
+		address = net.JoinHostPort(host, strconv.Itoa(free))
+	}
+	return net.Listen(network, address)
+}

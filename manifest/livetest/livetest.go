@@ -6,12 +6,10 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"sync"
 	"syscall"
@@ -65,20 +63,10 @@ type Broker struct {
 	log     bytes.Buffer
 }
 
-// FreeAddress is an address of this machine that nobody else listens on.
-func FreeAddress(tb testing.TB) string {
-	tb.Helper()
-	port, err := ports.Free()
-	if err != nil {
-		tb.Fatal(err)
-	}
-	return net.JoinHostPort("127.0.0.1", strconv.Itoa(port))
-}
-
 // Start runs a broker until the test ends. args are more flags of `hawser serve`.
 func Start(tb testing.TB, args ...string) *Broker {
 	tb.Helper()
-	b := &Broker{tb: tb, Dir: tb.TempDir(), URL: "http://" + FreeAddress(tb), Kafka: FreeAddress(tb), args: args}
+	b := &Broker{tb: tb, Dir: tb.TempDir(), URL: "http://" + ports.Address(tb), Kafka: ports.Address(tb), args: args}
 	tb.Cleanup(func() { b.end(syscall.SIGTERM) })
 	b.Restart()
 	return b

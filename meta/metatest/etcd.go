@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hawserio/hawser/internal/ports"
 	"go.etcd.io/etcd/client/pkg/v3/transport"
 	"go.etcd.io/etcd/server/v3/embed"
 	"go.uber.org/zap"
@@ -33,7 +34,7 @@ func StartEtcd(t testing.TB, cfg EtcdConfig) *Etcd {
 		cfg.Dir = t.TempDir()
 	}
 	if cfg.Endpoint == "" {
-		cfg.Endpoint = "127.0.0.1:0"
+		cfg.Endpoint = ports.Address(t)
 	}
 	c := embed.NewConfig()
 	c.Dir = cfg.Dir

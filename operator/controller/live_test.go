@@ -9,6 +9,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
+	"github.com/hawserio/hawser/internal/ports"
 	"github.com/hawserio/hawser/manifest"
 	"github.com/hawserio/hawser/manifest/live"
 	"github.com/hawserio/hawser/manifest/livetest"
@@ -22,7 +23,7 @@ func TestTheLiveSideAndTheBootstrapAddress(t *testing.T) {
 	k.namespace = "sides"
 	k.kubectl(t, "", "create", "namespace", k.namespace)
 	source := livetest.Start(t, "--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "--set", "super.users=User:ANONYMOUS")
-	here, address := livetest.Start(t, "--set", "hawser.http.hosts=standby.sides.svc,standby-http.sides.svc"), livetest.FreeAddress(t)
+	here, address := livetest.Start(t, "--set", "hawser.http.hosts=standby.sides.svc,standby-http.sides.svc"), ports.Address(t)
 	source.Hawser("topic", "create", "orders")
 	k.put("standby", here)
 	k.put("standby-http", here) // its name with a node port

@@ -20,6 +20,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/hawserio/hawser/internal/ports"
 	"github.com/hawserio/hawser/internal/servers"
 	"github.com/hawserio/hawser/manifest/livetest"
 	"github.com/hawserio/hawser/operator/kubetest"
@@ -57,7 +58,7 @@ func (c certificate) files(t *testing.T) (cert, key string) {
 
 // onHost is a free address that pods can reach.
 func onHost(t *testing.T) string {
-	return strings.Replace(livetest.FreeAddress(t), "127.0.0.1", kubetest.Host, 1)
+	return strings.Replace(ports.Address(t), "127.0.0.1", kubetest.Host, 1)
 }
 
 // startSource runs a broker outside of Kubernetes.
@@ -87,7 +88,7 @@ func (k *kubernetes) startStorage(t *testing.T, etcd, s3 string) {
 	if program == "" {
 		t.Skip("HAWSER_S3 does not name versitygw; scripts/tools installs it")
 	}
-	peer, buckets := "http://"+livetest.FreeAddress(t), t.TempDir()
+	peer, buckets := "http://"+ports.Address(t), t.TempDir()
 	serve(t, etcd, filepath.Join(k.bin, "etcd"), servers.Etcd{Dir: t.TempDir(), Client: "http://" + etcd, Peer: peer}.Args("--unsafe-no-fsync")...)
 	must(t, os.Mkdir(filepath.Join(buckets, "hawser"), 0o700))
 	cert, key := k.public.files(t)

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/hawserio/hawser/internal/ports"
 	"github.com/hawserio/hawser/manifest/livetest"
 )
 
@@ -187,7 +188,7 @@ func TestALinkMovesFromSASLToPlaintext(t *testing.T) {
   secrets = { "sasl.jaas.config" = "` + login + `;" }
 }`)
 	source.Stop()
-	source.Kafka = livetest.FreeAddress(t)
+	source.Kafka = ports.Address(t)
 	source.SetArgs()
 	source.Restart()
 	w.apply(provider("", here) + linkTo(source, ""))

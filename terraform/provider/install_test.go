@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/hawserio/hawser/internal/ports"
 	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/manifest/livetest"
 )
@@ -42,7 +43,7 @@ func TestTheExamplesOfTheDocs(t *testing.T) {
 	w.env = append(w.env, "HOME="+home, "TF_VAR_jaas="+jaas, "HAWSER_REST_PASSWORD=admin-secret")
 
 	cert, key := certificateFiles(t, t.TempDir(), "")
-	secured := livetest.FreeAddress(t)
+	secured := ports.Address(t)
 	source := livetest.Start(t, "--set", "listeners=PLAINTEXT://127.0.0.1:0,SASL_SSL://"+secured, "--set", "hawser.http.authentication=none",
 		"--set", "ssl.keystore.location="+cert, "--set", "hawser.ssl.key.location="+key, "--set", "sasl.jaas.config="+jaas)
 	source.Hawser("topic", "create", "orders")

@@ -21,6 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/hawserio/hawser/internal/backoff"
+	"github.com/hawserio/hawser/internal/ports"
 )
 
 // writers are running producers with the default timing of their libraries. Each writes to the topic NAME-out.
@@ -184,7 +185,7 @@ func (h *hawser) awaitStatus(t *testing.T, status string, topics int) time.Time 
 // 10 s earlier, so the clients wait as long between their attempts as they would in an outage.
 func TestMovingFailover(t *testing.T) {
 	onEachSize(t, func(t *testing.T, start func() *hawser, goal func(time.Duration, map[string]time.Duration)) {
-		source, h, address := startKafka(t, "source"), start(), freeAddress(t)
+		source, h, address := startKafka(t, "source"), start(), ports.Address(t)
 		names := createWritten(t, source.bootstrap, writerNames, envInt(t, "HAWSER_BENCH_TOPICS", 1000))
 		h.link(t, source.bootstrap, "client.bootstrap.listener", address)
 		h.mirrorAll(t, names)

@@ -5,7 +5,6 @@ package bench
 import (
 	"context"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -15,6 +14,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/ports"
 	"github.com/hawserio/hawser/internal/servers"
 )
 
@@ -130,16 +130,14 @@ func busy(t *testing.T) float64 {
 
 func freePorts(t *testing.T, n int) []int {
 	t.Helper()
-	var ports []int
-	for range n {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
+	list := make([]int, n)
+	for i := range list {
+		var err error
+		if list[i], err = ports.Free(); err != nil {
 			t.Fatal(err)
 		}
-		defer l.Close()
-		ports = append(ports, l.Addr().(*net.TCPAddr).Port)
 	}
-	return ports
+	return list
 }
 
 // eventuallyAsked is eventually.Within for requests, whose context ends with the limit.

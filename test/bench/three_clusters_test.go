@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/hawserio/hawser/internal/backoff"
+	"github.com/hawserio/hawser/internal/ports"
 )
 
 // three is a cluster of three brokers. The last one is stopped and killed, and the first one is the bootstrap server.
@@ -34,7 +35,7 @@ func startHawsersIn(t *testing.T, cloud cloud, settings []string) *three {
 	t.Helper()
 	c := &three{services: cloud.servers}
 	for id := 1; id <= 3; id++ {
-		dir, address := t.TempDir(), freeAddress(t)
+		dir, address := t.TempDir(), ports.Address(t)
 		args := []string{"serve", "--node-id", fmt.Sprint(id), "--data", filepath.Join(dir, "data"), "--kafka", address, "--http", "127.0.0.1:0"}
 		for _, setting := range settings {
 			args = append(args, "--set", setting)

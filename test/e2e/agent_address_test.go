@@ -11,11 +11,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/ports"
 )
 
 func TestBootstrapAddress_AtTheSiteOfTheSource(t *testing.T) {
 	t.Parallel()
-	src, h, far, near := StartHawser(t), StartHawser(t), freeAddress(t), freeAddress(t)
+	src, h, far, near := StartHawser(t), StartHawser(t), ports.Address(t), ports.Address(t)
 	CreateTopic(t, Client(t, src.Kafka), "t", 1, 1, nil)
 	h.says(0, "link create dr --protect --source-bootstrap-server "+src.Kafka+quickLink+",client.bootstrap.listener="+far)
 	h.waitSays("link status dr", "PROTECTED. The source is live")

@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/ports"
 )
 
 // agent is a process of `hawser agent`.
@@ -56,7 +57,7 @@ func (h *Hawser) listenForAgents(port int) {
 	if configIn(h.t, h.args, "listeners")+configIn(h.t, h.args, "advertised.listeners") != "" {
 		return
 	}
-	address := freeAddress(h.t)
+	address := ports.Address(h.t)
 	keystore, trust := localKeystore(h.t, h.dir)
 	h.args = append(h.args, "--set", fmt.Sprintf("listeners=PLAINTEXT://127.0.0.1:%d,SASL_SSL://%s", port, address),
 		"--set", "ssl.keystore.location="+keystore, "--set", "hawser.http.authentication=none",

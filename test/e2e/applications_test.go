@@ -5,12 +5,13 @@ package e2e
 import (
 	"testing"
 
+	"github.com/hawserio/hawser/internal/ports"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 func TestProtect_ShowsWhereTheApplicationsAre(t *testing.T) {
 	t.Parallel()
-	src, address := StartHawser(t), freeAddress(t)
+	src, address := StartHawser(t), ports.Address(t)
 	h := StartHawser(t, "--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "--set", "allow.everyone.if.no.acl.found=true")
 	there := producerFor(t, src.Kafka)
 	for _, topic := range []string{"orders", "clicks"} {

@@ -21,6 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/ports"
 )
 
 // leadsTo waits until a new client of an address reaches a cluster.
@@ -42,8 +43,8 @@ func TestBootstrapAddress_FollowsTheTopics(t *testing.T) {
 	files := newPEMFiles(t)
 	files.server("broker")
 	start := func() (h *Hawser, secured string) {
-		secured = freeAddress(t)
-		return StartHawser(t, "--set", fmt.Sprintf("listeners=PLAINTEXT://%s,SASL_SSL://%s", freeAddress(t), secured),
+		secured = ports.Address(t)
+		return StartHawser(t, "--set", fmt.Sprintf("listeners=PLAINTEXT://%s,SASL_SSL://%s", ports.Address(t), secured),
 			"--set", "hawser.http.authentication=none", "--set", "ssl.keystore.location="+files.path("broker.both"), "--set", "listener.name.sasl_ssl.plain.sasl.jaas.config="+
 				`org.apache.kafka.common.security.plain.PlainLoginModule required user_bob="secret";`), secured
 	}
@@ -54,8 +55,8 @@ func TestBootstrapAddress_FollowsTheTopics(t *testing.T) {
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(authority)
 	login := []kgo.Opt{kgo.DialTLSConfig(&tls.Config{RootCAs: roots}), kgo.SASL(plain.Auth{User: "bob", Pass: "secret"}.AsMechanism())}
-	address := freeAddress(t)
-	b.CreateLink("dr", a.Kafka, map[string]string{"client.bootstrap.listener": address, "client.bootstrap.servers": freeAddress(t) + "," + secured,
+	address := ports.Address(t)
+	b.CreateLink("dr", a.Kafka, map[string]string{"client.bootstrap.listener": address, "client.bootstrap.servers": ports.Address(t) + "," + secured,
 		"client.bootstrap.local.listener": "sasl_ssl"})
 	for _, topic := range []string{"one", "two"} {
 		CreateTopic(t, Client(t, a.Kafka), topic, 1, 1, nil)
@@ -104,7 +105,7 @@ func TestBootstrapAddress_WrongConfigs(t *testing.T) {
 		"free on every broker":     {"client.bootstrap.listener", taken.Addr().String()},
 		"fixed port":               {"client.bootstrap.listener", "127.0.0.1:0"},
 		"would lead to itself":     {"client.bootstrap.listener", a.Kafka},
-		"link without a prefix":    {"client.bootstrap.listener", freeAddress(t), "link.prefix", "a."},
+		"link without a prefix":    {"client.bootstrap.listener", ports.Address(t), "link.prefix", "a."},
 		"has no listener OTHER":    {"client.redirect.listeners", "other"},
 		"'first' already redirect": {"client.redirect.listeners", "plaintext"},
 		"has no mirror topics":     {"produce.forward.enable", "true", "link.mode", "PUSH"},
@@ -199,5 +200,5 @@ func TestBootstrapAddress_NeedsAListenerLikeThatOfTheSource(t *testing.T) {
 	t.Parallel()
 	_, secured := startSecured(t)
 	StartHawser(t).linkIsRejected("dr", "", withConfigs(loginConfigs("PLAIN", "bob", "bob-secret"), "bootstrap.servers", secured,
-		"client.bootstrap.listener", freeAddress(t)), 400, "no listener with the source's protocol SASL_PLAINTEXT")
+		"client.bootstrap.listener", ports.Address(t)), 400, "no listener with the source's protocol SASL_PLAINTEXT")
 }

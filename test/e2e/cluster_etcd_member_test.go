@@ -22,6 +22,7 @@ import (
 
 	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/ports"
 	"github.com/hawserio/hawser/internal/servers"
 	"github.com/hawserio/hawser/internal/tier"
 )
@@ -73,8 +74,8 @@ func startGatedEtcd(t *testing.T) *gatedEtcd {
 		gate, err := net.Listen("tcp", "127.0.0.1:0")
 		fatal(t, err)
 		t.Cleanup(func() { gate.Close() })
-		gates, peers, initial = append(gates, gate), append(peers, freeAddress(t)), append(initial, fmt.Sprintf("m%d=http://%s", n, gate.Addr()))
-		e.clients, e.gates = append(e.clients, freeAddress(t)), append(e.gates, gate.Addr().String())
+		gates, peers, initial = append(gates, gate), append(peers, ports.Address(t)), append(initial, fmt.Sprintf("m%d=http://%s", n, gate.Addr()))
+		e.clients, e.gates = append(e.clients, ports.Address(t)), append(e.gates, gate.Addr().String())
 	}
 	for n, gate := range gates {
 		go e.serve(gate, peers[n])

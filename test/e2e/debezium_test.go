@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/ports"
 	"github.com/hawserio/hawser/internal/tier"
 )
 
@@ -75,8 +76,8 @@ func TestClients_DebeziumThroughAnEmergency(t *testing.T) {
 }
 
 func startDatabase(t *testing.T) *changeData {
-	c := &changeData{t: t, worker: "http://" + freeAddress(t)}
-	_, c.port, _ = net.SplitHostPort(freeAddress(t))
+	c := &changeData{t: t, worker: "http://" + ports.Address(t)}
+	_, c.port, _ = net.SplitHostPort(ports.Address(t))
 	dir := t.TempDir()
 	data := filepath.Join(dir, "data")
 	if out, err := c.program("initdb", "--no-sync", "-U", "postgres", "-A", "trust", data).CombinedOutput(); err != nil {

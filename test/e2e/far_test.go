@@ -14,6 +14,7 @@ import (
 
 	"github.com/hawserio/hawser/internal/distance"
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/ports"
 )
 
 // farRoundTrip is that between two regions.
@@ -36,7 +37,7 @@ func newFarPair(t *testing.T, k *Kafka, args ...string) *farPair {
 		mapping = append(mapping, k.Address(node.id)+"="+w.bootstrap)
 	}
 	w.toKafka = strings.Join(mapping, ",")
-	near, far := freeAddress(t), freeAddress(t)
+	near, far := ports.Address(t), ports.Address(t)
 	w.h = StartHawser(t, append(args, "--set", fmt.Sprintf("listeners=PLAINTEXT://%s,FAR://%s", near, far),
 		"--set", fmt.Sprintf("advertised.listeners=PLAINTEXT://%s,FAR://%s", near, w.line(far)),
 		"--set", "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,FAR:PLAINTEXT")...)

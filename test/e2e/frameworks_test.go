@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/ports"
 	"github.com/hawserio/hawser/internal/tier"
 )
 
@@ -45,7 +46,7 @@ type frameworks struct {
 func TestClients_FlinkSparkAndConnect(t *testing.T) {
 	tier.Nightly(t, "it starts Flink, Spark and Connect")
 	t.Parallel()
-	f := &frameworks{t: t, k: NewKafka(t, KafkaOptions{Brokers: 1}), h: StartHawser(t), sinkUID: "first", worker: "http://" + freeAddress(t),
+	f := &frameworks{t: t, k: NewKafka(t, KafkaOptions{Brokers: 1}), h: StartHawser(t), sinkUID: "first", worker: "http://" + ports.Address(t),
 		sent: map[string][]string{}, table: map[string]string{}, file: filepath.Join(t.TempDir(), "changes")}
 	f.protect()
 	f.drill()

@@ -7,7 +7,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
 	"strings"
 	"testing"
@@ -18,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
+	"github.com/hawserio/hawser/internal/ports"
 	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
@@ -36,7 +36,7 @@ func TestKafkaInMemoryKeepsTheContract(t *testing.T) {
 				"super.users=User:ANONYMOUS;User:admin", "transaction.partition.verification.enable=false", "producer.id.expiration.check.interval.ms=500",
 				"offsets.topic.num.partitions=2", "transaction.state.log.num.partitions=2", "log.initial.task.delay.ms=100",
 				"share.coordinator.state.topic.replication.factor=1", "share.coordinator.state.topic.min.isr=1", "share.coordinator.state.topic.num.partitions=2"}}
-			memory := stubtest.NewKafka(t, net.Listen, 1)
+			memory := stubtest.NewKafka(t, ports.Listen, 1)
 			memory.Password("secret")
 			memory.Authorize()
 			if version == "3.9" {

@@ -15,6 +15,7 @@ import (
 	segmentio "github.com/segmentio/kafka-go"
 
 	"github.com/hawserio/hawser/internal/backoff"
+	"github.com/hawserio/hawser/internal/ports"
 	"github.com/hawserio/hawser/internal/tier"
 )
 
@@ -82,7 +83,7 @@ func TestClients_OthersAfterAFailover(t *testing.T) {
 	tier.Nightly(t, "it waits for clients that hang")
 	t.Parallel()
 	kinds := otherApps(t)
-	k, h, address := NewKafka(t, KafkaOptions{Brokers: 1}), StartHawser(t), freeAddress(t)
+	k, h, address := NewKafka(t, KafkaOptions{Brokers: 1}), StartHawser(t), ports.Address(t)
 	f := newFleet(t, kinds, noColumn, k.Bootstrap())
 	h.CreateLink("dr", k.Bootstrap(), withConfigs(syncedGroups, "client.bootstrap.listener", address, "failover.offset.gap", fmt.Sprint(fleetGap)))
 	h.sendsClients("dr", "SOURCE")

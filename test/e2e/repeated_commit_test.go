@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/ports"
 	"github.com/hawserio/hawser/internal/tier"
 )
 
@@ -77,7 +78,7 @@ func TestRepeatedCommitAfterAReversal(t *testing.T) {
 func TestClients_JavaAbortsALostCommit(t *testing.T) {
 	tier.Nightly(t, "it starts two versions of the Java client")
 	t.Parallel()
-	source, h, address := StartHawser(t), StartHawser(t), freeAddress(t)
+	source, h, address := StartHawser(t), StartHawser(t), ports.Address(t)
 	h.CreateLink("dr", source.Kafka, map[string]string{"client.bootstrap.listener": address})
 	producers := map[string]*watched{}
 	for topic, libs := range map[string]string{"new": "HAWSER_KAFKA_LIBS", "old": "HAWSER_KAFKA39_LIBS"} {

@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/ports"
 	"github.com/hawserio/hawser/internal/tier"
 )
 
@@ -62,7 +63,7 @@ func allTravelers(t *testing.T) []appKind {
 }
 
 func newTrips(t *testing.T, h *Hawser, kinds []appKind) *trips {
-	r := &trips{k: NewKafka(t, KafkaOptions{Brokers: 1}), h: h, address: freeAddress(t), unmirrored: map[int]bool{}, repeats: map[string][]int{}}
+	r := &trips{k: NewKafka(t, KafkaOptions{Brokers: 1}), h: h, address: ports.Address(t), unmirrored: map[int]bool{}, repeats: map[string][]int{}}
 	r.fleet = newFleet(t, kinds, noColumn, r.k.Bootstrap())
 	mapping, bootstrap, proxies := ProxyAll(t, r.k)
 	r.proxies = proxies
@@ -326,7 +327,7 @@ func TestRunningClients_ThereAndBack(t *testing.T) {
 // The producer writes nothing during the switch. The link does not know the addresses that clients have for the source.
 func TestRunningClients_AnIdleProducerReturnsToAnotherListener(t *testing.T) {
 	t.Parallel()
-	src, h, address := StartHawser(t), StartHawser(t), freeAddress(t)
+	src, h, address := StartHawser(t), StartHawser(t), ports.Address(t)
 	kinds := quickApps(t)
 	for i := range kinds {
 		kinds[i].roles = []string{roleGroup, roleAssigned}

@@ -23,6 +23,7 @@ import (
 
 	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/ports"
 	"github.com/hawserio/hawser/internal/tier"
 )
 
@@ -284,12 +285,6 @@ func (f *fleet) checkWritten(bootstrap, topic string, acked map[int]time.Time, l
 	})
 }
 
-func freeAddress(t *testing.T) string {
-	ports, err := freePorts(1)
-	fatal(t, err)
-	return fmt.Sprint("127.0.0.1:", ports[0])
-}
-
 var syncedGroups = map[string]string{"consumer.offset.sync.enable": "true", "consumer.offset.group.filters": everyGroup}
 
 func withConfigs(base map[string]string, pairs ...string) map[string]string {
@@ -308,7 +303,7 @@ func (h *Hawser) sendsClients(link, side string) {
 
 // throughFailover loses a stock Kafka under running applications. Both clusters have a broker with the ID 1.
 func throughFailover(t *testing.T, kinds []appKind, column int, signal syscall.Signal, patience time.Duration) map[string][]string {
-	k, h, address := kafkaFor(t, kinds), StartHawser(t), freeAddress(t)
+	k, h, address := kafkaFor(t, kinds), StartHawser(t), ports.Address(t)
 	f := newFleet(t, kinds, column, k.Bootstrap())
 	h.CreateLink("dr", k.Bootstrap(), withConfigs(syncedGroups, "client.bootstrap.listener", address, "failover.offset.gap", fmt.Sprint(fleetGap)))
 	h.sendsClients("dr", "SOURCE")
@@ -365,7 +360,7 @@ func throughReversals(t *testing.T, kinds []appKind, reversals int, patience tim
 
 // throughFailback returns topics to a stock Kafka under running applications.
 func throughFailback(t *testing.T, kinds []appKind, patience time.Duration) map[string][]string {
-	k, h, address := kafkaFor(t, kinds), StartHawser(t), freeAddress(t)
+	k, h, address := kafkaFor(t, kinds), StartHawser(t), ports.Address(t)
 	f := newFleet(t, kinds, columnFailback, k.Bootstrap())
 	for _, kind := range kinds {
 		if slices.Contains(kind.roles, roleStreams) {
@@ -398,7 +393,7 @@ func TestRunningClients_Failover(t *testing.T) {
 // Both brokers have the ID 1. Only a failed write would make the producer read the metadata, and it has none.
 func TestRunningClients_TheSourceDiesBeforeACommit(t *testing.T) {
 	t.Parallel()
-	source, h, address := StartHawser(t), StartHawser(t), freeAddress(t)
+	source, h, address := StartHawser(t), StartHawser(t), ports.Address(t)
 	CreateTopic(t, Client(t, source.Kafka), "t", 1, 1, nil)
 	h.CreateLink("dr", source.Kafka, map[string]string{"client.bootstrap.listener": address})
 	h.says(0, "mirror create t --link dr --wait")

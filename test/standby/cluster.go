@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/ports"
 	"github.com/hawserio/hawser/internal/servers"
 )
 
@@ -34,7 +35,7 @@ func (c *cluster) listeners(open bool) string {
 	if !open {
 		return "SASL_PLAINTEXT://" + c.logins
 	}
-	c.open = freeAddress(c.t)
+	c.open = ports.Address(c.t)
 	return "SASL_PLAINTEXT://" + c.logins + ",PLAINTEXT://" + c.open
 }
 

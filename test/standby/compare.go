@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/hawserio/hawser/internal/ports"
 	"github.com/hawserio/hawser/rest/api"
 )
 
@@ -82,7 +83,7 @@ func compare(t *testing.T, u user, want, got results) {
 
 // ProtectDefaults checks that the README's command protects a Kafka with default settings.
 func (l *Lab) ProtectDefaults(t *testing.T) {
-	k := &cluster{t: t, name: "kafka", owner: anonymous, open: freeAddress(t)}
+	k := &cluster{t: t, name: "kafka", owner: anonymous, open: ports.Address(t)}
 	l.startKafka(t, k, map[string]string{"listeners": "PLAINTEXT://" + k.open})
 	k.createTopic("orders", nil)
 	h := l.newHawser(t, anonymous)

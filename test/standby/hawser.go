@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/ports"
 )
 
 // hawser is the standby.
@@ -23,7 +24,7 @@ type hawser struct {
 }
 
 func (l *Lab) newHawser(t *testing.T, owner user) *hawser {
-	return &hawser{cluster: cluster{t: t, name: "hawser", owner: owner, dir: t.TempDir(), logins: freeAddress(t)}, binary: l.binary, http: freeAddress(t)}
+	return &hawser{cluster: cluster{t: t, name: "hawser", owner: owner, dir: t.TempDir(), logins: ports.Address(t)}, binary: l.binary, http: ports.Address(t)}
 }
 
 // serve starts the broker, or starts it again.

@@ -35,7 +35,7 @@ type Lab struct {
 func NewLab(t *testing.T, binary, libs string, withZooKeeper bool) *Lab {
 	l := &Lab{binary: binary, libs: libs, jvm: startJVM(t, libs), formatted: filepath.Join(t.TempDir(), "formatted")}
 	if withZooKeeper {
-		l.zooKeeper = freeAddress(t)
+		l.zooKeeper = ports.Address(t)
 		host, port, _ := strings.Cut(l.zooKeeper, ":")
 		start(t, java(libs, "org.apache.zookeeper.server.ZooKeeperServerMain", properties(t, map[string]string{"dataDir": t.TempDir(),
 			"clientPortAddress": host, "clientPort": port, "admin.enableServer": "false", "forceSync": "no"})))
@@ -48,12 +48,6 @@ func must(t *testing.T, err error) {
 	if err != nil {
 		t.Fatal(err)
 	}
-}
-
-func freeAddress(t *testing.T) string {
-	port, err := ports.Free()
-	must(t, err)
-	return fmt.Sprintf("127.0.0.1:%d", port)
 }
 
 func write(t *testing.T, text string) (path string) {
@@ -104,7 +98,7 @@ func (l *Lab) startKafka(t *testing.T, k *cluster, set map[string]string) {
 		maps.Copy(set, map[string]string{"broker.id": "1", "zookeeper.connect": l.zooKeeper + "/" + servers.KafkaClusterID(),
 			"zookeeper.connection.timeout.ms": "120000"})
 	} else {
-		controller := freeAddress(t)
+		controller := ports.Address(t)
 		maps.Copy(set, map[string]string{"process.roles": "broker,controller", "node.id": "1", "controller.quorum.voters": "1@" + controller,
 			"controller.listener.names": "CONTROLLER", "listeners": set["listeners"] + ",CONTROLLER://" + controller,
 			"listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:" +
@@ -132,7 +126,7 @@ func (l *Lab) format(t *testing.T, set map[string]string) {
 
 // kafkaOf starts the Kafka of a scenario, with its users, topics and ACLs.
 func (l *Lab) kafkaOf(t *testing.T, s scenario) *cluster {
-	k := &cluster{t: t, name: "kafka", owner: root, logins: freeAddress(t)}
+	k := &cluster{t: t, name: "kafka", owner: root, logins: ports.Address(t)}
 	set := map[string]string{"inter.broker.listener.name": "SASL_PLAINTEXT", "sasl.enabled.mechanisms": plainLogin,
 		"sasl.mechanism.inter.broker.protocol": plainLogin, "sasl.mechanism.controller.protocol": plainLogin}
 	set["listeners"] = k.listeners(s.kafka.open)

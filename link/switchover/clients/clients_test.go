@@ -3,7 +3,6 @@ package clients
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"log/slog"
 	"maps"
@@ -115,9 +114,7 @@ func TestWhereTheBootstrapAddressLeads(t *testing.T) {
 			_ = greet("source", conn) // the client notices
 		}
 	}()
-	port, err := ports.Free()
-	b.must(err)
-	address := fmt.Sprint("127.0.0.1:", port)
+	address := ports.Address(t)
 	b.configure(settings.KeyBootstrap, far.Addr().String())
 	offer := &Bootstrap{Broker: b.broker, Link: b.link, Serve: greet, Listeners: func() []plan.Listener {
 		return []plan.Listener{{Name: "PRIVATE", Protocol: "PLAINTEXT"}, {Name: "CLIENTS", Protocol: "SASL_SSL"}}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/hawserio/hawser/internal/ports"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/plan"
 )
@@ -76,7 +77,7 @@ func NewKafka(t test, listen func(network, address string) (net.Listener, error)
 }
 
 // NewCluster is NewClusterOn on loopback.
-func NewCluster(t test, n int) *Cluster { return NewClusterOn(t, net.Listen, n) }
+func NewCluster(t test, n int) *Cluster { return NewClusterOn(t, ports.Listen, n) }
 
 // NewClusterOn is NewKafka for short tests with scripted logs. It has no retention, and records each fetch.
 func NewClusterOn(t test, listen func(network, address string) (net.Listener, error), n int) *Cluster {
