@@ -14,9 +14,12 @@ import (
 	"github.com/hawserio/hawser/meta/metatest"
 )
 
-func TestAllLeadersChangeOneRecordAtOnce(t *testing.T) { changeAtOnce(t, 1) }
+func TestAllLeadersChangeOneRecordAtOnce(t *testing.T) {
+	t.Parallel()
+	changeAtOnce(t, 1)
+}
 
-// So many topics need more transactions than are sent together.
+// So many topics need more transactions than are sent together. The test runs alone, so that its brokers get the time to renew their leases.
 func TestAllLeadersChangeManyRecordsAtOnce(t *testing.T) {
 	tier.Long(t, "it needs much CPU time")
 	changeAtOnce(t, 330)
@@ -24,7 +27,6 @@ func TestAllLeadersChangeManyRecordsAtOnce(t *testing.T) {
 
 // changeAtOnce does what brokers do in a failover: each changes its entry in the record of every topic.
 func changeAtOnce(t *testing.T, count int) {
-	t.Parallel()
 	const brokers = 16
 	etcd, key := metatest.StartEtcd(t, metatest.EtcdConfig{}), t.TempDir()
 	var all []*meta.Meta
