@@ -121,9 +121,14 @@ func (p *person) green(within string) string {
 // seesGreen checks whether the state of the link is good news.
 func (p *person) seesGreen(want bool) {
 	p.t.Helper()
-	if green := p.green(".headline") != ""; green != want {
+	look := func() (bool, string) {
 		text, _ := p.page.Text()
-		p.t.Errorf("the page is green: %v, want %v:\n%s", green, want, text)
+		return p.green(".headline") != "", text
+	}
+	if want { // a page is not green while its broker answers too slowly
+		eventually.Within(p.t, time.Minute, "the page is green", look)
+	} else if green, text := look(); green {
+		p.t.Errorf("the page is green:\n%s", text)
 	}
 }
 
