@@ -18,6 +18,7 @@ import (
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/state/switching"
 	"github.com/hawserio/hawser/link/switchover/explain"
 	"github.com/hawserio/hawser/link/switchover/outage"
 	"github.com/hawserio/hawser/link/switchover/push"
@@ -145,15 +146,22 @@ func pushable(img *meta.Image, link *meta.Link, verb push.Verb) func(*regexp.Reg
 	}
 }
 
-// candidates is pushable. A pattern that discards the writes of a link's failover spares the topics that have moved for good, as that did.
+// candidates is pushable. A pattern that discards the writes of a link's failover spares the topics that had moved before.
 func candidates(img *meta.Image, link *meta.Link, cmd push.Command) func(*regexp.Regexp) []string {
 	all := pushable(img, link, cmd.Verb)
 	if cmd.Method != plan.DiscardWrites || !stored.StepOf(img, link.ID).Open() {
 		return all
 	}
 	acknowledged := settings.Acknowledged(link)
+	var failoverMs int64
+	if s := img.Switchovers[link.ID]; s.ReleasedMs == 0 { // a release has also returned the topics that had failed over singly
+		failoverMs = s.FailoverMs
+	}
 	return func(pattern *regexp.Regexp) []string {
-		return slices.DeleteFunc(all(pattern), func(name string) bool { return readiness.SplitOff(acknowledged, name) })
+		return slices.DeleteFunc(all(pattern), func(name string) bool {
+			rec := img.Mirrors[img.TopicIDs[name]]
+			return readiness.SplitOff(acknowledged, name) || rec != nil && switching.LiveBefore(rec, failoverMs)
+		})
 	}
 }
 

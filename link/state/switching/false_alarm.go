@@ -23,10 +23,15 @@ type Use struct {
 
 func (u Use) none() bool { return u.Known && !u.SourceLost && len(u.Topics)+len(u.Groups) == 0 }
 
+// LiveBefore reports whether applications were meant to use a stopped topic before its link failed over. No undo of that failover takes it.
+func LiveBefore(rec *meta.Mirror, failoverMs int64) bool {
+	return rec.Promoted || rec.StateMs < failoverMs
+}
+
 // movedBefore lists the topics that were live here before the failover of the link.
 func (s State) movedBefore() []string {
 	return names(s.Topics, func(t Topic) bool {
-		return t.isHere() && (t.Rec.Promoted || s.Settings.SplitOff(t.Name) || t.Rec.StateMs < s.Record.FailoverMs)
+		return t.isHere() && (s.Settings.SplitOff(t.Name) || LiveBefore(t.Rec, s.Record.FailoverMs))
 	})
 }
 
