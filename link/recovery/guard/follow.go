@@ -183,6 +183,9 @@ func (f *following) plan() api.FollowPlan {
 	}
 	for _, a := range f.erased {
 		p.Topics = append(p.Topics, a.Name)
+		if n := a.Held(f.Broker.Metadata.Image()); n > 0 {
+			last[a.Topic.Name] = ", with the last copy of " + loss.Records(n) + " that a repair has held back for your choice"
+		}
 		add("Delete", "quarantine topic %s%s", a.Topic.Name, last[a.Topic.Name])
 	}
 	id := fmt.Sprint(p.Lines) // without the counts of deleted records, which grow while a wrong retention is in effect

@@ -219,7 +219,7 @@ func (r *repairRun) decide(ctx context.Context) error {
 		}
 	}
 	for _, d := range discarded {
-		r.line("Discard", "%s of %s. %s keeps them for the link's hold", explain.Count(int(d.aside.Held(r.img)), debtWords[heldBack]), d.Topic, d.Origin)
+		r.line("Discard", "%s of %s. %s keeps them until protection.hold.ms has passed", explain.Count(int(d.aside.Held(r.img)), debtWords[heldBack]), d.Topic, d.Origin)
 		r.out.Topics = append(r.out.Topics, d.Topic)
 		if r.ValidateOnly {
 			continue
