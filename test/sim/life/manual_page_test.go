@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/hawserio/hawser/cli"
+	"github.com/spf13/cobra"
 )
 
 // printed is a command as a page has it.
@@ -33,6 +34,7 @@ type page struct {
 var (
 	noCommands  = []string{"```text", "```mermaid", "```properties", "```yaml", "```json"}
 	commandSpan = regexp.MustCompile("`((?:hawser|confluent|kafka-[a-z.-]+|make|curl) [^`]+)`")
+	flagSpan    = regexp.MustCompile("`--([a-z-]+)")
 	comment     = regexp.MustCompile(` +# .*`)
 	shellWord   = regexp.MustCompile(`(?:'[^']*'|[^\s'])+`)
 )
@@ -82,6 +84,23 @@ func onlyNames(text string) bool {
 		name, isFlag := strings.CutPrefix(word, "--")
 		return !isFlag || cmd.Flag(name) == nil
 	})
+}
+
+// unknownFlags checks the flags that a text names without their command.
+func unknownFlags(text string) (names []string) {
+	all := cli.Command()
+	for line := range strings.Lines(text) {
+		for _, span := range flagSpan.FindAllStringSubmatch(line, -1) {
+			if !hasFlag(all, span[1]) && !strings.Contains(line, ".sh`") { // that is a tool of Kafka
+				names = append(names, span[1])
+			}
+		}
+	}
+	return names
+}
+
+func hasFlag(cmd *cobra.Command, name string) bool {
+	return cmd.Flag(name) != nil || slices.ContainsFunc(cmd.Commands(), func(sub *cobra.Command) bool { return hasFlag(sub, name) })
 }
 
 // wordsOf splits a command as a shell does, as far as the pages need it.
@@ -140,5 +159,8 @@ func TestAPageHidesNoCommand(t *testing.T) {
 	want := []string{"hawser link status prod|", "hawser link nothing|", "hawser link repair --nothing|", "hawser mirror list||a|  b", "make demo|", "sleep 1|Steps"}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
+	}
+	if got := unknownFlags("Add `--accept-loss`, or `--accept-all 5`."); !slices.Equal(got, []string{"accept-all"}) {
+		t.Errorf("the unknown flags are %q", got)
 	}
 }

@@ -20,12 +20,14 @@ import (
 
 const root = "../../../"
 
-// TestManual follows each page that has a script in testdata/manual. It fails if the script leaves out a command of the page.
+// followedPages are the README, the guides and the pages for an outage.
+var followedPages = []string{"README", "migrate", "sharing", "protect", "confluent", "failover", "failback", "damage", "repair", "recovery", "release", "runbook"}
+
+// TestManual follows each page with its script in testdata/manual. It fails if the script leaves out a command of the page.
 func TestManual(t *testing.T) {
 	t.Parallel()
-	files, _ := filepath.Glob("testdata/manual/*.txt")
-	for _, file := range files {
-		name := strings.TrimSuffix(filepath.Base(file), ".txt")
+	for _, name := range followedPages {
+		file := "testdata/manual/" + name + ".txt"
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			path := root + "docs/" + name + ".md"
@@ -37,6 +39,9 @@ func TestManual(t *testing.T) {
 				t.Fatal(err)
 			}
 			p := readPage(path, string(text))
+			for _, name := range unknownFlags(string(text)) {
+				t.Errorf("%s: no command has the flag --%s", path, name)
+			}
 			_, list := readScenarios(t, file)
 			for _, s := range list {
 				t.Run(s.name, func(t *testing.T) { simulate(t, 0, func(w *world) { followPage(w, p, s.steps) }) })
