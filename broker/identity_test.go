@@ -139,7 +139,7 @@ func load(ctx context.Context, t *testing.T, s *site) {
 func TestAnotherClusterAtTheAddressIsNotCopied(t *testing.T) {
 	tier.Long(t, "it waits for real timeouts")
 	t.Parallel()
-	turns, random := tier.Size("HAWSER_CLUSTER_TURNS", 5, 50), tier.Rand(t)
+	turns, random := tier.Rounds(t, "HAWSER_CLUSTER_TURNS", 5, 50), tier.Rand(t)
 	o := newOneAddress(t)
 	o.d.status("t", "ACTIVE")
 	o.d.status("of-A", "ACTIVE")

@@ -18,7 +18,7 @@ import (
 // duringMoves repeats each request on all brokers in turn, while all partitions move from broker to broker.
 func (s *site) duringMoves(requests ...func(b *broker.Broker, round int)) {
 	s.t.Helper()
-	moves := tier.Size("HAWSER_MOVES", 3, 30)
+	moves := tier.Rounds(s.t, "HAWSER_MOVES", 3, 30)
 	var done atomic.Bool
 	var running sync.WaitGroup
 	defer running.Wait()

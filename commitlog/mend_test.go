@@ -24,7 +24,9 @@ import (
 // TestMendingLosesOnlyWhatWasNamed deletes one object of a log in a bucket. Each batch has one offset.
 func TestMendingLosesOnlyWhatWasNamed(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(tier.Size("HAWSER_DAMAGE_RUNS", 60, 3000)) {
+	first := tier.Seed(t) - 1
+	for round := range tier.Rounds(t, "HAWSER_DAMAGE_RUNS", 60, 3000) {
+		seed := first + uint64(round)
 		synctest.Test(t, func(t *testing.T) { mendOne(t, rand.New(rand.NewPCG(seed, 9))) })
 		if t.Failed() {
 			t.Fatalf("with seed %d", seed)

@@ -93,7 +93,7 @@ func TestEveryParsedRequestIsAnswered(t *testing.T) {
 	w := newFullWorld(t, func(w *world, d *Deps) { d.Mirrors = &fakeMirrors{w: w, mirror: "b"} }).serve()
 	w.make("a", 2, nil)
 	w.make("b", 1, nil)
-	rounds := tier.Size("HAWSER_REQUEST_ROUNDS", 3, 300)
+	rounds := tier.Rounds(t, "HAWSER_REQUEST_ROUNDS", 3, 300)
 	f := &filler{
 		r:     tier.Rand(t),
 		names: []string{"a", "a", "b", "nope", "", "a b", "1", "retention.ms", "cleanup.policy", MirrorLinkConfig, MirrorCommandConfig, "consumer", "range", "\x00", "é"},

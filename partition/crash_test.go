@@ -354,7 +354,9 @@ func TestCrashBetweenOperations(t *testing.T) {
 	for kind, newStore := range storetest.Crashables {
 		t.Run(kind, func(t *testing.T) {
 			crashes, doubtful := 0, 0
-			for seed := range uint64(tier.Size("HAWSER_CRASH_SEEDS", 20, 80)) {
+			first := tier.Seed(t) - 1
+			for round := range tier.Rounds(t, "HAWSER_CRASH_SEEDS", 20, 80) {
+				seed := first + uint64(round)
 				n, d, err := crashAll(t, seed, newStore())
 				crashes, doubtful = crashes+n, doubtful+d
 				if err != nil {

@@ -262,7 +262,9 @@ func (w *world) live(e *etcd) {
 func TestOnlyOneEtcdWrites(t *testing.T) {
 	t.Parallel()
 	seen := map[string]int{}
-	for seed := range uint64(tier.Size("HAWSER_CLAIM_RUNS", 100, 5000)) {
+	first := tier.Seed(t) - 1
+	for round := range tier.Rounds(t, "HAWSER_CLAIM_RUNS", 100, 5000) {
+		seed := first + uint64(round)
 		synctest.Test(t, func(t *testing.T) {
 			w := newWorld(t, seed, seen)
 			w.faults = true

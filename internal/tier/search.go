@@ -17,19 +17,35 @@ func Seeds(t testing.TB, variable string, usual, most int) iter.Seq[uint64] {
 	if isShort() {
 		usual = 1
 	}
-	first, count := Seed(t), Size(variable, usual, most)
+	first := Seed(t)
+	return func(yield func(uint64) bool) {
+		for n := range timed(t, variable, 1, Size(variable, usual, most)) {
+			if !yield(first + uint64(n)) {
+				return
+			}
+		}
+	}
+}
+
+// Rounds counts the rounds of a test with random faults, from 0. Each run has at least usual rounds, because a test may need that many to
+// reach its cases. The nightly suites go on for HAWSER_SEARCH_SECONDS, up to most. If the variable is set, its value is the exact number.
+func Rounds(t testing.TB, variable string, usual, most int) iter.Seq[int] {
+	return timed(t, variable, usual, Size(variable, usual, most))
+}
+
+func timed(t testing.TB, variable string, least, most int) iter.Seq[int] {
 	limit := time.Duration(number("HAWSER_SEARCH_SECONDS", 0)) * time.Second
 	if os.Getenv(variable) != "" {
 		limit = 0
 	}
-	return func(yield func(uint64) bool) {
+	return func(yield func(int) bool) {
 		began := time.Now()
-		for n := range uint64(count) {
-			if limit > 0 && time.Since(began) >= limit {
-				t.Logf("%d seeds have begun in %v", n, limit)
+		for n := range most {
+			if n >= least && limit > 0 && time.Since(began) >= limit {
+				t.Logf("%s: %d have begun in %v", variable, n, limit)
 				return
 			}
-			if !yield(first + n) {
+			if !yield(n) {
 				return
 			}
 		}

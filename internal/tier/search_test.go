@@ -38,6 +38,34 @@ func TestASearchEndsAtItsCountOrTime(t *testing.T) {
 	}
 }
 
+func TestRoundsEndAtTheirTimeButNotBeforeTheUsualCount(t *testing.T) {
+	for _, c := range []struct {
+		run, seconds, exact string
+		want                int
+	}{
+		{run: "short", want: 3},
+		{run: "nightly", want: 50},
+		{run: "nightly", seconds: "1", want: 3},
+		{run: "nightly", seconds: "7", want: 7},
+		{run: "nightly", seconds: "7", exact: "9", want: 9},
+		{exact: "2", want: 2},
+	} {
+		t.Setenv("HAWSER_TIER", c.run)
+		t.Setenv("HAWSER_SEARCH_SECONDS", c.seconds)
+		t.Setenv("HAWSER_EXAMPLE", c.exact)
+		synctest.Test(t, func(t *testing.T) {
+			var rounds []int
+			for round := range Rounds(t, "HAWSER_EXAMPLE", 3, 50) {
+				rounds = append(rounds, round)
+				time.Sleep(time.Second)
+			}
+			if len(rounds) != c.want || rounds[len(rounds)-1] != c.want-1 {
+				t.Errorf("%+v: %v", c, rounds)
+			}
+		})
+	}
+}
+
 func TestASearchRunsEachSeedOnce(t *testing.T) {
 	var sum atomic.Uint64
 	Search(t, slices.Values([]uint64{1, 10, 100, 1000}), func(_ *testing.T, seed uint64) { sum.Add(seed) })

@@ -17,7 +17,7 @@ import (
 
 // marks are the calls that make a test of a run differ from the same test in make test.
 var marks = map[string][]string{
-	"nightly": {"tier.Nightly", "tier.IsNightly", "tier.Size", "tier.Seed", "tier.Seeds", "tier.Rand"},
+	"nightly": {"tier.Nightly", "tier.IsNightly", "tier.Size", "tier.Seed", "tier.Seeds", "tier.Rounds", "tier.Rand"},
 	"long":    {"tier.Long", "tier.Seeds"},
 	"bench":   {"tier.Bench", "tier.IsBench", "tier.TooSlow"},
 }

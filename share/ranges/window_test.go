@@ -221,7 +221,7 @@ func (m *model) compare() {
 
 func TestWindowAgreesWithAModelOfEachRecord(t *testing.T) {
 	r := rand.New(rand.NewPCG(tier.Seed(t), 0))
-	for range tier.Size("HAWSER_WINDOWS", 200, 20_000) {
+	for range tier.Rounds(t, "HAWSER_WINDOWS", 200, 20_000) {
 		m := newModel(t, r)
 		for range 200 {
 			w, changes, before := m.w, m.w.Changes, m.w.Snapshot()

@@ -333,9 +333,9 @@ var (
 func TestPowerFailsBeforeEachOperation(t *testing.T) {
 	first := tier.Seed(t)
 	for name, story := range crashStories {
-		for seed := range uint64(tier.Size("HAWSER_CRASH_SEEDS", 2, 50)) {
+		for n := range tier.Rounds(t, "HAWSER_CRASH_SEEDS", 2, 50) {
 			t.Run(name, func(t *testing.T) {
-				newCrashRun(t, first+seed).run(slices.Concat(crashBegin, strings.Fields(story)))
+				newCrashRun(t, first+uint64(n)).run(slices.Concat(crashBegin, strings.Fields(story)))
 			})
 		}
 	}
@@ -376,8 +376,8 @@ const crashBeginOps = 24
 func TestPowerFailsInRandomWork(t *testing.T) {
 	first := tier.Seed(t)
 	verbs := slices.Concat(slices.Sorted(maps.Keys(crashSteps)), slices.Repeat([]string{"write", "write", "append"}, 6))
-	for seed := range uint64(tier.Size("HAWSER_CRASH_RUNS", 4, 500)) {
-		seed += first
+	for n := range tier.Rounds(t, "HAWSER_CRASH_RUNS", 4, 500) {
+		seed := first + uint64(n)
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 2))
 			var steps []string

@@ -44,7 +44,9 @@ func spoil(rng *rand.Rand) func([]byte) []byte {
 func TestAnyDamagedObjectIsRepairedOrNamed(t *testing.T) {
 	t.Parallel()
 	seen := map[string]int{}
-	for seed := range uint64(tier.Size("HAWSER_DAMAGE_RUNS", 200, 3000)) {
+	first := tier.Seed(t) - 1
+	for round := range tier.Rounds(t, "HAWSER_DAMAGE_RUNS", 200, 3000) {
+		seed := first + uint64(round)
 		synctest.Test(t, func(t *testing.T) { damageOne(t, rand.New(rand.NewPCG(seed, 5)), seen) })
 		if t.Failed() {
 			t.Fatalf("with seed %d", seed)

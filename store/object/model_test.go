@@ -660,9 +660,11 @@ func (m *model) finish() {
 // TestSeveralJournals runs the model under many seeds.
 func TestSeveralJournals(t *testing.T) {
 	tier.Long(t, "it needs much CPU time")
-	seeds, first := tier.Size("HAWSER_JOURNAL_RUNS", 50, 500), tier.Seed(t)-1
+	seeds, first := 0, tier.Seed(t)-1
 	seen := map[string]int{}
-	for seed := first; seed < first+uint64(seeds); seed++ {
+	for n := range tier.Rounds(t, "HAWSER_JOURNAL_RUNS", 50, 500) {
+		seed := first + uint64(n)
+		seeds++
 		if !t.Run(fmt.Sprint(seed), func(t *testing.T) { runModel(t, seed, 300, seen) }) {
 			return
 		}

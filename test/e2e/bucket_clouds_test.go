@@ -216,5 +216,5 @@ func TestChaos_OnOtherClouds(t *testing.T) {
 func TestCluster_RecoversOnOtherClouds(t *testing.T) {
 	tier.Nightly(t, "it repeats a long test")
 	t.Parallel()
-	onOtherClouds(t, func(t *testing.T, c cloud) { recoversWithoutEtcd(t, c.start(t), 2) })
+	onOtherClouds(t, func(t *testing.T, c cloud) { recoversWithoutEtcd(t, c.start(t), slices.Values([]int{0, 1})) })
 }

@@ -5,6 +5,7 @@ package e2e
 import (
 	"context"
 	"fmt"
+	"iter"
 	"os"
 	"path/filepath"
 	"slices"
@@ -88,10 +89,10 @@ func TestBucket_TheAuditLogSurvivesALostDisk(t *testing.T) {
 // producer and a mirror that is copied. No acknowledged record may be lost or doubled, and no transaction seen in part.
 func TestBucket_KillsWithALostDisk(t *testing.T) {
 	t.Parallel()
-	loseDisks(t, tier.Size("HAWSER_LOST_DISKS", 4, 60), bucketArgs(startEtcd(t), startS3(t)))
+	loseDisks(t, tier.Rounds(t, "HAWSER_LOST_DISKS", 4, 60), bucketArgs(startEtcd(t), startS3(t)))
 }
 
-func loseDisks(t *testing.T, rounds int, args []string) {
+func loseDisks(t *testing.T, rounds iter.Seq[int], args []string) {
 	from, to := StartHawser(t, onDisk...), StartHawser(t, args...)
 	to.CreateLink("east", from.Kafka, nil)
 	w := &pair{t: t, h: to, source: Client(t, from.Kafka), mirror: Client(t, to.Kafka)}
@@ -118,7 +119,7 @@ func loseDisks(t *testing.T, rounds int, args []string) {
 	side.check(t, w.mirror, sent)
 	committed, unsure := pairs.stop()
 	checkPairs(t, readCommitted(t, w.h.Kafka, "pairs", 2), committed, unsure)
-	t.Logf("%d lost disks, %d acknowledged records, %d committed transactions and %d without an answer", rounds, sent, len(committed), len(unsure))
+	t.Logf("%d acknowledged records, %d committed transactions and %d without an answer", sent, len(committed), len(unsure))
 }
 
 // pairs writes transactions, each with one record in each of two partitions.

@@ -58,7 +58,7 @@ func TestOnlyBucket_StartsAsDocumented(t *testing.T) {
 
 func TestOnlyBucket_KillsWithALostDisk(t *testing.T) {
 	t.Parallel()
-	loseDisks(t, tier.Size("HAWSER_LOST_DISKS", 2, 30), onlyBucketArgs(startS3(t)))
+	loseDisks(t, tier.Rounds(t, "HAWSER_LOST_DISKS", 2, 30), onlyBucketArgs(startS3(t)))
 }
 
 // TestOnlyBucket_Takeover starts a second machine while the first one is busy, and then the first one while the second one is paused.

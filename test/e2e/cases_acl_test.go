@@ -135,7 +135,7 @@ func TestDenyNeverLagsBehindAllow(t *testing.T) {
 	}
 	deny := kadm.NewACLs().Topics(topic).Operations(kadm.OpRead).ResourcePatternType(kadm.ACLPatternLiteral).Deny("User:bob").DenyHosts("*")
 	allow := kadm.NewACLs().Topics(topic).Operations(kadm.OpRead).ResourcePatternType(kadm.ACLPatternLiteral).Allow("User:*").AllowHosts("*")
-	for range tier.Size("HAWSER_ACL_ROUNDS", 3, 10) {
+	for range tier.Rounds(t, "HAWSER_ACL_ROUNDS", 3, 10) {
 		acl(t, admin, "add", deny)
 		acl(t, admin, "add", allow)
 		waitEve(0)

@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"iter"
 	"net/http"
 	"os"
 	"os/exec"
@@ -76,8 +77,12 @@ func TestCluster_FastAcksSurviveABrokerAndAMemberOfEtcd(t *testing.T) {
 		return n
 	}
 	// A kill just after an upload leaves nothing in etcd, so there can be further rounds.
-	rounds := tier.Size("HAWSER_FAST_ROUNDS", 2, 100)
-	for round := 0; round < rounds || round < 20 && replayed() == 0; round++ {
+	next, stop := iter.Pull(tier.Rounds(t, "HAWSER_FAST_ROUNDS", 2, 100))
+	defer stop()
+	for round := 0; ; round++ {
+		if _, more := next(); !more && (round >= 20 || replayed() != 0) {
+			break
+		}
 		h, member := c.brokers[round%3], round/3%3
 		eventually.Within(t, time.Minute, "the broker acknowledges from etcd", func() (bool, float64) {
 			events.more(20)

@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"fmt"
+	"iter"
 	"os"
 	"slices"
 	"strings"
@@ -20,10 +21,10 @@ import (
 // HAWSER_OLD_BIN names the binary of an earlier version, the cluster starts with that and is upgraded first.
 func TestCluster_RecoversWithoutItsEtcd(t *testing.T) {
 	t.Parallel()
-	recoversWithoutEtcd(t, startS3(t), tier.Size("HAWSER_RECOVERY_ROUNDS", 3, 50))
+	recoversWithoutEtcd(t, startS3(t), tier.Rounds(t, "HAWSER_RECOVERY_ROUNDS", 3, 50))
 }
 
-func recoversWithoutEtcd(t *testing.T, bucket *bucketServer, rounds int) {
+func recoversWithoutEtcd(t *testing.T, bucket *bucketServer, rounds iter.Seq[int]) {
 	etcd, source := startEtcd(t), StartHawser(t)
 	args := bucketArgs(etcd, bucket)
 	c := newBrokers(t, 3, args)

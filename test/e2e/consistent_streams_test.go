@@ -121,7 +121,7 @@ func setTransactionVersion(t *testing.T, k *Kafka, level int16) {
 func TestConsistent_StreamsSurvivesKills(t *testing.T) {
 	t.Parallel()
 	k, rng := NewKafka(t, KafkaOptions{Brokers: 3}), tier.Rand(t)
-	for round := range tier.Size("HAWSER_STREAMS_KILLS", 5, 20) {
+	for round := range tier.Rounds(t, "HAWSER_STREAMS_KILLS", 5, 20) {
 		passed := t.Run(fmt.Sprint(round), func(t *testing.T) {
 			for _, node := range k.nodes {
 				if round > 0 {

@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"fmt"
+	"iter"
 	"math/rand/v2"
 	"syscall"
 	"testing"
@@ -23,12 +24,15 @@ func TestFailback_SurvivesKillsAndPauses(t *testing.T) {
 	rng := rand.New(rand.NewPCG(tier.Seed(t), 28))
 	CreateTopic(t, w.source, topic, 2, 3, map[string]string{"retention.ms": "-1"})
 	w.h.CreateMirror("east", topic)
-	for faults, round := tier.Size("HAWSER_FAILBACK_KILLS", 20, 200), 0; faults > 0; round++ {
+	next, stop := iter.Pull(tier.Rounds(t, "HAWSER_FAILBACK_KILLS", 20, 200))
+	defer stop()
+	_, more := next()
+	for round := 0; more; round++ {
 		w.h.says(0, fmt.Sprintf("mirror failover --wait --offset-gap %d %s", 2000*(round%2), topic))
 		writeEveryKind(t, w.h.Kafka, topic, fmt.Sprint("round", round), 2)
 		want := []string{seen(visible(t, w.h.Kafka, topic, 0)), seen(visible(t, w.h.Kafka, topic, 1))}
 		w.h.says(0, "mirror failback --no-lock "+topic)
-		for ; faults > 0 && !hasEnded(w.h.waitPush(topic, "it is shown", func(api.Push) bool { return true })); faults-- {
+		for ; more && !hasEnded(w.h.waitPush(topic, "it is shown", func(api.Push) bool { return true })); _, more = next() {
 			backoff.Sleep(testContext(t), time.Duration(rng.IntN(500))*time.Millisecond)
 			if rng.IntN(3) > 0 {
 				w.h.Kill()

@@ -379,7 +379,7 @@ func TestFailover_KilledRightAfterTheCommand(t *testing.T) {
 	})
 	w.refuse()
 	w.h.Command("east", "failover", names...)
-	for range tier.Size("HAWSER_STOP_KILLS", 4, 20) {
+	for range tier.Rounds(t, "HAWSER_STOP_KILLS", 4, 20) {
 		w.h.Kill()
 		w.h.Start()
 	}

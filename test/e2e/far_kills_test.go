@@ -50,8 +50,8 @@ func TestFar_CopiesSurviveKills(t *testing.T) {
 	returning := w.failedOver("returning", returningPartitions, 3)
 	w.setRoundTrip(20 * time.Millisecond)
 	const faultsOfARound = 25
-	for left := tier.Size("HAWSER_FAR_FAULTS", faultsOfARound, 75); left > 0; left -= faultsOfARound {
-		w.round(returning, min(left, faultsOfARound))
+	for range tier.Rounds(t, "HAWSER_FAR_ROUNDS", 1, 3) {
+		w.round(returning, faultsOfARound)
 	}
 	log, _ := os.ReadFile(w.h.logPath())
 	t.Log("faults:", w.counts, "Errors through an agent:", strings.Count(string(log), "through the agent"))

@@ -89,7 +89,7 @@ func TestForwarding_StrictLosesNothingWhenKafkaIsKilled(t *testing.T) {
 	k, random, acked := NewKafka(t, KafkaOptions{Brokers: 1}), tier.Rand(t), int64(0)
 	w := newPairTo(t, k, withConfigs(forwarding, "produce.forward.strict", "true", "availability.check.ms", "1000"))
 	w.proxies[0].delay.Store(int64(15 * time.Millisecond))
-	for round := range tier.Size("HAWSER_KILLS", 1, 20) {
+	for round := range tier.Rounds(t, "HAWSER_KILLS", 1, 20) {
 		if round > 0 {
 			k.Start(t, 1)
 		}

@@ -190,7 +190,7 @@ func TestRunbook_MigrateWithoutDowntime(t *testing.T) {
 func TestForwarding_KilledDuringThePromotion(t *testing.T) {
 	t.Parallel()
 	random := tier.Rand(t)
-	for round := range tier.Size("HAWSER_KILLS", 1, 12) {
+	for round := range tier.Rounds(t, "HAWSER_KILLS", 1, 12) {
 		w, m := forwardingPair(t, fmt.Sprint("forwarded-killed-", round))
 		first, second := m.produce(w.h.Kafka), m.produce(w.h.Kafka)
 		if round == 0 {

@@ -219,7 +219,7 @@ func TestSourceLeadersMoveUnderLoad(t *testing.T) {
 		}
 	}()
 	still := standstills(t, w.source, w.mirror, topic, partitions)
-	for round := range tier.Size("HAWSER_MOVES", 4, 30) {
+	for round := range tier.Rounds(t, "HAWSER_MOVES", 4, 30) {
 		moveLeaders(t, w.k, topic)
 		if round == 1 || round == 2 {
 			w.k.Kill(t, round+1)

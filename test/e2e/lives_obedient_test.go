@@ -24,11 +24,10 @@ import (
 func TestObedientLives(t *testing.T) {
 	tier.Nightly(t, "starts Kafka in each life")
 	t.Parallel()
-	shared, first := &lifeServices{s3: startS3(t)}, tier.Seed(t)
+	shared := &lifeServices{s3: startS3(t)}
 	var g errgroup.Group
 	g.SetLimit(tier.Size("HAWSER_LIVES_AT_ONCE", 2, 2))
-	for n := range uint64(tier.Size("HAWSER_LIVES", 1, 20)) {
-		seed := first + n
+	for seed := range tier.Seeds(t, "HAWSER_LIVES", 1, 20) {
 		g.Go(func() error {
 			t.Run(fmt.Sprint(seed), func(t *testing.T) {
 				k := NewKafka(t, KafkaOptions{Brokers: 1, Guarded: []plainUser{{"admin", "secret"}},

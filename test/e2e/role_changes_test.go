@@ -222,7 +222,7 @@ func (r *rider) rideInTransactions(ctx context.Context, t *testing.T) {
 // command. Acknowledged records exist once, failed ones do not exist, and only one cluster is ever writable.
 func TestReverseUnderLoad(t *testing.T) {
 	t.Parallel()
-	turns := tier.Size("HAWSER_REVERSALS", 6, 100)
+	turns := 0
 	const topic, partitions = "turn", 20
 	w := startTwins(t)
 	clients := [2]*kgo.Client{Client(t, w[0].Kafka), Client(t, w[1].Kafka)}
@@ -243,7 +243,8 @@ func TestReverseUnderLoad(t *testing.T) {
 	source := 0
 	var orders []time.Time
 	random := tier.Rand(t)
-	for turn := range turns {
+	for turn := range tier.Rounds(t, "HAWSER_REVERSALS", 6, 100) {
+		turns++
 		backoff.Sleep(ctx, time.Duration(100+random.IntN(100))*time.Millisecond)
 		w[1-source].WaitStatus("ab", topic, "ACTIVE", time.Minute)
 		if turn%2 == 0 {
@@ -517,7 +518,7 @@ func TestFailoversBackAndForth(t *testing.T) {
 	kept := goOn(t, w[0], topic, partitions, "first", 50)
 	w[1].CreateMirror("ab", topic)
 	old := 0
-	rounds, random, lost := tier.Size("HAWSER_FAILOVERS", 3, 30), tier.Rand(t), 0
+	rounds, random, lost := tier.Rounds(t, "HAWSER_FAILOVERS", 3, 30), tier.Rand(t), 0
 	for round := range rounds {
 		next := 1 - old
 		WaitCaughtUp(t, Client(t, w[old].Kafka), Client(t, w[next].Kafka), topic, partitions, time.Minute)

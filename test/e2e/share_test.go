@@ -188,7 +188,7 @@ func TestShareGroup_WorkersSurviveKillsOfTheBroker(t *testing.T) {
 	book := newJobBook(t, h, h.Kafka, 3)
 	book.java(h.Kafka)
 	book.franz(h.Kafka)
-	for range tier.Size("HAWSER_KILLS", 2, 20) {
+	for range tier.Rounds(t, "HAWSER_KILLS", 2, 20) {
 		book.kill(h)
 		h.Start()
 	}

@@ -163,7 +163,7 @@ func TestCorruptBatchFromTheSource(t *testing.T) {
 func TestReadersAfterTheCut(t *testing.T) {
 	t.Parallel()
 	s := newStubbed(t)
-	for round := range tier.Size("HAWSER_CUTS", 2, 50) {
+	for round := range tier.Rounds(t, "HAWSER_CUTS", 2, 50) {
 		name := fmt.Sprintf("c05-cut-%d", round)
 		p := s.topic(name, 1)
 		p.Produce(30, "both")

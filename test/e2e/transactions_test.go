@@ -19,7 +19,7 @@ import (
 // with two processors in a group, while hawser is killed again and again. Every record arrives once.
 func TestExactlyOnceOverKills(t *testing.T) {
 	t.Parallel()
-	kills, inputs := tier.Size("HAWSER_KILLS", 3, 60), 10_000
+	kills, inputs := 0, 10_000
 	h := StartHawser(t)
 	client := Client(t, h.Kafka)
 	CreateTopic(t, client, "in", 4, 1, nil)
@@ -39,7 +39,8 @@ func TestExactlyOnceOverKills(t *testing.T) {
 	}
 	var killing sync.WaitGroup
 	killing.Go(func() {
-		for range kills {
+		for range tier.Rounds(t, "HAWSER_KILLS", 3, 60) {
+			kills++
 			backoff.Sleep(ctx, 1500*time.Millisecond)
 			h.Kill()
 			h.Start()

@@ -235,7 +235,7 @@ func TestNoTransactionIsTorn(t *testing.T) {
 	t.Parallel()
 	rng := tier.Rand(t)
 	runs, torn, unproven := 0, 0, 0
-	for range tier.Size("HAWSER_HISTORIES", 10, 300) {
+	for range tier.Rounds(t, "HAWSER_HISTORIES", 10, 300) {
 		s := newSource(rng)
 		for i := range 30 {
 			f := s.mirrored([]int64{50, 500, 5000}[i%3])

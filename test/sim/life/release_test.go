@@ -57,7 +57,7 @@ func (w *world) undoTopic() string {
 
 func TestAReleaseInAnyPhaseLeavesOneWritableCluster(t *testing.T) {
 	phases := []string{"link:FENCING", "link:PROMOTING", "link:HERE", "LOCKING", "CHECKING", "PREPARING", "COPYING", "DRAINING", "HANDING_OVER", "OPENING"}
-	for n := range tier.Size("HAWSER_RELEASES", 2, 30) * len(phases) {
+	for n := range tier.Rounds(t, "HAWSER_RELEASES", 2*len(phases), 30*len(phases)) {
 		phase, requests := phases[n%len(phases)], n/len(phases)*7%60
 		t.Run(fmt.Sprint(phase, "+", requests), func(t *testing.T) {
 			simulate(t, uint64(n), func(w *world) {

@@ -31,9 +31,10 @@ func TestASeedRepeatsItsEvents(t *testing.T) {
 	tier.Long(t, "it needs several seeds")
 	t.Parallel()
 	first := tier.Seed(t)
-	runs := tier.Size("HAWSER_REPEATS", 4, 200)
-	same := 0
-	for n := range uint64(runs) {
+	runs, same := 0, 0
+	for round := range tier.Rounds(t, "HAWSER_REPEATS", 4, 200) {
+		n := uint64(round)
+		runs++
 		lines, end := outcome(t, first+n)
 		linesAgain, endAgain := outcome(t, first+n)
 		if !slices.Equal(lines, linesAgain) {

@@ -247,9 +247,9 @@ func (p *twoSites) compare() {
 func TestTwoHawsersNameTheSameLiveCluster(t *testing.T) {
 	t.Parallel()
 	first := tier.Seed(t)
-	for n := range uint64(tier.Size("HAWSER_SIM_PAIRS", 4, 300)) {
+	for round := range tier.Rounds(t, "HAWSER_SIM_PAIRS", 4, 300) {
+		n := uint64(round)
 		t.Run(fmt.Sprint(first+n), func(t *testing.T) {
-			t.Parallel()
 			t.Logf("HAWSER_SEED=%d HAWSER_SIM_PAIRS=1 go test ./test/sim/life -run TestTwoHawsers", first+n)
 			simulate(t, first+n, func(w *world) {
 				p := newTwoSites(w)
