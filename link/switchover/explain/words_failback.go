@@ -19,7 +19,7 @@ var failbackWords = map[sw.Kind]words{
 	sw.KeepsUnmirrored: {"Keep", "up to {{.Number `unmirrored record`}} in {{.Count `topic`}}: {{.List}}. Consumer groups that have gone on here skip " +
 		"them. Other readers get them, and also what was written again here"},
 	sw.KeepsRepaired: {"Keep", "up to {{.Number `unmirrored record`}} in {{.Count `topic`}}: {{.List}}. The repair has dealt with them. A new reader of a " +
-		"whole topic gets both copies of a record that it has written"},
+		"whole topic gets them, and also what was written again here, by a repair or by an application"},
 	sw.Repairs: {"Repair", "{{.Number `key`}} of those in {{.Count `topic`}}, to the values of this cluster: {{.List}}. That undoes what " +
 		"producers have written there since. Quarantine topics keep it for a repair"},
 	sw.AppendsLost: {"Restore", "up to {{.Number `mirrored record`}} that the source has lost in {{.Count `topic`}}: {{.List}}"},
