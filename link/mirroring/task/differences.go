@@ -35,8 +35,9 @@ type comparison struct {
 	*Tasks
 	plan.SwitchFacts
 	src     source.Client
-	mirrors []stored.Mirror             // in the order of Topics
-	sides   map[string]*plan.TopicSides // by source topic
+	mirrors []stored.Mirror                // in the order of Topics
+	sides   map[string]*plan.TopicSides    // by source topic
+	answers map[string]source.GroupOffsets // of readSynced
 }
 
 func (t *Tasks) newComparison(mirrors []stored.Mirror) (*comparison, error) {
@@ -64,7 +65,7 @@ func (t *Tasks) Compare(ctx context.Context, mirrors []stored.Mirror, scope Scop
 	if scope.Gone && errs[0] == nil {
 		errs[1] = c.readSynced(ctx)
 	}
-	positions, err := sourcePositions(ctx, c.src, c.mirrors)
+	positions, err := sourcePositions(ctx, c.src, c.mirrors, c.answers)
 	errs[2] = err
 	for name, list := range positions {
 		c.addPositions(name, list)
@@ -124,6 +125,9 @@ func (c *comparison) readSynced(ctx context.Context) error {
 	for name, answer := range answers {
 		c.Answered[name] = err == nil && (answer.Err == nil || kafka.CodeOf(answer.Err) == kafka.GroupIDNotFound)
 		c.addPositions(name, answer.List)
+	}
+	if err == nil {
+		c.answers = answers
 	}
 	return err
 }

@@ -30,8 +30,9 @@ func (t *Tasks) Ahead(ctx context.Context) (list []plan.GroupGap, _ error) {
 	return list, err
 }
 
-// sourcePositions returns where the groups of applications are on some topics of the source. Each group has an entry.
-func sourcePositions(ctx context.Context, src source.Client, mirrors []stored.Mirror) (map[string][]plan.Commit, error) {
+// sourcePositions returns where the groups of applications are on some topics of the source. Each group has an entry. It does not ask
+// again for the groups whose answers the caller has.
+func sourcePositions(ctx context.Context, src source.Client, mirrors []stored.Mirror, have map[string]source.GroupOffsets) (map[string][]plan.Commit, error) {
 	var topics []string
 	for _, m := range mirrors {
 		topics = append(topics, m.Rec.SourceTopic)
@@ -40,7 +41,17 @@ func sourcePositions(ctx context.Context, src source.Client, mirrors []stored.Mi
 	if err != nil {
 		return nil, err
 	}
-	offsets, err := src.GroupOffsets(ctx, slices.DeleteFunc(groups, plan.ServiceGroup), topics)
+	offsets := map[string]source.GroupOffsets{}
+	var unknown []string
+	for _, name := range slices.DeleteFunc(groups, plan.ServiceGroup) {
+		if answer, is := have[name]; is {
+			offsets[name] = answer
+		} else {
+			unknown = append(unknown, name)
+		}
+	}
+	answers, err := src.GroupOffsets(ctx, unknown, topics)
+	maps.Copy(offsets, answers)
 	all := map[string][]plan.Commit{}
 	for name, g := range offsets {
 		all[name] = g.List
@@ -71,7 +82,7 @@ func (t *Tasks) Readers(ctx context.Context, mirrors []stored.Mirror) (map[strin
 	if err != nil {
 		return nil, err
 	}
-	positions, err := sourcePositions(ctx, src, mirrors)
+	positions, err := sourcePositions(ctx, src, mirrors, nil)
 	if err != nil {
 		return nil, err
 	}

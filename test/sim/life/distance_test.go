@@ -250,3 +250,25 @@ func TestALinkThroughAnAgentKnowsItsPrincipal(t *testing.T) {
 		})
 	}
 }
+
+// Each of the two plans syncs the groups and compares them. So does the switch, while producers wait.
+func TestAPlannedFailoverReadsAGroupSixTimes(t *testing.T) {
+	simulate(t, 1, func(w *world) {
+		for _, topic := range []string{"a", "b", "c"} {
+			w.script("kafka create "+topic+" 1", "kafka write "+topic+" k=1", "kafka commit "+topic+" g 1")
+		}
+		w.script("protect --config consumer.offset.sync.ms=3600000", "pass 10s")
+		var reads atomic.Int64
+		w.watch(func() {
+			w.onResponse = append(w.onResponse, func(r stubtest.Request, _ kmsg.Response) {
+				if rq, is := r.Request.(*kmsg.OffsetFetchRequest); is && len(rq.Groups) > 0 && rq.Groups[0].Group == "g" {
+					reads.Add(1)
+				}
+			})
+		})
+		w.do("hawser link failover prod --yes")
+		if n := reads.Load(); n == 0 || n > 6 {
+			w.fail("the failover has read the group %d times", n)
+		}
+	})
+}
