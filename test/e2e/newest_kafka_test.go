@@ -36,6 +36,7 @@ func TestNewestKafkaIsMirrored(t *testing.T) {
 	WaitCaughtUp(t, source, mirror, "orders", 2, time.Minute)
 	SameAll(t, source, mirror, "orders", 2)
 	waitCommitted(t, mirror, "billing", "orders", 2)
+	h.says(0, "link update east --config check.acknowledged=NO_CREDENTIALS:User:link") // no application logs in as the link
 	eventually.Within(t, time.Minute, "the link is ready", func() (bool, string) {
 		out, code := h.CLI("link", "check", "east")
 		return code == 0, out
