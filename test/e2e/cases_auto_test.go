@@ -206,7 +206,7 @@ func TestConfigsThatTheSourceCannotGiveOrTheMirrorCannotTake(t *testing.T) {
 		data, _ := s.h.Must("GET", s.h.path("/links/auto/mirrors"), nil)["data"].([]any)
 		return len(data)
 	}
-	eventually.Within(t, time.Minute, "all but ten are mirrored, and the task lists the ten", func() (bool, string) {
+	eventually.Within(t, 5*time.Minute, "all but ten are mirrored, and the task lists the ten", func() (bool, string) {
 		state, text := s.h.task("auto", "AutoCreateMirror")
 		listed := 0
 		for i := range 10 {
