@@ -90,7 +90,8 @@ func (w *world) checkCutGroups(c, peer *cluster, tos []kafka.Offset) {
 				continue
 			}
 			list[p].cut = list[p].cut || tos[p] == kafka.NoOffset // it is copied again up to there
-			if peer.topic == nil || p >= peer.topic.Partitions {
+			// A repeated request truncates no mirror. The first one was judged, with the log that it has removed.
+			if peer.topic == nil || p >= peer.topic.Partitions || c.topic.parts.List[p].Role == meta.RoleMirror {
 				continue
 			}
 			common := w.commonEnd(c.topic.seen[p], peer.topic.seen[p])

@@ -144,3 +144,10 @@ func TestAHoldIsReleasedAfterAFailoverInTheLastEvents(t *testing.T) {
 		t.Error(r.Err)
 	}
 }
+
+// A restore empties a log, and repeats that request because its response is late.
+func TestARepeatedTruncationIsJudgedOnce(t *testing.T) {
+	if r := runOne(t, Options{Seed: 557575509, Events: eventsEach}); r.Err != nil {
+		t.Fatal(r.Err)
+	}
+}
