@@ -176,14 +176,14 @@ func TestTools_Transactions(t *testing.T) {
 	h := StartHawser(t)
 	cl := Client(t, h.Kafka)
 	CreateTopic(t, cl, "ledger", 1, 1, nil)
-	writer := Client(t, h.Kafka, kgo.TransactionalID("writer"), kgo.TransactionTimeout(50*time.Second))
+	writer := Client(t, h.Kafka, kgo.TransactionalID("writer"), kgo.TransactionTimeout(10*time.Minute)) // four JVMs start meanwhile
 	if err := writer.BeginTransaction(); err != nil {
 		t.Fatal(err)
 	}
 	produce(t, writer, texts("ledger", "open", 0, 3)...)
 	listed := h.Tool(transactionsTool, "list")
 	wantText(t, listed, `writer\s+1\s+\d+\s+Ongoing`)
-	wantText(t, h.Tool(transactionsTool, "describe", "--transactional-id", "writer"), `1\s+writer\s+\d+\s+0\s+Ongoing\s+50000\s+\d+\s+\d+\s+ledger-0`)
+	wantText(t, h.Tool(transactionsTool, "describe", "--transactional-id", "writer"), `1\s+writer\s+\d+\s+0\s+Ongoing\s+600000\s+\d+\s+\d+\s+ledger-0`)
 	wantText(t, h.Tool(transactionsTool, "describe-producers", "--topic", "ledger", "--partition", "0"), `^\d+\s+0\s+-?\d+\s+2\s+\d+\s+0\s*$`)
 	wantNoText(t, h.Tool(transactionsTool, "find-hanging", "--broker-id", "1"), `ledger`)
 	if err := writer.EndTransaction(testContext(t), kgo.TryCommit); err != nil {
