@@ -58,9 +58,11 @@ type hangCase struct {
 // TestBucket_HangingStorageMultipliesNothing lets the bucket, the disk and etcd hang under producers with and without idempotence, and with
 // transactions. At night, that lasts 5 minutes, and has Java producers and a Kafka whose follower hangs.
 func TestBucket_HangingStorageMultipliesNothing(t *testing.T) {
-	t.Parallel()
 	lasts := time.Duration(tier.Size("HAWSER_HANG_SECONDS", 25, 300)) * time.Second
 	long := lasts > time.Minute
+	if !long { // on a starved machine, librdkafka repeats the backlog of a long outage without end, also with Kafka
+		t.Parallel()
+	}
 	cases := hangCases(t, lasts, long)
 	for _, c := range cases {
 		c.start(t, long)
