@@ -12,6 +12,8 @@ import (
 	"github.com/hawserio/hawser/link/state/apps"
 	"github.com/hawserio/hawser/link/state/delivery"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/switchover/outage"
 )
 
 // Groups count by their commits: hawser cannot see what one has processed since its last.
@@ -117,6 +119,7 @@ func (p *pieceRun) readersInOutage() (list []delivery.Group, _ error) {
 		c, known := theirs[name]
 		at, arrived := here[name]
 		g := delivery.Group{Name: name, Read: c.Offset, Unsure: !arrived || moved && !known || p.repair.around.theirs.described[name].Active}
+		p.doubtOldCommit(&g, c)
 		if !g.Unsure && at.Offset <= p.owed.since {
 			// One that waits at the gap passes all of it once a record is written, also those that are held back.
 			if g.Unsure, err = p.hasUnread(at.Offset); err != nil {
@@ -128,6 +131,31 @@ func (p *pieceRun) readersInOutage() (list []delivery.Group, _ error) {
 		list = append(list, g)
 	}
 	return list, nil
+}
+
+// doubtOldCommit takes a commit of the source back to where the source has lost a log end before the outage, unless the commit is known to
+// be newer (rule H3). It asks the partition, because a repair of that log end removes its quarantine topic.
+func (p *pieceRun) doubtOldCommit(g *delivery.Group, c commit) {
+	img, rec := p.repair.img, p.job.mirror
+	entries := img.Partitions[rec.Topic]
+	if entries == nil || int(p.partition) >= len(entries.List) {
+		return
+	}
+	if last, known := p.repair.history.before(p.sourcePartition(), unknownMs)[g.Name]; known && c.atMs == 0 && last.Offset == c.Offset {
+		c.atMs = last.atMs
+	}
+	var synced kafka.Offset
+	if began := outage.AtStop(img, rec); began != nil {
+		synced = began.Groups[p.repair.groupPrefix+g.Name][p.partition]
+	}
+	for _, cut := range entries.List[p.partition].Cuts {
+		own := cut.Replaced || cut.AtMs > p.debt.atMs || stored.Recovered(rec) && cut.AtMs >= rec.Rewind.SinceMs
+		newer := c.atMs > cut.AtMs || c.epoch > slices.Max(append([]kafka.LeaderEpoch{cut.Last}, cut.Dead...)) ||
+			c.atMs == 0 && synced > cut.Offset // offset sync has not taken it back
+		if !own && !newer && g.Read > cut.Offset {
+			g.Read, g.Unsure = cut.Offset, true
+		}
+	}
 }
 
 // hasUnread reports whether the live log has records from an offset on that no repair has written.
@@ -147,9 +175,10 @@ func (p *pieceRun) readersAfterFailback() (list []delivery.Group) {
 	for _, name := range namesOf(p.repair.around.theirs.commits[tp], returned) {
 		c, known := before[name]
 		g := delivery.Group{Name: name, Read: c.Offset, Unsure: !known}
+		p.doubtOldCommit(&g, c)
 		if at, is := returned[name]; is && p.owed.inPlace && at.Offset < p.to {
 			g.Unsure = true
-			if at.Offset <= max(c.Offset, p.from) {
+			if at.Offset <= max(g.Read, p.from) {
 				g.Read = noEnd
 			}
 		}
