@@ -237,8 +237,8 @@ func (f *fleet) check(bootstrap string, lost func(topic string) time.Time) {
 			case skips(in, done):
 				f.t.Logf("%s, %s: has skipped records", a.name, role)
 				f.stuck[a.name] = append(slices.DeleteFunc(f.stuck[a.name], func(one string) bool { return one == role }), role+" skips")
-			case role == roleGroup && !slices.Contains(f.stuck[a.name], role):
-				// A member that has kept its old coordinator reads until its session ends.
+			case role == roleGroup && !slices.Contains(f.stuck[a.name], role) && !slices.Contains(f.mayHang[a.name], role):
+				// A member that has kept its old coordinator reads until its session ends. One that the manual tells to restart may never commit.
 				admin := Client(f.t, bootstrap)
 				_, end := Ends(f.t, admin, "in", 0)
 				waitCommitted(f.t, admin, a.name, "in", end)
