@@ -73,7 +73,7 @@ func falseAlarm(t *testing.T, k *Kafka) {
 	produce(t, p.there, append(texts(p.orders, "meanwhile", 0, 1500), p.price("tea", "2"), p.price("cake", "3"))...)
 	commit(t, p.there, p.orders, p.orders, 1400)
 	p.says(0, "link failback east --dry-run --accept-difference", "Repair   2 keys", p.orders+": Only the source has got records")
-	p.follow(p.says(1, "link failback east --yes", "No record was written here", "Next: hawser mirror failback"), "")
+	p.follow(p.says(1, "link failback east --yes", "No record was written here", "Next: hawser link failback east --false-alarm"), " --yes")
 	p.waitSays("link status east", "mirrors 2 topics, with an RPO")
 	WaitCaughtUp(t, p.there, p.here, p.orders, 1, time.Minute)
 	sameText(t, "map[cake:3 tea:2]", fmt.Sprint(lastValues(visible(t, p.source, p.prices, 0))))
@@ -89,12 +89,13 @@ func linkWithPrefix(t *testing.T, k *Kafka) {
 		CreateTopic(t, p.here, topic, 1, 1, nil)
 	}
 	produce(t, p.here, append(texts("eu."+p.orders, "here", 0, 1), texts("eu.prefix.new", "here", 0, 1)...)...)
-	commit(t, p.here, p.orders, "eu."+p.orders, 3)
+	_, end := Ends(t, p.here, "eu."+p.orders, 0)
+	commit(t, p.here, p.orders, "eu."+p.orders, end)
 	p.says(0, "topic delete eu."+p.prices+" --force")
 	p.says(0, "link failback east --yes --timeout 2m --delete eu."+p.prices, "Leave    1 topic on this cluster: local", "PROTECTED")
 	p.sourceHas(p.orders, "[before-0 before-1 here-0]")
 	p.sourceHas("prefix.new", "[here-0]")
-	waitCommitted(t, p.there, p.orders, p.orders, 3)
+	waitCommitted(t, p.there, p.orders, p.orders, end)
 	if names := fmt.Sprint(topicNames(t, Client(t, p.source))); strings.Contains(names, p.prices) || strings.Contains(names, "eu.") {
 		t.Errorf("Kafka has the topics %s", names)
 	}
