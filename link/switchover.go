@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/hawserio/hawser/link/mirroring/task"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/obstacle"
@@ -203,9 +204,9 @@ func (w linkMirrors) ChangeStates(ctx context.Context, job protect.Job) error {
 // CheckLast asks its questions at the same time, because producers wait. Only a deletion of groups needs the results of the others.
 func (w linkMirrors) CheckLast(ctx context.Context, list []*failover.Promotion) {
 	l, gone := w.procedures(), false
-	w.tasks.CheckTogether(ctx, list, func() {
+	w.tasks.CheckTogether(ctx, list, func(read task.Answers) {
 		var groups sync.WaitGroup
-		groups.Go(func() { gone = w.tasks.MayHaveGone(ctx, failover.Mirrors(list)) })
+		groups.Go(func() { gone = w.tasks.MayHaveGone(ctx, failover.Mirrors(list), read) })
 		l.CheckRecords(ctx, list)
 		groups.Wait()
 	})

@@ -69,8 +69,16 @@ type GroupProblem struct {
 	Topics  []string
 }
 
+// Answers are the committed offsets of the source, by group.
+type Answers = map[string]source.GroupOffsets
+
 // Sync syncs some mirror topics once. The error is about the whole run.
 func (o *Offsets) Sync(ctx context.Context, mirrors []Mirror) ([]GroupProblem, OffsetCounts, error) {
+	return o.sync(ctx, mirrors, nil)
+}
+
+// sync adds what it reads to kept, unless that is nil.
+func (o *Offsets) sync(ctx context.Context, mirrors []Mirror, kept Answers) ([]GroupProblem, OffsetCounts, error) {
 	var counts OffsetCounts
 	if len(mirrors) == 0 {
 		return nil, counts, nil
@@ -89,7 +97,9 @@ func (o *Offsets) Sync(ctx context.Context, mirrors []Mirror) ([]GroupProblem, O
 		problems = append(problems, GroupProblem{Problem: plan.Problem{Code: errcode.Of(err),
 			Text: fmt.Sprintf("list the consumer groups of the source cluster: %v", err)}})
 	}
-	found, counts, err := o.syncFrom(ctx, src, o.newRound(ctx, mirrors), append(all, src.Listed(source.ShareKind)...))
+	round := o.newRound(ctx, mirrors)
+	round.kept = kept
+	found, counts, err := o.syncFrom(ctx, src, round, append(all, src.Listed(source.ShareKind)...))
 	return append(problems, found...), counts, err
 }
 
@@ -134,6 +144,9 @@ func (o *Offsets) syncFrom(ctx context.Context, src Source, round *round, groups
 		answers, err := src.GroupOffsets(ctx, chunk, round.sources)
 		if err != nil {
 			return problems, counts, fmt.Errorf("read the committed offsets of the source cluster: %w", err)
+		}
+		if round.kept != nil {
+			maps.Copy(round.kept, answers)
 		}
 		o.readHere(ctx, round, answers)
 		var writes []write
@@ -226,6 +239,7 @@ type round struct {
 	unknown error                                           // why bounds are missing
 	here    map[string]map[kafka.TopicPartition]plan.Commit // by group on this cluster, for the groups that are being synced
 	behind  []string                                        // groups of the source with offsets above the end of a mirror
+	kept    Answers                                         // nil if nobody needs them afterwards
 }
 
 func (o *Offsets) newRound(ctx context.Context, mirrors []Mirror) *round {

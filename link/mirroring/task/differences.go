@@ -35,9 +35,9 @@ type comparison struct {
 	*Tasks
 	plan.SwitchFacts
 	src     source.Client
-	mirrors []stored.Mirror                // in the order of Topics
-	sides   map[string]*plan.TopicSides    // by source topic
-	answers map[string]source.GroupOffsets // of readSynced
+	mirrors []stored.Mirror             // in the order of Topics
+	sides   map[string]*plan.TopicSides // by source topic
+	answers Answers                     // of readSynced, which asks only for the groups that it lacks
 }
 
 func (t *Tasks) newComparison(mirrors []stored.Mirror) (*comparison, error) {
@@ -121,7 +121,7 @@ func (c *comparison) readSynced(ctx context.Context) error {
 	if err != nil || len(asked) == 0 {
 		return err
 	}
-	answers, err := c.src.GroupOffsets(ctx, slices.Sorted(maps.Keys(asked)), slices.Sorted(maps.Keys(c.sides)))
+	answers, err := groupOffsets(ctx, c.src, slices.Sorted(maps.Keys(asked)), slices.Sorted(maps.Keys(c.sides)), c.answers)
 	for name, answer := range answers {
 		c.Answered[name] = err == nil && (answer.Err == nil || kafka.CodeOf(answer.Err) == kafka.GroupIDNotFound)
 		c.addPositions(name, answer.List)
@@ -222,11 +222,12 @@ func (t *Tasks) DropGone(ctx context.Context, mirrors []stored.Mirror) error {
 	return cmp.Or(runErr, err)
 }
 
-// MayHaveGone is false if DropGone would find nothing. It changes nothing.
-func (t *Tasks) MayHaveGone(ctx context.Context, mirrors []stored.Mirror) bool {
+// MayHaveGone is false if DropGone would find nothing. It changes nothing. read is what a sync of these topics has just read.
+func (t *Tasks) MayHaveGone(ctx context.Context, mirrors []stored.Mirror, read Answers) bool {
 	ctx, cancel := context.WithTimeout(ctx, checkMax)
 	defer cancel()
 	c, err := t.newComparison(mirrors)
+	c.answers = read
 	return err != nil || c.readSynced(ctx) != nil || len(plan.Differ(c.SwitchFacts).Gone) > 0
 }
 

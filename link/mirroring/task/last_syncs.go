@@ -37,7 +37,7 @@ func (t *Tasks) LastSync(ctx context.Context, mirrors []stored.Mirror) map[kafka
 	for i, m := range mirrors {
 		list[i] = &failover.Promotion{Mirror: m}
 	}
-	t.CheckTogether(ctx, list, func() {})
+	t.CheckTogether(ctx, list, func(Answers) {})
 	found := map[kafka.TopicID][]plan.Problem{}
 	for _, p := range list {
 		if problems := slices.Concat(p.Facts.ConfigProblems, p.Facts.OffsetProblems); len(problems) > 0 {
@@ -49,14 +49,15 @@ func (t *Tasks) LastSync(ctx context.Context, mirrors []stored.Mirror) map[kafka
 
 // CheckTogether is CheckConfigs and CheckOffsets in fewer round trips, because producers may be waiting. It calls next when both are
 // synced, because the records must be compared last (rule G2).
-func (t *Tasks) CheckTogether(ctx context.Context, list []*failover.Promotion, next func()) {
+func (t *Tasks) CheckTogether(ctx context.Context, list []*failover.Promotion, next func(Answers)) {
 	var beside sync.WaitGroup
 	beside.Go(func() { t.CheckConfigs(ctx, list) })
-	if t.checkOffsets(ctx, list) {
+	read := Answers{}
+	if t.checkOffsets(ctx, list, read) {
 		t.checkGroupConfigs(ctx, list)
 	}
 	beside.Wait()
-	next()
+	next(read)
 }
 
 // CheckConfigs syncs the configs of topics once more before they are promoted. It fills in what prevents that.
@@ -95,7 +96,7 @@ func offsetProblem(err error) []plan.Problem {
 // another sync.
 func (t *Tasks) CheckOffsets(ctx context.Context, list []*failover.Promotion) {
 	ready := slices.DeleteFunc(slices.Clone(list), func(p *failover.Promotion) bool { return len(p.Facts.ConfigProblems) > 0 })
-	if t.checkOffsets(ctx, ready) {
+	if t.checkOffsets(ctx, ready, nil) {
 		t.checkGroupConfigs(ctx, ready)
 	}
 }
@@ -117,7 +118,7 @@ func (t *Tasks) checkGroupConfigs(ctx context.Context, list []*failover.Promotio
 }
 
 // checkOffsets reports whether it has read the groups of the source.
-func (t *Tasks) checkOffsets(ctx context.Context, ready []*failover.Promotion) bool {
+func (t *Tasks) checkOffsets(ctx context.Context, ready []*failover.Promotion, kept Answers) bool {
 	wanted := t.link.Settings().Offsets.Wanted()
 	for _, p := range ready {
 		p.Facts.OffsetsWanted = wanted
@@ -129,7 +130,7 @@ func (t *Tasks) checkOffsets(ctx context.Context, ready []*failover.Promotion) b
 	defer cancel()
 	var found []GroupProblem
 	var err error
-	runErr := t.runners.offsets.Exclusive(bounded, func(ctx context.Context) { found, _, err = t.offsets.Sync(ctx, taskMirrors(ready)) })
+	runErr := t.runners.offsets.Exclusive(bounded, func(ctx context.Context) { found, _, err = t.offsets.sync(ctx, taskMirrors(ready), kept) })
 	if runErr != nil {
 		err = runErr
 	}

@@ -103,7 +103,7 @@ func TestRecordsAreComparedAfterBothSyncs(t *testing.T) {
 				}
 				list := []*failover.Promotion{{Mirror: stored.Mirror{Rec: &meta.Mirror{}, Topic: &meta.Topic{Name: "t"}}}}
 				var compared atomic.Int32
-				go tasks.CheckTogether(t.Context(), list, func() { compared.Add(1) })
+				go tasks.CheckTogether(t.Context(), list, func(Answers) { compared.Add(1) })
 				for _, name := range order {
 					synctest.Wait()
 					if compared.Load() > 0 {

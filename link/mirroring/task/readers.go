@@ -30,20 +30,11 @@ func (t *Tasks) Ahead(ctx context.Context) (list []plan.GroupGap, _ error) {
 	return list, err
 }
 
-// sourcePositions returns where the groups of applications are on some topics of the source. Each group has an entry. It does not ask
-// again for the groups whose answers the caller has.
-func sourcePositions(ctx context.Context, src source.Client, mirrors []stored.Mirror, have map[string]source.GroupOffsets) (map[string][]plan.Commit, error) {
-	var topics []string
-	for _, m := range mirrors {
-		topics = append(topics, m.Rec.SourceTopic)
-	}
-	groups, err := src.Groups(ctx)
-	if err != nil {
-		return nil, err
-	}
-	offsets := map[string]source.GroupOffsets{}
+// groupOffsets does not ask again for the groups whose answers the caller has.
+func groupOffsets(ctx context.Context, src source.Client, groups, topics []string, have Answers) (Answers, error) {
+	offsets := Answers{}
 	var unknown []string
-	for _, name := range slices.DeleteFunc(groups, plan.ServiceGroup) {
+	for _, name := range groups {
 		if answer, is := have[name]; is {
 			offsets[name] = answer
 		} else {
@@ -52,6 +43,20 @@ func sourcePositions(ctx context.Context, src source.Client, mirrors []stored.Mi
 	}
 	answers, err := src.GroupOffsets(ctx, unknown, topics)
 	maps.Copy(offsets, answers)
+	return offsets, err
+}
+
+// sourcePositions returns where the groups of applications are on some topics of the source. Each group has an entry.
+func sourcePositions(ctx context.Context, src source.Client, mirrors []stored.Mirror, have Answers) (map[string][]plan.Commit, error) {
+	var topics []string
+	for _, m := range mirrors {
+		topics = append(topics, m.Rec.SourceTopic)
+	}
+	groups, err := src.Groups(ctx)
+	if err != nil {
+		return nil, err
+	}
+	offsets, err := groupOffsets(ctx, src, slices.DeleteFunc(groups, plan.ServiceGroup), topics, have)
 	all := map[string][]plan.Commit{}
 	for name, g := range offsets {
 		all[name] = g.List

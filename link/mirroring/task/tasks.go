@@ -164,6 +164,15 @@ func (t *Tasks) Poke() {
 	}
 }
 
+// PokeForSwitch is Poke without the offsets, which a planned failover syncs itself.
+func (t *Tasks) PokeForSwitch() {
+	for _, r := range t.runners.all() {
+		if r != t.runners.offsets {
+			r.Poke()
+		}
+	}
+}
+
 // Info is the state of a task, and what its last run found.
 type Info struct {
 	Name, State string

@@ -161,10 +161,11 @@ func (r *Runner) look(ctx context.Context) (rest time.Duration) {
 // entered is called once a new step is stored.
 func (r *Runner) entered(step plan.Step) {
 	r.Pushes.Wake()
-	if step == plan.StepFencing || step == plan.StepEnded {
-		r.Tasks.Poke()
+	if step == plan.StepFencing {
+		r.Tasks.PokeForSwitch()
 	}
 	if step == plan.StepEnded {
+		r.Tasks.Poke()
 		r.check()
 	}
 }

@@ -251,8 +251,8 @@ func TestALinkThroughAnAgentKnowsItsPrincipal(t *testing.T) {
 	}
 }
 
-// Each of the two plans syncs the groups and compares them. So does the switch, while producers wait.
-func TestAPlannedFailoverReadsAGroupSixTimes(t *testing.T) {
+// Each of the two plans compares the groups. One sync comes before the fence, and one while producers wait.
+func TestAPlannedFailoverReadsAGroupFourTimes(t *testing.T) {
 	simulate(t, 1, func(w *world) {
 		for _, topic := range []string{"a", "b", "c"} {
 			w.script("kafka create "+topic+" 1", "kafka write "+topic+" k=1", "kafka commit "+topic+" g 1")
@@ -267,7 +267,7 @@ func TestAPlannedFailoverReadsAGroupSixTimes(t *testing.T) {
 			})
 		})
 		w.do("hawser link failover prod --yes")
-		if n := reads.Load(); n == 0 || n > 6 {
+		if n := reads.Load(); n == 0 || n > 4 {
 			w.fail("the failover has read the group %d times", n)
 		}
 	})
