@@ -134,6 +134,9 @@ func (r *runner) knownHere() readiness.Here {
 	here.Clients = r.checkedClients(img, link)
 	here.Protecting = settings.Protecting(link)
 	here.Purpose = settings.PurposeOf(link)
+	if step := stored.StepOf(img, r.id); step.Open() && !step.Fences() && !here.Purpose.NoWayBack {
+		here.Purpose.ReadyFor = "its next failover (it has failed over, and not yet back)"
+	}
 	here.Shared = servesOthers(img, link)
 	if c := settings.ClientsOf(link.Configs); c.Address() != "" {
 		listener, _ := clients.ListenerFor(link, r.ls.env.Listeners()) // Clients has the error
