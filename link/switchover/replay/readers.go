@@ -12,7 +12,6 @@ import (
 	"github.com/hawserio/hawser/link/state/apps"
 	"github.com/hawserio/hawser/link/state/delivery"
 	"github.com/hawserio/hawser/link/state/plan"
-	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/outage"
 )
 
@@ -149,7 +148,7 @@ func (p *pieceRun) doubtOldCommit(g *delivery.Group, c commit) {
 		synced = began.Groups[p.repair.groupPrefix+g.Name][p.partition]
 	}
 	for _, cut := range entries.List[p.partition].Cuts {
-		own := cut.Replaced || cut.AtMs > p.debt.atMs || stored.Recovered(rec) && cut.AtMs >= rec.Rewind.SinceMs
+		own := cut.Replaced || cut.AtMs > p.debt.atMs || rec.Rewind != nil && cut.AtMs >= rec.Rewind.SinceMs
 		newer := c.atMs > cut.AtMs || c.epoch > slices.Max(append([]kafka.LeaderEpoch{cut.Last}, cut.Dead...)) ||
 			c.atMs == 0 && synced > cut.Offset // offset sync has not taken it back
 		if !own && !newer && g.Read > cut.Offset {
