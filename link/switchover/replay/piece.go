@@ -36,6 +36,7 @@ type pieceRun struct {
 	debt   *debt
 	owed   *owed
 
+	first   kafka.Offset // of the records that are owed, however far the repair has got. No commit up to there is about them
 	sieve   *sieve
 	chunk   []judged // for the next batch
 	markers map[kafka.ProducerID]*markers
@@ -118,7 +119,7 @@ func (p *pieceRun) begin() (next kafka.Offset, _ error) {
 		return 0, err
 	}
 	p.to = min(p.to, limit)
-	first = min(max(first, p.owed.first), p.to)
+	p.first = min(max(first, p.owed.first), p.to)
 	if p.owed.inPlace {
 		p.owed.since = p.to
 		p.owed.processed = p.readInPlace()
@@ -133,7 +134,7 @@ func (p *pieceRun) begin() (next kafka.Offset, _ error) {
 			}
 		}
 	}
-	if next, err = p.resume(first); err != nil {
+	if next, err = p.resume(p.first); err != nil {
 		return 0, err
 	}
 	if next < min(p.origin.Start, p.to) && p.job.quarantine == nil {

@@ -137,7 +137,7 @@ func (p *pieceRun) readersInOutage() (list []delivery.Group, _ error) {
 func (p *pieceRun) doubtOldCommit(g *delivery.Group, c commit) {
 	img, rec := p.repair.img, p.job.mirror
 	entries := img.Partitions[rec.Topic]
-	if entries == nil || int(p.partition) >= len(entries.List) {
+	if g.Read <= p.first || entries == nil || int(p.partition) >= len(entries.List) {
 		return
 	}
 	if last, known := p.repair.history.before(p.sourcePartition(), unknownMs)[g.Name]; known && c.atMs == 0 && last.Offset == c.Offset {
