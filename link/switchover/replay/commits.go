@@ -59,6 +59,20 @@ func (h history) before(tp kafka.TopicPartition, ms int64) map[string]commit {
 	return last
 }
 
+// reachedMs returns since when a group has stood at the offset of a commit, or 0 if that is unknown. Consumers repeat a commit without reading.
+func (h history) reachedMs(tp kafka.TopicPartition, c commit) (ms int64) {
+	for _, one := range h.commits[tp] {
+		switch {
+		case one.group != c.group, c.atMs != 0 && one.atMs > c.atMs:
+		case one.Offset != c.Offset:
+			ms = 0
+		case ms == 0:
+			ms = one.atMs
+		}
+	}
+	return ms
+}
+
 // offsetsLogs opens the partitions of __consumer_offsets, or of its mirror.
 type offsetsLogs struct {
 	partitions int32

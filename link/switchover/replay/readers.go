@@ -140,9 +140,7 @@ func (p *pieceRun) doubtOldCommit(g *delivery.Group, c commit) {
 	if g.Read <= p.first || entries == nil || int(p.partition) >= len(entries.List) {
 		return
 	}
-	if last, known := p.repair.history.before(p.sourcePartition(), unknownMs)[g.Name]; known && c.atMs == 0 && last.Offset == c.Offset {
-		c.atMs = last.atMs
-	}
+	c.atMs = p.repair.history.reachedMs(p.sourcePartition(), c)
 	var synced kafka.Offset
 	if began := outage.AtStop(img, rec); began != nil {
 		synced = began.Groups[p.repair.groupPrefix+g.Name][p.partition]
