@@ -46,7 +46,7 @@ func (p *pieceRun) findReaders() (err error) {
 	case stopped(p.debt):
 		f.Groups, err = p.readersInOutage()
 	default:
-		f.Groups = p.readersAfterFailback()
+		f.Groups, err = p.readersAfterFailback()
 	}
 	for i, g := range f.Groups {
 		if around.wentBack(a, g.Name, p.partition) {
@@ -118,7 +118,9 @@ func (p *pieceRun) readersInOutage() (list []delivery.Group, _ error) {
 		c, known := theirs[name]
 		at, arrived := here[name]
 		g := delivery.Group{Name: name, Read: c.Offset, Unsure: !arrived || moved && !known || p.repair.around.theirs.described[name].Active}
-		p.doubtOldCommit(&g, c)
+		if err := p.doubtCommit(&g, c); err != nil {
+			return nil, err
+		}
 		if !g.Unsure && at.Offset <= p.owed.since {
 			// One that waits at the gap passes all of it once a record is written, also those that are held back.
 			if g.Unsure, err = p.hasUnread(at.Offset); err != nil {
@@ -132,15 +134,40 @@ func (p *pieceRun) readersInOutage() (list []delivery.Group, _ error) {
 	return list, nil
 }
 
+// aheadMs is how far the clock of a producer can be ahead of that of the source, before its records seem newer than the commits on them.
+const aheadMs = 2_000
+
+// doubtCommit keeps a commit on records that the source has lost from counting for the new ones at their offsets (rule H3). The mirror has no
+// cut if it never had the lost records. Then only the last record below the commit can tell: it is missing, or newer than the commit.
+func (p *pieceRun) doubtCommit(g *delivery.Group, c commit) error {
+	if g.Read <= p.first {
+		return nil
+	}
+	c.atMs = p.repair.history.reachedMs(p.sourcePartition(), c)
+	p.doubtOldCommit(g, c)
+	lost := c.Offset > p.origin.High
+	_, err := p.origin.patient().scan(c.Offset-1, c.Offset, func(b batch.Batch) bool {
+		if c.epoch >= 0 {
+			lost = b.LeaderEpoch() > c.epoch
+		} else {
+			lost = c.atMs != 0 && b.MaxTimestamp() > c.atMs+aheadMs
+		}
+		return false
+	})
+	if lost {
+		g.Read, g.Unsure = min(g.Read, p.first), true
+	}
+	return err
+}
+
 // doubtOldCommit takes a commit of the source back to where the source has lost a log end before the outage, unless the commit is known to
 // be newer (rule H3). It asks the partition, because a repair of that log end removes its quarantine topic.
 func (p *pieceRun) doubtOldCommit(g *delivery.Group, c commit) {
 	img, rec := p.repair.img, p.job.mirror
 	entries := img.Partitions[rec.Topic]
-	if g.Read <= p.first || entries == nil || int(p.partition) >= len(entries.List) {
+	if entries == nil || int(p.partition) >= len(entries.List) {
 		return
 	}
-	c.atMs = p.repair.history.reachedMs(p.sourcePartition(), c)
 	var synced kafka.Offset
 	if began := outage.AtStop(img, rec); began != nil {
 		synced = began.Groups[p.repair.groupPrefix+g.Name][p.partition]
@@ -165,14 +192,16 @@ func (p *pieceRun) hasUnread(offset kafka.Offset) (has bool, _ error) {
 }
 
 // readersAfterFailback counts a group that the failback has left before the records as one that has them.
-func (p *pieceRun) readersAfterFailback() (list []delivery.Group) {
+func (p *pieceRun) readersAfterFailback() (list []delivery.Group, _ error) {
 	tp := p.sourcePartition()
 	before, _ := p.commitsBeforeFailback()
 	returned := p.repair.history.before(tp, p.debt.returnedMs)
 	for _, name := range namesOf(p.repair.around.theirs.commits[tp], returned) {
 		c, known := before[name]
 		g := delivery.Group{Name: name, Read: c.Offset, Unsure: !known}
-		p.doubtOldCommit(&g, c)
+		if err := p.doubtCommit(&g, c); err != nil {
+			return nil, err
+		}
 		if at, is := returned[name]; is && p.owed.inPlace && at.Offset < p.to {
 			g.Unsure = true
 			if at.Offset <= max(g.Read, p.from) {
@@ -181,7 +210,7 @@ func (p *pieceRun) readersAfterFailback() (list []delivery.Group) {
 		}
 		list = append(list, g)
 	}
-	return list
+	return list, nil
 }
 
 // valuesMax is for how many keys of a table a repair finds the last value. Groups can get earlier values of the others again.
