@@ -180,6 +180,7 @@ func (r *repairRun) restoreTopics(ctx context.Context, debts []*debt) {
 		d.Err = d.into.Err
 		d.mirror = d.into.mirror
 		d.topic.Configs = d.into.topic.Configs // those of its quarantine topic would not say that it is a table
+		d.admitsOld = d.into.admitsOld
 		if d.into.parts == nil {
 			d.parts = nil
 		}
