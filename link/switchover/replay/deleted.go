@@ -181,7 +181,10 @@ func (r *repairRun) restoreTopics(ctx context.Context, debts []*debt) {
 		d.mirror = d.into.mirror
 		d.topic.Configs = d.into.topic.Configs // those of its quarantine topic would not say that it is a table
 		d.admitsOld = d.into.admitsOld
-		if d.into.parts == nil {
+		if d.into.parts == nil { // a dry run, which has no topic to compare the records with
+			for _, o := range d.parts {
+				d.counts[delivery.Lacking] += o.tail.Records
+			}
 			d.parts = nil
 		}
 		for _, o := range d.parts {
