@@ -128,6 +128,7 @@ type MirrorPartition interface {
 	Err() error // why it is offline, nil if it works
 	BecomeMirror(ctx context.Context, start kafka.Offset) error
 	Producers() []partition.Producer
+	EpochAt(kafka.Offset) kafka.LeaderEpoch
 	Verifiable
 }
 

@@ -19,6 +19,7 @@ type State struct {
 	Start, Synced, End kafka.Offset // log start, high watermark and log end. They mean nothing if it is offline
 	Role               meta.Role
 	Generation         int64
+	LastEpoch          kafka.LeaderEpoch    `json:",omitempty"` // of the batch below Synced. An older broker says 0
 	Offline            string               `json:",omitempty"` // why it is
 	Damaged            bool                 `json:",omitempty"`
 	Transactions       []partition.Producer `json:",omitempty"` // producers with an open transaction; only from StatesWithTransactions
@@ -33,6 +34,7 @@ var statesQuery = Query[*local.Broker, bool, State]{"partitions.states",
 func stateOf(part local.MirrorPartition, transactions bool) State {
 	at := part.Offsets()
 	s := State{Start: at.LogStart, Synced: at.HighWatermark, End: at.LogEnd, Role: at.Role, Generation: at.Generation}
+	s.LastEpoch = part.EpochAt(at.HighWatermark - 1)
 	if err := part.Err(); err != nil {
 		s.Offline, s.Damaged = err.Error(), errors.Is(err, partition.ErrDamaged)
 	}

@@ -39,7 +39,7 @@ func (l thisCluster) bounds(ctx context.Context, mirrors []Mirror, role meta.Rol
 			}
 			if s.Offline == "" && s.Role == role { // an offline partition would say that it is empty
 				tp := kafka.TopicPartition{Topic: img.Topics[topic].Name, Partition: p}
-				bounds[tp] = plan.Bound{Mirror: tp, Start: s.Start, End: s.Synced, Generation: s.Generation, Cuts: cuts[tp]}
+				bounds[tp] = plan.Bound{Mirror: tp, Start: s.Start, End: s.Synced, Generation: s.Generation, Cuts: cuts[tp], LastEpoch: s.LastEpoch}
 			}
 		}
 	}

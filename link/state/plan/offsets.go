@@ -15,9 +15,10 @@ type Commit struct {
 // Bound has the offsets of a mirror partition at the beginning of a sync.
 type Bound struct {
 	Mirror     kafka.TopicPartition
-	Start, End kafka.Offset // End is the high watermark, exclusive
-	Generation int64        // if it has changed, the offset must not be written (rule G1)
-	Cuts       []LostEnd    `json:"-"`
+	Start, End kafka.Offset      // End is the high watermark, exclusive
+	Generation int64             // if it has changed, the offset must not be written (rule G1)
+	Cuts       []LostEnd         `json:"-"`
+	LastEpoch  kafka.LeaderEpoch `json:"-"` // of the batch below End
 }
 
 // LostEnd says that the source has lost the offsets from Offset to End, exclusive, and uses them again.
@@ -39,11 +40,25 @@ func (c LostEnd) Stale(group string, offset kafka.Offset, epoch kafka.LeaderEpoc
 func (b Bound) BeforeCuts(group string, offset kafka.Offset, epoch kafka.LeaderEpoch) kafka.Offset {
 	at := offset
 	for _, c := range b.Cuts {
-		if at < offset || c.Stale(group, offset, epoch) {
+		if at < offset || c.Stale(group, offset, epoch) || b.wasAhead(c, offset, epoch) {
 			at = min(at, c.Offset)
 		}
 	}
 	return at
+}
+
+// wasAhead reports whether a commit may be about lost records that the group had read, but that no sync has seen it read (rule H3). An old
+// epoch proves that once the source has a newer one. Otherwise, a group that is beyond the mirror goes back only until the mirror is longer than
+// before the loss, so that a running group never repeats more than was lost.
+func (b Bound) wasAhead(c LostEnd, offset kafka.Offset, epoch kafka.LeaderEpoch) bool {
+	dated := epoch >= 0 && c.Epoch >= 0
+	switch {
+	case b.End <= c.Offset, dated && epoch > c.Epoch:
+		return false
+	case dated && b.LastEpoch > c.Epoch:
+		return true
+	}
+	return offset > b.End && b.End <= c.End
 }
 
 // OffsetPlan has the offsets to write for one group.

@@ -69,6 +69,27 @@ func TestEpochsMatchThePartsOfATransaction(t *testing.T) {
 	}
 }
 
+func TestAGroupThatWasAheadOfTheMirrorGoesBackAfterALoss(t *testing.T) {
+	cuts := []LostEnd{{Offset: 100, End: 130, Epoch: 4, Groups: map[string]kafka.Offset{"g": 130}}}
+	for name, c := range map[string]struct {
+		offset, end, want kafka.Offset
+		epoch, last       kafka.LeaderEpoch
+	}{
+		"an old epoch, however long the log is": {140, 900, 100, 4, 5},
+		"an old epoch, before the cut":          {90, 900, 90, 4, 5},
+		"a new epoch":                           {140, 110, 140, 5, 5},
+		"an epoch that is used again":           {140, 900, 140, 4, 4},
+		"the same, beyond a short log":          {140, 110, 100, 4, 4},
+		"no epoch, beyond a short log":          {140, 110, 100, -1, 5},
+		"no epoch, within a short log":          {105, 110, 105, -1, 5},
+		"no epoch, ahead of a long log":         {950, 900, 950, -1, 5},
+	} {
+		if got := (Bound{End: c.end, LastEpoch: c.last, Cuts: cuts}).BeforeCuts("g", c.offset, c.epoch); got != c.want {
+			t.Errorf("%s: offset %d becomes %d, want %d", name, c.offset, got, c.want)
+		}
+	}
+}
+
 func TestOnlyCommitsFromBeforeALossGoBack(t *testing.T) {
 	b := Bound{Cuts: []LostEnd{{Offset: 100, End: 130, Epoch: 4, Groups: map[string]kafka.Offset{"g": 120}}}}
 	for _, c := range []struct {
