@@ -415,8 +415,6 @@ func (p *fakePart) BecomeMirror(ctx context.Context, start kafka.Offset) error {
 	return nil
 }
 
-func (p *fakePart) EpochAt(kafka.Offset) kafka.LeaderEpoch { return kafka.NoEpoch }
-
 func (p *fakePart) Producers() []partition.Producer {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -128,7 +128,6 @@ type MirrorPartition interface {
 	Err() error // why it is offline, nil if it works
 	BecomeMirror(ctx context.Context, start kafka.Offset) error
 	Producers() []partition.Producer
-	EpochAt(kafka.Offset) kafka.LeaderEpoch
 	Verifiable
 }
 

@@ -238,14 +238,17 @@ func (f *fleet) check(bootstrap string, lost func(topic string) time.Time) {
 				f.t.Logf("%s, %s: has skipped records", a.name, role)
 				f.stuck[a.name] = append(slices.DeleteFunc(f.stuck[a.name], func(one string) bool { return one == role }), role+" skips")
 			case role == roleGroup && !slices.Contains(f.stuck[a.name], role) && !slices.Contains(f.mayHang[a.name], role):
-				// A member that has kept its old coordinator reads until its session ends. One that the manual tells to restart may never commit.
+				// A member that has kept its old coordinator reads until its session ends. One that the manual tells to restart can read until
+				// its next heartbeat fails, and never commit.
 				admin := Client(f.t, bootstrap)
 				_, end := Ends(f.t, admin, "in", 0)
 				waitCommitted(f.t, admin, a.name, "in", end)
 			case role == roleStreams && lost == nil && len(f.stuck[a.name]) == 0:
 				eventually.Within(f.t, time.Minute, "Kafka Streams has copied each record once", func() (bool, any) {
 					out, _ := f.numbers(bootstrap, a.name+"-out")
-					return slices.Equal(slices.Sorted(slices.Values(slices.Concat(out[:]...))), slices.Sorted(slices.Values(slices.Concat(in[:]...)))), out
+					got, want := slices.Sorted(slices.Values(slices.Concat(out[:]...))), slices.Sorted(slices.Values(slices.Concat(in[:]...)))
+					lacking := slices.DeleteFunc(slices.Clone(want), func(n int) bool { return slices.Contains(got, n) })
+					return slices.Equal(got, want), fmt.Sprintf("%d copies of %d records, without %v", len(got), len(want), lacking)
 				})
 			}
 		}

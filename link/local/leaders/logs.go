@@ -19,7 +19,6 @@ type State struct {
 	Start, Synced, End kafka.Offset // log start, high watermark and log end. They mean nothing if it is offline
 	Role               meta.Role
 	Generation         int64
-	LastEpoch          kafka.LeaderEpoch    `json:",omitempty"` // of the batch below Synced. An older broker says 0
 	Offline            string               `json:",omitempty"` // why it is
 	Damaged            bool                 `json:",omitempty"`
 	Transactions       []partition.Producer `json:",omitempty"` // producers with an open transaction; only from StatesWithTransactions
@@ -34,7 +33,6 @@ var statesQuery = Query[*local.Broker, bool, State]{"partitions.states",
 func stateOf(part local.MirrorPartition, transactions bool) State {
 	at := part.Offsets()
 	s := State{Start: at.LogStart, Synced: at.HighWatermark, End: at.LogEnd, Role: at.Role, Generation: at.Generation}
-	s.LastEpoch = part.EpochAt(at.HighWatermark - 1)
 	if err := part.Err(); err != nil {
 		s.Offline, s.Damaged = err.Error(), errors.Is(err, partition.ErrDamaged)
 	}
@@ -68,6 +66,16 @@ func StatesWithTransactions(ctx context.Context, b *local.Broker, ranges []Range
 // AwaitTransactions is StatesWithTransactions, but waits a short time for partitions that move.
 func AwaitTransactions(ctx context.Context, b *local.Broker, ranges []Range) (Parts[State], error) {
 	return statesQuery.Await(ctx, b, ranges, true)
+}
+
+var epochsQuery = Query[*local.Broker, None, []kafka.EpochStart]{"partitions.epochs",
+	func(_ context.Context, _ *local.Broker, led []Led, _ None) ([][]kafka.EpochStart, error) {
+		return Each(led, func(l Led) []kafka.EpochStart { return l.Epochs() }), nil
+	}}
+
+// Epochs returns where the leader epochs of partitions begin. A broker of release 0.6 does not know the question.
+func Epochs(ctx context.Context, b *local.Broker, ranges []Range) (Parts[[]kafka.EpochStart], error) {
+	return epochsQuery.Ask(ctx, b, ranges, None{})
 }
 
 var historyQuery = Query[*local.Broker, map[int32]kafka.Offset, partition.History]{"partitions.histories",

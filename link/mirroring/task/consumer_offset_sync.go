@@ -360,13 +360,19 @@ func (o *Offsets) copies(r *round, group string, answer source.GroupOffsets) pla
 		b, is := r.bounds[kafka.TopicPartition{Topic: mirror, Partition: tp.Partition}]
 		return b, is
 	}
-	commits := slices.Clone(answer.List)
+	commits, here := slices.Clone(answer.List), r.here[plan.GroupName(o.Prefix(), group)]
+	ahead := 0
 	for i, c := range commits {
 		if b, _ := bound(c.TopicPartition); b.Cuts != nil {
-			commits[i].Offset = b.BeforeCuts(group, c.Offset, answer.EpochOf(c.TopicPartition))
+			commits[i].Offset = b.BeforeCuts(group, c.Offset, answer.EpochOf(c.TopicPartition), here[b.Mirror].Offset)
+			if c.Offset > b.End && commits[i].Offset <= b.End {
+				ahead++ // so it is synced again soon
+			}
 		}
 	}
-	return plan.CopyOffsets(commits, bound, r.here[plan.GroupName(o.Prefix(), group)])
+	p := plan.CopyOffsets(commits, bound, here)
+	p.Lowered += ahead
+	return p
 }
 
 func topicsOf(copies []plan.Commit) []string {

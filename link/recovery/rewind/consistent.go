@@ -286,6 +286,7 @@ func (c *consistent) setGroups(decided cut.Cut) {
 	}
 	bySource := map[string]map[key]window.Commit{}
 	names := map[string]string{}
+	synced := map[string]map[key]kafka.Offset{}
 	for _, m := range c.mirrors {
 		now, before := c.plan.Topics[m.Topic.ID].Groups, c.plan.Topics[m.Topic.ID].Groups
 		if old, is := c.synced.Topics[m.Topic.ID]; is && !(trimmed && c.plan.AsOfMs != 0 && decided.Dropped == 0) {
@@ -298,14 +299,20 @@ func (c *consistent) setGroups(decided cut.Cut) {
 		}
 		bySource[m.Rec.SourceTopic] = offsets
 		names[m.Rec.SourceTopic] = m.Topic.Name
+		synced[m.Rec.SourceTopic] = map[key]kafka.Offset{}
+		for _, commit := range now {
+			synced[m.Rec.SourceTopic][key{commit.Group, commit.Partition}] = commit.Offset
+		}
 	}
 	lost := stored.Cuts(c.Broker.Metadata.Image(), c.Link)
 	for p, one := range c.commits {
 		part := decided.Parts[kafka.TopicPartition{Topic: kafka.ConsumerOffsetsTopic, Partition: p}]
 		for _, l := range one.staying(part) {
 			bound := plan.Bound{Cuts: lost[kafka.TopicPartition{Topic: names[l.Topic], Partition: l.Partition}]}
-			l.Offset = bound.BeforeCuts(l.Group, l.Offset, l.NextEpoch-1)
-			l.Group = plan.GroupName(set.GroupPrefix, l.Group)
+			name := plan.GroupName(set.GroupPrefix, l.Group)
+			// The bound has no end, so a commit counts only if its epoch or offset sync shows that the group has passed the loss.
+			l.Offset = bound.BeforeCuts(l.Group, l.Offset, l.NextEpoch-1, synced[l.Topic][key{name, l.Partition}])
+			l.Group = name
 			if syncs(l.Commit) {
 				bySource[l.Topic][key{l.Group, l.Partition}] = l.Commit
 			}

@@ -1,6 +1,8 @@
 package plan
 
 import (
+	"slices"
+
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
 )
@@ -15,10 +17,10 @@ type Commit struct {
 // Bound has the offsets of a mirror partition at the beginning of a sync.
 type Bound struct {
 	Mirror     kafka.TopicPartition
-	Start, End kafka.Offset      // End is the high watermark, exclusive
-	Generation int64             // if it has changed, the offset must not be written (rule G1)
-	Cuts       []LostEnd         `json:"-"`
-	LastEpoch  kafka.LeaderEpoch `json:"-"` // of the batch below End
+	Start, End kafka.Offset       // End is the high watermark, exclusive
+	Generation int64              // if it has changed, the offset must not be written (rule G1)
+	Cuts       []LostEnd          `json:"-"`
+	Epochs     []kafka.EpochStart `json:"-"` // only with Cuts
 }
 
 // LostEnd says that the source has lost the offsets from Offset to End, exclusive, and uses them again.
@@ -36,29 +38,27 @@ func (c LostEnd) Stale(group string, offset kafka.Offset, epoch kafka.LeaderEpoc
 	return offset > c.Offset && offset == c.Groups[group]
 }
 
-// BeforeCuts returns the offset at which a group must continue.
-func (b Bound) BeforeCuts(group string, offset kafka.Offset, epoch kafka.LeaderEpoch) kafka.Offset {
+// BeforeCuts returns the offset at which a group must continue. synced is its position on this cluster, if it has one.
+func (b Bound) BeforeCuts(group string, offset kafka.Offset, epoch kafka.LeaderEpoch, synced kafka.Offset) kafka.Offset {
 	at := offset
 	for _, c := range b.Cuts {
-		if at < offset || c.Stale(group, offset, epoch) || b.wasAhead(c, offset, epoch) {
+		if at < offset || c.Stale(group, offset, epoch) || b.outdates(c, epoch) || offset > b.End && !c.passed(group, epoch, synced) {
 			at = min(at, c.Offset)
 		}
 	}
 	return at
 }
 
-// wasAhead reports whether a commit may be about lost records that the group had read, but that no sync has seen it read (rule H3). An old
-// epoch proves that once the source has a newer one. Otherwise, a group that is beyond the mirror goes back only until the mirror is longer than
-// before the loss, so that a running group never repeats more than was lost.
-func (b Bound) wasAhead(c LostEnd, offset kafka.Offset, epoch kafka.LeaderEpoch) bool {
-	dated := epoch >= 0 && c.Epoch >= 0
-	switch {
-	case b.End <= c.Offset, dated && epoch > c.Epoch:
-		return false
-	case dated && b.LastEpoch > c.Epoch:
-		return true
-	}
-	return offset > b.End && b.End <= c.End
+// outdates reports whether the first record after a loss has a newer epoch than a commit. That also finds a group that had read further than
+// the mirror.
+func (b Bound) outdates(c LostEnd, epoch kafka.LeaderEpoch) bool {
+	return epoch >= 0 && b.End > c.Offset && slices.ContainsFunc(b.Epochs, func(e kafka.EpochStart) bool { return e.Start <= c.Offset && e.Epoch > epoch })
+}
+
+// passed reports whether a group is known to have read records from after a loss. Until then, a commit beyond the mirror can be about lost
+// records that no sync has seen the group read.
+func (c LostEnd) passed(group string, epoch kafka.LeaderEpoch, synced kafka.Offset) bool {
+	return c.Epoch >= 0 && epoch > c.Epoch || synced > c.Offset && synced != c.Groups[group]
 }
 
 // OffsetPlan has the offsets to write for one group.
