@@ -91,6 +91,7 @@ func TestClients_OthersAfterAFailover(t *testing.T) {
 	topics := f.mirror(k.Bootstrap(), h)
 	f.stopFeed()
 	fatal(t, k.nodes[0].process.cmd.Process.Signal(syscall.SIGKILL))
+	backoff.Sleep(t.Context(), 5*time.Second) // no operator is faster, and one client gives up after 3 s
 	h.Command("dr", "failover", topics...)
 	h.sendsClients("dr", "HERE")
 	for _, kind := range kinds {
