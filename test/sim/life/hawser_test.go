@@ -107,7 +107,7 @@ func (m *machine) start() {
 	p := &process{m: m, http: &http.Transport{DialContext: w.network.Dial}, conns: map[string]net.Conn{}, dialed: map[*linkConn]bool{}}
 	m.store.Hook(func(storetest.Op) error { return p.write() })
 	var err error
-	p.broker, err = broker.Start(w.t.Context(), broker.Config{Dir: m.dir, HTTP: "127.0.0.1:0", NodeID: 1, Settings: m.settings, Logger: slog.New(logger{p}),
+	p.broker, err = broker.Start(w.t.Context(), broker.Config{Dir: m.dir, HTTP: "127.0.0.1:0", NodeID: 1, Settings: maps.Clone(m.settings), Logger: slog.New(logger{p}),
 		Machine: broker.Machine{
 			Store: disk{m.store, &m.full},
 			Metadata: func(cfg meta.Config) (*meta.Meta, error) {
