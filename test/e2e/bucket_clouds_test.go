@@ -205,9 +205,9 @@ func TestBucket_CloudsTakeEachOthersData(t *testing.T) {
 	}
 }
 
+// It runs alone, because beside the other tests of load, the emulators need over 10 s for a request.
 func TestChaos_OnOtherClouds(t *testing.T) {
 	tier.Nightly(t, "it repeats a long test")
-	t.Parallel()
 	onOtherClouds(t, func(t *testing.T, c cloud) {
 		survivesChaos(t, c.start(t), envInt("HAWSER_CLOUD_CHAOS_SECONDS", 30), faultsPerRound)
 	})
