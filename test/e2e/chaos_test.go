@@ -77,6 +77,9 @@ func startChaos(t *testing.T, server *bucketServer, brokers int, seed uint64) *c
 		} else {
 			args = append(args, "--set", fastAcks, "--set", leastBudget, "--set", "hawser.store.flush.interval.ms=100")
 		}
+		if server.scheme == "azblob" || server.scheme == "gs" { // each request to these emulators takes longer with each object
+			args = append(args, "--set", "hawser.store.flush.interval.ms=250")
+		}
 		if id == 0 {
 			args = append(args, "--set", fastBucket+server.behind("http://"+c.fast.Addr()).store("fast"))
 		}
