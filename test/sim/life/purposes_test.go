@@ -175,6 +175,13 @@ func (o *owner) fixFindings() {
 	}
 }
 
+// choose follows the warning about held-back records. No Next: line makes that choice for the owner.
+func (o *owner) choose() {
+	if shown, _ := o.command([]string{"link", "status", linkName}); strings.Contains(shown, "They wait for your choice") {
+		o.do("hawser link repair prod --deliver-all .* --yes")
+	}
+}
+
 // finish moves all applications. The Next: lines must then end the migration.
 func (o *owner) finish() {
 	o.stopConsumers()
@@ -185,6 +192,7 @@ func (o *owner) finish() {
 		o.do("pass 12s")
 		o.typeNext()
 		o.fixFindings()
+		o.choose()
 		if !o.exists() || o.status().State == api.Prepared || o.status().State == api.Returning { // a failback from its time as a standby
 			return
 		}
