@@ -36,6 +36,7 @@ type Offsets struct {
 	Hurried func() bool
 	Shares  sharesWriter  // nil for a cluster without share groups
 	own     *ownPositions // nil if the source always wins
+	doubted doubted
 }
 
 // OffsetCounts has the number of offsets in one run.
@@ -364,8 +365,9 @@ func (o *Offsets) copies(r *round, group string, answer source.GroupOffsets) pla
 	ahead := 0
 	for i, c := range commits {
 		if b, _ := bound(c.TopicPartition); b.Cuts != nil {
-			commits[i].Offset = b.BeforeCuts(group, c.Offset, answer.EpochOf(c.TopicPartition), here[b.Mirror].Offset)
-			if c.Offset > b.End && commits[i].Offset <= b.End {
+			var waits bool
+			commits[i].Offset, waits = o.doubted.position(b, group, c.Offset, answer.EpochOf(c.TopicPartition), here[b.Mirror].Offset)
+			if waits {
 				ahead++ // so it is synced again soon
 			}
 		}
