@@ -30,10 +30,11 @@ func (p *Partition) kept() (Kept, bool) {
 	return kept, is
 }
 
-// Released is the highest offset that Release was given since the partition was opened or truncated, or 0.
+// Released is the last offset that Release was given since the partition was opened or truncated, or 0.
 func (p *Partition) Released() kafka.Offset { return kafka.Offset(p.released.Load()) }
 
-// Release lets a guarded mirror delete the records below an offset, as far as its source has deleted them.
+// Release lets a guarded mirror delete the records below an offset, as far as its source has deleted them. A lower offset than before
+// keeps the records that are still there.
 func (p *Partition) Release(ctx context.Context, generation int64, below kafka.Offset) error {
 	if err := p.lockTransition(ctx); err != nil {
 		return err
@@ -42,7 +43,7 @@ func (p *Partition) Release(ctx context.Context, generation int64, below kafka.O
 	if p.checkMirrorGeneration(generation) != nil || p.unapplied.Load() || p.Err() != nil {
 		return ErrStale
 	}
-	p.released.Store(int64(max(p.Released(), min(below, p.SourceStart()))))
+	p.released.Store(int64(min(below, p.SourceStart())))
 	return p.followLate()
 }
 

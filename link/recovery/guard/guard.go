@@ -71,6 +71,7 @@ type Guard struct {
 
 	mu       sync.Mutex                          // guards the fields below
 	harmless map[kafka.TopicID]map[string]string // waiting configs that remove nothing yet
+	searches map[kafka.PartitionID]search
 	seen     seen
 	access   accessState
 	failing  map[string]bool // by the message that was logged
@@ -79,7 +80,8 @@ type Guard struct {
 // New makes the guard of a link.
 func New(broker *local.Broker, link Link, id kafka.TopicID, name string) *Guard {
 	return &Guard{Broker: broker, ID: id, Name: name, Link: link, looking: semaphore.NewWeighted(1),
-		deciding: semaphore.NewWeighted(1), surveyed: map[kafka.TopicID]time.Time{}, failing: map[string]bool{}}
+		deciding: semaphore.NewWeighted(1), surveyed: map[kafka.TopicID]time.Time{}, failing: map[string]bool{},
+		searches: map[kafka.PartitionID]search{}}
 }
 
 // Site implements leaders.Site.

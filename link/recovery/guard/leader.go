@@ -91,6 +91,9 @@ var releaseQuery = leaders.Query[*Guard, leaders.Parts[surveyed], leaders.None]{
 	Here: func(ctx context.Context, g *Guard, led []leaders.Led, found leaders.Parts[surveyed]) ([]leaders.None, error) {
 		return make([]leaders.None, len(led)), g.each(led, func(i int, m stored.Mirror, p *partition.Partition) error {
 			s := found[m.Topic.ID][led[i].ID.Partition]
+			if !s.Usable {
+				return nil
+			}
 			if err := p.Release(ctx, s.Generation, s.Start.Offset); !errors.Is(err, partition.ErrStale) {
 				return err
 			}
@@ -157,8 +160,17 @@ func (g *Guard) survey(ctx context.Context, m stored.Mirror, n int32, p *partiti
 		return surveyed{}
 	}
 	suspect := len(changed)+len(m.Rec.Replaced) > 0 || m.Rec.Spared != nil
-	free := max(now.Explains(log, young, suspect), p.Released(), meta.MarkedOffset(m.Rec.Released, n, entry.Truncations))
-	if err := p.Release(ctx, at.Generation, min(free, log.Deleted)); err != nil {
+	free := max(now.Explains(log, young, suspect), meta.MarkedOffset(m.Rec.Released, n, entry.Truncations))
+	if next == now || plant.On("cleaner-is-guessed") { // otherwise, the new configs may have caused an earlier deletion, whose records the recovery window still has
+		free = max(free, p.Released())
+	}
+	if deleted := min(log.Deleted, at.LastStable); now.Compacts && free < deleted {
+		free, err = g.cleanedTo(ctx, kafka.PartitionID{Topic: m.Topic.ID, Partition: n}, p, free, deleted, status.SourceEnd)
+	}
+	if plant.On("cleaner-is-guessed") && now.Compacts && !now.Deletes && !suspect && log.Deleted < log.End {
+		free = max(free, log.Deleted)
+	}
+	if err != nil || p.Release(ctx, at.Generation, min(free, log.Deleted)) != nil {
 		return surveyed{}
 	}
 	s := surveyed{Usable: true, Stable: at.LastStable, Generation: at.Generation, Start: meta.Mark{Offset: log.Deleted, Truncations: entry.Truncations},

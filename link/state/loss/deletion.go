@@ -75,8 +75,7 @@ func (r Retention) Explains(l Log, young kafka.Offset, suspect bool) kafka.Offse
 	if r.Bytes > 0 {
 		lenient.Bytes /= 2 // sizes are estimates
 	}
-	cleaned := r.Compacts && !r.Deletes && l.Deleted < l.End // a cleaner can drop the first segments, but never the last
-	if explained >= l.End || !suspect && (cleaned || lenient.Expired(l, young) >= l.Deleted) {
+	if explained >= l.End || !suspect && lenient.Expired(l, young) >= l.Deleted {
 		return max(explained, l.Deleted)
 	}
 	return explained

@@ -27,7 +27,7 @@ func TestExplains(t *testing.T) {
 		"about retention.bytes remain": {bySize, 80, 100, 0, true},
 		"far less remains":             {bySize, 95, 100, 0, false},
 		"the mirror is behind":         {bySize, 170, 200, 0, true},
-		"a cleaner":                    {compacted, 90, 100, 0, true},
+		"a compacted topic":            {compacted, 90, 100, 0, false},
 		"an emptied compacted topic":   {compacted, 100, 100, 0, false},
 	} {
 		if got := c.Explains(Log{End: 100, Bytes: 1000, Deleted: c.deleted, SourceEnd: c.sourceEnd}, c.young, false); got >= c.deleted != c.want {

@@ -131,7 +131,7 @@ func (c Command) Restore(img *meta.Image, m Mirror, source string, id kafka.Topi
 }
 
 // FailedBack returns the record of a topic whose failback is complete.
-func FailedBack(from *meta.Mirror, p *meta.Push, nowMs int64) *meta.Mirror {
+func FailedBack(img *meta.Image, from *meta.Mirror, p *meta.Push, nowMs int64) *meta.Mirror {
 	rec := *from
 	if !Step(&rec, NewMirror(from, nil).State, mirror.FailedBack, nowMs) {
 		return &rec
@@ -145,7 +145,7 @@ func FailedBack(from *meta.Mirror, p *meta.Push, nowMs int64) *meta.Mirror {
 		rec.Window = nil
 	}
 	rec.Halted = nil
-	rec.Spared = nil // what the source still lacks is found again, and gets its full time
+	rec.Spared = sparedAfter(img, from, p, nowMs)
 	rec.SourceTopicID = p.Target.ID
 	ClearError(&rec)
 	return &rec

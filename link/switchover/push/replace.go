@@ -126,7 +126,7 @@ func (r *stager) mirrorAgain(ctx context.Context, jobs []*job) {
 		if from == nil {
 			return nil
 		}
-		to := stored.FailedBack(from, rec, r.broker.Now().UnixMilli())
+		to := stored.FailedBack(img, from, rec, r.broker.Now().UnixMilli())
 		if rec.Merged().Remembered {
 			to.Unmirrored = stored.WithUnmirrored(img, from, rec)
 		}
