@@ -3,6 +3,7 @@ package handler
 import (
 	"context"
 	"errors"
+	"io"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -20,7 +21,7 @@ import (
 // Produce, key 0, versions 3-13 (0-2 are listed and rejected with UNSUPPORTED_VERSION).
 //
 //	acks -1 responds when the records are synced. After the timeout, it returns REQUEST_TIMED_OUT, and the records stay.
-//	While the store makes nothing durable, records are refused with NOT_ENOUGH_REPLICAS before they are appended.
+//	While the store makes nothing durable, a request waits before its append, and gets NOT_ENOUGH_REPLICAS shortly before its timeout.
 //	acks 1 responds after the append, or like -1 with Deps.CommitFirst. acks 0 has no response. An error then closes the
 //	connection, so that the client asks for metadata again.
 //	A partition must have exactly one batch, in format 2. Mirror topics reject it with INVALID_REQUEST.
@@ -29,7 +30,8 @@ import (
 //	transaction by itself (KIP-890). v13 topic ids.
 func produce(ctx context.Context, c *call, rq *kmsg.ProduceRequest) (kmsg.Response, error) {
 	w := &producing{call: c, rq: rq, resp: kmsg.NewPtrProduceResponse()}
-	w.deadline = time.Now().Add(time.Duration(rq.TimeoutMillis) * time.Millisecond)
+	timeout := time.Duration(rq.TimeoutMillis) * time.Millisecond
+	w.deadline, w.stalled = time.Now().Add(timeout), newStalledWait(c.arrived, timeout)
 	refused := w.refuseAll()
 	if refused == nil {
 		w.awaitMove(ctx)
@@ -42,16 +44,20 @@ func produce(ctx context.Context, c *call, rq *kmsg.ProduceRequest) (kmsg.Respon
 	if rq.Acks == 0 {
 		return nil, w.first
 	}
+	if w.stalled.gone {
+		return nil, io.EOF // and the requests behind it are dropped too
+	}
 	if rq.Acks != -1 && !c.CommitFirst {
 		w.waiting = nil
 	}
-	if len(w.waiting)+len(w.awaited) > 0 {
+	if len(w.waiting)+len(w.awaited)+len(w.stalled.refused) > 0 {
 		// The records of the request are in the log or were copied, so its memory is not needed while it waits.
 		millis := rq.TimeoutMillis
 		w.rq, w.forwarded = nil, nil
 		c.finish = func(ctx context.Context) {
 			w.await(ctx, millis)
 			w.awaitForwarded(ctx)
+			w.finishRefused(ctx)
 		}
 	}
 	return w.resp, nil
@@ -66,6 +72,7 @@ type producing struct {
 	first   error // over all partitions, for acks=0
 	// deadline is when the client gives up, by the system clock, which contexts use.
 	deadline time.Time
+	stalled  stalledWait
 	// forwarded has the batches that were meant for the sources of their topics.
 	forwarded map[*kmsg.ProduceRequestTopicPartition]*forward.Batch
 	awaited   []awaited
@@ -158,11 +165,11 @@ func (w *producing) partition(ctx context.Context, t *meta.Topic, in *kmsg.Produ
 	if err == nil {
 		err = w.order().admit(p.ID(), in.Records, false, w.conn.waitForEarlier)
 	}
-	if err == nil && !plantedLoss(p, in.Records) {
-		done, err = p.Append(ctx, batch.Batches(in.Records), w.confirm(ctx, t, in.Partition))
+	if err == nil && !w.stalled.gone && !plantedLoss(p, in.Records) {
+		done, err = w.append(ctx, p, in.Records, w.confirm(ctx, t, in.Partition))
 	}
-	if errors.Is(err, partition.ErrStalled) { // the store can return before the producer's next batch arrives
-		w.order().sendBack(p.ID(), in.Records)
+	if w.stalled.gone {
+		return out
 	}
 	w.noteResult(t, in, err)
 	if err != nil {

@@ -21,6 +21,7 @@ type call struct {
 	from     group.Client
 	clientID *string
 	size     int           // bytes of the request
+	arrived  time.Time     // when its first bytes arrived
 	begun    time.Time     // when it began to be handled
 	waited   time.Duration // time in it that was only waiting
 	resting  time.Duration // how long the client must wait before its next request, because of quotas

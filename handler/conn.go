@@ -50,12 +50,14 @@ type conn struct {
 	listener *listener
 	net      net.Conn
 	r        *bufio.Reader
+	ahead    readAhead // below r
 	host     string
 	login    *login
 	opened   time.Time
 	frames   wire.FrameReader
 	in       []byte        // the request, if nothing uses its memory after the response
-	begun    time.Time     // when the current request arrived
+	begun    time.Time     // when the current request began to be handled
+	arrived  time.Time     // when its first bytes arrived
 	out      []byte        // the response
 	size     int           // bytes of the request
 	resting  time.Duration // wait before the next request is read
@@ -90,7 +92,8 @@ func newConn(s *Server, l *listener, nc net.Conn) *conn {
 	}
 	c := &conn{server: s, listener: l, net: nc, host: "/" + host, login: newLogin(l), opened: time.Now()}
 	c.held = &requestShare{lost: make(chan struct{}), drop: c.dropped}
-	c.r = bufio.NewReaderSize(&arriving{Reader: nc, held: c.held}, readBuffer)
+	c.ahead.net, c.ahead.total = nc, &s.readAhead
+	c.r = bufio.NewReaderSize(&arriving{Reader: &c.ahead, held: c.held}, readBuffer)
 	c.frames = wire.FrameReader{R: c.r, Limit: c.limit, Progress: c.progress, Buffer: c.buffer, Larger: c.larger, Reserve: c.reserve}
 	return c
 }
@@ -103,6 +106,7 @@ func (c *conn) serve(ctx context.Context) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer c.close()
+	defer c.ahead.drop()
 	defer c.endLater()
 	defer c.endShares()
 	defer c.arriving.blind.Close()
@@ -190,6 +194,8 @@ func (c *conn) one(ctx context.Context) error {
 	if h.Key == kmsg.Produce.Int16() {
 		c.in = frame
 		c.server.counters.produced.Add(int64(len(frame)))
+		c.ahead.begin()
+		defer c.ahead.end()
 	}
 	return c.answer(ctx, h, rest)
 }
@@ -282,6 +288,7 @@ func (s *Server) deadline(d time.Duration) time.Time { return time.Now().Add(d) 
 
 func (c *conn) limit(key int16) int32 {
 	// The first bytes of a request have arrived.
+	c.arrived = c.ahead.at
 	c.mu.Lock()
 	c.idle = false
 	c.mu.Unlock()
@@ -316,7 +323,7 @@ func (c *conn) answer(ctx context.Context, h wire.Header, rest []byte) error {
 		return err
 	}
 	call := &call{Server: c.server, listener: c.listener, conn: c, version: h.Version, clientID: h.ClientID, size: c.size,
-		begun: time.Now()}
+		begun: time.Now(), arrived: c.arrived}
 	call.from = group.Client{Host: c.host, Principal: c.login.principal, Librdkafka: c.software.IsLibrdkafka(), FranzGo: c.software.IsFranzGo()}
 	if h.ClientID != nil {
 		call.from.ID = *h.ClientID

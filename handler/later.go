@@ -53,6 +53,7 @@ func (c *conn) sendLater(ctx context.Context, correlationID int32, call *call, r
 	}
 	u := &unsent{correlationID, resp, call.finish, c.begun, min(memoryOf(call, resp), unsentBytes/unsentOnDisk)}
 	q.key = resp.Key()
+	c.release() // the queue can be full for as long as the store hangs
 	q.take(u.bytes)
 	q.list <- u
 	return nil

@@ -3,6 +3,7 @@ package handler
 import (
 	"cmp"
 	"sync"
+	"time"
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
@@ -18,6 +19,8 @@ type batchOrder struct {
 	sentBack map[producerKey]int32 // the last sequence number that each producer must send again
 	running  map[producerKey]int   // forwarded batches without a result
 	known    map[producerKey]bool  // the last forwarded batch has succeeded, so the source checks the order
+	// refused has the partitions whose store hung, with the time of the last response that said so. It is zero until that response is sent.
+	refused map[kafka.PartitionID]time.Time
 }
 
 // producerKey identifies the batches of a producer for one partition.
@@ -72,7 +75,25 @@ func (o *batchOrder) sendBack(to kafka.PartitionID, b batch.Batch) {
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	rememberProducer(&o.sentBack, producerOf(to, b), b.BaseSequence())
+	remember(&o.sentBack, producerOf(to, b), b.BaseSequence())
+}
+
+// refuse notes that a batch was refused because the store hangs. answerRefused must follow.
+func (o *batchOrder) refuse(to kafka.PartitionID) { o.answerRefused(to, time.Time{}) }
+
+func (o *batchOrder) answerRefused(to kafka.PartitionID, at time.Time) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	remember(&o.refused, to, at)
+}
+
+// followsRefused reports whether a request has arrived before its producer knew of a refused batch. Without idempotence, nothing else would keep
+// it from overtaking that batch.
+func (o *batchOrder) followsRefused(to kafka.PartitionID, arrived time.Time) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	answered, is := o.refused[to]
+	return is && (answered.IsZero() || arrived.Before(answered))
 }
 
 // begin notes a forwarded batch. end takes its result, in the order of the batches, and returns the one for the producer.
@@ -95,17 +116,17 @@ func (o *batchOrder) begin(to kafka.PartitionID, b batch.Batch) (end func(error)
 			delete(o.running, key)
 		}
 		err = cmp.Or(o.check(key, sequence), err)
-		rememberProducer(&o.known, key, err == nil)
+		remember(&o.known, key, err == nil)
 		if kafka.CodeOf(err).Retriable() {
-			rememberProducer(&o.sentBack, key, sequence)
+			remember(&o.sentBack, key, sequence)
 		}
 		return err
 	}
 }
 
-func rememberProducer[V any](all *map[producerKey]V, key producerKey, value V) {
+func remember[K comparable, V any](all *map[K]V, key K, value V) {
 	if *all == nil || len(*all) >= rememberedMax {
-		*all = map[producerKey]V{}
+		*all = map[K]V{}
 	}
 	(*all)[key] = value
 }

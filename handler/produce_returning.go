@@ -79,7 +79,7 @@ func (w *producing) noteResult(t *meta.Topic, in *kmsg.ProduceRequestTopicPartit
 	r := &w.conn.returning
 	key := producerOf(kafka.PartitionID{Topic: t.ID, Partition: in.Partition}, in.Records)
 	if err != nil {
-		rememberProducer(&r.failed, key, true)
+		remember(&r.failed, key, true)
 		return
 	}
 	delete(r.failed, key)

@@ -37,10 +37,13 @@ type Server struct {
 	sessions  *sessionCache
 	memory    *requestMemory      // the memory of all large requests
 	allTopics *semaphore.Weighted // number of responses about all topics that are built at once
-	listings  listings
-	creating  sync.Mutex    // one automatic creation at a time, because many clients request the same topic at once
-	noise     noise         // log messages about errors of clients
-	stopping  chan struct{} // closed when the server begins to stop; requests that may wait for long then respond immediately
+	// stalledMemory is the part of memory that produce requests keep while the store hangs.
+	stalledMemory *semaphore.Weighted
+	readAhead     atomic.Int64 // bytes of all connections
+	listings      listings
+	creating      sync.Mutex    // one automatic creation at a time, because many clients request the same topic at once
+	noise         noise         // log messages about errors of clients
+	stopping      chan struct{} // closed when the server begins to stop; requests that may wait for long then respond immediately
 	// writeTimeout is the constant with this name. Tests set a shorter time.
 	writeTimeout time.Duration
 	ctx          context.Context // ends when the server stops, which ends all waits
@@ -87,6 +90,7 @@ func NewServer(d Deps) *Server {
 	s.counters = newCounters(s.table)
 	s.sessions = newSessionCache(d.Settings.FetchSessions, d.Now)
 	s.memory, s.allTopics = newRequestMemory(d.Settings.QueuedMaxBytes), semaphore.NewWeighted(metadataAtOnce)
+	s.stalledMemory = semaphore.NewWeighted(d.Settings.QueuedMaxBytes / stalledShare)
 	s.noise.log = d.Logger
 	s.stopping, s.writeTimeout = make(chan struct{}), writeTimeout
 	s.ctx, s.cancel = context.WithCancel(context.Background())

@@ -20,6 +20,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
+	"github.com/hawserio/hawser/store"
 	"github.com/hawserio/hawser/store/disk"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -38,6 +39,7 @@ type world struct {
 	open    func(*meta.Topic) error // opens a topic's partitions; nil: none are ever open
 	owner   *partition.Owner        // of a full world
 	stream  *memoryStream
+	bind    func(string) (net.Listener, error) // nil for TCP
 }
 
 const (
@@ -66,7 +68,7 @@ func newWorld(t testing.TB, change func(*world, *Deps)) *world {
 		change(w, &d)
 	}
 	w.Server = NewServer(d)
-	if err := w.Listen(Listener{Name: plain, Address: "127.0.0.1:0"}); err != nil {
+	if err := w.Listen(Listener{Name: plain, Address: "127.0.0.1:0", Bind: w.bind}); err != nil {
 		t.Fatal(err)
 	}
 	return w
@@ -338,6 +340,11 @@ func newFullWorld(t testing.TB, more ...func(*world, *Deps)) *world {
 	if err != nil {
 		t.Fatal(err)
 	}
+	return newWorldOver(t, st, more...)
+}
+
+func newWorldOver(t testing.TB, st store.Store, more ...func(*world, *Deps)) *world {
+	t.Helper()
 	stream := &memoryStream{states: map[kafka.TopicID]*meta.Partitions{}}
 	owner := partition.NewOwner(partition.Config{
 		ClusterID: testCluster, ProducerPrefix: 7, SyncDelay: 10 * time.Millisecond, SyncBytes: 32 << 20, UnsyncedMax: 64 << 20,

@@ -112,6 +112,11 @@ func (s *syncer) refusal(p *Partition) error {
 		"for %v. Nothing was appended. Try again.", p.name, waited.Round(time.Second))}
 }
 
+// Stalled reports whether Append would return ErrStalled now.
+func (p *Partition) Stalled() bool {
+	return p.openForProducers() == nil && p.owner.syncer.refusal(p) != nil
+}
+
 // overdue returns how long the store has made no progress for a wait that began at since, or 0 if that is no stall. It needs mu.
 func (s *syncer) overdue(since time.Time) time.Duration {
 	if since.IsZero() {
