@@ -111,9 +111,9 @@ func importFlow(set map[string]string, f flow, alone bool) imported {
 	m := &mm2{set: set, flow: f, read: map[string]bool{"clusters": true, f.arrow() + ".enabled": true}, link: &l,
 		aliases: splitList(set["clusters"]), alone: alone}
 	m.connection()
-	m.topics(m.naming())
+	m.acls(m.topics(m.naming()))
+	m.topicConfigs()
 	m.groups()
-	m.rights()
 	m.start()
 	m.rest()
 	slices.SortStableFunc(l.Notes, func(a, b importNote) int { return strings.Compare(a.Key, b.Key) })
@@ -138,7 +138,8 @@ func (m *mm2) connection() {
 	}
 }
 
-func (m *mm2) topics(never []string) {
+// topics converts which topics are copied, and returns their filters.
+func (m *mm2) topics(never []string) []nameFilter {
 	m.link.note("topics", "", "topics that MirrorMaker created are regular topics here. Delete such a topic before you create a mirror topic with the "+
 		"same name")
 	filters := m.filters("topics", topicsExclude)
@@ -159,13 +160,32 @@ func (m *mm2) topics(never []string) {
 		m.link.note(m.key("refresh.topics.enabled"), "false", "links always look for new topics. To stop this, set auto.create.mirror.topics.enable "+
 			"to false after the mirror topics are created")
 	}
-	m.link.Configs["topic.config.sync.include"] = config.AllTopicConfigs
+	return filters
+}
+
+// topicConfigs lets a mirror topic keep what MirrorMaker's copy keeps. MirrorMaker creates a topic with the configs of its source even if it syncs
+// none, and leaves only the excluded ones to the target.
+func (m *mm2) topicConfigs() {
 	if !m.is("sync.topic.configs.enabled", true) {
-		m.link.Configs["topic.config.sync.include"] = "max.message.bytes,cleanup.policy,message.timestamp.type," +
-			"message.timestamp.before.max.ms,message.timestamp.after.max.ms"
-		m.link.note(m.key("sync.topic.configs.enabled"), "false", "configs that a byte-for-byte copy needs are always synced. The other configs are "+
-			"not synced")
+		m.link.note(m.key("sync.topic.configs.enabled"), "false", "MirrorMaker copies the configs of a topic once, when it creates the topic. The link "+
+			"also syncs later changes")
 	}
+	m.link.Configs["topic.config.sync.include"] = config.AllTopicConfigs
+	key := "config.properties.exclude"
+	if !m.has(key) {
+		key = "config.properties.blacklist"
+	}
+	text := m.get(key, "")
+	if text == "" {
+		return
+	}
+	filters, _ := filtersOf(expressions(text), includes)
+	excluded, _ := config.ParseTopicFilters(filterJSON("topicFilters", filters)) // without a filter, it matches nothing
+	synced := slices.DeleteFunc(config.DefaultSynced(), excluded.Match)
+	if len(synced) < len(config.DefaultSynced()) {
+		m.link.Configs["topic.config.sync.include"] = strings.Join(slices.Concat([]string{config.AllTopicConfigs}, config.AlwaysSynced(), synced), ",")
+	}
+	m.link.note(m.key(key), text, "of these configs, only %s can be left to this cluster. The link syncs the others", strings.Join(config.DefaultSynced(), ", "))
 }
 
 // topicsOfVersions names the topics for which MirrorMaker does not simply follow its filters.
@@ -204,24 +224,29 @@ func (m *mm2) groups() {
 	}
 }
 
-// topicReaders selects the ACLs that MirrorMaker copies: ACLs on topics, except permissions to write.
-const topicReaders = `{"aclFilters":[{"resourceFilter":{"resourceType":"topic","patternType":"any"},` +
-	`"accessFilter":{"operation":"read","permissionType":"any"}},` +
-	`{"resourceFilter":{"resourceType":"topic","patternType":"any"},"accessFilter":{"operation":"describe","permissionType":"any"}}]}`
-
-func (m *mm2) rights() {
-	_, given := m.set[m.key("sync.topic.acls.enabled")]
-	switch {
-	case m.is("sync.topic.acls.enabled", true) && given:
-		m.link.Configs["acl.sync.enable"], m.link.Configs["acl.filters"] = "true", topicReaders
-		if seconds := m.get("sync.topic.acls.interval.seconds", ""); seconds != "" {
-			m.link.Configs["acl.sync.ms"] = seconds + "000"
-		}
-		m.link.note(m.key("sync.topic.acls.enabled"), "true", "READ and DESCRIBE ACLs on topics are synced. ACLs with the operation ALL are not")
-	case !given:
-		m.link.note("sync.topic.acls.enabled", "", "MirrorMaker syncs topic ACLs by default. Links sync ACLs only if you set acl.sync.enable and "+
-			"acl.filters")
+// acls syncs what MirrorMaker copies: the literal ACLs of its topics, without permissions to write. The link adds the DENYs for patterns that limit them.
+// It leaves out ALTER and DELETE, because ALTER on a mirror topic would allow its failover.
+func (m *mm2) acls(topics []nameFilter) {
+	const key = "sync.topic.acls.enabled"
+	if !m.is(key, true) || len(topics) == 0 {
+		return
 	}
+	if protocol := m.link.Configs["security.protocol"]; !m.has(key) && (protocol == "" || strings.EqualFold(protocol, "PLAINTEXT")) {
+		m.link.note(key, "", "ACLs are not synced, because the source needs no login. If it has ACLs, add %s=true to the file", key)
+		return
+	}
+	const filter = `{"resourceFilter":{"resourceType":"topic"},"accessFilter":{"operation":%q,"permissionType":%q}}`
+	rows := []string{fmt.Sprintf(filter, "any", "deny")}
+	for _, operation := range []string{"read", "describe", "describe_configs", "create"} {
+		rows = append(rows, fmt.Sprintf(filter, operation, "allow"))
+	}
+	m.link.Configs["acl.sync.enable"] = "true"
+	m.link.Configs["acl.filters"] = fmt.Sprintf(`{"aclFilters":[%s],"topicFilters":%s}`, strings.Join(rows, ","), filterList(topics))
+	if seconds := m.get("sync.topic.acls.interval.seconds", ""); seconds != "" {
+		m.link.Configs["acl.sync.ms"] = seconds + "000"
+	}
+	m.link.note(m.key(key), m.get(key, ""), "literal ALLOWs for reading the mirrored topics are synced, with each DENY that limits them. ALL becomes "+
+		"READ. ALLOWs for prefixes and groups are not synced, as by MirrorMaker. If the source has no authorizer, set --config acl.sync.enable=false")
 }
 
 func (m *mm2) start() {
@@ -443,9 +468,13 @@ func expand(expression, kind string) ([]nameFilter, bool) {
 }
 
 func filterJSON(list string, filters []nameFilter) string {
+	return fmt.Sprintf(`{"%s":%s}`, list, filterList(filters))
+}
+
+func filterList(filters []nameFilter) string {
 	var rows []string
 	for _, f := range filters {
 		rows = append(rows, fmt.Sprintf(`{"name":%q,"patternType":%q,"filterType":%q}`, f.name, f.pattern, f.kind))
 	}
-	return fmt.Sprintf(`{"%s":[%s]}`, list, strings.Join(rows, ","))
+	return "[" + strings.Join(rows, ",") + "]"
 }

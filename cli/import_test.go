@@ -211,3 +211,18 @@ func TestLinkImportKeepsTheNumbersOfAConnector(t *testing.T) {
 		t.Errorf("printed\n%s", got)
 	}
 }
+
+func TestLinkImportKeepsTheRecordsOfMirrorMakersCopy(t *testing.T) {
+	const always = "*,cleanup.policy,max.message.bytes,message.timestamp.after.max.ms,message.timestamp.before.max.ms,message.timestamp.type,"
+	for line, want := range map[string]string{
+		"sync.topic.configs.enabled=false":                 "*",
+		"config.properties.exclude=min.insync.replicas":    "*",
+		`config.properties.exclude=retention\\..*, a.b`:    always + "delete.retention.ms,max.compaction.lag.ms,min.compaction.lag.ms",
+		"a->b.config.properties.blacklist=retention.bytes": always + "delete.retention.ms,max.compaction.lag.ms,min.compaction.lag.ms,retention.ms",
+	} {
+		got := imports(t, "clusters=a,b\na.bootstrap.servers=a:1\na->b.enabled=true\n"+line)
+		if !strings.Contains(got, "  topic.config.sync.include="+want+"\n") {
+			t.Errorf("%s: printed\n%s", line, got)
+		}
+	}
+}

@@ -21,6 +21,8 @@ type ACLFilter struct {
 	Permission   string // ANY, ALLOW, DENY
 	Principal    string // for example User:alice, or "" for all
 	Host         string // "" for all
+	// Topics are the topicFilters of the config, which all its filters share. Unless they are empty, only ACLs of these topics match.
+	Topics Filters
 }
 
 // ACL is an ACL to match, with the same names.
@@ -50,6 +52,7 @@ type aclFiltersDoc struct {
 			Host       string `json:"host"`
 		} `json:"accessFilter"`
 	} `json:"aclFilters"`
+	Topics *[]Filter `json:"topicFilters"`
 }
 
 const aclFiltersExample = `{"aclFilters":[{` +
@@ -76,12 +79,19 @@ func ParseACLFilters(text string) ([]ACLFilter, error) {
 	if len(*doc.Filters) > FiltersMax {
 		return nil, fmt.Errorf("acl.filters: there are %d filters. The maximum is %d", len(*doc.Filters), FiltersMax)
 	}
+	var topics Filters
+	if doc.Topics != nil {
+		var err error
+		if topics, err = checkFilters("acl.filters", "topicFilters", text, doc.Topics); err != nil {
+			return nil, err
+		}
+	}
 	var all []ACLFilter
 	for i, f := range *doc.Filters {
 		one := ACLFilter{
 			ResourceType: aclWord(f.Resource.Type), PatternType: aclWord(f.Resource.Pattern), Name: f.Resource.Name,
 			Operation: aclWord(f.Access.Operation), Permission: aclWord(f.Access.Permission),
-			Principal: f.Access.Principal, Host: f.Access.Host,
+			Principal: f.Access.Principal, Host: f.Access.Host, Topics: topics,
 		}
 		if err := one.check(); err != nil {
 			return nil, fmt.Errorf("acl.filters: filter %d: %w", i+1, err)
@@ -123,13 +133,33 @@ func checkACLFilters(text string) error {
 	return err
 }
 
+func aclFiltersLevel(text string) int {
+	if filters, _ := ParseACLFilters(text); len(filters) > 0 && !filters[0].Topics.Empty() {
+		return 7
+	}
+	return 0
+}
+
 // Match reports whether the filter matches the ACL, like Kafka's AclBindingFilter.
 func (f ACLFilter) Match(a ACL) bool {
 	is := func(want, have string) bool { return want == "ANY" || want == have }
 	opt := func(want, have string) bool { return want == "" || want == have }
-	return is(f.ResourceType, a.ResourceType) && f.matchesName(a) &&
+	return is(f.ResourceType, a.ResourceType) && f.matchesName(a) && f.matchesTopics(a) &&
 		is(f.Operation, a.Operation) && is(f.Permission, a.Permission) &&
 		opt(f.Principal, a.Principal) && opt(f.Host, a.Host)
+}
+
+// matchesTopics takes * for a name, as MirrorMaker does. An ALLOW for * cannot be divided into topics, so it needs each DENY as it is.
+func (f ACLFilter) matchesTopics(a ACL) bool {
+	switch {
+	case f.Topics.Empty():
+		return true
+	case a.ResourceType != "TOPIC":
+		return false
+	case a.Permission == "DENY" && f.Topics.Match("*"):
+		return true
+	}
+	return a.PatternType == patternLiteral && f.Topics.Match(a.Name)
 }
 
 func (f ACLFilter) matchesName(a ACL) bool {

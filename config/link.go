@@ -111,9 +111,12 @@ func linkIdentityKeys() []Key {
 func linkTaskKeys() []Key {
 	const hint = " If it is empty, nothing matches."
 	return []Key{
-		{Name: "acl.filters", Type: String, Default: "", Check: checkACLFilters,
+		{Name: "acl.filters", Type: String, Default: "", Check: checkACLFilters, ValueLevel: aclFiltersLevel,
 			Allowed: `{"aclFilters":[{"resourceFilter":{…},"accessFilter":{…}}]}`,
-			Doc:     "Filters for the ACLs to sync from the source, as JSON." + hint},
+			Doc: "Filters for the ACLs to sync from the source, as JSON." + hint + ` With "topicFilters" beside "aclFilters", in the format of ` +
+				"auto.create.mirror.topics.filters, the link syncs only ALLOWs that name one of these topics, and the DENYs that limit them. " +
+				"An ALLOW whose operation does not match then gives what it includes: READ for ALL, DESCRIBE for ALTER and DELETE, and " +
+				"DESCRIBE_CONFIGS for ALTER_CONFIGS."},
 		{Name: "acl.sync.enable", Type: Bool, Default: "false",
 			Doc: "Syncs ACLs from the source. If you turn this off, acl.filters is cleared and the synced ACLs are kept."},
 		Key{Name: "acl.sync.ms", Type: Int, Default: "5000", Doc: "Interval in ms between ACL syncs."}.with(atLeast(100)),

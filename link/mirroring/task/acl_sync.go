@@ -17,6 +17,8 @@ type ACLs struct {
 	Source func() (Source, error)
 	Here   Here
 	Match  func() func(plan.ACL) bool
+	// OfTopics reports whether the filters have topicFilters; nil for no.
+	OfTopics func() bool
 	// FromHere returns which of its ACLs the source has copied from this cluster; nil for none.
 	FromHere    func(ctx context.Context) (func(plan.ACL) bool, error)
 	TopicPrefix func() string
@@ -83,6 +85,7 @@ func (a *ACLs) compare(ctx context.Context, src Source, facts plan.ACLFacts) ([]
 	}
 	facts.FromHere = func(one plan.ACL) bool { return before(one) || after(one) || one.OfUndo() }
 	facts.Match = a.Match() // only now, because the sync may have been turned off during the requests
+	facts.OfTopics = a.OfTopics != nil && a.OfTopics()
 	changes, problems := plan.SyncACLs(facts)
 	if a.Moved != nil && len(changes) > 0 {
 		moved, err := a.Moved(ctx)

@@ -126,6 +126,7 @@ func New(broker *local.Broker, link Link, topics Topics, roles func() Roles, syn
 	}
 	t.acls = &ACLs{
 		Source: src, Here: here, Match: t.aclMatch, FromHere: t.aclsFromHere, Moved: t.Moved,
+		OfTopics:    func() bool { return link.Settings().ACLs.OfTopics() },
 		TopicPrefix: func() string { return link.Settings().Prefix },
 		GroupPrefix: func() string { return link.Settings().Offsets.GroupPrefix },
 	}

@@ -119,6 +119,9 @@ func (s ACLs) Match(a plan.ACL) bool {
 	})
 }
 
+// OfTopics reports whether acl.filters have topicFilters.
+func (s ACLs) OfTopics() bool { return len(s.Filters) > 0 && !s.Filters[0].Topics.Empty() }
+
 // Quotas is how client quotas are synced.
 type Quotas struct {
 	Enabled bool

@@ -44,6 +44,7 @@ type ACLFacts struct {
 	Source      []ACL
 	FromHere    func(ACL) bool // reports whether the source copied this entry from this cluster; nil: none
 	Match       func(ACL) bool // acl.filters, applied to the names on the source
+	OfTopics    bool           // they have topicFilters, so an entry that they do not match can be copied in part
 	Copied      []ACL          // the entries of this cluster that this link copied
 	Others      []ACL          // all other entries of this cluster
 	TopicPrefix string         // prefix of the link
@@ -67,10 +68,7 @@ type ACLChange struct {
 // the copied ALLOWs need it. Entries with unknown values are reported too.
 func SyncACLs(f ACLFacts) (changes []ACLChange, problems []Problem) {
 	want := map[ACL]bool{}
-	for _, a := range f.Source {
-		if !f.Match(a) || f.FromHere != nil && f.FromHere(a) {
-			continue
-		}
+	for _, a := range f.selected() {
 		if !a.known() {
 			problems = append(problems, Problem{codeInvalidRequest,
 				fmt.Sprintf("not copied, because this version of hawser does not support its values: %s", a)})

@@ -119,6 +119,9 @@ func (m Moved) Spare(f ACLFacts, changes []ACLChange) ACLFacts {
 			spared[a] = !slices.ContainsFunc(granted, a.limits)
 		}
 	}
+	if f.OfTopics { // a spared entry must not be divided
+		f.Source, f.OfTopics = f.selected(), false
+	}
 	match := f.Match
 	f.Match = func(a ACL) bool {
 		here, _ := f.rename(a)

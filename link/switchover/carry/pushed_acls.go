@@ -24,7 +24,7 @@ func (c Access) SyncACLs(ctx context.Context, target ACLTarget) error {
 	if err != nil {
 		return err
 	}
-	pushed, facts := map[plan.ACL]bool{}, plan.ACLFacts{Match: set.Match}
+	pushed, facts := map[plan.ACL]bool{}, plan.ACLFacts{Match: set.Match, OfTopics: set.OfTopics()}
 	for _, a := range img.Links[c.ID].PushedACLs {
 		pushed[stored.PlanACL(&a)] = true
 	}
