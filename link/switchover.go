@@ -158,7 +158,7 @@ func (w linkMirrors) Seen() map[string]switching.Seen {
 		case len(info.TransitionErrors) > 0 && (m.State.Live() || m.Rec.Hold != nil):
 			t.Problem = info.TransitionErrors[0].Text
 		case m.State == mirror.Paused:
-			t.Problem = switching.PausedProblem
+			t.Problem, t.Paused = switching.PausedProblem, true
 		case info.Err != string(mirror.NoError) && (m.State.Live() || info.Err == string(mirror.StorageError)):
 			t.Problem = info.Err + ": " + info.ErrText
 		}

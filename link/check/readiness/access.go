@@ -64,7 +64,7 @@ func (f *findings) acls(here Here, there There) {
 			"The source has %d ACLs. This cluster has no authorizer, so every client could do everything.", len(there.ACLs))
 	}
 	for principal, n := range missing {
-		f.add(Error, "ACLS_NOT_SYNCED", principal, here.update("--sync-acls"), "%d of its ACLs on the source are missing here.", n)
+		f.advise(Error, "ACLS_NOT_SYNCED", principal, typed(here.update("--sync-acls")), "%d of its ACLs on the source are missing here.", n)
 	}
 	if !there.Open || !here.Authorizer || here.AllowsUnlisted || here.AnonymousIsSuper && loginsOf(here.Listeners).open {
 		return

@@ -14,6 +14,7 @@ import (
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/obstacle"
 )
 
 // This file compares the limits and defaults of both clusters, and takes over those that config/kafka_configs.txt allows.
@@ -161,7 +162,7 @@ func (f *findings) brokerConfigs(here Here, there There) {
 		breaks := refusesMore && !isCapacity(c, theirs) || c.Name == "log.cleanup.policy"
 		f.configDiffers(here.severe(breaks), c.Name, c.Name, ours, theirs)
 		if _, can := takeable[c.Name]; can && here.Protecting {
-			(*f)[len(*f)-1].Fix = here.update("--protect")
+			f.fixWith(here.remedy(obstacle.Protect))
 		} else if !config.Broker.Values(own.Dynamic...).IsDefault(c.Name) {
 			(*f)[len(*f)-1].Fix = "remove the dynamic broker config on this cluster, or change it to " + line(c.Name, theirs.Value)
 		}
@@ -236,7 +237,7 @@ func (f *findings) quotaTotals(here Here, there There) {
 	}
 	brokers, _ := here.CountBrokers()
 	if needed := float64(there.Brokers.Count) / float64(brokers); here.QuotaFactor < needed {
-		f.add(Warning, "QUOTAS_SHRINK", "", here.update("--config", fmt.Sprintf("quota.sync.factor=%g", math.Ceil(needed*100)/100)),
+		f.advise(Warning, "QUOTAS_SHRINK", "", here.set("quota.sync.factor", fmt.Sprintf("%g", math.Ceil(needed*100)/100)),
 			"A quota counts for each broker. The source has %d, and this cluster has %d. So a client can be left with %.0f%% of its rate.",
 			there.Brokers.Count, brokers, 100*here.QuotaFactor/needed)
 	}

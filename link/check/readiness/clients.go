@@ -26,12 +26,12 @@ type Clients struct {
 func (f *findings) clients(here Here) {
 	c := here.Clients
 	if c.Restored {
-		f.add(Error, "RESTORE_NOT_CONFIRMED", "", "hawser cluster restore-status",
+		f.advise(Error, "RESTORE_NOT_CONFIRMED", "", typed("hawser cluster restore-status"),
 			"The cluster was restored. Until that is confirmed, the link moves no clients, and cannot fence or fail back.")
 		return
 	}
 	if len(c.OwnIDs) > 0 {
-		f.add(Warning, "OWN_TOPIC_IDS", "", here.update("--config", "mirror.source.topic.ids=all"),
+		f.advise(Warning, "OWN_TOPIC_IDS", "", here.set("mirror.source.topic.ids", "all"),
 			"%d mirror topics, such as '%s', do not show the ID of their source. Running franz-go clients would need a restart.",
 			len(c.OwnIDs), c.OwnIDs[0])
 	}
@@ -48,7 +48,7 @@ func (f *findings) clients(here Here) {
 			"The bootstrap address cannot lead clients to this cluster: %s.", c.NoListener)
 	}
 	if c.Guessed != "" {
-		f.add(Warning, "LISTENER_GUESSED", "", here.update("--config", "client.bootstrap.local.listener="+shellword.Quote(c.Guessed)),
+		f.advise(Warning, "LISTENER_GUESSED", "", here.set("client.bootstrap.local.listener", c.Guessed),
 			"Listener %s would serve the bootstrap address. Check that it asks for the same login as client.bootstrap.servers.", c.Guessed)
 	}
 	if c.Unguarded {
@@ -56,7 +56,7 @@ func (f *findings) clients(here Here) {
 			"Writes are not forwarded, because this cluster has no authorizer any more.")
 	}
 	if c.Pinned {
-		f.add(Warning, "CLIENTS_PINNED", "", shellword.Command("hawser link switch", here.Link, "--to", "auto"),
+		f.advise(Warning, "CLIENTS_PINNED", "", typed(shellword.Command("hawser link switch", here.Link, "--to", "auto")),
 			"Clients would still be sent to the source, because client.target is source.")
 	}
 }

@@ -30,17 +30,13 @@ func (f *findings) coverage(here Here, there There) {
 		all = "*"
 	}
 	for _, c := range here.CoverAll(topics) {
-		flags := []string{"--link", here.Link}
-		if here.Prefix != "" {
-			flags = append(flags, "--source-topic", c.Name)
-		}
-		fix := shellword.Command("hawser mirror create", here.Prefix+c.Name, flags...)
+		fix := here.mirror(c.Name)
 		text := cmp.Or(c.Problem.Text, "The topic is not mirrored.")
 		switch {
 		case !c.Coverage.Gap(), c.Coverage == plan.Coming && here.IsNew != nil && here.IsNew(c.Name):
 			continue
 		case c.Name == config.SchemasTopic:
-			f.add(Error, "SCHEMAS_NOT_MIRRORED", c.Name, fix, "A schema registry would start empty, and give the IDs in your records to other schemas.")
+			f.advise(Error, "SCHEMAS_NOT_MIRRORED", c.Name, fix, "A schema registry would start empty, and give the IDs in your records to other schemas.")
 			continue
 		case c.Coverage == plan.NameTaken:
 			f.add(Error, codeNotMirrored, c.Name, "if nobody uses the topic of this cluster, delete it. If both topics are in use, acknowledge this",
@@ -49,7 +45,7 @@ func (f *findings) coverage(here Here, there There) {
 		case here.Mirrors[c.Name].OtherLink:
 			text = fmt.Sprintf("The topic is only mirrored as '%s', by another link.", here.Mirrors[c.Name].Topic)
 		}
-		f.add(Error, codeNotMirrored, c.Name, fix, "%s", text)
+		f.advise(Error, codeNotMirrored, c.Name, fix, "%s", text)
 		if here.Manual {
 			f.forAll(here.update("--auto-mirror", all))
 		} else {
@@ -63,7 +59,7 @@ func (f *findings) differences(here Here, d plan.Differences) {
 	named := map[string]bool{}
 	for _, gap := range d.Unsynced {
 		if !named[gap.Group] && !here.SyncsGroup(gap.Group) { // the filters may have changed since
-			f.add(Error, "GROUP_NOT_SYNCED", gap.Group, here.update("--sync-groups", "*"),
+			f.advise(Error, "GROUP_NOT_SYNCED", gap.Group, typed(here.update("--sync-groups", "*")),
 				"The group reads topic '%s', but its offsets are not synced. It would start at auto.offset.reset.", gap.Topic)
 		}
 		named[gap.Group] = true
@@ -75,7 +71,7 @@ func (f *findings) differences(here Here, d plan.Differences) {
 		}
 	}
 	for topic, texts := range configs {
-		f.add(Warning, "TOPIC_CONFIG_DIFFERS", topic, here.update("--config", "topic.config.sync.include=*"),
+		f.advise(Warning, "TOPIC_CONFIG_DIFFERS", topic, here.set("topic.config.sync.include", "*"),
 			"The link does not sync all configs of the topic: %s.", brief.List(texts, 3))
 	}
 	severity := Warning

@@ -7,6 +7,7 @@ import (
 	"crypto/x509"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -16,8 +17,10 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/fetcher"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/purpose"
+	"github.com/hawserio/hawser/link/state/switching"
 	"github.com/hawserio/hawser/link/switchover/undo"
 	"github.com/hawserio/hawser/meta"
 )
@@ -40,8 +43,10 @@ type Finding struct {
 	Code, Subject, Severity string
 	Text, Fix               string
 	FixAll                  string `json:",omitempty"` // for several findings with this code, if Fix names the subject
-	Acknowledged            bool
-	OfSource                bool // it cannot be found without reading the source
+	// Advice is Fix as data, if that is one command. Older brokers ignore it, and have stored none.
+	Advice       switching.Advice `json:",omitzero"`
+	Acknowledged bool
+	OfSource     bool // it cannot be found without reading the source
 }
 
 const (
@@ -167,6 +172,8 @@ type There struct {
 	AdminProblem string     // why the stored admin credentials do not work
 }
 
+func (f Finding) equal(other Finding) bool { return reflect.DeepEqual(f, other) }
+
 type findings []Finding
 
 func (f *findings) add(severity, code, subject, fix, format string, args ...any) {
@@ -283,24 +290,24 @@ func (f *findings) topics(here Here) {
 	}
 	for _, s := range here.Stopped {
 		if s.Stranded > 0 {
-			f.add(Error, "RECORDS_STRANDED", s.Topic, shellword.Command("hawser link repair", here.Link, "--advised"), "The topic is STOPPED, and its "+
+			f.advise(Error, "RECORDS_STRANDED", s.Topic, here.remedy(obstacle.Repair), "The topic is STOPPED, and its "+
 				"source has up to %d records that it lacks. %s", s.Stranded, then)
 		}
 	}
 	claiming := 0
 	for name, m := range here.Mirrors {
-		fix, before := shellword.Command("hawser mirror describe", m.Topic), len(*f)
+		fix, before := typed(shellword.Command("hawser mirror describe", m.Topic)), len(*f)
 		switch {
 		case !here.serves(name):
 			continue
 		case m.Status == "ACTIVE" && m.Error != "":
-			f.add(Error, "MIRROR_NOT_ACTIVE", m.Topic, fix, "The mirror topic has an error: %s", m.Error)
+			f.advise(Error, "MIRROR_NOT_ACTIVE", m.Topic, fix, "The mirror topic has an error: %s", m.Error)
 		case m.Status != "ACTIVE":
-			f.add(Error, "MIRROR_NOT_ACTIVE", m.Topic, fix, "%s", strings.TrimSpace("The mirror topic is "+m.Status+". "+m.Error))
+			f.advise(Error, "MIRROR_NOT_ACTIVE", m.Topic, fix, "%s", strings.TrimSpace("The mirror topic is "+m.Status+". "+m.Error))
 		case m.RPO == nil:
-			f.add(Error, "MIRROR_BEHIND", m.Topic, fix, "The mirror topic has not caught up yet.")
+			f.advise(Error, "MIRROR_BEHIND", m.Topic, fix, "The mirror topic has not caught up yet.")
 		case *m.RPO > rpoMax:
-			f.add(Error, "MIRROR_BEHIND", m.Topic, fix, "The records of the last %v could be lost.", m.RPO.Round(time.Second))
+			f.advise(Error, "MIRROR_BEHIND", m.Topic, fix, "The records of the last %v could be lost.", m.RPO.Round(time.Second))
 		}
 		if len(*f) > before {
 			f.forAll("hawser mirror list")
@@ -325,25 +332,27 @@ func (f *findings) tasks(here Here) {
 		if task == "QuotaSync" { // applications work without quotas
 			severity = Warning
 		}
-		f.add(severity, "TASK_IN_ERROR", task, shellword.Command("hawser link task list", here.Link), "What the task syncs may be outdated: %s", text)
+		f.advise(severity, "TASK_IN_ERROR", task, here.remedy(obstacle.ListTasks), "What the task syncs may be outdated: %s", text)
 	}
 }
 
 func (f *findings) quotas(here Here, there There) {
 	for entity, want := range there.Quotas {
-		fix := here.update("--config", "quota.sync.enable=true")
 		own := cmp.Or(here.Quotas[meta.QuotaEntity(entity)], &meta.Quota{})
-		switch foreign := own.Link.IsZero() && len(own.Values) > 0; {
-		case foreign:
-			fix = "remove the quota that was set here, so that quota sync can copy it"
-		case here.QuotaFactor > 0:
+		foreign := own.Link.IsZero() && len(own.Values) > 0
+		if !foreign && here.QuotaFactor > 0 {
 			continue
 		}
 		if here.QuotaFactor > 0 {
 			want = plan.ScaleQuota(want, here.QuotaFactor)
 		}
-		if !maps.Equal(own.Values, want) {
-			f.add(Warning, "QUOTA_DIFFERS", entity.String(), fix, "By the source, it should have %v. This cluster has %v.", want, own.Values)
+		if maps.Equal(own.Values, want) {
+			continue
+		}
+		f.add(Warning, "QUOTA_DIFFERS", entity.String(), "remove the quota that was set here, so that quota sync can copy it",
+			"By the source, it should have %v. This cluster has %v.", want, own.Values)
+		if !foreign {
+			f.fixWith(here.set("quota.sync.enable", "true"))
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/link/state/switching"
 )
 
 // A gap should last for gapSeconds at the rate of the busiest partition. A fix suggests one for suggestedSeconds, so that it stays sufficient.
@@ -23,17 +24,17 @@ func (f *findings) gap(here Here, there There) {
 	}
 	const step = 10_000
 	enough := min((rate*suggestedSeconds+step-1)/step*step, config.OffsetGapMax)
-	name := "failover.offset.gap="
+	name := "failover.offset.gap"
 	if here.SizesGaps {
-		name = "failover.offset.gap.max="
+		name = "failover.offset.gap.max"
 	}
-	fix := func(gap int64) string { return here.update("--config", fmt.Sprint(name, gap)) }
+	fix := func(gap int64) switching.Advice { return here.set(name, fmt.Sprint(gap)) }
 	switch {
 	case here.OffsetGap == 0 && len(here.Mirrors) > 0:
-		f.add(Warning, "NO_OFFSET_GAP", "", fix(max(enough, 10_000)),
+		f.advise(Warning, "NO_OFFSET_GAP", "", fix(max(enough, 10_000)),
 			"If the source has records that were not mirrored, a failback cannot keep both them and the offsets.")
 	case here.OffsetGap < min(rate*gapSeconds, enough):
-		f.add(Warning, "OFFSET_GAP_TOO_SMALL", "", fix(enough), "A partition of '%s' gets %d offsets per second, which uses up the gap of %d in "+
+		f.advise(Warning, "OFFSET_GAP_TOO_SMALL", "", fix(enough), "A partition of '%s' gets %d offsets per second, which uses up the gap of %d in "+
 			"%.1f s. If the source is further ahead when it fails, a failback cannot keep both its records and the offsets.",
 			busiest, rate, here.OffsetGap, float64(here.OffsetGap)/float64(rate))
 	}

@@ -1,12 +1,13 @@
 package readiness
 
 import (
-	"fmt"
 	"maps"
 	"time"
 
 	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/obstacle"
+	"github.com/hawserio/hawser/link/state/switching"
 )
 
 // Loss is what a failover of all mirror topics would lose now.
@@ -57,10 +58,11 @@ func (h Here) withoutSource() Here {
 }
 
 func notRead(link string, loss *Loss, why string) Finding {
-	f := Finding{Code: codeNotRead, Severity: Error, Text: fmt.Sprintf("The source cannot be read now: %s", why),
-		Fix: shellword.Command("hawser link describe", link)}
-	if loss.Topics > 0 {
-		f.Fix = "if the source is lost: " + shellword.Command("hawser link failover", link, "--dry-run")
+	var f findings
+	f.add(Error, codeNotRead, "", "if the source is lost: "+shellword.Command("hawser link failover", link, "--dry-run"),
+		"The source cannot be read now: %s", why)
+	if loss.Topics == 0 {
+		f.fixWith(printed(link, switching.Advice{Remedy: obstacle.Describe}))
 	}
-	return f
+	return f[0]
 }

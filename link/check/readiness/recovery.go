@@ -39,15 +39,15 @@ func (m Mirror) Trouble() string {
 }
 
 func (f *findings) recovery(here Here) {
-	r, update := here.Recovery, here.update("--config", "")
+	r := here.Recovery
 	if len(here.Mirrors) == 0 {
 		return
 	}
-	whole := update + "transaction.sync.enable=true"
+	whole := []string{"transaction.sync.enable", "true"}
 	if r.Window == 0 {
-		const window = "recovery.window.ms=86400000" // the same in both fixes, so that their order does not matter
-		whole += "," + window
-		f.add(Warning, "NO_RECOVERY_WINDOW", "", update+window,
+		window := []string{"recovery.window.ms", "86400000"} // the same in both fixes, so that their order does not matter
+		whole = append(whole, window...)
+		f.advise(Warning, "NO_RECOVERY_WINDOW", "", here.set(window...),
 			"Deletions and bad records on the source are copied at once, and a failover cannot undo them.")
 	}
 	if here.Now.Sub(time.UnixMilli(r.LastRehearsalMs)) > rehearsalMax {
@@ -62,7 +62,7 @@ func (f *findings) recovery(here Here) {
 	}
 	for _, topic := range r.Transactional {
 		if !r.TransactionSync {
-			f.add(Warning, "TRANSACTIONS_MAY_TEAR", topic, whole,
+			f.advise(Warning, "TRANSACTIONS_MAY_TEAR", topic, here.set(whole...),
 				"The topic has transactions. A failover can leave the last ones committed in only some of their partitions.")
 		}
 	}

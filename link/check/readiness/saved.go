@@ -51,7 +51,7 @@ func (s Saved) load() (report Report) {
 func (s Saved) store(ctx context.Context, report Report) error {
 	report.Findings = shortened(report.Findings)
 	report.Trial, report.Addresses = nil, nil
-	if old := s.load(); slices.Equal(old.Findings, report.Findings) && sameWay(old.WayBack, report.WayBack) && report.Read.Sub(old.Read) < savedAge {
+	if old := s.load(); slices.EqualFunc(old.Findings, report.Findings, Finding.equal) && sameWay(old.WayBack, report.WayBack) && report.Read.Sub(old.Read) < savedAge {
 		return nil
 	}
 	return s.put(ctx, savedKey, func(*meta.Image) any { return report })

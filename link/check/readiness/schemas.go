@@ -6,6 +6,7 @@ import (
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/internal/shellword"
+	"github.com/hawserio/hawser/link/state/obstacle"
 )
 
 // Registries says which schema registries a link knows.
@@ -60,14 +61,15 @@ func (f *findings) schemas(here Here, there There) {
 	fix, why := "sync the schemas to a registry of this site: see docs/schemas.md",
 		"The link copies no schemas, so the records cannot be decoded if their registry fails with the source."
 	switch {
-	case here.Registries.Syncs:
-		fix, why = shellword.Command("hawser link task list", here.Link), "The target registry lacks them."
-	case here.Registries.HasTarget:
+	case here.Registries.Syncs, here.Registries.HasTarget:
 		why = "The target registry lacks them."
 	case slices.Contains(there.Topics, config.SchemasTopic):
 		return // it is mirrored, or has a finding of its own
 	}
 	for topic, ids := range there.Schemas.Unresolved {
 		f.add(Error, "SCHEMAS_UNRESOLVED", topic, fix, "Records name schema IDs, such as %s. %s", brief.List(slices.Compact(slices.Clone(ids)), 5), why)
+		if here.Registries.Syncs {
+			f.fixWith(here.remedy(obstacle.ListTasks))
+		}
 	}
 }

@@ -127,7 +127,7 @@ func (f *findings) missingListener(here Here, l Listener, alike []Listener) {
 // addNew leaves out what another listener of the source has caused already.
 func (f *findings) addNew(more findings) {
 	for _, one := range more {
-		if !slices.Contains(*f, one) {
+		if !slices.ContainsFunc(*f, one.equal) {
 			*f = append(*f, one)
 		}
 	}

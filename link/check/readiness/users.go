@@ -50,7 +50,7 @@ func (f *findings) users(here Here, there There) {
 			f.add(severity[guarded], codeNoCredentials, here.Principal, "if no application uses it: "+acknowledge+". Otherwise, import it",
 				"The link's own user has no password here. If no application logs in with it, acknowledge this.")
 		case len(missing) == len(mechanisms):
-			f.add(severity[guarded], codeNoCredentials, "User:"+name, importKRaft, "The user has a SCRAM password on the source, but none here.")
+			f.advise(severity[guarded], codeNoCredentials, "User:"+name, typed(importKRaft), "The user has a SCRAM password on the source, but none here.")
 		case len(missing) > 0:
 			f.add(Warning, codeNoCredentials, "User:"+name, importKRaft, "The user has a password for %s on the source, but not here.", missing[0])
 		}
@@ -66,7 +66,7 @@ func (f *findings) users(here Here, there There) {
 	certain := guarded && len(there.Users) == 0 && !accepted.unnamed
 	for name := range withACLs {
 		if len(there.Users[name]) == 0 && len(here.Users[name]) == 0 && !accepted.plainUsers[name] {
-			f.add(severity[certain], codeNoCredentials, "User:"+name, shellword.Command("hawser user create", name),
+			f.advise(severity[certain], codeNoCredentials, "User:"+name, typed(shellword.Command("hawser user create", name)),
 				"It has ACLs on the source, but no password here. If it logs in another way, or no longer exists, acknowledge this.")
 			f.forAll(fmt.Sprintf("%s, or hawser user create for each", importJAAS))
 		}

@@ -152,7 +152,7 @@ func (f *findings) failback(here Here, there There) {
 
 func (f *findings) adminLogin(here Here, there There) {
 	if here.Failback.HasAdmin && there.AdminProblem != "" {
-		f.add(Error, "ADMIN_LOGIN_FAILS", "", here.update("--admin-config", "FILE"), "The stored admin credentials do not work on the source: %s. "+
+		f.advise(Error, "ADMIN_LOGIN_FAILS", "", typed(here.update("--admin-config", "FILE")), "The stored admin credentials do not work on the source: %s. "+
 			"A failover could not fence it, so both clusters would accept writes.", strings.TrimSuffix(there.AdminProblem, "."))
 	}
 }

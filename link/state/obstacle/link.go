@@ -36,3 +36,19 @@ const (
 	MirrorAll    Remedy = "MIRROR_ALL"
 	DeleteLink   Remedy = "DELETE_LINK"
 )
+
+// The commands that only a status or a sentence advises. No obstacle offers them.
+const (
+	Acknowledge       Remedy = "ACKNOWLEDGE" // findings
+	Cancel            Remedy = "CANCEL"      // the running switch
+	Configure         Remedy = "CONFIGURE"
+	FenceTopics       Remedy = "FENCE_TOPICS"
+	FixFinding        Remedy = "FIX_FINDING" // with the command that the finding has
+	FollowTopics      Remedy = "FOLLOW_TOPICS"
+	PlanFollow        Remedy = "PLAN_FOLLOW"
+	RepairTopics      Remedy = "REPAIR_TOPICS"
+	MirrorTopic       Remedy = "MIRROR_TOPIC" // its names are the one here and the one on the source
+	MirrorTopicsAgain Remedy = "MIRROR_TOPICS_AGAIN"
+	ReturnTopics      Remedy = "RETURN_TOPICS" // the same, but refused if that undoes a recovery
+	Promote           Remedy = "PROMOTE"
+)

@@ -3,7 +3,6 @@ package switching
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/hawserio/hawser/link/state/mirror"
@@ -13,43 +12,34 @@ import (
 	"github.com/hawserio/hawser/rest/api"
 )
 
-// findingsMax keeps the findings on a screen.
-const findingsMax = 6
+const (
+	// findingsMax keeps the findings on a screen.
+	findingsMax = 6
+	// A failover that was given up is shown for givenUpFor. Its command waits liftMax for the fences to go.
+	givenUpFor = time.Hour
+	liftMax    = 10 * time.Second
+)
 
-// suggest sets what to do next, unless an earlier cause has.
-func (j *judging) suggest(r obstacle.Remedy) {
-	if j.Fix == "" {
-		j.Next = cmp.Or(j.Next, r)
-	}
-}
-
-func (j *judging) connection() {
+// connects reports whether the link can fetch. Otherwise, it adds the cause, which is that of each mirror topic too.
+func (j *judging) connects() bool {
 	switch {
 	case j.Health == mirror.LinkPaused:
 		j.Errors.say(LinkPaused)
-		j.suggest(obstacle.ResumeLink)
 	case j.Problem.Code != "":
 		j.Errors.add(Note{Kind: LinkFails, Code: j.Problem.Code, Text: j.Problem.Text})
-		j.suggest(obstacle.Describe)
+	default:
+		return true
 	}
+	return false
 }
 
-// mirrorTopics names those that do not keep up. If the connection fails, none does.
+// mirrorTopics names those that do not keep up.
 func (j *judging) mirrorTopics() {
-	if len(j.topics) == 0 {
-		j.Errors.say(NoTopics)
-	}
-	if len(j.Errors) > 0 {
-		return
-	}
 	undamaged := j.undamaged()
 	j.problems(&j.Errors, undamaged)
 	j.Errors.about(Behind, names(j.topics, func(t Topic) bool {
 		return undamaged(t) && j.Seen[t.Name].Problem == "" && j.Seen[t.Name].behind(RPOMax)
 	}))
-	if len(j.Errors) > 0 {
-		j.suggest(obstacle.ListMirrors)
-	}
 }
 
 // fences sorts the fences of the link. fenced and pending count those of topics that have left the source.
@@ -73,7 +63,6 @@ func (j *judging) fences() (fenced, pending int, leftover []string, problem stri
 func (j *judging) leftovers() {
 	if _, _, leftover, problem := j.fences(); len(leftover) > 0 && !j.link.Step.Open() {
 		j.Errors.add(Note{Kind: FenceLeft, Names: leftover, Text: problem})
-		j.suggest(obstacle.Unfence)
 	}
 }
 
@@ -83,7 +72,7 @@ func (j *judging) givenUp() {
 	age := j.link.since(rec.StepMs)
 	if rec.Undone != "" && rec.Return == nil && j.TopicsOnSource > 0 && age < givenUpFor {
 		j.Warnings.add(Note{Kind: FailoverGivenUp, Text: rec.Undone})
-		j.Switching = j.Errors.has(FenceLeft) && age < liftMax
+		j.Switching = j.Switching || j.Errors.has(FenceLeft) && age < liftMax
 	}
 }
 
@@ -94,20 +83,20 @@ func (j *judging) checked() bool {
 }
 
 // findings adds one cause for each code. Those about the state of mirror topics are left out, because newer facts have them.
-func (j *judging) findings(to *Notes, except ...string) {
+func (j *judging) findings(to *Notes, list []Finding, except ...string) {
 	except = append(except, "MIRROR_NOT_ACTIVE", api.MirrorBehind)
 	if j.Problem.Code != "" {
 		except = append(except, "SOURCE_NOT_READ", "TASK_IN_ERROR")
 	}
-	var codes, fixes []string
+	var codes []string
 	byCode := map[string]*Note{}
-	for _, f := range j.Findings {
+	for _, f := range list {
 		if !j.checked() || slices.Contains(except, f.Code) {
 			continue
 		}
 		if byCode[f.Code] == nil {
 			codes = append(codes, f.Code)
-			byCode[f.Code] = &Note{Kind: Found, Code: f.Code, Text: f.Text}
+			byCode[f.Code] = &Note{Kind: Found, Code: f.Code, Text: f.Text, Advice: f.Advice}
 		}
 		switch n := byCode[f.Code]; {
 		case f.Subject == "":
@@ -117,19 +106,15 @@ func (j *judging) findings(to *Notes, except ...string) {
 			n.Cause = cmp.Or(n.Cause, &Note{Kind: FoundAlike})
 			n.Cause.Names = append(n.Cause.Names, f.Subject)
 		}
-		fixes = append(fixes, f.Fix)
+		if f.Advice.Typed != byCode[f.Code].Advice.Typed {
+			byCode[f.Code].Advice = Advice{}
+		}
 	}
 	shown := min(len(codes), findingsMax)
 	for _, code := range codes[:shown] {
 		to.add(*byCode[code])
 	}
 	to.about(FoundMore, codes[shown:])
-	fixes = slices.Compact(fixes)
-	if len(fixes) == 1 && strings.HasPrefix(fixes[0], "hawser ") {
-		j.Fix = fixes[0]
-	} else if len(fixes) > 0 {
-		j.suggest(obstacle.Check)
-	}
 }
 
 // problems adds the problems of the topics that pass a test.
@@ -140,7 +125,11 @@ func (j *judging) problems(to *Notes, test func(Topic) bool) {
 			list = append(list, TopicText{t.Name, problem})
 		}
 	}
-	to.each(TopicProblem, list)
+	if len(list) > 0 {
+		n := aboutEach(TopicProblem, list)
+		n.Paused = those(n.Names, func(name string) bool { return j.Seen[name].Paused })
+		to.add(n)
+	}
 }
 
 func (j *judging) waits() {
@@ -164,10 +153,9 @@ func (j *judging) undone() {
 // registries names what is left to do there. While the source is live, the check reports the errors of schema sync.
 func (j *judging) registries() {
 	switch r := j.Registry; {
-	case j.Errors.has(SchemasPending):
+	case j.Errors.has(SchemasPending), j.Warnings.has(SchemaSyncFails):
 	case r.Unfinished != "" && r.Problem != "":
 		j.Errors.add(Note{Kind: SchemasPending, Text: r.Unfinished, Cause: &Note{Kind: Quoted, Text: r.Problem}})
-		j.suggest(obstacle.ListTasks)
 	case r.Unfinished != "":
 		j.Warnings.add(Note{Kind: SchemasPending, Text: r.Unfinished})
 	case r.Problem != "" && j.TopicsHere > 0:
@@ -198,40 +186,54 @@ func (j *judging) held() {
 	}
 }
 
-// oldSource says whether producers can still write there.
-func (j *judging) oldSource() {
+// oldSource says whether producers can still write there, unless that would be a note of one of these kinds.
+func (j *judging) oldSource(unsaid ...Kind) {
+	n := j.fence()
+	switch {
+	case slices.Contains(unsaid, n.Kind):
+	case n.Kind == WasUnfenced:
+		j.Errors.add(n)
+	case n.Kind == IsFenced:
+		j.Says.add(n)
+	default:
+		j.Warnings.add(n)
+	}
+	if n.Kind == IsFenced || n.Kind == FencePassed || n.Kind == FenceIneffective {
+		j.undo()
+	}
+	j.stranded()
+}
+
+// fence returns the note about the fence of the old source.
+func (j *judging) fence() Note {
 	rec := j.link.Record
 	written := names(j.topics, func(t Topic) bool { return j.Seen[t.Name].PassesFence })
 	switch fenced, pending, _, problem := j.fences(); {
 	case j.Standby.Unfenced:
-		j.Errors.say(WasUnfenced)
+		return Note{Kind: WasUnfenced}
 	case pending > 0 || rec.Fence && j.link.Step == plan.StepHere:
 		n := Note{Kind: NotFencedYet, Text: problem, Yes: j.sourceIsDown()}
 		if j.LastAuthorizer != nil && *j.LastAuthorizer {
 			n.N = 1
 		}
-		j.Warnings.add(n)
+		return n
 	case fenced > 0 && len(written) > 0:
-		j.Warnings.about(FencePassed, written)
-		j.undo()
+		return Note{Kind: FencePassed, Names: written}
 	case fenced > 0 && j.Standby.Ineffective:
-		j.Warnings.say(FenceIneffective)
-		j.undo()
+		return Note{Kind: FenceIneffective}
 	case fenced > 0:
-		j.undo()
-		j.Says.add(Note{Kind: IsFenced, N: int64(fenced), Yes: fenced < j.TopicsHere})
+		return Note{Kind: IsFenced, N: int64(fenced), Yes: fenced < j.TopicsHere}
 	case !j.link.Step.Open() && j.Protects:
-		j.Warnings.say(NotFencedSingly)
+		return Note{Kind: NotFencedSingly}
 	case !j.link.Step.Open():
-		j.Warnings.say(NotFenced)
+		return Note{Kind: NotFenced}
 	case j.HasAdmin: // they may have been stored since
-		j.Warnings.add(Note{Kind: NotFenced, Text: rec.Unfenced, Remedies: []obstacle.Remedy{obstacle.Fence}})
-	default:
-		j.Warnings.add(Note{Kind: NotFenced, Text: rec.Unfenced})
+		return Note{Kind: NotFenced, Text: rec.Unfenced, Remedies: []obstacle.Remedy{obstacle.Fence}}
 	}
-	j.stranded()
+	return Note{Kind: NotFenced, Text: rec.Unfenced}
 }
 
+// stranded names the records that only the source has. They are an error of a migration, unless the user has accepted that.
 func (j *judging) stranded() {
 	n := Note{Kind: Stranded}
 	var quarantines []string
@@ -249,7 +251,12 @@ func (j *judging) stranded() {
 		}
 	}
 	j.Warnings.about(Rewound, quarantines)
-	if n.N > 0 {
+	switch {
+	case n.N == 0:
+	case j.phase == migrating && slices.ContainsFunc(n.Names, not(j.link.Settings.MayStrand)):
+		n.Kind = StrandedAfterMove
+		j.Errors.add(n)
+	default:
 		j.Warnings.add(n)
 	}
 }

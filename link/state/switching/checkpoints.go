@@ -53,7 +53,7 @@ func (o Observed) reused(topics []Topic) (ranges []string) {
 	return ranges
 }
 
-func (j *judging) judgeCheckpoints() {
+func (j *judging) checkpoints() {
 	if j.Switching { // a command that waits shows each warning as its reason
 		return
 	}

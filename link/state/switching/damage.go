@@ -38,29 +38,32 @@ func (j *judging) addDamage(test func(loss.Kind) bool) {
 	j.Warnings = append(warnings, j.Warnings...)
 }
 
-// judgeDamage corrects the status of a link whose source has lost something, or works only in part.
-func (j *judging) judgeDamage() {
-	standsBy := j.Live == api.LiveSource && (j.State == api.Protected || j.State == api.NotProtected)
+// followsSource reports whether the link works with a live source, so that damage there is its own trouble.
+func (j *judging) followsSource() bool {
+	return j.phase == standingBy || j.phase.isOfPurpose() && !j.awaitsSource()
+}
+
+func (j *judging) damaged() bool { return j.followsSource() && loss.Damaged(j.Damage) }
+
+// damages names what the source has lost, and where it works only in part.
+func (j *judging) damages() {
 	switch {
-	case j.State == api.SourceDown || j.State == api.Split:
+	case j.followsSource():
+		j.addDamage(func(loss.Kind) bool { return true })
+	case j.phase.isOfPurpose(), j.phase.in(sourceDown, split, released):
 		j.addDamage(loss.Kind.Keeps)
-		return
-	case !standsBy:
+	default:
 		j.Warnings.unrepaired(j.Damage)
-		return
 	}
-	j.addDamage(func(loss.Kind) bool { return true })
+}
+
+func (j *judging) damageSummary() Notes {
 	keeps := slices.ContainsFunc(j.Damage, func(f loss.Finding) bool { return f.Kind.Keeps() })
-	if loss.Damaged(j.Damage) {
-		j.State = api.SourceDamaged
-		j.Says = Notes{{Kind: IsDamaged, Yes: keeps}}
-		checking := func(n Note) bool { return n.Kind == NotChecked || n.Kind == CheckingAgain } // a client would wait for that
-		j.Errors = slices.DeleteFunc(j.Errors, func(n Note) bool { return checking(n) || n.Kind == NoTopics })
-		j.Warnings = slices.DeleteFunc(j.Warnings, checking)
-		if keeps { // a mere deletion expires by itself, and its status must not begin with the command that destroys it
-			j.Says.add(Note{Kind: Quoted, Remedies: []obstacle.Remedy{obstacle.Follow}})
-		}
+	notes := Notes{{Kind: IsDamaged, Yes: keeps}}
+	if keeps { // a mere deletion expires by itself, and its status must not begin with the command that destroys it
+		notes.add(Note{Kind: Quoted, Remedies: []obstacle.Remedy{obstacle.Follow}})
 	}
+	return notes
 }
 
 // undamaged returns the test for topics on the source whose problems no damage explains.

@@ -206,6 +206,7 @@ const Unknown = -1
 // Seen is what the running link knows of a topic.
 type Seen struct {
 	Problem  string // why it does not follow its source, or does not reach its next state
+	Paused   bool   // that is its problem
 	RPO      *time.Duration
 	Stranded int64 // records that only the source has; 0 also if that is unknown
 	Reused   []apps.Reused
@@ -233,8 +234,9 @@ func (s Seen) behind(most time.Duration) bool { return s.RPO == nil || *s.RPO > 
 
 // Finding is an error of the link's check that was not acknowledged.
 type Finding struct {
-	Code, Subject, Text, Fix string
-	Coming                   bool // it is about a topic that auto-mirroring will create
+	Code, Subject, Text string
+	Advice              Advice // empty unless one command fixes it
+	Coming              bool   // it is about a topic that auto-mirroring will create
 }
 
 // Registry is the schema registry beside this cluster.

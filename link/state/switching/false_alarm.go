@@ -8,7 +8,6 @@ import (
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
-	"github.com/hawserio/hawser/rest/api"
 )
 
 // An emergency failover that no client has followed is undone by a failback that writes nothing to the source (rule H8).
@@ -82,9 +81,9 @@ func (a *asking) usedHere() Note {
 	return Note{}
 }
 
-// judgeFalseAlarm comes before the repair, which would give the source its own records again.
-func (j *judging) judgeFalseAlarm() {
-	if j.State != api.FailedOver || !j.sourceAnswers() || !j.Use.none() || !j.link.mayAdviseUndo() ||
+// falseAlarm notes that applications seem to have stayed on the source.
+func (j *judging) falseAlarm() {
+	if j.phase != failedOver || !j.sourceAnswers() || !j.Use.none() || !j.link.mayAdviseUndo() ||
 		(&asking{State: j.link, Facts: j.Facts}).usedHere().Kind != None {
 		return
 	}
@@ -100,7 +99,6 @@ func (j *judging) judgeFalseAlarm() {
 	}
 	if inUse && len(moved) < j.TopicsHere {
 		j.Warnings.say(LooksLikeFalseAlarm)
-		j.Next = obstacle.UndoFailover
 	}
 }
 

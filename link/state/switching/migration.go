@@ -4,10 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/link/state/loss"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/purpose"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/rest/api"
@@ -19,53 +17,70 @@ const (
 	promotedMax      = 50
 )
 
-// migrating judges a link whose topics move here for good, and returns its step.
-func (j *judging) migrating() (step string) {
+// migrating is for a link whose topics move here for good.
+func (j *judging) migrating() {
+	j.troubles()
 	set := j.link.Settings
-	moved := names(j.topics, not(Topic.mirrors))
-	missing := those(union(j.LastMissing, j.LastTaken), func(name string) bool {
-		return set.Selects(strings.TrimPrefix(name, set.Prefix)) && !set.Unneeded(name)
-	})
-	all := union(names(j.topics, every), missing)
+	moved, missing := j.count(not(Topic.mirrors)), j.toMirror()
+	topics := union(names(j.topics, every), missing)
 	var groups []string
 	for _, t := range j.topics {
 		groups = append(groups, j.Readers[t.Name].Running...)
 	}
 	groups = union(groups, nil)
 	written := names(j.topics, j.isWritten)
-	ready := names(j.topics, j.canMove)
-	if j.strandedAfterMove() || len(j.Errors) > 0 {
-		ready = nil
+	var ready []string
+	if len(j.Errors) == 0 {
+		ready = names(j.topics, j.canMove)
 	}
 	some := func(list []string) []string { return append([]string{}, list[:min(len(list), migrationListMax)]...) }
-	j.Migration = &api.Migration{Topics: len(all), TopicsMoved: len(moved), CanMove: some(ready), GroupsOnSource: some(groups),
+	j.Migration = &api.Migration{Topics: len(topics), TopicsMoved: moved, CanMove: some(ready), GroupsOnSource: some(groups),
 		WrittenOnSource: some(written), NotMirrored: some(missing)}
 
-	j.State = api.Migrating
-	j.Says.add(Note{Kind: IsMigrating, N: int64(len(moved)), Names: all})
+	j.Says.add(Note{Kind: IsMigrating, N: int64(moved), Names: topics})
 	if j.Unselected > 0 {
 		j.Says.add(Note{Kind: LeavesUnselected, N: int64(j.Unselected)})
 	}
 	j.Details.about(CanMove, ready)
-	if len(groups) > 0 {
-		j.Details.add(Note{Kind: GroupsOnSource, Names: groups})
-	}
+	j.Details.about(GroupsOnSource, groups)
 	j.Details.about(WrittenOnSource, written)
 	if len(missing) > 0 {
 		j.Details.add(Note{Kind: NotMirroredYet, Names: missing, Yes: set.Manual || j.autoMirroringWaits(), Text: set.Prefix})
 	}
-	switch following := len(j.topics) - len(moved); {
-	case len(all) > 0 && len(moved) == len(all):
-		j.State = api.Migrated
-		return j.afterMoving(len(groups) > 0)
-	case len(j.Errors) > 0 && following > 0:
+	if j.onlyLinkIsLeft() {
+		j.afterMoving()
+	}
+}
+
+// toMirror lists the topics that must move, and have no mirror topic.
+func (j *judging) toMirror() []string {
+	set := j.link.Settings
+	return those(union(j.LastMissing, j.LastTaken), func(name string) bool {
+		return set.Selects(strings.TrimPrefix(name, set.Prefix)) && !set.Unneeded(name)
+	})
+}
+
+// unmirrored lists those of them whose names are free here.
+func (j *judging) unmirrored() []string { return without(j.toMirror(), j.LastTaken) }
+
+func (j *judging) allMoved() bool {
+	m := j.Migration
+	return m != nil && m.Topics > 0 && m.TopicsMoved == m.Topics
+}
+
+func (j *judging) onlyLinkIsLeft() bool {
+	return j.allMoved() && len(j.Errors) == 0 && !j.Details.has(GroupsOnSource) && !(j.owesRepair() && j.sourceAnswers())
+}
+
+func (j *judging) stepOfMigration() string {
+	switch following := j.count(Topic.mirrors) > 0; {
+	case j.onlyLinkIsLeft():
+		return purpose.StepDelete
+	case j.allMoved(), j.Details.has(CanMove):
+		return purpose.StepMove
+	case following && len(j.Errors) > 0:
 		return purpose.StepPrepare
-	case len(ready) > 0:
-		j.suggestPromotion(ready[:min(len(ready), promotedMax)])
-	case following == 0 && j.sourceAnswers() && len(j.Errors) == 0:
-		j.suggestMirroring(missing)
-		return purpose.StepMirror
-	case following == 0 || j.Details.has(FirstCopy):
+	case !following, j.Details.has(FirstCopy):
 		return purpose.StepMirror
 	}
 	return purpose.StepMove
@@ -90,50 +105,26 @@ func (j *judging) autoMirroringWaits() bool {
 	return j.link.Step.Open() || o != nil && o.Whole && o.DownMs != 0
 }
 
-func (j *judging) suggestMirroring(missing []string) {
+// needsNames reports whether the next topics must be mirrored one by one.
+func (j *judging) needsNames() bool {
 	set := j.link.Settings
-	switch free := without(missing, j.LastTaken); {
-	case len(free) == 0, j.Next != "", j.Fix != "":
-	case j.autoMirroringWaits(), set.Manual && slices.ContainsFunc(j.LastMissing, set.Unneeded): // a filter would take those that stay
-		j.Fix = shellword.Command("hawser mirror create", free[0], "--link="+j.LinkName, "--source-topic="+strings.TrimPrefix(free[0], set.Prefix))
-	case set.Manual:
-		j.Next = obstacle.MirrorAll
-	}
+	return j.autoMirroringWaits() || set.Manual && slices.ContainsFunc(j.LastMissing, set.Unneeded)
 }
 
-func (j *judging) suggestPromotion(topics []string) {
-	if j.Next != "" || j.Fix != "" {
-		return
-	}
-	flags, list := "--link="+shellword.Quote(j.LinkName)+" --wait", strings.Join(topics, " ")
-	j.Fix = "hawser mirror promote " + list + " " + flags
-	if slices.ContainsFunc(topics, func(name string) bool { return strings.HasPrefix(name, "-") }) {
-		j.Fix = "hawser mirror promote " + flags + " -- " + list
-	}
+func (j *judging) firstUnmirrored() Advice {
+	name := j.unmirrored()[0]
+	return Advice{Names: []string{name, strings.TrimPrefix(name, j.link.Settings.Prefix)}}
 }
 
-// strandedAfterMove turns records that only the source has into an error, unless the user has accepted that.
-func (j *judging) strandedAfterMove() bool {
-	at := slices.IndexFunc(j.Warnings, func(n Note) bool { return n.Kind == Stranded })
-	if at < 0 || !slices.ContainsFunc(j.Warnings[at].Names, not(j.link.Settings.MayStrand)) {
-		return false
-	}
-	stranded := j.Warnings[at]
-	stranded.Kind = StrandedAfterMove
-	j.Warnings = slices.Delete(j.Warnings, at, at+1)
-	j.Errors.add(stranded)
-	if j.sourceAnswers() {
-		j.suggest(obstacle.Repair)
-	}
-	return true
+func (j *judging) nextWave() Advice {
+	ready := j.Migration.CanMove
+	return Advice{Names: ready[:min(len(ready), promotedMax)]}
 }
 
-// afterMoving advises deleting the link only if nobody needs it any more. Otherwise, it says who does.
-func (j *judging) afterMoving(groupsLeft bool) (step string) {
+// afterMoving says who still needs the link, or that nobody does.
+func (j *judging) afterMoving() {
 	s := j.link
 	switch {
-	case len(j.Errors) > 0, groupsLeft, j.Next != "", j.Fix != "":
-		return purpose.StepMove
 	case j.awaitsDecision():
 		j.Details.say(KeepsForRepair)
 	case s.Settings.HasAddress:
@@ -146,16 +137,13 @@ func (j *judging) afterMoving(groupsLeft bool) (step string) {
 		j.Details.say(OtherNeedsLink)
 	case len(s.Fences) > 0:
 		j.Details.say(FenceBeforeDeletion)
-		j.Next = obstacle.Unfence
 	case stored.LinkFence(s.Image, s.Link.ID) == nil && stored.CheckNoPushes(s.Image, s.Link) == nil && j.Registry.Unfinished == "":
 		var idle []string
 		for _, t := range j.topics {
 			idle = append(idle, j.Readers[t.Name].Idle...)
 		}
 		j.Details.add(Note{Kind: LinkIsDone, Names: union(idle, nil)})
-		j.Next = obstacle.DeleteLink
 	}
-	return purpose.StepDelete
 }
 
 // isCompared reports whether the link has looked at the source of a topic since it has moved.

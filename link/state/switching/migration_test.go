@@ -33,7 +33,7 @@ func TestAMigrationKeepsALinkThatSomebodyNeeds(t *testing.T) {
 		f := NewFacts()
 		f.Observed = Observed{Health: mirror.LinkActive, CheckedMs: 1, Seen: map[string]Seen{"a": {StrandedKnown: true}}, Readers: map[string]plan.Readers{"a": {}}}
 		c.change(&s, f)
-		if got := Judge(s, Wait{}, f); got.State != api.Migrated || got.Next != c.next || len(got.Details)+len(got.Errors) == 0 {
+		if got := Judge(s, Wait{}, f); got.State != api.Migrated || got.Next.Remedy != c.next || len(got.Details)+len(got.Errors) == 0 {
 			t.Errorf("%s: got %+v", name, got)
 		}
 	}

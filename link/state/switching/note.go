@@ -26,6 +26,9 @@ type Note struct {
 	Clusters api.LinkClusters
 	// Remedies has only what removes the cause of the note, with the least harmful one first.
 	Remedies []obstacle.Remedy
+	// Advice is the command that fixes all findings of the note, if there is one. Paused has those of Each that somebody has paused.
+	Advice Advice
+	Paused []string
 }
 
 // Notes is a part of a plan or a status.
@@ -52,6 +55,10 @@ func (l *Notes) each(k Kind, list []TopicText) {
 func (l *Notes) has(k Kind) bool {
 	return slices.ContainsFunc(*l, func(n Note) bool { return n.Kind == k })
 }
+
+func (l *Notes) hasAny(kinds []Kind) bool { return slices.ContainsFunc(kinds, l.has) }
+
+func (l *Notes) only(k Kind) bool { return len(*l) == 1 && l.has(k) }
 
 func aboutEach(k Kind, list []TopicText) Note {
 	n := Note{Kind: k, Each: list}

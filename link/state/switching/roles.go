@@ -40,8 +40,7 @@ type Roles struct {
 func (s Status) Roles() Roles {
 	r := s.rolesIfAnswering()
 	notes := slices.Concat(s.Says, s.Errors, s.Warnings)
-	if slices.ContainsFunc([]Kind{IsDown, Down, DownInFailover, DownInOutage, DownInCopy, DownInOpening, DownWhileMirroring, DownAfterMove, OtherUnknown},
-		notes.has) {
+	if notes.hasAny(silences) {
 		r.WasLive = r.Source == RoleLive && r.Here != RoleLive
 		r.Source = RoleSilent
 	}
@@ -110,20 +109,10 @@ func (s Status) leftOut() (n int) {
 // PausedProblem is the problem of a topic that somebody has paused.
 const PausedProblem = "It is paused."
 
-// Paused lists the topics of a note that somebody has paused.
-func (n Note) Paused() (topics []string) {
-	for _, one := range n.Each {
-		if n.Kind == TopicProblem && one.Text == PausedProblem {
-			topics = append(topics, one.Topic)
-		}
-	}
-	return topics
-}
-
 // OnlyPaused lists the paused topics, if the link has no other error.
 func (s Status) OnlyPaused() []string {
-	if len(s.Errors) == 1 && len(s.Errors[0].Paused()) == len(s.Errors[0].Each) {
-		return s.Errors[0].Paused()
+	if len(s.Errors) == 1 && len(s.Errors[0].Paused) == len(s.Errors[0].Each) {
+		return s.Errors[0].Paused
 	}
 	return nil
 }
@@ -144,16 +133,15 @@ func (s Status) Mood() string {
 	return api.MoodBad
 }
 
-// Offers lists what fits the state beside the next step. Each command still checks for itself whether it can run. cancel says that the running
-// switch can be canceled.
-func (s Status) Offers() (offers []obstacle.Remedy, cancel bool) {
+// Offers lists what fits the state beside the next step. Each command still checks for itself whether it can run.
+func (s Status) Offers() (offers []obstacle.Remedy) {
 	switch {
-	case s.NotAStandby:
-		return nil, false
+	case s.NotAStandby, s.Says.has(IsOpening):
+		return nil
 	case s.State == api.FailingOver: // a planned failover can become an emergency
-		return []obstacle.Remedy{obstacle.AcceptLoss}, true
+		return []obstacle.Remedy{obstacle.AcceptLoss, obstacle.Cancel}
 	case s.State == api.Returning, s.State == api.Prepared:
-		return nil, !s.Says.has(IsOpening)
+		return []obstacle.Remedy{obstacle.Cancel}
 	}
 	if s.TopicsOnSource > 0 {
 		offers = append(offers, obstacle.FailOver)
@@ -161,7 +149,7 @@ func (s Status) Offers() (offers []obstacle.Remedy, cancel bool) {
 	if s.TopicsHere > 0 && s.Roles().Source != RoleSilent && s.LiveTopics == nil || s.Says.has(IsOvertaken) {
 		offers = append(offers, obstacle.FailBack)
 	}
-	return offers, false
+	return offers
 }
 
 // flow adds up what the mirror topics get.

@@ -2,7 +2,6 @@ package switching
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
@@ -61,17 +60,10 @@ func (d *deciding) planUndo(k Kind) {
 	}
 }
 
-func (j *judging) judgeReleased() {
-	j.is(api.Split, api.LiveSource, IsReleased, j.TopicsHere)
+func (j *judging) released() {
+	j.says(IsReleased, j.TopicsHere)
 	j.Errors.say(WasReleased)
-	j.Switching = j.link.Step.Fences() || slices.ContainsFunc(j.topics, func(t Topic) bool {
-		return t.Failback != nil && (!stored.StageOf(t.Failback).Ended() || t.Failback.Staging != "")
-	})
-	if promoted := j.link.promoted(); len(promoted) > 0 {
-		j.Errors.about(MayHaveMoved, promoted)
-	} else if !j.Switching {
-		j.Next = obstacle.MirrorAgain
-	}
+	j.Errors.about(MayHaveMoved, j.link.promoted())
 }
 
 // promoted lists the topics that were live here before the outage. Only a person knows whether they are to follow a released source.
@@ -84,48 +76,30 @@ func (s State) unfenced() []string {
 	return names(s.Topics, func(t Topic) bool { return stored.Unfenced(t.Rec) })
 }
 
-// judgeUnfenced advises to mirror those again. Any other failback would put older records over those of the live source.
-func (j *judging) judgeUnfenced() {
-	topics := j.link.unfenced()
-	if len(topics) == 0 || j.link.released() {
-		return
-	}
-	if len(topics) == j.TopicsHere {
-		j.is(api.Split, api.LiveSource, IsReleased, j.TopicsHere)
-		j.Errors = nil
-		j.Warnings = nil
-		if j.sourceIsDown() {
-			j.Errors.add(j.silent(Down))
-		}
-	}
-	j.Errors.about(TopicsReleased, topics)
-	if j.Next == obstacle.FailOver && j.sourceIsDown() { // no cluster accepts writes to the other topics
-		return
-	}
-	j.Next = ""
-	j.Fix = ""
-	if !j.Switching && j.sourceAnswers() {
-		j.Fix = "hawser mirror failback " + strings.Join(topics, " ") + " --discard-writes --accept-difference --wait"
+func (j *judging) topicsReleased() {
+	j.says(IsReleased, j.TopicsHere)
+	if j.sourceIsDown() {
+		j.Errors.add(j.silent(Down))
 	}
 }
 
-func (j *judging) judgeUnlocked() {
-	j.is(api.Returning, api.LiveHere, IsCopying, 0)
+func (j *judging) releasedTopics() Advice { return Advice{Names: j.link.unfenced()} }
+
+func (j *judging) unlocked() {
+	j.says(IsCopying, 0)
 	j.Errors.say(WasUnlocked)
 }
 
-// standsBy reports whether the groups of a source that has caught up are recent enough. Otherwise, it adds the cause.
-func (j *judging) standsBy() bool {
+// standbyLag returns a note without a kind if the groups of a source that has caught up are recent enough.
+func (j *judging) standbyLag() Note {
 	s := j.Standby
-	if s.Pending {
-		j.Warnings.say(StandbyBehind)
-		return false
+	switch age := j.link.Now.Sub(s.At); {
+	case s.Pending:
+		return Note{Kind: StandbyBehind}
+	case !s.At.IsZero() && age > RPOMax:
+		return Note{Kind: StandbyBehind, Span: &age}
 	}
-	if age := j.link.Now.Sub(s.At); !s.At.IsZero() && age > RPOMax {
-		j.Warnings.add(Note{Kind: StandbyBehind, Span: &age})
-		return false
-	}
-	return true
+	return Note{}
 }
 
 // describeStandby says what a prepared source would lack if it became live now.

@@ -38,7 +38,7 @@ func TestAFindingIsNotSaidOfAnotherSubject(t *testing.T) {
 	j.CheckedMs = 1
 	j.Findings = []Finding{{Code: "C", Subject: "billing", Text: "It reads orders."}, {Code: "C", Subject: "g1", Text: "It reads clicks."},
 		{Code: "C", Subject: "shipping", Text: "It reads orders."}}
-	j.findings(&j.Errors)
+	j.findings(&j.Errors, j.Findings)
 	if n := j.Errors[0]; len(j.Errors) != 1 || !slices.Equal(n.Names, []string{"billing", "shipping"}) || !slices.Equal(n.Cause.Names, []string{"g1"}) {
 		t.Errorf("got %+v", j.Errors)
 	}
@@ -64,7 +64,7 @@ func TestJudge(t *testing.T) {
 		"the source loses its copy":      {judged(plan.StepOpening, mirror.Stopped, false, Seen{Stage: plan.Fetching, Lost: true}), api.Returning, obstacle.AcceptLoss, false},
 		"the source dies as it opens":    {judged(plan.StepOpening, mirror.Stopped, true, Seen{Stage: plan.Opening}), api.Returning, obstacle.FailOver, false},
 	} {
-		if s := c.got; s.State != c.state || s.Next != c.next || s.Switching != c.switching || s.HasStandby {
+		if s := c.got; s.State != c.state || s.Next.Remedy != c.next || s.Switching != c.switching || s.HasStandby {
 			t.Errorf("%s: got %+v", name, s)
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/rest/api"
 )
@@ -28,44 +27,81 @@ func (f *Facts) LiveTopics() *api.LiveTopics {
 		Unknown: f.taken(plan.TakeoverUnknown)}
 }
 
-// judgeTakeovers says which of two hawser clusters is live where both accept writes. Each cluster alone would take itself for the live one.
-func (j *judging) judgeTakeovers() {
-	j.LinkStatus.LiveTopics = j.Facts.LiveTopics()
-	here, there := j.contested(j.link, plan.TakenHere), j.contested(j.link, plan.TakenThere)
-	both, unknown := j.contested(j.link, plan.TakenByBoth), j.contested(j.link, plan.TakeoverUnknown)
-	if j.Pairs == nil && j.Errors.has(OtherMayBeLive) { // an older version does not say whether it has mirrored them since
-		unknown = names(j.topics, Topic.isHere)
+// contest has the topics that accept writes on both of two hawsers, by the cluster that took them over last. Each cluster alone would take
+// itself for the live one.
+type contest struct{ here, there, both, unknown []string }
+
+func (c contest) all() []string { return slices.Concat(c.here, c.there, c.both, c.unknown) }
+
+// contest is empty while a switch or a release decides about them, or while the other cluster cannot say.
+func (j *judging) contest() (c contest) {
+	switch {
+	case j.Progress != nil, j.link.released(), j.phase == liveOfTwo && j.otherIsSilent():
+	case j.Pairs != nil:
+		c = contest{j.contested(j.link, plan.TakenHere), j.contested(j.link, plan.TakenThere), j.contested(j.link, plan.TakenByBoth),
+			j.contested(j.link, plan.TakeoverUnknown)}
+	case j.phase == liveOfTwo && j.isDeserted(): // an older version does not say whether it has mirrored them since
+		c.unknown = names(j.topics, Topic.isHere)
 	}
-	all := slices.Concat(here, there, both, unknown)
-	if len(all) == 0 || j.Progress != nil || j.link.released() || j.Errors.has(OtherUnknown) {
+	return c
+}
+
+func (j *judging) otherIsSilent() bool { return j.MirroredThere == nil || !j.sourceAnswers() }
+
+// isDeserted reports whether the other cluster mirrors no topic, although no failover here explains that.
+func (j *judging) isDeserted() bool {
+	return !j.link.Step.Open() && !slices.ContainsFunc(j.link.writable(), func(name string) bool { return j.MirroredThere[name] })
+}
+
+// liveOfTwo is for the live one of two hawser clusters. Only the other one knows its lag and its logins.
+func (j *judging) liveOfTwo() {
+	inOutage, own, c := j.link.Step.Open(), j.link.writable(), j.contest()
+	contested := c.all()
+	unmirrored := those(own, func(name string) bool { return !j.MirroredThere[name] })
+	summary := j.aboutTopics(IsAloneOfTwo, len(own))
+	var unsaid []Kind
+	switch {
+	case j.otherIsSilent():
+		j.Says.add(summary)
+		j.Errors.add(Note{Kind: OtherUnknown, Text: j.Problem.Text})
+		return
+	case len(contested) == 0 && j.isDeserted():
+		j.says(IsDeserted, 0)
+		j.Errors.say(OtherMayBeLive)
+		return
+	case len(contested) > 0 && len(c.there) == len(contested):
+		summary, unsaid = Note{Kind: IsOvertaken, Names: c.there}, []Kind{IsFenced, NotFenced, NotFencedYet}
+	case len(c.here) < len(contested):
+		summary, unsaid = Note{Kind: IsContested, Names: contested}, []Kind{IsFenced}
+	case len(unmirrored) == 0 && !j.isDeserted():
+		j.says(IsLiveOfTwo, len(own))
+		j.Warnings.say(OtherNotChecked)
+		if inOutage {
+			j.Warnings.say(ReturnOnOther)
+		}
 		return
 	}
-	if j.Errors.has(OtherMayBeLive) {
-		j.Next = ""
-		j.is(j.State, j.Live, IsAloneOfTwo, len(j.link.writable()))
+	j.Says.add(summary)
+	if len(without(unmirrored, contested)) > 0 && !j.isDeserted() {
+		j.Errors.add(Note{Kind: OtherLacks, Names: unmirrored, Yes: inOutage})
 	}
-	j.Errors = those(j.Errors, func(n Note) bool {
-		return n.Kind != OtherMayBeLive && (n.Kind != OtherLacks || len(without(n.Names, all)) > 0)
-	})
-	causes := &j.Errors
-	switch {
-	case j.TopicsOnSource > 0: // the state is about the topics that this cluster still mirrors
+	if len(unmirrored) > 0 && inOutage && !j.link.Record.Planned { // a reversal has made the other topics read-only
+		j.oldSource(unsaid...)
+	}
+}
+
+// takeovers names the contested topics.
+func (j *judging) takeovers() {
+	c, causes := j.contest(), &j.Errors
+	if j.TopicsOnSource > 0 { // the state is about the topics that this cluster still mirrors
 		causes = &j.Warnings
-	case len(here) == len(all):
-		j.Says.about(HasOvertaken, here)
-	case len(there) == len(all):
-		j.Says = Notes{{Kind: IsOvertaken, Names: there}}
-		j.Warnings = those(j.Warnings, func(n Note) bool { return n.Kind != NotFenced && n.Kind != NotFencedYet })
-	default:
-		j.Says = Notes{{Kind: IsContested, Names: all}}
+	} else if len(c.here) == len(c.all()) {
+		j.Says.about(HasOvertaken, c.here)
 	}
-	causes.about(Overtaken, there)
-	causes.about(Overtakes, here)
-	causes.about(BothForced, both)
-	causes.about(TakeoverUnknown, unknown)
-	if len(there) > 0 && len(both)+len(unknown) == 0 && j.TopicsOnSource == 0 {
-		j.Next = obstacle.PlanFailback
-	}
+	causes.about(Overtaken, c.there)
+	causes.about(Overtakes, c.here)
+	causes.about(BothForced, c.both)
+	causes.about(TakeoverUnknown, c.unknown)
 }
 
 // TakenSingly lists the topics that failovers of single topics have made live here since the last switch of the link. A promotion or a reversal

@@ -37,7 +37,8 @@ func label(n sw.Note) string { return cmp.Or(n.Code, wordsOf(n.Kind).label) }
 // view is a note as templates see it.
 type view struct {
 	sw.Note
-	link string
+	link   string
+	screen *screen // nil without buttons
 }
 
 func (v view) List() string                    { return List(v.Names) }
@@ -52,6 +53,7 @@ func (v view) Duration() string                { return Duration(v.Span) }
 func (v view) Date() string                    { return v.Time.UTC().Format(timeFormat) }
 func (v view) Link() string                    { return shellword.Quote(v.link) }
 
+// Run is for a command that has no button. Do names the others.
 func (v view) Run(verb string, flags ...string) string {
 	return shellword.Command("hawser link "+verb, v.link, flags...)
 }
@@ -67,7 +69,7 @@ func (v view) Why() string {
 	if v.Cause == nil {
 		return ""
 	}
-	return Note(v.link, *v.Cause)
+	return view{*v.Cause, v.link, v.screen}.whole()
 }
 
 func (v view) Silence() string {
@@ -95,15 +97,17 @@ func servers(c api.LinkCluster) string {
 }
 
 // Note returns the sentences of a note, with those of its remedies.
-func Note(link string, n sw.Note) string {
-	if len(n.Each) > 0 {
-		n.Text = strings.Join(grouped(n.Each, 2), " ")
+func Note(link string, n sw.Note) string { return view{Note: n, link: link}.whole() }
+
+func (v view) whole() string {
+	if len(v.Each) > 0 {
+		v.Text = strings.Join(grouped(v.Each, 2), " ")
 	}
-	return view{n, link}.String()
+	return v.String()
 }
 
 func (v view) String() string {
-	return strings.TrimSpace(v.fill(wordsOf(v.Kind).text) + " " + advice(v.link, v.Note))
+	return strings.TrimSpace(v.fill(wordsOf(v.Kind).text) + " " + v.remedies())
 }
 
 func (v view) fill(text string) string {
@@ -122,19 +126,39 @@ func (v view) fill(text string) string {
 func messages(link string, notes ...sw.Note) []string {
 	list := []string{}
 	for _, n := range notes {
-		if len(n.Each) == 0 {
-			list = append(list, Note(link, n))
-		}
-		for _, text := range grouped(n.Each, textsMax) {
-			n.Text = text
-			list = append(list, view{n, link}.String())
+		for _, one := range byCause(n) {
+			list = append(list, view{Note: one, link: link}.String())
 		}
 	}
 	return list
 }
 
-// grouped joins the texts that differ only in the topic's name and in numbers. It returns the largest groups, and one more text for the rest.
+// byCause returns a note for each cause that a note quotes. Paused stays only with the note about those topics.
+func byCause(n sw.Note) (notes sw.Notes) {
+	if len(n.Each) == 0 {
+		return sw.Notes{n}
+	}
+	for _, g := range groupsOf(n.Each, textsMax) {
+		one := n
+		one.Text = g.Text
+		if !slices.Contains(n.Paused, g.Topic) {
+			one.Paused = nil
+		}
+		notes = append(notes, one)
+	}
+	return notes
+}
+
 func grouped(list []sw.TopicText, most int) (texts []string) {
+	for _, g := range groupsOf(list, most) {
+		texts = append(texts, g.Text)
+	}
+	return texts
+}
+
+// groupsOf joins the texts that differ only in the topic's name and in numbers. It returns the largest groups with their first topics, and one
+// more text for the rest.
+func groupsOf(list []sw.TopicText, most int) (texts []sw.TopicText) {
 	var groups cause.Groups[string]
 	for _, one := range list {
 		groups.Add(cause.QuotedKey(one.Text, one.Topic), one.Topic, Sentence(one.Text))
@@ -142,22 +166,23 @@ func grouped(list []sw.TopicText, most int) (texts []string) {
 	slices.SortStableFunc(groups.List, func(a, b *cause.Group[string]) int { return cmp.Compare(len(b.Topics), len(a.Topics)) })
 	var rest []string
 	for i, g := range groups.List {
-		switch text := g.Messages[0]; {
+		text := g.Messages[0]
+		switch {
 		case i >= most:
 			rest = append(rest, g.Topics...)
+			continue
 		case len(g.Topics) > 1:
 			if slices.ContainsFunc(g.Messages, func(other string) bool { return numbersOf(other) != numbersOf(text) }) {
 				text += " The numbers are those of " + g.Topics[0] + "."
 			}
-			texts = append(texts, fmt.Sprintf("%d topics (%s): %s", len(g.Topics), List(g.Topics), text))
-		case strings.Contains(text, "'"+g.Topics[0]+"'"):
-			texts = append(texts, text)
-		default:
-			texts = append(texts, g.Topics[0]+": "+text)
+			text = fmt.Sprintf("%d topics (%s): %s", len(g.Topics), List(g.Topics), text)
+		case !strings.Contains(text, "'"+g.Topics[0]+"'"):
+			text = g.Topics[0] + ": " + text
 		}
+		texts = append(texts, sw.TopicText{Topic: g.Topics[0], Text: text})
 	}
 	if len(rest) > 0 {
-		texts = append(texts, "Other messages are about "+List(slices.Compact(slices.Sorted(slices.Values(rest))))+".")
+		texts = append(texts, sw.TopicText{Text: "Other messages are about " + List(slices.Compact(slices.Sorted(slices.Values(rest)))) + "."})
 	}
 	return texts
 }

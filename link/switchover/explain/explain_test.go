@@ -1,10 +1,12 @@
 package explain
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"maps"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -17,7 +19,7 @@ import (
 	"github.com/hawserio/hawser/rest/api"
 )
 
-var rewrite = flag.Bool("rewrite", false, "write docs/obstacles.md")
+var rewrite = flag.Bool("rewrite", false, "write docs/obstacles.md and docs/status.md")
 
 func example(k sw.Kind) sw.Note {
 	return sw.Note{Kind: k, Names: []string{"NAME"}, N: 5000, Text: "REASON", Span: new(time.Minute), Time: time.Date(2026, 12, 26, 14, 5, 0, 0, time.UTC),
@@ -58,7 +60,7 @@ func TestAGroupSaysWhoseNumbersItShows(t *testing.T) {
 func TestNoNextCommandAddsADeletion(t *testing.T) {
 	for _, r := range LinkRemedies() {
 		n := sw.Note{Names: []string{"orders"}, Remedies: []obstacle.Remedy{obstacle.Recreate, r}}
-		if next := nextFailback("prod", api.FailbackRequest{}, sw.Notes{n}); strings.Contains(next, "--recreate") || strings.Contains(next, "--delete") {
+		if next, _ := nextFailback("prod", api.FailbackRequest{}, sw.Notes{n}); strings.Contains(next, "--recreate") || strings.Contains(next, "--delete") {
 			t.Errorf("with %s, the next command is %s", r, next)
 		}
 	}
@@ -135,4 +137,43 @@ func TestASmallSizeHasNoExponent(t *testing.T) {
 	if got := Size(70); got != "1 KiB" {
 		t.Errorf("70 bytes are %s", got)
 	}
+}
+
+// A template that names no command would print empty quotes.
+func TestEachRemedyOfASentenceIsACommand(t *testing.T) {
+	named := regexp.MustCompile("[.](?:Do|Use|UseFirst) `(\\w+)`")
+	for k := range sw.Kinds {
+		for _, found := range named.FindAllStringSubmatch(wordsOf(k).text+shortWords[k].text, -1) {
+			if commands[obstacle.Remedy(found[1])].action == "" {
+				t.Errorf("%s has no button, in %q", found[1], wordsOf(k).text)
+			}
+		}
+	}
+}
+
+func TestStatusPageIsFresh(t *testing.T) {
+	const page, begin = "../../../docs/status.md", "| Row | If | Unless | State | Next step |\n|---|---|---|---|---|\n"
+	text, _ := os.ReadFile(page)
+	before, _, _ := strings.Cut(string(text), begin)
+	fresh := before + begin
+	for i, row := range sw.Verdicts() {
+		fresh += fmt.Sprintf("| %d | %s | %s | %s | %s |\n", i+1, cmp.Or(strings.Join(row.When, ";<br>"), "always"), strings.Join(row.Unless, ";<br>"),
+			strings.ReplaceAll("`"+row.State+"`", "``", ""), stepOf(row))
+	}
+	if *rewrite {
+		os.WriteFile(page, []byte(fresh), 0o644)
+	} else if string(text) != fresh {
+		t.Error("docs/status.md is outdated. Run go test ./link/switchover/explain -run StatusPage -rewrite")
+	}
+}
+
+func stepOf(row sw.Verdict) string {
+	step := map[obstacle.Remedy]string{obstacle.Wait: "none", obstacle.FixFinding: "that command"}[row.Next]
+	if typed := Command("LINK", sw.Advice{Remedy: row.Next}); typed != "" {
+		step = "`" + typed + "`"
+	}
+	if button := Action(api.LinkClusters{}, sw.Advice{Remedy: row.Button, Names: []string{"TOPICS"}}); button != nil {
+		step += ". The console offers *" + button.Title + "* first"
+	}
+	return step
 }

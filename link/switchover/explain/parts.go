@@ -41,7 +41,7 @@ var dutyWords = map[sw.Kind]words{
 	sw.StopsHere: {"Stop", "{{if .Yes}}all consumers and then all producers{{else}}the applications that you must restart{{end}} on this " +
 		"cluster{{.HereLabel}} before the switch. Afterwards, it refuses their writes"},
 	sw.StopsStale:    {"Stop", "the applications that still use this cluster{{.HereLabel}}, before you confirm"},
-	sw.RepairsLater:  {"Run", "'{{.Run `repair` `--advised`}}' when the source answers. That brings the unmirrored records that it still has"},
+	sw.RepairsLater:  {"Run", "{{.Do `REPAIR`}} when the source answers. That brings the unmirrored records that it still has"},
 	sw.MarksForSpark: {"List", "the topics that Spark reads in the link config failover.offset.gap.marked.topics, before you confirm: {{.List}}"},
 	sw.UnmirroredSkipped: {"", "Only the source has up to {{.Number `unmirrored record`}} in {{.Count `topic`}}: {{.List}}. Consumer groups get them " +
 		"only from a repair. A reader of the whole history gets repaired records twice."},
@@ -112,8 +112,8 @@ func parts(link string, cmd sw.Command, p sw.Plan) *api.PlanParts {
 		}
 	}
 	out.Summary = strings.Join(messages(link, summary...), " ")
-	out.Losses = plainly(link, p.Clusters, items(link, lost))
-	out.Duties = plainly(link, p.Clusters, items(link, naming(p.Clusters, slices.Concat(early, p.Before, late, p.After))))
+	out.Losses = items(link, p.Clusters, lost)
+	out.Duties = items(link, p.Clusters, naming(p.Clusters, slices.Concat(early, p.Before, late, p.After)))
 	out.DutiesBefore = len(early) + len(p.Before)
 	out.Steps = lines(link, steps)
 	out.StepsSummary = inOneLine(link, steps)
@@ -121,16 +121,23 @@ func parts(link string, cmd sw.Command, p sw.Plan) *api.PlanParts {
 	return out
 }
 
-// items is lines for notes of which some are whole sentences. Their label is a code, and no verb.
-func items(link string, notes sw.Notes) []api.PlanLine {
+// items is lines for notes of which some are whole sentences. Their label is a code, and no verb. One that names a command also gets a text that
+// names its button.
+func items(link string, clusters api.LinkClusters, notes sw.Notes) []api.PlanLine {
 	list := lines(link, notes)
-	for i, line := range list {
+	for i, n := range notes {
+		line, on := &list[i], &screen{clusters: clusters}
 		if line.Verb == strings.ToUpper(line.Verb) {
-			list[i].Verb = ""
+			line.Verb = ""
+		}
+		if text := (view{n, link, on}).whole(); len(on.actions) > 0 {
+			line.ViewText = strings.TrimSpace(cmp.Or(verbsOfButtons[line.Verb], line.Verb) + " " + text)
 		}
 	}
 	return list
 }
+
+var verbsOfButtons = map[string]string{"Run": "Use"}
 
 func inOneLine(link string, steps sw.Notes) string {
 	var texts []string
@@ -140,7 +147,7 @@ func inOneLine(link string, steps sw.Notes) string {
 			first, _, _ := strings.Cut(Note(link, n), ". ")
 			texts = append(texts, strings.TrimSpace(strings.ToLower(label(n))+" "+strings.TrimSuffix(first, ".")))
 		} else if text != "" {
-			texts = append(texts, view{n, link}.fill(text))
+			texts = append(texts, view{Note: n, link: link}.fill(text))
 		}
 	}
 	return cmp.Or(strings.Join(texts, "; "), "nothing else")

@@ -11,10 +11,9 @@ import (
 	"github.com/hawserio/hawser/rest/api"
 )
 
-// remedy is what the operator of a whole link types: an option of the same command, or another command. LINK stands for the name of the link,
-// NAMES and ARGUMENTS for those of the note, and TWICE for twice its time.
+// remedy is what the operator of a whole link types: an option of the same command, or a row of commands.
 type remedy struct {
-	typed    string
+	option   string // NAMES stands for those of the note, and TWICE for twice its time
 	sentence string // % stands for what is typed
 }
 
@@ -39,30 +38,28 @@ var linkRemedies = map[obstacle.Remedy]remedy{
 		"--allowNonRestoredState."},
 	obstacle.NewClusterID: {"--new-cluster-id=NAMES", "If the new cluster replaces the old one, add %."},
 
-	obstacle.RunAgent:     {"hawser agent --link LINK --allow-writes", "To remove that limit, run '%' beside the source."},
-	obstacle.Protect:      {"hawser link update LINK --protect", "To mirror all topics of the source, run '%'."},
-	obstacle.ResumeLink:   {"hawser link update LINK --config cluster.link.paused=false", "To resume it, run '%'."},
-	obstacle.ResumeTopics: {"hawser mirror resume ARGUMENTS", "To resume them, run '%'."},
-	obstacle.NoSchemaSync: {"hawser link update LINK --config schema.sync.enable=false", "To fail back without them, run '%'."},
-	obstacle.Follow:       {"hawser link follow LINK", "'%' would delete the last copy of what the source no longer has."},
-	obstacle.Choose:       {"hawser link repair LINK --advised", "To see who lacks them, and to choose, run '%'."},
-	obstacle.UndoFailover: {"hawser link failback LINK --false-alarm", "If your applications have stayed there, the next command undoes the failover."},
-	obstacle.Fence:        {"hawser link fence LINK", "To try a fence with the stored credentials, run '%'."},
-	// Its --accept-difference is for the parts of transactions that the failover has removed, and for deletions that the window has delayed.
-	obstacle.MirrorAgain: {"hawser mirror failback --pattern '.*' --link=LINK --discard-writes --accept-difference --wait",
-		"If your applications have stayed there, the next command keeps the source as it is, and mirrors it again."},
-	obstacle.Repair:       {typed: "hawser link repair LINK --advised"},
-	obstacle.FailOver:     {typed: "hawser link failover LINK"},
-	obstacle.FailBack:     {typed: "hawser link failback LINK"},
-	obstacle.Prepare:      {typed: "hawser link failback LINK --prepare"},
-	obstacle.PlanFailback: {typed: "hawser link failback LINK --dry-run"},
-	obstacle.Unfence:      {typed: "hawser link unfence LINK"},
-	obstacle.Check:        {typed: "hawser link check LINK"},
-	obstacle.Describe:     {typed: "hawser link describe LINK"},
-	obstacle.ListMirrors:  {typed: "hawser mirror list --link LINK"},
-	obstacle.MirrorAll:    {typed: "hawser link update LINK --auto-mirror='*'"},
-	obstacle.DeleteLink:   {typed: "hawser link delete LINK"},
-	obstacle.ListTasks:    {typed: "hawser link task list LINK"},
+	obstacle.RunAgent:     {sentence: "To remove that limit, run '%' beside the source."},
+	obstacle.Protect:      {sentence: "To mirror all topics of the source, run '%'."},
+	obstacle.ResumeLink:   {sentence: "To resume it, run '%'."},
+	obstacle.ResumeTopics: {sentence: "To resume them, run '%'."},
+	obstacle.NoSchemaSync: {sentence: "To fail back without them, run '%'."},
+	obstacle.Follow:       {sentence: "'%' would delete the last copy of what the source no longer has."},
+	obstacle.Choose:       {sentence: "To see who lacks them, and to choose, run '%'."},
+	obstacle.UndoFailover: {sentence: "If your applications have stayed there, the next command undoes the failover."},
+	obstacle.Fence:        {sentence: "To try a fence with the stored credentials, run '%'."},
+	obstacle.MirrorAgain:  {sentence: "If your applications have stayed there, the next command keeps the source as it is, and mirrors it again."},
+	obstacle.Repair:       {},
+	obstacle.FailOver:     {},
+	obstacle.FailBack:     {},
+	obstacle.Prepare:      {},
+	obstacle.PlanFailback: {},
+	obstacle.Unfence:      {},
+	obstacle.Check:        {},
+	obstacle.Describe:     {},
+	obstacle.ListMirrors:  {},
+	obstacle.MirrorAll:    {},
+	obstacle.DeleteLink:   {},
+	obstacle.ListTasks:    {},
 }
 
 // LinkRemedies lists all that a plan or a status can offer.
@@ -73,28 +70,39 @@ const typedMax = 50
 
 // Typed returns the option or the command that applies a remedy to a note. It is empty if there is nothing to add.
 func Typed(link string, r obstacle.Remedy, n sw.Note) string {
-	names := n.Names
-	if len(names) > typedMax || len(names) == 0 {
-		names = []string{"TOPICS"}
+	a, option := adviceFor(r, n), linkRemedies[r].option
+	if option == "" {
+		return Command(link, a)
 	}
 	twice := "TIME"
 	if n.Span != nil {
 		twice = (2 * *n.Span).String()
 	}
-	text := linkRemedies[r].typed
-	if verb, flags, is := strings.Cut(text, " LINK"); is && strings.HasPrefix(verb, "hawser link") && strings.HasPrefix(link, "-") {
-		return shellword.Command(verb, link, strings.Fields(flags)...)
-	}
-	return strings.NewReplacer("LINK", shellword.Quote(link), "NAMES", shellword.Quote(strings.Join(names, ",")), "ARGUMENTS", strings.Join(names, " "),
-		"TWICE", twice).Replace(text)
+	return strings.NewReplacer("NAMES", shellword.Quote(strings.Join(orPlaceholder(a.Names, "TOPICS"), ",")), "TWICE", twice).Replace(option)
 }
 
-func advice(link string, n sw.Note) string {
+func adviceFor(r obstacle.Remedy, n sw.Note) sw.Advice {
+	if len(n.Names) > typedMax {
+		return sw.Advice{Remedy: r}
+	}
+	return sw.Advice{Remedy: r, Names: n.Names}
+}
+
+// remedies returns their sentences. Names are filled in last, so that none is taken for a part of the sentence.
+func (v view) remedies() string {
 	var sentences []string
-	for _, r := range n.Remedies {
-		if text := linkRemedies[r].sentence; text != "" {
-			sentences = append(sentences, strings.Replace(text, "%", Typed(link, r, n), 1))
+	for _, r := range v.Remedies {
+		row := linkRemedies[r]
+		if row.sentence == "" {
+			continue
 		}
+		filling := strings.NewReplacer("%", Typed(v.link, r, v.Note))
+		if row.option == "" {
+			if title := v.titleOf(adviceFor(r, v.Note)); title != "" {
+				filling = strings.NewReplacer("run '%'", "use "+title, "'%'", title, "the next command", title)
+			}
+		}
+		sentences = append(sentences, filling.Replace(row.sentence))
 	}
 	return strings.Join(sentences, " ")
 }
@@ -105,14 +113,15 @@ func ForLink(link string, o obstacle.Obstacle) string {
 }
 
 // nextFailback returns the command that gets past obstacles without deleting or losing anything more, if there is one. People paste it at night.
-func nextFailback(link string, rq api.FailbackRequest, obstacles sw.Notes) string {
+// A person must decide whether options are right, but not whether another command is.
+func nextFailback(link string, rq api.FailbackRequest, obstacles sw.Notes) (command string, needsChoice bool) {
 	helps := false
 	for _, n := range obstacles {
 		switch {
 		case slices.Contains(n.Remedies, obstacle.UndoFailover):
-			return Typed(link, obstacle.UndoFailover, n)
+			return Typed(link, obstacle.UndoFailover, n), false
 		case slices.Contains(n.Remedies, obstacle.MirrorAgain):
-			return Typed(link, obstacle.MirrorAgain, n)
+			return Typed(link, obstacle.MirrorAgain, n), false
 		case slices.Contains(n.Remedies, obstacle.TranslateOffsets):
 			rq.TranslateOffsets = slices.Concat(rq.TranslateOffsets, n.Names)
 			rq.Recreate = slices.DeleteFunc(slices.Clone(rq.Recreate), func(name string) bool { return slices.Contains(n.Names, name) })
@@ -126,9 +135,9 @@ func nextFailback(link string, rq api.FailbackRequest, obstacles sw.Notes) strin
 		helps = true
 	}
 	if !helps {
-		return ""
+		return "", false
 	}
-	command := shellword.Command("hawser link failback", link)
+	command = shellword.Command("hawser link failback", link)
 	flag := func(name string, on bool) {
 		if on {
 			command += " " + name
@@ -149,5 +158,5 @@ func nextFailback(link string, rq api.FailbackRequest, obstacles sw.Notes) strin
 	option("--leave", rq.Leave...)
 	option("--translate-offsets", rq.TranslateOffsets...)
 	option("--recreate", rq.Recreate...)
-	return command
+	return command, true
 }

@@ -1,11 +1,9 @@
 package explain
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
-	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	sw "github.com/hawserio/hawser/link/state/switching"
 	"github.com/hawserio/hawser/rest/api"
@@ -21,6 +19,7 @@ func Plan(link string, cmd sw.Command, p sw.Plan) api.SwitchPlan {
 		for _, r := range n.Remedies {
 			o.Remedies = append(o.Remedies, string(r))
 		}
+		o.ViewText, o.Actions = withButtons(link, p.Clusters, n)
 		out.Obstacles = append(out.Obstacles, o)
 	}
 	for _, a := range p.Report.Assessed {
@@ -34,14 +33,19 @@ func Plan(link string, cmd sw.Command, p sw.Plan) api.SwitchPlan {
 		out.ACLs = append(out.ACLs, line)
 	}
 	if cmd.Failback != nil {
-		out.NextCommand = nextFailback(link, *cmd.Failback, p.Obstacles)
-		out.NeedsChoice = out.NextCommand != "" && out.NextCommand != Typed(link, obstacle.MirrorAgain, sw.Note{}) &&
-			out.NextCommand != Typed(link, obstacle.UndoFailover, sw.Note{})
-	}
-	for i, o := range out.Obstacles {
-		out.Obstacles[i] = withRemedies(link, p.Clusters, o, out.NextCommand)
+		out.NextCommand, out.NeedsChoice = nextFailback(link, *cmd.Failback, p.Obstacles)
 	}
 	return out
+}
+
+// withButtons words an obstacle with the buttons of its commands, if it has any. Only a status knows in which direction a failback goes.
+func withButtons(link string, clusters api.LinkClusters, n sw.Note) (string, []api.Action) {
+	on := &screen{clusters: clusters}
+	text := view{n, link, on}.whole()
+	if len(on.actions) == 0 || slices.ContainsFunc(on.actions, func(a api.Action) bool { return a.Name == api.ActionFailback }) {
+		return "", nil
+	}
+	return text, on.actions
 }
 
 func lines(link string, notes sw.Notes) []api.PlanLine {
@@ -75,13 +79,13 @@ func Status(s sw.Status) api.LinkStatus {
 	}
 	add(api.SeverityError, s.Errors)
 	add(api.SeverityWarning, s.Warnings)
-	out.NextCommand = cmp.Or(Typed(link, s.Next, sw.Note{}), s.Fix)
-	if s.Next == obstacle.AcceptLoss {
-		out.NextCommand = shellword.Command("hawser link failover", link, out.NextCommand)
+	out.NextCommand = Command(link, s.Next)
+	switch named := nextActions[s.Next.Remedy]; {
+	case named != "" && s.Next.Typed == "":
+		out.NextAction = named
+	case out.NextCommand != "":
+		out.NextAction = api.ActionOther
 	}
-	if out.NextCommand != "" {
-		out.NextAction = cmp.Or(nextActions[s.Next], api.ActionOther)
-	}
-	out.View = View(s, out.NextCommand)
+	out.View = View(s)
 	return out
 }

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	sw "github.com/hawserio/hawser/link/state/switching"
 	"github.com/hawserio/hawser/rest/api"
@@ -66,15 +65,19 @@ var shortWords = map[sw.Kind]struct {
 var unsaid = []sw.Kind{sw.CheckingAgain, sw.GetsBytes, sw.LagsBy}
 
 // viewing words one status.
-type viewing struct{ sw.Status }
+type viewing struct {
+	sw.Status
+	screen screen // without actions
+}
 
-// View returns a status for a screen with buttons. next is its next command.
-func View(s sw.Status, next string) *api.LinkView {
-	v, roles := viewing{s}, s.Roles()
+// View returns a status for a screen with buttons.
+func View(s sw.Status) *api.LinkView {
+	v, roles := viewing{Status: s}, s.Roles()
+	v.screen = screen{clusters: s.Clusters, failsBackHere: v.has(sw.Overtaken, sw.OtherMayBeLive) || s.LiveTopics != nil}
 	state := cmp.Or(s.Headline, s.State)
 	out := &api.LinkView{Mood: s.Mood(), Title: cmp.Or(titles[state], strings.TrimSuffix(Sentence(strings.ToLower(strings.ReplaceAll(state, "_", " "))), ".")),
 		Here: side(roles.Here, roles.TopicsHere), Source: side(roles.Source, roles.TopicsThere), Direction: roles.Direction,
-		Interrupted: roles.Interrupted, Next: v.action(next), Offers: []api.Action{}}
+		Interrupted: roles.Interrupted, Next: cmp.Or(v.screen.button(s.Button), v.screen.button(s.Next)), Offers: []api.Action{}}
 	switch {
 	case roles.WasLive:
 		out.Source.Detail = "took writes until now"
@@ -91,7 +94,7 @@ func View(s sw.Status, next string) *api.LinkView {
 	for _, line := range v.lines("", s.Says) {
 		summary = append(summary, line.Text)
 	}
-	if s.FailoverMode == api.Emergency && s.State == api.FailedOver && s.Next == obstacle.Repair && !out.Source.Down && len(s.Errors) == 0 {
+	if s.FailoverMode == api.Emergency && s.State == api.FailedOver && s.Next.Remedy == obstacle.Repair && !out.Source.Down && len(s.Errors) == 0 {
 		summary = append(summary, "The source answers again.")
 	}
 	out.Summary = strings.Join(summary, " ")
@@ -100,25 +103,16 @@ func View(s sw.Status, next string) *api.LinkView {
 		worst = api.SeverityWarning
 	}
 	out.Lines = slices.Concat(v.lines(worst, s.Errors), v.lines(api.SeverityWarning, s.Warnings), v.lines(api.SeverityInfo, s.Details))
-	switch {
+	switch next := Command(s.LinkName, s.Next); {
 	case out.Next == nil && next != "":
 		out.Lines = append(out.Lines, api.ViewLine{Severity: api.SeverityInfo, Code: api.CodeNext, Text: "Next, run '" + next + "'."})
 	case out.Mood == api.MoodBusy && state == api.NotProtected:
 		out.Title, out.Next = "Checking both clusters", nil
-	case out.Next == nil && s.NotAStandby && s.TopicsHere+s.TopicsOnSource == 0:
-		out.Next = v.remedy(obstacle.MirrorAll)
 	case roles.Here == sw.RoleLeft:
 		out.Title = "The other cluster has taken over"
 	}
 	if s.NotAStandby && titles[state] == "" {
 		out.Title += v.caveat()
-	}
-	switch paused := s.OnlyPaused(); {
-	case len(paused) > 0 && s.Next == obstacle.ListMirrors:
-		out.Next = resume(paused)
-	case s.Next == obstacle.Prepare && out.Next != nil && v.has(sw.HeldBack): // the live cluster lacks those records until then
-		out.Offers = append(out.Offers, *out.Next)
-		out.Next = v.remedy(obstacle.Choose)
 	}
 	if out.Lines == nil {
 		out.Lines = []api.ViewLine{}
@@ -126,14 +120,14 @@ func View(s sw.Status, next string) *api.LinkView {
 	if out.Next == nil {
 		out.Advice = v.advice(roles)
 	}
-	offers, cancel := s.Offers()
+	offers := s.Offers()
+	if s.Button.Remedy == obstacle.Choose { // the next command stays possible
+		offers = slices.Insert(offers, 0, s.Next.Remedy)
+	}
 	for _, r := range offers {
-		if a := v.remedy(r); a != nil && (out.Next == nil || out.Next.Name != a.Name) {
+		if a := v.screen.button(sw.Advice{Remedy: r}); a != nil && (out.Next == nil || out.Next.Name != a.Name) {
 			out.Offers = append(out.Offers, *a)
 		}
-	}
-	if a := v.action(shellword.Command("hawser link failback", s.LinkName, "--cancel")); cancel && a != nil {
-		out.Offers = append(out.Offers, *a)
 	}
 	return out
 }
@@ -153,10 +147,6 @@ func (v viewing) caveat() string {
 		return ", with " + Count(len(v.OnlyPaused()), "paused topic")
 	}
 	return ", with warnings"
-}
-
-func resume(topics []string) *api.Action {
-	return &api.Action{Name: api.ActionResume, Title: "Resume " + topicsOf(topics), Names: topics}
 }
 
 // advice is for a status whose next step is no command.
@@ -184,80 +174,35 @@ func side(role sw.Role, topics int) api.ViewSide {
 	return words
 }
 
-func (v viewing) action(command string) *api.Action {
-	return v.aimed(Action(v.LinkName, v.Clusters, command))
-}
-
-// aimed corrects the direction of a failback between two hawsers, which runs on the cluster that gets the topics.
-func (v viewing) aimed(a *api.Action) *api.Action {
-	if a != nil && a.Name == api.ActionFailback && (v.has(sw.Overtaken, sw.OtherMayBeLive) || v.LiveTopics != nil) {
-		a.Title = "Fail back to " + called(v.Clusters.Here, "this cluster")
-	}
-	return a
-}
-
-func (v viewing) remedy(r obstacle.Remedy) *api.Action {
-	switch r {
-	case "":
-		return nil
-	case obstacle.AcceptLoss:
-		return v.action(shellword.Command("hawser link failover", v.LinkName, "--accept-loss"))
-	case obstacle.Choose:
-		return &api.Action{Name: api.ActionChoose, Title: "Choose"}
-	}
-	return v.action(Typed(v.LinkName, r, sw.Note{}))
-}
-
 func (v viewing) lines(severity string, notes sw.Notes) (list []api.ViewLine) {
 	for _, n := range naming(v.Clusters, notes) {
 		if slices.Contains(unsaid, n.Kind) {
 			continue
 		}
-		short := shortWords[n.Kind]
-		texts := []string{view{n, v.LinkName}.fill(short.text)}
-		if short.text == "" {
-			texts = messages(v.LinkName, n)
-		}
-		for _, text := range texts {
-			line := api.ViewLine{Severity: severity, Code: label(n)}
-			line.Text, line.Actions = withButtons(v.LinkName, v.Clusters, text)
-			for i := range line.Actions {
-				before := line.Actions[i].Title
-				line.Text = strings.Replace(line.Text, before, v.aimed(&line.Actions[i]).Title, 1)
-			}
-			if paused := n.Paused(); len(paused) > 0 && strings.Contains(text, sw.PausedProblem) {
-				line.Actions = []api.Action{*resume(paused)}
-			}
-			if a := v.remedy(short.does); a != nil && len(line.Actions) == 0 {
-				line.Actions = []api.Action{*a}
-			}
+		for _, one := range byCause(n) {
+			line := v.line(one)
+			line.Severity = severity
 			list = append(list, line)
 		}
 	}
 	return list
 }
 
-// plainly gives the lines of a plan that quote a command a text with its button.
-func plainly(link string, clusters api.LinkClusters, lines []api.PlanLine) []api.PlanLine {
-	for i, line := range lines {
-		if text, actions := withButtons(link, clusters, strings.TrimSpace(line.Verb+" "+line.Text)); len(actions) > 0 {
-			lines[i].ViewText = text
-		}
+func (v viewing) line(n sw.Note) api.ViewLine {
+	short, on := shortWords[n.Kind], v.screen
+	line := api.ViewLine{Code: label(n)}
+	if words := (view{n, v.LinkName, &on}); short.text == "" {
+		line.Text = words.String()
+	} else {
+		line.Text = words.fill(short.text)
 	}
-	return lines
-}
-
-// withRemedies gives an obstacle the buttons of the commands that it means. Only a status knows in which direction a failback goes.
-func withRemedies(link string, clusters api.LinkClusters, o api.Obstacle, next string) api.Obstacle {
-	text, actions := withButtons(link, clusters, o.Message)
-	if a := Action(link, clusters, next); a != nil && strings.Contains(text, "he next command") {
-		title := "“" + a.Title + "”"
-		text = strings.NewReplacer("the next command", title, "The next command", title).Replace(text)
-		actions = append(actions, *a)
+	line.Actions = on.actions
+	does := sw.Advice{Remedy: short.does}
+	if len(n.Paused) > 0 {
+		does = sw.Advice{Remedy: obstacle.ResumeTopics, Names: n.Paused}
 	}
-	if text != o.Message && !slices.ContainsFunc(actions, func(a api.Action) bool { return a.Name == api.ActionFailback }) {
-		o.ViewText = text
-		o.Actions = actions
+	if a := on.button(does); a != nil && len(line.Actions) == 0 {
+		line.Actions = []api.Action{*a}
 	}
-	return o
+	return line
 }

@@ -12,41 +12,40 @@ import (
 
 var eastAndWest = api.LinkClusters{Here: api.LinkCluster{Name: "west"}, Source: api.LinkCluster{Name: "east"}}
 
-// A status can offer only these as its next step. Each must be a button, whatever the link is called.
+// Each next step of the table must be a command and a button, whatever the link is called.
 func TestEachNextStepHasAButton(t *testing.T) {
-	for _, r := range []obstacle.Remedy{obstacle.Protect, obstacle.FailOver, obstacle.AcceptLoss, obstacle.Prepare, obstacle.FailBack, obstacle.PlanFailback,
-		obstacle.Repair, obstacle.UndoFailover, obstacle.MirrorAgain, obstacle.Unfence, obstacle.ResumeLink, obstacle.Check, obstacle.Describe,
-		obstacle.ListMirrors, obstacle.ListTasks, obstacle.MirrorAll, obstacle.DeleteLink} {
+	for _, row := range sw.Verdicts() {
+		if row.Next == "" || row.Next == obstacle.Wait || row.Next == obstacle.FixFinding {
+			continue
+		}
 		for _, link := range []string{"prod", "-odd", "--odd"} {
-			got := Status(sw.Status{LinkStatus: api.LinkStatus{LinkName: link, State: api.FailedOver, Clusters: eastAndWest}, Next: r})
-			if next := got.View.Next; next == nil || len(next.Names) > 0 {
-				t.Errorf("%s has the button %+v", got.NextCommand, next)
+			got := Status(sw.Status{LinkStatus: api.LinkStatus{LinkName: link, State: api.FailedOver, Clusters: eastAndWest},
+				Next: sw.Advice{Remedy: row.Next, Names: []string{"a"}}})
+			if got.View.Next == nil || !strings.HasPrefix(got.NextCommand, "hawser ") {
+				t.Errorf("%s has the command %q, and the button %+v", row.Next, got.NextCommand, got.View.Next)
 			}
 		}
 	}
 }
 
-func TestButtonsOfCommands(t *testing.T) {
-	for command, want := range map[string]string{
-		"hawser link failover prod":                          "FAILOVER Fail over to west []",
-		"hawser mirror promote a b --link=prod --wait":       "PROMOTE Promote 2 topics [a b]",
-		"hawser mirror promote --link=prod --wait -- -a":     "PROMOTE Promote -a [-a]",
-		"hawser link repair prod --advised --topics a,b":     "REPAIR Repair [a b]",
-		"hawser link check prod --acknowledge SPLIT:a":       "ACKNOWLEDGE Accept [SPLIT:a]",
-		"hawser link update prod --config a=1":               "CONFIGURE Change the config []",
-		"hawser link repair prod --advised --topics TOPIC":   "", // a person must choose
-		"hawser link update prod --config a=1,2":             "",
-		"hawser link update prod --config a=1 --sync-acls":   "",
-		"hawser link failover prod --as-of 2026-01-01T00:00": "", // the button would do something else
-		"hawser link failover other":                         "",
-		"hawser link release prod":                           "",
+func TestACommandAndItsButtonDoTheSame(t *testing.T) {
+	about := func(r obstacle.Remedy, names ...string) sw.Advice { return sw.Advice{Remedy: r, Names: names} }
+	for want, advice := range map[string]sw.Advice{
+		"hawser link failover prod: FAILOVER Fail over to west []":                                 about(obstacle.FailOver),
+		"hawser mirror promote a b --link=prod --wait: PROMOTE Promote 2 topics [a b]":             about(obstacle.Promote, "a", "b"),
+		"hawser mirror promote --link=prod --wait -- -a: PROMOTE Promote -a [-a]":                  about(obstacle.Promote, "-a"),
+		"hawser link repair prod --advised --topics TOPIC: REPAIR Repair [TOPIC]":                  about(obstacle.RepairTopics, "TOPIC"),
+		"hawser link repair prod --advised --topics TOPIC":                                         about(obstacle.RepairTopics), // a person must choose
+		"hawser link check prod --acknowledge 'SPLIT:a b': ACKNOWLEDGE Accept [SPLIT:a b]":         about(obstacle.Acknowledge, "SPLIT:a b"),
+		"hawser link update prod --config cluster.link.paused=false: CONFIGURE Resume the link []": about(obstacle.ResumeLink),
+		"hawser user create a": {Typed: "hawser user create a"},
 	} {
-		got := ""
-		if a := Action("prod", eastAndWest, command); a != nil {
-			got = fmt.Sprint(a.Name, " ", a.Title, " ", a.Names)
+		got := Command("prod", advice)
+		if a := Action(eastAndWest, advice); a != nil {
+			got += fmt.Sprint(": ", a.Name, " ", a.Title, " ", a.Names)
 		}
 		if got != want {
-			t.Errorf("%s: got %q, want %q", command, got, want)
+			t.Errorf("got %q, want %q", got, want)
 		}
 	}
 }
@@ -86,18 +85,22 @@ func TestAViewNamesButtonsAndTheLiveCluster(t *testing.T) {
 
 func TestAViewHighlightsWhatComesFirst(t *testing.T) {
 	paused := sw.TopicText{Topic: "a", Text: sw.PausedProblem}
-	problems := func(each ...sw.TopicText) sw.Notes { return sw.Notes{{Kind: sw.TopicProblem, Each: each}} }
+	problems := func(each ...sw.TopicText) sw.Notes {
+		return sw.Notes{{Kind: sw.TopicProblem, Each: each, Paused: []string{"a"}}}
+	}
+	list, resume := sw.Advice{Remedy: obstacle.ListMirrors}, sw.Advice{Remedy: obstacle.ResumeTopics, Names: []string{"a"}}
 	sharing := api.LinkStatus{State: api.Sharing, NotAStandby: true, TopicsOnSource: 2}
 	healthy := sharing
 	healthy.Healthy = true
 	for want, s := range map[string]sw.Status{
 		"GOOD Sharing: ":                              {LinkStatus: healthy, Warnings: sw.Notes{{Kind: sw.NotChecked}}},
 		"WARN Sharing, with warnings: ":               {LinkStatus: healthy, Warnings: sw.Notes{{Kind: sw.NoTopics}}},
-		"WARN Sharing, with 1 paused topic: Resume a": {LinkStatus: sharing, Errors: problems(paused), Next: obstacle.ListMirrors},
+		"WARN Sharing, with 1 paused topic: Resume a": {LinkStatus: sharing, Errors: problems(paused), Next: list, Button: resume},
 		"BAD Sharing, with a problem: Show the topics": {LinkStatus: sharing, Errors: problems(paused, sw.TopicText{Topic: "b", Text: "It fails."}),
-			Next: obstacle.ListMirrors},
-		"BAD Not protected: Resume a": {LinkStatus: api.LinkStatus{State: api.NotProtected}, Errors: problems(paused), Next: obstacle.ListMirrors},
-		"BAD Failed over, with no standby: Choose": {LinkStatus: api.LinkStatus{State: api.FailedOver}, Next: obstacle.Prepare,
+			Next: list},
+		"BAD Not protected: Resume a": {LinkStatus: api.LinkStatus{State: api.NotProtected}, Errors: problems(paused), Next: list, Button: resume},
+		"BAD Failed over, with no standby: Choose": {LinkStatus: api.LinkStatus{State: api.FailedOver}, Next: sw.Advice{Remedy: obstacle.Prepare},
+			Button:   sw.Advice{Remedy: obstacle.Choose},
 			Warnings: sw.Notes{{Kind: sw.HeldBack, N: 2, Names: []string{"a"}}}},
 	} {
 		s.LinkName = "prod"

@@ -25,7 +25,7 @@ var applicationWords = map[sw.Kind]words{
 	sw.CommitsUnproven: {"COMMITS_UNPROVEN", "The last transaction of {{.First 50}} may be lost: the mirrored logs end with a commit, but the source " +
 		"can have more." + afterLostCommits},
 	sw.CommitsRepaired: {"COMMITS_REPAIRED", "Hawser could not confirm the last transaction of {{.First 50}}. A repair has looked for its records since."},
-	sw.CommitsOwed: {"", "Run '{{.Run `repair` `--advised`}}' first. After the failback, it cannot bring the records of these lost commits if the source has " +
+	sw.CommitsOwed: {"", "{{.UseFirst `REPAIR`}} first. After the failback, it cannot bring the records of these lost commits if the source has " +
 		"aborted them: {{.First 50}}."},
 	sw.SinksPending: {"FLINK_TRANSACTIONS", "These Flink sinks would restart without end on the source, because their last checkpoint has a transaction " +
 		"of this cluster: {{.First 50}}. Stop the input of each job, wait for a checkpoint, stop it with a savepoint, and repeat this command."},
@@ -34,4 +34,4 @@ var applicationWords = map[sw.Kind]words{
 }
 
 const afterLostCommits = "{{if .N}} Hawser has stored only the first {{.Number `ID`}}.{{end}} {{if .Yes}}Flink does not write such records again. Once the " +
-	"source is back, '{{.Run `repair` `--advised`}}' brings them.{{else}}Each producer has got an error for its commit.{{end}}"
+	"source is back, {{.Do `REPAIR`}} brings them.{{else}}Each producer has got an error for its commit.{{end}}"

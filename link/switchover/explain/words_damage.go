@@ -1,29 +1,28 @@
 package explain
 
 import (
-	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/link/state/loss"
 	sw "github.com/hawserio/hawser/link/state/switching"
 )
 
 const keptTopics = "This cluster keeps {{.Records}} in {{.Some .Damage.Quarantines}} {{.Kept}}" +
-	"{{if not .Time.IsZero}} To undo a deletion, run '{{.Run `repair` `--advised` `--topics` .OnlyTopic}}'.{{end}}"
+	"{{if not .Time.IsZero}} To undo a deletion, {{.Use `REPAIR_TOPICS` .OnlyTopic}}.{{end}}"
 
 // A source that answers, but is damaged.
 var damageWords = map[sw.Kind]words{
 	sw.IsDamaged: {"", "The source{{.SourceLabel}} answers, but {{if .Yes}}lacks what only this cluster{{.HereLabel}} has now{{else}}does not work " +
 		"completely. Correct that there, or fail over{{end}}."},
 	sw.LostRecords: {string(loss.RecordsLost), "The source has lost {{.Records}} of {{.List}}. They stay in {{.Some .Damage.Quarantines}} until " +
-		"'{{.Run `repair` `--advised`}}' gives them to the live cluster, or you give them up."},
+		"{{.Do `REPAIR`}} gives them to the live cluster, or you give them up."},
 	sw.DeletedMost: {string(loss.MassDeletion), "The source has deleted most of its topics, records or ACLs at once. Nothing expires meanwhile. " +
-		"'hawser link failover {{.Link}}' would continue with them here."},
+		"{{.Do `FAIL_OVER`}} would continue with them here."},
 	sw.HaltedPartitions: {string(loss.PartitionHalted), "The source has lost {{.Records}} of {{.List}}, too many for a second copy. Mirroring of " +
 		"{{.Partitions}} continues when the topic was compared with the source and set aside."},
 	sw.ReplacedTopics: {string(loss.TopicReplaced), "The source has deleted {{.List}}, and created it again. " + keptTopics},
 	sw.DeletedTopics:  {string(loss.TopicDeleted), "The source has deleted {{.Count `topic`}}: {{.List}}. " + keptTopics},
 	sw.DeletedRecords: {string(loss.RecordsDeleted), "The source {{if .Damage.Records}}has deleted {{.Records}}{{else}}removes records{{end}} of " +
 		"{{.List}} before their time{{with .Configs}}, by {{.}}{{end}}. Within their old retention, this cluster keeps them {{.Kept}}"},
-	sw.RemovedACLs:  {string(loss.ACLsRemoved), "The source has removed {{.ACLs}}. '{{.Run `follow` `--dry-run`}}' lists them {{.Kept}}"},
+	sw.RemovedACLs:  {string(loss.ACLsRemoved), "The source has removed {{.ACLs}}. {{.Do `PLAN_FOLLOW`}} lists them {{.Kept}}"},
 	sw.ACLSyncWaits: {string(loss.SyncWaits), "ACL sync waits until the loss is repaired or given up. The source lacks {{.ACLs}}, still in effect here."},
 	sw.LacksLeaders: {string(loss.NoLeader), "The source has no leader for {{.Partitions}} of {{.List}}."},
 	sw.LacksReplicas: {string(loss.UnderMinISR), "The source has fewer replicas than min.insync.replicas for {{.Partitions}} of {{.List}}. It refuses " +
@@ -32,7 +31,7 @@ var damageWords = map[sw.Kind]words{
 
 	sw.KeepsDeleted: {"Keep", "{{if .Damage.Records}}{{.Records}}{{else}}the records{{end}} that the source deletes early in {{.List}}" +
 		"{{with .Configs}}, and the configs from before {{.}}{{end}}"},
-	sw.HidesDeleted: {"Hide", "{{.Records}} that the source has deleted early in {{.List}}. '{{.Run `repair` `--advised` `--topics` .OnlyTopic}}' can bring " +
+	sw.HidesDeleted: {"Hide", "{{.Records}} that the source has deleted early in {{.List}}. {{.Do `REPAIR_TOPICS` .OnlyTopic}} can bring " +
 		"them back"},
 	sw.BringsBack:          {"Restore", "{{.Count `topic`}} from quarantine, with configs and group offsets: {{.List}}"},
 	sw.SetsSuccessorsAside: {"Keep", "the newer topics with these names in quarantine: {{.List}}"},
@@ -43,7 +42,6 @@ var damageWords = map[sw.Kind]words{
 }
 
 func (v view) Some(names []string) string { return List(names) }
-func (v view) OnlyTopic() string          { return only(v.Names, "TOPIC") }
 func (v view) Records() string            { return loss.Records(v.Damage.Records) }
 func (v view) Configs() string            { return loss.Configs(v.Damage.Configs) }
 func (v view) Partitions() string         { return Count(v.Damage.Partitions, "partition") }
@@ -75,10 +73,10 @@ func (v view) Kept() string {
 	return text
 }
 
-// only returns a single name. Among several, a person must choose.
-func only(names []string, placeholder string) string {
-	if len(names) != 1 {
-		return placeholder
+// OnlyTopic is empty if the note has several. A person must choose among them.
+func (v view) OnlyTopic() string {
+	if len(v.Names) != 1 {
+		return ""
 	}
-	return shellword.Quote(names[0])
+	return v.Name()
 }

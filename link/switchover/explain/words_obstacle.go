@@ -18,8 +18,8 @@ var obstacleWords = map[sw.Kind]words{
 	sw.NoPlannedFailover: {"SOURCE_DOWN", "The source does not answer, so a switch without loss is not possible: {{.Sentence}}"},
 	sw.NotWithoutLoss:    {"TOPIC_REFUSED", "The source may not give the last records of {{.List}}, so a switch without loss is not possible."},
 	sw.NamesInUse: {"TOPIC_NOT_MIRRORED", "These topics are no copies of the source's topics with their names, so applications would miss their " +
-		"records: {{.List}}. If nobody uses them here, delete them. If they are meant to differ, run " +
-		"'{{.Run `check` `--acknowledge` (print `TOPIC_NOT_MIRRORED:` .Name)}}'."},
+		"records: {{.List}}. If nobody uses them here, delete them. If they are meant to differ, " +
+		"{{.Use `ACKNOWLEDGE` (print `TOPIC_NOT_MIRRORED:` .Name)}}."},
 	sw.SkipsUnread: {"UNREAD_NOT_MIRRORED", "These groups would skip {{.Number `offset`}} from before the start of the mirror topics: {{.List}}. " +
 		"Let them catch up on the source."},
 	sw.FenceUnknown:       {"NOT_COMPARED", "The source has not said whether it can be fenced: {{.Sentence}}"},

@@ -9,10 +9,10 @@ import (
 // The status of a link by its purpose.
 var purposeWords = map[sw.Kind]words{
 	sw.IsPartlyProtected: {"", "The source{{.SourceLabel}} is live. This cluster{{.HereLabel}} mirrors {{.Number `topic`}}, but is no complete standby."},
-	sw.LacksProtection:   {"NO_PROTECTION", "The standby lacks {{.All}}. To add that, run '{{.Run `update` `--protect`}}'."},
+	sw.LacksProtection:   {"NO_PROTECTION", "The standby lacks {{.All}}. To add that, {{.Use `PROTECT`}}."},
 	sw.IsMirroring: {"", "This cluster{{.HereLabel}} mirrors {{.Count `topic`}} of the source{{.SourceLabel}}{{if .Span}}, with an RPO of " +
 		"{{.Duration}}{{end}}."},
-	sw.HasNoPurpose: {"NO_PURPOSE", "The link is no standby. It lacks {{.All}}. To make it one, run '{{.Run `update` `--protect`}}'. " +
+	sw.HasNoPurpose: {"NO_PURPOSE", "The link is no standby. It lacks {{.All}}. To make it one, {{.Use `PROTECT`}}. " +
 		"If it is for something else, set --purpose migration or --purpose sharing."},
 	sw.HaveStopped:        {"", "No longer mirrored, and writable here: {{.List}}."},
 	sw.FirstCopy:          {"", "Not caught up yet: {{.List}}."},
@@ -35,8 +35,8 @@ var purposeWords = map[sw.Kind]words{
 	sw.StrandedAfterMove: {"RECORDS_STRANDED", "Only the source has up to {{.Number `record`}} of {{.List}}, which moved here. Move those producers " +
 		"too. A repair then brings the records here."},
 	sw.KeepsForRepair: {"", "Keep the link until you have decided about the records that wait for a repair. Deleting it gives them up."},
-	sw.AddressInUse: {"", "Keep the link while applications start with its bootstrap address. When all have {{.HereAddress}}, run " +
-		"'{{.Run `update` `--remove` `client.bootstrap.listener`}}'."},
+	sw.AddressInUse: {"", "Keep the link while applications start with its bootstrap address. When all have {{.HereAddress}}, " +
+		"{{.Remove `client.bootstrap.listener`}}."},
 	sw.DownAfterMove: {"SOURCE_DOWN", "The link cannot read the source, so it is unknown whether that has got more records. If it is gone for good, " +
 		"delete the link. That needs --with-live-mirrors if it has fences. Otherwise, a repair brings such records when the source answers."},
 	sw.ComparesAfterMove:   {"", "The link is checking that nothing is left on the source."},

@@ -5,9 +5,9 @@ import sw "github.com/hawserio/hawser/link/state/switching"
 // What the live cluster still lacks.
 var repairWords = map[sw.Kind]words{
 	sw.Unrepaired: {"RECORDS_STRANDED", "Groups have not got the records of {{.List}} that only one cluster had after an outage. " +
-		"'{{.Run `repair` `--advised`}}' delivers what they lack, and '{{.Run `follow`}}' gives them up."},
+		"{{.Do `REPAIR`}} delivers what they lack, and {{.Do `FOLLOW`}} gives them up."},
 	sw.Disputed: {"NAME_HAS_NEW_READERS", "A repair has left out {{.List}}, because the name of the deleted topic has new readers. To give them its " +
-		"records, run '{{.Run `repair` `--advised` `--topics` .Name}}'. To delete the records, run '{{.Run `follow` `--topics` .Name}}'."},
+		"records, {{.Use `REPAIR_TOPICS` .Name}}. To delete the records, {{.Use `FOLLOW_TOPICS` .Name}}."},
 	sw.HeldBack: {"RECORDS_HELD_BACK", "A repair has held back {{.Number `record`}} of {{.List}}, which could help one reader and harm another. " +
 		"They wait for your choice in {{.Some .Damage.Quarantines}}."},
 
@@ -17,7 +17,7 @@ var repairWords = map[sw.Kind]words{
 	sw.ChecksUseAgain: {"Close", "the topics, and open them again if a client has written or committed meanwhile"},
 	sw.MirrorsAsItIs:  {"Mirror", "{{.Count `topic`}} again as the source has them, and lift any fence there: {{.List}}"},
 	sw.NoEmergency: {"NO_FALSE_ALARM", "Only an emergency failover from Kafka can be undone, before a failback has begun. To return the topics, " +
-		"run '{{.Run `failback`}}'."},
+		"{{.Use `FAIL_BACK`}}."},
 	sw.AlarmWasReal: {"NO_FALSE_ALARM", "The source has lost something, or the failover has returned to an earlier time. So the failover is not undone. " +
 		"'{{.Run `status`}}' shows the way back."},
 	sw.ClientsWrote: {"CLIENTS_ARRIVED", "Clients have written to, created or deleted {{.Count `topic`}} here since the failover: {{.List}}. So it " +
@@ -25,5 +25,5 @@ var repairWords = map[sw.Kind]words{
 	sw.ClientsCommitted: {"CLIENTS_ARRIVED", "Groups have committed here since the failover: {{.List}}. So it is not undone. '{{.Run `status`}}' " +
 		"shows the way back."},
 	sw.UseUnknown:   {"CANNOT_COMPARE", "Hawser cannot tell whether clients have used this cluster: {{.Sentence}}"},
-	sw.StillUndoing: {"STILL_UNDOING", "The failover is being undone. To end that, run '{{.Run `failback` `--cancel`}}'."},
+	sw.StillUndoing: {"STILL_UNDOING", "The failover is being undone. To end that, {{.Use `CANCEL`}}."},
 }

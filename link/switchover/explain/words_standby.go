@@ -7,13 +7,13 @@ var standbyWords = map[sw.Kind]words{
 	sw.PurgesThere: {"Purge", "the records of {{.Count `topic`}} on the source that are deleted here: {{.List}}. Quarantine topics keep unmirrored ones"},
 	sw.IsReleased:  {"", "The source{{.SourceLabel}} was released, and is live. This cluster{{.HereLabel}} refuses writes, and does not mirror it."},
 	sw.WasReleased: {"SOURCE_RELEASED", "'hawser link release' has made the source live. Move all applications there. When this cluster mirrors it " +
-		"again, '{{.Run `repair` `--advised`}}' gives it the records that it lacks."},
+		"again, {{.Do `REPAIR`}} gives it the records that it lacks."},
 	sw.TopicsReleased: {"SOURCE_RELEASED", "'hawser link release' has made the source of {{.List}} live. Move their applications there. The status " +
-		"has the command that mirrors them again. To make one writable here instead, run '{{.Run `fence` .Name}}'."},
+		"has the command that mirrors them again. To make one writable here instead, {{.Use `FENCE_TOPICS` .Name}}."},
 	sw.StaleSinceRelease: {"", "This cluster lacks all records that the source has got since the release of {{.List}}. It can lack " +
 		"the last records of other topics."},
 	sw.MayHaveMoved: {"SOURCE_RELEASED", "These were promoted before the outage, and refuse writes since the release: {{.List}}. If one has moved for good, " +
-		"run '{{.Run `check` `--acknowledge` (print `SPLIT:` .Name)}}'. To return it, run 'hawser mirror failback {{.Name}} --discard-writes'."},
+		"{{.Use `ACKNOWLEDGE` (print `SPLIT:` .Name)}}. To return it, {{.Use `RETURN_TOPICS` .Name}}."},
 	sw.ReleasedInDrain: {"", "'hawser link release' has made the source live again."},
 	sw.StoresUndo: {"Create", "a topic hawser.undo.ID on the source{{if not .Yes}}, and ACLs that protect it{{end}}. 'hawser link release' needs " +
 		"{{if .Yes}}it{{else}}them{{end}} if hawser is lost"},
@@ -23,16 +23,16 @@ var standbyWords = map[sw.Kind]words{
 	sw.FenceIneffective: {"NOT_FENCED", "The source has the ACLs of the fence, but they stop none of hawser's own logins. Unless those are super " +
 		"users, the source ignores ACLs, so keep producers away from it."},
 	sw.WasUnfenced: {"SOURCE_UNLOCKED", "The fence is gone, and someone may have begun to release the source, so both clusters accept writes. If " +
-		"the source is live, run '{{.Run `release`}}' with its address. Otherwise, run '{{.Run `fence`}}'."},
+		"the source is live, run '{{.Run `release`}}' with its address. Otherwise, {{.Use `FENCE`}}."},
 	sw.WasUnlocked: {"SOURCE_UNLOCKED", "Someone has unlocked the source, so the copy has stopped. If the source is live, run '{{.Run `release`}}' " +
-		"with its address. Otherwise, repeat '{{.Run `failback` `--prepare`}}'."},
+		"with its address. Otherwise, repeat {{.Do `PREPARE`}}."},
 	sw.StandbyAge: {"", "Its RPO is {{.Duration}}."},
 	sw.StandbyBehind: {"STANDBY_BEHIND", "The groups of the source wait until it has all of their output. Its RPO is {{.Duration}}. Filling a gap, or " +
 		"an open transaction, can be the reason."},
 	sw.NoUndo:          {"NO_UNDO", "If this cluster is lost, 'hawser link release' may not unlock the source: {{.Sentence}}"},
 	sw.KeysNotRepaired: {"KEYS_NOT_REPAIRED", "Until the switch, the source keeps the values of unmirrored records, and does not compact: {{.List}}."},
-	sw.UnmirroredExpire: {"RECORDS_STRANDED", "From {{.Date}} on, the source can delete unmirrored records of {{.List}}. To keep them, run " +
-		"'{{.Run `repair` `--advised`}}'."},
+	sw.UnmirroredExpire: {"RECORDS_STRANDED", "From {{.Date}} on, the source can delete unmirrored records of {{.List}}. To keep them, " +
+		"{{.Use `REPAIR`}}."},
 	sw.FailbackTakes: {"", "A failback would copy about {{.Size}}{{if .Span}}, which takes at least {{.Duration}}{{end}}."},
 	sw.FailbackTooSlow: {"FAILBACK_TOO_SLOW", "A failback could not catch up with {{.List}}, unless the producers {{if .Yes}}commit less often" +
 		"{{else}}slow down or use more partitions{{end}}."},

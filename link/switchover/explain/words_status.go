@@ -45,14 +45,14 @@ var statusWords = map[sw.Kind]words{
 	sw.TopicProblem:   {"TOPIC_PROBLEM", "{{.Text}}"},
 	sw.Behind:         {"MIRROR_BEHIND", "{{.Counted `topic has` `topics have`}} not caught up within the last minute: {{.List}}."},
 	sw.OnlyOnSource:   {"TOPIC_NOT_MIRRORED", "Only the source has {{.Count `topic`}}: {{.List}}."},
-	sw.OtherLacks: {"TOPIC_NOT_MIRRORED", "The other cluster does not mirror {{.List}}.{{if .Yes}} To return, on the other cluster, run " +
-		"'{{.Run `failback`}}'.{{end}}"},
+	sw.OtherLacks: {"TOPIC_NOT_MIRRORED", "The other cluster does not mirror {{.List}}.{{if .Yes}} To return, " +
+		"{{.FailBackThere}}.{{end}}"},
 	sw.OtherMayBeLive:  {"TOPIC_NOT_MIRRORED", "If it has failed over, stop the applications here, and take the topics back with the next command."},
 	sw.OtherNotChecked: {"NOT_CHECKED", "Only the other cluster knows its lag and its logins. Run this command there too."},
-	sw.ReturnOnOther:   {"FAILED_OVER", "To return, on the other cluster, run '{{.Run `failback`}}'."},
+	sw.ReturnOnOther:   {"FAILED_OVER", "To return, {{.FailBackThere}}."},
 	sw.StillMirrored:   {"LEFT_OUT", "The failover has left {{.Count `topic`}} on the source: {{.List}}. 'hawser mirror failover' opens a single topic."},
-	sw.SplitTopics: {"SPLIT", "These accept writes here, and have no standby: {{.List}}. If they have moved for good, run " +
-		"'{{.Run `check` `--acknowledge` (print `SPLIT:` .Name)}}'."},
+	sw.SplitTopics: {"SPLIT", "These accept writes here, and have no standby: {{.List}}. If they have moved for good, " +
+		"{{.Use `ACKNOWLEDGE` (print `SPLIT:` .Name)}}."},
 	sw.Waiting:         {"WAITING", "{{.Why}}"},
 	sw.Blocked:         {"BLOCKED", "{{.Why}}"},
 	sw.SwitchUndone:    {"SWITCH_UNDONE", "The last switch was given up, and the topics accept writes here again: {{.Text}}"},
@@ -63,7 +63,7 @@ var statusWords = map[sw.Kind]words{
 		"{{if not .N}}, if it has an authorizer{{end}}.{{else}}{{.Sentence}}{{end}}"},
 	sw.NotLocked: {"NOT_FENCED", "The source is not locked, so keep producers away from it. One foreign record ends the copy of its topic."},
 	sw.Rewound:   {"RECORDS_REWOUND", "The records that --as-of has removed are in {{.List}}. A repair leaves them there."},
-	sw.Stranded:  {"RECORDS_STRANDED", "Only the source has up to {{.Number `record`}} of {{.List}}. To get them, run '{{.Run `repair` `--advised`}}'."},
+	sw.Stranded:  {"RECORDS_STRANDED", "Only the source has up to {{.Number `record`}} of {{.List}}. To get them, {{.Use `REPAIR`}}."},
 	sw.CompactionResumed: {"COMPACTION_RESUMED", "Compaction runs again since {{.Date}}. A failback of compacted topics can take longer, or need " +
 		"--recreate."},
 	sw.UsersChanged:    {"NEEDS_PASSWORDS", "Make the changes of these users on the source too, and then add --passwords-set: {{.List}}."},

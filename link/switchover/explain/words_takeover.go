@@ -17,13 +17,13 @@ var takeoverWords = map[sw.Kind]words{
 	sw.HasOvertaken: {"", "It has taken over {{.Count `topic`}} from the other cluster{{.SourceLabel}}."},
 	sw.IsContested:  {"", "{{.Counted `topic accepts` `topics accept`}} writes both here{{.HereLabel}} and on the other cluster{{.SourceLabel}}."},
 	sw.Overtaken: {"TAKEN_OVER", "The other cluster{{.SourceLabel}} took over {{.List}} last, but producers can still write here. Stop the " +
-		"applications here, or move them there. '{{.Run `failback`}}' on this cluster copies its records, and takes the topics back."},
+		"applications here, or move them there. {{.Do `FAIL_BACK`}} on this cluster copies its records, and takes the topics back."},
 	sw.Overtakes: {"OLD_SOURCE_OPEN", "This cluster took over {{.List}} last, but producers can still write on the other cluster{{.SourceLabel}}. " +
-		"Keep them away from it. To return, on the other cluster, run '{{.Run `failback`}}'."},
+		"Keep them away from it. To return, {{.FailBackThere}}."},
 	sw.BothForced:      {"BOTH_FORCED_OPEN", "Both clusters were forced open for {{.List}}, so neither is the live one. " + compareBoth},
 	sw.TakeoverUnknown: {"LIVE_UNKNOWN", "Hawser cannot tell which cluster took over {{.List}} last. " + compareBoth},
 	sw.NotFencedSingly: {"NOT_FENCED", "The source is not fenced, because commands for single topics set no fence. Keep producers away from it. " +
-		"To fence it, run '{{.Run `failover`}}'."},
+		"To fence it, {{.Use `FAIL_OVER`}}."},
 }
 
 // Restore is a restore that may be on the wrong cluster. Here is how many records it removes, and There how many offsets the other cluster has

@@ -107,15 +107,16 @@ func (r *Runner) addCheck(o *switching.Observed) {
 	o.Unselected = l.unselected
 	for _, f := range last.Findings {
 		_, coming := slices.BinarySearch(l.coming, f.Subject)
-		if coming && f.Code == "TOPIC_NOT_MIRRORED" {
+		coming = coming && f.Code == "TOPIC_NOT_MIRRORED"
+		if coming {
 			f.Text = "The topic is not mirrored yet. The link looks for new topics every " + seconds(set.AutoCreate.Period) + "."
-			f.Fix = ""
+			f.Advice = switching.Advice{}
 		}
 		if f.Code == readiness.CodeLogHidden && !f.AcknowledgedBy(set.Acknowledged) {
 			o.HiddenLogs = append(o.HiddenLogs, f.Subject)
 		}
 		if f.Severity == readiness.Error && !f.AcknowledgedBy(set.Acknowledged) {
-			o.Findings = append(o.Findings, switching.Finding{Code: f.Code, Subject: f.Subject, Text: f.Text, Fix: f.Fix, Coming: coming && f.Fix == ""})
+			o.Findings = append(o.Findings, switching.Finding{Code: f.Code, Subject: f.Subject, Text: f.Text, Advice: f.Advice, Coming: coming})
 		}
 	}
 }

@@ -1,0 +1,145 @@
+package switching
+
+import (
+	"reflect"
+	"slices"
+
+	"github.com/hawserio/hawser/link/state/loss"
+)
+
+// sign is a condition in the table of verdicts. docs/status.md shows its text.
+type sign struct {
+	text  string
+	holds func(*judging) bool
+}
+
+func inPhase(text string, phases ...phase) sign {
+	return sign{text, func(j *judging) bool { return j.phase.in(phases...) }}
+}
+
+// noted holds if the status has a note of one of these kinds.
+func noted(text string, kinds ...Kind) sign {
+	return sign{text, func(j *judging) bool {
+		return j.Says.hasAny(kinds) || j.Errors.hasAny(kinds) || j.Warnings.hasAny(kinds) || j.Details.hasAny(kinds)
+	}}
+}
+
+// blamed holds only if that note is an error.
+func blamed(text string, kinds ...Kind) sign {
+	return sign{text, func(j *judging) bool { return j.Errors.hasAny(kinds) }}
+}
+
+func severe(text string, kinds ...loss.Kind) sign {
+	return sign{text, func(j *judging) bool {
+		return slices.ContainsFunc(j.Damage, func(f loss.Finding) bool { return f.Severe && slices.Contains(kinds, f.Kind) })
+	}}
+}
+
+// The phases.
+var (
+	isStandingBy  = inPhase("the link stands by", standingBy)
+	isMirroring   = inPhase("the link stands by, migrates, shares or only mirrors", standingBy, migrating, sharing, mirroring)
+	isNoStandby   = inPhase("the link migrates, shares or only mirrors", migrating, sharing, mirroring)
+	isMigration   = inPhase("the link migrates", migrating)
+	isSharing     = inPhase("the link shares", sharing)
+	isFailingOver = inPhase("a failover runs", failingOver)
+	isFailedOver  = inPhase("the link has failed over", failedOver)
+	isSplit       = inPhase("some topics accept writes here, and others on the source", split)
+	isCopying     = inPhase("a failback copies", copying)
+	isPrepared    = inPhase("the copy of a failback keeps up, and waits for the switch", prepared)
+	isTakingBack  = inPhase("this cluster takes its topics back from another hawser", restoring, reversing)
+	isReturning   = sign{"a failback has begun", func(j *judging) bool { return j.phase.returns() }}
+	isReleased    = inPhase("the link was released", released)
+	allReleased   = inPhase("the link, or each topic that was live here, was released", released, topicsReleased)
+	isLiveOfTwo   = inPhase("this cluster is the live one of two hawsers", liveOfTwo)
+)
+
+// The source and the connection.
+var (
+	answers   = sign{"the link can read the source", func(j *judging) bool { return j.sourceAnswers() }}
+	isSilent  = noted("the source does not answer", silences...)
+	isPaused  = blamed("the link is paused", LinkPaused)
+	linkFails = blamed("the link cannot use its source, as with a wrong password", LinkFails)
+	isDamaged = sign{"the source is damaged", (*judging).damaged}
+
+	standbyIsAlone  = inPhase("the source of a standby with topics does not answer", sourceDown)
+	mirrorsAreAlone = blamed("the source of another link does not answer, and not all of its topics have moved", DownWhileMirroring)
+
+	refusesWrites = severe("partitions there lack a leader or replicas", loss.NoLeader, loss.UnderMinISR)
+	worksInPart   = severe("it lacks leaders, replicas or a controller", loss.NoLeader, loss.UnderMinISR, loss.NoController)
+	hasDeleted    = severe("its damage is removed ACLs, purged records or a mass deletion", loss.ACLsRemoved, loss.MassDeletion, loss.RecordsDeleted)
+)
+
+// silences are the notes about a source that does not answer.
+var silences = []Kind{IsDown, Down, DownInFailover, DownInOutage, DownInCopy, DownInOpening, DownWhileMirroring, DownAfterMove, OtherUnknown}
+
+// Switches.
+var (
+	goesOn        = sign{"a switch goes on by itself", func(j *judging) bool { return j.Switching }}
+	inOutage      = sign{"a failover of the link has made it so", func(j *judging) bool { return j.link.Step.Open() }}
+	awaitsSource  = blamed("it waits for a source that does not answer", DownInFailover)
+	diesInOpening = blamed("the source stops answering after the switch of a failback", DownInOpening)
+	lostInOpening = blamed("the source has lost records after the switch of a failback", LostInOpening)
+	isComparing   = noted("hawser still compares both clusters", ComparesSource)
+	lostItsFence  = blamed("the fence of the source is gone", WasUnfenced)
+	isFalseAlarm  = noted("no client has used this cluster since an emergency failover, and the source is in use", LooksLikeFalseAlarm)
+	someReleased  = blamed("single topics were released", TopicsReleased)
+	mayHaveMoved  = blamed("topics were promoted before the outage", MayHaveMoved)
+	someOnSource  = sign{"other topics still mirror the source", func(j *judging) bool { return j.TopicsOnSource > 0 }}
+
+	otherMirrors  = noted("the other one mirrors all topics", IsLiveOfTwo)
+	otherTookOver = blamed("the other hawser has taken topics over, or mirrors none", Overtaken, OtherMayBeLive)
+	liveIsUnclear = blamed("it is unclear for a topic which cluster is live", BothForced, TakeoverUnknown)
+)
+
+// Repairs.
+var (
+	owesRepair    = sign{"this cluster keeps something that the live cluster lacks", (*judging).owesRepair}
+	lacksRecords  = sign{"only the source has some records, and no repair has run since", (*judging).lacksRecords}
+	leftAfterMove = sign{"a moved topic has got records on the source, which the link can read", func(j *judging) bool {
+		return j.Errors.has(StrandedAfterMove) && j.sourceAnswers()
+	}}
+	awaitsChoice = noted("held-back records wait for a choice", HeldBack)
+)
+
+// Topics, and the check.
+var (
+	hasErrors     = sign{"the status has an error", func(j *judging) bool { return len(j.Errors) > 0 }}
+	hasNoTopics   = sign{"it has no topics", func(j *judging) bool { return j.TopicsHere+j.TopicsOnSource == 0 }}
+	someFollow    = sign{"it has mirror topics", func(j *judging) bool { return j.count(Topic.mirrors) > 0 }}
+	topicsFail    = blamed("a mirror topic is paused, fails or is behind", TopicProblem, Behind)
+	onlyPaused    = sign{"paused topics are the only error", func(j *judging) bool { return len(j.OnlyPaused()) > 0 }}
+	fenceIsLeft   = blamed("a fence is left on the source", FenceLeft)
+	schemasFail   = blamed("the schemas of a switch cannot be synced", SchemasPending)
+	checkFinds    = blamed("the check has errors, or a standby was not checked yet", Found, NotChecked)
+	oneFix        = sign{"one command fixes all errors of the check", func(j *judging) bool { return j.fixOfFindings().Typed != "" }}
+	protects      = sign{"it has the configs of `--protect`", func(j *judging) bool { return j.Protects }}
+	lacksItsParts = blamed("a link with the purpose standby lacks a part of the protection", LacksProtection)
+	lacksCopies   = sign{"it has no topics, or the check misses topics, groups or ACLs", func(j *judging) bool {
+		return len(j.topics) == 0 || slices.ContainsFunc(j.Errors, func(n Note) bool {
+			return slices.Contains([]string{"TOPIC_NOT_MIRRORED", "GROUP_NOT_SYNCED", "ACLS_NOT_SYNCED"}, n.Code)
+		})
+	}}
+)
+
+// A migration.
+var (
+	allMoved    = sign{"all topics have moved", (*judging).allMoved}
+	someCanMove = noted("topics can move now", CanMove)
+	someLeft    = sign{"a migration has topics that only the source has", func(j *judging) bool {
+		return j.phase == migrating && len(j.unmirrored()) > 0
+	}}
+	needsNames   = sign{"a filter would not work, or would take topics that are to stay", (*judging).needsNames}
+	lacksFilters = sign{"the link has no filters", func(j *judging) bool { return j.link.Settings.Manual }}
+	onlyFenced   = noted("only a fence is left of a migration", FenceBeforeDeletion)
+	isDone       = noted("nobody needs the link of a migration any more", LinkIsDone)
+)
+
+// fixOfFindings returns the advice that all errors of the check share, if they do.
+func (j *judging) fixOfFindings() Advice {
+	found := those(j.Errors, func(n Note) bool { return n.Kind == Found || n.Kind == FoundMore })
+	if len(found) == 0 || slices.ContainsFunc(found, func(n Note) bool { return !reflect.DeepEqual(n.Advice, found[0].Advice) }) {
+		return Advice{}
+	}
+	return found[0].Advice
+}
