@@ -105,6 +105,12 @@ func (l guardedLink) Waiting(topic kafka.TopicID) (configs map[string]string) {
 
 func (l guardedLink) SyncAccess(ctx context.Context) error { return l.tasks.SyncACLs(ctx) }
 
+func (l guardedLink) LackedGroups(ctx context.Context) ([]string, error) {
+	return l.tasks.LackedGroups(ctx)
+}
+
+func (l guardedLink) DropLacked(ctx context.Context) error { return l.tasks.DropLacked(ctx) }
+
 func (l guardedLink) MirrorAgain(ctx context.Context, name string, was *meta.Mirror) {
 	spec := MirrorSpec{SourceTopic: was.SourceTopic, MirrorTopic: name, Configs: was.Overrides, Auto: true}
 	if nowMs := l.ls.env.Now().UnixMilli(); loss.ShortLived(was.AppearedMs, nowMs) {

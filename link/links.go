@@ -167,7 +167,7 @@ func (ls *Links) SyncsOffsets(group, topic string) string {
 }
 
 // CannotSync reports whether a link syncs a group's offsets on a mirror topic, but cannot now: the source is unreachable, or the topic is paused
-// or has failed.
+// or has failed, or the source has lost its offsets.
 func (ls *Links) CannotSync(group, topic string) bool {
 	img := ls.env.Metadata.Image()
 	rec := img.Mirrors[img.TopicIDs[topic]]
@@ -177,6 +177,9 @@ func (ls *Links) CannotSync(group, topic string) bool {
 	state, r := stored.NewMirror(rec, img.Topics[rec.Topic]).State, ls.runner(rec.Link)
 	if !state.Live() || r == nil || !r.tasks.SelectsGroup(group) {
 		return false
+	}
+	if link := img.Links[rec.Link]; link != nil && link.OffsetsLog != nil && link.OffsetsLog.LostMs != 0 {
+		return true
 	}
 	_, coordinates := ls.coordinator(rec.Link)
 	// One failed check counts, because the link stays reachable until several have failed.

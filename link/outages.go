@@ -19,6 +19,9 @@ func (r *runner) newOutages() *outage.Keeper {
 }
 
 func (r *runner) sourceLacksGroup(group string) bool {
+	if !stored.OffsetsLogOf(r.ls.env.Metadata.Image(), r.id).Whole() { // it may have lost the group (rule G8)
+		return false
+	}
 	src, err := r.remote.KnownSource()
 	name, synced := strings.CutPrefix(group, r.remote.Settings().Offsets.GroupPrefix)
 	return err == nil && synced && src.Unlisted(name)

@@ -64,12 +64,30 @@ func (w readerWarnings) aboutDifferences(d plan.Differences) {
 	for topic, groups := range gone {
 		w.about(topic, mirror.DiffersFromSource, groups, "The source no longer has the offsets of these groups, so the promotion deletes them here too: %s.")
 	}
+	for topic, stay := range stayByTopic(d.Stay) {
+		w.about(topic, mirror.DiffersFromSource, plan.Differences{Stay: stay}.Removals(), "The source lacks the offsets of some groups, and may have "+
+			"lost them, so they stay here. If a group was deleted in order to start again, run its command: %s.")
+	}
 	for topic, texts := range configs {
 		w.about(topic, mirror.DiffersFromSource, texts, "The topic keeps configs that the link does not sync: %s.")
 	}
 	for _, topic := range d.Incomplete {
 		w.about(topic, mirror.DiffersFromSource, []string{topic}, "The compacted topic %s begins later than its source, so it lacks older keys.")
 	}
+}
+
+func stayByTopic(stay map[string][]plan.Commit) map[string]map[string][]plan.Commit {
+	byTopic := map[string]map[string][]plan.Commit{}
+	for group, commits := range stay {
+		for _, c := range commits {
+			topic := c.TopicPartition.Topic
+			if byTopic[topic] == nil {
+				byTopic[topic] = map[string][]plan.Commit{}
+			}
+			byTopic[topic][group] = append(byTopic[topic][group], c)
+		}
+	}
+	return byTopic
 }
 
 // askReaders returns the warnings of a promotion, and of the dry run of another stop. A failover itself has no time for questions.

@@ -261,6 +261,8 @@ type Link struct {
 	Unanswered *LateChanges `json:"unanswered,omitempty"`
 	// MassDeletion is set until it is repaired or given up, or a failover has undone it.
 	MassDeletion *MassDeletion `json:"mass_deletion,omitempty"`
+	// OffsetsLog is nil until something has happened to the copy of the source's __consumer_offsets.
+	OffsetsLog *OffsetsLog `json:"offsets_log,omitempty"`
 	// Brokers lets a protecting link reach its source after the bootstrap servers are retired.
 	Brokers []KnownBrokers `json:"brokers,omitempty"`
 	// Earlier is nil unless mirror topics start at the end.

@@ -74,7 +74,23 @@ func (t *Tasks) Compare(ctx context.Context, mirrors []stored.Mirror, scope Scop
 	if scope.Configs {
 		errs[4] = c.readConfigs(ctx)
 	}
-	return plan.Differ(c.SwitchFacts), cmp.Or(errs[:]...)
+	d := plan.Differ(c.SwitchFacts)
+	if len(d.Gone) > 0 && !c.wereDeleted(ctx) {
+		d.Gone, d.Stay = nil, d.Gone
+	}
+	return d, cmp.Or(errs[:]...)
+}
+
+// mayProveDeletions is false if the metadata alone rules out wereDeleted. After a loss, the source's answer says nothing about what anybody
+// has meant.
+func (t *Tasks) mayProveDeletions() bool {
+	img := t.broker.Metadata.Image()
+	return t.guard != nil && !stored.HasLoss(img, t.id) && stored.OffsetsLogOf(img, t.id).Whole()
+}
+
+// wereDeleted reports whether the positions that the source has just lacked were deleted there, and not lost (rule G8).
+func (t *Tasks) wereDeleted(ctx context.Context) bool {
+	return t.mayProveDeletions() && t.guard.OffsetsIntact(ctx)
 }
 
 func position(values *plan.TopicValues, group string, partition int32, offset kafka.Offset) {
@@ -96,12 +112,12 @@ func (c *comparison) addPositions(group string, there []plan.Commit) {
 }
 
 // readSynced reads the positions here, and then asks the source for the same groups by name. Its list would also lack those that the link may
-// not see. After a loss, the source's answer says nothing about what anybody has meant (rule G8).
+// not see.
 func (c *comparison) readSynced(ctx context.Context) error {
 	img := c.broker.Metadata.Image()
 	rec := img.Switchovers[c.id]
 	damaged := rec != nil && rec.Terms != nil && rec.Terms.Damaged && stored.StepOf(img, c.id).Open()
-	if damaged || stored.HasLoss(img, c.id) || stored.MassDeletion(img, c.id) != nil || !c.link.Settings().Offsets.Wanted() {
+	if damaged || !c.link.Settings().Offsets.Wanted() {
 		return nil
 	}
 	// A topic that was a source can have positions of that time. Nothing tells them from those that the sync has written.
@@ -206,10 +222,21 @@ func (c *comparison) readConfigs(ctx context.Context) error {
 	return err
 }
 
-// DropGone deletes the positions that only the sync has written, if a healthy source no longer has them (rule G8). Only a planned switch may
-// call it.
+// DropGone deletes the positions that only the sync has written, if they were deleted on the source (rule G8). Only a planned switch may call it.
 func (t *Tasks) DropGone(ctx context.Context, mirrors []stored.Mirror) error {
-	if len(mirrors) == 0 || t.broker.Streams == nil || plant.On("deleted-group-stays") {
+	if !t.mayProveDeletions() || plant.On("deleted-group-stays") {
+		return nil
+	}
+	return t.drop(ctx, mirrors, t.wereDeleted)
+}
+
+// DropLacked is DropGone for an operator who has accepted that the source has lost them.
+func (t *Tasks) DropLacked(ctx context.Context) error {
+	return t.drop(ctx, stored.Mirrors(t.broker.Metadata.Image(), t.id), func(context.Context) bool { return true })
+}
+
+func (t *Tasks) drop(ctx context.Context, mirrors []stored.Mirror, may func(context.Context) bool) error {
+	if len(mirrors) == 0 || t.broker.Streams == nil {
 		return nil
 	}
 	c, err := t.newComparison(mirrors)
@@ -218,12 +245,33 @@ func (t *Tasks) DropGone(ctx context.Context, mirrors []stored.Mirror) error {
 	}
 	bounded, cancel := context.WithTimeout(ctx, checkMax)
 	defer cancel()
-	runErr := t.runners.offsets.Exclusive(bounded, func(ctx context.Context) { err = c.dropGone(ctx) })
+	runErr := t.runners.offsets.Exclusive(bounded, func(ctx context.Context) { err = c.dropGone(ctx, may) })
 	return cmp.Or(runErr, err)
+}
+
+// LackedGroups names the groups with positions that only the sync has written, and that the source lacks.
+func (t *Tasks) LackedGroups(ctx context.Context) ([]string, error) {
+	c, err := t.newComparison(stored.Mirrors(t.broker.Metadata.Image(), t.id))
+	if err != nil || len(c.mirrors) == 0 {
+		return nil, err
+	}
+	if c.Uses, err = leaders.Uses(ctx, t.broker, nil); err != nil {
+		return nil, err
+	}
+	err = c.readSynced(ctx)
+	for name, answer := range c.answers {
+		if !c.Answered[name] && kafka.CodeOf(answer.Err) != kafka.GroupAuthorizationFailed { // as while its coordinator is loading
+			err = cmp.Or(err, answer.Err)
+		}
+	}
+	return slices.Sorted(maps.Keys(plan.Differ(c.SwitchFacts).Gone)), err
 }
 
 // MayHaveGone is false if DropGone would find nothing. It changes nothing. read is what a sync of these topics has just read.
 func (t *Tasks) MayHaveGone(ctx context.Context, mirrors []stored.Mirror, read Answers) bool {
+	if !t.mayProveDeletions() {
+		return false
+	}
 	ctx, cancel := context.WithTimeout(ctx, checkMax)
 	defer cancel()
 	c, err := t.newComparison(mirrors)
@@ -231,11 +279,11 @@ func (t *Tasks) MayHaveGone(ctx context.Context, mirrors []stored.Mirror, read A
 	return err != nil || c.readSynced(ctx) != nil || len(plan.Differ(c.SwitchFacts).Gone) > 0
 }
 
-func (c *comparison) dropGone(ctx context.Context) (err error) {
+func (c *comparison) dropGone(ctx context.Context, may func(context.Context) bool) (err error) {
 	if err := c.readSynced(ctx); err != nil {
 		return err
 	}
-	if len(plan.Differ(c.SwitchFacts).Gone) == 0 {
+	if len(plan.Differ(c.SwitchFacts).Gone) == 0 || !may(ctx) {
 		return nil
 	}
 	if c.broker.Require != nil && c.broker.Require(ctx, meta.HeldRecords) != nil {

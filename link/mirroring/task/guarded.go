@@ -21,6 +21,7 @@ type Guard interface {
 	Orphans() []string
 	MayRemove(ctx context.Context, lacking []plan.ACL) (bool, error)
 	NoteHeld(list []plan.ACL)
+	OffsetsIntact(ctx context.Context) bool
 }
 
 // GuardWith must be called before Run.

@@ -27,6 +27,9 @@ func (g *Guard) Findings() []loss.Finding {
 	if link.MassDeletion != nil {
 		list = append(list, loss.Finding{Kind: loss.MassDeletion, Severe: true})
 	}
+	if link.OffsetsLog != nil && link.OffsetsLog.LostMs != 0 && !g.hasFailedOver(img, link.OffsetsLog.LostMs) {
+		list = append(list, loss.Finding{Kind: loss.OffsetsLost, Severe: true})
+	}
 	kinds := loss.Kinds()
 	slices.SortStableFunc(list, func(a, b loss.Finding) int {
 		return cmp.Or(cmp.Compare(slices.Index(kinds, a.Kind), slices.Index(kinds, b.Kind)), cmp.Compare(a.Topic, b.Topic))

@@ -32,6 +32,7 @@ type following struct {
 	chosen   []stored.Mirror
 	acls     []*meta.RemovedACL // of named topics that the source has deleted
 	findings []loss.Finding
+	groups   []string // whose offsets the source has lost
 	found    leaders.Parts[surveyed]
 }
 
@@ -67,6 +68,14 @@ func (g *Guard) Follow(ctx context.Context, rq api.FollowRequest, validateOnly b
 	}
 	if f.named || f.live {
 		return p, f.forget(ctx, f.acls)
+	}
+	if f.acceptsOffsets() {
+		if err := f.Link.DropLacked(ctx); err != nil {
+			return p, fmt.Errorf("delete the offsets that the source has lost: %w", err)
+		}
+		if err := f.endLostOffsets(ctx); err != nil {
+			return p, err
+		}
 	}
 	return p, f.followAccess(ctx)
 }
@@ -127,8 +136,17 @@ func (f *following) choose(ctx context.Context, topics []string) (err error) {
 		}
 	}
 	f.findings = f.Findings()
+	if f.acceptsOffsets() {
+		if f.groups, err = f.Link.LackedGroups(ctx); err != nil {
+			return refuse("The offsets of the source cannot be read: %v. Repeat the command.", err)
+		}
+	}
 	f.found, err = surveyQuery.Await(ctx, f.Guard, leaders.Of(f.chosen...), nil)
 	return err
+}
+
+func (f *following) acceptsOffsets() bool {
+	return !f.named && !f.live && slices.ContainsFunc(f.findings, func(one loss.Finding) bool { return one.Kind == loss.OffsetsLost })
 }
 
 // wasForDeletedTopic reports whether a removed ACL concerns only one topic, which is gone. After a mass deletion, a repair needs them all.
@@ -172,6 +190,11 @@ func (f *following) plan() api.FollowPlan {
 		case f.named:
 		case one.Kind == loss.MassDeletion:
 			add("Accept", "the mass deletion, so that ACL sync continues")
+		case one.Kind == loss.OffsetsLost:
+			add("Accept", "the loss of the source's group offsets")
+			for _, group := range f.groups {
+				add("Delete", "the last copy of the offsets that the source lacks of group %s", group)
+			}
 		case one.Kind == loss.ACLsRemoved, stored.MassDeletion(f.Broker.Metadata.Image(), f.ID) == nil:
 			for _, a := range one.ACLs {
 				add(map[loss.Kind]string{loss.ACLsRemoved: "Forget", loss.SyncWaits: "Remove"}[one.Kind], "ACL %s", a)

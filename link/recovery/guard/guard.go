@@ -36,6 +36,7 @@ type Source interface {
 	RecentlySound(within time.Duration) map[string]source.Condition
 	LacksController(ctx context.Context, patience time.Duration) (bool, error)
 	Leaders(ctx context.Context, topic string, refresh bool) (fetcher.Leaders, error)
+	Ends(ctx context.Context, list []kafka.TopicPartition) []source.End
 	Partition(ctx context.Context, tp kafka.TopicPartition, id kafka.TopicID, refresh bool) (source.Partition, error)
 }
 
@@ -56,6 +57,9 @@ type Link interface {
 	HasCaughtUp(ctx context.Context, m stored.Mirror) bool
 	// SyncAccess runs ACL sync once.
 	SyncAccess(ctx context.Context) error
+	// LackedGroups names the groups with synced offsets that the source lacks. DropLacked deletes those offsets here.
+	LackedGroups(ctx context.Context) ([]string, error)
+	DropLacked(ctx context.Context) error
 }
 
 // Guard guards one link. It answers calls on every broker, and Run runs on the one that coordinates the link.
@@ -181,6 +185,9 @@ func (g *Guard) Round(ctx context.Context) error {
 	}
 	hold := settings.HoldOf(link)
 	err := errors.Join(g.holdDeletions(ctx, hold), g.settle(ctx), aside.Confirm(ctx, g.Broker, g.ID, g.Link.HasCaughtUp))
+	if log := link.OffsetsLog; log != nil && log.LostMs != 0 && g.hasFailedOver(g.Broker.Metadata.Image(), log.LostMs) {
+		err = errors.Join(err, g.endLostOffsets(ctx))
+	}
 	if stored.StepOf(g.Broker.Metadata.Image(), g.ID) == plan.StepHere { // a crash may have interrupted a repair
 		err = errors.Join(err, aside.Finish(ctx, g.Broker, g.ID, aside.Opening(g.Broker)))
 	}

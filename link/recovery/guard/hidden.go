@@ -30,17 +30,28 @@ var divergedQuery = leaders.Query[*Guard, leaders.None, bool]{Name: "guard.diver
 // renewHidden deletes the copies of internal topics that the source has lost, so that transaction sync mirrors the new ones. That waits until
 // the damage is settled, because a failover needs the old copies.
 func (g *Guard) renewHidden(ctx context.Context) error {
-	hidden := stored.WithHidden(g.Broker.Metadata.Image(), g.ID, nil)
+	img := g.Broker.Metadata.Image()
+	hidden := stored.WithHidden(img, g.ID, nil)
 	found, err := divergedQuery.Ask(ctx, g, leaders.Of(hidden...), leaders.None{})
 	if err != nil {
 		return err
 	}
-	hidden = slices.DeleteFunc(hidden, func(m stored.Mirror) bool { return found.Every(m.Topic, func(diverged bool) bool { return !diverged }) })
+	follows := func(m stored.Mirror) bool { return found.Every(m.Topic, func(diverged bool) bool { return !diverged }) }
+	if m, is := stored.Hidden(img, stored.Offsets, g.ID); is {
+		if err := g.examineOffsets(ctx, !follows(m)); err != nil {
+			return err
+		}
+	}
+	offsets := stored.OffsetsLogOf(g.Broker.Metadata.Image(), g.ID)
+	hidden = slices.DeleteFunc(hidden, func(m stored.Mirror) bool { return follows(m) && m.Topic.ID != offsets.Spent })
 	if len(hidden) == 0 {
 		return nil
 	}
 	if may, err := g.MayRemove(ctx, nil); !may || loss.Damaged(g.Findings()) || stored.StepOf(g.Broker.Metadata.Image(), g.ID).Open() {
 		return err
 	}
+	g.mu.Lock()
+	g.seen.lateCopy = time.Time{}
+	g.mu.Unlock()
 	return g.Broker.DeleteTopic(ctx, hidden[0].Topic.ID)
 }

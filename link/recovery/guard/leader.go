@@ -27,7 +27,7 @@ const partitionsAtOnce = 32
 
 // Methods lists the calls of this package.
 func Methods() []leaders.Method[*Guard] {
-	return []leaders.Method[*Guard]{sweepCall, surveyQuery, releaseQuery, comparedQuery, divergedQuery, tailsQuery}
+	return []leaders.Method[*Guard]{sweepCall, surveyQuery, releaseQuery, comparedQuery, divergedQuery, tailsQuery, provenEndQuery}
 }
 
 func (g *Guard) workers() *errgroup.Group {

@@ -268,13 +268,14 @@ func (c *consistent) setGroups(decided cut.Cut) {
 		return
 	}
 	fromStart := !slices.ContainsFunc(c.ask(m).Spans[m.Topic.ID], func(s span) bool { return s.From > 0 })
+	fromStart = fromStart && stored.OffsetsLogOf(c.Broker.Metadata.Image(), c.Link).Whole() // rule G8
 	for _, live := range c.plan.Now.Live[m.Topic.ID] {
 		fromStart = fromStart && live.LogStart <= live.Start // the window has not moved it
 	}
 	// A topic that returns from quarantine can go back further than the window. Without the later commits, older offsets would only repeat records.
 	trimmed := false
 	for n, s := range c.ask(m).Spans[m.Topic.ID] {
-		trimmed = trimmed || s.From < s.To && c.plan.Now.Live[m.Topic.ID][int32(n)].LogStart >= s.To
+		trimmed = trimmed || s.From < s.To && c.plan.Now.Live[m.Topic.ID][int32(n)].LogStart > max(s.To-2, s.From) // the last offset stays
 	}
 	syncs := func(commit window.Commit) bool {
 		name, is := strings.CutPrefix(commit.Group, set.GroupPrefix)

@@ -249,7 +249,7 @@ func (k *Keeper) expire(ctx context.Context, mirrors []stored.Mirror, horizonMs 
 		rec.Window = &meta.Window{SinceMs: horizonMs}
 		for _, p := range t.Parts {
 			if topic := img.Topics[rec.Topic]; topic != nil && kafka.IsInternal(topic.Name) {
-				p.Start = p.Stable // its source compacts it instead
+				p.Start = max(p.Stable-1, p.Start) // its source compacts it instead. The last batch shows whether it has lost the log
 			}
 			rec.Window.Starts, rec.Window.Floors = append(rec.Window.Starts, p.Start), append(rec.Window.Floors, p.Stable)
 		}

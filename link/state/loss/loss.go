@@ -20,6 +20,7 @@ const (
 	TopicReplaced   Kind = "SOURCE_TOPIC_REPLACED"  // created again, or restored. A quarantine topic has the old one
 	TopicDeleted    Kind = "SOURCE_TOPIC_DELETED"   // a quarantine topic has it
 	RecordsDeleted  Kind = "SOURCE_DELETED_RECORDS" // before their time. The mirror topic keeps them for a while
+	OffsetsLost     Kind = "SOURCE_LOST_OFFSETS"    // the groups of this cluster have the last synced ones
 	ACLsRemoved     Kind = "SOURCE_LOST_ACLS"
 	SyncWaits       Kind = "ACL_SYNC_WAITS"
 	NoLeader        Kind = "SOURCE_NO_LEADER"
@@ -29,7 +30,7 @@ const (
 
 // Kinds lists all kinds, in the order of a status.
 func Kinds() []Kind {
-	return []Kind{MassDeletion, RecordsLost, PartitionHalted, TopicReplaced, TopicDeleted, RecordsDeleted, ACLsRemoved, SyncWaits,
+	return []Kind{MassDeletion, RecordsLost, PartitionHalted, TopicReplaced, TopicDeleted, RecordsDeleted, OffsetsLost, ACLsRemoved, SyncWaits,
 		NoLeader, UnderMinISR, NoController}
 }
 

@@ -2,9 +2,13 @@ package plan
 
 import (
 	"cmp"
+	"maps"
 	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/kafka"
 )
 
@@ -32,7 +36,7 @@ type SwitchFacts struct {
 	GroupPrefix string
 	Syncs       func(group string) bool // for a name on the source
 	Uses        map[string]GroupUse     // by the names here
-	// Answered has the groups whose positions a healthy source has told, also if it has none.
+	// Answered has the groups whose positions the source has told, also if it has none.
 	Answered map[string]bool
 }
 
@@ -58,6 +62,28 @@ type Differences struct {
 	Unsynced []GroupGap
 	// Gone has the positions, by the names of their groups here, that only the sync has written and the source no longer has.
 	Gone map[string][]Commit
+	// Stay has those of which the source may have lost the log. A switch keeps them (rule G8).
+	Stay map[string][]Commit
+}
+
+// Removals returns the commands that delete the positions that stay, each in quotes.
+func (d Differences) Removals() (commands []string) {
+	for _, group := range slices.Sorted(maps.Keys(d.Stay)) {
+		partitions := map[string][]int32{}
+		for _, c := range d.Stay[group] {
+			partitions[c.TopicPartition.Topic] = append(partitions[c.TopicPartition.Topic], c.TopicPartition.Partition)
+		}
+		var flags []string
+		for _, topic := range slices.Sorted(maps.Keys(partitions)) {
+			var numbers []string
+			for _, p := range slices.Sorted(slices.Values(partitions[topic])) {
+				numbers = append(numbers, strconv.Itoa(int(p)))
+			}
+			flags = append(flags, "--topic", topic+":"+strings.Join(numbers, ","))
+		}
+		commands = append(commands, "'"+shellword.Command("hawser group delete-offsets", group, flags...)+"'")
+	}
+	return commands
 }
 
 // Differ compares both clusters.

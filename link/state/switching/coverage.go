@@ -31,6 +31,7 @@ func (f *failover) planCoverage() {
 func (f *failover) planDifferences() {
 	d := f.Differences
 	f.Lines.about(DropsGroups, slices.Sorted(maps.Keys(d.Gone)))
+	f.Warnings.about(GroupsStay, d.Removals())
 	if len(d.Unsynced) > 0 {
 		f.Warnings.add(aboutGaps(GroupsUnsynced, d.Unsynced))
 	}

@@ -11,7 +11,7 @@ import (
 )
 
 // damageKinds has the note for each kind of damage.
-var damageKinds = map[loss.Kind]Kind{loss.MassDeletion: DeletedMost,
+var damageKinds = map[loss.Kind]Kind{loss.MassDeletion: DeletedMost, loss.OffsetsLost: LostOffsets,
 	loss.RecordsLost: LostRecords, loss.PartitionHalted: HaltedPartitions, loss.TopicReplaced: ReplacedTopics,
 	loss.TopicDeleted: DeletedTopics, loss.RecordsDeleted: DeletedRecords, loss.ACLsRemoved: RemovedACLs, loss.SyncWaits: ACLSyncWaits,
 	loss.NoLeader: LacksLeaders, loss.UnderMinISR: LacksReplicas, loss.NoController: LacksController}

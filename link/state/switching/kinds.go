@@ -40,6 +40,7 @@ const (
 	AheadUnknown
 	DropsGroups
 	GroupsUnsynced
+	GroupsStay
 	TablesIncomplete
 	ConfigsDiffer
 	PositionsOutside
@@ -341,6 +342,7 @@ const (
 	IsDamaged
 	LostRecords
 	DeletedMost
+	LostOffsets
 	BringsBack
 	RewindsReturning
 	SetsSuccessorsAside

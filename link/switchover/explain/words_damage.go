@@ -16,6 +16,8 @@ var damageWords = map[sw.Kind]words{
 		"{{.Do `REPAIR`}} gives them to the live cluster, or you give them up."},
 	sw.DeletedMost: {string(loss.MassDeletion), "The source has deleted most of its topics, records or ACLs at once. Nothing expires meanwhile. " +
 		"{{.Do `FAIL_OVER`}} would continue with them here."},
+	sw.LostOffsets: {string(loss.OffsetsLost), "The source has lost offsets of groups, so their consumers there start as auto.offset.reset says. " +
+		"Stop them, because their next commits replace the offsets that this cluster keeps. {{.Do `FAIL_OVER`}} would continue with those here."},
 	sw.HaltedPartitions: {string(loss.PartitionHalted), "The source has lost {{.Records}} of {{.List}}, too many for a second copy. Mirroring of " +
 		"{{.Partitions}} continues when the topic was compared with the source and set aside."},
 	sw.ReplacedTopics: {string(loss.TopicReplaced), "The source has deleted {{.List}}, and created it again. " + keptTopics},

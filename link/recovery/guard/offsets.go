@@ -1,0 +1,137 @@
+package guard
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
+	"github.com/hawserio/hawser/partition"
+)
+
+// That the source lacks the offsets of a group proves no deletion: it may have lost the log that had them (rule G8).
+
+// newsMax is for how long a truncation counts as a loss although no offset is missing. An earlier version may have left an old one.
+const newsMax = time.Hour
+
+// provenEndQuery returns the end of each partition that is known to continue as its source does, and kafka.NoOffset for the others.
+var provenEndQuery = leaders.Query[*Guard, leaders.None, kafka.Offset]{Name: "guard.proven-ends",
+	Here: func(_ context.Context, g *Guard, led []leaders.Led, _ leaders.None) ([]kafka.Offset, error) {
+		list := slices.Repeat([]kafka.Offset{kafka.NoOffset}, len(led))
+		return list, g.each(led, func(i int, m stored.Mirror, p *partition.Partition) error {
+			if status := g.Link.Status(m, led[i].ID.Partition); status.Compared && !status.Silent && status.Fault == plan.NoFault {
+				list[i] = p.Offsets().LogEnd
+			}
+			return nil
+		})
+	}}
+
+// OffsetsIntact reports whether the source is known to have its whole log of group offsets. It holds for the offsets that were read before.
+func (g *Guard) OffsetsIntact(ctx context.Context) bool {
+	log := stored.OffsetsLogOf(g.Broker.Metadata.Image(), g.ID)
+	return log.Whole() && g.followsOffsets(ctx, log.Copy) && stored.OffsetsLogOf(g.Broker.Metadata.Image(), g.ID).Whole()
+}
+
+// followsOffsets also asks the source, because a fetcher can need a moment to notice that its log is shorter.
+func (g *Guard) followsOffsets(ctx context.Context, m stored.Mirror) bool {
+	src := g.Link.Watched()
+	found, _ := provenEndQuery.Await(ctx, g, leaders.Of(m), leaders.None{}) // a partition without an answer is not proven
+	if src == nil || !found.Every(m.Topic, func(end kafka.Offset) bool { return end != kafka.NoOffset }) {
+		return false
+	}
+	var asked []kafka.TopicPartition
+	for p := range m.Topic.Partitions {
+		asked = append(asked, kafka.TopicPartition{Topic: m.Rec.SourceTopic, Partition: p})
+	}
+	for p, end := range src.Ends(ctx, asked) {
+		if end.Err != nil || end.TopicID != m.Rec.SourceTopicID || end.Offset < found[m.Topic.ID][int32(p)] {
+			return false
+		}
+	}
+	return true
+}
+
+// examineOffsets stores whether what has happened to the copy of the offsets log is a loss. Any power cut takes some last commits, and their
+// groups only read again. So it is one if synced offsets are missing, or if nothing is left of what the copy had of a partition.
+func (g *Guard) examineOffsets(ctx context.Context, diverged bool) error {
+	img, now := g.Broker.Metadata.Image(), g.Broker.Now()
+	log := stored.OffsetsLogOf(img, g.ID)
+	damaged := diverged || len(log.Cuts) > 0
+	switch {
+	case !damaged && !log.Late, log.LostMs != 0, log.IsSpent(), g.Link.Watched() == nil:
+		return nil
+	case damaged && g.hasFailedOver(img, now.UnixMilli()): // the failback gives the source its offsets
+		return g.storeOffsetsLog(ctx, meta.OffsetsLog{Spent: log.Copy.Topic.ID})
+	case !damaged && (g.switching(img) || !g.lateIsDue(now)):
+		return nil
+	}
+	lacking, err := g.Link.LackedGroups(ctx)
+	if err != nil {
+		return fmt.Errorf("compare the offsets of groups: %w", err)
+	}
+	emptied := slices.ContainsFunc(log.Cuts, func(c meta.Cut) bool { return c.Last == kafka.NoEpoch && now.Sub(time.UnixMilli(c.AtMs)) < newsMax })
+	repairable := stored.HasLoss(img, g.ID) || g.moving(img) // the repair of a topic brings its offsets back
+	hidden := !emptied && diverged && g.Link.Status(log.Copy, 0).Fault == plan.TopicMissing
+	switch {
+	case damaged && len(lacking) > 0, (emptied || diverged) && !hidden && !repairable && g.Link.Settings().Offsets.Wanted():
+		if err := g.storeOffsetsLog(ctx, meta.OffsetsLog{LostMs: now.UnixMilli()}); err != nil {
+			return err
+		}
+		g.Broker.Logger.Error("the source has lost offsets of groups. This cluster keeps them until a command", "link", g.Name, "groups", len(lacking))
+		return nil
+	case diverged:
+		return g.storeOffsetsLog(ctx, meta.OffsetsLog{Spent: log.Copy.Topic.ID})
+	case len(lacking) == 0:
+		return g.storeOffsetsLog(ctx, meta.OffsetsLog{SoundMs: now.UnixMilli()})
+	}
+	return nil // a late copy cannot tell why they are missing
+}
+
+// lateEvery is the pause between two examinations of a late copy. The offsets that keep it from counting can stay for days.
+const lateEvery = 10 * time.Minute
+
+func (g *Guard) lateIsDue(now time.Time) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	due := now.Sub(g.seen.lateCopy) >= lateEvery
+	if due {
+		g.seen.lateCopy = now
+	}
+	return due
+}
+
+// hasFailedOver reports whether this cluster is live, or has been since a time.
+func (g *Guard) hasFailedOver(img *meta.Image, sinceMs int64) bool {
+	if g.switching(img) {
+		return !stored.StepOf(img, g.ID).Fences()
+	}
+	older := slices.DeleteFunc(g.mirrors(img), func(m stored.Mirror) bool { return m.Topic.CreatedMs > sinceMs })
+	return len(older) > 0 && !slices.ContainsFunc(older, func(m stored.Mirror) bool { return m.Rec.LastStop == nil || m.Rec.LastStop.AtMs < sinceMs })
+}
+
+// endLostOffsets ends an open loss of the offsets log.
+func (g *Guard) endLostOffsets(ctx context.Context) error {
+	log := stored.OffsetsLogOf(g.Broker.Metadata.Image(), g.ID)
+	if log.LostMs == 0 {
+		return nil
+	}
+	var next meta.OffsetsLog
+	if log.HasCopy {
+		next.Spent = log.Copy.Topic.ID
+	}
+	return g.storeOffsetsLog(ctx, next)
+}
+
+func (g *Guard) storeOffsetsLog(ctx context.Context, log meta.OffsetsLog) error {
+	if require := g.Broker.Require; require != nil {
+		if err := require(ctx, meta.LostOffsets); err != nil {
+			return err
+		}
+	}
+	return g.updateLink(ctx, func(l *meta.Link) { l.OffsetsLog = &log })
+}

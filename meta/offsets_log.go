@@ -1,0 +1,16 @@
+package meta
+
+import "github.com/hawserio/hawser/kafka"
+
+// LostOffsets is needed for Link.OffsetsLog.
+var LostOffsets = Feature{7, "remembering that a source has lost its group offsets"}
+
+// OffsetsLog is what a protecting link has concluded from its copy of the source's __consumer_offsets. Times are Unix ms.
+type OffsetsLog struct {
+	// SoundMs says that no synced offset was lost with what has happened to the copy up to then.
+	SoundMs int64 `json:"sound_ms,omitempty"`
+	// LostMs is when a loss was found. It is 0 again after a failover, or after an operator has accepted the loss.
+	LostMs int64 `json:"lost_ms,omitempty"`
+	// Spent is the copy that has shown that ended loss. It proves nothing any more, and is replaced.
+	Spent kafka.TopicID `json:"spent,omitzero"`
+}
