@@ -63,8 +63,8 @@ func (b *Broker) refuseAppend(topic kafka.TopicID) error {
 }
 
 // purged implements partition.Config.Purged.
-func (b *Broker) purged(id kafka.PartitionID) (below kafka.Offset, hides bool) {
-	return window.Purged(b.meta.Image(), id)
+func (b *Broker) purged(id kafka.PartitionID, sourceStart kafka.Offset) kafka.Offset {
+	return window.Purged(b.meta.Image(), id, sourceStart)
 }
 
 // spared implements partition.Config.Spared.

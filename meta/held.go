@@ -37,6 +37,8 @@ type Spared struct {
 	Earlier   []Trim `json:"earlier,omitempty"`
 	// EmptiedMs is since when the source has only the newest records, or 0.
 	EmptiedMs int64 `json:"emptied_ms,omitempty"`
+	// CompactedMs is since when the source may have compacted records that the topic keeps, or 0. It outlasts the correction of the config.
+	CompactedMs int64 `json:"compacted_ms,omitempty"`
 	// Starts has the log starts of the source, by partition. Records and Bytes are estimates of what the topic keeps below them.
 	Starts  []Mark `json:"starts"`
 	Records int64  `json:"records"`
@@ -95,3 +97,6 @@ type Replaced struct {
 	AtMs   int64             `json:"at_ms"`  // Unix ms at which the link found it
 	Before map[string]string `json:"before"` // the values that it has replaced
 }
+
+// KeptStates is needed for Spared.CompactedMs and RewindPart.Start.
+var KeptStates = Feature{7, "repairing a mistaken compaction, and the log starts of an earlier time"}

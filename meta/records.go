@@ -259,6 +259,8 @@ type Link struct {
 	HoldsRecords bool `json:"holds_records,omitempty"`
 	// Unanswered is nil unless a change of the other cluster got no answer in the last minutes.
 	Unanswered *LateChanges `json:"unanswered,omitempty"`
+	// SeenReleases has the IDs of the marks of 'hawser link release' on the source that concern no later failover, sorted.
+	SeenReleases []string `json:"seen_releases,omitempty"`
 	// MassDeletion is set until it is repaired or given up, or a failover has undone it.
 	MassDeletion *MassDeletion `json:"mass_deletion,omitempty"`
 	// OffsetsLog is nil until something has happened to the copy of the source's __consumer_offsets.

@@ -38,6 +38,8 @@ type Rewind struct {
 type RewindPart struct {
 	To  kafka.Offset `json:"to"`
 	End kafka.Offset `json:"end"`
+	// Start is the log start of the source at Rewind.AsOfMs, or 0. Clients do not get the records below it.
+	Start kafka.Offset `json:"start,omitempty"`
 	// Commits are the producers whose transaction stays, although its COMMIT marker is removed.
 	Commits []kafka.ProducerID `json:"commits,omitempty"`
 }

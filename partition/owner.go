@@ -60,9 +60,9 @@ type Config struct {
 	Unpushed func(id kafka.PartitionID) kafka.Offset
 	// Kept returns what a mirror keeps although its source may have removed it, if it keeps anything. It must be fast. nil: none does.
 	Kept func(id kafka.PartitionID) (Kept, bool)
-	// Purged reports whether a mirror that stops hides the records that its source has deleted. below is a log start that the source is known
-	// to have had. Spared reports whether an open topic keeps hidden records, and by which configs. nil: none does.
-	Purged func(id kafka.PartitionID) (below kafka.Offset, hides bool)
+	// Purged returns the offset below which a mirror that stops hides its records, or 0. sourceStart is the last log start that it has seen on
+	// its source. Spared reports whether an open topic keeps hidden records, and by which configs. nil: none does.
+	Purged func(id kafka.PartitionID, sourceStart kafka.Offset) kafka.Offset
 	Spared func(topic kafka.TopicID) (retain.Spared, bool)
 	// Commits returns the producers whose open transactions are committed when a mirror is stopped. nil: none.
 	Commits func(id kafka.PartitionID) []kafka.ProducerID

@@ -29,9 +29,8 @@ func (p *Partition) shownAtStop(stop kafka.Offset) kafka.Offset {
 	if p.owner.cfg.Purged == nil {
 		return 0
 	}
-	below, hides := p.owner.cfg.Purged(p.id)
-	below = min(max(below, p.SourceStart()), stop)
-	if !hides || below <= p.Offsets().LogStart {
+	below := min(p.owner.cfg.Purged(p.id, p.SourceStart()), stop)
+	if below <= p.Offsets().LogStart {
 		return 0
 	}
 	return below

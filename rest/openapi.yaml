@@ -3554,7 +3554,7 @@ components:
         advised: {type: boolean, description: Write only records that no group gets twice. The others wait for a choice}
         deliver_unread: {type: array, items: {type: string}, description: 'Topics or regular expressions. Writes the held-back records that some reader lacks, and repairs nothing else'}
         deliver_all: {type: array, items: {type: string}, description: The same for all of their held-back records}
-        discard: {type: array, items: {type: string}, description: The same for none of them}
+        discard: {type: array, items: {type: string}, description: The same for none of them. An empty list in any of the three changes nothing}
         topics: {type: array, items: {type: string}, description: 'Repair only these, and bring them back if they were deleted'}
         include_held: {type: array, items: {type: string}, description: Topics that also get their held-back records}
         plan_id: {type: string, description: That of a dry run. The request fails if there is more to repair than that has shown}

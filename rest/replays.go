@@ -29,6 +29,13 @@ func repairLink(c *call) (err error) {
 	}
 	cmd := replay.Repair{Topics: rq.Topics, IncludeHeld: rq.IncludeHeld, PlanID: rq.PlanID, Advised: rq.Advised,
 		DeliverUnread: rq.DeliverUnread, DeliverAll: rq.DeliverAll, Discard: rq.Discard}
+	if !cmd.Advised && !cmd.Decides() && rq.Topics == nil && c.sent("deliver_unread", "deliver_all", "discard") {
+		cmd.Discard = []string{} // many libraries write an empty list as null
+	}
+	if name := c.unknownField(rq); name != "" && !cmd.Advised && !cmd.Decides() {
+		return badRequest("The field '%.100s' is unknown, and without 'advised' the request would also write records that groups have read. "+
+			"Use 'advised', or remove the field.", name)
+	}
 	if cmd.Decides() && len(rq.Topics)+len(rq.IncludeHeld) > 0 {
 		return badRequest("A request that chooses for held-back records repairs nothing else. Leave out 'topics' and 'include_held'.")
 	}

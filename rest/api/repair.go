@@ -5,10 +5,10 @@ type RepairRequest struct {
 	// Advised writes only records that no group gets twice. The others wait for a choice.
 	Advised bool `json:"advised,omitempty"`
 	// DeliverUnread, DeliverAll and Discard end the choices of some topics. Each entry is a name, or a regular expression for whole names. A
-	// request with one of them repairs nothing else.
-	DeliverUnread []string `json:"deliver_unread,omitempty"`
-	DeliverAll    []string `json:"deliver_all,omitempty"`
-	Discard       []string `json:"discard,omitempty"`
+	// request with one of them repairs nothing else, also if that list is empty.
+	DeliverUnread []string `json:"deliver_unread,omitzero"`
+	DeliverAll    []string `json:"deliver_all,omitzero"`
+	Discard       []string `json:"discard,omitzero"`
 	// Topics limits the repair to these topics. It also brings them back if the source has deleted them.
 	Topics []string `json:"topics,omitempty"`
 	// IncludeHeld has topics that also get the records that a repair holds back.

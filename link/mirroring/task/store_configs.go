@@ -155,9 +155,12 @@ func (t *Tasks) settle(img *meta.Image, m stored.Mirror) {
 	for _, w := range t.WaitingConfigs(m.Topic.ID) {
 		c = c.Change(map[string]string{w.Name: w.Value}, t.valuesOf(c.Set), w.Since.UnixMilli())
 	}
+	if asOfMs := stored.AsOfMs(m.Rec); asOfMs != 0 {
+		c = c.AsOf(asOfMs)
+	}
 	keepsByConfigs := !img.Links[t.id].HoldsRecords && m.Rec.Spared != nil // below feature level 6, nothing else protects the last copy
 	if len(c.Replaced) > 0 && (stored.Recovers(img, m.Rec) || keepsByConfigs) {
-		c = c.Recovered(stored.AsOfMs(m.Rec))
+		c = c.Recovered()
 	}
 	t.setConfigs(img, m, c)
 }

@@ -157,7 +157,7 @@ func (c *Configs) look(ctx context.Context, src Source, mirrors []Mirror) (
 	}
 	asked := plan.SourceConfigs(c.Include())
 	if c.KeepsShapes != nil && c.KeepsShapes() {
-		asked = slices.Compact(slices.Sorted(slices.Values(append(asked, plan.ShapeConfigs()...))))
+		asked = nil // a deleted topic returns to its own cluster, so it needs all
 	}
 	configs, err := src.SomeTopicConfigs(ctx, sourcesOf(mirrors), asked)
 	if err != nil {

@@ -1,13 +1,16 @@
 package aside
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
+	"slices"
 
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -16,6 +19,8 @@ import (
 type Hidden struct {
 	Records int64             // at most
 	Configs map[string]string // the old values that return with them
+	// Compacts says that the source had begun to compact the topic, which has not followed it yet.
+	Compacts bool
 }
 
 // HiddenOf describes those of a STOPPED topic.
@@ -30,8 +35,9 @@ func HiddenOf(ctx context.Context, b *local.Broker, m stored.Mirror) (h Hidden, 
 			h.Records += int64(max(entry.ShownStart-s.Start, 0))
 		}
 	}
-	h.Configs = stored.ConfigsOf(m).Recovered(0).Set
+	h.Configs = stored.ConfigsOf(m).Recovered().Set
 	maps.DeleteFunc(h.Configs, func(name, value string) bool { return m.Topic.Configs[name] == value })
+	h.Compacts = m.Rec.Spared != nil && m.Rec.Spared.CompactedMs != 0 && plan.Compacts(cmp.Or(h.Configs["cleanup.policy"], m.Topic.Configs["cleanup.policy"]))
 	return h, err
 }
 
@@ -57,9 +63,8 @@ func Show(ctx context.Context, b *local.Broker, m stored.Mirror) error {
 			return nil, ErrChanged
 		}
 		topic, rec := withHeldConfigs(stored.NewMirror(img.Mirrors[id], img.Topics[id])), *img.Mirrors[id]
-		if !maps.Equal(topic.Configs, img.Topics[id].Configs) {
-			rec.Replaced = nil
-		}
+		restored := slices.DeleteFunc(slices.Collect(maps.Keys(topic.Configs)), func(name string) bool { return topic.Configs[name] == img.Topics[id].Configs[name] })
+		rec.Replaced = stored.Configs{Set: topic.Configs, Replaced: rec.Replaced}.Release(restored...).Replaced
 		return []meta.Change{meta.PutTopic(topic), meta.PutMirror(&rec)}, nil
 	})
 	if err != nil {

@@ -87,7 +87,7 @@ func Describe(ctx context.Context, b *local.Broker, mirrors []stored.Mirror) (li
 func withHeldConfigs(m stored.Mirror) *meta.Topic {
 	topic := *m.Topic
 	if len(m.Rec.Replaced) > 0 {
-		topic.Configs = stored.ConfigsOf(m).Recovered(0).Set
+		topic.Configs = stored.ConfigsOf(m).Recovered().Set
 	}
 	return &topic
 }
@@ -167,7 +167,7 @@ func Return(ctx context.Context, b *local.Broker, a stored.Aside, successor *sto
 		topic.Name = a.Name
 		if s := rec.Spared; s != nil { // its records return, so the configs that would delete them must not follow at its stop
 			present := func(name string) string { return now.Topic.Configs[name] }
-			topic.Configs = stored.Configs{Set: topic.Configs}.WithSpared(s, present).Recovered(0).Set
+			topic.Configs = stored.Configs{Set: topic.Configs}.WithSpared(s, present).Recovered().Set
 			rec.Spared = new(*s)
 			rec.Spared.Configs = nil
 			rec.Spared.Severe = s.Severe || now.Whole.Emptied != nil // a repair has taken them for a loss

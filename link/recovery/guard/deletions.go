@@ -105,7 +105,8 @@ func (g *Guard) holdDeletions(ctx context.Context, hold settings.Hold) error {
 		id := m.Topic.ID
 		g.surveyed[id] = g.Broker.Now()
 		delete(harmless, id)
-		v := loss.Measure(g.deletion(m, found[id], configs[id]))
+		deletion := g.deletion(m, found[id], configs[id])
+		v := loss.Measure(deletion)
 		whole := found.Every(m.Topic, func(s surveyed) bool { return s.Usable })
 		switch {
 		case m.Rec.Spared != nil && !whole:
@@ -113,6 +114,9 @@ func (g *Guard) holdDeletions(ctx context.Context, hold settings.Hold) error {
 		case v.Hold && !plant.On("mistake-followed"):
 			v.Emptied = v.Emptied && whole
 			spared[id] = nextSpared(m.Rec.Spared, starts(m, found[id]), configs[id], v, g.Broker.Now().UnixMilli(), hold.Time)
+			if s := spared[id]; deletion.Compacts && s.CompactedMs == 0 && g.storesCompaction(ctx) {
+				s.CompactedMs = cmp.Or(s.ConfigsMs, s.SinceMs)
+			}
 		default:
 			free[id] = found[id]
 			if whole {
@@ -129,9 +133,13 @@ func (g *Guard) holdDeletions(ctx context.Context, hold settings.Hold) error {
 	return errors.Join(sweepErr, surveyErr, storeErr, err)
 }
 
+func (g *Guard) storesCompaction(ctx context.Context) bool {
+	return g.Broker.Require == nil || g.Broker.Require(ctx, meta.KeptStates) == nil
+}
+
 func (g *Guard) deletion(m stored.Mirror, parts map[int32]surveyed, changed map[string]string) loss.Deletion {
 	d := loss.Deletion{Topic: m.Topic.Name}
-	d.Compacts = g.retention(m, changed).Compacts && !g.retention(m, nil).Compacts
+	d.Compacts = g.retention(m, changed).Compacts && !g.retention(m, nil).Compacts || m.Rec.Spared != nil && m.Rec.Spared.CompactedMs != 0
 	for p := range m.Topic.Partitions {
 		d.Parts = append(d.Parts, parts[p].Early)
 	}

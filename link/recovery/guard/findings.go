@@ -78,7 +78,7 @@ func inMirrors(mirrors []stored.Mirror) (list []loss.Finding) {
 		}
 		if s := m.Rec.Spared; s != nil {
 			f := loss.Finding{Kind: loss.RecordsDeleted, Severe: s.Lost(), Topic: m.Topic.Name, Records: s.Records, Bytes: s.Bytes, Crowded: s.Crowded,
-				Configs: s.Configs}
+				Configs: s.Configs, FirstMs: s.SinceMs, LastMs: max(s.SinceMs, s.StartsMs, s.ConfigsMs)}
 			if !f.Severe {
 				f.Until = time.UnixMilli(s.UntilMs)
 			}

@@ -218,6 +218,9 @@ func (f *following) plan() api.FollowPlan {
 		if n := f.deleted(m); n > 0 {
 			add("Delete", "%s of %s, which the source has deleted", loss.Records(n), m.Topic.Name)
 		}
+		if s := m.Rec.Spared; s != nil && s.CompactedMs != 0 {
+			add("Forget", "the records of %s that the source has compacted, so that no repair delivers them", m.Topic.Name)
+		}
 		if stored.Unmirrored(f.Broker.Metadata.Image(), m.Rec) != nil {
 			add("Forget", "the unmirrored records of %s, so that no repair delivers them", m.Topic.Name)
 		}

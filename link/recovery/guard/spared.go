@@ -57,7 +57,7 @@ func firstMs(s meta.Spared) int64 {
 	if len(s.Configs) > 0 {
 		ms = min(ms, cmp.Or(s.ConfigsMs, s.SinceMs))
 	}
-	return ms
+	return min(ms, cmp.Or(s.CompactedMs, ms))
 }
 
 // released is what a mirror topic takes over from its source. rest goes on waiting, and can be nil.
@@ -74,6 +74,9 @@ func expired(s meta.Spared, nowMs int64, hold time.Duration) (r released) {
 		r.starts = s.Earlier[0].Starts
 		s.Earlier = s.Earlier[1:]
 	}
+	if due(s.CompactedMs) || due(s.ConfigsMs) {
+		s.CompactedMs = 0
+	}
 	if due(s.ConfigsMs) {
 		r.configs = s.Configs
 		s.Configs = nil
@@ -81,7 +84,7 @@ func expired(s meta.Spared, nowMs int64, hold time.Duration) (r released) {
 	if due(s.StartsMs) {
 		r.starts = s.Starts
 		s.StartsMs = nowMs
-		if len(s.Configs) == 0 {
+		if len(s.Configs) == 0 && s.CompactedMs == 0 {
 			return r
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/local/leaders"
@@ -137,6 +138,9 @@ func (r *Rewinder) Plan(ctx context.Context, mirrors []stored.Mirror, rq Request
 			return nil, err
 		}
 	}
+	if rq.AsOfMs != 0 {
+		r.returnStarts(ctx, p, target)
+	}
 	switch {
 	case rq.Consistent:
 		err = r.makeConsistent(ctx, p, mirrors, target, rq)
@@ -147,6 +151,18 @@ func (r *Rewinder) Plan(ctx context.Context, mirrors []stored.Mirror, rq Request
 		err = p.Topics[mirrors[i].Topic.ID].finish(mirrors[i].Topic, now)
 	}
 	return p, err
+}
+
+// returnStarts keeps the records hidden that the source had deleted before a checkpoint (rule K8). Beside an older broker, clients get them.
+func (r *Rewinder) returnStarts(ctx context.Context, p *Plan, then window.Checkpoint) {
+	if r.Broker.Require != nil && r.Broker.Require(ctx, meta.KeptStates) != nil || plant.On("as-of-revives-purges") {
+		return
+	}
+	for id, t := range p.Topics {
+		for n, part := range then.Topics[id].Parts[:min(len(t.Parts), len(then.Topics[id].Parts))] {
+			t.Parts[n].Start = part.Start
+		}
+	}
 }
 
 func timeText(ms int64) string { return time.UnixMilli(ms).UTC().Format("2006-01-02T15:04:05.000Z") }

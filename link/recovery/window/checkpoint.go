@@ -135,6 +135,9 @@ func (k *Keeper) live(img *meta.Image, l leaders.Led) Live {
 		return Live{Unusable: "is being created, truncated or stopped"}
 	}
 	one.Part = Part{Start: p.SourceStart(), Stable: at.LastStable, End: at.HighWatermark, Truncations: entry.Truncations, Home: entry.Home}
+	if rec := img.Mirrors[l.ID.Topic]; rec != nil && rec.Spared != nil { // after a restart, the partition does not know it yet
+		one.Start = max(one.Start, meta.MarkedOffset(rec.Spared.Starts, l.ID.Partition, entry.Truncations))
+	}
 	one.LogStart, one.CleanedTo, one.KeptBytes = at.LogStart, p.CleanedTo(), p.KeptBytes()
 	return one
 }

@@ -58,15 +58,20 @@ func compactsMore(held map[string]string) bool {
 }
 
 // Purged implements partition.Config.Purged.
-func Purged(img *meta.Image, id kafka.PartitionID) (below kafka.Offset, hides bool) {
+func Purged(img *meta.Image, id kafka.PartitionID, sourceStart kafka.Offset) (below kafka.Offset) {
 	rec, entries := img.Mirrors[id.Topic], img.Partitions[id.Topic]
-	if rec == nil || img.Links[rec.Link] == nil || !img.Links[rec.Link].HoldsRecords || stored.Recovers(img, rec) || plant.On("purged-records-return") {
-		return 0, false
+	switch {
+	case rec == nil || img.Links[rec.Link] == nil || !img.Links[rec.Link].HoldsRecords || stored.Recovers(img, rec) || plant.On("purged-records-return"):
+		return 0
+	case stored.AsOfMs(rec) != 0:
+		if parts := rec.Rewind.Parts; int(id.Partition) < len(parts) {
+			return parts[id.Partition].Start
+		}
+		return 0
+	case rec.Spared != nil && entries != nil && int(id.Partition) < len(entries.List): // after a restart, the partition does not know it
+		return max(sourceStart, meta.MarkedOffset(rec.Spared.Starts, id.Partition, entries.List[id.Partition].Truncations))
 	}
-	if rec.Spared != nil && entries != nil && int(id.Partition) < len(entries.List) { // after a restart, the partition does not know it
-		below = meta.MarkedOffset(rec.Spared.Starts, id.Partition, entries.List[id.Partition].Truncations)
-	}
-	return below, true
+	return sourceStart
 }
 
 // Spared implements partition.Config.Spared. The time begins again at the stop, so each deletion gets at least its whole hold.

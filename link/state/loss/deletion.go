@@ -93,7 +93,7 @@ type Early struct {
 type Deletion struct {
 	Topic string
 	Parts []Early
-	// Compacts says that the source has begun to compact, which its offsets do not show.
+	// Compacts says that the source has begun to compact, or has done so for a time, which its offsets do not show.
 	Compacts bool
 }
 

@@ -52,8 +52,10 @@ type Finding struct {
 	Quarantine string
 	Until      time.Time // zero: until the operator gives them up
 	Crowded    bool      // Until is early for lack of space
-	Configs    map[string]string
-	ACLs       []plan.ACL
+	// FirstMs and LastMs are when the deletion of records was found, and when it has last grown, in Unix ms.
+	FirstMs, LastMs int64
+	Configs         map[string]string
+	ACLs            []plan.ACL
 }
 
 // Damaged reports whether a finding is severe.

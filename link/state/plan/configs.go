@@ -56,11 +56,6 @@ func SourceConfigs(include []string) []string {
 	return slices.Concat(Synced(include), Added(include), []string{timestampDifference})
 }
 
-// ShapeConfigs returns the configs that a topic gets back if it is created again, as far as they were set on it.
-func ShapeConfigs() []string {
-	return append(SourceConfigs([]string{config.AllTopicConfigs}), minInSync, "unclean.leader.election.enable")
-}
-
 // FollowsLogStart reports whether the log start of a mirror follows its source. If retention configs are not synced, the mirror has its own
 // retention, and keeps records that the source deletes.
 func FollowsLogStart(include []string) bool {

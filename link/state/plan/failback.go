@@ -64,6 +64,8 @@ type PushFacts struct {
 	// Windowed says that the topic keeps what its source deletes. Removed has the partitions that its failover has truncated.
 	Windowed, AcceptDifference bool
 	Removed                    []bool
+	// ShownStarts has the offsets below which this cluster hides the records that the source has deleted, by partition.
+	ShownStarts []kafka.Offset
 	// Follows says that neither was a recovery, so the topic may return to what the source has.
 	Follows bool
 	// Rescued says that the link has kept records because their deletion looked like a mistake. That is a recovery in any case.

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/hawserio/hawser/internal/plant"
+	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/obstacle"
 )
 
@@ -40,8 +41,8 @@ func (f PushFacts) undoesRecovery() (none obstacle.Obstacle) {
 		switch {
 		case !f.Follows && n < len(f.Removed) && f.Removed[n] && s.Target.End > s.Stop:
 			why = fmt.Sprintf("the failover has removed the records from offset %d on, but the source has not", s.Stop)
-		case s.Recovered && (f.Rescued || f.Windowed && !f.Follows):
-			why = fmt.Sprintf("the source has deleted the records from offset %d to %d, which this cluster has kept", s.Start,
+		case s.Recovered && (f.Rescued || f.Windowed && !f.Follows) && f.shownFrom(n) < min(s.Target.Start, s.Stop):
+			why = fmt.Sprintf("the source has deleted the records from offset %d to %d, which this cluster has kept", f.shownFrom(n),
 				min(s.Target.Start, s.Stop)-1)
 		default:
 			continue
@@ -50,4 +51,12 @@ func (f PushFacts) undoesRecovery() (none obstacle.Obstacle) {
 			"return to what the source has.", f.Topic, n, why).With(obstacle.AcceptDifference, obstacle.Recreate)
 	}
 	return none
+}
+
+// shownFrom returns the log start of a partition for clients. They lose nothing if the source lacks the records below it.
+func (f PushFacts) shownFrom(n int) kafka.Offset {
+	if n < len(f.ShownStarts) {
+		return max(f.Parts[n].Start, f.ShownStarts[n])
+	}
+	return f.Parts[n].Start
 }

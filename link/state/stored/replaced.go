@@ -101,9 +101,9 @@ func (c Configs) Release(names ...string) Configs {
 	return next.pruned()
 }
 
-// Recovered returns the configs of a topic whose kept records return to applications. A config that has changed since asOfMs gets its value of
-// then. The others get their held value, unless that deletes what the source keeps. asOfMs is 0 for now.
-func (c Configs) Recovered(asOfMs int64) Configs {
+// Recovered returns the configs of a topic whose kept records return to applications. Each gets its held value, unless that deletes what the
+// source keeps.
+func (c Configs) Recovered() Configs {
 	old := c.Held()
 	maps.DeleteFunc(old, func(name, value string) bool {
 		if deletes := strings.Contains(c.Set[name], "delete"); name == "cleanup.policy" && deletes != strings.Contains(value, "delete") {
@@ -111,12 +111,17 @@ func (c Configs) Recovered(asOfMs int64) Configs {
 		}
 		return plan.DeletesMore(name, c.Set[name], value)
 	})
+	return Configs{Set: overlaid(c.Set, old)}
+}
+
+// AsOf returns the configs of an earlier time, with those that they had replaced by then.
+func (c Configs) AsOf(ms int64) Configs {
 	for _, r := range slices.Backward(c.Replaced) {
-		if asOfMs != 0 && r.AtMs > asOfMs {
-			old = overlaid(old, r.Before)
+		if r.AtMs > ms {
+			c = Configs{overlaid(c.Set, r.Before), c.Replaced[:len(c.Replaced)-1]}
 		}
 	}
-	return Configs{Set: overlaid(c.Set, old)}
+	return c.pruned()
 }
 
 // WithSpared adds the configs that have waited in the record of a topic, as they do until all brokers have feature level 6.
@@ -135,7 +140,11 @@ func AsOfMs(rec *meta.Mirror) int64 {
 	return rec.Rewind.AsOfMs
 }
 
-// Recovers reports whether the failover of a topic brings back the records that its source has deleted: after a loss, or for an earlier time.
+// Recovers reports whether the failover of a topic brings back all records that its source has deleted. It does so after a mass deletion, unless
+// it returns to a time before that.
 func Recovers(img *meta.Image, rec *meta.Mirror) bool {
-	return rec.Spared.Lost() || MassDeletion(img, rec.Link) != nil || AsOfMs(rec) != 0
+	if asOfMs := AsOfMs(rec); asOfMs != 0 {
+		return rec.Spared.Lost() && rec.Spared.EmptiedMs <= asOfMs
+	}
+	return rec.Spared.Lost() || MassDeletion(img, rec.Link) != nil
 }

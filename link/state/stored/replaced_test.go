@@ -49,7 +49,11 @@ func TestReplacedConfigs(t *testing.T) {
 		if held := fmt.Sprint(got.Held()); held != c.held || len(got.Replaced) > replacedMax || (held == "map[]") != (got.Replaced == nil) {
 			t.Errorf("%s holds %s in %v", c.changes, held, got.Replaced)
 		}
-		if back := got.Recovered(c.asOfMs); back.text() != c.recovered || back.Replaced != nil {
+		back := got.Recovered()
+		if c.asOfMs != 0 {
+			back = got.AsOf(c.asOfMs)
+		}
+		if back.text() != c.recovered || len(back.Replaced) > 0 && back.Replaced[len(back.Replaced)-1].AtMs > c.asOfMs {
 			t.Errorf("%s returns as of %d with %s", c.changes, c.asOfMs, back.text())
 		}
 	}

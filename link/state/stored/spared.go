@@ -24,7 +24,11 @@ func sparedAfter(img *meta.Image, from *meta.Mirror, p *meta.Push, nowMs int64) 
 	s := *from.Spared
 	s.Starts = renewed(s.Starts)
 	if wasShown(img, from, entries) { // applications have had the records until now, so their time begins again
-		return &meta.Spared{SinceMs: nowMs, UntilMs: nowMs + s.UntilMs - s.SinceMs, Starts: s.Starts, Records: s.Records, Bytes: s.Bytes}
+		anew := &meta.Spared{SinceMs: nowMs, UntilMs: nowMs + s.UntilMs - s.SinceMs, Starts: s.Starts, Records: s.Records, Bytes: s.Bytes}
+		if s.CompactedMs != 0 {
+			anew.CompactedMs = nowMs
+		}
+		return anew
 	}
 	s.Earlier = slices.Clone(s.Earlier)
 	for i := range s.Earlier {

@@ -96,9 +96,16 @@ func (f *failover) planKept() {
 func (f *failover) planPurged() {
 	var returning, others []loss.Finding
 	for _, one := range those(f.Damage, func(one loss.Finding) bool { return one.Kind == loss.RecordsDeleted }) {
-		if one.Severe || f.agreed.AsOfMs != 0 || f.Link.MassDeletion != nil {
+		asOfMs := f.agreed.AsOfMs
+		returns := one.Severe || asOfMs == 0 && f.Link.MassDeletion != nil || asOfMs != 0 && asOfMs < one.LastMs
+		stays := !returns || !one.Severe && one.FirstMs <= asOfMs
+		if returns && stays && one.Records != 0 { // the source has deleted some before that time, and some after it
+			one.Records = loss.Unknown
+		}
+		if returns {
 			returning = append(returning, one)
-		} else if one.Records != 0 {
+		}
+		if stays && one.Records != 0 {
 			one.Configs = nil // the topic opens with them
 			others = append(others, one)
 		}

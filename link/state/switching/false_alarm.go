@@ -41,7 +41,7 @@ func (s State) whyNoFalseAlarm() Kind {
 		return a.Owed(s.Image) || repairedHere
 	})
 	recovers := func(t Topic) bool {
-		return stored.Recovers(s.Image, t.Rec) || t.isHere() && t.Rec.StateMs >= s.Record.FailoverMs && stored.Recovered(t.Rec)
+		return stored.Recovers(s.Image, t.Rec) || stored.AsOfMs(t.Rec) != 0 || t.isHere() && t.Rec.StateMs >= s.Record.FailoverMs && stored.Recovered(t.Rec)
 	}
 	switch {
 	case s.Settings.TwoWay || s.Step != plan.StepHere && !s.undoesAlarm() || s.Record.Planned || s.Record.FailoverMs == 0 || s.released():

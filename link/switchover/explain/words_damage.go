@@ -5,8 +5,10 @@ import (
 	sw "github.com/hawserio/hawser/link/state/switching"
 )
 
-const keptTopics = "This cluster keeps {{.Records}} in {{.Some .Damage.Quarantines}} {{.Kept}}" +
-	"{{if not .Time.IsZero}} To undo a deletion, {{.Use `REPAIR_TOPICS` .OnlyTopic}}.{{end}}"
+const (
+	undoDeletion = "{{if not .Time.IsZero}} To undo a deletion, {{.Use `REPAIR_TOPICS` .OnlyTopic}}.{{end}}"
+	keptTopics   = "This cluster keeps {{.Records}} in {{.Some .Damage.Quarantines}} {{.Kept}}" + undoDeletion
+)
 
 // A source that answers, but is damaged.
 var damageWords = map[sw.Kind]words{
@@ -23,7 +25,7 @@ var damageWords = map[sw.Kind]words{
 	sw.ReplacedTopics: {string(loss.TopicReplaced), "The source has deleted {{.List}}, and created it again. " + keptTopics},
 	sw.DeletedTopics:  {string(loss.TopicDeleted), "The source has deleted {{.Count `topic`}}: {{.List}}. " + keptTopics},
 	sw.DeletedRecords: {string(loss.RecordsDeleted), "The source {{if .Damage.Records}}has deleted {{.Records}}{{else}}removes records{{end}} of " +
-		"{{.List}} before their time{{with .Configs}}, by {{.}}{{end}}. Within their old retention, this cluster keeps them {{.Kept}}"},
+		"{{.List}} before their time{{with .Configs}}, by {{.}}{{end}}. Within their old retention, this cluster keeps them {{.Kept}}" + undoDeletion},
 	sw.RemovedACLs:  {string(loss.ACLsRemoved), "The source has removed {{.ACLs}}. {{.Do `PLAN_FOLLOW`}} lists them {{.Kept}}"},
 	sw.ACLSyncWaits: {string(loss.SyncWaits), "ACL sync waits until the loss is repaired or given up. The source lacks {{.ACLs}}, still in effect here."},
 	sw.LacksLeaders: {string(loss.NoLeader), "The source has no leader for {{.Partitions}} of {{.List}}."},

@@ -121,6 +121,9 @@ func (a *assessment) question(img *meta.Image, nowMs int64) writer.Surveyed {
 		for p := 0; m.Rewind != nil && p < len(m.Rewind.Parts); p++ {
 			a.facts.Removed = append(a.facts.Removed, m.Rewind.Parts[p].To < m.Rewind.Parts[p].End)
 		}
+		for _, entry := range cmp.Or(img.Partitions[a.topic.ID], &meta.Partitions{}).List {
+			a.facts.ShownStarts = append(a.facts.ShownStarts, entry.ShownStart)
+		}
 		expires := strings.Contains(cmp.Or(a.topic.Configs["cleanup.policy"], "delete"), "delete")
 		if keptMs, err := strconv.ParseInt(a.topic.Configs["retention.ms"], 10, 64); err == nil && keptMs >= 0 && expires {
 			expiredMs = nowMs - keptMs

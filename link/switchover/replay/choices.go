@@ -160,9 +160,10 @@ func (cmd Repair) patterns() map[decision][]string {
 	return map[decision][]string{deliverUnread: cmd.DeliverUnread, deliverAll: cmd.DeliverAll, discard: cmd.Discard}
 }
 
-// Decides reports whether the command ends choices. It repairs nothing else then, so it cannot decide about records that nobody has seen.
+// Decides reports whether the command ends choices. It repairs nothing else then, so it cannot decide about records that nobody has seen. An
+// empty list counts: a program that has nothing to discard must not start a repair by that.
 func (cmd Repair) Decides() bool {
-	return len(cmd.DeliverUnread)+len(cmd.DeliverAll)+len(cmd.Discard) > 0
+	return cmd.DeliverUnread != nil || cmd.DeliverAll != nil || cmd.Discard != nil
 }
 
 func (r *repairRun) decision(topic string) decision { return r.decided[topic] }

@@ -33,7 +33,7 @@ func designTopic(link *meta.Link, copied *meta.Topic, was *meta.Shape) (own, syn
 	}
 	synced.Replicas = cmp.Or(was.Replicas, synced.Replicas)
 	own = synced
-	own.Configs, _ = plan.CopyOf(was.Set, nil)
+	own.Configs = maps.Collect(maps.All(was.Set))
 	for name := range own.Configs {
 		if held, is := synced.Configs[name]; is && plan.RemovesRecords(name) { // the last value may have been set to empty the topic
 			own.Configs[name] = held
@@ -107,6 +107,7 @@ func (r *repairRun) fitTopic(ctx context.Context, target source.Target, d *debt,
 				lacking[key] = value
 			}
 		}
+		dropRefused(ctx, target, d, lacking, vital)
 	}
 	maps.DeleteFunc(lacking, func(key, _ string) bool { return there.Set[key] != "" })
 	d.topic.Configs = map[string]string{}
@@ -130,6 +131,23 @@ func (r *repairRun) fitTopic(ctx context.Context, target source.Target, d *debt,
 	}
 	_, err := r.usedByOthers(ctx, d, d.quarantine.Partitions)
 	return err
+}
+
+// dropRefused leaves out the configs that the source refuses, and that the records do not need. Setting the others reports any other error.
+func dropRefused(ctx context.Context, target source.Target, d *debt, configs map[string]string, vital []string) {
+	refuses := func(some map[string]string) bool {
+		refused, err := target.TryConfigs(ctx, map[string]map[string]*string{d.mirror.SourceTopic: valuesOf(some)})
+		return err == nil && refused[d.mirror.SourceTopic] != nil
+	}
+	if len(configs) == 0 || !refuses(configs) {
+		return
+	}
+	for _, key := range slices.Sorted(maps.Keys(configs)) {
+		if one := map[string]string{key: configs[key]}; !slices.Contains(vital, key) && refuses(one) {
+			d.warn("The source cannot give the topic this setting: %s.", loss.Configs(one))
+			delete(configs, key)
+		}
+	}
 }
 
 func valuesOf(configs map[string]string) map[string]*string {
@@ -181,7 +199,8 @@ func (r *repairRun) noteChange(ctx context.Context, d *debt, how func(*meta.Temp
 // admitOldRecords lets a topic take the timestamps of its deleted records. added has the configs that it has got since it was described.
 func (r *repairRun) admitOldRecords(ctx context.Context, target source.Target, d *debt, there plan.Target, added map[string]string) error {
 	wanted := plan.TimestampConfigs(d.topic.Configs)
-	if len(wanted) == 0 || d.emptied() || !r.storesChanges() {
+	stampsLive := d.emptied() && wanted[plan.TimestampType] != "" // its producers still run, and may rely on that
+	if len(wanted) == 0 || stampsLive || !r.storesChanges() {
 		return nil
 	}
 	r.line("Set", "%s on %s, until its records are back", loss.Configs(wanted), d.mirror.SourceTopic)

@@ -210,7 +210,10 @@ func (r *repairRun) restoreTopic(ctx context.Context, d *debt) error {
 	if err != nil {
 		return err
 	}
-	if err := r.aimAt(ctx, target, d, there.ID); err != nil {
+	if err := r.aimAt(ctx, target, d, there); errors.Is(err, errIntact) {
+		d.parts = nil
+		return nil
+	} else if err != nil {
 		return err
 	}
 	used, err := r.usedByOthers(ctx, d, there.Partitions)
@@ -231,10 +234,11 @@ func (r *repairRun) restoreTopic(ctx context.Context, d *debt) error {
 }
 
 // aimAt chooses the records that a source topic lacks. One that is deleted once more needs all again.
-func (r *repairRun) aimAt(ctx context.Context, target source.Target, d *debt, id kafka.TopicID) error {
+func (r *repairRun) aimAt(ctx context.Context, target source.Target, d *debt, there plan.Target) error {
+	id := there.ID
 	d.mirror.SourceTopicID = id
 	if d.emptied() && id == d.aside.Whole.Mirror.SourceTopicID {
-		return r.setEmptiedAside(ctx, target, d)
+		return r.setEmptiedAside(ctx, target, d, there)
 	}
 	if d.aside.Topic.Aside == nil {
 		return errors.New("the source has deleted the topic meanwhile. Run the command again")
@@ -242,6 +246,7 @@ func (r *repairRun) aimAt(ctx context.Context, target source.Target, d *debt, id
 	d.origin = id
 	for _, o := range d.parts {
 		o.base = 0
+		o.shared = 0
 	}
 	return nil
 }

@@ -244,7 +244,7 @@ func (p *pieceRun) placeGroups() (err error) {
 		return err
 	}
 	done := p.mark()
-	if done.Dense, err = p.live.patient().scan(max(done.Dense, p.owed.base), noEnd, p.older); err != nil {
+	if done.Dense, err = p.live.patient().scan(max(done.Dense, p.owed.base), noEnd, p.isRestored); err != nil {
 		return err
 	}
 	p.done = &done

@@ -83,6 +83,7 @@ type sieve struct {
 	full     bool         // it gets no more keys
 	// The live log was read up to scanned, and searched for holes up to checked. restated is the end of the old values that a failback has written.
 	scanned, checked, restated kafka.Offset
+	kept                       kafka.Offset // how far markKept has read the origin
 	// newer says that the live log has any newer record. blind says that it may have had some that are gone.
 	newer, blind bool
 }

@@ -115,7 +115,7 @@ func (p *pieceRun) findHoles(s *sieve) error {
 		return nil
 	}
 	_, err = p.live.scan(s.checked, s.scanned, func(b batch.Batch) bool {
-		s.blind = b.BaseOffset() > s.checked || !b.IsControl() && kafka.Offset(b.Count()) < b.NextOffset()-b.BaseOffset()
+		s.blind = hasHole(b, s.checked)
 		s.checked = b.NextOffset()
 		return !s.blind
 	})

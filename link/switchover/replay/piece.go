@@ -163,6 +163,9 @@ func (p *pieceRun) sift(next kafka.Offset) (kafka.Offset, error) {
 	if err := p.collect(s); err != nil {
 		return next, err
 	}
+	if err := p.markKept(s); err != nil {
+		return next, err
+	}
 	to := min(s.to, p.to)
 	err := p.origin.committed(next, to).Batches(func(b batch.Batch) (bool, error) {
 		if p.hasOriginal(b) {

@@ -11,17 +11,19 @@ import (
 )
 
 // showPurged gives live topics of this cluster the records back that their source had deleted early. Somebody has meant to delete those, so the
-// command must name the topic, and must not mean another loss by that.
-func (r *repairRun) showPurged(ctx context.Context, debts []*debt) error {
+// command must name the topic.
+func (r *repairRun) showPurged(ctx context.Context) error {
 	for _, m := range stored.Mirrors(r.img, r.link.ID) {
 		name := m.Topic.Name
-		owed := slices.ContainsFunc(debts, func(d *debt) bool { return d.Topic == name && (len(d.parts) > 0 || d.Err != nil) })
-		if !slices.Contains(r.cmd.Topics, name) || owed {
+		if !slices.Contains(r.cmd.Topics, name) {
 			continue
 		}
 		hidden, err := aside.HiddenOf(ctx, r.Broker, m)
 		if err != nil {
 			return fmt.Errorf("read the log start of topic '%s': %w", name, err)
+		}
+		if hidden.Compacts {
+			r.warnCompacted(name)
 		}
 		if hidden.Records == 0 {
 			continue

@@ -52,6 +52,8 @@ type repairRun struct {
 	cmd Repair
 	out Repaired
 
+	later []stored.Aside // the refills that wait for the other debts of their topics
+
 	history history
 	down    error // why the source cannot be read, if that is known
 	// sinksWait says that the source cannot give all records of the lost commits in sinks yet.
@@ -161,7 +163,7 @@ func (r *repairRun) repairAll(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := r.showPurged(ctx, debts); err != nil {
+	if err := cmp.Or(r.showPurged(ctx), r.planLater(ctx)); err != nil {
 		return err
 	}
 	denies, allows, err := r.lackingACLs(ctx, debts)
@@ -200,7 +202,7 @@ func (r *repairRun) repairAll(ctx context.Context) error {
 	if err := r.settleSinks(ctx, debts); err != nil {
 		return err
 	}
-	return r.endMassDeletion(ctx)
+	return cmp.Or(r.endMassDeletion(ctx), r.continueLater(ctx))
 }
 
 func stopped(d *debt) bool { return d.kind == unmirrored && d.returnedMs == 0 }

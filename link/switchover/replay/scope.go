@@ -51,15 +51,17 @@ func (r *repairRun) coverDebts(debts []*debt, chosen func(*debt) bool) error {
 		if !chosen(d) {
 			continue
 		}
+		if d.emptied() { // its time is that of the repair
+			if err := r.coverRefill(*d.aside); err != nil {
+				return err
+			}
+			continue
+		}
 		var tails int
 		if d.aside != nil {
 			tails = len(d.aside.Tails)
 		}
-		atMs := d.atMs
-		if d.emptied() { // the other time is that of the repair
-			atMs = d.aside.Whole.Mirror.Spared.EmptiedMs
-		}
-		if err := r.cover(d.kind, d.Topic, atMs, d.OnSource, tails); err != nil {
+		if err := r.cover(d.kind, d.Topic, d.atMs, d.OnSource, tails); err != nil {
 			return err
 		}
 	}
@@ -90,7 +92,11 @@ func (r *repairRun) chooseDebts(ctx context.Context) (debts []*debt, err error) 
 		names = r.names()
 	}
 	for _, name := range names {
-		debts = append(debts, r.debtsOf(name, r.wantedDeletion(name))...)
+		wanted, older := r.wantedDeletion(name, r.cmd.Topics)
+		if older != "" {
+			r.warn("%s: An older topic with this name stays deleted. To add its records, use --topics=%s.", name, older)
+		}
+		debts = append(debts, r.debtsOf(name, wanted)...)
 	}
 	if err := r.coverDebts(debts, func(d *debt) bool { return !stopped(d) }); err != nil {
 		return nil, err
@@ -119,31 +125,32 @@ func (r *repairRun) namedTopics() (names []string) {
 	return distinct(names)
 }
 
-// wantedDeletion returns the deleted topic that the command names. A name means its successor once that has had a loss or an outage of its own.
-func (r *repairRun) wantedDeletion(name string) (none kafka.TopicID) {
+// wantedDeletion returns the deleted topic that a command names. A name means its successor once that has had a loss or an outage of its own.
+// older then names the quarantine topic.
+func (l ledger) wantedDeletion(name string, named []string) (wanted kafka.TopicID, older string) {
 	var last *stored.Aside
 	var lostSince bool
-	for _, a := range r.asides[name] {
+	for _, a := range l.asides[name] {
 		switch {
 		case !wasDeleted(a):
 			lostSince = lostSince || a.Cause == meta.CauseLostEnd
-		case slices.Contains(r.cmd.Topics, a.Topic.Name):
-			return a.Topic.ID
+		case slices.Contains(named, a.Topic.Name):
+			return a.Topic.ID, ""
 		default:
 			last = &a
 			lostSince = false
 		}
 	}
-	if last == nil || !slices.Contains(r.cmd.Topics, name) {
-		return none
+	if last == nil || !slices.Contains(named, name) {
+		return wanted, ""
 	}
-	if rec := r.img.Mirrors[r.img.TopicIDs[name]]; rec == nil || !lostSince && rec.LastStop == nil {
-		return last.Topic.ID
+	if rec := l.img.Mirrors[l.img.TopicIDs[name]]; rec == nil || !lostSince && rec.LastStop == nil {
+		return last.Topic.ID, ""
 	}
 	if !last.Settled && !last.Loss {
-		r.warn("%s: An older topic with this name stays deleted. To add its records, use --topics=%s.", name, last.Topic.Name)
+		older = last.Topic.Name
 	}
-	return none
+	return wanted, older
 }
 
 // checkReaders refuses the deleted topics whose records would get new readers, unless the command names their quarantine topics.

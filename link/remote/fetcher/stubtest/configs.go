@@ -21,7 +21,7 @@ var topicDefaults = map[string]string{
 	"max.message.bytes": "1048588", "message.timestamp.after.max.ms": "3600000", "message.timestamp.before.max.ms": endless,
 	"message.timestamp.type": "CreateTime", "min.cleanable.dirty.ratio": "0.5", "min.compaction.lag.ms": "0", "min.insync.replicas": "1",
 	"retention.bytes": "-1", "retention.ms": "604800000", "segment.bytes": "1073741824", "segment.ms": "604800000",
-	"unclean.leader.election.enable": "false",
+	"unclean.leader.election.enable": "false", "local.retention.ms": "-2",
 }
 
 // brokerDefaults also has the levels of two features.
