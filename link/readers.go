@@ -45,10 +45,7 @@ func (w readerWarnings) aboutGaps(code mirror.Reason, gaps []plan.GroupGap, form
 func (w readerWarnings) aboutDifferences(d plan.Differences) {
 	w.aboutGaps(mirror.UnreadNotMirrored, d.Unread, "These groups have not read records from before the start of the mirror topic, and would skip "+
 		"them here: %s. Let them catch up on the source first.")
-	unsynced, gone, configs := map[string][]string{}, map[string][]string{}, map[string][]string{}
-	for _, gap := range d.Unsynced {
-		unsynced[gap.Topic] = append(unsynced[gap.Topic], gap.Group)
-	}
+	gone, configs := map[string][]string{}, map[string][]string{}
 	for _, group := range slices.Sorted(maps.Keys(d.Gone)) {
 		for _, c := range d.Gone[group] {
 			gone[c.TopicPartition.Topic] = slices.Compact(append(gone[c.TopicPartition.Topic], group))
@@ -57,7 +54,7 @@ func (w readerWarnings) aboutDifferences(d plan.Differences) {
 	for _, c := range d.Configs {
 		configs[c.Topic] = append(configs[c.Topic], c.String())
 	}
-	for topic, groups := range unsynced {
+	for topic, groups := range groupsByTopic(d.Unsynced) {
 		w.about(topic, mirror.GroupNotSynced, groups, "The link does not sync the offsets of these groups, so they do not continue where they are on "+
 			"the source: %s. Sync them with 'hawser link update --sync-groups' before the promotion, or set their offsets here.")
 	}
@@ -74,6 +71,27 @@ func (w readerWarnings) aboutDifferences(d plan.Differences) {
 	for _, topic := range d.Incomplete {
 		w.about(topic, mirror.DiffersFromSource, []string{topic}, "The compacted topic %s begins later than its source, so it lacks older keys.")
 	}
+}
+
+// aboutDoubts names the groups whose positions are not exact.
+func (w readerWarnings) aboutDoubts(ctx context.Context, tasks *task.Tasks) {
+	doubts, _ := tasks.Doubts(ctx) // Ahead asks the same coordinators, and has their error
+	about := func(gaps []plan.GroupGap, format string) {
+		for topic, groups := range groupsByTopic(gaps) {
+			w.about(topic, mirror.DiffersFromSource, groups, format)
+		}
+	}
+	about(doubts.Back, "These groups continue where the source has lost records, so they can get some twice: %s.")
+	about(doubts.Doubtful, "These groups keep commits with an old leader epoch. Some clients always commit one. Otherwise, "+
+		"the source has lost records, and they skip newer ones: %s.")
+}
+
+func groupsByTopic(gaps []plan.GroupGap) map[string][]string {
+	byTopic := map[string][]string{}
+	for _, gap := range gaps {
+		byTopic[gap.Topic] = append(byTopic[gap.Topic], gap.Group)
+	}
+	return byTopic
 }
 
 func stayByTopic(stay map[string][]plan.Commit) map[string]map[string][]plan.Commit {
@@ -110,6 +128,7 @@ func (e *execution) askReaders(ctx context.Context, img *meta.Image, names []str
 	w.aboutGaps(mirror.GroupAhead, ahead, "These groups have read further here than on the source, and keep that position: %s. If that was only a "+
 		"test, first delete them on this cluster.")
 	if !promotes {
+		w.aboutDoubts(ctx, r.tasks)
 		return w
 	}
 	if problem, is := r.remote.Blocked(); is {
@@ -136,6 +155,7 @@ func (e *execution) warnOfPromotion(ctx context.Context, tasks *task.Tasks, list
 	}
 	differences, unreadErr := tasks.Compare(ctx, list, task.OfSwitch)
 	w.aboutDifferences(differences)
+	w.aboutDoubts(ctx, tasks)
 	for _, m := range list {
 		if link := e.ls.env.Metadata.Image().Links[m.Rec.Link]; link != nil && link.HoldsRecords && m.Rec.Spared != nil && m.Rec.Spared.Records > 0 {
 			w.about(m.Topic.Name, mirror.DiffersFromSource, []string{strconv.FormatInt(m.Rec.Spared.Records, 10)}, "Applications do not get the records "+

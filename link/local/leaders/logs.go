@@ -19,6 +19,7 @@ type State struct {
 	Start, Synced, End kafka.Offset // log start, high watermark and log end. They mean nothing if it is offline
 	Role               meta.Role
 	Generation         int64
+	LastEpoch          kafka.LeaderEpoch    `json:",omitempty"` // of its records
 	Offline            string               `json:",omitempty"` // why it is
 	Damaged            bool                 `json:",omitempty"`
 	Transactions       []partition.Producer `json:",omitempty"` // producers with an open transaction; only from StatesWithTransactions
@@ -35,6 +36,8 @@ func stateOf(part local.MirrorPartition, transactions bool) State {
 	s := State{Start: at.LogStart, Synced: at.HighWatermark, End: at.LogEnd, Role: at.Role, Generation: at.Generation}
 	if err := part.Err(); err != nil {
 		s.Offline, s.Damaged = err.Error(), errors.Is(err, partition.ErrDamaged)
+	} else if epochs := part.Epochs(); len(epochs) > 0 {
+		s.LastEpoch = epochs[len(epochs)-1].Epoch
 	}
 	if transactions {
 		for _, producer := range part.Producers() {
@@ -72,11 +75,6 @@ var epochsQuery = Query[*local.Broker, None, []kafka.EpochStart]{"partitions.epo
 	func(_ context.Context, _ *local.Broker, led []Led, _ None) ([][]kafka.EpochStart, error) {
 		return Each(led, func(l Led) []kafka.EpochStart { return l.Epochs() }), nil
 	}}
-
-// Epochs returns where the leader epochs of partitions begin. A broker of release 0.6 does not know the question.
-func Epochs(ctx context.Context, b *local.Broker, ranges []Range) (Parts[[]kafka.EpochStart], error) {
-	return epochsQuery.Ask(ctx, b, ranges, None{})
-}
 
 var historyQuery = Query[*local.Broker, map[int32]kafka.Offset, partition.History]{"partitions.histories",
 	func(_ context.Context, b *local.Broker, led []Led, below map[int32]kafka.Offset) (list []partition.History, err error) {

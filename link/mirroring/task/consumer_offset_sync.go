@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -36,7 +37,7 @@ type Offsets struct {
 	Hurried func() bool
 	Shares  sharesWriter  // nil for a cluster without share groups
 	own     *ownPositions // nil if the source always wins
-	doubted doubted
+	judge   *judge        // nil if every commit counts
 }
 
 // OffsetCounts has the number of offsets in one run.
@@ -81,6 +82,9 @@ func (o *Offsets) Sync(ctx context.Context, mirrors []Mirror) ([]GroupProblem, O
 // sync adds what it reads to kept, unless that is nil.
 func (o *Offsets) sync(ctx context.Context, mirrors []Mirror, kept Answers) ([]GroupProblem, OffsetCounts, error) {
 	var counts OffsetCounts
+	if o.judge != nil {
+		o.judge.forgetGone()
+	}
 	if len(mirrors) == 0 {
 		return nil, counts, nil
 	}
@@ -101,7 +105,11 @@ func (o *Offsets) sync(ctx context.Context, mirrors []Mirror, kept Answers) ([]G
 	round := o.newRound(ctx, mirrors)
 	round.kept = kept
 	found, counts, err := o.syncFrom(ctx, src, round, append(all, src.Listed(source.ShareKind)...))
-	return append(problems, found...), counts, err
+	problems = append(problems, found...)
+	if o.judge != nil && err == nil && len(problems) == 0 {
+		o.judge.listed(round)
+	}
+	return problems, counts, err
 }
 
 // SyncGroups syncs some groups of the source for some mirror topics, if the filters match them. behind are the groups whose offsets are above
@@ -150,6 +158,9 @@ func (o *Offsets) syncFrom(ctx context.Context, src Source, round *round, groups
 			maps.Copy(round.kept, answers)
 		}
 		o.readHere(ctx, round, answers)
+		if o.judge != nil {
+			answers = o.judge.locate(ctx, src, round, answers)
+		}
 		var writes []write
 		matches = o.Matches() // a group may have been excluded meanwhile, to move it to this cluster
 		for _, g := range chunk {
@@ -232,6 +243,7 @@ func crossing(group string, topics []string) GroupProblem {
 
 // round has data that is read once for each run: names, offsets of the mirrors, and the committed offsets on this cluster.
 type round struct {
+	begunMs int64 // before anything was read
 	sources []string
 	mirror  map[string]string // by source topic
 	topics  map[string]Mirror // by mirror topic
@@ -251,6 +263,7 @@ func (o *Offsets) newRound(ctx context.Context, mirrors []Mirror) *round {
 
 func roundWithoutBounds(mirrors []Mirror) *round {
 	r := &round{
+		begunMs: time.Now().UnixMilli(),
 		sources: make([]string, 0, len(mirrors)),
 		asked:   map[string]bool{},
 		mirror:  make(map[string]string, len(mirrors)),
@@ -353,28 +366,21 @@ func problemOf(group string, err error) plan.Problem {
 
 // copies returns the offsets of a group that must be synced.
 func (o *Offsets) copies(r *round, group string, answer source.GroupOffsets) plan.OffsetPlan {
-	bound := func(tp kafka.TopicPartition) (plan.Bound, bool) {
-		mirror, is := r.mirror[tp.Topic]
-		if !is {
-			return plan.Bound{}, false
-		}
-		b, is := r.bounds[kafka.TopicPartition{Topic: mirror, Partition: tp.Partition}]
-		return b, is
+	return plan.CopyOffsets(answer.List, r.boundOf, r.here[plan.GroupName(o.Prefix(), group)])
+}
+
+// boundOf returns the bound of the mirror of a source partition.
+func (r *round) boundOf(tp kafka.TopicPartition) (_ plan.Bound, is bool) {
+	mirror, is := r.mirror[tp.Topic]
+	if !is {
+		return plan.Bound{}, false
 	}
-	commits, here := slices.Clone(answer.List), r.here[plan.GroupName(o.Prefix(), group)]
-	ahead := 0
-	for i, c := range commits {
-		if b, _ := bound(c.TopicPartition); b.Cuts != nil {
-			var waits bool
-			commits[i].Offset, waits = o.doubted.position(b, group, c.Offset, answer.EpochOf(c.TopicPartition), here[b.Mirror].Offset)
-			if waits {
-				ahead++ // so it is synced again soon
-			}
-		}
-	}
-	p := plan.CopyOffsets(commits, bound, here)
-	p.Lowered += ahead
-	return p
+	b, is := r.bounds[kafka.TopicPartition{Topic: mirror, Partition: tp.Partition}]
+	return b, is
+}
+
+func (r *round) idOf(mirror kafka.TopicPartition) kafka.PartitionID {
+	return kafka.PartitionID{Topic: r.topics[mirror.Topic].ID, Partition: mirror.Partition}
 }
 
 func topicsOf(copies []plan.Commit) []string {

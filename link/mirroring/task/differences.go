@@ -65,7 +65,12 @@ func (t *Tasks) Compare(ctx context.Context, mirrors []stored.Mirror, scope Scop
 	if scope.Gone && errs[0] == nil {
 		errs[1] = c.readSynced(ctx)
 	}
-	positions, err := sourcePositions(ctx, c.src, c.mirrors, c.answers)
+	answers := Answers{}
+	maps.Copy(answers, c.answers)
+	positions, err := sourcePositions(ctx, c.src, c.mirrors, answers)
+	if scope.Gone && err == nil {
+		c.judgeNow(ctx, answers)
+	}
 	errs[2] = err
 	for name, list := range positions {
 		c.addPositions(name, list)
@@ -93,7 +98,7 @@ func (t *Tasks) wereDeleted(ctx context.Context) bool {
 	return t.mayProveDeletions() && t.guard.OffsetsIntact(ctx)
 }
 
-func position(values *plan.TopicValues, group string, partition int32, offset kafka.Offset) {
+func setPosition(values *plan.TopicValues, group string, partition int32, offset kafka.Offset) {
 	if values.Groups == nil {
 		values.Groups = map[string]map[int32]kafka.Offset{}
 	}
@@ -106,7 +111,7 @@ func position(values *plan.TopicValues, group string, partition int32, offset ka
 func (c *comparison) addPositions(group string, there []plan.Commit) {
 	for _, commit := range there {
 		if t := c.sides[commit.TopicPartition.Topic]; t != nil {
-			position(&t.There, group, commit.TopicPartition.Partition, commit.Offset)
+			setPosition(&t.There, group, commit.TopicPartition.Partition, commit.Offset)
 		}
 	}
 }
@@ -130,7 +135,7 @@ func (c *comparison) readSynced(ctx context.Context) error {
 		name, prefixed := strings.CutPrefix(p.Group, c.GroupPrefix)
 		rec := img.Mirrors[img.TopicIDs[p.TopicPartition.Topic]]
 		if rec != nil && c.sides[rec.SourceTopic] != nil && prefixed && c.Syncs(name) {
-			position(&c.sides[rec.SourceTopic].Here, name, p.TopicPartition.Partition, p.Offset)
+			setPosition(&c.sides[rec.SourceTopic].Here, name, p.TopicPartition.Partition, p.Offset)
 			asked[name] = true
 		}
 	}

@@ -31,14 +31,7 @@ func (l thisCluster) bounds(ctx context.Context, mirrors []Mirror, role meta.Rol
 		err = nil // the missing partitions are being created or deleted
 	}
 	bounds := make(Bounds, leaders.Count(ranges))
-	cuts := stored.Cuts(l.broker.Metadata.Image(), l.id) // a tail is stored before its partition is truncated
-	var damaged []leaders.Range
-	for tp := range cuts {
-		if id := img.TopicIDs[tp.Topic]; states[id] != nil {
-			damaged = append(damaged, leaders.Range{Topic: id, First: tp.Partition, End: tp.Partition + 1})
-		}
-	}
-	epochs, _ := leaders.Epochs(ctx, l.broker, damaged) // without them, commits are judged like those that have no epoch
+	losses := stored.LossesOf(l.broker.Metadata.Image(), l.id) // a truncation is stored before it is carried out
 	for topic, parts := range states {
 		for p, s := range parts {
 			if stored.Halted(img.Mirrors[topic], p, s.Generation) {
@@ -46,7 +39,8 @@ func (l thisCluster) bounds(ctx context.Context, mirrors []Mirror, role meta.Rol
 			}
 			if s.Offline == "" && s.Role == role { // an offline partition would say that it is empty
 				tp := kafka.TopicPartition{Topic: img.Topics[topic].Name, Partition: p}
-				bounds[tp] = plan.Bound{Mirror: tp, Start: s.Start, End: s.Synced, Generation: s.Generation, Cuts: cuts[tp], Epochs: epochs[topic][p]}
+				bounds[tp] = plan.Bound{Mirror: tp, Start: s.Start, End: s.Synced, Generation: s.Generation, LastEpoch: s.LastEpoch,
+					Losses: losses.Of(kafka.PartitionID{Topic: topic, Partition: p})}
 			}
 		}
 	}

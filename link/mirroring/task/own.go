@@ -122,10 +122,6 @@ func (v ownView) spare(ctx context.Context, w *write, there source.GroupOffsets)
 	}
 	states := map[kafka.TopicPartition]ranges.Snapshot{}
 	for _, c := range there.List {
-		here := kafka.TopicPartition{Topic: v.round.mirror[c.TopicPartition.Topic], Partition: c.TopicPartition.Partition}
-		if b := v.round.bounds[here]; b.Cuts != nil { // as its copy was
-			c.Offset = b.BeforeCuts(w.group, c.Offset, there.EpochOf(c.TopicPartition), v.round.here[v.name(w.group)][here].Offset)
-		}
 		states[c.TopicPartition] = ranges.Snapshot{Start: c.Offset}
 	}
 	p, first := v.decide(w.group, states)

@@ -46,7 +46,7 @@ func groupOffsets(ctx context.Context, src source.Client, groups, topics []strin
 	return offsets, err
 }
 
-// sourcePositions returns where the groups of applications are on some topics of the source. Each group has an entry.
+// sourcePositions returns where the groups of applications are on some topics of the source. Each group has an entry. It adds what it reads to have.
 func sourcePositions(ctx context.Context, src source.Client, mirrors []stored.Mirror, have Answers) (map[string][]plan.Commit, error) {
 	var topics []string
 	for _, m := range mirrors {
@@ -57,6 +57,7 @@ func sourcePositions(ctx context.Context, src source.Client, mirrors []stored.Mi
 		return nil, err
 	}
 	offsets, err := groupOffsets(ctx, src, slices.DeleteFunc(groups, plan.ServiceGroup), topics, have)
+	maps.Copy(have, offsets)
 	all := map[string][]plan.Commit{}
 	for name, g := range offsets {
 		all[name] = g.List
@@ -87,7 +88,7 @@ func (t *Tasks) Readers(ctx context.Context, mirrors []stored.Mirror) (map[strin
 	if err != nil {
 		return nil, err
 	}
-	positions, err := sourcePositions(ctx, src, mirrors, nil)
+	positions, err := sourcePositions(ctx, src, mirrors, Answers{})
 	if err != nil {
 		return nil, err
 	}

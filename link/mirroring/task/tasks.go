@@ -112,6 +112,7 @@ func New(broker *local.Broker, link Link, topics Topics, roles func() Roles, syn
 		Prefix:  func() string { return "" },
 		Count:   t.count,
 	}
+	t.offsets.judge = &judge{tasks: t}
 	t.offsets.own = &ownPositions{t, t.offsets, meta.RoleMirror}
 	t.remoteOffsets.own = &ownPositions{t, t.remoteOffsets, meta.RoleOpen}
 	if broker.Shares != nil {

@@ -1,6 +1,7 @@
 package rewind
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -16,6 +17,7 @@ import (
 	"github.com/hawserio/hawser/link/recovery/window"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/position"
 	"github.com/hawserio/hawser/link/state/stored"
 )
 
@@ -86,7 +88,7 @@ func (r *Rewinder) makeConsistent(ctx context.Context, p *Plan, mirrors []stored
 			t.Parts[n].To, t.Parts[n].Commits, t.Stable[n] = part.To, part.Commits, min(t.Stable[n], part.Open)
 		}
 	}
-	c.setGroups(decided)
+	c.setGroups(ctx, decided)
 	return nil
 }
 
@@ -261,7 +263,7 @@ func (c *consistent) doubts(decided cut.Cut) (list []string) {
 }
 
 // setGroups gives the groups that the link syncs their last offsets that stay. The synced offsets themselves can be ahead of the cut, or behind.
-func (c *consistent) setGroups(decided cut.Cut) {
+func (c *consistent) setGroups(ctx context.Context, decided cut.Cut) {
 	set := c.Offsets()
 	m, has := c.hidden[stored.Offsets]
 	if !set.Enabled || !has {
@@ -286,12 +288,15 @@ func (c *consistent) setGroups(decided cut.Cut) {
 		partition int32
 	}
 	bySource := map[string]map[key]window.Commit{}
-	names := map[string]string{}
+	logs := c.readLogs(ctx)
 	synced := map[string]map[key]kafka.Offset{}
 	for _, m := range c.mirrors {
 		now, before := c.plan.Topics[m.Topic.ID].Groups, c.plan.Topics[m.Topic.ID].Groups
 		if old, is := c.synced.Topics[m.Topic.ID]; is && !(trimmed && c.plan.AsOfMs != 0 && decided.Dropped == 0) {
-			before = old.Groups
+			before = slices.Clone(old.Groups)
+			for i, commit := range before { // the source may have lost records since
+				before[i].Offset = logs[kafka.TopicPartition{Topic: m.Rec.SourceTopic, Partition: commit.Partition}].Settled(commit.Offset, c.synced.AtMs)
+			}
 		}
 		offsets := map[key]window.Commit{}
 		for _, commit := range slices.Concat(slices.DeleteFunc(slices.Clone(now), syncs),
@@ -299,21 +304,19 @@ func (c *consistent) setGroups(decided cut.Cut) {
 			offsets[key{commit.Group, commit.Partition}] = commit
 		}
 		bySource[m.Rec.SourceTopic] = offsets
-		names[m.Rec.SourceTopic] = m.Topic.Name
 		synced[m.Rec.SourceTopic] = map[key]kafka.Offset{}
 		for _, commit := range now {
 			synced[m.Rec.SourceTopic][key{commit.Group, commit.Partition}] = commit.Offset
 		}
 	}
-	lost := stored.Cuts(c.Broker.Metadata.Image(), c.Link)
+	atMs := cmp.Or(c.plan.AsOfMs, c.plan.Now.AtMs)
 	for p, one := range c.commits {
 		part := decided.Parts[kafka.TopicPartition{Topic: kafka.ConsumerOffsetsTopic, Partition: p}]
 		for _, l := range one.staying(part) {
-			bound := plan.Bound{Cuts: lost[kafka.TopicPartition{Topic: names[l.Topic], Partition: l.Partition}]}
-			name := plan.GroupName(set.GroupPrefix, l.Group)
-			// The bound has no end, so a commit counts only if its epoch or offset sync shows that the group has passed the loss.
-			l.Offset = bound.BeforeCuts(l.Group, l.Offset, l.NextEpoch-1, synced[l.Topic][key{name, l.Partition}])
-			l.Group = name
+			log, commit := logs[kafka.TopicPartition{Topic: l.Topic, Partition: l.Partition}], l.position()
+			l.Group = plan.GroupName(set.GroupPrefix, l.Group)
+			commit.Synced = log.Settled(synced[l.Topic][key{l.Group, l.Partition}], atMs)
+			l.Offset = log.Locate(commit).Sure
 			if syncs(l.Commit) {
 				bySource[l.Topic][key{l.Group, l.Partition}] = l.Commit
 			}
@@ -324,6 +327,40 @@ func (c *consistent) setGroups(decided cut.Cut) {
 		t.Groups = slices.DeleteFunc(slices.Collect(maps.Values(bySource[m.Rec.SourceTopic])), func(commit window.Commit) bool { return commit.Offset < 0 })
 		window.SortCommits(t.Groups)
 	}
+}
+
+// readLogs returns what package position needs of the partitions, by their names on the source (rule H3).
+func (c *consistent) readLogs(ctx context.Context) map[kafka.TopicPartition]position.Log {
+	committed := map[kafka.TopicPartition]kafka.LeaderEpoch{} // the oldest epoch on each
+	for _, one := range c.commits {
+		for _, l := range one.Commits {
+			tp := kafka.TopicPartition{Topic: l.Topic, Partition: l.Partition}
+			if oldest, has := committed[tp]; l.NextEpoch > 0 && (!has || l.NextEpoch-1 < oldest) {
+				committed[tp] = l.NextEpoch - 1
+			}
+		}
+	}
+	states, _ := leaders.States(ctx, c.Broker, leaders.Of(c.mirrors...)) // without epochs, the known losses still count
+	losses := stored.LossesOf(c.Broker.Metadata.Image(), c.Link)
+	logs, ids := map[kafka.TopicPartition]position.Log{}, map[kafka.TopicPartition]kafka.PartitionID{}
+	var ranges []leaders.Range
+	for _, m := range c.mirrors {
+		for p := range m.Topic.Partitions {
+			tp, id := kafka.TopicPartition{Topic: m.Rec.SourceTopic, Partition: p}, kafka.PartitionID{Topic: m.Topic.ID, Partition: p}
+			lost := losses.Until(id, cmp.Or(c.plan.AsOfMs, math.MaxInt64))
+			if oldest, has := committed[tp]; len(lost) > 0 || has && oldest < states[id.Topic][p].LastEpoch {
+				logs[tp], ids[tp] = position.Log{Losses: lost}, id
+				ranges = append(ranges, leaders.Range{Topic: id.Topic, First: p, End: p + 1})
+			}
+		}
+	}
+	epochs, _ := leaders.Epochs(ctx, c.Broker, ranges)
+	for tp, id := range ids {
+		if list, is := epochs[id.Topic][id.Partition]; is {
+			logs[tp] = position.NewLog(logs[tp].Losses, list)
+		}
+	}
+	return logs
 }
 
 // staying returns the commits that count after a cut. The input of a transaction that is dropped or torn must be read again, so a plain commit

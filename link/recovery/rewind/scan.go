@@ -16,6 +16,7 @@ import (
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/recovery/cut"
 	"github.com/hawserio/hawser/link/recovery/window"
+	"github.com/hawserio/hawser/link/state/position"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
 )
@@ -206,6 +207,11 @@ type logged struct {
 	Run   int          `json:"r"` // -1 outside of transactions
 	// NextEpoch is 1 more than the committed leader epoch, so that 0 means none, as from older brokers.
 	NextEpoch kafka.LeaderEpoch `json:"e,omitempty"`
+	Dates     position.Dates    `json:"d,omitzero"`
+}
+
+func (l logged) position() position.Commit {
+	return position.Commit{Offset: l.Offset, Epoch: l.NextEpoch - 1, Dates: l.Dates}
 }
 
 type commitsLog struct {
@@ -224,6 +230,15 @@ func (l logged) key() commitKey { return commitKey{l.Group, l.Topic, l.Partition
 type folding struct {
 	list []logged          // those of each key are in order
 	last map[commitKey]int // index in list
+}
+
+// before returns the last commit of a key. One in a transaction may have been aborted, so that the next one only repeats an earlier one. Its
+// consumer has read that far nevertheless.
+func (f *folding) before(key commitKey) (none position.Commit) {
+	if i, has := f.last[key]; has && f.list[i].Offset >= 0 {
+		return f.list[i].position()
+	}
+	return none
 }
 
 func (f *folding) add(c logged, fold bool, count func() error) error {
@@ -258,14 +273,16 @@ var commitsQuery = scanQuery("rewind.commits", func(ctx context.Context, p *part
 			if err != nil {
 				return err
 			}
-			c, err := readCommit(r)
+			one, err := position.Decode(r)
 			if err != nil {
 				return err
 			}
-			c.At, c.Run = r.Offset, run
-			if !in.Topics[c.Topic] {
+			if !in.Topics[one.Topic] {
 				continue
 			}
+			c := logged{Commit: window.Commit{Group: one.Group, Partition: one.Partition, Offset: one.Offset, Metadata: one.Metadata}, Topic: one.Topic,
+				At: r.Offset, Run: run, NextEpoch: one.Epoch + 1}
+			c.Dates = one.After(commits.before(c.key())).Dates
 			if err := commits.add(c, in.Fold, count); err != nil {
 				return err
 			}
@@ -274,21 +291,3 @@ var commitsQuery = scanQuery("rewind.commits", func(ctx context.Context, p *part
 	})
 	return commitsLog{found.Log, commits.list}, err
 })
-
-// readCommit returns no topic for records of other kinds.
-func readCommit(r batch.Record) (logged, error) {
-	if len(r.Key) < 2 || r.Key[0] != 0 || r.Key[1] > 1 {
-		return logged{}, nil
-	}
-	var key kmsg.OffsetCommitKey
-	value := kmsg.OffsetCommitValue{Offset: int64(kafka.NoOffset)}
-	err := key.ReadFrom(r.Key)
-	if err == nil && r.Value != nil {
-		err = value.ReadFrom(r.Value)
-	}
-	if value.Version < 3 {
-		value.LeaderEpoch = int32(kafka.NoEpoch)
-	}
-	return logged{Commit: window.Commit{Group: key.Group, Partition: key.Partition, Offset: kafka.Offset(value.Offset), Metadata: value.Metadata},
-		Topic: key.Topic, NextEpoch: kafka.LeaderEpoch(value.LeaderEpoch) + 1}, err
-}

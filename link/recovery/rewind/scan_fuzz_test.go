@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/hawserio/hawser/kafka/batch"
+	"github.com/hawserio/hawser/link/state/position"
 )
 
 func FuzzRecordsOfCoordinators(f *testing.F) {
@@ -17,7 +18,7 @@ func FuzzRecordsOfCoordinators(f *testing.F) {
 		if s, err := readState(r, map[string]bool{"orders": true}); err == nil && 4*len(s.Partitions) > len(value) {
 			t.Errorf("%d partitions from %d bytes", len(s.Partitions), len(value))
 		}
-		if c, err := readCommit(r); err == nil && len(c.Group)+len(c.Topic) > len(key) {
+		if c, err := position.Decode(r); err == nil && len(c.Group)+len(c.Topic) > len(key) {
 			t.Errorf("%+v from a key of %d bytes", c, len(key))
 		}
 	})

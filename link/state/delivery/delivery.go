@@ -76,6 +76,8 @@ type Group struct {
 	// Read is its last commit that still counts: it has the records below. A commit does not count if the source has lost it, or if the state of its
 	// application has gone back.
 	Read kafka.Offset
+	// Maybe is the end of the later records that a commit in doubt covers, or 0.
+	Maybe kafka.Offset
 	// Unsure says that it may have the later records too, or may still get them at their old offsets.
 	Unsure bool
 	// Waits says that it gets them at their old offsets only if none of them is written again.
@@ -114,7 +116,7 @@ func Decide(p Partition, r Record) Reason {
 	var has, unsure bool
 	for _, g := range p.Groups {
 		has = has || r.Offset < g.Read
-		unsure = unsure || r.Offset >= g.Read && g.Unsure
+		unsure = unsure || r.Offset >= g.Read && (g.Unsure || r.Offset < g.Maybe)
 	}
 	switch isValue := harm == Lacking && p.Table && r.Keyed; {
 	case isValue && has && r.Replaced:
@@ -162,7 +164,7 @@ func (p Partition) ReadersOf(offset kafka.Offset) Readers {
 		switch {
 		case offset < g.Read:
 			r.Have = append(r.Have, g.Name)
-		case g.Unsure, g.Waits:
+		case g.Unsure, g.Waits, offset < g.Maybe:
 			r.Unsure = append(r.Unsure, g.Name)
 		default:
 			r.Lack = append(r.Lack, g.Name)

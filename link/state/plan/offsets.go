@@ -5,6 +5,7 @@ import (
 
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/state/position"
 )
 
 // Commit is a committed offset of a group.
@@ -17,48 +18,33 @@ type Commit struct {
 // Bound has the offsets of a mirror partition at the beginning of a sync.
 type Bound struct {
 	Mirror     kafka.TopicPartition
-	Start, End kafka.Offset       // End is the high watermark, exclusive
-	Generation int64              // if it has changed, the offset must not be written (rule G1)
-	Cuts       []LostEnd          `json:"-"`
-	Epochs     []kafka.EpochStart `json:"-"` // only with Cuts
+	Start, End kafka.Offset      // End is the high watermark, exclusive
+	Generation int64             // if it has changed, the offset must not be written (rule G1)
+	LastEpoch  kafka.LeaderEpoch `json:"-"` // of its records
+	Losses     []position.Loss   `json:"-"`
 }
 
-// LostEnd says that the source has lost the offsets from Offset to End, exclusive, and uses them again.
-type LostEnd struct {
-	Offset, End kafka.Offset
-	Epoch       kafka.LeaderEpoch       // of the last lost batch
-	Groups      map[string]kafka.Offset // as committed before the loss
+// Doubts has the groups whose positions are not exact, by their names on this cluster (rule H3).
+type Doubts struct {
+	Back     []GroupGap // continue where the source has lost records, so they can get some twice
+	Doubtful []GroupGap // stay at their commits, although those may be about lost records
 }
 
-// Stale reports whether a commit is about the lost records, so that its group would skip new ones (rule H3).
-func (c LostEnd) Stale(group string, offset kafka.Offset, epoch kafka.LeaderEpoch) bool {
-	if epoch >= 0 && c.Epoch >= 0 {
-		return offset > c.Offset && offset <= c.End && epoch <= c.Epoch
+// Add notes the judgement of one partition.
+func (d *Doubts) Add(gap GroupGap, back, doubtful bool) {
+	if back {
+		d.Back = append(d.Back, gap)
 	}
-	return offset > c.Offset && offset == c.Groups[group]
-}
-
-// BeforeCuts returns the offset at which a group must continue. synced is its position on this cluster, if it has one.
-func (b Bound) BeforeCuts(group string, offset kafka.Offset, epoch kafka.LeaderEpoch, synced kafka.Offset) kafka.Offset {
-	at := offset
-	for _, c := range b.Cuts {
-		if at < offset || c.Stale(group, offset, epoch) || b.outdates(c, epoch) || offset > b.End && !c.passed(group, epoch, synced) {
-			at = min(at, c.Offset)
-		}
+	if doubtful {
+		d.Doubtful = append(d.Doubtful, gap)
 	}
-	return at
 }
 
-// outdates reports whether the first record after a loss has a newer epoch than a commit. That also finds a group that had read further than
-// the mirror.
-func (b Bound) outdates(c LostEnd, epoch kafka.LeaderEpoch) bool {
-	return epoch >= 0 && b.End > c.Offset && slices.ContainsFunc(b.Epochs, func(e kafka.EpochStart) bool { return e.Start <= c.Offset && e.Epoch > epoch })
-}
-
-// passed reports whether a group is known to have read records from after a loss. Until then, a commit beyond the mirror can be about lost
-// records that no sync has seen the group read.
-func (c LostEnd) passed(group string, epoch kafka.LeaderEpoch, synced kafka.Offset) bool {
-	return c.Epoch >= 0 && epoch > c.Epoch || synced > c.Offset && synced != c.Groups[group]
+// Sorted returns each group once for each topic.
+func (d Doubts) Sorted() Doubts {
+	SortGaps(d.Back)
+	SortGaps(d.Doubtful)
+	return Doubts{slices.Compact(d.Back), slices.Compact(d.Doubtful)}
 }
 
 // OffsetPlan has the offsets to write for one group.

@@ -4,8 +4,6 @@ import (
 	"math"
 	"slices"
 	"testing"
-
-	"github.com/hawserio/hawser/kafka"
 )
 
 func TestALaterLossThatCutsDeeperSurroundsTheEarlierOne(t *testing.T) {
@@ -66,44 +64,5 @@ func TestEpochsMatchThePartsOfATransaction(t *testing.T) {
 	kept := []OffsetsTransaction{at(9_900, 3, false), at(10_000, 3, false)}
 	if orphaned, byTime := Orphaned([]Ending{{9_901, 3}, {10_001, 3}}, kept); orphaned || !byTime {
 		t.Errorf("without epochs: orphaned %t, by time %t", orphaned, byTime)
-	}
-}
-
-func TestAGroupThatWasAheadOfTheMirrorGoesBackAfterALoss(t *testing.T) {
-	cuts := []LostEnd{{Offset: 100, End: 130, Epoch: 4, Groups: map[string]kafka.Offset{"g": 130}}}
-	elected := []kafka.EpochStart{{Epoch: 4}, {Epoch: 6, Start: 100}}
-	restored := []kafka.EpochStart{{Epoch: 4}, {Epoch: 5, Start: 800}}
-	for name, c := range map[string]struct {
-		offset, synced, end, want kafka.Offset
-		epoch                     kafka.LeaderEpoch
-		epochs                    []kafka.EpochStart
-	}{
-		"an old epoch, however long the log is": {140, 100, 900, 100, 4, elected},
-		"an epoch of only unmirrored records":   {140, 100, 900, 100, 5, elected},
-		"an old epoch, before the cut":          {90, 90, 900, 90, 4, elected},
-		"a new epoch":                           {140, 100, 110, 140, 6, elected},
-		"a reused epoch, and a later election":  {790, 780, 900, 790, 4, restored},
-		"a reused epoch, beyond the mirror":     {140, 100, 110, 100, 4, restored[:1]},
-		"no epoch, beyond the mirror":           {140, 100, 135, 100, -1, elected},
-		"no epoch, and synced before the loss":  {140, 130, 135, 100, -1, elected},
-		"no epoch, within the mirror":           {105, 100, 110, 105, -1, elected},
-		"no epoch, running ahead of the mirror": {112, 105, 110, 112, -1, elected},
-	} {
-		if got := (Bound{End: c.end, Epochs: c.epochs, Cuts: cuts}).BeforeCuts("g", c.offset, c.epoch, c.synced); got != c.want {
-			t.Errorf("%s: offset %d becomes %d, want %d", name, c.offset, got, c.want)
-		}
-	}
-}
-
-func TestOnlyCommitsFromBeforeALossGoBack(t *testing.T) {
-	b := Bound{End: 200, Cuts: []LostEnd{{Offset: 100, End: 130, Epoch: 4, Groups: map[string]kafka.Offset{"g": 120}}}}
-	for _, c := range []struct {
-		offset kafka.Offset
-		epoch  kafka.LeaderEpoch
-		want   kafka.Offset
-	}{{120, -1, 100}, {125, -1, 125}, {125, 4, 100}, {120, 5, 120}, {90, 4, 90}} {
-		if got := b.BeforeCuts("g", c.offset, c.epoch, 100); got != c.want {
-			t.Errorf("offset %d with epoch %d becomes %d, want %d", c.offset, c.epoch, got, c.want)
-		}
 	}
 }

@@ -162,20 +162,6 @@ func (a Aside) Held(img *meta.Image) (n int64) {
 	return n
 }
 
-// Cuts returns where the source of a link has lost log ends whose groups no repair has moved back, by mirror partition.
-func Cuts(img *meta.Image, link kafka.TopicID) map[kafka.TopicPartition][]plan.LostEnd {
-	cuts := map[kafka.TopicPartition][]plan.LostEnd{}
-	for _, a := range SetAside(img, link) {
-		for _, t := range a.Tails {
-			if a.Loss && t.Before != nil && !ReplayOf(img, img.TopicIDs[a.Name], t.Partition, a.Topic.ID, 0).Rewound {
-				tp := kafka.TopicPartition{Topic: a.Name, Partition: t.Partition}
-				cuts[tp] = append(cuts[tp], plan.LostEnd{Offset: t.Before.Reused, End: t.End, Epoch: t.Before.Epoch, Groups: t.Before.Groups})
-			}
-		}
-	}
-	return cuts
-}
-
 // NoPushAfterStop reports whether no push has written to the source of a partition beyond its stop. Kafka lets any application use a push's producer ID.
 func NoPushAfterStop(img *meta.Image, rec *meta.Mirror, partition int32) bool {
 	topic, link, states := img.Topics[rec.Topic], img.Links[rec.Link], img.Partitions[rec.Topic]

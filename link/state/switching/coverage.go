@@ -57,7 +57,8 @@ func (f *failover) staysMissing() []string {
 	return those(f.Missing, func(name string) bool { return !has(f.Coming, strings.TrimPrefix(name, f.Settings.Prefix)) })
 }
 
-// planAhead names the groups that have worked on the standby. Only a person knows whether they have moved, or were tried out.
+// planAhead names the groups that have worked on the standby. Only a person knows whether they have moved, or were tried out. It also names
+// those whose positions are not exact.
 func (f *failover) planAhead() {
 	if f.needs(Action{Verb: AskAhead}) {
 		return
@@ -66,9 +67,14 @@ func (f *failover) planAhead() {
 		f.Warnings.add(Note{Kind: AheadUnknown, Text: f.Results[AskAhead].Text})
 	}
 	moving := names(f.moving, every)
-	if ahead := those(f.Ahead, func(gap plan.GroupGap) bool { return has(moving, gap.Topic) }); len(ahead) > 0 {
-		f.Warnings.add(aboutGaps(GroupsAhead, ahead))
+	warn := func(k Kind, gaps []plan.GroupGap) {
+		if named := those(gaps, func(gap plan.GroupGap) bool { return has(moving, gap.Topic) }); len(named) > 0 {
+			f.Warnings.add(aboutGaps(k, named))
+		}
 	}
+	warn(GroupsAhead, f.Ahead)
+	warn(GroupsGoBack, f.Doubts.Back)
+	warn(GroupsDoubtful, f.Doubts.Doubtful)
 }
 
 func aboutGaps(k Kind, gaps []plan.GroupGap) Note {

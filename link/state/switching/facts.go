@@ -21,7 +21,7 @@ const (
 	AskHere       Verb = "ask-here"       // Here
 	Probe         Verb = "probe"          // fails if the source does not answer
 	ListSource    Verb = "list-source"    // Missing, Coming, Taken
-	AskAhead      Verb = "ask-ahead"      // Ahead
+	AskAhead      Verb = "ask-ahead"      // Ahead, Doubts
 	Compare       Verb = "compare"        // Differences
 	AskFence      Verb = "ask-fence"      // Fencing
 	AskGroups     Verb = "ask-groups"     // ActiveGroups
@@ -113,6 +113,7 @@ type Facts struct {
 	Missing, Coming []string
 	Taken           []string // topics that applications would mistake for those of the source
 	Ahead           []plan.GroupGap
+	Doubts          plan.Doubts
 	Differences     plan.Differences
 	Fencing         Fencing
 	ActiveGroups    []string // on the source

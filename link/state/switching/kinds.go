@@ -41,6 +41,8 @@ const (
 	DropsGroups
 	GroupsUnsynced
 	GroupsStay
+	GroupsGoBack
+	GroupsDoubtful
 	TablesIncomplete
 	ConfigsDiffer
 	PositionsOutside

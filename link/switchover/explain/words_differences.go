@@ -7,6 +7,9 @@ var differenceWords = map[sw.Kind]words{
 	sw.DropsGroups: {"Delete", "the offsets of {{.Count `group`}} that the source no longer has: {{.First 20}}"},
 	sw.GroupsStay: {"", "The source lacks the offsets of some groups, and may have lost them, so they stay here. If a group was deleted in order " +
 		"to start again, run its command: {{.First 20}}."},
+	sw.GroupsGoBack: {"", "These groups continue where the source has lost records, so they can get some twice: {{.First 20}}."},
+	sw.GroupsDoubtful: {"", "These groups keep commits with an old leader epoch. Some clients always commit one. Otherwise, " +
+		"the source has lost records, and they skip newer ones: {{.First 20}}."},
 	sw.GroupsUnsynced: {"", "The link does not sync these groups, so they do not continue where they are on the source: {{.First 20}}. To sync " +
 		"them, first run '{{.Run `update` `--sync-groups` `*`}}'."},
 	sw.TablesIncomplete: {"", "These compacted topics begin later than their sources, so they lack older keys: {{.List}}. To get those, first mirror " +

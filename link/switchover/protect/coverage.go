@@ -1,6 +1,7 @@
 package protect
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -75,8 +76,10 @@ func (r *Runner) lastLacks(findings []readiness.Finding) lacks {
 func (r *Runner) askAhead(ctx context.Context, job Job) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, aheadMax)
 	defer cancel()
+	var unknown error
 	job.Facts.Ahead, err = r.Tasks.Ahead(ctx)
-	return err
+	job.Facts.Doubts, unknown = r.Tasks.Doubts(ctx)
+	return cmp.Or(err, unknown)
 }
 
 func (r *Runner) compare(ctx context.Context, job Job) (err error) {

@@ -7,14 +7,13 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/state/delivery"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/position"
 	"github.com/hawserio/hawser/link/state/stored"
 )
 
@@ -31,6 +30,7 @@ const (
 // history is what the source still has of the commits before a loss. It is empty if the link may not read them.
 type history struct {
 	readable     bool
+	untilMs      int64 // it has no gap up to then
 	transactions map[kafka.ProducerID][]plan.OffsetsTransaction
 	commits      map[kafka.TopicPartition][]commit // only of the topics of the repair. Those of one group are sorted by time
 }
@@ -59,18 +59,25 @@ func (h history) before(tp kafka.TopicPartition, ms int64) map[string]commit {
 	return last
 }
 
-// reachedMs returns since when a group has stood at the offset of a commit, or 0 if that is unknown. Consumers repeat a commit without reading.
-func (h history) reachedMs(tp kafka.TopicPartition, c commit) (ms int64) {
-	for _, one := range h.commits[tp] {
-		switch {
-		case one.group != c.group, c.atMs != 0 && one.atMs > c.atMs:
-		case one.Offset != c.Offset:
-			ms = 0
-		case ms == 0:
-			ms = one.atMs
+// trail returns the commits of a group on a partition, with their dates.
+func (h history) trail(tp kafka.TopicPartition, group string, untilMs int64) (list []position.Commit) {
+	var last position.Commit
+	for _, c := range h.commits[tp] {
+		if c.group == group && c.atMs <= untilMs {
+			last = last.Then(c.Offset, c.epoch, c.atMs, c.atMs)
+			list = append(list, last)
 		}
 	}
-	return ms
+	return list
+}
+
+// dated returns a commit of the history, or the present one of a group, which can be later than all of those.
+func (h history) dated(tp kafka.TopicPartition, c commit) position.Commit {
+	trail := h.trail(tp, c.group, cmp.Or(c.atMs, unknownMs))
+	if len(trail) == 0 {
+		return position.Commit{Offset: c.Offset, Epoch: c.epoch}
+	}
+	return trail[len(trail)-1].Then(c.Offset, c.epoch, h.untilMs, 0)
 }
 
 // offsetsLogs opens the partitions of __consumer_offsets, or of its mirror.
@@ -81,7 +88,7 @@ type offsetsLogs struct {
 
 func (r *repairRun) readHistory(logs offsetsLogs, topics map[string]bool, untilMs int64) (_ history, err error) {
 	all := newHistory()
-	all.readable = logs.partitions > 0
+	all.readable, all.untilMs = logs.partitions > 0, untilMs+commitsAfterMs
 	var mu sync.Mutex // guards all and err
 	leaders.AtOnce(r.Broker, int(logs.partitions), partitionsAtOnce, func(i int) {
 		one := commitReader{history: newHistory(), topics: topics, open: map[kafka.ProducerID][]commit{}}
@@ -222,10 +229,9 @@ func (c *commitReader) take(b batch.Batch) error {
 		if err != nil {
 			return err
 		}
-		if one, is := commitOf(record); is && c.topics[one.TopicPartition.Topic] {
-			one.transactional = b.IsTransactional()
-			one.producer = id
-			list = append(list, one)
+		if l, err := position.Decode(record); err == nil && l.Offset >= 0 && c.topics[l.Topic] {
+			list = append(list, commit{Commit: plan.Commit{TopicPartition: l.TopicPartition, Offset: l.Offset}, group: l.Group, epoch: l.Epoch, atMs: l.AtMs,
+				transactional: b.IsTransactional(), producer: id})
 		}
 	}
 	if !b.IsTransactional() {
@@ -257,20 +263,6 @@ func (c *commitReader) keep(list []commit) {
 	for _, one := range list {
 		c.commits[one.TopicPartition] = append(c.commits[one.TopicPartition], one)
 	}
-}
-
-func commitOf(record batch.Record) (_ commit, is bool) {
-	var key kmsg.OffsetCommitKey
-	var value kmsg.OffsetCommitValue
-	if len(record.Key) < 2 || record.Key[0] != 0 || record.Key[1] > 1 || key.ReadFrom(record.Key) != nil || value.ReadFrom(record.Value) != nil {
-		return commit{}, false // keys of version 0 and 1 are commits
-	}
-	one := commit{group: key.Group, epoch: kafka.NoEpoch, atMs: record.Timestamp,
-		Commit: plan.Commit{TopicPartition: kafka.TopicPartition{Topic: key.Topic, Partition: key.Partition}, Offset: kafka.Offset(value.Offset)}}
-	if value.Version >= 3 {
-		one.epoch = kafka.LeaderEpoch(value.LeaderEpoch)
-	}
-	return one, true
 }
 
 // markers has the COMMIT markers of a producer in a lost log.

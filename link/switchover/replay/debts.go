@@ -76,10 +76,11 @@ type ledger struct {
 	img    *meta.Image
 	link   *meta.Link
 	asides map[string][]stored.Aside // by the name of the original, oldest first
+	losses stored.Losses
 }
 
 func newLedger(img *meta.Image, link *meta.Link) ledger {
-	l := ledger{img, link, map[string][]stored.Aside{}}
+	l := ledger{img, link, map[string][]stored.Aside{}, stored.LossesOf(img, link.ID)}
 	for _, a := range stored.SetAside(img, link.ID) {
 		l.asides[a.Name] = append(l.asides[a.Name], a)
 	}

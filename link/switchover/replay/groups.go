@@ -9,12 +9,14 @@ import (
 	"strings"
 
 	"github.com/hawserio/hawser/event"
-	"github.com/hawserio/hawser/group"
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/position"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/switchover/outage"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -58,14 +60,27 @@ func (p *pieceRun) sourcePartition() kafka.TopicPartition {
 	return kafka.TopicPartition{Topic: p.job.mirror.SourceTopic, Partition: p.partition}
 }
 
+// lostLog is a lost log end, and what its groups have read of it.
+type lostLog struct {
+	position.Log
+	position.Loss
+	read map[string]position.Read
+	// last has the furthest commits on the lost records that the source has kept.
+	last map[string]commit
+}
+
 // rewindGroups runs once for a lost log end, before its first record. Later, a group can be at its old offset again, and rightly so.
 func (p *pieceRun) rewindGroups() error {
 	if p.debt.kind != lostEnd || p.debt.into != nil || p.job.mirror == nil || p.stored.Rewound {
 		return nil
 	}
-	cut, processed, err := p.readCut()
+	lost, err := p.readLost()
+	if err != nil {
+		return err
+	}
+	processed, err := p.processedOf(lost)
 	if err == nil && p.owed.planned == 0 {
-		err = p.rewindTo(cut)
+		err = p.rewindTo(lost)
 	}
 	if err != nil {
 		return err
@@ -80,79 +95,97 @@ func (p *pieceRun) rewindGroups() error {
 	})
 }
 
-// readCut corrects what this cluster knew of the groups by the commits that have survived. Exactly-once applications had reached processed.
-func (p *pieceRun) readCut() (cut plan.LostEnd, processed kafka.Offset, err error) {
-	tail := p.owed.tail
-	cut = plan.LostEnd{Offset: tail.Reused(), End: tail.End, Epoch: kafka.NoEpoch, Groups: map[string]kafka.Offset{}}
-	if tail.Before != nil {
-		cut.Epoch = tail.Before.Epoch
-		maps.Copy(cut.Groups, tail.Before.Groups)
+// syncedBefore returns the positions that this cluster had beyond the cut.
+func (p *pieceRun) syncedBefore() map[string]kafka.Offset {
+	if before := p.owed.tail.Before; before != nil {
+		return before.Groups
 	}
-	// Hawser may have been down, and have found the loss late. The first new record then tells its time better.
-	lostMs := tail.AtMs
+	return nil
+}
+
+// readLost corrects what this cluster knew of the groups by the commits that have survived.
+func (p *pieceRun) readLost() (lostLog, error) {
+	tail, tp := p.owed.tail, p.sourcePartition()
+	lost := lostLog{Loss: stored.LossOf(tail), read: map[string]position.Read{}, last: map[string]commit{}}
+	// Hawser may have been down, and have found the loss late. Commits that are newer than the first new record are then in doubt.
+	lost.FromMs = tail.AtMs
 	var lastMs int64
 	_, failed := p.origin.scan(tail.End-1, tail.End, func(b batch.Batch) bool {
 		lastMs = b.MaxTimestamp()
 		return false
 	})
-	_, err = p.live.scan(cut.Offset, noEnd, func(b batch.Batch) bool {
+	_, err := p.live.scan(lost.Offset, noEnd, func(b batch.Batch) bool {
 		if b.MaxTimestamp() > lastMs {
-			lostMs = min(lostMs, b.MaxTimestamp())
+			lost.FromMs = min(lost.FromMs, b.MaxTimestamp())
 		}
-		if b.LeaderEpoch() > cut.Epoch {
-			cut.End = noEnd
-		}
+		lost.Epochs = []position.Epoch{{EpochStart: kafka.EpochStart{Epoch: b.LeaderEpoch(), Start: lost.Offset}}}
 		return false
 	})
-	last := map[string]commit{}
-	for _, c := range p.repair.history.commits[p.sourcePartition()] {
-		if c.atMs < lostMs && (cut.Epoch < 0 || c.epoch <= cut.Epoch) || c.epoch >= 0 && c.epoch <= cut.Epoch && c.atMs <= tail.AtMs {
-			last[c.group] = c
+	lost.Losses = []position.Loss{lost.Loss}
+	for _, group := range namesOf(p.syncedBefore(), p.repair.history.before(tp, tail.AtMs)) {
+		lost.read[group] = lost.InLost(0, p.syncedBefore()[group], p.repair.history.trail(tp, group, tail.AtMs))
+	}
+	for _, c := range p.repair.history.commits[tp] {
+		if c.atMs <= tail.AtMs && c.Offset == lost.read[c.group].Maybe {
+			lost.last[c.group] = c
 		}
 	}
-	for group, c := range last {
-		cut.Groups[group] = c.Offset
-		if c.transactional && c.Offset > cut.Offset {
+	return lost, cmp.Or(err, failed)
+}
+
+// processedOf returns how far exactly-once applications had got in the lost records.
+func (p *pieceRun) processedOf(lost lostLog) (processed kafka.Offset, _ error) {
+	for _, c := range lost.last {
+		if c.transactional && c.Offset > lost.Offset {
 			processed = max(processed, c.Offset)
 		}
 	}
-	doubted, unknown := p.lostOnlyCommit(cut, last, lostMs)
+	doubted, err := p.lostOnlyCommit(lost)
 	if doubted {
-		processed = tail.End
+		processed = p.owed.tail.End
 	}
-	return cut, processed, cmp.Or(err, failed, unknown)
+	return processed, err
 }
 
-func (p *pieceRun) rewindTo(cut plan.LostEnd) error {
+// rewindTo moves the groups that have not moved since the loss, and names those that may have skipped records. If this cluster is live, offset
+// sync has moved them.
+func (p *pieceRun) rewindTo(lost lostLog) error {
 	commits, err := p.liveCommits()
 	if err != nil {
 		return err
 	}
 	for _, group := range slices.Sorted(maps.Keys(commits)) {
-		c := commits[group]
-		switch stale := p.stale(cut, group, c); {
-		case stale && p.job.OnSource && p.repair.groups.described[group].Active:
-			p.nameSkipped(group, cut.Offset, c.Offset)
+		c, reached := commits[group], lost.read[group].Maybe
+		switch stale := p.job.OnSource && p.hasStood(lost, c); {
+		case stale && p.repair.groups.described[group].Active:
+			p.nameSkipped(group, lost.Offset, c.Offset)
 		case stale && !plant.On("group-stays-beyond-cut"):
-			if err := p.rewind(c, min(cut.Offset, p.Later)); err != nil {
+			if err := p.rewind(c, min(lost.Offset, p.Later)); err != nil {
 				return err
 			}
-		case c.epoch < 0 && min(cut.Groups[group], c.Offset) > cut.Offset: // with epochs, a consumer finds the cut itself
-			p.nameSkipped(group, cut.Offset, cut.Groups[group])
+		case c.epoch <= lost.LastEpoch && min(reached, p.onSource(c)) > lost.Offset: // with a new epoch, it has found the cut itself
+			p.nameSkipped(group, lost.Offset, reached)
 		}
 	}
 	return nil
 }
 
-// stale reports whether a group has not moved since the loss.
-func (p *pieceRun) stale(cut plan.LostEnd, group string, c commit) bool {
-	if p.job.OnSource {
-		provable := c.epoch >= 0 || p.repair.history.readable // otherwise, it may have read up to the same offset again
-		return provable && cut.Stale(group, c.Offset, c.epoch) || c.Offset > p.live.High
+// onSource returns how far a group of the live side has got on the source.
+func (p *pieceRun) onSource(c commit) kafka.Offset {
+	if began := outage.AtStop(p.repair.img, p.job.mirror); began != nil && !p.job.OnSource {
+		return min(c.Offset, began.Groups[c.group][p.partition])
 	}
-	before := p.owed.tail.Before
-	movedBack := before != nil && before.Groups[group] == c.Offset // by the failover, so it has read up to here again
-	return !movedBack && cut.Stale(group, c.Offset, c.epoch)
+	return c.Offset
+}
+
+// hasStood reports whether a group of the source is known to lack the new records below its commit.
+func (p *pieceRun) hasStood(lost lostLog, c commit) bool {
+	dated := p.repair.history.dated(p.sourcePartition(), c)
+	watched := c.epoch != kafka.NoEpoch || p.repair.history.readable // otherwise, it may have read up to the same offset again
+	if dated.ByMs == 0 && watched && c.Offset == p.syncedBefore()[c.group] {
+		dated.ByMs = lost.FromMs - 1
+	}
+	return c.Offset > p.live.High || lost.Locate(dated).Maybe < c.Offset
 }
 
 func (p *pieceRun) rewind(c commit, to kafka.Offset) error {
@@ -207,7 +240,7 @@ func (p *pieceRun) nameSkipped(group string, from, to kafka.Offset) {
 	}
 }
 
-// commit sets an offset on the live side, unless the group is running.
+// commit sets an offset on the source, unless the group is running.
 func (p *pieceRun) commit(group string, c plan.Commit) (running bool, _ error) {
 	if !p.writes() {
 		return false, nil
@@ -223,11 +256,6 @@ func (p *pieceRun) commit(group string, c plan.Commit) (running bool, _ error) {
 }
 
 func (p *pieceRun) sendCommit(name string, c plan.Commit) error {
-	if !p.job.OnSource {
-		_, err := leaders.Commit(p.ctx, p.Broker, leaders.Sync{Link: p.repair.link.ID, Group: name, Role: meta.RoleOpen,
-			Copies: []group.Synced{group.Synced(c)}, Bounds: []plan.Bound{{Mirror: c.TopicPartition, Generation: p.owed.generation}}})
-		return err
-	}
 	target, err := p.repair.admin()
 	if err != nil {
 		return err

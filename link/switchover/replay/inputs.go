@@ -186,23 +186,22 @@ func (p *pieceRun) haveResults(s suspects, untilMs int64, known map[kafka.Produc
 	return false, err
 }
 
-// lostOnlyCommit reports whether an application may have kept results of a lost log end, but not their commit. last has the commits that have
-// survived, by group.
-func (p *pieceRun) lostOnlyCommit(cut plan.LostEnd, last map[string]commit, lostMs int64) (bool, error) {
+// lostOnlyCommit reports whether an application may have kept results of a lost log end, but not their commit.
+func (p *pieceRun) lostOnlyCommit(lost lostLog) (bool, error) {
 	s := suspects{}
-	for _, c := range last {
+	for _, c := range lost.last {
 		if c.transactional {
 			s.add(c.producer, c.atMs)
 		}
 	}
 	now, err := p.liveCommits()
-	if unknown := len(cut.Groups) > len(last) || !p.repair.history.readable && len(now) > 0; unknown && err == nil {
-		err = p.suspectAll(s, cut.Offset)
+	if unknown := len(lost.read) > len(lost.last) || !p.repair.history.readable && len(now) > 0; unknown && err == nil {
+		err = p.suspectAll(s, lost.Offset)
 	}
 	if err != nil {
 		return false, err
 	}
-	return p.haveResults(s, lostMs, p.repair.history.transactions)
+	return p.haveResults(s, lost.FromMs, p.repair.history.transactions)
 }
 
 // findDoubted sets from which offset on an exactly-once application may get the records twice. rewindGroups decides that for a lost log end.

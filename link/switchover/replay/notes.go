@@ -41,7 +41,7 @@ func withNotes(records []batch.Record, notes []note) []batch.Record {
 	noted := slices.Clone(records)
 	for i, n := range notes {
 		headers := slices.Clip(noted[i].Headers)
-		if i == 0 || len(n.Have) != len(notes[i-1].Have) { // offsets rise, so groups only leave that list
+		if i == 0 || len(n.Have) != len(notes[i-1].Have) || len(n.Lack) != len(notes[i-1].Lack) { // offsets rise, so groups only leave one and join the other
 			text, _ := json.Marshal(n) //nolint:errchkjson // it has only strings and numbers
 			headers = append(headers, batch.Header{Key: []byte(noteHeader), Value: text})
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/hawserio/hawser/link/state/apps"
 	"github.com/hawserio/hawser/link/state/delivery"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/position"
 	"github.com/hawserio/hawser/link/switchover/outage"
 )
 
@@ -50,7 +51,7 @@ func (p *pieceRun) findReaders() (err error) {
 	}
 	for i, g := range f.Groups {
 		if around.wentBack(a, g.Name, p.partition) {
-			f.Groups[i].Read = 0
+			f.Groups[i].Read, f.Groups[i].Maybe = 0, 0
 		}
 	}
 	shares, failed := leaders.Shares(p.ctx, p.Broker, p.job.Topic)
@@ -66,22 +67,21 @@ func namesOf[A, B any](a map[string]A, b map[string]B) []string {
 
 // readersOfLostEnd counts the commits that the source had kept. A later one is about the new records at those offsets.
 func (p *pieceRun) readersOfLostEnd() (list []delivery.Group, err error) {
-	var cut plan.LostEnd
-	var now map[string]commit
-	if p.debt.into == nil {
-		if cut, _, err = p.readCut(); err == nil {
-			now, err = p.liveCommits()
+	if p.debt.into != nil {
+		for _, name := range slices.Sorted(maps.Keys(p.syncedBefore())) {
+			list = append(list, delivery.Group{Name: name, Read: p.syncedBefore()[name]})
 		}
-	} else if before := p.owed.tail.Before; before != nil {
-		cut.Groups = before.Groups
+		return list, nil
 	}
-	for _, name := range namesOf(cut.Groups, now) {
-		read, known := cut.Groups[name]
-		g := delivery.Group{Name: name, Read: read}
-		if c := now[name]; c.Offset > max(cut.Offset, read) && (!known || !p.repair.history.readable) { // offset sync may have missed its last commit
-			g.Unsure = true
-		}
-		list = append(list, g)
+	lost, err := p.readLost()
+	if err != nil {
+		return nil, err
+	}
+	now, err := p.liveCommits()
+	for _, name := range namesOf(lost.read, now) {
+		read, known := lost.read[name]
+		unseen := now[name].Offset > max(lost.Offset, read.Sure) && (!known || !p.repair.history.readable) // offset sync may have missed its last commit
+		list = append(list, delivery.Group{Name: name, Read: read.Sure, Maybe: read.Maybe, Unsure: unseen})
 	}
 	return list, err
 }
@@ -134,52 +134,27 @@ func (p *pieceRun) readersInOutage() (list []delivery.Group, _ error) {
 	return list, nil
 }
 
-// aheadMs is how far the clock of a producer can be ahead of that of the source, before its records seem newer than the commits on them.
-const aheadMs = 2_000
-
-// doubtCommit keeps a commit on records that the source has lost from counting for the new ones at their offsets (rule H3). The mirror has no
-// cut if it never had the lost records. Then only the last record below the commit can tell: it is missing, or newer than the commit.
+// doubtCommit keeps a commit on records that the source has lost from counting for the unmirrored ones at their offsets (rule H3). The mirror
+// has no cut if it never had the lost records. Then only the last record below the commit can tell.
 func (p *pieceRun) doubtCommit(g *delivery.Group, c commit) error {
 	if g.Read <= p.first {
 		return nil
 	}
-	c.atMs = p.repair.history.reachedMs(p.sourcePartition(), c)
-	p.doubtOldCommit(g, c)
-	lost := c.Offset > p.origin.High
+	log := position.Log{Losses: p.repair.losses.Until(kafka.PartitionID{Topic: p.job.mirror.Topic, Partition: p.partition}, p.debt.atMs)}
 	_, err := p.origin.patient().scan(c.Offset-1, c.Offset, func(b batch.Batch) bool {
-		if c.epoch >= 0 {
-			lost = b.LeaderEpoch() > c.epoch
-		} else {
-			lost = c.atMs != 0 && b.MaxTimestamp() > c.atMs+aheadMs
-		}
+		log.Epochs = []position.Epoch{{EpochStart: kafka.EpochStart{Epoch: b.LeaderEpoch(), Start: p.first}, FirstMs: b.MaxTimestamp(), SeenMs: p.repair.history.untilMs}}
 		return false
 	})
-	if lost {
-		g.Read, g.Unsure = min(g.Read, p.first), true
+	dated := p.repair.history.dated(p.sourcePartition(), c)
+	if began := outage.AtStop(p.repair.img, p.job.mirror); began != nil {
+		dated.Synced = began.Groups[p.repair.groupPrefix+g.Name][p.partition]
+	}
+	read := log.Locate(dated)
+	g.Read, g.Maybe = read.Proven, read.Maybe
+	if c.Offset > p.origin.High {
+		g.Read = min(g.Read, p.first)
 	}
 	return err
-}
-
-// doubtOldCommit takes a commit of the source back to where the source has lost a log end before the outage, unless the commit is known to
-// be newer (rule H3). It asks the partition, because a repair of that log end removes its quarantine topic.
-func (p *pieceRun) doubtOldCommit(g *delivery.Group, c commit) {
-	img, rec := p.repair.img, p.job.mirror
-	entries := img.Partitions[rec.Topic]
-	if entries == nil || int(p.partition) >= len(entries.List) {
-		return
-	}
-	var synced kafka.Offset
-	if began := outage.AtStop(img, rec); began != nil {
-		synced = began.Groups[p.repair.groupPrefix+g.Name][p.partition]
-	}
-	for _, cut := range entries.List[p.partition].Cuts {
-		own := cut.Replaced || cut.AtMs > p.debt.atMs || rec.Rewind != nil && cut.AtMs >= rec.Rewind.SinceMs
-		newer := c.atMs > cut.AtMs || c.epoch > slices.Max(append([]kafka.LeaderEpoch{cut.Last}, cut.Dead...)) ||
-			c.atMs == 0 && synced > cut.Offset // offset sync has not taken it back
-		if !own && !newer && g.Read > cut.Offset {
-			g.Read, g.Unsure = cut.Offset, true
-		}
-	}
 }
 
 // hasUnread reports whether the live log has records from an offset on that no repair has written.

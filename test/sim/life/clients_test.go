@@ -23,6 +23,7 @@ type side interface {
 	Write(user string, tp kafka.TopicPartition, records ...batch.Record) (kafka.Offset, error)
 	Commit(user, group string, tp kafka.TopicPartition, offset kafka.Offset) error
 	Committed(group string) map[kafka.TopicPartition]kafka.Offset
+	position(group string, tp kafka.TopicPartition) kafka.Offset // where a consumer would continue, or NoOffset
 	producer(user, transactionalID string) producer
 	log(tp kafka.TopicPartition) (log, error)
 }
@@ -268,7 +269,7 @@ func (w *world) commit(rq request) (any, error) {
 func (w *world) consume(rq request) (any, error) {
 	group := rq.words[0]
 	l, err := rq.log(rq.tp)
-	from := rq.Committed(group)[rq.tp]
+	from := rq.position(group, rq.tp)
 	got := slices.DeleteFunc(l.records(kafka.ReadCommitted), func(r batch.Record) bool { return r.Offset < from || r.Offset >= l.stable })
 	got = got[:min(len(got), w.number(rq.words, 1))]
 	if err != nil || len(got) == 0 {

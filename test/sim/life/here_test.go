@@ -99,6 +99,13 @@ func (h here) Committed(group string) map[kafka.TopicPartition]kafka.Offset {
 	return all
 }
 
+func (h here) position(group string, tp kafka.TopicPartition) kafka.Offset {
+	if offset, has := h.Committed(group)[tp]; has {
+		return offset
+	}
+	return kafka.NoOffset
+}
+
 func (h here) trim(tp kafka.TopicPartition, start kafka.Offset) error {
 	return refusal(ask[*kmsg.DeleteRecordsResponse](h, stubtest.Admin, &kmsg.DeleteRecordsRequest{Version: 1, TimeoutMillis: 30_000,
 		Topics: []kmsg.DeleteRecordsRequestTopic{{Topic: tp.Topic,

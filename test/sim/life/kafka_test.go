@@ -16,6 +16,10 @@ type there struct{ *stubtest.Cluster }
 
 func (k there) producer(user, id string) producer { return k.Producer(user, id) }
 
+func (k there) position(group string, tp kafka.TopicPartition) kafka.Offset {
+	return k.Position(group, tp)
+}
+
 func (k there) log(tp kafka.TopicPartition) (log, error) {
 	if tp.Partition >= k.Topic(tp.Topic).Partitions {
 		return log{}, kafka.UnknownTopicOrPartition

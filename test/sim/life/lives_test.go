@@ -65,7 +65,7 @@ func (w *world) work(where string, all []kafka.TopicPartition, most int) {
 		}
 		switch w.random.IntN(8) {
 		case 0, 1:
-			w.try("live consume %s %s %d", place, pick(w, "g1", "g2"), 1+w.random.IntN(5))
+			w.try("live consume %s %s %d", place, w.groupName(pick(w, 1, 2)), 1+w.random.IntN(5))
 		case 2, 3:
 			w.try("%s write %s %s --in=%s", where, place, records, where)
 		case 4:

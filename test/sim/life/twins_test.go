@@ -25,11 +25,14 @@ func (w *twin) side() side {
 	return w.there()
 }
 
+// named gives a group one of the kinds of commits.
+func (w *twin) named(group string) string { return w.groupName(len(group)) + group }
+
 func (w *twin) Create(topic string)                  { w.do("kafka create %s 1", topic) }
 func (w *twin) Delete(topic string)                  { w.do("kafka delete %s", topic) }
 func (w *twin) Widen(topic string, partitions int32) { w.do("kafka widen %s %d", topic, partitions) }
 func (w *twin) Set(topic, name, value string)        { w.do("kafka set %s %s=%s", topic, name, value) }
-func (w *twin) DeleteGroup(group string)             { w.do("kafka delete-group %s", group) }
+func (w *twin) DeleteGroup(group string)             { w.do("kafka delete-group %s", w.named(group)) }
 func (w *twin) Pass(d time.Duration)                 { w.do("pass %v", d) }
 
 func (w *twin) Purge(tp kafka.TopicPartition, below kafka.Offset) {
@@ -61,7 +64,7 @@ func (w *twin) Read(tp kafka.TopicPartition) (offsets []kafka.Offset) {
 }
 
 func (w *twin) Committed(group string, tp kafka.TopicPartition) kafka.Offset {
-	if offset, has := w.side().Committed(group)[tp]; has {
+	if offset, has := w.side().Committed(w.named(group))[tp]; has {
 		return offset
 	}
 	return kafka.NoOffset
@@ -69,7 +72,10 @@ func (w *twin) Committed(group string, tp kafka.TopicPartition) kafka.Offset {
 
 func (w *twin) Commit(group string, tp kafka.TopicPartition, offset kafka.Offset) {
 	w.note("commit %s %s %d", tp, group, offset)
-	w.must(w.side().Commit(app, group, tp, offset))
+	w.must(w.side().Commit(app, w.named(group), tp, offset))
+	if !w.moved && offset%3 == 0 { // so the epochs of the commits get old
+		w.do("kafka elect %s/%d %d", tp.Topic, tp.Partition, 1+offset%2)
+	}
 }
 
 func (w *twin) Protect() {

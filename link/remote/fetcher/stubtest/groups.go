@@ -66,13 +66,63 @@ func (c *Cluster) Committed(group string) map[kafka.TopicPartition]kafka.Offset 
 	return all
 }
 
-// Commit commits an offset as a member of the group.
+// commitsEpochs says which leader epoch the client of a group commits. Its name decides: see epochsOf.
+type commitsEpochs int
+
+const (
+	noEpoch    commitsEpochs = iota
+	rightEpoch               // that of its last record, by which it finds a truncation
+	fixedEpoch               // always 0, as Sarama does with the one that it has first fetched
+)
+
+func epochsOf(group string) commitsEpochs {
+	switch {
+	case strings.HasPrefix(group, "java"):
+		return rightEpoch
+	case strings.HasPrefix(group, "zero"):
+		return fixedEpoch
+	}
+	return noEpoch
+}
+
+// Commit commits an offset as a member of the group. One whose name begins with "java" adds the leader epoch of its last record, and one whose
+// name begins with "zero" always 0.
 func (c *Cluster) Commit(user, group string, tp kafka.TopicPartition, offset kafka.Offset) error {
 	defer c.lock()()
 	if code := c.mayCommit(user, group, tp); code != kafka.None {
 		return code
 	}
-	return failure(c.commit(noProducer, group, tp, &kmsg.OffsetCommitValue{Offset: int64(offset), LeaderEpoch: -1}))
+	return failure(c.commit(noProducer, group, tp, c.valueOf(group, tp, offset)))
+}
+
+func (c *Cluster) valueOf(group string, tp kafka.TopicPartition, offset kafka.Offset) *kmsg.OffsetCommitValue {
+	value := &kmsg.OffsetCommitValue{Offset: int64(offset), LeaderEpoch: -1}
+	switch epochsOf(group) {
+	case rightEpoch:
+		for _, set := range c.part(tp).between(offset-1, offset) {
+			value.LeaderEpoch = int32(batch.Batch(set).LeaderEpoch())
+		}
+	case fixedEpoch:
+		value.LeaderEpoch = 0
+	case noEpoch:
+	}
+	return value
+}
+
+// Position returns where a consumer of a group would continue, or NoOffset. With the right epoch, it first looks for a truncation.
+func (c *Cluster) Position(group string, tp kafka.TopicPartition) kafka.Offset {
+	defer c.lock()()
+	value, has := c.offsets[group][tp]
+	if !has {
+		return kafka.NoOffset
+	}
+	at := kafka.Offset(value.Offset)
+	if q := c.part(tp); q != nil && epochsOf(group) == rightEpoch && value.LeaderEpoch >= 0 {
+		if _, end := q.epochEnd(kafka.LeaderEpoch(value.LeaderEpoch)); end >= 0 {
+			return min(at, end)
+		}
+	}
+	return at
 }
 
 func (c *Cluster) mayCommit(user, group string, tp kafka.TopicPartition) kafka.ErrorCode {

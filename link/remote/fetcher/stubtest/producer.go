@@ -100,7 +100,7 @@ func (p *Producer) Commit(group string, tp kafka.TopicPartition, offset kafka.Of
 		return code
 	}
 	spec := batch.Spec{ProducerID: p.id, ProducerEpoch: p.epoch, Transactional: true}
-	return failure(p.c.commit(spec, group, tp, &kmsg.OffsetCommitValue{Offset: int64(offset), LeaderEpoch: -1}))
+	return failure(p.c.commit(spec, group, tp, p.c.valueOf(group, tp, offset)))
 }
 
 // End commits or aborts the transaction. After an error, that will be aborted, and the next write starts the producer again.

@@ -1,0 +1,112 @@
+package task
+
+import (
+	"context"
+	"slices"
+	"sync"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/position"
+	"github.com/hawserio/hawser/link/state/stored"
+)
+
+// verdicts has the last judgement of each watched commit, for the plans of switches. Those must not wait for a sync.
+type verdicts struct {
+	mu   sync.Mutex // guards last
+	last map[verdictKey]verdict
+}
+
+type verdictKey struct {
+	id    kafka.PartitionID
+	group string // on this cluster
+}
+
+// verdict says whether a group goes back, and whether it may skip records nevertheless.
+type verdict struct{ back, doubtful bool }
+
+func (v *verdicts) set(key verdictKey, one verdict) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if v.last == nil || len(v.last) > watchedMax {
+		v.last = map[verdictKey]verdict{}
+	}
+	v.last[key] = one
+}
+
+func (v *verdicts) has(key verdictKey) bool {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	_, has := v.last[key]
+	return has
+}
+
+func (v *verdicts) forget(key verdictKey) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	delete(v.last, key)
+}
+
+func (t *Tasks) groupName(group string) string { return plan.GroupName(t.offsets.Prefix(), group) }
+
+// Doubts returns the groups whose positions on mirror topics are not exact. It does not need the source.
+func (t *Tasks) Doubts(ctx context.Context) (d plan.Doubts, _ error) {
+	img := t.broker.Metadata.Image()
+	losses := stored.LossesOf(img, t.id)
+	live, damaged := map[kafka.TopicID]string{}, []stored.Mirror(nil)
+	for _, m := range stored.Mirrors(img, t.id) {
+		if !m.State.Live() {
+			continue
+		}
+		live[m.Topic.ID] = m.Topic.Name
+		for p := range m.Topic.Partitions {
+			if len(losses.Of(kafka.PartitionID{Topic: m.Topic.ID, Partition: p})) > 0 {
+				damaged = append(damaged, m)
+				break
+			}
+		}
+	}
+	positions, err := leaders.Positions(ctx, t.broker, damaged)
+	v := &t.offsets.judge.verdicts
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	for key, one := range v.last {
+		if topic, is := live[key.id.Topic]; is {
+			d.Add(plan.GroupGap{Group: key.group, Topic: topic}, one.back, one.doubtful)
+		}
+	}
+	for _, p := range positions { // the source may have failed before a sync, or this broker has restarted since
+		id := kafka.PartitionID{Topic: img.TopicIDs[p.TopicPartition.Topic], Partition: p.TopicPartition.Partition}
+		_, judged := v.last[verdictKey{id, p.Group}]
+		atCut := slices.ContainsFunc(losses.Of(id), func(loss position.Loss) bool { return loss.Offset == p.Offset })
+		d.Add(plan.GroupGap{Group: p.Group, Topic: p.TopicPartition.Topic}, atCut && !judged && t.SelectsGroup(p.Group), false)
+	}
+	return d.Sorted(), err
+}
+
+// judgeNow syncs the groups whose commits need a judgement, so that Doubts is up to date. The periodic sync reports errors.
+func (c *comparison) judgeNow(ctx context.Context, answers Answers) {
+	if !c.offsetConditions().Runs() {
+		return
+	}
+	mirrors := slices.DeleteFunc(thisCluster{c.Tasks}.Mirrors(), func(m Mirror) bool { return c.sides[m.Source] == nil })
+	r := c.offsets.newRound(ctx, mirrors)
+	var groups []string
+	for group, answer := range answers {
+		if slices.ContainsFunc(answer.List, func(one plan.Commit) bool {
+			b, is := r.boundOf(one.TopicPartition)
+			if !is || !mayBeLost(b, answer.EpochOf(one.TopicPartition)) {
+				return false
+			}
+			synced := c.sides[one.TopicPartition.Topic].Here.Groups[group][one.TopicPartition.Partition] == one.Offset
+			return !synced || !c.offsets.judge.verdicts.has(verdictKey{r.idOf(b.Mirror), c.groupName(group)})
+		}) {
+			groups = append(groups, group)
+		}
+	}
+	if len(groups) > 0 {
+		slices.Sort(groups)
+		_ = c.runners.offsets.Exclusive(ctx, func(ctx context.Context) { _, _, _ = c.offsets.SyncGroups(ctx, mirrors, groups) })
+	}
+}
