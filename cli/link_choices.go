@@ -7,7 +7,9 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
+	"text/tabwriter"
 
 	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/internal/shellword"
@@ -33,18 +35,11 @@ func topicsOrPatterns(values []string) (list []string) {
 
 func writeChoice(out io.Writer, c api.RepairChoice) {
 	fmt.Fprintf(out, "\nChoose for %s: %s held back, %d unread.\n", clean(c.TopicName), numbered(c.Records, "record"), c.Unread)
-	groups := func(label string, counts map[string]int64) {
-		var list []string
-		for _, group := range slices.Sorted(maps.Keys(counts)) {
-			list = append(list, fmt.Sprintf("%s %d", clean(group), counts[group]))
-		}
-		if len(list) > 0 {
-			fmt.Fprintf(out, "  %-24s %s\n", label, brief.List(list, choicesShown))
-		}
+	writeOutcomes(out, c)
+	if len(c.AtOldOffsets) > 0 {
+		fmt.Fprintf(out, "  %-24s %s. They get the records at their old offsets after the failback, unless they run here first\n", "Idle groups:",
+			clean(brief.List(slices.Sorted(maps.Keys(c.AtOldOffsets)), choicesShown)))
 	}
-	groups("Lack them:", c.Lack)
-	groups("Would get them twice:", c.Twice)
-	groups("May get them twice:", c.MaybeTwice)
 	if c.UnknownReaders {
 		fmt.Fprintf(out, "  %-24s %s\n", "Other readers:", "unknown")
 	}
@@ -53,6 +48,42 @@ func writeChoice(out io.Writer, c api.RepairChoice) {
 	} else if *c.OlderKeys > 0 {
 		fmt.Fprintf(out, "  %-24s %d, which would get an older value\n", "Keys with newer values:", *c.OlderKeys)
 	}
+}
+
+// writeOutcomes shows what each answer does to each group. One that has not committed a record may have processed it nevertheless.
+func writeOutcomes(out io.Writer, c api.RepairChoice) {
+	groups := slices.Concat(slices.Collect(maps.Keys(c.Lack)), slices.Collect(maps.Keys(c.Twice)), slices.Collect(maps.Keys(c.MaybeTwice)))
+	groups = slices.Compact(slices.Sorted(slices.Values(groups)))
+	if len(groups) == 0 {
+		return
+	}
+	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(w, "  Group\tHas not committed\t--deliver-unread\t--deliver-all\t--discard")
+	for _, g := range groups[:min(len(groups), choicesShown)] {
+		lack, twice, unsure := c.Lack[g], c.Twice[g], c.MaybeTwice[g]
+		unread := between(c.TwiceIfUnread[g], c.TwiceIfUnread[g]+unsure)
+		if c.TwiceIfUnread == nil {
+			unread = between(0, twice+unsure)
+		}
+		fmt.Fprintf(w, "  %s\t%s\tgets %s twice\tgets %s twice\tmisses %s\n", clean(g), between(lack, lack+unsure), unread, between(twice, twice+unsure),
+			between(0, lack+unsure))
+	}
+	_ = w.Flush() // as for the other lines of the screen
+	if more := len(groups) - choicesShown; more > 0 {
+		fmt.Fprintf(out, "  More groups: %d. -o json lists them.\n", more)
+	}
+}
+
+func between(least, most int64) string {
+	switch {
+	case most == 0:
+		return "none"
+	case least == most:
+		return strconv.FormatInt(most, 10)
+	case least == 0:
+		return fmt.Sprint("up to ", most)
+	}
+	return fmt.Sprint(least, " to ", most)
 }
 
 // offerChoices asks in a terminal, and prints the commands otherwise.
@@ -82,16 +113,16 @@ func (r *repairRun) offerChoices(ctx context.Context, choices []api.RepairChoice
 	if len(open) == 0 {
 		return nil
 	}
-	topic := "TOPIC"
-	if len(open) == 1 {
-		topic = open[0]
+	topic, scope := open[0], ""
+	if len(open) > 1 {
+		topic, scope = ".*", fmt.Sprintf(" These commands answer for all %d topics. To answer for one, give its name instead.", len(open))
 	}
 	waiting := "The records wait until you choose."
 	if r.dryRun {
 		waiting = "After the repair, you can list these records and choose."
 	}
-	fmt.Fprintf(r.out, "\n%s A regular expression chooses for many topics.\n", waiting)
-	for _, option := range [][2]string{{"--view", "list them"}, {"--deliver-unread", "write those that some reader lacks"}, {"--deliver-all", "write all"},
+	fmt.Fprintf(r.out, "\n%s%s\n", waiting, scope)
+	for _, option := range [][2]string{{"--view", "list them"}, {"--deliver-unread", "write those that some reader has not committed"}, {"--deliver-all", "write all"},
 		{"--discard", "write none"}} {
 		fmt.Fprintf(r.out, "  %s  # %s\n", clean(shellword.Command("hawser link repair", r.link, option[0], topic)), option[1])
 	}

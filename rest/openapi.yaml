@@ -3587,8 +3587,10 @@ components:
               quarantine_topic_names: {type: array, items: {type: string}}
               records: {type: integer, format: int64}
               unread: {type: integer, format: int64, description: Those that some reader may lack}
-              lack: {type: object, additionalProperties: {type: integer, format: int64}, description: The records that each group lacks}
-              twice: {type: object, additionalProperties: {type: integer, format: int64}, description: Those that it would get twice}
+              lack: {type: object, additionalProperties: {type: integer, format: int64}, description: The records that each group has not committed}
+              twice: {type: object, additionalProperties: {type: integer, format: int64}, description: Those that it would get twice if all are delivered}
+              twice_if_unread: {type: object, additionalProperties: {type: integer, format: int64}, description: The same if only the unread ones are delivered}
+              at_old_offsets: {type: object, additionalProperties: {type: integer, format: int64}, description: Those that an idle group gets at their old offsets after the failback}
               maybe_twice: {type: object, additionalProperties: {type: integer, format: int64}, description: Those for which hawser cannot tell}
               unknown_readers: {type: boolean, description: There may be readers whose positions are unknown}
               older_keys: {type: integer, format: int64, description: Keys that would get an older value. Absent if unknown}

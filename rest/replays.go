@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 
@@ -65,7 +66,8 @@ func repairJSON(done replay.Repaired) api.Repair {
 	out.Choices = []api.RepairChoice{}
 	for _, c := range done.Choices {
 		one := api.RepairChoice{TopicName: c.Topic, QuarantineTopicNames: c.Quarantines, Records: c.Records, Unread: c.Unread, Lack: c.Lack, Twice: c.Twice,
-			MaybeTwice: c.Unsure, UnknownReaders: c.Unseen}
+			MaybeTwice: c.Unsure, UnknownReaders: c.Unseen, TwiceIfUnread: map[string]int64{}, AtOldOffsets: c.InPlace}
+		maps.Copy(one.TwiceIfUnread, c.TwiceUnread)
 		if !c.Uncounted {
 			one.OlderKeys = new(c.OlderKeys)
 		}

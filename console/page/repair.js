@@ -10,7 +10,7 @@ import { repairOptions } from "./switch_options.js";
 import { drawLines } from "./switch_plan.js";
 
 /** @typedef {{lines: import("./types.js").PlanLine[], warnings: string[], errors: string[], written: number, held: number, more?: boolean, plan_id?: string, choices?: Choice[]}} Repair */
-/** @typedef {{topic_name: string, quarantine_topic_names?: string[], records: number, unread: number, lack?: Counts, twice?: Counts, maybe_twice?: Counts, unknown_readers?: boolean, older_keys?: number}} Choice */
+/** @typedef {{topic_name: string, quarantine_topic_names?: string[], records: number, unread: number, lack?: Counts, twice?: Counts, maybe_twice?: Counts, twice_if_unread?: Counts, at_old_offsets?: Counts, unknown_readers?: boolean, older_keys?: number}} Choice */
 /** @typedef {Record<string, number>} Counts @typedef {import("./panel.js").Plan} Plan @typedef {import("./panel.js").Go} Go */
 
 const recordsMax = 5; // of a choice. The page of its quarantine topic has all
@@ -29,18 +29,37 @@ async function firstRecords(topic) {
   return table("First records of " + topic, ["Partition", "Time", "Key", "Value"], found.flat().slice(0, recordsMax));
 }
 
+/** @param {number} least @param {number} most */
+function between(least, most) {
+  if (most === 0) return "none";
+  if (least === most) return count(most);
+  return (least === 0 ? "up to " : count(least) + " to ") + count(most);
+}
+
+/** drawOutcomes shows what each answer does to each group. @param {Choice} c */
+function drawOutcomes(c) {
+  const of = (/** @type {Counts | undefined} */ counts, /** @type {string} */ group) => counts && Object.hasOwn(counts, group) ? counts[group] : 0;
+  const rows = Object.keys({ ...c.lack, ...c.twice, ...c.maybe_twice }).sort().map((group) => {
+    const lack = of(c.lack, group), unsure = of(c.maybe_twice, group), twice = (/** @type {number} */ n) => "gets " + between(n, n + unsure) + " twice";
+    return [group, between(lack, lack + unsure), twice(of(c.twice_if_unread, group)), twice(of(c.twice, group)), "misses " + between(0, lack + unsure)];
+  });
+  return rows.length ? [table("What each answer does to the groups of " + c.topic_name, ["Group", "Has not committed", "Unread are delivered", "All are delivered", "None is delivered"], rows)] : [];
+}
+
+/** @param {(field: string, title: string) => unknown} choose @param {string} scope */
+const drawWays = (choose, scope) => make("div", "ways", ...ways.map(([field, title, text]) => make("div", "", button(title + scope, () => choose(field, title)), make("p", "quiet", text))));
+
 /** @param {Choice} c @param {boolean} reads @param {(field: string, title: string) => unknown} choose */
 async function drawChoice(c, reads, choose) {
-  const groups = (/** @type {Counts | undefined} */ counts) => counts && Object.entries(counts).map(([name, n]) => name + " (" + count(n) + ")").join(", ");
-  const facts = [["Held back", several(c.records, "record") + ", of which " + count(c.unread) + " may be unread"], ["Groups that lack them", groups(c.lack)], ["Groups that would get them twice", groups(c.twice)],
-    ["Groups that may get them twice", groups(c.maybe_twice)], ["Other readers", c.unknown_readers && "unknown: hawser sees only readers that commit offsets in a group"],
+  const idle = c.at_old_offsets && Object.keys(c.at_old_offsets).join(", ") + ". They get the records at their old offsets after the failback, unless they run here first";
+  const facts = [["Held back", several(c.records, "record") + ", of which " + count(c.unread) + " may be unread"], ["Idle groups", idle],
+    ["Other readers", c.unknown_readers && "unknown: hawser sees only readers that commit offsets in a group"],
     ["Keys that would get an older value", c.older_keys === undefined ? "unknown" : count(c.older_keys)]];
   const node = make("section", "choose", make("h3", "", (c.quarantine_topic_names ? "Choose for " : "You will choose afterwards for ") + c.topic_name),
-    make("dl", "plan", ...facts.filter(([, text]) => text).flatMap(([term, text]) => [make("dt", "", term), make("dd", "", text)])));
+    make("dl", "plan", ...facts.filter(([, text]) => text).flatMap(([term, text]) => [make("dt", "", term), make("dd", "", text)])), ...drawOutcomes(c));
   if (!c.quarantine_topic_names) return node;
   if (reads) node.append(await firstRecords(c.quarantine_topic_names[0]).catch((e) => make("p", "why", "The records cannot be shown: " + e.message)));
-  node.append(make("p", "quiet", "All records are kept in ", ...c.quarantine_topic_names.flatMap((name) => [pageLink("topics", name), " "])),
-    make("div", "ways", ...ways.map(([field, title, text]) => make("div", "", button(title, () => choose(field, title)), make("p", "quiet", text)))));
+  node.append(make("p", "quiet", "All records are kept in ", ...c.quarantine_topic_names.flatMap((name) => [pageLink("topics", name), " "])), drawWays(choose, ""));
   return node;
 }
 
@@ -54,12 +73,18 @@ export async function repair(page, action) {
   const post = (request, dry) => send("POST", page.at + "/repairs?validate_only=" + dry, { ...request, admin_configs: admin.read() }, 300000);
   /** @type {(go: Go) => Promise<void>} */
   let press;
-  /** @param {Repair} r @returns {Promise<Node[]>} */
-  const choices = (r) => Promise.all((r.choices || []).map((c, i) => drawChoice(c, i < readMax, (field, title) => press({ title, run: async () => {
-    const request = { [field]: [c.topic_name] }, plan = await post(request, true);
-    return { nodes: [make("h3", "", title + ": " + c.topic_name), ...drawRepair(plan), make("p", "", "This cannot be taken back.")],
+  /** @param {string[]} topics @returns {(field: string, title: string) => unknown} */
+  const answerFor = (topics) => (field, title) => press({ title, run: async () => {
+    const request = { [field]: topics }, plan = await post(request, true);
+    return { nodes: [make("h3", "", title + ": " + (topics.length === 1 ? topics[0] : several(topics.length, "topic"))), ...drawRepair(plan), make("p", "", "This cannot be taken back.")],
       go: [{ title: "Confirm: " + title.toLowerCase(), classes: "main grave", run: (say) => start({ ...request, plan_id: plan.plan_id }, say) }] };
-  } }))));
+  } });
+  /** @param {Repair} r @returns {Promise<Node[]>} */
+  const choices = async (r) => {
+    const nodes = await Promise.all((r.choices || []).map((c, i) => drawChoice(c, i < readMax, answerFor([c.topic_name]))));
+    const open = (r.choices || []).filter((c) => c.quarantine_topic_names).map((c) => c.topic_name);
+    return open.length < 2 ? nodes : [...nodes, make("section", "choose", make("h3", "", "Choose for all " + several(open.length, "topic")), drawWays(answerFor(open), " for all topics"))];
+  };
   /** start repeats the request until it needs no more time. @param {object} request @param {(text: string) => void} say @returns {Promise<string | Plan>} */
   const start = async (request, say) => {
     say("Repairing. Keep this page open …");

@@ -48,10 +48,15 @@ type RepairChoice struct {
 	// Unread counts those of Records that some reader may lack.
 	Records int64 `json:"records"`
 	Unread  int64 `json:"unread"`
-	// Lack counts the records that each group lacks, Twice those that it would get twice, and MaybeTwice those for which hawser cannot tell.
+	// Lack counts the records that each group has not committed, Twice those that it would get twice if all are delivered,
+	// and MaybeTwice those for which hawser cannot tell.
 	Lack       map[string]int64 `json:"lack,omitempty"`
 	Twice      map[string]int64 `json:"twice,omitempty"`
 	MaybeTwice map[string]int64 `json:"maybe_twice,omitempty"`
+	// TwiceIfUnread is Twice if only the unread ones are delivered. It is nil from a broker of version 0.7.
+	TwiceIfUnread map[string]int64 `json:"twice_if_unread"`
+	// AtOldOffsets counts the records of idle groups, which get them at their old offsets after the failback. The other fields leave them out.
+	AtOldOffsets map[string]int64 `json:"at_old_offsets,omitempty"`
 	// UnknownReaders says that there may be more readers, whose positions hawser does not know.
 	UnknownReaders bool `json:"unknown_readers,omitempty"`
 	// OlderKeys counts the keys that would get an older value. It is nil if that is unknown.

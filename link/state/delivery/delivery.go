@@ -3,7 +3,8 @@
 // Invariants:
 //   - A record is skipped only if its application writes it again, or if a regular topic keeps it and every reader has it. A table
 //     needs only the last value of a key.
-//   - The advised repair writes no record that a group has committed, except the last value of a key in a table.
+//   - The advised repair writes no record that a group has committed, except the last value of a key in a table. A group that gets the
+//     record at its old offset anyway does not count.
 //   - An own topic of a Streams application is not written while that application gets its input again.
 //   - What is not known leads to a question.
 //
@@ -82,6 +83,8 @@ type Group struct {
 	Unsure bool
 	// Waits says that it gets them at their old offsets only if none of them is written again.
 	Waits bool
+	// InPlace says that it has no members and stands before the records, so it gets them at their old offsets. It keeps none from being written.
+	InPlace bool
 }
 
 // Partition is what is known around the records of one partition.
@@ -115,6 +118,9 @@ func Decide(p Partition, r Record) Reason {
 	}
 	var has, unsure bool
 	for _, g := range p.Groups {
+		if g.InPlace {
+			continue
+		}
 		has = has || r.Offset < g.Read
 		unsure = unsure || r.Offset >= g.Read && (g.Unsure || r.Offset < g.Maybe)
 	}
@@ -151,10 +157,11 @@ func (p Partition) ReadByAll(offset kafka.Offset) bool {
 
 // Readers says who has a record. The lists have the order of Partition.Groups.
 type Readers struct {
-	Lack   []string `json:"lack,omitempty"`
-	Have   []string `json:"have,omitempty"`
-	Unsure []string `json:"unsure,omitempty"`
-	Unseen bool     `json:"unseen,omitempty"`
+	Lack    []string `json:"lack,omitempty"`
+	Have    []string `json:"have,omitempty"`
+	Unsure  []string `json:"unsure,omitempty"`
+	InPlace []string `json:"in_place,omitempty"`
+	Unseen  bool     `json:"unseen,omitempty"`
 }
 
 // ReadersOf returns those of the record at an offset.
@@ -162,6 +169,8 @@ func (p Partition) ReadersOf(offset kafka.Offset) Readers {
 	r := Readers{Unseen: p.Unseen}
 	for _, g := range p.Groups {
 		switch {
+		case g.InPlace:
+			r.InPlace = append(r.InPlace, g.Name)
 		case offset < g.Read:
 			r.Have = append(r.Have, g.Name)
 		case g.Unsure, g.Waits, offset < g.Maybe:

@@ -24,32 +24,35 @@ type Choice struct {
 	Quarantines []string // none in a dry run, before the first record is held back
 	// Unread counts those of Records that some reader may lack.
 	Records, Unread int64
-	// Lack, Twice and Unsure count records by group. Unsure groups may get them twice.
+	// These count records by group. It has not committed those of Lack, and has committed those of Twice. Unsure ones can be either.
 	Lack, Twice, Unsure map[string]int64
-	Unseen              bool // there may be readers without a group
+	// TwiceUnread is the part of Twice that is in Unread. InPlace has the records that a group gets at their old offsets.
+	TwiceUnread, InPlace map[string]int64
+	Unseen               bool // there may be readers without a group
 	// OlderKeys counts the keys that would get an older value. It is unknown if Uncounted is set.
 	OlderKeys int64
 	Uncounted bool
 }
 
 func (c *Choice) add(n note) {
-	if c.Lack == nil {
-		c.Lack, c.Twice, c.Unsure = map[string]int64{}, map[string]int64{}, map[string]int64{}
+	count := func(counts *map[string]int64, groups []string) {
+		if *counts == nil {
+			*counts = map[string]int64{}
+		}
+		for _, group := range groups {
+			(*counts)[group]++
+		}
 	}
 	c.Records++
 	if n.Unread() {
 		c.Unread++
+		count(&c.TwiceUnread, n.Have)
 	}
 	c.Unseen = c.Unseen || n.Unseen
-	for _, group := range n.Lack {
-		c.Lack[group]++
-	}
-	for _, group := range n.Have {
-		c.Twice[group]++
-	}
-	for _, group := range n.Unsure {
-		c.Unsure[group]++
-	}
+	count(&c.Lack, n.Lack)
+	count(&c.Twice, n.Have)
+	count(&c.Unsure, n.Unsure)
+	count(&c.InPlace, n.InPlace)
 }
 
 // tally adds held-back records to the choice of their topic.

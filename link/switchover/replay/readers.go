@@ -57,6 +57,11 @@ func (p *pieceRun) findReaders() (err error) {
 	shares, failed := leaders.Shares(p.ctx, p.Broker, p.job.Topic)
 	f.Unseen = len(f.Groups) == 0 || len(shares) > 0 || settings.ListedForGap(p.repair.link, p.job.Topic)
 	f.Kept = p.debt.kind == unmirrored && p.job.quarantine == nil && settings.Protecting(p.repair.link) && p.repair.link.HoldsRecords
+	if !f.Kept || !slices.ContainsFunc(f.Groups, func(g delivery.Group) bool { return !g.InPlace }) { // all applications may still be starting
+		for i := range f.Groups {
+			f.Groups[i].InPlace = false
+		}
+	}
 	f.Rereading = around.rereading(a, topic)
 	return cmp.Or(err, failed)
 }
@@ -109,6 +114,14 @@ func (p *pieceRun) readersInOutage() (list []delivery.Group, _ error) {
 	if err != nil {
 		return nil, err
 	}
+	var names []string
+	for _, c := range here {
+		names = append(names, c.group)
+	}
+	uses, err := leaders.Uses(p.ctx, p.Broker, names)
+	if err != nil {
+		return nil, err
+	}
 	theirs, moved := p.commitsBeforeFailback()
 	var furthest kafka.Offset
 	for _, c := range theirs {
@@ -126,12 +139,19 @@ func (p *pieceRun) readersInOutage() (list []delivery.Group, _ error) {
 			if g.Unsure, err = p.hasUnread(at.Offset); err != nil {
 				return nil, err
 			}
+			g.InPlace = g.Unsure && max(g.Read, g.Maybe) <= p.first && p.isIdle(uses, at)
 			g.Waits = true
 			g.Unsure = g.Unsure || furthest > max(g.Read, p.mirrored)
 		}
 		list = append(list, g)
 	}
 	return list, nil
+}
+
+// isIdle reports whether a group of this cluster has no members, and has not moved since the failover.
+func (p *pieceRun) isIdle(uses map[string]plan.GroupUse, at commit) bool {
+	began := outage.AtStop(p.repair.img, p.job.mirror)
+	return began != nil && !uses[at.group].Members && began.Groups[at.group][p.partition] == at.Offset
 }
 
 // doubtCommit keeps a commit on records that the source has lost from counting for the unmirrored ones at their offsets (rule H3). The mirror
@@ -180,6 +200,8 @@ func (p *pieceRun) readersAfterFailback() (list []delivery.Group, _ error) {
 		if at, is := returned[name]; is && p.owed.inPlace && at.Offset < p.to {
 			g.Unsure = true
 			if at.Offset <= max(g.Read, p.from) {
+				theirs := p.repair.around.theirs
+				g.InPlace = g.Read <= p.first && theirs.commits[tp][name].Offset == at.Offset && !theirs.described[name].Active
 				g.Read = noEnd
 			}
 		}
