@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/hawserio/hawser/config"
@@ -131,6 +132,8 @@ func (r *runner) knownHere() readiness.Here {
 	registries := settings.SchemasOf(link)
 	here.Registries = readiness.Registries{Syncs: registries.Enabled, HasTarget: registries.Target.URL != "",
 		Spared: stored.StaysOnSource(img, r.id, config.SchemasTopic), Differences: r.schemas.Differences()}
+	here.MirroredBy = func(topic string) string { return mirroredBy(img, topic) }
+	here.AlsoSynced = alsoSynced(img, link, set.Offsets.GroupPrefix)
 	here.Clients = r.checkedClients(img, link)
 	here.Protecting = settings.Protecting(link)
 	here.Purpose = settings.PurposeOf(link)
@@ -270,4 +273,34 @@ func (e *execution) notReady() (list []Coded) {
 		}
 	}
 	return list
+}
+
+func mirroredBy(img *meta.Image, topic string) string {
+	rec := img.Mirrors[img.TopicIDs[topic]]
+	if rec == nil || img.Links[rec.Link] == nil || !stored.NewMirror(rec, nil).State.Live() {
+		return ""
+	}
+	return img.Links[rec.Link].Name
+}
+
+// alsoSynced implements readiness.Here.AlsoSynced for a link with a prefix for groups.
+func alsoSynced(img *meta.Image, link *meta.Link, prefix string) func(group string) []string {
+	others := sync.OnceValue(func() map[string]settings.Offsets {
+		all := map[string]settings.Offsets{}
+		for _, other := range img.Links {
+			if other.ID != link.ID && canMirror(other) {
+				all[other.Name] = settings.OffsetsOf(other)
+			}
+		}
+		return all
+	})
+	return func(group string) (links []string) {
+		for name, other := range others() {
+			there, prefixed := strings.CutPrefix(plan.GroupName(prefix, group), other.GroupPrefix)
+			if prefixed && other.Wanted() && other.Filters.MatchLocal(there) {
+				links = append(links, name)
+			}
+		}
+		return links
+	}
 }

@@ -177,7 +177,7 @@ func taken(img *meta.Image, name string, id kafka.TopicID) error {
 	link := img.Links[rec.Link].Name
 	if stored.NewMirror(rec, img.Topics[id]).State.Live() {
 		err.Text = fmt.Sprintf("Topic '%s' already exists. It is a mirror topic of '%s' on cluster link '%s'.", name, rec.SourceTopic, link)
-		err.Hint = fmt.Sprintf("To see its state, use 'hawser mirror describe %s'.", name)
+		err.Hint = fmt.Sprintf("To see its state, use 'hawser mirror describe %s'. To mirror another topic with that name, use a link with a prefix.", name)
 		return err
 	}
 	err.Text = fmt.Sprintf("Topic '%s' already exists. It was a mirror topic of cluster link '%s' and accepts writes now.", name, link)

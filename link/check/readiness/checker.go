@@ -209,7 +209,7 @@ func (c *Checker) compare(here Here, unread error) Report {
 		report.WayBack = nil
 	}
 	if unread != nil {
-		report.Findings = slices.Insert(report.Findings, 0, notRead(here.Link, report.Loss, unread.Error()))
+		report.Findings = slices.Insert(report.Findings, 0, notRead(here, report.Loss, unread.Error()))
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()

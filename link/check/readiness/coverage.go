@@ -9,6 +9,7 @@ import (
 	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/rest/api"
 )
 
 // Readers is what the groups of a link's topics would miss.
@@ -31,16 +32,18 @@ func (f *findings) coverage(here Here, there There) {
 	}
 	for _, c := range here.CoverAll(topics) {
 		fix := here.mirror(c.Name)
-		text := cmp.Or(c.Problem.Text, "The topic is not mirrored.")
+		text := cmp.Or(c.Why, "The topic is not mirrored.")
 		switch {
+		case c.Coverage == plan.Coming && c.Why != "":
+			f.add(Error, codeNotMirrored, c.Name, "correct that, and the link mirrors the topic at its next look. Or exclude it in --auto-mirror", "%s", text)
+			continue
 		case !c.Coverage.Gap(), c.Coverage == plan.Coming && here.IsNew != nil && here.IsNew(c.Name):
 			continue
 		case c.Name == config.SchemasTopic:
 			f.advise(Error, "SCHEMAS_NOT_MIRRORED", c.Name, fix, "A schema registry would start empty, and give the IDs in your records to other schemas.")
 			continue
 		case c.Coverage == plan.NameTaken:
-			f.add(Error, codeNotMirrored, c.Name, "if nobody uses the topic of this cluster, delete it. If both topics are in use, acknowledge this",
-				"Another topic has its name here. After a failover, applications would find that one.")
+			f.nameTaken(here, c.Name)
 			continue
 		case here.Mirrors[c.Name].OtherLink:
 			text = fmt.Sprintf("The topic is only mirrored as '%s', by another link.", here.Mirrors[c.Name].Topic)
@@ -51,6 +54,21 @@ func (f *findings) coverage(here Here, there There) {
 		} else {
 			f.forAll(shellword.Command("hawser link task list", here.Link))
 		}
+	}
+}
+
+// nameTaken does not advise deleting a topic that another link mirrors, or that the link was never meant to replace.
+func (f *findings) nameTaken(here Here, topic string) {
+	const withPrefix = "exclude it in --auto-mirror, and mirror it over a link that has --config cluster.link.prefix=PREFIX"
+	switch {
+	case here.MirroredBy != nil && here.MirroredBy(here.Prefix+topic) != "":
+		f.add(Error, codeNotMirrored, topic, withPrefix, "Link %q mirrors another topic under its name. To have both, use a link with a prefix.",
+			here.MirroredBy(here.Prefix+topic))
+	case here.Purpose.Name == api.PurposeSharing:
+		f.add(Error, codeNotMirrored, topic, withPrefix, "Another topic has its name here. To have both, use a link with a prefix.")
+	default:
+		f.add(Error, codeNotMirrored, topic, "if nobody uses the topic of this cluster, delete it. If both topics are in use, acknowledge this",
+			"Another topic has its name here. Applications that come from the source would find that one.")
 	}
 }
 

@@ -35,7 +35,7 @@ const (
 const (
 	codeNotRead       = "SOURCE_NOT_READ"
 	codeNoCredentials = "NO_CREDENTIALS"
-	codeNotMirrored   = "TOPIC_NOT_MIRRORED"
+	codeNotMirrored   = purpose.TopicNotMirrored
 )
 
 // Finding is one thing that a failover would leave behind. Its code is shown and acknowledged, so it never changes.
@@ -100,12 +100,16 @@ type Stopped struct {
 type Here struct {
 	Broker
 	plan.Selection
-	Now         time.Time
-	Link        string
-	Mirrors     map[string]Mirror             // by source topic
-	Stopped     map[string]Stopped            // by source topic
-	IsNew       func(sourceTopic string) bool // it has appeared so recently that it cannot be mirrored yet. nil for none
-	SyncsGroup  func(string) bool
+	Now     time.Time
+	Link    string
+	Mirrors map[string]Mirror             // by source topic
+	Stopped map[string]Stopped            // by source topic
+	IsNew   func(sourceTopic string) bool // it has appeared so recently that it cannot be mirrored yet. nil for none
+	// MirroredBy returns the link that mirrors a topic of this cluster, or "". nil for none.
+	MirroredBy func(topic string) string
+	SyncsGroup func(string) bool
+	// AlsoSynced lists the other links whose filters would sync a group to the name that it has here. nil for none.
+	AlsoSynced  func(group string) []string
 	SyncsACL    func(plan.ACL) bool
 	TaskErrors  map[string]string // by task
 	ACLs        map[plan.ACL]bool
@@ -241,6 +245,7 @@ func find(here Here, there There) (f findings) {
 	f.tasks(here)
 	f.shareGroups(here, there)
 	f.groupConfigs(here, there)
+	f.sharedGroups(here, there)
 	f.unsupported(there)
 	f.acls(here, there)
 	f.movedACLs(here, there)
@@ -322,7 +327,7 @@ func (f *findings) topics(here Here) {
 	}
 	if here.SlowAcks {
 		f.add(Warning, "SLOW_ACKS", "", "set hawser.store.fast.acks.enable=true on each broker, with an external etcd: see docs/cluster.md",
-			"Producers wait for the bucket. After a failover, those with default settings get about 320 KB/s for each partition.")
+			"Producers wait for the bucket. Those with default settings would get about 320 KB/s for each partition.")
 	}
 }
 

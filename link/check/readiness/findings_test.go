@@ -3,6 +3,7 @@ package readiness
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -287,5 +288,16 @@ func TestTheLinksOwnUserGetsAQuestion(t *testing.T) {
 	}
 	if len(f) != 2 {
 		t.Errorf("%+v", f)
+	}
+}
+
+func TestNobodyIsToldToDeleteTheTopicOfAnotherLink(t *testing.T) {
+	here, there := ready()
+	here.Taken = func(string, string) plan.Taken { return plan.Foreign }
+	here.MirroredBy = func(string) string { return "eu" }
+	there.Topics = []string{"sales"}
+	got := slices.DeleteFunc(Evaluate(here, there, nil), func(f Finding) bool { return f.Subject != "sales" })
+	if len(got) != 1 || !strings.Contains(got[0].Text, `Link "eu"`) || !strings.Contains(got[0].Fix, "prefix") || strings.Contains(got[0].Fix, "delete") {
+		t.Errorf("got %+v", got)
 	}
 }

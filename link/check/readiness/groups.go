@@ -159,6 +159,26 @@ func (f *findings) groupConfigs(here Here, there There) {
 	}
 }
 
+// sharedGroups finds filters that overlap with those of another link. This cluster has only one group with a name.
+func (f *findings) sharedGroups(here Here, there There) {
+	if here.AlsoSynced == nil {
+		return
+	}
+	byLink := map[string][]string{}
+	for group, topics := range there.Groups {
+		if here.SyncsGroup(group) && slices.ContainsFunc(topics, here.mirrorsOwn) {
+			for _, link := range here.AlsoSynced(group) {
+				byLink[link] = append(byLink[link], group)
+			}
+		}
+	}
+	for link, groups := range byLink {
+		f.add(Warning, "GROUP_FILTERS_OVERLAP", link, "narrow --sync-groups on one of the links, give one a prefix with consumer.group.prefix.enable=true, "+
+			"or acknowledge this", "The group filters of that link also match %s. If both links sync a group, it is one group here. While it has "+
+			"members here, neither link syncs its offsets.", brief.Quoted(groups))
+	}
+}
+
 // unsupported names what the source has enabled. No request shows whether a client uses it.
 func (f *findings) unsupported(there There) {
 	u := there.Unsupported

@@ -7,7 +7,6 @@ import (
 	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/obstacle"
-	"github.com/hawserio/hawser/link/state/switching"
 )
 
 // Loss is what a failover of all mirror topics would lose now.
@@ -57,12 +56,12 @@ func (h Here) withoutSource() Here {
 	return h
 }
 
-func notRead(link string, loss *Loss, why string) Finding {
+func notRead(here Here, loss *Loss, why string) Finding {
 	var f findings
-	f.add(Error, codeNotRead, "", "if the source is lost: "+shellword.Command("hawser link failover", link, "--dry-run"),
+	f.add(Error, codeNotRead, "", "if the source is lost: "+shellword.Command("hawser link failover", here.Link, "--dry-run"),
 		"The source cannot be read now: %s", why)
-	if loss.Topics == 0 {
-		f.fixWith(printed(link, switching.Advice{Remedy: obstacle.Describe}))
+	if loss.Topics == 0 || !here.Purpose.Advises(obstacle.FailOver) {
+		f.fixWith(here.remedy(obstacle.Describe))
 	}
 	return f[0]
 }

@@ -6,9 +6,11 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/hawserio/hawser/link/state/purpose"
 )
 
-func TestThePageOfFindingsHasEveryCode(t *testing.T) {
+func TestEveryCodeIsOnThePageAndHasPurposes(t *testing.T) {
 	read := func(path string) string {
 		text, err := os.ReadFile(path)
 		if err != nil {
@@ -17,7 +19,7 @@ func TestThePageOfFindingsHasEveryCode(t *testing.T) {
 		return string(text)
 	}
 	page := read("../../../docs/findings.md")
-	code := regexp.MustCompile(`(?:f\.add\([^"\n]*|\b[cC]ode\w*(?:, text)? *[:=]=? )"([A-Z]+(?:_[A-Z]+)+)"`)
+	code := regexp.MustCompile(`(?:f\.(?:add|advise)\([^"\n]*|\b[cC]ode\w*(?:, text)? *[:=]=? )"([A-Z]+(?:_[A-Z]+)+)"`)
 	files, _ := filepath.Glob("*.go")
 	n := 0
 	for _, file := range files {
@@ -28,6 +30,9 @@ func TestThePageOfFindingsHasEveryCode(t *testing.T) {
 			n++
 			if !strings.Contains(page, "`"+found[1]+"`") {
 				t.Errorf("docs/findings.md lacks %s of %s", found[1], file)
+			}
+			if purpose.Concerned(found[1]) == nil {
+				t.Errorf("%s of %s is in no list of link/state/purpose/findings.go", found[1], file)
 			}
 		}
 	}

@@ -5,12 +5,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/errcode"
+	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/plan"
 )
 
@@ -23,7 +27,9 @@ type AutoCreate struct {
 	Cluster string // id of this cluster
 	// Listed gets the topics of the source before any is created. It can be nil.
 	Listed func(context.Context, []plan.SourceTopic) error
-	AtOnce int // replaces createsAtOnce if it is higher
+	// Refused gets the reason of each selected topic that a run could not mirror. It can be nil.
+	Refused func(map[string]string)
+	AtOnce  int // replaces createsAtOnce if it is higher
 }
 
 // Run checks all topics of the source once. The next run tries again to create what failed.
@@ -43,21 +49,64 @@ func (a *AutoCreate) Run(ctx context.Context) Result {
 	}
 	create, problems := plan.AutoCreate(selection, topics)
 	res := Result{Problems: problems}
+	refusals := map[string]string{}
 	for i, err := range a.createAll(ctx, create, unread) {
+		if why := refusalOf(err, unread[create[i]] != nil); why != "" {
+			refusals[create[i]] = why
+		}
 		switch {
 		case ctx.Err() != nil:
 			return a.failed(ctx.Err())
 		case err == nil:
 			res.Changed++
 		case kafka.CodeOf(err) == kafka.TopicAuthorizationFailed:
-			// The link has no permission to read it, so it is not mirrored.
+			// That is no error of the task: permissions may be meant to choose the topics. The status and the check name the topic.
 		case errors.Is(err, errExcluded):
 		default:
 			res.Problems = append(res.Problems, plan.Problem{Code: errcode.Of(err), Text: fmt.Sprintf("source topic %s: %v", create[i], err)})
 		}
 	}
+	if a.Refused != nil {
+		a.Refused(refusals)
+	}
 	sortProblems(res.Problems)
 	return res
+}
+
+// refusalOf is empty for an error that is not about the topic, or that passes by itself.
+func refusalOf(err error, ofConfigs bool) string {
+	passing := []mirror.Reason{mirror.Timeout, mirror.SourceUnreachable, mirror.UnknownTopicOrPartition}
+	switch {
+	case err == nil, errors.Is(err, errExcluded):
+		return ""
+	case ofConfigs && kafka.CodeOf(err) == kafka.TopicAuthorizationFailed:
+		return "The link's principal needs DESCRIBE_CONFIGS on the source topic."
+	case slices.Contains(passing, mirror.Reason(errcode.Of(err))):
+		return ""
+	}
+	return err.Error()
+}
+
+// noteRefused implements AutoCreate.Refused.
+func (t *Tasks) noteRefused(refusals map[string]string) {
+	var added []string
+	for _, name := range slices.Sorted(maps.Keys(refusals)) {
+		if t.refusal(name) == "" {
+			added = append(added, name)
+		}
+	}
+	t.refusals.Store(&refusals)
+	if len(added) > 0 {
+		t.broker.Logger.Warn("cannot mirror topics that the filters select", "link", t.name, "topics", brief.Quoted(added), "error", refusals[added[0]])
+	}
+}
+
+// refusal implements plan.Selection.Refusal.
+func (t *Tasks) refusal(source string) string {
+	if refusals := t.refusals.Load(); refusals != nil {
+		return (*refusals)[source]
+	}
+	return ""
 }
 
 // createsAtOnce is how many mirror topics are created at the same time.

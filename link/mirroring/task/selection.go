@@ -20,7 +20,7 @@ func (t *Tasks) Selection() plan.Selection {
 	names := thisCluster{t}.Names()
 	link := t.broker.Metadata.Image().Links[t.id]
 	return plan.Selection{Prefix: set.Prefix, Manual: !set.AutoCreate.Enabled || set.AutoCreate.Filters.Empty(), Filters: set.AutoCreate.Filters,
-		SyncsSchemas: link != nil && settings.SchemasOf(link).Enabled, Taken: names.Taken, Collides: names.Collides}
+		SyncsSchemas: link != nil && settings.SchemasOf(link).Enabled, Taken: names.Taken, Collides: names.Collides, Refusal: t.refusal}
 }
 
 // ListTopics reads the topics of the source, with all that Selection needs to know of them.

@@ -75,6 +75,7 @@ type Tasks struct {
 	waiting       waitingConfigs
 	appeared      appearances
 	listed        atomic.Pointer[[]plan.SourceTopic]
+	refusals      atomic.Pointer[map[string]string] // of the last run of AutoCreate, by source topic
 
 	mu     sync.Mutex // guards the fields below
 	counts OffsetCounts
@@ -123,6 +124,7 @@ func New(broker *local.Broker, link Link, topics Topics, roles func() Roles, syn
 		Prefix:  func() string { return link.Settings().Prefix },
 		Filters: t.createFilters,
 		Listed:  t.noteListed,
+		Refused: t.noteRefused,
 		Cluster: broker.Metadata.Image().Cluster.ID,
 	}
 	t.acls = &ACLs{

@@ -216,6 +216,17 @@ func OffsetGap(link *meta.Link) int64 {
 	return reader{v: config.Link.Values(link.Configs)}.number(KeyOffsetGap, 0)
 }
 
+// OffsetsOf returns which groups a link syncs, without the period. It opens no file.
+func OffsetsOf(link *meta.Link) Offsets {
+	r := reader{v: config.Link.Values(link.Configs)}
+	o := Offsets{Enabled: r.on(KeyOffsetSync)}
+	o.Filters, _ = config.ParseGroupFilters(r.text(KeyGroupFilters)) // they were checked when they were stored
+	if r.on(KeyGroupPrefix) {
+		o.GroupPrefix = PrefixOf(link.Configs)
+	}
+	return o
+}
+
 // Read reads configs that have passed the table's check. The error says which of them cannot be used.
 func Read(name string, set map[string]string) (Settings, error) {
 	r := reader{v: config.Link.Values(set)}

@@ -21,6 +21,8 @@ type Selection struct {
 	Taken func(mirror, source string) Taken
 	// Collides returns a topic of this cluster whose name differs from mirror only in '.' and '_', or "".
 	Collides func(mirror string) string
+	// Refusal returns why auto-mirroring has last failed to create the mirror topic, or "". It can be nil.
+	Refusal func(source string) string
 }
 
 // Coverage is what a link has of a topic of its source.
@@ -43,7 +45,9 @@ func (c Coverage) Gap() bool { return c >= Coming }
 type TopicCoverage struct {
 	Name     string
 	Coverage Coverage
-	Problem  Problem // why auto-mirroring fails for it, if it does
+	Problem  Problem // why auto-mirroring fails for it, if that is an error of the task
+	// Why says why a topic that the filters select is Lacking, or has stayed Coming.
+	Why string
 }
 
 // Cover says whether the link must hold a topic, and whether it does.
@@ -65,10 +69,18 @@ func (s Selection) Cover(t SourceTopic) TopicCoverage {
 		if creates {
 			c.Problem = Problem{codeTopicExists, fmt.Sprintf("Topic '%s' already exists and is not a mirror topic of this link.", name)}
 		}
-	case !creates:
+	case !named:
 		c.Coverage = Lacking
+	case t.Denied:
+		c.Coverage, c.Why = Lacking, "The source lists the topic with an error, so the link cannot read it."
+	case !creates:
+		c.Coverage, c.Why = Lacking, "The topic is a mirror topic itself, which a link with a prefix does not mirror automatically."
 	default:
 		c.Coverage, c.Problem = s.checkName(t.Name)
+		c.Why = c.Problem.Text
+	}
+	if c.Coverage == Coming && s.Refusal != nil {
+		c.Why = s.Refusal(t.Name)
 	}
 	return c
 }

@@ -1,6 +1,13 @@
 package purpose
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/hawserio/hawser/rest/api"
+)
+
+// TopicNotMirrored is the finding for a topic of the source that the link must hold, and does not.
+const TopicNotMirrored = "TOPIC_NOT_MIRRORED"
 
 // Finding is what the table needs to know of a finding of a link's check.
 type Finding struct {
@@ -21,20 +28,45 @@ var ofDisasters = []string{"NO_RECOVERY_WINDOW", "NOT_REHEARSED", "TRANSACTIONS_
 	"FAILBACK_TRIAL_FAILED", "TRANSACTION_LOG_HIDDEN", "PRINCIPAL_UNKNOWN", "NO_UNDO_TOPIC", "NO_ACL_CHANGES", "ACLS_MAY_NOT_BIND",
 	"REPAIR_CANNOT_CREATE"}
 
-// hindersMoving leaves out the topics that nobody has chosen yet. The status counts them as the work that is left.
+// ofApplications has the findings that matter whenever applications continue on this cluster.
+var ofApplications = []string{"ACLS_NOT_SYNCED", "ADDRESS_NOT_REACHABLE", "BOOTSTRAP_CERTIFICATE", "CONFIG_DIFFERS", "DEAD_LETTER_TOPIC",
+	"GROUP_NOT_SYNCED", "LOGIN_NOT_REQUIRED", "LOGIN_REQUIRED", "NOT_CHECKED", "NO_ACLS", "NO_AUTHORIZER", "NO_CREDENTIALS", "RECORDS_STRANDED",
+	"SCHEMAS_NOT_MIRRORED", "SCHEMAS_UNRESOLVED", "SCRAM_NOT_ENABLED", "SHARE_LIMIT_LOWER", "SOURCE_LOCKED", "TABLE_INCOMPLETE", "UNREAD_NOT_MIRRORED",
+	"USER_NAME_RESERVED", "BOOTSTRAP_NAME_UNKNOWN", "CLIENTS_PINNED", "CLIENT_TELEMETRY", "CONFIGS_NEED_UPGRADE", "CONFIG_HIDDEN", "CONFIG_UNSUPPORTED",
+	"DELETION_REFUSED", "FAST_ACKS_EXCEEDED", "GROUP_AHEAD", "GROUP_CONFIG_DIFFERS", "LISTENER_GUESSED", "MOVED_ACLS_DIFFER", "NO_LIKE_LISTENER",
+	"SOURCE_LEFTOVER", "OLD_CLIENTS", "OLD_LAG_MONITORS", "OWN_TOPIC_IDS", "PRODUCERS_SLOWED", "PRODUCER_ID_REFUSED", "QUOTAS_SHRINK", "QUOTA_DIFFERS",
+	"READERS_LEFT_BEHIND", "SHARE_GROUP_WITHOUT_POSITION", "SHARE_STATE_NOT_READ", "SLOW_ACKS", "TOPIC_CONFIG_DIFFERS", "TOPIC_CONFIG_UNSUPPORTED",
+	"TWO_PHASE_COMMIT", "DELEGATION_TOKENS", "USER_IMPORT_OLD", "USER_NOT_ON_SOURCE"}
+
+// Concerned returns the purposes for which a finding counts. It is nil for a code that is in none of the lists, which a test forbids.
+func Concerned(code string) []string {
+	switch {
+	case slices.Contains(ofDisasters, code):
+		return []string{api.PurposeStandby}
+	case slices.Contains(ofApplications, code):
+		return []string{api.PurposeStandby, api.PurposeMigration}
+	case slices.Contains(ofMirroring, code):
+		return []string{api.PurposeStandby, api.PurposeMigration, api.PurposeSharing}
+	}
+	return nil
+}
+
+// hindersMoving leaves out the topics that nobody has chosen yet. The status counts them as the work that is left. A code that only a newer broker
+// knows counts.
 func hindersMoving(f Finding) bool {
-	return !slices.Contains(ofDisasters, f.Code) && (f.Code != "TOPIC_NOT_MIRRORED" || !f.Manual)
+	purposes := Concerned(f.Code)
+	return (purposes == nil || slices.Contains(purposes, api.PurposeMigration)) && (f.Code != TopicNotMirrored || !f.Manual)
 }
 
 // ofMirroring has the findings about mirror topics, and about features that the user has turned on.
 var ofMirroring = []string{"SOURCE_NOT_READ", "MIRROR_NOT_ACTIVE", "MIRROR_BEHIND", "TASK_IN_ERROR", "CERTIFICATE_ENDS", "CERTIFICATE_EXPIRED",
 	"DISK_TOO_SMALL", "ONE_DISK", "RESTORE_NOT_CONFIRMED", "SCHEMA_COPY_DIFFERS", "SCHEMAS_COPIED_TWICE", "FORWARDING_REFUSED", "FORWARDING_FAILS",
 	"BOOTSTRAP_NOT_OFFERED", "BOOTSTRAP_NO_LISTENER", "WINDOW_NOT_KEPT", "TRANSACTIONS_NOT_SYNCED", "CONFIG_WAITS", "ADMIN_LOGIN_FAILS",
-	"FAILBACK_TRIAL_LEFT"}
+	"FAILBACK_TRIAL_LEFT", "GROUP_FILTERS_OVERLAP", TopicNotMirrored}
 
 func hindersMirroring(f Finding) bool {
-	if f.Code == "TOPIC_NOT_MIRRORED" || f.Code == "NOT_CHECKED" && f.Subject == "topics" {
+	if f.Code == TopicNotMirrored || f.Code == "NOT_CHECKED" && f.Subject == "topics" {
 		return !f.Manual
 	}
-	return slices.Contains(ofMirroring, f.Code)
+	return slices.Contains(Concerned(f.Code), api.PurposeSharing)
 }

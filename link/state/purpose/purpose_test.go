@@ -3,6 +3,7 @@ package purpose
 import (
 	"maps"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -49,14 +50,24 @@ func TestDefaultsLeaveTheGivenConfigsAlone(t *testing.T) {
 	}
 }
 
-func TestTheTableNamesFindingsThatExist(t *testing.T) {
+func TestEachFindingSaysForWhichPurposesItCounts(t *testing.T) {
 	page, err := os.ReadFile("../../../docs/findings.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, code := range slices.Concat(ofDisasters, ofMirroring) {
-		if !strings.Contains(string(page), "`"+code+"`") {
-			t.Errorf("docs/findings.md has no %s", code)
+	var shown []string
+	for _, row := range regexp.MustCompile("(?m)^[|] (`[A-Z_`, ]+`) [|].*[|] (.*) [|]$").FindAllStringSubmatch(string(page), -1) {
+		for code := range strings.SplitSeq(strings.ReplaceAll(row[1], "`", ""), ", ") {
+			shown = append(shown, code)
+			if want := strings.Replace(strings.Join(Concerned(code), ", "), "standby, migration, sharing", "all", 1); row[2] != want {
+				t.Errorf("docs/findings.md gives %s the purposes %q, and findings.go %q", code, row[2], want)
+			}
 		}
+	}
+	listed := slices.Concat(ofDisasters, ofApplications, ofMirroring)
+	slices.Sort(listed)
+	slices.Sort(shown)
+	if !slices.Equal(listed, shown) {
+		t.Errorf("each code must be once in findings.go, and once in docs/findings.md:\n%v\n%v", listed, shown)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/purpose"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/rest/api"
 )
@@ -40,6 +41,18 @@ func (j *judging) mirrorTopics() {
 	j.Errors.about(Behind, names(j.topics, func(t Topic) bool {
 		return undamaged(t) && j.Seen[t.Name].Problem == "" && j.Seen[t.Name].behind(RPOMax)
 	}))
+}
+
+// hasRest reports whether some topics have left the source, and others still mirror it.
+func (j *judging) hasRest() bool {
+	return j.phase.in(split, copying, topicsReleased) && j.TopicsOnSource > 0 && !j.sourceIsDown()
+}
+
+// rest says how those others are, so that the state of one topic does not hide theirs.
+func (j *judging) rest() {
+	if j.hasRest() && j.connects() {
+		j.mirrorTopics()
+	}
 }
 
 // fences sorts the fences of the link. fenced and pending count those of topics that have left the source.
@@ -100,6 +113,8 @@ func (j *judging) findings(to *Notes, list []Finding, except ...string) {
 		}
 		switch n := byCode[f.Code]; {
 		case f.Subject == "":
+		case f.Code == purpose.TopicNotMirrored: // each topic has its own reason
+			n.Kind, n.Names, n.Each = NotMirrored, append(n.Names, f.Subject), append(n.Each, TopicText{f.Subject, f.Text})
 		case f.Text == n.Text:
 			n.Names = append(n.Names, f.Subject)
 		default: // the text of the first one is not true of it
@@ -109,6 +124,9 @@ func (j *judging) findings(to *Notes, list []Finding, except ...string) {
 		if f.Advice.Typed != byCode[f.Code].Advice.Typed {
 			byCode[f.Code].Advice = Advice{}
 		}
+	}
+	if at := slices.Index(codes, purpose.TopicNotMirrored); at >= findingsMax { // other findings must not hide the names of those topics
+		codes[at], codes[findingsMax-1] = codes[findingsMax-1], codes[at]
 	}
 	shown := min(len(codes), findingsMax)
 	for _, code := range codes[:shown] {

@@ -112,12 +112,17 @@ func (j *judging) split() {
 	if j.sourceIsDown() {
 		j.Errors.add(j.silent(Down))
 	}
+	j.rest()
+	if j.hasRest() && !j.link.Step.Open() { // during an outage, the link is not checked
+		j.findings(&j.Errors, j.Findings, "RECORDS_STRANDED")
+	}
 }
 
 // failbacks adds what holds up the failbacks of the topics.
 func (j *judging) failbacks() {
 	j.waits()
-	j.problems(&j.Errors, every)
+	j.problems(&j.Errors, func(t Topic) bool { return !j.hasRest() || !onSource(t) })
+	j.rest()
 	j.undone()
 }
 

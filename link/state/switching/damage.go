@@ -48,7 +48,7 @@ func (j *judging) damaged() bool { return j.followsSource() && loss.Damaged(j.Da
 // damages names what the source has lost, and where it works only in part.
 func (j *judging) damages() {
 	switch {
-	case j.followsSource():
+	case j.followsSource(), j.hasRest():
 		j.addDamage(func(loss.Kind) bool { return true })
 	case j.phase.isOfPurpose(), j.phase.in(sourceDown, split, released):
 		j.addDamage(loss.Kind.Keeps)

@@ -254,6 +254,7 @@ const (
 	Found
 	FoundAlike
 	FoundMore
+	NotMirrored
 	TopicProblem
 	Behind
 	OnlyOnSource

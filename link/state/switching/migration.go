@@ -30,8 +30,11 @@ func (j *judging) migrating() {
 	groups = union(groups, nil)
 	written := names(j.topics, j.isWritten)
 	var ready []string
-	if len(j.Errors) == 0 {
+	if !slices.ContainsFunc(j.Errors, not(isAboutItsTopics)) {
 		ready = names(j.topics, j.canMove)
+		for _, n := range j.Errors {
+			ready = without(ready, n.Names)
+		}
 	}
 	some := func(list []string) []string { return append([]string{}, list[:min(len(list), migrationListMax)]...) }
 	j.Migration = &api.Migration{Topics: len(topics), TopicsMoved: moved, CanMove: some(ready), GroupsOnSource: some(groups),
@@ -50,6 +53,13 @@ func (j *judging) migrating() {
 	if j.onlyLinkIsLeft() {
 		j.afterMoving()
 	}
+}
+
+// isAboutItsTopics reports whether an error keeps only the topics that it names from moving.
+func isAboutItsTopics(n Note) bool {
+	ofAutoMirroring := n.Code == "TASK_IN_ERROR" && slices.Equal(n.Names, []string{"AutoCreateMirror"}) && n.Cause == nil
+	return ofAutoMirroring || slices.Contains([]Kind{TopicProblem, Behind, NotMirrored, StrandedAfterMove, LostRecords, HaltedPartitions, ReplacedTopics,
+		DeletedTopics, DeletedRecords, LacksLeaders, LacksReplicas}, n.Kind)
 }
 
 // toMirror lists the topics that must move, and have no mirror topic.

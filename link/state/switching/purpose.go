@@ -130,8 +130,9 @@ func (j *judging) weighFindings() {
 		return those(j.Findings, func(f Finding) bool {
 			asked := purpose.Finding{Code: f.Code, Subject: f.Subject, Manual: set.Manual}
 			_, mirrored := j.Seen[set.Prefix+f.Subject]
-			arrived := f.Code == "TOPIC_NOT_MIRRORED" && mirrored // since the check
-			return !f.Coming && !arrived && f.Code != "RECORDS_STRANDED" && set.Purpose.Finds(asked) && set.Purpose.Blames(asked) == blamed
+			arrived := f.Code == purpose.TopicNotMirrored && mirrored // since the check
+			saidElsewhere := f.Code == "RECORDS_STRANDED" || f.Coming && set.Purpose.Moves
+			return !arrived && !saidElsewhere && set.Purpose.Finds(asked) && (set.Purpose.Blames(asked) && !f.Coming) == blamed
 		})
 	}
 	j.findings(&j.Errors, only(true))

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/link/state/loss"
+	"github.com/hawserio/hawser/link/state/purpose"
 )
 
 // sign is a condition in the table of verdicts. docs/status.md shows its text.
@@ -111,13 +112,13 @@ var (
 	onlyPaused    = sign{"paused topics are the only error", func(j *judging) bool { return len(j.OnlyPaused()) > 0 }}
 	fenceIsLeft   = blamed("a fence is left on the source", FenceLeft)
 	schemasFail   = blamed("the schemas of a switch cannot be synced", SchemasPending)
-	checkFinds    = blamed("the check has errors, or a standby was not checked yet", Found, NotChecked)
+	checkFinds    = blamed("the check has errors, or a standby was not checked yet", Found, NotMirrored, NotChecked)
 	oneFix        = sign{"one command fixes all errors of the check", func(j *judging) bool { return j.fixOfFindings().Typed != "" }}
 	protects      = sign{"it has the configs of `--protect`", func(j *judging) bool { return j.Protects }}
 	lacksItsParts = blamed("a link with the purpose standby lacks a part of the protection", LacksProtection)
 	lacksCopies   = sign{"it has no topics, or the check misses topics, groups or ACLs", func(j *judging) bool {
 		return len(j.topics) == 0 || slices.ContainsFunc(j.Errors, func(n Note) bool {
-			return slices.Contains([]string{"TOPIC_NOT_MIRRORED", "GROUP_NOT_SYNCED", "ACLS_NOT_SYNCED"}, n.Code)
+			return slices.Contains([]string{purpose.TopicNotMirrored, "GROUP_NOT_SYNCED", "ACLS_NOT_SYNCED"}, n.Code)
 		})
 	}}
 )
@@ -137,7 +138,7 @@ var (
 
 // fixOfFindings returns the advice that all errors of the check share, if they do.
 func (j *judging) fixOfFindings() Advice {
-	found := those(j.Errors, func(n Note) bool { return n.Kind == Found || n.Kind == FoundMore })
+	found := those(j.Errors, func(n Note) bool { return n.Kind == Found || n.Kind == FoundMore || n.Kind == NotMirrored })
 	if len(found) == 0 || slices.ContainsFunc(found, func(n Note) bool { return !reflect.DeepEqual(n.Advice, found[0].Advice) }) {
 		return Advice{}
 	}

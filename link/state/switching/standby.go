@@ -81,6 +81,10 @@ func (j *judging) topicsReleased() {
 	if j.sourceIsDown() {
 		j.Errors.add(j.silent(Down))
 	}
+	if j.hasRest() {
+		j.rest()
+		j.damages()
+	}
 }
 
 func (j *judging) releasedTopics() Advice { return Advice{Names: j.link.unfenced()} }

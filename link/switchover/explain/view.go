@@ -55,6 +55,7 @@ var shortWords = map[sw.Kind]struct {
 	sw.TopicProblem:  {does: obstacle.ListMirrors},
 	sw.Behind:        {does: obstacle.ListMirrors},
 	sw.Found:         {does: obstacle.Check},
+	sw.NotMirrored:   {does: obstacle.Check},
 	sw.FoundMore:     {does: obstacle.Check},
 	sw.FenceLeft:     {does: obstacle.Unfence},
 

@@ -42,6 +42,7 @@ var statusWords = map[sw.Kind]words{
 	sw.Found:          {"", "{{if .Names}}{{.List}}: {{end}}{{.Text}} {{.Why}}"},
 	sw.FoundAlike:     {"", "The check has similar findings for {{.List}}."},
 	sw.FoundMore:      {"MORE", "The check has more errors: {{.List}}."},
+	sw.NotMirrored:    {"TOPIC_NOT_MIRRORED", "{{.Text}}"},
 	sw.TopicProblem:   {"TOPIC_PROBLEM", "{{.Text}}"},
 	sw.Behind:         {"MIRROR_BEHIND", "{{.Counted `topic has` `topics have`}} not caught up within the last minute: {{.List}}."},
 	sw.OnlyOnSource:   {"TOPIC_NOT_MIRRORED", "Only the source has {{.Count `topic`}}: {{.List}}."},

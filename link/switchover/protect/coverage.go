@@ -21,6 +21,7 @@ const aheadMax = time.Second
 type lacks struct {
 	missing, coming, taken []string
 	unselected             int
+	refused                []plan.TopicCoverage // those of coming that the last try could not mirror
 }
 
 func (r *Runner) lacksOf(topics []plan.SourceTopic) (l lacks) {
@@ -38,6 +39,9 @@ func (r *Runner) lacksOf(topics []plan.SourceTopic) (l lacks) {
 		switch c.Coverage {
 		case plan.Coming:
 			l.coming = append(l.coming, c.Name)
+			if c.Why != "" {
+				l.refused = append(l.refused, c)
+			}
 		case plan.Unselected:
 			l.unselected++
 		}

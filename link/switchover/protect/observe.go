@@ -12,6 +12,7 @@ import (
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/purpose"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/state/switching"
 	"github.com/hawserio/hawser/link/switchover/clients"
@@ -105,9 +106,19 @@ func (r *Runner) addCheck(o *switching.Observed) {
 	o.LastMissing = l.missing
 	o.LastTaken = l.taken
 	o.Unselected = l.unselected
+	refused := map[string]bool{}
+	for _, c := range l.refused { // the last check can be older than the refusal
+		refused[c.Name] = true
+		if !plan.Acknowledges(set.Acknowledged, purpose.TopicNotMirrored, c.Name) {
+			o.Findings = append(o.Findings, switching.Finding{Code: purpose.TopicNotMirrored, Subject: c.Name, Text: c.Why})
+		}
+	}
 	for _, f := range last.Findings {
+		if f.Code == purpose.TopicNotMirrored && refused[f.Subject] {
+			continue
+		}
 		_, coming := slices.BinarySearch(l.coming, f.Subject)
-		coming = coming && f.Code == "TOPIC_NOT_MIRRORED"
+		coming = coming && f.Code == purpose.TopicNotMirrored
 		if coming {
 			f.Text = "The topic is not mirrored yet. The link looks for new topics every " + seconds(set.AutoCreate.Period) + "."
 			f.Advice = switching.Advice{}
