@@ -13,8 +13,17 @@ import (
 )
 
 // nextKey matches a comma before another key=value. A comma inside a value, such as a list of bootstrap servers or a JSON filter, is
-// not followed by a name and '='.
-var nextKey = regexp.MustCompile(`,\s*([A-Za-z][A-Za-z0-9_-]*(?:\.[A-Za-z0-9_-]+)+=)`)
+// not followed by a name and '='. Otherwise, it has a backslash before it.
+var nextKey = regexp.MustCompile(`\\?,\s*[A-Za-z][A-Za-z0-9_-]*(?:\.[A-Za-z0-9_-]+)+=`)
+
+func splitPairs(text string) []string {
+	return strings.Split(nextKey.ReplaceAllStringFunc(text, func(found string) string {
+		if found[0] == '\\' {
+			return found[1:]
+		}
+		return "\x00" + found[1:]
+	}), "\x00")
+}
 
 // readConfigs reads --config-file and then each --config, which is key=value,key=value or the name of a properties file. Later
 // values replace earlier ones.
@@ -32,7 +41,7 @@ func readConfigs(files, texts []string) (map[string]string, error) {
 			}
 			continue
 		}
-		for _, pair := range strings.Split(nextKey.ReplaceAllString(text, "\x00$1"), "\x00") {
+		for _, pair := range splitPairs(text) {
 			key, value, ok := strings.Cut(pair, "=")
 			key = strings.TrimSpace(key)
 			if !ok || key == "" {

@@ -320,7 +320,7 @@ func alterLink(ctx context.Context, c *client.Client, link string, changes []api
 
 func configFlags(cmd *cobra.Command, configs, files *[]string) {
 	cmd.Flags().StringArrayVar(configs, "config", nil, "configs as `key=value`, separated by commas, or the name of a properties file. Can be "+
-		"repeated.")
+		"repeated. In a value, write \\, for a comma before another key=.")
 	cmd.Flags().StringArrayVar(files, "config-file", nil, "properties `file` with configs")
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -75,8 +76,32 @@ func (a *app) linkCheck() *cobra.Command {
 	return cmd
 }
 
-func acknowledgeFindings(ctx context.Context, c *client.Client, link string, entries []string) error {
+// nextEntry matches a comma before the code of another finding.
+var nextEntry = regexp.MustCompile(`,\s*([A-Z]+(?:_[A-Z]+)+|SPLIT)\b`)
+
+// entriesOf reads one --acknowledge. It can be a list, and a subject can have commas too, as the name of a certificate does.
+func entriesOf(text string, findings []api.Finding) (entries []string) {
+	isFinding := slices.ContainsFunc(findings, func(f api.Finding) bool { return text == f.Code+":"+f.Subject })
+	if !isFinding {
+		text = nextEntry.ReplaceAllString(strings.Trim(text, ","), "\x00$1")
+	}
+	for entry := range strings.SplitSeq(text, "\x00") {
+		code, subject, _ := strings.Cut(entry, ":")
+		if name, _ := strings.CutSuffix(subject, "*"); name != "" && (isFinding || strings.Contains(name, ",")) {
+			entry = api.Acknowledgement(code, name) + subject[len(name):]
+		}
+		entries = append(entries, entry)
+	}
+	return entries
+}
+
+func acknowledgeFindings(ctx context.Context, c *client.Client, link string, given []string) error {
 	const key = "check.acknowledged"
+	report, _ := c.Readiness(ctx, link, false) // it only tells a subject from a list
+	var entries []string
+	for _, text := range given {
+		entries = append(entries, entriesOf(text, report.Findings)...)
+	}
 	configs, err := c.LinkConfigs(ctx, link)
 	if err != nil {
 		return err

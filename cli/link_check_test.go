@@ -37,3 +37,25 @@ To see each finding, add --all.
 		t.Errorf("--all lacks the last finding: %v", err)
 	}
 }
+
+func TestAListOfFindingsAndASubjectWithCommas(t *testing.T) {
+	known := []api.Finding{{Code: "GROUP_NOT_SYNCED", Subject: "a,NO_OFFSET_GAP"}}
+	for text, want := range map[string]string{
+		"NO_OFFSET_GAP,ONE_DISK":                   "NO_OFFSET_GAP ONE_DISK",
+		"TOPIC_NOT_MIRRORED:tmp.*, SPLIT:a":        "TOPIC_NOT_MIRRORED:tmp.* SPLIT:a",
+		"NO_CREDENTIALS:User:CN=shop,O=x,ONE_DISK": `NO_CREDENTIALS:"User:CN=shop\u002cO=x" ONE_DISK`,
+		"NO_CREDENTIALS:User:OU=a,CN=*":            `NO_CREDENTIALS:"User:OU=a\u002cCN="*`,
+		"GROUP_NOT_SYNCED:a,NO_OFFSET_GAP":         `GROUP_NOT_SYNCED:"a\u002cNO_OFFSET_GAP"`,
+	} {
+		if got := strings.Join(entriesOf(text, known), " "); got != want {
+			t.Errorf("%s gives %s, want %s", text, got, want)
+		}
+	}
+}
+
+func TestAValueCanHaveACommaBeforeAKey(t *testing.T) {
+	set, err := readConfigs(nil, []string{`a.b=x\,c.d=y, e.f=CN=a\,b,O=c`})
+	if got := fmt.Sprint(set); err != nil || got != `map[a.b:x,c.d=y e.f:CN=a\,b,O=c]` {
+		t.Errorf("got %s: %v", got, err)
+	}
+}

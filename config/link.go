@@ -176,7 +176,8 @@ func linkAvailabilityKeys() []Key {
 				"retried without a limit, and so is a missing permission on a protecting link."}.with(atLeast(0)),
 		Key{Name: "check.interval.ms", Type: Int, Default: "300000",
 			Doc: "Time in ms between two checks of what a failover would leave behind, in steps of 10 s. 0 turns them off."}.with(atLeast(0)),
-		{Name: "check.acknowledged", Type: List, Doc: "Findings of `hawser link check` to accept: CODE, or CODE:SUBJECT. A subject can end with *."},
+		{Name: "check.acknowledged", Type: List, Doc: "Findings of `hawser link check` to accept: CODE, or CODE:SUBJECT. A subject can end with *. " +
+			"One with a comma is in double quotes, with `\\u002c` for each comma. `hawser link check --acknowledge` writes that."},
 		Key{Name: "promote.quiet.ms", Type: Int, Default: "5000",
 			Doc: "Time in ms for which the source must have had no new records before a promotion ends. Time before the command counts. " +
 				"0 turns that off."}.with(between(0, 3600000)),

@@ -138,6 +138,7 @@ func entryOf(key config.Key, found []synonym) entry {
 		}
 		found = append(found, synonym{name, &key.Default, kmsg.ConfigSourceDefaultConfig})
 	}
+	key.Sensitive = key.Sensitive || slices.ContainsFunc(found, func(s synonym) bool { return s.value != nil && key.IsSecret(*s.value) })
 	if key.Sensitive {
 		for i := range found {
 			found[i].value = nil

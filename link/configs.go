@@ -25,12 +25,13 @@ func (ls *Links) Configs(name string) ([]ConfigEntry, error) {
 	}
 	var list []ConfigEntry
 	for _, key := range config.Link.Keys() {
-		e := ConfigEntry{Name: key.Name, Default: true, ReadOnly: key.Fixed, Sensitive: key.Sensitive}
+		e := ConfigEntry{Name: key.Name, Default: true, ReadOnly: key.Fixed}
 		value, set := rec.Configs[key.Name]
 		_, secret := rec.Secrets[key.Name]
 		e.Default = !set && !secret
+		e.Sensitive = secret || key.IsSecret(value) // an earlier version has stored a URL with a password among the others
 		switch {
-		case key.Sensitive:
+		case e.Sensitive:
 		case set:
 			e.Value = &value
 		case !key.Unset:

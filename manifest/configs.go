@@ -89,10 +89,12 @@ func SameValue(a, b string) bool {
 	return json.Unmarshal([]byte(a), &one) == nil && json.Unmarshal([]byte(b), &other) == nil && reflect.DeepEqual(one, other)
 }
 
-// SecretLinkConfig reports whether a link config is never shown.
-func SecretLinkConfig(name string) bool {
+// SecretLinkConfig reports whether a link config is never shown, whatever its value is.
+func SecretLinkConfig(name string) bool { return isSecret(name, "") }
+
+func isSecret(name, value string) bool {
 	key, known := config.Link.Key(name)
-	return known && key.Sensitive
+	return known && key.IsSecret(value)
 }
 
 // changesOf returns the changes that are needed for the wanted configs, sorted by name.

@@ -9,8 +9,13 @@ import (
 // Lookup returns the value of a reference. provider is env or file.
 type Lookup func(provider, name string) (string, error)
 
-// reference is a reference to a value in Kafka's format: ${env:NAME} or ${file:/path}.
-var reference = regexp.MustCompile(`\$\{(env|file):([^}]*)\}`)
+// reference is a reference to a value in Kafka's format: ${env:NAME} or ${file:/path}. ${dollar} is the $ of a text that only looks like one.
+var reference = regexp.MustCompile(`\$\{(?:(env|file):([^}]*)|dollar)\}`)
+
+const dollar = "${dollar}"
+
+// literal returns a value that Expand turns into this text. A value can have names that somebody else has chosen.
+var literal = strings.NewReplacer("${env:", dollar+"{env:", "${file:", dollar+"{file:", dollar, dollar+"{dollar}").Replace
 
 // Expand replaces the references in the configs of links and topics. Values with a reference are not shown later.
 func (m Manifest) Expand(lookup Lookup) (Manifest, error) {
@@ -20,6 +25,9 @@ func (m Manifest) Expand(lookup Lookup) (Manifest, error) {
 		out, hidden := Configs{}, map[string]bool{}
 		for _, name := range sorted(set) {
 			out[name] = reference.ReplaceAllStringFunc(set[name], func(found string) string {
+				if found == dollar {
+					return "$"
+				}
 				if size > expandedMax {
 					return ""
 				}

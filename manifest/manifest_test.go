@@ -238,3 +238,14 @@ func TestAnAliasIsTheValueOfItsAnchor(t *testing.T) {
 		t.Errorf("read %+v, %v", m.Links, err)
 	}
 }
+
+func TestAnExportedValueIsNoReference(t *testing.T) {
+	const value = "a ${env:HOME} $${file:/x} ${dollar} ${other}"
+	configs := map[string]manifest.Config{"consumer.offset.group.filters": {Value: value, HasValue: true, Set: true}}
+	m, err := manifest.Export(manifest.Cluster{Links: map[string]manifest.LinkState{"l": {Configs: configs}}}).Expand(func(_, name string) (string, error) {
+		return "", errors.New("it looks up " + name)
+	})
+	if got := m.Links[0].Configs["consumer.offset.group.filters"]; err != nil || got != value {
+		t.Errorf("got %q: %v", got, err)
+	}
+}

@@ -101,7 +101,7 @@ func clearedBy(changes []Change) map[string]bool {
 	return cleared
 }
 
-func (l Link) hides(name string) bool { return l.hidden[name] || SecretLinkConfig(name) }
+func (l Link) hides(name string) bool { return l.hidden[name] || isSecret(name, l.Configs[name]) }
 
 // CheckLinkDeletion refuses to delete a standby with mirror topics. They would accept writes while their source does too.
 func CheckLinkDeletion(name string, have LinkState) error {

@@ -78,7 +78,7 @@ func exportConfigs(have map[string]Config) Configs {
 	set := Configs{}
 	for name, c := range have {
 		if c.Set && !c.Secret {
-			set[name] = c.Value
+			set[name] = literal(c.Value)
 		}
 	}
 	return set

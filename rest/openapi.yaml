@@ -2228,6 +2228,7 @@ components:
         fix: {type: string}
         fix_all: {type: string, description: 'The fix for several findings with this code, if fix names the subject'}
         acknowledged: {type: boolean}
+        acknowledgement: {type: string, description: The entry of the link config check.acknowledged that accepts only this finding}
         action: {$ref: '#/components/schemas/Action'}
     CodedError:
       type: object

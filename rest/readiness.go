@@ -38,7 +38,8 @@ func getReadiness(c *call) error {
 	}
 	for _, f := range report.Findings {
 		out.Findings = append(out.Findings, api.Finding{Code: f.Code, Subject: f.Subject, Severity: f.Severity, Message: f.Text, Fix: f.Fix,
-			FixAll: f.FixAll, Acknowledged: f.Acknowledged, Action: explain.Action(api.LinkClusters{}, f.Advice)})
+			FixAll: f.FixAll, Acknowledged: f.Acknowledged, Acknowledgement: api.Acknowledgement(f.Code, f.Subject),
+			Action: explain.Action(api.LinkClusters{}, f.Advice)})
 	}
 	return c.json(http.StatusOK, out)
 }

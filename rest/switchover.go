@@ -31,18 +31,7 @@ func getLinkStatus(c *call) error {
 		return err
 	}
 	status.Metadata.Self = c.self("links", escape(c.linkName()), "status")
-	// The causes name groups, principals and quotas of the source, as the link's check does.
-	if cluster := (Resource{Type: "CLUSTER"}); !c.allowed(Alter, cluster) && !c.allowed(DescribeConfigs, cluster) {
-		for i := range status.Causes {
-			status.Causes[i].Message = status.Causes[i].Code + ". The details need DESCRIBE_CONFIGS on the cluster."
-		}
-		if status.NextAction == api.ActionOther {
-			status.NextAction, status.NextCommand = "", ""
-		}
-		if status.View != nil {
-			hideDetails(status.View)
-		}
-	}
+	c.restrictStatus(&status)
 	if status.View != nil { // a broker of an older version may have answered
 		c.markDenied(status.View)
 	}

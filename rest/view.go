@@ -67,19 +67,6 @@ func (c *call) mayRun(a *api.Action) error {
 	return missing
 }
 
-// hideDetails removes the names of groups, principals and quotas of the source from a view.
-func hideDetails(view *api.LinkView) {
-	for i, line := range view.Lines {
-		if line.Severity != api.SeverityInfo || line.Code == api.CodeNext {
-			view.Lines[i].Text = line.Code + ". The details need DESCRIBE_CONFIGS on the cluster."
-			view.Lines[i].Actions = nil
-		}
-	}
-	if view.Next != nil && (view.Next.Name == api.ActionConfigure || view.Next.Name == api.ActionAcknowledge) {
-		view.Next = nil
-	}
-}
-
 // previewLink validates a new link, and returns what it finds on its source.
 func (c *call) previewLink(spec link.CreateSpec) error {
 	if !spec.ValidateOnly || !spec.Validate {

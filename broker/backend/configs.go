@@ -28,7 +28,8 @@ func (c *restConfigs) ownConfigs(_ context.Context, broker int32) ([]rest.TopicC
 	node, cluster, static := c.b.Configs.Broker()
 	var list []rest.TopicConfig
 	for _, key := range config.Broker.KeysOf(node, cluster, static) {
-		entry := rest.TopicConfig{Name: key.Name, Sensitive: key.Sensitive, ReadOnly: key.Fixed}
+		entry := rest.TopicConfig{Name: key.Name, ReadOnly: key.Fixed,
+			Sensitive: key.IsSecret(node[key.Name]) || key.IsSecret(cluster[key.Name]) || key.IsSecret(static[key.Name])}
 		if broker == rest.EveryBroker {
 			value, ok := cluster[key.Name]
 			if !ok {

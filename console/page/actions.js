@@ -43,7 +43,7 @@ const acknowledge = (page, a) => page.panel.open({ title: "Accept a finding", fi
 const check = (page) => page.panel.open({ title: "Check of link " + page.name, check: async () => {
   const report = await call(page.at + "/readiness?refresh=true", {}, {}, 60000), open = report.findings.filter((/** @type {any} */ f) => !f.acknowledged), denied = lacks("ALTER");
   const row = (/** @type {any} */ f) => {
-    const accept = { name: "ACKNOWLEDGE", title: "Accept", names: [f.code + (f.subject ? ":" + f.subject : "")], denied }, fix = f.action && f.action.name !== "CHECK" && { ...f.action, denied };
+    const accept = { name: "ACKNOWLEDGE", title: "Accept", names: [f.acknowledgement], denied }, fix = f.action && f.action.name !== "CHECK" && { ...f.action, denied };
     return [make("span", "badge " + (f.severity === "ERROR" ? "bad" : "wait"), f.severity.toLowerCase()),
       make("span", "", f.subject ? make("b", "", f.subject + ": ") : null, f.message, fix ? null : make("span", "line quiet", f.fix)),
       make("div", "buttons", ...[fix, accept].filter(Boolean).map((one) => actionButton(page, one, "small")))];

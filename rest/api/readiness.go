@@ -69,6 +69,8 @@ type Finding struct {
 	Fix          string `json:"fix"`
 	FixAll       string `json:"fix_all,omitempty"` // for several findings with this code, if Fix names the subject
 	Acknowledged bool   `json:"acknowledged"`
+	// Acknowledgement is the entry of the link config check.acknowledged that accepts only this finding.
+	Acknowledgement string `json:"acknowledgement,omitempty"`
 	// Action does what Fix says, if that is a command for the link.
 	Action *Action `json:"action,omitempty"`
 }

@@ -102,6 +102,8 @@ func refreshed(ctx context.Context, old types.Map, have map[string]manifest.Conf
 	for name, c := range have {
 		was, managed := before[name]
 		switch {
+		case c.Secret && c.Set && managed: // a URL with a password, which the cluster does not show
+			now[name] = types.StringValue(was)
 		case c.Secret, !managed && (!imported || !c.Set || c.Fixed && !identity[name]):
 		case managed && manifest.SameValue(was, c.Value):
 			now[name] = types.StringValue(was)

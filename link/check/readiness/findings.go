@@ -21,6 +21,7 @@ import (
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/purpose"
 	"github.com/hawserio/hawser/link/state/switching"
+	"github.com/hawserio/hawser/link/switchover/explain"
 	"github.com/hawserio/hawser/link/switchover/undo"
 	"github.com/hawserio/hawser/meta"
 )
@@ -194,7 +195,7 @@ func (h Here) update(flags ...string) string {
 			flags[i] = shellword.Quote(word)
 		}
 	}
-	return "hawser link update " + shellword.Quote(h.Link) + " " + strings.Join(flags, " ")
+	return explain.Line("hawser link update", []string{h.Link}, flags...)
 }
 
 // Evaluate returns the findings, errors first. acknowledged has entries CODE or CODE:SUBJECT. A subject can end with *.

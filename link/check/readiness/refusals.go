@@ -68,7 +68,7 @@ func (f *findings) leftovers(here Here, there There) {
 	}
 	fix := "if no hawser cluster needs them, remove each one, as in: " + footprint.Typed(footprint.ACLCommand(plan.ACLChange{ACL: there.Left[0], Remove: true}), "SOURCE")
 	if here.Left[there.Left[0]] {
-		fix = "fail their topics back, or run the commands of: hawser link fences " + shellword.Quote(here.Link) + " --all"
+		fix = "fail their topics back, or run the commands of: " + shellword.Command("hawser link fences", here.Link, "--all")
 	}
 	f.add(Warning, "SOURCE_LEFTOVER", "", fix, "An earlier fence or lock has left ACLs for %s on the source. ACL sync does not copy them.",
 		brief.Quoted(slices.Sorted(maps.Keys(names))))

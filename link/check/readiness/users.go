@@ -43,14 +43,14 @@ func (f *findings) users(here Here, there There) {
 		case len(missing) == len(mechanisms) && here.Reserved[name]:
 			// Without ACLs, it is an administrator of the source, or can do nothing.
 			f.add(severity[guarded && withACLs[name]], codeReserved, "User:"+name,
-				"rename hawser's user and import again, or import with --allow-reserved "+shellword.Quote(name),
+				"rename hawser's user and import again, or import with --allow-reserved "+shellword.Quote(asItem(name)),
 				"The user of the source cannot log in here. An import leaves it out, because hawser's super.users or sasl.jaas.config has its name.")
 		case len(missing) == len(mechanisms) && "User:"+name == here.Principal: // only the operator knows whether applications share it
-			acknowledge := shellword.Command("hawser link check", here.Link, "--acknowledge", codeNoCredentials+":"+here.Principal)
+			acknowledge := shellword.Command("hawser link check", here.Link, "--acknowledge", api.Acknowledgement(codeNoCredentials, here.Principal))
 			f.add(severity[guarded], codeNoCredentials, here.Principal, "if no application uses it: "+acknowledge+". Otherwise, import it",
 				"The link's own user has no password here. If no application logs in with it, acknowledge this.")
 		case len(missing) == len(mechanisms):
-			f.advise(severity[guarded], codeNoCredentials, "User:"+name, typed(importKRaft), "The user has a SCRAM password on the source, but none here.")
+			f.add(severity[guarded], codeNoCredentials, "User:"+name, importKRaft, "The user has a SCRAM password on the source, but none here.")
 		case len(missing) > 0:
 			f.add(Warning, codeNoCredentials, "User:"+name, importKRaft, "The user has a password for %s on the source, but not here.", missing[0])
 		}
@@ -121,4 +121,12 @@ func (f *findings) importedUsers(here Here, there There) {
 		f.add(Warning, "USER_IMPORT_OLD", "", "import the users again, with --prune", "No import of the last %.0f days is known for these "+
 			"users: %s. If a password has changed on the source, only the old one works here.", importAgeMax.Hours()/24, brief.Quoted(old))
 	}
+}
+
+// asItem returns a name for a flag that takes a list, which it reads as CSV.
+func asItem(name string) string {
+	if !strings.ContainsAny(name, ",\"\n") {
+		return name
+	}
+	return `"` + strings.ReplaceAll(name, `"`, `""`) + `"`
 }

@@ -173,7 +173,7 @@ func (f *findings) principals(here Here, there There) {
 }
 
 func (f *findings) trials(here Here) {
-	trials, again := here.Failback.Trials, "hawser link check "+shellword.Quote(here.Link)+" --try-failback"
+	trials, again := here.Failback.Trials, shellword.Command("hawser link check", here.Link, "--try-failback")
 	if trials.Unfinished != nil && here.Now.Sub(trials.Unfinished.Began) > TrialMax {
 		f.add(Warning, "FAILBACK_TRIAL_LEFT", "", again, "A trial was interrupted. The source may still have its scratch topic '%s', and ACLs for it.",
 			trials.Unfinished.Topic)

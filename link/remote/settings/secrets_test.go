@@ -73,3 +73,13 @@ func TestAdminCredentialsKeepTheirConnection(t *testing.T) {
 		}
 	}
 }
+
+func TestAURLWithAPasswordIsStoredAsASecret(t *testing.T) {
+	const key = "sasl.oauthbearer.token.endpoint.url"
+	for address, secret := range map[string]bool{"https://me:pw@host/token": true, "https://host:443/token?for=me@there": false, "https://me@host": false} {
+		plain, secrets := Split(map[string]string{key: address})
+		if _, is := secrets[key]; is != secret || All(&meta.Link{Configs: plain, Secrets: secrets})[key] != address {
+			t.Errorf("%s is a secret: %v", address, is)
+		}
+	}
+}

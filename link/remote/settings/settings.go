@@ -170,7 +170,7 @@ func All(rec *meta.Link) map[string]string {
 func Split(set map[string]string) (plain map[string]string, secrets map[string]meta.Secret) {
 	plain, secrets = map[string]string{}, map[string]meta.Secret{}
 	for name, value := range set {
-		if key, is := config.Link.Key(name); is && key.Sensitive {
+		if key, is := config.Link.Key(name); is && key.IsSecret(value) {
 			secrets[name] = meta.NewSecret(value)
 			continue
 		}

@@ -303,7 +303,7 @@ func (o OAuth) grant(ctx context.Context, client *http.Client) (string, time.Tim
 	defer answer.Body.Close()
 	raw, err := io.ReadAll(io.LimitReader(answer.Body, tokenAnswerMax))
 	if err != nil {
-		return "", time.Time{}, fmt.Errorf("read the response of %s: %w", o.Endpoint, err)
+		return "", time.Time{}, fmt.Errorf("read the response of %s: %w", config.WithoutPassword(o.Endpoint), err)
 	}
 	var body struct {
 		Token     string          `json:"access_token"`
@@ -314,9 +314,9 @@ func (o OAuth) grant(ctx context.Context, client *http.Client) (string, time.Tim
 	badJSON := json.Unmarshal(raw, &body)
 	switch {
 	case answer.StatusCode != http.StatusOK:
-		return "", time.Time{}, fmt.Errorf("%s returned %s: %.100s %.200s", o.Endpoint, answer.Status, body.Error, body.Text)
+		return "", time.Time{}, fmt.Errorf("%s returned %s: %.100s %.200s", config.WithoutPassword(o.Endpoint), answer.Status, body.Error, body.Text)
 	case badJSON != nil || body.Token == "" || len(body.Token) > tokenMax || strings.ContainsAny(body.Token, "\x00\x01\r\n"):
-		return "", time.Time{}, fmt.Errorf("the response of %s has no access_token", o.Endpoint)
+		return "", time.Time{}, fmt.Errorf("the response of %s has no access_token", config.WithoutPassword(o.Endpoint))
 	}
 	until := endOf(body.Token)
 	seconds, err := strconv.ParseFloat(strings.Trim(string(body.ExpiresIn), `"`), 64)

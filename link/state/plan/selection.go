@@ -8,6 +8,7 @@ import (
 
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/rest/api"
 )
 
 // Selection says which topics of its source a link must hold. Auto-mirroring, the check, the status and the plans all ask Cover.
@@ -133,9 +134,5 @@ func IsNew(digests []uint32, name string, id kafka.TopicID) bool {
 
 // Acknowledges reports whether an entry of check.acknowledged accepts a finding.
 func Acknowledges(entries []string, code, subject string) bool {
-	return slices.ContainsFunc(entries, func(entry string) bool {
-		accepted, pattern, narrow := strings.Cut(strings.TrimSpace(entry), ":")
-		prefix, open := strings.CutSuffix(pattern, "*")
-		return accepted == code && (!narrow || pattern == subject || open && strings.HasPrefix(subject, prefix))
-	})
+	return slices.ContainsFunc(entries, func(entry string) bool { return api.Acknowledges(entry, code, subject) })
 }

@@ -102,8 +102,8 @@ func Action(clusters api.LinkClusters, a sw.Advice) *api.Action {
 	return action
 }
 
-// commandLine joins a command. The flags are quoted already. No name can be taken for a flag.
-func commandLine(command string, names []string, flags ...string) string {
+// Line joins a command. The flags are quoted already. No name can be taken for a flag.
+func Line(command string, names []string, flags ...string) string {
 	var quoted []string
 	for _, name := range names {
 		quoted = append(quoted, shellword.Quote(name))
@@ -117,7 +117,7 @@ func commandLine(command string, names []string, flags ...string) string {
 
 func ofLink(verb string, flags ...string) func(string, sw.Advice) string {
 	return func(link string, _ sw.Advice) string {
-		return commandLine("hawser link "+verb, []string{link}, flags...)
+		return Line("hawser link "+verb, []string{link}, flags...)
 	}
 }
 
@@ -128,19 +128,19 @@ func around(text string) func(string, sw.Advice) string {
 
 func ofTopics(verb, flags string) func(string, sw.Advice) string {
 	return func(link string, a sw.Advice) string {
-		return commandLine("hawser mirror "+verb, orPlaceholder(a.Names, "TOPICS"), around(flags)(link, a))
+		return Line("hawser mirror "+verb, orPlaceholder(a.Names, "TOPICS"), around(flags)(link, a))
 	}
 }
 
 func withTopics(verb string, flags ...string) func(string, sw.Advice) string {
 	return func(link string, a sw.Advice) string {
 		list := shellword.Quote(strings.Join(orPlaceholder(a.Names, "TOPIC"), ","))
-		return commandLine("hawser link "+verb, []string{link}, append(slices.Clone(flags), "--topics", list)...)
+		return Line("hawser link "+verb, []string{link}, append(slices.Clone(flags), "--topics", list)...)
 	}
 }
 
 func fenceTopics(link string, a sw.Advice) string {
-	return commandLine("hawser link fence", append([]string{link}, orPlaceholder(a.Names, "TOPIC")...))
+	return Line("hawser link fence", append([]string{link}, orPlaceholder(a.Names, "TOPIC")...))
 }
 
 func acknowledge(link string, a sw.Advice) string {
@@ -148,7 +148,7 @@ func acknowledge(link string, a sw.Advice) string {
 	for _, entry := range orPlaceholder(a.Names, "CODE:SUBJECT") {
 		flags = append(flags, "--acknowledge", shellword.Quote(entry))
 	}
-	return commandLine("hawser link check", []string{link}, flags...)
+	return Line("hawser link check", []string{link}, flags...)
 }
 
 func configure(link string, a sw.Advice) string {
@@ -163,7 +163,7 @@ func configure(link string, a sw.Advice) string {
 	if len(set) > 0 {
 		flags = append(flags, "--config", quotePairs(strings.Join(set, ",")))
 	}
-	return commandLine("hawser link update", []string{link}, flags...)
+	return Line("hawser link update", []string{link}, flags...)
 }
 
 // quotePairs leaves NAME=VALUE,NAME=VALUE as it is, unless a shell would change it.

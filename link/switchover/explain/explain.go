@@ -58,6 +58,14 @@ func (v view) Run(verb string, flags ...string) string {
 	return shellword.Command("hawser link "+verb, v.link, flags...)
 }
 
+// OnTopic is Run for a command about the first topic of the note.
+func (v view) OnTopic(verb string, flags ...string) string {
+	return shellword.Command("hawser mirror "+verb, v.Name(), flags...)
+}
+
+// LinkName is not quoted.
+func (v view) LinkName() string { return v.link }
+
 func (v view) Sentence() string {
 	if len(v.Each) > 0 { // it can begin with the name of a topic
 		return v.Text

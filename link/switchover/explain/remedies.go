@@ -137,10 +137,10 @@ func nextFailback(link string, rq api.FailbackRequest, obstacles sw.Notes) (comm
 	if !helps {
 		return "", false
 	}
-	command = shellword.Command("hawser link failback", link)
+	var flags []string
 	flag := func(name string, on bool) {
 		if on {
-			command += " " + name
+			flags = append(flags, name)
 		}
 	}
 	option := func(name string, values ...string) {
@@ -158,5 +158,5 @@ func nextFailback(link string, rq api.FailbackRequest, obstacles sw.Notes) (comm
 	option("--leave", rq.Leave...)
 	option("--translate-offsets", rq.TranslateOffsets...)
 	option("--recreate", rq.Recreate...)
-	return command, true
+	return Line("hawser link failback", []string{link}, flags...), true
 }

@@ -10,7 +10,7 @@ var obstacleWords = map[sw.Kind]words{
 	sw.NamesUnknown:      {"", "Topic '{{.Name}}' was neither failed over nor created during the outage."},
 	sw.DeletesUnknown:    {"", "Topic '{{.Name}}' of --delete was not deleted here during the outage."},
 	sw.NamesTwice:        {"", "A topic can be in only one of --recreate, --translate-offsets and --leave."},
-	sw.LeavesCopied:      {"", "Topic '{{.Name}}' is being copied to the source. To leave it here, first run 'hawser mirror failback {{.Name}} --cancel'."},
+	sw.LeavesCopied:      {"", "Topic '{{.Name}}' is being copied to the source. To leave it here, first run '{{.OnTopic `failback` `--cancel`}}'."},
 	sw.OptionsOfTwo:      {"", "A bidirectional link restores and reverses its topics, so it takes only --prepare and --leave."},
 	sw.PlanChanged:       {"PLAN_CHANGED", "This plan loses or destroys more than the plan that you have confirmed. Read it, and repeat the command."},
 	sw.NoTopics:          {"NO_TOPICS", "The link has no mirror topics."},

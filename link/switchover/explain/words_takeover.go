@@ -8,7 +8,7 @@ import (
 	"github.com/hawserio/hawser/rest/api"
 )
 
-const compareBoth = "To see how many records only one cluster has, run 'hawser mirror truncate-and-restore {{.Name}} --link {{.Link}} --dry-run'. " +
+const compareBoth = "To see how many records only one cluster has, run '{{.OnTopic `truncate-and-restore` `--link` .LinkName `--dry-run`}}'. " +
 	"Stop the producers of the cluster whose records you give up, and restore the topics there."
 
 // Topics that accept writes on both of two hawser clusters.

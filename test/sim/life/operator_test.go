@@ -127,7 +127,12 @@ func (w *world) command(args []string) (string, error) {
 	hooks := cli.Hooks{In: strings.NewReader(password + "\n"), HTTP: &http.Transport{DialContext: w.network.Dial}, Release: release.Hook(w.network.Dial)}
 	if p := w.hawser.process; p != nil {
 		hooks.HTTP = p
-		args = append(args, "--url", "http://"+p.broker.HTTPAddress(), "--user", stubtest.Admin, "--password", password)
+		login := []string{"--url", "http://" + p.broker.HTTPAddress(), "--password", password}
+		if !slices.Contains(args, "--user") {
+			login = append(login, "--user", stubtest.Admin)
+		}
+		end := slices.Index(append(args, "--"), "--") // only names follow that
+		args = slices.Insert(args, end, login...)
 	}
 	ctx, cancel := context.WithTimeout(w.t.Context(), commandMax)
 	defer cancel()
@@ -164,8 +169,9 @@ func (p *process) RoundTrip(r *http.Request) (*http.Response, error) {
 		json.Unmarshal(body, &p.m.w.plan)
 	}
 	if w := p.m.w; w.unseen != "" && r.URL.Query().Get("validate_only") == "true" {
-		w.do("%s", w.unseen)
+		lines := strings.Split(w.unseen, "; ")
 		w.unseen = ""
+		w.script(lines...)
 	}
 	return resp, err
 }

@@ -1,0 +1,53 @@
+package rest
+
+import (
+	"github.com/hawserio/hawser/link/switchover/explain"
+	"github.com/hawserio/hawser/rest/api"
+)
+
+// unnamed is a topic and a group that no ACL names. Only a user that may describe any name may describe this one.
+const unnamed = "hawser.probe.none"
+
+// restrictStatus leaves a user the names that it may describe. With ALTER on the cluster, it could grant itself all of them.
+func (c *call) restrictStatus(status *api.LinkStatus) {
+	cluster := Resource{Type: "CLUSTER"}
+	describes := func(kind string) func(string) bool {
+		return func(name string) bool { return c.allowed(Describe, Resource{Type: kind, Name: name}) }
+	}
+	reader := explain.Reader{Topic: describes("TOPIC"), Group: describes("GROUP"), Lacks: "DESCRIBE on all topics and groups"}
+	switch {
+	case c.allowed(Alter, cluster):
+		return
+	case !c.allowed(DescribeConfigs, cluster): // the causes name principals and quotas of the source, as the link's check does
+		reader.Lacks = "DESCRIBE_CONFIGS on the cluster, and " + reader.Lacks
+	case c.describesAll():
+		return
+	}
+	explain.Restrict(status, reader)
+}
+
+// describesAll reports whether the caller may describe any topic and group, also one that only the source has. Only an ACL can make an exception.
+func (c *call) describesAll() bool {
+	asked := map[Resource]bool{{Type: "TOPIC", Name: unnamed}: true, {Type: "GROUP", Name: unnamed}: true}
+	var acls []ACL
+	if c.ACLs != nil {
+		var err error
+		if acls, err = c.ACLs.ListACLs(c.r.Context(), ACL{}); err != nil {
+			return false
+		}
+	}
+	for _, a := range acls {
+		if a.PatternType == "PREFIXED" {
+			a.ResourceName += unnamed
+		}
+		if a.ResourceType == "TOPIC" || a.ResourceType == "GROUP" {
+			asked[Resource{Type: a.ResourceType, Name: a.ResourceName}] = true
+		}
+	}
+	for resource := range asked {
+		if !c.allowed(Describe, resource) {
+			return false
+		}
+	}
+	return true
+}
