@@ -38,12 +38,13 @@ type switchRun struct {
 	verbose, steps              bool
 	timeout                     time.Duration
 
-	c         *client.Client
-	link      string
-	result    switchResult
-	warned    []string
-	confirmed []api.Risk // of the plan that the operator has agreed to; nil before that
-	begun     bool       // it has given a command that was no dry run
+	c             *client.Client
+	link          string
+	result        switchResult
+	warned        []string
+	confirmed     []api.Risk // of the plan that the operator has agreed to; nil before that
+	confirmedMode string     // of that plan
+	begun         bool       // it has given a command that was no dry run
 }
 
 // switchResult is the output for programs.
@@ -137,7 +138,10 @@ func (a *app) linkFailover() *cobra.Command {
 
 func (r *switchRun) failOver(ctx context.Context, rq api.FailoverRequest) error {
 	send := func(mode client.Mode) (api.SwitchPlan, error) {
-		rq.Confirmed = r.confirmed
+		rq.Confirmed, rq.ConfirmedMode = r.confirmed, r.confirmedMode
+		if r.confirmedMode == api.Planned { // an emergency is not asked for like this: it would leave records on a source that has returned
+			rq.Mode = api.Planned
+		}
 		return r.c.FailOverLink(ctx, r.link, rq, mode)
 	}
 	p, err := r.outwait(ctx, send)
@@ -147,7 +151,6 @@ func (r *switchRun) failOver(ctx context.Context, rq api.FailoverRequest) error 
 	if goOn, err := r.agree(ctx, p); !goOn {
 		return err
 	}
-	rq.Mode = p.Mode // the operator has agreed to this one
 	if err := r.start(ctx, send); err != nil || r.noWait {
 		return err
 	}
@@ -366,7 +369,7 @@ func (r *switchRun) show(p api.SwitchPlan) error {
 
 // agree shows the plan, and reports whether to carry it out.
 func (r *switchRun) agree(ctx context.Context, p api.SwitchPlan) (bool, error) {
-	r.confirmed = p.Risks
+	r.confirmed, r.confirmedMode = p.Risks, p.Mode
 	switch err := r.show(p); {
 	case err != nil || r.dryRun || p.Done:
 		return false, err
@@ -394,6 +397,7 @@ func (a *app) ask(ctx context.Context, question, want string) bool {
 }
 
 // start gives the command, whose plan the operator has seen. If the plan has become worse, a person is asked again, and a script fails.
+// If the source has returned, both get the plan without loss.
 func (r *switchRun) start(ctx context.Context, send func(client.Mode) (api.SwitchPlan, error)) error {
 	p, err := send(client.Do)
 	if err != nil {
@@ -401,8 +405,8 @@ func (r *switchRun) start(ctx context.Context, send func(client.Mode) (api.Switc
 	}
 	if len(p.Obstacles) > 0 && p.Obstacles[0].Code == api.PlanChanged {
 		fmt.Fprintln(r.people(), "The plan has changed:")
-		if !r.yes {
-			p.Obstacles = nil
+		if sourceIsBack := p.Mode == api.Planned && r.confirmedMode == api.Emergency; sourceIsBack || !r.yes {
+			p.Obstacles = p.Obstacles[1:]
 		}
 		if goOn, err := r.agree(ctx, p); !goOn {
 			return err

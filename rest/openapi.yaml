@@ -2904,6 +2904,7 @@ components:
         as_of_ms: {type: integer, format: int64, minimum: 0, description: Returns all topics and groups to this time. That is an emergency failover}
         source_principal: {type: string, description: 'The name of the user of the link on the source, if hawser cannot derive it'}
         confirmed: {$ref: '#/components/schemas/Risks'}
+        confirmed_mode: {type: string, enum: [PLANNED, EMERGENCY], description: 'The mode of the plan that was agreed to. A plan with another one is refused with PLAN_CHANGED'}
     FailbackRequest:
       type: object
       additionalProperties: false

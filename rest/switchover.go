@@ -92,6 +92,8 @@ func failOverLink(c *call) (err error) {
 	switch {
 	case !slices.Contains([]string{"", api.Planned, api.Emergency}, rq.Mode):
 		return badRequest("The field 'mode' is '%s'. Use %s or %s, or leave it out.", rq.Mode, api.Planned, api.Emergency)
+	case !slices.Contains([]string{"", api.Planned, api.Emergency}, rq.ConfirmedMode):
+		return badRequest("The field 'confirmed_mode' is '%s'. Use the mode of the plan that was agreed to, or leave it out.", rq.ConfirmedMode)
 	case rq.MaxRPOMs != nil && *rq.MaxRPOMs < 0:
 		return badRequest("The field 'max_rpo_ms' is %d. It must not be negative.", *rq.MaxRPOMs)
 	case rq.MaxPauseMs < 0 || rq.MaxPauseMs > pauseMax.Milliseconds():
@@ -103,7 +105,7 @@ func failOverLink(c *call) (err error) {
 		return err
 	}
 	c.audited.topics = rq.Leave[:min(len(rq.Leave), auditedMax)]
-	c.audited.forced = rq.Mode == api.Emergency || rq.AsOfMs != 0
+	c.audited.forced = rq.Mode == api.Emergency || rq.ConfirmedMode == api.Emergency || rq.AsOfMs != 0
 	if cmd.Admin, err = c.adminOf(&rq.AdminConfigs); err != nil {
 		return err
 	}

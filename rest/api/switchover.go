@@ -185,6 +185,8 @@ type FailoverRequest struct {
 	SourcePrincipal string `json:"source_principal,omitempty"`
 	// Confirmed has the risks of the plan that was agreed to. A plan with more is refused. nil accepts any plan.
 	Confirmed []Risk `json:"confirmed,omitzero"`
+	// ConfirmedMode is the mode of that plan. A plan with another one is refused, as when the source has returned meanwhile.
+	ConfirmedMode string `json:"confirmed_mode,omitempty"`
 }
 
 // FailbackRequest returns all topics of a link to its source. The lists have names of topics on this cluster.
@@ -302,6 +304,8 @@ type OutageReport struct {
 	Ended           string            `json:"ended,omitempty"` // empty while the outage lasts
 	Failover        *ReportedFailover `json:"failover,omitempty"`
 	Failback        *ReportedFailback `json:"failback,omitempty"`
+	// Repairs has at most 1,000 topics.
+	Repairs []ReportedRepair `json:"repairs,omitempty"`
 	// LiveTopics is set during an outage between two hawser clusters that reach each other.
 	LiveTopics *LiveTopics `json:"live_topics,omitempty"`
 	// Topics has at most 1,000 of them, first those that lacked records.
@@ -332,6 +336,16 @@ type ReportedFailback struct {
 	Unmirrored *int64 `json:"unmirrored"`
 	Compared   *int64 `json:"compared"`
 	ReadOnlyMs *int64 `json:"read_only_ms"` // from the first read-only topic until all were mirror topics again
+}
+
+// ReportedRepair counts the records that repairs have handled for one topic since the failover.
+type ReportedRepair struct {
+	Topic   string `json:"topic"`
+	Written int64  `json:"written"` // without a choice
+	// The others were held back. The owner has chosen to deliver or to discard them, or has not chosen yet.
+	Delivered int64 `json:"delivered"`
+	Discarded int64 `json:"discarded"`
+	Waiting   int64 `json:"waiting"`
 }
 
 // ReportedTopic is the share of one topic in an OutageReport.

@@ -63,7 +63,7 @@ func StreamsAtRisk(down time.Duration, groups, topics []string) []string {
 	if down < longOutage {
 		return nil
 	}
-	return ChangelogOwners(groups, topics)
+	return ChangelogOwners(groups, slices.DeleteFunc(slices.Clone(topics), func(topic string) bool { return !IsOwnTopic(topic) }))
 }
 
 // ChangelogOwners returns the applications that keep local state by a changelog topic. The topic stands for one whose group is unknown.
@@ -75,10 +75,30 @@ func ChangelogOwners(groups, topics []string) (list []string) {
 	for _, topic := range topics {
 		if strings.HasSuffix(topic, Changelog) {
 			list = append(list, cmp.Or(OwnerOf(topic, known), "the owner of "+topic))
+		} else if rest, is := afterChangelog(topic); is {
+			list = append(list, cmp.Or(groupAtStart(rest, known), "the owner of "+topic))
 		}
 	}
 	slices.Sort(list)
 	return slices.Compact(list)
+}
+
+// separators are the characters between the words of a topic's name.
+const separators = "._-"
+
+// afterChangelog returns the rest of a name that begins with that word, as in changelog__GROUP--TOPIC--STORE.
+func afterChangelog(topic string) (rest string, is bool) {
+	after, is := strings.CutPrefix(topic, "changelog")
+	rest = strings.TrimLeft(after, separators)
+	return rest, is && rest != after
+}
+
+// groupAtStart returns the longest of some groups with which a name begins, or "".
+func groupAtStart(name string, groups map[string]bool) string {
+	for name != "" && !groups[name] {
+		name = name[:max(strings.LastIndexAny(name, separators), 0)]
+	}
+	return name
 }
 
 // Kafka Streams ends the names of its own topics with these.

@@ -30,6 +30,10 @@ func (c Command) confirmed() []api.Risk {
 	return nil
 }
 
+func (c Command) confirmsOtherMode(mode string) bool {
+	return c.Failover != nil && c.Failover.ConfirmedMode != "" && mode != "" && mode != c.Failover.ConfirmedMode
+}
+
 // HasTerms reports whether the command has an option that feature level 3 lacks.
 func (c Command) HasTerms() bool {
 	if rq := c.Failover; rq != nil && (len(rq.Leave) > 0 || rq.MaxPauseMs != 0 || rq.AsOfMs != 0 || rq.SourcePrincipal != "") {
@@ -105,7 +109,9 @@ func Decide(s State, cmd Command, f *Facts) Plan {
 	}
 	d.Plan.Clusters = s.Clusters
 	d.planDuties()
-	if confirmed := cmd.confirmed(); confirmed != nil && len(d.Obstacles) == 0 && !covers(confirmed, d.Risks) {
+	if cmd.confirmsOtherMode(d.Mode) {
+		d.Obstacles = slices.Insert(d.Obstacles, 0, Note{Kind: ModeChanged, Yes: d.Mode == api.Planned})
+	} else if confirmed := cmd.confirmed(); confirmed != nil && len(d.Obstacles) == 0 && !covers(confirmed, d.Risks) {
 		d.block(Note{Kind: PlanChanged})
 	}
 	if cmd.ValidateOnly || len(d.Obstacles) > 0 {

@@ -150,6 +150,7 @@ const (
 	LeavesCopied
 	OptionsOfTwo
 	PlanChanged
+	ModeChanged
 	NoTopics
 	NoTopicsOfTwo
 	NoPlannedFailover

@@ -4,15 +4,17 @@ import sw "github.com/hawserio/hawser/link/state/switching"
 
 // Mistakes in a command, and the obstacles of plans.
 var obstacleWords = map[sw.Kind]words{
-	sw.LeavesUnknown:     {"", "Topic '{{.Name}}' of --leave does not mirror the source of this link."},
-	sw.RewindsLive:       {"", "This cluster is live already, and --as-of can take only mirror topics back in time."},
-	sw.LeavesAll:         {"", "No topic would fail over, because --leave names all of them."},
-	sw.NamesUnknown:      {"", "Topic '{{.Name}}' was neither failed over nor created during the outage."},
-	sw.DeletesUnknown:    {"", "Topic '{{.Name}}' of --delete was not deleted here during the outage."},
-	sw.NamesTwice:        {"", "A topic can be in only one of --recreate, --translate-offsets and --leave."},
-	sw.LeavesCopied:      {"", "Topic '{{.Name}}' is being copied to the source. To leave it here, first run '{{.OnTopic `failback` `--cancel`}}'."},
-	sw.OptionsOfTwo:      {"", "A bidirectional link restores and reverses its topics, so it takes only --prepare and --leave."},
-	sw.PlanChanged:       {"PLAN_CHANGED", "This plan loses or destroys more than the plan that you have confirmed. Read it, and repeat the command."},
+	sw.LeavesUnknown:  {"", "Topic '{{.Name}}' of --leave does not mirror the source of this link."},
+	sw.RewindsLive:    {"", "This cluster is live already, and --as-of can take only mirror topics back in time."},
+	sw.LeavesAll:      {"", "No topic would fail over, because --leave names all of them."},
+	sw.NamesUnknown:   {"", "Topic '{{.Name}}' was neither failed over nor created during the outage."},
+	sw.DeletesUnknown: {"", "Topic '{{.Name}}' of --delete was not deleted here during the outage."},
+	sw.NamesTwice:     {"", "A topic can be in only one of --recreate, --translate-offsets and --leave."},
+	sw.LeavesCopied:   {"", "Topic '{{.Name}}' is being copied to the source. To leave it here, first run '{{.OnTopic `failback` `--cancel`}}'."},
+	sw.OptionsOfTwo:   {"", "A bidirectional link restores and reverses its topics, so it takes only --prepare and --leave."},
+	sw.PlanChanged:    {"PLAN_CHANGED", "This plan loses or destroys more than the plan that you have confirmed. Read it, and repeat the command."},
+	sw.ModeChanged: {"PLAN_CHANGED", "The source {{if .Yes}}answers again{{else}}does not answer any more{{end}}, so this is not the plan that you have " +
+		"confirmed. Read it, and repeat the command."},
 	sw.NoTopics:          {"NO_TOPICS", "The link has no mirror topics."},
 	sw.NoTopicsOfTwo:     {"NO_TOPICS", "The link has no mirror topics here. Run the command on the cluster that is to become live."},
 	sw.NoPlannedFailover: {"SOURCE_DOWN", "The source does not answer, so a switch without loss is not possible: {{.Sentence}}"},
