@@ -133,6 +133,9 @@ func outageSections(r api.OutageReport) []reportSection {
 		loss = append(loss, "Quarantine topics: "+brief.List(quarantine, topicsShown))
 	}
 	sections = append(sections, reportSection{"What was not mirrored", loss})
+	if len(r.Repairs) > 0 {
+		sections = append(sections, reportSection{"Repair", repairLines(r.Repairs)})
+	}
 	if r.Failback != nil {
 		sections = append(sections, reportSection{"Failback", append([]string{fmt.Sprintf("%s by %s.", back.At, back.Principal)}, planLines(back.Lines, back.Warnings)...)})
 	}
@@ -159,4 +162,29 @@ func outageSections(r api.OutageReport) []reportSection {
 		result = append(result, fmt.Sprintf("The switch took %.1f s.", float64(*back.ReadOnlyMs)/1000))
 	}
 	return append(sections, reportSection{"Result", result})
+}
+
+// repairLines has a line for each thing that has happened to records.
+func repairLines(repairs []api.ReportedRepair) (lines []string) {
+	const topicsShown = 10
+	line := func(label string, always bool, count func(api.ReportedRepair) int64) {
+		var sum int64
+		var topics []string
+		for _, one := range repairs {
+			if n := count(one); n > 0 {
+				sum += n
+				topics = append(topics, fmt.Sprintf("%s %d", one.Topic, n))
+			}
+		}
+		if sum > 0 {
+			lines = append(lines, fmt.Sprintf("%s: %d (%s)", label, sum, brief.List(topics, topicsShown)))
+		} else if always {
+			lines = append(lines, label+": 0")
+		}
+	}
+	line("Records written without a choice", true, func(r api.ReportedRepair) int64 { return r.Written })
+	line("Held back, and delivered by choice", false, func(r api.ReportedRepair) int64 { return r.Delivered })
+	line("Held back, and discarded by choice", false, func(r api.ReportedRepair) int64 { return r.Discarded })
+	line("Held back, and waiting for a choice", false, func(r api.ReportedRepair) int64 { return r.Waiting })
+	return lines
 }

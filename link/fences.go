@@ -3,6 +3,8 @@ package link
 import (
 	"cmp"
 	"context"
+	"sync"
+	"time"
 
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/settings"
@@ -69,7 +71,11 @@ func (ls *Links) Footprint(link string) (items []api.FootprintItem, _ error) {
 		return nil, err
 	}
 	address := cmp.Or(settings.Value(rec.Configs, "bootstrap.servers"), "SOURCE")
+	gone := sync.OnceValue(func() func(acl string) bool { return ls.lackedACLs(rec) })
 	for _, one := range fence.Stored(img, rec.ID).List() {
+		if one.Kind == footprint.OfLeft && gone()(one.What) {
+			continue
+		}
 		items = append(items, api.FootprintItem{Type: string(one.Kind), SourceTopicName: one.Topic, Description: one.What, Reason: one.Why,
 			Until: one.Until, Command: footprint.Typed(one.Command, address)})
 	}
@@ -104,4 +110,31 @@ func checkNoFences(img *meta.Image, link *meta.Link) error {
 			Hint: "Try again when the source works. To leave that rest there, use 'hawser link delete --with-live-mirrors' or force=true in REST."}
 	}
 	return nil
+}
+
+// leftoversMax is how long a list of the footprint waits for the other cluster.
+const leftoversMax = 3 * time.Second
+
+// lackedACLs returns the test for ACLs that the other cluster certainly lacks. No record tells when somebody removes those of a deleted link by hand.
+func (ls *Links) lackedACLs(link *meta.Link) func(acl string) bool {
+	ctx, cancel := context.WithTimeout(context.Background(), leftoversMax)
+	defer cancel()
+	unknown := func(string) bool { return false }
+	r := ls.runner(link.ID)
+	if r == nil {
+		return unknown
+	}
+	src, err := r.remote.KnownSource()
+	if err != nil {
+		return unknown
+	}
+	acls, err := src.ACLs(ctx)
+	if err != nil {
+		return unknown
+	}
+	has := map[string]bool{}
+	for _, a := range acls {
+		has[a.String()] = true
+	}
+	return func(acl string) bool { return !has[acl] }
 }

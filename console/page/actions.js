@@ -27,13 +27,13 @@ const configOf = async (page, name) => (await ask(page.at + "/configs/" + name))
 const configure = (page, a) => page.panel.open({ title: a.title, fixed: true, check: async () => {
   await alter(page, a.configs, true);
   return { nodes: [drawLines("ul", a.configs.map((c) => c.value === null ? { verb: "Remove", text: c.name } : { verb: "Set", text: c.name + "=" + c.value }))],
-    go: [{ title: "Apply", run: () => alter(page, a.configs).then(() => "The configs of the link are changed.") }] };
+    go: [{ title: "Confirm: apply", run: () => alter(page, a.configs).then(() => "The configs of the link are changed.") }] };
 } });
 
 /** @param {LinkPage} page @param {Action} a */
 const acknowledge = (page, a) => page.panel.open({ title: "Accept a finding", fixed: true, check: async () => ({
   nodes: [make("p", "", "The link no longer counts this as a problem: " + a.names.join(", ") + ". To undo that, edit its config check.acknowledged.")],
-  go: [{ title: "Accept it", run: async () => {
+  go: [{ title: "Confirm: accept", run: async () => {
     const all = new Set([...(await configOf(page, "check.acknowledged")).split(",").filter(Boolean), ...a.names]);
     await alter(page, [{ name: "check.acknowledged", value: [...all].join(",") }]);
     return "The finding is accepted.";
@@ -57,7 +57,7 @@ const follow = (page, a) => page.panel.open({ title: a.title, check: async () =>
   const plan = await send("POST", page.at + "/source:follow?validate_only=true", { topics: a.names }, 120000);
   if (plan.lines.length === 0) return { nodes: [make("p", "", "The link keeps nothing that the source has lost.")] };
   return { nodes: [make("p", "", "This cluster gives up what only it still has. This cannot be undone."), drawLines("ul", plan.lines)],
-    go: [{ title: "Give them up", classes: "main grave", run: () => send("POST", page.at + "/source:follow", { topics: a.names, plan_id: plan.id }, 120000).then(() => "The link follows its source again.") }] };
+    go: [{ title: "Confirm: give up", classes: "main grave", run: () => send("POST", page.at + "/source:follow", { topics: a.names, plan_id: plan.id }, 120000).then(() => "The link follows its source again.") }] };
 } });
 
 /** @param {LinkPage} page @param {Action} a */
@@ -71,7 +71,7 @@ async function fence(page, a) {
     if (fences.length === 0) return { nodes: [make("p", "", lifts ? "The link has no fence." : "No topic can be fenced now.")] };
     return { nodes: [make("p", "", lifts ? "This removes hawser's ACLs from the source. Producers can then write to these topics there again:" : "This adds ACLs on the source that deny writes to these topics:"),
       make("p", "", some(fences.map((f) => f.source_topic_name)).join(", ")), ...notices("wait", [...new Set(fences.flatMap((f) => f.warnings || []))])],
-    go: [{ title: "Change the ACLs of the source", run: () => send("POST", path, request, 120000).then(() => lifts ? "The fence is being lifted." : "The source is being fenced.") }] };
+    go: [{ title: lifts ? "Confirm: lift the fence" : "Confirm: fence", run: () => send("POST", path, request, 120000).then(() => lifts ? "The fence is being lifted." : "The source is being fenced.") }] };
   } });
 }
 
@@ -83,7 +83,7 @@ async function mirrorByFilters(page, chosen) {
     await alter(page, Object.entries(configs).map(([name, value]) => ({ name, value })));
     return "The link now creates these mirror topics, and finds new ones by itself." + (excluded.length ? " Its filters still exclude " + some(excluded).join(", ") + "." : "");
   };
-  return narrows.length === 0 ? run() : { go: [{ title: "Exclude them", classes: "main grave", run }],
+  return narrows.length === 0 ? run() : { go: [{ title: "Confirm: exclude", classes: "main grave", run }],
     nodes: notices("bad", ["An exception applies to all filters of the link. It will no longer mirror new topics that start with " + narrows.join(", ") + ", and they will have no copy here."]) };
 }
 
@@ -137,7 +137,7 @@ async function planDeletion(page, force) {
   };
   return { nodes: [make("p", "", "The link and its credentials are deleted. All topics stay, with their records."), ...notices("wait", [...bound, ...owed]), ...notices("bad", active.length === 0 ? [] :
     [count(active.length) + (active.length === 1 ? " mirror topic is" : " mirror topics are") + " failed over first. Records that are not mirrored yet are never copied:",
-      ...some(active.map((m) => m.mirror_topic_name + ": lag " + lagWords(totalLag(m))))])], go: [{ title: active.length ? "Fail over and delete" : "Delete", classes: "main grave", run }] };
+      ...some(active.map((m) => m.mirror_topic_name + ": lag " + lagWords(totalLag(m))))])], go: [{ title: active.length ? "Confirm: fail over and delete" : "Confirm: delete", classes: "main grave", run }] };
 }
 
 /** @type {Record<string, (page: LinkPage, a: Action, offer: (other: Action) => any) => any>} */

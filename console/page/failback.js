@@ -51,15 +51,15 @@ export async function failBackTopics(page, names, again) {
       const refused = refusals(await post({ ...options, prepare, topic_names: can.map((one) => one.topic_name) }, false));
       return refused.length ? { nodes: notices("bad", refused) } : prepare ? "The records of " + words + " are copied until you fail back or cancel." : "The failback of " + words + " has begun. When they are ACTIVE, move their clients to the source.";
     };
-    const prepare = method.value === "DISCARD_WRITES" ? [] : [{ title: "Prepare " + words, classes: "", run: run(true) }];
-    return { nodes, go: partial && !split.box.checked ? [] : [{ title: "Fail back " + words, classes: "main grave", run: run(false) }, ...prepare] };
+    const prepare = method.value === "DISCARD_WRITES" ? [] : [{ title: "Confirm: prepare " + words, classes: "", run: run(true) }];
+    return { nodes, go: partial && !split.box.checked ? [] : [{ title: "Confirm: fail back " + words, classes: "main grave", run: run(false) }, ...prepare] };
   } });
 }
 
 /** @param {LinkPage} page @param {string[]} names */
 export const cancelFailbacks = (page, names) => page.panel.open({ title: "Cancel the failback of " + several(names.length, "topic"), fixed: true, check: async () => ({
   nodes: [make("p", "", "The copy to the source ends. The topics stay writable here.")],
-  go: [{ title: "Cancel it", run: async () => {
+  go: [{ title: "Confirm: cancel", run: async () => {
     const refused = refusals((await send("POST", page.at + "/mirrors:cancel-failback", { topic_names: names }, 120000)).data);
     return refused.length ? { nodes: notices("bad", refused) } : "The failback is being canceled.";
   } }] }) });

@@ -81,6 +81,8 @@ export async function linkPage(box, name) {
       listed.destination_cluster_id ? [] : mirrorsOf(page.at).catch((e) => e.status === 404 ? page.mirrors : Promise.reject(e))]);
     if (!current()) return;
     const released = viewOf(link, status).lines.some((line) => line.code === "SOURCE_RELEASED") && !status.view.here.takes_writes;
+    const before = page.status, moved = before && status && (before.state !== status.state || before.view?.source.down !== status.view?.source.down);
+    if (moved) page.panel.outdate();
     Object.assign(page, { link, status, mirrors: released ? mirrors.map((m) => ({ ...m, released })) : mirrors, denied: lacks("ALTER") });
     topics.node.hidden = groupsCard.hidden = Boolean(link.destination_cluster_id);
     patch(topics.plots, status?.view && mirrors.some(live) ? plots(status) : null); // with only stopped topics, an RPO of 0 would look like good news

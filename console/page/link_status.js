@@ -71,7 +71,7 @@ export function drawStatus(page) {
   return make("section", "card status " + (moods[view.mood] || ""),
     make("div", "headline", make("div", "words", title, make("p", "", view.summary)), make("div", "act", next || advice ? make("span", "quiet", "Next step") : null, next || advice), next ? whyOff(view.next.denied) : null),
     make("div", "canvas", pair(j, false)),
-    make("div", "padded", s?.steps ? stepList(s.steps) : null, s?.progress && s.switching ? drawProgress(s.progress) : null),
+    make("div", "padded", s?.steps && !planning ? stepList(s.steps) : null, s?.progress && s.switching ? drawProgress(s.progress) : null),
     make("ul", "findings", ...lines.map((line, n) => drawLine(page, line, n, shown))),
     make("div", "padded", s?.applications && !planning ? drawApplications(page.name, s.applications, (view.here.takes_writes ? j.here : j.other).name, page.draw) : null),
     make("div", "foot", ...others.length ? [make("span", "quiet", "Other actions"), ...others] : [], whyOff(denied)));

@@ -23,7 +23,7 @@ const synced = { standby: "Group offsets, topic configs, and the ACLs and quotas
 
 // connectionStep has the fields of the second step. Some are only for one purpose.
 function connectionStep() {
-  const name = input("text", "source"), called = input("text"), prefix = input("text"), connection = connectionFields({});
+  const name = input("text", "prod"), called = input("text"), prefix = input("text"), connection = connectionFields({});
   const direction = select([["", "From the source to this cluster"], ["both", "Both directions, to reverse and restore topics"]]);
   const groups = checkbox("Sync the committed offsets of all consumer groups"), acls = checkbox("Sync all ACLs");
   const admin = otherUser({ "security.protocol": "" }, "A fence and a failback need a user that may change ACLs and write on the source. The link stores these credentials. You can add them later.");

@@ -4,7 +4,8 @@ import { attempt, button, focusTitle, message } from "./form.js";
 
 /** @typedef {{title: string, classes?: string, run: (say: (text: string) => void) => Promise<string | Plan>}} Go run returns what was done, or what is left */
 /** @typedef {{nodes: any[], go?: Go[], blocked?: boolean, waits?: boolean}} Plan waits says that its obstacles usually end by themselves */
-/** @typedef {{title: string, form?: any[], fixed?: boolean, check: (run: (go: Go) => Promise<void>) => Promise<Plan>}} Question a fixed one cannot be checked again */
+/** @typedef {{title: string, form?: any[], fixed?: boolean, followsState?: boolean, check: (run: (go: Go) => Promise<void>) => Promise<Plan>}} Question
+ *   a fixed one cannot be checked again. One that follows the state is checked again when that changes */
 
 const againAfter = 3000; // ms
 const toldFor = 30000; // ms for which the page says what was done
@@ -12,7 +13,7 @@ const toldFor = 30000; // ms for which the page says what was done
 /** @param {() => Promise<void>} changed is called when a plan has opened or closed */
 export function panel(changed) {
   const node = make("div"), told = message();
-  let forget = 0;
+  let forget = 0, outdate = () => {};
   told.node.classList.add("told");
   /** @param {string} text @param {"bad" | ""} [mood] */
   const tell = (text, mood) => {
@@ -60,14 +61,16 @@ export function panel(changed) {
       again.classList.toggle("main", Boolean(plan.blocked));
       if (plan.waits) setTimeout(() => mine === asked && whole.isConnected && check(), againAfter);
     };
-    /** @returns {Promise<void>} */
-    const check = () => attempt(said, async () => {
+    /** @param {string} [why] @returns {Promise<void>} */
+    const check = (why) => attempt(said, async () => {
       if (running) return;
       const mine = ++asked;
       gos.replaceChildren();
       said.say("Checking. Nothing is changed …");
       const plan = await q.check(run);
-      if (mine === asked) show(plan); // otherwise it would look like the plan of the new options
+      if (mine !== asked) return; // it would look like the plan of the new options
+      show(plan);
+      if (why) said.say(why);
     });
     form.addEventListener("input", (/** @type {any} */ e) => {
       asked++;
@@ -79,11 +82,13 @@ export function panel(changed) {
     const whole = make("section", "card padded panel", make("h2", "", q.title), shown, form,
       make("div", "buttons last", gos, q.fixed ? null : again, button("Close", () => close())), said.node);
     whole.addEventListener("keydown", (/** @type {KeyboardEvent} */ e) => e.key === "Escape" && close());
+    outdate = () => q.followsState && whole.isConnected && check("The state of the link has changed. This is the new plan.");
     tell("");
     node.replaceChildren(whole);
     focusTitle(whole);
     changed().catch(() => {});
     await check();
+    if (whole.isConnected && whole.offsetHeight < innerHeight) whole.scrollIntoView({ block: "nearest" }); // with its button
   };
-  return { node, told: told.node, tell, open, isOpen: () => node.firstChild !== null };
+  return { node, told: told.node, tell, open, outdate: () => outdate(), isOpen: () => node.firstChild !== null };
 }

@@ -105,6 +105,6 @@ export async function repair(page, action) {
     const nothing = plan.choices?.length ? "These records wait for your choice." : plan.warnings.length > 0 ? "Nothing can be repaired now. See the warnings." : "There is nothing to repair.";
     const says = plan.lines.length + plan.errors.length === 0 ? nothing : "A repair gives the live cluster what it lacks. Records that it writes cannot be taken back.";
     return { nodes: [make("p", "", says + (plan.more ? " There are more records than the plan could read in its time." : "")), ...drawRepair(plan), ...await choices(plan)],
-      go: plan.lines.length > 0 ? [{ title: "Start the repair", classes: "main grave", run: (say) => start({ ...request, plan_id: plan.plan_id }, say) }] : [] };
+      go: plan.lines.length > 0 ? [{ title: "Confirm: repair", classes: "main grave", run: (say) => start({ ...request, plan_id: plan.plan_id }, say) }] : [] };
   } });
 }

@@ -9,12 +9,12 @@ import { decisions, failoverOptions, protectOptions, returnOptions } from "./swi
 
 /** @type {Record<string, {path: string, go: string, grave?: boolean, asks?: object}>} */
 const switches = {
-  FAILOVER: { path: "failover", go: "Start the failover", grave: true },
-  EMERGENCY_FAILOVER: { path: "failover", go: "Start the failover", grave: true, asks: { mode: "EMERGENCY" } },
-  PREPARE: { path: "failback", go: "Start copying", asks: { prepare: true } },
-  FAILBACK: { path: "failback", go: "Start the failback", grave: true },
-  UNDO_FAILOVER: { path: "failback", go: "Undo it", grave: true, asks: { false_alarm: true } },
-  CANCEL: { path: "cancel", go: "Cancel it" },
+  FAILOVER: { path: "failover", go: "Confirm: fail over", grave: true },
+  EMERGENCY_FAILOVER: { path: "failover", go: "Confirm: fail over", grave: true, asks: { mode: "EMERGENCY" } },
+  PREPARE: { path: "failback", go: "Confirm: prepare", asks: { prepare: true } },
+  FAILBACK: { path: "failback", go: "Confirm: fail back", grave: true },
+  UNDO_FAILOVER: { path: "failback", go: "Confirm: undo", grave: true, asks: { false_alarm: true } },
+  CANCEL: { path: "cancel", go: "Confirm: cancel" },
 };
 
 /** @param {string} name */
@@ -71,19 +71,25 @@ export async function switchLink(page, action, offer) {
     const remedies = new Map(plan.obstacles.flatMap((o) => o.actions || []).filter((a) => a.name !== action.name).map((a) => [JSON.stringify(a), a]));
     return [...drawPlan(plan, of.grave ? of.go : ""), remedies.size ? make("div", "buttons last", ...[...remedies.values()].map(offer)) : null];
   };
-  await page.panel.open({ title: action.title, form: [decided.node, admin?.node, options && more(options.nodes)], check: async () => {
-    /** @type {any} */
-    const request = { ...options?.read(), ...returns ? decided.read() : {}, ...of.asks, admin_configs: admin?.read() }, plan = await post(request, true), nodes = shown(plan);
+  /** @param {any} request @param {SwitchPlan} plan @param {string[]} changes why it replaces an earlier one @returns {import("./panel.js").Plan} */
+  const offered = (request, plan, changes) => {
+    const nodes = [...notices("wait", changes), ...shown(plan)];
     if (plan.obstacles.length > 0 || plan.done) return { nodes, blocked: !plan.done, waits: !plan.done && plan.obstacles.every((o) => o.passing) };
     const deleted = [...request.recreate || [], ...request.delete || []];
     if (deleted.length > 0) nodes.push(...notices("bad", ["These topics are deleted on the source: " + deleted.join(", ") + "."]));
     const run = async () => {
-      // With the mode and the risks that were shown, a planned failover is refused if the source has gone meanwhile.
-      const result = await post({ ...request, ...of.path === "failover" ? { mode: plan.mode } : {}, confirmed: plan.risks }, false);
-      return result.obstacles.length > 0 ? { nodes: shown(result), blocked: true } : "";
+      // With the mode and the risks that were shown, a failover is refused if the source has gone or returned meanwhile.
+      const mode = of.path === "failover" ? { confirmed_mode: plan.mode, ...plan.mode === "PLANNED" ? { mode: plan.mode } : {} } : {};
+      const result = await post({ ...request, ...mode, confirmed: plan.risks }, false), [first, ...others] = result.obstacles;
+      if (first?.code === "PLAN_CHANGED") return offered(request, { ...result, obstacles: others }, ["Nothing was changed, because the plan is another one now. Read it again."]);
+      return first ? { nodes: shown(result), blocked: true } : "";
     };
     const loses = of.grave && (!plan.parts || plan.parts.losses.length > 0);
     return { nodes, go: [{ title: of.go, classes: loses || deleted.length > 0 ? "main grave" : "main", run }] };
+  };
+  await page.panel.open({ title: action.title, form: [decided.node, admin?.node, options && more(options.nodes)], followsState: true, check: async () => {
+    const request = { ...options?.read(), ...returns ? decided.read() : {}, ...of.asks, admin_configs: admin?.read() };
+    return offered(request, await post(request, true), []);
   } });
 }
 
@@ -95,6 +101,6 @@ export async function protect(page, action) {
     const lines = (/** @type {string} */ verb, /** @type {string[]} */ texts) => texts.map((text) => ({ verb, text }));
     const run = () => send("POST", page.at + "/protection", request, 180000).then(() => request.only_admin ? "The credentials are stored." : "The link has the configs of a standby.");
     return { nodes: [make("p", "", request.only_admin ? "The configs of the link stay as they are." : "With these configs, this cluster is the standby of the whole source."),
-      drawLines("ul", [...lines("", plan.set), ...lines("Not set:", plan.not_set)]), ...notices("wait", plan.warnings)], go: [{ title: "Apply", run }] };
+      drawLines("ul", [...lines("", plan.set), ...lines("Not set:", plan.not_set)]), ...notices("wait", plan.warnings)], go: [{ title: "Confirm: apply", run }] };
   } });
 }

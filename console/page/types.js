@@ -29,7 +29,7 @@
  * @typedef {{role: string, takes_writes?: boolean, unguarded?: boolean, down?: boolean, detail?: string}} Side
  * @typedef {{severity: string, text: string, code?: string, actions?: Action[]}} Line
  * @typedef {{mood: string, title: string, summary: string, here: Side, source: Side, direction?: string, interrupted?: boolean, lines: Line[], next?: Action, advice?: string, offers: Action[]}} View
- * @typedef {{summary: string, view?: View, live?: string, clusters?: {here: LinkCluster, source: LinkCluster}, topics_here?: number, topics_on_source?: number,
+ * @typedef {{state: string, summary: string, view?: View, live?: string, clusters?: {here: LinkCluster, source: LinkCluster}, topics_here?: number, topics_on_source?: number,
  *   protects?: boolean, has_admin?: boolean, switching?: boolean, progress?: SwitchProgress, backlog?: Backlog, has_report?: boolean, applications?: Applications,
  *   purpose?: string, not_a_standby?: boolean, rpo_ms?: number | null, steps?: {title: string, current?: boolean}[], flow?: {bytes_per_second: number | null, lag: number | null},
  *   migration?: {can_move: string[], groups_on_source: string[], written_on_source: string[]}}} LinkStatus

@@ -64,8 +64,8 @@ func TestConsole_MirrorsWhatThePreviewShows(t *testing.T) {
 	person.sees("Selects 1 of 3 current topics: orders")
 	person.clicks("Next: summary")
 	person.clicks("Create link")
-	person.sees("Link source\n")
-	h.WaitStatus("source", "orders", "ACTIVE", time.Minute)
+	person.sees("Link prod\n")
+	h.WaitStatus("prod", "orders", "ACTIVE", time.Minute)
 	if out, _ := h.CLI("mirror", "list"); strings.Contains(out, "orders-test") || strings.Contains(out, "payments") {
 		t.Errorf("the link mirrors more than the preview showed:\n%s", out)
 	}
@@ -101,17 +101,17 @@ func TestConsole_FailsBackToKafka(t *testing.T) {
 	person.sees("Check of link east", "ready for a failover.")
 	person.inspects("check")
 	person.clicks("Select " + topic)
-	for _, last := range []string{"Prepare 1 topic", "Fail back 1 topic"} {
+	for _, last := range []string{"Confirm: prepare 1 topic", "Confirm: fail back 1 topic"} {
 		person.clicks("Fail back")
 		person.clicks("Do not lock the source topics*")
-		if last == "Prepare 1 topic" {
+		if last == "Confirm: prepare 1 topic" {
 			person.sees("Append the records of about 5 offsets")
 			person.clicks("Do not lock the source topics*")
 			person.sees("cannot be locked")
 			person.clicks("Do not lock the source topics*")
 		}
 		person.clicks(last)
-		person.sees(map[string]string{"Prepare 1 topic": "writable, copying back", "Fail back 1 topic": "ACTIVE mirroring"}[last])
+		person.sees(map[string]string{"Confirm: prepare 1 topic": "writable, copying back", "Confirm: fail back 1 topic": "ACTIVE mirroring"}[last])
 	}
 	SameAll(t, w.source, w.mirror, topic, 1)
 }

@@ -27,7 +27,7 @@ func TestConsole_TakesNothingAwayUnasked(t *testing.T) {
 	p.fills("Topics that start with", "zzz")
 	p.fills("Except those that start with", "tmp")
 	p.clicks("Mirror these topics")
-	p.follows("Exclude them")
+	p.follows("Confirm: exclude")
 	p.sees("The link now creates these mirror topics")
 	filters := fmt.Sprint(h.Must("GET", h.path("/links/prod/configs/auto.create.mirror.topics.filters"), nil)["value"])
 	for _, name := range []string{`"*"`, `"_schemas"`, `"zzz"`, `"tmp"`} {
@@ -42,9 +42,9 @@ func TestConsole_TakesNothingAwayUnasked(t *testing.T) {
 	p.clicks("Settings")
 	p.clicks("Delete this link")
 	p.sees("Blocked. Nothing was changed", "deny writes to orders.")
-	p.seesNot("Fail over and delete")
+	p.seesNot("Confirm: fail over and delete")
 	p.inspects("delete-blocked")
 	p.clicks("More options")
 	p.clicks("Delete it although*")
-	p.highlights("Fail over and delete")
+	p.highlights("Confirm: fail over and delete")
 }

@@ -127,7 +127,7 @@ func migrateInConsole(t *testing.T, k *Kafka, open journeyer) {
 	p.inspects("migrated")
 	p.clicks("Delete the link")
 	p.home = ""
-	p.follows("Delete")
+	p.follows("Confirm: delete")
 	p.sees("No cluster links yet")
 	for _, w := range waves {
 		w.stop["producers"]()
@@ -210,9 +210,12 @@ func surviveInConsole(t *testing.T, k *Kafka, open journeyer) {
 	p.looksAtMap("map-source-down", "")
 
 	p.follows("Fail over to west")
-	p.sees("What you can lose", "What you must do, in order", "Press “Start the failover”", "What hawser does", addressOf(h))
+	p.sees("What you can lose", "What you must do, in order", "Press “Confirm: fail over”", "What hawser does", addressOf(h))
+	if evaluate[bool](p, `innerWidth > 1000 && document.querySelector(".panel .gos button").getBoundingClientRect().bottom > innerHeight`) {
+		t.Error("the plan ends below the screen")
+	}
 	p.inspects("failover-plan")
-	p.follows("Start the failover")
+	p.follows("Confirm: fail over")
 	p.seesLive("west")
 	runOn(h.Kafka)
 	p.sees("Reads here", "Move the applications to west")
@@ -223,24 +226,24 @@ func surviveInConsole(t *testing.T, k *Kafka, open journeyer) {
 	p.highlights("Repair")
 	p.inspects("source-back")
 	p.clicks("Repair")
-	p.highlights("Start the repair")
+	p.highlights("Confirm: repair")
 	p.inspects("repair-plan")
-	p.clicks("Start the repair")
+	p.clicks("Confirm: repair")
 	p.sees("The repair is complete.")
 	p.highlights("Prepare the failback")
 	p.inspects("repaired")
 	p.clicks("Prepare the failback")
-	p.follows("Start copying")
+	p.follows("Confirm: prepare")
 	p.sees("Ready to fail back")
 	p.seesLive("west")
 	p.inspects("prepared")
 	p.follows("Fail back to east")
-	p.highlights("Start the failback")
+	p.highlights("Confirm: fail back")
 	p.inspects("failback-plan")
 	shop.stop["producers"]()
 	shop.settle(2) // a group can read again what it read after the last offset sync
 	shop.stop["consumers"]()
-	p.clicks("Start the failback")
+	p.clicks("Confirm: fail back")
 	p.seesLive("east")
 	p.sees("Protected\n")
 	if p.clicked > 8 {

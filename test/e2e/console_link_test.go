@@ -100,7 +100,7 @@ func TestConsole_ManagesALink(t *testing.T) {
 
 	person.clicks("Delete this link")
 	person.sees("1 mirror topic is failed over first.")
-	person.clicks("Fail over and delete")
+	person.clicks("Confirm: fail over and delete")
 	person.sees("No cluster links yet")
 	write(t, byHand(t, h.Kafka), "orders", 0, 1, "it accepts writes")
 }

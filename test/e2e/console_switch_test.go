@@ -56,9 +56,9 @@ func TestConsole_LeadsThroughADisaster(t *testing.T) {
 	person.sees("The link has no purpose")
 	person.inspects("no-purpose")
 	person.clicks("Protect the source")
-	person.highlights("Apply")
+	person.highlights("Confirm: apply")
 	person.inspects("protect")
-	person.clicks("Apply")
+	person.clicks("Confirm: apply")
 	person.sees("The link has the configs of a standby.", "Protected\n")
 	person.seesGreen(true)
 
@@ -68,7 +68,7 @@ func TestConsole_LeadsThroughADisaster(t *testing.T) {
 	person.follows("Fail over to west")
 	person.isAt("Fail over to west: Fail over to west")
 	person.sees("may be lost")
-	person.follows("Start the failover")
+	person.follows("Confirm: fail over")
 	person.sees("Failed over, with no standby")
 	here := byHand(t, h.Kafka)
 	CreateTopic(t, here, "loyalty", 1, 1, nil)
@@ -85,15 +85,15 @@ func TestConsole_LeadsThroughADisaster(t *testing.T) {
 	person.inspects("blocked")
 	person.fills("User", "admin")
 	person.fills("Password", "writes")
-	person.checksUntil("Start copying")
-	person.clicks("Start copying")
+	person.checksUntil("Confirm: prepare")
+	person.clicks("Confirm: prepare")
 	person.sees("Ready to fail back", "writable, copying back", " to copy back")
 	person.seesGreen(true)
 
 	person.follows("Fail back to the source")
 	person.clicks("I have set these users and their passwords on the source: loyal")
-	person.checksUntil("Start the failback")
-	person.clicks("Start the failback")
+	person.checksUntil("Confirm: fail back")
+	person.clicks("Confirm: fail back")
 	for _, topic := range []string{"orders", "payments", "loyalty"} {
 		h.WaitStatus("prod", topic, "ACTIVE", 2*time.Minute)
 	}
@@ -124,6 +124,7 @@ func TestConsole_ShowsStatesThatPassQuickly(t *testing.T) {
 	target, err := url.Parse(h.HTTP)
 	fatal(t, err)
 	var status atomic.Pointer[api.LinkStatus]
+	var down atomic.Bool
 	sent := make(chan string, 1)
 	mux := http.NewServeMux()
 	mux.Handle("/", httputil.NewSingleHostReverseProxy(target))
@@ -138,7 +139,8 @@ func TestConsole_ShowsStatesThatPassQuickly(t *testing.T) {
 		mux.HandleFunc("POST /kafka/v3/clusters/{id}/links/prod/switchover:"+verb, func(w http.ResponseWriter, r *http.Request) {
 			var rq struct {
 				api.FailbackRequest
-				Mode string `json:"mode"`
+				Mode          string `json:"mode"`
+				ConfirmedMode string `json:"confirmed_mode"`
 			}
 			json.NewDecoder(r.Body).Decode(&rq)
 			plan := api.SwitchPlan{Mode: api.Planned, Summary: "All 26 topics move.", Lines: []api.PlanLine{{Verb: "Create", Text: "1 topic: loyalty"}},
@@ -147,7 +149,12 @@ func TestConsole_ShowsStatesThatPassQuickly(t *testing.T) {
 				plan.Obstacles = []api.Obstacle{{Code: api.NeedsMethod, Message: "_schemas: ID 3 has two schemas.", Names: []string{"_schemas"}},
 					{Code: api.NeedsClusterID, Message: "The source has another cluster ID.", Names: []string{"rebuilt"}}}
 			}
-			if r.URL.Query().Get("validate_only") == "false" {
+			if down.Load() {
+				plan.Mode, plan.Summary = api.Emergency, "Records may be lost."
+			}
+			if rq.ConfirmedMode != "" && rq.ConfirmedMode != plan.Mode && rq.Mode == "" {
+				plan.Obstacles = []api.Obstacle{{Code: api.PlanChanged, Message: "The source answers again."}}
+			} else if r.URL.Query().Get("validate_only") == "false" {
 				sent <- fmt.Sprintf("%s %s %v %s %v", verb, rq.Mode, rq.Recreate, rq.NewClusterID, rq.FalseAlarm)
 			}
 			json.NewEncoder(w).Encode(plan)
@@ -195,22 +202,31 @@ func TestConsole_ShowsStatesThatPassQuickly(t *testing.T) {
 	}
 	person.seesGreen(false)
 	person.clicks("Fail over to west")
-	person.sees("Start the failover")
+	person.sees("Confirm: fail over")
+	down.Store(true)
+	silent := *status.Load()
+	silent.State = api.SourceDown
+	status.Store(&silent)
+	person.sees("Records may be lost.", "This is the new plan.")
 	person.clicks("Close")
 	person.clicks("Fail over to west")
-	person.follows("Start the failover")
+	person.sees("Records may be lost.")
+	down.Store(false) // before the status says so
+	person.follows("Confirm: fail over")
+	person.sees("the plan is another one now", "All 26 topics move.")
+	person.follows("Confirm: fail over")
 	sends("failover PLANNED []  false") // the mode that was shown
 	person.clicks("Undo the failover")
-	person.follows("Undo it")
+	person.follows("Confirm: undo")
 	sends("failback  []  true")
 
 	person.follows("Fail back to east")
 	person.sees("ID 3 has two schemas")
 	person.chooses("Topic _schemas", "recreate")
 	person.clicks("The source was built again*")
-	person.checksUntil("Start the failback")
+	person.checksUntil("Confirm: fail back")
 	person.sees("These topics are deleted on the source: _schemas.")
-	person.clicks("Start the failback")
+	person.clicks("Confirm: fail back")
 	sends("failback  [_schemas] rebuilt false")
 
 	clusters.Source.Name = "east"
@@ -223,7 +239,7 @@ func TestConsole_ShowsStatesThatPassQuickly(t *testing.T) {
 	person.seesGreen(false)
 	person.inspects("returning")
 	person.clicks("Cancel the switch")
-	person.follows("Cancel it")
+	person.follows("Confirm: cancel")
 	sends("cancel  []  false")
 
 	person.clicks("Settings")
@@ -234,15 +250,15 @@ func TestConsole_ShowsStatesThatPassQuickly(t *testing.T) {
 	person.clicks("Select all that match")
 	person.clicks("Fail back")
 	person.sees("Only 1 of 2 topics can fail back.")
-	person.seesNot("Fail back 1 topic")
+	person.seesNot("Confirm: fail back 1 topic")
 	person.clicks("Split the link between both clusters")
-	person.sees("Fail back 1 topic")
+	person.sees("Confirm: fail back 1 topic")
 	person.clicks("Credentials that may change the source*")
 	person.chooses("Authentication", "PLAIN")
 	person.fills("User", "admin")
 	person.fills("Password", "writes")
 	person.clicks("Check again")
-	person.highlights("Fail back 2 topics")
+	person.highlights("Confirm: fail back 2 topics")
 }
 
 func TestConsole_KeepsItsLoginInAReload(t *testing.T) {

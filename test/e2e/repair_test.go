@@ -72,7 +72,7 @@ func TestConsole_Repair(t *testing.T) {
 	person := atPage(t, h.HTTP+"/#link/east")
 	person.follows("Repair")
 	person.sees("their keys have newer records")
-	person.follows("Start the repair")
+	person.follows("Confirm: repair")
 	person.sees("The repair is complete. Records written: 0. Held back: 2.", "Choose for rows") // no group reads the topic
 	person.clicks("Close")
 	person.sees("2 records of rows wait for your choice.")

@@ -71,8 +71,8 @@ func NewSearch(img *meta.Image, id kafka.PartitionID) (_ Search, ok bool) {
 	return Search{}, false
 }
 
-// skipReplayed continues the search after the records that were replayed.
-func (s *Search) skipReplayed(img *meta.Image, rec *meta.Mirror, partition int32) {
+// SkipReplayed continues the search after the records that were replayed.
+func (s *Search) SkipReplayed(img *meta.Image, rec *meta.Mirror, partition int32) {
 	start, ok := NewSearch(img, kafka.PartitionID{Topic: rec.Topic, Partition: partition})
 	if !ok || len(img.Replays) == 0 {
 		return
@@ -276,7 +276,7 @@ func (w *Watcher) look(ctx context.Context, src Source) {
 			list = append(list, s)
 		}
 		for p := range list {
-			list[p].skipReplayed(img, m.Rec, int32(p))
+			list[p].SkipReplayed(img, m.Rec, int32(p))
 			asked = append(asked, kafka.TopicPartition{Topic: m.Rec.SourceTopic, Partition: int32(p)})
 		}
 		stopped, searches[searchedOf(img, m.Rec)] = append(stopped, m), list
@@ -350,7 +350,7 @@ type spans []span
 func (list spans) left(img *meta.Image, rec *meta.Mirror) (n int64) {
 	for _, one := range list {
 		s := Search{Next: one.from}
-		s.skipReplayed(img, rec, one.partition)
+		s.SkipReplayed(img, rec, one.partition)
 		n += max(one.offsets-int64(s.Next-one.from), 0)
 	}
 	return n

@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -75,7 +76,12 @@ func (j *verifying) run(ctx context.Context) error {
 
 // checkStranded returns an error if mirroring has stopped, and the source has later records. The two topics are not the same then.
 func (j *verifying) checkStranded(ctx context.Context) error {
-	search, stopped := stranded.NewSearch(j.broker.Metadata.Image(), kafka.PartitionID{Topic: j.m.Topic.ID, Partition: j.partition})
+	img := j.broker.Metadata.Image()
+	search, stopped := stranded.NewSearch(img, kafka.PartitionID{Topic: j.m.Topic.ID, Partition: j.partition})
+	waits := func(a stored.Aside) bool { return a.Name == j.m.Topic.Name && a.Held(img) > 0 }
+	if !slices.ContainsFunc(stored.SetAside(img, j.m.Rec.Link), waits) { // repaired records have other offsets here. The result lists them as not compared
+		search.SkipReplayed(img, j.m.Rec, j.partition)
+	}
 	if !stopped || j.sourceEnd <= search.Next || j.comparison.Result().Differences > 0 {
 		return nil
 	}
@@ -86,8 +92,8 @@ func (j *verifying) checkStranded(ctx context.Context) error {
 		return search.Continue(ctx, src, j.m.Rec, j.partition)
 	})
 	if err == nil && search.Found {
-		return fmt.Errorf("the source has up to %d records from offset %d on, which were not mirrored. A repair gives them other offsets, "+
-			"so this result stays after it", search.Count(j.sourceEnd), search.Next)
+		return fmt.Errorf("the source has up to %d records from offset %d on, which were not mirrored. Repair the link, and "+
+			"choose for the records that the repair holds back", search.Count(j.sourceEnd), search.Next)
 	}
 	return err
 }

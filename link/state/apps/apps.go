@@ -69,6 +69,8 @@ type Facts struct {
 	SourceSinceMs int64
 	// Before has the groups that had members on the live cluster before the last switch.
 	Before []string
+	// Arrived has the groups that have had members here since the failover.
+	Arrived []string
 }
 
 // Locate lists the applications.
@@ -116,6 +118,11 @@ func (f Facts) groups() (list []api.Application) {
 		settled = f.isOld(f.ReturnedMs)
 	}
 	found := map[string]api.Application{}
+	if !f.Returned { // a group that works in batches has no members in between
+		for _, name := range f.Arrived {
+			found[name] = api.Application{Place: api.AppArrived, Detail: "has no members now"}
+		}
+	}
 	if !f.Returned || f.SourceSinceMs != 0 {
 		for _, name := range f.Before {
 			found[name] = api.Application{Place: api.AppMissing, Detail: "had members before the switch"}
@@ -126,7 +133,7 @@ func (f Facts) groups() (list []api.Application) {
 	}
 	for _, name := range other {
 		switch {
-		case found[name].Place != api.AppArrived:
+		case found[name] != api.Application{Place: api.AppArrived}:
 			found[name] = api.Application{Place: api.AppLeftBehind, Detail: where}
 		case settled:
 			found[name] = api.Application{Place: api.AppLeftBehind, Detail: "has members on both clusters"}

@@ -25,6 +25,8 @@ func TestLocate(t *testing.T) {
 		"forgotten":             {Facts{OnSource: there, Before: there, SourceSinceMs: recently}, "g LEFT_BEHIND"},
 		"its old session lasts": {Facts{Groups: here, OnSource: there, SourceSinceMs: recently}, "g ARRIVED"},
 		"on both clusters":      {Facts{Groups: here, OnSource: there, SourceSinceMs: earlier}, "g LEFT_BEHIND"},
+		"works in batches":      {Facts{Arrived: there}, "g ARRIVED"},
+		"came and went back":    {Facts{Arrived: there, OnSource: there, SourceSinceMs: recently}, "g LEFT_BEHIND"},
 		"gone":                  {Facts{Before: there, Unwritten: []string{"t"}}, "g MISSING, t MISSING"},
 		"partly refused":        {Facts{Sightings: []Sighting{wrote("p", 0, now), wrote("p", denied, recently)}}, "p REFUSED, p ARRIVED"},
 		"refused, then ended":   {Facts{Sightings: []Sighting{wrote("p", denied, earlier)}}, "p REFUSED"},
@@ -65,6 +67,13 @@ func TestStreamsAtRisk(t *testing.T) {
 	groups := []string{"bank", "bank-eu", "plain"}
 	topics := []string{"bank-eu-daily-sums-changelog", "plain-input", "other-store-changelog"}
 	if got := StreamsAtRisk(time.Minute, groups, topics); fmt.Sprint(got) != "[bank-eu the owner of other-store-changelog]" || StreamsAtRisk(time.Second, groups, topics) != nil {
+		t.Errorf("%q", got)
+	}
+}
+
+func TestChangelogOwners(t *testing.T) {
+	topics := []string{"changelog__bank-eu--in--default", "changelog.other", "changelogs", "bank-sums-changelog"}
+	if got := ChangelogOwners([]string{"bank", "bank-eu"}, topics); fmt.Sprint(got) != "[bank bank-eu the owner of changelog.other]" {
 		t.Errorf("%q", got)
 	}
 }

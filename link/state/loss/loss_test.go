@@ -93,3 +93,10 @@ func TestMassOfACLs(t *testing.T) {
 		t.Error("five of nine ALLOWs do not count")
 	}
 }
+
+func TestATotalHasTheValueOfEachTopic(t *testing.T) {
+	total := SumAll([]Finding{{Configs: map[string]string{"retention.ms": "1"}}, {Configs: map[string]string{"retention.ms": "2"}}})
+	if got := Configs(total.Configs); got != "retention.ms=1 or 2" {
+		t.Errorf("got %q", got)
+	}
+}

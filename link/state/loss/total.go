@@ -1,8 +1,8 @@
 package loss
 
 import (
-	"maps"
 	"slices"
+	"strings"
 )
 
 // Total adds up findings. Its Until is the earliest one, and its lists are sorted.
@@ -23,6 +23,7 @@ func Sum(list []Finding, kind Kind, severe bool) Total {
 func SumAll(list []Finding) (t Total) {
 	t.Count = len(list)
 	t.Configs = map[string]string{}
+	values := map[string][]string{}
 	for _, f := range list {
 		t.Kind = f.Kind
 		t.Severe = t.Severe || f.Severe
@@ -37,7 +38,9 @@ func SumAll(list []Finding) (t Total) {
 		if t.Until.IsZero() || !f.Until.IsZero() && f.Until.Before(t.Until) {
 			t.Until = f.Until
 		}
-		maps.Copy(t.Configs, f.Configs)
+		for name, value := range f.Configs {
+			values[name] = append(values[name], value)
+		}
 		t.Topics = append(t.Topics, f.Topic)
 		t.Quarantines = append(t.Quarantines, f.Quarantine)
 		if f.Until.IsZero() {
@@ -47,6 +50,9 @@ func SumAll(list []Finding) (t Total) {
 			t.Short = append(t.Short, f.Topic)
 		}
 		t.ACLs = append(t.ACLs, f.ACLs...)
+	}
+	for name, list := range values { // each topic has its own
+		t.Configs[name] = strings.Join(slices.Compact(slices.Sorted(slices.Values(list))), " or ")
 	}
 	for _, a := range t.ACLs {
 		t.Principals = append(t.Principals, a.Principal)

@@ -74,6 +74,8 @@ func (j *judging) stepOfStandby() string {
 		return purpose.StepProtect
 	case next == obstacle.FailOver, j.State == api.FailingOver, j.State == api.FailedOver && j.sourceIsDown():
 		return purpose.StepFailOver
+	case j.Warnings.has(HeldBack): // the repair is not over before the choice
+		return purpose.StepRepair
 	}
 	return purpose.StepFailBack
 }

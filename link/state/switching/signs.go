@@ -63,8 +63,8 @@ var (
 	linkFails = blamed("the link cannot use its source, as with a wrong password", LinkFails)
 	isDamaged = sign{"the source is damaged", (*judging).damaged}
 
-	standbyIsAlone  = inPhase("the source of a standby with topics does not answer", sourceDown)
-	mirrorsAreAlone = blamed("the source of another link does not answer, and not all of its topics have moved", DownWhileMirroring)
+	standbyIsAlone  = inPhase("the link would stand by and has topics, but the source does not answer", sourceDown)
+	mirrorsAreAlone = blamed("the link is no standby, not all of its topics have moved, and the source does not answer", DownWhileMirroring)
 
 	refusesWrites = severe("partitions there lack a leader or replicas", loss.NoLeader, loss.UnderMinISR)
 	worksInPart   = severe("it lacks leaders, replicas or a controller", loss.NoLeader, loss.UnderMinISR, loss.NoController)

@@ -227,7 +227,8 @@ func (v groupView) plan(t *Topic) *GroupPlan {
 			}
 			p.carried = append(p.carried, c)
 			delete(there, key)
-			if verdict == plan.CarryBack && min(c.Offset, max(s.Here, t.passed(c.Partition).To)) < s.There {
+			// Below the log start of the source, there is nothing to read again.
+			if verdict == plan.CarryBack && max(min(c.Offset, max(s.Here, t.passed(c.Partition).To)), t.startThere(c.Partition)) < s.There {
 				p.back = append(p.back, c.Group)
 			}
 			if s.Here != s.There && c.Offset != s.There && moved != c.Group {

@@ -85,8 +85,30 @@ func (c *Census) Count(ctx context.Context) apps.Facts {
 	defer c.mu.Unlock()
 	f.OnSource = c.facts.OnSource
 	f.SourceSinceMs = c.facts.SourceSinceMs
+	f.Arrived = c.arrived(img, f.Groups)
 	c.facts = f
 	return f
+}
+
+// arrivedMax bounds the groups that a census remembers.
+const arrivedMax = 10_000
+
+// arrived adds some groups to those that have had members here in the present outage. The caller holds mu.
+func (c *Census) arrived(img *meta.Image, groups []apps.Group) (names []string) {
+	s := img.Switchovers[c.Link]
+	if s == nil || !plan.Step(s.Step).LeftSource() {
+		return nil
+	}
+	if c.facts.NowMs > s.FailoverMs {
+		names = slices.Clone(c.facts.Arrived)
+	}
+	for _, g := range groups {
+		if len(names) < arrivedMax {
+			names = append(names, g.Name)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
 func unwritten(shares []seen, sinceMs int64) []string {

@@ -96,6 +96,7 @@ func Record(s sw.State, c sw.Change, p sw.Plan, principal string) meta.Switchove
 		AddLostCommits(&r.OutageReport, s.Image, s.Link) // the record of the outage ends with the failback
 	case c.Event == sw.Finished:
 		r.Ended = now
+		AddRepairs(&r.OutageReport, s.Image, s.Link) // the records of repairs end with their quarantine topics
 		if r.Failback != nil && (s.Step == plan.StepOpening || s.Step == plan.StepReversing) {
 			r.returned(c.Warnings)
 		}

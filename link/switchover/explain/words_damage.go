@@ -6,8 +6,10 @@ import (
 )
 
 const (
-	undoDeletion = "{{if not .Time.IsZero}} To undo a deletion, {{.Use `REPAIR_TOPICS` .OnlyTopic}}.{{end}}"
-	keptTopics   = "This cluster keeps {{.Records}} in {{.Some .Damage.Quarantines}} {{.Kept}}" + undoDeletion
+	// The command that deletes the last copy comes last.
+	undoDeletion = "{{if not .Time.IsZero}} To undo a deletion, {{.Use `REPAIR_TOPICS` .OnlyTopic}}. If it was meant, " +
+		"{{.Do `FOLLOW_TOPICS` .OnlyTopic}} deletes the copy now.{{end}}"
+	keptTopics = "This cluster keeps {{.Records}} in {{.Some .Damage.Quarantines}} {{.Kept}}" + undoDeletion
 )
 
 // A source that answers, but is damaged.

@@ -33,6 +33,7 @@ func (r *Runner) Report(ctx context.Context) (string, error) {
 	img := s.Image
 	explain.AddLostCommits(&report, img, s.Link)
 	explain.AddChoices(&report, img, s.Link)
+	explain.AddRepairs(&report, img, s.Link)
 	report.Report = "outage"
 	report.ClusterID = img.Cluster.ID
 	report.LinkName = r.Name
