@@ -53,7 +53,9 @@ func TestPositions_ClientsAfterAPowerCut(t *testing.T) {
 	for _, topic := range topics {
 		writer.create(t, k.Bootstrap(), topic, 1)
 	}
+	clients["sarama-fixed"] = franzClient()
 	consume(k.Bootstrap(), send(k.Bootstrap(), "first", n))
+	clients["sarama-fixed"] = saramaClient() // it keeps committing the epoch that it has found in the group
 	h.says(0, "link create prod --purpose migration --auto-mirror * --source-bootstrap-server "+k.Bootstrap())
 	h.WaitStatus("prod", "cut", "ACTIVE", time.Minute)
 
