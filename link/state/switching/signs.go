@@ -68,6 +68,7 @@ var (
 
 	refusesWrites = severe("partitions there lack a leader or replicas", loss.NoLeader, loss.UnderMinISR)
 	worksInPart   = severe("it lacks leaders, replicas or a controller", loss.NoLeader, loss.UnderMinISR, loss.NoController)
+	lostOffsets   = severe("it has lost offsets of groups", loss.OffsetsLost)
 	hasDeleted    = severe("its damage is removed ACLs, purged records or a mass deletion", loss.ACLsRemoved, loss.MassDeletion, loss.RecordsDeleted)
 )
 

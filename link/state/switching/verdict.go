@@ -66,12 +66,13 @@ var verdicts = []verdict{
 	{when: all(isLiveOfTwo, otherMirrors), state: api.Protected},
 	{when: all(isLiveOfTwo), state: api.NotProtected},
 
-	// The source is live, and in trouble. A failover is advised only where it refuses writes.
+	// The source is live, and in trouble. A failover is advised only where it refuses writes, or where only that saves its groups.
 	{when: all(standbyIsAlone), state: api.SourceDown, next: obstacle.FailOver},
 	{when: all(mirrorsAreAlone, someFollow), next: obstacle.FailOver},
 	{when: all(mirrorsAreAlone), state: api.SourceDown, next: obstacle.Describe},
 	{when: all(isDamaged, refusesWrites), next: obstacle.FailOver},
 	{when: all(isDamaged, worksInPart), next: noStep},
+	{when: all(isDamaged, lostOffsets), unless: all(owesRepair, hasDeleted, leftAfterMove, isPaused), next: obstacle.FailOver},
 	{when: all(isDamaged), unless: all(owesRepair, hasDeleted, leftAfterMove), next: noStep},
 	{when: all(isDamaged, isPaused), next: obstacle.ResumeLink},
 	{when: all(isDamaged), state: api.SourceDamaged, next: obstacle.Repair},
