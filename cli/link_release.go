@@ -17,7 +17,7 @@ type ReleaseOptions struct {
 	Link   string
 	Source map[string]string // the configs of the connection
 	Topics []string          // whose fences have no undo; none for the whole link
-	// Confirm gets what would be changed, and says whether to do it. It is not called if there is nothing to release.
+	// Confirm gets what would be changed, and says whether to do it.
 	Confirm func(Release) (bool, error)
 	// Amend gets the final plan. A hawser that still ran may have added to the confirmed one.
 	Amend func(Release)
@@ -110,12 +110,10 @@ func (r *switchRun) release(ctx context.Context, set map[string]string, topics [
 		return err
 	case r.format != "human":
 		return r.printData(plans)
-	case len(plans) == 0:
-		return r.say("The source was released before, and has nothing more to undo. If topics still have a fence, name them with --topics.")
 	case r.dryRun:
 		return r.say("Nothing was changed.")
 	case !slices.ContainsFunc(plans, func(p Release) bool { return p.Vouched || len(p.Locks) > 0 }):
-		return r.say("No ACL was deleted. Review the plan above, and check that the source accepts writes.")
+		return r.say("The release is marked. No ACL was deleted. Review the plan above, and check that the source accepts writes.")
 	case slices.ContainsFunc(plans, func(p Release) bool { return len(p.Commands) > 0 }):
 		return r.say("The source is released. Review the commands above, then start the applications with its own address.")
 	case slices.ContainsFunc(plans, func(p Release) bool { return len(p.Denying) > 0 }):
@@ -139,7 +137,7 @@ func (p Release) lines() []string {
 	asks := "These ACLs can also keep writers out. Remove only those of hawser:"
 	if p.Undo != "" {
 		asks = "The topic also asks for these changes. Save them, and run only those that you recognize:"
-		lines = append(lines, "  Replace  topic "+clean(p.Undo)+" and its ACLs by an empty topic and an ACL that mark the release")
+		lines = append(lines, "  Replace  topic "+clean(p.Undo)+" and its ACLs by an empty topic and ACLs that mark the release")
 	}
 	if p.Undo != "" && !p.Vouched {
 		lines = append(lines, "Warning: No ACL vouches for that topic, so an earlier version of hawser or any application may have written it. "+

@@ -82,6 +82,9 @@ func (ls *Links) Footprint(link string) (items []api.FootprintItem, _ error) {
 	return items, nil
 }
 
+// FenceMissing counts the fences that the source lacks, and that wait for a command because it may be live.
+const FenceMissing = "MISSING"
+
 // CountFences returns how many fences each link has in each state, by name.
 func (ls *Links) CountFences() map[string]map[string]int {
 	img, counts := ls.env.Metadata.Image(), map[string]map[string]int{}
@@ -91,6 +94,16 @@ func (ls *Links) CountFences() map[string]map[string]int {
 				counts[link.Name] = map[string]int{}
 			}
 			counts[link.Name][f.State]++
+		}
+	}
+	for name, states := range counts {
+		if r := ls.runner(img.LinkIDs[name]); r != nil {
+			for _, topic := range r.pushes.HeldFences() {
+				if f := img.Fences[meta.FenceID(r.id, topic)]; f != nil {
+					states[f.State]--
+					states[FenceMissing]++
+				}
+			}
 		}
 	}
 	return counts

@@ -55,6 +55,7 @@ func New(env Env) *Links {
 	ls.replayer.Broker, ls.replayer.Source, ls.replayer.Target = ls.broker, ls.replaySource, ls.replayTarget
 	ls.replayer.Admin = ls.connectAs
 	ls.replayer.Principal = ls.principalOf
+	ls.replayer.Footprint = ls.footprintOf
 	ls.replayer.MirrorAgain = ls.mirrorAgain
 	ls.arrivals.Broker = ls.broker
 	ls.courses.Broker = ls.broker

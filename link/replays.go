@@ -8,6 +8,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/switchover/fence"
 	"github.com/hawserio/hawser/link/switchover/replay"
 	"github.com/hawserio/hawser/meta"
 )
@@ -91,6 +92,14 @@ func (ls *Links) connectAs(link kafka.TopicID, credentials map[string]string) (s
 		return nil, errLinkStarts
 	}
 	return r.targets.Connect(logins.Login{Configs: credentials})
+}
+
+func (ls *Links) footprintOf(link kafka.TopicID) (*fence.Keeper, error) {
+	r := ls.runner(link)
+	if r == nil {
+		return nil, errLinkStarts
+	}
+	return r.pushes.Footprint(), nil
 }
 
 func (ls *Links) principalOf(ctx context.Context, link kafka.TopicID, credentials map[string]string) string {

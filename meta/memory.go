@@ -34,6 +34,14 @@ func NewMemory() (*Memory, error) {
 	return &Memory{m: m}, nil
 }
 
+// Clone returns a copy, as a snapshot of a disk has it.
+func (s *Memory) Clone() *Memory {
+	c := &Memory{m: &Meta{sealer: s.m.sealer, schema: s.m.schema, watchers: map[chan struct{}]struct{}{}}}
+	c.m.image.Store(s.Image())
+	c.producers.Store(s.producers.Load())
+	return c
+}
+
 // attached is a Memory under a Meta.
 type attached struct {
 	*Memory

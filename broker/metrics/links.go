@@ -33,7 +33,7 @@ var (
 	metricProtected = desc("hawser_link_protected", "1 if the live cluster of a link has a usable standby, else 0. The state is that of 'hawser link "+
 		"status'. Only for standbys, and for links without a purpose in an outage.", "link", "state")
 	metricApplications = desc("hawser_link_applications", "Groups and producers by where they are, during an outage and shortly after it.", "link", "place")
-	metricFences       = desc("hawser_link_fences", "Topics on the source of a link that have a fence in this state.", "link", "state")
+	metricFences       = desc("hawser_link_fences", "Topics on the source of a link that have a fence in this state. MISSING ones wait for a command.", "link", "state")
 	metricLent         = desc("hawser_link_lent_connections",
 		"Reverse connections of a link: waiting, or in_use.", "link", "use")
 	metricMirrors  = gaugeOfMany("hawser_mirror_state", "1 for the current status of a mirror topic.", "link", "topic", "state", "error")
@@ -123,7 +123,7 @@ func (c linkCollector) Collect(out chan<- prometheus.Metric) {
 		if info.RehearsedMs > 0 {
 			gauge(metricRehearsed, float64(info.RehearsedMs)/1000, info.Name)
 		}
-		for _, state := range []string{api.FencePending, api.Fenced, api.FenceLifting} {
+		for _, state := range []string{api.FencePending, api.Fenced, api.FenceLifting, link.FenceMissing} {
 			gauge(metricFences, float64(fences[info.Name][state]), info.Name, state)
 		}
 		for _, task := range info.Tasks {

@@ -2,13 +2,13 @@
 package release
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
 	"net"
 	"slices"
+	"strings"
 
 	"github.com/hawserio/hawser/cli"
 	"github.com/hawserio/hawser/config"
@@ -43,12 +43,14 @@ func release(ctx context.Context, dial Dial, o cli.ReleaseOptions) error {
 		return err
 	}
 	defer cluster.Close()
-	list, err := undosOf(ctx, cluster, o.Link)
-	if len(o.Topics) > 0 {
+	list, hint, err := undosOf(ctx, cluster, o.Link)
+	switch {
+	case len(o.Topics) > 0:
 		return releaseTopics(ctx, cluster, list, o)
-	}
-	if len(list) == 0 {
-		return cmp.Or(askForTopics(ctx, cluster, err), err)
+	case err != nil:
+		return err
+	case len(list) == 0:
+		return releaseBare(ctx, cluster, hint, o)
 	}
 	for _, u := range list {
 		if err := releaseOne(ctx, cluster, u, o); err != nil {
@@ -58,16 +60,33 @@ func release(ctx context.Context, dial Dial, o cli.ReleaseOptions) error {
 	return nil
 }
 
-// askForTopics adds the topics with a fence to the error of a source without an undo. Only a person knows whose fences those are.
-func askForTopics(ctx context.Context, cluster *source.Cluster, why error) error {
-	if why == nil {
+const markLine = "Create   a mark of the release of %s, so that a returning hawser sets no fence, and refuses writes"
+
+// releaseBare marks the release of a link without an undo. It fails afterwards if something may still keep producers out: only a person knows
+// whose fences those are. hint says why the undo may have been missed, and can be empty.
+func releaseBare(ctx context.Context, cluster *source.Cluster, hint string, o cli.ReleaseOptions) error {
+	authority, err := undo.ReadAuthority(ctx, cluster)
+	if err != nil {
+		return err
+	}
+	if agreed, err := o.Confirm(cli.Release{Changes: []string{fmt.Sprintf(markLine, "link '"+o.Link+"'")}}); !agreed {
+		return err
+	}
+	if err := undo.MarkLink(ctx, cluster, o.Link); err != nil {
+		return err
+	}
+	var left []string
+	if hint != "" {
+		left = append(left, hint)
+	}
+	if topics := authority.Fenced(); len(topics) > 0 {
+		left = append(left, "These topics have a fence: "+brief.Quoted(topics)+". Name those of this link with --topics")
+	}
+	if len(left) == 0 {
 		return nil
 	}
-	authority, _ := undo.ReadAuthority(ctx, cluster) // the first error matters more
-	if topics := authority.Fenced(); len(topics) > 0 {
-		return fmt.Errorf("%w. These topics have a fence: %s", why, brief.Quoted(topics))
-	}
-	return nil
+	return fmt.Errorf("the release is marked, but nothing was unlocked, because the source shows these credentials no topic %sID of the link. %s",
+		plan.UndoPrefix, strings.Join(left, ". "))
 }
 
 func releaseTopics(ctx context.Context, cluster *source.Cluster, undos []undo.Undo, o cli.ReleaseOptions) error {
@@ -82,10 +101,17 @@ func releaseTopics(ctx context.Context, cluster *source.Cluster, undos []undo.Un
 	if err != nil {
 		return err
 	}
-	shown := describeRelease(undo.Release{Undo: u}, o.Source["bootstrap.servers"])
-	for _, mark := range u.Marks() {
-		shown.Changes = append(shown.Changes, "Create   "+mark.String()+", which marks the release")
+	found, err := cluster.Describe(ctx, o.Topics)
+	if err != nil {
+		return err
 	}
+	for _, name := range o.Topics {
+		if !found[name].Exists && found[name].Denied == nil && !slices.Contains(u.Locks, plan.DenyAll(name)) {
+			return fmt.Errorf("the source has no topic '%s', so nothing was changed", name)
+		}
+	}
+	shown := describeRelease(undo.Release{Undo: u}, o.Source["bootstrap.servers"])
+	shown.Changes = append(shown.Changes, fmt.Sprintf(markLine, brief.Quoted(shown.Topics)))
 	if agreed, err := o.Confirm(shown); !agreed {
 		return err
 	}
@@ -128,15 +154,15 @@ func releaseOne(ctx context.Context, cluster *source.Cluster, u undo.Undo, o cli
 	return showDenying(ctx, cluster, describeRelease(final, address), o)
 }
 
-// undosOf returns nothing, and no error, for a source that was released already.
-func undosOf(ctx context.Context, cluster *source.Cluster, link string) (own []undo.Undo, _ error) {
+// undosOf returns the undos of a link. If there is none, hint can say why that may be a mistake.
+func undosOf(ctx context.Context, cluster *source.Cluster, link string) (own []undo.Undo, hint string, _ error) {
 	topics, err := cluster.Topics(ctx, nil)
 	if err != nil {
-		return nil, fmt.Errorf("list the topics of the source: %w", err)
+		return nil, "", fmt.Errorf("list the topics of the source: %w", err)
 	}
 	found, err := undo.Find(ctx, cluster, topics, len(topics))
 	if err != nil {
-		return nil, err
+		return nil, "", err
 	}
 	var others []string
 	for _, u := range found.Undos {
@@ -148,18 +174,15 @@ func undosOf(ctx context.Context, cluster *source.Cluster, link string) (own []u
 	}
 	switch {
 	case slices.ContainsFunc(own, undo.Undo.Credible):
-		return slices.DeleteFunc(own, func(u undo.Undo) bool { return !u.Credible() }), nil
+		return slices.DeleteFunc(own, func(u undo.Undo) bool { return !u.Credible() }), "", nil
 	case found.Unread != nil: // a forged undo must not stand in for it
-		return nil, found.Unread
+		return nil, "", found.Unread
 	case len(own) > 0:
-		return own, nil
+		return own, "", nil
 	case found.Doubt != nil:
-		return nil, found.Doubt
+		return nil, "One such topic cannot be used: " + found.Doubt.Error(), nil
 	case len(others) > 0:
-		return nil, fmt.Errorf("the source has no undo of link '%s', but of %s", link, brief.Quoted(others))
-	case found.Released:
-		return nil, nil
+		return nil, fmt.Sprintf("The source has no undo of link '%s', but of %s", link, brief.Quoted(others)), nil
 	}
-	return nil, fmt.Errorf("the source shows these credentials no topic %sID, so no failover or failback has stored how to unlock it. If hawser runs, use "+
-		"'hawser link failback --cancel' and 'hawser link unfence'. Otherwise, name the fenced topics of this link with --topics", plan.UndoPrefix)
+	return nil, "", nil
 }

@@ -72,7 +72,7 @@ func TestProtect_HawserIsDestroyedWhilePrepared(t *testing.T) {
 		return values["retention.ms"] + " " + values["compression.type"]
 	}
 	h.says(0, create)
-	h.says(1, release, "no failover or failback has stored")
+	h.says(0, release+" --dry-run", "a mark of the release")
 	h.waitSays("acl list", "User:shop")
 	for _, topic := range []string{"in", "out", "events", "prices"} {
 		WaitCaughtUp(t, there, here, topic, 1, time.Minute)
@@ -107,7 +107,7 @@ func TestProtect_HawserIsDestroyedWhilePrepared(t *testing.T) {
 	h.says(0, release+" --dry-run", "all records up to", "Grant    ALLOW User:new", "Delete   DENY User:shop WRITE",
 		"Set      compression.type=gzip on in", "Nothing was changed")
 	h.says(0, release+" --yes", "The source is live")
-	h.says(0, release+" --yes", "released before")
+	h.says(0, release+" --yes", "The release is marked")
 	shop := producerFor(t, k.Logins(), kgo.SASL(plain.Auth{User: "shop", Pass: "shop-secret"}.AsMechanism()))
 	produce(t, shop, texts("in", "after", 0, 5)...)
 	copiesInput(t, k.Bootstrap(), "after-4")

@@ -5,13 +5,14 @@
 //
 //  1. An ACL belongs to hawser only if a record has it. It is stored before it is created, and only if the cluster lacks it then. So an equal
 //     ACL that the user had before is never removed.
-//  2. An ACL stays while any owner wants it. The owners are the fence of a topic, the lock of a push, and the fence of the whole link.
+//  2. An ACL stays while any owner wants it. The owners are the fence of a topic, the lock of a push, the fence of the whole link, and a repair.
 //  3. The order is: records, removals that nothing replaces, the undo, additions, the other removals, and last the deletion of the undo. A push
 //     gets its configs back before it loses its lock.
 //  4. "Fenced" and "locked" mean that all brokers show the wish. A record is forgotten only when no broker has its ACLs.
-//  5. A change without an answer stays in Doubts, even if its repetition succeeds. If it appears when nobody wants it, it is undone,
-//     also after a restart.
+//  5. A request is stored before it is sent, and cleared when it is answered. Without an answer, it stays in Doubts, even if its repetition
+//     succeeds. If it appears when nobody wants it, it is undone, also after a restart.
 //  6. Patterns are created only while the source has an undo, because only that tells a release of them.
+//  7. A fence that the source lacks is set only if it never was, if its undo stands, or if hawser has watched it go. Never after a new release.
 //
 // # Example
 //

@@ -9,13 +9,14 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
 )
 
 const (
 	// DoubtMax is how long a change without an answer may still appear.
 	DoubtMax = 10 * time.Minute
-	// restartMax replaces that after a restart, when any stored change may be on its way. It is shorter, because mostly none is, and a user's
-	// equal change would be undone too.
+	// restartMax replaces that after a restart that does not know which changes are on their way. It is shorter, because mostly none is, and a
+	// user's equal change would be undone too.
 	restartMax = time.Minute
 	// quietAfter is how long a record outlives such a change, so that it is known after a crash too.
 	quietAfter = 5 * time.Second
@@ -110,24 +111,15 @@ func (d *Doubts) SentUndo(name string, now time.Time) { add(&d.undos, name, unan
 // Expect notes that another change of a topic may be on its way, such as its creation.
 func (d *Doubts) Expect(topic string, now time.Time) { put(&d.recent, topic, now) }
 
-// Restart doubts all that a link has stored. The last process, or the last coordinator, may just have sent it.
-func (d *Doubts) Restart(l Link, now time.Time) {
-	d.load(l, now)
+// Restart takes over the requests that the last process, or the last coordinator, has stored and got no answer to. If it could not store them
+// all, any stored change may be on its way. unrecorded says so, and so does a full record.
+func (d *Doubts) Restart(l Link, now time.Time, unrecorded bool) {
+	unrecorded = d.load(l, now) || unrecorded || plant.On("restart-doubts-all")
 	maybe := doubt{until: now.Add(restartMax), copies: 2} // a client repeats a request by itself
-	busy := len(l.Fences()) > 0
-	for _, e := range l.Want(nil) {
-		add(&d.acls, e.ACL, maybe)
-	}
-	for _, p := range stored.PushesOver(l.Image, l.ID) {
-		if stored.StageOf(p).Ended() {
-			continue
-		}
-		busy = true
-		for name := range p.Target.Changed {
-			for _, value := range p.Merged().Temporary[name] {
-				d.addConfig(p.Target.Name, config{p.Target.ID, name, value}, maybe)
-			}
-		}
+	running := slices.DeleteFunc(stored.PushesOver(l.Image, l.ID), func(p *meta.Push) bool { return stored.StageOf(p).Ended() })
+	busy := len(l.Fences())+len(running) > 0
+	if unrecorded {
+		d.doubtAll(l, running, maybe)
 	}
 	if name := l.UndoName(); name != "" {
 		add(&d.undos, name, doubt{until: maybe.until, copies: 1})
@@ -135,6 +127,28 @@ func (d *Doubts) Restart(l Link, now time.Time) {
 	if busy {
 		d.Expect("", now)
 	}
+}
+
+func (d *Doubts) doubtAll(l Link, running []*meta.Push, maybe doubt) {
+	for _, e := range l.Want(nil) {
+		add(&d.acls, e.ACL, maybe)
+	}
+	for _, p := range running {
+		for name := range p.Target.Changed {
+			for _, value := range p.Merged().Temporary[name] {
+				d.addConfig(p.Target.Name, config{p.Target.ID, name, value}, maybe)
+			}
+		}
+	}
+}
+
+// Clone returns a copy.
+func (d *Doubts) Clone() *Doubts {
+	c := &Doubts{maps.Clone(d.acls), nil, maps.Clone(d.undos), maps.Clone(d.removals), maps.Clone(d.recent)}
+	for topic, own := range d.configs {
+		put(&c.configs, topic, maps.Clone(own))
+	}
+	return c
 }
 
 // Expire forgets old doubts, and reports whether any is left.
@@ -211,6 +225,13 @@ func (d *Doubts) Topics(l Link) []string {
 	for _, p := range l.Image.Pushes {
 		if len(names) > 0 && len(p.Target.Changed) > 0 {
 			delete(names, p.Target.Name)
+		}
+	}
+	if len(names) > 0 {
+		for topic, t := range Repairs(l.Image, l.ID) {
+			if len(t.Configs) > 0 {
+				delete(names, topic)
+			}
 		}
 	}
 	return slices.Sorted(maps.Keys(names))

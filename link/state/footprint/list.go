@@ -36,6 +36,7 @@ func (l Link) List() (list []Thing) {
 	for _, p := range stored.PushesOver(l.Image, l.ID) {
 		list = append(list, configThings(p)...)
 	}
+	list = append(list, l.repairThings()...)
 	if name := l.UndoName(); name != "" {
 		list = append(list, Thing{Kind: OfUndo, What: "topic " + name + ", and the ACLs whose topics begin with that name",
 			Why: "'hawser link release' needs it if this cluster is lost", Until: "the last fence or lock is gone",
@@ -62,7 +63,10 @@ func (l Link) explain(e Entry) (why, until string) {
 	return "another writer would end the copy", untilPushEnds
 }
 
-const untilPushEnds = "the failback or push ends, or is canceled"
+const (
+	untilPushEnds = "the failback or push ends, or is canceled"
+	unknownValue  = "a temporary value"
+)
 
 func configThings(p *meta.Push) (list []Thing) {
 	for _, name := range slices.Sorted(maps.Keys(p.Target.Changed)) {
@@ -71,7 +75,7 @@ func configThings(p *meta.Push) (list []Thing) {
 			before = &was.Value
 		}
 		list = append(list, Thing{Kind: OfConfig, Topic: p.Target.Name, Why: "the copy needs it", Until: untilPushEnds,
-			What:    name + "=" + cmp.Or(strings.Join(p.Merged().Temporary[name], " or "), "a temporary value"),
+			What:    name + "=" + cmp.Or(strings.Join(p.Merged().Temporary[name], " or "), unknownValue),
 			Command: ConfigCommand([]string{"--entity-type", "topics", "--entity-name", p.Target.Name}, name, before)})
 	}
 	return list

@@ -49,10 +49,10 @@ func (d *Doubts) Record() *meta.LateChanges {
 }
 
 // load takes over the doubts of the last process. A change may have arrived while nobody looked, so each gets at least restartMax.
-func (d *Doubts) load(l Link, now time.Time) {
+func (d *Doubts) load(l Link, now time.Time) (full bool) {
 	link := l.Image.Links[l.ID]
 	if link == nil || link.Unanswered == nil {
-		return
+		return false
 	}
 	until := func(ms int64) time.Time { return time.UnixMilli(max(ms, now.Add(restartMax).UnixMilli())) }
 	owned := stored.Locks(l.Image, l.ID)
@@ -65,4 +65,5 @@ func (d *Doubts) load(l Link, now time.Time) {
 		put(&own, config{one.ID, one.Name, one.Value}, doubt{until: until(one.UntilMs), copies: one.Copies, sent: true, known: one.Known, back: one.Back})
 		put(&d.configs, one.Topic, own)
 	}
+	return max(len(link.Unanswered.ACLs), len(link.Unanswered.Configs)) >= storedMax
 }

@@ -144,6 +144,11 @@ func Locks(img *meta.Image, link kafka.TopicID) map[plan.ACL]bool {
 		add(f.Link, f.ACLs)
 		add(f.Link, f.Patterns)
 	}
+	for _, t := range img.Topics {
+		if a := t.Aside; a != nil && a.Temporary != nil && a.Temporary.Lock != nil {
+			add(a.Link, []meta.ACL{*a.Temporary.Lock})
+		}
+	}
 	return locks
 }
 

@@ -229,7 +229,7 @@ func (j *judging) fence() Note {
 	switch fenced, pending, _, problem := j.fences(); {
 	case j.Standby.Unfenced:
 		return Note{Kind: WasUnfenced}
-	case pending > 0 || rec.Fence && j.link.Step == plan.StepHere:
+	case pending > 0 || fenced > 0 && j.link.restoreWaits() || rec.Fence && j.link.Step == plan.StepHere:
 		n := Note{Kind: NotFencedYet, Text: problem, Yes: j.sourceIsDown()}
 		if j.LastAuthorizer != nil && *j.LastAuthorizer {
 			n.N = 1

@@ -149,6 +149,7 @@ func (d *stepping) open() {
 	undoes := func(t Topic) bool { return stored.StageOf(t.Failback) == plan.Canceling }
 	switch {
 	case d.awaits(Action{Verb: HandOver}): // one may have gone back just before the decision
+	case d.awaitsGone():
 	case d.awaitsFor(LiftFences, deleted), slices.ContainsFunc(topics, Topic.returns), slices.ContainsFunc(topics, undoes):
 	case len(topics) > 0: // a failover of single topics has ended their failbacks
 		d.Record.Return = nil

@@ -15,12 +15,13 @@ import (
 // Use is what clients have done here since a failover.
 type Use struct {
 	Known          bool
-	Topics, Groups []string // that have got records, and that have committed
-	// SourceLost says that the source lacks topics or records that this cluster has mirrored.
-	SourceLost bool
+	Topics, Groups []string // that have got records, and the groups of the source that have committed
+	// Lost has the topics of which the source lacks mirrored records, or all that a mass deletion has taken. Gone has those that it has deleted
+	// otherwise. They are set aside, as if the link had never failed over.
+	Lost, Gone []string
 }
 
-func (u Use) none() bool { return u.Known && !u.SourceLost && len(u.Topics)+len(u.Groups) == 0 }
+func (u Use) none() bool { return u.Known && len(u.Topics)+len(u.Groups)+len(u.Lost) == 0 }
 
 // LiveBefore reports whether applications were meant to use a stopped topic before its link failed over. No undo of that failover takes it.
 func LiveBefore(rec *meta.Mirror, failoverMs int64) bool {
@@ -34,27 +35,33 @@ func (s State) movedBefore() []string {
 	})
 }
 
-// whyNoFalseAlarm returns what the metadata has against that, or None.
-func (s State) whyNoFalseAlarm() Kind {
-	lost := slices.ContainsFunc(stored.SetAside(s.Image, s.Link.ID), func(a stored.Aside) bool {
+// whyNoFalseAlarm returns what the metadata has against that, or a note without a kind.
+func (s State) whyNoFalseAlarm() Note {
+	if s.Settings.TwoWay || s.Step != plan.StepHere && !s.undoesAlarm() || s.Record.Planned || s.Record.FailoverMs == 0 || s.released() {
+		return Note{Kind: NoEmergency}
+	}
+	lost := names(s.Topics, func(t Topic) bool { return stored.Recovers(s.Image, t.Rec) })
+	for _, a := range stored.SetAside(s.Image, s.Link.ID) {
 		repairedHere := a.Settled && a.SinceMs >= s.Record.FailoverMs && a.Cause != meta.CauseHeld && a.Cause != meta.CauseSwitch
-		return a.Owed(s.Image) || repairedHere
-	})
-	recovers := func(t Topic) bool {
-		return stored.Recovers(s.Image, t.Rec) || stored.AsOfMs(t.Rec) != 0 || t.isHere() && t.Rec.StateMs >= s.Record.FailoverMs && stored.Recovered(t.Rec)
+		if a.Owed(s.Image) || repairedHere {
+			lost = append(lost, a.Name)
+		}
+	}
+	rewound := func(t Topic) bool {
+		return stored.AsOfMs(t.Rec) != 0 || t.isHere() && t.Rec.StateMs >= s.Record.FailoverMs && stored.Recovered(t.Rec)
 	}
 	switch {
-	case s.Settings.TwoWay || s.Step != plan.StepHere && !s.undoesAlarm() || s.Record.Planned || s.Record.FailoverMs == 0 || s.released():
-		return NoEmergency
-	case lost || s.Record.LostACLs || slices.ContainsFunc(s.Topics, recovers):
-		return AlarmWasReal
+	case len(lost) > 0 || s.Record.LostACLs:
+		return Note{Kind: AlarmWasReal, Names: union(lost, nil)}
+	case slices.ContainsFunc(s.Topics, rewound):
+		return Note{Kind: AlarmWasReal, Yes: true}
 	}
-	return None
+	return Note{}
 }
 
 // mayAdviseUndo knows that all brokers have feature level 6 only of a link that holds records.
 func (s State) mayAdviseUndo() bool {
-	return s.Link.HoldsRecords && !s.undoesAlarm() && s.whyNoFalseAlarm() == None && len(stored.OwedCommits(s.Image, s.Link.ID)) == 0
+	return s.Link.HoldsRecords && !s.undoesAlarm() && s.whyNoFalseAlarm().Kind == None && len(stored.OwedCommits(s.Image, s.Link.ID)) == 0
 }
 
 func (s State) undoesAlarm() bool { return s.Record.Return != nil && s.Record.Return.FalseAlarm }
@@ -72,8 +79,8 @@ func (a *asking) usedHere() Note {
 	if len(a.Use.Groups) > 0 {
 		return Note{Kind: ClientsCommitted, Names: a.Use.Groups}
 	}
-	if a.Use.SourceLost {
-		return Note{Kind: AlarmWasReal}
+	if len(a.Use.Lost) > 0 {
+		return Note{Kind: AlarmWasReal, Names: a.Use.Lost}
 	}
 	if !a.Use.Known {
 		return Note{Kind: UseUnknown, Text: a.Results[AskUse].Text}
@@ -104,8 +111,8 @@ func (j *judging) falseAlarm() {
 
 // planFalseAlarm plans the failback that leaves the source as it is.
 func (f *failback) planFalseAlarm() {
-	if why := f.whyNoFalseAlarm(); why != None {
-		f.block(Note{Kind: why})
+	if why := f.whyNoFalseAlarm(); why.Kind != None {
+		f.block(why)
 		return
 	}
 	if f.Cluster != f.Link.RemoteClusterID {
@@ -119,11 +126,14 @@ func (f *failback) planFalseAlarm() {
 		f.block(used)
 		return
 	}
-	if f.needs(Action{Verb: Assess, Topics: f.topics.old, Return: f.options}) || !f.compared(Assess) {
+	moved := f.options.Leave
+	f.options.Leave = union(moved, f.Use.Gone)
+	f.topics = f.away(f.options.Leave)
+	if len(f.topics.old) > 0 && f.needs(Action{Verb: Assess, Topics: f.topics.old, Return: f.options}) || !f.compared(Assess) {
 		return
 	}
-	if LostOnSource(f.Assessed) {
-		f.block(Note{Kind: AlarmWasReal})
+	if lost := LostOnSource(f.Assessed); len(lost) > 0 {
+		f.block(Note{Kind: AlarmWasReal, Names: lost})
 		return
 	}
 	f.Report.Assessed = f.Assessed
@@ -132,7 +142,8 @@ func (f *failback) planFalseAlarm() {
 	f.Summary.about(UndoesFailover, f.topics.old)
 	f.Lines.say(ChecksUseAgain)
 	f.Lines.about(MirrorsAsItIs, f.topics.old)
-	f.Lines.about(Leaves, f.options.Leave)
+	f.Lines.about(SetsGoneAside, f.Use.Gone)
+	f.Lines.about(Leaves, moved)
 	f.options.AtMs = f.nowMs()
 	f.options.Finish = true
 	f.rec.Undone = ""
@@ -140,11 +151,26 @@ func (f *failback) planFalseAlarm() {
 	f.Change = &Change{Event: FailbackAsked, Record: f.rec}
 }
 
-// LostOnSource reports whether the assessments of a false alarm have found that the source lacks something that was mirrored.
-func LostOnSource(list []Assessment) bool {
-	return slices.ContainsFunc(list, func(a Assessment) bool {
-		return a.Obstacle.Code == obstacle.TopicReplaced || a.Assessed && (!a.Known || a.Method != plan.DiscardWrites)
+// LostOnSource lists the topics of which the assessments of a false alarm have found that the source lacks something that was mirrored.
+func LostOnSource(list []Assessment) (topics []string) {
+	for _, a := range list {
+		if a.Obstacle.Code == obstacle.TopicReplaced || a.Assessed && (!a.Known || a.Method != plan.DiscardWrites) {
+			topics = append(topics, a.Topic)
+		}
+	}
+	return topics
+}
+
+// awaitsGone sets the topics aside that a false alarm has left out because the source has deleted them. A fence must not outlast its topic's name.
+func (d *stepping) awaitsGone() bool {
+	if !d.undoesAlarm() {
+		return false
+	}
+	gone := those(d.Topics, func(t Topic) bool {
+		return t.isHere() && has(d.Record.Return.Leave, t.Name) && !has(d.movedBefore(), t.Name)
 	})
+	fenced := func(t Topic) bool { return t.Fence != nil && plan.FenceState(t.Fence.State) != plan.FenceLifting }
+	return d.awaitsFor(LiftFences, names(gone, fenced)) || d.awaitsFor(MoveUncopied, names(gone, every))
 }
 
 // staysUnused checks again while the topics are read-only. If a client has come meanwhile, they accept writes again.

@@ -179,6 +179,7 @@ const (
 	NamesTaken
 	FalseAlarm
 	NoEmergency
+	SetsGoneAside
 	AlarmWasReal
 	ClientsWrote
 	ClientsCommitted

@@ -18,11 +18,13 @@ var repairWords = map[sw.Kind]words{
 	sw.MirrorsAsItIs:  {"Mirror", "{{.Count `topic`}} again as the source has them, and lift any fence there: {{.List}}"},
 	sw.NoEmergency: {"NO_FALSE_ALARM", "Only an emergency failover from Kafka can be undone, before a failback has begun. To return the topics, " +
 		"{{.Use `FAIL_BACK`}}."},
-	sw.AlarmWasReal: {"NO_FALSE_ALARM", "The source has lost something, or the failover has returned to an earlier time. So the failover is not undone. " +
+	sw.SetsGoneAside: {"Keep", "{{.Count `topic`}} that the source has deleted in quarantine, like any deleted topic: {{.List}}"},
+	sw.AlarmWasReal: {"NO_FALSE_ALARM", "{{if .Yes}}The failover has returned to an earlier time{{else if .Names}}The source has lost records of {{.List}}" +
+		"{{else}}The source has had a mass deletion or another loss{{end}}. So the failover is not undone. " +
 		"'{{.Run `status`}}' shows the way back."},
 	sw.ClientsWrote: {"CLIENTS_ARRIVED", "Clients have written to, created or deleted {{.Count `topic`}} here since the failover: {{.List}}. So it " +
 		"is not undone. '{{.Run `status`}}' shows the way back."},
-	sw.ClientsCommitted: {"CLIENTS_ARRIVED", "Groups have committed here since the failover: {{.List}}. So it is not undone. '{{.Run `status`}}' " +
+	sw.ClientsCommitted: {"CLIENTS_ARRIVED", "Groups of the source have committed here since the failover: {{.List}}. So it is not undone. '{{.Run `status`}}' " +
 		"shows the way back."},
 	sw.UseUnknown:   {"CANNOT_COMPARE", "Hawser cannot tell whether clients have used this cluster: {{.Sentence}}"},
 	sw.StillUndoing: {"STILL_UNDOING", "The failover is being undone. To end that, {{.Use `CANCEL`}}."},

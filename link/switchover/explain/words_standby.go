@@ -22,7 +22,7 @@ var standbyWords = map[sw.Kind]words{
 	sw.TakesOverAgain:  {"", "This cluster is live again. It lacks the records that the source has got since its release."},
 	sw.FenceIneffective: {"NOT_FENCED", "The source has the ACLs of the fence, but they stop none of hawser's own logins. Unless those are super " +
 		"users, the source ignores ACLs, so keep producers away from it."},
-	sw.WasUnfenced: {"SOURCE_UNLOCKED", "The fence is gone, and someone may have begun to release the source, so both clusters accept writes. If " +
+	sw.WasUnfenced: {"SOURCE_UNLOCKED", "The source lacks the fence, and may have become live while this cluster was away. Both clusters accept writes. If " +
 		"the source is live, run '{{.Run `release`}}' with its address. Otherwise, {{.Use `FENCE`}}."},
 	sw.WasUnlocked: {"SOURCE_UNLOCKED", "Someone has unlocked the source, so the copy has stopped. If the source is live, run '{{.Run `release`}}' " +
 		"with its address. Otherwise, repeat {{.Do `PREPARE`}}."},

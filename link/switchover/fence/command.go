@@ -33,6 +33,8 @@ type Command struct {
 	Configs      map[string]string
 	Principal    string
 	ValidateOnly bool
+	// OfFailover says that a step of a failover gives the command. Only a person overrules the signs of a release.
+	OfFailover bool
 }
 
 // Info describes a fence, or what a command would make of it.
@@ -61,7 +63,7 @@ func (k *Keeper) describeFences(img *meta.Image, fences []*meta.Fence) []Info {
 	for i, f := range fences {
 		list[i] = Info{Topic: topicOf(img, f), SourceTopic: f.Name, State: footprint.StateOf(f), ACLs: stored.PlanACLs(f.ACLs), Problem: k.problems[f.Name],
 			Warnings: k.notes[f.Name].warnings()}
-		if k.held && list[i].State == plan.Fenced {
+		if k.held[f.Name] && list[i].State == plan.Fenced {
 			list[i].State = plan.FencePending
 		}
 		if k.View(img).Failback(f) != nil {
@@ -95,7 +97,7 @@ func (k *Keeper) Command(ctx context.Context, img *meta.Image, cmd Command, logi
 		err = k.preview(ctx, cmd, fences, list)
 	}
 	if err == nil && !cmd.Lift && !cmd.ValidateOnly {
-		err = k.storeReleased(ctx, fences, false)
+		err = k.storeReleased(ctx, k.topicsOf(fences), false)
 	}
 	if err != nil || cmd.ValidateOnly {
 		return list, err
@@ -127,6 +129,9 @@ func (k *Keeper) Command(ctx context.Context, img *meta.Image, cmd Command, logi
 	}
 	changed := event.FenceChanged{Link: k.Name, State: fences[0].State}
 	for _, f := range fences {
+		k.mu.Lock()
+		delete(k.held, f.Name)
+		k.mu.Unlock()
 		changed.Topics = append(changed.Topics, f.Name)
 	}
 	k.Broker.Events.Emit(changed)
@@ -229,6 +234,9 @@ func (k *Keeper) preview(ctx context.Context, cmd Command, fences []*meta.Fence,
 	var reader string
 	if err == nil {
 		reader = k.readerOf(ctx, fences, index)
+		if err := k.see(ctx, existing, !cmd.OfFailover && !cmd.ValidateOnly); err != nil {
+			return err
+		}
 	}
 	for i, f := range fences {
 		info := &list[i]

@@ -37,6 +37,8 @@ type Pushes interface {
 	StoreLocks(context.Context, map[kafka.TopicID]footprint.Lock) error
 	// Heed returns an error if the source is being released. gone says that its fences have disappeared while this cluster was away.
 	Heed(ctx context.Context, target source.Target, seen undo.Authority, gone bool) error
+	// Release stores the release of the whole link, or ends the failbacks of some released topics. No undo has served it.
+	Release(ctx context.Context, whole bool, topics []kafka.TopicID) error
 	// Carried returns the configs that a failback sets at its end, and Point the time up to which the source has all records.
 	Carried(*meta.Push) map[string]string
 	Point() time.Time
@@ -60,16 +62,20 @@ type Keeper struct {
 	unsettled map[kafka.TopicID]bool // the runs whose stored lock may not have been created yet
 	cover     wholeState
 	undo      undoState
+	look      lookState
 
 	// When Step may look again, has looked at all fences, and has looked for late changes. seenAt is the last look that found no release.
 	notBefore, checkedAt, sweptAt, seenAt time.Time
+	begunAt                               time.Time
 
 	mu       sync.Mutex // guards the fields below
 	problems map[string]plan.Problem
 	notes    map[string]fenceNotes // both by source topic
-	held     bool                  // see ErrHeld
-	noUndo   string                // why the undo cannot be written
+	held     map[string]bool       // see ErrHeld
+	marks    markState
+	noUndo   string // why the undo cannot be written
 	doubts   footprint.Doubts
+	flights  map[*flight]bool
 	doubters []logins.Login // that have sent those. Their records may go before them
 }
 
@@ -109,7 +115,7 @@ func (k *Keeper) Step(ctx context.Context) time.Duration {
 	}
 	rest := k.keepFences(ctx)
 	k.sweep(ctx)
-	k.storeDoubts(ctx)
+	k.keepDoubts(ctx)
 	return rest
 }
 
@@ -185,7 +191,7 @@ func (k *Keeper) reach(ctx context.Context, pushes []*meta.Push, withPatterns bo
 	if len(pushes) == 0 {
 		return true, nil
 	}
-	k.storeDoubts(ctx) // with the configs that the pushes have restored
+	k.keepDoubts(ctx) // with the configs that the pushes have restored
 	l := k.view()
 	p := k.newPass(l)
 	p.asked = pushes
@@ -195,9 +201,11 @@ func (k *Keeper) reach(ctx context.Context, pushes []*meta.Push, withPatterns bo
 }
 
 // Begin is called once, before the first step.
-func (k *Keeper) Begin() {
+func (k *Keeper) Begin(ctx context.Context) {
 	l := k.view()
-	k.doubt(func(d *footprint.Doubts) { d.Restart(l, k.Broker.Now()) })
+	k.begunAt = k.Broker.Now()
+	unrecorded := len(l.Want(nil)) > 0 && !k.storesDoubts(ctx)
+	k.doubt(func(d *footprint.Doubts) { d.Restart(l, k.begunAt, unrecorded) })
 	k.begun.Store(true)
 	if link := l.Image.Links[k.Link]; link != nil && link.Unanswered != nil { // the credentials of their command may be gone
 		k.addDoubter(logins.Choose(k.Broker, k.Link, nil))
@@ -213,6 +221,9 @@ func (k *Keeper) Begin() {
 		}
 	}
 }
+
+// Predates reports whether a time in Unix ms is before this broker began to keep the link.
+func (k *Keeper) Predates(ms int64) bool { return ms < k.begunAt.UnixMilli() }
 
 // Tidy forgets what is over. The runner calls it before each of its steps, so that a wait does not end after a look that it must cover.
 func (k *Keeper) Tidy() {
@@ -263,9 +274,10 @@ func (k *Keeper) showFences(problems map[string]plan.Problem) {
 
 // Show adds what the keeper knows of the source. Any goroutine may call it.
 func (k *Keeper) Show(s *plan.Standby) {
+	s.Unfenced = len(k.Held()) > 0
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	s.NoUndo, s.Unfenced = k.noUndo, k.held
+	s.NoUndo = k.noUndo
 	for _, notes := range k.notes {
 		s.Ineffective = s.Ineffective || notes.ineffective
 	}

@@ -25,8 +25,8 @@ var (
 	// errRecent is the same wait for a record, whose ACLs may still arrive.
 	errRecent = fmt.Errorf("%w, and one may be late", errUnsettled)
 	// ErrHeld says that the source may have been released, so hawser does not fence it again without a command (rule F15).
-	ErrHeld = errcode.New(mirror.InvalidRequest, "the fence was removed while this cluster was away, and the source has signs of a release, so it "+
-		"may be live. If it is, repeat 'hawser link release'. Otherwise, run 'hawser link fence'")
+	ErrHeld = errcode.New(mirror.InvalidRequest, "the source lacks the fence, and may have become live while this cluster was away. If it is live, "+
+		"run 'hawser link release'. Otherwise, run 'hawser link fence'")
 )
 
 // isMoment reports whether an error is a usual short wait, which no status shows.
@@ -68,6 +68,7 @@ type attempt struct {
 	// closed has the fences that keep all writers out, and going those whose ACLs and records go.
 	closed, going []*meta.Fence
 	turn          map[footprint.Owner]bool
+	waiting       map[string]bool   // the source topics whose fences wait for a command
 	grown         bool              // a lock has got new entries
 	shown         map[plan.ACL]bool // whether all brokers have an ACL, or none
 	shared        map[plan.ACL]bool // those that an owner wants to keep
@@ -164,20 +165,44 @@ func (p *pass) read(ctx context.Context) (err error) {
 	}
 	late := p.Doubted()
 	p.foreign = slices.DeleteFunc(slices.Clone(p.seen.ACLs), func(a plan.ACL) bool { return late[a] })
+	return p.heed(ctx)
+}
+
+// heed returns an error if the source is live, or may be.
+func (p *pass) heed(ctx context.Context) error {
+	before := p.view()
+	doubted, err := p.heedMarks(ctx, p.seen, p.seen.Marks())
+	if err != nil {
+		return err
+	}
+	if !stored.Released(before.Image, p.Link) && stored.Released(p.Broker.Metadata.Image(), p.Link) {
+		return errUnsettled // the pass was planned for a source that is closed
+	}
+	p.pushes = p.current(p.pushes)
 	if p.whole {
 		if err := p.storeWhole(ctx); err != nil {
 			return err
 		}
 	}
 	now := p.Broker.Now()
-	gone := now.Sub(p.seenAt) >= AwayAfter && p.seen.Refusal == nil && l.Unfenced(plan.ACLSet(p.seen.ACLs, true))
-	err = p.Pushes.Heed(ctx, p.Target, p.seen, gone)
-	if err == nil {
+	away := now.Sub(p.seenAt) >= AwayAfter && p.seen.Refusal == nil
+	held := map[string]bool{}
+	err = p.Pushes.Heed(ctx, p.Target, p.seen, away && before.Unfenced(plan.ACLSet(p.seen.ACLs, true)))
+	if errors.Is(err, ErrHeld) {
+		for _, f := range before.Fences() {
+			held[f.Name] = true
+		}
+	} else if err == nil && p.seen.Refusal == nil {
+		held, err = p.hold(ctx, doubted, away)
+	}
+	if err == nil && len(held) == 0 {
 		p.seenAt = now
 	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.held = errors.Is(err, ErrHeld) || p.held && err != nil && gone
+	if err == nil || errors.Is(err, ErrHeld) {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.held = maps.Clone(held)
+	}
 	return err
 }
 

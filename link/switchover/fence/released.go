@@ -12,6 +12,7 @@ import (
 	"github.com/hawserio/hawser/link/state/footprint"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -45,7 +46,7 @@ func (p *pass) withoutReleased(ctx context.Context, list []*meta.Fence) (rest []
 			return nil, p.showLifted(ctx, stopped, err)
 		}
 	}
-	return rest, p.storeReleased(ctx, stopped, true)
+	return rest, p.storeReleased(ctx, p.topicsOf(stopped), true)
 }
 
 // showLifted is for a release that cannot be stored, as beside an old broker. The status must not call that source fenced.
@@ -57,13 +58,20 @@ func (k *Keeper) showLifted(ctx context.Context, list []*meta.Fence, why error) 
 	return cmp.Or(err, errcode.Local(fmt.Errorf("the source was released, but this cluster accepts writes too: %w", why)))
 }
 
-func (k *Keeper) storeReleased(ctx context.Context, list []*meta.Fence, is bool) error {
+func (k *Keeper) topicsOf(list []*meta.Fence) (ids []kafka.TopicID) {
 	img := k.Broker.Metadata.Image()
-	var ids []kafka.TopicID
-	var names []string
-	for _, f := range slices.DeleteFunc(slices.Clone(list), func(f *meta.Fence) bool { return footprint.Released(img, f) == is }) {
+	for _, f := range list {
 		ids = append(ids, footprint.TopicOf(img, f))
-		names = append(names, f.Name)
+	}
+	return ids
+}
+
+func (k *Keeper) storeReleased(ctx context.Context, ids []kafka.TopicID, is bool) error {
+	img := k.Broker.Metadata.Image()
+	ids = slices.DeleteFunc(slices.Clone(ids), func(id kafka.TopicID) bool { return img.Mirrors[id] == nil || stored.Unfenced(img.Mirrors[id]) == is })
+	var names []string
+	for _, id := range ids {
+		names = append(names, img.Mirrors[id].SourceTopic)
 	}
 	err := k.Broker.UpdateMirrors(ctx, ids, func(_ *meta.Image, rec *meta.Mirror) bool {
 		rec.UnfencedMs = 0
@@ -75,7 +83,7 @@ func (k *Keeper) storeReleased(ctx context.Context, list []*meta.Fence, is bool)
 	if err != nil {
 		return errcode.Local(fmt.Errorf("store the release: %w", err))
 	}
-	if is && k.Broker.Audit != nil {
+	if is && len(ids) > 0 && k.Broker.Audit != nil {
 		k.Broker.Audit(event.AuditEntry{Verb: "source-released", Link: k.Name, Topics: names})
 	}
 	return nil

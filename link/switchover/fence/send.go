@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"reflect"
 	"slices"
@@ -84,14 +85,32 @@ func unanswered(ctx context.Context, err error) bool {
 	return err != nil && (ctx.Err() != nil || kafka.CodeOf(err) == kafka.RequestTimedOut)
 }
 
-// change calls do, and then note if a request got no answer. The client repeats such a request by itself, so do can still succeed.
-func (k *Keeper) change(ctx context.Context, target source.Target, login logins.Login, do func() error, note func(d *footprint.Doubts, copies int)) error {
-	defer k.storeDoubts(ctx)
+// flight is a request that has no answer yet. note adds it to some doubts, as sent so many times.
+type flight struct {
+	note func(d *footprint.Doubts, copies int, at time.Time)
+	at   time.Time
+}
+
+// change stores a request, calls do, and then keeps it as a doubt if it got no answer. The client repeats such a request by itself, so do can
+// still succeed.
+func (k *Keeper) change(ctx context.Context, target source.Target, login logins.Login, do func() error, note func(*footprint.Doubts, int, time.Time)) error {
+	f := &flight{note, k.Broker.Now()}
+	k.mu.Lock()
+	if k.flights == nil {
+		k.flights = map[*flight]bool{}
+	}
+	k.flights[f] = true
+	k.mu.Unlock()
+	defer k.keepDoubts(ctx)
+	defer k.doubt(func(*footprint.Doubts) { delete(k.flights, f) })
+	if err := k.storeDoubts(ctx); err != nil {
+		return errcode.Local(fmt.Errorf("store a change of the other cluster: %w", err))
+	}
 	return leaders.Change(ctx, k.Broker, func() error {
 		before := target.Unanswered()
 		err := do()
 		if copies := target.Unanswered() - before; copies > 0 || unanswered(ctx, err) {
-			k.doubt(func(d *footprint.Doubts) { note(d, max(int(copies), 1)) })
+			k.doubt(func(d *footprint.Doubts) { note(d, max(int(copies), 1), k.Broker.Now()) })
 			k.addDoubter(login)
 		}
 		return err
@@ -104,11 +123,21 @@ func (k *Keeper) doubt(use func(*footprint.Doubts)) {
 	use(&k.doubts)
 }
 
-// storeDoubts makes the record of the link have the doubts. If that fails, they stay in memory, and the next step tries again.
-func (k *Keeper) storeDoubts(ctx context.Context) {
+func (k *Keeper) storesDoubts(ctx context.Context) bool {
+	return k.Broker.Require == nil || k.Broker.Require(ctx, meta.UnansweredChanges) == nil
+}
+
+// storeDoubts makes the record of the link have the doubts, and the requests that are on their way. Beside an older broker, it does nothing.
+func (k *Keeper) storeDoubts(ctx context.Context) error {
 	changed := func(img *meta.Image) *meta.Link {
 		var rec *meta.LateChanges
-		k.doubt(func(d *footprint.Doubts) { rec = d.Record() })
+		k.doubt(func(d *footprint.Doubts) {
+			all := d.Clone()
+			for f := range k.flights {
+				f.note(all, 2, f.at) // a client repeats a request by itself
+			}
+			rec = all.Record()
+		})
 		if img.Links[k.Link] == nil || !k.begun.Load() || reflect.DeepEqual(img.Links[k.Link].Unanswered, rec) {
 			return nil
 		}
@@ -116,16 +145,20 @@ func (k *Keeper) storeDoubts(ctx context.Context) {
 		next.Unanswered = rec
 		return &next
 	}
-	if changed(k.Broker.Metadata.Image()) == nil || k.Broker.Require != nil && k.Broker.Require(ctx, meta.UnansweredChanges) != nil {
-		return
+	if changed(k.Broker.Metadata.Image()) == nil || !k.storesDoubts(ctx) {
+		return nil
 	}
-	err := k.Broker.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
+	return k.Broker.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
 		if next := changed(img); next != nil {
 			return []meta.Change{meta.PutLink(next)}, nil
 		}
 		return nil, nil
 	})
-	if err != nil {
+}
+
+// keepDoubts is storeDoubts where a failure does no harm: the doubts stay in memory, and the next step tries again.
+func (k *Keeper) keepDoubts(ctx context.Context) {
+	if err := k.storeDoubts(ctx); err != nil {
 		k.Broker.Logger.Debug("the changes without an answer are not stored yet", "link", k.Name, "error", err)
 	}
 }
@@ -147,7 +180,7 @@ func (k *Keeper) Send(ctx context.Context, target source.Target, login logins.Lo
 				return err
 			}
 			return target.DeleteACLs(ctx, c.Delete)
-		}, func(d *footprint.Doubts, copies int) { d.Sent(c, copies, k.Broker.Now()) })
+		}, func(d *footprint.Doubts, copies int, at time.Time) { d.Sent(c, copies, at) })
 	}
 	if err != nil && (len(c.Create) > 0 || !Refused(err) || len(c.Confirm) == 0) {
 		return false, err
@@ -166,7 +199,17 @@ func (k *Keeper) Configure(ctx context.Context, target source.Target, pushes []*
 	if len(changes) == 0 {
 		return nil, nil
 	}
-	err = k.change(ctx, target, k.loginOf(pushes[0].Login), func() (err error) {
+	owners := make([]footprint.Configs, len(pushes))
+	for i, p := range pushes {
+		owners[i] = footprint.ConfigsOf(p)
+	}
+	return k.SendConfigs(ctx, target, k.loginOf(pushes[0].Login), owners, changes)
+}
+
+// SendConfigs is Target.Configure for topics whose temporary values are stored. Any goroutine may call it.
+func (k *Keeper) SendConfigs(ctx context.Context, target source.Target, login logins.Login, owners []footprint.Configs,
+	changes map[string]map[string]*string) (failed map[string]error, err error) {
+	err = k.change(ctx, target, login, func() (err error) {
 		failed, err = target.Configure(ctx, changes)
 		for _, why := range failed {
 			if unanswered(ctx, why) {
@@ -174,10 +217,10 @@ func (k *Keeper) Configure(ctx context.Context, target source.Target, pushes []*
 			}
 		}
 		return err
-	}, func(d *footprint.Doubts, copies int) {
-		for _, p := range pushes {
-			if values := changes[p.Target.Name]; len(values) > 0 {
-				d.SentConfigs(footprint.ConfigsOf(p), values, copies, k.Broker.Now())
+	}, func(d *footprint.Doubts, copies int, at time.Time) {
+		for _, c := range owners {
+			if values := changes[c.Topic]; len(values) > 0 {
+				d.SentConfigs(c, values, copies, at)
 			}
 		}
 	})
@@ -187,7 +230,7 @@ func (k *Keeper) Configure(ctx context.Context, target source.Target, pushes []*
 	return failed, err
 }
 
-// Restored notes the configs that a push leaves its topic with.
+// Restored notes the configs that a push or a repair leaves its topic with.
 func (k *Keeper) Restored(topic string, final map[string]*string) {
 	k.doubt(func(d *footprint.Doubts) { d.Restored(topic, final) })
 }

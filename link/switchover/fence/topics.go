@@ -48,6 +48,7 @@ func (p *pass) storeFences(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	list = slices.DeleteFunc(list, func(f *meta.Fence) bool { return p.waiting[f.Name] })
 	index, has := plan.IndexACLs(p.foreign), plan.ACLSet(p.seen.ACLs, true)
 	reader, removed := p.readerOf(ctx, list, index), map[string]bool{}
 	p.closed, err = p.changeFences(ctx, list, func(_ *meta.Image, f *meta.Fence) bool {

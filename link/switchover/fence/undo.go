@@ -112,7 +112,7 @@ func (k *Keeper) writeUndo(ctx context.Context, at time.Time, access func() (map
 }
 
 func (k *Keeper) changeUndo(ctx context.Context, c connection, name string, do func() error) error {
-	return k.change(ctx, c.Target, c.login, do, func(d *footprint.Doubts, _ int) { d.SentUndo(name, k.Broker.Now()) })
+	return k.change(ctx, c.Target, c.login, do, func(d *footprint.Doubts, _ int, at time.Time) { d.SentUndo(name, at) })
 }
 
 func (k *Keeper) deleteUndo(ctx context.Context, c connection, name string) error {

@@ -74,10 +74,10 @@ func Describe(img *meta.Image, link kafka.TopicID, mirrors []stored.Mirror) *Inf
 
 func hasStopped(m stored.Mirror) bool { return m.State == mirror.Stopped || m.State == mirror.Stopping }
 
-// hasReturned reports whether a topic mirrors again. A restore can still be canceled.
+// hasReturned reports whether a topic mirrors again, or was set aside because the source lacks it. A restore can still be canceled.
 func hasReturned(img *meta.Image, topic kafka.TopicID) bool {
 	if img.Mirrors[topic] == nil {
-		return false
+		return img.Topics[topic] != nil && img.Topics[topic].Aside != nil
 	}
 	state := stored.NewMirror(img.Mirrors[topic], nil).State
 	return state.Follows() && state != mirror.PendingRestore

@@ -76,8 +76,8 @@ func (r *Runner) beginFailbacks(ctx context.Context, job Job) error {
 			job.Refuse(out.Topic, out.Text)
 		}
 	}
-	if o.FalseAlarm && switching.LostOnSource(job.Facts.Assessed) {
-		r.noteLoss(job.State.Record.FailoverMs)
+	if lost := switching.LostOnSource(job.Facts.Assessed); o.FalseAlarm && len(lost) > 0 {
+		r.noteLoss(job.State.Record.FailoverMs, lost)
 	}
 	return err
 }

@@ -36,6 +36,9 @@ func (r *Runner) askFence(ctx context.Context, job Job, a admin) error {
 	found, acls, err := mayFence(ctx, a)
 	f := &job.Facts.Fencing
 	*f = found
+	if err == nil { // the failover must ignore the releases from before it
+		err = r.Pushes.SeeReleases(ctx, acls)
+	}
 	if err != nil || f.NoAuthorizer || f.Denied || !job.Patient {
 		return err
 	}
@@ -63,7 +66,8 @@ func (r *Runner) askFence(ctx context.Context, job Job, a admin) error {
 
 // fence stores fences, or that they are lifted. It does not need the source.
 func (r *Runner) fence(ctx context.Context, job Job) error {
-	_, err := r.Pushes.Fence(ctx, fence.Command{Lift: job.Verb == switching.LiftFences, Topics: job.Topics, Principal: job.Principal})
+	_, err := r.Pushes.Fence(ctx, fence.Command{Lift: job.Verb == switching.LiftFences, Topics: job.Topics, Principal: job.Principal,
+		OfFailover: true})
 	if o := obstacle.Of(err); o.Code == obstacle.CannotFence || o.Code == obstacle.LacksPermissions {
 		job.Facts.Fencing.Refusal = o.Reason
 		return nil
@@ -90,6 +94,9 @@ func (r *Runner) moveUncopied(ctx context.Context, job Job) error {
 	var topics []*meta.Topic
 	for _, name := range job.Topics {
 		topics = append(topics, job.State.Image.TopicByName(name))
+	}
+	if back := job.State.Record.Return; back != nil && back.FalseAlarm {
+		return aside.MoveDeleted(ctx, r.Broker, r.ID, topics)
 	}
 	return aside.MoveUncopied(ctx, r.Broker, r.ID, job.State.Settings.Prefix, topics)
 }

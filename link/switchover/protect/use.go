@@ -3,14 +3,19 @@ package protect
 import (
 	"cmp"
 	"context"
+	"fmt"
+	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/hawserio/hawser/group"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/recovery/aside"
+	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/loss"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/state/switching"
 	"github.com/hawserio/hawser/link/switchover/outage"
@@ -25,7 +30,9 @@ const useEvery = 2 * time.Second
 type lastUse struct {
 	switching.Use
 	failoverMs int64
-	lostMs     int64 // the failover after which a comparison has found a loss on the source
+	// compared has the topics whose loss only a comparison has found, after the failover at comparedMs.
+	compared   []string
+	comparedMs int64
 	at         time.Time
 }
 
@@ -35,9 +42,14 @@ func (r *Runner) askUse(ctx context.Context, job Job) (err error) {
 	last := r.use
 	r.mu.Unlock()
 	now, failoverMs := r.Broker.Now(), job.State.Record.FailoverMs
+	withCompared := func(use switching.Use) switching.Use {
+		if job.Cached && last.comparedMs == failoverMs && len(use.Lost) == 0 {
+			use.Lost = last.compared
+		}
+		return use
+	}
 	if job.Cached && last.failoverMs == failoverMs && (len(last.Topics)+len(last.Groups) > 0 || now.Sub(last.at) < useEvery) {
-		last.SourceLost = last.SourceLost || last.lostMs == failoverMs
-		job.Facts.Use = last.Use
+		job.Facts.Use = withCompared(last.Use)
 		return nil
 	}
 	if job.Cached {
@@ -57,55 +69,88 @@ func (r *Runner) askUse(ctx context.Context, job Job) (err error) {
 		}
 	}
 	use.Groups = slices.Compact(slices.Sorted(slices.Values(use.Groups)))
-	if err == nil && len(use.Topics)+len(use.Groups) == 0 {
+	if err == nil && len(use.Topics) == 0 {
 		if job.Cached && r.Remote.Health().Problem.Code != "" { // a status does not wait for a source that is down
 			return nil
 		}
-		use.SourceLost, err = r.endsEarlier(ctx, job.State.Image, mirrors)
+		err = r.askSource(ctx, job.State, mirrors, &use)
 	}
 	if err != nil {
 		use = switching.Use{}
 	}
-	use.SourceLost = use.SourceLost || job.Cached && last.lostMs == failoverMs
-	job.Facts.Use = use
+	job.Facts.Use = withCompared(use)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.use = lastUse{use, failoverMs, r.use.lostMs, now}
+	r.use.Use, r.use.failoverMs, r.use.at = use, failoverMs, now
 	return err
 }
 
 // noteLoss keeps the status from advising what the comparison of the records refuses.
-func (r *Runner) noteLoss(failoverMs int64) {
+func (r *Runner) noteLoss(failoverMs int64, topics []string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.use.lostMs = failoverMs
+	r.use.compared, r.use.comparedMs = topics, failoverMs
 }
 
-// endsEarlier reports whether the source lacks one of the topics, or has less of it than was mirrored.
-func (r *Runner) endsEarlier(ctx context.Context, img *meta.Image, mirrors []stored.Mirror) (bool, error) {
+// askSource leaves out the groups that the source does not know: they have only ever read here, and a mirror topic serves them too. It then
+// finds the topics that the source lacks, or of which it has less than was mirrored.
+func (r *Runner) askSource(ctx context.Context, s switching.State, mirrors []stored.Mirror, use *switching.Use) error {
 	src, err := r.Remote.KnownSource()
 	if err != nil {
-		return false, err
+		return err
 	}
+	if len(use.Groups) > 0 {
+		there, err := src.Groups(ctx)
+		if err != nil {
+			return fmt.Errorf("list the groups of the source: %w", err)
+		}
+		prefix := settings.GroupPrefixOf(s.Link)
+		use.Groups = slices.DeleteFunc(use.Groups, func(name string) bool { return !slices.Contains(there, strings.TrimPrefix(name, prefix)) })
+	}
+	gone, shorter, err := compareEnds(ctx, src, s.Image, mirrors)
+	var lives []loss.Life
+	for _, m := range mirrors {
+		life := loss.Life{AppearedMs: m.Rec.AppearedMs, Exists: !gone[m.Topic.Name]}
+		if !life.Exists {
+			life.LostMs, life.Noticed = r.Broker.Now().UnixMilli(), true
+		}
+		lives = append(lives, life)
+	}
+	use.Gone = slices.Sorted(maps.Keys(gone))
+	if _, mass := loss.MassOfTopics(lives); mass {
+		maps.Copy(shorter, gone)
+	}
+	use.Lost = slices.Sorted(maps.Keys(shorter))
+	return err
+}
+
+// compareEnds returns the topics that the source has deleted, and those that end there before the offset where mirroring stopped.
+func compareEnds(ctx context.Context, src source.Client, img *meta.Image, mirrors []stored.Mirror) (gone, shorter map[string]bool, err error) {
 	var asked []kafka.TopicPartition
-	var mirrored []source.End
+	var of []stored.Mirror
 	for _, m := range mirrors {
 		for p, entry := range img.Partitions[m.Topic.ID].List {
 			if entry.Stop != nil {
 				asked = append(asked, kafka.TopicPartition{Topic: m.Rec.SourceTopic, Partition: int32(p)})
-				mirrored = append(mirrored, source.End{TopicID: m.Rec.SourceTopicID, Offset: entry.Stop.Offset})
+				of = append(of, m)
 			}
 		}
 	}
+	gone, shorter = map[string]bool{}, map[string]bool{}
 	for i, end := range src.Ends(ctx, asked) {
-		had := mirrored[i]
-		differs := end.Offset < had.Offset || !had.TopicID.IsZero() && end.TopicID != had.TopicID
-		if kafka.CodeOf(end.Err) == kafka.UnknownTopicOrPartition || end.Err == nil && differs {
-			return true, nil
+		m, p := of[i], asked[i].Partition
+		missing := kafka.CodeOf(end.Err) == kafka.UnknownTopicOrPartition
+		switch id := m.Rec.SourceTopicID; {
+		case missing && p == 0, end.Err == nil && !id.IsZero() && end.TopicID != id:
+			gone[m.Topic.Name] = true
+		case missing, end.Err == nil && end.Offset < img.Partitions[m.Topic.ID].List[p].Stop.Offset:
+			shorter[m.Topic.Name] = true
+		default:
+			err = cmp.Or(err, end.Err)
 		}
-		err = cmp.Or(err, end.Err)
 	}
-	return false, err
+	maps.DeleteFunc(shorter, func(name string, _ bool) bool { return gone[name] })
+	return gone, shorter, err
 }
 
 // hasMoved takes both ends of the gap for one position. A group counts as moved if the failover has not recorded where it was.

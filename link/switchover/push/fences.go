@@ -16,6 +16,17 @@ import (
 // Fences lists the fences of the link.
 func (r *Runner) Fences() []fence.Info { return r.fences.List() }
 
+// HeldFences lists the source topics whose fences wait for a command.
+func (r *Runner) HeldFences() []string { return r.fences.Held() }
+
+// SeeReleases is fence.Keeper.See.
+func (r *Runner) SeeReleases(ctx context.Context, acls []plan.ACL) error {
+	return r.fences.See(ctx, acls)
+}
+
+// Footprint returns what sends the temporary changes of a repair.
+func (r *Runner) Footprint() *fence.Keeper { return r.fences }
+
 // Leftovers returns the ACLs that hawser may have on the source although no record of a link has them: late ones, and those of deleted links.
 func (r *Runner) Leftovers() map[plan.ACL]bool {
 	left := plan.ACLSet(footprint.Left(r.broker.Metadata.Image(), r.id), true)

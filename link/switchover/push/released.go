@@ -63,7 +63,7 @@ func (r *standby) watch(ctx context.Context, img *meta.Image, jobs []*job) error
 	}
 	seen := signs{marker: found[undo.Marker(name)].Exists}
 	if err == nil && (seen.marker || now.Sub(s.watchedAt) >= fence.AwayAfter) {
-		err = seen.read(ctx, img, target, name, jobs)
+		err = seen.read(ctx, img, target, name, jobs, r.fences.Predates)
 	}
 	switch {
 	case err != nil:
@@ -149,7 +149,7 @@ func (s *signs) released() bool {
 	return s.mark && (s.unlocked || s.dropped) || s.marker && s.unlocked && s.dropped
 }
 
-func (s *signs) read(ctx context.Context, img *meta.Image, target source.Target, name string, jobs []*job) error {
+func (s *signs) read(ctx context.Context, img *meta.Image, target source.Target, name string, jobs []*job, predates func(ms int64) bool) error {
 	s.locks = slices.ContainsFunc(recordsOf(jobs), footprint.Locks)
 	authority, err := undo.ReadAuthority(ctx, target)
 	if err != nil {
@@ -161,15 +161,44 @@ func (s *signs) read(ctx context.Context, img *meta.Image, target source.Target,
 	if s.unlocked && authority.Refusal != nil {
 		return authority.Refusal
 	}
-	if !s.released() && (s.mark || s.marker && s.unlocked) {
+	bare := authority.Refusal == nil && name != "" &&
+		slices.ContainsFunc(jobs, func(j *job) bool { return predates(j.SinceMs) && footprint.Bare(img, j.Push, exists) })
+	if !s.released() && (s.mark || s.marker && s.unlocked || bare) {
 		var left undo.Undo
 		left, err = undo.Read(ctx, target, name)
 		s.dropped = len(left.Topics) == 0
+		s.unlocked = s.unlocked || bare && s.dropped && err == nil // rule F22
 	}
 	return err
 }
 
+// Release implements fence.Pushes. Nothing has restored the configs of the failbacks, so their cancellation does.
+func (r *standby) Release(ctx context.Context, whole bool, topics []kafka.TopicID) error {
+	img := r.broker.Metadata.Image()
+	var jobs []*job
+	for _, rec := range stored.PushesOver(img, r.id) {
+		if rec.Failback && stored.Running(rec) && stored.StageOf(rec).After(plan.OnReleased) != "" && (whole || slices.Contains(topics, rec.Topic)) {
+			jobs = append(jobs, r.jobOf(img, rec))
+		}
+	}
+	defer r.link.Wake()
+	err := r.interject(ctx, plan.OnReleased, jobs, func(_ *job, rec *meta.Push) { rec.Target.Deleted = false })
+	if err != nil || !whole {
+		return err
+	}
+	return r.noteReleased(ctx, false)
+}
+
 func (r *standby) storeReleased(ctx context.Context, jobs []*job) error {
+	if err := r.noteReleased(ctx, true); err != nil {
+		return err
+	}
+	defer r.link.Wake()
+	return r.endReleased(ctx, jobs)
+}
+
+// noteReleased stores the release of the whole link. undone says that it has used the undo.
+func (r *standby) noteReleased(ctx context.Context, undone bool) error {
 	err := r.broker.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
 		if !stored.StepOf(img, r.id).Open() {
 			return nil, nil
@@ -178,7 +207,7 @@ func (r *standby) storeReleased(ctx context.Context, jobs []*job) error {
 		rec.ReleasedMs = r.broker.Now().UnixMilli()
 		rec.Fence = false
 		changes := []meta.Change{meta.PutSwitchover(rec)}
-		if f := stored.LinkFence(img, r.id); f != nil {
+		if f := stored.LinkFence(img, r.id); f != nil && undone {
 			next := *f
 			next.Undo = "" // the release removes it, and its mark must not end the next failover
 			changes = append(changes, meta.PutFence(&next))
@@ -192,8 +221,7 @@ func (r *standby) storeReleased(ctx context.Context, jobs []*job) error {
 	if r.broker.Audit != nil {
 		r.broker.Audit(event.AuditEntry{Verb: "source-released", Link: r.name})
 	}
-	defer r.link.Wake()
-	return r.endReleased(ctx, jobs)
+	return nil
 }
 
 // endReleased leaves the configs that the release has set. The locks are removed once more, because one may have arrived late.

@@ -106,7 +106,7 @@ func (r *Runner) hurry() {
 
 // Run carries out pushes until ctx ends.
 func (r *Runner) Run(ctx context.Context) {
-	r.fences.Begin()
+	r.fences.Begin(ctx)
 	for ctx.Err() == nil {
 		step, cancel := context.WithCancel(ctx)
 		r.mu.Lock()
@@ -134,12 +134,14 @@ func (r *Runner) Step(ctx context.Context) (rest time.Duration) {
 		return r.awaitRestore(ctx)
 	}
 	if !r.tidy(ctx) {
+		r.fences.Look(ctx)
 		return r.fences.Step(ctx)
 	}
 	hasWork := func(rec *meta.Push) bool { return !stored.StageOf(rec).Ended() || rec.Staging != "" }
 	idle := !slices.ContainsFunc(stored.PushesOver(r.broker.Metadata.Image(), r.id), hasWork) // the records of a drill stay for good
 	r.thaw(ctx)
 	r.stager.replace(ctx, r.jobs(plan.Replacing))
+	r.fences.Look(ctx)
 	if !r.standby.maySteer(ctx) {
 		return retryAfter
 	}

@@ -12,8 +12,10 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/recovery/aside"
+	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/footprint"
 	"github.com/hawserio/hawser/link/state/loss"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -160,15 +162,21 @@ func valuesOf(configs map[string]string) map[string]*string {
 
 // configure waits until all brokers of the source have the configs.
 func (r *repairRun) configure(ctx context.Context, target source.Target, name string, values map[string]*string) error {
+	return r.sendConfigs(ctx, target, footprint.Configs{Topic: name}, values)
+}
+
+// sendConfigs is configure for values that can be the temporary ones of owner. If those arrive after their undoing, the link undoes them again.
+func (r *repairRun) sendConfigs(ctx context.Context, target source.Target, owner footprint.Configs, values map[string]*string) error {
 	if len(values) == 0 || r.ValidateOnly {
 		return nil
 	}
-	configs := map[string]map[string]*string{name: values}
-	err := leaders.Change(ctx, r.Broker, func() error {
-		refused, err := target.Configure(ctx, configs)
-		return cmp.Or(err, refused[name])
-	})
+	keeper, err := r.Footprint(r.link.ID)
 	if err != nil {
+		return err
+	}
+	configs := map[string]map[string]*string{owner.Topic: values}
+	refused, err := keeper.SendConfigs(ctx, target, logins.Login{Configs: r.Configs}, []footprint.Configs{owner}, configs)
+	if err := cmp.Or(err, refused[owner.Topic]); err != nil {
 		return err
 	}
 	return await(ctx, func() error {
@@ -176,6 +184,28 @@ func (r *repairRun) configure(ctx context.Context, target source.Target, name st
 			return err
 		}
 		return errors.New("some brokers of the source do not have the configs yet")
+	})
+}
+
+// sendLocks waits until all brokers of the source show a change of temporary ACLs.
+func (r *repairRun) sendLocks(ctx context.Context, c footprint.Change) error {
+	if len(c.Confirm) == 0 || r.ValidateOnly {
+		return nil
+	}
+	target, err := r.admin()
+	keeper, missing := r.Footprint(r.link.ID)
+	if err := cmp.Or(err, missing); err != nil {
+		return err
+	}
+	login := logins.Login{Configs: r.Configs}
+	if shown, err := keeper.Send(ctx, target, login, c); shown || err != nil {
+		return err
+	}
+	return await(ctx, func() error {
+		if shown, err := keeper.Send(ctx, target, login, footprint.Change{Confirm: c.Confirm}); shown || err != nil {
+			return err
+		}
+		return errors.New("some brokers of the source do not show the change of the ACLs yet")
 	})
 }
 
@@ -221,7 +251,11 @@ func (r *repairRun) admitOldRecords(ctx context.Context, target source.Target, d
 	if err != nil {
 		return err
 	}
-	return r.configure(ctx, target, d.mirror.SourceTopic, valuesOf(wanted))
+	owner := footprint.Configs{Topic: d.mirror.SourceTopic, ID: there.ID, Temporary: map[string][]string{}}
+	for key, value := range wanted {
+		owner.Temporary[key] = []string{value}
+	}
+	return r.sendConfigs(ctx, target, owner, valuesOf(wanted))
 }
 
 // closeTopics gives a private topic an ACL before it returns, because Kafka can let everybody read a topic without any. It returns those of
@@ -261,7 +295,13 @@ func (r *repairRun) closeTopics(ctx context.Context, debts []*debt, allows []pla
 		}
 		locks = append(locks, lock[0])
 	}
-	return early, r.sendACLs(ctx, locks)
+	if err := r.sendLocks(ctx, footprint.Change{Create: locks, Confirm: plan.ACLSet(locks, true)}); err != nil {
+		return nil, fmt.Errorf("create the ACLs: %w", err)
+	}
+	if len(locks) > 0 && !r.ValidateOnly {
+		r.Broker.AuditACLs("repair-acls", r.link.Name, locks)
+	}
+	return early, nil
 }
 
 // undoChanges ends the temporary changes of the topics whose repair has ended, also with an error.
@@ -281,7 +321,7 @@ func (r *repairRun) undoChanges(ctx context.Context) error {
 		}
 		found, err := target.Describe(ctx, []string{name})
 		if there := found[name]; err == nil && there.Exists && there.ID == a.Temporary.Topic {
-			err = r.configure(ctx, target, name, a.Temporary.Configs)
+			err = r.restoreConfigs(ctx, target, name, a.Temporary.Configs)
 		}
 		lock := a.Temporary.Lock
 		if lock != nil && err == nil {
@@ -297,6 +337,15 @@ func (r *repairRun) undoChanges(ctx context.Context) error {
 	return nil
 }
 
+func (r *repairRun) restoreConfigs(ctx context.Context, target source.Target, name string, values map[string]*string) error {
+	keeper, err := r.Footprint(r.link.ID)
+	if err != nil {
+		return err
+	}
+	keeper.Restored(name, values)
+	return r.configure(ctx, target, name, values)
+}
+
 // unlock returns the lock if it stays, because no other ACL closes the topic yet.
 func (r *repairRun) unlock(ctx context.Context, target source.Target, name string, exists bool, lock *meta.ACL) (*meta.ACL, error) {
 	own := stored.PlanACL(lock)
@@ -304,5 +353,5 @@ func (r *repairRun) unlock(ctx context.Context, target source.Target, name strin
 	if err != nil || exists && !slices.ContainsFunc(present, func(a plan.ACL) bool { return a != own && a.AppliesTo(name) }) {
 		return lock, err
 	}
-	return nil, leaders.Change(ctx, r.Broker, func() error { return target.DeleteACLs(ctx, []plan.ACL{own}) })
+	return nil, r.sendLocks(ctx, footprint.Change{Delete: []plan.ACL{own}, Confirm: map[plan.ACL]bool{own: false}})
 }

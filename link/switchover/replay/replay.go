@@ -24,6 +24,7 @@ import (
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/switchover/fence"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -89,6 +90,8 @@ type Replayer struct {
 	Admin func(link kafka.TopicID, credentials map[string]string) (source.Target, error)
 	// Principal returns the name of credentials on the source, or "".
 	Principal func(ctx context.Context, link kafka.TopicID, credentials map[string]string) string
+	// Footprint returns what sends the temporary changes of a repair.
+	Footprint func(link kafka.TopicID) (*fence.Keeper, error)
 	// MirrorAgain creates the successor of a mirror topic that was set aside.
 	MirrorAgain func(ctx context.Context, name string, was *meta.Mirror)
 

@@ -35,7 +35,6 @@ type Found struct {
 	Undos []Undo // that have something to undo
 	// Unread names the first topic that cannot be read although an ACL names it, and Doubt another one. Any application may have created that.
 	Unread, Doubt error
-	Released      bool // an administrator has released the source before
 }
 
 // Find reads the undos among some topics, but at most strangersMax of those that no ACL names.
@@ -49,9 +48,6 @@ func Find(ctx context.Context, target source.Target, topics []source.Topic, stra
 		return found, err
 	}
 	for _, t := range topics {
-		if name, is := strings.CutSuffix(t.Name, markerSuffix); is {
-			found.Released = found.Released || authority.Releases(name, true)
-		}
 		named := authority.Names(t.Name)
 		if !Is(t.Name) || !named && strangersMax == 0 {
 			continue
@@ -127,7 +123,7 @@ func (u Undo) Begin(ctx context.Context, c Cluster) (Release, error) {
 }
 
 func (u Undo) mark(ctx context.Context, c Cluster) error {
-	err := state(ctx, c, Marks(u.Topic))
+	err := state(ctx, c, append(Marks(u.Topic), plan.Release{ID: newID(), Link: u.Name}.ACLs()...))
 	// A failback without a lock needs no permission for ACLs, and the marker stops it.
 	needless := kafka.CodeOf(err) == kafka.SecurityDisabled || Refused(err) && len(u.Locks) == 0
 	if err != nil && !needless {

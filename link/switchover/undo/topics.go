@@ -3,6 +3,7 @@ package undo
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/hawserio/hawser/internal/backoff"
@@ -22,7 +23,8 @@ func (a Authority) Fenced() (topics []string) {
 	return topics
 }
 
-// OfTopics returns an undo without a Topic that lifts their fences. Other ACLs that keep writers out are Doubted, because anybody may own them.
+// OfTopics returns an undo without a Topic that lifts their fences. Other ACLs that keep writers out are Doubted: they can be the lock of a
+// failback, but anybody may own them.
 func (a Authority) OfTopics(topics []string) (Undo, error) {
 	u := Undo{Topics: map[string]Topic{}}
 	if a.Refusal != nil {
@@ -31,11 +33,10 @@ func (a Authority) OfTopics(topics []string) (Undo, error) {
 	has := plan.ACLSet(a.ACLs, true)
 	index := plan.IndexACLs(a.ACLs)
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(topics))) {
-		if !has[plan.DenyAll(name)] && !a.hasAny(plan.ReleaseMarks(name)) {
-			return u, noFence(name, index.Of(name))
-		}
 		u.Topics[name] = Topic{}
-		u.Locks = append(u.Locks, plan.DenyAll(name))
+		if has[plan.DenyAll(name)] {
+			u.Locks = append(u.Locks, plan.DenyAll(name))
+		}
 		rest := plan.WithoutACLs(index.Of(name), []plan.ACL{plan.DenyAll(name)})
 		for _, one := range rest {
 			if mayLock(one, name, len(rest) == 1) && !slices.Contains(u.Doubted, one) {
@@ -44,22 +45,6 @@ func (a Authority) OfTopics(topics []string) (Undo, error) {
 		}
 	}
 	return u, nil
-}
-
-// noFence names the ACLs that can be the lock of a failback. Nothing on the source proves that they are.
-func noFence(topic string, acls []plan.ACL) error {
-	err := fmt.Errorf("topic '%s' has no fence on the source, so nothing was changed", topic)
-	var locks []string
-	for _, one := range acls {
-		if mayLock(one, topic, len(acls) == 1) {
-			locks = append(locks, one.String())
-		}
-	}
-	if len(locks) == 0 {
-		return err
-	}
-	return fmt.Errorf("%w. This command does not lift the lock of a failback, which these ACLs can be: %q. If so, keep hawser down, delete them "+
-		"with kafka-acls.sh, and restore the configs of the topic", err, locks)
 }
 
 // mayLock is also true for hawser's own ALLOW, which closes a topic that had no ACL.
@@ -78,8 +63,12 @@ func (a Authority) Denying(topics []string) (list []plan.ACL) {
 	return list
 }
 
-// Marks returns the ACLs that tell hawser of the release of such an undo.
-func (u Undo) Marks() (list []plan.ACL) {
+// topicMarks returns the ACLs that tell hawser of the release of such an undo. Earlier versions know only those of a fence.
+func (u Undo) topicMarks() (list []plan.ACL) {
+	id := newID()
+	for _, name := range slices.Sorted(maps.Keys(u.Topics)) {
+		list = append(list, plan.Release{ID: id, Topic: name}.ACLs()...)
+	}
 	for _, lock := range u.Locks {
 		list = append(list, plan.ReleaseMarks(lock.Resource)...)
 	}
@@ -88,7 +77,7 @@ func (u Undo) Marks() (list []plan.ACL) {
 
 // ReleaseTopics lifts the fences, after a hawser that still runs has had the time to refuse writes.
 func (u Undo) ReleaseTopics(ctx context.Context, c Cluster) error {
-	if err := state(ctx, c, u.Marks()); err != nil {
+	if err := state(ctx, c, u.topicMarks()); err != nil {
 		return fmt.Errorf("nothing was unlocked, because the release cannot be stored: %w", err)
 	}
 	if !backoff.Sleep(ctx, 2*plan.FenceAgain) {

@@ -120,6 +120,12 @@ spec:
           annotations:
             summary: 'A producer still writes to the source of {{ $labels.topic }}, which was failed over or promoted'
             description: No consumer of this cluster reads those records. Move the producer to this cluster.
+        - alert: HawserFenceMissing
+          expr: max by (cluster, namespace, service, job, link) (hawser_link_fences{state="MISSING"}) > 0
+          labels: {severity: critical}
+          annotations:
+            summary: 'Both clusters of link {{ $labels.link }} accept writes'
+            description: 'The source lacks its fence, and may be live. To choose the live cluster, run `hawser link status {{ $labels.link }}`.'
         - alert: HawserRecordsStranded
           expr: max by (cluster, namespace, service, job, link, topic) (hawser_mirror_stranded_records) > 0
           labels: {severity: warning}

@@ -35,7 +35,8 @@ type machine struct {
 	oldLevel atomic.Int64 // the feature level of another broker, or 0
 	// otherWriter runs once, before the next write of metadata. See world.watch.
 	otherWriter func()
-	*process    // nil while hawser is stopped
+	staysDown   bool // after a crash
+	*process         // nil while hawser is stopped
 }
 
 // process is hawser from a start to a crash.
@@ -143,10 +144,18 @@ func (m *machine) stop() {
 
 func (m *machine) supervise() {
 	if m.process != nil && m.dead() {
-		m.w.note("hawser has crashed, and starts again")
+		m.w.note("hawser has crashed")
 		m.stop()
-		m.start()
+		if !m.staysDown {
+			m.start()
+		}
 	}
+}
+
+// copyDisk takes a snapshot of a stopped hawser, and returns what brings a stopped one back to it.
+func (m *machine) copyDisk() (restore func()) {
+	store, memory := m.store.AfterCrash(m.w.seed), m.memory.Clone()
+	return func() { m.store, m.memory = store, memory }
 }
 
 func (p *process) dead() bool {

@@ -108,6 +108,7 @@ func kafkaVerbs(w *world) {
 		w.acls = plan.WithoutACLs(w.acls, list)
 	})
 	w.act("kafka super-users", func(args []string) { k.Authorize(args...) })
+	w.act("kafka open", func([]string) { k.Open() })
 	w.act("kafka password", func(args []string) { k.Password(args[0]) })
 	w.act("kafka join", func(args []string) { k.Join(args[0], true, args[1:]...) })
 	w.act("kafka delete-group", func(args []string) { k.DeleteGroup(args[0]) })

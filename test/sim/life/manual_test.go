@@ -106,7 +106,6 @@ var pageFiles = strings.NewReplacer("reader.properties", "testdata/link.properti
 func followPage(w *world, p *page, steps []*step) {
 	f := &follower{world: w, page: p, sites: map[string]*site{}, kafkas: map[string]*stubtest.Cluster{"broker-1": w.kafka}}
 	w.folds = true
-	w.act("kafka open", func([]string) { w.kafka.Open() })
 	w.act("site", f.startSite)
 	w.act("another-kafka", f.startKafka)
 	w.verbs["at"] = func(args []string) (string, error) { return f.run(args[0], f.real(args[1:])) }

@@ -70,10 +70,7 @@ func TestAReleaseInAnyPhaseLeavesOneWritableCluster(t *testing.T) {
 					want = "[a=1 b=2 c=3 e=5]"
 				}
 				w.do("until %s %d", phase, requests)
-				for phase == "link:FENCING" && w.kafka.Allows(app, "WRITE", "TOPIC", "t") {
-					w.do("pass 5ms")
-				}
-				w.script("stop", "try release", "kafka write t c=3", "start", "pass 20s")
+				w.script("stop", "release", "kafka write t c=3", "start", "pass 20s")
 				if _, accepted := w.try("here write t d=4"); accepted {
 					w.fail("both clusters accept writes")
 				}
@@ -82,9 +79,93 @@ func TestAReleaseInAnyPhaseLeavesOneWritableCluster(t *testing.T) {
 					w.fail("Kafka has %s, want %s", got, want)
 				}
 				w.shows("kafka configs t", "map[compression.type:gzip]")
-				if added := w.addedACLs(); len(added) > 2 {
+				if added := slices.DeleteFunc(w.addedACLs(), isMark); len(added) > 0 {
 					w.fail("Kafka has more ACLs than the marks: %v", added)
 				}
+			})
+		})
+	}
+}
+
+// fencesAgain wants a later emergency failover to work, whatever marks Kafka has.
+func (w *world) fencesAgain(newLink bool) {
+	if newLink {
+		w.script("hawser link delete prod --with-live-mirrors --force", "hawser topic delete t", "protect --config failover.offset.gap=20")
+	}
+	w.script("network down", "pass 1s", emergency, "network up", "pass 20s", "crash", "pass 20s", "here write t later=1")
+	w.shows("kafka allows app WRITE t", "false")
+}
+
+// stayOpen fails as soon as Kafka denies its producers, until the result is called.
+func (w *world) stayOpen() (end func()) {
+	open := true
+	w.afterLine = append(w.afterLine, func() {
+		if open && !w.kafka.Allows(app, "WRITE", "TOPIC", "t") {
+			w.fail("hawser has closed the live Kafka")
+		}
+	})
+	return func() { open = false }
+}
+
+// Each write of hawser is a step. In a disaster, Kafka returns before hawser is lost, or after it.
+func TestAReleaseAfterAnyWriteKeepsKafkaOpen(t *testing.T) {
+	stories := map[string][]string{
+		"drill":    {"hawser link failover prod --yes", "hawser link failback prod --yes"},
+		"disaster": {"network down", emergency, "pass 12s", "network up", "pass 8s", "hawser link failback prod --yes"},
+	}
+	stride := tier.Size("HAWSER_RELEASE_STRIDE", 31, 1)
+	for name, lines := range stories {
+		for writes, lost := 2, true; lost && !t.Failed(); writes += stride {
+			lost = false
+			t.Run(fmt.Sprint(name, writes), func(t *testing.T) {
+				simulate(t, uint64(writes), func(w *world) {
+					w.script("kafka create t 1", "kafka write t a=1", "protect --config failover.offset.gap=20")
+					w.hawser.staysDown = true
+					w.do("crash in %d", writes)
+					for i := 0; i < len(lines) && w.hawser.process != nil; i++ {
+						w.try("%s", lines[i])
+					}
+					lost = w.hawser.process == nil
+					if !lost {
+						return
+					}
+					w.hawser.staysDown = false
+					w.script("network up", "pass 2s", "release")
+					end := w.stayOpen()
+					w.script("kafka write t b=2", "start", "pass 30s")
+					if _, accepted := w.try("here write t c=3"); accepted {
+						w.fail("both clusters accept writes")
+					}
+					w.do("obey")
+					end()
+					w.fencesAgain(writes%2 == 1)
+				})
+			})
+		}
+	}
+}
+
+func TestACopyOfTheDiskFromADrillKeepsKafkaOpen(t *testing.T) {
+	for n, state := range []string{"link:PROMOTING", "link:HERE", "LOCKING", "COPYING"} {
+		t.Run(state, func(t *testing.T) {
+			simulate(t, uint64(n), func(w *world) {
+				w.script("kafka create t 1", "kafka write t a=1", "protect --config failover.offset.gap=20", "hawser link failover prod --yes --no-wait")
+				if !strings.HasPrefix(state, "link:") {
+					w.script("until link:HERE", "here write t b=2", "hawser link failback prod --prepare --yes --no-wait")
+				}
+				w.script("until "+state, "stop")
+				restore := w.hawser.copyDisk()
+				w.script("start", "pass 20s", "obey")
+				end := w.stayOpen()
+				w.script("kafka write t c=3", "stop")
+				restore()
+				w.watch(func() { w.unlocked = true })
+				w.promised = false // the copy opens a topic that lacks the later records
+				w.script("start", "pass 2m")
+				w.shows("hawser link status prod", "run 'hawser link release prod'")
+				w.script("release", "pass 20s", "obey")
+				end()
+				w.fencesAgain(n%2 == 1)
 			})
 		})
 	}

@@ -218,6 +218,7 @@ var cases = map[string]row{
 	"HawserPushWaiting":             {one("hawser_push_state", always(1), on("topic", "orders", "state", "COPYING", "error", "x")...), one("hawser_push_state", always(1), on("topic", "orders", "state", "COPYING", "error", "NO_ERROR")...)},
 	"HawserPushFallingBehind":       {one("hawser_push_lag_offsets", rising(1000), on("topic", "orders", "partition", "0")...), one("hawser_push_lag_offsets", always(50000), on("topic", "orders", "partition", "0")...)},
 	"HawserTwoWritableSides":        {one("hawser_mirror_stranded_records", rising(1), on("topic", "orders")...), one("hawser_mirror_stranded_records", always(65), on("topic", "orders")...)},
+	"HawserFenceMissing":            {one("hawser_link_fences", always(1), on("state", "MISSING")...), one("hawser_link_fences", always(1), on("state", "FENCED")...)},
 	"HawserRecordsStranded":         {one("hawser_mirror_stranded_records", always(65), on("topic", "orders")...), one("hawser_mirror_stranded_records", always(0), on("topic", "orders")...)},
 	"HawserDown":                    {one("up", always(0), "job", "hawser"), one("up", always(1), "job", "hawser")},
 	"HawserLinkNotReady":            {one("hawser_link_findings", always(2), on("severity", "ERROR")...), one("hawser_link_findings", always(2), on("severity", "WARNING")...)},
