@@ -34,7 +34,7 @@ func TestConsole_ManagesALink(t *testing.T) {
 	CreateTopic(t, source, "orders", 1, 1, nil)
 	configIs := func(name, want string) {
 		t.Helper()
-		if got := h.Must("GET", h.path("/links/source/configs/%s", name), nil)["value"]; got != want {
+		if got := h.Must("GET", h.path("/links/prod/configs/%s", name), nil)["value"]; got != want {
 			t.Errorf("%s is %q, not %q", name, got, want)
 		}
 	}

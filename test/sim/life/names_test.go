@@ -58,8 +58,7 @@ func TestNamesStayNames(t *testing.T) {
 func playWith(w *world, c cast) (actions []string) {
 	w.script("kafka create orders 1", "kafka write orders a=1 b=2", "start hawser.cluster.name="+c.here)
 	for i, group := range c.groups {
-		_, err := w.verbs["kafka commit"]([]string{"orders", group, "1"})
-		w.must(err)
+		w.must(w.kafka.Commit(app, group, w.partition("orders"), 1)) // a line would take the name apart
 		w.kafka.Join(group, true, "orders")
 		w.grant([]plan.ACL{{Principal: "User:" + c.users[i], Operation: "READ", ResourceType: "TOPIC", Resource: "orders", PatternType: "LITERAL", Host: "*",
 			Permission: "ALLOW"}})
