@@ -3,8 +3,10 @@ package task
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/hawserio/hawser/link/remote/errcode"
+	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/plan"
 )
@@ -24,30 +26,40 @@ type ACLs struct {
 	TopicPrefix func() string
 	GroupPrefix func() string
 	Moved       func(context.Context) (plan.Moved, error) // nil for nothing
+	// Deleted adds the topics and ACLs that the source has deleted; nil for none.
+	Deleted func(*plan.ACLFacts)
 	// Review returns the changes to make instead of these; nil for the same.
 	Review func(context.Context, plan.ACLFacts, []plan.ACLChange) ([]plan.ACLChange, error)
+
+	listers plan.Listers // only runs use it, one at a time
+	brokers source.Turns
 }
 
-// Run syncs once. It writes nothing if there are no differences. Before it deletes an ACL, it requests the ACLs of the source again, if
-// possible from another broker.
+// aclReading is what a run has read, and what it would change.
+type aclReading struct {
+	facts    plan.ACLFacts
+	all      []plan.Answer[[]plan.ACL] // of each broker, if they were asked
+	changes  []plan.ACLChange
+	problems []plan.Problem
+}
+
+// Run syncs once. It writes nothing if there are no differences.
 func (a *ACLs) Run(ctx context.Context) Result {
-	src, err := a.Source()
+	res, _ := a.run(ctx, false)
+	return res
+}
+
+func (a *ACLs) run(ctx context.Context, eachBroker bool) (Result, aclReading) {
+	read, err := a.read(ctx, &a.listers, eachBroker)
 	if err != nil {
-		return a.failed(err)
+		return a.failed(err), aclReading{}
 	}
-	facts := a.facts()
-	changes, problems, err := a.compare(ctx, src, facts)
-	if err != nil {
-		return a.failed(err)
-	}
-	if plan.Removes(changes) {
-		second, _, err := a.compare(ctx, src, facts)
-		if err != nil {
-			return a.failed(fmt.Errorf("confirm which ACLs to delete: %w", err))
-		}
-		changes = plan.Confirmed(changes, second)
-	}
-	res := Result{Problems: problems, Changed: len(changes)}
+	return a.apply(ctx, read), read
+}
+
+func (a *ACLs) apply(ctx context.Context, read aclReading) Result {
+	facts, changes := read.facts, read.changes
+	res := Result{Problems: read.problems, Changed: len(changes)}
 	if held := plan.Held(len(facts.Copied), changes); held > aclsMax && held > len(facts.Copied) {
 		res.Problems = append(res.Problems, plan.Problem{Code: string(mirror.ACLLimitExceeded),
 			Text: fmt.Sprintf("acl.filters match more than %d ACLs, the maximum for a link. Change the filters so that fewer ACLs match", aclsMax)})
@@ -63,42 +75,72 @@ func (a *ACLs) Run(ctx context.Context) Result {
 	return res
 }
 
-func (a *ACLs) facts() plan.ACLFacts {
-	facts := plan.ACLFacts{TopicPrefix: a.TopicPrefix(), GroupPrefix: a.GroupPrefix()}
-	facts.Copied, facts.Others = a.Here.ACLs()
-	return facts
+// read asks one broker, and all of them if that shows a change or eachBroker is set (rule L6). It reads which ACLs came from this cluster before and
+// after each answer. Otherwise, an ACL that the source copies or deletes meanwhile would look like one of its own.
+func (a *ACLs) read(ctx context.Context, listers *plan.Listers, eachBroker bool) (r aclReading, err error) {
+	src, err := a.Source()
+	if err != nil {
+		return r, err
+	}
+	r.facts = plan.ACLFacts{TopicPrefix: a.TopicPrefix(), GroupPrefix: a.GroupPrefix()}
+	r.facts.Copied, r.facts.Others = a.Here.ACLs()
+	if r.facts.FromHere, err = a.fromHere(ctx); err != nil {
+		return r, err
+	}
+	first, err := source.OfOneBroker(ctx, &a.brokers, src.ACLs)
+	if err != nil {
+		return r, fmt.Errorf("list the ACLs of the source cluster: %w", err)
+	}
+	listers.Note(first)
+	listed := first.Value
+	planned, err := a.compare(ctx, &r, first.Value)
+	if err == nil && (eachBroker || len(r.changes) > 0) {
+		if r.all, err = source.OfEachBroker(ctx, src, src.ACLs); err != nil {
+			return r, fmt.Errorf("confirm the ACLs of the source cluster: %w", err)
+		}
+		for _, answer := range r.all {
+			listers.Note(answer)
+			if !slices.Equal(answer.Value, first.Value) {
+				listed = slices.Concat(listed, answer.Value)
+			}
+		}
+		planned, err = a.compare(ctx, &r, r.facts.AgreedACLs(first, r.all, *listers))
+	}
+	listers.Keep(listed)
+	if err == nil && a.Review != nil {
+		r.changes, err = a.Review(ctx, planned, r.changes)
+	}
+	return r, err
 }
 
-// compare reads the ACLs of the source and returns the changes. It reads which of them came from this cluster before and after that.
-// Otherwise, an ACL that the source copies or deletes meanwhile would look like one of its own.
-func (a *ACLs) compare(ctx context.Context, src Source, facts plan.ACLFacts) ([]plan.ACLChange, []plan.Problem, error) {
-	before, err := a.fromHere(ctx)
-	if err != nil {
-		return nil, nil, err
-	}
-	if facts.Source, err = src.ACLs(ctx); err != nil {
-		return nil, nil, fmt.Errorf("list the ACLs of the source cluster: %w", err)
-	}
+// compare fills in the changes for a list of the source. It returns the facts that give them, without what has moved.
+func (a *ACLs) compare(ctx context.Context, r *aclReading, list []plan.ACL) (plan.ACLFacts, error) {
+	before := r.facts.FromHere
 	after, err := a.fromHere(ctx)
 	if err != nil {
-		return nil, nil, err
+		return r.facts, err
 	}
-	facts.FromHere = func(one plan.ACL) bool { return before(one) || after(one) || one.OfUndo() }
-	facts.Match = a.Match() // only now, because the sync may have been turned off during the requests
-	facts.OfTopics = a.OfTopics != nil && a.OfTopics()
-	changes, problems := plan.SyncACLs(facts)
-	if a.Moved != nil && len(changes) > 0 {
+	r.facts.Source = list
+	r.facts.FromHere = func(one plan.ACL) bool { return before(one) || after(one) || one.OfUndo() }
+	r.facts.Match = a.Match() // only now, because the sync may have been turned off during the requests
+	r.facts.OfTopics = a.OfTopics != nil && a.OfTopics()
+	facts := r.facts
+	r.changes, r.problems = plan.SyncACLs(facts)
+	if a.Moved != nil && len(r.changes) > 0 {
 		moved, err := a.Moved(ctx)
 		if err != nil {
-			problems = append(problems, a.failed(err).Problems...)
+			r.problems = append(r.problems, a.failed(err).Problems...)
 		}
-		facts = moved.Spare(facts, changes)
-		changes, _ = plan.SyncACLs(facts) // the problems are the same
+		facts = moved.Spare(facts, r.changes)
+		r.changes, _ = plan.SyncACLs(facts) // the problems are the same
 	}
-	if a.Review != nil {
-		changes, err = a.Review(ctx, facts, changes)
+	if a.Deleted != nil {
+		a.Deleted(&facts)
 	}
-	return changes, problems, err
+	if len(facts.Orphans) > 0 {
+		r.changes, _ = plan.SyncACLs(facts)
+	}
+	return facts, nil
 }
 
 func (a *ACLs) fromHere(ctx context.Context) (func(plan.ACL) bool, error) {

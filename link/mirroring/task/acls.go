@@ -49,13 +49,9 @@ func (t *Tasks) PendingACLs(ctx context.Context) ([]plan.ACLChange, error) {
 	if !t.link.Settings().ACLs.Enabled {
 		return nil, nil
 	}
-	src, err := t.acls.Source()
-	if err != nil {
-		return nil, err
-	}
-	changes, _, err := t.acls.compare(ctx, src, t.acls.facts())
+	read, err := t.acls.read(ctx, &plan.Listers{}, false) // a run may be using those of the task
 	if kafka.CodeOf(err) == kafka.SecurityDisabled {
 		return nil, nil
 	}
-	return changes, err
+	return read.changes, err
 }

@@ -27,7 +27,7 @@ type Guard interface {
 // GuardWith must be called before Run.
 func (t *Tasks) GuardWith(g Guard) {
 	t.guard = g
-	t.acls.Review = t.reviewACLs
+	t.acls.Deleted, t.acls.Review = t.addDeleted, t.reviewACLs
 }
 
 func (t *Tasks) protecting() bool {
@@ -35,20 +35,18 @@ func (t *Tasks) protecting() bool {
 	return link != nil && settings.Protecting(link)
 }
 
-// reviewACLs implements ACLs.Review (rule L3).
-func (t *Tasks) reviewACLs(ctx context.Context, facts plan.ACLFacts, changes []plan.ACLChange) ([]plan.ACLChange, error) {
+// addDeleted implements ACLs.Deleted.
+func (t *Tasks) addDeleted(facts *plan.ACLFacts) {
 	for _, r := range t.broker.Metadata.Image().RemovedACLs {
 		if r.ACL.Link == t.id && t.broker.Now().Sub(time.UnixMilli(r.AtMs)) < loss.Together { // tools delete the ACLs of a topic first
 			facts.Removed = append(facts.Removed, stored.PlanACL(&r.ACL))
 		}
 	}
-	keepDenies := func() {
-		if orphans := t.guard.Orphans(); !slices.Equal(orphans, facts.Orphans) {
-			facts.Orphans = orphans
-			changes, _ = plan.SyncACLs(facts) // the problems are the same
-		}
-	}
-	keepDenies()
+	facts.Orphans = t.guard.Orphans()
+}
+
+// reviewACLs implements ACLs.Review (rule L3).
+func (t *Tasks) reviewACLs(ctx context.Context, facts plan.ACLFacts, changes []plan.ACLChange) ([]plan.ACLChange, error) {
 	protecting := t.protecting()
 	if !slices.ContainsFunc(changes, func(c plan.ACLChange) bool { return c.Remove && (protecting || c.ACL.Denies()) }) {
 		t.guard.NoteHeld(nil)
@@ -67,7 +65,10 @@ func (t *Tasks) reviewACLs(ctx context.Context, facts plan.ACLFacts, changes []p
 	if err != nil {
 		return nil, err
 	}
-	keepDenies()
+	if orphans := t.guard.Orphans(); !slices.Equal(orphans, facts.Orphans) {
+		facts.Orphans = orphans
+		changes, _ = plan.SyncACLs(facts) // the problems are the same
+	}
 	var held []plan.ACL
 	changes = slices.DeleteFunc(changes, func(c plan.ACLChange) bool {
 		if !may && c.Remove {

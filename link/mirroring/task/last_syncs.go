@@ -9,6 +9,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/errcode"
+	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/failover"
@@ -70,7 +71,15 @@ func (t *Tasks) CheckConfigs(ctx context.Context, list []*failover.Promotion) {
 	defer cancel()
 	var found map[string]TopicResult
 	var err error
-	runErr := t.runners.configs.Exclusive(bounded, func(ctx context.Context) { found, err = t.configs.Sync(ctx, mirrors) })
+	var beside sync.WaitGroup
+	var ofACLs map[string][]plan.Problem
+	beside.Go(func() { ofACLs = t.checkACLs(bounded, list) })
+	syncConfigs := t.configs.SyncLast
+	if t.inEmergency() {
+		syncConfigs = t.configs.Sync
+	}
+	runErr := t.runners.configs.Exclusive(bounded, func(ctx context.Context) { found, err = syncConfigs(ctx, mirrors) })
+	beside.Wait()
 	if runErr != nil {
 		err = runErr
 	}
@@ -81,7 +90,41 @@ func (t *Tasks) CheckConfigs(ctx context.Context, list []*failover.Promotion) {
 		}
 		got := found[p.Mirror.Topic.Name]
 		p.Facts.ConfigProblems, p.Facts.ConfigsChanged, p.Facts.SourcePartitions = got.Problems, got.Changed, got.Partitions
+		p.Facts.ConfigProblems = append(p.Facts.ConfigProblems, ofACLs[p.Mirror.Topic.Name]...)
 	}
+}
+
+// inEmergency reports whether a failover from a damaged source runs, which waits for no broker.
+func (t *Tasks) inEmergency() bool {
+	img := t.broker.Metadata.Image()
+	s := img.Switchovers[t.id]
+	return s != nil && s.Terms != nil && s.Terms.Damaged && stored.StepOf(img, t.id).Open()
+}
+
+// checkACLs syncs ACLs before a promotion, after which those of its topic are no longer synced (rule G7). It returns the disagreements of the
+// brokers, by mirror topic. A sync that fails delays no promotion: the task reports it.
+func (t *Tasks) checkACLs(ctx context.Context, list []*failover.Promotion) map[string][]plan.Problem {
+	promoted := slices.DeleteFunc(slices.Clone(list), func(p *failover.Promotion) bool { return p.Mirror.State != mirror.PendingStopped })
+	if len(promoted) == 0 || !t.aclConditions().Runs() {
+		return nil
+	}
+	var read aclReading
+	if t.runners.acls.Exclusive(ctx, func(ctx context.Context) { _, read = t.acls.run(ctx, true) }) != nil {
+		return nil
+	}
+	disputed, texts := read.facts.DisputedACLs(read.all), map[int]string{}
+	found := map[string][]plan.Problem{}
+	for _, p := range promoted {
+		i := slices.IndexFunc(disputed, func(a plan.ACL) bool { return a.ResourceType != "TOPIC" || a.AppliesTo(p.Mirror.Rec.SourceTopic) })
+		if i < 0 {
+			continue
+		}
+		if texts[i] == "" {
+			texts[i] = read.facts.ACLDissent(read.all, disputed[i])
+		}
+		found[p.Mirror.Topic.Name] = []plan.Problem{{Code: string(mirror.LagNotZero), Text: texts[i]}}
+	}
+	return found
 }
 
 func configProblem(err error) []plan.Problem {

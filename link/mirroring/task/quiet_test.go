@@ -57,7 +57,7 @@ func TestATopicWithADelayedConfigStaysDue(t *testing.T) {
 	c.turns.equal = map[kafka.TopicID]int{}
 	for retention, waitsForTurn := range map[string]bool{"1000": false, "-1": true} {
 		there := source.TopicConfigs{Values: map[string]string{"retention.ms": retention}}
-		r, _ := c.compare(m, source.Topic{Name: "t", Partitions: 1}, there, []string{"retention.ms"})
+		r, _ := c.compare(m, topicView{source.Topic{Name: "t", Partitions: 1}, there}, []string{"retention.ms"})
 		c.turns.note([]Mirror{m}, map[string]TopicResult{"t": r})
 		if _, waits := c.turns.equal[m.ID]; waits != waitsForTurn {
 			t.Errorf("with a retention of %s on the source, the topic waits for its turn: %v", retention, waits)

@@ -9,6 +9,7 @@ import (
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/errcode"
+	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/outage"
@@ -38,32 +39,36 @@ func (t *Tasks) PendingQuotas(ctx context.Context) (plan.Quotas, error) {
 	if !t.link.Settings().Quotas.Enabled {
 		return nil, nil
 	}
-	changes, err := t.compareQuotas(ctx)
-	isDeletion := func(limits map[string]float64) bool { return len(limits) == 0 }
-	if err != nil || !slices.ContainsFunc(slices.Collect(maps.Values(changes)), isDeletion) {
-		return changes, err
-	}
-	// A broker that is starting returns too few quotas.
-	second, err := t.compareQuotas(ctx)
-	maps.DeleteFunc(second, func(entity plan.QuotaEntity, limits map[string]float64) bool {
-		first, is := changes[entity]
-		return isDeletion(limits) && !(is && isDeletion(first))
-	})
-	return second, err
-}
-
-// compareQuotas leaves out the quotas that the source has copied from this cluster, as ACL sync does. Two links would otherwise keep a
-// deleted quota, and multiply it by their factors for ever.
-func (t *Tasks) compareQuotas(ctx context.Context) (plan.Quotas, error) {
 	src, err := t.link.KnownSource()
 	if err != nil {
 		return nil, err
 	}
+	first := func(ctx context.Context) ([]plan.Answer[plan.Quotas], error) {
+		answer, err := source.OfOneBroker(ctx, &t.quotaBrokers, src.Quotas)
+		return []plan.Answer[plan.Quotas]{answer}, err
+	}
+	changes, err := t.compareQuotas(ctx, first)
+	if err != nil || len(changes) == 0 {
+		return changes, err
+	}
+	confirmed, err := t.compareQuotas(ctx, func(ctx context.Context) ([]plan.Answer[plan.Quotas], error) {
+		return source.OfEachBroker(ctx, src, src.Quotas)
+	})
+	maps.DeleteFunc(confirmed, func(entity plan.QuotaEntity, limits map[string]float64) bool {
+		before, is := changes[entity]
+		return !is || !maps.Equal(before, limits)
+	})
+	return confirmed, err
+}
+
+// compareQuotas returns the changes about which all answers agree (rule L6). It leaves out the quotas that the source has copied from this cluster,
+// as ACL sync does. Two links would otherwise keep a deleted quota, and multiply it by their factors for ever.
+func (t *Tasks) compareQuotas(ctx context.Context, ask func(context.Context) ([]plan.Answer[plan.Quotas], error)) (plan.Quotas, error) {
 	before, err := t.copiedFromHere(ctx)
 	if err != nil {
 		return nil, err
 	}
-	there, err := src.Quotas(ctx)
+	answers, err := ask(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("list the client quotas of the source cluster: %w", err)
 	}
@@ -71,6 +76,7 @@ func (t *Tasks) compareQuotas(ctx context.Context) (plan.Quotas, error) {
 	if err != nil {
 		return nil, err
 	}
+	there := maps.Clone(answers[0].Value)
 	if len(there) > quotasMax {
 		return nil, kafka.Errorf(kafka.PolicyViolation, "the source has %d quota entities, but a link copies at most %d. Set "+
 			"quota.sync.enable=false, and set the quotas with 'hawser apply'", len(there), quotasMax)
@@ -88,6 +94,9 @@ func (t *Tasks) compareQuotas(ctx context.Context) (plan.Quotas, error) {
 		}
 	}
 	changes := plan.SyncQuotas(there, copied, others, t.link.Settings().Quotas.Factor)
+	maps.DeleteFunc(changes, func(entity plan.QuotaEntity, _ map[string]float64) bool {
+		return slices.ContainsFunc(answers, func(a plan.Answer[plan.Quotas]) bool { return !maps.Equal(a.Value[entity], answers[0].Value[entity]) })
+	})
 	if len(changes) == 0 {
 		return changes, nil
 	}

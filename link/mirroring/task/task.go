@@ -67,6 +67,8 @@ type Mirror struct {
 	SourceID   kafka.TopicID
 	Partitions int32
 	Configs    map[string]string // the configs that are set on it. Do not change them
+	// Copied and Overrides are as in plan.AddedConfigs.
+	Copied, Overrides map[string]string
 }
 
 // ConfigChange has the configs to set on a mirror topic.

@@ -351,7 +351,7 @@ func TestSingleResponseChangesNoMirror(t *testing.T) {
 	if len(h.widened) != 0 || len(h.sets) != 1 || !maps.Equal(h.sets[0].Set, map[string]string{"max.message.bytes": "5"}) {
 		t.Errorf("widened to %v, set %+v", h.widened, h.sets)
 	}
-	if r := byTopic["t"]; !r.Changed || r.Partitions != 0 || len(r.Problems) != 0 {
+	if r := byTopic["t"]; !r.Changed || r.Partitions != 2 || len(r.Problems) != 0 {
 		t.Errorf("the round found %+v", r)
 	}
 	c.Run(t.Context())

@@ -65,6 +65,8 @@ type Tasks struct {
 
 	configs *Configs
 	acls    *ACLs
+
+	quotaBrokers source.Turns
 	offsets *Offsets
 	// remoteOffsets copies offsets that were committed on the other cluster's mirror topics of this cluster's topics (REMOTE_MIRROR).
 	remoteOffsets *Offsets
@@ -96,7 +98,7 @@ func New(broker *local.Broker, link Link, topics Topics, roles func() Roles, syn
 		first: firstSyncs{caughtUp: map[kafka.TopicID]bool{}}}
 	here := thisCluster{t}
 	src := link.KnownSource
-	t.configs = &Configs{Source: src, Here: here, Include: t.include, Delay: t.delayConfigs, CopySet: t.copySetConfigs, InTurn: t.configsInTurn,
+	t.configs = &Configs{Source: src, Here: here, Include: t.include, Delay: t.delayConfigs, CopySet: t.copySetConfigs, Hurried: t.inEmergency, InTurn: t.configsInTurn,
 		KeepsShapes: t.keepsShapes, StoreShapes: t.storeShapes}
 	t.offsets = &Offsets{
 		Source: src, Here: here,

@@ -19,7 +19,7 @@ var _ Here = thisCluster{}
 func taskMirror(m stored.Mirror) Mirror {
 	return Mirror{
 		ID: m.Topic.ID, Topic: m.Topic.Name, Source: m.Rec.SourceTopic, SourceID: m.Rec.SourceTopicID,
-		Partitions: m.Topic.Partitions, Configs: m.Topic.Configs,
+		Partitions: m.Topic.Partitions, Configs: m.Topic.Configs, Copied: m.Rec.Copied, Overrides: m.Rec.Overrides,
 	}
 }
 

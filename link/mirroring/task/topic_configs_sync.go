@@ -30,14 +30,17 @@ type Configs struct {
 	StoreShapes func(ctx context.Context, shapes map[kafka.TopicID]*meta.Shape) error
 	// InTurn reports whether the runs of a large link may share its topics among them; nil for never.
 	InTurn func() bool
+	// Hurried reports whether SyncLast must wait for no broker; nil for never.
+	Hurried func() bool
 
 	turns configTurns
+	brokers source.Turns
 }
 
 // TopicResult is the result of a run for one mirror topic.
 type TopicResult struct {
 	Problems   []plan.Problem
-	Changed    bool  // something was changed, or will be after a second response confirms it
+	Changed    bool  // something was changed, or will be when all brokers confirm it
 	Delayed    bool  // a change must wait
 	Partitions int32 // of the source; 0 if unknown
 
@@ -64,10 +67,19 @@ func (c *Configs) Run(ctx context.Context) Result {
 	return res
 }
 
-// Sync syncs some mirror topics once, and returns the results by mirror topic. An error means that the source could not be asked. Each change is
-// confirmed by a second request, and only what both responses say is applied. So a single wrong response cannot compact a mirror topic, shorten
-// its retention, or add partitions, which cannot be removed.
+// Sync syncs some mirror topics once, and returns the results by mirror topic. An error means that the source could not be asked. It reads one
+// broker, and all of them about the topics that differ (rule L6). So neither a broker that is behind nor a single wrong response can compact a mirror
+// topic, shorten its retention, or add partitions, which cannot be removed.
 func (c *Configs) Sync(ctx context.Context, mirrors []Mirror) (map[string]TopicResult, error) {
+	return c.sync(ctx, mirrors, false)
+}
+
+// SyncLast is Sync before topics open. It reads all brokers at once, and a topic about which they disagree has a problem.
+func (c *Configs) SyncLast(ctx context.Context, mirrors []Mirror) (map[string]TopicResult, error) {
+	return c.sync(ctx, mirrors, c.Hurried == nil || !c.Hurried())
+}
+
+func (c *Configs) sync(ctx context.Context, mirrors []Mirror, last bool) (map[string]TopicResult, error) {
 	if len(mirrors) == 0 {
 		return nil, nil
 	}
@@ -75,46 +87,64 @@ func (c *Configs) Sync(ctx context.Context, mirrors []Mirror) (map[string]TopicR
 	if err != nil {
 		return nil, err
 	}
-	results, sets, err := c.look(ctx, src, mirrors)
+	first := make([]plan.Answer[topicViews], 1)
+	if last {
+		first, err = source.OfEachBroker(ctx, src, c.read(src, mirrors))
+	} else {
+		first[0], err = source.OfOneBroker(ctx, &c.brokers, c.read(src, mirrors))
+	}
 	if err != nil {
 		return nil, err
 	}
-	if err := cmp.Or(c.copySet(ctx, mirrors, results), c.keepShapes(ctx, mirrors, results)); err != nil {
-		return nil, fmt.Errorf("store topic configs: %w", err)
-	}
-	changing := slices.DeleteFunc(slices.Clone(mirrors), func(m Mirror) bool {
-		return len(sets[m.Topic]) == 0 && results[m.Topic].Partitions <= m.Partitions
-	})
-	again, confirmed, err := c.look(ctx, src, changing)
-	if err != nil {
-		return nil, err
+	include := c.Include()
+	results, differing := c.compareAll(mirrors, first, include)
+	var again []plan.Answer[topicViews]
+	if len(differing) > 0 {
+		if again, err = source.OfEachBroker(ctx, src, c.read(src, differing)); err != nil {
+			return nil, err
+		}
 	}
 	var changes []ConfigChange
-	for _, m := range changing {
-		r, set := again[m.Topic], confirmed[m.Topic]
-		r.Changed = len(set) > 0 || len(sets[m.Topic]) > 0
-		maps.DeleteFunc(set, func(name, value string) bool {
-			before, is := sets[m.Topic][name]
-			return !is || before != value
-		})
-		if r.Partitions != results[m.Topic].Partitions {
-			r.Partitions, r.Changed = 0, true
-		}
+	for _, m := range differing {
+		r, set := c.compare(m, agreedView(m, slices.Concat(first, again), include), include)
+		r.Changed = r.Changed || results[m.Topic].Changed
+		results[m.Topic] = r
 		if len(set) > 0 {
 			changes = append(changes, ConfigChange{m, set})
 		}
-		results[m.Topic] = r
 	}
-	if len(changes) > 0 {
-		if err := c.Here.SetConfigs(ctx, changes); err != nil {
-			return nil, fmt.Errorf("store topic configs: %w", err)
-		}
+	err = cmp.Or(c.copySet(ctx, mirrors, results), c.keepShapes(ctx, mirrors, results))
+	if err == nil && len(changes) > 0 {
+		err = c.Here.SetConfigs(ctx, changes)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("store topic configs: %w", err)
 	}
 	c.widen(ctx, mirrors, results)
+	for _, m := range mirrors {
+		if text := dissent(m, first, include); text != "" {
+			results[m.Topic] = TopicResult{Problems: []plan.Problem{{Code: string(mirror.LagNotZero), Text: text}}}
+		}
+	}
 	return results, nil
 }
 
-// copySet needs no second response, because none of these configs removes a record by itself.
+// compareAll returns the results by mirror topic, and the topics that differ from any answer.
+func (c *Configs) compareAll(mirrors []Mirror, answers []plan.Answer[topicViews], include []string) (results map[string]TopicResult, differing []Mirror) {
+	results = make(map[string]TopicResult, len(mirrors))
+	for _, m := range mirrors {
+		for _, a := range answers {
+			r, _ := c.compare(m, a.Value[m.Source], include)
+			results[m.Topic] = r
+			if r.Changed || r.Partitions > 0 && r.Partitions != m.Partitions {
+				differing = append(differing, m)
+				break
+			}
+		}
+	}
+	return results, differing
+}
+
 func (c *Configs) copySet(ctx context.Context, mirrors []Mirror, results map[string]TopicResult) error {
 	if c.CopySet == nil || len(plan.Added(c.Include())) == 0 {
 		return nil
@@ -144,32 +174,6 @@ func (c *Configs) keepShapes(ctx context.Context, mirrors []Mirror, results map[
 	return c.StoreShapes(ctx, shapes)
 }
 
-// look reads the configs from the source once. It returns the result and the configs to set, by mirror topic.
-func (c *Configs) look(ctx context.Context, src Source, mirrors []Mirror) (
-	results map[string]TopicResult, sets map[string]map[string]string, err error) {
-	results, sets = make(map[string]TopicResult, len(mirrors)), make(map[string]map[string]string)
-	if len(mirrors) == 0 {
-		return results, sets, nil
-	}
-	found, err := topicsOfMirrors(ctx, src, mirrors)
-	if err != nil {
-		return nil, nil, fmt.Errorf("list the topics of the source cluster: %w", err)
-	}
-	asked := plan.SourceConfigs(c.Include())
-	if c.KeepsShapes != nil && c.KeepsShapes() {
-		asked = nil // a deleted topic returns to its own cluster, so it needs all
-	}
-	configs, err := src.SomeTopicConfigs(ctx, sourcesOf(mirrors), asked)
-	if err != nil {
-		return nil, nil, fmt.Errorf("read the topic configs of the source cluster: %w", err)
-	}
-	include := c.Include()
-	for _, m := range mirrors {
-		results[m.Topic], sets[m.Topic] = c.compare(m, found[m.Source], configs[m.Source], include)
-	}
-	return results, sets, nil
-}
-
 func sourcesOf(mirrors []Mirror) []string {
 	names := make([]string, len(mirrors))
 	for i, m := range mirrors {
@@ -189,7 +193,8 @@ func topicsOfMirrors(ctx context.Context, src Source, mirrors []Mirror) (map[str
 }
 
 // compare compares one mirror topic with its source, and returns the configs to set.
-func (c *Configs) compare(m Mirror, t source.Topic, conf source.TopicConfigs, include []string) (r TopicResult, set map[string]string) {
+func (c *Configs) compare(m Mirror, view topicView, include []string) (r TopicResult, set map[string]string) {
+	t, conf := view.topic, view.configs
 	switch {
 	case t.Name == "":
 		t.Err = kafka.UnknownTopicError(m.Source)
@@ -212,8 +217,18 @@ func (c *Configs) compare(m Mirror, t source.Topic, conf source.TopicConfigs, in
 		r.Delayed = len(set) < differences
 	}
 	r.Partitions, r.replicas, r.there = t.Partitions, t.Replicas, &conf
+	r.Changed = len(set) > 0 || t.Partitions > m.Partitions || c.addedDiffer(m, conf.Set, include)
 	r.Problems = plan.SkipProblems(m.Topic, skipped)
 	return r, set
+}
+
+// addedDiffer reports whether copySet would change a config.
+func (c *Configs) addedDiffer(m Mirror, there map[string]string, include []string) bool {
+	if c.CopySet == nil || len(there)+len(m.Copied) == 0 {
+		return false
+	}
+	next := plan.FollowAdded(plan.Added(include), there, plan.AddedConfigs{Set: m.Configs, Copied: m.Copied, Overrides: m.Overrides}, c.Here.CheckConfig)
+	return !maps.Equal(next.Set, m.Configs)
 }
 
 func (c *Configs) problem(m Mirror, what string, err error) TopicResult {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/outage"
@@ -53,8 +54,8 @@ func (t *Tasks) syncUsers(ctx context.Context) error {
 	if err := t.setUsers(ctx, img, follow, false); err != nil || len(disable) == 0 {
 		return err
 	}
-	again, err := src.ScramUsers(ctx) // a broker that is starting lists too few users
-	if err != nil || !maps.EqualFunc(there, again, slices.Equal) {
+	all, err := source.OfEachBroker(ctx, src, src.ScramUsers)
+	if err != nil || slices.ContainsFunc(all, func(a plan.Answer[map[string][]string]) bool { return !maps.EqualFunc(there, a.Value, slices.Equal) }) {
 		return err
 	}
 	return t.setUsers(ctx, img, disable, true)

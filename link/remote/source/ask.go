@@ -143,6 +143,9 @@ func (c *Cluster) addressOf(ctx context.Context, broker int32) (string, error) {
 // askAny sends a request to one broker after another until one responds, with a short delay between them: first to those in the last
 // metadata, then to bootstrap.servers. A failed authentication ends it, because it would fail everywhere.
 func (c *Cluster) askAny(ctx context.Context, req func() kmsg.Request) (kmsg.Response, error) {
+	if broker, is := ctx.Value(pinned{}).(int32); is {
+		return c.askBroker(context.WithValue(ctx, pinned{}, nil), broker, req()) // any broker can name its address
+	}
 	type answer struct {
 		resp    kmsg.Response
 		err     error
@@ -150,7 +153,7 @@ func (c *Cluster) askAny(ctx context.Context, req func() kmsg.Request) (kmsg.Res
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.cfg.APITimeout)
 	defer cancel()
-	addresses := c.candidates()
+	addresses := c.inTurn(ctx, c.candidates())
 	answers := make(chan answer, len(addresses))
 	start := func(address string) {
 		resp, err := c.ask(ctx, address, req())
@@ -175,6 +178,7 @@ func (c *Cluster) askAny(ctx context.Context, req func() kmsg.Request) (kmsg.Res
 				c.mu.Lock()
 				c.last = a.address
 				c.mu.Unlock()
+				c.noteAnswering(ctx, a.address)
 				return a.resp, nil
 			}
 			failure = worse(failure, a.err)

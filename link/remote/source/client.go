@@ -18,6 +18,7 @@ type Client interface {
 	fetcher.Source
 	Target
 
+	BrokerIDs() []int32
 	ProbeBrokers(ctx context.Context, brokers []Broker) []Broker
 	BrokerConfigs(ctx context.Context, brokers []Broker) (config.Described, error)
 	Unsupported(ctx context.Context, configs config.Described) (Unsupported, error)

@@ -13,7 +13,7 @@ import (
 // TopicBytes returns how many bytes one copy of each topic has on the disks of the brokers. It needs DESCRIBE on the cluster.
 func (c *Cluster) TopicBytes(ctx context.Context) (map[string]int64, error) {
 	largest := map[kafka.TopicPartition]int64{}
-	for _, broker := range c.brokerIDs() {
+	for _, broker := range c.BrokerIDs() {
 		answer, err := c.askBroker(ctx, broker, kmsg.NewPtrDescribeLogDirsRequest())
 		if err != nil {
 			return nil, err

@@ -173,7 +173,7 @@ func (c *Cluster) ProducerExpiration(ctx context.Context) time.Duration {
 
 // brokerConfigs describes some configs of one broker.
 func (c *Cluster) brokerConfigs(ctx context.Context, names ...string) (none kmsg.DescribeConfigsResponseResource, _ error) {
-	brokers := c.brokerIDs()
+	brokers := c.BrokerIDs()
 	if len(brokers) == 0 {
 		return none, kafka.Errorf(kafka.BrokerNotAvailable, "no broker of the source is known yet")
 	}
@@ -186,12 +186,6 @@ func (c *Cluster) brokerConfigs(ctx context.Context, names ...string) (none kmsg
 		return r, answered(r.ErrorCode, "the configs of broker %d", brokers[0])
 	}
 	return none, nil
-}
-
-func (c *Cluster) brokerIDs() []int32 {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return slices.Sorted(maps.Keys(c.brokers))
 }
 
 func (c *Cluster) timeoutMillis() int32 { return int32(c.cfg.RequestTimeout.Milliseconds()) }
@@ -309,7 +303,7 @@ func (c *Cluster) Settled(ctx context.Context, configs map[string]map[string]*st
 		return false, err
 	}
 	var differs atomic.Bool
-	err := inParts(c.brokerIDs(), 1, func(broker []int32) error {
+	err := inParts(c.BrokerIDs(), 1, func(broker []int32) error {
 		hasConfigs, configErr := c.hasConfigs(ctx, broker[0], configs)
 		hasACLs, aclErr := c.hasACLs(ctx, broker[0], acls)
 		if !hasConfigs || !hasACLs {

@@ -123,16 +123,6 @@ func sortChanges(changes []ACLChange) {
 	})
 }
 
-// Confirmed drops deletions that a second response of the source does not confirm. A broker that is starting, or has lost its metadata,
-// returns too few ACLs, and a wrongly deleted DENY would grant access. second is the result of SyncACLs for the second response.
-func Confirmed(changes, second []ACLChange) []ACLChange {
-	again := make(map[ACLChange]bool, len(second))
-	for _, c := range second {
-		again[c] = true
-	}
-	return slices.DeleteFunc(slices.Clone(changes), func(c ACLChange) bool { return c.Remove && !again[c] })
-}
-
 // Removes reports whether a change deletes an entry.
 func Removes(changes []ACLChange) bool {
 	return slices.ContainsFunc(changes, func(c ACLChange) bool { return c.Remove })

@@ -107,6 +107,8 @@ func kafkaVerbs(w *world) {
 		k.Revoke(list...)
 		w.acls = plan.WithoutACLs(w.acls, list)
 	})
+	w.act("kafka lag", func(args []string) { k.Broker(int32(w.number(args, 0))).Lag() })
+	w.act("kafka catch-up", func(args []string) { k.Broker(int32(w.number(args, 0))).CatchUp() })
 	w.act("kafka super-users", func(args []string) { k.Authorize(args...) })
 	w.act("kafka open", func([]string) { k.Open() })
 	w.act("kafka password", func(args []string) { k.Password(args[0]) })

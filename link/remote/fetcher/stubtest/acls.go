@@ -175,7 +175,7 @@ func (c *connection) describeACLs(req *kmsg.DescribeACLsRequest, resp *kmsg.Desc
 	resp.ErrorCode = int16(cmp.Or(c.onCluster("DESCRIBE"), when(c.superUsers == nil, kafka.SecurityDisabled)))
 	filter := kmsg.DeleteACLsRequestFilter{ResourceType: req.ResourceType, ResourceName: req.ResourceName, ResourcePatternType: req.ResourcePatternType,
 		Principal: req.Principal, Host: req.Host, Operation: req.Operation, PermissionType: req.PermissionType}
-	for _, a := range c.acls {
+	for _, a := range c.known().acls {
 		if resp.ErrorCode == 0 && matches(filter, a) {
 			resp.Resources = append(resp.Resources, kmsg.DescribeACLsResponseResource{ResourceType: must(kmsg.ParseACLResourceType(a.ResourceType)),
 				ResourceName: a.Resource, ResourcePatternType: must(kmsg.ParseACLResourcePatternType(a.PatternType)),

@@ -23,10 +23,11 @@ type Broker struct {
 	hardLimits bool
 	throttle   time.Duration
 	delay      time.Duration
-	pace       int // bytes per second on each connection, 0 for no limit
-	swallow    int // longer responses are lost; in bytes, 0 for no limit
-	readMost   int // larger reads return nothing; in bytes, 0 for no limit
-	forgotten  int // how often the sessions were forgotten
+	pace       int       // bytes per second on each connection, 0 for no limit
+	swallow    int       // longer responses are lost; in bytes, 0 for no limit
+	readMost   int       // larger reads return nothing; in bytes, 0 for no limit
+	behind     *snapshot // what it answers about configs, ACLs and quotas; nil for the present state
+	forgotten  int       // how often the sessions were forgotten
 }
 
 func (c *Cluster) addBroker() *Broker {

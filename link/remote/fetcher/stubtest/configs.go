@@ -141,6 +141,9 @@ func (c *connection) configsOf(kind kmsg.ConfigResourceType, name string) (defau
 		c.unlocked(func() { set, code = script(name) })
 	case c.topics[name] == nil:
 		code = kafka.UnknownTopicOrPartition
+	case c.broker.behind != nil:
+		set = c.broker.behind.configs[name]
+		code = when(set == nil, kafka.UnknownTopicOrPartition)
 	default:
 		set = c.topics[name].set
 	}
@@ -208,7 +211,8 @@ func (c *connection) describeQuotas(_ *kmsg.DescribeClientQuotasRequest, resp *k
 	if resp.ErrorCode != 0 {
 		return
 	}
-	for _, e := range c.quotas.Entities() {
+	quotas := c.known().quotas
+	for _, e := range quotas.Entities() {
 		var row kmsg.DescribeClientQuotasResponseEntry
 		for _, part := range [][2]string{{"user", e.User}, {"client-id", e.ClientID}, {"ip", e.IP}} {
 			if part[1] == "<default>" {
@@ -217,8 +221,8 @@ func (c *connection) describeQuotas(_ *kmsg.DescribeClientQuotasRequest, resp *k
 				row.Entity = append(row.Entity, kmsg.DescribeClientQuotasResponseEntryEntity{Type: part[0], Name: &part[1]})
 			}
 		}
-		for _, key := range sorted(c.quotas[e]) {
-			row.Values = append(row.Values, kmsg.DescribeClientQuotasResponseEntryValue{Key: key, Value: c.quotas[e][key]})
+		for _, key := range sorted(quotas[e]) {
+			row.Values = append(row.Values, kmsg.DescribeClientQuotasResponseEntryValue{Key: key, Value: quotas[e][key]})
 		}
 		resp.Entries = append(resp.Entries, row)
 	}

@@ -1,0 +1,107 @@
+package task
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+
+	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/plan"
+)
+
+// topicView is what one response says of a source topic.
+type topicView struct {
+	topic   source.Topic
+	configs source.TopicConfigs
+}
+
+// topicViews is by source topic.
+type topicViews map[string]topicView
+
+// read returns a read of the sources of some mirror topics.
+func (c *Configs) read(src Source, mirrors []Mirror) func(context.Context) (topicViews, error) {
+	asked := plan.SourceConfigs(c.Include())
+	if c.KeepsShapes != nil && c.KeepsShapes() {
+		asked = nil // a deleted topic returns to its own cluster, so it needs all
+	}
+	return func(ctx context.Context) (topicViews, error) {
+		found, err := topicsOfMirrors(ctx, src, mirrors)
+		if err != nil {
+			return nil, fmt.Errorf("list the topics of the source cluster: %w", err)
+		}
+		configs, err := src.SomeTopicConfigs(ctx, sourcesOf(mirrors), asked)
+		if err != nil {
+			return nil, fmt.Errorf("read the topic configs of the source cluster: %w", err)
+		}
+		views := make(topicViews, len(mirrors))
+		for _, m := range mirrors {
+			views[m.Source] = topicView{found[m.Source], configs[m.Source]}
+		}
+		return views, nil
+	}
+}
+
+// shows reports whether a response has the configs of a mirror topic's source, and not an error or a namesake.
+func (v topicView) shows(m Mirror) bool {
+	namesake := !m.SourceID.IsZero() && !v.topic.ID.IsZero() && v.topic.ID != m.SourceID
+	return v.topic.Name != "" && cmp.Or(v.topic.Err, v.configs.Err) == nil && !namesake
+}
+
+// agreedView combines the responses that show the source topic. Without one, it returns the last response, which has the error.
+func agreedView(m Mirror, answers []plan.Answer[topicViews], include []string) topicView {
+	view := answers[len(answers)-1].Value[m.Source]
+	var counts []int32
+	var values, sets []map[string]string
+	for _, a := range answers {
+		if one := a.Value[m.Source]; one.shows(m) {
+			view = one
+			counts, values, sets = append(counts, one.topic.Partitions), append(values, one.configs.Values), append(sets, one.configs.Set)
+		}
+	}
+	if len(counts) == 0 {
+		return view
+	}
+	if len(counts) == 1 { // nothing confirms it
+		counts, values, sets = append(counts, m.Partitions), append(values, nil), append(sets, m.Copied)
+	}
+	view.topic.Partitions = plan.AgreedPartitions(counts, m.Partitions)
+	view.configs.Values = plan.AgreedConfigs(values, m.Configs, plan.FollowsLogStart(include))
+	view.configs.Set = plan.AgreedSetConfigs(sets, m.Copied)
+	return view
+}
+
+// dissent names the first point of a source topic in which the brokers disagree, or returns "".
+func dissent(m Mirror, answers []plan.Answer[topicViews], include []string) string {
+	if len(answers) < 2 {
+		return ""
+	}
+	about := func(point, old string, show func(topicView) string) string {
+		return plan.Dissent(answers, point, old, func(views topicViews) string { return show(views[m.Source]) })
+	}
+	text := cmp.Or(
+		about("topic "+m.Source, "", func(v topicView) string {
+			if v.shows(m) {
+				return "known"
+			}
+			return "unknown"
+		}),
+		about("the partition count", "", func(v topicView) string { return strconv.Itoa(int(v.topic.Partitions)) }))
+	first := answers[0].Value[m.Source].configs
+	differs := func(a plan.Answer[topicViews]) bool {
+		other := a.Value[m.Source].configs
+		return !maps.Equal(first.Values, other.Values) || !maps.Equal(first.Set, other.Set)
+	}
+	if text != "" || !slices.ContainsFunc(answers, differs) {
+		return text
+	}
+	for _, name := range plan.Synced(include) {
+		text = cmp.Or(text, about(name, strconv.Quote(m.Configs[name]), func(v topicView) string { return strconv.Quote(v.configs.Values[name]) }))
+	}
+	for _, name := range plan.Added(include) {
+		text = cmp.Or(text, about(name, strconv.Quote(m.Copied[name]), func(v topicView) string { return strconv.Quote(v.configs.Set[name]) }))
+	}
+	return text
+}
