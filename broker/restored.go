@@ -13,6 +13,7 @@ import (
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/recovery/window"
+	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/partition"
 	"github.com/hawserio/hawser/rest/api"
 )
@@ -59,7 +60,11 @@ func (b *Broker) kept(id kafka.PartitionID) (partition.Kept, bool) {
 
 // refuseAppend implements partition.Config.Refuse.
 func (b *Broker) refuseAppend(topic kafka.TopicID) error {
-	return cmp.Or(restored.RefuseWrite(b.meta.Image(), topic), b.topics.RefuseAppend(topic))
+	img := b.meta.Image()
+	if rec := img.Mirrors[topic]; rec != nil && stored.NewMirror(rec, nil).State.Follows() && b.bound.Load() != nil { // then b.links is set
+		b.links.NoteRefusedWrite(rec)
+	}
+	return cmp.Or(restored.RefuseWrite(img, topic), b.topics.RefuseAppend(topic))
 }
 
 // purged implements partition.Config.Purged.

@@ -235,6 +235,8 @@ func (a *app) linkUpdate(use, short string) *cobra.Command {
 	configFlags(cmd, &configs, &files)
 	names.bind(cmd)
 	protect.bind(cmd)
+	cmd.Flags().BoolVar(&protect.brokerConfigs, "take-broker-configs", false, "give this cluster the limits and defaults of the source's brokers, as "+
+		"a new standby or migration does")
 	cmd.Flags().BoolVar(&protect.removeAdmin, "remove-admin-config", false, "delete the stored credentials of --admin-config")
 	cmd.Flags().StringVar(&apiKey, "source-api-key", "", "new `user` on the other cluster. The link keeps its SASL protocol and SCRAM mechanism, or else "+
 		"uses SASL_SSL and PLAIN.")

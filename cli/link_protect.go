@@ -56,8 +56,8 @@ func (f *adminFlag) repeatIn(command string) string {
 
 // protectFlags make a link the standby of its whole source.
 type protectFlags struct {
-	on, removeAdmin bool
-	admin           adminFlag
+	on, removeAdmin, brokerConfigs bool
+	admin                          adminFlag
 }
 
 func (f *protectFlags) bind(cmd *cobra.Command) {
@@ -66,11 +66,13 @@ func (f *protectFlags) bind(cmd *cobra.Command) {
 	f.admin.bind(cmd, "Hawser tests and stores them, for the fence and the failback.")
 }
 
-func (f *protectFlags) used() bool { return f.on || f.removeAdmin || len(f.admin.values) > 0 }
+func (f *protectFlags) used() bool {
+	return f.on || f.removeAdmin || f.brokerConfigs || len(f.admin.values) > 0
+}
 
 // request returns what the flags ask for. The configs that the same command sets stay.
 func (f *protectFlags) request(a *app, given map[string]string) (rq api.ProtectRequest, err error) {
-	rq = api.ProtectRequest{OnlyAdmin: !f.on, RemoveAdmin: f.removeAdmin, Keep: slices.Sorted(maps.Keys(given))}
+	rq = api.ProtectRequest{OnlyAdmin: !f.on, BrokerConfigs: f.brokerConfigs, RemoveAdmin: f.removeAdmin, Keep: slices.Sorted(maps.Keys(given))}
 	// A registry's topic belongs to '*' here, although auto-mirroring alone leaves it out.
 	if filters, _ := config.ParseTopicFilters(given["auto.create.mirror.topics.filters"]); filters.Match("*") {
 		rq.Keep = slices.DeleteFunc(rq.Keep, func(name string) bool { return name == "auto.create.mirror.topics.filters" })

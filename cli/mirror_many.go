@@ -189,6 +189,9 @@ func (a *app) printVerified(topics []string, results []api.Verification) error {
 			}
 		}
 		rows, verdicts = append(rows, row), append(verdicts, row.Verdict)
+		if isCopy(v.Verdict) && coversAPart(v) {
+			verdicts[i] += " in only a part"
+		}
 	}
 	if a.format != "human" {
 		return printRows(a, rows)

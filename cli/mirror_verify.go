@@ -6,6 +6,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -30,10 +32,9 @@ type verifyRow struct {
 }
 
 func (a *app) mirrorVerify() *cobra.Command {
-	var link, report string
+	var link, pattern, report string
 	cmd := &cobra.Command{
 		Use: "verify <mirror-topic> [mirror-topic-2 …]", Short: "Compare mirror topics with their sources, byte for byte",
-		Args: atLeastOne("<mirror-topic>"),
 		Long: "Read the source topic again, compare it with the mirror topic, and print one of these results:\n\n" +
 			"IDENTICAL   same bytes at the same offsets\n" +
 			"EQUIVALENT  same data, except records that compaction correctly removed on one side\n" +
@@ -45,16 +46,24 @@ func (a *app) mirrorVerify() *cobra.Command {
 			"Use --report to save a signed report. Check it with 'hawser mirror check-report'.",
 	}
 	linkFlag(cmd, &link)
+	cmd.Flags().StringVar(&pattern, "pattern", "", "all mirror topics of the link whose full name matches this regular `expression`. Use it instead "+
+		"of topic names.")
 	cmd.Flags().StringVar(&report, "report", "", "write the signed result to this `file`. With several topics, it is a directory that gets TOPIC.jws.")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if err := checkSelection(cmd, args, link, pattern); err != nil {
+			return err
+		}
 		c, err := a.client(cmd.Context())
 		if err == nil && link == "" {
 			link, err = linkOf(cmd, c, args)
 		}
+		if err == nil && pattern != "" {
+			args, err = mirrorsMatching(cmd.Context(), c, link, pattern)
+		}
 		if err != nil {
 			return err
 		}
-		if len(args) > 1 {
+		if len(args) > 1 || pattern != "" {
 			return a.verifyMirrors(cmd.Context(), c, link, distinct(args), report)
 		}
 		v, err := c.StartVerification(cmd.Context(), link, args[0])
@@ -72,6 +81,34 @@ func (a *app) mirrorVerify() *cobra.Command {
 		return a.printVerification(v)
 	}
 	return cmd
+}
+
+// mirrorsMatching also returns topics that were promoted or failed over.
+func mirrorsMatching(ctx context.Context, c *client.Client, link, pattern string) (names []string, _ error) {
+	if _, err := regexp.Compile(pattern); err != nil {
+		return nil, fmt.Errorf("--pattern is not a regular expression: %w. For all topics, use '.*'", err)
+	}
+	whole, err := regexp.Compile("^(?:" + pattern + ")$")
+	if err != nil {
+		return nil, fmt.Errorf("--pattern: %w", err)
+	}
+	mirrors, err := c.Mirrors(ctx, link, "")
+	for _, m := range mirrors {
+		if whole.MatchString(m.MirrorTopicName) {
+			names = append(names, m.MirrorTopicName)
+		}
+	}
+	if err == nil && len(names) == 0 {
+		err = fmt.Errorf("no mirror topic of link %q matches the pattern %q. The pattern must match the full name", link, pattern)
+	}
+	return names, err
+}
+
+// coversAPart reports whether the source has offsets that the mirror topic lacks, and that were therefore not compared.
+func coversAPart(v api.Verification) bool {
+	return slices.ContainsFunc(v.Partitions, func(p api.VerificationPartition) bool {
+		return slices.ContainsFunc(p.Uncompared, func(r api.VerificationRange) bool { return r.Side == "source" })
+	})
 }
 
 // awaitVerified waits for the end of a verification, and shows each change.
@@ -108,7 +145,11 @@ func (a *app) printVerification(v api.Verification) error {
 		return err
 	}
 	if a.format == "human" {
-		if err := a.say("\nMirror topic \"%s\" is %s: %s.", v.MirrorName, v.Verdict, verdictWords[v.Verdict]); err != nil {
+		part := ""
+		if isCopy(v.Verdict) && coversAPart(v) {
+			part = ", but only a part of the source's records"
+		}
+		if err := a.say("\nMirror topic \"%s\" is %s: %s%s.", v.MirrorName, v.Verdict, verdictWords[v.Verdict], part); err != nil {
 			return err
 		}
 		for _, p := range v.Partitions {

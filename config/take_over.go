@@ -53,7 +53,8 @@ func (s Standby) Values() Values {
 
 // Scope limits what a standby takes over.
 type Scope struct {
-	// Shared says that other topics than the source's depend on the configs. Their clients must keep working, and their retention must stay.
+	// Shared says that other topics than the source's depend on the configs. Their clients must keep working, and their retention and
+	// switches such as delete.topic.enable must stay.
 	Shared bool
 	// Unasked says that no command has asked for it. A mistake on the source then must not restrict the standby.
 	Unasked bool
@@ -63,7 +64,7 @@ func (s Scope) allows(c KafkaConfig, from, to string) bool {
 	key, _ := Broker.Key(c.Name)
 	isRetention := strings.HasPrefix(c.Name, "log.retention.") || strings.HasPrefix(c.Name, "log.cleaner.")
 	switch {
-	case s.Shared && isRetention, s.Unasked && key.Type == Bool:
+	case s.Shared && isRetention, (s.Shared || s.Unasked) && key.Type == Bool:
 		return false
 	case s.Shared, s.Unasked:
 		return c.Widens(from, to) > 0

@@ -183,7 +183,7 @@ func (r *runner) addUsers(here *readiness.Here, img *meta.Image) {
 
 // servesOthers reports whether anything but the copy of a link's source depends on the broker configs of this cluster.
 func servesOthers(img *meta.Image, link *meta.Link) bool {
-	for _, other := range img.Links {
+	for _, other := range append(slices.Collect(maps.Values(img.Links)), link) { // a dry run has not stored it
 		synced := plan.Synced(settings.SyncedConfigs(other))
 		ownRetention := slices.ContainsFunc(config.DefaultSynced(), func(name string) bool { return !slices.Contains(synced, name) })
 		if canMirror(other) && (other.RemoteClusterID != link.RemoteClusterID || ownRetention) {

@@ -60,9 +60,6 @@ func (ls *Links) Command(ctx context.Context, link string, cmd Command) ([]Outco
 			return nil, err
 		}
 	}
-	if r := ls.runner(rec.ID); r != nil && event == mirror.PromoteAsked && !cmd.ValidateOnly {
-		r.lastACLs(ctx)
-	}
 	if !cmd.ValidateOnly && len(e.failbacks) > 0 {
 		if err := e.abandonFailbacks(ctx); err != nil {
 			return nil, err

@@ -9,6 +9,7 @@ import (
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/check/readiness"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/plan"
@@ -59,7 +60,7 @@ func (ls *Links) Create(ctx context.Context, spec CreateSpec) (Info, error) {
 	}
 	if spec.ValidateOnly {
 		info := ls.info(img, rec, nil)
-		info.Warnings, info.SourceTopics = deal.warnings, deal.topics
+		info.Warnings, info.SourceTopics = append(deal.warnings, ls.takeOver(ctx, rec, deal.brokers, true)...), deal.topics
 		return info, nil
 	}
 	if others := ls.env.Cluster; others != nil {
@@ -78,13 +79,31 @@ func (ls *Links) Create(ctx context.Context, spec CreateSpec) (Info, error) {
 	}
 	ls.env.Events.Emit(event.LinkCreated{Link: rec.Name, ID: rec.ID.String(), Mode: settings.ModeOf(set),
 		RemoteClusterID: deal.remote})
+	taken := ls.takeOver(ctx, rec, deal.brokers, false)
 	ls.follow(ls.env.Metadata.Image())
 	for _, text := range deal.warnings {
 		ls.env.Logger.Warn("link created with a limitation", "link", rec.Name, "warning", text)
 	}
 	info := ls.info(ls.env.Metadata.Image(), rec, nil)
-	info.Warnings = deal.warnings
+	info.Warnings = append(deal.warnings, taken...)
 	return info, nil
+}
+
+// takeOver gives this cluster the broker configs of a new link's source, and returns what to tell the user. If it fails, or the broker stops before,
+// the check has the command that repeats it.
+func (ls *Links) takeOver(ctx context.Context, link *meta.Link, source config.Described, validateOnly bool) []string {
+	if source == nil || !canMirror(link) || ls.env.Broker.Configs == nil {
+		return nil
+	}
+	scope := config.Scope{Shared: servesOthers(ls.env.Metadata.Image(), link)}
+	taken, err := readiness.Takeover{Broker: ls.env.Broker, Link: link.Name, Scope: scope, Logger: ls.env.Logger, Audit: ls.env.Audit}.Run(ctx, source, validateOnly)
+	switch {
+	case err != nil:
+		return []string{fmt.Sprintf("The broker configs of the source were not taken over: %v. Run 'hawser link check %s'.", err, link.Name)}
+	case taken == "":
+		return nil
+	}
+	return []string{taken}
 }
 
 // checkSpec returns the configs to store, or every error in the command, one in a line.

@@ -15,6 +15,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/purpose"
 	"github.com/hawserio/hawser/link/switchover/protect"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest/api"
@@ -33,6 +34,8 @@ type agreed struct {
 	asked, hasSchemas bool
 	// can is what the source lets a link with a purpose sync. Without validation, it is nothing.
 	can config.Protectable
+	// brokers has the configs of the source's brokers if the purpose takes them over, and they could be read.
+	brokers config.Described
 	// topics is set if the command asks for them.
 	topics []SourceTopic
 }
@@ -129,6 +132,9 @@ func (i *introduction) connect(ctx context.Context, deal agreed) (agreed, error)
 	}
 	if i.configs[config.LinkPurpose] != "" {
 		deal.can, _ = protect.Allows(ctx, src, &api.Protection{}) // the check names what is not synced
+	}
+	if purpose.Of(i.configs[config.LinkPurpose], false).TakesOver {
+		deal.brokers, _ = src.BrokerConfigs(ctx, answer.Brokers) // the check names what is not taken over
 	}
 	if spec.ListTopics {
 		list, err := src.Topics(ctx, nil)

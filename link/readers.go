@@ -175,26 +175,27 @@ func (e *execution) warnOfPromotion(ctx context.Context, tasks *task.Tasks, list
 	return cmp.Or(err, unreadErr, sharedErr)
 }
 
-// lastACLs syncs ACLs before a promotion makes them stay. ACL sync reports its own errors, and the check names the entries that are missing.
-func (r *runner) lastACLs(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, dryAskMax)
-	defer cancel()
-	if err := r.tasks.SyncACLs(ctx); err != nil {
-		r.ls.env.Logger.Debug("cannot sync ACLs before a promotion", "link", r.name, "error", err)
-	}
-}
-
 // checkedReaders implements readiness.Checker.Readers.
 func (r *runner) checkedReaders(ctx context.Context) (found readiness.Readers, _ error) {
 	img := r.ls.env.Metadata.Image()
 	mirrors := stored.Mirrors(img, r.id)
-	var errs [4]error
+	var errs [5]error
 	found.Ahead, errs[0] = r.tasks.Ahead(ctx)
 	found.Differences, errs[1] = r.tasks.Compare(ctx, mirrors, task.Scope{Configs: img.Links[r.id] != nil && settings.Protecting(img.Links[r.id])})
 	found.Moved, errs[2] = r.tasks.Moved(ctx)
 	if link := img.Links[r.id]; link == nil || !settings.PurposeOf(link).Moves {
 		mirrors = slices.DeleteFunc(mirrors, func(m stored.Mirror) bool { return m.State.Live() })
+	} else {
+		live := slices.DeleteFunc(slices.Clone(mirrors), func(m stored.Mirror) bool { return !m.State.Follows() })
+		found.NotCopied, errs[4] = r.tasks.NotCopied(ctx, live, r.partitions.LaterStarts(ctx, live))
 	}
 	found.Left, errs[3] = r.tasks.Readers(ctx, mirrors)
 	return found, cmp.Or(errs[:]...)
+}
+
+// NoteRefusedWrite is called when a producer has tried to write to a mirror topic. The status of a migration names the topic.
+func (ls *Links) NoteRefusedWrite(rec *meta.Mirror) {
+	if r := ls.runner(rec.Link); r != nil {
+		r.partitions.NoteRefusedWrite(rec.Topic)
+	}
 }

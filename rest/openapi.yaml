@@ -2780,6 +2780,8 @@ components:
             groups_on_source: {type: array, items: {type: string}}
             written_on_source: {type: array, items: {type: string}, description: Topics that have got records there within promote.quiet.ms}
             not_mirrored: {type: array, items: {type: string}}
+            offsets_arrived: {type: array, items: {type: string}, description: Groups without members on the source whose offsets on mirror topics are synced}
+            offsets_arriving: {type: array, items: {type: string}, description: Such groups whose offsets are not synced yet}
         flow:
           type: object
           description: What the mirror topics of the link get
@@ -2878,6 +2880,7 @@ components:
       additionalProperties: false
       properties:
         only_admin: {type: boolean, description: Leave the configs of the link as they are}
+        broker_configs: {type: boolean, description: 'Take over the limits and defaults of the source''s brokers, also with only_admin'}
         keep: {type: array, items: {type: string}, description: Configs that stay as they are}
         admin_configs: {$ref: '#/components/schemas/AdminConfigs'}
         remove_admin: {type: boolean}

@@ -34,6 +34,9 @@ type Migration struct {
 	GroupsOnSource  []string `json:"groups_on_source"`
 	WrittenOnSource []string `json:"written_on_source"`
 	NotMirrored     []string `json:"not_mirrored"`
+	// OffsetsArrived has the groups without members on the source whose offsets on mirror topics are synced. OffsetsArriving has the others.
+	OffsetsArrived  []string `json:"offsets_arrived"`
+	OffsetsArriving []string `json:"offsets_arriving"`
 }
 
 // Flow is what the mirror topics of a link get.

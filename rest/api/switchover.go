@@ -151,6 +151,8 @@ type SwitchProgress struct {
 type ProtectRequest struct {
 	// OnlyAdmin leaves the configs of the link as they are.
 	OnlyAdmin bool `json:"only_admin,omitempty"`
+	// BrokerConfigs takes over the limits and defaults of the source's brokers, also with OnlyAdmin.
+	BrokerConfigs bool `json:"broker_configs,omitempty"`
 	// Keep names configs of the link that stay as they are.
 	Keep []string `json:"keep,omitempty"`
 	// AdminConfigs has credentials that may change ACLs and write to the source. They are tested and stored. RemoveAdmin deletes them.

@@ -29,6 +29,17 @@ var runbookBold = regexp.MustCompile(`^\d+\. \*\*(.+)\.\*\*$`)
 
 const migrationGuide = "migrate.md"
 
+const offsetsArriveStep = "Wait until the status says that its offsets have arrived"
+
+func (h *Hawser) awaitOffsets(group string) {
+	h.t.Helper()
+	arrived := regexp.MustCompile(`offsets have arrived: [^.]*\b` + group + `\b`)
+	eventually.Within(h.t, 3*time.Minute, "the offsets of "+group+" have arrived", func() (bool, string) {
+		out, _ := h.CLI("link", "status", "prod")
+		return arrived.MatchString(out), out
+	})
+}
+
 // migrationNames turns the example of that guide into variables.
 var migrationNames = strings.NewReplacer("broker-1:9092", "$A", "hawser-1:9092", "$B", "'*'", `"$TOPICS"`, "orders", "$TOPIC", "billing", "$GROUP",
 	"User:shop", "User:$TEAM", "clicks", "$SHARED")
@@ -288,6 +299,7 @@ func TestRunbook_Migrate(t *testing.T) {
 	walkPage(t, "migrate.md", "Mirror the topics", names, nil)
 	walkPage(t, "migrate.md", "Move one consumer group", names, map[string]func(){
 		"Stop the group's consumers on Kafka":   func() { s.stop["consumers"]() },
+		offsetsArriveStep:                       func() { h.awaitOffsets("billing") },
 		"Start the group's consumers on hawser": do(func() { s.consume(h.Kafka) }, s.reads),
 	})
 	walkPage(t, "migrate.md", "Move a topic", names, map[string]func(){

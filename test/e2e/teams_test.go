@@ -101,6 +101,7 @@ func TestRunbook_ThreeTeams(t *testing.T) {
 	for i, m := range teams {
 		walkPage(t, "migrate.md", "Move one consumer group", with("GROUP="+m.name), map[string]func(){
 			"Stop the group's consumers on Kafka":   m.stop["consumers"],
+			offsetsArriveStep:                       func() { h.awaitOffsets(m.name) },
 			"Start the group's consumers on hawser": func() { m.deploy(logins) },
 		})
 		moveTopic(m, m.name, m)

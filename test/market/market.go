@@ -1,5 +1,6 @@
 // Package market runs ordinary applications through a mishap, and judges what the advised repair does to their results. The life simulator
-// and a stock Kafka are its two worlds. Only tests use it.
+// and a stock Kafka are its two worlds. Staying and Migrating run random graphs of such applications on Kafka, and through a migration. Only
+// tests use it.
 //
 // Invariants:
 //   - All runs of a seed write the same records, and have the same mishap. They differ only in what the operator types afterwards.

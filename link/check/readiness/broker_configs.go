@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"math"
 	"slices"
@@ -13,6 +14,7 @@ import (
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/internal/brief"
+	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/obstacle"
 )
@@ -80,25 +82,56 @@ func readForeignConfigs(ctx context.Context, src Source, topics []string) ([]str
 	return slices.Sorted(maps.Keys(foreign)), err
 }
 
-// TakeOver gives this cluster the limits and defaults of the source's brokers. It returns the changes as NAME=VALUE.
-func (c *Checker) TakeOver(ctx context.Context, src Source, validateOnly bool) ([]string, error) {
+// ReadBrokerConfigs returns the configs of the source's brokers.
+func ReadBrokerConfigs(ctx context.Context, src Source) (config.Described, error) {
 	probe, err := src.Probe(ctx)
 	if err != nil {
 		return nil, err
 	}
-	described, err := src.BrokerConfigs(ctx, probe.Brokers)
-	if err != nil {
-		return nil, err
+	return src.BrokerConfigs(ctx, probe.Brokers)
+}
+
+// Takeover gives this cluster the limits and defaults of a source's brokers. New links, commands and checks all use it.
+type Takeover struct {
+	Broker
+	Link   string
+	Scope  config.Scope
+	Logger *slog.Logger
+	Audit  func(...event.AuditEntry) // nil for none
+}
+
+// Run returns a sentence with the changes, or "" if there are none.
+func (t Takeover) Run(ctx context.Context, source config.Described, validateOnly bool) (string, error) {
+	if t.Configs == nil {
+		return "", errors.New("the configs of this broker are unknown")
 	}
-	here := c.Here()
-	if here.Configs == nil {
-		return nil, errors.New("the configs of this broker are unknown")
+	changes := t.Configs().TakeOver(source, t.Scope)
+	if len(changes) == 0 || plant.On("broker-configs-stay-behind") {
+		return "", nil
 	}
-	changes := here.Configs().TakeOver(described, config.Scope{Shared: here.Shared})
 	if !validateOnly {
-		err = c.store(ctx, here, changes)
+		if err := t.StoreConfigs(ctx, changes); err != nil {
+			return "", err
+		}
+		if t.Audit != nil {
+			t.Audit(event.AuditEntry{Verb: "sync-broker-configs", Link: t.Link, Configs: slices.Sorted(maps.Keys(changes))})
+		}
+		t.Logger.Info("took over broker configs of the source", "link", t.Link, "configs", strings.Join(asLines(changes), " "))
 	}
-	return asLines(changes), err
+	return "Takes over these broker configs of the source: " + strings.Join(asLines(changes), ", ") + ".", nil
+}
+
+func (c *Checker) takeover(here Here, unasked bool) Takeover {
+	return Takeover{Broker: here.Broker, Link: here.Link, Scope: config.Scope{Shared: here.Shared, Unasked: unasked}, Logger: c.Logger, Audit: c.Audit}
+}
+
+// TakeOver is the Takeover that a command asks for.
+func (c *Checker) TakeOver(ctx context.Context, src Source, validateOnly bool) (string, error) {
+	described, err := ReadBrokerConfigs(ctx, src)
+	if err != nil {
+		return "", err
+	}
+	return c.takeover(c.Here(), false).Run(ctx, described, validateOnly)
 }
 
 // followLimits raises the limits that the source has raised since --protect. It also serves links that a file or an older version has created.
@@ -106,24 +139,9 @@ func (c *Checker) followLimits(ctx context.Context, here Here, there There) {
 	if !here.Protecting || here.Configs == nil {
 		return
 	}
-	changes := here.Configs().TakeOver(there.Brokers.Configs, config.Scope{Shared: here.Shared, Unasked: true})
-	if err := c.store(ctx, here, changes); err != nil && ctx.Err() == nil {
+	if _, err := c.takeover(here, true).Run(ctx, there.Brokers.Configs, false); err != nil && ctx.Err() == nil {
 		c.Logger.Warn("cannot take over broker configs of the source", "link", here.Link, "error", err)
 	}
-}
-
-func (c *Checker) store(ctx context.Context, here Here, changes map[string]string) error {
-	if len(changes) == 0 {
-		return nil
-	}
-	if err := here.StoreConfigs(ctx, changes); err != nil {
-		return err
-	}
-	if c.Audit != nil {
-		c.Audit(event.AuditEntry{Verb: "sync-broker-configs", Link: here.Link, Configs: slices.Sorted(maps.Keys(changes))})
-	}
-	c.Logger.Info("took over broker configs of the source", "link", here.Link, "configs", strings.Join(asLines(changes), " "))
-	return nil
 }
 
 func asLines(configs map[string]string) (lines []string) {
@@ -145,7 +163,7 @@ func (h Here) severe(breaks bool) string {
 
 func (f *findings) brokerConfigs(here Here, there There) {
 	described := there.Brokers.Configs
-	if here.Configs == nil || described == nil {
+	if here.Configs == nil || described == nil || plant.On("broker-configs-stay-behind") {
 		return
 	}
 	own := here.Configs()
@@ -161,15 +179,24 @@ func (f *findings) brokerConfigs(here Here, there There) {
 		refusesMore := c.Widens(ours, theirs.Value) > 0 && c.Name != "connections.max.idle.ms" || c.Name == "group.coordinator.rebalance.protocols"
 		breaks := refusesMore && !isCapacity(c, theirs) || c.Name == "log.cleanup.policy"
 		f.configDiffers(here.severe(breaks), c.Name, c.Name, ours, theirs)
-		if _, can := takeable[c.Name]; can && here.Protecting {
+		onlyCompared := c.Treatment == config.Compare || c.Treatment == config.CompareMaximum
+		if breaks || theirs.Set || !onlyCompared {
+			f.stayBehind(here)
+		}
+		_, can := takeable[c.Name]
+		switch {
+		case can && here.Protecting:
 			f.fixWith(here.remedy(obstacle.Protect))
-		} else if !config.Broker.Values(own.Dynamic...).IsDefault(c.Name) {
+		case can && here.Purpose.TakesOver:
+			f.fixWith(typed(here.update("--take-broker-configs")))
+		case !config.Broker.Values(own.Dynamic...).IsDefault(c.Name):
 			(*f)[len(*f)-1].Fix = "remove the dynamic broker config on this cluster, or change it to " + line(c.Name, theirs.Value)
 		}
 	}
 	for _, c := range config.KafkaConfigs(config.CompareMissing) {
 		if theirs := described[c.Name]; theirs.Hidden || theirs.Set && !c.Serves(c.Assumed, theirs.Value) {
 			f.configMissing(Warning, c.Name, theirs)
+			f.stayBehind(here)
 		}
 	}
 	if !described.Complete() {
@@ -178,6 +205,13 @@ func (f *findings) brokerConfigs(here Here, there There) {
 	}
 	if _, ignoring := here.CountBrokers(); ignoring && len(own.Taken) > 0 {
 		f.add(Warning, "CONFIGS_NEED_UPGRADE", "", "upgrade all brokers", "Older brokers ignore the broker configs that were taken over from the source.")
+	}
+}
+
+// stayBehind makes the last finding an error of a migration, after which nobody could look the setting up any more.
+func (f findings) stayBehind(here Here) {
+	if here.Purpose.Moves {
+		f[len(f)-1].Severity = Error
 	}
 }
 

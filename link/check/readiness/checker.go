@@ -149,6 +149,7 @@ func (c *Checker) Check(ctx context.Context) Report {
 		there.Limits = c.Limits(ctx, here)
 	}
 	there.Traffic = c.busiest.with(here)
+	c.keepNotCopied(here, &there)
 	c.mu.Lock()
 	if there.Brokers.Configs == nil && c.there.Brokers.Configs != nil { // a failed request must not end the errors about them
 		there.Brokers = c.there.Brokers

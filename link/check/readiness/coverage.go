@@ -18,6 +18,8 @@ type Readers struct {
 	Ahead []plan.GroupGap
 	Left  map[string]plan.Readers // by STOPPED topic, and by each topic of a migration
 	Moved plan.Moved
+	// NotCopied has the topics of a migration, by their names here, that lack old records of their source.
+	NotCopied map[string]plan.LaterStart
 }
 
 // coverage finds the topics that the link must hold, and does not.
@@ -104,6 +106,7 @@ func (f *findings) differences(here Here, d plan.Differences) {
 
 func (f *findings) readers(here Here, r Readers) {
 	f.differences(here, r.Differences)
+	f.notCopied(here, r.NotCopied)
 	for group, what := range gapsByGroup(r.Unread) {
 		f.add(Error, "UNREAD_NOT_MIRRORED", group, "let the group catch up on the source, or mirror the topic again from an earlier offset",
 			"The group has not read records from before the start of the mirror topic. It would skip %s.", what)

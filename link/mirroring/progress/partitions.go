@@ -73,6 +73,7 @@ type Partitions struct {
 	findings    findings
 	ends        ends
 	followed    followed
+	refusals    refusals
 
 	mu       sync.Mutex                          // guards the fields below
 	pool     Pool                                // nil while there is no connection
@@ -104,6 +105,7 @@ func New(broker *local.Broker, link Link, id kafka.TopicID, name string, newPool
 		truncations: truncations{list: map[kafka.TopicPartition]kafka.Offset{}},
 		findings:    findings{faulty: map[kafka.TopicPartition]bool{}, lost: map[kafka.TopicPartition]int64{}},
 		ends:        ends{list: map[kafka.TopicPartition]known{}},
+		refusals:    refusals{last: map[kafka.TopicID]time.Time{}},
 		followed:    followed{leaves: make(chan struct{}, 1)},
 	}
 }

@@ -7,8 +7,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/errcode"
+	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -74,11 +76,7 @@ func (t *Tasks) CheckConfigs(ctx context.Context, list []*failover.Promotion) {
 	var beside sync.WaitGroup
 	var ofACLs map[string][]plan.Problem
 	beside.Go(func() { ofACLs = t.checkACLs(bounded, list) })
-	syncConfigs := t.configs.SyncLast
-	if t.inEmergency() {
-		syncConfigs = t.configs.Sync
-	}
-	runErr := t.runners.configs.Exclusive(bounded, func(ctx context.Context) { found, err = syncConfigs(ctx, mirrors) })
+	runErr := t.runners.configs.Exclusive(bounded, func(ctx context.Context) { found, err = t.configs.SyncLast(ctx, mirrors) })
 	beside.Wait()
 	if runErr != nil {
 		err = runErr
@@ -91,7 +89,15 @@ func (t *Tasks) CheckConfigs(ctx context.Context, list []*failover.Promotion) {
 		got := found[p.Mirror.Topic.Name]
 		p.Facts.ConfigProblems, p.Facts.ConfigsChanged, p.Facts.SourcePartitions = got.Problems, got.Changed, got.Partitions
 		p.Facts.ConfigProblems = append(p.Facts.ConfigProblems, ofACLs[p.Mirror.Topic.Name]...)
+		if got.there != nil && t.migrates() && !plant.On("inherited-stays-override") {
+			p.Inherited = plan.Inherited(t.include(), got.there.Set, p.Mirror.Topic.Configs)
+		}
 	}
+}
+
+func (t *Tasks) migrates() bool {
+	link := t.broker.Metadata.Image().Links[t.id]
+	return link != nil && settings.PurposeOf(link).Moves
 }
 
 // inEmergency reports whether a failover from a damaged source runs, which waits for no broker.

@@ -104,5 +104,5 @@ func (t *Tasks) Readers(ctx context.Context, mirrors []stored.Mirror) (map[strin
 		r.Idle = slices.DeleteFunc(r.Idle, func(g string) bool { return uses[plan.GroupName(t.offsets.Prefix(), g)].Continues(m.Topic.Name) })
 		all[m.Topic.Name] = r
 	}
-	return all, err
+	return all, cmp.Or(err, t.addArrivals(ctx, src, mirrors, positions, all))
 }

@@ -67,7 +67,7 @@ type Tasks struct {
 	acls    *ACLs
 
 	quotaBrokers source.Turns
-	offsets *Offsets
+	offsets      *Offsets
 	// remoteOffsets copies offsets that were committed on the other cluster's mirror topics of this cluster's topics (REMOTE_MIRROR).
 	remoteOffsets *Offsets
 	runners       runners

@@ -33,7 +33,7 @@ type Configs struct {
 	// Hurried reports whether SyncLast must wait for no broker; nil for never.
 	Hurried func() bool
 
-	turns configTurns
+	turns   configTurns
 	brokers source.Turns
 }
 

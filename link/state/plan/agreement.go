@@ -30,7 +30,7 @@ func Dissent[T any](answers []Answer[T], point, old string, show func(T) string)
 		view := show(a.Value)
 		views[view] = append(views[view], strconv.Itoa(int(a.Broker)))
 	}
-	if len(views) < 2 {
+	if len(views) < 2 || plant.On("lagging-broker-believed") {
 		return ""
 	}
 	var parts []string

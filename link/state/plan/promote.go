@@ -76,7 +76,11 @@ func StillWritten(partitions []int32) Problem {
 }
 
 // Readers are the groups of a source topic, sorted. Idle ones have only positions, as stopped applications and Flink have.
-type Readers struct{ Running, Idle []string }
+type Readers struct {
+	Running, Idle []string
+	// Arrived and Arriving split the idle consumer groups of a mirror topic by whether their offsets are synced.
+	Arrived, Arriving []string
+}
 
 // FindReaders returns the readers of each topic. positions has an entry for each group.
 func FindReaders(positions map[string][]Commit, members map[string]TargetGroup) map[string]Readers {

@@ -2,7 +2,7 @@
 // commands of its status. It has no clock and no I/O.
 //
 // Two invariants hold. Nothing that mirrors, syncs or protects reads a purpose: the defaults are stored as configs when the link is created, so a
-// later change of the purpose changes only how the link is judged. And no status advises a command that works against its purpose.
+// later change of the purpose changes only how the link is judged, and which configs a promoted topic inherits. And no status advises a command that works against its purpose.
 //
 //	row := purpose.Of(link.Configs[config.LinkPurpose], protecting)
 //	if row.Advises(obstacle.FailBack) { … }
@@ -30,6 +30,8 @@ type Row struct {
 	Moves bool
 	// NoWayBack says that nobody plans a failback, or is paged because the link is no standby.
 	NoWayBack bool
+	// TakesOver says that applications will continue here, so that a new link takes over the broker configs of its source.
+	TakesOver bool
 	Steps     []api.PurposeStep
 
 	defaults func(given map[string]string, can config.Protectable) map[string]string
@@ -58,10 +60,10 @@ var (
 )
 
 var table = map[string]Row{
-	api.PurposeStandby: {ReadyFor: "a failover", defaults: standbyDefaults,
+	api.PurposeStandby: {ReadyFor: "a failover", TakesOver: true, defaults: standbyDefaults,
 		Steps: []api.PurposeStep{{Name: StepProtect, Title: "Protect the source"}, {Name: StepStandBy, Title: "Stand by"},
 			{Name: StepFailOver, Title: "Fail over"}, {Name: StepRepair, Title: "Repair"}, {Name: StepFailBack, Title: "Fail back"}}},
-	api.PurposeMigration: {Headline: api.Migrating, ReadyFor: "its migration", Moves: true, NoWayBack: true,
+	api.PurposeMigration: {Headline: api.Migrating, ReadyFor: "its migration", Moves: true, NoWayBack: true, TakesOver: true,
 		defaults: migrationDefaults, finds: hindersMoving, blames: hindersMoving, never: disaster,
 		Steps: []api.PurposeStep{{Name: StepMirror, Title: "Mirror topics"}, {Name: StepPrepare, Title: "Sync groups and ACLs"},
 			{Name: StepMove, Title: "Move applications"}, {Name: StepDelete, Title: "Delete the link"}}},

@@ -62,13 +62,23 @@ type Updater interface {
 // After an error, any of the transactions may have been stored.
 func Update(ctx context.Context, metadata Updater, events event.Sink, ids []kafka.TopicID,
 	change func(img *meta.Image, rec *meta.Mirror) bool) error {
+	return UpdateWithConfigs(ctx, metadata, events, ids, change, nil)
+}
+
+// UpdateWithConfigs is Update that gives the topic of each changed record other configs in the same transaction, unless configs is nil.
+func UpdateWithConfigs(ctx context.Context, metadata Updater, events event.Sink, ids []kafka.TopicID,
+	change func(img *meta.Image, rec *meta.Mirror) bool, configs func(*meta.Topic) map[string]string) error {
+	most := BatchMax
+	if configs != nil {
+		most /= 2
+	}
 	var deciding sync.Mutex
 	store := func(batch []kafka.TopicID) error {
 		var changed []event.Event
 		err := metadata.Update(ctx, func(img *meta.Image) (changes []meta.Change, _ error) {
 			deciding.Lock()
 			defer deciding.Unlock()
-			changes, changed = decide(img, batch, change)
+			changes, changed = decide(img, batch, change, configs)
 			return changes, nil
 		})
 		if err != nil {
@@ -79,12 +89,12 @@ func Update(ctx context.Context, metadata Updater, events event.Sink, ids []kafk
 		}
 		return nil
 	}
-	if len(ids) > 0 && len(ids) <= BatchMax {
+	if len(ids) > 0 && len(ids) <= most {
 		return store(ids) // in this goroutine, which the simulator controls
 	}
-	for some := range slices.Chunk(ids, batchesAtOnce*BatchMax) {
+	for some := range slices.Chunk(ids, batchesAtOnce*most) {
 		var g errgroup.Group
-		for batch := range slices.Chunk(some, BatchMax) {
+		for batch := range slices.Chunk(some, most) {
 			g.Go(func() error { return store(batch) })
 		}
 		if err := g.Wait(); err != nil {
@@ -95,7 +105,8 @@ func Update(ctx context.Context, metadata Updater, events event.Sink, ids []kafk
 }
 
 // decide returns the changes of one transaction, and the events to emit once it is stored.
-func decide(img *meta.Image, ids []kafka.TopicID, change func(*meta.Image, *meta.Mirror) bool) (changes []meta.Change, events []event.Event) {
+func decide(img *meta.Image, ids []kafka.TopicID, change func(*meta.Image, *meta.Mirror) bool,
+	configs func(*meta.Topic) map[string]string) (changes []meta.Change, events []event.Event) {
 	for _, id := range ids {
 		old := img.Mirrors[id]
 		if old == nil {
@@ -106,6 +117,11 @@ func decide(img *meta.Image, ids []kafka.TopicID, change func(*meta.Image, *meta
 			continue
 		}
 		changes = append(changes, meta.PutMirror(&rec))
+		if configs != nil && img.Topics[id] != nil {
+			topic := *img.Topics[id]
+			topic.Configs = configs(&topic)
+			changes = append(changes, meta.PutTopic(&topic))
+		}
 		if rec.State != old.State {
 			events = append(events, StateChanged(img, old, &rec))
 		}

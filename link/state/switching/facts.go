@@ -216,6 +216,8 @@ type Seen struct {
 
 	// StrandedKnown says that the source was compared since the stop. Written says that a migrating topic has just got records there.
 	StrandedKnown, Written bool
+	// Refuses says that a migrating topic has lately refused a producer here.
+	Refuses bool
 	// Comparing says that Stranded will be known in a moment, because the source has just come back.
 	Comparing bool
 

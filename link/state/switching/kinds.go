@@ -309,6 +309,9 @@ const (
 	IsMigrating
 	CanMove
 	GroupsOnSource
+	OffsetsArriving
+	OffsetsArrived
+	RefusesWrites
 	WrittenOnSource
 	NotMirroredYet
 	StrandedAfterMove

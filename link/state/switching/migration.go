@@ -4,8 +4,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/link/state/loss"
 	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/purpose"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/rest/api"
@@ -24,10 +26,13 @@ func (j *judging) migrating() {
 	moved, missing := j.count(not(Topic.mirrors)), j.toMirror()
 	topics := union(names(j.topics, every), missing)
 	var groups []string
+	var readers []plan.Readers
 	for _, t := range j.topics {
+		readers = append(readers, j.Readers[t.Name])
 		groups = append(groups, j.Readers[t.Name].Running...)
 	}
 	groups = union(groups, nil)
+	arrived, arriving := plan.Stopped(readers)
 	written := names(j.topics, j.isWritten)
 	var ready []string
 	if !slices.ContainsFunc(j.Errors, not(isAboutItsTopics)) {
@@ -38,7 +43,8 @@ func (j *judging) migrating() {
 	}
 	some := func(list []string) []string { return append([]string{}, list[:min(len(list), migrationListMax)]...) }
 	j.Migration = &api.Migration{Topics: len(topics), TopicsMoved: moved, CanMove: some(ready), GroupsOnSource: some(groups),
-		WrittenOnSource: some(written), NotMirrored: some(missing)}
+		WrittenOnSource: some(written), NotMirrored: some(missing), OffsetsArrived: some(arrived), OffsetsArriving: some(arriving)}
+	j.Errors.about(RefusesWrites, names(j.topics, j.refusesWrites)) // only now, because a promotion is its remedy
 
 	j.Says.add(Note{Kind: IsMigrating, N: int64(moved), Names: topics})
 	if j.Unselected > 0 {
@@ -46,6 +52,10 @@ func (j *judging) migrating() {
 	}
 	j.Details.about(CanMove, ready)
 	j.Details.about(GroupsOnSource, groups)
+	j.Details.about(OffsetsArriving, arriving)
+	if !plant.On("advice-forgets-writers") {
+		j.Details.about(OffsetsArrived, arrived)
+	}
 	j.Details.about(WrittenOnSource, written)
 	if len(missing) > 0 {
 		j.Details.add(Note{Kind: NotMirroredYet, Names: missing, Yes: set.Manual || j.autoMirroringWaits(), Text: set.Prefix})
@@ -100,6 +110,10 @@ func (j *judging) stepOfMigration() string {
 func (j *judging) isWritten(t Topic) bool {
 	seen := j.Seen[t.Name]
 	return t.mirrors() && seen.Written && seen.RPO != nil && !j.link.Settings.Forwards
+}
+
+func (j *judging) refusesWrites(t Topic) bool {
+	return t.State != mirror.PendingStopped && j.Seen[t.Name].Refuses
 }
 
 func (j *judging) canMove(t Topic) bool {

@@ -26,9 +26,15 @@ var purposeWords = map[sw.Kind]words{
 
 	sw.IsMigrating: {"", "{{.N}} of {{.Count `topic`}} {{if eq .N 1}}has{{else}}have{{end}} moved from the source{{.SourceLabel}} to this " +
 		"cluster{{.HereLabel}}."},
-	sw.CanMove: {"", "Can move now: {{.List}}. Make sure that their producers have stopped. After the promotion, start them with {{.HereAddress}}."},
-	sw.GroupsOnSource: {"", "Groups that still read on the source: {{.List}}. Stop the consumers of a group, wait until its offsets are synced, and " +
-		"start them with {{.HereAddress}}."},
+	sw.CanMove: {"", "Can move now: {{.List}}. Make sure that their producers have stopped, also services that read other topics. After the " +
+		"promotion, start them with {{.HereAddress}}."},
+	sw.GroupsOnSource: {"", "Groups that still read on the source: {{.List}}. Stop a group, and wait until its offsets have arrived. If its service " +
+		"also writes, it moves together with the topics that it writes."},
+	sw.OffsetsArriving: {"", "Stopped groups whose offsets have not arrived yet: {{.List}}."},
+	sw.OffsetsArrived: {"", "Stopped groups whose offsets have arrived: {{.List}}. First promote the topics that a service writes. Then start it with " +
+		"{{.HereAddress}}."},
+	sw.RefusesWrites: {"WRITES_REFUSED", "Producers on this cluster were refused in the last minute, because these topics are still mirror topics: " +
+		"{{.List}}. A service that only logs such errors loses its results. Stop it until the topics are promoted."},
 	sw.WrittenOnSource: {"", "Topics that may still get records on the source: {{.List}}. Stop the producers of a topic when its groups have moved."},
 	sw.NotMirroredYet: {"", "Only on the source: {{.List}}.{{if .Yes}} Mirror one with '{{.CreateMirror}}'. If it stays " +
 		"there, run '{{.Run `check` `--acknowledge` `TOPIC_NOT_MIRRORED:TOPIC`}}'.{{end}}"},

@@ -23,6 +23,8 @@ const promoteMax = 10 * time.Minute
 type Promotion struct {
 	Mirror stored.Mirror
 	Facts  plan.PromoteFacts
+	// Inherited has the configs that the topic of a migration has not set on the source, as in plan.Inherited.
+	Inherited map[string]string
 }
 
 // Mirrors returns the topics of promotions.
@@ -119,12 +121,12 @@ func (c *Promotions) Check(ctx context.Context, mirrors []stored.Mirror) {
 	defer cancel()
 	list := c.Examine(ctx, pending)
 	var done []kafka.TopicID
-	read := map[kafka.TopicID]*meta.Mirror{}
+	read := map[kafka.TopicID]*Promotion{}
 	for _, p := range list {
 		obstacles := p.Obstacles()
 		c.Link.Note(p.Mirror.Topic.ID, obstacles)
 		if len(obstacles) == 0 || plant.On("promoted-with-lag") {
-			done, read[p.Mirror.Topic.ID] = append(done, p.Mirror.Topic.ID), p.Mirror.Rec
+			done, read[p.Mirror.Topic.ID] = append(done, p.Mirror.Topic.ID), p
 		}
 	}
 	if len(done) == 0 || ctx.Err() != nil {
@@ -133,14 +135,21 @@ func (c *Promotions) Check(ctx context.Context, mirrors []stored.Mirror) {
 	now := c.Broker.Now().UnixMilli()
 	marks := c.Broker.Require == nil || c.Broker.Require(ctx, meta.Moves) == nil // a promotion does not wait for the end of an upgrade
 	defer c.Link.Storing()()
-	err := c.Broker.UpdateMirrors(ctx, done, func(img *meta.Image, rec *meta.Mirror) bool {
-		if !leaders.Unchanged(rec, read[rec.Topic]) || !stored.Step(rec, mirror.PendingStopped, mirror.ChecksPassed, now) {
+	stop := func(img *meta.Image, rec *meta.Mirror) bool {
+		if !leaders.Unchanged(rec, read[rec.Topic].Mirror.Rec) || !stored.Step(rec, mirror.PendingStopped, mirror.ChecksPassed, now) {
 			return false
 		}
 		rec.Promoted = marks && !stored.StepOf(img, rec.Link).Open()
 		return true
-	})
-	if err != nil {
+	}
+	inherits := c.Broker.TopicConfigs != nil && slices.ContainsFunc(list, func(p *Promotion) bool { return len(p.Inherited) > 0 })
+	var configs func(*meta.Topic) map[string]string
+	if inherits {
+		configs = func(t *meta.Topic) map[string]string {
+			return plan.Inherit(t.Configs, read[t.ID].Inherited, c.Broker.TopicConfigs(nil).Text)
+		}
+	}
+	if err := stored.UpdateWithConfigs(ctx, c.Broker.Metadata, c.Broker.Events, done, stop, configs); err != nil {
 		c.Broker.Logger.Warn("store that promotions passed their checks", "link", c.Name, "error", err)
 	}
 }

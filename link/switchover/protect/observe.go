@@ -49,15 +49,16 @@ func (r *Runner) observe(ctx context.Context, job Job) error {
 	return nil
 }
 
-// addWrites marks the mirror topics whose producers still run.
+// addWrites marks the mirror topics whose producers still run on the source, or already run here.
 func (r *Runner) addWrites(ctx context.Context, s switching.State, all map[string]switching.Seen) {
 	ctx, cancel := context.WithTimeout(ctx, aheadMax)
 	defer cancel()
 	following := slices.DeleteFunc(stored.Mirrors(s.Image, r.ID), func(m stored.Mirror) bool { return !m.State.Follows() })
-	written := r.Partitions.Written(ctx, following)
+	written, refusing := r.Partitions.Written(ctx, following), r.Partitions.Refusing(ctx, following)
 	for _, m := range following {
 		t := all[m.Topic.Name]
 		t.Written = len(written[m.Topic.ID]) > 0
+		t.Refuses = refusing[m.Topic.ID]
 		all[m.Topic.Name] = t
 	}
 }

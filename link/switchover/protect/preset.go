@@ -45,6 +45,10 @@ func (r *Runner) Protect(ctx context.Context, rq Request) (api.Protection, error
 		if err := r.configure(ctx, link, rq, &done); err != nil {
 			return done, err
 		}
+	} else if rq.BrokerConfigs {
+		if err := r.takeOverAlone(ctx, rq.ValidateOnly, &done); err != nil {
+			return done, err
+		}
 	}
 	if rq.ValidateOnly || len(rq.Admin) == 0 && !rq.RemoveAdmin {
 		return done, nil
@@ -87,16 +91,34 @@ func (r *Runner) configure(ctx context.Context, link *meta.Link, rq Request, don
 			"transactions whole.")
 	}
 	describe(&meta.Link{Name: link.Name, Configs: all}, len(hidden) == 0, done)
-	if taken, err := r.Checker.TakeOver(ctx, src, rq.ValidateOnly); err != nil {
+	if err := r.takeOver(ctx, src, rq.ValidateOnly, done); err != nil {
 		done.NotSet = append(done.NotSet, "Limits and defaults of the source's brokers: "+explain.Sentence(err.Error()))
-	} else if len(taken) > 0 {
-		done.Set = append(done.Set, "Takes over these broker configs of the source: "+strings.Join(taken, ", ")+".")
 	}
 	if settings.Admin(link) == nil && len(rq.Admin) == 0 {
 		if denied, err := src.Denied(ctx); can.ACLs && err == nil && slices.Contains(denied, string(source.Alter)) {
 			done.NotSet = append(done.NotSet, "Credentials for the fence and the failback: the link's user is read-only. Add --admin-config now, or "+
 				"keep the file outside of the source's region.")
 		}
+	}
+	return nil
+}
+
+func (r *Runner) takeOver(ctx context.Context, src source.Client, validateOnly bool, done *api.Protection) error {
+	taken, err := r.Checker.TakeOver(ctx, src, validateOnly)
+	if taken != "" {
+		done.Set = append(done.Set, taken)
+	}
+	return err
+}
+
+// takeOverAlone leaves the configs of the link as they are.
+func (r *Runner) takeOverAlone(ctx context.Context, validateOnly bool, done *api.Protection) error {
+	src, err := r.Remote.Source()
+	if err == nil {
+		err = r.takeOver(ctx, src, validateOnly, done)
+	}
+	if err != nil {
+		return refuse("The broker configs of the source were not taken over: %v. Repeat the command when the link's user can read them.", err)
 	}
 	return nil
 }

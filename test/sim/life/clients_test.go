@@ -175,6 +175,9 @@ func clientVerbs(w *world) {
 	w.verbs["here config"] = func(args []string) (string, error) {
 		return cmp.Or(w.image().TopicByName(args[0]).Configs[args[1]], "not set"), nil
 	}
+	w.verbs["here own-configs"] = func(args []string) (string, error) {
+		return fmt.Sprint(w.image().TopicByName(args[0]).Configs), nil
+	}
 	w.verbs["here set"] = func(args []string) (string, error) {
 		shown, err := w.command([]string{"topic", "update", args[0], "--config", strings.Join(args[1:], ",")})
 		if err == nil {

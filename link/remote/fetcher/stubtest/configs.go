@@ -27,7 +27,7 @@ var topicDefaults = map[string]string{
 // brokerDefaults also has the levels of two features.
 var brokerDefaults = map[string]string{
 	"authorizer.class.name": "", "auto.create.topics.enable": "false", "delete.topic.enable": "true", "log.cleaner.enable": "true",
-	"offsets.retention.minutes": "10080", "producer.id.expiration.ms": "86400000", "share.version": "1", "transaction.version": "2",
+	"num.partitions": "1", "offsets.retention.minutes": "10080", "producer.id.expiration.ms": "86400000", "share.version": "1", "transaction.version": "2",
 }
 
 func merged(layers ...map[string]string) map[string]string {

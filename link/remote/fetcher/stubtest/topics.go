@@ -37,6 +37,9 @@ func (c *Cluster) CreateTopic(name string, partitions int32, configs map[string]
 }
 
 func (c *Cluster) create(name string, want plan.NewTopic, validateOnly bool) kafka.ErrorCode {
+	if want.Partitions == -1 {
+		want.Partitions = int32(c.number("num.partitions"))
+	}
 	if want.Replicas == -1 {
 		want.Replicas = int16(c.number("default.replication.factor"))
 	}

@@ -1,0 +1,45 @@
+package readiness
+
+import (
+	"slices"
+
+	"github.com/hawserio/hawser/link/state/plan"
+)
+
+const codeNotCopied = "RECORDS_NOT_COPIED"
+
+// notCopied names the old records that would be gone with the source.
+func (f *findings) notCopied(here Here, topics map[string]plan.LaterStart) {
+	for topic, start := range topics {
+		if here.hasStopped(topic) {
+			f.add(Error, codeNotCopied, topic, "keep the source, or save these records. If nobody needs them, acknowledge this",
+				"The topic has moved without its oldest records, which only the source has.")
+			continue
+		}
+		f.add(Error, codeNotCopied, topic, "set topic.config.sync.include=* on the link, delete the mirror topic, and mirror it again. If nobody "+
+			"needs these records, acknowledge this", "A shorter retention on this cluster has deleted records that the source keeps, such as the "+
+			"offsets %d to %d of partition %d.", start.There, start.Here-1, start.Partition)
+	}
+}
+
+func (h Here) hasStopped(topic string) bool {
+	for _, s := range h.Stopped {
+		if s.Topic == topic {
+			return true
+		}
+	}
+	return false
+}
+
+// keepNotCopied lets the finding outlive the promotion of its topic. Afterwards, applications delete records here, so a comparison shows nothing.
+func (c *Checker) keepNotCopied(here Here, there *There) {
+	last, _ := c.Last()
+	for _, f := range slices.Concat(last.Findings, c.Saved.load().Findings) {
+		if f.Code == codeNotCopied && here.hasStopped(f.Subject) {
+			if there.Readers.NotCopied == nil {
+				there.Readers.NotCopied = map[string]plan.LaterStart{}
+			}
+			there.Readers.NotCopied[f.Subject] = plan.LaterStart{}
+		}
+	}
+}
