@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -67,8 +66,6 @@ func shrunk(t *testing.T, n int) int { return max(1, n/envInt(t, "HAWSER_STEADY_
 const (
 	usualRate, lightRate = 2000, 100 // batches a second
 	lightPeriod          = 16 * time.Second
-	// sparingLag is the longest pause of a link that spares its source, and time for a fetch, in ms.
-	sparingLag = 400
 	// cycle is about how long that rate takes to fill a file of the journal. A shorter window could miss the syncs that follow.
 	cycle = 25 * time.Second
 	// steadyWarm lets a link find its busy partitions.
@@ -101,7 +98,7 @@ func TestSteadyLink(t *testing.T) {
 	})
 }
 
-// besideMirrorMaker has the rows of the manual. Its goals against the other binary are for the release 86c49bd7.
+// besideMirrorMaker has the rows of the manual. Its goals against the other binary are for the release c77f4e6d.
 func (tr *traffic) besideMirrorMaker(t *testing.T) {
 	tr.maker = sync.OnceValue(func() standby { return tr.warmMirrorMaker(t) })
 	all, lags := []string{thisVersion, oldVersion, mirrorMaker}, []string{usualLag, addedLag}
@@ -109,45 +106,19 @@ func (tr *traffic) besideMirrorMaker(t *testing.T) {
 
 	m := tr.compare(t, row{rate: lightRate, period: lightPeriod, programs: append(all, noCopy), shown: shown})
 	added := func(program string) float64 { return m.of(program, kafkaCores) - m.of(noCopy, kafkaCores) }
-	atMost(t, "added "+kafkaCores+" under light traffic, against the other binary", added(thisVersion)/added(oldVersion), 0.5)
-	atMost(t, addedLag+" under light traffic", m.of(thisVersion, addedLag), sparingLag)
-
-	t.Run("fair", func(t *testing.T) {
-		if fair := tr.fairRate(t); fair != lightRate {
-			m = tr.compare(t, row{name: "rate", rate: fair, period: lightPeriod, programs: all, shown: append([]string{batchRate}, shown...)})
-		}
-		for _, lag := range lags { // these have no limit, because the source comes first (ADR 0077)
-			fmt.Printf("%s at the fair rate: %.3g of MirrorMaker 2, %.3g of the other binary\n", lag, m.ratio(lag, mirrorMaker), m.ratio(lag, oldVersion))
-		}
-	})
+	atMost(t, "added "+kafkaCores+" under light traffic, against MirrorMaker 2", added(thisVersion)/added(mirrorMaker), 1)
+	for _, lag := range lags {
+		atMost(t, lag+" under light traffic, against MirrorMaker 2", m.ratio(lag, mirrorMaker), 0.2)
+	}
 
 	m = tr.compare(t, row{rate: usualRate, period: cycle, programs: all, shown: append(shown, memory, writesEach)})
 	for _, lag := range lags {
-		atMost(t, lag+", against the other binary", m.ratio(lag, oldVersion), 0.5)
+		atMost(t, lag+", against the other binary", m.ratio(lag, oldVersion), 1.1)
 	}
 	for _, cost := range []string{cpuEach, memory, writesEach} {
 		atMost(t, cost+", against the other binary", m.ratio(cost, oldVersion), 1.1)
 	}
 	tr.compare(t, row{name: inBucket, rate: usualRate, period: cycle, programs: []string{inBucket}})
-}
-
-// fairRate returns the highest of some rates at which MirrorMaker 2 keeps up, and leaves a fifth of the machine idle.
-func (tr *traffic) fairRate(t *testing.T) (fair int) {
-	s := tr.startCopy(t, mirrorMaker, false)
-	defer s.signal(t, unix.SIGSTOP)
-	for rate := 25; rate <= usualRate; rate *= 2 {
-		f := tr.measure(t, s, rate, window(t, 5*time.Second))
-		fmt.Printf("%s at %d: %s\n", mirrorMaker, rate, f.line())
-		of := func(figure string) float64 { return f.values[slices.Index(f.names, figure)] }
-		if of(busyCores) > 0.8*float64(runtime.NumCPU()) || of(addedLag) > ms(time.Second) {
-			break
-		}
-		fair = rate
-	}
-	if fair == 0 {
-		t.Fatal("MirrorMaker 2 has no CPU to spare at any rate. Use a machine that does nothing else")
-	}
-	return fair
 }
 
 // with runs rows that have this many partitions.

@@ -62,6 +62,7 @@ func (s *fakeSource) ListOffset(_ context.Context, _ kafka.TopicPartition, spec 
 }
 
 func (s *fakeSource) Session(context.Context, int32) (fetcher.Session, error) { return s, nil }
+func (s *fakeSource) Greet(context.Context) error                             { return nil }
 func (s *fakeSource) RoundTrip() time.Duration                                { return 0 }
 func (s *fakeSource) Close()                                                  {}
 

@@ -23,6 +23,13 @@ const (
 	checkMost  = 10 * time.Second
 )
 
+const (
+	// answeredWithin is longer than the second by which a request quota can delay a response, and shorter than any check.
+	answeredWithin = 2500 * time.Millisecond
+	// throttledFor is how long a throttled response is shown.
+	throttledFor = 30 * time.Second
+)
+
 // Run checks the connection regularly until ctx ends.
 func (c *Cluster) Run(ctx context.Context) {
 	for ctx.Err() == nil {
@@ -63,7 +70,7 @@ func (c *Cluster) check(ctx context.Context) {
 		return
 	}
 	found := plan.Probed{At: c.local.Now()}
-	if err != nil {
+	if err != nil && !c.isOnlySlow(src, err) {
 		found.Class, found.Text = errcode.Of(err), err.Error()
 	}
 	c.mu.Lock()
@@ -83,6 +90,13 @@ func (c *Cluster) check(ctx context.Context) {
 			Code: now.Problem.Code, Text: now.Problem.Text})
 		c.owner.HealthChanged()
 	}
+}
+
+// isOnlySlow reports whether a check has timed out while the source kept answering other requests, as it does under a quota. Each connection
+// checks the ID of the cluster, which the link knows after its first contact.
+func (c *Cluster) isOnlySlow(src source.Client, err error) bool {
+	timedOut := errcode.Of(err) == string(mirror.Timeout)
+	return timedOut && !c.LastContact().IsZero() && time.Since(src.Heard().Answered) < answeredWithin
 }
 
 // try returns why the link cannot use a connection.
@@ -170,9 +184,10 @@ func healthOf(reach plan.Reach) mirror.LinkHealth {
 
 // Health is the health of the link, what is wrong with it, and since when. The time is zero if that is unknown.
 type Health struct {
-	State   mirror.LinkHealth
-	Problem plan.Problem
-	Since   time.Time
+	State     mirror.LinkHealth
+	Problem   plan.Problem
+	Since     time.Time
+	Throttled bool // a quota of the source has lately delayed a response
 }
 
 // Health returns the health of the link. A source that is unavailable has been so since its last response.
@@ -180,6 +195,7 @@ func (c *Cluster) Health() Health {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	h := Health{State: healthOf(c.contact.Reach), Problem: c.contact.Problem, Since: c.recovered}
+	h.Throttled = c.src != nil && time.Since(c.src.Heard().Throttled) < throttledFor
 	switch {
 	case c.set.Paused:
 		h.State, h.Since = mirror.LinkPaused, time.Time{}

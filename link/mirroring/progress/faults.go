@@ -100,6 +100,9 @@ func (f *Partitions) onEvent(e fetcher.Event) {
 	case fetcher.Healed:
 		sink.Emit(event.MirrorHealed{Link: f.name, Topic: topic, Partition: p})
 		f.findings.setFaulty(e.Mirror, false)
+	case fetcher.NoRoom:
+		f.broker.Logger.Warn("the source has no room for more connections, so the link has one fetch session for each broker during the next hour",
+			"link", f.name, "error", e.Err)
 	case fetcher.Lost:
 		sink.Emit(event.RecordsLost{Link: f.name, Topic: topic, Partition: p, Offset: e.From, Records: int64(e.To - e.From)})
 		f.findings.addLost(map[kafka.TopicPartition]int64{e.Mirror: int64(e.To - e.From)})

@@ -19,6 +19,8 @@ type scripted struct {
 func (s *scripted) Fetch(_ context.Context, wanted []Want, _ Ask) ([]Fetched, error) {
 	return s.fetch(wanted)
 }
+func (s *scripted) Greet(context.Context) error { return nil }
+
 func (s *scripted) RoundTrip() time.Duration { return 0 }
 func (s *scripted) Close()                   {}
 

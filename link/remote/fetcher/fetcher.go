@@ -51,9 +51,11 @@ type Session interface {
 	// that have changed. After a Fetch of nothing, which sends no request, it contains all. Batches in the response belong to the caller, or to
 	// the owner of Ask.Memory. The caller can change wanted afterwards. After an error, close the session: it may not work any more.
 	Fetch(ctx context.Context, wanted []Want, ask Ask) ([]Fetched, error)
+	// Greet opens the connection, and waits for a response that has no partitions.
+	Greet(ctx context.Context) error
 	// RoundTrip returns how long the broker takes for a response without work, 0 if unknown.
 	RoundTrip() time.Duration
-	// Close closes the connection. A running Fetch returns.
+	// Close closes the connection, and frees the session on the broker without waiting for that. A running Fetch returns.
 	Close()
 }
 
@@ -191,6 +193,7 @@ const (
 	Healed    EventKind = "healed" // the fault ended
 	Lost      EventKind = "lost"   // the source deleted records before they were copied
 	Truncated EventKind = "truncated"
+	NoRoom    EventKind = "no room" // for more connections to the source. It is about no partition
 )
 
 // Event is something that the link must know immediately.

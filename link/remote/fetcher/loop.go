@@ -39,6 +39,8 @@ type loop struct {
 	arrivals atomic.Bool               // inbox is not empty
 	opened   atomic.Pointer[time.Time] // when the connection had its first response; nil before that
 
+	hasSession atomic.Bool // of a loop for quiet partitions
+
 	inbox []*part // new partitions; guarded by Pool.mu
 
 	// used only by run
@@ -81,7 +83,9 @@ func (l *loop) run() {
 			l.receive()
 			if len(l.parts) == 0 {
 				l.releaseMemory()
-				l.linger()
+				if !l.isUnwanted() {
+					l.linger()
+				}
 				if l.retire() {
 					return
 				}
@@ -242,9 +246,13 @@ func (l *loop) sleep(wait time.Duration) {
 }
 
 // connect opens a session. After a new connection, each partition must compare its last batch.
-func (l *loop) connect() error {
-	session, err := l.pool.src.Session(l.pool.ctx, l.at.broker)
-	if err != nil {
+func (l *loop) connect() (err error) {
+	var session Session
+	if l.at.quiet > 0 {
+		if session = l.pool.take(l.at, nil); session == nil {
+			return errNoSession
+		}
+	} else if session, err = l.pool.src.Session(l.pool.ctx, l.at.broker); err != nil {
 		return fmt.Errorf("connect to source broker %d: %w", l.at.broker, err)
 	}
 	l.session, l.serial, l.renewed = session, serials.Add(1), time.Now()
@@ -258,16 +266,16 @@ func (l *loop) disconnect() {
 		l.session = nil
 	}
 	l.opened.Store(nil)
+	l.hasSession.Store(false)
 }
 
 // failed closes the connection and waits. findLeaders gets the partitions, because they may have other leaders now.
 func (l *loop) failed(err error) {
-	refused := l.noteRefusal()
 	l.disconnect()
 	if l.pool.ctx.Err() != nil {
 		return
 	}
-	if !refused {
+	if !errors.Is(err, errNoSession) {
 		l.backOff(err)
 	}
 	lost := l.parts

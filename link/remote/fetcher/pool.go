@@ -55,6 +55,7 @@ type Pool struct {
 	spare  int64           // bytes of MemoryMax that no loop uses; negative after a Reconfigure until the loops shrink
 	lanes  map[slot]*lanes // by source broker, with and without the limit for backlogs
 	survey survey
+	room   room
 	closed bool
 }
 
@@ -79,6 +80,7 @@ func New(src Source, cfg Config, events func(Event)) *Pool {
 		parts:  make(map[kafka.TopicPartition]*part),
 		loops:  make(map[slot]*loop),
 		lanes:  make(map[slot]*lanes),
+		room:   room{growing: map[int32]bool{}, ready: map[slot]*greeted{}},
 	}
 	cfg = cfg.withDefaults()
 	p.cfg.Store(&cfg)

@@ -16,8 +16,6 @@ const (
 	reviewEvery = time.Second
 	// quietLoopsMost limits the loops for quiet partitions of a pool, for all source brokers together.
 	quietLoopsMost = 128
-	// refusedFor is how long a pool has no such loops after a refused connection. The source may limit those, and promotions need some too.
-	refusedFor = time.Hour
 	// joinPoll limits the long poll of a small main loop, because a partition that has become busy joins it only between two fetches.
 	joinPoll = 100 * time.Millisecond
 )
@@ -27,7 +25,6 @@ type survey struct {
 	at         time.Time
 	sessions   map[slot]plan.Sessions // by the slot of the main loop
 	quietLoops int
-	refused    time.Time
 }
 
 func (at slot) main() slot { return slot{broker: at.broker, n: at.n} }
@@ -51,7 +48,7 @@ func (p *Pool) sessionsOf(at slot, now time.Time) plan.Sessions {
 	// Their smallest frames get a quarter of the memory. Each main loop can have one more, for the offsets topic.
 	all := min(quietLoopsMost, int(cfg.MemoryMax/4/(2*frameLeast)))
 	most := min(all/max(len(counts), 1)-1, (plan.QuietSessionsMost+1)/cfg.Fetchers-1)
-	if cfg.RateMax > 0 || now.Sub(p.survey.refused) < refusedFor { // each waiting fetch could exceed the rate
+	if cfg.RateMax > 0 || p.room.isFull(now) { // each waiting fetch could exceed the rate
 		most = 0
 	}
 	next := make(map[slot]plan.Sessions, len(counts))
@@ -75,6 +72,7 @@ func (l *loop) review(now time.Time) {
 	}
 	fading := plan.Fading(min(elapsed, 2*reviewEvery)) // a new loop has had no review
 	room := map[int]int{0: len(l.parts)}
+	var missing []slot
 	for _, q := range l.parts {
 		q.activity.Review(fading)
 		to := l.sessions.Of(q.hash, q.Source.Partition, q.activity.Busy)
@@ -85,31 +83,32 @@ func (l *loop) review(now time.Time) {
 			continue
 		}
 		if _, known := room[to]; !known {
-			room[to] = l.roomIn(to, now)
+			at := l.at.main()
+			at.quiet = to
+			if room[to] = l.roomIn(at); room[to] == 0 {
+				missing = append(missing, at)
+			}
 		}
 		if room[to] > 0 {
 			room[to]--
 			q.quiet = to
 		}
 	}
+	l.grow(missing)
 }
 
-// roomIn returns how many partitions may move to a loop for quiet ones. Only one goes ahead to open its connection, because it must be
-// compared again.
-func (l *loop) roomIn(quiet int, now time.Time) int {
-	at := l.at.main()
-	at.quiet = quiet
+// roomIn returns how many partitions may move to a loop for quiet ones. Only one goes ahead to a new connection, because it must be compared again.
+func (l *loop) roomIn(at slot) int {
 	p := l.pool
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	to := p.loops[at]
-	switch {
+	switch to := p.loops[at]; {
 	case to != nil && to.openBefore(l.lastAsked):
 		return len(l.parts)
-	case to != nil && to.opened.Load() != nil, now.Sub(p.survey.refused) < refusedFor:
-		return 0
+	case p.room.ready[at] != nil:
+		return 1
 	}
-	return 1
+	return 0
 }
 
 // openBefore reports whether the connection of the loop had its first response before a time.
@@ -139,22 +138,6 @@ func (q *part) enter(l *loop) {
 
 // isFetched reports whether a loop has the partition, or is about to get it from another one.
 func (q *part) isFetched() bool { return q.moving.Load() || q.line.Load() != nil }
-
-// noteRefusal reports whether the failure of a loop only means that its partitions stay in the main one.
-func (l *loop) noteRefusal() bool {
-	if l.opened.Load() != nil {
-		return false
-	}
-	l.pool.mu.Lock()
-	defer l.pool.mu.Unlock()
-	for at, other := range l.pool.loops {
-		if at.broker == l.at.broker && at.quiet+l.at.quiet > 0 && other.opened.Load() != nil { // so the broker is not down
-			l.pool.survey.refused = time.Now()
-			return l.at.quiet > 0
-		}
-	}
-	return false
-}
 
 // spacing returns the pause between a response and the next fetch. It begins with the response, because the time before that is the work of
 // a busy source. A partition that is behind or that clients wait for allows none. A full response may have left out such partitions, and an

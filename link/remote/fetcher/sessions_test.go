@@ -22,7 +22,8 @@ const manyPartitions = 320
 // counted is a source that knows the partitions of its sessions, and can limit them.
 type counted struct {
 	fetcher.Source
-	most int
+	most  int
+	waits bool // further connections wait, as at max.connections
 
 	mu       sync.Mutex
 	sizes    []int // of each session that was opened
@@ -43,6 +44,13 @@ func (s countedSession) Close() {
 	s.free()
 }
 
+type waitingSession struct{ fetcher.Session }
+
+func (waitingSession) Greet(ctx context.Context) error {
+	<-ctx.Done()
+	return ctx.Err()
+}
+
 func (c *counted) Session(ctx context.Context, broker int32) (fetcher.Session, error) {
 	s, err := c.Source.Session(ctx, broker)
 	if err != nil {
@@ -51,8 +59,11 @@ func (c *counted) Session(ctx context.Context, broker int32) (fetcher.Session, e
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.open == c.most {
-		s.Close()
 		c.refused++
+		if c.waits {
+			return waitingSession{s}, nil
+		}
+		s.Close()
 		return nil, errors.New("too many connections")
 	}
 	c.sizes = append(c.sizes, 0)
@@ -115,7 +126,7 @@ func TestQuietPartitionsLeaveTheSessionOfABusyOne(t *testing.T) {
 			}
 		}
 		sizes, _, compared := source.seen()
-		if !slices.Equal(slices.Sorted(slices.Values(sizes)), []int{1, 79, 80, 80, 80}) || compared > manyPartitions+4 {
+		if !slices.Equal(slices.Sorted(slices.Values(sizes)), []int{0, 0, 0, 0, 1, 79, 80, 80, 80}) || compared > manyPartitions+4 {
 			t.Fatalf("the sessions have %v partitions, and %d batches were read again", sizes, compared-manyPartitions)
 		}
 		begun := time.Now()
@@ -166,7 +177,7 @@ func TestOneConnectionIsEnoughForALargeLink(t *testing.T) {
 		}
 		b.mu.Lock()
 		defer b.mu.Unlock()
-		if _, refused, _ := source.seen(); refused == 0 || refused > 4 || len(b.events) > 0 {
+		if _, refused, _ := source.seen(); refused != 1 || len(b.events) != 1 || b.events[0].Kind != fetcher.NoRoom {
 			t.Errorf("%d connections were refused, and the events are %v", refused, b.events)
 		}
 	})
@@ -182,6 +193,23 @@ func TestASourceThatLimitsConnectionsHasOneLeftForAPromotion(t *testing.T) {
 			t.Errorf("%d connections were refused, and the verdict is %+v", refused, verdicts[0])
 		}
 	})
+}
+
+func TestALinkLeavesRoomForApplications(t *testing.T) {
+	for most, want := range map[int]int{5: 1, 8: 1, 9: 5} {
+		bubble.Test(t, func(t *testing.T) {
+			source, _, _ := newBench(t, 1, nil).large(most, 0)
+			source.mu.Lock()
+			source.waits = true
+			source.mu.Unlock()
+			backoff.Sleep(t.Context(), 10*time.Minute)
+			source.mu.Lock()
+			defer source.mu.Unlock()
+			if source.open != want || source.refused > 1 {
+				t.Errorf("of %d connections, the link has %d, and %d have waited", most, source.open, source.refused)
+			}
+		})
+	}
 }
 
 func TestALinkWithARateLimitHasOneSession(t *testing.T) {

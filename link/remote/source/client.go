@@ -18,6 +18,7 @@ type Client interface {
 	fetcher.Source
 	Target
 
+	Heard() Heard
 	BrokerIDs() []int32
 	ProbeBrokers(ctx context.Context, brokers []Broker) []Broker
 	BrokerConfigs(ctx context.Context, brokers []Broker) (config.Described, error)

@@ -48,6 +48,7 @@ type session struct {
 
 	writing chan struct{} // has a value from the start of a fetch until its request is written
 	broken  atomic.Bool   // a pipelined fetch has failed
+	cached  atomic.Int32  // the id of the session that a working broker has, or 0
 	inUse   atomic.Bool   // the last fetch got a response, and was not pipelined
 
 	roundTrip atomic.Int64              // ns, the smallest measured value; 0 for none
@@ -97,8 +98,18 @@ func (s *session) Close() {
 	defer s.mu.Unlock()
 	if !s.closed {
 		s.closed = true
+		s.cluster.free(s.address, s.cached.Load())
 		s.client.Close()
 	}
+}
+
+// Greet implements fetcher.Session. It is a fetch, because the library has a connection of its own for those.
+func (s *session) Greet(ctx context.Context) error {
+	client, err := s.prepare(nil, fetcher.Ask{})
+	if err == nil {
+		_, err = s.send(ctx, client, finalFetch(0), fetcher.Ask{}, 0)
+	}
+	return s.cluster.classify(err, s.address)
 }
 
 // OnBrokerE2E is a hook of kgo. The round trip is the duration of the fastest request, except fetches, which can wait at the broker.
@@ -160,11 +171,15 @@ func (s *session) Fetch(ctx context.Context, wanted []fetcher.Want, ask fetcher.
 		answer, err := s.send(ctx, client, req, ask, len(wanted))
 		s.inUse.Store(err == nil)
 		if err != nil {
+			if ctx.Err() == nil { // the broker may be gone
+				s.cached.Store(0)
+			}
 			s.reset()
 			return nil, s.explain(s.cluster.classify(err, s.address))
 		}
 		if answer.ErrorCode == 0 {
 			s.took(answer)
+			s.cached.Store(s.id)
 			list := s.read(answer)
 			if ask.Withheld != nil {
 				*ask.Withheld = answer.ThrottleMillis > 0 && len(list) == 0
@@ -252,6 +267,7 @@ func (s *session) send(ctx context.Context, client *kgo.Client, req *kmsg.FetchR
 		}
 		return nil, err
 	}
+	s.cluster.heard.answer()
 	return l.answer(resp)
 }
 
@@ -315,6 +331,7 @@ func (s *session) prepare(wanted []fetcher.Want, ask fetcher.Ask) (*kgo.Client, 
 	if err != nil {
 		return nil, err
 	}
+	s.cluster.free(s.address, s.cached.Swap(0))
 	s.client.Close()
 	s.client, s.byName, s.id = client, true, 0
 	s.inUse.Store(false)

@@ -79,6 +79,8 @@ type Cluster struct {
 	anonymous atomic.Bool // the last metadata had no cluster id
 	sizes     sizes       // of Fetch responses
 	shares    shareLog
+	heard     heard
+	unused    unusedSessions
 
 	mu      sync.Mutex             // guards the following fields
 	router  *router                // created when it is first needed
@@ -219,7 +221,7 @@ func (cfg Config) options() ([]kgo.Opt, error) {
 
 // newClient returns a client that knows only these addresses. It is for requests, unless more has another kgo.Dialer.
 func (c *Cluster) newClient(addresses []string, more ...kgo.Opt) (*kgo.Client, error) {
-	opts := append(slices.Clone(c.opts), kgo.SeedBrokers(addresses...), kgo.Dialer(c.dialFor(answerMost)))
+	opts := append(slices.Clone(c.opts), kgo.SeedBrokers(addresses...), kgo.Dialer(c.dialFor(answerMost)), kgo.WithHooks(&c.heard))
 	client, err := kgo.NewClient(append(opts, more...)...)
 	if err != nil {
 		return nil, &Error{Class: Other, Err: fmt.Errorf("create a client: %w", err), Hint: "Check the link configs."}
@@ -229,6 +231,7 @@ func (c *Cluster) newClient(addresses []string, more ...kgo.Opt) (*kgo.Client, e
 
 // Close closes all connections, and waits for running requests. The caller must close open Sessions.
 func (c *Cluster) Close() {
+	c.unused.finish()
 	c.mu.Lock()
 	if c.closed {
 		c.mu.Unlock()

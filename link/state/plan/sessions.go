@@ -26,11 +26,6 @@ const (
 	pausedAbove = 1000
 	pauseEach   = 40 * time.Microsecond
 	pauseMost   = 200 * time.Millisecond
-	// Above sparedAbove partitions, a fetch for each batch would cost the source more than pauses do. Under light traffic, the quiet partitions
-	// then share one session, which pauses by sparingEach for each partition.
-	sparedAbove = 2000
-	sparingEach = 100 * time.Microsecond
-	sparingMost = 300 * time.Millisecond
 	// The main session pauses for busyPauseLeast, and busyPauseEach for each of its own partitions, if that is shorter.
 	busyPauseLeast = 5 * time.Millisecond
 	busyPauseEach  = 60 * time.Microsecond
@@ -68,8 +63,6 @@ func (s Sessions) Next(partitions int, quietRate float64, most int) Sessions {
 		want = 0
 	case next.Crowded:
 		want = min((partitions+largeSession-1)/largeSession, most)
-	case partitions > sparedAbove || s.spares() && partitions > sparedAbove*3/4:
-		want = 1
 	}
 	near := 4*s.Quiet >= 3*want && 3*s.Quiet <= 4*want
 	if !near || want == most || s.Quiet > most {
@@ -77,9 +70,6 @@ func (s Sessions) Next(partitions int, quietRate float64, most int) Sessions {
 	}
 	return next
 }
-
-// spares reports whether the quiet partitions of a large link share one session under light traffic.
-func (s Sessions) spares() bool { return !s.Crowded && s.Quiet == 1 && s.Partitions > sparedAbove*3/4 }
 
 // Of returns the session of a partition that has caught up. topicHash spreads the topics. Neighbors stay together, because Kafka checks the
 // ACLs of each topic in each fetch.
@@ -93,11 +83,8 @@ func (s Sessions) Of(topicHash uint32, partition int32, busy bool) int {
 
 // OfCommits is Of for the copy of the offsets topic. It gets many small batches that no consumer waits for, so it is busy only under heavy traffic.
 func (s Sessions) OfCommits(topicHash uint32, partition int32, busy bool) int {
-	switch {
-	case s.Crowded || s.Quiet == 0:
+	if s.Crowded || s.Quiet == 0 {
 		return s.Of(topicHash, partition, busy)
-	case s.spares():
-		return 1
 	}
 	return s.Quiet + 1
 }
@@ -105,11 +92,8 @@ func (s Sessions) OfCommits(topicHash uint32, partition int32, busy bool) int {
 // Pause returns how long a session with so many partitions waits between a response and its next fetch, if its responses come quickly.
 func (s Sessions) Pause(session, partitions int) time.Duration {
 	pause := min(time.Duration(max(s.Partitions-pausedAbove, 0))*pauseEach, pauseMost)
-	switch {
-	case session == 0:
+	if session == 0 {
 		return min(pause, busyPauseLeast+time.Duration(partitions)*busyPauseEach)
-	case s.spares():
-		return min(time.Duration(s.Partitions)*sparingEach, sparingMost)
 	}
 	return pause
 }

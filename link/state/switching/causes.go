@@ -29,6 +29,9 @@ func (j *judging) connects() bool {
 	case j.Problem.Code != "":
 		j.Errors.add(Note{Kind: LinkFails, Code: j.Problem.Code, Text: j.Problem.Text})
 	default:
+		if j.Throttled {
+			j.Warnings.say(Throttled)
+		}
 		return true
 	}
 	return false

@@ -154,6 +154,7 @@ type Observed struct {
 	Seen        map[string]Seen
 	Health      mirror.LinkHealth
 	Problem     plan.Problem // of the last check of the connection. One failure counts, although the link stays ACTIVE until the third
+	Throttled   bool         // by a quota of the source
 	LastContact time.Time    // zero if unknown
 
 	// CheckedMs is when the last check of the link read the source, or 0. Checking says that a newer one is on its way.

@@ -250,6 +250,7 @@ const (
 	LostInOpening
 	OtherUnknown
 	LinkFails
+	Throttled
 	NotChecked
 	LogsHidden
 	CheckingAgain

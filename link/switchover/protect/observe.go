@@ -28,6 +28,7 @@ func (r *Runner) observe(ctx context.Context, job Job) error {
 	o := &job.Facts.Observed
 	*o = switching.Observed{At: r.Broker.Now(), Seen: r.seen(s), Health: health.State, Problem: health.Problem, LastContact: r.Remote.LastContact(),
 		FenceProblems: map[string]string{}, Damage: r.Guard.Findings()}
+	o.Throttled = health.Throttled
 	o.Registry = switching.Registry{URL: registries.Target.URL, Synced: registries.Enabled, Unfinished: r.Schemas.Unfinished(), Problem: r.Schemas.Problem(),
 		Closed: s.Link.Schemas != nil && merge.Phase(s.Link.Schemas.Phase) != merge.Open}
 	for _, f := range r.Pushes.Fences() {
