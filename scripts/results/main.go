@@ -1,5 +1,5 @@
 // Command results reads go test -json events: it prints go test's own summary
-// lines, or the output of what failed, or the slowest tests.
+// lines, or the output of what failed, or the slowest tests, or the progress of a run.
 package main
 
 import (
@@ -7,11 +7,13 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
+	"io"
 	"maps"
 	"os"
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 )
 
 type event struct {
@@ -28,7 +30,14 @@ func main() {
 	fail := flag.Bool("fail", false, "print the output of failed tests and the summary")
 	summary := flag.Bool("summary", false, "print the packages' closing lines, and the last messages of failed tests")
 	top := flag.Int("top", 0, "print the n slowest tests")
+	live := flag.Bool("progress", false, "show the events of the standard input as they come")
 	flag.Parse()
+	if *live {
+		if err := follow(os.Stdin, os.Stdout, time.Tick(quietMax/2)); err != nil {
+			fmt.Fprintln(os.Stderr, "results:", err)
+			os.Exit(1)
+		}
+	}
 	var tests []timed
 	for _, path := range flag.Args() {
 		found, err := read(path, *fail, *summary)
@@ -85,7 +94,7 @@ func read(path string, fail, summary bool) ([]timed, error) {
 		if e.Action == "pass" || e.Action == "fail" || e.Action == "skip" {
 			delete(output, key)
 			if e.Test != "" && e.Action != "skip" {
-				tests = append(tests, timed{strings.TrimPrefix(e.Package, "github.com/hawserio/hawser/") + "." + e.Test, e.Elapsed})
+				tests = append(tests, timed{short(e.Package) + "." + e.Test, e.Elapsed})
 			}
 		}
 	}
@@ -98,11 +107,22 @@ var message = regexp.MustCompile(`^\s+\w+_test\.go:\d+: `)
 // printReasons repeats the last messages of a failed test in short. Its whole output is far above, and mostly the logs of brokers.
 func printReasons(test string, said []string) {
 	fmt.Println("--- FAIL:", test)
-	said = slices.DeleteFunc(said, func(line string) bool { return !message.MatchString(line) || strings.Contains(line, ": log of ") })
-	for _, line := range said[max(0, len(said)-12):] {
-		fmt.Printf("    %.400s\n", strings.TrimSpace(line))
+	printMessages(os.Stdout, slices.DeleteFunc(said, func(line string) bool { return !isMessage(line) }))
+}
+
+func isMessage(line string) bool {
+	return message.MatchString(line) && !strings.Contains(line, ": log of ")
+}
+
+func lastMessages(said []string) []string { return said[max(0, len(said)-12):] }
+
+func printMessages(out io.Writer, said []string) {
+	for _, line := range lastMessages(said) {
+		fmt.Fprintf(out, "    %.400s\n", strings.TrimSpace(line))
 	}
 }
+
+func short(pkg string) string { return strings.TrimPrefix(pkg, "github.com/hawserio/hawser/") }
 
 // printUnended prints what the tests said that never ended, for what ended their process is often found there only:
 // a panic of another goroutine belongs to whichever test ran. Those that had not begun have nothing to say.
