@@ -23,7 +23,7 @@ const nameWords = "a `name`, a prefix followed by *, or * for all. Use !name to 
 func (f *nameFlags) bind(cmd *cobra.Command) {
 	cmd.Flags().StringSliceVar(&f.groups, "sync-groups", nil, "sync the committed offsets of these consumer groups: "+nameWords)
 	cmd.Flags().StringSliceVar(&f.topics, "auto-mirror", nil, "create mirror topics automatically for these source topics: "+nameWords+
-		" New source topics are found within 5 minutes (auto.create.mirror.topics.interval.ms).")
+		" New source topics are found within 5 minutes, or 5 s in a migration (auto.create.mirror.topics.interval.ms).")
 	cmd.Flags().StringVar(&f.purpose, "purpose", "", "`purpose` of the link: standby, migration or sharing. Its status, check and alerts judge it by that. "+
 		"A new link also gets the defaults of its purpose.")
 	cmd.Flags().BoolVar(&f.acls, "sync-acls", false, "sync all ACLs. To sync only some ACLs, set the config acl.filters instead.")
