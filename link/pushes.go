@@ -40,6 +40,7 @@ func (ls *Links) Push(ctx context.Context, link string, cmd push.Command) ([]pus
 	if err := ls.checkConfirmed(rec); err != nil && cmd.Verb != push.CancelFailback && cmd.Verb != push.Delete {
 		return nil, err
 	}
+	cmd.Matched = cmd.Matched || cmd.Pattern != ""
 	if cmd.Topics, err = selected(cmd.Topics, cmd.Pattern, candidates(img, rec, cmd)); err != nil {
 		return nil, err
 	}

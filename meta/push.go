@@ -15,6 +15,9 @@ var Replacements = Feature{3, "failbacks that keep the positions of consumers"}
 // Repairs is needed for failbacks that keep the transactions of their source, append what it has lost, and save what they overwrite.
 var Repairs = Feature{4, "failbacks that repair their source"}
 
+// Waves is needed for PushMerge.Copied and PushMerge.HidesStart.
+var Waves = Feature{7, "pushes that leave moved groups alone"}
+
 // Push copies a topic of this cluster into the other cluster of a link, which is its target. In a failback, the target is the former source,
 // and the topic mirrors it again afterwards. The record stays when the push has ended, so that a later one recognizes what was written.
 type Push struct {
@@ -117,6 +120,17 @@ type PushMerge struct {
 	Overwritten string `json:"overwritten,omitempty"`
 	// Released has the partitions of the run that a release has ended, if this one discards the writes. A replay takes what that run had not copied.
 	Released []PushPart `json:"released,omitempty"`
+	// Copied has the offsets that a push has last copied to the target, by group (rule G6). A failback has none.
+	Copied map[string][]CopiedOffset `json:"copied,omitempty"`
+	// HidesStart keeps consumers from the fillers below the log start, until the push has caught up (rule F12).
+	HidesStart bool `json:"hides_start,omitempty"`
+}
+
+// CopiedOffset is link/state/plan.CopiedOffset for one partition. Its keys are short, because a record can have thousands.
+type CopiedOffset struct {
+	Partition int32        `json:"p"`
+	Offset    kafka.Offset `json:"o"`
+	Replaces  kafka.Offset `json:"r"`
 }
 
 // PushFill says which offsets of a compacted topic get fillers, and how far their removal is (rule F12).

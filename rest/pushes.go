@@ -97,6 +97,7 @@ func credentialsOf(list []api.ConfigData) (configs map[string]string, _ error) {
 // records elsewhere, so it needs READ. A failback also changes the topic.
 func (c *call) permitPush(cmd *push.Command) (denied []push.Outcome, err error) {
 	byPattern := cmd.Pattern != ""
+	cmd.Matched = byPattern
 	if byPattern {
 		if cmd.Topics, err = c.Links.Pushable(c.linkName(), *cmd); err != nil {
 			return nil, err

@@ -59,8 +59,8 @@ type Lock struct {
 	None    obstacle.Obstacle // why the push can have no lock
 }
 
-// GrowLock returns that for a push that Locks.
-func GrowLock(p *meta.Push, existing, patterns []plan.ACL) Lock {
+// GrowLock returns that for a push that Locks. coming has the ACLs that the link is about to copy.
+func GrowLock(p *meta.Push, existing, patterns, coming []plan.ACL) Lock {
 	stage, own := stored.StageOf(p), stored.PlanACLs(p.Target.Lock)
 	others := plan.WithoutACLs(existing, own)
 	more, whyNot := plan.Lock(others, p.Target.Name, p.Principal)
@@ -75,10 +75,22 @@ func GrowLock(p *meta.Push, existing, patterns []plan.ACL) Lock {
 		}
 		more = append(more, readers...)
 	}
+	more = append(more, plan.WithoutACLs(Awaiting(p, coming), others)...)
 	removed := stage != plan.Locking && slices.ContainsFunc(own, func(a plan.ACL) bool {
 		return !slices.Contains(existing, a) && isNeeded(p, a) && (!a.IsReadLock() || stage == plan.Copying)
 	})
 	return Lock{More: plan.WithoutACLs(beyond(p, patterns, more), own), Removed: removed}
+}
+
+// Awaiting returns the DENYs that a lock needs before some ACLs may be copied.
+func Awaiting(p *meta.Push, coming []plan.ACL) (denies []plan.ACL) {
+	locked := stored.LockedOf(p)
+	locked.Unread = hidesFillers(p)
+	for _, a := range coming {
+		more, _ := locked.Denies(a) // the others are not copied
+		denies = append(denies, plan.WithoutACLs(more, denies)...)
+	}
+	return denies
 }
 
 // CannotLock is the obstacle of a failback that can have no lock. remedies would make one possible.

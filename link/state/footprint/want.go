@@ -119,6 +119,9 @@ func isNeeded(p *meta.Push, a plan.ACL) bool {
 
 // hidesFillers reports whether the lock of a push keeps out consumers too (rule F12).
 func hidesFillers(p *meta.Push) bool {
+	if p.Merged().HidesStart {
+		return true
+	}
 	if step := stored.FillStep(p); step != plan.FillPlanned {
 		return step.Open()
 	}

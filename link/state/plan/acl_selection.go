@@ -5,8 +5,8 @@ import "slices"
 // readingPart has what is left of an ALLOW for a reader. Kafka implies these operations too.
 var readingPart = map[string]string{aclAll: aclRead, "ALTER": "DESCRIBE", "DELETE": "DESCRIBE", "ALTER_CONFIGS": "DESCRIBE_CONFIGS"}
 
-// selected returns the entries of the source that the link copies, under the names of the source.
-func (f ACLFacts) selected() []ACL {
+// Selected returns the entries of the source that the link copies, under the names of the source.
+func (f ACLFacts) Selected() []ACL {
 	list := slices.Clone(f.Source)
 	if f.FromHere != nil {
 		list = slices.DeleteFunc(list, f.FromHere)

@@ -68,7 +68,7 @@ type ACLChange struct {
 // the copied ALLOWs need it. Entries with unknown values are reported too.
 func SyncACLs(f ACLFacts) (changes []ACLChange, problems []Problem) {
 	want := map[ACL]bool{}
-	for _, a := range f.selected() {
+	for _, a := range f.Selected() {
 		if !a.known() {
 			problems = append(problems, Problem{codeInvalidRequest,
 				fmt.Sprintf("not copied, because this version of hawser does not support its values: %s", a)})

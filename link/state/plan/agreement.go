@@ -189,7 +189,7 @@ func (f ACLFacts) DisputedACLs(all []Answer[[]ACL]) (disputed []ACL) {
 	votes := map[ACL]int{}
 	for _, a := range all {
 		f.Source = a.Value
-		for entry := range ACLSet(f.selected(), true) {
+		for entry := range ACLSet(f.Selected(), true) {
 			votes[entry]++
 		}
 	}
@@ -206,7 +206,7 @@ func (f ACLFacts) DisputedACLs(all []Answer[[]ACL]) (disputed []ACL) {
 func (f ACLFacts) ACLDissent(all []Answer[[]ACL], entry ACL) string {
 	return Dissent(all, "the ACL '"+entry.String()+"'", "", func(list []ACL) string {
 		f.Source = list
-		if slices.Contains(f.selected(), entry) {
+		if slices.Contains(f.Selected(), entry) {
 			return "present"
 		}
 		return "missing"

@@ -120,7 +120,7 @@ func (m Moved) Spare(f ACLFacts, changes []ACLChange) ACLFacts {
 		}
 	}
 	if f.OfTopics { // a spared entry must not be divided
-		f.Source, f.OfTopics = f.selected(), false
+		f.Source, f.OfTopics = f.Selected(), false
 	}
 	match := f.Match
 	f.Match = func(a ACL) bool {

@@ -37,6 +37,27 @@ func Running(p *meta.Push) bool {
 	return p != nil && !StageOf(p).Ended() && StageOf(p) != plan.Canceling
 }
 
+// Pushed reports whether a push that is no failback is complete.
+func Pushed(p *meta.Push) bool { return StageOf(p) == plan.Complete && !p.Failback }
+
+// CompletePushes lists those of a topic, in no order.
+func CompletePushes(img *meta.Image, topic kafka.TopicID) (list []*meta.Push) {
+	if len(img.Pushes) == 0 {
+		return nil
+	}
+	for link := range img.Links {
+		if p := img.Pushes[meta.PushID(link, topic)]; Pushed(p) {
+			list = append(list, p)
+		}
+	}
+	return list
+}
+
+// LockedOf returns what a running push keeps applications from on its target.
+func LockedOf(p *meta.Push) plan.Locked {
+	return plan.Locked{Topic: p.Target.Name, Principal: p.Principal, Unread: FillStep(p).Open() || p.Merged().HidesStart}
+}
+
 // FrozenFor reports whether partitions of a topic are frozen for its failback.
 func FrozenFor(img *meta.Image, p *meta.Push) bool {
 	states := img.Partitions[p.Topic]

@@ -26,6 +26,7 @@ func (j *judging) collect() {
 		j.registries()
 		j.repairs()
 		j.falseAlarm()
+		j.movedOn()
 	}
 	if !j.link.released() {
 		j.Errors.about(TopicsReleased, j.link.unfenced())

@@ -3,6 +3,7 @@ package switching
 import (
 	"time"
 
+	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/apps"
 	"github.com/hawserio/hawser/link/state/loss"
 	"github.com/hawserio/hawser/link/state/mirror"
@@ -165,6 +166,8 @@ type Observed struct {
 	HiddenLogs []string
 	// Readers has the groups that the last check has found on the source, for the topics of a migration that it knows.
 	Readers map[string]plan.Readers
+	// Unpushed has how many offsets topics have got since their push was complete, by the ID of the push.
+	Unpushed map[kafka.TopicID]int64
 	// LastMissing is what the link has last known of the topics that only the source has.
 	LastMissing    []string
 	LastTaken      []string

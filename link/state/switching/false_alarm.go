@@ -55,6 +55,8 @@ func (s State) whyNoFalseAlarm() Note {
 		return Note{Kind: AlarmWasReal, Names: union(lost, nil)}
 	case slices.ContainsFunc(s.Topics, rewound):
 		return Note{Kind: AlarmWasReal, Yes: true}
+	case len(s.Pushed()) > 0:
+		return Note{Kind: AlarmMovedOn}
 	}
 	return Note{}
 }

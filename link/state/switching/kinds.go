@@ -181,6 +181,7 @@ const (
 	NoEmergency
 	SetsGoneAside
 	AlarmWasReal
+	AlarmMovedOn
 	ClientsWrote
 	ClientsCommitted
 	UseUnknown
@@ -316,6 +317,9 @@ const (
 	WrittenOnSource
 	NotMirroredYet
 	StrandedAfterMove
+	LiveOnTarget
+	RecordsNotPushed
+	TopicsNotPushed
 	KeepsForRepair
 	AddressInUse
 	DownAfterMove

@@ -44,6 +44,9 @@ func (j *judging) migrating() {
 	some := func(list []string) []string { return append([]string{}, list[:min(len(list), migrationListMax)]...) }
 	j.Migration = &api.Migration{Topics: len(topics), TopicsMoved: moved, CanMove: some(ready), GroupsOnSource: some(groups),
 		WrittenOnSource: some(written), NotMirrored: some(missing), OffsetsArrived: some(arrived), OffsetsArriving: some(arriving)}
+	if j.allMoved() {
+		j.Errors = append(j.Errors, j.leftBehind()...)
+	}
 	j.Errors.about(RefusesWrites, names(j.topics, j.refusesWrites)) // only now, because a promotion is its remedy
 
 	j.Says.add(Note{Kind: IsMigrating, N: int64(moved), Names: topics})
@@ -68,7 +71,7 @@ func (j *judging) migrating() {
 // isAboutItsTopics reports whether an error keeps only the topics that it names from moving.
 func isAboutItsTopics(n Note) bool {
 	ofAutoMirroring := n.Code == "TASK_IN_ERROR" && slices.Equal(n.Names, []string{"AutoCreateMirror"}) && n.Cause == nil
-	return ofAutoMirroring || slices.Contains([]Kind{TopicProblem, Behind, NotMirrored, StrandedAfterMove, LostRecords, HaltedPartitions, ReplacedTopics,
+	return ofAutoMirroring || slices.Contains([]Kind{TopicProblem, Behind, NotMirrored, StrandedAfterMove, RecordsNotPushed, LostRecords, HaltedPartitions, ReplacedTopics,
 		DeletedTopics, DeletedRecords, LacksLeaders, LacksReplicas}, n.Kind)
 }
 

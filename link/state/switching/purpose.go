@@ -106,6 +106,7 @@ func (j *judging) troubles() {
 	j.repairs()
 	j.givenUp()
 	j.checkpoints()
+	j.movedOn()
 }
 
 // followers names the mirror topics that do not keep up. A first copy and a promotion that waits are no errors.

@@ -87,6 +87,7 @@ var (
 	isFalseAlarm  = noted("no client has used this cluster since an emergency failover, and the source is in use", LooksLikeFalseAlarm)
 	someReleased  = blamed("single topics were released", TopicsReleased)
 	mayHaveMoved  = blamed("topics were promoted before the outage", MayHaveMoved)
+	hasMovedOn    = noted("the push of a topic to a third cluster is complete", LiveOnTarget)
 	someOnSource  = sign{"other topics still mirror the source", func(j *judging) bool { return j.TopicsOnSource > 0 }}
 
 	otherMirrors  = noted("the other one mirrors all topics", IsLiveOfTwo)

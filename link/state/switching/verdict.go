@@ -24,7 +24,7 @@ func all(signs ...sign) []sign { return signs }
 const noStep = obstacle.Wait
 
 // unsure has what keeps a link that has failed over from advising the way back.
-var unsure = all(isSilent, isComparing, lostItsFence)
+var unsure = all(isSilent, isComparing, lostItsFence, hasMovedOn)
 
 // verdicts is ordered. The first row that matches and has a state gives the state, and the first that has a next step gives that. The first rows
 // are the most urgent ones. 'go test ./link/switchover/explain -run StatusPage -rewrite' writes them into docs/status.md.
@@ -40,6 +40,7 @@ var verdicts = []verdict{
 	// A switch runs.
 	{when: all(isFailingOver, awaitsSource), next: obstacle.AcceptLoss},
 	{when: all(isFailingOver), state: api.FailingOver},
+	{when: all(isReturning, hasMovedOn), next: noStep},
 	{when: all(isPrepared), state: api.Prepared, next: obstacle.FailBack},
 	{when: all(lostInOpening), next: obstacle.AcceptLoss},
 	{when: all(isCopying), unless: all(isSilent, goesOn), next: obstacle.FailBack},
@@ -48,10 +49,11 @@ var verdicts = []verdict{
 
 	// This cluster is live. An undo comes before the repair, which would give the source its own records again.
 	{when: all(isSplit, isSilent), next: obstacle.FailOver},
+	{when: all(isSplit, hasMovedOn), next: noStep},
 	{when: all(isSplit), state: api.Split, next: obstacle.FailBack},
 	{when: all(isFailedOver, isFalseAlarm), next: obstacle.UndoFailover},
 	{when: all(isFailedOver, owesRepair), next: obstacle.Repair},
-	{when: all(isFailedOver, linkFails), next: obstacle.PlanFailback},
+	{when: all(isFailedOver, linkFails), unless: all(hasMovedOn), next: obstacle.PlanFailback},
 	{when: all(isFailedOver, lacksRecords), unless: unsure, next: obstacle.Repair},
 	{when: all(isFailedOver, awaitsChoice), unless: unsure, next: obstacle.Prepare, button: obstacle.Choose},
 	{when: all(isFailedOver), unless: unsure, next: obstacle.Prepare},

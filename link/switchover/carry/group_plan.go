@@ -155,6 +155,7 @@ type GroupPlan struct {
 	carried []meta.PushCommit // offsets of this cluster
 	// kept are offsets of the source that must be set again, because its topic is deleted or has lost records.
 	kept      []meta.PushCommit
+	copied    map[string][]meta.CopiedOffset // as in meta.PushMerge; nil in a failback
 	ownShares []ownShare
 	shares    map[string][]plan.Share      // the states that the target gets
 	reopened  map[string][]plan.Share      // those that this cluster gets, under its names

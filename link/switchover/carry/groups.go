@@ -97,6 +97,9 @@ func (r Groups) Commit(ctx context.Context, target source.Target, topics []*Topi
 		p.carried = moved[:len(moved)-len(edges)]
 		p.moveEdges(moved[len(p.carried):])
 		v.mergeShares(t, p)
+		if !t.Failback {
+			v.spareMoved(t, p)
+		}
 		for _, c := range slices.Concat(p.carried, p.kept) {
 			c.Offset = max(c.Offset, t.startThere(c.Partition))
 			if !slices.Contains(v.present[c.Group].List, t.commit(c)) {
@@ -116,8 +119,15 @@ func (r Groups) Commit(ctx context.Context, target source.Target, topics []*Topi
 	if err := r.forgetStops(ctx, plans); err != nil {
 		return nil, err
 	}
+	if err := r.storeCopied(ctx, topics, plans); err != nil {
+		return nil, err
+	}
 	// While a push copies, one group that fails must not keep the others from being synced.
-	return byID, cmp.Or(r.commitAll(ctx, target, byGroup, v.present, plans), r.setShares(ctx, target, v, topics, plans))
+	err = cmp.Or(r.commitAll(ctx, target, byGroup, v.present, plans), r.setShares(ctx, target, v, topics, plans))
+	for _, p := range plans {
+		p.yieldToMembers()
+	}
+	return byID, cmp.Or(err, r.storeCopied(ctx, topics, plans))
 }
 
 // commitAll adds the groups that were left out to the plans. Only a failback that has written records insists on all of them.

@@ -13,21 +13,49 @@ import (
 // pushedACLsMax is the maximum number of ACLs that a link copies to its target. They are all in the link's record.
 const pushedACLsMax = 5000
 
-// SyncACLs creates this cluster's ACLs on the target, and deletes copies whose original is gone. An ACL that lets somebody write to a pushed topic
-// waits until the push is complete, because it would open the lock. One that lets somebody read waits while it has fillers.
+// SyncACLs creates this cluster's ACLs on the target, and deletes copies whose original is gone. It opens no topic before its push is complete.
 func (c Access) SyncACLs(ctx context.Context, target ACLTarget) error {
-	set, img := c.Settings().Push.ACLs, c.Broker.Metadata.Image()
-	if !set.Enabled || img.Links[c.ID] == nil {
-		return nil
+	for range 2 { // literal entries go only when the target has shown the pattern that replaces them
+		img := c.Broker.Metadata.Image()
+		if !c.Settings().Push.ACLs.Enabled || img.Links[c.ID] == nil {
+			return nil
+		}
+		existing, err := target.ACLs(ctx)
+		if err != nil {
+			return err
+		}
+		facts := c.pushedACLs(img, existing)
+		changes := facts.Changes()
+		if len(changes) == 0 {
+			return nil
+		}
+		if err := c.changeACLs(ctx, target, facts.Copied, changes); err != nil {
+			return err
+		}
 	}
-	existing, err := target.ACLs(ctx)
-	if err != nil {
-		return err
+	return nil
+}
+
+func (c Access) ownACLs(img *meta.Image) plan.ACLFacts {
+	set := c.Settings().Push.ACLs
+	facts := plan.ACLFacts{Match: set.Match, OfTopics: set.OfTopics()}
+	for _, own := range img.ACLs {
+		facts.Source = append(facts.Source, stored.PlanACL(own))
 	}
-	pushed, facts := map[plan.ACL]bool{}, plan.ACLFacts{Match: set.Match, OfTopics: set.OfTopics()}
-	for _, a := range img.Links[c.ID].PushedACLs {
-		pushed[stored.PlanACL(&a)] = true
+	return facts
+}
+
+// Coming returns the ACLs that SyncACLs wants the target to have, so that locks can be ready for them.
+func (c Access) Coming() plan.ACLIndex {
+	if !c.Settings().Push.ACLs.Enabled {
+		return plan.IndexACLs(nil)
 	}
+	return plan.IndexACLs(c.ownACLs(c.Broker.Metadata.Image()).Selected())
+}
+
+func (c Access) pushedACLs(img *meta.Image, existing []plan.ACL) plan.PushedACLs {
+	facts := plan.PushedACLs{ACLFacts: c.ownACLs(img)}
+	pushed := plan.ACLSet(stored.PlanACLs(img.Links[c.ID].PushedACLs), true)
 	for _, a := range existing {
 		if pushed[a] {
 			facts.Copied = append(facts.Copied, a)
@@ -35,21 +63,15 @@ func (c Access) SyncACLs(ctx context.Context, target ACLTarget) error {
 			facts.Others = append(facts.Others, a)
 		}
 	}
-	locked := slices.DeleteFunc(stored.PushesOver(img, c.ID), func(p *meta.Push) bool { return !stored.Running(p) || stored.StageOf(p) == plan.Opening })
-	for _, own := range img.ACLs {
-		a := stored.PlanACL(own)
-		opens := func(p *meta.Push) bool {
-			return a.LetsWrite(p.Target.Name) || stored.FillStep(p).Open() && a.LetsRead(p.Target.Name)
-		}
-		if pushed[a] || !slices.ContainsFunc(locked, opens) {
-			facts.Source = append(facts.Source, a)
+	for _, p := range stored.PushesOver(img, c.ID) {
+		switch {
+		case stored.Pushed(p), stored.StageOf(p) == plan.Opening:
+			facts.Open = append(facts.Open, p.Target.Name)
+		case stored.Running(p):
+			facts.Locked = append(facts.Locked, stored.LockedOf(p))
 		}
 	}
-	changes, _ := plan.SyncACLs(facts) // this cluster has no values that it does not know
-	if len(changes) == 0 {
-		return nil
-	}
-	return c.changeACLs(ctx, target, facts.Copied, changes)
+	return facts
 }
 
 // changeACLs stores each copy before it creates it, and forgets it after it was deleted.
@@ -74,15 +96,24 @@ func (c Access) changeACLs(ctx context.Context, target ACLTarget, copied []plan.
 }
 
 // ReleaseACLs leaves the copies to the target that the applications of completed pushes may need. Their originals are about to be cleaned up.
+// Literal entries that stand in for a pattern stay with the link, which replaces them.
 func (c Access) ReleaseACLs(ctx context.Context, completed []string) error {
 	img := c.Broker.Metadata.Image()
 	if img.Links[c.ID] == nil {
 		return nil
 	}
+	standIns, own := map[plan.ACL]bool{}, c.ownACLs(img).Selected()
+	for _, a := range own {
+		for _, literal := range a.StandIns(completed) {
+			standIns[literal] = true
+		}
+	}
+	for _, a := range own {
+		delete(standIns, a)
+	}
 	var kept []plan.ACL
-	for _, own := range img.Links[c.ID].PushedACLs {
-		a := stored.PlanACL(&own)
-		if a.ResourceType == "TOPIC" && !slices.ContainsFunc(completed, func(name string) bool { return !plan.Unlisted([]plan.ACL{a}, name) }) {
+	for _, a := range stored.PlanACLs(img.Links[c.ID].PushedACLs) {
+		if standIns[a] || a.ResourceType == "TOPIC" && !slices.ContainsFunc(completed, func(name string) bool { return !plan.Unlisted([]plan.ACL{a}, name) }) {
 			kept = append(kept, a)
 		}
 	}

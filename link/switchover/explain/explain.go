@@ -63,6 +63,11 @@ func (v view) OnTopic(verb string, flags ...string) string {
 	return shellword.Command("hawser mirror "+verb, v.Name(), flags...)
 }
 
+// OnPush is OnTopic for a push over the link in the text of the note.
+func (v view) OnPush(verb string) string {
+	return shellword.Command("hawser push "+verb, v.Name(), "--link", v.Text)
+}
+
 // LinkName is not quoted.
 func (v view) LinkName() string { return v.link }
 

@@ -38,6 +38,12 @@ var purposeWords = map[sw.Kind]words{
 	sw.WrittenOnSource: {"", "Topics that may still get records on the source: {{.List}}. Stop the producers of a topic when its groups have moved."},
 	sw.NotMirroredYet: {"", "Only on the source: {{.List}}.{{if .Yes}} Mirror one with '{{.CreateMirror}}'. If it stays " +
 		"there, run '{{.Run `check` `--acknowledge` `TOPIC_NOT_MIRRORED:TOPIC`}}'.{{end}}"},
+	sw.LiveOnTarget: {"", "The push of these topics is complete, so they accept writes on the target of link '{{.Text}}': {{.List}}. If no client " +
+		"uses them there, run '{{.OnPush `delete`}}'."},
+	sw.RecordsNotPushed: {"RECORDS_NOT_PUSHED", "The target of link '{{.Text}}' lacks records that these topics have got since their push was " +
+		"complete: {{.List}}. To send them, run '{{.OnPush `create`}}', and complete that push. To leave them here, run '{{.OnPush `delete`}}'."},
+	sw.TopicsNotPushed: {"TOPICS_NOT_PUSHED", "Other topics have moved on to the target of link '{{.Text}}', but these have no complete push: " +
+		"{{.List}}. Run '{{.OnPush `create`}}', and complete that push. If they stay here, delete the complete pushes."},
 	sw.StrandedAfterMove: {"RECORDS_STRANDED", "Only the source has up to {{.Number `record`}} of {{.List}}, which moved here. Move those producers " +
 		"too. A repair then brings the records here."},
 	sw.KeepsForRepair: {"", "Keep the link until you have decided about the records that wait for a repair. Deleting it gives them up."},

@@ -22,6 +22,8 @@ var repairWords = map[sw.Kind]words{
 	sw.AlarmWasReal: {"NO_FALSE_ALARM", "{{if .Yes}}The failover has returned to an earlier time{{else if .Names}}The source has lost records of {{.List}}" +
 		"{{else}}The source has had a mass deletion or another loss{{end}}. So the failover is not undone. " +
 		"'{{.Run `status`}}' shows the way back."},
+	sw.AlarmMovedOn: {"CLIENTS_ARRIVED", "The push of some topics is complete, so clients may use them on its target. The failover is not undone. " +
+		"'{{.Run `status`}}' names them."},
 	sw.ClientsWrote: {"CLIENTS_ARRIVED", "Clients have written to, created or deleted {{.Count `topic`}} here since the failover: {{.List}}. So it " +
 		"is not undone. '{{.Run `status`}}' shows the way back."},
 	sw.ClientsCommitted: {"CLIENTS_ARRIVED", "Groups of the source have committed here since the failover: {{.List}}. So it is not undone. '{{.Run `status`}}' " +

@@ -35,6 +35,8 @@ type Pushes interface {
 	Waits(*meta.Push) bool
 	// StoreLocks adds to the records of pushes, by their run. It ends those that can have no lock.
 	StoreLocks(context.Context, map[kafka.TopicID]footprint.Lock) error
+	// Coming returns the ACLs of applications that the link is about to copy.
+	Coming() plan.ACLIndex
 	// Heed returns an error if the source is being released. gone says that its fences have disappeared while this cluster was away.
 	Heed(ctx context.Context, target source.Target, seen undo.Authority, gone bool) error
 	// Release stores the release of the whole link, or ends the failbacks of some released topics. No undo has served it.

@@ -212,11 +212,12 @@ func locks(l footprint.Link, rec *meta.Push) bool {
 
 func (p *pass) storeLocks(ctx context.Context) error {
 	l, index, plans := p.view(), plan.IndexACLs(p.foreign), map[kafka.TopicID]footprint.Lock{}
+	coming := p.Pushes.Coming()
 	for _, rec := range p.pushes {
 		if !locks(l, rec) {
 			continue
 		}
-		lock := footprint.GrowLock(rec, index.Of(rec.Target.Name), p.patterns)
+		lock := footprint.GrowLock(rec, index.Of(rec.Target.Name), p.patterns, coming.Of(rec.Target.Name))
 		lock.Removed = lock.Removed && !p.unsettled[rec.Run]
 		plans[rec.Run], p.grown = lock, p.grown || len(lock.More) > 0
 		if p.unsettled == nil {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/check/readiness"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/schemas/merge"
@@ -18,6 +19,7 @@ import (
 	"github.com/hawserio/hawser/link/switchover/clients"
 	"github.com/hawserio/hawser/link/switchover/explain"
 	"github.com/hawserio/hawser/link/switchover/outage"
+	"github.com/hawserio/hawser/link/switchover/push"
 )
 
 // observe collects what the parts of the link know. It does not ask the source.
@@ -42,12 +44,21 @@ func (r *Runner) observe(ctx context.Context, job Job) error {
 	if clients.NeedsTransactionLog(s.Image, s.Link) {
 		o.TransactionLog = clients.TransactionLogText
 	}
+	o.Unpushed = r.unpushed(ctx, s)
 	r.addCheck(o)
 	r.addApplications(o)
 	if s.Settings.Purpose.Moves {
 		r.addWrites(ctx, s, o.Seen)
 	}
 	return nil
+}
+
+// unpushed leaves out partitions without a leader. Other alerts name those.
+func (r *Runner) unpushed(ctx context.Context, s switching.State) map[kafka.TopicID]int64 {
+	ctx, cancel := context.WithTimeout(ctx, aheadMax)
+	defer cancel()
+	found, _ := push.Unpushed(ctx, r.Broker, s.Pushed())
+	return found
 }
 
 // addWrites marks the mirror topics whose producers still run on the source, or already run here.

@@ -32,6 +32,9 @@ func (e *execution) begin(ctx context.Context, list []*assessment, outcomes []*O
 	if err != nil {
 		return err
 	}
+	if list, outcomes, err = e.skipComplete(ctx, target, list, outcomes); err != nil || len(list) == 0 {
+		return err
+	}
 	if err := e.assessNew(ctx, target, list); err != nil {
 		return err
 	}
@@ -72,6 +75,7 @@ func (e *execution) begin(ctx context.Context, list []*assessment, outcomes []*O
 	for _, c := range planned {
 		reviewFence(c.assessment, c.out)
 		v.describe(c.assessment, c.out)
+		e.hideStart(ctx, c)
 	}
 	e.assessor.warnOfLeftovers(ctx, target, v, planned)
 	if err := e.refuseBlind(ctx, planned); err != nil {
@@ -143,6 +147,8 @@ func refusalOf(a *assessment, tears obstacle.Obstacle) obstacle.Obstacle {
 	case !a.rec.Failback && slices.ContainsFunc(stored.Ancestors(a.img, a.topic), func(one meta.Ancestor) bool { return one.Topic == a.target.ID }):
 		return obstacle.New(obstacle.TopicRefused, "Topic '%s' was mirrored from this target, so a push would write its records there again. Use 'hawser mirror failback' "+
 			"with a link that has this cluster as its source. That can be a new link.", a.topic.Name)
+	case a.divergedSinceComplete():
+		return a.inUseOnTarget()
 	case tears.Blocks() && !a.rec.AcceptDifference:
 		return tears
 	}

@@ -52,6 +52,7 @@ type Command struct {
 	Verb    Verb
 	Topics  []string
 	Pattern string      // a regular expression that matches full names. Package link resolves it
+	Matched bool        // a pattern has selected Topics
 	Method  plan.Method // empty: the same offsets
 	Prepare bool        // a failback stays in the stage COPYING
 	NoLock  bool
@@ -153,6 +154,10 @@ func (e *execution) check(img *meta.Image, out *Outcome) *assessment {
 		return nil
 	}
 	old := img.Pushes[meta.PushID(e.id, topic.ID)]
+	if e.cmd.Verb == Create && e.cmd.Matched && stored.Pushed(old) {
+		out.warn(skipped)
+		return nil
+	}
 	if (e.cmd.Verb == Failback || e.cmd.Verb == Create) && (old == nil || stored.StageOf(old).Ended()) {
 		a, err := e.draft(img, topic, old)
 		if err != nil {
@@ -298,6 +303,7 @@ func (a *assessment) continueAfter(old *meta.Push) {
 	rec, parts := a.rec, old.Parts
 	rec.Merge.Read = old.Merged().Read // that run may have moved the groups
 	rec.Merge.Overwritten = old.Merged().Overwritten
+	rec.Merge.Copied = old.Merged().Copied
 	if len(parts) == 0 { // it ended before its own check
 		parts = old.Earlier
 	}

@@ -54,6 +54,9 @@ func (r *copier) copy(ctx context.Context, target source.Target, jobs []*job) ([
 		// Under load, a topic never has lag 0. It is close enough if it has all that was there one round ago.
 		return p.Known && (p.Compared.Local >= p.Stable || before.Known && p.Compared.Local >= before.Stable)
 	})
+	if err == nil {
+		caughtUp, err = r.filler.showStarts(ctx, caughtUp)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -72,6 +72,9 @@ func (r *locker) applyLocks(ctx context.Context, jobs []*job) (done bool, err er
 const lockRemoved = "Someone has removed the lock on the other cluster, and hawser has set it again. If a tool such as Strimzi or Terraform " +
 	"manages its ACLs, pause that tool."
 
+// Coming implements fence.Pushes.
+func (r *tracker) Coming() plan.ACLIndex { return r.access.Coming() }
+
 // StoreLocks implements fence.Pushes.
 func (r *tracker) StoreLocks(ctx context.Context, locks map[kafka.TopicID]footprint.Lock) error {
 	img := r.broker.Metadata.Image()

@@ -24,6 +24,7 @@ type review struct {
 	include   []string       // topic.config.sync.include
 	denied    []string       // operations on the cluster
 	acls      *plan.ACLIndex // nil if no push writes
+	coming    plan.ACLIndex  // of applications, which the link copies
 	noACLs    string         // why they cannot be read or changed
 	probe     string         // the scratch topic
 	roundTrip time.Duration
@@ -35,6 +36,7 @@ type review struct {
 func (r *assessor) newReview(ctx context.Context, target source.Target, writes bool) (v review, err error) {
 	v.include, v.probe = r.link.Settings().Configs.Include, r.probeTopic()
 	v.hasAgent = r.link.HasAgent()
+	v.coming = r.access.Coming()
 	if !writes {
 		return v, nil
 	}
@@ -190,6 +192,7 @@ func (v review) describeLock(a *assessment, out *Outcome) {
 		if stored.PolicyOf(a.rec).Releasable {
 			lock = plan.Beyond(footprint.Patterns(a.img, a.rec.Link), lock, a.rec.Target.Name)
 		}
+		lock = append(lock, plan.WithoutACLs(footprint.Awaiting(a.rec, v.coming.Of(a.rec.Target.Name)), lock)...)
 		for _, entry := range lock {
 			out.Changes = append(out.Changes, "Until the copy is complete, add the ACL "+entry.String()+".")
 		}

@@ -1,0 +1,115 @@
+package plan
+
+import (
+	"github.com/hawserio/hawser/internal/plant"
+	"github.com/hawserio/hawser/kafka"
+)
+
+// Applications move to the target of a push one by one, while other topics are still copied. This file keeps what has moved undisturbed.
+
+// CopiedOffset is what a push has last decided for one partition of a group on its target.
+type CopiedOffset struct {
+	// Offset is the position of this cluster at that time.
+	Offset kafka.Offset
+	// Replaces is the position on the target that it overwrites, until that is known to have happened. Otherwise, it is NoOffset.
+	Replaces kafka.Offset
+}
+
+// HasMoved reports whether a group keeps its position on the target (rule G6): it has changed there, and not here. last is nil for a group that
+// was never copied, which then only goes forward.
+func HasMoved(last *CopiedOffset, here, there kafka.Offset) bool {
+	switch {
+	case there == kafka.NoOffset, there == here, plant.On("pushed-group-rewound"):
+		return false
+	case last == nil:
+		return there > here
+	}
+	return here == last.Offset && there != last.Replaces
+}
+
+// Locked is a topic of the target that applications must not use yet.
+type Locked struct {
+	Topic     string
+	Principal string // of the push, which the lock lets in
+	Unread    bool   // it can have fillers
+}
+
+// Denies returns the DENYs without which an ALLOW would open the topic. It returns false if none can keep the topic closed.
+func (l Locked) Denies(allow ACL) (denies []ACL, possible bool) {
+	for _, operation := range []string{aclWrite, aclRead} {
+		if !allow.lets(operation, l.Topic) || operation == aclRead && !l.Unread || allow.Principal == l.Principal {
+			continue
+		}
+		// An entry for only this operation and topic is of no use before the topic opens.
+		if allow.Principal == everybody || allow == allow.only(l.Topic) && allow.Operation == operation {
+			return nil, false
+		}
+		denies = append(denies, ACL{ResourceType: aclTopic, Resource: l.Topic, PatternType: aclLiteral, Principal: allow.Principal, Host: aclEvery,
+			Operation: operation, Permission: aclDeny})
+	}
+	return denies, true
+}
+
+// only returns the entry for one topic.
+func (a ACL) only(topic string) ACL {
+	a.Resource, a.PatternType = topic, aclLiteral
+	return a
+}
+
+// PushedACLs has the ACLs of both clusters of a link that pushes.
+type PushedACLs struct {
+	ACLFacts
+	Locked []Locked
+	Open   []string // topics whose push is complete
+}
+
+// Changes returns what the target gets, in a safe order. An ALLOW waits until the target has the DENYs that keep each locked topic closed.
+// Meanwhile, each open topic that it covers has a literal entry, which goes only after the target has the ALLOW itself.
+func (f PushedACLs) Changes() []ACLChange {
+	exists, copied := ACLSet(f.Copied, true), ACLSet(f.Copied, true)
+	for _, a := range f.Others {
+		exists[a] = true
+	}
+	wanted, replaced := map[ACL]bool{}, map[ACL]bool{}
+	for _, a := range f.Selected() {
+		if copied[a] || !f.opens(a, exists) {
+			wanted[a] = true
+		}
+		for _, literal := range a.StandIns(f.Open) {
+			if exists[a] {
+				replaced[literal] = true
+			} else if !wanted[a] || copied[literal] {
+				wanted[literal] = true
+			}
+		}
+	}
+	next := ACLFacts{Copied: f.Copied, Others: f.Others, Match: func(a ACL) bool { return wanted[a] || replaced[a] || f.Match(a) }}
+	for a := range wanted {
+		next.Source = append(next.Source, a)
+	}
+	changes, _ := SyncACLs(next) // this cluster has no values that it does not know
+	return changes
+}
+
+func (f PushedACLs) opens(a ACL, exists map[ACL]bool) bool {
+	for _, l := range f.Locked {
+		denies, possible := l.Denies(a)
+		for _, deny := range denies {
+			possible = possible && exists[deny]
+		}
+		if !possible {
+			return true
+		}
+	}
+	return false
+}
+
+// StandIns returns the literal entries that an ALLOW with a pattern has for some topics.
+func (a ACL) StandIns(topics []string) (list []ACL) {
+	for _, topic := range topics {
+		if a.Permission == aclAllow && a.covers(topic) && a != a.only(topic) {
+			list = append(list, a.only(topic))
+		}
+	}
+	return list
+}

@@ -1,0 +1,109 @@
+package carry
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/remote/errcode"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/switchover/outage"
+	"github.com/hawserio/hawser/meta"
+)
+
+// Groups that have moved to the target of a push keep their positions there (rule G6).
+
+// copiedMax limits the offsets that the record of one push remembers. Further groups only go forward on the target.
+const copiedMax = 10_000
+
+// spareMoved removes the positions that stay from a plan, which has the offsets of the target by now. It notes what must be stored first.
+func (v groupView) spareMoved(t *Topic, p *GroupPlan) {
+	last, there := map[groupPartition]*plan.CopiedOffset{}, map[groupPartition]kafka.Offset{}
+	if rec := v.img.Pushes[t.ID()]; rec != nil {
+		for group, list := range rec.Merged().Copied {
+			for _, c := range list {
+				last[groupPartition{group, c.Partition}] = &plan.CopiedOffset{Offset: c.Offset, Replaces: c.Replaces}
+			}
+		}
+	}
+	for _, c := range v.there[t.Target.Name] {
+		there[groupPartition{c.Group, c.Partition}] = c.Offset
+	}
+	p.copied = map[string][]meta.CopiedOffset{}
+	var carried []meta.PushCommit
+	for i, c := range p.carried {
+		key := groupPartition{c.Group, c.Partition}
+		next, present := &plan.CopiedOffset{Offset: c.Offset, Replaces: kafka.NoOffset}, offsetIn(there, key)
+		moved := plan.HasMoved(last[key], c.Offset, present)
+		switch {
+		case v.present[c.Group].Err != nil:
+			next = last[key]
+		case !moved && present != c.Offset:
+			next.Replaces = present
+		}
+		if !moved {
+			carried = append(carried, c)
+		}
+		if next != nil && i < copiedMax {
+			p.copied[c.Group] = append(p.copied[c.Group], meta.CopiedOffset{Partition: c.Partition, Offset: next.Offset, Replaces: next.Replaces})
+		}
+	}
+	p.carried = carried
+}
+
+// yieldToMembers gives up the copies that would move a group back whose members have refused them. These have moved before their last commit on
+// the source was synced, and have read the records since.
+func (p *GroupPlan) yieldToMembers() {
+	if p.copied == nil {
+		return
+	}
+	p.copied = maps.Clone(p.copied) // the stored record has it
+	for _, group := range distinct(p.inUse) {
+		list := slices.Clone(p.copied[group])
+		for i, c := range list {
+			if c.Offset < c.Replaces {
+				list[i].Replaces = kafka.NoOffset
+			}
+		}
+		if len(list) > 0 {
+			p.copied[group] = list
+		}
+	}
+}
+
+// storeCopied stores nothing in a cluster that has older brokers, which would drop it.
+func (r Groups) storeCopied(ctx context.Context, topics []*Topic, plans map[*Topic]*GroupPlan) error {
+	img := r.Broker.Metadata.Image()
+	changed := slices.DeleteFunc(slices.Clone(topics), func(t *Topic) bool {
+		rec := img.Pushes[t.ID()]
+		return plans[t].copied == nil || rec == nil || rec.Merge == nil || maps.EqualFunc(rec.Merge.Copied, plans[t].copied, slices.Equal)
+	})
+	if len(changed) > 0 && r.Broker.Require != nil {
+		if err := r.Broker.Require(ctx, meta.Waves); kafka.CodeOf(err) == kafka.InvalidRequest {
+			return nil
+		} else if err != nil {
+			return errcode.Local(err)
+		}
+	}
+	for len(changed) > 0 {
+		some := changed[:outage.Fitting(changed, stored.BatchMax, func(t *Topic) any { return []any{t.Push, plans[t].copied} })]
+		err := r.Broker.Metadata.Update(ctx, func(img *meta.Image) (changes []meta.Change, _ error) {
+			for _, t := range some {
+				if now := img.Pushes[t.ID()]; now != nil && now.Run == t.Run {
+					rec := *now
+					rec.ChangeMerge(func(m *meta.PushMerge) { m.Copied = plans[t].copied })
+					changes = append(changes, meta.PutPush(&rec))
+				}
+			}
+			return changes, nil
+		})
+		if err != nil {
+			return errcode.Local(fmt.Errorf("store the copied offsets: %w", err))
+		}
+		changed = changed[len(some):]
+	}
+	return nil
+}
