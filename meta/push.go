@@ -15,7 +15,7 @@ var Replacements = Feature{3, "failbacks that keep the positions of consumers"}
 // Repairs is needed for failbacks that keep the transactions of their source, append what it has lost, and save what they overwrite.
 var Repairs = Feature{4, "failbacks that repair their source"}
 
-// Waves is needed for PushMerge.Copied and PushMerge.HidesStart.
+// Waves is needed for Copied, HidesStart and WasComplete of PushMerge.
 var Waves = Feature{7, "pushes that leave moved groups alone"}
 
 // Push copies a topic of this cluster into the other cluster of a link, which is its target. In a failback, the target is the former source,
@@ -124,6 +124,8 @@ type PushMerge struct {
 	Copied map[string][]CopiedOffset `json:"copied,omitempty"`
 	// HidesStart keeps consumers from the fillers below the log start, until the push has caught up (rule F12).
 	HidesStart bool `json:"hides_start,omitempty"`
+	// WasComplete says that an earlier run has opened the target to applications.
+	WasComplete bool `json:"was_complete,omitempty"`
 }
 
 // CopiedOffset is link/state/plan.CopiedOffset for one partition. Its keys are short, because a record can have thousands.

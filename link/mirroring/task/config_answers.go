@@ -98,7 +98,14 @@ func dissent(m Mirror, answers []plan.Answer[topicViews], include []string) stri
 		return text
 	}
 	for _, name := range plan.Synced(include) {
-		text = cmp.Or(text, about(name, strconv.Quote(m.Configs[name]), func(v topicView) string { return strconv.Quote(v.configs.Values[name]) }))
+		text = about(name, strconv.Quote(m.Configs[name]), func(v topicView) string { return strconv.Quote(v.configs.Values[name]) })
+		isSet := func(a plan.Answer[topicViews]) bool { return a.Value[m.Source].configs.Set[name] != "" }
+		if text != "" && !slices.ContainsFunc(answers, isSet) {
+			text += ". If the brokers have different defaults, set " + name + " on the source topic"
+		}
+		if text != "" {
+			return text
+		}
 	}
 	for _, name := range plan.Added(include) {
 		text = cmp.Or(text, about(name, strconv.Quote(m.Copied[name]), func(v topicView) string { return strconv.Quote(v.configs.Set[name]) }))

@@ -28,12 +28,14 @@ func Inherited(include []string, setThere, here map[string]string) map[string]st
 }
 
 // Inherit returns the configs of a topic without those that it has inherited on the source, and would inherit with the same value here. As
-// overrides, they would keep the topic from following a later change of the default.
+// overrides, they would keep the topic from following a later change of the default. A policy that compacts stays, because repairs and pushes
+// recognize a table by it.
 func Inherit(set, inherited map[string]string, defaultOf func(name string) string) map[string]string {
 	set = maps.Clone(set)
 	maps.DeleteFunc(set, func(name, value string) bool {
 		there, is := inherited[name]
-		return is && value == there && value == defaultOf(name)
+		isTable := name == cleanupPolicy && Compacts(value)
+		return is && value == there && value == defaultOf(name) && !isTable
 	})
 	return set
 }

@@ -1,6 +1,8 @@
 package plan
 
 import (
+	"slices"
+
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
 )
@@ -71,16 +73,25 @@ func (f PushedACLs) Changes() []ACLChange {
 		exists[a] = true
 	}
 	wanted, replaced := map[ACL]bool{}, map[ACL]bool{}
+	var waiting []ACL
 	for _, a := range f.Selected() {
 		if copied[a] || !f.opens(a, exists) {
 			wanted[a] = true
 		}
+		if !exists[a] {
+			waiting = append(waiting, a)
+		}
 		for _, literal := range a.StandIns(f.Open) {
 			if exists[a] {
 				replaced[literal] = true
-			} else if !wanted[a] || copied[literal] {
+			} else if !wanted[a] {
 				wanted[literal] = true
 			}
+		}
+	}
+	for _, a := range f.Copied {
+		if !replaced[a] && a.isLiteralAllow() && (slices.Contains(f.Open, a.Resource) || slices.ContainsFunc(waiting, a.standsInFor)) {
+			wanted[a] = true // applications have moved, also if the original or the push was deleted since
 		}
 	}
 	next := ACLFacts{Copied: f.Copied, Others: f.Others, Match: func(a ACL) bool { return wanted[a] || replaced[a] || f.Match(a) }}
@@ -103,6 +114,12 @@ func (f PushedACLs) opens(a ACL, exists map[ACL]bool) bool {
 	}
 	return false
 }
+
+func (a ACL) isLiteralAllow() bool {
+	return a.Permission == aclAllow && a.ResourceType == aclTopic && a.PatternType == aclLiteral
+}
+
+func (a ACL) standsInFor(pattern ACL) bool { return pattern.covers(a.Resource) && pattern.only(a.Resource) == a }
 
 // StandIns returns the literal entries that an ALLOW with a pattern has for some topics.
 func (a ACL) StandIns(topics []string) (list []ACL) {

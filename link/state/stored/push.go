@@ -40,13 +40,16 @@ func Running(p *meta.Push) bool {
 // Pushed reports whether a push that is no failback is complete.
 func Pushed(p *meta.Push) bool { return StageOf(p) == plan.Complete && !p.Failback }
 
-// CompletePushes lists those of a topic, in no order.
-func CompletePushes(img *meta.Image, topic kafka.TopicID) (list []*meta.Push) {
+// HasOpened reports whether applications may use the target of a push: it is complete, or follows a complete one.
+func HasOpened(p *meta.Push) bool { return Pushed(p) || p != nil && p.Merged().WasComplete }
+
+// OpenedPushes lists those of a topic, in no order.
+func OpenedPushes(img *meta.Image, topic kafka.TopicID) (list []*meta.Push) {
 	if len(img.Pushes) == 0 {
 		return nil
 	}
 	for link := range img.Links {
-		if p := img.Pushes[meta.PushID(link, topic)]; Pushed(p) {
+		if p := img.Pushes[meta.PushID(link, topic)]; HasOpened(p) {
 			list = append(list, p)
 		}
 	}

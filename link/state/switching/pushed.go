@@ -11,10 +11,10 @@ import (
 
 // A topic whose push to a third cluster is complete has moved on. Applications use it there, and neither here nor on the source.
 
-// Pushed returns the complete pushes of the link's topics.
+// Pushed returns the pushes of the link's topics that are or were complete.
 func (s State) Pushed() (list []*meta.Push) {
 	for _, t := range slices.Concat(s.Topics, s.SplitOff, s.LeftOut) {
-		list = append(list, stored.CompletePushes(s.Image, t.Topic.ID)...)
+		list = append(list, stored.OpenedPushes(s.Image, t.Topic.ID)...)
 	}
 	return list
 }

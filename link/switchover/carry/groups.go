@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
@@ -75,6 +76,7 @@ func (r Groups) Commit(ctx context.Context, target source.Target, topics []*Topi
 	if err != nil {
 		return nil, err
 	}
+	remembers := sync.OnceValue(func() bool { return r.remembersCopies(ctx) })
 	byID := map[kafka.TopicID]*GroupPlan{}
 	byGroup, plans := map[string][]plan.Commit{}, map[*Topic]*GroupPlan{}
 	for _, t := range topics {
@@ -97,7 +99,7 @@ func (r Groups) Commit(ctx context.Context, target source.Target, topics []*Topi
 		p.carried = moved[:len(moved)-len(edges)]
 		p.moveEdges(moved[len(p.carried):])
 		v.mergeShares(t, p)
-		if !t.Failback {
+		if !t.Failback && remembers() {
 			v.spareMoved(t, p)
 		}
 		for _, c := range slices.Concat(p.carried, p.kept) {

@@ -74,20 +74,17 @@ func (p *GroupPlan) yieldToMembers() {
 	}
 }
 
-// storeCopied stores nothing in a cluster that has older brokers, which would drop it.
+// remembersCopies is false in a cluster that has older brokers. Each sync then overwrites the target's offsets, which can only repeat records.
+func (r Groups) remembersCopies(ctx context.Context) bool {
+	return r.Broker.Require == nil || kafka.CodeOf(r.Broker.Require(ctx, meta.Waves)) != kafka.InvalidRequest
+}
+
 func (r Groups) storeCopied(ctx context.Context, topics []*Topic, plans map[*Topic]*GroupPlan) error {
 	img := r.Broker.Metadata.Image()
 	changed := slices.DeleteFunc(slices.Clone(topics), func(t *Topic) bool {
 		rec := img.Pushes[t.ID()]
 		return plans[t].copied == nil || rec == nil || rec.Merge == nil || maps.EqualFunc(rec.Merge.Copied, plans[t].copied, slices.Equal)
 	})
-	if len(changed) > 0 && r.Broker.Require != nil {
-		if err := r.Broker.Require(ctx, meta.Waves); kafka.CodeOf(err) == kafka.InvalidRequest {
-			return nil
-		} else if err != nil {
-			return errcode.Local(err)
-		}
-	}
 	for len(changed) > 0 {
 		some := changed[:outage.Fitting(changed, stored.BatchMax, func(t *Topic) any { return []any{t.Push, plans[t].copied} })]
 		err := r.Broker.Metadata.Update(ctx, func(img *meta.Image) (changes []meta.Change, _ error) {

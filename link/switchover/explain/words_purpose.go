@@ -38,7 +38,7 @@ var purposeWords = map[sw.Kind]words{
 	sw.WrittenOnSource: {"", "Topics that may still get records on the source: {{.List}}. Stop the producers of a topic when its groups have moved."},
 	sw.NotMirroredYet: {"", "Only on the source: {{.List}}.{{if .Yes}} Mirror one with '{{.CreateMirror}}'. If it stays " +
 		"there, run '{{.Run `check` `--acknowledge` `TOPIC_NOT_MIRRORED:TOPIC`}}'.{{end}}"},
-	sw.LiveOnTarget: {"", "The push of these topics is complete, so they accept writes on the target of link '{{.Text}}': {{.List}}. If no client " +
+	sw.LiveOnTarget: {"", "A complete push has opened these topics on the target of link '{{.Text}}': {{.List}}. If no client " +
 		"uses them there, run '{{.OnPush `delete`}}'."},
 	sw.RecordsNotPushed: {"RECORDS_NOT_PUSHED", "The target of link '{{.Text}}' lacks records that these topics have got since their push was " +
 		"complete: {{.List}}. To send them, run '{{.OnPush `create`}}', and complete that push. To leave them here, run '{{.OnPush `delete`}}'."},

@@ -76,6 +76,7 @@ func (e *execution) begin(ctx context.Context, list []*assessment, outcomes []*O
 		reviewFence(c.assessment, c.out)
 		v.describe(c.assessment, c.out)
 		e.hideStart(ctx, c)
+		c.rec.Merge.WasComplete = stored.HasOpened(c.old) && c.target.Exists && e.knowsWaves(ctx)
 	}
 	e.assessor.warnOfLeftovers(ctx, target, v, planned)
 	if err := e.refuseBlind(ctx, planned); err != nil {

@@ -270,7 +270,7 @@ func (e *execution) draft(img *meta.Image, topic *meta.Topic, old *meta.Push) (*
 	if e.cmd.Whole != nil {
 		rec.Whole = &meta.PushWhole{}
 	}
-	a := &assessment{rec: rec, old: old, topic: topic, asked: e.methodFor(topic.Name, old), prepare: e.cmd.Prepare, img: img}
+	a := &assessment{rec: rec, old: old, topic: e.topicOf(img, rec), asked: e.methodFor(topic.Name, old), prepare: e.cmd.Prepare, img: img}
 	if err := plan.MayChange(rec.Target.Name); err != nil && a.asked != plan.DiscardWrites {
 		return nil, err
 	}

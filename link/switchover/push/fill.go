@@ -75,7 +75,7 @@ func (e *execution) hideStart(ctx context.Context, c candidate) {
 	if !skips || c.rec.Failback || c.rec.NoLock || !c.plan.Method.KeepsOffsets() {
 		return
 	}
-	if e.cmd.ValidateOnly || e.broker.Require == nil || e.broker.Require(ctx, meta.Waves) == nil {
+	if e.knowsWaves(ctx) {
 		c.rec.Merge.HidesStart = true
 		c.out.Changes = append(c.out.Changes, "Until the copy has caught up, deny READ to others, because the offsets below the log start get empty records.")
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -105,7 +106,23 @@ func (r *tracker) jobOf(img *meta.Image, rec *meta.Push) *job {
 	if r.lives[rec.Run] == nil {
 		r.lives[rec.Run] = &live{}
 	}
-	return &job{Push: rec, topic: img.Topics[rec.Topic], live: r.lives[rec.Run]}
+	return &job{Push: rec, topic: r.topicOf(img, rec), live: r.lives[rec.Run]}
+}
+
+// topicOf returns the topic of a push, or nil. A promotion has turned the configs that equal this cluster's defaults into inherited ones. The target
+// has other defaults, so they count as set here.
+func (r *tracker) topicOf(img *meta.Image, rec *meta.Push) *meta.Topic {
+	topic, m := img.Topics[rec.Topic], img.Mirrors[rec.Topic]
+	if topic == nil || rec.Failback || m == nil || !m.Promoted || r.broker.TopicConfigs == nil {
+		return topic
+	}
+	values, full := r.broker.TopicConfigs(topic.Configs), *topic
+	full.Configs = map[string]string{}
+	for _, name := range plan.Synced(nil) {
+		full.Configs[name] = values.Text(name)
+	}
+	maps.Copy(full.Configs, topic.Configs)
+	return &full
 }
 
 // jobs lists the pushes in a stage that need not wait.
