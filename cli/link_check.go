@@ -77,7 +77,7 @@ func (a *app) linkCheck() *cobra.Command {
 }
 
 // nextEntry matches a comma before the code of another finding.
-var nextEntry = regexp.MustCompile(`,\s*([A-Z]+(?:_[A-Z]+)+|SPLIT)\b`)
+var nextEntry = regexp.MustCompile(`,[,\s]*([A-Z]+(?:_[A-Z]+)+|SPLIT)\b`)
 
 // entriesOf reads one --acknowledge. It can be a list, and a subject can have commas too, as the name of a certificate does.
 func entriesOf(text string, findings []api.Finding) (entries []string) {
@@ -87,7 +87,8 @@ func entriesOf(text string, findings []api.Finding) (entries []string) {
 	}
 	for entry := range strings.SplitSeq(text, "\x00") {
 		code, subject, _ := strings.Cut(entry, ":")
-		if name, _ := strings.CutSuffix(subject, "*"); name != "" && (isFinding || strings.Contains(name, ",")) {
+		ofTopic := code == "TOPIC_NOT_MIRRORED" || code == "SPLIT" // their names have no commas
+		if name, _ := strings.CutSuffix(subject, "*"); name != "" && !ofTopic && (isFinding || strings.Contains(name, ",")) {
 			entry = api.Acknowledgement(code, name) + subject[len(name):]
 		}
 		entries = append(entries, entry)

@@ -405,7 +405,8 @@ func (r *switchRun) start(ctx context.Context, send func(client.Mode) (api.Switc
 	}
 	if len(p.Obstacles) > 0 && p.Obstacles[0].Code == api.PlanChanged {
 		fmt.Fprintln(r.people(), "The plan has changed:")
-		if sourceIsBack := p.Mode == api.Planned && r.confirmedMode == api.Emergency; sourceIsBack || !r.yes {
+		sourceIsBack := p.Mode == api.Planned && r.confirmedMode == api.Emergency
+		if sourceIsBack && !slices.ContainsFunc(p.Risks, r.isNewRisk) || !r.yes {
 			p.Obstacles = p.Obstacles[1:]
 		}
 		if goOn, err := r.agree(ctx, p); !goOn {
@@ -420,6 +421,10 @@ func (r *switchRun) start(ctx context.Context, send func(client.Mode) (api.Switc
 	}
 	r.warn(p.Warnings)
 	return nil
+}
+
+func (r *switchRun) isNewRisk(risk api.Risk) bool {
+	return !slices.ContainsFunc(r.confirmed, func(old api.Risk) bool { return old.Code == risk.Code })
 }
 
 // follow prints the progress until the link no longer goes on by itself, or until its status is enough.

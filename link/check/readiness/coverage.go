@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/internal/brief"
@@ -36,13 +37,14 @@ func (f *findings) coverage(here Here, there There) {
 		fix := here.mirror(c.Name)
 		text := cmp.Or(c.Why, "The topic is not mirrored.")
 		switch {
-		case c.Coverage == plan.Coming && c.Why != "":
+		case c.Coverage == plan.Coming && c.Why != "" && c.Name != config.SchemasTopic:
 			f.add(Error, codeNotMirrored, c.Name, "correct that, and the link mirrors the topic at its next look. Or exclude it in --auto-mirror", "%s", text)
 			continue
-		case !c.Coverage.Gap(), c.Coverage == plan.Coming && here.IsNew != nil && here.IsNew(c.Name):
+		case !c.Coverage.Gap(), c.Coverage == plan.Coming && c.Why == "" && here.IsNew != nil && here.IsNew(c.Name):
 			continue
 		case c.Name == config.SchemasTopic:
-			f.advise(Error, "SCHEMAS_NOT_MIRRORED", c.Name, fix, "A schema registry would start empty, and give the IDs in your records to other schemas.")
+			f.advise(Error, "SCHEMAS_NOT_MIRRORED", c.Name, fix, "%s",
+				strings.TrimSpace("A schema registry would start empty, and give the IDs in your records to other schemas. "+c.Why))
 			continue
 		case c.Coverage == plan.NameTaken:
 			f.nameTaken(here, c.Name)

@@ -119,7 +119,9 @@ func (a ACL) isLiteralAllow() bool {
 	return a.Permission == aclAllow && a.ResourceType == aclTopic && a.PatternType == aclLiteral
 }
 
-func (a ACL) standsInFor(pattern ACL) bool { return pattern.covers(a.Resource) && pattern.only(a.Resource) == a }
+func (a ACL) standsInFor(pattern ACL) bool {
+	return pattern.covers(a.Resource) && pattern.only(a.Resource) == a
+}
 
 // StandIns returns the literal entries that an ALLOW with a pattern has for some topics.
 func (a ACL) StandIns(topics []string) (list []ACL) {

@@ -114,7 +114,7 @@ func (j *judging) split() {
 		j.Errors.add(j.silent(Down))
 	}
 	j.rest()
-	if j.hasRest() && !j.link.Step.Open() { // during an outage, the link is not checked
+	if j.hasRest() && !j.link.Step.Open() && j.Health != mirror.LinkPaused { // otherwise, the link is not checked
 		j.findings(&j.Errors, j.Findings, "RECORDS_STRANDED")
 	}
 }

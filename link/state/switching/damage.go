@@ -50,7 +50,7 @@ func (j *judging) damages() {
 	switch {
 	case j.followsSource(), j.hasRest():
 		j.addDamage(func(loss.Kind) bool { return true })
-	case j.phase.isOfPurpose(), j.phase.in(sourceDown, split, released):
+	case j.phase.isOfPurpose(), j.phase.in(sourceDown, split, released), j.phase == failedOver && !j.link.Step.Open():
 		j.addDamage(loss.Kind.Keeps)
 	default:
 		j.Warnings.unrepaired(j.Damage)

@@ -49,6 +49,7 @@ var verdicts = []verdict{
 
 	// This cluster is live. An undo comes before the repair, which would give the source its own records again.
 	{when: all(isSplit, isSilent), next: obstacle.FailOver},
+	{when: all(isSplit, isPaused), next: obstacle.ResumeLink},
 	{when: all(isSplit, hasMovedOn), next: noStep},
 	{when: all(isSplit), state: api.Split, next: obstacle.FailBack},
 	{when: all(isFailedOver, isFalseAlarm), next: obstacle.UndoFailover},

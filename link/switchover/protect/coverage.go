@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/link/check/readiness"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/mirroring/task"
@@ -39,7 +40,7 @@ func (r *Runner) lacksOf(topics []plan.SourceTopic) (l lacks) {
 		switch c.Coverage {
 		case plan.Coming:
 			l.coming = append(l.coming, c.Name)
-			if c.Why != "" {
+			if c.Why != "" && c.Name != config.SchemasTopic { // that has a finding of its own
 				l.refused = append(l.refused, c)
 			}
 		case plan.Unselected:
