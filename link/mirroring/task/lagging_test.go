@@ -59,7 +59,8 @@ func TestADisputedConfigDeletesNoRecords(t *testing.T) {
 				}
 			}
 			s.Broker(2).CatchUp()
-			if c.Run(t.Context()); m.Configs[one.name] != one.after {
+			c.Run(t.Context())
+			if m.Configs[one.name] != one.after {
 				t.Errorf("%+v: ends with %q", one, m.Configs[one.name])
 			}
 		})

@@ -249,7 +249,8 @@ func (l *loop) sleep(wait time.Duration) {
 func (l *loop) connect() (err error) {
 	var session Session
 	if l.at.quiet > 0 {
-		if session = l.pool.take(l.at, nil); session == nil {
+		session = l.pool.take(l.at, nil)
+		if session == nil {
 			return errNoSession
 		}
 	} else if session, err = l.pool.src.Session(l.pool.ctx, l.at.broker); err != nil {

@@ -85,7 +85,8 @@ func (l *loop) review(now time.Time) {
 		if _, known := room[to]; !known {
 			at := l.at.main()
 			at.quiet = to
-			if room[to] = l.roomIn(at); room[to] == 0 {
+			room[to] = l.roomIn(at)
+			if room[to] == 0 {
 				missing = append(missing, at)
 			}
 		}

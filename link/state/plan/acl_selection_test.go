@@ -55,11 +55,13 @@ func TestACLsOfSomeTopics(t *testing.T) {
 		if !slices.Equal(f.Copied, c.want) || len(problems) > 0 {
 			t.Errorf("%s: copies %v with problems %v, want %v", name, f.Copied, problems, c.want)
 		}
-		if changes, _ = SyncACLs(f); len(changes) > 0 {
+		changes, _ = SyncACLs(f)
+		if len(changes) > 0 {
 			t.Errorf("%s: a second run changes %v", name, changes)
 		}
 		f.Source = nil
-		if changes, _ = SyncACLs(f); Held(len(f.Copied), changes) != 0 {
+		changes, _ = SyncACLs(f)
+		if Held(len(f.Copied), changes) != 0 {
 			t.Errorf("%s: without the originals, only %v", name, changes)
 		}
 	}

@@ -180,7 +180,8 @@ func (k *Keeper) storeSeen(ctx context.Context) error {
 		}
 		next := *img.Links[k.Link]
 		all := slices.Compact(slices.Sorted(slices.Values(slices.Concat(next.SeenReleases, ids))))
-		if all = all[max(len(all)-seenMax, 0):]; slices.Equal(all, next.SeenReleases) {
+		all = all[max(len(all)-seenMax, 0):]
+		if slices.Equal(all, next.SeenReleases) {
 			return nil, nil
 		}
 		next.SeenReleases = all
