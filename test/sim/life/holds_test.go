@@ -61,7 +61,7 @@ func TestHolds(t *testing.T) {
 // The table of these seeds is deleted before hawser reads its config, or is repaired on hawser before a failback.
 func TestHoldsOfTables(t *testing.T) {
 	t.Parallel()
-	for _, seed := range []uint64{5, 7} {
+	for _, seed := range []uint64{5, 18} {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { simulate(t, seed, liveHold) })
 	}
 }
