@@ -133,7 +133,19 @@ func RefuseWrite(img *meta.Image, topic kafka.TopicID, code kafka.ErrorCode) err
 	if p := img.FailbackOf(topic); StageOf(p).ReadOnly() {
 		return kafka.Errorf(code, "Topic '%s' is returning to its source, and is read-only now.", p.Target.Name)
 	}
+	if rec := img.Mirrors[topic]; rec != nil && goesAside(img, rec) {
+		return kafka.Errorf(code, "The source has deleted topic '%s', and its failover is being undone.", rec.SourceTopic)
+	}
 	return nil
+}
+
+// goesAside reports whether the switch of a false alarm runs, and has left out a topic of its failover because the source has deleted it (rule H8).
+func goesAside(img *meta.Image, rec *meta.Mirror) bool {
+	s, step := img.Switchovers[rec.Link], StepOf(img, rec.Link)
+	if step != plan.StepSwitching && step != plan.StepOpening || s.Return == nil || !s.Return.FalseAlarm || img.Topics[rec.Topic] == nil {
+		return false
+	}
+	return !rec.Promoted && rec.StateMs >= s.FailoverMs && slices.Contains(s.Return.Leave, img.Topics[rec.Topic].Name)
 }
 
 // ReturnedEarly reports whether the failback of a topic is complete, while one that has run beside it still takes records to the source. A

@@ -279,6 +279,7 @@ func (k *Keeper) Show(s *plan.Standby) {
 	s.Unfenced = len(k.Held()) > 0
 	k.mu.Lock()
 	defer k.mu.Unlock()
+	s.Unfenced = s.Unfenced || k.marks.unsettled
 	s.NoUndo = k.noUndo
 	for _, notes := range k.notes {
 		s.Ineffective = s.Ineffective || notes.ineffective

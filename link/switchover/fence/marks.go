@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/internal/plant"
+	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/settings"
@@ -34,6 +35,8 @@ type markState struct {
 	seen map[string]bool // IDs, also while they cannot be stored
 	// doubted has the IDs that the link has found, and that hold fences back.
 	doubted map[string]bool
+	// unsettled says that the source has a mark on which the link could not act. Without a fence, nothing else shows that.
+	unsettled bool
 }
 
 // lookState says when Look is due.
@@ -100,6 +103,12 @@ func (k *Keeper) unseen(marks []plan.Release) map[string][]plan.Release {
 
 // heedMarks stores the releases that the source shows. It returns the source topics whose fences must wait for a command.
 func (k *Keeper) heedMarks(ctx context.Context, seen undo.Authority, marks []plan.Release) (doubted map[string]bool, _ error) {
+	var unsettled bool
+	defer func() {
+		k.mu.Lock()
+		defer k.mu.Unlock()
+		k.marks.unsettled = unsettled
+	}()
 	byID := k.unseen(marks)
 	if len(byID) == 0 || plant.On("release-unseen") {
 		return nil, k.storeSeen(ctx)
@@ -115,6 +124,7 @@ func (k *Keeper) heedMarks(ctx context.Context, seen undo.Authority, marks []pla
 		k.mu.Unlock()
 		e := k.view().EffectOf(byID[id], exists, recent)
 		if err := k.release(ctx, e); err != nil {
+			unsettled = kafka.CodeOf(err) == kafka.InvalidRequest // a broker is too old
 			return nil, err
 		}
 		for _, name := range e.Doubted {
@@ -148,7 +158,7 @@ func (k *Keeper) noteMark(id string, settled bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.marks.seen == nil {
-		k.marks = markState{map[string]bool{}, map[string]bool{}}
+		k.marks.seen, k.marks.doubted = map[string]bool{}, map[string]bool{}
 	}
 	k.marks.doubted[id] = true
 	if settled {

@@ -107,6 +107,15 @@ func (c candidate) design(original plan.Target, safe int16) (t plan.NewTopic) {
 		c.out.warn(fmt.Sprintf(format, args...))
 	}
 	configs, left := plan.CopyOf(original.Set, c.topic.Configs)
+	if c.rec.Failback && c.shape() != nil { // it returns to its own cluster. The trial names what that refuses by now
+		left = slices.DeleteFunc(left, func(name string) bool {
+			value, own := original.Set[name]
+			if own {
+				configs[name] = value
+			}
+			return own
+		})
+	}
 	replicas := cmp.Or(original.Replicas, c.topic.ReplicationFactor)
 	if safe > 0 && c.lostReplicas() {
 		replicas = safe

@@ -279,7 +279,9 @@ func (p *pieceRun) placeGroups() (err error) {
 	tp := p.sourcePartition()
 	for _, c := range p.owed.groups {
 		group := strings.TrimPrefix(c.Group, p.repair.groupPrefix)
-		if now, reads := p.repair.groups.commits[tp][group]; reads && (!p.debt.emptied() || now.Offset > p.owed.base) {
+		now, reads := p.repair.groups.commits[tp][group]
+		readsOnlyHere := p.debt.emptied() && !reads // the source has kept the topic, and so the offsets of its own groups
+		if readsOnlyHere || reads && (!p.debt.emptied() || now.Offset > p.owed.base) {
 			continue
 		}
 		below, is := done.Below[c.Offset]
