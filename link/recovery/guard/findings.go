@@ -27,7 +27,7 @@ func (g *Guard) Findings() []loss.Finding {
 	if link.MassDeletion != nil {
 		list = append(list, loss.Finding{Kind: loss.MassDeletion, Severe: true})
 	}
-	if link.OffsetsLog != nil && link.OffsetsLog.LostMs != 0 && !g.hasFailedOver(img, link.OffsetsLog.LostMs) {
+	if g.hasLostOffsets(img, link) {
 		list = append(list, loss.Finding{Kind: loss.OffsetsLost, Severe: true})
 	}
 	kinds := loss.Kinds()

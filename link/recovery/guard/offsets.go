@@ -79,7 +79,11 @@ func (g *Guard) examineOffsets(ctx context.Context, diverged bool) error {
 	hidden := !emptied && diverged && g.Link.Status(log.Copy, 0).Fault == plan.TopicMissing
 	switch {
 	case damaged && len(lacking) > 0, (emptied || diverged) && !hidden && !repairable && g.Link.Settings().Offsets.Wanted():
-		if err := g.storeOffsetsLog(ctx, meta.OffsetsLog{LostMs: now.UnixMilli()}); err != nil {
+		err := g.storeOffsetsLog(ctx, meta.OffsetsLog{LostMs: now.UnixMilli()})
+		g.mu.Lock()
+		g.seen.lostOffsets = err != nil
+		g.mu.Unlock()
+		if err != nil {
 			return err
 		}
 		g.Broker.Logger.Error("the source has lost offsets of groups. This cluster keeps them until a command", "link", g.Name, "groups", len(lacking))
@@ -133,5 +137,19 @@ func (g *Guard) storeOffsetsLog(ctx context.Context, log meta.OffsetsLog) error 
 			return err
 		}
 	}
+	g.mu.Lock()
+	g.seen.lostOffsets = false
+	g.mu.Unlock()
 	return g.updateLink(ctx, func(l *meta.Link) { l.OffsetsLog = &log })
+}
+
+// hasLostOffsets also knows of a loss that cannot be stored while a broker is too old.
+func (g *Guard) hasLostOffsets(img *meta.Image, link *meta.Link) bool {
+	if log := link.OffsetsLog; log != nil && log.LostMs != 0 {
+		return !g.hasFailedOver(img, log.LostMs)
+	}
+	g.mu.Lock()
+	unstored := g.seen.lostOffsets
+	g.mu.Unlock()
+	return unstored && !g.hasFailedOver(img, g.Broker.Now().UnixMilli())
 }

@@ -32,6 +32,7 @@ type seen struct {
 	gone         []gone // and not set aside yet
 	out          map[outage]span
 	noController span
+	lostOffsets  bool      // and that could not be stored
 	lateCopy     time.Time // when a late copy of the offsets log was last examined
 }
 

@@ -11,6 +11,7 @@
 package position
 
 import (
+	"cmp"
 	"math"
 	"slices"
 
@@ -148,7 +149,8 @@ func (l Log) Settled(position kafka.Offset, atMs int64) kafka.Offset {
 
 // passes reports whether a commit is about the records that have replaced the lost ones.
 func (l Log) passes(c Commit, loss Loss) bool {
-	foundCut := c.BackMs != 0 && c.BackMs >= loss.FromMs && c.BackTo == loss.Offset // nothing else leads a group back to just that offset
+	// Nothing else leads a group back to just that offset. If the loss has no known beginning, an earlier rewind could be anything.
+	foundCut := c.BackMs != 0 && c.BackMs >= cmp.Or(loss.FromMs, loss.ToMs) && c.BackTo == loss.Offset
 	return l.hasNewEpoch(c, loss) || c.readsSinceMs() > loss.ToMs || foundCut || c.Synced > loss.Offset && !l.precedes(c, loss)
 }
 
