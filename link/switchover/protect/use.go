@@ -16,7 +16,6 @@ import (
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/loss"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/state/switching"
 	"github.com/hawserio/hawser/link/switchover/outage"
@@ -93,15 +92,6 @@ func (r *Runner) noteLoss(failoverMs int64, topics []string) {
 	r.use.compared, r.use.comparedMs = topics, failoverMs
 }
 
-// wasSynced reports whether a group has had an offset at the failover that it had not committed here itself. The source may have lost it since.
-func wasSynced(img *meta.Image, mirrors []stored.Mirror, group string, use plan.GroupUse) bool {
-	return slices.ContainsFunc(mirrors, func(m stored.Mirror) bool {
-		began := outage.AtStop(img, m.Rec)
-		beganHere := func(own plan.OwnPosition) bool { return own.Topic == m.Topic.Name && own.Base == kafka.NoOffset }
-		return began != nil && len(began.Groups[group]) > 0 && !slices.ContainsFunc(use.Own, beganHere)
-	})
-}
-
 // askSource leaves out the groups that the source does not know: they have only ever read here, and a mirror topic serves them too. It then
 // finds the topics that the source lacks, or of which it has less than was mirrored.
 func (r *Runner) askSource(ctx context.Context, s switching.State, mirrors []stored.Mirror, use *switching.Use) error {
@@ -114,13 +104,9 @@ func (r *Runner) askSource(ctx context.Context, s switching.State, mirrors []sto
 		if err != nil {
 			return fmt.Errorf("list the groups of the source: %w", err)
 		}
-		uses, err := leaders.Uses(ctx, r.Broker, use.Groups)
-		if err != nil {
-			return err
-		}
 		use.Groups = slices.DeleteFunc(use.Groups, func(name string) bool {
 			theirs, maySync := strings.CutPrefix(name, settings.GroupPrefixOf(s.Link))
-			return !maySync || !slices.Contains(there, theirs) && !wasSynced(s.Image, mirrors, name, uses[name])
+			return !maySync || !slices.Contains(there, theirs)
 		})
 	}
 	gone, shorter, err := compareEnds(ctx, src, s.Image, mirrors)

@@ -280,8 +280,7 @@ func (p *pieceRun) placeGroups() (err error) {
 	for _, c := range p.owed.groups {
 		group := strings.TrimPrefix(c.Group, p.repair.groupPrefix)
 		now, reads := p.repair.groups.commits[tp][group]
-		readsOnlyHere := p.debt.emptied() && !reads // the source has kept the topic, and so the offsets of its own groups
-		if readsOnlyHere || reads && (!p.debt.emptied() || now.Offset > p.owed.base) {
+		if reads && (!p.debt.emptied() || now.Offset > p.owed.base) {
 			continue
 		}
 		below, is := done.Below[c.Offset]
@@ -289,6 +288,9 @@ func (p *pieceRun) placeGroups() (err error) {
 			below = done.Records
 		}
 		offset := max(min(p.owed.base+kafka.Offset(below), done.Dense), p.live.Start)
+		if !reads && p.debt.emptied() && c.Offset > p.owed.base { // it reads only here, in records that keep their offsets
+			offset = min(c.Offset, p.live.End)
+		}
 		running, err := p.commit(group, plan.Commit{TopicPartition: tp, Offset: offset, Metadata: c.Metadata})
 		if err != nil {
 			return err
