@@ -291,7 +291,7 @@ func runbookKafka(t *testing.T) *Kafka {
 // TestRunbook_Migrate changes over with clients at work: nothing is lost, nothing read twice.
 func TestRunbook_Migrate(t *testing.T) {
 	// Not parallel: the runbook fixes the names of its topic and its group on the shared Kafka.
-	k, h, s := runbookKafka(t), StartHawser(t), openShop(t)
+	k, h, s := runbookKafka(t), StartHawser(t, "--set", "quota.window.num=3"), openShop(t)
 	s.produce(k.Bootstrap())
 	s.consume(k.Bootstrap())
 	s.reads()
