@@ -82,7 +82,12 @@ func TestACopyFencesAndDirectsClientsOnlyAfterItsConfirmation(t *testing.T) {
 	s.holds(b, "t", "production goes on")
 	stop(t, b)
 
-	s.says(startCopy(), 0, "Confirmed", "cluster", "confirm-restore")
+	// The fence was lifted after the copy, so the source may be live.
+	b = startCopy()
+	s.says(b, 0, "Confirmed", "cluster", "confirm-restore")
+	s.soonSays(b, "lacks the fence", "link", "fences", "l")
+	s.write(source, "t", "production still goes on")
+	s.says(b, 0, "", "link", "fence", "l", "--wait")
 	s.soonSays(source, "DENY", "acl", "list")
 }
 

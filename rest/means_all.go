@@ -8,14 +8,14 @@ import (
 	"strings"
 )
 
-// meansAll refuses a request that lacks the field which limits it, and that has an unknown text or list instead. That is probably the same field
+// meansAll refuses a request that lacks the field which limits it, and that has an unknown text, list or object instead. That is probably the same field
 // under another name, and the request would act on everything. rq is the struct of its body.
 func (c *call) meansAll(field string, missing bool, rq any) error {
 	var body map[string]any
 	_ = json.Unmarshal(c.rawBody, &body) // a request without a body has no fields
 	for _, name := range c.unknownFields(rq) {
 		switch body[name].(type) {
-		case string, []any:
+		case string, []any, map[string]any:
 			if missing {
 				return badRequest("The field '%.100s' is unknown, and without '%s' the request would act on everything. Use '%s', or remove the field.",
 					name, field, field)

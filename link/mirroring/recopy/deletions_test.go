@@ -62,6 +62,8 @@ type online struct{ ended }
 
 func (online) Err() error { return nil }
 
+func (online) Epochs() []kafka.EpochStart { return nil }
+
 func newBehind(copying *meta.Recopy) (*behind, *Deletions) {
 	topic := &meta.Topic{ID: kafka.NewTopicID(), Name: "keys", Partitions: 1, Configs: map[string]string{"cleanup.policy": "compact"}}
 	rec := &meta.Mirror{Topic: topic.ID, State: mirror.Active.String(), CaughtUpMs: time.Now().Add(-48 * time.Hour).UnixMilli(), Recopy: copying}
