@@ -197,12 +197,12 @@ func TestASourceThatLimitsConnectionsHasOneLeftForAPromotion(t *testing.T) {
 
 func TestALinkLeavesRoomForApplications(t *testing.T) {
 	for most, want := range map[int]int{5: 1, 8: 1, 9: 5} {
-		bubble.Test(t, func(t *testing.T) {
+		bubble.Alone(t, func(t *testing.T) {
 			source, _, _ := newBench(t, 1, nil).large(most, 0)
 			source.mu.Lock()
 			source.waits = true
 			source.mu.Unlock()
-			backoff.Sleep(t.Context(), 10*time.Minute)
+			backoff.Sleep(t.Context(), time.Minute)
 			source.mu.Lock()
 			defer source.mu.Unlock()
 			if source.open != want || source.refused > 1 {

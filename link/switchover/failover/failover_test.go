@@ -32,6 +32,8 @@ type openPart struct{ local.MirrorPartition }
 func (openPart) Offsets() partition.Offsets { return partition.Offsets{Role: meta.RoleOpen} }
 func (openPart) Err() error                 { return nil }
 
+func (openPart) Epochs() []kafka.EpochStart { return nil }
+
 func newFake(rec *meta.Mirror) *fake {
 	return &fake{img: &meta.Image{
 		Topics:     map[kafka.TopicID]*meta.Topic{topicID: {ID: topicID, Name: "t", Partitions: 1}},
