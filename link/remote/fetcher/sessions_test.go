@@ -196,7 +196,7 @@ func TestASourceThatLimitsConnectionsHasOneLeftForAPromotion(t *testing.T) {
 }
 
 func TestALinkLeavesRoomForApplications(t *testing.T) {
-	for most, want := range map[int]int{5: 1, 8: 1, 9: 5} {
+	for most, want := range map[int]int{5: 1, 8: 1, 9: 4} { // the main session ends without busy partitions
 		bubble.Alone(t, func(t *testing.T) {
 			source, _, _ := newBench(t, 1, nil).large(most, 0)
 			source.mu.Lock()

@@ -163,3 +163,5 @@ func TestAPartitionThatComesBackDuringAStopOpensWithLoweredOffsets(t *testing.T)
 		t.Errorf("the topic is %v, its partition is %v and ends at 90, and the group is at %d", state, part.role, part.committed)
 	}
 }
+
+func (*returning) Epochs() []kafka.EpochStart { return nil }

@@ -68,3 +68,5 @@ func TestAnInputIsHandedOverAfterItsOutputsAreFrozen(t *testing.T) {
 		}
 	}
 }
+
+func (writtenBy) Epochs() []kafka.EpochStart { return nil }

@@ -224,3 +224,5 @@ func TestAGroupInUseDoesNotDelayTheHandOver(t *testing.T) {
 		t.Errorf("the topic is %s", state)
 	}
 }
+
+func (emptyPart) Epochs() []kafka.EpochStart { return nil }
