@@ -180,7 +180,7 @@ func undosOf(ctx context.Context, cluster *source.Cluster, link string) (own []u
 	case len(own) > 0:
 		return own, "", nil
 	case found.Doubt != nil:
-		return nil, "One such topic cannot be used: " + found.Doubt.Error(), nil
+		return nil, "One such topic cannot be used: " + found.Doubt.Error(), nil //nolint:nilerr // the release goes on without an undo
 	case len(others) > 0:
 		return nil, fmt.Sprintf("The source has no undo of link '%s', but of %s", link, brief.Quoted(others)), nil
 	}

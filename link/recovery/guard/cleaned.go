@@ -62,7 +62,7 @@ func (g *Guard) cleanedTo(ctx context.Context, id kafka.PartitionID, p *partitio
 			return from, err
 		case err != nil:
 			s.notBefore = g.Broker.Now().Add(searchAgain)
-			return from, nil //nolint:nilerr // in doubt, the records stay, and the status says so
+			return from, nil // in doubt, the records stay, and the status says so
 		case value != kafka.NoOffset:
 			s.value = value
 			return from, nil

@@ -124,7 +124,7 @@ func (k *Keeper) heedMarks(ctx context.Context, seen undo.Authority, marks []pla
 		k.mu.Unlock()
 		e := k.view().EffectOf(byID[id], exists, recent)
 		if err := k.release(ctx, e); err != nil {
-			unsettled = kafka.CodeOf(err) == kafka.InvalidRequest // a broker is too old
+			unsettled = kafka.CodeOf(err) == kafka.InvalidRequest && len(k.fencesOf(e)) == 0 // a broker is too old
 			return nil, err
 		}
 		for _, name := range e.Doubted {
@@ -199,7 +199,7 @@ func (k *Keeper) storeSeen(ctx context.Context) error {
 	}
 	due, _ := changes(k.Broker.Metadata.Image())
 	if due == nil || k.Broker.Require != nil && k.Broker.Require(ctx, meta.SeenReleases) != nil {
-		return nil
+		return nil //nolint:nilerr // see above
 	}
 	if err := k.Broker.Metadata.Update(ctx, changes); err != nil {
 		return errcode.Local(fmt.Errorf("store the releases of the source: %w", err))

@@ -15,7 +15,7 @@ import (
 
 func newID() string {
 	var random [4]byte
-	rand.Read(random[:])
+	_, _ = rand.Read(random[:]) // it never fails
 	return plan.ReleaseID(time.Now().UnixMilli(), random)
 }
 

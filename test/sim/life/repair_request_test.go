@@ -27,7 +27,7 @@ func TestOnlyAPlainRequestIsTheUnadvisedRepair(t *testing.T) {
 			return resp.StatusCode
 		}
 		for body, want := range map[string]int{`{"discard": []}`: http.StatusOK, `{"deliver_all": []}`: http.StatusOK, `{"deliver_unread": null}`: http.StatusOK,
-			`{"adviced": true}`: http.StatusBadRequest, `{"topics": ["a"], "dry_run": true}`: http.StatusBadRequest,
+			`{"is_advised": true}`: http.StatusBadRequest, `{"topics": ["a"], "dry_run": true}`: http.StatusBadRequest,
 			`{"advised": true, "topic": {"name": "b"}}`: http.StatusBadRequest} {
 			if got := post(body); got != want {
 				w.fail("%s gets the status %d, want %d", body, got, want)
