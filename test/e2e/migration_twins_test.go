@@ -193,13 +193,15 @@ func (c *realCluster) commitIn(p *kgo.Client, group string, at kafka.TopicPartit
 	ctx := testContext(c.t)
 	id, epoch, err := p.ProducerID(ctx)
 	fatal(c.t, err)
+	topics, err := c.admin.ListTopics(ctx, at.Topic) // the newest version of the request has only the ID
+	fatal(c.t, err)
 	eventually.Within(c.t, time.Minute, "the transaction takes the offset", func() (bool, error) {
 		added, err := (&kmsg.AddOffsetsToTxnRequest{TransactionalID: group, ProducerID: id, ProducerEpoch: epoch, Group: group}).RequestWith(ctx, p)
 		if err != nil || added.ErrorCode != 0 {
 			return false, cmp.Or(err, kerr.ErrorForCode(added.ErrorCode))
 		}
 		done, err := (&kmsg.TxnOffsetCommitRequest{TransactionalID: group, Group: group, ProducerID: id, ProducerEpoch: epoch, Generation: -1,
-			Topics: []kmsg.TxnOffsetCommitRequestTopic{{Topic: at.Topic, Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{
+			Topics: []kmsg.TxnOffsetCommitRequestTopic{{Topic: at.Topic, TopicID: topics[at.Topic].ID, Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{
 				{Partition: at.Partition, Offset: int64(next), LeaderEpoch: -1}}}}}).RequestWith(ctx, p)
 		if err == nil {
 			err = kerr.ErrorForCode(done.Topics[0].Partitions[0].ErrorCode)

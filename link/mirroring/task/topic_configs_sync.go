@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/source"
@@ -95,6 +96,9 @@ func (c *Configs) sync(ctx context.Context, mirrors []Mirror, last bool) (map[st
 	}
 	if err != nil {
 		return nil, err
+	}
+	if plant.On("lagging-broker-believed") {
+		first = first[len(first)-1:]
 	}
 	include := c.Include()
 	results, differing := c.compareAll(mirrors, first, include)
