@@ -78,6 +78,9 @@ func TestLinksBetweenPagesAreAlive(t *testing.T) {
 	}
 }
 
+// movedPages only point to their successors. They exist because texts of released versions name them.
+var movedPages = []string{"findings.md", "reasons.md"}
+
 // TestEveryPageIsInTheIndex checks that docs/README.md links to the pages for users, and it or ARCHITECTURE.md to those for developers.
 func TestEveryPageIsInTheIndex(t *testing.T) {
 	all := pages(t)
@@ -86,6 +89,7 @@ func TestEveryPageIsInTheIndex(t *testing.T) {
 		below, is := strings.CutPrefix(path, "docs/")
 		switch {
 		case !is || below == "README.md" || strings.Contains(index, "]("+below+")"):
+		case slices.Contains(movedPages, below):
 		case !strings.Contains(below, "/"):
 			t.Errorf("docs/README.md does not link to %s", path)
 		case !strings.Contains(architecture, "]("+path+")"):

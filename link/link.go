@@ -36,7 +36,7 @@ const (
 // Error is a failed command: what failed, why, and what to do next.
 type Error struct {
 	Kind Kind
-	Code string // an error code of docs/reasons.md, such as AUTHENTICATION_ERROR, or empty
+	Code string // an error code of docs/codes.md, such as AUTHENTICATION_ERROR, or empty
 	Text string
 	Hint string
 	Err  error `json:"-"` // brokers send each other only the text
@@ -99,7 +99,7 @@ type Task struct {
 	Errors []Coded
 }
 
-// Coded is an error code of docs/reasons.md with its message.
+// Coded is an error code of docs/codes.md with its message.
 type Coded struct{ Code, Text string }
 
 // ConfigEntry is one config of a link; Value is nil where unset or sensitive.

@@ -2137,7 +2137,7 @@ components:
     TaskName: {type: string, enum: [AclSync, AutoCreateMirror, ConsumerOffsetSync, TopicConfigsSync, QuotaSync, SchemaSync], description: QuotaSync and SchemaSync are listed only while they are on.}
     Reason:
       type: string
-      description: Error of a link, mirror topic or task. docs/reasons.md explains each error
+      description: Error of a link, mirror topic or task. docs/codes.md explains each error
       enum:
         [NO_ERROR, NOT_SET, UNKNOWN, ACL_LIMIT_EXCEEDED, AUTHENTICATION_ERROR, AUTHORIZATION_ERROR, BOOTSTRAP_TCP_CONNECTION_FAILED_ERROR, BROKER_AUTHENTICATION_ERROR,
         BROKER_AUTHORIZATION_ERROR, BROKER_UNAVAILABLE, CONSUMER_GROUP_IN_USE_ERROR, CORRUPT_BATCH, DELETIONS_MAY_BE_MISSING, ILLEGAL_STATE, INTERNAL_ERROR, INVALID_BOOTSTRAP_INTERNAL_ENDPOINT_ERROR, INVALID_REQUEST_ERROR,
@@ -2221,7 +2221,7 @@ components:
       additionalProperties: false
       required: [code, severity, message, fix, acknowledged]
       properties:
-        code: {type: string, description: docs/findings.md lists the codes}
+        code: {type: string, description: docs/codes.md lists the codes}
         subject: {type: string}
         severity: {type: string, enum: [ERROR, WARNING]}
         message: {type: string}

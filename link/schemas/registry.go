@@ -27,7 +27,7 @@ const (
 	modeReadWrite = "READWRITE"
 )
 
-// failure is an error with its code in docs/reasons.md.
+// failure is an error with its code in docs/codes.md.
 type failure struct {
 	reason mirror.Reason
 	text   string

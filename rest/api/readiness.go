@@ -60,7 +60,7 @@ func (r Readiness) Causes() (causes [][]Finding) {
 	return causes
 }
 
-// Finding is one result of a check. docs/findings.md lists the codes.
+// Finding is one result of a check. docs/codes.md lists the codes.
 type Finding struct {
 	Code         string `json:"code"`
 	Subject      string `json:"subject,omitempty"` // a topic, group or principal

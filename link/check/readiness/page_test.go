@@ -18,7 +18,8 @@ func TestEveryCodeIsOnThePageAndHasPurposes(t *testing.T) {
 		}
 		return string(text)
 	}
-	page := read("../../../docs/findings.md")
+	_, page, _ := strings.Cut(read("../../../docs/codes.md"), "\n## Findings\n")
+	page, _, _ = strings.Cut(page, "\n## ")
 	code := regexp.MustCompile(`(?:f\.(?:add|advise)\([^"\n]*|\b[cC]ode\w*(?:, text)? *[:=]=? )"([A-Z]+(?:_[A-Z]+)+)"`)
 	files, _ := filepath.Glob("*.go")
 	n := 0
@@ -29,7 +30,7 @@ func TestEveryCodeIsOnThePageAndHasPurposes(t *testing.T) {
 		for _, found := range code.FindAllStringSubmatch(read(file), -1) {
 			n++
 			if !strings.Contains(page, "`"+found[1]+"`") {
-				t.Errorf("docs/findings.md lacks %s of %s", found[1], file)
+				t.Errorf("docs/codes.md lacks %s of %s", found[1], file)
 			}
 			if purpose.Concerned(found[1]) == nil {
 				t.Errorf("%s of %s is in no list of link/state/purpose/findings.go", found[1], file)

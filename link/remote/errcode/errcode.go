@@ -1,4 +1,4 @@
-// Package errcode finds the error code of docs/reasons.md for an error of this cluster or of the other one.
+// Package errcode finds the error code of docs/codes.md for an error of this cluster or of the other one.
 package errcode
 
 import (

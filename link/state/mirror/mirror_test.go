@@ -282,7 +282,7 @@ var statusHelp = map[string]string{
 	"PENDING_MIRROR":            "A reversal or failback is making this topic a mirror topic. | Wait.",
 	"PENDING_SETUP_FOR_RESTORE": "A restore is comparing and truncating the topic. | Wait.",
 	"PENDING_RESTORE":           "A restore is starting to mirror the other cluster. | Wait.",
-	"FAILED":                    "Mirroring cannot continue. The topic stays readable. | Look up its error in [Errors](reasons.md).",
+	"FAILED":                    "Mirroring cannot continue. The topic stays readable. | Look up its error in [Errors](codes.md#errors).",
 	StatusLinkPaused:            "The whole link is paused. | Set `cluster.link.paused=false` on the link.",
 	StatusLinkFailed:            "The credentials or other configs of the link do not work. | Correct the error that `hawser link describe` shows.",
 	StatusSourceUnavailable:     "The source does not respond. Mirroring continues when it is back. | If it is lost, [fail over](failover.md).",

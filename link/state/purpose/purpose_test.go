@@ -51,16 +51,18 @@ func TestDefaultsLeaveTheGivenConfigsAlone(t *testing.T) {
 }
 
 func TestEachFindingSaysForWhichPurposesItCounts(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/findings.md")
+	page, err := os.ReadFile("../../../docs/codes.md")
 	if err != nil {
 		t.Fatal(err)
 	}
+	_, findings, _ := strings.Cut(string(page), "\n## Findings\n")
+	findings, _, _ = strings.Cut(findings, "\n## ")
 	var shown []string
-	for _, row := range regexp.MustCompile("(?m)^[|] (`[A-Z_`, ]+`) [|].*[|] (.*) [|]$").FindAllStringSubmatch(string(page), -1) {
+	for _, row := range regexp.MustCompile("(?m)^[|] (`[A-Z_`, ]+`) [|].*[|] (.*) [|]$").FindAllStringSubmatch(findings, -1) {
 		for code := range strings.SplitSeq(strings.ReplaceAll(row[1], "`", ""), ", ") {
 			shown = append(shown, code)
 			if want := strings.Replace(strings.Join(Concerned(code), ", "), "standby, migration, sharing", "all", 1); row[2] != want {
-				t.Errorf("docs/findings.md gives %s the purposes %q, and findings.go %q", code, row[2], want)
+				t.Errorf("docs/codes.md gives %s the purposes %q, and findings.go %q", code, row[2], want)
 			}
 		}
 	}
@@ -68,6 +70,6 @@ func TestEachFindingSaysForWhichPurposesItCounts(t *testing.T) {
 	slices.Sort(listed)
 	slices.Sort(shown)
 	if !slices.Equal(listed, shown) {
-		t.Errorf("each code must be once in findings.go, and once in docs/findings.md:\n%v\n%v", listed, shown)
+		t.Errorf("each code must be once in findings.go, and once in docs/codes.md:\n%v\n%v", listed, shown)
 	}
 }
