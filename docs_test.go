@@ -81,19 +81,46 @@ func TestLinksBetweenPagesAreAlive(t *testing.T) {
 // movedPages only point to their successors. They exist because texts of released versions name them.
 var movedPages = []string{"findings.md", "reasons.md"}
 
-// TestEveryPageIsInTheIndex checks that docs/README.md links to the pages for users, and it or ARCHITECTURE.md to those for developers.
-func TestEveryPageIsInTheIndex(t *testing.T) {
+// TestEveryPageIsInAnIndex checks that docs/README.md links to the pages for users, and docs/internals.md to those for contributors.
+func TestEveryPageIsInAnIndex(t *testing.T) {
 	all := pages(t)
-	index, architecture := all["docs/README.md"], all["ARCHITECTURE.md"]
 	for path := range all {
 		below, is := strings.CutPrefix(path, "docs/")
-		switch {
-		case !is || below == "README.md" || strings.Contains(index, "]("+below+")"):
-		case slices.Contains(movedPages, below):
-		case !strings.Contains(below, "/"):
-			t.Errorf("docs/README.md does not link to %s", path)
-		case !strings.Contains(architecture, "]("+path+")"):
-			t.Errorf("ARCHITECTURE.md does not link to %s", path)
+		if !is || below == "README.md" || slices.Contains(movedPages, below) {
+			continue
+		}
+		index := "docs/README.md"
+		if strings.Contains(below, "/") || below == "rules.md" || below == "terms.md" {
+			index = "docs/internals.md"
+		}
+		if !strings.Contains(all[index], "]("+below+")") {
+			t.Errorf("%s does not link to %s", index, path)
+		}
+	}
+}
+
+// releasedPages are the pages that messages, alerts and the OpenAPI document of released versions name, with the heading of their answer.
+var releasedPages = []string{"cluster-recovery.md#passwords", "cluster-recovery.md#damaged-objects", "cluster-recovery.md#etcd-is-full",
+	"cluster.md#choose-the-storage", "cluster.md#fast-acknowledgements", "config.md", "distance.md#services",
+	"distance.md#speed-up-a-failback-or-push", "failover.md#state-outside-of-kafka", "findings.md", "kubernetes.md", "logins.md#services",
+	"logins.md#google-managed-service-for-apache-kafka", "metrics.md", "offline.md#a-partition-is-offline",
+	"offline.md#a-coordinator-partition-is-damaged", "reasons.md", "schemas.md#which-registries-work", "security.md", "terraform.md"}
+
+// TestPagesThatMessagesNameStay: a released broker keeps printing these names after the manual has changed.
+func TestPagesThatMessagesNameStay(t *testing.T) {
+	all, named := pages(t), slices.Clone(releasedPages)
+	inCode := regexp.MustCompile(`\bdocs/([a-z/-]+\.md(?:#[a-z-]+)?)`)
+	for _, s := range sources(t) {
+		for _, m := range inCode.FindAllSubmatch(s.text, -1) {
+			if !s.test {
+				named = append(named, string(m[1]))
+			}
+		}
+	}
+	for _, name := range named {
+		file, heading, _ := strings.Cut(name, "#")
+		if text, is := all["docs/"+file]; !is || heading != "" && !anchors(text)[heading] {
+			t.Errorf("a message or comment names docs/%s, which is not there", name)
 		}
 	}
 }

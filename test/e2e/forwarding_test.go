@@ -168,7 +168,7 @@ func TestForwarding_MigrationUnderLoad(t *testing.T) {
 }
 
 func TestRunbook_MigrateWithoutDowntime(t *testing.T) {
-	// Not parallel: the runbook fixes the names of its topic and its group on the shared Kafka.
+	// Not parallel: the guide fixes the names of its topic and its group on the shared Kafka.
 	k, s := runbookKafka(t), openShop(t)
 	h, _ := startSecured(t)
 	s.produce(k.Bootstrap())

@@ -188,15 +188,17 @@ func TestRunbook_RecoverFromAMistake(t *testing.T) {
 	produce(t, source, texts("orders", "good", 0, 5)...)
 	// The time is found while the procedure runs, so each of its shells reads it from a file.
 	fatal(t, os.WriteFile(file, nil, 0o600))
-	walkWith(t, "Recover from a mistake", runbookVariables(a.Kafka, b, "BASH_ENV="+file), map[string]func(){
-		"Stop the applications on A": func() {},
+	b.says(0, "link create prod --config recovery.window.ms=86400000 --sync-groups * --source-bootstrap-server "+a.Kafka)
+	b.says(0, "mirror create orders --link prod --wait")
+	walkPage(t, "recovery.md", "Recover from a mistake", runbookVariables(a.Kafka, b, "BASH_ENV="+file), map[string]func(){
+		"Stop the applications on Kafka": func() {},
 		"Find a time before the mistake": func() {
 			fatal(t, os.WriteFile(file, []byte("TIME="+b.checkpointed("prod")), 0o600))
 			walkPage(t, "readiness.md", "Rehearse a failover", []string{"B=" + b.Kafka, "CLONE=127.0.0.1:0", "LENGTH=1ms"}, nil)
 			produce(t, source, texts("orders", "bad", 0, 5)...)
 			WaitCaughtUp(t, source, Client(t, b.Kafka), "orders", 1, time.Minute)
 		},
-		"Start the applications on B": func() { produce(t, Client(t, b.Kafka), texts("orders", "good", 5, 6)...) },
+		"Start the applications on hawser": func() { produce(t, Client(t, b.Kafka), texts("orders", "good", 5, 6)...) },
 	})
 	if got, want := valuesOf(visible(t, b.Kafka, "orders", 0)), valuesOf(texts("orders", "good", 0, 6)); !slices.Equal(got, want) {
 		t.Errorf("the topic has %v, want %v", got, want)

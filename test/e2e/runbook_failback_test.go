@@ -37,11 +37,9 @@ func TestRunbook_FailBack(t *testing.T) {
 		s.reads()
 	}
 	back := func(method string) string {
-		out := walkWith(t, "Fail back", runbookVariables(k.Bootstrap(), h, "METHOD="+method), map[string]func(){
-			"Stop the consumers on B":  stop("consumers"),
-			"Stop the producers on B":  stop("producers"),
-			"Start the consumers on A": func() { s.consume(k.Bootstrap()) },
-			"Start the producers on A": func() { s.produce(k.Bootstrap()) },
+		out := walkPage(t, "failback.md", "Fail back single topics", runbookVariables(k.Bootstrap(), h, "METHOD="+method), map[string]func(){
+			"Stop the applications on hawser": do(stop("consumers"), stop("producers")),
+			"Start the applications on Kafka": func() { s.consume(k.Bootstrap()); s.produce(k.Bootstrap()) },
 		})
 		s.reads()
 		s.stop["producers"]()
@@ -89,7 +87,8 @@ func TestRunbook_FailBack(t *testing.T) {
 	h.says(0, "mirror failover orders --wait")
 	produce(t, a, texts("orders", "tail7", 0, 7)...)
 	produce(t, b, texts("orders", "mistake", 0, 2)...)
-	if saved := quarantined(walk(t, "Undo a failover", k.Bootstrap(), h, nil)); !slices.Equal(saved, []string{"mistake-0", "mistake-1"}) {
+	undone := walkPage(t, "failover.md", "Undo a failover", runbookVariables(k.Bootstrap(), h), nil)
+	if saved := quarantined(undone); !slices.Equal(saved, []string{"mistake-0", "mistake-1"}) {
 		t.Errorf("the quarantine topic has %v", saved)
 	}
 	WaitCaughtUp(t, a, b, "orders", 1, pushPatience)
@@ -107,8 +106,10 @@ func moveToAnotherKafka(t *testing.T, k *Kafka) {
 	s.produce(k.Bootstrap())
 	s.consume(k.Bootstrap())
 	s.reads()
-	walk(t, "Mirror a topic", k.Bootstrap(), h, nil)
-	walkWith(t, "Move to another Kafka", runbookVariables(k.Bootstrap(), h, "C="+other.Bootstrap()), map[string]func(){
+	h.says(0, "link create prod --sync-groups * --source-bootstrap-server "+k.Bootstrap())
+	h.says(0, "mirror create orders --link prod --wait")
+	names := runbookVariables(k.Bootstrap(), h, "C="+other.Bootstrap(), "TOPIC=orders", "TOPICS=*")
+	walkPage(t, "migrate.md", "Move to another Kafka", names, map[string]func(){
 		"Stop the producers":       func() { s.stop["producers"]() },
 		"Stop the consumers":       func() { s.stop["consumers"]() },
 		"Start the consumers on C": func() { s.consume(other.Bootstrap()) },

@@ -78,26 +78,14 @@ func readWalk(t *testing.T, page, title string) []runbookStep {
 	return steps
 }
 
-// walk runs the commands of a section of the runbook. For a manual step, it calls the function with that name.
-//
-// It returns the output of the commands.
-func walk(t *testing.T, title, a string, b *Hawser, byHand map[string]func()) string {
-	t.Helper()
-	return walkWith(t, title, runbookVariables(a, b), byHand)
-}
-
-// runbookVariables returns those that the top of the runbook exports, and more.
+// runbookVariables returns the addresses of the source A and of hawser B, and more.
 func runbookVariables(a string, b *Hawser, more ...string) []string {
 	return append([]string{"A=" + a, "B=" + b.Kafka, "HAWSER_REST_URL=" + b.HTTP}, more...)
 }
 
-// walkWith is walk with any variables.
-func walkWith(t *testing.T, title string, variables []string, byHand map[string]func()) string {
-	t.Helper()
-	return walkPage(t, "runbook.md", title, variables, byHand)
-}
-
-// walkPage is walkWith for any page in docs.
+// walkPage runs the commands of a section of a page in docs. For a manual step, it calls the function with that name.
+//
+// It returns the output of the commands.
 func walkPage(t *testing.T, page, title string, variables []string, byHand map[string]func()) string {
 	t.Helper()
 	s := newShell(t)
@@ -108,7 +96,7 @@ func walkPage(t *testing.T, page, title string, variables []string, byHand map[s
 		if step.byHand != "" {
 			do := byHand[step.byHand]
 			if do == nil {
-				t.Fatalf("the runbook says %q, which this test does not know", step.byHand)
+				t.Fatalf("docs/%s says %q, which this test does not know", page, step.byHand)
 			}
 			do()
 			delete(byHand, step.byHand)
@@ -129,7 +117,7 @@ func walkPage(t *testing.T, page, title string, variables []string, byHand map[s
 		printed.Write(out)
 	}
 	for left := range byHand {
-		t.Errorf("the runbook does not say %q any more", left)
+		t.Errorf("docs/%s does not say %q any more", page, left)
 	}
 	return printed.String()
 }
@@ -245,7 +233,7 @@ func (s *shop) settle(most int) {
 	}
 }
 
-// keepOnly forgets the records that a cluster lacks. They were lost with the other cluster, as the runbook says.
+// keepOnly forgets the records that a cluster lacks. They were lost with the other cluster, as the manual says.
 func (s *shop) keepOnly(bootstrap string) {
 	s.t.Helper()
 	client := Client(s.t, bootstrap)
@@ -290,7 +278,7 @@ func runbookKafka(t *testing.T) *Kafka {
 
 // TestRunbook_Migrate changes over with clients at work: nothing is lost, nothing read twice.
 func TestRunbook_Migrate(t *testing.T) {
-	// Not parallel: the runbook fixes the names of its topic and its group on the shared Kafka.
+	// Not parallel: the guide fixes the names of its topic and its group on the shared Kafka.
 	k, h, s := runbookKafka(t), StartHawser(t, "--set", "quota.window.num=3"), openShop(t)
 	s.produce(k.Bootstrap())
 	s.consume(k.Bootstrap())
@@ -319,11 +307,12 @@ func TestRunbook_FailOver(t *testing.T) {
 	s.produce(a.Kafka)
 	s.consume(a.Kafka)
 	s.reads()
-	walk(t, "Mirror a topic", a.Kafka, b, nil)
-	walk(t, "Fail over", a.Kafka, b, map[string]func(){
-		"Make sure that A is down": do(s.reads, a.Kill, func() { s.stop["producers"]() }, func() { s.stop["consumers"]() }),
-		"Start the consumers on B": do(func() { s.keepOnly(b.Kafka) }, func() { s.consume(b.Kafka) }),
-		"Start the producers on B": func() { s.produce(b.Kafka) },
+	b.says(0, "link create prod --sync-groups * --source-bootstrap-server "+a.Kafka)
+	b.says(0, "mirror create orders --link prod --wait")
+	walkPage(t, "failover.md", "Fail over single topics", runbookVariables(a.Kafka, b), map[string]func(){
+		"Make sure that Kafka is down": do(s.reads, a.Kill, func() { s.stop["producers"]() }, func() { s.stop["consumers"]() }),
+		"Move the consumers to hawser": do(func() { s.keepOnly(b.Kafka) }, func() { s.consume(b.Kafka) }),
+		"Move the producers to hawser": func() { s.produce(b.Kafka) },
 	})
 	s.reads()
 	s.stop["producers"]()
@@ -338,8 +327,8 @@ func TestRunbook_Reverse(t *testing.T) {
 	s.produce(a.Kafka)
 	s.consume(a.Kafka)
 	s.reads()
-	walk(t, "Link two hawser clusters", a.Kafka, b, nil)
-	walk(t, "Reverse", a.Kafka, b, map[string]func(){
+	walkPage(t, "two-clusters.md", "Link two hawser clusters", runbookVariables(a.Kafka, b), nil)
+	walkPage(t, "two-clusters.md", "Reverse", runbookVariables(a.Kafka, b), map[string]func(){
 		"Move the producers to B": do(func() { s.stop["producers"]() }, func() { s.produce(b.Kafka) }),
 		"Move the consumers to B": do(func() { s.stop["consumers"]() }, func() { s.consume(b.Kafka) }, s.reads),
 		"Move the producers to A": do(func() { s.stop["producers"]() }, func() { s.produce(a.Kafka) }),
@@ -376,8 +365,8 @@ func TestRunbook_Restore(t *testing.T) {
 	b, s := StartHawser(t), openShop(t)
 	CreateTopic(t, Client(t, a.Kafka), "orders", 1, 1, nil)
 	s.produce(a.Kafka)
-	walk(t, "Link two hawser clusters", links, b, nil)
-	printed := walk(t, "Restore", links, b, map[string]func(){
+	walkPage(t, "two-clusters.md", "Link two hawser clusters", runbookVariables(links, b), nil)
+	printed := walkPage(t, "two-clusters.md", "Restore", runbookVariables(links, b), map[string]func(){
 		"A is down": func() {
 			s.stop["producers"]()
 			WaitCaughtUp(t, Client(t, a.Kafka), Client(t, b.Kafka), "orders", 1, time.Minute)

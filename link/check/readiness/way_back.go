@@ -126,7 +126,7 @@ func (f *findings) failback(here Here, there There) {
 	}
 	f.trials(here)
 	f.principals(here, there)
-	const services = "plan another way back: see docs/distance.md"
+	const services = `plan another way back: see "Services" in docs/logins.md`
 	switch w := there.Writes; {
 	case w != nil && w.NoRecords != "":
 		f.add(Warning, "NO_FAILBACK", "", services, "The source cannot take records back, because %s.", w.NoRecords)

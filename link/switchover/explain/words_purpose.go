@@ -55,7 +55,8 @@ var purposeWords = map[sw.Kind]words{
 	sw.OtherNeedsLink:      {"", "Keep the link while the other cluster mirrors topics of this one."},
 	sw.FenceBeforeDeletion: {"", "A fence keeps producers away from the source. When all have moved, lift it, so that the link can be deleted."},
 	sw.LinkIsDone: {"", "Nothing is left to move, and the source keeps its data. The topics, groups and ACLs stay here when you delete the link." +
-		"{{if .Names}} Groups with offsets but no members on the source: {{.List}}. Flink reads like that, so make sure that they have moved.{{end}}"},
+		"{{if .Names}} Groups with offsets but no members on the source: {{.List}}. A running Flink job is no member of its group, so " +
+		"make sure that they have moved.{{end}}"},
 }
 
 // All names a few things in a sentence.

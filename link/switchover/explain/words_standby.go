@@ -20,8 +20,8 @@ var standbyWords = map[sw.Kind]words{
 	sw.StoresUndoLater: {"Create", "a topic hawser.undo.ID and its ACLs with that fence. 'hawser link release' needs them if hawser is lost"},
 	sw.FencePassed:     {"NOT_FENCED", "The source still gets records in {{.List}}. The fence does not stop super users, so stop those producers."},
 	sw.TakesOverAgain:  {"", "This cluster is live again. It lacks the records that the source has got since its release."},
-	sw.FenceIneffective: {"NOT_FENCED", "The source has the ACLs of the fence, but they stop none of hawser's own logins. Unless those are super " +
-		"users, the source ignores ACLs, so keep producers away from it."},
+	sw.FenceIneffective: {"NOT_FENCED", "The source has the ACLs of the fence, but still allows hawser's logins to write. That is normal for " +
+		"super users. Otherwise, the fence stops nobody, so keep producers away from the source."},
 	sw.WasUnfenced: {"SOURCE_UNLOCKED", "The source lacks the fence, and may have become live while this cluster was away. Both clusters accept writes. If " +
 		"the source is live, run '{{.Run `release`}}' with its address. Otherwise, {{.Use `FENCE`}}."},
 	sw.WasUnlocked: {"SOURCE_UNLOCKED", "Someone has unlocked the source, so the copy has stopped. If the source is live, run '{{.Run `release`}}' " +

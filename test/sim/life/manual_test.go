@@ -21,7 +21,7 @@ import (
 const root = "../../../"
 
 // followedPages are the README, the guides and the pages for an outage.
-var followedPages = []string{"README", "migrate", "sharing", "protect", "confluent", "failover", "failback", "damage", "repair", "recovery", "release", "runbook"}
+var followedPages = []string{"README", "migrate", "sharing", "protect", "confluent", "failover", "failback", "damage", "repair", "recovery", "release", "two-clusters"}
 
 // TestManual follows each page with its script in testdata/manual. It fails if the script leaves out a command of the page.
 func TestManual(t *testing.T) {
@@ -64,18 +64,10 @@ func checkAllRan(t *testing.T, p *page, script string) {
 		case c.done:
 		case c.section == "":
 			t.Errorf("%s:%d: add this command to %s: %s", p.path, c.line, script, c.text)
-		case !inEndToEndTests(t, walkOf(filepath.Base(p.path), c.section)):
+		case !inEndToEndTests(t, fmt.Sprintf("(t, %q, %q", filepath.Base(p.path), c.section)):
 			t.Errorf("%s:%d: no test of test/e2e walks the section %q", p.path, c.line, c.section)
 		}
 	}
-}
-
-// walkOf returns the arguments with which a test of test/e2e walks a section. The runbook is their default.
-func walkOf(file, section string) string {
-	if file == "runbook.md" {
-		return fmt.Sprintf("(t, %q", section)
-	}
-	return fmt.Sprintf("(t, %q, %q", file, section)
 }
 
 func inEndToEndTests(t *testing.T, part string) bool {

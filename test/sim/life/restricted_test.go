@@ -134,7 +134,7 @@ func drillUnder(w *world, r restriction) (cells []string) {
 
 func TestADrillUnderEachRestriction(t *testing.T) {
 	tier.Nightly(t, "the scenarios of restricted.txt have the faults that it has found")
-	const page, head = "../../../docs/distance.md", "| Restriction | As in | Repair of a deleted topic | Fence | Release | Failback |\n|---|---|---|---|---|---|\n"
+	const page, head = "../../../docs/logins.md", "| Restriction | As in | Repair of a deleted topic | Fence | Release | Failback |\n|---|---|---|---|---|---|\n"
 	table := head
 	for _, r := range restrictions {
 		t.Run(r.text, func(t *testing.T) {

@@ -24,7 +24,7 @@ type team struct {
 	got     map[string][]string
 }
 
-// company moves from Kafka to hawser by the runbook.
+// company moves from Kafka to hawser by the guide.
 type company struct {
 	*world
 	teams   []*team
