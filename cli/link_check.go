@@ -88,7 +88,9 @@ func entriesOf(text string, findings []api.Finding) (entries []string) {
 	for entry := range strings.SplitSeq(text, "\x00") {
 		code, subject, _ := strings.Cut(entry, ":")
 		ofTopic := code == "TOPIC_NOT_MIRRORED" || code == "SPLIT" // their names have no commas
-		if name, _ := strings.CutSuffix(subject, "*"); name != "" && !ofTopic && (isFinding || strings.Contains(name, ",")) {
+		name, _ := strings.CutSuffix(subject, "*")
+		isOneName := isFinding || strings.Contains(name, ",")
+		if name != "" && !ofTopic && isOneName {
 			entry = api.Acknowledgement(code, name) + subject[len(name):]
 		}
 		entries = append(entries, entry)

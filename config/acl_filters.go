@@ -144,9 +144,10 @@ func aclFiltersLevel(text string) int {
 func (f ACLFilter) Match(a ACL) bool {
 	is := func(want, have string) bool { return want == "ANY" || want == have }
 	opt := func(want, have string) bool { return want == "" || want == have }
-	return is(f.ResourceType, a.ResourceType) && f.matchesName(a) && f.matchesTopics(a) &&
-		is(f.Operation, a.Operation) && is(f.Permission, a.Permission) &&
-		opt(f.Principal, a.Principal) && opt(f.Host, a.Host)
+	grants := is(f.Operation, a.Operation) && is(f.Permission, a.Permission)
+	client := opt(f.Principal, a.Principal) && opt(f.Host, a.Host)
+	resource := is(f.ResourceType, a.ResourceType) && f.matchesName(a) && f.matchesTopics(a)
+	return resource && grants && client
 }
 
 // matchesTopics takes * for a name, as MirrorMaker does. An ALLOW for * cannot be divided into topics, so it needs each DENY as it is.

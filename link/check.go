@@ -277,7 +277,8 @@ func (e *execution) notReady() (list []Coded) {
 
 func mirroredBy(img *meta.Image, topic string) string {
 	rec := img.Mirrors[img.TopicIDs[topic]]
-	if rec == nil || img.Links[rec.Link] == nil || !rec.Promoted && !stored.NewMirror(rec, nil).State.Live() {
+	hasLink := rec != nil && img.Links[rec.Link] != nil
+	if !hasLink || !rec.Promoted && !stored.NewMirror(rec, nil).State.Live() {
 		return ""
 	}
 	return img.Links[rec.Link].Name

@@ -30,7 +30,8 @@ func repairLink(c *call) (err error) {
 	}
 	cmd := replay.Repair{Topics: rq.Topics, IncludeHeld: rq.IncludeHeld, PlanID: rq.PlanID, Advised: rq.Advised,
 		DeliverUnread: rq.DeliverUnread, DeliverAll: rq.DeliverAll, Discard: rq.Discard}
-	if !cmd.Advised && !cmd.Decides() && rq.Topics == nil && c.sent("deliver_unread", "deliver_all", "discard") {
+	namesNothing := !cmd.Advised && !cmd.Decides() && rq.Topics == nil
+	if namesNothing && c.sent("deliver_unread", "deliver_all", "discard") {
 		cmd.Discard = []string{} // many libraries write an empty list as null
 	}
 	if name := c.unknownField(rq); name != "" && !cmd.Advised && !cmd.Decides() {

@@ -28,12 +28,13 @@ func Acknowledges(entry, code, subject string) bool {
 	if accepted != code {
 		return false
 	}
-	if !narrow || pattern == subject || open && strings.HasPrefix(subject, prefix) {
+	continues := func(beginning string) bool { return open && strings.HasPrefix(subject, beginning) }
+	if !narrow || pattern == subject || continues(prefix) {
 		return true
 	}
 	if !strings.HasPrefix(prefix, `"`) {
 		return false
 	}
 	name, err := strconv.Unquote(prefix)
-	return err == nil && (name == subject || open && strings.HasPrefix(subject, name))
+	return err == nil && (name == subject || continues(name))
 }

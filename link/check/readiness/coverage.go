@@ -36,11 +36,12 @@ func (f *findings) coverage(here Here, there There) {
 	for _, c := range here.CoverAll(topics) {
 		fix := here.mirror(c.Name)
 		text := cmp.Or(c.Why, "The topic is not mirrored.")
+		unhindered := c.Coverage == plan.Coming && c.Why == ""
 		switch {
 		case c.Coverage == plan.Coming && c.Why != "" && c.Name != config.SchemasTopic:
 			f.add(Error, codeNotMirrored, c.Name, "correct that, and the link mirrors the topic at its next look. Or exclude it in --auto-mirror", "%s", text)
 			continue
-		case !c.Coverage.Gap(), c.Coverage == plan.Coming && c.Why == "" && here.IsNew != nil && here.IsNew(c.Name):
+		case !c.Coverage.Gap(), unhindered && here.IsNew != nil && here.IsNew(c.Name):
 			continue
 		case c.Name == config.SchemasTopic:
 			f.advise(Error, "SCHEMAS_NOT_MIRRORED", c.Name, fix, "%s",

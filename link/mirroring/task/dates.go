@@ -34,7 +34,8 @@ func date(ctx context.Context, src Source, list []*hearing) {
 	ctx, cancel := context.WithTimeout(ctx, datesMax)
 	defer cancel()
 	topics, err := src.Topics(ctx, []string{kafka.ConsumerOffsetsTopic})
-	if err != nil || len(topics) == 0 || topics[0].Err != nil || topics[0].Partitions < 1 {
+	hasLog := len(topics) > 0 && topics[0].Err == nil && topics[0].Partitions > 0
+	if err != nil || !hasLog {
 		if len(topics) > 0 {
 			err = cmp.Or(err, topics[0].Err)
 		}

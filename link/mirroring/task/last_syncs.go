@@ -104,7 +104,8 @@ func (t *Tasks) migrates() bool {
 func (t *Tasks) inEmergency() bool {
 	img := t.broker.Metadata.Image()
 	s := img.Switchovers[t.id]
-	return s != nil && s.Terms != nil && s.Terms.Damaged && stored.StepOf(img, t.id).Open()
+	fromDamage := s != nil && s.Terms != nil && s.Terms.Damaged
+	return fromDamage && stored.StepOf(img, t.id).Open()
 }
 
 // checkACLs syncs ACLs before a promotion, after which those of its topic are no longer synced (rule G7). It returns the disagreements of the

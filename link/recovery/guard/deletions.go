@@ -139,7 +139,9 @@ func (g *Guard) storesCompaction(ctx context.Context) bool {
 
 func (g *Guard) deletion(m stored.Mirror, parts map[int32]surveyed, changed map[string]string) loss.Deletion {
 	d := loss.Deletion{Topic: m.Topic.Name}
-	d.Compacts = g.retention(m, changed).Compacts && !g.retention(m, nil).Compacts || m.Rec.Spared != nil && m.Rec.Spared.CompactedMs != 0
+	beginsToCompact := g.retention(m, changed).Compacts && !g.retention(m, nil).Compacts
+	hasCompacted := m.Rec.Spared != nil && m.Rec.Spared.CompactedMs != 0
+	d.Compacts = beginsToCompact || hasCompacted
 	for p := range m.Topic.Partitions {
 		d.Parts = append(d.Parts, parts[p].Early)
 	}

@@ -168,7 +168,8 @@ func (g *Guard) survey(ctx context.Context, m stored.Mirror, n int32, p *partiti
 		free, err = g.cleanedTo(ctx, kafka.PartitionID{Topic: m.Topic.ID, Partition: n}, p, free, deleted, status.SourceEnd)
 	}
 	guesses := plant.On("cleaner-is-guessed") || plant.On("failback-forgets-hold") && m.Rec.LastStop != nil
-	if guesses && now.Compacts && !now.Deletes && !suspect && log.Deleted < log.End {
+	onlyCleanerDeletes := now.Compacts && !now.Deletes && !suspect
+	if guesses && onlyCleanerDeletes && log.Deleted < log.End {
 		free = max(free, log.Deleted)
 	}
 	if err != nil || p.Release(ctx, at.Generation, min(free, log.Deleted)) != nil {

@@ -77,8 +77,9 @@ func (g *Guard) examineOffsets(ctx context.Context, diverged bool) error {
 	emptied := slices.ContainsFunc(log.Cuts, func(c meta.Cut) bool { return c.Last == kafka.NoEpoch && now.Sub(time.UnixMilli(c.AtMs)) < newsMax })
 	repairable := stored.HasLoss(img, g.ID) || g.moving(img) // the repair of a topic brings its offsets back
 	hidden := !emptied && diverged && g.Link.Status(log.Copy, 0).Fault == plan.TopicMissing
+	logIsGone := (emptied || diverged) && !hidden
 	switch {
-	case damaged && len(lacking) > 0, (emptied || diverged) && !hidden && !repairable && g.Link.Settings().Offsets.Wanted():
+	case damaged && len(lacking) > 0, logIsGone && !repairable && g.Link.Settings().Offsets.Wanted():
 		err := g.storeOffsetsLog(ctx, meta.OffsetsLog{LostMs: now.UnixMilli()})
 		g.mu.Lock()
 		g.seen.lostOffsets = err != nil

@@ -60,8 +60,9 @@ func compactsMore(held map[string]string) bool {
 // Purged implements partition.Config.Purged.
 func Purged(img *meta.Image, id kafka.PartitionID, sourceStart kafka.Offset) (below kafka.Offset) {
 	rec, entries := img.Mirrors[id.Topic], img.Partitions[id.Topic]
+	linkHolds := rec != nil && img.Links[rec.Link] != nil && img.Links[rec.Link].HoldsRecords
 	switch {
-	case rec == nil || img.Links[rec.Link] == nil || !img.Links[rec.Link].HoldsRecords || stored.Recovers(img, rec) || plant.On("purged-records-return"):
+	case !linkHolds || stored.Recovers(img, rec) || plant.On("purged-records-return"):
 		return 0
 	case stored.AsOfMs(rec) != 0:
 		if parts := rec.Rewind.Parts; int(id.Partition) < len(parts) {

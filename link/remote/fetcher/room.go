@@ -48,7 +48,8 @@ func (l *loop) grow(slots []slot) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	slots = slices.DeleteFunc(slots, p.hasConnection) // another loop may have asked first
-	if len(slots) == 0 || opened == nil || p.closed || p.room.growing[l.at.broker] || p.room.isFull(time.Now()) {
+	needed := len(slots) > 0 && opened != nil && !p.closed
+	if !needed || p.room.growing[l.at.broker] || p.room.isFull(time.Now()) {
 		return
 	}
 	p.room.growing[l.at.broker] = true

@@ -122,7 +122,8 @@ func Decide(p Partition, r Record) Reason {
 			continue
 		}
 		has = has || r.Offset < g.Read
-		unsure = unsure || r.Offset >= g.Read && (g.Unsure || r.Offset < g.Maybe)
+		mayHaveRead := r.Offset >= g.Read && (g.Unsure || r.Offset < g.Maybe)
+		unsure = unsure || mayHaveRead
 	}
 	switch isValue := harm == Lacking && p.Table && r.Keyed; {
 	case isValue && has && r.Replaced:

@@ -42,8 +42,9 @@ func (l Link) EffectOf(marks []plan.Release, exists map[plan.ACL]bool, recent bo
 		if step.Open() && s.FailoverMs != 0 {
 			sinceMs = min(sinceMs, s.FailoverMs)
 		}
+		goesWithLink := whole || named[""] && !l.staysHere(m, exists)
 		switch {
-		case !l.leavesSource(m), !named[name] && !whole && (!named[""] || l.staysHere(m, exists)):
+		case !l.leavesSource(m), !named[name] && !goesWithLink:
 		case !whole && m.State == mirror.Stopped && follows(sinceMs):
 			e.Topics = append(e.Topics, m.Topic.ID)
 		default:
@@ -58,13 +59,15 @@ func (l Link) leavesSource(m stored.Mirror) bool {
 	if stored.Unfenced(m.Rec) || stored.StageOf(l.Image.FailbackOf(m.Topic.ID)).Opened() && stored.Running(l.Image.FailbackOf(m.Topic.ID)) {
 		return false
 	}
-	return m.State == mirror.Stopped || m.State == mirror.Stopping || m.State == mirror.PendingStopped || stored.StepOf(l.Image, l.ID).Fences()
+	stops := m.State == mirror.Stopped || m.State == mirror.Stopping || m.State == mirror.PendingStopped
+	return stops || stored.StepOf(l.Image, l.ID).Fences()
 }
 
 // staysHere reports whether the release of a link spares a topic that has switched singly: it has moved for good, or its fence stands.
 func (l Link) staysHere(m stored.Mirror, exists map[plan.ACL]bool) bool {
 	f := l.Image.Fences[meta.FenceID(l.ID, m.Rec.SourceTopic)]
-	return l.SplitOff(m.Topic.Name) || f == nil && m.Rec.Promoted || exists[plan.DenyAll(m.Rec.SourceTopic)]
+	movedForGood := l.SplitOff(m.Topic.Name) || f == nil && m.Rec.Promoted
+	return movedForGood || exists[plan.DenyAll(m.Rec.SourceTopic)]
 }
 
 // Lacking lists the fences that should keep all writers out, and that the source does not have.

@@ -15,7 +15,9 @@ import (
 func Repairs(img *meta.Image, link kafka.TopicID) map[string]*meta.Temporary {
 	all := map[string]*meta.Temporary{}
 	for _, t := range img.Topics {
-		if a := t.Aside; a != nil && a.Link == link && a.Temporary != nil && a.Whole != nil {
+		a := t.Aside
+		ofLink := a != nil && a.Link == link
+		if ofLink && a.Temporary != nil && a.Whole != nil {
 			all[a.Whole.Mirror.SourceTopic] = a.Temporary
 		}
 	}

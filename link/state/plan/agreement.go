@@ -169,7 +169,8 @@ func (f ACLFacts) AgreedACLs(first Answer[[]ACL], all []Answer[[]ACL], listers L
 	copied := ACLSet(f.Copied, true)
 	for _, entry := range listed {
 		revoked := askedTwice && !ofFirst[entry] && listers.byEntry[entry]&listers.bits[first.Broker] != 0
-		if votes[entry] == len(answers) || entry.Denies() || f.hasCopy(copied, entry) && !revoked {
+		isCertain := votes[entry] == len(answers) || entry.Denies()
+		if isCertain || f.hasCopy(copied, entry) && !revoked {
 			agreed = append(agreed, entry)
 		}
 	}

@@ -35,14 +35,16 @@ func Inherit(set, inherited map[string]string, defaultOf func(name string) strin
 	maps.DeleteFunc(set, func(name, value string) bool {
 		there, is := inherited[name]
 		isTable := name == cleanupPolicy && Compacts(value)
-		return is && value == there && value == defaultOf(name) && !isTable
+		bothInherit := is && value == there && value == defaultOf(name)
+		return bothInherit && !isTable
 	})
 	return set
 }
 
 // Arrived reports whether a group would continue in a mirror partition where it is on the source. start is the log start here.
 func Arrived(there, here, start kafka.Offset) bool {
-	return there < 0 || here == there || there < here && here <= start
+	raisedToStart := there < here && here <= start
+	return there < 0 || here == there || raisedToStart
 }
 
 // Stopped splits the idle groups of some topics by whether all their offsets have arrived. Both lists are sorted.

@@ -39,7 +39,8 @@ type Locked struct {
 // Denies returns the DENYs without which an ALLOW would open the topic. It returns false if none can keep the topic closed.
 func (l Locked) Denies(allow ACL) (denies []ACL, possible bool) {
 	for _, operation := range []string{aclWrite, aclRead} {
-		if !allow.lets(operation, l.Topic) || operation == aclRead && !l.Unread || allow.Principal == l.Principal {
+		harmless := operation == aclRead && !l.Unread
+		if !allow.lets(operation, l.Topic) || harmless || allow.Principal == l.Principal {
 			continue
 		}
 		// An entry for only this operation and topic is of no use before the topic opens.
@@ -90,7 +91,8 @@ func (f PushedACLs) Changes() []ACLChange {
 		}
 	}
 	for _, a := range f.Copied {
-		if !replaced[a] && a.isLiteralAllow() && (slices.Contains(f.Open, a.Resource) || slices.ContainsFunc(waiting, a.standsInFor)) {
+		unreplacedAllow := !replaced[a] && a.isLiteralAllow()
+		if unreplacedAllow && (slices.Contains(f.Open, a.Resource) || slices.ContainsFunc(waiting, a.standsInFor)) {
 			wanted[a] = true // applications have moved, also if the original or the push was deleted since
 		}
 	}

@@ -38,10 +38,11 @@ func (f PushFacts) undoesRecovery() (none obstacle.Obstacle) {
 	}
 	for n, s := range f.Parts {
 		var why string
+		keepsDeleted := f.Rescued || f.Windowed && !f.Follows
 		switch {
 		case !f.Follows && n < len(f.Removed) && f.Removed[n] && s.Target.End > s.Stop:
 			why = fmt.Sprintf("the failover has removed the records from offset %d on, but the source has not", s.Stop)
-		case s.Recovered && (f.Rescued || f.Windowed && !f.Follows) && f.shownFrom(n) < min(s.Target.Start, s.Stop):
+		case s.Recovered && keepsDeleted && f.shownFrom(n) < min(s.Target.Start, s.Stop):
 			why = fmt.Sprintf("the source has deleted the records from offset %d to %d, which this cluster has kept", f.shownFrom(n),
 				min(s.Target.Start, s.Stop)-1)
 		default:

@@ -151,7 +151,9 @@ func (l Log) Settled(position kafka.Offset, atMs int64) kafka.Offset {
 func (l Log) passes(c Commit, loss Loss) bool {
 	// Nothing else leads a group back to just that offset. If the loss has no known beginning, an earlier rewind could be anything.
 	foundCut := c.BackMs != 0 && c.BackMs >= cmp.Or(loss.FromMs, loss.ToMs) && c.BackTo == loss.Offset
-	return l.hasNewEpoch(c, loss) || c.readsSinceMs() > loss.ToMs || foundCut || c.Synced > loss.Offset && !l.precedes(c, loss)
+	readsAfterLoss := c.readsSinceMs() > loss.ToMs || foundCut
+	syncedBeyond := c.Synced > loss.Offset && !l.precedes(c, loss)
+	return l.hasNewEpoch(c, loss) || readsAfterLoss || syncedBeyond
 }
 
 // precedes reports whether a group has stood at its commit since before a loss.
@@ -162,7 +164,8 @@ func (l Log) precedes(c Commit, loss Loss) bool {
 // hasNewEpoch is false for an epoch that was lost before it was mirrored.
 func (l Log) hasNewEpoch(c Commit, loss Loss) bool {
 	next, is := l.after(c.Epoch)
-	return c.Epoch != kafka.NoEpoch && c.Epoch > loss.LastEpoch && (!is || next.Start > loss.Offset)
+	reachesPastLoss := !is || next.Start > loss.Offset
+	return c.Epoch != kafka.NoEpoch && c.Epoch > loss.LastEpoch && reachesPastLoss
 }
 
 // after returns the first epoch above a number.

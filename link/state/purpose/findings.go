@@ -55,7 +55,9 @@ func Concerned(code string) []string {
 // knows counts.
 func hindersMoving(f Finding) bool {
 	purposes := Concerned(f.Code)
-	return (purposes == nil || slices.Contains(purposes, api.PurposeMigration)) && (f.Code != TopicNotMirrored || !f.Manual)
+	counts := purposes == nil || slices.Contains(purposes, api.PurposeMigration)
+	notChosen := f.Code == TopicNotMirrored && f.Manual
+	return counts && !notChosen
 }
 
 // ofMirroring has the findings about mirror topics, and about features that the user has turned on.

@@ -142,7 +142,9 @@ func RefuseWrite(img *meta.Image, topic kafka.TopicID, code kafka.ErrorCode) err
 // goesAside reports whether the switch of a false alarm runs, and has left out a topic of its failover because the source has deleted it (rule H8).
 func goesAside(img *meta.Image, rec *meta.Mirror) bool {
 	s, step := img.Switchovers[rec.Link], StepOf(img, rec.Link)
-	if step != plan.StepSwitching && step != plan.StepOpening || s.Return == nil || !s.Return.FalseAlarm || img.Topics[rec.Topic] == nil {
+	switches := step == plan.StepSwitching || step == plan.StepOpening
+	undoesAlarm := switches && s.Return != nil && s.Return.FalseAlarm
+	if !undoesAlarm || img.Topics[rec.Topic] == nil {
 		return false
 	}
 	return !rec.Promoted && rec.StateMs >= s.FailoverMs && slices.Contains(s.Return.Leave, img.Topics[rec.Topic].Name)

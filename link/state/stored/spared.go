@@ -11,7 +11,9 @@ import (
 // sparedAfter returns the hold of a topic whose failback is complete. The source has not got those records back, unless its topic is new.
 func sparedAfter(img *meta.Image, from *meta.Mirror, p *meta.Push, nowMs int64) *meta.Spared {
 	entries := img.Partitions[from.Topic]
-	if from.Spared == nil || entries == nil || img.Topics[from.Topic] == nil || p.Target.Created || MethodOf(p) == plan.Recreate || plant.On("failback-forgets-hold") {
+	holds := from.Spared != nil && entries != nil && img.Topics[from.Topic] != nil
+	sourceIsNew := p.Target.Created || MethodOf(p) == plan.Recreate
+	if !holds || sourceIsNew || plant.On("failback-forgets-hold") {
 		return nil
 	}
 	// The failback has truncated the partitions, which voids their marks. The offsets below its cuts still name the same records.
@@ -41,5 +43,7 @@ func sparedAfter(img *meta.Image, from *meta.Mirror, p *meta.Push, nowMs int64) 
 func wasShown(img *meta.Image, rec *meta.Mirror, entries *meta.Partitions) bool {
 	s, hides := rec.Spared, slices.ContainsFunc(entries.List, func(e meta.Partition) bool { return e.ShownStart > 0 })
 	configsAreBack := len(s.Configs) > 0 && len(Configs{img.Topics[rec.Topic].Configs, rec.Replaced}.Held()) == 0
-	return s.Severe || Recovered(rec) || s.Records > 0 && !hides || configsAreBack
+	failoverShowed := s.Severe || Recovered(rec)
+	recordsAreVisible := s.Records > 0 && !hides
+	return failoverShowed || recordsAreVisible || configsAreBack
 }

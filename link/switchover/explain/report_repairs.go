@@ -55,7 +55,9 @@ func repairsOf(img *meta.Image, link kafka.TopicID, sinceMs int64) map[string]ap
 	}
 	for _, r := range img.Replays {
 		rec, topic := img.Mirrors[r.Topic], img.Topics[r.Topic]
-		if rec != nil && topic != nil && rec.Link == link && !held[r.Origin] && r.RepairedMs >= sinceMs && r.Done.Next > r.From {
+		ofLink := rec != nil && topic != nil && rec.Link == link
+		wroteSince := r.RepairedMs >= sinceMs && r.Done.Next > r.From
+		if ofLink && wroteSince && !held[r.Origin] {
 			one := found[topic.Name]
 			one.Written += r.Done.Records
 			found[topic.Name] = one

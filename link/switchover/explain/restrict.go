@@ -31,7 +31,9 @@ func Restrict(s *api.LinkStatus, r Reader) {
 	if s.Applications != nil {
 		// A client is no resource, and its detail names what it has used.
 		s.Applications.Data = slices.DeleteFunc(s.Applications.Data, func(a api.Application) bool {
-			return !(a.Kind == api.AppGroup && r.Group(a.Name) || a.Kind == api.AppWriters && r.Topic(a.Name))
+			seesGroup := a.Kind == api.AppGroup && r.Group(a.Name)
+			seesTopic := a.Kind == api.AppWriters && r.Topic(a.Name)
+			return !seesGroup && !seesTopic
 		})
 	}
 	if visible := r.migration(s); len(s.Details) > 0 {

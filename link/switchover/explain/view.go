@@ -95,7 +95,9 @@ func View(s sw.Status) *api.LinkView {
 	for _, line := range v.lines("", s.Says) {
 		summary = append(summary, line.Text)
 	}
-	if s.FailoverMode == api.Emergency && s.State == api.FailedOver && s.Next.Remedy == obstacle.Repair && !out.Source.Down && len(s.Errors) == 0 {
+	afterEmergency := s.FailoverMode == api.Emergency && s.State == api.FailedOver
+	canRepair := s.Next.Remedy == obstacle.Repair && !out.Source.Down && len(s.Errors) == 0
+	if afterEmergency && canRepair {
 		summary = append(summary, "The source answers again.")
 	}
 	out.Summary = strings.Join(summary, " ")

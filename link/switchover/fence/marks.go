@@ -94,7 +94,8 @@ func (k *Keeper) unseen(marks []plan.Release) map[string][]plan.Release {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for _, r := range marks {
-		if link != nil && cmp.Or(r.Link, link.Name) == link.Name && !k.marks.seen[r.ID] && !slices.Contains(link.SeenReleases, r.ID) {
+		ofLink := link != nil && cmp.Or(r.Link, link.Name) == link.Name
+		if ofLink && !k.marks.seen[r.ID] && !slices.Contains(link.SeenReleases, r.ID) {
 			byID[r.ID] = append(byID[r.ID], r)
 		}
 	}
@@ -172,7 +173,9 @@ func (k *Keeper) See(ctx context.Context, acls []plan.ACL) error { return k.see(
 // see also gives up the doubted marks if a command overrules them.
 func (k *Keeper) see(ctx context.Context, acls []plan.ACL, overrules bool) error {
 	for id, marks := range k.unseen(undo.Authority{ACLs: acls}.Marks()) {
-		if e := k.view().EffectOf(marks, plan.ACLSet(acls, true), false); !e.Whole && len(e.Topics) == 0 && (overrules || len(e.Doubted) == 0) {
+		e := k.view().EffectOf(marks, plan.ACLSet(acls, true), false)
+		releases := e.Whole || len(e.Topics) > 0
+		if !releases && (overrules || len(e.Doubted) == 0) {
 			k.noteMark(id, true)
 		}
 	}

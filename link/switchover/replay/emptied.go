@@ -44,7 +44,8 @@ func (d *debt) compacted() bool { return d.emptied() && d.aside.Whole.Mirror.Spa
 // named one waits for its other debts, which need its mirror topic.
 func (r *repairRun) addEmptied(ctx context.Context) error {
 	list, err := aside.Describe(ctx, r.Broker, slices.DeleteFunc(stored.Mirrors(r.img, r.link.ID), func(m stored.Mirror) bool {
-		return m.Rec.Spared == nil || !m.State.Steady() || !m.Rec.Spared.Lost() && !slices.Contains(r.cmd.Topics, m.Topic.Name)
+		wanted := m.Rec.Spared != nil && (m.Rec.Spared.Lost() || slices.Contains(r.cmd.Topics, m.Topic.Name))
+		return !wanted || !m.State.Steady()
 	}))
 	for _, a := range list {
 		s := *a.Whole.Mirror.Spared
@@ -218,7 +219,8 @@ func (r *repairRun) restoreRetention(ctx context.Context, target source.Target, 
 		value, had := a.Topic.Configs[key]
 		now, has := there.Configs[key]
 		keepsTable := key == cleanupPolicy && strings.Contains(value, "delete") && !strings.Contains(now, "delete") // rule K6
-		if had && has && loss.Judged(key) && plan.DeletesMore(key, value, now) && !keepsTable {
+		judged := had && has && loss.Judged(key)
+		if judged && plan.DeletesMore(key, value, now) && !keepsTable {
 			old[key] = value
 		}
 	}
@@ -233,7 +235,8 @@ func (r *repairRun) restoreRetention(ctx context.Context, target source.Target, 
 
 // markKept marks the keys of a refill that have newer records in its origin. The source may have compacted a tombstone among those (rule H1).
 func (p *pieceRun) markKept(s *sieve) error {
-	if !p.debt.emptied() || p.debt.compacted() || !p.facts.Table || s.count == 0 {
+	refillsStart := p.debt.emptied() && !p.debt.compacted()
+	if !refillsStart || !p.facts.Table || s.count == 0 {
 		return nil
 	}
 	rest := p.origin.committed(max(s.kept, p.owed.base), p.origin.High)
