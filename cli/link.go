@@ -161,7 +161,8 @@ func (a *app) linkDelete() *cobra.Command {
 		Use: "delete <link-1> [link-2 …]", Short: "Delete links", Args: atLeastOne("<link>"),
 		Long: "Delete links. The command fails if a link still has mirror topics that are not STOPPED, and lists them.\n" +
 			"The topics are kept. The mirror status of stopped topics is deleted, and the bootstrap address of the link closes.\n" +
-			"Records that wait for a repair or a choice can no longer be delivered. A dry run names them.",
+			"Records that wait for a repair or a choice can no longer be delivered. A dry run names them.\n" +
+			"A move also removes its locks and temporary configs from the target, and the link that was created for that.",
 	}
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "validate the change without applying it")
 	cmd.Flags().BoolVar(&withMirrors, "with-live-mirrors", false, "delete the link even if it has mirror topics that are not STOPPED. These topics are failed over.")
@@ -225,7 +226,7 @@ func (a *app) linkUpdate(use, short string) *cobra.Command {
 	var files, configs, remove []string
 	var names nameFlags
 	var protect protectFlags
-	var dryRun, noValidate bool
+	var dryRun, noValidate, yes bool
 	var apiKey, apiSecret string
 	cmd := &cobra.Command{Use: use + " <link>", Short: short, Args: exactArgs("<link>"),
 		Example: "  hawser link update my-link --config cluster.link.paused=true\n" +
@@ -242,6 +243,7 @@ func (a *app) linkUpdate(use, short string) *cobra.Command {
 		"uses SASL_SSL and PLAIN.")
 	cmd.Flags().StringVar(&apiSecret, "source-api-secret", "", "`password` of --source-api-key")
 	removeFlag(cmd, &remove)
+	bindYes(cmd, &yes)
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "validate the change without applying it")
 	cmd.Flags().BoolVar(&noValidate, "no-validate", false, "skip the connection test")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -272,6 +274,9 @@ func (a *app) linkUpdate(use, short string) *cobra.Command {
 			return err
 		}
 		a.keepSchemas(cmd.Context(), c, args[0], names.topics, set)
+		if err := a.agreeToTarget(cmd.Context(), c, args[0], set, alterations(set, remove), dryRun, yes); err != nil {
+			return err
+		}
 		if err := alterLink(cmd.Context(), c, args[0], alterations(set, remove), mode(dryRun), noValidate); err != nil {
 			return err
 		}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -30,6 +31,7 @@ type linkCreateFlags struct {
 	files, configs                      []string
 	names                               nameFlags
 	protect                             protectFlags
+	move                                moveFlags
 	dryRun, noValidate                  bool
 }
 
@@ -50,8 +52,10 @@ func (a *app) linkCreate() *cobra.Command {
 			"--source-bootstrap-server       this cluster mirrors topics of the other one, which can be Kafka 2.4 or later\n" +
 			"--remote-bootstrap-server       two hawser clusters mirror, reverse and restore in both directions. Run the command on both.\n" +
 			"--target-bootstrap-server       this cluster pushes topics into the other one, which can be Kafka 2.8 or later\n" +
-			"--destination-bootstrap-server  the other hawser mirrors topics of this cluster, but cannot open connections to it",
+			"--destination-bootstrap-server  the other hawser mirrors topics of this cluster, but cannot open connections to it\n" +
+			"With both a source and a target, the link moves topics from one Kafka to the other. It shows what that costs, and asks.",
 		Example: "  hawser link create prod --source-bootstrap-server broker-1.example:9092 --protect --admin-config admin.properties\n" +
+			"  hawser link create move --source-bootstrap-server old:9092 --target-bootstrap-server new:9092 --auto-mirror '*'\n" +
 			"  hawser link create move --source-bootstrap-server broker-1.example:9092 --purpose migration --auto-mirror '*'\n" +
 			"  hawser link create my-link --source-bootstrap-server broker-1.example:9092 --purpose sharing\n" +
 			"  hawser link create my-link --source-bootstrap-server broker-1.example:9092 --sync-groups '*' --auto-mirror 'orders,payments.*'\n" +
@@ -74,6 +78,7 @@ func (a *app) linkCreate() *cobra.Command {
 	configFlags(cmd, &f.configs, &f.files)
 	f.names.bind(cmd)
 	f.protect.bind(cmd)
+	f.move.bind(cmd)
 	flags.BoolVar(&f.dryRun, "dry-run", false, "validate the link without creating it")
 	flags.BoolVar(&f.noValidate, "no-validate", false, "skip the connection test")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -87,6 +92,12 @@ func (a *app) linkCreate() *cobra.Command {
 		}
 		standby := standbyLater(&body, given)
 		f.protect.on = f.protect.on || standby
+		if body.Target, err = f.newTarget(a.err); err != nil {
+			return err
+		}
+		if body.Target != nil {
+			given[config.LinkPurpose] = cmp.Or(given[config.LinkPurpose], api.PurposeMigration)
+		}
 		protection, err := f.protect.request(a, given)
 		if err != nil {
 			return err
@@ -96,6 +107,11 @@ func (a *app) linkCreate() *cobra.Command {
 			return err
 		}
 		request := client.NewLink{Name: args[0], Body: body, SkipValidate: f.noValidate, ValidateOnly: f.dryRun}
+		if body.Target != nil || given[config.TargetLink] != "" {
+			if agreed, err := a.agreeToNewMove(cmd.Context(), c, request, f.move.yes); !agreed {
+				return err
+			}
+		}
 		made, err := c.CreateLink(cmd.Context(), request)
 		if err != nil {
 			return err
@@ -150,7 +166,8 @@ func (f *linkCreateFlags) body(warnings io.Writer) (api.CreateLinkRequest, error
 		return rq, err
 	}
 	for _, s := range f.sides() {
-		if s != other && s.apiKey != "" && localFlag != s.word+"-api" {
+		isUsed := s == other || localFlag == s.word+"-api" || s == &f.target && f.moves()
+		if s.apiKey != "" && !isUsed {
 			fmt.Fprintf(warnings, "Warning: --%s-api-key has no effect in link mode %s. Use --%s-api-key and --%[3]s-api-secret.\n", s.word, other.mode,
 				other.word)
 		}
@@ -171,7 +188,7 @@ func (f *linkCreateFlags) body(warnings io.Writer) (api.CreateLinkRequest, error
 func (f *linkCreateFlags) other(mode string) (*side, error) {
 	var named []*side
 	for _, s := range f.sides() {
-		if s.used() {
+		if s.used() && (s != &f.target || !f.moves()) {
 			named = append(named, s)
 		}
 	}
@@ -232,7 +249,8 @@ var shown = []string{
 	"acl.filters", "acl.sync.enable", "acl.sync.ms", "auto.create.mirror.topics.enable", "auto.create.mirror.topics.filters",
 	"bootstrap.servers", "cluster.link.prefix", "connection.mode", "consumer.group.prefix.enable", "consumer.offset.group.filters",
 	"consumer.offset.sync.enable", "consumer.offset.sync.ms", "link.mode", "link.purpose", "local.sasl.mechanism", "local.security.protocol",
-	"mirror.start.offset.spec", "quota.sync.enable", "sasl.mechanism", "security.protocol", "topic.config.sync.include", "topic.config.sync.ms",
+	"mirror.start.offset.spec", "quota.sync.enable", "sasl.mechanism", "security.protocol", "target.link", "target.translated.topics",
+	"topic.config.sync.include", "topic.config.sync.ms",
 }
 
 func shownConfigs(configs []api.ConfigData) string {

@@ -408,14 +408,18 @@ func stoppedTotals(v verb, mirrors []api.Mirror) string {
 		}
 		lags = append(lags, m.MirrorLags...)
 	}
+	accept := " They accept writes here."
+	if slices.ContainsFunc(mirrors, func(m api.Mirror) bool { return m.TargetLink != "" }) {
+		accept = " They accept writes on the target."
+	}
 	switch v.name {
 	case "promote":
-		return " They accept writes here."
+		return accept
 	case "failover":
 	default:
 		return ""
 	}
-	line := fmt.Sprintf(" They accept writes here. Records of the source that they are known to lack: %s.", sumLag(lags))
+	line := fmt.Sprintf("%s Records of the source that they are known to lack: %s.", accept, sumLag(lags))
 	if rpo := rpoOf(lags, time.Now()); rpo != nil {
 		line += fmt.Sprintf(" Highest RPO: %s.", rpoText("STOPPED", rpo))
 	}

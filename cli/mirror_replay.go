@@ -163,7 +163,7 @@ func (a *app) printReplays(all []api.Replay, dryRun bool) error {
 		}
 		if r.Records > 0 && r.Skipped == "" {
 			rows = append(rows, replayRow{r.TopicName, r.Records, len(r.Partitions), cmp.Or(r.QuarantineTopicName, "the source"),
-				map[bool]string{true: "the source", false: "this cluster"}[r.LiveOnSource]})
+				liveSide(r)})
 		}
 		records = append(records, replayedRows(r)...)
 	}
@@ -217,4 +217,14 @@ func dataText(d *api.RecordData) string {
 		return strings.ToValidUTF8(d.Data[:dataShown], "") + "…"
 	}
 	return d.Data
+}
+
+func liveSide(r api.Replay) string {
+	switch {
+	case r.LiveOnSource:
+		return "the source"
+	case r.LiveOnTarget:
+		return "the target"
+	}
+	return "this cluster"
 }

@@ -176,6 +176,9 @@ func (a *app) waitManyStopped(ctx context.Context, c *client.Client, link string
 
 func stopLine(m api.Mirror) string {
 	line := fmt.Sprintf("%s: %s", m.MirrorTopicName, m.MirrorStatus)
+	if m.MirrorStatus == "STOPPED" && m.TargetLink != "" {
+		return line + ", and accepts writes on the target"
+	}
 	if m.MirrorStateTransitionErrors == nil || m.MirrorStatus == "STOPPED" {
 		return line
 	}

@@ -23,6 +23,12 @@ const (
 // LinkPurpose is the config that says what a link is for.
 const LinkPurpose = "link.purpose"
 
+// The configs of a migration to another Kafka.
+const (
+	TargetLink       = "target.link"
+	TranslatedTopics = "target.translated.topics"
+)
+
 func linkKeys() []Key {
 	var all []Key
 	for _, group := range [][]Key{
@@ -105,6 +111,12 @@ func linkIdentityKeys() []Key {
 				"cluster."}.with(oneOf(Outbound, Inbound)),
 		{Name: "reverse.connection.setup.timeout.ms", Type: Int, Default: "30000", Check: atLeast(1).check, Allowed: atLeast(1).words,
 			Doc: "Time in ms to wait for a reverse connection, if the other cluster opens the connections."},
+		{Name: TargetLink, Type: String, Unset: true,
+			Doc: "Name of a link with the mode PUSH. This migration then writes each mirror topic to the other cluster of that link, with its " +
+				"groups, ACLs and quotas. A promotion or failover opens the topic there, and not on this cluster."},
+		{Name: TranslatedTopics, Type: List, Unset: true,
+			Doc: "Topics that get other offsets on the target of target.link, without gaps. Their groups are translated. An entry can end " +
+				"with *. It counts when the copy of a topic begins."},
 	}
 }
 

@@ -27,9 +27,12 @@ import (
 
 // Readiness says what a failover of a link would leave behind. Without refresh, it reads the source only if it never has.
 func (ls *Links) Readiness(ctx context.Context, name string, refresh bool) (readiness.Report, error) {
-	_, rec, err := ls.named(name)
+	img, rec, err := ls.named(name)
 	if err != nil {
 		return readiness.Report{}, err
+	}
+	if move := stored.MoveOver(img, rec.ID); move != nil {
+		return readiness.Report{}, badRequest("Cluster link '%s' is the target of link '%s'. Check that one.", name, move.Name)
 	}
 	if !canMirror(rec) {
 		return readiness.Report{}, badRequest("Cluster link '%s' has the mode %s. It has no mirror topics that could fail over.", name,
@@ -162,7 +165,31 @@ func (r *runner) knownHere() readiness.Here {
 		}
 	}
 	r.addMirrors(&here, img, link)
+	here.Target = r.checkedTarget(img)
 	return here
+}
+
+// checkedTarget is nil for a link without one.
+func (r *runner) checkedTarget(img *meta.Image) *readiness.Target {
+	if stored.TargetOf(img, r.id) == nil {
+		return nil
+	}
+	t := &readiness.Target{Copied: map[plan.ACL]bool{}, Connect: func() (readiness.Source, error) {
+		target := r.targetRunner(img)
+		if target == nil {
+			return nil, errLinkStarts
+		}
+		if problem, is := target.remote.Blocked(); is {
+			return nil, errors.New(problem.Text)
+		}
+		return target.remote.Source()
+	}}
+	for _, a := range img.ACLs {
+		if a.Link == r.id {
+			t.Copied[stored.PlanACL(a)] = true
+		}
+	}
+	return t
 }
 
 func (r *runner) addUsers(here *readiness.Here, img *meta.Image) {

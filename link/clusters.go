@@ -5,6 +5,7 @@ import (
 
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest/api"
 )
@@ -15,7 +16,12 @@ func (ls *Links) clusters(link *meta.Link) api.LinkClusters {
 	if ls.env.Name != nil {
 		here.Name = ls.env.Name()
 	}
-	return api.LinkClusters{Here: here, Source: settings.SourceOf(link)}
+	clusters := api.LinkClusters{Here: here, Source: settings.SourceOf(link)}
+	if target := stored.TargetOf(ls.env.Metadata.Image(), link.ID); target != nil {
+		clusters.Target = settings.SourceOf(target)
+		clusters.TargetLink = target.Name
+	}
+	return clusters
 }
 
 // addressFor returns where the applications of a link's source would connect to this broker. It is empty until the listeners are open.

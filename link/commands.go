@@ -1,6 +1,7 @@
 package link
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -51,7 +52,7 @@ func (ls *Links) Command(ctx context.Context, link string, cmd Command) ([]Outco
 		img = r.roles.CheckHolds(ctx, ls.roles.AwaitStops(ctx, rec.ID, names), names)
 	}
 	e := newExecution(ls, rec, cmd, event)
-	if err := e.chooseGap(ctx); err != nil {
+	if err := cmp.Or(e.checkMove(), e.chooseGap(ctx)); err != nil {
 		return nil, err
 	}
 	e.check(ctx, img, names)
@@ -62,6 +63,11 @@ func (ls *Links) Command(ctx context.Context, link string, cmd Command) ([]Outco
 	}
 	if !cmd.ValidateOnly && len(e.failbacks) > 0 {
 		if err := e.abandonFailbacks(ctx); err != nil {
+			return nil, err
+		}
+	}
+	if !cmd.ValidateOnly && len(e.stranded) > 0 {
+		if err := e.openHere(ctx); err != nil {
 			return nil, err
 		}
 	}
@@ -148,6 +154,7 @@ type execution struct {
 	outcomes  map[string]*Outcome
 	ids       []kafka.TopicID // of the topics that accept the command
 	failbacks []string        // topics whose failback a failover ends
+	stranded  []stored.Mirror // topics that a failover opens here in place of a target
 	gap       int64           // offsets that a failover leaves unused
 
 	// Results of the checks before the command is stored:
@@ -181,6 +188,7 @@ func (e *execution) check(ctx context.Context, img *meta.Image, names []string) 
 	unheard := e.askEnds(ctx, img, names)
 	readers := e.askReaders(ctx, img, names)
 	h := hear(e.ls, ReportAsked{Links: []kafka.TopicID{e.link.ID}})
+	target := e.askTarget(ctx)
 	for _, name := range names {
 		out := &Outcome{Topic: name}
 		e.outcomes[name] = out
@@ -192,6 +200,7 @@ func (e *execution) check(ctx context.Context, img *meta.Image, names []string) 
 		if img.Mirrors[m.Topic.ID] != nil {
 			out.Lags = e.ls.mirrorInfo(img, e.link, m, h).Lags
 			e.showUnheard(m, out, unheard[m.Topic.ID], h)
+			e.showTarget(m, out, target)
 		}
 		out.Open, out.Released = open[m.Topic.ID], e.released[m.Topic.ID]
 		out.Missing, out.Warnings = missing[m.Topic.ID], slices.Concat(e.warnings(m), e.mayTear(m, states), e.disturbs(img, m), readers[name])
@@ -207,6 +216,10 @@ func (e *execution) check(ctx context.Context, img *meta.Image, names []string) 
 			e.failbacks = append(e.failbacks, name)
 			continue
 		}
+		if e.opensHere(img, m) {
+			e.stranded = append(e.stranded, m)
+			continue
+		}
 		if err := e.allowed(m); err != nil {
 			out.Code, out.Text, out.Already = 400, err.Error(), e.already(m)
 			continue
@@ -219,7 +232,8 @@ func (e *execution) check(ctx context.Context, img *meta.Image, names []string) 
 // a failover may be meant to release it, which needs Release.
 func (e *execution) already(m stored.Mirror) bool {
 	stops := e.event == mirror.PromoteAsked || e.event == mirror.FailoverAsked || e.event == mirror.FailoverForced
-	return stops && m.State == mirror.Stopped && m.Rec.Hold == nil
+	staysRefused := m.Rec.Move != nil && stored.TargetName(e.link) == "" // the operator expects it to open here
+	return stops && m.State == mirror.Stopped && m.Rec.Hold == nil && !staysRefused
 }
 
 // command is the command to one topic, with what was found out about the topic.

@@ -46,11 +46,14 @@ func (ls *Links) Configs(name string) ([]ConfigEntry, error) {
 
 // AlterConfigs changes all the given configs of a link, or none. The running link applies them at once.
 func (ls *Links) AlterConfigs(ctx context.Context, name string, changes []AlterConfig, validateOnly bool) error {
-	_, rec, err := ls.named(name)
+	img, rec, err := ls.named(name)
 	if err != nil {
 		return err
 	}
 	next, err := ls.altered(rec, changes)
+	if err == nil && stored.TargetName(next) != stored.TargetName(rec) {
+		err = checkTarget(img, next)
+	}
 	if err == nil {
 		err = ls.checkClients(ctx, rec, next, validateOnly)
 	}
@@ -83,7 +86,7 @@ func (ls *Links) AlterConfigs(ctx context.Context, name string, changes []AlterC
 		}
 		next.Protected = next.Protected || remember
 		warnings = config.LinkWarnings(settings.All(next))
-		return []meta.Change{meta.PutLink(next)}, nil
+		return withTarget(img, next, meta.PutLink(next))
 	})
 	if err != nil {
 		return internal("store the link's configs", err)
@@ -99,7 +102,7 @@ func (ls *Links) AlterConfigs(ctx context.Context, name string, changes []AlterC
 	if r := ls.runner(rec.ID); r != nil {
 		r.hurry()
 		if !settings.SameConnection(settings.All(rec), settings.All(next)) || slices.Contains(names, settings.KeyClientListener) ||
-			slices.Contains(names, config.LinkPurpose) {
+			slices.Contains(names, config.LinkPurpose) || slices.Contains(names, config.TargetLink) {
 			r.checker.Hurry()
 		}
 	}

@@ -14,36 +14,106 @@ import (
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/purpose"
+	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
+	"github.com/hawserio/hawser/rest/api"
 )
 
-// Create creates a link. One error names all mistakes in the command. Then, unless the command says otherwise, the link asks the source for its
-// cluster id, and connects to every broker that the source advertises.
+// Create creates a link, and its target if the command has one. One error names all mistakes in the command. Then, unless the command says
+// otherwise, the link asks the source for its cluster id, and connects to every broker that the source advertises.
 func (ls *Links) Create(ctx context.Context, spec CreateSpec) (Info, error) {
-	if err := ls.checkFiles(spec.Configs); err != nil {
+	spec = spec.naming()
+	made, err := ls.draft(ctx, spec)
+	if err != nil {
 		return Info{}, err
+	}
+	all, img := []*newLink{made}, ls.env.Metadata.Image()
+	if spec.Target != nil {
+		target, err := ls.draft(ctx, *spec.Target)
+		if err != nil {
+			return Info{}, ofTarget(err)
+		}
+		target.rec.CreatedWith = made.rec.ID
+		all = append(all, target)
+		if img, err = img.With([]meta.Change{meta.PutLink(target.rec)}); err != nil {
+			return Info{}, internal("check the target", err)
+		}
+	}
+	if err := checkTarget(img, made.rec); err != nil {
+		return Info{}, err
+	}
+	if spec.ValidateOnly {
+		return ls.preview(ctx, img, spec, made)
+	}
+	if err := ls.storeNew(ctx, all); err != nil {
+		return Info{}, err
+	}
+	taken := ls.takeOver(ctx, made.rec, made.brokers, false)
+	ls.follow(ls.env.Metadata.Image())
+	for _, text := range made.warnings {
+		ls.env.Logger.Warn("link created with a limitation", "link", made.rec.Name, "warning", text)
+	}
+	info := ls.info(ls.env.Metadata.Image(), made.rec, nil)
+	info.Warnings = append(made.warnings, taken...)
+	return info, nil
+}
+
+// naming completes a command with a target: that gets a name and its mode, and the link is a migration.
+func (s CreateSpec) naming() CreateSpec {
+	if s.Target == nil {
+		return s
+	}
+	own := map[string]string{config.LinkPurpose: api.PurposeMigration, config.TargetLink: s.Name + "-target"}
+	its := map[string]string{settings.KeyMode: config.ModePush}
+	maps.Copy(own, s.Configs)
+	maps.Copy(its, s.Target.Configs)
+	s.Configs = own
+	s.Target = &CreateSpec{Name: own[config.TargetLink], RemoteClusterID: s.Target.RemoteClusterID, Configs: its, Validate: s.Validate,
+		ValidateOnly: s.ValidateOnly}
+	return s
+}
+
+// ofTarget says in an error which of the two links it is about.
+func ofTarget(err error) error {
+	var given *Error
+	if !errors.As(err, &given) {
+		return err
+	}
+	about := *given
+	about.Text = "The link to the target: " + about.Text
+	return &about
+}
+
+// newLink is a link that has passed the checks of its command.
+type newLink struct {
+	rec *meta.Link
+	agreed
+}
+
+func (ls *Links) draft(ctx context.Context, spec CreateSpec) (*newLink, error) {
+	if err := ls.checkFiles(spec.Configs); err != nil {
+		return nil, err
 	}
 	set, err := checkSpec(spec)
 	if err != nil {
-		return Info{}, err
+		return nil, err
 	}
 	if err := free(ls.env.Metadata.Image(), spec.Name, kafka.TopicID{}, settings.PrefixOf(set)); err != nil {
-		return Info{}, err
+		return nil, err
 	}
 	deal, err := (&introduction{ls: ls, spec: spec, configs: set}).agree(ctx)
 	if err != nil {
-		return Info{}, err
+		return nil, err
 	}
 	if defaults := purpose.Of(set[config.LinkPurpose], false).Defaults(set, deal.can); len(defaults) > 0 {
 		maps.Copy(defaults, set)
 		spec.Configs = defaults
 		if set, err = checkSpec(spec); err != nil {
-			return Info{}, err
+			return nil, err
 		}
 	}
-	img := ls.env.Metadata.Image()
-	if err := free(img, spec.Name, deal.id, settings.PrefixOf(set)); err != nil {
-		return Info{}, err
+	if err := free(ls.env.Metadata.Image(), spec.Name, deal.id, settings.PrefixOf(set)); err != nil {
+		return nil, err
 	}
 	rec := &meta.Link{ID: deal.id, Name: spec.Name, RemoteClusterID: deal.remote, CreatedMs: ls.env.Now().UnixMilli()}
 	rec.Configs, rec.Secrets = settings.Split(set)
@@ -51,42 +121,55 @@ func (ls *Links) Create(ctx context.Context, spec CreateSpec) (Info, error) {
 		rec.PausedMs = rec.CreatedMs
 	}
 	if err := ls.checkClients(ctx, nil, rec, spec.ValidateOnly); err != nil {
-		return Info{}, err
+		return nil, err
 	}
 	deal.warnings = append(config.LinkWarnings(set), deal.warnings...)
 	if does, seems := config.MirrorsSchemas(set); !does && canMirror(rec) && !settings.SchemasOf(rec).Enabled &&
 		(deal.hasSchemas || seems && !deal.asked) {
 		deal.warnings = append(deal.warnings, config.SchemasWarning)
 	}
-	if spec.ValidateOnly {
-		info := ls.info(img, rec, nil)
-		info.Warnings, info.SourceTopics = append(deal.warnings, ls.takeOver(ctx, rec, deal.brokers, true)...), deal.topics
-		return info, nil
+	return &newLink{rec, deal}, nil
+}
+
+// preview describes a link that is not stored. img has its target.
+func (ls *Links) preview(ctx context.Context, img *meta.Image, spec CreateSpec, made *newLink) (Info, error) {
+	info := ls.info(img, made.rec, nil)
+	info.Warnings, info.SourceTopics = append(made.warnings, ls.takeOver(ctx, made.rec, made.brokers, true)...), made.topics
+	if name := stored.TargetName(made.rec); name != "" && spec.PlanMove {
+		p, err := ls.planMove(ctx, img, made.rec, img.Links[img.LinkIDs[name]])
+		info.Move = &p
+		return info, err
 	}
+	return info, nil
+}
+
+// storeNew stores a link and its new target in one transaction.
+func (ls *Links) storeNew(ctx context.Context, all []*newLink) error {
 	if others := ls.env.Cluster; others != nil {
 		if err := others.Prepare(ctx); err != nil {
-			return Info{}, internal("store the link", err)
+			return internal("store the link", err)
 		}
 	}
-	err = ls.env.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
-		if err := free(img, spec.Name, deal.id, settings.PrefixOf(set)); err != nil {
-			return nil, err
+	err := ls.env.Metadata.Update(ctx, func(img *meta.Image) (changes []meta.Change, _ error) {
+		for _, one := range all {
+			if err := free(img, one.rec.Name, one.rec.ID, settings.PrefixOf(one.rec.Configs)); err != nil {
+				return nil, err
+			}
+			changes = append(changes, meta.PutLink(one.rec))
 		}
-		return []meta.Change{meta.PutLink(rec)}, nil
+		if len(all) > 1 {
+			return changes, nil
+		}
+		return withTarget(img, all[0].rec, changes...)
 	})
 	if err != nil {
-		return Info{}, internal("store the link", err)
+		return internal("store the link", err)
 	}
-	ls.env.Events.Emit(event.LinkCreated{Link: rec.Name, ID: rec.ID.String(), Mode: settings.ModeOf(set),
-		RemoteClusterID: deal.remote})
-	taken := ls.takeOver(ctx, rec, deal.brokers, false)
-	ls.follow(ls.env.Metadata.Image())
-	for _, text := range deal.warnings {
-		ls.env.Logger.Warn("link created with a limitation", "link", rec.Name, "warning", text)
+	for _, one := range all {
+		ls.env.Events.Emit(event.LinkCreated{Link: one.rec.Name, ID: one.rec.ID.String(), Mode: settings.ModeOf(one.rec.Configs),
+			RemoteClusterID: one.remote})
 	}
-	info := ls.info(ls.env.Metadata.Image(), rec, nil)
-	info.Warnings = append(deal.warnings, taken...)
-	return info, nil
+	return nil
 }
 
 // takeOver gives this cluster the broker configs of a new link's source, and returns what to tell the user. If it fails, or the broker stops before,

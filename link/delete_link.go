@@ -29,6 +29,9 @@ func (ls *Links) Delete(ctx context.Context, name string, force, validateOnly bo
 	if live := liveNames(img, rec.ID); len(live) > 0 && !force {
 		return inUse(name, live)
 	}
+	if err := checkMoveEnds(img, rec, force); err != nil {
+		return err
+	}
 	if held := heldTopics(img, rec.ID); len(held) > 0 && !force {
 		if r := ls.runner(rec.ID); r != nil {
 			held = heldTopics(r.roles.CheckHolds(ctx, img, held), rec.ID)
@@ -48,6 +51,9 @@ func (ls *Links) Delete(ctx context.Context, name string, force, validateOnly bo
 		return nil
 	}
 	d := deletion{ls: ls, link: rec, keeps: ls.requireOutages(ctx) == nil}
+	if err := d.leaveTarget(ctx, force); err != nil {
+		return err
+	}
 	if force {
 		if err := d.stopPushes(ctx); err != nil {
 			return err
@@ -81,7 +87,7 @@ func (ls *Links) Delete(ctx context.Context, name string, force, validateOnly bo
 	ls.env.Events.Emit(event.LinkDeleted{Link: name, Forced: force})
 	ls.follow(ls.env.Metadata.Image())
 	window.Sweep(ctx, ls.broker)
-	return nil
+	return d.deleteTarget(ctx)
 }
 
 // deletion is the deletion of one link.
@@ -115,6 +121,9 @@ func (d deletion) removeSome(ctx context.Context) (more bool, err error) {
 		}
 		if held := heldTopics(img, rec.ID); len(held) > 0 {
 			return nil, bound(name, held)
+		}
+		if err := checkMoveEnds(img, rec, true); err != nil {
+			return nil, err
 		}
 		changes, err := d.retire(img)
 		if err != nil || len(changes) > 0 {

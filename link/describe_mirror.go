@@ -145,6 +145,7 @@ func (ls *Links) mirrorInfo(img *meta.Image, link *meta.Link, m stored.Mirror, h
 	r := ls.runner(link.ID)
 	if r == nil {
 		info.Lags = lags(m, view{}, ls.env.Now())
+		showMove(img, m, &info)
 		return info
 	}
 	v := r.view(img, m, h)
@@ -165,6 +166,7 @@ func (ls *Links) mirrorInfo(img *meta.Image, link *meta.Link, m stored.Mirror, h
 	}
 	info.TransitionErrors = coded(r.notes.Noted(m.Topic.ID))
 	r.showFailback(img, m, &info)
+	showMove(img, m, &info)
 	r.showWindow(m, &info)
 	if n, known := r.stranded.Count(m.Rec); known && !m.State.Live() {
 		info.Stranded = &n

@@ -47,6 +47,13 @@ type introduction struct {
 	configs map[string]string
 }
 
+func (i *introduction) other() string {
+	if settings.ModeOf(i.configs) == config.ModePush {
+		return "target"
+	}
+	return "source"
+}
+
 // agree returns the other cluster's id, and the id of the link on both clusters. The link that is created second takes the id of the first. Two that
 // are created at the same moment, or without a connection, compute the same id.
 func (i *introduction) agree(ctx context.Context) (agreed, error) {
@@ -111,7 +118,7 @@ func (i *introduction) connect(ctx context.Context, deal agreed) (agreed, error)
 		if !spec.Validate {
 			return deal, nil
 		}
-		return deal, unreachable("reach the source cluster", err)
+		return deal, unreachable("reach the "+i.other()+" cluster", err)
 	}
 	if own := i.ls.env.Metadata.Image().Cluster.ID; answer.ClusterID == own {
 		return deal, unreachable("create the link", connection.SelfLink(own))
@@ -133,7 +140,7 @@ func (i *introduction) connect(ctx context.Context, deal agreed) (agreed, error)
 	if i.configs[config.LinkPurpose] != "" {
 		deal.can, _ = protect.Allows(ctx, src, &api.Protection{}) // the check names what is not synced
 	}
-	if purpose.Of(i.configs[config.LinkPurpose], false).TakesOver {
+	if purpose.Of(i.configs[config.LinkPurpose], false).TakesOver && i.configs[config.TargetLink] == "" {
 		deal.brokers, _ = src.BrokerConfigs(ctx, answer.Brokers) // the check names what is not taken over
 	}
 	if spec.ListTopics {

@@ -16,6 +16,7 @@ import (
 	"github.com/hawserio/hawser/link/switchover/failover"
 	"github.com/hawserio/hawser/link/switchover/outage"
 	"github.com/hawserio/hawser/link/switchover/rolechange"
+	"github.com/hawserio/hawser/rest/api"
 )
 
 // Kind is what the failure of a command means to a program. Package rest maps it to a status code.
@@ -65,6 +66,9 @@ type CreateSpec struct {
 	Validate        bool // reach the source first (validate_link)
 	ValidateOnly    bool
 	ListTopics      bool // with both of those, into Info.SourceTopics
+	PlanMove        bool // with both of those, into Info.Move
+	// Target is a link with the mode PUSH that is created with this one, as its target. Only its cluster ID and configs count. It can be nil.
+	Target *CreateSpec
 }
 
 // Info describes a link.
@@ -90,6 +94,7 @@ type Info struct {
 	RehearsedMs                               int64            // when the last successful rehearsal ended, in Unix ms; 0 for never
 	Warnings                                  []string         // from Create alone: what works only within limits
 	SourceTopics                              []SourceTopic    // from Create alone, if its command asks for them
+	Move                                      *api.MovePlan    `json:",omitempty"` // the same
 }
 
 // Task describes a task of a link.
@@ -140,6 +145,8 @@ type MirrorInfo struct {
 	// Window is nil without a recovery window. Recovered is nil unless the last failover chose its state.
 	Window    *WindowInfo
 	Recovered *Recovered
+	// Target is the link on whose other cluster a stopped topic opens. It is empty if that is this cluster.
+	Target string `json:",omitempty"`
 
 	storing bool // all partitions accept writes, and that is being stored
 }

@@ -32,7 +32,7 @@ var (
 	_ rolechange.Link      = procedureLink{}
 	_ failover.StopLink    = procedureLink{}
 	_ failover.PromoteLink = procedureLink{}
-	_ push.Link            = procedureLink{}
+	_ push.Link            = pushingLink{}
 	_ recopy.Link          = procedureLink{}
 	_ recopy.Lags          = procedureLink{}
 )
@@ -55,7 +55,11 @@ func (l procedureLink) Storing() (done func()) {
 // CheckRecords implements failover.PromoteLink.
 func (l procedureLink) CheckRecords(ctx context.Context, list []*failover.Promotion) {
 	all := l.CompareAll(ctx, failover.Mirrors(list))
+	target := l.runner.targetState(ctx)
 	for _, p := range list {
+		if target != nil {
+			p.Facts.Target = target.Obstacle(p.Mirror.Topic.Name)
+		}
 		found := all[p.Mirror.Topic.ID]
 		p.Facts.Judged, p.Facts.CaughtUp, p.Facts.DataText, p.Facts.Written = found.Judged, found.CaughtUp, found.Text, found.Written
 		if l.runner.forwards() {

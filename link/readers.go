@@ -146,14 +146,19 @@ func (e *execution) askReaders(ctx context.Context, img *meta.Image, names []str
 
 func (e *execution) warnOfPromotion(ctx context.Context, tasks *task.Tasks, list []stored.Mirror, w readerWarnings) error {
 	readers, err := tasks.Readers(ctx, list)
+	hasTarget := stored.TargetName(e.link) != ""
+	destination := map[bool]string{false: "this cluster", true: "the target"}[hasTarget]
 	for topic, r := range readers {
 		w.about(topic, mirror.ReadersLeft, r.Running, "These groups still run on the source, where they get no new records after the promotion: %s. "+
-			"Move them to this cluster.")
+			"Move them to "+destination+".")
 		if e.cmd.ValidateOnly {
-			w.about(topic, mirror.ReadersIdle, r.Idle, "These groups have no members on the source, and must continue on this cluster: %s.")
+			w.about(topic, mirror.ReadersIdle, r.Idle, "These groups have no members on the source, and must continue on "+destination+": %s.")
 		}
 	}
 	differences, unreadErr := tasks.Compare(ctx, list, task.OfSwitch)
+	if hasTarget { // it gets the configs of the source
+		differences.Configs = nil
+	}
 	w.aboutDifferences(differences)
 	w.aboutDoubts(ctx, tasks)
 	for _, m := range list {
@@ -161,6 +166,9 @@ func (e *execution) warnOfPromotion(ctx context.Context, tasks *task.Tasks, list
 			w.about(m.Topic.Name, mirror.DiffersFromSource, []string{strconv.FormatInt(m.Rec.Spared.Records, 10)}, "Applications do not get the records "+
 				"that the source has deleted early: about %s. 'hawser link repair --topics' can bring them back, until the hold ends or the link is deleted.")
 		}
+	}
+	if hasTarget { // the ACLs that it has got belong to it
+		return cmp.Or(err, unreadErr)
 	}
 	shared, sharedErr := tasks.SharedACLs(ctx, list)
 	for topic, acls := range shared {
@@ -190,6 +198,11 @@ func (r *runner) checkedReaders(ctx context.Context) (found readiness.Readers, _
 		found.NotCopied, errs[4] = r.tasks.NotCopied(ctx, live, r.partitions.LaterStarts(ctx, live))
 	}
 	found.Left, errs[3] = r.tasks.Readers(ctx, mirrors)
+	if target := r.targetRunner(img); target != nil {
+		ctx, cancel := context.WithTimeout(ctx, dryAskMax)
+		defer cancel()
+		_ = target.pushes.AwaitOffsets(ctx, mirrors, found.Left) // the status has the problems of the target
+	}
 	return found, cmp.Or(errs[:]...)
 }
 

@@ -1,6 +1,7 @@
 package link
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -95,7 +96,7 @@ func newRunner(ls *Links, rec *meta.Link) *runner {
 	r.targets = &logins.Connections{Broker: ls.broker, Link: rec.ID, Dial: r.remote.DialTarget}
 	r.pusher = &writer.Leader{Broker: ls.broker, Link: rec.ID, Connect: r.targets.Connect}
 	r.verifier.Pushed = r.pusher.Verify
-	r.pushes = push.NewRunner(r.pusher, procedures, rec.Name)
+	r.pushes = push.NewRunner(r.pusher, pushingLink{procedures}, rec.Name)
 	r.tasks.Leftovers = r.pushes.Leftovers
 	r.pushes.Schemas = r.schemas
 	r.pushes.Blind = r.ls.arrivals.Blind
@@ -163,7 +164,7 @@ func (r *runner) coordinate() {
 	list := []func(context.Context){r.tasks.Run, r.promoteLoop, r.roles.Run, r.pushes.Run, r.stranded.Run, r.checker.Run}
 	list = append(list, r.moving.decide, r.moving.ids.Run, r.moving.census.Run, r.moving.census.WatchSource)
 	list = append(list, r.keepWindow, r.guard.Run, r.hidden.run, rehearsal.Leases{Broker: r.ls.broker, Link: r.id}.Run)
-	list = append(list, r.outages.Run, r.whole.Run, r.whole.RunChecks)
+	list = append(list, r.outages.Run, r.whole.Run, r.whole.RunChecks, r.pushes.RunMove)
 	if !r.isAlone() {
 		list = append(list, func(ctx context.Context) {
 			r.deletions = recopy.NewDeletions(r.ls.broker, r.procedures(), r.name) // another broker may have coordinated the link meanwhile
@@ -221,6 +222,11 @@ func (r *runner) reconcile(ctx context.Context) {
 		r.stopMirrors(ctx, img, mirrors)
 	}
 	r.pusher.Forget(img)
+	if !canMirror(cmp.Or(img.Links[r.id], &meta.Link{})) {
+		r.pushes.WakeMove()
+	} else if target := r.targetRunner(img); target != nil {
+		target.pushes.WakeMove()
+	}
 	r.notes.forgetGone(r.ls.env.Metadata.Image())
 	r.targets.CloseUnused()
 	r.partitions.StoreLost(ctx)
@@ -257,7 +263,10 @@ func (r *runner) lookAfterMirrors(ctx context.Context, img *meta.Image, mirrors 
 		wakeup.Send(r.copies)
 	}
 	r.removeOrphans(ctx, img)
-	if slices.ContainsFunc(mirrors, func(m stored.Mirror) bool { return m.State == mirror.PendingStopped || r.creation.unfinished(img, m) }) {
+	waits := func(m stored.Mirror) bool {
+		return m.State == mirror.PendingStopped || r.creation.unfinished(img, m) || stored.Underway(img, m.Rec)
+	}
+	if slices.ContainsFunc(mirrors, waits) {
 		wakeup.Send(r.checks)
 	}
 	if r.storing.Load() == 0 && slices.ContainsFunc(mirrors, func(m stored.Mirror) bool { return rolechange.Unfinished(img, m.Rec) }) {
@@ -314,6 +323,7 @@ func (r *runner) promoteLoop(ctx context.Context) {
 		r.creation.finish(bounded)
 		cancel()
 		r.forwarder.Promote(ctx, r.promotions.Confirmed(r.id), r.promotions.Check)
+		r.noteUnderway(ctx)
 		t := time.NewTimer(promoteEvery)
 		select {
 		case <-ctx.Done():

@@ -27,9 +27,12 @@ func (r *runner) newSwitchover() *protect.Runner {
 
 // whole returns the part of a link that treats it as a whole.
 func (ls *Links) whole(name string) (*protect.Runner, *meta.Link, error) {
-	_, rec, err := ls.named(name)
+	img, rec, err := ls.named(name)
 	if err != nil {
 		return nil, nil, err
+	}
+	if move := stored.MoveOver(img, rec.ID); move != nil {
+		return nil, nil, badRequest("Cluster link '%s' is the target of link '%s'. Give the command to that one.", name, move.Name)
 	}
 	if !canMirror(rec) {
 		return nil, nil, badRequest("Cluster link '%s' has the mode %s, so this cluster is not a standby. Use the link on the cluster with the "+
@@ -79,6 +82,9 @@ func (ls *Links) Protect(ctx context.Context, name string, rq protect.Request) (
 	if err == nil {
 		err = ls.checkCredentials(rec, rq.Admin)
 	}
+	if err == nil && !rq.OnlyAdmin && stored.TargetName(rec) != "" {
+		err = badRequest("Cluster link '%s' cannot protect its source: %s.", name, settings.NoStandby)
+	}
 	if err != nil {
 		return api.Protection{}, err
 	}
@@ -90,7 +96,7 @@ func (ls *Links) Protect(ctx context.Context, name string, rq protect.Request) (
 func (ls *Links) Switch(ctx context.Context, name string, cmd protect.Command) (api.SwitchPlan, error) {
 	whole, rec, err := ls.whole(name)
 	if err == nil {
-		err = ls.checkCredentials(rec, cmd.Admin)
+		err = cmp.Or(refuseWhole(rec), ls.checkCredentials(rec, cmd.Admin))
 	}
 	if err != nil {
 		return api.SwitchPlan{}, err

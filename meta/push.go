@@ -126,6 +126,12 @@ type PushMerge struct {
 	HidesStart bool `json:"hides_start,omitempty"`
 	// WasComplete says that an earlier run has opened the target to applications.
 	WasComplete bool `json:"was_complete,omitempty"`
+	// Move is the link of the mirror topic, if that names the link of the push as its target.
+	Move kafka.TopicID `json:"move,omitzero"`
+	// Settled says that such a push has compared all records once, so that the target applies retention and compaction.
+	Settled bool `json:"settled,omitempty"`
+	// Discards says that the operator has asked to delete its incomplete copy on the target.
+	Discards bool `json:"discards,omitempty"`
 }
 
 // CopiedOffset is link/state/plan.CopiedOffset for one partition. Its keys are short, because a record can have thousands.

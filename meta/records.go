@@ -246,6 +246,10 @@ type Link struct {
 	PausedMs        int64             `json:"paused_ms,omitempty"` // Unix ms at which the link was paused; 0 for not, or not known
 	// PushedACLs are the ACLs that the link has created on its target, as copies of this cluster's.
 	PushedACLs []ACL `json:"pushed_acls,omitempty"`
+	// PushedQuotas is the same for client quotas.
+	PushedQuotas []PushedQuota `json:"pushed_quotas,omitempty"`
+	// CreatedWith is the migration whose creation has created this link as its target. They are deleted together.
+	CreatedWith kafka.TopicID `json:"created_with,omitzero"`
 	// Clients is the link/state/plan.Side that clients were last sent to. It is empty if the link has never moved clients.
 	Clients string `json:"clients,omitempty"`
 	// Rehearsals are the clones that read its mirror topics. RehearsedMs is when the last one ended with a report, in Unix ms, or 0.
@@ -312,6 +316,8 @@ type Mirror struct {
 	LastStop *LastStop `json:"last_stop,omitempty"`
 	// Promoted says that a promotion of this topic has stopped it, and no failover.
 	Promoted bool `json:"promoted,omitempty"`
+	// Move is nil unless the link had a target when the topic stopped.
+	Move *Move `json:"move,omitempty"`
 	// UnfencedMs is the Unix time in ms at which a release of this single topic was found. It counts until the state changes.
 	UnfencedMs int64 `json:"unfenced_ms,omitempty"`
 	// Gap is how many offsets the last failover leaves unused in each partition.
@@ -339,7 +345,7 @@ type Mirror struct {
 	Missed string `json:"missed,omitempty"`
 	// Recopy is set while the topic is copied again because deletions may be missing.
 	Recopy *Recopy `json:"recopy,omitempty"`
-	// Shape is that of the source topic, when config sync last read it. Only a link that keeps deleted topics stores it.
+	// Shape is that of the source topic, when config sync last read it. Only a link that keeps deleted topics or has a target stores it.
 	Shape *Shape `json:"shape,omitempty"`
 	// Copied has the values that the link has written of the configs that a user can override. Overrides has the configs of users.
 	Copied    map[string]string `json:"copied,omitempty"`

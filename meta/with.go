@@ -7,7 +7,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 )
 
-// With is the image as it would be after changes to topics, partitions, mirrors and pushes. It is for the simulator, which has no store. Like
+// With is the image as it would be after changes to topics, partitions, mirrors and pushes. It is for previews and the simulator. Like
 // Update it answers ErrConflict if a record that the changes want to keep does not exist, or if a topic's name is taken.
 func (img *Image) With(changes []Change) (*Image, error) {
 	next := *img
@@ -32,8 +32,8 @@ func (img *Image) With(changes []Change) (*Image, error) {
 		case *Partitions:
 			next.Partitions[id] = v
 		case *Link:
-			next.Links = maps.Clone(next.Links)
-			next.Links[id] = v
+			next.Links, next.LinkIDs = maps.Clone(next.Links), maps.Collect(maps.All(next.LinkIDs))
+			next.Links[id], next.LinkIDs[v.Name] = v, id
 		case *Mirror:
 			next.Mirrors[id] = v
 		case *Push:

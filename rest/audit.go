@@ -21,6 +21,7 @@ var orders = map[string]string{
 	"PUT " + atLinkConfig:                          "alter-link-configs",
 	"DELETE " + atLinkConfig:                       "alter-link-configs",
 	"POST " + atLink + "/configs:compare":          "compare-link-configs",
+	"POST " + atLink + "/configs:plan-move":        "plan-move",
 	"PUT " + atLink + "/configs:alter":             "alter-link-configs",
 	"POST " + atLink + "/configs:alter":            "alter-link-configs",
 	"POST " + atLink + "/sync:resume":              "resume-sync",

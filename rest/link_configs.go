@@ -87,6 +87,19 @@ func compareLinkConfigs(c *call) error {
 	return c.json(http.StatusOK, api.ComparedConfigs{Differing: differing})
 }
 
+// planMove returns what a link would move to its target after an update.
+func planMove(c *call) error {
+	changes, _, err := c.alterRequest()
+	if err != nil {
+		return err
+	}
+	p, err := c.Links.PlanMove(c.r.Context(), c.linkName(), linkChanges(changes))
+	if err != nil {
+		return err
+	}
+	return c.json(http.StatusOK, p)
+}
+
 func linkChanges(changes []ConfigChange) []link.AlterConfig {
 	orders := make([]link.AlterConfig, 0, len(changes))
 	for _, change := range changes {

@@ -55,6 +55,12 @@ func createLink(c *call) error {
 		return err
 	}
 	spec := link.CreateSpec{Name: name, RemoteClusterID: remote, LinkID: rq.ClusterLinkID, Configs: configs, Validate: validate, ValidateOnly: validateOnly}
+	if rq.Target != nil {
+		spec.Target = &link.CreateSpec{RemoteClusterID: rq.Target.ClusterID}
+		if spec.Target.Configs, err = settings(rq.Target.Configs); err != nil {
+			return err
+		}
+	}
 	if preview {
 		return c.previewLink(spec)
 	}

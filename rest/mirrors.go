@@ -131,6 +131,7 @@ func (c *call) mirrorJSON(info link.MirrorInfo) api.Mirror {
 		MirrorTopicError:        cmp.Or(info.Err, "NO_ERROR"),
 		MirrorTopicErrorMessage: info.ErrText,
 		StateTimeMs:             info.StateMs,
+		TargetLink:              info.Target,
 		StrandedRecords:         info.Stranded,
 		RecoveryWindow:          windowJSON(info.Window),
 		Recovered:               recoveredJSON(info.Recovered),

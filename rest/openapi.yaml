@@ -418,6 +418,21 @@ paths:
           description: OK
           content: {application/json: {schema: {$ref: '#/components/schemas/ComparedConfigs'}}}
         default: {$ref: '#/components/responses/Failure'}
+  /clusters/{cluster_id}/links/{link_name}/configs:plan-move:
+    parameters:
+      - $ref: '#/components/parameters/cluster_id'
+      - $ref: '#/components/parameters/link_name'
+    post:
+      operationId: planMove
+      summary: Show what the link would move to its target with these configs, and change nothing (hawser only)
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: '#/components/schemas/AlterConfigsRequest'}}}
+      responses:
+        '200':
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/MovePlan'}}}
+        default: {$ref: '#/components/responses/Failure'}
   /clusters/{cluster_id}/links/{link_name}/readiness:
     parameters:
       - $ref: '#/components/parameters/cluster_id'
@@ -1895,6 +1910,29 @@ components:
         remote_cluster_id: {type: string}
         cluster_link_id: {type: string}
         configs: {type: array, items: {$ref: '#/components/schemas/ConfigData'}}
+        target:
+          type: object
+          description: 'hawser only. Makes the link a migration to this Kafka. It becomes a link with the mode PUSH, named by target.link or NAME-target'
+          additionalProperties: false
+          properties:
+            cluster_id: {type: string}
+            configs: {type: array, items: {$ref: '#/components/schemas/ConfigData'}}
+    MovePlan:
+      type: object
+      additionalProperties: false
+      required: [summary, topics, partitions, bytes, offsets_to_fill, fill_ms, translated, refused, costs, refusals, steps]
+      properties:
+        summary: {type: string}
+        topics: {type: integer}
+        partitions: {type: integer}
+        bytes: {type: integer, format: int64, nullable: true, description: What this cluster would store. Null if the source does not tell}
+        offsets_to_fill: {type: integer, format: int64, description: 'Offsets without a record, which the target must use up'}
+        fill_ms: {type: integer, format: int64, description: An estimate of the least time for them}
+        translated: {type: array, items: {type: string}, description: Topics that get other offsets}
+        refused: {type: array, items: {type: string}, description: Topics that would stop}
+        costs: {type: array, items: {$ref: '#/components/schemas/PlanLine'}}
+        refusals: {type: array, items: {$ref: '#/components/schemas/PlanLine'}}
+        steps: {type: array, items: {$ref: '#/components/schemas/PlanLine'}, description: What hawser does on the target}
     UpdateConfigRequest:
       type: object
       additionalProperties: false
@@ -2282,6 +2320,8 @@ components:
       properties:
         here: {$ref: '#/components/schemas/LinkCluster'}
         source: {$ref: '#/components/schemas/LinkCluster'}
+        target: {$ref: '#/components/schemas/LinkCluster'}
+        target_link: {type: string, description: The link that leads to the target of a migration}
     LinkCluster:
       type: object
       additionalProperties: false
@@ -2557,6 +2597,7 @@ components:
         mirror_topic_error_message: {type: string}
         recovery_window: {$ref: '#/components/schemas/RecoveryWindow'}
         recovered: {$ref: '#/components/schemas/Recovered'}
+        target_link: {type: string, description: "hawser only. The link that leads to the cluster on which a stopped topic opens. Absent if that is this cluster"}
         stranded_records: {type: integer, format: int64, description: "hawser only. The most records that the source of a STOPPED topic has beyond the offsets where mirroring stopped. Absent if unknown"}
         state_time_ms: {type: integer, format: int64}
         mirror_state_transition_errors: {type: array, items: {$ref: '#/components/schemas/CodedError'}}
@@ -2691,6 +2732,7 @@ components:
         source_topics: {type: array, items: {$ref: '#/components/schemas/SourceTopic'}, description: Empty without ALTER_CONFIGS on the cluster}
         secret_configs: {type: array, items: {type: string}, description: The configs of the request whose values are never shown}
         warnings: {type: array, items: {type: string}}
+        move: {$ref: '#/components/schemas/MovePlan'}
     LinkView:
       type: object
       description: The status for a screen with buttons. Its texts name buttons instead of commands
@@ -2702,6 +2744,7 @@ components:
         summary: {type: string}
         here: {$ref: '#/components/schemas/ViewSide'}
         source: {$ref: '#/components/schemas/ViewSide'}
+        target: {$ref: '#/components/schemas/ViewSide'}
         direction: {type: string, enum: [SOURCE, HERE], description: The cluster that gets copies of records}
         interrupted: {type: boolean, description: No records flow in that direction at present}
         lines:
@@ -2782,6 +2825,7 @@ components:
             not_mirrored: {type: array, items: {type: string}}
             offsets_arrived: {type: array, items: {type: string}, description: Groups without members on the source whose offsets on mirror topics are synced}
             offsets_arriving: {type: array, items: {type: string}, description: Such groups whose offsets are not synced yet}
+            incomplete: {type: array, items: {type: string}, description: Topics that have not opened on the target of the link}
         flow:
           type: object
           description: What the mirror topics of the link get
@@ -2791,6 +2835,15 @@ components:
             bytes_per_second: {type: integer, format: int64, nullable: true, description: Null if no new records were measured}
             lag: {type: integer, format: int64, nullable: true, description: In records. Null if unknown}
             topics_failing: {type: integer}
+            target:
+              type: object
+              description: How far the target of the link is behind the source, in the topics that have not moved
+              additionalProperties: false
+              required: [lag, rpo_ms, topics_failing]
+              properties:
+                lag: {type: integer, format: int64, nullable: true, description: In offsets. Null if unknown}
+                rpo_ms: {type: integer, format: int64, nullable: true}
+                topics_failing: {type: integer}
         view: {$ref: '#/components/schemas/LinkView'}
         live: {type: string, enum: [SOURCE, HERE, BOTH]}
         clusters: {$ref: '#/components/schemas/LinkClusters'}
@@ -3625,6 +3678,7 @@ components:
               topic_name: {type: string}
               quarantine_topic_name: {type: string, description: Has the records. Absent if the source has them}
               live_on_source: {type: boolean}
+              live_on_target: {type: boolean, description: The live topic is on the target of the link}
               records: {type: integer, format: int64}
               more: {type: boolean, description: The request has used up its time}
               skipped: {type: string, description: Why the records were only counted}

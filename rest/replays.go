@@ -124,7 +124,8 @@ func replayRecords(c *call) (err error) {
 }
 
 func replayJSON(o replay.Outcome) api.Replay {
-	out := api.Replay{TopicName: o.Topic, QuarantineTopicName: o.Origin, LiveOnSource: o.OnSource, Records: o.Records(), More: o.More,
+	out := api.Replay{TopicName: o.Topic, QuarantineTopicName: o.Origin, LiveOnSource: o.OnSource, LiveOnTarget: o.OnTarget, Records: o.Records(),
+		More:    o.More,
 		Skipped: o.Skipped, Warnings: o.Warnings, Partitions: []api.ReplayPartition{}}
 	if o.Err != nil {
 		out.ErrorMessage = o.Err.Error()

@@ -94,6 +94,8 @@ type Links interface {
 	TryConfigs(ctx context.Context, name string, changes []link.AlterConfig) error
 	// CompareConfigs returns the configs whose values the changes would change, including secrets.
 	CompareConfigs(name string, changes []link.AlterConfig) ([]string, error)
+	// PlanMove says what the link would move to its target after the changes.
+	PlanMove(ctx context.Context, name string, changes []link.AlterConfig) (api.MovePlan, error)
 	SourceTopics(ctx context.Context, name string) ([]link.SourceTopic, error)
 	CreateMirror(ctx context.Context, name string, spec link.MirrorSpec) (link.MirrorInfo, error)
 	Mirrors(name, status string) ([]link.MirrorInfo, error)

@@ -96,6 +96,7 @@ var routes = []route{
 	{"POST", atLink + "/configs:alter", alterCluster, aboutLink, alterLinkConfigs},
 	{"POST", atLink + "/configs:compare", alterCluster, aboutLink, compareLinkConfigs},
 
+	{"POST", atLink + "/configs:plan-move", alterCluster, aboutLink, planMove},
 	{"GET", atLink + "/status", describeCluster, aboutLink, getLinkStatus},
 	{"POST", atLink + "/protection", alterCluster, aboutLink, protectLink},
 	{"POST", atLink + "/switchover:failover", alterCluster, aboutLink, failOverLink},

@@ -73,13 +73,14 @@ func (c *call) previewLink(spec link.CreateSpec) error {
 		return badRequest("A preview connects to the source, and creates nothing. Set validate_only=true, and leave out validate_link.")
 	}
 	spec.ListTopics = c.allowed(AlterConfigs, Resource{Type: "CLUSTER"}) // as for the source topics of a link
+	spec.PlanMove = true
 	info, err := c.Links.Create(c.r.Context(), spec)
 	if err != nil {
 		return err
 	}
 	_, secrets := linksettings.Split(spec.Configs)
 	return c.json(http.StatusOK, api.LinkPreview{SourceTopics: c.sourceTopicsJSON(spec.Name, info.SourceTopics),
-		SecretConfigs: append([]string{}, slices.Sorted(maps.Keys(secrets))...), Warnings: append([]string{}, info.Warnings...)})
+		SecretConfigs: append([]string{}, slices.Sorted(maps.Keys(secrets))...), Warnings: append([]string{}, info.Warnings...), Move: info.Move})
 }
 
 func (c *call) sourceTopicsJSON(name string, topics []link.SourceTopic) []api.LinkSourceTopic {

@@ -19,10 +19,11 @@ func (t *Topics) roleChangeState(id kafka.TopicID) (state mirror.State, is bool)
 	return state, err == nil
 }
 
-// RefuseAppend returns an error if producers may not write to a topic because a reversal, a restore or a failback has started,
+// RefuseAppend returns an error if producers may not write to a topic because it has moved on, or a reversal, a restore or a failback has started,
 // although its partitions still accept records (rule R5).
 func (t *Topics) RefuseAppend(id kafka.TopicID) error {
-	if err := outage.RefuseReleased(t.env.Metadata.Image(), id, kafka.NotEnoughReplicas); err != nil {
+	img := t.env.Metadata.Image()
+	if err := cmp.Or(stored.RefuseMoved(img, id), outage.RefuseReleased(img, id, kafka.NotEnoughReplicas)); err != nil {
 		return err
 	}
 	switch state, is := t.roleChangeState(id); {

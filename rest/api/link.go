@@ -18,6 +18,8 @@ type CreateLinkRequest struct {
 	RemoteClusterID      string       `json:"remote_cluster_id,omitempty"`
 	ClusterLinkID        string       `json:"cluster_link_id,omitempty"`
 	Configs              []ConfigData `json:"configs"`
+	// Target makes the link a migration to another Kafka.
+	Target *NewTarget `json:"target,omitempty"`
 }
 
 // Link is a cluster link. Tasks is set only if the request asks for it.

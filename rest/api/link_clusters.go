@@ -9,6 +9,9 @@ import (
 type LinkClusters struct {
 	Here   LinkCluster `json:"here"`
 	Source LinkCluster `json:"source"`
+	// Target is where a migration moves its topics, and TargetLink the link that leads there. Both are empty if that is this cluster.
+	Target     LinkCluster `json:"target,omitzero"`
+	TargetLink string      `json:"target_link,omitempty"`
 }
 
 // LinkCluster is a cluster as people know it. A field is empty if it is not set, or unknown.

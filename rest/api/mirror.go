@@ -37,6 +37,8 @@ type Mirror struct {
 	MirrorTopicErrorMessage     string        `json:"mirror_topic_error_message,omitempty"`
 	StateTimeMs                 int64         `json:"state_time_ms"` // Unix ms
 	MirrorStateTransitionErrors *[]CodedError `json:"mirror_state_transition_errors,omitempty"`
+	// TargetLink leads to the cluster on which a stopped topic opens. It is empty if that is this cluster.
+	TargetLink string `json:"target_link,omitempty"`
 	// StrandedRecords is how many records the source of a STOPPED topic has that were not mirrored, at most. It is nil if that is unknown.
 	StrandedRecords *int64 `json:"stranded_records,omitempty"`
 	// RecoveryWindow is nil without one. Recovered is nil unless the last failover chose its state.

@@ -37,6 +37,8 @@ type Migration struct {
 	// OffsetsArrived has the groups without members on the source whose offsets on mirror topics are synced. OffsetsArriving has the others.
 	OffsetsArrived  []string `json:"offsets_arrived"`
 	OffsetsArriving []string `json:"offsets_arriving"`
+	// Incomplete has the topics that have not opened on the target of the link.
+	Incomplete []string `json:"incomplete,omitempty"`
 }
 
 // Flow is what the mirror topics of a link get.
@@ -44,6 +46,15 @@ type Flow struct {
 	BytesPerSecond *int64 `json:"bytes_per_second"` // of new records on the source; nil if none were measured
 	Lag            *int64 `json:"lag"`              // in records; nil if unknown
 	TopicsFailing  int    `json:"topics_failing"`
+	// Target is set for a link with a target.
+	Target *TargetFlow `json:"target,omitempty"`
+}
+
+// TargetFlow is how far a target is behind the source, in the topics that have not moved.
+type TargetFlow struct {
+	Lag           *int64 `json:"lag"`    // in offsets; nil if unknown
+	RPOMs         *int64 `json:"rpo_ms"` // nil if unknown
+	TopicsFailing int    `json:"topics_failing"`
 }
 
 // Succeeds reports whether 'hawser link status' exits with 0.

@@ -22,6 +22,7 @@ type Replay struct {
 	// QuarantineTopicName has the records. It is absent if the source has them.
 	QuarantineTopicName string            `json:"quarantine_topic_name,omitempty"`
 	LiveOnSource        bool              `json:"live_on_source"`
+	LiveOnTarget        bool              `json:"live_on_target,omitempty"`
 	Records             int64             `json:"records"`
 	Partitions          []ReplayPartition `json:"partitions"`
 	// More says that the request has used up its time. Send it again to continue.

@@ -1,5 +1,7 @@
 package api
 
+import "strings"
+
 // The states of a link as a whole.
 const (
 	Protected     = "PROTECTED"     // the live cluster has a usable standby
@@ -128,6 +130,10 @@ type Cause struct {
 
 // DeletionWarnings names the records that the live cluster lacks, and that no repair can deliver after the link is deleted.
 func (s LinkStatus) DeletionWarnings() (list []string) {
+	if m := s.Migration; m != nil && len(m.Incomplete) > 0 {
+		list = append(list, "These topics stay incomplete on the target, and lose their locks: "+strings.Join(m.Incomplete, ", ")+". Delete them "+
+			"there. Hawser itself deletes only a copy that still has fillers.")
+	}
 	for _, c := range s.Causes {
 		switch c.Code {
 		case "RECORDS_STRANDED", "RECORDS_HELD_BACK", "NAME_HAS_NEW_READERS", "SOURCE_LOST_RECORDS", "SOURCE_MASS_DELETION", "SOURCE_TOPIC_DELETED",

@@ -8,6 +8,8 @@ type LinkView struct {
 	Summary string   `json:"summary"`
 	Here    ViewSide `json:"here"`
 	Source  ViewSide `json:"source"`
+	// Target is set for a link with a target. Records go there by way of this cluster.
+	Target *ViewSide `json:"target,omitempty"`
 	// Direction names the cluster that gets copies of records: LiveHere or LiveSource. It is empty if none does.
 	Direction string `json:"direction,omitempty"`
 	// Interrupted says that no records flow in that direction at present.
@@ -92,6 +94,8 @@ type LinkPreview struct {
 	// SecretConfigs names those configs of the request whose values are never shown.
 	SecretConfigs []string `json:"secret_configs"`
 	Warnings      []string `json:"warnings"`
+	// Move is set for a link with a target.
+	Move *MovePlan `json:"move,omitempty"`
 }
 
 // TopicLag is the part of a group's lag that is on one topic.

@@ -233,3 +233,21 @@ func (c *Client) Readiness(ctx context.Context, link string, refresh bool) (api.
 	err := c.do(ctx, request{method: http.MethodGet, path: linkPath(link, "readiness"), query: query}, &out)
 	return out, err
 }
+
+// PreviewLink connects to the clusters of a new link, and creates nothing. For a link with a target, it returns the plan of the move.
+func (c *Client) PreviewLink(ctx context.Context, link NewLink) (api.LinkPreview, error) {
+	query := url.Values{"link_name": {link.Name}, "validate_only": {"true"}, "preview": {"true"}}
+	if link.Body.Configs == nil {
+		link.Body.Configs = []api.ConfigData{}
+	}
+	var out api.LinkPreview
+	err := c.do(ctx, request{method: http.MethodPost, path: []string{"links"}, query: query, body: link.Body}, &out)
+	return out, err
+}
+
+// PlanMove says what a link would move to its target after some changes of its configs. It changes nothing.
+func (c *Client) PlanMove(ctx context.Context, name string, changes []api.AlterConfig) (api.MovePlan, error) {
+	var out api.MovePlan
+	err := c.do(ctx, request{method: http.MethodPost, path: linkPath(name, "configs:plan-move"), body: api.AlterConfigsRequest{Data: changes}}, &out)
+	return out, err
+}

@@ -267,6 +267,18 @@ func (ls *Links) TryConfigs(_ context.Context, _ string, changes []link.AlterCon
 	return nil
 }
 
+// PlanMove plans a move of the link's mirror topics.
+func (ls *Links) PlanMove(_ context.Context, name string, _ []link.AlterConfig) (api.MovePlan, error) {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	info, err := ls.find(name)
+	if err != nil {
+		return api.MovePlan{}, err
+	}
+	return api.MovePlan{Summary: "Move the mirror topics.", Topics: len(info.Topics), Translated: []string{}, Refused: []string{}, Costs: []api.PlanLine{},
+		Refusals: []api.PlanLine{}, Steps: []api.PlanLine{}}, nil
+}
+
 // CompareConfigs names the configs that the changes would give another value.
 func (ls *Links) CompareConfigs(name string, changes []link.AlterConfig) ([]string, error) {
 	ls.mu.Lock()

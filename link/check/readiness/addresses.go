@@ -43,8 +43,11 @@ func narrowest(addresses []string) string {
 	return slices.MinFunc(addresses, func(a, b string) int { return int(reachOf(a) - reachOf(b)) })
 }
 
-// ClientAddresses returns what the listeners for clients advertise.
+// ClientAddresses returns what the listeners for clients advertise. The clients of a link with a target never come here.
 func (h Here) ClientAddresses() (list []api.ListenerAddresses) {
+	if h.Target != nil {
+		return nil
+	}
 	for _, l := range h.Listeners {
 		if len(l.Advertised) > 0 {
 			list = append(list, api.ListenerAddresses{Listener: l.Name, Protocol: l.Protocol, Addresses: l.Advertised})

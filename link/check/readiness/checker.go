@@ -144,6 +144,9 @@ func (c *Checker) Check(ctx context.Context) Report {
 	if c.Schemas != nil {
 		there.Schemas = c.Schemas(ctx)
 	}
+	if here.Target != nil {
+		there.Target = readTarget(bounded, here)
+	}
 	c.followLimits(ctx, here, there)
 	if c.Limits != nil {
 		there.Limits = c.Limits(ctx, here)
@@ -153,6 +156,9 @@ func (c *Checker) Check(ctx context.Context) Report {
 	c.mu.Lock()
 	if there.Brokers.Configs == nil && c.there.Brokers.Configs != nil { // a failed request must not end the errors about them
 		there.Brokers = c.there.Brokers
+	}
+	if there.Target != nil && there.Target.Brokers.Count == 0 && c.there.Target != nil { // the same
+		there.Target = c.there.Target
 	}
 	c.there, c.read = there, here.Now
 	c.mu.Unlock()

@@ -142,6 +142,7 @@ type Here struct {
 	Left       map[plan.ACL]bool // by the fences of deleted links
 	Undo       string            // the topic on the source that lists them
 	Route      BootstrapRoute
+	Target     *Target // nil for none
 }
 
 // There is what the source has.
@@ -175,6 +176,7 @@ type There struct {
 	Refusals     Refusals
 	Left         []plan.ACL // by earlier fences and locks
 	AdminProblem string     // why the stored admin credentials do not work
+	Target       *There     // what the target of the link has; nil if it has none
 }
 
 func (f Finding) equal(other Finding) bool { return reflect.DeepEqual(f, other) }
@@ -265,6 +267,9 @@ func find(here Here, there There) (f findings) {
 	f.producers(here, there)
 	f.failback(here, there)
 	f.gap(here, there)
+	if here.Target != nil {
+		return f.forTarget(here, there)
+	}
 	return f
 }
 
@@ -291,7 +296,9 @@ func (h Here) serves(name string) bool {
 
 func (f *findings) topics(here Here) {
 	then := "If applications still work there, fail it back."
-	if here.Purpose.NoWayBack {
+	if here.Target != nil {
+		then = "Move its producers to the target."
+	} else if here.Purpose.NoWayBack {
 		then = "Move its producers to this cluster."
 	}
 	for _, s := range here.Stopped {

@@ -108,7 +108,11 @@ func (t *Tasks) copySetConfigs(ctx context.Context, there map[kafka.TopicID]map[
 
 func (t *Tasks) keepsShapes() bool {
 	link := t.broker.Metadata.Image().Links[t.id]
-	return link != nil && link.HoldsRecords && settings.Protecting(link)
+	return link != nil && link.HoldsRecords && settings.Protecting(link) || t.hasTarget()
+}
+
+func (t *Tasks) hasTarget() bool {
+	return stored.TargetName(t.broker.Metadata.Image().Links[t.id]) != ""
 }
 
 func (t *Tasks) storeShapes(ctx context.Context, shapes map[kafka.TopicID]*meta.Shape) error {

@@ -99,7 +99,7 @@ func New(broker *local.Broker, link Link, topics Topics, roles func() Roles, syn
 	here := thisCluster{t}
 	src := link.KnownSource
 	t.configs = &Configs{Source: src, Here: here, Include: t.include, Delay: t.delayConfigs, CopySet: t.copySetConfigs, Hurried: t.inEmergency, InTurn: t.configsInTurn,
-		KeepsShapes: t.keepsShapes, StoreShapes: t.storeShapes}
+		KeepsShapes: t.keepsShapes, StoreShapes: t.storeShapes, HasTarget: t.hasTarget}
 	t.offsets = &Offsets{
 		Source: src, Here: here,
 		Matches: func() func(string) bool { return link.Settings().Offsets.Filters.MatchLocal },

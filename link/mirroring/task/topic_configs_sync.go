@@ -29,6 +29,8 @@ type Configs struct {
 	// KeepsShapes reports whether StoreShapes is to get what some source topics need to be created again; nil for never.
 	KeepsShapes func() bool
 	StoreShapes func(ctx context.Context, shapes map[kafka.TopicID]*meta.Shape) error
+	// HasTarget reports whether the shapes need the inherited configs too; nil for never.
+	HasTarget func() bool
 	// InTurn reports whether the runs of a large link may share its topics among them; nil for never.
 	InTurn func() bool
 	// Hurried reports whether SyncLast must wait for no broker; nil for never.
@@ -166,12 +168,15 @@ func (c *Configs) keepShapes(ctx context.Context, mirrors []Mirror, results map[
 	if c.KeepsShapes == nil || !c.KeepsShapes() {
 		return nil
 	}
-	shapes := map[kafka.TopicID]*meta.Shape{}
+	shapes, hasTarget := map[kafka.TopicID]*meta.Shape{}, c.HasTarget != nil && c.HasTarget()
 	for _, m := range mirrors {
 		if r := results[m.Topic]; r.there != nil {
 			shapes[m.ID] = &meta.Shape{Replicas: r.replicas}
 			if len(r.there.Set) > 0 {
 				shapes[m.ID].Set = r.there.Set
+			}
+			if inherited := plan.InheritedConfigs(r.there.Values, r.there.Set); hasTarget && len(inherited) > 0 {
+				shapes[m.ID].Inherited = inherited
 			}
 		}
 	}

@@ -37,7 +37,7 @@ func CheckNew(name string, configs map[string]string) (map[string]string, error)
 	faults = append(faults, checkMode(set), checkFeatures(set))
 	if checked == nil {
 		_, err := Read(name, set)
-		faults = append(faults, err, checkRecovery(set), checkSchemas(set))
+		faults = append(faults, err, checkRecovery(set), checkSchemas(set), checkTarget(&meta.Link{Configs: set}))
 	}
 	return set, errors.Join(faults...)
 }
@@ -127,7 +127,7 @@ func Alter(rec *meta.Link, changes []Change) (*meta.Link, error) {
 	faults = append(faults, checked, checkMode(set))
 	if checked == nil {
 		_, err := Read(rec.Name, set)
-		faults = append(faults, err, checkRecovery(set), checkSchemas(set), checkNotSwapped(rec, set))
+		faults = append(faults, err, checkRecovery(set), checkSchemas(set), checkNotSwapped(rec, set), checkTarget(&meta.Link{Configs: set, Protected: rec.Protected}))
 		faults = append(faults, checkSecretsStay(All(rec), set, func(name string) bool {
 			return slices.ContainsFunc(changes, func(c Change) bool { return c.Name == name })
 		}))

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/fetcher"
 	"github.com/hawserio/hawser/link/remote/protocol"
 	"github.com/hawserio/hawser/link/remote/source"
@@ -133,6 +134,9 @@ type Quotas struct {
 type Push struct {
 	Offsets Offsets
 	ACLs    ACLs
+	Quotas  Quotas
+	// Move is the migration that names the link as its target, or zero. Only what that one has copied is synced then.
+	Move kafka.TopicID
 }
 
 // Health is how the link finds out that its source cluster is not available.
@@ -259,7 +263,7 @@ func Read(name string, set map[string]string) (Settings, error) {
 		return s, err
 	}
 	if s.Mode == config.ModePush {
-		s.Push = Push{s.Offsets, s.ACLs}
+		s.Push = Push{Offsets: s.Offsets, ACLs: s.ACLs}
 		s.Offsets.Enabled, s.ACLs.Enabled = false, false
 	}
 	if _, err := ParseStart(s.StartSpec); err != nil {

@@ -45,6 +45,7 @@ const (
 	Rewinding            // a failover is removing records
 	Changing             // being stopped, reversed or restored
 	Mirroring            // also if it is paused, has failed, or waits for its promotion
+	Moved                // it has stopped for the target of its link
 	Pushed
 	SourceFenced
 	Rehearsed
@@ -75,6 +76,7 @@ var permits = [numActivities][numCommands]permit{
 	Rewinding:    {not, yes, yes, yes, not, not, not, not, not, yes, not, not, yes},
 	Changing:     {yes, yes, yes, not, yes, yes, yes, not, not, yes, yes, not, yes},
 	Mirroring:    {yes, yes, yes, yes, yes, not, not, not, not, yes, yes, not, yes},
+	Moved:        {yes, yes, yes, not, not, not, not, not, not, yes, yes, not, yes},
 	Pushed:       {yes, yes, yes, wrn, yes, yes, wrn, yes, yes, yes, yes, yes, not},
 	SourceFenced: {yes, yes, yes, yes, yes, yes, wrn, yes, yes, yes, yes, yes, yes},
 	Rehearsed:    {yes, wrn, wrn, wrn, wrn, yes, yes, yes, yes, yes, yes, yes, yes},
@@ -106,6 +108,7 @@ var explanations = [numActivities]explanation{
 	Rewinding: {is: "is in a failover that removes records", remedy: "Wait until it is STOPPED."},
 	Changing:  {is: "is being stopped, reversed or restored", remedy: "Leave it out, or wait until that has ended."},
 	Mirroring: {is: "is a mirror topic that is not STOPPED", remedy: "Promote it or fail it over first."},
+	Moved:     {is: "has stopped for the target of its link, and is read-only here", remedy: "Use the topic on the target."},
 	Pushed: {is: "is being pushed over cluster link DETAIL", remedy: "Complete or delete the push first.",
 		warning: "If the command removes records that were pushed, the push fails for good, and its target keeps them."},
 	SourceFenced: {is: "has a fence on its source", warning: "The fence is lifted when the topic mirrors its source again."},

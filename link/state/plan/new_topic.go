@@ -15,7 +15,15 @@ type NewTopic struct {
 	Configs    map[string]string
 }
 
-const minInSync = "min.insync.replicas"
+const minInSync, uncleanElection = "min.insync.replicas", "unclean.leader.election.enable"
+
+// ReplicasFor returns those of a copy. For a single replica, the target's default is at least as safe, and fits its min.insync.replicas.
+func ReplicasFor(original int16) int16 {
+	if original < 2 {
+		return -1
+	}
+	return original
+}
 
 // CopyOf returns the configs of a new topic that takes the place of a topic of this cluster, and the names of those that depend on the machines
 // of a cluster. original has the configs that are set on the topic that it has mirrored.
@@ -24,7 +32,7 @@ func CopyOf(original, own map[string]string) (configs map[string]string, left []
 	maps.Copy(configs, original)
 	maps.Copy(configs, own)
 	for name := range configs {
-		if never(name) && name != minInSync && name != "unclean.leader.election.enable" {
+		if never(name) && name != minInSync && name != uncleanElection {
 			delete(configs, name)
 			left = append(left, name)
 		}

@@ -24,6 +24,7 @@ type PromoteFacts struct {
 	OffsetsWanted    bool      // consumer.offset.sync.enable
 	OffsetsDone      bool      // a sync has ended that began after the data had caught up
 	OffsetProblems   []Problem // errors of that sync for this topic
+	Target           Problem   // why the target of its link could not open it in a moment
 }
 
 // PromoteObstacles returns what the promotion still waits for. If there is nothing, the mirror can be
@@ -62,6 +63,9 @@ func PromoteObstacles(f PromoteFacts) []Problem {
 		list = append(list, Problem{codeLag, "configs of the source topic have just been synced"})
 	}
 	list = append(list, f.OffsetProblems...)
+	if f.Target.Code != "" {
+		list = append(list, f.Target)
+	}
 	if f.OffsetsWanted && !f.OffsetsDone && len(list) == 0 {
 		list = append(list, Problem{codeLag, "group offsets are being synced"})
 	}

@@ -64,6 +64,9 @@ type PushedACLs struct {
 	ACLFacts
 	Locked []Locked
 	Open   []string // topics whose push is complete
+	// Unfinished says that a move has topics left, so that it may have to lock new ones. Moved is what belongs to its target already.
+	Unfinished bool
+	Moved      Moved
 }
 
 // Changes returns what the target gets, in a safe order. An ALLOW waits until the target has the DENYs that keep each locked topic closed.
@@ -101,10 +104,31 @@ func (f PushedACLs) Changes() []ACLChange {
 		next.Source = append(next.Source, a)
 	}
 	changes, _ := SyncACLs(next) // this cluster has no values that it does not know
-	return changes
+	return f.spareMoved(changes)
+}
+
+// spareMoved leaves out the entries that concern only what has moved (rule G7). The target has got them, and may have deleted them since. A
+// pattern that has waited still replaces its literal entries.
+func (f PushedACLs) spareMoved(changes []ACLChange) []ACLChange {
+	isSpared := func(c ACLChange) bool {
+		a := c.ACL
+		replaces := func(literal ACL) bool { return literal.standsInFor(a) && !slices.Contains(f.Source, literal) }
+		return !c.Remove && (a.ResourceType == aclTopic || a.ResourceType == aclGroup) && f.Moved.Owns(a) && !slices.ContainsFunc(f.Copied, replaces)
+	}
+	var granted []ACL
+	for _, c := range changes {
+		if !c.Remove && !c.ACL.Denies() && !isSpared(c) {
+			granted = append(granted, c.ACL)
+		}
+	}
+	return slices.DeleteFunc(changes, func(c ACLChange) bool { return isSpared(c) && !slices.ContainsFunc(granted, c.ACL.limits) })
 }
 
 func (f PushedACLs) opens(a ACL, exists map[ACL]bool) bool {
+	anybodyWrites := a.Principal == everybody && a.lets(aclWrite, a.Resource)
+	if f.Unfinished && anybodyWrites && (a.PatternType != aclLiteral || !slices.Contains(f.Open, a.Resource)) {
+		return true
+	}
 	for _, l := range f.Locked {
 		denies, possible := l.Denies(a)
 		for _, deny := range denies {

@@ -51,6 +51,16 @@ func Concerned(code string) []string {
 	return nil
 }
 
+// ofTheWay has those of ofApplications that are about what a link copies, and not about what this cluster offers.
+var ofTheWay = []string{"ACLS_NOT_SYNCED", "DEAD_LETTER_TOPIC", "GROUP_AHEAD", "GROUP_NOT_SYNCED", "NOT_CHECKED", "READERS_LEFT_BEHIND", "RECORDS_NOT_COPIED",
+	"RECORDS_STRANDED", "SCHEMAS_NOT_MIRRORED", "SCHEMAS_UNRESOLVED", "SHARE_GROUP_WITHOUT_POSITION", "SHARE_STATE_NOT_READ", "SOURCE_LEFTOVER",
+	"SOURCE_LOCKED", "TABLE_INCOMPLETE", "UNREAD_NOT_MIRRORED"}
+
+// ConcernsTarget reports whether a finding about this cluster also matters to applications that continue on the target of a link.
+func ConcernsTarget(code string) bool {
+	return slices.Contains(ofTheWay, code) || slices.Contains(ofMirroring, code) && code != "ONE_DISK"
+}
+
 // hindersMoving leaves out the topics that nobody has chosen yet. The status counts them as the work that is left. A code that only a newer broker
 // knows counts.
 func hindersMoving(f Finding) bool {

@@ -20,7 +20,12 @@ func Activities(img *meta.Image, topic *meta.Topic) mirror.Activities {
 		a.Add(mirror.Internal, "")
 	}
 	pushes := pushesOf(img, topic.ID)
-	if i := slices.IndexFunc(pushes, func(p *meta.Push) bool { return !p.Failback }); i >= 0 {
+	moved := img.Mirrors[topic.ID] != nil && img.Mirrors[topic.ID].Move != nil
+	if moved {
+		a.Add(mirror.Moved, "")
+	}
+	// A move pushes a topic for as long as it is a mirror topic, so that push cannot be deleted first.
+	if i := slices.IndexFunc(pushes, func(p *meta.Push) bool { return !p.Failback && (moved || !OfMove(p)) }); i >= 0 {
 		a.Add(mirror.Pushed, "'"+img.Links[pushes[i].Link].Name+"'")
 	}
 	if rec := img.Mirrors[topic.ID]; rec != nil {

@@ -54,6 +54,9 @@ func (c Command) Check(img *meta.Image, m Mirror) error {
 		return fmt.Errorf("The command %s needs a BIDIRECTIONAL link. Cluster link '%s' has another mode, which cannot be changed. Create a new "+
 			"link. To return a topic that was failed over to any Kafka, use 'hawser mirror failback'.", c.Name, c.Link.Name)
 	}
+	if m.State == mirror.Stopped && m.Rec.Move != nil {
+		return errors.New(WhereMoved(img, m.Rec))
+	}
 	if !m.State.Live() && c.Event != mirror.RestoreAsked && !c.Releases(m) {
 		already := fmt.Sprintf("Topic '%s' has already stopped its mirror from '%s'.", m.Topic.Name, c.Link.Name)
 		if c.Event == mirror.FailoverAsked && m.Rec.Hold != nil {

@@ -116,6 +116,9 @@ func decide(img *meta.Image, ids []kafka.TopicID, change func(*meta.Image, *meta
 		if !change(img, &rec) {
 			continue
 		}
+		if rec.State != old.State && rec.State == mirror.Stopping.String() { // in this transaction, so that the topic never opens here
+			rec.Move = moveOf(img, &rec)
+		}
 		changes = append(changes, meta.PutMirror(&rec))
 		if configs != nil && img.Topics[id] != nil {
 			topic := *img.Topics[id]

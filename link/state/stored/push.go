@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/meta"
@@ -126,6 +127,14 @@ func Unused(img *meta.Image, tp kafka.TopicPartition, from, to kafka.Offset) int
 		return 0
 	}
 	return int64(max(min(to, entry.Stop.GapEnd)-max(from, entry.Stop.Offset, entry.Stop.Returned), 0))
+}
+
+// RefuseMoved returns an error if a topic has stopped for the target of its link. Producers do not retry after it.
+func RefuseMoved(img *meta.Image, topic kafka.TopicID) error {
+	if rec := img.Mirrors[topic]; rec != nil && rec.Move != nil && img.Topics[topic] != nil && !plant.On("moved-copy-accepts-writes") {
+		return kafka.Errorf(kafka.InvalidRequest, "%s", WhereMoved(img, rec))
+	}
+	return nil
 }
 
 // RefuseWrite returns an error if a failback keeps a topic read-only. Producers retry after it, until they are moved to the source.

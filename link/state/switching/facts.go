@@ -168,6 +168,8 @@ type Observed struct {
 	Readers map[string]plan.Readers
 	// Unpushed has how many offsets topics have got since their push was complete, by the ID of the push.
 	Unpushed map[kafka.TopicID]int64
+	// Target is nil for a link without one.
+	Target *plan.TargetState
 	// LastMissing is what the link has last known of the topics that only the source has.
 	LastMissing    []string
 	LastTaken      []string

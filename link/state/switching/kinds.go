@@ -320,6 +320,14 @@ const (
 	LiveOnTarget
 	RecordsNotPushed
 	TopicsNotPushed
+	TargetFails
+	StopsOnTarget
+	LeftOnTarget
+	DiffersOnTarget
+	QuotasFailOnTarget
+	CopiesToTarget
+	OpensOnTarget
+	OpensNowhere
 	KeepsForRepair
 	AddressInUse
 	DownAfterMove

@@ -22,8 +22,9 @@ const (
 // migrating is for a link whose topics move here for good.
 func (j *judging) migrating() {
 	j.troubles()
+	j.target()
 	set := j.link.Settings
-	moved, missing := j.count(not(Topic.mirrors)), j.toMirror()
+	moved, missing := j.count(j.hasMoved), j.toMirror()
 	topics := union(names(j.topics, every), missing)
 	var groups []string
 	var readers []plan.Readers
@@ -44,6 +45,7 @@ func (j *judging) migrating() {
 	some := func(list []string) []string { return append([]string{}, list[:min(len(list), migrationListMax)]...) }
 	j.Migration = &api.Migration{Topics: len(topics), TopicsMoved: moved, CanMove: some(ready), GroupsOnSource: some(groups),
 		WrittenOnSource: some(written), NotMirrored: some(missing), OffsetsArrived: some(arrived), OffsetsArriving: some(arriving)}
+	j.Migration.Incomplete = some(names(j.topics, j.awaitsTarget))
 	if j.allMoved() {
 		j.Errors = append(j.Errors, j.leftBehind()...)
 	}
@@ -72,7 +74,7 @@ func (j *judging) migrating() {
 func isAboutItsTopics(n Note) bool {
 	ofAutoMirroring := n.Code == "TASK_IN_ERROR" && slices.Equal(n.Names, []string{"AutoCreateMirror"}) && n.Cause == nil
 	return ofAutoMirroring || slices.Contains([]Kind{TopicProblem, Behind, NotMirrored, StrandedAfterMove, RecordsNotPushed, LostRecords, HaltedPartitions, ReplacedTopics,
-		DeletedTopics, DeletedRecords, LacksLeaders, LacksReplicas}, n.Kind)
+		DeletedTopics, DeletedRecords, LacksLeaders, LacksReplicas, StopsOnTarget, LeftOnTarget, OpensNowhere}, n.Kind)
 }
 
 // toMirror lists the topics that must move, and have no mirror topic.
@@ -99,11 +101,11 @@ func (j *judging) stepOfMigration() string {
 	switch following := j.count(Topic.mirrors) > 0; {
 	case j.onlyLinkIsLeft():
 		return purpose.StepDelete
-	case j.allMoved(), j.Details.has(CanMove):
+	case j.allMoved(), j.Details.has(CanMove), j.Details.has(OpensOnTarget):
 		return purpose.StepMove
 	case following && len(j.Errors) > 0:
 		return purpose.StepPrepare
-	case !following, j.Details.has(FirstCopy):
+	case !following, j.Details.has(FirstCopy), j.Details.has(CopiesToTarget):
 		return purpose.StepMirror
 	}
 	return purpose.StepMove
@@ -123,7 +125,7 @@ func (j *judging) canMove(t Topic) bool {
 	seen := j.Seen[t.Name]
 	readers, known := j.Readers[t.Name]
 	return t.State == mirror.Active && j.sourceAnswers() && seen.Problem == "" && !seen.behind(RPOMax) && !j.isWritten(t) && known &&
-		len(readers.Running) == 0
+		len(readers.Running) == 0 && j.isReadyOnTarget(t)
 }
 
 // autoMirroringWaits is true after a failover of the whole link.

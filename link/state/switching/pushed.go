@@ -19,6 +19,11 @@ func (s State) Pushed() (list []*meta.Push) {
 	return list
 }
 
+// pushToTarget returns the push of a topic to the target of the link, or nil.
+func (s State) pushToTarget(t Topic) *meta.Push {
+	return s.Image.Pushes[meta.PushID(s.Image.LinkIDs[stored.TargetName(s.Link)], t.Topic.ID)]
+}
+
 // pushedOver returns a note for each link that has some of these pushes.
 func (s State) pushedOver(k Kind, pushes []*meta.Push) (notes Notes) {
 	topics := map[string][]string{}
@@ -35,7 +40,7 @@ func (s State) pushedOver(k Kind, pushes []*meta.Push) (notes Notes) {
 // movedOn says where such topics are, and which of their records are only here.
 func (j *judging) movedOn() {
 	pushed := j.link.Pushed()
-	j.Details = append(j.Details, j.link.pushedOver(LiveOnTarget, pushed)...)
+	j.Details = append(j.Details, j.link.pushedOver(LiveOnTarget, those(pushed, func(p *meta.Push) bool { return j.Target == nil || !stored.OfMove(p) }))...)
 	j.Errors = append(j.Errors, j.link.pushedOver(RecordsNotPushed, those(pushed, func(p *meta.Push) bool { return j.Unpushed[p.ID()] > 0 }))...)
 }
 
@@ -44,6 +49,9 @@ func (j *judging) leftBehind() Notes {
 	targets := map[kafka.TopicID]bool{}
 	for _, p := range j.link.Pushed() {
 		targets[p.Link] = true
+	}
+	if target := stored.TargetOf(j.link.Image, j.link.Link.ID); target != nil { // it lacks the topics that had stopped before it was named
+		targets[target.ID] = true
 	}
 	var lacking []*meta.Push
 	for link := range targets {

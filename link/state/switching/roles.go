@@ -171,5 +171,6 @@ func (j *judging) flow() *api.Flow {
 	if rate > 0 && j.sourceAnswers() {
 		flow.BytesPerSecond = &rate
 	}
+	flow.Target = j.flowToTarget(flow.Lag)
 	return flow
 }

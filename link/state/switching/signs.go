@@ -129,6 +129,7 @@ var (
 var (
 	allMoved    = sign{"all topics have moved", (*judging).allMoved}
 	someCanMove = noted("topics can move now", CanMove)
+	hasTarget   = sign{"the migration has a target", func(j *judging) bool { return j.Target != nil }}
 	someLeft    = sign{"a migration has topics that only the source has", func(j *judging) bool {
 		return j.phase == migrating && len(j.unmirrored()) > 0
 	}}

@@ -144,7 +144,7 @@ func (c Access) Carry(ctx context.Context, a Admin, rebuilt bool) (found AccessC
 		if err := a.AlterQuotas(ctx, found.Quotas); err != nil {
 			return found, false, err
 		}
-		c.auditQuotas(found.Quotas)
+		c.auditQuotas("failback", found.Quotas)
 	}
 	if found.NoACLs != "" {
 		return found, true, nil
@@ -160,10 +160,10 @@ func (c Access) Carry(ctx context.Context, a Admin, rebuilt bool) (found AccessC
 	return found, settled, err
 }
 
-func (c Access) auditQuotas(quotas plan.Quotas) {
+func (c Access) auditQuotas(procedure string, quotas plan.Quotas) {
 	for _, entity := range quotas.Entities() {
 		if c.Broker.Audit != nil {
-			c.Broker.Audit(event.AuditEntry{Verb: "failback-client-quotas", Link: c.Name, Users: []string{entity.String()},
+			c.Broker.Audit(event.AuditEntry{Verb: procedure + "-client-quotas", Link: c.Name, Users: []string{entity.String()},
 				Configs: slices.Sorted(maps.Keys(quotas[entity]))})
 		}
 	}

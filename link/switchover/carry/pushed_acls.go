@@ -2,9 +2,11 @@ package carry
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
@@ -25,6 +27,9 @@ func (c Access) SyncACLs(ctx context.Context, target ACLTarget) error {
 			return err
 		}
 		facts := c.pushedACLs(img, existing)
+		if err := c.addMove(ctx, img, &facts); err != nil {
+			return err
+		}
 		changes := facts.Changes()
 		if len(changes) == 0 {
 			return nil
@@ -37,12 +42,46 @@ func (c Access) SyncACLs(ctx context.Context, target ACLTarget) error {
 }
 
 func (c Access) ownACLs(img *meta.Image) plan.ACLFacts {
-	set := c.Settings().Push.ACLs
-	facts := plan.ACLFacts{Match: set.Match, OfTopics: set.OfTopics()}
+	set := c.Settings().Push
+	facts := plan.ACLFacts{Match: set.ACLs.Match, OfTopics: set.ACLs.OfTopics()}
 	for _, own := range img.ACLs {
-		facts.Source = append(facts.Source, stored.PlanACL(own))
+		if set.Move.IsZero() || own.Link == set.Move {
+			facts.Source = append(facts.Source, stored.PlanACL(own))
+		}
 	}
 	return facts
+}
+
+// addMove closes the topics of a move whose push is not running, and says what belongs to the target.
+func (c Access) addMove(ctx context.Context, img *meta.Image, facts *plan.PushedACLs) error {
+	move := c.Settings().Push.Move
+	if move.IsZero() {
+		return nil
+	}
+	moved := plan.MovedFacts{Topics: map[string]bool{}, ACLs: facts.Source}
+	var some bool
+	for _, m := range stored.Mirrors(img, move) {
+		p := img.Pushes[meta.PushID(c.ID, m.Topic.ID)]
+		moved.Topics[m.Topic.Name], some = stored.Pushed(p), some || stored.Pushed(p)
+		if stored.Pushed(p) || stored.StageOf(p) == plan.Opening || !stored.Moves(img, m.Rec, c.ID) {
+			continue
+		}
+		facts.Unfinished = true
+		if !stored.Running(p) {
+			facts.Locked = append(facts.Locked, plan.Locked{Topic: m.Topic.Name})
+		}
+	}
+	if !some || len(facts.Changes()) == 0 {
+		return nil
+	}
+	var err error
+	moved.Groups, err = leaders.UsesWithShares(ctx, c.Broker, nil)
+	// A group that also reads an incomplete topic still needs its ACLs.
+	maps.DeleteFunc(moved.Groups, func(_ string, use plan.GroupUse) bool {
+		return slices.ContainsFunc(use.Topics, func(topic string) bool { is, known := moved.Topics[topic]; return known && !is })
+	})
+	facts.Moved = plan.FindMoved(moved)
+	return err
 }
 
 // Coming returns the ACLs that SyncACLs wants the target to have, so that locks can be ready for them.

@@ -11,6 +11,24 @@ import (
 func (v view) HereLabel() string   { return apposed(v.Clusters.Here) }
 func (v view) SourceLabel() string { return apposed(v.Clusters.Source) }
 
+// HasTarget needs the clusters too.
+func (v view) HasTarget() bool { return v.Clusters.TargetLink != "" }
+
+// Destination names the cluster that a migration moves to, and Where is the short word for it.
+func (v view) Destination() string {
+	if v.HasTarget() {
+		return "the target" + apposed(v.Clusters.Target)
+	}
+	return "this cluster" + v.HereLabel()
+}
+
+func (v view) Where() string {
+	if v.HasTarget() {
+		return "on the target"
+	}
+	return "here"
+}
+
 func apposed(c api.LinkCluster) string {
 	if c.Label() == "" {
 		return ""
@@ -25,4 +43,9 @@ func naming(clusters api.LinkClusters, notes sw.Notes) sw.Notes {
 		notes[i].Clusters = clusters
 	}
 	return notes
+}
+
+// namingTarget is naming for the causes of a status, which name no other cluster.
+func namingTarget(clusters api.LinkClusters, notes sw.Notes) sw.Notes {
+	return naming(api.LinkClusters{Target: clusters.Target, TargetLink: clusters.TargetLink}, notes)
 }

@@ -99,7 +99,14 @@ func (v view) Address() string {
 	return v.HereAddress()
 }
 
-func (v view) HereAddress() string   { return "the address of this cluster" + servers(v.Clusters.Here) }
+// HereAddress is where applications go. For a link with a target, that is not this cluster.
+func (v view) HereAddress() string {
+	if v.HasTarget() {
+		return "the address of the target" + servers(v.Clusters.Target)
+	}
+	return "the address of this cluster" + servers(v.Clusters.Here)
+}
+
 func (v view) SourceAddress() string { return "the address of the source" + servers(v.Clusters.Source) }
 
 func servers(c api.LinkCluster) string {

@@ -71,7 +71,7 @@ func Status(s sw.Status) api.LinkStatus {
 	}
 	out.Causes = []api.Cause{}
 	add := func(severity string, notes sw.Notes) {
-		for _, n := range notes {
+		for _, n := range namingTarget(s.Clusters, notes) {
 			for _, text := range messages(link, n) {
 				out.Causes = append(out.Causes, api.Cause{Code: label(n), Severity: severity, Message: text})
 			}

@@ -91,6 +91,9 @@ func View(s sw.Status) *api.LinkView {
 	case roles.Source == sw.RoleLeft && v.has(sw.Overtakes):
 		out.Source.Role = stillAccepts
 	}
+	if s.Clusters.TargetLink != "" && s.Migration != nil {
+		v.showTarget(out)
+	}
 	var summary []string
 	for _, line := range v.lines("", s.Says) {
 		summary = append(summary, line.Text)
@@ -133,6 +136,18 @@ func View(s sw.Status) *api.LinkView {
 		}
 	}
 	return out
+}
+
+// showTarget gives the target the role that this cluster has in other migrations.
+func (v viewing) showTarget(out *api.LinkView) {
+	out.Target = new(out.Here)
+	out.Here = api.ViewSide{Role: "Carries the records", Detail: "read-only"}
+	if !out.Target.TakesWrites {
+		out.Target = &api.ViewSide{Role: "Gets a copy", Detail: "keep producers away"}
+	}
+	if v.has(sw.TargetFails) {
+		out.Target = new(roleWords[sw.RoleSilent])
+	}
 }
 
 func (v viewing) has(kinds ...sw.Kind) bool {

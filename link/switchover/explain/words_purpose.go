@@ -3,6 +3,7 @@ package explain
 import (
 	"strings"
 
+	"github.com/hawserio/hawser/internal/shellword"
 	sw "github.com/hawserio/hawser/link/state/switching"
 )
 
@@ -24,8 +25,8 @@ var purposeWords = map[sw.Kind]words{
 	sw.ChooseTopics: {"", "{{if .Yes}}Choose topics with '{{.CreateMirror}}'{{else}}The link mirrors each topic of the " +
 		"source that matches its filters, when it finds one{{end}}."},
 
-	sw.IsMigrating: {"", "{{.N}} of {{.Count `topic`}} {{if eq .N 1}}has{{else}}have{{end}} moved from the source{{.SourceLabel}} to this " +
-		"cluster{{.HereLabel}}."},
+	sw.IsMigrating: {"", "{{.N}} of {{.Count `topic`}} {{if eq .N 1}}has{{else}}have{{end}} moved from the source{{.SourceLabel}} to " +
+		"{{.Destination}}."},
 	sw.CanMove: {"", "Can move now: {{.List}}. Make sure that their producers have stopped, also services that read other topics. After the " +
 		"promotion, start them with {{.HereAddress}}."},
 	sw.GroupsOnSource: {"", "Groups that still read on the source: {{.List}}. Stop a group, and wait until its offsets have arrived. If its service " +
@@ -34,7 +35,8 @@ var purposeWords = map[sw.Kind]words{
 	sw.OffsetsArrived: {"", "Stopped groups whose offsets have arrived: {{.List}}. First promote the topics that a service writes. Then start it with " +
 		"{{.HereAddress}}."},
 	sw.RefusesWrites: {"WRITES_REFUSED", "Producers on this cluster were refused in the last minute, because these topics are still mirror topics: " +
-		"{{.List}}. A service that only logs such errors loses its results. Stop it until the topics are promoted."},
+		"{{.List}}. A service that only logs such errors loses its results. Stop it until the topics are promoted{{if .HasTarget}}, and then start it " +
+		"with {{.HereAddress}}{{end}}."},
 	sw.WrittenOnSource: {"", "Topics that may still get records on the source: {{.List}}. Stop the producers of a topic when its groups have moved."},
 	sw.NotMirroredYet: {"", "Only on the source: {{.List}}.{{if .Yes}} Mirror one with '{{.CreateMirror}}'. If it stays " +
 		"there, run '{{.Run `check` `--acknowledge` `TOPIC_NOT_MIRRORED:TOPIC`}}'.{{end}}"},
@@ -44,8 +46,20 @@ var purposeWords = map[sw.Kind]words{
 		"complete: {{.List}}. To send them, run '{{.OnPush `create`}}', and complete that push. To leave them here, run '{{.OnPush `delete`}}'."},
 	sw.TopicsNotPushed: {"TOPICS_NOT_PUSHED", "Other topics have moved on to the target of link '{{.Text}}', but these have no complete push: " +
 		"{{.List}}. Run '{{.OnPush `create`}}', and complete that push. If they stay here, delete the complete pushes."},
-	sw.StrandedAfterMove: {"RECORDS_STRANDED", "Only the source has up to {{.Number `record`}} of {{.List}}, which moved here. Move those producers " +
-		"too. A repair then brings the records here."},
+	sw.StrandedAfterMove: {"RECORDS_STRANDED", "Only the source has up to {{.Number `record`}} of {{.List}}, which moved " +
+		"{{if .HasTarget}}to the target{{else}}here{{end}}. Move those producers too. A repair then brings the records {{if .HasTarget}}t{{end}}here."},
+	sw.TargetFails: {"TARGET_DOWN", "The link cannot use {{.Destination}}: {{.Sentence}} {{if .Yes}}Topics that have stopped open when it can. If it is " +
+		"gone for good, run '{{.Run `update` `--remove` `target.link`}}', and fail them over to this cluster.{{else}}The move continues when it can.{{end}}"},
+	sw.StopsOnTarget: {"TARGET_PROBLEM", "{{.Text}}"},
+	sw.LeftOnTarget: {"TARGET_INCOMPLETE", "The target keeps a locked copy of these failed topics: {{.List}}. To open one there as it is, run " +
+		"'{{.OnMirror `failover`}}'. To delete it there, run '{{.OnTarget `delete`}}', and then delete the mirror topic."},
+	sw.DiffersOnTarget:    {"TARGET_DIFFERS", "{{.Text}}"},
+	sw.QuotasFailOnTarget: {"TARGET_DIFFERS", "The client quotas cannot be copied to the target: {{.Sentence}}"},
+	sw.CopiesToTarget: {"", "The target has not caught up yet with {{.List}}.{{if gt .N 0}} It lacks {{.Number `offset`}}{{if .Span}}, which take about " +
+		"{{.Duration}}{{end}}.{{end}}"},
+	sw.OpensOnTarget: {"", "Opening on the target: {{.List}}."},
+	sw.OpensNowhere: {"TARGET_REMOVED", "These topics have stopped for a target that the link no longer has: {{.List}}. To open one on this cluster, run " +
+		"'{{.OnMirror `failover`}}'. Otherwise, set target.link again."},
 	sw.KeepsForRepair: {"", "Keep the link until you have decided about the records that wait for a repair. Deleting it gives them up."},
 	sw.AddressInUse: {"", "Keep the link while applications start with its bootstrap address. When all have {{.HereAddress}}, " +
 		"{{.Remove `client.bootstrap.listener`}}."},
@@ -54,7 +68,7 @@ var purposeWords = map[sw.Kind]words{
 	sw.ComparesAfterMove:   {"", "The link is checking that nothing is left on the source."},
 	sw.OtherNeedsLink:      {"", "Keep the link while the other cluster mirrors topics of this one."},
 	sw.FenceBeforeDeletion: {"", "A fence keeps producers away from the source. When all have moved, lift it, so that the link can be deleted."},
-	sw.LinkIsDone: {"", "Nothing is left to move, and the source keeps its data. The topics, groups and ACLs stay here when you delete the link." +
+	sw.LinkIsDone: {"", "Nothing is left to move, and the source keeps its data. The topics, groups and ACLs stay {{.Where}} when you delete the link." +
 		"{{if .Names}} Groups with offsets but no members on the source: {{.List}}. A running Flink job is no member of its group, so " +
 		"make sure that they have moved.{{end}}"},
 }
@@ -66,6 +80,15 @@ func (v view) All() string {
 		return v.Name()
 	}
 	return strings.Join(v.Names[:last], ", ") + ", and " + v.Names[last]
+}
+
+// OnMirror and OnTarget are commands for the first topic of the note.
+func (v view) OnMirror(verb string) string {
+	return shellword.Command("hawser mirror "+verb, v.Name(), "--link", v.link, "--wait")
+}
+
+func (v view) OnTarget(verb string) string {
+	return shellword.Command("hawser push "+verb, v.Name(), "--link", v.Clusters.TargetLink, "--wait")
 }
 
 // CreateMirror is the command for any topic. The text of the note is the prefix of the link.

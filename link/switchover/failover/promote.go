@@ -144,7 +144,7 @@ func (c *Promotions) Check(ctx context.Context, mirrors []stored.Mirror) {
 	}
 	inherits := c.Broker.TopicConfigs != nil && slices.ContainsFunc(list, func(p *Promotion) bool { return len(p.Inherited) > 0 })
 	var configs func(*meta.Topic) map[string]string
-	if inherits {
+	if inherits && stored.TargetOf(c.Broker.Metadata.Image(), pending[0].Rec.Link) == nil { // a target has its own defaults
 		configs = func(t *meta.Topic) map[string]string {
 			return plan.Inherit(t.Configs, read[t.ID].Inherited, c.Broker.TopicConfigs(nil).Text)
 		}

@@ -45,6 +45,7 @@ func (r *Runner) observe(ctx context.Context, job Job) error {
 		o.TransactionLog = clients.TransactionLogText
 	}
 	o.Unpushed = r.unpushed(ctx, s)
+	o.Target = r.Mirrors.TargetState(ctx)
 	r.addCheck(o)
 	r.addApplications(o)
 	if s.Settings.Purpose.Moves {

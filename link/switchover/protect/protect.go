@@ -43,6 +43,8 @@ type Mirrors interface {
 	CheckLast(ctx context.Context, list []*failover.Promotion)
 	// Takeovers says which of two hawser clusters took each topic over last.
 	Takeovers(ctx context.Context) (map[string]plan.Pair, error)
+	// TargetState is nil for a link without a target.
+	TargetState(ctx context.Context) *plan.TargetState
 	CreateMirror(ctx context.Context, source string) error
 	AlterConfigs(ctx context.Context, changes []settings.Change, validateOnly bool) error
 }

@@ -57,6 +57,9 @@ func (r *assessor) assess(ctx context.Context, target source.Target, login login
 	var ranges []leaders.Range
 	for _, a := range list {
 		a.target, a.carried = found[a.rec.Target.Name], plan.CarriedConfigs(nil, a.topic.Configs, r.link.Settings().Configs.Include)
+		if stored.OfMove(a.rec) {
+			a.carried = r.originalOf(a.topic).AtCreation()
+		}
 		if denied := a.denied(string(source.Read), string(source.DescribeConfigs)); len(denied) > 0 {
 			a.err = errcode.Final(mirror.Authorization, fmt.Sprintf("The principal needs READ and DESCRIBE_CONFIGS on topic '%s' of the other "+
 				"cluster. If it may write there, the lock has shut it out, because hawser has the wrong name for it.", a.rec.Target.Name))
@@ -141,7 +144,8 @@ func (a *assessment) question(img *meta.Image, nowMs int64) writer.Surveyed {
 	}
 	return writer.Surveyed{Target: meta.PushTarget{Name: rec.Target.Name, ID: t.ID, Partitions: t.Partitions}, Failback: rec.Failback, Known: known,
 		Translate: a.asked == plan.TranslateOffsets, Compacted: compacted || compactedThere, Earlier: a.earlier, StoppedMs: a.facts.StoppedMs,
-		StoodBy: stored.PolicyOf(rec).Standby && a.asked != plan.TranslateOffsets, Keyed: compacted || compactedThere || rec.Target.Name == "_schemas", ExpiredMs: expiredMs}
+		StoodBy: (stored.PolicyOf(rec).Standby || rec.Merged().Settled) && a.asked != plan.TranslateOffsets,
+		Keyed:   compacted || compactedThere || rec.Target.Name == "_schemas", ExpiredMs: expiredMs}
 }
 
 // denied returns those of the operations on the target's topic that the principal may not perform.
@@ -205,6 +209,7 @@ func (a *assessment) applyTo(rec *meta.Push) {
 	case a.target.Exists && (a.facts.Known || t.Configs == nil):
 		// What a client creates in the place of a deleted topic has default values, so those of an interrupted failback stay.
 		t.Replicas, t.Configs = a.target.Replicas, maps.Clone(a.target.Set)
+	case stored.OfMove(rec) && t.Replicas != 0: // its command has designed the topic, perhaps without any config
 	case t.Configs == nil:
 		t.Replicas, t.Configs = cmp.Or(t.Replicas, -1), a.carried
 	}

@@ -43,6 +43,9 @@ func (e *execution) begin(ctx context.Context, list []*assessment, outcomes []*O
 		return err
 	}
 	v.noClients = e.cmd.NoLock && (e.cmd.Whole == nil || e.cmd.Whole.NoClients)
+	if e.cmd.ofMove {
+		v.unlocked = func(topic string) string { return e.command("create", topic, "--no-lock") }
+	}
 	var planned []candidate
 	var later []plan.Returning
 	for i, a := range list {
@@ -55,7 +58,8 @@ func (e *execution) begin(ctx context.Context, list []*assessment, outcomes []*O
 			}
 		}
 		tears := obstacle.First(returning(a.topic, a.rec).Tears(earlier, later), e.skippedInputs(a))
-		if why := refusalOf(a, tears); why.Blocks() {
+		a.rec.Merge.Settled = a.rec.Merge.Settled && a.facts.Known
+		if why := obstacle.First(e.refuseTaken(a), refusalOf(a, tears)); why.Blocks() {
 			outcomes[i].refuse(why)
 			continue
 		}

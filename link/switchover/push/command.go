@@ -67,6 +67,8 @@ type Command struct {
 	Gap          int64 // how many offsets the failover of Abandon leaves unused
 	ValidateOnly bool
 	Whole        *Whole `json:"-"`
+
+	ofMove bool // no operator has given it, so it accepts no risk
 }
 
 // Whole makes a command a part of the failback of a whole link. It changes all of its topics or none.
@@ -176,6 +178,10 @@ func (e *execution) check(img *meta.Image, out *Outcome) *assessment {
 		return nil
 	}
 	out.Method, e.changes[out] = stored.MethodOf(old), change
+	if next, _ := change(img); next != nil && next.Merged().Discards {
+		out.Changes = append(out.Changes, "Delete the incomplete copy.")
+		return nil
+	}
 	if verb := e.cmd.Verb; stored.Running(old) && stored.FillStep(old).MayShow() && (verb == Delete || verb == Abandon) {
 		out.Changes = append(out.Changes, "Delete the incomplete copy, because it still has fillers.")
 	}
@@ -195,6 +201,9 @@ func (e *execution) apply(old *meta.Push, topic string) (*meta.Push, error) {
 		return nil, fmt.Errorf("The push of topic '%s' was deleted meanwhile.", topic)
 	}
 	rec, stage, kind := *old, stored.StageOf(old), kindOf(old.Failback)
+	if err := e.applyToMove(&rec, topic); err != nil {
+		return nil, err
+	}
 	replaces := e.login.Replaces(old.Login) || e.login.Name != "" && e.cmd.Whole != nil
 	if replaces && !stage.Ended() { // a password can change in any stage
 		rec.Login, rec.Principal = e.login.Name, cmp.Or(e.principal, rec.Principal)
@@ -270,7 +279,8 @@ func (e *execution) draft(img *meta.Image, topic *meta.Topic, old *meta.Push) (*
 	if e.cmd.Whole != nil {
 		rec.Whole = &meta.PushWhole{}
 	}
-	a := &assessment{rec: rec, old: old, topic: e.topicOf(img, rec), asked: e.methodFor(topic.Name, old), prepare: e.cmd.Prepare, img: img}
+	asked := cmp.Or(e.methodFor(topic.Name, old), e.joinMove(img, rec))
+	a := &assessment{rec: rec, old: old, topic: e.topicOf(img, rec), asked: asked, prepare: e.cmd.Prepare, img: img}
 	if err := plan.MayChange(rec.Target.Name); err != nil && a.asked != plan.DiscardWrites {
 		return nil, err
 	}
@@ -304,6 +314,7 @@ func (a *assessment) continueAfter(old *meta.Push) {
 	rec.Merge.Read = old.Merged().Read // that run may have moved the groups
 	rec.Merge.Overwritten = old.Merged().Overwritten
 	rec.Merge.Copied = old.Merged().Copied
+	rec.Merge.Settled = old.Merged().Settled && a.asked != plan.TranslateOffsets
 	if len(parts) == 0 { // it ended before its own check
 		parts = old.Earlier
 	}

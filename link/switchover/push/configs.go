@@ -17,6 +17,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/footprint"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/carry"
 	"github.com/hawserio/hawser/meta"
 )
@@ -24,6 +25,7 @@ import (
 // shaper owns the partitions and configs of the target's topics.
 type shaper struct {
 	*tracker
+	defaults map[string]string // of the target's brokers, as far as its topics have shown them
 }
 
 // copyConfigs returns the changes that the target's topic needs for the copy.
@@ -36,6 +38,9 @@ func (j *job) copyConfigs(t plan.Target) map[string]string {
 		own = with(maps.Clone(own), plan.MaxMessageBytes, strconv.Itoa(largest))
 	}
 	needed := configsFor(j.Push)(t.Configs, own, j.Target.Created)
+	if j.Merged().Settled && j.live != nil {
+		needed = plan.SettledConfigs(t.Configs, own, j.live.keepsUp)
+	}
 	if step := j.fillStep(); step.Open() && t.Configs != nil {
 		for name, value := range plan.FillConfigs(step, j.lastingConfigs(t)) {
 			needed[name] = value
@@ -135,7 +140,7 @@ func (r *shaper) warnOfReset(ctx context.Context, j *job, t plan.Target) error {
 	var texts []string
 	needed := j.copyConfigs(t)
 	for _, name := range slices.Sorted(maps.Keys(needed)) {
-		if !slices.Contains(j.Merged().Temporary[name], needed[name]) {
+		if !slices.Contains(j.Merged().Temporary[name], needed[name]) || j.Merged().Settled && plan.FollowsOriginal(name) {
 			continue
 		}
 		if text := resetWarning(name); !slices.Contains(j.Warnings, text) {
@@ -160,7 +165,9 @@ func resetWarning(name string) string {
 // finalConfigs returns the changes that give the target's topic the configs that it has after a push.
 func (r *shaper) finalConfigs(j *job, t plan.Target, carries bool) map[string]*string {
 	final := footprint.ConfigsOf(j.Push).Restored(t)
-	if carries {
+	if carries && stored.OfMove(j.Push) && !plant.On("moved-topic-gets-defaults") {
+		maps.Copy(final, r.movedConfigs(j, t))
+	} else if carries && !stored.OfMove(j.Push) {
 		carried, notes := carry.Configs(r.broker.Metadata.Image(), j.Push, j.topic, j.lastingConfigs(t), r.link.Settings().Configs.Include)
 		j.live.notes = withNew(j.live.notes, notes)
 		for name, value := range carried {
@@ -319,9 +326,18 @@ func (r *shaper) syncConfigs(ctx context.Context, target source.Target, j *job, 
 	if err != nil {
 		return err
 	}
-	if j.Failback {
+	switch {
+	case j.Failback:
 		j.live.carried, _ = carry.Configs(r.broker.Metadata.Image(), j.Push, j.topic, j.lastingConfigs(t), r.link.Settings().Configs.Include)
-	} else {
+	case stored.OfMove(j.Push):
+		moved, err := r.syncMovedConfigs(ctx, target, j, t)
+		if err != nil {
+			return err
+		}
+		for name, value := range moved {
+			changes[j.Target.Name] = with(changes[j.Target.Name], name, value)
+		}
+	default:
 		carried := plan.CarriedConfigs(t.Configs, j.topic.Configs, r.link.Settings().Configs.Include)
 		for name, value := range carried {
 			if !plan.ChangesCopy(name) && !(j.fillStep().Open() && plan.ChangesFill(name)) {

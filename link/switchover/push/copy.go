@@ -66,8 +66,14 @@ func (r *copier) copy(ctx context.Context, target source.Target, jobs []*job) ([
 	caughtUp = slices.DeleteFunc(caughtUp, func(j *job) bool { return !j.live.pace.Forecast().KeepsUp || j.fillStep().Open() || late(j) })
 	for _, j := range writing {
 		j.live.keepsUp = slices.Contains(caughtUp, j)
+		if j.live.keepsUp {
+			j.live.currentAt = r.broker.Now()
+		}
 	}
 	r.mu.Unlock()
+	if err := r.settle(ctx, caughtUp); err != nil {
+		return nil, err
+	}
 	r.syncGroupsInTime(ctx, target, writing)
 	if slices.ContainsFunc(jobs, func(j *job) bool { return j.policy().Standby }) {
 		r.standby.syncPoint(ctx, target)
@@ -141,7 +147,7 @@ func (r *copier) round(ctx context.Context, target source.Target, jobs []*job, t
 			one, known := parts[p]
 			switch {
 			case one.Spoiled:
-				return false, errcode.Final(mirror.Reason(one.Problem.Code), spoiledText(j, p, one.Problem))
+				return false, errcode.Final(mirror.Reason(one.Problem.Code), r.spoiledText(j, p, one.Problem))
 			case !known:
 				err = cmp.Or(err, missing)
 			case one.Problem.Code != "":
@@ -166,10 +172,12 @@ func (r *copier) round(ctx context.Context, target source.Target, jobs []*job, t
 	return passed, r.amend(ctx, due, storeProgress)
 }
 
-func spoiledText(j *job, partition int32, problem plan.Problem) string {
+func (r *tracker) spoiledText(j *job, partition int32, problem plan.Problem) string {
 	next := "Delete the topic on the target, and create the push again."
 	if j.Failback {
 		next = "This cluster's topic is unchanged and writable. Stop the writers on the source. Then run the failback again, which names its options."
+	} else if stored.OfMove(j.Push) {
+		next = r.spoiledMove(j, problem)
 	}
 	return fmt.Sprintf("In partition %d, %s. %s", partition, problem.Text, next)
 }
@@ -230,7 +238,7 @@ func (r *copier) drain(ctx context.Context, target source.Target, jobs []*job) (
 			return false, errcode.New(mirror.LagNotZero, "the topic is a mirror topic that has not caught up: "+j.live.lacks)
 		}
 		// A push does not make its topic read-only, so a record that came later would never arrive.
-		if quiet := r.link.Settings().PromoteQuiet; !j.Failback && quiet > 0 && now.Sub(j.live.writtenAt) < quiet {
+		if quiet := r.link.Settings().PromoteQuiet; !j.Failback && !stored.OfMove(j.Push) && quiet > 0 && now.Sub(j.live.writtenAt) < quiet {
 			return false, errcode.New(mirror.LagNotZero, fmt.Sprintf("the topic has had new records in the last %v (promote.quiet.ms). Stop its producers", quiet))
 		}
 		return true, nil

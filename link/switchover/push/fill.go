@@ -262,9 +262,11 @@ func (r *filler) configureStep(ctx context.Context, target source.Target, jobs [
 	return r.shaper.configure(ctx, target, jobs, changes)
 }
 
-// dropFilled deletes the topics that may still have fillers, and returns the jobs that have none. Their lock stays until then.
+// dropFilled deletes the topics that may still have fillers or are to be discarded, and returns the other jobs. Their lock stays until then.
 func (r *filler) dropFilled(ctx context.Context, target source.Target, jobs []*job) ([]*job, error) {
-	filled := slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool { return !j.fillStep().MayShow() || plant.On("fillers-left-by-cancel") })
+	filled := slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool {
+		return !j.fillStep().MayShow() && !j.Merged().Discards || plant.On("fillers-left-by-cancel")
+	})
 	if len(filled) == 0 {
 		return jobs, nil
 	}
@@ -277,9 +279,15 @@ func (r *filler) dropFilled(ctx context.Context, target source.Target, jobs []*j
 		if !slices.Contains(filled, j) || !t.Exists || t.ID != j.Target.ID {
 			return true, checkVisible(j, t)
 		}
-		err := r.leader.CheckOnlyCopy(ctx, target, j.Push, t)
+		var err error
+		if j.fillStep().MayShow() {
+			err = r.leader.CheckOnlyCopy(ctx, target, j.Push, t)
+		}
 		if err == nil {
 			err = leaders.Change(ctx, r.broker, func() error { return target.DeleteTopic(ctx, j.Target.Name, j.Target.ID) })
+		}
+		if err != nil && !j.fillStep().MayShow() {
+			return false, fmt.Errorf("delete the incomplete copy of topic '%s' on the other cluster: %w", j.Target.Name, err)
 		}
 		if err != nil {
 			return false, fmt.Errorf("topic '%s' has fillers on the other cluster, so it must be deleted there before it can be unlocked: %w", j.Target.Name, err)

@@ -110,6 +110,7 @@ func (r *finisher) open(ctx context.Context, target source.Target, jobs []*job) 
 	if err := r.access.SyncACLs(ctx, target); err != nil && kafka.CodeOf(err) != kafka.SecurityDisabled {
 		return moves, err
 	}
+	_ = r.access.SyncQuotas(ctx, target) // the topic works without them, and the regular sync shows the error
 	if err := r.access.ReleaseACLs(ctx, targetNames(pushes)); err != nil {
 		return moves, err
 	}

@@ -31,7 +31,9 @@ type Info struct {
 	// before there is a rate, and while the topic grows faster than that. LosesGround says that this has lasted for some time.
 	TimeLeft    time.Duration
 	LosesGround bool
-	Partitions  []PartInfo
+	// Behind is for how long it has lacked records. It is nil if it has not kept up since this broker began to coordinate it.
+	Behind     *time.Duration `json:",omitempty"`
+	Partitions []PartInfo
 	// Problem is why it waits. Error is why it has failed, or why it could not finish.
 	Problem, Error plan.Problem
 	Remedies       []obstacle.Remedy `json:"-"` // of Problem
@@ -75,6 +77,11 @@ func (r *Runner) Infos(img *meta.Image, link *meta.Link) []Info {
 			return
 		}
 		info.Problem, info.KeepsUp = cmp.Or(l.problem, r.aclsError), l.keepsUp && info.Stage == plan.Copying
+		if info.KeepsUp && info.Problem.Code == "" {
+			info.Behind = new(time.Duration)
+		} else if !l.currentAt.IsZero() {
+			info.Behind = new(r.broker.Now().Sub(l.currentAt))
+		}
 		if f := l.pace.Forecast(); info.Stage == plan.Draining && info.Problem.Code == "" {
 			info.TimeLeft = f.Drain
 		} else if info.Stage == plan.Copying && !stored.FillStep(rec).Open() && (info.Problem.Code == "" || f.LosesGround) {

@@ -30,7 +30,7 @@ func (r *Runner) reconsider(ctx context.Context, target source.Target, stage pla
 	}
 	now := r.broker.Now()
 	troubled := where(jobs, func(j *job) bool {
-		waits := j.live.problem.Code != "" || j.live.topicLost
+		waits := j.live.problem.Code != "" || j.live.topicLost || j.isHalted()
 		return j.live.spoiled != nil || waits && now.Sub(j.live.reconsideredAt) >= reconsiderEvery
 	})
 	if err := r.findLostTopics(ctx, target, troubled); err != nil {
@@ -62,6 +62,9 @@ func (r *Runner) findLostTopics(ctx context.Context, target source.Target, jobs 
 	for _, j := range jobs {
 		j.live.topicLost = isLost(j, found[j.Target.Name], r.broker.Now())
 		gone := errcode.Problem(errcode.Differs("topic '%s' no longer exists on the other cluster. Run the command again", j.Target.Name))
+		if stored.OfMove(j.Push) {
+			gone.Text = "the topic no longer exists there, so it is copied again"
+		}
 		switch {
 		case !j.live.topicLost:
 		case j.stage().After(plan.OnLost) != j.stage():

@@ -31,30 +31,36 @@ type review struct {
 	fills     bool // push.fillers.enable
 	noClients bool // the operator keeps them away from the other cluster
 	hasAgent  bool
+	// unlocked returns the command that pushes a topic of a move without a lock. It is nil if an operator has given the command.
+	unlocked func(topic string) string
 }
 
 func (r *assessor) newReview(ctx context.Context, target source.Target, writes bool) (v review, err error) {
+	if writes {
+		v, err = reviewTarget(ctx, target, r.broker.Now)
+	}
 	v.include, v.probe = r.link.Settings().Configs.Include, r.probeTopic()
 	v.hasAgent = r.link.HasAgent()
 	v.coming = r.access.Coming()
-	if !writes {
-		return v, nil
-	}
-	if link := r.broker.Metadata.Image().Links[r.id]; link != nil {
+	if link := r.broker.Metadata.Image().Links[r.id]; link != nil && writes {
 		v.fills = settings.Fills(link)
 	}
-	began := r.broker.Now()
+	return v, err
+}
+
+func reviewTarget(ctx context.Context, target source.Target, now func() time.Time) (v review, err error) {
+	began := now()
 	if v.denied, err = target.Denied(ctx); err != nil {
 		return v, fmt.Errorf("read the permissions, which needs Kafka 2.8 or later: %w", err)
 	}
-	between := r.broker.Now()
+	between := now()
 	acls, err := target.ACLs(ctx)
-	v.roundTrip = min(between.Sub(began), r.broker.Now().Sub(between)) // one of them may have opened a connection
+	v.roundTrip = min(between.Sub(began), now().Sub(between)) // one of them may have opened a connection
 	index := plan.IndexACLs(acls)
 	v.acls = &index
 	switch code := kafka.CodeOf(err); {
 	case code == kafka.SecurityDisabled:
-		v.noACLs = "the cluster has no authorizer"
+		v.noACLs = noAuthorizer
 	case code == kafka.ClusterAuthorizationFailed, err == nil && slices.Contains(v.denied, "ALTER"):
 		v.noACLs = mayNotLock
 	case err != nil:
@@ -63,7 +69,10 @@ func (r *assessor) newReview(ctx context.Context, target source.Target, writes b
 	return v, nil
 }
 
-const mayNotLock = "the principal needs ALTER and DESCRIBE on the cluster to create ACLs"
+const (
+	noAuthorizer = "the cluster has no authorizer"
+	mayNotLock   = "the principal needs ALTER and DESCRIBE on the cluster to create ACLs"
+)
 
 // lockRemedies says what would make a lock possible.
 func (v review) lockRemedies(principal string) []obstacle.Remedy {
@@ -205,6 +214,11 @@ func (v review) describeLock(a *assessment, out *Outcome) {
 		}
 	case a.rec.Failback:
 		out.refuse(footprint.CannotLock(a.rec.Target.Name, whyNot, v.lockRemedies(a.rec.Principal)...))
+	case v.unlocked != nil && whyNot == noAuthorizer: // the plan of the move has said so, for all topics
+		a.rec.NoLock = true
+	case v.unlocked != nil:
+		out.refuse(obstacle.New(obstacle.CannotLock, "It cannot be locked against other writers there: %s. Correct that, or run %s.", whyNot,
+			v.unlocked(a.topic.Name)))
 	default:
 		a.rec.NoLock = true
 		out.warn("The topic is not locked against other writers: "+whyNot+". One foreign record ends the push.", v.lockRemedies(a.rec.Principal)...)

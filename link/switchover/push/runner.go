@@ -33,6 +33,10 @@ const (
 // Link is what pushes need of the link that they belong to.
 type Link interface {
 	Settings() settings.Settings
+	// Blocked says why nothing can be asked of the other cluster now, if that is so.
+	Blocked() (plan.Problem, bool)
+	// CaughtUpOnceOver returns those mirror topics of another link that have had all records of their sources.
+	CaughtUpOnceOver(ctx context.Context, link kafka.TopicID, mirrors []stored.Mirror) []stored.Mirror
 	// Loop says how a topic would become a mirror of itself if it mirrored a source topic with these configs. It is empty if it would not.
 	Loop(ctx context.Context, topic, source string, configs map[string]string) string
 	// HasAgent reports whether an agent can write the copies now.
@@ -63,6 +67,10 @@ type Runner struct {
 	aclsAt    time.Time          // used by Step alone
 	interrupt context.CancelFunc // ends the current step; guarded by mu
 	aclsError plan.Problem       // guarded by mu
+
+	moveWakes   chan struct{}             // room for one
+	refusals    map[kafka.TopicID]refusal // of the topics of a move; guarded by mu
+	quotasError plan.Problem              // guarded by mu
 }
 
 // NewRunner makes the runner of a link. Run runs it.
@@ -71,7 +79,7 @@ func NewRunner(leader *writer.Leader, link Link, name string) *Runner {
 	t := &tracker{broker: leader.Broker, leader: leader, link: link, id: leader.Link, name: name,
 		fences: &fence.Keeper{Broker: leader.Broker, Link: leader.Link, Name: name, Connect: leader.Connect, Settings: link.Settings},
 		groups: carry.Groups(of), access: carry.Access(of), lives: map[kafka.TopicID]*live{}}
-	r := &Runner{tracker: t, wakes: make(chan struct{}, 1)}
+	r := &Runner{tracker: t, wakes: make(chan struct{}, 1), moveWakes: make(chan struct{}, 1), refusals: map[kafka.TopicID]refusal{}}
 	r.assessor = &assessor{tracker: t}
 	r.prober = &prober{tracker: t}
 	r.stager = &stager{tracker: t}
@@ -199,6 +207,10 @@ func (r *Runner) runStage(ctx context.Context, stage plan.Stage, jobs []*job) er
 		return err
 	}
 	r.locker.keepLocks(bounded, jobs)
+	jobs = slices.DeleteFunc(slices.Clone(jobs), (*job).isHalted)
+	if len(jobs) == 0 {
+		return nil
+	}
 	moves, err := r.work[stage](bounded, target, jobs)
 	if bounded.Err() != nil && (stage == plan.Locking || stage == plan.Preparing) { // these also create topics
 		for _, j := range jobs {

@@ -53,6 +53,8 @@ type live struct {
 	parts   map[int32]writer.Progress
 	keepsUp bool // the last round has pushed and compared all that was there one round before, and little has come since
 	pace    plan.Pace
+	// currentAt is when it last kept up.
+	currentAt time.Time
 
 	seen, finishes bool // by a step: the push, and its Finish
 	// evicted says that old members were removed on the source, and unread that no group had members there before the lock.
@@ -77,6 +79,7 @@ type live struct {
 	written        bool  // it cannot, because the topic has got records here
 
 	carried  map[string]string // the configs that the target gets at the end
+	refused  map[string]string // the configs of a move that the target does not accept
 	placedAt time.Time         // of its staging topic
 	noRoom   bool              // the gap is too small to repair its keys
 
@@ -113,7 +116,7 @@ func (r *tracker) jobOf(img *meta.Image, rec *meta.Push) *job {
 // has other defaults, so they count as set here.
 func (r *tracker) topicOf(img *meta.Image, rec *meta.Push) *meta.Topic {
 	topic, m := img.Topics[rec.Topic], img.Mirrors[rec.Topic]
-	if topic == nil || rec.Failback || m == nil || !m.Promoted || r.broker.TopicConfigs == nil {
+	if topic == nil || rec.Failback || m == nil || !m.Promoted || m.Move != nil || r.broker.TopicConfigs == nil {
 		return topic
 	}
 	values, full := r.broker.TopicConfigs(topic.Configs), *topic
@@ -159,6 +162,8 @@ func (r *tracker) failed(ctx context.Context, j *job, err error) {
 	case errcode.IsFinal(err) && r.mayYield(j):
 		j.live.spoiled = err
 		r.busy = true
+	case errcode.IsFinal(err) && j.halts():
+		r.halt(ctx, j, errcode.Problem(err))
 	case errcode.IsFinal(err) && j.stage().After(plan.OnError) != "":
 		r.end(ctx, plan.OnError, j, errcode.Problem(err))
 	default:
@@ -230,6 +235,8 @@ func (r *tracker) apply(ctx context.Context, m move) (err error) {
 	most := stored.BatchMax
 	if m.beside != nil {
 		most /= 4
+	} else if slices.ContainsFunc(m.jobs, (*job).opensMove) {
+		most /= 2
 	}
 	for rest := m.jobs; len(rest) > 0 && err == nil; rest = rest[len(m.jobs):] {
 		m.jobs = rest[:outage.Fitting(rest, most, func(j *job) any {
@@ -263,6 +270,13 @@ func (r *tracker) store(ctx context.Context, m move) error {
 			}
 			if m.more != nil {
 				m.more(j, &rec)
+			}
+			if j.opensMove() && stored.StageOf(&rec) == plan.Opening {
+				opened, stillMoves := stored.OpenThere(img, &rec)
+				if !stillMoves {
+					continue
+				}
+				changes = append(changes, opened)
 			}
 			written[j], changes = &rec, append(changes, meta.PutPush(&rec))
 			if m.beside != nil {

@@ -26,7 +26,7 @@ import (
 func (e *execution) designTopics(ctx context.Context, target source.Target, list []candidate) error {
 	var pushed []*meta.Topic
 	for _, c := range list {
-		if !c.rec.Failback {
+		if !c.rec.Failback && c.shape() == nil {
 			pushed = append(pushed, c.topic)
 		}
 	}
@@ -44,35 +44,58 @@ func (e *execution) designTopics(ctx context.Context, target source.Target, list
 			wanted[c.rec.Target.Name] = t
 		}
 	}
-	failed, err := target.TryTopics(ctx, wanted)
+	trials, err := newTopicTrials(ctx, target, wanted)
 	if err != nil {
 		return err
 	}
-	answers := map[string]error{} // many topics ask the same
 	for _, c := range list {
 		name := c.rec.Target.Name
 		t, is := wanted[name]
 		if !is {
 			continue
 		}
-		if failed[name] != nil || t.MayRefuseWrites() {
-			t = c.fit(t, e.cmd.Replicas > 0, func(t plan.NewTopic) error {
-				key := fmt.Sprint(kafka.CodeOf(failed[name]), t)
-				if _, known := answers[key]; !known {
-					one, lost := target.TryTopics(ctx, map[string]plan.NewTopic{name: t})
-					answers[key], err = one[name], cmp.Or(err, lost)
-				}
-				return answers[key]
-			})
+		if trials.doubts(name, t) {
+			t = c.fit(t, e.cmd.Replicas > 0, trials.of(name))
 		}
 		c.rec.Target.Replicas, c.rec.Target.Configs = t.Replicas, t.Configs
 	}
-	return err
+	return trials.lost
 }
 
-// shape returns what the link has kept of a topic that a failback creates because the source has lost it, or nil.
+// topicTrials asks a target about the topics that it is to create.
+type topicTrials struct {
+	ask     func(map[string]plan.NewTopic) (map[string]error, error)
+	failed  map[string]error // as they were wanted
+	answers map[string]error // many topics ask the same
+	lost    error            // of a request
+}
+
+func newTopicTrials(ctx context.Context, target source.Target, wanted map[string]plan.NewTopic) (_ *topicTrials, err error) {
+	t := &topicTrials{answers: map[string]error{}}
+	t.ask = func(topics map[string]plan.NewTopic) (map[string]error, error) { return target.TryTopics(ctx, topics) }
+	t.failed, err = t.ask(wanted)
+	return t, err
+}
+
+func (t *topicTrials) doubts(name string, topic plan.NewTopic) bool {
+	return t.failed[name] != nil || topic.MayRefuseWrites()
+}
+
+// of returns the trial that plan.Fit needs for one topic.
+func (t *topicTrials) of(name string) func(plan.NewTopic) error {
+	return func(topic plan.NewTopic) error {
+		key := fmt.Sprint(kafka.CodeOf(t.failed[name]), topic)
+		if _, known := t.answers[key]; !known {
+			one, lost := t.ask(map[string]plan.NewTopic{name: topic})
+			t.answers[key], t.lost = one[name], cmp.Or(t.lost, lost)
+		}
+		return t.answers[key]
+	}
+}
+
+// shape returns what the link has kept of a topic that a failback creates because the source has lost it, or of the topic of a move. It can be nil.
 func (c candidate) shape() *meta.Shape {
-	if m := c.img.Mirrors[c.topic.ID]; m != nil && c.rec.Failback && !c.target.Exists {
+	if m := c.img.Mirrors[c.topic.ID]; m != nil && (c.rec.Failback && !c.target.Exists || stored.OfMove(c.rec)) {
 		return m.Shape
 	}
 	return nil
@@ -107,6 +130,9 @@ func (c candidate) design(original plan.Target, safe int16) (t plan.NewTopic) {
 		c.out.warn(fmt.Sprintf(format, args...))
 	}
 	configs, left := plan.CopyOf(original.Set, c.topic.Configs)
+	if stored.OfMove(c.rec) { // an existing topic gets its configs during the copy
+		configs = maps.Clone(c.carried)
+	}
 	if c.rec.Failback && c.shape() != nil { // it returns to its own cluster. The trial names what that refuses by now
 		left = slices.DeleteFunc(left, func(name string) bool {
 			value, own := original.Set[name]
@@ -129,10 +155,7 @@ func (c candidate) design(original plan.Target, safe int16) (t plan.NewTopic) {
 		warn("These configs depend on the cluster, and are left out: %s.", strings.Join(left, ", "))
 	}
 	if !c.target.Exists {
-		if replicas < 2 {
-			replicas = -1 // the default is at least as safe, and fits the cluster's min.insync.replicas
-		}
-		return plan.NewTopic{Partitions: c.topic.Partitions, Replicas: cmp.Or(c.rec.Target.Replicas, replicas), Configs: configs}
+		return plan.NewTopic{Partitions: c.topic.Partitions, Replicas: cmp.Or(c.rec.Target.Replicas, plan.ReplicasFor(replicas)), Configs: configs}
 	}
 	maps.DeleteFunc(configs, func(name, value string) bool {
 		return c.carried[name] != "" || plan.SameValue(c.target.Configs[name], value)

@@ -46,6 +46,8 @@ type debt struct {
 	// limits has the configs of the live topic in a dry run. admitsOld says that the repair lifts those on timestamps.
 	limits    map[string]string
 	admitsOld bool
+	// targetGroups is set if the live topic is on a target.
+	targetGroups sourceGroups
 }
 
 // owed is one partition of a debt.
@@ -275,6 +277,9 @@ func (l ledger) oweSpans(d *debt) {
 		o := owed{span: s, cut: stop.Offset, since: stop.Offset}
 		if stop.Returned == 0 {
 			o.since = max(stop.Offset, stop.GapEnd)
+		}
+		if d.moved != nil {
+			o.since = d.sinceOnTarget(s.partition)
 		}
 		l.owe(d, o)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/position"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -28,18 +29,22 @@ type sourceGroups struct {
 	described map[string]plan.TargetGroup
 }
 
-func (r *repairRun) readGroups(ctx context.Context, topics map[string]bool) (all sourceGroups, _ error) {
+func (r *repairRun) readGroups(ctx context.Context, topics map[string]bool) (sourceGroups, error) {
 	src, err := r.admin()
 	if err != nil {
-		return all, err
+		return sourceGroups{}, err
 	}
+	return readGroupsOf(ctx, src, "the source", topics)
+}
+
+func readGroupsOf(ctx context.Context, src source.Target, cluster string, topics map[string]bool) (all sourceGroups, _ error) {
 	names, err := src.Groups(ctx)
 	if err != nil {
-		return all, fmt.Errorf("list the groups of the source: %w", err)
+		return all, fmt.Errorf("list the groups of %s: %w", cluster, err)
 	}
 	names = slices.DeleteFunc(names, plan.ServiceGroup)
 	if all.described, err = src.DescribeGroups(ctx, names); err != nil {
-		return all, fmt.Errorf("describe the groups of the source: %w", err)
+		return all, fmt.Errorf("describe the groups of %s: %w", cluster, err)
 	}
 	names = slices.DeleteFunc(names, func(name string) bool { return all.described[name].Hidden })
 	found, err := src.GroupOffsets(ctx, names, slices.Collect(maps.Keys(topics)))
@@ -204,6 +209,9 @@ func (p *pieceRun) rewind(c commit, to kafka.Offset) error {
 func (p *pieceRun) liveCommits() (map[string]commit, error) {
 	if p.job.OnSource {
 		return p.repair.groups.commits[p.sourcePartition()], nil
+	}
+	if p.job.moved != nil {
+		return p.debt.targetGroups.commits[p.sourcePartition()], nil
 	}
 	all, err := leaders.AwaitCommitted(p.ctx, p.Broker, p.job.Topic)
 	commits := map[string]commit{}

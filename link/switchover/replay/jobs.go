@@ -25,6 +25,7 @@ type job struct {
 	Outcome
 	topic      *meta.Topic
 	mirror     *meta.Mirror // nil for a topic without a link
+	moved      *meta.Push   // has opened the live topic on the target of that link, or nil
 	link       string
 	quarantine *meta.Topic   // nil if the source has the records
 	origin     kafka.TopicID // of that topic, or of the source topic
@@ -167,7 +168,7 @@ func (j *job) checkState(img *meta.Image, cmd Command) error {
 	if state := stored.NewMirror(j.mirror, nil).State; state != mirror.Stopped && state != mirror.Active && state != mirror.Paused {
 		return fmt.Errorf("the topic is %s. Run the command when it is STOPPED or ACTIVE", mirror.Status(state, mirror.LinkUnknown, mirror.SourceReachable))
 	}
-	return nil
+	return j.findTarget(img)
 }
 
 func (j *job) planStopped(img *meta.Image) {

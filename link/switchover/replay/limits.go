@@ -21,7 +21,7 @@ func (r *repairRun) readLimits(ctx context.Context, debts []*debt) error {
 		}
 		if d.OnSource {
 			names = append(names, d.mirror.SourceTopic)
-		} else {
+		} else if d.moved == nil {
 			d.limits = d.topic.Configs
 		}
 	}

@@ -68,6 +68,8 @@ func (p *partitionRun) openLive() (err error) {
 		return nil
 	case p.job.OnSource:
 		p.live, err = p.remote(p.writes() || p.repairs)
+	case p.job.moved != nil:
+		p.live, err = p.openTarget()
 	default:
 		p.live, err = p.local(p.job.topic.ID)
 	}

@@ -266,6 +266,9 @@ func (r *repairRun) learn(ctx context.Context, debts []*debt) error {
 	if len(topics) == 0 {
 		return nil
 	}
+	if err := r.readTargets(ctx, debts); err != nil {
+		return err
+	}
 	if r.looksAround() {
 		maps.Copy(topics, r.sourceNames())
 	}

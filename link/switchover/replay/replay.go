@@ -56,6 +56,7 @@ type Outcome struct {
 	// Origin is the quarantine topic that has the records. It is empty for the source. OnSource says that the live topic is there.
 	Origin   string
 	OnSource bool
+	OnTarget bool   `json:",omitempty"` // it is on the target of the link
 	Parts    []Part // only those with records
 	// More says that the time of the command has ended first. The next one continues.
 	More     bool

@@ -53,6 +53,13 @@ var reasonWords = [delivery.Reasons]string{
 	delivery.Rewritten: "a group without transactions reads its input again, and may write them again",
 }
 
+func (d *debt) side() string {
+	if d.OnTarget {
+		return "the target"
+	}
+	return side(d.OnSource)
+}
+
 func side(onSource bool) string {
 	if onSource {
 		return "the source"
@@ -95,9 +102,9 @@ func (r *repairRun) report(d *debt) {
 		switch v := delivery.Reason(v); {
 		case n == 0:
 		case v == delivery.Lacking && d.parts == nil: // they were not read
-			r.line("Write", "up to %s to %s on %s", records, d.Topic, side(d.OnSource))
+			r.line("Write", "up to %s to %s on %s", records, d.Topic, d.side())
 		case v == delivery.Lacking:
-			r.line("Write", "%s to %s on %s", records, d.Topic, side(d.OnSource))
+			r.line("Write", "%s to %s on %s", records, d.Topic, d.side())
 		case v.Action() == delivery.Skip:
 			r.line("Skip", "%s of %s, because %s", records, d.Topic, reasonWords[v])
 		case slices.Contains(r.cmd.IncludeHeld, d.Topic):

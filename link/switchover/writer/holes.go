@@ -2,7 +2,9 @@ package writer
 
 import (
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/compare"
+	"github.com/hawserio/hawser/link/state/plan"
 )
 
 // At the same offsets, the time of a copy depends on the holes between its records, and on the distance.
@@ -26,8 +28,18 @@ func (s *surveyor) countHoles() (err error) {
 // holesIn estimates how many runs of offsets in a range have no visible record, and how many offsets those are.
 func holesIn(l log, from, to kafka.Offset) (holes, empty int64) {
 	var room []byte
+	return sampleHoles(func(at kafka.Offset) (compare.Page, error) { return readPage(l, at, &room) }, from, to)
+}
+
+// SampleHoles is holesIn for a partition of another cluster.
+func SampleHoles(remote source.Partition, at plan.Bounds) plan.HoleSample {
+	runs, empty := sampleHoles(theirs(remote, at.Start, at.Start, at.Stable).Read, at.Start, at.Stable)
+	return plan.HoleSample{Offsets: int64(at.Stable - at.Start), Runs: runs, Empty: empty}
+}
+
+func sampleHoles(readAt func(kafka.Offset) (compare.Page, error), from, to kafka.Offset) (holes, empty int64) {
 	for n := kafka.Offset(holeSamples); n > 0 && from < to; n-- {
-		page, err := readPage(l, from, &room)
+		page, err := readAt(from)
 		if err != nil || page.Next <= from {
 			break // retention has passed it. An estimate must not refuse a command
 		}

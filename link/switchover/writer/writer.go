@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -99,7 +100,15 @@ func (r *round) dense() bool { return stored.MethodOf(r.rec) == plan.TranslateOf
 // movesStart reports whether the target's log start follows that of this cluster.
 func (r *round) movesStart() bool {
 	purged := r.rec.Standby.Purges && r.log.Offsets().LogStart > r.stopOffset()
-	return (r.rec.Target.Created || purged) && !r.dense()
+	return (r.rec.Target.Created || purged) && !r.dense() && !plan.Compacts(r.settledPolicy())
+}
+
+// settledPolicy returns the cleanup.policy of a move's target once that applies it, and otherwise "". A topic that compacts refuses fillers.
+func (r *round) settledPolicy() string {
+	if !r.rec.Merged().Settled {
+		return ""
+	}
+	return cmp.Or(r.leader.Broker.Metadata.Image().Topics[r.rec.Topic], &meta.Topic{}).Configs["cleanup.policy"]
 }
 
 func (r *round) stopOffset() kafka.Offset {
@@ -261,7 +270,7 @@ func (r *round) compareTo(end kafka.Offset) error {
 		// What retention has removed here cannot be compared. In a topic that the push has created, the target has fillers there.
 		from := min(max(r.Compared.Target, at.LogStart), end)
 		v.Ours, v.Theirs = ours(r.ctx, r.log, from, end), theirs(r.remote, r.bounds.Start, from, end)
-		if stored.StandsBy(r.rec) && !stored.FillStep(r.rec).Open() {
+		if stored.Removes(r.rec) && !stored.FillStep(r.rec).Open() {
 			v = r.withStandby(from, end)
 		}
 		if r.Compared.Target < r.filled.To {
@@ -316,6 +325,9 @@ func (r *round) write(goal kafka.Offset) error {
 // followStart passes the offsets below the log start, and has the target delete them if the push has created its topic.
 func (r *round) followStart() error {
 	start := r.log.Offsets().LogStart
+	if !r.movesStart() && r.rec.Target.Created && strings.Contains(r.settledPolicy(), "delete") {
+		return r.deleteBefore(min(start, r.Compared.Target))
+	}
 	if !r.movesStart() {
 		return nil
 	}

@@ -49,7 +49,7 @@ func (w *world) live(topic string) side {
 func opensHere(img *meta.Image, topic string) bool {
 	id, exists := img.TopicIDs[topic]
 	m := img.Mirrors[id]
-	return exists && (m == nil || m.State == mirror.Stopped.String()) && stored.RefuseWrite(img, id, kafka.NotEnoughReplicas) == nil
+	return exists && (m == nil || m.State == mirror.Stopped.String() && m.Move == nil) && stored.RefuseWrite(img, id, kafka.NotEnoughReplicas) == nil
 }
 
 // log is a copy of a partition.

@@ -35,7 +35,7 @@ func clockVerbs(w *world) {
 	w.act("skip", func(args []string) {
 		w.hawser.stop()
 		time.Sleep(w.duration(args[0]))
-		w.kafka.Maintain()
+		w.maintain()
 		w.hawser.start()
 	})
 	w.act("each", func(args []string) { c.each[args[0]] = args[1:] })
@@ -130,7 +130,7 @@ func (c *clock) pass(d time.Duration, done func() bool) {
 			continue
 		}
 		if second.Unix()%maintainEvery == 0 {
-			c.kafka.Maintain()
+			c.maintain()
 		}
 		for _, name := range slices.Sorted(maps.Keys(c.each)) {
 			if len(c.each[name]) > 0 {

@@ -3,7 +3,6 @@ package life
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/hawserio/hawser/kafka"
@@ -91,14 +90,7 @@ func kafkaVerbs(w *world) {
 	w.act("kafka broker-config", func(args []string) { k.SetBrokerConfig(args[0], args[1]) })
 	w.act("kafka refuse", func(refused []string) {
 		w.refuses = true
-		k.Policy(func(_ string, configs map[string]string) error {
-			for name, value := range configs {
-				if slices.Contains(refused, name+"="+value) {
-					return kafka.Errorf(kafka.PolicyViolation, "the policy refuses %s", name)
-				}
-			}
-			return nil
-		})
+		k.Policy(refusing(refused))
 	})
 	w.act("kafka grant", func(args []string) { w.grant(acls("ALLOW", args)) })
 	w.act("kafka deny", func(args []string) { w.grant(acls("DENY", args)) })

@@ -111,11 +111,14 @@ func (w *world) beforeOutage(args []string) {
 	w.do("kafka consume t g 1")
 }
 
-// command runs the shipped command line. KAFKA stands for the addresses of Kafka.
+// command runs the shipped command line. KAFKA stands for the addresses of Kafka, and TARGET for those of the second one.
 func (w *world) command(args []string) (string, error) {
 	args = slices.Clone(args)
 	for i := range args {
 		args[i] = strings.ReplaceAll(args[i], "KAFKA", strings.Join(w.kafka.Bootstrap(), ","))
+		if k := w.target.Load(); k != nil && args[i] == "TARGET" {
+			args[i] = strings.Join(k.Bootstrap(), ",")
+		}
 		if topic, is := strings.CutPrefix(args[i], "ASIDE:"); is {
 			list := stored.SetAside(w.image(), w.image().LinkIDs[linkName])
 			args[i] = list[slices.IndexFunc(list, func(a stored.Aside) bool { return a.Name == topic })].Topic.Name
@@ -138,7 +141,7 @@ func (w *world) command(args []string) (string, error) {
 	defer cancel()
 	go func() {
 		for backoff.Sleep(ctx, maintainEvery*time.Second) {
-			w.kafka.Maintain()
+			w.maintain()
 		}
 	}()
 	w.watch(func() {

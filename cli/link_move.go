@@ -1,0 +1,112 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/rest/api"
+	"github.com/hawserio/hawser/rest/client"
+)
+
+// moveFlags belong to a link with a source and a target.
+type moveFlags struct {
+	files, configs []string
+	yes            bool
+}
+
+func (f *moveFlags) bind(cmd *cobra.Command) {
+	cmd.Flags().StringArrayVar(&f.configs, "target-config", nil, "like --config, for the target of a link that also has a source: `key=value` or a "+
+		"client properties file with its login")
+	cmd.Flags().StringArrayVar(&f.files, "target-config-file", nil, "properties `file` with such configs")
+	bindYes(cmd, &f.yes)
+}
+
+func bindYes(cmd *cobra.Command, yes *bool) {
+	cmd.Flags().BoolVar(yes, "yes", false, "confirm the plan of a move to a target without asking")
+}
+
+// moves reports whether the flags name both Kafkas.
+func (f *linkCreateFlags) moves() bool { return f.source.used() && f.target.used() }
+
+// newTarget returns the target of a move, or nil.
+func (f *linkCreateFlags) newTarget(warnings io.Writer) (*api.NewTarget, error) {
+	hasConfigs := len(f.move.files)+len(f.move.configs) > 0
+	switch {
+	case f.target.used() && f.protect.on:
+		return nil, errors.New("--protect cannot be used with a target, because a target is no standby. It cannot take over without hawser, and nothing " +
+			"leads back from it")
+	case !f.moves() && hasConfigs:
+		return nil, errors.New("--target-config needs both --source-bootstrap-server and --target-bootstrap-server. With only a target, use --config")
+	case !f.moves():
+		return nil, nil
+	case f.noValidate:
+		return nil, errors.New("--no-validate cannot be used with a source and a target, because the plan needs both clusters")
+	}
+	set, err := readLinkConfigs(warnings, f.move.files, f.move.configs)
+	if err != nil {
+		return nil, fmt.Errorf("--target-config: %w", err)
+	}
+	if f.target.bootstrap != "" {
+		set["bootstrap.servers"] = f.target.bootstrap
+	}
+	if err := credentials(set, "", "target-api", f.target.apiKey, f.target.apiSecret); err != nil {
+		return nil, err
+	}
+	return &api.NewTarget{ClusterID: f.target.cluster, Configs: configData(set)}, nil
+}
+
+// agreeToNewMove shows the plan of a new link that has a target. It reports whether the link is to be created.
+func (a *app) agreeToNewMove(ctx context.Context, c *client.Client, link client.NewLink, yes bool) (bool, error) {
+	preview, err := c.PreviewLink(ctx, link)
+	if err != nil {
+		return false, err
+	}
+	if preview.Move == nil {
+		return false, errors.New("this broker cannot move topics to a target. Upgrade it")
+	}
+	return a.agreeToMove(ctx, *preview.Move, link.ValidateOnly, yes)
+}
+
+// agreeToTarget does the same for an update that gives a link its target. Other updates need no plan.
+func (a *app) agreeToTarget(ctx context.Context, c *client.Client, link string, set map[string]string, changes []api.AlterConfig, dryRun, yes bool) error {
+	if set[config.TargetLink] == "" {
+		return nil
+	}
+	p, err := c.PlanMove(ctx, link, changes)
+	if err == nil {
+		_, err = a.agreeToMove(ctx, p, dryRun, yes)
+	}
+	return err
+}
+
+func (a *app) agreeToMove(ctx context.Context, p api.MovePlan, dryRun, yes bool) (bool, error) {
+	out := a.out
+	if a.format != "human" {
+		out = a.err
+	}
+	fmt.Fprintln(out, dryRunMark(dryRun)+clean(p.Summary))
+	fmt.Fprintln(out, "What it costs:")
+	writeLines(out, p.Costs)
+	if len(p.Refusals) == 0 {
+		fmt.Fprintln(out, "What the target refuses: nothing.")
+	} else {
+		fmt.Fprintln(out, "What the target refuses:")
+		writeLines(out, p.Refusals)
+	}
+	fmt.Fprintln(out, "What hawser does on the target (it does not change the source):")
+	writeLines(out, p.Steps)
+	switch {
+	case dryRun || yes:
+		return !dryRun, nil
+	case !isTerminal(a.in()):
+		return false, errors.New("nothing was changed. To confirm this plan, add --yes")
+	case !a.ask(ctx, "To begin the move, type yes: ", "yes"):
+		return false, errors.New("nothing was changed")
+	}
+	return true, nil
+}

@@ -1,0 +1,204 @@
+package readiness
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/internal/brief"
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/purpose"
+)
+
+// The applications of a migration with a target never use this cluster. So its check compares the source with the target, where hawser changes no
+// broker config and no user.
+
+const (
+	partTarget = "target"
+	// onTarget is followed by a line of a properties file.
+	onTarget = "acknowledge this if your applications work with it. Otherwise, set on the target's brokers: "
+)
+
+// Target is the link that a migration names.
+type Target struct {
+	Connect func() (Source, error)
+	// Copied has the ACLs of this cluster that the migration has copied. Only those go to the target.
+	Copied map[plan.ACL]bool
+}
+
+// readTarget reads the target as a check reads a source. A part that cannot be read is in Unread.
+func readTarget(ctx context.Context, here Here) *There {
+	there := &There{Unread: map[string]string{}}
+	note := func(part string, err error) {
+		if err != nil && kafka.CodeOf(err) != kafka.SecurityDisabled {
+			there.Unread[part] = fmt.Sprintf("The %s of the target cannot be read: %v", part, err)
+		}
+	}
+	target, err := here.Target.Connect()
+	if err != nil {
+		note(partBrokerConfigs, err)
+		return there
+	}
+	there.ACLs, err = target.ACLs(ctx)
+	there.Open = kafka.CodeOf(err) == kafka.SecurityDisabled
+	note(partACLs, err)
+	there.Users, err = target.ScramUsers(ctx)
+	note("users", err)
+	there.Quotas, err = target.Quotas(ctx)
+	note("quotas", err)
+	here.Failback.ByAgents = false
+	err = readBrokers(ctx, target, here, there)
+	if err == nil && !there.Brokers.Configs.Complete() {
+		err = errors.New("it shows only some of them")
+	}
+	note(partBrokerConfigs, err)
+	return there
+}
+
+// forTarget replaces the findings about this cluster by those about the target.
+func (f findings) forTarget(here Here, there There) findings {
+	f = slices.DeleteFunc(f, func(one Finding) bool {
+		ofBrokers := one.Code == "NOT_CHECKED" && one.Subject == partBrokerConfigs && there.Unread[partBrokerConfigs] == ""
+		return ofBrokers || !purpose.ConcernsTarget(one.Code)
+	})
+	target := there.Target
+	if target == nil {
+		return f
+	}
+	for _, part := range slices.Sorted(maps.Keys(target.Unread)) {
+		f.add(Warning, "NOT_CHECKED", partTarget+" "+part, "give the target link's user DESCRIBE and DESCRIBE_CONFIGS on the cluster, or compare them "+
+			"yourself", "%s", target.Unread[part])
+	}
+	if target.Brokers.Count == 0 {
+		return f
+	}
+	f.targetConfigs(there.Brokers, target.Brokers)
+	f.targetAuthorizer(here, there, *target)
+	f.targetUsers(here, there, *target)
+	f.targetQuotas(here, there, *target)
+	return f
+}
+
+// isTopicDefault reports whether a broker config matters only to new topics, because the moved ones get their values anyway.
+func isTopicDefault(name string) bool {
+	return strings.HasPrefix(name, "log.") && name != "log.cleaner.enable" || name == "message.max.bytes" || name == "compression.type"
+}
+
+func (f *findings) targetConfigs(source, target Brokers) {
+	treatments := []config.Treatment{config.Take, config.TakeMaximum, config.TakeMinimum, config.TakeIfHigher, config.Compare, config.CompareMaximum}
+	for _, c := range config.KafkaConfigs(treatments...) {
+		from, known := source.Configs[c.Name]
+		to, listed := target.Configs[c.Name]
+		isWider := c.Widens(from.Value, to.Value) > 0 && !isTopicDefault(c.Name)
+		if !known || !listed || from.Hidden || to.Hidden || from.Value == to.Value || isWider || c.Serves(to.Value, from.Value) {
+			continue
+		}
+		refusesMore := c.Widens(to.Value, from.Value) > 0 && c.Name != "connections.max.idle.ms" && !isCapacity(c, from)
+		switch fix := onTarget + line(c.Name, from.Value); {
+		case isTopicDefault(c.Name):
+			f.add(Warning, codeConfigDiffers, c.Name, fix, "%s is %q on the source, and %q on the target. Moved topics keep their values, and new ones "+
+				"get that of the target.", c.Name, from.Value, to.Value)
+		case refusesMore || c.Name == "log.cleaner.enable" || c.Name == "group.coordinator.rebalance.protocols" && from.Set:
+			f.add(Error, codeConfigDiffers, c.Name, fix, "%s is %q on the source, and %q on the target.", c.Name, from.Value, to.Value)
+		default:
+			f.add(Warning, codeConfigDiffers, c.Name, fix, "%s is %q on the source, and %q on the target.", c.Name, from.Value, to.Value)
+		}
+	}
+	if source.OldFormats && !target.OldFormats {
+		f.add(Warning, "OLD_CLIENTS", "", "upgrade such clients, or acknowledge this if you have none",
+			"The source serves clients that use the protocol of Kafka 0.10 or older. They could not write or read on the target.")
+	}
+}
+
+func (f *findings) targetAuthorizer(here Here, source, target There) {
+	unlisted := target.Brokers.AllowsUnlisted
+	switch theirs := source.Brokers.AllowsUnlisted; {
+	case target.Unread[partACLs] != "" || source.Unread[partACLs] != "":
+		return
+	case target.Open && len(source.ACLs) > 0:
+		f.add(Error, "NO_AUTHORIZER", "", "set authorizer.class.name on the target's brokers, or acknowledge this",
+			"The source has %d ACLs. The target has no authorizer, so every client could do everything.", len(source.ACLs))
+		return
+	case target.Open:
+		return
+	case source.Open && (unlisted == nil || !*unlisted):
+		f.add(map[bool]string{true: Warning, false: Error}[unlisted == nil], codeConfigDiffers, keyAuthorizer,
+			"create ACLs for your applications on the target, and acknowledge this", "Only the target has an authorizer, and hawser has no ACLs to copy.")
+	case source.Open:
+	case theirs != nil && unlisted != nil && *theirs != *unlisted:
+		f.add(Error, codeConfigDiffers, keyUnlisted, onTarget+line(keyUnlisted, fmt.Sprint(*theirs)), "%s is %v on the source, and %v on the target.",
+			keyUnlisted, *theirs, *unlisted)
+	case source.Brokers.Configs[keyUnlisted].Hidden != target.Brokers.Configs[keyUnlisted].Hidden && (theirs == nil || unlisted == nil):
+		f.add(Warning, codeConfigHidden, keyUnlisted, "compare the configs of both clusters, and acknowledge this",
+			"Only one of the clusters sets %s, and it hides the value.", keyUnlisted)
+	}
+	if theirs := source.Brokers.Configs[keyAuthorizer].Value; !slices.Contains(aclAuthorizers, theirs) && theirs != target.Brokers.Configs[keyAuthorizer].Value {
+		f.add(Warning, codeConfigMissing, keyAuthorizer, "give the target what its roles or policies allow, and acknowledge this",
+			"The source decides with %s. Only its ACLs are copied.", theirs)
+	}
+	if from, to := source.Brokers.Configs[keySuperUsers], target.Brokers.Configs[keySuperUsers]; from.Hidden || from.Value != to.Value {
+		f.add(Warning, codeConfigHidden, keySuperUsers, "give ACLs to the applications among them, and acknowledge this",
+			"The super users of the source may have only their ACLs on the target.")
+	}
+	lacking, onTarget := map[string]int{}, plan.ACLSet(target.ACLs, true)
+	for _, a := range source.ACLs {
+		if here.ACLs[a] && !here.Target.Copied[a] && !onTarget[a] {
+			lacking[a.Principal]++
+		}
+	}
+	for principal, n := range lacking {
+		f.add(Error, "ACLS_NOT_SYNCED", principal, "create them on the target, or delete them on this cluster",
+			"%d of its ACLs are not copied to the target, because this cluster had them before the link.", n)
+	}
+}
+
+// targetUsers compares SCRAM users, the only ones that Kafka lists. Their passwords cannot be read.
+func (f *findings) targetUsers(here Here, source, target There) {
+	if target.Unread["users"] != "" {
+		return
+	}
+	severity := Error
+	if target.Open && len(target.Users) == 0 { // it may need no login
+		severity = Warning
+	}
+	for name, mechanisms := range source.Users {
+		missing := slices.DeleteFunc(slices.Clone(mechanisms), func(m string) bool { return slices.Contains(target.Users[name], m) })
+		const fix = "create the user on the target with kafka-configs.sh, or acknowledge this if it logs in another way there"
+		switch {
+		case len(missing) == 0:
+		case "User:"+name == here.Principal:
+			f.add(Warning, codeNoCredentials, here.Principal, "acknowledge this if no application uses it", "The link's own user has no password on the target.")
+		case len(missing) == len(mechanisms):
+			f.add(severity, codeNoCredentials, "User:"+name, fix, "The user has a SCRAM password on the source, but none on the target.")
+		default:
+			f.add(Warning, codeNoCredentials, "User:"+name, fix, "The user has a password for %s on the source, but not on the target.", brief.List(missing, 2))
+		}
+	}
+}
+
+func (f *findings) targetQuotas(here Here, source, target There) {
+	if target.Unread["quotas"] != "" || len(source.Quotas) == 0 {
+		return
+	}
+	if here.QuotaFactor == 0 {
+		f.advise(Warning, "QUOTA_DIFFERS", "", here.set("quota.sync.enable", "true"), "The link does not copy the client quotas of the source.")
+		return
+	}
+	for entity, limits := range source.Quotas {
+		if want, has := plan.ScaleQuota(limits, here.QuotaFactor), target.Quotas[entity]; len(has) > 0 && !maps.Equal(has, want) {
+			f.add(Warning, "QUOTA_DIFFERS", entity.String(), "change it on the target, or acknowledge this", "By the source, it should have %v. The target has %v.",
+				want, has)
+		}
+	}
+	if needed := float64(source.Brokers.Count) / float64(target.Brokers.Count); here.QuotaFactor < needed {
+		f.advise(Warning, "QUOTAS_SHRINK", "", here.set("quota.sync.factor", fmt.Sprintf("%g", math.Ceil(needed*100)/100)),
+			"A quota counts for each broker. The source has %d, and the target has %d. So a client can be left with %.0f%% of its rate.",
+			source.Brokers.Count, target.Brokers.Count, 100*here.QuotaFactor/needed)
+	}
+}

@@ -1,0 +1,297 @@
+package link
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/internal/shellword"
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/local"
+	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/remote/errcode"
+	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
+)
+
+// This file joins a migration and the link that it names as its target. Each broker runs both, but two different ones can coordinate them.
+
+// checkTarget returns an error unless the link that a migration names can be its target.
+func checkTarget(img *meta.Image, link *meta.Link) error {
+	name := stored.TargetName(link)
+	if name == "" {
+		return nil
+	}
+	target := img.Links[img.LinkIDs[name]]
+	if target == nil {
+		return badRequest("%s names the link '%s', which does not exist. Create it first, with --target-bootstrap-server.", config.TargetLink, name)
+	}
+	switch other := stored.MoveOver(img, target.ID); {
+	case settings.ModeOf(target.Configs) != config.ModePush:
+		return badRequest("%s needs a link with the mode PUSH, and '%s' has the mode %s.", config.TargetLink, name, settings.ModeOf(target.Configs))
+	case other != nil && other.ID != link.ID:
+		return badRequest("Cluster link '%s' is the target of '%s' already. Create another link to the same cluster.", name, other.Name)
+	case target.RemoteClusterID != "" && target.RemoteClusterID == link.RemoteClusterID:
+		return badRequest("The source and the target are the same cluster, %s. Check both addresses.", link.RemoteClusterID)
+	case stored.StepOf(img, link.ID).Open():
+		return badRequest("Cluster link '%s' has failed over as a whole. To copy its topics to another Kafka, use 'hawser push create'.", link.Name)
+	}
+	return nil
+}
+
+// withTarget adds to the changes that store a link what keeps its new target from being deleted meanwhile.
+func withTarget(img *meta.Image, link *meta.Link, changes ...meta.Change) ([]meta.Change, error) {
+	name := stored.TargetName(link)
+	if name == "" || name == stored.TargetName(img.Links[link.ID]) {
+		return changes, nil
+	}
+	if err := checkTarget(img, link); err != nil {
+		return nil, err
+	}
+	return append(changes, meta.PutLink(img.Links[img.LinkIDs[name]])), nil
+}
+
+// targetRunner returns the link that this one names as its target, or nil.
+func (r *runner) targetRunner(img *meta.Image) *runner {
+	if target := stored.TargetOf(img, r.id); target != nil {
+		return r.ls.runner(target.ID)
+	}
+	return nil
+}
+
+// pushingLink is a link as its pushes use it.
+type pushingLink struct{ procedureLink }
+
+// Settings implements push.Link.
+func (l pushingLink) Settings() settings.Settings {
+	set, ls := l.Cluster.Settings(), l.runner.ls
+	if set.Mode != config.ModePush {
+		return set
+	}
+	move := stored.MoveOver(ls.env.Metadata.Image(), l.runner.id)
+	if move == nil {
+		return set
+	}
+	if r := ls.runner(move.ID); r != nil {
+		return set.AsTargetOf(move, r.remote.Settings())
+	}
+	return set.AsTargetOf(move, settings.Settings{Paused: true}) // it is starting
+}
+
+// CaughtUpOnceOver implements push.Link.
+func (l pushingLink) CaughtUpOnceOver(ctx context.Context, link kafka.TopicID, mirrors []stored.Mirror) []stored.Mirror {
+	if r := l.runner.ls.runner(link); r != nil {
+		return r.partitions.CaughtUpOnce(ctx, mirrors)
+	}
+	return nil
+}
+
+// Site implements leaders.Site.
+func (r *runner) Site() (*local.Broker, kafka.TopicID) { return r.ls.broker, r.id }
+
+var targetStateCall = leaders.Call[*runner, leaders.None, plan.TargetState]{Name: "push.target-state",
+	Here: func(_ context.Context, r *runner, _ leaders.None) (plan.TargetState, error) {
+		return r.pushes.TargetState(r.ls.env.Metadata.Image()), nil
+	}}
+
+// targetState asks the coordinator of the link's target. It returns nil if the link has none.
+func (r *runner) targetState(ctx context.Context) *plan.TargetState {
+	img := r.ls.env.Metadata.Image()
+	if stored.TargetName(img.Links[r.id]) == "" {
+		return nil
+	}
+	unknown := &plan.TargetState{Problem: plan.Problem{Code: string(mirror.BrokerUnavailable), Text: "its link is starting, or moving to another broker"}}
+	target := r.targetRunner(img)
+	if target == nil {
+		return unknown
+	}
+	node, here := r.ls.coordinator(target.id)
+	if !here && node < 0 {
+		return unknown
+	}
+	ctx, cancel := context.WithTimeout(ctx, hearMax)
+	defer cancel()
+	state, err := targetStateCall.On(ctx, target, node, leaders.None{})
+	if err != nil {
+		return &plan.TargetState{Problem: errcode.Problem(errcode.Local(err))}
+	}
+	return &state
+}
+
+// TargetState implements protect.Mirrors.
+func (w linkMirrors) TargetState(ctx context.Context) *plan.TargetState { return w.targetState(ctx) }
+
+// noteUnderway shows what the stopped topics of a move wait for.
+func (r *runner) noteUnderway(ctx context.Context) {
+	img := r.ls.env.Metadata.Image()
+	underway := slices.DeleteFunc(stored.Mirrors(img, r.id), func(m stored.Mirror) bool { return m.State != mirror.Stopped || !stored.Underway(img, m.Rec) })
+	if len(underway) == 0 {
+		return
+	}
+	state := cmp.Or(r.targetState(ctx), &plan.TargetState{})
+	for _, m := range underway {
+		problem := plan.Problem{Code: string(mirror.LagNotZero), Text: "the topic is opening on the target"}
+		if stored.MayOpenHere(img, m.Rec) {
+			problem = plan.Problem{Code: string(mirror.InvalidRequest), Text: stored.WhereMoved(img, m.Rec)}
+		} else if cmp.Or(state.Problem, state.Topics[m.Topic.Name].Problem).Code != "" {
+			problem = state.Obstacle(m.Topic.Name)
+		}
+		r.notes.Note(m.Topic.ID, []plan.Problem{problem})
+	}
+}
+
+// showMove lets a topic count as STOPPED only when applications can use it on its target.
+func showMove(img *meta.Image, m stored.Mirror, info *MirrorInfo) {
+	switch {
+	case m.Rec.Move == nil || m.State != mirror.Stopped:
+	case stored.OnTarget(img, m.Rec):
+		info.TransitionErrors = nil
+	default:
+		info.Status = mirror.PendingStopped.String()
+	}
+	if m.Rec.Move != nil && img.Links[m.Rec.Move.Target] != nil {
+		info.Target = img.Links[m.Rec.Move.Target].Name
+	}
+}
+
+// checkMove refuses what a failover can do only on this cluster.
+func (e *execution) checkMove() error {
+	hasGap := e.cmd.Gap != nil && *e.cmd.Gap > 0
+	if stored.TargetName(e.link) != "" && (e.cmd.Recovery != nil || hasGap) {
+		return badRequest("Cluster link '%s' has a target, which can neither remove records nor fail back. Fail over without a gap or an earlier state.",
+			e.link.Name)
+	}
+	return nil
+}
+
+// askTarget is for a dry run. A failover itself waits for nobody.
+func (e *execution) askTarget(ctx context.Context) *plan.TargetState {
+	if r := e.ls.runner(e.link.ID); r != nil && e.cmd.ValidateOnly && e.stops() {
+		return r.targetState(ctx)
+	}
+	return nil
+}
+
+func (e *execution) showTarget(m stored.Mirror, out *Outcome, target *plan.TargetState) {
+	if target != nil && m.State.Live() {
+		if problem := target.Obstacle(m.Topic.Name); problem.Code != "" {
+			out.Waits = append(out.Waits, Coded{problem.Code, problem.Text})
+		}
+	}
+}
+
+// opensHere reports whether the command is the failover of a topic that has stopped for a target which the link no longer has.
+func (e *execution) opensHere(img *meta.Image, m stored.Mirror) bool {
+	return (e.event == mirror.FailoverAsked || e.event == mirror.FailoverForced) && stored.MayOpenHere(img, m.Rec)
+}
+
+func (e *execution) openHere(ctx context.Context) error {
+	for some := range slices.Chunk(e.stranded, stored.BatchMax) {
+		err := e.ls.env.Metadata.Update(ctx, func(img *meta.Image) (changes []meta.Change, _ error) {
+			for _, m := range some {
+				switch rec := img.Mirrors[m.Topic.ID]; {
+				case stored.MayOpenHere(img, rec):
+					changes = append(changes, stored.OpenHere(rec))
+				case rec != nil && rec.Move != nil:
+					e.outcomes[m.Topic.Name].Code, e.outcomes[m.Topic.Name].Text = 400, stored.WhereMoved(img, rec)
+				}
+			}
+			return changes, nil
+		})
+		if err != nil {
+			return internal("open the topics on this cluster", err)
+		}
+	}
+	if r := e.ls.runner(e.link.ID); r != nil {
+		for _, m := range e.stranded {
+			r.notes.Note(m.Topic.ID, nil)
+		}
+	}
+	return nil
+}
+
+// refuseWhole returns an error for a command that would make this cluster the standby or the live cluster of a link with a target.
+func refuseWhole(link *meta.Link) error {
+	if stored.TargetName(link) == "" {
+		return nil
+	}
+	all := func(verb string) string {
+		return "'hawser mirror " + verb + " --pattern " + shellword.Quote(".*") + " --link " + shellword.Quote(link.Name) + " --wait'"
+	}
+	return badRequest("Cluster link '%s' has a target, so its topics move one way, and never to this cluster. To move all of them, run %s. If the "+
+		"source is lost, run %s.", link.Name, all("promote"), all("failover"))
+}
+
+// checkMoveEnds returns an error if the deletion of a link would leave a move unfinished.
+func checkMoveEnds(img *meta.Image, link *meta.Link, force bool) error {
+	if move := stored.MoveOver(img, link.ID); move != nil {
+		return &Error{Kind: InUse, Text: fmt.Sprintf("Cluster link '%s' is the target of link '%s'.", link.Name, move.Name),
+			Hint: "Delete that link instead, or first run '" + shellword.Command("hawser link update", move.Name, "--remove", config.TargetLink) + "'."}
+	}
+	var underway []string
+	for _, m := range stored.Mirrors(img, link.ID) {
+		if stored.Underway(img, m.Rec) {
+			underway = append(underway, m.Topic.Name)
+		}
+	}
+	if len(underway) == 0 || force {
+		return nil
+	}
+	return &Error{Kind: InUse, Text: fmt.Sprintf("Cluster link '%s' cannot be deleted: these topics have not opened on its target: %s.", link.Name,
+		some(underway)), Hint: "To see why, run '" + shellword.Command("hawser link status", link.Name) + "'. To leave them incomplete there, use " +
+		"'hawser link delete --with-live-mirrors' or force=true in REST."}
+}
+
+// unlockMax is how long the deletion of a link waits until its target has no lock or temporary config.
+const unlockMax = 20 * time.Second
+
+// leaveTarget ends the pushes of a move. A forced deletion first removes the target, so that its failovers complete none of them.
+func (d deletion) leaveTarget(ctx context.Context, force bool) error {
+	if force && stored.TargetName(d.link) != "" {
+		if err := d.ls.AlterConfigs(ctx, d.link.Name, []AlterConfig{{Name: config.TargetLink}}, false); err != nil {
+			return err
+		}
+	}
+	locking := func(img *meta.Image) *meta.Link {
+		for _, p := range img.Pushes {
+			if p.Merged().Move == d.link.ID && !stored.StageOf(p).Ended() {
+				return img.Links[p.Link]
+			}
+		}
+		return nil
+	}
+	if locking(d.ls.env.Metadata.Image()) == nil {
+		return nil
+	}
+	watch, cancel := context.WithTimeout(ctx, unlockMax)
+	defer cancel()
+	d.ls.env.Metadata.Watch(watch, func(_, img *meta.Image) {
+		if locking(img) == nil {
+			cancel()
+		}
+	})
+	target := locking(d.ls.env.Metadata.Image())
+	if target == nil {
+		return nil
+	}
+	return &Error{Kind: InUse, Text: fmt.Sprintf("Cluster link '%s' is not deleted yet, because its target still has locks or temporary configs.", d.link.Name),
+		Hint: "Hawser goes on removing them, so try again. 'hawser push list' says what it waits for. If the target is gone for good, first run '" +
+			shellword.Command("hawser link delete", target.Name, "--with-live-mirrors") + "'."}
+}
+
+// deleteTarget deletes the link that was created together with this one, unless the operator has found another use for it.
+func (d deletion) deleteTarget(ctx context.Context) error {
+	img := d.ls.env.Metadata.Image()
+	for _, link := range img.Links {
+		if link.CreatedWith == d.link.ID && stored.MoveOver(img, link.ID) == nil && stored.CheckNoPushes(img, link) == nil {
+			return d.ls.Delete(ctx, link.Name, false, false)
+		}
+	}
+	return nil
+}

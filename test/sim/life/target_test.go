@@ -1,0 +1,124 @@
+package life
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/kafka/batch"
+	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
+	"github.com/hawserio/hawser/link/state/plan"
+)
+
+// target is the second Kafka of a move. It has the weather of the first one.
+type target struct {
+	*stubtest.Cluster
+	own []plan.ACL // that lines have granted
+}
+
+// maintain runs the periodic work of all Kafkas.
+func (w *world) maintain() {
+	w.kafka.Maintain()
+	if k := w.target.Load(); k != nil {
+		k.Maintain()
+	}
+}
+
+// startTarget has only the user carrier, which may do all but is no super user.
+func (w *world) startTarget() *target {
+	k := &target{Cluster: stubtest.NewKafka(w.t, w.network.Listen, 2)}
+	k.Rebuild("target")
+	k.Password(password)
+	k.Authorize()
+	for _, text := range []string{"TOPIC *", "GROUP *", "TRANSACTIONAL_ID *", "CLUSTER kafka-cluster"} {
+		k.grant(acls("ALLOW", strings.Fields("carrier ALL "+text)))
+	}
+	k.Intercept(w.fateOf)
+	w.target.Store(k)
+	return k
+}
+
+func (k *target) grant(list []plan.ACL) {
+	k.Grant(list...)
+	k.own = append(k.own, list...)
+}
+
+// targetVerbs are what the administrators and applications of that Kafka do. The ledger does not follow them.
+func targetVerbs(w *world) {
+	w.act("target start", func([]string) { w.startTarget() })
+	w.verbs["move"] = func(args []string) (string, error) {
+		return w.command(append(strings.Fields("link create prod --source-bootstrap-server KAFKA --config-file testdata/admin.properties "+
+			"--target-bootstrap-server TARGET --target-config-file testdata/target.properties"), args...))
+	}
+	shows := func(name string, do func(k *target, args []string) (any, error)) {
+		w.verbs["target "+name] = func(args []string) (string, error) {
+			shown, err := do(w.target.Load(), args)
+			return fmt.Sprint(shown), err
+		}
+	}
+	does := func(name string, do func(k *target, args []string)) {
+		w.act("target "+name, func(args []string) { do(w.target.Load(), args) })
+	}
+	does("down", func(k *target, _ []string) { k.Down() })
+	does("up", func(k *target, _ []string) { k.Up() })
+	does("open", func(k *target, _ []string) { k.Open() })
+	does("delete", func(k *target, args []string) { k.Delete(args[0]) })
+	does("grant", func(k *target, args []string) { k.grant(acls("ALLOW", args)) })
+	does("revoke", func(k *target, args []string) { k.Revoke(acls("ALLOW", args)...) })
+	does("broker-config", func(k *target, args []string) { k.SetBrokerConfig(args[0], args[1]) })
+	does("join", func(k *target, args []string) { k.Join(args[0], true, args[1:]...) })
+	does("leave", func(k *target, args []string) { k.Leave(args[0]) })
+	does("refuse", func(k *target, refused []string) { k.Policy(refusing(refused)) })
+	does("quota", func(k *target, args []string) { setQuota(w, k.Cluster, args) })
+	w.act("kafka quota", func(args []string) { setQuota(w, w.kafka, args) })
+	shows("create", func(k *target, args []string) (any, error) {
+		return "", k.CreateTopic(args[0], int32(w.number(args, 1)), pairs(args[2:]))
+	})
+	shows("topics", func(k *target, _ []string) (any, error) { return k.Topics(), nil })
+	shows("configs", func(k *target, args []string) (any, error) { return k.Topic(args[0]).Set, nil })
+	shows("quotas", func(k *target, _ []string) (any, error) { return k.Quotas(), nil })
+	shows("acls", func(k *target, _ []string) (any, error) { // without those that both clusters have
+		return plan.WithoutACLs(plan.WithoutACLs(k.ACLs(), k.own), w.acls), nil
+	})
+	shows("allows", func(k *target, args []string) (any, error) { return k.Allows(args[0], args[1], "TOPIC", args[2]), nil })
+	shows("read", func(k *target, args []string) (any, error) { return texts(read(there{k.Cluster}, w.partition(args[0]))), nil })
+	shows("bounds", func(k *target, args []string) (any, error) {
+		l, err := there{k.Cluster}.log(w.partition(args[0]))
+		return fmt.Sprintf("from %d to %d", l.start, l.end), err
+	})
+	shows("offset", func(k *target, args []string) (any, error) {
+		if offset, has := k.Committed(args[1])[w.partition(args[0])]; has {
+			return offset, nil
+		}
+		return "none", nil
+	})
+	shows("commit", func(k *target, args []string) (any, error) {
+		return "", k.Commit(app, args[1], w.partition(args[0]), kafka.Offset(w.number(args, 2)))
+	})
+	shows("write", func(k *target, args []string) (any, error) {
+		key, value, _ := strings.Cut(args[1], "=")
+		_, err := k.Write(cmp.Or(pairs(args)["--user"], app), w.partition(args[0]),
+			batch.Record{Timestamp: time.Now().UnixMilli(), Key: []byte(key), Value: []byte(value)})
+		return "", err
+	})
+}
+
+// setQuota reads USER RATE.
+func setQuota(w *world, k *stubtest.Cluster, args []string) {
+	k.SetQuota(plan.QuotaEntity{User: args[0]}, "producer_byte_rate", float64(w.number(args, 1)))
+}
+
+// refusing is a policy against some configs, each as NAME=VALUE.
+func refusing(refused []string) func(string, map[string]string) error {
+	return func(_ string, configs map[string]string) error {
+		for name, value := range configs {
+			if slices.Contains(refused, name+"="+value) {
+				return kafka.Errorf(kafka.PolicyViolation, "the policy refuses %s", name)
+			}
+		}
+		return nil
+	}
+}
