@@ -109,7 +109,7 @@ func moveToAnotherKafka(t *testing.T, k *Kafka) {
 	h.says(0, "link create prod --sync-groups * --source-bootstrap-server "+k.Bootstrap())
 	h.says(0, "mirror create orders --link prod --wait")
 	names := runbookVariables(k.Bootstrap(), h, "C="+other.Bootstrap(), "TOPIC=orders", "TOPICS=*")
-	walkPage(t, "migrate.md", "Move to another Kafka", names, map[string]func(){
+	walkPage(t, "switching.md", "Push a topic by hand", names, map[string]func(){
 		"Stop the producers":       func() { s.stop["producers"]() },
 		"Stop the consumers":       func() { s.stop["consumers"]() },
 		"Start the consumers on C": func() { s.consume(other.Bootstrap()) },

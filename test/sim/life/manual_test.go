@@ -21,7 +21,8 @@ import (
 const root = "../../../"
 
 // followedPages are the README, the guides and the pages for an outage.
-var followedPages = []string{"README", "migrate", "sharing", "protect", "confluent", "failover", "failback", "damage", "repair", "recovery", "release", "two-clusters"}
+var followedPages = []string{"README", "move", "migrate", "sharing", "protect", "confluent", "failover", "failback", "damage", "repair", "recovery", "release",
+	"two-clusters"}
 
 // TestManual follows each page with its script in testdata/manual. It fails if the script leaves out a command of the page.
 func TestManual(t *testing.T) {
@@ -93,7 +94,7 @@ type follower struct {
 const ownHost = "hawser-1"
 
 var pageFiles = strings.NewReplacer("reader.properties", "testdata/link.properties", "admin.properties", "testdata/admin.properties",
-	"users.csv", "testdata/manual/users.csv")
+	"target.properties", "testdata/target.properties", "users.csv", "testdata/manual/users.csv")
 
 func followPage(w *world, p *page, steps []*step) {
 	f := &follower{world: w, page: p, sites: map[string]*site{}, kafkas: map[string]*stubtest.Cluster{"broker-1": w.kafka}}
@@ -162,6 +163,9 @@ func (f *follower) addresses() map[string]string {
 	all := map[string]string{"broker-2:9092": f.kafka.Bootstrap()[1]}
 	if f.hawser.process != nil {
 		all[ownHost+":9092"] = f.hawser.broker.KafkaAddress()
+	}
+	if k := f.target.Load(); k != nil {
+		all["new-1:9092"], all["new-2:9092"] = k.Bootstrap()[0], k.Bootstrap()[1]
 	}
 	for host, k := range f.kafkas {
 		all[host+":9092"] = k.Bootstrap()[0]
