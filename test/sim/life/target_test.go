@@ -84,7 +84,9 @@ func targetVerbs(w *world) {
 		return plan.WithoutACLs(plan.WithoutACLs(k.ACLs(), k.own), w.acls), nil
 	})
 	shows("allows", func(k *target, args []string) (any, error) { return k.Allows(args[0], args[1], "TOPIC", args[2]), nil })
-	shows("read", func(k *target, args []string) (any, error) { return texts(read(there{k.Cluster}, w.partition(args[0]))), nil })
+	shows("read", func(k *target, args []string) (any, error) {
+		return texts(read(there{k.Cluster}, w.partition(args[0]))), nil
+	})
 	shows("bounds", func(k *target, args []string) (any, error) {
 		l, err := there{k.Cluster}.log(w.partition(args[0]))
 		return fmt.Sprintf("from %d to %d", l.start, l.end), err
