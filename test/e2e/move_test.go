@@ -1,0 +1,326 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os/exec"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/hawserio/hawser/internal/backoff"
+	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/tier"
+	"github.com/hawserio/hawser/rest/api"
+)
+
+// moveSize is what the forms of the move differ in.
+type moveSize struct {
+	topics  int           // at least 10
+	start   int64         // of the log of the orders
+	brokers int           // of the target. Several get a rolling restart
+	hawsers int           // several have etcd and a bucket
+	pause   time.Duration // between two steps of an application
+	flags   string        // of the link
+}
+
+var smallMove = moveSize{topics: 11, start: 200_000, brokers: 1, hawsers: 1, pause: time.Second / 2,
+	flags: " --config promote.quiet.ms=3000,consumer.offset.sync.ms=1000,auto.create.mirror.topics.interval.ms=1000"}
+
+// Each form has its own Kafkas, because it moves all topics and ACLs, and turns the source off.
+func TestMove_Small(t *testing.T) {
+	t.Parallel()
+	runMove(t, smallMove)
+}
+
+func TestMove_ThroughACluster(t *testing.T) {
+	tier.Nightly(t, "the small form has the same steps")
+	t.Parallel()
+	size := smallMove
+	size.hawsers = 3
+	runMove(t, size)
+}
+
+func TestMove_Full(t *testing.T) {
+	tier.Nightly(t, "it takes minutes, and the small form has the same steps")
+	t.Parallel()
+	runMove(t, moveSize{topics: 50, start: 100_000_000, brokers: 3, hawsers: 1, pause: time.Second})
+}
+
+// realMove takes running applications from Kafka 3.9 with ZooKeeper to the newest Kafka. Its operator knows which application writes which
+// topic, and learns all else from the status.
+type realMove struct {
+	moveLedger
+	t        *testing.T
+	size     moveSize
+	began    time.Time
+	old, new moveKafka
+	hawsers  []*Hawser // commands go to the first
+	shell    *shell
+	sums     *watched
+	stopped  []string // the users that no longer write on the source
+	shown    string   // the last status
+}
+
+func runMove(t *testing.T, size moveSize) {
+	m := &realMove{t: t, size: size, began: time.Now(), shell: newShell(t)}
+	m.written, m.read = map[string][]*kgo.Record{}, map[string][]*kgo.Record{}
+	m.startKafkas()
+	m.admitHawser()
+	m.admitApplications()
+	m.createTopics()
+	before := m.new.setup(t)
+	archive, billing, dashboard, sums := m.archive(), m.service("billing", moveOrders, moveInvoices), m.service("dashboard", moveClicks, ""), m.streams()
+	producers := []*moveApp{m.producer("billing", false), m.producer("web", true), m.producer("shop", false)}
+	readers := []*moveApp{archive, billing, dashboard, sums}
+	for _, app := range slices.Concat(producers, readers) {
+		app.stop = app.start(m.old.logins)
+	}
+	m.startHawser()
+	m.awaitWork()
+
+	m.createLink()
+	m.wave([]string{"billing"}, nil, archive, billing, producers[0])
+	m.createFed(moveLate, nil)
+	if size.brokers > 1 {
+		m.restartTarget()
+	}
+	m.wave([]string{"sums", "web"}, m.killHawser, sums, dashboard, producers[1])
+	m.wave([]string{"shop"}, nil, producers[2])
+	m.follow("the link can be deleted", func(s api.LinkStatus) bool { return s.NextCommand == "hawser link delete move" })
+	m.must("hawser link delete move")
+
+	source := m.old.setup(t)
+	if len(source.configs) != size.topics {
+		t.Errorf("the source has %d topics, want %d", len(source.configs), size.topics)
+	}
+	m.old.Close()
+	for _, h := range m.hawsers {
+		h.Kill()
+	}
+	m.note("the source and hawser are off")
+	m.awaitWork()
+	for _, app := range producers {
+		app.stop()
+	}
+	m.awaitResults()
+	for _, app := range readers {
+		app.stop()
+	}
+	m.judgeSetup(source, before)
+	m.judgeRecords(source)
+	m.judgeResults()
+}
+
+func (m *realMove) note(format string, args ...any) {
+	m.t.Helper()
+	m.t.Logf("%3.0f s: %s", time.Since(m.began).Seconds(), fmt.Sprintf(format, args...))
+}
+
+func (m *realMove) until(what string, test func() error) {
+	m.t.Helper()
+	eventually.Within(m.t, 2*pushPatience, what, func() (bool, error) {
+		err := test()
+		if err != nil {
+			backoff.Sleep(m.t.Context(), m.size.pause)
+		}
+		return err == nil, err
+	})
+}
+
+// awaitWork returns when the last reader has got new records from each of its topics.
+func (m *realMove) awaitWork() {
+	before := len(m.get(m.read, "archive"))
+	m.until("the applications work", func() error {
+		m.sums.mustRun()
+		records := m.get(m.read, "archive")[before:]
+		for _, topic := range moveArchived {
+			if !slices.ContainsFunc(records, func(r *kgo.Record) bool { return r.Topic == topic }) {
+				return fmt.Errorf("%s has no new record. Streams: %s", topic, m.sums.lastLines())
+			}
+		}
+		return nil
+	})
+	m.note("the applications work")
+}
+
+func (m *realMove) startHawser() {
+	if m.size.hawsers > 1 {
+		m.hawsers = startCluster(m.t, m.size.hawsers).brokers
+	} else {
+		m.hawsers = []*Hawser{StartHawser(m.t)}
+	}
+}
+
+// command prepares a line as the operator types it.
+func (m *realMove) command(line string) *exec.Cmd {
+	cmd := exec.CommandContext(testContext(m.t), "bash", "-c", line)
+	cmd.Dir, cmd.Env = m.shell.dir, append(slices.Clip(m.shell.env), "HAWSER_REST_URL="+m.hawsers[0].HTTP)
+	return cmd
+}
+
+func (m *realMove) must(line string) string {
+	m.t.Helper()
+	m.note("$ %s", line)
+	out, err := m.command(line).CombinedOutput()
+	m.note("%s", out)
+	if err != nil {
+		m.t.Errorf("%s: %v", line, err)
+	}
+	return string(out)
+}
+
+func (m *realMove) ask(line string, answer any) error {
+	out, err := m.command(line + " -o json").Output() // the exit code is a part of the answer
+	if unreadable := json.Unmarshal(out, answer); unreadable != nil {
+		return errors.Join(err, unreadable)
+	}
+	return nil
+}
+
+func (m *realMove) createLink() {
+	plan := m.must(fmt.Sprintf("hawser link create move --source-bootstrap-server %s --config %s --target-bootstrap-server %s --target-config %s "+
+		"--auto-mirror '*' --config target.translated.topics=%s --yes%s", m.old.logins, m.loginFile("reader", ""), m.new.logins, m.loginFile("mover", ""),
+		moveClicks, m.size.flags))
+	for _, text := range []string{fmt.Sprintf("Move %d topics", m.size.topics-1), "below the log starts", "What the target refuses: nothing", moveClicks} {
+		if !strings.Contains(plan, text) {
+			m.t.Errorf("the plan lacks %q", text)
+		}
+	}
+	m.follow("the target has caught up", func(s api.LinkStatus) bool {
+		return s.Migration.Topics == m.size.topics-1 && s.Flow != nil && s.Flow.Target != nil && s.Flow.Target.Lag != nil &&
+			!strings.Contains(strings.Join(s.Details, " "), "caught up yet")
+	})
+	m.must("hawser link check move")
+}
+
+// follow reads the status until it says that something is done.
+func (m *realMove) follow(what string, done func(api.LinkStatus) bool) {
+	m.t.Helper()
+	m.until(what, func() error {
+		var s api.LinkStatus
+		if err := m.ask("hawser link status move", &s); err != nil {
+			return err
+		}
+		lines := append([]string{s.State + ". " + s.Summary}, s.Details...)
+		for _, cause := range s.Causes {
+			lines = append(lines, cause.Code+": "+cause.Message)
+		}
+		if text := strings.Join(append(lines, "Next: "+s.NextCommand), "\n"); text != m.shown {
+			m.shown = text
+			m.note("%s", text)
+		}
+		if s.Migration == nil || !done(s) {
+			return errors.New(m.shown)
+		}
+		return nil
+	})
+}
+
+// wave moves applications together with the topics of some users. An accident happens during their first promotion.
+func (m *realMove) wave(users []string, accident func(), apps ...*moveApp) {
+	var topics []string
+	for _, topic := range topicNames(m.t, m.old.root) {
+		if slices.Contains(users, userOf(topic)) {
+			topics = append(topics, topic)
+		}
+	}
+	m.follow("the wave is on the target", func(s api.LinkStatus) bool {
+		return len(missingIn(s.Migration.Incomplete, topics)) == 0 && !strings.Contains(strings.Join(s.Details, " "), "caught up yet")
+	})
+	m.expectLocked(topics)
+	m.note("%v stop on the source", users)
+	paused := time.Now()
+	for _, app := range apps {
+		app.stop()
+	}
+	m.stopped = append(m.stopped, users...)
+	m.follow("the offsets have arrived", func(s api.LinkStatus) bool {
+		return !slices.ContainsFunc(apps, func(app *moveApp) bool {
+			return app.group != "" && !slices.Contains(s.Migration.OffsetsArrived, app.group)
+		})
+	})
+	m.follow("the wave has moved", func(s api.LinkStatus) bool {
+		// The status asks to make sure that the producers have stopped. On a busy machine, a running one can seem idle.
+		isSafe := !slices.ContainsFunc(s.Migration.CanMove, func(topic string) bool { return !slices.Contains(m.stopped, userOf(topic)) })
+		switch {
+		case !isSafe, !strings.HasPrefix(s.NextCommand, "hawser mirror promote"):
+		case accident != nil:
+			m.interrupt(s.NextCommand, s.Migration.CanMove[0], accident)
+			accident = nil
+		default:
+			m.must(s.NextCommand)
+		}
+		return len(missingIn(s.Migration.Incomplete, topics)) == len(topics)
+	})
+	for _, app := range apps {
+		app.stop = app.start(m.new.logins)
+	}
+	m.note("%v start on the target with %d topics, after a pause of %v", users, len(topics), time.Since(paused).Round(time.Second))
+	m.awaitWork()
+}
+
+// expectLocked tries to write to the target too early.
+func (m *realMove) expectLocked(topics []string) {
+	ctx, cancel := context.WithTimeout(testContext(m.t), pushPatience)
+	defer cancel()
+	for _, topic := range topics {
+		client := m.client(m.new.logins, userOf(topic), kgo.DisableIdempotentWrite())
+		if err := client.ProduceSync(ctx, &kgo.Record{Topic: topic, Key: []byte("early")}).FirstErr(); !errors.Is(err, kerr.TopicAuthorizationFailed) {
+			m.t.Errorf("a write to %s before its promotion gets %v", topic, err)
+		}
+		client.Close()
+	}
+}
+
+// interrupt has an accident as soon as the promotion of a topic has begun. The command may fail then.
+func (m *realMove) interrupt(line, topic string, accident func()) {
+	m.note("$ %s", line)
+	cmd := m.command(line)
+	var typed sync.WaitGroup
+	typed.Go(func() {
+		out, err := cmd.CombinedOutput()
+		m.note("%s(error: %v)", out, err)
+	})
+	m.t.Cleanup(typed.Wait)
+	eventually.Within(m.t, pushPatience, "the promotion has begun", func() (bool, string) {
+		status := m.hawsers[0].Mirror("move", topic).Status
+		return strings.HasSuffix(status, "STOPPED"), status
+	})
+	accident()
+	typed.Wait()
+}
+
+// killHawser kills the broker that coordinates the link of the target. A cluster goes on without it.
+func (m *realMove) killHawser() {
+	if len(m.hawsers) == 1 {
+		m.note("hawser is killed")
+		m.hawsers[0].Kill()
+		m.hawsers[0].Start()
+		return
+	}
+	victim := m.coordinator("move-target")
+	m.note("broker %d of hawser is killed. Broker %d coordinates the link of the source", victim, m.coordinator("move"))
+	fatal(m.t, m.hawsers[victim-1].Signal(syscall.SIGKILL))
+	m.hawsers = slices.Delete(slices.Clone(m.hawsers), victim-1, victim)
+}
+
+// coordinator returns the broker of a link, which is that of a group with the link's ID as its name.
+func (m *realMove) coordinator(link string) int {
+	h := m.hawsers[0]
+	id := fmt.Sprint(h.Must("GET", h.path("/links/%s", link), nil)["cluster_link_id"])
+	found := kadm.NewClient(Client(m.t, h.Kafka)).FindGroupCoordinators(testContext(m.t), id)[id]
+	fatal(m.t, found.Err)
+	return int(found.NodeID)
+}
