@@ -74,7 +74,45 @@ func (r *Runner) AwaitOffsets(ctx context.Context, mirrors []stored.Mirror, read
 			readers[topic] = found
 		}
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return r.leaveOutMoved(ctx, mirrors, readers)
+}
+
+// leaveOutMoved removes the stopped groups that run on the target now. Nobody has to start them. One whose offsets are still due stays in Arriving.
+func (r *Runner) leaveOutMoved(ctx context.Context, mirrors []stored.Mirror, readers map[string]plan.Readers) error {
+	var idle []string
+	for _, found := range readers {
+		idle = append(idle, found.Idle...)
+	}
+	if _, blocked := r.link.Blocked(); blocked || len(idle) == 0 {
+		return nil
+	}
+	target, err := r.leader.Connect(logins.Login{})
+	if err != nil {
+		return err
+	}
+	there, err := target.DescribeGroups(ctx, slices.Compact(slices.Sorted(slices.Values(idle))))
+	if err != nil {
+		return err
+	}
+	for _, m := range mirrors {
+		found, known := readers[m.Topic.Name]
+		if !known {
+			continue
+		}
+		runs := func(group string) bool {
+			g := there[group]
+			return g.Active && (len(g.Topics) == 0 || slices.Contains(g.Topics, m.Topic.Name)) // it has none during a rebalance
+		}
+		found.Idle, found.Arrived = slices.DeleteFunc(slices.Clone(found.Idle), runs), slices.DeleteFunc(slices.Clone(found.Arrived), runs)
+		if m.Rec.Move != nil {
+			found.Arriving = slices.DeleteFunc(slices.Clone(found.Arriving), runs)
+		}
+		readers[m.Topic.Name] = found
+	}
+	return nil
 }
 
 func (r *Runner) groupsBehind(ctx context.Context, jobs []*job) (map[kafka.TopicID][]string, error) {
