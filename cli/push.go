@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -115,7 +116,22 @@ func pushLag(p api.Push) string {
 	if p.Lag < 0 {
 		return "unknown"
 	}
+	if p.Fill != nil {
+		return fmt.Sprintf("%d (%s)", p.Lag, fillText(*p.Fill))
+	}
 	return fmt.Sprint(p.Lag)
+}
+
+func filledPercent(f api.PushFill) int {
+	return int(100 * float64(f.OffsetsFilled) / float64(max(f.OffsetsToFill, 1)))
+}
+
+func fillText(f api.PushFill) string {
+	text := fmt.Sprintf("%d %% of the way to the first record", filledPercent(f))
+	if f.TimeLeftMs != nil {
+		text += fmt.Sprintf(", about %v left", max(time.Duration(*f.TimeLeftMs)*time.Millisecond, time.Second).Round(time.Second))
+	}
+	return text
 }
 
 func pushError(p api.Push) string {

@@ -222,7 +222,7 @@ func (r *pushRun) follow(ctx context.Context, c *client.Client, topics []string,
 	}
 }
 
-// showProgress prints what has changed since the last call. shown has the last line of each topic.
+// showProgress prints what has changed since the last call. shown has what was last said of each topic.
 func (r *pushRun) showProgress(pushes []api.Push, shown map[string]string) {
 	var changed causes
 	var states []string
@@ -231,8 +231,13 @@ func (r *pushRun) showProgress(pushes []api.Push, shown map[string]string) {
 		if p.WaitingFor != nil {
 			line += ", waits: " + p.WaitingFor.ErrorMessage
 		}
-		if shown[p.TopicName] != line && (len(pushes) <= linesMost || p.WaitingFor != nil) {
-			shown[p.TopicName] = line
+		news := line
+		if f := p.Fill; f != nil && f.TimeLeftMs != nil { // once for each tenth of the way
+			news += fmt.Sprint(filledPercent(*f) / 10)
+			line += ", " + fillText(*f)
+		}
+		if shown[p.TopicName] != news && (len(pushes) <= linesMost || p.WaitingFor != nil) {
+			shown[p.TopicName] = news
 			changed.add("", p.TopicName, line)
 		}
 		states = append(states, p.State)

@@ -154,7 +154,7 @@ func (r *runner) start(ctx context.Context, coordinates bool) {
 	copyAgain := func(ctx context.Context) {
 		recopy.NewRunner(r.ls.broker, r.procedures(), r.id, r.name).Run(ctx, r.copies)
 	}
-	for _, run := range []func(context.Context){r.loop, r.remote.Run, r.partitions.Run, copyAgain, r.moving.offerBootstrap} {
+	for _, run := range []func(context.Context){r.loop, r.remote.Run, r.partitions.Run, r.pusher.Follow, copyAgain, r.moving.offerBootstrap} {
 		r.wait.Go(func() { run(ctx) })
 	}
 }

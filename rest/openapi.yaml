@@ -3179,6 +3179,15 @@ components:
         keeps_up: {type: boolean, description: It is copying and lacks at most the records of the last moment. Under load the lag is never 0}
         locked: {type: boolean, description: Its ACLs keep other writers out}
         lag: {type: integer, format: int64, description: 'Offsets that are not pushed yet, or -1 if that is unknown'}
+        fill:
+          type: object
+          description: Present while it uses up the offsets before the first records
+          additionalProperties: false
+          required: [offsets_filled, offsets_to_fill]
+          properties:
+            offsets_filled: {type: integer, format: int64}
+            offsets_to_fill: {type: integer, format: int64, description: Includes the offsets that are filled}
+            time_left_ms: {type: integer, format: int64, description: Follows from the measured rate. Absent before there is one and while the push waits}
         partitions:
           type: array
           items:

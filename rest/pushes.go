@@ -147,6 +147,12 @@ func (c *call) pushJSON(info push.Info) api.Push {
 	if info.Failback {
 		out.Type = api.TypeFailback
 	}
+	if f := info.Fill; f != nil {
+		out.Fill = &api.PushFill{OffsetsFilled: f.Done, OffsetsToFill: f.Total}
+		if f.TimeLeft != plan.TimeUnknown {
+			out.Fill.TimeLeftMs = new(f.TimeLeft.Milliseconds())
+		}
+	}
 	for _, p := range info.Partitions {
 		out.Partitions = append(out.Partitions, api.PushPartition{PartitionID: p.Partition, Lag: p.Lag, NotCompared: p.Unchecked,
 			ComparedOffset: int64(p.Compared), TargetOffset: int64(p.TargetCompared)})

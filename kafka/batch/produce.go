@@ -2,6 +2,7 @@ package batch
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/hawserio/hawser/kafka"
 )
@@ -70,6 +71,14 @@ func appendRun(runs []Batch, records []Record, codec Codec, maxBytes int) ([]Bat
 // Filler returns a batch of n records without key and value, which only use up offsets. ms is their timestamp.
 func Filler(n int, ms int64) (Batch, error) {
 	return Filled(0, []Record{{Offset: kafka.Offset(n - 1), Timestamp: ms}}, CodecZstd)
+}
+
+// Shifted returns a copy in which all timestamps are later by ms.
+func (b Batch) Shifted(ms int64) Batch {
+	shifted := slices.Clone(b)
+	binary.BigEndian.PutUint64(shifted[posBaseTime:], uint64(b.BaseTimestamp()+ms))
+	shifted.SetMaxTimestamp(b.MaxTimestamp() + ms)
+	return shifted
 }
 
 // FillerBytes is the most that a filler adds to the decompressed records of a batch of fewer than a million.

@@ -87,11 +87,21 @@ type Push struct {
 	// Lag is the number of offsets that are not pushed yet, or -1 if that is unknown.
 	Lag        int64           `json:"lag"`
 	Partitions []PushPartition `json:"partitions"`
+	// Fill is set while it uses up the offsets before the first records.
+	Fill *PushFill `json:"fill,omitempty"`
 	// WaitingFor is why it cannot go on now. Error is why it has failed, or why it could not finish.
 	WaitingFor          *CodedError `json:"waiting_for,omitempty"`
 	Error               *CodedError `json:"error,omitempty"`
 	QuarantineTopicName string      `json:"quarantine_topic_name,omitempty"`
 	Warnings            []string    `json:"warnings,omitempty"`
+}
+
+// PushFill is how far a push is on its way to the log start of its topic.
+type PushFill struct {
+	OffsetsFilled int64 `json:"offsets_filled"`
+	OffsetsToFill int64 `json:"offsets_to_fill"` // including those
+	// TimeLeftMs follows from the measured rate. It is nil before there is one, and while the push waits.
+	TimeLeftMs *int64 `json:"time_left_ms,omitempty"`
 }
 
 // PushPartition is one partition of a push. The records below ComparedOffset are known to be on the target, below TargetOffset.

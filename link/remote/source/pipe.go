@@ -21,6 +21,8 @@ const (
 	// authenticate again, so it must be younger than the broker's connections.max.reauth.ms.
 	pipesKept = 64
 	pipeLife  = 30 * time.Second
+	// pipeFresh is for how long after its last use a connection counts as open. No broker restarts that fast, and the check costs a millisecond.
+	pipeFresh = 50 * time.Millisecond
 )
 
 // pipe is a connection whose requests are sent once, in order, without waiting for earlier responses. The client library cannot promise that: it
@@ -30,7 +32,7 @@ type pipe struct {
 	address        string
 	conn           net.Conn
 	in             *bufio.Reader
-	opened         time.Time
+	opened, used   time.Time
 	patience       time.Duration // for a request or a response. A broker may wait for its replicas for as long as a request says
 	format         *kmsg.RequestFormatter
 	out            []byte
@@ -75,7 +77,7 @@ func (c *Cluster) newPipe(address string, conn net.Conn) *pipe {
 // openPipe returns an unused connection that still works, or nil.
 func (c *Cluster) openPipe(address string) *pipe {
 	for p := c.keptPipe(address); p != nil; p = c.keptPipe(address) {
-		if p.isOpen() {
+		if time.Since(p.used) < pipeFresh || p.isOpen() {
 			return p
 		}
 		p.conn.Close()
@@ -115,7 +117,7 @@ func (p *pipe) release() {
 		p.conn.Close()
 		return
 	}
-	p.fetched, p.out = nil, nil
+	p.fetched, p.out, p.used = nil, nil, time.Now()
 	c.pipes[p.address] = append(c.pipes[p.address], p)
 }
 
@@ -129,7 +131,12 @@ func (p *pipe) exchange(requests []kmsg.Request, take func(i int, resp kmsg.Resp
 	p.sent, p.fetched = p.sent+int32(len(requests)), p.fetched[:0]
 	var writer sync.WaitGroup
 	defer writer.Wait()
-	if p.err == nil {
+	switch {
+	case p.err != nil:
+	case len(requests) == 1:
+		p.write(requests, first)
+	case p.gather(requests, first):
+	default:
 		writer.Go(func() { p.write(requests, first) })
 	}
 	for i, resp := range responses {
@@ -150,13 +157,37 @@ func (p *pipe) write(requests []kmsg.Request, correlation int32) {
 	}
 }
 
-func (p *pipe) send(rq kmsg.Request, correlation int32) error {
-	pieces := p.encode(rq, correlation)
-	err := p.conn.SetWriteDeadline(time.Now().Add(p.patience))
-	if err == nil {
-		_, err = pieces.WriteTo(p.conn)
+// gatheredBytes fits into the buffer of any socket, so a write of that size does not wait for the broker.
+const gatheredBytes = 4 << 10
+
+// gather sends small requests with one write, and reports whether they were small. After an error, it closes the connection as write does.
+func (p *pipe) gather(requests []kmsg.Request, correlation int32) bool {
+	var all []byte
+	for i, rq := range requests {
+		if rq.Key() == kmsg.Produce.Int16() {
+			return false
+		}
+		all = append(all, p.encode(rq, correlation+int32(i))[0]...)
+		if len(all) > gatheredBytes {
+			return false
+		}
 	}
-	if err != nil {
+	if p.transmit(net.Buffers{all}) != nil {
+		p.conn.Close()
+	}
+	return true
+}
+
+func (p *pipe) transmit(pieces net.Buffers) error {
+	if err := p.conn.SetWriteDeadline(time.Now().Add(p.patience)); err != nil {
+		return err
+	}
+	_, err := pieces.WriteTo(p.conn)
+	return err
+}
+
+func (p *pipe) send(rq kmsg.Request, correlation int32) error {
+	if err := p.transmit(p.encode(rq, correlation)); err != nil {
 		return p.broken(fmt.Errorf("send %s: %w", kmsg.NameForKey(rq.Key()), err))
 	}
 	return nil

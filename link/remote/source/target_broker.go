@@ -37,6 +37,7 @@ const (
 	FetchRecords
 	DeleteRecords
 	RelayAppends
+	AskTip
 )
 
 // Call is what one partition asks in a wave.
@@ -160,12 +161,12 @@ func (l *leader) Exchange(calls []*Call) {
 	l.mark(with(WriteMarkers))
 	l.deleteRecords(with(DeleteRecords))
 	l.listOffsets(with(AskProducer), consumer, kafka.ReadUncommitted, latest, func(c *Call) *kafka.Offset { return &c.HighBefore })
-	l.describeProducers(with(AskProducer))
+	l.describeProducers(with(AskProducer, AskTip))
 	bounded := with(AskBounds, AskProducer)
 	l.listOffsets(bounded, consumer, kafka.ReadUncommitted, earliest, func(c *Call) *kafka.Offset { return &c.Start })
 	l.listOffsets(bounded, consumer, kafka.ReadCommitted, latest, func(c *Call) *kafka.Offset { return &c.Stable })
 	l.listOffsets(with(AskBounds, AskProducer, WriteMarkers), consumer, kafka.ReadUncommitted, latest, func(c *Call) *kafka.Offset { return &c.High })
-	l.listOffsets(bounded, debuggingReplica, kafka.ReadUncommitted, latest, func(c *Call) *kafka.Offset { return &c.End })
+	l.listOffsets(with(AskBounds, AskProducer, AskTip), debuggingReplica, kafka.ReadUncommitted, latest, func(c *Call) *kafka.Offset { return &c.End })
 	for _, same := range grouped(with(FetchRecords), func(c *Call) kafka.Isolation { return c.Isolation }) {
 		l.fetch(same)
 	}

@@ -17,6 +17,8 @@ type Partition interface {
 	Bounds() (plan.Bounds, error)
 	// Producer returns the state of a producer together with the bounds.
 	Producer(id kafka.ProducerID) (Producing, error)
+	// Tip is Producer with fewer requests. Of the offsets, it has only End, which can be newer than the sequence number.
+	Tip(id kafka.ProducerID) (Producing, error)
 	// Send queues a batch without copying it. Landed returns the offset of the oldest batch that it has not returned yet, once all replicas have
 	// it. Until then, its bytes must not change, and the other requests must not be made.
 	Send(b batch.Batch)
@@ -148,6 +150,11 @@ func (s *seat) ask(c Call) Call {
 func (s *seat) Bounds() (plan.Bounds, error) {
 	c := s.ask(Call{Step: AskBounds})
 	return c.Bounds, c.Err
+}
+
+func (s *seat) Tip(id kafka.ProducerID) (Producing, error) {
+	c := s.ask(Call{Step: AskTip, Producer: id})
+	return c.Producing, c.Err
 }
 
 func (s *seat) Producer(id kafka.ProducerID) (Producing, error) {

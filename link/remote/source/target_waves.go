@@ -35,6 +35,8 @@ const (
 type Waves struct {
 	// InOrder runs one partition at a time.
 	InOrder bool
+	// SeatsEach is how many partitions of a broker share a connection before they get another; 0 for 1.
+	SeatsEach int
 	// Over reports whether partitions that still wait for memory should give up. nil: never.
 	Over func() bool
 	// FetchMax is how many bytes all connections fetch at a time, unless single batches are larger; no limit if 0. Fetched may be nil. It gets the
@@ -152,7 +154,7 @@ func (w Waves) lanes(ctx context.Context, seats []*seat) (all []*lane) {
 	leaders := w.locate(ctx, seats)
 	seats = slices.DeleteFunc(slices.Clone(seats), func(s *seat) bool { return s.err != nil })
 	for _, led := range grouped(seats, func(s *seat) brokerOf { return leaders[s] }) {
-		n := min(len(led), lanesMax)
+		n := min((len(led)-1)/max(w.SeatsEach, 1)+1, lanesMax)
 		if w.InOrder {
 			n = 1
 		}

@@ -95,6 +95,9 @@ func (p *Pace) Forecast() Forecast {
 	return f
 }
 
+// TimeFor predicts how long some offsets take at the measured rate. It can be TimeUnknown.
+func (f Forecast) TimeFor(offsets int64) time.Duration { return timeFor(offsets, f.Copied) }
+
 func timeFor(offsets int64, rate float64) time.Duration {
 	switch {
 	case offsets <= 0:

@@ -153,6 +153,7 @@ func (r *copier) round(ctx context.Context, target source.Target, jobs []*job, t
 			case one.Problem.Code != "":
 				err = cmp.Or(err, partitionError(p, one.Problem))
 				j.live.syncedAt = time.Time{} // someone may have changed a config
+			case one.Followed:
 			case one.Pushed.Local < one.Stable || one.Compared != one.Pushed || !one.Known:
 				r.busy = r.busy || one != before[p]
 			}
@@ -161,6 +162,7 @@ func (r *copier) round(ctx context.Context, target source.Target, jobs []*job, t
 			}
 			all = all && test(one, before[p])
 		}
+		j.live.followed = err == nil && found.Every(j.topic, func(one writer.Progress) bool { return one.Followed })
 		if now.Sub(j.live.storedAt) >= storeEvery && !slices.Equal(progressOf(j), j.Parts) {
 			due, j.live.storedAt = append(due, j), now
 		}

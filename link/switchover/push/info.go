@@ -32,13 +32,45 @@ type Info struct {
 	TimeLeft    time.Duration
 	LosesGround bool
 	// Behind is for how long it has lacked records. It is nil if it has not kept up since this broker began to coordinate it.
-	Behind     *time.Duration `json:",omitempty"`
+	Behind *time.Duration `json:",omitempty"`
+	// Fill is the way to the log start of the topic. It is nil unless the copy is known to be on that way.
+	Fill       *FillInfo `json:",omitempty"`
 	Partitions []PartInfo
 	// Problem is why it waits. Error is why it has failed, or why it could not finish.
 	Problem, Error plan.Problem
 	Remedies       []obstacle.Remedy `json:"-"` // of Problem
 	Quarantine     string
 	Warnings       []string
+}
+
+// FillInfo counts the offsets that a push uses up before the first records of its partitions.
+type FillInfo struct {
+	Done, Total int64
+	// TimeLeft follows from the rate of the last seconds. It is plan.TimeUnknown before there is one, and while the push waits.
+	TimeLeft time.Duration
+}
+
+// fillOf returns Info.Fill.
+func fillOf(rec *meta.Push, l *live, info *Info) *FillInfo {
+	if !info.Stage.Writes() || !info.Method.KeepsOffsets() {
+		return nil
+	}
+	fill := FillInfo{TimeLeft: plan.TimeUnknown}
+	for _, part := range info.Partitions {
+		now, from := l.parts[part.Partition], stored.PartOf(rec, part.Partition).From
+		if !now.Known {
+			return nil
+		}
+		fill.Done += int64(max(min(now.Pushed.Local, now.Start)-from, 0))
+		fill.Total += int64(max(now.Start-from, 0))
+	}
+	if fill.Done == fill.Total {
+		return nil
+	}
+	if info.Problem.Code == "" {
+		fill.TimeLeft = l.pace.Forecast().TimeFor(fill.Total - fill.Done)
+	}
+	return &fill
 }
 
 // PartInfo describes one partition of a push. Ends are exclusive.
@@ -90,6 +122,7 @@ func (r *Runner) Infos(img *meta.Image, link *meta.Link) []Info {
 		if info.LosesGround && info.Problem.Code == string(mirror.LagNotZero) && info.Method.KeepsOffsets() && !hasAgent {
 			info.Remedies = []obstacle.Remedy{obstacle.RunAgent}
 		}
+		info.Fill = fillOf(rec, l, info)
 		for p := range info.Partitions {
 			if now, part := l.parts[int32(p)], &info.Partitions[p]; now.Known && info.Stage.Writes() {
 				part.Lag, part.Unchecked = int64(max(now.End-now.Pushed.Local, 0)), int64(now.Pushed.Local-now.Compared.Local)

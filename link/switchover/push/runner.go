@@ -24,6 +24,8 @@ import (
 const (
 	// restIdle is the time between steps while pushes only wait for new records.
 	restIdle = 100 * time.Millisecond
+	// restFollowed replaces it while the leaders do that waiting. A step visits all partitions.
+	restFollowed = time.Second
 	// retryAfter is how long a push waits after an error.
 	retryAfter = 500 * time.Millisecond
 	// stepMax limits the time for one stage of all pushes.
@@ -145,7 +147,6 @@ func (r *Runner) Step(ctx context.Context) (rest time.Duration) {
 		r.fences.Look(ctx)
 		return r.fences.Step(ctx)
 	}
-	hasWork := func(rec *meta.Push) bool { return !stored.StageOf(rec).Ended() || rec.Staging != "" }
 	idle := !slices.ContainsFunc(stored.PushesOver(r.broker.Metadata.Image(), r.id), hasWork) // the records of a drill stay for good
 	r.thaw(ctx)
 	r.stager.replace(ctx, r.jobs(plan.Replacing))
@@ -175,9 +176,28 @@ func (r *Runner) Step(ctx context.Context) (rest time.Duration) {
 		return 0
 	case idle:
 		return rest
+	case r.allFollowed():
+		return min(rest, restFollowed)
 	}
 	return restIdle
 }
+
+// allFollowed reports whether the pushes need their rounds only to show and store their progress.
+func (r *Runner) allFollowed() bool {
+	img := r.broker.Metadata.Image()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, rec := range img.Pushes {
+		l := r.lives[rec.Run]
+		followed := stored.StageOf(rec) == plan.Copying && !rec.Finish && l != nil && l.followed && l.keepsUp
+		if rec.Link == r.id && hasWork(rec) && !followed {
+			return false
+		}
+	}
+	return true
+}
+
+func hasWork(rec *meta.Push) bool { return !stored.StageOf(rec).Ended() || rec.Staging != "" }
 
 // due returns the pushes that can do the work of a stage now, by their credentials.
 func (r *Runner) due(ctx context.Context, stage plan.Stage) map[string][]*job {

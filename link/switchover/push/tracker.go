@@ -55,6 +55,7 @@ type live struct {
 	pace    plan.Pace
 	// currentAt is when it last kept up.
 	currentAt time.Time
+	followed  bool // its leaders push new records without waiting for a round
 
 	seen, finishes bool // by a step: the push, and its Finish
 	// evicted says that old members were removed on the source, and unread that no group had members there before the lock.

@@ -11,7 +11,6 @@ import (
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
-	"github.com/hawserio/hawser/link/switchover/undo"
 )
 
 // A client cannot choose an offset, so it must use up each one: with a record, a marker or a filler. This file makes sure that each is used once.
@@ -20,7 +19,7 @@ const (
 	// flightMax is how many batches may wait for their response. Kafka takes the requests of a connection in order, and after one that it refuses,
 	// the sequence numbers make it refuse the others.
 	flightMax = 64
-	// fillerSize is the number of records in a full batch of fillers.
+	// fillerSize is the number of records in a full batch of fillers. Kafka keeps them all in memory, so more are slower.
 	fillerSize = 1 << 16
 )
 
@@ -79,26 +78,28 @@ func (r *round) drain(keep int) error {
 
 // fill sends one batch of records that only use up offsets below end. They are removed before anybody reads them.
 func (r *round) fill(end kafka.Offset, timestamp func() (int64, error)) error {
-	share, err := r.remote.Share() // a filler has little more than a byte
+	share, err := r.remote.Share()
 	if err != nil {
 		return err
 	}
-	n := min(end-r.Pushed.Local, fillerSize, kafka.Offset(min(share, max(r.rec.Target.BatchMax/batch.FillerBytes/2, 1))))
-	if r.filler == nil || kafka.Offset(r.filler.Count()) != n {
+	// Small batches cost Kafka three times as much for each offset. So partitions take turns, instead of sharing the memory evenly.
+	full := min(fillerSize, max(r.rec.Target.BatchMax/batch.FillerBytes/2, 1))
+	n := int(min(end-r.Pushed.Local, kafka.Offset(full)))
+	if r.filler == nil || int(r.filler.Count()) != n {
 		ms, err := timestamp()
 		if err != nil {
 			return err
 		}
-		build := batch.Filler
-		if stored.StandsBy(r.rec) && !stored.FillStep(r.rec).Open() {
-			build = undo.Filler
-		}
-		if r.filler, err = build(int(n), ms); err != nil {
+		kind := fillerKind{n, stored.StandsBy(r.rec) && !stored.FillStep(r.rec).Open()}
+		if r.filler, err = r.leader.fillers.get(kind, ms, n == full); err != nil {
 			return err
 		}
-		r.remote.Hold(cap(r.filler))
+		r.remote.Hold(n * batch.FillerBytes) // Kafka's work follows the decompressed size, and a wave must not outlast the round
 	}
-	return r.append(slices.Clone(r.filler))
+	if err := r.append(slices.Clone(r.filler)); err != nil {
+		return err
+	}
+	return r.drain(share / (n * batch.FillerBytes))
 }
 
 // fillerTime returns the timestamp of the first batch. Kafka searches by time only in the first segment that has a high enough timestamp, also if

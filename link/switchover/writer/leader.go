@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
@@ -20,6 +21,7 @@ import (
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
+	"github.com/hawserio/hawser/partition"
 	"github.com/hawserio/hawser/quota"
 )
 
@@ -36,6 +38,9 @@ type Leader struct {
 	Link    kafka.TopicID
 	Connect logins.Connect
 
+	follower atomic.Pointer[follower] // nil unless Follow runs
+	fillers  fillerCache
+
 	mu      sync.Mutex // guards the fields below
 	fetched quota.Bucket
 	runs    map[kafka.TopicID]*run
@@ -46,6 +51,7 @@ type run struct {
 	topic   kafka.TopicID
 	writers map[int32]*writer // guarded by Leader.mu
 	values  sync.Map          // of *liveValues, by valuesKey
+	permit  atomic.Pointer[permit]
 
 	mu      sync.Mutex // guards attempt
 	attempt int64
@@ -174,64 +180,109 @@ type RoundAsked struct {
 var RoundQuery = leaders.Query[*Leader, RoundAsked, Progress]{Name: "push.round",
 	Here: func(ctx context.Context, l *Leader, led []leaders.Led, in RoundAsked) ([]Progress, error) {
 		until, values := l.Broker.Now().Add(cmp.Or(in.Time, RoundTime)), make([]Progress, len(led))
-		order := l.longestWaiting(led, in)
-		waves := l.roundWaves(ctx, until, in.Rate)
-		for i, p := range inWaves(ctx, l, order, waves, func(i int, open dial) Progress { return l.round(ctx, led[i], open, in, until) }) {
-			values[order[i]] = p
+		l.allow(in)
+		var rounds []*round
+		places := map[*round]int{}
+		for i, part := range led {
+			r, p := l.begin(ctx, part, in, until, false)
+			values[i] = p
+			if r != nil {
+				rounds, places[r] = append(rounds, r), i
+			}
+		}
+		slices.SortStableFunc(rounds, func(a, b *round) int { return a.served.Compare(b.served) }) // so that each gets its turn
+		for i, p := range inWaves(ctx, l, rounds, l.roundWaves(ctx, until, in.Rate), (*round).work) {
+			values[places[rounds[i]]] = p
 		}
 		return values, nil
 	}}
 
-// longestWaiting orders partitions by their last round, so that each gets its turn.
-func (l *Leader) longestWaiting(led []leaders.Led, in RoundAsked) []int {
-	order, last := make([]int, len(led)), make([]time.Time, len(led))
-	for i, part := range led {
-		order[i] = i
-		if rec, err := l.current(part.ID.Topic, in.Steps[part.ID.Topic]); err == nil {
-			if w := l.writerOf(rec, part.ID.Partition); w.mu.TryLock() {
-				last[i] = w.served
-				w.mu.Unlock()
-			}
+// allow lets the pushes of a round follow their topics for a time.
+func (l *Leader) allow(in RoundAsked) {
+	allowed := &permit{in, l.Broker.Now().Add(followTime)}
+	for topic, step := range in.Steps {
+		if rec, err := l.current(topic, step); err == nil {
+			l.runOf(rec).permit.Store(allowed)
 		}
 	}
-	slices.SortStableFunc(order, func(a, b int) int { return last[a].Compare(last[b]) })
-	return order
 }
 
-func (l *Leader) round(ctx context.Context, part leaders.Led, open dial, in RoundAsked, until time.Time) Progress {
+// begin returns the round of a partition, whose work must be called. If there is nothing to do, it returns the progress instead.
+func (l *Leader) begin(ctx context.Context, part leaders.Led, in RoundAsked, until time.Time, unasked bool) (*round, Progress) {
 	rec, err := l.current(part.ID.Topic, in.Steps[part.ID.Topic])
 	if err != nil {
-		return Progress{}
+		return nil, Progress{}
 	}
 	log, err := logOf(part.MirrorPartition)
 	if err != nil {
-		return Progress{Problem: errcode.Problem(errcode.Local(err))}
+		return nil, Progress{Problem: errcode.Problem(errcode.Local(err))}
 	}
 	w := l.writerOf(rec, part.ID.Partition)
 	if !w.mu.TryLock() {
-		return Progress{} // a round for an earlier coordinator is still waiting for the target
+		return nil, w.meanwhile(log)
 	}
-	defer w.mu.Unlock()
 	w.catchUp(stored.PartOf(rec, part.ID.Partition))
-	r := &round{writer: w, ctx: ctx, leader: l, rec: rec, partition: part.ID.Partition, log: log, until: until, oldAfter: in.OldAfter,
-		filled: stored.FillPart(rec, part.ID.Partition), passed: in.Passed[part.ID.Topic][part.ID.Partition], staging: l.stagingOf(rec, part.ID.Partition)}
+	r := round{writer: w, ctx: ctx, leader: l, rec: rec, partition: part.ID.Partition, log: log, until: until, oldAfter: in.OldAfter, unasked: unasked,
+		filled: stored.FillPart(rec, part.ID.Partition), passed: in.Passed[part.ID.Topic][part.ID.Partition]}
 	w.Sealed = w.Sealed && stored.StageOf(rec) == plan.Draining
-	if !w.Spoiled && !r.idle() {
-		if r.remote, err = open(logins.Login{Name: rec.Login}, rec.Target, part.ID.Partition, w.Problem.Code != ""); err == nil {
-			r.log = rationed{log, r.remote}
-			err = r.run()
-		}
-		if errors.Is(err, source.ErrNoTurn) {
-			err = nil
-		} else if !r.waited {
-			w.served = l.Broker.Now()
-		}
-		w.note(err)
+	// The coordinator must see each problem before the next try. It may have to correct a config.
+	held := w.Spoiled || w.untold || unasked && !w.Followed
+	w.untold = w.untold && unasked
+	if held || r.idle() {
+		return nil, r.end(log, !held)
 	}
-	at := log.Offsets()
-	w.Stable, w.End, w.CleanedTo = at.LastStable, at.LogEnd, log.CleanedTo()
-	w.Sealed = w.Sealed && w.Pushed.Local >= w.End
-	return w.Progress
+	busy := r // only these need the heap
+	busy.staging = l.stagingOf(rec, part.ID.Partition)
+	return &busy, Progress{}
+}
+
+// meanwhile returns the progress of a writer that another round has. If it is not followed, that round is still waiting for the target, for an
+// earlier coordinator.
+func (w *writer) meanwhile(log log) Progress {
+	last := w.followed.Load()
+	if last == nil {
+		return Progress{}
+	}
+	p, at := *last, log.Offsets()
+	p.Stable, p.End = at.LastStable, at.LogEnd
+	return p
+}
+
+func (r *round) work(open dial) Progress {
+	log := r.log
+	var err error
+	if r.remote, err = open(logins.Login{Name: r.rec.Login}, r.rec.Target, r.partition, r.Problem.Code != ""); err == nil {
+		r.log = rationed{log, r.remote}
+		err = r.run()
+	}
+	if errors.Is(err, source.ErrNoTurn) || r.unasked && r.ctx.Err() != nil {
+		err = nil
+	} else if !r.waited {
+		r.served = r.leader.Broker.Now()
+	}
+	r.note(err)
+	r.untold = r.unasked && err != nil
+	return r.end(log, r.reached && err == nil)
+}
+
+// end gives the writer back. current says that it has all that was there when the round began.
+func (r *round) end(log log, current bool) Progress {
+	at, f := log.Offsets(), r.leader.follower.Load()
+	own, alarms := log.(*partition.Partition)
+	r.Start, r.Stable, r.End, r.CleanedTo = at.LogStart, at.LastStable, at.LogEnd, log.CleanedTo()
+	r.Sealed = r.Sealed && r.Pushed.Local >= r.End
+	r.Followed = current && alarms && f != nil && follows(r.rec)
+	p := r.Progress
+	if last := r.followed.Load(); !p.Followed {
+		r.followed.Store(nil)
+	} else if last == nil || *last != p {
+		r.followed.Store(new(p))
+	}
+	r.mu.Unlock()
+	if p.Followed { // only now, or the follower could find the writer in use, and forget it
+		f.await(own, at, p.Pushed.Local)
+	}
+	return p
 }
 
 // catchUp adopts what another broker has compared while it led the partition. Compaction may have changed those records since.

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hawserio/hawser/internal/plant"
@@ -30,6 +31,7 @@ type Progress struct {
 	Known            bool // the target was asked, so Pushed is valid
 	Pushed, Compared Position
 	Stable, End      kafka.Offset // of this cluster: the last stable offset and the log end
+	Start            kafka.Offset `json:",omitempty"` // its log start
 	CleanedTo        kafka.Offset
 	Truncations      int64
 	TargetStart      kafka.Offset `json:",omitempty"` // the log start of the target
@@ -43,12 +45,16 @@ type Progress struct {
 	Sealed  bool
 	Problem plan.Problem
 	Spoiled bool // the problem is final
+	// Followed says that the leader pushes new records as they come, without waiting for a round.
+	Followed bool `json:",omitempty"`
 	// AgentError is why the agent has failed, until it succeeds again.
 	AgentError string `json:",omitempty"`
 }
 
 // writer pushes one partition. It works in rounds, and each begins by asking the target where it stands. What it remembers only saves work.
 type writer struct {
+	followed atomic.Pointer[Progress] // as the last round has left it; nil unless that was Followed
+
 	mu sync.Mutex // held during a round
 	Progress
 	start             kafka.Offset // the log start that the target was last given
@@ -61,8 +67,9 @@ type writer struct {
 	first    Position // of the push
 	lastMs   *int64   // the timestamp for fillers: that of a record before them
 	tooLarge int      // how often the target has refused the size of a batch, as it does with a small segment.bytes
-	expected int32    // the sequence number after its last batch
 	keptUp   bool     // it has caught up since it last wrote fillers below the log start
+	untold   bool     // the coordinator has not seen its problem yet
+	expected int32    // the sequence number after its last batch
 }
 
 func newWriter(part plan.PushPart) *writer {
@@ -86,12 +93,14 @@ type round struct {
 	passed kafka.Offset
 	// repairs says that the round writes values into the gap, and no copies.
 	repairs bool
+	unasked bool         // an append has begun it, and not the coordinator
 	staging *leaders.Led // nil if this broker stages nothing for the partition
 
-	remote source.Partition
-	bounds plan.Bounds
-	room   []byte // for the page that is being written
-	waited bool   // for memory, until the time was over
+	remote  source.Partition
+	bounds  plan.Bounds
+	room    []byte // for the page that is being written
+	waited  bool   // for memory, until the time was over
+	reached bool   // it has pushed and compared all that was there at its start
 	appender
 }
 
@@ -189,7 +198,7 @@ func (r *round) run() error {
 		return err
 	}
 	r.Compared = r.Pushed
-	r.keptUp = true
+	r.keptUp, r.reached = true, true
 	if err := r.findSpare(); err != nil {
 		return err
 	}
@@ -210,6 +219,9 @@ func (r *round) run() error {
 
 // resume reads the target's end and the next sequence number as one consistent pair.
 func (r *round) resume() error {
+	if same, err := r.resumeQuickly(); same || err != nil {
+		return err
+	}
 	found, err := r.remote.Producer(r.producer())
 	if err != nil {
 		return err

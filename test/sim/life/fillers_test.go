@@ -118,3 +118,16 @@ func TestFewRecordsAreWrittenWhileEachBeginsASegment(t *testing.T) {
 		})
 	}
 }
+
+func TestAPushShowsItsWayToAHighLogStart(t *testing.T) {
+	simulate(t, 0, func(w *world) {
+		w.script("sparse 1x2000000 1x1", "hawser topic update t --config cleanup.policy=delete", "here trim t 2000000", "network slow Produce 1s",
+			"hawser push create t --link new", "until COPYING", "pass 25s")
+		w.shows("hawser push list", "% of the way to the first record, about ")
+		w.shows("hawser push list -o json", `"offsets_to_fill": 2000000`)
+		w.script("hawser push create t --link new --wait")
+		if text := w.do("hawser push list -o json"); strings.Contains(text, "offsets_to_fill") {
+			w.fail("a push that has caught up still shows its way: %s", text)
+		}
+	})
+}
