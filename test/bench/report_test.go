@@ -111,33 +111,59 @@ func (f figures) line() (text string) {
 	return text + fmt.Sprintf("load %.1f", load())
 }
 
-// sideBySide measures the programs in turn. It prints each run and then the medians, and publishes those that are shown.
+func runsEach(t *testing.T) int { return envInt(t, "HAWSER_BENCH_RUNS", runsLeast) }
+
+// sideBySide lets the programs take turns, with one run each time. It prints each run and then the medians, and publishes those that are shown.
 func sideBySide(t *testing.T, programs, shown []string, measure func(t *testing.T, program string) figures) (tb table) {
-	all := programs
-	if slices.Contains(programs, thisVersion) {
-		all = slices.Concat(programs, variants())
-	}
-	for run := range envInt(t, "HAWSER_BENCH_RUNS", runsLeast) {
+	all := withVariants(programs)
+	for run := range runsEach(t) {
 		for i := range all {
-			program := all[(run+i)%len(all)]
-			if binaryOf(t, program) == "" {
-				continue
-			}
-			t.Run(program, func(t *testing.T) {
+			tb.run(t, all[(run+i)%len(all)], func(t *testing.T, program string) []figures {
 				f := measure(t, program)
 				fmt.Println(f.line())
-				if !t.Failed() {
-					tb.add(program, f)
-				}
+				return []figures{f}
 			})
 		}
 	}
+	tb.conclude(t, programs, shown)
+	return tb
+}
+
+// oneByOne is sideBySide for programs that take long to warm up. Each has all its runs at once.
+func oneByOne(t *testing.T, programs, shown []string, measure func(t *testing.T, program string) []figures) (tb table) {
+	for _, program := range withVariants(programs) {
+		tb.run(t, program, measure)
+	}
+	tb.conclude(t, programs, shown)
+	return tb
+}
+
+func withVariants(programs []string) []string {
+	if slices.Contains(programs, thisVersion) {
+		return slices.Concat(programs, variants())
+	}
+	return programs
+}
+
+func (tb *table) run(t *testing.T, program string, measure func(t *testing.T, program string) []figures) {
+	if binaryOf(t, program) == "" {
+		return
+	}
+	t.Run(program, func(t *testing.T) {
+		for _, f := range measure(t, program) {
+			if !t.Failed() {
+				tb.add(program, f)
+			}
+		}
+	})
+}
+
+func (tb *table) conclude(t *testing.T, programs, shown []string) {
 	text, _ := tb.markdown(tb.programs, tb.figures)
 	fmt.Printf("%s, median (range):\n%s", t.Name(), text)
 	if len(shown) > 0 {
 		tb.publish(t, programs, shown, "")
 	}
-	return tb
 }
 
 func atMost(t *testing.T, what string, value, goal float64) {

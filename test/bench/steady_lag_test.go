@@ -29,6 +29,7 @@ type lags struct {
 
 	mu    sync.Mutex
 	trips []trip
+	shown int // trips that a report has had
 }
 
 // trip has the times of a record. asked and fetched are those of the request and the response that have carried it through the tap.
@@ -99,17 +100,18 @@ func (l *lags) follow(t *testing.T, address string, topics []string) (stop func(
 	}
 }
 
-// report adds the quantiles of the lag. With a tap, it also adds the parts of the mean: the wait for the next fetch, that fetch, the sync of a
+// report adds the quantiles of the lag since the last report. With a tap, it also adds the parts of the mean: the wait for the next fetch, that fetch, the sync of a
 // log, and the rest, which is the append, the wait for the sync and the consumer's fetch.
 func (l *lags) report(t *testing.T, f *figures, sync time.Duration) {
 	var trips []trip
 	eventuallyAsked(t, time.Minute, "the consumers have all records", func(context.Context) (bool, string) {
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		trips = slices.Clone(l.trips)
-		missing := slices.IndexFunc(trips, func(p trip) bool { return p.read.IsZero() })
+		trips = slices.Clone(l.trips[l.shown:])
+		missing := slices.IndexFunc(trips, func(p trip) bool { return p.read.IsZero() || p.acked.IsZero() })
 		return missing < 0 && len(trips) > 0, fmt.Sprint("record ", missing, " of ", len(trips))
 	})
+	l.shown += len(trips)
 	var all, whole []time.Duration
 	var pause, fetch, rest, tapped time.Duration
 	for _, p := range trips {

@@ -35,6 +35,8 @@ const (
 	cpuEach    = "CPU µs a batch"
 	memory     = "peak MB"
 	kafkaCores = "cores of the source"
+	ownCores   = "cores of the copier"
+	ownMemory  = "peak MB of the copier"
 	busyCores  = "busy cores"
 	batchRate  = "batches a second"
 	usualLag   = "added lag p50 ms"
@@ -65,11 +67,15 @@ func shrunk(t *testing.T, n int) int { return max(1, n/envInt(t, "HAWSER_STEADY_
 
 const (
 	usualRate, lightRate = 2000, 100 // batches a second
-	lightPeriod          = 16 * time.Second
+	lightPeriod          = 15 * time.Second
 	// cycle is about how long that rate takes to fill a file of the journal. A shorter window could miss the syncs that follow.
 	cycle = 25 * time.Second
+	// warmUp lets a JVM compile its code.
+	warmUp = 45 * time.Second
 	// steadyWarm lets a link find its busy partitions.
 	steadyWarm = 7 * time.Second
+	// windowsMax limits the wait for figures that have stopped improving.
+	windowsMax = 10
 )
 
 // window returns how long to measure.
@@ -102,7 +108,7 @@ func TestSteadyLink(t *testing.T) {
 func (tr *traffic) besideMirrorMaker(t *testing.T) {
 	tr.maker = sync.OnceValue(func() standby { return tr.warmMirrorMaker(t) })
 	all, lags := []string{thisVersion, oldVersion, mirrorMaker}, []string{usualLag, addedLag}
-	shown := []string{usualLag, addedLag, cpuEach, kafkaCores, busyCores}
+	shown := []string{usualLag, addedLag, cpuEach, kafkaCores}
 
 	m := tr.compare(t, row{rate: lightRate, period: lightPeriod, programs: append(all, noCopy), shown: shown})
 	added := func(program string) float64 { return m.of(program, kafkaCores) - m.of(noCopy, kafkaCores) }
@@ -128,7 +134,7 @@ func (tr *traffic) with(t *testing.T, partitions int, rows func(*testing.T)) {
 		tr.grow(t, max(3, shrunk(t, partitions/steadyWidth)))
 		if cold { // Kafka compiles its code
 			s := tr.startCopy(t, thisVersion, false)
-			tr.measure(t, s, usualRate, window(t, 15*time.Second))
+			tr.measure(t, s, usualRate, window(t, 15*time.Second), 1)
 			s.hawser.remove()
 		}
 		rows(t)
@@ -146,21 +152,17 @@ type row struct {
 
 func (tr *traffic) compare(t *testing.T, r row) (m table) {
 	t.Run(cmp.Or(r.name, fmt.Sprint(r.rate)), func(t *testing.T) {
-		m = sideBySide(t, r.programs, r.shown, func(t *testing.T, program string) figures {
+		m = oneByOne(t, r.programs, r.shown, func(t *testing.T, program string) []figures {
 			period := r.period
-			counted := slices.Contains(r.shown, writesEach)
-			switch {
-			case program == mirrorMaker:
+			if program == mirrorMaker {
 				period = min(period, lightPeriod) // it has no journal
-			case counted:
-				period += 3 * time.Second // with the warm-up, this covers the writes that the kernel begins after 30 s
 			}
 			tr.tapped = r.rate < usualRate || os.Getenv("HAWSER_BENCH_PROFILES") != "" // a full machine has no CPU for the tap
-			s := tr.startCopy(t, program, counted)
+			s := tr.startCopy(t, program, slices.Contains(r.shown, writesEach))
 			if program == mirrorMaker {
 				defer s.signal(t, unix.SIGSTOP)
 			}
-			return tr.measure(t, s, r.rate, window(t, period))
+			return tr.measure(t, s, r.rate, window(t, period), runsEach(t))
 		})
 	})
 	return m
@@ -169,9 +171,9 @@ func (tr *traffic) compare(t *testing.T, r row) (m table) {
 // standby is a running copy of the source. Without a copy, it is the source itself.
 type standby struct {
 	address string
-	prefix  string // of its topics
-	skipped int64  // offsets of the source that it does not have
-	pids    []int
+	prefix  string  // of its topics
+	skipped int64   // offsets of the source that it does not have
+	pids    []int   // the copier, and then its target if that is another process
 	volume  *volume // nil if its writes are not counted
 	hawser  *hawser
 }
@@ -184,7 +186,7 @@ func (tr *traffic) warmMirrorMaker(t *testing.T) standby {
 	mm := startMirrorMaker(t, "src", tr.source, target, "steady-.*", "5", "dst.producer.batch.size=32768", "producer.override.batch.size=32768",
 		"dst.session.timeout.ms=1800000", "dst.rebalance.timeout.ms=1800000")
 	s := standby{address: target.bootstrap, prefix: "src.", skipped: tr.records.Load(), pids: []int{mm.pid(), target.pid()}}
-	tr.measure(t, s, usualRate, window(t, 45*time.Second))
+	tr.measure(t, s, usualRate, window(t, warmUp), 1)
 	s.signal(t, unix.SIGSTOP)
 	return s
 }
@@ -196,7 +198,7 @@ func (s standby) signal(t *testing.T, signal unix.Signal) {
 	backoff.Sleep(context.Background(), time.Second) // its last long polls end without records of the next run
 }
 
-// startCopy wakes MirrorMaker 2, or starts a new hawser for each run. A suspended one would have to catch up, which would raise its peak memory.
+// startCopy wakes MirrorMaker 2, or starts a new hawser for each row. A suspended one would have to catch up, which would raise its peak memory.
 func (tr *traffic) startCopy(t *testing.T, program string, counted bool) standby {
 	if program == noCopy {
 		return standby{address: tr.source.bootstrap}
@@ -227,8 +229,8 @@ func (tr *traffic) startCopy(t *testing.T, program string, counted bool) standby
 	return s
 }
 
-// measure counts the traffic after its first seconds.
-func (tr *traffic) measure(t *testing.T, s standby, rate int, period time.Duration) figures {
+// measure counts the traffic after its first seconds, in windows of a period. It returns the first n in a row that do not improve.
+func (tr *traffic) measure(t *testing.T, s standby, rate int, period time.Duration, n int) (windows []figures) {
 	tr.rate = shrunk(t, rate)
 	producer, reader := tr.producer(t), client(t, s.address)
 	defer producer.Close()
@@ -262,24 +264,41 @@ func (tr *traffic) measure(t *testing.T, s standby, rate int, period time.Durati
 	if s.hawser != nil {
 		defer s.hawser.profileAfter(t, 0, name)()
 	}
-	syncs := s.hawser.meanSync(t)
-	lags.counting.Store(s.pids != nil)
-	f := tr.costs(t, s, period)
-	lags.counting.Store(false)
+	for len(windows) < n || len(windows) < windowsMax && improving(windows[len(windows)-n:]) {
+		syncs := s.hawser.meanSync(t)
+		lags.counting.Store(s.pids != nil)
+		f := tr.costs(t, s, period)
+		lags.counting.Store(false)
+		if s.pids != nil {
+			lags.report(t, &f, syncs())
+		}
+		windows = append(windows, f)
+		fmt.Println(f.line())
+	}
 	stop()
 	running.Wait()
-	requests(&f)
+	requests(&windows[len(windows)-1])
 	tr.await(t, reader, s.prefix, tr.records.Load()-s.skipped)
-	if s.pids != nil {
-		lags.report(t, &f, syncs())
+	return windows[len(windows)-n:]
+}
+
+// improving reports whether the last window has clearly less lag or CPU time than the first one.
+func improving(windows []figures) bool {
+	first, last := windows[0], windows[len(windows)-1]
+	for i, name := range first.names {
+		if (name == usualLag || name == cpuEach) && last.values[i] < 0.85*first.values[i] {
+			return true
+		}
 	}
-	return f
+	return false
 }
 
 // costs watches the running traffic.
 func (tr *traffic) costs(t *testing.T, s standby, period time.Duration) (f figures) {
 	batches, bytes := tr.batches.Load(), tr.bytes.Load()
 	cpu, sourceCPU := cpuSeconds(t, s.pids...), cpuSeconds(t, tr.source.pid())
+	copier := s.pids[:min(1, len(s.pids))]
+	copierCPU := cpuSeconds(t, copier...)
 	requests, written := s.volume.written(t)
 	machine := busy(t)
 	backoff.Sleep(t.Context(), period)
@@ -291,11 +310,13 @@ func (tr *traffic) costs(t *testing.T, s standby, period time.Duration) (f figur
 		return f
 	}
 	f.add(cpuEach, (cpuSeconds(t, s.pids...)-cpu)*1e6/n)
+	f.add(ownCores, (cpuSeconds(t, copier...)-copierCPU)/period.Seconds())
 	var peak float64
 	for _, pid := range s.pids {
 		peak += peakMB(t, pid)
 	}
 	f.add(memory, peak)
+	f.add(ownMemory, peakMB(t, copier[0]))
 	if s.volume != nil {
 		requestsNow, writtenNow := s.volume.written(t)
 		f.add(writesEach, (requestsNow-requests)/n)

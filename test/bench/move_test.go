@@ -1,0 +1,102 @@
+//go:build bench
+
+package bench
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/hawserio/hawser/rest/api"
+)
+
+const busyRate = 1000 // batches a second
+
+// guarded is a Kafka whose topics hawser can lock.
+var guarded = place{host: here.host, buffers: here.buffers, dialer: here.dialer, more: authorizer + "\nsuper.users=User:ANONYMOUS\n"}
+
+// TestMoveLag measures steady traffic on 1,000 partitions from one Kafka to another. Its goals against the other binary are for the release c77f4e6d.
+func TestMoveLag(t *testing.T) {
+	tr := newTraffic(t)
+	tr.grow(t, max(3, shrunk(t, 1000/steadyWidth)))
+	programs, rates := []string{mirrorMaker, oldVersion, thisVersion}, []int{lightRate, busyRate}
+	tables := make([]table, len(rates))
+	for _, program := range withVariants(programs) {
+		if binaryOf(t, program) == "" {
+			continue
+		}
+		t.Run(program, func(t *testing.T) {
+			s := tr.warmMove(t, program)
+			for i, rate := range slices.Backward(rates) { // a JVM compiles sooner at the high rate
+				tables[i].run(t, program, func(t *testing.T, _ string) []figures {
+					return tr.measure(t, s, rate, window(t, lightPeriod), runsEach(t))
+				})
+			}
+		})
+	}
+	for i, rate := range rates {
+		t.Run(fmt.Sprint(rate), func(t *testing.T) {
+			m := tables[i]
+			m.conclude(t, []string{thisVersion, mirrorMaker}, []string{usualLag, addedLag, ownCores, cpuEach, kafkaCores})
+			for _, lag := range []string{usualLag, addedLag} {
+				atMost(t, lag+", against MirrorMaker 2", m.ratio(lag, mirrorMaker), 1)
+			}
+			atMost(t, ownCores+", against the other binary", m.ratio(ownCores, oldVersion), map[int]float64{lightRate: 0.5, busyRate: 1}[rate])
+		})
+	}
+}
+
+// warmMove returns a running copy from the source to a new Kafka.
+func (tr *traffic) warmMove(t *testing.T, program string) standby {
+	tr.trim(t)
+	if program == mirrorMaker {
+		s := tr.warmMirrorMaker(t)
+		s.signal(t, unix.SIGCONT)
+		return s
+	}
+	s := tr.startMove(t, program)
+	tr.measure(t, s, usualRate, window(t, warmUp), 1)
+	return s
+}
+
+// startMove returns when the target has all topics. The other binary may be too old for a link with a target.
+func (tr *traffic) startMove(t *testing.T, program string) standby {
+	target := startKafkaAt(t, "target", guarded)
+	h := startIn(t, t.TempDir(), binaryOf(t, program), profilesOn)
+	began := time.Now()
+	if program == oldVersion {
+		h.mustSay(t, "link create move --purpose migration --auto-mirror * --source-bootstrap-server "+tr.source.bootstrap, "Created")
+		tr.await(t, h.client, "", 0)
+		h.mustSay(t, "link create "+targetLink+" --sync-groups * --target-bootstrap-server "+target.bootstrap, "Created")
+		h.mustSay(t, "push create --pattern steady-.* --no-lock --link "+targetLink, "push")
+	} else {
+		h.mustSay(t, moveCommand(tr.source, target), "Created")
+	}
+	tr.await(t, target.client, "", 0)
+	h.awaitPushes(t, targetLink, len(tr.topics), func(p api.Push) bool { return p.KeepsUp })
+	fmt.Println("the target keeps up after", time.Since(began).Round(time.Second))
+	return standby{address: target.bootstrap, pids: []int{h.pid(), target.pid()}, hawser: h}
+}
+
+// TestMoveSize measures what more partitions cost hawser at the same traffic.
+func TestMoveSize(t *testing.T) {
+	const few, many = "1000 partitions", "10000 partitions"
+	tr := newTraffic(t)
+	m := oneByOne(t, []string{few, many}, []string{ownCores, ownMemory, usualLag, addedLag}, func(t *testing.T, size string) []figures {
+		tr.grow(t, max(3, shrunk(t, map[string]int{few: 1000, many: 10000}[size]/steadyWidth)))
+		tr.trim(t)
+		return tr.measure(t, tr.startMove(t, thisVersion), lightRate, window(t, lightPeriod), runsEach(t))
+	})
+	atMost(t, ownCores+" at 10,000 partitions, against 1,000", m.of(many, ownCores)/m.of(few, ownCores), 3)
+	atMost(t, ownMemory, m.of(many, ownMemory), 1000)
+}
+
+// targetLink is the PUSH link that moveCommand creates.
+const targetLink = "move-target"
+
+func moveCommand(source, target *kafkaBroker) string {
+	return fmt.Sprintf("link create move --source-bootstrap-server %s --target-bootstrap-server %s --auto-mirror * --yes", source.bootstrap, target.bootstrap)
+}
