@@ -87,6 +87,8 @@ type OffsetStates struct {
 	Live bool
 	// Own says that the source gets the state of this cluster, so its groups must continue where that state has them.
 	Own bool
+	// Lost says that There may be about lost records. It then says nothing of those that have replaced them (rule H3).
+	Lost bool
 }
 
 // OffsetVerdict is what a failback does with a committed offset.
@@ -110,7 +112,7 @@ func MergeOffset(s OffsetStates) OffsetVerdict {
 		return Leave
 	case s.Separate:
 		return Keep
-	case s.Here < s.There && (s.Own || s.Here < s.Then || moved && s.Live):
+	case s.Here < s.There && (s.Own || s.Lost || s.Here < s.Then || moved && s.Live):
 		return CarryBack
 	case s.Here > s.There && (moved || s.Own):
 		return Carry

@@ -49,6 +49,7 @@ func TestMergeOffsetSkipsNothing(t *testing.T) {
 		"read here":                  {OffsetStates{Then: 10, Here: 50, There: 12, Live: true}, Carry},
 		"new here":                   {OffsetStates{Then: none, Here: 50, There: none, Separate: true}, Carry},
 		"read only there":            {OffsetStates{Then: 100, Here: 100, There: 600, Live: true}, Keep},
+		"lost there":                 {OffsetStates{Then: 100, Here: 100, There: 600, Live: true, Lost: true}, CarryBack},
 		"set back there":             {OffsetStates{Then: 100, Here: 100, There: 5, Live: true}, Keep},
 		"set back here":              {OffsetStates{Then: 100, Here: 7, There: 100}, CarryBack},
 		"both, and this one is live": {OffsetStates{Then: 10, Here: 20, There: 30, Live: true}, CarryBack},

@@ -15,6 +15,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/position"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/outage"
 	"github.com/hawserio/hawser/meta"
@@ -29,8 +30,9 @@ type groupView struct {
 	described map[string]plan.TargetGroup
 	present   map[string]source.GroupOffsets
 	there     map[string][]meta.PushCommit // present, by topic
-	droppedMs int64                        // see lastDrop
-	changed   bool                         // see changesSource
+	losses    stored.Losses
+	droppedMs int64 // see lastDrop
+	changed   bool  // see changesSource
 
 	cluster     string                             // the ID of the target
 	listed      []string                           // its groups that commit offsets, if they were listed
@@ -46,7 +48,7 @@ type groupView struct {
 // viewGroups reads the groups. With members, it describes all groups of the target. Otherwise, only share groups and streams groups.
 func (r Groups) viewGroups(ctx context.Context, img *meta.Image, target source.Target, topics []*Topic, members bool) (v groupView, err error) {
 	v = groupView{img: img, set: r.Settings(), own: map[*Topic][]meta.PushCommit{}, described: map[string]plan.TargetGroup{}}
-	v.droppedMs = lastDrop(img, r.ID)
+	v.droppedMs, v.losses = lastDrop(img, r.ID), stored.LossesOf(img, r.ID)
 	v.changed = v.changesSource(r.ID)
 	if link := img.Links[r.ID]; link != nil {
 		v.cluster = link.RemoteClusterID
@@ -204,6 +206,7 @@ func (v groupView) plan(t *Topic) *GroupPlan {
 		}
 		verdict := plan.Carry
 		if t.Failback {
+			s.Lost = v.mayBeLost(t, key, s)
 			verdict = plan.MergeOffset(s)
 			p.noteInput(meta.PushCommit{Group: key.group, Partition: c.Partition, Offset: s.Here}, s)
 		}
@@ -240,16 +243,12 @@ func (v groupView) plan(t *Topic) *GroupPlan {
 	for _, c := range theirs {
 		_, stays := there[groupPartition{c.Group, c.Partition}]
 		// Above end, the group would skip appended records. It can be there if the source has lost its last records.
-		part := stored.PartOf(t.Push, c.Partition)
-		end := part.Base
-		if t.method() == plan.SameOffsets {
-			end = max(end, part.Kept)
-		}
+		part, end := stored.PartOf(t.Push, c.Partition), t.endThere(c.Partition)
 		// Its first commit on the partition was not mirrored, so the state of this cluster lacks what it has read there.
 		if name := v.set.Offsets.GroupPrefix + c.Group; rereads && own[name] && !v.separate(t, name) && part.Tail != kafka.NoOffset {
 			end = max(part.Tail, t.passed(c.Partition).To)
 		}
-		beyond := t.Failback && t.method().Writes() && t.method() != plan.Recreate && int(c.Partition) < len(t.Parts) && c.Offset > end
+		beyond := t.appends(c.Partition) && c.Offset > end
 		if beyond {
 			c.Offset = end
 		}
@@ -270,6 +269,33 @@ func (v groupView) plan(t *Topic) *GroupPlan {
 func (v groupView) rereads(t *Topic) bool {
 	m := v.img.Mirrors[t.Topic]
 	return t.Merged().OwnOffsets || stored.PolicyOf(t.Push).Leads && v.changed || m != nil && v.droppedMs > 0 && v.droppedMs >= m.StateMs
+}
+
+// mayBeLost reports whether the source must not keep a commit, because the records below it may be others than its group has read (rule H3).
+func (v groupView) mayBeLost(t *Topic, key groupPartition, s plan.OffsetStates) bool {
+	m := v.img.Mirrors[t.Topic]
+	if m == nil || !t.method().Writes() || s.There <= s.Here {
+		return false
+	}
+	epoch := max(v.present[key.group].EpochOf(kafka.TopicPartition{Topic: t.Target.Name, Partition: key.partition}), kafka.NoEpoch)
+	log := position.Log{Losses: v.losses.Until(kafka.PartitionID{Topic: t.Topic, Partition: key.partition}, m.StateMs)}
+	beyondEnd := t.appends(key.partition) && s.There > t.endThere(key.partition)
+	losesEpoch := t.method() == plan.Recreate // with which its consumer would find a loss
+	return beyondEnd || losesEpoch || log.Locate(position.Commit{Offset: s.There, Epoch: epoch, Synced: s.Here}).Sure < s.There
+}
+
+// appends reports whether a failback adds records to what the source has in a partition.
+func (t *Topic) appends(partition int32) bool {
+	return t.Failback && t.method().Writes() && t.method() != plan.Recreate && int(partition) < len(t.Parts)
+}
+
+// endThere returns the end of what the source has had before that.
+func (t *Topic) endThere(partition int32) kafka.Offset {
+	part := stored.PartOf(t.Push, partition)
+	if t.method() == plan.SameOffsets {
+		return max(part.Base, part.Kept)
+	}
+	return part.Base
 }
 
 // startThere returns the log start of the source in a failback. Below it, auto.offset.reset would decide, and its default skips the pushed records.
