@@ -58,6 +58,10 @@ func (w readerWarnings) aboutDifferences(d plan.Differences) {
 		w.about(topic, mirror.GroupNotSynced, groups, "The link does not sync the offsets of these groups, so they do not continue where they are on "+
 			"the source: %s. Sync them with 'hawser link update --sync-groups' before the promotion, or set their offsets here.")
 	}
+	for topic, groups := range groupsByTopic(d.Beyond) {
+		w.about(topic, mirror.DiffersFromSource, groups, "These groups have committed beyond the end of the source, so it may have lost records. "+
+			"They continue at the end, and skip any newer ones: %s.")
+	}
 	for topic, groups := range gone {
 		w.about(topic, mirror.DiffersFromSource, groups, "The source no longer has the offsets of these groups, so the promotion deletes them here too: %s.")
 	}

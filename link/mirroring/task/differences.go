@@ -68,8 +68,9 @@ func (t *Tasks) Compare(ctx context.Context, mirrors []stored.Mirror, scope Scop
 	answers := Answers{}
 	maps.Copy(answers, c.answers)
 	positions, err := sourcePositions(ctx, c.src, c.mirrors, answers)
-	if scope.Gone && err == nil {
-		c.judgeNow(ctx, answers)
+	var beyond []plan.GroupGap
+	if scope.Gone && err == nil && c.offsetConditions().Runs() {
+		beyond = c.judgeNow(ctx, answers)
 	}
 	errs[2] = err
 	for name, list := range positions {
@@ -80,6 +81,7 @@ func (t *Tasks) Compare(ctx context.Context, mirrors []stored.Mirror, scope Scop
 		errs[4] = c.readConfigs(ctx)
 	}
 	d := plan.Differ(c.SwitchFacts)
+	d.Beyond = beyond
 	if len(d.Gone) > 0 && !c.wereDeleted(ctx) {
 		d.Gone, d.Stay = nil, d.Gone
 	}

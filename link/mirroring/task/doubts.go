@@ -5,8 +5,11 @@ import (
 	"slices"
 	"sync"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/position"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -85,11 +88,9 @@ func (t *Tasks) Doubts(ctx context.Context) (d plan.Doubts, _ error) {
 	return d.Sorted(), err
 }
 
-// judgeNow syncs the groups whose commits need a judgement, so that Doubts is up to date. The periodic sync reports errors.
-func (c *comparison) judgeNow(ctx context.Context, answers Answers) {
-	if !c.offsetConditions().Runs() {
-		return
-	}
+// judgeNow syncs the groups whose commits need a judgement, so that Doubts is up to date. The periodic sync reports errors. It returns
+// plan.Differences.Beyond.
+func (c *comparison) judgeNow(ctx context.Context, answers Answers) []plan.GroupGap {
 	mirrors := slices.DeleteFunc(thisCluster{c.Tasks}.Mirrors(), func(m Mirror) bool { return c.sides[m.Source] == nil })
 	r := c.offsets.newRound(ctx, mirrors)
 	var groups []string
@@ -109,4 +110,41 @@ func (c *comparison) judgeNow(ctx context.Context, answers Answers) {
 		slices.Sort(groups)
 		_ = c.runners.offsets.Exclusive(ctx, func(ctx context.Context) { _, _, _ = c.offsets.SyncGroups(ctx, mirrors, groups) })
 	}
+	return c.beyondEnds(ctx, r, answers)
+}
+
+// beyondEnds asks the source only about partitions with a commit beyond the mirror. One that does not answer names no group.
+func (c *comparison) beyondEnds(ctx context.Context, r *round, answers Answers) (beyond []plan.GroupGap) {
+	ahead := map[kafka.TopicPartition]map[string]kafka.Offset{}
+	for group, answer := range answers {
+		for _, one := range answer.List {
+			b, is := r.boundOf(one.TopicPartition)
+			unjudged := is && len(b.Losses) == 0 && answer.EpochOf(one.TopicPartition) <= kafka.NoEpoch
+			if unjudged && one.Offset > b.End && c.Syncs(group) {
+				if ahead[one.TopicPartition] == nil {
+					ahead[one.TopicPartition] = map[string]kafka.Offset{}
+				}
+				ahead[one.TopicPartition][group] = one.Offset
+			}
+		}
+	}
+	var mu sync.Mutex // guards beyond
+	var all errgroup.Group
+	all.SetLimit(startsAtOnce)
+	for tp, commits := range ahead {
+		all.Go(func() error {
+			end, err := c.src.ListOffset(ctx, tp, settings.StartLatest)
+			mu.Lock()
+			defer mu.Unlock()
+			for group, offset := range commits {
+				if err == nil && offset > end {
+					beyond = append(beyond, plan.GroupGap{Group: c.groupName(group), Topic: c.sides[tp.Topic].Name})
+				}
+			}
+			return nil
+		})
+	}
+	_ = all.Wait()
+	plan.SortGaps(beyond)
+	return slices.Compact(beyond)
 }

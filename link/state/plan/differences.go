@@ -60,6 +60,8 @@ type Differences struct {
 	Unread []GroupGap
 	// Unsynced has groups, by their names on the source, that get no position from it, and have not moved here.
 	Unsynced []GroupGap
+	// Beyond has groups without leader epochs, by their names here, that have committed beyond the end of the source. Nothing else shows that loss.
+	Beyond []GroupGap
 	// Gone has the positions, by the names of their groups here, that only the sync has written and the source no longer has.
 	Gone map[string][]Commit
 	// Stay has those of which the source may have lost the log. A switch keeps them (rule G8).

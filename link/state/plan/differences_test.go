@@ -10,7 +10,7 @@ import (
 func TestDiffer(t *testing.T) {
 	t.Parallel()
 	own := []OwnPosition{{TopicPartition: kafka.TopicPartition{Topic: "t"}, Offset: 9, Base: 5}}
-	const equal = "{[] [] [] [] map[] map[]}"
+	const equal = "{[] [] [] [] [] map[] map[]}"
 	for name, c := range map[string]struct {
 		change func(f *SwitchFacts, here, there *TopicValues)
 		want   string
@@ -19,28 +19,28 @@ func TestDiffer(t *testing.T) {
 		"an unsynced config": {func(_ *SwitchFacts, _, there *TopicValues) {
 			there.Configs["segment.ms"], there.Set["segment.ms"] = "1", "1"
 		},
-			"{[segment.ms is 7 here, and 1 on the source] [] [] [] map[] map[]}"},
+			"{[segment.ms is 7 here, and 1 on the source] [] [] [] [] map[] map[]}"},
 		"an added config": {func(f *SwitchFacts, _, there *TopicValues) {
 			f.Include, there.Configs["segment.ms"], there.Set["segment.ms"] = []string{"*"}, "1", "1"
 		}, equal},
 		"an override": {func(f *SwitchFacts, here, _ *TopicValues) {
 			f.Include, here.Configs["segment.ms"], here.Set["segment.ms"] = []string{"*"}, "1", "1"
-		}, "{[segment.ms is 1 here, and 7 on the source] [] [] [] map[] map[]}"},
+		}, "{[segment.ms is 1 here, and 7 on the source] [] [] [] [] map[] map[]}"},
 		"a default of the brokers": {func(_ *SwitchFacts, _, there *TopicValues) { there.Configs["segment.ms"] = "1" }, equal},
 		"its own retention": {func(f *SwitchFacts, _, there *TopicValues) {
 			f.Include, there.Configs["retention.ms"] = []string{"cleanup.policy"}, "1"
-		}, "{[retention.ms is 7 here, and 1 on the source] [] [] [] map[] map[]}"},
+		}, "{[retention.ms is 7 here, and 1 on the source] [] [] [] [] map[] map[]}"},
 		"a later start":          {func(_ *SwitchFacts, here, _ *TopicValues) { here.Starts[0] = 3 }, equal},
-		"a start beyond a group": {func(_ *SwitchFacts, here, _ *TopicValues) { here.Starts[0] = 8 }, "{[] [] [{g t 3}] [] map[] map[]}"},
+		"a start beyond a group": {func(_ *SwitchFacts, here, _ *TopicValues) { here.Starts[0] = 8 }, "{[] [] [{g t 3}] [] [] map[] map[]}"},
 		"half a table": {func(_ *SwitchFacts, here, _ *TopicValues) {
 			here.Starts[0], here.Configs["cleanup.policy"] = 3, "compact"
 		},
-			"{[] [t] [] [] map[] map[]}"},
-		"an unsynced group": {func(f *SwitchFacts, _, _ *TopicValues) { f.Syncs = func(string) bool { return false } }, "{[] [] [] [{g t 0}] map[] map[]}"},
+			"{[] [t] [] [] [] map[] map[]}"},
+		"an unsynced group": {func(f *SwitchFacts, _, _ *TopicValues) { f.Syncs = func(string) bool { return false } }, "{[] [] [] [{g t 0}] [] map[] map[]}"},
 		"an unsynced group that has moved": {func(f *SwitchFacts, _, _ *TopicValues) {
 			f.Syncs, f.Uses["g"] = func(string) bool { return false }, GroupUse{Own: own}
 		}, equal},
-		"a deleted group":              {func(_ *SwitchFacts, _, there *TopicValues) { there.Groups = nil }, "{[] [] [] [] map[g:[{t-0 5 }]] map[]}"},
+		"a deleted group":              {func(_ *SwitchFacts, _, there *TopicValues) { there.Groups = nil }, "{[] [] [] [] [] map[g:[{t-0 5 }]] map[]}"},
 		"a group without an answer":    {func(f *SwitchFacts, _, there *TopicValues) { there.Groups, f.Answered = nil, nil }, equal},
 		"a deleted group that moved":   {func(f *SwitchFacts, _, there *TopicValues) { there.Groups, f.Uses["g"] = nil, GroupUse{Own: own} }, equal},
 		"a deleted group with members": {func(f *SwitchFacts, _, there *TopicValues) { there.Groups, f.Uses["g"] = nil, GroupUse{Members: true} }, equal},

@@ -35,6 +35,9 @@ func (f *failover) planDifferences() {
 	if len(d.Unsynced) > 0 {
 		f.Warnings.add(aboutGaps(GroupsUnsynced, d.Unsynced))
 	}
+	if len(d.Beyond) > 0 {
+		f.Warnings.add(aboutGaps(GroupsBeyond, d.Beyond))
+	}
 	f.Warnings.about(TablesIncomplete, d.Incomplete)
 	var configs []string
 	for _, c := range d.Configs {

@@ -43,6 +43,7 @@ const (
 	GroupsStay
 	GroupsGoBack
 	GroupsDoubtful
+	GroupsBeyond
 	TablesIncomplete
 	ConfigsDiffer
 	PositionsOutside

@@ -14,7 +14,7 @@ var losses = []sw.Kind{sw.AtRisk, sw.RiskUnknown, sw.AtRiskSinceOpening, sw.Stal
 	sw.OpensUnstoppable, sw.OpensDamaged, sw.Rewinds, sw.RewindsReturning, sw.Misses, sw.SetsSuccessorsAside, sw.KeepsLost, sw.MayTear, sw.Unproven,
 	sw.GroupsAhead, sw.Recreates, sw.Appends, sw.KeepsUnrelated, sw.KeepsTransactions, sw.Repairs, sw.Deletes, sw.Revokes,
 	sw.PurgesThere, sw.Saves, sw.ACLsLost, sw.DeletesCopies, sw.IncompleteCopies, sw.DropsGroups, sw.HidesDeleted, sw.TablesIncomplete,
-	sw.GroupsUnsynced, sw.GroupsStay, sw.GroupsGoBack, sw.GroupsDoubtful}
+	sw.GroupsUnsynced, sw.GroupsStay, sw.GroupsGoBack, sw.GroupsDoubtful, sw.GroupsBeyond}
 
 // earlyDuties are warnings that the operator must act on before the switch.
 var earlyDuties = []sw.Kind{sw.CannotFence, sw.CannotLock, sw.PositionsChange, sw.StreamsLoseState, sw.CommitsOwed}

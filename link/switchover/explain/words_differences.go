@@ -10,6 +10,8 @@ var differenceWords = map[sw.Kind]words{
 	sw.GroupsGoBack: {"", "These groups continue where the source has lost records, so they can get some twice: {{.First 20}}."},
 	sw.GroupsDoubtful: {"", "These groups keep commits with an old leader epoch. Some clients always commit one. Otherwise, " +
 		"the source has lost records, and they skip newer ones: {{.First 20}}."},
+	sw.GroupsBeyond: {"", "These groups have committed beyond the end of the source, so it may have lost records. They continue at the end, and " +
+		"skip any newer ones: {{.First 20}}."},
 	sw.GroupsUnsynced: {"", "The link does not sync these groups, so they do not continue where they are on the source: {{.First 20}}. To sync " +
 		"them, first run '{{.Run `update` `--sync-groups` `*`}}'."},
 	sw.TablesIncomplete: {"", "These compacted topics begin later than their sources, so they lack older keys: {{.List}}. To get those, first mirror " +

@@ -48,6 +48,7 @@ type pieceRun struct {
 	counts      counts
 
 	facts      delivery.Partition
+	namedIdle  bool
 	lastValues map[uint64]kafka.Offset // by the hash of a key
 	rewriters  map[kafka.ProducerID]bool
 	// outdatedKeys has the keys with newer records that a dry run would hold back.
@@ -259,6 +260,9 @@ func (p *pieceRun) flushChunk() error {
 	}
 	if err := p.tryWrite(write); err != nil {
 		return err
+	}
+	if len(write) > 0 {
+		p.nameIdle()
 	}
 	p.owed.noteWritten(write) // a new batch numbers them from 0
 	if p.writes() {

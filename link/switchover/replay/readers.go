@@ -148,6 +148,17 @@ func (p *pieceRun) readersInOutage() (list []delivery.Group, _ error) {
 	return list, nil
 }
 
+// nameIdle warns the groups that have kept no record from being written.
+func (p *pieceRun) nameIdle() {
+	for _, g := range p.facts.Groups {
+		if g.InPlace && !p.namedIdle {
+			p.repair.warn("Group '%s' is idle, and has not read the unmirrored records of %s. It gets the written ones twice if it continues on the "+
+				"source: at their old offsets, and again at the end.", g.Name, p.job.Topic)
+		}
+	}
+	p.namedIdle = true
+}
+
 // isIdle reports whether a group of this cluster has no members, and has not moved since the failover.
 func (p *pieceRun) isIdle(uses map[string]plan.GroupUse, at commit) bool {
 	began := outage.AtStop(p.repair.img, p.job.mirror)
