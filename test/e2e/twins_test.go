@@ -33,7 +33,7 @@ type twin struct {
 	prefix string
 }
 
-// Even seeds have a hawser on a disk, and odd ones three brokers. The 8 days pass only in the simulator.
+// Even seeds have a hawser on a disk, and odd ones three brokers. Only the simulator has the 8 days and the mishaps.
 func TestTwins(t *testing.T) {
 	tier.Nightly(t, "the life simulator runs the same scripts")
 	t.Parallel()
@@ -57,7 +57,7 @@ func TestTwins(t *testing.T) {
 				c := startCluster(t, 3, quick...)
 				switching.h, switching.there = c.brokers[0], c.all.Kafka
 			}
-			if problems := twinlives.Compare(script, alone, twinlives.Run(script, switching)); len(problems) > 0 {
+			if problems, _ := twinlives.Compare(script, alone, twinlives.Run(script, switching)); len(problems) > 0 {
 				t.Errorf("%s\nThe script:\n%s", strings.Join(problems, "\n"), script)
 			}
 		})

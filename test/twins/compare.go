@@ -4,11 +4,41 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+
+	"github.com/hawserio/hawser/kafka"
 )
 
-// Compare returns each difference between what the applications have seen on Kafka alone, and with a switch.
-func Compare(s Script, alone, switched Seen) (problems []string) {
-	records := map[int]Record{}
+// Reader is a group on a partition.
+type Reader struct {
+	Group string
+	kafka.TopicPartition
+}
+
+// Reading has the numbers of the records that a reader has got since the switch, in each twin. It is empty without a lost log end.
+type Reading struct {
+	Alone, Switched []int
+	Skipped         []int // it has got them only on Kafka alone
+	Repeated        []int // it has got them only with the switch, and not for the first time
+}
+
+func (r *Reading) add(alone, switched, earlier []int) {
+	r.Alone, r.Switched = append(r.Alone, alone...), append(r.Switched, switched...)
+	for _, number := range alone {
+		if !slices.Contains(switched, number) {
+			r.Skipped = append(r.Skipped, number)
+		}
+	}
+	for _, number := range switched {
+		if !slices.Contains(alone, number) && slices.Contains(earlier, number) {
+			r.Repeated = append(r.Repeated, number)
+		}
+	}
+}
+
+// Compare returns each difference between what the applications have seen on Kafka alone, and with a switch. It also returns all readers after
+// the switch, and leaves it to the caller to judge those that a lost log end concerns.
+func Compare(s Script, alone, switched Seen) (problems []string, readings map[Reader]Reading) {
+	records, earlier := map[int]Record{}, map[Reader][]int{}
 	for i, one := range s.steps {
 		differ := func(what string, a, b any) {
 			problems = append(problems, fmt.Sprintf("step %d (%s): %s %v on Kafka alone, and %v with the %s", i, one, what, a, b, s.Switch))
@@ -17,12 +47,25 @@ func Compare(s Script, alone, switched Seen) (problems []string) {
 		if one.verb == write {
 			records[one.record.Number] = one.record
 		}
+		if one.verb == leave {
+			readings = map[Reader]Reading{}
+		}
 		if alone.refused[i] != switched.refused[i] {
 			differ("the refusal is", alone.refused[i], switched.refused[i])
 		}
-		if a, b := slices.DeleteFunc(slices.Clone(alone.got[i]), free), slices.DeleteFunc(slices.Clone(switched.got[i]), free); !slices.Equal(a, b) {
+		a, b := slices.DeleteFunc(slices.Clone(alone.got[i]), free), slices.DeleteFunc(slices.Clone(switched.got[i]), free)
+		reader, moved := Reader{one.group, one.tp}, one.verb == consume && readings != nil
+		reading := readings[reader]
+		switch {
+		case moved && alone.lost[i] && !slices.Contains(b, unknown):
+			reading.add(a, b, earlier[reader])
+		case !slices.Equal(a, b):
 			differ("the reader gets", a, b)
 		}
+		if moved {
+			readings[reader] = reading
+		}
+		earlier[reader] = append(earlier[reader], switched.got[i]...)
 		if one.verb != scan {
 			continue
 		}
@@ -45,5 +88,5 @@ func Compare(s Script, alone, switched Seen) (problems []string) {
 			differ("the last values are", a, b)
 		}
 	}
-	return problems
+	return problems, readings
 }

@@ -24,7 +24,7 @@ type Record struct {
 type World interface {
 	Upkeep
 	// Write, Read, Committed and Commit use the cluster that is live. Write returns NoOffset if that refuses the record. Read returns the
-	// offsets of all records that a client gets, from the earliest on. Committed returns NoOffset for none.
+	// offsets of all records that a client gets, from the earliest on. Committed returns where a group continues, or NoOffset.
 	Write(tp kafka.TopicPartition, r Record) kafka.Offset
 	Read(tp kafka.TopicPartition) []kafka.Offset
 	Committed(group string, tp kafka.TopicPartition) kafka.Offset
@@ -47,11 +47,18 @@ type Upkeep interface {
 	DeleteGroup(group string)
 }
 
+// Mishaps is what only some worlds can do to their Kafka. The others leave out those steps.
+type Mishaps interface {
+	Lose(tp kafka.TopicPartition, from kafka.Offset, pause time.Duration)
+	HideLogs()
+}
+
 // Seen is what the applications of a twin have seen, by step.
 type Seen struct {
 	refused map[int]bool
 	got     map[int][]int        // the numbers of records
 	free    map[int]map[int]bool // the records that a cluster may or may not have then
+	lost    map[int]bool         // the partition has lost a log end before
 }
 
 type stored struct {
@@ -64,6 +71,7 @@ type stored struct {
 type topic struct {
 	configs map[string]string
 	logs    map[int32][]*stored
+	lost    map[int32]bool
 }
 
 type run struct {
@@ -74,11 +82,12 @@ type run struct {
 
 // Run carries out a script.
 func Run(s Script, w World) Seen {
-	r := &run{World: w, Seen: Seen{map[int]bool{}, map[int][]int{}, map[int]map[int]bool{}}, topics: map[string]*topic{}}
+	r := &run{World: w, Seen: Seen{map[int]bool{}, map[int][]int{}, map[int]map[int]bool{}, map[int]bool{}}, topics: map[string]*topic{}}
 	for i, one := range s.steps {
 		r.markFree() // before and after, because a step can change a config
 		r.operate(s, one)
 		r.keepUp(one)
+		r.suffer(one)
 		r.work(i, one)
 		r.markFree()
 	}
@@ -104,7 +113,7 @@ func (r *run) keepUp(s step) {
 	name, t := s.tp.Topic, r.topics[s.tp.Topic]
 	switch s.verb {
 	case create:
-		r.topics[name] = &topic{map[string]string{}, map[int32][]*stored{}}
+		r.topics[name] = &topic{map[string]string{}, map[int32][]*stored{}, map[int32]bool{}}
 		r.Create(name)
 	case drop:
 		delete(r.topics, name)
@@ -128,6 +137,23 @@ func (r *run) keepUp(s step) {
 		case t.deletes(): // Kafka refuses DeleteRecords otherwise
 			r.Purge(s.tp, log[i].offset)
 			markPurged(log[:i])
+		}
+	}
+}
+
+// suffer begins a loss at a record that both twins are sure to have.
+func (r *run) suffer(s step) {
+	m, can := r.World.(Mishaps)
+	switch {
+	case can && s.verb == hideLogs:
+		m.HideLogs()
+	case can && s.verb == lose:
+		t := r.topics[s.tp.Topic]
+		log := t.logs[s.tp.Partition]
+		i := slices.IndexFunc(log, func(one *stored) bool { return one.Number >= s.record.Number && !one.free && !one.purged })
+		if i >= 0 {
+			m.Lose(s.tp, log[i].offset, s.time)
+			t.logs[s.tp.Partition], t.lost[s.tp.Partition] = log[:i], true
 		}
 	}
 }
@@ -176,6 +202,7 @@ func (r *run) work(i int, s step) {
 				r.Commit(s.group, s.tp, offsets[len(offsets)-1]+1)
 			}
 		}
+		r.lost[i] = t.lost[s.tp.Partition]
 		r.note(i, t.logs[s.tp.Partition], offsets)
 	}
 }

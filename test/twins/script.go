@@ -6,11 +6,13 @@
 //   - The upkeep runs only while Kafka is live.
 //   - The judge reads no output of hawser. It ignores a record only if retention or compaction is free to keep or remove it. A purged record is
 //     not free: nobody may get it.
+//   - Kafka loses up to two log ends before the switch, in both twins. Groups of such a partition may differ afterwards, so Compare leaves them to
+//     the caller, who knows the plan.
 //
 // The life simulator and the end-to-end tests each implement World:
 //
 //	script := twins.NewScript(seed)
-//	problems := twins.Compare(script, twins.Run(script, onlyKafka), twins.Run(script, switching))
+//	problems, readings := twins.Compare(script, twins.Run(script, onlyKafka), twins.Run(script, switching))
 package twins
 
 import (
@@ -45,6 +47,8 @@ const (
 	empty       verb = "empty by retention"
 	deleteGroup verb = "delete group"
 	reset       verb = "reset"
+	lose        verb = "lose from"
+	hideLogs    verb = "hide the logs"
 
 	write   verb = "write"
 	consume verb = "consume"
@@ -72,7 +76,7 @@ func (s step) String() string {
 		return fmt.Sprintf("%s %s %+v", s.verb, s.tp, s.record)
 	case set:
 		return fmt.Sprintf("%s %s %s=%s", s.verb, s.tp.Topic, s.name, s.value)
-	case purge, reset:
+	case purge, reset, lose:
 		return fmt.Sprintf("%s %s %s #%d", s.verb, s.group, s.tp, s.record.Number)
 	case pass:
 		return fmt.Sprint(s.verb, " ", s.time)
@@ -137,9 +141,19 @@ func NewScript(seed uint64) Script {
 	for _, name := range busy {
 		w.create(name)
 	}
+	if w.IntN(4) == 0 {
+		w.add(step{verb: hideLogs})
+	}
 	w.live(4+w.IntN(6), true)
 	w.add(step{verb: protect})
-	w.live(10+w.IntN(30), true)
+	steps := 10 + w.IntN(30)
+	for range pick(w, 0, 1, 1, 2) {
+		before := w.IntN(steps + 1)
+		steps -= before
+		w.live(before, true)
+		w.loseEnd()
+	}
+	w.live(steps, true)
 	w.add(step{verb: leave})
 	w.observe()
 	w.live(4+w.IntN(8), false)
@@ -201,6 +215,38 @@ func (w *writer) write(tp kafka.TopicPartition) {
 			Age: pick(w, 0, 0, 0, 0, 0, 2*time.Hour, -10*time.Minute)}
 		w.written[tp] = append(w.written[tp], r.Number)
 		w.add(step{verb: write, tp: tp, record: r})
+	}
+}
+
+// loseEnd takes records that hawser and each group may or may not have had. New ones follow at their offsets.
+func (w *writer) loseEnd() {
+	topic := pick(w, busy...)
+	if w.partitions[topic] == 0 {
+		w.create(topic)
+	}
+	tp := kafka.TopicPartition{Topic: topic, Partition: w.Int32N(w.partitions[topic])}
+	pause := func() time.Duration { return pick(w, 0, 4*time.Second, 4*time.Second, 12*time.Second) }
+	work := func(oneIn int) {
+		w.write(tp)
+		for _, group := range groups {
+			if w.IntN(oneIn) == 0 {
+				w.add(step{verb: consume, tp: tp, group: group})
+			}
+		}
+	}
+	w.write(tp)
+	work(2)
+	w.add(step{verb: pass, time: pause()})
+	if w.IntN(2) == 0 {
+		work(1 + w.IntN(2))
+	}
+	list := w.written[tp]
+	kept := max(len(list)-1-w.IntN(6), 1)
+	w.add(step{verb: lose, tp: tp, record: Record{Number: list[kept]}, time: pause()})
+	w.written[tp] = list[:kept]
+	for range 1 + w.IntN(2) {
+		work(3)
+		w.add(step{verb: pass, time: pause()})
 	}
 }
 

@@ -219,7 +219,9 @@ func (w *world) endTransaction(name string, commit bool) error {
 // write sends a batch for each word. Commas separate its records, and each # becomes a new number.
 func (w *world) write(rq request) (any, error) {
 	option := func(name string) int { return w.number(strings.Fields(rq.options[name]), 0) }
-	at := time.Now().Add(-w.duration(cmp.Or(rq.options["--age"], "0s")))
+	age := w.duration(cmp.Or(rq.options["--age"], "0s"))
+	at := time.Now().Add(-age)
+	w.lostEndsOf(rq.tp).written(age)
 	for _, word := range slices.Repeat(rq.words, max(option("--batches"), 1)) {
 		var records []batch.Record
 		for i, text := range slices.Repeat(strings.Split(word, ","), max(option("--records"), 1)) {
@@ -282,5 +284,6 @@ func (w *world) consume(rq request) (any, error) {
 		return "", err
 	}
 	w.consumed(rq, got)
+	w.passedCompacted(rq, l, got[len(got)-1].Offset)
 	return texts(got), nil
 }

@@ -10,6 +10,7 @@ import (
 func hiddenLogVerbs(w *world) {
 	w.act("kafka show-logs", func([]string) { w.kafka.Lie(nil) })
 	w.act("kafka hide-logs", func([]string) {
+		w.hidesLogs = true
 		w.kafka.Lie(func(resp kmsg.Response) {
 			metadata, is := resp.(*kmsg.MetadataResponse)
 			for i := 0; is && i < len(metadata.Topics); i++ {

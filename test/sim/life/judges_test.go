@@ -24,7 +24,11 @@ func judgeGroups(w *world) {
 	w.judges = append(w.judges, func() {
 		for group := range w.groups {
 			for _, tp := range w.partitions() {
-				w.checkGroup(group, tp, w.kafka.Committed(group)[tp]) // without a commit, it reads all again
+				next := w.kafka.Committed(group)[tp] // without a commit, it reads all again
+				if w.lostEndsOf(tp).count > 0 {
+					next = w.there().position(group, tp)
+				}
+				w.checkGroup(group, tp, next)
 			}
 		}
 	})
@@ -36,11 +40,17 @@ func (w *world) checkGroup(group string, tp kafka.TopicPartition, next kafka.Off
 		return
 	}
 	repeats := t.intruded || t.discarded
+	var coming []string
+	if t.abortedByHand && t.translated { // then Kafka has some records twice: see checkReturned
+		coming = texts(recordsFrom(w.there(), tp, next))
+	}
 	for _, r := range read(w.there(), tp) {
 		switch e := w.byText[textOf(r)]; {
 		case e == nil || r.Value == nil:
 		case e.unmirrored:
 			repeats = repeats || r.Offset >= next && t.translated // the group goes back to it
+		case r.Offset < next && (e.skippers[group] || slices.Contains(coming, e.text)):
+		case r.Offset >= next && r.Offset < w.lostEndsOf(tp).rewound[group]:
 		case r.Offset < next && e.readers[group] == nil:
 			w.fail("group %s is at offset %d of %s, and has skipped %s at %d", group, next, tp, e.text, r.Offset)
 		case r.Offset >= next && e.readers[group] == w.here() && !repeats && !e.hit:

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
@@ -15,13 +16,16 @@ import (
 
 // ledger is what the applications and the operator know. The judges compare the clusters with it.
 type ledger struct {
-	serial  int
-	entries []*entry
-	byText  map[string]*entry // judges need records that differ
-	topics  map[string]*topicLedger
-	open    map[string]*transaction // by name
-	groups  map[string]bool         // that consume
-	acls    []plan.ACL              // that Kafka's administrators want
+	serial   int
+	entries  []*entry
+	byText   map[string]*entry // judges need records that differ
+	topics   map[string]*topicLedger
+	open     map[string]*transaction // by name
+	groups   map[string]bool         // that consume
+	acls     []plan.ACL              // that Kafka's administrators want
+	lostEnds map[kafka.TopicPartition]*lostEnds
+	// hidesLogs says that Kafka has hidden its internal topics.
+	hidesLogs bool
 	// unlocked says that a tool or the operator has done without hawser's ACLs. See world.watch.
 	unlocked  bool
 	resetACLs bool // it was a tool
@@ -32,6 +36,8 @@ type ledger struct {
 	// promised is set from a plan that loses no record, until its failover has ended.
 	promised bool
 	plan     api.SwitchPlan // the last one that the present command has got for a failover
+	plans    string         // what failovers have shown
+	planner  *process       // of the last of those plans
 	// accepted says that the operator has accepted a difference.
 	accepted bool
 	// liveWins says that a command has asked for the keys of hawser.
@@ -53,6 +59,8 @@ type entry struct {
 	// hit says that it was written before its topic was damaged, and dropped that no failback brings it back to Kafka after that.
 	hit, dropped bool
 	readers      map[string]side // where each group has read it
+	// skippers has the groups that pass it as they could on Kafka alone: after a lost log end, or its compaction.
+	skippers map[string]bool
 }
 
 func (e *entry) committed() bool { return e.in == nil || e.in.committed }
@@ -84,7 +92,8 @@ func (l *ledger) rewritten(tp kafka.TopicPartition) bool {
 }
 
 func newLedger() ledger {
-	return ledger{byText: map[string]*entry{}, topics: map[string]*topicLedger{}, open: map[string]*transaction{}, groups: map[string]bool{}}
+	return ledger{byText: map[string]*entry{}, topics: map[string]*topicLedger{}, open: map[string]*transaction{}, groups: map[string]bool{},
+		lostEnds: map[kafka.TopicPartition]*lostEnds{}}
 }
 
 func (l *ledger) topic(name string) *topicLedger {
@@ -101,7 +110,10 @@ func (w *world) acknowledge(rq request, in *transaction, base kafka.Offset, reco
 	t.intruded = t.intruded || stray && w.push(rq.tp.Topic) != nil
 	for i, r := range records {
 		e := &entry{text: textOf(r), key: string(r.Key), tp: rq.tp, offset: base + kafka.Offset(i), here: onHawser, held: onHawser, in: in,
-			unmirrored: stray, readers: map[string]side{}}
+			unmirrored: stray, readers: map[string]side{}, skippers: map[string]bool{}}
+		if !onHawser {
+			e.skippers = w.skippersOf(rq.tp, e.offset)
+		}
 		w.entries = append(w.entries, e)
 		w.byText[e.text] = e
 	}
@@ -125,9 +137,24 @@ func (w *world) push(topic string) *meta.Push {
 
 func (w *world) consumed(rq request, records []batch.Record) {
 	w.groups[rq.words[0]] = true
+	w.lostEndsOf(rq.tp).committed = time.Now()
 	for _, r := range records {
 		if e := w.byText[textOf(r)]; e != nil {
 			e.readers[rq.words[0]] = rq.side
+		}
+	}
+}
+
+// passedCompacted notes the old values below an offset that hawser has compacted away. With a wrong clock, Kafka's cleaner can keep them longer.
+func (w *world) passedCompacted(rq request, l log, last kafka.Offset) {
+	if rq.side != w.here() || !w.topic(rq.tp.Topic).compacted() {
+		return
+	}
+	records := l.records(kafka.ReadCommitted)
+	for _, e := range w.entries {
+		replaced := slices.ContainsFunc(records, func(r batch.Record) bool { return string(r.Key) == e.key && r.Offset > e.offset })
+		if e.tp == rq.tp && e.offset < last && replaced && !slices.Contains(texts(records), e.text) {
+			e.skippers[rq.words[0]] = true
 		}
 	}
 }
@@ -179,6 +206,13 @@ func (w *world) typed(args []string, shown string, ok bool) {
 		_, is := flags[word]
 		return is
 	}
+	if has("failover") {
+		w.plans += shown
+	}
+	if has("failover") && (has("--dry-run") || len(w.plan.Lines) > 0) {
+		w.planner = w.hawser.process
+	}
+	w.noteRewinds(shown)
 	if has("--dry-run") {
 		return
 	}

@@ -2,6 +2,7 @@ package life
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/hawserio/hawser/internal/tier"
@@ -16,10 +17,13 @@ func live(w *world) { generators[w.seed%uint64(len(generators))](w) }
 
 func TestLives(t *testing.T) {
 	t.Parallel()
+	n := countPositions(t)
 	tier.Search(t, tier.Seeds(t, "HAWSER_SIM_LIVES", 2*len(generators), 10_000), func(t *testing.T, seed uint64) {
 		t.Logf("HAWSER_SEED=%d HAWSER_SIM_LIVES=1 go test ./test/sim/life -run TestLives", seed)
 		simulate(t, seed, func(w *world) {
 			w.restful = seed/uint64(len(generators))%2 == 1
+			w.pickEvidence()
+			w.shaker = newShaker(w, n)
 			live(w)
 		})
 	})
@@ -58,10 +62,13 @@ func (w *world) populate(names ...string) (all []kafka.TopicPartition) {
 func (w *world) work(where string, all []kafka.TopicPartition, most int) {
 	for range w.random.IntN(most + 1) {
 		tp := pick(w, all...)
-		place := fmt.Sprint(tp.Topic, "/", tp.Partition)
+		place := placeOf(tp)
 		records := pick(w, "a=#", "b=#", "c=#,d=#", "a=#,e=#,f=#")
 		if tp.Topic == "table" && w.chance(5) {
 			records = pick(w, "a", "b")
+		}
+		if w.age != 0 {
+			records += fmt.Sprint(" --age=", w.age)
 		}
 		switch w.random.IntN(8) {
 		case 0, 1:
@@ -108,10 +115,14 @@ func (w *world) settle() {
 
 // loseKafka fails over while Kafka cannot be reached. Its applications go on for a moment.
 func (w *world) loseKafka(all []kafka.TopicPartition, command string) {
+	w.shake(all)
 	w.do("pass 2s")
 	w.do("network down")
 	w.work("kafka", all, pick(w, 0, 6))
 	w.endTransactions()
+	if w.shaker != nil && strings.HasPrefix(command, "hawser mirror") { // which shows no plan by itself
+		w.do("%s --dry-run", strings.Replace(command, " --wait", "", 1))
+	}
 	w.do("%s", command)
 	w.do("here write %s z=#", all[0].Topic)
 	w.work("live", all, 12)
@@ -126,6 +137,7 @@ const emergency = "hawser link failover prod --accept-loss --yes"
 func drills(w *world) {
 	all := w.populate("orders", "table")
 	w.do("protect")
+	w.shake(all)
 	w.endTransactions()
 	w.do("hawser link failover prod --yes --no-wait")
 	w.storm(all, 3, func() {})
@@ -210,7 +222,7 @@ func pushes(w *world) {
 
 // harm does one kind of damage to a topic of Kafka.
 func (w *world) harm(tp kafka.TopicPartition) {
-	place := fmt.Sprint(tp.Topic, "/", tp.Partition)
+	place := placeOf(tp)
 	switch w.random.IntN(6) {
 	case 0, 1:
 		w.try("kafka lose %s %s", place, pick(w, "0", "30%", "60%", "90%"))
@@ -269,6 +281,7 @@ func damagedStandby(w *world) {
 func restlessOperator(w *world) {
 	all := w.populate("orders", "payments")
 	w.do("protect --config failover.offset.gap=100")
+	w.shake(all)
 	heal := func() {
 		w.script("network up", "kafka up", "kafka controller up", "kafka elect orders 1", "disk free")
 	}

@@ -2,7 +2,6 @@ package life
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -12,7 +11,6 @@ import (
 
 	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
 )
 
@@ -27,45 +25,44 @@ func (w *world) groupName(n int) string {
 const createMigration = "hawser link create prod --source-bootstrap-server KAFKA --config-file testdata/admin.properties --purpose migration " +
 	"--auto-mirror * --config failover.offset.gap=100,protection.enable=false"
 
-// positionLife loses up to two log ends, and then switches. Each group has a twin that stays on Kafka (rule H3).
+// positionLife loses up to two log ends of a partition, while a group of each kind reads it.
 type positionLife struct {
 	*world
-	tp     kafka.TopicPartition
-	age    string // of the records, by the clock of their producer
-	hidden bool
-	losses int
-	// unseen says that hawser had none of the records of some loss, and sudden that new ones followed a commit at once.
-	unseen, sudden bool
-	committed      time.Time
-	away           string // the line that brings hawser back
+	tp      kafka.TopicPartition
+	readers []string
+	floor   kafka.Offset // no loss goes below it
+	away    string       // the line that brings hawser back
 }
 
-// positionCounts adds up the groups of all lives.
-type positionCounts struct{ all, afterLoss, repeat, excepted atomic.Int64 }
+// pickEvidence gives some lives a producer with a wrong clock, and hides the logs of some.
+func (w *world) pickEvidence() {
+	w.age = pick(w, 0, 0, 0, 2*time.Hour, -10*time.Minute)
+	if w.chance(4) {
+		w.do("kafka hide-logs")
+	}
+}
 
+// Each group has a twin that stays on Kafka.
 func TestPositions(t *testing.T) {
 	t.Parallel()
-	var n positionCounts
-	t.Cleanup(func() {
-		t.Logf("%d groups, %d of them after a loss: %d repeat records, and %d skip some without evidence of it", n.all.Load(), n.afterLoss.Load(),
-			n.repeat.Load(), n.excepted.Load())
-	})
+	n := countPositions(t)
 	tier.Search(t, tier.Seeds(t, "HAWSER_POSITIONS", 30, 2000), func(t *testing.T, seed uint64) {
 		t.Logf("HAWSER_SEED=%d HAWSER_POSITIONS=1 go test ./test/sim/life -run TestPositions", seed)
 		simulate(t, seed, func(w *world) {
-			l := &positionLife{world: w, tp: onlyPartition("t"), age: pick(w, "0s", "0s", "0s", "2h", "-10m"), hidden: w.chance(4)}
+			l := &positionLife{world: w, tp: onlyPartition("t"), readers: groupKinds, floor: 1}
 			l.begin()
-			l.live(pick(w, 0, 1, 1, 2))
-			l.judge(l.leave(), &n)
+			l.live(12+w.random.IntN(16), pick(w, 0, 1, 1, 2))
+			plan := l.leave()
+			for _, group := range groupKinds {
+				w.judgeReading(w.newReading(group, l.tp, toRead(w.there(), group, l.tp), toRead(w.here(), group, l.tp)), plan, n)
+			}
 		})
 	})
 }
 
 func (l *positionLife) begin() {
 	l.script("kafka create t 1", "kafka create u 1", "kafka write t a=# b=#", "kafka commit u other 0")
-	if l.hidden {
-		l.do("kafka hide-logs")
-	}
+	l.pickEvidence()
 	if l.chance(2) {
 		l.do("protect --config failover.offset.gap=100")
 		return
@@ -73,34 +70,42 @@ func (l *positionLife) begin() {
 	l.script(createMigration, "pass 2s")
 }
 
-func (l *positionLife) live(losses int) {
-	steps := 12 + l.random.IntN(16)
+// live ends when hawser has caught up.
+func (l *positionLife) live(steps, losses int) {
 	lost := l.random.Perm(steps)[:losses]
 	for step := range steps {
 		switch n := l.random.IntN(16); {
 		case slices.Contains(lost, step):
 			l.lose()
 		case n < 5:
-			l.do("kafka write t a=# --batches=%d --age=%s", 1+l.random.IntN(3), l.age)
+			l.produce(1 + l.random.IntN(3))
 		case n < 11:
 			l.consume()
 		case n < 13:
 			l.do("pass %s", pick(l.world, "1s", "3s", "6s"))
 		case n < 14:
-			l.do("kafka elect t %d", 1+l.random.IntN(2))
+			l.do("kafka elect %s %d", placeOf(l.tp), 1+l.random.IntN(2))
 		default:
 			l.interrupt()
 		}
 	}
+	if l.away != "" {
+		l.do("%s", l.away)
+	}
+	l.do("pass 12s")
+	l.produce(1)
+}
+
+func (l *positionLife) produce(batches int) {
+	l.do("kafka write %s a=# --batches=%d --age=%s", placeOf(l.tp), batches, l.age)
 }
 
 func (l *positionLife) consume() {
-	for _, group := range groupKinds {
+	for _, group := range l.readers {
 		if !l.chance(3) {
-			l.do("kafka consume t %s %d", group, pick(l.world, 1, 2, 9, 9))
+			l.do("kafka consume %s %s %d", placeOf(l.tp), group, pick(l.world, 1, 2, 9, 9))
 		}
 	}
-	l.committed = time.Now()
 }
 
 // interrupt takes hawser away, or brings it back.
@@ -115,24 +120,15 @@ func (l *positionLife) interrupt() {
 
 func (l *positionLife) lose() {
 	end := l.kafka.Partition(l.tp).Bounds().End
-	cut, pause := max(end-1-kafka.Offset(l.random.IntN(5)), 1), pick(l.world, "0s", "4s", "4s", "12s")
-	if cut >= end {
-		return
+	cut, pause := max(end-1-kafka.Offset(l.random.IntN(5)), l.floor), pick(l.world, 0, 4*time.Second, 4*time.Second, 12*time.Second)
+	if cut < end {
+		l.loseEnd(l.tp, cut, pause)
 	}
-	lost := texts(slices.DeleteFunc(read(l.there(), l.tp), func(r batch.Record) bool { return r.Offset < cut }))
-	mirrored := l.onHawser("t", kafka.ReadUncommitted)
-	l.unseen = l.unseen || !mirrored[lost[0]]
-	l.losses++
-	l.script(fmt.Sprint("kafka lose t ", cut), "pass "+pause)
-	l.sudden = l.sudden || time.Since(l.committed) < 3*time.Second
 }
 
 // leave returns the plan of the switch.
 func (l *positionLife) leave() string {
-	if l.away != "" {
-		l.do("%s", l.away)
-	}
-	l.script("pass 12s", "kafka write t z=# --age="+l.age, "kafka write u z=# --in=x", "commit x", "pass 7s")
+	l.script("kafka write u z=# --in=x", "commit x", "pass 7s")
 	switch l.random.IntN(3) {
 	case 0:
 		return l.do("hawser mirror promote t --link prod --wait")
@@ -141,40 +137,6 @@ func (l *positionLife) leave() string {
 	}
 	l.do("network down")
 	return l.do("%s", emergency)
-}
-
-// toRead returns the records that a group would get next on a side.
-func (l *positionLife) toRead(s side, group string) []string {
-	from := s.position(group, l.tp)
-	return texts(slices.DeleteFunc(read(s, l.tp), func(r batch.Record) bool { return r.Offset < from }))
-}
-
-func (l *positionLife) judge(plan string, n *positionCounts) {
-	for _, group := range groupKinds {
-		there, here := l.toRead(l.there(), group), l.toRead(l.here(), group)
-		differs := func(a, b []string, read bool) bool {
-			return slices.ContainsFunc(a, func(text string) bool {
-				return !slices.Contains(b, text) && (l.byText[text].readers[group] != nil) == read
-			})
-		}
-		names := func(warning string) bool {
-			return regexp.MustCompile(warning + `.*\b` + group + `\b`).MatchString(plan)
-		}
-		skips, repeats := differs(there, here, false), differs(here, there, true)
-		blind := l.unseen && (l.hidden || l.age != "0s" || l.sudden)
-		switch {
-		case l.losses == 0 && !slices.Equal(there, here), skips && !blind:
-			l.fail("group %s gets %v on Kafka, and %v here", group, there, here)
-		case skips && !names("commits with an old leader epoch"), repeats && !names("can get some twice"):
-			l.fail("group %s gets %v on Kafka, and %v here, and the plan does not name it", group, there, here)
-		case skips:
-			n.excepted.Add(1)
-		case repeats:
-			n.repeat.Add(1)
-		}
-		n.all.Add(1)
-		n.afterLoss.Add(int64(min(l.losses, 1)))
-	}
 }
 
 func TestWithoutALossOnlyAFixedEpochCostsOneReading(t *testing.T) {

@@ -52,7 +52,9 @@ type world struct {
 	hawser  *machine
 	ledger
 	weather weather
-	restful bool // see mayRest
+	restful bool          // see mayRest
+	age     time.Duration // of the records that generators write, by the clock of their producer
+	shaker  *shaker       // nil if generators lose no log end before their failovers
 
 	verbs map[string]verb // by their one or two words
 	// judges run at the line "judge". afterLine runs after each line, and each second while time passes.
@@ -259,6 +261,9 @@ func (w *world) partition(text string) kafka.TopicPartition {
 	words := strings.Split(text, "/")
 	return kafka.TopicPartition{Topic: words[0], Partition: int32(w.number(words, 1))}
 }
+
+// placeOf returns what partition reads.
+func placeOf(tp kafka.TopicPartition) string { return fmt.Sprint(tp.Topic, "/", tp.Partition) }
 
 func pairs(args []string) map[string]string {
 	set := map[string]string{}

@@ -1,0 +1,139 @@
+package life
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/kafka/batch"
+)
+
+// Rule H3: a group skips no record on hawser that it would get on Kafka. In doubt, it repeats records, and the plan names it. Without a loss, its
+// position is exact. Only where no evidence shows a loss, its position stays, and the plan names it as doubtful.
+
+// lostEnds is what the applications know of the log ends that a partition has lost.
+type lostEnds struct {
+	count int
+	// unseen says that hawser had none of the records of some loss, sudden that new ones could follow a commit at once, and wrongClock that a
+	// new one has a wrong timestamp.
+	unseen, sudden, wrongClock bool
+	committed                  time.Time               // when a group last did so
+	beyond                     map[string]kafka.Offset // where the losses have left each group on Kafka
+	rewound                    map[string]kafka.Offset // from where a repair has moved a group back, and has said so
+}
+
+func (w *world) lostEndsOf(tp kafka.TopicPartition) *lostEnds {
+	if w.lostEnds[tp] == nil {
+		w.lostEnds[tp] = &lostEnds{beyond: map[string]kafka.Offset{}, rewound: map[string]kafka.Offset{}}
+	}
+	return w.lostEnds[tp]
+}
+
+func (l *lostEnds) written(age time.Duration) { l.wrongClock = l.wrongClock || l.count > 0 && age != 0 }
+
+// loseEnd lets Kafka lose the records from an offset on. Nothing is written for the pause after that.
+func (w *world) loseEnd(tp kafka.TopicPartition, cut kafka.Offset, pause time.Duration) {
+	l, lost := w.lostEndsOf(tp), recordsFrom(w.there(), tp, cut)
+	mirrored := len(lost) > 0 && w.hawser.process != nil && slices.ContainsFunc(read(w.here(), tp), func(r batch.Record) bool {
+		return r.Offset == lost[0].Offset && r.Timestamp == lost[0].Timestamp && textOf(r) == textOf(lost[0])
+	})
+	l.unseen = l.unseen || !mirrored
+	l.count++
+	w.script(fmt.Sprintf("kafka lose %s %d", placeOf(tp), cut), fmt.Sprint("pass ", pause))
+	l.sudden = l.sudden || time.Since(l.committed) < 3*time.Second
+	for group := range w.groups {
+		l.beyond[group] = w.there().position(group, tp)
+	}
+}
+
+// skippersOf returns the groups that a loss has left beyond a new record. Kafka alone does not give it to them either.
+func (w *world) skippersOf(tp kafka.TopicPartition, offset kafka.Offset) map[string]bool {
+	groups := map[string]bool{}
+	for group, at := range w.lostEndsOf(tp).beyond {
+		groups[group] = offset < at && w.there().position(group, tp) == at
+	}
+	return groups
+}
+
+var rewindLine = regexp.MustCompile(`Rewind +group (\w+) on (\w+)-(\d+), from offset (\d+)`)
+
+// noteRewinds reads what a repair has shown.
+func (w *world) noteRewinds(shown string) {
+	for _, found := range rewindLine.FindAllStringSubmatch(shown, -1) {
+		if l := w.lostEndsOf(w.partition(found[2] + "/" + found[3])); l.count > 0 {
+			l.rewound[found[1]] = kafka.Offset(w.number(found, 4))
+		}
+	}
+}
+
+func recordsFrom(s side, tp kafka.TopicPartition, from kafka.Offset) []batch.Record {
+	return slices.DeleteFunc(read(s, tp), func(r batch.Record) bool { return r.Offset < from })
+}
+
+// toRead returns the records that a group would get next on a side.
+func toRead(s side, group string, tp kafka.TopicPartition) []string {
+	return texts(recordsFrom(s, tp, s.position(group, tp)))
+}
+
+// reading is what a group gets of a partition after a switch.
+type reading struct {
+	group             string
+	tp                kafka.TopicPartition
+	there, here       []string
+	skipped, repeated []string
+	mayLag            bool // the switch could not wait for the last commits
+	// outdated says that hawser has found the loss only after the plan, or has restarted since, which sends all groups back to a recent loss.
+	outdated bool
+}
+
+// newReading has a record as skipped only if its group has never had it.
+func (w *world) newReading(group string, tp kafka.TopicPartition, there, here []string) reading {
+	only := func(a, b []string, read bool) []string {
+		return slices.DeleteFunc(slices.Clone(a), func(text string) bool {
+			return slices.Contains(b, text) || (w.byText[text].readers[group] != nil) != read
+		})
+	}
+	return reading{group: group, tp: tp, there: there, here: here, skipped: only(there, here, false), repeated: only(here, there, true)}
+}
+
+// positionCounts adds up the readings of a search.
+type positionCounts struct{ all, afterLoss, repeat, unnamed, excepted, deletions atomic.Int64 }
+
+func countPositions(t *testing.T) *positionCounts {
+	n := &positionCounts{}
+	t.Cleanup(func() {
+		t.Logf("%d positions, %d of them after a loss: %d repeat records, %d more after an outdated plan, and %d skip some without evidence of it. "+
+			"%d deletions need a command", n.all.Load(), n.afterLoss.Load(), n.repeat.Load(), n.unnamed.Load(), n.excepted.Load(), n.deletions.Load())
+	})
+	return n
+}
+
+// judgeReading applies the rule. plan is what the switch has shown.
+func (w *world) judgeReading(r reading, plan string, n *positionCounts) {
+	names := func(warning string) bool {
+		return regexp.MustCompile(warning + `.*\b` + r.group + `\b`).MatchString(plan)
+	}
+	l := w.lostEndsOf(r.tp)
+	skips, repeats := len(r.skipped) > 0, len(r.repeated) > 0
+	unnamed := repeats && !names("can get some twice")
+	blind := l.unseen && (w.hidesLogs || l.wrongClock || l.sudden)
+	inexact := l.count == 0 && !r.mayLag && !slices.Equal(r.there, r.here)
+	switch {
+	case inexact, skips && !blind:
+		w.fail("group %s gets %v of %s on Kafka, and %v here", r.group, r.there, r.tp, r.here)
+	case !skips && unnamed && r.outdated && l.count > 0:
+		n.unnamed.Add(1)
+	case skips && !names("commits with an old leader epoch"), unnamed:
+		w.fail("group %s gets %v of %s on Kafka, and %v here, and the plan does not name it", r.group, r.there, r.tp, r.here)
+	case skips:
+		n.excepted.Add(1)
+	case repeats:
+		n.repeat.Add(1)
+	}
+	n.all.Add(1)
+	n.afterLoss.Add(int64(min(l.count, 1)))
+}

@@ -1,0 +1,86 @@
+package life
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/hawserio/hawser/kafka"
+)
+
+// shaker lets Kafka lose up to two log ends in a life, each before some failover. It judges the groups of each topic that then opens.
+type shaker struct {
+	*world
+	counts *positionCounts
+	left   int // losses
+	// mirrored has the partitions that wait for their judgement, and synced what each group had read when hawser last caught up.
+	mirrored []kafka.TopicPartition
+	synced   map[string]map[string]side
+}
+
+func newShaker(w *world, n *positionCounts) *shaker {
+	s := &shaker{world: w, counts: n, left: pick(w, 0, 1, 1, 2)}
+	w.afterLine = append(w.afterLine, func() {
+		s.mirrored = slices.DeleteFunc(s.mirrored, s.judge)
+	})
+	return s
+}
+
+// shake is for a moment at which all topics are mirrored.
+func (w *world) shake(all []kafka.TopicPartition) {
+	s := w.shaker
+	if s == nil {
+		return
+	}
+	if s.left > 0 {
+		losses := pick(w, 1, s.left, s.left)
+		s.left -= losses
+		s.lose(pick(w, all...), losses)
+	}
+	w.plans, s.mirrored = "", slices.Clone(all)
+}
+
+// lose cuts no transaction. damagedFailback and damagedStandby do that.
+func (s *shaker) lose(tp kafka.TopicPartition, losses int) {
+	s.endTransactions()
+	l := &positionLife{world: s.world, tp: tp, readers: []string{s.groupName(1), s.groupName(2), s.groupName(3)}, floor: s.kafka.Partition(tp).Bounds().End}
+	l.produce(3)
+	l.live(8+s.random.IntN(8), losses)
+	s.do("pass 7s")
+	s.synced = map[string]map[string]side{}
+	for _, e := range s.entries {
+		s.synced[e.text] = maps.Clone(e.readers)
+	}
+	if img := s.image(); !img.Links[img.LinkIDs[linkName]].HoldsRecords { // a plain link follows its source
+		has := s.onKafka()
+		for _, e := range s.entries {
+			e.gone = e.gone || e.tp == tp && !has[e.text]
+		}
+	}
+}
+
+// judge reports whether a partition has opened. Other judges follow the records that only one side has.
+func (s *shaker) judge(tp kafka.TopicPartition) bool {
+	if s.live(tp.Topic) != s.here() {
+		return false
+	}
+	shared := func(one, other side, group string) []string {
+		has := texts(read(other, tp))
+		return slices.DeleteFunc(toRead(one, group, tp), func(text string) bool {
+			return !slices.Contains(has, text) || s.byText[text] == nil || s.byText[text].key == text // the tombstones of a key look alike
+		})
+	}
+	for _, group := range slices.Sorted(maps.Keys(s.groups)) {
+		if s.there().position(group, tp) == kafka.NoOffset {
+			continue
+		}
+		r := s.newReading(group, tp, shared(s.there(), s.here(), group), shared(s.here(), s.there(), group))
+		r.mayLag, r.outdated = !s.promised, s.planner != s.hawser.process
+		// A plan cannot know of later commits.
+		r.repeated = slices.DeleteFunc(r.repeated, func(text string) bool { return s.synced[text][group] == nil })
+		s.judgeReading(r, s.plans, s.counts)
+		for _, text := range r.skipped {
+			s.byText[text].skippers[group] = true
+		}
+	}
+	return true
+}
