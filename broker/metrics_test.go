@@ -201,6 +201,7 @@ func TestMetricsOfAMirrorWhoseSourceDies(t *testing.T) {
 	maps.Copy(last, metricsOfTheWayBack(t))
 	maps.Copy(last, metricsOfRecovery(t))
 	maps.Copy(last, metricsOfDamage(t))
+	maps.Copy(last, metricsOfAMove(t))
 	last["hawser_link_applications"] = metricOfApplications(t)
 	checkPage(t, last)
 	checkDashboard(t, last)
@@ -266,6 +267,28 @@ func metricsOfTheWayBack(t *testing.T) map[string]family {
 	}
 	await("hawser_push_state", `error="NO_ERROR",link="east",state="COPYING",topic="orders",type="FAILBACK"`, 1)
 	await("hawser_push_lag_offsets", `link="east",partition="0",topic="orders"`, 0)
+	return found
+}
+
+func metricsOfAMove(t *testing.T) map[string]family {
+	t.Helper()
+	_, b, c := watched(t)
+	address := start(t, t.TempDir(), nil).KafkaAddress()
+	configs := []api.ConfigData{{Name: "link.mode", Value: new("PUSH")}, {Name: "bootstrap.servers", Value: &address}}
+	if _, err := c.CreateLink(t.Context(), restclient.NewLink{Name: "new", Body: api.CreateLinkRequest{Configs: configs}}); err != nil {
+		t.Fatal(err)
+	}
+	moves := []api.AlterConfig{{Name: "link.purpose", Value: new("migration")}, {Name: "target.link", Value: new("new")}}
+	if err := c.AlterLinkConfigs(t.Context(), "east", moves, restclient.Do); err != nil {
+		t.Fatal(err)
+	}
+	found := map[string]family{}
+	for _, name := range []string{"hawser_link_target_lag_offsets", "hawser_link_target_rpo_seconds", "hawser_link_target_failing_topics"} {
+		eventually.Within(t, time.Minute, name, func() (bool, any) {
+			found[name] = scrape(t, b)[name]
+			return len(found[name].samples) == 1, found[name]
+		})
+	}
 	return found
 }
 

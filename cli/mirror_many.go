@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/hawserio/hawser/internal/backoff"
+	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/rest/api"
 	"github.com/hawserio/hawser/rest/client"
 )
@@ -147,7 +148,7 @@ type verifiedRow struct {
 func isCopy(verdict string) bool { return verdict == "IDENTICAL" || verdict == "EQUIVALENT" }
 
 // verifyMirrors writes a report for each topic into a directory, unless its name is empty.
-func (a *app) verifyMirrors(ctx context.Context, c *client.Client, link string, topics []string, dir string) error {
+func (a *app) verifyMirrors(ctx context.Context, c *client.Client, link string, sides verifiedSides, topics []string, dir string) error {
 	if dir != "" {
 		if err := os.MkdirAll(dir, 0o755); err != nil {
 			return fmt.Errorf("with several topics, --report must be a directory: %w", err)
@@ -169,14 +170,18 @@ func (a *app) verifyMirrors(ctx context.Context, c *client.Client, link string, 
 			}
 		}
 		if !isCopy(v.Verdict) {
-			return fmt.Errorf("it is %s. For details, run 'hawser mirror verify %s'", v.Verdict, topics[i])
+			details := topics[i]
+			if sides == pushSides {
+				details += " --link " + shellword.Quote(link)
+			}
+			return fmt.Errorf("it is %s. For details, run 'hawser mirror verify %s'", v.Verdict, details)
 		}
 		return nil
 	})
-	return cmp.Or(a.printVerified(topics, results), failures(topics, errs))
+	return cmp.Or(a.printVerified(topics, results, sides), failures(topics, errs))
 }
 
-func (a *app) printVerified(topics []string, results []api.Verification) error {
+func (a *app) printVerified(topics []string, results []api.Verification, sides verifiedSides) error {
 	var rows []verifiedRow
 	var verdicts []string
 	var notes causes
@@ -184,7 +189,7 @@ func (a *app) printVerified(topics []string, results []api.Verification) error {
 		row := verifiedRow{Topic: topics[i], Verdict: cmp.Or(v.Verdict, "FAILED"), Partitions: len(v.Partitions)}
 		for _, p := range v.Partitions {
 			row.Bytes, row.Differences = row.Bytes+p.IdenticalBytes, row.Differences+p.Differences
-			for _, line := range uncomparedLines(p) {
+			for _, line := range sides.uncomparedLines(p) {
 				notes.add("", row.Topic, fmt.Sprintf("partition %d: %s.", p.PartitionID, line))
 			}
 		}
@@ -196,7 +201,7 @@ func (a *app) printVerified(topics []string, results []api.Verification) error {
 	if a.format != "human" {
 		return printRows(a, rows)
 	}
-	err := a.say("%d mirror topics: %s.", len(topics), countWords(verdicts))
+	err := a.say("%d %ss: %s.", len(topics), sides.topic, countWords(verdicts))
 	if len(rows) <= statesMost {
 		err = cmp.Or(err, printRows(a, rows))
 	}

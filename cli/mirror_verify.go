@@ -57,14 +57,18 @@ func (a *app) mirrorVerify() *cobra.Command {
 		if err == nil && link == "" {
 			link, err = linkOf(cmd, c, args)
 		}
-		if err == nil && pattern != "" {
-			args, err = mirrorsMatching(cmd.Context(), c, link, pattern)
+		if err != nil {
+			return err
+		}
+		sides := sidesOf(cmd.Context(), c, link)
+		if pattern != "" {
+			args, err = sides.matching(cmd.Context(), c, link, pattern)
 		}
 		if err != nil {
 			return err
 		}
 		if len(args) > 1 || pattern != "" {
-			return a.verifyMirrors(cmd.Context(), c, link, distinct(args), report)
+			return a.verifyMirrors(cmd.Context(), c, link, sides, distinct(args), report)
 		}
 		v, err := c.StartVerification(cmd.Context(), link, args[0])
 		if err != nil {
@@ -78,13 +82,36 @@ func (a *app) mirrorVerify() *cobra.Command {
 				return fmt.Errorf("write the report: %w", err)
 			}
 		}
-		return a.printVerification(v)
+		return a.printVerification(v, sides)
 	}
 	return cmd
 }
 
-// mirrorsMatching also returns topics that were promoted or failed over.
-func mirrorsMatching(ctx context.Context, c *client.Client, link, pattern string) (names []string, _ error) {
+// verifiedSides has the words for the topic here and for the other cluster.
+type verifiedSides struct{ topic, other string }
+
+var mirrorSides, pushSides = verifiedSides{"mirror topic", "source"}, verifiedSides{"topic", "target"}
+
+func sidesOf(ctx context.Context, c *client.Client, link string) verifiedSides {
+	found, err := c.Link(ctx, link) // after an error, the verification says what is wrong
+	if err == nil && found.DestinationClusterID != nil {
+		return pushSides
+	}
+	return mirrorSides
+}
+
+func (s verifiedSides) verdict(verdict string) string {
+	if s == pushSides && isCopy(verdict) {
+		return "the target has the same records at the same offsets, as far as both sides keep them"
+	}
+	if s == pushSides && verdict == "DIFFERENT" {
+		return "the target has other records"
+	}
+	return verdictWords[verdict]
+}
+
+// matching also returns topics that were promoted or failed over.
+func (s verifiedSides) matching(ctx context.Context, c *client.Client, link, pattern string) (names []string, _ error) {
 	if _, err := regexp.Compile(pattern); err != nil {
 		return nil, fmt.Errorf("--pattern is not a regular expression: %w. For all topics, use '.*'", err)
 	}
@@ -92,14 +119,22 @@ func mirrorsMatching(ctx context.Context, c *client.Client, link, pattern string
 	if err != nil {
 		return nil, fmt.Errorf("--pattern: %w", err)
 	}
-	mirrors, err := c.Mirrors(ctx, link, "")
-	for _, m := range mirrors {
-		if whole.MatchString(m.MirrorTopicName) {
+	if s == pushSides {
+		var pushes []api.Push
+		pushes, err = c.Pushes(ctx, link)
+		for _, p := range pushes {
+			names = append(names, p.TopicName)
+		}
+	} else {
+		var mirrors []api.Mirror
+		mirrors, err = c.Mirrors(ctx, link, "")
+		for _, m := range mirrors {
 			names = append(names, m.MirrorTopicName)
 		}
 	}
+	names = slices.DeleteFunc(names, func(name string) bool { return !whole.MatchString(name) })
 	if err == nil && len(names) == 0 {
-		err = fmt.Errorf("no mirror topic of link %q matches the pattern %q. The pattern must match the full name", link, pattern)
+		err = fmt.Errorf("no %s of link %q matches the pattern %q. The pattern must match the full name", s.topic, link, pattern)
 	}
 	return names, err
 }
@@ -135,7 +170,7 @@ func awaitVerified(ctx context.Context, c *client.Client, link string, v api.Ver
 	return v, nil
 }
 
-func (a *app) printVerification(v api.Verification) error {
+func (a *app) printVerification(v api.Verification, sides verifiedSides) error {
 	var rows []verifyRow
 	for _, p := range v.Partitions {
 		rows = append(rows, verifyRow{p.PartitionID, p.From, p.To, p.Verdict, p.IdenticalBatches, p.IdenticalBytes, p.RecordsExplained,
@@ -145,15 +180,15 @@ func (a *app) printVerification(v api.Verification) error {
 		return err
 	}
 	if a.format == "human" {
-		part := ""
+		title, part := strings.ToUpper(sides.topic[:1])+sides.topic[1:], ""
 		if isCopy(v.Verdict) && coversAPart(v) {
-			part = ", but only a part of the source's records"
+			part = ", but only a part of the " + sides.other + "'s records"
 		}
-		if err := a.say("\nMirror topic \"%s\" is %s: %s%s.", v.MirrorName, v.Verdict, verdictWords[v.Verdict], part); err != nil {
+		if err := a.say("\n%s \"%s\" is %s: %s%s.", title, v.MirrorName, v.Verdict, sides.verdict(v.Verdict), part); err != nil {
 			return err
 		}
 		for _, p := range v.Partitions {
-			for _, line := range uncomparedLines(p) {
+			for _, line := range sides.uncomparedLines(p) {
 				if err := a.say("Partition %d: %s.", p.PartitionID, line); err != nil {
 					return err
 				}
@@ -171,23 +206,23 @@ func (a *app) printVerification(v api.Verification) error {
 		}
 	}
 	if !isCopy(v.Verdict) {
-		return fmt.Errorf("mirror topic %q is %s", v.MirrorName, v.Verdict)
+		return fmt.Errorf("%s %q is %s", sides.topic, v.MirrorName, v.Verdict)
 	}
 	return nil
 }
 
 // uncomparedLines names the offsets of a partition that only one side has.
-func uncomparedLines(p api.VerificationPartition) (lines []string) {
+func (s verifiedSides) uncomparedLines(p api.VerificationPartition) (lines []string) {
 	if p.MirrorStart != nil && *p.MirrorStart < p.From {
-		lines = append(lines, fmt.Sprintf("the mirror topic starts at offset %d. Records below offset %d were not compared, because the source "+
-			"has deleted them", *p.MirrorStart, p.From))
+		lines = append(lines, fmt.Sprintf("the %s starts at offset %d. Records below offset %d were not compared, because the %s "+
+			"has deleted them", s.topic, *p.MirrorStart, p.From, s.other))
 	}
 	for _, r := range p.Uncompared {
 		switch {
 		case r.Side == "source":
-			lines = append(lines, fmt.Sprintf("the mirror topic lacks the source's offsets %d to %d", r.From, r.To-1))
+			lines = append(lines, fmt.Sprintf("the %s lacks the %s's offsets %d to %d", s.topic, s.other, r.From, r.To-1))
 		case r.From >= p.To:
-			lines = append(lines, fmt.Sprintf("the source lacks the mirror topic's offsets %d to %d", r.From, r.To-1))
+			lines = append(lines, fmt.Sprintf("the %s lacks the %s's offsets %d to %d", s.other, s.topic, r.From, r.To-1))
 		}
 	}
 	return lines

@@ -265,11 +265,16 @@ func (r *pushRun) reached(p api.Push) bool {
 func (r *pushRun) printEnd(pushes []api.Push, topics []string, done []api.PushOutcome) error {
 	var lines, failed []string
 	if r.command == client.DeletePush && len(pushes) == 0 {
-		lines = append(lines, fmt.Sprintf("Deleted the push of %s. The records that were pushed stay on the target.", someOf(topics)))
+		line := "Deleted the push of " + someOf(topics) + "."
+		if !slices.ContainsFunc(done, func(one api.PushOutcome) bool { return len(one.Changes) > 0 }) { // these delete a copy
+			line += " The records that were pushed stay on the target."
+		}
+		lines = append(lines, line)
 	}
 	var notes causes
 	for _, p := range pushes {
-		notes.addLine("", p.TopicName, endLine(p), endLine(p))
+		ofEach := strings.NewReplacer(`of "`+p.TopicName+`"`, "of each", `Topic "`+p.TopicName+`"`, "Each")
+		notes.addLine("", p.TopicName, ofEach.Replace(endLine(p)), endLine(p))
 		if p.Error != nil || p.State == api.PushCanceled && r.command != client.CancelFailback {
 			failed = append(failed, p.TopicName)
 		}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/plan"
@@ -82,7 +83,12 @@ func (ls *Links) info(img *meta.Image, rec *meta.Link, h *heard) Info {
 		info.Err, info.ErrText = health.Problem.Code, health.Problem.Text
 	}
 	info.Waiting, info.Lent = r.remote.ReverseConnections()
-	for _, t := range r.tasks.Infos() {
+	tasks := r.tasks.Infos()
+	if set := (pushingLink{r.procedures()}).Settings(); set.Mode == config.ModePush {
+		acls, quotas := r.pushes.SyncProblems()
+		tasks = r.tasks.PushInfos(set.Push, acls, quotas)
+	}
+	for _, t := range tasks {
 		info.Tasks = append(info.Tasks, Task{Name: t.Name, State: t.State, Errors: coded(t.Problems)})
 	}
 	info.Fetches = r.partitions.Times()

@@ -171,8 +171,8 @@ func (e *execution) warnOfPromotion(ctx context.Context, tasks *task.Tasks, list
 				"that the source has deleted early: about %s. 'hawser link repair --topics' can bring them back, until the hold ends or the link is deleted.")
 		}
 	}
-	if hasTarget { // the ACLs that it has got belong to it
-		return cmp.Or(err, unreadErr)
+	if hasTarget {
+		e.warnOfDenies(list, w)
 	}
 	shared, sharedErr := tasks.SharedACLs(ctx, list)
 	for topic, acls := range shared {
@@ -181,10 +181,34 @@ func (e *execution) warnOfPromotion(ctx context.Context, tasks *task.Tasks, list
 			texts = append(texts, a.String())
 		}
 		slices.Sort(texts)
+		if hasTarget { // the remedy is the same for all
+			w.about(topic, mirror.ACLsShared, texts[:min(len(texts), 1)], "Keep the ACLs on the source that also apply to what stays there, such as "+
+				"%s. The target still follows them.")
+			continue
+		}
 		w.about(topic, mirror.ACLsShared, texts, "These ACLs still follow the source, because they also apply to what stays there: %s. To keep one, "+
 			"create it here with 'hawser acl create'.")
 	}
 	return cmp.Or(err, unreadErr, sharedErr)
+}
+
+// warnOfDenies is for a move. A DENY that has only stopped the producers on the source would stop them on the target too.
+func (e *execution) warnOfDenies(list []stored.Mirror, w readerWarnings) {
+	var denies []plan.ACL
+	for _, a := range e.ls.env.Metadata.Image().ACLs {
+		if a.Link == e.link.ID && stored.PlanACL(a).Denies() {
+			denies = append(denies, stored.PlanACL(a))
+		}
+	}
+	for _, m := range list {
+		var texts []string
+		for _, a := range plan.DeniesFor(denies, m.Topic.Name) {
+			texts = append(texts, a.String())
+		}
+		slices.Sort(texts)
+		w.about(m.Topic.Name, mirror.ACLsShared, texts, "The target denies the same as the source: %s. If one of these only keeps applications "+
+			"from the source, delete it on the target after the promotion.")
+	}
 }
 
 // checkedReaders implements readiness.Checker.Readers.

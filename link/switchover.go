@@ -59,11 +59,13 @@ func (ls *Links) Status(ctx context.Context, name string, refresh bool) (api.Lin
 	return status, switchError(err)
 }
 
-// OwnStatuses returns the statuses of the links that this broker coordinates, and that are meant to have a standby or have failed over.
+// OwnStatuses returns the statuses of the links that this broker coordinates, and that are meant to have a standby, have failed over, or
+// have a target.
 func (ls *Links) OwnStatuses(ctx context.Context) (list []api.LinkStatus) {
 	img := ls.env.Metadata.Image()
 	for id, rec := range img.Links {
-		if _, here := ls.coordinator(id); here && (settings.PurposeOf(rec).Name == api.PurposeStandby || stored.StepOf(img, id).Open()) {
+		isWatched := settings.PurposeOf(rec).Name == api.PurposeStandby || stored.StepOf(img, id).Open() || stored.TargetName(rec) != ""
+		if _, here := ls.coordinator(id); here && isWatched {
 			whole, _, err := ls.whole(rec.Name)
 			if err != nil {
 				continue

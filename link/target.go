@@ -78,10 +78,14 @@ func (l pushingLink) Settings() settings.Settings {
 	if move == nil {
 		return set
 	}
-	if r := ls.runner(move.ID); r != nil {
-		return set.AsTargetOf(move, r.remote.Settings())
+	r := ls.runner(move.ID)
+	if r == nil {
+		return set.AsTargetOf(move, settings.Settings{Paused: true}) // it is starting
 	}
-	return set.AsTargetOf(move, settings.Settings{Paused: true}) // it is starting
+	its, img := r.remote.Settings(), ls.env.Metadata.Image()
+	// A topic that has failed over opens although its link is paused, as it would on this cluster.
+	its.Paused = its.Paused && !slices.ContainsFunc(stored.Mirrors(img, move.ID), func(m stored.Mirror) bool { return stored.Underway(img, m.Rec) })
+	return set.AsTargetOf(move, its)
 }
 
 // CaughtUpOnceOver implements push.Link.
@@ -254,6 +258,9 @@ const unlockMax = 20 * time.Second
 // leaveTarget ends the pushes of a move. A forced deletion first removes the target, so that its failovers complete none of them.
 func (d deletion) leaveTarget(ctx context.Context, force bool) error {
 	if force && stored.TargetName(d.link) != "" {
+		if err := d.checkTargetAnswers(ctx); err != nil {
+			return err
+		}
 		if err := d.ls.AlterConfigs(ctx, d.link.Name, []AlterConfig{{Name: config.TargetLink}}, false); err != nil {
 			return err
 		}
@@ -280,9 +287,27 @@ func (d deletion) leaveTarget(ctx context.Context, force bool) error {
 	if target == nil {
 		return nil
 	}
-	return &Error{Kind: InUse, Text: fmt.Sprintf("Cluster link '%s' is not deleted yet, because its target still has locks or temporary configs.", d.link.Name),
+	return &Error{Kind: InUse, Text: fmt.Sprintf("Cluster link '%s' has given up its move, but is not deleted yet, because the target still has locks or "+
+		"temporary configs.", d.link.Name),
 		Hint: "Hawser goes on removing them, so try again. 'hawser push list' says what it waits for. If the target is gone for good, first run '" +
 			shellword.Command("hawser link delete", target.Name, "--with-live-mirrors") + "'."}
+}
+
+// checkTargetAnswers refuses a deletion that would get stuck after it has ended the move.
+func (d deletion) checkTargetAnswers(ctx context.Context) error {
+	img, r := d.ls.env.Metadata.Image(), d.ls.runner(d.link.ID)
+	target := stored.TargetOf(img, d.link.ID)
+	if r == nil || target == nil || stored.CheckNoPushes(img, target) == nil {
+		return nil
+	}
+	state := r.targetState(ctx)
+	if state == nil || state.Problem.Code == "" {
+		return nil
+	}
+	return &Error{Kind: InUse, Text: fmt.Sprintf("Cluster link '%s' cannot remove its locks from the target, so nothing was changed: %s", d.link.Name,
+		state.Problem.Text), Hint: "Try again later. If the target is gone for good, first run '" +
+		shellword.Command("hawser link update", d.link.Name, "--remove", config.TargetLink) + "' and '" +
+		shellword.Command("hawser link delete", target.Name, "--with-live-mirrors") + "'."}
 }
 
 // deleteTarget deletes the link that was created together with this one, unless the operator has found another use for it.

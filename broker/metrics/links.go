@@ -30,7 +30,12 @@ var (
 	metricSchemasSynced = desc("hawser_link_schema_sync_timestamp_seconds", "When the target registry last had all schemas of the source registry. "+
 		"Absent until this broker has seen that.", "link")
 	metricReplayed  = desc("hawser_replayed_records_total", "Records that this broker has replayed or repaired into live topics since its start.")
-	metricProtected = desc("hawser_link_protected", "1 if the live cluster of a link has a usable standby, else 0. The state is that of 'hawser link "+
+	metricTargetLag = desc("hawser_link_target_lag_offsets", "Offsets of the source that the target of a move lacks, in the topics that have not "+
+		"moved. Absent if unknown.", "link")
+	metricTargetRPO = desc("hawser_link_target_rpo_seconds", "How far the target of a move is behind the source, at most. Absent if unknown.",
+		"link")
+	metricTargetFailing = desc("hawser_link_target_failing_topics", "Topics of a move whose copy to the target has a problem.", "link")
+	metricProtected     = desc("hawser_link_protected", "1 if the live cluster of a link has a usable standby, else 0. The state is that of 'hawser link "+
 		"status'. Only for standbys, and for links without a purpose in an outage.", "link", "state")
 	metricApplications = desc("hawser_link_applications", "Groups and producers by where they are, during an outage and shortly after it.", "link", "place")
 	metricFences       = desc("hawser_link_fences", "Topics on the source of a link that have a fence in this state. MISSING ones wait for a command.", "link", "state")
@@ -74,8 +79,19 @@ type linkCollector struct{ links *link.Links }
 func (c linkCollector) Describe(out chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{metricLinks, metricTasks, metricTaskError, metricFetches, metricLent, metricFindings, metricRehearsed,
 		metricSchemasMissing, metricSchemasSynced, metricReplayed, metricDamage, metricOnlyHere, metricHoldEnd, metricCrowded,
-		metricTruncated, metricHeldBack, metricLostCommits, metricProtected, metricApplications} {
+		metricTruncated, metricHeldBack, metricLostCommits, metricProtected, metricApplications, metricTargetLag, metricTargetRPO, metricTargetFailing} {
 		out <- d
+	}
+}
+
+func collectTarget(out chan<- prometheus.Metric, link string, flow api.TargetFlow) {
+	gauge := emitter(out, prometheus.GaugeValue)
+	gauge(metricTargetFailing, float64(flow.TopicsFailing), link)
+	if flow.Lag != nil {
+		gauge(metricTargetLag, float64(*flow.Lag), link)
+	}
+	if flow.RPOMs != nil {
+		gauge(metricTargetRPO, float64(*flow.RPOMs)/1000, link)
 	}
 }
 
@@ -99,6 +115,9 @@ func (c linkCollector) Collect(out chan<- prometheus.Metric) {
 	for _, status := range c.links.OwnStatuses(context.Background()) {
 		if !purpose.Of(status.Purpose, false).NoWayBack {
 			gauge(metricProtected, map[bool]float64{true: 1}[status.HasStandby], status.LinkName, status.State)
+		}
+		if status.Flow != nil && status.Flow.Target != nil {
+			collectTarget(out, status.LinkName, *status.Flow.Target)
 		}
 		if apps := status.Applications; apps != nil {
 			gauge(metricApplications, float64(apps.Arrived), status.LinkName, "arrived")

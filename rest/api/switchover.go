@@ -131,7 +131,11 @@ type Cause struct {
 // DeletionWarnings names the records that the live cluster lacks, and that no repair can deliver after the link is deleted.
 func (s LinkStatus) DeletionWarnings() (list []string) {
 	if m := s.Migration; m != nil && len(m.Incomplete) > 0 {
-		list = append(list, "These topics stay incomplete on the target, and lose their locks: "+strings.Join(m.Incomplete, ", ")+". Delete them "+
+		topics := strings.Join(m.Incomplete, ", ")
+		if m.Topics-m.TopicsMoved > len(m.Incomplete) { // the list has a limit
+			topics += ", and any other that has not moved"
+		}
+		list = append(list, "These topics stay incomplete on the target, and lose their locks: "+topics+". Delete them "+
 			"there. Hawser itself deletes only a copy that still has fillers.")
 	}
 	for _, c := range s.Causes {

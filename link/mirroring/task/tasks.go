@@ -198,6 +198,27 @@ func (t *Tasks) Infos() []Info {
 	return list
 }
 
+// PushInfos is Infos for a link with the mode PUSH, whose pushes do the work of its syncs. acls and quotas are their problems.
+func (t *Tasks) PushInfos(syncs settings.Push, acls, quotas plan.Problem) []Info {
+	info := func(name string, enabled bool, problem plan.Problem) Info {
+		switch blocked := t.blocked(); {
+		case !enabled:
+			return Info{name, StateNotConfigured, nil}
+		case blocked != "":
+			return Info{name, blocked, nil}
+		case problem.Code != "":
+			return Info{name, StateInError, []plan.Problem{problem}}
+		}
+		return Info{name, StateActive, nil}
+	}
+	list := []Info{info(TopicConfigsSync, true, plan.Problem{}), info(ConsumerOffsetSync, syncs.Offsets.Wanted(), plan.Problem{}),
+		info(AutoCreateMirror, false, plan.Problem{}), info(ACLSync, syncs.ACLs.Enabled, acls)}
+	if syncs.Quotas.Enabled {
+		list = append(list, info(QuotaSync, true, quotas))
+	}
+	return list
+}
+
 // count adds up what offset syncs have done.
 func (t *Tasks) count(c OffsetCounts) {
 	t.mu.Lock()

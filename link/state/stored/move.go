@@ -2,6 +2,7 @@ package stored
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/hawserio/hawser/config"
@@ -40,6 +41,20 @@ func MoveOver(img *meta.Image, target kafka.TopicID) *meta.Link {
 		}
 	}
 	return nil
+}
+
+// OthersMoveTo reports whether another move has topics left for the cluster of a target link.
+func OthersMoveTo(img *meta.Image, target kafka.TopicID) bool {
+	for id := range img.Links {
+		other := TargetOf(img, id)
+		if other == nil || other.ID == target || img.Links[target] == nil || other.RemoteClusterID != img.Links[target].RemoteClusterID {
+			continue
+		}
+		if slices.ContainsFunc(Mirrors(img, id), func(m Mirror) bool { return Moves(img, m.Rec, other.ID) && !OnTarget(img, m.Rec) }) {
+			return true
+		}
+	}
+	return false
 }
 
 // moveOf returns what a mirror topic stores when it stops now, or nil.

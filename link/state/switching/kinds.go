@@ -329,6 +329,8 @@ const (
 	CopiesToTarget
 	OpensOnTarget
 	OpensNowhere
+	SplitByTarget
+	OpenedBeforeTarget
 	KeepsForRepair
 	AddressInUse
 	DownAfterMove

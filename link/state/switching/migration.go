@@ -51,7 +51,7 @@ func (j *judging) migrating() {
 	}
 	j.Errors.about(RefusesWrites, names(j.topics, j.refusesWrites)) // only now, because a promotion is its remedy
 
-	j.Says.add(Note{Kind: IsMigrating, N: int64(moved), Names: topics})
+	j.Says.add(Note{Kind: IsMigrating, N: int64(moved), Names: topics, Yes: len(j.onFormerTarget()) > 0})
 	if j.Unselected > 0 {
 		j.Says.add(Note{Kind: LeavesUnselected, N: int64(j.Unselected)})
 	}
@@ -74,7 +74,8 @@ func (j *judging) migrating() {
 func isAboutItsTopics(n Note) bool {
 	ofAutoMirroring := n.Code == "TASK_IN_ERROR" && slices.Equal(n.Names, []string{"AutoCreateMirror"}) && n.Cause == nil
 	return ofAutoMirroring || slices.Contains([]Kind{TopicProblem, Behind, NotMirrored, StrandedAfterMove, RecordsNotPushed, LostRecords, HaltedPartitions, ReplacedTopics,
-		DeletedTopics, DeletedRecords, LacksLeaders, LacksReplicas, StopsOnTarget, LeftOnTarget, OpensNowhere}, n.Kind)
+		DeletedTopics, DeletedRecords, LacksLeaders, LacksReplicas, StopsOnTarget, LeftOnTarget, OpensNowhere,
+		OpenedBeforeTarget}, n.Kind)
 }
 
 // toMirror lists the topics that must move, and have no mirror topic.

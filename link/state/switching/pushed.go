@@ -50,9 +50,6 @@ func (j *judging) leftBehind() Notes {
 	for _, p := range j.link.Pushed() {
 		targets[p.Link] = true
 	}
-	if target := stored.TargetOf(j.link.Image, j.link.Link.ID); target != nil { // it lacks the topics that had stopped before it was named
-		targets[target.ID] = true
-	}
 	var lacking []*meta.Push
 	for link := range targets {
 		for _, t := range j.topics {

@@ -14,11 +14,21 @@ import (
 
 func (j *judging) isUnderway(t Topic) bool { return stored.Underway(j.link.Image, t.Rec) }
 
-func (j *judging) hasMoved(t Topic) bool { return !t.mirrors() && !j.isUnderway(t) }
+func (j *judging) hasMoved(t Topic) bool { return !t.mirrors() && !j.isUnderway(t) && !j.isOnlyHere(t) }
+
+// isOnlyHere reports whether a topic had opened on this cluster before the link got its target.
+func (j *judging) isOnlyHere(t Topic) bool {
+	return j.Target != nil && !t.mirrors() && t.Rec.Move == nil && !stored.Pushed(j.link.pushToTarget(t))
+}
+
+// onFormerTarget lists the topics that have opened on a target which the link no longer has.
+func (j *judging) onFormerTarget() []string {
+	return names(j.topics, func(t Topic) bool { return j.Target == nil && t.Rec.Move != nil && t.Rec.Move.Opened })
+}
 
 // awaitsTarget reports whether the target must still get a topic, or open it.
 func (j *judging) awaitsTarget(t Topic) bool {
-	return j.Target != nil && !j.hasMoved(t) && !stored.MayOpenHere(j.link.Image, t.Rec) && !j.Target.Topics[t.Name].Complete
+	return j.Target != nil && !j.hasMoved(t) && !j.isOnlyHere(t) && !stored.MayOpenHere(j.link.Image, t.Rec) && !j.Target.Topics[t.Name].Complete
 }
 
 // isReadyOnTarget includes the offsets of the stopped groups, because these start as soon as the topic has moved.
@@ -30,9 +40,13 @@ func (j *judging) isReadyOnTarget(t Topic) bool {
 func (j *judging) target() {
 	img := j.link.Image
 	j.Errors.about(OpensNowhere, names(j.topics, func(t Topic) bool { return stored.MayOpenHere(img, t.Rec) }))
+	if j.count(Topic.mirrors) > 0 {
+		j.Errors.about(SplitByTarget, j.onFormerTarget())
+	}
 	if j.Target == nil {
 		return
 	}
+	j.Errors.about(OpenedBeforeTarget, names(j.topics, j.isOnlyHere))
 	waiting := those(j.topics, j.awaitsTarget)
 	j.Errors.about(LeftOnTarget, names(waiting, func(t Topic) bool {
 		return t.State == mirror.Failed && stored.Running(j.link.pushToTarget(t))

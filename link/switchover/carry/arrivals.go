@@ -10,6 +10,24 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
+// OwnPositions lists the groups that have a position on the target's topic which the push has not given them.
+func OwnPositions(ctx context.Context, target source.Target, p *meta.Push) (groups []string, _ error) {
+	all, err := target.Groups(ctx)
+	if err != nil {
+		return nil, err
+	}
+	present, err := target.GroupOffsets(ctx, slices.DeleteFunc(all, plan.ServiceGroup), []string{p.Target.Name})
+	for _, there := range byTopic(present, func(g source.GroupOffsets) []plan.Commit { return g.List })[p.Target.Name] {
+		isCopy := func(c meta.CopiedOffset) bool {
+			return c.Partition == there.Partition && (c.Offset == there.Offset || c.Replaces == there.Offset)
+		}
+		if !slices.ContainsFunc(p.Merged().Copied[there.Group], isCopy) {
+			groups = append(groups, there.Group)
+		}
+	}
+	return distinct(groups), err
+}
+
 // Behind lists, by topic, the groups that would not continue on the target of a push where they are on this cluster. It changes nothing.
 func (r Groups) Behind(ctx context.Context, target source.Target, topics []*Topic) (map[kafka.TopicID][]string, error) {
 	v, err := r.viewGroups(ctx, r.Broker.Metadata.Image(), target, topics, false)

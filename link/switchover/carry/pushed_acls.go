@@ -59,6 +59,7 @@ func (c Access) addMove(ctx context.Context, img *meta.Image, facts *plan.Pushed
 		return nil
 	}
 	moved := plan.MovedFacts{Topics: map[string]bool{}, ACLs: facts.Source}
+	facts.OfMove, facts.Unfinished = true, stored.OthersMoveTo(img, c.ID)
 	var some bool
 	for _, m := range stored.Mirrors(img, move) {
 		p := img.Pushes[meta.PushID(c.ID, m.Topic.ID)]
@@ -135,10 +136,10 @@ func (c Access) changeACLs(ctx context.Context, target ACLTarget, copied []plan.
 }
 
 // ReleaseACLs leaves the copies to the target that the applications of completed pushes may need. Their originals are about to be cleaned up.
-// Literal entries that stand in for a pattern stay with the link, which replaces them.
+// Literal entries that stand in for a pattern stay with the link, which replaces them. A move keeps all, because its own sync spares what has moved.
 func (c Access) ReleaseACLs(ctx context.Context, completed []string) error {
 	img := c.Broker.Metadata.Image()
-	if img.Links[c.ID] == nil {
+	if img.Links[c.ID] == nil || !c.Settings().Push.Move.IsZero() {
 		return nil
 	}
 	standIns, own := map[plan.ACL]bool{}, c.ownACLs(img).Selected()

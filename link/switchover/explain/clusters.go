@@ -10,6 +10,7 @@ import (
 // HereLabel and SourceLabel follow "this cluster" and "the source" in a sentence. They are empty unless the note has the clusters.
 func (v view) HereLabel() string   { return apposed(v.Clusters.Here) }
 func (v view) SourceLabel() string { return apposed(v.Clusters.Source) }
+func (v view) TargetLabel() string { return apposed(v.Clusters.Target) }
 
 // HasTarget needs the clusters too.
 func (v view) HasTarget() bool { return v.Clusters.TargetLink != "" }
@@ -17,7 +18,7 @@ func (v view) HasTarget() bool { return v.Clusters.TargetLink != "" }
 // Destination names the cluster that a migration moves to, and Where is the short word for it.
 func (v view) Destination() string {
 	if v.HasTarget() {
-		return "the target" + apposed(v.Clusters.Target)
+		return "the target" + v.TargetLabel()
 	}
 	return "this cluster" + v.HereLabel()
 }

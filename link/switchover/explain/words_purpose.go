@@ -25,8 +25,8 @@ var purposeWords = map[sw.Kind]words{
 	sw.ChooseTopics: {"", "{{if .Yes}}Choose topics with '{{.CreateMirror}}'{{else}}The link mirrors each topic of the " +
 		"source that matches its filters, when it finds one{{end}}."},
 
-	sw.IsMigrating: {"", "{{.N}} of {{.Count `topic`}} {{if eq .N 1}}has{{else}}have{{end}} moved from the source{{.SourceLabel}} to " +
-		"{{.Destination}}."},
+	sw.IsMigrating: {"", "{{.N}} of {{.Count `topic`}} {{if eq .N 1}}has{{else}}have{{end}} moved from the source{{.SourceLabel}}" +
+		"{{if not .Yes}} to {{.Destination}}{{end}}."},
 	sw.CanMove: {"", "Can move now: {{.List}}. Make sure that their producers have stopped, also services that read other topics. After the " +
 		"promotion, start them with {{.HereAddress}}."},
 	sw.GroupsOnSource: {"", "Groups that still read on the source: {{.List}}. Stop a group, and wait until its offsets have arrived. If its service " +
@@ -48,18 +48,22 @@ var purposeWords = map[sw.Kind]words{
 		"{{.List}}. Run '{{.OnPush `create`}}', and complete that push. If they stay here, delete the complete pushes."},
 	sw.StrandedAfterMove: {"RECORDS_STRANDED", "Only the source has up to {{.Number `record`}} of {{.List}}, which moved " +
 		"{{if .HasTarget}}to the target{{else}}here{{end}}. Move those producers too. A repair then brings the records {{if .HasTarget}}t{{end}}here."},
-	sw.TargetFails: {"TARGET_DOWN", "The link cannot use {{.Destination}}: {{.Sentence}} {{if .Yes}}Topics that have stopped open when it can. If it is " +
+	sw.TargetFails: {"TARGET_DOWN", "The link cannot use the target{{.TargetLabel}}: {{.Sentence}} {{if .Yes}}Topics that have stopped open when it can. If it is " +
 		"gone for good, run '{{.Run `update` `--remove` `target.link`}}', and fail them over to this cluster.{{else}}The move continues when it can.{{end}}"},
 	sw.StopsOnTarget: {"TARGET_PROBLEM", "{{.Text}}"},
 	sw.LeftOnTarget: {"TARGET_INCOMPLETE", "The target keeps a locked copy of these failed topics: {{.List}}. To open one there as it is, run " +
 		"'{{.OnMirror `failover`}}'. To delete it there, run '{{.OnTarget `delete`}}', and then delete the mirror topic."},
-	sw.DiffersOnTarget:    {"TARGET_DIFFERS", "{{.Text}}"},
-	sw.QuotasFailOnTarget: {"TARGET_DIFFERS", "The client quotas cannot be copied to the target: {{.Sentence}}"},
+	sw.DiffersOnTarget:    {"TARGET_WARNING", "{{.Text}}"},
+	sw.QuotasFailOnTarget: {"TARGET_WARNING", "The client quotas cannot be copied to the target: {{.Sentence}}"},
 	sw.CopiesToTarget: {"", "The target has not caught up yet with {{.List}}.{{if gt .N 0}} It lacks {{.Number `offset`}}{{if .Span}}, which take about " +
 		"{{.Duration}}{{end}}.{{end}}"},
 	sw.OpensOnTarget: {"", "Opening on the target: {{.List}}."},
 	sw.OpensNowhere: {"TARGET_REMOVED", "These topics have stopped for a target that the link no longer has: {{.List}}. To open one on this cluster, run " +
 		"'{{.OnMirror `failover`}}'. Otherwise, set target.link again."},
+	sw.SplitByTarget: {"TARGET_REMOVED", "These topics have moved to a target that the link no longer has: {{.List}}. The others would now open on " +
+		"this cluster. To go on with the move, set target.link again."},
+	sw.OpenedBeforeTarget: {"TOPICS_NOT_PUSHED", "These topics had moved to this cluster before the link got its target: {{.List}}. To send one there, " +
+		"run '{{.OnTarget `create`}}'. Then stop its producers, and run '{{.OnTarget `complete`}}'."},
 	sw.KeepsForRepair: {"", "Keep the link until you have decided about the records that wait for a repair. Deleting it gives them up."},
 	sw.AddressInUse: {"", "Keep the link while applications start with its bootstrap address. When all have {{.HereAddress}}, " +
 		"{{.Remove `client.bootstrap.listener`}}."},

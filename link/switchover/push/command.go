@@ -120,6 +120,7 @@ func (r *Runner) Command(ctx context.Context, cmd Command) ([]Outcome, error) {
 		if a := e.check(img, out); a != nil {
 			begun, theirs = append(begun, a), append(theirs, out)
 		}
+		e.spareMovedGroups(ctx, img, out)
 	}
 	if err := e.begin(ctx, begun, theirs); err != nil {
 		return outcomes, err

@@ -7,15 +7,18 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/internal/wakeup"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/errcode"
+	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/switchover/carry"
 	"github.com/hawserio/hawser/link/switchover/outage"
 	"github.com/hawserio/hawser/meta"
 )
@@ -245,6 +248,36 @@ func (e *execution) applyToMove(rec *meta.Push, topic string) error {
 		rec.ChangeMerge(func(merge *meta.PushMerge) { merge.Discards = discards })
 	}
 	return nil
+}
+
+// spareMovedGroups refuses to discard a copy on which groups have continued. Kafka deletes their offsets with the topic, and the next copy would
+// give them the old ones of the source.
+func (e *execution) spareMovedGroups(ctx context.Context, img *meta.Image, out *Outcome) {
+	change := e.changes[out]
+	if change == nil || e.cmd.Verb != Delete {
+		return
+	}
+	next, _ := change(img) // it has passed before
+	if next == nil || !next.Merged().Discards {
+		return
+	}
+	target, err := e.leader.Connect(logins.Login{})
+	var groups []string
+	if err == nil {
+		groups, err = carry.OwnPositions(ctx, target, next)
+	}
+	switch {
+	case err != nil:
+		out.refuse(obstacleOf(fmt.Errorf("read the groups of the target: %w", err)))
+	case len(groups) > 0:
+		out.refuse(obstacle.New(obstacle.TopicRefused, "These groups have continued on the target, and would lose their offsets with its topic: %s. "+
+			"Stop them, note their offsets, and delete these with kafka-consumer-groups.sh. Then repeat this command. When the target has caught "+
+			"up, set them again, but not beyond the records that the source has kept.", brief.Quoted(groups)))
+	default:
+		return
+	}
+	out.Changes = nil
+	delete(e.changes, out)
 }
 
 // opensMove reports whether the next stage of a push takes its topic from this cluster for good.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/state/plan"
@@ -32,6 +33,9 @@ func (r *Runner) TargetState(img *meta.Image) plan.TargetState {
 		s.Topics[info.Topic] = c
 	}
 	s.Problem, _ = r.link.Blocked()
+	if link.PausedMs != 0 {
+		s.Problem.Text = "its link is paused. Run '" + shellword.Command("hawser link resume", link.Name) + "'"
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	s.Problem, s.QuotaProblem = cmp.Or(s.Problem, r.aclsError), r.quotasError
@@ -41,6 +45,13 @@ func (r *Runner) TargetState(img *meta.Image) plan.TargetState {
 		}
 	}
 	return s
+}
+
+// SyncProblems says why the last sync of ACLs or of quotas has failed.
+func (r *Runner) SyncProblems() (acls, quotas plan.Problem) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.aclsError, r.quotasError
 }
 
 // AwaitOffsets corrects which groups of a move can start on the target: only those whose offsets have got there, on topics that they can read. After an

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
@@ -113,7 +114,7 @@ func (v review) describe(a *assessment, out *Outcome) {
 		if a.rec.Target.Replicas > 0 {
 			replicas = fmt.Sprintf("%d replicas", a.rec.Target.Replicas)
 		}
-		change("Create the topic with %d partitions, %s%s.", a.topic.Partitions, replicas, listed(" and the configs ", a.rec.Target.Configs))
+		change("Create the topic with %d partitions, %s%s.", a.topic.Partitions, replicas, briefly(a.rec.Target.Configs))
 	case a.target.Partitions < a.topic.Partitions:
 		change("Add partitions: from %d to %d.", a.target.Partitions, a.topic.Partitions)
 		need("ALTER")
@@ -235,6 +236,19 @@ func listed(lead string, configs map[string]string) string {
 		list = append(list, name+"="+configs[name])
 	}
 	return lead + strings.Join(list, ", ")
+}
+
+// briefly only counts the configs that have Kafka's default value, because a mirror topic has many of them.
+func briefly(configs map[string]string) string {
+	own := maps.Clone(configs)
+	maps.DeleteFunc(own, func(name, value string) bool {
+		key, known := config.Topic.Key(name)
+		return known && plan.SameValue(key.Default, value)
+	})
+	if len(own) == len(configs) {
+		return listed(" and the configs ", own)
+	}
+	return listed(", ", own) + " and its other configs with Kafka's default values"
 }
 
 // longCopy is the time from which a command warns of the round trips of its markers.

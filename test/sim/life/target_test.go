@@ -3,6 +3,8 @@ package life
 import (
 	"cmp"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -52,6 +54,14 @@ func targetVerbs(w *world) {
 	w.verbs["move"] = func(args []string) (string, error) {
 		return w.command(append(strings.Fields("link create prod --source-bootstrap-server KAFKA --config-file testdata/admin.properties "+
 			"--target-bootstrap-server TARGET --target-config-file testdata/target.properties"), args...))
+	}
+	w.verbs["apply"] = func(args []string) (string, error) { // FILE FLAG…
+		text, err := os.ReadFile(args[0])
+		w.must(err)
+		file := filepath.Join(w.t.TempDir(), "cluster.yaml")
+		addresses := strings.NewReplacer("KAFKA", w.kafka.Bootstrap()[0], "TARGET", w.target.Load().Bootstrap()[0])
+		w.must(os.WriteFile(file, []byte(addresses.Replace(string(text))), 0o600))
+		return w.command(append([]string{"apply", "-f", file}, args[1:]...))
 	}
 	shows := func(name string, do func(k *target, args []string) (any, error)) {
 		w.verbs["target "+name] = func(args []string) (string, error) {
