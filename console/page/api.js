@@ -45,10 +45,15 @@ export const linkPath = (name) => state.seen.root + "/" + encodeURIComponent(nam
 /** lacks says why the user may not do something with the cluster, or is empty. @param {string} operation */
 export const lacks = (operation) => !state.seen.may || state.seen.may.includes(operation) ? "" : "Your user is not allowed to " + operation + " on the cluster. Ask for an ALLOW ACL for this operation.";
 
-// statusOf reads which cluster of a link is live, and what to do next. A link that only hands out topics has no status.
+// statusOf reads which cluster of a link is live, and what to do next. A link that only hands out topics has no status, but one that pushes names its target.
 /** @param {import("./types.js").Link} l @returns {Promise<any>} */
 export async function statusOf(l) {
-  if (l.destination_cluster_id) return undefined;
+  if (l.destination_cluster_id) {
+    /** @type {{name: string, value: string}[]} */
+    const list = await ask(linkPath(l.link_name) + "/configs").then((all) => all.data, () => /** @type {any[]} */ ([]));
+    const configs = Object.fromEntries(list.map((c) => [c.name, c.value || ""]));
+    return configs["link.mode"] === "PUSH" ? { pushes: true, clusters: { source: { name: configs["remote.cluster.name"], address: configs["bootstrap.servers"] } } } : undefined;
+  }
   return ask(linkPath(l.link_name) + "/status").catch((e) => ({ summary: "The status cannot be read: " + e.message }));
 }
 

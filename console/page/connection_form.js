@@ -78,8 +78,8 @@ function tlsFields(now) {
   return { on: on.box, nodes: [make("div", "field", on.node), box], read };
 }
 
-/** connectionFields creates the fields. read returns the configs to set, or throws a Mistake. @param {Configs} now those of the link, without secrets */
-export function connectionFields(now) {
+/** connectionFields creates the fields. read returns the configs to set, or throws a Mistake. @param {Configs} now those of the link, without secrets @param {string} [side] */
+export function connectionFields(now, side = "Source") {
   const address = text(now["bootstrap.servers"]), login = loginFields(now), tls = tlsFields(now), file = textArea(6), summary = make("p", "quiet");
   address.placeholder = "broker1:9092,broker2:9092";
   file.placeholder = "bootstrap.servers=broker1:9093\nsecurity.protocol=SASL_SSL";
@@ -92,11 +92,11 @@ export function connectionFields(now) {
   /** @returns {Configs} */
   const read = () => {
     const pasted = clientConfigs(file.value).configs, accepts = now["connection.mode"] === "INBOUND" || pasted["connection.mode"] === "INBOUND";
-    if (!address.value.trim() && !pasted["bootstrap.servers"] && !accepts) throw new Mistake(address, "Enter the address of at least one source broker, as HOST:PORT.");
+    if (!address.value.trim() && !pasted["bootstrap.servers"] && !accepts) throw new Mistake(address, "Enter the address of at least one " + side.toLowerCase() + " broker, as HOST:PORT.");
     return { ...address.value.trim() ? { "bootstrap.servers": address.value.trim() } : {}, ...login.read(pasted), ...tls.read(),
       "security.protocol": (login.mechanism.value ? "SASL_" : "") + (tls.on.checked ? "SSL" : "PLAINTEXT"), ...pasted };
   };
-  const first = make("div", "fields", field("Source brokers", address, "Bootstrap addresses, separated by commas."), field("Authentication", login.mechanism));
+  const first = make("div", "fields", field(side + " brokers", address, "Bootstrap addresses, separated by commas."), field("Authentication", login.mechanism));
   return { nodes: [first, ...login.nodes, ...tls.nodes], more, read };
 }
 

@@ -2,8 +2,8 @@
 import { ask, eventsOf, lacks, linkPath, statusOf } from "./api.js";
 import { announce, make, patch, refocus } from "./dom.js";
 import { drawEvents } from "./events.js";
-import { live } from "./figures.js";
-import { card } from "./form.js";
+import { count, live } from "./figures.js";
+import { card, table } from "./form.js";
 import { history } from "./history.js";
 import { settingsCard } from "./link_settings.js";
 import { drawStatus } from "./link_status.js";
@@ -16,6 +16,7 @@ import { drawGroups, groupLags } from "./topic_groups.js";
 
 /** @typedef {import("./types.js").Mirror} Mirror */
 
+const pushesMax = 100; // rows
 const groupsEvery = 5000; // ms: the broker reads the lag of every group for this
 
 /** mirrorsOf reads the mirror topics of a link. Stopped ones get their running failbacks. @param {string} at @returns {Promise<Mirror[]>} */
@@ -27,6 +28,16 @@ async function mirrorsOf(at) {
   const pushes = await ask(at + "/pushes").then((list) => list.data || [], () => /** @type {any[]} */ ([]));
   const running = new Map(pushes.filter((p) => p.type === "FAILBACK" && !["COMPLETE", "CANCELED", "FAILED"].includes(p.state)).map((p) => [p.topic_name, p]));
   return mirrors.map((m) => ({ ...m, failback: running.get(m.mirror_topic_name) }));
+}
+
+/** drawPushes shows what a link with the mode PUSH copies. @param {any[]} pushes */
+function drawPushes(pushes) {
+  const problem = (/** @type {any} */ p) => (p.error || p.waiting_for)?.error_message || "";
+  const rows = [...pushes].sort((a, b) => Number(Boolean(problem(b))) - Number(Boolean(problem(a)))).slice(0, pushesMax)
+    .map((p) => [p.topic_name, p.state, problem(p), p.state === "COMPLETE" ? "–" : p.lag < 0 ? "unknown" : count(p.lag)]);
+  return [rows.length ? table("Pushes", ["Topic", "State", "Problem", "#Lag"], rows) : null,
+    make("p", "quiet", (pushes.length > pushesMax ? "These are " + pushesMax + " of " + count(pushes.length) + " pushes. " : "") +
+      "If a move has this link as its target, the page of that move has the actions. Other pushes need the command line.")];
 }
 
 /** @param {any} box @param {string} name */
@@ -52,7 +63,7 @@ export async function linkPage(box, name) {
       if (part === "settings") settings.node.open = true;
       refocus(part, true);
     } };
-  const topics = topicsCard(page), settings = settingsCard(page), groupsCard = card("Consumer groups", groups);
+  const topics = topicsCard(page), settings = settingsCard(page), groupsCard = card("Consumer groups", groups), pushes = make("div"), pushesCard = card("Pushes", pushes);
   let groupsAt = 0, groupsIn = "";
   /** @type {import("./types.js").GroupLags | null} */
   let lags = null;
@@ -60,6 +71,7 @@ export async function linkPage(box, name) {
   const showGroups = () => lags && patch(groups, drawGroups(lags, namesOf(page.mirrors), page.status?.migration?.groups_on_source || [], namesOf(page.mirrors.filter((m) => !live(m)))));
   // Groups and events come when they are ready. The state does not wait for them.
   const loadRest = () => {
+    if (page.status?.pushes) ask(page.at + "/pushes").then((list) => patch(pushes, ...drawPushes(list.data || [])), (e) => patch(pushes, make("p", "quiet", e.message)));
     eventsOf(name).then((list) => patch(events, list.length ? drawEvents(list) : make("p", "quiet", "No events yet.")));
     showGroups(); // with the same status as the top of the page
     const now = viewOf(page.link, page.status).title;
@@ -84,10 +96,12 @@ export async function linkPage(box, name) {
     const before = page.status, moved = before && status && (before.state !== status.state || before.view?.source.down !== status.view?.source.down);
     if (moved) page.panel.outdate();
     Object.assign(page, { link, status, mirrors: released ? mirrors.map((m) => ({ ...m, released })) : mirrors, denied: lacks("ALTER") });
-    topics.node.hidden = groupsCard.hidden = Boolean(link.destination_cluster_id);
+    topics.node.hidden = Boolean(link.destination_cluster_id);
+    groupsCard.hidden = topics.node.hidden || Boolean(status?.view?.target); // the groups of a move never run here
+    pushesCard.hidden = !status?.pushes;
     patch(topics.plots, status?.view && mirrors.some(live) ? plots(status) : null); // with only stopped topics, an RPO of 0 would look like good news
     page.draw();
-    if (!top.isConnected) box.replaceChildren(back("", "All links"), title, page.panel.told, top, page.panel.node, topics.node, groupsCard, card("Events", events), settings.node);
+    if (!top.isConnected) box.replaceChildren(back("", "All links"), title, page.panel.told, top, page.panel.node, topics.node, groupsCard, pushesCard, card("Events", events), settings.node);
     loadRest();
   });
   if (state.left?.link === name && state.left.text) page.panel.tell(state.left.text, "bad");

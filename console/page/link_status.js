@@ -33,7 +33,7 @@ function backlogLine(b) {
 function otherLinkLine({ link, status }) {
   if (!bothWays(link) || !/NOT_FOUND/.test(link.remote_link_state || "")) return [];
   return [{ severity: "WARNING", text: "The other cluster has no link " + link.link_name + " yet. Create it in the console there, with the same name, both directions, and the brokers " +
-    (status?.clusters?.here.address || "of this cluster") + "." }];
+    (status?.clusters?.here?.address || "of this cluster") + "." }];
 }
 
 /** taskLines names the failing tasks of a link whose status is good, because they do not endanger its purpose. @param {LinkPage} page @returns {Line[]} */

@@ -66,12 +66,33 @@ function arrow(j, named) {
 /** @param {Joined} j */
 const otherKind = (j) => j.link.source_cluster_id ? "Source cluster" : "Other cluster";
 
-/** pair draws one link. @param {Joined} j @param {boolean} named */
-export const pair = (j, named) => make("div", "map pair", box(j.other, otherKind(j), [[j.view.source, j.link.link_name]]), arrow(j, named),
-  box(j.here, "This cluster", [[j.view.here, j.link.link_name]]));
+/** targetOf is the cluster that a move leads to. @param {Joined} j */
+export const targetOf = (j) => cluster(j.status?.clusters?.target, "");
 
-/** map draws each cluster once. A phone has no room for that, and gets one link below the other. @param {Joined[]} all */
+/** onward draws the second half of a move, with the lag from the source to the target. @param {Joined} j */
+function onward(j) {
+  const to = targetOf(j), flow = j.status.flow?.target, done = !j.status.migration?.incomplete?.length, cut = !done && Boolean(j.view.target.down);
+  const line = make("div", "shaft" + (done ? " idle" : " to-here") + (cut ? " cut" : "")), lag = flow?.lag ?? null;
+  line.setAttribute("role", "img");
+  line.setAttribute("aria-label", done ? "No direction" : "From " + j.here.name + " to " + to.name);
+  const above = done ? "Nothing is copied" : cut ? "Interrupted" : flow?.topics_failing ? several(flow.topics_failing, "topic") + " stopped" : "Copying";
+  const below = done ? "" : "From end to end: lag " + (lag === null ? "unknown" : several(lag, "record")) + " · RPO " + seconds(flow?.rpo_ms ?? null);
+  return [make("div", "arrow", make("div", "above", make("b", "", above)), line, make("div", "below", below)), box(to, "Target cluster", [[j.view.target, j.link.link_name]])];
+}
+
+/** pair draws one link, and its target if it has one. @param {Joined} j @param {boolean} named */
+export const pair = (j, named) => make("div", "map pair" + (j.view.target ? " trio" : ""), box(j.other, otherKind(j), [[j.view.source, j.link.link_name]]), arrow(j, named),
+  box(j.here, "This cluster", [[j.view.here, j.link.link_name]]), ...j.view.target ? onward(j) : []);
+
+/** map draws a move in a row of its own, which includes the link to its target. @param {Joined[]} all */
 export function map(all) {
+  const moves = all.filter((j) => j.view.target), targets = new Set(moves.map((j) => j.status.clusters?.target_link));
+  const others = all.filter((j) => !j.view.target && !targets.has(j.link.link_name));
+  return moves.length === 0 ? joint(others) : make("div", "pairs", ...moves.map((j) => pair(j, true)), others.length ? joint(others) : null);
+}
+
+/** joint draws each cluster once. A phone has no room for that, and gets one link below the other. @param {Joined[]} all */
+function joint(all) {
   if (all.length <= 1 || matchMedia("(max-width: 44rem)").matches) return make("div", "pairs", ...all.map((j) => pair(j, true)));
   const node = make("div", "map");
   /** @param {any} part @param {number} column @param {number} first @param {number} rows */
@@ -85,6 +106,6 @@ export function map(all) {
     put(box(named.other, otherKind(named), links.map((j) => [j.view.source, j.link.link_name])), 1, row, links.length);
     for (const j of links) put(arrow(j, true), 2, row++, 1);
   }
-  put(box((all.find((j) => j.status?.clusters) || all[0]).here, "This cluster", all.map((j) => [j.view.here, j.link.link_name])), 3, 1, all.length);
+  put(box((all.find((j) => j.status?.clusters?.here) || all[0]).here, "This cluster", all.map((j) => [j.view.here, j.link.link_name])), 3, 1, all.length);
   return node;
 }

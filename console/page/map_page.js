@@ -5,7 +5,7 @@ import { drawEvents } from "./events.js";
 import { count } from "./figures.js";
 import { card, input, press, table, whyOff } from "./form.js";
 import { follow, pageLink, pager } from "./list.js";
-import { figures, joined, map, verdict } from "./map.js";
+import { figures, joined, map, targetOf, verdict } from "./map.js";
 import { state } from "./state.js";
 import { mood } from "./status.js";
 
@@ -15,6 +15,7 @@ const mapMax = 10; // links
 const pageRows = 50; // links in the table. Each takes a request in every refresh
 
 export const starts = [
+  { purpose: "move", title: "Move to a new Kafka", text: "Replace one Kafka with another, a few topics at a time. This cluster only carries the records." },
   { purpose: "migration", title: "Migrate", text: "Move topics and their applications from another cluster to this one, a few at a time." },
   { purpose: "sharing", title: "Share topics", text: "Keep read-only copies of some topics of another cluster, for the consumers of this one." },
   { purpose: "standby", title: "Protect a cluster", text: "Make this cluster the standby of another one, to fail over in a disaster and back afterwards." },
@@ -31,7 +32,7 @@ const empty = () => make("section", "card welcome", make("h2", "", "No cluster l
 
 /** @param {Joined} j */
 function row(j) {
-  const now = figures(j), live = [[j.other, j.view.source], [j.here, j.view.here]].filter(([, side]) => /** @type {any} */ (side).takes_writes);
+  const now = figures(j), live = [[j.other, j.view.source], [j.here, j.view.here], [targetOf(j), j.view.target]].filter(([, side]) => /** @type {any} */ (side)?.takes_writes);
   const open = pageLink("link", j.link.link_name);
   open.dataset.id = "link " + j.link.link_name;
   return [open, verdict(j.view), j.other.name, live.map(([c]) => /** @type {any} */ (c).name).join(" and ") || (j.view.source.down || !j.status?.view ? "unknown" : "neither"), now.rate, now.lag.replace(/^lag /, "")];

@@ -1,4 +1,4 @@
-// Creates a link in four steps: purpose, connection, topics and summary. Nothing is created before the last one.
+// Creates a link in steps: purpose, connection, the target of a move, topics and summary. Nothing is created before the last one.
 import { lacks, linkPath, look, send } from "./api.js";
 import { some } from "./commands.js";
 import { asList, connectionFields, otherUser } from "./connection_form.js";
@@ -6,6 +6,7 @@ import { make } from "./dom.js";
 import { attempt, button, checkbox, field, focusTitle, input, message, Mistake, notices, press, radios, select, stepList, whyOff } from "./form.js";
 import { back } from "./list.js";
 import { starts } from "./map_page.js";
+import { drawMove, targetStep } from "./new_move.js";
 import { commands, yaml } from "./recipe.js";
 import { state } from "./state.js";
 import { purposes } from "./status.js";
@@ -16,7 +17,8 @@ const allGroups = { "consumer.offset.sync.enable": "true", "consumer.offset.grou
 const allACLs = { "acl.sync.enable": "true",
   "acl.filters": JSON.stringify({ aclFilters: [{ resourceFilter: { resourceType: "any", patternType: "any" }, accessFilter: { operation: "any", permissionType: "any" } }] }) };
 
-const titles = ["Purpose", "Connection", "Topics", "Summary"];
+/** @param {string} purpose */
+const titlesOf = (purpose) => ["Purpose", "Connection", ...purpose === "move" ? ["Target"] : [], "Topics", "Summary"];
 
 /** @type {Record<string, string>} */
 const synced = { standby: "Group offsets, topic configs, and the ACLs and quotas that the link may read", migration: "Group offsets, topic configs, and the ACLs and quotas that the link may read" };
@@ -29,14 +31,15 @@ function connectionStep() {
   const admin = otherUser({ "security.protocol": "" }, "A fence and a failback need a user that may change ACLs and write on the source. The link stores these credentials. You can add them later.");
   const forSharing = make("div", "", make("div", "field", groups.node), make("div", "field", acls.node));
   name.autocomplete = called.autocomplete = prefix.autocomplete = "off";
-  const node = make("div", "", make("div", "fields", field("Link name", name), field("Name of the source cluster", called, "Optional. The console shows it instead of the address.")), ...connection.nodes, connection.more, admin.node,
-    make("details", "", make("summary", "", "More options"), make("div", "fields", field("Prefix for mirror topics", prefix, "With eu. the topic orders becomes eu.orders."),
-      field("Direction", direction, "For both directions, the other cluster must be hawser too.")), forSharing));
+  const options = make("details", "", make("summary", "", "More options"), make("div", "fields", field("Prefix for mirror topics", prefix, "With eu. the topic orders becomes eu.orders."),
+    field("Direction", direction, "For both directions, the other cluster must be hawser too.")), forSharing);
+  const node = make("div", "", make("div", "fields", field("Link name", name), field("Name of the source cluster", called, "Optional. The console shows it instead of the address.")), ...connection.nodes, connection.more, admin.node, options);
   /** @param {string} purpose */
   const read = (purpose) => {
     if (!name.value.trim()) throw new Mistake(name, "Enter a name for the link.");
+    const chosen = { ...direction.value ? { "link.mode": "BIDIRECTIONAL" } : {}, ...prefix.value.trim() ? { "cluster.link.prefix": prefix.value.trim() } : {} };
     /** @type {Record<string, string>} */
-    const configs = { "link.purpose": purpose, ...direction.value ? { "link.mode": "BIDIRECTIONAL" } : {}, ...prefix.value.trim() ? { "cluster.link.prefix": prefix.value.trim() } : {},
+    const configs = { ...purpose === "move" ? { "link.purpose": "migration" } : { "link.purpose": purpose, ...chosen },
       ...called.value.trim() ? { "remote.cluster.name": called.value.trim() } : {}, ...purpose === "sharing" && groups.box.checked ? allGroups : {},
       ...purpose === "sharing" && acls.box.checked ? allACLs : {}, ...connection.read() };
     return { name: String(name.value.trim()), configs, admin: purpose === "standby" ? admin.read(configs["security.protocol"]) : undefined };
@@ -45,6 +48,7 @@ function connectionStep() {
   const fit = (purpose) => {
     forSharing.hidden = purpose !== "sharing";
     admin.node.hidden = purpose !== "standby";
+    options.hidden = purpose === "move";
     return node;
   };
   return { fit, read };
@@ -57,26 +61,28 @@ function code(title, text) {
   return make("div", "", make("h3", "", title), block);
 }
 
-/** @param {import("./recipe.js").Draft} d @param {string} topics @param {string[]} warnings */
-function summary(d, topics, warnings) {
+/** @param {import("./recipe.js").Draft} d @param {string} topics @param {string[]} warnings @param {import("./types.js").MovePlan} [move] */
+function summary(d, topics, warnings, move) {
   const c = d.configs, purpose = c["link.purpose"], also = [c["consumer.offset.sync.enable"] === "true" && "group offsets", c["acl.sync.enable"] === "true" && "ACLs"].filter(Boolean);
-  const rows = [["Link", d.name], ["Purpose", purposes[purpose]], ["Source", [c["remote.cluster.name"], c["bootstrap.servers"], c["security.protocol"]].filter(Boolean).join(" · ")],
+  const cluster = (/** @type {Record<string, string>} */ set) => [set["remote.cluster.name"], set["bootstrap.servers"], set["security.protocol"]].filter(Boolean).join(" · ");
+  const rows = [["Link", d.name], ["Purpose", purposes[purpose]], ["Source", cluster(c)], ...d.target ? [["Target", cluster(d.target.configs)]] : [],
     ["Topics", topics], ["Also synced", synced[purpose] || ["Topic configs", ...also].join(", ")], ["Changes on the source", "None. The link only reads."]];
-  return [make("dl", "plan", ...rows.flatMap(([term, text]) => [make("dt", "", term), make("dd", "", text)])), ...notices("wait", warnings),
+  return [make("dl", "plan", ...rows.flatMap(([term, text]) => [make("dt", "", term), make("dd", "", text)])), ...move ? drawMove(move) : [], ...notices("wait", warnings),
     make("div", "fields", code("The same as a command", commands(d)), code("The same as YAML, for hawser apply", yaml(d))),
-    d.secrets.length ? make("p", "quiet", "Secrets are not shown. Put " + d.secrets.join(", ") + " into the file secrets.properties.") : ""];
+    d.secrets.length ? make("p", "quiet", "Secrets are not shown. Put " + d.secrets.join(", ") + " into the file secrets.properties.") : "",
+    d.target?.secrets.length ? make("p", "quiet", "Put the target's " + d.target.secrets.join(", ") + " into the file target-secrets.properties.") : ""];
 }
 
 /** @param {any} box @param {string} wanted the purpose */
 export function newLinkPage(box, wanted) {
-  const known = Object.hasOwn(purposes, wanted), connection = connectionStep(), said = message(), denied = lacks("ALTER");
+  const known = starts.some((s) => s.purpose === wanted), connection = connectionStep(), target = targetStep(), said = message(), denied = lacks("ALTER");
   const purpose = radios("Purpose", starts.map((s) => [s.purpose, s.title, s.text]), known ? wanted : "", () => said.say(""));
   /** @type {ReturnType<typeof topicChoice>} */
   let choice, chosenFor = "";
-  /** @param {number} step @param {string} question @param {any[]} nodes @param {string} go @param {() => Promise<void>} next @param {() => void} [previous] */
+  /** @param {string} step @param {string} question @param {any[]} nodes @param {string} go @param {() => Promise<void>} next @param {() => void} [previous] */
   const show = (step, question, nodes, go, next, previous) => {
     const run = button(go, () => attempt(said, next), "main");
-    const form = make("form", "card padded", stepList(titles.map((title, i) => ({ title, current: i === step }))), make("h2", "", question), ...nodes,
+    const form = make("form", "card padded", stepList(titlesOf(purpose.read()).map((title) => ({ title, current: title === step }))), make("h2", "", question), ...nodes,
       make("div", "buttons last", denied ? press(go, "go", next, "", denied) : run, previous ? button("Back", previous) : null), whyOff(denied), said.node);
     form.addEventListener("submit", (/** @type {Event} */ e) => e.preventDefault());
     form.addEventListener("keydown", (/** @type {any} */ e) => e.key === "Enter" && e.target.matches("input:not([type=search])") && !denied && run.click());
@@ -84,29 +90,45 @@ export function newLinkPage(box, wanted) {
     box.replaceChildren(back("", "All links"), make("div", "title", make("h2", "", "New link")), form);
     focusTitle(form);
   };
-  const askPurpose = () => show(0, "What is the link for?", [purpose.node], "Next: connection", async () => {
+  const askPurpose = () => show("Purpose", "What is the link for?", [purpose.node], "Next: connection", async () => {
     if (!purpose.read()) throw new Error("Choose what the link is for.");
     askConnection();
   });
+  const moves = () => purpose.read() === "move";
+  /** @param {string} name @param {object} body */
+  const preview = (name, body) => send("POST", state.seen.root + "?validate_only=true&preview=true&link_name=" + encodeURIComponent(name), body, 120000);
+  /** @param {import("./recipe.js").Draft} d */
+  const request = (d) => ({ configs: asList(d.configs), target: d.target && { configs: asList(d.target.configs) } });
+  /** @typedef {ReturnType<typeof connection.read> & {target?: import("./recipe.js").Target}} Connected @typedef {{secret_configs: string[], warnings: string[]}} Found */
   /** @returns {void} */
-  const askConnection = () => show(1, "Connect to the source cluster", [connection.fit(purpose.read())], "Next: topics", async () => {
+  const askConnection = () => show("Connection", "Connect to the source cluster", [connection.fit(purpose.read())], moves() ? "Next: target" : "Next: topics", async () => {
     const link = connection.read(purpose.read());
     said.say("Connecting to every source broker …");
-    const found = await send("POST", state.seen.root + "?validate_only=true&preview=true&link_name=" + encodeURIComponent(link.name), { configs: asList(link.configs) });
+    const found = await preview(link.name, { configs: asList(link.configs) });
     const asked = JSON.stringify([purpose.read(), found.source_topics]);
     if (asked !== chosenFor) choice = topicChoice(found.source_topics, purpose.read(), purpose.read() === "sharing" ? "hand" : "all", new Set());
     chosenFor = asked;
-    askTopics(link, found);
+    (moves() ? askTarget : askTopics)(link, found);
   }, askPurpose);
-  /** @param {ReturnType<typeof connection.read>} link @param {{secret_configs: string[], warnings: string[]}} found @returns {void} */
-  const askTopics = (link, found) => show(2, "Which topics do you want here?", [make("p", "quiet", "The connection works. All source brokers can be reached."), choice.node], "Next: summary", async () => {
-    const chosen = choice.read(), draft = { name: link.name, configs: { ...link.configs, ...chosen.configs }, secrets: found.secret_configs, topics: chosen.topics, admin: Boolean(link.admin) };
-    show(3, "Check, and create the link", summary(draft, chosen.words, found.warnings), "Create link", () => create(draft, link.admin), () => askTopics(link, found));
+  /** @param {Connected} link @param {Found} found @returns {void} */
+  const askTarget = (link, found) => show("Target", "Connect to the target cluster", [target.node], "Next: topics", async () => {
+    const name = link.name + "-target", configs = target.read();
+    said.say("Connecting to every target broker …");
+    askTopics({ ...link, target: { name, configs, secrets: (await preview(name, { configs: asList(configs) })).secret_configs } }, found);
   }, askConnection);
+  /** @param {Connected} link @param {Found} found @returns {void} */
+  const askTopics = (link, found) => show("Topics", moves() ? "Which topics move?" : "Which topics do you want here?",
+    [make("p", "quiet", "The connection works. All source brokers can be reached."), choice.node, moves() ? target.translated : ""], "Next: summary", async () => {
+      const chosen = choice.read(), configs = { ...link.configs, ...chosen.configs, ...moves() ? target.translation() : {} };
+      const draft = { name: link.name, configs, secrets: found.secret_configs, topics: chosen.topics, admin: Boolean(link.admin), target: link.target };
+      said.say(moves() ? "Reading both clusters. Nothing is changed …" : "");
+      const planned = moves() ? await preview(link.name, request(draft)) : found;
+      show("Summary", "Check, and create the link", summary(draft, chosen.words, planned.warnings || [], planned.move), "Create link", () => create(draft, link.admin), () => askTopics(link, found));
+    }, moves() ? () => askTarget(link, found) : askConnection);
   /** @param {import("./recipe.js").Draft} d @param {object[] | undefined} admin */
   const create = async (d, admin) => {
     said.say("Creating the link …");
-    await send("POST", state.seen.root + "?link_name=" + encodeURIComponent(d.name), { configs: asList(d.configs) });
+    await send("POST", state.seen.root + "?link_name=" + encodeURIComponent(d.name), request(d));
     const failed = await createMirrors(linkPath(d.name), d.topics, said.say);
     if (admin) await send("POST", linkPath(d.name) + "/protection", { only_admin: true, admin_configs: admin }).catch((e) => failed.unshift("The credentials for a failback were not stored: " + e.message));
     state.left = { link: d.name, text: some(failed).join("\n") };

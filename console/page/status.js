@@ -26,6 +26,7 @@ function plainWord(m) {
   if (falters(m)) return m.mirror_topic_error === "SOURCE_UNREACHABLE" ? plainWords.SOURCE_UNAVAILABLE : "mirroring, with an error";
   if (m.mirror_status !== "STOPPED") return plainWords[m.mirror_status] || "";
   if (m.released) return "read-only";
+  if (m.target_link) return "writable on the target";
   if (!m.failback) return "writable, no longer a mirror";
   return ["DRAINING", "HANDING_OVER", "OPENING", "FETCHING", "REPLACING"].includes(m.failback.state) ? "read-only, returning" : "writable, copying back";
 }
@@ -53,5 +54,5 @@ export function viewOf(l, s) {
   if (!l.destination_cluster_id) return { mood: "", title: "Status unknown", summary: s?.summary || "", here: unknown, source: unknown, lines, offers: [] };
   const works = l.link_state === "ACTIVE";
   return { mood: works ? "GOOD" : "BAD", title: works ? "Connected" : "Not connected", summary: "The other cluster gets copies of topics of this one.", lines, offers: [],
-    here: { role: "Takes writes", takes_writes: true }, source: { role: "Gets copies" }, direction: "SOURCE", interrupted: !works };
+    here: s?.pushes ? { role: "Sends copies" } : { role: "Takes writes", takes_writes: true }, source: { role: "Gets copies" }, direction: "SOURCE", interrupted: !works };
 }

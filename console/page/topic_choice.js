@@ -101,7 +101,7 @@ export function topicChoice(all, purpose, first, mirrored) {
   /** @type {Record<string, typeof every>} */
   const ways = { all: every, prefix: byPrefix(topics), hand: byHand(topics, mirrored) }, shown = make("div", "", ways[first].node);
   const way = radios("Which topics", [["all", "All topics", "The source has " + count(topics.length) + ". New ones are mirrored too."], ["prefix", "Topics by prefix", "New ones that match are mirrored too."],
-    ...standby ? [] : /** @type {[string, string, string][]} */ ([["hand", "Choose topics", "Only the topics that you select."]])], first, (value) => shown.replaceChildren(ways[value].node));
+    ...standby || purpose === "move" ? [] : /** @type {[string, string, string][]} */ ([["hand", "Choose topics", "Only the topics that you select."]])], first, (value) => shown.replaceChildren(ways[value].node));
   return { node: make("div", "", way.node, shown), read: () => ways[way.read()].read() };
 }
 

@@ -45,18 +45,20 @@ async function groupsLine(page) {
   /** @type {import("./types.js").Link} */
   const link = await ask(page.at + "?include_tasks=true"), sync = link.tasks.find((task) => task.task_name === "ConsumerOffsetSync").state;
   if (sync === "ACTIVE") return "Consumer groups that the link syncs continue at their synced offsets.";
-  if (sync === "NOT_CONFIGURED") return "Consumer groups are not synced by this link. Without committed offsets on this cluster, they start as configured by auto.offset.reset.";
+  if (sync === "NOT_CONFIGURED") return "Consumer groups are not synced by this link. Without committed offsets, they start as configured by auto.offset.reset.";
   return "Consumer groups that the link syncs continue at their last synced offsets, and may read records again. The offset sync is " + sync + ".";
 }
 
 /** @param {LinkPage} page @param {string} verb @param {Outcome[]} can @param {(topic: string) => any} cell */
 async function drawPlan(page, verb, can, cell) {
-  const opens = verb === "promote" || verb === "failover" || verb.startsWith("reverse"), lost = losses(verb, can), effects = sideEffects(can), address = page.status?.clusters?.here.address;
+  const opens = verb === "promote" || verb === "failover" || verb.startsWith("reverse"), lost = losses(verb, can), effects = sideEffects(can);
+  const clusters = page.status?.clusters, [where, address] = clusters?.target_link ? ["the target", clusters.target?.address] : ["this cluster", clusters?.here?.address];
   const lines = (/** @type {Outcome} */ one) => [...verb === "truncate-and-restore" ? cutLines(one) : leftLines(one), ...alsoLines(one)].map(drawLine);
   const duties = opens ? [verb === "failover" ? "Keep producers away from the source topics. This command sets no fence." : "Stop the producers and consumers of these topics on the source.",
-    "Confirm below. When the topics are writable (STOPPED), start their applications with the address of this cluster" + (address ? " (bootstrap.servers=" + address + ")." : "."),
+    "Confirm below. When the topics are writable (STOPPED), start their applications with the address of " + where + (address ? " (bootstrap.servers=" + address + ")." : "."),
     await groupsLine(page).catch((e) => "The state of the offset sync is unknown: " + e.message)] : [];
-  return [make("p", "", consequences[verb]), !grave(verb) ? null : make("div", "parts-of-plan",
+  const there = clusters?.target_link && opens ? " The topics open on the target. Their copies on this cluster stay read-only." : "";
+  return [make("p", "", consequences[verb] + there), !grave(verb) ? null : make("div", "parts-of-plan",
     make("div", "part-of-plan" + (lost || effects.length ? " loses" : ""), make("h3", "", "What you can lose"), make("p", "", lost || (verb === "promote" ? "Only records that producers write to the source afterwards. They stay there." : effects.length ? "" : "Nothing.")),
       ...effects.map((text) => make("p", "", text))),
     make("div", "part-of-plan", make("h3", "", "What you must do, in order"), duties.length ? make("ol", "steps-of-plan", ...duties.slice(0, 2).map((text) => make("li", "", text))) : make("p", "", "Move the producers of these topics to the other cluster."),
@@ -67,7 +69,7 @@ async function drawPlan(page, verb, can, cell) {
 
 /** @param {LinkPage} page @param {string} verb @param {string[]} topics none for all that the command fits. The person then picks among them */
 export function commandTopics(page, verb, topics) {
-  const earlier = verb === "failover" ? recoveryOptions() : null;
+  const earlier = verb === "failover" && !page.status?.clusters?.target_link ? recoveryOptions() : null;
   const whole = verb === "failover" && page.status?.protects ? ["This link is a standby. To move the whole cluster with a fence, close this plan, and fail over the link at the top of the page."] : [];
   return page.panel.open({ title: names[verb] + " " + (topics.length === 1 ? topics[0] : topics.length ? several(topics.length, "topic") : "topics"), form: [earlier && more([earlier.node])], check: async () => {
     const recovery = earlier?.read() || undefined, left = new Set();

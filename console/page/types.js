@@ -5,7 +5,8 @@
  *   rpo_ms?: number, records_lost?: number, error_message?: string, partition_state?: string}} PartitionLag
  * @typedef {{link_name: string, mirror_topic_name: string, source_topic_name: string, num_partitions: number, mirror_lags: PartitionLag[],
  *   recovery_window?: {earliest_ms: number, bytes?: number},
- *   mirror_status: string, mirror_topic_error: string, mirror_topic_error_message?: string, state_time_ms: number, failback?: Failback, released?: boolean}} Mirror
+ *   mirror_status: string, mirror_topic_error: string, mirror_topic_error_message?: string, state_time_ms: number, failback?: Failback, released?: boolean,
+ *   target_link?: string}} Mirror
  * @typedef {{state: string, lag: number, error?: CodedError, waiting_for?: CodedError, quarantine_topic_name?: string, warnings?: string[]}} Failback
  * @typedef {{arrived: number, left_behind: number, refused: number, missing: number, source_known: boolean, incomplete?: boolean,
  *   data: {kind: string, name: string, place: string, detail?: string}[]}} Applications
@@ -28,11 +29,14 @@
  * @typedef {{name: string, title: string, names?: string[], configs?: {name: string, value: string | null}[], denied?: string}} Action
  * @typedef {{role: string, takes_writes?: boolean, unguarded?: boolean, down?: boolean, detail?: string}} Side
  * @typedef {{severity: string, text: string, code?: string, actions?: Action[]}} Line
- * @typedef {{mood: string, title: string, summary: string, here: Side, source: Side, direction?: string, interrupted?: boolean, lines: Line[], next?: Action, advice?: string, offers: Action[]}} View
- * @typedef {{state: string, summary: string, view?: View, live?: string, clusters?: {here: LinkCluster, source: LinkCluster}, topics_here?: number, topics_on_source?: number,
+ * @typedef {{mood: string, title: string, summary: string, here: Side, source: Side, target?: Side, direction?: string, interrupted?: boolean, lines: Line[], next?: Action, advice?: string, offers: Action[]}} View
+ * @typedef {{state: string, summary: string, view?: View, live?: string, clusters?: {here?: LinkCluster, source: LinkCluster, target?: LinkCluster, target_link?: string}, pushes?: boolean,
+ *   topics_here?: number, topics_on_source?: number,
  *   protects?: boolean, has_admin?: boolean, switching?: boolean, progress?: SwitchProgress, backlog?: Backlog, has_report?: boolean, applications?: Applications,
- *   purpose?: string, not_a_standby?: boolean, rpo_ms?: number | null, steps?: {title: string, current?: boolean}[], flow?: {bytes_per_second: number | null, lag: number | null},
- *   migration?: {can_move: string[], groups_on_source: string[], written_on_source: string[]}}} LinkStatus
+ *   purpose?: string, not_a_standby?: boolean, rpo_ms?: number | null, steps?: {title: string, current?: boolean}[], flow?: {bytes_per_second: number | null, lag: number | null, target?: TargetFlow},
+ *   migration?: {can_move: string[], groups_on_source: string[], written_on_source: string[], incomplete?: string[]}}} LinkStatus
+ * @typedef {{lag: number | null, rpo_ms: number | null, topics_failing: number}} TargetFlow
+ * @typedef {{summary: string, costs: PlanLine[], refusals: PlanLine[], steps: PlanLine[]}} MovePlan
  * @typedef {{code: string, message: string, names?: string[], passing?: boolean, view_text?: string, actions?: Action[]}} Obstacle
  * @typedef {{verb: string, text: string, view_text?: string}} PlanLine
  * @typedef {{title?: string, summary: string, losses: PlanLine[], duties: PlanLine[], duties_before?: number, steps: PlanLine[], steps_summary: string, changes_source: boolean, warnings: string[]}} PlanParts

@@ -1,0 +1,28 @@
+// What a new link needs if it moves topics to another Kafka: the target, and the plan with the cost.
+import { connectionFields } from "./connection_form.js";
+import { make } from "./dom.js";
+import { field, input } from "./form.js";
+import { drawLines } from "./switch_plan.js";
+
+export function targetStep() {
+  const called = input("text"), listed = input("text"), connection = connectionFields({}, "Target");
+  called.autocomplete = listed.autocomplete = "off";
+  return {
+    node: make("div", "", make("p", "quiet", "Hawser creates topics and ACLs there. Give it a user that no application has."),
+      make("div", "fields", field("Name of the target cluster", called, "Optional. The console shows it instead of the address.")), ...connection.nodes, connection.more),
+    /** @returns {Record<string, string>} */
+    read: () => ({ "link.mode": "PUSH", ...called.value.trim() ? { "remote.cluster.name": called.value.trim() } : {}, ...connection.read() }),
+    translated: make("details", "", make("summary", "", "Translate the offsets of some topics"),
+      field("Topics that get other offsets", listed, "Names, separated by commas. One can end with *. That is faster for high offsets and many transactions, but only groups are translated.")),
+    translation: () => listed.value.trim() ? { "target.translated.topics": String(listed.value.trim()) } : {},
+  };
+}
+
+/** @param {import("./types.js").MovePlan} plan */
+export function drawMove(plan) {
+  /** @param {string} title @param {import("./types.js").PlanLine[]} lines @param {string} classes */
+  const part = (title, lines, classes) => make("div", "part-of-plan " + (lines.length ? classes : ""), make("h3", "", title), lines.length ? drawLines("ul", lines) : make("p", "", "Nothing."));
+  const labelled = (/** @type {import("./types.js").PlanLine[]} */ lines) => lines.map((line) => ({ ...line, verb: line.verb + ":" }));
+  return [make("p", "", plan.summary), make("div", "parts-of-plan", part("What it costs", labelled(plan.costs), ""), part("What the target refuses", labelled(plan.refusals), "loses"),
+    part("What hawser does on the target", plan.steps, ""))];
+}

@@ -1,0 +1,65 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"fmt"
+	"testing"
+)
+
+// TestConsole_MoveToAnotherKafka takes two running applications from one Apache Kafka to another, in two waves.
+func TestConsole_MoveToAnotherKafka(t *testing.T) {
+	t.Parallel()
+	from, to := NewKafka(t, KafkaOptions{Brokers: 1}), NewKafka(t, KafkaOptions{Brokers: 1})
+	waves := []wave{{openShop(t), "orders"}, {openShop(t), "payments"}}
+	for _, w := range waves {
+		CreateTopic(t, Client(t, from.Bootstrap()), w.name, 2, 1, nil)
+		w.write(from.Bootstrap())
+		w.read(from.Bootstrap())
+	}
+	h, p := journeyWith(false, 1240)(t)
+	p.inspects("move-empty")
+	p.clicks("Move to a new Kafka")
+	p.connects("move", from.Bootstrap())
+	p.clicks("Next: target")
+	p.fills("Name of the target cluster", "north")
+	p.fills("Target brokers", to.Bootstrap())
+	p.inspects("move-target")
+	p.clicks("Next: topics")
+	p.clicks("Next: summary")
+	p.sees("Move 2 topics with 4 partitions from east to north.", "What it costs", "no authorizer", "--target-bootstrap-server "+to.Bootstrap(),
+		"target.link: move-target")
+	p.inspects("move-summary")
+	p.createsLink(h, "move")
+	p.sees("0 of 2 topics have moved", "Groups that still read on the source: orders, payments", "From end to end: lag")
+	p.seesLive("east")
+	p.inspects("move-begun")
+	p.looksAtMap("move-map", "east")
+	for i, w := range waves {
+		w.stop["consumers"]()
+		w.stop["producers"]()
+		p.follows("Promote " + w.name)
+		p.sees("the address of the target (bootstrap.servers=" + to.Bootstrap())
+		p.inspects(fmt.Sprint("move-plan-", i))
+		p.follows("Confirm: promote")
+		p.sees(fmt.Sprint(i+1, " of 2 topics ha"), "writable on the target")
+		p.seesLive([]string{"east,north", "north"}[i])
+		w.write(to.Bootstrap())
+		w.read(to.Bootstrap())
+	}
+	p.highlights("Delete the link")
+	p.seesGreen(true)
+	p.inspects("moved")
+	fatal(t, p.page.Run(`location.hash = "#link/move-target"`))
+	p.sees("Link move-target", "north", "COMPLETE")
+	p.inspects("move-pushes")
+	fatal(t, p.page.Run(`location.hash = "#link/move"`))
+	p.follows("Delete the link")
+	p.home = ""
+	p.follows("Confirm: delete")
+	p.sees("No cluster links yet")
+	for _, w := range waves {
+		w.stop["producers"]()
+		w.settle(1)
+	}
+}
