@@ -1,12 +1,16 @@
 package cli
 
 import (
+	"context"
 	"errors"
+	"fmt"
 
 	"github.com/spf13/cobra"
 
 	"github.com/hawserio/hawser/manifest"
 	"github.com/hawserio/hawser/manifest/live"
+	"github.com/hawserio/hawser/rest/api"
+	"github.com/hawserio/hawser/rest/client"
 )
 
 func (a *app) export() *cobra.Command {
@@ -32,8 +36,23 @@ func (a *app) export() *cobra.Command {
 		if err != nil {
 			return err
 		}
+		a.warnOfPushes(cmd.Context(), c, have)
 		_, err = a.out.Write(text)
 		return err
 	}
 	return cmd
+}
+
+// warnOfPushes names the pushes that the file would not begin again. Those of a move follow from target.link.
+func (a *app) warnOfPushes(ctx context.Context, c *client.Client, have manifest.Cluster) {
+	pushes, _ := c.Pushes(ctx, client.AnyLink) // an older broker has none
+	var topics []string
+	for _, p := range pushes {
+		if p.Type == api.TypePush && p.State != api.PushComplete && !have.IsTarget(p.LinkName) {
+			topics = append(topics, p.TopicName)
+		}
+	}
+	if len(topics) > 0 {
+		fmt.Fprintf(a.err, "Warning: The file does not have the pushes of %s. Only a link with target.link declares its pushes.\n", clean(someOf(topics)))
+	}
 }

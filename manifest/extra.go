@@ -73,13 +73,16 @@ func (p *Plan) extraLinks(want Manifest, have Cluster) {
 	for _, m := range want.Mirrors {
 		wanted[m.Link] = true
 	}
+	for _, l := range want.Links {
+		wanted[l.Target()] = true
+	}
 	gone := named(p.Extra, func(s Step) string {
 		if s.Action == DeleteIt && s.Kind == KindMirror {
 			return s.Name
 		}
 		return ""
 	})
-	for _, name := range sorted(have.Links) {
+	for _, name := range movesFirst(have.Links) {
 		if wanted[name] {
 			continue
 		}

@@ -103,9 +103,14 @@ func (p *Plan) topics(want Manifest, have Cluster, faults *Faults) {
 
 // links returns the manifest without the moves that are held.
 func (p *Plan) links(want Manifest, have Cluster, faults *Faults) Manifest {
-	for _, l := range want.Links {
+	for _, l := range targetsFirst(want.Links) {
 		now := lookup(have.Links, l.Name)
 		steps, err := PlanLink(l, now)
+		if i := slices.IndexFunc(want.Links, func(other Link) bool { return other.Name == l.Target() }); i >= 0 && lookup(have.Links, l.Target()) == nil {
+			for n := range steps {
+				steps[n].NewTarget = &want.Links[i]
+			}
+		}
 		if errors.As(err, new(Held)) {
 			p.Held.err(err)
 			want = want.Holding(l.Name)

@@ -103,10 +103,10 @@ func clearedBy(changes []Change) map[string]bool {
 
 func (l Link) hides(name string) bool { return l.hidden[name] || isSecret(name, l.Configs[name]) }
 
-// CheckLinkDeletion refuses to delete a standby with mirror topics. They would accept writes while their source does too.
+// CheckLinkDeletion refuses to delete a standby or a move with mirror topics. They would accept writes while their source does too.
 func CheckLinkDeletion(name string, have LinkState) error {
 	if have.Status == nil || !have.Status.Protects || have.Status.TopicsOnSource == 0 {
-		return nil
+		return checkMoveDeletion(name, have)
 	}
 	return refuse("link %q protects its source, so it is not deleted: both clusters would accept writes. Keep it, or first run 'hawser link "+
 		"failover %[2]s' or 'hawser link delete %[2]s'", name, shellword.Quote(name))

@@ -60,6 +60,9 @@ type Step struct {
 	Optional bool
 	// Shown is what the cluster plans for a failover or failback, if it was asked. The step accepts no other risks.
 	Shown *api.SwitchPlan
+	// NewTarget is the target of the link, if an earlier step creates it. Move is what the cluster plans for a step that begins a move.
+	NewTarget *Link
+	Move      *api.MovePlan
 }
 
 // Switches reports whether the step fails a whole link over or back.

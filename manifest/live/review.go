@@ -48,11 +48,16 @@ func Review(ctx context.Context, c *client.Client, want manifest.Manifest, prune
 	}
 	var faults manifest.Faults
 	left := map[string]bool{}
-	for _, step := range r.All() {
-		if step.Switches() {
+	for i, step := range r.All() {
+		switch {
+		case step.Switches():
 			continue
+		case step.BeginsMove(): // no extra step does
+			r.Steps[i].Move, err = PreviewMove(ctx, c, step)
+		default:
+			err = Run(ctx, c, step, client.ValidateOnly)
 		}
-		switch err := Run(ctx, c, step, client.ValidateOnly); {
+		switch {
 		case err == nil:
 		case errors.As(err, new(*client.Unreachable)):
 			return r, err

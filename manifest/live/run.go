@@ -78,19 +78,23 @@ func DeleteTopic(ctx context.Context, c *client.Client, name string) error {
 	return err
 }
 
+func linkRequest(l manifest.Link) api.CreateLinkRequest {
+	body := api.CreateLinkRequest{Configs: l.Configs.Data()}
+	switch strings.ToUpper(l.Configs["link.mode"]) {
+	case "SOURCE", "PUSH":
+		body.DestinationClusterID = l.ClusterID
+	case "BIDIRECTIONAL":
+		body.RemoteClusterID = l.ClusterID
+	default:
+		body.SourceClusterID = l.ClusterID
+	}
+	return body
+}
+
 func runLink(ctx context.Context, c *client.Client, step manifest.Step, mode client.Mode) error {
 	switch step.Action {
 	case manifest.CreateIt:
-		body := api.CreateLinkRequest{Configs: step.Link.Configs.Data()}
-		switch strings.ToUpper(step.Link.Configs["link.mode"]) {
-		case "SOURCE", "PUSH":
-			body.DestinationClusterID = step.Link.ClusterID
-		case "BIDIRECTIONAL":
-			body.RemoteClusterID = step.Link.ClusterID
-		default:
-			body.SourceClusterID = step.Link.ClusterID
-		}
-		_, err := c.CreateLink(ctx, client.NewLink{Name: step.Name, Body: body, ValidateOnly: mode == client.ValidateOnly})
+		_, err := c.CreateLink(ctx, client.NewLink{Name: step.Name, Body: linkRequest(step.Link), ValidateOnly: mode == client.ValidateOnly})
 		return err
 	case manifest.DeleteIt:
 		if mode == client.ValidateOnly {

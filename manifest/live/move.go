@@ -1,0 +1,45 @@
+package live
+
+import (
+	"context"
+
+	"github.com/hawserio/hawser/manifest"
+	"github.com/hawserio/hawser/rest/api"
+	"github.com/hawserio/hawser/rest/client"
+)
+
+// PreviewMove is the dry run of a step that begins a move.
+func PreviewMove(ctx context.Context, c *client.Client, step manifest.Step) (*api.MovePlan, error) {
+	switch {
+	case step.Action == manifest.CreateIt:
+		link := client.NewLink{Name: step.Name, Body: linkRequest(step.Link)}
+		if t := step.NewTarget; t != nil {
+			link.Body.Target = &api.NewTarget{ClusterID: t.ClusterID, Configs: t.AllConfigs().Data()}
+		}
+		preview, err := c.PreviewLink(ctx, link)
+		return preview.Move, err
+	case step.NewTarget != nil:
+		return nil, manifest.Impossible("its target does not exist yet, so the cost of the move is unknown. First apply a file that has the link " +
+			step.NewTarget.Name + ", but no target.link")
+	}
+	plan, err := c.PlanMove(ctx, step.Name, manifest.Alterations(withSecrets(step)))
+	return &plan, err
+}
+
+// MoveLines is the plan of a move as text. plan can be nil.
+func MoveLines(plan *api.MovePlan) (lines []string) {
+	if plan == nil {
+		return nil
+	}
+	lines = append(lines, plan.Summary)
+	for _, line := range plan.Costs {
+		lines = append(lines, line.Text)
+	}
+	for _, line := range plan.Refusals {
+		lines = append(lines, line.Verb+": "+line.Text)
+	}
+	for _, line := range plan.Steps {
+		lines = append(lines, "On the target: "+line.Verb+" "+line.Text)
+	}
+	return lines
+}

@@ -1,0 +1,48 @@
+package manifest
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/internal/shellword"
+)
+
+// A move is two links, and the migration names the other one. So that one is created first, and deleted last.
+
+// Target returns the link that this one names as its target, or "".
+func (l Link) Target() string { return strings.TrimSpace(l.Configs[config.TargetLink]) }
+
+func (s LinkState) target() string { return strings.TrimSpace(s.Configs[config.TargetLink].Value) }
+
+// IsTarget reports whether a link names this one as its target.
+func (c Cluster) IsTarget(link string) bool {
+	return slices.ContainsFunc(sorted(c.Links), func(name string) bool { return c.Links[name].target() == link })
+}
+
+// BeginsMove reports whether the step gives a link its target.
+func (s Step) BeginsMove() bool {
+	return s.Kind == KindLink && slices.ContainsFunc(s.Changes, func(c Change) bool { return c.Name == config.TargetLink && c.To != "" })
+}
+
+// inTwo returns the entries for which first is true, and then the others.
+func inTwo[T any](list []T, first func(T) bool) []T {
+	return slices.Concat(slices.DeleteFunc(slices.Clone(list), func(one T) bool { return !first(one) }), slices.DeleteFunc(slices.Clone(list), first))
+}
+
+func targetsFirst(links []Link) []Link {
+	return inTwo(links, func(l Link) bool { return l.Target() == "" })
+}
+
+func movesFirst(links map[string]LinkState) []string {
+	return inTwo(sorted(links), func(name string) bool { return links[name].target() != "" })
+}
+
+// checkMoveDeletion refuses to end a move whose topics would open on the target while their source is live.
+func checkMoveDeletion(name string, have LinkState) error {
+	if have.Status == nil || have.Status.Migration == nil || len(have.Status.Migration.Incomplete) == 0 {
+		return nil
+	}
+	return refuse("link %q is not deleted, because %d of its topics have not moved to its target. Keep it until you have promoted them, or give up "+
+		"with 'hawser link delete %s --with-live-mirrors'", name, have.Status.Migration.Topics-have.Status.Migration.TopicsMoved, shellword.Quote(name))
+}
