@@ -386,6 +386,9 @@ func (a *app) printStates(ctx context.Context, c *client.Client, link string, v 
 	}
 	for _, m := range mirrors {
 		line := fmt.Sprintf("Mirror topic \"%s\" is %s now.", m.MirrorTopicName, m.MirrorStatus)
+		if m.MirrorStatus == "STOPPED" && m.TargetLink != "" {
+			line = fmt.Sprintf("Topic \"%s\" has moved. Start its producers on the target.", m.MirrorTopicName)
+		}
 		if v.name == "resume" && strings.HasPrefix(m.MirrorStatus, "LINK_") || v.name == "resume" && m.MirrorStatus == "SOURCE_UNAVAILABLE" {
 			line += fmt.Sprintf(" To see why, run 'hawser link describe %s'.", link)
 		}

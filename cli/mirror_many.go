@@ -194,7 +194,7 @@ func (a *app) printVerified(topics []string, results []api.Verification, sides v
 			}
 		}
 		rows, verdicts = append(rows, row), append(verdicts, row.Verdict)
-		if isCopy(v.Verdict) && coversAPart(v) {
+		if isCopy(v.Verdict) && coversAPart(v) && sides == mirrorSides {
 			verdicts[i] += " in only a part"
 		}
 	}

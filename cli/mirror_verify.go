@@ -181,8 +181,8 @@ func (a *app) printVerification(v api.Verification, sides verifiedSides) error {
 	}
 	if a.format == "human" {
 		title, part := strings.ToUpper(sides.topic[:1])+sides.topic[1:], ""
-		if isCopy(v.Verdict) && coversAPart(v) {
-			part = ", but only a part of the " + sides.other + "'s records"
+		if isCopy(v.Verdict) && coversAPart(v) && sides == mirrorSides {
+			part = ", but only a part of the source's records"
 		}
 		if err := a.say("\n%s \"%s\" is %s: %s%s.", title, v.MirrorName, v.Verdict, sides.verdict(v.Verdict), part); err != nil {
 			return err
@@ -219,6 +219,8 @@ func (s verifiedSides) uncomparedLines(p api.VerificationPartition) (lines []str
 	}
 	for _, r := range p.Uncompared {
 		switch {
+		case r.Side == "source" && s == pushSides:
+			lines = append(lines, fmt.Sprintf("the target also has the offsets %d to %d, which were not compared", r.From, r.To-1))
 		case r.Side == "source":
 			lines = append(lines, fmt.Sprintf("the %s lacks the %s's offsets %d to %d", s.topic, s.other, r.From, r.To-1))
 		case r.From >= p.To:

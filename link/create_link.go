@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"strings"
 
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/event"
@@ -73,6 +74,9 @@ func (s CreateSpec) naming() CreateSpec {
 	return s
 }
 
+// aboutTarget corrects the errors of a connection, which call the other cluster the source.
+var aboutTarget = strings.NewReplacer("the source cluster", "the target cluster", "source, ", "target, ", "source broker", "target broker")
+
 // ofTarget says in an error which of the two links it is about.
 func ofTarget(err error) error {
 	var given *Error
@@ -80,7 +84,7 @@ func ofTarget(err error) error {
 		return err
 	}
 	about := *given
-	about.Text = "The link to the target: " + about.Text
+	about.Text = "The link to the target: " + aboutTarget.Replace(about.Text)
 	return &about
 }
 

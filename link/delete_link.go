@@ -32,6 +32,9 @@ func (ls *Links) Delete(ctx context.Context, name string, force, validateOnly bo
 	if err := checkMoveEnds(img, rec, force); err != nil {
 		return err
 	}
+	if err := ls.checkNothingLeft(ctx, rec); err != nil && !force {
+		return err
+	}
 	if held := heldTopics(img, rec.ID); len(held) > 0 && !force {
 		if r := ls.runner(rec.ID); r != nil {
 			held = heldTopics(r.roles.CheckHolds(ctx, img, held), rec.ID)

@@ -57,7 +57,9 @@ func storedInfo(img *meta.Image, rec *meta.Link) Info {
 		State: mirror.LinkUnknown.String(), Err: string(mirror.NoError), Categories: map[string]int32{},
 	}
 	mirrors := stored.Mirrors(img, rec.ID)
-	info.Outage = outage.Describe(img, rec.ID, mirrors)
+	if stored.TargetName(rec) == "" { // its topics never accept writes here
+		info.Outage = outage.Describe(img, rec.ID, mirrors)
+	}
 	for _, m := range mirrors {
 		info.Topics = append(info.Topics, m.Topic.Name)
 	}

@@ -173,6 +173,7 @@ func (e *execution) warnOfPromotion(ctx context.Context, tasks *task.Tasks, list
 	}
 	if hasTarget {
 		e.warnOfDenies(list, w)
+		return cmp.Or(err, unreadErr) // it keeps the ACLs that it has for these topics
 	}
 	shared, sharedErr := tasks.SharedACLs(ctx, list)
 	for topic, acls := range shared {
@@ -181,11 +182,6 @@ func (e *execution) warnOfPromotion(ctx context.Context, tasks *task.Tasks, list
 			texts = append(texts, a.String())
 		}
 		slices.Sort(texts)
-		if hasTarget { // the remedy is the same for all
-			w.about(topic, mirror.ACLsShared, texts[:min(len(texts), 1)], "Keep the ACLs on the source that also apply to what stays there, such as "+
-				"%s. The target still follows them.")
-			continue
-		}
 		w.about(topic, mirror.ACLsShared, texts, "These ACLs still follow the source, because they also apply to what stays there: %s. To keep one, "+
 			"create it here with 'hawser acl create'.")
 	}

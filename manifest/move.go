@@ -6,6 +6,7 @@ import (
 
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/internal/shellword"
+	"github.com/hawserio/hawser/rest/api"
 )
 
 // A move is two links, and the migration names the other one. So that one is created first, and deleted last.
@@ -25,6 +26,11 @@ func (s Step) BeginsMove() bool {
 	return s.Kind == KindLink && slices.ContainsFunc(s.Changes, func(c Change) bool { return c.Name == config.TargetLink && c.To != "" })
 }
 
+// EndsMove reports whether the step can take a link's target away.
+func (s Step) EndsMove() bool {
+	return s.Kind == KindLink && slices.ContainsFunc(s.Changes, func(c Change) bool { return c.Name == config.TargetLink && (c.Reset || c.From != "") })
+}
+
 // inTwo returns the entries for which first is true, and then the others.
 func inTwo[T any](list []T, first func(T) bool) []T {
 	return slices.Concat(slices.DeleteFunc(slices.Clone(list), func(one T) bool { return !first(one) }), slices.DeleteFunc(slices.Clone(list), first))
@@ -38,11 +44,11 @@ func movesFirst(links map[string]LinkState) []string {
 	return inTwo(sorted(links), func(name string) bool { return links[name].target() != "" })
 }
 
-// checkMoveDeletion refuses to end a move whose topics would open on the target while their source is live.
-func checkMoveDeletion(name string, have LinkState) error {
-	if have.Status == nil || have.Status.Migration == nil || len(have.Status.Migration.Incomplete) == 0 {
+// CheckMoveEnds refuses to end a move whose topics would open on the target while their source is live. status can be nil.
+func CheckMoveEnds(name string, status *api.LinkStatus) error {
+	if status == nil || status.Migration == nil || len(status.Migration.Incomplete) == 0 {
 		return nil
 	}
-	return refuse("link %q is not deleted, because %d of its topics have not moved to its target. Keep it until you have promoted them, or give up "+
-		"with 'hawser link delete %s --with-live-mirrors'", name, have.Status.Migration.Topics-have.Status.Migration.TopicsMoved, shellword.Quote(name))
+	return refuse("link %q and its target.link stay, because %d of its topics have not moved to its target. Keep both until you have promoted them, "+
+		"or give up with 'hawser link delete %s --with-live-mirrors'", name, status.Migration.Topics-status.Migration.TopicsMoved, shellword.Quote(name))
 }

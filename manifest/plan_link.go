@@ -106,7 +106,7 @@ func (l Link) hides(name string) bool { return l.hidden[name] || isSecret(name, 
 // CheckLinkDeletion refuses to delete a standby or a move with mirror topics. They would accept writes while their source does too.
 func CheckLinkDeletion(name string, have LinkState) error {
 	if have.Status == nil || !have.Status.Protects || have.Status.TopicsOnSource == 0 {
-		return checkMoveDeletion(name, have)
+		return CheckMoveEnds(name, have.Status)
 	}
 	return refuse("link %q protects its source, so it is not deleted: both clusters would accept writes. Keep it, or first run 'hawser link "+
 		"failover %[2]s' or 'hawser link delete %[2]s'", name, shellword.Quote(name))

@@ -1,6 +1,7 @@
 package live
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/hawserio/hawser/manifest"
@@ -22,8 +23,20 @@ func PreviewMove(ctx context.Context, c *client.Client, step manifest.Step) (*ap
 		return nil, manifest.Impossible("its target does not exist yet, so the cost of the move is unknown. First apply a file that has the link " +
 			step.NewTarget.Name + ", but no target.link")
 	}
+	if err := checkKeepsMove(ctx, c, step); err != nil {
+		return nil, err
+	}
 	plan, err := c.PlanMove(ctx, step.Name, manifest.Alterations(withSecrets(step)))
 	return &plan, err
+}
+
+// checkKeepsMove keeps a file that only lacks target.link from unlocking incomplete topics.
+func checkKeepsMove(ctx context.Context, c *client.Client, step manifest.Step) error {
+	if !step.EndsMove() {
+		return nil
+	}
+	status, err := Status(ctx, c, step.Name)
+	return cmp.Or(err, manifest.CheckMoveEnds(step.Name, status))
 }
 
 // MoveLines is the plan of a move as text. plan can be nil.

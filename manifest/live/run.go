@@ -106,6 +106,9 @@ func runLink(ctx context.Context, c *client.Client, step manifest.Step, mode cli
 	case manifest.FailoverIt, manifest.FailbackIt, manifest.RecordIt:
 		return runLive(ctx, c, step, mode)
 	}
+	if err := checkKeepsMove(ctx, c, step); err != nil {
+		return err
+	}
 	// An address or a password with a slip in it would stop a link that works, so the cluster tries them first.
 	return c.TryLinkConfigs(ctx, step.Name, manifest.Alterations(withSecrets(step)), mode)
 }

@@ -132,6 +132,6 @@ func (m Moved) Spare(f ACLFacts, changes []ACLChange) ACLFacts {
 
 // limits reports whether an entry is the exception to a wider ALLOW, which must not arrive without it.
 func (a ACL) limits(allow ACL) bool {
-	concerns := a.Principal == allow.Principal || allow.Principal == "User:*"
+	concerns := a.Principal == allow.Principal || allow.Principal == everybody || a.Principal == everybody
 	return a.Denies() && concerns && a.ResourceType == allow.ResourceType && allow.matchesAny([]string{a.Resource})
 }

@@ -1,7 +1,6 @@
 package plan
 
 import (
-	"maps"
 	"slices"
 
 	"github.com/hawserio/hawser/internal/plant"
@@ -68,7 +67,7 @@ type PushedACLs struct {
 	// Unfinished says that a move has topics left, so that it may have to lock new ones. Moved is what belongs to its target already.
 	Unfinished bool
 	Moved      Moved
-	// OfMove says that the link is the target of a move. An open topic follows its source until it is in Moved.
+	// OfMove says that the link is the target of a move. A topic follows its source until it is in Moved.
 	OfMove bool
 }
 
@@ -81,7 +80,7 @@ func (f PushedACLs) Changes() []ACLChange {
 	}
 	wanted, replaced := map[ACL]bool{}, map[ACL]bool{}
 	var waiting []ACL
-	for _, a := range f.Selected() {
+	for _, a := range f.narrowed(exists) {
 		if copied[a] || !f.opens(a, exists) {
 			wanted[a] = true
 		}
@@ -97,68 +96,22 @@ func (f PushedACLs) Changes() []ACLChange {
 		}
 	}
 	for _, a := range f.Copied {
-		isTheTargets := a.isLiteralAllow() && slices.Contains(f.Open, a.Resource)
-		if f.OfMove {
-			isTheTargets = a.ResourceType == aclTopic && a.PatternType == aclLiteral && !a.forAll() && f.Moved.Owns(a)
-		}
+		isTheTargets := a.isLiteralAllow() && !f.OfMove && slices.Contains(f.Open, a.Resource)
 		if !replaced[a] && (isTheTargets || a.isLiteralAllow() && slices.ContainsFunc(waiting, a.standsInFor)) {
 			wanted[a] = true // applications have moved, also if the original or the push was deleted since
 		}
 	}
-	f.narrowDenies(wanted, exists)
+	for _, a := range f.Copied {
+		if !wanted[a] && !replaced[a] {
+			f.preserve(a, wanted, exists)
+		}
+	}
 	next := ACLFacts{Copied: f.Copied, Others: f.Others, Match: func(a ACL) bool { return wanted[a] || replaced[a] || f.Match(a) }}
 	for a := range wanted {
 		next.Source = append(next.Source, a)
 	}
 	changes, _ := SyncACLs(next) // this cluster has no values that it does not know
 	return f.spareMoved(changes)
-}
-
-// narrowDenies keeps a new DENY with a pattern from the topics that have moved, because it may only be meant to close the source. The other
-// topics get literal ones. It stays whole if a new ALLOW would otherwise give more than the source does.
-func (f PushedACLs) narrowDenies(wanted, exists map[ACL]bool) {
-	reachesMoved := func(a ACL) bool {
-		return a.ResourceType == aclTopic && !exists[a] && a.matchesAny(f.Moved.topics.moved)
-	}
-	fresh := slices.DeleteFunc(slices.Collect(maps.Keys(wanted)), func(a ACL) bool { return !reachesMoved(a) })
-	for _, deny := range fresh {
-		needsIt := func(a ACL) bool {
-			return !a.Denies() && !f.Moved.Owns(a) && (a.Principal == deny.Principal || a.Principal == everybody || deny.Principal == everybody)
-		}
-		if !deny.Denies() || f.Moved.Owns(deny) || slices.ContainsFunc(fresh, needsIt) {
-			continue
-		}
-		delete(wanted, deny)
-		for _, topic := range f.Moved.topics.staying {
-			if deny.covers(topic) {
-				wanted[deny.only(topic)] = true
-			}
-		}
-	}
-}
-
-// DeniesFor returns the DENYs that can keep applications from a topic.
-func DeniesFor(list []ACL, topic string) []ACL {
-	return slices.DeleteFunc(slices.Clone(list), func(a ACL) bool {
-		return !a.Denies() || !a.covers(topic) || !slices.Contains([]string{aclWrite, aclRead, aclAll}, a.Operation)
-	})
-}
-
-// spareMoved leaves out the entries that concern only what has moved (rule G7). The target has got them, and may have deleted them since. A
-// pattern that has waited still replaces its literal entries.
-func (f PushedACLs) spareMoved(changes []ACLChange) []ACLChange {
-	isSpared := func(c ACLChange) bool {
-		a := c.ACL
-		replaces := func(literal ACL) bool { return literal.standsInFor(a) && !slices.Contains(f.Source, literal) }
-		return !c.Remove && (a.ResourceType == aclTopic || a.ResourceType == aclGroup) && f.Moved.Owns(a) && !slices.ContainsFunc(f.Copied, replaces)
-	}
-	var granted []ACL
-	for _, c := range changes {
-		if !c.Remove && !c.ACL.Denies() && !isSpared(c) {
-			granted = append(granted, c.ACL)
-		}
-	}
-	return slices.DeleteFunc(changes, func(c ACLChange) bool { return isSpared(c) && !slices.ContainsFunc(granted, c.ACL.limits) })
 }
 
 func (f PushedACLs) opens(a ACL, exists map[ACL]bool) bool {

@@ -72,7 +72,8 @@ func (c Access) addMove(ctx context.Context, img *meta.Image, facts *plan.Pushed
 			facts.Locked = append(facts.Locked, plan.Locked{Topic: m.Topic.Name})
 		}
 	}
-	if !some || len(facts.Changes()) == 0 {
+	facts.Moved = plan.FindMoved(moved)
+	if !some || len(facts.Changes()) == 0 { // reading the groups costs more
 		return nil
 	}
 	var err error

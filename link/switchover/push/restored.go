@@ -2,6 +2,7 @@ package push
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/hawserio/hawser/link/remote/source"
@@ -28,10 +29,10 @@ func (r *Runner) awaitRestore(ctx context.Context) (rest time.Duration) {
 	return retryAfter
 }
 
-// warnOfLeftovers names what keeps producers out after a failback, and has no record here. A restored cluster has forgotten the locks and fences
+// warnOfLeftovers names what keeps producers out after a failback or a move, and has no record here. A restored cluster has forgotten the locks and fences
 // that it created after its backup. They cannot be told from ACLs of the operator, so they stay.
 func (r *assessor) warnOfLeftovers(ctx context.Context, target source.Target, v review, list []candidate) {
-	if len(list) == 0 || !list[0].rec.Failback || v.noACLs != "" {
+	if len(list) == 0 || !list[0].rec.Failback && !stored.OfMove(list[0].rec) || v.noACLs != "" {
 		return
 	}
 	if v.acls == nil {
@@ -42,7 +43,12 @@ func (r *assessor) warnOfLeftovers(ctx context.Context, target source.Target, v 
 	own := stored.Locks(r.broker.Metadata.Image(), r.id)
 	for _, a := range list {
 		for _, entry := range plan.LikeLock(v.acls.Of(a.rec.Target.Name), a.rec.Target.Name, a.rec.Principal) {
-			if !own[entry] {
+			switch {
+			case own[entry]:
+			case !a.rec.Failback && !slices.Contains(v.coming.Of(a.rec.Target.Name), entry):
+				a.out.Warnings = append(a.out.Warnings, "The target has the ACL "+entry.String()+", which stays after the promotion, and can keep "+
+					"producers out. If an earlier move has left it, delete it just after the promotion.")
+			case a.rec.Failback:
 				a.out.Warnings = append(a.out.Warnings, "The source keeps the ACL "+entry.String()+", which can keep producers out. If an "+
 					"earlier failback or fence has left it, delete it afterwards, and check the topic's retention, compaction and timestamp configs.")
 			}
