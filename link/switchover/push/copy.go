@@ -52,7 +52,7 @@ func (r *copier) copy(ctx context.Context, target source.Target, jobs []*job) ([
 	inRound := slices.DeleteFunc(slices.Clone(writing), func(j *job) bool { return !j.fillStep().Writes() })
 	caughtUp, err := r.round(ctx, target, inRound, func(p writer.Progress, before writer.Progress) bool {
 		// Under load, a topic never has lag 0. It is close enough if it has all that was there one round ago.
-		return p.Known && (p.Compared.Local >= p.Stable || before.Known && p.Compared.Local >= before.Stable)
+		return p.Known && (p.Current || p.Compared.Local >= p.Stable || before.Known && p.Compared.Local >= before.Stable)
 	})
 	if err == nil {
 		caughtUp, err = r.filler.showStarts(ctx, caughtUp)
@@ -118,6 +118,9 @@ func (r *copier) watchUnwritten(ctx context.Context, target source.Target, jobs 
 
 // round has the leaders work for a moment. It returns the jobs in which each partition passes a test, which also gets its progress a round ago.
 func (r *copier) round(ctx context.Context, target source.Target, jobs []*job, test func(now, before writer.Progress) bool) ([]*job, error) {
+	if held, ranges := steps(where(jobs, func(j *job) bool { return j.live.unwritable != nil })); len(held) > 0 {
+		_, _ = writer.RoundQuery.Ask(ctx, r.leader, ranges, writer.RoundAsked{Held: held}) // after an error, the next step asks again
+	}
 	jobs = r.filter(ctx, jobs, func(j *job) (bool, error) { return true, j.live.unwritable })
 	if len(jobs) == 0 {
 		return nil, nil

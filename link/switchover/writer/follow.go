@@ -20,17 +20,25 @@ import (
 // partitions that have changed. All that goes wrong is left to the coordinator's next round.
 
 const (
-	// followTime is how long a round of the coordinator allows that. A push that it leaves out, for whatever reason, stands still after this time.
-	// Between its rounds, the coordinator can need seconds to sync groups.
+	// followTime is how long a round of the coordinator allows that, unless the next one holds the push. Between its rounds, the coordinator can
+	// need seconds to sync groups.
 	followTime = 10 * time.Second
 	// followersEach is how many partitions share a connection before they get another. Each connection costs the target its own requests.
 	followersEach = 128
+	// overdueAfter is how long a round may wait for the target before that is a problem.
+	overdueAfter = 5 * RoundTime
 )
 
 // permit is the last round that the coordinator has asked for.
 type permit struct {
 	asked RoundAsked
 	until time.Time
+}
+
+// underway is a round that has a writer.
+type underway struct {
+	since time.Time
+	usual time.Duration // how long it takes at most if the target is as quick as before
 }
 
 // follower has the partitions that wait for an append.
@@ -93,9 +101,9 @@ func (l *Leader) follow(ctx context.Context, f *follower) {
 }
 
 // follows reports whether a push may write between rounds. A failback may not, because the coordinator must first look whether someone has released
-// its source. The steps of fillers have their own limits.
+// its source. The steps of fillers have their own limits. A move that an error has halted stays in its stage.
 func follows(rec *meta.Push) bool {
-	return !rec.Failback && stored.StageOf(rec) == plan.Copying && !stored.FillStep(rec).Open()
+	return !rec.Failback && rec.Error == "" && stored.StageOf(rec) == plan.Copying && !stored.FillStep(rec).Open()
 }
 
 func (f *follower) changed() map[kafka.PartitionID]bool {

@@ -18,6 +18,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
@@ -174,13 +175,16 @@ type RoundAsked struct {
 	Rate     int64         `json:",omitempty"` // of fetches, in bytes per second; no limit if 0 or less
 	// Passed has the log starts of standbys, by topic and partition.
 	Passed map[kafka.TopicID]map[int32]kafka.Offset `json:",omitempty"`
+	// Held has the pushes that must not write, also between rounds.
+	Held map[kafka.TopicID]Step `json:",omitempty"`
 }
 
 // RoundQuery pushes and compares for one round.
 var RoundQuery = leaders.Query[*Leader, RoundAsked, Progress]{Name: "push.round",
 	Here: func(ctx context.Context, l *Leader, led []leaders.Led, in RoundAsked) ([]Progress, error) {
 		until, values := l.Broker.Now().Add(cmp.Or(in.Time, RoundTime)), make([]Progress, len(led))
-		l.allow(in)
+		l.allow(in.Held, nil)
+		l.allow(in.Steps, &permit{in, l.Broker.Now().Add(followTime)})
 		var rounds []*round
 		places := map[*round]int{}
 		for i, part := range led {
@@ -197,10 +201,9 @@ var RoundQuery = leaders.Query[*Leader, RoundAsked, Progress]{Name: "push.round"
 		return values, nil
 	}}
 
-// allow lets the pushes of a round follow their topics for a time.
-func (l *Leader) allow(in RoundAsked) {
-	allowed := &permit{in, l.Broker.Now().Add(followTime)}
-	for topic, step := range in.Steps {
+// allow gives pushes the permit to follow their topics. nil takes it back.
+func (l *Leader) allow(steps map[kafka.TopicID]Step, allowed *permit) {
+	for topic, step := range steps {
 		if rec, err := l.current(topic, step); err == nil {
 			l.runOf(rec).permit.Store(allowed)
 		}
@@ -219,7 +222,7 @@ func (l *Leader) begin(ctx context.Context, part leaders.Led, in RoundAsked, unt
 	}
 	w := l.writerOf(rec, part.ID.Partition)
 	if !w.mu.TryLock() {
-		return nil, w.meanwhile(log)
+		return nil, w.meanwhile(log, l.Broker.Now())
 	}
 	w.catchUp(stored.PartOf(rec, part.ID.Partition))
 	r := round{writer: w, ctx: ctx, leader: l, rec: rec, partition: part.ID.Partition, log: log, until: until, oldAfter: in.OldAfter, unasked: unasked,
@@ -231,6 +234,7 @@ func (l *Leader) begin(ctx context.Context, part leaders.Led, in RoundAsked, unt
 	if held || r.idle() {
 		return nil, r.end(log, !held)
 	}
+	w.underway.Store(&underway{since: l.Broker.Now(), usual: min(RoundTime+2*w.took, overdueAfter)})
 	busy := r // only these need the heap
 	busy.staging = l.stagingOf(rec, part.ID.Partition)
 	return &busy, Progress{}
@@ -238,13 +242,24 @@ func (l *Leader) begin(ctx context.Context, part leaders.Led, in RoundAsked, unt
 
 // meanwhile returns the progress of a writer that another round has. If it is not followed, that round is still waiting for the target, for an
 // earlier coordinator.
-func (w *writer) meanwhile(log log) Progress {
+func (w *writer) meanwhile(log log, now time.Time) Progress {
 	last := w.followed.Load()
 	if last == nil {
 		return Progress{}
 	}
 	p, at := *last, log.Offsets()
 	p.Stable, p.End = at.LastStable, at.LogEnd
+	other := w.underway.Load()
+	if other == nil { // it is just beginning or ending
+		p.Current = true
+		return p
+	}
+	waited := now.Sub(other.since)
+	p.Current = waited <= other.usual
+	if waited > overdueAfter {
+		p.Problem = plan.Problem{Code: string(mirror.Timeout), Text: fmt.Sprintf("the target has not confirmed new records for %v. Check its "+
+			"brokers and the network", waited.Round(time.Second))}
+	}
 	return p
 }
 
@@ -277,6 +292,9 @@ func (r *round) end(log log, current bool) Progress {
 		r.followed.Store(nil)
 	} else if last == nil || *last != p {
 		r.followed.Store(new(p))
+	}
+	if ended := r.underway.Swap(nil); ended != nil {
+		r.took = r.leader.Broker.Now().Sub(ended.since)
 	}
 	r.mu.Unlock()
 	if p.Followed { // only now, or the follower could find the writer in use, and forget it

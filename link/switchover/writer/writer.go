@@ -47,6 +47,8 @@ type Progress struct {
 	Spoiled bool // the problem is final
 	// Followed says that the leader pushes new records as they come, without waiting for a round.
 	Followed bool `json:",omitempty"`
+	// Current says that the next such round is under way and in time. It has all that was there a round ago, although Stable is newer.
+	Current bool `json:",omitempty"`
 	// AgentError is why the agent has failed, until it succeeds again.
 	AgentError string `json:",omitempty"`
 }
@@ -54,6 +56,7 @@ type Progress struct {
 // writer pushes one partition. It works in rounds, and each begins by asking the target where it stands. What it remembers only saves work.
 type writer struct {
 	followed atomic.Pointer[Progress] // as the last round has left it; nil unless that was Followed
+	underway atomic.Pointer[underway] // nil between rounds
 
 	mu sync.Mutex // held during a round
 	Progress
@@ -70,6 +73,8 @@ type writer struct {
 	keptUp   bool     // it has caught up since it last wrote fillers below the log start
 	untold   bool     // the coordinator has not seen its problem yet
 	expected int32    // the sequence number after its last batch
+
+	took time.Duration // its last round with work
 }
 
 func newWriter(part plan.PushPart) *writer {
