@@ -31,8 +31,10 @@ type groupView struct {
 	present   map[string]source.GroupOffsets
 	there     map[string][]meta.PushCommit // present, by topic
 	losses    stored.Losses
-	droppedMs int64 // see lastDrop
-	changed   bool  // see changesSource
+	epochs    leaders.Parts[[]position.Epoch]
+	foreign   map[string]bool // see strangers
+	droppedMs int64           // see lastDrop
+	changed   bool            // see changesSource
 
 	cluster     string                             // the ID of the target
 	listed      []string                           // its groups that commit offsets, if they were listed
@@ -103,7 +105,14 @@ func (r Groups) viewGroups(ctx context.Context, img *meta.Image, target source.T
 	if err := r.viewKinds(ctx, target, topics, &v, final); err != nil {
 		return v, err
 	}
-	names = slices.DeleteFunc(distinct(names), func(name string) bool { return others[name].Share })
+	names = distinct(names)
+	if final {
+		if v.foreign, err = v.strangers(ctx, target, topics, names); err != nil {
+			return v, err
+		}
+	}
+	v.epochs = r.recreatedEpochs(ctx, topics)
+	names = slices.DeleteFunc(distinct(slices.AppendSeq(names, maps.Keys(v.foreign))), func(name string) bool { return others[name].Share })
 	v.present, err = target.GroupOffsets(ctx, names, targetNames(topics))
 	v.there = byTopic(v.present, func(g source.GroupOffsets) []plan.Commit { return g.List })
 	v.dropForgotten()
@@ -171,7 +180,7 @@ type GroupPlan struct {
 	moves                                             []string // one example for each group that moves
 	back, left, shareNames, passed, inUse, expired    []string // groups for the warnings
 	noShares, otherKind, classic, repeating, unplaced []string // the same
-	unseen, doubled                                   []string // the same
+	unseen, doubled, lowered                          []string // the same
 	repeated                                          int64    // finished records that the groups in repeating get again
 	notes                                             []string // more warnings
 }
@@ -247,12 +256,15 @@ func (v groupView) plan(t *Topic) *GroupPlan {
 		// Its first commit on the partition was not mirrored, so the state of this cluster lacks what it has read there.
 		if name := v.set.Offsets.GroupPrefix + c.Group; rereads && own[name] && !v.separate(t, name) && part.Tail != kafka.NoOffset {
 			end = max(part.Tail, t.passed(c.Partition).To)
+		} else if stays && t.appends(c.Partition) && c.Offset > end {
+			end = v.beforeLoss(t, c)
+			p.lowered = append(p.lowered, c.Group)
 		}
 		beyond := t.appends(c.Partition) && c.Offset > end
 		if beyond {
 			c.Offset = end
 		}
-		expired := t.method().Writes() && c.Offset < t.startThere(c.Partition)
+		expired := t.method().Writes() && !v.foreign[c.Group] && c.Offset < t.startThere(c.Partition)
 		if expired {
 			c.Offset = t.startThere(c.Partition)
 		}
@@ -269,19 +281,6 @@ func (v groupView) plan(t *Topic) *GroupPlan {
 func (v groupView) rereads(t *Topic) bool {
 	m := v.img.Mirrors[t.Topic]
 	return t.Merged().OwnOffsets || stored.PolicyOf(t.Push).Leads && v.changed || m != nil && v.droppedMs > 0 && v.droppedMs >= m.StateMs
-}
-
-// mayBeLost reports whether the source must not keep a commit, because the records below it may be others than its group has read (rule H3).
-func (v groupView) mayBeLost(t *Topic, key groupPartition, s plan.OffsetStates) bool {
-	m := v.img.Mirrors[t.Topic]
-	if m == nil || !t.method().Writes() || s.There <= s.Here {
-		return false
-	}
-	epoch := max(v.present[key.group].EpochOf(kafka.TopicPartition{Topic: t.Target.Name, Partition: key.partition}), kafka.NoEpoch)
-	log := position.Log{Losses: v.losses.Until(kafka.PartitionID{Topic: t.Topic, Partition: key.partition}, m.StateMs)}
-	beyondEnd := t.appends(key.partition) && s.There > t.endThere(key.partition)
-	losesEpoch := t.method() == plan.Recreate // with which its consumer would find a loss
-	return beyondEnd || losesEpoch || log.Locate(position.Commit{Offset: s.There, Epoch: epoch, Synced: s.Here}).Sure < s.There
 }
 
 // appends reports whether a failback adds records to what the source has in a partition.
@@ -369,6 +368,8 @@ func (p *GroupPlan) Warnings() (list []string) {
 		}
 	}
 	say(p.back, "The groups %s have read further on the source. They go back to their offsets of this cluster, and read those records again.")
+	say(p.lowered, "The groups %s have committed beyond the end that the source had before the failback. So that they skip nothing, they go "+
+		"back to the last offset that both clusters share.")
 	say(p.left, "The offsets of the groups %s do not return. The link has not synced them, or this was a drill, so their names on the source may "+
 		"belong to other applications. If they do not, reset their offsets there.")
 	say(p.shareNames, "The offsets of the groups %s are not committed, because share groups have these names on the other cluster. Those continue "+

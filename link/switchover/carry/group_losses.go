@@ -1,0 +1,89 @@
+package carry
+
+import (
+	"context"
+	"slices"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/position"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
+)
+
+// A failback that writes keeps no commit of the source on records that the source has lost (rule H3).
+
+// strangers returns the other groups of the source, if a failback appends records that one of them could skip. known must be sorted.
+func (v groupView) strangers(ctx context.Context, target source.Target, topics []*Topic, known []string) (_ map[string]bool, err error) {
+	if !slices.ContainsFunc(topics, func(t *Topic) bool { return t.appends(0) }) {
+		return nil, nil
+	}
+	listed, found := v.listed, map[string]bool{}
+	if listed == nil {
+		listed, err = target.Groups(ctx)
+	}
+	for _, name := range listed {
+		if _, is := slices.BinarySearch(known, name); !is && !plan.ServiceGroup(name) {
+			found[name] = true
+		}
+	}
+	return found, err
+}
+
+// recreatedEpochs returns the leader epochs of the topics that failbacks create again, as far as their leaders answer.
+func (r Groups) recreatedEpochs(ctx context.Context, topics []*Topic) leaders.Parts[[]position.Epoch] {
+	var asked []leaders.Range
+	for _, t := range topics {
+		if t.method() == plan.Recreate {
+			asked = append(asked, leaders.Whole(t.Local)...)
+		}
+	}
+	found, _ := leaders.Epochs(ctx, r.Broker, asked) // without them, a commit is in doubt
+	return found
+}
+
+// mayBeLost reports whether the source must not keep a commit, because the records below it may be others than its group has read.
+func (v groupView) mayBeLost(t *Topic, key groupPartition, s plan.OffsetStates) bool {
+	if v.img.Mirrors[t.Topic] == nil || !t.method().Writes() || s.There <= s.Here {
+		return false
+	}
+	c := position.Commit{Offset: s.There, Epoch: v.epochThere(t, key), Synced: s.Here}
+	beyondEnd := t.appends(key.partition) && s.There > t.endThere(key.partition)
+	return beyondEnd || v.needsEpoch(t, key.partition, s) || v.sure(t, key.partition, c) < s.There
+}
+
+// needsEpoch reports whether a commit loses the epoch with which its consumer could find a loss that this cluster has not seen. Such a loss has
+// begun a leader epoch among the mirrored records that the group has read only on the source.
+func (v groupView) needsEpoch(t *Topic, partition int32, s plan.OffsetStates) bool {
+	if t.method() != plan.Recreate {
+		return false
+	}
+	stop, _ := v.stopOf(t, partition)
+	epochs, known := v.epochs[t.Topic][partition]
+	return !known || slices.ContainsFunc(epochs, func(e position.Epoch) bool { return e.Epoch > 0 && s.Here <= e.Start && e.Start < min(s.There, stop) })
+}
+
+// epochThere returns the leader epoch of a commit on the source. A topic that is created again keeps none.
+func (v groupView) epochThere(t *Topic, key groupPartition) kafka.LeaderEpoch {
+	if t.method() == plan.Recreate {
+		return kafka.NoEpoch
+	}
+	return max(v.present[key.group].EpochOf(kafka.TopicPartition{Topic: t.Target.Name, Partition: key.partition}), kafka.NoEpoch)
+}
+
+// sure returns the offset below which a group has the records, in spite of the losses that this cluster has found before the failover.
+func (v groupView) sure(t *Topic, partition int32, c position.Commit) kafka.Offset {
+	var log position.Log
+	if m := v.img.Mirrors[t.Topic]; m != nil {
+		log.Losses = v.losses.Until(kafka.PartitionID{Topic: t.Topic, Partition: partition}, m.StateMs)
+	}
+	return log.Locate(c).Sure
+}
+
+// beforeLoss returns the place for a commit beyond the end of the source. That end can follow records which have replaced the lost ones.
+func (v groupView) beforeLoss(t *Topic, c meta.PushCommit) kafka.Offset {
+	sure := v.sure(t, c.Partition, position.Commit{Offset: c.Offset, Epoch: v.epochThere(t, groupPartition{c.Group, c.Partition})})
+	return min(sure, max(stored.PartOf(t.Push, c.Partition).Kept, 0), t.endThere(c.Partition))
+}
