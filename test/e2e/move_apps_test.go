@@ -69,12 +69,12 @@ func (l *moveLedger) feed(topic string) {
 	l.topics = append(l.topics, topic)
 }
 
-// round returns the next record of each topic of a user. Its value is the number of the round.
-func (l *moveLedger) round(user string, n int) (records []*kgo.Record) {
+// round returns the next record of each topic of a producer. Its value is the number of the round.
+func (l *moveLedger) round(user string, transactional bool, n int) (records []*kgo.Record) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, topic := range l.topics {
-		if userOf(topic) == user {
+		if userOf(topic) == user && transactional == (topic == movePayments || topic == moveClicks) {
 			records = append(records, &kgo.Record{Topic: topic, Partition: int32(n % moveKeys % movePartitions), Key: fmt.Append(nil, "k", n%moveKeys),
 				Value: fmt.Append(nil, n), Headers: []kgo.RecordHeader{{Key: "by", Value: []byte(user)}}})
 		}
@@ -113,7 +113,7 @@ func (m *realMove) repeat(name string, client *kgo.Client, step func(stopping co
 	}
 }
 
-// producer writes the topics of a user. With transactions, it aborts every fourth.
+// producer writes the plain topics of a user, or the transactional ones. It aborts every fourth transaction.
 func (m *realMove) producer(user string, transactional bool) *moveApp {
 	n := 0
 	return &moveApp{start: func(address string) func() {
@@ -124,7 +124,7 @@ func (m *realMove) producer(user string, transactional bool) *moveApp {
 		client, ctx := m.client(address, user, options...), m.t.Context()
 		return m.repeat("the producer of "+user, client, func(context.Context) (err error) {
 			n++
-			records, commits := m.round(user, n), !transactional || n%4 > 0
+			records, commits := m.round(user, transactional, n), !transactional || n%4 > 0
 			if transactional {
 				err = client.BeginTransaction()
 			}
@@ -195,7 +195,7 @@ func (m *realMove) archive() *moveApp {
 // streams adds up the numbers exactly once. It starts without local state.
 func (m *realMove) streams() *moveApp {
 	properties := m.loginFile("sums", fmt.Sprintf("commit.interval.ms=%d\nconsumer.session.timeout.ms=10000\nconsumer.heartbeat.interval.ms=1000\n"+
-		"producer.transaction.timeout.ms=60000\nrepartition.purge.interval.ms=5000\n", 2*m.size.pause.Milliseconds()))
+		"producer.transaction.timeout.ms=60000\nrepartition.purge.interval.ms=10000\n", 2*m.size.pause.Milliseconds()))
 	return &moveApp{group: "sums", start: func(address string) func() {
 		m.sums = startWatched(m.t, javaProgram(m.t, "Sums", address, moveNumbers, moveTotals, m.t.TempDir(), "sums", properties))
 		return m.sums.stop

@@ -23,7 +23,7 @@ var (
 	// moveShapes has the configs of the topics that only fill the waves.
 	moveShapes = []map[string]string{
 		nil,
-		{"cleanup.policy": "compact", "segment.ms": "20000", "min.cleanable.dirty.ratio": "0.1"},
+		{"cleanup.policy": "compact", "segment.ms": "60000", "min.cleanable.dirty.ratio": "0.1"},
 		{"retention.ms": "604800000", "compression.type": "zstd"},
 		{"cleanup.policy": "compact,delete", "retention.bytes": "1000000000", "max.message.bytes": "2000000"},
 		{"message.timestamp.type": "LogAppendTime", "segment.bytes": "10000000"},
@@ -41,7 +41,11 @@ type moveKafka struct {
 // startKafkas starts both at the same time. Their defaults differ, beyond what their versions bring.
 func (m *realMove) startKafkas() {
 	patient := []string{"replica.lag.time.max.ms=30000", "broker.session.timeout.ms=30000", "offsets.topic.num.partitions=2",
-		"transaction.state.log.num.partitions=2", "log.retention.check.interval.ms=5000", "log.cleaner.backoff.ms=2000"}
+		"transaction.state.log.num.partitions=2", "log.retention.check.interval.ms=10000", "log.cleaner.backoff.ms=5000",
+		"controller.quorum.request.timeout.ms=15000"}
+	if m.size.brokers > 1 { // these also delay the first election
+		patient = append(patient, "controller.quorum.fetch.timeout.ms=15000", "controller.quorum.election.timeout.ms=5000")
+	}
 	sides := map[*moveKafka]KafkaOptions{
 		&m.old: {Brokers: 1, ZooKeeper: true, Libs: tool(m.t, "HAWSER_KAFKA39_LIBS"), Properties: []string{"log.retention.hours=720"}},
 		&m.new: {Brokers: m.size.brokers, Quorum: true, Libs: tool(m.t, "HAWSER_KAFKA44_LIBS"),
@@ -50,6 +54,7 @@ func (m *realMove) startKafkas() {
 	var starts errgroup.Group
 	for side, options := range sides {
 		options.Guarded, options.Properties = []plainUser{{"unused", "secret"}}, append(options.Properties, patient...)
+		options.Java = []string{"-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"}
 		dir := m.t.TempDir()
 		starts.Go(func() (err error) {
 			side.Kafka, err = startKafka(dir, options)
@@ -149,7 +154,7 @@ func (m *realMove) createTopics() {
 		m.createFed(topic, nil)
 	}
 	startAt(m.t, m.old.root, moveOrders, m.size.start)
-	m.createFed(movePrices, map[string]string{"cleanup.policy": "compact", "segment.ms": "2000", "min.cleanable.dirty.ratio": "0.01"})
+	m.createFed(movePrices, map[string]string{"cleanup.policy": "compact", "segment.ms": fmt.Sprint(10 * m.size.pause.Milliseconds())})
 	const named = 10
 	for i := range m.size.topics - named {
 		m.createFed(fmt.Sprint([]string{"billing", "web", "shop"}[i%3], "-", i), moveShapes[i%len(moveShapes)])

@@ -55,7 +55,7 @@ func TestMove_ThroughACluster(t *testing.T) {
 func TestMove_Full(t *testing.T) {
 	tier.Nightly(t, "it takes minutes, and the small form has the same steps")
 	t.Parallel()
-	runMove(t, moveSize{topics: 50, start: 100_000_000, brokers: 3, hawsers: 1, pause: time.Second})
+	runMove(t, moveSize{topics: 50, start: 100_000_000, brokers: 3, hawsers: 1, pause: 2 * time.Second})
 }
 
 // realMove takes running applications from Kafka 3.9 with ZooKeeper to the newest Kafka. Its operator knows which application writes which
@@ -82,7 +82,7 @@ func runMove(t *testing.T, size moveSize) {
 	m.createTopics()
 	before := m.new.setup(t)
 	archive, billing, dashboard, sums := m.archive(), m.service("billing", moveOrders, moveInvoices), m.service("dashboard", moveClicks, ""), m.streams()
-	producers := []*moveApp{m.producer("billing", false), m.producer("web", true), m.producer("shop", false)}
+	producers := []*moveApp{m.producer("billing", false), m.producer("web", false), m.producer("web", true), m.producer("shop", false)}
 	readers := []*moveApp{archive, billing, dashboard, sums}
 	for _, app := range slices.Concat(producers, readers) {
 		app.stop = app.start(m.old.logins)
@@ -96,8 +96,8 @@ func runMove(t *testing.T, size moveSize) {
 	if size.brokers > 1 {
 		m.restartTarget()
 	}
-	m.wave([]string{"sums", "web"}, m.killHawser, sums, dashboard, producers[1])
-	m.wave([]string{"shop"}, nil, producers[2])
+	m.wave([]string{"sums", "web"}, m.killHawser, sums, dashboard, producers[1], producers[2])
+	m.wave([]string{"shop"}, nil, producers[3])
 	m.follow("the link can be deleted", func(s api.LinkStatus) bool { return s.NextCommand == "hawser link delete move" })
 	m.must("hawser link delete move")
 
@@ -130,7 +130,7 @@ func (m *realMove) note(format string, args ...any) {
 
 func (m *realMove) until(what string, test func() error) {
 	m.t.Helper()
-	eventually.Within(m.t, 2*pushPatience, what, func() (bool, error) {
+	eventually.Within(m.t, time.Duration(2*m.size.brokers)*pushPatience, what, func() (bool, error) {
 		err := test()
 		if err != nil {
 			backoff.Sleep(m.t.Context(), m.size.pause)
@@ -269,6 +269,10 @@ func (m *realMove) wave(users []string, accident func(), apps ...*moveApp) {
 	}
 	m.note("%v start on the target with %d topics, after a pause of %v", users, len(topics), time.Since(paused).Round(time.Second))
 	m.awaitWork()
+	m.follow("the status no longer names the groups", func(s api.LinkStatus) bool {
+		stopped := slices.Concat(s.Migration.OffsetsArrived, s.Migration.OffsetsArriving)
+		return !slices.ContainsFunc(apps, func(app *moveApp) bool { return slices.Contains(stopped, app.group) })
+	})
 }
 
 // expectLocked tries to write to the target too early.
