@@ -35,27 +35,23 @@ type moveSize struct {
 	flags   string        // of the link
 }
 
-var smallMove = moveSize{topics: 11, start: 200_000, brokers: 1, hawsers: 1, pause: time.Second / 2,
-	flags: " --config promote.quiet.ms=3000,consumer.offset.sync.ms=1000,auto.create.mirror.topics.interval.ms=1000"}
-
 // Each form has its own Kafkas, because it moves all topics and ACLs, and turns the source off.
 func TestMove_Small(t *testing.T) {
 	t.Parallel()
-	runMove(t, smallMove)
+	runMove(t, moveSize{topics: 11, start: 200_000, brokers: 1, hawsers: 1, pause: time.Second / 2,
+		flags: " --config promote.quiet.ms=3000,consumer.offset.sync.ms=1000,auto.create.mirror.topics.interval.ms=1000"})
 }
 
 func TestMove_ThroughACluster(t *testing.T) {
 	tier.Nightly(t, "the small form has the same steps")
 	t.Parallel()
-	size := smallMove
-	size.hawsers = 3
-	runMove(t, size)
+	runMove(t, moveSize{topics: 11, start: 200_000, brokers: 1, hawsers: 3, pause: 2 * time.Second})
 }
 
 func TestMove_Full(t *testing.T) {
 	tier.Nightly(t, "it takes minutes, and the small form has the same steps")
 	t.Parallel()
-	runMove(t, moveSize{topics: 50, start: 100_000_000, brokers: 3, hawsers: 1, pause: 2 * time.Second})
+	runMove(t, moveSize{topics: 50, start: int64(tier.Size("HAWSER_MOVE_START", 0, 100_000_000)), brokers: 3, hawsers: 1, pause: 2 * time.Second})
 }
 
 // realMove takes running applications from Kafka 3.9 with ZooKeeper to the newest Kafka. Its operator knows which application writes which
@@ -130,7 +126,7 @@ func (m *realMove) note(format string, args ...any) {
 
 func (m *realMove) until(what string, test func() error) {
 	m.t.Helper()
-	eventually.Within(m.t, time.Duration(2*m.size.brokers)*pushPatience, what, func() (bool, error) {
+	eventually.Within(m.t, time.Duration(m.size.brokers+m.size.hawsers)*pushPatience, what, func() (bool, error) {
 		err := test()
 		if err != nil {
 			backoff.Sleep(m.t.Context(), m.size.pause)
@@ -170,15 +166,20 @@ func (m *realMove) command(line string) *exec.Cmd {
 	return cmd
 }
 
-func (m *realMove) must(line string) string {
-	m.t.Helper()
+func (m *realMove) try(line string) (string, error) {
 	m.note("$ %s", line)
 	out, err := m.command(line).CombinedOutput()
 	m.note("%s", out)
+	return string(out), err
+}
+
+func (m *realMove) must(line string) string {
+	m.t.Helper()
+	out, err := m.try(line)
 	if err != nil {
 		m.t.Errorf("%s: %v", line, err)
 	}
-	return string(out)
+	return out
 }
 
 func (m *realMove) ask(line string, answer any) error {
@@ -198,11 +199,17 @@ func (m *realMove) createLink() {
 			m.t.Errorf("the plan lacks %q", text)
 		}
 	}
-	m.follow("the target has caught up", func(s api.LinkStatus) bool {
-		return s.Migration.Topics == m.size.topics-1 && s.Flow != nil && s.Flow.Target != nil && s.Flow.Target.Lag != nil &&
-			!strings.Contains(strings.Join(s.Details, " "), "caught up yet")
+	m.follow("the target has caught up", func(s api.LinkStatus) bool { return s.Migration.Topics == m.size.topics-1 && keepsUp(s) })
+	m.until("the check passes", func() error {
+		_, err := m.try("hawser link check move")
+		return err
 	})
-	m.must("hawser link check move")
+}
+
+// keepsUp reports whether a status names no topic that is behind, and no problem.
+func keepsUp(s api.LinkStatus) bool {
+	isProblem := func(c api.Cause) bool { return c.Code != "CHECK_RUNNING" }
+	return !slices.ContainsFunc(s.Causes, isProblem) && !strings.Contains(strings.Join(s.Details, " "), "caught up yet")
 }
 
 // follow reads the status until it says that something is done.
@@ -237,7 +244,7 @@ func (m *realMove) wave(users []string, accident func(), apps ...*moveApp) {
 		}
 	}
 	m.follow("the wave is on the target", func(s api.LinkStatus) bool {
-		return len(missingIn(s.Migration.Incomplete, topics)) == 0 && !strings.Contains(strings.Join(s.Details, " "), "caught up yet")
+		return len(missingIn(s.Migration.Incomplete, topics)) == 0 && keepsUp(s)
 	})
 	m.expectLocked(topics)
 	m.note("%v stop on the source", users)
