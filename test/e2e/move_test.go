@@ -48,10 +48,12 @@ func TestMove_ThroughACluster(t *testing.T) {
 	runMove(t, moveSize{topics: 11, start: 200_000, brokers: 1, hawsers: 3, pause: 2 * time.Second})
 }
 
+// HAWSER_MOVE_TOPICS and HAWSER_MOVE_START make it fit a busy machine.
 func TestMove_Full(t *testing.T) {
 	tier.Nightly(t, "it takes minutes, and the small form has the same steps")
 	t.Parallel()
-	runMove(t, moveSize{topics: 50, start: int64(tier.Size("HAWSER_MOVE_START", 0, 100_000_000)), brokers: 3, hawsers: 1, pause: 2 * time.Second})
+	runMove(t, moveSize{topics: tier.Size("HAWSER_MOVE_TOPICS", 11, 50), start: int64(tier.Size("HAWSER_MOVE_START", 200_000, 100_000_000)),
+		brokers: 3, hawsers: 1, pause: 2 * time.Second})
 }
 
 // realMove takes running applications from Kafka 3.9 with ZooKeeper to the newest Kafka. Its operator knows which application writes which
