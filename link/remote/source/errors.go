@@ -71,8 +71,8 @@ func (e *Error) Fault() plan.Fault {
 var hints = map[Class]string{
 	Unresolvable: "Check the host name in bootstrap.servers and the DNS settings of this machine.",
 	Refused:      "Check that the broker is running, and check its port and firewalls.",
-	Timeout:      "Check the address, firewalls and the load of the source. request.timeout.ms sets the timeout.",
-	Auth:         "Check sasl.mechanism and sasl.jaas.config, and that the user exists on the source cluster.",
+	Timeout:      "Check the address, firewalls and the load of that cluster. request.timeout.ms sets the timeout.",
+	Auth:         "Check sasl.mechanism and sasl.jaas.config, and that the user exists on that cluster.",
 	OtherCluster: "Nothing is mirrored from it. The link continues when the expected cluster responds again. Check bootstrap.servers, DNS and " +
 		"load balancers.",
 	TLS: "Check security.protocol, the ssl.truststore and ssl.keystore configs, and the names and dates in the certificate.",
@@ -122,7 +122,7 @@ func (c *Cluster) interrupted(address string) *Error {
 		return errClosed
 	}
 	return &Error{Class: Timeout, Address: address, Hint: hints[Timeout],
-		Err: errors.New("the connection was closed because another request timed out or the broker left the source cluster")}
+		Err: errors.New("the connection was closed because another request timed out or the broker left its cluster")}
 }
 
 // silent reports whether a broker closed the connection after the first request, as it does if it requires
@@ -219,7 +219,7 @@ func answered(code int16, format string, args ...any) error {
 	if code == 0 {
 		return nil
 	}
-	return kafka.Errorf(kafka.ErrorCode(code), "the source returned an error for %s", fmt.Sprintf(format, args...))
+	return kafka.Errorf(kafka.ErrorCode(code), "the other cluster returned an error for %s", fmt.Sprintf(format, args...))
 }
 
 // noteDenied remembers a failed authentication, so that the many loops of a link do not repeat it many
@@ -249,4 +249,4 @@ func (c *Cluster) gate() error {
 	return nil
 }
 
-var errClosed = &Error{Class: Other, Err: errors.New("the connection to the source was closed"), Hint: ""}
+var errClosed = &Error{Class: Other, Err: errors.New("the connection to the other cluster was closed"), Hint: ""}

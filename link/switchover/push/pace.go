@@ -82,8 +82,8 @@ func (r *copier) measurePace(j *job, began time.Time, current bool) plan.Problem
 	if j.method().KeepsOffsets() {
 		remedy += ". " + r.markerRemedy(j)
 	}
-	return plan.Problem{Code: string(mirror.LagNotZero), Text: fmt.Sprintf("the copy loses ground. The topic gets %.0f offsets per second, and "+
-		"%.0f are copied. It stays writable. %s", f.Written, f.Copied, remedy)}
+	return plan.Problem{Code: string(mirror.LagNotZero), Text: fmt.Sprintf("the copy loses ground. The topic gets %.1f offsets per second, and "+
+		"%.1f are copied. It stays writable. %s", f.Written, f.Copied, remedy)}
 }
 
 // markerRemedy says what helps a copy at the same offsets that is too slow.
