@@ -220,6 +220,9 @@ func (e *execution) check(ctx context.Context, img *meta.Image, names []string) 
 			e.stranded = append(e.stranded, m)
 			continue
 		}
+		if e.awaitsTarget(img, m) {
+			continue
+		}
 		if err := e.allowed(m); err != nil {
 			out.Code, out.Text, out.Already = 400, err.Error(), e.already(m)
 			continue

@@ -201,6 +201,12 @@ func (e *execution) opensHere(img *meta.Image, m stored.Mirror) bool {
 	return (e.event == mirror.FailoverAsked || e.event == mirror.FailoverForced) && stored.MayOpenHere(img, m.Rec)
 }
 
+// awaitsTarget reports whether the command repeats the stop of a topic that has not opened on its target yet. To users, that is still PENDING_STOPPED,
+// so the command is accepted, and --wait waits.
+func (e *execution) awaitsTarget(img *meta.Image, m stored.Mirror) bool {
+	return e.already(m) && stored.Underway(img, m.Rec)
+}
+
 func (e *execution) openHere(ctx context.Context) error {
 	for some := range slices.Chunk(e.stranded, stored.BatchMax) {
 		err := e.ls.env.Metadata.Update(ctx, func(img *meta.Image) (changes []meta.Change, _ error) {
