@@ -139,6 +139,8 @@ type CopiedOffset struct {
 	Partition int32        `json:"p"`
 	Offset    kafka.Offset `json:"o"`
 	Replaces  kafka.Offset `json:"r"`
+	// UnansweredMs is when the last commit was sent that has no answer, and may still arrive.
+	UnansweredMs int64 `json:"u,omitempty"`
 }
 
 // PushFill says which offsets of a compacted topic get fillers, and how far their removal is (rule F12).

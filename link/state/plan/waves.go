@@ -15,6 +15,8 @@ type CopiedOffset struct {
 	Offset kafka.Offset
 	// Replaces is the position on the target that it overwrites, until that is known to have happened. Otherwise, it is NoOffset.
 	Replaces kafka.Offset
+	// Doubted says that an earlier commit of the push has had no answer. A lower position on the target may then be that one.
+	Doubted bool
 }
 
 // HasMoved reports whether a group keeps its position on the target (rule G6): it has changed there, and not here. last is nil for a group that
@@ -25,6 +27,8 @@ func HasMoved(last *CopiedOffset, here, there kafka.Offset) bool {
 		return false
 	case last == nil:
 		return there > here
+	case last.Doubted && there < here:
+		return false
 	}
 	return here == last.Offset && there != last.Replaces
 }

@@ -57,6 +57,11 @@ func (r Groups) Behind(ctx context.Context, target source.Target, topics []*Topi
 				groups = append(groups, c.Group)
 			}
 		}
+		for group, list := range p.copied {
+			if v.since(list[0].UnansweredMs) < commitQuiet {
+				groups = append(groups, group)
+			}
+		}
 		behind[t.Topic] = distinct(groups)
 	}
 	return behind, nil

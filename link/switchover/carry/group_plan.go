@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/hawserio/hawser/group"
 	"github.com/hawserio/hawser/internal/brief"
@@ -23,6 +24,7 @@ import (
 
 // groupView has the groups of both clusters for some pushes.
 type groupView struct {
+	now       time.Time
 	img       *meta.Image
 	set       settings.Settings
 	own       map[*Topic][]meta.PushCommit // under their names here
@@ -49,7 +51,7 @@ type groupView struct {
 
 // viewGroups reads the groups. With members, it describes all groups of the target. Otherwise, only share groups and streams groups.
 func (r Groups) viewGroups(ctx context.Context, img *meta.Image, target source.Target, topics []*Topic, members bool) (v groupView, err error) {
-	v = groupView{img: img, set: r.Settings(), own: map[*Topic][]meta.PushCommit{}, described: map[string]plan.TargetGroup{}}
+	v = groupView{now: r.Broker.Now(), img: img, set: r.Settings(), own: map[*Topic][]meta.PushCommit{}, described: map[string]plan.TargetGroup{}}
 	v.droppedMs, v.losses = lastDrop(img, r.ID), stored.LossesOf(img, r.ID)
 	v.changed = v.changesSource(r.ID)
 	if link := img.Links[r.ID]; link != nil {

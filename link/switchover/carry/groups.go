@@ -121,11 +121,15 @@ func (r Groups) Commit(ctx context.Context, target source.Target, topics []*Topi
 	if err := r.forgetStops(ctx, plans); err != nil {
 		return nil, err
 	}
+	answered, unanswered := noteSent(plans, byGroup, r.Broker.Now()), target.Unanswered()
 	if err := r.storeCopied(ctx, topics, plans); err != nil {
 		return nil, err
 	}
 	// While a push copies, one group that fails must not keep the others from being synced.
 	err = cmp.Or(r.commitAll(ctx, target, byGroup, v.present, plans), r.setShares(ctx, target, v, topics, plans))
+	if target.Unanswered() == unanswered && ctx.Err() == nil {
+		answered()
+	}
 	for _, p := range plans {
 		p.yieldToMembers()
 	}

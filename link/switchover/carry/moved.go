@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/errcode"
@@ -22,10 +23,15 @@ const copiedMax = 10_000
 // spareMoved removes the positions that stay from a plan, which has the offsets of the target by now. It notes what must be stored first.
 func (v groupView) spareMoved(t *Topic, p *GroupPlan) {
 	last, there := map[groupPartition]*plan.CopiedOffset{}, map[groupPartition]kafka.Offset{}
+	unansweredMs := map[string]int64{}
 	if rec := v.img.Pushes[t.ID()]; rec != nil {
 		for group, list := range rec.Merged().Copied {
 			for _, c := range list {
-				last[groupPartition{group, c.Partition}] = &plan.CopiedOffset{Offset: c.Offset, Replaces: c.Replaces}
+				doubted := v.since(c.UnansweredMs) < commitDoubt
+				last[groupPartition{group, c.Partition}] = &plan.CopiedOffset{Offset: c.Offset, Replaces: c.Replaces, Doubted: doubted}
+				if doubted {
+					unansweredMs[group] = max(unansweredMs[group], c.UnansweredMs)
+				}
 			}
 		}
 	}
@@ -48,10 +54,42 @@ func (v groupView) spareMoved(t *Topic, p *GroupPlan) {
 			carried = append(carried, c)
 		}
 		if next != nil && i < copiedMax {
-			p.copied[c.Group] = append(p.copied[c.Group], meta.CopiedOffset{Partition: c.Partition, Offset: next.Offset, Replaces: next.Replaces})
+			p.copied[c.Group] = append(p.copied[c.Group], meta.CopiedOffset{Partition: c.Partition, Offset: next.Offset, Replaces: next.Replaces,
+				UnansweredMs: unansweredMs[c.Group]})
 		}
 	}
 	p.carried = carried
+}
+
+const (
+	// commitQuiet is how long a group has not arrived after a commit without an answer, which could still overwrite a newer one.
+	commitQuiet = 10 * time.Second
+	// commitDoubt is how long the sync corrects that. Later, a lower position counts as the group's own.
+	commitDoubt = time.Minute
+)
+
+func (v groupView) since(ms int64) time.Duration { return v.now.Sub(time.UnixMilli(ms)) }
+
+// noteSent counts the commits of some groups as unanswered, and returns what takes that back.
+func noteSent(plans map[*Topic]*GroupPlan, byGroup map[string][]plan.Commit, now time.Time) (answered func()) {
+	before := map[*GroupPlan]map[string][]meta.CopiedOffset{}
+	for t, p := range plans {
+		before[p], p.copied = p.copied, maps.Clone(p.copied)
+		for group, list := range before[p] {
+			if !slices.ContainsFunc(byGroup[group], func(c plan.Commit) bool { return c.TopicPartition.Topic == t.Target.Name }) {
+				continue
+			}
+			p.copied[group] = slices.Clone(list)
+			for i := range list {
+				p.copied[group][i].UnansweredMs = now.UnixMilli()
+			}
+		}
+	}
+	return func() {
+		for p, copied := range before {
+			p.copied = copied
+		}
+	}
 }
 
 // yieldToMembers gives up the copies that would move a group back whose members have refused them. These have moved before their last commit on
