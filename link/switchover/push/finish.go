@@ -114,6 +114,9 @@ func (r *finisher) open(ctx context.Context, target source.Target, jobs []*job) 
 	if err := r.access.ReleaseACLs(ctx, targetNames(pushes)); err != nil {
 		return moves, err
 	}
+	if slices.ContainsFunc(recordsOf(pushes), stored.OfMove) {
+		_ = r.prober.sweepProbe(ctx, target) // a late request can create it again. After an error, the next wave tries
+	}
 	return append(moves, on(plan.OnPushed, pushes, restored)...), nil
 }
 

@@ -109,6 +109,10 @@ func (r *prober) dropProbe(ctx context.Context, target source.Target, jobs []*jo
 	if !r.awaitedBy(jobs) {
 		return nil
 	}
+	return r.sweepProbe(ctx, target)
+}
+
+func (r *prober) sweepProbe(ctx context.Context, target source.Target) error {
 	found, err := target.Describe(ctx, []string{r.probeTopic()})
 	if t := found[r.probeTopic()]; err == nil && t.Exists {
 		return r.deleteProbe(ctx, target, t.ID)
