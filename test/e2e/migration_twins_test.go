@@ -33,8 +33,8 @@ func TestLives_TwinsOfAMigration(t *testing.T) {
 	for seed := range tier.Seeds(t, "HAWSER_MIGRATIONS", 1, 5) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			var stayed market.Seen
-			if t.Run("staying", func(t *testing.T) { stayed = market.Staying(seed, newRealMigration(t, seed)) }) {
-				t.Run("migrating", func(t *testing.T) { market.Migrating(seed, newRealMigration(t, seed), stayed) })
+			if t.Run("staying", func(t *testing.T) { stayed = market.Staying(market.Plot{Seed: seed}, newRealMigration(t, seed)) }) {
+				t.Run("migrating", func(t *testing.T) { market.Migrating(market.Plot{Seed: seed}, newRealMigration(t, seed), stayed) })
 			}
 		})
 	}

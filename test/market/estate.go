@@ -78,6 +78,7 @@ type topic struct {
 // estate is all topics and services of a seed.
 type estate struct {
 	Clusters
+	Plot
 	dice     *rand.Rand // only for what both twins do
 	defaults map[string]string
 	topics   []*topic
@@ -110,8 +111,8 @@ func BrokerDefaults(seed uint64) map[string]string {
 var ownConfigs = map[string][]string{"retention.ms": {millis(90 * day), "-1"}, "max.message.bytes": {"10000", "60000"},
 	"min.compaction.lag.ms": {"60000"}, "segment.ms": {millis(day)}}
 
-func newEstate(seed uint64, w Clusters) *estate {
-	e := &estate{Clusters: w, dice: rand.New(rand.NewPCG(seed, 91)), defaults: BrokerDefaults(seed)}
+func newEstate(plot Plot, w Clusters) *estate {
+	e := &estate{Clusters: w, Plot: plot, dice: rand.New(rand.NewPCG(plot.Seed, 91)), defaults: BrokerDefaults(plot.Seed)}
 	var streams []*topic
 	for range 2 + e.dice.IntN(3) {
 		streams = append(streams, e.addTopic(fmt.Sprint("t", len(e.topics)), false))
@@ -134,7 +135,21 @@ func newEstate(seed uint64, w Clusters) *estate {
 		e.add(counting, oneOf(e.dice, streams...), e.addTopic(ChangelogOf(name), true))
 	}
 	e.add(producing, nil, e.addTopic("rows", true))
+	if e.Compacts {
+		e.addPrices()
+	}
 	return e
+}
+
+// addPrices adds a table in which the cleaner leaves holes before the link exists.
+func (e *estate) addPrices() {
+	t := e.addTopic("prices", true)
+	for age := 5 + e.dice.IntN(40); age > 0; age-- {
+		r := Record{Key: fmt.Sprint("k", e.dice.IntN(8)), Value: fmt.Sprint("was", age)}
+		e.must("write an old price", t.at.Write(t.partitionFor(r), r, time.Duration(age)*time.Minute))
+	}
+	e.add(producing, nil, t)
+	e.Skip(0)
 }
 
 func (e *estate) maybe() bool { return e.dice.IntN(2) == 0 }
@@ -147,8 +162,11 @@ func (e *estate) must(what string, err error) {
 
 func (e *estate) addTopic(name string, isTable bool) *topic {
 	t := &topic{name: name, at: e.Kafka(), partitions: 1 + e.dice.Int32N(2), isTable: isTable, definition: some(e.dice, ownConfigs)}
-	if strings.HasSuffix(name, "changelog") {
+	if strings.HasSuffix(name, "changelog") || name == "prices" {
 		t.definition["cleanup.policy"] = "compact"
+		if e.Compacts {
+			t.definition["segment.ms"], t.definition["min.cleanable.dirty.ratio"] = "1000", "0.01"
+		}
 	}
 	t.set = maps.Clone(t.definition)
 	e.must("create "+name, t.at.Create(name, t.partitions, t.definition))

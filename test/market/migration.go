@@ -34,6 +34,15 @@ type Clusters interface {
 	Fail(format string, args ...any)
 }
 
+// Plot is what both twins have in common.
+type Plot struct {
+	Seed uint64
+	// Compacts adds a table with a history, and lets the cleaner work on it and on changelogs all the time.
+	Compacts bool
+	// OtherDefaults says that the destination's brokers keep defaults of their own. The operator accepts that, so no tool relies on a default afterwards.
+	OtherDefaults bool
+}
+
 // Seen is what applications and tools have seen, by moment and subject.
 type Seen map[string]string
 
@@ -45,8 +54,8 @@ const (
 )
 
 // Staying runs the story of a seed on Kafka alone.
-func Staying(seed uint64, w Clusters) Seen {
-	e := newEstate(seed, w)
+func Staying(plot Plot, w Clusters) Seen {
+	e := newEstate(plot, w)
 	for range rounds {
 		e.round(nil)
 	}
@@ -54,9 +63,9 @@ func Staying(seed uint64, w Clusters) Seen {
 }
 
 // Migrating runs the same story while an operator migrates it, and fails unless applications and tools see the same as those that have stayed.
-func Migrating(seed uint64, w Clusters, stayed Seen) {
-	e := newEstate(seed, w)
-	o := &mover{estate: e, dice: rand.New(rand.NewPCG(seed, 92))}
+func Migrating(plot Plot, w Clusters, stayed Seen) {
+	e := newEstate(plot, w)
+	o := &mover{estate: e, dice: rand.New(rand.NewPCG(plot.Seed, 92))}
 	e.round(nil)
 	w.Migrate()
 	for range rounds - 1 {
@@ -99,6 +108,24 @@ func (e *estate) afterwards(at Cluster) Seen {
 	for e.work() {
 	}
 	e.look(at, seen, "1 at once")
+	if !e.OtherDefaults {
+		e.relyOnDefaults(at, seen)
+	}
+	for _, t := range e.topics {
+		to := kafka.TopicPartition{Topic: t.name}
+		seen["4 refusals of "+t.name] = fmt.Sprint(
+			at.Write(to, Record{Key: "large", Value: strings.Repeat("l", 30000)}, 0),
+			at.Write(to, Record{Key: "future", Value: "future"}, -day),
+			at.Write(to, Record{Value: "keyless"}, 0))
+	}
+	e.look(at, seen, "5 after odd records")
+	e.Skip(8 * day)
+	e.look(at, seen, "6 after 8 days")
+	return seen
+}
+
+// relyOnDefaults has tools create a topic, apply old definitions again, and change a default.
+func (e *estate) relyOnDefaults(at Cluster, seen Seen) {
 	fresh := &topic{name: "fresh", at: at}
 	seen["2 a new topic"] = fmt.Sprint(at.Create(fresh.name, -1, nil), at.Create(e.topics[0].name, 1, nil))
 	fresh.partitions, _ = at.Describe(fresh.name)
@@ -112,17 +139,6 @@ func (e *estate) afterwards(at Cluster) Seen {
 	e.look(at, seen, "3 after the tools")
 	change := oneOf(e.dice, [2]string{"log.retention.ms", millis(365 * day)}, [2]string{"message.max.bytes", "40000"})
 	seen["4 a new default"] = fmt.Sprint(at.SetDefault(change[0], change[1]))
-	for _, t := range e.topics {
-		to := kafka.TopicPartition{Topic: t.name}
-		seen["4 refusals of "+t.name] = fmt.Sprint(
-			at.Write(to, Record{Key: "large", Value: strings.Repeat("l", 30000)}, 0),
-			at.Write(to, Record{Key: "future", Value: "future"}, -day),
-			at.Write(to, Record{Value: "keyless"}, 0))
-	}
-	e.look(at, seen, "5 with the new default")
-	e.Skip(8 * day)
-	e.look(at, seen, "6 after 8 days")
-	return seen
 }
 
 // judged are the configs that applications depend on.

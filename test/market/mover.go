@@ -30,6 +30,8 @@ func (o *mover) turn(last bool) {
 	status, screen := o.Status()
 	switch {
 	case status.Migration == nil:
+	case o.OtherDefaults && strings.HasPrefix(status.NextCommand, "hawser link check"):
+		o.Type(status.NextCommand + " --acknowledge CONFIG_DIFFERS")
 	case len(o.wave) > 0:
 		o.moveWave(*status.Migration, screen)
 	case slices.ContainsFunc(o.services, staysYet):

@@ -21,8 +21,8 @@ func TestTwinsOfAMigration(t *testing.T) {
 	tier.Search(t, tier.Seeds(t, "HAWSER_MIGRATIONS", 12, 1000), func(t *testing.T, seed uint64) {
 		t.Logf("HAWSER_SEED=%d HAWSER_MIGRATIONS=1 go test ./test/sim/life -run TestTwinsOfAMigration", seed)
 		var stayed market.Seen
-		simulate(t, seed, func(w *world) { stayed = market.Staying(seed, newMigration(w)) })
-		simulate(t, seed, func(w *world) { market.Migrating(seed, newMigration(w), stayed) })
+		simulate(t, seed, func(w *world) { stayed = market.Staying(market.Plot{Seed: seed}, newMigration(w)) })
+		simulate(t, seed, func(w *world) { market.Migrating(market.Plot{Seed: seed}, newMigration(w), stayed) })
 	})
 }
 
@@ -43,7 +43,7 @@ func newMigration(w *world) *migrationTwin {
 
 func (m *migrationTwin) Note(format string, args ...any) { m.note(format, args...) }
 func (m *migrationTwin) Fail(format string, args ...any) { m.fail(format, args...) }
-func (m *migrationTwin) Kafka() market.Cluster           { return kafkaTools{clientsOf{m.there()}, m} }
+func (m *migrationTwin) Kafka() market.Cluster           { return toolsOf(m.kafka) }
 func (m *migrationTwin) Destination() market.Cluster {
 	return hawserTools{clientsOf{m.here()}, here{m.world}}
 }
@@ -115,33 +115,35 @@ func (c clientsOf) Transact(group string, at kafka.TopicPartition, next kafka.Of
 
 type kafkaTools struct {
 	clientsOf
-	m *migrationTwin
+	kafka *stubtest.Cluster
 }
 
+func toolsOf(k *stubtest.Cluster) kafkaTools { return kafkaTools{clientsOf{there{k}}, k} }
+
 func (k kafkaTools) Create(topic string, partitions int32, configs map[string]string) error {
-	return refusal(int16(kafka.CodeOf(k.m.kafka.CreateTopic(topic, partitions, configs))))
+	return refusal(int16(kafka.CodeOf(k.kafka.CreateTopic(topic, partitions, configs))))
 }
 
 func (k kafkaTools) Define(topic string, configs map[string]string) (err error) {
-	names := k.m.kafka.Topic(topic).Set
+	names := k.kafka.Topic(topic).Set
 	maps.Copy(names, configs)
 	for name := range names {
-		err = cmp.Or(err, k.m.kafka.SetConfig(topic, name, configs[name]))
+		err = cmp.Or(err, k.kafka.SetConfig(topic, name, configs[name]))
 	}
 	return err
 }
 
 func (k kafkaTools) Grow(topic string, partitions int32) error {
-	return k.m.kafka.Widen(topic, partitions)
+	return k.kafka.Widen(topic, partitions)
 }
 
 func (k kafkaTools) SetDefault(name, value string) error {
-	k.m.kafka.SetBrokerConfig(name, value)
+	k.kafka.SetBrokerConfig(name, value)
 	return nil
 }
 
 func (k kafkaTools) Describe(topic string) (int32, map[string]string) {
-	t := k.m.kafka.Topic(topic)
+	t := k.kafka.Topic(topic)
 	return t.Partitions, t.Configs
 }
 

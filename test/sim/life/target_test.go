@@ -76,6 +76,7 @@ func targetVerbs(w *world) {
 	does("up", func(k *target, _ []string) { k.Up() })
 	does("open", func(k *target, _ []string) { k.Open() })
 	does("delete", func(k *target, args []string) { k.Delete(args[0]) })
+	does("elect", func(k *target, args []string) { k.Partition(w.partition(args[0])).Elect(int32(w.number(args, 1))) })
 	does("grant", func(k *target, args []string) { k.grant(acls("ALLOW", args)) })
 	does("revoke", func(k *target, args []string) { k.Revoke(acls("ALLOW", args)...) })
 	does("broker-config", func(k *target, args []string) { k.SetBrokerConfig(args[0], args[1]) })

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
@@ -27,7 +28,9 @@ func (c *Cluster) Maintain() {
 		if !c.runs(q.leader) {
 			continue
 		}
-		maps.DeleteFunc(q.producers, func(_ kafka.ProducerID, p *producerState) bool { return p.open == kafka.NoOffset && p.lastMs <= oldest })
+		if nowMs() >= c.producersKeptMs {
+			maps.DeleteFunc(q.producers, func(_ kafka.ProducerID, p *producerState) bool { return p.open == kafka.NoOffset && p.lastMs <= oldest })
+		}
 		if q.has("delete") {
 			q.retain()
 		}
@@ -35,6 +38,12 @@ func (c *Cluster) Maintain() {
 			q.clean()
 		}
 	}
+}
+
+// KeepProducers lets Maintain forget no producer for a time. Kafka looks for expired ones only every 10 minutes.
+func (c *Cluster) KeepProducers(d time.Duration) {
+	defer c.lock()()
+	c.producersKeptMs = max(c.producersKeptMs, nowMs()+d.Milliseconds())
 }
 
 // roll puts a batch into a segment. Its timestamp begins a new one, and not the clock.

@@ -27,6 +27,7 @@ type Cluster struct {
 	changed                chan struct{} // closed and replaced at each change, for long polls
 	brokers                []*Broker     // by ID, from 1
 	serial                 int32         // of the last topic or fetch session
+	producersKeptMs        int64         // see KeepProducers
 	before4                bool
 	noController           bool
 	aclsFixed, aclsIgnored bool
