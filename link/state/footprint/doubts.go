@@ -186,6 +186,11 @@ func (d *Doubts) ACLs(l Link) map[plan.ACL]bool {
 			late[a] = true
 		}
 	}
+	if link := l.Image.Links[l.ID]; link != nil {
+		for _, copied := range stored.PlanACLs(link.PushedACLs) { // a DENY of the applications can equal one of a lock
+			delete(late, copied)
+		}
+	}
 	return late
 }
 
