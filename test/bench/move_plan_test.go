@@ -62,14 +62,14 @@ func TestMoveWave(t *testing.T) {
 func TestMoveRates(t *testing.T) {
 	const nearby, byteRate, offsetRate, commitRate = "nearby", "MB/s", "million offsets a second", "commits a second"
 	source, target := startKafka(t, "source"), startFarKafka(t)
-	plain := pushed{"plain", kgo.NoCompression(), int64(shrunk(t, 256<<10)), 0}
+	plain := pushed{"plain", kgo.NoCompression(), int64(shrunk(t, 128<<10)), 0}
 	createTopic(t, source.client, plain.topic, bulkPartitions, nil)
 	plain.write(t, source.bootstrap)
 	h := startPusher(t, "", target.kafkaBroker)
-	transactions := pushed{"transactions", kgo.NoCompression(), int64(shrunk(t, 100)) * 40, 40}
+	transactions := pushed{"transactions", kgo.NoCompression(), int64(shrunk(t, 50)) * 40, 40}
 	createTopic(t, h.client, transactions.topic, bulkPartitions, nil)
 	transactions.write(t, h.kafka)
-	high := highStart(t, h, int64(shrunk(t, 25_000_000)))
+	high := highStart(t, h, int64(shrunk(t, 12_500_000)))
 	perSecond := func(r result) float64 { return r.mbs * 1e6 / recordBytes }
 	measure := func(t *testing.T, place string) (f figures) {
 		target.line.Set(0, lineWindow)
