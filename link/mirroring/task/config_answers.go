@@ -7,7 +7,10 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"sync"
+	"time"
 
+	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/plan"
 )
@@ -42,6 +45,53 @@ func (c *Configs) read(src Source, mirrors []Mirror) func(context.Context) (topi
 		}
 		return views, nil
 	}
+}
+
+// insisting repeats a read that fails, because the broker that is left out could be the only one with the newest configs.
+func insisting(read func(context.Context) (topicViews, error)) func(context.Context) (topicViews, error) {
+	const tries = 3
+	return func(ctx context.Context) (views topicViews, err error) {
+		for range tries {
+			views, err = read(ctx)
+			if err == nil || ctx.Err() != nil {
+				break
+			}
+		}
+		return views, err
+	}
+}
+
+// dissentMemory is how long a broker's silence does not end a disagreement. Afterwards, it counts as gone.
+const dissentMemory = 30 * time.Second
+
+// dissents has the topics about which the brokers have disagreed in their last syncs.
+type dissents struct {
+	mu   sync.Mutex
+	seen map[kafka.TopicID]seenDissent
+}
+
+type seenDissent struct {
+	text    string
+	answers int
+	at      time.Time
+}
+
+// recall returns the present disagreement, or the last one if fewer brokers have answered than then.
+func (d *dissents) recall(topic kafka.TopicID, text string, answers int, now time.Time) string {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	maps.DeleteFunc(d.seen, func(_ kafka.TopicID, one seenDissent) bool { return now.Sub(one.at) > dissentMemory })
+	switch last := d.seen[topic]; {
+	case text != "" && d.seen == nil:
+		d.seen = map[kafka.TopicID]seenDissent{topic: {text, answers, now}}
+	case text != "":
+		d.seen[topic] = seenDissent{text, answers, now}
+	case answers < last.answers:
+		return last.text
+	default:
+		delete(d.seen, topic)
+	}
+	return text
 }
 
 // shows reports whether a response has the configs of a mirror topic's source, and not an error or a namesake.

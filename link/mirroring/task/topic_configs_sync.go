@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
@@ -36,8 +37,9 @@ type Configs struct {
 	// Hurried reports whether SyncLast must wait for no broker; nil for never.
 	Hurried func() bool
 
-	turns   configTurns
-	brokers source.Turns
+	turns    configTurns
+	brokers  source.Turns
+	dissents dissents
 }
 
 // TopicResult is the result of a run for one mirror topic.
@@ -92,7 +94,7 @@ func (c *Configs) sync(ctx context.Context, mirrors []Mirror, last bool) (map[st
 	}
 	first := make([]plan.Answer[topicViews], 1)
 	if last {
-		first, err = source.OfEachBroker(ctx, src, c.read(src, mirrors))
+		first, err = source.OfEachBroker(ctx, src, insisting(c.read(src, mirrors)))
 	} else {
 		first[0], err = source.OfOneBroker(ctx, &c.brokers, c.read(src, mirrors))
 	}
@@ -128,7 +130,11 @@ func (c *Configs) sync(ctx context.Context, mirrors []Mirror, last bool) (map[st
 	}
 	c.widen(ctx, mirrors, results)
 	for _, m := range mirrors {
-		if text := dissent(m, first, include); text != "" {
+		text := dissent(m, first, include)
+		if last {
+			text = c.dissents.recall(m.ID, text, len(first), time.Now())
+		}
+		if text != "" {
 			results[m.Topic] = TopicResult{Problems: []plan.Problem{{Code: string(mirror.LagNotZero), Text: text}}}
 		}
 	}

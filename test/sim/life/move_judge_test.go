@@ -30,12 +30,15 @@ type moveJudge struct {
 	asked, opened map[string]bool
 	// altered has the topics that a tool has altered on the target, and swept those of them in which hawser has then undone a config.
 	altered, swept map[string]bool
+	// unlocked has the topics that the operator copies without a lock. wasComplete says that all mirror topics had opened at some moment.
+	unlocked    map[string]bool
+	wasComplete bool
 }
 
 func newMoveJudge(w *world, translated []string) *moveJudge {
 	j := &moveJudge{world: w, to: w.target.Load(), translated: translated, written: map[kafka.TopicPartition]map[kafka.Offset]string{},
 		ends: map[kafka.TopicPartition]kafka.Offset{}, set: map[string]map[string]string{}, asked: map[string]bool{}, opened: map[string]bool{},
-		altered: map[string]bool{}, swept: map[string]bool{}}
+		altered: map[string]bool{}, swept: map[string]bool{}, unlocked: map[string]bool{}}
 	there := j.defaultsOf(j.to.Cluster)
 	j.differing = j.defaultsOf(w.kafka)
 	maps.DeleteFunc(j.differing, func(name, value string) bool { return there[name] == value })
@@ -43,8 +46,11 @@ func newMoveJudge(w *world, translated []string) *moveJudge {
 		j.remember(tp)
 	}
 	w.onStored = append(w.onStored, func(_, after *meta.Image) {
+		isComplete := len(after.Mirrors) > 0
+		defer func() { j.wasComplete = j.wasComplete || isComplete }()
 		for id, m := range after.Mirrors {
 			name := after.Topics[id].Name
+			isComplete = isComplete && (kafka.IsInternal(name) || m.Move != nil && m.Move.Opened)
 			j.opened[name] = j.opened[name] || j.asked[name] && m.Move != nil && m.Move.Opened
 			if opensHere(after, name) && !kafka.IsInternal(name) {
 				j.fail("%s opens on hawser", name)
@@ -108,7 +114,7 @@ func (j *moveJudge) remember(tp kafka.TopicPartition) {
 
 func (j *moveJudge) checkLocks() {
 	for _, name := range j.kafka.Topics() {
-		if j.opened[name] || !j.to.Topic(name).Exists {
+		if j.opened[name] || j.unlocked[name] || !j.to.Topic(name).Exists {
 			continue
 		}
 		for _, user := range []string{app, "web", "local", "late", "anybody"} {
@@ -180,6 +186,14 @@ func (j *moveJudge) checkMoved(name string) {
 			}
 		}
 	}
+}
+
+// unlocking accepts that the operator copies a topic without a lock, but only if the target has had all topics before it.
+func (j *moveJudge) unlocking(name string) {
+	if !j.wasComplete {
+		j.fail("%s cannot be locked, although the move had never run out of topics", name)
+	}
+	j.watch(func() { j.unlocked[name] = true })
 }
 
 func (j *moveJudge) hasBegun() bool { return len(j.set) > 0 }

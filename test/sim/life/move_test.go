@@ -3,6 +3,7 @@ package life
 import (
 	"maps"
 	"math/rand/v2"
+	"regexp"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -201,6 +202,7 @@ func (m *moveTwin) Status() (s api.LinkStatus, screen string) {
 	s = m.status()
 	m.look()
 	m.note("%s %+v %v Next: %s", s.State, s.Migration, s.Causes, s.NextCommand)
+	m.copyUnlocked(s)
 	if s.Migration == nil || len(s.Migration.OffsetsArrived) == 0 {
 		return s, ""
 	}
@@ -209,6 +211,18 @@ func (m *moveTwin) Status() (s api.LinkStatus, screen string) {
 		s.Migration = nil
 	}
 	return s, screen
+}
+
+var unlockedAdvice = regexp.MustCompile(`lets everybody write.*'(hawser push create (\S+) --link prod-target --no-lock)'`)
+
+// copyUnlocked follows the remedy for a topic that was created after all others had moved. The target has got an ALLOW for everybody by then.
+func (m *moveTwin) copyUnlocked(s api.LinkStatus) {
+	for _, cause := range s.Causes {
+		if advice := unlockedAdvice.FindStringSubmatch(cause.Message); advice != nil {
+			m.judge.unlocking(advice[2])
+			m.try("%s", advice[1]) // after an accident, the status repeats its advice
+		}
+	}
 }
 
 func (m *moveTwin) Type(command string) string {
@@ -251,7 +265,8 @@ func (m *moveTwin) insist(command string, done func() bool) string {
 		if ok || done() {
 			return shown
 		}
-		if m.accidents() == accidents || tries == 10 {
+		awaitsTask := strings.Contains(shown, "TASK_IN_ERROR") // an earlier accident, or a lagging broker, fails a check until the task's next run
+		if m.accidents() == accidents && !awaitsTask || tries == 10 {
 			m.t.Fatalf("%s has failed:\n%s", command, shown)
 		}
 		if tries == 5 {
