@@ -4,7 +4,7 @@ GO ?= go
 VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo unknown)
 LDFLAGS := -s -w -X main.version=$(VERSION)
 
-.PHONY: build demo check test test-long lint e2e nightly bench coverage dist man pictures fmt clean tools
+.PHONY: build demo check test test-long lint e2e nightly release-check bench coverage dist man pictures fmt clean tools
 
 build: ## bin/hawser
 	CGO_ENABLED=0 $(GO) build -trimpath -ldflags '$(LDFLAGS)' -o bin/hawser ./cmd/hawser
@@ -29,6 +29,9 @@ e2e: ## Apache Kafka, its clients, browser, operator, Terraform, race detector. 
 
 nightly: ## the long runs
 	./scripts/nightly
+
+release-check: ## samples of the long runs for one commit, in at most two hours
+	./scripts/release-check
 
 bench: build ## beside Apache Kafka, MirrorMaker 2, a plain consumer and the disk
 	./scripts/bench
