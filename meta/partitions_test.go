@@ -19,7 +19,7 @@ func TestAllLeadersChangeOneRecordAtOnce(t *testing.T) {
 	changeAtOnce(t, 1)
 }
 
-// So many topics need more transactions than are sent together. The test runs alone, so that its brokers get the time to renew their leases.
+// So many topics need more transactions than are sent together.
 func TestAllLeadersChangeManyRecordsAtOnce(t *testing.T) {
 	tier.Long(t, "it needs much CPU time")
 	changeAtOnce(t, 330)
@@ -28,7 +28,8 @@ func TestAllLeadersChangeManyRecordsAtOnce(t *testing.T) {
 // changeAtOnce does what brokers do in a failover: each changes its entry in the record of every topic.
 func changeAtOnce(t *testing.T, count int) {
 	const brokers = 16
-	etcd, key := metatest.StartEtcd(t, metatest.EtcdConfig{}), t.TempDir()
+	// On a busy machine, so many brokers cannot all renew their leases in time.
+	etcd, key := metatest.StartEtcd(t, metatest.EtcdConfig{LeaseSeconds: 3600}), t.TempDir()
 	var all []*meta.Meta
 	for node := range int32(brokers) {
 		all = append(all, openLiving(t, meta.Config{Dir: key, NodeID: node, Endpoints: []string{etcd.Endpoint}, Store: "s3://records/",

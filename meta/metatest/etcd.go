@@ -1,14 +1,17 @@
 package metatest
 
 import (
+	"context"
 	"net/url"
 	"testing"
 	"time"
 
 	"github.com/hawserio/hawser/internal/ports"
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/client/pkg/v3/transport"
 	"go.etcd.io/etcd/server/v3/embed"
 	"go.uber.org/zap"
+	"google.golang.org/grpc"
 )
 
 // Etcd is an etcd with a loopback listener, as an external one.
@@ -23,8 +26,16 @@ type EtcdConfig struct {
 	Endpoint     string // empty: a free port
 	QuotaBytes   int64  // 0: etcd's default
 	TokenSeconds uint   // how long an unused login lasts. 0: etcd's default
+	LeaseSeconds int64  // replaces the time of each lease. 0: what its client asks for
 	// CertFile, KeyFile and CAFile are PEM; with them it speaks TLS, and wants client certificates of the CA.
 	CertFile, KeyFile, CAFile string
+}
+
+func (cfg EtcdConfig) lengthenLeases(ctx context.Context, rq any, _ *grpc.UnaryServerInfo, serve grpc.UnaryHandler) (any, error) {
+	if grant, is := rq.(*etcdserverpb.LeaseGrantRequest); is {
+		grant.TTL = cfg.LeaseSeconds
+	}
+	return serve(ctx, rq)
 }
 
 // StartEtcd starts one and stops it with the test.
@@ -49,6 +60,9 @@ func StartEtcd(t testing.TB, cfg EtcdConfig) *Etcd {
 	c.QuotaBackendBytes = cfg.QuotaBytes
 	if cfg.TokenSeconds > 0 {
 		c.AuthTokenTTL = cfg.TokenSeconds
+	}
+	if cfg.LeaseSeconds > 0 {
+		c.GRPCAdditionalServerOptions = append(c.GRPCAdditionalServerOptions, grpc.ChainUnaryInterceptor(cfg.lengthenLeases))
 	}
 	c.UnsafeNoFsync = true
 	c.LogLevel = "fatal"

@@ -4,7 +4,6 @@ package e2e
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"net/http"
 	"os"
@@ -13,7 +12,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/hawserio/hawser/internal/eventually"
 	"github.com/hawserio/hawser/internal/servers"
@@ -65,16 +63,16 @@ func (e *etcdServer) Start() {
 // waitForHTTP waits until a server answers HTTP.
 func waitForHTTP(t *testing.T, url string, p *process) {
 	t.Helper()
-	eventually.Within(t, time.Minute, url+" answers", func() (bool, string) {
+	eventually.Progress(t, url+" answers", func() (bool, int, string) {
 		if p.ended() {
 			text, _ := os.ReadFile(p.log)
 			t.Fatalf("the server ended: %s", text)
 		}
 		rs, err := http.Get(url)
 		if err != nil {
-			return false, err.Error()
+			return false, p.work(), err.Error()
 		}
-		return rs.Body.Close() == nil, rs.Status
+		return rs.Body.Close() == nil, 0, rs.Status
 	})
 }
 
@@ -148,11 +146,16 @@ func (h *Hawser) LoseDisk() {
 // runBroker starts a broker that cannot work, and returns its output and exit code.
 func runBroker(t *testing.T, args []string, env ...string) (string, int) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(testContext(t), time.Minute)
-	defer cancel()
-	cmd := exec.CommandContext(ctx, binary, args...)
+	cmd := exec.CommandContext(testContext(t), binary, args...)
 	cmd.Env = slices.Concat(os.Environ(), s3Login, env)
-	out, _ := cmd.CombinedOutput() // the exit code says enough
+	p, err := startProcess(cmd, filepath.Join(t.TempDir(), "log"))
+	fatal(t, err)
+	var out []byte
+	eventually.Progress(t, "hawser ends", func() (bool, int, string) {
+		ended := p.ended()
+		out, _ = os.ReadFile(p.log)
+		return ended, p.work(), string(out)
+	})
 	return string(out), cmd.ProcessState.ExitCode()
 }
 

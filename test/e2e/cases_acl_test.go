@@ -51,7 +51,8 @@ func (h *Hawser) task(link, name string) (state, errors string) {
 // loggedIn is a client that logs in with PLAIN, with the password that startSecured gives the user.
 func loggedIn(t *testing.T, address, user string) *kgo.Client {
 	t.Helper()
-	return Client(t, address, kgo.SASL(plain.Auth{User: user, Pass: user + "-secret"}.AsMechanism()))
+	return Client(t, address, kgo.SASL(plain.Auth{User: user, Pass: user + "-secret"}.AsMechanism()),
+		kgo.RequestTimeoutOverhead(2*time.Minute), kgo.DialTimeout(2*time.Minute)) // a late response of a busy machine is not a wrong one
 }
 
 // readable asks once, as the client's user, for a topic's first records and gives the code of the answer.
@@ -139,6 +140,7 @@ func TestDenyNeverLagsBehindAllow(t *testing.T) {
 		acl(t, admin, "add", deny)
 		acl(t, admin, "add", allow)
 		waitEve(0)
+		awaitMore(t, "the user who is denied tries while the other may read", 40, func() []int64 { return []int64{tries.Load()} })
 		acl(t, admin, "remove", allow)
 		acl(t, admin, "remove", deny)
 		waitEve(kerr.TopicAuthorizationFailed.Code)

@@ -20,7 +20,8 @@ func TestOneSourceBrokerAway(t *testing.T) {
 	t.Parallel()
 	const groups = 30
 	topic := again("c26")
-	w := newPairTo(t, SharedKafka(t), allGroups(topic+"-"))
+	// The coordinators of the shared Kafka move on a busy machine.
+	w := newPairTo(t, NewKafka(t, KafkaOptions{Brokers: 2, Properties: []string{neverFenced}}), allGroups(topic+"-"))
 	CreateTopic(t, w.source, topic, 1, 1, nil)
 	produce(t, w.source, texts(topic, "v", 0, 100)...)
 	w.h.CreateMirror("east", topic)
@@ -47,29 +48,17 @@ func TestOneSourceBrokerAway(t *testing.T) {
 	fatal(t, err)
 	var here, away []string
 	hidden := int32(0) // a broker that coordinates groups and does not lead the topic
-	eventually.Within(t, 2*time.Minute, "the groups have several coordinators", func() (bool, any) {
-		here, away, hidden = nil, nil, 0
-		admin := kadm.NewClient(w.source)
-		for name, found := range admin.FindGroupCoordinators(testContext(t), names...) {
-			if found.Err != nil {
-				return false, found.Err
-			}
-			if hidden == 0 && found.NodeID != leader {
-				hidden = found.NodeID
-			}
-			if found.NodeID == hidden {
-				away = append(away, name)
-			} else {
-				here = append(here, name)
-			}
+	for name, found := range kadm.NewClient(w.source).FindGroupCoordinators(testContext(t), names...) {
+		fatal(t, found.Err)
+		if found.NodeID == leader {
+			here = append(here, name)
+		} else {
+			away, hidden = append(away, name), found.NodeID
 		}
-		if len(away) > 0 && len(here) > 0 {
-			return true, nil
-		}
-		// On a busy machine, Kafka fences brokers for a moment, and their partitions stay with the others.
-		_, err := admin.ElectLeaders(testContext(t), kadm.ElectPreferredReplica, kadm.TopicsSet{"__consumer_offsets": {0: {}, 1: {}, 2: {}}})
-		return false, err
-	})
+	}
+	if len(here) == 0 || len(away) == 0 {
+		t.Fatal("one broker coordinates all groups")
+	}
 	proxy := w.proxies[hidden-1]
 	proxy.Refuse()
 	commitAll(2)

@@ -215,9 +215,9 @@ func (l *chaosLoad) transaction(cl *kgo.Client, name string, abort bool) bool {
 }
 
 // counts is how much was acknowledged, by partition.
-func (l *chaosLoad) counts() (list [chaosPartitions]int64) {
-	for p := range list {
-		list[p] = l.sent[p].Load()
+func (l *chaosLoad) counts() (list []int64) {
+	for p := range chaosPartitions {
+		list = append(list, l.sent[p].Load())
 	}
 	return list
 }

@@ -235,16 +235,7 @@ func survivesChaos(t *testing.T, bucket *bucketServer, seconds, faults int) {
 	awaitBucketAcks(t, c.brokers[0])
 	for begun := time.Now(); (faults > 0 || time.Since(begun) < length) && !t.Failed(); faults-- {
 		what := c.fail()
-		before := load.counts()
-		eventually.Within(t, time.Minute, "all partitions accept records after: "+what, func() (bool, string) {
-			now := load.counts()
-			for p := range now {
-				if now[p] < before[p]+5 {
-					return false, fmt.Sprint(now, " after ", before)
-				}
-			}
-			return true, ""
-		})
+		awaitMore(t, "all partitions accept records after: "+what, 5, load.counts)
 	}
 	readers.stop()
 	load.check()

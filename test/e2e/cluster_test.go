@@ -100,18 +100,20 @@ func (c *cluster) meet() {
 func (c *cluster) leads(live ...int32) {
 	c.t.Helper()
 	client := kadm.NewClient(Client(c.t, c.all.Kafka))
-	eventually.Within(c.t, time.Minute, fmt.Sprintf("brokers %v lead all partitions", live), func() (bool, any) {
+	seen := map[string]bool{} // on a busy machine, other brokers lose their leases too, and more partitions must move
+	eventually.Progress(c.t, fmt.Sprintf("brokers %v lead all partitions", live), func() (bool, int, string) {
 		ctx, cancel := context.WithTimeout(testContext(c.t), 5*time.Second)
 		defer cancel()
 		topics, err := client.ListTopicsWithInternal(ctx)
 		if err != nil {
-			return false, err.Error()
+			return false, len(seen), err.Error()
 		}
 		counts := map[int32]int{}
 		topics.EachPartition(func(p kadm.PartitionDetail) { counts[p.Leader]++ })
 		brokers := slices.Sorted(maps.Keys(counts))
 		most, least := slices.Max(slices.Collect(maps.Values(counts))), slices.Min(slices.Collect(maps.Values(counts)))
-		return slices.Equal(brokers, live) && most-least <= 1, fmt.Sprint(counts)
+		seen[fmt.Sprint(counts)] = true
+		return slices.Equal(brokers, live) && most-least <= 1, len(seen), fmt.Sprint(counts)
 	})
 }
 
@@ -215,15 +217,19 @@ func (e *events) more(n int) {
 		}
 		return list
 	}
+	awaitMore(e.t, "all partitions accept records", n, counts)
+}
+
+// awaitMore waits until each of some counts has risen by n. The slowest one is the progress.
+func awaitMore[N int | int64](t *testing.T, what string, n N, counts func() []N) {
+	t.Helper()
 	before := counts()
-	eventually.Within(e.t, time.Minute, "all partitions accept records", func() (bool, any) {
-		now := counts()
-		for p := range now {
-			if now[p] < before[p]+n {
-				return false, fmt.Sprint(now)
-			}
+	eventually.Progress(t, what, func() (bool, int, string) {
+		now, least := counts(), n
+		for i := range now {
+			least = min(least, now[i]-before[i])
 		}
-		return true, ""
+		return least == n, int(least), fmt.Sprint(now, " after ", before)
 	})
 }
 

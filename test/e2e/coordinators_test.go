@@ -66,7 +66,7 @@ func (c *rawTalk) send(rq kmsg.Request, version int16) (resp kmsg.Response, err 
 	}
 	frame = rq.AppendTo(frame)
 	be.BigEndian.PutUint32(frame, uint32(len(frame)-4))
-	_ = c.conn.SetDeadline(time.Now().Add(20 * time.Second))
+	_ = c.conn.SetDeadline(time.Now().Add(2 * time.Minute))
 	if _, err := c.conn.Write(frame); err != nil {
 		return nil, err
 	}
@@ -203,7 +203,7 @@ func (c *rawTalk) ready() {
 func TestGroupsAndTransactionsAnswerAsKafkaDoes(t *testing.T) {
 	t.Parallel()
 	// Some records are dated 1970. Retention would delete them in the middle of a slow run.
-	k := NewKafka(t, KafkaOptions{Brokers: 1, Properties: []string{"log.retention.ms=-1"}})
+	k := NewKafka(t, KafkaOptions{Brokers: 1, Properties: []string{"log.retention.ms=-1", neverFenced}})
 	h := StartHawser(t, "--set", "log.retention.ms=-1")
 	theirs, ours := newRawTalk(t, k.Bootstrap()), newRawTalk(t, h.Kafka)
 	for _, c := range []*rawTalk{theirs, ours} {

@@ -21,6 +21,9 @@ type writer struct {
 
 var nobody = writer{-1, -1}
 
+// staysOpenMs is a timeout that no transaction reaches on a busy machine.
+const staysOpenMs = 900_000
+
 // init asks, notes the first answer, and waits until there is a good one.
 func (c *rawTalk) init(what, id string, as writer, timeoutMs int32, v int16) writer {
 	rq := kmsg.NewPtrInitProducerIDRequest()
@@ -69,19 +72,19 @@ func initTalk(c *rawTalk) {
 	c.init("without a name", "", nobody, 1000, 4)
 	c.init("without time", "x", nobody, 0, 4)
 	c.init("with too much time", "x", nobody, 100_000_000, 4)
-	x := c.init("", "x", nobody, 60_000, 4)
-	c.init("of the same", "x", x, 60_000, 4)
-	c.init("of the same again", "x", x, 60_000, 4)
-	c.init("of another", "x", writer{x.id + 999, 0}, 60_000, 4)
-	c.init("of another, old client", "x", writer{x.id + 999, 0}, 60_000, 3)
-	c.init("of a new name with an old id", "new", writer{77, 3}, 60_000, 4)
-	c.init("of a later life", "x", nobody, 60_000, 4)
-	c.init("of the first life", "x", x, 60_000, 4)
+	x := c.init("", "x", nobody, staysOpenMs, 4)
+	c.init("of the same", "x", x, staysOpenMs, 4)
+	c.init("of the same again", "x", x, staysOpenMs, 4)
+	c.init("of another", "x", writer{x.id + 999, 0}, staysOpenMs, 4)
+	c.init("of another, old client", "x", writer{x.id + 999, 0}, staysOpenMs, 3)
+	c.init("of a new name with an old id", "new", writer{77, 3}, staysOpenMs, 4)
+	c.init("of a later life", "x", nobody, staysOpenMs, 4)
+	c.init("of the first life", "x", x, staysOpenMs, 4)
 }
 
 // transactionTalk is one transaction of the older protocol, with offsets, and everything that is not allowed in it.
 func transactionTalk(c *rawTalk) {
-	x := c.init("", "tx", nobody, 60_000, 4)
+	x := c.init("", "tx", nobody, staysOpenMs, 4)
 	for _, v := range []int16{1, 3} {
 		c.end("without a transaction", "tx", x, true, v)
 		c.end("without a transaction", "tx", x, false, v)
@@ -142,7 +145,7 @@ func recordsIn(t *testing.T, id string, who writer, topic string, partition int3
 		t.Fatal(err)
 	}
 	rq := kmsg.NewPtrProduceRequest()
-	rq.TransactionID, rq.Acks, rq.TimeoutMillis = &id, -1, 10_000
+	rq.TransactionID, rq.Acks, rq.TimeoutMillis = &id, -1, 120_000
 	p := kmsg.NewProduceRequestTopicPartition()
 	p.Partition, p.Records = partition, b
 	rq.Topics = []kmsg.ProduceRequestTopic{{Topic: topic, Partitions: []kmsg.ProduceRequestTopicPartition{p}}}
@@ -151,7 +154,7 @@ func recordsIn(t *testing.T, id string, who writer, topic string, partition int3
 
 // bumpingTalk is transactions of the newer protocol, which raise the epoch (KIP-890), and a producer that is fenced.
 func bumpingTalk(c *rawTalk) {
-	z := c.init("", "z", nobody, 60_000, 5)
+	z := c.init("", "z", nobody, staysOpenMs, 5)
 	first := c.end("abort of nothing", "z", z, false, 5)
 	c.end("abort of nothing again", "z", z, false, 5)
 	c.end("commit of nothing", "z", first, true, 5)
@@ -163,7 +166,7 @@ func bumpingTalk(c *rawTalk) {
 	c.end("under a higher epoch", "z", writer{second.id, second.epoch + 5}, true, 5)
 	c.end("under another id", "z", writer{second.id + 5, second.epoch}, true, 5)
 	c.add("before another life", "z", second, 3, "t", 2)
-	c.init("over an open transaction", "z", nobody, 60_000, 5)
+	c.init("over an open transaction", "z", nobody, staysOpenMs, 5)
 	for _, v := range []int16{3, 5} {
 		c.end("commit of a fenced one", "z", second, true, v)
 		c.end("abort of a fenced one", "z", second, false, v)

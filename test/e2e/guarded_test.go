@@ -38,7 +38,8 @@ func GuardedKafka(t *testing.T) *Kafka {
 			guarded.err = err
 			return
 		}
-		guarded.kafka, guarded.err = startKafka(dir, KafkaOptions{Brokers: 1, Properties: []string{"quota.window.num=3"}, Guarded: []plainUser{{"plain-link", "plain-secret"}}})
+		guarded.kafka, guarded.err = startKafka(dir, KafkaOptions{Brokers: 1, Properties: []string{"quota.window.num=3", neverFenced},
+			Guarded: []plainUser{{"plain-link", "plain-secret"}}})
 	})
 	if guarded.err != nil {
 		t.Fatalf("start the guarded Kafka: %v", guarded.err)

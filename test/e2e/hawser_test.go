@@ -184,18 +184,18 @@ func (h *Hawser) launch() {
 // waitReady waits for the ready line, after a position in the log.
 func (h *Hawser) waitReady(from int) {
 	h.t.Helper()
-	eventually.Within(h.t, time.Minute, "hawser is ready", func() (bool, string) {
+	eventually.Progress(h.t, "hawser is ready", func() (bool, int, string) {
 		text, _ := os.ReadFile(h.logPath())
 		for _, found := range readyLine.FindAllSubmatch(text[from:], -1) {
 			if h.node == "" || h.node == string(found[4]) {
 				h.Kafka, h.HTTP, h.Cluster = string(found[1]), "http://"+string(found[2]), string(found[3])
-				return true, ""
+				return true, 0, ""
 			}
 		}
 		if h.process.ended() {
 			h.t.Fatalf("hawser ended: %v\n%s", h.process.err, text[from:])
 		}
-		return false, string(text[from:])
+		return false, h.process.work(), string(text[from:])
 	})
 }
 

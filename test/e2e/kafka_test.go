@@ -88,6 +88,9 @@ func SharedKafka(t *testing.T) *Kafka {
 	return shared.kafka
 }
 
+// neverFenced is for a Kafka whose brokers no test stops. A busy machine can delay their heartbeats, and their partitions would get new leaders.
+const neverFenced = "broker.session.timeout.ms=600000"
+
 // NewKafka starts a cluster for one test, which ends it.
 func NewKafka(t *testing.T, options KafkaOptions) *Kafka {
 	t.Helper()

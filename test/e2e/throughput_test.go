@@ -8,8 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
-	"strings"
 	"testing"
 	"time"
 
@@ -161,19 +159,8 @@ func consumerRate(t *testing.T, k *Kafka, topic string, partitions int32, size i
 // cpuSeconds returns the user and system time of a process.
 func cpuSeconds(t *testing.T, pid int) float64 {
 	t.Helper()
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-	if err != nil {
-		t.Fatal(err)
-	}
-	fields := strings.Fields(string(text[strings.LastIndexByte(string(text), ')')+1:]))
-	var ticks int64
-	for _, field := range fields[11:13] { // utime and stime, the 14th and 15th of all
-		n, err := strconv.ParseInt(field, 10, 64)
-		if err != nil {
-			t.Fatal(err)
-		}
-		ticks += n
-	}
+	ticks, err := cpuTicks(pid)
+	fatal(t, err)
 	const perSecond = 100 // USER_HZ, fixed on every Linux that Go runs on
 	return float64(ticks) / perSecond
 }
