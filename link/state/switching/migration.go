@@ -29,7 +29,11 @@ func (j *judging) migrating() {
 	var groups []string
 	var readers []plan.Readers
 	for _, t := range j.topics {
-		readers = append(readers, j.Readers[t.Name])
+		found := j.Readers[t.Name]
+		if j.hasMoved(t) { // its offsets came with it, perhaps after the last check
+			found.Arriving = nil
+		}
+		readers = append(readers, found)
 		groups = append(groups, j.Readers[t.Name].Running...)
 	}
 	groups = union(groups, nil)

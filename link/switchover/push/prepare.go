@@ -3,6 +3,7 @@ package push
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/hawserio/hawser/internal/plant"
@@ -11,8 +12,10 @@ import (
 	"github.com/hawserio/hawser/link/local/quarantine"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/carry"
 	"github.com/hawserio/hawser/meta"
 )
@@ -166,7 +169,12 @@ func (r *preparer) deleteTargets(ctx context.Context, target source.Target, jobs
 // prepare gives the target the topic, its partitions, and the configs for the copy.
 func (r *preparer) prepare(ctx context.Context, target source.Target, jobs []*job) ([]move, error) {
 	if r.prober.awaitedBy(jobs) {
-		if err := r.prober.probe(ctx, target); r.prober.awaitedBy(jobs) {
+		err := r.prober.probe(ctx, target)
+		// Late requests can spoil each try. A move would begin again anyway, and its topics would lack their locks meanwhile.
+		if errcode.IsFinal(err) && slices.ContainsFunc(jobs, func(j *job) bool { return stored.OfMove(j.Push) }) {
+			err = errcode.New(mirror.InvalidRequest, errcode.Problem(err).Text)
+		}
+		if r.prober.awaitedBy(jobs) {
 			return nil, err
 		}
 	}
