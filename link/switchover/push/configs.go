@@ -293,15 +293,13 @@ func (r *shaper) syncShape(ctx context.Context, target source.Target, jobs []*jo
 		return
 	}
 	found, err := target.Describe(ctx, targetNames(jobs))
+	failures := map[*job]error{}
+	if err == nil {
+		failures = r.syncConfigs(ctx, target, jobs, found)
+	}
 	for _, j := range jobs {
 		j.live.syncedAt, j.live.syncProblem = now, plan.Problem{}
-		failure := err
-		if t := found[j.Target.Name]; err == nil {
-			_, failure = r.shape(ctx, target, j, t)
-			if failure == nil {
-				failure = r.syncConfigs(ctx, target, j, t)
-			}
-		}
+		failure := cmp.Or(err, failures[j])
 		if failure != nil {
 			j.live.syncProblem = errcode.Problem(failure)
 		}
@@ -317,15 +315,47 @@ func (r *shaper) syncShape(ctx context.Context, target source.Target, jobs []*jo
 	}
 }
 
-func (r *shaper) syncConfigs(ctx context.Context, target source.Target, j *job, t plan.Target) error {
-	// The configs for the copy are checked too: a tool that manages the target's topics may have changed them back.
-	if err := r.warnOfReset(ctx, j, t); err != nil {
-		return err
+// syncConfigs returns the errors of the jobs. They share their requests, because no round runs meanwhile, and a move changes all its topics at once.
+func (r *shaper) syncConfigs(ctx context.Context, target source.Target, jobs []*job, found map[string]plan.Target) map[*job]error {
+	failures := map[*job]error{}
+	keep := func(step func(*job) error) {
+		for _, j := range jobs {
+			failures[j] = step(j)
+		}
+		jobs = where(jobs, func(j *job) bool { return failures[j] == nil })
 	}
-	changes, err := r.storeCopyConfigs(ctx, target, []*job{j}, map[string]plan.Target{j.Target.Name: t})
-	if err != nil {
-		return err
+	keep(func(j *job) error {
+		if _, err := r.shape(ctx, target, j, found[j.Target.Name]); err != nil {
+			return err
+		}
+		// The configs for the copy are checked too: a tool that manages the target's topics may have changed them back.
+		return r.warnOfReset(ctx, j, found[j.Target.Name])
+	})
+	changes, err := r.storeCopyConfigs(ctx, target, jobs, found)
+	keep(func(j *job) error {
+		if err != nil {
+			return err
+		}
+		return r.addCarried(ctx, target, j, found[j.Target.Name], changes)
+	})
+	sent := map[string]map[string]*string{}
+	for _, name := range targetNames(jobs) {
+		if len(changes[name]) > 0 {
+			sent[name] = changes[name]
+		}
 	}
+	failed, err := r.fences.Configure(ctx, target, recordsOf(jobs), sent)
+	keep(func(j *job) error {
+		if sent[j.Target.Name] == nil {
+			return nil
+		}
+		return cmp.Or(err, failed[j.Target.Name])
+	})
+	return failures
+}
+
+// addCarried adds the configs of the topic that the target gets during the copy to changes.
+func (r *shaper) addCarried(ctx context.Context, target source.Target, j *job, t plan.Target, changes map[string]map[string]*string) error {
 	switch {
 	case j.Failback:
 		j.live.carried, _ = carry.Configs(r.broker.Metadata.Image(), j.Push, j.topic, j.lastingConfigs(t), r.link.Settings().Configs.Include)
@@ -345,8 +375,7 @@ func (r *shaper) syncConfigs(ctx context.Context, target source.Target, j *job, 
 			}
 		}
 	}
-	failed, err := r.fences.Configure(ctx, target, []*meta.Push{j.Push}, changes)
-	return cmp.Or(err, failed[j.Target.Name])
+	return nil
 }
 
 // shape creates the target's topic or adds partitions. It reports whether neither was needed.
