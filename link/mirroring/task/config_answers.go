@@ -123,6 +123,24 @@ func agreedView(m Mirror, answers []plan.Answer[topicViews], include []string) t
 	return view
 }
 
+// dissentOnOverrides is dissent for a move, whose target gets all configs that are set on the source topic, also those that no link syncs.
+func dissentOnOverrides(m Mirror, answers []plan.Answer[topicViews]) string {
+	for _, a := range answers {
+		for _, name := range slices.Sorted(maps.Keys(a.Value[m.Source].configs.Set)) {
+			show := func(views topicViews) string {
+				if value, isSet := views[m.Source].configs.Set[name]; isSet {
+					return strconv.Quote(value)
+				}
+				return "inherited"
+			}
+			if text := plan.Dissent(answers, name, "", show); text != "" {
+				return text
+			}
+		}
+	}
+	return ""
+}
+
 // dissent names the first point of a source topic in which the brokers disagree, or returns "".
 func dissent(m Mirror, answers []plan.Answer[topicViews], include []string) string {
 	if len(answers) < 2 {

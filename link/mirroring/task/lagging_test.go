@@ -80,8 +80,13 @@ func TestTheLastSyncNamesTheBrokerThatIsBehind(t *testing.T) {
 			}
 		}
 		s.Broker(2).Delay(time.Hour)
-		begun := time.Now()
 		found, err := c.SyncLast(t.Context(), []Mirror{m})
+		if err != nil || len(found["t"].Problems) != 1 {
+			t.Errorf("one missing answer ends the disagreement: %+v, %v", found, err)
+		}
+		time.Sleep(dissentMemory)
+		begun := time.Now()
+		found, err = c.SyncLast(t.Context(), []Mirror{m})
 		if err != nil || len(found["t"].Problems) > 0 || m.Configs["cleanup.policy"] != "compact" || time.Since(begun) > 5*time.Second {
 			t.Errorf("beside a broker that hangs: %+v, %v after %v", found, err, time.Since(begun))
 		}

@@ -131,6 +131,9 @@ func (c *Configs) sync(ctx context.Context, mirrors []Mirror, last bool) (map[st
 	c.widen(ctx, mirrors, results)
 	for _, m := range mirrors {
 		text := dissent(m, first, include)
+		if text == "" && c.HasTarget != nil && c.HasTarget() {
+			text = dissentOnOverrides(m, first)
+		}
 		if last {
 			text = c.dissents.recall(m.ID, text, len(first), time.Now())
 		}
