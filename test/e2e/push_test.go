@@ -82,7 +82,7 @@ func TestPush_ACompactedTopicWithAHighStart(t *testing.T) {
 		fmt.Sprint(setConfigs(t, target, topic)))
 	h.says(0, "mirror verify --link to-new "+topic, "EQUIVALENT")
 	produce(t, target, &kgo.Record{Topic: topic, Key: []byte("later"), Value: []byte("v")})
-	h.says(0, "mirror verify --link to-new "+topic, "EQUIVALENT", "lacks the source's offsets")
+	h.says(0, "mirror verify --link to-new "+topic, "EQUIVALENT", "the target also has the offsets")
 	h.says(0, "push list", "COMPLETE")
 	if names := topicNames(t, target); slices.Contains(names, h.scratchTopic("to-new")) {
 		t.Errorf("the scratch topic is still there: %v", names)
