@@ -161,6 +161,27 @@ func (c Access) ReleaseACLs(ctx context.Context, completed []string) error {
 	return c.storeACLs(ctx, kept)
 }
 
+// Adopt makes copies of those entries of a lock that the applications have too, and returns the others.
+func (c Access) Adopt(ctx context.Context, lock []meta.ACL) (rest []meta.ACL, _ error) {
+	img := c.Broker.Metadata.Image()
+	if !c.Settings().Push.ACLs.Enabled || img.Links[c.ID] == nil {
+		return lock, nil
+	}
+	own, copied := c.ownACLs(img).Selected(), stored.PlanACLs(img.Links[c.ID].PushedACLs)
+	for i, a := range stored.PlanACLs(lock) {
+		switch {
+		case !slices.Contains(own, a):
+			rest = append(rest, lock[i])
+		case !slices.Contains(copied, a):
+			copied = append(copied, a)
+		}
+	}
+	if len(rest) == len(lock) {
+		return lock, nil
+	}
+	return rest, c.storeACLs(ctx, copied)
+}
+
 func (c Access) storeACLs(ctx context.Context, list []plan.ACL) error {
 	acls := make([]meta.ACL, len(list))
 	for i, a := range list {

@@ -99,6 +99,7 @@ func (r *finisher) open(ctx context.Context, target source.Target, jobs []*job) 
 	if err != nil {
 		return nil, err
 	}
+	jobs = r.filter(ctx, jobs, func(j *job) (bool, error) { return true, r.keepDenies(ctx, j) })
 	if gone, err := r.fences.Open(ctx, recordsOf(jobs)); !gone || !r.dropUndo(ctx, jobs) {
 		return nil, err
 	}
@@ -118,6 +119,18 @@ func (r *finisher) open(ctx context.Context, target source.Target, jobs []*job) 
 		_ = r.prober.sweepProbe(ctx, target) // a late request can create it again. After an error, the next wave tries
 	}
 	return append(moves, on(plan.OnPushed, pushes, restored)...), nil
+}
+
+// keepDenies takes the DENYs out of a lock that the applications have too. Their deletion could arrive after the copy that replaces them.
+func (r *finisher) keepDenies(ctx context.Context, j *job) error {
+	if j.Failback {
+		return nil
+	}
+	rest, err := r.access.Adopt(ctx, j.Target.Lock)
+	if err != nil || len(rest) == len(j.Target.Lock) {
+		return err
+	}
+	return r.amend(ctx, []*job{j}, func(_ *job, rec *meta.Push) { rec.Target.Lock = rest })
 }
 
 func restored(j *job, rec *meta.Push) {
