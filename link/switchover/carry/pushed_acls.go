@@ -34,7 +34,7 @@ func (c Access) SyncACLs(ctx context.Context, target ACLTarget) error {
 		if len(changes) == 0 {
 			return nil
 		}
-		if err := c.changeACLs(ctx, target, facts.Copied, changes); err != nil {
+		if err := c.changeACLs(ctx, target, facts.Copied, replacedOf(facts, stored.PlanACLs(img.Links[c.ID].PushedACLs)), changes); err != nil {
 			return err
 		}
 	}
@@ -115,8 +115,23 @@ func (c Access) pushedACLs(img *meta.Image, existing []plan.ACL) plan.PushedACLs
 	return facts
 }
 
-// changeACLs stores each copy before it creates it, and forgets it after it was deleted.
-func (c Access) changeACLs(ctx context.Context, target ACLTarget, copied []plan.ACL, changes []plan.ACLChange) error {
+// replacedOf returns the stored copies of a move that only stand in for a pattern.
+func replacedOf(facts plan.PushedACLs, pushed []plan.ACL) []plan.ACL {
+	if !facts.OfMove {
+		return nil
+	}
+	standIns, own := map[plan.ACL]bool{}, facts.Selected()
+	for _, a := range own {
+		for _, literal := range a.StandIns(facts.Open) {
+			standIns[literal] = true
+		}
+	}
+	return slices.DeleteFunc(pushed, func(a plan.ACL) bool { return !standIns[a] || slices.Contains(own, a) })
+}
+
+// changeACLs stores each copy before it creates it, and forgets it after it was deleted. Those in replaced stay known, because a late request can
+// create one again.
+func (c Access) changeACLs(ctx context.Context, target ACLTarget, copied, replaced []plan.ACL, changes []plan.ACLChange) error {
 	removed := map[plan.ACL]bool{}
 	for _, one := range changes {
 		removed[one.ACL] = one.Remove
@@ -127,13 +142,15 @@ func (c Access) changeACLs(ctx context.Context, target ACLTarget, copied []plan.
 	if len(copied) > pushedACLsMax {
 		return kafka.Errorf(kafka.InvalidRequest, "acl.filters match more than %d ACLs, the maximum for a link that pushes", pushedACLsMax)
 	}
-	if err := c.storeACLs(ctx, copied); err != nil {
+	replaced = replaced[:min(len(replaced), pushedACLsMax-len(copied))]
+	withReplaced := func(list []plan.ACL) []plan.ACL { return slices.Concat(list, plan.WithoutACLs(replaced, list)) }
+	if err := c.storeACLs(ctx, withReplaced(copied)); err != nil {
 		return err
 	}
 	if err := c.applyACLs(ctx, target, "push", changes); err != nil {
 		return err
 	}
-	return c.storeACLs(ctx, slices.DeleteFunc(copied, func(a plan.ACL) bool { return removed[a] }))
+	return c.storeACLs(ctx, withReplaced(slices.DeleteFunc(copied, func(a plan.ACL) bool { return removed[a] })))
 }
 
 // ReleaseACLs leaves the copies to the target that the applications of completed pushes may need. Their originals are about to be cleaned up.
