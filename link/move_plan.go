@@ -113,9 +113,10 @@ func chooseMoved(ctx context.Context, img *meta.Image, from Source, move *meta.L
 	for _, t := range listed {
 		m := img.Mirrors[img.TopicIDs[t.Name]]
 		isSelected := selection.Cover(plan.SourceTopic{Name: t.Name, ID: t.ID, Internal: t.Internal}).Coverage.Gap()
+		isMirrored := m != nil && m.Link == move.ID && stored.NewMirror(m, nil).State.Live()
 		switch inUse := nameFree(img, t.Name); {
 		case kafka.IsInternal(t.Name):
-		case m != nil && m.Link == move.ID && stored.NewMirror(m, nil).State.Live(), isSelected && inUse == nil:
+		case isMirrored, isSelected && inUse == nil:
 			asked.Topics = append(asked.Topics, t.Name)
 		case isSelected && (m == nil || m.Link != move.ID):
 			taken[t.Name] = "This cluster has a topic with this name already."

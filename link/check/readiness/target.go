@@ -96,7 +96,8 @@ func (f *findings) targetConfigs(source, target Brokers) {
 		from, known := source.Configs[c.Name]
 		to, listed := target.Configs[c.Name]
 		isWider := c.Widens(from.Value, to.Value) > 0 && !isTopicDefault(c.Name)
-		if !known || !listed || from.Hidden || to.Hidden || from.Value == to.Value || isWider || c.Serves(to.Value, from.Value) {
+		bothShown := known && listed && !from.Hidden && !to.Hidden
+		if !bothShown || from.Value == to.Value || isWider || c.Serves(to.Value, from.Value) {
 			continue
 		}
 		refusesMore := c.Widens(to.Value, from.Value) > 0 && c.Name != "connections.max.idle.ms" && !isCapacity(c, from)
