@@ -31,16 +31,18 @@ const (
 )
 
 // useUpBudget writes more than leastBudget in small batches, so that those of other producers are acknowledged from a bucket too.
+// It does not wait for each response, because slow ones would keep it below the budget.
 func useUpBudget(t *testing.T, all *Hawser) (stop func()) {
 	const partitions = 6
-	client := Client(t, all.Kafka, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()))
+	client := Client(t, all.Kafka, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()),
+		kgo.ProducerBatchMaxBytes(256<<10), kgo.MaxBufferedRecords(500))
 	CreateTopic(t, client, "ballast", partitions, 3, map[string]string{"retention.ms": "60000", "segment.ms": "60000"})
 	ctx, cancel := context.WithCancel(t.Context())
 	var writers sync.WaitGroup
 	for p := range int32(partitions) {
 		writers.Go(func() {
 			for backoff.Sleep(ctx, 50*time.Millisecond) {
-				client.ProduceSync(ctx, &kgo.Record{Topic: "ballast", Partition: p, Value: make([]byte, 7000)})
+				client.Produce(ctx, &kgo.Record{Topic: "ballast", Partition: p, Value: make([]byte, 7000)}, nil)
 			}
 		})
 	}
