@@ -5,10 +5,21 @@ import "github.com/hawserio/hawser/kafka"
 // UnansweredChanges is needed for Link.Unanswered.
 var UnansweredChanges = Feature{6, "remembering the changes of the other cluster that got no answer"}
 
+// UnansweredUndos is needed for LateChanges.Undos.
+var UnansweredUndos = Feature{7, "remembering the changes of an undo that got no answer"}
+
 // LateChanges has the changes that a link has sent to the other cluster, and that may still take effect.
 type LateChanges struct {
 	ACLs    []UnansweredACL    `json:"acls,omitempty"`
 	Configs []UnansweredConfig `json:"configs,omitempty"`
+	Undos   []UnansweredUndo   `json:"undos,omitempty"`
+}
+
+// UnansweredUndo is the topic of an undo that may be created, or get its ACLs, until a Unix time in ms.
+type UnansweredUndo struct {
+	Name    string `json:"name"`
+	Deleted bool   `json:"deleted,omitempty"` // by hawser, so it must not return
+	UntilMs int64  `json:"until_ms"`
 }
 
 // UnansweredACL may be created so many times, until a Unix time in ms.

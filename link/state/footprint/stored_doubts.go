@@ -16,8 +16,8 @@ import (
 const storedMax = 500
 
 // Record returns the doubts that must outlast this process, or nil. Patterns come first, because a late one closes the most topics.
-func (d *Doubts) Record() *meta.LateChanges {
-	var rec meta.LateChanges
+func (d *Doubts) Record(undos []meta.UnansweredUndo) *meta.LateChanges {
+	rec := meta.LateChanges{Undos: undos}
 	literal := func(a plan.ACL) int {
 		if a.PatternType == "LITERAL" && a.Resource != "*" {
 			return 1
@@ -42,10 +42,20 @@ func (d *Doubts) Record() *meta.LateChanges {
 			}
 		}
 	}
-	if len(rec.ACLs)+len(rec.Configs) == 0 {
+	if len(rec.ACLs)+len(rec.Configs)+len(undos) == 0 {
 		return nil
 	}
 	return &rec
+}
+
+// UndoRecords returns the doubts about undos that a restart would not find by itself.
+func (d *Doubts) UndoRecords() (list []meta.UnansweredUndo) {
+	for _, name := range slices.Sorted(maps.Keys(d.undos)) {
+		if one := d.undos[name]; (one.sent || one.known) && len(list) < storedMax {
+			list = append(list, meta.UnansweredUndo{Name: name, Deleted: one.known, UntilMs: one.until.UnixMilli()})
+		}
+	}
+	return list
 }
 
 // load takes over the doubts of the last process. A change may have arrived while nobody looked, so each gets at least restartMax.
@@ -64,6 +74,9 @@ func (d *Doubts) load(l Link, now time.Time) (full bool) {
 		own := d.configs[one.Topic]
 		put(&own, config{one.ID, one.Name, one.Value}, doubt{until: until(one.UntilMs), copies: one.Copies, sent: true, known: one.Known, back: one.Back})
 		put(&d.configs, one.Topic, own)
+	}
+	for _, one := range link.Unanswered.Undos {
+		put(&d.undos, one.Name, doubt{until: until(one.UntilMs), copies: 1, sent: true, known: one.Deleted})
 	}
 	return max(len(link.Unanswered.ACLs), len(link.Unanswered.Configs)) >= storedMax
 }

@@ -206,7 +206,7 @@ func (k *Keeper) reach(ctx context.Context, pushes []*meta.Push, withPatterns bo
 func (k *Keeper) Begin(ctx context.Context) {
 	l := k.view()
 	k.begunAt = k.Broker.Now()
-	unrecorded := len(l.Want(nil)) > 0 && !k.storesDoubts(ctx)
+	unrecorded := len(l.Want(nil)) > 0 && !k.hasFeature(ctx, meta.UnansweredChanges)
 	k.doubt(func(d *footprint.Doubts) { d.Restart(l, k.begunAt, unrecorded) })
 	k.begun.Store(true)
 	if link := l.Image.Links[k.Link]; link != nil && link.Unanswered != nil { // the credentials of their command may be gone

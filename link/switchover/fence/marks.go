@@ -201,7 +201,7 @@ func (k *Keeper) storeSeen(ctx context.Context) error {
 		return []meta.Change{meta.PutLink(&next)}, nil
 	}
 	due, _ := changes(k.Broker.Metadata.Image())
-	if due == nil || k.Broker.Require != nil && k.Broker.Require(ctx, meta.SeenReleases) != nil {
+	if due == nil || !k.hasFeature(ctx, meta.SeenReleases) {
 		return nil //nolint:nilerr // see above
 	}
 	if err := k.Broker.Metadata.Update(ctx, changes); err != nil {

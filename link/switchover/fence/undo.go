@@ -119,6 +119,7 @@ func (k *Keeper) deleteUndo(ctx context.Context, c connection, name string) erro
 	k.undo.journal = undo.Journal{}
 	err := k.changeUndo(ctx, c, name, func() error { return undo.Drop(ctx, c.Target, name, k.Broker.Now()) })
 	k.doubt(func(d *footprint.Doubts) { d.Deleted(name) })
+	k.keepDoubts(ctx)
 	return err
 }
 
