@@ -160,6 +160,10 @@ func (r *switchRun) failOver(ctx context.Context, rq api.FailoverRequest) error 
 	if err != nil {
 		return err
 	}
+	if status.Live == api.LiveHere {
+		mirrors, _ := r.c.Mirrors(ctx, r.link, "") // the failover has succeeded also without this list
+		writeRepeats(r.people(), mirrors)
+	}
 	return r.end(status, status.Live == api.LiveHere)
 }
 

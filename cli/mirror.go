@@ -211,6 +211,9 @@ func (a *app) remarks(m api.Mirror) error {
 		lines = append(lines, fmt.Sprintf("Warning: the source has up to %d records that were not mirrored. If that number grows, a producer still "+
 			"writes there.", *n))
 	}
+	if len(m.GroupsGoneBack) > 0 {
+		lines = append(lines, repeatsLine(m))
+	}
 	if m.MirrorTopicErrorMessage != "" {
 		lines = append(lines, clean(m.MirrorTopicErrorMessage))
 	}

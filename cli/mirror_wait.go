@@ -4,11 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/hawserio/hawser/internal/backoff"
+	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/rest/api"
 	"github.com/hawserio/hawser/rest/client"
 )
@@ -111,6 +114,7 @@ func (a *app) waitStopped(ctx context.Context, c *client.Client, link string, to
 				last = line
 			}
 			if m.MirrorStatus == "STOPPED" {
+				writeRepeats(a.err, []api.Mirror{m})
 				offline = errors.Join(offline, offlineError(m))
 				break
 			}
@@ -120,6 +124,24 @@ func (a *app) waitStopped(ctx context.Context, c *client.Client, link string, to
 		}
 	}
 	return offline
+}
+
+// writeRepeats ends a switch with the groups that have gone back. Its plan could not know those of a later loss.
+func writeRepeats(out io.Writer, mirrors []api.Mirror) {
+	var lines []string
+	for _, m := range mirrors {
+		if len(m.GroupsGoneBack) > 0 {
+			lines = append(lines, repeatsLine(m))
+		}
+	}
+	if len(lines) > 0 {
+		fmt.Fprintln(out, strings.Join(lines[:min(len(lines), linesMost)], "\n")+brief.More(len(lines), linesMost))
+	}
+}
+
+func repeatsLine(m api.Mirror) string {
+	return clean(fmt.Sprintf("When %s stopped, these groups went back to where the source had lost records, so they could get some twice: %s.",
+		m.MirrorTopicName, brief.List(m.GroupsGoneBack, linesMost)))
 }
 
 // offlineError is the error if partitions of a stopped mirror topic accept no records, or nil if all do.
@@ -159,6 +181,7 @@ func (a *app) waitManyStopped(ctx context.Context, c *client.Client, link string
 		}
 		if left < 0 {
 			var offline error
+			writeRepeats(a.err, mirrors)
 			for _, m := range mirrors {
 				offline = errors.Join(offline, offlineError(m))
 			}

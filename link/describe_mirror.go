@@ -142,6 +142,9 @@ func storedMirror(link *meta.Link, m stored.Mirror) MirrorInfo {
 
 func (ls *Links) mirrorInfo(img *meta.Image, link *meta.Link, m stored.Mirror, h *heard) MirrorInfo {
 	info := storedMirror(link, m)
+	if !m.State.Live() {
+		info.GoneBack = slices.Clone(stored.GoneBack(img, m.Rec))
+	}
 	r := ls.runner(link.ID)
 	if r == nil {
 		info.Lags = lags(m, view{}, ls.env.Now())

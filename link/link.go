@@ -142,6 +142,8 @@ type MirrorInfo struct {
 	TransitionErrors         []Coded
 	// Stranded is how many records the source of a STOPPED topic has beyond the stop, at most. It is nil if that is unknown.
 	Stranded *int64
+	// GoneBack has the groups that continue a STOPPED topic where the source had lost records.
+	GoneBack []string `json:",omitempty"`
 	// Window is nil without a recovery window. Recovered is nil unless the last failover chose its state.
 	Window    *WindowInfo
 	Recovered *Recovered

@@ -15,7 +15,7 @@ import (
 
 func (r *runner) newOutages() *outage.Keeper {
 	return &outage.Keeper{Broker: r.ls.broker, Link: r.id, Require: r.ls.requireOutages, Answers: r.sourceAnswers, Resumed: r.tasks.Poke,
-		Placed: r.tasks.HasPlaced, Forgotten: r.sourceLacksGroup, Wakes: make(chan struct{}, 1)}
+		Placed: r.tasks.HasPlaced, Forgotten: r.sourceLacksGroup, Doubts: r.tasks.Doubts, Wakes: make(chan struct{}, 1)}
 }
 
 func (r *runner) sourceLacksGroup(group string) bool {

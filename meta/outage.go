@@ -93,7 +93,12 @@ type TopicAtStop struct {
 	Groups map[string]map[int32]kafka.Offset `json:"groups,omitempty"`
 	// Forgotten has those of them that the source no longer had at a planned failover, sorted.
 	Forgotten []string `json:"forgotten,omitempty"`
+	// Back has those of them that continue where the source had lost records, sorted.
+	Back []string `json:"back,omitempty"`
 }
+
+// NamesGroupsGoneBack is needed for TopicAtStop.Back.
+var NamesGroupsGoneBack = Feature{7, "records of groups that have gone back to a loss"}
 
 // NamesForgottenGroups is needed for TopicAtStop.Forgotten.
 var NamesForgottenGroups = Feature{5, "records of groups that a source has forgotten"}

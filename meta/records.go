@@ -116,6 +116,9 @@ func (p *Partition) GapEnd() kafka.Offset {
 	return p.Stop.GapEnd
 }
 
+// LoweredOffsets is needed for Mirror.Lowered.
+var LoweredOffsets = Feature{7, "remembering that committed offsets were lowered after a truncation"}
+
 // TruncatedTo returns the lowest offset to which a partition was truncated after its first n truncations. is is false if it was not.
 func (p Partition) TruncatedTo(n int64) (lowest kafka.Offset, is bool) {
 	later := p.Truncations - n
@@ -339,6 +342,8 @@ type Mirror struct {
 	Unmirrored []Unmirrored `json:"unmirrored,omitempty"`
 	// Lost counts records that the source removed before they were mirrored, by partition.
 	Lost []int64 `json:"lost,omitempty"`
+	// Lowered has, by partition, the value of Partition.Truncations up to which committed offsets were lowered.
+	Lowered map[int32]int64 `json:"lowered,omitempty"`
 	// CaughtUpMs is the Unix time in ms at which a mirror of a compacted topic was last caught up, or 0.
 	CaughtUpMs int64 `json:"level_ms,omitempty"`
 	// Missed is the text of DELETIONS_MAY_BE_MISSING while another error is shown: the mirror lacks the deletions still.

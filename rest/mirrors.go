@@ -133,6 +133,7 @@ func (c *call) mirrorJSON(info link.MirrorInfo) api.Mirror {
 		StateTimeMs:             info.StateMs,
 		TargetLink:              info.Target,
 		StrandedRecords:         info.Stranded,
+		GroupsGoneBack:          slices.DeleteFunc(info.GoneBack, func(group string) bool { return !c.allowed(Describe, groupResource(group)) }),
 		RecoveryWindow:          windowJSON(info.Window),
 		Recovered:               recoveredJSON(info.Recovered),
 	}

@@ -2599,6 +2599,7 @@ components:
         recovered: {$ref: '#/components/schemas/Recovered'}
         target_link: {type: string, description: "hawser only. The link that leads to the cluster on which a stopped topic opens. Absent if that is this cluster"}
         stranded_records: {type: integer, format: int64, description: "hawser only. The most records that the source of a STOPPED topic has beyond the offsets where mirroring stopped. Absent if unknown"}
+        groups_gone_back: {type: array, items: {type: string}, description: "hawser only. The groups that continued a STOPPED topic where its source had lost records, so they could get some twice. Only those that you may describe"}
         state_time_ms: {type: integer, format: int64}
         mirror_state_transition_errors: {type: array, items: {$ref: '#/components/schemas/CodedError'}}
     MirrorList:

@@ -41,6 +41,8 @@ type Mirror struct {
 	TargetLink string `json:"target_link,omitempty"`
 	// StrandedRecords is how many records the source of a STOPPED topic has that were not mirrored, at most. It is nil if that is unknown.
 	StrandedRecords *int64 `json:"stranded_records,omitempty"`
+	// GroupsGoneBack continued a STOPPED topic where its source had lost records, so they could get some twice.
+	GroupsGoneBack []string `json:"groups_gone_back,omitempty"`
 	// RecoveryWindow is nil without one. Recovered is nil unless the last failover chose its state.
 	RecoveryWindow *RecoveryWindow `json:"recovery_window,omitempty"`
 	Recovered      *Recovered      `json:"recovered,omitempty"`

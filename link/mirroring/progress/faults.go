@@ -112,7 +112,7 @@ func (f *Partitions) onEvent(e fetcher.Event) {
 		if !e.Saved && !kafka.IsInternal(topic) {
 			f.truncations.unsaved.Add(int64(e.From - e.To))
 		}
-		f.truncations.add(e.Mirror, e.To)
+		f.noteTruncation(e.Mirror, e.To)
 	}
 	f.link.Wake()
 }

@@ -102,7 +102,7 @@ type assignment struct {
 func New(broker *local.Broker, link Link, id kafka.TopicID, name string, newPool NewPool, rpoFile RPOFile) *Partitions {
 	return &Partitions{
 		broker: broker, link: link, id: id, name: name, newPool: newPool, rpoFile: rpoFile, assigned: map[kafka.TopicPartition]assignment{},
-		truncations: truncations{list: map[kafka.TopicPartition]kafka.Offset{}},
+		truncations: truncations{list: map[kafka.TopicPartition]truncation{}},
 		findings:    findings{faulty: map[kafka.TopicPartition]bool{}, lost: map[kafka.TopicPartition]int64{}},
 		ends:        ends{list: map[kafka.TopicPartition]known{}},
 		refusals:    refusals{last: map[kafka.TopicID]time.Time{}},

@@ -179,7 +179,7 @@ func (f *Partitions) recallPartition(img *meta.Image, m stored.Mirror, p int32) 
 	if part == nil || entries == nil || int(p) >= len(entries.List) {
 		return
 	}
-	f.recallTruncations(id, tp, entries.List[p], img.Cluster.ID)
+	f.recallTruncations(img, id, tp, entries.List[p])
 	if f.rpoFile != nil {
 		f.recallEnds(leaders.Led{ID: id, MirrorPartition: part}, tp.Topic)
 	}

@@ -21,18 +21,25 @@ type truncations struct {
 	unsaved atomic.Int64 // see Unsaved
 
 	mu   sync.Mutex
-	list map[kafka.TopicPartition]kafka.Offset // guarded by mu: those that committed offsets are not lowered to yet
+	list map[kafka.TopicPartition]truncation // guarded by mu: those that committed offsets are not lowered to yet
 }
 
-func (t *truncations) add(tp kafka.TopicPartition, to kafka.Offset) {
+// truncation has the lowest end of a partition's pending truncations, and the value of meta.Partition.Truncations after the last one.
+type truncation struct {
+	to     kafka.Offset
+	number int64
+}
+
+func (t *truncations) add(tp kafka.TopicPartition, one truncation) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if known, is := t.list[tp]; !is || to < known {
-		t.list[tp] = to
+	if known, is := t.list[tp]; is {
+		one = truncation{min(one.to, known.to), max(one.number, known.number)}
 	}
+	t.list[tp] = one
 }
 
-func (t *truncations) take() map[kafka.TopicPartition]kafka.Offset {
+func (t *truncations) take() map[kafka.TopicPartition]truncation {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	list := maps.Clone(t.list)
@@ -45,25 +52,42 @@ func (f *Partitions) Unsaved() int64 { return f.truncations.unsaved.Load() }
 
 // Truncated is called when the records of a partition from an offset on are removed or unknown.
 func (f *Partitions) Truncated(partition kafka.TopicPartition, end kafka.Offset) {
-	f.truncations.add(partition, end)
+	f.noteTruncation(partition, end)
 	f.link.Wake()
 }
 
-// truncationsRecalled is the time before the last shutdown whose truncations lower committed offsets again, because a crash may have prevented it. Doing it
-// twice makes consumers read some records again, and never makes them skip any.
+// noteTruncation is called when the partition has stored its cut.
+func (f *Partitions) noteTruncation(tp kafka.TopicPartition, end kafka.Offset) {
+	img, one := f.broker.Metadata.Image(), truncation{to: end}
+	if entries := img.Partitions[img.TopicIDs[tp.Topic]]; entries != nil && int(tp.Partition) < len(entries.List) {
+		one.number = entries.List[tp.Partition].Truncations
+	}
+	f.truncations.add(tp, one)
+}
+
+// truncationsRecalled is the time before the last shutdown whose truncations lower committed offsets again, unless that is stored as done.
+// Doing it twice makes consumers read some records again, and never makes them skip any.
 const truncationsRecalled = 10 * time.Minute
 
 // recallTruncations notes the truncations whose committed offsets may not have been lowered before a restart or a move. It skips those
 // after which the partition has accepted writes: groups may have continued for days since, and the RPO file does not show that time.
-func (f *Partitions) recallTruncations(id kafka.PartitionID, tp kafka.TopicPartition, entry meta.Partition, cluster string) {
-	for _, cut := range entry.Cuts {
+func (f *Partitions) recallTruncations(img *meta.Image, id kafka.PartitionID, tp kafka.TopicPartition, entry meta.Partition) {
+	var lowered int64
+	if rec := img.Mirrors[id.Topic]; rec != nil {
+		lowered = rec.Lowered[id.Partition]
+	}
+	for i, cut := range entry.Cuts {
+		number := entry.Truncations - int64(len(entry.Cuts)-1-i)
+		if lowered > 0 && number <= lowered {
+			continue
+		}
 		if cut.Replaced {
 			continue // a failback sets the groups first
 		}
 		// A truncation removes the lineage from its offset on, so such an entry is newer.
-		stopped := slices.ContainsFunc(entry.Lineage, func(l meta.Lineage) bool { return l.Cluster == cluster && l.Start >= cut.Offset })
+		stopped := slices.ContainsFunc(entry.Lineage, func(l meta.Lineage) bool { return l.Cluster == img.Cluster.ID && l.Start >= cut.Offset })
 		if !stopped && f.lastRun(id).Sub(time.UnixMilli(cut.AtMs)) < truncationsRecalled {
-			f.truncations.add(tp, cut.Offset)
+			f.truncations.add(tp, truncation{cut.Offset, number})
 		}
 	}
 }
@@ -88,7 +112,7 @@ func (f *Partitions) LowerOffsets(ctx context.Context) {
 	}
 	img := f.broker.Metadata.Image()
 	byTopic := map[string][]kafka.Offset{}
-	for tp, to := range list {
+	for tp, one := range list {
 		topic := img.Topics[img.TopicIDs[tp.Topic]]
 		if topic == nil || tp.Partition >= topic.Partitions {
 			continue
@@ -96,22 +120,55 @@ func (f *Partitions) LowerOffsets(ctx context.Context) {
 		if byTopic[tp.Topic] == nil {
 			byTopic[tp.Topic] = slices.Repeat([]kafka.Offset{math.MaxInt64}, int(topic.Partitions))
 		}
-		byTopic[tp.Topic][tp.Partition] = to
+		byTopic[tp.Topic][tp.Partition] = one.to
 	}
+	done := map[kafka.TopicID]map[int32]int64{}
 	for topic, ends := range byTopic {
 		id := img.TopicIDs[topic]
 		lowered, err := leaders.Clamp(ctx, f.broker, stored.Mirror{Rec: img.Mirrors[id], Topic: img.Topics[id]}, ends)
+		numbers := map[int32]int64{}
+		for p := range int32(len(ends)) {
+			tp := kafka.TopicPartition{Topic: topic, Partition: p}
+			if one, is := list[tp]; is && err != nil {
+				f.truncations.add(tp, one)
+			} else if one.number > 0 {
+				numbers[p], done[id] = one.number, numbers
+			}
+		}
 		if err != nil {
 			f.broker.Logger.Warn("cannot lower committed offsets after a truncation yet", "link", f.name, "topic", topic, "error", err)
-			for p, to := range ends {
-				if to != math.MaxInt64 {
-					f.truncations.add(kafka.TopicPartition{Topic: topic, Partition: int32(p)}, to)
-				}
-			}
-			continue
-		}
-		if lowered > 0 {
+		} else if lowered > 0 {
 			f.broker.Logger.Warn("committed offsets lowered after a truncation", "link", f.name, "topic", topic, "offsets", lowered)
 		}
 	}
+	f.storeLowered(ctx, done)
+}
+
+// storeLowered keeps a restart from sending back the groups that have read on since. A failure only allows that.
+func (f *Partitions) storeLowered(ctx context.Context, done map[kafka.TopicID]map[int32]int64) {
+	if len(done) == 0 || f.broker.Require != nil && f.broker.Require(ctx, meta.LoweredOffsets) != nil {
+		return
+	}
+	for topics := range slices.Chunk(slices.Collect(maps.Keys(done)), stored.BatchMax) {
+		err := f.broker.Metadata.Update(ctx, func(img *meta.Image) (changes []meta.Change, _ error) {
+			for _, topic := range topics {
+				if rec := img.Mirrors[topic]; rec != nil {
+					changes = append(changes, meta.PutMirror(withLowered(*rec, done[topic])))
+				}
+			}
+			return changes, nil
+		})
+		if err != nil {
+			f.broker.Logger.Debug("cannot store that committed offsets were lowered", "link", f.name, "error", err)
+		}
+	}
+}
+
+func withLowered(rec meta.Mirror, numbers map[int32]int64) *meta.Mirror {
+	all := maps.Clone(numbers)
+	for p, number := range rec.Lowered {
+		all[p] = max(all[p], number)
+	}
+	rec.Lowered = all
+	return &rec
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
-	"github.com/hawserio/hawser/link/switchover/outage"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -61,7 +60,7 @@ func Configs(img *meta.Image, rec *meta.Push, topic *meta.Topic, there map[strin
 		return plan.CarriedConfigs(there, topic.Configs, include), nil
 	}
 	states := plan.ConfigStates{Here: topic.Configs, There: there, Include: include, Own: rec.Merged().OwnConfigs}
-	if stop := outage.AtStop(img, img.Mirrors[rec.Topic]); stop != nil {
+	if stop := stored.AtStop(img, img.Mirrors[rec.Topic]); stop != nil {
 		states.Then = stop.Configs
 	}
 	return plan.MergeConfigs(states)

@@ -18,7 +18,6 @@ import (
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/position"
 	"github.com/hawserio/hawser/link/state/stored"
-	"github.com/hawserio/hawser/link/switchover/outage"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -204,7 +203,7 @@ func (v groupView) plan(t *Topic) *GroupPlan {
 	for _, c := range v.own[t] {
 		own[c.Group] = true
 	}
-	moved, stop, rereads := "", outage.AtStop(v.img, v.img.Mirrors[t.Topic]), v.rereads(t)
+	moved, stop, rereads := "", stored.AtStop(v.img, v.img.Mirrors[t.Topic]), v.rereads(t)
 	for i, c := range v.own[t] {
 		key := groupPartition{v.nameThere(c.Group), c.Partition}
 		s := plan.OffsetStates{Then: kafka.NoOffset, Here: c.Offset, There: offsetIn(there, key), Separate: v.separate(t, c.Group),

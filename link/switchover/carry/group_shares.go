@@ -15,7 +15,6 @@ import (
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
-	"github.com/hawserio/hawser/link/switchover/outage"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/share/ranges"
 )
@@ -128,7 +127,7 @@ func (v groupView) formerShares(t *Topic) shareStates {
 
 // chooseShares decides by their start offsets which states of this cluster go to the target, as plan does for committed offsets.
 func (v groupView) chooseShares(t *Topic, p *GroupPlan) {
-	there, stop := v.formerShares(t), outage.AtStop(v.img, v.img.Mirrors[t.Topic])
+	there, stop := v.formerShares(t), stored.AtStop(v.img, v.img.Mirrors[t.Topic])
 	for _, name := range slices.Sorted(maps.Keys(v.ownShares[t])) {
 		group := v.nameThere(name)
 		switch prefixed := v.set.Offsets.GroupPrefix + group; {

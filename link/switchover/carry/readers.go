@@ -10,7 +10,6 @@ import (
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/stored"
-	"github.com/hawserio/hawser/link/switchover/outage"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -92,7 +91,7 @@ func (r Groups) findExpired(ctx context.Context, v groupView, topics []*Topic, f
 		for _, group := range found[i].groups() {
 			names = append(names, prefix+group)
 		}
-		stop := outage.AtStop(v.img, v.img.Mirrors[t.Topic])
+		stop := stored.AtStop(v.img, v.img.Mirrors[t.Topic])
 		for _, c := range v.own[t] {
 			arrived[c.Group] = arrived[c.Group] || stop != nil && c.Offset != offsetIn(stop.Groups[c.Group], c.Partition)
 		}

@@ -11,7 +11,6 @@ import (
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
-	"github.com/hawserio/hawser/link/switchover/outage"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -71,7 +70,7 @@ func (p *GroupPlan) forgotten(atStop map[string]map[int32]kafka.Offset, prefix s
 func (v groupView) dropForgotten() {
 	needed := map[string]bool{}
 	for t, commits := range v.own {
-		stop := outage.AtStop(v.img, v.img.Mirrors[t.Topic])
+		stop := stored.AtStop(v.img, v.img.Mirrors[t.Topic])
 		for _, c := range commits {
 			forgotten := t.Failback && stop != nil && slices.Contains(stop.Forgotten, c.Group) && offsetIn(stop.Groups[c.Group], c.Partition) == c.Offset
 			needed[c.Group] = needed[c.Group] || !forgotten || len(v.present[v.nameThere(c.Group)].List) > 0

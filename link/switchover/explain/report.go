@@ -169,11 +169,13 @@ func (r *reporting) failover(p sw.Plan, principal string) {
 // stops adds what the topics lacked when they stopped.
 func (r *reporting) stops() {
 	most := new(int64)
+	var back []string
 	for _, m := range r.state.Topics {
 		stop := m.Rec.LastStop
 		if m.State.Live() || stop == nil {
 			continue
 		}
+		back = append(back, stored.GoneBack(r.state.Image, m.Rec)...)
 		t := r.topic(m.Name)
 		drained := r.rec.Planned && stop.AtMs >= r.rec.FailoverMs && !slices.ContainsFunc(stop.Lags, func(lag int64) bool { return lag != 0 })
 		switch {
@@ -193,6 +195,10 @@ func (r *reporting) stops() {
 		}
 	}
 	r.Failover.RPOMs = most
+	if len(back) > 0 {
+		slices.Sort(back)
+		r.Failover.Warnings = with(r.Failover.Warnings, messages(r.state.Link.Name, sw.Note{Kind: sw.GroupsGoBack, Names: slices.Compact(back)}))
+	}
 }
 
 // failback adds what a command begins.

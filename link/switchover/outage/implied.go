@@ -61,7 +61,7 @@ func unrecorded(img *meta.Image, link kafka.TopicID) *meta.Outage {
 		switch {
 		case m.Link != link:
 		case stored.NewMirror(m, nil).State == mirror.Stopped:
-			if leftSilentSource(m.LastStop) && AtStop(img, m) == nil {
+			if leftSilentSource(m.LastStop) && stored.AtStop(img, m) == nil {
 				downMs = max(downMs, m.LastStop.AtMs)
 			}
 		case img.FailbackOf(m.Topic) == nil:

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
+	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -36,6 +37,8 @@ type Keeper struct {
 	Placed func(group, topic string) bool
 	// Forgotten reports whether the source is known to lack a group of this cluster. It sends no request.
 	Forgotten func(group string) bool
+	// Doubts returns the groups whose positions are not exact. It does not need the source.
+	Doubts func(context.Context) (plan.Doubts, error)
 	// Resumed is called when the tasks may follow the source again.
 	Resumed func()
 	Wakes   chan struct{} // room for one

@@ -48,7 +48,7 @@ func Began(img *meta.Image, link kafka.TopicID, stoppedMs int64) int64 {
 func LeftBehind(img *meta.Image, link kafka.TopicID, returning map[string]bool, there map[plan.ACL]bool) (left Left) {
 	o := meta.Outage{SinceMs: math.MaxInt64}
 	for _, m := range stored.Mirrors(img, link) {
-		switch stop := AtStop(img, m.Rec); {
+		switch stop := stored.AtStop(img, m.Rec); {
 		case !hasStopped(m):
 		case !returning[m.Topic.Name] && !stored.Running(img.FailbackOf(m.Topic.ID)):
 			left.Stopped = append(left.Stopped, m.Topic.Name)

@@ -13,18 +13,6 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-// AtStop returns the state in which a STOPPED topic stopped, or nil if that was not recorded.
-func AtStop(img *meta.Image, m *meta.Mirror) *meta.TopicAtStop {
-	if m == nil || m.LastStop == nil || img.Links[m.Link] == nil {
-		return nil
-	}
-	h := img.Histories[meta.HistoryID(m.Topic, img.Links[m.Link].RemoteClusterID)]
-	if h == nil || h.Stop == nil || h.Stop.AtMs != m.LastStop.AtMs {
-		return nil
-	}
-	return h.Stop
-}
-
 // SyncWaits reports whether ACL sync and auto-mirroring wait, because the link has failed over from a source that did not answer. That source
 // may come back with old ACLs and topics, or with none.
 func SyncWaits(img *meta.Image, link kafka.TopicID) bool {

@@ -24,6 +24,7 @@ type snapshot struct {
 	groups    map[string]map[string]map[int32]kafka.Offset // by topic
 	sizes     map[string]int
 	forgotten map[string][]string // groups by topic
+	back      map[string][]string // the same
 	accessCopy
 	joined bool // the outage is stored
 }
@@ -75,7 +76,7 @@ func (k *Keeper) take(ctx context.Context, stopping []stored.Mirror) *snapshot {
 	defer cancel()
 	positions, _ := leaders.Positions(ctx, k.Broker, s.stopping)                         // a group that is missing counts as having moved here
 	s.groups, s.sizes = byTopic(append(positions, k.sharePositions(ctx, s.stopping)...)) // all kinds of groups have one namespace
-	s.forgotten = k.forgottenGroups(ctx, s)
+	s.forgotten, s.back = k.forgottenGroups(ctx, s), k.groupsGoneBack(ctx, s)
 	if Of(img, k.Link) == nil && len(k.unwritten) == 0 {
 		s.accessCopy = k.copyAccess(img)
 	}
@@ -96,6 +97,28 @@ func (k *Keeper) forgottenGroups(ctx context.Context, s *snapshot) map[string][]
 		for _, name := range found[topic] {
 			s.sizes[topic] += len(name)
 		}
+	}
+	return found
+}
+
+// groupsGoneBack returns those of the recorded groups that can get records twice (rule H3).
+func (k *Keeper) groupsGoneBack(ctx context.Context, s *snapshot) map[string][]string {
+	if k.Doubts == nil {
+		return nil
+	}
+	doubts, _ := k.Doubts(ctx) // it has the groups of the coordinators that answer
+	found := map[string][]string{}
+	for _, gap := range doubts.Back {
+		if s.groups[gap.Topic][gap.Group] != nil {
+			found[gap.Topic] = append(found[gap.Topic], gap.Group)
+			s.sizes[gap.Topic] += len(gap.Group)
+		}
+	}
+	if len(found) == 0 || k.Broker.Require != nil && k.Broker.Require(ctx, meta.NamesGroupsGoneBack) != nil {
+		return nil
+	}
+	for _, groups := range found {
+		slices.Sort(groups)
 	}
 	return found
 }
@@ -206,7 +229,7 @@ func (k *Keeper) writeTopics(ctx context.Context, s *snapshot) error {
 				for _, m := range some {
 					if s.lacks(img, m) {
 						stop := &meta.TopicAtStop{Outage: k.Link, AtMs: m.Rec.StateMs, Configs: m.Topic.Configs, Groups: s.groups[m.Topic.Name],
-							Forgotten: s.forgotten[m.Topic.Name]}
+							Forgotten: s.forgotten[m.Topic.Name], Back: s.back[m.Topic.Name]}
 						changes = append(changes, meta.PutHistory(meta.History{Topic: m.Topic.ID, Name: m.Topic.Name, Cluster: s.cluster, Stop: stop}))
 					}
 				}

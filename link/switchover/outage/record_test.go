@@ -11,6 +11,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -54,7 +55,7 @@ func TestALargeRecordIsFinishedAfterTheTopicsHaveOpened(t *testing.T) {
 		}
 		metadata.left = -1
 		left := LeftBehind(c.img, linkID, map[string]bool{"a": true, "b": true}, nil)
-		if len(left.Revoked) != 1 || len(AccessAtStop(c.img, linkID).ACLs) != acls || AtStop(c.img, c.img.Mirrors[idOf("b")]) == nil {
+		if len(left.Revoked) != 1 || len(AccessAtStop(c.img, linkID).ACLs) != acls || stored.AtStop(c.img, c.img.Mirrors[idOf("b")]) == nil {
 			t.Fatalf("with %d transactions in time, %+v is left", inTime, left)
 		}
 		c.waits(true, "all have failed over")
@@ -115,7 +116,7 @@ func TestOlderBrokersGetNoPages(t *testing.T) {
 		c.keeper.Broker.Require = func(context.Context, meta.Feature) error { return kafka.Errorf(kafka.InvalidRequest, "Upgrade it.") }
 		c.stop("a", false)
 		recorded := AccessAtStop(c.img, linkID) != nil
-		if len(c.img.AccessPages) > 0 || recorded != (acls == UnpagedMax) || AtStop(c.img, c.img.Mirrors[idOf("a")]) == nil {
+		if len(c.img.AccessPages) > 0 || recorded != (acls == UnpagedMax) || stored.AtStop(c.img, c.img.Mirrors[idOf("a")]) == nil {
 			t.Errorf("%d ACLs have %d pages, recorded: %v", acls, len(c.img.AccessPages), recorded)
 		}
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/mirroring/task"
 	"github.com/hawserio/hawser/link/state/plan"
-	"github.com/hawserio/hawser/link/switchover/outage"
+	"github.com/hawserio/hawser/link/state/stored"
 )
 
 // aheadMax is how long a broker that does not answer can delay the plan of a failover.
@@ -104,7 +104,7 @@ func (r *Runner) askDeletedGroups(ctx context.Context, job Job) error {
 	}
 	deleted := map[string]bool{}
 	for _, m := range job.mirrors() {
-		stop := outage.AtStop(job.State.Image, m.Rec)
+		stop := stored.AtStop(job.State.Image, m.Rec)
 		if stop == nil {
 			continue
 		}

@@ -18,7 +18,6 @@ import (
 	"github.com/hawserio/hawser/link/state/loss"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/state/switching"
-	"github.com/hawserio/hawser/link/switchover/outage"
 	"github.com/hawserio/hawser/link/switchover/replay"
 	"github.com/hawserio/hawser/meta"
 )
@@ -158,7 +157,7 @@ func compareEnds(ctx context.Context, src source.Client, img *meta.Image, mirror
 // hasMoved takes both ends of the gap for one position. A group counts as moved if the failover has not recorded where it was.
 func hasMoved(img *meta.Image, p group.Position) bool {
 	id, partition := img.TopicIDs[p.TopicPartition.Topic], p.TopicPartition.Partition
-	began, stop := outage.AtStop(img, img.Mirrors[id]), img.Partitions[id].List[partition].Stop
+	began, stop := stored.AtStop(img, img.Mirrors[id]), img.Partitions[id].List[partition].Stop
 	if began == nil || stop == nil {
 		return true
 	}

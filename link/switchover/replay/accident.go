@@ -14,7 +14,6 @@ import (
 	"github.com/hawserio/hawser/link/state/delivery"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/stored"
-	"github.com/hawserio/hawser/link/switchover/outage"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -187,7 +186,7 @@ func (r *repairRun) presentOutage(ctx context.Context) (*accident, error) {
 	mirrors := map[string]stored.Mirror{}
 	for _, m := range stored.Mirrors(r.img, r.link.ID) {
 		mirrors[m.Rec.SourceTopic] = m
-		began := outage.AtStop(r.img, m.Rec)
+		began := stored.AtStop(r.img, m.Rec)
 		for p, entry := range r.img.Partitions[m.Topic.ID].List {
 			if m.State != mirror.Stopped || entry.Stop == nil {
 				continue

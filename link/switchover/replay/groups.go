@@ -17,7 +17,6 @@ import (
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/position"
 	"github.com/hawserio/hawser/link/state/stored"
-	"github.com/hawserio/hawser/link/switchover/outage"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -177,7 +176,7 @@ func (p *pieceRun) rewindTo(lost lostLog) error {
 
 // onSource returns how far a group of the live side has got on the source.
 func (p *pieceRun) onSource(c commit) kafka.Offset {
-	if began := outage.AtStop(p.repair.img, p.job.mirror); began != nil && !p.job.OnSource {
+	if began := stored.AtStop(p.repair.img, p.job.mirror); began != nil && !p.job.OnSource {
 		return min(c.Offset, began.Groups[c.group][p.partition])
 	}
 	return c.Offset

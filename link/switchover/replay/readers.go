@@ -13,7 +13,7 @@ import (
 	"github.com/hawserio/hawser/link/state/delivery"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/position"
-	"github.com/hawserio/hawser/link/switchover/outage"
+	"github.com/hawserio/hawser/link/state/stored"
 )
 
 // Groups count by their commits: hawser cannot see what one has processed since its last.
@@ -161,7 +161,7 @@ func (p *pieceRun) nameIdle() {
 
 // isIdle reports whether a group of this cluster has no members, and has not moved since the failover.
 func (p *pieceRun) isIdle(uses map[string]plan.GroupUse, at commit) bool {
-	began := outage.AtStop(p.repair.img, p.job.mirror)
+	began := stored.AtStop(p.repair.img, p.job.mirror)
 	return began != nil && !uses[at.group].Members && began.Groups[at.group][p.partition] == at.Offset
 }
 
@@ -177,7 +177,7 @@ func (p *pieceRun) doubtCommit(g *delivery.Group, c commit) error {
 		return false
 	})
 	dated := p.repair.history.dated(p.sourcePartition(), c)
-	if began := outage.AtStop(p.repair.img, p.job.mirror); began != nil {
+	if began := stored.AtStop(p.repair.img, p.job.mirror); began != nil {
 		dated.Synced = began.Groups[p.repair.groupPrefix+g.Name][p.partition]
 	}
 	read := log.Locate(dated)

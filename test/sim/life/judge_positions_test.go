@@ -17,7 +17,8 @@ import (
 
 // lostEnds is what the applications know of the log ends that a partition has lost.
 type lostEnds struct {
-	count int
+	count  int
+	lowest kafka.Offset // of the lost records
 	// unseen says that hawser had none of the records of some loss, sudden that new ones could follow a commit at once, and wrongClock that a
 	// new one has a wrong timestamp.
 	unseen, sudden, wrongClock bool
@@ -42,6 +43,9 @@ func (w *world) loseEnd(tp kafka.TopicPartition, cut kafka.Offset, pause time.Du
 		return r.Offset == lost[0].Offset && r.Timestamp == lost[0].Timestamp && textOf(r) == textOf(lost[0])
 	})
 	l.unseen = l.unseen || !mirrored
+	if l.count == 0 || cut < l.lowest {
+		l.lowest = cut
+	}
 	l.count++
 	w.script(fmt.Sprintf("kafka lose %s %d", placeOf(tp), cut), fmt.Sprint("pass ", pause))
 	l.sudden = l.sudden || time.Since(l.committed) < 3*time.Second
@@ -59,12 +63,13 @@ func (w *world) skippersOf(tp kafka.TopicPartition, offset kafka.Offset) map[str
 	return groups
 }
 
-var rewindLine = regexp.MustCompile(`Rewind +group (\w+) on (\w+)-(\d+), from offset (\d+)`)
+var rewindLine = regexp.MustCompile(`Rewind +group (\w+) on (\w+)-(\d+), from offset (\d+) to (\d+)`)
 
-// noteRewinds reads what a repair has shown.
+// noteRewinds reads what a repair has shown. Only a loss excuses them, and only as far back as it goes.
 func (w *world) noteRewinds(shown string) {
 	for _, found := range rewindLine.FindAllStringSubmatch(shown, -1) {
-		if l := w.lostEndsOf(w.partition(found[2] + "/" + found[3])); l.count > 0 {
+		l := w.lostEndsOf(w.partition(found[2] + "/" + found[3]))
+		if l.count > 0 && kafka.Offset(w.number(found, 5)) >= l.lowest {
 			l.rewound[found[1]] = kafka.Offset(w.number(found, 4))
 		}
 	}
@@ -86,8 +91,8 @@ type reading struct {
 	there, here       []string
 	skipped, repeated []string
 	mayLag            bool // the switch could not wait for the last commits
-	// outdated says that hawser has found the loss only after the plan, or has restarted since, which sends all groups back to a recent loss.
-	outdated bool
+	// result is what the switch has said at its end. It counts only if hawser has found the loss after the plan.
+	result string
 }
 
 // newReading has a record as skipped only if its group has never had it.
@@ -101,33 +106,33 @@ func (w *world) newReading(group string, tp kafka.TopicPartition, there, here []
 }
 
 // positionCounts adds up the readings of a search.
-type positionCounts struct{ all, afterLoss, repeat, unnamed, excepted, deletions atomic.Int64 }
+type positionCounts struct{ all, afterLoss, repeat, late, excepted, deletions atomic.Int64 }
 
 func countPositions(t *testing.T) *positionCounts {
 	n := &positionCounts{}
 	t.Cleanup(func() {
-		t.Logf("%d positions, %d of them after a loss: %d repeat records, %d more after an outdated plan, and %d skip some without evidence of it. "+
-			"%d deletions need a command", n.all.Load(), n.afterLoss.Load(), n.repeat.Load(), n.unnamed.Load(), n.excepted.Load(), n.deletions.Load())
+		t.Logf("%d positions, %d of them after a loss: %d repeat records, %d more are named only by the result, and %d skip some without evidence of it. "+
+			"%d deletions need a command", n.all.Load(), n.afterLoss.Load(), n.repeat.Load(), n.late.Load(), n.excepted.Load(), n.deletions.Load())
 	})
 	return n
 }
 
 // judgeReading applies the rule. plan is what the switch has shown.
 func (w *world) judgeReading(r reading, plan string, n *positionCounts) {
-	names := func(warning string) bool {
-		return regexp.MustCompile(warning + `.*\b` + r.group + `\b`).MatchString(plan)
+	names := func(text, warning string) bool {
+		return regexp.MustCompile(warning + `.*\b` + r.group + `\b`).MatchString(text)
 	}
 	l := w.lostEndsOf(r.tp)
 	skips, repeats := len(r.skipped) > 0, len(r.repeated) > 0
-	unnamed := repeats && !names("can get some twice")
+	unnamed := repeats && !names(plan, "can get some twice")
 	blind := l.unseen && (w.hidesLogs || l.wrongClock || l.sudden)
 	inexact := l.count == 0 && !r.mayLag && !slices.Equal(r.there, r.here)
 	switch {
 	case inexact, skips && !blind:
 		w.fail("group %s gets %v of %s on Kafka, and %v here", r.group, r.there, r.tp, r.here)
-	case !skips && unnamed && r.outdated && l.count > 0:
-		n.unnamed.Add(1)
-	case skips && !names("commits with an old leader epoch"), unnamed:
+	case !skips && unnamed && names(r.result, "could get some twice"):
+		n.late.Add(1)
+	case skips && !names(plan, "commits with an old leader epoch"), unnamed:
 		w.fail("group %s gets %v of %s on Kafka, and %v here, and the plan does not name it", r.group, r.there, r.tp, r.here)
 	case skips:
 		n.excepted.Add(1)

@@ -123,7 +123,7 @@ func (w *world) checkReturned(tp kafka.TopicPartition) {
 		case e == nil || e.tp != tp || !e.committed():
 			w.fail("Kafka has %q at offset %d of %s, which nobody has committed there", text, r.Offset, tp)
 		case copies[text] == 2 && e.unmirrored && w.repaired:
-		case copies[text] == 2 && !e.here && t.abortedByHand && t.translated: // the copy begins at the aborted record, and the plan warns of that
+		case copies[text] == 2 && !e.here && t.abortedByHand && t.translated: // the copy begins at the aborted record, as docs/failback.md says
 		case copies[text] > 1 && !rewritten(e):
 			w.fail("Kafka has %s twice in %s", text, tp)
 		}

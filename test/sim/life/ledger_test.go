@@ -36,8 +36,7 @@ type ledger struct {
 	// promised is set from a plan that loses no record, until its failover has ended.
 	promised bool
 	plan     api.SwitchPlan // the last one that the present command has got for a failover
-	plans    string         // what failovers have shown
-	planner  *process       // of the last of those plans
+	plans    string         // the warnings of the plans of failovers
 	// accepted says that the operator has accepted a difference.
 	accepted bool
 	// liveWins says that a command has asked for the keys of hawser.
@@ -206,16 +205,10 @@ func (w *world) typed(args []string, shown string, ok bool) {
 		_, is := flags[word]
 		return is
 	}
-	if has("failover") {
-		w.plans += shown
-	}
-	if has("failover") && (has("--dry-run") || len(w.plan.Lines) > 0) {
-		w.planner = w.hawser.process
-	}
-	w.noteRewinds(shown)
 	if has("--dry-run") {
 		return
 	}
+	w.noteRewinds(shown)
 	for name, t := range w.topics {
 		names := func(flag string) bool {
 			return has(flag) && (has(name) || has("--pattern") || slices.Contains(strings.Split(flags[flag], ","), name))

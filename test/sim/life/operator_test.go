@@ -170,6 +170,7 @@ func (p *process) RoundTrip(r *http.Request) (*http.Response, error) {
 		resp.Body = io.NopCloser(bytes.NewReader(body))
 		p.m.w.plan = api.SwitchPlan{}
 		json.Unmarshal(body, &p.m.w.plan)
+		p.m.w.plans += strings.Join(p.m.w.plan.Warnings, "\n") + "\n"
 	}
 	if w := p.m.w; w.unseen != "" && r.URL.Query().Get("validate_only") == "true" {
 		lines := strings.Split(w.unseen, "; ")

@@ -74,10 +74,13 @@ func (s *shaker) judge(tp kafka.TopicPartition) bool {
 			continue
 		}
 		r := s.newReading(group, tp, shared(s.there(), s.here(), group), shared(s.here(), s.there(), group))
-		r.mayLag, r.outdated = !s.promised, s.planner != s.hawser.process
+		r.mayLag = !s.promised
 		// A plan cannot know of later commits.
 		r.repeated = slices.DeleteFunc(r.repeated, func(text string) bool { return s.synced[text][group] == nil })
 		s.judgeReading(r, s.plans, s.counts)
+		for _, text := range r.here { // a return to Kafka must not take them away again
+			delete(s.byText[text].skippers, group)
+		}
 		for _, text := range r.skipped {
 			s.byText[text].skippers[group] = true
 		}

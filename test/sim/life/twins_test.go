@@ -116,7 +116,11 @@ func (w *twin) Leave(how twins.Switch) {
 		command = "hawser mirror promote --pattern .* --link prod --wait"
 	}
 	beganMs := time.Now().UnixMilli()
+	w.plans = ""
 	w.shown, w.moved = w.do("%s", command), true
+	if how == twins.Promotion {
+		w.plans, _, _ = strings.Cut(w.shown, "stopped, these groups went back") // the result follows
+	}
 	img := w.image()
 	for tp := range w.lostEnds {
 		if parts := img.Partitions[img.TopicIDs[tp.Topic]]; parts != nil && int(tp.Partition) < len(parts.List) {
@@ -145,8 +149,12 @@ func (w *twin) judge(script twins.Script, alone, switched twins.Seen) {
 		return list
 	}
 	for reader, r := range readings {
+		var result string
+		if w.foundLate[reader.TopicPartition] {
+			result = w.shown
+		}
 		w.judgeReading(reading{group: w.named(reader.Group), tp: reader.TopicPartition, there: named(r.Alone), here: named(r.Switched),
-			skipped: named(r.Skipped), repeated: named(r.Repeated), outdated: w.foundLate[reader.TopicPartition]}, w.shown, w.counts)
+			skipped: named(r.Skipped), repeated: named(r.Repeated), result: result}, w.plans, w.counts)
 	}
 }
 
