@@ -10,6 +10,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
+	"github.com/hawserio/hawser/link/state/stored"
 )
 
 // Rule H3: a group skips no record on hawser that it would get on Kafka. In doubt, it repeats records, and the plan names it. Without a loss, its
@@ -25,11 +26,12 @@ type lostEnds struct {
 	committed                  time.Time               // when a group last did so
 	beyond                     map[string]kafka.Offset // where the losses have left each group on Kafka
 	rewound                    map[string]kafka.Offset // from where a repair has moved a group back, and has said so
+	offered                    map[string][]string     // what each group had still to get here after the last failover
 }
 
 func (w *world) lostEndsOf(tp kafka.TopicPartition) *lostEnds {
 	if w.lostEnds[tp] == nil {
-		w.lostEnds[tp] = &lostEnds{beyond: map[string]kafka.Offset{}, rewound: map[string]kafka.Offset{}}
+		w.lostEnds[tp] = &lostEnds{beyond: map[string]kafka.Offset{}, rewound: map[string]kafka.Offset{}, offered: map[string][]string{}}
 	}
 	return w.lostEnds[tp]
 }
@@ -61,6 +63,14 @@ func (w *world) skippersOf(tp kafka.TopicPartition, offset kafka.Offset) map[str
 		groups[group] = offset < at && w.there().position(group, tp) == at
 	}
 	return groups
+}
+
+// maySkip excuses what a group would skip on Kafka alone. If hawser has seen the loss, a failback that writes must not take away what the failover
+// has given back to the group.
+func (w *world) maySkip(group string, e *entry) bool {
+	p, l := w.push(e.tp.Topic), w.lostEndsOf(e.tp)
+	corrects := p != nil && stored.MethodOf(p).Writes() && !l.unseen
+	return e.skippers[group] && (!corrects || !slices.Contains(l.offered[group], e.text))
 }
 
 var rewindLine = regexp.MustCompile(`Rewind +group (\w+) on (\w+)-(\d+), from offset (\d+) to (\d+)`)

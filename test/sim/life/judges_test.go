@@ -49,7 +49,7 @@ func (w *world) checkGroup(group string, tp kafka.TopicPartition, next kafka.Off
 		case e == nil || r.Value == nil:
 		case e.unmirrored:
 			repeats = repeats || r.Offset >= next && t.translated // the group goes back to it
-		case r.Offset < next && (e.skippers[group] || !e.here && slices.Contains(coming, e.text)):
+		case r.Offset < next && (w.maySkip(group, e) || !e.here && slices.Contains(coming, e.text)):
 		case r.Offset >= next && r.Offset < w.lostEndsOf(tp).rewound[group]:
 		case r.Offset < next && e.readers[group] == nil:
 			w.fail("group %s is at offset %d of %s, and has skipped %s at %d", group, next, tp, e.text, r.Offset)

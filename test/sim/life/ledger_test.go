@@ -206,6 +206,9 @@ func (w *world) typed(args []string, shown string, ok bool) {
 		return is
 	}
 	if has("--dry-run") {
+		if has("mirror") && has("failover") {
+			w.plans += shown
+		}
 		return
 	}
 	w.noteRewinds(shown)

@@ -78,9 +78,7 @@ func (s *shaker) judge(tp kafka.TopicPartition) bool {
 		// A plan cannot know of later commits.
 		r.repeated = slices.DeleteFunc(r.repeated, func(text string) bool { return s.synced[text][group] == nil })
 		s.judgeReading(r, s.plans, s.counts)
-		for _, text := range r.here { // a return to Kafka must not take them away again
-			delete(s.byText[text].skippers, group)
-		}
+		s.lostEndsOf(tp).offered[group] = r.here
 		for _, text := range r.skipped {
 			s.byText[text].skippers[group] = true
 		}
