@@ -206,7 +206,7 @@ func TestConfigsThatTheSourceCannotGiveOrTheMirrorCannotTake(t *testing.T) {
 		data, _ := s.h.Must("GET", s.h.path("/links/auto/mirrors"), nil)["data"].([]any)
 		return len(data)
 	}
-	eventually.Within(t, 5*time.Minute, "all but ten are mirrored, and the task lists the ten", func() (bool, string) {
+	eventually.Progress(t, "all but ten are mirrored, and the task lists the ten", func() (bool, int, string) {
 		state, text := s.h.task("auto", "AutoCreateMirror")
 		listed := 0
 		for i := range 10 {
@@ -214,7 +214,8 @@ func TestConfigsThatTheSourceCannotGiveOrTheMirrorCannotTake(t *testing.T) {
 				listed++
 			}
 		}
-		return mirrors() == topics-10 && state == "IN_ERROR" && listed == 10, fmt.Sprint(mirrors(), state, text)
+		n := mirrors()
+		return n == topics-10 && state == "IN_ERROR" && listed == 10, n, fmt.Sprint(n, state, text)
 	})
 	mu.Lock()
 	refusing = false
