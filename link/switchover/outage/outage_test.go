@@ -177,7 +177,7 @@ func TestANewLinkTakesOverTheOutageOfADeletedOne(t *testing.T) {
 	}
 	c.change(Adopt(c.img, next, topic, true, "")...)
 	if p := c.img.FailbackOf(id); p.Attempt != 7 || p.Login != "" || c.img.Fences[meta.FenceID(next.ID, "a")] == nil ||
-		AtStop(c.img, c.img.Mirrors[id]).Configs["retention.ms"] != "7" {
+		stored.AtStop(c.img, c.img.Mirrors[id]).Configs["retention.ms"] != "7" {
 		t.Errorf("the new link has %+v and the fences %v", p, c.img.Fences)
 	}
 }
