@@ -202,7 +202,7 @@ func (k *Keeper) storeSeen(ctx context.Context) error {
 	}
 	due, _ := changes(k.Broker.Metadata.Image())
 	if due == nil || !k.hasFeature(ctx, meta.SeenReleases) {
-		return nil //nolint:nilerr // see above
+		return nil
 	}
 	if err := k.Broker.Metadata.Update(ctx, changes); err != nil {
 		return errcode.Local(fmt.Errorf("store the releases of the source: %w", err))
