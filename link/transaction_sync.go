@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
@@ -27,6 +28,8 @@ type transactionSync struct {
 
 	mu     sync.Mutex
 	failed map[string]string // guarded by mu: why a topic is not created, by kind
+	// idle says that the last look has wanted none. So a missing topic does not yet mean that the source lacks it.
+	idle atomic.Bool
 }
 
 func (t *transactionSync) run(ctx context.Context) {
@@ -40,6 +43,7 @@ func (t *transactionSync) run(ctx context.Context) {
 		for kind := range hiddenSources {
 			t.note(kind, t.follow(ctx, img, kind, wanted))
 		}
+		t.idle.Store(!wanted && link != nil && canMirror(link))
 		select {
 		case <-ctx.Done():
 			ticker.Stop()
@@ -101,7 +105,7 @@ func (t *transactionSync) note(kind string, err error) {
 
 // problems says what keeps the internal topics of the source from being mirrored, by their names.
 func (t *transactionSync) problems(img *meta.Image, link *meta.Link) map[string]string {
-	all := map[string]string{}
+	all, idle := map[string]string{}, t.idle.Load()
 	for kind, name := range hiddenSources {
 		t.mu.Lock()
 		why := t.failed[kind]
@@ -109,6 +113,8 @@ func (t *transactionSync) problems(img *meta.Image, link *meta.Link) map[string]
 		if m, is := stored.Hidden(img, kind, t.id); is {
 			info := t.ls.mirrorInfo(img, link, m, hear(t.ls, ReportAsked{Links: []kafka.TopicID{t.id}, Topic: m.Topic.ID}))
 			why = cmp.Or(why, t.checkedMirror(info, m.Topic).Trouble())
+		} else if idle {
+			why = "Its mirror has not begun."
 		}
 		if why != "" {
 			all[name] = why
