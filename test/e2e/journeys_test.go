@@ -168,8 +168,9 @@ func migrateInWaves(t *testing.T, k *Kafka, whileDown func()) {
 	j.obey("move", "0 of 4 topics have moved from the source (east) to this cluster (west)")
 	j.obey("move", "Can move now: prices.")
 	for i, w := range waves {
-		j.await("move", "Groups that still read on the source: "+w.name, "get records on the source: "+w.name, "bootstrap.servers="+j.Kafka)
+		j.await("move", "Groups that still read on the source: "+w.name, "get records on the source: "+w.name)
 		w.stop["consumers"]()
+		j.await("move", "Stopped groups whose offsets have arrived: "+w.name, "bootstrap.servers="+j.Kafka)
 		w.stop["producers"]()
 		if i == len(waves)-1 {
 			j.isQuiet("move")

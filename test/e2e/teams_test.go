@@ -73,7 +73,7 @@ func TestRunbook_ThreeTeams(t *testing.T) {
 	for _, name := range names {
 		teams = append(teams, movingTeam{openShop(t), name})
 		users = append(users, plainUser{name, "secret"})
-		jaas += fmt.Sprintf(` user_%s="secret"`, name)
+		jaas += fmt.Sprintf(` user_%s="secret" user_after-%[1]s="secret"`, name) // awaitSyncs gives the second one an ACL
 	}
 	k := NewKafka(t, KafkaOptions{Brokers: 1, Guarded: users})
 	args, logins := securedArgs(t)
