@@ -162,7 +162,8 @@ func (m *market) judgeAnnounced(c api.RepairChoice, before map[string]map[string
 				first++
 			}
 		}
-		if twice < c.Twice[group] || first < c.Lack[group] || twice+first != c.Twice[group]+c.Lack[group]+c.MaybeTwice[group] {
+		announced := c.Twice[group] + c.Lack[group] + c.MaybeTwice[group] + c.AtOldOffsets[group]
+		if twice < c.Twice[group] || first < c.Lack[group] || twice+first != announced {
 			m.Fail("%s has got %d records twice, and %d for the first time, but the choice was %+v", group, twice, first, c)
 		}
 	}
