@@ -50,7 +50,7 @@ func (v groupView) mayBeLost(t *Topic, key groupPartition, s plan.OffsetStates) 
 		return false
 	}
 	c := position.Commit{Offset: s.There, Epoch: v.epochThere(t, key), Synced: s.Here}
-	beyondEnd := t.appends(key.partition) && s.There > t.endThere(key.partition)
+	beyondEnd := t.appends(key.partition) && s.There > v.endThere(t, key.partition)
 	return beyondEnd || v.needsEpoch(t, key.partition, s) || v.sure(t, key.partition, c) < s.There
 }
 
@@ -85,5 +85,5 @@ func (v groupView) sure(t *Topic, partition int32, c position.Commit) kafka.Offs
 // beforeLoss returns the place for a commit beyond the end of the source. That end can follow records which have replaced the lost ones.
 func (v groupView) beforeLoss(t *Topic, c meta.PushCommit) kafka.Offset {
 	sure := v.sure(t, c.Partition, position.Commit{Offset: c.Offset, Epoch: v.epochThere(t, groupPartition{c.Group, c.Partition})})
-	return min(sure, max(stored.PartOf(t.Push, c.Partition).Kept, 0), t.endThere(c.Partition))
+	return min(sure, max(stored.PartOf(t.Push, c.Partition).Kept, 0), v.endThere(t, c.Partition))
 }

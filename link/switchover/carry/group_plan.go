@@ -253,7 +253,7 @@ func (v groupView) plan(t *Topic) *GroupPlan {
 	for _, c := range theirs {
 		_, stays := there[groupPartition{c.Group, c.Partition}]
 		// Above end, the group would skip appended records. It can be there if the source has lost its last records.
-		part, end := stored.PartOf(t.Push, c.Partition), t.endThere(c.Partition)
+		part, end := stored.PartOf(t.Push, c.Partition), v.endThere(t, c.Partition)
 		// Its first commit on the partition was not mirrored, so the state of this cluster lacks what it has read there.
 		if name := v.set.Offsets.GroupPrefix + c.Group; rereads && own[name] && !v.separate(t, name) && part.Tail != kafka.NoOffset {
 			end = max(part.Tail, t.passed(c.Partition).To)
@@ -289,11 +289,17 @@ func (t *Topic) appends(partition int32) bool {
 	return t.Failback && t.method().Writes() && t.method() != plan.Recreate && int(partition) < len(t.Parts)
 }
 
-// endThere returns the end of what the source has had before that.
-func (t *Topic) endThere(partition int32) kafka.Offset {
+// endThere returns the end of what the source has had before that. If another write has interrupted an earlier run with translated offsets, that
+// end is no longer known, and the last shared offset stands for it.
+func (v groupView) endThere(t *Topic, partition int32) kafka.Offset {
 	part := stored.PartOf(t.Push, partition)
 	if t.method() == plan.SameOffsets {
 		return max(part.Base, part.Kept)
+	}
+	stop, gapEnd := v.stopOf(t, partition)
+	pushedBefore := t.method() == plan.TranslateOffsets && len(t.Push.Earlier) > 0 && part.From > max(stop, gapEnd)
+	if pushedBefore && part.Kept != kafka.NoOffset {
+		return min(part.Base, part.Kept)
 	}
 	return part.Base
 }
