@@ -4,10 +4,12 @@ package connection
 
 import (
 	"context"
+	"errors"
 	"reflect"
 	"sync"
 	"time"
 
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/protocol"
 	"github.com/hawserio/hawser/link/remote/reverseconn"
@@ -160,9 +162,23 @@ func (c *Cluster) Source() (source.Client, error) {
 		if c.err != nil {
 			return nil, c.err
 		}
-		return nil, kafka.Errorf(kafka.NetworkException, "the link is connecting")
+		return nil, errConnecting
 	}
 	return c.src, nil
+}
+
+var errConnecting = kafka.Errorf(kafka.NetworkException, "the link is connecting")
+
+// AwaitSource is Source for a command that can follow a change of the configs, which replaces the connection. It waits for at most 5 s.
+func (c *Cluster) AwaitSource(ctx context.Context) (source.Client, error) {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	for {
+		src, err := c.Source()
+		if !errors.Is(err, errConnecting) || !backoff.Sleep(ctx, 20*time.Millisecond) {
+			return src, err
+		}
+	}
 }
 
 // KnownSource is Source once the link knows which cluster it must lead to.

@@ -57,7 +57,7 @@ func (r *Runner) Protect(ctx context.Context, rq Request) (api.Protection, error
 }
 
 func (r *Runner) configure(ctx context.Context, link *meta.Link, rq Request, done *api.Protection) error {
-	src, err := r.Remote.Source()
+	src, err := r.Remote.AwaitSource(ctx)
 	if err == nil {
 		_, err = src.Probe(ctx)
 	}
@@ -113,7 +113,7 @@ func (r *Runner) takeOver(ctx context.Context, src source.Client, validateOnly b
 
 // takeOverAlone leaves the configs of the link as they are.
 func (r *Runner) takeOverAlone(ctx context.Context, validateOnly bool, done *api.Protection) error {
-	src, err := r.Remote.Source()
+	src, err := r.Remote.AwaitSource(ctx)
 	if err == nil {
 		err = r.takeOver(ctx, src, validateOnly, done)
 	}
@@ -227,7 +227,7 @@ func (r *Runner) tryAdmin(ctx context.Context, configs map[string]string, done *
 			done.Warnings = append(done.Warnings, "The credentials of --admin-config lack DESCRIBE_CONFIGS on the cluster. The failback of a link "+
 				"that syncs client quotas needs it.")
 		}
-		src, err := r.Remote.Source()
+		src, err := r.Remote.AwaitSource(ctx)
 		if err != nil {
 			return err
 		}
