@@ -297,7 +297,7 @@ func (v groupView) endThere(t *Topic, partition int32) kafka.Offset {
 		return max(part.Base, part.Kept)
 	}
 	stop, gapEnd := v.stopOf(t, partition)
-	pushedBefore := t.method() == plan.TranslateOffsets && len(t.Push.Earlier) > 0 && part.From > max(stop, gapEnd)
+	pushedBefore := t.method() == plan.TranslateOffsets && part.From > max(stop, gapEnd)
 	if pushedBefore && part.Kept != kafka.NoOffset {
 		return min(part.Base, part.Kept)
 	}

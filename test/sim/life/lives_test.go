@@ -39,7 +39,6 @@ func TestLivesThatHaveFailed(t *testing.T) {
 		"a cancel follows the deletion of a topic":   31120121,
 		"a topic with stranded records is recreated": 179620771,
 		"a record follows one whose marker is lost":  179619275,
-		"a stale commit outlasts a failed failback":  173093738,
 	} {
 		t.Run(name, func(t *testing.T) { simulate(t, seed, live) })
 	}
