@@ -218,7 +218,6 @@ func (r *runner) reconcile(ctx context.Context) {
 	img := r.ls.env.Metadata.Image()
 	mirrors := stored.Mirrors(img, r.id)
 	r.partitions.Assign(img, stored.WithHidden(img, r.id, mirrors))
-	r.partitions.LowerOffsets(ctx) // before a topic opens, and its consumers ask for them
 	if r.isAlone() {
 		r.stopMirrors(ctx, img, mirrors)
 	}
@@ -231,6 +230,7 @@ func (r *runner) reconcile(ctx context.Context) {
 	r.notes.forgetGone(r.ls.env.Metadata.Image())
 	r.targets.CloseUnused()
 	r.partitions.StoreLost(ctx)
+	r.partitions.LowerOffsets(ctx)
 	r.partitions.StoreFailed(ctx, mirrors)
 	if r.isAlone() {
 		r.lookAfterMirrors(ctx, img, mirrors)

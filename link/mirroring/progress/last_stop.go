@@ -25,6 +25,7 @@ var haltQuery = leaders.Query[*Partitions, leaders.None, lacked]{Name: "fetching
 		if err := f.awaitAssigned(ctx, img.Revision); err != nil {
 			return nil, err
 		}
+		f.lower(ctx) // before the topics open, and their consumers ask for their offsets
 		f.inquire(ctx)
 		return leaders.Each(led, func(l leaders.Led) lacked { return f.lacked(img, l) }), nil
 	}}

@@ -20,6 +20,9 @@ import (
 type truncations struct {
 	unsaved atomic.Int64 // see Unsaved
 
+	lowering sync.Mutex                        // held from take until the offsets are lowered
+	done     map[kafka.TopicID]map[int32]int64 // guarded by lowering: values for meta.Mirror.Lowered that are not stored yet
+
 	mu   sync.Mutex
 	list map[kafka.TopicPartition]truncation // guarded by mu: those that committed offsets are not lowered to yet
 }
@@ -106,6 +109,19 @@ func (f *Partitions) lastRun(id kafka.PartitionID) time.Time {
 
 // LowerOffsets lowers committed offsets that lie above truncations. If that fails, the next call tries again.
 func (f *Partitions) LowerOffsets(ctx context.Context) {
+	f.lower(ctx)
+	t := &f.truncations
+	t.lowering.Lock()
+	done := t.done
+	t.done = nil
+	t.lowering.Unlock()
+	f.storeLowered(ctx, done)
+}
+
+// lower also waits for another call that has taken truncations.
+func (f *Partitions) lower(ctx context.Context) {
+	f.truncations.lowering.Lock()
+	defer f.truncations.lowering.Unlock()
 	list := f.truncations.take()
 	if len(list) == 0 {
 		return
@@ -122,26 +138,39 @@ func (f *Partitions) LowerOffsets(ctx context.Context) {
 		}
 		byTopic[tp.Topic][tp.Partition] = one.to
 	}
-	done := map[kafka.TopicID]map[int32]int64{}
+	var clamps []*leaders.Clamping
 	for topic, ends := range byTopic {
 		id := img.TopicIDs[topic]
-		lowered, err := leaders.Clamp(ctx, f.broker, stored.Mirror{Rec: img.Mirrors[id], Topic: img.Topics[id]}, ends)
-		numbers := map[int32]int64{}
-		for p := range int32(len(ends)) {
-			tp := kafka.TopicPartition{Topic: topic, Partition: p}
-			if one, is := list[tp]; is && err != nil {
+		clamps = append(clamps, &leaders.Clamping{Mirror: stored.Mirror{Rec: img.Mirrors[id], Topic: img.Topics[id]}, Ends: ends})
+	}
+	leaders.ClampAll(ctx, f.broker, clamps)
+	for _, c := range clamps {
+		topic := c.Mirror.Topic
+		for p := range topic.Partitions {
+			tp := kafka.TopicPartition{Topic: topic.Name, Partition: p}
+			if one, is := list[tp]; is && c.Err != nil {
 				f.truncations.add(tp, one)
 			} else if one.number > 0 {
-				numbers[p], done[id] = one.number, numbers
+				f.truncations.noteDone(topic.ID, p, one.number)
 			}
 		}
-		if err != nil {
-			f.broker.Logger.Warn("cannot lower committed offsets after a truncation yet", "link", f.name, "topic", topic, "error", err)
-		} else if lowered > 0 {
-			f.broker.Logger.Warn("committed offsets lowered after a truncation", "link", f.name, "topic", topic, "offsets", lowered)
+		if c.Err != nil {
+			f.broker.Logger.Warn("cannot lower committed offsets after a truncation yet", "link", f.name, "topic", topic.Name, "error", c.Err)
+		} else if c.Lowered > 0 {
+			f.broker.Logger.Warn("committed offsets lowered after a truncation", "link", f.name, "topic", topic.Name, "offsets", c.Lowered)
 		}
 	}
-	f.storeLowered(ctx, done)
+}
+
+// noteDone needs the lock lowering.
+func (t *truncations) noteDone(topic kafka.TopicID, partition int32, number int64) {
+	if t.done == nil {
+		t.done = map[kafka.TopicID]map[int32]int64{}
+	}
+	if t.done[topic] == nil {
+		t.done[topic] = map[int32]int64{}
+	}
+	t.done[topic][partition] = number
 }
 
 // storeLowered keeps a restart from sending back the groups that have read on since. A failure only allows that.
