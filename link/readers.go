@@ -137,6 +137,7 @@ func (e *execution) askReaders(ctx context.Context, img *meta.Image, names []str
 	}
 	if problem, is := r.remote.Blocked(); is {
 		err = errors.New(problem.Text)
+		w.aboutDoubts(ctx, r.tasks)
 	} else {
 		err = cmp.Or(e.warnOfPromotion(ctx, r.tasks, list, w), err)
 	}
