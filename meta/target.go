@@ -5,6 +5,9 @@ import "github.com/hawserio/hawser/kafka"
 // The fields in this file, Shape.Inherited, and Move, Settled and Discards of PushMerge are stored only for a link that has or had the config
 // target.link. That config needs feature level 7.
 
+// LongMoves is needed for the fields that meta/testdata/fields.txt lists with level 8.
+var LongMoves = Feature{8, "moves to a target that is in use"}
+
 // Move says that a mirror topic has stopped in order to open on the target of its link, and not on this cluster.
 type Move struct {
 	Target kafka.TopicID `json:"target"` // a link with the mode PUSH
