@@ -1,24 +1,18 @@
 package push
 
 import (
-	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
-	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/internal/wakeup"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/errcode"
-	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
-	"github.com/hawserio/hawser/link/switchover/carry"
 	"github.com/hawserio/hawser/link/switchover/outage"
 	"github.com/hawserio/hawser/meta"
 )
@@ -209,110 +203,4 @@ func (e *execution) joinMove(img *meta.Image, rec *meta.Push) plan.Method {
 
 func (r *tracker) command(verb, topic string, flags ...string) string {
 	return "'" + shellword.Command("hawser push "+verb, topic, append([]string{"--link", r.name}, flags...)...) + "'"
-}
-
-// refuseTaken stops a topic of a move whose name the target uses already. Only the operator knows whose topic that is.
-func (e *execution) refuseTaken(a *assessment) (none obstacle.Obstacle) {
-	isOwn := a.old != nil && a.target.ID == a.old.Target.ID
-	if !e.cmd.ofMove || !a.target.Exists || isOwn && !a.plan.Obstacle.Blocks() || a.err != nil {
-		return none
-	}
-	if isOwn {
-		return obstacle.New(obstacle.TopicRefused, "Its earlier copy there cannot be continued. Delete that topic on the target, and hawser copies it again.")
-	}
-	if slices.ContainsFunc(a.facts.Parts, func(s plan.Survey) bool { return s.Target.End > 0 }) {
-		return obstacle.New(obstacle.TopicRefused, "The target has a topic with this name already, with records. If applications use it, leave the "+
-			"topic out of the link, or append to it with %s. Otherwise, delete it there, and hawser copies the topic.",
-			e.command("create", a.topic.Name, "--translate-offsets"))
-	}
-	return obstacle.New(obstacle.TopicRefused, "The target has a topic with this name already, without records. If you delete it there, hawser copies "+
-		"the topic. To copy into it as it is, run %s.", e.command("create", a.topic.Name))
-}
-
-// applyToMove checks a command to the push of a move, and adds what it means there.
-func (e *execution) applyToMove(rec *meta.Push, topic string) error {
-	img := e.broker.Metadata.Image()
-	m := img.Mirrors[rec.Topic]
-	if !stored.OfMove(rec) || !stored.Moves(img, m, e.id) {
-		return nil
-	}
-	switch link := img.Links[m.Link].Name; {
-	case e.cmd.Verb == Complete && m.Move == nil:
-		return fmt.Errorf("Topic '%s' moves with link '%s', so its promotion completes the push. Run '%s'.", topic, link,
-			shellword.Command("hawser mirror promote", topic, "--link", link, "--wait"))
-	case e.cmd.Verb == Delete && m.Move != nil && m.Move.Opened:
-		return fmt.Errorf("Topic '%s' has moved to the target. Its push is deleted with link '%s'.", topic, link)
-	case e.cmd.Verb == Delete && stored.Running(rec):
-		isUseless := m.State == mirror.Failed.String() || rec.Error == string(mirror.PushedRecordsTruncated)
-		discards := isUseless && rec.Target.Created && !stored.HasOpened(rec) && rec.Error != string(mirror.TargetDiffers)
-		rec.ChangeMerge(func(merge *meta.PushMerge) { merge.Discards = discards })
-	}
-	return nil
-}
-
-// spareMovedGroups refuses to discard a copy on which groups have continued. Kafka deletes their offsets with the topic, and the next copy would
-// give them the old ones of the source.
-func (e *execution) spareMovedGroups(ctx context.Context, img *meta.Image, out *Outcome) {
-	change := e.changes[out]
-	if change == nil || e.cmd.Verb != Delete {
-		return
-	}
-	next, _ := change(img) // it has passed before
-	if next == nil || !next.Merged().Discards {
-		return
-	}
-	target, err := e.leader.Connect(logins.Login{})
-	var groups []string
-	if err == nil {
-		groups, err = carry.OwnPositions(ctx, target, next)
-	}
-	switch {
-	case err != nil:
-		out.refuse(obstacleOf(fmt.Errorf("read the groups of the target: %w", err)))
-	case len(groups) > 0:
-		out.refuse(obstacle.New(obstacle.TopicRefused, "These groups have continued on the target, and would lose their offsets with its topic: %s. "+
-			"Stop them, note their offsets, and delete these with kafka-consumer-groups.sh. Then repeat this command. When the target has caught "+
-			"up, set them again, but not beyond the records that the source has kept.", brief.Quoted(groups)))
-	default:
-		return
-	}
-	out.Changes = nil
-	delete(e.changes, out)
-}
-
-// opensMove reports whether the next stage of a push takes its topic from this cluster for good.
-func (j *job) opensMove() bool { return stored.OfMove(j.Push) && j.stage() == plan.HandingOver }
-
-// halts reports whether a final error leaves a push where it is. Its lock then keeps applications from a copy that cannot be completed.
-func (j *job) halts() bool {
-	return stored.OfMove(j.Push) && (j.stage().Writes() || j.stage() == plan.HandingOver) && !j.fillStep().MayShow()
-}
-
-func (j *job) isHalted() bool { return j.Error != "" && j.halts() }
-
-func (r *tracker) halt(ctx context.Context, j *job, problem plan.Problem) {
-	r.show(j, problem)
-	_ = r.amend(ctx, []*job{j}, func(_ *job, rec *meta.Push) { // after an error, the next round finds the same problem
-		rec.Error, rec.ErrorText = problem.Code, problem.Text
-	})
-}
-
-// settle lets the target remove records, once it has all of them and they are compared. Translated offsets are found by counting records.
-func (r *copier) settle(ctx context.Context, caughtUp []*job) error {
-	due := where(caughtUp, func(j *job) bool { return stored.OfMove(j.Push) && !j.Merged().Settled && j.method().KeepsOffsets() })
-	for _, j := range due {
-		j.live.syncedAt = time.Time{}
-	}
-	return r.amend(ctx, due, func(j *job, rec *meta.Push) {
-		storeProgress(j, rec)
-		rec.ChangeMerge(func(m *meta.PushMerge) { m.Settled = true })
-	})
-}
-
-// spoiledMove says what to do about a copy that cannot be completed.
-func (r *tracker) spoiledMove(j *job, problem plan.Problem) string {
-	if problem.Code == string(mirror.PushedRecordsTruncated) && j.Target.Created {
-		return "To delete the topic on the target and copy it again, run " + r.command("delete", cmp.Or(j.topic, &meta.Topic{}).Name) + "."
-	}
-	return "If you delete the topic on the target, hawser copies it again."
 }

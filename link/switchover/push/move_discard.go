@@ -1,0 +1,76 @@
+package push
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/hawserio/hawser/internal/brief"
+	"github.com/hawserio/hawser/internal/shellword"
+	"github.com/hawserio/hawser/link/remote/logins"
+	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/obstacle"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/switchover/carry"
+	"github.com/hawserio/hawser/meta"
+)
+
+// applyToMove checks a command to the push of a move, and adds what it means there.
+func (e *execution) applyToMove(rec *meta.Push, topic string) error {
+	img := e.broker.Metadata.Image()
+	m := img.Mirrors[rec.Topic]
+	if !stored.OfMove(rec) || !stored.Moves(img, m, e.id) {
+		return nil
+	}
+	switch link := img.Links[m.Link].Name; {
+	case e.cmd.Verb == Complete && m.Move == nil:
+		return fmt.Errorf("Topic '%s' moves with link '%s', so its promotion completes the push. Run '%s'.", topic, link,
+			shellword.Command("hawser mirror promote", topic, "--link", link, "--wait"))
+	case e.cmd.Verb == Delete && m.Move != nil && m.Move.Opened:
+		return fmt.Errorf("Topic '%s' has moved to the target. Its push is deleted with link '%s'.", topic, link)
+	case e.cmd.Verb == Delete && stored.Running(rec):
+		isUseless := m.State == mirror.Failed.String() || rec.Error == string(mirror.PushedRecordsTruncated)
+		discards := isUseless && rec.Target.Created && !stored.HasOpened(rec) && rec.Error != string(mirror.TargetDiffers)
+		rec.ChangeMerge(func(merge *meta.PushMerge) { merge.Discards = discards })
+	}
+	return nil
+}
+
+// spareMovedGroups refuses to discard a copy on which groups have continued. Kafka deletes their offsets with the topic, and the next copy would
+// give them the old ones of the source.
+func (e *execution) spareMovedGroups(ctx context.Context, img *meta.Image, out *Outcome) {
+	change := e.changes[out]
+	if change == nil || e.cmd.Verb != Delete {
+		return
+	}
+	next, _ := change(img) // it has passed before
+	if next == nil || !next.Merged().Discards {
+		return
+	}
+	target, err := e.leader.Connect(logins.Login{})
+	var groups []string
+	if err == nil {
+		groups, err = carry.OwnPositions(ctx, target, next)
+	}
+	switch {
+	case err != nil:
+		out.refuse(obstacleOf(fmt.Errorf("read the groups of the target: %w", err)))
+	case len(groups) > 0:
+		out.refuse(obstacle.New(obstacle.TopicRefused, "These groups have continued on the target, and would lose their offsets with its topic: %s. "+
+			"Stop them, note their offsets, and delete these with kafka-consumer-groups.sh. Then repeat this command. When the target has caught "+
+			"up, set them again, but not beyond the records that the source has kept.", brief.Quoted(groups)))
+	default:
+		return
+	}
+	out.Changes = nil
+	delete(e.changes, out)
+}
+
+// spoiledMove says what to do about a copy that cannot be completed.
+func (r *tracker) spoiledMove(j *job, problem plan.Problem) string {
+	if problem.Code == string(mirror.PushedRecordsTruncated) && j.Target.Created {
+		return "To delete the topic on the target and copy it again, run " + r.command("delete", cmp.Or(j.topic, &meta.Topic{}).Name) + "."
+	}
+	return "If you delete the topic on the target, hawser copies it again."
+}
