@@ -48,6 +48,7 @@ type moveTwin struct {
 	plot   market.Plot
 	to     *target
 	judge  *moveJudge
+	parts  movePartList
 	joined map[string]bool // the groups with members on the target
 
 	calmAt    atomic.Int64 // in Unix milliseconds
@@ -73,6 +74,8 @@ func (m *moveTwin) Migrate() {
 	m.script("start", "target start")
 	m.to = m.target.Load()
 	m.furnish()
+	m.parts = newMoveParts(m)
+	flags := m.parts.furnish()
 	var translated []string
 	for _, name := range []string{"t0", "t1", "t3", "t6", "t7", "rows", "prices"} {
 		if m.chance(5) {
@@ -81,11 +84,11 @@ func (m *moveTwin) Migrate() {
 	}
 	m.judge = newMoveJudge(m.world, translated)
 	m.beginStorm()
-	command := "move --auto-mirror * --yes"
+	command := strings.Join(append([]string{"move --auto-mirror * --yes"}, flags...), " ")
 	if len(translated) > 0 {
 		command += " --config target.translated.topics=" + strings.Join(translated, ",")
 	}
-	m.insist(command, m.hasLink)
+	m.parts.created(m.insist(command, m.hasLink))
 }
 
 // furnish gives both clusters defaults, ACLs and quotas of their own.
@@ -188,6 +191,7 @@ func (m *moveTwin) Pause() {
 	case m.chance(10) && !m.judge.hasBegun():
 		m.do("kafka grant late WRITE TOPIC %s", pick(m.world, tp.Topic, "t*", "*"))
 	}
+	m.parts.pause()
 	m.do("pass 3s")
 	m.judge.meanwhile()
 }
@@ -203,6 +207,10 @@ func (m *moveTwin) Status() (s api.LinkStatus, screen string) {
 	m.look()
 	m.note("%s %+v %v Next: %s", s.State, s.Migration, s.Causes, s.NextCommand)
 	m.copyUnlocked(s)
+	isBusy := m.parts.status(s)
+	if isBusy {
+		s.Migration = nil
+	}
 	if s.Migration == nil || len(s.Migration.OffsetsArrived) == 0 {
 		return s, ""
 	}
@@ -225,7 +233,9 @@ func (m *moveTwin) copyUnlocked(s api.LinkStatus) {
 	}
 }
 
-func (m *moveTwin) Type(command string) string {
+func (m *moveTwin) Type(command string) (screen string) {
+	m.parts.typing(command)
+	defer func() { m.parts.typed(command, screen) }()
 	words := strings.Fields(command)
 	switch words[2] {
 	case "promote":
@@ -293,6 +303,7 @@ func (m *moveTwin) TurnOffKafka() {
 	for name, configs := range m.judge.undone() {
 		m.must(toolsOf(m.to.Cluster).Define(name, configs))
 	}
+	m.parts.atTheEnd()
 	m.judge.atTheEnd()
 	m.do("kafka down")
 }
