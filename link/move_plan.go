@@ -19,12 +19,8 @@ import (
 	"github.com/hawserio/hawser/rest/api"
 )
 
-const (
-	// movePlanMax limits the time for reading both clusters.
-	movePlanMax = 50 * time.Second
-	// costlyFrom is the time from which a plan names a topic. It names at most costlyShown.
-	costlyFrom, costlyShown = time.Minute, 5
-)
+// movePlanMax limits the time for reading both clusters.
+const movePlanMax = 50 * time.Second
 
 // PlanMove says what a link would move to its target after some changes of its configs. It changes nothing.
 func (ls *Links) PlanMove(ctx context.Context, name string, changes []AlterConfig) (api.MovePlan, error) {
@@ -138,112 +134,14 @@ func line(verb, format string, args ...any) api.PlanLine {
 	return api.PlanLine{Verb: verb, Text: fmt.Sprintf(format, args...)}
 }
 
-func about(d time.Duration) string {
-	if d < time.Second {
-		return "less than a second"
-	}
-	return "about " + explain.Duration(&d)
-}
-
 func (w moveWords) plan() api.MovePlan {
 	p := api.MovePlan{Bytes: w.Bytes, Translated: []string{}, Refused: append([]string{}, slices.Sorted(maps.Keys(w.Refused))...)}
-	var sum plan.MoveCost
-	times := map[string]time.Duration{}
-	for _, t := range w.Topics {
-		if w.Refused[t.Name] != "" {
-			continue
-		}
-		cost := t.Cost(w.Fills)
-		p.Topics, p.Partitions, sum = p.Topics+1, p.Partitions+len(t.Parts), sum.Plus(cost)
-		if t.Translated {
-			p.Translated = append(p.Translated, t.Name)
-		} else if cost.Time(w.RoundTrip) >= costlyFrom {
-			times[t.Name] = cost.Time(w.RoundTrip)
-		}
-	}
-	p.OffsetsToFill, p.FillMs = sum.BelowStart+sum.Holes, sum.Time(w.RoundTrip).Milliseconds()
+	w.count(&p)
 	p.Summary = fmt.Sprintf("Move %s with %s from %s to %s.", explain.Count(p.Topics, "topic"), explain.Count(p.Partitions, "partition"),
 		cmp.Or(w.from.Label(), "the source"), cmp.Or(w.to.Label(), "the target"))
 	if !w.set.AutoCreate.Enabled {
 		p.Summary += " That is all that the source has. Only the topics that you mirror move."
 	}
-	p.Costs = slices.Concat([]api.PlanLine{w.disk()}, w.offsets(sum, times))
-	p.Refusals = slices.Concat([]api.PlanLine{}, byReason("Stops", w.Refused), byReason("Differs", w.Changed))
-	if w.Unlocked {
-		p.Refusals = append(p.Refusals, line("No lock", "The target has no authorizer. Keep applications away from a topic there until it has moved."))
-	}
-	p.Steps = w.steps(p.Translated)
+	p.Refusals, p.Steps = w.refusals(), w.steps(p.Translated)
 	return p
-}
-
-func (w moveWords) disk() api.PlanLine {
-	switch {
-	case w.Bytes == nil:
-		return line("Disk", "Hawser stores one copy of the topics. Their size is unknown, because that needs DESCRIBE on the source cluster.")
-	case !w.fits:
-		return line("Disk", "Hawser stores one copy of the topics: %s. Its disk has less room, so mirror fewer topics at a time.", explain.Size(*w.Bytes))
-	}
-	return line("Disk", "Hawser stores one copy of the topics: %s.", explain.Size(*w.Bytes))
-}
-
-func (w moveWords) offsets(sum plan.MoveCost, times map[string]time.Duration) []api.PlanLine {
-	starts := line("Starts", "All logs start at offset 0.")
-	if sum.BelowStart > 0 {
-		starts = line("Starts", "The target must use up %s below the log starts. That takes %s of its CPU.", explain.Count(int(sum.BelowStart), "offset"),
-			about(sum.StartTime))
-	}
-	holes := line("Holes", "A sample has found no offsets without a record.")
-	if sum.Holes > 0 {
-		holes = line("Holes", "By a sample, transactions and compaction have left %s without a record. That takes %s.",
-			explain.Count(int(sum.Holes), "offset"), about(max(sum.HoleTime, sum.Wait(w.RoundTrip))))
-	}
-	if w.Unsampled > 0 {
-		holes.Text += " The sample leaves out the " + explain.Count(w.Unsampled, "smallest topic") + "."
-	}
-	if len(times) == 0 {
-		return []api.PlanLine{starts, holes}
-	}
-	names := slices.SortedFunc(maps.Keys(times), func(a, b string) int { return cmp.Or(cmp.Compare(times[b], times[a]), cmp.Compare(a, b)) })
-	var costly []string
-	for _, name := range names[:min(len(names), costlyShown)] {
-		costly = append(costly, name+" ("+about(times[name])+")")
-	}
-	return []api.PlanLine{starts, holes, line("Slowest", "%s. If no application stores the offsets of such a topic, list it in %s.", some(costly),
-		config.TranslatedTopics)}
-}
-
-func byReason(verb string, reasons map[string]string) (lines []api.PlanLine) {
-	topics := map[string][]string{}
-	for _, name := range slices.Sorted(maps.Keys(reasons)) {
-		topics[reasons[name]] = append(topics[reasons[name]], name)
-	}
-	for _, why := range slices.Sorted(maps.Keys(topics)) {
-		lines = append(lines, line(verb, "%s: %s", explain.List(topics[why]), why))
-	}
-	return lines
-}
-
-func (w moveWords) steps(translated []string) []api.PlanLine {
-	var copied []string
-	for _, part := range []struct {
-		is   bool
-		what string
-	}{{true, "records"}, {w.set.Offsets.Wanted(), "group offsets"}, {w.set.ACLs.Enabled, "ACLs"}, {w.set.Quotas.Enabled, "client quotas"}} {
-		if part.is {
-			copied = append(copied, part.what)
-		}
-	}
-	steps := []api.PlanLine{
-		line("Create", "each topic with the configs that apply on the source, and a scratch topic for a moment."),
-		line("Copy", "%s. What the target has already stays.", some(copied)),
-		line("Set", "temporary topic configs that keep timestamps and compression. Retention and compaction wait for the first comparison."),
-	}
-	if !w.Unlocked {
-		steps = append(steps, line("Lock", "each topic against other writers with ACLs, until you promote it."))
-	}
-	if len(translated) > 0 {
-		steps = append(steps, line("Shift", "the offsets of %s, and of their groups. Retention and compaction stay off there until you promote them.",
-			explain.List(translated)))
-	}
-	return steps
 }
