@@ -237,7 +237,8 @@ func (k *Keeper) addPart(ctx context.Context, acls []*meta.ACL) error {
 		for _, acl := range acls {
 			// An ACL that a user created stays when the sync of a link would delete it.
 			old := img.ACLs[acl.Key()]
-			if seen[acl.Key()] || old != nil && old.Link.IsZero() {
+			keepsOwner := old != nil && (old.Link.IsZero() || passesOn(img, old.Link))
+			if seen[acl.Key()] || keepsOwner {
 				continue
 			}
 			seen[acl.Key()] = true
@@ -270,7 +271,14 @@ func (k *Keeper) Remove(ctx context.Context, f Filter) ([]*meta.ACL, error) {
 	var mu sync.Mutex
 	var removed []*meta.ACL
 	var errs []error
-	inParts(List(k.records.Image(), f), func(part []*meta.ACL) {
+	img := k.records.Image()
+	matching := List(img, f)
+	for _, acl := range matching {
+		if passesOn(img, acl.Link) {
+			return nil, passedOnError(img.Links[acl.Link], "a matching ACL of "+acl.Principal)
+		}
+	}
+	inParts(matching, func(part []*meta.ACL) {
 		var there []*meta.ACL
 		err := k.records.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
 			there = nil

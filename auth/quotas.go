@@ -40,6 +40,9 @@ func (k *Keeper) AlterClientQuotas(ctx context.Context, rq *kmsg.AlterClientQuot
 		if err == nil {
 			err = checkQuotaOps(entity, in.Ops)
 		}
+		if err == nil {
+			err = mayAlterQuota(k.records.Image(), entity)
+		}
 		if err == nil && !rq.ValidateOnly {
 			err = k.alterQuota(ctx, entity, in.Ops)
 		}
@@ -54,8 +57,18 @@ func (k *Keeper) AlterClientQuotas(ctx context.Context, rq *kmsg.AlterClientQuot
 	return resp
 }
 
+func mayAlterQuota(img *meta.Image, entity meta.QuotaEntity) error {
+	if old := img.Quotas[entity]; old != nil && passesOn(img, old.Link) {
+		return passedOnError(img.Links[old.Link], "this quota")
+	}
+	return nil
+}
+
 func (k *Keeper) alterQuota(ctx context.Context, entity meta.QuotaEntity, ops []kmsg.AlterClientQuotasRequestEntryOp) error {
 	return k.records.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
+		if err := mayAlterQuota(img, entity); err != nil {
+			return nil, err
+		}
 		values := map[string]float64{}
 		if old := img.Quotas[entity]; old != nil {
 			values = maps.Clone(old.Values)

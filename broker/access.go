@@ -36,17 +36,32 @@ func (b *Broker) restAccess(listeners []handler.Listener) rest.Access {
 		open = open || !hasLogin && !forBrokers
 	}
 	login := asked == "required" || asked == "auto" && b.acls == nil && guarded
+	a := access{b: b, login: login, byName: asked == "auto" && b.acls != nil && guarded && !open}
+	b.httpAccess.Store(&a)
 	if b.acls != nil || login {
-		return access{b: b, login: login, byName: asked == "auto" && b.acls != nil && guarded && !open}
+		return a
 	}
-	certified := b.values.Text("hawser.http.security.protocol") == "SSL" &&
-		b.values.ListenerText(httpListener, "", "ssl.client.auth") == "required"
-	if b.http != nil && !certified {
+	if b.http != nil && b.servesAnonymous() {
 		if text := openAloud(b.http.listener.Addr().String(), asked); text != "" {
 			b.log.Warn(text)
 		}
 	}
 	return nil
+}
+
+// servesAnonymous reports whether the HTTP port lets clients in without a login. It serves nobody before the broker has started.
+func (b *Broker) servesAnonymous() bool {
+	certified := b.values.Text("hawser.http.security.protocol") == "SSL" &&
+		b.values.ListenerText(httpListener, "", "ssl.client.auth") == "required"
+	a := b.httpAccess.Load()
+	return a != nil && !a.needsLogin() && !certified
+}
+
+func (a access) needsLogin() bool { return a.login || a.byName && !a.b.acls.Names(handler.Anonymous) }
+
+func isLoopback(address string) bool {
+	host, _, err := net.SplitHostPort(address)
+	return err == nil && net.ParseIP(host).IsLoopback()
 }
 
 // metricsAccess returns nil if /metrics needs no login.
@@ -59,8 +74,7 @@ func (b *Broker) metricsAccess() rest.Access {
 
 // openAloud returns the warning about an HTTP port without authentication. It is empty if only this machine can reach the port.
 func openAloud(address, asked string) string {
-	host, _, err := net.SplitHostPort(address)
-	if ip := net.ParseIP(host); err == nil && ip != nil && ip.IsLoopback() {
+	if isLoopback(address) {
 		return ""
 	}
 	return "the HTTP port " + address + " has no authentication (hawser.http.authentication=" + asked +
@@ -71,8 +85,7 @@ func openAloud(address, asked string) string {
 // Login implements rest.Access. It accepts a SASL user with HTTP Basic, a bearer token of OAUTHBEARER, or a client certificate.
 func (a access) Login(r *http.Request) (string, error) {
 	principal, err := a.who(r)
-	required := a.login || a.byName && !a.b.acls.Names(handler.Anonymous)
-	if err == nil && principal == handler.Anonymous && required {
+	if err == nil && principal == handler.Anonymous && a.needsLogin() {
 		return "", kafka.Errorf(kafka.SaslAuthenticationFailed, "%s", a.b.howToLogIn())
 	}
 	return principal, err

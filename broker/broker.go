@@ -108,6 +108,7 @@ type Broker struct {
 	first        string // name of the first listener
 	ids          *txn.IDs
 	kafka        *handler.Server
+	httpAccess   atomic.Pointer[access]         // nil until the HTTP port serves
 	bound        atomic.Pointer[handler.Server] // kafka, once its listeners are bound: links start before
 	http         *httpPort
 	ready        atomic.Bool

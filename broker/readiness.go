@@ -21,6 +21,7 @@ func (b *Broker) forChecks() readiness.Broker {
 		AllowsUnlisted:   b.values.Bool("allow.everyone.if.no.acl.found"),
 		AnonymousIsSuper: auth.ParseSuperUsers(b.values.Text("super.users"))[handler.Anonymous],
 		ClientListeners:  b.clientListeners,
+		OpenPorts:        b.openPorts,
 		ReservedUsers:    b.reservedUsers,
 		OneDisk:          b.bucket == nil,
 		SlowAcks:         b.bucket != nil && !b.fastAcks(),
@@ -55,6 +56,19 @@ func (b *Broker) clientListeners() (list []readiness.Listener) {
 			}
 		}
 		list = append(list, one)
+	}
+	return list
+}
+
+// openPorts includes the listener for brokers, because it serves records too.
+func (b *Broker) openPorts() (list []readiness.Port) {
+	for _, l := range b.openListeners() {
+		if address := b.bound.Load().Addr(l.Name); !l.HasLogin() && !isLoopback(address) {
+			list = append(list, readiness.Port{Name: l.Name, Address: address})
+		}
+	}
+	if address := b.HTTPAddress(); address != "" && !isLoopback(address) && b.servesAnonymous() {
+		list = append(list, readiness.Port{Name: "HTTP", Address: address})
 	}
 	return list
 }

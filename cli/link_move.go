@@ -100,6 +100,9 @@ func (a *app) agreeToMove(ctx context.Context, p api.MovePlan, dryRun, yes bool)
 	}
 	fmt.Fprintln(out, "What hawser does on the target (it does not change the source):")
 	writeLines(out, p.Steps)
+	for _, warning := range p.Warnings {
+		fmt.Fprintln(out, "Warning: "+clean(warning))
+	}
 	switch {
 	case dryRun || yes:
 		return !dryRun, nil

@@ -184,12 +184,17 @@ func (r *runner) checkedTarget(img *meta.Image) *readiness.Target {
 		}
 		return target.remote.Source()
 	}}
+	t.Move, t.Logins = r.id, loginsOf(img.Links[r.id], stored.TargetOf(img, r.id))
 	for _, a := range img.ACLs {
 		if a.Link == r.id {
 			t.Copied[stored.PlanACL(a)] = true
 		}
 	}
 	return t
+}
+
+func loginsOf(move, target *meta.Link) []plan.Listener {
+	return []plan.Listener{settings.Entrance(move).Link, settings.Entrance(target).Link}
 }
 
 func (r *runner) addUsers(here *readiness.Here, img *meta.Image) {

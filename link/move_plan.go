@@ -94,7 +94,11 @@ func (ls *Links) planMove(ctx context.Context, img *meta.Image, move, target *me
 	maps.Copy(survey.Refused, taken)
 	w := moveWords{MoveSurvey: survey, set: set, from: settings.SourceOf(move), to: settings.SourceOf(target)}
 	w.fits = survey.Bytes == nil || ls.broker.Partitions.Room(*survey.Bytes) == nil
-	return w.plan(), nil
+	p := w.plan()
+	for _, open := range ls.env.Broker.WaysIn(loginsOf(move, target)) {
+		p.Warnings = append(p.Warnings, open.Text+" To prevent that, "+open.Fix+".")
+	}
+	return p, nil
 }
 
 // chooseMoved sets the topics that a link mirrors or would mirror. It returns those whose names are taken here, with the reason.

@@ -1933,6 +1933,7 @@ components:
         costs: {type: array, items: {$ref: '#/components/schemas/PlanLine'}}
         refusals: {type: array, items: {$ref: '#/components/schemas/PlanLine'}}
         steps: {type: array, items: {$ref: '#/components/schemas/PlanLine'}, description: What hawser does on the target}
+        warnings: {type: array, items: {type: string}, description: About this cluster}
     UpdateConfigRequest:
       type: object
       additionalProperties: false

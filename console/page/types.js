@@ -36,7 +36,7 @@
  *   purpose?: string, not_a_standby?: boolean, rpo_ms?: number | null, steps?: {title: string, current?: boolean}[], flow?: {bytes_per_second: number | null, lag: number | null, target?: TargetFlow},
  *   migration?: {can_move: string[], groups_on_source: string[], written_on_source: string[], incomplete?: string[]}}} LinkStatus
  * @typedef {{lag: number | null, rpo_ms: number | null, topics_failing: number}} TargetFlow
- * @typedef {{summary: string, costs: PlanLine[], refusals: PlanLine[], steps: PlanLine[]}} MovePlan
+ * @typedef {{summary: string, costs: PlanLine[], refusals: PlanLine[], steps: PlanLine[], warnings?: string[]}} MovePlan
  * @typedef {{code: string, message: string, names?: string[], passing?: boolean, view_text?: string, actions?: Action[]}} Obstacle
  * @typedef {{verb: string, text: string, view_text?: string}} PlanLine
  * @typedef {{title?: string, summary: string, losses: PlanLine[], duties: PlanLine[], duties_before?: number, steps: PlanLine[], steps_summary: string, changes_source: boolean, warnings: string[]}} PlanParts

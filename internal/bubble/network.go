@@ -27,6 +27,9 @@ func (n *Network) Listen(_, address string) (net.Listener, error) {
 	}
 	n.ports++
 	l := &listener{addr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: n.ports}, conns: make(chan net.Conn), closed: make(chan struct{})}
+	if address == "0.0.0.0:0" {
+		l.addr = &net.TCPAddr{IP: net.IPv4zero, Port: n.ports}
+	}
 	if earlier := n.listeners[address]; earlier != nil {
 		l.addr = earlier.addr
 	}

@@ -23,4 +23,6 @@ type MovePlan struct {
 	Costs    []PlanLine `json:"costs"`
 	Refusals []PlanLine `json:"refusals"`
 	Steps    []PlanLine `json:"steps"`
+	// Warnings are about this cluster.
+	Warnings []string `json:"warnings,omitempty"`
 }

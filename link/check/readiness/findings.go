@@ -66,6 +66,8 @@ type Broker struct {
 	OneDisk                          bool              // records are not in a bucket
 	SlowAcks                         bool              // producers wait for the bucket
 	FlushInterval                    time.Duration
+	// OpenPorts returns those that need no login, and that other machines can reach. nil for none.
+	OpenPorts func() []Port
 	// ReservedUsers returns the names that an import leaves out. nil for none.
 	ReservedUsers func() map[string]bool
 	FastAcksMax   func() int64 // the bytes per second of the cluster through etcd

@@ -30,6 +30,9 @@ type Target struct {
 	Connect func() (Source, error)
 	// Copied has the ACLs of this cluster that the migration has copied. Only those go to the target.
 	Copied map[plan.ACL]bool
+	// Move is the ID of the migration. Logins are how the two links log in.
+	Move   kafka.TopicID
+	Logins []plan.Listener
 }
 
 // readTarget reads the target as a check reads a source. A part that cannot be read is in Unread.
@@ -67,6 +70,7 @@ func (f findings) forTarget(here Here, there There) findings {
 		ofBrokers := one.Code == "NOT_CHECKED" && one.Subject == partBrokerConfigs && there.Unread[partBrokerConfigs] == ""
 		return ofBrokers || !purpose.ConcernsTarget(one.Code)
 	})
+	f.wayIn(here, there)
 	target := there.Target
 	if target == nil {
 		return f

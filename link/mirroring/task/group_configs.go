@@ -41,6 +41,9 @@ func (t *Tasks) syncGroupConfigs(ctx context.Context) error {
 			return nil, entry
 		}
 		next := plan.SyncGroupConfigs(before, outage.Of(img, t.id) != nil || moved.Group(name))
+		if stored.TargetOf(img, t.id) != nil { // the target gets Common, which must follow the source also where a client has set a value here
+			next.Common = plan.SyncGroupConfigs(plan.GroupConfigs{There: before.There}, false).Common
+		}
 		return stored.PutGroupConfigs(img, link.RemoteClusterID, name, next), event.AuditEntry{Verb: "sync-group-configs", Link: t.name,
 			Groups: []string{name}, Configs: plan.GroupConfigs{Here: before.Here, There: next.Here}.Differing()}
 	}

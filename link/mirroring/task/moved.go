@@ -30,6 +30,11 @@ func (t *Tasks) movedFacts(ctx context.Context) (f plan.MovedFacts, err error) {
 		f.GroupsUnknown = true
 		return f, fmt.Errorf("read which groups have moved to this cluster: %w", err)
 	}
+	if stored.TargetOf(img, t.id) != nil { // no group moves here, so a client of this cluster must not end the sync of its ACLs
+		for name, use := range f.Groups {
+			f.Groups[name] = onlyCopied(use)
+		}
+	}
 	return f, nil
 }
 
@@ -56,4 +61,11 @@ func (t *Tasks) SharedACLs(ctx context.Context, promoted []stored.Mirror) (map[s
 		shared[m.Topic.Name] = plan.AllowsFor(copied, m.Topic.Name, groups[m.Topic.Name])
 	}
 	return shared, err
+}
+
+// onlyCopied returns what a group would do here without clients.
+func onlyCopied(use plan.GroupUse) plan.GroupUse {
+	return plan.GroupUse{Topics: slices.DeleteFunc(slices.Clone(use.Topics), func(topic string) bool {
+		return !use.Continues(topic) && slices.ContainsFunc(use.Own, func(own plan.OwnPosition) bool { return own.Topic == topic })
+	})}
 }

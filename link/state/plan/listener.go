@@ -14,7 +14,8 @@ type Listener struct {
 	ForBrokers  bool   // inter.broker.listener.name names it
 }
 
-func (l Listener) hasLogin() bool {
+// HasLogin reports whether clients must authenticate.
+func (l Listener) HasLogin() bool {
 	return strings.HasPrefix(l.Protocol, "SASL") || l.Protocol == "SSL" && l.Certificate
 }
 
@@ -43,7 +44,7 @@ func (e Entrance) Choose(listeners []Listener) (string, error) {
 	if e.Shared {
 		wanted += " with the source's protocol " + e.Link.Protocol
 	}
-	if e.Named == "" && e.Link.hasLogin() {
+	if e.Named == "" && e.Link.HasLogin() {
 		wanted += " that requires a login"
 	}
 	return "", fmt.Errorf("it has no %s. Its listeners are %s. Add such a listener, or name the right one in client.bootstrap.local.listener",
@@ -57,13 +58,13 @@ func (e Entrance) fits(l Listener) bool {
 	case e.Named != "":
 		return strings.EqualFold(l.Name, e.Named)
 	}
-	return l.hasLogin() || !e.Link.hasLogin()
+	return l.HasLogin() || !e.Link.HasLogin()
 }
 
 // rank is higher for the better of two listeners that fit.
 func (e Entrance) rank(l Listener) (rank int) {
 	encrypts := strings.HasSuffix(l.Protocol, "SSL")
-	merits := []bool{l.hasLogin(), !l.ForBrokers, encrypts} // the most important one first
+	merits := []bool{l.HasLogin(), !l.ForBrokers, encrypts} // the most important one first
 	if e.Shared {
 		merits = []bool{!encrypts || l.Certificate == e.Link.Certificate, !l.ForBrokers}
 	}

@@ -23,6 +23,9 @@ import (
 func (r Groups) viewKinds(ctx context.Context, target source.Target, topics []*Topic, v *groupView, final bool) (err error) {
 	var consuming, configured []string
 	for _, t := range topics {
+		if stored.OfMove(t.Push) { // only a client of this cluster can have given a group its topology
+			continue
+		}
 		for _, c := range v.own[t] {
 			consuming = append(consuming, c.Group)
 		}
@@ -31,7 +34,7 @@ func (r Groups) viewKinds(ctx context.Context, target source.Target, topics []*T
 		if v.topologies, err = leaders.Topologies(ctx, r.Broker, distinct(consuming)); err != nil {
 			r.Broker.Logger.Warn("cannot find the streams groups. The other cluster gets classic groups instead", "link", r.Name, "error", err)
 		}
-		v.configured = v.configuredFor(topics, stored.ConfiguredGroups(v.img, v.cluster))
+		v.configured = v.configuredFor(topics, v.configuredGroups())
 	}
 	for _, names := range v.configured {
 		for _, name := range names {
@@ -46,6 +49,23 @@ func (r Groups) viewKinds(ctx context.Context, target source.Target, topics []*T
 	}
 	v.configs, err = target.GroupConfigs(ctx, distinct(configured))
 	return err
+}
+
+func (v groupView) configuredGroups() []string {
+	groups := stored.ConfiguredGroups(v.img, v.cluster)
+	if move := v.img.Links[v.set.Push.Move]; move != nil {
+		groups = distinct(append(groups, stored.ConfiguredGroups(v.img, move.RemoteClusterID)...))
+	}
+	return groups
+}
+
+// groupConfigs gives a move the values of its source, and none that a client has set on this cluster.
+func (v groupView) groupConfigs(t *Topic, name string) plan.GroupConfigs {
+	g := stored.GroupConfigs(v.img, v.cluster, name, v.configs[v.nameThere(name)].Set)
+	if move := v.img.Links[t.Merged().Move]; move != nil {
+		g.Here = stored.GroupConfigs(v.img, move.RemoteClusterID, name, nil).Common
+	}
+	return g
 }
 
 // configuredFor gives each group with configs to the first topic that it reads. In the failback of a whole link, the first topic also gets
@@ -82,7 +102,7 @@ func (v groupView) planKinds(t *Topic, p *GroupPlan) {
 	}
 	for _, name := range v.configured[t] {
 		group := v.nameThere(name)
-		g := stored.GroupConfigs(v.img, v.cluster, name, v.configs[group].Set)
+		g := v.groupConfigs(t, name)
 		changes, conflicts := plan.CarryGroupConfigs(g)
 		switch err := v.configs[group].Err; {
 		case t.Failback && v.separate(t, name) && !carries(name):
@@ -181,7 +201,7 @@ func (r Groups) carryGroupConfigs(ctx context.Context, target source.Target, v g
 		if r.Broker.Audit != nil {
 			r.Broker.Audit(event.AuditEntry{Verb: "push-group-configs", Link: r.Name, Groups: []string{group}, Configs: slices.Sorted(maps.Keys(changes))})
 		}
-		common := stored.GroupConfigs(v.img, v.cluster, name, v.configs[group].Set).Carried(changes)
+		common := v.groupConfigs(t, name).Carried(changes)
 		err := r.Broker.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
 			now := stored.GroupConfigs(img, v.cluster, name, nil)
 			now.Common = common
