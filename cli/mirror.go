@@ -59,18 +59,19 @@ func linkOf(cmd *cobra.Command, c *client.Client, topics []string) (string, erro
 }
 
 type mirrorRow struct {
-	Link       string `human:"Link Name" screen:"Link" json:"link_name"`
-	Topic      string `human:"Mirror Topic Name" screen:"Mirror Topic" json:"mirror_topic_name"`
-	Source     string `human:"Source Topic Name" screen:"Source Topic" json:"source_topic_name"`
-	Status     string `human:"Mirror Status" screen:"Status" json:"mirror_status"`
-	StatusTime int64  `human:"Status Time (ms)" screen:"Since" unit:"ms" json:"status_time_ms"`
-	Partitions int32  `human:"Num Partition" screen:"Partitions" json:"num_partition"`
-	MaxLag     int64  `human:"Max Per Partition Mirror Lag" screen:"Max Lag" unit:"lag" json:"max_per_partition_mirror_lag"`
-	RPO        string `human:"RPO" json:"-"`
-	RPOMs      *int64 `json:"rpo_ms,omitempty"`
-	CaughtUp   *int64 `json:"caught_up_ms,omitempty"`
-	Error      string `json:"mirror_topic_error,omitempty"`
-	Message    string `json:"mirror_topic_error_message,omitempty"`
+	Link       string          `human:"Link Name" screen:"Link" json:"link_name"`
+	Topic      string          `human:"Mirror Topic Name" screen:"Mirror Topic" json:"mirror_topic_name"`
+	Source     string          `human:"Source Topic Name" screen:"Source Topic" json:"source_topic_name"`
+	Status     string          `human:"Mirror Status" screen:"Status" json:"mirror_status"`
+	StatusTime int64           `human:"Status Time (ms)" screen:"Since" unit:"ms" json:"status_time_ms"`
+	Partitions int32           `human:"Num Partition" screen:"Partitions" json:"num_partition"`
+	MaxLag     int64           `human:"Max Per Partition Mirror Lag" screen:"Max Lag" unit:"lag" json:"max_per_partition_mirror_lag"`
+	RPO        string          `human:"RPO" json:"-"`
+	RPOMs      *int64          `json:"rpo_ms,omitempty"`
+	CaughtUp   *int64          `json:"caught_up_ms,omitempty"`
+	Error      string          `json:"mirror_topic_error,omitempty"`
+	Message    string          `json:"mirror_topic_error_message,omitempty"`
+	Target     *api.TargetCopy `json:"target,omitempty"`
 }
 
 func (a *app) mirrorList() *cobra.Command {
@@ -93,7 +94,7 @@ func (a *app) mirrorList() *cobra.Command {
 		var rows []mirrorRow
 		for _, m := range mirrors {
 			row := mirrorRow{Link: m.LinkName, Topic: m.MirrorTopicName, Source: m.SourceTopicName, Status: m.MirrorStatus,
-				StatusTime: m.StateTimeMs, Partitions: m.NumPartitions, MaxLag: maxLag(m.MirrorLags), CaughtUp: caughtUp(m)}
+				StatusTime: m.StateTimeMs, Partitions: m.NumPartitions, MaxLag: maxLag(m.MirrorLags), CaughtUp: caughtUp(m), Target: m.Target}
 			if row.Source == row.Topic && a.format == "human" && a.width() > 0 {
 				row.Source = ""
 			}
@@ -105,7 +106,7 @@ func (a *app) mirrorList() *cobra.Command {
 			}
 			rows = append(rows, row)
 		}
-		if err := printRows(a, rows); err != nil || a.format != "human" {
+		if err := a.printMirrors(rows, mirrors); err != nil || a.format != "human" {
 			return err
 		}
 		a.listErrors(rows)
@@ -120,15 +121,19 @@ func (a *app) listErrors(rows []mirrorRow) {
 	type ill struct{ link, err, message string }
 	topics := map[ill][]string{}
 	var order []ill
-	for _, row := range rows {
-		if row.Error == "" {
-			continue
-		}
-		of := ill{row.Link, row.Error, row.Message}
+	add := func(topic string, of ill) {
 		if topics[of] == nil {
 			order = append(order, of)
 		}
-		topics[of] = append(topics[of], row.Topic)
+		topics[of] = append(topics[of], topic)
+	}
+	for _, row := range rows {
+		if row.Error != "" {
+			add(row.Topic, ill{row.Link, row.Error, row.Message})
+		}
+		if row.Target != nil && row.Target.Problem != nil {
+			add(row.Topic, ill{row.Link, "on the target", row.Target.Problem.ErrorMessage})
+		}
 	}
 	for _, of := range order {
 		fmt.Fprintf(a.err, "%s: %s: %s\n", clean(someOf(topics[of])), of.err, clean(of.message))
@@ -206,7 +211,7 @@ func (a *app) remarks(m api.Mirror) error {
 	if m.MirrorStatus == "STOPPED" {
 		lines = append(lines, lacked(m))
 	}
-	lines = append(lines, windowLines(m)...)
+	lines = slices.Concat(lines, targetLines(m), windowLines(m))
 	if n := m.StrandedRecords; n != nil && *n > 0 {
 		lines = append(lines, fmt.Sprintf("Warning: the source has up to %d records that were not mirrored. If that number grows, a producer still "+
 			"writes there.", *n))

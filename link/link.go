@@ -149,6 +149,8 @@ type MirrorInfo struct {
 	Recovered *Recovered
 	// Target is the link on whose other cluster a stopped topic opens. It is empty if that is this cluster.
 	Target string `json:",omitempty"`
+	// OnTarget is set until the topic has opened on the target of its link.
+	OnTarget *api.TargetCopy `json:",omitempty"`
 
 	storing bool // all partitions accept writes, and that is being stored
 }

@@ -132,6 +132,7 @@ func (c *call) mirrorJSON(info link.MirrorInfo) api.Mirror {
 		MirrorTopicErrorMessage: info.ErrText,
 		StateTimeMs:             info.StateMs,
 		TargetLink:              info.Target,
+		Target:                  info.OnTarget,
 		StrandedRecords:         info.Stranded,
 		GroupsGoneBack:          slices.DeleteFunc(info.GoneBack, func(group string) bool { return !c.allowed(Describe, groupResource(group)) }),
 		RecoveryWindow:          windowJSON(info.Window),

@@ -2599,6 +2599,17 @@ components:
         recovery_window: {$ref: '#/components/schemas/RecoveryWindow'}
         recovered: {$ref: '#/components/schemas/Recovered'}
         target_link: {type: string, description: "hawser only. The link that leads to the cluster on which a stopped topic opens. Absent if that is this cluster"}
+        target:
+          type: object
+          description: hawser only. What the target of a move has of the topic. Absent once it has opened there
+          additionalProperties: false
+          required: [caught_up, lag, rpo_ms, left_ms]
+          properties:
+            caught_up: {type: boolean}
+            lag: {type: integer, format: int64, nullable: true, description: Offsets of the source that the target lacks. Null if unknown}
+            rpo_ms: {type: integer, format: int64, nullable: true, description: How far the target is behind the source. Null if unknown}
+            left_ms: {type: integer, format: int64, nullable: true, description: The time for the offsets that this cluster has. Null if unknown}
+            problem: {$ref: '#/components/schemas/CodedError'}
         stranded_records: {type: integer, format: int64, description: "hawser only. The most records that the source of a STOPPED topic has beyond the offsets where mirroring stopped. Absent if unknown"}
         groups_gone_back: {type: array, items: {type: string}, description: "hawser only. The groups that continued a STOPPED topic where its source had lost records, so they could get some twice. Only those that you may describe"}
         state_time_ms: {type: integer, format: int64}

@@ -39,6 +39,8 @@ type Mirror struct {
 	MirrorStateTransitionErrors *[]CodedError `json:"mirror_state_transition_errors,omitempty"`
 	// TargetLink leads to the cluster on which a stopped topic opens. It is empty if that is this cluster.
 	TargetLink string `json:"target_link,omitempty"`
+	// Target is set until the topic has opened on the target of its link.
+	Target *TargetCopy `json:"target,omitempty"`
 	// StrandedRecords is how many records the source of a STOPPED topic has that were not mirrored, at most. It is nil if that is unknown.
 	StrandedRecords *int64 `json:"stranded_records,omitempty"`
 	// GroupsGoneBack continued a STOPPED topic where its source had lost records, so they could get some twice.
@@ -46,6 +48,18 @@ type Mirror struct {
 	// RecoveryWindow is nil without one. Recovered is nil unless the last failover chose its state.
 	RecoveryWindow *RecoveryWindow `json:"recovery_window,omitempty"`
 	Recovered      *Recovered      `json:"recovered,omitempty"`
+}
+
+// TargetCopy is what the target of a move has of a mirror topic.
+type TargetCopy struct {
+	CaughtUp bool `json:"caught_up"`
+	// Lag is how many offsets of the source the target lacks, and RPOMs for how long it has lacked some. LeftMs estimates how long it needs for
+	// those that this cluster has. Each is nil if it is unknown.
+	Lag    *int64 `json:"lag"`
+	RPOMs  *int64 `json:"rpo_ms"`
+	LeftMs *int64 `json:"left_ms"`
+	// Problem says why the topic cannot move, and what to do.
+	Problem *CodedError `json:"problem,omitempty"`
 }
 
 // MirrorLag is the lag of one partition.

@@ -1,0 +1,59 @@
+package cli
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/hawserio/hawser/rest/api"
+)
+
+// movingRow has one more column. The others describe the copy on hawser, which no application of a move uses.
+type movingRow struct {
+	mirrorRow
+	OnTarget string `human:"On the Target"`
+}
+
+// printMirrors prints the row of each mirror topic.
+func (a *app) printMirrors(rows []mirrorRow, mirrors []api.Mirror) error {
+	if a.format != "human" || !slices.ContainsFunc(mirrors, func(m api.Mirror) bool { return onTarget(m) != "" }) {
+		return printRows(a, rows)
+	}
+	wider := make([]movingRow, len(rows))
+	for i, row := range rows {
+		wider[i] = movingRow{row, onTarget(mirrors[i])}
+	}
+	return printRows(a, wider)
+}
+
+// onTarget is empty unless the topic belongs to a move.
+func onTarget(m api.Mirror) string {
+	switch c := m.Target; {
+	case c == nil && m.TargetLink != "" && m.MirrorStatus == "STOPPED":
+		return "moved"
+	case c == nil:
+		return ""
+	case c.Problem != nil:
+		return "PROBLEM"
+	case m.TargetLink != "":
+		return "opening"
+	case c.Lag == nil:
+		return "lag unknown"
+	case c.CaughtUp:
+		return fmt.Sprintf("caught up, lag %d", *c.Lag)
+	case c.LeftMs != nil && *c.LeftMs >= 1000:
+		return fmt.Sprintf("copying, lag %d, %v left", *c.Lag, time.Duration(*c.LeftMs/1000)*time.Second)
+	default:
+		return fmt.Sprintf("copying, lag %d", *c.Lag)
+	}
+}
+
+func targetLines(m api.Mirror) []string {
+	switch {
+	case m.Target == nil:
+		return nil
+	case m.Target.Problem != nil:
+		return []string{"On the target: " + clean(m.Target.Problem.ErrorMessage)}
+	}
+	return []string{"On the target: " + onTarget(m) + "."}
+}
