@@ -51,6 +51,7 @@ func readSource(name string, r reader) (source.Config, error) {
 		return r.millis(name, request)
 	}
 	return source.Config{
+		IsTarget:        upper(r.text(KeyMode), "") == config.ModePush,
 		Bootstrap:       r.list(KeyBootstrap),
 		Map:             addresses,
 		Security:        security,

@@ -105,7 +105,7 @@ func (c *Cluster) classify(err error, address string) error {
 	if class == Other {
 		var ke *kerr.Error
 		if errors.As(err, &ke) {
-			return kafka.Errorf(kafka.ErrorCode(ke.Code), "source, %s: %s", address, ke.Description)
+			return kafka.Errorf(kafka.ErrorCode(ke.Code), "%s, %s: %s", c.side(), address, ke.Description)
 		}
 	}
 	if hint == "" {
@@ -114,6 +114,13 @@ func (c *Cluster) classify(err error, address string) error {
 	e := &Error{Class: class, Address: address, Err: err, Hint: hint}
 	c.noteDenied(e)
 	return e
+}
+
+func (c *Cluster) side() string {
+	if c.cfg.IsTarget {
+		return "target"
+	}
+	return "source"
 }
 
 // interrupted returns the error for a request whose client was closed while it ran.

@@ -18,7 +18,7 @@ func (c *Cluster) Quotas(ctx context.Context) (plan.Quotas, error) {
 	}
 	resp := answer.(*kmsg.DescribeClientQuotasResponse)
 	if code := kafka.ErrorCode(resp.ErrorCode); code == kafka.ClusterAuthorizationFailed {
-		return nil, kafka.Errorf(code, "the link's principal needs DESCRIBE_CONFIGS on the source cluster to list its client quotas")
+		return nil, kafka.Errorf(code, "the link's principal needs DESCRIBE_CONFIGS on the %s cluster to list its client quotas", c.side())
 	}
 	all := plan.Quotas{}
 	for _, entry := range resp.Entries {

@@ -22,6 +22,8 @@ import (
 
 // Config has the configs for the connection to the source, from the configs of the link.
 type Config struct {
+	// IsTarget says that the link only pushes to the cluster. Its errors then do not call it the source.
+	IsTarget bool
 	// ClusterID is the expected cluster. No request is sent to another one. Empty: any cluster.
 	ClusterID       string
 	Bootstrap       []string          // host:port; a PROTOCOL:// prefix is removed
