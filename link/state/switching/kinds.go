@@ -303,6 +303,8 @@ const (
 	IsMirroring
 	HasNoPurpose
 	HaveStopped
+	TopicsReturn
+	TopicsPrepared
 	FirstCopy
 	DownWhileMirroring
 	IsSharing

@@ -50,7 +50,7 @@ func (p phase) returns() bool {
 // phaseOfLink returns the phase that the link has as a standby.
 func (j *judging) phaseOfLink() phase {
 	s := j.link
-	topicsReturn := j.count(func(t Topic) bool { return j.copied(t) && !j.Seen[t.Name].Stage.Ended() }) > 0
+	topicsReturn := j.count(j.failsBack) > 0
 	switch {
 	case s.released() && j.TopicsHere > 0:
 		return released
@@ -82,6 +82,8 @@ func (j *judging) phaseOfLink() phase {
 	return standingBy
 }
 
+func (j *judging) failsBack(t Topic) bool { return j.copied(t) && !j.Seen[t.Name].Stage.Ended() }
+
 // phaseOfPurpose returns the phase of a link that is no standby. It does not apply while the status must see a switch through.
 func (j *judging) phaseOfPurpose() (own phase, applies bool) {
 	row := j.link.Settings.Purpose
@@ -98,8 +100,10 @@ func (j *judging) phaseOfPurpose() (own phase, applies bool) {
 // isSwitch reports whether the user's commands have begun something that the status must see through, whatever the link is for.
 func (j *judging) isSwitch() bool {
 	s := j.link
+	// The failback of one team's topics must not hide those of the others.
+	onlyTopicsReturn := j.phase == copying && !s.Step.Open() && s.Settings.Purpose.Explicit
 	switch {
-	case j.phase.returns(), j.phase.in(released, failingOver, prepared), len(s.unfenced()) > 0:
+	case j.phase.returns() && !onlyTopicsReturn, j.phase.in(released, failingOver, prepared), len(s.unfenced()) > 0:
 		return true
 	case len(without(j.contest().all(), s.promoted())) > 0: // a promotion leaves a topic open on both of two hawsers on purpose
 		return true

@@ -107,6 +107,10 @@ func (j *judging) troubles() {
 	j.givenUp()
 	j.checkpoints()
 	j.movedOn()
+	returning := those(j.topics, j.failsBack)
+	isPrepared := func(t Topic) bool { return j.keepsUp(t) && t.Failback != nil && !t.Failback.Finish }
+	j.Details.about(TopicsReturn, names(returning, not(isPrepared)))
+	j.Details.about(TopicsPrepared, names(returning, isPrepared))
 }
 
 // followers names the mirror topics that do not keep up. A first copy and a promotion that waits are no errors.

@@ -15,7 +15,10 @@ var purposeWords = map[sw.Kind]words{
 		"{{.Duration}}{{end}}."},
 	sw.HasNoPurpose: {"NO_PURPOSE", "The link is no standby. It lacks {{.All}}. To make it one, {{.Use `PROTECT`}}. " +
 		"If it is for something else, set --purpose migration or --purpose sharing."},
-	sw.HaveStopped:        {"", "No longer mirrored, and writable here: {{.List}}."},
+	sw.HaveStopped:  {"", "No longer mirrored, and writable here: {{.List}}."},
+	sw.TopicsReturn: {"", "Failing back to the source: {{.List}}."},
+	sw.TopicsPrepared: {"", "Prepared to fail back to the source: {{.List}}. To finish that for one of them, run '{{.OnMirror `failback`}}'. To keep " +
+		"it here, add --cancel."},
 	sw.FirstCopy:          {"", "Not caught up yet: {{.List}}."},
 	sw.DownWhileMirroring: {"SOURCE_DOWN", "{{.Silence}}. Mirror topics stay readable, and continue when it answers."},
 
