@@ -249,6 +249,8 @@ type Link struct {
 	PausedMs        int64             `json:"paused_ms,omitempty"` // Unix ms at which the link was paused; 0 for not, or not known
 	// PushedACLs are the ACLs that the link has created on its target, as copies of this cluster's.
 	PushedACLs []ACL `json:"pushed_acls,omitempty"`
+	// SharedACLs are ALLOWs that the target of a move has on its own, and that the source has had too. They need LongMoves.
+	SharedACLs []ACL `json:"shared_acls,omitempty"`
 	// PushedQuotas is the same for client quotas.
 	PushedQuotas []PushedQuota `json:"pushed_quotas,omitempty"`
 	// CreatedWith is the migration whose creation has created this link as its target. They are deleted together.
