@@ -132,6 +132,16 @@ type PushMerge struct {
 	Settled bool `json:"settled,omitempty"`
 	// Discards says that the operator has asked to delete its incomplete copy on the target.
 	Discards bool `json:"discards,omitempty"`
+	// Readable says that consumers may read the target's topic, so that offsets below the log start get markers (rule F12).
+	Readable bool `json:"readable,omitempty"`
+	// Missed has, by partition, what the source of a move has deleted before it was copied.
+	Missed []MissedOffsets `json:"missed,omitempty"`
+	// LacksHistory says that the topic has moved without old records that its source had (rule F25).
+	LacksHistory bool `json:"lacks_history,omitempty"`
+	// Confirmed has the DENYs of the lock that all brokers of a move's target have shown (rule F26).
+	Confirmed []ACL `json:"confirmed,omitempty"`
+	// Left says that the operator has left the topic to the target as it is there.
+	Left bool `json:"left,omitempty"`
 }
 
 // CopiedOffset is link/state/plan.CopiedOffset for one partition. Its keys are short, because a record can have thousands.

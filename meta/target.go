@@ -20,3 +20,10 @@ type PushedQuota struct {
 	Entity QuotaEntity        `json:"entity"`
 	Values map[string]float64 `json:"values,omitempty"`
 }
+
+// MissedOffsets counts the offsets of a partition that were deleted before they were copied. Those below an offset are counted, or were gone from the
+// beginning.
+type MissedOffsets struct {
+	Count int64        `json:"n,omitempty"`
+	Below kafka.Offset `json:"b,omitempty"`
+}
