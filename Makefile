@@ -15,10 +15,10 @@ demo: build ## two clusters, a link, live traffic; Ctrl-C ends it
 check: ## format, lint of what has changed, tree tests, short unit tests
 	./scripts/check
 
-test: ## unit tests, scenarios, and a round trip between two hawser processes
+test: ## a first test: the log, the protocol, the manual, the main scenarios, and a round trip
 	./scripts/test
 
-test-long: ## the searches of the simulators, and slow unit tests
+test-long: ## all unit tests and scenarios, and the searches of the simulators
 	./scripts/test-long
 
 lint: ## format, linters, and the types of the console

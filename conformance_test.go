@@ -11,8 +11,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-
-	"github.com/hawserio/hawser/internal/tier"
 )
 
 const (
@@ -23,7 +21,6 @@ const (
 var (
 	conformanceEvents = flag.String("events", "", "output of go test -json, in which the tests of testdata/conformance.md must have passed")
 	conformanceE2E    = flag.Bool("e2e", false, "the events are those of the end-to-end tests, not of the unit tests")
-	conformanceLong   = flag.Bool("long", false, "the events are those of make test-long, which has only some of the unit tests")
 )
 
 // promise is a row of the page: a requirement with its tests, or with the reason why it has none.
@@ -157,27 +154,24 @@ func testsInTree(t *testing.T) map[string]bool {
 	return there
 }
 
-// TestConformance_EveryPromiseWasShown reads the results of a whole run. It is the last step of make test, make test-long and
-// make e2e.
+// TestConformance_EveryPromiseWasShown reads the results of a whole run. It is the last step of make test-long and make e2e.
 func TestConformance_EveryPromiseWasShown(t *testing.T) {
 	if *conformanceEvents == "" {
-		t.Skip("needs -events: the last step of make test gives them")
+		t.Skip("needs -events: the last step of make test-long gives them")
 	}
 	outcome := readEvents(t, *conformanceEvents)
 	promises, _ := readConformance(t)
 	for _, row := range promises {
 		for _, name := range row.tests {
 			got := outcome[name]
-			elsewhere := got == "long" && !*conformanceLong || got == "" && *conformanceLong
-			if got != "pass" && !elsewhere && strings.HasPrefix(name, "test/e2e.") == *conformanceE2E {
+			if got != "pass" && strings.HasPrefix(name, "test/e2e.") == *conformanceE2E {
 				t.Errorf("%v: %s: %q, want pass", row.keys, name, got)
 			}
 		}
 	}
 }
 
-// readEvents notes each test's outcome: pass, fail, skip, or long if it is left to make test-long. A skipped part makes the whole count
-// as skipped.
+// readEvents notes each test's outcome: pass, fail or skip. A skipped part makes the whole count as skipped.
 func readEvents(t *testing.T, path string) map[string]string {
 	t.Helper()
 	outcome := map[string]string{}
@@ -189,16 +183,14 @@ func readEvents(t *testing.T, path string) map[string]string {
 	lines := bufio.NewScanner(file)
 	lines.Buffer(nil, 64<<20)
 	for lines.Scan() {
-		var e struct{ Action, Package, Test, Output string }
+		var e struct{ Action, Package, Test string }
 		if json.Unmarshal(lines.Bytes(), &e) != nil || e.Test == "" {
 			continue
 		}
 		whole, _, part := strings.Cut(e.Test, "/")
 		name := strings.TrimPrefix(strings.TrimPrefix(e.Package, module), "/") + "." + whole
 		switch {
-		case strings.Contains(e.Output, tier.LeftToTheLongRun) && outcome[name] != "fail":
-			outcome[name] = "long"
-		case e.Action == "skip" && outcome[name] != "long", e.Action == "fail":
+		case e.Action == "skip", e.Action == "fail":
 			outcome[name] = e.Action
 		case e.Action == "pass" && !part && outcome[name] == "":
 			outcome[name] = e.Action

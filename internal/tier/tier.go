@@ -26,14 +26,11 @@ func Nightly(t testing.TB, reason string) {
 
 func isShort() bool { return os.Getenv("HAWSER_TIER") == "short" }
 
-// LeftToTheLongRun begins the message with which Long skips a test.
-const LeftToTheLongRun = "make test-long runs this test"
-
 // Long skips the test in make test and make check, which must stay short. All other runs have it.
 func Long(t testing.TB, reason string) {
 	t.Helper()
 	if isShort() {
-		t.Skipf("%s, and so does a plain go test: %s", LeftToTheLongRun, reason)
+		t.Skipf("make test-long runs this test, and so does a plain go test: %s", reason)
 	}
 }
 

@@ -1,4 +1,4 @@
-// Command tiers lists the tests that make test-long, make nightly or make bench must run: those that call package tier, directly or through
+// Command tiers lists the tests that make nightly or make bench must run: those that call package tier, directly or through
 // helpers of their package. It prints a directory and a test in each line.
 package main
 
@@ -15,16 +15,15 @@ import (
 	"strings"
 )
 
-// marks are the calls that make a test of a run differ from the same test in make test.
+// marks are the calls that make a test of a run differ from the same test in make test-long.
 var marks = map[string][]string{
 	"nightly": {"tier.Nightly", "tier.IsNightly", "tier.Size", "tier.Seed", "tier.Seeds", "tier.Rounds", "tier.Rand"},
-	"long":    {"tier.Long", "tier.Seeds"},
 	"bench":   {"tier.Bench", "tier.IsBench", "tier.TooSlow"},
 }
 
 func main() {
 	if len(os.Args) != 2 || marks[os.Args[1]] == nil {
-		fmt.Fprintln(os.Stderr, "usage: tiers long|nightly|bench")
+		fmt.Fprintln(os.Stderr, "usage: tiers nightly|bench")
 		os.Exit(2)
 	}
 	tests, err := marked(os.DirFS("."), marks[os.Args[1]])
