@@ -6,6 +6,7 @@ import { count } from "./figures.js";
 import { button, card, message } from "./form.js";
 import { resetCard } from "./group_reset.js";
 import { again, back, listCard, listed, number, pageLink, root, words } from "./list.js";
+import { movingGroups } from "./move.js";
 import { badge } from "./status.js";
 import { nextStep } from "./steps.js";
 import { groupLags } from "./topic_groups.js";
@@ -17,10 +18,11 @@ const lagEvery = 5000; // ms
 /** @param {any} box @param {string} name */
 export async function groupsPage(box, name) {
   if (name) return groupPage(box, name);
-  const [{ data: groups }, all] = await Promise.all([ask(root() + "/consumer-groups?all_types=true"), groupLags()]);
+  const [{ data: groups }, all, moving] = await Promise.all([ask(root() + "/consumer-groups?all_types=true"), groupLags(), movingGroups()]);
   const lags = new Map(all.data.map((g) => [g.consumer_group_id, g.total_lag]));
+  const standing = (/** @type {any} */ g) => moving.has(g.consumer_group_id) ? [moving.get(g.consumer_group_id), "–"] : [words(g.state), number(lags.get(g.consumer_group_id))];
   box.replaceChildren(listCard({ title: "Consumer groups", columns: ["Group", "Type", "State", "#Lag"], items: groups, name: (/** @type {any} */ g) => g.consumer_group_id,
-    row: (/** @type {any} */ g) => [pageLink("groups", g.consumer_group_id), words(g.type), words(g.state), number(lags.get(g.consumer_group_id))], empty: "No consumer groups yet. A group appears here when its first consumer joins or commits an offset." }));
+    row: (/** @type {any} */ g) => [pageLink("groups", g.consumer_group_id), words(g.type), ...standing(g)], empty: "No consumer groups yet. A group appears here when its first consumer joins or commits an offset." }));
 }
 
 /** @param {any} box @param {string} name */

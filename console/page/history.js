@@ -28,15 +28,16 @@ export function history(link) {
   };
   /** add returns the graphs with one more look. They begin at the first value. @param {import("./types.js").LinkStatus} s */
   return (s) => {
-    if (Date.now() - recalledAt > minute) recall(); // the next refresh shows it
-    seen = [...seen, { at: Date.now(), rate: s.flow?.bytes_per_second ?? null, lag: s.flow?.lag ?? null, age: s.rpo_ms ?? null }].slice(-seenMax);
+    const target = s.flow?.target, flow = target || s.flow; // the brokers store only the figures of their own copy
+    if (!target && Date.now() - recalledAt > minute) recall(); // the next refresh shows it
+    seen = [...seen, { at: Date.now(), rate: flow?.bytes_per_second ?? null, lag: flow?.lag ?? null, age: (target || s).rpo_ms ?? null }].slice(-seenMax);
     const looks = [...stored.filter((l) => l.at < seen[0].at), ...seen];
     /** @param {string} title @param {"rate" | "lag" | "age"} of @param {(value: number | null) => string} words @param {number} least */
     const plot = (title, of, words, least) => {
       const points = looks.slice(Math.max(0, looks.findIndex((l) => l[of] !== null))).map((l) => ({ at: l.at, value: l[of] }));
       return graph({ title, words, least, points, from: points[0].at, span: long(Date.now() - points[0].at) });
     };
-    return make("div", "plots", plot("Throughput", "rate", (n) => n === null ? "none seen" : rate(n), 1000), plot("Lag in records", "lag", number, 10),
+    return make("div", "plots", plot(target ? "Throughput to the target" : "Throughput", "rate", (n) => n === null ? "none seen" : rate(n), 1000), plot("Lag in records", "lag", number, 10),
       plot(s.not_a_standby ? "Time behind the source (RPO)" : "RPO: what a failover could lose", "age", seconds, 1000));
   };
 }

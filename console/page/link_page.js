@@ -9,6 +9,7 @@ import { settingsCard } from "./link_settings.js";
 import { drawStatus } from "./link_status.js";
 import { topicsCard } from "./link_topics.js";
 import { back, follow } from "./list.js";
+import { drawMovingGroups } from "./move.js";
 import { panel } from "./panel.js";
 import { state } from "./state.js";
 import { purposes, viewOf } from "./status.js";
@@ -68,7 +69,8 @@ export async function linkPage(box, name) {
   /** @type {import("./types.js").GroupLags | null} */
   let lags = null;
   const namesOf = (/** @type {Mirror[]} */ list) => new Set(list.map((m) => m.mirror_topic_name));
-  const showGroups = () => lags && patch(groups, drawGroups(lags, namesOf(page.mirrors), page.status?.migration?.groups_on_source || [], namesOf(page.mirrors.filter((m) => !live(m)))));
+  const showGroups = () => page.status?.view?.target ? patch(groups, drawMovingGroups(page.status)) :
+    lags && patch(groups, drawGroups(lags, namesOf(page.mirrors), page.status?.migration?.groups_on_source || [], namesOf(page.mirrors.filter((m) => !live(m)))));
   // Groups and events come when they are ready. The state does not wait for them.
   const loadRest = () => {
     if (page.status?.pushes) ask(page.at + "/pushes").then((list) => patch(pushes, ...drawPushes(list.data || [])), (e) => patch(pushes, make("p", "quiet", e.message)));
@@ -97,7 +99,7 @@ export async function linkPage(box, name) {
     if (moved) page.panel.outdate();
     Object.assign(page, { link, status, mirrors: released ? mirrors.map((m) => ({ ...m, released })) : mirrors, denied: lacks("ALTER") });
     topics.node.hidden = Boolean(link.destination_cluster_id);
-    groupsCard.hidden = topics.node.hidden || Boolean(status?.view?.target); // the groups of a move never run here
+    groupsCard.hidden = topics.node.hidden;
     pushesCard.hidden = !status?.pushes;
     patch(topics.plots, status?.view && mirrors.some(live) ? plots(status) : null); // with only stopped topics, an RPO of 0 would look like good news
     page.draw();

@@ -6,6 +6,7 @@ import { make, save } from "./dom.js";
 import { bytes, count, long, rate, several } from "./figures.js";
 import { press, stepList, whyOff } from "./form.js";
 import { joined, pair } from "./map.js";
+import { drawCopy } from "./move.js";
 import { bothWays, moods } from "./status.js";
 
 /** @typedef {import("./types.js").LinkPage} LinkPage @typedef {import("./types.js").Line} Line */
@@ -63,14 +64,14 @@ export function drawStatus(page) {
   title.tabIndex = -1;
   title.dataset.id = "state";
   // Above a plan, another action would look like the way to start it.
-  const planning = page.panel.isOpen(), tasks = taskLines(page), lines = [...otherLinkLine(page), ...tasks, ...view.lines, ...s?.backlog ? [backlogLine(s.backlog)] : []];
+  const planning = page.panel.isOpen(), tasks = taskLines(page), lines = [...otherLinkLine(page), ...tasks, ...view.lines, ...s?.backlog && !view.target ? [backlogLine(s.backlog)] : []];
   const next = !planning && view.next && actionButton(page, view.next, "main large", "next ");
   const advice = !planning && view.advice && tasks.length === 0 ? make("b", "", view.advice) : null, shown = new Set(next ? [keyOf(view.next)] : []);
   const others = planning ? [] : [...view.offers.map((a) => actionButton(page, a, "")), ...s?.has_report ? [reportButton(page)] : []];
   const denied = planning || view.next?.denied ? "" : [...view.offers, ...lines.flatMap((line) => line.actions || [])].find((a) => a?.denied)?.denied;
   return make("section", "card status " + (moods[view.mood] || ""),
     make("div", "headline", make("div", "words", title, make("p", "", view.summary)), make("div", "act", next || advice ? make("span", "quiet", "Next step") : null, next || advice), next ? whyOff(view.next.denied) : null),
-    make("div", "canvas", pair(j, false)),
+    drawCopy(page), make("div", "canvas", pair(j, false)),
     make("div", "padded", s?.steps && !planning ? stepList(s.steps) : null, s?.progress && s.switching ? drawProgress(s.progress) : null),
     make("ul", "findings", ...lines.map((line, n) => drawLine(page, line, n, shown))),
     make("div", "padded", s?.applications && !planning ? drawApplications(page.name, s.applications, (view.here.takes_writes ? j.here : j.other).name, page.draw) : null),

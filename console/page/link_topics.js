@@ -7,23 +7,25 @@ import { cancelFailbacks, failBackTopics } from "./failback.js";
 import { age, bytes, count, lagOf, lagWords, live, seconds, several, since, totalLag } from "./figures.js";
 import { input, press, select, whyOff } from "./form.js";
 import { pageLink, pager } from "./list.js";
+import { targetFigures } from "./move.js";
 import { utc } from "./recovery.js";
-import { bothWays, mood, plainWords, topicState } from "./status.js";
+import { bothWays, plainWords, topicMood, topicState } from "./status.js";
 import { nextStep } from "./steps.js";
 import { commandTopics } from "./topic_commands.js";
 
 /** @typedef {import("./types.js").Mirror} Mirror @typedef {import("./types.js").LinkPage} LinkPage */
 
+const canMove = "CAN_MOVE"; // in the filter, beside the states
 const pageRows = 25; // groups, events and settings should not be a thousand rows down
 const partitionsMax = 200; // of an opened topic
 
 // What is unknown may be the worst, so it comes first. What is stopped comes last.
 /** @type {Record<string, (m: Mirror) => number>} */
 const weights = {
-  State: (m) => mood(m.mirror_status) === "bad" ? 2 : mood(m.mirror_status) === "wait" ? 1 : 0,
+  State: (m) => topicMood(m) === "bad" ? 2 : topicMood(m) === "wait" ? 1 : 0,
   Topic: () => 0, // they come by name
-  Lag: (m) => !live(m) ? -1 : totalLag(m).unknown ? Number.MAX_VALUE : totalLag(m).records,
-  RPO: (m) => !live(m) ? -1 : age(m) ?? Number.MAX_VALUE,
+  Lag: (m) => !live(m) ? -1 : m.target ? m.target.lag ?? Number.MAX_VALUE : totalLag(m).unknown ? Number.MAX_VALUE : totalLag(m).records,
+  RPO: (m) => !live(m) ? -1 : (m.target ? m.target.rpo_ms : age(m)) ?? Number.MAX_VALUE,
 };
 
 /** @param {Mirror} m */
@@ -47,6 +49,7 @@ function notes({ link, status }, m) {
   const own = m.mirror_topic_error_message && !(link.link_error_message || "").includes(m.mirror_topic_error_message) && !/^(SOURCE|LINK)_/.test(m.mirror_status);
   const moving = status?.migration, name = m.mirror_topic_name, f = m.failback;
   return [own ? make("span", "why", m.mirror_topic_error + ": " + m.mirror_topic_error_message) : null,
+    m.target?.problem && !status?.view?.target?.down ? make("span", "why", m.target.problem.error_message) : null,
     ...[f?.error?.error_message, f?.waiting_for?.error_message,
       moving?.can_move.includes(name) && "Can move now", moving?.written_on_source.includes(name) && "Still gets records on the source"].filter(Boolean).map((text) => make("span", "line quiet", text))];
 }
@@ -76,7 +79,7 @@ function drawCommands(page) {
 
 /** @param {LinkPage} page */
 export function topicsCard(page) {
-  const filter = input("search"), status = select([["", "All states"], ...Object.keys(plainWords).map((s) => /** @type {[string, string]} */ ([s, s + " (" + plainWords[s] + ")"]))]);
+  const filter = input("search"), status = select([["", "All states"], [canMove, "Can move now"], ...Object.keys(plainWords).map((s) => /** @type {[string, string]} */ ([s, s + " (" + plainWords[s] + ")"]))]);
   const head = make("div", "head"), plots = make("div"), tools = make("div", "tools", filter, status), rows = make("div"), opened = new Set();
   let sorting = "State", first = 0;
   filter.placeholder = "Search topics";
@@ -89,7 +92,7 @@ export function topicsCard(page) {
   };
   /** @param {string} name @param {string} classes */
   const column = (name, classes) => {
-    const cell = make("th", classes + (sorting === name ? " by" : ""), press(name, "sort " + name, then(() => sorting = name), "sort"));
+    const cell = make("th", classes + (sorting === name ? " by" : ""), press(name === "Lag" && page.status?.view?.target ? "Lag on the target" : name, "sort " + name, then(() => sorting = name), "sort"));
     if (sorting === name) cell.setAttribute("aria-sort", name === "Topic" ? "ascending" : "descending");
     return cell;
   };
@@ -98,14 +101,17 @@ export function topicsCard(page) {
     const name = m.mirror_topic_name, toggle = press(name, "topic " + name, then(() => opened.delete(name) || opened.add(name)), "toggle");
     toggle.setAttribute("aria-expanded", String(opened.has(name)));
     const lag = live(m) ? lagWords(totalLag(m)) : !m.failback ? "–" : m.failback.lag < 0 ? "unknown" : count(m.failback.lag) + " to copy back";
+    const figures = m.target ? targetFigures(m.target) : [lag, live(m) ? seconds(age(m)) : "–"];
     return [make("tr", page.selected.has(name) ? "selected" : "", make("td", "pick", tick("Select " + name, page.selected.has(name), then(() => page.selected.delete(name) || page.selected.add(name)))),
       make("td", "name", toggle, m.source_topic_name === name ? null : make("span", "line quiet", "from " + m.source_topic_name)), make("td", "", topicState(m), ...notes(page, m)),
-      make("td", "n wide", count(m.num_partitions)), make("td", "n", lag), make("td", "n wide", live(m) ? seconds(age(m)) : "–")), ...opened.has(name) ? [drawDetails(m)] : []];
+      make("td", "n wide", count(m.num_partitions)), make("td", "n", figures[0]), make("td", "n wide", figures[1])), ...opened.has(name) ? [drawDetails(m)] : []];
   };
   /** @returns {void} */
   const draw = () => {
     const wanted = filter.value.trim().toLowerCase(), all = page.mirrors, adding = page.denied || lacks("ALTER_CONFIGS"), title = make("h2", "", "Topics");
-    const fits = all.filter((m) => (!status.value || m.mirror_status === status.value) && m.mirror_topic_name.toLowerCase().includes(wanted))
+    const hasState = (/** @type {Mirror} */ m) => status.value === canMove ? page.status?.migration?.can_move.includes(m.mirror_topic_name) : m.mirror_status === status.value;
+    status.options[1].hidden = !page.status?.migration;
+    const fits = all.filter((m) => (!status.value || hasState(m)) && m.mirror_topic_name.toLowerCase().includes(wanted))
       .map((m) => ({ m, weight: weights[sorting](m) })).sort((a, b) => b.weight - a.weight).map((one) => one.m);
     if (first >= fits.length) first = 0;
     const counted = all.every(live) && !bothWays(page.link) ? count(all.length) : several(all.length, "topic") + " from the link. Those that were created here are not listed.";

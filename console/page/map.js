@@ -31,8 +31,11 @@ function box(c, kind, sides) {
     make("span", "role" + (side.takes_writes ? " live" : side.down ? " down" : side.unguarded ? " unguarded" : ""), side.role), " ",
     make("span", "quiet", [side.detail, roles.size > 1 && (links.length > 1 ? "links " : "link ") + links.join(", ")].filter(Boolean).join(" · ")));
   const classes = sides.some(([side]) => side.takes_writes) ? " live" : sides.every(([side]) => side.down) ? " down" : "";
-  return make("div", "cluster" + classes, make("p", "kind", kind), make("p", "name", c.name), c.address ? make("p", "quiet", c.address) : null, ...[...roles.values()].map(role));
+  return make("div", "cluster" + classes, make("p", "kind", kind), oneLine("name", c.name), c.address ? oneLine("quiet", c.address) : null, ...[...roles.values()].map(role));
 }
+
+/** oneLine shortens a name that does not fit, because an address that breaks inside its port reads like another one. @param {string} classes @param {string} text */
+const oneLine = (classes, text) => Object.assign(make("p", classes + " one-line", text), { title: text });
 
 /** figures says what flows. @param {Joined} j @returns {{rate: string, lag: string}} */
 export function figures({ status: s, view }) {
@@ -42,7 +45,7 @@ export function figures({ status: s, view }) {
     return { rate: view.interrupted ? "Interrupted" : s?.progress ? "Copying back" : "Copying", lag: left === null ? "" : several(left, "offset") + " to copy back" };
   }
   if (s.topics_on_source === 0) return { rate: view.interrupted ? "Interrupted" : s.topics_here > 0 ? "Mirroring the other topics" : "No topics yet", lag: "" };
-  const bytes = s.flow?.bytes_per_second ?? null, lag = s.flow?.lag ?? null;
+  const bytes = s.backlog?.bytes_per_second || (s.flow?.bytes_per_second ?? null), lag = s.flow?.lag ?? null;
   return { rate: view.interrupted ? "Interrupted" : bytes === null ? "No traffic seen" : rate(bytes),
     lag: "lag " + (lag === null ? "unknown" : several(lag, "record")) + (s.not_a_standby ? "" : " · RPO " + seconds(s.rpo_ms ?? null)) };
 }
@@ -75,7 +78,8 @@ function onward(j) {
   const line = make("div", "shaft" + (done ? " idle" : " to-here") + (cut ? " cut" : "")), lag = flow?.lag ?? null;
   line.setAttribute("role", "img");
   line.setAttribute("aria-label", done ? "No direction" : "From " + j.here.name + " to " + to.name);
-  const above = done ? "Nothing is copied" : cut ? "Interrupted" : flow?.topics_failing ? several(flow.topics_failing, "topic") + " stopped" : "Copying";
+  const going = [flow?.bytes_per_second && rate(flow.bytes_per_second), flow?.topics_failing && several(flow.topics_failing, "topic") + " stopped"].filter(Boolean);
+  const above = done ? "Nothing is copied" : cut ? "Interrupted" : going.join(" · ") || "Copying";
   const below = done ? "" : "From end to end: lag " + (lag === null ? "unknown" : several(lag, "record")) + " · RPO " + seconds(flow?.rpo_ms ?? null);
   return [make("div", "arrow", make("div", "above", make("b", "", above)), line, make("div", "below", below)), box(to, "Target cluster", [[j.view.target, j.link.link_name]])];
 }

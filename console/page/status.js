@@ -1,5 +1,6 @@
 // States of links and mirror topics. Each has a word and a sign, so that color is never the only signal.
 import { make } from "./dom.js";
+import { targetWords } from "./move.js";
 
 /** @param {string} state */
 export function mood(state) {
@@ -24,6 +25,7 @@ const falters = (m) => m.mirror_status === "ACTIVE" && Boolean(m.mirror_topic_er
 /** @param {import("./types.js").Mirror} m */
 function plainWord(m) {
   if (falters(m)) return m.mirror_topic_error === "SOURCE_UNREACHABLE" ? plainWords.SOURCE_UNAVAILABLE : "mirroring, with an error";
+  if (m.target && (m.mirror_status === "ACTIVE" || m.target.problem)) return targetWords(m.target);
   if (m.mirror_status !== "STOPPED") return plainWords[m.mirror_status] || "";
   if (m.released) return "read-only";
   if (m.target_link) return "writable on the target";
@@ -31,9 +33,16 @@ function plainWord(m) {
   return ["DRAINING", "HANDING_OVER", "OPENING", "FETCHING", "REPLACING"].includes(m.failback.state) ? "read-only, returning" : "writable, copying back";
 }
 
+/** @param {import("./types.js").Mirror} m */
+export function topicMood(m) {
+  if (m.target?.problem) return "bad";
+  const isCopying = m.mirror_status === "ACTIVE" && m.target?.caught_up === false;
+  return falters(m) || isCopying ? "wait" : mood(m.mirror_status);
+}
+
 // topicState has the status of a mirror topic as REST and the command line name it, and what that means.
 /** @param {import("./types.js").Mirror} m */
-export const topicState = (m) => make("span", "state", make("span", "badge " + (falters(m) ? "wait" : mood(m.mirror_status)), m.mirror_status), " ",
+export const topicState = (m) => make("span", "state", make("span", "badge " + topicMood(m), m.mirror_status), " ",
   make(m.mirror_status === "STOPPED" ? "b" : "span", "", plainWord(m))); // alone, STOPPED reads as an outage
 
 // bothWays reports whether a link is bidirectional, so that its topics can be reversed and restored.

@@ -4,6 +4,7 @@ import { make } from "./dom.js";
 import { count, several } from "./figures.js";
 import { button, checkbox, each, field, input, Mistake, radios, table } from "./form.js";
 
+const schemasTopic = "_schemas"; // no pattern selects it
 const shownMax = 200; // rows: a cluster may have 10,000 topics
 
 /** @typedef {{source_topic_name: string, mirror_topic_name: string, partitions_count: number, is_internal: boolean, obstacle?: string}} SourceTopic */
@@ -95,14 +96,22 @@ function byHand(topics, mirrored) {
 
 /** @param {SourceTopic[]} all @param {string} purpose @param {string} first the way that is chosen at first @param {Set<string>} mirrored names of source topics */
 export function topicChoice(all, purpose, first, mirrored) {
-  const topics = all.filter((t) => !t.is_internal), standby = purpose === "standby";
+  const isRegistry = (/** @type {SourceTopic} */ t) => purpose === "move" && t.source_topic_name === schemasTopic;
+  const registry = all.some(isRegistry) ? checkbox("Also move " + schemasTopic + ", the topic of the schema registry", false) : null;
+  const topics = all.filter((t) => !t.is_internal && !isRegistry(t)), standby = purpose === "standby";
   // The purpose standby has filters of its own, which include the topic of a schema registry.
-  const every = { node: make("div"), read: () => /** @type {Chosen} */ ({ configs: standby ? {} : automatic("*", ""), topics: [], words: "All " + several(topics.length, "topic") + ", and new ones." }) };
+  const every = { node: make("div"), read: () => /** @type {Chosen} */ ({ configs: standby ? {} : automatic("*", ""), topics: [], words: "All " + (purpose === "move" ? "topics" : several(topics.length, "topic")) + ", and new ones." }) };
   /** @type {Record<string, typeof every>} */
   const ways = { all: every, prefix: byPrefix(topics), hand: byHand(topics, mirrored) }, shown = make("div", "", ways[first].node);
   const way = radios("Which topics", [["all", "All topics", "The source has " + count(topics.length) + ". New ones are mirrored too."], ["prefix", "Topics by prefix", "New ones that match are mirrored too."],
     ...standby || purpose === "move" ? [] : /** @type {[string, string, string][]} */ ([["hand", "Choose topics", "Only the topics that you select."]])], first, (value) => shown.replaceChildren(ways[value].node));
-  return { node: make("div", "", way.node, shown), read: () => ways[way.read()].read() };
+  return { node: make("div", "", way.node, shown, registry?.node), read: () => registry?.box.checked ? withRegistry(ways[way.read()].read()) : ways[way.read()].read() };
+}
+
+/** @param {Chosen} chosen @returns {Chosen} */
+function withRegistry(chosen) {
+  const named = JSON.stringify({ topicFilters: [{ name: schemasTopic, patternType: "LITERAL", filterType: "INCLUDE" }] });
+  return { ...chosen, configs: addFilters(chosen.configs, named, true).configs, words: chosen.words + " Also " + schemasTopic + "." };
 }
 
 /** createMirrors returns an error text for each topic that failed. @param {string} at the path of the link @param {SourceTopic[]} topics @param {(text: string) => void} say */

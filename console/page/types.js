@@ -6,7 +6,8 @@
  * @typedef {{link_name: string, mirror_topic_name: string, source_topic_name: string, num_partitions: number, mirror_lags: PartitionLag[],
  *   recovery_window?: {earliest_ms: number, bytes?: number},
  *   mirror_status: string, mirror_topic_error: string, mirror_topic_error_message?: string, state_time_ms: number, failback?: Failback, released?: boolean,
- *   target_link?: string}} Mirror
+ *   target_link?: string, target?: TargetCopy}} Mirror
+ * @typedef {{caught_up: boolean, lag: number | null, rpo_ms: number | null, left_ms: number | null, problem?: {error_message: string}}} TargetCopy
  * @typedef {{state: string, lag: number, error?: CodedError, waiting_for?: CodedError, quarantine_topic_name?: string, warnings?: string[]}} Failback
  * @typedef {{arrived: number, left_behind: number, refused: number, missing: number, source_known: boolean, incomplete?: boolean,
  *   data: {kind: string, name: string, place: string, detail?: string}[]}} Applications
@@ -34,8 +35,9 @@
  *   topics_here?: number, topics_on_source?: number,
  *   protects?: boolean, has_admin?: boolean, switching?: boolean, progress?: SwitchProgress, backlog?: Backlog, has_report?: boolean, applications?: Applications,
  *   purpose?: string, not_a_standby?: boolean, rpo_ms?: number | null, steps?: {title: string, current?: boolean}[], flow?: {bytes_per_second: number | null, lag: number | null, target?: TargetFlow},
- *   migration?: {can_move: string[], groups_on_source: string[], written_on_source: string[], incomplete?: string[]}}} LinkStatus
- * @typedef {{lag: number | null, rpo_ms: number | null, topics_failing: number}} TargetFlow
+ *   migration?: {can_move: string[], groups_on_source: string[], written_on_source: string[], incomplete?: string[],
+ *   offsets_arrived?: string[], offsets_arriving?: string[], groups_on_target?: string[]}}} LinkStatus
+ * @typedef {{lag: number | null, rpo_ms: number | null, topics_failing: number, bytes?: number, bytes_copied?: number, bytes_per_second?: number, left_ms?: number}} TargetFlow
  * @typedef {{summary: string, costs: PlanLine[], refusals: PlanLine[], steps: PlanLine[], warnings?: string[]}} MovePlan
  * @typedef {{code: string, message: string, names?: string[], passing?: boolean, view_text?: string, actions?: Action[]}} Obstacle
  * @typedef {{verb: string, text: string, view_text?: string}} PlanLine

@@ -115,7 +115,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: 'A producer still writes to the source of {{ $labels.topic }}, which was failed over or promoted'
-          description: No consumer of this cluster reads those records. Move the producer to this cluster.
+          description: Consumers that have moved do not get those records. Move the producer to the live cluster, which in a move is the target.
       - alert: HawserFenceMissing
         expr: max by (cluster, namespace, service, job, link) (hawser_link_fences{state="MISSING"}) > 0
         labels: {severity: critical}
