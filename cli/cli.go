@@ -117,8 +117,13 @@ func (a *app) root(withAliases bool) *cobra.Command {
 		return fmt.Errorf("%w. To list the flags, run '%s --help'", err, cmd.CommandPath())
 	})
 	root.Example = "  hawser serve --data ./hawser-data\n" +
+		"\n  # Move from one Kafka to another\n" +
+		"  hawser link create move --auto-mirror '*' \\\n" +
+		"    --source-bootstrap-server broker-1:9092 --target-bootstrap-server new-1:9092\n" +
+		"  hawser link status move\n" +
+		"  hawser mirror promote orders --link move --wait\n" +
+		"\n  # Keep a standby\n" +
 		"  hawser link create prod --source-bootstrap-server broker-1:9092 --protect\n" +
-		"  hawser link status prod\n" +
 		"  hawser link failover prod\n" +
 		"  hawser link failback prod"
 	root.Version = a.hooks.Version

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/event"
+	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/check/readiness"
 	"github.com/hawserio/hawser/link/remote/settings"
@@ -130,9 +131,17 @@ func (ls *Links) draft(ctx context.Context, spec CreateSpec) (*newLink, error) {
 	deal.warnings = append(config.LinkWarnings(set), deal.warnings...)
 	if does, seems := config.MirrorsSchemas(set); !does && canMirror(rec) && !settings.SchemasOf(rec).Enabled &&
 		(deal.hasSchemas || seems && !deal.asked) {
-		deal.warnings = append(deal.warnings, config.SchemasWarning)
+		deal.warnings = append(deal.warnings, schemasWarning(rec))
 	}
 	return &newLink{rec, deal}, nil
+}
+
+func schemasWarning(link *meta.Link) string {
+	if stored.TargetName(link) == "" {
+		return config.SchemasWarning
+	}
+	return "The topic _schemas does not move, because no pattern includes it. A schema registry on the target would start empty, and give the IDs " +
+		"in your records to other schemas. To move it, run '" + shellword.Command("hawser mirror create", config.SchemasTopic, "--link", link.Name) + "'."
 }
 
 // preview describes a link that is not stored. img has its target.
