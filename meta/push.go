@@ -132,6 +132,10 @@ type PushMerge struct {
 	Settled bool `json:"settled,omitempty"`
 	// Discards says that the operator has asked to delete its incomplete copy on the target.
 	Discards bool `json:"discards,omitempty"`
+	// Declared says that the owner of a move's target has created the topic. It keeps its own configs, and hawser never deletes it (rule F28).
+	Declared bool `json:"declared,omitempty"`
+	// Expires says that such a target refuses to turn retention off, so that it can delete records before their comparison.
+	Expires bool `json:"expires,omitempty"`
 	// Readable says that consumers may read the target's topic, so that offsets below the log start get markers (rule F12).
 	Readable bool `json:"readable,omitempty"`
 	// Missed has, by partition, what the source of a move has deleted before it was copied.
