@@ -23,6 +23,8 @@ type Partition interface {
 	// it. Until then, its bytes must not change, and the other requests must not be made.
 	Send(b batch.Batch)
 	Landed() (kafka.Offset, error)
+	// Waited returns the time that the last wave with batches has taken for each of them. Connections that work at the same time share it.
+	Waited() time.Duration
 	// Swap takes a buffer that may have queued batches. It returns one that may be overwritten, or nil.
 	Swap(used []byte) []byte
 	// Mark writes COMMIT markers, and returns the high watermark after that. The response has no offset, and one error code for all of them.
@@ -196,6 +198,8 @@ func (s *seat) Landed() (kafka.Offset, error) {
 	s.landed = s.landed[1:]
 	return first.Base, first.Err
 }
+
+func (s *seat) Waited() time.Duration { return s.lane.waited }
 
 func (s *seat) Mark(markers []plan.Marker) (high kafka.Offset, refusal kafka.ErrorCode, err error) {
 	c := s.ask(Call{Step: WriteMarkers, Markers: markers})

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/fetcher"
@@ -37,6 +38,8 @@ type Waves struct {
 	InOrder bool
 	// SeatsEach is how many partitions of a broker share a connection before they get another; 0 for 1.
 	SeatsEach int
+	// Beside is how many other runs share the memory and FetchMax with this one.
+	Beside int
 	// Over reports whether partitions that still wait for memory should give up. nil: never.
 	Over func() bool
 	// FetchMax is how many bytes all connections fetch at a time, unless single batches are larger; no limit if 0. Fetched may be nil. It gets the
@@ -167,8 +170,10 @@ func (w Waves) lanes(ctx context.Context, seats []*seat) (all []*lane) {
 		}
 	}
 	for _, l := range all {
-		l.budget = wavesBytes / len(all)
-		l.fetchMax = (w.FetchMax + len(all) - 1) / len(all)
+		shares := len(all) * (w.Beside + 1)
+		l.budget = wavesBytes / shares
+		l.fetchMax = (w.FetchMax + shares - 1) / shares
+		l.others = len(all) - 1
 	}
 	return all
 }
@@ -182,7 +187,9 @@ type lane struct {
 	budget int          // in bytes
 	used   atomic.Int64 // of the budget
 
-	fetchMax int // in bytes, for one wave; 0 for no limit
+	fetchMax int           // in bytes, for one wave; 0 for no limit
+	others   int           // lanes of its run
+	waited   time.Duration // for Partition.Waited
 }
 
 // share leaves room for a page of records, and for as much on its way.
@@ -215,11 +222,27 @@ func (l *lane) wave() (fetched int) {
 		}
 	}
 	if len(calls) > 0 {
+		began := time.Now()
 		l.broker.Exchange(calls)
+		l.noteTime(calls, time.Since(began))
 	}
 	for _, s := range l.seats {
 		fetched += len(s.call.Read)
 		s.take()
 	}
 	return fetched
+}
+
+// noteTime leaves out waves with fetches. Their time is that of the bytes, and fewer batches would not shorten it.
+func (l *lane) noteTime(calls []*Call, took time.Duration) {
+	appends := 0
+	for _, c := range calls {
+		if c.Step == FetchRecords {
+			return
+		}
+		appends += len(c.Batches) + c.Done + min(len(c.Markers), 1)
+	}
+	if appends > 0 {
+		l.waited = took / time.Duration(appends*(l.others+1))
+	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/remote/errcode"
+	"github.com/hawserio/hawser/link/state/compare"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 )
@@ -30,6 +31,42 @@ type appender struct {
 	knownProducer bool
 	flight        []kafka.Offset // where the batches without a response must land
 	filler        batch.Batch
+	sent          sent
+	// unjoined is the CPU time that the last batch has saved by keeping its compressed bytes. It is 0 if there was no such choice.
+	unjoined time.Duration
+	costs    *joinCosts
+}
+
+// appendPage sends the records of a page, and passes its holes. It can stop early, when the round's time is over.
+func (r *round) appendPage(page compare.Page) error {
+	share, err := r.remote.Share()
+	if err != nil {
+		return err
+	}
+	from := r.Pushed.Local
+	isOver := func() bool { return r.Pushed.Local > from && r.enough() } // each hole, and each old batch, costs a round trip
+	for list := page.Batches; len(list) > 0; {
+		if isOver() {
+			return nil
+		}
+		runs, n, err := r.nextRuns(list, r.Pushed.Local, share)
+		if err != nil {
+			return err
+		}
+		list = list[n:]
+		for i, run := range runs {
+			if i > 0 && isOver() {
+				return nil
+			}
+			if err := r.skipTo(run.BaseOffset()); err != nil || r.Pushed.Local < run.BaseOffset() {
+				return err
+			}
+			if err := r.append(run); err != nil {
+				return err
+			}
+		}
+	}
+	return r.skipTo(page.Next)
 }
 
 // append sends a batch for the offset Pushed.Local. Its bytes must be in room, or never be used again.
@@ -44,6 +81,7 @@ func (r *round) append(b batch.Batch) error {
 		b.Stamp(kafka.NoProducerID, -1)
 	}
 	r.remote.Send(b)
+	r.sent.bytes += len(b)
 	r.flight = append(r.flight, r.Pushed.Target)
 	r.Pushed = Position{r.Pushed.Local + kafka.Offset(n), r.Pushed.Target + kafka.Offset(n)}
 	r.sequence = batch.AddSequence(r.sequence, n)
@@ -71,6 +109,9 @@ func (r *round) drain(keep int) error {
 		}
 		if base != want {
 			return errcode.Differs("the batch for offset %d has landed at offset %d, so someone else has written to the topic", want, base)
+		}
+		if r.unjoined > 0 {
+			r.joins.Note(r.until, r.remote.Waited(), r.unjoined)
 		}
 	}
 	return nil
@@ -164,7 +205,8 @@ func (r *round) mark(n int64, idRange int) error {
 	at := r.Pushed.Target
 	markers := plan.Markers(at, r.sequence, n, r.attempt, idRange)
 	want := at + kafka.Offset(len(markers))
-	r.doubted = true
+	r.doubted, r.Marked = true, true
+	r.sent.markerRuns++
 	high, refusal, err := r.remote.Mark(markers)
 	if err != nil {
 		return err

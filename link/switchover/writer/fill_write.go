@@ -141,6 +141,10 @@ func (r *round) flush(j *joined) error {
 	if len(j.records) == 0 {
 		return nil
 	}
+	hasFillers := j.records[len(j.records)-1].Offset-r.Pushed.Local >= kafka.Offset(len(j.records))
+	if hasFillers && j.codec == batch.CodecNone { // a filler would take 9 bytes, and every client can read gzip
+		j.codec = batch.CodecGzip
+	}
 	b, err := batch.Filled(r.Pushed.Local, j.records, j.codec)
 	if err != nil {
 		return errcode.Local(err)

@@ -4,10 +4,11 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/remote/errcode"
+	"github.com/hawserio/hawser/link/state/stored"
 )
 
 // Kafka replicates one request of a connection at a time, and each old batch costs a round trip. So neighbors are sent as one batch. Rule F1
-// holds with any borders, because sequence numbers count records.
+// holds with any borders, because sequence numbers count records. For compressed batches, plan.JoinChoice says whether that is worth its CPU time.
 
 const (
 	// joinedBytes limits a joined batch of new records. One of old records can have a whole page.
@@ -30,35 +31,47 @@ func (r *round) joinLimit(b batch.Batch, share int) int {
 	return limit >> (2 * r.tooLarge)
 }
 
-// joinNeighbors returns the same records in fewer batches.
-func (r *round) joinNeighbors(list []batch.Batch) (out []batch.Batch, _ error) {
-	share, err := r.remote.Share()
+// nextRuns returns what to send for the first n batches of a list, from an offset on.
+func (r *round) nextRuns(list []batch.Batch, from kafka.Offset, share int) (runs []batch.Batch, n int, err error) {
+	b, n, err := r.joinNeighbors(list, share)
+	if err == nil {
+		runs, err = b.Runs(from, r.rec.Target.BatchMax, plainMax)
+	}
 	if err != nil {
-		return nil, err
+		return nil, 0, errcode.Local(err)
 	}
-	held := cap(r.room)
-	for len(list) > 0 {
-		n, size := 1, len(list[0])
-		for ; n < len(list); n++ {
-			last, next := list[n-1], list[n]
-			size += len(next)
-			adjoins := next.BaseOffset() == last.NextOffset() && next.Codec() == last.Codec()
-			if !adjoins || size > min(r.joinLimit(last, share), r.joinLimit(next, share)) {
-				break
-			}
-		}
-		b := list[0]
-		if n > 1 {
-			if b, n, err = joinFirst(list[:n]); err != nil {
-				return nil, errcode.Local(err)
-			}
-			held += len(b)
-		}
-		out = append(out, b)
-		list = list[n:]
+	return runs, n, nil
+}
+
+// joinNeighbors returns the first n batches of a list as one.
+func (r *round) joinNeighbors(list []batch.Batch, share int) (b batch.Batch, n int, err error) {
+	b, r.unjoined = list[0], 0
+	limit := func(b batch.Batch) int { return r.joinLimit(b, share) }
+	if stored.FillStep(r.rec).Open() || adjoining(list[:min(len(list), 2)], limit) == 1 { // after fillers, each batch is a try to begin a segment
+		return b, 1, nil
 	}
-	r.remote.Hold(held)
-	return out, nil
+	if b.Codec() != batch.CodecNone && b.IsPlain() && !r.joins.Joins(r.until) {
+		if r.costs == nil {
+			r.costs = &r.leader.runOf(r.rec).costs
+		}
+		r.unjoined, err = r.costs.of(list, r.leader.Broker.Now)
+		return b, 1, err
+	}
+	return joinFirst(list[:adjoining(list, limit)])
+}
+
+// adjoining returns how many batches at the start of a list can be one, within the limit of each.
+func adjoining(list []batch.Batch, limit func(batch.Batch) int) (n int) {
+	size := len(list[0])
+	for n = 1; n < len(list); n++ {
+		last, next := list[n-1], list[n]
+		size += len(next)
+		adjoins := next.BaseOffset() == last.NextOffset() && next.Codec() == last.Codec()
+		if !adjoins || size > min(limit(last), limit(next)) {
+			break
+		}
+	}
+	return n
 }
 
 // joinFirst makes one batch of the first n batches of a list.

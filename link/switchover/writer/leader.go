@@ -53,6 +53,7 @@ type run struct {
 	writers map[int32]*writer // guarded by Leader.mu
 	values  sync.Map          // of *liveValues, by valuesKey
 	permit  atomic.Pointer[permit]
+	costs   joinCosts
 
 	mu      sync.Mutex // guards attempt
 	attempt int64
@@ -195,7 +196,7 @@ var RoundQuery = leaders.Query[*Leader, RoundAsked, Progress]{Name: "push.round"
 			}
 		}
 		slices.SortStableFunc(rounds, func(a, b *round) int { return a.served.Compare(b.served) }) // so that each gets its turn
-		for i, p := range inWaves(ctx, l, rounds, l.roundWaves(ctx, until, in.Rate), (*round).work) {
+		for i, p := range l.workByLoad(ctx, rounds, l.roundWaves(ctx, until, in.Rate)) {
 			values[places[rounds[i]]] = p
 		}
 		return values, nil
@@ -275,6 +276,9 @@ func (r *round) work(open dial) Progress {
 	} else if !r.waited {
 		r.served = r.leader.Broker.Now()
 	}
+	if r.sent != (sent{}) {
+		r.lastSent = r.sent
+	}
 	r.note(err)
 	r.untold = r.unasked && err != nil
 	return r.end(log, r.reached && err == nil)
@@ -285,6 +289,7 @@ func (r *round) end(log log, current bool) Progress {
 	at, f := log.Offsets(), r.leader.follower.Load()
 	own, alarms := log.(*partition.Partition)
 	r.Start, r.Stable, r.End, r.CleanedTo = at.LogStart, at.LastStable, at.LogEnd, log.CleanedTo()
+	r.Bytes = at.Size
 	r.Sealed = r.Sealed && r.Pushed.Local >= r.End
 	r.Followed = current && alarms && f != nil && follows(r.rec)
 	p := r.Progress

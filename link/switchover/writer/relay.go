@@ -6,7 +6,6 @@ import (
 	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
-	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/compare"
 	"github.com/hawserio/hawser/link/state/plan"
@@ -36,6 +35,9 @@ type script struct {
 	markersLeft int64
 	bytesLeft   int
 	most        int // appends
+	// kept batches could have been joined. unjoined is the sum of appender.unjoined for them.
+	kept     int
+	unjoined time.Duration
 }
 
 type scriptState struct {
@@ -78,15 +80,37 @@ func (r *round) relay(page compare.Page) error {
 	if err := r.leader.mayWrite(r.ctx, r.rec); err != nil {
 		return err
 	}
-	r.doubted = true
-	done, err := r.remote.Relay(s.appends, r.until.Sub(r.leader.Broker.Now()))
+	r.doubted, r.Marked = true, true
+	r.remote.Hold(2 * cap(r.room)) // with the joined batches
+	done, err := r.remote.Relay(s.appends, r.relayTime())
 	if err != nil {
 		return r.agentFailed(err)
 	}
 	r.agent, r.AgentError = agentUse{done: done}, ""
+	r.noteRelayed(s, done)
 	now := s.after[done-1] // the agent has not sent the others
 	r.doubted, r.Pushed, r.sequence, r.knownProducer = false, Position{now.next, now.next}, now.sequence, now.knownProducer
 	return nil
+}
+
+// relayTime returns for how long an agent may begin appends.
+func (r *round) relayTime() time.Duration {
+	left := r.until.Sub(r.leader.Broker.Now())
+	if left <= 0 && !r.enough() { // heavier loads prolong the round
+		return RoundTime / 4
+	}
+	return left
+}
+
+// noteRelayed counts the first appends of a script, as if the writer had sent them itself.
+func (r *round) noteRelayed(s *script, done int) {
+	for _, a := range s.appends[:done] {
+		r.sent.markerRuns += min(len(a.Markers), 1)
+		r.sent.bytes += len(a.Batch)
+		if s.kept > 0 {
+			r.joins.Note(r.until, r.remote.Waited(), s.unjoined/time.Duration(s.kept))
+		}
+	}
 }
 
 // agentFailed notes an error, and adds its remedy.
@@ -116,10 +140,18 @@ func (r *round) scriptOf(page compare.Page) (*script, error) {
 			s.add(a)
 		}
 	}
-	for _, b := range page.Batches {
-		runs, err := b.Runs(s.next, r.rec.Target.BatchMax, plainMax)
+	share, err := r.remote.Share()
+	if err != nil {
+		return nil, err
+	}
+	for list := page.Batches; len(list) > 0; {
+		runs, n, err := r.nextRuns(list, s.next, share)
 		if err != nil {
-			return nil, errcode.Local(err)
+			return nil, err
+		}
+		list = list[n:]
+		if r.unjoined > 0 {
+			s.kept, s.unjoined = s.kept+1, s.unjoined+r.unjoined
 		}
 		for _, run := range runs {
 			skipTo(run.BaseOffset())

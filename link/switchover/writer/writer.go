@@ -32,6 +32,8 @@ type Progress struct {
 	Pushed, Compared Position
 	Stable, End      kafka.Offset // of this cluster: the last stable offset and the log end
 	Start            kafka.Offset `json:",omitempty"` // its log start
+	Bytes            int64        `json:",omitempty"` // its size
+	Marked           bool         `json:",omitempty"` // this writer has sent markers
 	CleanedTo        kafka.Offset
 	Truncations      int64
 	TargetStart      kafka.Offset `json:",omitempty"` // the log start of the target
@@ -74,7 +76,9 @@ type writer struct {
 	untold   bool     // the coordinator has not seen its problem yet
 	expected int32    // the sequence number after its last batch
 
-	took time.Duration // its last round with work
+	took     time.Duration // its last round with work
+	lastSent sent
+	joins    plan.JoinChoice
 }
 
 func newWriter(part plan.PushPart) *writer {
@@ -91,6 +95,7 @@ type round struct {
 	partition int32
 	log       log
 	until     time.Time
+	heavier   []atomic.Bool // whether the waves of each heavier load have ended
 	// oldAfter is the age of a record from which Kafka may forget its producer at any moment.
 	oldAfter time.Duration
 	filled   plan.FillPart
@@ -157,8 +162,6 @@ func (r *round) producer() kafka.ProducerID {
 	}
 	return plan.PushProducer
 }
-
-func (r *round) enough() bool { return r.leader.Broker.Now().After(r.until) }
 
 // idle reports whether the round has nothing to do.
 func (r *round) idle() bool {
@@ -413,31 +416,11 @@ func (r *round) writePage() error {
 	if stored.FillStep(r.rec).Open() { // each batch can begin a segment now
 		page.Next = min(page.Next, r.filled.Rolled)
 		page.Batches = slices.DeleteFunc(page.Batches, func(b batch.Batch) bool { return b.BaseOffset() >= page.Next })
-	} else if page.Batches, err = r.joinNeighbors(page.Batches); err != nil {
-		return err
 	}
 	if r.relays(page) {
 		return r.relay(page)
 	}
-	from := r.Pushed.Local
-	for _, b := range page.Batches {
-		runs, err := b.Runs(r.Pushed.Local, r.rec.Target.BatchMax, plainMax)
-		if err != nil {
-			return errcode.Local(err)
-		}
-		for _, run := range runs {
-			if r.Pushed.Local > from && r.enough() {
-				return nil // each hole, and each old batch, costs a round trip
-			}
-			if err := r.skipTo(run.BaseOffset()); err != nil || r.Pushed.Local < run.BaseOffset() {
-				return err
-			}
-			if err := r.append(run); err != nil {
-				return err
-			}
-		}
-	}
-	return r.skipTo(page.Next)
+	return r.appendPage(page)
 }
 
 // plainMax limits the decompressed records of a batch that must be encoded again, in bytes.
