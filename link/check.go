@@ -184,6 +184,7 @@ func (r *runner) checkedTarget(img *meta.Image) *readiness.Target {
 		}
 		return target.remote.Source()
 	}}
+	t.Topics = func() []readiness.MovingTopic { return readiness.MovingTopics(img, r.id) }
 	t.Move, t.Logins = r.id, loginsOf(img.Links[r.id], stored.TargetOf(img, r.id))
 	for _, a := range img.ACLs {
 		if a.Link == r.id {

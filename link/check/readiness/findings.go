@@ -176,9 +176,10 @@ type There struct {
 	Undos        []undo.Undo                  // of failbacks that have not ended
 	HiddenLogs   []string                     // internal topics that transaction sync needs
 	Refusals     Refusals
-	Left         []plan.ACL // by earlier fences and locks
-	AdminProblem string     // why the stored admin credentials do not work
-	Target       *There     // what the target of the link has; nil if it has none
+	Left         []plan.ACL             // by earlier fences and locks
+	AdminProblem string                 // why the stored admin credentials do not work
+	Moved        map[string]plan.Target // of a target: the topics that have opened there
+	Target       *There                 // what the target of the link has; nil if it has none
 }
 
 func (f Finding) equal(other Finding) bool { return reflect.DeepEqual(f, other) }

@@ -28,6 +28,8 @@ const (
 // Target is the link that a migration names.
 type Target struct {
 	Connect func() (Source, error)
+	// Topics returns those that the migration creates there.
+	Topics func() []MovingTopic
 	// Copied has the ACLs of this cluster that the migration has copied. Only those go to the target.
 	Copied map[plan.ACL]bool
 	// Move is the ID of the migration. Logins are how the two links log in.
@@ -55,6 +57,8 @@ func readTarget(ctx context.Context, here Here) *There {
 	note("users", err)
 	there.Quotas, err = target.Quotas(ctx)
 	note("quotas", err)
+	there.Moved, err = readMoved(ctx, target, here.Target.Topics())
+	note(partTopics, err)
 	here.Failback.ByAgents = false
 	err = readBrokers(ctx, target, here, there)
 	if err == nil && !there.Brokers.Configs.Complete() {
@@ -83,6 +87,7 @@ func (f findings) forTarget(here Here, there There) findings {
 		return f
 	}
 	f.targetConfigs(there.Brokers, target.Brokers)
+	f.targetDefaults(here.Target.Topics(), *target)
 	f.targetAuthorizer(here, there, *target)
 	f.targetUsers(here, there, *target)
 	f.targetQuotas(here, there, *target)
@@ -107,8 +112,8 @@ func (f *findings) targetConfigs(source, target Brokers) {
 		refusesMore := c.Widens(to.Value, from.Value) > 0 && c.Name != "connections.max.idle.ms" && !isCapacity(c, from)
 		switch fix := onTarget + line(c.Name, from.Value); {
 		case isTopicDefault(c.Name):
-			f.add(Warning, codeConfigDiffers, c.Name, fix, "%s is %q on the source, and %q on the target. Moved topics keep their values, and new ones "+
-				"get that of the target.", c.Name, from.Value, to.Value)
+			f.add(Warning, codeConfigDiffers, c.Name, fix, "%s is %q on the source, and %q on the target. New topics get that of the target, and so "+
+				"does a moved one if a tool removes its config.", c.Name, from.Value, to.Value)
 		case refusesMore || c.Name == "log.cleaner.enable" || c.Name == "group.coordinator.rebalance.protocols" && from.Set:
 			f.add(Error, codeConfigDiffers, c.Name, fix, "%s is %q on the source, and %q on the target.", c.Name, from.Value, to.Value)
 		default:

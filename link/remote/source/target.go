@@ -48,6 +48,10 @@ type Target interface {
 	TryTopics(ctx context.Context, topics map[string]plan.NewTopic) (map[string]error, error)
 	TryConfigs(ctx context.Context, configs map[string]map[string]*string) (map[string]error, error)
 	TryWrites(ctx context.Context, markers bool) (whyNot string, _ error)
+	// PreviewTopics returns the replicas and configs that topics would get. It leaves out those that the cluster refuses, or says nothing about.
+	PreviewTopics(ctx context.Context, topics map[string]plan.NewTopic) (map[string]plan.Target, error)
+	// TopicDefaults returns the values that topics inherit, as far as the principal may read the configs of a broker.
+	TopicDefaults(ctx context.Context) (map[string]string, error)
 
 	ACLs(ctx context.Context) ([]plan.ACL, error)
 	CreateACLs(ctx context.Context, list []plan.ACL) error
@@ -197,8 +201,18 @@ func (c *Cluster) CreateTopic(ctx context.Context, name string, partitions int32
 }
 
 func (c *Cluster) createTopics(ctx context.Context, topics map[string]plan.NewTopic, validateOnly bool) (map[string]error, error) {
-	const topicsAtOnce = 20 // Kafka refuses a request for more than 10,000 partitions
+	answers, err := c.askToCreate(ctx, topics, validateOnly)
 	failed := map[string]error{}
+	for _, t := range answers {
+		if err := refusal(t.ErrorCode, t.ErrorMessage, "create topic '"+t.Topic+"'", kafka.TopicAlreadyExists); err != nil {
+			failed[t.Topic] = err
+		}
+	}
+	return failed, err
+}
+
+func (c *Cluster) askToCreate(ctx context.Context, topics map[string]plan.NewTopic, validateOnly bool) (answers []kmsg.CreateTopicsResponseTopic, _ error) {
+	const topicsAtOnce = 20 // Kafka refuses a request for more than 10,000 partitions
 	for some := range slices.Chunk(slices.Sorted(maps.Keys(topics)), topicsAtOnce) {
 		rq := &kmsg.CreateTopicsRequest{TimeoutMillis: c.timeoutMillis(), ValidateOnly: validateOnly}
 		for _, name := range some {
@@ -212,13 +226,9 @@ func (c *Cluster) createTopics(ctx context.Context, topics map[string]plan.NewTo
 		if err != nil {
 			return nil, err
 		}
-		for _, t := range resp.Topics {
-			if err := refusal(t.ErrorCode, t.ErrorMessage, "create topic '"+t.Topic+"'", kafka.TopicAlreadyExists); err != nil {
-				failed[t.Topic] = err
-			}
-		}
+		answers = append(answers, resp.Topics...)
 	}
-	return failed, nil
+	return answers, nil
 }
 
 // DeleteTopic implements Target. It names the topic by its ID, so a late request cannot delete its successor.

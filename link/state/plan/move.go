@@ -60,7 +60,7 @@ func (o OriginalConfigs) AtCreation() map[string]string {
 }
 
 // Changes returns what gives the target's topic the values of the original. nil removes a config. The topic inherits a value only where the original
-// does, and both defaults are known to be equal. defaults has those that other topics of the target show.
+// does, and both defaults are known to be equal. An inherited value never weakens replication. defaults has the target's, as far as they are known.
 func (o OriginalConfigs) Changes(there Target, defaults map[string]string) map[string]*string {
 	changes := map[string]*string{}
 	for name, value := range o.Values {
@@ -70,6 +70,13 @@ func (o OriginalConfigs) Changes(there Target, defaults map[string]string) map[s
 		fallback, knowsDefault := defaults[name]
 		if !setThere {
 			fallback, knowsDefault = now, true
+		}
+		switch {
+		case setOnOriginal:
+		case knowsDefault:
+			value = safeValue(name, value, fallback, there.Replicas)
+		case isWeaker(name, value, now): // that value was chosen when the default was known
+			continue
 		}
 		inherits := !setOnOriginal && knowsDefault && SameValue(fallback, value)
 		switch {

@@ -25,7 +25,8 @@ import (
 // shaper owns the partitions and configs of the target's topics.
 type shaper struct {
 	*tracker
-	defaults map[string]string // of the target's brokers, as far as its topics have shown them
+	defaults map[string]string // of the target's brokers, as far as they or its topics have shown them
+	readAt   time.Time         // when the brokers were asked for them
 }
 
 // copyConfigs returns the changes that the target's topic needs for the copy.

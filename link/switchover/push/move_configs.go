@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/footprint"
@@ -14,7 +15,7 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-// The topic of a move ends with the values that apply on its source, whatever the defaults of the target are (rule F24).
+// The topic of a move ends with the values that apply on its source, unless they would weaken the replication of the target (rule F24).
 
 func (r *tracker) originalOf(topic *meta.Topic) plan.OriginalConfigs {
 	return stored.OriginalOf(topic, r.broker.Metadata.Image().Mirrors[topic.ID])
@@ -46,8 +47,21 @@ func (r *shaper) movedConfigs(j *job, t plan.Target) map[string]*string {
 	return changes
 }
 
-// syncMovedConfigs returns those of them that the copy leaves alone. It names the ones that the target refuses.
+// readDefaults is for the configs that all topics override, so that none shows the default.
+func (r *shaper) readDefaults(ctx context.Context, target source.Target) {
+	if r.broker.Now().Sub(r.readAt) < time.Minute {
+		return
+	}
+	r.readAt = r.broker.Now()
+	defaults, _ := target.TopicDefaults(ctx) // without them, a topic keeps such a config
+	for name, value := range defaults {
+		r.defaults = with(r.defaults, name, value)
+	}
+}
+
+// syncMovedConfigs returns those of movedConfigs that the copy leaves alone. It names the ones that the target refuses.
 func (r *shaper) syncMovedConfigs(ctx context.Context, target source.Target, j *job, t plan.Target) (map[string]*string, error) {
+	r.readDefaults(ctx, target)
 	changes := r.movedConfigs(j, t)
 	maps.DeleteFunc(changes, func(name string, _ *string) bool {
 		_, isTemporary := j.Target.Changed[name]

@@ -54,7 +54,18 @@ func (s *MoveSurvey) readTarget(ctx context.Context, to source.Target, asked Mov
 			wanted[t.Name] = plan.NewTopic{Partitions: original.Partitions, Replicas: plan.ReplicasFor(original.Replicas), Configs: configs}
 		}
 	}
-	return s.tryTopics(ctx, to, wanted)
+	if err := s.tryTopics(ctx, to, wanted); err != nil {
+		return err
+	}
+	previews, err := to.PreviewTopics(ctx, wanted)
+	for name, t := range previews {
+		from := originals[name]
+		o := plan.OriginalOf(from.Set, plan.InheritedConfigs(from.Configs, from.Set), from.Configs)
+		if texts := o.Differences(t, t.With(o.Changes(t, nil))); len(texts) > 0 {
+			s.Changed[name] = strings.TrimSpace(s.Changed[name] + " " + strings.Join(texts, " "))
+		}
+	}
+	return err
 }
 
 func (s *MoveSurvey) tryTopics(ctx context.Context, to source.Target, wanted map[string]plan.NewTopic) error {
@@ -67,10 +78,11 @@ func (s *MoveSurvey) tryTopics(ctx context.Context, to source.Target, wanted map
 		if !is || !trials.doubts(topic.Name, t) {
 			continue
 		}
-		switch _, left, err := plan.Fit(t, false, trials.of(topic.Name)); {
+		switch got, left, err := plan.Fit(t, false, trials.of(topic.Name)); {
 		case err != nil:
 			s.Refused[topic.Name] = "The target refuses it: " + *kafka.MessageOf(err)
 		case len(left) > 0:
+			wanted[topic.Name] = got
 			s.Changed[topic.Name] = "It gets the target's defaults in place of " + strings.Join(left, ", ") + "."
 		}
 	}

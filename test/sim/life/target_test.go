@@ -50,6 +50,7 @@ func (k *target) grant(list []plan.ACL) {
 
 // targetVerbs are what the administrators and applications of that Kafka do. The ledger does not follow them.
 func targetVerbs(w *world) {
+	ownerVerbs(w)
 	w.act("target start", func([]string) { w.startTarget() })
 	w.verbs["move"] = func(args []string) (string, error) {
 		return w.command(append(strings.Fields("link create prod --source-bootstrap-server KAFKA --config-file testdata/admin.properties "+

@@ -213,7 +213,14 @@ func (c *connection) createTopics(req *kmsg.CreateTopicsRequest, resp *kmsg.Crea
 		if code == kafka.None {
 			code = c.create(t.Topic, want, req.ValidateOnly)
 		}
-		resp.Topics = append(resp.Topics, kmsg.CreateTopicsResponseTopic{Topic: t.Topic, ErrorCode: int16(code)})
+		row := kmsg.CreateTopicsResponseTopic{Topic: t.Topic, ErrorCode: int16(code), ReplicationFactor: -1}
+		if code == kafka.None && c.may("DESCRIBE_CONFIGS", "TOPIC", t.Topic) == kafka.None {
+			row.ReplicationFactor = cmp.Or(max(want.Replicas, 0), int16(c.number("default.replication.factor")))
+			for name, value := range merged(c.defaults, want.Configs) {
+				row.Configs = append(row.Configs, kmsg.CreateTopicsResponseTopicConfig{Name: name, Value: &value})
+			}
+		}
+		resp.Topics = append(resp.Topics, row)
 	}
 }
 

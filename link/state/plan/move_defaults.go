@@ -1,0 +1,124 @@
+package plan
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/hawserio/hawser/config"
+)
+
+// The defaults of a move's target are the choice of its owner (rule F24).
+
+// TopicDefaults returns the values that topics inherit from brokers with these configs.
+func TopicDefaults(brokers config.Described) map[string]string {
+	shown := map[string]string{}
+	for name, one := range brokers {
+		if one.Value != "" {
+			shown[name] = one.Value
+		}
+	}
+	return config.TopicDefaults(shown)
+}
+
+// isWeaker reports whether a config is about replication, and loses records more easily with one value than with another.
+func isWeaker(name, value, than string) bool {
+	if name == uncleanElection {
+		return SameValue(value, "true") && SameValue(than, "false")
+	}
+	return name == minInSync && exceeds(map[string]string{name: than}, map[string]string{name: value}, name)
+}
+
+// safeValue returns what a topic gets for a value that it has only inherited. It stays below the target's default only as far as it must, to accept
+// writes while one of its replicas restarts.
+func safeValue(name, inherited, fallback string, replicas int16) string {
+	if !isWeaker(name, inherited, fallback) {
+		return inherited
+	}
+	switch most := strconv.Itoa(max(int(replicas)-1, 1)); {
+	case !isWeaker(name, most, fallback):
+		return fallback
+	case isWeaker(name, most, inherited):
+		return inherited
+	default:
+		return most
+	}
+}
+
+// Weakened lists the inherited values about replication that are set on a moved topic, although it could have the target's safer default.
+func (o OriginalConfigs) Weakened(there Target, defaults map[string]string) (names []string) {
+	for _, name := range []string{minInSync, uncleanElection} {
+		now := there.Set[name]
+		isInherited := o.Set[name] == "" && SameValue(now, o.Values[name])
+		if isInherited && isWeaker(name, now, defaults[name]) && safeValue(name, now, defaults[name], there.Replicas) == defaults[name] {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// With returns the topic after some changes of its configs. One that is removed keeps its value, which is right for those of Changes on a new topic.
+func (t Target) With(changes map[string]*string) Target {
+	t.Configs, t.Set = maps.Clone(t.Configs), maps.Clone(t.Set)
+	for name, value := range changes {
+		if value != nil {
+			t.Configs, t.Set = with(t.Configs, name, *value), with(t.Set, name, *value)
+		}
+	}
+	return t
+}
+
+// Differences has a sentence for each way in which a topic ends unlike its original, or less safe than it has begun on the target.
+func (o OriginalConfigs) Differences(begins, ends Target) (texts []string) {
+	var others []string
+	for _, name := range slices.Sorted(maps.Keys(o.Values)) {
+		if value, known := sourceValue(ends.Configs, name); known && !SameValue(value, o.Values[name]) {
+			others = append(others, fmt.Sprintf("%s=%s (source: %s)", name, value, o.Values[name]))
+		}
+	}
+	if len(others) > 0 {
+		texts = append(texts, "It ends with "+strings.Join(others, ", ")+".")
+	}
+	if unknown := o.Unknown(ends); len(unknown) > 0 {
+		texts = append(texts, "The target does not have "+strings.Join(unknown, ", ")+".")
+	}
+	if value, fallback := ends.Configs[minInSync], begins.Configs[minInSync]; o.Set[minInSync] == "" && isWeaker(minInSync, value, fallback) {
+		texts = append(texts, fmt.Sprintf("It gets %s=%s. With the target's default of %s and a replication factor of %d, each restart would stop "+
+			"its producers.", minInSync, value, fallback, ends.Replicas))
+	}
+	return texts
+}
+
+// Deleting lists the configs by which a topic with these values removes records that the original keeps.
+func (o OriginalConfigs) Deleting(values map[string]string) (names []string) {
+	here, knowsHere := o.Values[cleanupPolicy]
+	there, knowsThere := values[cleanupPolicy]
+	if !knowsHere || !knowsThere {
+		return nil
+	}
+	endless := map[string]string{retentionMs: "-1", retentionBytes: "-1"}
+	expires := deletes(there) && (exceeds(endless, values, retentionMs) || exceeds(endless, values, retentionBytes))
+	if expires && !deletes(here) || Compacts(there) && !Compacts(here) {
+		names, there = append(names, cleanupPolicy), here // the limits count as they will after its correction
+	}
+	var limits []string
+	if Compacts(here) && Compacts(there) {
+		limits = append(limits, "delete.retention.ms", "min.compaction.lag.ms")
+	}
+	if deletes(here) && deletes(there) {
+		limits = append(limits, retentionBytes, retentionMs)
+	}
+	return append(names, slices.DeleteFunc(limits, func(name string) bool { return !exceeds(o.Values, values, name) })...)
+}
+
+func deletes(policy string) bool { return strings.Contains(policy, "delete") }
+
+// DeletingDefaults is Deleting for a topic to which a tool has applied the definition of its original.
+func (o OriginalConfigs) DeletingDefaults(defaults map[string]string) []string {
+	values := maps.Clone(o.Values)
+	maps.Copy(values, defaults)
+	maps.Copy(values, o.Set)
+	return o.Deleting(values)
+}
