@@ -121,7 +121,8 @@ type PushMerge struct {
 	// Released has the partitions of the run that a release has ended, if this one discards the writes. A replay takes what that run had not copied.
 	Released []PushPart `json:"released,omitempty"`
 	// Copied has the offsets that a push has last copied to the target, by group (rule G6). A failback has none.
-	Copied map[string][]CopiedOffset `json:"copied,omitempty"`
+	Copied   map[string][]CopiedOffset `json:"copied,omitempty"`
+	CopiedTo CopiedTo                  `json:"copied_to,omitzero"`
 	// HidesStart keeps consumers from the fillers below the log start, until the push has caught up (rule F12).
 	HidesStart bool `json:"hides_start,omitempty"`
 	// WasComplete says that an earlier run has opened the target to applications.
@@ -146,15 +147,6 @@ type PushMerge struct {
 	Confirmed []ACL `json:"confirmed,omitempty"`
 	// Left says that the operator has left the topic to the target as it is there.
 	Left bool `json:"left,omitempty"`
-}
-
-// CopiedOffset is link/state/plan.CopiedOffset for one partition. Its keys are short, because a record can have thousands.
-type CopiedOffset struct {
-	Partition int32        `json:"p"`
-	Offset    kafka.Offset `json:"o"`
-	Replaces  kafka.Offset `json:"r"`
-	// UnansweredMs is when the last commit was sent that has no answer, and may still arrive.
-	UnansweredMs int64 `json:"u,omitempty"`
 }
 
 // PushFill says which offsets of a compacted topic get fillers, and how far their removal is (rule F12).

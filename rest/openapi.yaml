@@ -2838,6 +2838,7 @@ components:
             not_mirrored: {type: array, items: {type: string}}
             offsets_arrived: {type: array, items: {type: string}, description: Groups without members on the source whose offsets on mirror topics are synced}
             offsets_arriving: {type: array, items: {type: string}, description: Such groups whose offsets are not synced yet}
+            groups_on_target: {type: array, items: {type: string}, description: Groups that run or have committed on the target of the link}
             incomplete: {type: array, items: {type: string}, description: Topics that have not opened on the target of the link}
         flow:
           type: object

@@ -37,6 +37,8 @@ type Migration struct {
 	// OffsetsArrived has the groups without members on the source whose offsets on mirror topics are synced. OffsetsArriving has the others.
 	OffsetsArrived  []string `json:"offsets_arrived"`
 	OffsetsArriving []string `json:"offsets_arriving"`
+	// GroupsOnTarget have members on the target of the link, or have committed there.
+	GroupsOnTarget []string `json:"groups_on_target,omitempty"`
 	// Incomplete has the topics that have not opened on the target of the link.
 	Incomplete []string `json:"incomplete,omitempty"`
 }

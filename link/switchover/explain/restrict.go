@@ -56,7 +56,7 @@ func (r Reader) migration(s *api.LinkStatus) []string {
 	}
 	m.CanMove, m.GroupsOnSource = keep(m.CanMove, r.Topic), keep(m.GroupsOnSource, r.Group)
 	m.WrittenOnSource, m.NotMirrored = keep(m.WrittenOnSource, r.Topic), keep(m.NotMirrored, r.Topic)
-	m.Incomplete = keep(m.Incomplete, r.Topic)
+	m.Incomplete, m.GroupsOnTarget = keep(m.Incomplete, r.Topic), keep(m.GroupsOnTarget, r.Group)
 	m.OffsetsArriving, m.OffsetsArrived = keep(m.OffsetsArriving, r.Group), keep(m.OffsetsArrived, r.Group)
 	notes := sw.Notes{{Kind: sw.CanMove, Names: m.CanMove}, {Kind: sw.GroupsOnSource, Names: m.GroupsOnSource},
 		{Kind: sw.OffsetsArriving, Names: m.OffsetsArriving}, {Kind: sw.OffsetsArrived, Names: m.OffsetsArrived},
