@@ -27,7 +27,7 @@ func (ls *Links) Calls() leaders.Table {
 		clients.ConnectorsQuery, leaders.WritersCall, schemas.SampleQuery, schemas.LogQuery)...)
 	leaders.Serve(table, func(kafka.TopicID) (*Links, error) { return ls, nil }, reportCall)
 	leaders.Serve(table, partOf(ls, func(r *runner) *progress.Partitions { return r.partitions }), progress.Methods()...)
-	leaders.Serve(table, partOf(ls, func(r *runner) *runner { return r }), targetStateCall)
+	leaders.Serve(table, partOf(ls, func(r *runner) *runner { return r }), targetStateCall, heardCall)
 	leaders.Serve(table, partOf(ls, func(r *runner) *verify.Leader { return r.verifier }), verify.Methods()...)
 	leaders.Serve(table, partOf(ls, func(r *runner) *writer.Leader { return r.pusher }), writer.Methods()...)
 	leaders.Serve(table, partOf(ls, func(r *runner) *forward.Forwarder { return r.forwarder }), forward.SurveyQuery, forward.BusyCall)

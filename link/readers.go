@@ -226,7 +226,7 @@ func (r *runner) checkedReaders(ctx context.Context) (found readiness.Readers, _
 	if target := r.targetRunner(img); target != nil {
 		ctx, cancel := context.WithTimeout(ctx, dryAskMax)
 		defer cancel()
-		_ = target.pushes.AwaitOffsets(ctx, mirrors, found.Left) // the status has the problems of the target
+		_ = target.pushes.CompareGroups(ctx, mirrors, found.Left) // the status has the problems of the target
 	}
 	return found, cmp.Or(errs[:]...)
 }

@@ -38,6 +38,7 @@ type Offsets struct {
 	Shares  sharesWriter  // nil for a cluster without share groups
 	own     *ownPositions // nil if the source always wins
 	judge   *judge        // nil if every commit counts
+	hearing func() *heard // nil if no target needs the commits
 }
 
 // OffsetCounts has the number of offsets in one run.
@@ -69,6 +70,7 @@ func (o *Offsets) Over(ctx context.Context, mirrors []Mirror) Result {
 type GroupProblem struct {
 	Problem plan.Problem
 	Topics  []string
+	inUse   bool // clients of this cluster have the group
 }
 
 // Answers are the committed offsets of the source, by group.
@@ -104,7 +106,11 @@ func (o *Offsets) sync(ctx context.Context, mirrors []Mirror, kept Answers) ([]G
 	}
 	round := o.newRound(ctx, mirrors)
 	round.kept = kept
-	found, counts, err := o.syncFrom(ctx, src, round, append(all, src.Listed(source.ShareKind)...))
+	all = append(all, src.Listed(source.ShareKind)...)
+	found, counts, err := o.syncFrom(ctx, src, round, all)
+	if err == nil && len(problems) == 0 {
+		o.heard().listed(round, all, len(found) == 0)
+	}
 	problems = append(problems, found...)
 	if o.judge != nil && err == nil && len(problems) == 0 {
 		o.judge.listed(round)
@@ -134,7 +140,7 @@ func (o *Offsets) SyncGroups(ctx context.Context, mirrors []Mirror, groups []str
 
 func (o *Offsets) syncFrom(ctx context.Context, src Source, round *round, groups []string) (problems []GroupProblem,
 	counts OffsetCounts, err error) {
-	matches := o.Matches()
+	matches, heard := o.Matches(), o.heard()
 	crosses := o.crosses()
 	var committing, shares []string
 	for _, g := range groups {
@@ -158,6 +164,7 @@ func (o *Offsets) syncFrom(ctx context.Context, src Source, round *round, groups
 			maps.Copy(round.kept, answers)
 		}
 		o.readHere(ctx, round, answers)
+		own := answers
 		if o.judge != nil {
 			answers = o.judge.locate(ctx, src, round, answers)
 		}
@@ -179,14 +186,17 @@ func (o *Offsets) syncFrom(ctx context.Context, src Source, round *round, groups
 		if err := o.dropRecreated(ctx, src, round, writes, answers); err != nil {
 			return problems, counts, fmt.Errorf("list the topics of the source cluster: %w", err)
 		}
+		for _, w := range writes {
+			heard.commits(round, w.group, own[w.group], answers[w.group])
+		}
 		if o.own != nil {
 			problems = append(problems, o.own.spareOffsets(ctx, round, writes, answers)...)
 		}
-		problems = append(problems, o.writeAll(ctx, round, writes, &counts)...)
+		problems = append(problems, heard.ofSource(o.writeAll(ctx, round, writes, &counts))...)
 	}
 	if o.Shares != nil {
 		found, err := o.syncShares(ctx, src, round, shares, &counts)
-		return append(problems, found...), counts, cmp.Or(err, round.unknown)
+		return append(problems, heard.ofSource(found)...), counts, cmp.Or(err, round.unknown)
 	}
 	return problems, counts, round.unknown
 }
@@ -350,7 +360,7 @@ func (o *Offsets) writeAll(ctx context.Context, r *round, writes []write, counts
 			r.behind = append(r.behind, w.group)
 		}
 		if w.err != nil {
-			problems = append(problems, GroupProblem{problemOf(plan.GroupName(prefix, w.group), w.err), topicsOf(w.plan.Copies)})
+			problems = append(problems, GroupProblem{problemOf(plan.GroupName(prefix, w.group), w.err), topicsOf(w.plan.Copies), isInUse(w.err)})
 		}
 	}
 	return problems

@@ -67,7 +67,7 @@ func (t *Tasks) Compare(ctx context.Context, mirrors []stored.Mirror, scope Scop
 	}
 	answers := Answers{}
 	maps.Copy(answers, c.answers)
-	positions, err := sourcePositions(ctx, c.src, c.mirrors, answers)
+	positions, err := sourcePositions(ctx, c.src, c.mirrors, answers, nil)
 	var beyond []plan.GroupGap
 	if scope.Gone && err == nil && c.offsetConditions().Runs() {
 		beyond = c.judgeNow(ctx, answers)

@@ -103,7 +103,7 @@ func (o *ownPositions) spareOffsets(ctx context.Context, r *round, writes []writ
 	for i := range writes {
 		w := &writes[i]
 		if err := v.spare(ctx, w, answers[w.group]); err != nil && len(w.plan.Copies) > 0 {
-			problems = append(problems, GroupProblem{problemOf(w.group, err), topicsOf(w.plan.Copies)})
+			problems = append(problems, GroupProblem{Problem: problemOf(w.group, err), Topics: topicsOf(w.plan.Copies)})
 			w.plan.Copies = nil
 		}
 	}

@@ -11,12 +11,16 @@ import (
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/share/ranges"
 )
 
 // This file finds where the readers of a link's topics are. differences.go compares their positions.
 
 // Ahead returns the synced groups that have read mirror topics further on this cluster than on the source. It does not need the source.
 func (t *Tasks) Ahead(ctx context.Context) (list []plan.GroupGap, _ error) {
+	if t.hasTarget() { // it gets nothing of that
+		return nil, nil
+	}
 	uses, err := leaders.UsesWithShares(ctx, t.broker, nil)
 	img := t.broker.Metadata.Image()
 	for name, use := range uses {
@@ -46,8 +50,9 @@ func groupOffsets(ctx context.Context, src source.Client, groups, topics []strin
 	return offsets, err
 }
 
-// sourcePositions returns where the groups of applications are on some topics of the source. Each group has an entry. It adds what it reads to have.
-func sourcePositions(ctx context.Context, src source.Client, mirrors []stored.Mirror, have Answers) (map[string][]plan.Commit, error) {
+// sourcePositions returns where the groups of applications are on some topics of the source. Each group has an entry. It adds what it reads to have, and to
+// states, which can be nil.
+func sourcePositions(ctx context.Context, src source.Client, mirrors []stored.Mirror, have Answers, states map[string]source.Shares) (map[string][]plan.Commit, error) {
 	var topics []string
 	for _, m := range mirrors {
 		topics = append(topics, m.Rec.SourceTopic)
@@ -72,6 +77,9 @@ func sourcePositions(ctx context.Context, src source.Client, mirrors []stored.Mi
 	for name, g := range shares {
 		err = cmp.Or(err, g.Err)
 		all[name] = nil
+		if states != nil {
+			states[name] = g
+		}
 		for _, s := range g.List {
 			all[name] = append(all[name], plan.Commit{TopicPartition: s.TopicPartition, Offset: s.Start})
 		}
@@ -88,7 +96,8 @@ func (t *Tasks) Readers(ctx context.Context, mirrors []stored.Mirror) (map[strin
 	if err != nil {
 		return nil, err
 	}
-	positions, err := sourcePositions(ctx, src, mirrors, Answers{})
+	answers, states := Answers{}, map[string]source.Shares{}
+	positions, err := sourcePositions(ctx, src, mirrors, answers, states)
 	if err != nil {
 		return nil, err
 	}
@@ -96,8 +105,11 @@ func (t *Tasks) Readers(ctx context.Context, mirrors []stored.Mirror) (map[strin
 	if err != nil {
 		return nil, err
 	}
-	uses, err := leaders.UsesWithShares(ctx, t.broker, nil)
 	bySource := plan.FindReaders(positions, members)
+	if t.hasTarget() {
+		return forTarget(ctx, src, mirrors, bySource, positionsByTopic(answers, states))
+	}
+	uses, err := leaders.UsesWithShares(ctx, t.broker, nil)
 	all := map[string]plan.Readers{}
 	for _, m := range mirrors {
 		r := bySource[m.Rec.SourceTopic]
@@ -105,4 +117,48 @@ func (t *Tasks) Readers(ctx context.Context, mirrors []stored.Mirror) (map[strin
 		all[m.Topic.Name] = r
 	}
 	return all, cmp.Or(err, t.addArrivals(ctx, src, mirrors, positions, all))
+}
+
+func positionsByTopic(answers Answers, states map[string]source.Shares) map[string][]plan.GroupPosition {
+	all := map[string][]plan.GroupPosition{}
+	for _, name := range slices.Sorted(maps.Keys(answers)) {
+		for _, c := range answers[name].List {
+			tp := c.TopicPartition
+			all[tp.Topic] = append(all[tp.Topic], plan.GroupPosition{Group: name, Partition: tp.Partition, Commit: c.Offset, State: ranges.Snapshot{Start: c.Offset}})
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(states)) {
+		for _, s := range states[name].List {
+			all[s.Topic] = append(all[s.Topic], plan.GroupPosition{Group: name, Partition: s.Partition, Share: true, Commit: s.From(0).Progress(),
+				State: plan.Settled(s.Snapshot)})
+		}
+	}
+	return all
+}
+
+// forTarget returns readers that only a comparison with the target can show to have arrived. Both maps have the names of the source.
+func forTarget(ctx context.Context, src source.Client, mirrors []stored.Mirror, readers map[string]plan.Readers,
+	positions map[string][]plan.GroupPosition) (map[string]plan.Readers, error) {
+	moved := []string{}
+	for _, m := range mirrors {
+		if m.Rec.Move != nil && len(positions[m.Rec.SourceTopic]) > 0 {
+			moved = append(moved, m.Rec.SourceTopic)
+		}
+	}
+	topics, err := src.Topics(ctx, moved)
+	if err != nil {
+		return nil, err
+	}
+	ids := map[string]kafka.TopicID{}
+	for _, t := range topics {
+		ids[t.Name] = t.ID
+	}
+	all := map[string]plan.Readers{}
+	for _, m := range mirrors {
+		r, id := readers[m.Rec.SourceTopic], ids[m.Rec.SourceTopic]
+		r.Arriving, r.Positions = r.Idle, positions[m.Rec.SourceTopic]
+		r.Recreated = !id.IsZero() && !m.Rec.SourceTopicID.IsZero() && id != m.Rec.SourceTopicID
+		all[m.Topic.Name] = r
+	}
+	return all, nil
 }

@@ -87,7 +87,10 @@ func (o *Offsets) syncShares(ctx context.Context, src Source, r *round, groups [
 				problems = append(problems, GroupProblem{Problem: problemOf(g, answer.Err)})
 			case crosses(g):
 				problems = append(problems, crossing(g, topicsOfShares(copies)))
-			case len(copies) > 0:
+			case len(copies) == 0:
+				o.heard().shares(r, g, nil, nil)
+			default:
+				o.heard().shares(r, g, answer.List, copies)
 				name := plan.GroupName(o.Prefix(), g)
 				all.Go(func() {
 					rest, err := view.spareShares(ctx, g, answer.List, copies)
@@ -95,7 +98,7 @@ func (o *Offsets) syncShares(ctx context.Context, src Source, r *round, groups [
 						written[i], err = o.Shares(ctx, name, rest, r.bounds)
 					}
 					if err != nil {
-						failed[i] = &GroupProblem{shareProblem(name, err), topicsOfShares(copies)}
+						failed[i] = &GroupProblem{shareProblem(name, err), topicsOfShares(copies), isInUse(err)}
 					}
 				})
 			}

@@ -74,6 +74,7 @@ type Tasks struct {
 	last          lastSyncs
 	first         firstSyncs
 	rest          offsetsRest
+	heard         heard
 	waiting       waitingConfigs
 	appeared      appearances
 	listed        atomic.Pointer[[]plan.SourceTopic]
@@ -116,6 +117,7 @@ func New(broker *local.Broker, link Link, topics Topics, roles func() Roles, syn
 		Count:   t.count,
 	}
 	t.offsets.judge = &judge{tasks: t}
+	t.offsets.hearing = t.hearing
 	t.offsets.own = &ownPositions{t, t.offsets, meta.RoleMirror}
 	t.remoteOffsets.own = &ownPositions{t, t.remoteOffsets, meta.RoleOpen}
 	if broker.Shares != nil {
@@ -154,6 +156,7 @@ func (t *Tasks) runner(name string, conditions func() Conditions, run func(conte
 
 // Run runs all tasks until ctx ends.
 func (t *Tasks) Run(ctx context.Context) {
+	defer t.heard.forget() // the next coordinator reads newer commits
 	var all sync.WaitGroup
 	all.Go(func() { t.followCommits(ctx) })
 	all.Go(func() { t.followUsers(ctx) })

@@ -84,6 +84,10 @@ type Readers struct {
 	Running, Idle []string
 	// Arrived and Arriving split the idle consumer groups of a mirror topic by whether their offsets are synced.
 	Arrived, Arriving []string
+	// Only a link with a target has the other fields. Recreated says that Positions are in another topic than the one that has moved.
+	Positions []GroupPosition
+	Recreated bool
+	Target    TargetGroups
 }
 
 // FindReaders returns the readers of each topic. positions has an entry for each group.

@@ -2,36 +2,9 @@ package plan
 
 import (
 	"slices"
-
-	"github.com/hawserio/hawser/internal/plant"
-	"github.com/hawserio/hawser/kafka"
 )
 
 // Applications move to the target of a push one by one, while other topics are still copied. This file keeps what has moved undisturbed.
-
-// CopiedOffset is what a push has last decided for one partition of a group on its target.
-type CopiedOffset struct {
-	// Offset is the position of this cluster at that time.
-	Offset kafka.Offset
-	// Replaces is the position on the target that it overwrites, until that is known to have happened. Otherwise, it is NoOffset.
-	Replaces kafka.Offset
-	// Doubted says that an earlier commit of the push has had no answer. A lower position on the target may then be that one.
-	Doubted bool
-}
-
-// HasMoved reports whether a group keeps its position on the target (rule G6): it has changed there, and not here. last is nil for a group that
-// was never copied, which then only goes forward.
-func HasMoved(last *CopiedOffset, here, there kafka.Offset) bool {
-	switch {
-	case there == kafka.NoOffset, there == here, plant.On("pushed-group-rewound"):
-		return false
-	case last == nil:
-		return there > here
-	case last.Doubted && there < here:
-		return false
-	}
-	return here == last.Offset && there != last.Replaces
-}
 
 // Locked is a topic of the target that applications must not use yet.
 type Locked struct {

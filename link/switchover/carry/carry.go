@@ -21,6 +21,8 @@ type Link struct {
 	Settings func() settings.Settings
 	// Principal returns the name of some credentials on the other cluster, or of the link's for nil. Only Access.Compare needs it.
 	Principal func(ctx context.Context, configs map[string]string) string
+	// Heard returns the positions on the source of a move, for the topics whose groups were read there. Only Groups needs it.
+	Heard func(ctx context.Context, topics []kafka.TopicID) (map[kafka.TopicID][]plan.GroupPosition, error)
 }
 
 // Groups carries the positions, kinds and configs of groups.
@@ -40,6 +42,10 @@ type Topic struct {
 	Compared []meta.PushPart
 	// Earlier has the positions that the target gets instead of the present ones. It may be nil.
 	Earlier *Positions
+	// Unwatched is that of plan.GroupSides.
+	Unwatched bool
+	// given replaces the positions of the source, unless it is nil.
+	given []plan.GroupPosition
 	// Translate replaces offsets below that by those of the target, if the push does not keep them.
 	Translate func(context.Context, []meta.PushCommit) error
 }

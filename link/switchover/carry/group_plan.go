@@ -26,8 +26,9 @@ type groupView struct {
 	now       time.Time
 	img       *meta.Image
 	set       settings.Settings
-	own       map[*Topic][]meta.PushCommit // under their names here
-	shown     map[*Topic][]kafka.Offset    // see pastGaps
+	own       map[*Topic][]meta.PushCommit                      // under their names here
+	sources   map[*Topic]map[groupPartition]*plan.GroupPosition // of pushes, with ownShares
+	shown     map[*Topic][]kafka.Offset                         // see pastGaps
 	described map[string]plan.TargetGroup
 	present   map[string]source.GroupOffsets
 	there     map[string][]meta.PushCommit // present, by topic
@@ -40,7 +41,7 @@ type groupView struct {
 	cluster     string                             // the ID of the target
 	listed      []string                           // its groups that commit offsets, if they were listed
 	ownShares   map[*Topic]map[string][]plan.Share // under their names here
-	logs        leaders.Parts[leaders.State]       // of their topics, in failbacks
+	logs        leaders.Parts[leaders.State]       // see needsLog
 	theirShares map[string]source.Shares
 	topologies  map[string]*leaders.Topology // of the streams groups here
 	configured  map[*Topic][]string          // groups of this cluster whose configs are compared
@@ -56,22 +57,17 @@ func (r Groups) viewGroups(ctx context.Context, img *meta.Image, target source.T
 	if link := img.Links[r.ID]; link != nil {
 		v.cluster = link.RemoteClusterID
 	}
-	if v.ownShares, err = r.readOwnShares(ctx, topics); err != nil {
-		return v, err
-	}
-	if v.logs, err = r.readLogs(ctx, v.ownShares); err != nil {
+	if err := r.readSources(ctx, &v, topics); err != nil {
 		return v, err
 	}
 	// While a push copies, only positions are synced.
-	final := members || slices.ContainsFunc(topics, func(t *Topic) bool { return t.stage() != plan.Copying })
+	final := members || slices.ContainsFunc(topics, func(t *Topic) bool { return t.stage() != plan.Copying && t.given == nil })
 	var names []string
 	for _, t := range topics {
 		for name := range v.ownShares[t] {
 			names = append(names, v.nameThere(name))
 		}
-		if v.own[t], err = r.committed(ctx, t); err != nil {
-			return v, err
-		}
+		names = slices.AppendSeq(names, maps.Keys(v.merged(t).Copied))
 		for _, c := range v.own[t] {
 			names = append(names, v.nameThere(c.Group))
 		}
@@ -79,7 +75,13 @@ func (r Groups) viewGroups(ctx context.Context, img *meta.Image, target source.T
 			names = append(names, c.Group)
 		}
 	}
-	if members {
+	watchesAll := v.set.Push.Offsets.Wanted() && slices.ContainsFunc(topics, (*Topic).moves) // also groups that the source lacks (rule G9)
+	if watchesAll && !members {
+		if v.listed, err = target.Groups(ctx); err != nil {
+			return v, err
+		}
+		names = append(names, slices.DeleteFunc(slices.Clone(v.listed), plan.ServiceGroup)...)
+	} else if members {
 		if v.listed, err = target.Groups(ctx); err != nil {
 			return v, err
 		}
@@ -167,7 +169,9 @@ type GroupPlan struct {
 	carried []meta.PushCommit // offsets of this cluster
 	// kept are offsets of the source that must be set again, because its topic is deleted or has lost records.
 	kept      []meta.PushCommit
-	copied    map[string][]meta.CopiedOffset // as in meta.PushMerge; nil in a failback
+	places    []*place    // nil in a failback
+	written   []string    // groups that have got their positions
+	wanted    shareStates // also those that the target has already
 	ownShares []ownShare
 	shares    map[string][]plan.Share      // the states that the target gets
 	reopened  map[string][]plan.Share      // those that this cluster gets, under its names
@@ -177,6 +181,8 @@ type GroupPlan struct {
 	// Translated and Behind are those of meta.PushMerge, and Input is that of plan.Returning.
 	Translated, Behind []meta.PushCommit
 	Input              bool
+	// Err says why a group of this topic has not got its position.
+	Err error
 
 	moves                                             []string // one example for each group that moves
 	back, left, shareNames, passed, inUse, expired    []string // groups for the warnings

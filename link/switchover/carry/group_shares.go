@@ -36,8 +36,11 @@ func (r Groups) readOwnShares(ctx context.Context, topics []*Topic) (map[*Topic]
 			byName[t.Local.Name] = t
 		}
 	}
-	found, err := r.sharesOn(ctx, byName)
 	all := map[*Topic]map[string][]plan.Share{}
+	if len(byName) == 0 {
+		return all, nil
+	}
+	found, err := r.sharesOn(ctx, byName)
 	for name, list := range found {
 		for _, s := range list {
 			if t := byName[s.Topic]; t != nil && (t.Failback || set.Filters.Match(name)) {
@@ -49,20 +52,6 @@ func (r Groups) readOwnShares(ctx context.Context, topics []*Topic) (map[*Topic]
 		}
 	}
 	return all, err
-}
-
-// readLogs returns the partitions of the failbacks that have share groups.
-func (r Groups) readLogs(ctx context.Context, shares map[*Topic]map[string][]plan.Share) (leaders.Parts[leaders.State], error) {
-	var asked []leaders.Range
-	for t := range shares {
-		if t.Failback {
-			asked = append(asked, leaders.Whole(t.Local)...)
-		}
-	}
-	if len(asked) == 0 {
-		return nil, nil
-	}
-	return leaders.AwaitStates(ctx, r.Broker, asked)
 }
 
 // sharesIn lists the share groups that may be described.
@@ -143,8 +132,10 @@ func (v groupView) chooseShares(t *Topic, p *GroupPlan) {
 		}
 		for _, s := range v.ownShares[t][name] {
 			own := ownShare{groupPartition{group, s.Partition}, name, s.Snapshot, plan.CarryBack, 0} // the target of a push has no say
-			if t.method() == plan.MirrorAgain && stored.PartOf(t.Push, s.Partition).Kept == kafka.NoOffset ||
-				int(s.Partition) >= len(t.Parts) && t.stage() != plan.Copying {
+			isNew := int(s.Partition) >= len(t.Parts) && t.stage() != plan.Copying
+			isUncompared := !t.Failback && int(s.Partition) >= len(t.Compared)
+			isUnshared := t.method() == plan.MirrorAgain && stored.PartOf(t.Push, s.Partition).Kept == kafka.NoOffset
+			if isNew || isUncompared || isUnshared {
 				continue
 			}
 			if t.Failback {
@@ -274,7 +265,7 @@ func (v groupView) mergeShares(t *Topic, p *GroupPlan) {
 			groups[key.group] = true
 		}
 	}
-	p.shares, p.reopened = map[string][]plan.Share{}, map[string][]plan.Share{}
+	p.shares, p.reopened, p.wanted = map[string][]plan.Share{}, map[string][]plan.Share{}, shareStates{}
 	for _, group := range slices.Sorted(maps.Keys(groups)) {
 		for n := range t.Local.Partitions {
 			key := groupPartition{group, n}
@@ -300,6 +291,7 @@ func (v groupView) mergeShares(t *Topic, p *GroupPlan) {
 				want, p.unplaced = ranges.Snapshot{}, append(p.unplaced, group)
 			}
 			want = want.From(t.startThere(n))
+			p.wanted[key] = want
 			if !want.Equal(plan.Settled(present.of(key))) || t.willDelete() {
 				p.shares[group] = append(p.shares[group], plan.Share{TopicPartition: kafka.TopicPartition{Topic: t.Target.Name, Partition: n}, Snapshot: want})
 			}
@@ -343,9 +335,11 @@ func (r Groups) setShares(ctx context.Context, target source.Target, v groupView
 	for _, w := range writes {
 		t, p := w.topic, plans[w.topic]
 		switch code := kafka.CodeOf(w.err); {
-		case w.err == nil && w.repeated > 0:
-			p.repeating, p.repeated = append(p.repeating, w.group), p.repeated+w.repeated
 		case w.err == nil:
+			p.written = append(p.written, w.group)
+			if w.repeated > 0 {
+				p.repeating, p.repeated = append(p.repeating, w.group), p.repeated+w.repeated
+			}
 		case code == kafka.GroupIDNotFound:
 			p.otherKind = append(p.otherKind, w.group)
 		case code == kafka.NonEmptyGroup && (!t.Failback || !t.method().Writes()), code == kafka.GroupAuthorizationFailed && !t.method().Writes():
@@ -353,10 +347,13 @@ func (r Groups) setShares(ctx context.Context, target source.Target, v groupView
 		case code == kafka.NonEmptyGroup:
 			return errcode.New(mirror.ConsumerGroupInUse, Blockers{active: []string{w.group}}.Problem(t.Target.Name))
 		default:
-			return fmt.Errorf("set the state of share group '%s': %w", w.group, w.err)
+			p.Err = cmp.Or(p.Err, fmt.Errorf("set the state of share group '%s': %w", w.group, w.err))
 		}
 	}
 	for _, t := range topics {
+		if plans[t].Err != nil {
+			continue
+		}
 		if err := r.reopenGaps(ctx, t, plans[t]); err != nil {
 			return err
 		}

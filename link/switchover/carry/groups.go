@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sync"
 
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
@@ -70,38 +69,89 @@ func (t *Topic) commit(c meta.PushCommit) plan.Commit {
 	return plan.Commit{TopicPartition: kafka.TopicPartition{Topic: t.Target.Name, Partition: c.Partition}, Offset: c.Offset, Metadata: c.Metadata}
 }
 
-// Commit gives the groups of the target what differs there.
-func (r Groups) Commit(ctx context.Context, target source.Target, topics []*Topic) (map[kafka.TopicID]*GroupPlan, error) {
-	v, err := r.viewGroups(ctx, r.Broker.Metadata.Image(), target, topics, false)
+// decision is what some pushes do with their groups.
+type decision struct {
+	view   groupView
+	topics []*Topic // that the target still has
+	plans  map[*Topic]*GroupPlan
+	memory memory
+}
+
+// prepare reads the groups, and gives their positions the offsets of the target.
+func (r Groups) prepare(ctx context.Context, target source.Target, topics []*Topic) (d decision, err error) {
+	if d.view, err = r.viewGroups(ctx, r.Broker.Metadata.Image(), target, topics, false); err != nil {
+		return d, err
+	}
+	if d.topics, err = withoutLost(ctx, target, d.view, topics); err != nil {
+		return d, err
+	}
+	d.plans = map[*Topic]*GroupPlan{}
+	for _, t := range d.topics {
+		if d.plans[t], err = d.view.planOnTarget(ctx, t); err != nil {
+			return d, err
+		}
+	}
+	if slices.ContainsFunc(d.topics, func(t *Topic) bool { return len(d.plans[t].places) > 0 }) {
+		d.memory, err = r.memory(ctx)
+	}
+	return d, err
+}
+
+// decide is prepare without the positions that stay.
+func (r Groups) decide(ctx context.Context, target source.Target, topics []*Topic) (decision, error) {
+	d, err := r.prepare(ctx, target, topics)
+	if err == nil && d.memory != noMemory {
+		d.view.spareMoved(r.ID, d.plans)
+	}
+	return d, err
+}
+
+func (v groupView) planOnTarget(ctx context.Context, t *Topic) (_ *GroupPlan, err error) {
+	p := v.plan(t)
+	if t.Failback && t.stage() == plan.Copying { // only the hand-over decides about groups that may be two applications
+		p.carried = slices.DeleteFunc(p.carried, func(c meta.PushCommit) bool { return v.separate(t, v.set.Offsets.GroupPrefix+c.Group) })
+	}
+	if t.Failback && t.method() == plan.TranslateOffsets {
+		if p.Translated, err = t.onTarget(ctx, v.own[t]); err != nil {
+			return nil, err
+		}
+	}
+	edges := p.shareEdges()
+	moved, err := t.onTarget(ctx, slices.Concat(p.carried, edges)) // together, because a translation remembers only its last offsets
 	if err != nil {
 		return nil, err
 	}
-	remembers := sync.OnceValue(func() bool { return r.remembersCopies(ctx) })
-	byID := map[kafka.TopicID]*GroupPlan{}
-	byGroup, plans := map[string][]plan.Commit{}, map[*Topic]*GroupPlan{}
+	p.carried = moved[:len(moved)-len(edges)]
+	p.moveEdges(moved[len(p.carried):])
+	v.mergeShares(t, p)
+	if !t.Failback {
+		p.places = v.placesOf(t, p)
+	}
+	return p, nil
+}
+
+// Commit gives the groups of the target what differs there. It fails if one group does.
+func (r Groups) Commit(ctx context.Context, target source.Target, topics []*Topic) (map[kafka.TopicID]*GroupPlan, error) {
+	plans, err := r.Sync(ctx, target, topics)
 	for _, t := range topics {
-		p := v.plan(t)
-		plans[t] = p
+		if p := plans[t.Topic]; p != nil {
+			err = cmp.Or(err, p.Err)
+		}
+	}
+	return plans, err
+}
+
+// Sync is Commit, but the error of a group is only in the plans of its topics. A push that has lost its topic while it copies has no plan.
+func (r Groups) Sync(ctx context.Context, target source.Target, topics []*Topic) (map[kafka.TopicID]*GroupPlan, error) {
+	d, err := r.decide(ctx, target, topics)
+	if err != nil {
+		return nil, err
+	}
+	v, topics, plans := d.view, d.topics, d.plans
+	byID, byGroup := map[kafka.TopicID]*GroupPlan{}, map[string][]plan.Commit{}
+	for _, t := range topics {
+		p := plans[t]
 		byID[t.Topic] = p
-		if t.Failback && t.stage() == plan.Copying { // only the hand-over decides about groups that may be two applications
-			p.carried = slices.DeleteFunc(p.carried, func(c meta.PushCommit) bool { return v.separate(t, v.set.Offsets.GroupPrefix+c.Group) })
-		}
-		if t.Failback && t.method() == plan.TranslateOffsets {
-			if p.Translated, err = t.onTarget(ctx, v.own[t]); err != nil {
-				return nil, err
-			}
-		}
-		edges := p.shareEdges()
-		moved, err := t.onTarget(ctx, slices.Concat(p.carried, edges)) // together, because a translation remembers only its last offsets
-		if err != nil {
-			return nil, err
-		}
-		p.carried = moved[:len(moved)-len(edges)]
-		p.moveEdges(moved[len(p.carried):])
-		v.mergeShares(t, p)
-		if !t.Failback && remembers() {
-			v.spareMoved(t, p)
-		}
 		for _, c := range slices.Concat(p.carried, p.kept) {
 			c.Offset = max(c.Offset, t.startThere(c.Partition))
 			if !slices.Contains(v.present[c.Group].List, t.commit(c)) {
@@ -121,8 +171,8 @@ func (r Groups) Commit(ctx context.Context, target source.Target, topics []*Topi
 	if err := r.forgetStops(ctx, plans); err != nil {
 		return nil, err
 	}
-	answered, unanswered := noteSent(plans, byGroup, r.Broker.Now()), target.Unanswered()
-	if err := r.storeCopied(ctx, topics, plans); err != nil {
+	answered, unanswered := noteSent(plans, r.Broker.Now()), target.Unanswered()
+	if err := r.storeCopied(ctx, topics, plans, d.memory); err != nil {
 		return nil, err
 	}
 	// While a push copies, one group that fails must not keep the others from being synced.
@@ -131,9 +181,9 @@ func (r Groups) Commit(ctx context.Context, target source.Target, topics []*Topi
 		answered()
 	}
 	for _, p := range plans {
-		p.yieldToMembers()
+		p.noteAnswers()
 	}
-	return byID, cmp.Or(err, r.storeCopied(ctx, topics, plans))
+	return byID, cmp.Or(err, r.storeCopied(ctx, topics, plans, d.memory))
 }
 
 // commitAll adds the groups that were left out to the plans. Only a failback that has written records insists on all of them.
@@ -158,12 +208,13 @@ func (r Groups) commitAll(ctx context.Context, target source.Target, byGroup map
 		for _, c := range byGroup[group] {
 			switch t := byName[c.TopicPartition.Topic]; {
 			case errs[i] == nil:
+				plans[t].written = append(plans[t].written, group)
 			case inUse && (!t.Failback || !t.method().Writes()), code == kafka.GroupAuthorizationFailed && !t.method().Writes():
 				plans[t].inUse = append(plans[t].inUse, group)
 			case inUse:
 				return errcode.New(mirror.ConsumerGroupInUse, Blockers{active: []string{group}}.Problem(t.Target.Name))
 			default:
-				return fmt.Errorf("commit the offsets of group '%s': %w", group, errs[i])
+				plans[t].Err = cmp.Or(plans[t].Err, fmt.Errorf("commit the offsets of group '%s': %w", group, errs[i]))
 			}
 		}
 	}

@@ -1,65 +1,21 @@
 package carry
 
 import (
+	"cmp"
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/remote/errcode"
+	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
-	"github.com/hawserio/hawser/link/switchover/outage"
 	"github.com/hawserio/hawser/meta"
+	"github.com/hawserio/hawser/share/ranges"
 )
 
-// Groups that have moved to the target of a push keep their positions there (rule G6).
-
-// copiedMax limits the offsets that the record of one push remembers. Further groups only go forward on the target.
-const copiedMax = 10_000
-
-// spareMoved removes the positions that stay from a plan, which has the offsets of the target by now. It notes what must be stored first.
-func (v groupView) spareMoved(t *Topic, p *GroupPlan) {
-	last, there := map[groupPartition]*plan.CopiedOffset{}, map[groupPartition]kafka.Offset{}
-	unansweredMs := map[string]int64{}
-	if rec := v.img.Pushes[t.ID()]; rec != nil {
-		for group, list := range rec.Merged().Copied {
-			for _, c := range list {
-				doubted := v.since(c.UnansweredMs) < commitDoubt
-				last[groupPartition{group, c.Partition}] = &plan.CopiedOffset{Offset: c.Offset, Replaces: c.Replaces, Doubted: doubted}
-				if doubted {
-					unansweredMs[group] = max(unansweredMs[group], c.UnansweredMs)
-				}
-			}
-		}
-	}
-	for _, c := range v.there[t.Target.Name] {
-		there[groupPartition{c.Group, c.Partition}] = c.Offset
-	}
-	p.copied = map[string][]meta.CopiedOffset{}
-	var carried []meta.PushCommit
-	for i, c := range p.carried {
-		key := groupPartition{c.Group, c.Partition}
-		next, present := &plan.CopiedOffset{Offset: c.Offset, Replaces: kafka.NoOffset}, offsetIn(there, key)
-		moved := plan.HasMoved(last[key], c.Offset, present)
-		switch {
-		case v.present[c.Group].Err != nil:
-			next = last[key]
-		case !moved && present != c.Offset:
-			next.Replaces = present
-		}
-		if !moved {
-			carried = append(carried, c)
-		}
-		if next != nil && i < copiedMax {
-			p.copied[c.Group] = append(p.copied[c.Group], meta.CopiedOffset{Partition: c.Partition, Offset: next.Offset, Replaces: next.Replaces,
-				UnansweredMs: unansweredMs[c.Group]})
-		}
-	}
-	p.carried = carried
-}
+// Groups that have moved to the target of a push keep their positions there (rules G6 and G9). This file has the facts for plan.CopiedOffset.
 
 const (
 	// commitQuiet is how long a group has not arrived after a commit without an answer, which could still overwrite a newer one.
@@ -68,77 +24,206 @@ const (
 	commitDoubt = time.Minute
 )
 
+// place is one partition of a group.
+type place struct {
+	plan.CopiedOffset
+	group      string
+	sides      plan.GroupSides
+	groupMoved bool
+	unread     bool // the target has not answered for the group, so nothing is decided
+	changes    bool // the target gets another position
+}
+
 func (v groupView) since(ms int64) time.Duration { return v.now.Sub(time.UnixMilli(ms)) }
 
-// noteSent counts the commits of some groups as unanswered, and returns what takes that back.
-func noteSent(plans map[*Topic]*GroupPlan, byGroup map[string][]plan.Commit, now time.Time) (answered func()) {
-	before := map[*GroupPlan]map[string][]meta.CopiedOffset{}
+func (v groupView) isNewCopy(t *Topic) bool {
+	before := v.merged(t).CopiedTo.ID
+	return !before.IsZero() && before != t.Target.ID
+}
+
+func (v groupView) mayOwe(t *Topic) bool {
+	for _, list := range v.merged(t).Copied {
+		if slices.ContainsFunc(list, func(c meta.CopiedOffset) bool { return c.Owed }) {
+			return true
+		}
+	}
+	return v.isNewCopy(t)
+}
+
+// recall returns a stored offset as it applies to the present copy of its topic.
+func (v groupView) recall(t *Topic, was meta.CopiedOffset) plan.CopiedOffset {
+	c := plan.CopiedOffset(was)
+	if v.since(c.UnansweredMs) >= commitDoubt {
+		c.UnansweredMs = 0
+	}
+	if v.isNewCopy(t) {
+		c.LoseTopic(!v.merged(t).CopiedTo.Translated && t.method() != plan.TranslateOffsets)
+	}
+	if entries := v.img.Partitions[t.Topic]; c.Owed && entries != nil && int(c.Partition) < len(entries.List) {
+		if to, is := entries.List[c.Partition].TruncatedTo(c.Truncations); is {
+			c.LoseRecords(to)
+		}
+	}
+	return c
+}
+
+// placesOf joins what is stored, what the target has, and the positions of a plan, which have the offsets of the target by now.
+func (v groupView) placesOf(t *Topic, p *GroupPlan) []*place {
+	all := map[groupPartition]*place{}
+	at := func(key groupPartition) *place {
+		if all[key] == nil {
+			all[key] = &place{CopiedOffset: plan.NeverCopied(key.partition), group: key.group, sides: plan.GroupSides{There: plan.NoShare()}}
+		}
+		return all[key]
+	}
+	for group, list := range v.merged(t).Copied {
+		for _, c := range list {
+			at(groupPartition{group, c.Partition}).CopiedOffset = v.recall(t, c)
+		}
+	}
+	for _, c := range v.there[t.Target.Name] {
+		one := at(groupPartition{c.Group, c.Partition})
+		one.Share, one.sides.There, one.sides.Metadata = false, ranges.Snapshot{Start: c.Offset}, c.Metadata
+		one.sides.HasEpoch = v.epochThere(t, groupPartition{c.Group, c.Partition}) != kafka.NoEpoch
+	}
+	for key, state := range v.presentShares(t) {
+		at(key).Share, at(key).sides.There = true, plan.Settled(state)
+	}
+	for _, c := range p.carried {
+		key := groupPartition{c.Group, c.Partition}
+		at(key).Share, at(key).sides.Source, at(key).sides.Want = false, v.sources[t][key], ranges.Snapshot{Start: c.Offset}
+	}
+	for key, want := range p.wanted {
+		at(key).Share, at(key).sides.Source, at(key).sides.Want = true, cmp.Or(v.sources[t][key], &plan.GroupPosition{Share: true}), want // rule G3
+	}
+	for _, one := range all {
+		v.complete(t, one)
+	}
+	return slices.SortedFunc(maps.Values(all), func(a, b *place) int {
+		return cmp.Or(cmp.Compare(a.group, b.group), cmp.Compare(a.Partition, b.Partition))
+	})
+}
+
+func (v groupView) complete(t *Topic, at *place) {
+	var part meta.PushPart
+	if at.Partition >= 0 && int(at.Partition) < len(t.Compared) {
+		part = t.Compared[at.Partition]
+	}
+	s := &at.sides
+	s.Start, s.End, s.Truncations = v.logs[t.Topic][at.Partition].Start, part.Target, part.Truncations
+	s.Short = s.Source != nil && plan.Settled(s.Source.State).End() > part.Local
+	s.Doubted, s.Unwatched, s.Final = at.UnansweredMs != 0, t.Unwatched, t.stage() == plan.HandingOver
+	at.unread = v.present[at.group].Err != nil || v.described[at.group].Hidden && v.described[at.group].Denied
+}
+
+// spareMoved leaves in the plans of pushes only what the target gets. A group that has moved on one topic has on all.
+func (v groupView) spareMoved(link kafka.TopicID, plans map[*Topic]*GroupPlan) {
+	moved, planned := map[string]bool{}, map[kafka.TopicID]bool{}
 	for t, p := range plans {
-		before[p], p.copied = p.copied, maps.Clone(p.copied)
-		for group, list := range before[p] {
-			if !slices.ContainsFunc(byGroup[group], func(c plan.Commit) bool { return c.TopicPartition.Topic == t.Target.Name }) {
-				continue
+		planned[t.Topic] = true
+		for _, at := range p.places {
+			if !at.unread {
+				at.Observe(at.sides)
 			}
-			p.copied[group] = slices.Clone(list)
-			for i := range list {
-				p.copied[group][i].UnansweredMs = now.UnixMilli()
+			moved[at.group] = moved[at.group] || at.Moved
+		}
+	}
+	for _, rec := range v.img.Pushes {
+		if rec.Link == link && !planned[rec.Topic] {
+			for _, group := range stored.MovedGroups(rec) {
+				moved[group] = true
+			}
+		}
+	}
+	for t, p := range plans {
+		if t.Failback {
+			continue
+		}
+		p.carried, p.shares = nil, map[string][]plan.Share{}
+		for _, at := range p.places {
+			at.groupMoved = moved[at.group]
+			p.place(t, at)
+		}
+	}
+}
+
+func (p *GroupPlan) place(t *Topic, at *place) {
+	state, gets := at.sides.Want, at.sides.Source != nil && !at.Share // commitAll has the error of a group that was not read
+	if !at.unread {
+		state, gets = at.Place(at.sides, at.groupMoved)
+	}
+	at.changes = gets && !state.Equal(at.sides.There)
+	switch {
+	case !gets:
+	case !at.Share && at.Owed:
+		p.carried = append(p.carried, meta.PushCommit{Group: at.group, Partition: at.Partition, Offset: state.Start, Metadata: at.Metadata})
+	case !at.Share:
+		p.carried = append(p.carried, meta.PushCommit{Group: at.group, Partition: at.Partition, Offset: state.Start, Metadata: at.sides.Source.Metadata})
+	case at.changes:
+		p.shares[at.group] = append(p.shares[at.group], plan.Share{TopicPartition: kafka.TopicPartition{Topic: t.Target.Name, Partition: at.Partition}, Snapshot: state})
+	}
+}
+
+// noteSent counts the changes of some plans as unanswered, and returns what takes that back.
+func noteSent(plans map[*Topic]*GroupPlan, now time.Time) (answered func()) {
+	before := map[*place]int64{}
+	for _, p := range plans {
+		for _, at := range p.places {
+			if at.changes && !at.unread {
+				before[at], at.UnansweredMs = at.UnansweredMs, now.UnixMilli()
 			}
 		}
 	}
 	return func() {
-		for p, copied := range before {
-			p.copied = copied
+		for at, ms := range before {
+			at.UnansweredMs = ms
 		}
 	}
 }
 
-// yieldToMembers gives up the copies that would move a group back whose members have refused them. These have moved before their last commit on
-// the source was synced, and have read the records since.
-func (p *GroupPlan) yieldToMembers() {
-	if p.copied == nil {
-		return
-	}
-	p.copied = maps.Clone(p.copied) // the stored record has it
-	for _, group := range distinct(p.inUse) {
-		list := slices.Clone(p.copied[group])
-		for i, c := range list {
-			if c.Offset < c.Replaces {
-				list[i].Replaces = kafka.NoOffset
-			}
-		}
-		if len(list) > 0 {
-			p.copied[group] = list
+// noteAnswers follows the writes.
+func (p *GroupPlan) noteAnswers() {
+	written, inUse := distinct(p.written), distinct(p.inUse)
+	for _, at := range p.places {
+		if _, is := slices.BinarySearch(written, at.group); is && at.changes {
+			at.Written(at.sides)
+		} else if _, is := slices.BinarySearch(inUse, at.group); is {
+			at.Refused()
 		}
 	}
 }
 
-// remembersCopies is false in a cluster that has older brokers. Each sync then overwrites the target's offsets, which can only repeat records.
-func (r Groups) remembersCopies(ctx context.Context) bool {
-	return r.Broker.Require == nil || kafka.CodeOf(r.Broker.Require(ctx, meta.Waves)) != kafka.InvalidRequest
+// SawAll reports whether the target has answered for all groups of a plan, which can be nil.
+func (p *GroupPlan) SawAll() bool {
+	return p != nil && !slices.ContainsFunc(p.places, func(at *place) bool { return at.unread })
 }
 
-func (r Groups) storeCopied(ctx context.Context, topics []*Topic, plans map[*Topic]*GroupPlan) error {
-	img := r.Broker.Metadata.Image()
-	changed := slices.DeleteFunc(slices.Clone(topics), func(t *Topic) bool {
-		rec := img.Pushes[t.ID()]
-		return plans[t].copied == nil || rec == nil || rec.Merge == nil || maps.EqualFunc(rec.Merge.Copied, plans[t].copied, slices.Equal)
-	})
-	for len(changed) > 0 {
-		some := changed[:outage.Fitting(changed, stored.BatchMax, func(t *Topic) any { return []any{t.Push, plans[t].copied} })]
-		err := r.Broker.Metadata.Update(ctx, func(img *meta.Image) (changes []meta.Change, _ error) {
-			for _, t := range some {
-				if now := img.Pushes[t.ID()]; now != nil && now.Run == t.Run {
-					rec := *now
-					rec.ChangeMerge(func(m *meta.PushMerge) { m.Copied = plans[t].copied })
-					changes = append(changes, meta.PutPush(&rec))
-				}
-			}
-			return changes, nil
-		})
-		if err != nil {
-			return errcode.Local(fmt.Errorf("store the copied offsets: %w", err))
-		}
-		changed = changed[len(some):]
+// withoutLost leaves out the pushes whose topics the target has lost. It must follow the view: their offsets are gone too, and nobody has meant that.
+func withoutLost(ctx context.Context, target source.Target, v groupView, topics []*Topic) ([]*Topic, error) {
+	needsLook := func(t *Topic) bool {
+		hasGroups := len(v.sources[t])+len(v.merged(t).Copied) > 0
+		return !t.Failback && t.stage() != plan.HandingOver && hasGroups
 	}
-	return nil
+	asked := slices.DeleteFunc(slices.Clone(topics), func(t *Topic) bool { return !needsLook(t) })
+	if len(asked) == 0 {
+		return topics, nil
+	}
+	found, err := target.Topics(ctx, targetNames(asked))
+	ids := map[string]kafka.TopicID{}
+	for _, t := range found {
+		ids[t.Name] = t.ID
+	}
+	return slices.DeleteFunc(slices.Clone(topics), func(t *Topic) bool { return needsLook(t) && ids[t.Target.Name] != t.Target.ID }), err
+}
+
+// Watch stores where the groups are on copies that get no offsets any more. It changes nothing on the target.
+func (r Groups) Watch(ctx context.Context, target source.Target, topics []*Topic) error {
+	for _, t := range topics {
+		t.given = []plan.GroupPosition{}
+	}
+	d, err := r.decide(ctx, target, topics)
+	if err != nil {
+		return err
+	}
+	return r.storeCopied(ctx, d.topics, d.plans, d.memory)
 }

@@ -27,7 +27,7 @@ import (
 func (r *tracker) carried(jobs []*job) []*carry.Topic {
 	list := make([]*carry.Topic, len(jobs))
 	for i, j := range jobs {
-		t := &carry.Topic{Push: j.Push, Local: j.topic, Compared: j.Parts}
+		t := &carry.Topic{Push: j.Push, Local: j.topic, Compared: j.Parts, Unwatched: r.isUnwatched(j)}
 		if j.stage() == plan.Copying && j.live != nil {
 			t.Compared = progressOf(j)
 		}
@@ -69,9 +69,16 @@ func (r *copier) syncGroupsInTime(ctx context.Context, target source.Target, job
 	if len(jobs) == 0 {
 		return
 	}
-	_, err := r.groups.Commit(ctx, target, r.carried(jobs))
+	plans, failed := r.groups.Sync(ctx, target, r.carried(jobs))
 	for _, j := range jobs {
 		j.live.committedAt = now
+		p, err := plans[j.Topic], failed
+		if p != nil {
+			err = cmp.Or(err, p.Err)
+		}
+		if failed == nil && p.SawAll() {
+			j.live.groupsSeenAt = now
+		}
 		if err != nil {
 			j.live.syncProblem = errcode.Problem(fmt.Errorf("sync group offsets: %w", err))
 		}

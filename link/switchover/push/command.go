@@ -314,7 +314,7 @@ func (a *assessment) continueAfter(old *meta.Push) {
 	rec, parts := a.rec, old.Parts
 	rec.Merge.Read = old.Merged().Read // that run may have moved the groups
 	rec.Merge.Overwritten = old.Merged().Overwritten
-	rec.Merge.Copied = old.Merged().Copied
+	rec.Merge.Copied, rec.Merge.CopiedTo = old.Merged().Copied, old.Merged().CopiedTo
 	rec.Merge.Settled = old.Merged().Settled && a.asked != plan.TranslateOffsets
 	if len(parts) == 0 { // it ended before its own check
 		parts = old.Earlier

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/internal/shellword"
@@ -37,8 +38,8 @@ func (e *execution) applyToMove(rec *meta.Push, topic string) error {
 	return nil
 }
 
-// spareMovedGroups refuses to discard a copy on which groups have continued. Kafka deletes their offsets with the topic, and the next copy would
-// give them the old ones of the source.
+// spareMovedGroups refuses to discard a copy on which groups have continued, unless the next copy can give them their positions back (rule G9).
+// Kafka deletes their offsets with the topic, and accepts none for a group with members.
 func (e *execution) spareMovedGroups(ctx context.Context, img *meta.Image, out *Outcome) {
 	change := e.changes[out]
 	if change == nil || e.cmd.Verb != Delete {
@@ -53,9 +54,21 @@ func (e *execution) spareMovedGroups(ctx context.Context, img *meta.Image, out *
 	if err == nil {
 		groups, err = carry.OwnPositions(ctx, target, next)
 	}
-	switch {
+	var members map[string]plan.TargetGroup
+	if err == nil {
+		members, err = membersOf(ctx, target, groups)
+	}
+	running := slices.DeleteFunc(slices.Clone(groups), func(group string) bool { return !members[group].Active })
+	switch givesBack := len(groups) > 0 && stored.MethodOf(next).KeepsOffsets() && e.groups.GivesBack(ctx); {
 	case err != nil:
 		out.refuse(obstacleOf(fmt.Errorf("read the groups of the target: %w", err)))
+	case givesBack && len(running) > 0:
+		out.refuse(obstacle.New(obstacle.TopicRefused, "These groups run on the target, and would lose their offsets with its topic: %s. Stop them, "+
+			"and repeat this command. A new copy gives them their offsets back.", brief.Quoted(running)))
+	case givesBack:
+		out.Changes = append(out.Changes, "In a new copy, give the groups "+brief.Quoted(groups)+" their offsets back, up to the records that "+
+			"the source has kept.")
+		return
 	case len(groups) > 0:
 		out.refuse(obstacle.New(obstacle.TopicRefused, "These groups have continued on the target, and would lose their offsets with its topic: %s. "+
 			"Stop them, note their offsets, and delete these with kafka-consumer-groups.sh. Then repeat this command. When the target has caught "+

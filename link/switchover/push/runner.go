@@ -39,6 +39,8 @@ type Link interface {
 	Blocked() (plan.Problem, bool)
 	// CaughtUpOnceOver returns those mirror topics of another link that have had all records of their sources.
 	CaughtUpOnceOver(ctx context.Context, link kafka.TopicID, mirrors []stored.Mirror) []stored.Mirror
+	// Heard is that of carry.Link.
+	Heard(ctx context.Context, topics []kafka.TopicID) (map[kafka.TopicID][]plan.GroupPosition, error)
 	// Loop says how a topic would become a mirror of itself if it mirrored a source topic with these configs. It is empty if it would not.
 	Loop(ctx context.Context, topic, source string, configs map[string]string) string
 	// HasAgent reports whether an agent can write the copies now.
@@ -77,7 +79,7 @@ type Runner struct {
 
 // NewRunner makes the runner of a link. Run runs it.
 func NewRunner(leader *writer.Leader, link Link, name string) *Runner {
-	of := carry.Link{Broker: leader.Broker, ID: leader.Link, Name: name, Settings: link.Settings}
+	of := carry.Link{Broker: leader.Broker, ID: leader.Link, Name: name, Settings: link.Settings, Heard: link.Heard}
 	t := &tracker{broker: leader.Broker, leader: leader, link: link, id: leader.Link, name: name,
 		fences: &fence.Keeper{Broker: leader.Broker, Link: leader.Link, Name: name, Connect: leader.Connect, Settings: link.Settings},
 		groups: carry.Groups(of), access: carry.Access(of), lives: map[kafka.TopicID]*live{}}
@@ -227,6 +229,9 @@ func (r *Runner) runStage(ctx context.Context, stage plan.Stage, jobs []*job) er
 		return err
 	}
 	r.locker.keepLocks(bounded, jobs)
+	if err := r.watchGroups(bounded, target, jobs); err != nil {
+		return err
+	}
 	jobs = slices.DeleteFunc(slices.Clone(jobs), (*job).isHalted)
 	if len(jobs) == 0 {
 		return nil

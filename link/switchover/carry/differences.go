@@ -1,0 +1,144 @@
+package carry
+
+import (
+	"context"
+	"slices"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/meta"
+)
+
+// How the groups of a move differ between its source and its target. Nothing in this file changes the target.
+
+// Compare is for topics that are still copied. readers, by topic, has what the source has just answered, and members the groups of the target.
+func (r Groups) Compare(ctx context.Context, target source.Target, topics []*Topic, readers map[string]plan.Readers,
+	members map[string]plan.TargetGroup) (map[string]plan.TargetGroups, error) {
+	d, err := r.decide(ctx, target, topics)
+	if err != nil {
+		return nil, err
+	}
+	all := map[string]plan.TargetGroups{}
+	for t, p := range d.plans {
+		all[t.Local.Name] = d.view.compare(p, readers[t.Local.Name].Positions, members)
+	}
+	return all, nil
+}
+
+func (v groupView) compare(p *GroupPlan, onSource []plan.GroupPosition, members map[string]plan.TargetGroup) plan.TargetGroups {
+	found := plan.TargetGroups{Compared: true, InUse: slices.Concat(p.shareNames, p.otherKind)}
+	unmet, subscribed := map[groupPartition]*plan.GroupPosition{}, map[string]bool{}
+	for i, one := range onSource {
+		unmet[groupPartition{one.Group, one.Partition}], subscribed[one.Group] = &onSource[i], one.Share
+	}
+	for _, at := range p.places {
+		key, runs := groupPartition{at.group, at.Partition}, members[at.group].Active
+		now, s := unmet[key], at.sides
+		delete(unmet, key)
+		isCopyOnly := now == nil && !subscribed[at.group] && !at.groupMoved
+		switch {
+		case at.Owed && at.Own == nil:
+			found.Lost = append(found.Lost, at.group)
+		case at.changes && runs && (at.Due || at.Owed):
+			found.InUse = append(found.InUse, at.group)
+		case v.isBehind(at, now, runs):
+			found.Behind = append(found.Behind, at.group)
+		case runs, !v.syncs(at.group):
+		case isCopyOnly && s.There.Start != kafka.NoOffset:
+			found.Stale = append(found.Stale, at.needs(kafka.NoOffset))
+		case at.groupMoved && s.Source != nil && s.There.Progress() != s.Want.Progress():
+			found.Own = append(found.Own, at.needs(s.Want.Start))
+		}
+	}
+	for key := range unmet {
+		found.Behind = append(found.Behind, key.group)
+	}
+	found.Behind, found.InUse, found.Lost = distinct(slices.Concat(found.Behind, found.InUse)), distinct(found.InUse), distinct(found.Lost)
+	return found
+}
+
+func (at *place) needs(offset kafka.Offset) plan.GroupOffset {
+	return plan.GroupOffset{Group: at.group, Partition: at.Partition, Offset: offset, Share: at.Share}
+}
+
+// isBehind reports whether a group must not start on the target yet. now is nil if the source has no position for it. Members on the target need
+// none that has only expired there, or that the log start has passed.
+func (v groupView) isBehind(at *place, now *plan.GroupPosition, runs bool) bool {
+	s := at.sides
+	switch {
+	case at.unread, at.Owed, v.since(at.UnansweredMs) < commitQuiet:
+		return true
+	case now == nil:
+		return false
+	case s.Source == nil:
+		return v.syncs(at.group) || s.There.Start == kafka.NoOffset && !at.groupMoved
+	}
+	isHeard := s.Source.Commit == now.Commit || s.Source.Raised && now.Commit < s.Source.Commit
+	isUndecided := s.Short && (at.Source == nil || at.Unordered)
+	isMissing := at.Due || at.changes && !runs
+	return !isHeard || isUndecided || isMissing
+}
+
+// Late finds the commits that the source has got on topics which have moved (rule G10). It stores those that the target has too, so that they stay
+// settled when the group reads on there.
+func (r Groups) Late(ctx context.Context, target source.Target, topics []*Topic, readers map[string]plan.Readers) (map[string]plan.TargetGroups, error) {
+	v := groupView{set: r.Settings()}
+	all := map[string]plan.TargetGroups{}
+	for _, t := range topics {
+		found, there := plan.TargetGroups{Compared: true}, readers[t.Local.Name]
+		for _, p := range there.Positions {
+			isKnown := func(c meta.CopiedOffset) bool {
+				isSame := c.Source != nil && *c.Source == p.Commit
+				return c.Partition == p.Partition && isSame && !c.Due
+			}
+			switch {
+			case !v.syncs(p.Group), p.State.Start == kafka.NoOffset:
+			case there.Recreated || int(p.Partition) >= len(t.Compared):
+				found.Late = append(found.Late, plan.GroupOffset{Group: p.Group, Partition: p.Partition, Offset: kafka.NoOffset, Share: p.Share})
+			case !slices.ContainsFunc(t.Merged().Copied[p.Group], isKnown):
+				t.given = append(t.given, p)
+			}
+		}
+		all[t.Local.Name] = found
+	}
+	topics = slices.DeleteFunc(slices.Clone(topics), func(t *Topic) bool { return t.given == nil })
+	if len(topics) == 0 {
+		return all, nil
+	}
+	d, err := r.prepare(ctx, target, topics)
+	if err != nil {
+		return nil, err
+	}
+	for t, p := range d.plans {
+		found := all[t.Local.Name]
+		found.Compared, found.Late = p.SawAll(), append(found.Late, d.view.late(t, p)...)
+		all[t.Local.Name] = found
+	}
+	return all, r.storeCopied(ctx, d.topics, d.plans, d.memory)
+}
+
+func (v groupView) late(t *Topic, p *GroupPlan) (list []plan.GroupOffset) {
+	for _, group := range distinct(slices.Concat(p.shareNames, p.otherKind, p.noShares)) {
+		list = append(list, plan.GroupOffset{Group: group, Offset: kafka.NoOffset})
+	}
+	isTranslated := t.method() == plan.TranslateOffsets
+	for _, at := range p.places {
+		at.groupMoved = true // with its topic
+		given := v.sources[t][groupPartition{at.group, at.Partition}]
+		if given == nil || at.sides.Source == nil || at.unread {
+			continue
+		}
+		// A translation counts the records of this cluster, which has gone on deleting them.
+		isPurged := isTranslated && given.State.Start < at.sides.Start
+		switch {
+		case !at.OnlyOnSource(at.sides), isPurged && at.Source == nil && at.Offset != kafka.NoOffset:
+			at.Source, at.Due = new(given.Commit), false
+		case isPurged, isTranslated && plan.Compacts(t.Local.Configs["cleanup.policy"]):
+			list = append(list, at.needs(kafka.NoOffset))
+		default:
+			list = append(list, at.needs(at.sides.Want.Start))
+		}
+	}
+	return list
+}

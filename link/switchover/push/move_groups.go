@@ -1,0 +1,111 @@
+package push
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/hawserio/hawser/link/remote/logins"
+	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
+)
+
+// What a move knows of the groups on its target.
+
+// unwatchedAfter is how late a look at the groups must be, until the order of commits on both clusters counts as unknown.
+const unwatchedAfter = time.Minute
+
+func (r *tracker) isUnwatched(j *job) bool {
+	return stored.OfMove(j.Push) && j.live != nil && r.broker.Now().Sub(j.live.groupsSeenAt) > r.link.Settings().Push.Offsets.Period+unwatchedAfter
+}
+
+// watchGroups follows the groups on copies that have stopped, up to their deletion, so that a new copy gets their positions (rule G9).
+func (r *tracker) watchGroups(ctx context.Context, target source.Target, jobs []*job) error {
+	now, set := r.broker.Now(), r.link.Settings().Push.Offsets
+	discards := func(j *job) bool { return j.stage() == plan.Canceling && j.Merged().Discards && j.topic != nil }
+	jobs = where(jobs, func(j *job) bool { return discards(j) || j.isHalted() && now.Sub(j.live.committedAt) >= set.Period })
+	if len(jobs) == 0 || !set.Wanted() {
+		return nil
+	}
+	for _, j := range jobs {
+		j.live.committedAt = now
+	}
+	if err := r.groups.Watch(ctx, target, r.carried(jobs)); slices.ContainsFunc(jobs, discards) {
+		return err
+	}
+	return nil // the others show why they have stopped, and look again
+}
+
+// CompareGroups adds to the readers of a move's topics what the target has of them. A group can start there only if its offsets have arrived, on
+// topics that it can read. After an error, none can. Any broker can ask.
+func (r *Runner) CompareGroups(ctx context.Context, mirrors []stored.Mirror, readers map[string]plan.Readers) error {
+	img := r.broker.Metadata.Image()
+	mirrors = slices.DeleteFunc(slices.Clone(mirrors), func(m stored.Mirror) bool {
+		_, known := readers[m.Topic.Name]
+		return !known || !stored.Moves(img, m.Rec, r.id)
+	})
+	var copying, moved []*job
+	for _, m := range mirrors {
+		j := &job{Push: img.Pushes[meta.PushID(r.id, m.Topic.ID)], topic: m.Topic, live: &live{groupsSeenAt: r.broker.Now()}}
+		if stored.Pushed(j.Push) {
+			moved = append(moved, j)
+		} else if m.Rec.Move == nil && takesReaders(j.Push) {
+			copying = append(copying, j)
+		}
+	}
+	compared, members, err := r.compareGroups(ctx, copying, moved, readers)
+	for _, m := range mirrors {
+		found := readers[m.Topic.Name]
+		found.Target = compared[m.Topic.Name]
+		readers[m.Topic.Name] = found.OnTarget(members, m.Rec.Move != nil, stored.Pushed(img.Pushes[meta.PushID(r.id, m.Topic.ID)]))
+	}
+	return err
+}
+
+func takesReaders(rec *meta.Push) bool {
+	return stored.StageOf(rec) == plan.Copying && rec.Error == "" && !stored.InFirstCopy(rec)
+}
+
+func (r *Runner) compareGroups(ctx context.Context, copying, moved []*job, readers map[string]plan.Readers) (compared map[string]plan.TargetGroups,
+	members map[string]plan.TargetGroup, err error) {
+	target, err := r.leader.Connect(logins.Login{})
+	if err != nil {
+		return nil, nil, err
+	}
+	compared = map[string]plan.TargetGroups{}
+	late, lateErr := r.groups.Late(ctx, target, r.carried(moved), readers)
+	maps.Copy(compared, late)
+	if _, blocked := r.link.Blocked(); blocked {
+		return compared, nil, lateErr
+	}
+	var groups []string
+	for _, found := range readers {
+		for _, p := range found.Positions {
+			groups = append(groups, p.Group)
+		}
+	}
+	if members, err = membersOf(ctx, target, groups); err != nil || len(copying) == 0 {
+		return compared, members, cmp.Or(err, lateErr)
+	}
+	others, err := r.groups.Compare(ctx, target, r.carried(copying), readers, members)
+	maps.Copy(compared, others)
+	return compared, members, cmp.Or(err, lateErr)
+}
+
+// membersOf describes groups of all kinds.
+func membersOf(ctx context.Context, target source.Target, groups []string) (map[string]plan.TargetGroup, error) {
+	if len(groups) == 0 {
+		return nil, nil
+	}
+	members, err := target.DescribeGroups(ctx, slices.Compact(slices.Sorted(slices.Values(groups))))
+	if err != nil {
+		return nil, err
+	}
+	others, err := target.OtherGroups(ctx)
+	maps.Copy(members, others)
+	return members, err
+}
