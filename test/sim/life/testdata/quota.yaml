@@ -1,0 +1,3 @@
+quotas:
+  - user: web
+    limits: {producer_byte_rate: 5}
