@@ -13,8 +13,8 @@ import (
 	"github.com/hawserio/hawser/internal/tier"
 )
 
-// lastRelease is version 0.7, which has feature level 6.
-const lastRelease = "c77f4e6d"
+// pushRelease is version 0.7, which has feature level 6.
+const pushRelease = "c77f4e6d"
 
 // unfinished is a cluster that is in the middle of three things, each with a link and another cluster:
 //
@@ -28,11 +28,21 @@ type unfinished struct {
 	written          int      // to staying and to running
 }
 
-// TestLives_UpgradeFromTheLastRelease lets that release begin them. This version must continue each, also beside brokers of that release.
-func TestLives_UpgradeFromTheLastRelease(t *testing.T) {
+// TestLives_UpgradeWithUnfinishedWork lets that release begin them. This version must continue each, also beside brokers of that release.
+func TestLives_UpgradeWithUnfinishedWork(t *testing.T) {
 	tier.Nightly(t, "builds a released version")
 	t.Parallel()
-	old := releasedBinary(t, lastRelease)
+	upgradeFrom(t, pushRelease, func(t *testing.T, old string, h *Hawser) upgraded { return leaveUnfinished(t, old, h) })
+}
+
+// upgraded is work that a release has begun. check runs after the upgrade of each broker.
+type upgraded interface {
+	check()
+	finish()
+}
+
+func upgradeFrom(t *testing.T, release string, begin func(t *testing.T, old string, h *Hawser) upgraded) {
+	old := releasedBinary(t, release)
 	wrap := func(brokers []*Hawser, line ...string) {
 		for _, b := range brokers {
 			b.wrap = line
@@ -43,7 +53,7 @@ func TestLives_UpgradeFromTheLastRelease(t *testing.T) {
 		h := newHawser(t, nil)
 		wrap(h.brokers(), released...)
 		h.Start()
-		u := leaveUnfinished(t, old, h)
+		u := begin(t, old, h)
 		h.Kill()
 		wrap(h.brokers())
 		h.Start()
@@ -54,7 +64,7 @@ func TestLives_UpgradeFromTheLastRelease(t *testing.T) {
 		c := newCluster(t, 3)
 		wrap(c.brokers, released...)
 		c.start()
-		u := leaveUnfinished(t, old, c.brokers[0])
+		u := begin(t, old, c.brokers[0])
 		for _, b := range c.brokers {
 			b.Stop()
 			b.wrap = nil

@@ -1,0 +1,131 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/tier"
+)
+
+// moveRelease is version 0.8, which has feature level 7.
+const moveRelease = "d95f3d65"
+
+// halfMove is a move to an Apache Kafka, with a topic in each state:
+//
+//	moved    is live on the target
+//	locked   follows the source, and its group early reads on the target
+//	shifted  does too, with translated offsets
+//	taken    has stopped, because the target has a topic of that name
+//	table    has fillers, and waits for the target's cleaner
+type halfMove struct {
+	keptData
+	target   *Kafka
+	from, to *kgo.Client
+	written  int // to locked and to shifted
+}
+
+// halfMovePurged is the log start of locked and shifted.
+const halfMovePurged = 3
+
+func TestLives_UpgradeDuringAMove(t *testing.T) {
+	tier.Nightly(t, "builds a released version")
+	t.Parallel()
+	upgradeFrom(t, moveRelease, func(t *testing.T, old string, h *Hawser) upgraded { return leaveHalfMoved(t, old, h) })
+}
+
+func leaveHalfMoved(t *testing.T, old string, h *Hawser) *halfMove {
+	args, _ := securedArgs(t)
+	m := &halfMove{keptData: keptData{t: t, old: old, h: h, source: StartHawser(t, append(args, "--set", "log.cleaner.backoff.ms=100")...)}, written: 6}
+	m.target = NewKafka(t, KafkaOptions{Brokers: 1, Guarded: []plainUser{{"unused", "secret"}}, Properties: []string{"log.cleaner.backoff.ms=3600000", neverFenced}})
+	m.from, m.to = producerFor(t, m.source.Kafka), producerFor(t, m.target.Bootstrap())
+	for _, topic := range []string{"moved", "locked", "shifted", "taken"} {
+		CreateTopic(t, m.from, topic, 1, 1, nil)
+		produce(t, m.from, texts(topic, topic, 0, m.written)...)
+	}
+	var starts kadm.Offsets
+	starts.AddOffset("locked", 0, halfMovePurged, -1)
+	starts.AddOffset("shifted", 0, halfMovePurged, -1)
+	_, err := kadm.NewClient(m.from).DeleteRecords(testContext(t), starts)
+	fatal(t, err)
+	CreateTopic(t, m.from, "table", 1, 1, cleanedAtOnce)
+	writeSparse(t, m.source.Kafka, "table", 700, 20)
+	allowOn(t, m.from, kadm.NewACLs().Topics("moved", "locked", "shifted", "table"), "bob", kadm.OpRead, kadm.OpWrite)
+	commit(t, m.from, "early", "locked", 4)
+	CreateTopic(t, m.to, "taken", 1, 1, nil)
+	produce(t, m.to, texts("taken", "foreign", 0, 1)...)
+
+	runProgram(t, m.released("link create move --auto-mirror * --yes --source-bootstrap-server "+m.source.Kafka+" --target-bootstrap-server "+
+		m.target.Bootstrap()+" --config target.translated.topics=shifted,promote.quiet.ms=300,consumer.offset.sync.ms=1000"))
+	waitCommitted(t, m.to, "early", "locked", 4)
+	m.releasedSays("link status move", "has a topic with this name already")
+	runProgram(t, m.released("mirror promote moved --link move --wait"))
+	produce(t, m.to, texts("moved", "new", 0, 1)...)
+	commit(t, m.to, "early", "locked", 6)
+	eventually.Within(t, pushPatience, "the target has the table", func() (bool, []string) {
+		names := topicNames(t, m.to)
+		return slices.Contains(names, "table"), names
+	})
+	eventually.Within(t, pushPatience, "the table waits for the cleaner", func() (bool, map[string]string) {
+		set := setConfigs(t, m.to, "table")
+		return set["min.cleanable.dirty.ratio"] == "0.0", set
+	})
+	m.check()
+	return m
+}
+
+func (m *halfMove) onTarget(topic string) []*kgo.Record {
+	return visible(m.t, m.target.Bootstrap(), topic, 0)
+}
+
+// check wants another record and another commit to arrive, and all else to stay.
+func (m *halfMove) check() {
+	t := m.t
+	m.written++
+	for topic, shift := range map[string]int{"locked": 0, "shifted": halfMovePurged} {
+		produce(t, m.from, texts(topic, topic, m.written-1, m.written)...)
+		commit(t, m.from, "slow", topic, int64(m.written))
+		waitCommitted(t, m.to, "slow", topic, int64(m.written-shift))
+		sameText(t, m.values(m.source, topic), fmt.Sprint(valuesOf(m.onTarget(topic))))
+		wantText(t, fmt.Sprint(topicACLs(t, m.to, topic)), "DENY User:bob WRITE")
+	}
+	waitCommitted(t, m.to, "early", "locked", 6)
+	sameText(t, "[foreign-0]", fmt.Sprint(valuesOf(m.onTarget("taken"))))
+	m.wantOpen("moved")
+	wantText(t, fmt.Sprint(topicACLs(t, m.to, "table")), "DENY User:bob READ")
+	if keylessOn(t, m.to, 1, "table") == 0 {
+		t.Error("the table has no fillers")
+	}
+}
+
+func (m *halfMove) wantOpen(topic string) {
+	sameText(m.t, "[ALLOW User:bob READ ALLOW User:bob WRITE]", fmt.Sprint(topicACLs(m.t, m.to, topic)))
+}
+
+func (m *halfMove) finish() {
+	t, h, admin := m.t, m.h, kadm.NewClient(m.to)
+	_, err := admin.AlterBrokerConfigs(testContext(t), []kadm.AlterConfig{{Name: "log.cleaner.backoff.ms", Value: new("200")}})
+	fatal(t, err)
+	_, err = admin.DeleteTopic(testContext(t), "taken")
+	fatal(t, err)
+	h.waitSays("link status move", "Can move now: locked, shifted, table, taken")
+	h.says(0, "mirror promote locked shifted table taken --link move --wait")
+	h.waitSays("link status move", "Next: hawser link delete move")
+	h.says(0, "link delete move")
+	for _, topic := range strings.Fields("locked table taken") {
+		sameText(t, seen(visible(t, m.source.Kafka, topic, 0)), seen(m.onTarget(topic)))
+	}
+	for _, topic := range strings.Fields("moved locked shifted table") {
+		m.wantOpen(topic)
+	}
+	sameText(t, m.values(m.source, "shifted"), fmt.Sprint(valuesOf(m.onTarget("shifted"))))
+	wantText(t, fmt.Sprint(valuesOf(m.onTarget("moved"))), "moved-5 new-0]")
+	waitCommitted(t, m.to, "early", "locked", 6)
+}
