@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -90,8 +91,16 @@ func (r *pushRun) run(cmd *cobra.Command, topics []string, findLink func(*client
 	return err
 }
 
+// isComparing reports whether the broker has compared records for some seconds, and goes on with the next request.
+func isComparing(o api.PushOutcome) bool { return o.ErrorCode == http.StatusAccepted }
+
 func (r *pushRun) send(ctx context.Context, c *client.Client, mode client.Mode) ([]api.PushOutcome, error) {
 	done, err := c.AlterPushes(ctx, r.link, r.command, r.request, mode)
+	for err == nil && slices.ContainsFunc(done, isComparing) {
+		progress, _, _ := strings.Cut(done[slices.IndexFunc(done, isComparing)].ErrorMessage, " Nothing was changed.")
+		fmt.Fprintln(r.err, clean(progress))
+		done, err = c.AlterPushes(ctx, r.link, r.command, r.request, mode)
+	}
 	if err == nil && len(done) == 0 { // a script must not mistake this for a success
 		err = fmt.Errorf("no topic that the command can be used for matches the pattern %q. The pattern must match the full name. Nothing was changed",
 			r.request.TopicNamePattern)

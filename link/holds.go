@@ -27,11 +27,15 @@ func heldTopics(img *meta.Image, link kafka.TopicID) []string {
 	return names
 }
 
-// CheckDeletion says why a topic cannot be deleted: a restore uses it, and would have no source left. CheckDeletion first asks the other cluster
+// CheckDeletion says why a topic cannot be deleted: a restore uses it, and would have no source left. Or its link cannot let go of it.
+// CheckDeletion first asks the other cluster
 // whether the restore is over. The deletion itself checks again, without asking.
 func (ls *Links) CheckDeletion(ctx context.Context, id kafka.TopicID) error {
 	img := ls.env.Metadata.Image()
 	rec, topic := img.Mirrors[id], img.Topics[id]
+	if rec != nil && topic != nil && stored.OnTarget(img, rec) {
+		return ls.checkLetGo(ctx, img, stored.NewMirror(rec, topic))
+	}
 	if rec == nil || rec.Hold == nil || topic == nil {
 		return nil
 	}

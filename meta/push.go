@@ -135,6 +135,8 @@ type PushMerge struct {
 	Discards bool `json:"discards,omitempty"`
 	// Declared says that the owner of a move's target has created the topic. It keeps its own configs, and hawser never deletes it (rule F28).
 	Declared bool `json:"declared,omitempty"`
+	// Continued says that the topic had the records of the source already. It gets no fillers, and keeps its records and configs (rule F31).
+	Continued bool `json:"continued,omitempty"`
 	// Expires says that such a target refuses to turn retention off, so that it can delete records before their comparison.
 	Expires bool `json:"expires,omitempty"`
 	// Readable says that consumers may read the target's topic, so that offsets below the log start get markers (rule F12).

@@ -267,7 +267,8 @@ func (l *Links) Verification(name, topic string) (verify.Verification, error) {
 func (l *Links) CheckDeletion(ctx context.Context, id kafka.TopicID) error {
 	img := l.b.Metadata.Image()
 	rec, topic := img.Mirrors[id], img.Topics[id]
-	if rec == nil || rec.Hold == nil || topic == nil || img.Links[rec.Link] == nil {
+	isWatched := rec != nil && (rec.Hold != nil || rec.Move != nil)
+	if !isWatched || topic == nil || img.Links[rec.Link] == nil {
 		return nil
 	}
 	_, err := l.mayDelete.askFor(ctx, rec.Link, linkAsked{Topic: topic.Name})

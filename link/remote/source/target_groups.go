@@ -85,11 +85,18 @@ func classicGroup(g kmsg.DescribeGroupsResponseGroup) plan.TargetGroup {
 		var assignment kmsg.ConsumerMemberAssignment
 		if g.ProtocolType == "consumer" && assignment.ReadFrom(m.MemberAssignment) == nil {
 			for _, t := range assignment.Topics {
-				found.Topics = append(found.Topics, t.Topic)
+				assign(&found, t.Topic, t.Partitions)
 			}
 		}
 	}
 	return found
+}
+
+func assign(g *plan.TargetGroup, topic string, partitions []int32) {
+	g.Topics = append(g.Topics, topic)
+	for _, p := range partitions {
+		g.Assigned = append(g.Assigned, kafka.TopicPartition{Topic: topic, Partition: p})
+	}
 }
 
 // describeConsumerGroups adds groups with the consumer protocol, which DescribeGroups does not know.
@@ -118,7 +125,7 @@ func (c *Cluster) describeConsumerGroups(ctx context.Context, groups []string, i
 		for _, m := range g.Members {
 			found.Topics = append(found.Topics, m.SubscribedTopics...)
 			for _, t := range m.Assignment.TopicPartitions {
-				found.Topics = append(found.Topics, t.Topic)
+				assign(&found, t.Topic, t.Partitions)
 			}
 		}
 		into[g.Group] = found

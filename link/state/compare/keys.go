@@ -12,6 +12,7 @@ import (
 // other side has deleted the key. The zero value is ready, and can serve several comparisons of consecutive ranges.
 type Keys struct {
 	waiting map[keyHash]lone
+	onAlone func(Mismatch, batch.Record) // may be nil
 }
 
 // lone is the last record of a key, which only one side has.
@@ -34,6 +35,9 @@ func (k *Keys) shared(r batch.Record) {
 }
 
 func (k *Keys) alone(kind Mismatch, r batch.Record) error {
+	if k.onAlone != nil {
+		k.onAlone(kind, r)
+	}
 	switch key := hashOf(r.Key); {
 	case r.Key == nil:
 	case r.Value == nil: // it has expired on the other side, which must not have a value left

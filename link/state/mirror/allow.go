@@ -46,7 +46,6 @@ const (
 	Changing             // being stopped, reversed or restored
 	Mirroring            // also if it is paused, has failed, or waits for its promotion
 	Moved                // it has stopped for the target of its link
-	MovedOn              // it has opened there. Only its records say so, and without them the link would move it again
 	Pushed
 	SourceFenced
 	Rehearsed
@@ -78,7 +77,6 @@ var permits = [numActivities][numCommands]permit{
 	Changing:     {yes, yes, yes, not, yes, yes, yes, not, not, yes, yes, not, yes},
 	Mirroring:    {yes, yes, yes, yes, yes, not, not, not, not, yes, yes, not, yes},
 	Moved:        {yes, yes, yes, not, not, not, not, not, not, yes, yes, not, yes},
-	MovedOn:      {yes, yes, yes, not, not, not, not, not, not, yes, yes, not, not},
 	Pushed:       {yes, yes, yes, wrn, yes, yes, wrn, yes, yes, yes, yes, yes, not},
 	SourceFenced: {yes, yes, yes, yes, yes, yes, wrn, yes, yes, yes, yes, yes, yes},
 	Rehearsed:    {yes, wrn, wrn, wrn, wrn, yes, yes, yes, yes, yes, yes, yes, yes},
@@ -111,8 +109,6 @@ var explanations = [numActivities]explanation{
 	Changing:  {is: "is being stopped, reversed or restored", remedy: "Leave it out, or wait until that has ended."},
 	Mirroring: {is: "is a mirror topic that is not STOPPED", remedy: "Promote it or fail it over first."},
 	Moved:     {is: "has stopped for the target of its link, and is read-only here", remedy: "Use the topic on the target."},
-	MovedOn: {is: "has moved to the target of its link", remedy: "The link needs this copy to notice forgotten producers, so delete the link first. " +
-		"To free the disk before that, lower the copy's retention.ms."},
 	Pushed: {is: "is being pushed over cluster link DETAIL", remedy: "Complete or delete the push first.",
 		warning: "If the command removes records that were pushed, the push fails for good, and its target keeps them."},
 	SourceFenced: {is: "has a fence on its source", warning: "The fence is lifted when the topic mirrors its source again."},

@@ -80,6 +80,7 @@ type PushFacts struct {
 	LiveWins, Widens bool
 	// KeepsPolicy says that the target's topic is compacted and was not created by a push. It refuses fillers, also below the log start.
 	KeepsPolicy bool
+	Continued   bool // as in meta.PushMerge
 	// Earlier has the partitions of an earlier push to this topic that translated offsets.
 	Earlier []PushPart
 	Parts   []Survey
@@ -245,6 +246,8 @@ func (f PushFacts) refusal(method Method) obstacle.Obstacle {
 		}
 		switch why := f.difference(method, s); {
 		case why == "" || method == TranslateOffsets:
+		case f.Continued:
+			return obstacle.New(obstacle.OffsetsDiffer, "Topic '%s' cannot be continued. In partition %d, %s. Run the command again.", f.Topic, n, why)
 		case f.Failback:
 			return obstacle.New(obstacle.OffsetsDiffer, "Topic '%s' cannot return at the same offsets. In partition %d, %s.", f.Topic, n, why).
 				With(obstacle.AcceptDifference, obstacle.TranslateOffsets, obstacle.Recreate, obstacle.DiscardWrites)

@@ -191,8 +191,10 @@ func lockFor(operation string, existing []ACL, topic, principal string) (lock []
 type TargetGroup struct {
 	Active bool     // it has members, so its offsets cannot be committed from outside
 	Topics []string // that are assigned to them
-	Denied bool     // the push may not commit its offsets
-	Hidden bool     // the push may not describe it, so its members are unknown
+	// Assigned has their partitions, as far as the protocol of the group tells.
+	Assigned []kafka.TopicPartition
+	Denied   bool // the push may not commit its offsets
+	Hidden   bool // the push may not describe it, so its members are unknown
 	// Share is set for a share group. It has start offsets instead of committed ones.
 	Share bool
 	// Streams is set for a streams group, unless its creation was interrupted.

@@ -24,9 +24,6 @@ func Activities(img *meta.Image, topic *meta.Topic) mirror.Activities {
 	if moved {
 		a.Add(mirror.Moved, "")
 	}
-	if moved && img.Mirrors[topic.ID].Move.Opened {
-		a.Add(mirror.MovedOn, "")
-	}
 	// A move pushes a topic for as long as it is a mirror topic, so that push cannot be deleted first.
 	if i := slices.IndexFunc(pushes, func(p *meta.Push) bool { return !p.Failback && (moved || !OfMove(p)) }); i >= 0 {
 		a.Add(mirror.Pushed, "'"+img.Links[pushes[i].Link].Name+"'")

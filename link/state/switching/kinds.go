@@ -329,6 +329,7 @@ const (
 	DiffersOnTarget
 	QuotasFailOnTarget
 	CopiesToTarget
+	MayLetGo
 	OpensOnTarget
 	OpensNowhere
 	SplitByTarget

@@ -2,6 +2,7 @@ package switching
 
 import (
 	"cmp"
+	"strings"
 	"time"
 
 	"github.com/hawserio/hawser/link/state/mirror"
@@ -47,6 +48,7 @@ func (j *judging) target() {
 		return
 	}
 	j.Errors.about(OpenedBeforeTarget, names(j.topics, j.isOnlyHere))
+	j.offerRoom()
 	waiting := those(j.topics, j.awaitsTarget)
 	j.Errors.about(LeftOnTarget, names(waiting, func(t Topic) bool {
 		return t.State == mirror.Failed && stored.Running(j.link.pushToTarget(t))
@@ -134,4 +136,11 @@ func (j *judging) flowToTarget(mirrored *int64) *api.TargetFlow {
 		return new(*behind + *rpo)
 	}))
 	return flow
+}
+
+// offerRoom names the copies that only serve the watch for forgotten producers, when other topics need their disk.
+func (j *judging) offerRoom() {
+	if j.count(func(t Topic) bool { return strings.HasPrefix(j.Seen[t.Name].Problem, string(mirror.NoRoom)) }) > 0 {
+		j.Details.about(MayLetGo, names(j.topics, func(t Topic) bool { return stored.OnTarget(j.link.Image, t.Rec) }))
+	}
 }

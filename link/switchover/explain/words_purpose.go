@@ -60,6 +60,8 @@ var purposeWords = map[sw.Kind]words{
 	sw.QuotasFailOnTarget: {"TARGET_WARNING", "The client quotas cannot be copied to the target: {{.Sentence}}"},
 	sw.CopiesToTarget: {"", "The target has not caught up yet with {{.List}}.{{if gt .N 0}} It lacks {{.Number `offset`}}{{if .Span}}, which take about " +
 		"{{.Duration}}{{end}}.{{end}}"},
+	sw.MayLetGo: {"", "To get room, let go of the topics that have moved: {{.List}}. Take them out of the list of '{{.Run `update` `--auto-mirror`}}', " +
+		"and delete their copies with 'hawser topic delete'. The target keeps them, but the link no longer notices their forgotten producers."},
 	sw.OpensOnTarget: {"", "Opening on the target: {{.List}}."},
 	sw.OpensNowhere: {"TARGET_REMOVED", "These topics have stopped for a target that the link no longer has: {{.List}}. To open one on this cluster, run " +
 		"'{{.OnMirror `failover`}}'. Otherwise, set target.link again."},

@@ -103,7 +103,8 @@ func (a *assessment) question(img *meta.Image, nowMs int64) writer.Surveyed {
 	compacted := plan.Compacts(a.topic.Configs["cleanup.policy"])
 	a.facts = plan.PushFacts{Topic: rec.Target.Name, Failback: rec.Failback, Asked: a.asked, Prepare: a.prepare, Exists: t.Exists, Known: known}
 	compactedThere := plan.Compacts(t.Configs["cleanup.policy"])
-	a.facts.KeepsPolicy = compactedThere && !(rec.Target.Created && known)
+	a.facts.Continued = rec.Merged().Continued
+	a.facts.KeepsPolicy = a.facts.Continued || compactedThere && !(rec.Target.Created && known)
 	a.facts.LiveWins, a.facts.Widens = rec.Merged().LiveWins, t.Exists && t.Partitions < a.topic.Partitions
 	if m := img.Mirrors[a.topic.ID]; rec.Failback && m != nil && compacted {
 		const kafkaDefault = 86_400_000
@@ -145,7 +146,7 @@ func (a *assessment) question(img *meta.Image, nowMs int64) writer.Surveyed {
 	return writer.Surveyed{Target: meta.PushTarget{Name: rec.Target.Name, ID: t.ID, Partitions: t.Partitions}, Failback: rec.Failback, Known: known,
 		Translate: a.asked == plan.TranslateOffsets, Compacted: compacted || compactedThere, Earlier: a.earlier, StoppedMs: a.facts.StoppedMs,
 		StoodBy: (stored.PolicyOf(rec).Standby || rec.Merged().Settled) && a.asked != plan.TranslateOffsets,
-		Keyed:   compacted || compactedThere || rec.Target.Name == "_schemas", ExpiredMs: expiredMs}
+		Keyed:   compacted || compactedThere || rec.Target.Name == "_schemas", ExpiredMs: expiredMs, Continued: rec.Merged().Continued}
 }
 
 // denied returns those of the operations on the target's topic that the principal may not perform.

@@ -122,6 +122,10 @@ func (r *Runner) Command(ctx context.Context, cmd Command) ([]Outcome, error) {
 		}
 		e.spareMovedGroups(ctx, img, out)
 	}
+	begun, theirs, progress, err := e.takeFound(ctx, begun, theirs)
+	if err != nil || progress != "" {
+		return putOff(outcomes, progress), err
+	}
 	if err := e.begin(ctx, begun, theirs); err != nil {
 		return outcomes, err
 	}

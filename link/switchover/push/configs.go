@@ -39,7 +39,7 @@ func (j *job) copyConfigs(t plan.Target) map[string]string {
 		own = with(maps.Clone(own), plan.MaxMessageBytes, strconv.Itoa(largest))
 	}
 	needed := configsFor(j.Push)(t.Configs, own, j.Target.Created)
-	if j.Merged().Settled && j.live != nil {
+	if j.Merged().Settled && j.live != nil && !j.Merged().Continued {
 		needed = plan.SettledConfigs(t.Configs, own, j.live.keepsUp)
 	}
 	if step := j.fillStep(); step.Open() && t.Configs != nil {

@@ -36,6 +36,9 @@ func (j *job) lasting(t plan.Target) plan.Target {
 
 // movedConfigs returns the changes that the lasting configs of a move's topic need, without those that the target has refused.
 func (r *shaper) movedConfigs(j *job, t plan.Target) map[string]*string {
+	if j.Merged().Continued {
+		return nil
+	}
 	lasting := j.lasting(t)
 	for name, value := range lasting.Configs {
 		if _, set := lasting.Set[name]; !set {

@@ -44,7 +44,7 @@ func (r *assessor) warnOfLeftovers(ctx context.Context, target source.Target, v 
 	for _, a := range list {
 		for _, entry := range plan.LikeLock(v.acls.Of(a.rec.Target.Name), a.rec.Target.Name, a.rec.Principal) {
 			switch {
-			case own[entry]:
+			case own[entry], a.rec.Merged().Continued, slices.Contains(stored.PlanACLs(a.rec.Target.Lock), entry):
 			case !a.rec.Failback && !slices.Contains(v.coming.Of(a.rec.Target.Name), entry):
 				a.out.Warnings = append(a.out.Warnings, "The target has the ACL "+entry.String()+", which stays after the promotion, and can keep "+
 					"producers out. If an earlier move has left it, delete it just after the promotion.")

@@ -126,6 +126,9 @@ func (v review) describe(a *assessment, out *Outcome) {
 	describeKeys(a, out)
 	describeSource(a, out)
 	carried, notes := carry.Configs(a.img, a.rec, a.topic, a.target.Configs, v.include)
+	if a.rec.Merged().Continued {
+		carried = nil
+	}
 	if !a.plan.Method.Writes() {
 		v.describeUndo(a, out, len(carried) > 0)
 		return

@@ -43,6 +43,8 @@ type Link interface {
 	Heard(ctx context.Context, topics []kafka.TopicID) (map[kafka.TopicID][]plan.GroupPosition, error)
 	// Loop says how a topic would become a mirror of itself if it mirrored a source topic with these configs. It is empty if it would not.
 	Loop(ctx context.Context, topic, source string, configs map[string]string) string
+	// SourceOf returns the source of another link, which must only be read.
+	SourceOf(link kafka.TopicID) (source.Target, error)
 	// HasAgent reports whether an agent can write the copies now.
 	HasAgent() bool
 	// Wake makes the link read what is stored.

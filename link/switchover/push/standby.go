@@ -99,7 +99,7 @@ func (e *execution) chooseStandby(ctx context.Context, list []candidate) error {
 // longer find an unmirrored tombstone.
 func configsFor(rec *meta.Push) func(effective, own map[string]string, created bool) map[string]string {
 	contested := rec.Merged().Contested && !rec.Standby.Repaired && stored.StageOf(rec).Writes()
-	if stored.StandsBy(rec) && !contested {
+	if stored.StandsBy(rec) && !contested || rec.Merged().Continued {
 		return plan.StandbyConfigs
 	}
 	return plan.CopyConfigs

@@ -20,7 +20,7 @@ type partitionRun struct {
 	job *job
 
 	origin, live *reader // live is opened when it is needed
-	own          *twin   // the same
+	own, moved   *twin   // the same
 	writer
 
 	open     compare.Open // at the offset mirrored, in a span that is undecided
@@ -112,8 +112,10 @@ func (p *partitionRun) close() {
 	if p.live != nil {
 		p.live.Close()
 	}
-	if p.own != nil {
-		p.own.Close()
+	for _, t := range []*twin{p.own, p.moved} {
+		if t != nil {
+			t.Close()
+		}
 	}
 }
 
@@ -229,6 +231,11 @@ func (p *partitionRun) lacking(b batch.Batch, from kafka.Offset, take func(batch
 		}
 		if lacks && record.Offset < p.shared {
 			if lacks, err = p.lacks(b, record); err != nil {
+				return err
+			}
+		}
+		if lacks && p.job.mayHaveReturned() {
+			if lacks, err = p.lacksOnTarget(b, record); err != nil {
 				return err
 			}
 		}

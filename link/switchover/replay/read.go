@@ -139,6 +139,7 @@ type twin struct {
 	next    kafka.Offset
 	batches []batch.Batch
 	records []batch.Record
+	pushed  bool // the batch of these records
 }
 
 func (t *twin) has(want batch.Record) (bool, error) {
@@ -150,7 +151,7 @@ func (t *twin) has(want batch.Record) (bool, error) {
 		case len(t.batches) > 0:
 			var err error
 			t.records, err = recordsOf(t.batches[0])
-			t.batches = t.batches[1:]
+			t.pushed, t.batches = plan.Pushed(t.batches[0]), t.batches[1:]
 			if err != nil {
 				return false, err
 			}

@@ -134,7 +134,7 @@ func (p *pieceRun) readersInOutage() (list []delivery.Group, _ error) {
 		if err := p.doubtCommit(&g, c); err != nil {
 			return nil, err
 		}
-		if !g.Unsure && at.Offset <= p.owed.since {
+		if !g.Unsure && at.Offset <= p.owed.since && p.job.moved == nil { // a target has no gap, and no failback follows
 			// One that waits at the gap passes all of it once a record is written, also those that are held back.
 			if g.Unsure, err = p.hasUnread(at.Offset); err != nil {
 				return nil, err

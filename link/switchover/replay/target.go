@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
@@ -79,4 +80,25 @@ func (r *repairRun) readTargets(ctx context.Context, debts []*debt) error {
 		}
 	}
 	return nil
+}
+
+// mayHaveReturned reports whether another move can have copied records between the origin and the target, at the same offsets.
+func (j *job) mayHaveReturned() bool {
+	return j.moved != nil && j.quarantine == nil && stored.MethodOf(j.moved).KeepsOffsets()
+}
+
+// lacksOnTarget is false for such a record. Equal records of two producers are no copies of each other.
+func (p *partitionRun) lacksOnTarget(b batch.Batch, record batch.Record) (bool, error) {
+	if p.moved == nil {
+		target, err := p.openTarget()
+		if err != nil {
+			return false, err
+		}
+		p.moved = &twin{reader: target.patient()}
+	}
+	if record.Offset < p.moved.Start {
+		return !plan.Pushed(b), nil
+	}
+	has, err := p.moved.has(record)
+	return !has || !plan.Pushed(b) && !p.moved.pushed, err
 }

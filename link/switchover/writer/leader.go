@@ -41,6 +41,7 @@ type Leader struct {
 
 	follower atomic.Pointer[follower] // nil unless Follow runs
 	fillers  fillerCache
+	matches  matches
 
 	mu      sync.Mutex // guards the fields below
 	fetched quota.Bucket
@@ -65,7 +66,7 @@ func (l *Leader) Site() (*local.Broker, kafka.TopicID) { return l.Broker, l.Link
 // Methods lists the calls of this package.
 func Methods() []leaders.Method[*Leader] {
 	return []leaders.Method[*Leader]{LiveWinsQuery, RepairQuery, BacklogQuery, LargestQuery,
-		RoundQuery, SurveyQuery, translateQuery, FetchQuery, StageQuery, ReturnedQuery, RoleQuery}
+		RoundQuery, SurveyQuery, MatchQuery, translateQuery, FetchQuery, StageQuery, ReturnedQuery, RoleQuery}
 }
 
 // Step names the stored state of a push that a call was made for.
@@ -118,6 +119,7 @@ func (l *Leader) writerOf(rec *meta.Push, partition int32) *writer {
 
 // Forget drops what this broker remembers of pushes that have ended.
 func (l *Leader) Forget(img *meta.Image) {
+	l.matches.forget(l.Broker.Now())
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for id, of := range l.runs {

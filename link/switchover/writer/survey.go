@@ -26,6 +26,7 @@ type Surveyed struct {
 	Known     bool // as in plan.PushFacts
 	Translate bool
 	Compacted bool
+	Continued bool  // Earlier says where MatchQuery has ended
 	StoodBy   bool  // the target has gone on deleting and compacting what an earlier failback has written
 	Keyed     bool  // the keys of unmirrored records matter
 	ExpiredMs int64 // retention.ms lets records up to this timestamp be deleted
@@ -141,6 +142,9 @@ func (k *keeping) Fetch(from kafka.Offset, isolation kafka.Isolation) (batch.Bat
 }
 
 func (s *surveyor) compare() error {
+	if s.Continued {
+		return s.checkMatched()
+	}
 	if s.Translate && int(s.partition) < len(s.Earlier) {
 		earlier := &original{s.log, plan.PushPart(s.Earlier[s.partition]), plan.TranslateOffsets, s.Compacted}
 		lost, err := earlier.lostMirrored(s.ctx, s.remote, s.found.Target)

@@ -1,0 +1,199 @@
+package writer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/hawserio/hawser/internal/plant"
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/kafka/batch"
+	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/remote/errcode"
+	"github.com/hawserio/hawser/link/remote/logins"
+	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/compare"
+	"github.com/hawserio/hawser/link/state/plan"
+)
+
+// Before a move continues a topic that no record knows, the leaders compare all of it (rule F31). They only read.
+
+// matchKept is how long a leader remembers a comparison that nobody asks for. So a command need not repeat the work of its dry run.
+const matchKept = 10 * time.Minute
+
+// Match is how far that comparison is in one partition.
+type Match struct {
+	Done        bool
+	Target      plan.Bounds
+	Next        kafka.Offset // the records below it were compared
+	Truncations int64
+	// Equal says that both have a record in common, and Some that the target has any.
+	Equal, Some bool
+	// Refusal says why the partition cannot be continued. Passes says that waiting can help.
+	Refusal string
+	Passes  bool
+	Problem plan.Problem
+}
+
+// matching is the comparison of one partition between rounds.
+type matching struct {
+	mu      sync.Mutex // held during a round
+	prefix  compare.Prefix
+	of      matchedLogs
+	isDone  bool
+	askedAt time.Time // guarded by matches.mu
+}
+
+// matchedLogs must stay the same during a comparison. A target that grows has a writer.
+type matchedLogs struct {
+	target, home kafka.TopicID
+	end          kafka.Offset
+	truncations  int64
+	table        bool
+}
+
+type matches struct {
+	mu    sync.Mutex // guards parts
+	parts map[kafka.PartitionID]*matching
+}
+
+func (ms *matches) of(id kafka.PartitionID, now time.Time) *matching {
+	ms.mu.Lock()
+	defer ms.mu.Unlock()
+	if ms.parts == nil {
+		ms.parts = map[kafka.PartitionID]*matching{}
+	}
+	if ms.parts[id] == nil {
+		ms.parts[id] = &matching{}
+	}
+	ms.parts[id].askedAt = now
+	return ms.parts[id]
+}
+
+func (ms *matches) forget(now time.Time) {
+	ms.mu.Lock()
+	defer ms.mu.Unlock()
+	maps.DeleteFunc(ms.parts, func(_ kafka.PartitionID, m *matching) bool { return now.Sub(m.askedAt) > matchKept })
+}
+
+// MatchQuery compares for one round. It uses Target and Compacted of each topic.
+var MatchQuery = leaders.Query[*Leader, SurveyAsked, Match]{Name: "push.match",
+	Here: func(ctx context.Context, l *Leader, led []leaders.Led, in SurveyAsked) ([]Match, error) {
+		now := l.Broker.Now()
+		l.matches.forget(now)
+		waves := l.roundWaves(ctx, now.Add(RoundTime), 0)
+		return inWaves(ctx, l, led, waves, func(part leaders.Led, open dial) Match {
+			m := l.matches.of(part.ID, now)
+			if !m.mu.TryLock() { // another command is at it
+				return Match{}
+			}
+			defer m.mu.Unlock()
+			r := matchRound{matching: m, Surveyed: in.Topics[part.ID.Topic], enough: waves.Over}
+			if err := r.run(ctx, part, open, in.Login); err != nil && !errors.Is(err, source.ErrNoTurn) {
+				return Match{Problem: errcode.Problem(err)}
+			}
+			return r.found
+		}), nil
+	}}
+
+type matchRound struct {
+	*matching
+	Surveyed
+	enough func() bool
+	found  Match
+}
+
+func (r *matchRound) run(ctx context.Context, part leaders.Led, open dial, login logins.Login) error {
+	own, err := logOf(part.MirrorPartition)
+	if err != nil {
+		return errcode.Local(err)
+	}
+	f, entry := &r.found, own.Entry()
+	f.Truncations, f.Done = entry.Truncations, part.ID.Partition >= r.Target.Partitions
+	if f.Done {
+		return nil
+	}
+	remote, err := open(login, r.Target, part.ID.Partition, true)
+	if err != nil {
+		return err
+	}
+	if f.Target, err = (&surveyor{remote: remote}).bounds(); err != nil {
+		return err
+	}
+	logs := matchedLogs{r.Target.ID, entry.Home, f.Target.End, entry.Truncations, r.Compacted}
+	isGrowing := !r.isDone && r.prefix.Next > 0 && r.of.target == logs.target && r.of.end < logs.end
+	if r.of != logs {
+		r.of, r.prefix, r.isDone = logs, compare.Prefix{Table: r.Compacted}, false
+	}
+	switch end := own.Offsets().LastStable; {
+	case f.Target.End > end:
+		f.Refusal = fmt.Sprintf("the target ends at offset %d, and the source at %d", f.Target.End, end)
+	case f.Target.Stable < f.Target.High:
+		f.Refusal, f.Passes = fmt.Sprintf("the target has an open transaction from offset %d on. Stop its producer, and wait until it has ended. %s",
+			f.Target.Stable, plan.IfHanging(r.Target.Name, part.ID.Partition, f.Target.Stable)), true
+	case isGrowing, !f.Target.AtRest():
+		f.Refusal, f.Passes = "the target still gets records. Stop its producers, and any other hawser", true
+	default:
+		return r.compare(ctx, rationed{own, remote}, remote)
+	}
+	f.Done = true
+	return nil
+}
+
+func (r *matchRound) compare(ctx context.Context, own log, remote source.Partition) (err error) {
+	f, p, at := &r.found, &r.prefix, own.Offsets()
+	if plant.On("continued-unread") {
+		p.Next = max(p.Next, f.Target.End-1)
+	}
+	if !r.isDone {
+		r.isDone, err = p.Continue(compare.Logs{Ours: ours(ctx, own, at.LogStart, at.LastStable), IsFiller: looksLikeFiller, Enough: r.enough,
+			Theirs: theirs(remote, f.Target.Start, f.Target.Start, f.Target.End)})
+	}
+	isOvertaken := p.Flaw != 0 && p.At >= at.LogStart && p.At < own.Offsets().LogStart
+	f.Done, f.Next, f.Equal, f.Some = r.isDone && !isOvertaken, max(p.Next, f.Target.Start), p.Records > 0, p.Some
+	switch {
+	case p.Flaw != 0:
+		if f.Done {
+			f.Refusal = fmt.Sprintf(flawTexts[p.Flaw], p.At)
+		}
+		*p, r.isDone = compare.Prefix{Table: p.Table}, false // retention, the cleaner or a new record can remove the flaw
+	case r.isDone:
+		*p = compare.Prefix{Next: p.Next, Records: p.Records, Some: p.Some} // without its keys
+	}
+	return err
+}
+
+var flawTexts = map[compare.Flaw]string{
+	compare.OwnRecord:     "the target has a record of its own at offset %d",
+	compare.MissingRecord: "the target lacks the record of the source at offset %d",
+	compare.LeftFiller:    "the target still has fillers of an earlier copy, from offset %d on",
+	compare.StaleValue:    "the target has a value at offset %d whose key the source no longer has, and no tombstone is left to copy",
+}
+
+func looksLikeFiller(b batch.Batch, r batch.Record) bool {
+	return b.ProducerID() == plan.PushProducer && r.Key == nil && len(r.Value)+len(r.Headers) == 0
+}
+
+// checkMatched is the survey of a partition that has passed. It finds what has changed on either side since.
+func (s *surveyor) checkMatched() error {
+	f := &s.found
+	var matched plan.PushPart
+	if int(s.partition) < len(s.Earlier) {
+		matched = plan.PushPart(s.Earlier[s.partition])
+	}
+	f.Local, f.Same, f.Matched = matched.Local, matched.Local, true
+	if to, is := s.log.Entry().TruncatedTo(matched.Truncations); is && to < matched.Local || f.Target.End != matched.Local {
+		f.Conflict = "a log has changed since the comparison"
+		return nil
+	}
+	v := s.both(min(max(matched.Local-checkedBelow, f.Start, f.Target.Start), f.Target.Stable), f.Target.Stable)
+	v.Accept = func(_ compare.Mismatch, at kafka.Offset) bool { return s.Compacted || at < s.log.Offsets().LogStart }
+	found, err := v.Run()
+	if d := found.Difference("target"); found.Mismatch != 0 {
+		f.Conflict = fmt.Sprintf("%s at offset %d", d.Why, d.Offset)
+	}
+	return err
+}
