@@ -79,11 +79,11 @@ func (e *execution) begin(ctx context.Context, list []*assessment, outcomes []*O
 	for _, c := range planned {
 		reviewFence(c.assessment, c.out)
 		v.describe(c.assessment, c.out)
-		e.hideStart(ctx, c)
+		e.planFirstCopy(ctx, c)
 		c.rec.Merge.WasComplete = stored.HasOpened(c.old) && c.target.Exists && e.knowsWaves(ctx)
 	}
 	e.assessor.warnOfLeftovers(ctx, target, v, planned)
-	if err := e.refuseBlind(ctx, planned); err != nil {
+	if err := cmp.Or(e.refuseBlind(ctx, planned), e.spareReaders(ctx, target, planned)); err != nil {
 		return err
 	}
 	if err := e.checkGroups(ctx, target, planned); err != nil {

@@ -50,13 +50,11 @@ func (r *copier) copy(ctx context.Context, target source.Target, jobs []*job) ([
 	r.shaper.syncShape(ctx, target, writing)
 	r.stager.stageEarly(ctx, writing)
 	inRound := slices.DeleteFunc(slices.Clone(writing), func(j *job) bool { return !j.fillStep().Writes() })
+	r.noteMirrored(ctx, inRound)
 	caughtUp, err := r.round(ctx, target, inRound, func(p writer.Progress, before writer.Progress) bool {
 		// Under load, a topic never has lag 0. It is close enough if it has all that was there one round ago.
 		return p.Known && (p.Current || p.Compared.Local >= p.Stable || before.Known && p.Compared.Local >= before.Stable)
 	})
-	if err == nil {
-		caughtUp, err = r.filler.showStarts(ctx, caughtUp)
-	}
 	if err != nil {
 		return nil, err
 	}
@@ -64,6 +62,11 @@ func (r *copier) copy(ctx context.Context, target source.Target, jobs []*job) ([
 	late := func(j *job) bool { return r.fences.Awaits(j.Target.Name) }
 	r.mu.Lock()
 	caughtUp = slices.DeleteFunc(caughtUp, func(j *job) bool { return !j.live.pace.Forecast().KeepsUp || j.fillStep().Open() || late(j) })
+	r.mu.Unlock()
+	if caughtUp, err = r.filler.endFirstCopies(ctx, target, caughtUp); err != nil {
+		return nil, err
+	}
+	r.mu.Lock()
 	for _, j := range writing {
 		j.live.keepsUp = slices.Contains(caughtUp, j)
 		if j.live.keepsUp {
@@ -71,9 +74,6 @@ func (r *copier) copy(ctx context.Context, target source.Target, jobs []*job) ([
 		}
 	}
 	r.mu.Unlock()
-	if err := r.settle(ctx, caughtUp); err != nil {
-		return nil, err
-	}
 	r.syncGroupsInTime(ctx, target, writing)
 	if slices.ContainsFunc(jobs, func(j *job) bool { return j.policy().Standby }) {
 		r.standby.syncPoint(ctx, target)

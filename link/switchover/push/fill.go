@@ -66,30 +66,6 @@ func (v review) chooseFillers(a *assessment, out *Outcome) {
 	}
 }
 
-// hideStart keeps consumers from the fillers below the log start. A failback waits until its topic has no consumers anyway.
-func (e *execution) hideStart(ctx context.Context, c candidate) {
-	skips := false
-	for p, s := range c.facts.Parts {
-		skips = skips || p < len(c.plan.Parts) && c.plan.Parts[p].Local < s.Start
-	}
-	if !skips || c.rec.Failback || c.rec.NoLock || !c.plan.Method.KeepsOffsets() {
-		return
-	}
-	if e.knowsWaves(ctx) {
-		c.rec.Merge.HidesStart = true
-		c.out.Changes = append(c.out.Changes, "Until the copy has caught up, deny READ to others, because the offsets below the log start get empty records.")
-	}
-}
-
-// showStarts lets consumers in where a push has caught up, and so has deleted those fillers. It returns the jobs that had no such lock.
-func (r *filler) showStarts(ctx context.Context, caughtUp []*job) ([]*job, error) {
-	hiding, others := split(caughtUp, func(j *job) bool { return j.Merged().HidesStart })
-	for _, j := range hiding {
-		j.live.lockedAt = time.Time{}
-	}
-	return others, r.amend(ctx, hiding, func(_ *job, rec *meta.Push) { rec.ChangeMerge(func(m *meta.PushMerge) { m.HidesStart = false }) })
-}
-
 const fillersShow = "Without a lock, a consumer that reads the topic on the other cluster during the copy gets records without key and value. " +
 	"Start consumers there only when the copy has caught up."
 

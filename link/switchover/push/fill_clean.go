@@ -54,17 +54,11 @@ func (r *filler) isClean(ctx context.Context, target source.Target, j *job) (boo
 	if err != nil {
 		return false, err
 	}
-	var all []replica
-	for _, brokers := range copies {
-		on := &replicas{target, brokers}
-		for p, b := range bounds {
-			if stored.FillPart(j.Push, int32(p)).Filled > b.Start {
-				all = append(all, replica{on, int32(p)})
-			}
-		}
-	}
+	all := replicasOf(target, copies, len(bounds), func(p int32) bool { return stored.FillPart(j.Push, p).Filled > bounds[p].Start })
 	for _, some := range [][]replica{slices.DeleteFunc(slices.Clone(all), func(one replica) bool { return one.partition != j.live.unclean }), all} {
-		dirty, err := r.withFillers(ctx, j, some)
+		dirty, err := j.failing(ctx, some, func(remote source.Partition, p int32) (bool, error) {
+			return writer.LacksRecord(remote, stored.FillPart(j.Push, p).Filled-1)
+		})
 		if err != nil {
 			return false, fmt.Errorf("look for fillers on all replicas: %w", err)
 		}
@@ -95,13 +89,26 @@ func (r *filler) awaitCleaner(j *job, dirty []replica) error {
 		longest.on.brokers.List[longest.partition].Broker, longest.partition, end))
 }
 
-// withFillers returns the replicas that still have the last filler of their partition, or do not have its offset yet.
-func (r *filler) withFillers(ctx context.Context, j *job, list []replica) (dirty []replica, _ error) {
+// replicasOf lists the replicas of the partitions that pass a test.
+func replicasOf(target source.Target, copies []fetcher.Leaders, partitions int, wanted func(int32) bool) (all []replica) {
+	for _, brokers := range copies {
+		on := &replicas{target, brokers}
+		for p := range int32(partitions) {
+			if wanted(p) {
+				all = append(all, replica{on, p})
+			}
+		}
+	}
+	return all
+}
+
+// failing returns the replicas that do not pass a test for fillers.
+func (j *job) failing(ctx context.Context, list []replica, isClean func(source.Partition, int32) (bool, error)) (dirty []replica, _ error) {
 	clean, errs := make([]bool, len(list)), make([]error, len(list))
 	source.Waves{}.Run(ctx, len(list), func(i int, open source.Open) {
 		remote, err := open(list[i].on, kafka.TopicPartition{Topic: j.Target.Name, Partition: list[i].partition}, j.Target.ID, true)
 		if err == nil {
-			clean[i], err = writer.LacksRecord(remote, stored.FillPart(j.Push, list[i].partition).Filled-1)
+			clean[i], err = isClean(remote, list[i].partition)
 		}
 		errs[i] = err
 	})

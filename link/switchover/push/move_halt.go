@@ -2,7 +2,6 @@ package push
 
 import (
 	"context"
-	"time"
 
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -23,17 +22,5 @@ func (r *tracker) halt(ctx context.Context, j *job, problem plan.Problem) {
 	r.show(j, problem)
 	_ = r.amend(ctx, []*job{j}, func(_ *job, rec *meta.Push) { // after an error, the next round finds the same problem
 		rec.Error, rec.ErrorText = problem.Code, problem.Text
-	})
-}
-
-// settle lets the target remove records, once it has all of them and they are compared. Translated offsets are found by counting records.
-func (r *copier) settle(ctx context.Context, caughtUp []*job) error {
-	due := where(caughtUp, func(j *job) bool { return stored.OfMove(j.Push) && !j.Merged().Settled && j.method().KeepsOffsets() })
-	for _, j := range due {
-		j.live.syncedAt = time.Time{}
-	}
-	return r.amend(ctx, due, func(j *job, rec *meta.Push) {
-		storeProgress(j, rec)
-		rec.ChangeMerge(func(m *meta.PushMerge) { m.Settled = true })
 	})
 }

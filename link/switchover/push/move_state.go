@@ -26,6 +26,7 @@ func (r *Runner) TargetState(img *meta.Image) plan.TargetState {
 		if info.TimeLeft != plan.TimeUnknown {
 			c.Left = &info.TimeLeft
 		}
+		r.addFindings(img, info.Topic, &c)
 		s.Topics[info.Topic] = c
 	}
 	s.Problem, _ = r.link.Blocked()

@@ -57,6 +57,8 @@ type live struct {
 	currentAt time.Time
 	followed  bool // its leaders push new records without waiting for a round
 
+	first firstCopy
+
 	seen, finishes bool // by a step: the push, and its Finish
 	// evicted says that old members were removed on the source, and unread that no group had members there before the lock.
 	evicted, unread bool

@@ -101,9 +101,9 @@ func (l *Leader) follow(ctx context.Context, f *follower) {
 }
 
 // follows reports whether a push may write between rounds. A failback may not, because the coordinator must first look whether someone has released
-// its source. The steps of fillers have their own limits. A move that an error has halted stays in its stage.
+// its source. No filler may be under way when readers are let in. A move that an error has halted stays in its stage.
 func follows(rec *meta.Push) bool {
-	return !rec.Failback && rec.Error == "" && stored.StageOf(rec) == plan.Copying && !stored.FillStep(rec).Open()
+	return !rec.Failback && rec.Error == "" && stored.StageOf(rec) == plan.Copying && !stored.LockedOf(rec).Unread
 }
 
 func (f *follower) changed() map[kafka.PartitionID]bool {

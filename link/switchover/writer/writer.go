@@ -1,12 +1,10 @@
 package writer
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -115,46 +113,6 @@ type round struct {
 }
 
 func (r *round) dense() bool { return stored.MethodOf(r.rec) == plan.TranslateOffsets }
-
-// movesStart reports whether the target's log start follows that of this cluster.
-func (r *round) movesStart() bool {
-	purged := r.rec.Standby.Purges && r.log.Offsets().LogStart > r.stopOffset()
-	return (r.rec.Target.Created || purged) && !r.dense() && !plan.Compacts(r.settledPolicy())
-}
-
-// settledPolicy returns the cleanup.policy of a move's target once that applies it, and otherwise "". A topic that compacts refuses fillers.
-func (r *round) settledPolicy() string {
-	if !r.rec.Merged().Settled {
-		return ""
-	}
-	return cmp.Or(r.leader.Broker.Metadata.Image().Topics[r.rec.Topic], &meta.Topic{}).Configs["cleanup.policy"]
-}
-
-func (r *round) stopOffset() kafka.Offset {
-	if stop := r.log.Entry().Stop; stop != nil {
-		return stop.Offset
-	}
-	return 0
-}
-
-// delaysStart reports whether the target keeps deleted records for now. The groups of a standby are behind, and still need them (rule F16). A few
-// deleted offsets then get markers, because fillers must be deleted at once.
-func (r *round) delaysStart() bool {
-	missed := r.log.Offsets().LogStart - r.Pushed.Local
-	return r.standsBy() && (missed < 0 || r.keptUp && missed < plan.ManyPurged)
-}
-
-// keepsInput reports whether fillers must wait. Deleting them deletes all older records, and a source that is being prepared must first have the
-// output of those (rule F16).
-func (r *round) keepsInput() bool {
-	s := r.leader.Broker.Metadata.Image().Switchovers[r.rec.Link]
-	prepares := stored.PolicyOf(r.rec).Standby && !r.rec.Finish && s != nil && s.Return != nil && !s.Return.Finish
-	return prepares && r.standsBy() && max(r.bounds.Start, r.passed) < r.Pushed.Target && !plant.On("standby-input-deleted")
-}
-
-func (r *round) standsBy() bool {
-	return stored.StandsBy(r.rec) && stored.StageOf(r.rec) == plan.Copying && !stored.FillStep(r.rec).Open()
-}
 
 func (r *round) producer() kafka.ProducerID {
 	if r.repairs {
@@ -342,65 +300,12 @@ func (r *round) write(goal kafka.Offset) error {
 	return nil
 }
 
-// followStart passes the offsets below the log start, and has the target delete them if the push has created its topic.
-func (r *round) followStart() error {
-	start := r.log.Offsets().LogStart
-	if !r.movesStart() && r.rec.Target.Created && strings.Contains(r.settledPolicy(), "delete") {
-		return r.deleteBefore(min(start, r.Compared.Target))
-	}
-	if !r.movesStart() {
-		return nil
-	}
-	if r.delaysStart() {
-		return r.deleteBefore(min(r.passed, r.Compared.Target))
-	}
-	r.Waits = r.keepsInput()
-	if r.Waits {
-		return nil
-	}
-	r.noteSkipped(start)
-	for r.Pushed.Local < start {
-		r.keptUp = false
-		if err := r.fill(start, func() (int64, error) { return r.fillerTime(start) }); err != nil {
-			return err
-		}
-		if r.enough() {
-			break
-		}
-	}
-	if err := r.drain(0); err != nil {
-		return err
-	}
-	return r.deleteBefore(min(start, r.Pushed.Target))
-}
-
-func (r *round) noteSkipped(start kafka.Offset) {
-	if r.Pushed.Local < start {
-		r.Skipped = meta.OffsetRange{From: r.Compared.Local, To: start}
-	}
-}
-
-func (r *round) deleteBefore(to kafka.Offset) error {
-	if to > max(r.bounds.Start, r.start) {
-		if err := cmp.Or(r.drain(0), r.leader.mayWrite(r.ctx, r.rec)); err != nil {
-			return err
-		}
-		if err := r.remote.DeleteBefore(to); err != nil {
-			return err
-		}
-		r.start = to
-		r.bounds.Start = to
-	}
-	return nil
-}
-
 func (r *round) writePage() error {
 	if start := r.log.Offsets().LogStart; r.Pushed.Local < start {
 		if r.movesStart() && !r.delaysStart() {
 			return r.followStart()
 		}
-		r.noteSkipped(start)
-		return r.skipTo(start)
+		return r.markGap(start)
 	}
 	r.room = r.remote.Swap(r.room)
 	page, err := readPage(r.log, r.Pushed.Local, &r.room)

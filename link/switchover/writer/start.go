@@ -1,0 +1,185 @@
+package writer
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/hawserio/hawser/internal/plant"
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/remote/errcode"
+	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
+)
+
+// This file passes the offsets below the log start, and has the target delete them.
+
+// movesStart reports whether the target's log start follows that of this cluster.
+func (r *round) movesStart() bool {
+	purged := r.rec.Standby.Purges && r.log.Offsets().LogStart > r.stopOffset()
+	return (r.rec.Target.Created || purged) && !r.dense() && !plan.Compacts(r.settledPolicy())
+}
+
+// settledPolicy returns the cleanup.policy of a move's target once that applies it, and otherwise "". A topic that compacts refuses fillers.
+func (r *round) settledPolicy() string {
+	if !r.rec.Merged().Settled {
+		return ""
+	}
+	return cmp.Or(r.leader.Broker.Metadata.Image().Topics[r.rec.Topic], &meta.Topic{}).Configs["cleanup.policy"]
+}
+
+func (r *round) stopOffset() kafka.Offset {
+	if stop := r.log.Entry().Stop; stop != nil {
+		return stop.Offset
+	}
+	return 0
+}
+
+// delaysStart reports whether the target keeps deleted records for now. The groups of a standby are behind, and still need them (rule F16). A few
+// deleted offsets then get markers, because fillers must be deleted at once.
+func (r *round) delaysStart() bool {
+	missed := r.log.Offsets().LogStart - r.Pushed.Local
+	return r.standsBy() && (missed < 0 || r.keptUp && missed < plan.ManyPurged)
+}
+
+// keepsInput reports whether fillers must wait. Deleting them deletes all older records, and a source that is being prepared must first have the
+// output of those (rule F16).
+func (r *round) keepsInput() bool {
+	s := r.leader.Broker.Metadata.Image().Switchovers[r.rec.Link]
+	prepares := stored.PolicyOf(r.rec).Standby && !r.rec.Finish && s != nil && s.Return != nil && !s.Return.Finish
+	return prepares && r.standsBy() && max(r.bounds.Start, r.passed) < r.Pushed.Target && !plant.On("standby-input-deleted")
+}
+
+func (r *round) standsBy() bool {
+	return stored.StandsBy(r.rec) && stored.StageOf(r.rec) == plan.Copying && !stored.FillStep(r.rec).Open()
+}
+
+// followStart passes the offsets below the log start, and has the target delete them if the push has created its topic.
+func (r *round) followStart() error {
+	start := r.log.Offsets().LogStart
+	if !r.movesStart() && r.rec.Target.Created && strings.Contains(r.settledPolicy(), "delete") {
+		return r.deleteBefore(min(start, r.Compared.Target))
+	}
+	if !r.movesStart() {
+		return nil
+	}
+	if r.delaysStart() {
+		return r.deleteBefore(min(r.passed, r.Compared.Target))
+	}
+	r.Waits = r.keepsInput()
+	if r.Waits {
+		return nil
+	}
+	pass := r.markGap
+	if r.fillsStart() {
+		pass = r.fillGap
+	}
+	if err := pass(start); err != nil {
+		return err
+	}
+	return r.deleteBefore(min(start, r.Pushed.Target))
+}
+
+// fillGap is markGap with fillers.
+func (r *round) fillGap(start kafka.Offset) error {
+	if err := r.noteSkipped(start); err != nil {
+		return err
+	}
+	for more := true; more && r.Pushed.Local < start; more = !r.enough() {
+		r.keptUp = false
+		if err := r.fill(start, func() (int64, error) { return r.fillerTime(start) }); err != nil {
+			return err
+		}
+	}
+	return r.drain(0)
+}
+
+func (r *round) noteSkipped(start kafka.Offset) error {
+	if r.Pushed.Local >= start {
+		return nil
+	}
+	r.Skipped = meta.OffsetRange{From: r.Compared.Local, To: start}
+	return r.storeMissed(start)
+}
+
+func (r *round) deleteBefore(to kafka.Offset) error {
+	if to > max(r.bounds.Start, r.start) {
+		if err := cmp.Or(r.drain(0), r.leader.mayWrite(r.ctx, r.rec)); err != nil {
+			return err
+		}
+		if err := r.remote.DeleteBefore(to); err != nil {
+			return err
+		}
+		r.start = to
+		r.bounds.Start = to
+	}
+	return nil
+}
+
+// fillsStart reports whether those offsets get fillers, and not markers.
+func (r *round) fillsStart() bool {
+	return stored.FillsStart(r.rec) || stored.FillStep(r.rec).Open() || plant.On("reader-gets-fillers")
+}
+
+// markGap uses markers for the offsets up to the log start. It can stop early, when the round's time is over.
+func (r *round) markGap(start kafka.Offset) error {
+	if err := r.noteSkipped(start); err != nil {
+		return err
+	}
+	gap, img := int64(start-r.Pushed.Local), r.leader.Broker.Metadata.Image()
+	isTooLarge := gap > plan.GapMax && stored.OfMove(r.rec) && !r.dense()
+	if isTooLarge && !Acknowledged(img, r.rec, plan.GapTooLarge) {
+		return errcode.New(plan.GapTooLarge, fmt.Sprintf("the source has deleted %d offsets before they were copied. The target needs %.1f GB of "+
+			"markers to pass them. To go on with those, run %s", gap, float64(gap)/plan.GapMax, Acknowledge(img, r.rec, plan.GapTooLarge)))
+	}
+	return r.skipTo(start)
+}
+
+// storeMissed counts the offsets up to the log start before they are passed. Afterwards, nothing shows that they had records.
+func (r *round) storeMissed(start kafka.Offset) error {
+	b, missed, p := r.leader.Broker, r.rec.Merged().Missed, int(r.partition)
+	isCounted := p < len(missed) && missed[p].Below >= start
+	isFirstStart := missed == nil && stored.FillsStart(r.rec) // an earlier version has begun the push
+	if !stored.OfMove(r.rec) || isCounted || isFirstStart {
+		return nil
+	}
+	if b.Require != nil {
+		if err := b.Require(r.ctx, meta.LongMoves); kafka.CodeOf(err) == kafka.InvalidRequest {
+			return nil
+		} else if err != nil {
+			return errcode.Local(err)
+		}
+	}
+	err := b.Metadata.Update(r.ctx, func(img *meta.Image) ([]meta.Change, error) {
+		now := img.Pushes[r.rec.ID()]
+		if now == nil || now.Run != r.rec.Run {
+			return nil, kafka.Errorf(kafka.FencedStateEpoch, "The push has ended.")
+		}
+		next, list := *now, make([]meta.MissedOffsets, max(len(now.Merge.Missed), p+1))
+		copy(list, now.Merge.Missed)
+		if list[p].Below >= start {
+			return nil, nil
+		}
+		list[p] = meta.MissedOffsets{Count: list[p].Count + int64(start-max(list[p].Below, r.Pushed.Local)), Below: start}
+		next.ChangeMerge(func(m *meta.PushMerge) { m.Missed = list })
+		return []meta.Change{meta.PutPush(&next)}, nil
+	})
+	if err != nil {
+		return errcode.Local(fmt.Errorf("store which records were not copied: %w", err))
+	}
+	return nil
+}
+
+// BeginsAt reports whether a replica has reached an offset, and has nothing below it.
+func BeginsAt(remote source.Partition, start kafka.Offset) (bool, error) {
+	if _, _, err := remote.Fetch(start, kafka.ReadUncommitted); err != nil {
+		return false, err
+	}
+	_, _, err := remote.Fetch(start-1, kafka.ReadUncommitted)
+	if kafka.CodeOf(err) == kafka.OffsetOutOfRange {
+		return true, nil
+	}
+	return false, err
+}

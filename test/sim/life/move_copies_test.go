@@ -1,0 +1,64 @@
+package life
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/kafka/batch"
+	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
+	"github.com/hawserio/hawser/link/state/plan"
+)
+
+// copyVerbs are what happens to the copies of a move, and to hawser, while weeks pass.
+func copyVerbs(w *world) {
+	var fillers atomic.Int64
+	w.act("target watch-fillers", func([]string) {
+		w.target.Load().Observe(func(r stubtest.Request, _ kmsg.Response) {
+			if produce, is := r.Request.(*kmsg.ProduceRequest); is {
+				fillers.Add(fillersIn(produce))
+			}
+		})
+	})
+	w.verbs["target fillers"] = func([]string) (string, error) { return fmt.Sprint(fillers.Load()), nil }
+	w.act("kafka leap", func(args []string) { // P OFFSET: as if it had got and deleted all records up to there
+		p, to := w.kafka.Partition(w.partition(args[0])), kafka.Offset(w.number(args, 1))
+		p.Append(stubtest.Build(to, 0, 1, "last"))
+		p.Trim(to)
+	})
+	w.act("target trim", func(args []string) {
+		w.target.Load().Partition(w.partition(args[0])).Trim(kafka.Offset(w.number(args, 1)))
+	})
+	w.act("target widen", func(args []string) { w.must(w.target.Load().Widen(args[0], int32(w.number(args, 1)))) })
+	w.act("target unlock", func(args []string) {
+		k := w.target.Load()
+		k.Revoke(slices.DeleteFunc(k.ACLs(), func(a plan.ACL) bool { return !a.Denies() || a.Resource != args[0] })...)
+	})
+	var restore func()
+	w.act("snapshot", func([]string) {
+		w.do("stop")
+		restore = w.hawser.copyDisk()
+		w.do("start")
+	})
+	w.act("snapshot returns", func([]string) {
+		w.do("stop")
+		restore()
+	})
+}
+
+func fillersIn(produce *kmsg.ProduceRequest) (n int64) {
+	for _, t := range produce.Topics {
+		for _, p := range t.Partitions {
+			for record, err := range batch.Batch(p.Records).Records(1 << 30) {
+				if err == nil && record.Key == nil && record.Value == nil && !strings.HasPrefix(t.Topic, "hawser.probe.") {
+					n++
+				}
+			}
+		}
+	}
+	return n
+}
