@@ -14,9 +14,18 @@ type GroupOffset struct {
 	Share     bool
 }
 
+// GroupsOf returns each group once, sorted.
+func GroupsOf(offsets []GroupOffset) (groups []string) {
+	for _, o := range offsets {
+		groups = append(groups, o.Group)
+	}
+	slices.Sort(groups)
+	return slices.Compact(groups)
+}
+
 // TargetGroups says how the groups of a topic differ between the source and the target of a move.
 type TargetGroups struct {
-	// Compared is false if the lists are unknown.
+	// Compared is false if the lists of a topic that is still copied are unknown.
 	Compared bool
 	// Behind lack their position so far. InUse has those of them whose names others use on the target.
 	Behind, InUse []string
@@ -26,8 +35,9 @@ type TargetGroups struct {
 	Lost []string
 	// Own have no members on the target, and keep a position of their own there. Stale have a copied one that the source no longer has.
 	Own, Stale []GroupOffset
-	// Late have committed on the source after the topic has moved.
-	Late []GroupOffset
+	// Late have committed on the source after the topic has moved. SinceMove says that they are known.
+	Late      []GroupOffset
+	SinceMove bool
 }
 
 // OnTarget sorts the idle groups by what Target says, and by their members there. Nobody has to start a group that runs, but one whose offsets are

@@ -36,7 +36,7 @@ var ofApplications = []string{"ACLS_NOT_SYNCED", "ADDRESS_NOT_REACHABLE", "BOOTS
 	"DELETION_REFUSED", "FAST_ACKS_EXCEEDED", "GROUP_AHEAD", "GROUP_CONFIG_DIFFERS", "LISTENER_GUESSED", "MOVED_ACLS_DIFFER", "NO_LIKE_LISTENER",
 	"SOURCE_LEFTOVER", "OLD_CLIENTS", "OLD_LAG_MONITORS", "OWN_TOPIC_IDS", "PRODUCERS_SLOWED", "PRODUCER_ID_REFUSED", "QUOTAS_SHRINK", "QUOTA_DIFFERS",
 	"READERS_LEFT_BEHIND", "SHARE_GROUP_WITHOUT_POSITION", "SHARE_STATE_NOT_READ", "SLOW_ACKS", "TOPIC_CONFIG_DIFFERS", "TOPIC_CONFIG_UNSUPPORTED",
-	"TWO_PHASE_COMMIT", "DELEGATION_TOKENS", "USER_IMPORT_OLD", "USER_NOT_ON_SOURCE", "REPLICATION_WEAKENED"}
+	"TWO_PHASE_COMMIT", "DELEGATION_TOKENS", "USER_IMPORT_OLD", "USER_NOT_ON_SOURCE", "OFFSETS_LOST", "OFFSETS_STRANDED", "REPLICATION_WEAKENED"}
 
 // Concerned returns the purposes for which a finding counts. It is nil for a code that is in none of the lists, which a test forbids.
 func Concerned(code string) []string {
@@ -54,7 +54,7 @@ func Concerned(code string) []string {
 // ofTheWay has those of ofApplications that are about what a link copies, and not about what this cluster offers.
 var ofTheWay = []string{"ACLS_NOT_SYNCED", "DEAD_LETTER_TOPIC", "GROUP_AHEAD", "GROUP_NOT_SYNCED", "NOT_CHECKED", "READERS_LEFT_BEHIND", "RECORDS_NOT_COPIED",
 	"RECORDS_STRANDED", "SCHEMAS_NOT_MIRRORED", "SCHEMAS_UNRESOLVED", "SHARE_GROUP_WITHOUT_POSITION", "SHARE_STATE_NOT_READ", "SOURCE_LEFTOVER",
-	"SOURCE_LOCKED", "TABLE_INCOMPLETE", "UNREAD_NOT_MIRRORED"}
+	"SOURCE_LOCKED", "TABLE_INCOMPLETE", "UNREAD_NOT_MIRRORED", "OFFSETS_LOST", "OFFSETS_STRANDED"}
 
 // ConcernsTarget reports whether a finding about this cluster also matters to applications that continue on the target of a link.
 func ConcernsTarget(code string) bool {

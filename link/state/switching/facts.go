@@ -215,7 +215,8 @@ type Seen struct {
 	Problem  string // why it does not follow its source, or does not reach its next state
 	Paused   bool   // that is its problem
 	RPO      *time.Duration
-	Stranded int64 // records that only the source has; 0 also if that is unknown
+	Stranded int64        // records that only the source has; 0 also if that is unknown
+	Outside  plan.Outside // a part of those
 	Reused   []apps.Reused
 	// PassesFence says that the source has lately got records in spite of its fence.
 	PassesFence bool
@@ -224,6 +225,8 @@ type Seen struct {
 	StrandedKnown, Written bool
 	// Refuses says that a migrating topic has lately refused a producer here.
 	Refuses bool
+	// InTransaction says that a migrating topic has an open transaction.
+	InTransaction bool
 	// Comparing says that Stranded will be known in a moment, because the source has just come back.
 	Comparing bool
 

@@ -320,6 +320,11 @@ const (
 	WrittenOnSource
 	NotMirroredYet
 	StrandedAfterMove
+	StrandedOutside
+	GroupsInUse
+	GroupsKeepOwn
+	GroupsStale
+	InTransaction
 	LiveOnTarget
 	RecordsNotPushed
 	TopicsNotPushed

@@ -51,6 +51,13 @@ var purposeWords = map[sw.Kind]words{
 		"{{.List}}. Run '{{.OnPush `create`}}', and complete that push. If they stay here, delete the complete pushes."},
 	sw.StrandedAfterMove: {"RECORDS_STRANDED", "Only the source has up to {{.Number `record`}} of {{.List}}, which moved " +
 		"{{if .HasTarget}}to the target{{else}}here{{end}}. Move those producers too. A repair then brings the records {{if .HasTarget}}t{{end}}here."},
+	sw.StrandedOutside: {"RECORDS_STRANDED", "{{.Text}}"},
+	sw.GroupsInUse: {"", "The names of these groups are in use on the target, so they get no offsets there: {{.List}}. Stop their members there. If " +
+		"another application or kind of group has the name, rename one of them."},
+	sw.GroupsKeepOwn: {"", "Groups that keep their own offsets on the target: {{.List}}. If one was only tried out there, see '{{.Run `check`}}'."},
+	sw.GroupsStale: {"TARGET_WARNING", "The target keeps offsets that the source no longer has, of these groups: {{.List}}. If one was deleted in " +
+		"order to start again, see '{{.Run `check`}}'."},
+	sw.InTransaction: {"", "Topics with an open transaction on the source: {{.List}}. They can move when it ends or times out."},
 	sw.TargetFails: {"TARGET_DOWN", "The link cannot use the target{{.TargetLabel}}: {{.Sentence}} {{if .Yes}}Topics that have stopped open when it can. If it is " +
 		"gone for good, run '{{.Run `update` `--remove` `target.link`}}', and fail them over to this cluster.{{else}}The move continues when it can.{{end}}"},
 	sw.StopsOnTarget: {"TARGET_PROBLEM", "{{.Text}}"},
