@@ -26,7 +26,7 @@ var layers = [][]string{
 	{"kafka/batch", "kafka/wire", "rest/api", "config"},
 	{"link/schemas/merge", "link/state/position", "link/state/mirror", "link/state/purpose", "link/remote/protocol", "group/rebalance", "share/ranges", "commitlog/retain", "quota", "cluster/placement"},
 	{"link/state/plan", "link/state/apps", "link/state/delivery", "link/state/compare", "link/recovery/cut", "store/object/layout"},
-	{"link/state/loss", "event", "trend", "rest/client", "auth/krb5conf", "auth/stores", "auth/userfiles", "schema"},
+	{"link/state/access", "link/state/loss", "event", "trend", "rest/client", "auth/krb5conf", "auth/stores", "auth/userfiles", "schema"},
 	{"store"},
 	{"meta", "manifest"},
 	{"store/disk", "store/object", "manifest/live", "cluster"},
@@ -58,7 +58,7 @@ var layers = [][]string{
 }
 
 // testOnly packages may import anything and are imported by tests only.
-var testOnly = []string{"auth/authtest", "schema/schematest", "store/storetest", "meta/metatest", "rest/resttest", "link/remote/fetcher/stubtest", "internal/distance", "internal/distance/wan", "internal/bubble", "internal/eventually", "internal/outage", "internal/ports", "internal/servers", "internal/tier", "manifest/livetest", "test/sim", "test/sim/brokers", "test/sim/life", "test/e2e", "test/e2e/history", "test/standby", "test/market", "test/twins", "test/bench"}
+var testOnly = []string{"auth/authtest", "schema/schematest", "store/storetest", "meta/metatest", "rest/resttest", "link/remote/fetcher/stubtest", "internal/distance", "internal/distance/wan", "internal/bubble", "internal/eventually", "internal/outage", "internal/ports", "internal/servers", "internal/tier", "manifest/livetest", "test/sim", "test/sim/brokers", "test/sim/life", "test/e2e", "test/e2e/history", "test/standby", "test/market", "test/permits", "test/twins", "test/bench"}
 
 // extra narrows a row: what these packages may import of ours, beside their layer's rule.
 var extra = map[string][]string{
@@ -66,7 +66,7 @@ var extra = map[string][]string{
 }
 
 // pure packages decide; time, randomness and the world come in as arguments.
-var pure = []string{"link/switchover/explain", "link/state/purpose", "link/state/obstacle", "link/schemas/merge", "kafka/batch", "rest/api", "link/state/mirror", "link/remote/protocol", "link/state/plan", "link/state/switching", "link/state/footprint", "link/state/apps", "link/state/delivery", "link/state/position", "link/state/loss", "link/state/compare", "link/recovery/cut", "group/rebalance", "share/ranges", "commitlog/retain", "quota", "store/object/layout", "manifest", "cluster/placement"}
+var pure = []string{"link/state/access", "link/switchover/explain", "link/state/purpose", "link/state/obstacle", "link/schemas/merge", "kafka/batch", "rest/api", "link/state/mirror", "link/remote/protocol", "link/state/plan", "link/state/switching", "link/state/footprint", "link/state/apps", "link/state/delivery", "link/state/position", "link/state/loss", "link/state/compare", "link/recovery/cut", "group/rebalance", "share/ranges", "commitlog/retain", "quota", "store/object/layout", "manifest", "cluster/placement"}
 
 var impure = []string{"os", "net", "net/http", "sync", "context", "log", "log/slog", "math/rand", "math/rand/v2", "os/exec", "syscall"}
 

@@ -1,6 +1,7 @@
 package link
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,6 +22,7 @@ import (
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/switchover/carry"
 	"github.com/hawserio/hawser/link/switchover/clients"
 	"github.com/hawserio/hawser/meta"
 )
@@ -186,8 +188,11 @@ func (r *runner) checkedTarget(img *meta.Image) *readiness.Target {
 	}}
 	t.Topics = func() []readiness.MovingTopic { return readiness.MovingTopics(img, r.id) }
 	t.Move, t.Logins = r.id, loginsOf(img.Links[r.id], stored.TargetOf(img, r.id))
+	t.Access = func(ctx context.Context) []plan.AccessNote {
+		return cmp.Or(r.targetState(ctx), &plan.TargetState{}).Access
+	}
 	for _, a := range img.ACLs {
-		if a.Link == r.id {
+		if carry.OfMove(img, r.id, a) {
 			t.Copied[stored.PlanACL(a)] = true
 		}
 	}

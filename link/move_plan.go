@@ -10,7 +10,9 @@ import (
 
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/explain"
@@ -69,7 +71,7 @@ func (ls *Links) planMove(ctx context.Context, img *meta.Image, move, target *me
 		return none, unreachable("plan the move", err)
 	}
 	defer from.Close()
-	to, _, err := ls.dial(target)
+	to, setThere, err := ls.dial(target)
 	if err != nil {
 		return none, unreachable("plan the move", err)
 	}
@@ -83,10 +85,7 @@ func (ls *Links) planMove(ctx context.Context, img *meta.Image, move, target *me
 	for _, p := range stored.PushesOver(img, target.ID) {
 		asked.Begun[p.Target.Name] = true
 	}
-	asked.Principal, _ = settings.Principal(target, nil)
-	if asked.Principal == "" {
-		asked.Principal, _ = to.Principal(ctx) // the plan says that it is unknown
-	}
+	asked.Principal = logins.Connect(func(logins.Login) (source.Target, error) { return to, nil }).Principal(ctx, target, nil)
 	survey, err := push.SurveyMove(ctx, from, to, asked)
 	if err != nil {
 		return none, unreachable("plan the move", err)
@@ -95,6 +94,10 @@ func (ls *Links) planMove(ctx context.Context, img *meta.Image, move, target *me
 	w := moveWords{MoveSurvey: survey, set: set, from: settings.SourceOf(move), to: settings.SourceOf(target)}
 	w.fits = survey.Bytes == nil || ls.broker.Partitions.Room(*survey.Bytes) == nil
 	p := w.plan()
+	acls := accessPlan{img: img, move: move, target: target, from: from, to: to, set: set, setThere: setThere, principal: asked.Principal, topics: asked.Topics}
+	if err := acls.addTo(ctx, &p); err != nil {
+		return none, unreachable("plan the move", err)
+	}
 	for _, open := range ls.env.Broker.WaysIn(loginsOf(move, target)) {
 		p.Warnings = append(p.Warnings, open.Text+" To prevent that, "+open.Fix+".")
 	}

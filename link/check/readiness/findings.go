@@ -149,6 +149,9 @@ type Here struct {
 
 // There is what the source has.
 type There struct {
+	// Access is only for the target of a move.
+	Access []plan.AccessNote
+
 	Limits Limits
 
 	Topics   []string // that the link must hold

@@ -32,6 +32,8 @@ type Target struct {
 	Topics func() []MovingTopic
 	// Copied has the ACLs of this cluster that the migration has copied. Only those go to the target.
 	Copied map[plan.ACL]bool
+	// Access returns what the last sync of ACLs and quotas has narrowed or left out. It can be nil.
+	Access func(context.Context) []plan.AccessNote
 	// Move is the ID of the migration. Logins are how the two links log in.
 	Move   kafka.TopicID
 	Logins []plan.Listener
@@ -49,6 +51,9 @@ func readTarget(ctx context.Context, here Here) *There {
 	if err != nil {
 		note(partBrokerConfigs, err)
 		return there
+	}
+	if here.Target.Access != nil {
+		there.Access = here.Target.Access(ctx)
 	}
 	there.ACLs, err = target.ACLs(ctx)
 	there.Open = kafka.CodeOf(err) == kafka.SecurityDisabled
@@ -82,6 +87,9 @@ func (f findings) forTarget(here Here, there There) findings {
 	for _, part := range slices.Sorted(maps.Keys(target.Unread)) {
 		f.add(Warning, "NOT_CHECKED", partTarget+" "+part, "give the target link's user DESCRIBE and DESCRIBE_CONFIGS on the cluster, or compare them "+
 			"yourself", "%s", target.Unread[part])
+	}
+	for _, n := range target.Access {
+		f.add(map[bool]string{true: Error, false: Warning}[n.IsError], n.Code, n.Subject, n.Fix, "%s", n.Text)
 	}
 	if target.Brokers.Count == 0 {
 		return f

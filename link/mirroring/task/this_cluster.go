@@ -46,15 +46,21 @@ func (l thisCluster) CreateMirror(ctx context.Context, source string) error {
 }
 
 func (l thisCluster) ACLs() (copied, others []plan.ACL) {
-	for _, a := range l.broker.Metadata.Image().ACLs {
+	img := l.broker.Metadata.Image()
+	for _, a := range img.ACLs {
 		one := stored.PlanACL(a)
 		if a.Link == l.id {
 			copied = append(copied, one)
-		} else {
+		} else if !l.mayAdopt(img, a) {
 			others = append(others, one)
 		}
 	}
 	return copied, others
+}
+
+// mayAdopt reports whether a move takes over the copy of a deleted link, if its source has that ACL. Only its own copies reach its target.
+func (l thisCluster) mayAdopt(img *meta.Image, a *meta.ACL) bool {
+	return !a.Link.IsZero() && img.Links[a.Link] == nil && stored.TargetName(img.Links[l.id]) != ""
 }
 
 func (l thisCluster) ChangeACLs(ctx context.Context, changes []plan.ACLChange) error {
@@ -80,7 +86,7 @@ func (l thisCluster) ChangeACLs(ctx context.Context, changes []plan.ACLChange) e
 					if keeps {
 						out = append(out, meta.PutRemovedACL(meta.RemovedACL{ACL: *a, AtMs: l.broker.Now().UnixMilli()}))
 					}
-				case !c.Remove && now == nil:
+				case !c.Remove && (now == nil || l.mayAdopt(img, now)):
 					out = append(out, meta.PutACL(a))
 					if img.RemovedACLs[a.Key()] != nil {
 						out = append(out, meta.DeleteRemovedACL(a))

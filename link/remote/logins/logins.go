@@ -96,7 +96,7 @@ func Forget(ctx context.Context, b *local.Broker, id kafka.TopicID, name string)
 // Principal returns the name of some credentials on the other cluster, or "" if it is unknown. Without configs, they are the link's. It asks that
 // cluster unless the configs are sure.
 func (connect Connect) Principal(ctx context.Context, link *meta.Link, configs map[string]string) string {
-	const askMax = 10 * time.Second
+	const askMax, tries = 10 * time.Second, 3
 	name, sure := settings.Principal(link, configs)
 	if sure {
 		return name
@@ -107,9 +107,13 @@ func (connect Connect) Principal(ctx context.Context, link *meta.Link, configs m
 	}
 	ctx, cancel := context.WithTimeout(ctx, askMax)
 	defer cancel()
-	told, err := target.Principal(ctx)
-	if err != nil {
-		return "" // a wrong name would make a lock keep hawser itself out
+	for range tries {
+		if told, err := target.Principal(ctx); err == nil {
+			return cmp.Or(told, name)
+		}
+		if _, err := target.Probe(ctx); err != nil {
+			return "" // a wrong name would make a lock keep hawser itself out
+		}
 	}
-	return cmp.Or(told, name)
+	return name // it answers other requests, so it cannot tell
 }

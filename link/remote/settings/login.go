@@ -105,7 +105,8 @@ func WithLogin(link *meta.Link, name string, configs map[string]string) (*meta.L
 }
 
 // Principal returns the name under which the other cluster knows the link's user, or that of other credentials, as far as the configs tell. It is
-// "" if they do not. sure is false then, and where brokers often have rules that change the name.
+// "" if they do not. sure is false then, and where brokers often have rules that change the name. A target is always asked, because
+// a service can know a login by its account.
 func Principal(link *meta.Link, configs map[string]string) (name string, sure bool) {
 	if link == nil {
 		return "", false
@@ -120,5 +121,5 @@ func Principal(link *meta.Link, configs map[string]string) (name string, sure bo
 	}
 	name = security.Principal()
 	kerberos := strings.HasPrefix(strings.ToUpper(security.Protocol), "SASL") && strings.EqualFold(security.Mechanism, "GSSAPI")
-	return name, name != "" && !kerberos
+	return name, name != "" && !kerberos && ModeOf(link.Configs) != config.ModePush
 }

@@ -21,13 +21,11 @@ type Client interface {
 	Heard() Heard
 	BrokerIDs() []int32
 	ProbeBrokers(ctx context.Context, brokers []Broker) []Broker
-	BrokerConfigs(ctx context.Context, brokers []Broker) (config.Described, error)
 	Unsupported(ctx context.Context, configs config.Described) (Unsupported, error)
 	Age(ctx context.Context) (Age, error)
 	Writes(ctx context.Context) (Writes, error)
 	LacksController(ctx context.Context, patience time.Duration) (bool, error)
 	Permissions(ctx context.Context, topics []string) (map[string]Permissions, error)
-	MayDescribeTransaction(ctx context.Context, id string) (bool, error)
 
 	Topics(ctx context.Context, names []string) ([]Topic, error)
 	RecentTopics(within time.Duration) map[string]Topic

@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/fetcher"
 	"github.com/hawserio/hawser/link/state/plan"
@@ -21,6 +22,8 @@ import (
 // Target is what pushes and failbacks use of Cluster. It is the only way in which hawser changes another cluster. Each change can be repeated.
 type Target interface {
 	Brokers
+	Lister
+	BrokerConfigs(ctx context.Context, brokers []Broker) (config.Described, error)
 	Probe(ctx context.Context) (Probe, error)
 	// Partition connects to the leader of a partition until ctx ends. It refuses a topic with another ID, unless id is zero. refresh makes it ask
 	// for the leader again.

@@ -30,6 +30,21 @@ func creation(a plan.ACL) (c kmsg.CreateACLsRequestCreation, _ error) {
 	return c, nil
 }
 
+type aclRefusal struct {
+	error
+	reasons map[plan.ACL]string
+}
+
+func (e *aclRefusal) Unwrap() error { return e.error }
+
+// RefusedACLs returns the entries for which an error of CreateACLs stands, with the cluster's reasons. It may have created the others.
+func RefusedACLs(err error) map[plan.ACL]string {
+	if e, is := errors.AsType[*aclRefusal](err); is {
+		return e.reasons
+	}
+	return nil
+}
+
 // CreateACLs implements Target.
 func (c *Cluster) CreateACLs(ctx context.Context, list []plan.ACL) error {
 	return inParts(list, aclsAsked, func(some []plan.ACL) error {
@@ -45,8 +60,16 @@ func (c *Cluster) CreateACLs(ctx context.Context, list []plan.ACL) error {
 		if err != nil {
 			return err
 		}
-		for _, r := range resp.Results {
+		refused := map[plan.ACL]string{}
+		for i, r := range resp.Results[:min(len(resp.Results), len(some))] {
 			err = cmp.Or(err, refusal(r.ErrorCode, r.ErrorMessage, "create ACLs"))
+			code := kafka.ErrorCode(r.ErrorCode)
+			if ofAll := code == kafka.ClusterAuthorizationFailed || code == kafka.SecurityDisabled; code != kafka.None && !code.Retriable() && !ofAll {
+				refused[some[i]] = fmt.Sprintf("%.300s", cmp.Or(orEmpty(r.ErrorMessage), "it gave no reason"))
+			}
+		}
+		if len(refused) > 0 {
+			return &aclRefusal{err, refused}
 		}
 		return cmp.Or(err, checkResults(len(resp.Results), len(some), "create ACLs"))
 	})

@@ -180,15 +180,10 @@ func (d *Doubts) ACLs(l Link) map[plan.ACL]bool {
 	if len(d.acls) == 0 {
 		return nil
 	}
-	owned, late := stored.Locks(l.Image, l.ID), map[plan.ACL]bool{}
+	owned, late := l.owned(), map[plan.ACL]bool{}
 	for a, one := range d.acls {
 		if one.known && !owned[a] {
 			late[a] = true
-		}
-	}
-	if link := l.Image.Links[l.ID]; link != nil {
-		for _, copied := range stored.PlanACLs(link.PushedACLs) { // a DENY of the applications can equal one of a lock
-			delete(late, copied)
 		}
 	}
 	return late
@@ -208,6 +203,13 @@ func (d *Doubts) Shown(exist map[plan.ACL]bool) {
 func (d *Doubts) Removed(list []plan.ACL) {
 	for _, a := range list {
 		spend(d.acls, a)
+	}
+}
+
+// Forget notes that some ACLs are no longer hawser's, whenever they appear.
+func (d *Doubts) Forget(list []plan.ACL) {
+	for _, a := range list {
+		delete(d.acls, a)
 	}
 }
 

@@ -52,17 +52,32 @@ func passFor(f *meta.Fence, principal string) (pass plan.ACL, needed bool) {
 	return pass, false
 }
 
-// Lock is what the record of a push must gain.
+// Lock is what the record of a push must gain or forget.
 type Lock struct {
-	More    []plan.ACL
-	Removed bool              // someone has deleted a part of the lock
-	None    obstacle.Obstacle // why the push can have no lock
+	More, Gone []plan.ACL
+	Removed    bool              // someone has deleted a part of the lock
+	None       obstacle.Obstacle // why the push can have no lock
 }
 
-// GrowLock returns that for a push that Locks. coming has the ACLs that the link is about to copy.
-func GrowLock(p *meta.Push, existing, patterns, coming []plan.ACL) Lock {
+// Around has the ACLs that apply to the topic of a lock.
+type Around struct {
+	Existing, Patterns []plan.ACL
+	// Copied has those of applications that the link owns, and Coming those that it is about to copy.
+	Copied, Coming []plan.ACL
+	// Open says that the cluster is known to allow everybody where it has no ACL.
+	Open bool
+}
+
+// Listed implements Link.Listed.
+func (a Around) Listed(p *meta.Push) bool {
+	return len(a.Copied)+len(plan.WithoutACLs(a.Existing, stored.PlanACLs(p.Target.Lock))) > 0
+}
+
+// GrowLock returns that for a push that Locks. It relies on no copy, because the source can revoke that.
+func GrowLock(p *meta.Push, around Around) Lock {
+	existing, patterns, coming := around.Existing, around.Patterns, around.Coming
 	stage, own := stored.StageOf(p), stored.PlanACLs(p.Target.Lock)
-	others := plan.WithoutACLs(existing, own)
+	others := slices.DeleteFunc(plan.WithoutACLs(existing, own), func(a plan.ACL) bool { return a.Denies() && slices.Contains(around.Copied, a) })
 	more, whyNot := plan.Lock(others, p.Target.Name, p.Principal)
 	if whyNot != "" && stage == plan.Locking {
 		return Lock{None: CannotLock(p.Target.Name, whyNot)}
@@ -76,6 +91,13 @@ func GrowLock(p *meta.Push, existing, patterns, coming []plan.ACL) Lock {
 		more = append(more, readers...)
 	}
 	more = append(more, plan.WithoutACLs(Awaiting(p, coming), others)...)
+	if len(plan.WithoutACLs(others, around.Copied)) == 0 {
+		first, _ := plan.Lock(nil, p.Target.Name, p.Principal)
+		more = append(more, first...)
+	}
+	if staysOpen := around.Open && !around.Listed(p) && len(coming) == 0; staysOpen && admitsReaders(p) {
+		more = append(more, plan.ReadAll(p.Target.Name))
+	}
 	removed := stage != plan.Locking && slices.ContainsFunc(own, func(a plan.ACL) bool {
 		return !slices.Contains(existing, a) && isNeeded(p, a) && (!a.IsReadLock() || stage == plan.Copying)
 	})

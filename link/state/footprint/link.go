@@ -22,6 +22,10 @@ type Link struct {
 	Finished func(*meta.Push) bool
 	// Waits reports whether a failback leaves its source open, because consumers still run there.
 	Waits func(*meta.Push) bool
+	// Copies has the ACLs of applications that the link should own. If it is nil, they stay as they are.
+	Copies map[plan.ACL]bool
+	// Listed has the locked topics to which other ACLs apply than those of their locks.
+	Listed map[string]bool
 }
 
 // Role is what the fence of a topic does now.

@@ -25,7 +25,7 @@ type Thing struct {
 // List returns all things of the link, for its operator.
 func (l Link) List() (list []Thing) {
 	for _, e := range l.Want(Patterns(l.Image, l.ID)) {
-		if e.Need != Lift {
+		if e.Need != Lift && e.Owner.Kind != OfCopy {
 			why, until := l.explain(e)
 			list = append(list, aclThing(e.Owner, e.ACL, why, until))
 		}
@@ -57,6 +57,8 @@ func (l Link) explain(e Entry) (why, until string) {
 		return "the fence is being lifted", "the source has deleted it"
 	case e.Owner.Kind == OfFence:
 		return "producers belong on this cluster", "a failback ends, or 'hawser link unfence'"
+	case e.ACL == plan.ReadAll(e.Owner.Topic):
+		return "the lock must not keep consumers from an open topic", untilPushEnds
 	case e.IsReadLock():
 		return "consumers must not read fillers", "the cleaner has removed them"
 	}

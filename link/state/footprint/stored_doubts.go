@@ -65,7 +65,7 @@ func (d *Doubts) load(l Link, now time.Time) (full bool) {
 		return false
 	}
 	until := func(ms int64) time.Time { return time.UnixMilli(max(ms, now.Add(restartMax).UnixMilli())) }
-	owned := stored.Locks(l.Image, l.ID)
+	owned := l.owned()
 	for _, one := range link.Unanswered.ACLs {
 		a := stored.PlanACL(&one.ACL)
 		put(&d.acls, a, doubt{until: until(one.UntilMs), copies: one.Copies, sent: true, known: !owned[a]})

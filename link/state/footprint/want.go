@@ -25,11 +25,12 @@ const (
 // Kind is a kind of thing that hawser has on the other cluster. It is shown, so it never changes.
 type Kind string
 
-// The kinds. The first three are owners of ACLs.
+// The kinds. The first four are owners of ACLs.
 const (
 	OfFence    Kind = "FENCE"
 	OfLock     Kind = "LOCK"
 	OfPatterns Kind = "PATTERN"
+	OfCopy     Kind = "COPY"
 	OfLeft     Kind = "LEFTOVER"
 	OfConfig   Kind = "CONFIG"
 	OfUndo     Kind = "UNDO"
@@ -69,6 +70,9 @@ func (l Link) Want(patterns []plan.ACL) (wish []Entry) {
 	for _, p := range stored.PushesOver(l.Image, l.ID) {
 		add(Owner{OfLock, p.Target.Name}, stored.PlanACLs(p.Target.Lock), func(a plan.ACL) Need { return l.lockNeeds(p, a) })
 	}
+	if l.Copies != nil || !plant.On("lock-deletes-copied-deny") {
+		add(Owner{Kind: OfCopy}, Copied(l.Image, l.ID), l.copyNeeds)
+	}
 	return wish
 }
 
@@ -103,7 +107,7 @@ func (l Link) lockNeeds(p *meta.Push, a plan.ACL) Need {
 		return Drop
 	case !stored.Running(p), !Locks(p): // it still restores its topic, or has yielded to a writer
 		return Keep
-	case isNeeded(p, a):
+	case isNeeded(p, a), a == plan.ReadAll(p.Target.Name) && admitsReaders(p) && !l.Listed[p.Target.Name]:
 		return Set
 	}
 	return Lift
@@ -112,9 +116,13 @@ func (l Link) lockNeeds(p *meta.Push, a plan.ACL) Need {
 // Locks reports whether a push keeps other writers out of its target.
 func Locks(p *meta.Push) bool { return !p.NoLock && stored.MethodOf(p).Writes() }
 
-// isNeeded reports whether an entry of a lock must exist now.
+// isNeeded reports whether an entry of a lock must exist now to keep others out.
 func isNeeded(p *meta.Push, a plan.ACL) bool {
-	return !a.Shuts(p.Principal) && (!a.IsReadLock() || hidesFillers(p))
+	return a != plan.ReadAll(p.Target.Name) && !a.Shuts(p.Principal) && (!a.IsReadLock() || hidesFillers(p))
+}
+
+func admitsReaders(p *meta.Push) bool {
+	return stored.OfMove(p) && !stored.LockedOf(p).Unread && !plant.On("lock-shuts-out-readers")
 }
 
 // hidesFillers reports whether the lock of a push keeps out consumers too (rule F12).

@@ -176,6 +176,9 @@ type TargetCopy struct {
 type TargetState struct {
 	// Problem keeps all topics from moving. QuotaProblem does not.
 	Problem, QuotaProblem Problem `json:",omitzero"`
+	// Access says how its ACLs and quotas differ from those of the source. AccessWarnings has what the status says of that.
+	Access         []AccessNote `json:",omitempty"`
+	AccessWarnings []string     `json:",omitempty"`
 	// Topics lacks those whose push has not begun.
 	Topics map[string]TargetCopy
 }

@@ -65,3 +65,11 @@ func DropsTransactions(rec *meta.Push) bool {
 	m := rec.Merged()
 	return len(m.Producers) > 0 && (MethodOf(rec) == plan.Recreate || m.Contested && m.OwnOffsets)
 }
+
+// MetaACLs is the inverse of PlanACLs.
+func MetaACLs(acls []plan.ACL) (list []meta.ACL) {
+	for _, a := range acls {
+		list = append(list, *MetaACL(a, kafka.TopicID{}))
+	}
+	return list
+}

@@ -69,6 +69,9 @@ func (j *judging) target() {
 	}
 	j.Errors.each(StopsOnTarget, stopped)
 	j.Warnings.each(DiffersOnTarget, noted)
+	for _, text := range j.Target.AccessWarnings {
+		j.Warnings.add(Note{Kind: DiffersOnTarget, Text: text})
+	}
 	if problem := j.Target.QuotaProblem; problem.Code != "" {
 		j.Warnings.add(Note{Kind: QuotasFailOnTarget, Text: problem.Text})
 	}

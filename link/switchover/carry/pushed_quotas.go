@@ -7,33 +7,46 @@ import (
 
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/access"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/meta"
 )
 
 // SyncQuotas gives the target of a move the client quotas that its migration has copied from the source.
-func (c Access) SyncQuotas(ctx context.Context, target source.Target) error {
+func (c Access) SyncQuotas(ctx context.Context, target source.Target, principal string, hasOwnTopics bool) ([]plan.AccessNote, error) {
 	img, set := c.Broker.Metadata.Image(), c.Settings().Push
 	link := img.Links[c.ID]
 	if !set.Quotas.Enabled || link == nil {
-		return nil
+		return nil, nil
 	}
-	here, given := plan.Quotas{}, plan.GivenQuotas{}
+	here, given := plan.Quotas{}, GivenQuotas(link)
 	for entity, q := range img.Quotas {
 		if q.Link == set.Move {
 			here[plan.QuotaEntity(entity)] = q.Values
 		}
 	}
-	for _, q := range link.PushedQuotas {
-		given[plan.QuotaEntity(q.Entity)] = append(given[plan.QuotaEntity(q.Entity)], q.Values)
-	}
 	if len(here)+len(given) == 0 {
-		return nil
+		return nil, nil
 	}
 	there, err := target.Quotas(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
+	here, notes := access.Quotas{Source: here, There: there, Given: given, HasOwnTopics: hasOwnTopics, Principal: principal,
+		ClientID: c.Settings().Source.ClientID}.Select()
+	return notes, c.changeQuotas(ctx, target, here, there, given)
+}
+
+// GivenQuotas returns those that a link has set on its target.
+func GivenQuotas(link *meta.Link) plan.GivenQuotas {
+	given := plan.GivenQuotas{}
+	for _, q := range link.PushedQuotas {
+		given[plan.QuotaEntity(q.Entity)] = append(given[plan.QuotaEntity(q.Entity)], q.Values)
+	}
+	return given
+}
+
+func (c Access) changeQuotas(ctx context.Context, target source.Target, here, there plan.Quotas, given plan.GivenQuotas) error {
 	changes, before, after := plan.MoveQuotas(here, there, given)
 	if len(changes) > 0 {
 		if err := c.storeQuotas(ctx, before); err != nil {

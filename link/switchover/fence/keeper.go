@@ -1,5 +1,5 @@
-// Package fence makes the other cluster of a link have what package footprint wishes: fences, locks, patterns, temporary configs and the undo.
-// Nothing else creates or removes them, except a release. The invariants are those of that package.
+// Package fence makes the other cluster of a link have what package footprint wishes: fences, locks, patterns, temporary configs, the undo, and
+// the ACLs that a push copies. Nothing else creates or removes them, except a release. The invariants are those of that package.
 //
 // There is one loop, in reconcile.go: read, store, write the undo, send, confirm. Step runs it for the fences, and Lock, Open and Cancel for
 // pushes. For example, Lock stores the DENYs of a failback, writes them to the undo, and creates them. When all brokers show them, it deletes
@@ -33,7 +33,7 @@ import (
 type Pushes interface {
 	// Waits is footprint.Link.Waits.
 	Waits(*meta.Push) bool
-	// StoreLocks adds to the records of pushes, by their run. It ends those that can have no lock.
+	// StoreLocks changes the records of pushes, by their run. It ends those that can have no lock.
 	StoreLocks(context.Context, map[kafka.TopicID]footprint.Lock) error
 	// Coming returns the ACLs of applications that the link is about to copy.
 	Coming() plan.ACLIndex
@@ -58,13 +58,16 @@ type Keeper struct {
 	Storing atomic.Int32
 	// Due makes the next Step look at all fences. Any goroutine may set it.
 	Due atomic.Bool
+	// OpenWithoutACLs is footprint.Around.Open.
+	OpenWithoutACLs bool
 
-	begun     atomic.Bool            // the stored doubts are loaded
-	finished  sync.Map               // the stage in which a push has finished, by run
-	unsettled map[kafka.TopicID]bool // the runs whose stored lock may not have been created yet
-	cover     wholeState
-	undo      undoState
-	look      lookState
+	begun       atomic.Bool            // the stored doubts are loaded
+	finished    sync.Map               // the stage in which a push has finished, by run
+	unsettled   map[kafka.TopicID]bool // the runs whose stored lock may not have been created yet
+	copiesShown bool                   // all brokers have shown the stored copies
+	cover       wholeState
+	undo        undoState
+	look        lookState
 
 	// When Step may look again, has looked at all fences, and has looked for late changes. seenAt is the last look that found no release.
 	notBefore, checkedAt, sweptAt, seenAt time.Time
@@ -173,17 +176,18 @@ func (k *Keeper) Lock(ctx context.Context, pushes []*meta.Push) (bool, error) {
 
 // Open removes the locks and fences of pushes in the stage OPENING that have restored their configs.
 func (k *Keeper) Open(ctx context.Context, pushes []*meta.Push) (bool, error) {
-	k.finish(pushes)
+	k.Finish(pushes)
 	return k.reach(ctx, pushes, true)
 }
 
 // Cancel is Open for the stage CANCELING. Fences close again before the locks go.
 func (k *Keeper) Cancel(ctx context.Context, pushes []*meta.Push) (bool, error) {
-	k.finish(pushes)
+	k.Finish(pushes)
 	return k.reach(ctx, pushes, false)
 }
 
-func (k *Keeper) finish(pushes []*meta.Push) {
+// Finish notes that some pushes need their locks no more.
+func (k *Keeper) Finish(pushes []*meta.Push) {
 	for _, p := range pushes {
 		k.finished.Store(p.Run, p.Stage)
 	}

@@ -68,7 +68,9 @@ type attempt struct {
 	// closed has the fences that keep all writers out, and going those whose ACLs and records go.
 	closed, going []*meta.Fence
 	turn          map[footprint.Owner]bool
-	waiting       map[string]bool   // the source topics whose fences wait for a command
+	waiting       map[string]bool // the source topics whose fences wait for a command
+	listed        map[string]bool // as in footprint.Link
+	wish          []footprint.Entry
 	grown         bool              // a lock has got new entries
 	shown         map[plan.ACL]bool // whether all brokers have an ACL, or none
 	shared        map[plan.ACL]bool // those that an owner wants to keep
@@ -212,12 +214,16 @@ func locks(l footprint.Link, rec *meta.Push) bool {
 
 func (p *pass) storeLocks(ctx context.Context) error {
 	l, index, plans := p.view(), plan.IndexACLs(p.foreign), map[kafka.TopicID]footprint.Lock{}
-	coming := p.Pushes.Coming()
+	coming, copied := p.Pushes.Coming(), plan.IndexACLs(footprint.Copied(l.Image, p.Link))
+	p.listed = map[string]bool{}
 	for _, rec := range p.pushes {
 		if !locks(l, rec) {
 			continue
 		}
-		lock := footprint.GrowLock(rec, index.Of(rec.Target.Name), p.patterns, coming.Of(rec.Target.Name))
+		name := rec.Target.Name
+		around := footprint.Around{Existing: index.Of(name), Patterns: p.patterns, Copied: copied.Of(name), Coming: coming.Of(name), Open: p.OpenWithoutACLs}
+		p.listed[name] = around.Listed(rec)
+		lock := footprint.GrowLock(rec, around)
 		lock.Removed = lock.Removed && !p.unsettled[rec.Run]
 		plans[rec.Run], p.grown = lock, p.grown || len(lock.More) > 0
 		if p.unsettled == nil {
@@ -238,9 +244,11 @@ func (p *pass) storeLocks(ctx context.Context) error {
 
 // apply sends the changes in their order.
 func (p *pass) apply(ctx context.Context) error {
-	wish := p.view().Want(p.patterns)
+	l := p.view()
+	l.Listed = p.listed
+	wish := l.Want(p.patterns)
 	free, add, replaced := footprint.Next(wish, func(o footprint.Owner) bool { return p.turn[o] }, plan.ACLSet(p.seen.ACLs, true), p.method.bare)
-	p.shown, p.shared = map[plan.ACL]bool{}, footprint.Shared(wish)
+	p.wish, p.shown, p.shared = wish, map[plan.ACL]bool{}, footprint.Shared(wish)
 	freed := p.confirm(ctx, free)
 	if unlessMoment(freed) != nil {
 		return freed
@@ -292,6 +300,27 @@ func (p *pass) confirm(ctx context.Context, c footprint.Change) error {
 	return nil
 }
 
+// forgetLifted takes the entries out of running locks that no broker has any more, or that stay as copies.
+func (p *pass) forgetLifted(ctx context.Context) error {
+	gone, plans := map[string][]plan.ACL{}, map[kafka.TopicID]footprint.Lock{}
+	for _, e := range p.wish {
+		exists, isShown := p.shown[e.ACL]
+		isOver := isShown && !exists && !p.Awaits(e.Resource) || p.shared[e.ACL]
+		if e.Owner.Kind == footprint.OfLock && e.Need == footprint.Lift && isOver {
+			gone[e.Owner.Topic] = append(gone[e.Owner.Topic], e.ACL)
+		}
+	}
+	for _, rec := range p.pushes {
+		if list := gone[rec.Target.Name]; len(list) > 0 {
+			plans[rec.Run] = footprint.Lock{Gone: list}
+		}
+	}
+	if len(plans) == 0 {
+		return nil
+	}
+	return p.Pushes.StoreLocks(ctx, plans)
+}
+
 // conclude stores what all brokers have shown, also if a later change has failed.
 func (p *pass) conclude(ctx context.Context, failure error) error {
 	if p.set {
@@ -299,7 +328,7 @@ func (p *pass) conclude(ctx context.Context, failure error) error {
 			delete(p.unsettled, rec.Run)
 		}
 	}
-	for _, conclude := range []func(context.Context) error{p.concludeFences, p.forgetFences} {
+	for _, conclude := range []func(context.Context) error{p.concludeFences, p.forgetFences, p.forgetLifted} {
 		if err := conclude(ctx); unlessMoment(failure) == nil {
 			failure = cmp.Or(err, failure)
 		}

@@ -157,32 +157,3 @@ func (r *Runner) Readers(ctx context.Context) (map[string]string, error) {
 	}
 	return readers, cmp.Or(err, unasked, ctx.Err())
 }
-
-// syncACLsInTime copies ACLs to the target once in each acl.sync.ms, while topics are pushed. A move does that for as long as it has its link,
-// and copies quotas too.
-func (r *Runner) syncACLsInTime(ctx context.Context) {
-	now, set := r.broker.Now(), r.link.Settings()
-	if set.Paused || now.Sub(r.aclsAt) < set.Push.ACLs.Period || !set.Push.ACLs.Enabled && !set.Push.Quotas.Enabled {
-		return
-	}
-	moves := !set.Push.Move.IsZero()
-	if !moves && !slices.ContainsFunc(stored.PushesOver(r.broker.Metadata.Image(), r.id), stored.Running) {
-		return
-	}
-	r.aclsAt = now
-	target, err := r.leader.Connect(logins.Login{})
-	var noQuotas error
-	if err == nil {
-		err, noQuotas = r.access.SyncACLs(ctx, target), r.access.SyncQuotas(ctx, target)
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.aclsError, r.quotasError = plan.Problem{}, plan.Problem{}
-	isChecked := moves && kafka.CodeOf(err) == kafka.SecurityDisabled // the check names that, where it can be acknowledged
-	if err != nil && ctx.Err() == nil && !isChecked {
-		r.aclsError = errcode.Problem(fmt.Errorf("sync ACLs: %w", err))
-	}
-	if noQuotas != nil && ctx.Err() == nil {
-		r.quotasError = errcode.Problem(noQuotas)
-	}
-}

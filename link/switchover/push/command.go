@@ -248,6 +248,7 @@ func (e *execution) apply(old *meta.Push, topic string) (*meta.Push, error) {
 			"is kept.", topic)
 	default:
 		rec.Finish = rec.Finish || verb == Complete || verb == Failback && !e.cmd.Prepare
+		rec.NoLock = rec.NoLock || verb == Create && e.cmd.NoLock // the target may have refused the lock
 		if e.cmd.Whole != nil && !stage.ReadOnly() && stored.MethodOf(old).Writes() {
 			rec.Whole, rec.NoLock = cmp.Or(rec.Whole, &meta.PushWhole{}), rec.NoLock || e.cmd.NoLock
 		} else if verb == Failback && !e.cmd.Prepare { // the operator lets this topic return by itself

@@ -19,6 +19,7 @@ import (
 // finisher gives the target back: in the stages HANDING_OVER and OPENING, or CANCELING.
 type finisher struct {
 	*tracker
+	granter *granter
 	filler  *filler
 	prober  *prober
 	shaper  *shaper
@@ -99,7 +100,9 @@ func (r *finisher) open(ctx context.Context, target source.Target, jobs []*job) 
 	if err != nil {
 		return nil, err
 	}
-	jobs = r.filter(ctx, jobs, func(j *job) (bool, error) { return true, r.keepDenies(ctx, j) })
+	if jobs, err = r.granter.admit(ctx, target, jobs); err != nil {
+		return nil, err
+	}
 	if gone, err := r.fences.Open(ctx, recordsOf(jobs)); !gone || !r.dropUndo(ctx, jobs) {
 		return nil, err
 	}
@@ -108,29 +111,13 @@ func (r *finisher) open(ctx context.Context, target source.Target, jobs []*job) 
 	if len(pushes) == 0 {
 		return moves, nil
 	}
-	if err := r.access.SyncACLs(ctx, target); err != nil && kafka.CodeOf(err) != kafka.SecurityDisabled {
-		return moves, err
-	}
-	_ = r.access.SyncQuotas(ctx, target) // the topic works without them, and the regular sync shows the error
-	if err := r.access.ReleaseACLs(ctx, targetNames(pushes)); err != nil {
+	if err := r.fences.Leave(ctx, r.access.Released(targetNames(pushes))); err != nil {
 		return moves, err
 	}
 	if slices.ContainsFunc(recordsOf(pushes), stored.OfMove) {
 		_ = r.prober.sweepProbe(ctx, target) // a late request can create it again. After an error, the next wave tries
 	}
 	return append(moves, on(plan.OnPushed, pushes, restored)...), nil
-}
-
-// keepDenies takes the DENYs out of a lock that the applications have too. Their deletion could arrive after the copy that replaces them.
-func (r *finisher) keepDenies(ctx context.Context, j *job) error {
-	if j.Failback {
-		return nil
-	}
-	rest, err := r.access.Adopt(ctx, j.Target.Lock)
-	if err != nil || len(rest) == len(j.Target.Lock) {
-		return err
-	}
-	return r.amend(ctx, []*job{j}, func(_ *job, rec *meta.Push) { rec.Target.Lock = rest })
 }
 
 func restored(j *job, rec *meta.Push) {

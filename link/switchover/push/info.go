@@ -108,7 +108,7 @@ func (r *Runner) Infos(img *meta.Image, link *meta.Link) []Info {
 		if l == nil || info.Stage.Ended() {
 			return
 		}
-		info.Problem, info.KeepsUp = cmp.Or(l.problem, r.aclsError), l.keepsUp && info.Stage == plan.Copying
+		info.Problem, info.KeepsUp = cmp.Or(l.problem, r.granter.shown.problemOf(info.Topic)), l.keepsUp && info.Stage == plan.Copying
 		if info.KeepsUp && info.Problem.Code == "" {
 			info.Behind = new(time.Duration)
 		} else if !l.currentAt.IsZero() {

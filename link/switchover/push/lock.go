@@ -2,11 +2,15 @@ package push
 
 import (
 	"context"
+	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/footprint"
+	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
@@ -15,6 +19,7 @@ import (
 // locker does the stage LOCKING, and asks the keeper for the locks.
 type locker struct {
 	*tracker
+	granter *granter
 }
 
 // lock keeps other writers out.
@@ -27,7 +32,15 @@ func (r *locker) lock(ctx context.Context, target source.Target, jobs []*job) ([
 	if done, err := r.hide(ctx, target, jobs); !done || err != nil {
 		return nil, err
 	}
-	if done, err := r.applyLocks(ctx, jobs); !done {
+	done, err := r.applyLocks(ctx, jobs)
+	if others := r.withoutRefused(ctx, jobs, err); len(others) < len(jobs) {
+		jobs = others
+		done, err = r.applyLocks(ctx, jobs)
+	}
+	if !done {
+		return nil, err
+	}
+	if done, err := r.grant(ctx, target, jobs); !done {
 		return nil, err
 	}
 	// Again, for the topics whose first ACL is the lock.
@@ -35,6 +48,32 @@ func (r *locker) lock(ctx context.Context, target source.Target, jobs []*job) ([
 		return nil, err
 	}
 	return on(plan.OnDone, where(jobs, func(j *job) bool { return j.NoLock || r.settled(j) }), nil), nil
+}
+
+// withoutRefused stops the pushes of whose locks the target has refused an entry, and returns the others.
+func (r *locker) withoutRefused(ctx context.Context, jobs []*job, err error) []*job {
+	refused := source.RefusedACLs(err)
+	return r.filter(ctx, jobs, func(j *job) (bool, error) {
+		for _, a := range stored.PlanACLs(j.Target.Lock) {
+			if why := refused[a]; why != "" && !j.Failback {
+				return false, errcode.New(mirror.InvalidRequest, fmt.Sprintf("The target refuses the ACL %s of its lock: %s. To go on without a "+
+					"lock, keep other writers away, and run %s.", a, strings.TrimSuffix(why, "."), r.command("create", j.topic.Name, "--no-lock")))
+			}
+		}
+		return true, nil
+	})
+}
+
+// grant gives the new topics of a move their DENYs before their records, because an ALLOW with a pattern may apply to them already.
+func (r *locker) grant(ctx context.Context, target source.Target, jobs []*job) (done bool, err error) {
+	if !slices.ContainsFunc(jobs, func(j *job) bool { return stored.OfMove(j.Push) && !j.NoLock }) {
+		return true, nil
+	}
+	wasOpen := r.fences.OpenWithoutACLs
+	if done, err = r.granter.sync(ctx, target); done && r.fences.OpenWithoutACLs != wasOpen {
+		return r.applyLocks(ctx, jobs)
+	}
+	return done, err
 }
 
 // keepLocks repeats that regularly in later stages. A tool that manages the ACLs may have removed the lock, a new writer may have been allowed, and
@@ -48,7 +87,14 @@ func (r *locker) keepLocks(ctx context.Context, jobs []*job) {
 		}
 		return j.live.lockedFor == j.Principal && now.Sub(j.live.lockedAt) < r.link.Settings().Configs.Period
 	})
-	if _, err := r.applyLocks(ctx, jobs); err != nil && ctx.Err() == nil {
+	if slices.ContainsFunc(jobs, func(j *job) bool { return j.live.lockedAt.IsZero() }) { // its fillers may be gone, for which ALLOWs have waited
+		r.granter.dueAt = now
+	}
+	_, err := r.applyLocks(ctx, jobs)
+	if others := r.withoutRefused(ctx, jobs, err); len(others) < len(jobs) {
+		_, err = r.applyLocks(ctx, others)
+	}
+	if err != nil && ctx.Err() == nil {
 		r.broker.Logger.Warn("cannot check the lock of a push or failback", "link", r.name, "topic", jobs[0].Target.Name, "error", err)
 	}
 }
@@ -62,7 +108,7 @@ func (r *locker) applyLocks(ctx context.Context, jobs []*job) (done bool, err er
 			j.live.lockedFor, j.live.lockedAt = j.Principal, r.broker.Now()
 		}
 		// The keeper may have added to the lock, or ended the push.
-		if now := img.Pushes[j.ID()]; now != nil && now.Run == j.Run && (now.Stage != j.Stage || len(now.Target.Lock) != len(j.Target.Lock)) {
+		if now := img.Pushes[j.ID()]; now != nil && now.Run == j.Run && (now.Stage != j.Stage || !slices.Equal(now.Target.Lock, j.Target.Lock)) {
 			j.Push = now
 		}
 	}
@@ -83,12 +129,12 @@ func (r *tracker) StoreLocks(ctx context.Context, locks map[kafka.TopicID]footpr
 		switch lock := locks[rec.Run]; {
 		case lock.None.Blocks():
 			r.failed(ctx, r.jobOf(img, rec), blocked(lock.None))
-		case len(lock.More) > 0, lock.Removed && !slices.Contains(rec.Warnings, lockRemoved):
+		case len(lock.More)+len(lock.Gone) > 0, lock.Removed && !slices.Contains(rec.Warnings, lockRemoved):
 			changed = append(changed, r.jobOf(img, rec))
 		}
 	}
 	return r.amend(ctx, changed, func(j *job, rec *meta.Push) {
-		rec.Target.Lock = footprint.With(rec.Target.Lock, locks[j.Run].More...)
+		rec.Target.Lock = footprint.With(stored.MetaACLs(plan.WithoutACLs(stored.PlanACLs(rec.Target.Lock), locks[j.Run].Gone)), locks[j.Run].More...)
 		if locks[j.Run].Removed {
 			rec.Warnings = withNew(rec.Warnings, []string{lockRemoved})
 		}

@@ -33,20 +33,13 @@ func (r *Runner) TargetState(img *meta.Image) plan.TargetState {
 	if link.PausedMs != 0 {
 		s.Problem.Text = "its link is paused. Run '" + shellword.Command("hawser link resume", link.Name) + "'"
 	}
+	r.granter.state().addTo(&s)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	s.Problem, s.QuotaProblem = cmp.Or(s.Problem, r.aclsError), r.quotasError
 	for id, why := range r.refusals {
 		if topic := img.Topics[id]; topic != nil && !stored.Running(img.Pushes[meta.PushID(r.id, id)]) {
 			s.Topics[topic.Name] = plan.TargetCopy{Problem: why.Problem, Complete: s.Topics[topic.Name].Complete}
 		}
 	}
 	return s
-}
-
-// SyncProblems says why the last sync of ACLs or of quotas has failed.
-func (r *Runner) SyncProblems() (acls, quotas plan.Problem) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.aclsError, r.quotasError
 }

@@ -3,12 +3,15 @@ package push
 import (
 	"context"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/access"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/switchover/carry"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -40,11 +43,17 @@ func (r *assessor) warnOfLeftovers(ctx context.Context, target source.Target, v 
 		index := plan.IndexACLs(list)
 		v.acls = &index
 	}
+	isClosed := sync.OnceValue(func() bool {
+		acls, err := target.ACLs(ctx)
+		found, unread := carry.ReadTarget(ctx, target, r.link.Settings(), access.Probes{Principal: list[0].rec.Principal, ACLs: acls})
+		return err == nil && unread == nil && found.Default == access.Closed
+	})
 	own := stored.Locks(r.broker.Metadata.Image(), r.id)
 	for _, a := range list {
 		for _, entry := range plan.LikeLock(v.acls.Of(a.rec.Target.Name), a.rec.Target.Name, a.rec.Principal) {
 			switch {
 			case own[entry], a.rec.Merged().Continued, slices.Contains(stored.PlanACLs(a.rec.Target.Lock), entry):
+			case !a.rec.Failback && !entry.Denies() && (len(v.coming.Of(a.rec.Target.Name)) > 0 || isClosed()): // it is hawser's own permission
 			case !a.rec.Failback && !slices.Contains(v.coming.Of(a.rec.Target.Name), entry):
 				a.out.Warnings = append(a.out.Warnings, "The target has the ACL "+entry.String()+", which stays after the promotion, and can keep "+
 					"producers out. If an earlier move has left it, delete it just after the promotion.")

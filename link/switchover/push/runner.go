@@ -13,6 +13,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/access"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/carry"
@@ -51,6 +52,8 @@ type Link interface {
 	Wake()
 	// MirrorLag says what a mirror topic of any link still lacks of its source. It is empty if nothing, and for other topics.
 	MirrorLag(ctx context.Context, topic kafka.TopicID) string
+	// SourceNames returns access.Move.OnSource for the move that names the link, or nil if its source cannot be read.
+	SourceNames(context.Context) access.Names
 	// Originals describes the source topics of present or former mirror topics of any link, as far as they can be read.
 	Originals(ctx context.Context, topics []*meta.Topic) map[kafka.TopicID]plan.Target
 }
@@ -62,6 +65,7 @@ type Runner struct {
 
 	*tracker
 	assessor *assessor
+	granter  *granter
 	locker   *locker
 	prober   *prober
 	stager   *stager
@@ -70,13 +74,10 @@ type Runner struct {
 
 	wakes     chan struct{}      // room for one
 	trying    sync.Mutex         // held during a trial
-	aclsAt    time.Time          // used by Step alone
 	interrupt context.CancelFunc // ends the current step; guarded by mu
-	aclsError plan.Problem       // guarded by mu
 
-	moveWakes   chan struct{}             // room for one
-	refusals    map[kafka.TopicID]refusal // of the topics of a move; guarded by mu
-	quotasError plan.Problem              // guarded by mu
+	moveWakes chan struct{}             // room for one
+	refusals  map[kafka.TopicID]refusal // of the topics of a move; guarded by mu
 }
 
 // NewRunner makes the runner of a link. Run runs it.
@@ -90,12 +91,13 @@ func NewRunner(leader *writer.Leader, link Link, name string) *Runner {
 	r.prober = &prober{tracker: t}
 	r.stager = &stager{tracker: t}
 	r.standby = &standby{tracker: t}
-	r.locker = &locker{tracker: t}
+	r.granter = &granter{tracker: t}
+	r.locker = &locker{tracker: t, granter: r.granter}
 	shapes := &shaper{tracker: t}
 	fills := &filler{tracker: t, locker: r.locker, shaper: shapes}
 	prepares := &preparer{tracker: t, assessor: r.assessor, filler: fills, prober: r.prober, shaper: shapes, stager: r.stager}
 	copies := &copier{tracker: t, assessor: r.assessor, filler: fills, shaper: shapes, stager: r.stager, standby: r.standby}
-	finishes := &finisher{tracker: t, filler: fills, prober: r.prober, shaper: shapes, standby: r.standby}
+	finishes := &finisher{tracker: t, granter: r.granter, filler: fills, prober: r.prober, shaper: shapes, standby: r.standby}
 	t.fences.Pushes = r.standby
 	r.work = map[plan.Stage]work{plan.Locking: r.locker.lock, plan.Checking: prepares.check, plan.Saving: prepares.save,
 		plan.Deleting: prepares.deleteTargets, plan.Preparing: prepares.prepare, plan.Copying: copies.copy, plan.Draining: copies.drain,
@@ -173,7 +175,7 @@ func (r *Runner) Step(ctx context.Context) (rest time.Duration) {
 			}
 		}
 	}
-	r.syncACLsInTime(ctx)
+	r.granter.syncInTime(ctx)
 	rest = r.fences.Step(ctx)
 	switch {
 	case r.busy:

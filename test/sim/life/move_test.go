@@ -23,6 +23,12 @@ func TestTwinsOfAMove(t *testing.T) {
 	t.Parallel()
 	tier.Search(t, tier.Seeds(t, "HAWSER_MOVES", 6, 1000), func(t *testing.T, seed uint64) {
 		t.Logf("HAWSER_SEED=%d HAWSER_MOVES=1 go test ./test/sim/life -run TestTwinsOfAMove", seed)
+		if hasPart("access") {
+			t.Run("access", func(t *testing.T) { simulate(t, seed, runAccessTwin) })
+		}
+		if !hasPart("applications") {
+			return
+		}
 		plot := market.Plot{Seed: seed, Compacts: true, OtherDefaults: seed%3 > 0}
 		var stayed market.Seen
 		simulate(t, seed, func(w *world) { stayed = market.Staying(plot, newMove(w, plot)) })

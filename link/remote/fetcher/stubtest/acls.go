@@ -46,6 +46,19 @@ func (c *Cluster) Authorize(superUsers ...string) {
 // FixACLs makes the authorizer one that only lists its ACLs. Kafka then fails to create one, and answers a deletion without results.
 func (c *Cluster) FixACLs() { c.change(func() { c.aclsFixed = true }) }
 
+// The settings of a service that checks and renames principals.
+const refusedPrincipal, accountOf = "service.refused.principal", "service.account.of."
+
+// RefuseACLs makes the authorizer refuse new ACLs for a user.
+func (c *Cluster) RefuseACLs(user string) {
+	c.change(func() { c.settings[refusedPrincipal] = "User:" + user })
+}
+
+// Account gives new connections of a login another name, as a service does with an API key.
+func (c *Cluster) Account(login, user string) {
+	c.change(func() { c.settings[accountOf+login] = user })
+}
+
 // IgnoreACLs allows everything, as a service does for logins that have their permissions elsewhere.
 func (c *Cluster) IgnoreACLs() { c.change(func() { c.aclsIgnored = true }) }
 
@@ -148,7 +161,7 @@ func (c *connection) login(req *kmsg.SASLAuthenticateRequest, resp *kmsg.SASLAut
 		resp.ErrorMessage = new("Authentication failed")
 		return
 	}
-	c.user = words[1]
+	c.user = cmp.Or(c.settings[accountOf+words[1]], words[1])
 }
 
 // createToken refuses, because tokens are turned off.
@@ -162,6 +175,15 @@ func (c *connection) createToken(req *kmsg.CreateDelegationTokenRequest, resp *k
 // describeUsers lists nobody, because all log in with PLAIN.
 func (c *connection) describeUsers(_ *kmsg.DescribeUserSCRAMCredentialsRequest, resp *kmsg.DescribeUserSCRAMCredentialsResponse) {
 	resp.ErrorCode = int16(c.onCluster("DESCRIBE"))
+}
+
+func (c *connection) listTransactions(_ *kmsg.ListTransactionsRequest, resp *kmsg.ListTransactionsResponse) {
+	for id, t := range c.transactions {
+		if cmp.Or(c.may("DESCRIBE", "TRANSACTIONAL_ID", id), c.coordinates(kafka.TransactionStateTopic, id)) == kafka.None {
+			resp.TransactionStates = append(resp.TransactionStates, kmsg.ListTransactionsResponseTransactionState{TransactionalID: id,
+				ProducerID: t.ProducerID, TransactionState: t.State.String()})
+		}
+	}
 }
 
 func matches(f kmsg.DeleteACLsRequestFilter, a plan.ACL) bool {
@@ -194,6 +216,7 @@ func (c *connection) createACLs(req *kmsg.CreateACLsRequest, resp *kmsg.CreateAC
 	var list []plan.ACL
 	for _, a := range req.Creations {
 		invalid := a.ResourceName == "" || !strings.Contains(a.Principal, ":") || a.ResourceType == kmsg.ACLResourceTypeCluster && a.ResourceName != clusterName
+		invalid = invalid || c.settings[refusedPrincipal] == a.Principal
 		code := cmp.Or(denied, when(invalid, kafka.InvalidRequest))
 		if code == kafka.None {
 			list = append(list, plan.ACL{ResourceType: a.ResourceType.String(), Resource: a.ResourceName, PatternType: a.ResourcePatternType.String(),

@@ -43,6 +43,7 @@ var handlers = map[kmsg.Key]handler{
 	kmsg.WriteTxnMarkers:              on(1, 1, (*connection).writeMarkers),
 	kmsg.DescribeProducers:            on(0, 0, (*connection).describeProducers),
 	kmsg.DescribeTransactions:         on(0, 0, (*connection).describeTransactions),
+	kmsg.ListTransactions:             on(0, 1, (*connection).listTransactions),
 	kmsg.FindCoordinator:              on(4, 6, (*connection).findCoordinator),
 	kmsg.ListGroups:                   on(0, 5, (*connection).listGroups),
 	kmsg.DescribeGroups:               on(0, 5, (*connection).describeGroups),

@@ -1,0 +1,149 @@
+package link
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/state/access"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/switchover/carry"
+	"github.com/hawserio/hawser/link/switchover/fence"
+	"github.com/hawserio/hawser/meta"
+	"github.com/hawserio/hawser/rest/api"
+)
+
+// namesMax limits the time for which the pushes of a move wait for its source.
+const namesMax = 5 * time.Second
+
+// SourceNames implements push.Link.
+func (l pushingLink) SourceNames(ctx context.Context) access.Names {
+	r := l.runner.ls.runner(l.Settings().Push.Move)
+	if r == nil {
+		return nil
+	}
+	from, err := r.remote.Source()
+	if _, blocked := r.remote.Blocked(); blocked || err != nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, namesMax)
+	defer cancel()
+	names, _ := carry.ReadNames(ctx, from, r.remote.Settings()) // the link's own tasks show such errors
+	return names
+}
+
+// accessPlan asks the decisions of the sync what a move would do with ACLs and quotas.
+type accessPlan struct {
+	img           *meta.Image
+	move, target  *meta.Link
+	from, to      Source
+	set, setThere settings.Settings
+	principal     string
+	topics        []string // that would move
+}
+
+var accessVerbs = map[string]string{access.CodeNarrowed: "Narrow", access.CodeLeftOut: "Omit", access.CodeQuotaLeft: "Omit",
+	access.CodeQuotaLimits: "Limit"}
+
+func (a accessPlan) addTo(ctx context.Context, p *api.MovePlan) error {
+	a.topics = slices.DeleteFunc(slices.Clone(a.topics), func(name string) bool { return slices.Contains(p.Refused, name) })
+	facts, hasACLs, err := a.read(ctx)
+	if err != nil {
+		return err
+	}
+	copies := access.Decide(facts)
+	notes := append(copies.Notes(), a.quotaNotes(ctx, copies)...)
+	for _, n := range notes {
+		if verb := accessVerbs[n.Code]; verb != "" {
+			p.Steps = append(p.Steps, line(verb, "%s", n.Text))
+		} else {
+			p.Refusals = append(p.Refusals, line("Differs", "%s To prevent that, %s.", n.Text, n.Fix))
+		}
+	}
+	if len(copies.Wanted) > access.CopiesMax {
+		p.Refusals = append(p.Refusals, line("Stops", "All topics: %s.", carry.TooManyACLs))
+	}
+	if hasACLs && facts.Move.Unbound {
+		p.Refusals = append(p.Refusals, line("No lock", "%s", access.Unbound.Text))
+	}
+	if hasACLs && facts.Move.Undecided {
+		p.Steps = append(p.Steps, line("Try", "a DENY for hawser's user on an unused name for a moment, to see whether the target is open without ACLs."))
+	}
+	if facts.Move.Default != access.Closed && len(copies.Wanted) > 0 {
+		p.Steps = append(p.Steps, line("Allow", "hawser's user the topics and groups that get their first ACL. Delete those entries after the move."))
+	}
+	return nil
+}
+
+// readableACLs returns false for a cluster that has no authorizer or does not show its ACLs. Other lines of the plan, or the check, say that.
+func readableACLs(ctx context.Context, from Source) ([]plan.ACL, bool, error) {
+	list, err := from.ACLs(ctx)
+	if code := kafka.CodeOf(err); code == kafka.SecurityDisabled || code == kafka.ClusterAuthorizationFailed {
+		return nil, false, nil
+	}
+	return list, err == nil, err
+}
+
+func (a accessPlan) read(ctx context.Context) (facts access.Facts, hasACLs bool, _ error) {
+	seen, hasACLs, err := readableACLs(ctx, a.to)
+	facts = carry.ACLFacts(fence.Stored(a.img, a.target.ID), settings.Push{Move: a.move.ID}, seen)
+	m := &access.Move{Brought: access.Names{access.Topic: a.topics}}
+	if facts.Move != nil {
+		m.MovedTopics = facts.Move.MovedTopics
+	}
+	facts.Move, facts.Locked = m, nil
+	if err == nil {
+		m.Target, err = carry.ReadTarget(ctx, a.to, a.setThere, access.Probes{Principal: a.principal, ACLs: seen})
+	}
+	if err != nil {
+		return facts, false, fmt.Errorf("the target: %w", err)
+	}
+	if m.Undecided { // hawser's user is rarely a super user
+		m.Default = access.Open
+	}
+	if hasACLs && a.set.ACLs.Enabled {
+		if err := a.readSource(ctx, &facts); err != nil {
+			return facts, false, fmt.Errorf("the source: %w", err)
+		}
+	}
+	return facts, hasACLs, nil
+}
+
+func (a accessPlan) readSource(ctx context.Context, facts *access.Facts) error {
+	list, _, err := readableACLs(ctx, a.from)
+	fences, m := stored.Locks(a.img, a.move.ID), facts.Move
+	facts.Source = plan.ACLFacts{Source: list, Match: a.set.ACLs.Match, OfTopics: a.set.ACLs.OfTopics(),
+		FromHere: func(one plan.ACL) bool { return fences[one] || one.OfUndo() }}.Selected()
+	if err != nil || !slices.ContainsFunc(facts.Source, carry.NamesClients) {
+		return err
+	}
+	if m.OnSource, err = carry.ReadNames(ctx, a.from, a.set); err != nil {
+		return err
+	}
+	ofBoth := slices.DeleteFunc(slices.Clone(m.OnSource[access.Group]), func(name string) bool { return !slices.Contains(m.Has[access.Group], name) })
+	if len(ofBoth) == 0 || len(a.topics) == 0 {
+		return nil
+	}
+	offsets, err := a.from.GroupOffsets(ctx, ofBoth, a.topics)
+	for name, g := range offsets {
+		if len(g.List) > 0 {
+			m.Brought[access.Group] = append(m.Brought[access.Group], name)
+		}
+	}
+	return err
+}
+
+func (a accessPlan) quotaNotes(ctx context.Context, copies access.Copies) []plan.AccessNote {
+	if !a.set.Quotas.Enabled {
+		return nil
+	}
+	q := access.Quotas{Given: carry.GivenQuotas(a.target), HasOwnTopics: copies.HasOwnTopics(), Principal: a.principal, ClientID: a.setThere.Source.ClientID}
+	q.Source, _ = a.from.Quotas(ctx) // the check names quotas that cannot be read
+	q.There, _ = a.to.Quotas(ctx)
+	_, notes := q.Select()
+	return notes
+}

@@ -1,0 +1,67 @@
+package source
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/hawserio/hawser/kafka"
+)
+
+// Lister tells which groups and transactional IDs a cluster has. Kafka lists those that the principal may describe, and all groups
+// if it may describe the cluster.
+type Lister interface {
+	// AllGroups lists the groups of all kinds.
+	AllGroups(ctx context.Context) ([]string, error)
+	// TransactionalIDs returns false if the cluster cannot list them, as before Kafka 3.0.
+	TransactionalIDs(ctx context.Context) (ids []string, lists bool, _ error)
+	MayDescribeGroup(ctx context.Context, name string) (bool, error)
+	MayDescribeTransaction(ctx context.Context, id string) (bool, error)
+}
+
+// AllGroups implements Lister.
+func (c *Cluster) AllGroups(ctx context.Context) ([]string, error) {
+	byKind, err := c.groupsByKind(ctx)
+	return slices.Concat(slices.Collect(maps.Values(byKind))...), err
+}
+
+// TransactionalIDs implements Lister.
+func (c *Cluster) TransactionalIDs(ctx context.Context) (ids []string, lists bool, _ error) {
+	offered, err := c.apiVersions(ctx)
+	if err != nil || !slices.ContainsFunc(offered, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey == kmsg.ListTransactions.Int16() }) {
+		return nil, false, err
+	}
+	probe, err := c.Probe(ctx)
+	if err != nil {
+		return nil, false, err
+	}
+	for _, broker := range probe.Brokers {
+		resp, err := c.askBroker(ctx, broker.ID, kmsg.NewPtrListTransactionsRequest())
+		if err != nil {
+			return nil, false, err
+		}
+		answer := resp.(*kmsg.ListTransactionsResponse)
+		if code := kafka.ErrorCode(answer.ErrorCode); code.Retriable() {
+			return nil, false, answered(answer.ErrorCode, "the transactions of broker %d", broker.ID)
+		} else if code != kafka.None {
+			return nil, false, nil
+		}
+		for _, t := range answer.TransactionStates {
+			ids = append(ids, t.TransactionalID)
+		}
+	}
+	return ids, true, nil
+}
+
+// MayDescribeGroup implements Lister. Any broker tells that, and a search for the coordinator would create __consumer_offsets.
+func (c *Cluster) MayDescribeGroup(ctx context.Context, name string) (bool, error) {
+	resp, err := c.askAny(ctx, func() kmsg.Request { return &kmsg.DescribeGroupsRequest{Groups: []string{name}} })
+	if err != nil {
+		return false, err
+	}
+	return slices.ContainsFunc(resp.(*kmsg.DescribeGroupsResponse).Groups, func(g kmsg.DescribeGroupsResponseGroup) bool {
+		return kafka.ErrorCode(g.ErrorCode) != kafka.GroupAuthorizationFailed
+	}), nil
+}

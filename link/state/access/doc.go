@@ -1,0 +1,21 @@
+// Package access decides which ACLs the target of a push or move gets for its applications. It has no clock and no I/O. Package carry gathers
+// the facts, and package fence sends the difference.
+//
+// # Invariants
+//
+//  1. Access to a topic, group or transactional ID of the target's own, and to a topic that has moved, never changes (rules G7 and G11). A
+//     pattern that would change it is narrowed. One that the source revokes leaves an entry for each such name.
+//  2. No ALLOW reaches further than the DENYs that limit it, and none opens a locked topic (rule G12).
+//  3. Hawser keeps its own access. It gets no DENY, and an ALLOW wherever a copy could close something that was open.
+//  4. A copy goes only if the source no longer grants or denies that, or if a wider entry has replaced it.
+//
+// # Example
+//
+// The link brings the topic orders, and the target has the topic salaries:
+//
+//	source                     closed target               target that is open without ACLs
+//	ALLOW web READ on *        ALLOW web READ on orders    ALLOW web READ on ord*
+//	ALLOW app READ on ord*     ALLOW app READ on ord*      ALLOW app READ on ord*, ALLOW hawser ALL on ord*
+//	DENY app READ on salaries  -                           -
+//	ALLOW ops ALTER, cluster   -                           -
+package access

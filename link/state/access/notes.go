@@ -1,0 +1,109 @@
+package access
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/hawserio/hawser/internal/brief"
+	"github.com/hawserio/hawser/link/state/plan"
+)
+
+// The codes of the notes. They are those of the link's check.
+const (
+	CodeNarrowed    = "ACLS_NARROWED"
+	CodeLeftOut     = "ACLS_LEFT_OUT"
+	CodeRefused     = "ACL_REFUSED"
+	CodeRevoked     = "ACL_REVOKED_ON_SOURCE"
+	CodeUnknownIDs  = "TRANSACTIONAL_IDS_UNKNOWN"
+	CodeUnbound     = "LOCK_MAY_NOT_BIND"
+	CodeQuotaLeft   = "QUOTA_LEFT_OUT"
+	CodeQuotaLimits = "QUOTA_LIMITS_HAWSER"
+)
+
+// entriesShown is how many ACLs one note names.
+const entriesShown = 20
+
+const byHand = "create what your applications need on the target, and acknowledge this"
+
+var words = []struct{ subject, because, fix string }{
+	coversOwn: {"in-use", "they cover topics, groups or transactional IDs of the target's own", byHand},
+	coversUnseen: {"hidden", "hawser may not see what else they cover on the target",
+		"give hawser's user DESCRIBE on the topics and transactional IDs that are closed to it on the target, or acknowledge this"},
+	closes:      {"open", "they could close what is open to everybody on the target", byHand},
+	ofCluster:   {"cluster", "the target has topics of its own, or does not show all to hawser", byHand},
+	shutsHawser: {"hawser", "they would stop hawser too", "create them on the target after the move, and acknowledge this"},
+	lacksDeny:   {"deny", "the target does not get a DENY that limits them", byHand},
+}
+
+func listed(list []plan.ACL) string {
+	texts := make([]string, len(list))
+	for i, a := range list {
+		texts[i] = a.String()
+	}
+	return brief.List(texts, entriesShown)
+}
+
+// Notes says how the ACLs of a move's target differ from those of its source. It leaves out what only spares the topics that have moved.
+func (c Copies) Notes() (notes []plan.AccessNote) {
+	d, source := c.d, c.d.source.list()
+	those := func(test func(plan.ACL) bool) []plan.ACL {
+		return slices.DeleteFunc(slices.Clone(source), func(a plan.ACL) bool { return !test(a) })
+	}
+	for why := coversOwn; why <= lacksDeny; why++ {
+		add := func(code, what string, partial bool) {
+			if list := those(func(a plan.ACL) bool { return d.reasons[a] == why && d.partial[a] == partial }); len(list) > 0 {
+				notes = append(notes, plan.AccessNote{Code: code, Subject: words[why].subject, Fix: words[why].fix,
+					Text: fmt.Sprintf("These ACLs are %s, because %s: %s.", what, words[why].because, listed(list))})
+			}
+		}
+		add(CodeNarrowed, "narrowed to what the link brings", true)
+		add(CodeLeftOut, "not copied", false)
+	}
+	if _, known := d.Move.OnSource[Transactional]; !known && d.Move.Default != Open {
+		if list := those(func(a plan.ACL) bool {
+			return a.ResourceType == Transactional && grants(a, "WRITE") && !a.Denies() && !d.wanted[a]
+		}); len(list) > 0 {
+			notes = append(notes, plan.AccessNote{Code: CodeUnknownIDs, IsError: true,
+				Text: "Transactional producers may be refused on the target. Hawser cannot list the IDs that they use on the source, and cannot copy " +
+					listed(list) + ".",
+				Fix: "give the link's user DESCRIBE on the source's transactional ID *. Otherwise, " + byHand})
+		}
+	}
+	for _, a := range c.Refused() {
+		notes = append(notes, plan.AccessNote{Code: CodeRefused, Subject: a.Resource, Text: c.Refusal(a),
+			Fix: "replace it on the source by one that the target accepts. Otherwise, " + byHand})
+	}
+	return notes
+}
+
+// Refused lists the wanted entries that the target does not accept.
+func (c Copies) Refused() []plan.ACL {
+	return slices.DeleteFunc(slices.Clone(c.Wanted), func(a plan.ACL) bool { return c.d.Refused[a] == "" || c.d.seen[a] })
+}
+
+// Refusal is a sentence about one of them.
+func (c Copies) Refusal(a plan.ACL) string {
+	return fmt.Sprintf("The target refuses the ACL %s: %s.", a, strings.TrimSuffix(c.d.Refused[a], "."))
+}
+
+// NeedsNames reports whether the result depends on the groups or transactional IDs of the source.
+func (c Copies) NeedsNames() bool {
+	return slices.ContainsFunc(c.d.Source, func(a plan.ACL) bool {
+		return c.d.reasons[a] != fits && (a.ResourceType == Group || a.ResourceType == Transactional)
+	})
+}
+
+// HasOwnTopics reports whether the target has topics that the link does not bring, or may have.
+func (c Copies) HasOwnTopics() bool { return c.d.hasTopics }
+
+// Revoked is the note about such a result of Shared.
+func Revoked(a plan.ACL) plan.AccessNote {
+	return plan.AccessNote{Code: CodeRevoked, Subject: a.Principal, Fix: "delete it on the target, or acknowledge this",
+		Text: "The source has revoked the ACL " + a.String() + ". The target keeps it, because this link has not created it there."}
+}
+
+// Unbound is the note about Authorizer.Unbound.
+var Unbound = plan.AccessNote{Code: CodeUnbound,
+	Text: "The ACLs of the target do not bind hawser's user. If producers log in the same way, the lock does not stop them.",
+	Fix:  "if hawser's user is a super user, acknowledge this. Otherwise, keep producers away from a topic there until it has moved"}

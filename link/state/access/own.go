@@ -1,0 +1,186 @@
+package access
+
+import (
+	"slices"
+
+	"github.com/hawserio/hawser/internal/plant"
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/state/plan"
+)
+
+// Target is what a move has read of its target.
+type Target struct {
+	Authorizer
+	Principal string // hawser's
+	Has       Names  // as far as hawser may see them
+}
+
+// Move is what only a move knows. A push by hand copies what its filters select.
+type Move struct {
+	Target
+	// Brought has the topics that are still to open there, and the groups that have offsets on the link's topics.
+	Brought Names
+	// Awaited has the topics whose push has not begun. A topic of the target with such a name is still its own.
+	Awaited []string
+	// OnSource has the groups and transactional IDs of the source. It lacks a type that hawser may not list.
+	OnSource Names
+	// MovedTopics have opened on the target. Moved also knows their groups.
+	MovedTopics []string
+	Moved       plan.Moved
+	// Unfinished says that topics are left, so that new ones may have to be locked.
+	Unfinished bool
+}
+
+// estate says whose the resources of the target are.
+type estate struct {
+	// live has the names that follow the source. Access to own and moved must not change.
+	live, own, moved scopes
+	// unseen has the scopes of the target's own ACLs that hawser cannot look into.
+	unseen           scopes
+	hasTopics, inUse bool
+}
+
+// Why an entry is not copied as it is.
+type reason int
+
+const (
+	fits reason = iota
+	coversMoved
+	coversOwn
+	coversUnseen
+	closes
+	ofCluster
+	shutsHawser
+	lacksDeny
+)
+
+func isInternal(s scope) bool {
+	return s.kind == Topic && (kafka.IsInternal(s.name) || plan.Temporary(s.name))
+}
+
+func isService(s scope) bool {
+	return s.kind == Topic && plan.ServiceTopic(s.name) || s.kind == Group && plan.ServiceGroup(s.name)
+}
+
+func (d *decision) findOwners() {
+	m := d.Move
+	there := m.Has.scopes()
+	// A group of both clusters that reads no topic of the link is another application, or has moved earlier.
+	used := slices.DeleteFunc(m.OnSource.scopes(), func(s scope) bool { return s.kind == Group && there.has(s) })
+	awaited := slices.DeleteFunc(Names{Topic: m.Awaited}.scopes(), func(s scope) bool { return there.has(s) || !d.sees(s) })
+	d.live, d.moved = sorted(m.Brought.scopes(), used, awaited), Names{Topic: m.MovedTopics}.scopes()
+	d.own = slices.DeleteFunc(there, func(s scope) bool { return d.live.has(s) || d.moved.has(s) })
+	d.findUnseen()
+	d.hasTopics = !d.sees(every(Topic))
+	for _, s := range slices.Concat(d.own, d.unseen) {
+		counts := !isInternal(s) && !isService(s)
+		d.hasTopics = d.hasTopics || counts && s.kind == Topic
+		d.inUse = d.inUse || counts && d.own.has(s)
+	}
+	d.inUse = d.inUse || d.hasTopics
+	if !d.inUse {
+		d.own, d.unseen = slices.DeleteFunc(d.own, isInternal), nil
+	}
+}
+
+func (d *decision) findUnseen() {
+	for _, a := range d.others {
+		s := scopeOf(a)
+		ofTheMove := d.live.has(s) || d.moved.has(s) || d.source.includes(a) || a.Principal == d.Move.Principal && !a.Denies()
+		if operations[s.kind] != nil && !ofTheMove && !d.sees(s) {
+			d.unseen = append(d.unseen, s)
+		}
+	}
+	d.unseen = sorted(d.unseen)
+}
+
+// sees reports whether the target lists its resources in a scope for hawser, apart from those with further ACLs.
+func (d *decision) sees(s scope) bool {
+	describes, isListed := d.Move.describes[s.kind]
+	switch {
+	case s.kind == Group: // who may list the ACLs may list all groups
+		return true
+	case !isListed:
+		return false
+	case d.Move.Unbound && describes:
+		return true
+	case len(d.there.on(s)) == 0:
+		return d.Move.Default != Closed
+	}
+	return d.there.allows(d.Move.Principal, describe, s)
+}
+
+// obstacle says why the target cannot get an entry, whatever its other copies are.
+func (d *decision) obstacle(a plan.ACL) reason {
+	s := scopeOf(a)
+	if d.Move == nil || d.has[a] {
+		return fits
+	}
+	mayBeOpen := d.Move.Default != Closed
+	switch {
+	case d.shutsHawser(a):
+		return shutsHawser
+	case d.live.has(s), mayBeOpen && plant.On("copies-close-target"):
+		return fits
+	case !a.Denies() && plant.On("copies-open-own-topics"), a.Denies() && !s.isPrefix && plant.On("fence-copied-to-live-topic"):
+		return fits
+	case operations[s.kind] == nil && d.hasTopics:
+		return ofCluster
+	case operations[s.kind] == nil && mayBeOpen && len(d.listed.on(s)) == 0, s.isEvery() && mayBeOpen && d.inUse:
+		return closes
+	case len(d.changed(a, d.own)) > 0:
+		return coversOwn
+	case d.coversUnseen(a):
+		return coversUnseen
+	case len(d.changed(a, d.moved)) > 0:
+		return coversMoved
+	}
+	return fits
+}
+
+// changed returns those of some scopes for which an entry would be news.
+func (d *decision) changed(a plan.ACL, list scopes) []scope {
+	return slices.DeleteFunc(slices.Clone(list.within(scopeOf(a))), func(s scope) bool { return d.has.includes(s.of(a)) })
+}
+
+// coversUnseen reports whether an entry may apply to something that the target hides. All topics of the link are known, so any other one may be
+// the target's. Applications also use transactional IDs that no cluster lists yet, so those need a sign: an ACL of the target.
+func (d *decision) coversUnseen(a plan.ACL) bool {
+	s := scopeOf(a)
+	needsSight := s.kind == Topic && !d.moved.has(s)
+	if needsSight && !d.sees(s) || len(d.changed(a, d.unseen)) > 0 {
+		return true
+	}
+	for wide := range s.around() {
+		if !wide.isEvery() && d.unseen.has(wide) && !d.has.includes(a) && !d.sees(s) {
+			return true
+		}
+	}
+	return false
+}
+
+func (d *decision) shutsHawser(a plan.ACL) bool {
+	concerns := d.Move != nil && a.Denies() && (a.Principal == everybody || a.Principal == d.Move.Principal)
+	return concerns && a.ResourceType != Transactional
+}
+
+// shields returns the DENYs with which a pattern of transactional IDs spares those of the target, or nil if there are none. Flink and Kafka
+// Streams invent new IDs, so they could not work with a list of the present ones.
+func (d *decision) shields(a plan.ACL) (list []plan.ACL) {
+	if a.ResourceType != Transactional || a.Principal == everybody || d.Move == nil || d.Move.Default != Closed {
+		return nil
+	}
+	for _, s := range slices.Concat(d.changed(a, d.own), d.changed(a, d.unseen)) {
+		shield := s.entry(deny, a.Principal, all)
+		takes := !d.has[shield] && slices.ContainsFunc(d.Seen, func(other plan.ACL) bool {
+			_, limits := limit(shield, other)
+			return limits && !other.Denies()
+		})
+		isUsed := s == scopeOf(a) || len(d.live.within(s)) > 0
+		if takes || isUsed || d.Refused[shield] != "" {
+			return nil
+		}
+		list = append(list, shield)
+	}
+	return list
+}

@@ -1,0 +1,99 @@
+package carry
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/access"
+)
+
+// The plan of a move and its sync read both clusters in the same way. Nothing here changes them.
+
+// ReadTarget finds out what a target has, and how it decides. probes has what is known already.
+func ReadTarget(ctx context.Context, target source.Target, set settings.Settings, probes access.Probes) (t access.Target, err error) {
+	t = access.Target{Principal: probes.Principal, Has: access.Names{}}
+	topics, err := target.Topics(ctx, nil)
+	if err != nil {
+		return t, fmt.Errorf("list the topics: %w", err)
+	}
+	for _, topic := range topics {
+		t.Has[access.Topic] = append(t.Has[access.Topic], topic.Name)
+	}
+	if t.Has[access.Group], err = target.AllGroups(ctx); err != nil {
+		return t, fmt.Errorf("list the groups: %w", err)
+	}
+	probes.Describes = map[string]bool{}
+	if t.Has[access.Transactional], err = readIDs(ctx, target, set, probes.Describes); err != nil {
+		return t, fmt.Errorf("list the transactional IDs: %w", err)
+	}
+	if err := probe(ctx, target, &probes); err != nil {
+		return t, fmt.Errorf("read the permissions: %w", err)
+	}
+	t.Authorizer = probes.Authorizer()
+	return t, nil
+}
+
+// readIDs notes in describes whether hawser may see any ID, if the cluster lists them at all.
+func readIDs(ctx context.Context, from source.Lister, set settings.Settings, describes map[string]bool) ([]string, error) {
+	if set.Connection == config.Inbound { // an agent does not pass these requests
+		return nil, nil
+	}
+	ids, lists, err := from.TransactionalIDs(ctx)
+	if lists {
+		describes[access.Transactional], err = from.MayDescribeTransaction(ctx, access.ProbeName)
+	}
+	return ids, err
+}
+
+func probe(ctx context.Context, target source.Target, p *access.Probes) (err error) {
+	if p.Describes[access.Topic], err = MayDescribe(ctx, target, access.ProbeName); err != nil {
+		return err
+	}
+	if p.Describes[access.Group], err = target.MayDescribeGroup(ctx, access.ProbeName); err != nil {
+		return err
+	}
+	denied, err := target.Denied(ctx)
+	p.ActsAsBroker = !slices.Contains(denied, "CLUSTER_ACTION")
+	if err != nil || slices.Contains(denied, string(source.DescribeConfigs)) {
+		return err
+	}
+	found, err := target.Probe(ctx)
+	if err != nil {
+		return err
+	}
+	p.Configs, err = target.BrokerConfigs(ctx, found.Brokers)
+	var lost *source.Error
+	if errors.As(err, &lost) {
+		return err
+	}
+	return ctx.Err() // a service may show none
+}
+
+// MayDescribe reports whether hawser may describe a topic, which need not exist.
+func MayDescribe(ctx context.Context, target source.Target, topic string) (bool, error) {
+	found, err := target.Describe(ctx, []string{topic})
+	return !slices.Contains(found[topic].Denied, "DESCRIBE"), err
+}
+
+// ReadNames returns access.Move.OnSource.
+func ReadNames(ctx context.Context, from source.Lister, set settings.Settings) (access.Names, error) {
+	groups, err := from.AllGroups(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("list the groups: %w", err)
+	}
+	describes := map[string]bool{}
+	ids, err := readIDs(ctx, from, set, describes)
+	if err != nil {
+		return nil, fmt.Errorf("list the transactional IDs: %w", err)
+	}
+	names := access.Names{access.Group: groups}
+	if describes[access.Transactional] || len(ids) > 0 {
+		names[access.Transactional] = ids
+	}
+	return names, nil
+}

@@ -1,0 +1,98 @@
+package push
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/hawserio/hawser/internal/shellword"
+	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/state/access"
+	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
+)
+
+// warningsMax is how many ACLs the status names. The check has the others.
+const warningsMax = 5
+
+// accessState is the result of the last syncs of ACLs and quotas. Its slices and maps are replaced, and never changed.
+type accessState struct {
+	aclsError, quotasError plan.Problem
+	acls, quotas           []plan.AccessNote
+	stops                  map[string]string // why a topic must not open
+	warnings               []string
+}
+
+func (g *granter) state() accessState {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.shown
+}
+
+// report keeps what the operator must know of a decision.
+func (g *granter) report(ctx context.Context, copies access.Copies, set settings.Push) (err error) {
+	img := g.broker.Metadata.Image()
+	var notes []plan.AccessNote
+	var warnings, acknowledged []string
+	wayOut := func(string, string) string { return "leave it out of acl.filters." }
+	if move := img.Links[set.Move]; move != nil {
+		notes, acknowledged = copies.Notes(), settings.Acknowledged(move)
+		wayOut = func(code, subject string) string {
+			return "accept the difference with '" + shellword.Command("hawser link check", move.Name, "--acknowledge", code+":"+subject) + "'."
+		}
+		if g.target.Unbound {
+			notes = append(notes, access.Unbound)
+		}
+		var revoked []plan.ACL
+		revoked, err = g.access.StoreShared(ctx, copies)
+		for _, a := range revoked {
+			n := access.Revoked(a)
+			notes = append(notes, n)
+			if !plan.Acknowledges(acknowledged, n.Code, n.Subject) {
+				warnings = append(warnings, n.Text+" Delete it there, or "+wayOut(n.Code, n.Subject))
+			}
+		}
+	}
+	stops, pushes := map[string]string{}, stored.PushesOver(img, g.id)
+	for _, a := range copies.Refused() {
+		if plan.Acknowledges(acknowledged, access.CodeRefused, a.Resource) {
+			continue
+		}
+		why, stopsOne := copies.Refusal(a)+" Replace the original by one that the target accepts, or "+wayOut(access.CodeRefused, a.Resource), false
+		for _, p := range pushes {
+			if stored.Running(p) && a.AppliesTo(p.Target.Name) {
+				stops[p.Target.Name], stopsOne = why, true
+			}
+		}
+		if !stopsOne || set.Move.IsZero() {
+			warnings = append(warnings, why)
+		}
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.shown.acls, g.shown.stops, g.shown.warnings = notes, stops, warnings[:min(len(warnings), warningsMax)]
+	return err
+}
+
+func (a accessState) addTo(s *plan.TargetState) {
+	s.Problem, s.QuotaProblem = cmp.Or(s.Problem, a.aclsError), a.quotasError
+	s.Access, s.AccessWarnings = slices.Concat(a.acls, a.quotas), a.warnings
+}
+
+// problemOf says why the target lacks ACLs of a topic.
+func (a accessState) problemOf(topic string) plan.Problem {
+	if why := a.stops[topic]; why != "" {
+		return plan.Problem{Code: string(mirror.InvalidRequest), Text: why}
+	}
+	return a.aclsError
+}
+
+// SyncProblems says why the last sync of ACLs or of quotas has failed. The status of a move names refused ACLs itself.
+func (r *Runner) SyncProblems() (acls, quotas plan.Problem) {
+	s := r.granter.state()
+	if len(s.warnings) > 0 && r.link.Settings().Push.Move.IsZero() {
+		acls = plan.Problem{Code: string(mirror.InvalidRequest), Text: s.warnings[0]}
+	}
+	return cmp.Or(s.aclsError, acls), s.quotasError
+}
