@@ -406,6 +406,7 @@ func (c contract) access() {
 		})
 		c.same("the cluster for a user", func(p *party) string {
 			return worded(p.app.Denied(p.ctx)) + worded(p.app.Principal(p.ctx)) + worded(p.app.TryWrites(p.ctx, true)) + worded(p.app.ScramUsers(p.ctx)) +
+				worded(p.app.MayDescribeGroup(p.ctx, "g")) +
 				worded(p.app.MayDescribeTransaction(p.ctx, "pay")) + worded(p.app.CreateACLs(p.ctx, all), p.app.Widen(p.ctx, "paid", 1),
 				p.app.AlterQuotas(p.ctx, plan.Quotas{{User: "<default>", ClientID: "c"}: {"producer_byte_rate": 1e6, "consumer_byte_rate": 0}}))
 		})

@@ -59,7 +59,15 @@ func missingIn(list, wanted []string) []string {
 // judgeSetup expects that the target has what it had before the move, what the source had, and nothing else.
 func (m *realMove) judgeSetup(source, before moveSetup) {
 	t, after := m.t, m.new.setup(m.t)
-	want := slices.Concat(before.acls, source.acls)
+	// The link's user has the only ACLs that reach beyond the link's topics, which the tenant must be spared.
+	ofReader := func(acl string) bool { return strings.HasPrefix(acl, "User:reader ") }
+	for _, acl := range after.acls {
+		if isWide := slices.Contains(source.acls, acl) && !strings.Contains(acl, "GROUP"); ofReader(acl) && (isWide || strings.Contains(acl, "tenant")) {
+			t.Errorf("the target has got the ACL %s", acl)
+		}
+	}
+	want := slices.DeleteFunc(slices.Concat(before.acls, source.acls), ofReader)
+	after.acls = slices.DeleteFunc(after.acls, ofReader)
 	if lost, gained := missingIn(after.acls, want), missingIn(want, after.acls); len(lost)+len(gained) > 0 {
 		t.Errorf("the target lacks the ACLs %q, and has %q of neither Kafka", lost, gained)
 	}

@@ -38,6 +38,10 @@ var ofApplications = []string{"ACLS_NOT_SYNCED", "ADDRESS_NOT_REACHABLE", "BOOTS
 	"READERS_LEFT_BEHIND", "SHARE_GROUP_WITHOUT_POSITION", "SHARE_STATE_NOT_READ", "SLOW_ACKS", "TOPIC_CONFIG_DIFFERS", "TOPIC_CONFIG_UNSUPPORTED",
 	"TWO_PHASE_COMMIT", "DELEGATION_TOKENS", "USER_IMPORT_OLD", "USER_NOT_ON_SOURCE", "OFFSETS_LOST", "OFFSETS_STRANDED", "REPLICATION_WEAKENED"}
 
+// ofAccess has the findings about the ACLs and quotas that the target of a move gets.
+var ofAccess = []string{"ACLS_NARROWED", "ACLS_LEFT_OUT", "ACL_REFUSED", "ACL_REVOKED_ON_SOURCE", "TRANSACTIONAL_IDS_UNKNOWN",
+	"LOCK_MAY_NOT_BIND", "QUOTA_LEFT_OUT", "QUOTA_LIMITS_HAWSER"}
+
 // Concerned returns the purposes for which a finding counts. It is nil for a code that is in none of the lists, which a test forbids.
 func Concerned(code string) []string {
 	switch {
@@ -45,6 +49,8 @@ func Concerned(code string) []string {
 		return []string{api.PurposeStandby}
 	case slices.Contains(ofApplications, code):
 		return []string{api.PurposeStandby, api.PurposeMigration}
+	case slices.Contains(ofAccess, code):
+		return []string{api.PurposeMigration}
 	case slices.Contains(ofMirroring, code):
 		return []string{api.PurposeStandby, api.PurposeMigration, api.PurposeSharing}
 	}
