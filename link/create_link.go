@@ -25,6 +25,9 @@ import (
 // otherwise, the link asks the source for its cluster id, and connects to every broker that the source advertises.
 func (ls *Links) Create(ctx context.Context, spec CreateSpec) (Info, error) {
 	spec = spec.naming()
+	if spec.Target != nil && strings.TrimSpace(spec.Target.Name) == spec.Name {
+		return Info{}, badRequest("%s names the link itself. Give the link to the target another name.", config.TargetLink)
+	}
 	made, err := ls.draft(ctx, spec)
 	if err != nil {
 		return Info{}, err

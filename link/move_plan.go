@@ -78,6 +78,9 @@ func (ls *Links) planMove(ctx context.Context, img *meta.Image, move, target *me
 	defer to.Close()
 	asked := push.MoveAsked{Begun: map[string]bool{}, Fills: settings.Fills(target), Now: ls.env.Now,
 		Translates: func(topic string) bool { return settings.Translates(move, topic) }}
+	asked.Image, asked.MoveID, asked.TargetID = img, move.ID, target.ID
+	// Asking would raise the feature level. During an upgrade, a topic that needs it only waits.
+	asked.MoveTerms = push.MoveTerms{Link: move.Name, TargetLink: target.Name, Acknowledged: set.Acknowledged, IsUpgraded: func() bool { return true }}
 	taken, err := chooseMoved(ctx, img, from, move, set, &asked)
 	if err != nil {
 		return none, unreachable("list the topics of the source cluster", err)
@@ -115,7 +118,8 @@ func chooseMoved(ctx context.Context, img *meta.Image, from Source, move *meta.L
 	taken := map[string]string{}
 	for _, t := range listed {
 		m := img.Mirrors[img.TopicIDs[t.Name]]
-		isSelected := selection.Cover(plan.SourceTopic{Name: t.Name, ID: t.ID, Internal: t.Internal}).Coverage.Gap()
+		coverage := selection.Cover(plan.SourceTopic{Name: t.Name, ID: t.ID, Internal: t.Internal}).Coverage
+		isSelected := coverage == plan.Coming || selection.Manual && coverage.Gap()
 		isMirrored := m != nil && m.Link == move.ID && stored.NewMirror(m, nil).State.Live()
 		switch inUse := nameFree(img, t.Name); {
 		case kafka.IsInternal(t.Name):

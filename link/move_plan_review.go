@@ -3,6 +3,7 @@ package link
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/hawserio/hawser/link/switchover/explain"
 	"github.com/hawserio/hawser/rest/api"
@@ -11,19 +12,31 @@ import (
 // refusals says which topics cannot move, and what will differ on the target.
 func (w moveWords) refusals() []api.PlanLine {
 	lines := slices.Concat([]api.PlanLine{}, byReason("Stops", w.Refused), byReason("Differs", w.Changed))
+	if w.NoScratch != "" {
+		lines = append(lines, line("No probe", "The move goes on without its scratch topic, and compares each record as always: %s.", strings.TrimSuffix(w.NoScratch, ".")))
+	}
+	if w.NoQuotas && w.set.Quotas.Enabled {
+		lines = append(lines, line("Quotas", "Client quotas are not copied. Grant ALTER_CONFIGS on the target cluster."))
+	}
 	if w.Unlocked {
 		lines = append(lines, line("No lock", "The target has no authorizer. Keep applications away from a topic there until it has moved."))
 	}
 	return lines
 }
 
+// byReason names each topic. Those whose reasons differ only in their names share a line.
 func byReason(verb string, reasons map[string]string) (lines []api.PlanLine) {
 	topics := map[string][]string{}
 	for _, name := range slices.Sorted(maps.Keys(reasons)) {
-		topics[reasons[name]] = append(topics[reasons[name]], name)
+		why := strings.NewReplacer("opic '"+name+"'", "opic 'TOPIC'", ":"+name+"/", ":TOPIC/", "push create "+name+" ", "push create TOPIC ").Replace(reasons[name])
+		topics[why] = append(topics[why], name)
 	}
 	for _, why := range slices.Sorted(maps.Keys(topics)) {
-		lines = append(lines, line(verb, "%s: %s", explain.List(topics[why]), why))
+		names := topics[why]
+		if len(names) == 1 {
+			why = reasons[names[0]]
+		}
+		lines = append(lines, line(verb, "%s: %s", strings.Join(names, ", "), why))
 	}
 	return lines
 }
@@ -39,9 +52,12 @@ func (w moveWords) steps(translated []string) []api.PlanLine {
 		}
 	}
 	steps := []api.PlanLine{
-		line("Create", "each topic with the configs that apply on the source, and a scratch topic for a moment."),
+		line("Create", "each missing topic with the source's configs, and a scratch topic for a moment. Safer defaults for replication stay."),
 		line("Copy", "%s. What the target has already stays.", some(copied)),
 		line("Set", "temporary topic configs that keep timestamps and compression. Retention and compaction wait for the first comparison."),
+	}
+	if len(w.Declared) > 0 {
+		steps = slices.Insert(steps, 1, line("Use", "%s: Each exists without records, and keeps its replicas and configs.", strings.Join(w.Declared, ", ")))
 	}
 	if !w.Unlocked {
 		steps = append(steps, line("Lock", "each topic against other writers with ACLs, until you promote it."))
@@ -50,5 +66,9 @@ func (w moveWords) steps(translated []string) []api.PlanLine {
 		steps = append(steps, line("Shift", "the offsets of %s, and of their groups. Retention and compaction stay off there until you promote them.",
 			explain.List(translated)))
 	}
-	return steps
+	untried := line("Try", "later what a plan cannot: writes, ACLs, and a policy that only refuses changes of a new topic.")
+	if len(w.Unknown) > 0 {
+		untried.Text += " The target does not say which configs these topics would get: " + explain.List(w.Unknown) + "."
+	}
+	return append(steps, untried)
 }

@@ -3,6 +3,7 @@ package live
 import (
 	"cmp"
 	"context"
+	"strings"
 
 	"github.com/hawserio/hawser/manifest"
 	"github.com/hawserio/hawser/rest/api"
@@ -15,6 +16,9 @@ func PreviewMove(ctx context.Context, c *client.Client, step manifest.Step) (*ap
 	case step.Action == manifest.CreateIt:
 		link := client.NewLink{Name: step.Name, Body: linkRequest(step.Link)}
 		if t := step.NewTarget; t != nil {
+			if !strings.EqualFold(t.AllConfigs()["link.mode"], "PUSH") { // the preview would add it, but the step that creates the link does not
+				return nil, manifest.Impossible("its target " + t.Name + " needs link.mode: PUSH")
+			}
 			link.Body.Target = &api.NewTarget{ClusterID: t.ClusterID, Configs: t.AllConfigs().Data()}
 		}
 		preview, err := c.PreviewLink(ctx, link)

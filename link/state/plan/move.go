@@ -12,6 +12,7 @@ import (
 type OriginalConfigs struct {
 	Values map[string]string // all that apply
 	Set    map[string]string // those that the topic does not inherit from its brokers
+	Left   []string          // are set too, but depend on the machines of the source
 }
 
 // InheritedConfigs returns the values that a source topic has from its brokers, as far as its mirror topic does not have them anyway.
@@ -23,6 +24,11 @@ func InheritedConfigs(values, set map[string]string) map[string]string {
 			inherited[name] = value
 		}
 	}
+	for name, value := range tieringOf(values) {
+		if _, isSet := set[name]; !isSet {
+			inherited[name] = value
+		}
+	}
 	return inherited
 }
 
@@ -30,7 +36,9 @@ func InheritedConfigs(values, set map[string]string) map[string]string {
 // and so all brokers of the source have confirmed them (rule L6).
 func OriginalOf(set, inherited, mirrored map[string]string) OriginalConfigs {
 	o := OriginalConfigs{Values: map[string]string{}}
-	o.Set, _ = CopyOf(set, nil)
+	o.Set, o.Left = CopyOf(set, nil)
+	o.Left = slices.DeleteFunc(o.Left, IsTiering)
+	maps.Copy(o.Set, tieringOf(set))
 	_, hasOlder := o.Set[timestampDifference]
 	delete(o.Set, timestampDifference)
 	for _, name := range Synced(nil) {
@@ -53,6 +61,7 @@ func OriginalOf(set, inherited, mirrored map[string]string) OriginalConfigs {
 // A table is known as one from the start, because that decides about its fillers.
 func (o OriginalConfigs) AtCreation() map[string]string {
 	configs := maps.Clone(o.Set)
+	maps.DeleteFunc(configs, func(name, _ string) bool { return IsTiering(name) }) // the target would upload fillers
 	if policy := o.Values[cleanupPolicy]; Compacts(policy) {
 		configs[cleanupPolicy] = policy
 	}

@@ -70,8 +70,8 @@ func (t Target) With(changes map[string]*string) Target {
 	return t
 }
 
-// Differences has a sentence for each way in which a topic ends unlike its original, or less safe than it has begun on the target.
-func (o OriginalConfigs) Differences(begins, ends Target) (texts []string) {
+// Differences has a sentence for each way in which a topic ends unlike its original.
+func (o OriginalConfigs) Differences(ends Target) (texts []string) {
 	var others []string
 	for _, name := range slices.Sorted(maps.Keys(o.Values)) {
 		if value, known := sourceValue(ends.Configs, name); known && !SameValue(value, o.Values[name]) {
@@ -81,14 +81,20 @@ func (o OriginalConfigs) Differences(begins, ends Target) (texts []string) {
 	if len(others) > 0 {
 		texts = append(texts, "It ends with "+strings.Join(others, ", ")+".")
 	}
-	if unknown := o.Unknown(ends); len(unknown) > 0 {
-		texts = append(texts, "The target does not have "+strings.Join(unknown, ", ")+".")
-	}
-	if value, fallback := ends.Configs[minInSync], begins.Configs[minInSync]; o.Set[minInSync] == "" && isWeaker(minInSync, value, fallback) {
-		texts = append(texts, fmt.Sprintf("It gets %s=%s. With the target's default of %s and a replication factor of %d, each restart would stop "+
-			"its producers.", minInSync, value, fallback, ends.Replicas))
+	if unknown := append(o.Unknown(ends), o.Left...); len(unknown) > 0 {
+		texts = append(texts, "It does not get "+strings.Join(unknown, ", ")+".")
 	}
 	return texts
+}
+
+// Weakens says why a topic ends less safe than it has begun on the target, if it does.
+func (o OriginalConfigs) Weakens(begins, ends Target) string {
+	value, fallback := ends.Configs[minInSync], begins.Configs[minInSync]
+	if o.Set[minInSync] != "" || !isWeaker(minInSync, value, fallback) {
+		return ""
+	}
+	return fmt.Sprintf("It gets %s=%s. With the target's default of %s and a replication factor of %d, each restart would stop its producers.",
+		minInSync, value, fallback, ends.Replicas)
 }
 
 // Deleting lists the configs by which a topic with these values removes records that the original keeps.
@@ -98,9 +104,7 @@ func (o OriginalConfigs) Deleting(values map[string]string) (names []string) {
 	if !knowsHere || !knowsThere {
 		return nil
 	}
-	endless := map[string]string{retentionMs: "-1", retentionBytes: "-1"}
-	expires := deletes(there) && (exceeds(endless, values, retentionMs) || exceeds(endless, values, retentionBytes))
-	if expires && !deletes(here) || Compacts(there) && !Compacts(here) {
+	if Expires(values) && !deletes(here) || Compacts(there) && !Compacts(here) {
 		names, there = append(names, cleanupPolicy), here // the limits count as they will after its correction
 	}
 	var limits []string

@@ -26,7 +26,7 @@ func TestAnInheritedMinimumWeakensTheTargetOnlyAsFarAsARestartNeeds(t *testing.T
 		if ends.Set[minInSync] != c.set || len(o.Changes(ends, nil))+len(o.Changes(ends, begins.Configs)) > 0 {
 			t.Errorf("%+v: the topic gets %v, or does not keep that", c, ends.Set)
 		}
-		if named := o.Differences(begins, ends); (len(named) > 0) != (c.inherited < c.fallback) {
+		if named := strings.Join(o.Differences(ends), "") + o.Weakens(begins, ends); (len(named) > 0) != (c.inherited < c.fallback) {
 			t.Errorf("%+v: the plan says %q", c, named)
 		}
 	}

@@ -53,7 +53,7 @@ func CopyConfigs(effective, own map[string]string, created bool) map[string]stri
 	}
 	maps.DeleteFunc(want, func(name, value string) bool {
 		now, known := effective[name]
-		return !known || now == value
+		return !known || now == value || now == nearlyEndlessMs && name == retentionMs
 	})
 	return want
 }

@@ -152,4 +152,6 @@ func OriginalOf(topic *meta.Topic, rec *meta.Mirror) plan.OriginalConfigs {
 }
 
 // Removes reports whether the target of a push deletes and compacts records while it is written to.
-func Removes(p *meta.Push) bool { return StandsBy(p) || p.Merged().Settled || p.Merged().Continued }
+func Removes(p *meta.Push) bool {
+	return StandsBy(p) || p.Merged().Settled || p.Merged().Expires || p.Merged().Continued
+}

@@ -39,6 +39,12 @@ type assessment struct {
 	carried map[string]string // the configs of a topic that is created from this cluster's
 	err     error             // why there is no plan
 	input   bool              // as in plan.Returning
+
+	// Of a move:
+	original plan.OriginalConfigs
+	replicas int16    // of the original
+	usedBy   []string // the groups that the target has on a declared topic
+	forecast
 }
 
 // assessor finds out what a push would do, and what the target would refuse. It changes nothing there.
@@ -58,11 +64,11 @@ func (r *assessor) assess(ctx context.Context, target source.Target, login login
 	for _, a := range list {
 		a.target, a.carried = found[a.rec.Target.Name], plan.CarriedConfigs(nil, a.topic.Configs, r.link.Settings().Configs.Include)
 		if stored.OfMove(a.rec) {
-			a.carried = r.originalOf(a.topic).AtCreation()
+			a.original = r.originalOf(a.topic)
+			a.carried = a.original.AtCreation()
 		}
-		if denied := a.denied(string(source.Read), string(source.DescribeConfigs)); len(denied) > 0 {
-			a.err = errcode.Final(mirror.Authorization, fmt.Sprintf("The principal needs READ and DESCRIBE_CONFIGS on topic '%s' of the other "+
-				"cluster. If it may write there, the lock has shut it out, because hawser has the wrong name for it.", a.rec.Target.Name))
+		a.err = a.checkReadable()
+		if a.err != nil {
 			continue
 		}
 		a.createsLost()
@@ -84,12 +90,20 @@ func (r *assessor) assess(ctx context.Context, target source.Target, login login
 		}
 		if a.err == nil {
 			a.plan = plan.PlanPush(a.facts)
-			if why := cmp.Or(r.refuseMirror(ctx, a), a.refuseFound()); why != "" {
+			if why := cmp.Or(r.refuseMirror(ctx, a), a.refuseFound(), a.refuseChangedOwner()); why != "" {
 				a.plan.Obstacle = obstacle.New(obstacle.TopicRefused, "%s", why)
 			}
 		}
 	}
 	return nil
+}
+
+func (a *assessment) checkReadable() error {
+	if len(a.denied(string(source.Read), string(source.DescribeConfigs))) == 0 {
+		return nil
+	}
+	return errcode.Final(mirror.Authorization, fmt.Sprintf("The principal needs READ and DESCRIBE_CONFIGS on topic '%s' of the other "+
+		"cluster. If it may write there, the lock has shut it out, because hawser has the wrong name for it.", a.rec.Target.Name))
 }
 
 // question sets the facts that do not depend on the logs, and returns what the leaders need to find the others.
@@ -151,11 +165,22 @@ func (a *assessment) question(img *meta.Image, nowMs int64) writer.Surveyed {
 
 // denied returns those of the operations on the target's topic that the principal may not perform.
 func (a *assessment) denied(operations ...string) []string {
-	return slices.DeleteFunc(operations, func(op string) bool { return !slices.Contains(a.target.Denied, op) })
+	denied := a.target.Denied
+	if stored.OfMove(a.rec) {
+		denied = slices.Concat(denied, a.target.DeniedIfCreated)
+	}
+	return slices.DeleteFunc(operations, func(op string) bool { return !slices.Contains(denied, op) })
 }
 
 // creates reports whether the push creates the target's topic.
 func (a *assessment) creates() bool { return a.plan.Method == plan.Recreate || !a.target.Exists }
+
+// isNew also counts a declared topic that never had a record.
+func (a *assessment) isNew() bool { return a.creates() || a.rec.Merged().Declared && a.isEmpty() }
+
+func (a *assessment) isEmpty() bool {
+	return !slices.ContainsFunc(a.facts.Parts, func(s plan.Survey) bool { return s.Target.End > 0 })
+}
 
 // contested reports whether the records of this cluster join unmirrored ones whose keys matter.
 func (a *assessment) contested() bool {
@@ -201,9 +226,8 @@ func (a *assessment) applyTo(rec *meta.Push) {
 			}
 		}
 	})
-	empty := !slices.ContainsFunc(a.facts.Parts, func(s plan.Survey) bool { return s.Target.End > 0 })
 	t := &rec.Target
-	t.Created = a.creates() || !rec.Failback && (empty && !a.facts.KeepsPolicy || t.Created && a.facts.Known)
+	t.Created = a.isNew() || !rec.Failback && (a.isEmpty() && !a.facts.KeepsPolicy || t.Created && a.facts.Known)
 	t.ID, t.Partitions = a.target.ID, a.target.Partitions
 	switch {
 	case !a.creates():

@@ -43,8 +43,13 @@ func (e *execution) begin(ctx context.Context, list []*assessment, outcomes []*O
 		return err
 	}
 	v.noClients = e.cmd.NoLock && (e.cmd.Whole == nil || e.cmd.Whole.NoClients)
+	v.move = e.moveTerms(ctx, e.cmd.ValidateOnly)
+	v.move.byOperator = !e.cmd.ofMove
 	if e.cmd.ofMove {
-		v.unlocked = func(topic string) string { return e.command("create", topic, "--no-lock") }
+		v.unlocked = v.move.unlocked
+	}
+	if err := v.move.findOwners(ctx, target, list); err != nil {
+		return err
 	}
 	var planned []candidate
 	var later []plan.Returning
@@ -59,7 +64,7 @@ func (e *execution) begin(ctx context.Context, list []*assessment, outcomes []*O
 		}
 		tears := obstacle.First(returning(a.topic, a.rec).Tears(earlier, later), e.skippedInputs(a))
 		a.rec.Merge.Settled = a.rec.Merge.Settled && a.facts.Known
-		if why := obstacle.First(e.refuseTaken(a), refusalOf(a, tears)); why.Blocks() {
+		if why := obstacle.First(v.move.refuseTaken(a), refusalOf(a, tears)); why.Blocks() {
 			outcomes[i].refuse(why)
 			continue
 		}
@@ -89,12 +94,7 @@ func (e *execution) begin(ctx context.Context, list []*assessment, outcomes []*O
 	if err := e.checkGroups(ctx, target, planned); err != nil {
 		return err
 	}
-	for _, c := range planned {
-		if len(c.out.Missing) > 0 {
-			c.out.refuse(lacking(c.rec.Principal, c.out.Missing))
-		}
-	}
-	if err := e.tryAll(ctx, target, accepted(planned)); err != nil {
+	if err := v.tryAll(ctx, e.broker.Metadata.Image(), target, planned); err != nil {
 		return err
 	}
 	for _, c := range accepted(planned) {

@@ -188,7 +188,11 @@ func (e *execution) check(img *meta.Image, out *Outcome) *assessment {
 		return nil
 	}
 	if verb := e.cmd.Verb; stored.Running(old) && stored.FillStep(old).MayShow() && (verb == Delete || verb == Abandon) {
-		out.Changes = append(out.Changes, "Delete the incomplete copy, because it still has fillers.")
+		if old.Merged().Declared {
+			out.warn("The incomplete copy has fillers, so it stays locked until you delete it on the target.")
+		} else {
+			out.Changes = append(out.Changes, "Delete the incomplete copy, because it still has fillers.")
+		}
 	}
 	return nil
 }

@@ -3,6 +3,7 @@ package push
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"reflect"
@@ -34,7 +35,7 @@ func (j *job) copyConfigs(t plan.Target) map[string]string {
 	if !j.method().Writes() {
 		return nil
 	}
-	own := j.topic.Configs
+	own := j.ownConfigs(t)
 	if largest := j.Merged().Largest; largest > plan.BatchMax(own) {
 		own = with(maps.Clone(own), plan.MaxMessageBytes, strconv.Itoa(largest))
 	}
@@ -60,9 +61,12 @@ func (r *shaper) storeCopyConfigs(ctx context.Context, target source.Target, job
 	for _, j := range jobs {
 		for name, value := range j.copyConfigs(found[j.Target.Name]) {
 			changes[j.Target.Name] = with(changes[j.Target.Name], name, &value)
+			if j.inherits(found[j.Target.Name], name, value) {
+				changes[j.Target.Name][name] = nil
+			}
 		}
 	}
-	if _, err := tryCopyConfigs(ctx, target, changes); err != nil { // the real change reports a refusal
+	if err := r.tryTemporary(ctx, target, jobs, found, changes); err != nil {
 		return nil, err
 	}
 	var changed []*job
@@ -71,7 +75,8 @@ func (r *shaper) storeCopyConfigs(ctx context.Context, target source.Target, job
 		next.ID, next.Changed, next.BatchMax = t.ID, maps.Clone(next.Changed), max(plan.BatchMax(t.Configs), plan.BatchMax(j.topic.Configs))
 		for name, value := range changes[next.Name] {
 			next.Changed = with(next.Changed, name, footprint.ConfigsOf(j.Push).Lasting(t, name))
-			fresh = fresh || j.Merge != nil && !slices.Contains(j.Merge.Temporary[name], *value)
+			isStored := j.Merge != nil && value != nil
+			fresh = fresh || isStored && !slices.Contains(j.Merge.Temporary[name], *value)
 		}
 		targets[j] = next
 		if fresh || next.ID != j.Target.ID || !maps.Equal(next.Changed, j.Target.Changed) || next.BatchMax != j.Target.BatchMax {
@@ -97,7 +102,7 @@ func addTemporary(rec *meta.Push, values map[string]*string) {
 	rec.ChangeMerge(func(m *meta.PushMerge) {
 		m.Temporary = maps.Clone(m.Temporary)
 		for name, value := range values {
-			if !slices.Contains(m.Temporary[name], *value) {
+			if value != nil && !slices.Contains(m.Temporary[name], *value) {
 				m.Temporary = with(m.Temporary, name, append(slices.Clip(m.Temporary[name]), *value))
 			}
 		}
@@ -135,7 +140,7 @@ var errRestamps = kafka.Errorf(kafka.InvalidConfig, "the topic has LogAppendTime
 
 // warnOfReset names the configs for the copy that someone has changed back.
 func (r *shaper) warnOfReset(ctx context.Context, j *job, t plan.Target) error {
-	if !j.fillStep().Writes() { // the push itself changes them back and forth
+	if !j.fillStep().Writes() && j.live.settledAt.IsZero() { // the push itself is changing them
 		return nil
 	}
 	var texts []string
@@ -221,7 +226,7 @@ func (r *shaper) configure(ctx context.Context, target source.Target, jobs []*jo
 			j.live.awaited = set
 		}
 		if err != nil {
-			return false, fmt.Errorf("set %v: %w", slices.Sorted(maps.Keys(changes[j.Target.Name])), err)
+			return false, fmt.Errorf("set %v: %w", slices.Sorted(maps.Keys(changes[j.Target.Name])), j.withRemedy(err))
 		}
 		if len(j.live.awaited) > 0 {
 			want[j.Target.Name] = j.live.awaited
@@ -229,11 +234,14 @@ func (r *shaper) configure(ctx context.Context, target source.Target, jobs []*jo
 		return true, nil
 	})
 	settled, err := target.Settled(ctx, want, nil)
+	if !settled && cmp.Or(err, ctx.Err()) == nil {
+		return r.outwait(ctx, target, jobs), nil
+	}
 	if !settled {
 		return nil, cmp.Or(err, ctx.Err())
 	}
 	for _, j := range jobs {
-		j.live.awaited = nil
+		j.live.awaited, j.live.awaitedSince = nil, time.Time{}
 	}
 	return jobs, nil
 }
@@ -289,7 +297,10 @@ func (r *shaper) setSingly(ctx context.Context, target source.Target, j *job, wa
 // syncShape gives the target the partitions that were added since. For a push, it also syncs the configs that the copy leaves alone.
 func (r *shaper) syncShape(ctx context.Context, target source.Target, jobs []*job) {
 	now, set := r.broker.Now(), r.link.Settings()
-	jobs = slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool { return now.Sub(j.live.syncedAt) < set.Configs.Period })
+	jobs = where(jobs, func(j *job) bool {
+		isLastLook := j.Finish && j.Merged().Declared // the promotion can have brought other configs
+		return isLastLook || now.Sub(j.live.syncedAt) >= set.Configs.Period
+	})
 	if len(jobs) == 0 {
 		return
 	}
@@ -308,6 +319,8 @@ func (r *shaper) syncShape(ctx context.Context, target source.Target, jobs []*jo
 			j.live.unwritable = nil
 			if t.Configs[plan.TimestampType] == "LogAppendTime" {
 				j.live.unwritable = cmp.Or(failure, errRestamps)
+			} else if j.Finish && errors.As(failure, new(definitionError)) { // until then, its readers on the target get their records
+				j.live.unwritable = failure
 			}
 		}
 		if j.live.unwritable != nil {
@@ -327,6 +340,9 @@ func (r *shaper) syncConfigs(ctx context.Context, target source.Target, jobs []*
 	}
 	keep(func(j *job) error {
 		if _, err := r.shape(ctx, target, j, found[j.Target.Name]); err != nil {
+			return err
+		}
+		if err := r.checkDefinition(ctx, target, j, found[j.Target.Name]); err != nil {
 			return err
 		}
 		// The configs for the copy are checked too: a tool that manages the target's topics may have changed them back.
@@ -350,7 +366,7 @@ func (r *shaper) syncConfigs(ctx context.Context, target source.Target, jobs []*
 		if sent[j.Target.Name] == nil {
 			return nil
 		}
-		return cmp.Or(err, failed[j.Target.Name])
+		return cmp.Or(err, j.withRemedy(failed[j.Target.Name]))
 	})
 	return failures
 }
@@ -360,8 +376,9 @@ func (r *shaper) addCarried(ctx context.Context, target source.Target, j *job, t
 	switch {
 	case j.Failback:
 		j.live.carried, _ = carry.Configs(r.broker.Metadata.Image(), j.Push, j.topic, j.lastingConfigs(t), r.link.Settings().Configs.Include)
+	case j.Merged().Declared:
 	case stored.OfMove(j.Push):
-		moved, err := r.syncMovedConfigs(ctx, target, j, t)
+		moved, err := r.syncMovedConfigs(ctx, target, j, t, changes[j.Target.Name])
 		if err != nil {
 			return err
 		}

@@ -31,7 +31,7 @@ func (j *job) fillStep() plan.FillStep { return stored.FillStep(j.Push) }
 
 // chooseFillers decides whether a push gets fillers.
 func (v review) chooseFillers(a *assessment, out *Outcome) {
-	if !v.fills || !a.creates() || !plan.Compacts(a.topic.Configs["cleanup.policy"]) || !a.plan.Method.KeepsOffsets() ||
+	if !v.fills || !a.isNew() || !plan.Compacts(a.topic.Configs["cleanup.policy"]) || !a.plan.Method.KeepsOffsets() ||
 		!plan.WorthFilling(a.facts.Parts) {
 		return
 	}
@@ -75,7 +75,7 @@ func withoutFillers(why string) string {
 
 // applyFill puts the offsets of the fillers into the record, or removes them if the push no longer creates the topic.
 func (a *assessment) applyFill(m *meta.PushMerge) {
-	if m.Fill == nil || !a.creates() {
+	if m.Fill == nil || !a.isNew() {
 		m.Fill = nil
 		return
 	}
@@ -136,7 +136,7 @@ func (r *filler) admitFillers(ctx context.Context, target source.Target, jobs []
 		if why != nil {
 			reasons[j] = why.Error()
 		}
-		if !deletes || slices.Contains(found[j.Target.Name].Denied, "DELETE") { // it would stay locked for good
+		if !deletes || !j.Merged().Declared && slices.Contains(found[j.Target.Name].Denied, "DELETE") { // it would stay locked for good
 			reasons[j] = "hawser could not delete the topic there if the copy ended early"
 		}
 		reasons[j] = cmp.Or(plan.CannotClean(j.lastingConfigs(found[j.Target.Name])), reasons[j])
@@ -254,6 +254,9 @@ func (r *filler) dropFilled(ctx context.Context, target source.Target, jobs []*j
 		t := found[j.Target.Name]
 		if !slices.Contains(filled, j) || !t.Exists || t.ID != j.Target.ID {
 			return true, checkVisible(j, t)
+		}
+		if j.Merged().Declared {
+			return false, errDeclaredFillers
 		}
 		var err error
 		if j.fillStep().MayShow() {

@@ -36,7 +36,7 @@ func (j *job) lasting(t plan.Target) plan.Target {
 
 // movedConfigs returns the changes that the lasting configs of a move's topic need, without those that the target has refused.
 func (r *shaper) movedConfigs(j *job, t plan.Target) map[string]*string {
-	if j.Merged().Continued {
+	if j.Merged().Continued || j.Merged().Declared {
 		return nil
 	}
 	lasting := j.lasting(t)
@@ -63,44 +63,53 @@ func (r *shaper) readDefaults(ctx context.Context, target source.Target) {
 }
 
 // syncMovedConfigs returns those of movedConfigs that the copy leaves alone. It names the ones that the target refuses.
-func (r *shaper) syncMovedConfigs(ctx context.Context, target source.Target, j *job, t plan.Target) (map[string]*string, error) {
+func (r *shaper) syncMovedConfigs(ctx context.Context, target source.Target, j *job, t plan.Target, temporary map[string]*string) (map[string]*string, error) {
 	r.readDefaults(ctx, target)
 	changes := r.movedConfigs(j, t)
 	maps.DeleteFunc(changes, func(name string, _ *string) bool {
 		_, isTemporary := j.Target.Changed[name]
-		return isTemporary || plan.ChangesCopy(name) || j.fillStep().Open() && plan.ChangesFill(name)
+		awaitsFillers := j.fillStep().Open() && plan.ChangesFill(name) || plan.IsTiering(name) && j.mayHaveFillers()
+		return isTemporary || plan.ChangesCopy(name) || awaitsFillers
 	})
-	try := func(some map[string]*string) (refusal, _ error) {
-		failed, err := target.TryConfigs(ctx, map[string]map[string]*string{j.Target.Name: some})
-		if !refusesConfig(failed[j.Target.Name]) {
-			return nil, err // the real change reports any other error
-		}
-		return failed[j.Target.Name], err
+	asked := topicChanges{j.Target.Name: changes}
+	var refused map[string]error
+	ask := configTrials(target.TryConfigs).checking(map[string]plan.Target{j.Target.Name: t})
+	_, err := ask.fitAll(ctx, asked, func(_ string, want map[string]*string, try plan.ConfigTrial) (got map[string]*string, _ error) {
+		got, refused = plan.FitLasting(want, try)
+		return got, nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	if len(temporary) > 0 { // a value can become valid with those, as local.retention.ms with retention.ms
+		refused = nil
 	}
 	var notes []string
 	if unknown := r.originalOf(j.topic).Unknown(t); len(unknown) > 0 {
 		notes = append(notes, "The target does not have these configs of the source topic: "+strings.Join(unknown, ", ")+".")
 	}
-	for _, name := range slices.Sorted(maps.Keys(changes)) {
-		value := changes[name]
-		if value == nil {
-			continue
-		}
-		why, err := try(map[string]*string{name: value})
-		if err != nil {
-			return nil, err
-		}
-		if (plan.NewTopic{Replicas: t.Replicas, Configs: map[string]string{name: *value}}).MayRefuseWrites() {
-			why = fmt.Errorf("the topic has only %d replicas there", t.Replicas)
-		}
-		if why != nil {
-			notes = append(notes, fmt.Sprintf("The target refuses %s=%s, and has %s: %v", name, *value, t.Configs[name], why))
+	for _, name := range slices.Sorted(maps.Keys(refused)) {
+		if value := changes[name]; value != nil {
+			notes = append(notes, fmt.Sprintf("The target refuses %s=%s, and has %s: %v", name, *value, t.Configs[name], refused[name]))
 			j.live.refused = with(j.live.refused, name, *value)
-			delete(changes, name)
 		}
 	}
+	changes = asked[j.Target.Name]
 	if len(withNew(j.Warnings, notes)) == len(j.Warnings) {
 		return changes, nil
 	}
 	return changes, r.amend(ctx, []*job{j}, func(_ *job, rec *meta.Push) { rec.Warnings = withNew(rec.Warnings, notes) })
+}
+
+// mayHaveFillers is false as soon as the target has deleted those below the log starts. A tiered topic may not fit on its disks until the copy ends.
+func (j *job) mayHaveFillers() bool {
+	if j.Merged().Settled || !j.method().KeepsOffsets() {
+		return false
+	}
+	for p := range j.topic.Partitions {
+		if part := j.live.parts[p]; !part.Known || part.TargetStart < part.Start {
+			return true
+		}
+	}
+	return j.fillStep().Open()
 }

@@ -44,8 +44,8 @@ func (e *execution) skip(t *foundTopic, why string) {
 }
 
 // continueOffer is what the status says about such a topic.
-func (r *tracker) continueOffer(topic string) string {
-	return "If it is a copy of the source that nobody writes to, " + r.command("create", topic, "--wait") + " compares it, and continues it."
+func (m MoveTerms) continueOffer(topic string) string {
+	return "If it is a copy of the source that nobody writes to, " + m.create(topic, "--wait") + " compares it, and continues it."
 }
 
 // takeFound prepares the pushes of such topics, and returns the pushes that are left to assess. If progress is set, the command has to be repeated.
@@ -132,7 +132,8 @@ func (e *execution) screen(t *foundTopic) {
 		t.refuse("The topic is fenced on the source, so it has probably moved. Leave it out of the link. If it is to be live on the source, "+
 			"lift that fence with 'hawser link unfence', or remove the ACL %s there.", plan.DenyAll(t.topic.Name))
 	case e.cmd.ofMove && (len(t.lock.Complete) > 0 || t.isKnown()):
-		t.out.refuse(obstacle.New(obstacle.TopicRefused, "The target has a topic with this name from an earlier move. %s", e.continueOffer(t.topic.Name)))
+		t.out.refuse(obstacle.New(obstacle.TopicRefused, "The target has a topic with this name from an earlier move. %s",
+			MoveTerms{TargetLink: e.name}.continueOffer(t.topic.Name)))
 	case e.cmd.ofMove:
 	case e.cmd.Matched && !t.lock.Closed:
 		e.skip(t, "it has no lock of an earlier move")

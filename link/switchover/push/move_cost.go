@@ -11,6 +11,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/switchover/writer"
+	"github.com/hawserio/hawser/meta"
 )
 
 // A move is surveyed before it has a link, so this reads the source itself. It changes neither cluster.
@@ -20,8 +21,11 @@ const sampledMax, sampledAtOnce = 200, 16
 
 // MoveAsked says which topics of a source would move.
 type MoveAsked struct {
-	Topics     []string
-	Translates func(topic string) bool
+	MoveTerms
+	Image            *meta.Image
+	MoveID, TargetID kafka.TopicID // of the two links
+	Topics           []string
+	Translates       func(topic string) bool
 	// Begun has the topics whose copy on the target is hawser's own.
 	Begun     map[string]bool
 	Fills     bool   // push.fillers.enable

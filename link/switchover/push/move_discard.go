@@ -32,7 +32,7 @@ func (e *execution) applyToMove(rec *meta.Push, topic string) error {
 		return fmt.Errorf("Topic '%s' has moved to the target. Its push is deleted with link '%s'.", topic, link)
 	case e.cmd.Verb == Delete && stored.Running(rec):
 		isUseless := m.State == mirror.Failed.String() || rec.Error == string(mirror.PushedRecordsTruncated)
-		discards := isUseless && rec.Target.Created && !stored.HasOpened(rec) && rec.Error != string(mirror.TargetDiffers)
+		discards := isUseless && mayDelete(rec) && !stored.HasOpened(rec) && rec.Error != string(mirror.TargetDiffers)
 		rec.ChangeMerge(func(merge *meta.PushMerge) { merge.Discards = discards })
 	}
 	return nil
@@ -82,7 +82,7 @@ func (e *execution) spareMovedGroups(ctx context.Context, img *meta.Image, out *
 
 // spoiledMove says what to do about a copy that cannot be completed.
 func (r *tracker) spoiledMove(j *job, problem plan.Problem) string {
-	if problem.Code == string(mirror.PushedRecordsTruncated) && j.Target.Created {
+	if problem.Code == string(mirror.PushedRecordsTruncated) && mayDelete(j.Push) {
 		return "To delete the topic on the target and copy it again, run " + r.command("delete", cmp.Or(j.topic, &meta.Topic{}).Name) + "."
 	}
 	return "If you delete the topic on the target, hawser copies it again."

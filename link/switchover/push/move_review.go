@@ -3,12 +3,16 @@ package push
 import (
 	"cmp"
 	"context"
+	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/meta"
 )
 
 // MoveReview is what the target says about a move.
@@ -16,75 +20,127 @@ type MoveReview struct {
 	RoundTrip time.Duration
 	// Unlocked says that the target has no authorizer. Fills says that the holes of compacted topics can get fillers.
 	Unlocked, Fills bool
-	// Refused has why a topic would stop, and Changed what it would not get, by topic.
+	// Refused has why a topic would stop, and Changed how it would differ, by topic.
 	Refused, Changed map[string]string
+	// Declared has the topics that the target has already, and Unknown those of which it does not say which configs they would get.
+	Declared, Unknown []string
+	NoScratch         string // why the target refuses the scratch topic
+	NoQuotas          bool   // the principal may not change them
 }
 
+// readTarget takes each topic through the review with which its push will begin (rule F29).
 func (s *MoveSurvey) readTarget(ctx context.Context, to source.Target, asked MoveAsked, originals map[string]plan.Target) error {
-	there, err := to.Describe(ctx, asked.Topics)
-	if err != nil {
-		return err
-	}
 	v, err := reviewTarget(ctx, to, asked.Now)
 	if err != nil {
 		return err
 	}
+	v.move, v.unlocked, v.fills = asked.MoveTerms, asked.unlocked, asked.Fills
 	s.RoundTrip, s.Unlocked, s.Fills = v.roundTrip, v.noACLs == noAuthorizer, asked.Fills && v.noACLs == ""
-	noMarkers, err := to.TryWrites(ctx, true)
+	s.NoQuotas = slices.Contains(v.denied, "ALTER_CONFIGS")
+	if err := tryScratch(ctx, to, plan.ScratchPrefix+asked.TargetID.String(), false); refusesScratch(err) {
+		s.NoScratch = *kafka.MessageOf(err)
+	} else if err != nil {
+		return err
+	}
+	list, err := s.assess(ctx, to, asked, originals)
+	if err == nil {
+		err = v.move.findOwners(ctx, to, list)
+	}
 	if err != nil {
 		return err
 	}
-	wanted := map[string]plan.NewTopic{}
-	for _, t := range s.Topics {
-		original := originals[t.Name]
-		_, noLock := plan.Lock(v.acls.Of(t.Name), t.Name, asked.Principal)
-		noLock = cmp.Or(v.noACLs, noLock)
-		switch {
-		case asked.Begun[t.Name]:
-		case plan.MayChange(t.Name) != nil:
-			s.Refused[t.Name] = *kafka.MessageOf(plan.MayChange(t.Name))
-		case there[t.Name].Exists:
-			s.Refused[t.Name] = "The target has a topic with this name already."
-		case noLock != "" && !s.Unlocked:
-			s.Refused[t.Name] = "It cannot be locked on the target: " + noLock + "."
-		case noMarkers != "" && !t.Translated:
-			s.Refused[t.Name] = "The target cannot keep its offsets, because " + noMarkers + "."
-		default:
-			configs := plan.OriginalOf(original.Set, nil, original.Configs).AtCreation()
-			wanted[t.Name] = plan.NewTopic{Partitions: original.Partitions, Replicas: plan.ReplicasFor(original.Replicas), Configs: configs}
+	all, byID := make([]candidate, len(list)), map[kafka.TopicID]plan.Target{}
+	for i, a := range list {
+		all[i], byID[a.topic.ID] = candidate{a, &Outcome{Topic: a.topic.Name}}, originals[a.topic.Name]
+		if why := obstacle.First(v.move.refuseTaken(a), refusalOf(a, obstacle.Obstacle{})); why.Blocks() {
+			all[i].out.refuse(why)
 		}
 	}
-	if err := s.tryTopics(ctx, to, wanted); err != nil {
+	if err := designLike(ctx, to, accepted(all), byID); err != nil {
 		return err
 	}
-	previews, err := to.PreviewTopics(ctx, wanted)
-	for name, t := range previews {
-		from := originals[name]
-		o := plan.OriginalOf(from.Set, plan.InheritedConfigs(from.Configs, from.Set), from.Configs)
-		if texts := o.Differences(t, t.With(o.Changes(t, nil))); len(texts) > 0 {
-			s.Changed[name] = strings.TrimSpace(s.Changed[name] + " " + strings.Join(texts, " "))
-		}
+	for _, c := range accepted(all) {
+		v.describe(c.assessment, c.out)
+	}
+	err = v.tryAll(ctx, asked.Image, to, all)
+	for _, c := range all {
+		s.note(c)
 	}
 	return err
 }
 
-func (s *MoveSurvey) tryTopics(ctx context.Context, to source.Target, wanted map[string]plan.NewTopic) error {
-	trials, err := newTopicTrials(ctx, to, wanted)
+func (s *MoveSurvey) note(c candidate) {
+	name := c.topic.Name
+	switch {
+	case c.out.Code != 0:
+		s.Refused[name] = c.out.Text
+		return
+	case c.rec.Merge.Declared:
+		s.Declared = append(s.Declared, name)
+	case c.untried:
+		s.Unknown = append(s.Unknown, name)
+	}
+	if len(c.differences) > 0 {
+		s.Changed[name] = strings.Join(c.differences, " ")
+	}
+}
+
+// assess is assessor.assess for topics that this cluster does not have yet.
+func (s *MoveSurvey) assess(ctx context.Context, to source.Target, asked MoveAsked, originals map[string]plan.Target) (list []*assessment, _ error) {
+	there, err := to.Describe(ctx, asked.Topics)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	for _, topic := range s.Topics {
-		t, is := wanted[topic.Name]
-		if !is || !trials.doubts(topic.Name, t) {
-			continue
-		}
-		switch got, left, err := plan.Fit(t, false, trials.of(topic.Name)); {
-		case err != nil:
-			s.Refused[topic.Name] = "The target refuses it: " + *kafka.MessageOf(err)
-		case len(left) > 0:
-			wanted[topic.Name] = got
-			s.Changed[topic.Name] = "It gets the target's defaults in place of " + strings.Join(left, ", ") + "."
+	for i, t := range s.Topics {
+		if err := plan.MayChange(t.Name); err != nil {
+			s.Refused[t.Name] = *kafka.MessageOf(err)
+		} else if !asked.Begun[t.Name] {
+			a := asked.draft(t, originals[t.Name], there[t.Name])
+			copy(a.topic.ID[:], strconv.Itoa(i)) // an old source has no IDs
+			list = append(list, a)
 		}
 	}
-	return trials.lost
+	if err := readEnds(ctx, to, list); err != nil {
+		return nil, err
+	}
+	for _, a := range list {
+		a.plan = plan.PlanPush(a.facts)
+		a.rec.Method = string(a.plan.Method)
+	}
+	return list, nil
+}
+
+func (asked MoveAsked) draft(t plan.MoveTopic, from, there plan.Target) *assessment {
+	mirrored, _ := plan.Reconfigure(plan.ConfigFacts{Source: from.Configs, Check: func(string, string) error { return nil }})
+	a := &assessment{img: asked.Image, target: there, topic: &meta.Topic{Name: t.Name, Partitions: from.Partitions, Configs: mirrored}}
+	a.rec = &meta.Push{Link: asked.TargetID, Principal: asked.Principal, Target: meta.PushTarget{Name: t.Name}, Merge: &meta.PushMerge{Move: asked.MoveID}}
+	a.original = plan.OriginalOf(from.Set, plan.InheritedConfigs(from.Configs, from.Set), mirrored)
+	a.carried, a.err = a.original.AtCreation(), a.checkReadable()
+	if t.Translated {
+		a.asked = plan.TranslateOffsets
+	}
+	a.question(a.img, asked.Now().UnixMilli())
+	for _, b := range t.Parts {
+		a.facts.Parts = append(a.facts.Parts, plan.Survey{Start: b.Start, End: b.Stable, Tail: kafka.NoOffset, Committed: kafka.NoOffset})
+	}
+	return a
+}
+
+// readEnds sets the offsets that the target has of these topics.
+func readEnds(ctx context.Context, to source.Target, list []*assessment) error {
+	var reads []func(source.Open) error
+	for _, a := range list {
+		for p := int32(0); p < min(a.target.Partitions, a.topic.Partitions) && a.err == nil; p++ {
+			reads = append(reads, func(open source.Open) error {
+				remote, err := open(to, kafka.TopicPartition{Topic: a.topic.Name, Partition: p}, a.target.ID, true)
+				if err == nil {
+					a.facts.Parts[p].Target, err = remote.Bounds()
+				}
+				return err
+			})
+		}
+	}
+	errs := make([]error, len(reads))
+	source.Waves{}.Run(ctx, len(reads), func(i int, open source.Open) { errs[i] = reads[i](open) })
+	return cmp.Or(errs...)
 }

@@ -1,26 +1,122 @@
 package push
 
 import (
+	"cmp"
+	"context"
+	"fmt"
 	"slices"
 
+	"github.com/hawserio/hawser/internal/brief"
+	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/switchover/carry"
 )
 
-// refuseTaken stops a topic of a move whose name the target uses already. Only the operator knows whose topic that is.
-func (e *execution) refuseTaken(a *assessment) (none obstacle.Obstacle) {
-	isOwn := a.old != nil && a.target.ID == a.old.Target.ID
-	if !e.cmd.ofMove || !a.target.Exists || isOwn && !a.plan.Obstacle.Blocks() || a.err != nil {
+// The target of a move can have a topic already. One that nobody has used is a declared topic, and needs no command (rule F28).
+
+func (a *assessment) hasEarlierCopy() bool {
+	return a.target.Exists && a.old != nil && a.target.ID == a.old.Target.ID
+}
+
+// findOwners notes which topics of a move the target's owner has created, and which groups use them.
+func (m MoveTerms) findOwners(ctx context.Context, target source.Target, list []*assessment) error {
+	var empty []string
+	for _, a := range list {
+		switch {
+		case !stored.OfMove(a.rec) || !a.target.Exists || a.err != nil, a.rec.Merge.Continued:
+			continue
+		case a.hasEarlierCopy():
+			a.rec.Merge.Declared = a.old.Merged().Declared
+		default:
+			a.rec.Merge.Declared = m.IsUpgraded()
+		}
+		if a.isNew() && !a.plan.Obstacle.Blocks() {
+			a.facts.KeepsPolicy = false
+			a.plan, empty = plan.PlanPush(a.facts), append(empty, a.topic.Name)
+		}
+	}
+	if len(empty) == 0 || m.byOperator {
+		return nil
+	}
+	users, err := groupsOn(ctx, target, empty)
+	for _, a := range list {
+		a.usedBy = users[a.topic.Name]
+	}
+	return err
+}
+
+// groupsOn lists the groups that have members or offsets, by topic.
+func groupsOn(ctx context.Context, target source.Target, topics []string) (map[string][]string, error) {
+	offsets, errOffsets := carry.ReadSourceGroups(ctx, target, topics)
+	others, errOthers := target.OtherGroups(ctx)
+	names, errNames := target.Groups(ctx)
+	described, err := target.DescribeGroups(ctx, slices.DeleteFunc(names, plan.ServiceGroup))
+	users := map[string][]string{}
+	for _, groups := range []map[string]plan.TargetGroup{described, others} {
+		for name, g := range groups {
+			for _, topic := range g.Topics {
+				users[topic] = withNew(users[topic], []string{name})
+			}
+		}
+	}
+	for _, topic := range topics {
+		for _, c := range slices.Concat(offsets.Commits[topic], offsets.Shares[topic]) {
+			users[topic] = withNew(users[topic], []string{c.Group})
+		}
+		slices.Sort(users[topic])
+	}
+	return users, cmp.Or(errOffsets, errOthers, errNames, err)
+}
+
+// refuseTaken stops a topic of a move whose name the target uses for something else, or whose definition there would lose records.
+func (m MoveTerms) refuseTaken(a *assessment) (none obstacle.Obstacle) {
+	if !stored.OfMove(a.rec) || a.err != nil {
 		return none
 	}
-	if isOwn {
-		return obstacle.New(obstacle.TopicRefused, "Its earlier copy there cannot be continued. Delete that topic on the target, and hawser copies it again.")
+	why := m.whyTaken(a)
+	if why == "" && a.rec.Merge.Declared {
+		why = m.refuseDefinition(a.topic.Name, a.original.Needs(a.target.Configs))
 	}
-	if slices.ContainsFunc(a.facts.Parts, func(s plan.Survey) bool { return s.Target.End > 0 }) {
-		return obstacle.New(obstacle.TopicRefused, "The target has a topic with this name already, with records. %s If applications use it, leave the "+
-			"topic out of the link, or append to it with %s. Otherwise, delete it there, and hawser copies the topic.",
-			e.continueOffer(a.topic.Name), e.command("create", a.topic.Name, "--translate-offsets"))
+	if why == "" {
+		return none
 	}
-	return obstacle.New(obstacle.TopicRefused, "The target has a topic with this name already, without records. If you delete it there, hawser copies "+
-		"the topic. To copy into it as it is, run %s.", e.command("create", a.topic.Name))
+	return obstacle.New(obstacle.TopicRefused, "%s", why)
+}
+
+// whyTaken is for the cases in which only the operator knows whose topic it is.
+func (m MoveTerms) whyTaken(a *assessment) string {
+	const taken = "The target has a topic with this name already, "
+	switch name := a.topic.Name; {
+	case m.byOperator:
+	case !a.target.Exists && a.old != nil && a.old.Merged().Declared:
+		return "The topic was deleted on the target. Create it there again from its definition. To have hawser create it, run " + m.create(name) + "."
+	case a.hasEarlierCopy() && a.plan.Obstacle.Blocks():
+		return "Its earlier copy there cannot be continued. Delete that topic on the target, and hawser copies it again."
+	case !a.target.Exists, a.hasEarlierCopy():
+	case !a.isEmpty():
+		return taken + "with records. " + m.continueOffer(name) + " If applications use it, leave the topic out of the link, or append to it with " +
+			m.create(name, "--translate-offsets") + ". Otherwise, delete it there, and hawser copies the topic."
+	case a.target.Partitions != a.topic.Partitions:
+		return fmt.Sprintf(taken+"and its number of partitions is %d. Its definition needs %d, as on the source, or keys would get to other partitions.",
+			a.target.Partitions, a.topic.Partitions)
+	case len(a.usedBy) > 0:
+		return taken + "without records, and these groups use it: " + brief.Quoted(a.usedBy) + ". Stop them, and delete their offsets there. To let " +
+			"them read all copied records instead, run " + m.create(name) + "."
+	case !a.rec.Merge.Declared:
+		return taken + "without records. Hawser copies into it when all its brokers are upgraded."
+	}
+	return ""
+}
+
+// refuseChangedOwner ends a push whose topic was created or deleted on the target since its command. The move begins another.
+func (a *assessment) refuseChangedOwner() string {
+	wasMissing := a.rec.Target.Configs != nil || a.rec.Target.Replicas != 0
+	hasAppeared := a.target.Exists && wasMissing && !a.rec.Merged().Declared && !a.facts.Known
+	hasVanished := !a.target.Exists && a.rec.Merged().Declared
+	if stored.OfMove(a.rec) && a.rec.Stage != "" && (hasAppeared || hasVanished) {
+		return "Someone has created or deleted the topic on the target meanwhile. Hawser looks at it again in a moment."
+	}
+	return ""
 }

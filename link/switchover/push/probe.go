@@ -1,6 +1,7 @@
 package push
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
 )
 
 // probeTries is how often a target must fail the probe. A late request of an interrupted probe can spoil one.
@@ -37,6 +39,13 @@ func (r *prober) probe(ctx context.Context, target source.Target) error {
 	found, err := target.Describe(ctx, []string{name})
 	if err != nil {
 		return err
+	}
+	if !found[name].Exists && stored.MoveOver(r.broker.Metadata.Image(), r.id) != nil {
+		// A move goes on without the probe, as a failback does. The comparison finds the same fault, while the topic is still locked.
+		r.probed = refusesScratch(tryScratch(ctx, target, name, false))
+	}
+	if r.probed {
+		return nil
 	}
 	if !found[name].Exists {
 		return leaders.Change(ctx, r.broker, func() error {
@@ -128,4 +137,23 @@ func (r *prober) deleteProbe(ctx context.Context, target source.Target, id kafka
 	}
 	r.broker.Logger.Warn("a scratch topic stays on the other cluster, which deletes no topics", "link", r.name, "topic", r.probeTopic())
 	return nil
+}
+
+// tryScratch keeps hawser from creating a scratch topic that it cannot use or delete. isLocked says that an old lock may deny that.
+func tryScratch(ctx context.Context, target source.Target, name string, isLocked bool) error {
+	found, err := target.Describe(ctx, []string{name})
+	if err != nil {
+		return err
+	}
+	for _, op := range []string{"DELETE", "READ", "WRITE", "ALTER_CONFIGS"} {
+		if slices.Contains(slices.Concat(found[name].Denied, found[name].DeniedIfCreated), op) && !isLocked {
+			return kafka.Errorf(kafka.TopicAuthorizationFailed, "the principal lacks %s", op)
+		}
+	}
+	failed, err := target.TryTopics(ctx, map[string]plan.NewTopic{name: {Partitions: 1, Replicas: -1, Configs: scratchConfigs}})
+	return cmp.Or(err, failed[name])
+}
+
+func refusesScratch(err error) bool {
+	return refusesConfig(err) || slices.Contains([]kafka.ErrorCode{kafka.TopicAuthorizationFailed, kafka.InvalidReplicationFactor}, kafka.CodeOf(err))
 }

@@ -32,6 +32,7 @@ type review struct {
 	fills     bool // push.fillers.enable
 	noClients bool // the operator keeps them away from the other cluster
 	hasAgent  bool
+	move      MoveTerms
 	// unlocked returns the command that pushes a topic of a move without a lock. It is nil if an operator has given the command.
 	unlocked func(topic string) string
 }
@@ -126,6 +127,9 @@ func (v review) describe(a *assessment, out *Outcome) {
 	describeKeys(a, out)
 	describeSource(a, out)
 	carried, notes := carry.Configs(a.img, a.rec, a.topic, a.target.Configs, v.include)
+	if a.rec.Merge.Declared {
+		carried = nil
+	}
 	if a.rec.Merged().Continued {
 		carried = nil
 	}
@@ -136,8 +140,12 @@ func (v review) describe(a *assessment, out *Outcome) {
 	out.Warnings = append(out.Warnings, notes...)
 	v.chooseFillers(a, out)
 	v.describeWrites(a, out, carried)
-	if a.target.Exists && len(carried)+len(configsFor(a.rec)(a.target.Configs, a.topic.Configs, a.creates())) > 0 && a.plan.Method != plan.Recreate {
+	reconfigures := a.target.Exists && len(carried)+len(configsFor(a.rec)(a.target.Configs, a.topic.Configs, a.isNew())) > 0
+	if stored.OfMove(a.rec) || reconfigures && a.plan.Method != plan.Recreate {
 		need("ALTER_CONFIGS")
+	}
+	if stored.OfMove(a.rec) && a.plan.Fillers > 0 { // for DeleteRecords
+		need("DELETE")
 	}
 }
 
@@ -171,7 +179,7 @@ func (v review) describeWrites(a *assessment, out *Outcome, carried map[string]s
 	} else if !a.target.Exists {
 		out.Changes = append(out.Changes, "Until the copy is complete, turn off the topic's retention, compaction, recompression and timestamp checks.")
 	} else {
-		if temporary := configsFor(a.rec)(a.target.Configs, a.topic.Configs, a.creates()); len(temporary) > 0 {
+		if temporary := configsFor(a.rec)(a.target.Configs, a.topic.Configs, a.isNew()); len(temporary) > 0 {
 			out.Changes = append(out.Changes, "Until the copy is complete, set"+listed(" ", temporary)+".")
 		}
 		if len(carried) > 0 {
@@ -212,7 +220,7 @@ func (v review) describeLock(a *assessment, out *Outcome) {
 		if !slices.ContainsFunc(v.acls.Of(a.rec.Target.Name), func(entry plan.ACL) bool {
 			return entry.LetsWrite(a.rec.Target.Name) && entry.Principal != a.rec.Principal
 		}) &&
-			a.target.Exists {
+			a.target.Exists && !a.rec.Merge.Declared {
 			out.warn("No ACL lets another principal write to the topic. If its producers are super users, or have roles " +
 				"or IAM identities, the lock does not stop them. Stop them yourself.")
 		}

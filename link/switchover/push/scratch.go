@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -138,7 +137,7 @@ func (s *scratch) try(ctx context.Context, dryRun bool) ([]string, error) {
 			return nil, err
 		}
 	}
-	if err := s.checkPermissions(ctx); err != nil {
+	if err := tryScratch(ctx, s.target, s.left.Topic, len(s.left.ACLs) > 0); err != nil {
 		return nil, err
 	}
 	lock, err := s.planLock(ctx)
@@ -158,25 +157,9 @@ func (s *scratch) try(ctx context.Context, dryRun bool) ([]string, error) {
 	return s.changes(lock), err
 }
 
-// checkPermissions keeps a trial from creating a topic that it cannot delete.
-func (s *scratch) checkPermissions(ctx context.Context) error {
-	name := s.left.Topic
-	found, err := s.target.Describe(ctx, []string{name})
-	if err != nil {
-		return err
-	}
-	for _, op := range []string{"DELETE", "READ", "WRITE", "ALTER_CONFIGS"} {
-		if slices.Contains(slices.Concat(found[name].Denied, found[name].DeniedIfCreated), op) && len(s.left.ACLs) == 0 { // or an old lock denies it
-			return kafka.Errorf(kafka.TopicAuthorizationFailed, "the principal lacks %s", op)
-		}
-	}
-	failed, err := s.target.TryTopics(ctx, map[string]plan.NewTopic{name: {Partitions: 1, Replicas: -1, Configs: scratchConfigs}})
-	return cmp.Or(err, failed[name])
-}
-
 // explain says what to do if the source refuses the scratch topic. It may treat real topics differently.
 func (s *scratch) explain(err error) error {
-	if kafka.CodeOf(err) != kafka.TopicAuthorizationFailed && !refusesConfig(err) {
+	if !refusesScratch(err) {
 		return err
 	}
 	return obstacle.New(obstacle.LacksPermissions, "The trial has no result: %s. It needs CREATE, DELETE, READ, WRITE and ALTER_CONFIGS on topic "+

@@ -74,6 +74,7 @@ type live struct {
 	unwritable   error              // why no record may be written: the target would replace its timestamp
 	lacks        string             // what a pushed mirror topic lacks of its own source
 	awaited      map[string]*string // configs that were set, but not seen on all brokers yet
+	awaitedSince time.Time
 	translated   writer.Translated
 
 	reconsideredAt time.Time

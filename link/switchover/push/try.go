@@ -30,7 +30,12 @@ func (e *execution) designTopics(ctx context.Context, target source.Target, list
 			pushed = append(pushed, c.topic)
 		}
 	}
-	originals, wanted := e.link.Originals(ctx, pushed), map[string]plan.NewTopic{}
+	return designLike(ctx, target, list, e.link.Originals(ctx, pushed))
+}
+
+// designLike gets the originals of the topics that have no stored shape.
+func designLike(ctx context.Context, target source.Target, list []candidate, originals map[kafka.TopicID]plan.Target) error {
+	wanted := map[string]plan.NewTopic{}
 	safe, err := safeReplicas(ctx, target, list)
 	if err != nil {
 		return err
@@ -55,7 +60,7 @@ func (e *execution) designTopics(ctx context.Context, target source.Target, list
 			continue
 		}
 		if trials.doubts(name, t) {
-			t = c.fit(t, e.cmd.Replicas > 0, trials.of(name))
+			t = c.fit(t, c.rec.Target.Replicas > 0, trials.of(name))
 		}
 		c.rec.Target.Replicas, c.rec.Target.Configs = t.Replicas, t.Configs
 	}
@@ -85,6 +90,9 @@ func (t *topicTrials) doubts(name string, topic plan.NewTopic) bool {
 func (t *topicTrials) of(name string) func(plan.NewTopic) error {
 	return func(topic plan.NewTopic) error {
 		key := fmt.Sprint(kafka.CodeOf(t.failed[name]), topic)
+		if kafka.CodeOf(t.failed[name]) == kafka.PolicyViolation { // a policy can look at the name
+			key += name
+		}
 		if _, known := t.answers[key]; !known {
 			one, lost := t.ask(map[string]plan.NewTopic{name: topic})
 			t.answers[key], t.lost = one[name], cmp.Or(t.lost, lost)
@@ -130,8 +138,8 @@ func (c candidate) design(original plan.Target, safe int16) (t plan.NewTopic) {
 		c.out.warn(fmt.Sprintf(format, args...))
 	}
 	configs, left := plan.CopyOf(original.Set, c.topic.Configs)
-	if stored.OfMove(c.rec) { // an existing topic gets its configs during the copy
-		configs = maps.Clone(c.carried)
+	if stored.OfMove(c.rec) { // an existing topic keeps its configs, or gets them during the copy
+		configs, left, c.replicas = maps.Clone(c.carried), c.original.Left, original.Replicas
 	}
 	if c.rec.Failback && c.shape() != nil { // it returns to its own cluster. The trial names what that refuses by now
 		left = slices.DeleteFunc(left, func(name string) bool {
@@ -174,6 +182,8 @@ func (c candidate) fit(want plan.NewTopic, askedReplicas bool, try func(plan.New
 	switch {
 	case kafka.CodeOf(err) == kafka.TopicAuthorizationFailed:
 		c.out.lacks("CREATE", "TOPIC", c.rec.Target.Name)
+	case err != nil && stored.OfMove(c.rec):
+		c.out.refuse(c.refusedOnTarget(*kafka.MessageOf(err)))
 	case err != nil:
 		c.out.refuse(changeRefused(c.rec, *kafka.MessageOf(err)))
 	case len(left) > 0:
@@ -184,6 +194,9 @@ func (c candidate) fit(want plan.NewTopic, askedReplicas bool, try func(plan.New
 }
 
 func changeRefused(rec *meta.Push, why string) obstacle.Obstacle {
+	if stored.OfMove(rec) { // it tries again by itself
+		return obstacle.New(obstacle.ChangeRefused, "Its records cannot be copied: %s. Allow that on the target.", strings.TrimSuffix(why, "."))
+	}
 	return obstacle.New(obstacle.ChangeRefused, "Topic '%s' cannot be copied, and keeps its records on both clusters: %s. Allow that on the other cluster, and run the "+
 		"command again.", rec.Target.Name, strings.TrimSuffix(why, "."))
 }
@@ -207,9 +220,15 @@ func deletesTopics(ctx context.Context, target source.Target) (bool, error) {
 	return true, err
 }
 
-func (e *execution) tryAll(ctx context.Context, target source.Target, list []candidate) error {
-	list = slices.DeleteFunc(list, func(c candidate) bool {
-		closed := footprint.Excludes(footprint.FenceOf(e.broker.Metadata.Image(), c.rec), c.rec.Principal) // the principal gets its permissions in the stage LOCKING
+// tryAll refuses the pushes that lack a permission, or of which the target would refuse a step.
+func (v review) tryAll(ctx context.Context, img *meta.Image, target source.Target, list []candidate) error {
+	for _, c := range list {
+		if len(c.out.Missing) > 0 {
+			c.out.refuse(lacking(c.rec.Principal, c.out.Missing))
+		}
+	}
+	list = slices.DeleteFunc(accepted(list), func(c candidate) bool {
+		closed := footprint.Excludes(footprint.FenceOf(img, c.rec), c.rec.Principal) // the principal gets its permissions in the stage LOCKING
 		return !c.plan.Method.Writes() || closed
 	})
 	if len(list) == 0 {
@@ -217,19 +236,23 @@ func (e *execution) tryAll(ctx context.Context, target source.Target, list []can
 	}
 	trials := make([]trial, len(list))
 	for i, c := range list {
-		trials[i] = trial{c.planned(), c.target, c.plan.Markers > 0}
+		trials[i] = trial{c.planned(), c.target, c.plan.Markers > 0 || stored.OfMove(c.rec) && c.plan.Method.KeepsOffsets()}
 	}
-	refusals, err := e.assessor.try(ctx, list[0].img, target, trials)
+	refusals, err := tryPushes(ctx, list[0].img, target, v.include, trials)
 	for i, why := range refusals {
 		if why != "" {
 			list[i].out.refuse(changeRefused(list[i].rec, why))
 		}
 	}
-	return err
+	moving := slices.DeleteFunc(accepted(list), func(c candidate) bool { return !stored.OfMove(c.rec) })
+	if err != nil || len(moving) == 0 {
+		return err
+	}
+	return v.tryMoves(ctx, target, moving)
 }
 
-// try returns for each push what the target would refuse, or "".
-func (r *assessor) try(ctx context.Context, img *meta.Image, target source.Target, list []trial) (refusals []string, err error) {
+// tryPushes returns for each push what the target would refuse, or "".
+func tryPushes(ctx context.Context, img *meta.Image, target source.Target, include []string, list []trial) (refusals []string, err error) {
 	during, after, topics := map[string]map[string]*string{}, map[string]map[string]*string{}, map[string]plan.NewTopic{}
 	writes := map[bool]string{}
 	// Kafka does not look at the rest of a request for a topic that exists. The same prefix has the same ACLs and policies.
@@ -248,13 +271,13 @@ func (r *assessor) try(ctx context.Context, img *meta.Image, target source.Targe
 			}
 		}
 		refusals = append(refusals, writes[markers])
-		if !t.there.Exists {
+		if !t.there.Exists || stored.OfMove(t.Push) {
 			continue
 		}
 		for name, value := range t.copyConfigs(t.there) {
 			during[t.Target.Name] = with(during[t.Target.Name], name, &value)
 		}
-		carried, _ := carry.Configs(img, t.Push, t.topic, t.there.Configs, r.link.Settings().Configs.Include)
+		carried, _ := carry.Configs(img, t.Push, t.topic, t.there.Configs, include)
 		for name, value := range carried {
 			after[t.Target.Name] = with(after[t.Target.Name], name, &value)
 		}
@@ -295,7 +318,7 @@ func (r *preparer) mayDelete(ctx context.Context, target source.Target, jobs []*
 	for i, j := range jobs {
 		trials[i] = trial{job: j, there: found[j.Target.Name]}
 	}
-	refusals, err := r.assessor.try(ctx, r.broker.Metadata.Image(), target, trials)
+	refusals, err := tryPushes(ctx, r.broker.Metadata.Image(), target, r.link.Settings().Configs.Include, trials)
 	if err != nil {
 		return nil, err
 	}

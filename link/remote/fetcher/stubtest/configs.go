@@ -21,7 +21,7 @@ var topicDefaults = map[string]string{
 	"max.message.bytes": "1048588", "message.timestamp.after.max.ms": "3600000", "message.timestamp.before.max.ms": endless,
 	"message.timestamp.type": "CreateTime", "min.cleanable.dirty.ratio": "0.5", "min.compaction.lag.ms": "0", "min.insync.replicas": "1",
 	"retention.bytes": "-1", "retention.ms": "604800000", "segment.bytes": "1073741824", "segment.ms": "604800000",
-	"unclean.leader.election.enable": "false", "local.retention.ms": "-2",
+	"unclean.leader.election.enable": "false", "local.retention.ms": "-2", "remote.storage.enable": "false",
 }
 
 // brokerDefaults also has the levels of two features.
@@ -105,7 +105,8 @@ func (c *Cluster) configure(name string, changes map[string]string, validateOnly
 }
 
 func (c *Cluster) checkConfigs(topic string, set map[string]string) kafka.ErrorCode {
-	return cmp.Or(when(config.Topic.Check(set) != nil, kafka.InvalidConfig),
+	canTier := c.settings["remote.log.storage.system.enable"] == "true" && merged(c.defaults, set)["cleanup.policy"] == "delete"
+	return cmp.Or(when(config.Topic.Check(set) != nil || set["remote.storage.enable"] == "true" && !canTier, kafka.InvalidConfig),
 		when(c.policy != nil && !isInternal(topic) && c.policy(topic, set) != nil, kafka.PolicyViolation))
 }
 
