@@ -170,23 +170,25 @@ func (m *realMove) service(name, input, output string) *moveApp {
 	}}
 }
 
-// archive has no group. It stores its offsets with its results, and fails if a Kafka does not have them.
-func (m *realMove) archive() *moveApp {
+func (m *realMove) archive() *moveApp { return m.ownOffsets("archive", moveArchived...) }
+
+// ownOffsets has no group. It stores its offsets with its results, and fails if a Kafka does not have them.
+func (m *realMove) ownOffsets(name string, topics ...string) *moveApp {
 	return &moveApp{start: func(address string) func() {
 		from := map[string]map[int32]kgo.Offset{}
-		for _, topic := range moveArchived {
+		for _, topic := range topics {
 			from[topic] = map[int32]kgo.Offset{}
 			for p := range int32(movePartitions) {
 				from[topic][p] = kgo.NewOffset().AtStart()
 			}
 		}
-		for _, r := range m.get(m.read, "archive") {
+		for _, r := range m.get(m.read, name) {
 			from[r.Topic][r.Partition] = kgo.NewOffset().At(r.Offset + 1)
 		}
 		client := m.client(address, "archive", kgo.ConsumePartitions(from), kgo.ConsumeResetOffset(kgo.NoResetOffset()))
-		return m.repeat("archive", client, func(stopping context.Context) error {
+		return m.repeat(name, client, func(stopping context.Context) error {
 			records, err := polled(stopping, client)
-			m.add(m.read, "archive", records...)
+			m.add(m.read, name, records...)
 			return err
 		})
 	}}

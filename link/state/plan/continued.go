@@ -37,10 +37,10 @@ func FindLock(f LockFacts) (found FoundLock) {
 	writers, stopsWriters := f.denies(aclWrite, extra)
 	readers, stopsReaders := f.denies(aclRead, extra)
 	var allows []ACL
-	readAll := pass[0]
-	readAll.Principal, readAll.Operation = everybody, aclRead
-	for _, a := range append(pass, readAll) {
-		if f.MayBeOpen && slices.Contains(extra, pass[0]) && slices.Contains(extra, a) {
+	// Beside copied ACLs, an ALLOW for hawser keeps its access, and is no lock.
+	passLocks := f.MayBeOpen && slices.Contains(extra, pass[0]) && (len(f.Target) == 1 || slices.Contains(extra, ReadAll(f.Topic)))
+	for _, a := range append(pass, ReadAll(f.Topic)) {
+		if passLocks && slices.Contains(extra, a) {
 			allows = append(allows, a)
 		}
 	}

@@ -48,7 +48,8 @@ func (e *execution) planFirstCopy(ctx context.Context, c candidate) {
 	}
 	m := c.rec.Merge
 	fills := gap > 0 && c.plan.Method.KeepsOffsets()
-	if c.wasReadable() && (c.facts.Known || max(gap, holes) <= plan.GapMax) { // readers may still run there
+	mayHaveReaders := c.wasReadable() && (c.facts.Known || max(gap, holes) <= plan.GapMax)
+	if mayHaveReaders || m.Continued {
 		fills, m.Fill = false, nil
 	}
 	m.HidesStart = fills && e.knowsWaves(ctx)
@@ -77,6 +78,8 @@ func (a *assessment) missedBefore() []meta.MissedOffsets {
 	for p, s := range a.facts.Parts {
 		if a.wasReadable() {
 			list[p].Count += int64(max(s.Start-max(list[p].Below, stored.PartOf(a.old, int32(p)).Local), 0))
+		} else if a.rec.Merge.Continued {
+			list[p].Count = int64(max(s.Start-s.Target.End, 0))
 		}
 		list[p].Below = s.Start
 	}

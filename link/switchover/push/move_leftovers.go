@@ -9,9 +9,11 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/access"
 	"github.com/hawserio/hawser/link/state/footprint"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/switchover/carry"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -67,7 +69,13 @@ func (e *execution) readLocks(ctx context.Context, target source.Target, list []
 
 // mayBeOpen reports whether an ALLOW for hawser can be a lock. On a closed target, it is a permission.
 func (e *execution) mayBeOpen(ctx context.Context, target source.Target, acls []plan.ACL) (bool, error) {
-	return len(acls) > 0, nil
+	if !slices.ContainsFunc(acls, func(a plan.ACL) bool {
+		return a.Principal == e.principal && a.ResourceType == access.Topic && !a.IsPattern()
+	}) {
+		return false, nil
+	}
+	found, err := carry.ReadTarget(ctx, target, e.link.Settings(), access.Probes{Principal: e.principal, ACLs: acls})
+	return found.Default != access.Closed, err
 }
 
 func (e *execution) typed(img *meta.Image, command []string) string {
