@@ -99,24 +99,37 @@ func entriesOf(text string, findings []api.Finding) (entries []string) {
 }
 
 func acknowledgeFindings(ctx context.Context, c *client.Client, link string, given []string) error {
-	const key = "check.acknowledged"
 	report, _ := c.Readiness(ctx, link, false) // it only tells a subject from a list
 	var entries []string
 	for _, text := range given {
 		entries = append(entries, entriesOf(text, report.Findings)...)
 	}
-	configs, err := c.LinkConfigs(ctx, link)
+	before, err := acknowledged(ctx, c, link)
 	if err != nil {
 		return err
 	}
+	return c.AlterLinkConfigs(ctx, link, []api.AlterConfig{{Name: acknowledgedKey, Value: new(withEntries(before, entries))}}, client.Do)
+}
+
+const acknowledgedKey = "check.acknowledged"
+
+// acknowledged returns the value of that config.
+func acknowledged(ctx context.Context, c *client.Client, link string) (string, error) {
+	configs, err := c.LinkConfigs(ctx, link)
 	for _, cfg := range configs {
-		if cfg.Name == key && cfg.Value != nil && *cfg.Value != "" {
-			entries = append(entries, strings.Split(*cfg.Value, ",")...)
+		if cfg.Name == acknowledgedKey {
+			return text(cfg.Value), err
 		}
 	}
-	slices.Sort(entries)
-	value := strings.Join(slices.Compact(entries), ",")
-	return c.AlterLinkConfigs(ctx, link, []api.AlterConfig{{Name: key, Value: &value}}, client.Do)
+	return "", err
+}
+
+// withEntries adds entries to the value of a list.
+func withEntries(list string, entries []string) string {
+	if list != "" {
+		entries = slices.Concat(entries, strings.Split(list, ","))
+	}
+	return strings.Join(slices.Compact(slices.Sorted(slices.Values(entries))), ",")
 }
 
 func (a *app) printReadiness(report api.Readiness, all bool) error {

@@ -61,18 +61,26 @@ func (f *linkCreateFlags) newTarget(warnings io.Writer) (*api.NewTarget, error) 
 }
 
 // agreeToNewMove shows the plan of a new link that has a target. It reports whether the link is to be created.
-func (a *app) agreeToNewMove(ctx context.Context, c *client.Client, link client.NewLink, yes bool) (bool, error) {
-	preview, err := c.PreviewLink(ctx, link)
+func (a *app) agreeToNewMove(ctx context.Context, c *client.Client, link *client.NewLink, yes bool) (bool, error) {
+	preview, err := c.PreviewLink(ctx, *link)
 	if err != nil {
 		return false, err
 	}
 	if preview.Move == nil {
 		return false, errors.New("this broker cannot move topics to a target. Upgrade it")
 	}
+	if shown := preview.Move.Acknowledgements; len(shown) > 0 {
+		set := map[string]string{}
+		for _, one := range link.Body.Configs {
+			set[one.Name] = text(one.Value)
+		}
+		set[acknowledgedKey] = withEntries(set[acknowledgedKey], shown)
+		link.Body.Configs = configData(set)
+	}
 	return a.agreeToMove(ctx, *preview.Move, link.ValidateOnly, yes)
 }
 
-// agreeToTarget does the same for an update that gives a link its target. Other updates need no plan.
+// agreeToTarget does the same for an update that gives a link its target. Other updates need no plan. It adds to set what the plan acknowledges.
 func (a *app) agreeToTarget(ctx context.Context, c *client.Client, link string, set map[string]string, changes []api.AlterConfig, dryRun, yes bool) error {
 	if set[config.TargetLink] == "" {
 		return nil
@@ -81,6 +89,14 @@ func (a *app) agreeToTarget(ctx context.Context, c *client.Client, link string, 
 	if err == nil {
 		_, err = a.agreeToMove(ctx, p, dryRun, yes)
 	}
+	if err != nil || len(p.Acknowledgements) == 0 {
+		return err
+	}
+	before, isGiven := set[acknowledgedKey]
+	if !isGiven {
+		before, err = acknowledged(ctx, c, link)
+	}
+	set[acknowledgedKey] = withEntries(before, p.Acknowledgements)
 	return err
 }
 

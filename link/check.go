@@ -191,6 +191,11 @@ func (r *runner) checkedTarget(img *meta.Image) *readiness.Target {
 	t.Access = func(ctx context.Context) []plan.AccessNote {
 		return cmp.Or(r.targetState(ctx), &plan.TargetState{}).Access
 	}
+	for _, p := range stored.PushesOver(img, stored.TargetOf(img, r.id).ID) {
+		if p.Merged().Marked {
+			t.Marked = append(t.Marked, p.Target.Name)
+		}
+	}
 	for _, a := range img.ACLs {
 		if carry.OfMove(img, r.id, a) {
 			t.Copied[stored.PlanACL(a)] = true

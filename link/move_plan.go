@@ -81,6 +81,7 @@ func (ls *Links) planMove(ctx context.Context, img *meta.Image, move, target *me
 	asked.Image, asked.MoveID, asked.TargetID = img, move.ID, target.ID
 	// Asking would raise the feature level. During an upgrade, a topic that needs it only waits.
 	asked.MoveTerms = push.MoveTerms{Link: move.Name, TargetLink: target.Name, Acknowledged: set.Acknowledged, IsUpgraded: func() bool { return true }}
+	asked.Start = mirrorStarts(img, from, move, set.StartSpec)
 	taken, err := chooseMoved(ctx, img, from, move, set, &asked)
 	if err != nil {
 		return none, unreachable("list the topics of the source cluster", err)
@@ -95,6 +96,7 @@ func (ls *Links) planMove(ctx context.Context, img *meta.Image, move, target *me
 	}
 	maps.Copy(survey.Refused, taken)
 	w := moveWords{MoveSurvey: survey, set: set, from: settings.SourceOf(move), to: settings.SourceOf(target)}
+	w.brokers = len(to.BrokerIDs())
 	w.fits = survey.Bytes == nil || ls.broker.Partitions.Room(*survey.Bytes) == nil
 	p := w.plan()
 	acls := accessPlan{img: img, move: move, target: target, from: from, to: to, set: set, setThere: setThere, principal: asked.Principal, topics: asked.Topics}
@@ -139,6 +141,7 @@ type moveWords struct {
 	set      settings.Settings
 	from, to api.LinkCluster
 	fits     bool // on the disk
+	brokers  int  // of the target
 }
 
 func line(verb, format string, args ...any) api.PlanLine {

@@ -2,37 +2,99 @@ package link
 
 import (
 	"cmp"
+	"context"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/switchover/explain"
+	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest/api"
 )
 
 // costlyFrom is the time from which a plan names a topic. It names at most costlyShown.
 const costlyFrom, costlyShown = time.Minute, 5
 
-// count adds the topics that can move to a plan, and what they cost.
-func (w moveWords) count(p *api.MovePlan) {
-	var sum plan.MoveCost
-	times := map[string]time.Duration{}
-	for _, t := range w.Topics {
-		if w.Refused[t.Name] != "" {
-			continue
+// mirrorStarts implements push.MoveAsked.Start.
+func mirrorStarts(img *meta.Image, from Source, move *meta.Link, text string) func(context.Context, kafka.TopicPartition, plan.Bounds) (kafka.Offset, error) {
+	return func(ctx context.Context, tp kafka.TopicPartition, at plan.Bounds) (kafka.Offset, error) {
+		spec, err := settings.ParseStart(text)
+		if m := img.Mirrors[img.TopicIDs[tp.Topic]]; m != nil {
+			spec, err = settings.ParseStart(m.StartSpec)
+			if spec == settings.StartLatest { // it has got records since, at most for as long as its link exists
+				spec = move.CreatedMs
+			}
 		}
-		cost := t.Cost(w.Fills)
-		p.Topics, p.Partitions, sum = p.Topics+1, p.Partitions+len(t.Parts), sum.Plus(cost)
-		if t.Translated {
-			p.Translated = append(p.Translated, t.Name)
-		} else if cost.Time(w.RoundTrip) >= costlyFrom {
-			times[t.Name] = cost.Time(w.RoundTrip)
+		switch {
+		case err != nil, spec == settings.StartEarliest:
+			return at.Start, err
+		case spec == settings.StartLatest:
+			return at.High, nil
+		}
+		return startOf(ctx, from, tp, spec)
+	}
+}
+
+// moveCosts is what the topics cost that can move.
+type moveCosts struct {
+	moveWords
+	in     plan.MoveSetting
+	limit  string // the config that gives in.Rate
+	topics []plan.MoveTopic
+	each   map[string]plan.MoveCost
+	sum    plan.MoveCost
+}
+
+func (w moveWords) costs() moveCosts {
+	c := moveCosts{moveWords: w, limit: config.BacklogLimit, each: map[string]plan.MoveCost{},
+		in: plan.MoveSetting{RoundTrip: w.RoundTrip, Brokers: w.brokers, Rate: w.set.Fetch.BacklogMax}}
+	if all := w.set.Fetch.RateMax; all > 0 && (c.in.Rate <= 0 || all < c.in.Rate) {
+		c.limit, c.in.Rate = "link.max.bytes.per.second", all
+	}
+	for _, t := range w.Topics {
+		if w.Refused[t.Name] == "" {
+			c.topics, c.in.Partitions = append(c.topics, t), c.in.Partitions+len(t.Parts)
 		}
 	}
-	p.OffsetsToFill, p.FillMs = sum.BelowStart+sum.Holes, sum.Time(w.RoundTrip).Milliseconds()
-	p.Costs = slices.Concat([]api.PlanLine{w.disk()}, w.offsets(sum, times))
+	for _, t := range c.topics {
+		c.each[t.Name] = t.Cost(c.in)
+		c.sum = c.sum.Plus(c.each[t.Name])
+	}
+	return c
+}
+
+// count adds the topics that can move to a plan, and what they cost.
+func (w moveWords) count(p *api.MovePlan) {
+	c := w.costs()
+	p.Topics, p.Partitions = len(c.topics), c.in.Partitions
+	p.Translated = c.named(func(t plan.MoveTopic) bool { return t.Translated })
+	p.Marked = c.named(func(t plan.MoveTopic) bool { return c.each[t.Name].Markers > 0 })
+	p.OffsetsToFill, p.FillMs = c.sum.BelowStart+c.sum.Fillers+c.sum.Markers, c.sum.OffsetTime(c.in).Milliseconds()
+	p.TimeMs, p.TargetBytes, p.FillerBytes = c.sum.Time(c.in).Milliseconds(), c.sum.TargetBytes(), c.sum.FillerBytes
+	p.Costs = slices.Concat(c.time(), []api.PlanLine{c.disk(), c.target(), c.starts(), c.holes()}, c.markers(p.Marked))
+	for _, t := range c.topics {
+		if excess := c.each[t.Name].Excess; excess > 0 {
+			p.Acknowledgements = append(p.Acknowledgements, api.Acknowledgement(plan.ManyMarkers, t.Name))
+			p.Costs = append(p.Costs, line("Warning", "%s has %s, and its markers take %s on each replica (%s).", t.Name, explain.Size(t.Bytes),
+				explain.Size(excess), plan.ManyMarkers))
+		}
+	}
+	p.Costs = append(p.Costs, c.slowest()...)
+}
+
+func (c moveCosts) named(is func(plan.MoveTopic) bool) []string {
+	names := []string{}
+	for _, t := range c.topics {
+		if is(t) {
+			names = append(names, t.Name)
+		}
+	}
+	return names
 }
 
 func about(d time.Duration) string {
@@ -42,38 +104,91 @@ func about(d time.Duration) string {
 	return "about " + explain.Duration(&d)
 }
 
-func (w moveWords) disk() api.PlanLine {
-	switch {
-	case w.Bytes == nil:
-		return line("Disk", "Hawser stores one copy of the topics. Their size is unknown, because that needs DESCRIBE on the source cluster.")
-	case !w.fits:
-		return line("Disk", "Hawser stores one copy of the topics: %s. Its disk has less room, so mirror fewer topics at a time.", explain.Size(*w.Bytes))
+func (c moveCosts) time() []api.PlanLine {
+	lines := []api.PlanLine{line("Time", "The first copy takes %s. That assumes one hawser broker, one free core there and on each broker of the "+
+		"target, the present round trip, and no new records.", about(c.sum.Time(c.in)))}
+	if c.in.Rate <= 0 {
+		return lines
 	}
-	return line("Disk", "Hawser stores one copy of the topics: %s.", explain.Size(*w.Bytes))
+	return append(lines, line("Limit", "Hawser reads the source at up to %g MB/s, which takes %s of that. To raise it, set %s.", float64(c.in.Rate)/1e6,
+		about(c.sum.LimitTime(c.in)), c.limit))
 }
 
-func (w moveWords) offsets(sum plan.MoveCost, times map[string]time.Duration) []api.PlanLine {
+func (c moveCosts) disk() api.PlanLine {
+	disk := line("Disk", "Hawser stores one copy of the topics. Their size is unknown, because that needs DESCRIBE on the source cluster. The "+
+		"other figures come from a sample.")
+	if c.Bytes != nil {
+		disk = line("Disk", "Hawser stores one copy of the topics: %s.", explain.Size(*c.Bytes))
+	}
+	if tiered := c.named(func(t plan.MoveTopic) bool { return t.Tiered }); len(tiered) > 0 {
+		disk.Text += " Kafka does not tell what tiered storage has of " + explain.List(tiered) + ", so only a sample counts that."
+	}
+	if !c.fits {
+		disk.Text += " Its disk has less room. To move more than one disk holds, start hawser with a bucket (hawser.store.url). Or move fewer topics " +
+			"at a time, and delete hawser's copies of those that have moved."
+	}
+	return disk
+}
+
+func (c moveCosts) target() api.PlanLine {
+	target := line("Target", "It stores %s for each replica.", explain.Size(c.sum.TargetBytes()))
+	if c.sum.FillerBytes > 0 {
+		target.Text += " Fillers add up to " + explain.Size(c.sum.FillerBytes) + " until Kafka removes them."
+	}
+	return target
+}
+
+func (c moveCosts) starts() api.PlanLine {
 	starts := line("Starts", "All logs start at offset 0.")
-	if sum.BelowStart > 0 {
-		starts = line("Starts", "The target must use up %s below the log starts. That takes %s of its CPU.", explain.Count(int(sum.BelowStart), "offset"),
-			about(sum.StartTime))
+	if c.sum.BelowStart > 0 {
+		starts = line("Starts", "The target must use up %s below the log starts.", explain.Count(int(c.sum.BelowStart), "offset"))
 	}
+	if c.LeftOut > 0 {
+		starts.Text += " " + settings.KeyStartSpec + " leaves out the records of " + explain.Count(int(c.LeftOut), "offset") + "."
+	}
+	return starts
+}
+
+func (c moveCosts) holes() api.PlanLine {
 	holes := line("Holes", "A sample has found no offsets without a record.")
-	if sum.Holes > 0 {
-		holes = line("Holes", "By a sample, transactions and compaction have left %s without a record. That takes %s.",
-			explain.Count(int(sum.Holes), "offset"), about(max(sum.HoleTime, sum.Wait(w.RoundTrip))))
+	if n := c.sum.Fillers + c.sum.Markers; n > 0 {
+		holes = line("Holes", "By a sample, transactions and compaction have left %s without a record.", explain.Count(int(n), "offset"))
 	}
-	if w.Unsampled > 0 {
-		holes.Text += " The sample leaves out the " + explain.Count(w.Unsampled, "smallest topic") + "."
+	if filled := c.named(func(t plan.MoveTopic) bool { return c.each[t.Name].Fillers > 0 }); len(filled) > 0 {
+		holes.Text += " Nobody can read " + explain.List(filled) + " on the target until its cleaner has removed the fillers."
 	}
-	if len(times) == 0 {
-		return []api.PlanLine{starts, holes}
+	if c.Unsampled > 0 {
+		holes.Text += " The sample leaves out the " + explain.Count(c.Unsampled, "smallest topic") + "."
 	}
-	names := slices.SortedFunc(maps.Keys(times), func(a, b string) int { return cmp.Or(cmp.Compare(times[b], times[a]), cmp.Compare(a, b)) })
+	return holes
+}
+
+func (c moveCosts) markers(marked []string) []api.PlanLine {
+	if len(marked) == 0 {
+		return nil
+	}
+	reasons := map[string]string{}
+	for _, t := range c.topics {
+		if t.Compacted && t.NoFillers != "" && c.each[t.Name].Markers > 0 {
+			reasons[t.Name] = "Fillers cannot replace the markers: " + t.NoFillers + "."
+		}
+	}
+	return append([]api.PlanLine{line("Markers", "The target gets %s of transaction markers in %s. %s A topic in %s gets none, but other offsets.",
+		explain.Size(c.sum.Markers*plan.MarkerBytes), strings.Join(marked, ", "), plan.MarkerEffects, config.TranslatedTopics)},
+		byReason("Markers", reasons)...)
+}
+
+func (c moveCosts) slowest() []api.PlanLine {
+	timeOf := func(name string) time.Duration { return c.each[name].OffsetTime(c.in) }
+	names := slices.SortedFunc(maps.Keys(c.each), func(a, b string) int { return cmp.Or(cmp.Compare(timeOf(b), timeOf(a)), cmp.Compare(a, b)) })
 	var costly []string
 	for _, name := range names[:min(len(names), costlyShown)] {
-		costly = append(costly, name+" ("+about(times[name])+")")
+		if timeOf(name) >= costlyFrom {
+			costly = append(costly, name+" ("+about(timeOf(name))+")")
+		}
 	}
-	return []api.PlanLine{starts, holes, line("Slowest", "%s. If no application stores the offsets of such a topic, list it in %s.", some(costly),
-		config.TranslatedTopics)}
+	if len(costly) == 0 {
+		return nil
+	}
+	return []api.PlanLine{line("Slowest", "%s. If no application stores the offsets of such a topic, list it in %s.", some(costly), config.TranslatedTopics)}
 }

@@ -131,6 +131,8 @@ type PushMerge struct {
 	Move kafka.TopicID `json:"move,omitzero"`
 	// Settled says that such a push has compared all records once, so that the target applies retention and compaction.
 	Settled bool `json:"settled,omitempty"`
+	// Marked says that such a push has written markers.
+	Marked bool `json:"marked,omitempty"`
 	// Discards says that the operator has asked to delete its incomplete copy on the target.
 	Discards bool `json:"discards,omitempty"`
 	// Declared says that the owner of a move's target has created the topic. It keeps its own configs, and hawser never deletes it (rule F28).
@@ -155,6 +157,8 @@ type PushMerge struct {
 type PushFill struct {
 	Step  string     `json:"step"` // a link/state/plan.FillStep
 	Parts []FillPart `json:"parts,omitempty"`
+	// Saves is the bytes of the markers that the fillers replace, if a move needs an acknowledgement for so many (rule F30).
+	Saves int64 `json:"saves,omitempty"`
 }
 
 // FillPart is one partition of a PushFill. It has the fields of link/state/plan.FillPart, which explains them.
@@ -163,6 +167,7 @@ type FillPart struct {
 	Rolled kafka.Offset `json:"rolled,omitempty"`
 	Ms     int64        `json:"ms,omitempty"`
 	Filled kafka.Offset `json:"filled,omitempty"`
+	Ahead  bool         `json:"ahead,omitempty"`
 }
 
 // Merged returns Merge, or its zero value.

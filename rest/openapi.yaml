@@ -1927,7 +1927,12 @@ components:
         partitions: {type: integer}
         bytes: {type: integer, format: int64, nullable: true, description: What this cluster would store. Null if the source does not tell}
         offsets_to_fill: {type: integer, format: int64, description: 'Offsets without a record, which the target must use up'}
-        fill_ms: {type: integer, format: int64, description: An estimate of the least time for them}
+        fill_ms: {type: integer, format: int64, description: An estimate of the time for them}
+        time_ms: {type: integer, format: int64, description: An estimate of the whole first copy}
+        target_bytes: {type: integer, format: int64, description: What each replica on the target stores afterwards}
+        filler_bytes: {type: integer, format: int64, description: What fillers add to that until Kafka removes them}
+        marked: {type: array, items: {type: string}, description: Topics that get transaction markers}
+        acknowledgements: {type: array, items: {type: string}, description: 'Findings that the plan shows. To confirm them, add them to check.acknowledged'}
         translated: {type: array, items: {type: string}, description: Topics that get other offsets}
         refused: {type: array, items: {type: string}, description: Topics that would stop}
         costs: {type: array, items: {$ref: '#/components/schemas/PlanLine'}}
@@ -2858,6 +2863,10 @@ components:
                 lag: {type: integer, format: int64, nullable: true, description: In offsets. Null if unknown}
                 rpo_ms: {type: integer, format: int64, nullable: true}
                 topics_failing: {type: integer}
+                bytes_copied: {type: integer, format: int64, nullable: true, description: What the target has of these topics}
+                bytes: {type: integer, format: int64, nullable: true, description: Their size}
+                bytes_per_second: {type: integer, format: int64, nullable: true, description: The rate of the copy in the last 20 s}
+                left_ms: {type: integer, format: int64, nullable: true, description: The time until the target has caught up}
         view: {$ref: '#/components/schemas/LinkView'}
         live: {type: string, enum: [SOURCE, HERE, BOTH]}
         clusters: {$ref: '#/components/schemas/LinkClusters'}

@@ -6,7 +6,7 @@ import { make } from "./dom.js";
 import { attempt, button, checkbox, field, focusTitle, input, message, Mistake, notices, press, radios, select, stepList, whyOff } from "./form.js";
 import { back } from "./list.js";
 import { starts } from "./map_page.js";
-import { drawMove, targetStep } from "./new_move.js";
+import { acknowledge, drawMove, targetStep } from "./new_move.js";
 import { commands, yaml } from "./recipe.js";
 import { state } from "./state.js";
 import { purposes } from "./status.js";
@@ -123,6 +123,7 @@ export function newLinkPage(box, wanted) {
       const draft = { name: link.name, configs, secrets: found.secret_configs, topics: chosen.topics, admin: Boolean(link.admin), target: link.target };
       said.say(moves() ? "Reading both clusters. Nothing is changed …" : "");
       const planned = moves() ? await preview(link.name, request(draft)) : found;
+      acknowledge(draft.configs, planned.move);
       show("Summary", "Check, and create the link", summary(draft, chosen.words, planned.warnings || [], planned.move), "Create link", () => create(draft, link.admin), () => askTopics(link, found));
     }, moves() ? () => askTarget(link, found) : askConnection);
   /** @param {import("./recipe.js").Draft} d @param {object[] | undefined} admin */

@@ -27,3 +27,9 @@ export function drawMove(plan) {
     make("div", "parts-of-plan", part("What it costs", labelled(plan.costs), ""), part("What the target refuses", labelled(plan.refusals), "loses"),
     part("What hawser does on the target", plan.steps, ""))];
 }
+
+// acknowledge adds the findings that a plan shows to the configs of its link.
+/** @param {Record<string, string>} configs @param {import("./types.js").MovePlan} [plan] */
+export function acknowledge(configs, plan) {
+  if (plan?.acknowledgements) configs["check.acknowledged"] = [configs["check.acknowledged"], ...plan.acknowledgements].filter(Boolean).join(",");
+}

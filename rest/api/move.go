@@ -13,9 +13,17 @@ type MovePlan struct {
 	Partitions int    `json:"partitions"`
 	// Bytes is what this cluster would store. It is nil if the source does not tell.
 	Bytes *int64 `json:"bytes"`
-	// OffsetsToFill have no record, and FillMs estimates the least time for them.
+	// OffsetsToFill have no record, and FillMs estimates the time for them.
 	OffsetsToFill int64 `json:"offsets_to_fill"`
 	FillMs        int64 `json:"fill_ms"`
+	// TimeMs estimates the whole first copy. Each replica on the target then has TargetBytes, and up to FillerBytes more before.
+	TimeMs      int64 `json:"time_ms"`
+	TargetBytes int64 `json:"target_bytes"`
+	FillerBytes int64 `json:"filler_bytes"`
+	// Marked has the topics that get transaction markers.
+	Marked []string `json:"marked,omitempty"`
+	// Acknowledgements are findings that the plan shows. A client adds them to check.acknowledged when its user confirms the plan.
+	Acknowledgements []string `json:"acknowledgements,omitempty"`
 	// Translated has the topics that get other offsets, and Refused those that would stop.
 	Translated []string `json:"translated"`
 	Refused    []string `json:"refused"`

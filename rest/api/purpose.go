@@ -57,6 +57,11 @@ type TargetFlow struct {
 	Lag           *int64 `json:"lag"`    // in offsets; nil if unknown
 	RPOMs         *int64 `json:"rpo_ms"` // nil if unknown
 	TopicsFailing int    `json:"topics_failing"`
+	// The target has BytesCopied of Bytes, and needs LeftMs for the rest. All are estimates, and nil if unknown.
+	BytesCopied    *int64 `json:"bytes_copied"`
+	Bytes          *int64 `json:"bytes"`
+	BytesPerSecond *int64 `json:"bytes_per_second"`
+	LeftMs         *int64 `json:"left_ms"`
 }
 
 // Succeeds reports whether 'hawser link status' exits with 0.

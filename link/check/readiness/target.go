@@ -34,6 +34,8 @@ type Target struct {
 	Copied map[plan.ACL]bool
 	// Access returns what the last sync of ACLs and quotas has narrowed or left out. It can be nil.
 	Access func(context.Context) []plan.AccessNote
+	// Marked has the topics that have got markers there.
+	Marked []string
 	// Move is the ID of the migration. Logins are how the two links log in.
 	Move   kafka.TopicID
 	Logins []plan.Listener
@@ -91,6 +93,7 @@ func (f findings) forTarget(here Here, there There) findings {
 	for _, n := range target.Access {
 		f.add(map[bool]string{true: Error, false: Warning}[n.IsError], n.Code, n.Subject, n.Fix, "%s", n.Text)
 	}
+	f.targetMarkers(here.Target)
 	if target.Brokers.Count == 0 {
 		return f
 	}

@@ -40,8 +40,10 @@ type Survey struct {
 	// Holes estimates the runs of offsets without a record that the target lacks, and EarlierHoles those that it has already.
 	Holes, EarlierHoles int64
 	// Empty estimates the offsets in all those runs. Fill says which of them could get fillers, in a compacted topic.
-	Empty int64
-	Fill  FillPart
+	Empty    int64
+	Fill     FillPart
+	Unfilled HoleCount `json:",omitzero"`  // those after Fill.To
+	Bytes    int64     `json:",omitempty"` // of the partition here
 
 	Unmirrored Unmirrored
 	Copy       bool // the target is not a known topic, but begins with records of this one
@@ -106,10 +108,7 @@ func (p PushPlan) FillTime() time.Duration {
 func (p *PushPlan) UseFillers(parts []Survey) {
 	p.Trips = 0
 	for _, s := range parts {
-		if s.End > s.Start { // the holes after the fillers get markers
-			share := float64(s.End-max(s.Fill.Rolled, s.Start)) / float64(s.End-s.Start)
-			p.Trips = max(p.Trips, 2*int64(share*float64(s.Holes+s.EarlierHoles)))
-		}
+		p.Trips = max(p.Trips, 2*s.Markers(true).Runs)
 	}
 }
 

@@ -42,12 +42,20 @@ func (s FillStep) MayShow() bool { return s.Open() && s != FillPlanned && s != R
 type FillPart struct {
 	// Holes below To get fillers, and later ones markers. The two do not exclude each other, so all writers must agree on it.
 	To kafka.Offset
-	// The record before Rolled has at least the timestamp Ms. Nothing below To is newer than Ms-RollAge.
+	// The record before Rolled has at least the timestamp Ms. Nothing below To is newer than Ms-RollAge, unless Ahead is set.
 	Rolled kafka.Offset
 	Ms     int64
 	// Filled is the end of the last filler that a comparison has found.
 	Filled kafka.Offset
+	// Ahead says that a few batches below To are newer. None of them must begin a segment, because no later one could begin the next.
+	Ahead bool
 }
+
+// IsAhead reports whether a record below To is such a newer one.
+func (p FillPart) IsAhead(ms int64) bool { return p.Ahead && ms > p.Ms-RollAge }
+
+// FillersAtOnce is the number of records in a full batch of fillers. Kafka keeps them all in memory, so more are slower.
+const FillersAtOnce = 1 << 16
 
 // RollAge is how much newer than the first batch of a segment another must be to begin the next one, in ms, if segment.ms is 1.
 const RollAge = 2
@@ -67,13 +75,14 @@ func (p FillPart) Limit(s FillStep) kafka.Offset {
 // From these numbers on, markers cost more than the wait for the cleaner: runs of holes in one partition, and holes in the topic.
 const fillRuns, fillHoles = 500, 1_000_000
 
-// WorthFilling reports whether a new topic gets fillers.
-func WorthFilling(parts []Survey) bool {
+// WorthFilling reports whether a new topic gets fillers. In a move, one hole is enough, because applications can notice markers.
+func WorthFilling(parts []Survey, moves bool) bool {
 	var holes int64
 	for _, s := range parts {
 		if s.Fill.To > 0 {
 			holes += s.Empty
-			if s.Holes+s.EarlierHoles >= fillRuns || holes >= fillHoles {
+			sparesMarkers := moves && s.Empty > s.Unfilled.Empty
+			if sparesMarkers || s.Holes+s.EarlierHoles >= fillRuns || holes >= fillHoles {
 				return true
 			}
 		}
@@ -100,19 +109,11 @@ func FillConfigs(s FillStep, lasting map[string]string) map[string]string {
 	return nil
 }
 
+// AheadConfigs keeps timestamps from beginning segments, while a topic with FillPart.Ahead gets its fillers.
+func AheadConfigs() map[string]string { return map[string]string{segmentMs: unlimited} }
+
 // ChangesFill reports whether FillConfigs decides about a config that CopyConfigs leaves alone.
 func ChangesFill(name string) bool { return name == segmentMs || name == dirtyRatio }
-
-// CannotClean says why the cleaner would not remove the fillers of a topic with these configs, or must not run. It is empty if it can.
-func CannotClean(configs map[string]string) string {
-	switch lag := configs["min.compaction.lag.ms"]; {
-	case !Compacts(configs[cleanupPolicy]):
-		return "the topic is not compacted there"
-	case lag != "" && lag != "0":
-		return "the topic has min.compaction.lag.ms"
-	}
-	return ""
-}
 
 // IsReadLock reports whether an entry of a lock is one of ReadLock.
 func (a ACL) IsReadLock() bool { return a.Permission == aclDeny && a.Operation == aclRead }

@@ -9,8 +9,10 @@ const (
 	// A credit counts the times for joining one batch that sending unchanged has saved. The first appends to a partition are slow, so it
 	// begins with firstCredit. One pause of a broker costs at most lossMax.
 	firstCredit, creditMax, lossMax = 12, 64, 4
+	retryCredit                     = 3
 	// A partition that joins tries again in the next second. That period doubles up to retryDoublings times.
 	retryDoublings = 3
+	joinedLife     = time.Minute
 )
 
 // JoinChoice decides whether one partition joins its compressed batches. The zero value does not.
@@ -18,6 +20,14 @@ type JoinChoice struct {
 	saved    float64 // the credit, without firstCredit
 	failures int
 	retryAt  time.Time
+	// joined is what a batch has really taken when it was joined. On a busy machine, that is much more than its CPU time.
+	joined   time.Duration
+	joinedAt time.Time
+}
+
+// NoteJoined sets that time, as the batch's share among all partitions.
+func (c *JoinChoice) NoteJoined(round time.Time, took time.Duration) {
+	c.joined, c.joinedAt = took, round
 }
 
 // Joins reports the choice for the round that ends at a time.
@@ -29,6 +39,9 @@ func (c *JoinChoice) Note(round time.Time, waited, joining time.Duration) {
 	if c.Joins(round) {
 		return
 	}
+	if round.Sub(c.joinedAt) < joinedLife {
+		joining = max(joining, c.joined)
+	}
 	c.saved = min(c.saved+max(1-float64(waited)/float64(joining), -lossMax), creditMax)
 	if c.saved == creditMax {
 		c.failures = 0
@@ -39,5 +52,5 @@ func (c *JoinChoice) Note(round time.Time, waited, joining time.Duration) {
 	// All partitions try in the same round. Otherwise, each would measure the large batches of the others.
 	period := time.Second << c.failures
 	c.retryAt = round.Truncate(period).Add(period)
-	c.saved, c.failures = 1-firstCredit, min(c.failures+1, retryDoublings)
+	c.saved, c.failures = retryCredit-firstCredit, min(c.failures+1, retryDoublings)
 }

@@ -178,6 +178,7 @@ type TargetCopy struct {
 	// nil if it is unknown.
 	Lag          *int64         `json:",omitempty"`
 	Behind, Left *time.Duration `json:",omitempty"`
+	Progress     *CopyProgress  `json:",omitempty"` // nil if it is unknown
 	Warnings     []string       `json:",omitempty"`
 }
 

@@ -2,10 +2,8 @@ package plan
 
 import (
 	"maps"
-	"math"
 	"reflect"
 	"testing"
-	"time"
 )
 
 func TestAMovedTopicInheritsOnlyWhereBothDefaultsAreEqual(t *testing.T) {
@@ -98,28 +96,5 @@ func TestAQuotaThatHasChangedOnTheTargetStays(t *testing.T) {
 				t.Errorf("%s: the next round changes %v", c.what, again)
 			}
 		}
-	}
-}
-
-func TestTheCostOfAMove(t *testing.T) {
-	part := Bounds{Start: 1_000_000_000, Stable: 1_000_001_000, End: 1_000_001_000}
-	topic := MoveTopic{Parts: []Bounds{part, part}, Sample: HoleSample{Offsets: 100, Runs: 10, Empty: 20}}
-	cost := topic.Cost(true)
-	if cost.BelowStart != 2_000_000_000 || cost.Holes != 400 || cost.Trips != 200 {
-		t.Errorf("got %+v", cost)
-	}
-	if got := cost.Time(time.Second) - cost.StartTime; got != 200*time.Second {
-		t.Errorf("the round trips take %v", got)
-	}
-	topic.Translated = true
-	if got := topic.Cost(true); got != (MoveCost{}) {
-		t.Errorf("a translated topic costs %+v", got)
-	}
-	huge := MoveTopic{Parts: []Bounds{{Start: math.MaxInt64 - 1}, {Stable: math.MaxInt64, End: math.MaxInt64}}, Sample: HoleSample{1, 1, 1}}.Cost(false)
-	for range 1000 {
-		huge = huge.Plus(huge)
-	}
-	if huge.Time(time.Hour) < 24*time.Hour {
-		t.Errorf("absurd offsets cost only %v", huge.Time(time.Hour))
 	}
 }

@@ -23,6 +23,7 @@ const (
 type Sample struct {
 	At                       time.Time
 	Compared, Pushed, Stable int64
+	Bytes                    int64 // of the pushed records
 	// Took is the time of the round. Current says that each partition has all that it had to copy a round before.
 	Took    time.Duration
 	Current bool
@@ -66,6 +67,7 @@ type Forecast struct {
 	// LosesGround says that for some time, the topic has got at least as many offsets as were copied. The rates are in offsets per second.
 	LosesGround     bool
 	Copied, Written float64
+	ByteRate        int64
 }
 
 // Forecast predicts the copy.
@@ -77,6 +79,7 @@ func (p *Pace) Forecast() Forecast {
 	first, last := p.samples[0], p.samples[len(p.samples)-1]
 	if seconds := last.At.Sub(first.At).Seconds(); seconds > 0 {
 		f.Copied, f.Written = float64(last.Pushed-first.Pushed)/seconds, float64(last.Stable-first.Stable)/seconds
+		f.ByteRate = int64(float64(max(last.Bytes-first.Bytes, 0)) / seconds) // retention can lower them
 	}
 	f.Drain, f.CatchUp = timeFor(last.Stable-last.Compared, f.Copied), timeFor(last.Stable-last.Pushed, f.Copied-f.Written)
 	if last.Current { // the copy has had idle times
@@ -95,6 +98,14 @@ func (p *Pace) Forecast() Forecast {
 	return f
 }
 
+// TimeToFill is CatchUp for a topic that gets fillers, and then waits for the cleaner.
+func (f Forecast) TimeToFill() time.Duration {
+	if f.CatchUp == TimeUnknown {
+		return TimeUnknown
+	}
+	return f.CatchUp + cleanerTime
+}
+
 // TimeFor predicts how long some offsets take at the measured rate. It can be TimeUnknown.
 func (f Forecast) TimeFor(offsets int64) time.Duration { return timeFor(offsets, f.Copied) }
 
@@ -107,3 +118,17 @@ func timeFor(offsets int64, rate float64) time.Duration {
 	}
 	return time.Duration(min(float64(offsets)/rate, forecastMax.Seconds()) * float64(time.Second))
 }
+
+// CopyProgress estimates how many of their bytes some copies have written, and how many per second.
+type CopyProgress struct{ Bytes, Copied, Rate int64 }
+
+// Plus returns a new sum. other can be nil.
+func (p CopyProgress) Plus(other *CopyProgress) *CopyProgress {
+	if other == nil {
+		return &p
+	}
+	return &CopyProgress{p.Bytes + other.Bytes, p.Copied + other.Copied, p.Rate + other.Rate}
+}
+
+// Left predicts the time for the rest. It can be TimeUnknown.
+func (p CopyProgress) Left() time.Duration { return timeFor(p.Bytes-p.Copied, float64(p.Rate)) }

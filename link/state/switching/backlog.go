@@ -57,9 +57,14 @@ func (b *Backlog) Estimate() *api.Backlog {
 	return estimate
 }
 
-func (j *judging) backlog() {
+func (j *judging) backlog() { j.LinkStatus.Backlog = j.backlogOf(j.topics) }
+
+func (j *judging) backlogOf(topics []Topic) *api.Backlog {
+	if !j.sourceAnswers() {
+		return nil
+	}
 	var all Backlog
-	for _, t := range those(j.topics, onSource) {
+	for _, t := range those(topics, onSource) {
 		switch seen := j.Seen[t.Name]; {
 		case seen.Problem != "":
 		case seen.behind(RPOMax):
@@ -68,7 +73,5 @@ func (j *judging) backlog() {
 			all.addCaughtUp(seen.Backlog.Rate, seen.Backlog.Growth)
 		}
 	}
-	if j.sourceAnswers() {
-		j.LinkStatus.Backlog = all.Estimate()
-	}
+	return all.Estimate()
 }

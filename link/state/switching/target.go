@@ -87,7 +87,9 @@ func (j *judging) copyingToTarget(topics []Topic) {
 	n := Note{Kind: CopiesToTarget, Names: names(topics, every), N: Unknown}
 	if lag := j.lagOfTarget(topics); lag != nil {
 		n.N = *lag
-		n.Span = longest(topics, func(t Topic) *time.Duration { return j.Target.Topics[t.Name].Left })
+	}
+	if left := j.leftToTarget(); left != nil && *left > 0 {
+		n.Span = left
 	}
 	j.Details.add(n)
 }
@@ -128,7 +130,8 @@ func (j *judging) flowToTarget(mirrored *int64) *api.TargetFlow {
 	if j.Target.Problem.Code != "" && len(waiting) > 0 {
 		return flow
 	}
-	if lag := j.lagOfTarget(waiting); lag != nil && mirrored != nil {
+	j.addProgress(flow, waiting)
+	if lag := j.lagOfTarget(j.advancing(waiting)); lag != nil && mirrored != nil {
 		flow.Lag = new(min(*lag+*mirrored, backlogMost))
 	}
 	flow.RPOMs = millis(longest(waiting, func(t Topic) *time.Duration {

@@ -65,8 +65,8 @@ var purposeWords = map[sw.Kind]words{
 		"'{{.OnMirror `failover`}}'. To delete it there, run '{{.OnTarget `delete`}}', and then delete the mirror topic."},
 	sw.DiffersOnTarget:    {"TARGET_WARNING", "{{.Text}}"},
 	sw.QuotasFailOnTarget: {"TARGET_WARNING", "The client quotas cannot be copied to the target: {{.Sentence}}"},
-	sw.CopiesToTarget: {"", "The target has not caught up yet with {{.List}}.{{if gt .N 0}} It lacks {{.Number `offset`}}{{if .Span}}, which take about " +
-		"{{.Duration}}{{end}}.{{end}}"},
+	sw.CopiesToTarget: {"", "The target has not caught up yet with {{.List}}.{{if gt .N 0}} It lacks {{.Number `offset`}}.{{end}}" +
+		"{{if .Span}} At the measured rates, the rest takes about {{.Duration}}.{{end}}"},
 	sw.MayLetGo: {"", "To get room, let go of the topics that have moved: {{.List}}. Take them out of the list of '{{.Run `update` `--auto-mirror`}}', " +
 		"and delete their copies with 'hawser topic delete'. The target keeps them, but the link no longer notices their forgotten producers."},
 	sw.OpensOnTarget: {"", "Opening on the target: {{.List}}."},

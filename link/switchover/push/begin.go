@@ -98,6 +98,9 @@ func (e *execution) begin(ctx context.Context, list []*assessment, outcomes []*O
 		return err
 	}
 	for _, c := range accepted(planned) {
+		e.limitMarkers(ctx, v, c)
+	}
+	for _, c := range accepted(planned) {
 		e.changes[c.out] = e.newRecord(c.assessment, c.out)
 	}
 	return nil

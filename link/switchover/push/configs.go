@@ -44,7 +44,7 @@ func (j *job) copyConfigs(t plan.Target) map[string]string {
 		needed = plan.SettledConfigs(t.Configs, own, j.live.keepsUp)
 	}
 	if step := j.fillStep(); step.Open() && t.Configs != nil {
-		for name, value := range plan.FillConfigs(step, j.lastingConfigs(t)) {
+		for name, value := range j.fillConfigs(t) {
 			needed[name] = value
 			if now, known := t.Configs[name]; !known || plan.SameValue(now, value) {
 				delete(needed, name)

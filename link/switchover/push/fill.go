@@ -12,7 +12,6 @@ import (
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/footprint"
-	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
@@ -29,43 +28,6 @@ type filler struct {
 
 func (j *job) fillStep() plan.FillStep { return stored.FillStep(j.Push) }
 
-// chooseFillers decides whether a push gets fillers.
-func (v review) chooseFillers(a *assessment, out *Outcome) {
-	if !v.fills || !a.isNew() || !plan.Compacts(a.topic.Configs["cleanup.policy"]) || !a.plan.Method.KeepsOffsets() ||
-		!plan.WorthFilling(a.facts.Parts) {
-		return
-	}
-	lock, whyNot := plan.ReadLock(v.acls.Of(a.rec.Target.Name), a.rec.Target.Name, a.rec.Principal)
-	whyNot = cmp.Or(v.noACLs, whyNot)
-	if whyNot == "" && a.rec.NoLock {
-		whyNot = "the topic has no lock"
-	}
-	if whyNot != "" {
-		whyNot = "consumers cannot be kept from reading them, because " + whyNot
-	}
-	if v.noClients {
-		lock, whyNot = nil, ""
-	}
-	if why := plan.CannotClean(a.topic.Configs); why != "" {
-		out.warn(withoutFillers(why))
-		return
-	}
-	if whyNot != "" {
-		out.warn(withoutFillers(whyNot), obstacle.NoClients)
-		return
-	}
-	a.rec.Merge.Fill = &meta.PushFill{Step: string(plan.FillPlanned)}
-	a.plan.UseFillers(a.facts.Parts)
-	out.Changes = append(out.Changes, "Write a record without a key for each offset that has none. Then set segment.ms=1, cleanup.policy=compact and "+
-		"min.cleanable.dirty.ratio=0 until the cleaner has removed them from all replicas. If the copy ends before that, delete the topic.")
-	for _, entry := range slices.DeleteFunc(lock, func(entry plan.ACL) bool { return !entry.IsReadLock() }) {
-		out.Changes = append(out.Changes, "Until those records are removed, add the ACL "+entry.String()+".")
-	}
-	if v.noClients {
-		out.warn(fillersShow)
-	}
-}
-
 const fillersShow = "Without a lock, a consumer that reads the topic on the other cluster during the copy gets records without key and value. " +
 	"Start consumers there only when the copy has caught up."
 
@@ -79,7 +41,7 @@ func (a *assessment) applyFill(m *meta.PushMerge) {
 		m.Fill = nil
 		return
 	}
-	m.Fill = &meta.PushFill{Step: string(plan.FillPlanned)}
+	m.Fill = &meta.PushFill{Step: string(plan.FillPlanned), Saves: m.Fill.Saves}
 	for _, s := range a.facts.Parts {
 		m.Fill.Parts = append(m.Fill.Parts, meta.FillPart(s.Fill))
 	}
@@ -88,7 +50,7 @@ func (a *assessment) applyFill(m *meta.PushMerge) {
 // changeFill replaces the fill of a record by a changed copy.
 func changeFill(rec *meta.Push, change func(*meta.PushFill)) {
 	if fill := rec.Merged().Fill; fill != nil {
-		next := &meta.PushFill{Step: fill.Step, Parts: slices.Clone(fill.Parts)}
+		next := &meta.PushFill{Step: fill.Step, Parts: slices.Clone(fill.Parts), Saves: fill.Saves}
 		change(next)
 		rec.ChangeMerge(func(m *meta.PushMerge) { m.Fill = next })
 	}
@@ -137,10 +99,12 @@ func (r *filler) admitFillers(ctx context.Context, target source.Target, jobs []
 			reasons[j] = why.Error()
 		}
 		if !deletes || !j.Merged().Declared && slices.Contains(found[j.Target.Name].Denied, "DELETE") { // it would stay locked for good
-			reasons[j] = "hawser could not delete the topic there if the copy ended early"
+			reasons[j] = cannotDelete
 		}
-		reasons[j] = cmp.Or(plan.CannotClean(j.lastingConfigs(found[j.Target.Name])), reasons[j])
+		reasons[j] = cmp.Or(j.cannotClean(found[j.Target.Name], r.broker.Now().UnixMilli()), reasons[j])
 	}
+	held, filling := split(filling, func(j *job) bool { return r.awaitsMarkers(j, reasons[j]) })
+	jobs = where(jobs, func(j *job) bool { return !slices.Contains(held, j) })
 	dropped := slices.DeleteFunc(slices.Clone(filling), func(j *job) bool { return reasons[j] == "" })
 	err = r.amend(ctx, dropped, func(j *job, rec *meta.Push) {
 		rec.ChangeMerge(func(m *meta.PushMerge) { m.Fill = nil })
@@ -157,6 +121,9 @@ func (r *filler) admitFillers(ctx context.Context, target source.Target, jobs []
 
 // fill takes the pushes with fillers to their next step, if they are ready for it. Those that write have just had their round.
 func (r *filler) fill(ctx context.Context, target source.Target, jobs []*job) error {
+	if err := r.noteMarkers(ctx, jobs); err != nil {
+		return err
+	}
 	var done, waiting []*job
 	for _, j := range jobs {
 		switch step := j.fillStep(); {

@@ -34,7 +34,8 @@ type Info struct {
 	// Behind is for how long it has lacked records. It is nil if it has not kept up since this broker began to coordinate it.
 	Behind *time.Duration `json:",omitempty"`
 	// Fill is the way to the log start of the topic. It is nil unless the copy is known to be on that way.
-	Fill       *FillInfo `json:",omitempty"`
+	Fill       *FillInfo          `json:",omitempty"`
+	Progress   *plan.CopyProgress `json:",omitempty"` // nil before its first round
 	Partitions []PartInfo
 	// Problem is why it waits. Error is why it has failed, or why it could not finish.
 	Problem, Error plan.Problem
@@ -118,11 +119,13 @@ func (r *Runner) Infos(img *meta.Image, link *meta.Link) []Info {
 			info.TimeLeft = f.Drain
 		} else if info.Stage == plan.Copying && !stored.FillStep(rec).Open() && (info.Problem.Code == "" || f.LosesGround) {
 			info.TimeLeft, info.LosesGround = f.CatchUp, f.LosesGround
+		} else if stored.FillStep(rec) == plan.Filling && stored.OfMove(rec) && info.Problem.Code == "" {
+			info.TimeLeft = f.TimeToFill()
 		}
 		if info.LosesGround && info.Problem.Code == string(mirror.LagNotZero) && info.Method.KeepsOffsets() && !hasAgent {
 			info.Remedies = []obstacle.Remedy{obstacle.RunAgent}
 		}
-		info.Fill = fillOf(rec, l, info)
+		info.Fill, info.Progress = fillOf(rec, l, info), l.progress()
 		for p := range info.Partitions {
 			if now, part := l.parts[int32(p)], &info.Partitions[p]; now.Known && info.Stage.Writes() {
 				part.Lag, part.Unchecked = int64(max(now.End-now.Pushed.Local, 0)), int64(now.Pushed.Local-now.Compared.Local)

@@ -26,6 +26,8 @@ type MoveAsked struct {
 	MoveID, TargetID kafka.TopicID // of the two links
 	Topics           []string
 	Translates       func(topic string) bool
+	// Start returns where the mirror of a partition begins.
+	Start func(context.Context, kafka.TopicPartition, plan.Bounds) (kafka.Offset, error)
 	// Begun has the topics whose copy on the target is hawser's own.
 	Begun     map[string]bool
 	Fills     bool   // push.fillers.enable
@@ -38,7 +40,8 @@ type MoveSurvey struct {
 	Topics []plan.MoveTopic
 	// Bytes is one copy of the topics, or nil if the source does not tell.
 	Bytes     *int64
-	Unsampled int // topics whose holes are unknown
+	Unsampled int   // topics whose holes are unknown
+	LeftOut   int64 // offsets that the source has below the starts of the mirrors
 	MoveReview
 }
 
@@ -74,7 +77,7 @@ func (s *MoveSurvey) readSource(ctx context.Context, from source.Client, asked M
 			all = append(all, place{len(s.Topics), p})
 		}
 		s.Topics = append(s.Topics, plan.MoveTopic{Name: name, Compacted: plan.Compacts(t.Configs["cleanup.policy"]), Translated: asked.Translates(name),
-			Parts: make([]plan.Bounds, t.Partitions)})
+			Tiered: t.Configs["remote.storage.enable"] == "true", Replicas: t.Replicas, Parts: make([]plan.Bounds, t.Partitions)})
 	}
 	each := func(list []place, do func(*plan.MoveTopic, int32, source.Partition) error) error {
 		errs := make([]error, len(list))
@@ -95,6 +98,17 @@ func (s *MoveSurvey) readSource(ctx context.Context, from source.Client, asked M
 	if err != nil {
 		return err
 	}
+	whole := make([]float64, len(s.Topics))
+	for i, t := range s.Topics {
+		whole[i] = t.Offsets()
+	}
+	err = each(all, func(t *plan.MoveTopic, p int32, _ source.Partition) (err error) {
+		t.Parts[p].Start, err = asked.Start(ctx, kafka.TopicPartition{Topic: t.Name, Partition: p}, t.Parts[p])
+		return err
+	})
+	if err != nil {
+		return err
+	}
 	size := func(at place) kafka.Offset {
 		b := s.Topics[at.topic].Parts[at.partition]
 		return b.Stable - b.Start
@@ -102,7 +116,7 @@ func (s *MoveSurvey) readSource(ctx context.Context, from source.Client, asked M
 	slices.SortStableFunc(all, func(a, b place) int { return cmp.Compare(size(b), size(a)) })
 	seen := map[int]bool{}
 	largest := slices.DeleteFunc(all, func(at place) bool {
-		skips := seen[at.topic] || size(at) <= 0 || s.Topics[at.topic].Translated
+		skips := seen[at.topic] || size(at) <= 0
 		seen[at.topic] = true
 		return skips
 	})
@@ -110,15 +124,53 @@ func (s *MoveSurvey) readSource(ctx context.Context, from source.Client, asked M
 	for some := range slices.Chunk(largest[:len(largest)-s.Unsampled], sampledAtOnce) {
 		err = cmp.Or(err, each(some, func(t *plan.MoveTopic, p int32, remote source.Partition) error {
 			t.Sample = writer.SampleHoles(remote, t.Parts[p])
+			if t.Compacted && !t.Translated && t.Sample.Empty > 0 {
+				limits := plan.FillLimitsOf(originals[t.Name].Configs, asked.Now().UnixMilli(), true)
+				t.Sample.Unfilled = writer.SampleFill(remote, t.Parts[p], limits, func(ms int64) (kafka.Offset, error) {
+					return from.ListOffset(ctx, kafka.TopicPartition{Topic: t.Name, Partition: p}, ms)
+				})
+			}
 			return nil
 		}))
 	}
-	if sizes, unknown := from.TopicBytes(ctx); unknown == nil {
-		const most = 1 << 60 // the sizes come from outside
-		s.Bytes = new(int64)
-		for _, t := range s.Topics {
-			*s.Bytes = min(*s.Bytes+min(max(sizes[t.Name], 0), most), most)
-		}
-	}
+	s.readSizes(ctx, from, whole)
 	return cmp.Or(err, ctx.Err())
+}
+
+// readSizes sets the bytes that the mirrors would copy. whole has how many offsets each topic has on the source.
+func (s *MoveSurvey) readSizes(ctx context.Context, from source.Client, whole []float64) {
+	const most = 1 << 60 // the sizes come from outside
+	sizes, unknown := from.TopicBytes(ctx)
+	var sum int64
+	for i := range s.Topics {
+		t := &s.Topics[i]
+		bytes := float64(max(sizes[t.Name], 0))
+		if left := whole[i] - t.Offsets(); left > 0 {
+			bytes, s.LeftOut = bytes*t.Offsets()/whole[i], min(s.LeftOut+int64(min(left, most)), most)
+		}
+		if unknown != nil || t.Tiered {
+			bytes = max(bytes, t.Sample.Bytes*t.Offsets()/float64(max(t.Sample.Offsets, 1)))
+		}
+		t.Bytes = int64(min(bytes, most))
+		sum = min(sum+t.Bytes, most)
+	}
+	if unknown == nil {
+		s.Bytes = &sum
+	}
+}
+
+// noteFillers says which of the reviewed tables can get only markers.
+func (s *MoveSurvey) noteFillers(ctx context.Context, to source.Target, v review, list []candidate) {
+	deletes, _ := deletesTopics(ctx, to) // it is true if that is unknown
+	reasons := map[string]string{}
+	for _, c := range list {
+		why, _ := v.noFillers(c.assessment)
+		if !deletes || !c.target.Exists && slices.Contains(c.target.DeniedIfCreated, "DELETE") {
+			why = cmp.Or(why, cannotDelete)
+		}
+		reasons[c.topic.Name] = why
+	}
+	for i, t := range s.Topics {
+		s.Topics[i].NoFillers = reasons[t.Name]
+	}
 }

@@ -18,8 +18,8 @@ import (
 // MoveReview is what the target says about a move.
 type MoveReview struct {
 	RoundTrip time.Duration
-	// Unlocked says that the target has no authorizer. Fills says that the holes of compacted topics can get fillers.
-	Unlocked, Fills bool
+	// Unlocked says that the target has no authorizer.
+	Unlocked bool
 	// Refused has why a topic would stop, and Changed how it would differ, by topic.
 	Refused, Changed map[string]string
 	// Declared has the topics that the target has already, and Unknown those of which it does not say which configs they would get.
@@ -35,7 +35,7 @@ func (s *MoveSurvey) readTarget(ctx context.Context, to source.Target, asked Mov
 		return err
 	}
 	v.move, v.unlocked, v.fills = asked.MoveTerms, asked.unlocked, asked.Fills
-	s.RoundTrip, s.Unlocked, s.Fills = v.roundTrip, v.noACLs == noAuthorizer, asked.Fills && v.noACLs == ""
+	s.RoundTrip, s.Unlocked = v.roundTrip, v.noACLs == noAuthorizer
 	s.NoQuotas = slices.Contains(v.denied, "ALTER_CONFIGS")
 	if err := tryScratch(ctx, to, plan.ScratchPrefix+asked.TargetID.String(), false); refusesScratch(err) {
 		s.NoScratch = *kafka.MessageOf(err)
@@ -66,6 +66,7 @@ func (s *MoveSurvey) readTarget(ctx context.Context, to source.Target, asked Mov
 	for _, c := range all {
 		s.note(c)
 	}
+	s.noteFillers(ctx, to, v, all)
 	return err
 }
 
@@ -120,9 +121,7 @@ func (asked MoveAsked) draft(t plan.MoveTopic, from, there plan.Target) *assessm
 		a.asked = plan.TranslateOffsets
 	}
 	a.question(a.img, asked.Now().UnixMilli())
-	for _, b := range t.Parts {
-		a.facts.Parts = append(a.facts.Parts, plan.Survey{Start: b.Start, End: b.Stable, Tail: kafka.NoOffset, Committed: kafka.NoOffset})
-	}
+	a.facts.Parts = t.Surveys()
 	return a
 }
 

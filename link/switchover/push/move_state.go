@@ -23,6 +23,7 @@ func (r *Runner) TargetState(img *meta.Image) plan.TargetState {
 		if lag := info.Lag(); lag != LagUnknown {
 			c.Lag, c.Behind = &lag, info.Behind
 		}
+		c.Progress = info.Progress
 		if info.TimeLeft != plan.TimeUnknown {
 			c.Left = &info.TimeLeft
 		}

@@ -63,6 +63,7 @@ func (r *copier) measurePace(j *job, began time.Time, current bool) plan.Problem
 			return plan.Problem{}
 		}
 		s.Compared, s.Pushed = s.Compared+int64(p.Compared.Local), s.Pushed+int64(p.Pushed.Local)
+		s.Bytes += pushedBytes(p)
 		s.Stable += int64(max(p.Stable, p.Pushed.Local)) // a quiet partition can end below its pushed gap
 	}
 	r.mu.Lock()
@@ -84,6 +85,29 @@ func (r *copier) measurePace(j *job, began time.Time, current bool) plan.Problem
 	}
 	return plan.Problem{Code: string(mirror.LagNotZero), Text: fmt.Sprintf("the copy loses ground. The topic gets %.1f offsets per second, and "+
 		"%.1f are copied. It stays writable. %s", f.Written, f.Copied, remedy)}
+}
+
+// pushedBytes takes all offsets of a partition for equally large.
+func pushedBytes(p writer.Progress) int64 {
+	if p.Pushed.Local >= p.End {
+		return p.Bytes
+	}
+	return int64(float64(p.Bytes) * float64(max(p.Pushed.Local-p.Start, 0)) / float64(max(p.End-p.Start, 1)))
+}
+
+// progress returns Info.Progress.
+func (l *live) progress() *plan.CopyProgress {
+	if len(l.parts) == 0 {
+		return nil
+	}
+	sum := plan.CopyProgress{}
+	for _, p := range l.parts {
+		sum.Bytes, sum.Copied = sum.Bytes+p.Bytes, sum.Copied+pushedBytes(p)
+	}
+	if f := l.pace.Forecast(); l.problem.Code == "" || f.LosesGround {
+		sum.Rate = f.ByteRate
+	}
+	return &sum
 }
 
 // markerRemedy says what helps a copy at the same offsets that is too slow.

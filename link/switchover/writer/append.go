@@ -20,8 +20,6 @@ const (
 	// flightMax is how many batches may wait for their response. Kafka takes the requests of a connection in order, and after one that it refuses,
 	// the sequence numbers make it refuse the others.
 	flightMax = 64
-	// fillerSize is the number of records in a full batch of fillers. Kafka keeps them all in memory, so more are slower.
-	fillerSize = 1 << 16
 )
 
 // appender is the state of the appends of one round.
@@ -35,6 +33,9 @@ type appender struct {
 	// unjoined is the CPU time that the last batch has saved by keeping its compressed bytes. It is 0 if there was no such choice.
 	unjoined time.Duration
 	costs    *joinCosts
+	// joined is how many batches it has joined since a time, and peers how many partitions work in its waves; 0 if unknown.
+	joined, peers int
+	joinedSince   time.Time
 }
 
 // appendPage sends the records of a page, and passes its holes. It can stop early, when the round's time is over.
@@ -110,9 +111,7 @@ func (r *round) drain(keep int) error {
 		if base != want {
 			return errcode.Differs("the batch for offset %d has landed at offset %d, so someone else has written to the topic", want, base)
 		}
-		if r.unjoined > 0 {
-			r.joins.Note(r.until, r.remote.Waited(), r.unjoined)
-		}
+		r.noteLanded()
 	}
 	return nil
 }
@@ -124,7 +123,7 @@ func (r *round) fill(end kafka.Offset, timestamp func() (int64, error)) error {
 		return err
 	}
 	// Small batches cost Kafka three times as much for each offset. So partitions take turns, instead of sharing the memory evenly.
-	full := min(fillerSize, max(r.rec.Target.BatchMax/batch.FillerBytes/2, 1))
+	full := min(plan.FillersAtOnce, max(r.rec.Target.BatchMax/batch.FillerBytes/2, 1))
 	n := int(min(end-r.Pushed.Local, kafka.Offset(full)))
 	if r.filler == nil || int(r.filler.Count()) != n {
 		ms, err := timestamp()

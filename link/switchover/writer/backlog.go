@@ -45,7 +45,7 @@ var BacklogQuery = leaders.Query[*Leader, leaders.None, plan.Backlog]{Name: "pus
 		}
 		slices.SortStableFunc(samples, func(a, b sample) int { return cmp.Compare(b.to-b.from, a.to-a.from) })
 		for _, s := range samples[:min(len(samples), backlogSamples)] {
-			s.found.Holes, _ = holesIn(s.log, s.from, s.to)
+			s.found.Holes = holesIn(ctx, s.log, s.from, s.to).Runs
 		}
 		return list, ctx.Err()
 	}}

@@ -1,11 +1,11 @@
 package writer
 
 import (
-	"context"
 	"slices"
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
+	"github.com/hawserio/hawser/link/state/compare"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 )
@@ -14,61 +14,126 @@ import (
 // can take longer than that. segmentsMax limits them for one try in a partition, because a Kafka with too many segments runs out of files and memory maps.
 const segmentsMax = 256
 
+// fewMarkers is how many holes may follow the fillers. To fill more than that, a partition gives up its spare tries.
+const fewMarkers = plan.MarkersAtOnce
+
+// table is a compacted partition of this cluster, or of the source in the plan of a move.
+type table struct {
+	compare.Range
+	// search returns the first offset with at least a timestamp, or NoOffset. It may also find markers and aborted records.
+	search func(ms int64) (kafka.Offset, error)
+	enough func() bool // ends the reading of all batches
+	plan.FillLimits
+}
+
+func (t table) from(at kafka.Offset) compare.Range {
+	return compare.Range{From: max(at, t.From), To: t.To, Read: t.Read}
+}
+
+// unfilled estimates the holes that get markers.
+func (t table) unfilled(part plan.FillPart) plan.HoleCount { return sample(t.from(part.To)).HoleCount }
+
 // planFill chooses up to where a partition gets fillers: where the timestamps of its last batches are first reached.
-func (s *surveyor) planFill() (part plan.FillPart, err error) {
-	at := s.log.Offsets()
-	var last []int64
+func (t table) planFill() (best plan.FillPart, _ error) {
+	last, err := t.lastTimes()
+	if err != nil {
+		return best, err
+	}
+	for i := range last {
+		last[i] = min(last[i], t.CleanableMs)
+	}
+	slices.Sort(last)
+	for _, ms := range slices.Compact(last) {
+		part, err := t.fillBefore(plan.FillEnd{Ms: ms})
+		if err != nil {
+			return best, err
+		}
+		if part.To <= best.To {
+			continue
+		}
+		best = part
+		if t.unfilled(best).Empty <= fewMarkers {
+			return best, nil
+		}
+	}
+	return t.extend(best)
+}
+
+// lastTimes returns the timestamps of the last batches.
+func (t table) lastTimes() (last []int64, _ error) {
 	for back := kafka.Offset(2 * plan.RollTries); ; back *= 16 {
-		from := max(at.LastStable-back, at.LogStart)
 		last = nil
-		err := ours(s.ctx, s.log, from, at.LastStable).Batches(func(b batch.Batch) (bool, error) {
+		err := t.from(t.To - back).Batches(func(b batch.Batch) (bool, error) {
 			last = append(last[max(len(last)-plan.RollTries+1, 0):], b.MaxTimestamp())
 			return true, nil
 		})
-		if err != nil {
-			return part, err
-		}
-		if len(last) == plan.RollTries || from == at.LogStart || back > 1<<20 {
-			break
+		isFar := t.To-back <= t.From || back > 1<<20
+		if err != nil || len(last) == plan.RollTries || isFar {
+			return last, err
 		}
 	}
-	for ; len(last) > 0 && part.To == 0 && err == nil; last = last[1:] {
-		part, err = s.fillBefore(slices.Min(last), at.LogStart, at.LastStable)
-	}
-	return part, err
 }
 
-// fillBefore plans fillers below the first record that is about as new as ms. It returns the zero value if there can be none.
-func (s *surveyor) fillBefore(ms int64, start, stable kafka.Offset) (plan.FillPart, error) {
-	// The search also finds markers and aborted records. Theirs can be much newer than the timestamps of the records after them.
-	first, err := s.log.SearchBelow(ms-plan.RollAge+1, stable)
-	if err != nil || ms < plan.RollAge || first.Offset == kafka.NoOffset {
-		return plan.FillPart{}, err
+// extend looks for a later end in all batches that follow. The last ones are late, or an earlier one is ahead of its time.
+func (t table) extend(best plan.FillPart) (plan.FillPart, error) {
+	ends := plan.FillEnds{FillLimits: t.FillLimits, After: best}
+	err := t.from(best.To).Batches(func(b batch.Batch) (bool, error) {
+		return ends.Add(b.BaseOffset(), b.MaxTimestamp()) && !t.enough(), nil
+	})
+	if err != nil {
+		return best, err
 	}
-	part, rest := plan.FillPart{To: kafka.NoOffset, Ms: ms}, ours(s.ctx, s.log, first.Offset, stable)
+	if best, err = t.latest(best, ends.Newest); err != nil || t.unfilled(best).Empty <= fewMarkers {
+		return best, err
+	}
+	return t.latest(best, ends.Passing)
+}
+
+// latest returns the plan for the last of some ends that is possible, if that is better.
+func (t table) latest(best plan.FillPart, ends []plan.FillEnd) (plan.FillPart, error) {
+	for _, end := range slices.Backward(ends) {
+		if part, err := t.fillBefore(end); err != nil || part.To > best.To {
+			return part, err
+		}
+	}
+	return best, nil
+}
+
+// fillBefore plans fillers below the first record that is about as new as an end. It returns the zero value if there can be none.
+func (t table) fillBefore(end plan.FillEnd) (none plan.FillPart, err error) {
+	part, older := plan.FillPart{To: kafka.NoOffset, Ms: end.Ms, Ahead: end.From > 0}, end.Ms-plan.RollAge
+	if end.Ms < plan.RollAge {
+		return none, nil
+	}
+	if !part.Ahead {
+		if end.From, err = t.search(older + 1); err != nil || end.From == kafka.NoOffset {
+			return none, err
+		}
+	}
+	rest := t.from(end.From)
 	err = rest.Batches(func(b batch.Batch) (bool, error) {
-		if b.MaxTimestamp() <= ms-plan.RollAge {
+		if b.MaxTimestamp() <= older { // a marker can be much newer than the records after it
 			return true, nil
 		}
 		err := rest.Records(b, func(record batch.Record) {
-			if part.To == kafka.NoOffset && record.Timestamp > ms-plan.RollAge {
+			if part.To == kafka.NoOffset && record.Timestamp > older {
 				part.To = record.Offset
 			}
 		})
 		return part.To == kafka.NoOffset, err
 	})
-	if err == nil && part.To > start {
-		part.Rolled, err = nextRoll(s.ctx, s.log, part.To, ms)
+	if err == nil && part.To > t.From {
+		part.Rolled, err = nextRoll(t.from(part.To), end.Ms)
 	}
 	if err != nil || part.Rolled == 0 {
-		return plan.FillPart{}, err
+		return none, err
 	}
 	return part, nil
 }
 
-// nextRoll returns the end of the first batch from an offset on that has a record as new as ms. It returns 0 if none is near enough.
-func nextRoll(ctx context.Context, l log, from kafka.Offset, ms int64) (end kafka.Offset, _ error) {
-	rest, next, segments, rolls := ours(ctx, l, from, l.Offsets().LastStable), from, 0, false
+// nextRoll returns the end of the first batch of a range that has a record as new as ms. It returns 0 if none is near enough.
+func nextRoll(rest compare.Range, ms int64) (end kafka.Offset, _ error) {
+	next, segments, rolls := rest.From, 0, false
 	err := rest.Batches(func(b batch.Batch) (bool, error) {
 		segments++
 		err := rest.Records(b, func(record batch.Record) {
@@ -88,7 +153,7 @@ func nextRoll(ctx context.Context, l log, from kafka.Offset, ms int64) (end kafk
 func (r *round) findSpare() (err error) {
 	r.Spare = 0
 	if stored.FillStep(r.rec) == plan.Rolling && r.filled.To > 0 {
-		r.Spare, err = nextRoll(r.ctx, r.log, r.filled.Rolled, r.filled.Ms)
+		r.Spare, err = nextRoll(ours(r.ctx, r.log, r.filled.Rolled, r.log.Offsets().LastStable), r.filled.Ms)
 	}
 	return err
 }

@@ -13,12 +13,8 @@ import (
 
 // The part of the writer that uses up holes with fillers. Each offset has a sequence number then, so batches need not wait for each other.
 
-const (
-	// keptBytes is the size from which a batch without holes keeps its bytes. Smaller ones are joined.
-	keptBytes = 16 << 10
-	// ownBatchHoles is the number of holes from which they get a batch of their own, which compresses better.
-	ownBatchHoles = 1 << 14
-)
+// keptBytes is the size from which a batch without holes keeps its bytes. Smaller ones are joined.
+const keptBytes = 16 << 10
 
 // goal returns the offset up to which the round writes.
 func (r *round) goal() kafka.Offset {
@@ -88,7 +84,7 @@ func (r *round) keep(j *joined, b batch.Batch, _ kafka.Offset) (done bool, _ err
 	if done, err := r.fillTo(j, b.BaseOffset()); !done {
 		return false, err
 	}
-	r.lastMs = new(b.MaxTimestamp())
+	r.noteTime(b.MaxTimestamp())
 	err := r.append(b)
 	return err == nil, err
 }
@@ -106,8 +102,10 @@ func (r *round) join(j *joined, b batch.Batch, below kafka.Offset) (done bool, _
 		if record.Offset < next || record.Offset >= below {
 			continue
 		}
-		holes, size := int(min(record.Offset-next, ownBatchHoles)), sizeOf(record)
-		if holes == ownBatchHoles || size+holes*batch.FillerBytes > j.limit {
+		holes, size := int(min(record.Offset-next, plan.OwnBatchHoles)), sizeOf(record)
+		// A full segment ends before any batch. So records that are ahead get a small one of their own, which is unlikely to be that.
+		isApart := r.filled.IsAhead(record.Timestamp) != (len(j.records) > 0 && r.filled.IsAhead(j.records[0].Timestamp))
+		if isApart || holes == plan.OwnBatchHoles || size+holes*batch.FillerBytes > j.limit {
 			if done, err := r.fillTo(j, record.Offset); !done {
 				return false, err
 			}
@@ -149,8 +147,16 @@ func (r *round) flush(j *joined) error {
 	if err != nil {
 		return errcode.Local(err)
 	}
-	r.lastMs, j.records, j.bytes = new(j.records[len(j.records)-1].Timestamp), j.records[:0], 0
+	r.noteTime(j.records[len(j.records)-1].Timestamp)
+	j.records, j.bytes = j.records[:0], 0
 	return r.append(b)
+}
+
+// noteTime keeps the timestamp of a record for the fillers after it.
+func (r *round) noteTime(ms int64) {
+	if !r.filled.IsAhead(ms) {
+		r.lastMs = &ms
+	}
 }
 
 // fillTo sends the joined records, and uses up the offsets after them. These fillers get the timestamp of an earlier record: the cleaner can keep

@@ -1,63 +1,125 @@
 package writer
 
 import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/compare"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
 )
 
 // At the same offsets, the time of a copy depends on the holes between its records, and on the distance.
 
-// holeSamples is how many pages of a range are read to estimate its holes. Compaction leaves more of them in older records.
-const holeSamples = 3
+const (
+	// holeSamples is how many pages of a range are read to estimate its holes. Compaction leaves more of them in older records.
+	holeSamples = 3
+	// searchTime is how long a survey reads whole tables for a later end of their fillers. The plan of a move reads searchBytes of each.
+	searchTime, searchBytes = 15 * time.Second, 16 << 20
+)
 
-func (s *surveyor) countHoles() (err error) {
-	f := &s.found
-	from, end := max(f.Start, f.Own, f.Local), s.log.Offsets().LastStable
-	var earlier int64
-	f.Holes, f.Empty = holesIn(s.log, from, end)
-	f.EarlierHoles, earlier = holesIn(s.log, f.Start, min(from, end))
-	f.Empty += earlier
-	if s.Compacted && f.Empty > 0 {
-		f.Fill, err = s.planFill()
+func (s *surveyor) countHoles(limits func() plan.FillLimits, enough func() bool) (err error) {
+	f, at := &s.found, s.log.Offsets()
+	from := max(f.Start, f.Own, f.Local)
+	later, earlier := holesIn(s.ctx, s.log, from, at.LastStable), holesIn(s.ctx, s.log, f.Start, min(from, at.LastStable))
+	f.Holes, f.EarlierHoles, f.Empty, f.Bytes = later.Runs, earlier.Runs, later.Empty+earlier.Empty, at.Size
+	if !s.Compacted || f.Empty == 0 {
+		return nil
 	}
+	t := table{Range: ours(s.ctx, s.log, at.LogStart, at.LastStable), FillLimits: limits(), enough: enough}
+	t.search = func(ms int64) (kafka.Offset, error) {
+		found, err := s.log.SearchBelow(ms, at.LastStable)
+		return found.Offset, err
+	}
+	f.Fill, err = t.planFill()
+	f.Unfilled = t.unfilled(f.Fill)
 	return err
 }
 
-// holesIn estimates how many runs of offsets in a range have no visible record, and how many offsets those are.
-func holesIn(l log, from, to kafka.Offset) (holes, empty int64) {
-	var room []byte
-	return sampleHoles(func(at kafka.Offset) (compare.Page, error) { return readPage(l, at, &room) }, from, to)
+func (l *Leader) fillLimits(ctx context.Context, topic kafka.TopicID) plan.FillLimits {
+	img := l.Broker.Metadata.Image()
+	passes := stored.Moves(img, img.Mirrors[topic], l.Link) && (l.Broker.Require == nil || l.Broker.Require(ctx, meta.LongMoves) == nil)
+	return plan.FillLimitsOf(cmp.Or(img.Topics[topic], &meta.Topic{}).Configs, l.Broker.Now().UnixMilli(), passes)
 }
 
-// SampleHoles is holesIn for a partition of another cluster.
+func holesIn(ctx context.Context, l log, from, to kafka.Offset) plan.HoleCount {
+	return sample(ours(ctx, l, from, to)).HoleCount
+}
+
+// SampleHoles reads some pages of a partition of another cluster.
 func SampleHoles(remote source.Partition, at plan.Bounds) plan.HoleSample {
-	runs, empty := sampleHoles(theirs(remote, at.Start, at.Start, at.Stable).Read, at.Start, at.Stable)
-	return plan.HoleSample{Offsets: int64(at.Stable - at.Start), Runs: runs, Empty: empty}
+	return sample(theirs(remote, at.Start, at.Start, at.Stable))
 }
 
-func sampleHoles(readAt func(kafka.Offset) (compare.Page, error), from, to kafka.Offset) (holes, empty int64) {
-	for n := kafka.Offset(holeSamples); n > 0 && from < to; n-- {
-		page, err := readAt(from)
+var errReadEnough = errors.New("the sample has ended")
+
+// SampleFill plans the fillers of such a partition as a survey would, and returns the holes that they leave. If it cannot read enough for that,
+// it expects none. A survey decides again before the copy.
+func SampleFill(remote source.Partition, at plan.Bounds, limits plan.FillLimits, search func(ms int64) (kafka.Offset, error)) plan.HoleCount {
+	whole, left := theirs(remote, at.Start, at.Start, at.Stable), searchBytes
+	t := table{Range: whole, FillLimits: limits, search: search, enough: func() bool { return false }}
+	t.Read = func(from kafka.Offset) (compare.Page, error) {
+		if left <= 0 {
+			return compare.Page{}, errReadEnough
+		}
+		page, err := whole.Read(from)
+		left -= max(bytesOf(page), searchBytes/256) // a page can have only markers
+		return page, err
+	}
+	part, err := t.planFill()
+	if err != nil {
+		return plan.HoleCount{}
+	}
+	t.Range = whole
+	return t.unfilled(part)
+}
+
+func bytesOf(page compare.Page) (bytes int) {
+	for _, b := range page.Batches {
+		bytes += len(b)
+	}
+	return bytes
+}
+
+// sample estimates what a range has from some of its pages.
+func sample(r compare.Range) plan.HoleSample {
+	s, from := plan.HoleSample{Offsets: int64(r.To - r.From)}, r.From
+	for n := kafka.Offset(holeSamples); n > 0 && from < r.To; n-- {
+		page, err := r.Read(from)
 		if err != nil || page.Next <= from {
 			break // retention has passed it. An estimate must not refuse a command
 		}
-		read, end := min(page.Next, to), max(min(page.Next, to), from+(to-from)/n)
-		found, next, unused := 0, from, read-from
-		_ = compare.Range{From: from, To: read, Read: func(kafka.Offset) (compare.Page, error) { return page, nil }}.Offsets(
-			func(first, after kafka.Offset) bool {
-				if first > next {
-					found++
-				}
-				next, unused = after, unused-(after-first)
-				return true
-			}) // the copy reports a damaged batch
-		if next < read {
-			found++
-		}
+		read := min(page.Next, r.To)
+		end := max(read, from+(r.To-from)/n)
 		scale := float64(end-from) / float64(read-from)
-		holes, empty, from = holes+int64(float64(found)*scale), empty+int64(float64(unused)*scale), end
+		s.HoleCount = s.Plus(holesOf(page, from, read).Times(scale))
+		s.Bytes += scale * float64(bytesOf(page))
+		s.Batches += scale * float64(len(page.Batches))
+		if len(page.Batches) > 0 {
+			s.Codec = page.Batches[0].Codec()
+		}
+		from = end
 	}
-	return holes, empty
+	return s
+}
+
+func holesOf(page compare.Page, from, to kafka.Offset) plan.HoleCount {
+	found, next := plan.HoleCount{Empty: int64(to - from)}, from
+	_ = compare.Range{From: from, To: to, Read: func(kafka.Offset) (compare.Page, error) { return page, nil }}.Offsets(
+		func(first, after kafka.Offset) bool {
+			if first > next {
+				found.Runs++
+			}
+			next, found.Empty = after, found.Empty-int64(after-first)
+			return true
+		}) // the copy reports a damaged batch
+	if next < to {
+		found.Runs++
+	}
+	return found
 }

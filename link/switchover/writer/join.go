@@ -1,6 +1,8 @@
 package writer
 
 import (
+	"time"
+
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/remote/errcode"
@@ -57,7 +59,22 @@ func (r *round) joinNeighbors(list []batch.Batch, share int) (b batch.Batch, n i
 		r.unjoined, err = r.costs.of(list, r.leader.Broker.Now)
 		return b, 1, err
 	}
-	return joinFirst(list[:adjoining(list, limit)])
+	if r.joined == 0 {
+		r.joinedSince = r.leader.Broker.Now()
+	}
+	b, n, err = joinFirst(list[:adjoining(list, limit)])
+	r.joined += n
+	return b, n, err
+}
+
+// noteLanded tells the choice what the last batch has taken.
+func (r *round) noteLanded() {
+	switch {
+	case r.unjoined > 0:
+		r.joins.Note(r.until, r.remote.Waited(), r.unjoined)
+	case r.joined > 0 && r.peers > 0 && r.sent.markerRuns == 0:
+		r.joins.NoteJoined(r.until, r.leader.Broker.Now().Sub(r.joinedSince)/time.Duration(r.joined*r.peers))
+	}
 }
 
 // adjoining returns how many batches at the start of a list can be one, within the limit of each.

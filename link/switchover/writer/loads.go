@@ -54,7 +54,7 @@ func (l *Leader) workByLoad(ctx context.Context, rounds []*round, waves source.W
 		all.Go(func() {
 			defer ended[n].Store(true)
 			found := inWaves(ctx, l, group, waves, func(i int, open dial) Progress {
-				rounds[i].heavier = ended[n+1:]
+				rounds[i].heavier, rounds[i].peers = ended[n+1:], len(group)
 				return rounds[i].work(open)
 			})
 			for at, i := range group {

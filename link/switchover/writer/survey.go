@@ -49,11 +49,13 @@ type SurveyResult struct {
 // SurveyQuery compares both logs before anything is written.
 var SurveyQuery = leaders.Query[*Leader, SurveyAsked, SurveyResult]{Name: "push.survey",
 	Here: func(ctx context.Context, l *Leader, led []leaders.Led, in SurveyAsked) ([]SurveyResult, error) {
+		began := l.Broker.Now()
+		enough := func() bool { return l.Broker.Now().Sub(began) > searchTime }
 		survey := func(part leaders.Led, open dial) SurveyResult {
 			s := &surveyor{ctx: ctx, Surveyed: in.Topics[part.ID.Topic], partition: part.ID.Partition}
 			err := s.run(part, open, in.Login)
 			if err == nil && !s.Translate {
-				err = s.countHoles()
+				err = s.countHoles(func() plan.FillLimits { return l.fillLimits(ctx, part.ID.Topic) }, enough)
 			}
 			if err != nil {
 				return SurveyResult{Problem: errcode.Problem(err), Spoiled: errcode.IsFinal(err)}

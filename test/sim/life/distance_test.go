@@ -86,17 +86,19 @@ func (w *world) commits(topic string, times int) {
 
 // afterProduce sees each batch that hawser sends to Kafka.
 func (w *world) afterProduce(see func(topic string, b batch.Batch)) {
-	w.watch(func() {
-		w.onResponse = append(w.onResponse, func(r stubtest.Request, _ kmsg.Response) {
-			if rq, is := r.Request.(*kmsg.ProduceRequest); is {
-				for _, t := range rq.Topics {
-					for _, p := range t.Partitions {
-						see(t.Topic, p.Records)
-					}
+	w.watch(func() { w.onResponse = append(w.onResponse, produced(see)) })
+}
+
+func produced(see func(topic string, b batch.Batch)) func(stubtest.Request, kmsg.Response) {
+	return func(r stubtest.Request, _ kmsg.Response) {
+		if rq, is := r.Request.(*kmsg.ProduceRequest); is {
+			for _, t := range rq.Topics {
+				for _, p := range t.Partitions {
+					see(t.Topic, p.Records)
 				}
 			}
-		})
-	})
+		}
+	}
 }
 
 func (w *world) timed(lines ...string) time.Duration {

@@ -86,7 +86,6 @@ func TestMarkersReplaceFillersThatCouldBeSeenOrWouldStay(t *testing.T) {
 		"the topic has no lock": "kafka grant * WRITE TOPIC t",
 		"refuses to change":     "kafka refuse segment.ms=1",
 		"could not delete":      "kafka broker-config delete.topic.enable false",
-		"min.compaction.lag":    "here set t min.compaction.lag.ms=1000",
 		"":                      "kafka create t 1 cleanup.policy=compact",
 	} {
 		simulate(t, 0, func(w *world) {
@@ -104,7 +103,7 @@ func TestFewRecordsAreWrittenWhileEachBeginsASegment(t *testing.T) {
 	for want, stamp := range map[string]func(i int64) int64{
 		"below 1194, and a new segment by 1195": func(i int64) int64 { return 10 * i },
 		"below 20, and a new segment by 21":     func(i int64) int64 { return i + map[int64]int64{10: 2 * commits}[i] }, // one from the future
-		"below 0,":                              func(i int64) int64 { return map[int64]int64{10: 100, commits - 1: 101}[i] },
+		"below 0,":                              func(i int64) int64 { return map[int64]int64{0: 100, commits - 1: 101}[i] },
 	} {
 		simulate(t, 0, func(w *world) {
 			w.do("kafka create u 1 cleanup.policy=compact")

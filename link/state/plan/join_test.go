@@ -1,0 +1,36 @@
+package plan
+
+import (
+	"testing"
+	"time"
+)
+
+func TestJoiningFollowsTheSpeedOfTheTarget(t *testing.T) {
+	var c JoinChoice
+	round := time.Unix(0, 0)
+	unchanged := func(rounds int, waited time.Duration) (n int) {
+		for range rounds {
+			round = round.Add(time.Second)
+			for i := 0; i < 100 && !c.Joins(round); i++ {
+				c.Note(round, waited, time.Millisecond)
+				n++
+			}
+		}
+		return n
+	}
+	c.Note(round, time.Minute, time.Millisecond)
+	if c.Joins(round) {
+		t.Error("one pause makes it join")
+	}
+	if n := unchanged(80, 50*time.Millisecond); n > 20 {
+		t.Errorf("it has waited for a slow target %d times", n)
+	}
+	c.NoteJoined(round, 100*time.Millisecond)
+	if n := unchanged(20, 50*time.Millisecond); n < 1200 {
+		t.Errorf("only %d batches are unchanged, although joining was even slower", n)
+	}
+	unchanged(80, 50*time.Millisecond)
+	if n := unchanged(20, time.Millisecond/2); n < 1200 {
+		t.Errorf("only %d batches are unchanged after the target has recovered", n)
+	}
+}

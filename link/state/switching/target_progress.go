@@ -1,0 +1,68 @@
+package switching
+
+import (
+	"time"
+
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/rest/api"
+)
+
+// The plan of a move estimates its time. The status replaces that by measured rates.
+
+// advancing leaves out the topics that have an error, so that they do not make the figures of the others unknown.
+func (j *judging) advancing(topics []Topic) []Topic {
+	going := those(topics, func(t Topic) bool {
+		return j.Target.Topics[t.Name].Problem.Code == "" || j.Target.Topics[t.Name].Lag != nil
+	})
+	if len(going) == 0 {
+		return topics
+	}
+	return going
+}
+
+// progressOf adds up the copies of some topics, and what their mirror topics still lack. It returns nil if none is known.
+func (j *judging) progressOf(topics []Topic) *plan.CopyProgress {
+	var sum *plan.CopyProgress
+	for _, t := range topics {
+		if one := j.Target.Topics[t.Name].Progress; one != nil {
+			sum = one.Plus(sum)
+		}
+	}
+	if backlog := j.backlogOf(topics); sum != nil && backlog != nil {
+		sum.Bytes += backlog.Bytes
+	}
+	return sum
+}
+
+// leftToTarget returns the time of the slowest of three: the mirror topics, one copy, and the bytes of all copies. It is nil without any rate.
+func (j *judging) leftToTarget() *time.Duration {
+	topics := those(j.topics, func(t Topic) bool { return j.awaitsTarget(t) && j.Target.Topics[t.Name].Problem.Code == "" })
+	var left time.Duration
+	isKnown := len(topics) > 0
+	for _, t := range topics {
+		if c := j.Target.Topics[t.Name]; c.Left != nil {
+			left = max(left, *c.Left)
+		} else {
+			isKnown = false
+		}
+	}
+	backlog := j.backlogOf(topics)
+	if backlog != nil && backlog.LeftMs != nil {
+		left = max(left, time.Duration(*backlog.LeftMs)*time.Millisecond)
+	}
+	isKnown = isKnown && backlog == nil
+	if sum := j.progressOf(topics); sum != nil && (left > 0 || !isKnown) {
+		left = max(left, sum.Left())
+	}
+	if left == 0 && !isKnown {
+		return nil
+	}
+	return &left
+}
+
+func (j *judging) addProgress(flow *api.TargetFlow, topics []Topic) {
+	flow.LeftMs = millis(j.leftToTarget())
+	if sum := j.progressOf(topics); sum != nil {
+		flow.Bytes, flow.BytesCopied, flow.BytesPerSecond = &sum.Bytes, &sum.Copied, &sum.Rate
+	}
+}
