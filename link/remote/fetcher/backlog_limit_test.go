@@ -8,6 +8,7 @@ import (
 	"github.com/hawserio/hawser/internal/bubble"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/fetcher"
+	"github.com/hawserio/hawser/link/state/plan"
 )
 
 // withBacklog mirrors a partition with 4 MB at 50 KB/s, and an empty one of the same broker.
@@ -61,4 +62,38 @@ func TestALimitBelowTheRateOfProducersStillCatchesUp(t *testing.T) {
 			t.Errorf("%d of 1,400 records are mirrored", end)
 		}
 	})
+}
+
+func TestALowLimitDoesNotStallLargeBatches(t *testing.T) {
+	for name, limit := range map[string]func(*fetcher.Config){
+		"backlog": func(cfg *fetcher.Config) { cfg.BacklogMax = 10_000 },
+		"all":     func(cfg *fetcher.Config) { cfg.RateMax = 10_000 },
+	} {
+		t.Run(name, func(t *testing.T) { bubble.Test(t, func(t *testing.T) { copyLargeBatches(t, limit, false) }) })
+		t.Run(name+" with idle timeouts", func(t *testing.T) { bubble.Test(t, func(t *testing.T) { copyLargeBatches(t, limit, true) }) })
+	}
+}
+
+// copyLargeBatches mirrors batches that take 100 s of the limit each.
+func copyLargeBatches(t *testing.T, limit func(*fetcher.Config), hangsUp bool) {
+	b := newBench(t, 1, limit)
+	b.stub.Create("t", topicID, 2)
+	for range 12 {
+		b.stub.Partition(zero).Produce(1, strings.Repeat("v", 1e6))
+		b.stub.Partition(one).Produce(1, strings.Repeat("v", 1e6))
+	}
+	targets, faults := b.mirror(topicID, zero, one), 0
+	for range 15 {
+		time.Sleep(61 * time.Second)
+		if b.pool.Status(zero).Fault == plan.NoProgress || b.pool.Status(one).Fault == plan.NoProgress {
+			faults++
+		}
+		if hangsUp {
+			b.stub.Broker(1).HangUp()
+		}
+	}
+	first, second := targets[0].Offsets().LogEnd, targets[1].Offsets().LogEnd
+	if min(first, second) < 4 || first+second > 14 || faults > 0 {
+		t.Errorf("%d and %d batches in 15 minutes, with %d faults", first, second, faults)
+	}
 }

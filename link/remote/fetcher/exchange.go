@@ -59,6 +59,7 @@ func (l *loop) build(now time.Time) *exchange {
 	cfg := l.pool.cfg.Load()
 	l.review(now)
 	l.size(cfg)
+	l.takeTurns()
 	l.regroup.Store(false)
 	x := &exchange{
 		limit: l.frame.size, session: l.session,
@@ -154,8 +155,9 @@ func (l *loop) ask(x *exchange) {
 		cancel()
 		l.last, l.answered = bytesOf(x.answers), x.err == nil
 	}
-	l.pay(cfg.RateMax, x.answers, reserved)
-	l.pool.payBacklog(l.at, x.answers, expected)
+	charged := x.charged(l.pool.paced(l.at, frameMost))
+	l.pay(cfg.RateMax, charged, reserved)
+	l.pool.payBacklog(l.at, charged, expected)
 	x.sent, x.elapsed = begun, time.Since(begun)
 	if x.err != nil {
 		x.err = fmt.Errorf("fetch from source broker %d: %w", l.at.broker, x.err)
@@ -283,6 +285,9 @@ func (l *loop) handleAll(x *exchange) {
 			e.q.asked = e.asked
 			e.q.served++
 			f.more = i < len(x.answers)-1 && bytes < aheadLeast
+			if !e.asked.unproven && len(f.Batches) > l.pool.paced(l.at, frameMost) {
+				e.q.largeAt = x.sent
+			}
 			l.handle(e.q, f)
 		}
 	}

@@ -2,6 +2,7 @@ package fetcher
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -15,8 +16,37 @@ var paceWindow = quota.Windows{Count: 1, Size: time.Second}
 // So a connection reserves the expected size and pays the rest afterwards. The next fetch of any connection waits until this debt is
 // paid. Without the reservation, the first responses of all brokers would arrive at the same time.
 type pace struct {
-	mu     sync.Mutex
-	bucket quota.Bucket
+	mu       sync.Mutex
+	bucket   quota.Bucket
+	pausedAt time.Time // when a connection has last waited for more than paceLong
+}
+
+// paceLong is a debt that only a batch can cause which is much larger than the limit of a second.
+const paceLong = 5 * time.Second
+
+// pauses reports whether such batches explain why partitions get no records.
+func (p *pace) pauses(now time.Time) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return now.Sub(p.pausedAt) < progressTime
+}
+
+// charged returns the responses that count toward the limits. A large batch that only checks the alignment does not. The connection can be closed
+// as idle while it pays for that, and the next one would read the same batch again, for ever.
+func (x *exchange) charged(paced int) []Fetched {
+	isFree := func(f Fetched) bool { return len(f.Batches) > paced && x.index[f.TopicPartition].asked.unproven }
+	if !slices.ContainsFunc(x.answers, isFree) {
+		return x.answers
+	}
+	return slices.DeleteFunc(slices.Clone(x.answers), isFree)
+}
+
+// takeTurns puts those partitions last that have just got a batch above the limit of a second. Only the first partition of a request can get such a
+// batch. A session would rotate them, but does not outlast a long pause.
+func (l *loop) takeTurns() {
+	if l.pool.paced(l.at, frameMost) < frameMost {
+		slices.SortStableFunc(l.parts, func(a, b *part) int { return a.largeAt.Compare(b.largeAt) })
+	}
 }
 
 // paid counts the bytes of a response, including the reserved ones.
@@ -48,6 +78,8 @@ func (p *pace) wait(ctx context.Context, limit func() int64, expected int) (rese
 		debt := p.bucket.Wait(paceWindow, float64(rate), time.Now())
 		if debt == 0 {
 			p.bucket.Take(paceWindow, float64(rate), float64(expected), time.Now())
+		} else if debt > paceLong {
+			p.pausedAt = time.Now()
 		}
 		p.mu.Unlock()
 		if debt == 0 {

@@ -44,6 +44,7 @@ type part struct {
 	comparison
 	turn      int           // rises each time a loop gets the partition
 	served    int           // number of responses
+	largeAt   time.Time     // see takeTurns
 	topicID   kafka.TopicID // topic id of the source, zero if it has none
 	notBefore time.Time     // no request before this time
 	tries     int           // failures in a row, for the next wait

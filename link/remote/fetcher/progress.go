@@ -20,8 +20,10 @@ func (p *Pool) watch(now time.Time) {
 	}
 	p.mu.Unlock()
 	waiting := p.watchBacklogs(parts, now)
+	allPause, backlogsPause := p.pace.pauses(now), p.backlogs.pace.pauses(now)
 	for _, q := range parts {
-		if waiting[q] {
+		pauses := allPause || backlogsPause && q.isLimited(p.cfg.Load())
+		if waiting[q] || pauses {
 			continue
 		}
 		if err := q.standstill(now); err != nil {
