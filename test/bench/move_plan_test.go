@@ -33,7 +33,7 @@ func TestMoveWave(t *testing.T) {
 	tr.touchAll(t, producer)
 	commitForAll(t, tr.source.client, tr.topics, 0)
 	h := startIn(t, t.TempDir(), hawserBinary(t), profilesOn)
-	h.mustSay(t, moveCommand(tr.source, target), "Created")
+	h.mustSay(t, moveCommand(tr.source, target, "*"), "Created")
 	h.awaitPushes(t, targetLink, len(tr.topics), api.Push.CaughtUp)
 	waves := slices.Collect(slices.Chunk(tr.topics[firstPlain:], size))
 	m := sideBySide(t, []string{"100 topics"}, []string{commandSeconds}, func(t *testing.T, _ string) (f figures) {
@@ -60,11 +60,8 @@ func TestMoveWave(t *testing.T) {
 
 // TestMoveRates measures what a move is planned with. Each kind of data has its own topic, and counts until hawser has compared it.
 func TestMoveRates(t *testing.T) {
-	const nearby, byteRate, offsetRate, commitRate = "nearby", "MB/s", "million offsets a second", "commits a second"
-	source, target := startKafka(t, "source"), startFarKafka(t)
-	plain := pushed{"plain", kgo.NoCompression(), int64(shrunk(t, 128<<10)), 0}
-	createTopic(t, source.client, plain.topic, bulkPartitions, nil)
-	plain.write(t, source.bootstrap)
+	const nearby, offsetRate, commitRate = "nearby", "million offsets a second", "commits a second"
+	target := startFarKafka(t)
 	h := startPusher(t, "", target.kafkaBroker)
 	transactions := pushed{"transactions", kgo.NoCompression(), int64(shrunk(t, 50)) * 40, 40}
 	createTopic(t, h.client, transactions.topic, bulkPartitions, nil)
@@ -73,19 +70,16 @@ func TestMoveRates(t *testing.T) {
 	perSecond := func(r result) float64 { return r.mbs * 1e6 / recordBytes }
 	measure := func(t *testing.T, place string) (f figures) {
 		target.line.Set(0, lineWindow)
-		between := startPusher(t, source.bootstrap, target.kafkaBroker)
-		defer between.remove()
 		if place != nearby {
 			target.line.Set(farAway, lineWindow)
 		}
 		syncDisk(t)
-		f.add(byteRate, between.pushRun(t, plain, target.kafkaBroker, true, source).mbs)
 		f.add(offsetRate, perSecond(h.pushRun(t, high, target.kafkaBroker, true, nil))/1e6)
 		f.add(commitRate, perSecond(h.pushRun(t, transactions, target.kafkaBroker, true, nil))/float64(transactions.perTransaction))
 		return f
 	}
 	measure(t, nearby) // the target's code is compiled from here on
-	sideBySide(t, []string{nearby, "50 ms"}, []string{byteRate, offsetRate, commitRate}, measure)
+	sideBySide(t, []string{nearby, "50 ms"}, []string{offsetRate, commitRate}, measure)
 }
 
 // highStart creates a topic whose partitions begin near an offset, with records that are two days old. It returns it with the sum of its ends.

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/rest/api"
 )
 
@@ -18,7 +19,7 @@ const busyRate = 1000 // batches a second
 // guarded is a Kafka whose topics hawser can lock.
 var guarded = place{host: here.host, buffers: here.buffers, dialer: here.dialer, more: authorizer + "\nsuper.users=User:ANONYMOUS\n"}
 
-// TestMoveLag measures steady traffic on 1,000 partitions from one Kafka to another. Its goals against the other binary are for the release c77f4e6d.
+// TestMoveLag measures steady traffic on 1,000 partitions from one Kafka to another. Its goals against the other binary are for version 0.8.
 func TestMoveLag(t *testing.T) {
 	tr := newTraffic(t)
 	tr.grow(t, max(3, shrunk(t, 1000/steadyWidth)))
@@ -43,10 +44,40 @@ func TestMoveLag(t *testing.T) {
 			m.conclude(t, []string{thisVersion, mirrorMaker}, []string{usualLag, addedLag, ownCores, cpuEach, kafkaCores})
 			for _, lag := range []string{usualLag, addedLag} {
 				atMost(t, lag+", against MirrorMaker 2", m.ratio(lag, mirrorMaker), 1)
+				atMost(t, lag+", against the other binary", m.ratio(lag, oldVersion), 1.1)
 			}
-			atMost(t, ownCores+", against the other binary", m.ratio(ownCores, oldVersion), map[int]float64{lightRate: 0.5, busyRate: 1}[rate])
+			atMost(t, ownCores+", against the other binary", m.ratio(ownCores, oldVersion), 1.1)
 		})
 	}
+}
+
+// TestMoveTail looks for the cause of the highest lags. One move runs without each kind of periodic work in turn.
+func TestMoveTail(t *testing.T) {
+	const usual, noGroups, noChecks = "usual", "no sync of groups", "no periodic checks"
+	periods := map[string]map[string]int{
+		noGroups: {"consumer.offset.sync.ms": 5000},
+		noChecks: {"topic.config.sync.ms": 5000, "acl.sync.ms": 5000, "quota.sync.ms": 5000, "availability.check.ms": 5000, "metadata.max.age.ms": 10_000,
+			"check.interval.ms": 60_000, "auto.create.mirror.topics.interval.ms": 5000},
+	}
+	tr := newTraffic(t)
+	tr.grow(t, max(3, shrunk(t, 1000/steadyWidth)))
+	s := tr.warmMove(t, thisVersion)
+	sideBySide(t, []string{usual, noGroups, noChecks}, nil, func(t *testing.T, form string) figures {
+		flags := fmt.Sprint(" --config consumer.offset.sync.enable=", form != noGroups)
+		for without, configs := range periods {
+			for name, ms := range configs {
+				if without == form {
+					ms = 900_000
+				}
+				flags += fmt.Sprintf(" --config %s=%d", name, ms)
+			}
+		}
+		s.hawser.mustSay(t, "link update move"+flags, "Updated")
+		every := map[bool]int{false: 5000, true: 900_000}[form == noChecks]
+		s.hawser.mustSay(t, fmt.Sprintf("link update %s --config topic.config.sync.ms=%d,availability.check.ms=%[2]d", targetLink, every), "Updated")
+		backoff.Sleep(t.Context(), window(t, steadyWarm))
+		return tr.measure(t, s, lightRate, window(t, lightPeriod), 1)[0]
+	})
 }
 
 // warmMove returns a running copy from the source to a new Kafka.
@@ -62,19 +93,12 @@ func (tr *traffic) warmMove(t *testing.T, program string) standby {
 	return s
 }
 
-// startMove returns when the target has all topics. The other binary may be too old for a link with a target.
+// startMove returns when the target has all topics.
 func (tr *traffic) startMove(t *testing.T, program string) standby {
 	target := startKafkaAt(t, "target", guarded)
 	h := startIn(t, t.TempDir(), binaryOf(t, program), profilesOn)
 	began := time.Now()
-	if program == oldVersion {
-		h.mustSay(t, "link create move --purpose migration --auto-mirror * --source-bootstrap-server "+tr.source.bootstrap, "Created")
-		tr.await(t, h.client, "", 0)
-		h.mustSay(t, "link create "+targetLink+" --sync-groups * --target-bootstrap-server "+target.bootstrap, "Created")
-		h.mustSay(t, "push create --pattern steady-.* --no-lock --link "+targetLink, "push")
-	} else {
-		h.mustSay(t, moveCommand(tr.source, target), "Created")
-	}
+	h.mustSay(t, moveCommand(tr.source, target, "steady-*"), "Created") // MirrorMaker 2 leaves a topic of its own on the source
 	tr.await(t, target.client, "", 0)
 	h.awaitPushes(t, targetLink, len(tr.topics), func(p api.Push) bool { return p.KeepsUp })
 	fmt.Println("the target keeps up after", time.Since(began).Round(time.Second))
@@ -97,6 +121,7 @@ func TestMoveSize(t *testing.T) {
 // targetLink is the PUSH link that moveCommand creates.
 const targetLink = "move-target"
 
-func moveCommand(source, target *kafkaBroker) string {
-	return fmt.Sprintf("link create move --source-bootstrap-server %s --target-bootstrap-server %s --auto-mirror * --yes", source.bootstrap, target.bootstrap)
+func moveCommand(source, target *kafkaBroker, topics string) string {
+	return fmt.Sprintf("link create move --source-bootstrap-server %s --target-bootstrap-server %s --auto-mirror %s --yes", source.bootstrap,
+		target.bootstrap, topics)
 }

@@ -62,6 +62,7 @@ listeners=PLAINTEXT://127.0.0.1:%d,CONTROLLER://127.0.0.1:%d
 controller.listener.names=CONTROLLER
 log.dirs=%s
 min.insync.replicas=2
+default.replication.factor=3
 socket.send.buffer.bytes=-1
 socket.receive.buffer.bytes=-1
 replica.socket.receive.buffer.bytes=-1
