@@ -204,7 +204,7 @@ func (e *execution) check(ctx context.Context, img *meta.Image, names []string) 
 		}
 		out.Open, out.Released = open[m.Topic.ID], e.released[m.Topic.ID]
 		out.Missing, out.Warnings = missing[m.Topic.ID], slices.Concat(e.warnings(m), e.mayTear(m, states), e.disturbs(img, m), readers[name])
-		out.Warnings = append(out.Warnings, e.losesForwarded(out.Lags)...)
+		out.Warnings = slices.Concat(out.Warnings, e.losesForwarded(out.Lags), e.acceptedDifferences(m, target))
 		if name == names[0] { // it is about the link
 			out.Warnings = append(out.Warnings, e.notReady()...)
 			out.Warnings = append(out.Warnings, e.staying(img, names)...)

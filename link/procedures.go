@@ -66,6 +66,9 @@ func (l procedureLink) CheckRecords(ctx context.Context, list []*failover.Promot
 			l.runner.checkForwarded(ctx, p)
 		}
 	}
+	if target != nil {
+		l.runner.checkHistory(ctx, list)
+	}
 }
 
 // WarnOfDeletions implements failover.StopLink.

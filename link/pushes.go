@@ -71,7 +71,7 @@ func (ls *Links) Push(ctx context.Context, link string, cmd push.Command) ([]pus
 		outcomes[i] = out.Worded(func(o obstacle.Obstacle) string { return explain.ForTopic(link, o) })
 	}
 	warnOfRedirection(ls.env.Metadata.Image(), rec, cmd, outcomes)
-	return outcomes, nil
+	return outcomes, ls.stopLeft(ctx, rec, cmd)
 }
 
 // requirePushes returns an error while the cluster has brokers that would not understand the records of a push or a gap.
@@ -135,6 +135,10 @@ func pushable(img *meta.Image, link *meta.Link, verb push.Verb) func(*regexp.Reg
 				is = m != nil && m.Link == link.ID && !stored.NewMirror(m, topic).State.Live() || orphans[id]
 			case push.CancelFailback:
 				is = is && !stored.StageOf(img.Pushes[meta.PushID(link.ID, id)]).Ended()
+			case push.Complete: // a promotion completes the other pushes of a move
+				p := img.Pushes[meta.PushID(link.ID, id)]
+				isMirrored := stored.OfMove(p) && m != nil && m.Move == nil
+				is = is && (!isMirrored || stored.AwaitsCommand(p) || p.Merged().Left)
 			case push.Create:
 				is = !kafka.IsInternal(topic.Name) && !quarantine.Is(topic.Name)
 			}

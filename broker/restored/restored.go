@@ -147,6 +147,8 @@ func planConfirmation(img *meta.Image, rq api.ConfirmRestoreRequest) (api.Confir
 	for _, item := range Waiting(img) {
 		switch l := img.LinkByName(item.LinkName); {
 		case rq.LinkName != "" && item.LinkName != rq.LinkName:
+		case item.Kind == api.WaitsPush && isMove(img, l.ID):
+			done.Continued = append(done.Continued, item)
 		case rq.Discard && slices.Contains([]string{api.WaitsFence, api.WaitsFailback, api.WaitsPush}, item.Kind):
 			done.Discarded = append(done.Discarded, item)
 		case rq.Discard && item.Kind == api.WaitsRoleChange:
@@ -173,7 +175,7 @@ func discarding(img *meta.Image, link string, now time.Time) (changes []meta.Cha
 		}
 	}
 	for _, p := range img.Pushes {
-		if meant(p.Link) && changesTarget(p) {
+		if meant(p.Link) && changesTarget(p) && !isMove(img, p.Link) {
 			changes = append(changes, meta.PutPush(stored.Discarded(p, now.UnixMilli())))
 		}
 	}
@@ -189,3 +191,6 @@ func discarding(img *meta.Image, link string, now time.Time) (changes []meta.Cha
 	}
 	return changes
 }
+
+// isMove reports whether a link is the target of a move. It would begin a discarded push again, and only the old one knows its lock (rule F26).
+func isMove(img *meta.Image, link kafka.TopicID) bool { return stored.MoveOver(img, link) != nil }

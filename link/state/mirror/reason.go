@@ -50,6 +50,7 @@ const (
 	InUseByRestore             Reason = "PLEDGED_TO_RESTORE"
 	ReleasedFromRestore        Reason = "PLEDGE_WITHDRAWN"
 	TargetDiffers              Reason = "TARGET_DIFFERS"
+	TargetMayBeLive            Reason = "TARGET_MAY_BE_LIVE"
 	LinkNotReady               Reason = "LINK_NOT_READY"
 	ReadersLeft                Reason = "READERS_LEFT_BEHIND"
 	ReadersIdle                Reason = "READERS_NOT_MOVED"
@@ -167,6 +168,8 @@ var reasons = []Explained{
 		"lost records. Kafka cannot truncate, so its offsets cannot be corrected.",
 		"Stop the other writers. Run a failback again with --translate-offsets or --recreate. For a push, delete the target's topic and create " +
 			"the push again."},
+	{TargetMayBeLive, "Hawser was away, and the topic of a move has lost its lock on the target, or has records of others there.",
+		"Run 'hawser push create' to go on with its move, or 'hawser push complete' to leave it to the target."},
 	{PushedRecordsTruncated, "A pushed topic was truncated below the records that the target has already.",
 		"Delete the target's topic, and create the push again."},
 	{ClientsStay, "A command warns that the link keeps sending clients to the source.",

@@ -174,6 +174,9 @@ type TargetCopy struct {
 	KeepsUp, Complete bool `json:",omitempty"`
 	// Problem says why the copy does not go on, and what to do.
 	Problem Problem `json:",omitzero"`
+	// Differences is what a failover would accept, and Stakes what a deletion of the target's topic would cost.
+	Differences []string `json:",omitempty"`
+	Stakes      string   `json:",omitempty"`
 	// Lag is how many offsets of this cluster it lacks, Behind for how long it has lacked some, and Left how long it needs for them. Each is
 	// nil if it is unknown.
 	Lag          *int64         `json:",omitempty"`

@@ -1,5 +1,10 @@
 package plan
 
+import (
+	"strconv"
+	"strings"
+)
+
 // What the copy of a move may lack. The operator accepts each with an entry CODE:TOPIC in check.acknowledged.
 const (
 	RecordsMissed    = "RECORDS_MISSED"     // the source has deleted records before they were copied
@@ -7,5 +12,42 @@ const (
 	RecordsNotCopied = "RECORDS_NOT_COPIED" // the source still has them
 )
 
-// GapMax is how many markers of 78 bytes fit into 1 GB.
-const GapMax = 1_000_000_000 / 78
+// GapMax is how many markers fit into 1 GB.
+const GapMax = 1_000_000_000 / MarkerBytes
+
+// Retention is what lets a topic remove records. A negative number is no limit.
+type Retention struct {
+	Policy    string
+	Ms, Bytes int64
+}
+
+// RetentionOf reads the configs of a topic. A missing one is no limit.
+func RetentionOf(configs map[string]string) Retention {
+	r := Retention{Policy: configs[cleanupPolicy], Ms: -1, Bytes: -1}
+	if r.Deletes() {
+		r.Ms, r.Bytes = limitIn(configs[retentionMs]), limitIn(configs[retentionBytes])
+	}
+	return r
+}
+
+// Deletes reports whether the policy lets the log start move.
+func (r Retention) Deletes() bool { return r.Policy == "" || strings.Contains(r.Policy, "delete") }
+
+func limitIn(value string) int64 {
+	if n, err := strconv.ParseInt(value, 10, 64); err == nil {
+		return n
+	}
+	return -1
+}
+
+// RemovesMore reports whether the change of a topic config lets Kafka remove records that it has kept so far.
+func RemovesMore(name, from, to string) bool {
+	switch name {
+	case cleanupPolicy:
+		return Compacts(to) && !Compacts(from) || Retention{Policy: to}.Deletes() && !Retention{Policy: from}.Deletes()
+	case retentionMs, retentionBytes, "delete.retention.ms", "min.compaction.lag.ms":
+		before, after := limitIn(from), limitIn(to)
+		return after >= 0 && (before < 0 || after < before)
+	}
+	return false
+}

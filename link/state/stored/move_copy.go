@@ -1,6 +1,7 @@
 package stored
 
 import (
+	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -20,7 +21,7 @@ func InFirstCopy(p *meta.Push) bool {
 }
 
 // MayBeLive is the error of a push that AwaitsCommand.
-const MayBeLive = "TARGET_MAY_BE_LIVE"
+const MayBeLive = string(mirror.TargetMayBeLive)
 
 // AwaitsCommand reports whether the topic of a move may have opened on its target while this cluster was away. Nothing of it may change there
 // (rule F26). p can be nil.

@@ -331,6 +331,7 @@ const (
 	TargetFails
 	StopsOnTarget
 	LeftOnTarget
+	StrandedHere
 	DiffersOnTarget
 	QuotasFailOnTarget
 	CopiesToTarget

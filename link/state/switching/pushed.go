@@ -41,7 +41,12 @@ func (s State) pushedOver(k Kind, pushes []*meta.Push) (notes Notes) {
 func (j *judging) movedOn() {
 	pushed := j.link.Pushed()
 	j.Details = append(j.Details, j.link.pushedOver(LiveOnTarget, those(pushed, func(p *meta.Push) bool { return j.Target == nil || !stored.OfMove(p) }))...)
-	j.Errors = append(j.Errors, j.link.pushedOver(RecordsNotPushed, those(pushed, func(p *meta.Push) bool { return j.Unpushed[p.ID()] > 0 }))...)
+	lacking := those(pushed, func(p *meta.Push) bool { return j.Unpushed[p.ID()] > 0 })
+	isLeft := func(p *meta.Push) bool { return j.Target != nil && p.Merged().Left }
+	j.Errors = append(j.Errors, j.link.pushedOver(RecordsNotPushed, those(lacking, not(isLeft)))...)
+	j.Errors = append(j.Errors, j.link.pushedOver(StrandedHere, those(lacking, func(p *meta.Push) bool {
+		return isLeft(p) && !j.link.Settings.MayStrand(p.Target.Name)
+	}))...)
 }
 
 // leftBehind returns a note for each target that has got some topics of a migration, and lacks others.

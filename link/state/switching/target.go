@@ -37,6 +37,9 @@ func (j *judging) isReadyOnTarget(t Topic) bool {
 	return j.Target == nil || j.Target.Obstacle(t.Name).Code == "" && len(j.Readers[t.Name].Arriving) == 0
 }
 
+// failedShown limits the errors about failed topics. Each has its own, with what its deletion would cost (rule F27).
+const failedShown = 10
+
 // target adds what holds up the topics on their way there.
 func (j *judging) target() {
 	img := j.link.Image
@@ -50,9 +53,10 @@ func (j *judging) target() {
 	j.Errors.about(OpenedBeforeTarget, names(j.topics, j.isOnlyHere))
 	j.offerRoom()
 	waiting := those(j.topics, j.awaitsTarget)
-	j.Errors.about(LeftOnTarget, names(waiting, func(t Topic) bool {
-		return t.State == mirror.Failed && stored.Running(j.link.pushToTarget(t))
-	}))
+	failed := names(waiting, func(t Topic) bool { return t.State == mirror.Failed && stored.Running(j.link.pushToTarget(t)) })
+	for _, name := range failed[:min(len(failed), failedShown)] {
+		j.Errors.add(Note{Kind: LeftOnTarget, Names: []string{name}, Text: cmp.Or(j.Target.Topics[name].Stakes, "What only the target has is unknown.")})
+	}
 	if problem := j.Target.Problem; problem.Code != "" && len(waiting) > 0 {
 		j.Errors.add(Note{Kind: TargetFails, Text: problem.Text, Yes: j.count(j.isUnderway) > 0})
 		return

@@ -61,8 +61,11 @@ var purposeWords = map[sw.Kind]words{
 	sw.TargetFails: {"TARGET_DOWN", "The link cannot use the target{{.TargetLabel}}: {{.Sentence}} {{if .Yes}}Topics that have stopped open when it can. If it is " +
 		"gone for good, run '{{.Run `update` `--remove` `target.link`}}', and fail them over to this cluster.{{else}}The move continues when it can.{{end}}"},
 	sw.StopsOnTarget: {"TARGET_PROBLEM", "{{.Text}}"},
+	sw.StrandedHere: {"RECORDS_STRANDED", "The target lacks records that the source had when these topics were left to it: {{.List}}. To append " +
+		"them to one, stop its producers there, and run '{{.OnTarget `create`}} --translate-offsets'. If nobody needs them, acknowledge " +
+		"RECORDS_STRANDED for the topic."},
 	sw.LeftOnTarget: {"TARGET_INCOMPLETE", "The target keeps a locked copy of these failed topics: {{.List}}. To open one there as it is, run " +
-		"'{{.OnMirror `failover`}}'. To delete it there, run '{{.OnTarget `delete`}}', and then delete the mirror topic."},
+		"'{{.OnMirror `failover`}}'. To delete it there, run '{{.OnTarget `delete`}}', and then delete the mirror topic. {{.Text}}"},
 	sw.DiffersOnTarget:    {"TARGET_WARNING", "{{.Text}}"},
 	sw.QuotasFailOnTarget: {"TARGET_WARNING", "The client quotas cannot be copied to the target: {{.Sentence}}"},
 	sw.CopiesToTarget: {"", "The target has not caught up yet with {{.List}}.{{if gt .N 0}} It lacks {{.Number `offset`}}.{{end}}" +

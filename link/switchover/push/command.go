@@ -117,6 +117,9 @@ func (r *Runner) Command(ctx context.Context, cmd Command) ([]Outcome, error) {
 	for i, name := range cmd.Topics {
 		out := &outcomes[i]
 		out.Topic = name
+		if e.decide(ctx, img, out) {
+			continue
+		}
 		if a := e.check(img, out); a != nil {
 			begun, theirs = append(begun, a), append(theirs, out)
 		}
@@ -400,6 +403,7 @@ func (e *execution) storeAll(ctx context.Context, outcomes []Outcome) error {
 					out.refuse(obstacleOf(err))
 				} else if rec != nil {
 					before, after, changes = append(before, img.Pushes[rec.ID()]), append(after, rec), append(changes, meta.PutPush(rec))
+					changes = append(changes, besideLeft(img, rec)...)
 					if rec.Failback && img.Mirrors[rec.Topic] != nil {
 						changes = append(changes, meta.KeepMirror(rec.Topic))
 					}

@@ -180,6 +180,7 @@ func (r *shaper) finalConfigs(j *job, t plan.Target, carries bool) map[string]*s
 			final[name] = &value
 		}
 	}
+	r.spareRecords(j, t, final)
 	r.fences.Restored(j.Target.Name, final)
 	maps.DeleteFunc(final, func(name string, want *string) bool {
 		if asked, is := j.live.awaited[name]; is && !reflect.DeepEqual(asked, want) {
@@ -299,8 +300,12 @@ func (r *shaper) syncShape(ctx context.Context, target source.Target, jobs []*jo
 	now, set := r.broker.Now(), r.link.Settings()
 	jobs = where(jobs, func(j *job) bool {
 		isLastLook := j.Finish && j.Merged().Declared // the promotion can have brought other configs
-		return isLastLook || now.Sub(j.live.syncedAt) >= set.Configs.Period
+		return isLastLook || now.Sub(j.live.syncedAt) >= set.Configs.Period || j.live.shape.stateMs != r.stateMs(j)
 	})
+	states := map[*job]int64{}
+	for _, j := range jobs {
+		states[j] = r.stateMs(j)
+	}
 	if len(jobs) == 0 {
 		return
 	}
@@ -311,6 +316,7 @@ func (r *shaper) syncShape(ctx context.Context, target source.Target, jobs []*jo
 	}
 	for _, j := range jobs {
 		j.live.syncedAt, j.live.syncProblem = now, plan.Problem{}
+		r.noteShape(j, found[j.Target.Name], states[j])
 		failure := cmp.Or(err, failures[j])
 		if failure != nil {
 			j.live.syncProblem = errcode.Problem(failure)
@@ -355,6 +361,7 @@ func (r *shaper) syncConfigs(ctx context.Context, target source.Target, jobs []*
 		}
 		return r.addCarried(ctx, target, j, found[j.Target.Name], changes)
 	})
+	r.withholdUnconfirmed(ctx, jobs, found, changes)
 	sent := map[string]map[string]*string{}
 	for _, name := range targetNames(jobs) {
 		if len(changes[name]) > 0 {

@@ -133,6 +133,7 @@ func (r *copier) round(ctx context.Context, target source.Target, jobs []*job, t
 	byTopic, ranges := steps(jobs)
 	asked := writer.RoundAsked{Steps: byTopic, OldAfter: r.oldAfter, Time: writer.RoundTime, Passed: r.standby.passed}
 	if jobs[0].stage() == plan.Copying {
+		asked.CatchUp = catchingUp(jobs)
 		asked.Time = r.copyTime(r.movedAt)
 		if jobs[0].Failback {
 			asked.Rate = r.fetchRate()
@@ -182,7 +183,7 @@ func (r *tracker) spoiledText(j *job, partition int32, problem plan.Problem) str
 	if j.Failback {
 		next = "This cluster's topic is unchanged and writable. Stop the writers on the source. Then run the failback again, which names its options."
 	} else if stored.OfMove(j.Push) {
-		next = r.spoiledMove(j, problem)
+		return fmt.Sprintf("In partition %d, %s.", partition, problem.Text) // the status adds the advice, with what it costs
 	}
 	return fmt.Sprintf("In partition %d, %s. %s", partition, problem.Text, next)
 }
@@ -248,6 +249,7 @@ func (r *copier) drain(ctx context.Context, target source.Target, jobs []*job) (
 		}
 		return true, nil
 	})
+	sealed = r.filter(ctx, sealed, func(j *job) (bool, error) { return r.mayMove(ctx, j) })
 	found, err := r.assessor.reassess(ctx, target, others)
 	others = where(others, func(j *job) bool { return found[j] != nil })
 	discard := func(j *job, rec *meta.Push) { r.planDiscard(j, found[j], rec) }

@@ -203,3 +203,12 @@ func (r *filler) checkStarts(ctx context.Context, target source.Target, j *job) 
 	}
 	return errcode.New(mirror.LagNotZero, text)
 }
+
+// catchingUp returns the topics of moves that noteMirrored has not found caught up.
+func catchingUp(jobs []*job) map[kafka.TopicID]bool {
+	topics := map[kafka.TopicID]bool{}
+	for _, j := range where(jobs, func(j *job) bool { return stored.OfMove(j.Push) && !j.live.first.mirrored }) {
+		topics[j.Topic] = true
+	}
+	return topics
+}

@@ -112,7 +112,10 @@ func (r *locker) applyLocks(ctx context.Context, jobs []*job) (done bool, err er
 			j.Push = now
 		}
 	}
-	return done, err
+	if done {
+		err = r.storeConfirmed(ctx, jobs)
+	}
+	return done && err == nil, err
 }
 
 const lockRemoved = "Someone has removed the lock on the other cluster, and hawser has set it again. If a tool such as Strimzi or Terraform " +

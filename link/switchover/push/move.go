@@ -52,6 +52,7 @@ func (r *Runner) RunMove(ctx context.Context) {
 			r.broker.Logger.Warn("cannot store that the pushes of a move finish or end", "link", r.name, "error", err)
 		}
 		r.beginMove(ctx)
+		r.weighMove(ctx)
 	}
 }
 

@@ -1,7 +1,6 @@
 package push
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -25,7 +24,7 @@ func (e *execution) applyToMove(rec *meta.Push, topic string) error {
 		return nil
 	}
 	switch link := img.Links[m.Link].Name; {
-	case e.cmd.Verb == Complete && m.Move == nil:
+	case e.cmd.Verb == Complete && m.Move == nil && !rec.Merged().Left:
 		return fmt.Errorf("Topic '%s' moves with link '%s', so its promotion completes the push. Run '%s'.", topic, link,
 			shellword.Command("hawser mirror promote", topic, "--link", link, "--wait"))
 	case e.cmd.Verb == Delete && m.Move != nil && m.Move.Opened:
@@ -78,12 +77,4 @@ func (e *execution) spareMovedGroups(ctx context.Context, img *meta.Image, out *
 	}
 	out.Changes = nil
 	delete(e.changes, out)
-}
-
-// spoiledMove says what to do about a copy that cannot be completed.
-func (r *tracker) spoiledMove(j *job, problem plan.Problem) string {
-	if problem.Code == string(mirror.PushedRecordsTruncated) && mayDelete(j.Push) {
-		return "To delete the topic on the target and copy it again, run " + r.command("delete", cmp.Or(j.topic, &meta.Topic{}).Name) + "."
-	}
-	return "If you delete the topic on the target, hawser copies it again."
 }

@@ -1,20 +1,142 @@
 package push
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"slices"
 
 	"github.com/hawserio/hawser/internal/brief"
+	"github.com/hawserio/hawser/link/remote/errcode"
+	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/writer"
 	"github.com/hawserio/hawser/meta"
 )
 
+// Before a topic can move, the target has the same partitions, no value whose tombstone it has missed, and the source's history (rule F25).
+
+// shapeThere is what the last sync of configs has found on the target.
+type shapeThere struct {
+	stateMs    int64 // of the mirror record before that
+	partitions int32
+	withheld   []string // configs that would remove more, and that the source has not confirmed
+}
+
+// difference is why a copy is not what its source has.
+type difference struct {
+	text      string
+	ofHistory bool
+}
+
+// differences needs tracker.mu, except in a step.
+func (j *job) differences() (list []difference) {
+	if n := j.live.shape.partitions; n > max(j.topic.Partitions, j.Target.Partitions) {
+		list = append(list, difference{text: fmt.Sprintf("the target has %d partitions, and the source %d, so keys change their partition", n,
+			j.topic.Partitions)})
+	}
+	var lacking int64
+	var keys, place string
+	for p := range j.topic.Partitions {
+		found := j.live.parts[p].Inspection
+		lacking += found.Lacking
+		if found.Lacking > 0 && place == "" {
+			place = fmt.Sprintf("offset %d of partition %d", found.Below, p)
+		}
+		if found.DeletedKeys != "" && keys == "" {
+			keys = fmt.Sprintf("%s of partition %d", found.DeletedKeys, p)
+			list = append(list, difference{text: keys})
+		}
+	}
+	if lacking > 0 {
+		list = append(list, difference{fmt.Sprintf("the target lacks records that the source keeps: %d, such as those below %s", lacking, place), true})
+	}
+	return list
+}
+
+// blocker returns the first difference that the operator has not accepted.
+func (j *job) blocker(img *meta.Image) (none plan.Problem) {
+	for _, d := range j.differences() {
+		if !d.ofHistory {
+			return plan.Problem{Code: string(mirror.DiffersFromSource), Text: "It cannot move, because " + d.text + "."}
+		}
+		if !writer.Acknowledged(img, j.Push, plan.RecordsNotCopied) {
+			return plan.Problem{Code: string(mirror.DiffersFromSource), Text: "It cannot move, because " + d.text + ". Check what deletes them " +
+				"there. If nobody needs them, run " + writer.Acknowledge(img, j.Push, plan.RecordsNotCopied) + "."}
+		}
+	}
+	return none
+}
+
+// isInspected reports whether the target was looked at since the mirror topic got its state.
+func (j *job) isInspected(m *meta.Mirror) bool {
+	for _, now := range j.live.parts {
+		if found := now.Inspection; found.Due || found.StateMs != 0 && found.StateMs != m.StateMs {
+			return false
+		}
+	}
+	return j.live.shape.stateMs == m.StateMs
+}
+
+// stateMs returns when the mirror topic of a move got its state, or 0.
+func (r *tracker) stateMs(j *job) int64 {
+	if m := r.broker.Metadata.Image().Mirrors[j.Topic]; m != nil && stored.OfMove(j.Push) {
+		return m.StateMs
+	}
+	return 0
+}
+
+// noteShape remembers a topic of the target that was read after stateMs.
+func (r *tracker) noteShape(j *job, t plan.Target, stateMs int64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	j.live.shape.stateMs = stateMs
+	j.live.shape.partitions = cmp.Or(t.Partitions, j.live.shape.partitions)
+}
+
+// mayMove is the last look, when the target has all records. A failover goes on, and the status keeps naming what differs.
+func (r *copier) mayMove(ctx context.Context, j *job) (bool, error) {
+	img := r.broker.Metadata.Image()
+	m, list := img.Mirrors[j.Topic], j.differences()
+	if m == nil || !stored.OfMove(j.Push) || len(list) == 0 {
+		return true, nil
+	}
+	if problem := j.blocker(img); m.Promoted && problem.Code != "" {
+		return false, errcode.New(mirror.DiffersFromSource, problem.Text)
+	}
+	knows := r.knowsLongMoves(ctx)
+	return true, r.amend(ctx, []*job{j}, func(_ *job, rec *meta.Push) {
+		for _, d := range list {
+			rec.Warnings = withNew(rec.Warnings, []string{"The topic has moved although " + d.text + "."})
+			rec.ChangeMerge(func(m *meta.PushMerge) { m.LacksHistory = d.ofHistory && knows })
+		}
+	})
+}
+
 // addFindings adds what the target of a move lacks of a topic.
 func (r *Runner) addFindings(img *meta.Image, topic string, c *plan.TargetCopy) {
-	rec := img.Pushes[meta.PushID(r.id, img.TopicIDs[topic])]
+	id := img.TopicIDs[topic]
+	rec, m := img.Pushes[meta.PushID(r.id, id)], img.Mirrors[id]
+	if m == nil || !stored.OfMove(rec) {
+		return
+	}
 	if text := missedText(rec); text != "" && !writer.Acknowledged(img, rec, plan.RecordsMissed) {
 		c.Warnings = append(slices.Clip(c.Warnings), text+" To accept that, run "+writer.Acknowledge(img, rec, plan.RecordsMissed)+".")
+	}
+	if stored.StageOf(rec) != plan.Copying || m.Move != nil {
+		return
+	}
+	j := r.jobOf(img, rec)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, d := range j.differences() {
+		c.Differences = append(c.Differences, d.text)
+	}
+	c.Problem, c.KeepsUp = cmp.Or(c.Problem, j.blocker(img)), c.KeepsUp && j.isInspected(m)
+	if stored.MayLackDeletions(m) {
+		c.Problem = cmp.Or(c.Problem, plan.Problem{Code: string(mirror.DeletionsMissed), Text: "It may have missed tombstones, so it cannot move " +
+			"before hawser has mirrored it again. To move it as it is, fail it over."})
 	}
 }
 

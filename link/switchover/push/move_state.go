@@ -11,8 +11,8 @@ import (
 
 // What the link of a target tells the migration that names it.
 
-// TargetState describes the topics of a move. Only the broker that coordinates the link knows it.
-func (r *Runner) TargetState(img *meta.Image) plan.TargetState {
+// targetState is TargetState without the advice to delete.
+func (r *Runner) targetState(img *meta.Image) plan.TargetState {
 	s := plan.TargetState{Topics: map[string]plan.TargetCopy{}}
 	link := img.Links[r.id]
 	if link == nil {

@@ -81,7 +81,8 @@ func (r *Runner) findLostTopics(ctx context.Context, target source.Target, jobs 
 func isLost(j *job, t plan.Target, now time.Time) bool {
 	if t.Exists || checkVisible(j, t) != nil {
 		j.live.missingSince = time.Time{}
-		return t.Exists && !t.ID.IsZero() && t.ID != j.Target.ID
+		isAnother := t.Exists && !t.ID.IsZero() && t.ID != j.Target.ID
+		return isAnother && !stored.AwaitsCommand(j.Push)
 	}
 	if j.live.missingSince.IsZero() {
 		j.live.missingSince = now

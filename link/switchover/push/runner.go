@@ -76,6 +76,7 @@ type Runner struct {
 	trying    sync.Mutex         // held during a trial
 	interrupt context.CancelFunc // ends the current step; guarded by mu
 
+	stakes    map[kafka.TopicID]stakes  // of the topics of a move. RunMove replaces it, with mu
 	moveWakes chan struct{}             // room for one
 	refusals  map[kafka.TopicID]refusal // of the topics of a move; guarded by mu
 }
@@ -157,7 +158,7 @@ func (r *Runner) Step(ctx context.Context) (rest time.Duration) {
 	r.thaw(ctx)
 	r.stager.replace(ctx, r.jobs(plan.Replacing))
 	r.fences.Look(ctx)
-	if !r.standby.maySteer(ctx) {
+	if !r.standby.maySteer(ctx) || !r.lookAfterAbsence(ctx) {
 		return retryAfter
 	}
 	for _, row := range plan.StageTable() {
@@ -226,6 +227,9 @@ func (r *Runner) runStage(ctx context.Context, stage plan.Stage, jobs []*job) er
 	bounded, cancel := context.WithTimeout(ctx, stepMax)
 	defer cancel()
 	target, err := r.leader.Connect(logins.Login{Name: jobs[0].Login})
+	if err == nil {
+		jobs, err = r.watched(bounded, target, jobs)
+	}
 	if err == nil {
 		jobs, err = r.reconsider(bounded, target, stage, jobs)
 	}

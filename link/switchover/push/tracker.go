@@ -58,6 +58,10 @@ type live struct {
 	followed  bool // its leaders push new records without waiting for a round
 
 	first firstCopy
+	shape shapeThere
+	// watchedAt is when this broker was last there to see a change on the target. awaits says that it has asked for a command since.
+	watchedAt time.Time
+	awaits    bool
 
 	seen, finishes bool // by a step: the push, and its Finish
 	// evicted says that old members were removed on the source, and unread that no group had members there before the lock.

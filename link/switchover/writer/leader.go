@@ -66,7 +66,7 @@ func (l *Leader) Site() (*local.Broker, kafka.TopicID) { return l.Broker, l.Link
 // Methods lists the calls of this package.
 func Methods() []leaders.Method[*Leader] {
 	return []leaders.Method[*Leader]{LiveWinsQuery, RepairQuery, BacklogQuery, LargestQuery,
-		RoundQuery, SurveyQuery, MatchQuery, translateQuery, FetchQuery, StageQuery, ReturnedQuery, RoleQuery}
+		RoundQuery, SurveyQuery, MatchQuery, translateQuery, FetchQuery, StageQuery, ReturnedQuery, RoleQuery, ReachQuery}
 }
 
 // Step names the stored state of a push that a call was made for.
@@ -178,6 +178,8 @@ type RoundAsked struct {
 	Rate     int64         `json:",omitempty"` // of fetches, in bytes per second; no limit if 0 or less
 	// Passed has the log starts of standbys, by topic and partition.
 	Passed map[kafka.TopicID]map[int32]kafka.Offset `json:",omitempty"`
+	// CatchUp has the topics for round.catchesUp.
+	CatchUp map[kafka.TopicID]bool `json:",omitempty"`
 	// Held has the pushes that must not write, also between rounds.
 	Held map[kafka.TopicID]Step `json:",omitempty"`
 }
@@ -229,7 +231,7 @@ func (l *Leader) begin(ctx context.Context, part leaders.Led, in RoundAsked, unt
 	}
 	w.catchUp(stored.PartOf(rec, part.ID.Partition))
 	r := round{writer: w, ctx: ctx, leader: l, rec: rec, partition: part.ID.Partition, log: log, until: until, oldAfter: in.OldAfter, unasked: unasked,
-		filled: stored.FillPart(rec, part.ID.Partition), passed: in.Passed[part.ID.Topic][part.ID.Partition]}
+		filled: stored.FillPart(rec, part.ID.Partition), passed: in.Passed[part.ID.Topic][part.ID.Partition], catchesUp: in.CatchUp[part.ID.Topic]}
 	w.Sealed = w.Sealed && stored.StageOf(rec) == plan.Draining
 	// The coordinator must see each problem before the next try. It may have to correct a config.
 	held := w.Spoiled || w.untold || unasked && !w.Followed
@@ -293,6 +295,7 @@ func (r *round) end(log log, current bool) Progress {
 	r.Start, r.Stable, r.End, r.CleanedTo = at.LogStart, at.LastStable, at.LogEnd, log.CleanedTo()
 	r.Bytes = at.Size
 	r.Sealed = r.Sealed && r.Pushed.Local >= r.End
+	current = current && !r.Inspection.Due
 	r.Followed = current && alarms && f != nil && follows(r.rec)
 	p := r.Progress
 	if last := r.followed.Load(); !p.Followed {

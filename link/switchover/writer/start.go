@@ -9,6 +9,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
@@ -131,7 +132,7 @@ func (r *round) markGap(start kafka.Offset) error {
 	gap, img := int64(start-r.Pushed.Local), r.leader.Broker.Metadata.Image()
 	isTooLarge := gap > plan.GapMax && stored.OfMove(r.rec) && !r.dense()
 	if isTooLarge && !Acknowledged(img, r.rec, plan.GapTooLarge) {
-		return errcode.New(plan.GapTooLarge, fmt.Sprintf("the source has deleted %d offsets before they were copied. The target needs %.1f GB of "+
+		return errcode.New(mirror.TargetDiffers, fmt.Sprintf("the source has deleted %d offsets before they were copied. The target needs %.1f GB of "+
 			"markers to pass them. To go on with those, run %s", gap, float64(gap)/plan.GapMax, Acknowledge(img, r.rec, plan.GapTooLarge)))
 	}
 	return r.skipTo(start)

@@ -16,6 +16,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/compare"
+	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
@@ -48,7 +49,8 @@ type Progress struct {
 	// Followed says that the leader pushes new records as they come, without waiting for a round.
 	Followed bool `json:",omitempty"`
 	// Current says that the next such round is under way and in time. It has all that was there a round ago, although Stable is newer.
-	Current bool `json:",omitempty"`
+	Current    bool       `json:",omitempty"`
+	Inspection Inspection `json:",omitzero"`
 	// AgentError is why the agent has failed, until it succeeds again.
 	AgentError string `json:",omitempty"`
 }
@@ -60,13 +62,13 @@ type writer struct {
 
 	mu sync.Mutex // held during a round
 	Progress
+	inspector
 	start             kafka.Offset // the log start that the target was last given
 	served, contacted time.Time    // when it last had its turn, and when the target last responded
 	// attempt numbers its markers. If doubted is set, some of them may still arrive, so the next ones need another number.
 	attempt  int64
 	doubted  bool
 	agent    agentUse
-	deleted  deletedKeys
 	first    Position // of the push
 	lastMs   *int64   // the timestamp for fillers: that of a record before them
 	tooLarge int      // how often the target has refused the size of a batch, as it does with a small segment.bytes
@@ -101,8 +103,10 @@ type round struct {
 	passed kafka.Offset
 	// repairs says that the round writes values into the gap, and no copies.
 	repairs bool
-	unasked bool         // an append has begun it, and not the coordinator
-	staging *leaders.Led // nil if this broker stages nothing for the partition
+	// catchesUp says that the mirror topic has not had all records of its source since the start. It may have returned from a copy of its disk.
+	catchesUp bool
+	unasked   bool         // an append has begun it, and not the coordinator
+	staging   *leaders.Led // nil if this broker stages nothing for the partition
 
 	remote  source.Partition
 	bounds  plan.Bounds
@@ -127,6 +131,9 @@ func (r *round) idle() bool {
 	if !r.Known || r.Waits || r.Problem.Code != "" || r.Pushed.Local < r.goal() || r.Compared != r.Pushed || r.log.Entry().Truncations != r.Truncations {
 		return false
 	}
+	if r.Inspection.Due || r.toInspect() != r.inspector.last {
+		return false
+	}
 	if stored.StageOf(r.rec) == plan.Draining {
 		return r.Sealed && r.Pushed.Local >= at.LogEnd
 	}
@@ -137,6 +144,8 @@ func (r *round) idle() bool {
 func (r *round) run() error {
 	r.Sealed = false
 	r.Waits = false
+	subject := r.toInspect()
+	r.Inspection.Due = r.Inspection.Due || subject.stateMs != r.inspector.last.stateMs || subject.home != r.inspector.last.home
 	if err := r.resume(); err != nil {
 		return err
 	}
@@ -168,11 +177,11 @@ func (r *round) run() error {
 	if err := r.findSpare(); err != nil {
 		return err
 	}
+	if done, err := r.inspect(subject); !done {
+		return err
+	}
 	if stored.StageOf(r.rec) != plan.Draining || r.Pushed.Local < r.log.Offsets().LogEnd {
 		return nil
-	}
-	if done, err := r.checkDeletedKeys(); !done {
-		return err
 	}
 	if r.Pushed != before { // a foreign record can have come after the last one
 		if err := r.resume(); err != nil {
@@ -270,6 +279,8 @@ func (r *round) compareTo(end kafka.Offset) error {
 	switch {
 	case after.Generation != at.Generation || after.LogStart != at.LogStart || entry.Truncations != r.Truncations || r.log.Err() != nil:
 		return nil // the log has changed meanwhile, so the result does not count
+	case r.catchesUp && found.Ours >= at.LastStable && (found.Mismatch == compare.OnlyTheirs || found.Ours > at.LastStable):
+		return errcode.New(mirror.LagNotZero, "the target has more records than the mirror topic, which has not caught up with its source yet")
 	case found.Mismatch != 0:
 		d := found.Difference("target")
 		return errcode.Differs("at offset %d, %s", d.Offset, d.Why)

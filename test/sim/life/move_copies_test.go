@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/meta"
 )
 
 // copyVerbs are what happens to the copies of a move, and to hawser, while weeks pass.
@@ -34,10 +36,16 @@ func copyVerbs(w *world) {
 		w.target.Load().Partition(w.partition(args[0])).Trim(kafka.Offset(w.number(args, 1)))
 	})
 	w.act("target widen", func(args []string) { w.must(w.target.Load().Widen(args[0], int32(w.number(args, 1)))) })
+	w.act("target set", func(args []string) {
+		for name, value := range pairs(args[1:]) {
+			w.must(w.target.Load().SetConfig(args[0], name, value))
+		}
+	})
 	w.act("target unlock", func(args []string) {
 		k := w.target.Load()
 		k.Revoke(slices.DeleteFunc(k.ACLs(), func(a plan.ACL) bool { return !a.Denies() || a.Resource != args[0] })...)
 	})
+	w.act("restored", func([]string) { w.put(meta.PutRestore(&meta.Restore{AtMs: time.Now().UnixMilli()})) })
 	var restore func()
 	w.act("snapshot", func([]string) {
 		w.do("stop")

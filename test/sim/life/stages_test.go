@@ -102,7 +102,7 @@ func TestEveryCellIsReached(t *testing.T) {
 
 func (w *world) reach(c cell, reached map[cell]bool) {
 	w.watch(func() { w.watchCells(reached) })
-	w.act("restored", func([]string) { w.put(meta.PutRestore(&meta.Restore{AtMs: time.Now().UnixMilli()})) })
+
 	w.act("as-service-topic", func([]string) { w.changePush(func(rec *meta.Push) { rec.Target.Name = "__amazon_msk_canary" }) })
 	w.script(c.story()...)
 	done := false
