@@ -32,7 +32,7 @@ func (ls *Links) Delete(ctx context.Context, name string, force, validateOnly bo
 	if err := checkMoveEnds(img, rec, force); err != nil {
 		return err
 	}
-	if err := ls.checkNothingLeft(ctx, rec); err != nil && !force {
+	if err := ls.checkNothingLeft(ctx, rec, force); err != nil {
 		return err
 	}
 	if held := heldTopics(img, rec.ID); len(held) > 0 && !force {

@@ -56,7 +56,7 @@ func (w readerWarnings) aboutDifferences(d plan.Differences) {
 	}
 	for topic, groups := range groupsByTopic(d.Unsynced) {
 		w.about(topic, mirror.GroupNotSynced, groups, "The link does not sync the offsets of these groups, so they do not continue where they are on "+
-			"the source: %s. Sync them with 'hawser link update --sync-groups' before the promotion, or set their offsets here.")
+			"the source: %s. Sync them with 'hawser link update --sync-groups' before the promotion, or set their offsets where they continue.")
 	}
 	for topic, groups := range groupsByTopic(d.Beyond) {
 		w.about(topic, mirror.DiffersFromSource, groups, "These groups have committed beyond the end of the source, so it may have lost records. "+
@@ -139,7 +139,7 @@ func (e *execution) askReaders(ctx context.Context, img *meta.Image, names []str
 		err = errors.New(problem.Text)
 		w.aboutDoubts(ctx, r.tasks)
 	} else {
-		err = cmp.Or(e.warnOfPromotion(ctx, r.tasks, list, w), err)
+		err = cmp.Or(e.warnOfPromotion(ctx, r, list, w), err)
 	}
 	if err != nil {
 		for _, m := range list {
@@ -149,7 +149,8 @@ func (e *execution) askReaders(ctx context.Context, img *meta.Image, names []str
 	return w
 }
 
-func (e *execution) warnOfPromotion(ctx context.Context, tasks *task.Tasks, list []stored.Mirror, w readerWarnings) error {
+func (e *execution) warnOfPromotion(ctx context.Context, r *runner, list []stored.Mirror, w readerWarnings) error {
+	tasks := r.tasks
 	readers, err := tasks.Readers(ctx, list)
 	hasTarget := stored.TargetName(e.link) != ""
 	destination := map[bool]string{false: "this cluster", true: "the target"}[hasTarget]
@@ -161,8 +162,8 @@ func (e *execution) warnOfPromotion(ctx context.Context, tasks *task.Tasks, list
 		}
 	}
 	differences, unreadErr := tasks.Compare(ctx, list, task.OfSwitch)
-	if hasTarget { // it gets the configs of the source
-		differences.Configs = nil
+	if hasTarget { // it gets the configs and commits of the source
+		differences.Configs, differences.Gone, differences.Stay = nil, nil, nil
 	}
 	w.aboutDifferences(differences)
 	w.aboutDoubts(ctx, tasks)
@@ -174,6 +175,7 @@ func (e *execution) warnOfPromotion(ctx context.Context, tasks *task.Tasks, list
 	}
 	if hasTarget {
 		e.warnOfDenies(list, w)
+		e.warnOfTargetGroups(ctx, r, list, readers, w)
 		return cmp.Or(err, unreadErr) // it keeps the ACLs that it has for these topics
 	}
 	shared, sharedErr := tasks.SharedACLs(ctx, list)
@@ -223,10 +225,11 @@ func (r *runner) checkedReaders(ctx context.Context) (found readiness.Readers, _
 		found.NotCopied, errs[4] = r.tasks.NotCopied(ctx, live, r.partitions.LaterStarts(ctx, live))
 	}
 	found.Left, errs[3] = r.tasks.Readers(ctx, mirrors)
-	if target := r.targetRunner(img); target != nil {
+	if target := stored.TargetOf(img, r.id); target != nil {
+		found.TargetAddress = settings.SourceOf(target).Address
 		ctx, cancel := context.WithTimeout(ctx, dryAskMax)
 		defer cancel()
-		_ = target.pushes.CompareGroups(ctx, mirrors, found.Left) // the status has the problems of the target
+		_ = r.compareGroups(ctx, mirrors, found.Left) // the status has the problems of the target
 	}
 	return found, cmp.Or(errs[:]...)
 }

@@ -150,7 +150,7 @@ func (w linkMirrors) Seen() map[string]switching.Seen {
 		info := w.ls.mirrorInfo(img, link, m, h)
 		t := switching.Seen{RPO: highestRPO(info, m.Rec, w.ls.env.Now()), Stranded: *cmp.Or(info.Stranded, new(int64))}
 		t.StrandedKnown, t.Comparing = info.Stranded != nil, w.stranded.Comparing(m.Rec)
-		t.Reused = w.stranded.Reused(m.Rec)
+		t.Reused, t.Outside = w.stranded.Reused(m.Rec), w.stranded.Outside(m.Rec)
 		t.PassesFence = w.stranded.PassesFence(m.Rec)
 		for _, lag := range info.Lags {
 			t.Backlog.Add(lag.AtLeast, lag.Backlog.RecordBytes, lag.Backlog.BytesPerSecond, lag.Traffic.BytesPerSecond)

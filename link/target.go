@@ -17,7 +17,6 @@ import (
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
-	"github.com/hawserio/hawser/link/switchover/protect"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -262,24 +261,6 @@ func checkMoveEnds(img *meta.Image, link *meta.Link, force bool) error {
 	return &Error{Kind: InUse, Text: fmt.Sprintf("Cluster link '%s' cannot be deleted: these topics have not opened on its target: %s.", link.Name,
 		some(underway)), Hint: "To see why, run '" + shellword.Command("hawser link status", link.Name) + "'. To leave them incomplete there, use " +
 		"'hawser link delete --with-live-mirrors' or force=true in REST."}
-}
-
-// checkNothingLeft returns an error if the target of a move lacks records that only its link can deliver.
-func (ls *Links) checkNothingLeft(ctx context.Context, link *meta.Link) error {
-	if stored.TargetName(link) == "" {
-		return nil
-	}
-	whole, _, err := ls.whole(link.Name)
-	if err != nil {
-		return err
-	}
-	status, err := whole.Status(ctx, protect.Passive)
-	if left := status.DeletionWarnings(); len(left) > 0 {
-		return &Error{Kind: InUse, Text: fmt.Sprintf("Cluster link '%s' is not deleted. %s", link.Name, left[0]),
-			Hint: "Follow '" + shellword.Command("hawser link status", link.Name) + "'. To give the records up, use 'hawser link delete " +
-				"--with-live-mirrors' or force=true in REST."}
-	}
-	return switchError(err)
 }
 
 // unlockMax is how long the deletion of a link waits until its target has no lock or temporary config.

@@ -6,10 +6,14 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/carry"
 )
+
+// remarksShown is how many groups of a topic get their commands in a warning.
+const remarksShown = 5
 
 var heardCall = leaders.Call[*runner, []kafka.TopicID, map[kafka.TopicID][]plan.GroupPosition]{Name: "groups.heard",
 	Here: func(_ context.Context, r *runner, topics []kafka.TopicID) (map[kafka.TopicID][]plan.GroupPosition, error) {
@@ -38,4 +42,38 @@ func (l pushingLink) Heard(ctx context.Context, topics []kafka.TopicID) (map[kaf
 		return nil, carry.ErrOldCoordinator
 	}
 	return nil, err
+}
+
+// compareGroups adds to some readers what the target has of them, if the link has one.
+func (r *runner) compareGroups(ctx context.Context, mirrors []stored.Mirror, readers map[string]plan.Readers) error {
+	if target := r.targetRunner(r.ls.env.Metadata.Image()); target != nil {
+		return target.pushes.CompareGroups(ctx, mirrors, readers)
+	}
+	return nil
+}
+
+// warnOfTargetGroups names the groups that would not continue on the target where they are on the source.
+func (e *execution) warnOfTargetGroups(ctx context.Context, r *runner, list []stored.Mirror, readers map[string]plan.Readers, w readerWarnings) {
+	err := r.compareGroups(ctx, list, readers)
+	address := e.ls.clusters(e.link).Target.Address
+	for topic, found := range readers {
+		t := plan.MovingTopic{Link: e.link.Name, Name: topic, Address: address}
+		warn := func(code mirror.Reason, remarks []plan.Remark) {
+			var others []string
+			for i, one := range remarks {
+				if i < remarksShown {
+					w[topic] = append(w[topic], Coded{string(code), one.String()})
+				} else {
+					others = append(others, one.Subject)
+				}
+			}
+			w.about(topic, code, others, "The same holds for %s.")
+		}
+		warn(mirror.GroupAhead, t.Own(found.Target))
+		warn(mirror.DiffersFromSource, t.Stale(found.Target))
+		warn(mirror.DiffersFromSource, t.Lost(found.Target))
+		if err != nil && !found.Target.Compared {
+			w.about(topic, mirror.DiffersFromSource, []string{aboutTarget.Replace(err.Error())}, "The groups cannot be compared with those of the target: %s")
+		}
+	}
 }

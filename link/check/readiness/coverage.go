@@ -21,6 +21,8 @@ type Readers struct {
 	Moved plan.Moved
 	// NotCopied has the topics of a migration, by their names here, that lack old records of their source.
 	NotCopied map[string]plan.LaterStart
+	// TargetAddress has the bootstrap servers of the link's target, if it has one.
+	TargetAddress string
 }
 
 // coverage finds the topics that the link must hold, and does not.
@@ -110,6 +112,7 @@ func (f *findings) differences(here Here, d plan.Differences) {
 func (f *findings) readers(here Here, r Readers) {
 	f.differences(here, r.Differences)
 	f.notCopied(here, r.NotCopied)
+	f.targetGroups(here, r)
 	for group, what := range gapsByGroup(r.Unread) {
 		f.add(Error, "UNREAD_NOT_MIRRORED", group, "let the group catch up on the source, or mirror the topic again from an earlier offset",
 			"The group has not read records from before the start of the mirror topic. It would skip %s.", what)
@@ -124,10 +127,14 @@ func (f *findings) readers(here Here, r Readers) {
 			left[group] = append(left[group], s.Topic)
 		}
 	}
+	on, where := "this cluster", "here"
+	if here.Target != nil {
+		on, where = "the target", "on the target"
+	}
 	for group, topics := range left {
 		slices.Sort(topics)
-		f.add(Warning, "READERS_LEFT_BEHIND", group, "restart its consumers on this cluster",
-			"The group still runs on the source, but the new records of %s are only here.", brief.Quoted(topics))
+		f.add(Warning, "READERS_LEFT_BEHIND", group, "restart its consumers on "+on,
+			"The group still runs on the source, but the new records of %s are only %s.", brief.Quoted(topics), where)
 	}
 }
 

@@ -35,6 +35,7 @@ var errRecreated = errors.New("the source topic was deleted and created again")
 
 // Source is what this package uses of source.Cluster. It only reads.
 type Source interface {
+	Topics(ctx context.Context, names []string) ([]source.Topic, error)
 	Ends(ctx context.Context, list []kafka.TopicPartition) []source.End
 	TopicConfigs(ctx context.Context, names []string) (map[string]source.TopicConfigs, error)
 	Partition(ctx context.Context, tp kafka.TopicPartition, id kafka.TopicID, refresh bool) (source.Partition, error)
@@ -48,6 +49,8 @@ type Search struct {
 	Pushed kafka.Offset
 
 	unpushed bool // see stored.NoPushAfterStop
+	// torn says that Next is the commit of a transaction whose records are before the stop, where a failover has aborted them.
+	torn bool
 }
 
 // Count returns how many records are stranded at most, if the source has this end.
@@ -110,7 +113,11 @@ func (s *Search) Continue(ctx context.Context, src Source, rec *meta.Mirror, par
 		if err != nil {
 			return err
 		}
+		from := s.Next
 		s.take(page)
+		if rec.Move != nil && !rec.Promoted {
+			s.findTorn(read, from)
+		}
 	}
 	if !s.Found || s.unpushed {
 		return nil
@@ -179,14 +186,17 @@ type Watcher struct {
 	// Back returns when the source has answered again. It is zero while that is down, and if it has never been.
 	Back func() time.Time
 
-	searches map[searched][]Search // used by Run alone
+	prepare  sync.Once
+	looking  chan struct{} // full during a look, and guards searches
+	searches map[searched][]Search
 
-	mu     sync.Mutex // guards the fields below
-	fenced map[stop]fencedEnd
-	counts map[stop]spans
-	reused map[stop][]apps.Reused
-	back   time.Time // what Back said before the last look
-	looks  int       // since then
+	mu      sync.Mutex // guards the fields below
+	fenced  map[stop]fencedEnd
+	counts  map[stop]spans
+	outside map[stop]outside
+	reused  map[stop][]apps.Reused
+	back    time.Time // what Back said before the last look
+	looks   int       // since then
 }
 
 // stop identifies one failover or promotion of a topic.
@@ -217,7 +227,7 @@ func (w *Watcher) Count(rec *meta.Mirror) (n int64, known bool) {
 	w.mu.Lock()
 	found, known := w.counts[stopOf(rec)]
 	w.mu.Unlock()
-	return found.left(w.Broker.Metadata.Image(), rec), known
+	return found.left(w.Broker.Metadata.Image(), rec) + w.Outside(rec).Records, known
 }
 
 // Comparing reports whether the count of a topic is unknown only because its source has just come back.
@@ -239,14 +249,28 @@ func (w *Watcher) Run(ctx context.Context) {
 			return
 		case <-ticker.C:
 		}
-		if src := w.Source(); src != nil {
-			back := w.Back()
-			bounded, cancel := context.WithTimeout(ctx, lookMax)
-			w.look(bounded, src)
-			cancel()
-			w.looked(back)
-		}
+		_ = w.Look(ctx) // the counts stay
 	}
+}
+
+// Look counts now.
+func (w *Watcher) Look(ctx context.Context) error {
+	w.prepare.Do(func() { w.looking = make(chan struct{}, 1) })
+	select {
+	case w.looking <- struct{}{}:
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	defer func() { <-w.looking }()
+	src, back := w.Source(), w.Back()
+	if src == nil {
+		return errors.New("the link is paused, or cannot read the source")
+	}
+	ctx, cancel := context.WithTimeout(ctx, lookMax)
+	defer cancel()
+	w.look(ctx, src)
+	w.looked(back)
+	return nil
 }
 
 func (w *Watcher) looked(back time.Time) {
@@ -283,17 +307,21 @@ func (w *Watcher) look(ctx context.Context, src Source) {
 	}
 	ends := src.Ends(ctx, asked)
 	reused := map[stop][]apps.Reused{}
-	fenced := map[stop]fencedEnd{}
+	fenced, beside, moved := map[stop]fencedEnd{}, map[stop]outside{}, movedTopics(ctx, src, stopped)
 	for _, m := range stopped {
 		list := searches[searchedOf(img, m.Rec)]
-		before, known := w.counts[stopOf(m.Rec)] // only this goroutine changes the map
+		before, known := w.counts[stopOf(m.Rec)] // only a look changes the map
 		found, err := count(ctx, src, m.Rec, list, ends[:len(list)])
 		n := found.left(img, m.Rec)
 		reused[stopOf(m.Rec)] = w.findReused(ctx, src, img, m, ends[:len(list)])
 		fenced[stopOf(m.Rec)] = w.behindFence(img, m.Rec, ends[:len(list)], n > 0)
+		if m.Rec.Move != nil {
+			failed := cmp.Or(err, unread(list, ends[:len(list)]))
+			beside[stopOf(m.Rec)] = w.outside[stopOf(m.Rec)].look(ctx, src, *m.Rec, moved[m.Rec.SourceTopic], int32(len(list)), failed)
+		}
 		ends = ends[len(list):]
 		switch {
-		case err == nil:
+		case err == nil, beside[stopOf(m.Rec)].Recreated:
 			counts[stopOf(m.Rec)] = found
 		case known && !errors.Is(err, errRecreated):
 			counts[stopOf(m.Rec)] = before
@@ -305,13 +333,13 @@ func (w *Watcher) look(ctx context.Context, src Source) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.reused = reused
-	w.fenced = fenced
+	w.fenced, w.outside = fenced, beside
 	w.searches, w.counts = searches, counts
 }
 
 func count(ctx context.Context, src Source, rec *meta.Mirror, searches []Search, ends []source.End) (found spans, _ error) {
-	for p, end := range ends {
-		s := &searches[p]
+	for i, end := range ends {
+		s, p := &searches[i], end.TopicPartition.Partition
 		switch {
 		case kafka.CodeOf(end.Err) == kafka.UnknownTopicOrPartition:
 			continue
@@ -320,12 +348,12 @@ func count(ctx context.Context, src Source, rec *meta.Mirror, searches []Search,
 		case !rec.SourceTopicID.IsZero() && end.TopicID != rec.SourceTopicID:
 			return nil, errRecreated
 		case end.Offset > s.Next && !s.Found:
-			if err := s.Continue(ctx, src, rec, int32(p)); err != nil {
+			if err := s.Continue(ctx, src, rec, p); err != nil {
 				return nil, err
 			}
 		}
 		if n := s.Count(end.Offset); n > 0 {
-			found = append(found, span{partition: int32(p), from: s.Next, offsets: n})
+			found = append(found, span{partition: p, from: s.Next, offsets: n})
 		}
 	}
 	if len(found) == 0 {

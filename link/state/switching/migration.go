@@ -23,6 +23,7 @@ const (
 func (j *judging) migrating() {
 	j.troubles()
 	j.target()
+	j.outside()
 	set := j.link.Settings
 	moved, missing := j.count(j.hasMoved), j.toMirror()
 	topics := union(names(j.topics, every), missing)
@@ -65,7 +66,9 @@ func (j *judging) migrating() {
 	if !plant.On("advice-forgets-writers") {
 		j.Details.about(OffsetsArrived, arrived)
 	}
+	j.Migration.GroupsOnTarget = some(without(j.targetGroups(), groups))
 	j.Details.about(WrittenOnSource, written)
+	j.Details.about(InTransaction, without(names(j.topics, func(t Topic) bool { return j.Seen[t.Name].InTransaction && j.sourceAnswers() }), written))
 	if len(missing) > 0 {
 		j.Details.add(Note{Kind: NotMirroredYet, Names: missing, Yes: set.Manual || j.autoMirroringWaits(), Text: set.Prefix})
 	}
@@ -77,9 +80,10 @@ func (j *judging) migrating() {
 // isAboutItsTopics reports whether an error keeps only the topics that it names from moving.
 func isAboutItsTopics(n Note) bool {
 	ofAutoMirroring := n.Code == "TASK_IN_ERROR" && slices.Equal(n.Names, []string{"AutoCreateMirror"}) && n.Cause == nil
-	return ofAutoMirroring || slices.Contains([]Kind{TopicProblem, Behind, NotMirrored, StrandedAfterMove, RecordsNotPushed, LostRecords, HaltedPartitions, ReplacedTopics,
+	ofGroups := n.Code == plan.OffsetsStranded || n.Code == plan.OffsetsLost
+	return ofAutoMirroring || ofGroups || slices.Contains([]Kind{TopicProblem, Behind, NotMirrored, StrandedAfterMove, RecordsNotPushed, LostRecords, HaltedPartitions, ReplacedTopics,
 		DeletedTopics, DeletedRecords, LacksLeaders, LacksReplicas, StopsOnTarget, LeftOnTarget, OpensNowhere,
-		OpenedBeforeTarget}, n.Kind)
+		StrandedOutside, OpenedBeforeTarget}, n.Kind)
 }
 
 // toMirror lists the topics that must move, and have no mirror topic.
@@ -129,8 +133,11 @@ func (j *judging) refusesWrites(t Topic) bool {
 func (j *judging) canMove(t Topic) bool {
 	seen := j.Seen[t.Name]
 	readers, known := j.Readers[t.Name]
-	return t.State == mirror.Active && j.sourceAnswers() && seen.Problem == "" && !seen.behind(RPOMax) && !j.isWritten(t) && known &&
-		len(readers.Running) == 0 && j.isReadyOnTarget(t)
+	isCurrent := t.State == mirror.Active && seen.Problem == "" && !seen.behind(RPOMax)
+	isQuiet := j.sourceAnswers() && !j.isWritten(t) && !seen.InTransaction
+	isUnread := known && len(readers.Running) == 0
+	isReady := j.isReadyOnTarget(t) && !j.hasLostOffsets(t)
+	return isCurrent && isQuiet && isUnread && isReady
 }
 
 // autoMirroringWaits is true after a failover of the whole link.
@@ -183,7 +190,8 @@ func (j *judging) afterMoving() {
 // isCompared reports whether the link has looked at the source of a topic since it has moved.
 func (j *judging) isCompared(t Topic) bool {
 	_, known := j.Readers[t.Name]
-	return known && j.Seen[t.Name].StrandedKnown
+	isCounted := j.Seen[t.Name].StrandedKnown || j.Target != nil && j.link.Settings.MayStrand(t.Name)
+	return known && isCounted && !j.lacksLookAtCommits(t)
 }
 
 // awaitsDecision reports whether the link has something that only a repair can bring back.

@@ -86,7 +86,7 @@ func (r Groups) Late(ctx context.Context, target source.Target, topics []*Topic,
 	v := groupView{set: r.Settings()}
 	all := map[string]plan.TargetGroups{}
 	for _, t := range topics {
-		found, there := plan.TargetGroups{Compared: true}, readers[t.Local.Name]
+		found, there := plan.TargetGroups{SinceMove: true}, readers[t.Local.Name]
 		for _, p := range there.Positions {
 			isKnown := func(c meta.CopiedOffset) bool {
 				isSame := c.Source != nil && *c.Source == p.Commit
@@ -108,11 +108,14 @@ func (r Groups) Late(ctx context.Context, target source.Target, topics []*Topic,
 	}
 	d, err := r.prepare(ctx, target, topics)
 	if err != nil {
-		return nil, err
+		for _, t := range topics {
+			delete(all, t.Local.Name)
+		}
+		return all, err
 	}
 	for t, p := range d.plans {
 		found := all[t.Local.Name]
-		found.Compared, found.Late = p.SawAll(), append(found.Late, d.view.late(t, p)...)
+		found.SinceMove, found.Late = p.SawAll(), append(found.Late, d.view.late(t, p)...)
 		all[t.Local.Name] = found
 	}
 	return all, r.storeCopied(ctx, d.topics, d.plans, d.memory)

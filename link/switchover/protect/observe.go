@@ -8,6 +8,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/check/readiness"
+	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/schemas/merge"
 	"github.com/hawserio/hawser/link/state/mirror"
@@ -68,8 +69,16 @@ func (r *Runner) addWrites(ctx context.Context, s switching.State, all map[strin
 	defer cancel()
 	following := slices.DeleteFunc(stored.Mirrors(s.Image, r.ID), func(m stored.Mirror) bool { return !m.State.Follows() })
 	written, refusing := r.Partitions.Written(ctx, following), r.Partitions.Refusing(ctx, following)
+	var whole []leaders.Range
+	for _, m := range following {
+		whole = append(whole, leaders.Whole(m.Topic)...)
+	}
+	states, _ := leaders.StatesWithTransactions(ctx, r.Broker, whole) // a partition without a leader has another problem
 	for _, m := range following {
 		t := all[m.Topic.Name]
+		for _, part := range states[m.Topic.ID] {
+			t.InTransaction = t.InTransaction || len(part.Transactions) > 0
+		}
 		t.Written = len(written[m.Topic.ID]) > 0
 		t.Refuses = refusing[m.Topic.ID]
 		all[m.Topic.Name] = t

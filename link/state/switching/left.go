@@ -1,0 +1,53 @@
+package switching
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
+)
+
+// What a move to a target would leave behind (rules G9 and G10). The findings of the check have the errors about groups.
+
+// outside names the records of moved topics that no repair can deliver, and the topics whose count is unknown.
+func (j *judging) outside() {
+	var open []TopicText
+	for _, t := range j.topics {
+		o := j.Seen[t.Name].Outside
+		if !j.sourceAnswers() { // another note says that
+			o.Unknown = ""
+		}
+		for _, text := range (plan.MovingTopic{Link: j.link.Link.Name, Name: t.Name}).Outside(o) {
+			if !j.link.Settings.MayStrand(t.Name) {
+				open = append(open, TopicText{t.Name, text})
+			}
+		}
+	}
+	j.Errors.each(StrandedOutside, open)
+}
+
+// targetGroups names the groups that are elsewhere on the target than on the source. It returns those that have moved.
+func (j *judging) targetGroups() (moved []string) {
+	var own, stale, inUse []string
+	for _, t := range j.topics {
+		g := j.Readers[t.Name].Target
+		moved = append(append(moved, g.Running...), stored.MovedGroups(j.link.pushToTarget(t))...)
+		if t.mirrors() {
+			own, stale, inUse = append(own, plan.GroupsOf(g.Own)...), append(stale, plan.GroupsOf(g.Stale)...), append(inUse, g.InUse...)
+		}
+	}
+	j.Details.about(GroupsInUse, union(inUse, nil))
+	j.Details.about(GroupsKeepOwn, union(own, nil))
+	j.Warnings.about(GroupsStale, union(stale, nil))
+	return union(moved, nil)
+}
+
+func (j *judging) hasLostOffsets(t Topic) bool {
+	return slices.ContainsFunc(j.Findings, func(f Finding) bool { return f.Code == plan.OffsetsLost && strings.HasPrefix(f.Subject, t.Name+"/") })
+}
+
+// lacksLookAtCommits reports whether nobody has looked at the groups of a topic since it has moved to the target.
+func (j *judging) lacksLookAtCommits(t Topic) bool {
+	return t.Rec.Move != nil && stored.Pushed(j.link.pushToTarget(t)) && !j.Readers[t.Name].Target.SinceMove
+}
