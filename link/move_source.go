@@ -9,9 +9,14 @@ import (
 
 // SourceOf implements push.Link.
 func (l pushingLink) SourceOf(link kafka.TopicID) (source.Target, error) {
-	r := l.runner.ls.runner(link)
+	return l.runner.ls.clusterOf(link)
+}
+
+// clusterOf returns the other cluster of a link, for reading.
+func (ls *Links) clusterOf(link kafka.TopicID) (source.Target, error) {
+	r := ls.runner(link)
 	if r == nil || !r.remote.Reachable() {
-		return nil, errors.New("the source does not answer")
+		return nil, errors.New("that cluster does not answer")
 	}
 	return r.remote.Source()
 }

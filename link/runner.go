@@ -100,7 +100,7 @@ func newRunner(ls *Links, rec *meta.Link) *runner {
 	r.tasks.Leftovers = r.pushes.Leftovers
 	r.pushes.Schemas = r.schemas
 	r.pushes.Blind = r.ls.arrivals.Blind
-	r.stranded = &stranded.Watcher{Broker: ls.broker, Link: rec.ID, Name: rec.Name, Source: r.readableSource, Back: r.sourceBack}
+	r.stranded = &stranded.Watcher{Broker: ls.broker, Link: rec.ID, Name: rec.Name, Source: r.readableSource, Back: r.sourceBack, Target: ls.clusterOf}
 	r.checker = r.newChecker()
 	r.forwarder, r.moving = forward.New(ls.broker, procedures, rec.ID, rec.Name), r.newMoving()
 	r.rewinder, r.hidden = r.newRewinder(), &transactionSync{runner: r, failed: map[string]string{}}

@@ -3153,6 +3153,7 @@ components:
         replication_factor: {type: integer, format: int32, minimum: 0, maximum: 32767, description: Of a topic that is created on the other cluster}
     PushMethod: {type: string, enum: [SAME_OFFSETS, TRANSLATE_OFFSETS, RECREATE, DISCARD_WRITES, MIRROR_AGAIN]}
     PushOutcome:
+      description: The error_code 202 means that a move still compares the topics that it is to continue. Nothing has changed. Repeat the request
       type: object
       additionalProperties: false
       required: [topic_name]

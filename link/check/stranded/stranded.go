@@ -51,6 +51,8 @@ type Search struct {
 	unpushed bool // see stored.NoPushAfterStop
 	// torn says that Next is the commit of a transaction whose records are before the stop, where a failover has aborted them.
 	torn bool
+	// written is Next plus 1 once that record is known not to have returned from a target.
+	written kafka.Offset
 }
 
 // Count returns how many records are stranded at most, if the source has this end.
@@ -183,6 +185,8 @@ type Watcher struct {
 	Name   string // the link's
 	// Source returns nil while the source cannot be asked.
 	Source func() Source
+	// Target returns the other cluster of a link that pushes.
+	Target func(link kafka.TopicID) (source.Target, error)
 	// Back returns when the source has answered again. It is zero while that is down, and if it has never been.
 	Back func() time.Time
 
@@ -312,6 +316,9 @@ func (w *Watcher) look(ctx context.Context, src Source) {
 		list := searches[searchedOf(img, m.Rec)]
 		before, known := w.counts[stopOf(m.Rec)] // only a look changes the map
 		found, err := count(ctx, src, m.Rec, list, ends[:len(list)])
+		if err == nil && w.passReturned(ctx, src, img, m.Rec, list) {
+			found, err = count(ctx, src, m.Rec, list, ends[:len(list)])
+		}
 		n := found.left(img, m.Rec)
 		reused[stopOf(m.Rec)] = w.findReused(ctx, src, img, m, ends[:len(list)])
 		fenced[stopOf(m.Rec)] = w.behindFence(img, m.Rec, ends[:len(list)], n > 0)

@@ -76,7 +76,7 @@ func (m MoveTerms) refuseTaken(a *assessment) (none obstacle.Obstacle) {
 		return none
 	}
 	why := m.whyTaken(a)
-	if why == "" && a.rec.Merge.Declared {
+	if why == "" && (a.rec.Merge.Declared || a.rec.Merge.Continued) {
 		why = m.refuseDefinition(a.topic.Name, a.original.Needs(a.target.Configs))
 	}
 	if why == "" {

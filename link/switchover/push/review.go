@@ -214,7 +214,7 @@ func (v review) describeLock(a *assessment, out *Outcome) {
 			lock = plan.Beyond(footprint.Patterns(a.img, a.rec.Link), lock, a.rec.Target.Name)
 		}
 		lock = append(lock, plan.WithoutACLs(footprint.Awaiting(a.rec, v.coming.Of(a.rec.Target.Name)), lock)...)
-		for _, entry := range lock {
+		for _, entry := range plan.WithoutACLs(lock, stored.PlanACLs(a.rec.Target.Lock)) {
 			out.Changes = append(out.Changes, "Until the copy is complete, add the ACL "+entry.String()+".")
 		}
 		if !slices.ContainsFunc(v.acls.Of(a.rec.Target.Name), func(entry plan.ACL) bool {

@@ -48,7 +48,9 @@ func (r *round) checkDeletedKeys() (stale staleKeys, done bool, err error) {
 	if d.home != home {
 		*d = deletedKeys{home: home}
 	}
-	if home.IsZero() || d.passed || r.rec.Failback || !plan.Compacts(r.retention().Policy) {
+	// The cleaner here can have removed a tombstone between the comparison of a continued topic and the start of its push.
+	mayLack := !home.IsZero() || r.rec.Merged().Continued && r.log.CleanedTo() > r.first.Local
+	if !mayLack || d.passed || r.rec.Failback || !plan.Compacts(r.retention().Policy) {
 		return stale, true, nil
 	}
 	find := r.findDeletedKeys

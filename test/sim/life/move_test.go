@@ -26,6 +26,9 @@ func TestTwinsOfAMove(t *testing.T) {
 		if hasPart("access") {
 			t.Run("access", func(t *testing.T) { simulate(t, seed, runAccessTwin) })
 		}
+		if hasPart("back") {
+			t.Run("back", func(t *testing.T) { twinsOfAWayBack(t, seed) })
+		}
 		if !hasPart("applications") {
 			return
 		}
