@@ -80,6 +80,9 @@ func (o outside) look(ctx context.Context, src Source, rec meta.Mirror, there so
 	}
 	o.searches = append(o.searches, make([]Search, max(len(asked)-len(o.searches), 0))...)
 	ends := src.Ends(ctx, asked)
+	for i := range ends { // they are asked by name, and their ID comes from older metadata
+		ends[i].TopicID = there.ID
+	}
 	found, err := count(ctx, src, &rec, o.searches, ends)
 	if err == nil {
 		o.Records = 0

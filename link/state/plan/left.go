@@ -145,7 +145,8 @@ func (t MovingTopic) reset(list []GroupOffset) string {
 }
 
 func (t MovingTopic) command(o GroupOffset, topic, action string) string {
-	return fmt.Sprintf("'%s --bootstrap-server %s --group %s --topic %s %s'", toolOf(o), shellword.Quote(t.Address), shellword.Quote(o.Group), topic, action)
+	server, _, _ := strings.Cut(t.Address, ",") // a list would need quotes
+	return fmt.Sprintf("'%s --bootstrap-server %s --group %s --topic %s %s'", toolOf(o), shellword.Quote(server), shellword.Quote(o.Group), topic, action)
 }
 
 func toolOf(o GroupOffset) string {

@@ -33,7 +33,7 @@ func (j *judging) targetGroups() (moved []string) {
 	for _, t := range j.topics {
 		g := j.Readers[t.Name].Target
 		moved = append(append(moved, g.Running...), stored.MovedGroups(j.link.pushToTarget(t))...)
-		if t.mirrors() {
+		if t.mirrors() && j.Seen[t.Name].Problem == "" {
 			own, stale, inUse = append(own, plan.GroupsOf(g.Own)...), append(stale, plan.GroupsOf(g.Stale)...), append(inUse, g.InUse...)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
@@ -61,6 +62,9 @@ func (r *Runner) CompareGroups(ctx context.Context, mirrors []stored.Mirror, rea
 	for _, m := range mirrors {
 		found := readers[m.Topic.Name]
 		found.Target = compared[m.Topic.Name]
+		if m.State == mirror.Failed { // the source may have deleted the topic, and its offsets with it
+			found.Target.Stale = nil
+		}
 		readers[m.Topic.Name] = found.OnTarget(members, m.Rec.Move != nil, stored.Pushed(img.Pushes[meta.PushID(r.id, m.Topic.ID)]))
 	}
 	return err
