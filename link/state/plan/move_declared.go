@@ -18,6 +18,11 @@ func (o OriginalConfigs) Losing(values map[string]string) []string {
 	return names
 }
 
+// LosesWith reports whether the original would lose records with another value of one config.
+func (o OriginalConfigs) LosesWith(name, value string) bool {
+	return len(o.Losing(with(maps.Clone(o.Values), name, value))) > 0
+}
+
 // Needs returns the values that the definition of a topic lacks to keep and accept all records of the original.
 func (o OriginalConfigs) Needs(values map[string]string) (needs map[string]string) {
 	for _, name := range o.Losing(values) {

@@ -73,7 +73,10 @@ func (c CopyTerms) substitutes(name, value string) (others []string) {
 }
 
 func (c CopyTerms) canDoWithout(name string) bool {
+	isLasting := c.Settled && FollowsOriginal(name) && name != cleanupPolicy
 	switch {
+	case isLasting && !(OriginalConfigs{Values: c.Own}).LosesWith(name, c.There[name]):
+		return true
 	case isRetention(name):
 		return c.MayExpire && (c.Declared || !exceeds(c.Own, c.There, name))
 	case name == timestampBefore || name == timestampDifference: // the target refuses records above that age

@@ -292,6 +292,9 @@ func (r *shaper) setSingly(ctx context.Context, target source.Target, j *job, wa
 			what, refusals[name])})
 		delete(set, name)
 	}
+	if stored.OfMove(j.Push) && refusals[policy] == nil {
+		return set, r.restoreRefused(ctx, target, j, refusals, set)
+	}
 	return set, nil
 }
 

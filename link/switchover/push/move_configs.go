@@ -1,6 +1,7 @@
 package push
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -112,4 +113,25 @@ func (j *job) mayHaveFillers() bool {
 		}
 	}
 	return j.fillStep().Open()
+}
+
+// restoreRefused removes the temporary configs whose lasting values the target refuses, unless its defaults would lose records. It adds them to set.
+func (r *shaper) restoreRefused(ctx context.Context, target source.Target, j *job, refusals map[string]error, set map[string]*string) error {
+	removals := map[string]*string{}
+	for name, was := range j.Target.Changed {
+		isInherited := refusals[name] != nil && !was.Set
+		if isInherited && j.topic != nil && !r.originalOf(j.topic).LosesWith(name, was.Value) {
+			removals[name] = nil
+		}
+	}
+	if len(removals) == 0 {
+		return nil
+	}
+	r.fences.Restored(j.Target.Name, removals)
+	failed, err := r.fences.Configure(ctx, target, []*meta.Push{j.Push}, topicChanges{j.Target.Name: removals})
+	if refusesConfig(failed[j.Target.Name]) {
+		return nil
+	}
+	maps.Copy(set, removals)
+	return cmp.Or(err, failed[j.Target.Name])
 }

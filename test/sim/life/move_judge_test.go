@@ -41,7 +41,7 @@ func newMoveJudge(w *world, translated []string) *moveJudge {
 		altered: map[string]bool{}, swept: map[string]bool{}, unlocked: map[string]bool{}}
 	there := j.defaultsOf(j.to.Cluster)
 	j.differing = j.defaultsOf(w.kafka)
-	maps.DeleteFunc(j.differing, func(name, value string) bool { return there[name] == value })
+	maps.DeleteFunc(j.differing, func(name, value string) bool { return there[name] == value || name == uncleanElection })
 	for _, tp := range partitionsOf(w.kafka, w.kafka.Topics()...) {
 		j.remember(tp)
 	}
@@ -117,6 +117,9 @@ func (j *moveJudge) checkLocks() {
 		if j.opened[name] || j.unlocked[name] || !j.to.Topic(name).Exists {
 			continue
 		}
+		if _, isDeclared := j.to.declared.Load(name); isDeclared && j.to.Partition(kafka.TopicPartition{Topic: name}).Bounds().End == 0 {
+			continue // its owner has created it before any lock, and the copy has not begun
+		}
 		for _, user := range []string{app, "web", "local", "late", "anybody"} {
 			if j.to.Allows(user, "WRITE", "TOPIC", name) {
 				j.fail("%s can write to %s on the target before its promotion has opened it", user, name)
@@ -169,7 +172,7 @@ func (j *moveJudge) checkMoved(name string) {
 	if j.set[name][policy] == "" && plan.Compacts(set[policy]) && set[policy] == j.kafka.Topic(name).Configs[policy] {
 		delete(set, policy) // a table is created as one, and then no topic may show the target's default
 	}
-	if !maps.Equal(set, j.set[name]) {
+	if !maps.Equal(set, j.set[name]) && !isOwners(name) {
 		j.fail("on the target, %s has the configs %v, and not %v", name, set, j.set[name])
 	}
 	for _, tp := range partitionsOf(j.kafka, name) {
@@ -212,7 +215,9 @@ func (j *moveJudge) promoted(topics []string) {
 	}
 	for _, name := range topics {
 		source, there := j.kafka.Topic(name), j.to.Topic(name)
-		if source.Partitions != there.Partitions || !maps.Equal(source.Configs, there.Configs) {
+		source.Configs[uncleanElection] = "false"
+		isAlike := maps.Equal(source.Configs, there.Configs) || isOwners(name) // targetOwner.judgePlan compares those with the plan
+		if source.Partitions != there.Partitions || !isAlike {
 			j.fail("%s has %d partitions and %v on the target, but %d and %v on the source", name, there.Partitions, there.Configs, source.Partitions, source.Configs)
 			return
 		}

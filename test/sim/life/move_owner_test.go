@@ -112,6 +112,7 @@ func (o *targetOwner) addTopic(name string) {
 	delete(definition, "remote.storage.enable")
 	o.must(o.to.CreateTopic(name, 1, definition))
 	o.declared[name] = o.to.Topic(name)
+	o.to.declared.Store(name, true)
 	o.note("the target declares %s with %v", name, definition)
 }
 

@@ -31,7 +31,9 @@ type movePart struct {
 var moveParts = []struct {
 	name string
 	make func(m *moveTwin, dice *rand.Rand) movePart
-}{}
+}{
+	{"owner", ownerPart},
+}
 
 // hasPart is false for the parts in HAWSER_MOVES_SKIP, which helps to find the cause of a failure.
 func hasPart(name string) bool {

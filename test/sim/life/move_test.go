@@ -21,6 +21,7 @@ import (
 
 func TestTwinsOfAMove(t *testing.T) {
 	t.Parallel()
+	t.Cleanup(func() { logPlanCounts(t) })
 	tier.Search(t, tier.Seeds(t, "HAWSER_MOVES", 6, 1000), func(t *testing.T, seed uint64) {
 		t.Logf("HAWSER_SEED=%d HAWSER_MOVES=1 go test ./test/sim/life -run TestTwinsOfAMove", seed)
 		if hasPart("access") {

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
@@ -18,7 +19,8 @@ import (
 // target is the second Kafka of a move. It has the weather of the first one.
 type target struct {
 	*stubtest.Cluster
-	own []plan.ACL // that lines have granted
+	own      []plan.ACL // that lines have granted
+	declared sync.Map   // the names of the topics that its owner has created for a move
 }
 
 // maintain runs the periodic work of all Kafkas.
