@@ -99,6 +99,8 @@ func (ls *Links) planMove(ctx context.Context, img *meta.Image, move, target *me
 	w.brokers = len(to.BrokerIDs())
 	w.fits = survey.Bytes == nil || ls.broker.Partitions.Room(*survey.Bytes) == nil
 	p := w.plan()
+	denied, _ := deniedGroups(ctx, from, to, set, asked.Topics) // the plan says that it tries no writes, and the status names such a group later
+	p.Refusals = append(p.Refusals, denied...)
 	acls := accessPlan{img: img, move: move, target: target, from: from, to: to, set: set, setThere: setThere, principal: asked.Principal, topics: asked.Topics}
 	if err := acls.addTo(ctx, &p); err != nil {
 		return none, unreachable("plan the move", err)

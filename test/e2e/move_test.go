@@ -201,6 +201,7 @@ func (m *realMove) createLink() {
 			m.t.Errorf("the plan lacks %q", text)
 		}
 	}
+	m.try("hawser link check move --acknowledge CONFIG_DIFFERS:log.retention.ms") // the target's default is shorter, and no tool manages its topics
 	m.follow("the target has caught up", func(s api.LinkStatus) bool { return s.Migration.Topics == m.size.topics-1 && keepsUp(s) })
 	m.until("the check passes", func() error {
 		_, err := m.try("hawser link check move")
