@@ -11,7 +11,6 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
-	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/test/aged"
 )
 
@@ -32,9 +31,6 @@ func historyVerbs(w *world) {
 			}
 		}
 	})
-	w.verbs["target fillers"] = func(args []string) (string, error) {
-		return fmt.Sprint("below ", stored.FillPart(w.push(args[0]), 0).To), nil
-	}
 	w.act("target equals", func(args []string) {
 		tp := w.partition(args[0])
 		want, got := w.kafka.Partition(tp).FollowerRecords(), w.target.Load().Partition(tp).FollowerRecords()
