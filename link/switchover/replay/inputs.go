@@ -280,9 +280,10 @@ func (p *pieceRun) doubtUnknown(now map[string]commit) (bool, error) {
 	return p.haveResults(s, p.debt.atMs, nil)
 }
 
-// lags reports whether a group of this cluster has yet to read records from before the failover.
+// lags reports whether a group of this cluster has yet to read records from before the failover. A failback would leave it before the
+// unmirrored ones. On a target, it never meets those.
 func (p *pieceRun) lags(offset kafka.Offset) (lags bool, _ error) {
-	if !stopped(p.debt) || offset >= p.mirrored {
+	if !stopped(p.debt) || p.job.moved != nil || offset >= p.mirrored {
 		return false, nil
 	}
 	err := p.live.committed(offset, p.mirrored).Batches(func(batch.Batch) (bool, error) {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -109,6 +110,7 @@ type detour struct {
 	wave       *wave
 	sourceACLs []plan.ACL
 	configs    string
+	leftovers  string // the screen with the commands that remove them
 }
 
 func newDetour(w *world) *detour {
@@ -179,7 +181,13 @@ func (d *detour) deleteCopies(topics string) {
 func (d *detour) promote(link string) {
 	d.awaitStatus(link, waveTopics+" --link")
 	d.persist("hawser mirror promote " + waveTopics + " --link " + link + " --wait")
+	for _, words := range leftoverCommand.FindAllStringSubmatch(d.leftovers, -1) {
+		d.must(d.to.SetConfig(words[1], words[2], d.kafka.Topic(words[1]).Configs[words[2]]))
+	}
+	d.leftovers = ""
 }
+
+var leftoverCommand = regexp.MustCompile(`--entity-name (in|out|rows) --\w+-config '?([a-z.]+)`)
 
 // moveAndLetGo returns what lifts the fence, if it has set one.
 func (d *detour) moveAndLetGo() (unfence func()) {
@@ -254,6 +262,7 @@ func (d *detour) loseHawser() {
 	d.work(d.kafka)
 	d.createLink()
 	d.awaitStatus(linkName, "compares it, and continues it")
+	d.leftovers = d.persist("hawser push create " + topics + " --link prod-target --dry-run")
 	d.persist("hawser push create " + topics + " --link prod-target --wait")
 	d.expectClosed(d.to.Cluster)
 	d.refuseForgery()
