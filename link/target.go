@@ -179,17 +179,19 @@ func (e *execution) checkMove() error {
 	return nil
 }
 
-// askTarget is for a dry run. A failover itself waits for nobody.
+// askTarget asks only a broker of this cluster, so a failover does not wait for the target.
 func (e *execution) askTarget(ctx context.Context) *plan.TargetState {
-	if r := e.ls.runner(e.link.ID); r != nil && e.cmd.ValidateOnly && e.stops() {
+	if r := e.ls.runner(e.link.ID); r != nil && e.stops() {
 		return r.targetState(ctx)
 	}
 	return nil
 }
 
 func (e *execution) showTarget(m stored.Mirror, out *Outcome, target *plan.TargetState) {
-	if target != nil && m.State.Live() {
-		if problem := target.Obstacle(m.Topic.Name); problem.Code != "" {
+	if target != nil && m.State.Live() && e.cmd.ValidateOnly {
+		problem := target.Obstacle(m.Topic.Name)
+		isAccepted := problem.Code == string(mirror.DiffersFromSource) && e.event != mirror.PromoteAsked
+		if problem.Code != "" && !isAccepted {
 			out.Waits = append(out.Waits, Coded{problem.Code, problem.Text})
 		}
 	}

@@ -83,7 +83,7 @@ func isAboutItsTopics(n Note) bool {
 	ofGroups := n.Code == plan.OffsetsStranded || n.Code == plan.OffsetsLost
 	return ofAutoMirroring || ofGroups || slices.Contains([]Kind{TopicProblem, Behind, NotMirrored, StrandedAfterMove, RecordsNotPushed, LostRecords, HaltedPartitions, ReplacedTopics,
 		DeletedTopics, DeletedRecords, LacksLeaders, LacksReplicas, StopsOnTarget, LeftOnTarget, OpensNowhere,
-		StrandedOutside, OpenedBeforeTarget}, n.Kind)
+		StrandedOutside, StrandedHere, OpenedBeforeTarget}, n.Kind)
 }
 
 // toMirror lists the topics that must move, and have no mirror topic.
