@@ -100,7 +100,8 @@ func (l pushingLink) CaughtUpOnceOver(ctx context.Context, link kafka.TopicID, m
 func (r *runner) Site() (*local.Broker, kafka.TopicID) { return r.ls.broker, r.id }
 
 var targetStateCall = leaders.Call[*runner, leaders.None, plan.TargetState]{Name: "push.target-state",
-	Here: func(_ context.Context, r *runner, _ leaders.None) (plan.TargetState, error) {
+	Here: func(ctx context.Context, r *runner, _ leaders.None) (plan.TargetState, error) {
+		r.pushes.AwaitInspections(ctx)
 		return r.pushes.TargetState(r.ls.env.Metadata.Image()), nil
 	}}
 

@@ -5,7 +5,9 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/state/mirror"
@@ -77,6 +79,30 @@ func (j *job) isInspected(m *meta.Mirror) bool {
 		}
 	}
 	return j.live.shape.stateMs == m.StateMs
+}
+
+// AwaitInspections gives the topics that were just promoted a moment for theirs. Otherwise, each promotion would need a second check.
+func (r *Runner) AwaitInspections(ctx context.Context) {
+	const looks, apart, recent = 20, 25 * time.Millisecond, 2 * time.Second
+	img := r.broker.Metadata.Image()
+	var jobs []*job
+	for _, rec := range stored.PushesOver(img, r.id) {
+		if m := img.Mirrors[rec.Topic]; m != nil && m.State == mirror.PendingStopped.String() && r.broker.Now().Sub(time.UnixMilli(m.StateMs)) < recent {
+			jobs = append(jobs, r.jobOf(img, rec))
+		}
+	}
+	for range looks {
+		r.mu.Lock()
+		jobs = where(jobs, func(j *job) bool { return j.live.keepsUp && !j.isInspected(img.Mirrors[j.Topic]) })
+		r.mu.Unlock()
+		if len(jobs) == 0 {
+			return
+		}
+		r.Wake()
+		if !backoff.Sleep(ctx, apart) {
+			return
+		}
+	}
 }
 
 // stateMs returns when the mirror topic of a move got its state, or 0.

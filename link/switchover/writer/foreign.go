@@ -3,8 +3,10 @@ package writer
 import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
+	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
 )
 
 // This file finds the records on a target that no push has written.
@@ -55,4 +57,17 @@ func PushedEnd(remote source.Partition, from, to kafka.Offset) (kafka.Offset, er
 		}
 	}
 	return to, nil
+}
+
+// checkUncomparable looks for them below the log start of a move. No comparison would find them there, and the next purge would delete them.
+func (r *round) checkUncomparable() error {
+	if !stored.OfMove(r.rec) || r.dense() {
+		return nil
+	}
+	to := min(r.log.Offsets().LogStart, r.bounds.End)
+	end, err := PushedEnd(r.remote, max(r.Compared.Target, r.bounds.Start), to)
+	if err == nil && end < to {
+		return errcode.Differs("someone else has written to the target from offset %d on", end)
+	}
+	return err
 }

@@ -156,6 +156,9 @@ func (r *round) run() error {
 		return err
 	}
 	if !r.Known { // the target has records that this writer has not seen land
+		if err := r.checkUncomparable(); err != nil {
+			return err
+		}
 		if err := r.compareTo(r.bounds.End); err != nil || r.Compared.Target < r.bounds.End {
 			return err
 		}
