@@ -45,7 +45,7 @@ dist: ## a release, in dist/: archives, packages, images, chart, provider, SBOMs
 man: ## the manual pages, in dist/man
 	$(GO) run ./scripts/man dist/man $(VERSION)
 
-pictures: build ## docs/img again: two brokers, traffic, and Debian's Chromium
+pictures: build ## docs/img again: three brokers, traffic, and Debian's Chromium
 	$(GO) run ./scripts/pictures
 
 fmt:

@@ -1,4 +1,4 @@
-// Command pictures makes docs/img: the console of 'hawser demo', and the plot of lag and RPO while a source dies.
+// Command pictures makes docs/img: the console during a move, and the plot of lag and RPO while a source dies.
 // It runs bin/hawser and Debian's Chromium. With a URL it only takes a picture of that page.
 package main
 
@@ -40,7 +40,7 @@ func main() {
 	if *url != "" {
 		err = shoot(ctx, *url, *out, sight{*script, *wait, *width, *height, *dark})
 	} else {
-		err = photographDemo(ctx, filepath.Join(*dir, "console.png"))
+		err = photographMove(ctx, filepath.Join(*dir, "console.png"))
 	}
 	if err == nil && *url == "" && *withPlot {
 		err = plotLoss(ctx, *dir)
