@@ -2,7 +2,9 @@ package cli
 
 import (
 	"context"
+	"fmt"
 	"maps"
+	"strconv"
 
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/internal/shellword"
@@ -24,7 +26,20 @@ func (a *app) createdFor(ctx context.Context, c *client.Client, link string, giv
 			set[one.Name] = text(one.Value)
 		}
 	}
-	return a.say("Created cluster link \"%s\"%s\nNext: %s", link, shownConfigs(configData(set)), shellword.Command("hawser link status", link))
+	rest := shownConfigs(configData(set))
+	if set[config.TargetLink] != "" {
+		rest = aboutNewMove(link, set)
+	}
+	return a.say("Created cluster link \"%s\"%s\nNext: %s", link, rest, shellword.Command("hawser link status", link))
+}
+
+// aboutNewMove is short, because the plan has just said what the configs do.
+func aboutNewMove(link string, set map[string]string) string {
+	out := fmt.Sprintf(". It copies to the target over link %q.\n", set[config.TargetLink])
+	if limit, err := strconv.ParseInt(set[config.BacklogLimit], 10, 64); err == nil && limit > 0 {
+		out += "Its first copy reads up to " + sizeText(limit) + "/s. "
+	}
+	return out + "To see all configs, run '" + shellword.Command("hawser link configuration list", link) + "'."
 }
 
 // standbyLater takes the purpose standby out of a request, because --protect sets the same configs, and says what they do. Until then, the new

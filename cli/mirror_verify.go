@@ -29,6 +29,7 @@ type verifyRow struct {
 	Differences int64                   `human:"Differences" screen:"Differ" json:"differences"`
 	SHA256      string                  `human:"SHA-256" screen:"-" json:"sha256"`
 	Uncompared  []api.VerificationRange `json:"uncompared,omitempty"`
+	Compared    int64                   `json:"records_compared"`
 }
 
 func (a *app) mirrorVerify() *cobra.Command {
@@ -172,12 +173,17 @@ func awaitVerified(ctx context.Context, c *client.Client, link string, v api.Ver
 
 func (a *app) printVerification(v api.Verification, sides verifiedSides) error {
 	var rows []verifyRow
+	var compared int64
 	for _, p := range v.Partitions {
 		rows = append(rows, verifyRow{p.PartitionID, p.From, p.To, p.Verdict, p.IdenticalBatches, p.IdenticalBytes, p.RecordsExplained,
-			p.Differences, p.SHA256, p.Uncompared})
+			p.Differences, p.SHA256, p.Uncompared, p.RecordsCompared})
+		compared += p.RecordsCompared
 	}
 	if err := printRows(a, rows); err != nil {
 		return err
+	}
+	if a.format == "human" && sides != mirrorSides {
+		fmt.Fprintf(a.out, "Records compared: %d. A target has other batches, so none count as identical.\n", compared)
 	}
 	if a.format == "human" {
 		title, part := strings.ToUpper(sides.topic[:1])+sides.topic[1:], ""

@@ -27,7 +27,7 @@ func (ls *Links) Delete(ctx context.Context, name string, force, validateOnly bo
 		return err
 	}
 	if live := liveNames(img, rec.ID); len(live) > 0 && !force {
-		return inUse(name, live)
+		return inUse(rec, live)
 	}
 	if err := checkMoveEnds(img, rec, force); err != nil {
 		return err
@@ -120,7 +120,7 @@ func (d deletion) removeSome(ctx context.Context) (more bool, err error) {
 			return nil, nil
 		}
 		if live := liveNames(img, rec.ID); len(live) > 0 {
-			return nil, inUse(name, live)
+			return nil, inUse(d.link, live)
 		}
 		if held := heldTopics(img, rec.ID); len(held) > 0 {
 			return nil, bound(name, held)
@@ -206,11 +206,15 @@ const namesShown = 20
 // some joins up to namesShown names for a message.
 func some(names []string) string { return brief.List(names, namesShown) }
 
-func inUse(link string, live []string) error {
+func inUse(link *meta.Link, live []string) error {
+	forced := "fail them over"
+	if stored.TargetName(link) != "" {
+		forced = "give up their move, leave them incomplete on the target,"
+	}
 	return &Error{
 		Kind: InUse,
-		Text: fmt.Sprintf("Cluster link '%s' cannot be deleted: it has mirror topics that are not STOPPED: %s.", link, some(live)),
-		Hint: "Promote, fail over or delete these mirror topics first. To fail them over and delete the link, use 'hawser link delete " +
+		Text: fmt.Sprintf("Cluster link '%s' cannot be deleted: it has mirror topics that are not STOPPED: %s.", link.Name, some(live)),
+		Hint: "Promote, fail over or delete these mirror topics first. To " + forced + " and delete the link, use 'hawser link delete " +
 			"--with-live-mirrors' or force=true in REST.",
 	}
 }

@@ -80,7 +80,7 @@ func (o *mover) moveWave(m api.Migration, screen string) {
 			topics = append(topics, s.output.name)
 		}
 	}
-	if !strings.Contains(screen, "First promote the topics that a service writes") { // then nothing tells the operator to wait
+	if !strings.Contains(screen, "first promote those topics") { // then nothing tells the operator to wait
 		o.start(func(s *service) bool { return s.hasCommitted })
 		o.work()
 	}

@@ -110,11 +110,13 @@ func (j *judging) stepOfMigration() string {
 	switch following := j.count(Topic.mirrors) > 0; {
 	case j.onlyLinkIsLeft():
 		return purpose.StepDelete
+	case j.Details.has(CopiesToTarget): // small topics can move long before the others are copied
+		return purpose.StepMirror
 	case j.allMoved(), j.Details.has(CanMove), j.Details.has(OpensOnTarget):
 		return purpose.StepMove
 	case following && len(j.Errors) > 0:
 		return purpose.StepPrepare
-	case !following, j.Details.has(FirstCopy), j.Details.has(CopiesToTarget):
+	case !following, j.Details.has(FirstCopy):
 		return purpose.StepMirror
 	}
 	return purpose.StepMove

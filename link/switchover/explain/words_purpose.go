@@ -28,14 +28,14 @@ var purposeWords = map[sw.Kind]words{
 	sw.ChooseTopics: {"", "{{if .Yes}}Choose topics with '{{.CreateMirror}}'{{else}}The link mirrors each topic of the " +
 		"source that matches its filters, when it finds one{{end}}."},
 
-	sw.IsMigrating: {"", "{{.N}} of {{.Count `topic`}} {{if eq .N 1}}has{{else}}have{{end}} moved from the source{{.SourceLabel}}" +
+	sw.IsMigrating: {"", "{{.N}} of {{.Count `topic`}} {{if or (eq .N 1) (eq (len .Names) 1)}}has{{else}}have{{end}} moved from the source{{.SourceLabel}}" +
 		"{{if not .Yes}} to {{.Destination}}{{end}}."},
 	sw.CanMove: {"", "Can move now: {{.List}}. Make sure that their producers have stopped, also services that read other topics. After the " +
 		"promotion, start them with {{.HereAddress}}."},
 	sw.GroupsOnSource: {"", "Groups that still read on the source: {{.List}}. Stop a group, and wait until its offsets have arrived. If its service " +
 		"also writes, it moves together with the topics that it writes."},
 	sw.OffsetsArriving: {"", "Stopped groups whose offsets have not arrived yet: {{.List}}."},
-	sw.OffsetsArrived: {"", "Stopped groups whose offsets have arrived: {{.List}}. First promote the topics that a service writes. Then start it with " +
+	sw.OffsetsArrived: {"", "Stopped groups whose offsets have arrived: {{.List}}. If a group's service also writes, first promote those topics. Then start the group with " +
 		"{{.HereAddress}}."},
 	sw.RefusesWrites: {"WRITES_REFUSED", "Producers on this cluster were refused in the last minute, because these topics are still mirror topics: " +
 		"{{.List}}. A service that only logs such errors loses its results. Stop it until the topics are promoted{{if .HasTarget}}, and then start it " +
@@ -88,7 +88,7 @@ var purposeWords = map[sw.Kind]words{
 	sw.OtherNeedsLink:      {"", "Keep the link while the other cluster mirrors topics of this one."},
 	sw.FenceBeforeDeletion: {"", "A fence keeps producers away from the source. When all have moved, lift it, so that the link can be deleted."},
 	sw.LinkIsDone: {"", "Nothing is left to move, and the source keeps its data. The topics, groups and ACLs stay {{.Where}} when you delete the link." +
-		"{{if .Names}} Groups with offsets but no members on the source: {{.List}}. A running Flink job is no member of its group, so " +
+		"{{if .Names}} Groups with offsets but no members on the source: {{.List}}. A reader that assigns its own partitions is no member, so " +
 		"make sure that they have moved.{{end}}"},
 }
 
