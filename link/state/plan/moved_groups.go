@@ -101,7 +101,7 @@ func (c *CopiedOffset) Observe(s GroupSides) {
 	c.Unordered = false
 	switch {
 	case !changed && c.Source != nil:
-	case s.Source.Raised || s.Source.Lowered:
+	case s.Source.Lowered, s.Source.Raised && !c.Share:
 		c.Source = nil
 	default:
 		c.Source = new(s.Source.Commit)
@@ -122,8 +122,12 @@ func (c *CopiedOffset) hasChanged(s GroupSides) bool {
 		return true
 	case plant.On("raised-commit-counts"):
 		return now != c.Progress()
+	case c.Source == nil && c.Owed: // Offset is about another copy
+		return false
 	case c.Source == nil:
 		return now < c.Progress() || now > c.Progress() && !s.Source.AtStart
+	case c.Share && s.Source.Raised: // it has no commit apart from its state, which retention takes forward
+		return s.Source.State.Progress() < *c.Source && !s.Source.Lowered
 	}
 	return s.Source.Commit > *c.Source && !s.Source.Raised || s.Source.Commit < *c.Source && !s.Source.Lowered
 }
