@@ -301,6 +301,17 @@ func (d deletion) leaveTarget(ctx context.Context, force bool) error {
 	if target == nil {
 		return nil
 	}
+	var filled []string
+	for _, p := range stored.PushesOver(d.ls.env.Metadata.Image(), target.ID) {
+		if stored.StageOf(p) == plan.Canceling && p.Merged().Declared && stored.FillStep(p).MayShow() {
+			filled = append(filled, p.Target.Name)
+		}
+	}
+	if len(filled) > 0 {
+		return &Error{Kind: InUse, Text: fmt.Sprintf("Cluster link '%s' has given up its move, but these topics have fillers on the target, and stay "+
+			"locked: %s.", d.link.Name, some(filled)),
+			Hint: "Hawser does not delete topics that it has not created. Delete them there, create them again, and repeat this command."}
+	}
 	return &Error{Kind: InUse, Text: fmt.Sprintf("Cluster link '%s' has given up its move, but is not deleted yet, because the target still has locks or "+
 		"temporary configs.", d.link.Name),
 		Hint: "Hawser goes on removing them, so try again. 'hawser push list' says what it waits for. If the target is gone for good, first run '" +

@@ -191,6 +191,9 @@ func (c candidate) foresee(begins, ends plan.Target) {
 		ends = plan.Target{Configs: c.rec.Target.Configs}
 	}
 	c.differences = c.original.Differences(ends)
+	if tiered := "remote.storage.enable"; ends.Configs[tiered] == "true" && c.original.Values[tiered] == "" {
+		c.differences = append(c.differences, "It has "+tiered+"=true (source: false).")
+	}
 	if ends.Replicas > 0 && ends.Replicas < c.replicas {
 		c.differences = append(c.differences, fmt.Sprintf("Its replication factor is %d (source: %d).", ends.Replicas, c.replicas))
 	}
@@ -206,7 +209,7 @@ func (c candidate) foresee(begins, ends plan.Target) {
 func (c candidate) refusedOnTarget(why string) obstacle.Obstacle {
 	remedy := "Allow that on the target, or leave the topic out of the link."
 	if !c.target.Exists {
-		remedy = "Allow that on the target, or create the topic there yourself."
+		remedy += " If the target refuses it only for new topics, create the topic there yourself."
 	}
 	return obstacle.New(obstacle.ChangeRefused, "It cannot be copied: %s. %s", strings.TrimSuffix(why, "."), remedy)
 }
