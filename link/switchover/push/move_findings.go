@@ -61,10 +61,10 @@ func (j *job) differences() (list []difference) {
 func (j *job) blocker(img *meta.Image) (none plan.Problem) {
 	for _, d := range j.differences() {
 		if !d.ofHistory {
-			return plan.Problem{Code: string(mirror.DiffersFromSource), Text: "It cannot move, because " + d.text + "."}
+			return plan.Problem{Code: string(mirror.DiffersFromSource), Text: "It cannot move: " + d.text + "."}
 		}
 		if !writer.Acknowledged(img, j.Push, plan.RecordsNotCopied) {
-			return plan.Problem{Code: string(mirror.DiffersFromSource), Text: "It cannot move, because " + d.text + ". Check what deletes them " +
+			return plan.Problem{Code: string(mirror.DiffersFromSource), Text: "It cannot move: " + d.text + ". Check what deletes them " +
 				"there. If nobody needs them, run " + writer.Acknowledge(img, j.Push, plan.RecordsNotCopied) + "."}
 		}
 	}

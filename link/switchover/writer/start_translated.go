@@ -5,10 +5,6 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/local/leaders"
-	"github.com/hawserio/hawser/link/remote/errcode"
-	"github.com/hawserio/hawser/link/state/stored"
-	"github.com/hawserio/hawser/meta"
 )
 
 // With translated offsets, the target's offset for the log start is found by counting records, backward from the last compared one.
@@ -97,27 +93,3 @@ func (r *round) purgeTranslated() (done bool, _ error) {
 	}
 	return done && err == nil, err
 }
-
-// ReachQuery returns the position of an offset of the target, for each partition of one topic. It is lower if this cluster lacks those records.
-var ReachQuery = leaders.Query[*Leader, []kafka.Offset, Position]{Name: "push.reach",
-	Here: func(ctx context.Context, l *Leader, led []leaders.Led, targets []kafka.Offset) ([]Position, error) {
-		found := make([]Position, len(led))
-		for i, one := range led {
-			rec, p := l.Broker.Metadata.Image().Pushes[meta.PushID(l.Link, one.ID.Topic)], one.ID.Partition
-			if rec == nil || int(p) >= len(targets) {
-				continue
-			}
-			log, err := logOf(one.MirrorPartition)
-			if err != nil {
-				return nil, errcode.Local(err)
-			}
-			part, same := stored.PartOf(rec, p), min(targets[p], log.Offsets().LogEnd)
-			found[i] = Position{same, same}
-			if !stored.MethodOf(rec).KeepsOffsets() {
-				if found[i], err = advance(ctx, log, Position{part.Local, part.Target}, max(targets[p], part.Target)); err != nil {
-					return nil, errcode.Local(err)
-				}
-			}
-		}
-		return found, nil
-	}}
