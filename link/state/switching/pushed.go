@@ -44,9 +44,13 @@ func (j *judging) movedOn() {
 	lacking := those(pushed, func(p *meta.Push) bool { return j.Unpushed[p.ID()] > 0 })
 	isLeft := func(p *meta.Push) bool { return j.Target != nil && p.Merged().Left }
 	j.Errors = append(j.Errors, j.link.pushedOver(RecordsNotPushed, those(lacking, not(isLeft)))...)
-	j.Errors = append(j.Errors, j.link.pushedOver(StrandedHere, those(lacking, func(p *meta.Push) bool {
-		return isLeft(p) && !j.link.Settings.MayStrand(p.Target.Name)
-	}))...)
+	left := those(lacking, func(p *meta.Push) bool { return isLeft(p) && !j.link.Settings.MayStrand(p.Target.Name) })
+	for _, n := range j.link.pushedOver(StrandedHere, left) {
+		for _, p := range left {
+			n.N += j.Unpushed[p.ID()]
+		}
+		j.Errors.add(n)
+	}
 }
 
 // leftBehind returns a note for each target that has got some topics of a migration, and lacks others.

@@ -154,7 +154,8 @@ func (r *Runner) hold(ctx context.Context, jobs []*job, signs map[*job]string, e
 		j.live.awaits, j.live.watchedAt = false, r.broker.Now()
 		if stored.Running(j.Push) {
 			j.live.awaits, j.live.watchedAt = true, time.Time{}
-			r.show(j, plan.Problem{Code: j.Error, Text: j.ErrorText})
+			r.show(j, plan.Problem{})
+			r.broker.Logger.Warn("a topic may be live on the target, and waits for a command", "link", r.name, "topic", j.Target.Name, "sign", signs[j])
 		}
 	}
 	return nil

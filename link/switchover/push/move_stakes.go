@@ -38,6 +38,7 @@ const (
 type stakes struct {
 	at            time.Time
 	known, exists bool
+	isCopy        bool // the push has written this topic, and has watched its groups
 	id            kafka.TopicID
 	// foreign counts the records that no push has written, and dropped the pushed ones that the source no longer has.
 	foreign, dropped writer.Count
@@ -52,6 +53,9 @@ func (s stakes) String() string {
 	all, groups := s.foreign.Plus(s.dropped), "No group has moved there."
 	if len(s.groups) > 0 {
 		groups = "These groups have moved there: " + brief.Quoted(s.groups) + "."
+	}
+	if len(s.groups) > 0 && !s.isCopy {
+		groups = "These groups have offsets there, and may have moved: " + brief.Quoted(s.groups) + "."
 	}
 	return fmt.Sprintf("Records that only the target has: %s%d. %s", map[bool]string{true: "up to "}[all.UpTo], all.N, groups)
 }
@@ -81,6 +85,10 @@ func (r *tracker) weigh(ctx context.Context, topic *meta.Topic, rec *meta.Push) 
 	if err != nil {
 		return s, err
 	}
+	isOnSource := r.link.Originals(ctx, []*meta.Topic{topic})[topic.ID].Exists
+	if !isOnSource {
+		here = nil // it is deleted there, or the source may be lost
+	}
 	parts, errs := make([]stakes, t.Partitions), make([]error, t.Partitions)
 	source.Waves{}.Run(ctx, len(parts), func(i int, open source.Open) {
 		p := int32(i)
@@ -93,8 +101,10 @@ func (r *tracker) weigh(ctx context.Context, topic *meta.Topic, rec *meta.Push) 
 	for _, one := range parts {
 		s.foreign, s.dropped, s.pushedEnds = s.foreign.Plus(one.foreign), s.dropped.Plus(one.dropped), append(s.pushedEnds, one.pushedEnds...)
 	}
-	s.dropped.UpTo = s.dropped.UpTo || s.dropped.N > 0 && rec.Method == string(plan.TranslateOffsets)
-	s.foreign.UpTo = s.foreign.UpTo || s.foreign.N > 0 && t.ID != rec.Target.ID // they were never compared
+	isExact := isOnSource && rec.Method != string(plan.TranslateOffsets)
+	s.dropped.UpTo = s.dropped.UpTo || s.dropped.N > 0 && !isExact
+	s.isCopy = t.ID == rec.Target.ID
+	s.foreign.UpTo = s.foreign.UpTo || s.foreign.N > 0 && !s.isCopy // they were never compared
 	if err = cmp.Or(errs...); err == nil {
 		s.groups, err = carry.OwnPositions(ctx, target, rec)
 	}
@@ -106,7 +116,8 @@ func (r *tracker) weigh(ctx context.Context, topic *meta.Topic, rec *meta.Push) 
 func (r *tracker) stillOnSource(rec *meta.Push, p int32, here leaders.State) (kept meta.OffsetRange) {
 	img, part := r.broker.Metadata.Image(), stored.PartOf(rec, p)
 	m, states := img.Mirrors[rec.Topic], img.Partitions[rec.Topic]
-	if m == nil || m.State == mirror.Failed.String() || states == nil || int(p) >= len(states.List) {
+	hasNone := m == nil || m.State == mirror.Failed.String() || here.Synced == 0
+	if hasNone || states == nil || int(p) >= len(states.List) {
 		return kept
 	}
 	kept = meta.OffsetRange{From: here.Start + part.Base - part.From, To: here.Synced}
