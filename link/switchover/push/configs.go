@@ -446,6 +446,9 @@ func (r *shaper) checkNew(ctx context.Context, target source.Target, j *job, t p
 	for name, value := range j.Target.Configs {
 		foreign = foreign || !plan.SameValue(t.Set[name], value)
 	}
+	if stored.OfMove(j.Push) && j.hasOwnDefinition(t) {
+		return errcode.Invalid(ownerHasChanged)
+	}
 	if !foreign {
 		now, err := r.allBounds(ctx, target, j.Target.Name, t.ID, 0, int(t.Partitions))
 		if err != nil {

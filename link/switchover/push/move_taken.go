@@ -89,6 +89,8 @@ func (m MoveTerms) refuseTaken(a *assessment) (none obstacle.Obstacle) {
 func (m MoveTerms) whyTaken(a *assessment) string {
 	const taken = "The target has a topic with this name already, "
 	switch name := a.topic.Name; {
+	case m.byOperator && a.replacesDefinition():
+		return taken + "with configs of its own. Hawser can keep those when all its brokers are upgraded. Repeat the command then."
 	case m.byOperator:
 	case !a.target.Exists && a.old != nil && a.old.Merged().Declared:
 		return "The topic was deleted on the target. Create it there again from its definition. To have hawser create it, run " + m.create(name) + "."
@@ -116,7 +118,29 @@ func (a *assessment) refuseChangedOwner() string {
 	hasAppeared := a.target.Exists && wasMissing && !a.rec.Merged().Declared && !a.facts.Known
 	hasVanished := !a.target.Exists && a.rec.Merged().Declared
 	if stored.OfMove(a.rec) && a.rec.Stage != "" && (hasAppeared || hasVanished) {
-		return "Someone has created or deleted the topic on the target meanwhile. Hawser looks at it again in a moment."
+		return ownerHasChanged
 	}
 	return ""
+}
+
+const ownerHasChanged = "Someone has created or deleted the topic on the target meanwhile. Hawser looks at it again in a moment."
+
+// hasOwnDefinition reports whether a topic that the push was about to create has more than it would have given it.
+func (j *job) hasOwnDefinition(t plan.Target) bool {
+	return t.Partitions > j.topic.Partitions || slices.ContainsFunc(plan.Portable(), func(name string) bool {
+		return t.Set[name] != "" && j.Target.Configs[name] == ""
+	})
+}
+
+// replacesDefinition reports whether a push would change configs of the target's owner, because an older broker keeps it from storing Declared.
+func (a *assessment) replacesDefinition() bool {
+	if a.rec.Merge.Declared || a.rec.Merge.Continued || a.hasEarlierCopy() {
+		return false
+	}
+	for name := range a.original.Changes(a.target, nil) {
+		if a.target.Set[name] != "" {
+			return true
+		}
+	}
+	return false
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"golang.org/x/sync/errgroup"
@@ -166,6 +167,7 @@ func (v review) tryMoves(ctx context.Context, target source.Target, list []candi
 		name := c.rec.Target.Name
 		c.noCleaning = noCleaning[name]
 		c.foresee(found[name], found[name].With(lasting[name]))
+		c.nameFutureLimit(found[name].With(temporary[name]))
 		if why := cmp.Or(noCopy[name], unknown[name]); refusesConfig(why) {
 			c.out.refuse(c.refusedOnTarget(why.Error()))
 		} else if why != nil {
@@ -203,6 +205,17 @@ func (c candidate) foresee(begins, ends plan.Target) {
 	}
 	if names := c.original.Losing(ends.Configs); len(names) > 0 && !c.keepsConfigs() {
 		c.out.refuse(c.refusedOnTarget(fmt.Sprintf("it needs %s=%s to keep its records, which the target refuses", names[0], c.original.Values[names[0]])))
+	}
+}
+
+// nameFutureLimit is for a target that keeps a lower limit than the source during the copy. Only all records could show whether that matters.
+func (c candidate) nameFutureLimit(during plan.Target) {
+	const name, year = "message.timestamp.after.max.ms", 365 * 86_400_000
+	limit, unknown := strconv.ParseInt(during.Configs[name], 10, 64)
+	if original, _ := strconv.ParseInt(c.original.Values[name], 10, 64); unknown == nil && limit < min(original, year) {
+		text := fmt.Sprintf("The target refuses to raise %s, so a record further in the future stops the copy (INVALID_TIMESTAMP) until you allow that.", name)
+		c.differences = append(c.differences, text)
+		c.out.warn(text)
 	}
 }
 
