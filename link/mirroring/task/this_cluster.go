@@ -58,9 +58,11 @@ func (l thisCluster) ACLs() (copied, others []plan.ACL) {
 	return copied, others
 }
 
-// mayAdopt reports whether a move takes over the copy of a deleted link, if its source has that ACL. Only its own copies reach its target.
+// mayAdopt reports whether a move takes over the copy of a deleted link, or a user's DENY, if its source has that ACL. Only its own copies reach
+// its target, where an ALLOW must not arrive without its DENY.
 func (l thisCluster) mayAdopt(img *meta.Image, a *meta.ACL) bool {
-	return !a.Link.IsZero() && img.Links[a.Link] == nil && stored.TargetName(img.Links[l.id]) != ""
+	mayTake := !a.Link.IsZero() || stored.PlanACL(a).Denies()
+	return mayTake && img.Links[a.Link] == nil && stored.TargetName(img.Links[l.id]) != ""
 }
 
 func (l thisCluster) ChangeACLs(ctx context.Context, changes []plan.ACLChange) error {

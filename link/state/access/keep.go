@@ -11,7 +11,7 @@ func (d *decision) keepCopies(passes bool) {
 	for _, a := range d.copied.list() {
 		isPass := d.Move != nil && a == d.pass(scopeOf(a))
 		switch {
-		case isPass != passes, !d.seen[a], d.wanted[a], d.isReplaced(a):
+		case isPass != passes, !d.seen[a], d.wanted[a], d.isReplaced(a), d.isOverruled(a):
 		case d.stillHolds(a), d.Ignores != nil && d.Ignores(a), d.locksRelyOn(a):
 			d.wanted[a] = true
 		case d.Move != nil:
@@ -30,6 +30,12 @@ func (d *decision) isReplaced(a plan.ACL) bool {
 		}
 	}
 	return false
+}
+
+// isOverruled reports whether a copy is a shield on something that the target's owner has allowed its principal since.
+func (d *decision) isOverruled(a plan.ACL) bool {
+	isShield := d.Move != nil && a.ResourceType == Transactional && a == scopeOf(a).entry(deny, a.Principal, all)
+	return isShield && !d.source.includes(a) && d.listed.allows(a.Principal, "WRITE", scopeOf(a))
 }
 
 // stillHolds reports whether a copy is a part of an entry of the source, or its shield.

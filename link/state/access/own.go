@@ -20,7 +20,7 @@ type Move struct {
 	Target
 	// Brought has the topics that are still to open there, and the groups that have offsets on the link's topics.
 	Brought Names
-	// Awaited has the topics whose push has not begun. A topic of the target with such a name is still its own.
+	// Awaited has the topics that no push has taken yet. A topic of the target with such a name is still its own.
 	Awaited []string
 	// OnSource has the groups and transactional IDs of the source. It lacks a type that hawser may not list.
 	OnSource Names
@@ -65,10 +65,18 @@ func isService(s scope) bool {
 func (d *decision) findOwners() {
 	m := d.Move
 	there := m.Has.scopes()
-	// A group of both clusters that reads no topic of the link is another application, or has moved earlier.
-	used := slices.DeleteFunc(m.OnSource.scopes(), func(s scope) bool { return s.kind == Group && there.has(s) })
+	// A client of hawser can commit for any group, so the source must know it too.
+	onSource := m.OnSource.scopes()
+	_, knowsGroups := m.OnSource[Group]
+	brought := slices.DeleteFunc(m.Brought.scopes(), func(s scope) bool { return s.kind == Group && knowsGroups && there.has(s) && !onSource.has(s) })
+	// A group of both clusters that reads no topic of the link is another application, or has moved earlier. Nothing tells that of an ID, but one
+	// that stays open serves both.
+	used := slices.DeleteFunc(onSource, func(s scope) bool {
+		isOpen := m.Default == Open && len(d.there.on(s)) == 0
+		return there.has(s) && (s.kind == Group || isOpen)
+	})
 	awaited := slices.DeleteFunc(Names{Topic: m.Awaited}.scopes(), func(s scope) bool { return there.has(s) || !d.sees(s) })
-	d.live, d.moved = sorted(m.Brought.scopes(), used, awaited), Names{Topic: m.MovedTopics}.scopes()
+	d.live, d.moved = sorted(brought, used, awaited), Names{Topic: m.MovedTopics}.scopes()
 	d.own = slices.DeleteFunc(there, func(s scope) bool { return d.live.has(s) || d.moved.has(s) })
 	d.findUnseen()
 	d.hasTopics = !d.sees(every(Topic))

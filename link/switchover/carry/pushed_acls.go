@@ -82,6 +82,8 @@ func addMove(l footprint.Link, move kafka.TopicID, f *access.Facts) {
 		case isTheTargets(p):
 			m.MovedTopics, m.Unfinished = append(m.MovedTopics, name), m.Unfinished || stored.AwaitsCommand(p)
 		case !stored.Moves(img, one.Rec, l.ID):
+		case stored.StageOf(p) == plan.Locking, stored.StageOf(p) == plan.Checking: // the push may still find a foreign record
+			m.Awaited, m.Unfinished = append(m.Awaited, name), true
 		case stored.Running(p):
 			m.Brought[access.Topic], m.Unfinished = append(m.Brought[access.Topic], name), m.Unfinished || !opens(l, p)
 		default:
@@ -96,8 +98,9 @@ func (c Access) AddGroups(ctx context.Context, f access.Facts) error {
 	m := f.Move
 	uses, err := leaders.UsesWithShares(ctx, c.Broker, nil)
 	moved := plan.MovedFacts{Topics: map[string]bool{}, Groups: map[string]plan.GroupUse{}, ACLs: f.Source}
+	begun := map[string]bool{} // the target may have a topic of its own with an awaited name, and groups on that
 	for i, topic := range slices.Concat(m.MovedTopics, m.Brought[access.Topic], m.Awaited) {
-		moved.Topics[topic] = i < len(m.MovedTopics)
+		moved.Topics[topic], begun[topic] = i < len(m.MovedTopics), i < len(m.MovedTopics)+len(m.Brought[access.Topic])
 	}
 	for name, use := range uses {
 		reads := map[bool]bool{} // topics that have moved, and others
@@ -106,7 +109,7 @@ func (c Access) AddGroups(ctx context.Context, f access.Facts) error {
 				reads[is] = true
 			}
 		}
-		if len(reads) > 0 {
+		if slices.ContainsFunc(use.Topics, func(topic string) bool { return begun[topic] }) {
 			m.Brought[access.Group] = append(m.Brought[access.Group], name)
 		}
 		if reads[false] { // it still needs its ACLs

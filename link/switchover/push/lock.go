@@ -40,9 +40,6 @@ func (r *locker) lock(ctx context.Context, target source.Target, jobs []*job) ([
 	if !done {
 		return nil, err
 	}
-	if done, err := r.grant(ctx, target, jobs); !done {
-		return nil, err
-	}
 	// Again, for the topics whose first ACL is the lock.
 	if done, err := r.hide(ctx, target, jobs); !done || err != nil {
 		return nil, err
@@ -64,13 +61,22 @@ func (r *locker) withoutRefused(ctx context.Context, jobs []*job, err error) []*
 	})
 }
 
+// granted lets the work of a stage wait for grant.
+func (r *locker) granted(then work) work {
+	return func(ctx context.Context, target source.Target, jobs []*job) ([]move, error) {
+		if done, err := r.grant(ctx, target, jobs); !done {
+			return nil, err
+		}
+		return then(ctx, target, jobs)
+	}
+}
+
 // grant gives the new topics of a move their DENYs before their records, because an ALLOW with a pattern may apply to them already.
 func (r *locker) grant(ctx context.Context, target source.Target, jobs []*job) (done bool, err error) {
 	if !slices.ContainsFunc(jobs, func(j *job) bool { return stored.OfMove(j.Push) && !j.NoLock }) {
 		return true, nil
 	}
-	wasOpen := r.fences.OpenWithoutACLs
-	if done, err = r.granter.sync(ctx, target); done && r.fences.OpenWithoutACLs != wasOpen {
+	if done, err = r.granter.sync(ctx, target); done && r.fences.OpenWithoutACLs { // the locks may not have known that
 		return r.applyLocks(ctx, jobs)
 	}
 	return done, err

@@ -50,6 +50,10 @@ func (r *assessor) warnOfLeftovers(ctx context.Context, target source.Target, v 
 	})
 	own := stored.Locks(r.broker.Metadata.Image(), r.id)
 	for _, a := range list {
+		getsFirstACL := len(v.acls.Of(a.rec.Target.Name)) == 0 && len(v.coming.Of(a.rec.Target.Name)) > 0
+		if appends := a.target.Exists && a.plan.Method == plan.TranslateOffsets; appends && getsFirstACL && !isClosed() {
+			a.out.warn("The topic has no ACL on the target, and gets those of the source. Its present users there then need ACLs of their own.")
+		}
 		for _, entry := range plan.LikeLock(v.acls.Of(a.rec.Target.Name), a.rec.Target.Name, a.rec.Principal) {
 			switch {
 			case own[entry], a.rec.Merged().Continued, slices.Contains(stored.PlanACLs(a.rec.Target.Lock), entry):

@@ -101,7 +101,8 @@ func NewRunner(leader *writer.Leader, link Link, name string) *Runner {
 	finishes := &finisher{tracker: t, granter: r.granter, filler: fills, prober: r.prober, shaper: shapes, standby: r.standby}
 	t.fences.Pushes = r.standby
 	r.work = map[plan.Stage]work{plan.Locking: r.locker.lock, plan.Checking: prepares.check, plan.Saving: prepares.save,
-		plan.Deleting: prepares.deleteTargets, plan.Preparing: prepares.prepare, plan.Copying: copies.copy, plan.Draining: copies.drain,
+		plan.Deleting: prepares.deleteTargets, plan.Preparing: r.locker.granted(prepares.prepare),
+		plan.Copying: copies.copy, plan.Draining: copies.drain,
 		plan.HandingOver: finishes.handOver, plan.Opening: finishes.open, plan.Fetching: r.stager.fetch, plan.Canceling: finishes.undo}
 	return r
 }
