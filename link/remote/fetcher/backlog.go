@@ -76,11 +76,22 @@ func (l *loop) widen(x *exchange, bytes int) {
 			q.share.most > 0 {
 			continue
 		}
+		if l.pool.limitsLanes(q, rate, f.parse().largest) {
+			continue
+		}
 		if b := l.pool.newBacklog(q, f, trip, rate); b != nil {
 			l.remove(q)
 			l.pool.wg.Go(b.run)
 		}
 	}
+}
+
+// limitsLanes reports whether a rate limit leaves nothing to gain for several connections. They would use it up for later stretches, which cannot be
+// appended while the first one waits for its turn.
+func (p *Pool) limitsLanes(q *part, rate float64, batchBytes int) bool {
+	const batchesLeast = 4 // in a second
+	limit := p.paced(slot{limited: q.isLimited(p.cfg.Load())}, frameMost)
+	return limit < frameMost && (float64(limit) <= rate || limit < batchesLeast*batchBytes)
 }
 
 // behind estimates how many bytes the source has after the batches of the response.

@@ -97,3 +97,23 @@ func copyLargeBatches(t *testing.T, limit func(*fetcher.Config), hangsUp bool) {
 		t.Errorf("%d and %d batches in 15 minutes, with %d faults", first, second, faults)
 	}
 }
+
+func TestALowLimitCopiesEvenlyAtADistance(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		b := newBench(t, 1, func(*fetcher.Config) {})
+		list, targets := b.fill(4, 16e6, 1e6)
+		pool, _ := b.far(20*time.Millisecond, 256<<10, 30*time.Second)
+		pool.Reconfigure(fetcher.Config{BacklogMax: 1e6})
+		pool.Assign(list)
+		for seconds := 10; seconds <= 40; seconds += 10 {
+			time.Sleep(10 * time.Second)
+			var batches kafka.Offset
+			for _, target := range targets {
+				batches += target.Offsets().LogEnd
+			}
+			if int(batches) < seconds*8/10 {
+				t.Errorf("%d MB after %d s", batches, seconds)
+			}
+		}
+	})
+}
