@@ -73,7 +73,8 @@ func (r *round) noteLanded() {
 	case r.unjoined > 0:
 		r.joins.Note(r.until, r.remote.Waited(), r.unjoined)
 	case r.joined > 0 && r.peers > 0 && r.sent.markerRuns == 0:
-		r.joins.NoteJoined(r.until, r.leader.Broker.Now().Sub(r.joinedSince)/time.Duration(r.joined*r.peers))
+		written := r.leader.Broker.Now().Sub(r.joinedSince) / time.Duration(r.joined*r.peers)
+		r.joins.NoteJoined(r.until, written*4/3) // the comparison is still to come
 	}
 }
 

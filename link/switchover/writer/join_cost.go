@@ -13,6 +13,8 @@ const (
 	// A trial joins about trialBytes. The fastest of trialRuns counts, because other work interrupts it.
 	trialBytes, trialRuns = 16 << 10, 3
 	trialEvery            = 10 * time.Minute
+	// usualCost is the factor for what the fastest trial leaves out: large buffers, and the garbage collector.
+	usualCost = 1.4
 	// byteNanosLeast is below what any codec needs for a compressed byte. A coarse clock measures nothing.
 	byteNanosLeast = 10
 )
@@ -65,12 +67,14 @@ func tryJoin(list []batch.Batch, now func() time.Time) (byteNanos float64, _ err
 		}
 		size := -len(joined)
 		for _, b := range append(list[:n:n], joined) { // as the comparison does
-			if _, err := b.Decompress(plainMax); err != nil {
-				return 0, err
+			for _, err := range b.Records(plainMax) {
+				if err != nil {
+					return 0, err
+				}
 			}
 			size += len(b)
 		}
 		byteNanos = min(byteNanos, float64(now().Sub(began))/float64(size))
 	}
-	return max(byteNanos, byteNanosLeast), nil
+	return max(byteNanos*usualCost, byteNanosLeast), nil
 }
