@@ -38,6 +38,8 @@ type Target interface {
 	Denied(ctx context.Context) ([]string, error)
 	// Principal returns the name under which the cluster knows these credentials, or "" if it does not tell.
 	Principal(ctx context.Context) (string, error)
+	// HasCleaner is log.cleaner.enable, or true if the principal may not read it.
+	HasCleaner(ctx context.Context) bool
 	// ProducerExpiration is producer.id.expiration.ms, or Kafka's default if the principal may not read it.
 	ProducerExpiration(ctx context.Context) time.Duration
 	CreateTopic(ctx context.Context, name string, partitions int32, replicas int16, configs map[string]string) error
@@ -176,6 +178,13 @@ func (c *Cluster) ProducerExpiration(ctx context.Context) time.Duration {
 		return time.Duration(ms) * time.Millisecond
 	}
 	return kafkaDefault
+}
+
+// HasCleaner implements Target.
+func (c *Cluster) HasCleaner(ctx context.Context) bool {
+	const name = "log.cleaner.enable"
+	r, _ := c.brokerConfigs(ctx, name) // with an error, it has no value
+	return readConfigs(r).Values[name] != "false"
 }
 
 // brokerConfigs describes some configs of one broker.

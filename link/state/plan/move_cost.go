@@ -27,6 +27,7 @@ type MoveTopic struct {
 type HoleSample struct {
 	Offsets int64
 	HoleCount
+	Fill           FillPart
 	Unfilled       HoleCount // as in Survey
 	Bytes, Batches float64
 	Codec          batch.Codec
@@ -50,7 +51,7 @@ func (t MoveTopic) Surveys() []Survey {
 		list[p] = Survey{Start: b.Start, End: b.Stable, Committed: kafka.NoOffset, Tail: kafka.NoOffset, Holes: holes.Runs, Empty: holes.Empty,
 			Bytes: int64(float64(t.Bytes) * offsets / all)}
 		if t.Compacted {
-			list[p].Fill.To, list[p].Unfilled = b.Stable, t.Sample.Unfilled.Times(share)
+			list[p].Fill, list[p].Unfilled = FillPart{To: b.Stable, Ms: t.Sample.Fill.Ms, Ahead: t.Sample.Fill.Ahead}, t.Sample.Unfilled.Times(share)
 		}
 	}
 	return list

@@ -73,7 +73,7 @@ func (r *filler) admitFillers(ctx context.Context, target source.Target, jobs []
 	}
 	changes := map[string]map[string]*string{}
 	for _, j := range filling {
-		for name, value := range plan.FillConfigs(plan.Cleaning, nil) {
+		for name, value := range j.cleaningConfigs(found[j.Target.Name]) {
 			changes[j.Target.Name] = with(changes[j.Target.Name], name, &value)
 		}
 	}
@@ -86,7 +86,7 @@ func (r *filler) admitFillers(ctx context.Context, target source.Target, jobs []
 		return nil, err
 	}
 	deletes, _ := deletesTopics(ctx, target) // it is true if that is unknown
-	reasons := map[*job]string{}
+	reasons, hasCleaner := map[*job]string{}, target.HasCleaner(ctx)
 	for _, j := range filling {
 		why := refusals[j.Target.Name]
 		if why != nil && !refusesConfig(why) {
@@ -101,7 +101,7 @@ func (r *filler) admitFillers(ctx context.Context, target source.Target, jobs []
 		if !deletes || !j.Merged().Declared && slices.Contains(found[j.Target.Name].Denied, "DELETE") { // it would stay locked for good
 			reasons[j] = cannotDelete
 		}
-		reasons[j] = cmp.Or(j.cannotClean(found[j.Target.Name], r.broker.Now().UnixMilli()), reasons[j])
+		reasons[j] = cmp.Or(j.cannotClean(found[j.Target.Name], hasCleaner, r.broker.Now().UnixMilli()), reasons[j])
 	}
 	held, filling := split(filling, func(j *job) bool { return r.awaitsMarkers(j, reasons[j]) })
 	jobs = where(jobs, func(j *job) bool { return !slices.Contains(held, j) })

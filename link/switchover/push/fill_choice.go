@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
-	"strings"
 
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/internal/shellword"
@@ -32,8 +32,8 @@ func (v review) noFillers(a *assessment) (why string, forLock bool) {
 		return "the link has push.fillers.enable=false", false
 	case !a.isNew():
 		return "the topic exists there already", false
-	case a.noCleaning != nil:
-		return strings.TrimSuffix(a.noCleaning.Error(), "."), false
+	case a.noCleaning != "":
+		return a.noCleaning, false
 	case v.noClients, why == "" && !a.rec.NoLock:
 		return "", false
 	}
@@ -76,15 +76,32 @@ func (j *job) fillConfigs(t plan.Target) map[string]string {
 	if isAhead && (step == plan.FillPlanned || step == plan.Filling) {
 		return plan.AheadConfigs()
 	}
+	if step == plan.Cleaning {
+		return j.cleaningConfigs(t)
+	}
 	return plan.FillConfigs(step, j.lastingConfigs(t))
 }
 
+// cleaningConfigs returns those of the step CLEANING. A topic that will end with the compaction lag of its source needs that already now.
+func (j *job) cleaningConfigs(t plan.Target) map[string]string {
+	const name = "min.compaction.lag.ms"
+	configs, lag := plan.FillConfigs(plan.Cleaning, nil), cmp.Or(j.topic.Configs[name], "0")
+	if there := j.lastingConfigs(t)[name]; stored.OfMove(j.Push) && !j.Merged().Declared && cmp.Or(there, lag) != lag {
+		configs[name] = lag
+	}
+	return configs
+}
+
 // cannotClean says why the cleaner of the target's topic would not remove the planned fillers. It is empty if it would.
-func (j *job) cannotClean(t plan.Target, nowMs int64) string {
-	configs := j.lastingConfigs(t)
-	limits := plan.FillLimitsOf(configs, nowMs, true)
+func (j *job) cannotClean(t plan.Target, hasCleaner bool, nowMs int64) string {
+	configs, cleaning := j.lastingConfigs(t), map[string]string{}
+	maps.Copy(cleaning, configs)
+	maps.Copy(cleaning, j.cleaningConfigs(t))
+	limits := plan.FillLimitsOf(cleaning, nowMs, true)
 	switch {
-	case !plan.Compacts(configs["cleanup.policy"]):
+	case !hasCleaner:
+		return "the other cluster has log.cleaner.enable=false"
+	case configs != nil && !plan.Compacts(configs["cleanup.policy"]): // a plan may not know them
 		return "the topic is not compacted there"
 	case slices.ContainsFunc(j.Merge.Fill.Parts, func(p meta.FillPart) bool { return !limits.Allow(plan.FillPart(p)) }):
 		return "the topic has a longer min.compaction.lag.ms there"

@@ -126,7 +126,7 @@ func (s *MoveSurvey) readSource(ctx context.Context, from source.Client, asked M
 			t.Sample = writer.SampleHoles(remote, t.Parts[p])
 			if t.Compacted && !t.Translated && t.Sample.Empty > 0 {
 				limits := plan.FillLimitsOf(originals[t.Name].Configs, asked.Now().UnixMilli(), true)
-				t.Sample.Unfilled = writer.SampleFill(remote, t.Parts[p], limits, func(ms int64) (kafka.Offset, error) {
+				t.Sample.Fill, t.Sample.Unfilled = writer.SampleFill(remote, t.Parts[p], limits, func(ms int64) (kafka.Offset, error) {
 					return from.ListOffset(ctx, kafka.TopicPartition{Topic: t.Name, Partition: p}, ms)
 				})
 			}

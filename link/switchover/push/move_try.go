@@ -122,8 +122,8 @@ func asIfCreated(target source.Target, designs map[string]plan.NewTopic) configT
 // forecast is what the trials of a move have found about a topic.
 type forecast struct {
 	differences []string
-	untried     bool  // the target does not say which configs it would get
-	noCleaning  error // why the target refuses the configs that remove fillers
+	untried     bool   // the target does not say which configs it would get
+	noCleaning  string // why the target would not remove fillers
 }
 
 // tryMoves tries the temporary and the lasting configs of topics that move, and says how these will differ from their originals.
@@ -150,7 +150,7 @@ func (v review) tryMoves(ctx context.Context, target source.Target, list []candi
 			lasting[name] = c.original.Changes(found[name], nil)
 		}
 		if j.fillStep().Open() {
-			cleaning[name] = settingAll(plan.FillConfigs(plan.Cleaning, nil))
+			cleaning[name] = settingAll(j.cleaningConfigs(found[name]))
 		}
 	}
 	ask := asIfCreated(target, designs)
@@ -163,9 +163,14 @@ func (v review) tryMoves(ctx context.Context, target source.Target, list []candi
 	if err := cmp.Or(errCopy, errCleaning, errLasting); err != nil {
 		return err
 	}
-	for _, c := range list {
+	hasCleaner := len(cleaning) == 0 || target.HasCleaner(ctx)
+	for i, c := range list {
 		name := c.rec.Target.Name
-		c.noCleaning = noCleaning[name]
+		if why := noCleaning[name]; why != nil {
+			c.noCleaning = strings.TrimSuffix(why.Error(), ".")
+		} else if jobs[i].fillStep().Open() {
+			c.noCleaning = jobs[i].cannotClean(found[name], hasCleaner, v.nowMs)
+		}
 		c.foresee(found[name], found[name].With(lasting[name]))
 		c.nameFutureLimit(found[name].With(temporary[name]))
 		if why := cmp.Or(noCopy[name], unknown[name]); refusesConfig(why) {

@@ -29,6 +29,7 @@ type review struct {
 	noACLs    string         // why they cannot be read or changed
 	probe     string         // the scratch topic
 	roundTrip time.Duration
+	nowMs     int64
 	fills     bool // push.fillers.enable
 	noClients bool // the operator keeps them away from the other cluster
 	hasAgent  bool
@@ -56,6 +57,7 @@ func reviewTarget(ctx context.Context, target source.Target, now func() time.Tim
 		return v, fmt.Errorf("read the permissions, which needs Kafka 2.8 or later: %w", err)
 	}
 	between := now()
+	v.nowMs = between.UnixMilli()
 	acls, err := target.ACLs(ctx)
 	v.roundTrip = min(between.Sub(began), now().Sub(between)) // one of them may have opened a connection
 	index := plan.IndexACLs(acls)

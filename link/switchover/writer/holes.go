@@ -58,9 +58,10 @@ func SampleHoles(remote source.Partition, at plan.Bounds) plan.HoleSample {
 
 var errReadEnough = errors.New("the sample has ended")
 
-// SampleFill plans the fillers of such a partition as a survey would, and returns the holes that they leave. If it cannot read enough for that,
+// SampleFill plans the fillers of such a partition as a survey would, and also returns the holes that they leave. If it cannot read enough for that,
 // it expects none. A survey decides again before the copy.
-func SampleFill(remote source.Partition, at plan.Bounds, limits plan.FillLimits, search func(ms int64) (kafka.Offset, error)) plan.HoleCount {
+func SampleFill(remote source.Partition, at plan.Bounds, limits plan.FillLimits,
+	search func(ms int64) (kafka.Offset, error)) (plan.FillPart, plan.HoleCount) {
 	whole, left := theirs(remote, at.Start, at.Start, at.Stable), searchBytes
 	t := table{Range: whole, FillLimits: limits, search: search, enough: func() bool { return false }}
 	t.Read = func(from kafka.Offset) (compare.Page, error) {
@@ -73,10 +74,10 @@ func SampleFill(remote source.Partition, at plan.Bounds, limits plan.FillLimits,
 	}
 	part, err := t.planFill()
 	if err != nil {
-		return plan.HoleCount{}
+		return plan.FillPart{To: at.Stable}, plan.HoleCount{}
 	}
 	t.Range = whole
-	return t.unfilled(part)
+	return part, t.unfilled(part)
 }
 
 func bytesOf(page compare.Page) (bytes int) {
