@@ -11,6 +11,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/switchover/push"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -27,11 +28,33 @@ func (ls *Links) checkLetGo(ctx context.Context, img *meta.Image, m stored.Mirro
 			"list of '%s'. Without this copy, the link no longer notices forgotten producers.", name, name,
 			shellword.Command("hawser link update", link.Name, "--auto-mirror"))
 	}
-	if left := append(keptAside(img, link, m), r.leftOnSource(ctx, link, []stored.Mirror{m})...); len(left) > 0 {
+	left := r.leftOnSource(ctx, link, []stored.Mirror{m})
+	if left = slices.Concat(left, r.uncounted(ctx, img, link, m), keptAside(img, link, m)); len(left) > 0 {
 		return kafka.Errorf(kafka.InvalidRequest, "Topic '%s' is not deleted, because no repair is possible afterwards. %s If the topic is live on the "+
 			"source again, acknowledge this: the source keeps all that it has.", name, strings.Join(left, " "))
 	}
 	return ls.forgetAcknowledged(ctx, link, name)
+}
+
+// uncounted names what the look at the source does not find. Unlike the end of a link, letting go can wait for a source that is down.
+func (r *runner) uncounted(ctx context.Context, img *meta.Image, link *meta.Link, m stored.Mirror) (texts []string) {
+	if plan.Acknowledges(settings.Acknowledged(link), plan.RecordsStranded, m.Topic.Name) {
+		return nil
+	}
+	if _, known := r.stranded.Count(m.Rec); !known || !r.remote.Reachable() {
+		texts = append(texts, "It is unknown whether the source has new records.")
+	}
+	if rec := stored.MovePush(img, m.Rec); rec != nil {
+		if found, err := push.Unpushed(ctx, r.ls.broker, []*meta.Push{rec}); err != nil {
+			texts = append(texts, fmt.Sprintf("It is unknown whether hawser has records that the target lacks: %v.", err))
+		} else if n := found[rec.ID()]; n > 0 {
+			texts = append(texts, fmt.Sprintf("The target lacks up to %d of the records that hawser has.", n))
+		}
+	}
+	if len(texts) == 0 {
+		return nil
+	}
+	return append(texts, "To give them up, run '"+shellword.Command("hawser link check", link.Name, "--acknowledge", plan.RecordsStranded+":"+m.Topic.Name)+"'.")
 }
 
 // forgetAcknowledged removes the acknowledgements that would hide the forgotten clients of a topic that moves again.

@@ -71,6 +71,8 @@ func TestMove_Back(t *testing.T) {
 	if !reflect.DeepEqual(after, source) {
 		t.Errorf("the source ends with %v, and began with %v", after, source)
 	}
+	// The target has a tenant, so it gets no ACL of the cluster.
+	source.acls = slices.DeleteFunc(source.acls, func(acl string) bool { return strings.Contains(acl, "returner") && strings.Contains(acl, "CLUSTER") })
 	m.judgeSetup(source, before)
 	m.judgeRecords(source)
 	m.judgeResults()

@@ -68,7 +68,7 @@ func (l Link) Lifts(f *meta.Fence) bool {
 	if stored.Released(img, l.ID) && !l.ofMoved(f) || Released(img, f) || stored.FencesNothing(img, f) {
 		return true
 	}
-	if rec := img.Mirrors[TopicOf(img, f)]; rec != nil && rec.Link == l.ID {
+	if rec := img.Mirrors[TopicOf(img, f)]; rec != nil && rec.Link == l.ID && !stored.OutlivesCopy(img, f) {
 		if state := stored.NewMirror(rec, nil).State; Mirrors(state) && state != mirror.PendingStopped && !stored.StepOf(img, l.ID).Fences() {
 			return true
 		}

@@ -126,15 +126,15 @@ type Winner int
 const (
 	SourceIsRead Winner = iota
 	TargetIsRead
-	SourceIsAhead // or both are equal
-	TargetIsAhead
+	SourceIsAhead
+	TargetIsAhead // or both are equal
 	BothAreRead
 	ReadersUnknown
 )
 
 // ChooseSide decides about a group that has a position on both clusters. The push must remember seed, unless it is nil: by itself, it lets the
-// higher position win.
-func ChooseSide(tp kafka.TopicPartition, source, target GroupSide) (_ Winner, seed *CopiedOffset) {
+// higher position win, after it has raised that of the source to its log start.
+func ChooseSide(tp kafka.TopicPartition, start kafka.Offset, source, target GroupSide) (_ Winner, seed *CopiedOffset) {
 	from, there := source.State.Progress(), target.State.Progress()
 	c := &CopiedOffset{Partition: tp.Partition, Offset: source.State.Start, Finished: source.State.Finished(), Replaces: kafka.NoOffset,
 		Share: source.Group.Share, Source: &from}
@@ -148,13 +148,14 @@ func ChooseSide(tp kafka.TopicPartition, source, target GroupSide) (_ Winner, se
 		return SourceIsRead, c
 	case onSource:
 		return SourceIsRead, nil
-	case onTarget && there < from:
-		c.Moved = true
-		return TargetIsRead, c
-	case onTarget:
-		return TargetIsRead, nil
-	case from < there:
-		return TargetIsAhead, nil
+	case !onTarget && there < from:
+		return SourceIsAhead, nil
 	}
-	return SourceIsAhead, nil
+	if there < max(from, start) {
+		c.Moved, seed = true, c
+	}
+	if target.Group.reads(tp) {
+		return TargetIsRead, seed
+	}
+	return TargetIsAhead, seed
 }

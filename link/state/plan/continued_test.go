@@ -48,7 +48,7 @@ func TestChooseSideByPartition(t *testing.T) {
 		return s
 	}
 	for p, want := range []Winner{SourceIsRead, TargetIsRead, BothAreRead, TargetIsAhead} {
-		if got, _ := ChooseSide(kafka.TopicPartition{Topic: "t", Partition: int32(p)}, side(5, 0, 2), side(9, 1, 2)); got != want {
+		if got, _ := ChooseSide(kafka.TopicPartition{Topic: "t", Partition: int32(p)}, 0, side(5, 0, 2), side(9, 1, 2)); got != want {
 			t.Errorf("partition %d: got %d, want %d", p, got, want)
 		}
 	}

@@ -26,3 +26,9 @@ const MayBeLive = string(mirror.TargetMayBeLive)
 // AwaitsCommand reports whether the topic of a move may have opened on its target while this cluster was away. Nothing of it may change there
 // (rule F26). p can be nil.
 func AwaitsCommand(p *meta.Push) bool { return Running(p) && p.Error == MayBeLive }
+
+// OutlivesCopy reports whether a fence is that of a topic which a move has let go. The topic may be live on the target even if the link mirrors it
+// again, so only a command lifts that fence. f can be nil.
+func OutlivesCopy(img *meta.Image, f *meta.Fence) bool {
+	return f != nil && img.Topics[f.Topic] == nil && TargetName(img.Links[f.Link]) != ""
+}

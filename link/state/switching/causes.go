@@ -64,7 +64,7 @@ func (j *judging) fences() (fenced, pending int, leftover []string, problem stri
 	for _, f := range j.link.Fences {
 		rec := cmp.Or(img.Mirrors[f.Topic], img.Mirrors[img.TopicIDs[j.link.Settings.Prefix+f.Name]])
 		switch {
-		case rec == nil && j.Target != nil: // the link has let go of a topic that is live on its target
+		case stored.OutlivesCopy(img, f):
 		case rec == nil || stored.SideOf(img, rec) == plan.SideSource:
 			leftover = append(leftover, f.Name)
 		case plan.FenceState(f.State) == plan.Fenced:

@@ -78,8 +78,8 @@ type Chosen struct {
 	Refusal string
 }
 
-// ChooseSides compares the groups of a topic.
-func ChooseSides(topic string, onSource, onTarget Sides) (c Chosen) {
+// ChooseSides compares the groups of a topic. starts has the log starts of its source.
+func ChooseSides(topic string, starts map[int32]kafka.Offset, onSource, onTarget Sides) (c Chosen) {
 	c.Copied = map[string][]meta.CopiedOffset{}
 	keys := slices.SortedFunc(maps.Keys(onSource[topic]), func(a, b groupPartition) int {
 		return cmp.Or(cmp.Compare(a.group, b.group), cmp.Compare(a.partition, b.partition))
@@ -92,7 +92,7 @@ func ChooseSides(topic string, onSource, onTarget Sides) (c Chosen) {
 		if !hasBoth {
 			continue
 		}
-		winner, seed := plan.ChooseSide(tp, from, there)
+		winner, seed := plan.ChooseSide(tp, starts[key.partition], from, there)
 		line := fmt.Sprintf("Group '%s' has offset %d of partition %d on the source, and %d on the target. %s.", key.group, from.State.Start,
 			key.partition, there.State.Start, winnerTexts[winner])
 		switch {

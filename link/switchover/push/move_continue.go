@@ -52,7 +52,8 @@ func (m MoveTerms) continueOffer(topic string) string {
 func (e *execution) takeFound(ctx context.Context, list []*assessment, outcomes []*Outcome) (_ []*assessment, _ []*Outcome, progress string, _ error) {
 	var found []*foundTopic
 	for i, a := range list {
-		if stored.OfMove(a.rec) && a.asked == "" && !stored.HasOpened(a.old) {
+		byPattern := e.cmd.Matched && !e.cmd.ofMove && e.cmd.Method == ""
+		if stored.OfMove(a.rec) && (a.asked == "" || byPattern) && !stored.HasOpened(a.old) {
 			found = append(found, &foundTopic{candidate: candidate{a, outcomes[i]}, matches: make([]writer.Match, a.topic.Partitions)})
 		}
 	}
@@ -125,12 +126,15 @@ func (e *execution) examine(ctx context.Context, target source.Target, list []*f
 // screen does the checks that need no records.
 func (e *execution) screen(t *foundTopic) {
 	switch {
+	case t.asked == plan.TranslateOffsets:
+		t.skipped = true
+		t.out.warn("Skipped, because a topic with translated offsets cannot be continued.")
 	case t.fencedOnSource && e.cmd.Matched && !e.cmd.ofMove:
 		t.skipped = true
 		t.out.warn("Skipped, because it is fenced on the source. It has probably moved, so leave it out of the link.")
 	case t.fencedOnSource:
-		t.refuse("The topic is fenced on the source, so it has probably moved. Leave it out of the link. If it is to be live on the source, "+
-			"lift that fence with 'hawser link unfence', or remove the ACL %s there.", plan.DenyAll(t.topic.Name))
+		t.refuse("The topic is fenced on the source. So it has probably moved: leave it out of the link. To use it on the source again, "+
+			"lift the fence of only this topic with 'hawser link unfence', or remove the ACL %s there.", plan.DenyAll(t.topic.Name))
 	case e.cmd.ofMove && (len(t.lock.Complete) > 0 || t.isKnown()):
 		t.out.refuse(obstacle.New(obstacle.TopicRefused, "The target has a topic with this name from an earlier move. %s",
 			MoveTerms{TargetLink: e.name}.continueOffer(t.topic.Name)))
@@ -189,7 +193,11 @@ func (e *execution) chooseOffsets(ctx context.Context, target source.Target, lis
 		return err
 	}
 	for _, t := range list {
-		chosen := carry.ChooseSides(t.topic.Name, onSource, onTarget)
+		starts := map[int32]kafka.Offset{}
+		for p, m := range t.matches {
+			starts[int32(p)] = m.Start
+		}
+		chosen := carry.ChooseSides(t.topic.Name, starts, onSource, onTarget)
 		if chosen.Refusal != "" {
 			t.refuse("%s", chosen.Refusal)
 		}

@@ -54,7 +54,8 @@ func (e *execution) readLocks(ctx context.Context, target source.Target, list []
 		t.lock.Complete = slices.DeleteFunc(t.lock.Complete, func(a plan.ACL) bool { return owned[a] })
 		t.lock.Others = slices.DeleteFunc(t.lock.Others, func(a plan.ACL) bool { return owned[a] })
 		t.fencedOnTarget = slices.Contains(onTarget.Of(name), plan.DenyAll(name))
-		t.fencedOnSource = slices.Contains(onSource.Of(name), plan.DenyAll(name)) && t.img.Fences[meta.FenceID(t.rec.Merge.Move, name)] == nil
+		own := t.img.Fences[meta.FenceID(t.rec.Merge.Move, name)]
+		t.fencedOnSource = own == nil && slices.Contains(onSource.Of(name), plan.DenyAll(name)) || stored.OutlivesCopy(t.img, own)
 		switch {
 		case e.cmd.ofMove:
 		case lost != nil && !t.rec.Finish:

@@ -74,7 +74,7 @@ func (s *MoveSurvey) note(c candidate) {
 	name := c.topic.Name
 	switch {
 	case c.out.Code != 0:
-		s.Refused[name] = c.out.Text
+		s.Refused[name] = strings.TrimSuffix(c.out.Text, deleteTaken)
 		return
 	case c.rec.Merge.Declared:
 		s.Declared = append(s.Declared, name)

@@ -85,21 +85,33 @@ func (m MoveTerms) refuseTaken(a *assessment) (none obstacle.Obstacle) {
 	return obstacle.New(obstacle.TopicRefused, "%s", why)
 }
 
+// deleteTaken is only for the status, which adds what that would lose (rule F27).
+const deleteTaken = " Otherwise, delete it there, and hawser copies the topic."
+
+func (a *assessment) isTranslatedCopy() bool {
+	return a.asked == plan.TranslateOffsets && a.plan.Obstacle.Blocks() && slices.ContainsFunc(a.facts.Parts, func(s plan.Survey) bool { return s.Copy })
+}
+
 // whyTaken is for the cases in which only the operator knows whose topic it is.
 func (m MoveTerms) whyTaken(a *assessment) string {
 	const taken = "The target has a topic with this name already, "
 	switch name := a.topic.Name; {
 	case m.byOperator && a.replacesDefinition():
 		return taken + "with configs of its own. Hawser can keep those when all its brokers are upgraded. Repeat the command then."
+	case m.byOperator && a.isTranslatedCopy():
+		return taken + "with its records. A translated copy cannot be continued. The status of the link says what else you can do."
 	case m.byOperator:
+	case a.isTranslatedCopy():
+		return taken + "with its records. A translated copy cannot be continued. If applications use it, leave the topic out of the link." + deleteTaken
 	case !a.target.Exists && a.old != nil && a.old.Merged().Declared:
 		return "The topic was deleted on the target. Create it there again from its definition. To have hawser create it, run " + m.create(name) + "."
 	case a.hasEarlierCopy() && a.plan.Obstacle.Blocks():
 		return "Its earlier copy there cannot be continued. Delete that topic on the target, and hawser copies it again."
 	case !a.target.Exists, a.hasEarlierCopy():
 	case !a.isEmpty():
-		return taken + "with records. " + m.continueOffer(name) + " If applications use it, leave the topic out of the link, or append to it with " +
-			m.create(name, "--translate-offsets") + ". Otherwise, delete it there, and hawser copies the topic."
+		return taken + "with records." + map[bool]string{true: " " + m.continueOffer(name)}[a.asked == ""] +
+			" If applications use it, leave the topic out of the link, or append to it with " +
+			m.create(name, "--translate-offsets") + "." + deleteTaken
 	case a.target.Partitions != a.topic.Partitions:
 		return fmt.Sprintf(taken+"and its number of partitions is %d. Its definition needs %d, as on the source, or keys would get to other partitions.",
 			a.target.Partitions, a.topic.Partitions)

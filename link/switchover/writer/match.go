@@ -28,6 +28,7 @@ const matchKept = 10 * time.Minute
 type Match struct {
 	Done        bool
 	Target      plan.Bounds
+	Start       kafka.Offset // of this cluster
 	Next        kafka.Offset // the records below it were compared
 	Truncations int64
 	// Equal says that both have a record in common, and Some that the target has any.
@@ -113,6 +114,7 @@ func (r *matchRound) run(ctx context.Context, part leaders.Led, open dial, login
 	}
 	f, entry := &r.found, own.Entry()
 	f.Truncations, f.Done = entry.Truncations, part.ID.Partition >= r.Target.Partitions
+	f.Start = own.Offsets().LogStart
 	if f.Done {
 		return nil
 	}
