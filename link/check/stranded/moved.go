@@ -20,6 +20,7 @@ const widestTopic = 100_000
 
 var (
 	errUndecided = errors.New("a transaction is open there")
+	errOvertaken = errors.New("it has used offsets after the move, and has deleted them already. Look for a forgotten producer")
 	errTorn      = errors.New("it has committed a transaction that the failover has aborted, and that a repair delivers")
 )
 
@@ -102,6 +103,9 @@ func unread(searches []Search, ends []source.End) error {
 	for i, end := range ends {
 		if end.Err != nil {
 			return end.Err
+		}
+		if searches[i].overtaken {
+			return errOvertaken
 		}
 		if searches[i].torn {
 			return errTorn

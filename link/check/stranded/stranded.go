@@ -51,6 +51,8 @@ type Search struct {
 	unpushed bool // see stored.NoPushAfterStop
 	// torn says that Next is the commit of a transaction whose records are before the stop, where a failover has aborted them.
 	torn bool
+	// overtaken says that the source has deleted offsets before the search has read them.
+	overtaken bool
 	// written is Next plus 1 once that record is known not to have returned from a target.
 	written kafka.Offset
 }
@@ -102,6 +104,7 @@ func (s *Search) Continue(ctx context.Context, src Source, rec *meta.Mirror, par
 	if err != nil {
 		return err
 	}
+	s.overtaken = s.overtaken || bounds.Start > s.Next
 	s.Next = max(s.Next, bounds.Start)
 	for pages := 0; s.Next < bounds.Stable && !s.Found; pages++ {
 		if pages == pagesMax {

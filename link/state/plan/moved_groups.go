@@ -90,7 +90,11 @@ func (c *CopiedOffset) Observe(s GroupSides) {
 		return
 	}
 	changed := c.hasChanged(s)
-	isAhead := c.Unordered && c.Moved && s.There.Progress() > s.Want.Progress()
+	committed := s.Want.Progress()
+	if s.Source.AtStart { // the target may still have the records that the source has deleted
+		committed = min(committed, s.Source.Commit)
+	}
+	isAhead := c.Unordered && c.Moved && s.There.Progress() > committed
 	isUnclear := changed && isAhead || c.Source == nil && s.Want.Progress() < c.Progress()
 	if s.Short && isUnclear { // until the target has the records
 		return

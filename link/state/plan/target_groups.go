@@ -35,6 +35,8 @@ type TargetGroups struct {
 	Lost []string
 	// Own have no members on the target, and keep a position of their own there. Stale have a copied one that the source no longer has.
 	Own, Stale []GroupOffset
+	// Unplaced has those of Own that were deleted there, or have expired.
+	Unplaced []string
 	// Late have committed on the source after the topic has moved. SinceMove says that they are known.
 	Late      []GroupOffset
 	SinceMove bool
@@ -56,7 +58,7 @@ func (r Readers) OnTarget(members map[string]TargetGroup, stopped, opened bool) 
 		case opened, stopped && runs, slices.Contains(r.Target.Lost, group):
 		case !r.Target.Compared, slices.Contains(r.Target.Behind, group):
 			r.Arriving = append(r.Arriving, group)
-		case !runs:
+		case !runs && !slices.Contains(r.Target.Unplaced, group):
 			r.Arrived = append(r.Arrived, group)
 		}
 	}

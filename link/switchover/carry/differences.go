@@ -49,6 +49,9 @@ func (v groupView) compare(p *GroupPlan, onSource []plan.GroupPosition, members 
 			found.Stale = append(found.Stale, at.needs(kafka.NoOffset))
 		case at.groupMoved && s.Source != nil && s.There.Progress() != s.Want.Progress():
 			found.Own = append(found.Own, at.needs(s.Want.Start))
+			if s.There.Start == kafka.NoOffset {
+				found.Unplaced = append(found.Unplaced, at.group)
+			}
 		}
 	}
 	for key := range unmet {

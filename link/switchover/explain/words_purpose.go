@@ -54,7 +54,8 @@ var purposeWords = map[sw.Kind]words{
 	sw.StrandedOutside: {"RECORDS_STRANDED", "{{.Text}}"},
 	sw.GroupsInUse: {"", "The names of these groups are in use on the target, so they get no offsets there: {{.List}}. Stop their members there. If " +
 		"another application or kind of group has the name, rename one of them."},
-	sw.GroupsKeepOwn: {"", "Groups that keep their own offsets on the target: {{.List}}. If one was only tried out there, see '{{.Run `check`}}'."},
+	sw.GroupsKeepOwn: {"", "Groups that were used on the target, and no longer get the offsets of the source: {{.List}}. If one was only tried " +
+		"out there, see '{{.Run `check`}}'."},
 	sw.GroupsStale: {"TARGET_WARNING", "The target keeps offsets that the source no longer has, of these groups: {{.List}}. If one was deleted in " +
 		"order to start again, see '{{.Run `check`}}'."},
 	sw.InTransaction: {"", "Topics with an open transaction on the source: {{.List}}. They can move when it ends or times out."},
