@@ -52,8 +52,8 @@ func (m MoveTerms) continueOffer(topic string) string {
 func (e *execution) takeFound(ctx context.Context, list []*assessment, outcomes []*Outcome) (_ []*assessment, _ []*Outcome, progress string, _ error) {
 	var found []*foundTopic
 	for i, a := range list {
-		byPattern := e.cmd.Matched && !e.cmd.ofMove && e.cmd.Method == ""
-		if stored.OfMove(a.rec) && (a.asked == "" || byPattern) && !stored.HasOpened(a.old) {
+		mayMeanToContinue := !e.cmd.ofMove && e.cmd.Method == ""
+		if stored.OfMove(a.rec) && (a.asked == "" || mayMeanToContinue) && !stored.HasOpened(a.old) {
 			found = append(found, &foundTopic{candidate: candidate{a, outcomes[i]}, matches: make([]writer.Match, a.topic.Partitions)})
 		}
 	}
@@ -94,6 +94,12 @@ func describeFound(ctx context.Context, target source.Target, list []*foundTopic
 func (t *foundTopic) isKnown() bool { return t.old != nil && t.old.Target.ID == t.there.ID }
 
 func (e *execution) examine(ctx context.Context, target source.Target, list []*foundTopic) (progress string, _ error) {
+	isNamedAndTranslated := func(t *foundTopic) bool { return t.asked == plan.TranslateOffsets && !e.cmd.Matched }
+	translated := slices.DeleteFunc(slices.Clone(list), func(t *foundTopic) bool { return !isNamedAndTranslated(t) })
+	list = slices.DeleteFunc(list, isNamedAndTranslated)
+	if err := e.refuseUsed(ctx, target, translated, "The link translates its offsets. To append to it, add --translate-offsets."); err != nil || len(list) == 0 {
+		return "", err
+	}
 	if err := e.readLocks(ctx, target, list); err != nil {
 		return "", err
 	}
@@ -105,7 +111,7 @@ func (e *execution) examine(ctx context.Context, target source.Target, list []*f
 	}
 	if e.broker.Require != nil {
 		if err := e.broker.Require(ctx, meta.LongMoves); err != nil {
-			return "", e.refuseUsed(ctx, target, list, err)
+			return "", e.refuseUsed(ctx, target, list, *kafka.MessageOf(err))
 		}
 	}
 	if progress = e.match(ctx, list); progress != "" {
@@ -160,15 +166,15 @@ func (e *execution) waysOut(t *foundTopic) string {
 	return text + ", once you have removed the old lock: " + e.removals(t.img, t.lock.Complete)
 }
 
-// refuseUsed is for a cluster that is being upgraded. It can still copy into topics without records.
-func (e *execution) refuseUsed(ctx context.Context, target source.Target, list []*foundTopic, why error) error {
+// refuseUsed is for topics that cannot be compared. Those without records need no proof.
+func (e *execution) refuseUsed(ctx context.Context, target source.Target, list []*foundTopic, why string) error {
 	for _, t := range list {
 		all, err := e.allBounds(ctx, target, t.rec.Target.Name, t.there.ID, 0, int(t.there.Partitions))
 		if err != nil {
 			return err
 		}
 		if slices.ContainsFunc(all, func(b plan.Bounds) bool { return b.End > 0 }) {
-			t.refuse("%s", *kafka.MessageOf(why))
+			t.refuse("%s", why)
 		}
 	}
 	return nil
