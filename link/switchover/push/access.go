@@ -14,6 +14,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/access"
+	"github.com/hawserio/hawser/link/state/footprint"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -109,7 +110,9 @@ func (g *granter) round(ctx context.Context, target source.Target) (shown, chang
 	if hasNone {
 		return true, false, nil
 	}
-	if trial := access.Trial(g.target.Principal); moves && g.target.Undecided && trial.Principal != "" && g.refused[trial] == "" {
+	// Only the end of a push makes sure that the entry of the trial is gone.
+	tries := g.target.Undecided && slices.ContainsFunc(stored.PushesOver(g.broker.Metadata.Image(), g.id), stored.Running)
+	if trial := access.Trial(g.target.Principal); tries && trial.Principal != "" && g.refused[trial] == "" {
 		shown, err = g.tryDeny(ctx, target, facts, trial)
 		return shown, true, err
 	}
@@ -177,6 +180,9 @@ func (g *granter) readSource(ctx context.Context) {
 
 func (g *granter) decideMove(facts access.Facts) access.Copies {
 	facts.Move.Target, facts.Move.OnSource = g.target, g.onSource
+	if g.target.Undecided { // this closes the least
+		facts.Move.Default = access.Open
+	}
 	copies := access.Decide(facts)
 	if len(copies.Wanted) > access.CopiesMax { // early readers can wait for their patterns
 		facts.Readable = nil
@@ -211,6 +217,18 @@ func (g *granter) tryDeny(ctx context.Context, target source.Target, facts acces
 		g.bound, g.surveyedAt = new(!allowed), time.Time{}
 	}
 	return true, err
+}
+
+// dropTrial removes that entry for a move that is given up, and so gets no further decision.
+func (g *granter) dropTrial(ctx context.Context, target source.Target) (gone bool, _ error) {
+	left := slices.DeleteFunc(footprint.Copied(g.broker.Metadata.Image(), g.id), func(a plan.ACL) bool { return a != access.Trial(a.Principal) })
+	if len(left) == 0 {
+		return true, nil
+	}
+	if gone, err := g.fences.Send(ctx, target, logins.Login{}, footprint.Change{Delete: left, Confirm: plan.ACLSet(left, false)}); !gone {
+		return false, err
+	}
+	return !g.fences.Awaits(access.TrialName), nil
 }
 
 // syncQuotas shows its error, because topics work without quotas.
