@@ -44,7 +44,7 @@ func photographMove(ctx context.Context, file string) error {
 		return err
 	}
 	defer p.Close()
-	if err := errors.Join(p.WaitFor(ctx, "Can move now"), run(ctx, mirrorHTTP, "mirror promote users --link move --wait")); err != nil {
+	if err := errors.Join(p.WaitFor(ctx, "Can move now:"), run(ctx, mirrorHTTP, "mirror promote users --link move --wait")); err != nil {
 		return err
 	}
 	if !backoff.Sleep(ctx, watched) {
