@@ -79,7 +79,7 @@ func (s CreateSpec) naming() CreateSpec {
 }
 
 // aboutTarget corrects the errors of a connection, which call the other cluster the source.
-var aboutTarget = strings.NewReplacer("the source cluster", "the target cluster", "source, ", "target, ", "source broker", "target broker")
+var aboutTarget = strings.NewReplacer("the source cluster", "the target cluster", "source broker", "target broker")
 
 // ofTarget says in an error which of the two links it is about.
 func ofTarget(err error) error {
