@@ -4,7 +4,6 @@ package e2e
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 
@@ -64,18 +63,18 @@ func leaveHalfMoved(t *testing.T, old string, h *Hawser) *halfMove {
 
 	runProgram(t, m.released("link create move --auto-mirror * --yes --source-bootstrap-server "+m.source.Kafka+" --target-bootstrap-server "+
 		m.target.Bootstrap()+" --config target.translated.topics=shifted,promote.quiet.ms=300,consumer.offset.sync.ms=1000"))
+	eventually.Within(t, pushPatience, "the target has the topics", func() (bool, []string) {
+		names := topicNames(t, m.to)
+		return len(missingIn(names, []string{"locked", "shifted", "table"})) == 0, names
+	})
 	waitCommitted(t, m.to, "early", "locked", 4)
 	m.releasedSays("link status move", "has a topic with this name already")
 	runProgram(t, m.released("mirror promote moved --link move --wait"))
 	produce(t, m.to, texts("moved", "new", 0, 1)...)
 	commit(t, m.to, "early", "locked", 6)
-	eventually.Within(t, pushPatience, "the target has the table", func() (bool, []string) {
-		names := topicNames(t, m.to)
-		return slices.Contains(names, "table"), names
-	})
 	eventually.Within(t, pushPatience, "the table waits for the cleaner", func() (bool, map[string]string) {
 		set := setConfigs(t, m.to, "table")
-		return set["min.cleanable.dirty.ratio"] == "0.0", set
+		return strings.TrimSuffix(set["min.cleanable.dirty.ratio"], ".0") == "0", set
 	})
 	m.check()
 	return m
