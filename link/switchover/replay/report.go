@@ -86,7 +86,8 @@ func advised(err error) string {
 	case kafka.TopicAuthorizationFailed, kafka.GroupAuthorizationFailed, kafka.ClusterAuthorizationFailed:
 		return text + " Name credentials with that permission with --admin-config."
 	case kafka.InvalidTimestamp:
-		return text + " The records keep their timestamps, so raise message.timestamp.before.max.ms of the topic until they are repaired."
+		return text + " The records keep their timestamps, so raise message.timestamp.before.max.ms of the topic until they are repaired. " +
+			"For records from the future, raise message.timestamp.after.max.ms."
 	}
 	if errors.As(err, new(*source.Error)) {
 		return text + " If the source stays down, follow 'hawser link status'."
