@@ -67,6 +67,10 @@ func (a accessPlan) addTo(ctx context.Context, p *api.MovePlan) error {
 	if len(copies.Wanted) > access.CopiesMax {
 		p.Refusals = append(p.Refusals, line("Stops", "All topics: %s.", carry.TooManyACLs))
 	}
+	if closed := a.withoutWriters(facts); hasACLs && len(closed) > 0 {
+		p.Warnings = append(p.Warnings, "Hawser has no ACLs to copy for "+some(closed)+", so the target may refuse their applications. "+
+			"Create their ACLs there before they move.")
+	}
 	if hasACLs && facts.Move.Unbound {
 		p.Refusals = append(p.Refusals, line("No lock", "%s", access.Unbound.Text))
 	}
@@ -77,6 +81,18 @@ func (a accessPlan) addTo(ctx context.Context, p *api.MovePlan) error {
 		p.Steps = append(p.Steps, line("Allow", "hawser's user the topics and groups that get their first ACL. Delete those entries after the move."))
 	}
 	return nil
+}
+
+// withoutWriters lists the topics that may be open to everybody on the source, and to no application on the target.
+func (a accessPlan) withoutWriters(facts access.Facts) []string {
+	if facts.Move.Default == access.Open || !a.set.ACLs.Enabled {
+		return nil
+	}
+	from, to := plan.IndexACLs(facts.Source), plan.IndexACLs(facts.Seen)
+	return slices.DeleteFunc(slices.Clone(a.topics), func(name string) bool {
+		letsWrite := func(one plan.ACL) bool { return one.LetsWrite(name) && one.Principal != a.principal }
+		return len(from.Of(name)) > 0 || slices.ContainsFunc(to.Of(name), letsWrite)
+	})
 }
 
 // readableACLs returns false for a cluster that has no authorizer or does not show its ACLs. Other lines of the plan, or the check, say that.

@@ -128,6 +128,9 @@ func (s *story) furnishSource() {
 		operation := oneOf(s.dice, "READ", "WRITE")
 		list = append(list, Entry("ALLOW", "web", operation, Topic, oneOf(s.dice, "*", "shop.*")), Entry("DENY", "web", operation, Topic, Trimmed))
 	}
+	if s.Seed%8 == 2 { // both clusters are open, and random ACLs rarely leave a topic so
+		list = slices.DeleteFunc(list, func(a plan.ACL) bool { return a.AppliesTo(Trimmed) })
+	}
 	s.Note("the source has %v", list)
 	s.Source().Grant(list...)
 }

@@ -126,11 +126,13 @@ func (d *decision) obstacle(a plan.ACL) reason {
 	}
 	mayBeOpen := d.Move.Default != Closed
 	switch {
+	case plant.On("fence-copied-to-live-topic") && a == plan.DenyAll(a.Resource) && d.own.has(s):
+		return fits
 	case d.shutsHawser(a):
 		return shutsHawser
 	case d.live.has(s), mayBeOpen && plant.On("copies-close-target"):
 		return fits
-	case !a.Denies() && plant.On("copies-open-own-topics"), a.Denies() && !s.isPrefix && plant.On("fence-copied-to-live-topic"):
+	case !a.Denies() && plant.On("copies-open-own-topics"):
 		return fits
 	case operations[s.kind] == nil && d.hasTopics:
 		return ofCluster
