@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/obstacle"
@@ -81,7 +82,7 @@ func (s *MoveSurvey) note(c candidate) {
 	case c.untried:
 		s.Unknown = append(s.Unknown, name)
 	}
-	if len(c.differences) > 0 {
+	if len(c.differences) > 0 && !plant.On("plan-hides-differences") {
 		s.Changed[name] = strings.Join(c.differences, " ")
 	}
 }

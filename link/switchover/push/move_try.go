@@ -204,6 +204,11 @@ func (c candidate) foresee(begins, ends plan.Target) {
 	if ends.Replicas > 0 && ends.Replicas < c.replicas {
 		c.differences = append(c.differences, fmt.Sprintf("Its replication factor is %d (source: %d).", ends.Replicas, c.replicas))
 	}
+	if ends.Replicas > 0 && (plan.NewTopic{Replicas: ends.Replicas, Configs: ends.Configs}).MayRefuseWrites() { // Kafka 4 counts at most the replicas
+		const text = "It has fewer replicas than its min.insync.replicas. If the target refuses the copy (NOT_ENOUGH_REPLICAS), lower that there."
+		c.differences = append(c.differences, text)
+		c.out.warn(text)
+	}
 	if text := c.original.Weakens(begins, ends); text != "" {
 		c.differences = append(c.differences, text)
 		c.out.warn(text)
@@ -213,11 +218,11 @@ func (c candidate) foresee(begins, ends plan.Target) {
 	}
 }
 
-// nameFutureLimit is for a target that keeps a lower limit than the source during the copy. Only all records could show whether that matters.
+// nameFutureLimit is for a target that keeps its limit during the copy. Only all records could show whether that matters.
 func (c candidate) nameFutureLimit(during plan.Target) {
 	const name, year = "message.timestamp.after.max.ms", 365 * 86_400_000
 	limit, unknown := strconv.ParseInt(during.Configs[name], 10, 64)
-	if original, _ := strconv.ParseInt(c.original.Values[name], 10, 64); unknown == nil && limit < min(original, year) {
+	if unknown == nil && limit < year {
 		text := fmt.Sprintf("The target refuses to raise %s, so a record further in the future stops the copy (INVALID_TIMESTAMP) until you allow that.", name)
 		c.differences = append(c.differences, text)
 		c.out.warn(text)
