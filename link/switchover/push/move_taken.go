@@ -27,7 +27,7 @@ func (m MoveTerms) findOwners(ctx context.Context, target source.Target, list []
 		switch {
 		case !stored.OfMove(a.rec) || !a.target.Exists || a.err != nil, a.rec.Merge.Continued:
 			continue
-		case a.hasEarlierCopy():
+		case a.hasEarlierCopy() && !stored.HasOpened(a.old): // after that, its configs are those of the target's owner
 			a.rec.Merge.Declared = a.old.Merged().Declared
 		default:
 			a.rec.Merge.Declared = m.IsUpgraded()

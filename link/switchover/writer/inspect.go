@@ -49,7 +49,8 @@ func (r *round) retention() plan.Retention {
 // toInspect returns the zero value for a push that gets no inspection now.
 func (r *round) toInspect() (now inspected) {
 	m := r.leader.Broker.Metadata.Image().Mirrors[r.rec.Topic]
-	if m == nil || !stored.OfMove(r.rec) || stored.FillStep(r.rec).Open() {
+	isOnItsWay := stored.OfMove(r.rec) && !r.rec.Merged().WasComplete // the history of a topic that has opened belongs to the target
+	if m == nil || !isOnItsWay || stored.FillStep(r.rec).Open() {
 		return now
 	}
 	return inspected{m.StateMs, r.log.Entry().Home, r.log.Offsets().LogStart, r.retention()}
