@@ -149,6 +149,13 @@ func (k *weeks) copyAgain(t *weekTopic) {
 	k.watch(func() { t.watched = false })
 	k.hasSnapshot = false
 	k.script("pass 15s", "target delete "+t.name)
+	for _, j := range k.jobsOf(t) { // only a commit can give a position back, so its retention begins again
+		for _, tp := range t.parts() {
+			if s, has := j.state(k.stayed, tp); has && !j.share && j.at != k.kafka {
+				k.must(k.stayed.Commit(app, j.name, tp, s.Start))
+			}
+		}
+	}
 	for i := 0; i < looksMax && !k.to.Topic(t.name).Exists; i++ {
 		k.do("pass 3s")
 	}
