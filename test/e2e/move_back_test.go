@@ -50,7 +50,10 @@ func TestMove_Back(t *testing.T) {
 	m.awaitWork()
 	source := m.old.setup(t)
 
+	flags := m.size.flags
+	m.size.flags += " --config check.acknowledged=RECORDS_MISSED" // Streams purges its repartition topic before each copy begins
 	m.createLink()
+	m.size.flags = flags
 	m.wave([]string{"billing"}, nil, billing...)
 	m.wave([]string{"sums"}, nil, sums...)
 	sum = m.writeBulk(m.new, megabytes/10, sum)
@@ -98,7 +101,8 @@ func (m *realMove) admitWayBack() {
 	m.old.grant(m.t, "returner", kadm.NewACLs().Groups("sums"), kadm.OpRead)
 	allowOn(m.t, m.old.root, kadm.NewACLs().Clusters(), "returner", kadm.OpAlter, kadm.OpDescribe, kadm.OpDescribeConfigs)
 	allowOn(m.t, m.new.root, kadm.NewACLs().Groups("*"), "mover", kadm.OpDescribe)
-	m.createUsers(m.old, "returner")
+	m.createUsers(m.old, "returner", "mover") // the check of each link wants all users on its target
+	m.createUsers(m.new, "returner")
 }
 
 // bringBack ends when the wave runs on the source, and is being copied again.
