@@ -39,6 +39,7 @@ type ACLs struct {
 type aclReading struct {
 	facts    plan.ACLFacts
 	all      []plan.Answer[[]plan.ACL] // of each broker, if they were asked
+	isWhole  bool                      // all of them have answered
 	changes  []plan.ACLChange
 	problems []plan.Problem
 }
@@ -98,6 +99,7 @@ func (a *ACLs) read(ctx context.Context, listers *plan.Listers, eachBroker bool)
 		if r.all, err = source.OfEachBroker(ctx, src, src.ACLs); err != nil {
 			return r, fmt.Errorf("confirm the ACLs of the source cluster: %w", err)
 		}
+		r.isWhole = len(r.all) >= len(src.BrokerIDs())
 		for _, answer := range r.all {
 			listers.Note(answer)
 			if !slices.Equal(answer.Value, first.Value) {
