@@ -10,6 +10,7 @@ import (
 	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/link/remote/errcode"
+	"github.com/hawserio/hawser/link/state/loss"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -176,7 +177,7 @@ func missedText(rec *meta.Push) string {
 			sum, places = sum+one.Count, append(places, fmt.Sprintf("offset %d of partition %d", one.Below, p))
 		}
 	}
-	if sum == 0 {
+	if sum == 0 || loss.Purges(rec.Target.Name) { // Kafka Streams deletes what it has read
 		return ""
 	}
 	return fmt.Sprintf("The source has deleted records before they were copied: up to %d, below %s. Readers on the target miss them.", sum,
