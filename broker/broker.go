@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"os"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -31,6 +30,7 @@ import (
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
 	"github.com/hawserio/hawser/store"
+	"github.com/hawserio/hawser/store/disk"
 	"github.com/hawserio/hawser/store/object"
 	"github.com/hawserio/hawser/txn"
 )
@@ -71,7 +71,7 @@ type Broker struct {
 	lastStatic   atomic.Pointer[staticConfigs]
 	values       config.Values
 	log          *slog.Logger
-	lock         *os.File // holds the data directory
+	lock         *disk.Lock // holds the data directory
 	meta         *meta.Meta
 	store        store.Store
 	bucket       *object.Remote     // nil where the disk keeps all data

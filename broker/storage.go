@@ -91,7 +91,7 @@ func (b *Broker) openMeta(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("open metadata: %w", err)
 	}
-	self := meta.ThisProcess(b.cfg.NodeID, b.cfg.Dir, b.lock, kafka.NewTopicID().String())
+	self := meta.ThisProcess(b.cfg.NodeID, b.cfg.Dir, b.lock.File, kafka.NewTopicID().String())
 	var quota int64 // its default depends on the kind of etcd
 	if !b.values.IsDefault("hawser.metadata.quota.bytes") {
 		quota = b.values.Int("hawser.metadata.quota.bytes")

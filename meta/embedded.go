@@ -157,6 +157,7 @@ func (e *embedded) close() error {
 	if e.server != nil {
 		e.server.Close()
 	}
+	_ = syscall.Flock(int(e.lock.Fd()), syscall.LOCK_UN) // a child process that is just starting would keep the lock
 	return errors.Join(err, e.lock.Close())
 }
 

@@ -32,7 +32,7 @@ const (
 // Store is a directory of partitions. Its methods can be called concurrently.
 type Store struct {
 	root    string
-	lock    *os.File
+	lock    *Lock
 	journal *journal
 	// uncanceled has the files of removed directories that the journal still has bytes of, by the path of the directory.
 	uncanceled sync.Map

@@ -17,7 +17,7 @@ import (
 // the replay of the journal will leave them.
 type Reader struct {
 	store   *Store
-	lock    *os.File // nil if the directory has none
+	lock    *Lock // nil if the directory has none
 	journal leftover
 }
 
@@ -44,7 +44,7 @@ func OpenReader(root string) (*Reader, error) {
 			}
 			return nil, errors.Join(fmt.Errorf("lock data directory %s: %w", root, err), lock.Close())
 		}
-		r.lock = lock
+		r.lock = &Lock{lock}
 	}
 	format, err := readFormat(root)
 	if format == formatJournal {

@@ -38,7 +38,7 @@ type Snapshot struct {
 	Error   string // why there is none
 
 	dir     string
-	request *os.File
+	request *Lock
 }
 
 // SnapshotDir is the directory of a partition.

@@ -19,9 +19,18 @@ func writeSynced(f *os.File, p []byte, at int64) error {
 	return syncData(f)
 }
 
+// Lock is a file with a lock.
+type Lock struct{ *os.File }
+
+// Close unlocks first. A child process that is just starting has a copy of the descriptor, which would keep the lock after the file is closed.
+func (l *Lock) Close() error {
+	_ = syscall.Flock(int(l.Fd()), syscall.LOCK_UN) // it fails only for a closed file, which Close reports
+	return l.File.Close()
+}
+
 // LockFile locks a file until it is closed or the process ends. The error is EWOULDBLOCK if another process has the lock. All systems that
 // hawser is built for have flock.
-func LockFile(path string) (*os.File, error) {
+func LockFile(path string) (*Lock, error) {
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o644)
 	if err != nil {
 		return nil, err
@@ -30,5 +39,5 @@ func LockFile(path string) (*os.File, error) {
 		f.Close()
 		return nil, err
 	}
-	return f, nil
+	return &Lock{f}, nil
 }
