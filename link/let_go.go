@@ -29,7 +29,8 @@ func (ls *Links) checkLetGo(ctx context.Context, img *meta.Image, m stored.Mirro
 			shellword.Command("hawser link update", link.Name, "--auto-mirror"))
 	}
 	left := r.leftOnSource(ctx, link, []stored.Mirror{m})
-	if left = slices.Concat(left, r.uncounted(ctx, img, link, m), keptAside(img, link, m)); len(left) > 0 {
+	left = slices.Concat(left, r.uncounted(ctx, img, link, m), keptAside(img, link, m))
+	if len(left) > 0 {
 		return kafka.Errorf(kafka.InvalidRequest, "Topic '%s' is not deleted, because no repair is possible afterwards. %s If the topic is live on the "+
 			"source again, acknowledge this: the source keeps all that it has.", name, strings.Join(left, " "))
 	}

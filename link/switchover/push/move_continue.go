@@ -106,7 +106,8 @@ func (e *execution) examine(ctx context.Context, target source.Target, list []*f
 	for _, t := range list {
 		e.screen(t)
 	}
-	if list = slices.DeleteFunc(list, (*foundTopic).isOut); len(list) == 0 || e.cmd.ofMove {
+	list = slices.DeleteFunc(list, (*foundTopic).isOut)
+	if len(list) == 0 || e.cmd.ofMove {
 		return "", nil
 	}
 	if e.broker.Require != nil {
@@ -114,7 +115,8 @@ func (e *execution) examine(ctx context.Context, target source.Target, list []*f
 			return "", e.refuseUsed(ctx, target, list, *kafka.MessageOf(err))
 		}
 	}
-	if progress = e.match(ctx, list); progress != "" {
+	progress = e.match(ctx, list)
+	if progress != "" {
 		return progress, nil
 	}
 	list = slices.DeleteFunc(list, (*foundTopic).isOut)

@@ -134,7 +134,8 @@ func (e *execution) judgeMatch(t *foundTopic) {
 			t.refuse("In partition %d, %s.%s", p, m.Refusal, map[bool]string{false: e.waysOut(t)}[m.Passes])
 			return
 		}
-		if isProven = isProven || m.Equal; m.Some && !m.Equal {
+		isProven = isProven || m.Equal
+		if m.Some && !m.Equal {
 			unproven = append(unproven, strconv.Itoa(p))
 		}
 	}

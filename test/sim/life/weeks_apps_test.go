@@ -123,7 +123,8 @@ func (j *weekJob) finish(c *stubtest.Cluster, tp kafka.TopicPartition, last, ope
 			got, edges = append(got, r), append(edges, from, r.Offset+1)
 		}
 	}
-	if s = plan.ShareOfEdges(edges); j.share {
+	s = plan.ShareOfEdges(edges)
+	if j.share {
 		return got, c.SetShare(j.name, tp, s)
 	}
 	return got, c.Commit(app, j.name, tp, s.Start)
