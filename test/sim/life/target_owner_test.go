@@ -17,7 +17,7 @@ func ownerVerbs(w *world) {
 	w.verbs["target define"] = func(args []string) (string, error) { // TOPIC CONFIG…
 		return "", toolsOf(w.target.Load().Cluster).Define(args[0], pairs(args[1:]))
 	}
-	w.act("kafka table", func(args []string) { // TOPIC: a compacted topic with a record at each second offset below 1600
+	w.act("kafka half-table", func(args []string) { // TOPIC: a compacted topic with a record at each second offset below 1600
 		w.must(w.kafka.CreateTopic(args[0], 1, map[string]string{"cleanup.policy": "compact"}))
 		for base := kafka.Offset(0); base < 1600; base += 40 {
 			var records []batch.Record
