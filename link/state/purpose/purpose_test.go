@@ -66,7 +66,7 @@ func TestEachFindingSaysForWhichPurposesItCounts(t *testing.T) {
 			}
 		}
 	}
-	listed := slices.Concat(ofDisasters, ofApplications, ofMirroring)
+	listed := slices.Concat(ofDisasters, ofApplications, ofAccess, ofMirroring)
 	slices.Sort(listed)
 	slices.Sort(shown)
 	if !slices.Equal(listed, shown) {
