@@ -48,7 +48,7 @@ func TestMove_Access(t *testing.T) {
 		}
 		return known[open]
 	}
-	first := uint64(tier.Seed(t))
+	first := tier.Seed(t)
 	for n := range uint64(tier.Size("HAWSER_MOVES", 5, 5)) {
 		plot := permits.PlotOf(first + n)
 		from, to := start(sources, plot.SourceOpen), start(targets, plot.TargetOpen)

@@ -88,7 +88,7 @@ func (k moveKafka) grant(t *testing.T, user string, on *kadm.ACLBuilder, operati
 	}
 }
 
-// admitHawser gives its users what the table in docs/move.md lists, and nothing else.
+// admitHawser gives its users what the table in docs/move.md lists, except the DESCRIBEs that version 0.8 did not ask for.
 func (m *realMove) admitHawser() {
 	t := m.t
 	allowOn(t, m.old.root, kadm.NewACLs().Topics("*"), "reader", kadm.OpRead, kadm.OpDescribeConfigs)

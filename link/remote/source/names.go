@@ -43,9 +43,10 @@ func (c *Cluster) TransactionalIDs(ctx context.Context) (ids []string, lists boo
 			return nil, false, err
 		}
 		answer := resp.(*kmsg.ListTransactionsResponse)
-		if code := kafka.ErrorCode(answer.ErrorCode); code.Retriable() {
+		if kafka.ErrorCode(answer.ErrorCode).Retriable() {
 			return nil, false, answered(answer.ErrorCode, "the transactions of broker %d", broker.ID)
-		} else if code != kafka.None {
+		}
+		if answer.ErrorCode != 0 {
 			return nil, false, nil
 		}
 		for _, t := range answer.TransactionStates {

@@ -143,9 +143,10 @@ func (d *detour) persist(command string, enough ...string) string {
 		if ok || slices.ContainsFunc(enough, func(text string) bool { return strings.Contains(shown, text) }) {
 			return shown
 		}
-		if tries == 8 {
+		switch tries {
+		case 8:
 			d.calm()
-		} else if tries == 20 {
+		case 20:
 			d.t.Fatalf("%s keeps failing:\n%s", command, shown)
 		}
 		d.do("pass 4s")
@@ -154,9 +155,10 @@ func (d *detour) persist(command string, enough ...string) string {
 
 func (d *detour) awaitStatus(link, text string) {
 	for tries := 1; !strings.Contains(d.persist("hawser link status "+link, "MIGRAT"), text); tries++ {
-		if tries == 12 {
+		switch tries {
+		case 12:
 			d.calm()
-		} else if tries == 60 {
+		case 60:
 			d.t.Fatalf("the status of %s does not say %q", link, text)
 		}
 		d.do("pass 5s")
