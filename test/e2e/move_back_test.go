@@ -50,10 +50,7 @@ func TestMove_Back(t *testing.T) {
 	m.awaitWork()
 	source := m.old.setup(t)
 
-	flags := m.size.flags
-	m.size.flags += " --config check.acknowledged=RECORDS_MISSED" // Streams purges its repartition topic before each copy begins
 	m.createLink()
-	m.size.flags = flags
 	m.wave([]string{"billing"}, nil, billing...)
 	m.wave([]string{"sums"}, nil, sums...)
 	sum = m.writeBulk(m.new, megabytes/10, sum)
