@@ -67,6 +67,12 @@ func leaveHalfMoved(t *testing.T, old string, h *Hawser) *halfMove {
 		names := topicNames(t, m.to)
 		return len(missingIn(names, []string{"locked", "shifted", "table"})) == 0, names
 	})
+	for _, group := range []string{"early", "slow"} {
+		eventually.Within(t, pushPatience, "the target has a coordinator", func() (bool, error) {
+			_, err := kadm.NewClient(m.to).FetchOffsets(testContext(t), group)
+			return err == nil, err
+		})
+	}
 	waitCommitted(t, m.to, "early", "locked", 4)
 	m.releasedSays("link status move", "has a topic with this name already")
 	runProgram(t, m.released("mirror promote moved --link move --wait"))
