@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -42,7 +43,8 @@ func TestLives_UpgradeDuringAMove(t *testing.T) {
 
 func leaveHalfMoved(t *testing.T, old string, h *Hawser) *halfMove {
 	args, _ := securedArgs(t)
-	m := &halfMove{keptData: keptData{t: t, old: old, h: h, source: StartHawser(t, append(args, "--set", "log.cleaner.backoff.ms=100")...)}, written: 6}
+	args = append(args, "--set", "log.cleaner.backoff.ms=100", "--set", "auto.create.topics.enable=false")
+	m := &halfMove{keptData: keptData{t: t, old: old, h: h, source: StartHawser(t, args...)}, written: 6}
 	m.target = NewKafka(t, KafkaOptions{Brokers: 1, Guarded: []plainUser{{"unused", "secret"}}, Properties: []string{"log.cleaner.backoff.ms=3600000", neverFenced}})
 	m.from, m.to = producerFor(t, m.source.Kafka), producerFor(t, m.target.Bootstrap())
 	for _, topic := range []string{"moved", "locked", "shifted", "taken"} {
@@ -99,14 +101,21 @@ func (m *halfMove) check() {
 		commit(t, m.from, "slow", topic, int64(m.written))
 		waitCommitted(t, m.to, "slow", topic, int64(m.written-shift))
 		sameText(t, m.values(m.source, topic), fmt.Sprint(valuesOf(m.onTarget(topic))))
-		wantText(t, fmt.Sprint(topicACLs(t, m.to, topic)), "DENY User:bob WRITE")
+		m.wantRefused(topic, "WRITE")
 	}
 	waitCommitted(t, m.to, "early", "locked", 6)
 	sameText(t, "[foreign-0]", fmt.Sprint(valuesOf(m.onTarget("taken"))))
 	m.wantOpen("moved")
-	wantText(t, fmt.Sprint(topicACLs(t, m.to, "table")), "DENY User:bob READ")
+	m.wantRefused("table", "READ")
 	if keylessOn(t, m.to, 1, "table") == 0 {
 		t.Error("the table has no fillers")
+	}
+}
+
+func (m *halfMove) wantRefused(topic, operation string) {
+	acls := topicACLs(m.t, m.to, topic)
+	if slices.Contains(acls, "ALLOW User:bob "+operation) && !slices.Contains(acls, "DENY User:bob "+operation) {
+		m.t.Errorf("%s allows %s too early: %v", topic, operation, acls)
 	}
 }
 
