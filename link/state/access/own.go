@@ -86,8 +86,12 @@ func (d *decision) findOwners() {
 		d.inUse = d.inUse || counts && d.own.has(s)
 	}
 	d.inUse = d.inUse || d.hasTopics
+	// Without topics of its own, the internal ones have only what the applications of the move write, also under new group names.
+	if !d.inUse || !d.hasTopics && m.Default == Closed {
+		d.own = slices.DeleteFunc(d.own, isInternal)
+	}
 	if !d.inUse {
-		d.own, d.unseen = slices.DeleteFunc(d.own, isInternal), nil
+		d.unseen = nil
 	}
 }
 
