@@ -108,7 +108,8 @@ func acknowledgeFindings(ctx context.Context, c *client.Client, link string, giv
 	if err != nil {
 		return err
 	}
-	return c.AlterLinkConfigs(ctx, link, []api.AlterConfig{{Name: acknowledgedKey, Value: new(withEntries(before, entries))}}, client.Do)
+	value := withEntries(before, entries)
+	return c.AlterLinkConfigs(ctx, link, []api.AlterConfig{{Name: acknowledgedKey, Value: &value}}, client.Do)
 }
 
 const acknowledgedKey = "check.acknowledged"

@@ -214,7 +214,8 @@ func (g *granter) tryDeny(ctx context.Context, target source.Target, facts acces
 	}
 	allowed, err := carry.MayDescribe(ctx, target, trial.Resource)
 	if err == nil {
-		g.bound, g.surveyedAt = new(!allowed), time.Time{}
+		bound := !allowed
+		g.bound, g.surveyedAt = &bound, time.Time{}
 	}
 	return true, err
 }
