@@ -89,7 +89,7 @@ func (tr *traffic) warmMove(t *testing.T, program string) standby {
 		return s
 	}
 	s := tr.startMove(t, program)
-	tr.measure(t, s, usualRate, window(t, warmUp), 1)
+	tr.measure(t, s, busyRate, window(t, warmUp), 1)
 	return s
 }
 
