@@ -1,6 +1,9 @@
 package plan
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // To join compressed batches, a writer must decompress and compress them, and the comparison decompresses both sides. To send them unchanged, it
 // needs a request for each. Which is faster depends on the target, the distance and the other partitions, so it is measured.
@@ -13,6 +16,8 @@ const (
 	// A partition that joins tries again in the next second. That period doubles up to retryDoublings times.
 	retryDoublings = 3
 	joinedLife     = time.Minute
+	// waitGrowth is how quickly the shortest wait follows longer ones, as a factor for each batch.
+	waitGrowth = 1.1
 )
 
 // JoinChoice decides whether one partition joins its compressed batches. The zero value does not.
@@ -20,6 +25,8 @@ type JoinChoice struct {
 	saved    float64 // the credit, without firstCredit
 	failures int
 	retryAt  time.Time
+	// wait is the shortest of the recent ones. What others take beyond it comes from busy CPUs, and joining would add to that.
+	wait time.Duration
 	// joined is what a batch has really taken when it was joined. On a busy machine, that is much more than its CPU time.
 	joined   time.Duration
 	joinedAt time.Time
@@ -42,7 +49,8 @@ func (c *JoinChoice) Note(round time.Time, waited, joining time.Duration) {
 	if round.Sub(c.joinedAt) < joinedLife {
 		joining = max(joining, c.joined)
 	}
-	c.saved = min(c.saved+max(1-float64(waited)/float64(joining), -lossMax), creditMax)
+	c.wait = min(waited, cmp.Or(time.Duration(float64(c.wait)*waitGrowth), waited))
+	c.saved = min(c.saved+max(1-float64(c.wait)/float64(joining), -lossMax), creditMax)
 	if c.saved == creditMax {
 		c.failures = 0
 	}

@@ -34,3 +34,20 @@ func TestJoiningFollowsTheSpeedOfTheTarget(t *testing.T) {
 		t.Errorf("only %d batches are unchanged after the target has recovered", n)
 	}
 }
+
+func TestBusyCPUsAreNoReasonToJoin(t *testing.T) {
+	var c JoinChoice
+	round := time.Unix(0, 0)
+	for i := range 1000 {
+		c.Note(round, time.Duration(1+i%8)*time.Millisecond/2, time.Millisecond)
+	}
+	if c.Joins(round) {
+		t.Error("it joins, although the target is quick between its pauses")
+	}
+	for range 100 {
+		c.Note(round, 4*time.Millisecond, time.Millisecond)
+	}
+	if !c.Joins(round) {
+		t.Error("it does not join, although the target has become slow for good")
+	}
+}
