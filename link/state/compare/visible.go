@@ -69,6 +69,7 @@ type cursor struct {
 	batches   []batch.Batch
 	records   []batch.Record // of a decoded batch, before those of batches
 	restamped bool           // that batch
+	room      []batch.Record // the memory of records
 }
 
 func (c *cursor) empty() bool { return len(c.records) == 0 && len(c.batches) == 0 }
@@ -104,14 +105,17 @@ func (c *cursor) whole() batch.Batch {
 func (c *cursor) decode() error {
 	b := c.batches[0]
 	c.batches, c.restamped = c.batches[1:], c.Restamped != nil && c.Restamped(b)
+	clear(c.room)
+	c.room = c.room[:0]
 	for record, err := range b.Records(recordsMax) {
 		if err != nil {
 			return err
 		}
 		if record.Offset >= c.low && record.Offset < c.To && (c.Filler == nil || !c.Filler(b, record)) {
-			c.records = append(c.records, record)
+			c.room = append(c.room, record)
 		}
 	}
+	c.records = c.room
 	return nil
 }
 

@@ -94,7 +94,7 @@ func adjoining(list []batch.Batch, limit func(batch.Batch) int) (n int) {
 
 // joinFirst makes one batch of the first n batches of a list.
 func joinFirst(list []batch.Batch) (b batch.Batch, n int, err error) {
-	var records []batch.Record
+	records := make([]batch.Record, 0, min(max(list[len(list)-1].NextOffset()-list[0].BaseOffset(), 0), decodedBytes/recordBytes/2))
 	for size := 0; n < len(list) && size < decodedBytes; n++ {
 		for record, err := range list[n].Records(plainMax) {
 			if err != nil {
