@@ -77,13 +77,17 @@ func (p *Pace) Forecast() Forecast {
 		return f
 	}
 	first, last := p.samples[0], p.samples[len(p.samples)-1]
+	var compared float64 // offsets per second
 	if seconds := last.At.Sub(first.At).Seconds(); seconds > 0 {
 		f.Copied, f.Written = float64(last.Pushed-first.Pushed)/seconds, float64(last.Stable-first.Stable)/seconds
+		compared = float64(last.Compared-first.Compared) / seconds
 		f.ByteRate = int64(float64(max(last.Bytes-first.Bytes, 0)) / seconds) // retention can lower them
 	}
 	f.Drain, f.CatchUp = timeFor(last.Stable-last.Compared, f.Copied), timeFor(last.Stable-last.Pushed, f.Copied-f.Written)
 	if last.Current { // the copy has had idle times
 		f.Drain = timeFor(last.Stable-last.Compared, max(f.Copied, p.lastRate))
+	} else if last.Pushed >= last.Stable { // it only compares, so its rate of writes falls to 0
+		f.Drain = timeFor(last.Stable-last.Compared, max(f.Copied, compared))
 	}
 	if last.Pushed >= last.Stable || last.Current {
 		f.CatchUp = f.Drain // only the comparison, or one more round

@@ -35,3 +35,13 @@ func TestAPacePredictsTheCopy(t *testing.T) {
 		}
 	}
 }
+
+func TestTheLastComparisonHasItsOwnRate(t *testing.T) {
+	var p Pace
+	for second := range int64(31) {
+		p.Add(Sample{At: time.Unix(second, 0), Took: time.Second, Compared: 100 * second, Pushed: 5000, Stable: 5000})
+	}
+	if left := p.Forecast().CatchUp; left != 20*time.Second {
+		t.Errorf("2,000 offsets at 100 a second take %v", left)
+	}
+}
