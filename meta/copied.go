@@ -19,6 +19,7 @@ type CopiedOffset struct {
 	Truncations  int64          `json:"t,omitempty"`
 	Missed       bool           `json:"missed,omitempty"`
 	Owed         bool           `json:"owed,omitempty"`
+	Dated        bool           `json:"dated,omitempty"`
 }
 
 // CopiedTo is the topic of the target that copied offsets are about.

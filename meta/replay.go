@@ -30,6 +30,10 @@ type Replay struct {
 	Processed kafka.Offset `json:"processed,omitempty"`
 	// KeysMoved says that the live topic had another number of partitions, so newer records of a key can be in any of them.
 	KeysMoved bool `json:"keys_moved,omitempty"`
+
+	// Forgotten belongs to a search, whose Origin is the topic on the target of a move. Below Done.Next, only these ranges have batches of repairs
+	// that this cluster does not know of.
+	Forgotten []OffsetRange `json:"forgotten,omitempty"`
 }
 
 // ReplayMark is a position in the origin of a replay.

@@ -50,6 +50,8 @@ type CopiedOffset struct {
 	Missed      bool
 	// Owed says that the position was deleted together with its topic. Without Own, nobody knows it in the new copy.
 	Owed bool
+	// Dated says that nobody watched the group before that, so it may have read beyond Own. It ends when the group gets another position.
+	Dated bool
 }
 
 // NeverCopied is for a group that a push meets for the first time. It only goes forward on the target.
@@ -83,6 +85,7 @@ func (c *CopiedOffset) Progress() kafka.Offset { return c.Offset + kafka.Offset(
 
 // Observe notes what the group has done on both clusters since the last look.
 func (c *CopiedOffset) Observe(s GroupSides) {
+	c.Dated = c.Dated && c.Own != nil && (!s.isPlaced() || c.isAtOwn(s))
 	if s.isPlaced() && (c.Owed || !c.Moved && !c.isCopy(s)) {
 		c.Moved, c.Owed, c.Unordered = true, false, c.Unordered || s.Unwatched && !c.Owed
 	}
@@ -100,7 +103,7 @@ func (c *CopiedOffset) Observe(s GroupSides) {
 		return
 	}
 	if changed && !isAhead || plant.On("pushed-group-rewound") {
-		c.Moved, c.Owed, c.Own, c.Due = false, false, nil, true
+		c.Moved, c.Owed, c.Dated, c.Own, c.Due = false, false, false, nil, true
 	}
 	c.Unordered = false
 	switch {
@@ -111,6 +114,14 @@ func (c *CopiedOffset) Observe(s GroupSides) {
 		c.Source = new(s.Source.Commit)
 	}
 }
+
+// isAtOwn reports whether the target has the remembered position, which the log start may have raised.
+func (c *CopiedOffset) isAtOwn(s GroupSides) bool {
+	return s.There.From(s.Start).Progress() == ShareOfEdges(c.Own).From(s.Start).Progress()
+}
+
+// WasOnSource reports whether the push has ever seen a position on the source.
+func (c *CopiedOffset) WasOnSource() bool { return c.Offset != kafka.NoOffset || c.Source != nil }
 
 // isCopy reports whether the push may have written the target's position. A share group may have got only some of its ranges.
 func (c *CopiedOffset) isCopy(s GroupSides) bool {
@@ -246,9 +257,8 @@ func (c *CopiedOffset) LoseRecords(from kafka.Offset) {
 
 // Matters is false if forgetting the partition changes no later decision.
 func (c *CopiedOffset) Matters(s GroupSides, groupMoved bool) bool {
-	wasCopied := c.Offset != kafka.NoOffset || c.Source != nil
 	hasPosition := s.Source != nil || s.isPlaced() || c.Own != nil
-	return hasPosition || c.Owed || groupMoved && wasCopied
+	return hasPosition || c.Owed || groupMoved && c.WasOnSource()
 }
 
 // OnlyOnSource reports whether a group has committed on the source since its topic has moved, and would not continue there on the target (rule
