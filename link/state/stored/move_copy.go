@@ -1,7 +1,11 @@
 package stored
 
 import (
+	"slices"
+
+	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -20,6 +24,12 @@ func InFirstCopy(p *meta.Push) bool {
 	return LockedOf(p).Unread || OfMove(p) && MethodOf(p).KeepsOffsets() && !p.Merged().Settled
 }
 
+// StillDeniesRead reports whether a move has yet to lift the lock that hid its fillers. A topic that has stopped loses it with the rest.
+func StillDeniesRead(p *meta.Push) bool {
+	isLifting := OfMove(p) && !p.NoLock && !p.Finish
+	return isLifting && !LockedOf(p).Unread && slices.ContainsFunc(PlanACLs(p.Target.Lock), plan.ACL.IsReadLock)
+}
+
 // MayBeLive is the error of a push that AwaitsCommand.
 const MayBeLive = string(mirror.TargetMayBeLive)
 
@@ -31,4 +41,28 @@ func AwaitsCommand(p *meta.Push) bool { return Running(p) && p.Error == MayBeLiv
 // again, so only a command lifts that fence. f can be nil.
 func OutlivesCopy(img *meta.Image, f *meta.Fence) bool {
 	return f != nil && img.Topics[f.Topic] == nil && TargetName(img.Links[f.Link]) != ""
+}
+
+// HasLostMove reports whether the topic of a move's push is no longer meant for its target, so that the push is about to be canceled.
+func HasLostMove(img *meta.Image, p *meta.Push) bool {
+	return OfMove(p) && !Moves(img, img.Mirrors[p.Topic], p.Link)
+}
+
+// StopOf returns where the mirroring of a partition has stopped, or NoOffset.
+func StopOf(img *meta.Image, topic kafka.TopicID, partition int32) kafka.Offset {
+	states := img.Partitions[topic]
+	if states == nil || int(partition) >= len(states.List) || states.List[partition].Stop == nil {
+		return kafka.NoOffset
+	}
+	return states.List[partition].Stop.Offset
+}
+
+// LeftHere returns the mirrored offsets that no push and no repair has taken, if the topic was left to its target and has stopped (rule F26).
+func LeftHere(img *meta.Image, p *meta.Push, partition int32) (_ meta.OffsetRange, is bool) {
+	from, stop := PartOf(p, partition).Local, StopOf(img, p.Topic, partition)
+	if !p.Merged().Left || stop == kafka.NoOffset {
+		return meta.OffsetRange{}, false
+	}
+	from = max(from, ReplayOf(img, p.Topic, partition, p.Topic, from).Done.Next)
+	return meta.OffsetRange{From: min(from, stop), To: stop}, true
 }

@@ -100,7 +100,7 @@ var (
 	owesRepair    = sign{"this cluster keeps something that the live cluster lacks", (*judging).owesRepair}
 	lacksRecords  = sign{"only the source has some records, and no repair has run since", (*judging).lacksRecords}
 	leftAfterMove = sign{"a moved topic has got records on the source, which the link can read", func(j *judging) bool {
-		return j.Errors.has(StrandedAfterMove) && j.sourceAnswers()
+		return j.Errors.has(StrandedAfterMove) && j.sourceAnswers() || j.Errors.has(StrandedHere)
 	}}
 	awaitsChoice = noted("held-back records wait for a choice", HeldBack)
 )

@@ -62,9 +62,8 @@ var purposeWords = map[sw.Kind]words{
 	sw.TargetFails: {"TARGET_DOWN", "The link cannot use the target{{.TargetLabel}}: {{.Sentence}} {{if .Yes}}Topics that have stopped open when it can. If it is " +
 		"gone for good, run '{{.Run `update` `--remove` `target.link`}}', and fail them over to this cluster.{{else}}The move continues when it can.{{end}}"},
 	sw.StopsOnTarget: {"TARGET_PROBLEM", "{{.Text}}"},
-	sw.StrandedHere: {"RECORDS_STRANDED", "The target lacks records that the source had when these topics were left to it: {{.List}}. These are " +
-		"up to {{.Number `record`}}. First look whether a repair has appended them already, because a restored hawser has forgotten that. " +
-		"To append them to one topic, stop its producers there, and run '{{.OnTarget `create`}} --translate-offsets'. If nobody needs them, acknowledge " +
+	sw.StrandedHere: {"RECORDS_STRANDED", "The target may lack records that the source had when these topics were left to it: {{.List}}. These are " +
+		"up to {{.Number `record`}}. '{{.Run `repair` `--advised`}}' delivers those that no earlier repair has. If nobody needs them, acknowledge " +
 		"RECORDS_STRANDED for the topic."},
 	sw.LeftOnTarget: {"TARGET_INCOMPLETE", "The target keeps a locked copy of these failed topics: {{.List}}. To open one there as it is, run " +
 		"'{{.OnMirror `failover`}}'. To delete it there, run '{{.OnTarget `delete`}}', and then delete the mirror topic. {{.Text}}"},

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/local/leaders"
@@ -34,7 +35,9 @@ func Unpushed(ctx context.Context, b *local.Broker, pushes []*meta.Push) (map[ka
 	found := map[kafka.TopicID]int64{}
 	for _, rec := range pushes {
 		for p, s := range states[rec.Topic] {
-			if from := max(stored.PartOf(rec, p).Local, s.Start); s.Offline == "" && s.Synced > from {
+			if rest, is := stored.LeftHere(img, rec, p); is {
+				found[rec.ID()] += int64(rest.To - rest.From)
+			} else if from := max(stored.PartOf(rec, p).Local, s.Start); s.Offline == "" && s.Synced > from {
 				tp := kafka.TopicPartition{Topic: img.Topics[rec.Topic].Name, Partition: p}
 				found[rec.ID()] += int64(s.Synced-from) - stored.Unused(img, tp, from, s.Synced)
 			}
@@ -69,10 +72,18 @@ func (e *execution) skipComplete(ctx context.Context, target source.Target, list
 		if !stored.Pushed(old) {
 			continue
 		}
-		if t := there[old.Target.Name]; t.Exists && t.ID == old.Target.ID && unpushed[old.ID()] == 0 {
+		switch t, move := there[old.Target.Name], stored.MoveOver(list[i].img, e.id); {
+		case !t.Exists || t.ID != old.Target.ID:
+			continue
+		case unpushed[old.ID()] == 0:
 			outcomes[i].warn(skipped)
-			list, outcomes = slices.Delete(slices.Clone(list), i, i+1), slices.Delete(slices.Clone(outcomes), i, i+1)
+		case old.Merged().Left && move != nil:
+			outcomes[i].refuse(obstacle.New(obstacle.TopicRefused, "Topic '%s' is live on the target, and a push could write records there twice. "+
+				"'%s' delivers only those that it lacks.", old.Target.Name, shellword.Command("hawser link repair", move.Name, "--advised")))
+		default:
+			continue
 		}
+		list, outcomes = slices.Delete(slices.Clone(list), i, i+1), slices.Delete(slices.Clone(outcomes), i, i+1)
 	}
 	return list, outcomes, nil
 }

@@ -98,6 +98,10 @@ func (e *execution) leave(ctx context.Context, topic *meta.Topic, s stakes, out 
 				"gone, fail it over first.", topic.Name)
 		}
 	}
+	if s.isBlurred {
+		out.warn("Retention has removed the records that show where the copy ended. So the status can miss records that the source has got " +
+			"since the promotion. Look at the times of its last records.")
+	}
 	out.Changes = append(out.Changes, "Leave the topic to the target, with the records and group offsets that it has there. Remove what is left of "+
 		"its lock and temporary configs, and stop its mirror topic.")
 	return func(rec *meta.Push) (err error) {

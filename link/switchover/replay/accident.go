@@ -65,7 +65,8 @@ func (r *repairRun) lookAround(ctx context.Context, debts []*debt) (err error) {
 	*s = surroundings{inputs: map[string]map[string]bool{}, groups: map[string]bool{}, exact: map[string]bool{}, groupOf: map[kafka.ProducerID]string{},
 		accidents: map[*debt]*accident{}}
 	debts = slices.DeleteFunc(slices.Clone(debts), func(d *debt) bool {
-		return d.Err != nil || len(d.parts) == 0 || d.kind != unmirrored && d.kind != lostEnd
+		isKnowable := d.kind == lostEnd || d.kind == unmirrored && (!stopped(d) || r.down == nil)
+		return d.Err != nil || len(d.parts) == 0 || !isKnowable
 	})
 	s.theirs = r.groups
 	if s.theirs.commits == nil && slices.ContainsFunc(debts, stopped) {
@@ -193,14 +194,18 @@ func (r *repairRun) presentOutage(ctx context.Context) (*accident, error) {
 			}
 			tp := kafka.TopicPartition{Topic: m.Rec.SourceTopic, Partition: int32(p)}
 			asked = append(asked, tp)
-			stops = append(stops, entry.Stop.Offset)
+			stop := entry.Stop.Offset
+			if moved := stored.MovePush(r.img, m.Rec); moved != nil && moved.Merged().Left {
+				stop = min(stop, stored.PartOf(moved, tp.Partition).Local)
+			}
+			stops = append(stops, stop)
 			for group, c := range r.around.theirs.commits[tp] {
 				var at kafka.Offset
 				if began != nil {
 					at = began.Groups[r.groupPrefix+group][tp.Partition]
 				}
-				found.back[group] = found.back[group] || at < min(c.Offset, entry.Stop.Offset)
-				found.beyond[group] = found.beyond[group] || c.Offset > entry.Stop.Offset
+				found.back[group] = found.back[group] || at < min(c.Offset, stop)
+				found.beyond[group] = found.beyond[group] || c.Offset > stop
 			}
 		}
 	}

@@ -153,7 +153,7 @@ func (l ledger) outageDebts(name string) (list []*debt) {
 		list = append(list, l.returnedDebt(name, u))
 	}
 	if rec.State == mirror.Stopped.String() && !stored.Recovered(rec) && !stored.Unfenced(rec) {
-		list = append(list, l.stoppedDebt(name, rec))
+		list = append(append(list, l.leftDebts(name, rec)...), l.stoppedDebt(name, rec))
 	}
 	return list
 }

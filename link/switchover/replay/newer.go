@@ -33,6 +33,9 @@ const (
 )
 
 func (p *pieceRun) producer(counter int64) kafka.ProducerID {
+	if p.forgotten != nil { // a restore takes the counter back, and Kafka would drop the batch as a duplicate
+		counter = 1<<(counterBits-1) + int64(p.live.High)
+	}
 	id := p.stored.ID()
 	counter += int64(binary.BigEndian.Uint32(id[:]))
 	return repairProducer + kafka.ProducerID(p.AgeMs/1000<<counterBits+counter%(1<<counterBits))

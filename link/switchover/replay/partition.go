@@ -22,6 +22,7 @@ type partitionRun struct {
 	origin, live *reader // live is opened when it is needed
 	own, moved   *twin   // the same
 	writer
+	forgotten *forgotten // nil unless the live topic is on a target
 
 	open     compare.Open // at the offset mirrored, in a span that is undecided
 	note     note         // of the held-back record that lacking passes on
@@ -124,6 +125,7 @@ func (p *partitionRun) work() error {
 		return err
 	}
 	defer p.close()
+	defer p.tellForgotten()
 	first, err := p.bound()
 	if err != nil || first >= p.to {
 		return err
@@ -239,7 +241,7 @@ func (p *partitionRun) lacking(b batch.Batch, from kafka.Offset, take func(batch
 				return err
 			}
 		}
-		if lacks {
+		if lacks && !p.forgotten.take(record) {
 			if err := take(record); err != nil {
 				return err
 			}
@@ -268,6 +270,9 @@ func (p *partitionRun) lacks(b batch.Batch, record batch.Record) (bool, error) {
 
 // resume returns the offset from which records were not replayed yet, from this origin or from a copy of it.
 func (p *partitionRun) resume(first kafka.Offset) (next kafka.Offset, _ error) {
+	if err := p.findForgotten(); err != nil {
+		return 0, err
+	}
 	p.stored = meta.Replay{Topic: p.job.topic.ID, Partition: p.partition, Origin: p.job.origin, From: p.from, Done: meta.ReplayMark{Next: first}}
 	next = first
 	for _, rec := range p.job.earlier[p.partition] {

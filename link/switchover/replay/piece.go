@@ -67,6 +67,7 @@ func (p *pieceRun) work() error {
 		return err
 	}
 	defer p.close()
+	defer p.tellForgotten()
 	p.origin.commitSinks(p.repair.sinks)
 	next, err := p.begin()
 	for err == nil && next < p.to {
@@ -198,6 +199,8 @@ func (p *pieceRun) add(of batch.Batch, record batch.Record, harm delivery.Reason
 		harm = delivery.Processed
 	case p.debt.kind != heldBack && p.repair.lostSchemas.usedBy(record):
 		harm = delivery.Schema
+	case p.debt.kind != heldBack && p.forgotten.hasNewer(record):
+		harm = delivery.Outdated
 	}
 	p.chunk = append(p.chunk, judged{compare.Detached(record), harm, of.IsTransactional()})
 	p.size += sizeOf(record)
@@ -347,5 +350,8 @@ func (p *pieceRun) appendLive(spec batch.Spec, records []batch.Record) (base kaf
 		}
 		return err
 	})
+	if err == nil {
+		p.forgotten.pass(base, b)
+	}
 	return base, err
 }

@@ -224,7 +224,7 @@ func (r *repairRun) askStopped(ctx context.Context, debts []*debt) []*debt {
 		r.down = err
 		r.warn("Unmirrored records wait for a later repair, because %s.", strings.TrimSuffix(err.Error(), "."))
 		r.sinksWait = true
-		return slices.DeleteFunc(debts, stopped)
+		return slices.DeleteFunc(debts, func(d *debt) bool { return stopped(d) && !d.inTopic })
 	}
 	r.askSources(ctx, jobs)
 	for _, d := range debts {

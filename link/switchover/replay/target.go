@@ -35,6 +35,25 @@ func (j *job) sinceOnTarget(partition int32) kafka.Offset {
 	return stored.PartOf(j.moved, partition).Target
 }
 
+// leftDebts returns the records that a restored cluster has mirrored after their topic had moved. They need no source.
+func (l ledger) leftDebts(name string, rec *meta.Mirror) []*debt {
+	d := l.newDebt(unmirrored, name, nil, rec.StateMs)
+	if d.moved == nil {
+		return nil
+	}
+	d.origin, d.inTopic = rec.Topic, true
+	for p := range d.topic.Partitions {
+		if rest, is := stored.LeftHere(l.img, d.moved, p); is && rest.From < rest.To {
+			from := stored.PartOf(d.moved, p).Local
+			l.owe(d, owed{span: span{partition: p, from: from, to: rest.To, mirrored: from, unpushed: true}, cut: from, since: d.sinceOnTarget(p)})
+		}
+	}
+	if len(d.parts) == 0 {
+		return nil
+	}
+	return []*debt{d}
+}
+
 // openTarget uses the login of the target's link. Credentials of the command are for the source.
 func (p *partitionRun) openTarget() (*reader, error) {
 	t := p.job.moved.Target

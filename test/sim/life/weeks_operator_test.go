@@ -14,11 +14,12 @@ import (
 
 // Parts of the sentences that it acts on.
 const (
-	lacksHistory = "lacks records that the source keeps"
-	onlyOnSource = "Only the source has"
-	mayBeLive    = "may be live on the target"
-	deleteAdvice = "If you delete the topic on the target"
-	missedGap    = "before they were copied"
+	lacksHistory  = "lacks records that the source keeps"
+	onlyOnSource  = "Only the source has"
+	mayBeLive     = "may be live on the target"
+	deleteAdvice  = "If you delete the topic on the target"
+	expiredUnseen = "has deleted them already"
+	missedGap     = "before they were copied"
 )
 
 // looksMax bounds the looks until the status is calm.
@@ -96,7 +97,7 @@ func (k *weeks) remedy(s api.LinkStatus) (acted bool) {
 	case acted:
 	case strings.Contains(s.NextCommand, "link repair"):
 		k.count("repair")
-		k.hasSnapshot = false
+		k.hasRepaired = true
 		k.try("%s --yes", s.NextCommand) // after an accident, the status repeats its advice
 	case strings.Contains(said, "hawser link check prod'"), strings.Contains(said, "OFFSETS_"):
 		return k.remedyGroups(said)
@@ -122,6 +123,12 @@ func (k *weeks) remedyTopic(t *weekTopic, c api.Cause) (acted bool) {
 		k.fail("the status advises deleting %s, which has moved: %s", t.name, c.Message)
 	case has(deleteAdvice):
 		k.copyAgain(t)
+	case has(expiredUnseen) && k.forgotRepair:
+		k.count("expired records given up")
+		k.try("hawser link check prod --acknowledge RECORDS_STRANDED:%s", t.name)
+	case c.Code == "RECORDS_HELD_BACK" && t.isTable && k.forgotRepair: // the target has compacted them, and their keys have newer records
+		k.count("old values discarded")
+		k.try("hawser link repair prod --discard %s --yes", t.name)
 	case c.Code == "RECORDS_HELD_BACK":
 		k.try("hawser link repair prod --deliver-all %s --yes", t.name)
 	default:

@@ -26,9 +26,11 @@ type weeks struct {
 	topics []*weekTopic
 	jobs   []*weekJob
 	number int // of the last record
-	// hasSnapshot is false after a step that no restored hawser could know of, such as a repair.
+	// hasSnapshot is false after a step that no restored hawser could know of, which is a new copy.
 	hasSnapshot bool
-	happened    map[string]int
+	// hasRepaired is set by a repair after the snapshot, and forgotRepair by its restore.
+	hasRepaired, forgotRepair bool
+	happened                  map[string]int
 }
 
 func moveForWeeks(w *world) map[string]int {
@@ -124,6 +126,10 @@ func (k *weeks) passDays() {
 	if k.hasSnapshot && k.oneIn(2) {
 		k.count("restore")
 		stop, k.hasSnapshot = "snapshot returns", false
+		if k.hasRepaired {
+			k.count("restore across a repair")
+			k.forgotRepair = true
+		}
 	}
 	k.script("crash in 0", stop, "pass "+lateMax.String())
 	ends := map[kafka.TopicPartition]kafka.Offset{}
@@ -180,10 +186,14 @@ func (k *weeks) mishap() {
 	case n == 5 && !j.share && j.at == k.kafka:
 		k.tryOut(j)
 	case !k.hasSnapshot:
-		k.script("crash in 0", "snapshot")
-		k.hasSnapshot = true
+		k.snapshot()
 	}
 	k.settle()
+}
+
+func (k *weeks) snapshot() {
+	k.script("crash in 0", "snapshot")
+	k.hasSnapshot, k.hasRepaired = true, false
 }
 
 // loseHistory is a retention on the target that was short for a moment.
@@ -259,6 +269,9 @@ func (k *weeks) forget(t *weekTopic) {
 	k.settle()
 	if k.oneIn(2) {
 		k.count("forgotten producer")
+		if !k.hasSnapshot {
+			k.snapshot()
+		}
 		k.write(t, k.kafka)
 		k.await(onlyOnSource)
 	}
