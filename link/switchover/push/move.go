@@ -64,7 +64,7 @@ func (r *Runner) followed(img *meta.Image, old *meta.Push) *meta.Push {
 	rec, m := *old, img.Mirrors[old.Topic]
 	moves := stored.Moves(img, m, r.id)
 	switch {
-	case !moves && stored.OfMove(old):
+	case stored.HasLostMove(img, old):
 		rec.Error, rec.ErrorText = "", ""
 		if stored.Apply(&rec, plan.OnCanceled, r.broker.Now().UnixMilli()) != nil {
 			return nil

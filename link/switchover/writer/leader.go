@@ -90,6 +90,9 @@ func (l *Leader) current(topic kafka.TopicID, want Step) (*meta.Push, error) {
 // mayWrite is called before each request that changes the target. A broker that was paused stops here, unless the pause came just after.
 func (l *Leader) mayWrite(ctx context.Context, rec *meta.Push) error {
 	return leaders.Change(ctx, l.Broker, func() error {
+		if stored.HasLostMove(l.Broker.Metadata.Image(), rec) { // the topic can open on this cluster before the push is canceled
+			return kafka.Errorf(kafka.FencedStateEpoch, "The topic no longer moves to this target.")
+		}
 		_, err := l.current(rec.Topic, StepOf(rec))
 		return err
 	})
