@@ -174,7 +174,9 @@ func (r *filler) endFirstCopies(ctx context.Context, target source.Target, caugh
 		settles := stored.OfMove(rec) && j.method().KeepsOffsets()
 		rec.ChangeMerge(func(m *meta.PushMerge) { m.HidesStart, m.Readable, m.Settled = false, readable, m.Settled || settles })
 	})
-	return where(caughtUp, func(j *job) bool { return !stored.InFirstCopy(j.Push) && !slices.Contains(hidden, j) }), err
+	return where(caughtUp, func(j *job) bool {
+		return !stored.InFirstCopy(j.Push) && !stored.StillDeniesRead(j.Push) && !slices.Contains(hidden, j)
+	}), err
 }
 
 // checkStarts returns an error while a follower has fillers below the log start. DeleteRecords does not wait for one that is down, and can time out.
