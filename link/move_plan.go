@@ -153,8 +153,12 @@ func line(verb, format string, args ...any) api.PlanLine {
 func (w moveWords) plan() api.MovePlan {
 	p := api.MovePlan{Bytes: w.Bytes, Translated: []string{}, Refused: append([]string{}, slices.Sorted(maps.Keys(w.Refused))...)}
 	w.count(&p)
-	p.Summary = fmt.Sprintf("Move %s with %s from %s to %s.", explain.Count(p.Topics, "topic"), explain.Count(p.Partitions, "partition"),
-		cmp.Or(w.from.Label(), "the source"), cmp.Or(w.to.Label(), "the target"))
+	way := fmt.Sprintf("from %s to %s", cmp.Or(w.from.Label(), "the source"), cmp.Or(w.to.Label(), "the target"))
+	p.Summary = fmt.Sprintf("Move %s with %s %s.", explain.Count(p.Topics, "topic"), explain.Count(p.Partitions, "partition"), way)
+	if p.Topics == 0 && w.Continuable > 0 {
+		p.Summary = fmt.Sprintf("Move %s %s, if you continue what the target has already. The costs do not include that.",
+			explain.Count(w.Continuable, "topic"), way)
+	}
 	if !w.set.AutoCreate.Enabled {
 		p.Summary += " That is all that the source has. Only the topics that you mirror move."
 	}

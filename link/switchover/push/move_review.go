@@ -25,6 +25,7 @@ type MoveReview struct {
 	Refused, Changed map[string]string
 	// Declared has the topics that the target has already, and Unknown those of which it does not say which configs they would get.
 	Declared, Unknown []string
+	Continuable       int    // how many of Refused have records on the target, and can perhaps be continued
 	NoScratch         string // why the target refuses the scratch topic
 	NoQuotas          bool   // the principal may not change them
 }
@@ -76,6 +77,9 @@ func (s *MoveSurvey) note(c candidate) {
 	switch {
 	case c.out.Code != 0:
 		s.Refused[name] = strings.TrimSuffix(c.out.Text, deleteTaken)
+		if c.target.Exists && c.asked == "" && !c.isEmpty() {
+			s.Continuable++
+		}
 		return
 	case c.rec.Merge.Declared:
 		s.Declared = append(s.Declared, name)
