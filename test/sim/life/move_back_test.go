@@ -184,12 +184,14 @@ func (d *detour) promote(link string) {
 	d.awaitStatus(link, waveTopics+" --link")
 	d.persist("hawser mirror promote " + waveTopics + " --link " + link + " --wait")
 	for _, words := range leftoverCommand.FindAllStringSubmatch(d.leftovers, -1) {
-		d.must(d.to.SetConfig(words[1], words[2], d.kafka.Topic(words[1]).Configs[words[2]]))
+		for topic := range strings.FieldsSeq(strings.Replace(words[1], "TOPIC", waveTopics, 1)) { // many topics share one line
+			d.must(d.to.SetConfig(topic, words[2], d.kafka.Topic(topic).Configs[words[2]]))
+		}
 	}
 	d.leftovers = ""
 }
 
-var leftoverCommand = regexp.MustCompile(`--entity-name (in|out|rows) --\w+-config '?([a-z.]+)`)
+var leftoverCommand = regexp.MustCompile(`--entity-name (in|out|rows|TOPIC) --\w+-config '?([a-z.]+)`)
 
 // moveAndLetGo returns what lifts the fence, if it has set one.
 func (d *detour) moveAndLetGo() (unfence func()) {
@@ -257,18 +259,24 @@ func (d *detour) loseHawser() {
 	topics := "--pattern .*"
 	if d.chance(3) {
 		d.deleteLink(linkName, " --with-live-mirrors")
-		topics = "events " + waveTopics
+		topics = strings.Join(slices.DeleteFunc(d.kafka.Topics(), kafka.IsInternal), " ")
 	}
 	d.replaceHawser()
 	d.do("pass %v", lateMax)
 	d.work(d.kafka)
 	d.createLink()
 	d.awaitStatus(linkName, "compares it, and continues it")
-	d.leftovers = d.persist("hawser push create " + topics + " --link prod-target --dry-run")
-	d.persist("hawser push create " + topics + " --link prod-target --wait")
+	if strings.Contains(d.continueCopies(topics), "rows: Skipped, because none of its records could be compared") { // the source has compacted all
+		d.continueCopies("rows")
+	}
 	d.expectClosed(d.to.Cluster)
 	d.refuseForgery()
 	d.work(d.kafka)
+}
+
+func (d *detour) continueCopies(topics string) string {
+	d.leftovers += d.persist("hawser push create " + topics + " --link prod-target --dry-run")
+	return d.persist("hawser push create " + topics + " --link prod-target --wait")
 }
 
 func (d *detour) rollProducers() {
