@@ -88,33 +88,48 @@ func (t MovingTopic) Late(g TargetGroups) []Remark {
 		})
 }
 
-// Own words TargetGroups.Own.
+// Own words TargetGroups.Own and Outlived.
 func (t MovingTopic) Own(g TargetGroups) []Remark {
-	return t.each(g.Own, "Group '%s' has been used on the target, so it does not continue topic '%s' where it is on the source.",
+	own := t.each(g.Own, "Group '%s' has been used on the target, so it does not continue topic '%s' where it is on the source.",
 		func(list []GroupOffset) string { return "If that was only a test, " + t.reset(list) })
+	return append(own, t.each(g.Outlived, "Group '%s' has been used on the target, and keeps offsets of topic '%s' that the source no longer has.",
+		func(list []GroupOffset) string {
+			return "If that was only a test, and the group is to start again, run " + t.deletion(list)
+		})...)
 }
 
 // Stale words TargetGroups.Stale.
 func (t MovingTopic) Stale(g TargetGroups) []Remark {
-	return t.each(g.Stale, "The source no longer has offsets of group '%s' for topic '%s', and the target keeps them.", func(list []GroupOffset) string {
-		topic := t.Name
-		if !list[0].Share { // the tool for those takes no partitions
-			var partitions []string
-			for _, o := range list {
-				partitions = append(partitions, fmt.Sprint(o.Partition))
-			}
-			topic += ":" + strings.Join(partitions, ",")
-		}
-		return "If the group was deleted in order to start again, run " + t.command(list[0], topic, "--delete-offsets")
-	})
+	return t.each(g.Stale, "The source no longer has offsets of group '%s' for topic '%s', and the target keeps them.",
+		func(list []GroupOffset) string {
+			return "If the group was deleted in order to start again, run " + t.deletion(list)
+		})
 }
 
-// Lost words TargetGroups.Lost.
+func (t MovingTopic) deletion(list []GroupOffset) string {
+	topic := t.Name
+	if !list[0].Share { // the tool for those takes no partitions
+		var partitions []string
+		for _, o := range list {
+			partitions = append(partitions, fmt.Sprint(o.Partition))
+		}
+		topic += ":" + strings.Join(partitions, ",")
+	}
+	return t.command(list[0], topic, "--delete-offsets")
+}
+
+// Lost words TargetGroups.Lost and Dated.
 func (t MovingTopic) Lost(g TargetGroups) (list []Remark) {
 	for _, group := range g.Lost {
 		list = append(list, Remark{t.subject(group),
 			fmt.Sprintf("Group '%s' had moved, and its position in the new copy of topic '%s' is unknown.", group, t.Name),
 			"Set its offsets on the target, as with --reset-offsets --to-datetime of Kafka's tools. To leave it without any, run " +
+				t.acknowledge(OffsetsLost, t.subject(group))})
+	}
+	for _, group := range g.Dated {
+		list = append(list, Remark{t.subject(group),
+			fmt.Sprintf("The offsets of group '%s' may be old, because topic '%s' was deleted on the target while hawser was away.", group, t.Name),
+			"If the group has read on meanwhile, set its offsets on the target, or it repeats records. Otherwise, run " +
 				t.acknowledge(OffsetsLost, t.subject(group))})
 	}
 	return list

@@ -31,10 +31,12 @@ type TargetGroups struct {
 	Behind, InUse []string
 	// Running have members on the target, and none on the source.
 	Running []string
-	// Lost have moved, and nobody knows their position in a new copy.
-	Lost []string
+	// Lost have moved, and nobody knows their position in a new copy. Dated have got one there that may be old.
+	Lost, Dated []string
 	// Own have no members on the target, and keep a position of their own there. Stale have a copied one that the source no longer has.
 	Own, Stale []GroupOffset
+	// Outlived are like Own, but the source no longer has their position.
+	Outlived []GroupOffset
 	// Unplaced has those of Own that were deleted there, or have expired.
 	Unplaced []string
 	// Late have committed on the source after the topic has moved. SinceMove says that they are known.
@@ -55,7 +57,7 @@ func (r Readers) OnTarget(members map[string]TargetGroup, stopped, opened bool) 
 			r.Idle = append(r.Idle, group)
 		}
 		switch {
-		case opened, stopped && runs, slices.Contains(r.Target.Lost, group):
+		case opened, stopped && runs, slices.Contains(r.Target.Lost, group), slices.Contains(r.Target.Dated, group):
 		case !r.Target.Compared, slices.Contains(r.Target.Behind, group):
 			r.Arriving = append(r.Arriving, group)
 		case !runs && !slices.Contains(r.Target.Unplaced, group):

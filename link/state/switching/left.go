@@ -35,6 +35,7 @@ func (j *judging) targetGroups() (moved []string) {
 		moved = append(append(moved, g.Running...), stored.MovedGroups(j.link.pushToTarget(t))...)
 		if t.mirrors() && j.Seen[t.Name].Problem == "" {
 			own, stale, inUse = append(own, plan.GroupsOf(g.Own)...), append(stale, plan.GroupsOf(g.Stale)...), append(inUse, g.InUse...)
+			own = append(own, plan.GroupsOf(g.Outlived)...)
 		}
 	}
 	j.Details.about(GroupsInUse, union(inUse, nil))

@@ -27,7 +27,7 @@ func (r Groups) Compare(ctx context.Context, target source.Target, topics []*Top
 }
 
 func (v groupView) compare(p *GroupPlan, onSource []plan.GroupPosition, members map[string]plan.TargetGroup) plan.TargetGroups {
-	found := plan.TargetGroups{Compared: true, InUse: slices.Concat(p.shareNames, p.otherKind)}
+	found := plan.TargetGroups{Compared: true, Dated: p.dated(), InUse: slices.Concat(p.shareNames, p.otherKind)}
 	unmet, subscribed := map[groupPartition]*plan.GroupPosition{}, map[string]bool{}
 	for i, one := range onSource {
 		unmet[groupPartition{one.Group, one.Partition}], subscribed[one.Group] = &onSource[i], one.Share
@@ -36,7 +36,7 @@ func (v groupView) compare(p *GroupPlan, onSource []plan.GroupPosition, members 
 		key, runs := groupPartition{at.group, at.Partition}, members[at.group].Active
 		now, s := unmet[key], at.sides
 		delete(unmet, key)
-		isCopyOnly := now == nil && !subscribed[at.group] && !at.groupMoved
+		isOnlyThere := now == nil && !subscribed[at.group] && s.There.Start != kafka.NoOffset
 		switch {
 		case at.Owed && at.Own == nil:
 			found.Lost = append(found.Lost, at.group)
@@ -45,8 +45,10 @@ func (v groupView) compare(p *GroupPlan, onSource []plan.GroupPosition, members 
 		case v.isBehind(at, now, runs):
 			found.Behind = append(found.Behind, at.group)
 		case runs, !v.syncs(at.group):
-		case isCopyOnly && s.There.Start != kafka.NoOffset:
+		case isOnlyThere && !at.groupMoved:
 			found.Stale = append(found.Stale, at.needs(kafka.NoOffset))
+		case isOnlyThere && at.WasOnSource():
+			found.Outlived = append(found.Outlived, at.needs(kafka.NoOffset))
 		case at.groupMoved && s.Source != nil && s.There.Progress() != s.Want.Progress():
 			found.Own = append(found.Own, at.needs(s.Want.Start))
 			if s.There.Start == kafka.NoOffset {
@@ -59,6 +61,18 @@ func (v groupView) compare(p *GroupPlan, onSource []plan.GroupPosition, members 
 	}
 	found.Behind, found.InUse, found.Lost = distinct(slices.Concat(found.Behind, found.InUse)), distinct(found.InUse), distinct(found.Lost)
 	return found
+}
+
+// dated leaves out a group that has left its position in any partition, because the others may be idle.
+func (p *GroupPlan) dated() (groups []string) {
+	hasLeft := map[string]bool{}
+	for _, at := range p.places {
+		if at.Dated && !at.Owed {
+			groups = append(groups, at.group)
+		}
+		hasLeft[at.group] = hasLeft[at.group] || at.Moved && at.Own != nil && !at.Dated
+	}
+	return slices.DeleteFunc(distinct(groups), func(group string) bool { return hasLeft[group] })
 }
 
 func (at *place) needs(offset kafka.Offset) plan.GroupOffset {

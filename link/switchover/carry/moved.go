@@ -217,13 +217,13 @@ func withoutLost(ctx context.Context, target source.Target, v groupView, topics 
 }
 
 // Watch stores where the groups are on copies that get no offsets any more. It changes nothing on the target.
-func (r Groups) Watch(ctx context.Context, target source.Target, topics []*Topic) error {
+func (r Groups) Watch(ctx context.Context, target source.Target, topics []*Topic) (map[*Topic]*GroupPlan, error) {
 	for _, t := range topics {
 		t.given = []plan.GroupPosition{}
 	}
 	d, err := r.decide(ctx, target, topics)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	return r.storeCopied(ctx, d.topics, d.plans, d.memory)
+	return d.plans, r.storeCopied(ctx, d.topics, d.plans, d.memory)
 }

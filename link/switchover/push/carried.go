@@ -77,7 +77,7 @@ func (r *copier) syncGroupsInTime(ctx context.Context, target source.Target, job
 			err = cmp.Or(err, p.Err)
 		}
 		if failed == nil && p.SawAll() {
-			j.live.groupsSeenAt = now
+			j.live.groupsSeenAt, j.live.rememberedAt = now, now
 		}
 		if err != nil {
 			j.live.syncProblem = errcode.Problem(fmt.Errorf("sync group offsets: %w", err))

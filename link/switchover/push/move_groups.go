@@ -32,13 +32,36 @@ func (r *tracker) watchGroups(ctx context.Context, target source.Target, jobs []
 	if len(jobs) == 0 || !set.Wanted() {
 		return nil
 	}
-	for _, j := range jobs {
+	topics := r.carried(jobs)
+	plans, err := r.groups.Watch(ctx, target, topics)
+	for i, j := range jobs {
 		j.live.committedAt = now
+		if err == nil && plans[topics[i]].SawAll() {
+			j.live.rememberedAt = now
+		}
 	}
-	if err := r.groups.Watch(ctx, target, r.carried(jobs)); slices.ContainsFunc(jobs, discards) {
+	if slices.ContainsFunc(jobs, discards) {
 		return err
 	}
 	return nil // the others show why they have stopped, and look again
+}
+
+// datePositions stores that the moved groups of a lost topic may have read further, unless they were watched until its end.
+func (r *tracker) datePositions(ctx context.Context, j *job) error {
+	unseen := cmp.Or(j.live.missingSince, r.broker.Now()).Sub(j.live.rememberedAt)
+	if !j.live.topicLost || !stored.OfMove(j.Push) || unseen <= r.link.Settings().Push.Offsets.Period+unwatchedAfter {
+		return nil
+	}
+	return r.amend(ctx, []*job{j}, func(_ *job, rec *meta.Push) {
+		copied := maps.Clone(rec.Merged().Copied)
+		for group, list := range copied {
+			copied[group] = slices.Clone(list)
+			for i, c := range list {
+				copied[group][i].Dated = c.Dated || c.Own != nil && !c.Owed
+			}
+		}
+		rec.ChangeMerge(func(m *meta.PushMerge) { m.Copied = copied })
+	})
 }
 
 // CompareGroups adds to the readers of a move's topics what the target has of them. A group can start there only if its offsets have arrived, on
@@ -63,7 +86,7 @@ func (r *Runner) CompareGroups(ctx context.Context, mirrors []stored.Mirror, rea
 		found := readers[m.Topic.Name]
 		found.Target = compared[m.Topic.Name]
 		if m.State == mirror.Failed { // the source may have deleted the topic, and its offsets with it
-			found.Target.Stale = nil
+			found.Target.Stale, found.Target.Outlived = nil, nil
 		}
 		readers[m.Topic.Name] = found.OnTarget(members, m.Rec.Move != nil, stored.Pushed(img.Pushes[meta.PushID(r.id, m.Topic.ID)]))
 	}
@@ -71,7 +94,8 @@ func (r *Runner) CompareGroups(ctx context.Context, mirrors []stored.Mirror, rea
 }
 
 func takesReaders(rec *meta.Push) bool {
-	return stored.StageOf(rec) == plan.Copying && rec.Error == "" && !stored.InFirstCopy(rec)
+	isCopying := stored.StageOf(rec) == plan.Copying && rec.Error == ""
+	return isCopying && !stored.InFirstCopy(rec) && !stored.StillDeniesRead(rec)
 }
 
 func (r *Runner) compareGroups(ctx context.Context, copying, moved []*job, readers map[string]plan.Readers) (compared map[string]plan.TargetGroups,

@@ -61,6 +61,9 @@ func (r *Runner) findLostTopics(ctx context.Context, target source.Target, jobs 
 	}
 	for _, j := range jobs {
 		j.live.topicLost = isLost(j, found[j.Target.Name], r.broker.Now())
+		if err := r.datePositions(ctx, j); err != nil {
+			return err
+		}
 		gone := errcode.Problem(errcode.Differs("topic '%s' no longer exists on the other cluster. Run the command again", j.Target.Name))
 		if stored.OfMove(j.Push) {
 			gone.Text = "the topic no longer exists there, so it is copied again"

@@ -74,6 +74,7 @@ type live struct {
 	syncedAt     time.Time // of configs and partitions
 	committedAt  time.Time // of group offsets
 	groupsSeenAt time.Time // when the target has last answered for all of them
+	rememberedAt time.Time // the same, also while they are only watched
 	syncProblem  plan.Problem
 	unwritable   error              // why no record may be written: the target would replace its timestamp
 	lacks        string             // what a pushed mirror topic lacks of its own source
