@@ -21,13 +21,27 @@ import (
 type Sides map[string]map[groupPartition]plan.GroupSide
 
 // ReadSides reads the positions and members of the synced groups on some topics. It changes nothing.
-func (r Groups) ReadSides(ctx context.Context, from source.Target, topics []string) (Sides, error) {
-	view := groupView{set: r.Settings()}
+// The target is asked only for groups that the source has on them, because hawser needs no permission for its others.
+func (r Groups) ReadSides(ctx context.Context, from, to source.Target, topics []string) (onSource, onTarget Sides, err error) {
+	if onSource, err = readSide(ctx, from, topics, groupView{set: r.Settings()}.syncs); err != nil {
+		return nil, nil, err
+	}
+	groups := map[string]bool{}
+	for _, ofTopic := range onSource {
+		for key := range ofTopic {
+			groups[key.group] = true
+		}
+	}
+	onTarget, err = readSide(ctx, to, topics, func(name string) bool { return groups[name] })
+	return onSource, onTarget, err
+}
+
+func readSide(ctx context.Context, from source.Target, topics []string, wants func(group string) bool) (Sides, error) {
 	groups, err := from.Groups(ctx)
 	if err != nil {
 		return nil, err
 	}
-	commits, err := from.GroupOffsets(ctx, slices.DeleteFunc(groups, func(name string) bool { return !view.syncs(name) }), topics)
+	commits, err := from.GroupOffsets(ctx, slices.DeleteFunc(groups, func(name string) bool { return !wants(name) }), topics)
 	var readers []string
 	for name, g := range commits {
 		if err = cmp.Or(err, g.Err); len(g.List) > 0 {
@@ -45,7 +59,7 @@ func (r Groups) ReadSides(ctx context.Context, from source.Target, topics []stri
 	if err != nil {
 		return nil, err
 	}
-	maps.DeleteFunc(others, func(name string, _ plan.TargetGroup) bool { return !view.syncs(name) })
+	maps.DeleteFunc(others, func(name string, _ plan.TargetGroup) bool { return !wants(name) })
 	maps.Copy(described, others)
 	shares, err := readShares(ctx, from, others, topics)
 	all := Sides{}

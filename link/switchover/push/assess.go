@@ -44,6 +44,8 @@ type assessment struct {
 	original plan.OriginalConfigs
 	replicas int16    // of the original
 	usedBy   []string // the groups that the target has on a declared topic
+	// hiddenGroups may use it too. Hawser may not describe them.
+	hiddenGroups []string
 	forecast
 }
 

@@ -192,11 +192,7 @@ func (e *execution) chooseOffsets(ctx context.Context, target source.Target, lis
 	if err != nil {
 		return err
 	}
-	onSource, err := e.groups.ReadSides(ctx, from, namesOfFound(list))
-	if err != nil {
-		return err
-	}
-	onTarget, err := e.groups.ReadSides(ctx, target, namesOfFound(list))
+	onSource, onTarget, err := e.groups.ReadSides(ctx, from, target, namesOfFound(list))
 	if err != nil {
 		return err
 	}

@@ -40,34 +40,40 @@ func (m MoveTerms) findOwners(ctx context.Context, target source.Target, list []
 	if len(empty) == 0 || m.byOperator {
 		return nil
 	}
-	users, err := groupsOn(ctx, target, empty)
+	users, hidden, err := groupsOn(ctx, target, empty)
 	for _, a := range list {
-		a.usedBy = users[a.topic.Name]
+		a.usedBy, a.hiddenGroups = users[a.topic.Name], hidden
 	}
 	return err
 }
 
-// groupsOn lists the groups that have members or offsets, by topic.
-func groupsOn(ctx context.Context, target source.Target, topics []string) (map[string][]string, error) {
-	offsets, errOffsets := carry.ReadSourceGroups(ctx, target, topics)
+// groupsOn lists the groups that have members or offsets, by topic. If hawser may not describe some groups, it returns only those.
+func groupsOn(ctx context.Context, target source.Target, topics []string) (users map[string][]string, hidden []string, _ error) {
 	others, errOthers := target.OtherGroups(ctx)
 	names, errNames := target.Groups(ctx)
 	described, err := target.DescribeGroups(ctx, slices.DeleteFunc(names, plan.ServiceGroup))
-	users := map[string][]string{}
+	users = map[string][]string{}
 	for _, groups := range []map[string]plan.TargetGroup{described, others} {
 		for name, g := range groups {
+			if g.Hidden && g.Denied {
+				hidden = append(hidden, name)
+			}
 			for _, topic := range g.Topics {
 				users[topic] = withNew(users[topic], []string{name})
 			}
 		}
 	}
+	if err = cmp.Or(errOthers, errNames, err); err != nil || len(hidden) > 0 {
+		return nil, slices.Compact(slices.Sorted(slices.Values(hidden))), err
+	}
+	offsets, err := carry.ReadSourceGroups(ctx, target, topics)
 	for _, topic := range topics {
 		for _, c := range slices.Concat(offsets.Commits[topic], offsets.Shares[topic]) {
 			users[topic] = withNew(users[topic], []string{c.Group})
 		}
 		slices.Sort(users[topic])
 	}
-	return users, cmp.Or(errOffsets, errOthers, errNames, err)
+	return users, nil, err
 }
 
 // refuseTaken stops a topic of a move whose name the target uses for something else, or whose definition there would lose records.
@@ -118,6 +124,9 @@ func (m MoveTerms) whyTaken(a *assessment) string {
 	case len(a.usedBy) > 0:
 		return taken + "without records, and these groups use it: " + brief.Quoted(a.usedBy) + ". Stop them, and delete their offsets there. To let " +
 			"them read all copied records instead, run " + m.create(name) + "."
+	case len(a.hiddenGroups) > 0:
+		return taken + "without records. Hawser may not see whether these groups use it: " + brief.Quoted(a.hiddenGroups) + ". Give its user " +
+			"DESCRIBE on them. If none does, you can also run " + m.create(name) + "."
 	case !a.rec.Merge.Declared:
 		return taken + "without records. Hawser copies into it when all its brokers are upgraded."
 	}
