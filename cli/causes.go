@@ -19,6 +19,11 @@ type topicLine struct {
 	alone   string // as it is printed alone
 }
 
+// isTask reports whether the operator must act on each topic with this line, and so needs all their names and commands.
+func (l topicLine) isTask() bool {
+	return strings.HasSuffix(l.general, "its name in place of the pattern.") || strings.HasPrefix(l.general, "An earlier move may have left ")
+}
+
 // linesMost is how many topics get their own lines for one cause.
 const linesMost = 3
 
@@ -35,7 +40,7 @@ func (c *causes) lines() (lines []string) {
 		first := g.Messages[0]
 		topics := fmt.Sprintf("%s%d topics (%s)", first.label, len(g.Topics), brief.List(g.Topics, linesMost))
 		switch {
-		case len(g.Topics) <= linesMost:
+		case len(g.Topics) <= linesMost, first.isTask():
 			for _, line := range g.Messages {
 				lines = append(lines, line.alone)
 			}

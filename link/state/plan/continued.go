@@ -78,7 +78,9 @@ func (o OriginalConfigs) Leftovers(there Target) (names []string) {
 	for _, temporary := range []map[string]string{CopyConfigs(o.Values, o.Values, true), CopyConfigs(o.Values, o.Values, false), FillConfigs(Cleaning, nil)} {
 		for name, value := range temporary {
 			now, isSet := there.Set[name]
-			isCopys := isSet && SameValue(now, value) && (name != cleanupPolicy || Compacts(o.Values[name]))
+			isSubstitute := isRetention(name) && (now == nearlyEndlessMs || now == nearlyEndlessBytes)
+			isTemporary := SameValue(now, value) || isSubstitute
+			isCopys := isSet && isTemporary && (name != cleanupPolicy || Compacts(o.Values[name]))
 			if original, known := o.Values[name]; isCopys && known && !SameValue(now, original) {
 				names = append(names, name)
 			}
