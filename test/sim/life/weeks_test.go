@@ -205,7 +205,7 @@ func (k *weeks) loseHistory(t *weekTopic) {
 	}
 	k.count("history lost on the target")
 	k.do("target trim %s %d", t.name, records[len(records)-1].Offset)
-	k.await(lacksHistory)
+	k.await("cannot move: the target " + lacksHistory) // a topic that has moved can have a warning with the same words
 }
 
 // tryOut reads on the target with a group that stays on the source.
