@@ -39,6 +39,8 @@ type Offsets struct {
 	own     *ownPositions // nil if the source always wins
 	judge   *judge        // nil if every commit counts
 	hearing func() *heard // nil if no target needs the commits
+	// dropUnheard is set together with hearing.
+	dropUnheard func(context.Context, *round) error
 }
 
 // OffsetCounts has the number of offsets in one run.
@@ -114,6 +116,9 @@ func (o *Offsets) sync(ctx context.Context, mirrors []Mirror, kept Answers) ([]G
 	problems = append(problems, found...)
 	if o.judge != nil && err == nil && len(problems) == 0 {
 		o.judge.listed(round)
+	}
+	if o.heard() != nil && err == nil && len(problems) == 0 {
+		err = o.dropUnheard(ctx, round)
 	}
 	return problems, counts, err
 }

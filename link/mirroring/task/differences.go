@@ -304,21 +304,25 @@ func (c *comparison) dropGone(ctx context.Context, may func(context.Context) boo
 		list = append(list, taskMirror(m))
 	}
 	r := c.offsets.newRound(ctx, list)
+	return cmp.Or(c.deleteOffsets(ctx, r, plan.Differ(c.SwitchFacts).Gone), r.unknown)
+}
+
+func (t *Tasks) deleteOffsets(ctx context.Context, r *round, byGroup map[string][]plan.Commit) error {
 	var all errgroup.Group
 	all.SetLimit(groupsAtOnce)
-	for name, gone := range plan.Differ(c.SwitchFacts).Gone {
-		s := leaders.Sync{Link: c.id, Group: name, Role: meta.RoleMirror}
+	for name, gone := range byGroup {
+		s := leaders.Sync{Link: t.id, Group: name, Role: meta.RoleMirror}
 		for _, commit := range gone {
 			s.Dropped = append(s.Dropped, group.Synced{TopicPartition: commit.TopicPartition, Offset: commit.Offset})
 			s.Bounds = append(s.Bounds, r.bounds[commit.TopicPartition])
 		}
 		all.Go(func() error {
-			_, err := leaders.Commit(ctx, c.broker, s)
+			_, err := leaders.Commit(ctx, t.broker, s)
 			if err == nil {
-				c.broker.Logger.Info("deleted the offsets of a group, because the source no longer has them", "link", c.name, "group", name)
+				t.broker.Logger.Info("deleted the offsets of a group, because the source no longer has them", "link", t.name, "group", name)
 			}
 			return err
 		})
 	}
-	return cmp.Or(all.Wait(), r.unknown)
+	return all.Wait()
 }

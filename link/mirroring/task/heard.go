@@ -103,6 +103,13 @@ func (h *heard) drop(r *round, group string) {
 	}
 }
 
+func (h *heard) has(group string, id kafka.PartitionID) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	_, is := h.groups[group][id]
+	return is
+}
+
 // listed ends a sync of all groups. whole says that the source has answered for each of them.
 func (h *heard) listed(r *round, groups []string, whole bool) {
 	if h == nil {

@@ -117,7 +117,7 @@ func New(broker *local.Broker, link Link, topics Topics, roles func() Roles, syn
 		Count:   t.count,
 	}
 	t.offsets.judge = &judge{tasks: t}
-	t.offsets.hearing = t.hearing
+	t.offsets.hearing, t.offsets.dropUnheard = t.hearing, t.dropUnheard
 	t.offsets.own = &ownPositions{t, t.offsets, meta.RoleMirror}
 	t.remoteOffsets.own = &ownPositions{t, t.remoteOffsets, meta.RoleOpen}
 	if broker.Shares != nil {

@@ -36,7 +36,8 @@ func (v groupView) compare(p *GroupPlan, onSource []plan.GroupPosition, members 
 		key, runs := groupPartition{at.group, at.Partition}, members[at.group].Active
 		now, s := unmet[key], at.sides
 		delete(unmet, key)
-		isOnlyThere := now == nil && !subscribed[at.group] && s.There.Start != kafka.NoOffset
+		isThere := s.There.Start != kafka.NoOffset || at.changes // it is copied again until offset sync has missed it too
+		isOnlyThere := now == nil && !subscribed[at.group] && isThere
 		switch {
 		case at.Owed && at.Own == nil:
 			found.Lost = append(found.Lost, at.group)
