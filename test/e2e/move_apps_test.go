@@ -29,6 +29,7 @@ const (
 	movePayments = "web-payments"     // transactional
 	moveClicks   = "web-clicks"       // transactional and translated. The group dashboard reads it
 	moveLate     = "web-late"         // created after the first wave
+	moveOwn      = "tenant-own"       // only on the target, and transactional
 
 	movePartitions, moveKeys = 2, 5
 )
@@ -41,6 +42,18 @@ type moveApp struct {
 	group string // empty if it has none
 	start func(address string) (stop func())
 	stop  func()
+}
+
+func startOn(k moveKafka, apps []*moveApp) {
+	for _, app := range apps {
+		app.stop = app.start(k.logins)
+	}
+}
+
+func stopAll(apps []*moveApp) {
+	for _, app := range apps {
+		app.stop()
+	}
 }
 
 // moveLedger is what the applications have done.
@@ -74,7 +87,7 @@ func (l *moveLedger) round(user string, transactional bool, n int) (records []*k
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, topic := range l.topics {
-		if userOf(topic) == user && transactional == (topic == movePayments || topic == moveClicks) {
+		if userOf(topic) == user && transactional == slices.Contains([]string{movePayments, moveClicks, moveOwn}, topic) {
 			records = append(records, &kgo.Record{Topic: topic, Partition: int32(n % moveKeys % movePartitions), Key: fmt.Append(nil, "k", n%moveKeys),
 				Value: fmt.Append(nil, n), Headers: []kgo.RecordHeader{{Key: "by", Value: []byte(user)}}})
 		}

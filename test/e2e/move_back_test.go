@@ -3,9 +3,14 @@
 package e2e
 
 import (
+	"context"
+	"crypto/sha256"
 	"fmt"
 	"hash/crc32"
+	"maps"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
@@ -15,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/rest/api"
 )
@@ -27,133 +33,152 @@ const moveBulk = "sums-bulk"
 func TestMove_Back(t *testing.T) {
 	tier.Nightly(t, "it takes minutes, and the twins have the same steps")
 	t.Parallel()
-	m := &realMove{t: t, began: time.Now(), shell: newShell(t), size: moveSize{topics: 11, start: 1000, brokers: 1, hawsers: 1, pause: time.Second,
-		flags: " --config promote.quiet.ms=3000,consumer.offset.sync.ms=1000,auto.create.mirror.topics.interval.ms=1000"}}
-	m.written, m.read = map[string][]*kgo.Record{}, map[string][]*kgo.Record{}
-	m.startKafkas()
+	m := newMove(t, moveSize{topics: 11, start: 100_000, brokers: 1, hawsers: 1, pause: time.Second, flags: moveQuickly})
+	m.startKafkas(KafkaOptions{})
 	m.admitHawser()
+	allowOn(t, m.new.root, kadm.NewACLs().Topics("*").Groups("*").TransactionalIDs("*"), "mover", kadm.OpDescribe)
 	m.admitWayBack()
+	m.admitTenant()
 	m.admitApplications()
 	m.createTopics()
 	m.createFed("sums-rows", map[string]string{"cleanup.policy": "compact", "segment.ms": "10000"})
 	CreateTopic(t, m.old.root, moveBulk, 1, 1, nil)
-	m.size.topics += 2
-	megabytes := tier.Size("HAWSER_BACK_MB", 20, 1000)
-	sum := m.writeBulk(m.old, megabytes-megabytes/10, 0)
+	m.size.topics++ // these two, without the late one
+	megabytes, bulk := tier.Size("HAWSER_BACK_MB", 20, 1000), &bulkTopic{m: m}
+	bulk.write(m.old, megabytes-megabytes/10)
 
 	before := m.new.setup(t)
-	billing := []*moveApp{m.archive(), m.service("billing", moveOrders, moveInvoices), m.producer("billing", false)}
-	sums := []*moveApp{m.streams(), m.auditor(), m.producer("sums", false)}
-	others := []*moveApp{m.service("dashboard", moveClicks, ""), m.producer("web", false), m.producer("web", true), m.producer("shop", false)}
-	startOn(m.old, slices.Concat(billing, sums, others))
+	archive, billing, dashboard := m.archive(), m.service("billing", moveOrders, moveInvoices), m.service("dashboard", moveClicks, "")
+	sums, auditor, bills, rows := m.streams(), m.auditor(), m.producer("billing", false), m.producer("sums", false)
+	others := []*moveApp{m.producer("web", false), m.producer("web", true), m.producer("shop", false)}
+	producers, readers := append([]*moveApp{bills, rows}, others...), []*moveApp{archive, billing, dashboard, sums}
+	startOn(m.old, slices.Concat(producers, readers, []*moveApp{auditor}))
 	m.startHawser()
 	m.awaitWork()
-	source := m.old.setup(t)
+	original := m.old.setup(t)
 
-	m.createLink()
-	m.wave([]string{"billing"}, nil, billing...)
-	m.wave([]string{"sums"}, nil, sums...)
-	sum = m.writeBulk(m.new, megabytes/10, sum)
-	m.bringBack(sums)
-	m.expectBulk(m.old, megabytes, sum)
-	m.wave([]string{"sums"}, nil, sums...)
-	m.wave([]string{"web", "shop"}, nil, others...)
-	m.follow("the link can be deleted", func(s api.LinkStatus) bool { return s.NextCommand == "hawser link delete move" })
-	m.must("hawser link delete move")
+	m.beginMove(refusesNothing)
+	m.awaitCopy(m.size.topics)
+	m.wave([]string{"billing"}, nil, archive, billing, bills)
+	m.wave([]string{"sums"}, nil, sums, auditor, rows)
+	bulk.write(m.new, megabytes/10)
+	m.bringBack(sums, auditor, rows)
+	bulk.expect(m.old)
+	bulk.write(m.old, 1)
+	m.expectLocked(m.new, m.topicsOf("web", "shop"))
+	m.moveAgain(sums, auditor, rows)
+	m.wave([]string{"web", "shop"}, nil, append(others, dashboard)...)
 
-	stopAll(slices.Concat(billing[2:], sums[2:], others[1:]))
-	m.awaitResults()
-	m.awaitAudit(len(m.get(m.written, moveNumbers)))
-	stopAll(slices.Concat(billing[:2], sums[:2], others[:1]))
-	after := m.old.setup(t)
-	slices.Sort(after.acls)
-	slices.Sort(source.acls)
-	if !reflect.DeepEqual(after, source) {
-		t.Errorf("the source ends with %v, and began with %v", after, source)
-	}
-	// The target has a tenant, so it gets no ACL of the cluster.
-	source.acls = slices.DeleteFunc(source.acls, func(acl string) bool { return strings.Contains(acl, "returner") && strings.Contains(acl, "CLUSTER") })
+	source := m.finish(producers, readers)
+	m.expectUnchanged(source, original)
 	m.judgeSetup(source, before)
 	m.judgeRecords(source)
 	m.judgeResults()
-	m.same("the audit", recordLines(m.read["auditor"], true), recordLines(m.onTarget(moveTotals), true))
-	m.expectBulk(m.new, megabytes, sum)
+	m.judgeAudit(auditor)
+	bulk.expect(m.new)
 }
 
-func startOn(k moveKafka, apps []*moveApp) {
-	for _, app := range apps {
-		app.stop = app.start(k.logins)
-	}
-}
-
-func stopAll(apps []*moveApp) {
-	for _, app := range apps {
-		app.stop()
-	}
-}
-
-// admitWayBack gives the user returner the permissions for a target, and mover those for a source.
+// admitWayBack gives the user returner the permissions for a target.
 func (m *realMove) admitWayBack() {
 	m.old.grant(m.t, "returner", kadm.NewACLs().Topics("sums-", "hawser.probe."), kadm.OpAll)
 	m.old.grant(m.t, "returner", kadm.NewACLs().Groups("sums"), kadm.OpRead)
+	allowOn(m.t, m.old.root, kadm.NewACLs().Topics("*").TransactionalIDs("*"), "returner", kadm.OpDescribe)
+	allowOn(m.t, m.old.root, kadm.NewACLs().TransactionalIDs("*"), "reader", kadm.OpDescribe)
 	allowOn(m.t, m.old.root, kadm.NewACLs().Clusters(), "returner", kadm.OpAlter, kadm.OpDescribe, kadm.OpDescribeConfigs)
-	allowOn(m.t, m.new.root, kadm.NewACLs().Groups("*"), "mover", kadm.OpDescribe)
-	m.createUsers(m.old, "returner", "mover") // the check of each link wants all users on its target
-	m.createUsers(m.new, "returner")
+	m.createUsers(m.old, "returner")
+	m.accepted = append(m.accepted, "NO_CREDENTIALS:User:returner")
+	m.expected = append(m.expected, "No record of these partitions could be compared") // Streams purges a topic, and the tables have few keys
 }
 
-// bringBack ends when the wave runs on the source, and is being copied again.
-func (m *realMove) bringBack(apps []*moveApp) {
-	names := slices.DeleteFunc(topicNames(m.t, m.old.root), func(topic string) bool { return userOf(topic) != "sums" })
+// bringBack has the steps of the guide for the wave of Streams, which must include the auditor.
+func (m *realMove) bringBack(apps ...*moveApp) {
+	names, original := m.topicsOf("sums"), m.old.setup(m.t)
 	topics, admin := strings.Join(names, " "), m.loginFile("returner", "")
-	shows := func(link, text string) {
-		m.until("the status says "+text, func() error {
-			if out, _ := m.command("hawser link status " + link).CombinedOutput(); !strings.Contains(string(out), text) {
-				return fmt.Errorf("%s", out)
-			}
-			return nil
-		})
-	}
 	m.must("hawser link fence move " + topics + " --wait --admin-config " + admin)
-	m.must("hawser link update move --auto-mirror '*,!sums-*'")
+
+	m.must("hawser link update move --auto-mirror '" + m.filter + ",!sums-*'")
 	m.must("hawser topic delete --force " + topics)
 	m.must(fmt.Sprintf("hawser link create back --source-bootstrap-server %s --config %s --target-bootstrap-server %s --target-config %s --auto-mirror 'sums-*' "+
 		"--config acl.sync.enable=false,quota.sync.enable=false,check.acknowledged=ACLS_NOT_SYNCED --yes%s", m.new.logins, m.loginFile("mover", ""),
 		m.old.logins, admin, m.size.flags))
-	shows("back", "continues it")
+	m.awaitText("back", "continues it")
 	m.must("hawser link unfence move " + topics + " --wait")
 	m.must("hawser push create " + topics + " --link back-target --wait")
-	m.awaitWork()
+	m.expectLocked(m.old, names)
+	m.try("hawser link check back --acknowledge " + strings.Join(m.accepted, ","))
+	m.awaitAudit(3)
+	paused := time.Now()
 	stopAll(apps)
-	shows("back", "offsets have arrived: sums")
+	m.followLink("back", "the wave can return", func(s api.LinkStatus) bool { return len(missingIn(s.Migration.CanMove, names)) == 0 })
 	m.must("hawser mirror promote " + topics + " --link back --wait")
 	m.returnOffsets("sums", moveNumbers)
-	m.stopped = slices.DeleteFunc(m.stopped, func(user string) bool { return user == "sums" })
+	m.expectReturned(names, original)
 	startOn(m.old, apps)
-	m.awaitAudit(len(m.get(m.written, moveNumbers)) + 3)
-	_, _ = m.try("hawser link status back") // for the log
+	m.note("the wave starts on the source, after a pause of %v", time.Since(paused).Round(time.Second))
+	m.awaitAudit(3)
+	m.followLink("back", "the link can be deleted", func(s api.LinkStatus) bool { return s.NextCommand == "hawser link delete back" })
 	m.must("hawser link delete back")
 	m.must("hawser topic delete --force " + topics)
-	m.must("hawser link update move --auto-mirror '*'")
-	shows("move", "continues it")
-	m.must("hawser push create " + topics + " --link move-target --wait")
+
+	m.expectUnchanged(m.old.setup(m.t), original)
+	m.follow("the other waves have no problem", m.keepsUp)
+}
+
+func (m *realMove) moveAgain(apps ...*moveApp) {
+	m.must("hawser link update move --auto-mirror '" + m.filter + "'")
+	m.awaitText("move", "continues it")
+	m.must("hawser push create " + strings.Join(m.topicsOf("sums"), " ") + " --link move-target --wait")
+	m.wave([]string{"sums"}, nil, apps...)
+	m.awaitAudit(3)
 }
 
 // returnOffsets is the guide's step for an input that has never left the source.
 func (m *realMove) returnOffsets(group, topic string) {
-	found, err := m.new.admin.FetchOffsets(testContext(m.t), group)
-	fatal(m.t, err)
-	var offsets kadm.Offsets
-	for p, o := range found[topic] {
-		offsets.AddOffset(topic, p, o.At, -1)
+	m.installTool("kafka-consumer-groups.sh", "org.apache.kafka.tools.consumer.group.ConsumerGroupCommand")
+	reset := "kafka-consumer-groups.sh --reset-offsets --group " + group + " --bootstrap-server "
+	m.must(reset + m.new.Bootstrap() + " --topic " + topic + " --to-current --dry-run --export >offsets.csv")
+	m.must(reset + m.old.Bootstrap() + " --from-file offsets.csv --execute")
+}
+
+// installTool gives the operator a script of Kafka.
+func (m *realMove) installTool(name, class string) {
+	line := shellword.Command("exec", "java", append(javaArgs("256m", tool(m.t, "HAWSER_KAFKA_LIBS")), class)...)
+	fatal(m.t, os.WriteFile(filepath.Join(m.shell.dir, "bin", name), []byte("#!/bin/sh\n"+line+` "$@"`), 0o755))
+}
+
+// expectReturned compares the results and the tables of a wave while nobody writes them.
+func (m *realMove) expectReturned(topics []string, source moveSetup) {
+	m.same("the returned totals", recordLines(m.old.records(m.t, moveTotals), true), recordLines(m.onTarget(moveTotals), true))
+	for _, topic := range topics {
+		if source.configs[topic]["cleanup.policy"] != "compact" {
+			continue
+		}
+		if got, want := lastValues(m.old.records(m.t, topic)), lastValues(m.onTarget(topic)); !maps.Equal(got, want) {
+			m.t.Errorf("the table %s has returned as %q, want %q", topic, got, want)
+		}
 	}
-	fatal(m.t, m.old.admin.CommitAllOffsets(testContext(m.t), group, offsets))
+}
+
+func (m *realMove) expectUnchanged(now, original moveSetup) {
+	m.t.Helper()
+	m.same("the ACLs of the source", now.acls, original.acls)
+	if !reflect.DeepEqual(now.configs, original.configs) || now.quotas != original.quotas {
+		m.t.Errorf("the source has %v, and had %v", now, original)
+	}
 }
 
 // auditor stores its own offsets, and goes wherever Streams goes.
 func (m *realMove) auditor() *moveApp { return m.ownOffsets("auditor", moveTotals) }
 
-func (m *realMove) awaitAudit(totals int) {
+func (m *realMove) judgeAudit(auditor *moveApp) {
+	m.awaitAudit(0)
+	auditor.stop()
+	m.same("the audit", recordLines(m.read["auditor"], true), recordLines(m.onTarget(moveTotals), true))
+}
+
+// awaitAudit waits for the totals of the present numbers, and of some more.
+func (m *realMove) awaitAudit(more int) {
+	totals := len(m.get(m.written, moveNumbers)) + more
 	m.until("the auditor has the totals", func() error {
 		if got := len(m.get(m.read, "auditor")); got < totals {
 			return fmt.Errorf("it has %d of %d. Streams: %s", got, totals, m.sums.lastLines())
@@ -164,35 +189,45 @@ func (m *realMove) awaitAudit(totals int) {
 
 const bulkPerMB = 100
 
-// writeBulk continues the checksum of all values.
-func (m *realMove) writeBulk(k moveKafka, megabytes int, sum uint32) uint32 {
-	client, random := m.client(k.logins, "sums"), rand.NewChaCha8([32]byte{byte(megabytes)})
+// bulkTopic is the ledger of moveBulk, whose records do not fit into memory.
+type bulkTopic struct {
+	m       *realMove
+	records int64
+	sum     uint32 // of all values
+}
+
+func (b *bulkTopic) write(k moveKafka, megabytes int) {
+	client, random := b.m.client(k.logins, "sums"), rand.NewChaCha8(sha256.Sum256(fmt.Append(nil, b.records)))
 	defer client.Close()
 	for range megabytes {
 		records := make([]*kgo.Record, bulkPerMB)
 		for i := range records {
 			records[i] = &kgo.Record{Topic: moveBulk, Value: make([]byte, 1e6/bulkPerMB)}
 			_, _ = random.Read(records[i].Value) // it never fails
-			sum = crc32.Update(sum, crc32.IEEETable, records[i].Value)
+			b.records, b.sum = b.records+1, crc32.Update(b.sum, crc32.IEEETable, records[i].Value)
 		}
-		fatal(m.t, client.ProduceSync(m.t.Context(), records...).FirstErr())
+		fatal(b.m.t, client.ProduceSync(b.m.t.Context(), records...).FirstErr())
 	}
-	return sum
 }
 
-func (m *realMove) expectBulk(k moveKafka, megabytes int, want uint32) {
-	client := m.client(k.logins, "sums", kgo.ConsumeTopics(moveBulk))
+func (b *bulkTopic) expect(k moveKafka) {
+	t, client := b.m.t, b.m.client(k.logins, "sums", kgo.ConsumeTopics(moveBulk))
 	defer client.Close()
+	if start, end := Ends(t, k.root, moveBulk, 0); start != 0 || end != b.records {
+		t.Fatalf("%s has the offsets from %d to %d, want %d records", moveBulk, start, end, b.records)
+	}
+	ctx, cancel := context.WithTimeout(testContext(t), b.m.patience())
+	defer cancel()
 	var sum uint32
-	var records, end int64
-	for end < int64(megabytes*bulkPerMB) {
-		fetches := client.PollFetches(testContext(m.t))
-		fatal(m.t, fetches.Err())
+	for next := int64(0); next < b.records; {
+		fetches := client.PollFetches(ctx)
+		fatal(t, fetches.Err())
 		for _, r := range fetches.Records() {
-			sum, records, end = crc32.Update(sum, crc32.IEEETable, r.Value), records+1, r.Offset+1
+			sum, next = crc32.Update(sum, crc32.IEEETable, r.Value), r.Offset+1
 		}
 	}
-	if sum != want || records != end {
-		m.t.Errorf("%s has %d records up to offset %d, with the checksum %x instead of %x", moveBulk, records, end, sum, want)
+	if sum != b.sum {
+		t.Errorf("%s has the checksum %x, want %x", moveBulk, sum, b.sum)
 	}
+	b.m.note("%s has its %d MB", moveBulk, b.records/bulkPerMB)
 }

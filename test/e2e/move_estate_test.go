@@ -38,8 +38,8 @@ type moveKafka struct {
 	logins string // the address for everybody else
 }
 
-// startKafkas starts both at the same time. Their defaults differ, beyond what their versions bring.
-func (m *realMove) startKafkas() {
+// startKafkas starts both at the same time. Their defaults differ, beyond what their versions bring. The target can get other jars and more properties.
+func (m *realMove) startKafkas(target KafkaOptions) {
 	patient := []string{"replica.lag.time.max.ms=30000", "broker.session.timeout.ms=30000", "offsets.topic.num.partitions=2",
 		"transaction.state.log.num.partitions=2", "log.retention.check.interval.ms=10000", "log.cleaner.backoff.ms=5000",
 		"controller.quorum.request.timeout.ms=15000"}
@@ -48,8 +48,8 @@ func (m *realMove) startKafkas() {
 	}
 	sides := map[*moveKafka]KafkaOptions{
 		&m.old: {Brokers: 1, ZooKeeper: true, Libs: tool(m.t, "HAWSER_KAFKA39_LIBS"), Properties: []string{"log.retention.hours=720"}},
-		&m.new: {Brokers: m.size.brokers, Quorum: true, Libs: tool(m.t, "HAWSER_KAFKA44_LIBS"),
-			Properties: []string{"log.segment.bytes=500000000", fmt.Sprint("default.replication.factor=", m.size.brokers)}},
+		&m.new: {Brokers: m.size.brokers, Quorum: true, Libs: cmp.Or(target.Libs, tool(m.t, "HAWSER_KAFKA44_LIBS")),
+			Properties: append(target.Properties, "log.segment.bytes=500000000", fmt.Sprint("default.replication.factor=", m.size.brokers))},
 	}
 	var starts errgroup.Group
 	for side, options := range sides {
@@ -91,17 +91,21 @@ func (k moveKafka) grant(t *testing.T, user string, on *kadm.ACLBuilder, operati
 // admitHawser gives its users what the table in docs/move.md lists, except the DESCRIBEs that version 0.8 did not ask for.
 func (m *realMove) admitHawser() {
 	t := m.t
-	allowOn(t, m.old.root, kadm.NewACLs().Topics("*"), "reader", kadm.OpRead, kadm.OpDescribeConfigs)
-	allowOn(t, m.old.root, kadm.NewACLs().Groups("*"), "reader", kadm.OpDescribe)
-	allowOn(t, m.old.root, kadm.NewACLs().Clusters(), "reader", kadm.OpDescribe, kadm.OpDescribeConfigs)
+	m.admitReader()
 	for _, user := range moveWriters {
 		m.new.grant(t, "mover", kadm.NewACLs().Topics(user+"-"), kadm.OpAll)
 	}
 	m.new.grant(t, "mover", kadm.NewACLs().Topics("hawser.probe."), kadm.OpAll)
 	m.new.grant(t, "mover", kadm.NewACLs().Groups(moveUsers...), kadm.OpRead)
 	allowOn(t, m.new.root, kadm.NewACLs().Clusters(), "mover", kadm.OpAlter, kadm.OpDescribe, kadm.OpDescribeConfigs, kadm.OpAlterConfigs)
-	m.createUsers(m.old, "reader")
 	m.createUsers(m.new, "mover")
+}
+
+func (m *realMove) admitReader() {
+	allowOn(m.t, m.old.root, kadm.NewACLs().Topics("*"), "reader", kadm.OpRead, kadm.OpDescribeConfigs)
+	allowOn(m.t, m.old.root, kadm.NewACLs().Groups("*"), "reader", kadm.OpDescribe)
+	allowOn(m.t, m.old.root, kadm.NewACLs().Clusters(), "reader", kadm.OpDescribe, kadm.OpDescribeConfigs)
+	m.createUsers(m.old, "reader")
 }
 
 // createUsers returns when each broker knows them, and so the ACLs that were created before.
@@ -138,11 +142,15 @@ func (m *realMove) admitApplications() {
 	m.createUsers(m.old, moveUsers...)
 
 	// The target has a tenant already, and an ACL that the source has too.
-	CreateTopic(t, m.new.root, "tenant-own", 1, -1, nil)
-	m.new.grant(t, "tenant", kadm.NewACLs().Topics("tenant-").Groups("tenant"), kadm.OpAll)
+	CreateTopic(t, m.new.root, moveOwn, movePartitions, -1, nil)
 	m.new.grant(t, "tenant", kadm.NewACLs().Topics("shop-"), kadm.OpRead)
 	m.new.grant(t, "dashboard", kadm.NewACLs().Groups("dashboard"), kadm.OpRead)
 	m.createUsers(m.new, moveUsers...)
+}
+
+// admitTenant is for a target that is closed without ACLs.
+func (m *realMove) admitTenant() {
+	m.new.grant(m.t, "tenant", kadm.NewACLs().Topics("tenant-").Groups("tenant"), kadm.OpAll)
 }
 
 // createTopics creates all but the two of Streams, and the late one.

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -44,6 +45,7 @@ func (k moveKafka) setup(t *testing.T) moveSetup {
 			s.acls = append(s.acls, fmt.Sprint(a.Principal, " ", a.Permission, a.Operation, a.Type, a.Pattern, " ", a.Name, " ", a.Host))
 		}
 	}
+	slices.Sort(s.acls)
 	quotas, err := k.admin.DescribeClientQuotas(ctx, false, nil)
 	fatal(t, err)
 	for _, q := range quotas {
@@ -59,15 +61,16 @@ func missingIn(list, wanted []string) []string {
 // judgeSetup expects that the target has what it had before the move, what the source had, and nothing else.
 func (m *realMove) judgeSetup(source, before moveSetup) {
 	t, after := m.t, m.new.setup(m.t)
-	// The link's user has the only ACLs that reach beyond the link's topics, which the tenant must be spared.
-	ofReader := func(acl string) bool { return strings.HasPrefix(acl, "User:reader ") }
+	// Hawser's users of the source have the only ACLs that reach beyond the link's topics, which the tenant must be spared.
+	ofHawser := regexp.MustCompile(`^User:(reader ALLOW |returner ALLOW (DESCRIBE |\w+ CLUSTER ))`).MatchString
+	reachesTenant := regexp.MustCompile(` CLUSTER | TOPIC LITERAL \* |tenant`).MatchString
 	for _, acl := range after.acls {
-		if isWide := slices.Contains(source.acls, acl) && !strings.Contains(acl, "GROUP"); ofReader(acl) && (isWide || strings.Contains(acl, "tenant")) {
+		if ofHawser(acl) && reachesTenant(acl) {
 			t.Errorf("the target has got the ACL %s", acl)
 		}
 	}
-	want := slices.DeleteFunc(slices.Concat(before.acls, source.acls), ofReader)
-	after.acls = slices.DeleteFunc(after.acls, ofReader)
+	want := slices.DeleteFunc(slices.Concat(before.acls, source.acls), ofHawser)
+	after.acls = slices.DeleteFunc(after.acls, ofHawser)
 	if lost, gained := missingIn(after.acls, want), missingIn(want, after.acls); len(lost)+len(gained) > 0 {
 		t.Errorf("the target lacks the ACLs %q, and has %q of neither Kafka", lost, gained)
 	}
@@ -89,9 +92,11 @@ func (m *realMove) judgeSetup(source, before moveSetup) {
 	m.note("the target has the configs of %d topics, its own %d ACLs, and %d more", len(source.configs), len(before.acls), len(after.acls)-len(before.acls))
 }
 
-func (m *realMove) onTarget(topic string) (records []*kgo.Record) {
+func (m *realMove) onTarget(topic string) []*kgo.Record { return m.new.records(m.t, topic) }
+
+func (k moveKafka) records(t *testing.T, topic string) (records []*kgo.Record) {
 	for p := range int32(movePartitions) {
-		records = append(records, visible(m.t, m.new.Bootstrap(), topic, p)...)
+		records = append(records, visible(t, k.Bootstrap(), topic, p)...)
 	}
 	return records
 }

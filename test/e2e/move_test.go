@@ -28,18 +28,22 @@ import (
 // moveSize is what the forms of the move differ in.
 type moveSize struct {
 	topics  int           // at least 10
-	start   int64         // of the log of the orders
-	brokers int           // of the target. Several get a rolling restart
+	start   int64         // of the log of the orders, a multiple of 100,000
+	brokers int           // of the target
 	hawsers int           // several have etcd and a bucket
 	pause   time.Duration // between two steps of an application
 	flags   string        // of the link
 }
 
+const (
+	refusesNothing = "What the target refuses: nothing"
+	moveQuickly    = " --config promote.quiet.ms=3000,consumer.offset.sync.ms=1000,auto.create.mirror.topics.interval.ms=1000"
+)
+
 // Each form has its own Kafkas, because it moves all topics and ACLs, and turns the source off.
 func TestMove_Small(t *testing.T) {
 	t.Parallel()
-	runMove(t, moveSize{topics: 11, start: 200_000, brokers: 1, hawsers: 1, pause: time.Second / 2,
-		flags: " --config promote.quiet.ms=3000,consumer.offset.sync.ms=1000,auto.create.mirror.topics.interval.ms=1000"})
+	runMove(t, moveSize{topics: 11, start: 200_000, brokers: 1, hawsers: 1, pause: time.Second / 2, flags: moveQuickly})
 }
 
 func TestMove_ThroughACluster(t *testing.T) {
@@ -67,28 +71,36 @@ type realMove struct {
 	hawsers  []*Hawser // commands go to the first
 	shell    *shell
 	sums     *watched
-	stopped  []string // the users that no longer write on the source
-	shown    string   // the last status
+	shown    string // the last status
+	filter   string // of the link
+	// accepted has the errors of a check that the operator acknowledges, and expected has parts of the warnings that a status may have.
+	accepted, expected []string
+}
+
+func newMove(t *testing.T, size moveSize) *realMove {
+	m := &realMove{t: t, size: size, began: time.Now(), shell: newShell(t), filter: "*"}
+	m.written, m.read = map[string][]*kgo.Record{}, map[string][]*kgo.Record{}
+	m.accepted = []string{"CONFIG_DIFFERS:log.retention.ms"} // the target's default is shorter, and no tool removes configs there
+	return m
 }
 
 func runMove(t *testing.T, size moveSize) {
-	m := &realMove{t: t, size: size, began: time.Now(), shell: newShell(t)}
-	m.written, m.read = map[string][]*kgo.Record{}, map[string][]*kgo.Record{}
-	m.startKafkas()
+	m := newMove(t, size)
+	m.startKafkas(KafkaOptions{})
 	m.admitHawser()
+	m.admitTenant()
 	m.admitApplications()
 	m.createTopics()
 	before := m.new.setup(t)
 	archive, billing, dashboard, sums := m.archive(), m.service("billing", moveOrders, moveInvoices), m.service("dashboard", moveClicks, ""), m.streams()
 	producers := []*moveApp{m.producer("billing", false), m.producer("web", false), m.producer("web", true), m.producer("shop", false)}
 	readers := []*moveApp{archive, billing, dashboard, sums}
-	for _, app := range slices.Concat(producers, readers) {
-		app.stop = app.start(m.old.logins)
-	}
+	startOn(m.old, slices.Concat(producers, readers))
 	m.startHawser()
 	m.awaitWork()
 
-	m.createLink()
+	m.beginMove(refusesNothing)
+	m.awaitCopy(size.topics - 1)
 	m.wave([]string{"billing"}, nil, archive, billing, producers[0])
 	m.createFed(moveLate, nil)
 	if size.brokers > 1 {
@@ -96,12 +108,19 @@ func runMove(t *testing.T, size moveSize) {
 	}
 	m.wave([]string{"sums", "web"}, m.killHawser, sums, dashboard, producers[1], producers[2])
 	m.wave([]string{"shop"}, nil, producers[3])
+	source := m.finish(producers, readers)
+	m.judgeSetup(source, before)
+	m.judgeRecords(source)
+	m.judgeResults()
+}
+
+// finish deletes the link, turns off all but the target, and lets the applications end there. It returns what the source had last.
+func (m *realMove) finish(producers, readers []*moveApp) moveSetup {
 	m.follow("the link can be deleted", func(s api.LinkStatus) bool { return s.NextCommand == "hawser link delete move" })
 	m.must("hawser link delete move")
-
-	source := m.old.setup(t)
-	if len(source.configs) != size.topics {
-		t.Errorf("the source has %d topics, want %d", len(source.configs), size.topics)
+	source := m.old.setup(m.t)
+	if len(source.configs) != m.size.topics {
+		m.t.Errorf("the source has %d topics, want %d", len(source.configs), m.size.topics)
 	}
 	m.old.Close()
 	for _, h := range m.hawsers {
@@ -109,16 +128,14 @@ func runMove(t *testing.T, size moveSize) {
 	}
 	m.note("the source and hawser are off")
 	m.awaitWork()
-	for _, app := range producers {
-		app.stop()
-	}
+	stopAll(producers)
 	m.awaitResults()
-	for _, app := range readers {
-		app.stop()
-	}
-	m.judgeSetup(source, before)
-	m.judgeRecords(source)
-	m.judgeResults()
+	stopAll(readers)
+	return source
+}
+
+func (m *realMove) patience() time.Duration {
+	return time.Duration(m.size.brokers+m.size.hawsers) * pushPatience
 }
 
 func (m *realMove) note(format string, args ...any) {
@@ -128,7 +145,7 @@ func (m *realMove) note(format string, args ...any) {
 
 func (m *realMove) until(what string, test func() error) {
 	m.t.Helper()
-	eventually.Within(m.t, time.Duration(m.size.brokers+m.size.hawsers)*pushPatience, what, func() (bool, error) {
+	eventually.Within(m.t, m.patience(), what, func() (bool, error) {
 		err := test()
 		if err != nil {
 			backoff.Sleep(m.t.Context(), m.size.pause)
@@ -163,7 +180,9 @@ func (m *realMove) startHawser() {
 
 // command prepares a line as the operator types it.
 func (m *realMove) command(line string) *exec.Cmd {
-	cmd := exec.CommandContext(testContext(m.t), "bash", "-c", line)
+	ctx, cancel := context.WithTimeout(testContext(m.t), m.patience())
+	m.t.Cleanup(cancel)
+	cmd := exec.CommandContext(ctx, "bash", "-c", line)
 	cmd.Dir, cmd.Env = m.shell.dir, append(slices.Clip(m.shell.env), "HAWSER_REST_URL="+m.hawsers[0].HTTP)
 	return cmd
 }
@@ -179,7 +198,8 @@ func (m *realMove) must(line string) string {
 	m.t.Helper()
 	out, err := m.try(line)
 	if err != nil {
-		m.t.Errorf("%s: %v", line, err)
+		m.try("hawser link status move")
+		m.t.Fatalf("%s: %v", line, err)
 	}
 	return out
 }
@@ -192,17 +212,27 @@ func (m *realMove) ask(line string, answer any) error {
 	return nil
 }
 
-func (m *realMove) createLink() {
+// createLink returns the plan.
+func (m *realMove) createLink() string {
 	plan := m.must(fmt.Sprintf("hawser link create move --source-bootstrap-server %s --config %s --target-bootstrap-server %s --target-config %s "+
-		"--auto-mirror '*' --config target.translated.topics=%s --yes%s", m.old.logins, m.loginFile("reader", ""), m.new.logins, m.loginFile("mover", ""),
-		moveClicks, m.size.flags))
-	for _, text := range []string{fmt.Sprintf("Move %d topics", m.size.topics-1), "below the log starts", "What the target refuses: nothing", moveClicks} {
+		"--auto-mirror '%s' --config target.translated.topics=%s --yes%s", m.old.logins, m.loginFile("reader", ""), m.new.logins, m.loginFile("mover", ""),
+		m.filter, moveClicks, m.size.flags))
+	m.try("hawser link check move --acknowledge " + strings.Join(m.accepted, ","))
+	return plan
+}
+
+// beginMove creates the link, and expects some more texts in its plan.
+func (m *realMove) beginMove(texts ...string) {
+	plan := m.createLink()
+	for _, text := range append(texts, fmt.Sprintf("Move %d topics", len(m.topicsOf(moveWriters...))), "below the log starts", moveClicks) {
 		if !strings.Contains(plan, text) {
 			m.t.Errorf("the plan lacks %q", text)
 		}
 	}
-	m.try("hawser link check move --acknowledge CONFIG_DIFFERS:log.retention.ms") // the target's default is shorter, and no tool manages its topics
-	m.follow("the target has caught up", func(s api.LinkStatus) bool { return s.Migration.Topics == m.size.topics-1 && keepsUp(s) })
+}
+
+func (m *realMove) awaitCopy(topics int) {
+	m.follow("the target has caught up", func(s api.LinkStatus) bool { return s.Migration.Topics == topics && m.keepsUp(s) })
 	m.until("the check passes", func() error {
 		_, err := m.try("hawser link check move")
 		return err
@@ -210,17 +240,30 @@ func (m *realMove) createLink() {
 }
 
 // keepsUp reports whether a status names no topic that is behind, and no problem.
-func keepsUp(s api.LinkStatus) bool {
-	isProblem := func(c api.Cause) bool { return c.Code != "CHECK_RUNNING" }
+func (m *realMove) keepsUp(s api.LinkStatus) bool {
+	isProblem := func(c api.Cause) bool {
+		isExpected := c.Severity == "WARNING" && slices.ContainsFunc(m.expected, func(text string) bool { return strings.Contains(c.Message, text) })
+		return c.Code != "CHECK_RUNNING" && !isExpected
+	}
 	return !slices.ContainsFunc(s.Causes, isProblem) && !strings.Contains(strings.Join(s.Details, " "), "caught up yet")
 }
 
 // follow reads the status until it says that something is done.
 func (m *realMove) follow(what string, done func(api.LinkStatus) bool) {
 	m.t.Helper()
+	m.followLink("move", what, done)
+}
+
+func (m *realMove) awaitText(link, text string) {
+	m.t.Helper()
+	m.followLink(link, "the status says: "+text, func(api.LinkStatus) bool { return strings.Contains(m.shown, text) })
+}
+
+func (m *realMove) followLink(link, what string, done func(api.LinkStatus) bool) {
+	m.t.Helper()
 	m.until(what, func() error {
 		var s api.LinkStatus
-		if err := m.ask("hawser link status move", &s); err != nil {
+		if err := m.ask("hawser link status "+link, &s); err != nil {
 			return err
 		}
 		lines := append([]string{s.State + ". " + s.Summary}, s.Details...)
@@ -238,45 +281,41 @@ func (m *realMove) follow(what string, done func(api.LinkStatus) bool) {
 	})
 }
 
+// topicsOf lists the topics of the source that some users write.
+func (m *realMove) topicsOf(users ...string) []string {
+	return slices.DeleteFunc(topicNames(m.t, m.old.root), func(topic string) bool { return !slices.Contains(users, userOf(topic)) })
+}
+
 // wave moves applications together with the topics of some users. An accident happens during their first promotion.
 func (m *realMove) wave(users []string, accident func(), apps ...*moveApp) {
-	var topics []string
-	for _, topic := range topicNames(m.t, m.old.root) {
-		if slices.Contains(users, userOf(topic)) {
-			topics = append(topics, topic)
-		}
-	}
+	topics := m.topicsOf(users...)
 	m.follow("the wave is on the target", func(s api.LinkStatus) bool {
-		return len(missingIn(s.Migration.Incomplete, topics)) == 0 && keepsUp(s)
+		return len(missingIn(s.Migration.Incomplete, topics)) == 0 && m.keepsUp(s)
 	})
-	m.expectLocked(topics)
+	m.expectLocked(m.new, topics)
 	m.note("%v stop on the source", users)
 	paused := time.Now()
-	for _, app := range apps {
-		app.stop()
-	}
-	m.stopped = append(m.stopped, users...)
+	stopAll(apps)
 	m.follow("the offsets have arrived", func(s api.LinkStatus) bool {
 		return !slices.ContainsFunc(apps, func(app *moveApp) bool {
 			return app.group != "" && !slices.Contains(s.Migration.OffsetsArrived, app.group)
 		})
 	})
 	m.follow("the wave has moved", func(s api.LinkStatus) bool {
-		// The status asks to make sure that the producers have stopped. On a busy machine, a running one can seem idle.
-		isSafe := !slices.ContainsFunc(s.Migration.CanMove, func(topic string) bool { return !slices.Contains(m.stopped, userOf(topic)) })
+		// The status asks to make sure that the producers have stopped. Those of other waves are only idle.
+		idle := missingIn(topics, s.Migration.CanMove)
+		ready, line := missingIn(idle, s.Migration.CanMove), strings.Join(missingIn(idle, strings.Fields(s.NextCommand)), " ")
 		switch {
-		case !isSafe, !strings.HasPrefix(s.NextCommand, "hawser mirror promote"):
+		case len(ready) == 0, !strings.HasPrefix(line, "hawser mirror promote"):
 		case accident != nil:
-			m.interrupt(s.NextCommand, s.Migration.CanMove[0], accident)
+			m.interrupt(line, ready[0], accident)
 			accident = nil
 		default:
-			m.must(s.NextCommand)
+			m.must(line)
 		}
 		return len(missingIn(s.Migration.Incomplete, topics)) == len(topics)
 	})
-	for _, app := range apps {
-		app.stop = app.start(m.new.logins)
-	}
+	startOn(m.new, apps)
 	m.note("%v start on the target with %d topics, after a pause of %v", users, len(topics), time.Since(paused).Round(time.Second))
 	m.awaitWork()
 	m.follow("the status no longer names the groups", func(s api.LinkStatus) bool {
@@ -285,12 +324,12 @@ func (m *realMove) wave(users []string, accident func(), apps ...*moveApp) {
 	})
 }
 
-// expectLocked tries to write to the target too early.
-func (m *realMove) expectLocked(topics []string) {
+// expectLocked tries to write to a target too early.
+func (m *realMove) expectLocked(k moveKafka, topics []string) {
 	ctx, cancel := context.WithTimeout(testContext(m.t), pushPatience)
 	defer cancel()
 	for _, topic := range topics {
-		client := m.client(m.new.logins, userOf(topic), kgo.DisableIdempotentWrite())
+		client := m.client(k.logins, userOf(topic), kgo.DisableIdempotentWrite())
 		if err := client.ProduceSync(ctx, &kgo.Record{Topic: topic, Key: []byte("early")}).FirstErr(); !errors.Is(err, kerr.TopicAuthorizationFailed) {
 			m.t.Errorf("a write to %s before its promotion gets %v", topic, err)
 		}
