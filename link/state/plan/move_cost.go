@@ -121,16 +121,26 @@ type MoveCost struct {
 // effort is the work for some partitions, and the time that the slowest needs even if it is alone.
 type effort struct {
 	work
-	slowest float64 // in ns
+	slowest  float64 // in ns
+	heaviest float64 // the most work for the leader of one partition, in ns
+}
+
+// effortOf returns that of one partition, which also waits for some ns. Each follower has about as much to do as the leader: it fetches each append,
+// and cleans its own log. Only the leader's check of the fillers below a log start is not repeated.
+func (t MoveTopic) effortOf(w work, belowStart int64, waits float64) effort {
+	followers := work{there: w.there}
+	w = w.plus(float64(belowStart), startWork)
+	return effort{w.plus(float64(max(t.Replicas-1, 0)), followers), w.here + w.there + waits, w.there}
 }
 
 func (e effort) and(other effort) effort {
-	return effort{e.plus(1, other.work), max(e.slowest, other.slowest)}
+	return effort{e.plus(1, other.work), max(e.slowest, other.slowest), max(e.heaviest, other.heaviest)}
 }
 
-// time assumes one core for hawser, and one on each broker of the target.
+// time assumes one core for hawser, and one on each broker of the target. The broker with the heaviest partition has its share of the others too.
 func (e effort) time(in MoveSetting) time.Duration {
-	return time.Duration(min(max(e.here+e.there/float64(max(in.Brokers, 1)), e.slowest), float64(100*forecastMax)))
+	busiest := e.heaviest + (e.there-e.heaviest)/float64(max(in.Brokers, 1))
+	return time.Duration(min(max(e.here+busiest, e.slowest), float64(100*forecastMax)))
 }
 
 // Cost estimates one topic.
@@ -159,10 +169,9 @@ func (t MoveTopic) offsetCost(s Survey, fills bool, trip float64) MoveCost {
 	markers := s.Markers(fills)
 	c := MoveCost{BelowStart: min(max(int64(s.Start), 0), costMost), Fillers: max(s.Empty-markers.Empty, 0), Markers: markers.Empty}
 	c.FillerBytes = int64(min(float64(c.BelowStart)*ownFillerBytes, segmentBytes) + float64(c.Fillers)*t.Sample.fillerBytes())
-	w := work{}.plus(float64(c.BelowStart), startWork).plus(float64(c.Fillers), fillerWork).plus(float64(c.Markers), markerWork).
-		plus(float64(markers.Runs), runWork)
+	w := work{}.plus(float64(c.Fillers), fillerWork).plus(float64(c.Markers), markerWork).plus(float64(markers.Runs), runWork)
 	trips := 2*markers.Runs + c.Markers/MarkersAtOnce + (c.BelowStart+c.Fillers)/FillersAtOnce
-	c.offsets = effort{w, w.here + w.there + float64(trips)*trip}
+	c.offsets = t.effortOf(w, c.BelowStart, float64(trips)*trip)
 	return c
 }
 
@@ -179,8 +188,7 @@ func (t MoveTopic) recordEffort(bytes, trip float64, partitions int) effort {
 			batches = bytes / size
 		}
 	}
-	w = w.plus(batches, batchWork)
-	return effort{w, w.here + w.there + batches*trip}
+	return t.effortOf(w.plus(batches, batchWork), 0, batches*trip)
 }
 
 // Plus adds two costs.

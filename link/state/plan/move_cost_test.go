@@ -40,3 +40,14 @@ func TestMarkersMustExceedBothLimits(t *testing.T) {
 		}
 	}
 }
+
+func TestAHighStartSharesItsBrokerWithOtherReplicas(t *testing.T) {
+	in := MoveSetting{Brokers: 3}
+	high := MoveTopic{Parts: []Bounds{{Start: 2e9, Stable: 2e9}}, Replicas: 3}.Cost(in)
+	beside := func(replicas int16) time.Duration {
+		return high.Plus(MoveTopic{Parts: []Bounds{{Stable: 1e6}}, Bytes: 30e9, Replicas: replicas}.Cost(in)).Time(in)
+	}
+	if beside(1) < high.Time(in)+time.Minute || beside(3) < beside(1)+time.Minute {
+		t.Errorf("alone %v, beside one replica %v, and beside three %v", high.Time(in), beside(1), beside(3))
+	}
+}
