@@ -37,6 +37,9 @@ func (j *judging) progressOf(topics []Topic) *plan.CopyProgress {
 // leftToTarget returns the time of the slowest of three: the mirror topics, one copy, and the bytes of all copies. It is nil without any rate.
 func (j *judging) leftToTarget() *time.Duration {
 	topics := those(j.topics, func(t Topic) bool { return j.awaitsTarget(t) && j.Target.Topics[t.Name].Problem.Code == "" })
+	if j.isBulkUnmeasured(topics) {
+		return nil
+	}
 	var left time.Duration
 	isKnown := len(topics) > 0
 	for _, t := range topics {
@@ -58,6 +61,21 @@ func (j *judging) leftToTarget() *time.Duration {
 		return nil
 	}
 	return &left
+}
+
+// isBulkUnmeasured reports whether nearly all bytes to come are in copies without a rate. That of the small ones says nothing about them.
+func (j *judging) isBulkUnmeasured(topics []Topic) bool {
+	var measured, unmeasured int64
+	for _, t := range topics {
+		switch c := j.Target.Topics[t.Name]; {
+		case c.Progress == nil:
+		case c.Left == nil && c.Progress.Rate == 0:
+			unmeasured += c.Progress.Bytes - c.Progress.Copied
+		default:
+			measured += c.Progress.Bytes
+		}
+	}
+	return unmeasured/20 > measured
 }
 
 func (j *judging) addProgress(flow *api.TargetFlow, topics []Topic) {
