@@ -9,6 +9,9 @@ import { state } from "./state.js";
 
 const rowsMax = 50;
 
+/** @param {number} ms */
+const timeLeft = (ms) => "about " + long(Math.max(ms, 1000)) + " left";
+
 /** targetFigures has the cells for lag and RPO. @param {TargetCopy} c */
 export const targetFigures = (c) => c.problem ? ["–", "–"] : [c.lag === null ? "unknown" : count(c.lag), seconds(c.rpo_ms)];
 
@@ -16,7 +19,7 @@ export const targetFigures = (c) => c.problem ? ["–", "–"] : [c.lag === null
 export function targetWords(c) {
   if (c.problem) return "problem on the target";
   if (c.caught_up) return "the target has caught up";
-  return "copying to the target" + (c.left_ms ? ", about " + long(c.left_ms) + " left" : "");
+  return "copying to the target" + (c.left_ms ? ", " + timeLeft(c.left_ms) : "");
 }
 
 /** drawCopy shows the progress while the target catches up with some topics. @param {import("./types.js").LinkPage} page */
@@ -27,7 +30,7 @@ export function drawCopy({ status, mirrors }) {
   Object.assign(bar, { max: total, value: copied });
   bar.setAttribute("aria-label", "Bytes on the target");
   if (flow.bytes_per_second) words.push(rate(flow.bytes_per_second));
-  words.push(flow.left_ms ? "about " + long(flow.left_ms) + " left" : "time left unknown");
+  words.push(flow.left_ms ? timeLeft(flow.left_ms) : "time left unknown");
   return make("div", "padded", make("p", "progress", bar, words.join(" · ")));
 }
 

@@ -40,9 +40,16 @@ export function topicMood(m) {
   return falters(m) || isCopying ? "wait" : mood(m.mirror_status);
 }
 
-// topicState has the status of a mirror topic as REST and the command line name it, and what that means.
+// badgeWord is the status as REST and the command line name it. In a move, ACTIVE and STOPPED can read as the opposite of what the target does.
 /** @param {import("./types.js").Mirror} m */
-export const topicState = (m) => make("span", "state", make("span", "badge " + topicMood(m), m.mirror_status), " ",
+function badgeWord(m) {
+  if (m.mirror_status === "ACTIVE" && m.target?.problem) return "PROBLEM";
+  return m.mirror_status === "STOPPED" && m.target_link && !m.target ? "MOVED" : m.mirror_status;
+}
+
+// topicState has the status of a mirror topic, and what that means.
+/** @param {import("./types.js").Mirror} m */
+export const topicState = (m) => make("span", "state", make("span", "badge " + topicMood(m), badgeWord(m)), " ",
   make(m.mirror_status === "STOPPED" ? "b" : "span", "", plainWord(m))); // alone, STOPPED reads as an outage
 
 // bothWays reports whether a link is bidirectional, so that its topics can be reversed and restored.

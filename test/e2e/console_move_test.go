@@ -43,7 +43,7 @@ func TestConsole_MoveToAnotherKafka(t *testing.T) {
 		p.sees("the address of the target (bootstrap.servers=" + to.Bootstrap())
 		p.inspects(fmt.Sprint("move-plan-", i))
 		p.follows("Confirm: promote")
-		p.sees(fmt.Sprint(i+1, " of 2 topics ha"), "writable on the target")
+		p.sees(fmt.Sprint(i+1, " of 2 topics ha"), "MOVED", "writable on the target")
 		p.seesLive([]string{"east,north", "north"}[i])
 		w.write(to.Bootstrap())
 		w.read(to.Bootstrap())
