@@ -137,7 +137,7 @@ func (c *Cluster) addressOf(ctx context.Context, broker int32) (string, error) {
 	if address, ok = c.brokers[broker]; ok {
 		return address, nil
 	}
-	return "", kafka.Errorf(kafka.BrokerNotAvailable, "the source's metadata does not name broker %d", broker)
+	return "", kafka.Errorf(kafka.BrokerNotAvailable, "broker %d of the other cluster is not in its metadata, so it may be down", broker)
 }
 
 // askAny sends a request to one broker after another until one responds, with a short delay between them: first to those in the last

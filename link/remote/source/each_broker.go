@@ -126,7 +126,7 @@ collect:
 		}
 	}
 	if len(answers) == 0 {
-		return nil, cmp.Or(failure, errors.New("the source names no broker"))
+		return nil, cmp.Or(failure, errors.New("the other cluster names no broker"))
 	}
 	slices.SortFunc(answers, func(a, b plan.Answer[T]) int { return cmp.Compare(a.Broker, b.Broker) })
 	return answers, nil

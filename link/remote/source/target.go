@@ -191,7 +191,7 @@ func (c *Cluster) HasCleaner(ctx context.Context) bool {
 func (c *Cluster) brokerConfigs(ctx context.Context, names ...string) (none kmsg.DescribeConfigsResponseResource, _ error) {
 	brokers := c.BrokerIDs()
 	if len(brokers) == 0 {
-		return none, kafka.Errorf(kafka.BrokerNotAvailable, "no broker of the source is known yet")
+		return none, kafka.Errorf(kafka.BrokerNotAvailable, "no broker of the other cluster is known yet")
 	}
 	resp, err := c.askBroker(ctx, brokers[0], &kmsg.DescribeConfigsRequest{Resources: []kmsg.DescribeConfigsRequestResource{
 		{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: strconv.Itoa(int(brokers[0])), ConfigNames: names}}})
