@@ -97,10 +97,18 @@ func (c *CopiedOffset) Observe(s GroupSides) {
 	if s.Source.AtStart { // the target may still have the records that the source has deleted
 		committed = min(committed, s.Source.Commit)
 	}
-	isAhead := c.Unordered && c.Moved && s.There.Progress() > committed
+	movedUnseen := c.Unordered && c.Moved
+	isAhead := movedUnseen && s.There.Progress() > committed
 	isUnclear := changed && isAhead || c.Source == nil && s.Want.Progress() < c.Progress()
-	if s.Short && isUnclear { // until the target has the records
+	// At the log start, only its later jobs show that a share group has worked on the source.
+	mayHaveWorked := movedUnseen && s.Source.Raised && s.Source.State.Finished() > 0
+	if s.Short && (isUnclear || mayHaveWorked) { // until the target has the records
 		return
+	}
+	hasMoreFinished := c.Moved && s.Source.Raised && s.Want.Finished() > c.Finished // retention only lowers that number
+	lacksJobs := s.isPlaced() && s.There.From(s.Want.Start).Progress() < s.Want.Progress()
+	if lacksJobs && (mayHaveWorked || hasMoreFinished) {
+		changed, isAhead = true, false
 	}
 	if changed && !isAhead || plant.On("pushed-group-rewound") {
 		c.Moved, c.Owed, c.Dated, c.Own, c.Due = false, false, false, nil, true
