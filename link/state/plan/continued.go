@@ -38,7 +38,8 @@ func FindLock(f LockFacts) (found FoundLock) {
 	readers, stopsReaders := f.denies(aclRead, extra)
 	var allows []ACL
 	// Beside copied ACLs, an ALLOW for hawser keeps its access, and is no lock.
-	passLocks := f.MayBeOpen && slices.Contains(extra, pass[0]) && (len(f.Target) == 1 || slices.Contains(extra, ReadAll(f.Topic)))
+	hasFormOfLock := len(f.Target) == 1 || slices.Contains(extra, ReadAll(f.Topic))
+	passLocks := f.MayBeOpen && slices.Contains(extra, pass[0]) && hasFormOfLock
 	for _, a := range append(pass, ReadAll(f.Topic)) {
 		if passLocks && slices.Contains(extra, a) {
 			allows = append(allows, a)
@@ -49,7 +50,8 @@ func FindLock(f LockFacts) (found FoundLock) {
 		return a.LetsWrite(f.Topic) && a.Principal != f.Principal
 	})
 	closesAlone := len(allows) > 0 && len(allows) == len(f.Target)
-	found.Closed = stopsWriters && (len(writers) > 0 || withheld || closesAlone)
+	hasSignOfMove := len(writers) > 0 || withheld || closesAlone
+	found.Closed = stopsWriters && hasSignOfMove
 	if found.Closed {
 		found.Complete = slices.Concat(writers, allows)
 	}
@@ -80,8 +82,9 @@ func (o OriginalConfigs) Leftovers(there Target) (names []string) {
 			now, isSet := there.Set[name]
 			isSubstitute := isRetention(name) && (now == nearlyEndlessMs || now == nearlyEndlessBytes)
 			isTemporary := SameValue(now, value) || isSubstitute
-			isCopys := isSet && isTemporary && (name != cleanupPolicy || Compacts(o.Values[name]))
-			if original, known := o.Values[name]; isCopys && known && !SameValue(now, original) {
+			copyChangesIt := name != cleanupPolicy || Compacts(o.Values[name])
+			isSetByCopy := isSet && isTemporary && copyChangesIt
+			if original, known := o.Values[name]; isSetByCopy && known && !SameValue(now, original) {
 				names = append(names, name)
 			}
 		}

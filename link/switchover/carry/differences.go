@@ -38,10 +38,11 @@ func (v groupView) compare(p *GroupPlan, onSource []plan.GroupPosition, members 
 		delete(unmet, key)
 		isThere := s.There.Start != kafka.NoOffset || at.changes // it is copied again until offset sync has missed it too
 		isOnlyThere := now == nil && !subscribed[at.group] && isThere
+		mustChange := at.changes && (at.Due || at.Owed)
 		switch {
 		case at.Owed && at.Own == nil:
 			found.Lost = append(found.Lost, at.group)
-		case at.changes && runs && (at.Due || at.Owed):
+		case mustChange && runs:
 			found.InUse = append(found.InUse, at.group)
 		case v.isBehind(at, now, runs):
 			found.Behind = append(found.Behind, at.group)
@@ -71,7 +72,8 @@ func (p *GroupPlan) dated() (groups []string) {
 		if at.Dated && !at.Owed {
 			groups = append(groups, at.group)
 		}
-		hasLeft[at.group] = hasLeft[at.group] || at.Moved && at.Own != nil && !at.Dated
+		hasNewPosition := at.Moved && at.Own != nil && !at.Dated
+		hasLeft[at.group] = hasLeft[at.group] || hasNewPosition
 	}
 	return slices.DeleteFunc(distinct(groups), func(group string) bool { return hasLeft[group] })
 }

@@ -65,7 +65,8 @@ func (r *repairRun) lookAround(ctx context.Context, debts []*debt) (err error) {
 	*s = surroundings{inputs: map[string]map[string]bool{}, groups: map[string]bool{}, exact: map[string]bool{}, groupOf: map[kafka.ProducerID]string{},
 		accidents: map[*debt]*accident{}}
 	debts = slices.DeleteFunc(slices.Clone(debts), func(d *debt) bool {
-		isKnowable := d.kind == lostEnd || d.kind == unmirrored && (!stopped(d) || r.down == nil)
+		isKnownOutage := d.kind == unmirrored && (!stopped(d) || r.down == nil)
+		isKnowable := d.kind == lostEnd || isKnownOutage
 		return d.Err != nil || len(d.parts) == 0 || !isKnowable
 	})
 	s.theirs = r.groups
@@ -280,7 +281,8 @@ func (s *surroundings) wentBack(a *accident, group string, task int32) bool {
 		}
 	}
 	_, lacks := s.lacksInput(a, group, task)
-	return lacks && some && (all || !s.repartitions(group))
+	lostState := some && (all || !s.repartitions(group))
+	return lacks && lostState
 }
 
 // anyWentBack is wentBack for any task.
@@ -313,7 +315,8 @@ func (s *surroundings) ofOwn(a *accident, tp kafka.TopicPartition, advised bool)
 // rereading reports whether a group without transactions reads again, and may be the writer of a topic. One that reads the topic is not.
 func (s *surroundings) rereading(a *accident, topic string) bool {
 	for group := range s.groups {
-		if !s.exact[group] && !s.inputs[group][topic] && (a.back[group] || s.anyWentBack(a, group)) {
+		mayBeWriter := !s.exact[group] && !s.inputs[group][topic]
+		if mayBeWriter && (a.back[group] || s.anyWentBack(a, group)) {
 			return true
 		}
 	}
@@ -328,7 +331,9 @@ func (s *surroundings) writesAgain(a *accident, producer kafka.ProducerID) bool 
 	}
 	for tp, commits := range s.theirs.commits {
 		_, hit := a.hit[tp]
-		if _, reads := commits[group]; reads && hit && a.beyond[group] && !slices.Contains(s.own[group], tp.Topic) && !s.wentBack(a, group, tp.Partition) {
+		_, reads := commits[group]
+		isHitInput := reads && hit && !slices.Contains(s.own[group], tp.Topic)
+		if isHitInput && a.beyond[group] && !s.wentBack(a, group, tp.Partition) {
 			return false
 		}
 	}
