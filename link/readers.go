@@ -131,6 +131,7 @@ func (e *execution) askReaders(ctx context.Context, img *meta.Image, names []str
 	ahead, err := r.tasks.Ahead(ctx)
 	w.aboutGaps(mirror.GroupAhead, ahead, "These groups have read further here than on the source, and keep that position: %s. If that was only a "+
 		"test, first delete them on this cluster.")
+	w.aboutOldShares(ctx, r, list)
 	if !promotes {
 		w.aboutDoubts(ctx, r.tasks)
 		return w

@@ -2,6 +2,8 @@ package link
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/hawserio/hawser/kafka"
@@ -10,6 +12,7 @@ import (
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/carry"
+	"github.com/hawserio/hawser/meta"
 )
 
 // remarksShown is how many groups of a topic get their commands in a warning.
@@ -75,5 +78,29 @@ func (e *execution) warnOfTargetGroups(ctx context.Context, r *runner, list []st
 		if err != nil && !found.Target.Compared {
 			w.about(topic, mirror.DiffersFromSource, []string{aboutTarget.Replace(err.Error())}, "The groups cannot be compared with those of the target: %s")
 		}
+	}
+}
+
+// aboutOldShares names the share groups that this cluster has, and that the push has last seen on neither Kafka. No sync deletes their states, and
+// a topic that opens after a restart gets those of this cluster (rule G8).
+func (w readerWarnings) aboutOldShares(ctx context.Context, r *runner, list []stored.Mirror) {
+	img := r.ls.env.Metadata.Image()
+	target := stored.TargetOf(img, r.id)
+	if target == nil {
+		return
+	}
+	states, _ := leaders.SharesOn(ctx, r.ls.broker, list) // a warning must not keep a topic from opening
+	byTopic := map[string][]string{}
+	for _, group := range slices.Sorted(maps.Keys(states)) {
+		for _, s := range states[group] {
+			rec := img.Pushes[meta.PushID(target.ID, img.TopicIDs[s.Topic])]
+			if rec != nil && len(rec.Merged().Copied[group]) == 0 {
+				byTopic[s.Topic] = append(byTopic[s.Topic], group)
+			}
+		}
+	}
+	for topic, groups := range byTopic {
+		w.about(topic, mirror.DiffersFromSource, slices.Compact(groups), "Hawser has positions of these share groups, and the target may get them: %s. "+
+			"If one was deleted in order to start again, delete it on the target when the topic has moved.")
 	}
 }

@@ -85,8 +85,10 @@ func (c *CopiedOffset) Progress() kafka.Offset { return c.Offset + kafka.Offset(
 
 // Observe notes what the group has done on both clusters since the last look.
 func (c *CopiedOffset) Observe(s GroupSides) {
-	c.Dated = c.Dated && c.Own != nil && (!s.isPlaced() || c.isAtOwn(s))
-	if s.isPlaced() && (c.Owed || !c.Moved && !c.isCopy(s)) {
+	keepsOwn := c.Own != nil && (!s.isPlaced() || c.isAtOwn(s))
+	c.Dated = c.Dated && keepsOwn
+	hasLeftCopy := !c.Moved && !c.isCopy(s)
+	if s.isPlaced() && (c.Owed || hasLeftCopy) {
 		c.Moved, c.Owed, c.Unordered = true, false, c.Unordered || s.Unwatched && !c.Owed
 	}
 	if s.Source == nil {
@@ -99,7 +101,8 @@ func (c *CopiedOffset) Observe(s GroupSides) {
 	}
 	movedUnseen := c.Unordered && c.Moved
 	isAhead := movedUnseen && s.There.Progress() > committed
-	isUnclear := changed && isAhead || c.Source == nil && s.Want.Progress() < c.Progress()
+	mayHaveGoneBack := c.Source == nil && s.Want.Progress() < c.Progress()
+	isUnclear := changed && isAhead || mayHaveGoneBack
 	// At the log start, only its later jobs show that a share group has worked on the source.
 	mayHaveWorked := movedUnseen && s.Source.Raised && s.Source.State.Finished() > 0
 	if s.Short && (isUnclear || mayHaveWorked) { // until the target has the records
@@ -135,7 +138,8 @@ func (c *CopiedOffset) WasOnSource() bool { return c.Offset != kafka.NoOffset ||
 func (c *CopiedOffset) isCopy(s GroupSides) bool {
 	isLast := s.There.Start == c.Offset && s.There.Finished() <= c.Finished
 	isLate := s.Doubted && s.There.Start < max(c.Offset, s.Want.Start)
-	return s.There.Progress() == c.Replaces || !s.HasEpoch && (isLast || isLate)
+	wasSent := !s.HasEpoch && (isLast || isLate)
+	return wasSent || s.There.Progress() == c.Replaces
 }
 
 // hasChanged reports whether the group has really committed on the source.
@@ -152,7 +156,9 @@ func (c *CopiedOffset) hasChanged(s GroupSides) bool {
 	case c.Share && s.Source.Raised: // it has no commit apart from its state, which retention takes forward
 		return s.Source.State.Progress() < *c.Source && !s.Source.Lowered
 	}
-	return s.Source.Commit > *c.Source && !s.Source.Raised || s.Source.Commit < *c.Source && !s.Source.Lowered
+	wentOn := s.Source.Commit > *c.Source && !s.Source.Raised
+	wentBack := s.Source.Commit < *c.Source && !s.Source.Lowered
+	return wentOn || wentBack
 }
 
 // Place returns the state that the target must have, unless it keeps its own. It follows Observe. groupMoved says that any partition of the group
@@ -170,16 +176,29 @@ func (c *CopiedOffset) Place(s GroupSides, groupMoved bool) (_ ranges.Snapshot, 
 		return NoShare(), false
 	}
 	follows := c.follows(s, groupMoved)
-	if !follows && (!c.Moved || s.Short && c.Source == nil) {
+	c.settleRaised(s, follows)
+	isUndecided := s.Short && c.Source == nil
+	if !follows && (!c.Moved || isUndecided) {
 		return NoShare(), false
 	}
 	differs := follows && !s.There.Equal(s.Want)
-	c.Due = follows && (s.Short || differs && (c.Due || len(s.Want.Ranges) > 0))
+	awaitsWrite := differs && (c.Due || len(s.Want.Ranges) > 0)
+	c.Due = follows && (s.Short || awaitsWrite)
 	c.Offset, c.Finished, c.Replaces = s.Want.Start, s.Want.Finished(), kafka.NoOffset
 	if differs {
 		c.Replaces = s.There.Progress()
 	}
 	return s.Want, follows
+}
+
+// settleRaised notes the progress of a share group at the log start, if the target gets or has it. Observe takes that for no commit, and
+// OnlyOnSource would take it for one after the move.
+func (c *CopiedOffset) settleRaised(s GroupSides, follows bool) {
+	isSourcesOwn := c.Share && s.Source.Raised && !s.Source.Lowered
+	arrives := follows || !s.Short && s.There.Progress() >= s.Want.Progress()
+	if isSourcesOwn && arrives && c.Source != nil {
+		c.Source = new(max(*c.Source, s.Source.Commit))
+	}
 }
 
 // follows reports whether the target gets the position of the source.
@@ -266,7 +285,8 @@ func (c *CopiedOffset) LoseRecords(from kafka.Offset) {
 // Matters is false if forgetting the partition changes no later decision.
 func (c *CopiedOffset) Matters(s GroupSides, groupMoved bool) bool {
 	hasPosition := s.Source != nil || s.isPlaced() || c.Own != nil
-	return hasPosition || c.Owed || groupMoved && c.WasOnSource()
+	staysDeleted := groupMoved && c.WasOnSource()
+	return hasPosition || c.Owed || staysDeleted
 }
 
 // OnlyOnSource reports whether a group has committed on the source since its topic has moved, and would not continue there on the target (rule

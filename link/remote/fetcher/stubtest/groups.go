@@ -39,6 +39,7 @@ func (c *Cluster) DeleteGroup(group string) {
 	defer c.lock()()
 	delete(c.members, group)
 	c.deleteOffsets(func(name string, _ kafka.TopicPartition) bool { return name == group })
+	c.deleteShares(group)
 }
 
 // Groups returns the names of all groups, sorted.

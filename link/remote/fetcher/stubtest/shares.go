@@ -37,7 +37,21 @@ func (c *Cluster) isShareGroup(group string) bool {
 }
 
 func (c *Cluster) storeShare(k ranges.Key, s ranges.Snapshot) kafka.ErrorCode {
-	key, value := (&ranges.Record{Key: k, Snapshot: s}).Encode(nowMs())
+	return c.storeShareRecord(ranges.Record{Key: k, Snapshot: s})
+}
+
+func (c *Cluster) deleteShares(group string) {
+	for _, q := range c.parts() {
+		key := c.shareKey(group, at(q.name, int32(slices.Index(q.parts, q))))
+		if _, is := c.shares[key]; is {
+			c.storeShareRecord(ranges.Record{Key: key, Deleted: true})
+		}
+	}
+}
+
+func (c *Cluster) storeShareRecord(r ranges.Record) kafka.ErrorCode {
+	k := r.Key
+	key, value := r.Encode(nowMs())
 	return c.store(kafka.ShareStateTopic, fmt.Sprintf("%s:%s:%d", k.Group, k.Topic, k.Partition), noProducer, batch.Record{Key: key, Value: value})
 }
 
