@@ -151,6 +151,8 @@ type PushMerge struct {
 	Confirmed []ACL `json:"confirmed,omitempty"`
 	// Left says that the operator has left the topic to the target as it is there.
 	Left bool `json:"left,omitempty"`
+	// Uncounted says that retention had hidden the end of its copy by then, so Parts can include records that the target has never got (rule G10).
+	Uncounted bool `json:"uncounted,omitempty"`
 }
 
 // PushFill says which offsets of a compacted topic get fillers, and how far their removal is (rule F12).

@@ -33,9 +33,12 @@ type outside struct {
 
 // Outside returns the part of Count that no repair can deliver, and what keeps the last look from being complete.
 func (w *Watcher) Outside(rec *meta.Mirror) plan.Outside {
+	push := stored.MovePush(w.Broker.Metadata.Image(), rec)
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.outside[stopOf(rec)].Outside
+	o := w.outside[stopOf(rec)].Outside
+	o.Uncounted = push != nil && push.Merged().Uncounted
+	return o
 }
 
 // movedTopics describes the sources of the topics that have stopped for a target. Each has an entry.

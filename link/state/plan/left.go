@@ -29,6 +29,8 @@ type Outside struct {
 	Recreated bool
 	// Unknown says why the source may have more records than were counted, in any partition.
 	Unknown string
+	// Uncounted says that no look at the source can tell, because the end of the copy is unknown.
+	Uncounted bool
 }
 
 // MovingTopic is a topic of a move. Address has the bootstrap servers of its target.
@@ -57,6 +59,11 @@ func (t MovingTopic) Outside(o Outside) (texts []string) {
 	if o.Unknown != "" {
 		texts = append(texts, fmt.Sprintf("It is unknown whether the source has more records of the moved topic '%s': %s. To give such records up, run %s.",
 			t.Name, strings.TrimSuffix(o.Unknown, "."), t.acknowledge(RecordsStranded, t.Name)))
+	}
+	if o.Uncounted {
+		texts = append(texts, fmt.Sprintf("It is unknown whether the target has got all records of the moved topic '%s', because retention has "+
+			"removed those that show where the copy ended. First run any advised repair. Then look on the source for other records from after the "+
+			"promotion, copy those that you need, and run %s.", t.Name, t.acknowledge(RecordsStranded, t.Name)))
 	}
 	return texts
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/state/mirror"
@@ -40,7 +41,7 @@ func (e *execution) decide(ctx context.Context, img *meta.Image, out *Outcome) b
 	case !stored.AwaitsCommand(old) && s.foreign.N == 0:
 		return false
 	case e.cmd.Verb == Complete:
-		change, err = e.leave(ctx, topic, s, out)
+		change, err = e.leave(ctx, topic, old, s, out)
 	case e.cmd.Verb == Create:
 		change, err = e.goOn(s, out)
 	default:
@@ -78,7 +79,7 @@ func (e *execution) goOn(s stakes, out *Outcome) (func(*meta.Push) error, error)
 }
 
 // leave ends a push where the pushed records of the target end. It copies no more records or group offsets.
-func (e *execution) leave(ctx context.Context, topic *meta.Topic, s stakes, out *Outcome) (func(*meta.Push) error, error) {
+func (e *execution) leave(ctx context.Context, topic *meta.Topic, old *meta.Push, s stakes, out *Outcome) (func(*meta.Push) error, error) {
 	if !s.exists {
 		return nil, fmt.Errorf("The target has no topic '%s'. To copy it again, run %s.", topic.Name, e.command("create", topic.Name))
 	}
@@ -98,9 +99,10 @@ func (e *execution) leave(ctx context.Context, topic *meta.Topic, s stakes, out 
 				"gone, fail it over first.", topic.Name)
 		}
 	}
-	if s.isBlurred {
-		out.warn("Retention has removed the records that show where the copy ended. So the status can miss records that the source has got " +
-			"since the promotion. Look at the times of its last records.")
+	isUncounted := slices.ContainsFunc(s.blurred, func(p int32) bool { return reached[topic.ID][p].Local > stored.PartOf(old, p).Local })
+	if isUncounted {
+		out.warn("Retention has removed the records that show where the copy ended. So it is unknown how many the source has got since the " +
+			"promotion. The status has an error until you acknowledge that.")
 	}
 	out.Changes = append(out.Changes, "Leave the topic to the target, with the records and group offsets that it has there. Remove what is left of "+
 		"its lock and temporary configs, and stop its mirror topic.")
@@ -111,7 +113,7 @@ func (e *execution) leave(ctx context.Context, topic *meta.Topic, s stakes, out 
 			parts[p].Local, parts[p].Target = at.Local, at.Target
 		}
 		rec.Parts, rec.Finish, rec.Target.ID = parts, true, s.id
-		rec.ChangeMerge(func(m *meta.PushMerge) { m.Left, m.HidesStart, m.Fill = true, false, nil })
+		rec.ChangeMerge(func(m *meta.PushMerge) { m.Left, m.Uncounted, m.HidesStart, m.Fill = true, isUncounted, false, nil })
 		for err == nil && !stored.StageOf(rec).Opened() {
 			err = stored.Apply(rec, plan.OnDone, e.broker.Now().UnixMilli())
 		}

@@ -44,8 +44,8 @@ type stakes struct {
 	foreign, dropped writer.Count
 	pushedEnds       []kafka.Offset // by partition
 	groups           []string
-	// isBlurred says that retention has removed what would show which records were pushed last.
-	isBlurred bool
+	// blurred has the partitions in which retention has removed what would show which records were pushed last.
+	blurred []int32
 }
 
 func (s stakes) String() string {
@@ -102,7 +102,9 @@ func (r *tracker) weigh(ctx context.Context, topic *meta.Topic, rec *meta.Push) 
 	})
 	for p, one := range parts {
 		isUncounted := rec.Method == string(plan.TranslateOffsets) && here[topic.ID][int32(p)].Start > stored.PartOf(rec, int32(p)).Local
-		s.isBlurred = s.isBlurred || one.isBlurred || isUncounted
+		if len(one.blurred) > 0 || isUncounted {
+			s.blurred = append(s.blurred, int32(p))
+		}
 		s.foreign, s.dropped, s.pushedEnds = s.foreign.Plus(one.foreign), s.dropped.Plus(one.dropped), append(s.pushedEnds, one.pushedEnds...)
 	}
 	isExact := isOnSource && rec.Method != string(plan.TranslateOffsets)
@@ -146,7 +148,9 @@ func weighPartition(remote source.Partition, rec *meta.Push, t plan.Target, p in
 		return c
 	}
 	s.pushedEnds, s.foreign = []kafka.Offset{end}, count(end, b.High, false)
-	s.isBlurred = end == b.Start && end > stored.PartOf(rec, p).Target
+	if end == b.Start && end > stored.PartOf(rec, p).Target {
+		s.blurred = []int32{p}
+	}
 	if rec.Error == string(mirror.TargetDiffers) { // a batch of the push can have landed after the first foreign one
 		s.foreign = s.foreign.Plus(count(compared, end, false))
 	}

@@ -34,6 +34,9 @@ type forgotten struct {
 	contents, keys map[uint64]copies
 	found, met     int
 	metTo          kafka.Offset // in the origin, exclusive
+	// isPartial says that the target has deleted offsets which may have had such records. asked counts the records that the run has looked for.
+	isPartial bool
+	asked     int
 }
 
 type copies struct {
@@ -52,8 +55,9 @@ func (j *job) hasDelivered(b batch.Batch) bool {
 	if plan.Pushed(b) {
 		return !b.IsControl() && !stored.MethodOf(j.moved).KeepsOffsets()
 	}
-	ofReplay := b.ProducerID() >= firstProducer && b.ProducerID() < repairProducer
-	return writtenWith(b, repairEpoch) || ofReplay && b.BaseSequence() == 0 && !b.IsTransactional()
+	hasReplayProducer := b.ProducerID() >= firstProducer && b.ProducerID() < repairProducer
+	isReplayed := hasReplayProducer && b.BaseSequence() == 0 && !b.IsTransactional()
+	return writtenWith(b, repairEpoch) || isReplayed
 }
 
 func identityOf(r batch.Record, ms int64) uint64 {
@@ -80,19 +84,23 @@ func (p *partitionRun) findForgotten() error {
 	if err := p.openLive(); err != nil {
 		return err
 	}
-	search, err := p.searchTarget()
+	search, from, err := p.searchTarget()
 	if err != nil {
 		return err
 	}
 	p.forgotten = &forgotten{search: search, contents: map[uint64]copies{}, keys: map[uint64]copies{}}
+	if len(search.Forgotten) > 0 {
+		from = min(from, search.Forgotten[0].From)
+	}
+	p.forgotten.isPartial = from < p.live.Start || p.live.Start > 0 && p.job.moved.Merged().Uncounted
 	return p.forgotten.read(p.job, p.live)
 }
 
-func (p *partitionRun) searchTarget() (search meta.Replay, err error) {
+func (p *partitionRun) searchTarget() (search meta.Replay, from kafka.Offset, err error) {
 	img := p.Broker.Metadata.Image()
 	search = stored.ReplayOf(img, p.job.topic.ID, p.partition, p.job.moved.Target.ID, kafka.NoOffset)
 	before, earlier := img.Replays[search.ID()], p.job.earlier[p.partition]
-	from := max(search.Done.Next, p.job.sinceOnTarget(p.partition))
+	from = max(search.Done.Next, p.job.sinceOnTarget(p.partition))
 	if before == nil && p.wasRepaired(img) { // below feature level 8, which stores no search
 		from = p.live.High
 	}
@@ -109,7 +117,7 @@ func (p *partitionRun) searchTarget() (search meta.Replay, err error) {
 	if p.writes() && (err == nil || errors.Is(err, errTime)) {
 		err = cmp.Or(p.store(before, search), err)
 	}
-	return search, err
+	return search, from, err
 }
 
 func (p *partitionRun) wasRepaired(img *meta.Image) bool {
@@ -167,7 +175,11 @@ func (f *forgotten) count(id uint64, r batch.Record, n int) {
 
 // take reports whether the target has a record of the origin. Each copy stands for one. In this method and the next ones, f can be nil.
 func (f *forgotten) take(r batch.Record) bool {
-	if f == nil || f.met == f.found {
+	if f == nil {
+		return false
+	}
+	f.asked++
+	if f.met == f.found {
 		return false
 	}
 	for _, id := range []uint64{identityOf(r, r.Timestamp), identityOf(r, restamped)} {
@@ -207,5 +219,9 @@ func (f *forgotten) beside(done meta.ReplayMark) []meta.Change {
 func (p *partitionRun) tellForgotten() {
 	if f := p.forgotten; f != nil && f.met > 0 {
 		p.warn("the target has %s already, which hawser has forgotten in a restore.", explain.Count(f.met, "record"))
+	}
+	if f := p.forgotten; f != nil && f.isPartial && f.asked > f.met {
+		p.warn("the target has deleted its records below offset %d. If hawser was restored from a backup, it cannot tell which of those it had "+
+			"delivered, and delivers them again.", p.live.Start)
 	}
 }

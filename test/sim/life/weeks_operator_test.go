@@ -19,6 +19,7 @@ const (
 	mayBeLive     = "may be live on the target"
 	deleteAdvice  = "If you delete the topic on the target"
 	expiredUnseen = "has deleted them already"
+	hiddenEnd     = "where the copy ended"
 	missedGap     = "before they were copied"
 )
 
@@ -88,7 +89,7 @@ func (k *weeks) remedy(s api.LinkStatus) (acted bool) {
 	for _, c := range s.Causes {
 		for _, t := range k.topics {
 			if regexp.MustCompile(`(^|[ ('])` + t.name + `[:,)'.]`).MatchString(c.Message) {
-				acted = k.remedyTopic(t, c) || acted
+				acted = k.remedyTopic(t, c, s.NextCommand) || acted
 			}
 		}
 	}
@@ -107,7 +108,7 @@ func (k *weeks) remedy(s api.LinkStatus) (acted bool) {
 	return true
 }
 
-func (k *weeks) remedyTopic(t *weekTopic, c api.Cause) (acted bool) {
+func (k *weeks) remedyTopic(t *weekTopic, c api.Cause, next string) (acted bool) {
 	switch has := func(text string) bool { return strings.Contains(c.Message, text) }; {
 	case has(missedGap):
 		t.gap = false
@@ -125,6 +126,9 @@ func (k *weeks) remedyTopic(t *weekTopic, c api.Cause) (acted bool) {
 		k.copyAgain(t)
 	case has(expiredUnseen) && k.forgotRepair:
 		k.count("expired records given up")
+		k.try("hawser link check prod --acknowledge RECORDS_STRANDED:%s", t.name)
+	case has(hiddenEnd) && t.retention > 0 && !strings.Contains(next, "link repair"):
+		k.count("unknown count acknowledged")
 		k.try("hawser link check prod --acknowledge RECORDS_STRANDED:%s", t.name)
 	case c.Code == "RECORDS_HELD_BACK" && t.isTable && k.forgotRepair: // the target has compacted them, and their keys have newer records
 		k.count("old values discarded")
