@@ -15,7 +15,7 @@ import (
 // ACLs returns all ACLs of the source, in a fixed order. It needs DESCRIBE on the cluster. If the source has
 // responded with an error, this is a kafka.Error, such as SECURITY_DISABLED without an authorizer.
 func (c *Cluster) ACLs(ctx context.Context) ([]plan.ACL, error) {
-	return readACLs(c.askAny(ctx, describeACLs))
+	return c.readACLs(c.askAny(ctx, describeACLs))
 }
 
 func describeACLs() kmsg.Request {
@@ -25,21 +25,21 @@ func describeACLs() kmsg.Request {
 	return req
 }
 
-func readACLs(resp kmsg.Response, err error) ([]plan.ACL, error) {
+func (c *Cluster) readACLs(resp kmsg.Response, err error) ([]plan.ACL, error) {
 	if err != nil {
 		return nil, err
 	}
 	answer := resp.(*kmsg.DescribeACLsResponse)
 	if code := kafka.ErrorCode(answer.ErrorCode); code == kafka.ClusterAuthorizationFailed {
 		// Kafka's own text only prints its request object.
-		return nil, kafka.Errorf(code, "the link's principal needs DESCRIBE on the source cluster to list its ACLs")
+		return nil, kafka.Errorf(code, "the link's principal needs DESCRIBE on the %s cluster to list its ACLs", c.side())
 	}
 	if answer.ErrorCode != 0 {
 		text := "it gave no reason"
 		if answer.ErrorMessage != nil {
 			text = *answer.ErrorMessage
 		}
-		return nil, kafka.Errorf(kafka.ErrorCode(answer.ErrorCode), "the source cannot list its ACLs: %s", text)
+		return nil, kafka.Errorf(kafka.ErrorCode(answer.ErrorCode), "the %s cannot list its ACLs: %s", c.side(), text)
 	}
 	var list []plan.ACL
 	for _, r := range answer.Resources {

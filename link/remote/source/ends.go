@@ -89,7 +89,7 @@ func (c *Cluster) byLeader(ctx context.Context, todo []*End, refresh bool) map[i
 	for topic, ends := range byTopic {
 		for _, e := range ends {
 			var leader fetcher.Leader
-			leader, e.Err = leaderOf(leaders[topic], failures[topic], e.TopicPartition)
+			leader, e.Err = c.leaderOf(leaders[topic], failures[topic], e.TopicPartition)
 			if e.Err == nil {
 				e.TopicID = leaders[topic].TopicID
 				out[leader.Broker] = append(out[leader.Broker], led{e, leader.Epoch})
@@ -99,15 +99,15 @@ func (c *Cluster) byLeader(ctx context.Context, todo []*End, refresh bool) map[i
 	return out
 }
 
-func leaderOf(leaders fetcher.Leaders, err error, tp kafka.TopicPartition) (fetcher.Leader, error) {
+func (c *Cluster) leaderOf(leaders fetcher.Leaders, err error, tp kafka.TopicPartition) (fetcher.Leader, error) {
 	switch {
 	case err != nil:
 		return fetcher.Leader{}, err
 	case tp.Partition < 0 || int(tp.Partition) >= len(leaders.List):
-		return fetcher.Leader{}, kafka.Errorf(kafka.UnknownTopicOrPartition, "source topic '%s' has %d partitions and no partition %d",
-			tp.Topic, len(leaders.List), tp.Partition)
+		return fetcher.Leader{}, kafka.Errorf(kafka.UnknownTopicOrPartition, "%s topic '%s' has %d partitions and no partition %d",
+			c.side(), tp.Topic, len(leaders.List), tp.Partition)
 	case leaders.List[tp.Partition].Broker < 0:
-		return fetcher.Leader{}, kafka.Errorf(kafka.LeaderNotAvailable, "source partition %s currently has no leader", tp)
+		return fetcher.Leader{}, kafka.Errorf(kafka.LeaderNotAvailable, "%s partition %s currently has no leader", c.side(), tp)
 	}
 	return leaders.List[tp.Partition], nil
 }

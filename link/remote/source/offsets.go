@@ -19,15 +19,10 @@ func (c *Cluster) askLeader(ctx context.Context, tp kafka.TopicPartition, build 
 		if err != nil {
 			return err
 		}
-		if int(tp.Partition) >= len(leaders.List) || tp.Partition < 0 {
-			failure = kafka.Errorf(kafka.UnknownTopicOrPartition, "source topic '%s' has %d partitions and no partition %d", tp.Topic,
-				len(leaders.List), tp.Partition)
-			continue // the partition may be newer than the cached list
-		}
-		leader := leaders.List[tp.Partition]
-		if leader.Broker < 0 {
-			failure = kafka.Errorf(kafka.LeaderNotAvailable, "source partition %s currently has no leader", tp)
-			continue
+		leader, err := c.leaderOf(leaders, nil, tp)
+		if err != nil {
+			failure = err
+			continue // the partition or its leader may be newer than the cached list
 		}
 		resp, err := c.askBroker(ctx, leader.Broker, build(leader.Epoch))
 		if err == nil {

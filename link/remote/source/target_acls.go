@@ -111,7 +111,7 @@ func (c *Cluster) hasACLs(ctx context.Context, broker int32, want map[plan.ACL]b
 	if len(want) == 0 {
 		return true, nil
 	}
-	list, err := readACLs(c.askBroker(ctx, broker, describeACLs()))
+	list, err := c.readACLs(c.askBroker(ctx, broker, describeACLs()))
 	if err != nil {
 		return false, err
 	}
