@@ -165,7 +165,8 @@ func (a *app) linkDelete() *cobra.Command {
 			"A move also removes its locks and temporary configs from the target, and the link that was created for that.",
 	}
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "validate the change without applying it")
-	cmd.Flags().BoolVar(&withMirrors, "with-live-mirrors", false, "delete the link even if it has mirror topics that are not STOPPED. These topics are failed over.")
+	cmd.Flags().BoolVar(&withMirrors, "with-live-mirrors", false, "delete the link even if it has mirror topics that are not STOPPED. These topics are failed over. "+
+		"In a move, it gives up, and they stay incomplete on the target.")
 	cmd.Flags().BoolVar(&quiet, "force", false, "no effect, accepted for compatibility with scripts. To delete a link with active mirror topics, use "+
 		"--with-live-mirrors.")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

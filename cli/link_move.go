@@ -77,6 +77,9 @@ func (a *app) agreeToNewMove(ctx context.Context, c *client.Client, link *client
 		set[acknowledgedKey] = withEntries(set[acknowledgedKey], shown)
 		link.Body.Configs = configData(set)
 	}
+	if link.ValidateOnly { // otherwise, the creation prints them
+		preview.Move.Warnings = append(preview.Move.Warnings, preview.Warnings...)
+	}
 	return a.agreeToMove(ctx, *preview.Move, link.ValidateOnly, yes)
 }
 

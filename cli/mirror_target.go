@@ -50,8 +50,10 @@ func onTarget(m api.Mirror) string {
 
 func targetLines(m api.Mirror) []string {
 	switch {
-	case m.Target == nil:
+	case onTarget(m) == "":
 		return nil
+	case m.Target == nil:
+		return []string{"The topic has moved, and accepts writes on the target."}
 	case m.Target.Problem != nil:
 		return []string{"On the target: " + clean(m.Target.Problem.ErrorMessage)}
 	}

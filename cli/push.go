@@ -25,7 +25,8 @@ func (a *app) pushCreate() *cobra.Command {
 	cmd := &cobra.Command{Use: "create <topic-1> [topic-2 …]", Short: "Start to copy topics into the target of a link",
 		Long: "Start to copy topics into the target of a link with the mode PUSH. The target can be Apache Kafka 2.8 or later.\n" +
 			"A managed service may refuse what a push needs. --dry-run asks it.\n" +
-			"Offsets, keys, values, headers and timestamps are kept. Batch headers, producer IDs and aborted records are not.",
+			"Offsets, keys, values, headers and timestamps are kept. Batch headers, producer IDs and aborted records are not.\n" +
+			"In a move, it continues a topic that the target has already, if that has the source's records at the same offsets.",
 		Example: "  hawser link create to-new --target-bootstrap-server new-1:9092 --sync-groups '*'\n  hawser push create orders --link to-new --wait"}
 	r.bind(cmd, "wait until the pushes have caught up")
 	r.bindLock(cmd)

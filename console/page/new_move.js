@@ -22,7 +22,8 @@ export function targetStep() {
 export function drawMove(plan) {
   /** @param {string} title @param {import("./types.js").PlanLine[]} lines @param {string} classes */
   const part = (title, lines, classes) => make("div", "part-of-plan " + (lines.length ? classes : ""), make("h3", "", title), lines.length ? drawLines("ul", lines) : make("p", "", "Nothing."));
-  const labelled = (/** @type {import("./types.js").PlanLine[]} */ lines) => lines.map((line) => ({ ...line, verb: line.verb + ":" }));
+  const namesTopics = ["Stops", "Differs"]; // their colon follows the names
+  const labelled = (/** @type {import("./types.js").PlanLine[]} */ lines) => lines.map((line) => namesTopics.includes(line.verb) ? line : { ...line, verb: line.verb + ":" });
   return [make("p", "", plan.summary), ...(plan.warnings || []).map((text) => make("p", "message bad", text)),
     make("div", "parts-of-plan", part("What it costs", labelled(plan.costs), ""), part("What the target refuses", labelled(plan.refusals), "loses"),
     part("What hawser does on the target", plan.steps, ""))];
