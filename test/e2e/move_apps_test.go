@@ -132,7 +132,7 @@ func (m *realMove) producer(user string, transactional bool) *moveApp {
 	return &moveApp{start: func(address string) func() {
 		var options []kgo.Opt
 		if transactional {
-			options = append(options, kgo.TransactionalID(user))
+			options = append(options, kgo.TransactionalID(user), kgo.TransactionTimeout(pushPatience)) // a broker can restart on a busy machine
 		}
 		client, ctx := m.client(address, user, options...), m.t.Context()
 		return m.repeat("the producer of "+user, client, func(context.Context) (err error) {

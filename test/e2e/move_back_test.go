@@ -101,7 +101,7 @@ func (m *realMove) bringBack(apps ...*moveApp) {
 	m.must(fmt.Sprintf("hawser link create back --source-bootstrap-server %s --config %s --target-bootstrap-server %s --target-config %s --auto-mirror 'sums-*' "+
 		"--config acl.sync.enable=false,quota.sync.enable=false,check.acknowledged=ACLS_NOT_SYNCED --yes%s", m.new.logins, m.loginFile("mover", ""),
 		m.old.logins, admin, m.size.flags))
-	m.awaitText("back", "continues it")
+	m.awaitOffer("back", names)
 	m.must("hawser link unfence move " + topics + " --wait")
 	m.must("hawser push create " + topics + " --link back-target --wait")
 	m.expectLocked(m.old, names)
@@ -126,10 +126,17 @@ func (m *realMove) bringBack(apps ...*moveApp) {
 
 func (m *realMove) moveAgain(apps ...*moveApp) {
 	m.must("hawser link update move --auto-mirror '" + m.filter + "'")
-	m.awaitText("move", "continues it")
+	m.awaitOffer("move", m.topicsOf("sums"))
 	m.must("hawser push create " + strings.Join(m.topicsOf("sums"), " ") + " --link move-target --wait")
 	m.wave([]string{"sums"}, nil, apps...)
 	m.awaitAudit(3)
+}
+
+// awaitOffer returns when a link has all of some topics, and its status offers to continue their copies.
+func (m *realMove) awaitOffer(link string, topics []string) {
+	m.followLink(link, "the status offers to continue", func(s api.LinkStatus) bool {
+		return len(missingIn(s.Migration.Incomplete, topics)) == 0 && strings.Contains(m.shown, "continues it")
+	})
 }
 
 // returnOffsets is the guide's step for an input that has never left the source.

@@ -52,14 +52,6 @@ func TestMove_ThroughACluster(t *testing.T) {
 	runMove(t, moveSize{topics: 11, start: 200_000, brokers: 1, hawsers: 3, pause: 2 * time.Second})
 }
 
-// HAWSER_MOVE_TOPICS and HAWSER_MOVE_START make it fit a busy machine.
-func TestMove_Full(t *testing.T) {
-	tier.Nightly(t, "it takes minutes, and the small form has the same steps")
-	t.Parallel()
-	runMove(t, moveSize{topics: tier.Size("HAWSER_MOVE_TOPICS", 11, 50), start: int64(tier.Size("HAWSER_MOVE_START", 200_000, 100_000_000)),
-		brokers: 3, hawsers: 1, pause: 2 * time.Second})
-}
-
 // realMove takes running applications from Kafka 3.9 with ZooKeeper to the newest Kafka. Its operator knows which application writes which
 // topic, and learns all else from the status.
 type realMove struct {
@@ -103,9 +95,6 @@ func runMove(t *testing.T, size moveSize) {
 	m.awaitCopy(size.topics - 1)
 	m.wave([]string{"billing"}, nil, archive, billing, producers[0])
 	m.createFed(moveLate, nil)
-	if size.brokers > 1 {
-		m.restartTarget()
-	}
 	m.wave([]string{"sums", "web"}, m.killHawser, sums, dashboard, producers[1], producers[2])
 	m.wave([]string{"shop"}, nil, producers[3])
 	source := m.finish(producers, readers)

@@ -183,18 +183,7 @@ func changelog(t *testing.T, h *Hawser, topic string, keys, spacing int) {
 func TestFailback_FinishesAlthoughConfigsAreRefused(t *testing.T) {
 	tier.Nightly(t, "it needs a Kafka with a policy. The simulator has the same rules")
 	t.Parallel()
-	dir, libs := t.TempDir(), tool(t, "HAWSER_KAFKA_LIBS")
-	jars, err := filepath.Glob(filepath.Join(libs, "*.jar"))
-	fatal(t, err)
-	for _, jar := range jars {
-		fatal(t, os.Symlink(jar, filepath.Join(dir, filepath.Base(jar))))
-	}
-	for _, line := range [][]string{{"javac", "-proc:none", "-cp", libs + "/*", "-d", dir, "testdata/StrictPolicy.java"},
-		{"jar", "cf", filepath.Join(dir, "policy.jar"), "-C", dir, "StrictPolicy.class"}} {
-		if out, err := exec.Command(line[0], line[1:]...).CombinedOutput(); err != nil {
-			t.Fatalf("%s: %v\n%s", line[0], err, out)
-		}
-	}
+	dir := libsWithPolicy(t, tool(t, "HAWSER_KAFKA_LIBS"), "StrictPolicy")
 	armed := filepath.Join(dir, "armed")
 	w := newPairTo(t, NewKafka(t, KafkaOptions{Brokers: 1, Libs: dir, Java: []string{"-Darmed=" + armed},
 		Properties: []string{"alter.config.policy.class.name=StrictPolicy"}}), nil)
@@ -213,4 +202,21 @@ func TestFailback_FinishesAlthoughConfigsAreRefused(t *testing.T) {
 	w.source = Client(t, w.k.Bootstrap()) // the topic has a new ID
 	produce(t, w.source, keyed("orders", "after", "c")...)
 	w.level("orders", 1)
+}
+
+// libsWithPolicy returns a folder with the jars of a Kafka, and one with a class of testdata.
+func libsWithPolicy(t *testing.T, libs, class string) string {
+	dir := t.TempDir()
+	jars, err := filepath.Glob(filepath.Join(libs, "*.jar"))
+	fatal(t, err)
+	for _, jar := range jars {
+		fatal(t, os.Symlink(jar, filepath.Join(dir, filepath.Base(jar))))
+	}
+	for _, line := range [][]string{{"javac", "-proc:none", "-cp", libs + "/*", "-d", dir, "testdata/" + class + ".java"},
+		{"jar", "cf", filepath.Join(dir, "policy.jar"), "-C", dir, class + ".class"}} {
+		if out, err := exec.Command(line[0], line[1:]...).CombinedOutput(); err != nil {
+			t.Fatalf("%s: %v\n%s", line[0], err, out)
+		}
+	}
+	return dir
 }
