@@ -3,6 +3,7 @@ package errcode
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/mirror"
@@ -38,8 +39,26 @@ func IsFinal(err error) bool {
 	return is && e.final
 }
 
-// Problem returns an error as a status shows it.
-func Problem(err error) plan.Problem { return plan.Problem{Code: Of(err), Text: err.Error()} }
+// restarting has further errors that a writer gets while a broker of the other cluster restarts.
+var restarting = []kafka.ErrorCode{kafka.BrokerNotAvailable, kafka.ReplicaNotAvailable, kafka.NotEnoughReplicas, kafka.NotEnoughReplicasAfterAppend,
+	kafka.OffsetNotAvailable, kafka.NotController}
+
+// Problem returns an error of a push as a status shows it.
+func Problem(err error) plan.Problem {
+	code := Of(err)
+	if code == string(mirror.InternalError) && slices.Contains(restarting, kafka.CodeOf(err)) {
+		code = string(mirror.SourceUnreachable)
+	}
+	return plan.Problem{Code: code, Text: err.Error()}
+}
+
+// OnTarget returns a Problem as a move shows it. Its pushes write to the target, while a failback writes to the source.
+func OnTarget(problem plan.Problem) plan.Problem {
+	if problem.Code == string(mirror.SourceUnreachable) {
+		problem.Code = string(mirror.TargetUnreachable)
+	}
+	return problem
+}
 
 // Local marks an error of this cluster. The other cluster has the same Kafka error codes, and must not get the blame.
 func Local(err error) error { return &localError{err} }

@@ -51,6 +51,7 @@ const (
 	ReleasedFromRestore        Reason = "PLEDGE_WITHDRAWN"
 	TargetDiffers              Reason = "TARGET_DIFFERS"
 	TargetMayBeLive            Reason = "TARGET_MAY_BE_LIVE"
+	TargetUnreachable          Reason = "TARGET_UNREACHABLE"
 	LinkNotReady               Reason = "LINK_NOT_READY"
 	ReadersLeft                Reason = "READERS_LEFT_BEHIND"
 	ReadersIdle                Reason = "READERS_NOT_MOVED"
@@ -170,6 +171,8 @@ var reasons = []Explained{
 			"the push again."},
 	{TargetMayBeLive, "Hawser was away, and the topic of a move has lost its lock on the target, or has records of others there.",
 		"Run 'hawser push create' to go on with its move, or 'hawser push complete' to leave it to the target."},
+	{TargetUnreachable, "A leader, a coordinator or too many replicas on the target of a move are not available, as during a restart.",
+		"The move continues automatically when they are. If the error stays, check the brokers of the target."},
 	{PushedRecordsTruncated, "A pushed topic was truncated below the records that the target has already.",
 		"Delete the target's topic, and create the push again."},
 	{ClientsStay, "A command warns that the link keeps sending clients to the source.",

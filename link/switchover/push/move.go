@@ -179,7 +179,7 @@ func (r *Runner) beginMove(ctx context.Context) {
 	for i, m := range list {
 		switch out := outcomes[i]; {
 		case err != nil: // it is no fault of the topic, so the next try comes soon
-			r.refusals[m.Topic.ID] = refusal{errcode.Problem(err), r.broker.Now().Add(time.Second - beginAgain)}
+			r.refusals[m.Topic.ID] = refusal{errcode.OnTarget(errcode.Problem(err)), r.broker.Now().Add(time.Second - beginAgain)}
 		case out.Code != 0:
 			r.refusals[m.Topic.ID] = refusal{plan.Problem{Code: string(mirror.InvalidRequest), Text: out.Text}, r.broker.Now()}
 		default:

@@ -184,6 +184,9 @@ func (r *tracker) failed(ctx context.Context, j *job, err error) {
 }
 
 func (r *tracker) show(j *job, problem plan.Problem) {
+	if stored.OfMove(j.Push) {
+		problem = errcode.OnTarget(problem)
+	}
 	r.mu.Lock()
 	before := j.live.problem
 	j.live.problem = problem
