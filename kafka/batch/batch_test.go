@@ -80,6 +80,16 @@ func TestWhatIsBuiltIsReadBack(t *testing.T) {
 	}
 }
 
+func TestAQuickBatchHasTheSameRecords(t *testing.T) {
+	for _, codec := range codecs {
+		quick := spec(100, codec)
+		quick.Quick = true
+		if got := records(t, build(t, quick, odd...)); !reflect.DeepEqual(got, odd) {
+			t.Errorf("codec %d: got %v", codec, got)
+		}
+	}
+}
+
 // TestAnotherCodecReadsTheSame compares with the protocol library, which others wrote.
 func TestAnotherCodecReadsTheSame(t *testing.T) {
 	b := build(t, spec(100, batch.CodecNone), odd...)

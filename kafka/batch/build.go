@@ -18,6 +18,7 @@ type Spec struct {
 	Control       bool
 	LogAppendTime bool
 	LastDelta     int32 // offset delta of the last offset, if it is after the last record (a gap at the end)
+	Quick         bool  // zstd may give more bytes for less CPU time
 }
 
 // Build encodes records into one batch. Their offsets are absolute and at least spec.BaseOffset. Without records, it returns an
@@ -45,7 +46,7 @@ func Build(spec Spec, records []Record) (Batch, error) {
 
 // encode makes a batch of n encoded records.
 func (s Spec) encode(plain []byte, n int, baseTime, maxTime int64) (Batch, error) {
-	payload, err := Compress(s.Codec, plain)
+	payload, err := s.compress(plain)
 	if err != nil {
 		return nil, err
 	}

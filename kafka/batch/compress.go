@@ -178,14 +178,26 @@ func snappyBlocks(payload []byte, each func(block []byte) error) error {
 	return nil
 }
 
-// zstdEncoder writes the length into the frame, so that readers know how much memory they need.
-var zstdEncoder = func() *zstd.Encoder {
-	e, err := zstd.NewWriter(nil)
+// Both encoders write the length into the frame, so that readers know how much memory they need. The quick one leaves the checksum to the batch.
+var (
+	zstdEncoder = newZstdEncoder()
+	quickZstd   = newZstdEncoder(zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderCRC(false))
+)
+
+func newZstdEncoder(options ...zstd.EOption) *zstd.Encoder {
+	e, err := zstd.NewWriter(nil, options...)
 	if err != nil {
-		panic("BUG: the defaults of a zstd encoder are refused: " + err.Error())
+		panic("BUG: the options of a zstd encoder are refused: " + err.Error())
 	}
 	return e
-}()
+}
+
+func (s Spec) compress(plain []byte) ([]byte, error) {
+	if s.Quick && s.Codec == CodecZstd {
+		return quickZstd.EncodeAll(plain, nil), nil
+	}
+	return Compress(s.Codec, plain)
+}
 
 // Compress compresses the records of a new batch.
 func Compress(codec Codec, plain []byte) ([]byte, error) {

@@ -71,6 +71,7 @@ func (r *round) joinNeighbors(list []batch.Batch, share int) (b batch.Batch, n i
 func (r *round) noteLanded() {
 	switch {
 	case r.unjoined > 0:
+		r.sent.unjoined++
 		r.joins.Note(r.until, r.remote.Waited(), r.unjoined)
 	case r.joined > 0 && r.peers > 0 && r.sent.markerRuns == 0:
 		written := r.leader.Broker.Now().Sub(r.joinedSince) / time.Duration(r.joined*r.peers)
@@ -105,6 +106,6 @@ func joinFirst(list []batch.Batch) (b batch.Batch, n int, err error) {
 		}
 	}
 	b, err = batch.Build(batch.Spec{BaseOffset: records[0].Offset, Codec: list[0].Codec(), ProducerID: kafka.NoProducerID, ProducerEpoch: -1,
-		BaseSequence: -1}, records)
+		BaseSequence: -1, Quick: len(list[0]) < keptBytes}, records) // small batches still shrink together
 	return b, n, err
 }

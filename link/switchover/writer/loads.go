@@ -25,7 +25,17 @@ const (
 const lightBytes = 128 << 10
 
 // sent counts what a round has written.
-type sent struct{ markerRuns, bytes int }
+type sent struct {
+	markerRuns, bytes int
+	unjoined          int // batches that have kept their compressed bytes
+}
+
+// A request costs the target more than a small batch does, above all with followers. So up to seatsMax partitions with such batches share a
+// connection, until their request has requestBytes.
+const requestBytes, seatsMax = 64 << 10, 8
+
+// seatsEach returns source.Waves.SeatsEach for partitions that have sent this much together.
+func (s sent) seatsEach() int { return min(s.unjoined*requestBytes/max(s.bytes, 1), seatsMax) }
 
 // load predicts the round from the last one that has written something.
 func (r *round) load() load {
@@ -53,6 +63,12 @@ func (l *Leader) workByLoad(ctx context.Context, rounds []*round, waves source.W
 	for n, group := range groups {
 		all.Go(func() {
 			defer ended[n].Store(true)
+			var last sent
+			for _, i := range group {
+				last.bytes, last.unjoined = last.bytes+rounds[i].lastSent.bytes, last.unjoined+rounds[i].lastSent.unjoined
+			}
+			waves := waves
+			waves.SeatsEach = last.seatsEach()
 			found := inWaves(ctx, l, group, waves, func(i int, open dial) Progress {
 				rounds[i].heavier, rounds[i].peers = ended[n+1:], len(group)
 				return rounds[i].work(open)
