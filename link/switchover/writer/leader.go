@@ -185,6 +185,8 @@ type RoundAsked struct {
 	CatchUp map[kafka.TopicID]bool `json:",omitempty"`
 	// Held has the pushes that must not write, also between rounds.
 	Held map[kafka.TopicID]Step `json:",omitempty"`
+
+	lead time.Duration // the recheckLead of one partition, which its leader sets
 }
 
 // RoundQuery pushes and compares for one round.
@@ -196,6 +198,7 @@ var RoundQuery = leaders.Query[*Leader, RoundAsked, Progress]{Name: "push.round"
 		var rounds []*round
 		places := map[*round]int{}
 		for i, part := range led {
+			in.lead = recheckLead(i)
 			r, p := l.begin(ctx, part, in, until, false)
 			values[i] = p
 			if r != nil {
@@ -239,7 +242,7 @@ func (l *Leader) begin(ctx context.Context, part leaders.Led, in RoundAsked, unt
 	// The coordinator must see each problem before the next try. It may have to correct a config.
 	held := w.Spoiled || w.untold || unasked && !w.Followed
 	w.untold = w.untold && unasked
-	if held || r.idle() {
+	if held || r.idle(in.lead) {
 		return nil, r.end(log, !held)
 	}
 	w.underway.Store(&underway{since: l.Broker.Now(), usual: min(RoundTime+2*w.took, overdueAfter)})

@@ -25,6 +25,13 @@ import (
 // recheckEvery is how often a partition without new records is checked for foreign writes.
 const recheckEvery = 30 * time.Second
 
+// recheckLead returns how much sooner the nth partition of a round is checked. New records wait for the check of their partition, which is long
+// if thousands have it in the same round. Those with the same lead share their requests.
+func recheckLead(n int) time.Duration {
+	const together, leads = 128, 8
+	return time.Duration(n/together%leads) * RoundTime
+}
+
 // Progress is how far one partition of a push is.
 type Progress struct {
 	Known            bool // the target was asked, so Pushed is valid
@@ -126,7 +133,7 @@ func (r *round) producer() kafka.ProducerID {
 }
 
 // idle reports whether the round has nothing to do.
-func (r *round) idle() bool {
+func (r *round) idle(lead time.Duration) bool {
 	at := r.log.Offsets()
 	if !r.Known || r.Waits || r.Problem.Code != "" || r.Pushed.Local < r.goal() || r.Compared != r.Pushed || r.log.Entry().Truncations != r.Truncations {
 		return false
@@ -137,7 +144,7 @@ func (r *round) idle() bool {
 	if stored.StageOf(r.rec) == plan.Draining {
 		return r.Sealed && r.Pushed.Local >= at.LogEnd
 	}
-	return r.leader.Broker.Now().Sub(r.contacted) < recheckEvery
+	return r.leader.Broker.Now().Sub(r.contacted) < recheckEvery-lead
 }
 
 // run pushes and compares until it has caught up, or its time is over.
