@@ -75,16 +75,21 @@ func (p *GroupPlan) copiedTo(t *Topic, m memory) (copied map[string][]meta.Copie
 }
 
 func (r Groups) storeCopied(ctx context.Context, topics []*Topic, plans map[*Topic]*GroupPlan, m memory) error {
+	built := map[*meta.Push]*meta.Push{} // by the stored record, because each is needed three times
 	next := func(img *meta.Image, t *Topic) *meta.Push {
 		now := img.Pushes[t.ID()]
 		if now == nil || now.Run != t.Run || now.Merge == nil {
 			return nil
+		}
+		if rec := built[now]; rec != nil {
+			return new(*rec)
 		}
 		rec := *now
 		rec.ChangeMerge(func(merge *meta.PushMerge) { merge.Copied, merge.CopiedTo = plans[t].copiedTo(t, m) })
 		if reflect.DeepEqual(rec.Merge, now.Merge) {
 			return nil
 		}
+		built[now] = new(rec)
 		return &rec
 	}
 	img := r.Broker.Metadata.Image()

@@ -176,10 +176,30 @@ func (r *Runner) mayBeDeleted(img *meta.Image, topic kafka.TopicID, problem plan
 	return isRefused || needsNewCopy(rec, problem) || stored.Running(rec) && m.State == mirror.Failed.String()
 }
 
+// isUntroubled spares weighMove the state of all partitions. It runs after each change of the metadata, and most moves have nothing to weigh.
+func (r *Runner) isUntroubled(img *meta.Image) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, rec := range img.Pushes {
+		m, l := img.Mirrors[rec.Topic], r.lives[rec.Run]
+		switch {
+		case rec.Link != r.id, m == nil, img.Topics[rec.Topic] == nil:
+		case rec.Error != "", m.State == mirror.Failed.String():
+			return false
+		case stored.StageOf(rec).Ended():
+		case stored.StageOf(rec) != plan.Copying, !stored.OfMove(rec), l == nil, l.problem.Code != "":
+			return false
+		case (&job{Push: rec, topic: img.Topics[rec.Topic], live: l}).blocker(img).Code != "":
+			return false
+		}
+	}
+	return len(r.refusals)+len(r.stakes) == 0
+}
+
 // weighMove keeps the stakes of those topics up to date, the oldest first.
 func (r *Runner) weighMove(ctx context.Context) {
 	img, began := r.broker.Metadata.Image(), r.broker.Now()
-	if stored.MoveOver(img, r.id) == nil {
+	if stored.MoveOver(img, r.id) == nil || r.isUntroubled(img) {
 		return
 	}
 	next := map[kafka.TopicID]stakes{}
