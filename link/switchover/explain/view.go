@@ -181,7 +181,11 @@ func (v viewing) advice(roles sw.Roles) string {
 	case roles.Source == sw.RoleLeft && v.has(sw.Overtakes):
 		return "Keep producers away from " + called(v.Clusters.Source, "the other cluster") + ". To fail back, open its console."
 	case v.Migration != nil && len(v.Migration.GroupsOnSource)+len(v.Migration.WrittenOnSource) > 0:
-		return "Stop the applications of a topic on " + called(v.Clusters.Source, "the source") + "."
+		stop := "Stop the applications of a topic on " + called(v.Clusters.Source, "the source")
+		if slices.ContainsFunc(v.Details, func(n sw.Note) bool { return n.Kind == sw.CopiesToTarget }) {
+			return stop + " only when the target has caught up with it."
+		}
+		return stop + "."
 	case v.Healthy && v.Migration == nil && len(v.Warnings) == 0:
 		return "Nothing to do."
 	}

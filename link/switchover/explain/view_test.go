@@ -122,3 +122,11 @@ func TestAnObstacleHasTheButtonOfItsRemedy(t *testing.T) {
 		t.Errorf("the obstacle is %+v", o)
 	}
 }
+
+func TestNoApplicationStopsForTheFirstCopy(t *testing.T) {
+	s := sw.Status{LinkStatus: api.LinkStatus{State: api.Migrating, Healthy: true, Migration: &api.Migration{WrittenOnSource: []string{"a"}}},
+		Details: sw.Notes{{Kind: sw.CopiesToTarget, Names: []string{"a"}}}}
+	if got := (viewing{Status: s}).advice(s.Roles()); !strings.Contains(got, "only when the target has caught up") {
+		t.Error(got)
+	}
+}
