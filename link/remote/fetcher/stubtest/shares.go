@@ -44,7 +44,7 @@ func (c *Cluster) deleteShares(group string) {
 	for _, q := range c.parts() {
 		key := c.shareKey(group, at(q.name, int32(slices.Index(q.parts, q))))
 		if _, is := c.shares[key]; is {
-			c.storeShareRecord(ranges.Record{Key: key, Deleted: true})
+			_ = c.storeShareRecord(ranges.Record{Key: key, Deleted: true}) // without a coordinator, the state stays
 		}
 	}
 }
