@@ -123,7 +123,8 @@ func agreedView(m Mirror, answers []plan.Answer[topicViews], include []string) t
 	return view
 }
 
-// dissentOnOverrides is dissent for a move, whose target gets all configs that are set on the source topic, also those that no link syncs.
+// dissentOnOverrides is dissent about which configs are set on the source topic. In a migration, the others follow this cluster's defaults later. The
+// target of a move gets all that are set, also those that no link syncs.
 func dissentOnOverrides(m Mirror, answers []plan.Answer[topicViews]) string {
 	for _, a := range answers {
 		for _, name := range slices.Sorted(maps.Keys(a.Value[m.Source].configs.Set)) {

@@ -32,6 +32,8 @@ type Configs struct {
 	StoreShapes func(ctx context.Context, shapes map[kafka.TopicID]*meta.Shape) error
 	// HasTarget reports whether the shapes need the inherited configs too; nil for never.
 	HasTarget func() bool
+	// Migrates reports whether a promoted topic inherits what its source inherits; nil for never.
+	Migrates func() bool
 	// InTurn reports whether the runs of a large link may share its topics among them; nil for never.
 	InTurn func() bool
 	// Hurried reports whether SyncLast must wait for no broker; nil for never.
@@ -129,9 +131,10 @@ func (c *Configs) sync(ctx context.Context, mirrors []Mirror, last bool) (map[st
 		return nil, fmt.Errorf("store topic configs: %w", err)
 	}
 	c.widen(ctx, mirrors, results)
+	hasTarget, migrates := c.HasTarget != nil && c.HasTarget(), c.Migrates != nil && c.Migrates()
 	for _, m := range mirrors {
 		text := dissent(m, first, include)
-		if text == "" && c.HasTarget != nil && c.HasTarget() {
+		if text == "" && (hasTarget || migrates) {
 			text = dissentOnOverrides(m, first)
 		}
 		if last {
