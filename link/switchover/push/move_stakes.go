@@ -147,6 +147,9 @@ func weighPartition(remote source.Partition, rec *meta.Push, t plan.Target, p in
 		}
 		return c
 	}
+	if end < compared && count(end, compared, false).N == 0 { // the cleaner has removed the last pushed batches
+		end = compared
+	}
 	s.pushedEnds, s.foreign = []kafka.Offset{end}, count(end, b.High, false)
 	if end == b.Start && end > stored.PartOf(rec, p).Target {
 		s.blurred = []int32{p}

@@ -114,7 +114,9 @@ func (p *pieceRun) findHoles(s *sieve) error {
 	if err != nil {
 		keptMs = (24 * time.Hour).Milliseconds()
 	}
-	if s.blind || !plan.Compacts(configs["cleanup.policy"]) || p.Broker.Now().UnixMilli()-p.AgeMs < keptMs {
+	wasLeft := p.job.moved != nil && p.job.moved.Merged().Left // it opened on the target at an unknown time before its stop
+	isRecent := !wasLeft && p.Broker.Now().UnixMilli()-p.AgeMs < keptMs
+	if s.blind || !plan.Compacts(configs["cleanup.policy"]) || isRecent {
 		return nil
 	}
 	_, err = p.live.scan(s.checked, s.scanned, func(b batch.Batch) bool {

@@ -115,9 +115,12 @@ func targetVerbs(w *world) {
 		return "", k.Commit(app, args[1], w.partition(args[0]), kafka.Offset(w.number(args, 2)))
 	})
 	shows("write", func(k *target, args []string) (any, error) {
-		key, value, _ := strings.Cut(args[1], "=")
-		_, err := k.Write(cmp.Or(pairs(args)["--user"], app), w.partition(args[0]),
-			batch.Record{Timestamp: time.Now().UnixMilli(), Key: []byte(key), Value: []byte(value)})
+		key, value, hasValue := strings.Cut(args[1], "=")
+		record := batch.Record{Timestamp: time.Now().UnixMilli(), Key: []byte(key)}
+		if hasValue {
+			record.Value = []byte(value)
+		}
+		_, err := k.Write(cmp.Or(pairs(args)["--user"], app), w.partition(args[0]), record)
 		return "", err
 	})
 }
