@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -360,6 +361,8 @@ func (y *year) compareMonths(events int) {
 	}
 }
 
+var hiddenTopics = regexp.MustCompile(`Hide .* has deleted early in ([^.]+)\.`)
+
 // endBadly wants a disaster to page, and hawser to keep all that it has mirrored, also through a failover.
 func (y *year) endBadly(disaster chore) {
 	y.settles()
@@ -375,6 +378,11 @@ func (y *year) endBadly(disaster chore) {
 	disaster.do(y)
 	y.do("pass 90s")
 	y.shows("hawser link status prod", "SOURCE DAMAGED")
-	y.script("skip 12h", "pass 20s", "kafka down", "hawser link failover prod --yes --accept-loss", "here write orders after=1")
+	y.script("skip 12h", "pass 20s", "kafka down")
+	shown := y.do("hawser link failover prod --yes --accept-loss")
+	y.do("here write orders after=1")
+	if hidden := hiddenTopics.FindStringSubmatch(shown); hidden != nil { // readers get those records only after the printed repair
+		y.do("hawser link repair prod --advised --topics %s --yes", strings.ReplaceAll(hidden[1], " ", ""))
+	}
 	y.checkRecoverable()
 }
