@@ -368,6 +368,8 @@ func (y *year) endBadly(disaster chore) {
 	y.settles()
 	y.watch(func() { y.struck = true })
 	y.note("DISASTER: %s", disaster.name)
+	ofChores := y.deleted
+	y.deleted = map[string]time.Time{}
 	for _, topic := range slices.DeleteFunc(y.kafka.Topics(), loss.Purges) {
 		for _, r := range read(y.there(), first(topic)) {
 			if time.Since(time.UnixMilli(r.Timestamp)) < 2*day || y.kafka.Topic(topic).Configs["retention.ms"] == "-1" {
@@ -381,6 +383,8 @@ func (y *year) endBadly(disaster chore) {
 	y.script("skip 12h", "pass 20s", "kafka down")
 	shown := y.do("hawser link failover prod --yes --accept-loss")
 	y.do("here write orders after=1")
+	y.checkRecoverable() // what the disaster has removed needs no repair
+	maps.Copy(y.deleted, ofChores)
 	if hidden := hiddenTopics.FindStringSubmatch(shown); hidden != nil { // readers get those records only after the printed repair
 		y.do("hawser link repair prod --advised --topics %s --yes", strings.ReplaceAll(hidden[1], " ", ""))
 	}
