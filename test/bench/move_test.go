@@ -109,7 +109,7 @@ func (tr *traffic) startMove(t *testing.T, program string) standby {
 func TestMoveSize(t *testing.T) {
 	const few, many = "1000 partitions", "10000 partitions"
 	tr := newTraffic(t)
-	m := oneByOne(t, []string{few, many}, nil, func(t *testing.T, size string) []figures {
+	m := oneByOne(t, []string{few, many}, []string{usualLag, addedLag, ownCores, ownMemory}, func(t *testing.T, size string) []figures {
 		tr.grow(t, max(3, shrunk(t, map[string]int{few: 1000, many: 10000}[size]/steadyWidth)))
 		tr.trim(t)
 		return tr.measure(t, tr.startMove(t, thisVersion), lightRate, window(t, lightPeriod), runsEach(t))
