@@ -11,10 +11,9 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/event"
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/protocol"
@@ -30,8 +29,6 @@ import (
 const (
 	// createMax limits the time for creating one mirror topic.
 	createMax = 15 * time.Second
-	// startsAtOnce is how many start offsets are read at the same time.
-	startsAtOnce = 16
 	// startTries and startPause give the leaders of a new source topic time to learn about it.
 	startTries = 50
 	startPause = 100 * time.Millisecond
@@ -328,44 +325,54 @@ func askStarts(ctx context.Context, src Source, topic source.Topic, text string)
 	if err != nil {
 		return nil, badRequest("%v.", err)
 	}
-	starts := make([]kafka.Offset, topic.Partitions)
-	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(startsAtOnce)
-	for p := range topic.Partitions {
-		g.Go(func() error {
-			offset, err := startOf(ctx, src, kafka.TopicPartition{Topic: topic.Name, Partition: p}, spec)
-			starts[p] = offset
-			return err
-		})
-	}
-	if err := g.Wait(); err != nil {
+	starts, err := startsOf(ctx, src, topic.Name, int(topic.Partitions), func(int) bool { return true }, spec)
+	if err != nil {
 		return nil, topicError(topic.Name, "READ and DESCRIBE it", err)
 	}
 	return starts, nil
 }
 
-// startOf returns the start offset for one partition. If all records are older than the requested time, it is the log end, as for a consumer.
-func startOf(ctx context.Context, src Source, tp kafka.TopicPartition, spec int64) (kafka.Offset, error) {
-	offset, err := askStart(ctx, src, tp, spec)
-	if err == nil && offset < 0 {
-		offset, err = askStart(ctx, src, tp, settings.StartLatest)
+// startsOf returns the start offset of each wanted partition, and NoOffset for the others. If all records are older than the requested time, it
+// is the log end, as for a consumer.
+func startsOf(ctx context.Context, src Source, topic string, partitions int, wanted func(int) bool, spec int64) ([]kafka.Offset, error) {
+	var list []kafka.TopicPartition
+	for p := range partitions {
+		if wanted(p) {
+			list = append(list, kafka.TopicPartition{Topic: topic, Partition: int32(p)})
+		}
 	}
-	return max(offset, 0), err
+	starts := slices.Repeat([]kafka.Offset{kafka.NoOffset}, partitions)
+	if spec >= 0 { // the ends come first, or a record that arrives between both requests would be skipped
+		if err := listStarts(ctx, src, list, settings.StartLatest, starts); err != nil {
+			return nil, err
+		}
+	}
+	return starts, listStarts(ctx, src, list, spec, starts)
 }
 
-// askStart retries while the source has no leader. Metadata names the leader of a new topic before that broker is ready.
-func askStart(ctx context.Context, src Source, tp kafka.TopicPartition, spec int64) (kafka.Offset, error) {
-	for try := 1; ; try++ {
-		offset, err := src.ListOffset(ctx, tp, spec)
-		if err == nil || try == startTries || !kafka.CodeOf(err).Retriable() {
-			return offset, err
+// listStarts sets the starts that the source finds. It sends one request to each leader, because one for each partition would take longer than
+// createMax on a far or busy source. It retries while a partition has no leader: metadata names that of a new topic before the broker is ready.
+func listStarts(ctx context.Context, src Source, list []kafka.TopicPartition, spec int64, starts []kafka.Offset) error {
+	for try := 1; len(list) > 0; try++ {
+		var again []kafka.TopicPartition
+		var failure error
+		for _, answer := range src.ListOffsets(ctx, list, spec) {
+			switch {
+			case answer.Err == nil && answer.Offset == kafka.NoOffset: // all records are older
+			case answer.Err == nil:
+				starts[answer.TopicPartition.Partition] = answer.Offset
+			case try == startTries || !kafka.CodeOf(answer.Err).Retriable():
+				return answer.Err
+			default:
+				again, failure = append(again, answer.TopicPartition), answer.Err
+			}
 		}
-		select {
-		case <-ctx.Done():
-			return offset, err
-		case <-time.After(startPause):
+		list = again
+		if len(list) > 0 && !backoff.Sleep(ctx, startPause) {
+			return failure
 		}
 	}
+	return nil
 }
 
 // store stores topic, partitions and mirror at once. The partitions are frozen until each has its start offset, so nobody writes to them before.
@@ -516,15 +523,10 @@ func (c *creation) setUp(ctx context.Context, id kafka.TopicID) error {
 	if slices.ContainsFunc(states.List, func(s meta.Partition) bool { return s.Role == meta.RoleMirror }) {
 		spec = settings.StartEarliest
 	}
-	starts := make([]kafka.Offset, len(states.List))
-	for p, state := range states.List {
-		starts[p] = kafka.NoOffset
-		if state.Role != meta.RoleFrozen {
-			continue
-		}
-		if starts[p], err = startOf(ctx, src, kafka.TopicPartition{Topic: rec.SourceTopic, Partition: int32(p)}, spec); err != nil {
-			return fmt.Errorf("read the start offset of partition %d: %w", p, err)
-		}
+	isFrozen := func(p int) bool { return states.List[p].Role == meta.RoleFrozen }
+	starts, err := startsOf(ctx, src, rec.SourceTopic, len(states.List), isFrozen, spec)
+	if err != nil {
+		return fmt.Errorf("read the start offsets: %w", err)
 	}
 	if err := leaders.Begin(ctx, c.ls.broker, id, starts); err != nil {
 		return err

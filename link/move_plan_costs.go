@@ -36,7 +36,11 @@ func mirrorStarts(img *meta.Image, from Source, move *meta.Link, text string) fu
 		case spec == settings.StartLatest:
 			return at.High, nil
 		}
-		return startOf(ctx, from, tp, spec)
+		start, err := from.ListOffset(ctx, tp, spec)
+		if err == nil && start < 0 { // all records are older
+			return at.High, nil
+		}
+		return start, err
 	}
 }
 

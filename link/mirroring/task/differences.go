@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 
 	"golang.org/x/sync/errgroup"
 
@@ -20,9 +19,6 @@ import (
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
-
-// startsAtOnce is how many log starts of the source are read at the same time.
-const startsAtOnce = 16
 
 // Scope says what a comparison reads beside log starts and the positions on the source. The check repeats it all day, so it leaves some out.
 type Scope struct{ Configs, Gone bool }
@@ -171,9 +167,7 @@ func (c *comparison) readStarts(ctx context.Context) error {
 		}
 	}
 	r := c.offsets.newRound(ctx, later)
-	var mu sync.Mutex // guards the starts
-	var all errgroup.Group
-	all.SetLimit(startsAtOnce)
+	here := map[kafka.TopicPartition]kafka.Offset{} // by source partition
 	for tp, b := range r.bounds {
 		from := kafka.TopicPartition{Topic: r.topics[tp.Topic].Source, Partition: tp.Partition}
 		t := c.sides[from.Topic]
@@ -182,24 +176,24 @@ func (c *comparison) readStarts(ctx context.Context) error {
 			at, has := positions[tp.Partition]
 			matters = matters || has && at >= 0 && at < b.Start
 		}
-		if !matters {
+		if matters {
+			here[from] = b.Start
+		}
+	}
+	var failure error
+	for _, start := range c.src.ListOffsets(ctx, slices.Collect(maps.Keys(here)), settings.StartEarliest) {
+		if start.Err != nil {
+			failure = cmp.Or(failure, start.Err)
 			continue
 		}
-		all.Go(func() error {
-			start, err := c.src.ListOffset(ctx, from, settings.StartEarliest)
-			if err != nil {
-				return err
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			if t.Here.Starts == nil {
-				t.Here.Starts, t.There.Starts = map[int32]kafka.Offset{}, map[int32]kafka.Offset{}
-			}
-			t.Here.Starts[tp.Partition], t.There.Starts[tp.Partition] = b.Start, start
-			return nil
-		})
+		from := start.TopicPartition
+		t := c.sides[from.Topic]
+		if t.Here.Starts == nil {
+			t.Here.Starts, t.There.Starts = map[int32]kafka.Offset{}, map[int32]kafka.Offset{}
+		}
+		t.Here.Starts[from.Partition], t.There.Starts[from.Partition] = here[from], start.Offset
 	}
-	return cmp.Or(all.Wait(), r.unknown)
+	return cmp.Or(failure, r.unknown)
 }
 
 // readConfigs leaves out the topics that get all configs of their source. Config sync reports those that cannot be read.

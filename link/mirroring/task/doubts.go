@@ -2,14 +2,12 @@ package task
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"sync"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
-	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/position"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -128,23 +126,13 @@ func (c *comparison) beyondEnds(ctx context.Context, r *round, answers Answers) 
 			}
 		}
 	}
-	var mu sync.Mutex // guards beyond
-	var all errgroup.Group
-	all.SetLimit(startsAtOnce)
-	for tp, commits := range ahead {
-		all.Go(func() error {
-			end, err := c.src.ListOffset(ctx, tp, settings.StartLatest)
-			mu.Lock()
-			defer mu.Unlock()
-			for group, offset := range commits {
-				if err == nil && offset > end {
-					beyond = append(beyond, plan.GroupGap{Group: c.groupName(group), Topic: c.sides[tp.Topic].Name})
-				}
+	for _, end := range c.src.Ends(ctx, slices.Collect(maps.Keys(ahead))) {
+		for group, offset := range ahead[end.TopicPartition] {
+			if end.Err == nil && offset > end.Offset {
+				beyond = append(beyond, plan.GroupGap{Group: c.groupName(group), Topic: c.sides[end.TopicPartition.Topic].Name})
 			}
-			return nil
-		})
+		}
 	}
-	_ = all.Wait()
 	plan.SortGaps(beyond)
 	return slices.Compact(beyond)
 }

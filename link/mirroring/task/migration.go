@@ -68,6 +68,9 @@ func (t *Tasks) addArrivals(ctx context.Context, src source.Client, mirrors []st
 	return nil
 }
 
+// startsAtOnce is how many topics NotCopied asks the source about at the same time.
+const startsAtOnce = 16
+
 // NotCopied returns the mirror topics, by name, that have deleted records which their source must keep. It leaves out those that were told to
 // begin later. later has the topics that begin later for any reason.
 func (t *Tasks) NotCopied(ctx context.Context, mirrors []stored.Mirror, later map[kafka.TopicID]plan.LaterStart) (map[string]plan.LaterStart, error) {

@@ -36,6 +36,7 @@ type Client interface {
 	RecentlySound(within time.Duration) map[string]Condition
 	Ends(ctx context.Context, list []kafka.TopicPartition) []End
 	LogEnds(ctx context.Context, list []kafka.TopicPartition) []End
+	ListOffsets(ctx context.Context, list []kafka.TopicPartition, spec int64) []End
 
 	Listed(kinds ...string) []string
 	Unlisted(group string) bool

@@ -19,6 +19,12 @@ const (
 	endsAtOnce = 64
 )
 
+// offsetQuery is what a ListOffsets request asks for each of its partitions.
+type offsetQuery struct {
+	replica int32
+	spec    int64 // as in ListOffset
+}
+
 // End is the current end of a source partition.
 type End struct {
 	TopicPartition kafka.TopicPartition
@@ -31,15 +37,20 @@ type End struct {
 // Ends requests the end offsets of many partitions. It sends one request to each leader, and another one for partitions whose
 // leader has moved. The result has the order of list. A partition without a response has an error, never an estimate.
 func (c *Cluster) Ends(ctx context.Context, list []kafka.TopicPartition) []End {
-	return c.ends(ctx, list, consumer)
+	return c.ends(ctx, list, offsetQuery{consumer, latest})
 }
 
 // LogEnds is Ends for the ends of the leaders' logs. Under min.insync.replicas, they have acknowledged records above the high watermark.
 func (c *Cluster) LogEnds(ctx context.Context, list []kafka.TopicPartition) []End {
-	return c.ends(ctx, list, debuggingReplica)
+	return c.ends(ctx, list, offsetQuery{debuggingReplica, latest})
 }
 
-func (c *Cluster) ends(ctx context.Context, list []kafka.TopicPartition, replica int32) []End {
+// ListOffsets is Ends for any spec of ListOffset. A partition without a record at or after the requested time has NoOffset, and no error.
+func (c *Cluster) ListOffsets(ctx context.Context, list []kafka.TopicPartition, spec int64) []End {
+	return c.ends(ctx, list, offsetQuery{consumer, spec})
+}
+
+func (c *Cluster) ends(ctx context.Context, list []kafka.TopicPartition, what offsetQuery) []End {
 	out := make([]End, len(list))
 	todo := make([]*End, len(list))
 	for i, tp := range list {
@@ -47,7 +58,7 @@ func (c *Cluster) ends(ctx context.Context, list []kafka.TopicPartition, replica
 		todo[i] = &out[i]
 	}
 	for try := range 2 {
-		c.askEnds(ctx, todo, replica, try > 0)
+		c.askEnds(ctx, todo, what, try > 0)
 		todo = slices.DeleteFunc(todo, func(e *End) bool { return e.Err == nil || !movedOrGone(e.Err) })
 		if len(todo) == 0 || ctx.Err() != nil {
 			break
@@ -57,13 +68,13 @@ func (c *Cluster) ends(ctx context.Context, list []kafka.TopicPartition, replica
 }
 
 // askEnds sets the ends of todo.
-func (c *Cluster) askEnds(ctx context.Context, todo []*End, replica int32, refresh bool) {
+func (c *Cluster) askEnds(ctx context.Context, todo []*End, what offsetQuery, refresh bool) {
 	var g errgroup.Group
 	g.SetLimit(endsAtOnce)
 	for broker, ends := range c.byLeader(ctx, todo, refresh) {
 		for some := range slices.Chunk(ends, endsAsked) {
 			g.Go(func() error {
-				c.endsOf(ctx, broker, replica, some)
+				c.endsOf(ctx, broker, what, some)
 				return nil
 			})
 		}
@@ -113,9 +124,9 @@ func (c *Cluster) leaderOf(leaders fetcher.Leaders, err error, tp kafka.TopicPar
 }
 
 // endsOf requests the end offsets of partitions from their leader.
-func (c *Cluster) endsOf(ctx context.Context, broker, replica int32, list []led) {
+func (c *Cluster) endsOf(ctx context.Context, broker int32, what offsetQuery, list []led) {
 	req := kmsg.NewPtrListOffsetsRequest()
-	req.ReplicaID, req.IsolationLevel = replica, int8(kafka.ReadUncommitted)
+	req.ReplicaID, req.IsolationLevel = what.replica, int8(kafka.ReadUncommitted)
 	waiting := make(map[kafka.TopicPartition]*End, len(list))
 	topics := make(map[string]int)
 	for _, one := range list {
@@ -130,7 +141,7 @@ func (c *Cluster) endsOf(ctx context.Context, broker, replica int32, list []led)
 			req.Topics = append(req.Topics, t)
 		}
 		p := kmsg.NewListOffsetsRequestTopicPartition()
-		p.Partition, p.CurrentLeaderEpoch, p.Timestamp = tp.Partition, int32(one.epoch), -1
+		p.Partition, p.CurrentLeaderEpoch, p.Timestamp = tp.Partition, int32(one.epoch), what.spec
 		req.Topics[at].Partitions = append(req.Topics[at].Partitions, p)
 	}
 	resp, err := c.askBroker(ctx, broker, req)
@@ -151,14 +162,15 @@ func (c *Cluster) endsOf(ctx context.Context, broker, replica int32, list []led)
 			e.Err = answered(p.ErrorCode, "partition %s", tp)
 			switch {
 			case e.Err != nil:
+			case p.Offset < 0 && what.spec >= 0: // all records are older
 			case p.Offset < 0:
-				e.Err = kafka.Errorf(kafka.UnknownServerError, "the source returned an invalid end offset for partition %s: %d", tp, p.Offset)
+				e.Err = kafka.Errorf(kafka.UnknownServerError, "the %s returned an invalid offset for partition %s: %d", c.side(), tp, p.Offset)
 			default:
 				e.Offset, e.Epoch = kafka.Offset(p.Offset), kafka.LeaderEpoch(p.LeaderEpoch)
 			}
 		}
 	}
 	for tp, e := range waiting {
-		e.Err = kafka.Errorf(kafka.UnknownServerError, "the response of the source does not include partition %s", tp)
+		e.Err = kafka.Errorf(kafka.UnknownServerError, "the response of the %s does not include partition %s", c.side(), tp)
 	}
 }
