@@ -139,7 +139,8 @@ func linkTaskKeys() []Key {
 			Allowed: `{"topicFilters":[{"name":…,"patternType":"LITERAL|PREFIXED|REGEXP","filterType":"INCLUDE|EXCLUDE"}]}`,
 			Doc:     "Filters for the source topics to mirror automatically, by source topic name, as JSON." + hint},
 		Key{Name: "auto.create.mirror.topics.interval.ms", Type: Long, Default: "300000",
-			Doc: "Interval in ms between checks for new source topics. A change of the filters also starts a check."}.with(atLeast(100)),
+			Doc: "Interval in ms between checks for new source topics. A change of the filters also starts a check. " +
+				"After a failed creation, the next check comes sooner, unless a permission is missing."}.with(atLeast(100)),
 		{Name: "consumer.group.prefix.enable", Type: Bool, Default: "false",
 			Doc: "Adds the link prefix to the names of consumer groups whose offsets are synced. Not available on bidirectional links."},
 		{Name: "consumer.offset.group.filters", Type: String, Default: "", Check: checkGroupFilters,

@@ -7,10 +7,12 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/errcode"
@@ -30,9 +32,11 @@ type AutoCreate struct {
 	// Refused gets the reason of each selected topic that a run could not mirror. It can be nil.
 	Refused func(map[string]string)
 	AtOnce  int // replaces createsAtOnce if it is higher
+
+	failures map[string]int // in a row, of each topic that the last run could not mirror. Only runs use it, one at a time
 }
 
-// Run checks all topics of the source once. The next run tries again to create what failed.
+// Run checks all topics of the source once. The next run tries again to create what failed, and comes early for that.
 func (a *AutoCreate) Run(ctx context.Context) Result {
 	src, err := a.Source()
 	if err != nil {
@@ -49,7 +53,7 @@ func (a *AutoCreate) Run(ctx context.Context) Result {
 	}
 	create, problems := plan.AutoCreate(selection, topics)
 	res := Result{Problems: problems}
-	refusals := map[string]string{}
+	refusals, failures := map[string]string{}, map[string]int{}
 	for i, err := range a.createAll(ctx, create, unread) {
 		if why := refusalOf(err, unread[create[i]] != nil); why != "" {
 			refusals[create[i]] = why
@@ -63,15 +67,28 @@ func (a *AutoCreate) Run(ctx context.Context) Result {
 			// That is no error of the task: permissions may be meant to choose the topics. The status and the check name the topic.
 		case errors.Is(err, errExcluded):
 		default:
+			failures[create[i]] = a.failures[create[i]] + 1
 			res.Problems = append(res.Problems, plan.Problem{Code: errcode.Of(err), Text: fmt.Sprintf("source topic %s: %v", create[i], err)})
 		}
 	}
 	if a.Refused != nil {
 		a.Refused(refusals)
 	}
+	a.failures, res.RetryIn = failures, retryIn(failures)
 	sortProblems(res.Problems)
 	return res
 }
+
+// retryIn doubles from one second on. It follows the topic with the fewest failures, so that one which always fails delays no other.
+func retryIn(failures map[string]int) time.Duration {
+	if len(failures) == 0 {
+		return 0
+	}
+	return backoff.Doubled(time.Second, createRetryMax, slices.Min(slices.Collect(maps.Values(failures)))-1)
+}
+
+// createRetryMax limits the wait before a failed creation is tried again.
+const createRetryMax = 5 * time.Minute
 
 // refusalOf is empty for an error that is not about the topic, or that passes by itself.
 func refusalOf(err error, ofConfigs bool) string {

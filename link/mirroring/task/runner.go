@@ -35,6 +35,7 @@ type Runner struct {
 	ran      bool
 	problems []plan.Problem
 	failures int
+	retryIn  time.Duration // of the last run
 }
 
 // NewRunner returns a runner. Call Loop to run it. tell is called with the first problem after a run without problems, and after the first run
@@ -71,7 +72,7 @@ func (r *Runner) Loop(ctx context.Context) {
 			// The only possible error is the end of ctx.
 			_ = r.Exclusive(ctx, r.once)
 		}
-		t := time.NewTimer(wait(max(now.Period, 10*time.Millisecond), r.failed()))
+		t := time.NewTimer(r.nextIn(max(now.Period, 10*time.Millisecond)))
 		select {
 		case <-ctx.Done():
 		case <-r.poke:
@@ -87,6 +88,16 @@ func (r *Runner) failed() int {
 	return r.failures
 }
 
+// nextIn returns the wait before the next run.
+func (r *Runner) nextIn(period time.Duration) time.Duration {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.retryIn > 0 {
+		return min(period, r.retryIn)
+	}
+	return wait(period, r.failures)
+}
+
 func (r *Runner) once(ctx context.Context) {
 	res := r.run(ctx)
 	if ctx.Err() != nil {
@@ -94,7 +105,7 @@ func (r *Runner) once(ctx context.Context) {
 	}
 	r.mu.Lock()
 	before := r.problems
-	r.ran, r.problems = true, bound(res.Problems)
+	r.ran, r.problems, r.retryIn = true, bound(res.Problems), res.RetryIn
 	if res.Err != nil {
 		r.failures++
 	} else {

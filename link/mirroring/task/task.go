@@ -114,6 +114,8 @@ type Result struct {
 	Problems []plan.Problem
 	Changed  int // number of written records, for logs
 	Err      error
+	// RetryIn shortens the wait for the next run, because a part of this one has failed. It is 0 for the usual wait.
+	RetryIn time.Duration
 }
 
 // problemsMax is the maximum number of problems that are kept from a run.

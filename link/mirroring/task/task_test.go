@@ -31,6 +31,7 @@ type fakeHere struct {
 	commits  map[string]map[kafka.TopicPartition]plan.Commit
 	members  map[string]bool
 	broken   map[string]bool // topics for which creation or Widen fails
+	slow     map[string]bool // topics whose creation times out
 	taken    map[string]plan.Taken
 	created  []string
 	sets     []ConfigChange
@@ -113,6 +114,9 @@ func (h *fakeHere) CreateMirror(_ context.Context, source string) error {
 	defer h.mu.Unlock()
 	if h.broken[source] {
 		return kafka.Errorf(kafka.TopicAuthorizationFailed, "no")
+	}
+	if h.slow[source] {
+		return context.DeadlineExceeded
 	}
 	h.created = append(h.created, source)
 	return nil
@@ -378,6 +382,36 @@ func TestAutoCreateContinuesAfterFailures(t *testing.T) {
 	}
 	if res.Err != nil || len(res.Problems) != 1 || res.Problems[0].Code != "TOPIC_EXISTS_ERROR" {
 		t.Errorf("%+v", res)
+	}
+}
+
+func TestATopicThatAlwaysFailsIsTriedLessOftenAndDelaysNoOther(t *testing.T) {
+	filters, err := config.ParseTopicFilters(`{"topicFilters":[{"name":"*","patternType":"LITERAL","filterType":"INCLUDE"}]}`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	h := &fakeHere{broken: map[string]bool{"denied": true}, slow: map[string]bool{"old": true}}
+	a := &AutoCreate{Source: newSource(t, "old", "new", "denied").get, Here: h, Prefix: noPrefix, Filters: func() config.Filters { return filters }}
+	expect := func(seconds ...time.Duration) {
+		t.Helper()
+		for _, want := range seconds {
+			if got := a.Run(t.Context()).RetryIn; got != want*time.Second {
+				t.Fatalf("tries again in %v, want %v", got, want*time.Second)
+			}
+		}
+	}
+	expect(1, 2, 4, 8, 16, 32, 64, 128, 256, 300, 300)
+	h.slow["new"] = true
+	expect(1, 2)
+	clear(h.slow)
+	expect(0)
+}
+
+func TestARetryNeverComesLaterThanThePeriod(t *testing.T) {
+	r := NewRunner("x", nil, func(context.Context) Result { return Result{RetryIn: time.Minute} }, nil)
+	r.once(t.Context())
+	if short, long := r.nextIn(5*time.Second), r.nextIn(time.Hour); short != 5*time.Second || long != time.Minute {
+		t.Errorf("waits %v at a period of 5 s, and %v at one of an hour", short, long)
 	}
 }
 
