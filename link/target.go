@@ -126,7 +126,7 @@ func (r *runner) targetState(ctx context.Context) *plan.TargetState {
 	if err != nil {
 		return &plan.TargetState{Problem: errcode.Problem(errcode.Local(err))}
 	}
-	state.Problem.Text = aboutTarget.Replace(state.Problem.Text)
+	state.Problem.Text, state.QuotaProblem.Text = aboutTarget.Replace(state.Problem.Text), aboutTarget.Replace(state.QuotaProblem.Text)
 	for name, c := range state.Topics {
 		c.Problem.Text = aboutTarget.Replace(c.Problem.Text)
 		state.Topics[name] = c

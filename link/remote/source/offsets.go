@@ -71,11 +71,11 @@ func (c *Cluster) EpochEnd(ctx context.Context, tp kafka.TopicPartition,
 				}
 			}
 		}
-		return kafka.Errorf(kafka.UnknownServerError, "the response of the source does not include partition %s", tp)
+		return kafka.Errorf(kafka.UnknownServerError, "the response of the %s does not include partition %s", c.side(), tp)
 	}
 	err := c.askLeader(ctx, tp, build, check)
 	if err != nil && c.withoutEpochs(ctx, err) {
-		err = kafka.Errorf(kafka.UnsupportedVersion, "the source does not support OffsetForLeaderEpoch")
+		err = kafka.Errorf(kafka.UnsupportedVersion, "the %s does not support OffsetForLeaderEpoch", c.side())
 	}
 	return epoch, end, err
 }
@@ -126,7 +126,7 @@ func (c *Cluster) listOffset(ctx context.Context, tp kafka.TopicPartition, spec 
 				}
 			}
 		}
-		return kafka.Errorf(kafka.UnknownServerError, "the response of the source does not include partition %s", tp)
+		return kafka.Errorf(kafka.UnknownServerError, "the response of the %s does not include partition %s", c.side(), tp)
 	}
 	err := c.askLeader(ctx, tp, build, check)
 	return offset, err

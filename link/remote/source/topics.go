@@ -136,8 +136,8 @@ func (c *Cluster) configsOf(ctx context.Context, kind kmsg.ConfigResourceType, n
 	}
 	for _, name := range names {
 		if _, ok := all[name]; !ok {
-			all[name] = TopicConfigs{Err: kafka.Errorf(kafka.UnknownServerError, "the response of the source does not include %s '%s'",
-				resourceNoun(kind), name)}
+			all[name] = TopicConfigs{Err: kafka.Errorf(kafka.UnknownServerError, "the response of the %s does not include %s '%s'",
+				c.side(), resourceNoun(kind), name)}
 		}
 	}
 	return all, nil

@@ -63,7 +63,7 @@ func (g *granter) syncInTime(ctx context.Context) {
 	defer g.mu.Unlock()
 	g.shown.aclsError = plan.Problem{}
 	if err != nil && ctx.Err() == nil {
-		g.shown.aclsError = errcode.Problem(err)
+		g.shown.aclsError = g.syncProblem(err)
 	}
 }
 
@@ -150,7 +150,7 @@ func (g *granter) decide(ctx context.Context, target source.Target, facts access
 		return access.Decide(facts), nil
 	}
 	if err := g.access.AddGroups(ctx, facts); err != nil {
-		return none, err
+		return none, errcode.Local(err)
 	}
 	if g.last != nil && g.last.NeedsNames() {
 		g.readSource(ctx)
@@ -239,8 +239,15 @@ func (g *granter) syncQuotas(ctx context.Context, target source.Target) {
 	defer g.mu.Unlock()
 	g.shown.quotas, g.shown.quotasError = notes, plan.Problem{}
 	if err != nil && ctx.Err() == nil {
-		g.shown.quotasError = errcode.Problem(err)
+		g.shown.quotasError = g.syncProblem(err)
 	}
+}
+
+func (g *granter) syncProblem(err error) plan.Problem {
+	if g.link.Settings().Push.Move.IsZero() {
+		return errcode.Problem(err)
+	}
+	return errcode.OnTarget(errcode.Problem(err))
 }
 
 // admit returns the jobs whose locks may go. Their applications have their ACLs first, so that a DENY which equals one of a lock stays, and a
