@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -175,13 +174,7 @@ func (a *app) linkDelete() *cobra.Command {
 			return err
 		}
 		return a.each(args, func(name string) error {
-			err := a.deleteLink(cmd.Context(), c, name, client.DeleteOptions{Force: withMirrors, ValidateOnly: dryRun})
-			var refused *client.Error
-			if errors.As(err, &refused) && refused.Status == http.StatusConflict && !strings.Contains(err.Error(), "--with-live-mirrors") {
-				return fmt.Errorf("%w\n"+
-					"To fail these topics over and delete the link, use --with-live-mirrors.", err)
-			}
-			if err != nil {
+			if err := a.deleteLink(cmd.Context(), c, name, client.DeleteOptions{Force: withMirrors, ValidateOnly: dryRun}); err != nil {
 				return err
 			}
 			return a.say("%sDeleted cluster link \"%s\".", dryRunMark(dryRun), name)

@@ -176,7 +176,7 @@ func (ls *Links) Delete(_ context.Context, name string, force, validateOnly bool
 	if len(live) > 0 && !force {
 		return &link.Error{Kind: link.InUse, Text: fmt.Sprintf("Cluster link '%s' has %d mirror topics that are not stopped: %s.", name,
 			len(live), strings.Join(live, ", ")),
-			Hint: "Promote, fail over or delete them first."}
+			Hint: "Promote, fail over or delete them first, or use 'hawser link delete --with-live-mirrors'."}
 	}
 	if validateOnly {
 		return nil
