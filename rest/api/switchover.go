@@ -135,8 +135,8 @@ func (s LinkStatus) DeletionWarnings() (list []string) {
 		if m.Topics-m.TopicsMoved > len(m.Incomplete) { // the list has a limit
 			topics += ", and any other that has not moved"
 		}
-		list = append(list, "These topics stay incomplete on the target, and lose their locks: "+topics+". Hawser "+
-			"deletes only a copy that still has fillers.")
+		list = append(list, "These topics have not moved: "+topics+". Hawser's copies of them stay incomplete on the target, and lose their locks. "+
+			"It deletes only a copy that still has fillers. Do not delete a topic that the target had before.")
 	}
 	for _, c := range s.Causes {
 		switch c.Code {
