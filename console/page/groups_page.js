@@ -29,10 +29,10 @@ export async function groupsPage(box, name) {
 async function groupPage(box, name) {
   const at = root() + "/consumer-groups/" + encodeURIComponent(name);
   const load = async () => {
-    const [group, lags, members] = await Promise.all([ask(at), ask(at + "/lags"), ask(at + "/consumers")]);
+    const [group, lags, members, moving] = await Promise.all([ask(at), ask(at + "/lags"), ask(at + "/consumers"), movingGroups()]);
     const names = new Set(lags.data.map((/** @type {GroupLag} */ l) => l.synced_by_link).filter(Boolean));
     const links = await Promise.all([...names].map((one) => ask(linkPath(one) + "?include_tasks=true").catch(() => ({ link_name: one }))));
-    return { group, links, lags: /** @type {GroupLag[]} */ (lags.data), members: /** @type {any[]} */ (members.data) };
+    return { group, links, place: moving.get(name), lags: /** @type {GroupLag[]} */ (lags.data), members: /** @type {any[]} */ (members.data) };
   };
   let now = await load();
   const summary = make("p", "quiet"), sync = make("div"), said = message();
@@ -44,7 +44,7 @@ async function groupPage(box, name) {
     empty: "The group has no members now." });
   const draw = () => {
     const total = now.lags.some((l) => l.lag < 0) ? "unknown" : count(now.lags.reduce((n, l) => n + l.lag, 0));
-    summary.textContent = "State " + words(now.group.state) + ", " + words(now.group.type) + " protocol, total lag " + total + (shared ? ". The lag leaves out finished records above the start offset." : "");
+    summary.textContent = now.place ? now.place + ". The table shows hawser's copy of the source's offsets, not the lag on the target." : "State " + words(now.group.state) + ", " + words(now.group.type) + " protocol, total lag " + total + (shared ? ". The lag leaves out finished records above the start offset." : "");
     sync.replaceChildren(...syncStatus(name, now.lags, now.links));
   };
   const refresh = async () => {
