@@ -97,7 +97,7 @@ function byHand(topics, mirrored) {
 /** @param {SourceTopic[]} all @param {string} purpose @param {string} first the way that is chosen at first @param {Set<string>} mirrored names of source topics */
 export function topicChoice(all, purpose, first, mirrored) {
   const isRegistry = (/** @type {SourceTopic} */ t) => purpose === "move" && t.source_topic_name === schemasTopic;
-  const registry = all.some(isRegistry) ? checkbox("Also move " + schemasTopic + ", the topic of the schema registry", false) : null;
+  const registry = all.some(isRegistry) ? checkbox("Also move " + schemasTopic + ", the topic of the schema registry. If it stays, the check asks you to acknowledge that", false) : null;
   const topics = all.filter((t) => !t.is_internal && !isRegistry(t)), standby = purpose === "standby";
   // The purpose standby has filters of its own, which include the topic of a schema registry.
   const every = { node: make("div"), read: () => /** @type {Chosen} */ ({ configs: standby ? {} : automatic("*", ""), topics: [], words: "All " + (purpose === "move" ? "topics" : several(topics.length, "topic")) + ", and new ones." }) };
