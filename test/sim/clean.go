@@ -273,9 +273,34 @@ func (w *world) checkCopies(c *cluster, p int32) {
 	if !ok {
 		return
 	}
+	there.CleanedTo = source.rewrittenTo(p)
 	for _, d := range retain.Compare(there, here, 1) {
 		w.violate("X4", "%s-%d on %s and %s: %v", topicName, p, source.name, c.name, d)
 	}
+}
+
+// rewrittenTo is how far a partition can lack records. A source that was copied again lacks those that its own source had compacted, although an
+// older mirror of it may still have them.
+func (c *cluster) rewrittenTo(p int32) kafka.Offset {
+	if c.plain != nil {
+		if l, err := c.plain.log(p); err == nil {
+			return l.cleaned
+		}
+		return 0
+	}
+	if c.topic == nil || int(p) >= len(c.topic.seen) || c.part(p) == nil {
+		return 0
+	}
+	return max(c.part(p).CleanedTo(), c.topic.seen[p].copiedClean)
+}
+
+// noteCopied updates seen.copiedClean after an append.
+func (c *cluster) noteCopied(p int32, part *partition.Partition) {
+	if c.topic == nil || c.topic.rec == nil || int(p) >= len(c.topic.seen) {
+		return
+	}
+	s := c.topic.seen[p]
+	s.copiedClean = max(s.copiedClean, min(c.topic.rec.upstream.rewrittenTo(p), part.Offsets().LogEnd))
 }
 
 // side returns a partition as input for retain.Compare.

@@ -281,6 +281,9 @@ func (s *shell) append(part *partition.Partition, a ask, answer fetched) error {
 		s.c.w.violate("D3", "%s-%d on %s, in generation %d, takes what was fetched for generation %d", topicName, a.partition, s.c.name,
 			now, a.generation)
 	}
+	if err == nil {
+		s.c.noteCopied(a.partition, part)
+	}
 	return err
 }
 

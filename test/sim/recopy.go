@@ -239,6 +239,7 @@ func (s *shell) copyAnswered(f *copier, part *partition.Partition, a ask, answer
 		c.w.log("the copy of %s-%d on %s takes %d bytes at %d: %v", topicName, f.p, c.name, len(answer.batches), a.offset, err)
 		f.unproven = err != nil
 		if err == nil {
+			c.noteCopied(a.partition, part)
 			f.noEpoch, f.caughtUp = f.reread, answer.high <= part.Offsets().LogEnd
 		}
 	}

@@ -26,6 +26,8 @@ type seen struct {
 	// recopied is set once all of the log was copied again from a source that lacks nothing; home is where the log is.
 	recopied bool
 	home     kafka.TopicID
+	// copiedClean is the exclusive end of the batches that another cluster's cleaner had passed before they were copied here.
+	copiedClean kafka.Offset
 }
 
 func (s *seen) end() kafka.Offset {

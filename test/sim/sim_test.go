@@ -151,3 +151,10 @@ func TestARepeatedTruncationIsJudgedOnce(t *testing.T) {
 		t.Fatal(r.Err)
 	}
 }
+
+// A restore copies a source again from a cluster that has compacted an aborted transaction. An older mirror of that source still has its records.
+func TestASourceCanLackWhatAnotherCleanerHasRemoved(t *testing.T) {
+	if r := runOne(t, Options{Seed: 875459613, Events: eventsEach}); r.Err != nil {
+		t.Fatal(r.Err)
+	}
+}
