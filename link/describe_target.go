@@ -38,7 +38,7 @@ func (ls *Links) targetCopies(img *meta.Image, link *meta.Link) func(stored.Mirr
 		if c.Behind != nil && rpo != nil {
 			out.RPOMs = new((*c.Behind + *rpo).Milliseconds())
 		}
-		if c.Left != nil {
+		if c.Left != nil && rpo != nil { // it counts only the records that hawser has, which are not all during the first copy
 			out.LeftMs = new(c.Left.Milliseconds())
 		}
 		return out
