@@ -6,7 +6,7 @@ import { count } from "./figures.js";
 import { button, card, message } from "./form.js";
 import { resetCard } from "./group_reset.js";
 import { again, back, listCard, listed, number, pageLink, root, words } from "./list.js";
-import { movingGroups } from "./move.js";
+import { hasTarget, movingGroups } from "./move.js";
 import { badge } from "./status.js";
 import { nextStep } from "./steps.js";
 import { groupLags } from "./topic_groups.js";
@@ -21,7 +21,7 @@ export async function groupsPage(box, name) {
   const [{ data: groups }, all, moving] = await Promise.all([ask(root() + "/consumer-groups?all_types=true"), groupLags(), movingGroups()]);
   const lags = new Map(all.data.map((g) => [g.consumer_group_id, g.total_lag]));
   const standing = (/** @type {any} */ g) => moving.has(g.consumer_group_id) ? [moving.get(g.consumer_group_id), "–"] : [words(g.state), number(lags.get(g.consumer_group_id))];
-  box.replaceChildren(listCard({ title: "Consumer groups", columns: ["Group", "Type", "State", "#Lag"], items: groups, name: (/** @type {any} */ g) => g.consumer_group_id,
+  box.replaceChildren(listCard({ title: "Consumer groups", columns: ["Group", "Type", "State", hasTarget() ? "#Lag on this cluster" : "#Lag"], items: groups, name: (/** @type {any} */ g) => g.consumer_group_id,
     row: (/** @type {any} */ g) => [pageLink("groups", g.consumer_group_id), words(g.type), ...standing(g)], empty: "No consumer groups yet. A group appears here when its first consumer joins or commits an offset." }));
 }
 
@@ -44,7 +44,7 @@ async function groupPage(box, name) {
     empty: "The group has no members now." });
   const draw = () => {
     const total = now.lags.some((l) => l.lag < 0) ? "unknown" : count(now.lags.reduce((n, l) => n + l.lag, 0));
-    summary.textContent = now.place ? now.place + ". The table shows hawser's copy of the source's offsets, not the lag on the target." : "State " + words(now.group.state) + ", " + words(now.group.type) + " protocol, total lag " + total + (shared ? ". The lag leaves out finished records above the start offset." : "");
+    summary.textContent = now.place ? now.place + ". The table shows hawser's copy of the source's offsets, not the lag on the target." : "State " + words(now.group.state) + ", " + words(now.group.type) + " protocol, total lag " + total + (hasTarget() ? " on this cluster, not on the target" : "") + (shared ? ". The lag leaves out finished records above the start offset." : "");
     sync.replaceChildren(...syncStatus(name, now.lags, now.links));
   };
   const refresh = async () => {

@@ -50,10 +50,13 @@ export function drawMovingGroups(s) {
     rows.length > rowsMax ? make("p", "quiet", "and " + count(rows.length - rowsMax) + " more") : null);
 }
 
+/** hasTarget says whether a link of this cluster writes to another one, where groups can have other offsets. */
+export const hasTarget = () => state.seen.links.some((/** @type {any} */ l) => l.destination_cluster_id);
+
 /** movingGroups describes the groups of all moves in a few words, by name. */
 export async function movingGroups() {
   const links = state.seen.links;
   /** @type {LinkStatus[]} */
-  const all = links.some((l) => l.destination_cluster_id) ? await Promise.all(links.filter((l) => l.source_cluster_id).map(statusOf)) : [];
+  const all = hasTarget() ? await Promise.all(links.filter((l) => l.source_cluster_id).map(statusOf)) : [];
   return new Map(all.filter((s) => s?.view?.target).flatMap((s) => [...placesOf(s)].map(([name, [where, offsets]]) => [name, where + ". Offsets: " + offsets.toLowerCase()])));
 }
