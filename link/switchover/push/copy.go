@@ -19,6 +19,14 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
+// Producers keep writing to a topic while it is pushed, so its records are copied in two stages. In COPYING, the copier asks the leaders of the
+// partitions for one round after the other, and keeps the target's configs and groups up to date in between. That can go on for weeks. It ends when
+// the user has asked to finish, and the target is at most one round behind.
+//
+// In DRAINING, no more records may come: a failback makes the topic read-only, and a push waits until its producers have stopped. The rounds go on
+// until each partition is sealed, which means that the target has all of its records, and no others. Producers wait during this stage, which is why
+// COPYING leaves it so little to do.
+
 const (
 	// storeEvery is how often the compared offsets are stored. After a restart, the comparison continues there.
 	storeEvery = 5 * time.Second
@@ -46,15 +54,12 @@ func (r *copier) copy(ctx context.Context, target source.Target, jobs []*job) ([
 		}
 		return nil, nil
 	}
-	writing := slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool { return !j.method().Writes() })
+	writing := where(jobs, func(j *job) bool { return j.method().Writes() })
 	r.shaper.syncShape(ctx, target, writing)
 	r.stager.stageEarly(ctx, writing)
-	inRound := slices.DeleteFunc(slices.Clone(writing), func(j *job) bool { return !j.fillStep().Writes() })
+	inRound := where(writing, func(j *job) bool { return j.fillStep().Writes() })
 	r.noteMirrored(ctx, inRound)
-	caughtUp, err := r.round(ctx, target, inRound, func(p writer.Progress, before writer.Progress) bool {
-		// Under load, a topic never has lag 0. It is close enough if it has all that was there one round ago.
-		return p.Known && (p.Current || p.Compared.Local >= p.Stable || before.Known && p.Compared.Local >= before.Stable)
-	})
+	caughtUp, err := r.round(ctx, target, inRound, isCaughtUp)
 	if err != nil {
 		return nil, err
 	}
@@ -81,8 +86,10 @@ func (r *copier) copy(ctx context.Context, target source.Target, jobs []*job) ([
 			r.standby.storeUndo(ctx, target, r.standby.shown.At)
 		}
 	}
-	ready := slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool {
-		return j.stage() != plan.Copying || !j.Finish || late(j) || j.method().Writes() && !slices.Contains(caughtUp, j)
+	ready := where(jobs, func(j *job) bool {
+		shallFinish := j.stage() == plan.Copying && j.Finish
+		hasRecords := !j.method().Writes() || slices.Contains(caughtUp, j)
+		return shallFinish && hasRecords && !late(j)
 	})
 	if ready, err = r.assessor.withoutReaders(ctx, target, r.withoutBlind(ctx, ready)); err != nil {
 		return nil, err
@@ -92,6 +99,13 @@ func (r *copier) copy(ctx context.Context, target source.Target, jobs []*job) ([
 		storeProgress(j, rec)
 	})
 	return moves, cmp.Or(r.filler.fill(ctx, target, writing), r.watchUnwritten(ctx, target, jobs))
+}
+
+// Under load, a partition never has lag 0. So isCaughtUp also accepts one whose target has all that was here one round ago.
+func isCaughtUp(p, before writer.Progress) bool {
+	hasAll := p.Current || p.Compared.Local >= p.Stable
+	hasLastRound := before.Known && p.Compared.Local >= before.Stable
+	return p.Known && (hasAll || hasLastRound)
 }
 
 // unwrittenPeriod is long, because each look reads the records that only the source has. The switch looks once more.
@@ -127,8 +141,8 @@ func (r *copier) round(ctx context.Context, target source.Target, jobs []*job, t
 	}
 	now := r.broker.Now()
 	if now.After(r.expiresAt) {
-		// Half of it leaves room for clocks that differ.
-		r.oldAfter, r.expiresAt = target.ProducerExpiration(ctx)/2, now.Add(time.Minute)
+		r.oldAfter = target.ProducerExpiration(ctx) / 2 // half, to leave room for clocks that differ
+		r.expiresAt = now.Add(time.Minute)
 	}
 	byTopic, ranges := steps(jobs)
 	asked := writer.RoundAsked{Steps: byTopic, OldAfter: r.oldAfter, Time: writer.RoundTime, Passed: r.standby.passed}
@@ -168,7 +182,8 @@ func (r *copier) round(ctx context.Context, target source.Target, jobs []*job, t
 		}
 		j.live.followed = err == nil && found.Every(j.topic, func(one writer.Progress) bool { return one.Followed })
 		if now.Sub(j.live.storedAt) >= storeEvery && !slices.Equal(progressOf(j), j.Parts) {
-			due, j.live.storedAt = append(due, j), now
+			due = append(due, j)
+			j.live.storedAt = now
 		}
 		if err == nil {
 			r.show(j, cmp.Or(j.live.syncProblem, r.measurePace(j, now, all)))
@@ -194,7 +209,9 @@ func progressOf(j *job) []meta.PushPart {
 	for p := range j.topic.Partitions {
 		part := stored.PartOf(j.Push, p)
 		if now := j.live.parts[p]; now.Known && now.Compared.Local >= part.Local {
-			part.Local, part.Target, part.Truncations = now.Compared.Local, now.Compared.Target, now.Truncations
+			part.Local = now.Compared.Local
+			part.Target = now.Compared.Target
+			part.Truncations = now.Truncations
 			if now.CleanedTo > part.Cut { // rule T2
 				part.Cut = kafka.NoOffset
 			}
@@ -204,6 +221,7 @@ func progressOf(j *job) []meta.PushPart {
 	return parts
 }
 
+// storeProgress puts what the leaders have reported into the record of a push, so that a restart continues there.
 func storeProgress(j *job, rec *meta.Push) {
 	if j.method().Writes() {
 		rec.Parts = progressOf(j)
@@ -244,7 +262,9 @@ func (r *copier) drain(ctx context.Context, target source.Target, jobs []*job) (
 			return false, errcode.New(mirror.LagNotZero, "the topic is a mirror topic that has not caught up: "+j.live.lacks)
 		}
 		// A push does not make its topic read-only, so a record that came later would never arrive.
-		if quiet := r.link.Settings().PromoteQuiet; !j.Failback && !stored.OfMove(j.Push) && quiet > 0 && now.Sub(j.live.writtenAt) < quiet {
+		staysWritable := !j.Failback && !stored.OfMove(j.Push)
+		quiet := r.link.Settings().PromoteQuiet
+		if staysWritable && quiet > 0 && now.Sub(j.live.writtenAt) < quiet {
 			return false, errcode.New(mirror.LagNotZero, fmt.Sprintf("the topic has had new records in the last %v (promote.quiet.ms). Stop its producers", quiet))
 		}
 		return true, nil

@@ -22,10 +22,17 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
+// A push takes a topic through stages, such as LOCKING, COPYING and OPENING, and hawser can crash in any of them. So a command only stores what the
+// user wants, and the runner does the work in a loop. In each step, it reads the stored pushes, and goes through the stages in their order. It calls
+// the work of a stage once for all pushes in that stage, so that a thousand topics share their requests. The work returns which pushes may go on,
+// and the tracker stores that before their next stage begins.
+//
+// A push that fails stays in its stage, and a later step repeats the work. So all work must be safe to repeat.
+
 const (
 	// restIdle is the time between steps while pushes only wait for new records.
 	restIdle = 100 * time.Millisecond
-	// restFollowed replaces it while the leaders do that waiting. A step visits all partitions.
+	// restFollowed replaces restIdle while the leaders push new records by themselves. It is longer, because each step visits all partitions.
 	restFollowed = time.Second
 	// retryAfter is how long a push waits after an error.
 	retryAfter = 500 * time.Millisecond
@@ -197,7 +204,8 @@ func (r *Runner) allFollowed() bool {
 	defer r.mu.Unlock()
 	for _, rec := range img.Pushes {
 		l := r.lives[rec.Run]
-		followed := stored.StageOf(rec) == plan.Copying && !rec.Finish && l != nil && l.followed && l.keepsUp
+		onlyCopies := stored.StageOf(rec) == plan.Copying && !rec.Finish
+		followed := onlyCopies && l != nil && l.followed && l.keepsUp
 		if rec.Link == r.id && hasWork(rec) && !followed {
 			return false
 		}
@@ -205,6 +213,7 @@ func (r *Runner) allFollowed() bool {
 	return true
 }
 
+// hasWork reports whether a push still runs, or has left a staging topic to remove.
 func hasWork(rec *meta.Push) bool { return !stored.StageOf(rec).Ended() || rec.Staging != "" }
 
 // due returns the pushes that can do the work of a stage now, by their credentials.
@@ -215,8 +224,9 @@ func (r *Runner) due(ctx context.Context, stage plan.Stage) map[string][]*job {
 	byLogin := map[string][]*job{}
 	for _, j := range r.jobs(stage) {
 		r.noteCommand(j)
-		if err := plan.MayChange(j.Target.Name); err != nil && j.method().Writes() && stored.Running(j.Push) && !stage.HoldsCommits() {
-			r.end(ctx, plan.OnError, j, errcode.Problem(err)) // an earlier version has begun it
+		wouldWrite := j.method().Writes() && stored.Running(j.Push) && !stage.HoldsCommits()
+		if err := plan.MayChange(j.Target.Name); err != nil && wouldWrite {
+			r.end(ctx, plan.OnError, j, errcode.Problem(err)) // an earlier version has begun a push to an internal topic
 		} else if !r.postponed(j) && r.hasSchemas(ctx, j) {
 			byLogin[j.Login] = append(byLogin[j.Login], j)
 		}
@@ -224,6 +234,8 @@ func (r *Runner) due(ctx context.Context, stage plan.Stage) map[string][]*job {
 	return byLogin
 }
 
+// runStage does the work of a stage for pushes with the same credentials, and stores the result. Someone may have changed the target since the last
+// step, so it first looks whether each push may still go on.
 func (r *Runner) runStage(ctx context.Context, stage plan.Stage, jobs []*job) error {
 	bounded, cancel := context.WithTimeout(ctx, stepMax)
 	defer cancel()
@@ -246,7 +258,8 @@ func (r *Runner) runStage(ctx context.Context, stage plan.Stage, jobs []*job) er
 		return nil
 	}
 	moves, err := r.work[stage](bounded, target, jobs)
-	if bounded.Err() != nil && (stage == plan.Locking || stage == plan.Preparing) { // these also create topics
+	createsTopics := stage == plan.Locking || stage == plan.Preparing
+	if bounded.Err() != nil && createsTopics { // the request can still arrive
 		for _, j := range jobs {
 			r.fences.Interrupted(j.Target.Name)
 		}

@@ -25,6 +25,13 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
+// A push has two kinds of state. Its record (meta.Push) is stored, and has all that must survive a crash. The rest (live) is in the memory of the
+// coordinator, and can be found out again. During a step, a job holds both.
+//
+// A command can change the record while a step waits for the target. For example, a user cancels a push just before its copy is complete. So the
+// stages store their results through the tracker, which changes a record only if it is still in the stage that the job has read. The tracker also
+// decides what an error means: the push tries again, halts, or ends.
+
 // tracker owns the records of a link's pushes, and what is known beside them. All parts of the Runner share it, and it calls none of them.
 type tracker struct {
 	// Blind is clients.Arrivals.Blind, or nil.
@@ -47,59 +54,68 @@ type tracker struct {
 	lives map[kafka.TopicID]*live // by run
 }
 
-// live is what the runner knows of a push beside its record.
+// live is what the runner knows of a push beside its record. The fields are grouped by the part of the runner that owns them.
 type live struct {
-	problem plan.Problem
-	parts   map[int32]writer.Progress
-	keepsUp bool // the last round has pushed and compared all that was there one round before, and little has come since
-	pace    plan.Pace
-	// currentAt is when it last kept up.
-	currentAt time.Time
-	followed  bool // its leaders push new records without waiting for a round
+	// Errors and waits (this file).
+	problem      plan.Problem // what the status shows
+	notBefore    time.Time    // the push takes no step before this time
+	failingSince time.Time    // since when errors have kept the topic of a failback read-only
 
-	first firstCopy
-	shape shapeThere
-	// watchedAt is when this broker was last there to see a change on the target. awaits says that it has asked for a command since.
-	watchedAt time.Time
-	awaits    bool
+	// The copy of the records (copy.go, first_copy.go).
+	parts     map[int32]writer.Progress
+	keepsUp   bool      // the last round has pushed and compared all that was there one round before, and little has come since
+	currentAt time.Time // when keepsUp was last true
+	followed  bool      // the leaders push new records without waiting for a round
+	storedAt  time.Time // when the compared offsets were last stored
+	writtenAt time.Time // when the topic was last seen to grow
+	lacks     string    // what a pushed mirror topic lacks of its own source
+	first     firstCopy
 
-	seen, finishes bool // by a step: the push, and its Finish
-	// evicted says that old members were removed on the source, and unread that no group had members there before the lock.
-	evicted, unread bool
+	// The speed of the copy, and new commands (pace.go).
+	pace     plan.Pace
+	seen     bool // a step has seen the push
+	finishes bool // the value of Finish that the last step has seen
 
-	notBefore    time.Time // of its next step
-	settledAt    time.Time // when its changes of the target were first seen on all brokers
-	failingSince time.Time // of errors while the topic is read-only
-	storedAt     time.Time // of the compared offsets
-	syncedAt     time.Time // of configs and partitions
-	committedAt  time.Time // of group offsets
-	groupsSeenAt time.Time // when the target has last answered for all of them
-	rememberedAt time.Time // the same, also while they are only watched
-	syncProblem  plan.Problem
+	// The configs and partitions of the target's topic (configs.go, configs_wait.go, move_configs.go).
+	shape        shapeThere
+	syncedAt     time.Time          // when they were last synced
+	syncProblem  plan.Problem       // why they, or the groups, could not be synced
 	unwritable   error              // why no record may be written: the target would replace its timestamp
-	lacks        string             // what a pushed mirror topic lacks of its own source
 	awaited      map[string]*string // configs that were set, but not seen on all brokers yet
 	awaitedSince time.Time
+	settledAt    time.Time         // when the changes were first seen on all brokers
+	carried      map[string]string // the configs that the target gets at the end
+	refused      map[string]string // the configs of a move that the target does not accept
+	notes        []string          // for the warnings at the end
+
+	// Groups (carried.go, move_groups.go, members.go).
+	committedAt  time.Time // when their offsets were last copied
+	groupsSeenAt time.Time // when the target has last answered for all groups
+	rememberedAt time.Time // the same, but also while the groups are only watched
 	translated   writer.Translated
+	evicted      bool // old members were removed on the source
+	unread       bool // no group had members on the source before the lock
 
+	// Changes that others make on the target (reconsider.go, move_absence.go).
 	reconsideredAt time.Time
-	missingSince   time.Time // of the target's topic
+	missingSince   time.Time // since when the target's topic is missing
 	topicLost      bool
-	spoiled        error // ends the push, unless it can yield to a writer on the source
-	written        bool  // it cannot, because the topic has got records here
+	spoiled        error     // ends the push, unless the push can yield to a writer on the source
+	written        bool      // the push cannot yield, because the topic has got records here
+	watchedAt      time.Time // when this broker was last there to see such a change
+	awaits         bool      // the broker was away, and has asked the user for a command
 
-	carried  map[string]string // the configs that the target gets at the end
-	refused  map[string]string // the configs of a move that the target does not accept
-	placedAt time.Time         // of its staging topic
-	noRoom   bool              // the gap is too small to repair its keys
-
-	writtenAt time.Time // when the topic was last seen to grow
+	// The lock on the target's topic (lock.go).
 	lockedAt  time.Time // when the lock was last checked
-	lockedFor string    // the principal then
-	measured  map[int32]writer.Measured
-	unclean   int32    // a partition that was last seen with fillers
-	rolls     int      // how often segment.ms was lost while the fillers needed it
-	notes     []string // about configs, for the warnings at the end
+	lockedFor string    // the principal of the link at that time
+
+	// Fillers (fill_clean.go, fill_roll.go).
+	unclean int32 // a partition that was last seen with fillers
+	rolls   int   // how often segment.ms was lost while the fillers needed it
+
+	placedAt time.Time                 // stage_early.go: when the staging topic was last placed
+	noRoom   bool                      // standby.go: the gap is too small to repair its keys
+	measured map[int32]writer.Measured // try.go: the largest batches
 }
 
 // job is a push in a step.
@@ -152,10 +168,12 @@ func (r *tracker) jobs(stage plan.Stage) (list []*job) {
 	return list
 }
 
+// steps returns what a query to the leaders needs: the stage of each job, and its partitions.
 func steps(jobs []*job) (map[kafka.TopicID]writer.Step, []leaders.Range) {
 	byTopic, ranges := map[kafka.TopicID]writer.Step{}, []leaders.Range{}
 	for _, j := range jobs {
-		byTopic[j.Topic], ranges = writer.StepOf(j.Push), append(ranges, leaders.Whole(j.topic)...)
+		byTopic[j.Topic] = writer.StepOf(j.Push)
+		ranges = append(ranges, leaders.Whole(j.topic)...)
 	}
 	return byTopic, ranges
 }
@@ -183,6 +201,7 @@ func (r *tracker) failed(ctx context.Context, j *job, err error) {
 	}
 }
 
+// show sets the problem in the status of a push, and logs it if it is new. An empty problem clears the status.
 func (r *tracker) show(j *job, problem plan.Problem) {
 	if stored.OfMove(j.Push) {
 		problem = errcode.OnTarget(problem)
@@ -245,7 +264,7 @@ func (r *tracker) amend(ctx context.Context, jobs []*job, more func(*job, *meta.
 
 // apply stores a move for the pushes that are still as they were read. Their jobs get the new record.
 func (r *tracker) apply(ctx context.Context, m move) (err error) {
-	most := stored.BatchMax
+	most := stored.BatchMax // changes in one transaction. A push can need several
 	if m.beside != nil {
 		most /= 4
 	} else if slices.ContainsFunc(m.jobs, (*job).opensMove) {
@@ -291,7 +310,8 @@ func (r *tracker) store(ctx context.Context, m move) error {
 				}
 				changes = append(changes, opened)
 			}
-			written[j], changes = &rec, append(changes, meta.PutPush(&rec))
+			written[j] = &rec
+			changes = append(changes, meta.PutPush(&rec))
 			if m.beside != nil {
 				changes = append(changes, m.beside(img, &rec)...)
 			}
@@ -308,7 +328,9 @@ func (r *tracker) store(ctx context.Context, m move) error {
 			continue
 		}
 		if rec.Stage != j.Stage {
-			r.busy, j.live.notBefore, j.live.settledAt = true, time.Time{}, time.Time{}
+			r.busy = true
+			j.live.notBefore = time.Time{}
+			j.live.settledAt = time.Time{}
 			r.noteMove(rec)
 			r.show(j, plan.Problem{})
 			r.announce(j.Stage, m.event, rec)
@@ -392,7 +414,11 @@ func recordsOf(jobs []*job) []*meta.Push {
 
 // limitReadOnly makes the topic of a failback writable again if errors keep it from finishing. Producers wait meanwhile.
 func (r *tracker) limitReadOnly(ctx context.Context, j *job) {
-	if !j.Failback || j.stage().After(plan.OnReopened) == "" || j.policy().Together && stored.MayOpen(r.broker.Metadata.Image(), j.Push) {
+	canReopen := j.Failback && j.stage().After(plan.OnReopened) != ""
+	if !canReopen {
+		return
+	}
+	if j.policy().Together && stored.MayOpen(r.broker.Metadata.Image(), j.Push) { // the other topics may be open on the source already
 		return
 	}
 	now := r.broker.Now()

@@ -187,7 +187,7 @@ func (r *round) skipTo(end kafka.Offset) error {
 
 // chooseAttempt comes before markers. It changes their number if earlier ones may still arrive.
 func (r *round) chooseAttempt() (err error) {
-	if r.doubted && (r.attempt == 0 || !plant.On("attempt-repeated")) {
+	if r.markersInDoubt && (r.attempt == 0 || !plant.On("attempt-repeated")) {
 		r.attempt, err = r.leader.attemptAfter(r.ctx, r.rec, r.attempt)
 	}
 	return err
@@ -204,7 +204,7 @@ func (r *round) mark(n int64, idRange int) error {
 	at := r.Pushed.Target
 	markers := plan.Markers(at, r.sequence, n, r.attempt, idRange)
 	want := at + kafka.Offset(len(markers))
-	r.doubted, r.Marked = true, true
+	r.markersInDoubt, r.Marked = true, true
 	r.sent.markerRuns++
 	high, refusal, err := r.remote.Mark(markers)
 	if err != nil {
@@ -212,7 +212,7 @@ func (r *round) mark(n int64, idRange int) error {
 	}
 	// One error code stands for all markers, and a later success hides an earlier error. Only the end offset counts.
 	fenced := refusal == kafka.InvalidProducerEpoch || refusal == kafka.TransactionCoordinatorFenced
-	r.doubted = !fenced && (refusal != kafka.None || high < want)
+	r.markersInDoubt = !fenced && (refusal != kafka.None || high < want)
 	switch {
 	case !fenced && refusal != kafka.None:
 		return kafka.Errorf(refusal, "the other cluster refuses the transaction markers that use up offset %d", at)

@@ -145,7 +145,7 @@ func (f *follower) interrupt(img *meta.Image, link kafka.TopicID) {
 // resumeQuickly replaces the six requests of resume with two. It reports whether the target's end and sequence number are still those that this
 // writer has left. Nobody else has written then, and nothing was lost.
 func (r *round) resumeQuickly() (bool, error) {
-	if !r.unasked || !r.Known || r.leader.Broker.Now().Sub(r.contacted) >= recheckEvery {
+	if !r.byAppend || !r.Known || r.leader.Broker.Now().Sub(r.contacted) >= recheckEvery {
 		return false, nil
 	}
 	found, err := r.remote.Tip(r.producer())

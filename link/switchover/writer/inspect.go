@@ -61,7 +61,7 @@ func (r *round) inspect(before inspected) (done bool, err error) {
 	switch {
 	case before == inspected{}:
 		return r.inspectAtTheEnd()
-	case r.unasked: // other partitions wait for this round, so it leaves the work to the coordinator's next one
+	case r.byAppend: // other partitions wait for this round, so it leaves the work to the coordinator's next one
 		hasChanged := before != r.inspector.last || r.bounds.Start > r.Inspection.Below
 		r.Inspection.Due = r.Inspection.Due || hasChanged || r.Inspection.differs()
 		return false, nil

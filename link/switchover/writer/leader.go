@@ -26,6 +26,13 @@ import (
 	"github.com/hawserio/hawser/quota"
 )
 
+// One broker coordinates a link, but only the leader of a partition can read its records. So the coordinator sends RoundQuery to the leaders, about
+// once a second. A leader gives each of its partitions a round (writer.go), and responds with how far they are.
+//
+// A call can arrive late, when its push was canceled or has reached another stage. So each call names the stage that it was made for, and mayWrite
+// compares that with the stored push before each write. Calls can also overlap, for example after the coordinator has changed. So each partition has
+// one writer, which begin locks and end unlocks. A leader stores no progress: after a restart, its writers ask the target.
+
 const (
 	// partitionsAtOnce is how many partitions of a link a broker works on at the same time, outside of waves.
 	partitionsAtOnce = 16
@@ -174,10 +181,11 @@ func (l *Leader) remote(ctx context.Context, login logins.Login, target meta.Pus
 	return cluster.Partition(ctx, kafka.TopicPartition{Topic: target.Name, Partition: partition}, target.ID, refresh)
 }
 
+// RoundAsked is the coordinator's request for one round.
 type RoundAsked struct {
 	Steps    map[kafka.TopicID]Step // by topic
 	OldAfter time.Duration
-	Time     time.Duration `json:",omitempty"` // 0: roundTime
+	Time     time.Duration `json:",omitempty"` // 0: RoundTime
 	Rate     int64         `json:",omitempty"` // of fetches, in bytes per second; no limit if 0 or less
 	// Passed has the log starts of standbys, by topic and partition.
 	Passed map[kafka.TopicID]map[int32]kafka.Offset `json:",omitempty"`
@@ -192,7 +200,8 @@ type RoundAsked struct {
 // RoundQuery pushes and compares for one round.
 var RoundQuery = leaders.Query[*Leader, RoundAsked, Progress]{Name: "push.round",
 	Here: func(ctx context.Context, l *Leader, led []leaders.Led, in RoundAsked) ([]Progress, error) {
-		until, values := l.Broker.Now().Add(cmp.Or(in.Time, RoundTime)), make([]Progress, len(led))
+		until := l.Broker.Now().Add(cmp.Or(in.Time, RoundTime))
+		values := make([]Progress, len(led))
 		l.allow(in.Held, nil)
 		l.allow(in.Steps, &permit{in, l.Broker.Now().Add(followTime)})
 		var rounds []*round
@@ -202,7 +211,8 @@ var RoundQuery = leaders.Query[*Leader, RoundAsked, Progress]{Name: "push.round"
 			r, p := l.begin(ctx, part, in, until, false)
 			values[i] = p
 			if r != nil {
-				rounds, places[r] = append(rounds, r), i
+				rounds = append(rounds, r)
+				places[r] = i
 			}
 		}
 		slices.SortStableFunc(rounds, func(a, b *round) int { return a.served.Compare(b.served) }) // so that each gets its turn
@@ -222,7 +232,7 @@ func (l *Leader) allow(steps map[kafka.TopicID]Step, allowed *permit) {
 }
 
 // begin returns the round of a partition, whose work must be called. If there is nothing to do, it returns the progress instead.
-func (l *Leader) begin(ctx context.Context, part leaders.Led, in RoundAsked, until time.Time, unasked bool) (*round, Progress) {
+func (l *Leader) begin(ctx context.Context, part leaders.Led, in RoundAsked, until time.Time, byAppend bool) (*round, Progress) {
 	rec, err := l.current(part.ID.Topic, in.Steps[part.ID.Topic])
 	if err != nil {
 		return nil, Progress{}
@@ -233,27 +243,28 @@ func (l *Leader) begin(ctx context.Context, part leaders.Led, in RoundAsked, unt
 	}
 	w := l.writerOf(rec, part.ID.Partition)
 	if !w.mu.TryLock() {
-		return nil, w.meanwhile(log, l.Broker.Now())
+		return nil, w.progressInRound(log, l.Broker.Now())
 	}
 	w.catchUp(stored.PartOf(rec, part.ID.Partition))
-	r := round{writer: w, ctx: ctx, leader: l, rec: rec, partition: part.ID.Partition, log: log, until: until, oldAfter: in.OldAfter, unasked: unasked,
+	r := round{writer: w, ctx: ctx, leader: l, rec: rec, partition: part.ID.Partition, log: log, until: until, oldAfter: in.OldAfter, byAppend: byAppend,
 		filled: stored.FillPart(rec, part.ID.Partition), passed: in.Passed[part.ID.Topic][part.ID.Partition], catchesUp: in.CatchUp[part.ID.Topic]}
 	w.Sealed = w.Sealed && stored.StageOf(rec) == plan.Draining
 	// The coordinator must see each problem before the next try. It may have to correct a config.
-	held := w.Spoiled || w.untold || unasked && !w.Followed
-	w.untold = w.untold && unasked
+	needsCoordinator := w.problemUnseen || byAppend && !w.Followed
+	held := w.Spoiled || needsCoordinator
+	w.problemUnseen = w.problemUnseen && byAppend
 	if held || r.idle(in.lead) {
 		return nil, r.end(log, !held)
 	}
 	w.underway.Store(&underway{since: l.Broker.Now(), usual: min(RoundTime+2*w.took, overdueAfter)})
-	busy := r // only these need the heap
+	busy := r // a copy, so that the rounds of idle partitions stay off the heap
 	busy.staging = l.stagingOf(rec, part.ID.Partition)
 	return &busy, Progress{}
 }
 
-// meanwhile returns the progress of a writer that another round has. If it is not followed, that round is still waiting for the target, for an
-// earlier coordinator.
-func (w *writer) meanwhile(log log, now time.Time) Progress {
+// progressInRound returns the progress of a writer that another round has locked. If the partition is not followed, an earlier coordinator has
+// asked for that round, and nothing is known until the target responds.
+func (w *writer) progressInRound(log log, now time.Time) Progress {
 	last := w.followed.Load()
 	if last == nil {
 		return Progress{}
@@ -274,6 +285,7 @@ func (w *writer) meanwhile(log log, now time.Time) Progress {
 	return p
 }
 
+// work connects to the target, runs the round, and ends it.
 func (r *round) work(open dial) Progress {
 	log := r.log
 	var err error
@@ -281,7 +293,8 @@ func (r *round) work(open dial) Progress {
 		r.log = rationed{log, r.remote}
 		err = r.run()
 	}
-	if errors.Is(err, source.ErrNoTurn) || r.unasked && r.ctx.Err() != nil {
+	interrupted := r.byAppend && r.ctx.Err() != nil
+	if errors.Is(err, source.ErrNoTurn) || interrupted {
 		err = nil
 	} else if !r.waited {
 		r.served = r.leader.Broker.Now()
@@ -290,19 +303,23 @@ func (r *round) work(open dial) Progress {
 		r.lastSent = r.sent
 	}
 	r.note(err)
-	r.untold = r.unasked && err != nil
+	r.problemUnseen = r.byAppend && err != nil
 	return r.end(log, r.reached && err == nil)
 }
 
-// end gives the writer back. current says that it has all that was there when the round began.
+// end unlocks the writer, and returns its progress. current says that the target has all that was here when the round began.
 func (r *round) end(log log, current bool) Progress {
-	at, f := log.Offsets(), r.leader.follower.Load()
-	own, alarms := log.(*partition.Partition)
-	r.Start, r.Stable, r.End, r.CleanedTo = at.LogStart, at.LastStable, at.LogEnd, log.CleanedTo()
+	at := log.Offsets()
+	f := r.leader.follower.Load()
+	own, hasAlarms := log.(*partition.Partition)
+	r.Start = at.LogStart
+	r.Stable = at.LastStable
+	r.End = at.LogEnd
+	r.CleanedTo = log.CleanedTo()
 	r.Bytes = at.Size
 	r.Sealed = r.Sealed && r.Pushed.Local >= r.End
 	current = current && !r.Inspection.Due
-	r.Followed = current && alarms && f != nil && follows(r.rec)
+	r.Followed = current && hasAlarms && f != nil && follows(r.rec)
 	p := r.Progress
 	if last := r.followed.Load(); !p.Followed {
 		r.followed.Store(nil)
@@ -322,10 +339,13 @@ func (r *round) end(log log, current bool) Progress {
 // catchUp adopts what another broker has compared while it led the partition. Compaction may have changed those records since.
 func (w *writer) catchUp(part plan.PushPart) {
 	if part.Target > w.Compared.Target {
-		w.Known, w.Compared, w.Truncations = false, Position{part.Local, part.Target}, part.Truncations
+		w.Known = false
+		w.Compared = Position{part.Local, part.Target}
+		w.Truncations = part.Truncations
 	}
 }
 
+// note makes the error of a round the problem of its partition. nil clears the problem.
 func (w *writer) note(err error) {
 	if kafka.CodeOf(err) == kafka.InconsistentTopicID {
 		err = errcode.Differs("the topic was deleted and created again on the target")
@@ -333,7 +353,8 @@ func (w *writer) note(err error) {
 	if code := kafka.CodeOf(err); code == kafka.MessageTooLarge || code == kafka.RecordListTooLarge {
 		w.tooLarge++
 	}
-	w.Problem, w.Spoiled = (plan.Problem{}), errcode.IsFinal(err)
+	w.Problem = plan.Problem{}
+	w.Spoiled = errcode.IsFinal(err)
 	if err != nil {
 		w.Problem = errcode.Problem(err)
 	}

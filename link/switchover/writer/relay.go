@@ -80,7 +80,7 @@ func (r *round) relay(page compare.Page) error {
 	if err := r.leader.mayWrite(r.ctx, r.rec); err != nil {
 		return err
 	}
-	r.doubted, r.Marked = true, true
+	r.markersInDoubt, r.Marked = true, true
 	r.remote.Hold(2 * cap(r.room)) // with the joined batches
 	done, err := r.remote.Relay(s.appends, r.relayTime())
 	if err != nil {
@@ -89,7 +89,7 @@ func (r *round) relay(page compare.Page) error {
 	r.agent, r.AgentError = agentUse{done: done}, ""
 	r.noteRelayed(s, done)
 	now := s.after[done-1] // the agent has not sent the others
-	r.doubted, r.Pushed, r.sequence, r.knownProducer = false, Position{now.next, now.next}, now.sequence, now.knownProducer
+	r.markersInDoubt, r.Pushed, r.sequence, r.knownProducer = false, Position{now.next, now.next}, now.sequence, now.knownProducer
 	return nil
 }
 

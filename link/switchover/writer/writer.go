@@ -22,17 +22,28 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
+// A push copies a partition of this cluster to another Kafka, the target, usually at the same offsets. Kafka cannot take a record back, and at any
+// time a request can get lost, or someone else can write there. So the writer of a partition trusts only what the target says. It works in rounds
+// of about a second, and each round has three steps:
+//
+//  1. resume asks the target where its log ends, and which sequence number it expects.
+//  2. write appends the records that the target lacks.
+//  3. compareTo reads those records back, and compares them with this cluster's.
+//
+// Suppose that the response for offsets 100 to 109 gets lost. The round ends with an error, and sends nothing again. The next round finds that the
+// target ends at offset 110. It compares the ten records first, and only then writes more.
+
 // recheckEvery is how often a partition without new records is checked for foreign writes.
 const recheckEvery = 30 * time.Second
 
-// recheckLead returns how much sooner the nth partition of a round is checked. New records wait for the check of their partition, which is long
-// if thousands have it in the same round. Those with the same lead share their requests.
+// New records wait for the check of their partition, and that takes long if thousands of partitions are checked in the same round. So recheckLead
+// spreads the checks: it returns how much sooner the nth partition has its check. Partitions with the same lead share their requests.
 func recheckLead(n int) time.Duration {
 	const together, leads = 128, 8
 	return time.Duration(n/together%leads) * RoundTime
 }
 
-// Progress is how far one partition of a push is.
+// Progress is how far one partition of a push is. Brokers of different versions exchange it, so its fields keep their names.
 type Progress struct {
 	Known            bool // the target was asked, so Pushed is valid
 	Pushed, Compared Position
@@ -55,7 +66,8 @@ type Progress struct {
 	Spoiled bool // the problem is final
 	// Followed says that the leader pushes new records as they come, without waiting for a round.
 	Followed bool `json:",omitempty"`
-	// Current says that the next such round is under way and in time. It has all that was there a round ago, although Stable is newer.
+	// Current says that a round for new records is under way, and is not late. The target then has all that was here a round ago, although Stable
+	// is newer.
 	Current    bool       `json:",omitempty"`
 	Inspection Inspection `json:",omitzero"`
 	// AgentError is why the agent has failed, until it succeeds again.
@@ -70,27 +82,34 @@ type writer struct {
 	mu sync.Mutex // held during a round
 	Progress
 	inspector
-	start             kafka.Offset // the log start that the target was last given
-	served, contacted time.Time    // when it last had its turn, and when the target last responded
-	// attempt numbers its markers. If doubted is set, some of them may still arrive, so the next ones need another number.
-	attempt  int64
-	doubted  bool
-	agent    agentUse
-	first    Position // of the push
-	lastMs   *int64   // the timestamp for fillers: that of a record before them
-	tooLarge int      // how often the target has refused the size of a batch, as it does with a small segment.bytes
-	keptUp   bool     // it has caught up since it last wrote fillers below the log start
-	untold   bool     // the coordinator has not seen its problem yet
-	expected int32    // the sequence number after its last batch
+	first     Position     // where the push has begun
+	start     kafka.Offset // the log start that the target was last given
+	served    time.Time    // when the partition last had its turn
+	contacted time.Time    // when the target last told all bounds of its log
+	expected  int32        // the sequence number after the last batch that was written
 
-	took     time.Duration // its last round with work
+	// attempt numbers the markers. While markersInDoubt is set, some of them may still arrive, so the next ones need another number.
+	attempt        int64
+	markersInDoubt bool
+
+	agent         agentUse
+	lastMs        *int64 // the timestamp for fillers: that of a record before them
+	tooLarge      int    // how often the target has refused the size of a batch, as it does with a small segment.bytes
+	keptUp        bool   // the partition has caught up since it last got fillers below the log start
+	problemUnseen bool   // the coordinator has not seen Problem yet
+
+	took     time.Duration // how long the last round with work has taken
 	lastSent sent
 	joins    plan.JoinChoice
 }
 
 func newWriter(part plan.PushPart) *writer {
 	at := Position{part.Local, part.Target}
-	return &writer{Progress: Progress{Pushed: at, Compared: at, Truncations: part.Truncations}, doubted: true, first: Position{part.From, part.Base}}
+	return &writer{
+		Progress:       Progress{Pushed: at, Compared: at, Truncations: part.Truncations},
+		first:          Position{part.From, part.Base},
+		markersInDoubt: true, // an earlier leader of the partition may have sent some
+	}
 }
 
 // round is a writer at work, with a connection to the leader of the target's partition.
@@ -112,17 +131,18 @@ type round struct {
 	repairs bool
 	// catchesUp says that the mirror topic has not had all records of its source since the start. It may have returned from a copy of its disk.
 	catchesUp bool
-	unasked   bool         // an append has begun it, and not the coordinator
+	byAppend  bool         // an append has begun it, and not the coordinator
 	staging   *leaders.Led // nil if this broker stages nothing for the partition
 
 	remote  source.Partition
 	bounds  plan.Bounds
 	room    []byte // for the page that is being written
-	waited  bool   // for memory, until the time was over
+	waited  bool   // the round has waited for memory until its time was over
 	reached bool   // it has pushed and compared all that was there at its start
 	appender
 }
 
+// dense reports whether the target gets the visible records one after the other, and so at other offsets than here.
 func (r *round) dense() bool { return stored.MethodOf(r.rec) == plan.TranslateOffsets }
 
 func (r *round) producer() kafka.ProducerID {
@@ -135,7 +155,10 @@ func (r *round) producer() kafka.ProducerID {
 // idle reports whether the round has nothing to do.
 func (r *round) idle(lead time.Duration) bool {
 	at := r.log.Offsets()
-	if !r.Known || r.Waits || r.Problem.Code != "" || r.Pushed.Local < r.goal() || r.Compared != r.Pushed || r.log.Entry().Truncations != r.Truncations {
+	unsettled := !r.Known || r.Waits || r.Problem.Code != ""
+	behind := r.Pushed.Local < r.goal() || r.Compared != r.Pushed
+	truncated := r.log.Entry().Truncations != r.Truncations
+	if unsettled || behind || truncated {
 		return false
 	}
 	if r.Inspection.Due || r.toInspect() != r.inspector.last {
@@ -169,10 +192,12 @@ func (r *round) run() error {
 		if err := r.compareTo(r.bounds.End); err != nil || r.Compared.Target < r.bounds.End {
 			return err
 		}
-		r.Known, r.Pushed = true, r.Compared
+		r.Known = true
+		r.Pushed = r.Compared
 	}
 	// Records that arrive meanwhile wait for the next round. Otherwise, a steady producer would leave no time to compare.
-	before, goal := r.Pushed, r.goal()
+	before := r.Pushed
+	goal := r.goal()
 	if err := r.write(goal); err != nil {
 		return err
 	}
@@ -183,7 +208,8 @@ func (r *round) run() error {
 		return err
 	}
 	r.Compared = r.Pushed
-	r.keptUp, r.reached = true, true
+	r.keptUp = true
+	r.reached = true
 	if err := r.findSpare(); err != nil {
 		return err
 	}
@@ -211,7 +237,9 @@ func (r *round) resume() error {
 	if err != nil {
 		return err
 	}
-	r.bounds, r.sequence, r.knownProducer = found.Bounds, found.Sequence, found.Known
+	r.bounds = found.Bounds
+	r.sequence = found.Sequence
+	r.knownProducer = found.Known
 	if !found.Known && found.End <= r.filled.To {
 		r.sequence = sequenceAt(found.End) // so that a cancellation can tell that nobody else has written
 	}
@@ -233,6 +261,7 @@ func (r *round) resume() error {
 // errMoving means that the end of the target's log is not where the writer expects it. The next round finds out why.
 var errMoving = kafka.Errorf(kafka.OffsetNotAvailable, "the target's log is still changing")
 
+// checkTruncations fails for good if this cluster has removed records from the end of its log that the target already has.
 func (r *round) checkTruncations() error {
 	entry := r.log.Entry()
 	if entry.Replacing != nil {
@@ -285,11 +314,14 @@ func (r *round) compareTo(end kafka.Offset) error {
 	if err != nil {
 		return fmt.Errorf("compare the pushed records: %w", err)
 	}
-	after, entry := r.log.Offsets(), r.log.Entry()
+	after := r.log.Offsets()
+	entry := r.log.Entry()
+	logChanged := after.Generation != at.Generation || after.LogStart != at.LogStart || entry.Truncations != r.Truncations
+	targetIsAhead := found.Ours > at.LastStable || found.Ours == at.LastStable && found.Mismatch == compare.OnlyTheirs
 	switch {
-	case after.Generation != at.Generation || after.LogStart != at.LogStart || entry.Truncations != r.Truncations || r.log.Err() != nil:
-		return nil // the log has changed meanwhile, so the result does not count
-	case r.catchesUp && found.Ours >= at.LastStable && (found.Mismatch == compare.OnlyTheirs || found.Ours > at.LastStable):
+	case logChanged || r.log.Err() != nil:
+		return nil // the result does not count, and the next round compares again
+	case r.catchesUp && targetIsAhead:
 		return errcode.New(mirror.LagNotZero, "the target has more records than the mirror topic, which has not caught up with its source yet")
 	case found.Mismatch != 0:
 		d := found.Difference("target")
@@ -321,6 +353,7 @@ func (r *round) write(goal kafka.Offset) error {
 	return nil
 }
 
+// writePage reads about a megabyte of this cluster's log, and sends it in the way that the push needs at that offset.
 func (r *round) writePage() error {
 	if start := r.log.Offsets().LogStart; r.Pushed.Local < start {
 		if r.movesStart() && !r.delaysStart() {
