@@ -29,7 +29,7 @@ func (r *Runner) thaw(ctx context.Context) {
 }
 
 // undo restores the configs and ACLs of the target. The records that were pushed stay: Kafka cannot remove them.
-func (r *finisher) undo(ctx context.Context, target source.Target, jobs []*job) ([]move, error) {
+func (r *finisher) undo(ctx context.Context, target source.Target, jobs []*job) ([]transition, error) {
 	jobs = where(jobs, func(j *job) bool { return !r.fences.Awaits(j.Target.Name) })
 	if len(jobs) == 0 {
 		return nil, nil

@@ -47,7 +47,7 @@ type copier struct {
 }
 
 // copy has the records pushed while this cluster accepts writes.
-func (r *copier) copy(ctx context.Context, target source.Target, jobs []*job) ([]move, error) {
+func (r *copier) copy(ctx context.Context, target source.Target, jobs []*job) ([]transition, error) {
 	if r.link.Settings().Paused {
 		for _, j := range jobs {
 			r.show(j, plan.Problem{Code: string(mirror.InvalidRequest), Text: "the link is paused"})
@@ -94,11 +94,11 @@ func (r *copier) copy(ctx context.Context, target source.Target, jobs []*job) ([
 	if ready, err = r.assessor.withoutReaders(ctx, target, r.withoutBlind(ctx, ready)); err != nil {
 		return nil, err
 	}
-	moves := on(plan.OnDone, ready, func(j *job, rec *meta.Push) {
+	transitions := on(plan.OnDone, ready, func(j *job, rec *meta.Push) {
 		j.live.failingSince = time.Time{}
 		storeProgress(j, rec)
 	})
-	return moves, cmp.Or(r.filler.fill(ctx, target, writing), r.watchUnwritten(ctx, target, jobs))
+	return transitions, cmp.Or(r.filler.fill(ctx, target, writing), r.watchUnwritten(ctx, target, jobs))
 }
 
 // Under load, a partition never has lag 0. So isCaughtUp also accepts one whose target has all that was here one round ago.
@@ -246,7 +246,7 @@ func storeProgress(j *job, rec *meta.Push) {
 }
 
 // drain makes the topics of failbacks read-only, and has the rest pushed and compared.
-func (r *copier) drain(ctx context.Context, target source.Target, jobs []*job) ([]move, error) {
+func (r *copier) drain(ctx context.Context, target source.Target, jobs []*job) ([]transition, error) {
 	writing, others := split(r.freeze(ctx, jobs), func(j *job) bool { return j.method().Writes() })
 	for _, j := range writing {
 		j.live.lacks = r.link.MirrorLag(ctx, j.Topic) // before the round, which then pushes all that the mirror topic had

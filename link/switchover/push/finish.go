@@ -42,13 +42,13 @@ func (r *copier) planDiscard(j *job, a *assessment, rec *meta.Push) {
 }
 
 // handOver commits the group offsets on the target, and saves the records that a failback discards.
-func (r *finisher) handOver(ctx context.Context, target source.Target, jobs []*job) ([]move, error) {
+func (r *finisher) handOver(ctx context.Context, target source.Target, jobs []*job) ([]transition, error) {
 	img := r.broker.Metadata.Image()
 	mayOpen := func(j *job) bool { return stored.MayOpen(img, j.Push) }
 	waiting, jobs := split(jobs, func(j *job) bool { return stored.Handed(j.Push) })
-	moves := on(plan.OnDone, where(waiting, mayOpen), nil)
+	transitions := on(plan.OnDone, where(waiting, mayOpen), nil)
 	if len(jobs) == 0 {
-		return moves, nil
+		return transitions, nil
 	}
 	jobs = r.filter(ctx, r.withoutBlind(ctx, jobs), func(j *job) (bool, error) { return r.offsetsAreFinal(ctx, j) })
 	jobs = r.filter(ctx, jobs, func(j *job) (bool, error) {
@@ -67,14 +67,14 @@ func (r *finisher) handOver(ctx context.Context, target source.Target, jobs []*j
 	})
 	handed, err := r.groups.Commit(ctx, target, r.carried(jobs))
 	if err != nil {
-		return moves, err
+		return transitions, err
 	}
 	note := func(j *job, rec *meta.Push) {
 		rec.Ranges, rec.Warnings = nil, withNew(rec.Warnings, handed[j.Topic].Warnings())
 		rec.ChangeMerge(func(m *meta.PushMerge) { m.Translated, m.Behind = handed[j.Topic].Translated, handed[j.Topic].Behind })
 	}
 	opening, waiting := split(jobs, mayOpen)
-	return slices.Concat(moves, on(plan.OnDone, opening, note), on(plan.OnAmended, waiting, func(j *job, rec *meta.Push) {
+	return slices.Concat(transitions, on(plan.OnDone, opening, note), on(plan.OnAmended, waiting, func(j *job, rec *meta.Push) {
 		note(j, rec)
 		if policy := stored.PolicyOf(rec); policy.Together {
 			rec.Whole = &meta.PushWhole{Creates: policy.Creates, HandedMs: rec.StageMs}
@@ -91,7 +91,7 @@ func tails(ranges []meta.OffsetRange) []meta.RestoreCut {
 }
 
 // open gives the target's topic its final configs, and lets others write to it.
-func (r *finisher) open(ctx context.Context, target source.Target, jobs []*job) ([]move, error) {
+func (r *finisher) open(ctx context.Context, target source.Target, jobs []*job) ([]transition, error) {
 	if err := r.standby.spareReleasedKeys(ctx, target, jobs); err != nil {
 		return nil, err
 	}
@@ -107,17 +107,17 @@ func (r *finisher) open(ctx context.Context, target source.Target, jobs []*job) 
 		return nil, err
 	}
 	failbacks, pushes := split(jobs, func(j *job) bool { return j.Failback })
-	moves := on(plan.OnDone, failbacks, restored)
+	transitions := on(plan.OnDone, failbacks, restored)
 	if len(pushes) == 0 {
-		return moves, nil
+		return transitions, nil
 	}
 	if err := r.fences.Leave(ctx, r.access.Released(targetNames(pushes))); err != nil {
-		return moves, err
+		return transitions, err
 	}
 	if slices.ContainsFunc(recordsOf(pushes), stored.OfMove) {
 		_ = r.prober.sweepProbe(ctx, target) // a late request can create it again. After an error, the next wave tries
 	}
-	return append(moves, on(plan.OnPushed, pushes, restored)...), nil
+	return append(transitions, on(plan.OnPushed, pushes, restored)...), nil
 }
 
 func restored(j *job, rec *meta.Push) {

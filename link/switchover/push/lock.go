@@ -23,7 +23,7 @@ type locker struct {
 }
 
 // lock keeps other writers out.
-func (r *locker) lock(ctx context.Context, target source.Target, jobs []*job) ([]move, error) {
+func (r *locker) lock(ctx context.Context, target source.Target, jobs []*job) ([]transition, error) {
 	jobs, err := r.awaitMembers(ctx, target, jobs)
 	if err != nil {
 		return nil, err
@@ -63,7 +63,7 @@ func (r *locker) withoutRefused(ctx context.Context, jobs []*job, err error) []*
 
 // granted lets the work of a stage wait for grant.
 func (r *locker) granted(then work) work {
-	return func(ctx context.Context, target source.Target, jobs []*job) ([]move, error) {
+	return func(ctx context.Context, target source.Target, jobs []*job) ([]transition, error) {
 		if done, err := r.grant(ctx, target, jobs); !done {
 			return nil, err
 		}

@@ -52,7 +52,7 @@ func blocked(o obstacle.Obstacle) error {
 }
 
 // check compares both logs again. The command has done so, but the target could still change then.
-func (r *preparer) check(ctx context.Context, target source.Target, jobs []*job) ([]move, error) {
+func (r *preparer) check(ctx context.Context, target source.Target, jobs []*job) ([]transition, error) {
 	found, err := r.assessor.reassess(ctx, target, jobs)
 	if err != nil {
 		return nil, err
@@ -61,21 +61,21 @@ func (r *preparer) check(ctx context.Context, target source.Target, jobs []*job)
 	recreating, others := split(jobs, func(j *job) bool { return j.method() == plan.Recreate })
 	// The groups of an unknown topic are not kept.
 	groups, err := carry.ReadSourceGroups(ctx, target, targetNames(where(recreating, func(j *job) bool { return found[j].facts.Known })))
-	var moves []move
+	var transitions []transition
 	r.filter(ctx, recreating, func(j *job) (bool, error) {
 		if err != nil {
 			return false, err
 		}
 		planned, err := r.planRecreate(ctx, target, j, found[j], groups)
-		moves = append(moves, planned...)
+		transitions = append(transitions, planned...)
 		return true, err
 	})
 	kept, err := r.endCheck(ctx, target, others, found)
-	return append(moves, kept...), err
+	return append(transitions, kept...), err
 }
 
 // planRecreate says what must be saved of the source's topic before it is deleted.
-func (r *preparer) planRecreate(ctx context.Context, target source.Target, j *job, a *assessment, there carry.SourceGroups) ([]move, error) {
+func (r *preparer) planRecreate(ctx context.Context, target source.Target, j *job, a *assessment, there carry.SourceGroups) ([]transition, error) {
 	groups, shares := a.sharedOffsets(there.Commits), a.sharedOffsets(there.Shares)
 	ranges, some := make([]meta.OffsetRange, a.target.Partitions), false
 	extra, err := r.allBounds(ctx, target, j.Target.Name, a.target.ID, len(a.facts.Parts), len(ranges))
@@ -108,7 +108,7 @@ func (r *preparer) planRecreate(ctx context.Context, target source.Target, j *jo
 }
 
 // save copies the source's own records to the quarantine topic.
-func (r *preparer) save(ctx context.Context, target source.Target, jobs []*job) ([]move, error) {
+func (r *preparer) save(ctx context.Context, target source.Target, jobs []*job) ([]transition, error) {
 	saved := r.filter(ctx, jobs, func(j *job) (bool, error) {
 		if j.Quarantine != "" && !plant.On("deleted-before-saved") {
 			if done, err := r.stager.fetchInto(ctx, j, j.Quarantine); !done {
@@ -143,7 +143,7 @@ func (r *preparer) checkSaved(ctx context.Context, target source.Target, j *job)
 	return nil
 }
 
-func (r *preparer) deleteTargets(ctx context.Context, target source.Target, jobs []*job) ([]move, error) {
+func (r *preparer) deleteTargets(ctx context.Context, target source.Target, jobs []*job) ([]transition, error) {
 	found, err := target.Describe(ctx, targetNames(jobs))
 	if err != nil {
 		return nil, err
@@ -167,7 +167,7 @@ func (r *preparer) deleteTargets(ctx context.Context, target source.Target, jobs
 }
 
 // prepare gives the target the topic, its partitions, and the configs for the copy.
-func (r *preparer) prepare(ctx context.Context, target source.Target, jobs []*job) ([]move, error) {
+func (r *preparer) prepare(ctx context.Context, target source.Target, jobs []*job) ([]transition, error) {
 	if r.prober.awaitedBy(jobs) {
 		err := r.prober.probe(ctx, target)
 		// Late requests can spoil each try. A move would begin again anyway, and its topics would lack their locks meanwhile.

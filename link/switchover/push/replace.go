@@ -136,7 +136,7 @@ func (r *stager) mirrorAgain(ctx context.Context, jobs []*job) {
 		changes[rec.Topic] = change{from, to}
 		return append(withNewID(img, rec), meta.PutMirror(to))
 	}
-	r.conclude(ctx, plan.Replacing, []move{{event: plan.OnDone, jobs: jobs, beside: mirrors}})
+	r.conclude(ctx, plan.Replacing, []transition{{event: plan.OnDone, jobs: jobs, beside: mirrors}})
 	for _, j := range jobs {
 		if c, is := changes[j.Topic]; is && j.stage() == plan.Complete {
 			r.broker.Events.Emit(stored.StateChanged(r.broker.Metadata.Image(), c.from, c.to))

@@ -148,8 +148,8 @@ func (r *Runner) Run(ctx context.Context) {
 	}
 }
 
-// work is that of a stage which needs the target. It gets pushes with the same credentials. Its moves count also beside an error.
-type work func(ctx context.Context, target source.Target, jobs []*job) ([]move, error)
+// work is that of a stage which needs the target. It gets pushes with the same credentials. Its transitions count also beside an error.
+type work func(ctx context.Context, target source.Target, jobs []*job) ([]transition, error)
 
 // Step takes each push as far as it gets without waiting, and says how long to rest. What does not need the other cluster comes first.
 func (r *Runner) Step(ctx context.Context) (rest time.Duration) {
@@ -257,13 +257,13 @@ func (r *Runner) runStage(ctx context.Context, stage plan.Stage, jobs []*job) er
 	if len(jobs) == 0 {
 		return nil
 	}
-	moves, err := r.work[stage](bounded, target, jobs)
+	transitions, err := r.work[stage](bounded, target, jobs)
 	createsTopics := stage == plan.Locking || stage == plan.Preparing
 	if bounded.Err() != nil && createsTopics { // the request can still arrive
 		for _, j := range jobs {
 			r.fences.Interrupted(j.Target.Name)
 		}
 	}
-	r.conclude(ctx, stage, moves)
+	r.conclude(ctx, stage, transitions)
 	return err
 }

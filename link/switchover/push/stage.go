@@ -24,7 +24,7 @@ type stager struct{ *tracker }
 
 // fetch reads what the source has above the cut into a staging topic. Until that is durable, the topic keeps its own records: the source could be
 // lost again.
-func (r *stager) fetch(ctx context.Context, _ source.Target, jobs []*job) ([]move, error) {
+func (r *stager) fetch(ctx context.Context, _ source.Target, jobs []*job) ([]transition, error) {
 	if err := r.requireReplacing(ctx); err != nil {
 		return nil, err
 	}
@@ -90,7 +90,7 @@ func (r *stager) planStaging(ctx context.Context, jobs []*job) error {
 }
 
 // endStaging ends the stage FETCHING. For some topics, it first asks what the source has removed by now.
-func (r *stager) endStaging(ctx context.Context, jobs []*job) []move {
+func (r *stager) endStaging(ctx context.Context, jobs []*job) []transition {
 	doubted, ready := split(jobs, func(j *job) bool { return plan.Compacts(j.topic.Configs["cleanup.policy"]) || r.savesExpired(j) })
 	doubted, found := r.askReturned(ctx, doubted)
 	doubted = r.filter(ctx, doubted, func(j *job) (bool, error) { return true, r.saveExpired(ctx, j, found[j.Topic]) })
@@ -113,7 +113,7 @@ func (r *stager) endStaging(ctx context.Context, jobs []*job) []move {
 		next.CaughtUpMs = compactsSince[rec.Topic]
 		return []meta.Change{meta.PutMirror(&next)}
 	}
-	return append(on(plan.OnDone, ready, r.warnOfPushes), move{plan.OnDone, doubted, r.warnOfPushes, caughtUp})
+	return append(on(plan.OnDone, ready, r.warnOfPushes), transition{plan.OnDone, doubted, r.warnOfPushes, caughtUp})
 }
 
 // savesExpired reports whether the mirror topic would keep records that the source deletes, but cannot, because they have got other offsets.

@@ -227,8 +227,8 @@ func (r *tracker) end(ctx context.Context, cause plan.Event, j *job, problem pla
 	}
 }
 
-// move is an event for some pushes, with what must be stored together with it.
-type move struct {
+// transition is an event for some pushes, with what must be stored together with it.
+type transition struct {
 	event plan.Event
 	jobs  []*job
 	// more gets a copy whose slices and maps it must replace, and not change. It can be called repeatedly.
@@ -237,13 +237,13 @@ type move struct {
 	beside func(*meta.Image, *meta.Push) []meta.Change
 }
 
-func on(e plan.Event, jobs []*job, more func(*job, *meta.Push)) []move {
-	return []move{{event: e, jobs: jobs, more: more}}
+func on(e plan.Event, jobs []*job, more func(*job, *meta.Push)) []transition {
+	return []transition{{event: e, jobs: jobs, more: more}}
 }
 
 // conclude stores what the work of a stage has returned. An error may have ended some of its jobs meanwhile.
-func (r *tracker) conclude(ctx context.Context, stage plan.Stage, moves []move) {
-	for _, m := range moves {
+func (r *tracker) conclude(ctx context.Context, stage plan.Stage, transitions []transition) {
+	for _, m := range transitions {
 		m.jobs = inStage(m.jobs, stage)
 		err := r.apply(ctx, m)
 		for _, j := range inStage(m.jobs, stage) {
@@ -254,7 +254,7 @@ func (r *tracker) conclude(ctx context.Context, stage plan.Stage, moves []move) 
 
 // interject stores an event that is not the result of a stage.
 func (r *tracker) interject(ctx context.Context, e plan.Event, jobs []*job, more func(*job, *meta.Push)) error {
-	return r.apply(ctx, move{event: e, jobs: jobs, more: more})
+	return r.apply(ctx, transition{event: e, jobs: jobs, more: more})
 }
 
 // amend changes records within their stage.
@@ -262,8 +262,8 @@ func (r *tracker) amend(ctx context.Context, jobs []*job, more func(*job, *meta.
 	return r.interject(ctx, plan.OnAmended, jobs, more)
 }
 
-// apply stores a move for the pushes that are still as they were read. Their jobs get the new record.
-func (r *tracker) apply(ctx context.Context, m move) (err error) {
+// apply stores a transition for the pushes that are still as they were read. Their jobs get the new record.
+func (r *tracker) apply(ctx context.Context, m transition) (err error) {
 	most := stored.BatchMax // changes in one transaction. A push can need several
 	if m.beside != nil {
 		most /= 4
@@ -287,7 +287,7 @@ func (r *tracker) apply(ctx context.Context, m move) (err error) {
 }
 
 // store is one transaction of apply.
-func (r *tracker) store(ctx context.Context, m move) error {
+func (r *tracker) store(ctx context.Context, m transition) error {
 	var written map[*job]*meta.Push
 	err := r.broker.Metadata.Update(ctx, func(img *meta.Image) (changes []meta.Change, _ error) {
 		written = map[*job]*meta.Push{}

@@ -81,7 +81,7 @@ func (a *assessment) repairs() bool {
 }
 
 // endCheck returns the plans of pushes that keep the target's topic, with what a replay needs later.
-func (r *preparer) endCheck(ctx context.Context, target source.Target, jobs []*job, found map[*job]*assessment) ([]move, error) {
+func (r *preparer) endCheck(ctx context.Context, target source.Target, jobs []*job, found map[*job]*assessment) ([]transition, error) {
 	keeping := where(jobs, func(j *job) bool { return found[j].unmirrored() != nil })
 	var tooOld error
 	if r.broker.Require != nil && (len(keeping) > 0 || slices.ContainsFunc(jobs, func(j *job) bool { return found[j].repairs() })) {
