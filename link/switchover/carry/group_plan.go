@@ -21,7 +21,16 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-// groupView has the groups of both clusters for some pushes.
+// When a topic goes to another cluster, its consumers must continue there where they have stopped here. That cluster may have offsets of the same
+// groups already: in a failback, they are from before the outage, or from consumers that never left. This file decides which offset each group gets.
+//
+// viewGroups reads the groups of both clusters once, for many topics. groupView.plan then decides for one topic, without I/O, so a dry run shows
+// the same plan that a push commits. In doubt, a group reads records again, and skips none. Suppose that a group was at offset 100 at the failover,
+// and is at 150 here. It gets 150 there. If it is still at 100 here, but at 120 there, it has not run here, and keeps 120.
+//
+// "Here" and "own" mean this cluster. "There" and "theirs" mean the target of the push, which in a failback is the link's source.
+
+// groupView is what was read about the groups of both clusters, for the topics of some pushes.
 type groupView struct {
 	now       time.Time
 	img       *meta.Image
@@ -52,7 +61,8 @@ type groupView struct {
 // viewGroups reads the groups. With members, it describes all groups of the target. Otherwise, only share groups and streams groups.
 func (r Groups) viewGroups(ctx context.Context, img *meta.Image, target source.Target, topics []*Topic, members bool) (v groupView, err error) {
 	v = groupView{now: r.Broker.Now(), img: img, set: r.Settings(), own: map[*Topic][]meta.PushCommit{}, described: map[string]plan.TargetGroup{}}
-	v.droppedMs, v.losses = lastDrop(img, r.ID), stored.LossesOf(img, r.ID)
+	v.droppedMs = lastDrop(img, r.ID)
+	v.losses = stored.LossesOf(img, r.ID)
 	v.changed = v.changesSource(r.ID)
 	if link := img.Links[r.ID]; link != nil {
 		v.cluster = link.RemoteClusterID
@@ -76,6 +86,8 @@ func (r Groups) viewGroups(ctx context.Context, img *meta.Image, target source.T
 		}
 	}
 	watchesAll := v.set.Push.Offsets.Wanted() && slices.ContainsFunc(topics, (*Topic).moves) // also groups that the source lacks (rule G9)
+	writesBack := func(t *Topic) bool { return t.Failback && t.method().Writes() }
+	needsTheirGroups := final && slices.ContainsFunc(topics, writesBack)
 	if watchesAll && !members {
 		if v.listed, err = target.Groups(ctx); err != nil {
 			return v, err
@@ -94,7 +106,7 @@ func (r Groups) viewGroups(ctx context.Context, img *meta.Image, target source.T
 		if slices.ContainsFunc(topics, (*Topic).willDelete) {
 			names = all
 		}
-	} else if len(names) == 0 && !(final && slices.ContainsFunc(topics, func(t *Topic) bool { return t.Failback && t.method().Writes() })) {
+	} else if len(names) == 0 && !needsTheirGroups {
 		return v, nil
 	}
 	others, err := target.OtherGroups(ctx)
@@ -184,12 +196,15 @@ type GroupPlan struct {
 	// Err says why a group of this topic has not got its position.
 	Err error
 
-	moves                                             []string // one example for each group that moves
-	back, left, shareNames, passed, inUse, expired    []string // groups for the warnings
-	noShares, otherKind, classic, repeating, unplaced []string // the same
-	unseen, doubled, lowered                          []string // the same
-	repeated                                          int64    // finished records that the groups in repeating get again
-	notes                                             []string // more warnings
+	moves []string // one example for each group whose offset changes
+
+	// The groups of each warning. Warnings has the sentence that explains it.
+	back, lowered, left, passed, doubled, expired, inUse         []string // consumer groups
+	shareNames, noShares, otherKind, repeating, unplaced, unseen []string // share groups
+	classic                                                      []string // streams groups
+
+	repeated int64    // finished records that the groups in repeating get again
+	notes    []string // more warnings
 }
 
 type groupPartition struct {
@@ -197,19 +212,33 @@ type groupPartition struct {
 	partition int32
 }
 
+// plan decides what the groups of a topic get on the target.
 func (v groupView) plan(t *Topic) *GroupPlan {
-	p, theirs := &GroupPlan{}, v.there[t.Target.Name]
+	p := &GroupPlan{}
+	theirs := v.there[t.Target.Name]
 	if t.method() == plan.Recreate && !t.willDelete() {
-		theirs = t.Target.Groups
+		theirs = t.Target.Groups // Kafka has deleted them with the topic, but the push has saved them
 	}
-	there, own := map[groupPartition]kafka.Offset{}, map[string]bool{}
+	there := map[groupPartition]kafka.Offset{}
 	for _, c := range theirs {
 		there[groupPartition{c.Group, c.Partition}] = c.Offset
 	}
+	own := map[string]bool{}
 	for _, c := range v.own[t] {
 		own[c.Group] = true
 	}
-	moved, stop, rereads := "", stored.AtStop(v.img, v.img.Mirrors[t.Topic]), v.rereads(t)
+	v.planOwnOffsets(t, p, own, there)
+	v.planTheirOffsets(t, p, own, theirs, there)
+	v.chooseShares(t, p)
+	v.planKinds(t, p)
+	return p
+}
+
+// planOwnOffsets chooses the offsets of this cluster that the target gets. It removes the offsets that they replace from there.
+func (v groupView) planOwnOffsets(t *Topic, p *GroupPlan, own map[string]bool, there map[groupPartition]kafka.Offset) {
+	stop := stored.AtStop(v.img, v.img.Mirrors[t.Topic])
+	rereads := v.rereads(t)
+	lastNamed := "" // in p.moves
 	for i, c := range v.own[t] {
 		key := groupPartition{v.nameThere(c.Group), c.Partition}
 		s := plan.OffsetStates{Then: kafka.NoOffset, Here: c.Offset, There: offsetIn(there, key), Separate: v.separate(t, c.Group),
@@ -229,10 +258,12 @@ func (v groupView) plan(t *Topic) *GroupPlan {
 		if !s.Separate && max(s.Here, s.There, v.shownStart(t, c.Partition)) < t.startThere(c.Partition) {
 			p.expired = append(p.expired, key.group)
 		}
-		switch prefixed := v.set.Offsets.GroupPrefix + key.group; {
+		syncedName := v.set.Offsets.GroupPrefix + key.group
+		nameIsTaken := c.Group != syncedName && own[syncedName] // by the group that was synced from there
+		switch {
 		case v.described[key.group].Share:
 			p.shareNames = append(p.shareNames, c.Group)
-		case verdict == plan.Leave, c.Group != prefixed && own[prefixed]:
+		case verdict == plan.Leave, nameIsTaken:
 			p.left = append(p.left, c.Group)
 		case verdict != plan.Keep:
 			c.Group = key.group
@@ -248,20 +279,32 @@ func (v groupView) plan(t *Topic) *GroupPlan {
 			p.carried = append(p.carried, c)
 			delete(there, key)
 			// Below the log start of the source, there is nothing to read again.
-			if verdict == plan.CarryBack && max(min(c.Offset, max(s.Here, t.passed(c.Partition).To)), t.startThere(c.Partition)) < s.There {
+			resumesAt := min(c.Offset, max(s.Here, t.passed(c.Partition).To))
+			if verdict == plan.CarryBack && max(resumesAt, t.startThere(c.Partition)) < s.There {
 				p.back = append(p.back, c.Group)
 			}
-			if s.Here != s.There && c.Offset != s.There && moved != c.Group {
-				moved, p.moves = c.Group, append(p.moves, moveText(c, s.There, t.method()))
+			changes := s.Here != s.There && c.Offset != s.There
+			if changes && lastNamed != c.Group {
+				lastNamed = c.Group
+				p.moves = append(p.moves, moveText(c, s.There, t.method()))
 			}
 		}
 	}
+}
+
+// planTheirOffsets looks at the target's offsets that this cluster does not replace. Such an offset must be committed again if it is outside the
+// target's log, or if the topic is deleted there.
+func (v groupView) planTheirOffsets(t *Topic, p *GroupPlan, own map[string]bool, theirs []meta.PushCommit, unreplaced map[groupPartition]kafka.Offset) {
+	rereads := v.rereads(t)
 	for _, c := range theirs {
-		_, stays := there[groupPartition{c.Group, c.Partition}]
+		_, stays := unreplaced[groupPartition{c.Group, c.Partition}]
 		// Above end, the group would skip appended records. It can be there if the source has lost its last records.
-		part, end := stored.PartOf(t.Push, c.Partition), v.endThere(t, c.Partition)
-		// Its first commit on the partition was not mirrored, so the state of this cluster lacks what it has read there.
-		if name := v.set.Offsets.GroupPrefix + c.Group; rereads && own[name] && !v.separate(t, name) && part.Tail != kafka.NoOffset {
+		end := v.endThere(t, c.Partition)
+		part := stored.PartOf(t.Push, c.Partition)
+		nameHere := v.set.Offsets.GroupPrefix + c.Group
+		runsHere := own[nameHere] && !v.separate(t, nameHere)
+		if rereads && runsHere && part.Tail != kafka.NoOffset {
+			// The group's first commit on the partition was not mirrored, so the state of this cluster lacks what it has read there.
 			end = max(part.Tail, t.passed(c.Partition).To)
 		} else if stays && t.appends(c.Partition) && c.Offset > end {
 			end = v.beforeLoss(t, c)
@@ -279,15 +322,14 @@ func (v groupView) plan(t *Topic) *GroupPlan {
 			p.kept = append(p.kept, c)
 		}
 	}
-	v.chooseShares(t, p)
-	v.planKinds(t, p)
-	return p
 }
 
 // rereads reports whether all synced groups get the offsets of this cluster, also those that have not moved here (rules F7 and F13).
 func (v groupView) rereads(t *Topic) bool {
 	m := v.img.Mirrors[t.Topic]
-	return t.Merged().OwnOffsets || stored.PolicyOf(t.Push).Leads && v.changed || m != nil && v.droppedMs > 0 && v.droppedMs >= m.StateMs
+	replacesState := stored.PolicyOf(t.Push).Leads && v.changed
+	droppedSinceStop := m != nil && v.droppedMs > 0 && v.droppedMs >= m.StateMs
+	return t.Merged().OwnOffsets || replacesState || droppedSinceStop
 }
 
 // appends reports whether a failback adds records to what the source has in a partition.
@@ -295,7 +337,7 @@ func (t *Topic) appends(partition int32) bool {
 	return t.Failback && t.method().Writes() && t.method() != plan.Recreate && int(partition) < len(t.Parts)
 }
 
-// endThere returns the end of what the source has had before that. If another write has interrupted an earlier run with translated offsets, that
+// endThere returns the source's log end before the failback appended. If another write has interrupted an earlier run with translated offsets, that
 // end is no longer known, and the last shared offset stands for it.
 func (v groupView) endThere(t *Topic, partition int32) kafka.Offset {
 	part := stored.PartOf(t.Push, partition)
@@ -329,8 +371,10 @@ func offsetIn[K comparable](offsets map[K]kafka.Offset, key K) kafka.Offset {
 // nobody has written to has been a drill.
 func (v groupView) separate(t *Topic, group string) bool {
 	sync := v.set.Offsets
-	return !strings.HasPrefix(group, sync.GroupPrefix) || sync.Wanted() && !sync.Filters.Match(v.nameThere(group)) ||
-		v.set.Prefix != "" && !t.method().Writes()
+	lacksPrefix := !strings.HasPrefix(group, sync.GroupPrefix)
+	isFilteredOut := sync.Wanted() && !sync.Filters.Match(v.nameThere(group))
+	wasDrill := v.set.Prefix != "" && !t.method().Writes()
+	return lacksPrefix || isFilteredOut || wasDrill
 }
 
 func moveText(c meta.PushCommit, there kafka.Offset, method plan.Method) string {

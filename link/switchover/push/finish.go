@@ -14,9 +14,16 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-// The stages after the last record was compared.
+// The target has all records of a topic, and they were compared. But the topic is still locked there, and has the temporary configs of the copy.
+// This file gives it to the applications, in two stages:
+//
+//   - HANDING_OVER commits the offsets of the groups on the target, so that no consumer can start without its position.
+//   - OPENING sets the final configs, copies the ACLs of the applications, and only then removes the lock.
+//
+// Applications can write to the target at any moment of OPENING, so a push cannot be canceled from then on. After a crash, a stage runs again from
+// its beginning, so each step can be repeated.
 
-// finisher gives the target back: in the stages HANDING_OVER and OPENING, or CANCELING.
+// finisher does the work of the stages HANDING_OVER, OPENING and CANCELING.
 type finisher struct {
 	*tracker
 	granter *granter
@@ -26,7 +33,8 @@ type finisher struct {
 	standby *standby
 }
 
-// planDiscard stores what a failback that writes nothing has found once its topic was read-only, and which records it gives up.
+// planDiscard is for a failback that writes nothing to the source. Its topic is read-only by now, so the comparison is final, and goes into rec. With
+// --discard-writes, rec also gets the ranges that this cluster gives up, and the name of the topic that saves them.
 func (r *copier) planDiscard(j *job, a *assessment, rec *meta.Push) {
 	a.applyTo(rec)
 	if j.method() != plan.DiscardWrites {
@@ -41,45 +49,55 @@ func (r *copier) planDiscard(j *job, a *assessment, rec *meta.Push) {
 	}
 }
 
-// handOver commits the group offsets on the target, and saves the records that a failback discards.
+// handOver commits the group offsets on the target, and saves the records that a failback discards. Topics that must open together
+// stay in this stage until all of them have got that far.
 func (r *finisher) handOver(ctx context.Context, target source.Target, jobs []*job) ([]transition, error) {
 	img := r.broker.Metadata.Image()
 	mayOpen := func(j *job) bool { return stored.MayOpen(img, j.Push) }
-	waiting, jobs := split(jobs, func(j *job) bool { return stored.Handed(j.Push) })
-	transitions := on(plan.OnDone, where(waiting, mayOpen), nil)
+	handedEarlier, jobs := split(jobs, func(j *job) bool { return stored.Handed(j.Push) })
+	transitions := on(plan.OnDone, where(handedEarlier, mayOpen), nil)
 	if len(jobs) == 0 {
 		return transitions, nil
 	}
 	jobs = r.filter(ctx, r.withoutBlind(ctx, jobs), func(j *job) (bool, error) { return r.offsetsAreFinal(ctx, j) })
-	jobs = r.filter(ctx, jobs, func(j *job) (bool, error) {
-		if j.method() != plan.DiscardWrites || j.Quarantine == "" {
-			return true, nil
-		}
-		starts := make([]kafka.Offset, len(j.Ranges))
-		for p, one := range j.Ranges {
-			starts[p] = one.From
-		}
-		into, err := quarantine.Open(ctx, r.broker, j.Quarantine, j.topic, starts)
-		if err != nil {
-			return false, err
-		}
-		return true, leaders.CopyTails(ctx, r.broker, j.topic, into.ID, tails(j.Ranges))
-	})
+	jobs = r.filter(ctx, jobs, func(j *job) (bool, error) { return true, r.saveDiscarded(ctx, j) })
 	handed, err := r.groups.Commit(ctx, target, r.carried(jobs))
 	if err != nil {
 		return transitions, err
 	}
-	note := func(j *job, rec *meta.Push) {
-		rec.Ranges, rec.Warnings = nil, withNew(rec.Warnings, handed[j.Topic].Warnings())
-		rec.ChangeMerge(func(m *meta.PushMerge) { m.Translated, m.Behind = handed[j.Topic].Translated, handed[j.Topic].Behind })
+	noteGroups := func(j *job, rec *meta.Push) {
+		groups := handed[j.Topic]
+		rec.Ranges = nil
+		rec.Warnings = withNew(rec.Warnings, groups.Warnings())
+		rec.ChangeMerge(func(m *meta.PushMerge) {
+			m.Translated = groups.Translated
+			m.Behind = groups.Behind
+		})
 	}
-	opening, waiting := split(jobs, mayOpen)
-	return slices.Concat(transitions, on(plan.OnDone, opening, note), on(plan.OnAmended, waiting, func(j *job, rec *meta.Push) {
-		note(j, rec)
+	noteWaiting := func(j *job, rec *meta.Push) {
+		noteGroups(j, rec)
 		if policy := stored.PolicyOf(rec); policy.Together {
 			rec.Whole = &meta.PushWhole{Creates: policy.Creates, HandedMs: rec.StageMs}
 		}
-	})), nil
+	}
+	opening, waiting := split(jobs, mayOpen)
+	return slices.Concat(transitions, on(plan.OnDone, opening, noteGroups), on(plan.OnAmended, waiting, noteWaiting)), nil
+}
+
+// saveDiscarded copies the records that a failback with --discard-writes gives up to their quarantine topic.
+func (r *finisher) saveDiscarded(ctx context.Context, j *job) error {
+	if j.method() != plan.DiscardWrites || j.Quarantine == "" {
+		return nil
+	}
+	starts := make([]kafka.Offset, len(j.Ranges))
+	for p, one := range j.Ranges {
+		starts[p] = one.From
+	}
+	into, err := quarantine.Open(ctx, r.broker, j.Quarantine, j.topic, starts)
+	if err != nil {
+		return err
+	}
+	return leaders.CopyTails(ctx, r.broker, j.topic, into.ID, tails(j.Ranges))
 }
 
 func tails(ranges []meta.OffsetRange) []meta.RestoreCut {
@@ -103,7 +121,8 @@ func (r *finisher) open(ctx context.Context, target source.Target, jobs []*job) 
 	if jobs, err = r.granter.admit(ctx, target, jobs); err != nil {
 		return nil, err
 	}
-	if gone, err := r.fences.Open(ctx, recordsOf(jobs)); !gone || !r.dropUndo(ctx, jobs) {
+	unlocked, err := r.fences.Open(ctx, recordsOf(jobs))
+	if !unlocked || !r.dropUndo(ctx, jobs) {
 		return nil, err
 	}
 	failbacks, pushes := split(jobs, func(j *job) bool { return j.Failback })
@@ -115,19 +134,25 @@ func (r *finisher) open(ctx context.Context, target source.Target, jobs []*job) 
 		return transitions, err
 	}
 	if slices.ContainsFunc(recordsOf(pushes), stored.OfMove) {
-		_ = r.prober.sweepProbe(ctx, target) // a late request can create it again. After an error, the next wave tries
+		_ = r.prober.sweepProbe(ctx, target) // a late request can create the probe topic again. After an error, the next wave tries
 	}
 	return append(transitions, on(plan.OnPushed, pushes, restored)...), nil
 }
 
+// restored notes in a push's record that the target has neither a lock nor temporary configs any more.
 func restored(j *job, rec *meta.Push) {
-	rec.Target.Lock, rec.Target.Changed, rec.Warnings = nil, nil, withNew(rec.Warnings, j.live.notes)
+	rec.Target.Lock = nil
+	rec.Target.Changed = nil
+	rec.Warnings = withNew(rec.Warnings, j.live.notes)
 }
 
-// restore undoes the changes of configs. With carry, the target also gets the configs that were changed on this cluster. It
-// returns the jobs for which all brokers of the target show that.
+// restore undoes the temporary configs on the target. With carry, the target also gets the configs that were changed on this cluster. It
+// returns the jobs whose final configs all brokers of the target show.
 func (r *finisher) restore(ctx context.Context, target source.Target, jobs []*job, carry bool) ([]*job, error) {
-	touched := slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool { return len(j.Target.Changed) == 0 && !(carry && j.method().Writes()) })
+	touched := where(jobs, func(j *job) bool {
+		getsConfigs := carry && j.method().Writes()
+		return len(j.Target.Changed) > 0 || getsConfigs
+	})
 	found, err := target.Describe(ctx, targetNames(touched))
 	if err != nil {
 		return nil, err
@@ -146,7 +171,8 @@ func (r *finisher) restore(ctx context.Context, target source.Target, jobs []*jo
 	return r.shaper.configure(ctx, target, jobs, changes)
 }
 
-// letLiveWin gives the keys of the source's own records the values of this cluster. It runs in the stage OPENING: the values are final, the
+// In a table, a record that was never mirrored can give a key another value on the source than the applications have seen here. With --live-wins,
+// letLiveWin writes this cluster's value of each such key to the source. It runs in the stage OPENING, because the values are final then, the
 // source is still locked, and no record of this cluster can need the offsets any more.
 func (r *finisher) letLiveWin(ctx context.Context, j *job) (done bool, _ error) {
 	if !j.Merged().LiveWins {

@@ -17,14 +17,22 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-// A link that a migration names as its target gives itself the commands of an operator: it creates the push of each mirror topic, completes it when
-// that topic has stopped, and cancels it when the topic no longer moves (rule F23).
+// A move takes topics from one Kafka to another over two links. The first link mirrors them from the source, and the second pushes the mirror
+// topics to the target. The operator gives commands only to the first link, so the second one watches the mirror topics, and gives itself the
+// commands that follow from their states (rule F23):
+//
+//   - A topic has joined the move: beginMove creates its push.
+//   - The topic has stopped, by a promotion or a failover: followMove tells the push to finish, which opens the topic on the target.
+//   - The topic has left the move: followMove cancels the push.
+//
+// Each decision follows from the stored records alone, so a restart loses nothing but the reasons of refusals, which the next try finds again.
 
 const (
 	// beginAgain is how long a topic waits after its push was refused or has failed.
 	beginAgain = 15 * time.Second
-	// beginAtOnce and beginMax limit one command, which keeps promoted topics waiting.
-	beginAtOnce, beginMax = 200, 55 * time.Second
+	// beginAtOnce and beginMax limit the topics and the time of one command, because no promoted topic is told to finish while it runs.
+	beginAtOnce = 200
+	beginMax    = 55 * time.Second
 )
 
 // refusal is why the push of a move's topic has not begun.
@@ -56,20 +64,20 @@ func (r *Runner) RunMove(ctx context.Context) {
 	}
 }
 
-// followed returns the record that a running push needs for the state of its mirror topic, or nil if it has that.
+// followed returns the record of a running push as the state of its mirror topic requires it, or nil if the record needs no change.
 func (r *Runner) followed(img *meta.Image, old *meta.Push) *meta.Push {
 	if !stored.Running(old) || old.Merge == nil || old.Failback || stored.StageOf(old).Opened() {
 		return nil
 	}
-	rec, m := *old, img.Mirrors[old.Topic]
-	moves := stored.Moves(img, m, r.id)
+	rec := *old
+	m := img.Mirrors[old.Topic]
 	switch {
 	case stored.HasLostMove(img, old):
 		rec.Error, rec.ErrorText = "", ""
 		if stored.Apply(&rec, plan.OnCanceled, r.broker.Now().UnixMilli()) != nil {
 			return nil
 		}
-	case !moves:
+	case !stored.Moves(img, m, r.id):
 		return nil
 	case !stored.OfMove(old) && !old.Finish: // the operator had begun it before the link got its target
 		rec.ChangeMerge(func(merge *meta.PushMerge) { merge.Move = m.Link })
@@ -81,6 +89,7 @@ func (r *Runner) followed(img *meta.Image, old *meta.Push) *meta.Push {
 	return &rec
 }
 
+// followMove stores the records that followed returns, in as few transactions as fit.
 func (r *Runner) followMove(ctx context.Context) error {
 	img := r.broker.Metadata.Image()
 	var due []*meta.Push
@@ -95,12 +104,15 @@ func (r *Runner) followMove(ctx context.Context) error {
 	for len(due) > 0 {
 		some := due[:outage.Fitting(due, stored.BatchMax, func(rec *meta.Push) any { return rec })]
 		due = due[len(some):]
-		var changed [][2]*meta.Push
+		type change struct{ before, after *meta.Push }
+		var changed []change
 		err := r.broker.Metadata.Update(ctx, func(img *meta.Image) (changes []meta.Change, _ error) {
 			changed = nil
 			for _, rec := range some {
-				if next := r.followed(img, img.Pushes[rec.ID()]); next != nil {
-					changed, changes = append(changed, [2]*meta.Push{img.Pushes[rec.ID()], next}), append(changes, meta.PutPush(next))
+				before := img.Pushes[rec.ID()]
+				if after := r.followed(img, before); after != nil {
+					changed = append(changed, change{before, after})
+					changes = append(changes, meta.PutPush(after))
 				}
 			}
 			return changes, nil
@@ -108,8 +120,8 @@ func (r *Runner) followMove(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		for _, pair := range changed {
-			r.announce(pair[0].Stage, plan.OnCanceled, pair[1])
+		for _, c := range changed {
+			r.announce(c.before.Stage, plan.OnCanceled, c.after)
 		}
 	}
 	return nil
@@ -122,20 +134,24 @@ func (r *Runner) unpushed(ctx context.Context, img *meta.Image, move *meta.Link)
 	for _, m := range stored.Mirrors(img, move.ID) {
 		old := img.Pushes[meta.PushID(r.id, m.Topic.ID)]
 		isBusy := old != nil && (!stored.StageOf(old).Ended() || old.Forget)
-		hasFailed := stored.StageOf(old) == plan.PushFailed && now.Sub(time.UnixMilli(old.StageMs)) < beginAgain
+		hasMoved := stored.Pushed(old) || stored.OnTarget(img, m.Rec)
+		justFailed := stored.StageOf(old) == plan.PushFailed && now.Sub(time.UnixMilli(old.StageMs)) < beginAgain
+		justRefused := now.Sub(r.refusalOf(m.Topic.ID).at) < beginAgain
 		switch {
-		case isBusy, hasFailed, stored.Pushed(old), stored.OnTarget(img, m.Rec), !stored.Moves(img, m.Rec, r.id):
-		case m.State == mirror.Failed, now.Sub(r.refusalOf(m.Topic.ID).at) < beginAgain:
+		case isBusy, hasMoved, !stored.Moves(img, m.Rec, r.id): // it needs no new push
+		case justFailed, justRefused, m.State == mirror.Failed: // it must wait
 		case m.State == mirror.Stopped:
 			list = append(list, m)
-		case m.Rec.Shape == nil, isStarting(img, m):
+		case m.Rec.Shape == nil, isStarting(img, m): // too little is known to create it on the target
 		case plan.Compacts(m.Topic.Configs["cleanup.policy"]):
 			tables = append(tables, m)
 		default:
 			list = append(list, m)
 		}
 	}
-	if len(tables) > 0 { // only the holes that are here at the beginning can get fillers
+	// Compaction leaves holes in a table. Only the holes that are here when its push begins can get fillers, which are much faster than markers.
+	// So a table waits until it was mirrored whole.
+	if len(tables) > 0 {
 		list = append(list, r.link.CaughtUpOnceOver(ctx, move.ID, tables)...)
 	}
 	return list
@@ -153,6 +169,7 @@ func (r *Runner) refusalOf(topic kafka.TopicID) refusal {
 	return r.refusals[topic]
 }
 
+// beginMove creates the pushes that the move lacks. Nobody waits for the answer, so it keeps each refusal for the status.
 func (r *Runner) beginMove(ctx context.Context) {
 	img := r.broker.Metadata.Image()
 	move := stored.MoveOver(img, r.id)
@@ -195,13 +212,15 @@ func (e *execution) joinMove(img *meta.Image, rec *meta.Push) plan.Method {
 	if rec.Failback || !stored.Moves(img, m, e.id) {
 		return ""
 	}
-	rec.Merge.Move, rec.Finish = m.Link, m.State == mirror.Stopped.String()
+	rec.Merge.Move = m.Link
+	rec.Finish = m.State == mirror.Stopped.String()
 	if settings.Translates(img.Links[m.Link], rec.Target.Name) {
 		return plan.TranslateOffsets
 	}
 	return ""
 }
 
+// command returns a 'hawser push' command for a topic of this link, in quotes for a message.
 func (r *tracker) command(verb, topic string, flags ...string) string {
 	return "'" + shellword.Command("hawser push "+verb, topic, append([]string{"--link", r.name}, flags...)...) + "'"
 }

@@ -9,9 +9,11 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-// What the link of a target tells the migration that names it.
+// The status of a move is made by the link that mirrors the source. But only the link to the target knows how far each copy is, and why it waits,
+// and another broker may coordinate that link. This file collects that knowledge in one value, which the status asks for. It reads only memory, so
+// the status does not wait for a target that is down.
 
-// targetState is TargetState without the advice to delete.
+// targetState describes the copy of each topic, and the problems of the whole link. TargetState adds what deleting a topic there would lose.
 func (r *Runner) targetState(img *meta.Image) plan.TargetState {
 	s := plan.TargetState{Topics: map[string]plan.TargetCopy{}}
 	link := img.Links[r.id]
@@ -21,7 +23,8 @@ func (r *Runner) targetState(img *meta.Image) plan.TargetState {
 	for _, info := range r.Infos(img, link) {
 		c := plan.TargetCopy{KeepsUp: info.KeepsUp, Complete: info.Stage == plan.Complete, Problem: cmp.Or(info.Error, info.Problem), Warnings: info.Warnings}
 		if lag := info.Lag(); lag != LagUnknown {
-			c.Lag, c.Behind = &lag, info.Behind
+			c.Lag = &lag
+			c.Behind = info.Behind
 		}
 		c.Progress = info.Progress
 		if info.TimeLeft != plan.TimeUnknown {
@@ -37,7 +40,7 @@ func (r *Runner) targetState(img *meta.Image) plan.TargetState {
 	r.granter.state().addTo(&s)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for id, why := range r.refusals {
+	for id, why := range r.refusals { // a refused topic has no push that could show the reason
 		if topic := img.Topics[id]; topic != nil && !stored.Running(img.Pushes[meta.PushID(r.id, id)]) {
 			s.Topics[topic.Name] = plan.TargetCopy{Problem: why.Problem, Complete: s.Topics[topic.Name].Complete}
 		}
