@@ -49,8 +49,8 @@ func errorRows() (rows []string) {
 }
 
 func obstacleRows() (rows []string) {
-	for k := range sw.Kinds {
-		if code := wordsOf(k).label; code != "" && code == strings.ToUpper(code) {
+	for k := range sw.Kinds() {
+		if code := k.Label(); code != "" && code == strings.ToUpper(code) {
 			rows = append(rows, fmt.Sprintf("| `%s` | %s |\n", code, Note("prod", example(k))))
 		}
 	}

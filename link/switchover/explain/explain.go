@@ -21,18 +21,7 @@ import (
 // textsMax is how many different texts of topics one note shows.
 const textsMax = 5
 
-// words is how a kind of note is shown.
-type words struct {
-	label string // the verb of a line, or the code of an obstacle or a cause
-	text  string // a template over view
-}
-
-func wordsOf(k sw.Kind) words {
-	return cmp.Or(failoverWords[k], failbackWords[k], obstacleWords[k], stepWords[k], statusWords[k], standbyWords[k], applicationWords[k], damageWords[k],
-		repairWords[k], differenceWords[k], takeoverWords[k], dutyWords[k], purposeWords[k])
-}
-
-func label(n sw.Note) string { return cmp.Or(n.Code, wordsOf(n.Kind).label) }
+func label(n sw.Note) string { return cmp.Or(n.Code, n.Kind.Label()) }
 
 // view is a note as templates see it.
 type view struct {
@@ -127,7 +116,7 @@ func (v view) whole() string {
 }
 
 func (v view) String() string {
-	return strings.TrimSpace(v.fill(wordsOf(v.Kind).text) + " " + v.remedies())
+	return strings.TrimSpace(v.fill(v.Kind.Template()) + " " + v.remedies())
 }
 
 func (v view) fill(text string) string {

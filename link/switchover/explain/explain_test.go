@@ -27,11 +27,11 @@ func example(k sw.Kind) sw.Note {
 }
 
 func TestEveryKindHasASentence(t *testing.T) {
-	for k := sw.None + 1; k < sw.Kinds; k++ {
+	for k := sw.None + 1; k < sw.Kinds(); k++ {
 		yes := example(k)
 		yes.Yes = true
 		if text := Note("prod", example(k)) + Note("prod", yes) + Note("prod", sw.Note{Kind: k}); text == "" || strings.Contains(text, "BUG") {
-			t.Errorf("the kind after %q has the sentence %q", wordsOf(k-1).text, text)
+			t.Errorf("the kind after %q has the sentence %q", (k - 1).Template(), text)
 		}
 	}
 }
@@ -73,10 +73,10 @@ func TestASmallSizeHasNoExponent(t *testing.T) {
 // A template that names no command would print empty quotes.
 func TestEachRemedyOfASentenceIsACommand(t *testing.T) {
 	named := regexp.MustCompile("[.](?:Do|Use|UseFirst) `(\\w+)`")
-	for k := range sw.Kinds {
-		for _, found := range named.FindAllStringSubmatch(wordsOf(k).text+shortWords[k].text, -1) {
+	for k := range sw.Kinds() {
+		for _, found := range named.FindAllStringSubmatch(k.Template()+shortWords[k].text, -1) {
 			if commands[obstacle.Remedy(found[1])].action == "" {
-				t.Errorf("%s has no button, in %q", found[1], wordsOf(k).text)
+				t.Errorf("%s has no button, in %q", found[1], k.Template())
 			}
 		}
 	}

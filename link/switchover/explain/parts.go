@@ -35,19 +35,6 @@ var briefly = map[sw.Kind]string{
 	sw.Trusts: "", sw.KeepsUnmirrored: "", sw.KeepsRepaired: "",
 }
 
-var dutyWords = map[sw.Kind]words{
-	sw.StopsSourceProducers: {"Stop", "the producers of the source{{.SourceLabel}}. {{if .Yes}}Until it is fenced{{else}}It is not fenced, so " +
-		"whenever it runs{{end}}, it accepts records that this cluster does not get"},
-	sw.StopsHere: {"Stop", "{{if .Yes}}all consumers and then all producers{{else}}the applications that you must restart{{end}} on this " +
-		"cluster{{.HereLabel}} before the switch. Afterwards, it refuses their writes"},
-	sw.StopsStale:    {"Stop", "the applications that still use this cluster{{.HereLabel}}, before you confirm"},
-	sw.RepairsLater:  {"Run", "{{.Do `REPAIR`}} when the source answers. That brings the unmirrored records that it still has"},
-	sw.MarksForSpark: {"List", "the topics that Spark reads in the link config failover.offset.gap.marked.topics, before you confirm: {{.List}}"},
-	sw.UnmirroredSkipped: {"", "Only the source has up to {{.Number `unmirrored record`}} in {{.Count `topic`}}: {{.List}}. Consumer groups get them " +
-		"only from a repair. A reader of the whole history gets repaired records twice."},
-	sw.WrittenLater: {"", "Records that producers write to the source after the switch. They stay there."},
-}
-
 func isLoss(n sw.Note) bool {
 	return slices.Contains(losses, n.Kind) || n.Kind == sw.KeepsWhole && n.Yes
 }

@@ -26,9 +26,9 @@ func Plan(link string, cmd sw.Command, p sw.Plan) api.SwitchPlan {
 		out.Topics = append(out.Topics, a.Shown)
 	}
 	for _, c := range p.Report.ACLs {
-		line := api.PlanLine{Verb: wordsOf(sw.Grants).label, Text: c.ACL.String()}
+		line := api.PlanLine{Verb: sw.Grants.Label(), Text: c.ACL.String()}
 		if c.Remove {
-			line.Verb = wordsOf(sw.Revokes).label
+			line.Verb = sw.Revokes.Label()
 		}
 		out.ACLs = append(out.ACLs, line)
 	}

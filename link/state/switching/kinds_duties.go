@@ -1,0 +1,15 @@
+package switching
+
+// What the operator must do around a switch, and what it can lose.
+var (
+	StopsSourceProducers = kind("Stop", "the producers of the source{{.SourceLabel}}. {{if .Yes}}Until it is fenced{{else}}It is not fenced, so "+
+		"whenever it runs{{end}}, it accepts records that this cluster does not get")
+	StopsHere = kind("Stop", "{{if .Yes}}all consumers and then all producers{{else}}the applications that you must restart{{end}} on this "+
+		"cluster{{.HereLabel}} before the switch. Afterwards, it refuses their writes")
+	StopsStale        = kind("Stop", "the applications that still use this cluster{{.HereLabel}}, before you confirm")
+	RepairsLater      = kind("Run", "{{.Do `REPAIR`}} when the source answers. That brings the unmirrored records that it still has")
+	MarksForSpark     = kind("List", "the topics that Spark reads in the link config failover.offset.gap.marked.topics, before you confirm: {{.List}}")
+	UnmirroredSkipped = kind("", "Only the source has up to {{.Number `unmirrored record`}} in {{.Count `topic`}}: {{.List}}. Consumer groups get them "+
+		"only from a repair. A reader of the whole history gets repaired records twice.")
+	WrittenLater = kind("", "Records that producers write to the source after the switch. They stay there.")
+)

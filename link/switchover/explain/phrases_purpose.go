@@ -1,0 +1,33 @@
+package explain
+
+import (
+	"strings"
+
+	"github.com/hawserio/hawser/internal/shellword"
+)
+
+// All names a few things in a sentence.
+func (v view) All() string {
+	last := len(v.Names) - 1
+	if last < 1 {
+		return v.Name()
+	}
+	return strings.Join(v.Names[:last], ", ") + ", and " + v.Names[last]
+}
+
+// OnMirror and OnTarget are commands for the first topic of the note.
+func (v view) OnMirror(verb string) string {
+	return shellword.Command("hawser mirror "+verb, v.Name(), "--link", v.link, "--wait")
+}
+
+func (v view) OnTarget(verb string) string {
+	return shellword.Command("hawser push "+verb, v.Name(), "--link", v.Clusters.TargetLink, "--wait")
+}
+
+// CreateMirror is the command for any topic. The text of the note is the prefix of the link.
+func (v view) CreateMirror() string {
+	if v.Text == "" {
+		return "hawser mirror create TOPIC --link " + v.Link()
+	}
+	return "hawser mirror create " + v.Text + "TOPIC --source-topic TOPIC --link " + v.Link()
+}
