@@ -40,7 +40,8 @@ func (r *runner) movedTopics(img *meta.Image) []stored.Mirror {
 	})
 }
 
-// watchCommits has the link checked as soon as such a commit appears or is settled, until ctx ends.
+// A group can still commit on the source after its topic has moved. watchCommits
+// looks for such groups every 10 s, and checks the link when they change.
 func (r *runner) watchCommits(ctx context.Context) {
 	for backoff.Sleep(ctx, commitsEvery) {
 		moved := r.movedTopics(r.ls.env.Metadata.Image())

@@ -22,7 +22,7 @@ var (
 		"source that matches its filters, when it finds one{{end}}.")
 
 	IsMigrating = kind("", "{{.N}} of {{.Count `topic`}} {{if or (eq .N 1) (eq (len .Names) 1)}}has{{else}}have{{end}} moved from the source{{.SourceLabel}}"+
-		"{{if not .Yes}} to {{.Destination}}{{end}}.")
+		"{{if not .OmitsDestination}} to {{.Destination}}{{end}}.")
 	CanMove = kind("", "Can move now: {{.List}}. Make sure that their producers have stopped, also services that read other topics. After the "+
 		"promotion, start them with {{.HereAddress}}.")
 	GroupsOnSource = kind("", "Groups that still read on the source: {{.List}}. Stop a group, and wait until its offsets have arrived. If its service "+

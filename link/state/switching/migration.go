@@ -56,7 +56,7 @@ func (j *judging) migrating() {
 	}
 	j.Errors.about(RefusesWrites, names(j.topics, j.refusesWrites)) // only now, because a promotion is its remedy
 
-	j.Says.add(Note{Kind: IsMigrating, N: int64(moved), Names: topics, Yes: len(j.onFormerTarget()) > 0})
+	j.Says.add(Note{Kind: IsMigrating, N: int64(moved), Names: topics, OmitsDestination: len(j.onFormerTarget()) > 0})
 	if j.Unselected > 0 {
 		j.Says.add(Note{Kind: LeavesUnselected, N: int64(j.Unselected)})
 	}

@@ -29,6 +29,8 @@ type Note struct {
 	// Advice is the command that fixes all findings of the note, if there is one. Paused has those of Each that somebody has paused.
 	Advice Advice
 	Paused []string
+	// OmitsDestination is set when some topics have moved to a target that the link no longer has, so that no one cluster can be named.
+	OmitsDestination bool
 }
 
 // Notes is a part of a plan or a status.
