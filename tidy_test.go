@@ -22,7 +22,7 @@ const module = "github.com/hawserio/hawser"
 // layers is the import direction: a package may import packages of rows above
 // its own only. THINK before adding a row: a cycle of meaning shows here first.
 var layers = [][]string{
-	{"kafka", "link/state/obstacle", "auth/awskeys", "internal/backoff", "internal/brief", "internal/browser", "internal/cause", "internal/descriptors", "internal/invariant", "internal/plant", "internal/shellword", "internal/textfile", "internal/wakeup"},
+	{"kafka", "link/state/obstacle", "auth/awskeys", "internal/backoff", "internal/brief", "internal/browser", "internal/cause", "internal/descriptors", "internal/invariant", "internal/phrase", "internal/plant", "internal/shellword", "internal/textfile", "internal/wakeup"},
 	{"kafka/batch", "kafka/wire", "rest/api", "config"},
 	{"link/schemas/merge", "link/state/position", "link/state/mirror", "link/state/purpose", "link/remote/protocol", "group/rebalance", "share/ranges", "commitlog/retain", "quota", "cluster/placement"},
 	{"link/state/plan", "link/state/apps", "link/state/delivery", "link/state/compare", "link/recovery/cut", "store/object/layout"},
@@ -62,7 +62,7 @@ var testOnly = []string{"auth/authtest", "schema/schematest", "store/storetest",
 
 // extra narrows a row: what these packages may import of ours, beside their layer's rule.
 var extra = map[string][]string{
-	"cli": {"rest/client", "rest/api", "link/state/purpose", "kafka", "config", "auth/stores", "auth/userfiles", "manifest", "manifest/live", "internal/backoff", "internal/brief", "internal/cause", "internal/shellword", "internal/textfile", "schema"},
+	"cli": {"rest/client", "rest/api", "link/state/purpose", "kafka", "config", "auth/stores", "auth/userfiles", "manifest", "manifest/live", "internal/backoff", "internal/brief", "internal/cause", "internal/phrase", "internal/shellword", "internal/textfile", "schema"},
 }
 
 // pure packages decide; time, randomness and the world come in as arguments.

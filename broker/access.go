@@ -8,11 +8,13 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/hawserio/hawser/auth"
 	"github.com/hawserio/hawser/handler"
+	"github.com/hawserio/hawser/internal/phrase"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/rest"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // access checks HTTP clients with the users and ACLs of the Kafka listeners. It implements rest.Access.
@@ -104,9 +106,9 @@ func (b *Broker) howToLogIn() string {
 	case passwords || len(b.meta.Image().Scrams) > 0:
 		return "Authentication required (hawser.http.authentication). " + sendPassword
 	case b.httpGuard.secured:
-		return "Authentication required: send a client certificate. No user of this cluster has a password."
+		return "Authentication required: send a " + phrase.ClientCertificate + ". No user of this cluster has a password."
 	}
-	return "Authentication required, but no user of this cluster has a password. To log in with a client certificate, set " +
+	return "Authentication required, but no user of this cluster has a password. To log in with a " + phrase.ClientCertificate + ", set " +
 		"hawser.http.security.protocol=SSL and restart the broker. Or create a user with 'kafka-configs --entity-type users'."
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/internal/cause"
+	"github.com/hawserio/hawser/internal/phrase"
 )
 
 // causes collects lines about topics, and prints each cause once. Its zero value is ready.
@@ -17,11 +18,6 @@ type topicLine struct {
 	label   string // before the topics, such as "Warning: "
 	general string // what it says, with TOPIC for the name of its topic
 	alone   string // as it is printed alone
-}
-
-// isTask reports whether the operator must act on each topic with this line, and so needs all their names and commands.
-func (l topicLine) isTask() bool {
-	return strings.HasSuffix(l.general, "its name in place of the pattern.") || strings.HasPrefix(l.general, "An earlier move may have left ")
 }
 
 // linesMost is how many topics get their own lines for one cause.
@@ -40,7 +36,7 @@ func (c *causes) lines() (lines []string) {
 		first := g.Messages[0]
 		topics := fmt.Sprintf("%s%d topics (%s)", first.label, len(g.Topics), brief.List(g.Topics, linesMost))
 		switch {
-		case len(g.Topics) <= linesMost, first.isTask():
+		case len(g.Topics) <= linesMost, phrase.IsTask(first.general): // a task needs all names and commands
 			for _, line := range g.Messages {
 				lines = append(lines, line.alone)
 			}

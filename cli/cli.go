@@ -16,6 +16,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/hawserio/hawser/internal/phrase"
 	"github.com/hawserio/hawser/rest/client"
 )
 
@@ -242,7 +243,7 @@ func (a *app) explain(err error) string {
 			if refused.Status == 403 {
 				text += "\nThe request had no valid credentials."
 			}
-			if strings.Contains(text, "client certificate") {
+			if phrase.AsksForCertificate(text) {
 				return text + "\nSet the client certificate with --client-cert-path and --client-key-path, and an https address with --url."
 			}
 			text += fmt.Sprintf("\nSet a SASL user of the cluster with --user or %s, and its password with %s.", envUser, envPassword)

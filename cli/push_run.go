@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/hawserio/hawser/internal/phrase"
 	"github.com/hawserio/hawser/rest/api"
 	"github.com/hawserio/hawser/rest/client"
 )
@@ -97,7 +98,7 @@ func isComparing(o api.PushOutcome) bool { return o.ErrorCode == http.StatusAcce
 func (r *pushRun) send(ctx context.Context, c *client.Client, mode client.Mode) ([]api.PushOutcome, error) {
 	done, err := c.AlterPushes(ctx, r.link, r.command, r.request, mode)
 	for err == nil && slices.ContainsFunc(done, isComparing) {
-		progress, _, _ := strings.Cut(done[slices.IndexFunc(done, isComparing)].ErrorMessage, " Nothing was changed.")
+		progress := phrase.Progress(done[slices.IndexFunc(done, isComparing)].ErrorMessage)
 		fmt.Fprintln(r.err, clean(progress))
 		done, err = c.AlterPushes(ctx, r.link, r.command, r.request, mode)
 	}

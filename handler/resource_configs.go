@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"maps"
-	"strings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // tableOf returns the config table for a resource type.
@@ -128,7 +128,8 @@ func (s *Server) checkNamed(kind kmsg.ConfigResourceType, old, wanted map[string
 		defaults[key.Name] = s.brokerDefault(key)
 	}
 	err := invalidConfigs(configs.CheckChange(wanted, configs.Values(old, defaults), configs.Values(wanted, defaults)))
-	if err != nil && kind == kmsg.ConfigResourceTypeClientMetrics && !strings.Contains(err.Error(), "matching pattern") {
+	// Of the configs of a subscription, Kafka answers INVALID_CONFIG only for "match".
+	if err != nil && kind == kmsg.ConfigResourceTypeClientMetrics && configs.CheckOne("match", wanted["match"]) == nil {
 		return kafka.Errorf(kafka.InvalidRequest, "%s", *kafka.MessageOf(err))
 	}
 	if err != nil || kind != kmsg.ConfigResourceTypeGroupConfig {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/event"
+	"github.com/hawserio/hawser/internal/phrase"
 	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/check/readiness"
@@ -78,9 +79,6 @@ func (s CreateSpec) naming() CreateSpec {
 	return s
 }
 
-// aboutTarget corrects the errors of a connection, which call the other cluster the source.
-var aboutTarget = strings.NewReplacer("the source cluster", "the target cluster", "source broker", "target broker")
-
 // ofTarget says in an error which of the two links it is about.
 func ofTarget(err error) error {
 	var given *Error
@@ -88,7 +86,7 @@ func ofTarget(err error) error {
 		return err
 	}
 	about := *given
-	about.Text = "The link to the target: " + aboutTarget.Replace(about.Text)
+	about.Text = "The link to the target: " + phrase.AboutTarget(about.Text)
 	return &about
 }
 

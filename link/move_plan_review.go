@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hawserio/hawser/internal/cause"
 	"github.com/hawserio/hawser/link/switchover/explain"
 	"github.com/hawserio/hawser/rest/api"
 )
@@ -28,7 +29,7 @@ func (w moveWords) refusals() []api.PlanLine {
 func byReason(verb string, reasons map[string]string) (lines []api.PlanLine) {
 	topics := map[string][]string{}
 	for _, name := range slices.Sorted(maps.Keys(reasons)) {
-		why := strings.NewReplacer("opic '"+name+"'", "opic 'TOPIC'", ":"+name+"/", ":TOPIC/", "push create "+name+" ", "push create TOPIC ").Replace(reasons[name])
+		why := cause.WithoutName(reasons[name], name)
 		topics[why] = append(topics[why], name)
 	}
 	for _, why := range slices.Sorted(maps.Keys(topics)) {

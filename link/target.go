@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/internal/phrase"
 	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
@@ -126,9 +127,9 @@ func (r *runner) targetState(ctx context.Context) *plan.TargetState {
 	if err != nil {
 		return &plan.TargetState{Problem: errcode.Problem(errcode.Local(err))}
 	}
-	state.Problem.Text, state.QuotaProblem.Text = aboutTarget.Replace(state.Problem.Text), aboutTarget.Replace(state.QuotaProblem.Text)
+	state.Problem.Text, state.QuotaProblem.Text = phrase.AboutTarget(state.Problem.Text), phrase.AboutTarget(state.QuotaProblem.Text)
 	for name, c := range state.Topics {
-		c.Problem.Text = aboutTarget.Replace(c.Problem.Text)
+		c.Problem.Text = phrase.AboutTarget(c.Problem.Text)
 		state.Topics[name] = c
 	}
 	return &state

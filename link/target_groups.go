@@ -4,8 +4,8 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"strings"
 
+	"github.com/hawserio/hawser/internal/phrase"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/state/mirror"
@@ -41,7 +41,7 @@ func (l pushingLink) Heard(ctx context.Context, topics []kafka.TopicID) (map[kaf
 	switch {
 	case err == nil:
 		return found, nil
-	case strings.Contains(err.Error(), "does not know "+heardCall.Name): // it says that only in words
+	case phrase.IsUnknownCall(err):
 		return nil, carry.ErrOldCoordinator
 	}
 	return nil, err
@@ -76,7 +76,7 @@ func (e *execution) warnOfTargetGroups(ctx context.Context, r *runner, list []st
 		warn(mirror.DiffersFromSource, t.Stale(found.Target))
 		warn(mirror.DiffersFromSource, t.Lost(found.Target))
 		if err != nil && !found.Target.Compared {
-			w.about(topic, mirror.DiffersFromSource, []string{aboutTarget.Replace(err.Error())}, "The groups cannot be compared with those of the target: %s")
+			w.about(topic, mirror.DiffersFromSource, []string{phrase.AboutTarget(err.Error())}, "The groups cannot be compared with those of the target: %s")
 		}
 	}
 }

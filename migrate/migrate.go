@@ -15,6 +15,7 @@ import (
 	"strconv"
 	"syscall"
 
+	"github.com/hawserio/hawser/internal/phrase"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/store/disk"
 	"github.com/hawserio/hawser/store/object"
@@ -166,7 +167,7 @@ func beginInCloud(ctx context.Context, cloud Cloud, cluster string, to *meta.Tra
 		return err
 	}
 	if other == cluster {
-		return fmt.Errorf("%s already has the metadata of this cluster (%s): the migration has finished, or a broker uses it. Start the broker with "+
+		return fmt.Errorf("%s "+phrase.AlreadyMigrated+" (%s): the migration has finished, or a broker uses it. Start the broker with "+
 			"--store %s", cloud.metadata(), cluster, cloud.Name)
 	}
 	if other != "" {

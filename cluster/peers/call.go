@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/hawserio/hawser/internal/phrase"
 	"github.com/hawserio/hawser/kafka"
 )
 
@@ -126,7 +127,7 @@ func (p *Peers) unanswered(ctx context.Context, node int32, method string, err e
 	case errors.Is(cause, context.DeadlineExceeded):
 		err = errors.New("it did not respond in time")
 	case p.isTooOld(ctx, node):
-		err = fmt.Errorf("its version does not know %s. Upgrade it", method)
+		err = errors.New("its version " + phrase.UnknownCall(method))
 	}
 	return kafka.Errorf(kafka.BrokerNotAvailable, "Broker %d does not answer: %v. Try again.", node, err)
 }
@@ -168,8 +169,8 @@ func (m Methods) answer(ctx context.Context, node int32, rq *Request) (any, erro
 	case rq.Node != node:
 		return nil, kafka.Errorf(kafka.BrokerNotAvailable, "Broker %d does not answer: broker %d has its address now. Try again.", rq.Node, node)
 	case method == nil:
-		return nil, kafka.Errorf(kafka.BrokerNotAvailable, "Broker %d does not answer: its version does not know %s. Upgrade it. Try again.", node,
-			rq.Method)
+		return nil, kafka.Errorf(kafka.BrokerNotAvailable, "Broker %d does not answer: its version %s. Try again.", node,
+			phrase.UnknownCall(rq.Method))
 	}
 	ctx, cancel := context.WithTimeout(ctx, min(time.Duration(rq.TimeoutMillis)*time.Millisecond, callMost))
 	defer cancel()

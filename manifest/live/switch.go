@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/internal/brief"
+	"github.com/hawserio/hawser/internal/phrase"
 	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/manifest"
 	"github.com/hawserio/hawser/rest/api"
@@ -32,7 +33,7 @@ func Status(ctx context.Context, c *client.Client, link string) (*api.LinkStatus
 // oldCoordinator reports that the broker which coordinates a link does not know its status, as during an upgrade. Only the text tells that
 // from a broker that has failed, whose link may be failed over.
 func oldCoordinator(err error) bool {
-	return errors.As(err, new(*client.Error)) && strings.Contains(err.Error(), "does not know") && strings.Contains(err.Error(), "Upgrade it")
+	return errors.As(err, new(*client.Error)) && phrase.IsUnknownCall(err)
 }
 
 // FailedOver reports whether a link has left its source as a whole.

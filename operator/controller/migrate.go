@@ -12,6 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/hawserio/hawser/internal/phrase"
 	"github.com/hawserio/hawser/operator/api/v1alpha1"
 )
 
@@ -132,7 +133,7 @@ func (r *hawserReconciler) copying(ctx context.Context, h *v1alpha1.Hawser, job 
 	if last.Status.Phase == corev1.PodFailed || last.Status.Phase == corev1.PodPending {
 		trouble = " Its last pod: " + strings.TrimSuffix(troubleOf(last, "the copy"), ".") + "."
 	}
-	if strings.Contains(trouble, "already has the metadata of this cluster") {
+	if phrase.IsAlreadyMigrated(trouble) {
 		// The command advises to start the broker on that copy, because it cannot know that the disk was used since.
 		trouble = " The destination has an earlier copy, which may lack newer records. Empty the prefix and etcd."
 	}

@@ -2,9 +2,9 @@ package leaders
 
 import (
 	"context"
-	"strings"
 
 	"github.com/hawserio/hawser/group"
+	"github.com/hawserio/hawser/internal/phrase"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/state/plan"
@@ -65,7 +65,7 @@ func UsesWithShares(ctx context.Context, b *local.Broker, names []string) (map[s
 func (c coordinated[In, Out]) awaitNewer(ctx context.Context, b *local.Broker, in In) (values []Out, err error) {
 	err = whileMoving(ctx, b, func() error {
 		values, err = c.ask(ctx, b, in)
-		if err != nil && strings.Contains(err.Error(), "does not know "+c.Name) {
+		if phrase.IsUnknownCall(err) {
 			err = nil
 		}
 		return err

@@ -28,6 +28,8 @@ const (
 	Prepare          Remedy = "PREPARE"    // begin the failback without finishing it
 	NoClients        Remedy = "NO_CLIENTS" // promise that no client uses the topic on the other cluster. It is the option of NoLock
 	RunAgent         Remedy = "RUN_AGENT"  // beside the other cluster, with the permission to write
+	// DeleteOnTarget is offered only by the status of a move, which adds what a deletion would lose (rule F27).
+	DeleteOnTarget Remedy = "DELETE_ON_TARGET"
 )
 
 // Obstacle is one reason for a refusal. The zero value means that there is none.
@@ -38,6 +40,8 @@ type Obstacle struct {
 	Reason string
 	// Remedies has only what removes this obstacle, with the least harmful one first.
 	Remedies []Remedy
+	// InvitesDeletion is set if the reader may conclude that the target's topic should be deleted. The status of a move then says what that loses.
+	InvitesDeletion bool `json:"-"`
 }
 
 // New returns an obstacle without remedies.
@@ -48,6 +52,12 @@ func New(code Code, format string, args ...any) Obstacle {
 // With returns the obstacle with more remedies.
 func (o Obstacle) With(remedies ...Remedy) Obstacle {
 	o.Remedies = slices.Concat(o.Remedies, remedies)
+	return o
+}
+
+// InvitingDeletion returns the obstacle with InvitesDeletion set.
+func (o Obstacle) InvitingDeletion() Obstacle {
+	o.InvitesDeletion = true
 	return o
 }
 

@@ -252,7 +252,7 @@ func (f PushFacts) refusal(method Method) obstacle.Obstacle {
 				With(obstacle.AcceptDifference, obstacle.TranslateOffsets, obstacle.Recreate, obstacle.DiscardWrites)
 		default:
 			return obstacle.New(obstacle.OffsetsDiffer, "Topic '%s' cannot be pushed at the same offsets. In partition %d, %s. Delete the topic on "+
-				"the target to keep them.", f.Topic, n, why).With(obstacle.TranslateOffsets)
+				"the target to keep them.", f.Topic, n, why).With(obstacle.TranslateOffsets).InvitingDeletion()
 		}
 	}
 	return obstacle.Obstacle{}

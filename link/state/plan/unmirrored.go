@@ -91,7 +91,7 @@ func (f PushFacts) twoHistories(method Method) (o obstacle.Obstacle) {
 		return o.With(obstacle.Recreate)
 	}
 	o.Reason += " Delete the topic there first."
-	return o
+	return o.InvitingDeletion()
 }
 
 // Returning is a topic of a failback, now or earlier in the same outage.

@@ -38,7 +38,8 @@ const (
 // refusal is why the push of a move's topic has not begun.
 type refusal struct {
 	plan.Problem
-	at time.Time
+	at              time.Time
+	invitesDeletion bool // see obstacle.Obstacle
 }
 
 // WakeMove makes RunMove look at what is stored.
@@ -196,9 +197,9 @@ func (r *Runner) beginMove(ctx context.Context) {
 	for i, m := range list {
 		switch out := outcomes[i]; {
 		case err != nil: // it is no fault of the topic, so the next try comes soon
-			r.refusals[m.Topic.ID] = refusal{errcode.OnTarget(errcode.Problem(err)), r.broker.Now().Add(time.Second - beginAgain)}
+			r.refusals[m.Topic.ID] = refusal{Problem: errcode.OnTarget(errcode.Problem(err)), at: r.broker.Now().Add(time.Second - beginAgain)}
 		case out.Code != 0:
-			r.refusals[m.Topic.ID] = refusal{plan.Problem{Code: string(mirror.InvalidRequest), Text: out.Text}, r.broker.Now()}
+			r.refusals[m.Topic.ID] = refusalFor(out, r.broker.Now())
 		default:
 			delete(r.refusals, m.Topic.ID)
 		}

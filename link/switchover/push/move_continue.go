@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/hawserio/hawser/internal/phrase"
 	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/logins"
@@ -40,7 +41,7 @@ func (t *foundTopic) isOut() bool { return t.skipped || t.out.Code != 0 }
 
 func (e *execution) skip(t *foundTopic, why string) {
 	t.skipped = true
-	t.out.warn("Skipped, because " + why + ". It may be live on the target. If it is not, give its name in place of the pattern.")
+	t.out.warn("Skipped, because " + why + ". It may be live on the target. If it is not, give " + phrase.NameTheTopic)
 }
 
 // continueOffer is what the status says about such a topic.

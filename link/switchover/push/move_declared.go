@@ -48,13 +48,12 @@ func (r *shaper) checkDefinition(ctx context.Context, target source.Target, j *j
 	if why := r.moveTerms(ctx, false).refuseDefinition(j.Target.Name, original.Needs(lasting.Configs)); why != "" {
 		return definitionError{errcode.New(mirror.InvalidRequest, why)}
 	}
-	const lead = "The topic keeps its definition on the target. "
 	var notes []string
 	if differences := original.Differences(lasting); len(differences) > 0 {
-		notes = []string{lead + strings.Join(differences, " ")}
+		notes = []string{keepsDefinition + strings.Join(differences, " ")}
 	}
 	updated := func(warnings []string) []string {
-		return slices.DeleteFunc(withNew(warnings, notes), func(text string) bool { return strings.HasPrefix(text, lead) && !slices.Contains(notes, text) })
+		return slices.DeleteFunc(withNew(warnings, notes), func(text string) bool { return isAboutDefinition(text) && !slices.Contains(notes, text) })
 	}
 	if slices.Equal(updated(j.Warnings), j.Warnings) {
 		return nil

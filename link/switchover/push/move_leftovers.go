@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hawserio/hawser/internal/phrase"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
@@ -97,7 +98,7 @@ func (e *execution) nameLeft(t *foundTopic, defaults map[string]string) {
 		t.out.Changes = append(t.out.Changes, "Take over the ACL "+a.String()+" as the lock of an earlier move. It is gone after the promotion.")
 	}
 	for _, a := range t.lock.Others {
-		t.out.warn("An earlier move may have left the ACL " + a.String() + ". It is no complete lock, so it stays. To remove it after the " +
+		t.out.warn(phrase.LeftByAMove + "the ACL " + a.String() + ". It is no complete lock, so it stays. To remove it after the " +
 			"promotion, run: " + e.removals(t.img, []plan.ACL{a}))
 	}
 	original := e.originalOf(t.topic)
@@ -111,7 +112,7 @@ func (e *execution) nameLeft(t *foundTopic, defaults map[string]string) {
 		commands = append(commands, e.typed(t.img, footprint.ConfigCommand([]string{"--entity-type", "topics", "--entity-name", t.topic.Name}, name, value)))
 	}
 	if len(left) > 0 {
-		t.out.warn("An earlier move may have left the configs " + strings.Join(left, ", ") + ". They stay. To give the topic the values of the source " +
+		t.out.warn(phrase.LeftByAMove + "the configs " + strings.Join(left, ", ") + ". They stay. To give the topic the values of the source " +
 			"after the promotion, run: " + strings.Join(commands, " && "))
 	}
 	for _, name := range original.Unequal(t.there) {

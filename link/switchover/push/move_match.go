@@ -10,6 +10,7 @@ import (
 
 	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/internal/brief"
+	"github.com/hawserio/hawser/internal/phrase"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/logins"
@@ -152,7 +153,7 @@ func (e *execution) judgeMatch(t *foundTopic) {
 // putOff gives the topics of a command that changes nothing yet its progress.
 func putOff(outcomes []Outcome, progress string) []Outcome {
 	for i, out := range outcomes {
-		why := obstacle.New(obstacle.NotCompared, "%s Nothing was changed. Repeat the request.", progress)
+		why := obstacle.New(obstacle.NotCompared, "%s"+phrase.RepeatRequest, progress)
 		outcomes[i] = Outcome{Topic: out.Topic, Code: Comparing, Text: why.Reason, Obstacle: why}
 	}
 	return outcomes

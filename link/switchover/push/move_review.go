@@ -76,7 +76,7 @@ func (s *MoveSurvey) note(c candidate) {
 	name := c.topic.Name
 	switch {
 	case c.out.Code != 0:
-		s.Refused[name] = strings.TrimSuffix(c.out.Text, deleteTaken)
+		s.Refused[name] = c.out.Text
 		if c.target.Exists && c.asked == "" && !c.isEmpty() {
 			s.Continuable++
 		}

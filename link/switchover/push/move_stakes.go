@@ -169,14 +169,19 @@ func needsNewCopy(rec *meta.Push, problem plan.Problem) bool {
 	return stored.Running(rec) && (rec.Error != "" || problem.Code == string(mirror.TargetDiffers) || problem.Code == string(mirror.DiffersFromSource))
 }
 
-// mayBeDeleted reports whether the status speaks of deleting a topic on the target.
+// mayBeDeleted reports whether the status speaks of deleting a topic on the target. A caller other than RunMove must hold r.mu.
 func (r *Runner) mayBeDeleted(img *meta.Image, topic kafka.TopicID, problem plan.Problem) bool {
 	rec, m := img.Pushes[meta.PushID(r.id, topic)], img.Mirrors[topic]
 	if !stored.Moves(img, m, r.id) {
 		return false
 	}
-	isRefused := !stored.Running(rec) && strings.Contains(strings.ToLower(problem.Text), "delete ")
-	return isRefused || needsNewCopy(rec, problem) || stored.Running(rec) && m.State == mirror.Failed.String()
+	if stored.Running(rec) {
+		return needsNewCopy(rec, problem) || m.State == mirror.Failed.String()
+	}
+	if why, isRefused := r.refusals[topic]; isRefused {
+		return why.invitesDeletion
+	}
+	return storedErrorInvitesDeletion(problem.Text)
 }
 
 // isUntroubled spares weighMove the state of all partitions. It runs after each change of the metadata, and most moves have nothing to weigh.
@@ -247,8 +252,7 @@ func (r *Runner) advised(rec *meta.Push, problem plan.Problem, s stakes) string 
 	if problem.Code == "" || s.known && !s.exists {
 		return problem.Text
 	}
-	text, _, _ := strings.Cut(strings.TrimSuffix(problem.Text, " "+copiesAgain), " "+discards) // version 0.8 has stored its advice
-	parts := []string{strings.TrimSuffix(text, ".") + ".", s.String()}
+	parts := []string{strings.TrimSuffix(withoutStoredAdvice(problem.Text), ".") + ".", s.String()}
 	switch {
 	case !s.known, !needsNewCopy(rec, problem), stored.AwaitsCommand(rec):
 	case s.foreign.N > 0 && mayBeLeft(rec):

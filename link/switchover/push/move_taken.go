@@ -5,9 +5,11 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -81,56 +83,72 @@ func (m MoveTerms) refuseTaken(a *assessment) (none obstacle.Obstacle) {
 	if !stored.OfMove(a.rec) || a.err != nil {
 		return none
 	}
-	why := m.whyTaken(a)
-	if why == "" && (a.rec.Merge.Declared || a.rec.Merge.Continued) {
-		why = m.refuseDefinition(a.topic.Name, a.original.Needs(a.target.Configs))
+	if why := m.whyTaken(a); why.Blocks() {
+		return why
 	}
-	if why == "" {
+	if !a.rec.Merge.Declared && !a.rec.Merge.Continued {
 		return none
 	}
+	if why := m.refuseDefinition(a.topic.Name, a.original.Needs(a.target.Configs)); why != "" {
+		return topicRefused(why).InvitingDeletion()
+	}
+	return none
+}
+
+func topicRefused(why string) obstacle.Obstacle {
 	return obstacle.New(obstacle.TopicRefused, "%s", why)
 }
 
-// deleteTaken is only for the status, which adds what that would lose (rule F27).
-const deleteTaken = " Otherwise, delete it there, and hawser copies the topic."
+// refusalFor words the refusal of a command for the status of a move.
+func refusalFor(out Outcome, now time.Time) refusal {
+	why := out.Obstacle
+	r := refusal{Problem: plan.Problem{Code: string(mirror.InvalidRequest), Text: out.Text}, at: now, invitesDeletion: why.InvitesDeletion}
+	if why.Offers(obstacle.DeleteOnTarget) {
+		r.Text += " Otherwise, delete it there, and hawser copies the topic."
+		r.invitesDeletion = true
+	}
+	return r
+}
 
 func (a *assessment) isTranslatedCopy() bool {
 	return a.asked == plan.TranslateOffsets && a.plan.Obstacle.Blocks() && slices.ContainsFunc(a.facts.Parts, func(s plan.Survey) bool { return s.Copy })
 }
 
 // whyTaken is for the cases in which only the operator knows whose topic it is.
-func (m MoveTerms) whyTaken(a *assessment) string {
+func (m MoveTerms) whyTaken(a *assessment) (none obstacle.Obstacle) {
 	const taken = "The target has a topic with this name already, "
 	switch name := a.topic.Name; {
 	case m.byOperator && a.replacesDefinition():
-		return taken + "with configs of its own. Hawser can keep those when all its brokers are upgraded. Repeat the command then."
+		return topicRefused(taken + "with configs of its own. Hawser can keep those when all its brokers are upgraded. Repeat the command then.")
 	case m.byOperator && a.isTranslatedCopy():
-		return taken + "with its records. A translated copy cannot be continued. The status of the link says what else you can do."
+		return topicRefused(taken + "with its records. A translated copy cannot be continued. The status of the link says what else you can do.")
 	case m.byOperator:
 	case a.isTranslatedCopy():
-		return taken + "with its records. A translated copy cannot be continued. If applications use it, leave the topic out of the link." + deleteTaken
+		return topicRefused(taken + "with its records. A translated copy cannot be continued. If applications use it, leave the topic out of the link.").
+			With(obstacle.DeleteOnTarget)
 	case !a.target.Exists && a.old != nil && a.old.Merged().Declared:
-		return "The topic was deleted on the target. Create it there again from its definition. To have hawser create it, run " + m.create(name) + "."
+		return topicRefused("The topic was deleted on the target. Create it there again from its definition. To have hawser create it, run " + m.create(name) + ".")
 	case a.hasEarlierCopy() && a.plan.Obstacle.Blocks():
-		return "Its earlier copy there cannot be continued. Delete that topic on the target, and hawser copies it again."
+		return topicRefused("Its earlier copy there cannot be continued. Delete that topic on the target, and hawser copies it again.").InvitingDeletion()
 	case !a.target.Exists, a.hasEarlierCopy():
 	case !a.isEmpty():
-		return taken + "with records." + map[bool]string{true: " " + m.continueOffer(name)}[a.asked == ""] +
+		return topicRefused(taken + "with records." + map[bool]string{true: " " + m.continueOffer(name)}[a.asked == ""] +
 			" If applications use it, leave the topic out of the link, or append to it with " +
-			m.create(name, "--translate-offsets") + "." + deleteTaken
+			m.create(name, "--translate-offsets") + ".").
+			With(obstacle.DeleteOnTarget)
 	case a.target.Partitions != a.topic.Partitions:
-		return fmt.Sprintf(taken+"and its number of partitions is %d. Its definition needs %d, as on the source, or keys would get to other partitions.",
-			a.target.Partitions, a.topic.Partitions)
+		return topicRefused(fmt.Sprintf(taken+"and its number of partitions is %d. Its definition needs %d, as on the source, or keys would get to other partitions.",
+			a.target.Partitions, a.topic.Partitions))
 	case len(a.usedBy) > 0:
-		return taken + "without records, and these groups use it: " + brief.Quoted(a.usedBy) + ". Stop them, and delete their offsets there. To let " +
-			"them read all copied records instead, run " + m.create(name) + "."
+		return topicRefused(taken + "without records, and these groups use it: " + brief.Quoted(a.usedBy) + ". Stop them, and delete their offsets there. To let " +
+			"them read all copied records instead, run " + m.create(name) + ".").InvitingDeletion()
 	case len(a.hiddenGroups) > 0:
-		return taken + "without records. Hawser may not see whether these groups use it: " + brief.Quoted(a.hiddenGroups) + ". Give its user " +
-			"DESCRIBE on them. If none does, you can also run " + m.create(name) + "."
+		return topicRefused(taken + "without records. Hawser may not see whether these groups use it: " + brief.Quoted(a.hiddenGroups) + ". Give its user " +
+			"DESCRIBE on them. If none does, you can also run " + m.create(name) + ".")
 	case !a.rec.Merge.Declared:
-		return taken + "without records. Hawser copies into it when all its brokers are upgraded."
+		return topicRefused(taken + "without records. Hawser copies into it when all its brokers are upgraded.")
 	}
-	return ""
+	return none
 }
 
 // refuseChangedOwner ends a push whose topic was created or deleted on the target since its command. The move begins another.
