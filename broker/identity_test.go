@@ -15,9 +15,9 @@ import (
 
 	"github.com/hawserio/hawser/internal/eventually"
 	"github.com/hawserio/hawser/internal/tier"
-	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
 	"github.com/hawserio/hawser/rest/api"
 	rest "github.com/hawserio/hawser/rest/client"
+	"github.com/hawserio/hawser/test/stubtest"
 )
 
 // withACLs makes a broker keep ACLs and allows everything to these tests.

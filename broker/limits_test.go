@@ -43,7 +43,7 @@ func checkLimits(t *testing.T, rows []limit) {
 	}
 }
 
-// TestLimits tries the limits of docs/limits.md that a client can reach, each at its value and one above. limits_test.go in the root has the
+// TestLimits tries the limits of docs/limits.md that a client can reach, each at its value and one above. test/tree/limits_test.go has the
 // tests of the others.
 func TestLimits(t *testing.T) {
 	defer boundedMemory(t, 1000)()

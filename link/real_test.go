@@ -20,13 +20,13 @@ import (
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/remote/fetcher"
-	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/meta/metatest"
 	"github.com/hawserio/hawser/partition"
 	"github.com/hawserio/hawser/store/disk"
+	"github.com/hawserio/hawser/test/stubtest"
 )
 
 // real is a cluster of the real packages below links, with a stub broker as its source.

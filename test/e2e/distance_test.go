@@ -14,7 +14,7 @@ import (
 	"github.com/hawserio/hawser/internal/distance"
 	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
+	"github.com/hawserio/hawser/test/stubtest"
 )
 
 // farTwins are twins with a long line in each direction.

@@ -21,10 +21,10 @@ import (
 	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
-	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/share/ranges"
+	"github.com/hawserio/hawser/test/stubtest"
 )
 
 // The simulators prove only as much as their Kafka is like the real one. So both get the same requests, mostly from the client of links.

@@ -18,7 +18,7 @@ import (
 	"github.com/hawserio/hawser/internal/eventually"
 	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
+	"github.com/hawserio/hawser/test/stubtest"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 )

@@ -6,10 +6,10 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
-	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/meta/metatest"
+	"github.com/hawserio/hawser/test/stubtest"
 )
 
 func TestALinkOutlivesItsBootstrapServer(t *testing.T) {

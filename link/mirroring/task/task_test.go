@@ -18,9 +18,9 @@ import (
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/internal/bubble"
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/test/stubtest"
 )
 
 // fakeHere is this cluster in memory. A test uses it from one goroutine.

@@ -16,9 +16,9 @@ import (
 	"github.com/hawserio/hawser/handler"
 	"github.com/hawserio/hawser/internal/eventually"
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
 	"github.com/hawserio/hawser/link/remote/protocol"
 	"github.com/hawserio/hawser/link/remote/reverseconn"
+	"github.com/hawserio/hawser/test/stubtest"
 )
 
 // destination is the link of a hawser. No ACL allows anything, so only listed agents can use it.

@@ -10,7 +10,7 @@ import (
 	"github.com/hawserio/hawser/internal/eventually"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/fetcher"
-	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
+	"github.com/hawserio/hawser/test/stubtest"
 )
 
 // TestResponsesForOtherPartitionsDoNotMakeAMirrorYounger checks rule X3 for a partition that fails while its connection works.

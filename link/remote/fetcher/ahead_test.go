@@ -8,8 +8,8 @@ import (
 
 	"github.com/hawserio/hawser/internal/bubble"
 	"github.com/hawserio/hawser/link/remote/fetcher"
-	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
 	"github.com/hawserio/hawser/partition"
+	"github.com/hawserio/hawser/test/stubtest"
 )
 
 // refusing is a mirror partition that refuses its first append of more than 1 MiB.

@@ -11,9 +11,9 @@ import (
 	"github.com/hawserio/hawser/internal/bubble"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/fetcher"
-	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/partition"
+	"github.com/hawserio/hawser/test/stubtest"
 )
 
 // bench has a stub cluster and a pool that mirrors from it.

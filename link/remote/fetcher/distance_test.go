@@ -14,10 +14,10 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/remote/fetcher"
-	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/partition"
+	"github.com/hawserio/hawser/test/stubtest"
 )
 
 // farCluster connects to broker 1 of the stub over a long distance.

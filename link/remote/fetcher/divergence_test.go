@@ -13,9 +13,9 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/remote/fetcher"
-	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/partition"
+	"github.com/hawserio/hawser/test/stubtest"
 )
 
 func TestMirrorSkipsRecordsThatTheSourceDeleted(t *testing.T) {

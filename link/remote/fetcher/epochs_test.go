@@ -6,8 +6,8 @@ import (
 
 	"github.com/hawserio/hawser/internal/bubble"
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
 	"github.com/hawserio/hawser/partition"
+	"github.com/hawserio/hawser/test/stubtest"
 )
 
 // TestEpochsWithinAGapAreCopied uses a source that has compacted away the first records of some epochs, and all records

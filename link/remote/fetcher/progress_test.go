@@ -7,9 +7,9 @@ import (
 
 	"github.com/hawserio/hawser/internal/bubble"
 	"github.com/hawserio/hawser/link/remote/fetcher"
-	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/test/stubtest"
 )
 
 // TestEachRecordIsMuchLargerThanTheLast checks a series of growing batches, each of which needs a larger request. Between two

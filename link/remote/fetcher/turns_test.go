@@ -8,7 +8,7 @@ import (
 
 	"github.com/hawserio/hawser/internal/bubble"
 	"github.com/hawserio/hawser/link/remote/fetcher"
-	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
+	"github.com/hawserio/hawser/test/stubtest"
 )
 
 // TestPartitionsTakeTurnsWithoutAFetchSession: a broker fills a response in the order of the request, and changes this order only in a session.

@@ -16,11 +16,11 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/fetcher"
-	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
 	"github.com/hawserio/hawser/store/disk"
+	"github.com/hawserio/hawser/test/stubtest"
 )
 
 // memory stores the entries of partitions in memory.

@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/test/stubtest"
 )
 
 // Ends sends one request to each leader, follows a moved leader, and returns an error for each partition without a response.

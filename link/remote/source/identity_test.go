@@ -13,9 +13,9 @@ import (
 	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/fetcher"
-	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
 	"github.com/hawserio/hawser/link/remote/protocol"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/test/stubtest"
 )
 
 // twoClusters returns the clusters A and B with a topic t each, and a client that expects A at their common address.

@@ -15,7 +15,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/fetcher"
-	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
+	"github.com/hawserio/hawser/test/stubtest"
 )
 
 // borrower fetches partition 0 of topic t in one session.

@@ -28,8 +28,8 @@ import (
 	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/fetcher"
-	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/test/stubtest"
 )
 
 func dial(t *testing.T, cfg source.Config) *source.Cluster {

@@ -15,10 +15,10 @@ import (
 	"github.com/hawserio/hawser/internal/eventually"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/fetcher"
-	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/partition"
+	"github.com/hawserio/hawser/test/stubtest"
 )
 
 // realKafka returns the bootstrap address of a running Kafka. Without one, it skips the test.

@@ -16,8 +16,8 @@ import (
 	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/fetcher"
-	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/test/stubtest"
 )
 
 // flipper changes the length of responses after it is set.

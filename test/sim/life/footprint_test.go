@@ -11,10 +11,10 @@ import (
 
 	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
 	"github.com/hawserio/hawser/link/state/footprint"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/switchover/fence"
+	"github.com/hawserio/hawser/test/stubtest"
 )
 
 // judgeFootprint adds the line "rest". It waits for late requests, and wants Kafka to have exactly what the records of the link wish.

@@ -16,10 +16,10 @@ import (
 	"github.com/hawserio/hawser/broker"
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/store"
 	"github.com/hawserio/hawser/store/storetest"
+	"github.com/hawserio/hawser/test/stubtest"
 )
 
 var errCrashed = errors.New("the broker has crashed")

@@ -10,8 +10,8 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
-	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
 	"github.com/hawserio/hawser/test/aged"
+	"github.com/hawserio/hawser/test/stubtest"
 )
 
 func historyVerbs(w *world) {

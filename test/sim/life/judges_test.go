@@ -12,11 +12,11 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
-	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/state/switching"
 	"github.com/hawserio/hawser/meta"
+	"github.com/hawserio/hawser/test/stubtest"
 )
 
 // judgeGroups wants each group to continue on Kafka with the records that it has not read. It may skip those that the live side never had.

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/test/stubtest"
 )
 
 // there is Kafka as a side. Its applications are beside it, so the weather does not reach them.

@@ -15,7 +15,7 @@ import (
 
 	"github.com/hawserio/hawser/cli"
 	"github.com/hawserio/hawser/kafka/batch"
-	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
+	"github.com/hawserio/hawser/test/stubtest"
 )
 
 const root = "../../../"

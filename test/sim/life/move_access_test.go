@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
 	"github.com/hawserio/hawser/test/market"
 	"github.com/hawserio/hawser/test/permits"
+	"github.com/hawserio/hawser/test/stubtest"
 )
 
 // accessVerbs are about who may use the target.

@@ -12,9 +12,9 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
-	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/test/market"
+	"github.com/hawserio/hawser/test/stubtest"
 )
 
 // twinsOfAWayBack is the part "back". It has twins of its own, because the operator of the others only goes forward.

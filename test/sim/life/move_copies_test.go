@@ -11,9 +11,9 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
-	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/meta"
+	"github.com/hawserio/hawser/test/stubtest"
 )
 
 // copyVerbs are what happens to the copies of a move, and to hawser, while weeks pass.

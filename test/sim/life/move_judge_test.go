@@ -11,10 +11,10 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
-	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/test/market"
+	"github.com/hawserio/hawser/test/stubtest"
 )
 
 // moveJudge compares the target of a move with its source.

@@ -14,9 +14,9 @@ import (
 
 	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
 	"github.com/hawserio/hawser/rest/api"
 	"github.com/hawserio/hawser/test/market"
+	"github.com/hawserio/hawser/test/stubtest"
 )
 
 func TestTwinsOfAMove(t *testing.T) {

@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/test/stubtest"
 )
 
 // movedGroupVerbs are for the groups on both Kafkas of a move.

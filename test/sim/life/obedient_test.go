@@ -10,8 +10,8 @@ import (
 
 	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka/batch"
-	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
 	"github.com/hawserio/hawser/rest/api"
+	"github.com/hawserio/hawser/test/stubtest"
 )
 
 // nextMax is how many Next: lines may lead from an accident to a protected link.

@@ -16,9 +16,9 @@ import (
 	"github.com/hawserio/hawser/cli"
 	"github.com/hawserio/hawser/cli/release"
 	"github.com/hawserio/hawser/internal/backoff"
-	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/rest/api"
+	"github.com/hawserio/hawser/test/stubtest"
 )
 
 // errExit is the exit code of a command that has shown its error.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
+	"github.com/hawserio/hawser/test/stubtest"
 )
 
 // groupKinds has a group for each kind of commit: without a leader epoch, with the right one, and with a fixed one.

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
 	"github.com/hawserio/hawser/rest/api"
 	rest "github.com/hawserio/hawser/rest/client"
+	"github.com/hawserio/hawser/test/stubtest"
 )
 
 func TestOnlyAPlainRequestIsTheUnadvisedRepair(t *testing.T) {

@@ -9,9 +9,9 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
-	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/meta"
+	"github.com/hawserio/hawser/test/stubtest"
 )
 
 // eachService plays an outage for each kind of topic. The line "beat" writes to it as a service of Kafka does, which no ACL stops.

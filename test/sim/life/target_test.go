@@ -12,8 +12,8 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
-	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/test/stubtest"
 )
 
 // target is the second Kafka of a move. It has the weather of the first one.

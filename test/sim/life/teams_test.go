@@ -7,10 +7,10 @@ import (
 	"testing"
 
 	"github.com/hawserio/hawser/internal/tier"
-	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest/api"
+	"github.com/hawserio/hawser/test/stubtest"
 )
 
 // sharedTopic is read by all teams, and written by one.

@@ -9,9 +9,9 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
-	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/share/ranges"
+	"github.com/hawserio/hawser/test/stubtest"
 )
 
 // The applications of a move that takes weeks. Each does the same at the same time on a Kafka that stays, and must get the same.

@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
 	"github.com/hawserio/hawser/test/market"
+	"github.com/hawserio/hawser/test/stubtest"
 )
 
 // longDay keeps each record and commit hours away from the end of its retention.

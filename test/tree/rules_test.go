@@ -1,4 +1,4 @@
-package hawser_test
+package tree_test
 
 import (
 	"os"
@@ -19,6 +19,7 @@ var (
 
 // TestEveryCitedRuleIsDefined compares the rules that code, tests and pages cite with docs/rules.md, in both directions.
 func TestEveryCitedRuleIsDefined(t *testing.T) {
+	t.Chdir(root)
 	page, err := os.ReadFile(rulesPage)
 	if err != nil {
 		t.Fatal(err)
@@ -51,7 +52,7 @@ func TestEveryCitedRuleIsDefined(t *testing.T) {
 		}
 	}
 	for _, s := range sources(t) {
-		if s.path != "rules_test.go" {
+		if s.path != "test/tree/rules_test.go" {
 			check(s.path, string(s.text))
 		}
 	}

@@ -1,4 +1,4 @@
-package hawser_test
+package tree_test
 
 import (
 	"os"
@@ -81,6 +81,7 @@ var limitTests = map[string]string{
 
 // TestEveryLimitIsTested holds the page of limits to the tests that try them, and to the defaults of the configs that it names.
 func TestEveryLimitIsTested(t *testing.T) {
+	t.Chdir(root)
 	page, err := os.ReadFile("docs/limits.md")
 	if err != nil {
 		t.Fatal(err)

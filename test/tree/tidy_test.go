@@ -1,6 +1,6 @@
-// Package hawser_test checks the tree itself: import layers, package docs, bans
+// Package tree_test checks the tree itself: import layers, package docs, bans
 // in pure packages, hidden statements, leftovers.
-package hawser_test
+package tree_test
 
 import (
 	"fmt"
@@ -18,6 +18,10 @@ import (
 )
 
 const module = "github.com/hawserio/hawser"
+
+// root is where each test runs, so that it names files as the pages do. A TestMain must not go there instead, because Go's cache of test results
+// would then watch the wrong files.
+const root = "../.."
 
 // layers is the import direction: a package may import packages of rows above
 // its own only. THINK before adding a row: a cycle of meaning shows here first.
@@ -58,7 +62,7 @@ var layers = [][]string{
 }
 
 // testOnly packages may import anything and are imported by tests only.
-var testOnly = []string{"auth/authtest", "schema/schematest", "store/storetest", "meta/metatest", "rest/resttest", "link/remote/fetcher/stubtest", "internal/distance", "internal/distance/wan", "internal/bubble", "internal/eventually", "internal/outage", "internal/ports", "internal/servers", "internal/tier", "manifest/livetest", "test/sim", "test/sim/brokers", "test/sim/life", "test/e2e", "test/e2e/history", "test/standby", "test/aged", "test/market", "test/permits", "test/twins", "test/bench"}
+var testOnly = []string{"auth/authtest", "schema/schematest", "store/storetest", "meta/metatest", "rest/resttest", "test/stubtest", "internal/distance", "internal/distance/wan", "internal/bubble", "internal/eventually", "internal/outage", "internal/ports", "internal/servers", "internal/tier", "manifest/livetest", "test/sim", "test/sim/brokers", "test/sim/life", "test/e2e", "test/e2e/history", "test/standby", "test/aged", "test/market", "test/permits", "test/twins", "test/tree", "test/bench"}
 
 // extra narrows a row: what these packages may import of ours, beside their layer's rule.
 var extra = map[string][]string{
@@ -164,6 +168,7 @@ func importsOf(s source) []string {
 }
 
 func TestLayers(t *testing.T) {
+	t.Chdir(root)
 	for _, s := range sources(t) {
 		if s.other() || s.test || s.pkg == "" || slices.Contains(testOnly, s.pkg) {
 			continue
@@ -192,6 +197,7 @@ func TestLayers(t *testing.T) {
 
 // TestEveryPackageIsOnTheMap holds the table of layers and ARCHITECTURE.md's file map against the tree.
 func TestEveryPackageIsOnTheMap(t *testing.T) {
+	t.Chdir(root)
 	page, err := os.ReadFile("ARCHITECTURE.md")
 	if err != nil {
 		t.Fatal(err)
@@ -216,6 +222,7 @@ func TestEveryPackageIsOnTheMap(t *testing.T) {
 }
 
 func TestPurePackages(t *testing.T) {
+	t.Chdir(root)
 	for _, s := range sources(t) {
 		if s.test || !slices.Contains(pure, s.pkg) {
 			continue
@@ -237,6 +244,7 @@ func TestPurePackages(t *testing.T) {
 }
 
 func TestThirdPartyPlaces(t *testing.T) {
+	t.Chdir(root)
 	for _, s := range sources(t) {
 		if s.other() || s.test || slices.Contains(testOnly, s.pkg) {
 			continue
@@ -252,6 +260,7 @@ func TestThirdPartyPlaces(t *testing.T) {
 }
 
 func TestPackageDocs(t *testing.T) {
+	t.Chdir(root)
 	docs := map[string][]string{}
 	for _, s := range sources(t) {
 		if s.test {
@@ -272,6 +281,7 @@ func TestPackageDocs(t *testing.T) {
 
 // TestEveryEventIsSaid finds events that no line of the product emits: what they tell of would be seen by nobody.
 func TestEveryEventIsSaid(t *testing.T) {
+	t.Chdir(root)
 	events, said := map[string]bool{}, map[string]bool{}
 	for _, s := range sources(t) {
 		if s.test {
@@ -303,6 +313,7 @@ func TestEveryEventIsSaid(t *testing.T) {
 
 // TestHeadersHideNoStatement keeps side effects out of the headers of if and switch, where readers miss them.
 func TestHeadersHideNoStatement(t *testing.T) {
+	t.Chdir(root)
 	for _, s := range sources(t) {
 		ast.Inspect(s.file, func(n ast.Node) bool {
 			var first ast.Stmt
@@ -333,8 +344,9 @@ func belongsInHeader(s ast.Stmt) bool {
 var leftover = regexp.MustCompile(`\b(TODO|FIXME|XXX)\b|to be built`)
 
 func TestNoLeftovers(t *testing.T) {
+	t.Chdir(root)
 	for _, s := range sources(t) {
-		if s.path == "tidy_test.go" {
+		if s.path == "test/tree/tidy_test.go" {
 			continue
 		}
 		for i, line := range strings.Split(string(s.text), "\n") {
@@ -348,8 +360,9 @@ func TestNoLeftovers(t *testing.T) {
 var skip = regexp.MustCompile(`t\.Skip(Now)?\(\)`)
 
 func TestSkipsHaveReasons(t *testing.T) {
+	t.Chdir(root)
 	for _, s := range sources(t) {
-		if s.path == "tidy_test.go" {
+		if s.path == "test/tree/tidy_test.go" {
 			continue
 		}
 		for i, line := range strings.Split(string(s.text), "\n") {
@@ -366,6 +379,7 @@ func TestSkipsHaveReasons(t *testing.T) {
 // TestModuleFile keeps go install working (no replace) and each direct
 // dependency explained.
 func TestModuleFile(t *testing.T) {
+	t.Chdir(root)
 	mod, err := os.ReadFile("go.mod")
 	if err != nil {
 		t.Fatal(err)

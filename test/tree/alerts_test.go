@@ -1,4 +1,4 @@
-package hawser_test
+package tree_test
 
 import (
 	"os"
@@ -8,6 +8,7 @@ import (
 
 // TestKubernetesHasTheAlertRules compares the rules of the production example with their source. Kustomize cannot include that file.
 func TestKubernetesHasTheAlertRules(t *testing.T) {
+	t.Chdir(root)
 	const source, file = "deploy/prometheus/alerts.yml", "operator/examples/production/rules.yaml"
 	rules, err := os.ReadFile(source)
 	if err != nil {
@@ -27,6 +28,6 @@ func TestKubernetesHasTheAlertRules(t *testing.T) {
 		}
 	}
 	if got, err := os.ReadFile(file); err != nil || string(got) != want.String() {
-		t.Errorf("%s is outdated (%v). Run: HAWSER_UPDATE=1 go test . -run KubernetesHasTheAlertRules", file, err)
+		t.Errorf("%s is outdated (%v). Run: HAWSER_UPDATE=1 go test ./test/tree -run KubernetesHasTheAlertRules", file, err)
 	}
 }

@@ -1,4 +1,4 @@
-package hawser_test
+package tree_test
 
 import (
 	"bufio"
@@ -14,12 +14,12 @@ import (
 )
 
 const (
-	conformancePage = "testdata/conformance.md"
-	conformanceKeys = "testdata/conformance.tsv"
+	conformancePage = "test/tree/testdata/conformance.md"
+	conformanceKeys = "test/tree/testdata/conformance.tsv"
 )
 
 var (
-	conformanceEvents = flag.String("events", "", "output of go test -json, in which the tests of testdata/conformance.md must have passed")
+	conformanceEvents = flag.String("events", "", "output of go test -json, in which the tests of test/tree/testdata/conformance.md must have passed")
 	conformanceE2E    = flag.Bool("e2e", false, "the events are those of the end-to-end tests, not of the unit tests")
 )
 
@@ -107,6 +107,7 @@ func conformanceCounts(t *testing.T) map[string]bool {
 
 // TestConformance_EverySentenceIsInOneList also holds the tests that the page names against the tree.
 func TestConformance_EverySentenceIsInOneList(t *testing.T) {
+	t.Chdir(root)
 	promises, others := readConformance(t)
 	left := conformanceCounts(t)
 	missing := map[string]int{}
@@ -156,6 +157,7 @@ func testsInTree(t *testing.T) map[string]bool {
 
 // TestConformance_EveryPromiseWasShown reads the results of a whole run. It is the last step of make test-long and make e2e.
 func TestConformance_EveryPromiseWasShown(t *testing.T) {
+	t.Chdir(root)
 	if *conformanceEvents == "" {
 		t.Skip("needs -events: the last step of make test-long gives them")
 	}

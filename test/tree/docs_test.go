@@ -1,4 +1,4 @@
-package hawser_test
+package tree_test
 
 import (
 	"io/fs"
@@ -52,6 +52,7 @@ func anchors(page string) map[string]bool {
 
 // TestLinksBetweenPagesAreAlive follows each link from one page of the tree to another file of it, and to the heading it names.
 func TestLinksBetweenPagesAreAlive(t *testing.T) {
+	t.Chdir(root)
 	all, followed := pages(t), 0
 	for path, page := range all {
 		for _, m := range mdLink.FindAllStringSubmatch(page, -1) {
@@ -83,6 +84,7 @@ var movedPages = []string{"findings.md", "reasons.md"}
 
 // TestEveryPageIsInAnIndex checks that docs/README.md links to the pages for users, and docs/internals.md to those for contributors.
 func TestEveryPageIsInAnIndex(t *testing.T) {
+	t.Chdir(root)
 	all := pages(t)
 	for path := range all {
 		below, is := strings.CutPrefix(path, "docs/")
@@ -108,6 +110,7 @@ var releasedPages = []string{"cluster-recovery.md#passwords", "cluster-recovery.
 
 // TestPagesThatMessagesNameStay: a released broker keeps printing these names after the manual has changed.
 func TestPagesThatMessagesNameStay(t *testing.T) {
+	t.Chdir(root)
 	all, named := pages(t), slices.Clone(releasedPages)
 	inCode := regexp.MustCompile(`\bdocs/([a-z/-]+\.md(?:#[a-z-]+)?)`)
 	for _, s := range sources(t) {
@@ -130,6 +133,7 @@ var trailStep = regexp.MustCompile("(?m)^\\d+\\. `([a-z_/]+\\.go)`, `(\\w+)`:")
 
 // TestFollowACommand looks for each place that ARCHITECTURE.md names on the way of a command. A way has ten at most.
 func TestFollowACommand(t *testing.T) {
+	t.Chdir(root)
 	page, err := os.ReadFile("ARCHITECTURE.md")
 	if err != nil {
 		t.Fatal(err)
@@ -163,6 +167,7 @@ var testCommand = regexp.MustCompile("(?:in `(\\w+)`: .*?)?go test (?:-tags \\w+
 
 // TestCommandsForContributorsRunATest: after a test is renamed, go test passes without running anything.
 func TestCommandsForContributorsRunATest(t *testing.T) {
+	t.Chdir(root)
 	all := pages(t)
 	commands := testCommand.FindAllStringSubmatch(all["ARCHITECTURE.md"]+all["CONTRIBUTING.md"], -1)
 	if len(commands) == 0 {
@@ -184,6 +189,7 @@ var (
 
 // The benchmarks write only medians of at least three runs, with their ranges.
 func TestOnlyBenchmarksWriteTheirResults(t *testing.T) {
+	t.Chdir(root)
 	for line := range strings.Lines(writtenResults.ReplaceAllString(pages(t)["docs/benchmarks.md"], "")) {
 		if timeOrRate.MatchString(line) && !strings.HasPrefix(line, "**Method:**") {
 			t.Errorf("let a benchmark publish this figure (test/bench/report_test.go): %s", line)
