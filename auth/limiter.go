@@ -212,10 +212,3 @@ func quotaOfAddress(quotas map[meta.QuotaEntity]*meta.Quota, ip string) *meta.Qu
 	}
 	return found
 }
-
-// Meters returns the number of meters in memory.
-func (l *Limiter) Meters() int {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return len(l.meters)
-}

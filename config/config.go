@@ -211,23 +211,6 @@ func (t *Table) check(set map[string]string, v Values, ignored []string) error {
 	return faults
 }
 
-// CheckFixed returns an error for the configs that were changed although they cannot be changed.
-func (t *Table) CheckFixed(before, after map[string]string) error {
-	old, now := t.Values(before), t.Values(after)
-	var faults Faults
-	for _, k := range t.keys {
-		if !k.Fixed || old.Text(k.Name) == now.Text(k.Name) {
-			continue
-		}
-		faults = append(faults, Fault{Key: k.Name, Text: fmt.Sprintf("Configuration %s cannot be changed after creation: create a new %s",
-			k.Name, t.kind)})
-	}
-	if len(faults) == 0 {
-		return nil
-	}
-	return faults
-}
-
 // Fault is one error in a set of values.
 type Fault struct {
 	Key     string

@@ -291,10 +291,6 @@ func TestLinkValues(t *testing.T) {
 			t.Errorf("%s: %v; want %q", c.name, err, c.want)
 		}
 	}
-	err := config.Link.CheckFixed(map[string]string{"link.mode": "DESTINATION"}, map[string]string{"cluster.link.prefix": "x", "acl.sync.ms": "1000"})
-	if err == nil || !strings.Contains(err.Error(), "cluster.link.prefix") || strings.Contains(err.Error(), "acl.sync.ms") || strings.Contains(err.Error(), "link.mode") {
-		t.Errorf("CheckFixed: %v", err)
-	}
 }
 
 func TestBrokerListeners(t *testing.T) {

@@ -60,18 +60,6 @@ func (c *Coordinator) Summary(id string) (Summary, kafka.ErrorCode) {
 	return s, kafka.None
 }
 
-// OfKind lists the groups of one kind that this broker coordinates.
-func (c *Coordinator) OfKind(kind Kind) (ids []string) {
-	for _, g := range c.table.All() {
-		g.Lock()
-		if !g.Gone && g.kind() == kind {
-			ids = append(ids, g.ID)
-		}
-		g.Unlock()
-	}
-	return ids
-}
-
 // Ensure creates an empty share group or streams group, durably, unless the group has this kind already. It returns GROUP_ID_NOT_FOUND if a group of
 // another kind cannot be converted.
 func (c *Coordinator) Ensure(ctx context.Context, id string, kind Kind) error {

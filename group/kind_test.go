@@ -229,3 +229,15 @@ func TestNewKindsWaitForAllBrokers(t *testing.T) {
 		}
 	}
 }
+
+// OfKind lists the groups of one kind that this broker coordinates.
+func (c *Coordinator) OfKind(kind Kind) (ids []string) {
+	for _, g := range c.table.All() {
+		g.Lock()
+		if !g.Gone && g.kind() == kind {
+			ids = append(ids, g.ID)
+		}
+		g.Unlock()
+	}
+	return ids
+}

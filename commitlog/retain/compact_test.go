@@ -11,6 +11,7 @@ import (
 	"github.com/hawserio/hawser/commitlog/retain"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
+	"github.com/hawserio/hawser/test/compacted"
 )
 
 func TestDirt(t *testing.T) {
@@ -240,8 +241,8 @@ func TestUnreadableBatchStays(t *testing.T) {
 }
 
 func TestCompare(t *testing.T) {
-	keep := func(list ...string) retain.Side { // offset key value
-		s := retain.Side{End: 100, CleanedTo: 50}
+	keep := func(list ...string) compacted.Side { // offset key value
+		s := compacted.Side{End: 100, CleanedTo: 50}
 		for _, text := range list {
 			var r batch.Record
 			var key, value string
@@ -255,7 +256,7 @@ func TestCompare(t *testing.T) {
 			if key == "-" {
 				r.Key = nil
 			}
-			s.Records = append(s.Records, retain.NewSurvivor(r, value == "void"))
+			s.Records = append(s.Records, compacted.NewSurvivor(r, value == "void"))
 		}
 		return s
 	}
@@ -263,7 +264,7 @@ func TestCompare(t *testing.T) {
 	shorter.End = 60
 	for _, c := range []struct {
 		name           string
-		source, mirror retain.Side
+		source, mirror compacted.Side
 		want           int
 	}{
 		{"the same", keep("1 a 1", "60 b 2"), keep("1 a 1", "60 b 2"), 0},
@@ -282,7 +283,7 @@ func TestCompare(t *testing.T) {
 		{"records without keys", keep("1 - 1"), keep(), 0},
 		{"what one side has not yet", keep("60 a 1"), shorter, 0},
 	} {
-		if got := retain.Compare(c.source, c.mirror, 10); len(got) != c.want {
+		if got := compacted.Compare(c.source, c.mirror, 10); len(got) != c.want {
 			t.Errorf("%s: %v, want %d differences", c.name, got, c.want)
 		}
 	}

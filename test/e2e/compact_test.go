@@ -18,11 +18,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/hawserio/hawser/commitlog/retain"
 	"github.com/hawserio/hawser/internal/eventually"
 	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
+	"github.com/hawserio/hawser/test/compacted"
 )
 
 // compacting are configs under which the cleaner is at work all the time.
@@ -198,10 +198,10 @@ func newestAre(t *testing.T, c *kgo.Client, want map[string]written) int {
 // sameByTheRule compares two compacted partitions (DESIGN section 6).
 func sameByTheRule(t *testing.T, source, mirror *kgo.Client, topic string) {
 	t.Helper()
-	sides := [2]retain.Side{}
+	sides := [2]compacted.Side{}
 	for i, c := range []*kgo.Client{source, mirror} {
 		start, end := Ends(t, c, topic, 0)
-		sides[i] = retain.Side{Start: kafka.Offset(start), End: kafka.Offset(end), CleanedTo: kafka.Offset(end)}
+		sides[i] = compacted.Side{Start: kafka.Offset(start), End: kafka.Offset(end), CleanedTo: kafka.Offset(end)}
 		for b, err := range batch.Batches(Raw(t, c, topic, 0, start, end)).All() {
 			if err != nil {
 				t.Fatal(err)
@@ -211,11 +211,11 @@ func sameByTheRule(t *testing.T, source, mirror *kgo.Client, topic string) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				sides[i].Records = append(sides[i].Records, retain.NewSurvivor(r, b.IsControl() || string(r.Value) == "aborted"))
+				sides[i].Records = append(sides[i].Records, compacted.NewSurvivor(r, b.IsControl() || string(r.Value) == "aborted"))
 			}
 		}
 	}
-	for _, d := range retain.Compare(sides[0], sides[1], 10) {
+	for _, d := range compacted.Compare(sides[0], sides[1], 10) {
 		t.Errorf("%s: %v", topic, d)
 	}
 	t.Logf("source keeps %d records, mirror %d", len(sides[0].Records), len(sides[1].Records))

@@ -14,6 +14,7 @@ import (
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
+	"github.com/hawserio/hawser/test/compacted"
 )
 
 // deleteRetention is how long cleaners keep tombstones: delete.retention.ms of all topics.
@@ -274,7 +275,7 @@ func (w *world) checkCopies(c *cluster, p int32) {
 		return
 	}
 	there.CleanedTo = source.rewrittenTo(p)
-	for _, d := range retain.Compare(there, here, 1) {
+	for _, d := range compacted.Compare(there, here, 1) {
 		w.violate("X4", "%s-%d on %s and %s: %v", topicName, p, source.name, c.name, d)
 	}
 }
@@ -303,15 +304,15 @@ func (c *cluster) noteCopied(p int32, part *partition.Partition) {
 	s.copiedClean = max(s.copiedClean, min(c.topic.rec.upstream.rewrittenTo(p), part.Offsets().LogEnd))
 }
 
-// side returns a partition as input for retain.Compare.
-func (c *cluster) side(p int32, aborted map[string]bool) (side retain.Side, ok bool) {
+// side returns a partition as input for compacted.Compare.
+func (c *cluster) side(p int32, aborted map[string]bool) (side compacted.Side, ok bool) {
 	var batches []batch.Batch
 	if c.plain != nil {
 		l, err := c.plain.log(p)
 		if err != nil {
 			return side, false
 		}
-		side = retain.Side{Start: l.start, End: l.end(), CleanedTo: l.cleaned}
+		side = compacted.Side{Start: l.start, End: l.end(), CleanedTo: l.cleaned}
 		batches = l.batches
 	} else {
 		part := c.part(p)
@@ -319,7 +320,7 @@ func (c *cluster) side(p int32, aborted map[string]bool) (side retain.Side, ok b
 			return side, false
 		}
 		o := part.Offsets()
-		side = retain.Side{Start: o.LogStart, End: o.HighWatermark, CleanedTo: part.CleanedTo()}
+		side = compacted.Side{Start: o.LogStart, End: o.HighWatermark, CleanedTo: part.CleanedTo()}
 		batches = readFrom(part, o.LogStart, o.HighWatermark)
 	}
 	for _, b := range batches {
@@ -330,7 +331,7 @@ func (c *cluster) side(p int32, aborted map[string]bool) (side retain.Side, ok b
 				return side, false
 			}
 			void := b.IsControl() || aborted[numbers[i].number]
-			side.Records = append(side.Records, retain.NewSurvivor(r, void))
+			side.Records = append(side.Records, compacted.NewSurvivor(r, void))
 			i++
 		}
 	}

@@ -62,7 +62,7 @@ var layers = [][]string{
 }
 
 // testOnly packages may import anything and are imported by tests only.
-var testOnly = []string{"auth/authtest", "schema/schematest", "store/storetest", "meta/metatest", "rest/resttest", "test/stubtest", "internal/distance", "internal/distance/wan", "internal/bubble", "internal/eventually", "internal/outage", "internal/ports", "internal/servers", "internal/tier", "manifest/livetest", "test/sim", "test/sim/brokers", "test/sim/life", "test/e2e", "test/e2e/history", "test/standby", "test/aged", "test/market", "test/permits", "test/twins", "test/tree", "test/bench"}
+var testOnly = []string{"auth/authtest", "schema/schematest", "store/storetest", "meta/metatest", "rest/resttest", "test/stubtest", "internal/distance", "internal/distance/wan", "internal/bubble", "internal/eventually", "internal/outage", "internal/ports", "internal/servers", "internal/tier", "manifest/livetest", "test/sim", "test/sim/brokers", "test/sim/life", "test/e2e", "test/e2e/history", "test/standby", "test/aged", "test/market", "test/permits", "test/twins", "test/tree", "test/compacted", "test/bench"}
 
 // extra narrows a row: what these packages may import of ours, beside their layer's rule.
 var extra = map[string][]string{

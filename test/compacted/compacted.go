@@ -1,48 +1,34 @@
-package retain
+// Package compacted judges two copies of a compacted partition, for tests. Each has its own cleaner, so they need not have the same records.
+//
+// A record that both copies have must be equal. A record that one lacks must have a reason: for example, the mirror may lack the value of key k
+// at offset 3 if it has a later one at offset 8, and its cleaner has passed offset 3.
+package compacted
 
 import (
 	"crypto/sha256"
-	"encoding/binary"
 	"fmt"
 
+	"github.com/hawserio/hawser/commitlog/retain"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 )
 
+type keyHash [sha256.Size]byte
+
 // Survivor is a record of a compacted partition, as hashes.
 type Survivor struct {
 	Offset    kafka.Offset
-	key, sum  keyHash
+	key       keyHash
+	sum       [16]byte
 	keyless   bool
 	tombstone bool
 	void      bool
 }
 
-// Sum returns a hash over timestamp, key, value and headers of a record, without its offset.
-func Sum(r batch.Record) [16]byte {
-	h := sha256.New()
-	field := func(b []byte) {
-		size := int64(len(b))
-		if b == nil {
-			size = -1
-		}
-		h.Write(binary.BigEndian.AppendUint64(nil, uint64(size)))
-		h.Write(b)
-	}
-	h.Write(binary.BigEndian.AppendUint64(nil, uint64(r.Timestamp)))
-	field(r.Key)
-	field(r.Value)
-	for _, header := range r.Headers {
-		field(header.Key)
-		field(header.Value)
-	}
-	return [16]byte(h.Sum(nil)[:16])
-}
-
 // NewSurvivor hashes a record. void means that it is a transaction marker or belongs to an aborted transaction, so one side may have
 // removed it already.
 func NewSurvivor(r batch.Record, void bool) Survivor {
-	return Survivor{Offset: r.Offset, key: hashOf(r.Key), sum: Sum(r), keyless: r.Key == nil, tombstone: r.Value == nil, void: void}
+	return Survivor{Offset: r.Offset, key: sha256.Sum256(r.Key), sum: retain.Sum(r), keyless: r.Key == nil, tombstone: r.Value == nil, void: void}
 }
 
 // Side is one of two copies of a compacted partition.
