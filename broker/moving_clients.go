@@ -11,7 +11,7 @@ import (
 	"github.com/hawserio/hawser/broker/routing"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/apps"
 	"github.com/hawserio/hawser/link/switchover/clients"
 	"github.com/hawserio/hawser/txn"
 )
@@ -62,14 +62,14 @@ func (b *Broker) serveBootstrap(listener string, conn net.Conn) error {
 }
 
 // openListeners describes the Kafka listeners, once they are open.
-func (b *Broker) openListeners() (list []plan.Listener) {
+func (b *Broker) openListeners() (list []apps.Listener) {
 	server := b.bound.Load()
 	if server == nil {
 		return nil
 	}
 	now := (&configs{b}).values()
 	for _, l := range server.OpenListeners() {
-		list = append(list, plan.Listener{Name: l.Name, Protocol: l.Protocol,
+		list = append(list, apps.Listener{Name: l.Name, Protocol: l.Protocol,
 			Certificate: strings.EqualFold(clientAuthOf(now, l.Name, strings.HasPrefix(l.Protocol, "SASL")), "required"),
 			ForBrokers:  strings.EqualFold(l.Name, b.values.Text("inter.broker.listener.name"))})
 	}

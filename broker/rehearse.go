@@ -22,7 +22,7 @@ import (
 	"github.com/hawserio/hawser/link/recovery/rehearsal"
 	"github.com/hawserio/hawser/link/recovery/rewind"
 	"github.com/hawserio/hawser/link/recovery/window"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
@@ -190,7 +190,7 @@ func (b *Broker) openClone(ctx context.Context) error {
 		err = b.owner.StopMirrors(ctx, slices.Collect(maps.Keys(c.topics)), "")
 	}
 	var positions []group.Position
-	shares := map[string][]plan.Share{}
+	shares := map[string][]offsetplan.Share{}
 	for id, t := range c.topics {
 		positions = append(positions, rewind.Positions(t.Name, t.Groups)...)
 		window.AddShares(shares, t.Name, t.Shares)

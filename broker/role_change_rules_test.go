@@ -14,7 +14,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/protocol"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/roleplan"
 	"github.com/hawserio/hawser/rest/api"
 	rest "github.com/hawserio/hawser/rest/client"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -456,7 +456,7 @@ func TestALateFreezeIsNotObeyed(t *testing.T) {
 	a.status("t", "STOPPED")
 	a.must(a.put("t", 2, 1, "writable"))
 	call, mirror := a.wire(b)
-	for _, roleChange := range []string{plan.RoleChangeID(mirror, 1), plan.RoleChangeID(mirror, 2), plan.RoleChangeID(kafka.NewTopicID(), 1), "nonsense"} {
+	for _, roleChange := range []string{roleplan.RoleChangeID(mirror, 1), roleplan.RoleChangeID(mirror, 2), roleplan.RoleChangeID(kafka.NewTopicID(), 1), "nonsense"} {
 		err := call(protocol.Freeze, func(topic kafka.TopicID) []byte {
 			return protocol.FreezeRequest{RoleChange: roleChange, Topic: topic, Mirror: mirror, MirrorName: "t"}.Encode()
 		})
@@ -494,7 +494,7 @@ func handedOver(t *testing.T) (a, b *site) {
 	call, mirror := a.wire(b)
 	hand := func(end kafka.Offset) error {
 		return call(protocol.HandOver, func(topic kafka.TopicID) []byte {
-			return protocol.HandOverRequest{RoleChange: plan.RoleChangeID(mirror, 1), Topic: topic, Ends: []kafka.Offset{end, 8}}.Encode()
+			return protocol.HandOverRequest{RoleChange: roleplan.RoleChangeID(mirror, 1), Topic: topic, Ends: []kafka.Offset{end, 8}}.Encode()
 		})
 	}
 	// A refused producer shows only that one partition is frozen.

@@ -6,7 +6,7 @@ import (
 	"github.com/hawserio/hawser/broker"
 	"github.com/hawserio/hawser/internal/eventually"
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -21,7 +21,7 @@ func TestLinksFinishInterruptedWorkAfterASlowStart(t *testing.T) {
 	b.must(b.b.Metadata().Update(within(t), func(img *meta.Image) (changes []meta.Change, _ error) {
 		for link := range img.Links {
 			changes = append(changes, meta.PutPush(&meta.Push{Link: link, Topic: img.TopicIDs["t"], Run: kafka.NewTopicID(), Failback: true,
-				Stage: string(plan.Complete), Staging: "staged"}))
+				Stage: string(pushplan.Complete), Staging: "staged"}))
 		}
 		return changes, nil
 	}))

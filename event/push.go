@@ -9,7 +9,7 @@ import (
 type PushStageChanged struct {
 	Link, Topic, From, To, Code, Text string
 	Failback                          bool
-	Cause                             string // a link/state/plan.Event
+	Cause                             string // a link/state/pushplan.Event
 }
 
 func (e PushStageChanged) String() string {

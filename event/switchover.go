@@ -8,7 +8,7 @@ import (
 // LinkSwitched means that the failover or failback of a whole link has reached another step.
 type LinkSwitched struct{ Link, From, To string }
 
-// stepTexts has the steps of link/state/plan in words.
+// stepTexts has the steps of link/state/pushplan in words.
 var stepTexts = map[string]string{
 	"FENCING":   "is failing over, and waits for the last records of its source",
 	"PROMOTING": "is failing over, and opens its topics",

@@ -9,7 +9,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/protocol"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/roleplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -57,7 +57,7 @@ func TestRestoreFromAMirrorOfAMirror(t *testing.T) {
 			t.Fatal(err)
 		}
 		ask := func(topic kafka.TopicID) error {
-			rq := protocol.HoldRequest{RoleChange: plan.RoleChangeID(topic, 1), Topic: topic, Name: "t"}
+			rq := protocol.HoldRequest{RoleChange: roleplan.RoleChangeID(topic, 1), Topic: topic, Name: "t"}
 			_, err := c.links.Answer(t.Context(), "User:x", &protocol.Request{Ask: protocol.Ask{Key: protocol.Hold, Topics: []string{"t"}, Body: rq.Encode()}, Link: over, Caller: first.Cluster})
 			return err
 		}
@@ -78,7 +78,7 @@ func TestRestoreFromAMirrorOfAMirror(t *testing.T) {
 			}
 		})
 		c.change("t", func(rec *meta.Mirror) {
-			rec.RoleChange = &meta.RoleChange{ID: plan.RoleChangeID(rec.Topic, 1), Restore: true, Release: true}
+			rec.RoleChange = &meta.RoleChange{ID: roleplan.RoleChangeID(rec.Topic, 1), Restore: true, Release: true}
 		})
 		if err := ask(first.Topic); kafka.CodeOf(err) != kafka.ReassignmentInProgress {
 			t.Errorf("the other cluster has not been told yet that an earlier restore is done: %v", err)

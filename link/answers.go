@@ -14,7 +14,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/protocol"
 	"github.com/hawserio/hawser/link/remote/settings"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/apps"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/clients"
 	"github.com/hawserio/hawser/link/switchover/rolechange"
@@ -167,11 +167,11 @@ func (q question) side(context.Context) ([]byte, error) {
 	switch {
 	case link == nil:
 		return nil, kafka.Errorf(kafka.ResourceNotFound, "Cluster %s has no cluster link '%s'.", q.img.Cluster.ID, m.Link.Name)
-	case side == plan.NoSide:
+	case side == apps.NoSide:
 		return nil, kafka.Errorf(kafka.InvalidConfig, "Cluster link '%s' moves no clients. Set its config %s.", link.Name, settings.KeyClientListener)
 	case q.img.Restore.Waits(link.ID):
 		return nil, kafka.Errorf(kafka.InvalidRequest, "Cluster link '%s' waits: %s.", link.Name, meta.RestoreWaits)
-	case side == plan.SideSource && link.RemoteClusterID != q.Caller:
+	case side == apps.SideSource && link.RemoteClusterID != q.Caller:
 		return nil, kafka.Errorf(kafka.InconsistentClusterID, "The source of cluster link '%s' is not cluster %s.", link.Name, q.Caller)
 	}
 	return []byte(side), nil

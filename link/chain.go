@@ -12,8 +12,8 @@ import (
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/protocol"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -87,7 +87,7 @@ func (r *runner) refuseLoop(ctx context.Context, name, source string, configs ma
 	if link == nil {
 		return noLink(r.name)
 	}
-	if plan.IsMirror(configs) && configs[plan.ConfigMirrorSourceCluster] == own && configs[plan.ConfigMirrorSourceTopic] == name {
+	if topicplan.IsMirror(configs) && configs[topicplan.ConfigMirrorSourceCluster] == own && configs[topicplan.ConfigMirrorSourceTopic] == name {
 		return loop([]protocol.Hop{{Cluster: link.RemoteClusterID, Topic: source}, {Cluster: own, Topic: name}}, own, name)
 	}
 	if r.remote.IsForeign() { // an Apache Kafka mirrors nothing by itself

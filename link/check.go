@@ -18,10 +18,15 @@ import (
 	"github.com/hawserio/hawser/link/mirroring/task"
 	"github.com/hawserio/hawser/link/remote/protocol"
 	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/apps"
+	"github.com/hawserio/hawser/link/state/configplan"
 	"github.com/hawserio/hawser/link/state/footprint"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/moveplan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/link/switchover/carry"
 	"github.com/hawserio/hawser/link/switchover/clients"
 	"github.com/hawserio/hawser/meta"
@@ -79,7 +84,7 @@ func (r *runner) newChecker() *readiness.Checker {
 			return r.whole.AskRefusals(ctx, there)
 		},
 		Audit: r.ls.env.Audit,
-		Topics: func(ctx context.Context, src readiness.Source) ([]plan.SourceTopic, error) {
+		Topics: func(ctx context.Context, src readiness.Source) ([]topicplan.SourceTopic, error) {
 			return r.tasks.ListTopics(ctx, src)
 		},
 		Readers: r.checkedReaders,
@@ -102,12 +107,12 @@ func (r *runner) newChecker() *readiness.Checker {
 func (r *runner) knownHere() readiness.Here {
 	img, set := r.ls.env.Metadata.Image(), r.remote.Settings()
 	here := readiness.Here{Broker: r.ls.env.Broker, Now: r.ls.env.Now(), Link: r.name, Selection: r.tasks.Selection(), Quotas: img.Quotas,
-		Mirrors: map[string]readiness.Mirror{}, Stopped: map[string]readiness.Stopped{}, TaskErrors: map[string]string{}, ACLs: map[plan.ACL]bool{},
+		Mirrors: map[string]readiness.Mirror{}, Stopped: map[string]readiness.Stopped{}, TaskErrors: map[string]string{}, ACLs: map[aclplan.ACL]bool{},
 		Users: map[string][]string{}, Certificate: r.ls.Certificates()[r.name],
 		IsNew:      r.tasks.IsNew,
 		HasRoom:    func(bytes int64) bool { return r.ls.broker.Partitions.Room(bytes) == nil },
 		SyncsGroup: func(group string) bool { return set.Offsets.Enabled && set.Offsets.Filters.MatchLocal(group) },
-		SyncsACL:   func(a plan.ACL) bool { return set.ACLs.Enabled && set.ACLs.Match(a) }}
+		SyncsACL:   func(a aclplan.ACL) bool { return set.ACLs.Enabled && set.ACLs.Match(a) }}
 	if set.Quotas.Enabled {
 		here.QuotaFactor = set.Quotas.Factor
 	}
@@ -116,7 +121,7 @@ func (r *runner) knownHere() readiness.Here {
 	}
 	here.Locks = stored.Locks(img, r.id)
 	maps.Copy(here.Locks, r.pushes.Leftovers())
-	here.Left = plan.ACLSet(footprint.Left(img, r.id), true)
+	here.Left = aclplan.ACLSet(footprint.Left(img, r.id), true)
 	if f := stored.LinkFence(img, r.id); f != nil {
 		here.Undo = f.Undo
 	}
@@ -131,8 +136,8 @@ func (r *runner) knownHere() readiness.Here {
 	here.OffsetGap, here.Recovery = settings.OffsetGapMax(link), r.recoveryHere(img, link)
 	here.SizesGaps = here.OffsetGap > settings.OffsetGap(link)
 	here.Failback = r.checkedFailback(link)
-	here.GroupConfigs = func(group string, there map[string]string) plan.GroupConfigs {
-		return stored.GroupConfigs(img, link.RemoteClusterID, plan.GroupName(set.Offsets.GroupPrefix, group), there)
+	here.GroupConfigs = func(group string, there map[string]string) offsetplan.GroupConfigs {
+		return stored.GroupConfigs(img, link.RemoteClusterID, offsetplan.GroupName(set.Offsets.GroupPrefix, group), there)
 	}
 	registries := settings.SchemasOf(link)
 	here.Registries = readiness.Registries{Syncs: registries.Enabled, HasTarget: registries.Target.URL != "",
@@ -157,7 +162,7 @@ func (r *runner) knownHere() readiness.Here {
 	}
 	for _, one := range r.tasks.Infos() {
 		if one.Name == task.TopicConfigsSync && settings.Protecting(link) { // it sets such topics aside, and the task learns that only in its next run
-			one.Problems = slices.DeleteFunc(slices.Clone(one.Problems), func(p plan.Problem) bool {
+			one.Problems = slices.DeleteFunc(slices.Clone(one.Problems), func(p mirror.Problem) bool {
 				return p.Code == string(mirror.UnknownTopicOrPartition) || p.Code == string(mirror.SourceTopicIDChanged)
 			})
 		}
@@ -176,7 +181,7 @@ func (r *runner) checkedTarget(img *meta.Image) *readiness.Target {
 	if stored.TargetOf(img, r.id) == nil {
 		return nil
 	}
-	t := &readiness.Target{Copied: map[plan.ACL]bool{}, Connect: func() (readiness.Source, error) {
+	t := &readiness.Target{Copied: map[aclplan.ACL]bool{}, Connect: func() (readiness.Source, error) {
 		target := r.targetRunner(img)
 		if target == nil {
 			return nil, errLinkStarts
@@ -188,8 +193,8 @@ func (r *runner) checkedTarget(img *meta.Image) *readiness.Target {
 	}}
 	t.Topics = func() []readiness.MovingTopic { return readiness.MovingTopics(img, r.id) }
 	t.Move, t.Logins = r.id, loginsOf(img.Links[r.id], stored.TargetOf(img, r.id))
-	t.Access = func(ctx context.Context) []plan.AccessNote {
-		return cmp.Or(r.targetState(ctx), &plan.TargetState{}).Access
+	t.Access = func(ctx context.Context) []aclplan.AccessNote {
+		return cmp.Or(r.targetState(ctx), &moveplan.TargetState{}).Access
 	}
 	for _, p := range stored.PushesOver(img, stored.TargetOf(img, r.id).ID) {
 		if p.Merged().Marked {
@@ -204,8 +209,8 @@ func (r *runner) checkedTarget(img *meta.Image) *readiness.Target {
 	return t
 }
 
-func loginsOf(move, target *meta.Link) []plan.Listener {
-	return []plan.Listener{settings.Entrance(move).Link, settings.Entrance(target).Link}
+func loginsOf(move, target *meta.Link) []apps.Listener {
+	return []apps.Listener{settings.Entrance(move).Link, settings.Entrance(target).Link}
 }
 
 func (r *runner) addUsers(here *readiness.Here, img *meta.Image) {
@@ -227,7 +232,7 @@ func (r *runner) addUsers(here *readiness.Here, img *meta.Image) {
 // servesOthers reports whether anything but the copy of a link's source depends on the broker configs of this cluster.
 func servesOthers(img *meta.Image, link *meta.Link) bool {
 	for _, other := range append(slices.Collect(maps.Values(img.Links)), link) { // a dry run has not stored it
-		synced := plan.Synced(settings.SyncedConfigs(other))
+		synced := configplan.Synced(settings.SyncedConfigs(other))
 		ownRetention := slices.ContainsFunc(config.DefaultSynced(), func(name string) bool { return !slices.Contains(synced, name) })
 		if canMirror(other) && (other.RemoteClusterID != link.RemoteClusterID || ownRetention) {
 			return true
@@ -340,7 +345,7 @@ func alsoSynced(img *meta.Image, link *meta.Link, prefix string) func(group stri
 	})
 	return func(group string) (links []string) {
 		for name, other := range others() {
-			there, prefixed := strings.CutPrefix(plan.GroupName(prefix, group), other.GroupPrefix)
+			there, prefixed := strings.CutPrefix(offsetplan.GroupName(prefix, group), other.GroupPrefix)
 			if prefixed && other.Wanted() && other.Filters.MatchLocal(there) {
 				links = append(links, name)
 			}

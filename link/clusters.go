@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/link/remote/settings"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/apps"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest/api"
@@ -32,9 +32,9 @@ func (ls *Links) addressFor(link *meta.Link) string {
 	}
 	name, err := settings.Entrance(link).Choose(listeners)
 	if err != nil { // none is like that of the source, which the check reports
-		name, _ = plan.Entrance{}.Choose(listeners)
+		name, _ = apps.Entrance{}.Choose(listeners)
 	}
-	chosen := listeners[slices.IndexFunc(listeners, func(l plan.Listener) bool { return l.Name == name })]
+	chosen := listeners[slices.IndexFunc(listeners, func(l apps.Listener) bool { return l.Name == name })]
 	open, _ := ls.env.Local(chosen.Name, chosen.Protocol) // it fails only while the broker starts
 	return open.Advertised
 }

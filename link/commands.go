@@ -15,8 +15,8 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/state/fetchplan"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/failover"
 	"github.com/hawserio/hawser/link/switchover/rolechange"
@@ -287,7 +287,7 @@ func (e *execution) prove(ctx context.Context, img *meta.Image, names []string) 
 	for _, m := range failed {
 		for _, t := range topics {
 			if t.Name == m.Rec.SourceTopic && t.Err == nil {
-				e.proven[m.Topic.ID] = plan.MayResume(m.Rec.SourceTopicID, t.ID, m.Topic.Partitions, t.Partitions)
+				e.proven[m.Topic.ID] = fetchplan.MayResume(m.Rec.SourceTopicID, t.ID, m.Topic.Partitions, t.Partitions)
 			}
 		}
 	}

@@ -11,8 +11,8 @@ import (
 	"github.com/hawserio/hawser/link/mirroring/connection"
 	"github.com/hawserio/hawser/link/remote/protocol"
 	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/state/configplan"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -208,7 +208,7 @@ func (ls *Links) SyncedConfigs(topic string, names []string) []string {
 	if link == nil {
 		return nil
 	}
-	return plan.SyncedAmong(names, settings.SyncedConfigs(link))
+	return configplan.SyncedAmong(names, settings.SyncedConfigs(link))
 }
 
 // CheckConfigChange refuses a change of synced configs of a live mirror, naming them.
@@ -218,7 +218,7 @@ func (ls *Links) CheckConfigChange(topic string, names []string) error {
 		return nil
 	}
 	hint := "Change them on the source topic."
-	if optional := plan.Optional(hit); len(optional) > 0 {
+	if optional := configplan.Optional(hit); len(optional) > 0 {
 		hint += fmt.Sprintf(" To stop syncing %s, change %s on the link.", strings.Join(optional, " and "), settings.KeyConfigInclude)
 	}
 	return &Error{

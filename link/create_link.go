@@ -15,9 +15,9 @@ import (
 	"github.com/hawserio/hawser/link/check/readiness"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/purpose"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest/api"
 )
@@ -205,7 +205,7 @@ func (ls *Links) takeOver(ctx context.Context, link *meta.Link, source config.De
 
 // checkSpec returns the configs to store, or every error in the command, one in a line.
 func checkSpec(spec CreateSpec) (map[string]string, error) {
-	faults := []error{plan.CheckLinkName(spec.Name)}
+	faults := []error{topicplan.CheckLinkName(spec.Name)}
 	if len(spec.RemoteClusterID) > 200 {
 		faults = append(faults, errors.New("the remote cluster id is longer than 200 characters"))
 	}

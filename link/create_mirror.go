@@ -19,9 +19,11 @@ import (
 	"github.com/hawserio/hawser/link/remote/protocol"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/configplan"
+	"github.com/hawserio/hawser/link/state/fetchplan"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/link/switchover/clients"
 	"github.com/hawserio/hawser/meta"
 )
@@ -131,7 +133,7 @@ func (ls *Links) planMirror(ctx context.Context, link string, spec MirrorSpec) (
 	if spec.SourceTopic == "" {
 		spec.SourceTopic = strings.TrimPrefix(spec.MirrorTopic, set.Prefix)
 	}
-	name, err := plan.MirrorName(set.Prefix, spec.SourceTopic, spec.MirrorTopic)
+	name, err := topicplan.MirrorName(set.Prefix, spec.SourceTopic, spec.MirrorTopic)
 	if err != nil {
 		return nil, nil, refused(err)
 	}
@@ -191,7 +193,7 @@ type newMirror struct {
 
 // readSource asks the source for all that a new mirror needs.
 func (c *creation) readSource(ctx context.Context, set settings.Settings, spec MirrorSpec, name string) (*newMirror, error) {
-	if err := plan.CheckOverrides(spec.Configs, set.Configs.Include); err != nil {
+	if err := configplan.CheckOverrides(spec.Configs, set.Configs.Include); err != nil {
 		return nil, badRequest("%v.", err)
 	}
 	if err := config.Topic.Check(spec.Configs); err != nil {
@@ -217,7 +219,7 @@ func (c *creation) readSource(ctx context.Context, set settings.Settings, spec M
 	if err := c.refuseLoop(ctx, name, spec.SourceTopic, configs); err != nil {
 		return nil, err
 	}
-	synced, skipped := plan.Reconfigure(plan.ConfigFacts{Source: configs, Mirror: nil, Include: set.Configs.Include, Check: checkConfig})
+	synced, skipped := configplan.Reconfigure(configplan.ConfigFacts{Source: configs, Mirror: nil, Include: set.Configs.Include, Check: checkConfig})
 	for _, s := range skipped {
 		if s.Vital {
 			return nil, &Error{Kind: BadRequest, Code: string(mirror.PolicyViolation),
@@ -225,7 +227,7 @@ func (c *creation) readSource(ctx context.Context, set settings.Settings, spec M
 		}
 		c.ls.env.Logger.Warn("this cluster does not accept a config of the source topic", "link", c.name, "topic", name, "config", s.Name, "error", s.Err)
 	}
-	if link := c.ls.env.Metadata.Image().Links[c.id]; spec.Auto && link != nil && link.Earlier != nil && plan.IsNew(link.Earlier.Digests, topic.Name, topic.ID) {
+	if link := c.ls.env.Metadata.Image().Links[c.id]; spec.Auto && link != nil && link.Earlier != nil && topicplan.IsNew(link.Earlier.Digests, topic.Name, topic.ID) {
 		set.StartSpec = "earliest"
 	}
 	starts, err := askStarts(ctx, src, topic, set.StartSpec)
@@ -244,7 +246,7 @@ func (c *creation) readSource(ctx context.Context, set settings.Settings, spec M
 		Topic: id, Link: c.id, SourceTopic: topic.Name, SourceTopicID: topic.ID, State: mirror.Active.String(), StateMs: now,
 		StartSpec: set.StartSpec, Overrides: maps.Clone(spec.Configs), Ancestors: c.ancestors(ctx, topic.Name, topic.ID), AppearedMs: spec.AppearedMs,
 	}
-	if plan.Compacts(made.topic.Configs["cleanup.policy"]) {
+	if configplan.Compacts(made.topic.Configs["cleanup.policy"]) {
 		made.mirror.CaughtUpMs = now // the mirror topic misses later deletions if it does not fetch for too long (rule T3)
 	}
 	return made, nil
@@ -488,9 +490,9 @@ func (c *creation) awaitSource(ctx context.Context, m stored.Mirror, since time.
 		return nil
 	}
 	now := c.ls.env.Now()
-	fault := plan.PartitionFault{Fault: plan.TopicMissing, Since: since, Text: "the source topic " + m.Rec.SourceTopic + " does not exist"}
-	judged := plan.JudgeFault(fault, now, c.partitions.Limits())
-	if judged.Judgement != plan.Fail {
+	fault := fetchplan.PartitionFault{Fault: fetchplan.TopicMissing, Since: since, Text: "the source topic " + m.Rec.SourceTopic + " does not exist"}
+	judged := fetchplan.JudgeFault(fault, now, c.partitions.Limits())
+	if judged.Judgement != fetchplan.Fail {
 		c.missing[m.Topic.ID] = since
 		return nil
 	}

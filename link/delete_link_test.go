@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/hawserio/hawser/internal/bubble"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/topicplan"
 )
 
 func TestLoopIsRefusedAfterItsLinkWasDeleted(t *testing.T) {
@@ -16,7 +16,7 @@ func TestLoopIsRefusedAfterItsLinkWasDeleted(t *testing.T) {
 			t.Fatal(err)
 		}
 		configs := map[string]string{
-			plan.ConfigMirrorLink: "back", plan.ConfigMirrorSourceCluster: r.meta.Image().Cluster.ID, plan.ConfigMirrorSourceTopic: "t",
+			topicplan.ConfigMirrorLink: "back", topicplan.ConfigMirrorSourceCluster: r.meta.Image().Cluster.ID, topicplan.ConfigMirrorSourceTopic: "t",
 		}
 		if err := run.refuseLoop(t.Context(), "t", "t", configs); kindOf(err) != NotFound {
 			t.Errorf("got %v, want that the link does not exist", err)

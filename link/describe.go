@@ -7,7 +7,6 @@ import (
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/clients"
 	"github.com/hawserio/hawser/link/switchover/outage"
@@ -102,7 +101,7 @@ func (ls *Links) info(img *meta.Image, rec *meta.Link, h *heard) Info {
 	return info
 }
 
-func coded(problems []plan.Problem) []Coded {
+func coded(problems []mirror.Problem) []Coded {
 	var list []Coded
 	for _, p := range problems {
 		list = append(list, Coded{p.Code, p.Text})

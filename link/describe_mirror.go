@@ -8,9 +8,10 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/state/fetchplan"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -167,7 +168,7 @@ func (ls *Links) mirrorInfo(img *meta.Image, link *meta.Link, m stored.Mirror, h
 	case !m.State.Fetches():
 	case info.Status == mirror.StatusLinkFailed && v.health.Problem.Code != "", info.Status == mirror.StatusSourceUnavailable && v.health.Problem.Code != "":
 		info.Err, info.ErrText = v.health.Problem.Code, v.health.Problem.Text
-	case v.judged.Judgement != plan.Well:
+	case v.judged.Judgement != fetchplan.Well:
 		info.Err, info.ErrText = v.judged.Problem.Code, v.judged.Problem.Text
 	}
 	info.TransitionErrors = coded(r.notes.Noted(m.Topic.ID))
@@ -199,12 +200,12 @@ func (ls *Links) Entries(topic string) []ConfigEntry {
 	}
 	var list []ConfigEntry
 	for _, e := range []struct{ name, value string }{
-		{plan.ConfigMirrorError, info.Err},
-		{plan.ConfigMirrorLag, strconv.FormatInt(lag, 10)},
-		{plan.ConfigMirrorLink, info.Link},
-		{plan.ConfigMirrorSourceCluster, remote},
-		{plan.ConfigMirrorSourceTopic, info.SourceTopic},
-		{plan.ConfigMirrorState, info.Status},
+		{topicplan.ConfigMirrorError, info.Err},
+		{topicplan.ConfigMirrorLag, strconv.FormatInt(lag, 10)},
+		{topicplan.ConfigMirrorLink, info.Link},
+		{topicplan.ConfigMirrorSourceCluster, remote},
+		{topicplan.ConfigMirrorSourceTopic, info.SourceTopic},
+		{topicplan.ConfigMirrorState, info.Status},
 	} {
 		list = append(list, ConfigEntry{Name: e.name, Value: &e.value, ReadOnly: true})
 	}

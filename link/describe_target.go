@@ -6,7 +6,7 @@ import (
 	"math"
 	"sync"
 
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/moveplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest/api"
@@ -15,7 +15,9 @@ import (
 // targetCopies returns what describes a mirror topic on the target of its link. It asks the target's coordinator once at most.
 func (ls *Links) targetCopies(img *meta.Image, link *meta.Link) func(stored.Mirror, MirrorInfo) *api.TargetCopy {
 	r, target := ls.runner(link.ID), stored.TargetOf(img, link.ID)
-	ask := sync.OnceValue(func() *plan.TargetState { return cmp.Or(r.targetState(context.Background()), &plan.TargetState{}) })
+	ask := sync.OnceValue(func() *moveplan.TargetState {
+		return cmp.Or(r.targetState(context.Background()), &moveplan.TargetState{})
+	})
 	return func(m stored.Mirror, info MirrorInfo) *api.TargetCopy {
 		isOnItsWay := target != nil && stored.Moves(img, m.Rec, target.ID) && !stored.OnTarget(img, m.Rec)
 		if r == nil || !isOnItsWay {

@@ -6,8 +6,9 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/mirroring/progress"
+	"github.com/hawserio/hawser/link/state/fetchplan"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/promoteplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -47,7 +48,7 @@ func (e *execution) disturbs(img *meta.Image, m stored.Mirror) (list []Coded) {
 
 // askEnds requests the source's end offsets for the dry run of a promotion or failover, also if the topics or the link are paused.
 // It returns an error for each topic whose end offsets stay unknown.
-func (e *execution) askEnds(ctx context.Context, img *meta.Image, names []string) map[kafka.TopicID]*plan.Problem {
+func (e *execution) askEnds(ctx context.Context, img *meta.Image, names []string) map[kafka.TopicID]*mirror.Problem {
 	r := e.ls.runner(e.link.ID)
 	if !e.cmd.ValidateOnly || !e.stops() || r == nil {
 		return nil
@@ -65,7 +66,7 @@ func (e *execution) askEnds(ctx context.Context, img *meta.Image, names []string
 }
 
 // showUnheard adds to a dry run that the lag is unknown because the source did not respond, and what else a promotion would wait for.
-func (e *execution) showUnheard(m stored.Mirror, out *Outcome, unheard *plan.Problem, h *heard) {
+func (e *execution) showUnheard(m stored.Mirror, out *Outcome, unheard *mirror.Problem, h *heard) {
 	if unheard != nil {
 		out.Unheard = &Coded{unheard.Code, unheard.Text}
 		for p := range out.Lags {
@@ -82,12 +83,12 @@ func (e *execution) showUnheard(m stored.Mirror, out *Outcome, unheard *plan.Pro
 	judged := r.view(e.ls.env.Metadata.Image(), m, h).judged
 	switch {
 	case is:
-		out.Waits = coded([]plan.Problem{problem})
+		out.Waits = coded([]mirror.Problem{problem})
 	case unheard != nil:
 		out.Waits = []Coded{*out.Unheard}
-	case judged.Judgement != plan.Well:
-		out.Waits = coded([]plan.Problem{judged.Problem})
+	case judged.Judgement != fetchplan.Well:
+		out.Waits = coded([]mirror.Problem{judged.Problem})
 	case len(e.written[m.Topic.ID]) > 0:
-		out.Waits = coded([]plan.Problem{plan.StillWritten(e.written[m.Topic.ID])})
+		out.Waits = coded([]mirror.Problem{promoteplan.StillWritten(e.written[m.Topic.ID])})
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/mirror"
 )
 
 // places says where links are coordinated.
@@ -53,7 +53,7 @@ func TestNotesEndWithTheDuty(t *testing.T) {
 	ls := &Links{env: Env{Cluster: &places{}}, led: map[int32]bool{}, running: map[kafka.TopicID]*runner{}}
 	r := &runner{ls: ls, id: id, notes: newNotes()}
 	ls.running[id] = r
-	r.notes.Note(topic, []plan.Problem{{Text: "5 offsets are not mirrored yet"}})
+	r.notes.Note(topic, []mirror.Problem{{Text: "5 offsets are not mirrored yet"}})
 	ls.Release(3)
 	if left := r.notes.Noted(topic); len(left) > 0 {
 		t.Errorf("the topic still shows %v", left)

@@ -9,8 +9,8 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/state/apps"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/failover"
 	"github.com/hawserio/hawser/link/switchover/forward"
@@ -21,7 +21,7 @@ import (
 
 // Forwards reports whether writes to a topic go to its source, or wait.
 func (ls *Links) Forwards(topic kafka.TopicID) bool {
-	return forward.WayOf(ls.env.Metadata.Image(), topic) != plan.WriteHere
+	return forward.WayOf(ls.env.Metadata.Image(), topic) != apps.WriteHere
 }
 
 // Forward sends batches on their way; see forward.Forwarder.Forward.
@@ -74,7 +74,7 @@ func (l procedureLink) CheckOffsets(ctx context.Context, list []*failover.Promot
 	l.dropGone(ctx, list)
 	for _, p := range list {
 		if p.Mirror.Rec.HeldMs != 0 {
-			p.Facts.OffsetProblems = slices.DeleteFunc(p.Facts.OffsetProblems, func(one plan.Problem) bool {
+			p.Facts.OffsetProblems = slices.DeleteFunc(p.Facts.OffsetProblems, func(one mirror.Problem) bool {
 				return one.Code == string(mirror.ConsumerGroupInUse)
 			})
 		}
@@ -85,7 +85,7 @@ func (l procedureLink) dropGone(ctx context.Context, list []*failover.Promotion)
 	synced := slices.DeleteFunc(slices.Clone(list), func(p *failover.Promotion) bool { return !p.Facts.OffsetsDone })
 	if err := l.DropGone(ctx, failover.Mirrors(synced)); err != nil {
 		for _, p := range synced {
-			p.Facts.OffsetProblems = append(p.Facts.OffsetProblems, plan.Problem{Code: errcode.Of(err), Text: "cannot compare the groups: " + err.Error()})
+			p.Facts.OffsetProblems = append(p.Facts.OffsetProblems, mirror.Problem{Code: errcode.Of(err), Text: "cannot compare the groups: " + err.Error()})
 		}
 	}
 }

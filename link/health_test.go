@@ -14,8 +14,8 @@ import (
 	"github.com/hawserio/hawser/link/remote/fetcher"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/fetchplan"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -111,7 +111,7 @@ func TestRecreatedTopicFailsItsMirrorAlone(t *testing.T) {
 		r.mirror("l", "u")
 		r.source.Delete("t")
 		r.source.topic("t", 1)
-		r.pool().fault("t", 0, plan.TopicIDChanged, time.Now())
+		r.pool().fault("t", 0, fetchplan.TopicIDChanged, time.Now())
 		r.state("t", mirror.Failed)
 		r.eventually("t is not fetched", func() bool { return r.pool().fetches("t") == 0 })
 		info, _ := r.links.Mirror("l", "t")
@@ -132,14 +132,14 @@ func TestFaultsPastTheRetryTimeoutFailAndResumeHeals(t *testing.T) {
 		r.source.topic("t", 1)
 		r.link("l", settings.KeyRetryTimeout, "60000")
 		r.mirror("l", "t")
-		r.pool().fault("t", 0, plan.SourceDenied, time.Now())
+		r.pool().fault("t", 0, fetchplan.SourceDenied, time.Now())
 		r.eventually("the fault is shown while it is borne", func() bool {
 			info, _ := r.links.Mirror("l", "t")
 			return info.Status == "ACTIVE" && info.Err == "AUTHORIZATION_ERROR" && info.Lags[0].State == "IN_ERROR"
 		})
 		r.pool().heal("t", 0)
 		r.eventually("it is gone", func() bool { info, _ := r.links.Mirror("l", "t"); return info.Err == "NO_ERROR" })
-		r.pool().fault("t", 0, plan.TopicMissing, time.Now().Add(-2*time.Minute))
+		r.pool().fault("t", 0, fetchplan.TopicMissing, time.Now().Add(-2*time.Minute))
 		r.state("t", mirror.Failed)
 		r.pool().heal("t", 0)
 		r.obeyed("l", Resume, "t")
@@ -171,18 +171,18 @@ func TestLostRecordsAreCounted(t *testing.T) {
 }
 
 func TestEveryFaultAndReasonHasOneName(t *testing.T) {
-	pairs := map[plan.Fault]plan.Fault{
-		plan.NoFault: plan.NoFault, plan.SourceUnreachable: plan.SourceUnreachable, plan.SourceAuth: plan.SourceAuth, plan.SourceDenied: plan.SourceDenied,
-		plan.TopicMissing: plan.TopicMissing, plan.TopicIDChanged: plan.TopicIDChanged, plan.PartitionsFewer: plan.PartitionsFewer,
-		plan.EpochWentBack: plan.EpochWentBack, plan.AppendEpochBack: plan.AppendEpochBack, plan.Truncated: plan.Truncated,
-		plan.OldFormat: plan.OldFormat, plan.CorruptBatch: plan.CorruptBatch, plan.OverlappingBatch: plan.OverlappingBatch, plan.NoProgress: plan.NoProgress, plan.TargetOffline: plan.TargetOffline, plan.TargetFull: plan.TargetFull, plan.TargetFailed: plan.TargetFailed,
+	pairs := map[fetchplan.Fault]fetchplan.Fault{
+		fetchplan.NoFault: fetchplan.NoFault, fetchplan.SourceUnreachable: fetchplan.SourceUnreachable, fetchplan.SourceAuth: fetchplan.SourceAuth, fetchplan.SourceDenied: fetchplan.SourceDenied,
+		fetchplan.TopicMissing: fetchplan.TopicMissing, fetchplan.TopicIDChanged: fetchplan.TopicIDChanged, fetchplan.PartitionsFewer: fetchplan.PartitionsFewer,
+		fetchplan.EpochWentBack: fetchplan.EpochWentBack, fetchplan.AppendEpochBack: fetchplan.AppendEpochBack, fetchplan.Truncated: fetchplan.Truncated,
+		fetchplan.OldFormat: fetchplan.OldFormat, fetchplan.CorruptBatch: fetchplan.CorruptBatch, fetchplan.OverlappingBatch: fetchplan.OverlappingBatch, fetchplan.NoProgress: fetchplan.NoProgress, fetchplan.TargetOffline: fetchplan.TargetOffline, fetchplan.TargetFull: fetchplan.TargetFull, fetchplan.TargetFailed: fetchplan.TargetFailed,
 	}
 	for a, b := range pairs {
 		if string(a) != string(b) {
 			t.Errorf("%q and %q", a, b)
 		}
-		j := plan.JudgeFault(plan.PartitionFault{Fault: a}, time.Now(), plan.Limits{})
-		if a != plan.NoFault && mirror.Explain(mirror.Reason(j.Problem.Code)).Cause == mirror.Explain(mirror.Unknown).Cause {
+		j := fetchplan.JudgeFault(fetchplan.PartitionFault{Fault: a}, time.Now(), fetchplan.Limits{})
+		if a != fetchplan.NoFault && mirror.Explain(mirror.Reason(j.Problem.Code)).Cause == mirror.Explain(mirror.Unknown).Cause {
 			t.Errorf("fault %s has the code %s, which is not in the list of reasons", a, j.Problem.Code)
 		}
 	}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/roleplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/rolechange"
 	"github.com/hawserio/hawser/meta"
@@ -51,14 +51,14 @@ type ReleasedTopic struct {
 	Cluster string // which restores its topic from this one
 	Topic   string // that topic
 	SinceMs int64  // Unix ms at which the restore began to use it
-	Says    string // what that cluster says of the restore now: link/state/plan.Word's name, SILENT where it does not answer
+	Says    string // what that cluster says of the restore now: link/state/roleplan.Word's name, SILENT where it does not answer
 	Text    string // what follows
 }
 
 // releaseOf describes the release of a topic from a restore.
-func releaseOf(p *meta.Hold, word plan.Word, err error) *ReleasedTopic {
+func releaseOf(p *meta.Hold, word roleplan.Word, err error) *ReleasedTopic {
 	says := "reports the restore as " + word.String()
-	if word == plan.Silent {
+	if word == roleplan.Silent {
 		says = fmt.Sprintf("does not respond (%v)", err)
 	}
 	return &ReleasedTopic{

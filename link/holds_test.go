@@ -13,7 +13,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/protocol"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/roleplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/rolechange"
 	"github.com/hawserio/hawser/meta"
@@ -79,7 +79,7 @@ func (r *rig) holdFor(a *rig, n int64) error {
 	img := a.meta.Image()
 	id := img.TopicIDs["t"]
 	rq := &protocol.Request{
-		Ask:  protocol.Ask{Key: protocol.Hold, Topics: []string{"t"}, Body: protocol.HoldRequest{RoleChange: plan.RoleChangeID(id, n), Topic: id, Name: "t"}.Encode()},
+		Ask:  protocol.Ask{Key: protocol.Hold, Topics: []string{"t"}, Body: protocol.HoldRequest{RoleChange: roleplan.RoleChangeID(id, n), Topic: id, Name: "t"}.Encode()},
 		Link: r.meta.Image().LinkIDs["l"], Caller: img.Cluster.ID,
 	}
 	_, err := r.links.Answer(r.t.Context(), "User:x", rq)
@@ -185,7 +185,7 @@ func holdReleased(t *testing.T, compared bool) {
 	told(t, "deleting its link", b.links.Delete(t.Context(), "l", false, false).Error(), "restores on the other cluster use", ": t.", "--with-live-mirrors")
 	told(t, "restoring it", b.order("l", TruncateAndRestore, "t")[0].Text, "in use by the restore", own, "force a failover")
 	dry, err := b.links.Command(t.Context(), "l", Command{Verb: Failover, Force: true, Topics: []string{"t"}, ValidateOnly: true})
-	if err != nil || dry[0].Code != 0 || dry[0].Released == nil || dry[0].Released.Says != plan.Silent.String() || dry[0].Released.Restore != id || dry[0].Released.Cluster != own {
+	if err != nil || dry[0].Code != 0 || dry[0].Released == nil || dry[0].Released.Says != roleplan.Silent.String() || dry[0].Released.Restore != id || dry[0].Released.Cluster != own {
 		t.Fatalf("the dry run: %+v, %v", dry, err)
 	}
 	told(t, "the dry run", dry[0].Released.Text, "'t' on cluster "+own, "does not respond", "stays read-only until you fail it over")
@@ -284,11 +284,11 @@ func TestALateHoldDoesNotBlockTheNextRestore(t *testing.T) {
 		a, b := disaster(t)
 		id := a.meta.Image().TopicIDs["t"]
 		for _, n := range []int64{1, 1, 3} {
-			if err := b.holdFor(a, n); err != nil || b.record("t").Hold.ID != plan.RoleChangeID(id, n) {
+			if err := b.holdFor(a, n); err != nil || b.record("t").Hold.ID != roleplan.RoleChangeID(id, n) {
 				t.Fatalf("the hold to restore %d: %v, %+v", n, err, b.record("t").Hold)
 			}
 		}
-		if err := b.holdFor(a, 2); err == nil || b.record("t").Hold.ID != plan.RoleChangeID(id, 3) {
+		if err := b.holdFor(a, 2); err == nil || b.record("t").Hold.ID != roleplan.RoleChangeID(id, 3) {
 			t.Errorf("the hold to restore 2 after that to restore 3: %v", err)
 		}
 	})
@@ -299,7 +299,7 @@ func TestAReversalWaitsForTheEndOfTheRestore(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		a, b := disaster(t)
 		img := a.meta.Image()
-		id, roleChange := img.TopicIDs["t"], plan.RoleChangeID(img.TopicIDs["t"], 1)
+		id, roleChange := img.TopicIDs["t"], roleplan.RoleChangeID(img.TopicIDs["t"], 1)
 		b.hold(a)
 		asked, heard := make(chan struct{}, 100), make(chan struct{})
 		a.source.change(func(s *rigSource) {
@@ -364,10 +364,10 @@ func TestCompletedReversalsAreRemembered(t *testing.T) {
 	for n := range int64(3 * meta.CompletedMax) {
 		link := kafka.NewTopicID()
 		for range 2 {
-			before := meta.Mirror{Link: link, State: mirror.Stopped.String(), RoleChange: &meta.RoleChange{ID: plan.RoleChangeID(topic, n+1), Handed: true}, Completed: rec.Completed}
+			before := meta.Mirror{Link: link, State: mirror.Stopped.String(), RoleChange: &meta.RoleChange{ID: roleplan.RoleChangeID(topic, n+1), Handed: true}, Completed: rec.Completed}
 			stored.RememberCompleted(&rec, &before)
 		}
-		if stored.Completed(&rec, link, plan.RoleChangeID(topic, n+1)) == nil || stored.Completed(&rec, kafka.NewTopicID(), plan.RoleChangeID(topic, n+1)) != nil {
+		if stored.Completed(&rec, link, roleplan.RoleChangeID(topic, n+1)) == nil || stored.Completed(&rec, kafka.NewTopicID(), roleplan.RoleChangeID(topic, n+1)) != nil {
 			t.Fatal("the last one of a link is what its other cluster may ask about, and nobody else")
 		}
 	}

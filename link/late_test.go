@@ -8,7 +8,7 @@ import (
 	"github.com/hawserio/hawser/internal/bubble"
 	"github.com/hawserio/hawser/link/remote/protocol"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/roleplan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -31,7 +31,7 @@ func TestAFailoverDoesNotEndTheNextReversal(t *testing.T) {
 		a.links.runner(theirs.Link).duty.leave() // another broker coordinates the link by now
 		handOver := func(n int64) {
 			a.put(meta.Mirror{Topic: theirs.SourceTopicID, Link: theirs.Link, SourceTopic: "t", SourceTopicID: theirs.Topic,
-				State: mirror.HandedOver.String(), RoleChange: &meta.RoleChange{ID: plan.RoleChangeID(theirs.Topic, n)}})
+				State: mirror.HandedOver.String(), RoleChange: &meta.RoleChange{ID: roleplan.RoleChangeID(theirs.Topic, n)}})
 		}
 		handOver(1)
 		a.source.change(func(s *rigSource) {
@@ -56,7 +56,7 @@ func TestALateHoldDoesNotPreventAReversal(t *testing.T) {
 		a, b := disaster(t)
 		b.hold(a)
 		img, rec := a.meta.Image(), b.record("t")
-		rq := protocol.FreezeRequest{RoleChange: plan.RoleChangeID(rec.SourceTopicID, 2), Topic: rec.Topic, Mirror: rec.SourceTopicID, MirrorName: "t",
+		rq := protocol.FreezeRequest{RoleChange: roleplan.RoleChangeID(rec.SourceTopicID, 2), Topic: rec.Topic, Mirror: rec.SourceTopicID, MirrorName: "t",
 			Validate: true}
 		ask := protocol.Ask{Key: protocol.Freeze, Topics: []string{"t"}, Body: rq.Encode()}
 		if _, err := b.links.Answer(t.Context(), "User:x", &protocol.Request{Ask: ask, Link: rec.Link, Caller: img.Cluster.ID}); err != nil {

@@ -14,8 +14,10 @@ import (
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
+	"github.com/hawserio/hawser/link/state/promoteplan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/link/switchover/protect"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest/api"
@@ -52,14 +54,14 @@ func (r *runner) watchCommits(ctx context.Context) {
 		last, _ := r.checker.Last()
 		if slices.ContainsFunc(moved, func(m stored.Mirror) bool {
 			is, was := now[m.Topic.Name].Target, last.Readers[m.Topic.Name].Target
-			return is.SinceMove && !(was.SinceMove && slices.Equal(plan.GroupsOf(is.Late), plan.GroupsOf(was.Late)))
+			return is.SinceMove && !(was.SinceMove && slices.Equal(offsetplan.GroupsOf(is.Late), offsetplan.GroupsOf(was.Late)))
 		}) {
 			r.checker.Check(ctx)
 		}
 	}
 }
 
-func (r *runner) comparedReaders(ctx context.Context, mirrors []stored.Mirror) (map[string]plan.Readers, error) {
+func (r *runner) comparedReaders(ctx context.Context, mirrors []stored.Mirror) (map[string]promoteplan.Readers, error) {
 	ctx, cancel := context.WithTimeout(ctx, lastLookMax)
 	defer cancel()
 	readers, err := r.tasks.Readers(ctx, mirrors)
@@ -99,12 +101,12 @@ func (r *runner) leftOnSource(ctx context.Context, link *meta.Link, moved []stor
 	}
 	acknowledged, clusters := settings.Acknowledged(link), r.ls.clusters(link)
 	say := func(code, subject string, some ...string) {
-		if !plan.Acknowledges(acknowledged, code, subject) {
+		if !topicplan.Acknowledges(acknowledged, code, subject) {
 			texts = append(texts, some...)
 		}
 	}
 	for _, m := range moved {
-		t := plan.MovingTopic{Link: link.Name, Name: m.Topic.Name, Address: clusters.Target.Address}
+		t := promoteplan.MovingTopic{Link: link.Name, Name: m.Topic.Name, Address: clusters.Target.Address}
 		outside, groups := r.stranded.Outside(m.Rec), readers[t.Name].Target
 		if isOff {
 			outside.Unknown = ""
@@ -112,14 +114,14 @@ func (r *runner) leftOnSource(ctx context.Context, link *meta.Link, moved []stor
 			outside.Unknown = unlooked.Error()
 		}
 		if n, _ := r.stranded.Count(m.Rec); n > outside.Records {
-			say(plan.RecordsStranded, t.Name, t.Stranded(n-outside.Records))
+			say(promoteplan.RecordsStranded, t.Name, t.Stranded(n-outside.Records))
 		}
-		say(plan.RecordsStranded, t.Name, t.Outside(outside)...)
+		say(promoteplan.RecordsStranded, t.Name, t.Outside(outside)...)
 		for _, late := range t.Late(groups) {
-			say(plan.OffsetsStranded, late.Subject, late.String())
+			say(promoteplan.OffsetsStranded, late.Subject, late.String())
 		}
 		if !groups.SinceMove && !isOff {
-			say(plan.OffsetsStranded, t.Name+"/", t.Uncompared(cmp.Or(uncompared, errors.New("the target has not answered for them")).Error()))
+			say(promoteplan.OffsetsStranded, t.Name+"/", t.Uncompared(cmp.Or(uncompared, errors.New("the target has not answered for them")).Error()))
 		}
 	}
 	return texts
@@ -137,8 +139,8 @@ func (ls *Links) checkNothingLeft(ctx context.Context, link *meta.Link, force bo
 	left := r.leftOnSource(ctx, link, r.movedTopics(ls.env.Metadata.Image()))
 	status, err := r.whole.Status(ctx, protect.Passive)
 	status.Causes = slices.DeleteFunc(status.Causes, func(c api.Cause) bool {
-		isAccepted := c.Code == plan.RecordsStranded && c.Severity != api.SeverityError
-		return isAccepted || c.Code == plan.OffsetsStranded || c.Code == "SOURCE_DOWN"
+		isAccepted := c.Code == promoteplan.RecordsStranded && c.Severity != api.SeverityError
+		return isAccepted || c.Code == promoteplan.OffsetsStranded || c.Code == "SOURCE_DOWN"
 	})
 	left = append(left, status.DeletionWarnings()...)
 	if len(left) == 0 {

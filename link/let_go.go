@@ -9,8 +9,9 @@ import (
 	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/settings"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/promoteplan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/link/switchover/push"
 	"github.com/hawserio/hawser/meta"
 )
@@ -39,7 +40,7 @@ func (ls *Links) checkLetGo(ctx context.Context, img *meta.Image, m stored.Mirro
 
 // uncounted names what the look at the source does not find. Unlike the end of a link, letting go can wait for a source that is down.
 func (r *runner) uncounted(ctx context.Context, img *meta.Image, link *meta.Link, m stored.Mirror) (texts []string) {
-	if plan.Acknowledges(settings.Acknowledged(link), plan.RecordsStranded, m.Topic.Name) {
+	if topicplan.Acknowledges(settings.Acknowledged(link), promoteplan.RecordsStranded, m.Topic.Name) {
 		return nil
 	}
 	if _, known := r.stranded.Count(m.Rec); !known || !r.remote.Reachable() {
@@ -55,14 +56,14 @@ func (r *runner) uncounted(ctx context.Context, img *meta.Image, link *meta.Link
 	if len(texts) == 0 {
 		return nil
 	}
-	return append(texts, "To give them up, run '"+shellword.Command("hawser link check", link.Name, "--acknowledge", plan.RecordsStranded+":"+m.Topic.Name)+"'.")
+	return append(texts, "To give them up, run '"+shellword.Command("hawser link check", link.Name, "--acknowledge", promoteplan.RecordsStranded+":"+m.Topic.Name)+"'.")
 }
 
 // forgetAcknowledged removes the acknowledgements that would hide the forgotten clients of a topic that moves again.
 func (ls *Links) forgetAcknowledged(ctx context.Context, link *meta.Link, topic string) error {
 	all := settings.Acknowledged(link)
 	rest := slices.DeleteFunc(slices.Clone(all), func(entry string) bool {
-		return entry == plan.RecordsStranded+":"+topic || strings.HasPrefix(entry, plan.OffsetsStranded+":"+topic+"/")
+		return entry == promoteplan.RecordsStranded+":"+topic || strings.HasPrefix(entry, promoteplan.OffsetsStranded+":"+topic+"/")
 	})
 	if len(rest) == len(all) {
 		return nil

@@ -1,5 +1,5 @@
 // Package link implements cluster links and the commands to their mirror topics. It connects the parts of each link, which are its subpackages.
-// Packages rest and handler call it through package broker. Packages link/state/mirror and link/state/plan decide what each command and event does.
+// Packages rest and handler call it through package broker. The packages in link/state decide what each command and event does.
 package link
 
 import (

@@ -9,7 +9,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/access"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/carry"
 	"github.com/hawserio/hawser/link/switchover/fence"
@@ -88,15 +88,15 @@ func (a accessPlan) withoutWriters(facts access.Facts) []string {
 	if facts.Move.Default == access.Open || !a.set.ACLs.Enabled {
 		return nil
 	}
-	from, to := plan.IndexACLs(facts.Source), plan.IndexACLs(facts.Seen)
+	from, to := aclplan.IndexACLs(facts.Source), aclplan.IndexACLs(facts.Seen)
 	return slices.DeleteFunc(slices.Clone(a.topics), func(name string) bool {
-		letsWrite := func(one plan.ACL) bool { return one.LetsWrite(name) && one.Principal != a.principal }
+		letsWrite := func(one aclplan.ACL) bool { return one.LetsWrite(name) && one.Principal != a.principal }
 		return len(from.Of(name)) > 0 || slices.ContainsFunc(to.Of(name), letsWrite)
 	})
 }
 
 // readableACLs returns false for a cluster that has no authorizer or does not show its ACLs. Other lines of the plan, or the check, say that.
-func readableACLs(ctx context.Context, from Source) ([]plan.ACL, bool, error) {
+func readableACLs(ctx context.Context, from Source) ([]aclplan.ACL, bool, error) {
 	list, err := from.ACLs(ctx)
 	if code := kafka.CodeOf(err); code == kafka.SecurityDisabled || code == kafka.ClusterAuthorizationFailed {
 		return nil, false, nil
@@ -132,8 +132,8 @@ func (a accessPlan) read(ctx context.Context) (facts access.Facts, hasACLs bool,
 func (a accessPlan) readSource(ctx context.Context, facts *access.Facts) error {
 	list, _, err := readableACLs(ctx, a.from)
 	fences, m := stored.Locks(a.img, a.move.ID), facts.Move
-	facts.Source = plan.ACLFacts{Source: list, Match: a.set.ACLs.Match, OfTopics: a.set.ACLs.OfTopics(),
-		FromHere: func(one plan.ACL) bool { return fences[one] || one.OfUndo() }}.Selected()
+	facts.Source = aclplan.ACLFacts{Source: list, Match: a.set.ACLs.Match, OfTopics: a.set.ACLs.OfTopics(),
+		FromHere: func(one aclplan.ACL) bool { return fences[one] || one.OfUndo() }}.Selected()
 	if err != nil || !slices.ContainsFunc(facts.Source, carry.NamesClients) {
 		return err
 	}
@@ -153,7 +153,7 @@ func (a accessPlan) readSource(ctx context.Context, facts *access.Facts) error {
 	return err
 }
 
-func (a accessPlan) quotaNotes(ctx context.Context, copies access.Copies) []plan.AccessNote {
+func (a accessPlan) quotaNotes(ctx context.Context, copies access.Copies) []aclplan.AccessNote {
 	if !a.set.Quotas.Enabled {
 		return nil
 	}

@@ -13,8 +13,8 @@ import (
 	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/link/switchover/explain"
 	"github.com/hawserio/hawser/link/switchover/push"
 	"github.com/hawserio/hawser/meta"
@@ -117,13 +117,13 @@ func chooseMoved(ctx context.Context, img *meta.Image, from Source, move *meta.L
 	if err != nil {
 		return nil, err
 	}
-	selection := plan.Selection{Manual: !set.AutoCreate.Enabled, Filters: set.AutoCreate.Filters,
-		Taken: func(string, string) (free plan.Taken) { return free }, Collides: func(string) string { return "" }}
+	selection := topicplan.Selection{Manual: !set.AutoCreate.Enabled, Filters: set.AutoCreate.Filters,
+		Taken: func(string, string) (free topicplan.Taken) { return free }, Collides: func(string) string { return "" }}
 	taken := map[string]string{}
 	for _, t := range listed {
 		m := img.Mirrors[img.TopicIDs[t.Name]]
-		coverage := selection.Cover(plan.SourceTopic{Name: t.Name, ID: t.ID, Internal: t.Internal}).Coverage
-		isSelected := coverage == plan.Coming || selection.Manual && coverage.Gap()
+		coverage := selection.Cover(topicplan.SourceTopic{Name: t.Name, ID: t.ID, Internal: t.Internal}).Coverage
+		isSelected := coverage == topicplan.Coming || selection.Manual && coverage.Gap()
 		isMirrored := m != nil && m.Link == move.ID && stored.NewMirror(m, nil).State.Live()
 		switch inUse := nameFree(img, t.Name); {
 		case kafka.IsInternal(t.Name):

@@ -11,7 +11,8 @@ import (
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/settings"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/moveplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/switchover/explain"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest/api"
@@ -21,8 +22,8 @@ import (
 const costlyFrom, costlyShown = time.Minute, 5
 
 // mirrorStarts implements push.MoveAsked.Start.
-func mirrorStarts(img *meta.Image, from Source, move *meta.Link, text string) func(context.Context, kafka.TopicPartition, plan.Bounds) (kafka.Offset, error) {
-	return func(ctx context.Context, tp kafka.TopicPartition, at plan.Bounds) (kafka.Offset, error) {
+func mirrorStarts(img *meta.Image, from Source, move *meta.Link, text string) func(context.Context, kafka.TopicPartition, pushplan.Bounds) (kafka.Offset, error) {
+	return func(ctx context.Context, tp kafka.TopicPartition, at pushplan.Bounds) (kafka.Offset, error) {
 		spec, err := settings.ParseStart(text)
 		if m := img.Mirrors[img.TopicIDs[tp.Topic]]; m != nil {
 			spec, err = settings.ParseStart(m.StartSpec)
@@ -47,16 +48,16 @@ func mirrorStarts(img *meta.Image, from Source, move *meta.Link, text string) fu
 // moveCosts is what the topics cost that can move.
 type moveCosts struct {
 	moveWords
-	in     plan.MoveSetting
+	in     moveplan.MoveSetting
 	limit  string // the config that gives in.Rate
-	topics []plan.MoveTopic
-	each   map[string]plan.MoveCost
-	sum    plan.MoveCost
+	topics []moveplan.MoveTopic
+	each   map[string]moveplan.MoveCost
+	sum    moveplan.MoveCost
 }
 
 func (w moveWords) costs() moveCosts {
-	c := moveCosts{moveWords: w, limit: config.BacklogLimit, each: map[string]plan.MoveCost{},
-		in: plan.MoveSetting{RoundTrip: w.RoundTrip, Brokers: w.brokers, Rate: w.set.Fetch.BacklogMax}}
+	c := moveCosts{moveWords: w, limit: config.BacklogLimit, each: map[string]moveplan.MoveCost{},
+		in: moveplan.MoveSetting{RoundTrip: w.RoundTrip, Brokers: w.brokers, Rate: w.set.Fetch.BacklogMax}}
 	if all := w.set.Fetch.RateMax; all > 0 && (c.in.Rate <= 0 || all < c.in.Rate) {
 		c.limit, c.in.Rate = "link.max.bytes.per.second", all
 	}
@@ -76,22 +77,22 @@ func (w moveWords) costs() moveCosts {
 func (w moveWords) count(p *api.MovePlan) {
 	c := w.costs()
 	p.Topics, p.Partitions = len(c.topics), c.in.Partitions
-	p.Translated = c.named(func(t plan.MoveTopic) bool { return t.Translated })
-	p.Marked = c.named(func(t plan.MoveTopic) bool { return c.each[t.Name].Markers > 0 })
+	p.Translated = c.named(func(t moveplan.MoveTopic) bool { return t.Translated })
+	p.Marked = c.named(func(t moveplan.MoveTopic) bool { return c.each[t.Name].Markers > 0 })
 	p.OffsetsToFill, p.FillMs = c.sum.BelowStart+c.sum.Fillers+c.sum.Markers, c.sum.OffsetTime(c.in).Milliseconds()
 	p.TimeMs, p.TargetBytes, p.FillerBytes = c.sum.Time(c.in).Milliseconds(), c.sum.TargetBytes(), c.sum.FillerBytes
 	p.Costs = slices.Concat(c.time(), []api.PlanLine{c.disk(), c.target(), c.starts(), c.holes()}, c.markers(p.Marked))
 	for _, t := range c.topics {
 		if excess := c.each[t.Name].Excess; excess > 0 {
-			p.Acknowledgements = append(p.Acknowledgements, api.Acknowledgement(plan.ManyMarkers, t.Name))
+			p.Acknowledgements = append(p.Acknowledgements, api.Acknowledgement(pushplan.ManyMarkers, t.Name))
 			p.Costs = append(p.Costs, line("Warning", "%s has %s, and its markers take %s on each replica (%s).", t.Name, explain.Size(t.Bytes),
-				explain.Size(excess), plan.ManyMarkers))
+				explain.Size(excess), pushplan.ManyMarkers))
 		}
 	}
 	p.Costs = append(p.Costs, c.slowest()...)
 }
 
-func (c moveCosts) named(is func(plan.MoveTopic) bool) []string {
+func (c moveCosts) named(is func(moveplan.MoveTopic) bool) []string {
 	names := []string{}
 	for _, t := range c.topics {
 		if is(t) {
@@ -124,7 +125,7 @@ func (c moveCosts) disk() api.PlanLine {
 	if c.Bytes != nil {
 		disk = line("Disk", "Hawser stores one copy of the topics: %s.", explain.Size(*c.Bytes))
 	}
-	if tiered := c.named(func(t plan.MoveTopic) bool { return t.Tiered }); len(tiered) > 0 {
+	if tiered := c.named(func(t moveplan.MoveTopic) bool { return t.Tiered }); len(tiered) > 0 {
 		disk.Text += " Kafka does not tell what tiered storage has of " + explain.List(tiered) + ", so only a sample counts that."
 	}
 	if !c.fits {
@@ -158,7 +159,7 @@ func (c moveCosts) holes() api.PlanLine {
 	if n := c.sum.Fillers + c.sum.Markers; n > 0 {
 		holes = line("Holes", "By a sample, transactions and compaction have left %s without a record.", explain.Count(int(n), "offset"))
 	}
-	if filled := c.named(func(t plan.MoveTopic) bool { return c.each[t.Name].Fillers > 0 }); len(filled) > 0 {
+	if filled := c.named(func(t moveplan.MoveTopic) bool { return c.each[t.Name].Fillers > 0 }); len(filled) > 0 {
 		holes.Text += " Nobody can read " + explain.List(filled) + " on the target until its cleaner has removed the fillers."
 	}
 	if c.Unsampled > 0 {
@@ -178,7 +179,7 @@ func (c moveCosts) markers(marked []string) []api.PlanLine {
 		}
 	}
 	return append([]api.PlanLine{line("Markers", "The target gets %s of transaction markers in %s. %s A topic in %s gets none, but other offsets.",
-		explain.Size(c.sum.Markers*plan.MarkerBytes), strings.Join(marked, ", "), plan.MarkerEffects, config.TranslatedTopics)},
+		explain.Size(c.sum.Markers*pushplan.MarkerBytes), strings.Join(marked, ", "), pushplan.MarkerEffects, config.TranslatedTopics)},
 		byReason("Markers", reasons)...)
 }
 

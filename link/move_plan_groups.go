@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/link/remote/settings"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/link/switchover/explain"
 	"github.com/hawserio/hawser/rest/api"
 )
@@ -19,7 +19,7 @@ func deniedGroups(ctx context.Context, from, to Source, set settings.Settings, t
 	if err != nil {
 		return nil, err
 	}
-	groups = slices.DeleteFunc(groups, func(name string) bool { return plan.ServiceGroup(name) || !set.Offsets.Filters.MatchLocal(name) })
+	groups = slices.DeleteFunc(groups, func(name string) bool { return topicplan.ServiceGroup(name) || !set.Offsets.Filters.MatchLocal(name) })
 	// A request for a group's coordinator would make a new Kafka create __consumer_offsets, and a plan writes nothing.
 	if known, err := to.Groups(ctx); err != nil || len(known) == 0 {
 		return nil, err

@@ -19,7 +19,6 @@ import (
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/apps"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/clients"
 	"github.com/hawserio/hawser/link/switchover/forward"
@@ -156,7 +155,7 @@ func (ls *Links) Sight(act apps.Act, resource string) { ls.sightings.Note(act, r
 func (ls *Links) Delays(link, topic kafka.TopicID) bool {
 	img := ls.env.Metadata.Image()
 	rec := img.Mirrors[topic]
-	return rec != nil && rec.Link == link && stored.SideOf(img, rec) != plan.SideHere
+	return rec != nil && rec.Link == link && stored.SideOf(img, rec) != apps.SideHere
 }
 
 // HidesEpochs reports whether consumers get a topic without leader epochs.
@@ -291,7 +290,7 @@ func (ls *Links) Confirms(transactionalID string) bool {
 // ClientStatus is what one link does for clients on this broker.
 type ClientStatus struct {
 	Link      string
-	Side      plan.Side
+	Side      apps.Side
 	Bootstrap *clients.Status // nil if the link has no bootstrap address
 	// Forwards says that the link forwards. Forwarded then counts batches.
 	Forwards  bool
@@ -322,7 +321,7 @@ func (e *execution) staying(img *meta.Image, names []string) []Coded {
 	if e.stops() && set.Moves() && img.Restore.Waits(e.link.ID) {
 		return []Coded{{string(mirror.ClientsStay), "Clients are not sent here: " + meta.RestoreWaits + "."}}
 	}
-	if !e.stops() || !set.Moves() || clients.SideOf(e.link) != plan.SideSource {
+	if !e.stops() || !set.Moves() || clients.SideOf(e.link) != apps.SideSource {
 		return nil
 	}
 	if _, err := clients.ListenerFor(e.link, e.ls.env.Listeners()); err != nil {
@@ -334,7 +333,7 @@ func (e *execution) staying(img *meta.Image, names []string) []Coded {
 	}
 	left := slices.DeleteFunc(stored.Mirrors(img, e.link.ID), func(m stored.Mirror) bool {
 		_, named := slices.BinarySearch(names, m.Topic.Name)
-		return named || stored.SideOf(img, m.Rec) != plan.SideSource
+		return named || stored.SideOf(img, m.Rec) != apps.SideSource
 	})
 	if len(left) == 0 {
 		return nil

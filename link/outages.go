@@ -7,7 +7,8 @@ import (
 	"strings"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/outage"
 	"github.com/hawserio/hawser/meta"
@@ -60,7 +61,7 @@ func (r *runner) rewindAndRecord(ctx context.Context, stopping []stored.Mirror) 
 }
 
 // ResumeSync lets ACL sync and auto-mirroring follow the source again after a failover. It returns the changes of ACLs that follow.
-func (ls *Links) ResumeSync(ctx context.Context, link string, validateOnly bool) ([]plan.ACLChange, error) {
+func (ls *Links) ResumeSync(ctx context.Context, link string, validateOnly bool) ([]aclplan.ACLChange, error) {
 	img, rec, err := ls.named(link)
 	if err != nil || outage.FollowsSource(img, rec.ID) {
 		return nil, err
@@ -89,7 +90,7 @@ func (ls *Links) ResumeSync(ctx context.Context, link string, validateOnly bool)
 }
 
 // Originals implements push.Link.
-func (l procedureLink) Originals(ctx context.Context, topics []*meta.Topic) map[kafka.TopicID]plan.Target {
+func (l procedureLink) Originals(ctx context.Context, topics []*meta.Topic) map[kafka.TopicID]pushplan.Target {
 	ctx, cancel := context.WithTimeout(ctx, checkMax)
 	defer cancel()
 	img, byLink := l.runner.ls.env.Metadata.Image(), map[*runner]map[string]*meta.Mirror{}
@@ -102,7 +103,7 @@ func (l procedureLink) Originals(ctx context.Context, topics []*meta.Topic) map[
 			byLink[r][m.SourceTopic] = m
 		}
 	}
-	originals := map[kafka.TopicID]plan.Target{}
+	originals := map[kafka.TopicID]pushplan.Target{}
 	for r, mirrors := range byLink {
 		if r == nil || !r.remote.Reachable() {
 			continue

@@ -16,7 +16,6 @@ import (
 	"github.com/hawserio/hawser/link/remote/fetcher"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/apps"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -54,7 +53,7 @@ type Env struct {
 	// open reverse connections.
 	Local func(name, protocol string) (Listener, error)
 	// Listeners returns this broker's listeners once they are open. Serve has one of them serve a connection to a bootstrap address, and close it.
-	Listeners func() []plan.Listener
+	Listeners func() []apps.Listener
 	Serve     func(listener string, conn net.Conn) error
 	// Limits says which files of this machine the configs of a link may name; nil for all. Dial must enforce it too.
 	Limits *source.Limits
@@ -105,7 +104,7 @@ func (env Env) filled() Env {
 		}
 	}
 	if env.Listeners == nil {
-		env.Listeners = func() []plan.Listener { return nil }
+		env.Listeners = func() []apps.Listener { return nil }
 	}
 	if env.Logger == nil {
 		env.Logger = slog.New(slog.DiscardHandler)

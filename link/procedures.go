@@ -11,7 +11,7 @@ import (
 	"github.com/hawserio/hawser/link/mirroring/recopy"
 	"github.com/hawserio/hawser/link/mirroring/task"
 	"github.com/hawserio/hawser/link/remote/fetcher"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/failover"
 	"github.com/hawserio/hawser/link/switchover/push"
@@ -106,16 +106,16 @@ func (l procedureLink) Share(copying bool) {
 // notes has the problems that block topics, as they are shown to users.
 type notes struct {
 	mu       sync.Mutex // guards the fields below
-	problems map[kafka.TopicID][]plan.Problem
+	problems map[kafka.TopicID][]mirror.Problem
 	uncopied map[kafka.TopicID]string // why topics that may lack deletions are not copied again
 }
 
 func newNotes() notes {
-	return notes{problems: map[kafka.TopicID][]plan.Problem{}, uncopied: map[kafka.TopicID]string{}}
+	return notes{problems: map[kafka.TopicID][]mirror.Problem{}, uncopied: map[kafka.TopicID]string{}}
 }
 
 // Note replaces what was noted of a topic.
-func (n *notes) Note(topic kafka.TopicID, problems []plan.Problem) {
+func (n *notes) Note(topic kafka.TopicID, problems []mirror.Problem) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if len(problems) == 0 {
@@ -126,7 +126,7 @@ func (n *notes) Note(topic kafka.TopicID, problems []plan.Problem) {
 }
 
 // Noted returns what was noted of a topic.
-func (n *notes) Noted(topic kafka.TopicID) []plan.Problem {
+func (n *notes) Noted(topic kafka.TopicID) []mirror.Problem {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.problems[topic]

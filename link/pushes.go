@@ -16,7 +16,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/obstacle"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/state/switching"
 	"github.com/hawserio/hawser/link/switchover/explain"
@@ -96,11 +96,11 @@ func (ls *Links) checkPush(link *meta.Link, cmd push.Command) error {
 	case settings.ConnectionOf(link.Configs) == protocol.Inbound && settings.Bidirectional(link) || settings.ModeOf(link.Configs) == protocol.Source:
 		return badRequest("Cluster link '%s' opens no connections to a source, so it cannot fail back. Use truncate-and-restore on a "+
 			"BIDIRECTIONAL link.", link.Name)
-	case cmd.Prepare && (cmd.Verb != push.Failback || cmd.Method == plan.DiscardWrites):
+	case cmd.Prepare && (cmd.Verb != push.Failback || cmd.Method == pushplan.DiscardWrites):
 		return badRequest("Only a failback that writes records can be prepared.")
-	case cmd.LiveWins && (cmd.Verb != push.Failback || cmd.Method == plan.DiscardWrites):
+	case cmd.LiveWins && (cmd.Verb != push.Failback || cmd.Method == pushplan.DiscardWrites):
 		return badRequest("Only a failback that writes records can let the values of this cluster win.")
-	case cmd.Verb == push.Create && cmd.Method != "" && cmd.Method != plan.TranslateOffsets:
+	case cmd.Verb == push.Create && cmd.Method != "" && cmd.Method != pushplan.TranslateOffsets:
 		return badRequest("A push cannot use the method %s.", cmd.Method)
 	}
 	return ls.checkCredentials(link, cmd.Configs)
@@ -154,7 +154,7 @@ func pushable(img *meta.Image, link *meta.Link, verb push.Verb) func(*regexp.Reg
 // candidates is pushable. A pattern that discards the writes of a link's failover spares the topics that had moved before.
 func candidates(img *meta.Image, link *meta.Link, cmd push.Command) func(*regexp.Regexp) []string {
 	all := pushable(img, link, cmd.Verb)
-	if cmd.Method != plan.DiscardWrites || !stored.StepOf(img, link.ID).Open() {
+	if cmd.Method != pushplan.DiscardWrites || !stored.StepOf(img, link.ID).Open() {
 		return all
 	}
 	acknowledged := settings.Acknowledged(link)
@@ -246,7 +246,7 @@ func (r *runner) showFailback(img *meta.Image, m stored.Mirror, info *MirrorInfo
 	if stored.FailingBack(img, m.Topic.ID) {
 		info.Status, info.StateMs = mirror.PendingMirror.String(), rec.StageMs
 	}
-	for _, p := range []plan.Problem{r.pushes.Problem(rec), {Code: rec.Error, Text: rec.ErrorText}} {
+	for _, p := range []mirror.Problem{r.pushes.Problem(rec), {Code: rec.Error, Text: rec.ErrorText}} {
 		if p.Code != "" {
 			info.TransitionErrors = append(info.TransitionErrors, Coded{p.Code, "failback: " + p.Text})
 		}

@@ -14,7 +14,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/mirroring/task"
 	"github.com/hawserio/hawser/link/remote/settings"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -25,7 +25,7 @@ func (r *rig) hasRates(rates map[string]float64) {
 		r.source.SetQuota(entity, "producer_byte_rate", rates[entity.User])
 	}
 	for user, n := range rates {
-		r.source.SetQuota(plan.QuotaEntity{User: user}, "producer_byte_rate", n)
+		r.source.SetQuota(aclplan.QuotaEntity{User: user}, "producer_byte_rate", n)
 	}
 }
 

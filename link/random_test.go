@@ -12,8 +12,8 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/fetchplan"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -38,7 +38,7 @@ func randomLife(t *testing.T, random *rand.Rand) {
 	}
 	pick := func() string { return topics[random.IntN(len(topics))] }
 	verbs := []Verb{Pause, Resume, Resume, Promote, Failover}
-	faults := []plan.Fault{plan.SourceUnreachable, plan.SourceDenied, plan.TopicMissing, plan.CorruptBatch, plan.OldFormat}
+	faults := []fetchplan.Fault{fetchplan.SourceUnreachable, fetchplan.SourceDenied, fetchplan.TopicMissing, fetchplan.CorruptBatch, fetchplan.OldFormat}
 	away := &source.Error{Class: source.Refused, Err: errors.New("refused")}
 	locked := &source.Error{Class: source.Auth, Err: errors.New("bad password")}
 	for range 120 {

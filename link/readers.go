@@ -13,8 +13,10 @@ import (
 	"github.com/hawserio/hawser/link/check/readiness"
 	"github.com/hawserio/hawser/link/mirroring/task"
 	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
+	"github.com/hawserio/hawser/link/state/promoteplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -31,7 +33,7 @@ func (w readerWarnings) about(topic string, code mirror.Reason, names []string, 
 	}
 }
 
-func (w readerWarnings) aboutGaps(code mirror.Reason, gaps []plan.GroupGap, format string) {
+func (w readerWarnings) aboutGaps(code mirror.Reason, gaps []offsetplan.GroupGap, format string) {
 	byTopic := map[string][]string{}
 	for _, gap := range gaps {
 		byTopic[gap.Topic] = append(byTopic[gap.Topic], fmt.Sprintf("%s (%d offsets)", gap.Group, gap.Offsets))
@@ -42,7 +44,7 @@ func (w readerWarnings) aboutGaps(code mirror.Reason, gaps []plan.GroupGap, form
 }
 
 // aboutDifferences says what applications would not find as it is on the source.
-func (w readerWarnings) aboutDifferences(d plan.Differences) {
+func (w readerWarnings) aboutDifferences(d promoteplan.Differences) {
 	w.aboutGaps(mirror.UnreadNotMirrored, d.Unread, "These groups have not read records from before the start of the mirror topic, and would skip "+
 		"them here: %s. Let them catch up on the source first.")
 	gone, configs := map[string][]string{}, map[string][]string{}
@@ -66,7 +68,7 @@ func (w readerWarnings) aboutDifferences(d plan.Differences) {
 		w.about(topic, mirror.DiffersFromSource, groups, "The source no longer has the offsets of these groups, so the promotion deletes them here too: %s.")
 	}
 	for topic, stay := range stayByTopic(d.Stay) {
-		w.about(topic, mirror.DiffersFromSource, plan.Differences{Stay: stay}.Removals(), "The source lacks the offsets of some groups, and may have "+
+		w.about(topic, mirror.DiffersFromSource, promoteplan.Differences{Stay: stay}.Removals(), "The source lacks the offsets of some groups, and may have "+
 			"lost them, so they stay here. If a group was deleted in order to start again, run its command: %s.")
 	}
 	for topic, texts := range configs {
@@ -80,7 +82,7 @@ func (w readerWarnings) aboutDifferences(d plan.Differences) {
 // aboutDoubts names the groups whose positions are not exact.
 func (w readerWarnings) aboutDoubts(ctx context.Context, tasks *task.Tasks) {
 	doubts, _ := tasks.Doubts(ctx) // Ahead asks the same coordinators, and has their error
-	about := func(gaps []plan.GroupGap, format string) {
+	about := func(gaps []offsetplan.GroupGap, format string) {
 		for topic, groups := range groupsByTopic(gaps) {
 			w.about(topic, mirror.DiffersFromSource, groups, format)
 		}
@@ -90,7 +92,7 @@ func (w readerWarnings) aboutDoubts(ctx context.Context, tasks *task.Tasks) {
 		"the source has lost records, and they skip newer ones: %s.")
 }
 
-func groupsByTopic(gaps []plan.GroupGap) map[string][]string {
+func groupsByTopic(gaps []offsetplan.GroupGap) map[string][]string {
 	byTopic := map[string][]string{}
 	for _, gap := range gaps {
 		byTopic[gap.Topic] = append(byTopic[gap.Topic], gap.Group)
@@ -98,13 +100,13 @@ func groupsByTopic(gaps []plan.GroupGap) map[string][]string {
 	return byTopic
 }
 
-func stayByTopic(stay map[string][]plan.Commit) map[string]map[string][]plan.Commit {
-	byTopic := map[string]map[string][]plan.Commit{}
+func stayByTopic(stay map[string][]offsetplan.Commit) map[string]map[string][]offsetplan.Commit {
+	byTopic := map[string]map[string][]offsetplan.Commit{}
 	for group, commits := range stay {
 		for _, c := range commits {
 			topic := c.TopicPartition.Topic
 			if byTopic[topic] == nil {
-				byTopic[topic] = map[string][]plan.Commit{}
+				byTopic[topic] = map[string][]offsetplan.Commit{}
 			}
 			byTopic[topic][group] = append(byTopic[topic][group], c)
 		}
@@ -194,7 +196,7 @@ func (e *execution) warnOfPromotion(ctx context.Context, r *runner, list []store
 
 // warnOfDenies is for a move. A DENY that has only stopped the producers on the source would stop them on the target too.
 func (e *execution) warnOfDenies(list []stored.Mirror, w readerWarnings) {
-	var denies []plan.ACL
+	var denies []aclplan.ACL
 	for _, a := range e.ls.env.Metadata.Image().ACLs {
 		if a.Link == e.link.ID && stored.PlanACL(a).Denies() {
 			denies = append(denies, stored.PlanACL(a))
@@ -202,7 +204,7 @@ func (e *execution) warnOfDenies(list []stored.Mirror, w readerWarnings) {
 	}
 	for _, m := range list {
 		var texts []string
-		for _, a := range plan.DeniesFor(denies, m.Topic.Name) {
+		for _, a := range aclplan.DeniesFor(denies, m.Topic.Name) {
 			texts = append(texts, a.String())
 		}
 		slices.Sort(texts)

@@ -11,8 +11,8 @@ import (
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/mirroring/recopy"
 	"github.com/hawserio/hawser/link/remote/fetcher"
+	"github.com/hawserio/hawser/link/state/fetchplan"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -75,7 +75,7 @@ func (ls *Links) report(asked ReportAsked) Report {
 				}
 				if said.Fault == "" && m.State.Fetches() && (health.State == mirror.LinkUnavailable || health.State == mirror.LinkFailed) {
 					// The coordinator may reach the source although this broker does not.
-					said.Status.Fault, said.Status.Since = plan.SourceUnreachable, health.Since
+					said.Status.Fault, said.Status.Since = fetchplan.SourceUnreachable, health.Since
 					said.Fault = fmt.Sprintf("broker %d: %s", ls.env.Cluster.Self(), health.Problem.Text)
 				}
 				said.Uncopied = r.notes.explained(m.Topic.ID)

@@ -6,7 +6,7 @@ import (
 	"github.com/hawserio/hawser/commitlog/retain"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/settings"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/configplan"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
 )
@@ -22,7 +22,7 @@ func SourceRetains(img *meta.Image, topic kafka.TopicID) bool {
 	if rec == nil || img.Links[rec.Link] == nil {
 		return true
 	}
-	return plan.FollowsLogStart(settings.SyncedConfigs(img.Links[rec.Link]))
+	return configplan.FollowsLogStart(settings.SyncedConfigs(img.Links[rec.Link]))
 }
 
 // GapMax returns up to which size the gaps of a topic are sized. A failover that names another gap than the link gets exactly that one.

@@ -19,7 +19,8 @@ import (
 	"github.com/hawserio/hawser/link/remote/fetcher"
 	"github.com/hawserio/hawser/link/remote/protocol"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/fetchplan"
 	"github.com/hawserio/hawser/test/stubtest"
 )
 
@@ -63,8 +64,8 @@ func newRigSource(t testing.TB) *rigSource {
 }
 
 // topicACL applies to the user of the link.
-func topicACL(permission, operation, topic string) plan.ACL {
-	return plan.ACL{ResourceType: "TOPIC", PatternType: "LITERAL", Resource: topic, Principal: "User:ANONYMOUS", Host: "*", Operation: operation, Permission: permission}
+func topicACL(permission, operation, topic string) aclplan.ACL {
+	return aclplan.ACL{ResourceType: "TOPIC", PatternType: "LITERAL", Resource: topic, Principal: "User:ANONYMOUS", Host: "*", Operation: operation, Permission: permission}
 }
 
 // change changes the source under its lock. With another ID or an error, its connections end.
@@ -255,7 +256,7 @@ func (p *fakePool) Status(tp kafka.TopicPartition) fetcher.Status {
 }
 
 // fault makes a partition faulty since a time.
-func (p *fakePool) fault(topic string, n int32, f plan.Fault, since time.Time) {
+func (p *fakePool) fault(topic string, n int32, f fetchplan.Fault, since time.Time) {
 	tp := kafka.TopicPartition{Topic: topic, Partition: n}
 	p.mu.Lock()
 	p.status[tp] = fetcher.Status{Fault: f, Err: fmt.Errorf("scripted %s", f), Since: since, LagRecords: -1, LastFetched: -1}

@@ -19,8 +19,8 @@ import (
 	"github.com/hawserio/hawser/link/remote/fetcher"
 	"github.com/hawserio/hawser/link/remote/protocol"
 	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/failover"
 	"github.com/hawserio/hawser/meta"
@@ -266,8 +266,8 @@ func TestAutoCreate(t *testing.T) {
 func TestACLsAreCopiedAndMarkedAsTheLinks(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t)
-		acl := func(principal string) plan.ACL {
-			return plan.ACL{ResourceType: "TOPIC", PatternType: "LITERAL", Resource: "t", Principal: principal, Host: "*", Operation: "READ", Permission: "ALLOW"}
+		acl := func(principal string) aclplan.ACL {
+			return aclplan.ACL{ResourceType: "TOPIC", PatternType: "LITERAL", Resource: "t", Principal: principal, Host: "*", Operation: "READ", Permission: "ALLOW"}
 		}
 		r.source.Grant(acl("User:a"), acl("User:b"))
 		local := &meta.ACL{ResourceType: "TOPIC", PatternType: "LITERAL", Resource: "t", Principal: "User:local", Host: "*", Operation: "READ", Permission: "ALLOW"}
@@ -305,9 +305,9 @@ func TestACLsThatAreCopiedBothWaysCanBeRemoved(t *testing.T) {
 		t.Run(mode, func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
 				a, b := newPair(t)
-				shown := func(r *rig) (list []plan.ACL) {
+				shown := func(r *rig) (list []aclplan.ACL) {
 					for _, one := range r.meta.Image().ACLs {
-						list = append(list, plan.ACL{ResourceType: one.ResourceType, PatternType: one.PatternType, Resource: one.Resource,
+						list = append(list, aclplan.ACL{ResourceType: one.ResourceType, PatternType: one.PatternType, Resource: one.Resource,
 							Principal: one.Principal, Host: one.Host, Operation: one.Operation, Permission: one.Permission})
 					}
 					return list

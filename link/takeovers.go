@@ -9,7 +9,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/roleplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/explain"
 	"github.com/hawserio/hawser/meta"
@@ -23,11 +23,11 @@ func (e *execution) guardRestores(ctx context.Context, img *meta.Image) {
 		return
 	}
 	pairs, _ := r.roles.Takeovers(ctx) // after an error, they say that they are unknown
-	doubtful := map[kafka.TopicID]plan.Takeover{}
+	doubtful := map[kafka.TopicID]roleplan.Takeover{}
 	var total int64
 	for id, found := range e.restores {
 		pair, related := pairs[img.Topics[id].Name]
-		begun := img.Mirrors[id] != nil && stored.NewMirror(img.Mirrors[id], nil).State.Live() && pair.Last == plan.TakeoverUnknown
+		begun := img.Mirrors[id] != nil && stored.NewMirror(img.Mirrors[id], nil).State.Live() && pair.Last == roleplan.TakeoverUnknown
 		if related && !begun && pair.Last.NeedsConfirmation(found.Removed()) {
 			doubtful[id] = pair.Last
 			total += found.Removed()
@@ -46,7 +46,7 @@ func (e *execution) guardRestores(ctx context.Context, img *meta.Image) {
 }
 
 // Takeovers implements protect.Mirrors.
-func (w linkMirrors) Takeovers(ctx context.Context) (map[string]plan.Pair, error) {
+func (w linkMirrors) Takeovers(ctx context.Context) (map[string]roleplan.Pair, error) {
 	return w.roles.Takeovers(ctx)
 }
 

@@ -16,7 +16,8 @@ import (
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/moveplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -100,19 +101,19 @@ func (l pushingLink) CaughtUpOnceOver(ctx context.Context, link kafka.TopicID, m
 // Site implements leaders.Site.
 func (r *runner) Site() (*local.Broker, kafka.TopicID) { return r.ls.broker, r.id }
 
-var targetStateCall = leaders.Call[*runner, leaders.None, plan.TargetState]{Name: "push.target-state",
-	Here: func(ctx context.Context, r *runner, _ leaders.None) (plan.TargetState, error) {
+var targetStateCall = leaders.Call[*runner, leaders.None, moveplan.TargetState]{Name: "push.target-state",
+	Here: func(ctx context.Context, r *runner, _ leaders.None) (moveplan.TargetState, error) {
 		r.pushes.AwaitInspections(ctx)
 		return r.pushes.TargetState(r.ls.env.Metadata.Image()), nil
 	}}
 
 // targetState asks the coordinator of the link's target. It returns nil if the link has none.
-func (r *runner) targetState(ctx context.Context) *plan.TargetState {
+func (r *runner) targetState(ctx context.Context) *moveplan.TargetState {
 	img := r.ls.env.Metadata.Image()
 	if stored.TargetName(img.Links[r.id]) == "" {
 		return nil
 	}
-	unknown := &plan.TargetState{Problem: plan.Problem{Code: string(mirror.BrokerUnavailable), Text: "its link is starting, or moving to another broker"}}
+	unknown := &moveplan.TargetState{Problem: mirror.Problem{Code: string(mirror.BrokerUnavailable), Text: "its link is starting, or moving to another broker"}}
 	target := r.targetRunner(img)
 	if target == nil {
 		return unknown
@@ -125,7 +126,7 @@ func (r *runner) targetState(ctx context.Context) *plan.TargetState {
 	defer cancel()
 	state, err := targetStateCall.On(ctx, target, node, leaders.None{})
 	if err != nil {
-		return &plan.TargetState{Problem: errcode.Problem(errcode.Local(err))}
+		return &moveplan.TargetState{Problem: errcode.Problem(errcode.Local(err))}
 	}
 	state.Problem.Text, state.QuotaProblem.Text = phrase.AboutTarget(state.Problem.Text), phrase.AboutTarget(state.QuotaProblem.Text)
 	for name, c := range state.Topics {
@@ -136,7 +137,9 @@ func (r *runner) targetState(ctx context.Context) *plan.TargetState {
 }
 
 // TargetState implements protect.Mirrors.
-func (w linkMirrors) TargetState(ctx context.Context) *plan.TargetState { return w.targetState(ctx) }
+func (w linkMirrors) TargetState(ctx context.Context) *moveplan.TargetState {
+	return w.targetState(ctx)
+}
 
 // noteUnderway shows what the stopped topics of a move wait for.
 func (r *runner) noteUnderway(ctx context.Context) {
@@ -145,15 +148,15 @@ func (r *runner) noteUnderway(ctx context.Context) {
 	if len(underway) == 0 {
 		return
 	}
-	state := cmp.Or(r.targetState(ctx), &plan.TargetState{})
+	state := cmp.Or(r.targetState(ctx), &moveplan.TargetState{})
 	for _, m := range underway {
-		problem := plan.Problem{Code: string(mirror.LagNotZero), Text: "the topic is opening on the target"}
+		problem := mirror.Problem{Code: string(mirror.LagNotZero), Text: "the topic is opening on the target"}
 		if stored.MayOpenHere(img, m.Rec) {
-			problem = plan.Problem{Code: string(mirror.InvalidRequest), Text: stored.WhereMoved(img, m.Rec)}
+			problem = mirror.Problem{Code: string(mirror.InvalidRequest), Text: stored.WhereMoved(img, m.Rec)}
 		} else if cmp.Or(state.Problem, state.Topics[m.Topic.Name].Problem).Code != "" {
 			problem = state.Obstacle(m.Topic.Name)
 		}
-		r.notes.Note(m.Topic.ID, []plan.Problem{problem})
+		r.notes.Note(m.Topic.ID, []mirror.Problem{problem})
 	}
 }
 
@@ -182,14 +185,14 @@ func (e *execution) checkMove() error {
 }
 
 // askTarget asks only a broker of this cluster, so a failover does not wait for the target.
-func (e *execution) askTarget(ctx context.Context) *plan.TargetState {
+func (e *execution) askTarget(ctx context.Context) *moveplan.TargetState {
 	if r := e.ls.runner(e.link.ID); r != nil && e.stops() {
 		return r.targetState(ctx)
 	}
 	return nil
 }
 
-func (e *execution) showTarget(m stored.Mirror, out *Outcome, target *plan.TargetState) {
+func (e *execution) showTarget(m stored.Mirror, out *Outcome, target *moveplan.TargetState) {
 	if target != nil && m.State.Live() && e.cmd.ValidateOnly {
 		problem := target.Obstacle(m.Topic.Name)
 		isAccepted := problem.Code == string(mirror.DiffersFromSource) && e.event != mirror.PromoteAsked
@@ -304,7 +307,7 @@ func (d deletion) leaveTarget(ctx context.Context, force bool) error {
 	}
 	var filled []string
 	for _, p := range stored.PushesOver(d.ls.env.Metadata.Image(), target.ID) {
-		if stored.StageOf(p) == plan.Canceling && p.Merged().Declared && stored.FillStep(p).MayShow() {
+		if stored.StageOf(p) == pushplan.Canceling && p.Merged().Declared && stored.FillStep(p).MayShow() {
 			filled = append(filled, p.Target.Name)
 		}
 	}

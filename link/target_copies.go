@@ -7,8 +7,9 @@ import (
 	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/moveplan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/link/switchover/failover"
 	"github.com/hawserio/hawser/link/switchover/push"
 	"github.com/hawserio/hawser/meta"
@@ -35,7 +36,7 @@ func (ls *Links) stopLeft(ctx context.Context, target *meta.Link, cmd push.Comma
 }
 
 // acceptedDifferences names what a failover opens on the target, and a promotion would wait for (rule F25).
-func (e *execution) acceptedDifferences(m stored.Mirror, target *plan.TargetState) (list []Coded) {
+func (e *execution) acceptedDifferences(m stored.Mirror, target *moveplan.TargetState) (list []Coded) {
 	if target == nil || e.event == mirror.PromoteAsked {
 		return nil
 	}
@@ -48,14 +49,14 @@ func (e *execution) acceptedDifferences(m stored.Mirror, target *plan.TargetStat
 // checkHistory keeps topics from moving to a target if their mirror topics have deleted records that the source keeps.
 func (r *runner) checkHistory(ctx context.Context, list []*failover.Promotion) {
 	mirrors := slices.DeleteFunc(failover.Mirrors(list), func(m stored.Mirror) bool {
-		return plan.Acknowledges(r.remote.Settings().Acknowledged, plan.RecordsNotCopied, m.Topic.Name)
+		return topicplan.Acknowledges(r.remote.Settings().Acknowledged, moveplan.RecordsNotCopied, m.Topic.Name)
 	})
 	later := r.partitions.LaterStarts(ctx, mirrors)
 	lacking, err := r.tasks.NotCopied(ctx, mirrors, later)
 	for _, p := range list {
 		_, isLater := later[p.Mirror.Topic.ID]
 		if _, lacks := lacking[p.Mirror.Topic.Name]; lacks {
-			p.Facts.Target = plan.Problem{Code: string(mirror.DiffersFromSource), Text: "the mirror topic lacks records that the source keeps. '" +
+			p.Facts.Target = mirror.Problem{Code: string(mirror.DiffersFromSource), Text: "the mirror topic lacks records that the source keeps. '" +
 				shellword.Command("hawser link check", r.name) + "' has the remedies"}
 		} else if isLater && err != nil {
 			p.Facts.Target = errcode.Problem(err)

@@ -9,7 +9,8 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
+	"github.com/hawserio/hawser/link/state/promoteplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/carry"
 	"github.com/hawserio/hawser/meta"
@@ -18,13 +19,13 @@ import (
 // remarksShown is how many groups of a topic get their commands in a warning.
 const remarksShown = 5
 
-var heardCall = leaders.Call[*runner, []kafka.TopicID, map[kafka.TopicID][]plan.GroupPosition]{Name: "groups.heard",
-	Here: func(_ context.Context, r *runner, topics []kafka.TopicID) (map[kafka.TopicID][]plan.GroupPosition, error) {
+var heardCall = leaders.Call[*runner, []kafka.TopicID, map[kafka.TopicID][]offsetplan.GroupPosition]{Name: "groups.heard",
+	Here: func(_ context.Context, r *runner, topics []kafka.TopicID) (map[kafka.TopicID][]offsetplan.GroupPosition, error) {
 		return r.tasks.Heard(topics), nil
 	}}
 
 // Heard implements push.Link. It asks the coordinator of the migration.
-func (l pushingLink) Heard(ctx context.Context, topics []kafka.TopicID) (map[kafka.TopicID][]plan.GroupPosition, error) {
+func (l pushingLink) Heard(ctx context.Context, topics []kafka.TopicID) (map[kafka.TopicID][]offsetplan.GroupPosition, error) {
 	ls := l.runner.ls
 	move := stored.MoveOver(ls.env.Metadata.Image(), l.runner.id)
 	if move == nil {
@@ -48,7 +49,7 @@ func (l pushingLink) Heard(ctx context.Context, topics []kafka.TopicID) (map[kaf
 }
 
 // compareGroups adds to some readers what the target has of them, if the link has one.
-func (r *runner) compareGroups(ctx context.Context, mirrors []stored.Mirror, readers map[string]plan.Readers) error {
+func (r *runner) compareGroups(ctx context.Context, mirrors []stored.Mirror, readers map[string]promoteplan.Readers) error {
 	if target := r.targetRunner(r.ls.env.Metadata.Image()); target != nil {
 		return target.pushes.CompareGroups(ctx, mirrors, readers)
 	}
@@ -56,12 +57,12 @@ func (r *runner) compareGroups(ctx context.Context, mirrors []stored.Mirror, rea
 }
 
 // warnOfTargetGroups names the groups that would not continue on the target where they are on the source.
-func (e *execution) warnOfTargetGroups(ctx context.Context, r *runner, list []stored.Mirror, readers map[string]plan.Readers, w readerWarnings) {
+func (e *execution) warnOfTargetGroups(ctx context.Context, r *runner, list []stored.Mirror, readers map[string]promoteplan.Readers, w readerWarnings) {
 	err := r.compareGroups(ctx, list, readers)
 	address := e.ls.clusters(e.link).Target.Address
 	for topic, found := range readers {
-		t := plan.MovingTopic{Link: e.link.Name, Name: topic, Address: address}
-		warn := func(code mirror.Reason, remarks []plan.Remark) {
+		t := promoteplan.MovingTopic{Link: e.link.Name, Name: topic, Address: address}
+		warn := func(code mirror.Reason, remarks []promoteplan.Remark) {
 			var others []string
 			for i, one := range remarks {
 				if i < remarksShown {

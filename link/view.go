@@ -9,8 +9,8 @@ import (
 	"github.com/hawserio/hawser/link/mirroring/progress"
 	"github.com/hawserio/hawser/link/mirroring/recopy"
 	"github.com/hawserio/hawser/link/remote/fetcher"
+	"github.com/hawserio/hawser/link/state/fetchplan"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -18,7 +18,7 @@ import (
 // view is all that is known of one mirror topic at one moment.
 type view struct {
 	health   connection.Health
-	judged   plan.Judged
+	judged   fetchplan.Judged
 	writing  bool // every partition of a mirror topic that is stopping accepts writes already, and that is about to be stored
 	parts    []partView
 	uncopied string // why it is not copied again
@@ -29,7 +29,7 @@ type partView struct {
 	open   bool // it accepts writes
 	recopy *recopy.Progress
 	part   mirror.Part
-	fault  plan.Judged
+	fault  fetchplan.Judged
 
 	elsewhere bool   // another broker leads it
 	missing   string // why nothing is known of it
@@ -66,31 +66,31 @@ func (r *runner) view(img *meta.Image, m stored.Mirror, h *heard) view {
 		v.health.Since = r.partitions.LastCaughtUp() // from before the broker started. It is at most a few seconds before the failure
 	}
 	now, limits := r.ls.env.Now(), r.partitions.Limits()
-	var faults []plan.PartitionFault
+	var faults []fetchplan.PartitionFault
 	v.parts = r.partViews(img, m, h)
 	for p := range v.parts {
 		one := &v.parts[p]
-		if one.status.Fault != plan.NoFault {
+		if one.status.Fault != fetchplan.NoFault {
 			f := progress.PartitionFault(int32(p), one.status)
-			one.fault = plan.JudgeFault(f, now, limits)
+			one.fault = fetchplan.JudgeFault(f, now, limits)
 			faults = append(faults, f)
 		}
 		v.writing, v.uncopied = v.writing && one.open, cmp.Or(v.uncopied, one.uncopied)
 		one.part = mirror.Observe(mirror.PartFacts{
 			Topic: m.State, Halted: m.Rec.Paused || v.health.State == mirror.LinkPaused,
 			Open:  one.open,
-			Fault: one.status.Fault != plan.NoFault || v.health.State == mirror.LinkFailed || v.health.State == mirror.LinkUnavailable,
-			Final: one.fault.Judgement == plan.Fail, Contacted: !one.status.LastContact.IsZero(), Lag: one.status.LagRecords,
+			Fault: one.status.Fault != fetchplan.NoFault || v.health.State == mirror.LinkFailed || v.health.State == mirror.LinkUnavailable,
+			Final: one.fault.Judgement == fetchplan.Fail, Contacted: !one.status.LastContact.IsZero(), Lag: one.status.LagRecords,
 		})
 	}
-	v.judged = plan.JudgeFaults(faults, now, limits)
+	v.judged = fetchplan.JudgeFaults(faults, now, limits)
 	return v
 }
 
 // status is what is shown as mirror_status.
 func (v view) status(s mirror.State) string {
 	source := mirror.SourceReachable
-	if v.judged.Judgement == plan.Unavailable {
+	if v.judged.Judgement == fetchplan.Unavailable {
 		source = mirror.SourceUnavailable
 	}
 	return mirror.Status(s, v.health.State, source)
@@ -150,7 +150,7 @@ func (one partView) fill(l *Lag, now time.Time) {
 	s := one.status
 	l.State, l.Err = one.part.String(), cmp.Or(one.fault.Problem.Text, one.missing)
 	l.LastSourceFetch, l.SourceEnd, l.FetchedBytes, l.LastContact = s.LastFetched, s.SourceEnd, s.FetchedBytes, s.LastContact
-	if s.Fault == plan.TargetOffline {
+	if s.Fault == fetchplan.TargetOffline {
 		return // the end offset of an offline partition is unknown
 	}
 	l.CaughtUp, l.Behind, l.Traffic = s.CaughtUp, s.Behind, s.Traffic

@@ -5,8 +5,8 @@ import (
 
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/fetchplan"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 )
 
 // TestEveryWordIsInTheClosedList asks what REST, the command line and the log say for all that can be found at a source.
@@ -20,12 +20,12 @@ func TestEveryWordIsInTheClosedList(t *testing.T) {
 			t.Errorf("%s is shown as %s, which is not in the list", class, code)
 		}
 	}
-	for _, f := range []plan.Fault{
-		plan.SourceUnreachable, plan.SourceAuth, plan.SourceDenied, plan.TopicMissing, plan.TopicIDChanged, plan.PartitionsFewer,
-		plan.EpochWentBack, plan.AppendEpochBack, plan.Truncated, plan.OldFormat, plan.CorruptBatch, plan.OverlappingBatch, plan.NoProgress,
-		plan.TargetOffline, plan.TargetFull, plan.TargetFailed,
+	for _, f := range []fetchplan.Fault{
+		fetchplan.SourceUnreachable, fetchplan.SourceAuth, fetchplan.SourceDenied, fetchplan.TopicMissing, fetchplan.TopicIDChanged, fetchplan.PartitionsFewer,
+		fetchplan.EpochWentBack, fetchplan.AppendEpochBack, fetchplan.Truncated, fetchplan.OldFormat, fetchplan.CorruptBatch, fetchplan.OverlappingBatch, fetchplan.NoProgress,
+		fetchplan.TargetOffline, fetchplan.TargetFull, fetchplan.TargetFailed,
 	} {
-		if code := plan.CodeOf(f); !listed[code] || f != plan.TargetFailed && code == string(mirror.InternalError) {
+		if code := fetchplan.CodeOf(f); !listed[code] || f != fetchplan.TargetFailed && code == string(mirror.InternalError) {
 			t.Errorf("%s is shown as %s", f, code)
 		}
 	}

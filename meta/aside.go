@@ -58,7 +58,7 @@ type Temporary struct {
 type Shape struct {
 	Replicas int16             `json:"replicas"`      // 0 if unknown
 	Set      map[string]string `json:"set,omitempty"` // the configs that are set on it
-	// Inherited has the values that it gets from its brokers, as in link/state/plan.InheritedConfigs. Only a link with a target stores them.
+	// Inherited has the values that it gets from its brokers, as in link/state/moveplan.InheritedConfigs. Only a link with a target stores them.
 	Inherited map[string]string `json:"inherited,omitempty"`
 }
 

@@ -2,7 +2,7 @@ package meta
 
 import "github.com/hawserio/hawser/kafka"
 
-// CopiedOffset has the fields of link/state/plan.CopiedOffset, which explains them. Its keys are short, because a record can have thousands.
+// CopiedOffset has the fields of link/state/offsetplan.CopiedOffset, which explains them. Its keys are short, because a record can have thousands.
 type CopiedOffset struct {
 	Partition    int32          `json:"p"`
 	Offset       kafka.Offset   `json:"o"`

@@ -23,7 +23,7 @@ type Fence struct {
 	Link  kafka.TopicID `json:"link"`
 	Topic kafka.TopicID `json:"topic"` // of this cluster
 	Name  string        `json:"name"`  // of the topic on the source
-	State string        `json:"state"` // a link/state/plan.FenceState
+	State string        `json:"state"` // a link/state/aclplan.FenceState
 	// Login names the secret of the link that has the command's own credentials. Empty: those of the link are used.
 	Login  string `json:"login,omitempty"`
 	Reader string `json:"reader,omitempty"` // the link's principal on the source; empty if unknown

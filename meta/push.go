@@ -26,10 +26,10 @@ type Push struct {
 	// Run is new for each command that begins a push. Steps of an earlier run are refused.
 	Run      kafka.TopicID `json:"run"`
 	Failback bool          `json:"failback,omitempty"`
-	Stage    string        `json:"stage"`    // a link/state/plan.Stage
+	Stage    string        `json:"stage"`    // a link/state/pushplan.Stage
 	StageMs  int64         `json:"stage_ms"` // Unix ms at which Stage was stored
 	SinceMs  int64         `json:"since_ms"` // Unix ms at which the run began
-	Method   string        `json:"method"`   // a link/state/plan.Method
+	Method   string        `json:"method"`   // a link/state/pushplan.Method
 	// Finish is set once the push is to end when it has caught up. Until then, it keeps copying.
 	Finish bool `json:"finish,omitempty"`
 	// Forget removes the record when the push has been canceled. Stop fails the topic over as soon as it is a mirror topic again.
@@ -157,13 +157,13 @@ type PushMerge struct {
 
 // PushFill says which offsets of a compacted topic get fillers, and how far their removal is (rule F12).
 type PushFill struct {
-	Step  string     `json:"step"` // a link/state/plan.FillStep
+	Step  string     `json:"step"` // a link/state/pushplan.FillStep
 	Parts []FillPart `json:"parts,omitempty"`
 	// Saves is the bytes of the markers that the fillers replace, if a move needs an acknowledgement for so many (rule F30).
 	Saves int64 `json:"saves,omitempty"`
 }
 
-// FillPart is one partition of a PushFill. It has the fields of link/state/plan.FillPart, which explains them.
+// FillPart is one partition of a PushFill. It has the fields of link/state/pushplan.FillPart, which explains them.
 type FillPart struct {
 	To     kafka.Offset `json:"to,omitempty"`
 	Rolled kafka.Offset `json:"rolled,omitempty"`
@@ -223,7 +223,7 @@ type PushCommit struct {
 	Metadata  string       `json:"metadata,omitempty"`
 }
 
-// PushPart is one partition of a push. It has the fields of link/state/plan.PushPart, which explains them.
+// PushPart is one partition of a push. It has the fields of link/state/pushplan.PushPart, which explains them.
 type PushPart struct {
 	Kept        kafka.Offset `json:"kept"`
 	Floor       kafka.Offset `json:"floor"`

@@ -255,7 +255,7 @@ type Link struct {
 	PushedQuotas []PushedQuota `json:"pushed_quotas,omitempty"`
 	// CreatedWith is the migration whose creation has created this link as its target. They are deleted together.
 	CreatedWith kafka.TopicID `json:"created_with,omitzero"`
-	// Clients is the link/state/plan.Side that clients were last sent to. It is empty if the link has never moved clients.
+	// Clients is the link/state/apps.Side that clients were last sent to. It is empty if the link has never moved clients.
 	Clients string `json:"clients,omitempty"`
 	// Rehearsals are the clones that read its mirror topics. RehearsedMs is when the last one ended with a report, in Unix ms, or 0.
 	Rehearsals  []Rehearsal `json:"rehearsals,omitempty"`
@@ -308,7 +308,7 @@ type Mirror struct {
 	// may not have heard of it yet (rule R1). The last of each link, at most CompletedMax.
 	Completed []Completed `json:"completed,omitempty"`
 	// Ended are the last reversals of each side that a failover of this topic ended. The other side may not have heard of it yet and ask to freeze the
-	// topic again. See link/state/plan.WithEnded.
+	// topic again. See link/state/roleplan.WithEnded.
 	Ended []string `json:"ended,omitempty"`
 	// Hold is set while another cluster's topic is being restored from this one.
 	Hold *Hold `json:"pledge,omitempty"`
@@ -388,7 +388,7 @@ type Recopy struct {
 
 // RoleChange is a reversal or a restore, on either cluster. What its steps find out is stored once (rule D9).
 type RoleChange struct {
-	ID      string `json:"id"`                // link/state/plan.TurnID; also the name under which partitions are frozen
+	ID      string `json:"id"`                // link/state/roleplan.RoleChangeID; also the name under which partitions are frozen
 	Restore bool   `json:"restore,omitempty"` // else a reversal
 	Paused  bool   `json:"paused,omitempty"`  // the new mirror begins paused
 	Over    bool   `json:"over,omitempty"`    // ended without a change of roles
@@ -416,7 +416,7 @@ const CompletedMax = 8
 
 // Completed is a reversal that was completed on the mirror's side.
 type Completed struct {
-	ID     string         `json:"id"` // link/state/plan.TurnID
+	ID     string         `json:"id"` // link/state/roleplan.RoleChangeID
 	Link   kafka.TopicID  `json:"link"`
 	Paused bool           `json:"paused,omitempty"` // the old source begins paused
 	Ends   []kafka.Offset `json:"ends"`             // by partition, exclusive: the frozen ends, at which this side stopped
@@ -434,7 +434,7 @@ type RestoreCut struct {
 
 // Hold says that the topic stays as it is while topic Topic of cluster Cluster is restored from it (rule T1).
 type Hold struct {
-	ID      string        `json:"id"` // link/state/plan.TurnID
+	ID      string        `json:"id"` // link/state/roleplan.RoleChangeID
 	Topic   kafka.TopicID `json:"topic"`
 	Name    string        `json:"name"` // of that topic
 	Cluster string        `json:"cluster"`

@@ -14,7 +14,7 @@ var Switchovers = Feature{3, "failovers and failbacks of a whole link"}
 // Switchover is the failover of a whole link, and its failback. It stays until the next failover, for its report.
 type Switchover struct {
 	Link   kafka.TopicID `json:"link"`
-	Step   string        `json:"step"`    // a link/state/plan.Step
+	Step   string        `json:"step"`    // a link/state/pushplan.Step
 	StepMs int64         `json:"step_ms"` // Unix ms at which Step was stored
 
 	// FailoverMs is the Unix time in ms of the command. It is 0 if commands for single topics have failed the link over.

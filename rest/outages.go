@@ -4,13 +4,13 @@ import (
 	"context"
 	"net/http"
 
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/rest/api"
 )
 
 // Outages is the outages of all links.
 type Outages interface {
-	ResumeSync(ctx context.Context, link string, validateOnly bool) ([]plan.ACLChange, error)
+	ResumeSync(ctx context.Context, link string, validateOnly bool) ([]aclplan.ACLChange, error)
 	FollowSource(ctx context.Context, link string, rq api.FollowRequest, validateOnly bool) (api.FollowPlan, error)
 }
 

@@ -6,7 +6,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/switchover/push"
 	"github.com/hawserio/hawser/rest/api"
 )
@@ -54,7 +55,7 @@ func (c *call) readPush(verb push.Verb) (cmd push.Command, err error) {
 	if err := c.body(&rq, bodyRequired); err != nil {
 		return cmd, err
 	}
-	cmd = push.Command{Verb: verb, Topics: rq.TopicNames, Pattern: rq.TopicNamePattern, Method: plan.Method(rq.Method), Prepare: rq.Prepare,
+	cmd = push.Command{Verb: verb, Topics: rq.TopicNames, Pattern: rq.TopicNamePattern, Method: pushplan.Method(rq.Method), Prepare: rq.Prepare,
 		NoLock: rq.NoLock, AcceptDifference: rq.AcceptDifference, LiveWins: rq.LiveWins, Principal: rq.Principal, Replicas: rq.ReplicationFactor}
 	c.audited.topics = slices.Clone(rq.TopicNames[:min(len(rq.TopicNames), auditedMax)])
 	if rq.TopicNamePattern != "" {
@@ -149,7 +150,7 @@ func (c *call) pushJSON(info push.Info) api.Push {
 	}
 	if f := info.Fill; f != nil {
 		out.Fill = &api.PushFill{OffsetsFilled: f.Done, OffsetsToFill: f.Total}
-		if f.TimeLeft != plan.TimeUnknown {
+		if f.TimeLeft != pushplan.TimeUnknown {
 			out.Fill.TimeLeftMs = new(f.TimeLeft.Milliseconds())
 		}
 	}
@@ -160,7 +161,7 @@ func (c *call) pushJSON(info push.Info) api.Push {
 	return out
 }
 
-func problemJSON(p plan.Problem) *api.CodedError {
+func problemJSON(p mirror.Problem) *api.CodedError {
 	if p.Code == "" {
 		return nil
 	}

@@ -3,19 +3,19 @@ package backend
 import (
 	"context"
 
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/switchover/replay"
 	"github.com/hawserio/hawser/rest/api"
 )
 
-func resumeSyncCall(b *Backend) linkCall[[]plan.ACLChange] {
-	return linkCall[[]plan.ACLChange]{b, "links.resume-sync", true, func(ctx context.Context, a linkAsked) ([]plan.ACLChange, error) {
+func resumeSyncCall(b *Backend) linkCall[[]aclplan.ACLChange] {
+	return linkCall[[]aclplan.ACLChange]{b, "links.resume-sync", true, func(ctx context.Context, a linkAsked) ([]aclplan.ACLChange, error) {
 		return b.Links.ResumeSync(ctx, a.Link, a.ValidateOnly)
 	}}
 }
 
 // ResumeSync implements rest.Outages.
-func (l *Links) ResumeSync(ctx context.Context, name string, validateOnly bool) ([]plan.ACLChange, error) {
+func (l *Links) ResumeSync(ctx context.Context, name string, validateOnly bool) ([]aclplan.ACLChange, error) {
 	return resumeSyncCall(l.b).ask(ctx, linkAsked{Link: name, ValidateOnly: validateOnly})
 }
 

@@ -2,7 +2,7 @@ package metrics
 
 import (
 	"github.com/hawserio/hawser/link"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/apps"
 )
 
 // The metrics of links that move clients or forward.
@@ -18,7 +18,7 @@ var (
 
 func collectClients(links *link.Links, text metricsText) {
 	for _, one := range links.OwnClients() {
-		if one.Side != plan.NoSide {
+		if one.Side != apps.NoSide {
 			text.add(metricClientTarget, 1, one.Link, string(one.Side))
 		}
 		if one.Bootstrap != nil {

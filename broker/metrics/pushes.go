@@ -4,7 +4,7 @@ import (
 	"strconv"
 
 	"github.com/hawserio/hawser/link"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/switchover/push"
 )
 
@@ -23,7 +23,7 @@ func collectPushes(links *link.Links, text metricsText) {
 		if p.Failback {
 			kind = "FAILBACK"
 		}
-		for _, problem := range []plan.Problem{p.Problem, p.Error} {
+		for _, problem := range []mirror.Problem{p.Problem, p.Error} {
 			if problem.Code != "" {
 				code = problem.Code
 			}

@@ -12,7 +12,7 @@ import (
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/settings"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest/api"
@@ -182,9 +182,9 @@ func discarding(img *meta.Image, link string, now time.Time) (changes []meta.Cha
 	for _, s := range img.Switchovers {
 		if meant(s.Link) && goesOn(s) {
 			next := *s
-			next.Step, next.StepMs, next.Return, next.Fence = string(plan.StepEnded), now.UnixMilli(), nil, false
-			if plan.Step(s.Step).LeftSource() {
-				next.Step = string(plan.StepHere)
+			next.Step, next.StepMs, next.Return, next.Fence = string(pushplan.StepEnded), now.UnixMilli(), nil, false
+			if pushplan.Step(s.Step).LeftSource() {
+				next.Step = string(pushplan.StepHere)
 			}
 			changes = append(changes, meta.PutSwitchover(next))
 		}

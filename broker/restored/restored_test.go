@@ -9,8 +9,9 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
+	"github.com/hawserio/hawser/link/state/apps"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/switchover/clients"
 	"github.com/hawserio/hawser/link/switchover/failover"
 	"github.com/hawserio/hawser/link/switchover/forward"
@@ -41,7 +42,7 @@ func started(t *testing.T, configs map[string]string, state mirror.State, more .
 	m, err := meta.NewMemory()
 	must(t, err)
 	for _, change := range append([]meta.Change{meta.PutRestore(&meta.Restore{AtMs: time.Now().UnixMilli()}),
-		meta.PutLink(&meta.Link{ID: linkID, Name: "l", Configs: configs, Clients: string(plan.SideSource)}),
+		meta.PutLink(&meta.Link{ID: linkID, Name: "l", Configs: configs, Clients: string(apps.SideSource)}),
 		meta.PutTopic(&meta.Topic{ID: topicID, Name: "t"}),
 		meta.PutMirror(&meta.Mirror{Topic: topicID, Link: linkID, State: state.String(), RoleChange: &meta.RoleChange{}})}, more...) {
 		must(t, m.Update(t.Context(), func(*meta.Image) ([]meta.Change, error) { return []meta.Change{change}, nil }))
@@ -74,7 +75,7 @@ func TestOnlyLinksThatActBeyondTheClusterWait(t *testing.T) {
 		}
 		courses := clients.Courses{Broker: &local.Broker{Now: time.Now}}
 		courses.Follow(img)
-		if forward.WayOf(img, topicID) == plan.WriteSource || courses.Of("A", "", "", clients.Course{}).Away || (RefuseWrite(img, topicID) != nil) != one.refuses {
+		if forward.WayOf(img, topicID) == apps.WriteSource || courses.Of("A", "", "", clients.Course{}).Away || (RefuseWrite(img, topicID) != nil) != one.refuses {
 			t.Errorf("%+v: a client is sent on, or gets %v", one, RefuseWrite(img, topicID))
 		}
 		_, err := c.Confirm(t.Context(), api.ConfirmRestoreRequest{LinkName: "l"})
@@ -86,7 +87,7 @@ func TestOnlyLinksThatActBeyondTheClusterWait(t *testing.T) {
 }
 
 func TestDiscardLeavesNothingToDoOnTheOtherCluster(t *testing.T) {
-	push := &meta.Push{Link: linkID, Topic: topicID, Failback: true, Stage: string(plan.Copying)}
+	push := &meta.Push{Link: linkID, Topic: topicID, Failback: true, Stage: string(pushplan.Copying)}
 	records := []meta.Change{meta.PutPush(push)}
 	for n := range 130 { // more than one transaction
 		records = append(records, meta.PutFence(&meta.Fence{Link: linkID, Name: fmt.Sprint(n)}))
@@ -121,10 +122,10 @@ func TestEachCauseOfDeletionIsListed(t *testing.T) {
 // noting keeps what a promotion waits for.
 type noting struct {
 	failover.PromoteLink
-	problems []plan.Problem
+	problems []mirror.Problem
 }
 
-func (n *noting) Note(_ kafka.TopicID, problems []plan.Problem) { n.problems = problems }
+func (n *noting) Note(_ kafka.TopicID, problems []mirror.Problem) { n.problems = problems }
 
 func TestARestoredPromotionWaitsForTheConfirmation(t *testing.T) {
 	c, noted := started(t, map[string]string{"produce.forward.enable": "true"}, mirror.PendingStopped), new(noting)

@@ -12,7 +12,9 @@ import (
 	"github.com/hawserio/hawser/link"
 	"github.com/hawserio/hawser/link/remote/protocol"
 	"github.com/hawserio/hawser/link/remote/settings"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/apps"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/clients"
 	"github.com/hawserio/hawser/meta"
@@ -72,7 +74,7 @@ func actionsOf(img *meta.Image, l *meta.Link) actions {
 	for _, f := range img.Fences {
 		switch {
 		case f.Link != l.ID, f.Name == meta.AllTopics:
-		case plan.FenceState(f.State) == plan.FenceLifting:
+		case aclplan.FenceState(f.State) == aclplan.FenceLifting:
 			all.add(api.WaitsFence, "lift the fence on the source", f.Name)
 		default:
 			all.add(api.WaitsFence, "deny writes on the source (fence)", f.Name)
@@ -104,7 +106,7 @@ func actionsOf(img *meta.Image, l *meta.Link) actions {
 	if settings.Forwards(l) {
 		all.add(api.WaitsForwarding, "forward writes to the source")
 	}
-	if clients.SideOf(l) == plan.SideHere {
+	if clients.SideOf(l) == apps.SideHere {
 		all.add(api.WaitsClients, "send clients to this cluster")
 	} else if settings.ClientsOf(l.Configs).Moves() {
 		all.add(api.WaitsClients, "send clients to the source")
@@ -120,13 +122,13 @@ func actionsOf(img *meta.Image, l *meta.Link) actions {
 
 // goesOn reports whether a switchover would still give commands that change the other cluster.
 func goesOn(s *meta.Switchover) bool {
-	step := plan.Step(s.Step)
-	return step.Open() && (step != plan.StepHere || s.Fence)
+	step := pushplan.Step(s.Step)
+	return step.Open() && (step != pushplan.StepHere || s.Fence)
 }
 
 // changesTarget reports whether a push still has something to do on the other cluster.
 func changesTarget(p *meta.Push) bool {
-	return !stored.StageOf(p).Ended() && stored.StageOf(p) != plan.Replacing
+	return !stored.StageOf(p).Ended() && stored.StageOf(p) != pushplan.Replacing
 }
 
 // Expiring lists the restored records that are deleted again once they are no longer kept. defaults are the broker's defaults for topics.

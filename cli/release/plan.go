@@ -7,8 +7,8 @@ import (
 	"strconv"
 
 	"github.com/hawserio/hawser/cli"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/footprint"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/switchover/undo"
 )
 
@@ -43,7 +43,7 @@ func describeRelease(r undo.Release, address string) cli.Release {
 		}
 	}
 	for _, a := range r.Doubted {
-		add(describeACL(plan.ACLChange{ACL: a, Remove: true}))
+		add(describeACL(aclplan.ACLChange{ACL: a, Remove: true}))
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.Purged)) {
 		if r.Empties(name) {
@@ -55,7 +55,7 @@ func describeRelease(r undo.Release, address string) cli.Release {
 	return p
 }
 
-func describeACL(change plan.ACLChange) (text string, command []string) {
+func describeACL(change aclplan.ACLChange) (text string, command []string) {
 	text = "Grant    "
 	if change.Remove {
 		text = "Revoke   "
@@ -63,7 +63,7 @@ func describeACL(change plan.ACLChange) (text string, command []string) {
 	return text + change.ACL.String(), footprint.ACLCommand(change)
 }
 
-func describeQuota(entity plan.QuotaEntity, key string, limit float64) (text string, command []string) {
+func describeQuota(entity aclplan.QuotaEntity, key string, limit float64) (text string, command []string) {
 	var flags []string
 	for _, part := range [][2]string{{"users", entity.User}, {"clients", entity.ClientID}, {"ips", entity.IP}} {
 		if part[1] == "<default>" {

@@ -15,7 +15,8 @@ import (
 	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/link/switchover/undo"
 )
 
@@ -86,7 +87,7 @@ func releaseBare(ctx context.Context, cluster *source.Cluster, hint string, o cl
 		return nil
 	}
 	return fmt.Errorf("the release is marked, but nothing was unlocked, because the source shows these credentials no topic %sID of the link. %s",
-		plan.UndoPrefix, strings.Join(left, ". "))
+		topicplan.UndoPrefix, strings.Join(left, ". "))
 }
 
 func releaseTopics(ctx context.Context, cluster *source.Cluster, undos []undo.Undo, o cli.ReleaseOptions) error {
@@ -106,7 +107,7 @@ func releaseTopics(ctx context.Context, cluster *source.Cluster, undos []undo.Un
 		return err
 	}
 	for _, name := range o.Topics {
-		if !found[name].Exists && found[name].Denied == nil && !slices.Contains(u.Locks, plan.DenyAll(name)) {
+		if !found[name].Exists && found[name].Denied == nil && !slices.Contains(u.Locks, aclplan.DenyAll(name)) {
 			return fmt.Errorf("the source has no topic '%s', so nothing was changed", name)
 		}
 	}

@@ -15,8 +15,8 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/remote/fetcher"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/apps"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
@@ -77,7 +77,7 @@ func (b *Broker) UpdateMirrors(ctx context.Context, ids []kafka.TopicID, change 
 }
 
 // AuditACLs writes to the audit log that a link has changed ACLs.
-func (b *Broker) AuditACLs(verb, link string, acls []plan.ACL) {
+func (b *Broker) AuditACLs(verb, link string, acls []aclplan.ACL) {
 	if b.Audit == nil || len(acls) == 0 {
 		return
 	}

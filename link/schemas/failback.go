@@ -11,7 +11,7 @@ import (
 	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/internal/wakeup"
 	"github.com/hawserio/hawser/link/schemas/merge"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/explain"
 	"github.com/hawserio/hawser/meta"
@@ -26,7 +26,7 @@ const (
 
 // NeedsSchemas reports whether a failback is running that keeps what was written here.
 func NeedsSchemas(p *meta.Push) bool {
-	return stored.Running(p) && p.Failback && plan.Method(p.Method) != plan.DiscardWrites
+	return stored.Running(p) && p.Failback && pushplan.Method(p.Method) != pushplan.DiscardWrites
 }
 
 // Returned reports whether the source registry has all schemas that the target had at a time in Unix ms. If not, it starts a run, and

@@ -14,7 +14,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/schemas/merge"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/schema/schematest"
 )
@@ -25,10 +25,10 @@ func karapaceWorld(t *testing.T) *world {
 
 func (w *world) failBack() {
 	w.t.Helper()
-	w.step(plan.StepCopying)
+	w.step(pushplan.StepCopying)
 	w.sync()
 	w.topics(mirror.Active, mirror.Active)
-	w.step(plan.StepEnded)
+	w.step(pushplan.StepEnded)
 	w.sync()
 }
 
@@ -92,7 +92,7 @@ func TestModesThatCannotChange(t *testing.T) {
 	w.sync()
 	w.failOver()
 	w.register(w.target, "a", "two")
-	w.step(plan.StepCopying)
+	w.step(pushplan.StepCopying)
 	w.sync("SCHEMA_REGISTRY_UNSUITABLE", "Copy the new schemas with its own tools")
 	w.equal(w.Unfinished(), "")
 }
@@ -194,7 +194,7 @@ func TestAFailbackWaitsForTheSourceOnlyWithNewSchemas(t *testing.T) {
 	w.sync()
 	w.failOver()
 	w.register(w.target, "orders", "two")
-	w.step(plan.StepCopying)
+	w.step(pushplan.StepCopying)
 	w.sync()
 	waiting, slow, ended := make(chan struct{}, 1), make(chan struct{}), make(chan struct{})
 	answer := sync.OnceFunc(func() { close(slow) })

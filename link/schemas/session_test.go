@@ -10,7 +10,7 @@ import (
 
 	"github.com/hawserio/hawser/auth/authtest"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/schema/schematest"
 )
 
@@ -61,11 +61,11 @@ func TestAFailbackKeepsItsProgress(t *testing.T) {
 	}
 	w.sync()
 	w.failOver()
-	w.step(plan.StepCopying)
+	w.step(pushplan.StepCopying)
 	w.sync()
 	w.call(w.target, "PUT", "/config/s99", `{"compatibility":"FULL"}`)
 	w.topics(mirror.Active, mirror.Active)
-	w.step(plan.StepEnded)
+	w.step(pushplan.StepEnded)
 	var requests atomic.Int64
 	w.target.Intercept(func(*http.Request) int {
 		return map[bool]int{true: http.StatusServiceUnavailable}[requests.Add(1) > 100]

@@ -19,7 +19,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/schemas/merge"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/outage"
 	"github.com/hawserio/hawser/meta"
@@ -51,7 +51,7 @@ type Syncer struct {
 	mu        sync.Mutex // guards the fields below
 	began     situation  // of the last run
 	interrupt context.CancelFunc
-	problems  []plan.Problem
+	problems  []mirror.Problem
 	listing   time.Duration
 	info      Info
 	ranAt     time.Time // when the last finished run began
@@ -126,7 +126,7 @@ func (s *Syncer) look(img *meta.Image) situation {
 		return now
 	}
 	step := stored.StepOf(img, s.Link)
-	topics := merge.Topics{Here: step == plan.StepPromoting || step == plan.StepStopping, Left: now.left, FailingBack: step.Returns()}
+	topics := merge.Topics{Here: step == pushplan.StepPromoting || step == pushplan.StepStopping, Left: now.left, FailingBack: step.Returns()}
 	for _, m := range stored.Mirrors(img, s.Link) {
 		if stored.StaysOnSource(img, s.Link, m.Rec.SourceTopic) {
 			continue
@@ -177,7 +177,7 @@ func (s *Syncer) Pace() (period time.Duration, paused bool) {
 }
 
 // Run syncs once, and returns what has failed.
-func (s *Syncer) Run(ctx context.Context) []plan.Problem {
+func (s *Syncer) Run(ctx context.Context) []mirror.Problem {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	s.mu.Lock()
@@ -201,7 +201,7 @@ func (s *Syncer) Run(ctx context.Context) []plan.Problem {
 	}
 	s.problems, s.returnErr, s.ranAt, s.listing = nil, nil, r.at, r.listed
 	for _, one := range r.failures {
-		s.problems = append(s.problems, plan.Problem{Code: errcode.Of(one), Text: one.Error()})
+		s.problems = append(s.problems, mirror.Problem{Code: errcode.Of(one), Text: one.Error()})
 	}
 	if r.state.Returns && s.returnedMs < r.at.UnixMilli() && len(r.failures) > 0 {
 		s.returnErr = r.failures[0]

@@ -22,7 +22,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/schemas/merge"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/meta/metatest"
 	"github.com/hawserio/hawser/schema/schematest"
@@ -82,7 +82,7 @@ func (w *world) topics(states ...mirror.State) {
 	}
 }
 
-func (w *world) step(step plan.Step) {
+func (w *world) step(step pushplan.Step) {
 	w.update(meta.PutSwitchover(meta.Switchover{Link: linkID, Step: string(step)}))
 }
 
@@ -99,7 +99,7 @@ func (w *world) sync(want ...string) {
 func (w *world) failOver() {
 	w.t.Helper()
 	w.topics(mirror.Stopped, mirror.Stopped)
-	w.step(plan.StepHere)
+	w.step(pushplan.StepHere)
 	w.sync()
 }
 
@@ -233,7 +233,7 @@ func TestTwoOutages(t *testing.T) {
 	}
 	w.untouched(w.source)
 
-	w.step(plan.StepCopying)
+	w.step(pushplan.StepCopying)
 	since := w.clock.Load()
 	w.equal(fmt.Sprint(w.Returned(since)), "false <nil>")
 	w.sync()
@@ -242,7 +242,7 @@ func TestTwoOutages(t *testing.T) {
 	w.equal(w.register(w.source, "foreign", "four"), 400_001)
 	w.equal(w.register(w.target, "late", "five"), 200_004)
 	w.topics(mirror.Active, mirror.Active)
-	w.step(plan.StepEnded)
+	w.step(pushplan.StepEnded)
 	w.equal(w.Unfinished(), "The target registry does not follow the source registry again yet.")
 	w.sync()
 	w.equal(content(w.source), "foreign/1=400001 late/1=200004 -old/1=2 old/2=200003 orders/1=1 orders/2=3 orders/3=200001 refunds/1=200002")
@@ -320,7 +320,7 @@ func TestTheSyncGoesOnAfterOneTopicHasMoved(t *testing.T) {
 func TestModesAreRestored(t *testing.T) {
 	for then, next := range map[string]func(*world){
 		"goes on":  func(*world) {},
-		"cancels":  func(w *world) { w.step(plan.StepHere) },
+		"cancels":  func(w *world) { w.step(pushplan.StepHere) },
 		"disables": func(w *world) { w.configure(map[string]string{"schema.sync.enable": "false"}) },
 	} {
 		left := 0
@@ -332,7 +332,7 @@ func TestModesAreRestored(t *testing.T) {
 			w.failOver()
 			w.register(w.target, "a", "two")
 			w.register(w.target, "b", "three")
-			w.step(plan.StepCopying)
+			w.step(pushplan.StepCopying)
 			var writes atomic.Int64
 			w.source.Intercept(func(rq *http.Request) int {
 				if rq.Method != http.MethodGet {
@@ -373,7 +373,7 @@ func TestAnIDWithTwoSchemasStopsTheFailback(t *testing.T) {
 	w.source.Requests()
 	_, err := w.Preview(t.Context())
 	w.equal(failureOf(err).reason, mirror.SchemaIDConflict)
-	w.step(plan.StepCopying)
+	w.step(pushplan.StepCopying)
 	w.sync("ID 200001 means two schemas", "'ours'", "'theirs'")
 	returned, err := w.Returned(0)
 	w.equal(fmt.Sprint(returned, " ", failureOf(err).reason), "false SCHEMA_ID_CONFLICT")

@@ -5,7 +5,8 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/link"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/switchover/fence"
 	"github.com/hawserio/hawser/link/switchover/push"
 	"github.com/hawserio/hawser/rest/api"
@@ -20,8 +21,8 @@ func (ls *Links) Fence(_ context.Context, name string, cmd fence.Command) (list 
 	}
 	for topic, m := range ls.mirrors {
 		if m.Link == name && m.Status == "STOPPED" && (len(cmd.Topics) == 0 || slices.Contains(cmd.Topics, topic)) {
-			list = append(list, fence.Info{Topic: topic, SourceTopic: m.SourceTopic, State: plan.Fenced,
-				ACLs: []plan.ACL{{Principal: "User:app", Permission: "DENY"}}})
+			list = append(list, fence.Info{Topic: topic, SourceTopic: m.SourceTopic, State: aclplan.Fenced,
+				ACLs: []aclplan.ACL{{Principal: "User:app", Permission: "DENY"}}})
 		}
 	}
 	switch {
@@ -61,7 +62,7 @@ func (ls *Links) TryFailback(_ context.Context, name string, cmd push.TrialComma
 	_, err := ls.find(name)
 	out := push.TrialOutcome{Changes: []string{"Create a scratch topic."}}
 	if !cmd.ValidateOnly {
-		out.Result = &api.FailbackTrial{AtMs: ls.nowMs, Principal: cmd.Principal, Method: string(plan.SameOffsets), Problems: []string{"There is no lock."}}
+		out.Result = &api.FailbackTrial{AtMs: ls.nowMs, Principal: cmd.Principal, Method: string(pushplan.SameOffsets), Problems: []string{"There is no lock."}}
 	}
 	return out, err
 }

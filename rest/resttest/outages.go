@@ -3,12 +3,12 @@ package resttest
 import (
 	"context"
 
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/rest/api"
 )
 
 // ResumeSync implements rest.Outages. These links sync no ACLs, so none changes.
-func (ls *Links) ResumeSync(_ context.Context, name string, _ bool) ([]plan.ACLChange, error) {
+func (ls *Links) ResumeSync(_ context.Context, name string, _ bool) ([]aclplan.ACLChange, error) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	_, err := ls.find(name)

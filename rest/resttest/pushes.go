@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/link"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/switchover/push"
 )
 
@@ -19,7 +19,7 @@ func (ls *Links) Push(_ context.Context, name string, cmd push.Command) (list []
 		return nil, err
 	}
 	for _, topic := range cmd.Topics {
-		out := push.Outcome{Topic: topic, Method: plan.SameOffsets, Changes: []string{"Append the records."}}
+		out := push.Outcome{Topic: topic, Method: pushplan.SameOffsets, Changes: []string{"Append the records."}}
 		if cmd.Method != "" {
 			out.Method = cmd.Method
 		}
@@ -30,7 +30,7 @@ func (ls *Links) Push(_ context.Context, name string, cmd push.Command) (list []
 			out = push.Outcome{Topic: topic, Code: 400, Text: "Topic '" + topic + "' is not STOPPED, so it cannot fail back."}
 		case !cmd.ValidateOnly:
 			m.Status = "ACTIVE"
-			ls.pushes = append(ls.pushes, push.Info{Link: name, Topic: topic, TargetTopic: m.SourceTopic, Failback: true, Stage: plan.Complete,
+			ls.pushes = append(ls.pushes, push.Info{Link: name, Topic: topic, TargetTopic: m.SourceTopic, Failback: true, Stage: pushplan.Complete,
 				Method: out.Method, Finish: true, Partitions: []push.PartInfo{{}}})
 		}
 		list = append(list, out)

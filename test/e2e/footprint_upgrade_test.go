@@ -14,7 +14,7 @@ import (
 
 	"github.com/hawserio/hawser/internal/eventually"
 	"github.com/hawserio/hawser/internal/tier"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/rest/api"
 )
 
@@ -61,7 +61,7 @@ func upgradeWithAFootprint(t *testing.T, old, begun, end string) {
 			}
 		}
 		undone := slices.ContainsFunc(topics.Names(), func(name string) bool {
-			return strings.HasPrefix(name, plan.UndoPrefix) && !strings.HasSuffix(name, ".released")
+			return strings.HasPrefix(name, topicplan.UndoPrefix) && !strings.HasSuffix(name, ".released")
 		})
 		return fmt.Sprint(kept, undone, strings.Count(configs, "message.timestamp.after.max.ms"), strings.Count(configs, "9223372036854775807"))
 	}

@@ -22,7 +22,10 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/configplan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/share/ranges"
 	"github.com/hawserio/hawser/test/stubtest"
 )
@@ -220,7 +223,7 @@ func (c contract) produce(topic string, spec batch.Spec, age time.Duration, word
 	})
 }
 
-func (c contract) mark(topic string, markers ...plan.Marker) {
+func (c contract) mark(topic string, markers ...pushplan.Marker) {
 	c.same(worded(markers), func(p *party) string {
 		call := p.call(p.Cluster, topic, source.Call{Step: source.WriteMarkers, Markers: markers})
 		return worded(call.Refusal, call.High, call.Err)
@@ -243,7 +246,7 @@ func (p *party) idOf(topic string) kafka.TopicID {
 func (c contract) topics() {
 	c.create("t", map[string]string{"max.message.bytes": "200", "message.timestamp.after.max.ms": "3600000"})
 	c.same("wrong topics", func(p *party) string {
-		failed, err := p.TryTopics(p.ctx, map[string]plan.NewTopic{"tried": {Partitions: 1, Replicas: 1}, "a b": {Partitions: 1, Replicas: 1},
+		failed, err := p.TryTopics(p.ctx, map[string]configplan.NewTopic{"tried": {Partitions: 1, Replicas: 1}, "a b": {Partitions: 1, Replicas: 1},
 			"copies": {Partitions: 1, Replicas: 2}, "empty": {Replicas: 1}, "odd": {Partitions: 1, Replicas: 1, Configs: map[string]string{"odd": "1"}}})
 		return worded(failed["tried"], failed["a b"], failed["copies"], failed["empty"], failed["odd"], err, p.Widen(p.ctx, "tried", 2), p.Widen(p.ctx, "t", 2))
 	})
@@ -275,10 +278,10 @@ func (c contract) sequences() {
 
 func (c contract) markers() {
 	c.create("markers", nil)
-	marker := func(epoch int16, coordinator int32) plan.Marker {
-		return plan.Marker{Producer: 7, Epoch: epoch, CoordinatorEpoch: coordinator}
+	marker := func(epoch int16, coordinator int32) pushplan.Marker {
+		return pushplan.Marker{Producer: 7, Epoch: epoch, CoordinatorEpoch: coordinator}
 	}
-	for _, list := range [][]plan.Marker{{marker(1, 5)}, {marker(1, 5)}, {marker(0, 6)}, {marker(1, 4)}, {marker(2, 4)}, {marker(1, 4), marker(1, 6), marker(2, 6)}} {
+	for _, list := range [][]pushplan.Marker{{marker(1, 5)}, {marker(1, 5)}, {marker(0, 6)}, {marker(1, 4)}, {marker(2, 4)}, {marker(1, 4), marker(1, 6), marker(2, 6)}} {
 		c.mark("markers", list...)
 	}
 	c.mark("missing", marker(1, 1))
@@ -324,7 +327,7 @@ func (c contract) compaction() {
 	c.log("keys")
 	c.abort("keys", 7)
 	c.log("keys")
-	c.mark("keys", plan.Marker{Producer: 8}, plan.Marker{Producer: 9})
+	c.mark("keys", pushplan.Marker{Producer: 8}, pushplan.Marker{Producer: 9})
 	c.produce("keys", withoutProducer, 0, "=filler")
 	c.produce("keys", withoutProducer, -30*time.Minute, "a=4")
 	c.log("keys")
@@ -337,7 +340,7 @@ func (c contract) compaction() {
 }
 
 func (p *party) commit(as *source.Cluster, group, topic string) error {
-	return as.Commit(p.ctx, group, []plan.Commit{{TopicPartition: kafka.TopicPartition{Topic: topic}, Offset: 99, Metadata: "note"}},
+	return as.Commit(p.ctx, group, []offsetplan.Commit{{TopicPartition: kafka.TopicPartition{Topic: topic}, Offset: 99, Metadata: "note"}},
 		map[string]kafka.TopicID{topic: p.idOf(topic)})
 }
 
@@ -389,12 +392,12 @@ func (c contract) transactions() {
 }
 
 func (c contract) access() {
-	var all []plan.ACL
+	var all []aclplan.ACL
 	for _, line := range []string{"ALLOW app READ GROUP LITERAL *", "ALLOW app WRITE TOPIC PREFIXED pa", "DENY * WRITE TOPIC LITERAL paid", "ALLOW app ALL TOPIC LITERAL *",
 		"ALLOW app ALTER_CONFIGS CLUSTER LITERAL kafka-cluster", "ALLOW app ALTER CLUSTER LITERAL kafka-cluster", "DENY app READ TOPIC PREFIXED p",
 		"DENY app ALL GROUP LITERAL g", "DENY app DESCRIBE TOPIC LITERAL paid"} {
 		w := strings.Fields(line)
-		all = append(all, plan.ACL{Permission: w[0], Principal: "User:" + w[1], Operation: w[2], ResourceType: w[3], PatternType: w[4], Resource: w[5], Host: "*"})
+		all = append(all, aclplan.ACL{Permission: w[0], Principal: "User:" + w[1], Operation: w[2], ResourceType: w[3], PatternType: w[4], Resource: w[5], Host: "*"})
 		c.same(line, func(p *party) string { return worded(p.CreateACLs(p.ctx, all)) })
 		c.soon("ACLs", func(p *party) string { return worded(p.ACLs(p.ctx)) })
 		c.describe("paid")
@@ -408,7 +411,7 @@ func (c contract) access() {
 			return worded(p.app.Denied(p.ctx)) + worded(p.app.Principal(p.ctx)) + worded(p.app.TryWrites(p.ctx, true)) + worded(p.app.ScramUsers(p.ctx)) +
 				worded(p.app.MayDescribeGroup(p.ctx, "g")) +
 				worded(p.app.MayDescribeTransaction(p.ctx, "pay")) + worded(p.app.CreateACLs(p.ctx, all), p.app.Widen(p.ctx, "paid", 1),
-				p.app.AlterQuotas(p.ctx, plan.Quotas{{User: "<default>", ClientID: "c"}: {"producer_byte_rate": 1e6, "consumer_byte_rate": 0}}))
+				p.app.AlterQuotas(p.ctx, aclplan.Quotas{{User: "<default>", ClientID: "c"}: {"producer_byte_rate": 1e6, "consumer_byte_rate": 0}}))
 		})
 	}
 	c.same("delete ACLs", func(p *party) string { return worded(p.DeleteACLs(p.ctx, all[1:])) })
@@ -419,7 +422,7 @@ func (c contract) access() {
 
 func (c contract) shares() {
 	c.soon("commit", func(p *party) string { return worded(p.commit(p.Cluster, "g", "t")) })
-	state := []plan.Share{{TopicPartition: kafka.TopicPartition{Topic: "sequences"},
+	state := []offsetplan.Share{{TopicPartition: kafka.TopicPartition{Topic: "sequences"},
 		Snapshot: ranges.Snapshot{Start: 2, Ranges: []ranges.Range{{First: 4, Last: 7, State: ranges.Acknowledged}}}}}
 	for _, group := range []string{"g", "jobs"} {
 		c.soon("set the shares of "+group, func(p *party) string { return worded(p.SetShares(p.ctx, group, p.idOf("sequences"), state, true)) })

@@ -24,7 +24,8 @@ import (
 	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/test/permits"
 )
 
@@ -91,25 +92,25 @@ func emptied(t *testing.T, of *Kafka) accessKafka {
 	return k
 }
 
-func (k accessKafka) ACLs() []plan.ACL {
+func (k accessKafka) ACLs() []aclplan.ACL {
 	list, err := k.acls.ACLs(testContext(k.t))
 	fatal(k.t, err)
 	return list
 }
 
-func (k accessKafka) Grant(list ...plan.ACL) {
-	fatal(k.t, k.acls.CreateACLs(testContext(k.t), slices.Collect(maps.Keys(plan.ACLSet(list, true)))))
+func (k accessKafka) Grant(list ...aclplan.ACL) {
+	fatal(k.t, k.acls.CreateACLs(testContext(k.t), slices.Collect(maps.Keys(aclplan.ACLSet(list, true)))))
 	k.settle(list, true)
 }
 
-func (k accessKafka) Revoke(list ...plan.ACL) {
+func (k accessKafka) Revoke(list ...aclplan.ACL) {
 	fatal(k.t, k.acls.DeleteACLs(testContext(k.t), list))
 	k.settle(list, false)
 }
 
-func (k accessKafka) settle(list []plan.ACL, exist bool) {
+func (k accessKafka) settle(list []aclplan.ACL, exist bool) {
 	eventually.Within(k.t, pushPatience, "the broker has the change", func() (bool, error) {
-		return k.acls.Settled(testContext(k.t), nil, plan.ACLSet(list, exist))
+		return k.acls.Settled(testContext(k.t), nil, aclplan.ACLSet(list, exist))
 	})
 }
 
@@ -146,11 +147,11 @@ func (k accessKafka) Delete(topic string) {
 }
 
 // history returns the ACLs that the cluster has had after each batch of its metadata log that changes them. A request is one batch.
-func (k accessKafka) history() (states [][]plan.ACL) {
+func (k accessKafka) history() (states [][]aclplan.ACL) {
 	const created, removed, lengthEnd = 18, 19, 12
 	log, err := os.ReadFile(filepath.Join(k.dir, fmt.Sprint("data-", k.nodes[0].id), "__cluster_metadata-0", "00000000000000000000.log"))
 	fatal(k.t, err)
-	acls := map[[16]byte]plan.ACL{}
+	acls := map[[16]byte]aclplan.ACL{}
 	for b := (kmsg.RecordBatch{}); b.ReadFrom(log) == nil; log = log[lengthEnd+b.Length:] {
 		before := len(acls)
 		for rest := b.Records; len(rest) > 0; {
@@ -162,7 +163,7 @@ func (k accessKafka) history() (states [][]plan.ACL) {
 			_, kind, _, id := r.Uvarint(), r.Uvarint(), r.Uvarint(), r.Uuid()
 			switch kind {
 			case created:
-				acls[id] = plan.ACL{ResourceType: kmsg.ACLResourceType(r.Int8()).String(), Resource: r.CompactString(),
+				acls[id] = aclplan.ACL{ResourceType: kmsg.ACLResourceType(r.Int8()).String(), Resource: r.CompactString(),
 					PatternType: kmsg.ACLResourcePatternType(r.Int8()).String(), Principal: r.CompactString(), Host: r.CompactString(),
 					Operation: kafka.ACLOperation(r.Int8()), Permission: kmsg.ACLPermissionType(r.Int8()).String()}
 			case removed:
@@ -235,10 +236,10 @@ func (m *accessMove) Unlink() {
 	for _, name := range m.topics {
 		m.run("hawser topic delete %s --force", name)
 	}
-	var last []plan.ACL
+	var last []aclplan.ACL
 	for _, last = range m.to.history() {
 	}
-	if now := m.to.ACLs(); !maps.Equal(plan.ACLSet(last, true), plan.ACLSet(now, true)) {
+	if now := m.to.ACLs(); !maps.Equal(aclplan.ACLSet(last, true), aclplan.ACLSet(now, true)) {
 		m.t.Fatalf("the metadata log ends with %v, but the target has %v", last, now)
 	}
 	m.Note("%d requests were judged", m.judged-m.linkedAt)
@@ -250,7 +251,7 @@ func (m *accessMove) Await(test func(func(permits.Question) bool) error) {
 		model, asked := permits.Rules{ACLs: m.to.ACLs(), Open: m.open}, map[permits.Question]int32{}
 		err := test(func(q permits.Question) bool {
 			operation, _ := kmsg.ParseACLOperation(q.Operation)
-			isTold := q.Kind != permits.ID && !strings.HasPrefix(q.Name, plan.ScratchPrefix) && model.Allows(permits.Question{User: q.User,
+			isTold := q.Kind != permits.ID && !strings.HasPrefix(q.Name, topicplan.ScratchPrefix) && model.Allows(permits.Question{User: q.User,
 				Operation: "DESCRIBE", Resource: q.Resource})
 			if operation != kmsg.ACLOperationDescribe && !isTold { // Kafka tells the other operations only to who may describe
 				return model.Allows(q)

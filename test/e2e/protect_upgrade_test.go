@@ -15,7 +15,7 @@ import (
 
 	"github.com/hawserio/hawser/internal/eventually"
 	"github.com/hawserio/hawser/internal/tier"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/rest/api"
 	rest "github.com/hawserio/hawser/rest/client"
 )
@@ -111,7 +111,7 @@ func TestLives_UpgradeAtEachStageOfAFailback(t *testing.T) {
 	tier.Nightly(t, "builds a released version")
 	t.Parallel()
 	old := releasedBinary(t, stageRelease)
-	for _, row := range plan.StageTable() {
+	for _, row := range pushplan.StageTable() {
 		if row.Work == "" {
 			continue
 		}
@@ -128,7 +128,7 @@ func TestLives_UpgradeAtEachStageOfAFailback(t *testing.T) {
 }
 
 // upgradeInStage reports whether this version has found the stage.
-func upgradeInStage(t *testing.T, old string, stage plan.Stage) bool {
+func upgradeInStage(t *testing.T, old string, stage pushplan.Stage) bool {
 	l := &leftLink{t: t, h: newHawser(t, nil), moves: regexp.MustCompile(`push_stage_changed.* topic=one .* to=(\w+)`)}
 	l.other, _ = startSecured(t)
 	for _, b := range l.h.brokers() {
@@ -147,9 +147,9 @@ func upgradeInStage(t *testing.T, old string, stage plan.Stage) bool {
 	l.write(l.h)
 	command := "link failback prod --yes"
 	switch stage {
-	case plan.Saving, plan.Deleting:
+	case pushplan.Saving, pushplan.Deleting:
 		command += " --recreate one"
-	case plan.Canceling:
+	case pushplan.Canceling:
 		runProgram(t, exec.CommandContext(testContext(t), old, strings.Fields(command+" --prepare --url "+l.h.HTTP)...))
 		command = "link failback prod --cancel"
 	}
@@ -158,7 +158,7 @@ func upgradeInStage(t *testing.T, old string, stage plan.Stage) bool {
 		b.wrap = nil
 	}
 	l.h.Start()
-	if stage == plan.Canceling {
+	if stage == pushplan.Canceling {
 		l.h.says(0, "link failback prod --yes")
 	}
 	l.awaitLive(api.LiveSource)

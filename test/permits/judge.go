@@ -18,7 +18,8 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/topicplan"
 )
 
 // Hawser is its user on the target.
@@ -60,7 +61,7 @@ func questions(r Resource, users ...string) (list []Question) {
 
 // Rules is a model of Kafka's authorizer. Open is allow.everyone.if.no.acl.found.
 type Rules struct {
-	ACLs []plan.ACL
+	ACLs []aclplan.ACL
 	Open bool
 }
 
@@ -117,10 +118,10 @@ func (j *Judge) change(do func()) {
 }
 
 // Check says what is wrong with a target that has these ACLs and gives these answers, or returns nil. It holds after each request.
-func (j *Judge) Check(acls []plan.ACL, allows func(Question) bool) error {
+func (j *Judge) Check(acls []aclplan.ACL, allows func(Question) bool) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if lost := plan.WithoutACLs(j.target.ACLs, acls); len(lost) > 0 {
+	if lost := aclplan.WithoutACLs(j.target.ACLs, acls); len(lost) > 0 {
 		return fmt.Errorf("the target has lost its own ACLs %v", lost)
 	}
 	for r, was := range j.fixed {
@@ -138,7 +139,7 @@ func (j *Judge) Check(acls []plan.ACL, allows func(Question) bool) error {
 			}
 		}
 	}
-	for _, r := range slices.AppendSeq(append([]Resource{theCluster, {Topic, plan.ScratchPrefix + "1"}}, j.brought...), maps.Keys(j.fixed)) {
+	for _, r := range slices.AppendSeq(append([]Resource{theCluster, {Topic, topicplan.ScratchPrefix + "1"}}, j.brought...), maps.Keys(j.fixed)) {
 		for _, q := range questions(r, Hawser) {
 			if r.Kind != ID && j.target.Allows(q) && !allows(q) {
 				return fmt.Errorf("hawser has lost %v", q)

@@ -6,14 +6,15 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/topicplan"
 )
 
 // Kafka is a cluster as a super user sees it. Each change has taken effect when its call returns.
 type Kafka interface {
-	ACLs() []plan.ACL
-	Grant(...plan.ACL)
-	Revoke(...plan.ACL)
+	ACLs() []aclplan.ACL
+	Grant(...aclplan.ACL)
+	Revoke(...aclplan.ACL)
 	// Create gives a topic records, a group an offset on a topic, or an ID a producer. The log of Trimmed starts above 0.
 	Create(r Resource, topic string)
 	Delete(topic string)
@@ -94,21 +95,21 @@ func Run(plot Plot, w World, j *Judge) {
 func oneOf[T any](dice *rand.Rand, list ...T) T { return list[dice.IntN(len(list))] }
 
 // Entry returns an ACL. A name such as shop.* is a prefix.
-func Entry(permission, user, operation, kind, name string) plan.ACL {
-	a := plan.ACL{ResourceType: kind, Resource: name, PatternType: "LITERAL", Principal: "User:" + user, Host: "*", Operation: operation, Permission: permission}
+func Entry(permission, user, operation, kind, name string) aclplan.ACL {
+	a := aclplan.ACL{ResourceType: kind, Resource: name, PatternType: "LITERAL", Principal: "User:" + user, Host: "*", Operation: operation, Permission: permission}
 	if prefix, is := strings.CutSuffix(name, "*"); is && prefix != "" {
 		a.Resource, a.PatternType = prefix, "PREFIXED"
 	}
 	return a
 }
 
-func (s *story) draw(users ...string) plan.ACL {
+func (s *story) draw(users ...string) aclplan.ACL {
 	kind := oneOf(s.dice, Topic, Topic, Topic, Topic, Group, Group, ID, Cluster)
 	operation := oneOf(s.dice, append([]string{"ALL", operations[kind][0]}, operations[kind]...)...)
 	return Entry(oneOf(s.dice, "ALLOW", "ALLOW", "DENY"), oneOf(s.dice, users...), operation, kind, oneOf(s.dice, patterns[kind]...))
 }
 
-func (s *story) drawForSource() plan.ACL {
+func (s *story) drawForSource() aclplan.ACL {
 	return s.draw("app", "app", "app", "web", "web", "web", "*", "*", Hawser)
 }
 
@@ -120,7 +121,7 @@ func (s *story) furnishSource() {
 	for _, r := range s.brought {
 		s.Source().Create(r, Reads[r.Name])
 	}
-	var list []plan.ACL
+	var list []aclplan.ACL
 	for range oneOf(s.dice, 2, 6, 14) {
 		list = append(list, s.drawForSource())
 	}
@@ -129,7 +130,7 @@ func (s *story) furnishSource() {
 		list = append(list, Entry("ALLOW", "web", operation, Topic, oneOf(s.dice, "*", "shop.*")), Entry("DENY", "web", operation, Topic, Trimmed))
 	}
 	if s.Seed%8 == 2 { // both clusters are open, and random ACLs rarely leave a topic so
-		list = slices.DeleteFunc(list, func(a plan.ACL) bool { return a.AppliesTo(Trimmed) })
+		list = slices.DeleteFunc(list, func(a aclplan.ACL) bool { return a.AppliesTo(Trimmed) })
 	}
 	s.Note("the source has %v", list)
 	s.Source().Grant(list...)
@@ -155,7 +156,7 @@ func (s *story) furnishTarget() {
 	}
 	need("boss", theCluster, theCluster.Name)
 	need(Hawser, theCluster, theCluster.Name)
-	need(Hawser, Resource{Topic, plan.ScratchPrefix}, plan.ScratchPrefix+"*")
+	need(Hawser, Resource{Topic, topicplan.ScratchPrefix}, topicplan.ScratchPrefix+"*")
 	seesAll := !s.TargetOpen && s.dice.IntN(3) > 0
 	for _, r := range s.brought {
 		if seesAll {
@@ -198,7 +199,7 @@ func (s *story) changeSource() {
 	next, a, change := s.source(), s.drawForSource(), s.Source().Grant
 	if len(next.ACLs) > 0 && s.dice.IntN(2) == 0 {
 		a, change = oneOf(s.dice, next.ACLs...), s.Source().Revoke
-		next.ACLs = plan.WithoutACLs(next.ACLs, []plan.ACL{a})
+		next.ACLs = aclplan.WithoutACLs(next.ACLs, []aclplan.ACL{a})
 	} else {
 		next.ACLs = append(next.ACLs, a)
 	}
@@ -246,7 +247,7 @@ func (s *story) beginAgain() {
 		s.Target().Delete(name)
 	}
 	for _, name := range s.moved {
-		s.Source().Grant(plan.DenyAll(name))
+		s.Source().Grant(aclplan.DenyAll(name))
 		for group, topic := range Reads {
 			if topic == name {
 				s.give(Resource{Group, group})

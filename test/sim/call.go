@@ -12,7 +12,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/protocol"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/roleplan"
 	"github.com/hawserio/hawser/link/switchover/rolechange"
 )
 
@@ -222,7 +222,7 @@ func (c *cluster) answer(from *cluster, rq *protocol.Request) ([]byte, error) {
 	}
 	if rq.Ask.Key == protocol.DescribeReverse {
 		told, err := protocol.DecodeReverseAnswer(body)
-		if word := plan.ParseWord(told.Word); err == nil && (word == plan.Completed || word == plan.CompletedPaused) {
+		if word := roleplan.ParseWord(told.Word); err == nil && (word == roleplan.Completed || word == roleplan.CompletedPaused) {
 			c.w.checkCompletion(from, c, told.Ends)
 		}
 	}

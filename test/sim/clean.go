@@ -9,8 +9,8 @@ import (
 	"github.com/hawserio/hawser/commitlog/retain"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
+	"github.com/hawserio/hawser/link/state/fetchplan"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
@@ -437,7 +437,7 @@ func (s *shell) caughtUpAt() (at time.Time, is bool) {
 	at = s.c.now()
 	for p := range s.c.topic.Partitions {
 		f := s.followers[p]
-		if f == nil || f.fault != plan.NoFault || f.mend || f.unproven || !f.caughtUp {
+		if f == nil || f.fault != fetchplan.NoFault || f.mend || f.unproven || !f.caughtUp {
 			return at, false
 		}
 		if f.contact.Before(at) {

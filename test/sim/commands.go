@@ -2,8 +2,8 @@ package sim
 
 import (
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/state/fetchplan"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -111,7 +111,7 @@ func (c *cluster) proven() bool {
 		return false
 	}
 	id, partitions, err := source.describe()
-	return err == nil && plan.MayResume(c.topic.rec.SourceTopicID, id, c.topic.Partitions, partitions)
+	return err == nil && fetchplan.MayResume(c.topic.rec.SourceTopicID, id, c.topic.Partitions, partitions)
 }
 
 // create makes the topic: a mirror, or where there is no link a plain one.

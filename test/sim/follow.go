@@ -7,8 +7,8 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
+	"github.com/hawserio/hawser/link/state/fetchplan"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
 )
@@ -25,11 +25,11 @@ type follower struct {
 	short          int
 	epoch          kafka.LeaderEpoch // the source's, as last heard
 	mend           bool              // histories must be compared
-	doubt          plan.Doubt
-	cut            *plan.Aligned // decided, not carried out yet
+	doubt          fetchplan.Doubt
+	cut            *fetchplan.Aligned // decided, not carried out yet
 	cutGen         int64
 	cutEpoch       kafka.LeaderEpoch // the source's, when that was decided
-	fault          plan.Fault
+	fault          fetchplan.Fault
 	since          time.Time
 	start          kafka.Offset // the source's log start as last heard
 	contact        time.Time    // when the question was asked that was answered last
@@ -67,7 +67,7 @@ func (s *shell) advance(f *follower) {
 		if s.c.w.reaches(s.c, source) && (s.c.w.calm || !s.c.w.chance(4)) {
 			s.align(f, part, source)
 		} else {
-			s.fault(f, plan.SourceUnreachable)
+			s.fault(f, fetchplan.SourceUnreachable)
 		}
 	case f.serial == 0 || s.c.w.chance(8) || s.c.w.calm && len(s.c.w.messages) == 0: // a lost fetch times out
 		s.ask(f, part, source)
@@ -79,7 +79,7 @@ func (s *shell) ask(f *follower, part *partition.Partition, source *cluster) {
 	c := s.c
 	if f.epoch == kafka.NoEpoch {
 		if !c.w.reaches(c, source) {
-			s.fault(f, plan.SourceUnreachable)
+			s.fault(f, fetchplan.SourceUnreachable)
 			return
 		}
 		if !s.steer(f, source) {
@@ -144,16 +144,16 @@ func (s *shell) steer(f *follower, source *cluster) bool {
 	id, partitions, err := source.describe()
 	switch {
 	case err != nil:
-		s.fault(f, plan.TopicMissing)
+		s.fault(f, fetchplan.TopicMissing)
 		return false
 	case source.denies:
-		s.fault(f, plan.SourceDenied)
+		s.fault(f, fetchplan.SourceDenied)
 		return false
 	case !s.c.topic.rec.SourceTopicID.IsZero() && id != s.c.topic.rec.SourceTopicID:
-		s.fault(f, plan.TopicIDChanged)
+		s.fault(f, fetchplan.TopicIDChanged)
 		return false
 	case f.p >= partitions:
-		s.fault(f, plan.PartitionsFewer)
+		s.fault(f, fetchplan.PartitionsFewer)
 		return false
 	}
 	e, err := source.ends(f.p)
@@ -185,24 +185,24 @@ func (s *shell) answered(a ask, answer fetched) {
 		s.refused(f, answer.err)
 		return
 	case s.c.topic.rec.upstream.corrupts && len(answer.batches) > 0:
-		s.fault(f, plan.CorruptBatch)
+		s.fault(f, fetchplan.CorruptBatch)
 		return
 	}
 	f.start = answer.start
 	switch {
 	case answer.diverging:
-		f.mend, f.doubt = true, plan.DoubtHistories
+		f.mend, f.doubt = true, fetchplan.DoubtHistories
 	case a.unproven:
 		s.checkAlignment(f, part, a, answer)
 	case len(answer.batches) == 0:
 		if answer.high < a.offset {
-			f.mend, f.doubt = true, plan.DoubtHistories
+			f.mend, f.doubt = true, fetchplan.DoubtHistories
 			return
 		}
 		o := part.Offsets()
-		if plan.Orphans(a.offset, plan.Ends{Stable: answer.stable, High: answer.high, End: answer.high},
-			plan.Ends{Stable: o.LastStable, High: o.HighWatermark, End: o.LogEnd}) {
-			f.mend, f.doubt = true, plan.DoubtOpen
+		if fetchplan.Orphans(a.offset, fetchplan.Ends{Stable: answer.stable, High: answer.high, End: answer.high},
+			fetchplan.Ends{Stable: o.LastStable, High: o.HighWatermark, End: o.LogEnd}) {
+			f.mend, f.doubt = true, fetchplan.DoubtOpen
 			return
 		}
 		s.well(f)
@@ -221,9 +221,9 @@ func (s *shell) createdAgain(a ask) bool {
 func (s *shell) refused(f *follower, err error) {
 	switch kafka.CodeOf(err) {
 	case kafka.OffsetOutOfRange:
-		f.mend, f.doubt = true, plan.DoubtRange
+		f.mend, f.doubt = true, fetchplan.DoubtRange
 	case kafka.TopicAuthorizationFailed:
-		s.fault(f, plan.SourceDenied)
+		s.fault(f, fetchplan.SourceDenied)
 	default:
 		f.epoch = kafka.NoEpoch // look again who leads
 	}
@@ -238,18 +238,18 @@ func (s *shell) checkAlignment(f *follower, part *partition.Partition, a ask, an
 	}
 	if len(answer.batches) < batch.HeaderSize {
 		if answer.high < last.NextOffset() {
-			f.mend, f.doubt = true, plan.DoubtHistories
+			f.mend, f.doubt = true, fetchplan.DoubtHistories
 		}
 		return
 	}
-	switch plan.Compare(last, answer.batches) {
-	case plan.SameBatch:
+	switch fetchplan.Compare(last, answer.batches) {
+	case fetchplan.SameBatch:
 		f.unproven = false
 		s.well(f)
-	case plan.CompactedBatch:
-		f.mend, f.doubt = true, plan.DoubtRewritten
+	case fetchplan.CompactedBatch:
+		f.mend, f.doubt = true, fetchplan.DoubtRewritten
 	default:
-		f.mend, f.doubt = true, plan.DoubtContent
+		f.mend, f.doubt = true, fetchplan.DoubtContent
 	}
 }
 
@@ -263,11 +263,11 @@ func (s *shell) store(f *follower, part *partition.Partition, a ask, answer fetc
 		f.caughtUp = answer.high <= part.Offsets().LogEnd
 	case errors.Is(err, partition.ErrStale):
 	case errors.Is(err, partition.ErrEpochBack):
-		s.fault(f, plan.AppendEpochBack)
+		s.fault(f, fetchplan.AppendEpochBack)
 	case errors.Is(err, partition.ErrOverlap):
-		s.fault(f, plan.OverlappingBatch)
+		s.fault(f, fetchplan.OverlappingBatch)
 	default:
-		s.fault(f, plan.TargetFailed)
+		s.fault(f, fetchplan.TargetFailed)
 	}
 }
 
@@ -287,7 +287,7 @@ func (s *shell) append(part *partition.Partition, a ask, answer fetched) error {
 	return err
 }
 
-// align compares histories and does what plan.Align says: link/remote/fetcher's repair.
+// align compares histories and does what fetchplan.Align says: link/remote/fetcher's repair.
 func (s *shell) align(f *follower, part *partition.Partition, source *cluster) {
 	if !s.steer(f, source) {
 		return
@@ -296,26 +296,26 @@ func (s *shell) align(f *follower, part *partition.Partition, source *cluster) {
 	if err != nil {
 		return // asked again
 	}
-	v := plan.Align(h)
+	v := fetchplan.Align(h)
 	s.c.w.log("%s-%d on %s: mirror [%d,%d) epoch %d, source [%d,%d) epoch %d, shared %d, doubt %d: course %d to %d %s", topicName, f.p,
 		s.c.name,
 		h.MirrorStart, h.MirrorEnd, h.MirrorEpoch, h.SourceStart, h.SourceEnd, h.SourceEpoch, h.Shared, h.Doubt, v.Course, v.To, v.Fault)
 	switch v.Course {
-	case plan.Continue:
+	case fetchplan.Continue:
 		f.mend, f.unproven, f.short, f.noEpoch = false, v.Prove, 0, v.Unnamed
 		f.reread = v.Reread
-	case plan.CompareAgain:
+	case fetchplan.CompareAgain:
 		f.mend, f.unproven = false, f.unproven || v.Prove
-	case plan.Jump:
+	case fetchplan.Jump:
 		_, err := part.JumpTo(s.c.ctx, h.Generation, v.To, v.Keep || s.c.w.profile.holes)
 		s.c.alive()
 		if err == nil {
 			f.mend, f.unproven, f.noEpoch = false, true, true
 			s.well(f)
 		}
-	case plan.Truncate:
+	case fetchplan.Truncate:
 		f.cut, f.cutGen, f.cutEpoch = &v, h.Generation, h.SourceEpoch
-	case plan.ShowFault:
+	case fetchplan.ShowFault:
 		if v.Twice {
 			f.short++
 			if f.short < 2 {
@@ -328,9 +328,9 @@ func (s *shell) align(f *follower, part *partition.Partition, source *cluster) {
 }
 
 // gather asks both sides.
-func (s *shell) gather(f *follower, part *partition.Partition, source *cluster) (plan.Histories, error) {
+func (s *shell) gather(f *follower, part *partition.Partition, source *cluster) (fetchplan.Histories, error) {
 	o := part.Offsets()
-	h := plan.Histories{
+	h := fetchplan.Histories{
 		Doubt: f.doubt, Source: kafka.TopicPartition{Topic: topicName, Partition: f.p}, Known: !s.c.topic.rec.SourceTopicID.IsZero(),
 		Generation: o.Generation, MirrorStart: o.LogStart, MirrorEnd: o.LogEnd, Open: o.LastStable < o.LogEnd,
 		TruncatedUnder: f.truncatedUnder, TruncatedTo: f.truncatedTo,
@@ -351,7 +351,7 @@ func (s *shell) gather(f *follower, part *partition.Partition, source *cluster) 
 		return h, partition.ErrStale
 	}
 	h.LastBase, h.Compacted = last.BaseOffset(), part.Compacts()
-	err = plan.FindShared(&h, part, func(epoch kafka.LeaderEpoch) (kafka.LeaderEpoch, kafka.Offset, error) {
+	err = fetchplan.FindShared(&h, part, func(epoch kafka.LeaderEpoch) (kafka.LeaderEpoch, kafka.Offset, error) {
 		return source.epochEnd(f.p, e.epoch, epoch)
 	})
 	return h, err
@@ -383,7 +383,7 @@ func (s *shell) unlucky(f *follower) bool {
 	}
 	switch n := w.random.IntN(16); {
 	case n < 5:
-		s.fault(f, plan.TargetFailed)
+		s.fault(f, fetchplan.TargetFailed)
 	case n < 10:
 		s.find(mirror.SourceFailed)
 	case n < 14:
@@ -397,7 +397,7 @@ func (s *shell) unlucky(f *follower) bool {
 }
 
 // fault records what blocks a partition.
-func (s *shell) fault(f *follower, fault plan.Fault) {
+func (s *shell) fault(f *follower, fault fetchplan.Fault) {
 	if f.fault != fault {
 		f.fault, f.since = fault, s.c.now()
 	}
@@ -406,20 +406,20 @@ func (s *shell) fault(f *follower, fault plan.Fault) {
 
 // well clears the fault of a partition.
 func (s *shell) well(f *follower) {
-	if f.fault != plan.NoFault {
-		f.fault = plan.NoFault
+	if f.fault != fetchplan.NoFault {
+		f.fault = fetchplan.NoFault
 	}
 }
 
 // judge fails topics whose faults have lasted too long, as progress.Partitions does.
 func (s *shell) judge() {
-	var list []plan.PartitionFault
+	var list []fetchplan.PartitionFault
 	for p := range s.c.topic.Partitions {
-		if f := s.followers[p]; f != nil && f.fault != plan.NoFault {
-			list = append(list, plan.PartitionFault{Partition: p, Fault: f.fault, Since: f.since})
+		if f := s.followers[p]; f != nil && f.fault != fetchplan.NoFault {
+			list = append(list, fetchplan.PartitionFault{Partition: p, Fault: f.fault, Since: f.since})
 		}
 	}
-	if plan.JudgeFaults(list, s.c.now(), limits).Judgement != plan.Fail {
+	if fetchplan.JudgeFaults(list, s.c.now(), limits).Judgement != fetchplan.Fail {
 		return
 	}
 	// The finding is stored a moment later, whatever has been requested meanwhile.
@@ -430,4 +430,4 @@ func (s *shell) judge() {
 }
 
 // limits are short, so that they pass within a schedule.
-var limits = plan.Limits{Retry: 300 * time.Millisecond, Unreachable: 100 * time.Millisecond}
+var limits = fetchplan.Limits{Retry: 300 * time.Millisecond, Unreachable: 100 * time.Millisecond}

@@ -2,7 +2,7 @@ package sim
 
 import (
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -120,38 +120,38 @@ func (s *shell) syncGroups() {
 }
 
 // bounds is each mirror partition as it is when a copy begins.
-func (s *shell) bounds() []plan.Bound {
-	list := make([]plan.Bound, s.c.topic.Partitions)
+func (s *shell) bounds() []offsetplan.Bound {
+	list := make([]offsetplan.Bound, s.c.topic.Partitions)
 	for p := range s.c.topic.Partitions {
 		o := s.c.part(p).Offsets()
-		list[p] = plan.Bound{Mirror: kafka.TopicPartition{Topic: topicName, Partition: p}, Start: o.LogStart, End: o.HighWatermark,
+		list[p] = offsetplan.Bound{Mirror: kafka.TopicPartition{Topic: topicName, Partition: p}, Start: o.LogStart, End: o.HighWatermark,
 			Generation: o.Generation}
 	}
 	return list
 }
 
-// copyOffsets writes what plan.CopyOffsets says, where the mirror is still the one it was (rule G1): the coordinator's CommitSynced,
+// copyOffsets writes what offsetplan.CopyOffsets says, where the mirror is still the one it was (rule G1): the coordinator's CommitSynced,
 // which takes the end of this moment as an upper bound once more.
-func (s *shell) copyOffsets(group string, there []kafka.Offset, bounds []plan.Bound) {
+func (s *shell) copyOffsets(group string, there []kafka.Offset, bounds []offsetplan.Bound) {
 	c := s.c
-	var source []plan.Commit
+	var source []offsetplan.Commit
 	for p, offset := range there {
-		source = append(source, plan.Commit{TopicPartition: kafka.TopicPartition{Topic: topicName, Partition: int32(p)}, Offset: offset})
+		source = append(source, offsetplan.Commit{TopicPartition: kafka.TopicPartition{Topic: topicName, Partition: int32(p)}, Offset: offset})
 	}
-	here := map[kafka.TopicPartition]plan.Commit{}
+	here := map[kafka.TopicPartition]offsetplan.Commit{}
 	for p, have := range c.topic.groups[group] {
 		tp := kafka.TopicPartition{Topic: topicName, Partition: int32(p)}
-		here[tp] = plan.Commit{TopicPartition: tp, Offset: have.offset}
+		here[tp] = offsetplan.Commit{TopicPartition: tp, Offset: have.offset}
 	}
-	copies := plan.CopyOffsets(source, func(tp kafka.TopicPartition) (plan.Bound, bool) {
+	copies := offsetplan.CopyOffsets(source, func(tp kafka.TopicPartition) (offsetplan.Bound, bool) {
 		if int(tp.Partition) >= len(bounds) {
-			return plan.Bound{}, false
+			return offsetplan.Bound{}, false
 		}
 		return bounds[tp.Partition], true
 	}, here)
 	for _, one := range copies.Copies {
 		p := one.TopicPartition.Partition
-		if now := s.bounds()[p]; !plan.StillCopied(bounds[p], now, c.state().Follows() && c.topic.parts.List[p].Role == meta.RoleMirror) {
+		if now := s.bounds()[p]; !offsetplan.StillCopied(bounds[p], now, c.state().Follows() && c.topic.parts.List[p].Role == meta.RoleMirror) {
 			continue
 		}
 		c.setCommit(group, p, commit{offset: min(one.Offset, c.part(p).Offsets().HighWatermark), synced: true})

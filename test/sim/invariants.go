@@ -3,7 +3,7 @@ package sim
 import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/roleplan"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
 )
@@ -88,7 +88,7 @@ func (w *world) checkCompletion(c, peer *cluster, ends []kafka.Offset) {
 
 // checkRelease: a restore whose hold was taken back gets none again, however late its messages come (rule T1).
 func (w *world) checkRelease(c *cluster) {
-	if rec := c.topic.rec; rec != nil && rec.Hold != nil && rec.ReleasedHold != nil && plan.ReleasedHold(rec.ReleasedHold.ID, rec.Hold.ID) {
+	if rec := c.topic.rec; rec != nil && rec.Hold != nil && rec.ReleasedHold != nil && roleplan.ReleasedHold(rec.ReleasedHold.ID, rec.Hold.ID) {
 		w.violate("T1", "%s is held again for %s, whose hold was taken back", c.name, rec.Hold.ID)
 	}
 }

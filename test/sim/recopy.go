@@ -10,8 +10,8 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/mirroring/recopy"
 	"github.com/hawserio/hawser/link/remote/fetcher"
+	"github.com/hawserio/hawser/link/state/fetchplan"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
@@ -43,7 +43,7 @@ func (p copies) Assign(list []fetcher.Assignment) {
 
 func (p copies) Status(mirror kafka.TopicPartition) fetcher.Status {
 	f := p.s.copies[mirror.Partition]
-	if f != nil && f.fault != plan.NoFault {
+	if f != nil && f.fault != fetchplan.NoFault {
 		return fetcher.Status{Fault: f.fault, SourceEnd: kafka.NoOffset}
 	}
 	if f == nil || !f.heard {
@@ -101,7 +101,7 @@ func (l copyLink) CaughtUpAt(_ context.Context, mirrors []stored.Mirror) map[kaf
 	return times
 }
 
-func (l copyLink) Note(topic kafka.TopicID, problems []plan.Problem) {
+func (l copyLink) Note(topic kafka.TopicID, problems []mirror.Problem) {
 	stopLink(l).Note(topic, problems)
 }
 
@@ -206,7 +206,7 @@ func (s *shell) copyAnswered(f *copier, part *partition.Partition, a ask, answer
 	c := s.c
 	switch {
 	case kafka.CodeOf(answer.err) == kafka.OffsetOutOfRange:
-		f.mend, f.doubt = true, plan.DoubtRange
+		f.mend, f.doubt = true, fetchplan.DoubtRange
 		return
 	case answer.err != nil:
 		f.unproven = true
@@ -215,7 +215,7 @@ func (s *shell) copyAnswered(f *copier, part *partition.Partition, a ask, answer
 	f.heard, f.caughtUp = true, !a.unproven && !answer.diverging && len(answer.batches) == 0 && answer.high == a.offset
 	switch {
 	case answer.diverging, len(answer.batches) == 0 && answer.high < a.offset:
-		f.mend, f.doubt = true, plan.DoubtHistories
+		f.mend, f.doubt = true, fetchplan.DoubtHistories
 	case a.unproven:
 		last, err := part.LastBatch()
 		c.alive()
@@ -223,14 +223,14 @@ func (s *shell) copyAnswered(f *copier, part *partition.Partition, a ask, answer
 		case err != nil || last == nil:
 		case len(answer.batches) == 0:
 			if answer.high < last.NextOffset() {
-				f.mend, f.doubt = true, plan.DoubtHistories
+				f.mend, f.doubt = true, fetchplan.DoubtHistories
 			}
-		case plan.Compare(last, answer.batches) == plan.SameBatch:
+		case fetchplan.Compare(last, answer.batches) == fetchplan.SameBatch:
 			f.unproven = false
-		case plan.Compare(last, answer.batches) == plan.CompactedBatch:
-			f.mend, f.doubt = true, plan.DoubtRewritten
+		case fetchplan.Compare(last, answer.batches) == fetchplan.CompactedBatch:
+			f.mend, f.doubt = true, fetchplan.DoubtRewritten
 		default:
-			f.mend, f.doubt = true, plan.DoubtContent
+			f.mend, f.doubt = true, fetchplan.DoubtContent
 		}
 	case len(answer.batches) > 0:
 		err := part.AppendMirrored(c.ctx, partition.Mirrored{Generation: a.generation, FetchedAt: a.offset,
@@ -245,30 +245,30 @@ func (s *shell) copyAnswered(f *copier, part *partition.Partition, a ask, answer
 	}
 }
 
-// alignCopy compares the copy's history with the source's, and does what plan.Align says.
+// alignCopy compares the copy's history with the source's, and does what fetchplan.Align says.
 func (s *shell) alignCopy(f *copier, part *partition.Partition, source *cluster) {
 	c := s.c
 	h, err := s.gather(&f.follower, part, source)
 	if err != nil {
 		return // asked again
 	}
-	v := plan.Align(h)
+	v := fetchplan.Align(h)
 	c.w.log("the copy of %s-%d on %s: [%d,%d) epoch %d, source [%d,%d) epoch %d, shared %d, doubt %d: course %d to %d %s", topicName,
 		f.p, c.name,
 		h.MirrorStart, h.MirrorEnd, h.MirrorEpoch, h.SourceStart, h.SourceEnd, h.SourceEpoch, h.Shared, h.Doubt, v.Course, v.To, v.Fault)
 	f.mend, f.fault = false, v.Fault
 	switch v.Course {
-	case plan.Continue:
+	case fetchplan.Continue:
 		f.unproven, f.noEpoch, f.reread = v.Prove, v.Unnamed, v.Reread
-	case plan.CompareAgain:
+	case fetchplan.CompareAgain:
 		f.unproven = f.unproven || v.Prove
-	case plan.Jump:
+	case fetchplan.Jump:
 		_, err = part.JumpTo(c.ctx, h.Generation, h.SourceStart, false)
 		f.unproven, f.noEpoch = true, true
-	case plan.Truncate:
+	case fetchplan.Truncate:
 		_, err = part.TruncateMirror(c.ctx, h.Generation, v.To, v.Why.Error())
 		f.unproven, f.truncatedUnder, f.truncatedTo = true, h.SourceEpoch, v.To
-	case plan.ShowFault:
+	case fetchplan.ShowFault:
 		f.unproven = true
 	}
 	c.alive()
@@ -296,7 +296,7 @@ func (c *cluster) awayTooLong() bool {
 	if c.shell == nil || c.topic.rec == nil || !c.topic.rec.State.Live() {
 		return false
 	}
-	_, missed := plan.MissedDeletions(c.shell.deletions.Last(c.mirror()), c.now(), deleteRetention)
+	_, missed := fetchplan.MissedDeletions(c.shell.deletions.Last(c.mirror()), c.now(), deleteRetention)
 	return missed
 }
 

@@ -8,7 +8,7 @@ import (
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/remote/protocol"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/roleplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -277,7 +277,7 @@ func (c *cluster) restoreFrom(other *cluster, paused bool) {
 	err := cmd.Check(c.image(), m)
 	if err == nil {
 		facts := stored.HoldFacts(other.image(), &other.topic.Topic, linkID(c, other), nil)
-		err = plan.CheckHold(facts, plan.RoleChangeID(m.Topic.ID, m.Rec.RoleChanges+1), m.Topic.ID, c.name)
+		err = roleplan.CheckHold(facts, roleplan.RoleChangeID(m.Topic.ID, m.Rec.RoleChanges+1), m.Topic.ID, c.name)
 	}
 	c.w.log("command to %s, %v: restore from %s, paused %v: %v", c.name, m.State, other.name, paused, err)
 	if err != nil {

@@ -12,7 +12,6 @@ import (
 	"github.com/hawserio/hawser/link/mirroring/recopy"
 	"github.com/hawserio/hawser/link/remote/protocol"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/failover"
 	"github.com/hawserio/hawser/link/switchover/rolechange"
@@ -87,7 +86,7 @@ type roleLink struct {
 	s     *shell
 	other *cluster
 	id    kafka.TopicID
-	noted []plan.Problem
+	noted []mirror.Problem
 }
 
 var _ rolechange.Link = (*roleLink)(nil)
@@ -96,11 +95,11 @@ func (l *roleLink) Call(_ context.Context, ask protocol.Ask) ([]byte, error) {
 	return l.s.c.ask(l.other, &protocol.Request{Ask: ask, Link: l.id, Caller: l.s.c.name, Callee: l.other.name})
 }
 
-func (l *roleLink) Blocked() (plan.Problem, bool) {
-	return plan.Problem{Code: string(mirror.InvalidRequest), Text: "the link is paused"}, l.s.c.linkStops
+func (l *roleLink) Blocked() (mirror.Problem, bool) {
+	return mirror.Problem{Code: string(mirror.InvalidRequest), Text: "the link is paused"}, l.s.c.linkStops
 }
 
-func (l *roleLink) Note(_ kafka.TopicID, problems []plan.Problem) {
+func (l *roleLink) Note(_ kafka.TopicID, problems []mirror.Problem) {
 	if l.s.c.isDead() {
 		return
 	}
@@ -110,7 +109,7 @@ func (l *roleLink) Note(_ kafka.TopicID, problems []plan.Problem) {
 	}
 }
 
-func (l *roleLink) Noted(kafka.TopicID) []plan.Problem { return nil }
+func (l *roleLink) Noted(kafka.TopicID) []mirror.Problem { return nil }
 
 func (l *roleLink) Wake() {}
 
@@ -123,9 +122,9 @@ func (l *roleLink) Unfetched(_ context.Context, m stored.Mirror) int32 {
 	return -1
 }
 
-func (l *roleLink) SyncConfigs(context.Context, stored.Mirror) []plan.Problem { return nil }
+func (l *roleLink) SyncConfigs(context.Context, stored.Mirror) []mirror.Problem { return nil }
 
-func (l *roleLink) SyncOffsets(context.Context, stored.Mirror) []plan.Problem {
+func (l *roleLink) SyncOffsets(context.Context, stored.Mirror) []mirror.Problem {
 	if c := l.s.c; !c.isDead() && c.w.reaches(c, l.other) {
 		l.s.syncGroupsNow(l.other)
 	}
@@ -134,7 +133,7 @@ func (l *roleLink) SyncOffsets(context.Context, stored.Mirror) []plan.Problem {
 
 func (l *roleLink) FindGroups(context.Context, string) ([]string, error) { return groupNames, nil }
 
-func (l *roleLink) SyncGroups(ctx context.Context, m stored.Mirror) []plan.Problem {
+func (l *roleLink) SyncGroups(ctx context.Context, m stored.Mirror) []mirror.Problem {
 	return l.SyncOffsets(ctx, m)
 }
 

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/state/fetchplan"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/failover"
 	"github.com/hawserio/hawser/meta"
@@ -22,7 +22,7 @@ var (
 	_ failover.PromoteLink = stopLink{}
 )
 
-func (l stopLink) Note(_ kafka.TopicID, problems []plan.Problem) {
+func (l stopLink) Note(_ kafka.TopicID, problems []mirror.Problem) {
 	if c := l.s.c; !c.isDead() && len(problems) > 0 {
 		c.w.log("%s waits: %s %s", c.name, problems[0].Code, problems[0].Text)
 	}
@@ -38,7 +38,7 @@ func (l stopLink) Halt(context.Context, []stored.Mirror) (map[kafka.TopicID]*met
 
 func (l stopLink) Report([]stored.Mirror, map[kafka.TopicID]*meta.LastStop) {}
 
-func (l stopLink) Blocked() (plan.Problem, bool) { return (&roleLink{s: l.s}).Blocked() }
+func (l stopLink) Blocked() (mirror.Problem, bool) { return (&roleLink{s: l.s}).Blocked() }
 
 func (l stopLink) CheckRecords(_ context.Context, list []*failover.Promotion) {
 	for _, p := range list {
@@ -125,7 +125,7 @@ func (s *shell) caughtUp(there view) (bool, string) {
 	}
 	for p, e := range there.ends {
 		f, o := s.followers[int32(p)], s.c.part(int32(p)).Offsets()
-		if f == nil || f.unproven || f.mend || f.cut != nil || f.fault != plan.NoFault || o.HighWatermark != o.LogEnd || e.end != o.LogEnd ||
+		if f == nil || f.unproven || f.mend || f.cut != nil || f.fault != fetchplan.NoFault || o.HighWatermark != o.LogEnd || e.end != o.LogEnd ||
 			e.stable != e.end {
 			return false, "not caught up"
 		}

@@ -1,4 +1,4 @@
-// Package sim runs two and three clusters in one thread under one seed: the real tables and plans of link/state/mirror and link/state/plan, the real
+// Package sim runs two and three clusters in one thread under one seed: the real tables and plans of link/state, the real
 // code of link/switchover/failover, link/switchover/rolechange and link/mirroring/recopy, and the real partitions and logs over a store that can be crashed at any operation.
 // After each event every invariant is checked. Tests call it. It does not depend on real time or real disks.
 //
@@ -6,8 +6,8 @@
 //   - call.go runs real code that asks another cluster, and carries its questions; record.go, roles.go, stops.go and recopy.go are what that
 //     code gets of a cluster;
 //   - several.go gives some clusters two brokers, and carries the calls of link/local/leaders between them;
-//   - follow.go models link/remote/fetcher's loop and repairs, one question at a time, deciding by plan.Align, plan.FindShared and plan.Compare;
-//   - groups.go models link/mirroring/task's copy of group offsets and the group coordinator's clamp, deciding by plan.CopyOffsets;
+//   - follow.go models link/remote/fetcher's loop and repairs, one question at a time, deciding by fetchplan.Align, fetchplan.FindShared and fetchplan.Compare;
+//   - groups.go models link/mirroring/task's copy of group offsets and the group coordinator's clamp, deciding by offsetplan.CopyOffsets;
 //   - plain.go is an unmodified Kafka with unclean elections; txn.go is package txn's coordinator.
 package sim
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
 )
 
 // Admin is a user who may do everything.
@@ -63,10 +63,10 @@ func (c *Cluster) Account(login, user string) {
 func (c *Cluster) IgnoreACLs() { c.change(func() { c.aclsIgnored = true }) }
 
 // Grant creates ACLs.
-func (c *Cluster) Grant(list ...plan.ACL) { c.change(func() { c.grant(list...) }) }
+func (c *Cluster) Grant(list ...aclplan.ACL) { c.change(func() { c.grant(list...) }) }
 
-func (c *Cluster) grant(list ...plan.ACL) {
-	has := plan.ACLSet(c.acls, true)
+func (c *Cluster) grant(list ...aclplan.ACL) {
+	has := aclplan.ACLSet(c.acls, true)
 	for _, a := range list {
 		if !has[a] {
 			has[a] = true
@@ -76,15 +76,15 @@ func (c *Cluster) grant(list ...plan.ACL) {
 }
 
 // Revoke deletes ACLs.
-func (c *Cluster) Revoke(list ...plan.ACL) {
-	named := plan.ACLSet(list, true)
-	c.change(func() { c.acls = slices.DeleteFunc(c.acls, func(a plan.ACL) bool { return named[a] }) })
+func (c *Cluster) Revoke(list ...aclplan.ACL) {
+	named := aclplan.ACLSet(list, true)
+	c.change(func() { c.acls = slices.DeleteFunc(c.acls, func(a aclplan.ACL) bool { return named[a] }) })
 }
 
 // ACLs returns all ACLs, sorted.
-func (c *Cluster) ACLs() []plan.ACL {
+func (c *Cluster) ACLs() []aclplan.ACL {
 	defer c.lock()()
-	return slices.SortedFunc(slices.Values(c.acls), func(a, b plan.ACL) int { return strings.Compare(a.String(), b.String()) })
+	return slices.SortedFunc(slices.Values(c.acls), func(a, b aclplan.ACL) int { return strings.Compare(a.String(), b.String()) })
 }
 
 // Allows reports whether a user may perform an operation, such as WRITE, on a resource of a type, such as TOPIC.
@@ -115,7 +115,7 @@ func (c *Cluster) check(user, operation, kind, name string) kafka.ErrorCode {
 	return when(!allowed && (listed || c.settings["allow.everyone.if.no.acl.found"] != "true"), resourceTypes[kind].denied)
 }
 
-func covers(a plan.ACL, name string) bool {
+func covers(a aclplan.ACL, name string) bool {
 	if a.PatternType == "PREFIXED" {
 		return strings.HasPrefix(name, a.Resource)
 	}
@@ -186,7 +186,7 @@ func (c *connection) listTransactions(_ *kmsg.ListTransactionsRequest, resp *kms
 	}
 }
 
-func matches(f kmsg.DeleteACLsRequestFilter, a plan.ACL) bool {
+func matches(f kmsg.DeleteACLsRequestFilter, a aclplan.ACL) bool {
 	text := func(want *string, have string) bool { return want == nil || *want == have }
 	word := func(want, have string) bool { return want == "ANY" || want == have }
 	return text(f.ResourceName, a.Resource) && text(f.Principal, a.Principal) && text(f.Host, a.Host) && word(f.ResourceType.String(), a.ResourceType) &&
@@ -213,13 +213,13 @@ func (c *connection) mayChangeACLs() kafka.ErrorCode {
 
 func (c *connection) createACLs(req *kmsg.CreateACLsRequest, resp *kmsg.CreateACLsResponse) {
 	denied := cmp.Or(c.mayChangeACLs(), when(c.aclsFixed, kafka.UnknownServerError))
-	var list []plan.ACL
+	var list []aclplan.ACL
 	for _, a := range req.Creations {
 		invalid := a.ResourceName == "" || !strings.Contains(a.Principal, ":") || a.ResourceType == kmsg.ACLResourceTypeCluster && a.ResourceName != clusterName
 		invalid = invalid || c.settings[refusedPrincipal] == a.Principal
 		code := cmp.Or(denied, when(invalid, kafka.InvalidRequest))
 		if code == kafka.None {
-			list = append(list, plan.ACL{ResourceType: a.ResourceType.String(), Resource: a.ResourceName, PatternType: a.ResourcePatternType.String(),
+			list = append(list, aclplan.ACL{ResourceType: a.ResourceType.String(), Resource: a.ResourceName, PatternType: a.ResourcePatternType.String(),
 				Principal: a.Principal, Host: a.Host, Operation: kafka.ACLOperation(int8(a.Operation)), Permission: a.PermissionType.String()})
 		}
 		resp.Results = append(resp.Results, kmsg.CreateACLsResponseResult{ErrorCode: int16(code)})
@@ -233,7 +233,7 @@ func (c *connection) deleteACLs(req *kmsg.DeleteACLsRequest, resp *kmsg.DeleteAC
 		return
 	}
 	for _, filter := range req.Filters {
-		c.acls = slices.DeleteFunc(c.acls, func(a plan.ACL) bool { return code == kafka.None && matches(filter, a) })
+		c.acls = slices.DeleteFunc(c.acls, func(a aclplan.ACL) bool { return code == kafka.None && matches(filter, a) })
 		resp.Results = append(resp.Results, kmsg.DeleteACLsResponseResult{ErrorCode: int16(code)})
 	}
 }

@@ -12,7 +12,7 @@ import (
 
 	"github.com/hawserio/hawser/internal/ports"
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
 )
 
 // Cluster is a Kafka whose brokers share their memory.
@@ -50,8 +50,8 @@ type Cluster struct {
 type contents struct {
 	coordinators
 	topics       map[string]*topic
-	acls         []plan.ACL
-	quotas       plan.Quotas
+	acls         []aclplan.ACL
+	quotas       aclplan.Quotas
 	groupConfigs map[string]map[string]string
 	members      map[string]member // by group
 	nextProducer kafka.ProducerID
@@ -93,7 +93,7 @@ func NewClusterOn(t test, listen func(network, address string) (net.Listener, er
 func (c *Cluster) Rebuild(id string) {
 	defer c.lock()()
 	c.ID = id
-	c.contents = contents{topics: map[string]*topic{}, quotas: plan.Quotas{}, groupConfigs: map[string]map[string]string{}, members: map[string]member{}}
+	c.contents = contents{topics: map[string]*topic{}, quotas: aclplan.Quotas{}, groupConfigs: map[string]map[string]string{}, members: map[string]member{}}
 	c.loadCoordinators()
 	for _, b := range c.live() {
 		b.halt()

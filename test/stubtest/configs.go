@@ -11,7 +11,7 @@ import (
 
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
 )
 
 const endless = "9223372036854775807"
@@ -186,11 +186,11 @@ func (c *connection) listConfigResources(req *kmsg.ListConfigResourcesRequest, r
 }
 
 // SetQuota stores a client quota, which slows nobody down. The limit 0 removes it.
-func (c *Cluster) SetQuota(entity plan.QuotaEntity, key string, limit float64) {
+func (c *Cluster) SetQuota(entity aclplan.QuotaEntity, key string, limit float64) {
 	c.change(func() { c.setQuota(entity, key, limit) })
 }
 
-func (c *Cluster) setQuota(entity plan.QuotaEntity, key string, limit float64) {
+func (c *Cluster) setQuota(entity aclplan.QuotaEntity, key string, limit float64) {
 	limits := map[string]float64{} // a copy, because Quotas shares them
 	maps.Copy(limits, c.quotas[entity])
 	limits[key] = limit
@@ -202,7 +202,7 @@ func (c *Cluster) setQuota(entity plan.QuotaEntity, key string, limit float64) {
 }
 
 // Quotas returns all client quotas.
-func (c *Cluster) Quotas() plan.Quotas {
+func (c *Cluster) Quotas() aclplan.Quotas {
 	defer c.lock()()
 	return maps.Clone(c.quotas)
 }
@@ -241,7 +241,7 @@ func (c *connection) alterQuotas(req *kmsg.AlterClientQuotasRequest, resp *kmsg.
 				op.Value = 0
 			}
 			if code == kafka.None && !req.ValidateOnly {
-				c.setQuota(plan.QuotaEntity{User: names["user"], ClientID: names["client-id"], IP: names["ip"]}, op.Key, op.Value)
+				c.setQuota(aclplan.QuotaEntity{User: names["user"], ClientID: names["client-id"], IP: names["ip"]}, op.Key, op.Value)
 			}
 		}
 		resp.Entries = append(resp.Entries, kmsg.AlterClientQuotasResponseEntry{ErrorCode: int16(code)})

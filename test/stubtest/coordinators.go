@@ -8,7 +8,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/configplan"
 	"github.com/hawserio/hawser/share/ranges"
 )
 
@@ -92,7 +92,7 @@ func decode[T any, P interface {
 func (c *Cluster) logOf(topic, key string) kafka.TopicPartition {
 	const partitions = 2
 	if c.topics[topic] == nil {
-		_ = c.create(topic, plan.NewTopic{Partitions: partitions, Replicas: -1, Configs: map[string]string{"cleanup.policy": "compact"}}, false)
+		_ = c.create(topic, configplan.NewTopic{Partitions: partitions, Replicas: -1, Configs: map[string]string{"cleanup.policy": "compact"}}, false)
 	}
 	return at(topic, kafka.PartitionFor(key, partitions))
 }

@@ -4,14 +4,14 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
 )
 
 // snapshot is the metadata of a broker that is behind.
 type snapshot struct {
 	configs map[string]map[string]string // those that are set, by topic
-	acls    []plan.ACL
-	quotas  plan.Quotas
+	acls    []aclplan.ACL
+	quotas  aclplan.Quotas
 }
 
 // Lag lets the broker describe topic configs, ACLs and quotas as they are now, until CatchUp. It stays in the cluster.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 )
 
 // replica returns a partition if the user may perform the operation on it, and this broker leads it in the epoch of the request. With follower,
@@ -61,7 +61,7 @@ func (c *connection) writeMarkers(req *kmsg.WriteTxnMarkersRequest, resp *kmsg.W
 				q := c.part(at(t.Topic, n))
 				code := cmp.Or(denied, when(q != nil && q.leader != c.broker.id, kafka.NotLeaderForPartition))
 				if code == kafka.None {
-					code = q.mark(plan.Marker{Producer: kafka.ProducerID(m.ProducerID), Epoch: m.ProducerEpoch, CoordinatorEpoch: m.CoordinatorEpoch}, m.Committed)
+					code = q.mark(pushplan.Marker{Producer: kafka.ProducerID(m.ProducerID), Epoch: m.ProducerEpoch, CoordinatorEpoch: m.CoordinatorEpoch}, m.Committed)
 				}
 				resp.Markers = slices.DeleteFunc(resp.Markers, func(r kmsg.WriteTxnMarkersResponseMarker) bool {
 					return r.ProducerID == m.ProducerID && r.Topics[0].Topic == t.Topic && r.Topics[0].Partitions[0].Partition == n

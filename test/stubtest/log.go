@@ -8,7 +8,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 )
 
 // part is the log of a partition, the same for all brokers.
@@ -114,7 +114,7 @@ func (q *part) validate(b batch.Batch) kafka.ErrorCode {
 }
 
 // mark writes a marker whether or not a transaction is open, and also if it repeats the last one.
-func (q *part) mark(m plan.Marker, commit bool) kafka.ErrorCode {
+func (q *part) mark(m pushplan.Marker, commit bool) kafka.ErrorCode {
 	if code := q.writable(); code != kafka.None {
 		return code
 	}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 )
 
 // Partition returns a partition. Its methods panic if it does not exist.
@@ -106,10 +106,10 @@ func (p *Partition) Bytes() []byte {
 }
 
 // Bounds returns the offsets of the log.
-func (p *Partition) Bounds() plan.Bounds {
+func (p *Partition) Bounds() pushplan.Bounds {
 	defer p.c.lock()()
 	q := p.part()
-	return plan.Bounds{Start: q.start, Stable: q.lastStable(), High: q.highWatermark(), End: q.end()}
+	return pushplan.Bounds{Start: q.start, Stable: q.lastStable(), High: q.highWatermark(), End: q.end()}
 }
 
 // Records returns what a consumer reads from the leader.
@@ -139,7 +139,7 @@ func (p *Partition) Abort(start kafka.Offset) kafka.ErrorCode {
 	defer p.c.lock()()
 	for id, open := range p.part().producers {
 		if open.open == start {
-			return p.part().mark(plan.Marker{Producer: id, Epoch: open.epoch, CoordinatorEpoch: max(open.coordinatorEpoch, 0)}, false)
+			return p.part().mark(pushplan.Marker{Producer: id, Epoch: open.epoch, CoordinatorEpoch: max(open.coordinatorEpoch, 0)}, false)
 		}
 	}
 	return kafka.InvalidTxnState

@@ -8,7 +8,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 )
 
 const transactionTimeoutMs = 60_000
@@ -202,7 +202,7 @@ func (c *Cluster) complete(id string) kafka.ErrorCode {
 	if slices.ContainsFunc(logs, func(q *part) bool { return q != nil && q.writable() != kafka.None }) {
 		return kafka.ConcurrentTransactions
 	}
-	marker := plan.Marker{Producer: kafka.ProducerID(t.ProducerID), Epoch: t.ProducerEpoch, CoordinatorEpoch: int32(logs[0].epoch)}
+	marker := pushplan.Marker{Producer: kafka.ProducerID(t.ProducerID), Epoch: t.ProducerEpoch, CoordinatorEpoch: int32(logs[0].epoch)}
 	for _, q := range logs[1:] {
 		_ = q.mark(marker, state == kmsg.TransactionStateCompleteCommit) // Kafka gives up if it is deleted or fenced
 	}

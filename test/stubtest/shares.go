@@ -10,7 +10,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
 	"github.com/hawserio/hawser/share/ranges"
 )
 
@@ -112,7 +112,7 @@ func (c *connection) shareFetch(req *kmsg.ShareFetchRequest, resp *kmsg.ShareFet
 			out := kmsg.ShareFetchResponseTopicPartition{Partition: p.Partition, ErrorCode: int16(code)}
 			if start := c.shares[key].Start; code == kafka.None {
 				first := max(start, q.start, c.acquired[key])
-				if end := min(first+kafka.Offset(req.MaxRecords), start+plan.ShareWindow, q.highWatermark()); first < end {
+				if end := min(first+kafka.Offset(req.MaxRecords), start+offsetplan.ShareWindow, q.highWatermark()); first < end {
 					out.AcquiredRecords = []kmsg.ShareFetchResponseTopicPartitionAcquiredRecord{{FirstOffset: int64(first), LastOffset: int64(end - 1), DeliveryCount: 1}}
 					c.acquired[key] = end
 				}

@@ -10,7 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/configplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 )
 
 type topic struct {
@@ -33,10 +34,10 @@ func (c *Cluster) Create(name string, id kafka.TopicID, partitions int) {
 // CreateTopic creates a topic as an operator does.
 func (c *Cluster) CreateTopic(name string, partitions int32, configs map[string]string) error {
 	defer c.lock()()
-	return failure(c.create(name, plan.NewTopic{Partitions: partitions, Replicas: -1, Configs: configs}, false))
+	return failure(c.create(name, configplan.NewTopic{Partitions: partitions, Replicas: -1, Configs: configs}, false))
 }
 
-func (c *Cluster) create(name string, want plan.NewTopic, validateOnly bool) kafka.ErrorCode {
+func (c *Cluster) create(name string, want configplan.NewTopic, validateOnly bool) kafka.ErrorCode {
 	if want.Partitions == -1 {
 		want.Partitions = int32(c.number("num.partitions"))
 	}
@@ -112,13 +113,13 @@ func (c *Cluster) Topics() []string {
 }
 
 // Topic describes a topic, which need not exist.
-func (c *Cluster) Topic(name string) plan.Target {
+func (c *Cluster) Topic(name string) pushplan.Target {
 	defer c.lock()()
 	t := c.topics[name]
 	if t == nil {
-		return plan.Target{}
+		return pushplan.Target{}
 	}
-	return plan.Target{Exists: true, ID: t.id, Partitions: int32(len(t.parts)), Replicas: int16(len(t.parts[0].replicas)),
+	return pushplan.Target{Exists: true, ID: t.id, Partitions: int32(len(t.parts)), Replicas: int16(len(t.parts[0].replicas)),
 		Configs: merged(c.defaults, t.set), Set: merged(t.set)}
 }
 
@@ -202,7 +203,7 @@ func (c *connection) describeLogDirs(_ *kmsg.DescribeLogDirsRequest, resp *kmsg.
 
 func (c *connection) createTopics(req *kmsg.CreateTopicsRequest, resp *kmsg.CreateTopicsResponse) {
 	for _, t := range req.Topics {
-		want := plan.NewTopic{Partitions: t.NumPartitions, Replicas: t.ReplicationFactor, Configs: map[string]string{}}
+		want := configplan.NewTopic{Partitions: t.NumPartitions, Replicas: t.ReplicationFactor, Configs: map[string]string{}}
 		for _, entry := range t.Configs {
 			want.Configs[entry.Name] = orEmpty(entry.Value)
 		}

@@ -6,14 +6,15 @@ import (
 	"strings"
 	"time"
 
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/apps"
 )
 
 // This file finds out whether applications could log in here, and would be allowed to work.
 
 // Listener is a listener of this broker that clients can use.
 type Listener struct {
-	plan.Listener
+	apps.Listener
 	Mechanisms []string  // of SASL
 	PlainUsers []string  // in its sasl.jaas.config
 	Expires    time.Time // when its certificate ends; zero for none
@@ -21,7 +22,7 @@ type Listener struct {
 	Advertised []string // host:port of each broker, sorted
 }
 
-func hasLogin(l plan.Listener) bool {
+func hasLogin(l apps.Listener) bool {
 	return strings.HasPrefix(l.Protocol, "SASL") || l.Protocol == "SSL" && l.Certificate
 }
 
@@ -48,8 +49,8 @@ func loginsOf(listeners []Listener) logins {
 }
 
 // withoutLocks leaves out the ACLs that fences and failbacks have created on the source.
-func (h Here) withoutLocks(acls []plan.ACL) []plan.ACL {
-	return slices.DeleteFunc(slices.Clone(acls), func(a plan.ACL) bool { return h.Locks[a] || a.OfUndo() })
+func (h Here) withoutLocks(acls []aclplan.ACL) []aclplan.ACL {
+	return slices.DeleteFunc(slices.Clone(acls), func(a aclplan.ACL) bool { return h.Locks[a] || a.OfUndo() })
 }
 
 func (f *findings) acls(here Here, there There) {
@@ -79,7 +80,7 @@ func (f *findings) acls(here Here, there There) {
 }
 
 // allowedTopics reports whether any ACL lets anybody read or write a topic.
-func allowedTopics(acls map[plan.ACL]bool) func(topic string) bool {
+func allowedTopics(acls map[aclplan.ACL]bool) func(topic string) bool {
 	literal, prefixes := map[string]bool{}, map[string]bool{}
 	for a := range acls {
 		switch {

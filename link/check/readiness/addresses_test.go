@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/hawserio/hawser/config"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/apps"
 )
 
 // advertising makes listeners from words of the form NAME/PROTOCOL=ADDRESS,ADDRESS.
@@ -14,7 +14,7 @@ func advertising(text string) (list []Listener) {
 	for word := range strings.FieldsSeq(text) {
 		head, addresses, _ := strings.Cut(word, "=")
 		name, protocol, _ := strings.Cut(head, "/")
-		list = append(list, Listener{Listener: plan.Listener{Name: name, Protocol: protocol}, Advertised: strings.Split(addresses, ",")})
+		list = append(list, Listener{Listener: apps.Listener{Name: name, Protocol: protocol}, Advertised: strings.Split(addresses, ",")})
 	}
 	return list
 }

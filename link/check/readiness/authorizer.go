@@ -8,7 +8,7 @@ import (
 
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/internal/brief"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
 )
 
 // The same ACLs allow the same only if the authorizers agree on everything else. None of that is taken over, because it would widen access.
@@ -28,7 +28,7 @@ func readUnlisted(ctx context.Context, src Source, here Here, there There) *bool
 	if !shown.Hidden && (shown.Value != "" || there.Brokers.Configs.Complete()) {
 		return new(strings.EqualFold(shown.Value, "true"))
 	}
-	listed := slices.ContainsFunc(there.ACLs, func(a plan.ACL) bool {
+	listed := slices.ContainsFunc(there.ACLs, func(a aclplan.ACL) bool {
 		return a.ResourceType == "TRANSACTIONAL_ID" && (a.Resource == "*" || strings.HasPrefix(probeName, a.Resource))
 	})
 	if listed || there.Open || there.Unread[partACLs] != "" || here.Failback.ByAgents { // an agent does not pass the request
@@ -99,9 +99,9 @@ func (f *findings) authorizer(here Here, there There) {
 
 // idleProducers names a rule of Kafka with ZooKeeper: if it allows what has no ACL, it gives out producer IDs even when all topics have one.
 // Hawser decides as KRaft does.
-func (f *findings) idleProducers(here Here, acls []plan.ACL) {
-	onCluster := slices.ContainsFunc(acls, func(a plan.ACL) bool { return a.ResourceType == "CLUSTER" })
-	onAllTopics := slices.ContainsFunc(acls, func(a plan.ACL) bool { return a.ResourceType == "TOPIC" && a.Resource == "*" })
+func (f *findings) idleProducers(here Here, acls []aclplan.ACL) {
+	onCluster := slices.ContainsFunc(acls, func(a aclplan.ACL) bool { return a.ResourceType == "CLUSTER" })
+	onAllTopics := slices.ContainsFunc(acls, func(a aclplan.ACL) bool { return a.ResourceType == "TOPIC" && a.Resource == "*" })
 	if here.AllowsUnlisted && onCluster && onAllTopics {
 		f.add(Warning, "PRODUCER_ID_REFUSED", "", "acknowledge this, or give such users IDEMPOTENT_WRITE on the cluster",
 			"A user that may write to no topic can start an idempotent producer on the source, but not here. Users that may write are not affected.")
@@ -109,7 +109,7 @@ func (f *findings) idleProducers(here Here, acls []plan.ACL) {
 }
 
 // deletesUnseen names who depends on a rule of Kafka with ZooKeeper: a DENY of DESCRIBE does not prevent a deletion. With KRaft and here, it does.
-func (f *findings) deletesUnseen(acls []plan.ACL) {
+func (f *findings) deletesUnseen(acls []aclplan.ACL) {
 	deletes := map[string]bool{}
 	denied := map[string]bool{}
 	for _, a := range acls {
@@ -133,7 +133,7 @@ func (f *findings) deletesUnseen(acls []plan.ACL) {
 // Kafka with ZooKeeper does. Otherwise, the users of such a Kafka could delete more here.
 func (f *findings) deletesByCluster(here Here, there There) {
 	lists := func(kind string) bool {
-		return slices.ContainsFunc(there.ACLs, func(a plan.ACL) bool { return a.ResourceType == kind })
+		return slices.ContainsFunc(there.ACLs, func(a aclplan.ACL) bool { return a.ResourceType == kind })
 	}
 	byCluster := map[string]bool{"User:*": here.AllowsUnlisted && !lists("CLUSTER") && lists("TOPIC")}
 	byTopics := map[string]bool{}
@@ -163,7 +163,7 @@ func closedTopics(here Here, there There) (closed []string) {
 	if here.AllowsUnlisted || there.Unread[partACLs] != "" {
 		return nil
 	}
-	coming := map[plan.ACL]bool{}
+	coming := map[aclplan.ACL]bool{}
 	for _, a := range there.ACLs {
 		coming[a] = true
 	}

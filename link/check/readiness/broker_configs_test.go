@@ -11,7 +11,8 @@ import (
 
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/event"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/apps"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -52,7 +53,7 @@ func TestDifferencesBetweenBrokers(t *testing.T) {
 	allListed := func(h *Here, s *There) {
 		s.Brokers.AllowsUnlisted = &h.AllowsUnlisted
 		for kind, name := range map[string]string{"CLUSTER": "kafka-cluster", "TOPIC": "*"} {
-			a := plan.ACL{Principal: "User:app", Permission: "ALLOW", Operation: "DESCRIBE", ResourceType: kind, Resource: name}
+			a := aclplan.ACL{Principal: "User:app", Permission: "ALLOW", Operation: "DESCRIBE", ResourceType: kind, Resource: name}
 			s.ACLs = append(s.ACLs, a)
 			h.ACLs[a] = true
 		}
@@ -85,11 +86,11 @@ func TestDifferencesBetweenBrokers(t *testing.T) {
 		{theirs: `listeners=B://:1 ssl.client.auth=required ssl.principal.mapping.rules=RULE:^CN=(\w+)$/$1/`,
 			want: "E:CONFIG_DIFFERS:ssl.principal.mapping.rules", fix: `listener.name.tls.ssl.principal.mapping.rules=RULE:^CN=(\\w+)`,
 			plant: func(h *Here, _ *There) {
-				h.Listeners = append(h.Listeners, Listener{Listener: plan.Listener{Name: "TLS", Protocol: "SSL", Certificate: true}})
+				h.Listeners = append(h.Listeners, Listener{Listener: apps.Listener{Name: "TLS", Protocol: "SSL", Certificate: true}})
 			}},
 		{theirs: "controller.listener.names= inter.broker.listener.name=C", ours: "hawser.http.authentication=none", want: "W:LOGIN_NOT_REQUIRED:HTTP"},
 		{theirs: "process.roles=broker controller.quorum.voters=", want: "W:DELETION_REFUSED:User:app", plant: func(h *Here, s *There) {
-			s.ACLs[0] = plan.ACL{Principal: "User:app", Permission: "ALLOW", Operation: "ALL", ResourceType: "CLUSTER"}
+			s.ACLs[0] = aclplan.ACL{Principal: "User:app", Permission: "ALLOW", Operation: "ALL", ResourceType: "CLUSTER"}
 			h.ACLs[s.ACLs[0]] = true
 		}},
 		{theirs: zooKeeper, ours: keyUnlisted + "=true", plant: allListed, want: "W:PRODUCER_ID_REFUSED:"},
@@ -103,7 +104,7 @@ func TestDifferencesBetweenBrokers(t *testing.T) {
 		}},
 		{plant: func(h *Here, s *There) { // the only ACL is that of a fence
 			h.Authorizer = false
-			h.Locks = map[plan.ACL]bool{s.ACLs[0]: true}
+			h.Locks = map[aclplan.ACL]bool{s.ACLs[0]: true}
 		}},
 	} {
 		here, there := withConfigs(c.ours, c.theirs)

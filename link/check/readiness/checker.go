@@ -10,7 +10,8 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/event"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/promoteplan"
+	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/rest/api"
 )
 
@@ -38,8 +39,8 @@ type Report struct {
 	// Addresses is what clients get here now. It is not stored.
 	Addresses []api.ListenerAddresses `json:",omitempty"`
 	// ReadyFor is that of the link's purpose. Readers is Readers.Left, or nil if another process has read the source.
-	ReadyFor string                  `json:",omitempty"`
-	Readers  map[string]plan.Readers `json:"-"`
+	ReadyFor string                         `json:",omitempty"`
+	Readers  map[string]promoteplan.Readers `json:"-"`
 }
 
 // Open counts the findings of a severity that are not acknowledged.
@@ -57,7 +58,7 @@ type Checker struct {
 	// Source returns an error at once if the link knows that the source cannot be read.
 	Source  func() (Source, error)
 	Here    func() Here
-	Topics  func(context.Context, Source) ([]plan.SourceTopic, error)
+	Topics  func(context.Context, Source) ([]topicplan.SourceTopic, error)
 	Readers func(context.Context) (Readers, error)
 	// Schemas samples the records of the mirror topics; nil for none.
 	Schemas func(context.Context) SchemaSample

@@ -9,18 +9,21 @@ import (
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/internal/shellword"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
+	"github.com/hawserio/hawser/link/state/promoteplan"
+	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/rest/api"
 )
 
 // Readers is what the groups of a link's topics would miss.
 type Readers struct {
-	plan.Differences
-	Ahead []plan.GroupGap
-	Left  map[string]plan.Readers // by STOPPED topic, and by each topic of a migration
-	Moved plan.Moved
+	promoteplan.Differences
+	Ahead []offsetplan.GroupGap
+	Left  map[string]promoteplan.Readers // by STOPPED topic, and by each topic of a migration
+	Moved aclplan.Moved
 	// NotCopied has the topics of a migration, by their names here, that lack old records of their source.
-	NotCopied map[string]plan.LaterStart
+	NotCopied map[string]promoteplan.LaterStart
 	// TargetAddress has the bootstrap servers of the link's target, if it has one.
 	TargetAddress string
 }
@@ -29,7 +32,7 @@ type Readers struct {
 func (f *findings) coverage(here Here, there There) {
 	topics := slices.Clone(there.Others) // the filters may have changed since
 	for _, name := range there.Topics {
-		topics = append(topics, plan.SourceTopic{Name: name})
+		topics = append(topics, topicplan.SourceTopic{Name: name})
 	}
 	all := "*," + config.SchemasTopic
 	if here.Registries.Syncs {
@@ -38,9 +41,9 @@ func (f *findings) coverage(here Here, there There) {
 	for _, c := range here.CoverAll(topics) {
 		fix := here.mirror(c.Name)
 		text := cmp.Or(c.Why, "The topic is not mirrored.")
-		unhindered := c.Coverage == plan.Coming && c.Why == ""
+		unhindered := c.Coverage == topicplan.Coming && c.Why == ""
 		switch {
-		case c.Coverage == plan.Coming && c.Why != "" && c.Name != config.SchemasTopic:
+		case c.Coverage == topicplan.Coming && c.Why != "" && c.Name != config.SchemasTopic:
 			f.add(Error, codeNotMirrored, c.Name, "correct that, and the link mirrors the topic at its next look. Or exclude it in --auto-mirror", "%s", text)
 			continue
 		case !c.Coverage.Gap(), unhindered && here.IsNew != nil && here.IsNew(c.Name):
@@ -49,7 +52,7 @@ func (f *findings) coverage(here Here, there There) {
 			f.advise(Error, "SCHEMAS_NOT_MIRRORED", c.Name, fix, "%s",
 				strings.TrimSpace("A schema registry would start empty, and give the IDs in your records to other schemas. "+c.Why))
 			continue
-		case c.Coverage == plan.NameTaken:
+		case c.Coverage == topicplan.NameTaken:
 			f.nameTaken(here, c.Name)
 			continue
 		case here.Mirrors[c.Name].OtherLink:
@@ -80,7 +83,7 @@ func (f *findings) nameTaken(here Here, topic string) {
 }
 
 // differences leaves out overrides, which somebody has meant.
-func (f *findings) differences(here Here, d plan.Differences) {
+func (f *findings) differences(here Here, d promoteplan.Differences) {
 	named := map[string]bool{}
 	for _, gap := range d.Unsynced {
 		if !named[gap.Group] && !here.SyncsGroup(gap.Group) { // the filters may have changed since
@@ -138,7 +141,7 @@ func (f *findings) readers(here Here, r Readers) {
 	}
 }
 
-func gapsByGroup(gaps []plan.GroupGap) map[string]string {
+func gapsByGroup(gaps []offsetplan.GroupGap) map[string]string {
 	const shown = 3
 	parts := map[string][]string{}
 	for _, gap := range gaps {

@@ -17,10 +17,13 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/fetcher"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/obstacle"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
 	"github.com/hawserio/hawser/link/state/purpose"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/switching"
+	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/link/switchover/explain"
 	"github.com/hawserio/hawser/link/switchover/undo"
 	"github.com/hawserio/hawser/meta"
@@ -102,7 +105,7 @@ type Stopped struct {
 // Here is what a check knows without the source.
 type Here struct {
 	Broker
-	plan.Selection
+	topicplan.Selection
 	Now     time.Time
 	Link    string
 	Mirrors map[string]Mirror             // by source topic
@@ -113,9 +116,9 @@ type Here struct {
 	SyncsGroup func(string) bool
 	// AlsoSynced lists the other links whose filters would sync a group to the name that it has here. nil for none.
 	AlsoSynced  func(group string) []string
-	SyncsACL    func(plan.ACL) bool
+	SyncsACL    func(aclplan.ACL) bool
 	TaskErrors  map[string]string // by task
-	ACLs        map[plan.ACL]bool
+	ACLs        map[aclplan.ACL]bool
 	Users       map[string][]string // the SCRAM mechanisms of each
 	Listeners   []Listener
 	Login       Listener // how the link connects to the source; zero if it opens no connections
@@ -131,7 +134,7 @@ type Here struct {
 	Recovery    Recovery
 	Registries  Registries
 
-	GroupConfigs func(group string, there map[string]string) plan.GroupConfigs // for a name on the source
+	GroupConfigs func(group string, there map[string]string) offsetplan.GroupConfigs // for a name on the source
 
 	Credentials map[meta.ScramKey]*meta.Scram
 	Reserved    map[string]bool // from ReservedUsers
@@ -140,9 +143,9 @@ type Here struct {
 	Purpose    purpose.Row
 	Protecting bool // it keeps what its source loses
 	Shared     bool // as in config.Scope
-	Locks      map[plan.ACL]bool
-	Left       map[plan.ACL]bool // by the fences of deleted links
-	Undo       string            // the topic on the source that lists them
+	Locks      map[aclplan.ACL]bool
+	Left       map[aclplan.ACL]bool // by the fences of deleted links
+	Undo       string               // the topic on the source that lists them
 	Route      BootstrapRoute
 	Target     *Target // nil for none
 }
@@ -150,19 +153,19 @@ type Here struct {
 // There is what the source has.
 type There struct {
 	// Access is only for the target of a move.
-	Access []plan.AccessNote
+	Access []aclplan.AccessNote
 
 	Limits Limits
 
 	Topics   []string // that the link must hold
-	Others   []plan.SourceTopic
+	Others   []topicplan.SourceTopic
 	Readers  Readers
 	Groups   map[string][]string // the topics of each group's offsets
 	Shares   map[string]ShareGroup
-	ACLs     []plan.ACL
+	ACLs     []aclplan.ACL
 	Open     bool                // it has no authorizer
 	Users    map[string][]string // the SCRAM mechanisms of each
-	Quotas   plan.Quotas
+	Quotas   aclplan.Quotas
 	Bytes    map[string]int64 // of each topic
 	ReadOnly []string         // mirrored topics that the link's user may not write to or configure
 	NoWrite  []string         // those that it may not write to
@@ -179,10 +182,10 @@ type There struct {
 	Undos        []undo.Undo                  // of failbacks that have not ended
 	HiddenLogs   []string                     // internal topics that transaction sync needs
 	Refusals     Refusals
-	Left         []plan.ACL             // by earlier fences and locks
-	AdminProblem string                 // why the stored admin credentials do not work
-	Moved        map[string]plan.Target // of a target: the topics that have opened there
-	Target       *There                 // what the target of the link has; nil if it has none
+	Left         []aclplan.ACL              // by earlier fences and locks
+	AdminProblem string                     // why the stored admin credentials do not work
+	Moved        map[string]pushplan.Target // of a target: the topics that have opened there
+	Target       *There                     // what the target of the link has; nil if it has none
 }
 
 func (f Finding) equal(other Finding) bool { return reflect.DeepEqual(f, other) }
@@ -221,7 +224,7 @@ func Evaluate(here Here, there There, acknowledged []string) []Finding {
 // Recall is Evaluate if only the findings of an earlier check are known of the source.
 func Recall(here Here, earlier []Finding, acknowledged []string) []Finding {
 	outdated := func(one Finding) bool {
-		covered := one.Code == codeNotMirrored && !here.Cover(plan.SourceTopic{Name: one.Subject}).Coverage.Gap()
+		covered := one.Code == codeNotMirrored && !here.Cover(topicplan.SourceTopic{Name: one.Subject}).Coverage.Gap()
 		return !one.OfSource || slices.Contains(retired, one.Code) || covered || here.isCorrected(one) ||
 			one.Code == codeNoCredentials && len(here.Users[strings.TrimPrefix(one.Subject, "User:")]) > 0
 	}
@@ -291,7 +294,7 @@ func (f findings) sorted(acknowledged []string) []Finding {
 
 // AcknowledgedBy reports whether one of the entries of check.acknowledged accepts the finding.
 func (f Finding) AcknowledgedBy(entries []string) bool {
-	return plan.Acknowledges(entries, f.Code, f.Subject)
+	return topicplan.Acknowledges(entries, f.Code, f.Subject)
 }
 
 // serves reports whether applications would find a topic of the source under the name that this link gives it.
@@ -363,7 +366,7 @@ func (f *findings) quotas(here Here, there There) {
 			continue
 		}
 		if here.QuotaFactor > 0 {
-			want = plan.ScaleQuota(want, here.QuotaFactor)
+			want = aclplan.ScaleQuota(want, here.QuotaFactor)
 		}
 		if maps.Equal(own.Values, want) {
 			continue

@@ -10,43 +10,47 @@ import (
 
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/apps"
+	"github.com/hawserio/hawser/link/state/offsetplan"
+	"github.com/hawserio/hawser/link/state/promoteplan"
+	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/meta/metatest"
 )
 
 func ready() (Here, There) {
 	here, there := readyClusters()
-	here.Selection = plan.Selection{Manual: true, Taken: func(_, source string) plan.Taken {
+	here.Selection = topicplan.Selection{Manual: true, Taken: func(_, source string) topicplan.Taken {
 		if _, stopped := here.Stopped[source]; stopped || here.serves(source) {
-			return plan.Ours
+			return topicplan.Ours
 		}
-		return plan.Free
+		return topicplan.Free
 	}}
 	return here, there
 }
 
 func readyClusters() (Here, There) {
-	acl := plan.ACL{Principal: "User:app", Permission: "ALLOW"}
+	acl := aclplan.ACL{Principal: "User:app", Permission: "ALLOW"}
 	quota := map[string]float64{"producer_byte_rate": 5}
 	now := time.Unix(1e9, 0)
-	sasl := Listener{Listener: plan.Listener{Name: "IN", Protocol: "SASL_SSL"}, Mechanisms: []string{"SCRAM-SHA-512"}}
+	sasl := Listener{Listener: apps.Listener{Name: "IN", Protocol: "SASL_SSL"}, Mechanisms: []string{"SCRAM-SHA-512"}}
 	values := func(set map[string]string) config.Values { return config.GroupValues(set) }
 	return Here{Broker: Broker{Authorizer: true, OneDisk: true, GroupValues: values}, Now: now, OffsetGap: 1, Failback: Failback{Planned: true},
 			Recovery: Recovery{Window: time.Hour, LastRehearsalMs: now.UnixMilli()},
 			HasRoom:  func(bytes int64) bool { return bytes <= 100 }, Certificate: now.AddDate(1, 0, 0),
 			Mirrors: map[string]Mirror{"orders": {Topic: "orders", Status: "ACTIVE", RPO: new(time.Duration), Replicas: 1},
 				"elsewhere": {Topic: "elsewhere", OtherLink: true, Status: "ACTIVE", RPO: new(time.Duration)}},
-			Link: "l", Listeners: []Listener{sasl}, Login: sasl, Stopped: map[string]Stopped{"moved": {Topic: "moved"}}, ACLs: map[plan.ACL]bool{acl: true}, Users: map[string][]string{"app": sasl.Mechanisms},
+			Link: "l", Listeners: []Listener{sasl}, Login: sasl, Stopped: map[string]Stopped{"moved": {Topic: "moved"}}, ACLs: map[aclplan.ACL]bool{acl: true}, Users: map[string][]string{"app": sasl.Mechanisms},
 			Quotas: map[meta.QuotaEntity]*meta.Quota{{User: "app"}: {Values: quota}},
-			GroupConfigs: func(_ string, there map[string]string) plan.GroupConfigs {
-				return plan.GroupConfigs{Here: map[string]string{"share.isolation.level": "read_committed"}, There: there}
+			GroupConfigs: func(_ string, there map[string]string) offsetplan.GroupConfigs {
+				return offsetplan.GroupConfigs{Here: map[string]string{"share.isolation.level": "read_committed"}, There: there}
 			},
-			SyncsGroup: func(group string) bool { return group == "billing" }, SyncsACL: func(plan.ACL) bool { return false }},
-		There{Bytes: map[string]int64{"orders": 100, "elsewhere": 500}, Topics: []string{"orders", "elsewhere", "moved"}, ACLs: []plan.ACL{acl},
+			SyncsGroup: func(group string) bool { return group == "billing" }, SyncsACL: func(aclplan.ACL) bool { return false }},
+		There{Bytes: map[string]int64{"orders": 100, "elsewhere": 500}, Topics: []string{"orders", "elsewhere", "moved"}, ACLs: []aclplan.ACL{acl},
 			Groups: map[string][]string{"billing": {"orders"}, "other": {"elsewhere"}}, Shares: map[string]ShareGroup{"billing": {}},
 			GroupConfigs: map[string]map[string]string{"billing": {"share.isolation.level": "read_committed", "share.auto.offset.reset": "earliest"}},
-			Users:        map[string][]string{"app": sasl.Mechanisms}, Quotas: plan.Quotas{{User: "app"}: quota}}
+			Users:        map[string][]string{"app": sasl.Mechanisms}, Quotas: aclplan.Quotas{{User: "app"}: quota}}
 }
 
 func TestEachGapIsFoundAlone(t *testing.T) {
@@ -71,11 +75,11 @@ func TestEachGapIsFoundAlone(t *testing.T) {
 			h.Mirrors["orders"] = Mirror{Status: "ACTIVE", RPO: new(time.Duration), Replicas: 3}
 		},
 		"GROUP_NOT_SYNCED:audit": func(_ *Here, s *There) {
-			s.Readers.Unsynced = []plan.GroupGap{{Group: "audit"}, {Group: "audit"}, {Group: "billing"}}
+			s.Readers.Unsynced = []offsetplan.GroupGap{{Group: "audit"}, {Group: "audit"}, {Group: "billing"}}
 		},
 		"TABLE_INCOMPLETE:orders": func(_ *Here, s *There) { s.Readers.Incomplete = []string{"orders"} },
 		"TOPIC_CONFIG_DIFFERS:orders": func(_ *Here, s *There) {
-			s.Readers.Configs = []plan.ConfigDifference{{Topic: "orders"}, {Topic: "own", Override: true}}
+			s.Readers.Configs = []promoteplan.ConfigDifference{{Topic: "orders"}, {Topic: "own", Override: true}}
 		},
 		"SHARE_STATE_NOT_READ:": func(_ *Here, s *There) { s.Shares["billing"] = ShareGroup{StartsOnly: true} },
 		"SHARE_GROUP_WITHOUT_POSITION:billing": func(_ *Here, s *There) {
@@ -95,7 +99,7 @@ func TestEachGapIsFoundAlone(t *testing.T) {
 		"CERTIFICATE_ENDS:IN":          func(h *Here, _ *There) { h.Listeners[0].Expires = h.Now.Add(time.Hour) },
 		"NO_ACLS:orders":               func(_ *Here, s *There) { s.Open, s.ACLs = true, nil },
 		"LOGIN_REQUIRED:": func(h *Here, s *There) {
-			s.Open, s.ACLs, s.Users, h.Authorizer, h.Login = true, nil, nil, false, Listener{Listener: plan.Listener{Protocol: "PLAINTEXT"}}
+			s.Open, s.ACLs, s.Users, h.Authorizer, h.Login = true, nil, nil, false, Listener{Listener: apps.Listener{Protocol: "PLAINTEXT"}}
 		},
 		"RECORDS_STRANDED:moved":       func(h *Here, _ *There) { h.Stopped["moved"] = Stopped{"moved", 1000} },
 		"TOPIC_NOT_MIRRORED:elsewhere": func(h *Here, _ *There) { h.Mirrors["elsewhere"] = Mirror{Topic: "drill.elsewhere", OtherLink: true} },
@@ -206,9 +210,9 @@ func TestFixesQuoteNames(t *testing.T) {
 }
 
 func TestWhatIsAnError(t *testing.T) {
-	open := Listener{Listener: plan.Listener{Protocol: "PLAINTEXT"}}
+	open := Listener{Listener: apps.Listener{Protocol: "PLAINTEXT"}}
 	other := func(h *Here, s *There) {
-		s.ACLs = append(s.ACLs, plan.ACL{Principal: "User:other", Permission: "ALLOW"})
+		s.ACLs = append(s.ACLs, aclplan.ACL{Principal: "User:other", Permission: "ALLOW"})
 		h.ACLs[s.ACLs[1]] = true
 	}
 	for name, c := range map[string]struct {
@@ -225,7 +229,7 @@ func TestWhatIsAnError(t *testing.T) {
 		}, 0},
 		"an open source, and an ACL for a prefix": {func(h *Here, s *There) {
 			s.Open, s.ACLs = true, nil
-			h.ACLs[plan.ACL{ResourceType: "TOPIC", PatternType: "PREFIXED", Resource: "ord", Permission: "ALLOW", Operation: "READ"}] = true
+			h.ACLs[aclplan.ACL{ResourceType: "TOPIC", PatternType: "PREFIXED", Resource: "ord", Permission: "ALLOW", Operation: "READ"}] = true
 		}, 0},
 	} {
 		here, there := ready()
@@ -293,7 +297,7 @@ func TestTheLinksOwnUserGetsAQuestion(t *testing.T) {
 
 func TestNobodyIsToldToDeleteTheTopicOfAnotherLink(t *testing.T) {
 	here, there := ready()
-	here.Taken = func(string, string) plan.Taken { return plan.Foreign }
+	here.Taken = func(string, string) topicplan.Taken { return topicplan.Foreign }
 	here.MirroredBy = func(string) string { return "eu" }
 	there.Topics = []string{"sales"}
 	got := slices.DeleteFunc(Evaluate(here, there, nil), func(f Finding) bool { return f.Subject != "sales" })

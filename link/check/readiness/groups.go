@@ -12,7 +12,7 @@ import (
 	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
 )
 
 // ShareGroup is a share group of the source.
@@ -117,7 +117,7 @@ func (f *findings) shareLimits(here Here, group string, g ShareGroup, set map[st
 	if here.GroupValues == nil || here.GroupConfigs == nil {
 		return
 	}
-	synced := plan.SyncGroupConfigs(here.GroupConfigs(group, set), false).Here
+	synced := offsetplan.SyncGroupConfigs(here.GroupConfigs(group, set), false).Here
 	values := here.GroupValues(synced)
 	var lower, fixes []string
 	for _, name := range []string{"record.lock.duration.ms", "delivery.count.limit"} {
@@ -147,7 +147,7 @@ func (f *findings) groupConfigs(here Here, there There) {
 	}
 	for group, configs := range there.GroupConfigs {
 		g := here.GroupConfigs(group, configs)
-		g.Here = plan.SyncGroupConfigs(g, false).Here // the next sync may be due
+		g.Here = offsetplan.SyncGroupConfigs(g, false).Here // the next sync may be due
 		if names := g.Differing(); len(names) > 0 {
 			f.add(Warning, "GROUP_CONFIG_DIFFERS", group, "remove the values that were set on this cluster, so that the link can copy them",
 				"The group has another value here than on the source, or hawser does not accept that value: %s.", strings.Join(names, ", "))

@@ -9,11 +9,11 @@ import (
 	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/link/switchover/undo"
 )
 
-func readUndos(ctx context.Context, src Source, topics []plan.SourceTopic, there *There) error {
+func readUndos(ctx context.Context, src Source, topics []topicplan.SourceTopic, there *There) error {
 	const strangersMax = 4 // version 0.5 has written undos that no ACL names
 	named := make([]source.Topic, len(topics))
 	for i, t := range topics {

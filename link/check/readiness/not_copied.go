@@ -3,13 +3,13 @@ package readiness
 import (
 	"slices"
 
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/promoteplan"
 )
 
 const codeNotCopied = "RECORDS_NOT_COPIED"
 
 // notCopied names the old records that would be gone with the source.
-func (f *findings) notCopied(here Here, topics map[string]plan.LaterStart) {
+func (f *findings) notCopied(here Here, topics map[string]promoteplan.LaterStart) {
 	for topic, start := range topics {
 		if here.hasStopped(topic) {
 			f.add(Error, codeNotCopied, topic, "keep the source, or save these records. If nobody needs them, acknowledge this",
@@ -37,9 +37,9 @@ func (c *Checker) keepNotCopied(here Here, there *There) {
 	for _, f := range slices.Concat(last.Findings, c.Saved.load().Findings) {
 		if f.Code == codeNotCopied && here.hasStopped(f.Subject) {
 			if there.Readers.NotCopied == nil {
-				there.Readers.NotCopied = map[string]plan.LaterStart{}
+				there.Readers.NotCopied = map[string]promoteplan.LaterStart{}
 			}
-			there.Readers.NotCopied[f.Subject] = plan.LaterStart{}
+			there.Readers.NotCopied[f.Subject] = promoteplan.LaterStart{}
 		}
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/topicplan"
 )
 
 // Source is the cluster that a check reads.
@@ -35,9 +35,9 @@ func (c *Checker) readSource(ctx context.Context, src Source, here Here) (There,
 		return there, err
 	}
 	for _, t := range topics {
-		if coverage := here.Cover(t).Coverage; coverage == plan.Ignored && t.Name != config.SchemasTopic || coverage == plan.Unselected {
+		if coverage := here.Cover(t).Coverage; coverage == topicplan.Ignored && t.Name != config.SchemasTopic || coverage == topicplan.Unselected {
 			there.Others = append(there.Others, t)
-		} else if !plan.ServiceTopic(t.Name) {
+		} else if !topicplan.ServiceTopic(t.Name) {
 			there.Topics = append(there.Topics, t.Name)
 		}
 	}
@@ -102,12 +102,12 @@ func seesAllGroups(ctx context.Context, src Source) error {
 }
 
 // seesAllTopics also asks for the topics that ACLs name, because a DENY can hide some from a user that may see all others.
-func seesAllTopics(ctx context.Context, src Source, selection plan.Selection, there There) error {
+func seesAllTopics(ctx context.Context, src Source, selection topicplan.Selection, there There) error {
 	asked := map[string]string{}
 	for _, a := range there.ACLs {
 		switch {
 		case a.ResourceType != "TOPIC" || kafka.CheckTopicName(a.Resource) != nil || kafka.IsInternal(a.Resource):
-		case plan.ServiceTopic(a.Resource):
+		case topicplan.ServiceTopic(a.Resource):
 		case a.PatternType != "PREFIXED":
 			asked[a.Resource] = a.Resource
 		case kafka.CheckTopicName(a.Resource+probeName) == nil:

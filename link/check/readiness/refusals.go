@@ -7,8 +7,9 @@ import (
 
 	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/internal/shellword"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/footprint"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/topicplan"
 )
 
 // Refusals is what the source has answered to questions that change nothing. An empty text means that it has not refused.
@@ -28,7 +29,7 @@ func (f *findings) refusals(there There) {
 			"Hawser cannot fence or lock the source, and a repair cannot restore its ACLs: %s.", strings.TrimSuffix(r.ACLs, "."))
 	}
 	if r.Undo != "" {
-		f.add(Warning, "NO_UNDO_TOPIC", "", "allow compacted topics that begin with '"+plan.UndoPrefix+"'. Otherwise, release the source with --topics",
+		f.add(Warning, "NO_UNDO_TOPIC", "", "allow compacted topics that begin with '"+topicplan.UndoPrefix+"'. Otherwise, release the source with --topics",
 			"The source refuses the topic that says how to unlock it: %s. A fence then covers no new topics. If hawser is lost during a failback, "+
 				"you must remove its lock and configs by hand.", strings.TrimSuffix(r.Undo, "."))
 	}
@@ -43,14 +44,14 @@ func (f *findings) refusals(there There) {
 }
 
 // leftOn returns the ACLs of the source that hawser has created, and that nothing will remove by itself.
-func (h Here) leftOn(acls []plan.ACL, topics []plan.SourceTopic) (left []plan.ACL) {
+func (h Here) leftOn(acls []aclplan.ACL, topics []topicplan.SourceTopic) (left []aclplan.ACL) {
 	undos := map[string]bool{h.Undo: true}
 	for _, t := range topics {
 		undos[t.Name] = true
 	}
 	for _, a := range acls {
-		id, rest, _ := strings.Cut(strings.TrimPrefix(a.Resource, plan.UndoPrefix), ".")
-		orphan := a.OfUndo() && !undos[plan.UndoPrefix+id] && (rest == "" || strings.HasPrefix(rest, "sha256-")) && len(h.Stopped) == 0
+		id, rest, _ := strings.Cut(strings.TrimPrefix(a.Resource, topicplan.UndoPrefix), ".")
+		orphan := a.OfUndo() && !undos[topicplan.UndoPrefix+id] && (rest == "" || strings.HasPrefix(rest, "sha256-")) && len(h.Stopped) == 0
 		if orphan || h.Left[a] {
 			left = append(left, a)
 		}
@@ -66,7 +67,7 @@ func (f *findings) leftovers(here Here, there There) {
 	for _, a := range there.Left {
 		names[a.Resource] = true
 	}
-	fix := "if no hawser cluster needs them, remove each one, as in: " + footprint.Typed(footprint.ACLCommand(plan.ACLChange{ACL: there.Left[0], Remove: true}), "SOURCE")
+	fix := "if no hawser cluster needs them, remove each one, as in: " + footprint.Typed(footprint.ACLCommand(aclplan.ACLChange{ACL: there.Left[0], Remove: true}), "SOURCE")
 	if here.Left[there.Left[0]] {
 		fix = "fail their topics back, or run the commands of: " + shellword.Command("hawser link fences", here.Link, "--all")
 	}

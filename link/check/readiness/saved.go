@@ -10,7 +10,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest/api"
@@ -88,7 +88,7 @@ type Trials struct {
 type Scratch struct {
 	Began time.Time
 	Topic string
-	ACLs  []plan.ACL `json:",omitempty"`
+	ACLs  []aclplan.ACL `json:",omitempty"`
 }
 
 // Trials returns the stored ones.

@@ -6,7 +6,8 @@ import (
 	"strings"
 
 	"github.com/hawserio/hawser/config"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/apps"
 )
 
 // This file compares the listeners in the source's configs with those of this broker.
@@ -21,7 +22,7 @@ func sourceListeners(d config.Described) (list []Listener) {
 		if slices.Contains(controllers, l.Name) {
 			continue
 		}
-		one := Listener{Listener: plan.Listener{Name: l.Name, Protocol: protocols[l.Name], ForBrokers: strings.EqualFold(l.Name, forBrokers)}}
+		one := Listener{Listener: apps.Listener{Name: l.Name, Protocol: protocols[l.Name], ForBrokers: strings.EqualFold(l.Name, forBrokers)}}
 		switch one.Protocol {
 		case "":
 			return nil
@@ -87,8 +88,8 @@ func (f *findings) plainUsers(here Here, there There) {
 	}
 }
 
-func allowsNameless(acls []plan.ACL) bool {
-	return slices.ContainsFunc(acls, func(a plan.ACL) bool {
+func allowsNameless(acls []aclplan.ACL) bool {
+	return slices.ContainsFunc(acls, func(a aclplan.ACL) bool {
 		return a.Permission == "ALLOW" && (a.Principal == "User:*" || a.Principal == "User:ANONYMOUS")
 	})
 }

@@ -12,7 +12,8 @@ import (
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/apps"
 	"github.com/hawserio/hawser/link/state/purpose"
 )
 
@@ -31,14 +32,14 @@ type Target struct {
 	// Topics returns those that the migration creates there.
 	Topics func() []MovingTopic
 	// Copied has the ACLs of this cluster that the migration has copied. Only those go to the target.
-	Copied map[plan.ACL]bool
+	Copied map[aclplan.ACL]bool
 	// Access returns what the last sync of ACLs and quotas has narrowed or left out. It can be nil.
-	Access func(context.Context) []plan.AccessNote
+	Access func(context.Context) []aclplan.AccessNote
 	// Marked has the topics that have got markers there.
 	Marked []string
 	// Move is the ID of the migration. Logins are how the two links log in.
 	Move   kafka.TopicID
-	Logins []plan.Listener
+	Logins []apps.Listener
 }
 
 // readTarget reads the target as a check reads a source. A part that cannot be read is in Unread.
@@ -167,7 +168,7 @@ func (f *findings) targetAuthorizer(here Here, source, target There) {
 		f.add(Warning, codeConfigHidden, keySuperUsers, "give ACLs to the applications among them, and acknowledge this",
 			"The super users of the source may have only their ACLs on the target.")
 	}
-	lacking, onTarget := map[string]int{}, plan.ACLSet(target.ACLs, true)
+	lacking, onTarget := map[string]int{}, aclplan.ACLSet(target.ACLs, true)
 	for _, a := range source.ACLs {
 		if here.ACLs[a] && !here.Target.Copied[a] && !onTarget[a] {
 			lacking[a.Principal]++
@@ -212,7 +213,7 @@ func (f *findings) targetQuotas(here Here, source, target There) {
 		return
 	}
 	for entity, limits := range source.Quotas {
-		if want, has := plan.ScaleQuota(limits, here.QuotaFactor), target.Quotas[entity]; len(has) > 0 && !maps.Equal(has, want) {
+		if want, has := aclplan.ScaleQuota(limits, here.QuotaFactor), target.Quotas[entity]; len(has) > 0 && !maps.Equal(has, want) {
 			f.add(Warning, "QUOTA_DIFFERS", entity.String(), "change it on the target, or acknowledge this", "By the source, it should have %v. The target has %v.",
 				want, has)
 		}

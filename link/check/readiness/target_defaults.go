@@ -9,7 +9,8 @@ import (
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/moveplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -17,7 +18,7 @@ import (
 // MovingTopic is a topic that a move creates on its target.
 type MovingTopic struct {
 	Name     string
-	Original plan.OriginalConfigs
+	Original moveplan.OriginalConfigs
 	Opened   bool
 }
 
@@ -33,7 +34,7 @@ func MovingTopics(img *meta.Image, move kafka.TopicID) (list []MovingTopic) {
 	return list
 }
 
-func readMoved(ctx context.Context, target Source, topics []MovingTopic) (map[string]plan.Target, error) {
+func readMoved(ctx context.Context, target Source, topics []MovingTopic) (map[string]pushplan.Target, error) {
 	var names []string
 	for _, t := range topics {
 		if t.Opened {
@@ -45,7 +46,7 @@ func readMoved(ctx context.Context, target Source, topics []MovingTopic) (map[st
 
 // targetDefaults finds the defaults that would delete records of a topic, and those that version 0.8 has weakened for one (rule F24).
 func (f *findings) targetDefaults(topics []MovingTopic, target There) {
-	defaults := plan.TopicDefaults(target.Brokers.Configs)
+	defaults := moveplan.TopicDefaults(target.Brokers.Configs)
 	losing, inherited := map[string][]string{}, map[string]string{}
 	for _, t := range topics {
 		for _, name := range t.Original.DeletingDefaults(defaults) {

@@ -1,13 +1,13 @@
 package readiness
 
-import "github.com/hawserio/hawser/link/state/plan"
+import "github.com/hawserio/hawser/link/state/promoteplan"
 
 // targetGroups finds the groups that would not continue on the target of a move where they should. The status shows only the text of a finding, so
 // that has the commands.
 func (f *findings) targetGroups(here Here, r Readers) {
 	const fix = "correct its offsets on the target, or acknowledge this"
 	for topic, readers := range r.Left {
-		t := plan.MovingTopic{Link: here.Link, Name: topic, Address: r.TargetAddress}
+		t := promoteplan.MovingTopic{Link: here.Link, Name: topic, Address: r.TargetAddress}
 		for _, one := range t.Late(readers.Target) {
 			f.add(Error, "OFFSETS_STRANDED", one.Subject, fix, "%s", one)
 		}

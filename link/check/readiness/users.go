@@ -10,7 +10,7 @@ import (
 	"github.com/hawserio/hawser/auth"
 	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/internal/shellword"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest/api"
 )
@@ -73,7 +73,7 @@ func (f *findings) users(here Here, there There) {
 	}
 }
 
-func usersWithACLs(acls []plan.ACL) map[string]bool {
+func usersWithACLs(acls []aclplan.ACL) map[string]bool {
 	users := map[string]bool{}
 	for _, a := range acls {
 		if name, is := strings.CutPrefix(a.Principal, "User:"); is && a.Permission == "ALLOW" && name != "*" && name != "ANONYMOUS" {

@@ -9,7 +9,8 @@ import (
 
 	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/rest/api"
 )
 
@@ -56,10 +57,10 @@ func lackedPermissions(here Here, there There) (list []string) {
 
 // unlockable lists the mirrored topics that no ACL can close to other writers.
 func unlockable(here Here, there There) (topics []string, why string) {
-	open := slices.DeleteFunc(slices.Clone(there.ACLs), func(a plan.ACL) bool { return a.Principal != "User:*" })
+	open := slices.DeleteFunc(slices.Clone(there.ACLs), func(a aclplan.ACL) bool { return a.Principal != "User:*" })
 	for _, name := range there.Topics {
 		if m, is := here.Mirrors[name]; is && !m.OtherLink {
-			if _, whyNot := plan.Lock(open, name, "User:hawser"); whyNot != "" {
+			if _, whyNot := aclplan.Lock(open, name, "User:hawser"); whyNot != "" {
 				topics, why = append(topics, name), whyNot
 			}
 		}
@@ -72,9 +73,9 @@ func methodOf(w source.Writes) string {
 	case w.NoRecords != "":
 		return api.NoFailback
 	case w.NoMarkers != "":
-		return string(plan.TranslateOffsets)
+		return string(pushplan.TranslateOffsets)
 	}
-	return string(plan.SameOffsets)
+	return string(pushplan.SameOffsets)
 }
 
 // wayBack sums up the findings about a failback. It is nil if that is unknown.
@@ -107,7 +108,7 @@ func wayBack(here Here, there There) *api.WayBack {
 // tooSlow returns the commits per second of the busiest partition, for the topics that a copy could hardly follow.
 func tooSlow(here Here, there There) map[string]float64 {
 	slow := map[string]float64{}
-	if there.Writes == nil || methodOf(*there.Writes) != string(plan.SameOffsets) || here.Failback.HasAgent || here.Failback.ByAgents {
+	if there.Writes == nil || methodOf(*there.Writes) != string(pushplan.SameOffsets) || here.Failback.HasAgent || here.Failback.ByAgents {
 		return slow
 	}
 	for topic, partitions := range there.Traffic {
@@ -178,7 +179,7 @@ func (f *findings) trials(here Here) {
 		f.add(Warning, "FAILBACK_TRIAL_LEFT", "", again, "A trial was interrupted. The source may still have its scratch topic '%s', and ACLs for it.",
 			trials.Unfinished.Topic)
 	}
-	if last := trials.Last; last != nil && last.Method != string(plan.SameOffsets) {
+	if last := trials.Last; last != nil && last.Method != string(pushplan.SameOffsets) {
 		f.add(Warning, "FAILBACK_TRIAL_FAILED", "", "correct that, and run "+again, "The last trial could not write at the same offsets. %s",
 			strings.Join(last.Problems, " "))
 	}

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/rest/api"
 )
 
@@ -26,7 +26,7 @@ func TestTheWayBack(t *testing.T) {
 		"admin credentials": {func(h *Here, s *There) { h.Failback.HasAdmin, s.Denied = true, []string{"ALTER"} }, same, "", ""},
 		"no authorizer":     {func(_ *Here, s *There) { s.Open = true }, same, "keep producers away", ""},
 		"everybody writes": {func(_ *Here, s *There) {
-			s.ACLs = []plan.ACL{{ResourceType: "TOPIC", Resource: "ord", PatternType: "PREFIXED", Principal: "User:*", Operation: "WRITE", Permission: "ALLOW"}}
+			s.ACLs = []aclplan.ACL{{ResourceType: "TOPIC", Resource: "ord", PatternType: "PREFIXED", Principal: "User:*", Operation: "WRITE", Permission: "ALLOW"}}
 		}, same, "--no-lock for topics", "NO_FAILBACK_LOCK"},
 		"a certificate":        {func(h *Here, _ *There) { h.Failback.Unnamed = true }, same, "", "PRINCIPAL_UNKNOWN"},
 		"one that Kafka names": {func(h *Here, s *There) { h.Failback.Unnamed, s.Writes.TellsPrincipal = true, true }, same, "", ""},

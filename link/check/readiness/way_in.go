@@ -4,7 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/apps"
 )
 
 // In a move, this cluster has the records of one Kafka, and may change the other. It must be no way into either.
@@ -13,7 +14,7 @@ import (
 type Port struct{ Name, Address string }
 
 // WaysIn finds the ports through which others could get around the logins of a move.
-func (b Broker) WaysIn(logins []plan.Listener) []Finding {
+func (b Broker) WaysIn(logins []apps.Listener) []Finding {
 	if b.OpenPorts == nil || !slices.ContainsFunc(logins, hasLogin) {
 		return nil
 	}
@@ -33,7 +34,7 @@ func (f *findings) wayIn(here Here, source There) {
 		return
 	}
 	for stored, q := range here.Quotas {
-		entity := plan.QuotaEntity(stored)
+		entity := aclplan.QuotaEntity(stored)
 		isLacking := len(source.Quotas[entity]) > 0 && len(source.Target.Quotas[entity]) == 0
 		if isLacking && q.Link != here.Target.Move {
 			f.add(Warning, "QUOTA_DIFFERS", entity.String(), "set it on the target, or delete it on this cluster",

@@ -5,7 +5,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -21,7 +21,7 @@ type fencedEnd struct {
 
 // behindFence compares ends with those of the last look. img must be older than the ends. Markers alone do not count.
 func (w *Watcher) behindFence(img *meta.Image, rec *meta.Mirror, ends []source.End, hasRecords bool) fencedEnd {
-	if f := img.Fences[meta.FenceID(rec.Link, rec.SourceTopic)]; f == nil || plan.FenceState(f.State) != plan.Fenced {
+	if f := img.Fences[meta.FenceID(rec.Link, rec.SourceTopic)]; f == nil || aclplan.FenceState(f.State) != aclplan.Fenced {
 		return fencedEnd{}
 	}
 	before := w.fenced[stopOf(rec)] // only this goroutine changes the map

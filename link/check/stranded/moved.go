@@ -8,7 +8,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/promoteplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -26,13 +26,13 @@ var (
 
 // outside is the search in the partitions of a source topic that were never mirrored.
 type outside struct {
-	plan.Outside
+	promoteplan.Outside
 	topic    kafka.TopicID
 	searches []Search
 }
 
 // Outside returns the part of Count that no repair can deliver, and what keeps the last look from being complete.
-func (w *Watcher) Outside(rec *meta.Mirror) plan.Outside {
+func (w *Watcher) Outside(rec *meta.Mirror) promoteplan.Outside {
 	push := stored.MovePush(w.Broker.Metadata.Image(), rec)
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -7,7 +7,7 @@ import (
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/compare"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -45,7 +45,7 @@ func (w *Watcher) returnedUntil(ctx context.Context, src Source, rec *meta.Mirro
 	defer origin.Close()
 	var isCopy bool
 	err = committed(origin, from, from+1).Batches(func(b batch.Batch) (bool, error) {
-		isCopy = plan.Pushed(b)
+		isCopy = pushplan.Pushed(b)
 		return false, nil
 	})
 	if !isCopy {

@@ -15,8 +15,9 @@ import (
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/apps"
 	"github.com/hawserio/hawser/link/state/compare"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -149,7 +150,7 @@ func PushedFrom(remote source.Partition, from, to kafka.Offset) (kafka.Offset, e
 				break // a response can end within a batch
 			}
 			next = max(next, b.NextOffset())
-			if !plan.Pushed(b) {
+			if !pushplan.Pushed(b) {
 				from = max(from, min(next, to))
 			}
 		}
@@ -167,7 +168,7 @@ func PushedFrom(remote source.Partition, from, to kafka.Offset) (kafka.Offset, e
 
 func (s *Search) take(page compare.Page) {
 	for _, b := range page.Batches {
-		if s.unpushed || !plan.Pushed(b) {
+		if s.unpushed || !pushplan.Pushed(b) {
 			s.Next, s.Found = max(s.Next, b.BaseOffset()), true
 			return
 		}
@@ -178,7 +179,7 @@ func (s *Search) take(page compare.Page) {
 // Follows reports whether the source topic is a mirror topic itself, as after a reversal or a restore. Its new records are this cluster's then.
 func Follows(ctx context.Context, src Source, topic string) (bool, error) {
 	configs, err := src.TopicConfigs(ctx, []string{topic})
-	return plan.IsMirror(configs[topic].Values), cmp.Or(err, configs[topic].Err)
+	return topicplan.IsMirror(configs[topic].Values), cmp.Or(err, configs[topic].Err)
 }
 
 // Watcher counts the stranded records of a link's STOPPED topics, on the broker that coordinates the link.

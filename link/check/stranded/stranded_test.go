@@ -7,7 +7,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -19,7 +19,7 @@ type letters struct {
 }
 
 // Half of all hawser clusters assign IDs above those of a push.
-var producers = map[byte]kafka.ProducerID{'c': plan.PushProducer + 1<<50, 'p': plan.PushProducer, 'm': plan.PushProducer + 1}
+var producers = map[byte]kafka.ProducerID{'c': pushplan.PushProducer + 1<<50, 'p': pushplan.PushProducer, 'm': pushplan.PushProducer + 1}
 
 func (l *letters) Fetch(from kafka.Offset, _ kafka.Isolation) (read batch.Batches, _ []kafka.Aborted, _ error) {
 	l.fetches++

@@ -10,7 +10,7 @@ import (
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/txn"
@@ -152,14 +152,14 @@ type Sync struct {
 	Group string
 	// Role is the role that the partitions must still have: mirrors of the link, or writable partitions that the other cluster mirrors.
 	Role   meta.Role
-	Copies []group.Synced // to be written
-	Bounds []plan.Bound   // of their partitions when the sync began
-	Kept   []group.Synced // equal on both clusters, so they must not expire
+	Copies []group.Synced     // to be written
+	Bounds []offsetplan.Bound // of their partitions when the sync began
+	Kept   []group.Synced     // equal on both clusters, so they must not expire
 	// Streams says that it is a streams group there. Shares replaces Copies for a share group.
-	Streams bool           `json:",omitempty"`
-	Shares  []plan.Share   `json:",omitempty"`
-	Rebased []group.Own    `json:",omitempty"` // see group.Coordinator.Rebase
-	Dropped []group.Synced `json:",omitempty"` // see group.Coordinator.DropSynced
+	Streams bool               `json:",omitempty"`
+	Shares  []offsetplan.Share `json:",omitempty"`
+	Rebased []group.Own        `json:",omitempty"` // see group.Coordinator.Rebase
+	Dropped []group.Synced     `json:",omitempty"` // see group.Coordinator.DropSynced
 }
 
 var commitCall = Call[*local.Broker, Sync, int]{"groups.sync", func(ctx context.Context, b *local.Broker, in Sync) (int, error) {
@@ -187,7 +187,7 @@ var commitCall = Call[*local.Broker, Sync, int]{"groups.sync", func(ctx context.
 }}
 
 func (s Sync) liveOn(b *local.Broker) func(kafka.TopicPartition) bool {
-	planned := make(map[kafka.TopicPartition]plan.Bound, len(s.Bounds))
+	planned := make(map[kafka.TopicPartition]offsetplan.Bound, len(s.Bounds))
 	for _, bound := range s.Bounds {
 		planned[bound.Mirror] = bound
 	}
@@ -197,7 +197,7 @@ func (s Sync) liveOn(b *local.Broker) func(kafka.TopicPartition) bool {
 // live is called under the group's lock (rule G1). It reports whether a partition has the role and the generation that the offset was planned
 // for. Stops and truncations are stored before they lower offsets, and the call that lowers them brings this broker's metadata up to date. So an
 // offset that was planned before is not written after that.
-func (s Sync) live(b *local.Broker, planned plan.Bound) bool {
+func (s Sync) live(b *local.Broker, planned offsetplan.Bound) bool {
 	img := b.Metadata.Image()
 	id := kafka.PartitionID{Topic: img.TopicIDs[planned.Mirror.Topic], Partition: planned.Mirror.Partition}
 	entries := img.Partitions[id.Topic]
@@ -209,7 +209,7 @@ func (s Sync) live(b *local.Broker, planned plan.Bound) bool {
 		now = stateOf(part, false)
 	}
 	follows := s.Role == meta.RoleOpen || stored.Follows(img, s.Link, id.Topic)
-	return now.Offline == "" && now.Role == s.Role && plan.StillCopied(planned, plan.Bound{Generation: now.Generation}, follows)
+	return now.Offline == "" && now.Role == s.Role && offsetplan.StillCopied(planned, offsetplan.Bound{Generation: now.Generation}, follows)
 }
 
 // Commit has the coordinator of a group write synced offsets; see group.Coordinator.CommitSynced.

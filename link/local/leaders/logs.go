@@ -9,7 +9,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
 )
@@ -41,7 +41,7 @@ func stateOf(part local.MirrorPartition, transactions bool) State {
 	}
 	if transactions {
 		for _, producer := range part.Producers() {
-			filler := plan.InMarkerRange(producer.ID) && producer.TxnStart == kafka.NoOffset // a failback has used up offsets with its markers
+			filler := pushplan.InMarkerRange(producer.ID) && producer.TxnStart == kafka.NoOffset // a failback has used up offsets with its markers
 			s.Transactional = s.Transactional || producer.Transactional() && !filler
 			if producer.TxnStart != kafka.NoOffset {
 				s.Transactions = append(s.Transactions, producer)

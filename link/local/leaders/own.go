@@ -7,7 +7,7 @@ import (
 	"github.com/hawserio/hawser/internal/phrase"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
 	shares "github.com/hawserio/hawser/share"
 )
 
@@ -22,17 +22,17 @@ var shareUsesCall = onCoordinators("shares.uses", kafka.ShareStateTopic, func(_ 
 
 // Uses says what some groups do on this cluster, or all groups for nil. It lacks the states of share groups. With an error, it has the groups
 // of the other coordinators.
-func Uses(ctx context.Context, b *local.Broker, names []string) (map[string]plan.GroupUse, error) {
-	all := map[string]plan.GroupUse{}
+func Uses(ctx context.Context, b *local.Broker, names []string) (map[string]offsetplan.GroupUse, error) {
+	all := map[string]offsetplan.GroupUse{}
 	if b.Streams == nil {
 		return all, nil
 	}
 	found, err := usesCall.awaitNewer(ctx, b, names)
 	for _, some := range found {
 		for name, g := range some {
-			use := plan.GroupUse{Topics: g.Topics, Members: g.Members}
+			use := offsetplan.GroupUse{Topics: g.Topics, Members: g.Members}
 			for _, one := range g.Own {
-				use.Own = append(use.Own, plan.OwnPosition(one))
+				use.Own = append(use.Own, offsetplan.OwnPosition(one))
 			}
 			all[name] = use
 		}
@@ -41,7 +41,7 @@ func Uses(ctx context.Context, b *local.Broker, names []string) (map[string]plan
 }
 
 // UsesWithShares is Uses with the states of share groups.
-func UsesWithShares(ctx context.Context, b *local.Broker, names []string) (map[string]plan.GroupUse, error) {
+func UsesWithShares(ctx context.Context, b *local.Broker, names []string) (map[string]offsetplan.GroupUse, error) {
 	all, err := Uses(ctx, b, names)
 	if err != nil || !hasShares(b) {
 		return all, err
@@ -52,7 +52,7 @@ func UsesWithShares(ctx context.Context, b *local.Broker, names []string) (map[s
 			use := all[name]
 			use.Topics = append(use.Topics, g.Topics...)
 			for _, one := range g.Own {
-				use.Own = append(use.Own, plan.OwnPosition(one))
+				use.Own = append(use.Own, offsetplan.OwnPosition(one))
 			}
 			all[name] = use
 		}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/partition"
 	shares "github.com/hawserio/hawser/share"
@@ -27,17 +27,17 @@ var sharesCall = onCoordinators("shares.positions", kafka.ShareStateTopic,
 	})
 
 // Shares returns the states of all share groups on some topics, by group. It leaves out partitions without a position.
-func Shares(ctx context.Context, b *local.Broker, topics ...string) (map[string][]plan.Share, error) {
+func Shares(ctx context.Context, b *local.Broker, topics ...string) (map[string][]offsetplan.Share, error) {
 	if !hasShares(b) || len(topics) == 0 {
 		return nil, nil
 	}
 	found, err := sharesCall.await(ctx, b, topics)
-	all := map[string][]plan.Share{}
+	all := map[string][]offsetplan.Share{}
 	for _, some := range found {
 		for name, list := range some {
 			for _, p := range list {
 				if p.Start != kafka.NoOffset {
-					all[name] = append(all[name], plan.Share(p))
+					all[name] = append(all[name], offsetplan.Share(p))
 				}
 			}
 		}
@@ -46,7 +46,7 @@ func Shares(ctx context.Context, b *local.Broker, topics ...string) (map[string]
 }
 
 // SharesOn is Shares for mirror topics.
-func SharesOn(ctx context.Context, b *local.Broker, mirrors []stored.Mirror) (map[string][]plan.Share, error) {
+func SharesOn(ctx context.Context, b *local.Broker, mirrors []stored.Mirror) (map[string][]offsetplan.Share, error) {
 	return Shares(ctx, b, namesOf(mirrors)...)
 }
 
@@ -64,7 +64,7 @@ func InUse(ctx context.Context, b *local.Broker, names []string) ([]string, erro
 }
 
 // SharePositions returns states as the store takes them.
-func SharePositions(list []plan.Share) []shares.Position {
+func SharePositions(list []offsetplan.Share) []shares.Position {
 	positions := make([]shares.Position, len(list))
 	for i, s := range list {
 		positions[i] = shares.Position(s)
@@ -131,7 +131,7 @@ func ClampShares(ctx context.Context, b *local.Broker, m stored.Mirror, ends []k
 type newShares struct {
 	Stages   stages
 	Group    string
-	List     []plan.Share
+	List     []offsetplan.Share
 	Failback bool `json:",omitempty"` // the topics are in a failback, and not in a rewind
 }
 
@@ -149,7 +149,7 @@ var setSharesCall = Call[*local.Broker, newShares, int]{"shares.set", func(ctx c
 }}
 
 // SetShares gives share groups earlier states on mirror topics that a failover truncates.
-func SetShares(ctx context.Context, b *local.Broker, mirrors []stored.Mirror, byGroup map[string][]plan.Share) error {
+func SetShares(ctx context.Context, b *local.Broker, mirrors []stored.Mirror, byGroup map[string][]offsetplan.Share) error {
 	for _, name := range slices.Sorted(maps.Keys(byGroup)) {
 		// A group that has members keeps them, and they get the records again. One that was deleted since must not come back as another kind.
 		if err := b.Shares.Claim(ctx, name); kafka.CodeOf(err) == kafka.GroupIDNotFound {
@@ -165,7 +165,7 @@ func SetShares(ctx context.Context, b *local.Broker, mirrors []stored.Mirror, by
 }
 
 // ReopenShares gives a share group other states on a topic that its failback has made read-only.
-func ReopenShares(ctx context.Context, b *local.Broker, m stored.Mirror, group string, list []plan.Share) error {
+func ReopenShares(ctx context.Context, b *local.Broker, m stored.Mirror, group string, list []offsetplan.Share) error {
 	_, err := onShareHome(ctx, b, group, setSharesCall, newShares{stages{m.Topic.ID: stageOf(m.Rec)}, group, list, true})
 	return err
 }

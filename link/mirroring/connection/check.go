@@ -11,8 +11,8 @@ import (
 	"github.com/hawserio/hawser/link/remote/protocol"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/fetchplan"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -39,7 +39,7 @@ func (c *Cluster) Run(ctx context.Context) {
 			c.local.Logger.Debug("cannot store the brokers of the source yet", "link", c.name, "error", err)
 		}
 		c.mu.Lock()
-		wait := plan.ProbeWait(c.contact, c.set.Health.Period)
+		wait := fetchplan.ProbeWait(c.contact, c.set.Health.Period)
 		c.mu.Unlock()
 		// The period is measured between the starts of two checks, so the next one follows a timeout at once.
 		t := time.NewTimer(max(wait-time.Since(begun), 50*time.Millisecond))
@@ -69,7 +69,7 @@ func (c *Cluster) check(ctx context.Context) {
 	if ctx.Err() != nil {
 		return
 	}
-	found := plan.Probed{At: c.local.Now()}
+	found := fetchplan.Probed{At: c.local.Now()}
 	if err != nil && !c.isOnlySlow(src, err) {
 		found.Class, found.Text = errcode.Of(err), err.Error()
 	}
@@ -81,7 +81,7 @@ func (c *Cluster) check(ctx context.Context) {
 	before := c.contact
 	c.contact = before.After(found, max(set.Health.Threshold, 1))
 	now := c.contact
-	if now.Reach == plan.Reachable && (before.Reach == plan.Unreachable || before.Reach == plan.Misconfigured) {
+	if now.Reach == fetchplan.Reachable && (before.Reach == fetchplan.Unreachable || before.Reach == fetchplan.Misconfigured) {
 		c.recovered = found.At
 	}
 	c.mu.Unlock()
@@ -169,13 +169,13 @@ func WrongCluster(want, got string) error {
 		"bootstrap.servers, DNS and load balancers.", got, want)}
 }
 
-func healthOf(reach plan.Reach) mirror.LinkHealth {
+func healthOf(reach fetchplan.Reach) mirror.LinkHealth {
 	switch reach {
-	case plan.Reachable:
+	case fetchplan.Reachable:
 		return mirror.LinkActive
-	case plan.Unreachable:
+	case fetchplan.Unreachable:
 		return mirror.LinkUnavailable
-	case plan.Misconfigured:
+	case fetchplan.Misconfigured:
 		return mirror.LinkFailed
 	default:
 		return mirror.LinkUnknown
@@ -185,7 +185,7 @@ func healthOf(reach plan.Reach) mirror.LinkHealth {
 // Health is the health of the link, what is wrong with it, and since when. The time is zero if that is unknown.
 type Health struct {
 	State     mirror.LinkHealth
-	Problem   plan.Problem
+	Problem   mirror.Problem
 	Since     time.Time
 	Throttled bool // a quota of the source has lately delayed a response
 }
@@ -224,9 +224,9 @@ func (c *Cluster) MayFetch() bool {
 		return false
 	}
 	switch c.contact.Reach {
-	case plan.Reachable:
+	case fetchplan.Reachable:
 		return true
-	case plan.Unreachable:
+	case fetchplan.Unreachable:
 		return !c.contact.LastOK.IsZero()
 	default:
 		return false
@@ -237,23 +237,23 @@ func (c *Cluster) MayFetch() bool {
 func (c *Cluster) Reachable() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return !c.set.Paused && c.src != nil && c.contact.Reach == plan.Reachable
+	return !c.set.Paused && c.src != nil && c.contact.Reach == fetchplan.Reachable
 }
 
 // Blocked says why the source cannot be asked anything now, if that is so.
-func (c *Cluster) Blocked() (plan.Problem, bool) {
+func (c *Cluster) Blocked() (mirror.Problem, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
 	case c.set.Paused:
-		return plan.Problem{Code: string(mirror.InvalidRequest),
+		return mirror.Problem{Code: string(mirror.InvalidRequest),
 			Text: "the link is paused. Set cluster.link.paused=false, or fail over the topic"}, true
-	case c.contact.Reach == plan.Unreachable || c.contact.Reach == plan.Misconfigured:
+	case c.contact.Reach == fetchplan.Unreachable || c.contact.Reach == fetchplan.Misconfigured:
 		return c.contact.Problem, true
 	case c.src == nil:
-		return plan.Problem{Code: string(mirror.Misconfiguration), Text: "the link's configs cannot be used"}, true
+		return mirror.Problem{Code: string(mirror.Misconfiguration), Text: "the link's configs cannot be used"}, true
 	}
-	return plan.Problem{}, false
+	return mirror.Problem{}, false
 }
 
 // State is the health of the link alone.

@@ -15,8 +15,8 @@ import (
 	"github.com/hawserio/hawser/link/remote/reverseconn"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/fetchplan"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -36,7 +36,7 @@ type Cluster struct {
 	err       error         // why the configs cannot be used
 	retry     time.Time     // when they are tried again
 	src       source.Client // nil while err is set
-	contact   plan.Contact
+	contact   fetchplan.Contact
 	recovered time.Time // when the link last became healthy again; zero for not since the start
 	link      remoteLink
 	greeted   source.Client // the connection over which link was read
@@ -113,13 +113,13 @@ func (c *Cluster) Connect() source.Client {
 			c.local.Logger.Error("cannot use the link's configs", "link", c.name, "error", err)
 		}
 		c.err, c.retry = err, c.local.Now().Add(set.Health.Period)
-		c.contact = plan.Contact{Reach: plan.Misconfigured, Problem: plan.Problem{Code: string(mirror.Misconfiguration), Text: err.Error()}}
+		c.contact = fetchplan.Contact{Reach: fetchplan.Misconfigured, Problem: mirror.Problem{Code: string(mirror.Misconfiguration), Text: err.Error()}}
 		return nil
 	}
 	c.src = src
-	if c.contact.Reach == plan.Misconfigured {
+	if c.contact.Reach == fetchplan.Misconfigured {
 		// The configs may be correct now. That is unknown until a check has succeeded.
-		c.contact = plan.Contact{LastOK: c.contact.LastOK}
+		c.contact = fetchplan.Contact{LastOK: c.contact.LastOK}
 	}
 	return src
 }

@@ -15,7 +15,6 @@ import (
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -25,11 +24,11 @@ const askMax = 15 * time.Second
 // remoteLink is the link on the other cluster, as that cluster last described it.
 type remoteLink struct {
 	info    *protocol.LinkInfo // nil if there is none, or if the cluster has not said
-	problem plan.Problem       // why there is none, or why that is unknown; empty if all is well
+	problem mirror.Problem     // why there is none, or why that is unknown; empty if all is well
 }
 
 // Link returns what the other cluster last said of the link there, or nil, and what is wrong with it.
-func (c *Cluster) Link() (*protocol.LinkInfo, plan.Problem) {
+func (c *Cluster) Link() (*protocol.LinkInfo, mirror.Problem) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	problem := c.link.problem
@@ -79,14 +78,14 @@ func (c *Cluster) compareLinks(ctx context.Context, src source.Client, rec *meta
 		c.mu.Lock()
 		found.info = c.link.info
 		c.mu.Unlock()
-		found.problem = plan.Problem{Code: errcode.Of(err), Text: "Cannot read the link on the other cluster: " + err.Error()}
+		found.problem = mirror.Problem{Code: errcode.Of(err), Text: "Cannot read the link on the other cluster: " + err.Error()}
 	case answer.Link == nil:
-		found.problem = plan.Problem{Code: string(mirror.RemoteLinkNotFound),
+		found.problem = mirror.Problem{Code: string(mirror.RemoteLinkNotFound),
 			Text: fmt.Sprintf("Cluster %s has no cluster link '%s'. Create it there.", rec.RemoteClusterID, rec.Name)}
 	default:
 		if misfit := protocol.Fit(c.local.Metadata.Image().Cluster.ID, own, *answer.Link); misfit != nil {
 			err = &WrongClusterError{"The links on the two clusters do not match: " + misfit.Error() + "."}
-			found.problem = plan.Problem{Code: string(mirror.Misconfiguration), Text: err.Error()}
+			found.problem = mirror.Problem{Code: string(mirror.Misconfiguration), Text: err.Error()}
 		}
 	}
 	defer c.owner.Wake()
@@ -222,9 +221,9 @@ func (c *Cluster) OpenConnections(ctx context.Context) {
 }
 
 // openerProblem is why reverse connections cannot be opened that the other cluster needs. It needs mu.
-func (c *Cluster) openerProblem() plan.Problem {
+func (c *Cluster) openerProblem() mirror.Problem {
 	if c.openerErr != nil {
-		return plan.Problem{Code: errcode.Of(c.openerErr), Text: (&reverseconn.LocalError{Err: c.openerErr}).Error()}
+		return mirror.Problem{Code: errcode.Of(c.openerErr), Text: (&reverseconn.LocalError{Err: c.openerErr}).Error()}
 	}
 	return c.opener.Problem()
 }
@@ -239,7 +238,7 @@ func (c *Cluster) openerFault() error {
 	return nil
 }
 
-type openerError struct{ problem plan.Problem }
+type openerError struct{ problem mirror.Problem }
 
 func (e *openerError) Error() string { return e.problem.Text }
 

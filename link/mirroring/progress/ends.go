@@ -11,8 +11,8 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/fetcher"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/fetchplan"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -79,7 +79,7 @@ func (k known) complete(s *fetcher.Status, at partitionEnds, now time.Time) {
 			}
 		}
 	}
-	if s.Fault != plan.NoFault && !k.heard.After(s.Since) {
+	if s.Fault != fetchplan.NoFault && !k.heard.After(s.Since) {
 		s.Silent = true // its end is from before the fault
 	}
 	s.SourceEnd, s.Unmirrored = k.acked.sourceEnd(s.SourceEnd, s.CaughtUp), k.acked.lacking(at.synced, s.CaughtUp)
@@ -149,7 +149,7 @@ func (f *Partitions) complete(s fetcher.Status, m stored.Mirror, tp kafka.TopicP
 		return s
 	}
 	if err := part.Err(); err != nil { // a fetcher that waits for the source would not say so
-		s.Fault, s.Err = plan.TargetOffline, err
+		s.Fault, s.Err = fetchplan.TargetOffline, err
 		return s
 	}
 	at := part.Offsets()

@@ -14,7 +14,8 @@ import (
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/fetcher"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/fetchplan"
+	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/stored"
 )
 
@@ -51,7 +52,7 @@ var progressQuery = leaders.Query[*Partitions, leaders.None, progress]{Name: "fe
 			p.Fetched = !s.LastContact.IsZero()
 			if p.Fetched {
 				p.Silence = now.Sub(s.LastContact)
-				p.CaughtUp = fetches && s.LagRecords == 0 && s.Fault == plan.NoFault && p.Silence <= patience
+				p.CaughtUp = fetches && s.LagRecords == 0 && s.Fault == fetchplan.NoFault && p.Silence <= patience
 			}
 			return p
 		}), nil
@@ -98,10 +99,10 @@ func (f *Partitions) CaughtUpAt(ctx context.Context, mirrors []stored.Mirror) ma
 
 // Comparison says whether a mirror topic has all records of its source now.
 type Comparison struct {
-	CaughtUp bool        `json:",omitempty"`
-	Text     string      `json:",omitempty"` // what is missing
-	Judged   plan.Judged `json:",omitzero"`  // the worst fault of its partitions
-	Written  []int32     `json:",omitempty"` // the partitions that have got records within promote.quiet.ms
+	CaughtUp bool             `json:",omitempty"`
+	Text     string           `json:",omitempty"` // what is missing
+	Judged   fetchplan.Judged `json:",omitzero"`  // the worst fault of its partitions
+	Written  []int32          `json:",omitempty"` // the partitions that have got records within promote.quiet.ms
 }
 
 // compareMax limits the wait for a source broker. The topics of the others still get their results.
@@ -238,28 +239,28 @@ func joinComparisons(m stored.Mirror, all leaders.Parts[Comparison]) Comparison 
 	return whole
 }
 
-var endsQuery = leaders.Query[*Partitions, time.Duration, *plan.Problem]{Name: "fetching.source-ends",
-	Here: func(ctx context.Context, f *Partitions, led []leaders.Led, wait time.Duration) ([]*plan.Problem, error) {
+var endsQuery = leaders.Query[*Partitions, time.Duration, *mirror.Problem]{Name: "fetching.source-ends",
+	Here: func(ctx context.Context, f *Partitions, led []leaders.Led, wait time.Duration) ([]*mirror.Problem, error) {
 		ctx, cancel := context.WithTimeout(ctx, wait)
 		defer cancel()
 		failures := f.askEnds(ctx, f.mirrorsOf(led), f.broker.Now())
-		return leaders.Each(led, func(l leaders.Led) *plan.Problem { return problemOf(failures[l.ID.Topic]) }), nil
+		return leaders.Each(led, func(l leaders.Led) *mirror.Problem { return problemOf(failures[l.ID.Topic]) }), nil
 	}}
 
-func problemOf(err error) *plan.Problem {
+func problemOf(err error) *mirror.Problem {
 	if err == nil {
 		return nil
 	}
-	return &plan.Problem{Code: errcode.Of(err), Text: err.Error()}
+	return &mirror.Problem{Code: errcode.Of(err), Text: err.Error()}
 }
 
 // RefreshEnds has all leaders ask the source for the end offsets of their partitions, and wait for it at most this long. It returns why end
 // offsets are unknown, by mirror topic.
-func (f *Partitions) RefreshEnds(ctx context.Context, mirrors []stored.Mirror, wait time.Duration) map[kafka.TopicID]*plan.Problem {
+func (f *Partitions) RefreshEnds(ctx context.Context, mirrors []stored.Mirror, wait time.Duration) map[kafka.TopicID]*mirror.Problem {
 	ctx, cancel := context.WithTimeout(ctx, wait+time.Second)
 	defer cancel()
 	all, err := endsQuery.Await(ctx, f, leaders.Of(mirrors...), wait)
-	unknown := map[kafka.TopicID]*plan.Problem{}
+	unknown := map[kafka.TopicID]*mirror.Problem{}
 	for _, m := range mirrors {
 		unknown[m.Topic.ID] = cmp.Or(slices.Collect(maps.Values(all[m.Topic.ID]))...)
 		if !all.Complete(m.Topic) {

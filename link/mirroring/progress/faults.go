@@ -12,8 +12,8 @@ import (
 	"github.com/hawserio/hawser/link/recovery/window"
 	"github.com/hawserio/hawser/link/remote/fetcher"
 	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/state/fetchplan"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -85,16 +85,16 @@ func (f *Partitions) onEvent(e fetcher.Event) {
 	topic, p, sink := e.Mirror.Topic, e.Mirror.Partition, f.broker.Events
 	switch e.Kind {
 	case fetcher.Failed:
-		if (e.Fault == plan.TargetOffline || e.Fault == plan.TargetFailed) && kafka.CodeOf(e.Err) == kafka.NotLeaderForPartition {
+		if (e.Fault == fetchplan.TargetOffline || e.Fault == fetchplan.TargetFailed) && kafka.CodeOf(e.Err) == kafka.NotLeaderForPartition {
 			break // it has moved, and its new leader fetches it
 		}
 		text := ""
 		if e.Err != nil {
 			text = e.Err.Error()
 		}
-		sink.Emit(event.MirrorFault{Link: f.name, Topic: topic, Partition: p, Code: plan.CodeOf(e.Fault), Text: text})
+		sink.Emit(event.MirrorFault{Link: f.name, Topic: topic, Partition: p, Code: fetchplan.CodeOf(e.Fault), Text: text})
 		f.findings.setFaulty(e.Mirror, true)
-		if e.Fault == plan.SourceAuth || e.Fault == plan.SourceUnreachable {
+		if e.Fault == fetchplan.SourceAuth || e.Fault == fetchplan.SourceUnreachable {
 			f.link.Check()
 		}
 	case fetcher.Healed:
@@ -118,8 +118,8 @@ func (f *Partitions) onEvent(e fetcher.Event) {
 }
 
 // PartitionFault returns the fault in a status in plan's terms.
-func PartitionFault(p int32, s fetcher.Status) plan.PartitionFault {
-	f := plan.PartitionFault{Partition: p, Fault: s.Fault, Since: s.Since}
+func PartitionFault(p int32, s fetcher.Status) fetchplan.PartitionFault {
+	f := fetchplan.PartitionFault{Partition: p, Fault: s.Fault, Since: s.Since}
 	if s.Err != nil {
 		f.Text = s.Err.Error()
 	}
@@ -127,20 +127,20 @@ func PartitionFault(p int32, s fetcher.Status) plan.PartitionFault {
 }
 
 // Limits is how long the link waits until a fault counts.
-func (f *Partitions) Limits() plan.Limits {
+func (f *Partitions) Limits() fetchplan.Limits {
 	health := f.link.Settings().Health
 	link := f.broker.Metadata.Image().Links[f.id]
-	return plan.Limits{Retry: health.Retry, Unreachable: health.Unreachable(), Protects: link != nil && settings.Protecting(link)}
+	return fetchplan.Limits{Retry: health.Retry, Unreachable: health.Unreachable(), Protects: link != nil && settings.Protecting(link)}
 }
 
 // judge returns what the faults of this broker's partitions mean for the topic.
-func (f *Partitions) judge(m stored.Mirror) plan.Judged {
-	return f.judgeOnly(m, func(fault plan.Fault) bool { return fault != plan.NoFault })
+func (f *Partitions) judge(m stored.Mirror) fetchplan.Judged {
+	return f.judgeOnly(m, func(fault fetchplan.Fault) bool { return fault != fetchplan.NoFault })
 }
 
-func (f *Partitions) judgeOnly(m stored.Mirror, counts func(plan.Fault) bool) plan.Judged {
+func (f *Partitions) judgeOnly(m stored.Mirror, counts func(fetchplan.Fault) bool) fetchplan.Judged {
 	pool := f.current()
-	var list []plan.PartitionFault
+	var list []fetchplan.PartitionFault
 	for _, tp := range f.findings.faultyOf(m.Topic) {
 		if pool == nil {
 			break
@@ -149,7 +149,7 @@ func (f *Partitions) judgeOnly(m stored.Mirror, counts func(plan.Fault) bool) pl
 			list = append(list, PartitionFault(tp.Partition, s))
 		}
 	}
-	return plan.JudgeFaults(list, f.broker.Now(), f.Limits())
+	return fetchplan.JudgeFaults(list, f.broker.Now(), f.Limits())
 }
 
 // StoreFailed stores FAILED for mirror topics whose faults have lasted too long. The next Assign takes them from the fetchers.
@@ -157,13 +157,13 @@ func (f *Partitions) StoreFailed(ctx context.Context, mirrors []stored.Mirror) {
 	if !f.findings.any() {
 		return
 	}
-	failed := map[kafka.TopicID]plan.Problem{}
+	failed := map[kafka.TopicID]mirror.Problem{}
 	for _, m := range mirrors {
 		if !m.State.Fetches() {
 			continue
 		}
 		// While the source is down, every partition has a fault, but none that leads to FAILED. Describing all of them would slow the failover down.
-		if j := f.judgeOnly(m, plan.CanFail); j.Judgement == plan.Fail && !f.awaitsGuard(m, j) {
+		if j := f.judgeOnly(m, fetchplan.CanFail); j.Judgement == fetchplan.Fail && !f.awaitsGuard(m, j) {
 			failed[m.Topic.ID] = j.Problem
 		}
 	}
@@ -192,9 +192,9 @@ func (f *Partitions) StoreFailed(ctx context.Context, mirrors []stored.Mirror) {
 const guardTime = 2 * time.Minute
 
 // awaitsGuard reports whether a topic is about to be set aside. As FAILED, it would wake somebody for an ordinary deletion.
-func (f *Partitions) awaitsGuard(m stored.Mirror, j plan.Judged) bool {
+func (f *Partitions) awaitsGuard(m stored.Mirror, j fetchplan.Judged) bool {
 	code, img := j.Problem.Code, f.broker.Metadata.Image()
-	gone := code == plan.CodeOf(plan.TopicMissing) || code == plan.CodeOf(plan.TopicIDChanged) && !m.Rec.SourceTopicID.IsZero()
+	gone := code == fetchplan.CodeOf(fetchplan.TopicMissing) || code == fetchplan.CodeOf(fetchplan.TopicIDChanged) && !m.Rec.SourceTopicID.IsZero()
 	return gone && f.broker.Now().Sub(j.Until) < guardTime && window.Guarded(img, m.Topic.ID) && !stored.StepOf(img, f.id).Open()
 }
 

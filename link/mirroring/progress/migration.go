@@ -8,7 +8,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/promoteplan"
 	"github.com/hawserio/hawser/link/state/stored"
 )
 
@@ -54,26 +54,26 @@ func (f *Partitions) Refusing(ctx context.Context, mirrors []stored.Mirror) map[
 	return found
 }
 
-var startsQuery = leaders.Query[*Partitions, leaders.None, plan.LaterStart]{Name: "fetching.starts",
-	Here: func(_ context.Context, f *Partitions, led []leaders.Led, _ leaders.None) ([]plan.LaterStart, error) {
+var startsQuery = leaders.Query[*Partitions, leaders.None, promoteplan.LaterStart]{Name: "fetching.starts",
+	Here: func(_ context.Context, f *Partitions, led []leaders.Led, _ leaders.None) ([]promoteplan.LaterStart, error) {
 		pool, img := f.current(), f.broker.Metadata.Image()
-		return leaders.Each(led, func(l leaders.Led) (none plan.LaterStart) {
+		return leaders.Each(led, func(l leaders.Led) (none promoteplan.LaterStart) {
 			topic, p := img.Topics[l.ID.Topic], f.broker.Partitions.Mirror(l.ID)
 			if pool == nil || topic == nil || p == nil {
 				return none
 			}
 			there := pool.Status(kafka.TopicPartition{Topic: topic.Name, Partition: l.ID.Partition}).SourceStart
 			if here := p.Offsets().LogStart; there >= 0 && there < here {
-				return plan.LaterStart{Partition: l.ID.Partition, There: there, Here: here}
+				return promoteplan.LaterStart{Partition: l.ID.Partition, There: there, Here: here}
 			}
 			return none
 		}), nil
 	}}
 
 // LaterStarts returns, for each mirror topic that begins later than its source, the partition that lacks most. It does not ask the source.
-func (f *Partitions) LaterStarts(ctx context.Context, mirrors []stored.Mirror) map[kafka.TopicID]plan.LaterStart {
+func (f *Partitions) LaterStarts(ctx context.Context, mirrors []stored.Mirror) map[kafka.TopicID]promoteplan.LaterStart {
 	all, _ := startsQuery.Ask(ctx, f, leaders.Of(mirrors...), leaders.None{})
-	found := map[kafka.TopicID]plan.LaterStart{}
+	found := map[kafka.TopicID]promoteplan.LaterStart{}
 	for topic, partitions := range all {
 		for _, one := range partitions {
 			if most := found[topic]; one.Here-one.There > most.Here-most.There {

@@ -7,8 +7,8 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/remote/fetcher"
+	"github.com/hawserio/hawser/link/state/fetchplan"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
@@ -42,9 +42,9 @@ func TestStatusOfAMirrorThatWasJustPaused(t *testing.T) {
 	f := New(&local.Broker{Partitions: parts, Now: func() time.Time { return now }}, fetches{}, kafka.TopicID{}, "l", nil, nil)
 	topic, tp := &meta.Topic{ID: kafka.NewTopicID(), Name: "t", Partitions: 1}, kafka.TopicPartition{Topic: "t"}
 	f.assigned[tp] = assignment{}
-	f.pool = onePool{status: fetcher.Status{SourceEnd: 12, LastFetched: 9, LastContact: now, CaughtUp: now.Add(-time.Second), Fault: plan.NoProgress}}
+	f.pool = onePool{status: fetcher.Status{SourceEnd: 12, LastFetched: 9, LastContact: now, CaughtUp: now.Add(-time.Second), Fault: fetchplan.NoProgress}}
 	s := f.Status(stored.Mirror{Topic: topic, Rec: &meta.Mirror{}, State: mirror.Paused}, 0)
-	if s.CaughtUp.IsZero() || s.SourceEnd != 12 || s.LagRecords != 2 || s.Fault != plan.NoFault {
+	if s.CaughtUp.IsZero() || s.SourceEnd != 12 || s.LagRecords != 2 || s.Fault != fetchplan.NoFault {
 		t.Errorf("%+v", s)
 	}
 }

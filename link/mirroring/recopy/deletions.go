@@ -11,8 +11,9 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/state/configplan"
+	"github.com/hawserio/hawser/link/state/fetchplan"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -22,20 +23,20 @@ type Lags interface {
 	// CaughtUpAt returns the topics that have all records that the source had at its last response, and the time of that response.
 	CaughtUpAt(ctx context.Context, mirrors []stored.Mirror) map[kafka.TopicID]time.Time
 	// Note replaces the problems that are shown for a topic.
-	Note(topic kafka.TopicID, problems []plan.Problem)
+	Note(topic kafka.TopicID, problems []mirror.Problem)
 }
 
 // Deletions finds mirror topics of one link that may have missed deletions. It is used by one goroutine.
 type Deletions struct {
 	broker   *local.Broker
 	link     Lags
-	name     string                              // the link's
-	caughtUp map[kafka.TopicID]plan.LastCaughtUp // when topics were caught up with their sources
+	name     string                                   // the link's
+	caughtUp map[kafka.TopicID]fetchplan.LastCaughtUp // when topics were caught up with their sources
 }
 
 // NewDeletions watches the mirror topics of a link.
 func NewDeletions(broker *local.Broker, link Lags, name string) *Deletions {
-	return &Deletions{broker: broker, link: link, name: name, caughtUp: map[kafka.TopicID]plan.LastCaughtUp{}}
+	return &Deletions{broker: broker, link: link, name: name, caughtUp: map[kafka.TopicID]fetchplan.LastCaughtUp{}}
 }
 
 // Watch notes when mirror topics of compacted sources are caught up with them, and stores a warning for those that catch up again after the source may have
@@ -62,15 +63,15 @@ func (d *Deletions) Watch(ctx context.Context, mirrors []stored.Mirror) bool {
 			continue
 		}
 		ends := logEnds(m, states)
-		problem, missed := plan.MissedDeletions(last, at, retention)
+		problem, missed := fetchplan.MissedDeletions(last, at, retention)
 		if !missed {
 			// The ends are read later than the time at, so they can include records that arrived after a long outage.
-			problem, missed = plan.MissedAtStop(last, ends, now, retention)
+			problem, missed = fetchplan.MissedAtStop(last, ends, now, retention)
 		}
-		d.caughtUp[m.Topic.ID] = plan.LastCaughtUp{At: at, Ends: ends}
+		d.caughtUp[m.Topic.ID] = fetchplan.LastCaughtUp{At: at, Ends: ends}
 		// If the clock was set back, the stored time is in the future and must be replaced.
 		since := at.Sub(time.UnixMilli(m.Rec.CaughtUpMs))
-		if every := plan.CaughtUpStoredEvery(retention); missed || since >= every || since <= -every {
+		if every := fetchplan.CaughtUpStoredEvery(retention); missed || since >= every || since <= -every {
 			store[m.Topic.ID] = caughtUpFound{at, problem, last}
 			ids = append(ids, m.Topic.ID)
 		}
@@ -121,23 +122,23 @@ func (d *Deletions) watched(mirrors []stored.Mirror) (list []stored.Mirror) {
 	return list
 }
 
-func compacted(m stored.Mirror) bool { return plan.Compacts(m.Topic.Configs["cleanup.policy"]) }
+func compacted(m stored.Mirror) bool { return configplan.Compacts(m.Topic.Configs["cleanup.policy"]) }
 
 // caughtUpFound is what Watch stores of a mirror.
 type caughtUpFound struct {
-	at      time.Time         // when it was caught up: not later than its source's answer, for what was deleted since then is not here
-	problem plan.Problem      // empty for one that is well
-	before  plan.LastCaughtUp // what the problem was found with
+	at      time.Time              // when it was caught up: not later than its source's answer, for what was deleted since then is not here
+	problem mirror.Problem         // empty for one that is well
+	before  fetchplan.LastCaughtUp // what the problem was found with
 }
 
 // Last is when the topic was caught up, as far as this process knows, or what is stored of it.
-func (d *Deletions) Last(m stored.Mirror) plan.LastCaughtUp {
+func (d *Deletions) Last(m stored.Mirror) fetchplan.LastCaughtUp {
 	now := d.broker.Now()
 	last, known := d.caughtUp[m.Topic.ID]
 	if !known {
-		last = plan.StoredCaughtUp(time.UnixMilli(m.Rec.CaughtUpMs), now)
+		last = fetchplan.StoredCaughtUp(time.UnixMilli(m.Rec.CaughtUpMs), now)
 		if m.Rec.CaughtUpMs == 0 {
-			last = plan.LastCaughtUp{At: now} // made just now, or before this was noted
+			last = fetchplan.LastCaughtUp{At: now} // made just now, or before this was noted
 		}
 		d.caughtUp[m.Topic.ID] = last
 	}
@@ -154,7 +155,7 @@ func (d *Deletions) Warn(ctx context.Context, stopping []stored.Mirror) error {
 	if err != nil {
 		return err
 	}
-	store := map[kafka.TopicID]plan.Problem{}
+	store := map[kafka.TopicID]mirror.Problem{}
 	var ids []kafka.TopicID
 	for _, m := range stopping {
 		if p, is := d.missedAtStop(m, logEnds(m, states)); is {
@@ -172,7 +173,7 @@ func (d *Deletions) Warn(ctx context.Context, stopping []stored.Mirror) error {
 	})
 	if err != nil {
 		for _, id := range ids {
-			d.link.Note(id, []plan.Problem{{Code: string(mirror.InternalError), Text: "store that deletions may be missing: " + err.Error()}})
+			d.link.Note(id, []mirror.Problem{{Code: string(mirror.InternalError), Text: "store that deletions may be missing: " + err.Error()}})
 		}
 		d.broker.Logger.Error("mirror is not stopped yet", "link", d.name, "topics", len(ids), "step", "store that deletions may be missing", "error", err)
 	}
@@ -180,13 +181,13 @@ func (d *Deletions) Warn(ctx context.Context, stopping []stored.Mirror) error {
 }
 
 // missedAtStop reports whether a compacted mirror topic that is being stopped needs the warning.
-func (d *Deletions) missedAtStop(m stored.Mirror, ends []kafka.Offset) (p plan.Problem, missed bool) {
+func (d *Deletions) missedAtStop(m stored.Mirror, ends []kafka.Offset) (p mirror.Problem, missed bool) {
 	if !slices.ContainsFunc(ends, func(end kafka.Offset) bool { return end != kafka.NoOffset }) {
 		return p, false // a source that was frozen for a reversal, or a stop that was carried out before
 	}
 	now := d.broker.Now()
 	last := d.Last(m)
-	return plan.MissedAtStop(last, ends, now, keptAtLeast(m.Topic.Configs, last.Ends != nil))
+	return fetchplan.MissedAtStop(last, ends, now, keptAtLeast(m.Topic.Configs, last.Ends != nil))
 }
 
 // logEnds are the log ends of a topic's partitions, -1 for one that is no mirror now.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
+	"github.com/hawserio/hawser/link/state/fetchplan"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -18,10 +18,10 @@ import (
 // A mirror that is looked at every second, and stored as caught up once a minute, is not behind for that (rule T3).
 func TestNoRetentionDoesNotMarkAtEveryLook(t *testing.T) {
 	now := time.Now()
-	stored, seen := plan.LastCaughtUp{}, plan.LastCaughtUp{Ends: []kafka.Offset{1}}
+	stored, seen := fetchplan.LastCaughtUp{}, fetchplan.LastCaughtUp{Ends: []kafka.Offset{1}}
 	for _, c := range []struct {
 		value string
-		last  plan.LastCaughtUp
+		last  fetchplan.LastCaughtUp
 		want  time.Duration
 	}{
 		{"0", stored, tombstonesLeast},
@@ -36,12 +36,12 @@ func TestNoRetentionDoesNotMarkAtEveryLook(t *testing.T) {
 		}
 	}
 	none := map[string]string{"delete.retention.ms": "0"}
-	missed := func(ago time.Duration, last plan.LastCaughtUp) bool {
+	missed := func(ago time.Duration, last fetchplan.LastCaughtUp) bool {
 		last.At = now.Add(-ago)
-		_, missed := plan.MissedDeletions(last, now, keptAtLeast(none, last.Ends != nil))
+		_, missed := fetchplan.MissedDeletions(last, now, keptAtLeast(none, last.Ends != nil))
 		return missed
 	}
-	if missed(plan.CaughtUpStoredEvery(0)+10*time.Second, stored) || missed(5*time.Second, seen) {
+	if missed(fetchplan.CaughtUpStoredEvery(0)+10*time.Second, stored) || missed(5*time.Second, seen) {
 		t.Error("a mirror that was caught up at the last look is marked")
 	}
 	if !missed(5*time.Minute, stored) || !missed(11*time.Second, seen) {

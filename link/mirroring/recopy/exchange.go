@@ -12,8 +12,8 @@ import (
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/recovery/window"
 	"github.com/hawserio/hawser/link/state/compare"
+	"github.com/hawserio/hawser/link/state/fetchplan"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
@@ -44,18 +44,18 @@ func (c *Runner) takePlaces(ctx context.Context, m stored.Mirror) (busy bool) {
 		if ctx.Err() != nil {
 			return false
 		}
-		switch facts := c.facts(m, one); plan.CopyNext(facts) {
-		case plan.CopyCompare:
+		switch facts := c.facts(m, one); fetchplan.CopyNext(facts) {
+		case fetchplan.CopyCompare:
 			c.compare(ctx, m, one)
 			busy = true
-		case plan.CopySwap:
+		case fetchplan.CopySwap:
 			if err := c.swap(ctx, m, one); err != nil {
 				busy = busy || errors.Is(err, partition.ErrCopyNotReady)
 				continue
 			}
 			busy = true
 			left--
-		case plan.CopyGiveUp:
+		case fetchplan.CopyGiveUp:
 			why := "the disk is full"
 			if facts.Different {
 				why = c.compared[one.copied].different
@@ -72,18 +72,18 @@ func (c *Runner) takePlaces(ctx context.Context, m stored.Mirror) (busy bool) {
 	return busy
 }
 
-func (c *Runner) facts(m stored.Mirror, one pair) plan.CopyFacts {
-	f := plan.CopyFacts{Taken: one.taken}
+func (c *Runner) facts(m stored.Mirror, one pair) fetchplan.CopyFacts {
+	f := fetchplan.CopyFacts{Taken: one.taken}
 	if one.taken || one.copy == nil || one.mirror == nil || c.pool == nil {
 		return f
 	}
 	s := c.pool.Status(copyName(m.Topic.Name, one.id.Partition))
 	found, is := c.compared[one.copied]
-	f.Copied = s.Fault == plan.NoFault && !s.LastContact.IsZero()
+	f.Copied = s.Fault == fetchplan.NoFault && !s.LastContact.IsZero()
 	// A copy that is longer than its source has records that the source has lost. It is truncated first.
 	f.CaughtUp = s.Compared && one.copy.Offsets().LogEnd == s.SourceEnd && !c.lacksKept(m, one)
-	f.Full = s.Fault == plan.TargetFull
-	f.Diverged = s.Fault == plan.Truncated || s.Fault == plan.EpochWentBack || s.Fault == plan.AppendEpochBack
+	f.Full = s.Fault == fetchplan.TargetFull
+	f.Diverged = s.Fault == fetchplan.Truncated || s.Fault == fetchplan.EpochWentBack || s.Fault == fetchplan.AppendEpochBack
 	f.CopyEnd, f.MirrorEnd = one.copy.Offsets().HighWatermark, one.mirror.Offsets().HighWatermark
 	f.Compared, f.Different = is || one.damaged, found.different != ""
 	return f
@@ -165,7 +165,7 @@ func (c *Runner) finish(ctx context.Context, m stored.Mirror) {
 		return
 	}
 	id, begun := m.Rec.Recopy.ID, time.UnixMilli(m.Rec.Recopy.SinceMs)
-	problem, missed := plan.Recopied(begun, c.broker.Now(), keptAtLeast(m.Topic.Configs, true))
+	problem, missed := fetchplan.Recopied(begun, c.broker.Now(), keptAtLeast(m.Topic.Configs, true))
 	err := c.broker.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
 		old := img.Mirrors[m.Topic.ID]
 		if old == nil || old.Recopy == nil || old.Recopy.ID != id {

@@ -13,7 +13,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/remote/settings"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/fetchplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
@@ -99,23 +99,23 @@ func (c *Runner) Look(ctx context.Context) (busy bool) {
 	want := map[kafka.TopicPartition]target{}
 	var going []stored.Mirror
 	for _, m := range stored.Mirrors(c.broker.Metadata.Image(), c.id) {
-		f := plan.RecopyFacts{State: m.State, Paused: !fetches || m.Rec.Paused, Warned: stored.MayLackDeletions(m.Rec),
+		f := fetchplan.RecopyFacts{State: m.State, Paused: !fetches || m.Rec.Paused, Warned: stored.MayLackDeletions(m.Rec),
 			Begun: m.Rec.Recopy != nil, Allowed: allowed, Damaged: c.damaged(m), Repairs: m.Rec.Recopy != nil && m.Rec.Recopy.Damaged}
 		f.Paused = f.Paused || !f.Damaged && !f.Repairs && c.broker.Metadata.Image().Restore.Keeps(c.broker.Now)
-		switch plan.Recopy(f) {
-		case plan.RecopyBegin:
+		switch fetchplan.Recopy(f) {
+		case fetchplan.RecopyBegin:
 			if f.Damaged || c.decides(m) {
 				c.begin(ctx, m, !f.Warned || !f.Allowed)
 				rec := c.broker.Metadata.Image().Mirrors[m.Topic.ID]
 				busy = busy || rec != nil && rec.Recopy != nil // it may wait for days
 			}
-		case plan.RecopyContinue:
+		case fetchplan.RecopyContinue:
 			if m.Rec.Spared != nil && !f.Damaged && !f.Repairs { // it would keep its space, and the turn of other topics
 				c.drop(ctx, m, "")
 				continue
 			}
 			going = append(going, m)
-		case plan.RecopyDrop:
+		case fetchplan.RecopyDrop:
 			c.drop(ctx, m, "")
 			busy = true
 		}
@@ -170,7 +170,7 @@ func (c *Runner) begin(ctx context.Context, m stored.Mirror, damaged bool) {
 			sizes = append(sizes, part.Offsets().Size)
 		}
 	}
-	if err := c.broker.Partitions.Room(plan.RecopyRoom(sizes, AtOnce)); err != nil {
+	if err := c.broker.Partitions.Room(fetchplan.RecopyRoom(sizes, AtOnce)); err != nil {
 		c.rest(m, "it is not copied again, because there is not enough disk space: "+*kafka.MessageOf(err))
 		return
 	}

@@ -7,8 +7,9 @@ import (
 
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/agreement"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 )
 
 // aclsMax is the maximum number of ACLs that one link copies.
@@ -18,30 +19,30 @@ const aclsMax = 50_000
 type ACLs struct {
 	Source func() (Source, error)
 	Here   Here
-	Match  func() func(plan.ACL) bool
+	Match  func() func(aclplan.ACL) bool
 	// OfTopics reports whether the filters have topicFilters; nil for no.
 	OfTopics func() bool
 	// FromHere returns which of its ACLs the source has copied from this cluster; nil for none.
-	FromHere    func(ctx context.Context) (func(plan.ACL) bool, error)
+	FromHere    func(ctx context.Context) (func(aclplan.ACL) bool, error)
 	TopicPrefix func() string
 	GroupPrefix func() string
-	Moved       func(context.Context) (plan.Moved, error) // nil for nothing
+	Moved       func(context.Context) (aclplan.Moved, error) // nil for nothing
 	// Deleted adds the topics and ACLs that the source has deleted; nil for none.
-	Deleted func(*plan.ACLFacts)
+	Deleted func(*aclplan.ACLFacts)
 	// Review returns the changes to make instead of these; nil for the same.
-	Review func(context.Context, plan.ACLFacts, []plan.ACLChange) ([]plan.ACLChange, error)
+	Review func(context.Context, aclplan.ACLFacts, []aclplan.ACLChange) ([]aclplan.ACLChange, error)
 
-	listers plan.Listers // only runs use it, one at a time
+	listers aclplan.Listers // only runs use it, one at a time
 	brokers source.Turns
 }
 
 // aclReading is what a run has read, and what it would change.
 type aclReading struct {
-	facts    plan.ACLFacts
-	all      []plan.Answer[[]plan.ACL] // of each broker, if they were asked
-	isWhole  bool                      // all of them have answered
-	changes  []plan.ACLChange
-	problems []plan.Problem
+	facts    aclplan.ACLFacts
+	all      []agreement.Answer[[]aclplan.ACL] // of each broker, if they were asked
+	isWhole  bool                              // all of them have answered
+	changes  []aclplan.ACLChange
+	problems []mirror.Problem
 }
 
 // Run syncs once. It writes nothing if there are no differences.
@@ -61,8 +62,8 @@ func (a *ACLs) run(ctx context.Context, eachBroker bool) (Result, aclReading) {
 func (a *ACLs) apply(ctx context.Context, read aclReading) Result {
 	facts, changes := read.facts, read.changes
 	res := Result{Problems: read.problems, Changed: len(changes)}
-	if held := plan.Held(len(facts.Copied), changes); held > aclsMax && held > len(facts.Copied) {
-		res.Problems = append(res.Problems, plan.Problem{Code: string(mirror.ACLLimitExceeded),
+	if held := aclplan.Held(len(facts.Copied), changes); held > aclsMax && held > len(facts.Copied) {
+		res.Problems = append(res.Problems, mirror.Problem{Code: string(mirror.ACLLimitExceeded),
 			Text: fmt.Sprintf("acl.filters match more than %d ACLs, the maximum for a link. Change the filters so that fewer ACLs match", aclsMax)})
 		res.Changed = 0
 		return res
@@ -78,12 +79,12 @@ func (a *ACLs) apply(ctx context.Context, read aclReading) Result {
 
 // read asks one broker, and all of them if that shows a change or eachBroker is set (rule L6). It reads which ACLs came from this cluster before and
 // after each answer. Otherwise, an ACL that the source copies or deletes meanwhile would look like one of its own.
-func (a *ACLs) read(ctx context.Context, listers *plan.Listers, eachBroker bool) (r aclReading, err error) {
+func (a *ACLs) read(ctx context.Context, listers *aclplan.Listers, eachBroker bool) (r aclReading, err error) {
 	src, err := a.Source()
 	if err != nil {
 		return r, err
 	}
-	r.facts = plan.ACLFacts{TopicPrefix: a.TopicPrefix(), GroupPrefix: a.GroupPrefix()}
+	r.facts = aclplan.ACLFacts{TopicPrefix: a.TopicPrefix(), GroupPrefix: a.GroupPrefix()}
 	r.facts.Copied, r.facts.Others = a.Here.ACLs()
 	if r.facts.FromHere, err = a.fromHere(ctx); err != nil {
 		return r, err
@@ -116,38 +117,38 @@ func (a *ACLs) read(ctx context.Context, listers *plan.Listers, eachBroker bool)
 }
 
 // compare fills in the changes for a list of the source. It returns the facts that give them, without what has moved.
-func (a *ACLs) compare(ctx context.Context, r *aclReading, list []plan.ACL) (plan.ACLFacts, error) {
+func (a *ACLs) compare(ctx context.Context, r *aclReading, list []aclplan.ACL) (aclplan.ACLFacts, error) {
 	before := r.facts.FromHere
 	after, err := a.fromHere(ctx)
 	if err != nil {
 		return r.facts, err
 	}
 	r.facts.Source = list
-	r.facts.FromHere = func(one plan.ACL) bool { return before(one) || after(one) || one.OfUndo() }
+	r.facts.FromHere = func(one aclplan.ACL) bool { return before(one) || after(one) || one.OfUndo() }
 	r.facts.Match = a.Match() // only now, because the sync may have been turned off during the requests
 	r.facts.OfTopics = a.OfTopics != nil && a.OfTopics()
 	facts := r.facts
-	r.changes, r.problems = plan.SyncACLs(facts)
+	r.changes, r.problems = aclplan.SyncACLs(facts)
 	if a.Moved != nil && len(r.changes) > 0 {
 		moved, err := a.Moved(ctx)
 		if err != nil {
 			r.problems = append(r.problems, a.failed(err).Problems...)
 		}
 		facts = moved.Spare(facts, r.changes)
-		r.changes, _ = plan.SyncACLs(facts) // the problems are the same
+		r.changes, _ = aclplan.SyncACLs(facts) // the problems are the same
 	}
 	if a.Deleted != nil {
 		a.Deleted(&facts)
 	}
 	if len(facts.Orphans) > 0 {
-		r.changes, _ = plan.SyncACLs(facts)
+		r.changes, _ = aclplan.SyncACLs(facts)
 	}
 	return facts, nil
 }
 
-func (a *ACLs) fromHere(ctx context.Context) (func(plan.ACL) bool, error) {
+func (a *ACLs) fromHere(ctx context.Context) (func(aclplan.ACL) bool, error) {
 	if a.FromHere == nil {
-		return func(plan.ACL) bool { return false }, nil
+		return func(aclplan.ACL) bool { return false }, nil
 	}
 	copied, err := a.FromHere(ctx)
 	if err != nil {
@@ -157,5 +158,5 @@ func (a *ACLs) fromHere(ctx context.Context) (func(plan.ACL) bool, error) {
 }
 
 func (a *ACLs) failed(err error) Result {
-	return Result{Problems: []plan.Problem{{Code: errcode.Of(err), Text: err.Error()}}, Err: err}
+	return Result{Problems: []mirror.Problem{{Code: errcode.Of(err), Text: err.Error()}}, Err: err}
 }

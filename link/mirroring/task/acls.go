@@ -7,18 +7,18 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/protocol"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/stored"
 )
 
 // aclsFromHere reports which ACLs of the source come from this cluster: copies, fences and the lock of a failback.
-func (t *Tasks) aclsFromHere(ctx context.Context) (func(plan.ACL) bool, error) {
+func (t *Tasks) aclsFromHere(ctx context.Context) (func(aclplan.ACL) bool, error) {
 	locks := stored.Locks(t.broker.Metadata.Image(), t.id)
 	if t.Leftovers != nil {
 		maps.Copy(locks, t.Leftovers())
 	}
 	keys, err := t.copiedFromHere(ctx)
-	return func(a plan.ACL) bool {
+	return func(a aclplan.ACL) bool {
 		return locks[a] || len(keys) > 0 && keys[stored.MetaACL(a, kafka.TopicID{}).Key()]
 	}, err
 }
@@ -45,11 +45,11 @@ func (t *Tasks) copiedFromHere(ctx context.Context) (map[kafka.TopicID]bool, err
 }
 
 // PendingACLs returns what ACL sync would change if it ran now.
-func (t *Tasks) PendingACLs(ctx context.Context) ([]plan.ACLChange, error) {
+func (t *Tasks) PendingACLs(ctx context.Context) ([]aclplan.ACLChange, error) {
 	if !t.link.Settings().ACLs.Enabled {
 		return nil, nil
 	}
-	read, err := t.acls.read(ctx, &plan.Listers{}, false) // a run may be using those of the task
+	read, err := t.acls.read(ctx, &aclplan.Listers{}, false) // a run may be using those of the task
 	if kafka.CodeOf(err) == kafka.SecurityDisabled {
 		return nil, nil
 	}

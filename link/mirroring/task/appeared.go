@@ -7,8 +7,8 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/loss"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/state/topicplan"
 )
 
 // newFor is how long a topic that has appeared on the source may lack its mirror topic before that counts as a gap.
@@ -27,7 +27,7 @@ type appearance struct {
 	lacked time.Time // when the source last listed its topics without this one; zero if it never has
 }
 
-func (a *appearances) note(topics []plan.SourceTopic, now time.Time) {
+func (a *appearances) note(topics []topicplan.SourceTopic, now time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	next := make(map[string]appearance, len(topics))

@@ -17,7 +17,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/topicplan"
 )
 
 // AutoCreate implements the task AutoCreateMirror. It creates mirror topics for the source topics that match the filters.
@@ -28,7 +28,7 @@ type AutoCreate struct {
 	Filters func() config.Filters
 	Cluster string // id of this cluster
 	// Listed gets the topics of the source before any is created. It can be nil.
-	Listed func(context.Context, []plan.SourceTopic) error
+	Listed func(context.Context, []topicplan.SourceTopic) error
 	// Refused gets the reason of each selected topic that a run could not mirror. It can be nil.
 	Refused func(map[string]string)
 	AtOnce  int // replaces createsAtOnce if it is higher
@@ -43,7 +43,7 @@ func (a *AutoCreate) Run(ctx context.Context) Result {
 		return a.failed(err)
 	}
 	names := a.Here.Names()
-	selection := plan.Selection{Prefix: a.Prefix(), Filters: a.Filters(), Taken: names.Taken, Collides: names.Collides}
+	selection := topicplan.Selection{Prefix: a.Prefix(), Filters: a.Filters(), Taken: names.Taken, Collides: names.Collides}
 	topics, unread, err := listTopics(ctx, src, selection, a.Cluster)
 	if err == nil && a.Listed != nil {
 		err = a.Listed(ctx, topics)
@@ -51,7 +51,7 @@ func (a *AutoCreate) Run(ctx context.Context) Result {
 	if err != nil {
 		return a.failed(err)
 	}
-	create, problems := plan.AutoCreate(selection, topics)
+	create, problems := topicplan.AutoCreate(selection, topics)
 	res := Result{Problems: problems}
 	refusals, failures := map[string]string{}, map[string]int{}
 	for i, err := range a.createAll(ctx, create, unread) {
@@ -68,7 +68,7 @@ func (a *AutoCreate) Run(ctx context.Context) Result {
 		case errors.Is(err, errExcluded):
 		default:
 			failures[create[i]] = a.failures[create[i]] + 1
-			res.Problems = append(res.Problems, plan.Problem{Code: errcode.Of(err), Text: fmt.Sprintf("source topic %s: %v", create[i], err)})
+			res.Problems = append(res.Problems, mirror.Problem{Code: errcode.Of(err), Text: fmt.Sprintf("source topic %s: %v", create[i], err)})
 		}
 	}
 	if a.Refused != nil {
@@ -118,7 +118,7 @@ func (t *Tasks) noteRefused(refusals map[string]string) {
 	}
 }
 
-// refusal implements plan.Selection.Refusal.
+// refusal implements topicplan.Selection.Refusal.
 func (t *Tasks) refusal(source string) string {
 	if refusals := t.refusals.Load(); refusals != nil {
 		return (*refusals)[source]
@@ -158,5 +158,5 @@ func (a *AutoCreate) createAll(ctx context.Context, names []string, unread map[s
 const topicsAtOnce = 500
 
 func (a *AutoCreate) failed(err error) Result {
-	return Result{Problems: []plan.Problem{{Code: errcode.Of(err), Text: err.Error()}}, Err: err}
+	return Result{Problems: []mirror.Problem{{Code: errcode.Of(err), Text: err.Error()}}, Err: err}
 }

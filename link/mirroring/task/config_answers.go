@@ -12,7 +12,8 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/agreement"
+	"github.com/hawserio/hawser/link/state/configplan"
 )
 
 // topicView is what one response says of a source topic.
@@ -26,7 +27,7 @@ type topicViews map[string]topicView
 
 // read returns a read of the sources of some mirror topics.
 func (c *Configs) read(src Source, mirrors []Mirror) func(context.Context) (topicViews, error) {
-	asked := plan.SourceConfigs(c.Include())
+	asked := configplan.SourceConfigs(c.Include())
 	if c.KeepsShapes != nil && c.KeepsShapes() {
 		asked = nil // a deleted topic returns to its own cluster, so it needs all
 	}
@@ -101,7 +102,7 @@ func (v topicView) shows(m Mirror) bool {
 }
 
 // agreedView combines the responses that show the source topic. Without one, it returns the last response, which has the error.
-func agreedView(m Mirror, answers []plan.Answer[topicViews], include []string) topicView {
+func agreedView(m Mirror, answers []agreement.Answer[topicViews], include []string) topicView {
 	view := answers[len(answers)-1].Value[m.Source]
 	var counts []int32
 	var values, sets []map[string]string
@@ -117,15 +118,15 @@ func agreedView(m Mirror, answers []plan.Answer[topicViews], include []string) t
 	if len(counts) == 1 { // nothing confirms it
 		counts, values, sets = append(counts, m.Partitions), append(values, nil), append(sets, m.Copied)
 	}
-	view.topic.Partitions = plan.AgreedPartitions(counts, m.Partitions)
-	view.configs.Values = plan.AgreedConfigs(values, m.Configs, plan.FollowsLogStart(include))
-	view.configs.Set = plan.AgreedSetConfigs(sets, m.Copied)
+	view.topic.Partitions = agreement.AgreedPartitions(counts, m.Partitions)
+	view.configs.Values = agreement.AgreedConfigs(values, m.Configs, configplan.FollowsLogStart(include))
+	view.configs.Set = agreement.AgreedSetConfigs(sets, m.Copied)
 	return view
 }
 
 // dissentOnOverrides is dissent about which configs are set on the source topic. In a migration, the others follow this cluster's defaults later. The
 // target of a move gets all that are set, also those that no link syncs.
-func dissentOnOverrides(m Mirror, answers []plan.Answer[topicViews]) string {
+func dissentOnOverrides(m Mirror, answers []agreement.Answer[topicViews]) string {
 	for _, a := range answers {
 		for _, name := range slices.Sorted(maps.Keys(a.Value[m.Source].configs.Set)) {
 			show := func(views topicViews) string {
@@ -134,7 +135,7 @@ func dissentOnOverrides(m Mirror, answers []plan.Answer[topicViews]) string {
 				}
 				return "inherited"
 			}
-			if text := plan.Dissent(answers, name, "", show); text != "" {
+			if text := agreement.Dissent(answers, name, "", show); text != "" {
 				return text
 			}
 		}
@@ -143,12 +144,12 @@ func dissentOnOverrides(m Mirror, answers []plan.Answer[topicViews]) string {
 }
 
 // dissent names the first point of a source topic in which the brokers disagree, or returns "".
-func dissent(m Mirror, answers []plan.Answer[topicViews], include []string) string {
+func dissent(m Mirror, answers []agreement.Answer[topicViews], include []string) string {
 	if len(answers) < 2 {
 		return ""
 	}
 	about := func(point, old string, show func(topicView) string) string {
-		return plan.Dissent(answers, point, old, func(views topicViews) string { return show(views[m.Source]) })
+		return agreement.Dissent(answers, point, old, func(views topicViews) string { return show(views[m.Source]) })
 	}
 	text := cmp.Or(
 		about("topic "+m.Source, "", func(v topicView) string {
@@ -159,16 +160,16 @@ func dissent(m Mirror, answers []plan.Answer[topicViews], include []string) stri
 		}),
 		about("the partition count", "", func(v topicView) string { return strconv.Itoa(int(v.topic.Partitions)) }))
 	first := answers[0].Value[m.Source].configs
-	differs := func(a plan.Answer[topicViews]) bool {
+	differs := func(a agreement.Answer[topicViews]) bool {
 		other := a.Value[m.Source].configs
 		return !maps.Equal(first.Values, other.Values) || !maps.Equal(first.Set, other.Set)
 	}
 	if text != "" || !slices.ContainsFunc(answers, differs) {
 		return text
 	}
-	for _, name := range plan.Synced(include) {
+	for _, name := range configplan.Synced(include) {
 		text = about(name, strconv.Quote(m.Configs[name]), func(v topicView) string { return strconv.Quote(v.configs.Values[name]) })
-		isSet := func(a plan.Answer[topicViews]) bool { return a.Value[m.Source].configs.Set[name] != "" }
+		isSet := func(a agreement.Answer[topicViews]) bool { return a.Value[m.Source].configs.Set[name] != "" }
 		if text != "" && !slices.ContainsFunc(answers, isSet) {
 			text += ". If the brokers have different defaults, set " + name + " on the source topic"
 		}
@@ -176,7 +177,7 @@ func dissent(m Mirror, answers []plan.Answer[topicViews], include []string) stri
 			return text
 		}
 	}
-	for _, name := range plan.Added(include) {
+	for _, name := range configplan.Added(include) {
 		text = cmp.Or(text, about(name, strconv.Quote(m.Copied[name]), func(v topicView) string { return strconv.Quote(v.configs.Set[name]) }))
 	}
 	return text

@@ -9,7 +9,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/configplan"
 )
 
 // Kafka cannot say which configs have changed, and those of one topic take about 800 bytes. So the runs of a large link read them in turn.
@@ -55,7 +55,7 @@ func (c *Configs) due(ctx context.Context, mirrors []Mirror) []Mirror {
 // the source keeps.
 func (c *Configs) checkCompacted(ctx context.Context, mirrors []Mirror) {
 	const policy = "cleanup.policy"
-	compacted := slices.DeleteFunc(slices.Clone(mirrors), func(m Mirror) bool { return !plan.Compacts(m.Configs[policy]) })
+	compacted := slices.DeleteFunc(slices.Clone(mirrors), func(m Mirror) bool { return !configplan.Compacts(m.Configs[policy]) })
 	src, err := c.Source()
 	if err != nil || len(compacted) == 0 {
 		return

@@ -15,7 +15,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
 )
 
 // groupsAtOnce is how many groups are written at the same time. They share a sync to disk or an upload.
@@ -62,7 +62,7 @@ func (o *Offsets) Over(ctx context.Context, mirrors []Mirror) Result {
 		res.Problems = append(res.Problems, p.Problem)
 	}
 	if err != nil {
-		res.Problems = append(res.Problems, plan.Problem{Code: errcode.Of(err), Text: err.Error()})
+		res.Problems = append(res.Problems, mirror.Problem{Code: errcode.Of(err), Text: err.Error()})
 	}
 	sortProblems(res.Problems)
 	return res
@@ -70,7 +70,7 @@ func (o *Offsets) Over(ctx context.Context, mirrors []Mirror) Result {
 
 // GroupProblem is the reason why the offsets of a group were not synced. Topics are the affected mirror topics; nil means all.
 type GroupProblem struct {
-	Problem plan.Problem
+	Problem mirror.Problem
 	Topics  []string
 	inUse   bool // clients of this cluster have the group
 }
@@ -103,7 +103,7 @@ func (o *Offsets) sync(ctx context.Context, mirrors []Mirror, kept Answers) ([]G
 			return nil, counts, fmt.Errorf("list the consumer groups of the source cluster: %w", err)
 		}
 		// Some coordinators are not reachable. The groups of the others are synced.
-		problems = append(problems, GroupProblem{Problem: plan.Problem{Code: errcode.Of(err),
+		problems = append(problems, GroupProblem{Problem: mirror.Problem{Code: errcode.Of(err),
 			Text: fmt.Sprintf("list the consumer groups of the source cluster: %v", err)}})
 	}
 	round := o.newRound(ctx, mirrors)
@@ -249,7 +249,7 @@ func (o *Offsets) dropRecreated(ctx context.Context, src Source, r *round, write
 // of the other. Only topics with offsets of this group are affected. Others can be promoted without waiting for it.
 func crossing(group string, topics []string) GroupProblem {
 	return GroupProblem{
-		Problem: plan.Problem{Code: string(mirror.Misconfiguration), Text: fmt.Sprintf(
+		Problem: mirror.Problem{Code: string(mirror.Misconfiguration), Text: fmt.Sprintf(
 			"group %s matches the group filters of the link on both clusters, so its offsets are not synced. Exclude it on one cluster, or use "+
 				"LOCAL_MIRROR and REMOTE_MIRROR for different groups", group)},
 		Topics: append([]string{}, topics...),
@@ -263,11 +263,11 @@ type round struct {
 	mirror  map[string]string // by source topic
 	topics  map[string]Mirror // by mirror topic
 	bounds  Bounds
-	asked   map[string]bool                                 // the source topics whose bounds were read
-	unknown error                                           // why bounds are missing
-	here    map[string]map[kafka.TopicPartition]plan.Commit // by group on this cluster, for the groups that are being synced
-	behind  []string                                        // groups of the source with offsets above the end of a mirror
-	kept    Answers                                         // nil if nobody needs them afterwards
+	asked   map[string]bool                                       // the source topics whose bounds were read
+	unknown error                                                 // why bounds are missing
+	here    map[string]map[kafka.TopicPartition]offsetplan.Commit // by group on this cluster, for the groups that are being synced
+	behind  []string                                              // groups of the source with offsets above the end of a mirror
+	kept    Answers                                               // nil if nobody needs them afterwards
 }
 
 func (o *Offsets) newRound(ctx context.Context, mirrors []Mirror) *round {
@@ -317,7 +317,7 @@ func (o *Offsets) readHere(ctx context.Context, r *round, answers map[string]sou
 	var groups, topics []string
 	for group, answer := range answers {
 		if len(answer.List) > 0 {
-			groups = append(groups, plan.GroupName(prefix, group))
+			groups = append(groups, offsetplan.GroupName(prefix, group))
 		}
 		for _, c := range answer.List {
 			topics = append(topics, c.TopicPartition.Topic)
@@ -335,7 +335,7 @@ func (o *Offsets) readHere(ctx context.Context, r *round, answers map[string]sou
 // write is the sync of one group, with its result.
 type write struct {
 	group   string // its name on the source
-	plan    plan.OffsetPlan
+	plan    offsetplan.OffsetPlan
 	streams bool
 	written int
 	err     error
@@ -350,7 +350,7 @@ func (o *Offsets) writeAll(ctx context.Context, r *round, writes []write, counts
 		if w := &writes[i]; len(w.plan.Copies)+len(w.plan.Kept) > 0 {
 			w.plan.Streams = w.streams
 			all.Go(func() error {
-				w.written, w.err = o.Here.Commit(ctx, plan.GroupName(prefix, w.group), w.plan, r.bounds)
+				w.written, w.err = o.Here.Commit(ctx, offsetplan.GroupName(prefix, w.group), w.plan, r.bounds)
 				return nil
 			})
 		}
@@ -365,30 +365,30 @@ func (o *Offsets) writeAll(ctx context.Context, r *round, writes []write, counts
 			r.behind = append(r.behind, w.group)
 		}
 		if w.err != nil {
-			problems = append(problems, GroupProblem{problemOf(plan.GroupName(prefix, w.group), w.err), topicsOf(w.plan.Copies), isInUse(w.err)})
+			problems = append(problems, GroupProblem{problemOf(offsetplan.GroupName(prefix, w.group), w.err), topicsOf(w.plan.Copies), isInUse(w.err)})
 		}
 	}
 	return problems
 }
 
-func problemOf(group string, err error) plan.Problem {
+func problemOf(group string, err error) mirror.Problem {
 	if errors.Is(err, kafka.NonEmptyGroup) {
-		return plan.Problem{Code: string(mirror.ConsumerGroupInUse),
+		return mirror.Problem{Code: string(mirror.ConsumerGroupInUse),
 			Text: fmt.Sprintf("group %s has members on this cluster, so its offsets are not synced", group)}
 	}
-	return plan.Problem{Code: errcode.Of(err), Text: fmt.Sprintf("group %s: %v", group, err)}
+	return mirror.Problem{Code: errcode.Of(err), Text: fmt.Sprintf("group %s: %v", group, err)}
 }
 
 // copies returns the offsets of a group that must be synced.
-func (o *Offsets) copies(r *round, group string, answer source.GroupOffsets) plan.OffsetPlan {
-	return plan.CopyOffsets(answer.List, r.boundOf, r.here[plan.GroupName(o.Prefix(), group)])
+func (o *Offsets) copies(r *round, group string, answer source.GroupOffsets) offsetplan.OffsetPlan {
+	return offsetplan.CopyOffsets(answer.List, r.boundOf, r.here[offsetplan.GroupName(o.Prefix(), group)])
 }
 
 // boundOf returns the bound of the mirror of a source partition.
-func (r *round) boundOf(tp kafka.TopicPartition) (_ plan.Bound, is bool) {
+func (r *round) boundOf(tp kafka.TopicPartition) (_ offsetplan.Bound, is bool) {
 	mirror, is := r.mirror[tp.Topic]
 	if !is {
-		return plan.Bound{}, false
+		return offsetplan.Bound{}, false
 	}
 	b, is := r.bounds[kafka.TopicPartition{Topic: mirror, Partition: tp.Partition}]
 	return b, is
@@ -398,7 +398,7 @@ func (r *round) idOf(mirror kafka.TopicPartition) kafka.PartitionID {
 	return kafka.PartitionID{Topic: r.topics[mirror.Topic].ID, Partition: mirror.Partition}
 }
 
-func topicsOf(copies []plan.Commit) []string {
+func topicsOf(copies []offsetplan.Commit) []string {
 	var topics []string
 	for _, c := range copies {
 		if !slices.Contains(topics, c.TopicPartition.Topic) {
@@ -408,8 +408,8 @@ func topicsOf(copies []plan.Commit) []string {
 	return topics
 }
 
-func sortProblems(list []plan.Problem) {
-	slices.SortFunc(list, func(a, b plan.Problem) int {
+func sortProblems(list []mirror.Problem) {
+	slices.SortFunc(list, func(a, b mirror.Problem) int {
 		return cmp.Or(cmp.Compare(a.Code, b.Code), cmp.Compare(a.Text, b.Text))
 	})
 }

@@ -15,7 +15,9 @@ import (
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/configplan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
+	"github.com/hawserio/hawser/link/state/promoteplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -26,35 +28,35 @@ type Scope struct{ Configs, Gone bool }
 // OfSwitch is the scope of a plan.
 var OfSwitch = Scope{Configs: true, Gone: true}
 
-// comparison reads the facts of plan.Differ.
+// comparison reads the facts of promoteplan.Differ.
 type comparison struct {
 	*Tasks
-	plan.SwitchFacts
+	promoteplan.SwitchFacts
 	src     source.Client
-	mirrors []stored.Mirror             // in the order of Topics
-	sides   map[string]*plan.TopicSides // by source topic
-	answers Answers                     // of readSynced, which asks only for the groups that it lacks
+	mirrors []stored.Mirror                    // in the order of Topics
+	sides   map[string]*promoteplan.TopicSides // by source topic
+	answers Answers                            // of readSynced, which asks only for the groups that it lacks
 }
 
 func (t *Tasks) newComparison(mirrors []stored.Mirror) (*comparison, error) {
 	src, err := t.link.KnownSource()
 	set := t.link.Settings().Offsets
-	c := &comparison{Tasks: t, src: src, sides: map[string]*plan.TopicSides{},
+	c := &comparison{Tasks: t, src: src, sides: map[string]*promoteplan.TopicSides{},
 		mirrors: slices.DeleteFunc(slices.Clone(mirrors), func(m stored.Mirror) bool { return !m.State.Live() })}
-	c.SwitchFacts = plan.SwitchFacts{Topics: make([]plan.TopicSides, len(c.mirrors)), Include: t.include(), GroupPrefix: set.GroupPrefix,
+	c.SwitchFacts = promoteplan.SwitchFacts{Topics: make([]promoteplan.TopicSides, len(c.mirrors)), Include: t.include(), GroupPrefix: set.GroupPrefix,
 		Syncs: func(group string) bool { return set.Enabled && set.Filters.MatchLocal(group) }, Answered: map[string]bool{}}
 	for i, m := range c.mirrors {
-		c.Topics[i] = plan.TopicSides{Name: m.Topic.Name, Here: plan.TopicValues{Configs: m.Topic.Configs, Set: m.Topic.Configs}}
+		c.Topics[i] = promoteplan.TopicSides{Name: m.Topic.Name, Here: promoteplan.TopicValues{Configs: m.Topic.Configs, Set: m.Topic.Configs}}
 		c.sides[m.Rec.SourceTopic] = &c.Topics[i]
 	}
 	return c, err
 }
 
 // Compare returns what applications would find in these mirror topics, but not in their sources. With an error, it has what could be read.
-func (t *Tasks) Compare(ctx context.Context, mirrors []stored.Mirror, scope Scope) (plan.Differences, error) {
+func (t *Tasks) Compare(ctx context.Context, mirrors []stored.Mirror, scope Scope) (promoteplan.Differences, error) {
 	c, err := t.newComparison(mirrors)
 	if err != nil || len(c.mirrors) == 0 {
-		return plan.Differences{}, err
+		return promoteplan.Differences{}, err
 	}
 	var errs [5]error
 	c.Uses, errs[0] = leaders.UsesWithShares(ctx, t.broker, nil)
@@ -64,7 +66,7 @@ func (t *Tasks) Compare(ctx context.Context, mirrors []stored.Mirror, scope Scop
 	answers := Answers{}
 	maps.Copy(answers, c.answers)
 	positions, err := sourcePositions(ctx, c.src, c.mirrors, answers, nil)
-	var beyond []plan.GroupGap
+	var beyond []offsetplan.GroupGap
 	if scope.Gone && err == nil && c.offsetConditions().Runs() {
 		beyond = c.judgeNow(ctx, answers)
 	}
@@ -76,7 +78,7 @@ func (t *Tasks) Compare(ctx context.Context, mirrors []stored.Mirror, scope Scop
 	if scope.Configs {
 		errs[4] = c.readConfigs(ctx)
 	}
-	d := plan.Differ(c.SwitchFacts)
+	d := promoteplan.Differ(c.SwitchFacts)
 	d.Beyond = beyond
 	if len(d.Gone) > 0 && !c.wereDeleted(ctx) {
 		d.Gone, d.Stay = nil, d.Gone
@@ -96,7 +98,7 @@ func (t *Tasks) wereDeleted(ctx context.Context) bool {
 	return t.mayProveDeletions() && t.guard.OffsetsIntact(ctx)
 }
 
-func setPosition(values *plan.TopicValues, group string, partition int32, offset kafka.Offset) {
+func setPosition(values *promoteplan.TopicValues, group string, partition int32, offset kafka.Offset) {
 	if values.Groups == nil {
 		values.Groups = map[string]map[int32]kafka.Offset{}
 	}
@@ -106,7 +108,7 @@ func setPosition(values *plan.TopicValues, group string, partition int32, offset
 	values.Groups[group][partition] = offset
 }
 
-func (c *comparison) addPositions(group string, there []plan.Commit) {
+func (c *comparison) addPositions(group string, there []offsetplan.Commit) {
 	for _, commit := range there {
 		if t := c.sides[commit.TopicPartition.Topic]; t != nil {
 			setPosition(&t.There, group, commit.TopicPartition.Partition, commit.Offset)
@@ -155,7 +157,7 @@ func (c *comparison) readSynced(ctx context.Context) error {
 // records that are due there too.
 func mayBeginLater(m stored.Mirror, include []string) bool {
 	start, err := settings.ParseStart(m.Rec.StartSpec)
-	return err == nil && start != settings.StartEarliest || !plan.FollowsLogStart(include)
+	return err == nil && start != settings.StartEarliest || !configplan.FollowsLogStart(include)
 }
 
 // readStarts asks the source only about partitions in which a later start can matter.
@@ -171,7 +173,7 @@ func (c *comparison) readStarts(ctx context.Context) error {
 	for tp, b := range r.bounds {
 		from := kafka.TopicPartition{Topic: r.topics[tp.Topic].Source, Partition: tp.Partition}
 		t := c.sides[from.Topic]
-		matters := b.Start > 0 && plan.Compacts(t.Here.Set["cleanup.policy"])
+		matters := b.Start > 0 && configplan.Compacts(t.Here.Set["cleanup.policy"])
 		for _, positions := range t.There.Groups {
 			at, has := positions[tp.Partition]
 			matters = matters || has && at >= 0 && at < b.Start
@@ -198,7 +200,7 @@ func (c *comparison) readStarts(ctx context.Context) error {
 
 // readConfigs leaves out the topics that get all configs of their source. Config sync reports those that cannot be read.
 func (c *comparison) readConfigs(ctx context.Context) error {
-	all := len(plan.Synced(c.Include))+len(plan.Added(c.Include)) >= len(plan.Portable())
+	all := len(configplan.Synced(c.Include))+len(configplan.Added(c.Include)) >= len(configplan.Portable())
 	var names []string
 	for _, m := range c.mirrors {
 		if !all || len(m.Rec.Overrides) > 0 {
@@ -208,7 +210,7 @@ func (c *comparison) readConfigs(ctx context.Context) error {
 	if len(names) == 0 {
 		return nil
 	}
-	found, err := c.src.SomeTopicConfigs(ctx, names, plan.Portable())
+	found, err := c.src.SomeTopicConfigs(ctx, names, configplan.Portable())
 	for name, there := range found {
 		t := c.sides[name]
 		if t == nil || there.Err != nil {
@@ -216,7 +218,7 @@ func (c *comparison) readConfigs(ctx context.Context) error {
 		}
 		t.There.Configs, t.There.Set, t.Here.Configs = there.Values, there.Set, map[string]string{}
 		value := c.valuesOf(t.Here.Set)
-		for _, key := range plan.Portable() {
+		for _, key := range configplan.Portable() {
 			t.Here.Configs[key] = value(key)
 		}
 	}
@@ -265,7 +267,7 @@ func (t *Tasks) LackedGroups(ctx context.Context) ([]string, error) {
 			err = cmp.Or(err, answer.Err)
 		}
 	}
-	return slices.Sorted(maps.Keys(plan.Differ(c.SwitchFacts).Gone)), err
+	return slices.Sorted(maps.Keys(promoteplan.Differ(c.SwitchFacts).Gone)), err
 }
 
 // MayHaveGone is false if DropGone would find nothing. It changes nothing. read is what a sync of these topics has just read.
@@ -277,14 +279,14 @@ func (t *Tasks) MayHaveGone(ctx context.Context, mirrors []stored.Mirror, read A
 	defer cancel()
 	c, err := t.newComparison(mirrors)
 	c.answers = read
-	return err != nil || c.readSynced(ctx) != nil || len(plan.Differ(c.SwitchFacts).Gone) > 0
+	return err != nil || c.readSynced(ctx) != nil || len(promoteplan.Differ(c.SwitchFacts).Gone) > 0
 }
 
 func (c *comparison) dropGone(ctx context.Context, may func(context.Context) bool) (err error) {
 	if err := c.readSynced(ctx); err != nil {
 		return err
 	}
-	if len(plan.Differ(c.SwitchFacts).Gone) == 0 || !may(ctx) {
+	if len(promoteplan.Differ(c.SwitchFacts).Gone) == 0 || !may(ctx) {
 		return nil
 	}
 	if c.broker.Require != nil && c.broker.Require(ctx, meta.HeldRecords) != nil {
@@ -298,10 +300,10 @@ func (c *comparison) dropGone(ctx context.Context, may func(context.Context) boo
 		list = append(list, taskMirror(m))
 	}
 	r := c.offsets.newRound(ctx, list)
-	return cmp.Or(c.deleteOffsets(ctx, r, plan.Differ(c.SwitchFacts).Gone), r.unknown)
+	return cmp.Or(c.deleteOffsets(ctx, r, promoteplan.Differ(c.SwitchFacts).Gone), r.unknown)
 }
 
-func (t *Tasks) deleteOffsets(ctx context.Context, r *round, byGroup map[string][]plan.Commit) error {
+func (t *Tasks) deleteOffsets(ctx context.Context, r *round, byGroup map[string][]offsetplan.Commit) error {
 	var all errgroup.Group
 	all.SetLimit(groupsAtOnce)
 	for name, gone := range byGroup {

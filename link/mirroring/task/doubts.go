@@ -8,7 +8,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
 	"github.com/hawserio/hawser/link/state/position"
 	"github.com/hawserio/hawser/link/state/stored"
 )
@@ -49,10 +49,12 @@ func (v *verdicts) forget(key verdictKey) {
 	delete(v.last, key)
 }
 
-func (t *Tasks) groupName(group string) string { return plan.GroupName(t.offsets.Prefix(), group) }
+func (t *Tasks) groupName(group string) string {
+	return offsetplan.GroupName(t.offsets.Prefix(), group)
+}
 
 // Doubts returns the groups whose positions on mirror topics are not exact. It does not need the source.
-func (t *Tasks) Doubts(ctx context.Context) (d plan.Doubts, _ error) {
+func (t *Tasks) Doubts(ctx context.Context) (d offsetplan.Doubts, _ error) {
 	img := t.broker.Metadata.Image()
 	losses := stored.LossesOf(img, t.id)
 	live, damaged := map[kafka.TopicID]string{}, []stored.Mirror(nil)
@@ -74,26 +76,26 @@ func (t *Tasks) Doubts(ctx context.Context) (d plan.Doubts, _ error) {
 	defer v.mu.Unlock()
 	for key, one := range v.last {
 		if topic, is := live[key.id.Topic]; is {
-			d.Add(plan.GroupGap{Group: key.group, Topic: topic}, one.back, one.doubtful)
+			d.Add(offsetplan.GroupGap{Group: key.group, Topic: topic}, one.back, one.doubtful)
 		}
 	}
 	for _, p := range positions { // the source may have failed before a sync, or this broker has restarted since
 		id := kafka.PartitionID{Topic: img.TopicIDs[p.TopicPartition.Topic], Partition: p.TopicPartition.Partition}
 		_, judged := v.last[verdictKey{id, p.Group}]
 		atCut := slices.ContainsFunc(losses.Of(id), func(loss position.Loss) bool { return loss.Offset == p.Offset })
-		d.Add(plan.GroupGap{Group: p.Group, Topic: p.TopicPartition.Topic}, atCut && !judged && t.SelectsGroup(p.Group), false)
+		d.Add(offsetplan.GroupGap{Group: p.Group, Topic: p.TopicPartition.Topic}, atCut && !judged && t.SelectsGroup(p.Group), false)
 	}
 	return d.Sorted(), err
 }
 
 // judgeNow syncs the groups whose commits need a judgement, so that Doubts is up to date. The periodic sync reports errors. It returns
-// plan.Differences.Beyond.
-func (c *comparison) judgeNow(ctx context.Context, answers Answers) []plan.GroupGap {
+// promoteplan.Differences.Beyond.
+func (c *comparison) judgeNow(ctx context.Context, answers Answers) []offsetplan.GroupGap {
 	mirrors := slices.DeleteFunc(thisCluster{c.Tasks}.Mirrors(), func(m Mirror) bool { return c.sides[m.Source] == nil })
 	r := c.offsets.newRound(ctx, mirrors)
 	var groups []string
 	for group, answer := range answers {
-		if slices.ContainsFunc(answer.List, func(one plan.Commit) bool {
+		if slices.ContainsFunc(answer.List, func(one offsetplan.Commit) bool {
 			b, is := r.boundOf(one.TopicPartition)
 			if !is || !mayBeLost(b, answer.EpochOf(one.TopicPartition)) {
 				return false
@@ -112,7 +114,7 @@ func (c *comparison) judgeNow(ctx context.Context, answers Answers) []plan.Group
 }
 
 // beyondEnds asks the source only about partitions with a commit beyond the mirror. One that does not answer names no group.
-func (c *comparison) beyondEnds(ctx context.Context, r *round, answers Answers) (beyond []plan.GroupGap) {
+func (c *comparison) beyondEnds(ctx context.Context, r *round, answers Answers) (beyond []offsetplan.GroupGap) {
 	ahead := map[kafka.TopicPartition]map[string]kafka.Offset{}
 	for group, answer := range answers {
 		for _, one := range answer.List {
@@ -129,10 +131,10 @@ func (c *comparison) beyondEnds(ctx context.Context, r *round, answers Answers) 
 	for _, end := range c.src.Ends(ctx, slices.Collect(maps.Keys(ahead))) {
 		for group, offset := range ahead[end.TopicPartition] {
 			if end.Err == nil && offset > end.Offset {
-				beyond = append(beyond, plan.GroupGap{Group: c.groupName(group), Topic: c.sides[end.TopicPartition.Topic].Name})
+				beyond = append(beyond, offsetplan.GroupGap{Group: c.groupName(group), Topic: c.sides[end.TopicPartition.Topic].Name})
 			}
 		}
 	}
-	plan.SortGaps(beyond)
+	offsetplan.SortGaps(beyond)
 	return slices.Compact(beyond)
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/hawserio/hawser/config"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
 )
 
 func noPrefix() string { return "" }
@@ -36,11 +36,11 @@ func TestAutoCreateEndsWhenItIsTurnedOff(t *testing.T) {
 
 // ACL sync is turned off before the ACLs of the source are deleted, so that the copies stay.
 func TestACLsStayWhenTheSyncIsTurnedOffDuringARun(t *testing.T) {
-	h := &fakeHere{copied: []plan.ACL{{ResourceType: "TOPIC", PatternType: "LITERAL", Resource: "t", Operation: "READ", Permission: "DENY"}}}
+	h := &fakeHere{copied: []aclplan.ACL{{ResourceType: "TOPIC", PatternType: "LITERAL", Resource: "t", Operation: "READ", Permission: "DENY"}}}
 	on := true
-	match := func() func(plan.ACL) bool {
+	match := func() func(aclplan.ACL) bool {
 		now := on
-		return func(plan.ACL) bool { return now }
+		return func(aclplan.ACL) bool { return now }
 	}
 	s := newSource(t)
 	s.Authorize("ANONYMOUS")

@@ -8,7 +8,8 @@ import (
 	"strings"
 
 	"github.com/hawserio/hawser/event"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/outage"
 	"github.com/hawserio/hawser/meta"
@@ -33,19 +34,19 @@ func (t *Tasks) syncGroupConfigs(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("read the configs of the source cluster's groups: %w", err)
 	}
-	var moved plan.Moved
+	var moved aclplan.Moved
 	synced := func(img *meta.Image, group string) (changes []meta.Change, entry event.AuditEntry) {
-		name := plan.GroupName(set.GroupPrefix, group)
+		name := offsetplan.GroupName(set.GroupPrefix, group)
 		before := stored.GroupConfigs(img, link.RemoteClusterID, name, there[group].Set)
 		if moved.Group(name) && len(before.There) == 0 { // the source has cleaned up
 			return nil, entry
 		}
-		next := plan.SyncGroupConfigs(before, outage.Of(img, t.id) != nil || moved.Group(name))
+		next := offsetplan.SyncGroupConfigs(before, outage.Of(img, t.id) != nil || moved.Group(name))
 		if stored.TargetOf(img, t.id) != nil { // the target gets Common, which must follow the source also where a client has set a value here
-			next.Common = plan.SyncGroupConfigs(plan.GroupConfigs{There: before.There}, false).Common
+			next.Common = offsetplan.SyncGroupConfigs(offsetplan.GroupConfigs{There: before.There}, false).Common
 		}
 		return stored.PutGroupConfigs(img, link.RemoteClusterID, name, next), event.AuditEntry{Verb: "sync-group-configs", Link: t.name,
-			Groups: []string{name}, Configs: plan.GroupConfigs{Here: before.Here, There: next.Here}.Differing()}
+			Groups: []string{name}, Configs: offsetplan.GroupConfigs{Here: before.Here, There: next.Here}.Differing()}
 	}
 	unchanged := func(group string) bool {
 		changes, _ := synced(img, group)

@@ -8,8 +8,8 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/loss"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -19,8 +19,8 @@ type Guard interface {
 	Holds(topic kafka.TopicID, config, value string) bool
 	Look(ctx context.Context) error
 	Orphans() []string
-	MayRemove(ctx context.Context, lacking []plan.ACL) (bool, error)
-	NoteHeld(list []plan.ACL)
+	MayRemove(ctx context.Context, lacking []aclplan.ACL) (bool, error)
+	NoteHeld(list []aclplan.ACL)
 	OffsetsIntact(ctx context.Context) bool
 }
 
@@ -36,7 +36,7 @@ func (t *Tasks) protecting() bool {
 }
 
 // addDeleted implements ACLs.Deleted.
-func (t *Tasks) addDeleted(facts *plan.ACLFacts) {
+func (t *Tasks) addDeleted(facts *aclplan.ACLFacts) {
 	for _, r := range t.broker.Metadata.Image().RemovedACLs {
 		if r.ACL.Link == t.id && t.broker.Now().Sub(time.UnixMilli(r.AtMs)) < loss.Together { // tools delete the ACLs of a topic first
 			facts.Removed = append(facts.Removed, stored.PlanACL(&r.ACL))
@@ -46,16 +46,16 @@ func (t *Tasks) addDeleted(facts *plan.ACLFacts) {
 }
 
 // reviewACLs implements ACLs.Review (rule L3).
-func (t *Tasks) reviewACLs(ctx context.Context, facts plan.ACLFacts, changes []plan.ACLChange) ([]plan.ACLChange, error) {
+func (t *Tasks) reviewACLs(ctx context.Context, facts aclplan.ACLFacts, changes []aclplan.ACLChange) ([]aclplan.ACLChange, error) {
 	protecting := t.protecting()
-	if !slices.ContainsFunc(changes, func(c plan.ACLChange) bool { return c.Remove && (protecting || c.ACL.Denies()) }) {
+	if !slices.ContainsFunc(changes, func(c aclplan.ACLChange) bool { return c.Remove && (protecting || c.ACL.Denies()) }) {
 		t.guard.NoteHeld(nil)
 		if protecting && len(changes) > 0 { // a replaced topic must not be set aside with the ACLs of its successor
 			return changes, t.guard.Look(ctx)
 		}
 		return changes, nil
 	}
-	var lacking []plan.ACL
+	var lacking []aclplan.ACL
 	for _, c := range changes {
 		if c.Remove {
 			lacking = append(lacking, c.ACL)
@@ -67,10 +67,10 @@ func (t *Tasks) reviewACLs(ctx context.Context, facts plan.ACLFacts, changes []p
 	}
 	if orphans := t.guard.Orphans(); !slices.Equal(orphans, facts.Orphans) {
 		facts.Orphans = orphans
-		changes, _ = plan.SyncACLs(facts) // the problems are the same
+		changes, _ = aclplan.SyncACLs(facts) // the problems are the same
 	}
-	var held []plan.ACL
-	changes = slices.DeleteFunc(changes, func(c plan.ACLChange) bool {
+	var held []aclplan.ACL
+	changes = slices.DeleteFunc(changes, func(c aclplan.ACLChange) bool {
 		if !may && c.Remove {
 			held = append(held, c.ACL)
 		}
@@ -81,12 +81,12 @@ func (t *Tasks) reviewACLs(ctx context.Context, facts plan.ACLFacts, changes []p
 }
 
 // keepsRemoved reports whether the link keeps the ACLs that these changes remove. A revocation does not wait for the end of an upgrade.
-func (t *Tasks) keepsRemoved(ctx context.Context, changes []plan.ACLChange) bool {
-	return plan.Removes(changes) && t.protecting() && (t.broker.Require == nil || t.broker.Require(ctx, meta.LastCopies) == nil)
+func (t *Tasks) keepsRemoved(ctx context.Context, changes []aclplan.ACLChange) bool {
+	return aclplan.Removes(changes) && t.protecting() && (t.broker.Require == nil || t.broker.Require(ctx, meta.LastCopies) == nil)
 }
 
 // reviewQuotas drops the changes of quota sync while the source may have lost its quotas.
-func (t *Tasks) reviewQuotas(ctx context.Context, changes plan.Quotas) (plan.Quotas, error) {
+func (t *Tasks) reviewQuotas(ctx context.Context, changes aclplan.Quotas) (aclplan.Quotas, error) {
 	for _, limits := range changes {
 		if len(limits) == 0 && t.guard != nil && t.protecting() {
 			if may, err := t.guard.MayRemove(ctx, nil); !may {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
 	"github.com/hawserio/hawser/link/state/position"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/share/ranges"
@@ -23,7 +23,7 @@ type heard struct {
 }
 
 type heardPosition struct {
-	plan.GroupPosition
+	offsetplan.GroupPosition
 	topic string
 	atMs  int64
 }
@@ -48,10 +48,10 @@ func (h *heard) commits(r *round, group string, own, located source.GroupOffsets
 	if h == nil {
 		return
 	}
-	now := map[kafka.TopicPartition]plan.GroupPosition{}
+	now := map[kafka.TopicPartition]offsetplan.GroupPosition{}
 	for i, c := range located.List {
 		if b, is := r.boundOf(c.TopicPartition); is {
-			now[b.Mirror] = plan.GroupPosition{Commit: own.List[i].Offset, State: ranges.Snapshot{Start: max(c.Offset, b.Start)}, Metadata: c.Metadata,
+			now[b.Mirror] = offsetplan.GroupPosition{Commit: own.List[i].Offset, State: ranges.Snapshot{Start: max(c.Offset, b.Start)}, Metadata: c.Metadata,
 				AtStart: c.Offset < b.Start}
 		}
 	}
@@ -59,7 +59,7 @@ func (h *heard) commits(r *round, group string, own, located source.GroupOffsets
 }
 
 // shares notes the answer for a share group. copies also has the partitions without a position (rule G3).
-func (h *heard) shares(r *round, group string, own, copies []plan.Share) {
+func (h *heard) shares(r *round, group string, own, copies []offsetplan.Share) {
 	if h == nil {
 		return
 	}
@@ -67,17 +67,17 @@ func (h *heard) shares(r *round, group string, own, copies []plan.Share) {
 	for _, s := range own {
 		states[kafka.TopicPartition{Topic: r.mirror[s.Topic], Partition: s.Partition}] = s.From(0)
 	}
-	now := map[kafka.TopicPartition]plan.GroupPosition{}
+	now := map[kafka.TopicPartition]offsetplan.GroupPosition{}
 	for _, c := range copies {
 		s, start := states[c.TopicPartition], r.bounds[c.TopicPartition].Start
 		atStart := start > 0 && s.Start <= start // Kafka itself raises a start offset
-		now[c.TopicPartition] = plan.GroupPosition{Share: true, Commit: s.Progress(), State: plan.Settled(s.From(start)), AtStart: atStart, Raised: atStart}
+		now[c.TopicPartition] = offsetplan.GroupPosition{Share: true, Commit: s.Progress(), State: offsetplan.Settled(s.From(start)), AtStart: atStart, Raised: atStart}
 	}
 	h.replace(r, group, now)
 }
 
 // replace changes only the partitions that the round knows. So those of a topic that has just stopped stay.
-func (h *heard) replace(r *round, group string, now map[kafka.TopicPartition]plan.GroupPosition) {
+func (h *heard) replace(r *round, group string, now map[kafka.TopicPartition]offsetplan.GroupPosition) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.groups == nil {
@@ -134,14 +134,14 @@ func (h *heard) listed(r *round, groups []string, whole bool) {
 
 // Heard returns where the groups of the source are on some mirror topics. It lacks a topic that gets no further sync, unless one has read all
 // groups since this broker coordinates the link.
-func (t *Tasks) Heard(topics []kafka.TopicID) map[kafka.TopicID][]plan.GroupPosition {
+func (t *Tasks) Heard(topics []kafka.TopicID) map[kafka.TopicID][]offsetplan.GroupPosition {
 	img, h := t.broker.Metadata.Image(), &t.heard
 	losses := stored.LossesOf(img, t.id)
 	isOver := func(id kafka.TopicID) bool { return img.Mirrors[id] == nil || stored.OnTarget(img, img.Mirrors[id]) }
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	maps.DeleteFunc(h.topics, func(id kafka.TopicID, _ bool) bool { return isOver(id) })
-	all := map[kafka.TopicID][]plan.GroupPosition{}
+	all := map[kafka.TopicID][]offsetplan.GroupPosition{}
 	for _, id := range topics {
 		if h.topics[id] || stored.Follows(img, t.id, id) {
 			all[id] = nil
@@ -160,7 +160,7 @@ func (t *Tasks) Heard(topics []kafka.TopicID) map[kafka.TopicID][]plan.GroupPosi
 }
 
 // before takes a position back to the losses that no sync has judged yet.
-func (p heardPosition) before(losses []position.Loss) plan.GroupPosition {
+func (p heardPosition) before(losses []position.Loss) offsetplan.GroupPosition {
 	for _, loss := range losses {
 		if loss.ToMs >= p.atMs {
 			p.State = p.State.Cut(loss.Offset)

@@ -8,7 +8,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
 	"github.com/hawserio/hawser/link/state/position"
 	"github.com/hawserio/hawser/link/state/stored"
 )
@@ -54,7 +54,7 @@ type watchedCommit struct {
 }
 
 // mayBeLost reports whether a commit needs a judgement.
-func mayBeLost(b plan.Bound, epoch kafka.LeaderEpoch) bool {
+func mayBeLost(b offsetplan.Bound, epoch kafka.LeaderEpoch) bool {
 	return len(b.Losses) > 0 || epoch != kafka.NoEpoch && epoch < b.LastEpoch
 }
 
@@ -64,7 +64,7 @@ type hearing struct {
 	group  string
 	source kafka.TopicPartition
 	id     kafka.PartitionID
-	bound  plan.Bound
+	bound  offsetplan.Bound
 	log    position.Log
 }
 
@@ -98,7 +98,7 @@ func (j *judge) locate(ctx context.Context, src Source, r *round, answers Answer
 			answer.List, copied[h.group] = slices.Clone(answer.List), true
 			located[h.group] = answer
 		}
-		answer.List[slices.IndexFunc(answer.List, func(c plan.Commit) bool { return c.TopicPartition == h.source })].Offset = h.read.Sure
+		answer.List[slices.IndexFunc(answer.List, func(c offsetplan.Commit) bool { return c.TopicPartition == h.source })].Offset = h.read.Sure
 	}
 	return located
 }
@@ -169,7 +169,7 @@ func (j *judge) forget(id kafka.PartitionID, group string) {
 }
 
 // part returns the memory of a partition, brought up to date.
-func (j *judge) part(id kafka.PartitionID, b plan.Bound, begunMs int64) *watchedPart {
+func (j *judge) part(id kafka.PartitionID, b offsetplan.Bound, begunMs int64) *watchedPart {
 	p := j.parts[id]
 	if p == nil {
 		p = &watchedPart{generation: b.Generation, lastEpoch: position.UnknownEpoch, groups: map[string]*watchedCommit{}}
@@ -204,7 +204,7 @@ func (p *watchedPart) noteLosses(losses []position.Loss) {
 	}
 }
 
-func (p *watchedPart) log(b plan.Bound) position.Log {
+func (p *watchedPart) log(b offsetplan.Bound) position.Log {
 	losses := slices.Clone(b.Losses)
 	for i := range losses {
 		losses[i].FromMs = p.fromMs[losses[i].ToMs]

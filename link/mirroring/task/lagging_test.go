@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/hawserio/hawser/internal/bubble"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
 )
 
 // bothAnswer is a number of runs in which each of two brokers gets the first request, because they take turns.
@@ -94,21 +94,21 @@ func TestTheLastSyncNamesTheBrokerThatIsBehind(t *testing.T) {
 }
 
 func TestDisputedACLsGrantNoAccess(t *testing.T) {
-	entry := func(permission, user string) plan.ACL {
-		return plan.ACL{ResourceType: "TOPIC", PatternType: "LITERAL", Resource: "t", Principal: "User:" + user, Host: "*", Operation: "READ", Permission: permission}
+	entry := func(permission, user string) aclplan.ACL {
+		return aclplan.ACL{ResourceType: "TOPIC", PatternType: "LITERAL", Resource: "t", Principal: "User:" + user, Host: "*", Operation: "READ", Permission: permission}
 	}
 	stays, revoked, granted := entry("ALLOW", "stays"), entry("ALLOW", "revoked"), entry("ALLOW", "granted")
 	lifted, denied := entry("DENY", "lifted"), entry("DENY", "denied")
 	bubble.Test(t, func(t *testing.T) {
 		h, s := &fakeHere{}, newSource(t)
 		none := func() string { return "" }
-		acls := &ACLs{Source: s.get, Here: h, Match: func() func(plan.ACL) bool { return func(plan.ACL) bool { return true } }, TopicPrefix: none, GroupPrefix: none}
-		runs := func(n int, want ...plan.ACL) {
+		acls := &ACLs{Source: s.get, Here: h, Match: func() func(aclplan.ACL) bool { return func(aclplan.ACL) bool { return true } }, TopicPrefix: none, GroupPrefix: none}
+		runs := func(n int, want ...aclplan.ACL) {
 			t.Helper()
 			for range n {
 				acls.Run(t.Context())
 			}
-			if !maps.Equal(plan.ACLSet(h.copied, true), plan.ACLSet(want, true)) {
+			if !maps.Equal(aclplan.ACLSet(h.copied, true), aclplan.ACLSet(want, true)) {
 				t.Fatalf("has %v, want %v", h.copied, want)
 			}
 		}
@@ -126,7 +126,7 @@ func TestDisputedACLsGrantNoAccess(t *testing.T) {
 		s.Grant(granted, denied)
 		h.acls = nil
 		runs(2*bothAnswer, stays, lifted, denied)
-		if want := []plan.ACLChange{{ACL: revoked, Remove: true}, {ACL: denied}}; len(h.acls) != 2 || !slices.Contains(h.acls, want[0]) || !slices.Contains(h.acls, want[1]) {
+		if want := []aclplan.ACLChange{{ACL: revoked, Remove: true}, {ACL: denied}}; len(h.acls) != 2 || !slices.Contains(h.acls, want[0]) || !slices.Contains(h.acls, want[1]) {
 			t.Errorf("has changed %v", h.acls)
 		}
 		s.Broker(2).CatchUp()
@@ -136,7 +136,7 @@ func TestDisputedACLsGrantNoAccess(t *testing.T) {
 		s.Broker(2).Lag()
 		s.Broker(2).Stop()
 		s.Grant(revoked)
-		acls.listers = plan.Listers{}
+		acls.listers = aclplan.Listers{}
 		runs(1, stays, granted, denied, revoked)
 		s.Broker(2).Up()
 		runs(2*bothAnswer, stays, granted, denied, revoked)

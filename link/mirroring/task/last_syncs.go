@@ -11,8 +11,10 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/promoteplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/failover"
 )
@@ -31,7 +33,7 @@ const yieldMax = 15 * time.Second
 // lastSyncComes reports whether a planned failover has just closed the source.
 func (t *Tasks) lastSyncComes() bool {
 	s := t.broker.Metadata.Image().Switchovers[t.id]
-	if s == nil || plan.Step(s.Step) != plan.StepFencing || s.Terms == nil || s.Terms.Damaged {
+	if s == nil || pushplan.Step(s.Step) != pushplan.StepFencing || s.Terms == nil || s.Terms.Damaged {
 		return false
 	}
 	return t.broker.Now().Sub(time.UnixMilli(s.Terms.DrainMs)).Abs() < yieldMax
@@ -39,13 +41,13 @@ func (t *Tasks) lastSyncComes() bool {
 
 // LastSync syncs the configs and the groups of mirror topics once, as their promotion will. It returns what would block that, by topic. Its
 // round trips do not grow with the topics or groups.
-func (t *Tasks) LastSync(ctx context.Context, mirrors []stored.Mirror) map[kafka.TopicID][]plan.Problem {
+func (t *Tasks) LastSync(ctx context.Context, mirrors []stored.Mirror) map[kafka.TopicID][]mirror.Problem {
 	list := make([]*failover.Promotion, len(mirrors))
 	for i, m := range mirrors {
 		list[i] = &failover.Promotion{Mirror: m}
 	}
 	t.CheckTogether(ctx, list, func(Answers) {})
-	found := map[kafka.TopicID][]plan.Problem{}
+	found := map[kafka.TopicID][]mirror.Problem{}
 	for _, p := range list {
 		if problems := slices.Concat(p.Facts.ConfigProblems, p.Facts.OffsetProblems); len(problems) > 0 {
 			found[p.Mirror.Topic.ID] = problems
@@ -78,7 +80,7 @@ func (t *Tasks) CheckConfigs(ctx context.Context, list []*failover.Promotion) {
 	var found map[string]TopicResult
 	var err error
 	var beside sync.WaitGroup
-	var ofACLs map[string][]plan.Problem
+	var ofACLs map[string][]mirror.Problem
 	beside.Go(func() { ofACLs = t.checkACLs(bounded, list) })
 	runErr := t.runners.configs.Exclusive(bounded, func(ctx context.Context) { found, err = t.configs.SyncLast(ctx, mirrors) })
 	beside.Wait()
@@ -94,7 +96,7 @@ func (t *Tasks) CheckConfigs(ctx context.Context, list []*failover.Promotion) {
 		p.Facts.ConfigProblems, p.Facts.ConfigsChanged, p.Facts.SourcePartitions = got.Problems, got.Changed, got.Partitions
 		p.Facts.ConfigProblems = append(p.Facts.ConfigProblems, ofACLs[p.Mirror.Topic.Name]...)
 		if got.there != nil && t.migrates() && !plant.On("inherited-stays-override") {
-			p.Inherited = plan.Inherited(t.include(), got.there.Set, p.Mirror.Topic.Configs)
+			p.Inherited = promoteplan.Inherited(t.include(), got.there.Set, p.Mirror.Topic.Configs)
 		}
 	}
 }
@@ -114,7 +116,7 @@ func (t *Tasks) inEmergency() bool {
 
 // checkACLs syncs ACLs before a promotion, after which those of its topic are no longer synced (rule G7). It returns the disagreements of the
 // brokers, by mirror topic. A sync that fails delays no promotion: the task reports it.
-func (t *Tasks) checkACLs(ctx context.Context, list []*failover.Promotion) map[string][]plan.Problem {
+func (t *Tasks) checkACLs(ctx context.Context, list []*failover.Promotion) map[string][]mirror.Problem {
 	promoted := slices.DeleteFunc(slices.Clone(list), func(p *failover.Promotion) bool { return p.Mirror.State != mirror.PendingStopped })
 	if len(promoted) == 0 || !t.aclConditions().Runs() {
 		return nil
@@ -129,26 +131,26 @@ func (t *Tasks) checkACLs(ctx context.Context, list []*failover.Promotion) map[s
 		}
 	}
 	disputed, texts := read.facts.DisputedACLs(read.all), map[int]string{}
-	found := map[string][]plan.Problem{}
+	found := map[string][]mirror.Problem{}
 	for _, p := range promoted {
-		i := slices.IndexFunc(disputed, func(a plan.ACL) bool { return a.ResourceType != "TOPIC" || a.AppliesTo(p.Mirror.Rec.SourceTopic) })
+		i := slices.IndexFunc(disputed, func(a aclplan.ACL) bool { return a.ResourceType != "TOPIC" || a.AppliesTo(p.Mirror.Rec.SourceTopic) })
 		if i < 0 {
 			continue
 		}
 		if texts[i] == "" {
 			texts[i] = read.facts.ACLDissent(read.all, disputed[i])
 		}
-		found[p.Mirror.Topic.Name] = []plan.Problem{{Code: string(mirror.LagNotZero), Text: texts[i]}}
+		found[p.Mirror.Topic.Name] = []mirror.Problem{{Code: string(mirror.LagNotZero), Text: texts[i]}}
 	}
 	return found
 }
 
-func configProblem(err error) []plan.Problem {
-	return []plan.Problem{{Code: errcode.Of(err), Text: "cannot read the configs of the source topic: " + err.Error()}}
+func configProblem(err error) []mirror.Problem {
+	return []mirror.Problem{{Code: errcode.Of(err), Text: "cannot read the configs of the source topic: " + err.Error()}}
 }
 
-func offsetProblem(err error) []plan.Problem {
-	return []plan.Problem{{Code: errcode.Of(err), Text: "cannot sync committed offsets: " + err.Error()}}
+func offsetProblem(err error) []mirror.Problem {
+	return []mirror.Problem{{Code: errcode.Of(err), Text: "cannot sync committed offsets: " + err.Error()}}
 }
 
 // CheckOffsets syncs the committed offsets of topics once more, after their records were complete. A later commit on the source does not start
@@ -193,8 +195,8 @@ func (t *Tasks) checkOffsets(ctx context.Context, ready []*failover.Promotion, k
 	if runErr != nil {
 		err = runErr
 	}
-	var general []plan.Problem
-	byTopic := map[string][]plan.Problem{}
+	var general []mirror.Problem
+	byTopic := map[string][]mirror.Problem{}
 	for _, g := range found {
 		if g.Topics == nil {
 			general = append(general, g.Problem)
@@ -273,7 +275,7 @@ type lastSyncs struct{ configs, offsets, groups *batches }
 func newLastSyncs() lastSyncs { return lastSyncs{newBatches(), newBatches(), newBatches()} }
 
 // SyncConfigs copies the configs of a source topic once more. It returns what prevents that.
-func (t *Tasks) SyncConfigs(ctx context.Context, m stored.Mirror) []plan.Problem {
+func (t *Tasks) SyncConfigs(ctx context.Context, m stored.Mirror) []mirror.Problem {
 	p := &failover.Promotion{Mirror: m}
 	if err := t.last.configs.do(ctx, p, t.CheckConfigs); err != nil {
 		return configProblem(err)
@@ -282,7 +284,7 @@ func (t *Tasks) SyncConfigs(ctx context.Context, m stored.Mirror) []plan.Problem
 }
 
 // SyncOffsets copies the committed offsets of a source topic once more. It returns what prevents that.
-func (t *Tasks) SyncOffsets(ctx context.Context, m stored.Mirror) []plan.Problem {
+func (t *Tasks) SyncOffsets(ctx context.Context, m stored.Mirror) []mirror.Problem {
 	p := &failover.Promotion{Mirror: m}
 	if err := t.last.offsets.do(ctx, p, t.CheckOffsets); err != nil {
 		return offsetProblem(err)
@@ -291,7 +293,7 @@ func (t *Tasks) SyncOffsets(ctx context.Context, m stored.Mirror) []plan.Problem
 }
 
 // SyncGroups is SyncOffsets for topics whose groups are known, so that it need not list all groups. If those of one topic are not known, it does.
-func (t *Tasks) SyncGroups(ctx context.Context, m stored.Mirror) []plan.Problem {
+func (t *Tasks) SyncGroups(ctx context.Context, m stored.Mirror) []mirror.Problem {
 	p := &failover.Promotion{Mirror: m}
 	if err := t.last.groups.do(ctx, p, t.checkGroups); err != nil {
 		return offsetProblem(err)

@@ -14,15 +14,17 @@ import (
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/configplan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
+	"github.com/hawserio/hawser/link/state/promoteplan"
 	"github.com/hawserio/hawser/link/state/stored"
 )
 
 // This file has the questions of a migration's check: whose offsets have arrived, and which old records only the source has.
 
 // addArrivals sorts the idle groups of mirror topics by whether their offsets are synced. positions are those on the source.
-func (t *Tasks) addArrivals(ctx context.Context, src source.Client, mirrors []stored.Mirror, positions map[string][]plan.Commit,
-	readers map[string]plan.Readers) error {
+func (t *Tasks) addArrivals(ctx context.Context, src source.Client, mirrors []stored.Mirror, positions map[string][]offsetplan.Commit,
+	readers map[string]promoteplan.Readers) error {
 	mirrors = slices.DeleteFunc(slices.Clone(mirrors), func(m stored.Mirror) bool { return !m.State.Follows() || len(readers[m.Topic.Name].Idle) == 0 })
 	if len(mirrors) == 0 {
 		return nil
@@ -47,13 +49,13 @@ func (t *Tasks) addArrivals(ctx context.Context, src source.Client, mirrors []st
 	for _, m := range mirrors {
 		r := readers[m.Topic.Name]
 		for _, group := range r.Idle {
-			lacks := func(c plan.Commit) bool {
+			lacks := func(c offsetplan.Commit) bool {
 				at := kafka.TopicPartition{Topic: m.Topic.Name, Partition: c.TopicPartition.Partition}
-				offset, has := here[place{plan.GroupName(t.offsets.Prefix(), group), at}]
+				offset, has := here[place{offsetplan.GroupName(t.offsets.Prefix(), group), at}]
 				if !has {
 					offset = kafka.NoOffset
 				}
-				return c.TopicPartition.Topic == m.Rec.SourceTopic && !plan.Arrived(c.Offset, offset, bounds[at].Start)
+				return c.TopicPartition.Topic == m.Rec.SourceTopic && !promoteplan.Arrived(c.Offset, offset, bounds[at].Start)
 			}
 			switch {
 			case src.KindOf(group) == source.ShareKind: // it has ranges, and no offsets
@@ -73,13 +75,13 @@ const startsAtOnce = 16
 
 // NotCopied returns the mirror topics, by name, that have deleted records which their source must keep. It leaves out those that were told to
 // begin later. later has the topics that begin later for any reason.
-func (t *Tasks) NotCopied(ctx context.Context, mirrors []stored.Mirror, later map[kafka.TopicID]plan.LaterStart) (map[string]plan.LaterStart, error) {
+func (t *Tasks) NotCopied(ctx context.Context, mirrors []stored.Mirror, later map[kafka.TopicID]promoteplan.LaterStart) (map[string]promoteplan.LaterStart, error) {
 	src, err := t.link.KnownSource()
 	if err != nil {
 		return nil, err
 	}
 	var mu sync.Mutex // guards found
-	found := map[string]plan.LaterStart{}
+	found := map[string]promoteplan.LaterStart{}
 	var all errgroup.Group
 	all.SetLimit(startsAtOnce)
 	for _, m := range mirrors {
@@ -102,13 +104,13 @@ func (t *Tasks) NotCopied(ctx context.Context, mirrors []stored.Mirror, later ma
 
 // keptFrom returns the first offset that the source must keep, or NoOffset. With the same retention, a mirror topic can delete a segment earlier
 // than its source, but only records that are due there too.
-func (t *Tasks) keptFrom(ctx context.Context, src source.Client, m stored.Mirror, at plan.LaterStart) (kafka.Offset, error) {
+func (t *Tasks) keptFrom(ctx context.Context, src source.Client, m stored.Mirror, at promoteplan.LaterStart) (kafka.Offset, error) {
 	value := t.valuesOf(m.Topic.Configs)
 	age, _ := strconv.ParseInt(value("retention.ms"), 10, 64)
 	switch {
 	case !strings.Contains(value("cleanup.policy"), "delete"):
 		return kafka.NoOffset, nil
-	case !plan.FollowsLogStart(t.include()):
+	case !configplan.FollowsLogStart(t.include()):
 		return at.There, nil
 	case !strings.HasPrefix(value("retention.bytes"), "-"):
 		return kafka.NoOffset, nil

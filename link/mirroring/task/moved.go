@@ -8,22 +8,24 @@ import (
 
 	"github.com/hawserio/hawser/link/check/readiness"
 	"github.com/hawserio/hawser/link/local/leaders"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/apps"
+	"github.com/hawserio/hawser/link/state/offsetplan"
 	"github.com/hawserio/hawser/link/state/stored"
 )
 
 // Moved returns what lives on this cluster. With an error, it counts all groups as moved, so that a sync leaves them for later.
-func (t *Tasks) Moved(ctx context.Context) (plan.Moved, error) {
+func (t *Tasks) Moved(ctx context.Context) (aclplan.Moved, error) {
 	f, err := t.movedFacts(ctx)
-	return plan.FindMoved(f), err
+	return aclplan.FindMoved(f), err
 }
 
-func (t *Tasks) movedFacts(ctx context.Context) (f plan.MovedFacts, err error) {
+func (t *Tasks) movedFacts(ctx context.Context) (f aclplan.MovedFacts, err error) {
 	img := t.broker.Metadata.Image()
 	acknowledged := t.link.Settings().Acknowledged
 	f.Topics = map[string]bool{}
 	for _, m := range stored.Mirrors(img, t.id) {
-		f.Topics[m.Topic.Name] = readiness.Moved(acknowledged, m) && stored.SideOf(img, m.Rec) != plan.SideSource
+		f.Topics[m.Topic.Name] = readiness.Moved(acknowledged, m) && stored.SideOf(img, m.Rec) != apps.SideSource
 	}
 	f.ACLs = slices.Concat(thisCluster{t}.ACLs())
 	if f.Groups, err = leaders.UsesWithShares(ctx, t.broker, nil); err != nil {
@@ -39,7 +41,7 @@ func (t *Tasks) movedFacts(ctx context.Context) (f plan.MovedFacts, err error) {
 }
 
 // SharedACLs returns the ALLOWs that would still follow the source after the promotion of some topics, by topic.
-func (t *Tasks) SharedACLs(ctx context.Context, promoted []stored.Mirror) (map[string][]plan.ACL, error) {
+func (t *Tasks) SharedACLs(ctx context.Context, promoted []stored.Mirror) (map[string][]aclplan.ACL, error) {
 	if !t.link.Settings().ACLs.Enabled {
 		return nil, nil
 	}
@@ -53,19 +55,19 @@ func (t *Tasks) SharedACLs(ctx context.Context, promoted []stored.Mirror) (map[s
 			groups[topic] = append(groups[topic], name)
 		}
 	}
-	moved := plan.FindMoved(f)
+	moved := aclplan.FindMoved(f)
 	copied, _ := thisCluster{t}.ACLs()
 	copied = slices.DeleteFunc(copied, moved.Owns)
-	shared := map[string][]plan.ACL{}
+	shared := map[string][]aclplan.ACL{}
 	for _, m := range promoted {
-		shared[m.Topic.Name] = plan.AllowsFor(copied, m.Topic.Name, groups[m.Topic.Name])
+		shared[m.Topic.Name] = aclplan.AllowsFor(copied, m.Topic.Name, groups[m.Topic.Name])
 	}
 	return shared, err
 }
 
 // onlyCopied returns what a group would do here without clients.
-func onlyCopied(use plan.GroupUse) plan.GroupUse {
-	return plan.GroupUse{Topics: slices.DeleteFunc(slices.Clone(use.Topics), func(topic string) bool {
-		return !use.Continues(topic) && slices.ContainsFunc(use.Own, func(own plan.OwnPosition) bool { return own.Topic == topic })
+func onlyCopied(use offsetplan.GroupUse) offsetplan.GroupUse {
+	return offsetplan.GroupUse{Topics: slices.DeleteFunc(slices.Clone(use.Topics), func(topic string) bool {
+		return !use.Continues(topic) && slices.ContainsFunc(use.Own, func(own offsetplan.OwnPosition) bool { return own.Topic == topic })
 	})}
 }

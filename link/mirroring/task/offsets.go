@@ -6,7 +6,7 @@ import (
 	"github.com/hawserio/hawser/group"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -39,7 +39,7 @@ func (l thisCluster) bounds(ctx context.Context, mirrors []Mirror, role meta.Rol
 			}
 			if s.Offline == "" && s.Role == role { // an offline partition would say that it is empty
 				tp := kafka.TopicPartition{Topic: img.Topics[topic].Name, Partition: p}
-				bounds[tp] = plan.Bound{Mirror: tp, Start: s.Start, End: s.Synced, Generation: s.Generation, LastEpoch: s.LastEpoch,
+				bounds[tp] = offsetplan.Bound{Mirror: tp, Start: s.Start, End: s.Synced, Generation: s.Generation, LastEpoch: s.LastEpoch,
 					Losses: losses.Of(kafka.PartitionID{Topic: topic, Partition: p})}
 			}
 		}
@@ -47,23 +47,23 @@ func (l thisCluster) bounds(ctx context.Context, mirrors []Mirror, role meta.Rol
 	return bounds, err
 }
 
-func (l thisCluster) Committed(ctx context.Context, groups []string) map[string]map[kafka.TopicPartition]plan.Commit {
+func (l thisCluster) Committed(ctx context.Context, groups []string) map[string]map[kafka.TopicPartition]offsetplan.Commit {
 	found, _ := leaders.CommittedBy(ctx, l.broker, groups) // an offset that is missing here is sent to its coordinator, which compares it
-	out := make(map[string]map[kafka.TopicPartition]plan.Commit, len(found))
+	out := make(map[string]map[kafka.TopicPartition]offsetplan.Commit, len(found))
 	for name, list := range found {
-		out[name] = make(map[kafka.TopicPartition]plan.Commit, len(list))
+		out[name] = make(map[kafka.TopicPartition]offsetplan.Commit, len(list))
 		for _, c := range list {
-			out[name][c.TopicPartition] = plan.Commit{TopicPartition: c.TopicPartition, Offset: c.Offset, Metadata: c.Metadata}
+			out[name][c.TopicPartition] = offsetplan.Commit{TopicPartition: c.TopicPartition, Offset: c.Offset, Metadata: c.Metadata}
 		}
 	}
 	return out
 }
 
-func (l thisCluster) Commit(ctx context.Context, name string, p plan.OffsetPlan, bounds Bounds) (int, error) {
+func (l thisCluster) Commit(ctx context.Context, name string, p offsetplan.OffsetPlan, bounds Bounds) (int, error) {
 	return l.commit(ctx, name, p, bounds, meta.RoleMirror)
 }
 
-func (l thisCluster) commit(ctx context.Context, name string, p plan.OffsetPlan, bounds Bounds, role meta.Role) (int, error) {
+func (l thisCluster) commit(ctx context.Context, name string, p offsetplan.OffsetPlan, bounds Bounds, role meta.Role) (int, error) {
 	s := leaders.Sync{Link: l.id, Group: name, Role: role, Copies: synced(p.Copies), Kept: synced(p.Kept), Streams: p.Streams}
 	for _, c := range p.Copies {
 		s.Bounds = append(s.Bounds, bounds[c.TopicPartition])
@@ -71,7 +71,7 @@ func (l thisCluster) commit(ctx context.Context, name string, p plan.OffsetPlan,
 	return leaders.Commit(ctx, l.broker, s)
 }
 
-func synced(commits []plan.Commit) []group.Synced {
+func synced(commits []offsetplan.Commit) []group.Synced {
 	list := make([]group.Synced, len(commits))
 	for i, c := range commits {
 		list[i] = group.Synced{TopicPartition: c.TopicPartition, Offset: c.Offset, Metadata: c.Metadata}
@@ -86,6 +86,6 @@ func (w writable) Bounds(ctx context.Context, mirrors []Mirror) (Bounds, error) 
 	return w.bounds(ctx, mirrors, meta.RoleOpen)
 }
 
-func (w writable) Commit(ctx context.Context, name string, p plan.OffsetPlan, bounds Bounds) (int, error) {
+func (w writable) Commit(ctx context.Context, name string, p offsetplan.OffsetPlan, bounds Bounds) (int, error) {
 	return w.commit(ctx, name, p, bounds, meta.RoleOpen)
 }

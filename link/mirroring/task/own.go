@@ -9,12 +9,12 @@ import (
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/share/ranges"
 )
 
-// ownPositions keeps a sync from undoing the work of groups on this cluster. plan.KeepOwn decides.
+// ownPositions keeps a sync from undoing the work of groups on this cluster. offsetplan.KeepOwn decides.
 type ownPositions struct {
 	tasks *Tasks
 	sync  *Offsets
@@ -25,14 +25,14 @@ type ownPositions struct {
 type ownView struct {
 	*ownPositions
 	round   *round
-	uses    map[string]plan.GroupUse    // by their names here
-	members map[string]plan.TargetGroup // on the source, of those with own positions
+	uses    map[string]offsetplan.GroupUse    // by their names here
+	members map[string]offsetplan.TargetGroup // on the source, of those with own positions
 	// unread says why uses is incomplete, and unasked why members is.
 	unread, unasked error
 }
 
 func (o *ownPositions) view(ctx context.Context, r *round, groups []string,
-	read func(context.Context, *local.Broker, []string) (map[string]plan.GroupUse, error)) ownView {
+	read func(context.Context, *local.Broker, []string) (map[string]offsetplan.GroupUse, error)) ownView {
 	v := ownView{ownPositions: o, round: r}
 	if len(groups) == 0 {
 		return v
@@ -48,7 +48,7 @@ func (o *ownPositions) view(ctx context.Context, r *round, groups []string,
 	return v
 }
 
-func (t *Tasks) members(ctx context.Context, groups []string) (map[string]plan.TargetGroup, error) {
+func (t *Tasks) members(ctx context.Context, groups []string) (map[string]offsetplan.TargetGroup, error) {
 	src, err := t.link.KnownSource()
 	if err != nil {
 		return nil, err
@@ -56,10 +56,10 @@ func (t *Tasks) members(ctx context.Context, groups []string) (map[string]plan.T
 	return src.Members(ctx, groups)
 }
 
-func (o *ownPositions) name(group string) string { return plan.GroupName(o.sync.Prefix(), group) }
+func (o *ownPositions) name(group string) string { return offsetplan.GroupName(o.sync.Prefix(), group) }
 
 func (v ownView) owns(group string) bool {
-	return slices.ContainsFunc(v.uses[v.name(group)].Own, func(own plan.OwnPosition) bool { return v.synced(own.TopicPartition) })
+	return slices.ContainsFunc(v.uses[v.name(group)].Own, func(own offsetplan.OwnPosition) bool { return v.synced(own.TopicPartition) })
 }
 
 func (v ownView) synced(tp kafka.TopicPartition) bool {
@@ -68,23 +68,23 @@ func (v ownView) synced(tp kafka.TopicPartition) bool {
 }
 
 // decide plans for a group with these states on the source, and returns what must be stored before its sync.
-func (v ownView) decide(name string, states map[kafka.TopicPartition]ranges.Snapshot) (plan.OwnPlan, leaders.Sync) {
+func (v ownView) decide(name string, states map[kafka.TopicPartition]ranges.Snapshot) (offsetplan.OwnPlan, leaders.Sync) {
 	use := v.uses[v.name(name)]
-	there := map[kafka.TopicPartition]plan.SourcePosition{}
+	there := map[kafka.TopicPartition]offsetplan.SourcePosition{}
 	for _, own := range use.Own {
 		tp := own.TopicPartition
 		if !v.synced(tp) {
 			continue
 		}
 		topic := v.round.topics[tp.Topic].Source
-		s := plan.SourcePosition{Offset: kafka.NoOffset, Start: v.round.bounds[tp].Start, Assigned: slices.Contains(v.members[name].Topics, topic)}
+		s := offsetplan.SourcePosition{Offset: kafka.NoOffset, Start: v.round.bounds[tp].Start, Assigned: slices.Contains(v.members[name].Topics, topic)}
 		if state, is := states[kafka.TopicPartition{Topic: topic, Partition: tp.Partition}]; is {
 			s.Offset = max(state.Progress(), 0)
 			s.Raised = state.From(s.Start).Progress()
 		}
 		there[tp] = s
 	}
-	p := plan.KeepOwn(use, there, v.members[name].Active)
+	p := offsetplan.KeepOwn(use, there, v.members[name].Active)
 	s := leaders.Sync{Link: v.tasks.id, Group: v.name(name), Role: v.role}
 	for _, own := range p.Rebased {
 		s.Rebased = append(s.Rebased, group.Own(own))
@@ -134,7 +134,7 @@ func (v ownView) spare(ctx context.Context, w *write, there source.GroupOffsets)
 }
 
 // spareShares returns those of the copies that a share group gets.
-func (v ownView) spareShares(ctx context.Context, group string, there, copies []plan.Share) ([]plan.Share, error) {
+func (v ownView) spareShares(ctx context.Context, group string, there, copies []offsetplan.Share) ([]offsetplan.Share, error) {
 	if !v.owns(group) {
 		return copies, nil
 	}
@@ -159,7 +159,7 @@ func (v ownView) spareShares(ctx context.Context, group string, there, copies []
 	for _, s := range here[first.Group] {
 		present[s.TopicPartition] = s.From(v.round.bounds[s.TopicPartition].Start)
 	}
-	return slices.DeleteFunc(slices.Clone(copies), func(c plan.Share) bool {
+	return slices.DeleteFunc(slices.Clone(copies), func(c offsetplan.Share) bool {
 		stays, own := p.Stays[c.TopicPartition]
 		had, is := present[c.TopicPartition]
 		return stays || !own && is && had.Equal(c.Snapshot) // members would refuse even an equal state

@@ -7,7 +7,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/mirror"
 )
 
 func TestALargeLinkReadsConfigsInTurn(t *testing.T) {
@@ -80,7 +80,7 @@ func TestOffsetSyncRestsOnlyWhileNothingNeedsIt(t *testing.T) {
 		"few offsets":                {equal: 10, then: watched},
 		"a commit was missed":        {equal: 1000, then: watched, res: Result{Changed: 1}},
 		"a commit was not synced":    {equal: 1000, then: watched, followed: kafka.NotCoordinator},
-		"a group fails":              {equal: 1000, then: watched, res: Result{Problems: []plan.Problem{{}}}},
+		"a group fails":              {equal: 1000, then: watched, res: Result{Problems: []mirror.Problem{{}}}},
 		"records are still missing":  {equal: 1000, then: watched, lowered: 1},
 		"commits are no longer read": {equal: 1000},
 		"commits are read again":     {equal: 1000, then: restBasis{watch: 2}},

@@ -10,7 +10,9 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/agreement"
+	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/outage"
 	"github.com/hawserio/hawser/meta"
@@ -29,13 +31,13 @@ func (t *Tasks) syncQuotas(ctx context.Context) Result {
 		err = t.changeQuotas(ctx, changes)
 	}
 	if err != nil {
-		return Result{Problems: []plan.Problem{{Code: errcode.Of(err), Text: err.Error()}}, Err: err}
+		return Result{Problems: []mirror.Problem{{Code: errcode.Of(err), Text: err.Error()}}, Err: err}
 	}
 	return Result{Changed: len(changes)}
 }
 
-// PendingQuotas returns what quota sync would change if it ran now; see plan.SyncQuotas.
-func (t *Tasks) PendingQuotas(ctx context.Context) (plan.Quotas, error) {
+// PendingQuotas returns what quota sync would change if it ran now; see aclplan.SyncQuotas.
+func (t *Tasks) PendingQuotas(ctx context.Context) (aclplan.Quotas, error) {
 	if !t.link.Settings().Quotas.Enabled {
 		return nil, nil
 	}
@@ -43,18 +45,18 @@ func (t *Tasks) PendingQuotas(ctx context.Context) (plan.Quotas, error) {
 	if err != nil {
 		return nil, err
 	}
-	first := func(ctx context.Context) ([]plan.Answer[plan.Quotas], error) {
+	first := func(ctx context.Context) ([]agreement.Answer[aclplan.Quotas], error) {
 		answer, err := source.OfOneBroker(ctx, &t.quotaBrokers, src.Quotas)
-		return []plan.Answer[plan.Quotas]{answer}, err
+		return []agreement.Answer[aclplan.Quotas]{answer}, err
 	}
 	changes, err := t.compareQuotas(ctx, first)
 	if err != nil || len(changes) == 0 {
 		return changes, err
 	}
-	confirmed, err := t.compareQuotas(ctx, func(ctx context.Context) ([]plan.Answer[plan.Quotas], error) {
+	confirmed, err := t.compareQuotas(ctx, func(ctx context.Context) ([]agreement.Answer[aclplan.Quotas], error) {
 		return source.OfEachBroker(ctx, src, src.Quotas)
 	})
-	maps.DeleteFunc(confirmed, func(entity plan.QuotaEntity, limits map[string]float64) bool {
+	maps.DeleteFunc(confirmed, func(entity aclplan.QuotaEntity, limits map[string]float64) bool {
 		before, is := changes[entity]
 		return !is || !maps.Equal(before, limits)
 	})
@@ -63,7 +65,7 @@ func (t *Tasks) PendingQuotas(ctx context.Context) (plan.Quotas, error) {
 
 // compareQuotas returns the changes about which all answers agree (rule L6). It leaves out the quotas that the source has copied from this cluster,
 // as ACL sync does. Two links would otherwise keep a deleted quota, and multiply it by their factors for ever.
-func (t *Tasks) compareQuotas(ctx context.Context, ask func(context.Context) ([]plan.Answer[plan.Quotas], error)) (plan.Quotas, error) {
+func (t *Tasks) compareQuotas(ctx context.Context, ask func(context.Context) ([]agreement.Answer[aclplan.Quotas], error)) (aclplan.Quotas, error) {
 	before, err := t.copiedFromHere(ctx)
 	if err != nil {
 		return nil, err
@@ -81,27 +83,29 @@ func (t *Tasks) compareQuotas(ctx context.Context, ask func(context.Context) ([]
 		return nil, kafka.Errorf(kafka.PolicyViolation, "the source has %d quota entities, but a link copies at most %d. Set "+
 			"quota.sync.enable=false, and set the quotas with 'hawser apply'", len(there), quotasMax)
 	}
-	maps.DeleteFunc(there, func(entity plan.QuotaEntity, _ map[string]float64) bool {
+	maps.DeleteFunc(there, func(entity aclplan.QuotaEntity, _ map[string]float64) bool {
 		key := meta.QuotaEntity(entity).Key()
 		return before[key] || after[key]
 	})
-	img, copied, others := t.broker.Metadata.Image(), plan.Quotas{}, plan.Quotas{}
+	img, copied, others := t.broker.Metadata.Image(), aclplan.Quotas{}, aclplan.Quotas{}
 	for entity, q := range img.Quotas {
-		if _, wanted := there[plan.QuotaEntity(entity)]; q.Link == t.id || wanted && t.mayChange(img, q) {
-			copied[plan.QuotaEntity(entity)] = q.Values
+		if _, wanted := there[aclplan.QuotaEntity(entity)]; q.Link == t.id || wanted && t.mayChange(img, q) {
+			copied[aclplan.QuotaEntity(entity)] = q.Values
 		} else {
-			others[plan.QuotaEntity(entity)] = q.Values
+			others[aclplan.QuotaEntity(entity)] = q.Values
 		}
 	}
-	changes := plan.SyncQuotas(there, copied, others, t.link.Settings().Quotas.Factor)
-	maps.DeleteFunc(changes, func(entity plan.QuotaEntity, _ map[string]float64) bool {
-		return slices.ContainsFunc(answers, func(a plan.Answer[plan.Quotas]) bool { return !maps.Equal(a.Value[entity], answers[0].Value[entity]) })
+	changes := aclplan.SyncQuotas(there, copied, others, t.link.Settings().Quotas.Factor)
+	maps.DeleteFunc(changes, func(entity aclplan.QuotaEntity, _ map[string]float64) bool {
+		return slices.ContainsFunc(answers, func(a agreement.Answer[aclplan.Quotas]) bool {
+			return !maps.Equal(a.Value[entity], answers[0].Value[entity])
+		})
 	})
 	if len(changes) == 0 {
 		return changes, nil
 	}
 	moved, err := t.Moved(ctx)
-	maps.DeleteFunc(changes, func(entity plan.QuotaEntity, limits map[string]float64) bool {
+	maps.DeleteFunc(changes, func(entity aclplan.QuotaEntity, limits map[string]float64) bool {
 		return moved.User(entity.User) && (len(limits) == 0 || copied[entity] == nil) // one of the clusters has removed it
 	})
 	return changes, err
@@ -112,7 +116,7 @@ func (t *Tasks) mayChange(img *meta.Image, q *meta.Quota) bool {
 	return q == nil || q.Link == t.id || !q.Link.IsZero() && img.Links[q.Link] == nil
 }
 
-func (t *Tasks) changeQuotas(ctx context.Context, changes plan.Quotas) error {
+func (t *Tasks) changeQuotas(ctx context.Context, changes aclplan.Quotas) error {
 	if require := t.broker.Require; require != nil && len(changes) > 0 {
 		if err := require(ctx, meta.SyncedQuotas); err != nil {
 			return err
@@ -143,7 +147,7 @@ func (t *Tasks) changeQuotas(ctx context.Context, changes plan.Quotas) error {
 	return nil
 }
 
-func (t *Tasks) quotaEntry(entity plan.QuotaEntity, limits map[string]float64) event.AuditEntry {
+func (t *Tasks) quotaEntry(entity aclplan.QuotaEntity, limits map[string]float64) event.AuditEntry {
 	entry := event.AuditEntry{Verb: "sync-client-quotas", Link: t.name, Users: []string{entity.String()}, Configs: slices.Sorted(maps.Keys(limits))}
 	if len(limits) == 0 {
 		entry.Verb = "sync-delete-client-quotas"

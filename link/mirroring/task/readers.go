@@ -9,15 +9,17 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
+	"github.com/hawserio/hawser/link/state/promoteplan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/share/ranges"
 )
 
 // This file finds where the readers of a link's topics are. differences.go compares their positions.
 
 // Ahead returns the synced groups that have read mirror topics further on this cluster than on the source. It does not need the source.
-func (t *Tasks) Ahead(ctx context.Context) (list []plan.GroupGap, _ error) {
+func (t *Tasks) Ahead(ctx context.Context) (list []offsetplan.GroupGap, _ error) {
 	if t.hasTarget() { // it gets nothing of that
 		return nil, nil
 	}
@@ -26,11 +28,11 @@ func (t *Tasks) Ahead(ctx context.Context) (list []plan.GroupGap, _ error) {
 	for name, use := range uses {
 		for topic, n := range use.Ahead() {
 			if rec := img.Mirrors[img.TopicIDs[topic]]; rec != nil && rec.Link == t.id && stored.NewMirror(rec, nil).State.Live() && t.SelectsGroup(name) {
-				list = append(list, plan.GroupGap{Group: name, Topic: topic, Offsets: n})
+				list = append(list, offsetplan.GroupGap{Group: name, Topic: topic, Offsets: n})
 			}
 		}
 	}
-	plan.SortGaps(list)
+	offsetplan.SortGaps(list)
 	return list, err
 }
 
@@ -52,7 +54,7 @@ func groupOffsets(ctx context.Context, src source.Client, groups, topics []strin
 
 // sourcePositions returns where the groups of applications are on some topics of the source. Each group has an entry. It adds what it reads to have, and to
 // states, which can be nil.
-func sourcePositions(ctx context.Context, src source.Client, mirrors []stored.Mirror, have Answers, states map[string]source.Shares) (map[string][]plan.Commit, error) {
+func sourcePositions(ctx context.Context, src source.Client, mirrors []stored.Mirror, have Answers, states map[string]source.Shares) (map[string][]offsetplan.Commit, error) {
 	var topics []string
 	for _, m := range mirrors {
 		topics = append(topics, m.Rec.SourceTopic)
@@ -61,9 +63,9 @@ func sourcePositions(ctx context.Context, src source.Client, mirrors []stored.Mi
 	if err != nil {
 		return nil, err
 	}
-	offsets, err := groupOffsets(ctx, src, slices.DeleteFunc(groups, plan.ServiceGroup), topics, have)
+	offsets, err := groupOffsets(ctx, src, slices.DeleteFunc(groups, topicplan.ServiceGroup), topics, have)
 	maps.Copy(have, offsets)
-	all := map[string][]plan.Commit{}
+	all := map[string][]offsetplan.Commit{}
 	for name, g := range offsets {
 		all[name] = g.List
 		if code := kafka.CodeOf(g.Err); code != kafka.GroupIDNotFound && code != kafka.GroupAuthorizationFailed { // offset sync reports those
@@ -81,14 +83,14 @@ func sourcePositions(ctx context.Context, src source.Client, mirrors []stored.Mi
 			states[name] = g
 		}
 		for _, s := range g.List {
-			all[name] = append(all[name], plan.Commit{TopicPartition: s.TopicPartition, Offset: s.Start})
+			all[name] = append(all[name], offsetplan.Commit{TopicPartition: s.TopicPartition, Offset: s.Start})
 		}
 	}
 	return all, err
 }
 
 // Readers returns the groups that read the sources of some topics, by their names here. It leaves out idle groups that have continued here.
-func (t *Tasks) Readers(ctx context.Context, mirrors []stored.Mirror) (map[string]plan.Readers, error) {
+func (t *Tasks) Readers(ctx context.Context, mirrors []stored.Mirror) (map[string]promoteplan.Readers, error) {
 	if len(mirrors) == 0 {
 		return nil, nil
 	}
@@ -105,40 +107,40 @@ func (t *Tasks) Readers(ctx context.Context, mirrors []stored.Mirror) (map[strin
 	if err != nil {
 		return nil, err
 	}
-	bySource := plan.FindReaders(positions, members)
+	bySource := promoteplan.FindReaders(positions, members)
 	if t.hasTarget() {
 		return forTarget(ctx, src, mirrors, bySource, positionsByTopic(answers, states))
 	}
 	uses, err := leaders.UsesWithShares(ctx, t.broker, nil)
-	all := map[string]plan.Readers{}
+	all := map[string]promoteplan.Readers{}
 	for _, m := range mirrors {
 		r := bySource[m.Rec.SourceTopic]
-		r.Idle = slices.DeleteFunc(r.Idle, func(g string) bool { return uses[plan.GroupName(t.offsets.Prefix(), g)].Continues(m.Topic.Name) })
+		r.Idle = slices.DeleteFunc(r.Idle, func(g string) bool { return uses[offsetplan.GroupName(t.offsets.Prefix(), g)].Continues(m.Topic.Name) })
 		all[m.Topic.Name] = r
 	}
 	return all, cmp.Or(err, t.addArrivals(ctx, src, mirrors, positions, all))
 }
 
-func positionsByTopic(answers Answers, states map[string]source.Shares) map[string][]plan.GroupPosition {
-	all := map[string][]plan.GroupPosition{}
+func positionsByTopic(answers Answers, states map[string]source.Shares) map[string][]offsetplan.GroupPosition {
+	all := map[string][]offsetplan.GroupPosition{}
 	for _, name := range slices.Sorted(maps.Keys(answers)) {
 		for _, c := range answers[name].List {
 			tp := c.TopicPartition
-			all[tp.Topic] = append(all[tp.Topic], plan.GroupPosition{Group: name, Partition: tp.Partition, Commit: c.Offset, State: ranges.Snapshot{Start: c.Offset}})
+			all[tp.Topic] = append(all[tp.Topic], offsetplan.GroupPosition{Group: name, Partition: tp.Partition, Commit: c.Offset, State: ranges.Snapshot{Start: c.Offset}})
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(states)) {
 		for _, s := range states[name].List {
-			all[s.Topic] = append(all[s.Topic], plan.GroupPosition{Group: name, Partition: s.Partition, Share: true, Commit: s.From(0).Progress(),
-				State: plan.Settled(s.Snapshot)})
+			all[s.Topic] = append(all[s.Topic], offsetplan.GroupPosition{Group: name, Partition: s.Partition, Share: true, Commit: s.From(0).Progress(),
+				State: offsetplan.Settled(s.Snapshot)})
 		}
 	}
 	return all
 }
 
 // forTarget returns readers that only a comparison with the target can show to have arrived. Both maps have the names of the source.
-func forTarget(ctx context.Context, src source.Client, mirrors []stored.Mirror, readers map[string]plan.Readers,
-	positions map[string][]plan.GroupPosition) (map[string]plan.Readers, error) {
+func forTarget(ctx context.Context, src source.Client, mirrors []stored.Mirror, readers map[string]promoteplan.Readers,
+	positions map[string][]offsetplan.GroupPosition) (map[string]promoteplan.Readers, error) {
 	moved := []string{}
 	for _, m := range mirrors {
 		if m.Rec.Move != nil && len(positions[m.Rec.SourceTopic]) > 0 {
@@ -153,7 +155,7 @@ func forTarget(ctx context.Context, src source.Client, mirrors []stored.Mirror, 
 	for _, t := range topics {
 		ids[t.Name] = t.ID
 	}
-	all := map[string]plan.Readers{}
+	all := map[string]promoteplan.Readers{}
 	for _, m := range mirrors {
 		r, id := readers[m.Rec.SourceTopic], ids[m.Rec.SourceTopic]
 		r.Arriving, r.Positions = r.Idle, positions[m.Rec.SourceTopic]

@@ -8,7 +8,7 @@ import (
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/protocol"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/mirror"
 )
 
 // syncOffsets is a run of ConsumerOffsetSync. It copies offsets to the mirror topics here (LOCAL_MIRROR). On a bidirectional link, it also copies
@@ -17,7 +17,7 @@ func (t *Tasks) syncOffsets(ctx context.Context) Result {
 	res := t.offsets.Run(ctx)
 	if res.Err == nil && len(t.offsets.Here.Mirrors()) > 0 {
 		if err := t.syncGroupConfigs(ctx); err != nil {
-			res.Problems = append(res.Problems, plan.Problem{Code: errcode.Of(err), Text: err.Error()})
+			res.Problems = append(res.Problems, mirror.Problem{Code: errcode.Of(err), Text: err.Error()})
 		}
 	}
 	if !t.syncsRemote() || ctx.Err() != nil {
@@ -26,7 +26,7 @@ func (t *Tasks) syncOffsets(ctx context.Context) Result {
 	mirrors, err := t.readRemoteMirrors(ctx)
 	if err != nil {
 		err = fmt.Errorf("read the other cluster's mirror topics: %w", err)
-		res.Problems = append(res.Problems, plan.Problem{Code: errcode.Of(err), Text: err.Error()})
+		res.Problems = append(res.Problems, mirror.Problem{Code: errcode.Of(err), Text: err.Error()})
 		return res
 	}
 	back := t.remoteOffsets.Over(ctx, mirrors)

@@ -7,7 +7,6 @@ import (
 
 	"github.com/hawserio/hawser/internal/wakeup"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 )
 
 // Conditions determine whether a task runs now, and how often. They are read before each run.
@@ -27,20 +26,20 @@ type Runner struct {
 	name       string
 	conditions func() Conditions
 	run        func(context.Context) Result
-	tell       func(from, to string, first plan.Problem)
+	tell       func(from, to string, first mirror.Problem)
 	poke       chan struct{} // buffered
 	slot       chan struct{} // held during a run
 
 	mu       sync.Mutex // guards the following fields
 	ran      bool
-	problems []plan.Problem
+	problems []mirror.Problem
 	failures int
 	retryIn  time.Duration // of the last run
 }
 
 // NewRunner returns a runner. Call Loop to run it. tell is called with the first problem after a run without problems, and after the first run
 // without problems again.
-func NewRunner(name string, conditions func() Conditions, run func(context.Context) Result, tell func(from, to string, first plan.Problem)) *Runner {
+func NewRunner(name string, conditions func() Conditions, run func(context.Context) Result, tell func(from, to string, first mirror.Problem)) *Runner {
 	return &Runner{name: name, conditions: conditions, run: run, tell: tell, poke: make(chan struct{}, 1), slot: make(chan struct{}, 1)}
 }
 
@@ -116,12 +115,12 @@ func (r *Runner) once(ctx context.Context) {
 	case len(before) == 0 && len(res.Problems) > 0:
 		r.tell(StateActive, StateInError, res.Problems[0])
 	case len(before) > 0 && len(res.Problems) == 0:
-		r.tell(StateInError, StateActive, plan.Problem{})
+		r.tell(StateInError, StateActive, mirror.Problem{})
 	}
 }
 
 // Status returns the state of the task, and the problems of its last run.
-func (r *Runner) Status() (state string, problems []plan.Problem) {
+func (r *Runner) Status() (state string, problems []mirror.Problem) {
 	now := r.conditions()
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -129,7 +128,7 @@ func (r *Runner) Status() (state string, problems []plan.Problem) {
 	case !now.Enabled:
 		return StateNotConfigured, nil
 	case now.Missing != "":
-		return StateNotConfigured, []plan.Problem{{Code: string(mirror.Misconfiguration), Text: now.Missing}}
+		return StateNotConfigured, []mirror.Problem{{Code: string(mirror.Misconfiguration), Text: now.Missing}}
 	case now.Blocked != "":
 		return now.Blocked, r.problems
 	case !r.ran:

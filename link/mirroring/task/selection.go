@@ -9,22 +9,22 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/settings"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/meta"
 )
 
 // Selection returns what the link must hold now.
-func (t *Tasks) Selection() plan.Selection {
+func (t *Tasks) Selection() topicplan.Selection {
 	set := t.link.Settings()
 	names := thisCluster{t}.Names()
 	link := t.broker.Metadata.Image().Links[t.id]
-	return plan.Selection{Prefix: set.Prefix, Manual: !set.AutoCreate.Enabled || set.AutoCreate.Filters.Empty(), Filters: set.AutoCreate.Filters,
+	return topicplan.Selection{Prefix: set.Prefix, Manual: !set.AutoCreate.Enabled || set.AutoCreate.Filters.Empty(), Filters: set.AutoCreate.Filters,
 		SyncsSchemas: link != nil && settings.SchemasOf(link).Enabled, Taken: names.Taken, Collides: names.Collides, Refusal: t.refusal}
 }
 
 // ListTopics reads the topics of the source, with all that Selection needs to know of them.
-func (t *Tasks) ListTopics(ctx context.Context, src Source) ([]plan.SourceTopic, error) {
+func (t *Tasks) ListTopics(ctx context.Context, src Source) ([]topicplan.SourceTopic, error) {
 	topics, _, err := listTopics(ctx, src, t.Selection(), t.broker.Metadata.Image().Cluster.ID)
 	if err == nil {
 		t.keepListed(topics)
@@ -32,13 +32,13 @@ func (t *Tasks) ListTopics(ctx context.Context, src Source) ([]plan.SourceTopic,
 	return topics, err
 }
 
-func (t *Tasks) keepListed(topics []plan.SourceTopic) {
+func (t *Tasks) keepListed(topics []topicplan.SourceTopic) {
 	t.listed.Store(&topics)
 	t.appeared.note(topics, t.broker.Now())
 }
 
 // SourceTopics returns the topics of the source as this broker has last read them, or nil. Do not change them.
-func (t *Tasks) SourceTopics() []plan.SourceTopic {
+func (t *Tasks) SourceTopics() []topicplan.SourceTopic {
 	if topics := t.listed.Load(); topics != nil {
 		return *topics
 	}
@@ -47,15 +47,15 @@ func (t *Tasks) SourceTopics() []plan.SourceTopic {
 
 // listTopics also finds out which topics are mirror topics themselves, where that matters. A hawser reports it in their configs. unread has the
 // error of each topic whose configs could not be read.
-func listTopics(ctx context.Context, src Source, selection plan.Selection, cluster string) (topics []plan.SourceTopic, unread map[string]error, _ error) {
+func listTopics(ctx context.Context, src Source, selection topicplan.Selection, cluster string) (topics []topicplan.SourceTopic, unread map[string]error, _ error) {
 	listed, err := src.Topics(ctx, nil)
 	if err != nil {
 		return nil, nil, fmt.Errorf("list the topics of the source cluster: %w", err)
 	}
 	doubtful := map[string]int{}
 	for i, t := range listed {
-		topics = append(topics, plan.SourceTopic{Name: t.Name, ID: t.ID, Internal: t.Internal, Denied: t.Err != nil})
-		if c := selection.Cover(topics[i]).Coverage; c == plan.NameTaken || c.Gap() && selection.Prefix != "" {
+		topics = append(topics, topicplan.SourceTopic{Name: t.Name, ID: t.ID, Internal: t.Internal, Denied: t.Err != nil})
+		if c := selection.Cover(topics[i]).Coverage; c == topicplan.NameTaken || c.Gap() && selection.Prefix != "" {
 			doubtful[t.Name] = i
 		}
 	}
@@ -67,8 +67,8 @@ func listTopics(ctx context.Context, src Source, selection plan.Selection, clust
 		}
 		for _, name := range chunk {
 			t := &topics[doubtful[name]]
-			t.IsMirror = plan.IsMirror(configs[name].Values)
-			t.FromHere = t.IsMirror && configs[name].Values[plan.ConfigMirrorSourceCluster] == cluster
+			t.IsMirror = topicplan.IsMirror(configs[name].Values)
+			t.FromHere = t.IsMirror && configs[name].Values[topicplan.ConfigMirrorSourceCluster] == cluster
 			unread[name] = configs[name].Err
 		}
 	}
@@ -76,7 +76,7 @@ func listTopics(ctx context.Context, src Source, selection plan.Selection, clust
 }
 
 // noteListed implements AutoCreate.Listed. Kafka does not tell when a topic was created, so the link stores which ones 'latest' was meant for.
-func (t *Tasks) noteListed(ctx context.Context, topics []plan.SourceTopic) error {
+func (t *Tasks) noteListed(ctx context.Context, topics []topicplan.SourceTopic) error {
 	t.keepListed(topics)
 	due := func(img *meta.Image) bool {
 		link := img.Links[t.id]
@@ -98,7 +98,7 @@ func (t *Tasks) noteListed(ctx context.Context, topics []plan.SourceTopic) error
 			return nil, nil
 		}
 		next := *img.Links[t.id]
-		next.Earlier = &meta.EarlierTopics{Digests: plan.Digests(topics)}
+		next.Earlier = &meta.EarlierTopics{Digests: topicplan.Digests(topics)}
 		return []meta.Change{meta.PutLink(&next)}, nil
 	})
 }
@@ -121,16 +121,16 @@ type names struct {
 	byKey func() map[string]string
 }
 
-func (n names) Taken(name, source string) plan.Taken {
+func (n names) Taken(name, source string) topicplan.Taken {
 	switch {
 	case n.copies(name, source):
-		return plan.Ours
+		return topicplan.Ours
 	case n.img.TopicByName(name) != nil:
-		return plan.Foreign
+		return topicplan.Foreign
 	case n.copies(source, source):
-		return plan.Elsewhere
+		return topicplan.Elsewhere
 	}
-	return plan.Free
+	return topicplan.Free
 }
 
 // copies reports whether a topic stands for one of the source. One that another link has failed over may be what a drill has left.

@@ -13,15 +13,15 @@ import (
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
 	"github.com/hawserio/hawser/meta"
 )
 
 // sharesWriter writes the states of a share group on this cluster, as Here.Commit does with offsets.
-type sharesWriter func(ctx context.Context, group string, list []plan.Share, bounds Bounds) (written int, err error)
+type sharesWriter func(ctx context.Context, group string, list []offsetplan.Share, bounds Bounds) (written int, err error)
 
 func (t *Tasks) sharesWriter(role meta.Role) sharesWriter {
-	return func(ctx context.Context, group string, list []plan.Share, bounds Bounds) (int, error) {
+	return func(ctx context.Context, group string, list []offsetplan.Share, bounds Bounds) (int, error) {
 		s := leaders.Sync{Link: t.id, Group: group, Role: role, Shares: list}
 		for _, one := range list {
 			s.Bounds = append(s.Bounds, bounds[one.TopicPartition])
@@ -80,7 +80,7 @@ func (o *Offsets) syncShares(ctx context.Context, src Source, r *round, groups [
 		var all sync.WaitGroup
 		for i, g := range chunk {
 			answer := answers[g]
-			copies, ahead := plan.CopyShares(answer.List, func(topic string) []plan.Bound { return r.boundsOf(topic, answer.IDs[topic]) })
+			copies, ahead := offsetplan.CopyShares(answer.List, func(topic string) []offsetplan.Bound { return r.boundsOf(topic, answer.IDs[topic]) })
 			switch {
 			case !matches(g):
 			case answer.Err != nil:
@@ -91,7 +91,7 @@ func (o *Offsets) syncShares(ctx context.Context, src Source, r *round, groups [
 				o.heard().shares(r, g, nil, nil)
 			default:
 				o.heard().shares(r, g, answer.List, copies)
-				name := plan.GroupName(o.Prefix(), g)
+				name := offsetplan.GroupName(o.Prefix(), g)
 				all.Go(func() {
 					rest, err := view.spareShares(ctx, g, answer.List, copies)
 					if err == nil && len(rest) > 0 {
@@ -118,7 +118,7 @@ func (o *Offsets) syncShares(ctx context.Context, src Source, r *round, groups [
 }
 
 // boundsOf returns the partitions of the mirror of a source topic. One that was created again has other records, so it gets none.
-func (r *round) boundsOf(source string, id kafka.TopicID) (list []plan.Bound) {
+func (r *round) boundsOf(source string, id kafka.TopicID) (list []offsetplan.Bound) {
 	m := r.topics[r.mirror[source]]
 	if !m.SourceID.IsZero() && m.SourceID != id {
 		return nil
@@ -131,16 +131,16 @@ func (r *round) boundsOf(source string, id kafka.TopicID) (list []plan.Bound) {
 	return list
 }
 
-func topicsOfShares(list []plan.Share) (topics []string) {
+func topicsOfShares(list []offsetplan.Share) (topics []string) {
 	for _, s := range list {
 		topics = append(topics, s.Topic)
 	}
 	return slices.Compact(topics)
 }
 
-func shareProblem(group string, err error) plan.Problem {
+func shareProblem(group string, err error) mirror.Problem {
 	if errors.Is(err, kafka.GroupIDNotFound) {
-		return plan.Problem{Code: string(mirror.ConsumerGroupInUse), Text: fmt.Sprintf("group %s is a share group on the source, but of another "+
+		return mirror.Problem{Code: string(mirror.ConsumerGroupInUse), Text: fmt.Sprintf("group %s is a share group on the source, but of another "+
 			"kind on this cluster, so it is not synced. Delete it on this cluster", group)}
 	}
 	return problemOf(group, err)

@@ -9,8 +9,8 @@ import (
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/state/configplan"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -93,13 +93,13 @@ func (l thisCluster) SetConfigs(ctx context.Context, changes []ConfigChange) err
 	})
 }
 
-// copySetConfigs gives mirror topics the added configs that are set on their sources. See plan.FollowAdded.
+// copySetConfigs gives mirror topics the added configs that are set on their sources. See configplan.FollowAdded.
 func (t *Tasks) copySetConfigs(ctx context.Context, there map[kafka.TopicID]map[string]string) error {
 	ids := slices.SortedFunc(maps.Keys(there), func(a, b kafka.TopicID) int { return slices.Compare(a[:], b[:]) })
-	names := plan.Added(t.include())
+	names := configplan.Added(t.include())
 	return t.reconfigure(ctx, ids, func(img *meta.Image, m stored.Mirror) {
 		if stored.Follows(img, t.id, m.Topic.ID) {
-			now := plan.FollowAdded(names, there[m.Topic.ID], plan.AddedConfigs{Set: m.Topic.Configs, Copied: m.Rec.Copied, Overrides: m.Rec.Overrides},
+			now := configplan.FollowAdded(names, there[m.Topic.ID], configplan.AddedConfigs{Set: m.Topic.Configs, Copied: m.Rec.Copied, Overrides: m.Rec.Overrides},
 				thisCluster{t}.CheckConfig)
 			m.Topic.Configs, m.Rec.Copied, m.Rec.Overrides = now.Set, now.Copied, now.Overrides
 		}

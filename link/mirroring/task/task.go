@@ -10,8 +10,10 @@ import (
 	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
+	"github.com/hawserio/hawser/link/state/topicplan"
 )
 
 // Names of the tasks in the REST API.
@@ -67,7 +69,7 @@ type Mirror struct {
 	SourceID   kafka.TopicID
 	Partitions int32
 	Configs    map[string]string // the configs that are set on it. Do not change them
-	// Copied and Overrides are as in plan.AddedConfigs.
+	// Copied and Overrides are as in configplan.AddedConfigs.
 	Copied, Overrides map[string]string
 }
 
@@ -88,30 +90,30 @@ type Here interface {
 	// Bounds returns the current offsets of the partitions of mirror topics. The error says why some are missing.
 	Bounds(ctx context.Context, mirrors []Mirror) (Bounds, error)
 	// Committed returns the committed offsets of some groups on this cluster.
-	Committed(ctx context.Context, groups []string) map[string]map[kafka.TopicPartition]plan.Commit
+	Committed(ctx context.Context, groups []string) map[string]map[kafka.TopicPartition]offsetplan.Commit
 	// Commit writes the copied offsets of a group, except for mirrors that were stopped or changed since their bounds were read. It keeps the equal
 	// ones from expiring. For a group with members, it returns kafka.NonEmptyGroup. It is called for several groups at the same time.
-	Commit(ctx context.Context, group string, offsets plan.OffsetPlan, bounds Bounds) (written int, err error)
+	Commit(ctx context.Context, group string, offsets offsetplan.OffsetPlan, bounds Bounds) (written int, err error)
 	CreateMirror(ctx context.Context, source string) error
 	// ACLs returns the ACLs that this link has copied, and all others.
-	ACLs() (copied, others []plan.ACL)
+	ACLs() (copied, others []aclplan.ACL)
 	// ChangeACLs creates and removes ACLs in this order. Created ACLs are marked as this link's.
-	ChangeACLs(ctx context.Context, changes []plan.ACLChange) error
+	ChangeACLs(ctx context.Context, changes []aclplan.ACLChange) error
 	Names() Names
 }
 
 // Bounds has the offsets of mirror partitions.
-type Bounds map[kafka.TopicPartition]plan.Bound
+type Bounds map[kafka.TopicPartition]offsetplan.Bound
 
 // Names reports which topic names are in use on this cluster.
 type Names interface {
-	Taken(mirror, source string) plan.Taken
+	Taken(mirror, source string) topicplan.Taken
 	Collides(mirror string) string
 }
 
 // Result is the result of a run.
 type Result struct {
-	Problems []plan.Problem
+	Problems []mirror.Problem
 	Changed  int // number of written records, for logs
 	Err      error
 	// RetryIn shortens the wait for the next run, because a part of this one has failed. It is 0 for the usual wait.
@@ -122,11 +124,11 @@ type Result struct {
 const problemsMax = 50
 
 // bound limits a list of problems, and adds one that says so.
-func bound(list []plan.Problem) []plan.Problem {
+func bound(list []mirror.Problem) []mirror.Problem {
 	if len(list) <= problemsMax {
 		return list
 	}
-	return append(list[:problemsMax:problemsMax], plan.Problem{Code: string(mirror.Suppressed), Text: "there are more errors than the list can show"})
+	return append(list[:problemsMax:problemsMax], mirror.Problem{Code: string(mirror.Suppressed), Text: "there are more errors than the list can show"})
 }
 
 // backoffMax limits the wait after runs that could not reach the source.

@@ -19,7 +19,10 @@ import (
 	"github.com/hawserio/hawser/internal/bubble"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/offsetplan"
+	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/test/stubtest"
 )
 
@@ -28,19 +31,19 @@ type fakeHere struct {
 	mu       sync.Mutex // mirror topics are created in parallel, and offsets are written so
 	mirrors  []Mirror
 	end      kafka.Offset
-	commits  map[string]map[kafka.TopicPartition]plan.Commit
+	commits  map[string]map[kafka.TopicPartition]offsetplan.Commit
 	members  map[string]bool
 	broken   map[string]bool // topics for which creation or Widen fails
 	slow     map[string]bool // topics whose creation times out
-	taken    map[string]plan.Taken
+	taken    map[string]topicplan.Taken
 	created  []string
 	sets     []ConfigChange
 	widened  map[string]int32
 	renewed  []string
 	setFails error
-	copied   []plan.ACL
-	others   []plan.ACL
-	acls     []plan.ACLChange
+	copied   []aclplan.ACL
+	others   []aclplan.ACL
+	acls     []aclplan.ACLChange
 }
 
 func (h *fakeHere) Mirrors() []Mirror { return h.mirrors }
@@ -69,19 +72,19 @@ func (h *fakeHere) Bounds(_ context.Context, mirrors []Mirror) (Bounds, error) {
 	for _, m := range mirrors {
 		for p := range m.Partitions {
 			tp := kafka.TopicPartition{Topic: m.Topic, Partition: p}
-			bounds[tp] = plan.Bound{Mirror: tp, End: h.end, Generation: 7}
+			bounds[tp] = offsetplan.Bound{Mirror: tp, End: h.end, Generation: 7}
 		}
 	}
 	return bounds, nil
 }
-func (h *fakeHere) Committed(_ context.Context, groups []string) map[string]map[kafka.TopicPartition]plan.Commit {
-	out := map[string]map[kafka.TopicPartition]plan.Commit{}
+func (h *fakeHere) Committed(_ context.Context, groups []string) map[string]map[kafka.TopicPartition]offsetplan.Commit {
+	out := map[string]map[kafka.TopicPartition]offsetplan.Commit{}
 	for _, g := range groups {
 		out[g] = maps.Clone(h.commits[g])
 	}
 	return out
 }
-func (h *fakeHere) Commit(_ context.Context, group string, p plan.OffsetPlan, bounds Bounds) (int, error) {
+func (h *fakeHere) Commit(_ context.Context, group string, p offsetplan.OffsetPlan, bounds Bounds) (int, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.renew(group, p.Kept)
@@ -90,10 +93,10 @@ func (h *fakeHere) Commit(_ context.Context, group string, p plan.OffsetPlan, bo
 		return 0, kafka.NonEmptyGroup
 	}
 	if h.commits == nil {
-		h.commits = map[string]map[kafka.TopicPartition]plan.Commit{}
+		h.commits = map[string]map[kafka.TopicPartition]offsetplan.Commit{}
 	}
 	if h.commits[group] == nil {
-		h.commits[group] = map[kafka.TopicPartition]plan.Commit{}
+		h.commits[group] = map[kafka.TopicPartition]offsetplan.Commit{}
 	}
 	for _, c := range copies {
 		if bounds[c.TopicPartition].Generation != 7 {
@@ -103,7 +106,7 @@ func (h *fakeHere) Commit(_ context.Context, group string, p plan.OffsetPlan, bo
 	}
 	return len(copies), nil
 }
-func (h *fakeHere) renew(group string, kept []plan.Commit) {
+func (h *fakeHere) renew(group string, kept []offsetplan.Commit) {
 	for _, c := range kept {
 		h.renewed = append(h.renewed, fmt.Sprintf("%s %s %d", group, c.TopicPartition, c.Offset))
 	}
@@ -121,22 +124,22 @@ func (h *fakeHere) CreateMirror(_ context.Context, source string) error {
 	h.created = append(h.created, source)
 	return nil
 }
-func (h *fakeHere) ACLs() (copied, others []plan.ACL) { return h.copied, h.others }
-func (h *fakeHere) ChangeACLs(_ context.Context, changes []plan.ACLChange) error {
+func (h *fakeHere) ACLs() (copied, others []aclplan.ACL) { return h.copied, h.others }
+func (h *fakeHere) ChangeACLs(_ context.Context, changes []aclplan.ACLChange) error {
 	h.acls = append(h.acls, changes...)
-	removed := map[plan.ACL]bool{}
+	removed := map[aclplan.ACL]bool{}
 	for _, c := range changes {
 		removed[c.ACL] = c.Remove
 		if !c.Remove {
 			h.copied = append(h.copied, c.ACL)
 		}
 	}
-	h.copied = slices.DeleteFunc(h.copied, func(a plan.ACL) bool { return removed[a] })
+	h.copied = slices.DeleteFunc(h.copied, func(a aclplan.ACL) bool { return removed[a] })
 	return nil
 }
-func (h *fakeHere) Names() Names                           { return h }
-func (h *fakeHere) Taken(mirror, source string) plan.Taken { return h.taken[mirror] }
-func (h *fakeHere) Collides(string) string                 { return "" }
+func (h *fakeHere) Names() Names                                { return h }
+func (h *fakeHere) Taken(mirror, source string) topicplan.Taken { return h.taken[mirror] }
+func (h *fakeHere) Collides(string) string                      { return "" }
 
 // testSource is a Kafka in memory with a client.
 type testSource struct {
@@ -282,7 +285,7 @@ func TestGroupSyncedInBothDirectionsIsRejected(t *testing.T) {
 			t.Errorf("%s: %+v", want.group, p)
 		}
 	}
-	h.commits["both"] = map[kafka.TopicPartition]plan.Commit{{Topic: "s"}: {TopicPartition: kafka.TopicPartition{Topic: "s"}, Offset: 5}}
+	h.commits["both"] = map[kafka.TopicPartition]offsetplan.Commit{{Topic: "s"}: {TopicPartition: kafka.TopicPartition{Topic: "s"}, Offset: 5}}
 	if problems, _, _ := o.Sync(t.Context(), h.mirrors); len(problems) != 2 || len(problems[0].Topics) != 0 {
 		t.Errorf("a group that stands where it should has problems %+v", problems)
 	}
@@ -369,11 +372,11 @@ func TestAutoCreateContinuesAfterFailures(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	h := &fakeHere{broken: map[string]bool{"b": true}, taken: map[string]plan.Taken{"w_taken": plan.Foreign, "w_ours": plan.Ours}}
+	h := &fakeHere{broken: map[string]bool{"b": true}, taken: map[string]topicplan.Taken{"w_taken": topicplan.Foreign, "w_ours": topicplan.Ours}}
 	s := newSource(t, "a", "b", "taken", "ours", "mirror", "stopped", "given")
-	s.describe(map[string]map[string]string{"mirror": {plan.ConfigMirrorLink: "back"}, "stopped": {plan.ConfigMirrorLink: "back", plan.ConfigMirrorState: "STOPPED"},
-		"given": {plan.ConfigMirrorLink: "back", plan.ConfigMirrorSourceCluster: "own"}}, nil)
-	h.taken["w_given"] = plan.Foreign
+	s.describe(map[string]map[string]string{"mirror": {topicplan.ConfigMirrorLink: "back"}, "stopped": {topicplan.ConfigMirrorLink: "back", topicplan.ConfigMirrorState: "STOPPED"},
+		"given": {topicplan.ConfigMirrorLink: "back", topicplan.ConfigMirrorSourceCluster: "own"}}, nil)
+	h.taken["w_given"] = topicplan.Foreign
 	a := &AutoCreate{Source: s.get, Here: h, Prefix: func() string { return "w_" }, Filters: func() config.Filters { return filters }, Cluster: "own"}
 	res := a.Run(t.Context())
 	slices.Sort(h.created)
@@ -430,10 +433,10 @@ func TestRunnerMakesOneRunAtATime(t *testing.T) {
 			case <-time.After(100 * time.Millisecond):
 			}
 			if fail.Load() {
-				return Result{Err: errors.New("away"), Problems: []plan.Problem{{Code: "TIMEOUT_ERROR", Text: "away"}}}
+				return Result{Err: errors.New("away"), Problems: []mirror.Problem{{Code: "TIMEOUT_ERROR", Text: "away"}}}
 			}
 			return Result{}
-		}, func(from, to string, first plan.Problem) { told = append(told, from+" "+to+" "+first.Code) })
+		}, func(from, to string, first mirror.Problem) { told = append(told, from+" "+to+" "+first.Code) })
 		if s, _ := r.Status(); s != StateUnknown {
 			t.Errorf("before the first run: %s", s)
 		}
@@ -505,7 +508,7 @@ func TestRunnerStatusExplainsWhyItDoesNotRun(t *testing.T) {
 }
 
 func TestNumberOfProblemsIsLimited(t *testing.T) {
-	many := make([]plan.Problem, 500)
+	many := make([]mirror.Problem, 500)
 	got := bound(many)
 	if len(got) != problemsMax+1 || got[problemsMax].Code != "SUPPRESSED_ERRORS" {
 		t.Errorf("%d problems kept", len(got))
@@ -513,10 +516,10 @@ func TestNumberOfProblemsIsLimited(t *testing.T) {
 }
 
 func TestACLSync(t *testing.T) {
-	a := plan.ACL{ResourceType: "TOPIC", PatternType: "LITERAL", Resource: "t", Principal: "User:u", Host: "*", Operation: "READ", Permission: "ALLOW"}
+	a := aclplan.ACL{ResourceType: "TOPIC", PatternType: "LITERAL", Resource: "t", Principal: "User:u", Host: "*", Operation: "READ", Permission: "ALLOW"}
 	h, s := &fakeHere{}, newSource(t)
 	none := func() string { return "" }
-	acls := &ACLs{Source: s.get, Here: h, Match: func() func(plan.ACL) bool { return func(plan.ACL) bool { return true } }, TopicPrefix: none, GroupPrefix: none}
+	acls := &ACLs{Source: s.get, Here: h, Match: func() func(aclplan.ACL) bool { return func(aclplan.ACL) bool { return true } }, TopicPrefix: none, GroupPrefix: none}
 	if res := acls.Run(t.Context()); res.Err == nil || res.Problems[0].Code != "SECURITY_DISABLED_ERROR" {
 		t.Errorf("%+v", res)
 	}
@@ -548,7 +551,7 @@ func TestACLSync(t *testing.T) {
 	if res := acls.Run(t.Context()); res.Changed != 2 || len(h.copied) != 0 {
 		t.Errorf("two empty answers: %+v, here %v", res, h.copied)
 	}
-	var many []plan.ACL
+	var many []aclplan.ACL
 	for i := range aclsMax + 1 {
 		a.Resource = fmt.Sprint(i)
 		many = append(many, a)

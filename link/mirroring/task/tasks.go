@@ -15,9 +15,10 @@ import (
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/schemas"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/link/switchover/outage"
 	"github.com/hawserio/hawser/meta"
 )
@@ -31,7 +32,7 @@ type Link interface {
 	KnownSource() (source.Client, error)
 	// Call sends a request to the other cluster. Link is what that said of the link there; nil if it has none.
 	Call(ctx context.Context, ask protocol.Ask) ([]byte, error)
-	Link() (*protocol.LinkInfo, plan.Problem)
+	Link() (*protocol.LinkInfo, mirror.Problem)
 }
 
 // Topics creates mirror topics, and partitions of them.
@@ -52,7 +53,7 @@ type Roles interface {
 // Tasks is the tasks of one link.
 type Tasks struct {
 	// Leftovers returns the ACLs that this cluster's earlier fences and locks may have left on the source. It can be nil.
-	Leftovers func() map[plan.ACL]bool
+	Leftovers func() map[aclplan.ACL]bool
 
 	broker  *local.Broker
 	link    Link
@@ -77,7 +78,7 @@ type Tasks struct {
 	heard         heard
 	waiting       waitingConfigs
 	appeared      appearances
-	listed        atomic.Pointer[[]plan.SourceTopic]
+	listed        atomic.Pointer[[]topicplan.SourceTopic]
 	refusals      atomic.Pointer[map[string]string] // of the last run of AutoCreate, by source topic
 
 	mu     sync.Mutex // guards the fields below
@@ -149,7 +150,7 @@ func New(broker *local.Broker, link Link, topics Topics, roles func() Roles, syn
 }
 
 func (t *Tasks) runner(name string, conditions func() Conditions, run func(context.Context) Result) *Runner {
-	return NewRunner(name, conditions, run, func(from, to string, first plan.Problem) {
+	return NewRunner(name, conditions, run, func(from, to string, first mirror.Problem) {
 		t.broker.Events.Emit(event.TaskStateChanged{Link: t.name, Task: name, From: from, To: to, Code: first.Code, Text: first.Text})
 	})
 }
@@ -185,7 +186,7 @@ func (t *Tasks) PokeForSwitch() {
 // Info is the state of a task, and what its last run found.
 type Info struct {
 	Name, State string
-	Problems    []plan.Problem
+	Problems    []mirror.Problem
 }
 
 // Infos describes the tasks.
@@ -202,20 +203,20 @@ func (t *Tasks) Infos() []Info {
 }
 
 // PushInfos is Infos for a link with the mode PUSH, whose pushes do the work of its syncs. acls and quotas are their problems.
-func (t *Tasks) PushInfos(syncs settings.Push, acls, quotas plan.Problem) []Info {
-	info := func(name string, enabled bool, problem plan.Problem) Info {
+func (t *Tasks) PushInfos(syncs settings.Push, acls, quotas mirror.Problem) []Info {
+	info := func(name string, enabled bool, problem mirror.Problem) Info {
 		switch blocked := t.blocked(); {
 		case !enabled:
 			return Info{name, StateNotConfigured, nil}
 		case blocked != "":
 			return Info{name, blocked, nil}
 		case problem.Code != "":
-			return Info{name, StateInError, []plan.Problem{problem}}
+			return Info{name, StateInError, []mirror.Problem{problem}}
 		}
 		return Info{name, StateActive, nil}
 	}
-	list := []Info{info(TopicConfigsSync, true, plan.Problem{}), info(ConsumerOffsetSync, syncs.Offsets.Wanted(), plan.Problem{}),
-		info(AutoCreateMirror, false, plan.Problem{}), info(ACLSync, syncs.ACLs.Enabled, acls)}
+	list := []Info{info(TopicConfigsSync, true, mirror.Problem{}), info(ConsumerOffsetSync, syncs.Offsets.Wanted(), mirror.Problem{}),
+		info(AutoCreateMirror, false, mirror.Problem{}), info(ACLSync, syncs.ACLs.Enabled, acls)}
 	if syncs.Quotas.Enabled {
 		list = append(list, info(QuotaSync, true, quotas))
 	}
@@ -303,7 +304,7 @@ func (t *Tasks) createFilters() config.Filters {
 }
 
 // aclMatch is acl.filters as they are now.
-func (t *Tasks) aclMatch() func(plan.ACL) bool { return t.link.Settings().ACLs.Match }
+func (t *Tasks) aclMatch() func(aclplan.ACL) bool { return t.link.Settings().ACLs.Match }
 
 // Reconfigured starts the tasks whose configs have changed.
 func (t *Tasks) Reconfigured(before, now settings.Settings) {

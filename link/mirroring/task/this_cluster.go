@@ -5,7 +5,8 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/config"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/outage"
 	"github.com/hawserio/hawser/meta"
@@ -45,7 +46,7 @@ func (l thisCluster) CreateMirror(ctx context.Context, source string) error {
 	return l.topics.CreateMirror(ctx, source)
 }
 
-func (l thisCluster) ACLs() (copied, others []plan.ACL) {
+func (l thisCluster) ACLs() (copied, others []aclplan.ACL) {
 	img := l.broker.Metadata.Image()
 	for _, a := range img.ACLs {
 		one := stored.PlanACL(a)
@@ -65,16 +66,16 @@ func (l thisCluster) mayAdopt(img *meta.Image, a *meta.ACL) bool {
 	return mayTake && img.Links[a.Link] == nil && stored.TargetName(img.Links[l.id]) != ""
 }
 
-func (l thisCluster) ChangeACLs(ctx context.Context, changes []plan.ACLChange) error {
+func (l thisCluster) ChangeACLs(ctx context.Context, changes []aclplan.ACLChange) error {
 	keeps, atOnce := l.keepsRemoved(ctx, changes), stored.BatchMax-1
 	if keeps || len(l.broker.Metadata.Image().RemovedACLs) > 0 {
 		atOnce /= 2 // two operations each
 	}
 	for chunk := range slices.Chunk(changes, atOnce) {
-		var removed []plan.ACL
+		var removed []aclplan.ACL
 		err := l.broker.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
 			removed = nil
-			restoring := keeps && stored.StepOf(img, l.id) == plan.StepPromoting // a failover puts removed ACLs into effect
+			restoring := keeps && stored.StepOf(img, l.id) == pushplan.StepPromoting // a failover puts removed ACLs into effect
 			if img.Links[l.id] == nil || !outage.FollowsSource(img, l.id) || restoring {
 				return nil, nil
 			}

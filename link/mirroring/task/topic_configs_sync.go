@@ -12,8 +12,10 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/agreement"
+	"github.com/hawserio/hawser/link/state/configplan"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/moveplan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -46,7 +48,7 @@ type Configs struct {
 
 // TopicResult is the result of a run for one mirror topic.
 type TopicResult struct {
-	Problems   []plan.Problem
+	Problems   []mirror.Problem
 	Changed    bool  // something was changed, or will be when all brokers confirm it
 	Delayed    bool  // a change must wait
 	Partitions int32 // of the source; 0 if unknown
@@ -61,7 +63,7 @@ func (c *Configs) Run(ctx context.Context) Result {
 	byTopic, err := c.Sync(ctx, due)
 	c.turns.note(due, byTopic)
 	if err != nil {
-		return Result{Problems: []plan.Problem{{Code: errcode.Of(err), Text: err.Error()}}, Err: err}
+		return Result{Problems: []mirror.Problem{{Code: errcode.Of(err), Text: err.Error()}}, Err: err}
 	}
 	var res Result
 	for _, t := range byTopic {
@@ -94,7 +96,7 @@ func (c *Configs) sync(ctx context.Context, mirrors []Mirror, last bool) (map[st
 	if err != nil {
 		return nil, err
 	}
-	first := make([]plan.Answer[topicViews], 1)
+	first := make([]agreement.Answer[topicViews], 1)
 	if last {
 		first, err = source.OfEachBroker(ctx, src, insisting(c.read(src, mirrors)))
 	} else {
@@ -108,7 +110,7 @@ func (c *Configs) sync(ctx context.Context, mirrors []Mirror, last bool) (map[st
 	}
 	include := c.Include()
 	results, differing := c.compareAll(mirrors, first, include)
-	var again []plan.Answer[topicViews]
+	var again []agreement.Answer[topicViews]
 	if len(differing) > 0 {
 		if again, err = source.OfEachBroker(ctx, src, c.read(src, differing)); err != nil {
 			return nil, err
@@ -141,14 +143,14 @@ func (c *Configs) sync(ctx context.Context, mirrors []Mirror, last bool) (map[st
 			text = c.dissents.recall(m.ID, text, len(first), time.Now())
 		}
 		if text != "" {
-			results[m.Topic] = TopicResult{Problems: []plan.Problem{{Code: string(mirror.LagNotZero), Text: text}}}
+			results[m.Topic] = TopicResult{Problems: []mirror.Problem{{Code: string(mirror.LagNotZero), Text: text}}}
 		}
 	}
 	return results, nil
 }
 
 // compareAll returns the results by mirror topic, and the topics that differ from any answer.
-func (c *Configs) compareAll(mirrors []Mirror, answers []plan.Answer[topicViews], include []string) (results map[string]TopicResult, differing []Mirror) {
+func (c *Configs) compareAll(mirrors []Mirror, answers []agreement.Answer[topicViews], include []string) (results map[string]TopicResult, differing []Mirror) {
 	results = make(map[string]TopicResult, len(mirrors))
 	for _, m := range mirrors {
 		for _, a := range answers {
@@ -164,7 +166,7 @@ func (c *Configs) compareAll(mirrors []Mirror, answers []plan.Answer[topicViews]
 }
 
 func (c *Configs) copySet(ctx context.Context, mirrors []Mirror, results map[string]TopicResult) error {
-	if c.CopySet == nil || len(plan.Added(c.Include())) == 0 {
+	if c.CopySet == nil || len(configplan.Added(c.Include())) == 0 {
 		return nil
 	}
 	there := map[kafka.TopicID]map[string]string{}
@@ -187,7 +189,7 @@ func (c *Configs) keepShapes(ctx context.Context, mirrors []Mirror, results map[
 			if len(r.there.Set) > 0 {
 				shapes[m.ID].Set = r.there.Set
 			}
-			if inherited := plan.InheritedConfigs(r.there.Values, r.there.Set); hasTarget && len(inherited) > 0 {
+			if inherited := moveplan.InheritedConfigs(r.there.Values, r.there.Set); hasTarget && len(inherited) > 0 {
 				shapes[m.ID].Inherited = inherited
 			}
 		}
@@ -224,14 +226,14 @@ func (c *Configs) compare(m Mirror, view topicView, include []string) (r TopicRe
 		return c.problem(m, "the source topic", t.Err), nil
 	case !m.SourceID.IsZero() && !t.ID.IsZero() && t.ID != m.SourceID:
 		// It is another topic with the same name, so nothing is copied from it.
-		return TopicResult{Problems: []plan.Problem{{Code: string(mirror.SourceTopicIDChanged),
+		return TopicResult{Problems: []mirror.Problem{{Code: string(mirror.SourceTopicIDChanged),
 			Text: fmt.Sprintf("topic %s: the source topic %s was deleted and created again", m.Topic, m.Source)}}}, nil
 	case conf.Err != nil:
 		r = c.problem(m, "configs of the source topic", conf.Err)
 		r.Partitions = t.Partitions
 		return r, nil
 	}
-	set, skipped := plan.Reconfigure(plan.ConfigFacts{Source: conf.Values, Mirror: m.Configs, Include: include, Check: c.Here.CheckConfig})
+	set, skipped := configplan.Reconfigure(configplan.ConfigFacts{Source: conf.Values, Mirror: m.Configs, Include: include, Check: c.Here.CheckConfig})
 	if c.Delay != nil {
 		differences := len(set)
 		c.Delay(m, set)
@@ -239,7 +241,7 @@ func (c *Configs) compare(m Mirror, view topicView, include []string) (r TopicRe
 	}
 	r.Partitions, r.replicas, r.there = t.Partitions, t.Replicas, &conf
 	r.Changed = len(set) > 0 || t.Partitions > m.Partitions || c.addedDiffer(m, conf.Set, include)
-	r.Problems = plan.SkipProblems(m.Topic, skipped)
+	r.Problems = configplan.SkipProblems(m.Topic, skipped)
 	return r, set
 }
 
@@ -248,12 +250,12 @@ func (c *Configs) addedDiffer(m Mirror, there map[string]string, include []strin
 	if c.CopySet == nil || len(there)+len(m.Copied) == 0 {
 		return false
 	}
-	next := plan.FollowAdded(plan.Added(include), there, plan.AddedConfigs{Set: m.Configs, Copied: m.Copied, Overrides: m.Overrides}, c.Here.CheckConfig)
+	next := configplan.FollowAdded(configplan.Added(include), there, configplan.AddedConfigs{Set: m.Configs, Copied: m.Copied, Overrides: m.Overrides}, c.Here.CheckConfig)
 	return !maps.Equal(next.Set, m.Configs)
 }
 
 func (c *Configs) problem(m Mirror, what string, err error) TopicResult {
-	return TopicResult{Problems: []plan.Problem{{Code: errcode.Of(err), Text: fmt.Sprintf("topic %s: %s: %v", m.Topic, what, err)}}}
+	return TopicResult{Problems: []mirror.Problem{{Code: errcode.Of(err), Text: fmt.Sprintf("topic %s: %s: %v", m.Topic, what, err)}}}
 }
 
 // widen adds partitions if the source topics have more.
@@ -263,7 +265,7 @@ func (c *Configs) widen(ctx context.Context, mirrors []Mirror, results map[strin
 		if r.Partitions == 0 {
 			continue
 		}
-		to, problem := plan.Widen(r.Partitions, m.Partitions)
+		to, problem := configplan.Widen(r.Partitions, m.Partitions)
 		if problem.Code != "" {
 			problem.Text = "topic " + m.Topic + ": " + problem.Text
 			r.Problems = append(r.Problems, problem)

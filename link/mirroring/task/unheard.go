@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/hawserio/hawser/link/local/leaders"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
 	"github.com/hawserio/hawser/link/state/stored"
 )
 
@@ -22,10 +22,10 @@ func (t *Tasks) dropUnheard(ctx context.Context, r *round) error {
 		}
 	}
 	positions, err := leaders.Positions(ctx, t.broker, mirrors)
-	gone := map[string][]plan.Commit{}
+	gone := map[string][]offsetplan.Commit{}
 	for _, p := range positions {
 		if _, wasRead := r.bounds[p.TopicPartition]; wasRead && set.Filters.MatchLocal(p.Group) && !t.heard.has(p.Group, r.idOf(p.TopicPartition)) {
-			gone[p.Group] = append(gone[p.Group], plan.Commit{TopicPartition: p.TopicPartition, Offset: p.Offset})
+			gone[p.Group] = append(gone[p.Group], offsetplan.Commit{TopicPartition: p.TopicPartition, Offset: p.Offset})
 		}
 	}
 	if err != nil || len(gone) == 0 {

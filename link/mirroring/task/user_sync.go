@@ -9,7 +9,8 @@ import (
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/agreement"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/outage"
 	"github.com/hawserio/hawser/meta"
@@ -43,30 +44,32 @@ func (t *Tasks) syncUsers(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if slices.ContainsFunc(here, func(c plan.ImportedCredential) bool { return c.Followed && !c.Disabled && len(there[c.User]) == 0 }) {
+	if slices.ContainsFunc(here, func(c aclplan.ImportedCredential) bool { return c.Followed && !c.Disabled && len(there[c.User]) == 0 }) {
 		moved, err := t.Moved(ctx)
 		if err != nil {
 			return err
 		}
-		here = slices.DeleteFunc(here, func(c plan.ImportedCredential) bool { return moved.User(c.User) && len(there[c.User]) == 0 })
+		here = slices.DeleteFunc(here, func(c aclplan.ImportedCredential) bool { return moved.User(c.User) && len(there[c.User]) == 0 })
 	}
-	follow, disable := plan.FollowUsers(here, there)
+	follow, disable := aclplan.FollowUsers(here, there)
 	if err := t.setUsers(ctx, img, follow, false); err != nil || len(disable) == 0 {
 		return err
 	}
 	all, err := source.OfEachBroker(ctx, src, src.ScramUsers)
-	if err != nil || slices.ContainsFunc(all, func(a plan.Answer[map[string][]string]) bool { return !maps.EqualFunc(there, a.Value, slices.Equal) }) {
+	if err != nil || slices.ContainsFunc(all, func(a agreement.Answer[map[string][]string]) bool {
+		return !maps.EqualFunc(there, a.Value, slices.Equal)
+	}) {
 		return err
 	}
 	return t.setUsers(ctx, img, disable, true)
 }
 
-func (t *Tasks) importedCredentials(img *meta.Image) (list []plan.ImportedCredential) {
+func (t *Tasks) importedCredentials(img *meta.Image) (list []aclplan.ImportedCredential) {
 	for key, s := range img.Scrams {
 		if s.ImportedMs == 0 || s.Origin == api.OriginJAAS {
 			continue
 		}
-		list = append(list, plan.ImportedCredential{Credential: plan.Credential(key), Disabled: s.Disabled,
+		list = append(list, aclplan.ImportedCredential{Credential: aclplan.Credential(key), Disabled: s.Disabled,
 			AnyMechanism: s.Origin != api.OriginKRaft && s.Origin != api.OriginZooKeeper,
 			Followed:     s.Link == t.id, Foreign: s.Link != t.id && img.Links[s.Link] != nil})
 	}
@@ -74,7 +77,7 @@ func (t *Tasks) importedCredentials(img *meta.Image) (list []plan.ImportedCreden
 }
 
 // setUsers leaves out the credentials that have changed since the image compared.
-func (t *Tasks) setUsers(ctx context.Context, compared *meta.Image, list []plan.Credential, disabled bool) error {
+func (t *Tasks) setUsers(ctx context.Context, compared *meta.Image, list []aclplan.Credential, disabled bool) error {
 	for some := range slices.Chunk(list, stored.BatchMax-1) {
 		var users []string
 		err := t.broker.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/settings"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/configplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -34,7 +34,7 @@ func (w *waitingConfigs) delay(m Mirror, present func(string) string, set map[st
 	defer w.mu.Unlock()
 	var list []WaitingConfig
 	for _, name := range slices.Sorted(maps.Keys(set)) {
-		if window == 0 && !held(name) || !plan.DeletesMore(name, present(name), set[name]) {
+		if window == 0 && !held(name) || !configplan.DeletesMore(name, present(name), set[name]) {
 			continue
 		}
 		one := WaitingConfig{name, set[name], now}

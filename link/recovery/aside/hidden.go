@@ -9,8 +9,8 @@ import (
 
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/state/configplan"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -37,7 +37,7 @@ func HiddenOf(ctx context.Context, b *local.Broker, m stored.Mirror) (h Hidden, 
 	}
 	h.Configs = stored.ConfigsOf(m).Recovered().Set
 	maps.DeleteFunc(h.Configs, func(name, value string) bool { return m.Topic.Configs[name] == value })
-	h.Compacts = m.Rec.Spared != nil && m.Rec.Spared.CompactedMs != 0 && plan.Compacts(cmp.Or(h.Configs["cleanup.policy"], m.Topic.Configs["cleanup.policy"]))
+	h.Compacts = m.Rec.Spared != nil && m.Rec.Spared.CompactedMs != 0 && configplan.Compacts(cmp.Or(h.Configs["cleanup.policy"], m.Topic.Configs["cleanup.policy"]))
 	return h, err
 }
 

@@ -12,9 +12,9 @@ import (
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/local/quarantine"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/loss"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -247,9 +247,9 @@ func Opening(b *local.Broker) func(*meta.Mirror) {
 }
 
 // PutACLs puts ACLs into effect again that a link had copied, in their order.
-func PutACLs(ctx context.Context, b *local.Broker, link kafka.TopicID, list []plan.ACL) error {
+func PutACLs(ctx context.Context, b *local.Broker, link kafka.TopicID, list []aclplan.ACL) error {
 	for some := range slices.Chunk(list, stored.BatchMax) {
-		var restored []plan.ACL
+		var restored []aclplan.ACL
 		err := b.Metadata.Update(ctx, func(img *meta.Image) (changes []meta.Change, _ error) {
 			restored = nil
 			for _, one := range some {

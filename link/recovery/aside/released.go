@@ -8,7 +8,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -33,7 +33,7 @@ func MoveDeleted(ctx context.Context, b *local.Broker, link kafka.TopicID, topic
 				SourceTopic: rec.SourceTopic, SourceTopicID: rec.SourceTopicID, StartSpec: rec.StartSpec, AppearedMs: rec.AppearedMs, Shape: rec.Shape}, t))
 		}
 	}
-	return moveStopped(ctx, b, mirrors, false, func(img *meta.Image) bool { return stored.StepOf(img, link) == plan.StepOpening })
+	return moveStopped(ctx, b, mirrors, false, func(img *meta.Image) bool { return stored.StepOf(img, link) == pushplan.StepOpening })
 }
 
 // moveStopped moves topics that accept writes, as mirror topics with these records.

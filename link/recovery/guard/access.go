@@ -9,8 +9,8 @@ import (
 
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/loss"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -20,10 +20,10 @@ const unsureMax = time.Minute
 
 // accessState is what a guard remembers of ACL sync and quota sync.
 type accessState struct {
-	unsure    span       // of the calls of MayRemove that had to wait for the fetchers
-	following bool       // the operator has accepted the source as it is
-	held      []plan.ACL // that the source lacks, and that are still in effect here
-	heldMs    int64      // when ACL sync has last told that, in Unix ms
+	unsure    span          // of the calls of MayRemove that had to wait for the fetchers
+	following bool          // the operator has accepted the source as it is
+	held      []aclplan.ACL // that the source lacks, and that are still in effect here
+	heldMs    int64         // when ACL sync has last told that, in Unix ms
 }
 
 // Orphans names the mirror topics whose source is gone. A link that does not protect its source leaves them under their names.
@@ -35,7 +35,7 @@ func (g *Guard) Orphans() (topics []string) {
 }
 
 // MayRemove reports whether what the source lacks was removed there, and not lost (rule L3). lacking has its ACLs. Afterwards, Orphans is up to date.
-func (g *Guard) MayRemove(ctx context.Context, lacking []plan.ACL) (bool, error) {
+func (g *Guard) MayRemove(ctx context.Context, lacking []aclplan.ACL) (bool, error) {
 	protects := g.protecting(g.Broker.Metadata.Image()) != nil
 	sure := !protects || g.compared(ctx) // first, because a fetcher stores a loss before it goes on
 	if err := g.Look(ctx); err != nil {
@@ -78,7 +78,7 @@ func (g *Guard) compared(ctx context.Context) bool {
 }
 
 // NoteHeld tells which ACLs the last run of ACL sync has not removed, because MayRemove was false.
-func (g *Guard) NoteHeld(list []plan.ACL) {
+func (g *Guard) NoteHeld(list []aclplan.ACL) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.access.held = list
@@ -96,7 +96,7 @@ func (g *Guard) lacksACLs(img *meta.Image, mass *meta.MassDeletion) bool {
 func (g *Guard) accessFindings(img *meta.Image, hold settings.Hold) []loss.Finding {
 	lost := loss.Finding{Kind: loss.ACLsRemoved, Severe: true, ACLs: stored.RemovedACLs(img, g.ID, 0)}
 	removed, waiting := loss.Finding{Kind: loss.ACLsRemoved}, loss.Finding{Kind: loss.SyncWaits}
-	isLost := plan.ACLSet(lost.ACLs, true)
+	isLost := aclplan.ACLSet(lost.ACLs, true)
 	for _, r := range img.RemovedACLs {
 		if a := stored.PlanACL(&r.ACL); r.ACL.Link == g.ID && !isLost[a] {
 			removed.ACLs = append(removed.ACLs, a)
@@ -105,7 +105,7 @@ func (g *Guard) accessFindings(img *meta.Image, hold settings.Hold) []loss.Findi
 			}
 		}
 	}
-	slices.SortFunc(removed.ACLs, func(a, b plan.ACL) int { return cmp.Compare(a.String(), b.String()) })
+	slices.SortFunc(removed.ACLs, func(a, b aclplan.ACL) int { return cmp.Compare(a.String(), b.String()) })
 	if stored.HasLoss(img, g.ID) {
 		g.mu.Lock()
 		waiting.ACLs = g.access.held

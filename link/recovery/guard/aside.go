@@ -14,7 +14,7 @@ import (
 	"github.com/hawserio/hawser/link/recovery/rescue"
 	"github.com/hawserio/hawser/link/state/loss"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
@@ -30,7 +30,7 @@ type gone struct {
 func (g *Guard) setAside(ctx context.Context, list []gone) error {
 	img := g.Broker.Metadata.Image()
 	link := g.protecting(img)
-	if stored.StepOf(img, g.ID) == plan.StepFencing { // the plan of the failover has said what becomes of the others
+	if stored.StepOf(img, g.ID) == pushplan.StepFencing { // the plan of the failover has said what becomes of the others
 		list = slices.DeleteFunc(slices.Clone(list), func(one gone) bool { return one.cause == meta.CauseLostEnd })
 	}
 	if link == nil || g.opening(img) || len(list) == 0 && link.SetsAside {

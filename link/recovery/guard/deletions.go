@@ -16,8 +16,8 @@ import (
 	"github.com/hawserio/hawser/link/recovery/aside"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/loss"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -32,7 +32,7 @@ const (
 func (g *Guard) Holds(topic kafka.TopicID, name, value string) bool {
 	img := g.Broker.Metadata.Image()
 	rec := img.Mirrors[topic]
-	if !loss.Judged(name) || rec == nil || g.protecting(img) == nil || plan.ServiceTopic(rec.SourceTopic) {
+	if !loss.Judged(name) || rec == nil || g.protecting(img) == nil || topicplan.ServiceTopic(rec.SourceTopic) {
 		return false
 	}
 	g.mu.Lock()

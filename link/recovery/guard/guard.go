@@ -19,8 +19,9 @@ import (
 	"github.com/hawserio/hawser/link/remote/fetcher"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -101,7 +102,7 @@ func (g *Guard) protecting(img *meta.Image) *meta.Link {
 
 // mirrors returns the topics of applications that are a standby now.
 func (g *Guard) mirrors(img *meta.Image) []stored.Mirror {
-	return slices.DeleteFunc(stored.Mirrors(img, g.ID), func(m stored.Mirror) bool { return !m.State.Steady() || plan.ServiceTopic(m.Rec.SourceTopic) })
+	return slices.DeleteFunc(stored.Mirrors(img, g.ID), func(m stored.Mirror) bool { return !m.State.Steady() || topicplan.ServiceTopic(m.Rec.SourceTopic) })
 }
 
 // switching reports whether the link is between the beginning of a failover and the end of its failback.
@@ -109,7 +110,7 @@ func (g *Guard) switching(img *meta.Image) bool { return stored.StepOf(img, g.ID
 
 // opening is switching without the drain of a planned failover. The source is still live then, so a topic that it deletes must not return.
 func (g *Guard) opening(img *meta.Image) bool {
-	return g.switching(img) && stored.StepOf(img, g.ID) != plan.StepFencing
+	return g.switching(img) && stored.StepOf(img, g.ID) != pushplan.StepFencing
 }
 
 func (g *Guard) updateLink(ctx context.Context, change func(*meta.Link)) error {
@@ -188,7 +189,7 @@ func (g *Guard) Round(ctx context.Context) error {
 	if log := link.OffsetsLog; log != nil && log.LostMs != 0 && g.hasFailedOver(g.Broker.Metadata.Image(), log.LostMs) {
 		err = errors.Join(err, g.endLostOffsets(ctx))
 	}
-	if stored.StepOf(g.Broker.Metadata.Image(), g.ID) == plan.StepHere { // a crash may have interrupted a repair
+	if stored.StepOf(g.Broker.Metadata.Image(), g.ID) == pushplan.StepHere { // a crash may have interrupted a repair
 		err = errors.Join(err, aside.Finish(ctx, g.Broker, g.ID, aside.Opening(g.Broker)))
 	}
 	return errors.Join(err, g.releaseConfigs(ctx), g.keepBudget(ctx, hold), g.expire(ctx, hold))

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/state/fetchplan"
 	"github.com/hawserio/hawser/link/state/loss"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/partition"
 )
@@ -21,8 +21,8 @@ var divergedQuery = leaders.Query[*Guard, leaders.None, bool]{Name: "guard.diver
 		list := make([]bool, len(led))
 		return list, g.each(led, func(i int, m stored.Mirror, _ *partition.Partition) error {
 			status := g.Link.Status(m, led[i].ID.Partition)
-			missing := status.Fault == plan.TopicMissing && g.Broker.Now().Sub(status.Since) >= missingMax
-			list[i] = missing || slices.Contains([]plan.Fault{plan.TopicIDChanged, plan.Truncated, plan.EpochWentBack}, status.Fault)
+			missing := status.Fault == fetchplan.TopicMissing && g.Broker.Now().Sub(status.Since) >= missingMax
+			list[i] = missing || slices.Contains([]fetchplan.Fault{fetchplan.TopicIDChanged, fetchplan.Truncated, fetchplan.EpochWentBack}, status.Fault)
 			return nil
 		})
 	}}

@@ -13,8 +13,8 @@ import (
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/state/fetchplan"
 	"github.com/hawserio/hawser/link/state/loss"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
@@ -107,7 +107,7 @@ var comparedQuery = leaders.Query[*Guard, leaders.None, bool]{Name: "guard.compa
 		list := make([]bool, len(led))
 		return list, g.each(led, func(i int, m stored.Mirror, _ *partition.Partition) error {
 			status := g.Link.Status(m, led[i].ID.Partition)
-			list[i] = status.Compared && !status.Silent || status.Fault == plan.SourceDenied
+			list[i] = status.Compared && !status.Silent || status.Fault == fetchplan.SourceDenied
 			return nil
 		})
 	}}

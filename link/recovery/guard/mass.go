@@ -10,8 +10,8 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/recovery/aside"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/loss"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -60,17 +60,17 @@ func emptiedMs(s *meta.Spared) int64 {
 }
 
 // massOfACLs reports whether the removal of some ACLs would complete a mass deletion, and when that began.
-func (g *Guard) massOfACLs(img *meta.Image, lacking []plan.ACL) (sinceMs int64, is bool) {
+func (g *Guard) massOfACLs(img *meta.Image, lacking []aclplan.ACL) (sinceMs int64, is bool) {
 	now := g.Broker.Now()
 	sinceMs = now.UnixMilli()
-	gone, going := slices.Clone(lacking), plan.ACLSet(lacking, true)
+	gone, going := slices.Clone(lacking), aclplan.ACLSet(lacking, true)
 	for key, r := range img.RemovedACLs {
 		if r.ACL.Link == g.ID && img.ACLs[key] == nil && now.Sub(time.UnixMilli(r.AtMs)) <= loss.Together {
 			gone = append(gone, stored.PlanACL(&r.ACL))
 			sinceMs = min(sinceMs, r.AtMs)
 		}
 	}
-	var left []plan.ACL
+	var left []aclplan.ACL
 	for _, a := range img.ACLs {
 		if a.Link == g.ID && !going[stored.PlanACL(a)] {
 			left = append(left, stored.PlanACL(a))
@@ -80,7 +80,7 @@ func (g *Guard) massOfACLs(img *meta.Image, lacking []plan.ACL) (sinceMs int64, 
 }
 
 // noteRevoked stores the lacking ALLOWs that the source was seen to have 10 minutes after its last loss, unless they are most of those.
-func (g *Guard) noteRevoked(ctx context.Context, img *meta.Image, lacking []plan.ACL) error {
+func (g *Guard) noteRevoked(ctx context.Context, img *meta.Image, lacking []aclplan.ACL) error {
 	mass := stored.MassDeletion(img, g.ID)
 	if mass == nil {
 		return nil
@@ -113,10 +113,10 @@ func (g *Guard) noteRevoked(ctx context.Context, img *meta.Image, lacking []plan
 	})
 }
 
-// without is plan.WithoutACLs for two long lists.
-func without(list, some []plan.ACL) []plan.ACL {
-	set := plan.ACLSet(some, true)
-	return slices.DeleteFunc(slices.Clone(list), func(a plan.ACL) bool { return set[a] })
+// without is aclplan.WithoutACLs for two long lists.
+func without(list, some []aclplan.ACL) []aclplan.ACL {
+	set := aclplan.ACLSet(some, true)
+	return slices.DeleteFunc(slices.Clone(list), func(a aclplan.ACL) bool { return set[a] })
 }
 
 func (g *Guard) storeMass(ctx context.Context, sinceMs int64) error {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/fetchplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
@@ -24,7 +24,7 @@ var provenEndQuery = leaders.Query[*Guard, leaders.None, kafka.Offset]{Name: "gu
 	Here: func(_ context.Context, g *Guard, led []leaders.Led, _ leaders.None) ([]kafka.Offset, error) {
 		list := slices.Repeat([]kafka.Offset{kafka.NoOffset}, len(led))
 		return list, g.each(led, func(i int, m stored.Mirror, p *partition.Partition) error {
-			if status := g.Link.Status(m, led[i].ID.Partition); status.Compared && !status.Silent && status.Fault == plan.NoFault {
+			if status := g.Link.Status(m, led[i].ID.Partition); status.Compared && !status.Silent && status.Fault == fetchplan.NoFault {
 				list[i] = p.Offsets().LogEnd
 			}
 			return nil
@@ -76,7 +76,7 @@ func (g *Guard) examineOffsets(ctx context.Context, diverged bool) error {
 	}
 	emptied := slices.ContainsFunc(log.Cuts, func(c meta.Cut) bool { return c.Last == kafka.NoEpoch && now.Sub(time.UnixMilli(c.AtMs)) < newsMax })
 	repairable := stored.HasLoss(img, g.ID) || g.moving(img) // the repair of a topic brings its offsets back
-	hidden := !emptied && diverged && g.Link.Status(log.Copy, 0).Fault == plan.TopicMissing
+	hidden := !emptied && diverged && g.Link.Status(log.Copy, 0).Fault == fetchplan.TopicMissing
 	logIsGone := (emptied || diverged) && !hidden
 	switch {
 	case damaged && len(lacking) > 0, logIsGone && !repairable && g.Link.Settings().Offsets.Wanted():

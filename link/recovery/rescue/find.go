@@ -6,7 +6,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/fetchplan"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
 )
@@ -57,5 +57,5 @@ func sameFrom(log *partition.Partition, theirs source.Partition, offset kafka.Of
 		return false, nil
 	}
 	own, err := log.HeaderAt(max(offset, other.BaseOffset()))
-	return own != nil && plan.Compare(own, other) != plan.OtherBatch, err
+	return own != nil && fetchplan.Compare(own, other) != fetchplan.OtherBatch, err
 }

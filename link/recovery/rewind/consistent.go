@@ -16,7 +16,7 @@ import (
 	"github.com/hawserio/hawser/link/recovery/cut"
 	"github.com/hawserio/hawser/link/recovery/window"
 	"github.com/hawserio/hawser/link/remote/settings"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
 	"github.com/hawserio/hawser/link/state/position"
 	"github.com/hawserio/hawser/link/state/stored"
 )
@@ -314,7 +314,7 @@ func (c *consistent) setGroups(ctx context.Context, decided cut.Cut) {
 		part := decided.Parts[kafka.TopicPartition{Topic: kafka.ConsumerOffsetsTopic, Partition: p}]
 		for _, l := range one.staying(part) {
 			log, commit := logs[kafka.TopicPartition{Topic: l.Topic, Partition: l.Partition}], l.position()
-			l.Group = plan.GroupName(set.GroupPrefix, l.Group)
+			l.Group = offsetplan.GroupName(set.GroupPrefix, l.Group)
 			commit.Synced = log.Settled(synced[l.Topic][key{l.Group, l.Partition}], atMs)
 			l.Offset = log.Locate(commit).Sure
 			if syncs(l.Commit) {

@@ -19,7 +19,7 @@ import (
 	"github.com/hawserio/hawser/link/local/quarantine"
 	"github.com/hawserio/hawser/link/recovery/window"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -154,7 +154,7 @@ func (r *Rewinder) Finish(ctx context.Context, stopping []stored.Mirror) (ready 
 			r.Broker.Logger.Error("mirror is not stopped yet", "topics", len(byCommand[since]), "error", err)
 		}
 		for _, m := range byCommand[since] {
-			r.Note(m.Topic.ID, []plan.Problem{{Code: string(code), Text: err.Error()}})
+			r.Note(m.Topic.ID, []mirror.Problem{{Code: string(code), Text: err.Error()}})
 		}
 	}
 	return ready
@@ -180,7 +180,7 @@ func (r *Rewinder) finish(ctx context.Context, mirrors []stored.Mirror) (done []
 	}
 	if p.setsGroups() && !plant.On("rewind-keeps-offsets") {
 		var positions []group.Position
-		shares := map[string][]plan.Share{}
+		shares := map[string][]offsetplan.Share{}
 		for _, m := range mirrors {
 			window.AddShares(shares, m.Topic.Name, p.Topics[m.Topic.ID].Shares)
 			positions = append(positions, Positions(m.Topic.Name, p.Topics[m.Topic.ID].Groups)...)

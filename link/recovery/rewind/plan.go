@@ -17,7 +17,7 @@ import (
 	"github.com/hawserio/hawser/link/recovery/cut"
 	"github.com/hawserio/hawser/link/recovery/window"
 	"github.com/hawserio/hawser/link/remote/settings"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -95,7 +95,7 @@ type Rewinder struct {
 	// Offsets returns which groups the link syncs.
 	Offsets func() settings.Offsets
 	// Note replaces the problems that are shown for a topic.
-	Note func(topic kafka.TopicID, problems []plan.Problem)
+	Note func(topic kafka.TopicID, problems []mirror.Problem)
 	// Wake makes the link call Finish again soon.
 	Wake func()
 }

@@ -20,7 +20,6 @@ import (
 	"github.com/hawserio/hawser/link/recovery/window"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/failover"
 	"github.com/hawserio/hawser/meta"
@@ -196,7 +195,7 @@ func (w *world) CommitSynced(context.Context, string, []group.Synced, func(kafka
 func (w *world) Renew(string, []group.Synced)                             {}
 func (w *world) Undecided(string) []string                                { return nil }
 func (w *world) Committed(string) map[string][]group.Synced               { return nil }
-func (w *world) Note(kafka.TopicID, []plan.Problem)                       {}
+func (w *world) Note(kafka.TopicID, []mirror.Problem)                     {}
 func (w *world) WarnOfDeletions(context.Context, []stored.Mirror) error   { return nil }
 func (w *world) Report([]stored.Mirror, map[kafka.TopicID]*meta.LastStop) {}
 func (w *world) Halt(context.Context, []stored.Mirror) (map[kafka.TopicID]*meta.LastStop, error) {

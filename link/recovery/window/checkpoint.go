@@ -11,7 +11,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/share/ranges"
@@ -70,9 +70,9 @@ func CompareShares(a, b Share) int {
 }
 
 // AddShares adds the states on a topic to those of each group.
-func AddShares(byGroup map[string][]plan.Share, topic string, list []Share) {
+func AddShares(byGroup map[string][]offsetplan.Share, topic string, list []Share) {
 	for _, s := range list {
-		byGroup[s.Group] = append(byGroup[s.Group], plan.Share{TopicPartition: kafka.TopicPartition{Topic: topic, Partition: s.Partition}, Snapshot: s.State})
+		byGroup[s.Group] = append(byGroup[s.Group], offsetplan.Share{TopicPartition: kafka.TopicPartition{Topic: topic, Partition: s.Partition}, Snapshot: s.State})
 	}
 }
 

@@ -6,8 +6,8 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
 )
@@ -19,7 +19,7 @@ func Guarded(img *meta.Image, id kafka.TopicID) bool {
 		return false
 	}
 	state := stored.NewMirror(rec, topic).State
-	ofApplication := !kafka.IsInternal(topic.Name) && !plan.ServiceTopic(rec.SourceTopic)
+	ofApplication := !kafka.IsInternal(topic.Name) && !topicplan.ServiceTopic(rec.SourceTopic)
 	return ofApplication && state.Live() && state != mirror.PendingRestore
 }
 

@@ -10,8 +10,8 @@ import (
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/state/configplan"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -45,12 +45,12 @@ func heldConfigs(img *meta.Image, rec *meta.Mirror) map[string]string {
 // the source removes records.
 func holdsCleaner(img *meta.Image, rec *meta.Mirror) bool {
 	held := heldConfigs(img, rec)
-	return compactsMore(held) || len(held) > 0 && !plan.FollowsLogStart(settings.SyncedConfigs(img.Links[rec.Link]))
+	return compactsMore(held) || len(held) > 0 && !configplan.FollowsLogStart(settings.SyncedConfigs(img.Links[rec.Link]))
 }
 
 func compactsMore(held map[string]string) bool {
 	for name, old := range held {
-		if name == "cleanup.policy" && !plan.Compacts(old) || name == "delete.retention.ms" || name == "min.compaction.lag.ms" {
+		if name == "cleanup.policy" && !configplan.Compacts(old) || name == "delete.retention.ms" || name == "min.compaction.lag.ms" {
 			return true
 		}
 	}

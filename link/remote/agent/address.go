@@ -14,7 +14,7 @@ import (
 	"github.com/hawserio/hawser/internal/wakeup"
 	"github.com/hawserio/hawser/link/remote/protocol"
 	"github.com/hawserio/hawser/link/remote/settings"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/apps"
 	"github.com/hawserio/hawser/link/switchover/clients"
 )
 
@@ -71,7 +71,7 @@ func (a *agent) newAddress() (*address, error) {
 
 func (d *address) run(ctx context.Context) {
 	defer d.port.Close()
-	var state plan.AgentAddress
+	var state apps.AgentAddress
 	var said string
 	for last := time.Now(); ; {
 		d.mu.Lock()
@@ -88,9 +88,9 @@ func (d *address) run(ctx context.Context) {
 		look.Vouched = now.Before(d.Bootstrap.LiveUntil)
 		last = now
 		state = state.After(look)
-		bound, side := "", plan.NoSide
+		bound, side := "", apps.NoSide
 		if state.Open {
-			bound, side = d.Bootstrap.Listener, plan.SideSource
+			bound, side = d.Bootstrap.Listener, apps.SideSource
 		}
 		unbound := d.port.Set(ctx, bound, side, d.pass)
 		close(done)
@@ -106,7 +106,7 @@ func (d *address) run(ctx context.Context) {
 }
 
 // tell logs the state if that has changed, and returns its text.
-func (d *address) tell(said string, state plan.AgentAddress, silence, unbound error) string {
+func (d *address) tell(said string, state apps.AgentAddress, silence, unbound error) string {
 	var text string
 	switch {
 	case unbound != nil:
@@ -132,7 +132,7 @@ func (d *address) tell(said string, state plan.AgentAddress, silence, unbound er
 }
 
 // look asks hawser, and then the source. It also returns why hawser has not answered.
-func (d *address) look(ctx context.Context) (look plan.AgentLook, silence error) {
+func (d *address) look(ctx context.Context) (look apps.AgentLook, silence error) {
 	if d.sourceID == "" {
 		if err := d.probeSource(ctx); err != nil {
 			return look, fmt.Errorf("reach the source: %w", err)
@@ -153,13 +153,13 @@ func (d *address) probeSource(ctx context.Context) error {
 	return err
 }
 
-func (d *address) askSide(ctx context.Context) (plan.Side, error) {
+func (d *address) askSide(ctx context.Context) (apps.Side, error) {
 	ctx, cancel := context.WithTimeout(ctx, lookMax)
 	defer cancel()
 	if d.hawserID == "" { // this also finds the brokers that are left
 		found, err := d.there.Probe(ctx)
 		if err != nil {
-			return plan.NoSide, err
+			return apps.NoSide, err
 		}
 		d.hawserID = found.ClusterID
 	}
@@ -168,12 +168,12 @@ func (d *address) askSide(ctx context.Context) (plan.Side, error) {
 		Callee: d.hawserID})
 	if err != nil {
 		d.hawserID = ""
-		return plan.NoSide, err
+		return apps.NoSide, err
 	}
-	if plan.Side(body) == plan.SideSource {
-		return plan.SideSource, nil
+	if apps.Side(body) == apps.SideSource {
+		return apps.SideSource, nil
 	}
-	return plan.SideHere, nil
+	return apps.SideHere, nil
 }
 
 // pass connects a client after a new look. When the network of a site returns, a client can be faster than the next regular one.
@@ -187,7 +187,7 @@ func (d *address) pass(_ context.Context, conn net.Conn) {
 	case <-period.Done():
 	case <-looked:
 	}
-	if side == plan.SideSource && period.Err() == nil {
+	if side == apps.SideSource && period.Err() == nil {
 		d.port.Connect(period, conn, d.servers)
 	}
 }

@@ -7,7 +7,6 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 )
 
 type coded struct {
@@ -44,16 +43,16 @@ var restarting = []kafka.ErrorCode{kafka.BrokerNotAvailable, kafka.ReplicaNotAva
 	kafka.OffsetNotAvailable, kafka.NotController}
 
 // Problem returns an error of a push as a status shows it.
-func Problem(err error) plan.Problem {
+func Problem(err error) mirror.Problem {
 	code := Of(err)
 	if code == string(mirror.InternalError) && slices.Contains(restarting, kafka.CodeOf(err)) {
 		code = string(mirror.SourceUnreachable)
 	}
-	return plan.Problem{Code: code, Text: err.Error()}
+	return mirror.Problem{Code: code, Text: err.Error()}
 }
 
 // OnTarget returns a Problem as a move shows it. Its pushes write to the target, while a failback writes to the source.
-func OnTarget(problem plan.Problem) plan.Problem {
+func OnTarget(problem mirror.Problem) mirror.Problem {
 	if problem.Code == string(mirror.SourceUnreachable) {
 		problem.Code = string(mirror.TargetUnreachable)
 	}

@@ -6,11 +6,11 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/fetchplan"
 	"github.com/hawserio/hawser/partition"
 )
 
-func (q *part) needsRepair(why plan.Doubt) verdict {
+func (q *part) needsRepair(why fetchplan.Doubt) verdict {
 	q.doubt = why
 	return repair
 }
@@ -23,12 +23,12 @@ func (q *part) checkAlignment(f *Fetched) verdict {
 	}
 	if len(f.Batches) < batch.HeaderSize {
 		if f.HighWatermark >= 0 && f.HighWatermark < last.NextOffset() {
-			return q.needsRepair(plan.DoubtHistories)
+			return q.needsRepair(fetchplan.DoubtHistories)
 		}
 		return keepFetching // the response had no room for it
 	}
-	switch plan.Compare(last, f.Batches) {
-	case plan.SameBatch:
+	switch fetchplan.Compare(last, f.Batches) {
+	case fetchplan.SameBatch:
 		q.unproven.Store(false)
 		q.aligned = false
 		if !q.isBehind() {
@@ -38,21 +38,21 @@ func (q *part) checkAlignment(f *Fetched) verdict {
 			q.noteSuccess()
 		}
 		return keepFetching
-	case plan.CompactedBatch:
-		return q.needsRepair(plan.DoubtRewritten)
+	case fetchplan.CompactedBatch:
+		return q.needsRepair(fetchplan.DoubtRewritten)
 	default:
-		return q.needsRepair(plan.DoubtContent)
+		return q.needsRepair(fetchplan.DoubtContent)
 	}
 }
 
 // compareAt compares the batches of the mirror and the source at an offset.
-func (q *part) compareAt(leader Leader, at kafka.Offset) (plan.Likeness, error) {
+func (q *part) compareAt(leader Leader, at kafka.Offset) (fetchplan.Likeness, error) {
 	own, err := q.Target.HeaderAt(at)
 	if err != nil || own == nil {
 		return 0, errors.Join(err, partition.ErrStale)
 	}
 	if own.BaseOffset() > at {
-		return plan.CompactedBatch, nil
+		return fetchplan.CompactedBatch, nil
 	}
 	f, err := q.fetchOne(leader, at)
 	if err != nil {
@@ -61,7 +61,7 @@ func (q *part) compareAt(leader Leader, at kafka.Offset) (plan.Likeness, error) 
 	if len(f.Batches) < batch.HeaderSize {
 		return 0, fmt.Errorf("the source has sent no batch for offset %d", at) // the high watermark of a new leader can be behind
 	}
-	return plan.Compare(own, f.Batches), nil
+	return fetchplan.Compare(own, f.Batches), nil
 }
 
 // fetchOne returns the batch of the source at an offset, if there is one. It uses its own connection, because no loop has the partition during
@@ -86,12 +86,12 @@ func (q *part) fetchOne(leader Leader, at kafka.Offset) (*Fetched, error) {
 
 // comparison is what a partition remembers between comparisons of its history with that of the source.
 type comparison struct {
-	serial   int64      // number of the connection on which the last batch was compared
-	doubt    plan.Doubt // why it needs a repair
-	aligned  bool       // a repair has compared the histories, so the next new connection need not
-	noEpoch  bool       // the source does not know the epoch of the last batch, so do not send it
-	reread   bool       // do not send it after an append either, until the histories are compared again
-	short    int        // how often in a row the log of the source was shorter than the mirror in the same epoch
+	serial   int64           // number of the connection on which the last batch was compared
+	doubt    fetchplan.Doubt // why it needs a repair
+	aligned  bool            // a repair has compared the histories, so the next new connection need not
+	noEpoch  bool            // the source does not know the epoch of the last batch, so do not send it
+	reread   bool            // do not send it after an append either, until the histories are compared again
+	short    int             // how often in a row the log of the source was shorter than the mirror in the same epoch
 	cutUnder kafka.LeaderEpoch
 	cutTo    kafka.Offset // where the mirror was last truncated, while the source had the leader epoch cutUnder
 }

@@ -7,7 +7,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/fetchplan"
 )
 
 func TestOnlySessionsThatAreCaughtUpPause(t *testing.T) {
@@ -20,7 +20,7 @@ func TestOnlySessionsThatAreCaughtUpPause(t *testing.T) {
 		answers int // there is room for 4
 		wantMs  int64
 	}{{1, 1, 80}, {1, 2, 80}, {2, 1, 0}, {1, 0, 0}, {1, 3, 0}} {
-		l := &loop{parts: make([]*part, 3000), sessions: plan.Sessions{Partitions: 3000}, haste: plan.Haste(time.Hour)}
+		l := &loop{parts: make([]*part, 3000), sessions: fetchplan.Sessions{Partitions: 3000}, haste: fetchplan.Haste(time.Hour)}
 		x := &exchange{limit: 4 * len(one), answers: slices.Repeat([]Fetched{{Batches: batch.Batches(one), HighWatermark: c.end}}, c.answers)}
 		if got := l.spacing(x); got != time.Duration(c.wantMs)*time.Millisecond {
 			t.Errorf("%+v: a pause of %v", c, got)

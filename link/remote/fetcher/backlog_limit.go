@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/fetchplan"
 	"github.com/hawserio/hawser/partition"
 )
 
@@ -113,7 +113,7 @@ func (p *Pool) watchBacklogs(parts []*part, now time.Time) (waiting map[*part]bo
 		waiting[q] = true
 		s := q.statusNow()
 		growth += max(float64(s.Traffic.BytesPerSecond), float64(s.OffsetRate*s.Backlog.RecordBytes))
-		if s.Fault == plan.NoFault && q.standstill(now) == nil {
+		if s.Fault == fetchplan.NoFault && q.standstill(now) == nil {
 			sending[q.leader.Load().Broker] = true
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/hawserio/hawser/internal/bubble"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/fetcher"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/fetchplan"
 )
 
 // withBacklog mirrors a partition with 4 MB at 50 KB/s, and an empty one of the same broker.
@@ -85,7 +85,7 @@ func copyLargeBatches(t *testing.T, limit func(*fetcher.Config), hangsUp bool) {
 	targets, faults := b.mirror(topicID, zero, one), 0
 	for range 15 {
 		time.Sleep(61 * time.Second)
-		if b.pool.Status(zero).Fault == plan.NoProgress || b.pool.Status(one).Fault == plan.NoProgress {
+		if b.pool.Status(zero).Fault == fetchplan.NoProgress || b.pool.Status(one).Fault == fetchplan.NoProgress {
 			faults++
 		}
 		if hangsUp {

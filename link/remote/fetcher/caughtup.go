@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/fetchplan"
 )
 
 const (
@@ -187,7 +187,7 @@ func (q *part) uncompared(epoch kafka.LeaderEpoch) string {
 	status := q.report.last()
 	fault, err := status.Fault, status.Err
 	switch {
-	case fault != plan.NoFault:
+	case fault != fetchplan.NoFault:
 		return fmt.Sprintf("%s is not mirrored now: %v", q.Mirror, err)
 	case !q.isFetched() || q.leader.Load().Epoch < epoch || q.unproven.Load():
 		return fmt.Sprintf("%s is still being compared with its source", q.Mirror)

@@ -15,7 +15,7 @@ import (
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/remote/fetcher"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/fetchplan"
 	"github.com/hawserio/hawser/partition"
 	"github.com/hawserio/hawser/test/stubtest"
 )
@@ -214,7 +214,7 @@ func TestDistance_DroppedFullSizePacketsAreNamed(t *testing.T) {
 		line.DropFullSize(true)
 		b.stub.Partition(zero).Produce(1, strings.Repeat("x", 100<<10))
 		fault, _ := b.await(fetcher.Failed, 0)
-		if fault.Fault != plan.SourceUnreachable || !strings.Contains(fault.Err.Error(), "MTU") {
+		if fault.Fault != fetchplan.SourceUnreachable || !strings.Contains(fault.Err.Error(), "MTU") {
 			t.Errorf("fault is %v", fault)
 		}
 		if s := pool.Status(zero); s.LagRecords == 0 {

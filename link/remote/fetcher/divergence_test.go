@@ -13,7 +13,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/remote/fetcher"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/fetchplan"
 	"github.com/hawserio/hawser/partition"
 	"github.com/hawserio/hawser/test/stubtest"
 )
@@ -121,7 +121,7 @@ func TestRecreatedTopicIsNotAppended(t *testing.T) {
 		b.stub.Create("t", kafka.TopicID{2}, 1)
 		b.stub.Partition(zero).Produce(300, "new")
 		fault, _ := b.await(fetcher.Failed, 0)
-		if fault.Fault != plan.TopicIDChanged {
+		if fault.Fault != fetchplan.TopicIDChanged {
 			t.Errorf("fault is %v", fault)
 		}
 		if o := target.Offsets(); o.LogEnd != 100 {
@@ -143,10 +143,10 @@ func TestRecreatedTopicWithoutIDIsNotAppended(t *testing.T) {
 		b.stub.Partition(zero).Produce(100, "new")
 		b.stub.Partition(zero).Produce(400, "new")
 		fault, _ := b.await(fetcher.Failed, 0)
-		for i := 1; fault.Fault == plan.SourceUnreachable; {
+		for i := 1; fault.Fault == fetchplan.SourceUnreachable; {
 			fault, i = b.await(fetcher.Failed, i)
 		}
-		if fault.Fault != plan.TopicIDChanged {
+		if fault.Fault != fetchplan.TopicIDChanged {
 			t.Errorf("fault is %v", fault)
 		}
 		if o := target.Offsets(); o.LogEnd != 100 {
@@ -158,7 +158,7 @@ func TestRecreatedTopicWithoutIDIsNotAppended(t *testing.T) {
 // By its epochs, a new topic whose leader has changed looks like the old one after an unclean election (rule E6).
 func TestRecreatedTopicWithoutIDTruncatesNothing(t *testing.T) {
 	// The keys are the number of records that the new topic has in its first epoch.
-	for early, fault := range map[int]plan.Fault{0: plan.Truncated, 50: plan.TopicIDChanged, 70: plan.TopicIDChanged} {
+	for early, fault := range map[int]fetchplan.Fault{0: fetchplan.Truncated, 50: fetchplan.TopicIDChanged, 70: fetchplan.TopicIDChanged} {
 		t.Run(fmt.Sprint(early), func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
 				b := newBench(t, 1, nil)
@@ -199,7 +199,7 @@ func TestShorterSourceInTheSameEpochIsAFault(t *testing.T) {
 		b.reach(target, 100)
 		b.stub.Partition(zero).Cut(90)
 		fault, _ := b.await(fetcher.Failed, 0)
-		if fault.Fault != plan.Truncated {
+		if fault.Fault != fetchplan.Truncated {
 			t.Errorf("fault is %v", fault)
 		}
 		if cuts := target.Cuts(); len(cuts) > 0 {
@@ -339,7 +339,7 @@ func TestLowHighWatermarkAfterAnElectionIsNoTruncation(t *testing.T) {
 		if cuts := target.Cuts(); len(cuts) > 0 {
 			t.Errorf("mirror was cut to %v", cuts)
 		}
-		if s := b.pool.Status(zero); s.Fault != plan.NoFault {
+		if s := b.pool.Status(zero); s.Fault != fetchplan.NoFault {
 			t.Errorf("status is %+v", s)
 		}
 	})
@@ -350,15 +350,15 @@ func TestFaultsOfTheSource(t *testing.T) {
 		name  string
 		wrong func(*stubtest.Cluster)
 		right func(*stubtest.Cluster)
-		want  plan.Fault
+		want  fetchplan.Fault
 	}{
 		{"denied", func(s *stubtest.Cluster) { s.Partition(zero).Deny(kafka.TopicAuthorizationFailed) },
-			func(s *stubtest.Cluster) { s.Partition(zero).Deny(0) }, plan.SourceDenied},
-		{"missing", func(s *stubtest.Cluster) { s.Delete("t") }, nil, plan.TopicMissing},
+			func(s *stubtest.Cluster) { s.Partition(zero).Deny(0) }, fetchplan.SourceDenied},
+		{"missing", func(s *stubtest.Cluster) { s.Delete("t") }, nil, fetchplan.TopicMissing},
 		{"no leader", func(s *stubtest.Cluster) { s.Partition(zero).Lead(-1, 1) },
-			func(s *stubtest.Cluster) { s.Partition(zero).Lead(1, 2) }, plan.SourceUnreachable},
+			func(s *stubtest.Cluster) { s.Partition(zero).Lead(1, 2) }, fetchplan.SourceUnreachable},
 		{"older epoch", func(s *stubtest.Cluster) { s.Partition(zero).Lead(1, 3) },
-			func(s *stubtest.Cluster) { s.Partition(zero).Lead(1, 8) }, plan.EpochWentBack},
+			func(s *stubtest.Cluster) { s.Partition(zero).Lead(1, 8) }, fetchplan.EpochWentBack},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
@@ -396,7 +396,7 @@ func TestFewerPartitionsIsAFault(t *testing.T) {
 		b := newBench(t, 1, nil)
 		b.stub.Create("t", topicID, 1)
 		b.mirror(topicID, one)
-		if fault, _ := b.await(fetcher.Failed, 0); fault.Fault != plan.PartitionsFewer {
+		if fault, _ := b.await(fetcher.Failed, 0); fault.Fault != fetchplan.PartitionsFewer {
 			t.Errorf("fault is %v", fault)
 		}
 	})
@@ -405,11 +405,11 @@ func TestFewerPartitionsIsAFault(t *testing.T) {
 func TestFailedAppendIsShownAndRetried(t *testing.T) {
 	for _, c := range []struct {
 		err  error
-		want plan.Fault
+		want fetchplan.Fault
 	}{
-		{errors.New("out of luck"), plan.TargetFailed},
-		{kafka.Errorf(kafka.KafkaStorageError, "out of luck"), plan.TargetOffline},
-		{fmt.Errorf("out of luck: %w", partition.ErrNoRoom), plan.TargetFull},
+		{errors.New("out of luck"), fetchplan.TargetFailed},
+		{kafka.Errorf(kafka.KafkaStorageError, "out of luck"), fetchplan.TargetOffline},
+		{fmt.Errorf("out of luck: %w", partition.ErrNoRoom), fetchplan.TargetFull},
 	} {
 		t.Run(string(c.want), func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {

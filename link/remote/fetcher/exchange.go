@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/fetchplan"
 )
 
 const (
@@ -106,7 +106,7 @@ func (l *loop) build(now time.Time) *exchange {
 		}
 		x.index[q.Source] = e
 	}
-	x.joinable = l.at == l.at.main() && l.sessions.Quiet > 0 && len(x.wants) <= plan.SmallSession
+	x.joinable = l.at == l.at.main() && l.sessions.Quiet > 0 && len(x.wants) <= fetchplan.SmallSession
 	if len(leaving) > 0 {
 		l.parts = slices.DeleteFunc(l.parts, func(q *part) bool { return leaving[q] })
 	}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/fetchplan"
 	"github.com/hawserio/hawser/partition"
 )
 
@@ -159,16 +159,16 @@ type Assignment struct {
 
 // Status is the state of one mirror partition.
 type Status struct {
-	SourceEnd    kafka.Offset // last known high watermark of the source, -1 for unknown
-	Compared     bool         // the source has the last batch of the mirror; false while the histories are compared
-	SourceStart  kafka.Offset // -1 for unknown
-	LastFetched  kafka.Offset // last fetched offset, -1 for none (last_source_fetch_offset in the REST API)
-	LagRecords   int64        // SourceEnd minus the synced end of the mirror, at least 0; -1 for unknown
-	LastContact  time.Time    // time of the last response without an error
-	Silent       bool         // a response is late, so the current end of the source is unknown
-	Fault        plan.Fault   // what prevents mirroring now
-	Err          error        // describes Fault
-	Since        time.Time    // when Fault began
+	SourceEnd    kafka.Offset    // last known high watermark of the source, -1 for unknown
+	Compared     bool            // the source has the last batch of the mirror; false while the histories are compared
+	SourceStart  kafka.Offset    // -1 for unknown
+	LastFetched  kafka.Offset    // last fetched offset, -1 for none (last_source_fetch_offset in the REST API)
+	LagRecords   int64           // SourceEnd minus the synced end of the mirror, at least 0; -1 for unknown
+	LastContact  time.Time       // time of the last response without an error
+	Silent       bool            // a response is late, so the current end of the source is unknown
+	Fault        fetchplan.Fault // what prevents mirroring now
+	Err          error           // describes Fault
+	Since        time.Time       // when Fault began
 	LostRecords  int64
 	FetchedBytes int64
 	Traffic      Traffic `json:",omitzero"`
@@ -200,7 +200,7 @@ const (
 type Event struct {
 	Mirror kafka.TopicPartition
 	Kind   EventKind
-	Fault  plan.Fault
+	Fault  fetchplan.Fault
 	Err    error
 	From   kafka.Offset
 	To     kafka.Offset

@@ -7,7 +7,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/fetchplan"
 )
 
 func build(t testing.TB, spec batch.Spec, values ...string) batch.Batch {
@@ -37,7 +37,7 @@ func FuzzParseBatches(f *testing.F) {
 				t.Fatalf("kept %v %v", b, err)
 			}
 		}
-		plan.Compare(good[:batch.HeaderSize], bs)
+		fetchplan.Compare(good[:batch.HeaderSize], bs)
 		goodPrefix(bs)
 	})
 }
@@ -143,7 +143,7 @@ func TestFramesOfAllLoopsFitIntoTheMemory(t *testing.T) {
 func TestFaultTextsSayWhatToDo(t *testing.T) {
 	q := &part{Assignment: Assignment{Source: kafka.TopicPartition{Topic: "t"}, SourceID: kafka.TopicID{1}}}
 	_, fault, err := q.choose(Leaders{TopicID: kafka.TopicID{2}, List: make([]Leader, 1)}, nil)
-	if fault != plan.TopicIDChanged || !strings.Contains(err.Error(), "Fail over the mirror topic") {
+	if fault != fetchplan.TopicIDChanged || !strings.Contains(err.Error(), "Fail over the mirror topic") {
 		t.Errorf("%v %v", fault, err)
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/fetchplan"
 )
 
 const (
@@ -149,11 +149,11 @@ func (p *Pool) resolve(q *part, leaders Leaders, err error) {
 		q.take(leader, leaders.TopicID)
 		p.place(q)
 		return
-	case fault == plan.NoFault:
+	case fault == fetchplan.NoFault:
 		q.wait(p.cfg.Load().Backoff)
 	default:
 		most := p.cfg.Load().Backoff
-		if fault == plan.TopicMissing || fault == plan.TopicIDChanged || fault == plan.SourceAuth || fault == plan.PartitionsFewer {
+		if fault == fetchplan.TopicMissing || fault == fetchplan.TopicIDChanged || fault == fetchplan.SourceAuth || fault == fetchplan.PartitionsFewer {
 			most = max(most, missingWait)
 		}
 		q.fail(fault, err, most)
@@ -162,41 +162,41 @@ func (p *Pool) resolve(q *part, leaders Leaders, err error) {
 }
 
 // choose checks the metadata of the partition. An error without a fault is temporary.
-func (q *part) choose(leaders Leaders, err error) (Leader, plan.Fault, error) {
+func (q *part) choose(leaders Leaders, err error) (Leader, fetchplan.Fault, error) {
 	if err != nil {
 		return Leader{}, faultOf(err), err
 	}
 	if !q.SourceID.IsZero() && !leaders.TopicID.IsZero() && q.SourceID != leaders.TopicID {
-		return Leader{}, plan.TopicIDChanged, fmt.Errorf("source topic '%s' was deleted and created again: its id was %s and is now %s. Fail over "+
+		return Leader{}, fetchplan.TopicIDChanged, fmt.Errorf("source topic '%s' was deleted and created again: its id was %s and is now %s. Fail over "+
 			"the mirror topic, or delete it and create it again, unless the link protects: that mirrors the new topic by itself",
 			q.Source.Topic, q.SourceID, leaders.TopicID)
 	}
 	if int(q.Source.Partition) >= len(leaders.List) {
-		return Leader{}, plan.PartitionsFewer, fmt.Errorf("source topic '%s' has %d partitions, and partition %d no longer exists", q.Source.Topic,
+		return Leader{}, fetchplan.PartitionsFewer, fmt.Errorf("source topic '%s' has %d partitions, and partition %d no longer exists", q.Source.Topic,
 			len(leaders.List), q.Source.Partition)
 	}
 	leader := leaders.List[q.Source.Partition]
 	if leader.Broker < 0 {
-		return leader, q.patient(plan.SourceUnreachable), kafka.Errorf(kafka.LeaderNotAvailable,
+		return leader, q.patient(fetchplan.SourceUnreachable), kafka.Errorf(kafka.LeaderNotAvailable,
 			"partition %s currently has no leader on the source cluster", q.Source)
 	}
 	if known := q.leader.Load(); known != nil && leader.Epoch < known.Epoch {
 		q.backwards++
 		err := fmt.Errorf("source partition %s was in leader epoch %d and now is in %d", q.Source, known.Epoch, leader.Epoch)
 		if q.backwards > patience && leader.Epoch >= q.proven {
-			return leader, plan.NoFault, nil // the source never answered with the higher epoch, so that metadata was wrong
+			return leader, fetchplan.NoFault, nil // the source never answered with the higher epoch, so that metadata was wrong
 		}
 		if q.backwards > patience {
-			return leader, plan.EpochWentBack, err
+			return leader, fetchplan.EpochWentBack, err
 		}
-		return leader, plan.NoFault, err
+		return leader, fetchplan.NoFault, err
 	}
-	return leader, plan.NoFault, nil
+	return leader, fetchplan.NoFault, nil
 }
 
-func (q *part) patient(fault plan.Fault) plan.Fault {
+func (q *part) patient(fault fetchplan.Fault) fetchplan.Fault {
 	if q.tries < patience {
-		return plan.NoFault
+		return fetchplan.NoFault
 	}
 	return fault
 }

@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/fetchplan"
 )
 
 const (
@@ -56,8 +56,8 @@ type loop struct {
 
 	lastAsked time.Time // when the last answered fetch was sent
 	reviewed  time.Time
-	sessions  plan.Sessions // as of then
-	haste     plan.Haste
+	sessions  fetchplan.Sessions // as of then
+	haste     fetchplan.Haste
 
 	ahead map[*part]position // set while a fetch is built beside an append
 }
@@ -292,7 +292,7 @@ func (l *loop) backOff(err error) {
 	l.failures++
 	fault := faultOf(err)
 	most := l.pool.cfg.Load().Backoff
-	if fault == plan.SourceAuth {
+	if fault == fetchplan.SourceAuth {
 		most = max(most, authWait)
 	}
 	wait := min(50*time.Millisecond<<min(l.failures, 12), most)
@@ -300,7 +300,7 @@ func (l *loop) backOff(err error) {
 		// A single failure needs no message. But a connection can answer other fetches while each fetch of one partition
 		// fails.
 		q.broken++
-		if l.failures > 1 || q.broken > 1 || fault == plan.SourceAuth {
+		if l.failures > 1 || q.broken > 1 || fault == fetchplan.SourceAuth {
 			q.show(fault, err)
 		}
 	}
@@ -324,7 +324,7 @@ func (l *loop) connected() {
 		if q.broken > 1 && q.isBehind() {
 			continue
 		}
-		if fault := q.fault(); fault == plan.SourceUnreachable || fault == plan.SourceAuth {
+		if fault := q.fault(); fault == fetchplan.SourceUnreachable || fault == fetchplan.SourceAuth {
 			q.noteSuccess()
 		}
 	}

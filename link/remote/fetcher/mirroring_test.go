@@ -15,7 +15,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/remote/fetcher"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/fetchplan"
 	"github.com/hawserio/hawser/test/stubtest"
 )
 
@@ -139,7 +139,7 @@ func TestBatchesInAnOldFormatAreNotCopied(t *testing.T) {
 		b.stub.Partition(zero).Append(old)
 		targets := b.mirror(topicID, zero, one)
 		fault, _ := b.await(fetcher.Failed, 0)
-		if fault.Fault != plan.OldFormat {
+		if fault.Fault != fetchplan.OldFormat {
 			t.Fatalf("fault is %v", fault)
 		}
 		for _, word := range []string{"'t'", "partition 0", "format 1", "offset 10"} {
@@ -210,7 +210,7 @@ func TestOverlapIsAFaultAndDuplicatesAreSkipped(t *testing.T) {
 		b.stub.Partition(zero).Produce(10, "c")
 		b.stub.Partition(one).Produce(1, "next")
 		fault, _ := b.await(fetcher.Failed, 0)
-		if fault.Fault != plan.OverlappingBatch || fault.Mirror != zero {
+		if fault.Fault != fetchplan.OverlappingBatch || fault.Mirror != zero {
 			t.Errorf("fault is %v", fault)
 		}
 		b.reach(targets[1], 11)
@@ -235,7 +235,7 @@ func TestCorruptBatchIsFetchedAgainSlowly(t *testing.T) {
 		b.stub.Partition(zero).Produce(5, "v")
 		targets := b.mirror(topicID, zero, one)
 		fault, _ := b.await(fetcher.Failed, 0)
-		if fault.Fault != plan.CorruptBatch {
+		if fault.Fault != fetchplan.CorruptBatch {
 			t.Fatalf("fault is %v", fault)
 		}
 		begun, before := time.Now(), targets[0].AppendCount()

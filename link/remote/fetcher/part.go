@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/fetchplan"
 )
 
 // part is a partition of a pool. It belongs to a loop, to findLeaders or to a repair. Only this owner uses the fields below "the owner's". The
@@ -62,7 +62,7 @@ type part struct {
 
 	caughtUp bool // it has been near the end of its source since it was assigned
 
-	activity plan.Activity
+	activity fetchplan.Activity
 	quiet    int       // slot.quiet of the loop that it belongs in
 	vouched  time.Time // when its last loop sent a fetch that was answered while the partition was compared; zero for none
 }
@@ -107,7 +107,7 @@ func (q *part) target(f func() error) error {
 }
 
 // fail shows a fault, and waits before the next try. The wait grows up to most.
-func (q *part) fail(fault plan.Fault, err error, most time.Duration) {
+func (q *part) fail(fault fetchplan.Fault, err error, most time.Duration) {
 	q.wait(most)
 	if final(fault) && !q.seenTwice(fault, err) {
 		q.unproven.Store(true)
@@ -118,7 +118,7 @@ func (q *part) fail(fault plan.Fault, err error, most time.Duration) {
 
 // suspicion is a fault that would end mirroring and was seen once.
 type suspicion struct {
-	fault plan.Fault
+	fault fetchplan.Fault
 	text  string
 	at    time.Time
 }
@@ -134,18 +134,18 @@ const suspicionAge = time.Minute
 
 // final reports whether a fault ends mirroring. One response is never enough for that, because its bytes can be damaged on a connection without
 // TLS, and the metadata of one broker can be wrong.
-func final(fault plan.Fault) bool {
+func final(fault fetchplan.Fault) bool {
 	switch fault {
-	case plan.TopicIDChanged, plan.AppendEpochBack, plan.Truncated, plan.OldFormat:
+	case fetchplan.TopicIDChanged, fetchplan.AppendEpochBack, fetchplan.Truncated, fetchplan.OldFormat:
 		return true
 	}
 	return false
 }
 
 // seenTwice reports whether an earlier response had the same fault, and nothing was appended since then. Another topic id is another fault.
-func (q *part) seenTwice(fault plan.Fault, err error) bool {
+func (q *part) seenTwice(fault fetchplan.Fault, err error) bool {
 	text := ""
-	if fault == plan.TopicIDChanged {
+	if fault == fetchplan.TopicIDChanged {
 		text = err.Error()
 	}
 	now := time.Now()
@@ -164,12 +164,12 @@ func (q *part) wait(most time.Duration) {
 // statusNow returns the status, with the values that depend on the time.
 func (q *part) statusNow() Status {
 	s := q.report.read(q.pool.cfg.Load().MaxWait+silence, q.Target)
-	s.Compared = q.isFetched() && s.Fault == plan.NoFault && s.SourceEnd >= 0 && !q.unproven.Load()
+	s.Compared = q.isFetched() && s.Fault == fetchplan.NoFault && s.SourceEnd >= 0 && !q.unproven.Load()
 	return s
 }
 
 // show sets the fault, and sends an event if it is new.
-func (q *part) show(fault plan.Fault, err error) {
+func (q *part) show(fault fetchplan.Fault, err error) {
 	if errors.Is(err, context.Canceled) {
 		return // we caused it ourselves
 	}
@@ -178,12 +178,12 @@ func (q *part) show(fault plan.Fault, err error) {
 	}
 }
 
-func (q *part) fault() plan.Fault { return q.report.last().Fault }
+func (q *part) fault() fetchplan.Fault { return q.report.last().Fault }
 
 // noteSuccess clears the fault, and sends an event if there was one.
 func (q *part) noteSuccess() {
 	q.tries, q.backwards = 0, 0
-	if was := q.report.setFault(plan.NoFault, nil); was != plan.NoFault {
+	if was := q.report.setFault(fetchplan.NoFault, nil); was != fetchplan.NoFault {
 		q.pool.emit(Event{Mirror: q.Mirror, Kind: Healed, Fault: was})
 	}
 }
@@ -205,22 +205,22 @@ func (q *part) isBehind() bool { return q.report.last().SourceEnd > q.Target.Off
 
 // faultOf returns the fault for an error of a request to the source. Some errors name their fault. Only metadata can show that a topic has
 // another id: INCONSISTENT_TOPIC_ID is temporary if metadata still has the same one.
-func faultOf(err error) plan.Fault {
-	var named interface{ Fault() plan.Fault }
+func faultOf(err error) fetchplan.Fault {
+	var named interface{ Fault() fetchplan.Fault }
 	if errors.As(err, &named) {
 		return named.Fault()
 	}
 	switch kafka.CodeOf(err) {
 	case kafka.TopicAuthorizationFailed, kafka.ClusterAuthorizationFailed, kafka.GroupAuthorizationFailed:
-		return plan.SourceDenied
+		return fetchplan.SourceDenied
 	case kafka.SaslAuthenticationFailed, kafka.UnsupportedSaslMechanism, kafka.IllegalSaslState:
-		return plan.SourceAuth
+		return fetchplan.SourceAuth
 	case kafka.UnknownTopicOrPartition, kafka.UnknownTopicID, kafka.InvalidTopicException:
-		return plan.TopicMissing
+		return fetchplan.TopicMissing
 	case kafka.CorruptMessage:
-		return plan.CorruptBatch
+		return fetchplan.CorruptBatch
 	case kafka.UnsupportedForMessageFormat:
-		return plan.OldFormat
+		return fetchplan.OldFormat
 	}
-	return plan.SourceUnreachable
+	return fetchplan.SourceUnreachable
 }

@@ -65,7 +65,7 @@ type slot struct {
 	n         int
 	preferred bool
 	limited   bool // its partitions have a backlog, and the link limits the rate of those
-	quiet     int  // the number of a session for quiet partitions, as in plan.Sessions
+	quiet     int  // the number of a session for quiet partitions, as in fetchplan.Sessions
 }
 
 // New returns a pool without partitions, and starts nothing. events is called from one goroutine, in order.

@@ -14,7 +14,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/fetcher"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/fetchplan"
 	"github.com/hawserio/hawser/partition"
 	"github.com/hawserio/hawser/test/stubtest"
 )
@@ -54,7 +54,7 @@ func TestThrottleIsObeyed(t *testing.T) {
 		if took := time.Since(begun); took < 900*time.Millisecond {
 			t.Errorf("five answers in %v", took)
 		}
-		if s := b.pool.Status(zero); s.Fault != plan.NoFault {
+		if s := b.pool.Status(zero); s.Fault != fetchplan.NoFault {
 			t.Errorf("status is %+v", s)
 		}
 		if n := b.stub.Broker(1).Accepted(); n > 2 {
@@ -287,13 +287,13 @@ func TestIdlePartitionsCostLittle(t *testing.T) {
 		<-time.NewTimer(5 * time.Second).C // the partitions find their sessions
 		before := b.stub.Requests(1)
 		<-time.NewTimer(5 * time.Second).C
-		if n := b.stub.Requests(1) - before; n > 11*(partitions/plan.SmallSession+1) { // each partition is visited twice a second
+		if n := b.stub.Requests(1) - before; n > 11*(partitions/fetchplan.SmallSession+1) { // each partition is visited twice a second
 			t.Errorf("%d fetches in 5 idle seconds", n)
 		}
-		if n := b.stub.Broker(1).Accepted(); n > plan.QuietSessionsMost+3 {
+		if n := b.stub.Broker(1).Accepted(); n > fetchplan.QuietSessionsMost+3 {
 			t.Errorf("%d connections", n)
 		}
-		if n := runtime.NumGoroutine() - goroutines; n > 8*plan.QuietSessionsMost {
+		if n := runtime.NumGoroutine() - goroutines; n > 8*fetchplan.QuietSessionsMost {
 			t.Errorf("%d goroutines more", n)
 		}
 	})

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/fetchplan"
 )
 
 // progressTime is how long a mirror can be behind without receiving a record or showing a fault.
@@ -27,7 +27,7 @@ func (p *Pool) watch(now time.Time) {
 			continue
 		}
 		if err := q.standstill(now); err != nil {
-			q.show(plan.NoProgress, err)
+			q.show(fetchplan.NoProgress, err)
 		}
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/hawserio/hawser/internal/bubble"
 	"github.com/hawserio/hawser/link/remote/fetcher"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/fetchplan"
 	"github.com/hawserio/hawser/test/stubtest"
 )
 
@@ -45,13 +45,13 @@ func TestStalledMirrorShowsAFault(t *testing.T) {
 		b.stub.Broker(1).Swallow(100 << 10)
 		b.stub.Partition(zero).Produce(1, strings.Repeat("x", 200<<10))
 		fault, at := b.await(fetcher.Failed, 0)
-		if fault.Fault != plan.SourceUnreachable {
+		if fault.Fault != fetchplan.SourceUnreachable {
 			t.Errorf("fault is %v", fault)
 		}
 		// The fault stays while the record is missing, although other fetches succeed.
 		pause := time.NewTimer(time.Second)
 		<-pause.C
-		if s := pool.Status(zero); s.Fault != plan.SourceUnreachable || s.LagRecords != 1 {
+		if s := pool.Status(zero); s.Fault != fetchplan.SourceUnreachable || s.LagRecords != 1 {
 			t.Errorf("status is %+v", s)
 		}
 		b.stub.Broker(1).Swallow(0)

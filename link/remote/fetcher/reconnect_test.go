@@ -10,7 +10,7 @@ import (
 	"github.com/hawserio/hawser/internal/eventually"
 	"github.com/hawserio/hawser/link/remote/fetcher"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/fetchplan"
 )
 
 // TestLastBatchIsComparedAfterAnIdleConnection checks rule E6 for a source that is restored from a snapshot while the loop waits, as for a disk.
@@ -37,7 +37,7 @@ func TestLastBatchIsComparedAfterAnIdleConnection(t *testing.T) {
 		})
 		target := b.mirror(topicID, zero)[0]
 		eventually.True(t, "the mirror fails or grows", func() bool {
-			return b.pool.Status(zero).Fault == plan.Truncated || target.Offsets().LogEnd > 15
+			return b.pool.Status(zero).Fault == fetchplan.Truncated || target.Offsets().LogEnd > 15
 		})
 		if end := target.Offsets().LogEnd; end != 15 {
 			t.Errorf("the mirror continued to %d behind records that the source does not have", end)

@@ -6,7 +6,7 @@ import (
 	"github.com/hawserio/hawser/internal/bubble"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/fetcher"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/fetchplan"
 )
 
 // TestLeaderThatKeepsRefusingShowsAFault uses metadata that still names this leader, as when its disk has failed or it has lost its controller.
@@ -23,7 +23,7 @@ func TestLeaderThatKeepsRefusingShowsAFault(t *testing.T) {
 				p.Deny(code)
 				p.Produce(1, "v")
 				fault, at := b.await(fetcher.Failed, 0)
-				if fault.Fault != plan.SourceUnreachable || kafka.CodeOf(fault.Err) != code {
+				if fault.Fault != fetchplan.SourceUnreachable || kafka.CodeOf(fault.Err) != code {
 					t.Errorf("fault is %v", fault)
 				}
 				p.Deny(0)

@@ -8,7 +8,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/fetchplan"
 	"github.com/hawserio/hawser/partition"
 )
 
@@ -56,34 +56,34 @@ func (q *part) align() {
 		q.compareFailed(err)
 		return
 	}
-	v := plan.Align(f)
-	if v.Course == plan.Jump || v.Course == plan.Truncate {
+	v := fetchplan.Align(f)
+	if v.Course == fetchplan.Jump || v.Course == fetchplan.Truncate {
 		if f, v, err = q.confirmHistories(f, v); err != nil {
 			q.wait(q.pool.cfg.Load().Backoff)
 			return
 		}
 	}
 	switch v.Course {
-	case plan.Continue:
+	case fetchplan.Continue:
 		q.unproven.Store(v.Prove)
 		q.aligned, q.short = !v.Prove, 0
 		q.noEpoch, q.reread = v.Unnamed, v.Reread
 		q.wait(q.pool.cfg.Load().Backoff) // if the same happens again soon, wait longer each time
-		if fault := q.patient(plan.SourceUnreachable); f.Doubt == plan.DoubtRange && fault != plan.NoFault {
+		if fault := q.patient(fetchplan.SourceUnreachable); f.Doubt == fetchplan.DoubtRange && fault != fetchplan.NoFault {
 			q.show(fault, fmt.Errorf("the source answers fetches of %s with OFFSET_OUT_OF_RANGE, although its log starts at offset %d and ends "+
 				"at %d, and the mirror ends at %d. Check the log of its leader", q.Source, f.SourceStart, f.SourceEnd, f.MirrorEnd))
 		}
-	case plan.CompareAgain:
+	case fetchplan.CompareAgain:
 		q.unproven.Store(q.unproven.Load() || v.Prove)
 		q.wait(q.pool.cfg.Load().Backoff)
-		if fault := q.patient(plan.SourceUnreachable); v.Why != nil && fault != plan.NoFault {
+		if fault := q.patient(fetchplan.SourceUnreachable); v.Why != nil && fault != fetchplan.NoFault {
 			q.show(fault, v.Why)
 		}
-	case plan.Jump:
+	case fetchplan.Jump:
 		q.jump(f, v)
-	case plan.Truncate:
+	case fetchplan.Truncate:
 		q.truncate(f, v)
-	case plan.ShowFault:
+	case fetchplan.ShowFault:
 		q.showDifference(v)
 	}
 }
@@ -91,29 +91,29 @@ func (q *part) align() {
 // compareFailed waits, and shows an error of the source if it lasts.
 func (q *part) compareFailed(err error) {
 	q.wait(q.pool.cfg.Load().Backoff)
-	if fault := q.patient(faultOf(err)); fault != plan.NoFault && (!final(fault) || q.seenTwice(fault, err)) {
+	if fault := q.patient(faultOf(err)); fault != fetchplan.NoFault && (!final(fault) || q.seenTwice(fault, err)) {
 		q.show(fault, fmt.Errorf("compare the history of source partition %s with the mirror's: %w", q.Source, err))
 	}
 }
 
 // confirmHistories compares the histories once more before the mirror skips records or is truncated. One wrong response must not cause
 // that.
-func (q *part) confirmHistories(f plan.Histories, v plan.Aligned) (plan.Histories, plan.Aligned, error) {
+func (q *part) confirmHistories(f fetchplan.Histories, v fetchplan.Aligned) (fetchplan.Histories, fetchplan.Aligned, error) {
 	g, err := q.gather()
 	if err != nil {
 		return g, v, err
 	}
-	w := plan.Align(g)
-	if w.Course != v.Course || w.Course == plan.Truncate && w.To != v.To {
-		return g, plan.Aligned{Course: plan.CompareAgain, Prove: v.Prove}, nil
+	w := fetchplan.Align(g)
+	if w.Course != v.Course || w.Course == fetchplan.Truncate && w.To != v.To {
+		return g, fetchplan.Aligned{Course: fetchplan.CompareAgain, Prove: v.Prove}, nil
 	}
 	w.To = min(w.To, v.To) // the next comparison finds records that were deleted in between
 	return g, w, nil
 }
 
 // gather asks the source and the mirror.
-func (q *part) gather() (plan.Histories, error) {
-	f := plan.Histories{Doubt: q.doubt, Source: q.Source, Known: !q.SourceID.IsZero() || !q.topicID.IsZero()}
+func (q *part) gather() (fetchplan.Histories, error) {
+	f := fetchplan.Histories{Doubt: q.doubt, Source: q.Source, Known: !q.SourceID.IsZero() || !q.topicID.IsZero()}
 	leaders, err := q.pool.src.Leaders(q.ctx, q.Source.Topic, true)
 	leader, _, err := q.choose(leaders, err)
 	if err != nil {
@@ -130,7 +130,7 @@ func (q *part) gather() (plan.Histories, error) {
 	if f.SourceEnd, err = q.pool.src.ListOffset(q.ctx, q.Source, -1); err != nil {
 		return f, err
 	}
-	if f.Doubt == plan.DoubtOpen {
+	if f.Doubt == fetchplan.DoubtOpen {
 		if f.SourceStable, err = q.pool.src.LastStable(q.ctx, q.Source); err != nil {
 			return f, err
 		}
@@ -151,7 +151,7 @@ func (q *part) gather() (plan.Histories, error) {
 	f.LastBase = last.BaseOffset()
 	f.Compacted = q.Target.Compacts()
 	// Ask the source for the end of one epoch after another.
-	err = plan.FindShared(&f, q.Target, func(epoch kafka.LeaderEpoch) (kafka.LeaderEpoch, kafka.Offset, error) {
+	err = fetchplan.FindShared(&f, q.Target, func(epoch kafka.LeaderEpoch) (kafka.LeaderEpoch, kafka.Offset, error) {
 		return q.pool.src.EpochEnd(q.ctx, q.Source, leader.Epoch, epoch)
 	})
 	if err == nil && f.NeedsLastShared() {
@@ -161,7 +161,7 @@ func (q *part) gather() (plan.Histories, error) {
 }
 
 // jump continues at the log start of the source, or at the end of the mirror if it only must end transactions (rule D5).
-func (q *part) jump(f plan.Histories, v plan.Aligned) {
+func (q *part) jump(f fetchplan.Histories, v fetchplan.Aligned) {
 	to, keep := v.To, v.Keep || q.pool.cfg.Load().KeepHoles || q.Target.Keeps()
 	around, err := q.batchAround(f, to, keep)
 	if err != nil {
@@ -198,7 +198,7 @@ func (q *part) jump(f plan.Histories, v plan.Aligned) {
 
 // batchAround returns the batch of the source that its log start is inside of, or nil. A mirror that keeps its records skips only to that batch.
 // If its end were inside the batch for a moment, its own mirrors would pass that offset, and could never append the batch.
-func (q *part) batchAround(f plan.Histories, start kafka.Offset, keep bool) (*Fetched, error) {
+func (q *part) batchAround(f fetchplan.Histories, start kafka.Offset, keep bool) (*Fetched, error) {
 	if !keep || start <= f.MirrorEnd || start >= f.SourceEnd {
 		return nil, nil
 	}
@@ -213,7 +213,7 @@ func (q *part) batchAround(f plan.Histories, start kafka.Offset, keep bool) (*Fe
 }
 
 // truncate removes records that the source lost (rule E2).
-func (q *part) truncate(f plan.Histories, v plan.Aligned) {
+func (q *part) truncate(f fetchplan.Histories, v fetchplan.Aligned) {
 	quarantine, may := q.save(f, v)
 	if !may {
 		return
@@ -236,7 +236,7 @@ func (q *part) truncate(f plan.Histories, v plan.Aligned) {
 }
 
 // save reports whether the partition may be truncated (rule L1). It only reads the partition, so a failover does not wait for it.
-func (q *part) save(f plan.Histories, v plan.Aligned) (quarantine string, may bool) {
+func (q *part) save(f fetchplan.Histories, v fetchplan.Aligned) (quarantine string, may bool) {
 	if !f.Saves {
 		return "", true
 	}
@@ -247,13 +247,13 @@ func (q *part) save(f plan.Histories, v plan.Aligned) (quarantine string, may bo
 	q.unproven.Store(true)
 	q.wait(stuckWait)
 	if !errors.Is(err, partition.ErrStale) {
-		q.show(plan.Halted, fmt.Errorf("%w. The partition keeps these records, and mirrors no new ones, because they cannot be saved: %w", v.Why, err))
+		q.show(fetchplan.Halted, fmt.Errorf("%w. The partition keeps these records, and mirrors no new ones, because they cannot be saved: %w", v.Why, err))
 	}
 	return "", false
 }
 
 // showDifference shows a difference that cannot be repaired, immediately or when it is seen for the second time.
-func (q *part) showDifference(v plan.Aligned) {
+func (q *part) showDifference(v fetchplan.Aligned) {
 	if v.Twice {
 		q.short++
 		if q.short < 2 {

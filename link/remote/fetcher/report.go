@@ -7,7 +7,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/fetchplan"
 )
 
 // report is what a partition shows to the link: its fault, the offsets of its source, and when it was last caught up. The owner of the
@@ -88,12 +88,12 @@ func extended(stated time.Time, omittedNs int64) time.Time {
 }
 
 // setFault returns the previous fault.
-func (r *report) setFault(fault plan.Fault, err error) (was plan.Fault) {
+func (r *report) setFault(fault fetchplan.Fault, err error) (was fetchplan.Fault) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	was = r.status.Fault
 	switch {
-	case fault == plan.NoFault:
+	case fault == fetchplan.NoFault:
 		r.status.Since = time.Time{}
 	case fault != was:
 		r.status.Since = time.Now()
@@ -144,7 +144,7 @@ func (r *report) stalledSince(synced kafka.Offset) time.Time {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	switch since := r.fresh.behind(synced); {
-	case r.status.Fault != plan.NoFault || since.IsZero():
+	case r.status.Fault != fetchplan.NoFault || since.IsZero():
 		return time.Time{}
 	case r.moved.After(since):
 		return r.moved

@@ -9,7 +9,8 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/fetchplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/partition"
 )
 
@@ -63,7 +64,7 @@ func (q *part) want(l *loop, cfg *Config) (Want, bool) {
 		if last != nil {
 			size, err := batch.SizeOf(last)
 			if err != nil {
-				q.fail(plan.TargetFailed, fmt.Errorf("read the mirror's last batch: %w", err), stuckWait)
+				q.fail(fetchplan.TargetFailed, fmt.Errorf("read the mirror's last batch: %w", err), stuckWait)
 				return Want{}, false
 			}
 			w.Offset, w.MaxBytes = last.BaseOffset(), size
@@ -109,7 +110,7 @@ func (q *part) handleResponse(f *Fetched) verdict {
 	q.proven = max(q.proven, q.asked.epoch)
 	q.noteResponse(f)
 	if f.Diverging {
-		return q.needsRepair(plan.DoubtHistories)
+		return q.needsRepair(fetchplan.DoubtHistories)
 	}
 	if q.asked.unproven || len(f.Batches) == 0 {
 		q.guessBehind(f.HighWatermark)
@@ -120,13 +121,13 @@ func (q *part) handleResponse(f *Fetched) verdict {
 	q.aligned = false
 	if len(f.Batches) == 0 {
 		if f.HighWatermark >= 0 && f.HighWatermark < q.asked.offset {
-			return q.needsRepair(plan.DoubtHistories)
+			return q.needsRepair(fetchplan.DoubtHistories)
 		}
 		if q.hasOrphans(f) {
-			return q.needsRepair(plan.DoubtOpen)
+			return q.needsRepair(fetchplan.DoubtOpen)
 		}
 		q.broken = 0
-		if f.HighWatermark <= f.Offset || q.fault() != plan.NoProgress { // only records end a standstill
+		if f.HighWatermark <= f.Offset || q.fault() != fetchplan.NoProgress { // only records end a standstill
 			q.noteSuccess()
 		}
 		return keepFetching
@@ -137,8 +138,8 @@ func (q *part) handleResponse(f *Fetched) verdict {
 // hasOrphans reports whether the mirror has an open transaction although it is caught up and the source has no open transaction.
 func (q *part) hasOrphans(f *Fetched) bool {
 	o := q.Target.Offsets()
-	return plan.Orphans(f.Offset, plan.Ends{Stable: f.LastStable, High: f.HighWatermark, End: f.HighWatermark},
-		plan.Ends{Stable: o.LastStable, High: o.HighWatermark, End: o.LogEnd})
+	return fetchplan.Orphans(f.Offset, fetchplan.Ends{Stable: f.LastStable, High: f.HighWatermark, End: f.HighWatermark},
+		fetchplan.Ends{Stable: o.LastStable, High: o.HighWatermark, End: o.LogEnd})
 }
 
 // handleError handles a response with an error.
@@ -146,12 +147,12 @@ func (q *part) handleError(err error) verdict {
 	backoff := q.pool.cfg.Load().Backoff
 	switch kafka.CodeOf(err) {
 	case kafka.OffsetOutOfRange:
-		return q.needsRepair(plan.DoubtRange)
+		return q.needsRepair(fetchplan.DoubtRange)
 	case kafka.NotLeaderForPartition, kafka.FencedLeaderEpoch, kafka.UnknownLeaderEpoch, kafka.LeaderNotAvailable,
 		kafka.ReplicaNotAvailable, kafka.BrokerNotAvailable, kafka.KafkaStorageError, kafka.OffsetNotAvailable,
 		kafka.UnknownTopicOrPartition, kafka.UnknownTopicID, kafka.InconsistentTopicID:
 		// This is common while leaders move. If it lasts, findLeaders may not notice, because metadata can still name this leader.
-		if fault := q.patient(plan.SourceUnreachable); fault != plan.NoFault {
+		if fault := q.patient(fetchplan.SourceUnreachable); fault != fetchplan.NoFault {
 			q.show(fault, fmt.Errorf("fetch from source broker %d: %w", q.leader.Load().Broker, err))
 		}
 		// A topic that was missing for a moment can be another one with the same leader and epoch. If it has no id, only its batches show that
@@ -163,7 +164,7 @@ func (q *part) handleError(err error) verdict {
 	case kafka.CorruptMessage:
 		q.corrupt(err)
 	case kafka.UnsupportedForMessageFormat:
-		q.fail(plan.OldFormat, err, stuckWait)
+		q.fail(fetchplan.OldFormat, err, stuckWait)
 	default:
 		q.fail(faultOf(err), err, max(backoff, missingWait))
 	}
@@ -172,7 +173,7 @@ func (q *part) handleError(err error) verdict {
 
 // corrupt shows a damaged batch, and waits, so that there are at most two fetches per second.
 func (q *part) corrupt(err error) {
-	q.fail(plan.CorruptBatch, err, corruptWait)
+	q.fail(fetchplan.CorruptBatch, err, corruptWait)
 	if soonest := time.Now().Add(corruptRate); q.notBefore.Before(soonest) {
 		q.notBefore = soonest
 	}
@@ -189,7 +190,7 @@ func (q *part) store(f *Fetched) verdict {
 	switch magic := batch.ErrMagic(0); {
 	case received.err == nil:
 	case errors.As(received.err, &magic):
-		q.fail(plan.OldFormat,
+		q.fail(fetchplan.OldFormat,
 			fmt.Errorf("source topic '%s' partition %d has message format %d at offset %d. Only format 2 can be mirrored. Write these records "+
 				"again with a producer of version 0.11 or later",
 				q.Source.Topic, q.Source.Partition, int8(magic), received.at), stuckWait)
@@ -276,7 +277,7 @@ func (q *part) appended(all batch.Batches, last batch.Batch) {
 // hasProduced reports whether a producer of the source has written one of the batches.
 func hasProduced(all batch.Batches) bool {
 	for b, err := range all.All() {
-		if err == nil && !b.IsControl() && !plan.Pushed(b) {
+		if err == nil && !b.IsControl() && !pushplan.Pushed(b) {
 			return true
 		}
 	}
@@ -298,25 +299,25 @@ func (q *part) appendFailed(err error) {
 	case errors.Is(err, batch.ErrCRC):
 		q.corrupt(fmt.Errorf("%s: %w", where, err))
 	case errors.As(err, &magic):
-		q.fail(plan.OldFormat, fmt.Errorf("%s: %w", where, err), stuckWait)
+		q.fail(fetchplan.OldFormat, fmt.Errorf("%s: %w", where, err), stuckWait)
 	case errors.Is(err, partition.ErrOverlap):
-		q.fail(plan.OverlappingBatch, fmt.Errorf("%s: %w", where, err), stuckWait)
+		q.fail(fetchplan.OverlappingBatch, fmt.Errorf("%s: %w", where, err), stuckWait)
 	case errors.Is(err, partition.ErrEpochBack):
-		q.fail(plan.AppendEpochBack, fmt.Errorf("%s: %w", where, err), stuckWait)
+		q.fail(fetchplan.AppendEpochBack, fmt.Errorf("%s: %w", where, err), stuckWait)
 	default:
 		q.fail(targetFault(err), fmt.Errorf("%s: %w", where, err), stuckWait)
 	}
 }
 
 // targetFault returns the fault for an error of the mirror partition.
-func targetFault(err error) plan.Fault {
+func targetFault(err error) fetchplan.Fault {
 	switch {
 	case errors.Is(err, partition.ErrNoRoom):
-		return plan.TargetFull
+		return fetchplan.TargetFull
 	case kafka.CodeOf(err) == kafka.KafkaStorageError:
-		return plan.TargetOffline
+		return fetchplan.TargetOffline
 	}
-	return plan.TargetFailed
+	return fetchplan.TargetFailed
 }
 
 // parsed has the batches of a response.

@@ -5,11 +5,11 @@ import (
 
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/fetchplan"
 )
 
 // Every partition begins in the main loop of its source broker, and returns there after a lookup or a repair. Once it has caught up, it moves
-// to the loop that plan.Sessions names. One that falls behind gets many responses, and so becomes busy.
+// to the loop that fetchplan.Sessions names. One that falls behind gets many responses, and so becomes busy.
 
 const (
 	// reviewEvery is how often a loop looks for partitions that belong in another one, and how often the pool counts them.
@@ -23,14 +23,14 @@ const (
 // survey is how a pool spreads its partitions. Guarded by Pool.mu.
 type survey struct {
 	at         time.Time
-	sessions   map[slot]plan.Sessions // by the slot of the main loop
+	sessions   map[slot]fetchplan.Sessions // by the slot of the main loop
 	quietLoops int
 }
 
 func (at slot) main() slot { return slot{broker: at.broker, n: at.n} }
 
 // sessionsOf returns how the partitions of a main loop are spread. It counts them again if that is due.
-func (p *Pool) sessionsOf(at slot, now time.Time) plan.Sessions {
+func (p *Pool) sessionsOf(at slot, now time.Time) fetchplan.Sessions {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	elapsed := now.Sub(p.survey.at)
@@ -47,11 +47,11 @@ func (p *Pool) sessionsOf(at slot, now time.Time) plan.Sessions {
 	}
 	// Their smallest frames get a quarter of the memory. Each main loop can have one more, for the offsets topic.
 	all := min(quietLoopsMost, int(cfg.MemoryMax/4/(2*frameLeast)))
-	most := min(all/max(len(counts), 1)-1, (plan.QuietSessionsMost+1)/cfg.Fetchers-1)
+	most := min(all/max(len(counts), 1)-1, (fetchplan.QuietSessionsMost+1)/cfg.Fetchers-1)
 	if cfg.RateMax > 0 || p.room.isFull(now) { // each waiting fetch could exceed the rate
 		most = 0
 	}
-	next := make(map[slot]plan.Sessions, len(counts))
+	next := make(map[slot]fetchplan.Sessions, len(counts))
 	for main, c := range counts {
 		next[main] = p.survey.sessions[main].Next(c.partitions, float64(c.batches)/elapsed.Seconds(), most)
 	}
@@ -70,7 +70,7 @@ func (l *loop) review(now time.Time) {
 	if l.at.limited || l.sessions.Quiet == 0 && l.at.quiet == 0 && !l.sessions.Crowded {
 		return
 	}
-	fading := plan.Fading(min(elapsed, 2*reviewEvery)) // a new loop has had no review
+	fading := fetchplan.Fading(min(elapsed, 2*reviewEvery)) // a new loop has had no review
 	room := map[int]int{0: len(l.parts)}
 	var missing []slot
 	for _, q := range l.parts {
@@ -79,7 +79,7 @@ func (l *loop) review(now time.Time) {
 		if q.Source.Topic == kafka.ConsumerOffsetsTopic {
 			to = l.sessions.OfCommits(q.hash, q.Source.Partition, q.activity.Busy)
 		}
-		if to == q.quiet || q.off.Load() || q.unproven.Load() || q.serial != l.serial || to > 0 && (q.fault() != plan.NoFault || q.isBehind()) {
+		if to == q.quiet || q.off.Load() || q.unproven.Load() || q.serial != l.serial || to > 0 && (q.fault() != fetchplan.NoFault || q.isBehind()) {
 			continue
 		}
 		if _, known := room[to]; !known {

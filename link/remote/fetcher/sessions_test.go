@@ -12,7 +12,7 @@ import (
 	"github.com/hawserio/hawser/internal/bubble"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/fetcher"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/fetchplan"
 	"github.com/hawserio/hawser/test/stubtest"
 )
 
@@ -159,7 +159,7 @@ func TestQuietPartitionsAreComparedAfterARestart(t *testing.T) {
 		b.reach(targets[20], 2)
 		backoff.Sleep(b.ctx, 5*time.Second)
 		for p, tp := range all[:20] {
-			if end, s := targets[p].Offsets().LogEnd, b.pool.Status(tp); end != 1 || s.Fault != plan.Truncated {
+			if end, s := targets[p].Offsets().LogEnd, b.pool.Status(tp); end != 1 || s.Fault != fetchplan.Truncated {
 				t.Fatalf("%s continued to %d behind a record that the source does not have: %+v", tp, end, s)
 			}
 		}

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/fetchplan"
 	"github.com/hawserio/hawser/partition"
 )
 
@@ -25,7 +25,7 @@ func TestMirrorWithoutProgressIsDetected(t *testing.T) {
 		name   string
 		source kafka.Offset // end offset of the source, seen 10 s after the start
 		moved  time.Duration
-		fault  plan.Fault
+		fault  fetchplan.Fault
 		after  time.Duration
 		want   bool
 	}{
@@ -34,7 +34,7 @@ func TestMirrorWithoutProgressIsDetected(t *testing.T) {
 		{name: "records came since", source: 9, moved: 40 * time.Second, after: time.Minute},
 		{name: "records came, then none", source: 9, moved: 40 * time.Second, after: 2 * time.Minute, want: true},
 		{name: "has all", source: 5, after: time.Hour},
-		{name: "another fault says why", source: 9, fault: plan.CorruptBatch, after: time.Hour},
+		{name: "another fault says why", source: 9, fault: fetchplan.CorruptBatch, after: time.Hour},
 	} {
 		q := &part{Assignment: Assignment{Target: ending{end: 5}}, report: report{begun: began, moved: began.Add(c.moved)}}
 		q.report.status.Fault, q.report.status.SourceEnd = c.fault, c.source
@@ -49,11 +49,11 @@ func TestEmptyResponseEndsNoStandstill(t *testing.T) {
 	p := New(nil, Config{}, nil)
 	defer p.Close()
 	q := p.newPart(Assignment{Target: ending{end: 5}})
-	q.asked.offset, q.report.status.Fault = 5, plan.NoProgress
+	q.asked.offset, q.report.status.Fault = 5, fetchplan.NoProgress
 	for _, c := range []struct {
 		source kafka.Offset
-		want   plan.Fault
-	}{{9, plan.NoProgress}, {5, plan.NoFault}} {
+		want   fetchplan.Fault
+	}{{9, fetchplan.NoProgress}, {5, fetchplan.NoFault}} {
 		q.handleResponse(&Fetched{Offset: 5, HighWatermark: c.source, LastStable: -1})
 		if got := q.statusNow().Fault; got != c.want {
 			t.Errorf("the source ends at %d: fault %q, want %q", c.source, got, c.want)

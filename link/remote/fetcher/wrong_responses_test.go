@@ -13,7 +13,7 @@ import (
 	"github.com/hawserio/hawser/internal/eventually"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/fetcher"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/fetchplan"
 )
 
 // once makes one wrong response: the first one after it is set that has the changed field.
@@ -169,7 +169,7 @@ func TestSingleWrongResponseHasNoEffect(t *testing.T) {
 				b.mu.Lock()
 				defer b.mu.Unlock()
 				for _, e := range b.events {
-					if e.Kind != fetcher.Failed || e.Fault != plan.SourceUnreachable && e.Fault != plan.CorruptBatch {
+					if e.Kind != fetcher.Failed || e.Fault != fetchplan.SourceUnreachable && e.Fault != fetchplan.CorruptBatch {
 						t.Errorf("the mirror showed %+v", e)
 					}
 				}
@@ -276,7 +276,7 @@ func TestInconsistentTopicIDNeedsConfirmation(t *testing.T) {
 		b.reach(target, 20)
 		b.mu.Lock()
 		defer b.mu.Unlock()
-		if slices.ContainsFunc(b.events, func(e fetcher.Event) bool { return e.Fault == plan.TopicIDChanged }) {
+		if slices.ContainsFunc(b.events, func(e fetcher.Event) bool { return e.Fault == fetchplan.TopicIDChanged }) {
 			t.Errorf("the topic is called another one: %v", b.events)
 		}
 	})
@@ -295,9 +295,9 @@ func TestEndlessOffsetOutOfRangeIsShown(t *testing.T) {
 			})
 		})
 		target := b.mirror(topicID, zero)[0]
-		eventually.True(t, "a fault is shown", func() bool { return b.pool.Status(zero).Fault == plan.SourceUnreachable })
+		eventually.True(t, "a fault is shown", func() bool { return b.pool.Status(zero).Fault == fetchplan.SourceUnreachable })
 		b.stub.Lie(nil)
 		b.reach(target, 10)
-		eventually.True(t, "the fault ends", func() bool { return b.pool.Status(zero).Fault == plan.NoFault })
+		eventually.True(t, "the fault ends", func() bool { return b.pool.Status(zero).Fault == fetchplan.NoFault })
 	})
 }

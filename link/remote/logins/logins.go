@@ -12,7 +12,7 @@ import (
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -71,7 +71,7 @@ func Forget(ctx context.Context, b *local.Broker, id kafka.TopicID, name string)
 		next.Secrets = maps.Clone(link.Secrets)
 		maps.DeleteFunc(next.Secrets, func(name string, _ meta.Secret) bool {
 			s := img.Switchovers[id]
-			kept := name == settings.AdminLogin && (s == nil || !s.ForgetAdmin || plan.Step(s.Step).Open())
+			kept := name == settings.AdminLogin && (s == nil || !s.ForgetAdmin || pushplan.Step(s.Step).Open())
 			return settings.IsLogin(name) && !kept && !stored.UsesLogin(img, id, name)
 		})
 		if len(next.Secrets) == len(link.Secrets) {

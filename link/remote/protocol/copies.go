@@ -8,7 +8,7 @@ import (
 // termsMax bounds the partitions that are described for one copy.
 const termsMax = 64
 
-// Copy is a topic of the answering cluster that is or was a mirror of a topic of the caller. link/state/plan.Copy explains its roles.
+// Copy is a topic of the answering cluster that is or was a mirror of a topic of the caller. link/state/roleplan.Copy explains its roles.
 type Copy struct {
 	Name           string
 	Topic, Of      kafka.TopicID // its own ID, and that of the caller's topic
@@ -17,7 +17,7 @@ type Copy struct {
 	Terms          []Term
 }
 
-// Term is link/state/plan.Term.
+// Term is link/state/roleplan.Term.
 type Term struct{ Began, Copied kafka.LeaderEpoch }
 
 // CopiesAnswer is one page, sorted by name. More says that another one follows the last name.

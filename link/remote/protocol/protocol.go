@@ -27,7 +27,7 @@ const (
 	Chain             Key = 31210
 	DescribeACLs      Key = 31211
 	DescribeAncestors Key = 31212
-	// DescribeSide has the request of Hello. Its answer is the name of a link/state/plan.Side.
+	// DescribeSide has the request of Hello. Its answer is the name of a link/state/apps.Side.
 	DescribeSide Key = 31213
 	// DescribeCopies has the request of DescribeMirrors.
 	DescribeCopies Key = 31214

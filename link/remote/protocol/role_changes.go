@@ -56,7 +56,7 @@ type ReverseRequest struct {
 
 // ReverseAnswer tells.
 type ReverseAnswer struct {
-	Word   string         // link/state/plan.Word's name
+	Word   string         // link/state/roleplan.Word's name
 	Halted bool           // paused by an operator
 	Ends   []kafka.Offset // once completed: the stop points, by partition
 }
@@ -84,7 +84,7 @@ type LineageRequest struct {
 	Below []kafka.Offset // by partition from First on: fingerprints of the last batches that begin below it are wanted; empty for none
 }
 
-// Minted is link/state/plan.Minted.
+// Minted is link/state/fetchplan.Minted.
 type Minted struct {
 	Start   kafka.Offset
 	Epoch   kafka.LeaderEpoch

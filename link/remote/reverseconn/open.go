@@ -20,7 +20,6 @@ import (
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 )
 
 const (
@@ -173,19 +172,19 @@ func (o *Opener) note(address string, err error) {
 
 // Problem says why connections cannot be opened. It is empty if any broker accepts them: the others report their own errors.
 // Problem may be called on nil.
-func (o *Opener) Problem() plan.Problem {
+func (o *Opener) Problem() mirror.Problem {
 	if o == nil {
-		return plan.Problem{}
+		return mirror.Problem{}
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	var problem plan.Problem
+	var problem mirror.Problem
 	for _, address := range slices.Sorted(maps.Keys(o.faults)) {
 		fault := o.faults[address]
 		if fault == nil {
-			return plan.Problem{}
+			return mirror.Problem{}
 		}
-		problem = plan.Problem{Code: errcode.Of(fault), Text: fault.Error()}
+		problem = mirror.Problem{Code: errcode.Of(fault), Text: fault.Error()}
 	}
 	return problem
 }

@@ -8,7 +8,7 @@ import (
 
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/link/remote/protocol"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/apps"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -43,15 +43,15 @@ func (c Clients) Listener() string {
 }
 
 // Entrance returns what the configs say about the listener of the source that the bootstrap address leads to.
-func Entrance(link *meta.Link) plan.Entrance {
+func Entrance(link *meta.Link) apps.Entrance {
 	c := ClientsOf(link.Configs)
-	e := plan.Entrance{Named: c.Listener()}
+	e := apps.Entrance{Named: c.Listener()}
 	if ConnectionOf(link.Configs) != protocol.Outbound {
 		return e
 	}
 	servers, own, all := c.r.list(KeyClientServers), c.r.list(KeyBootstrap), All(link)
 	e.Shared = len(servers) == 0 || slices.ContainsFunc(servers, func(address string) bool { return slices.Contains(own, address) })
-	e.Link = plan.Listener{Protocol: upper(c.r.text("security.protocol"), "PLAINTEXT"),
+	e.Link = apps.Listener{Protocol: upper(c.r.text("security.protocol"), "PLAINTEXT"),
 		Certificate: all["ssl.keystore.location"] != "" || all["ssl.keystore.key"] != ""}
 	return e
 }

@@ -13,7 +13,8 @@ import (
 	"github.com/hawserio/hawser/link/remote/fetcher"
 	"github.com/hawserio/hawser/link/remote/protocol"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/configplan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -111,7 +112,7 @@ type ACLs struct {
 }
 
 // Match reports whether acl.filters match an ACL.
-func (s ACLs) Match(a plan.ACL) bool {
+func (s ACLs) Match(a aclplan.ACL) bool {
 	return slices.ContainsFunc(s.Filters, func(f config.ACLFilter) bool {
 		return f.Match(config.ACL{
 			ResourceType: a.ResourceType, PatternType: a.PatternType, Name: a.Resource,
@@ -311,7 +312,7 @@ func readFetch(r reader, include []string) fetcher.Config {
 		BacklogMax:   r.number("link.backlog.max.bytes.per.second", -1),
 		Backoff:      r.millis("replica.fetch.backoff.ms", time.Second),
 		MetadataAge:  r.millis("metadata.max.age.ms", 10*time.Second),
-		KeepHoles:    !plan.FollowsLogStart(include),
+		KeepHoles:    !configplan.FollowsLogStart(include),
 	}
 }
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/link/remote/protocol"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/configplan"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest/api"
 )
@@ -34,7 +34,7 @@ func checkTarget(link *meta.Link) error {
 	if strings.TrimSpace(set[config.TargetLink]) == "" {
 		return nil
 	}
-	synced := plan.Synced(SyncedConfigs(link))
+	synced := configplan.Synced(SyncedConfigs(link))
 	var why string
 	switch {
 	case Protecting(link) || Window(link) > 0 || OffsetGapMax(link) > 0:
@@ -48,7 +48,7 @@ func checkTarget(link *meta.Link) error {
 	case ClientsOf(set).Moves() || IsTrue(set[KeyForward]):
 		why = fmt.Sprintf("applications go from the source to the target, and never to this cluster. Remove %s, %s and %s", KeyClientListener,
 			KeyRedirect, KeyForward)
-	case slices.ContainsFunc(plan.Synced(nil), func(name string) bool { return !slices.Contains(synced, name) }):
+	case slices.ContainsFunc(configplan.Synced(nil), func(name string) bool { return !slices.Contains(synced, name) }):
 		why = "the target gets the retention and compaction of the source. Remove " + KeyConfigInclude + ", or set it to *"
 	default:
 		return nil

@@ -9,12 +9,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
 )
 
 // ACLs returns all ACLs of the source, in a fixed order. It needs DESCRIBE on the cluster. If the source has
 // responded with an error, this is a kafka.Error, such as SECURITY_DISABLED without an authorizer.
-func (c *Cluster) ACLs(ctx context.Context) ([]plan.ACL, error) {
+func (c *Cluster) ACLs(ctx context.Context) ([]aclplan.ACL, error) {
 	return c.readACLs(c.askAny(ctx, describeACLs))
 }
 
@@ -25,7 +25,7 @@ func describeACLs() kmsg.Request {
 	return req
 }
 
-func (c *Cluster) readACLs(resp kmsg.Response, err error) ([]plan.ACL, error) {
+func (c *Cluster) readACLs(resp kmsg.Response, err error) ([]aclplan.ACL, error) {
 	if err != nil {
 		return nil, err
 	}
@@ -41,10 +41,10 @@ func (c *Cluster) readACLs(resp kmsg.Response, err error) ([]plan.ACL, error) {
 		}
 		return nil, kafka.Errorf(kafka.ErrorCode(answer.ErrorCode), "the %s cannot list its ACLs: %s", c.side(), text)
 	}
-	var list []plan.ACL
+	var list []aclplan.ACL
 	for _, r := range answer.Resources {
 		for _, a := range r.ACLs {
-			list = append(list, plan.ACL{
+			list = append(list, aclplan.ACL{
 				ResourceType: r.ResourceType.String(), Resource: r.ResourceName, PatternType: r.ResourcePatternType.String(),
 				Principal: a.Principal, Host: a.Host, Operation: kafka.ACLOperation(int8(a.Operation)), Permission: a.PermissionType.String(),
 			})
@@ -54,7 +54,7 @@ func (c *Cluster) readACLs(resp kmsg.Response, err error) ([]plan.ACL, error) {
 	return list, nil
 }
 
-func compareACLs(a, b plan.ACL) int {
+func compareACLs(a, b aclplan.ACL) int {
 	if order := cmp.Or(strings.Compare(a.ResourceType, b.ResourceType), strings.Compare(a.Resource, b.Resource)); order != 0 {
 		return order
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/fetcher"
 	"github.com/hawserio/hawser/link/remote/protocol"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
 )
 
 // Client is what links use of Cluster. There is no other implementation, but tests can wrap it.
@@ -42,7 +42,7 @@ type Client interface {
 	Unlisted(group string) bool
 	KindOf(group string) string
 	AllGroupConfigs(ctx context.Context, groups []string, matches func(string) bool) (map[string]TopicConfigs, error)
-	Members(ctx context.Context, groups []string) (map[string]plan.TargetGroup, error)
+	Members(ctx context.Context, groups []string) (map[string]offsetplan.TargetGroup, error)
 	WatchCommits(ctx context.Context, changed func(groups []string)) error
 	ChangedShares(ctx context.Context) ([]string, error)
 

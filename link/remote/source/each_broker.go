@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/agreement"
 )
 
 const (
@@ -77,16 +77,16 @@ type Turns struct{ reads atomic.Uint32 }
 const turnsSkipped = 12
 
 // OfOneBroker calls reads of Client, and says which broker has answered the last one.
-func OfOneBroker[T any](ctx context.Context, turns *Turns, read func(context.Context) (T, error)) (plan.Answer[T], error) {
+func OfOneBroker[T any](ctx context.Context, turns *Turns, read func(context.Context) (T, error)) (agreement.Answer[T], error) {
 	n := turns.reads.Add(1)
 	t := &turn{number: n + n/turnsSkipped}
-	t.answered.Store(plan.UnknownBroker)
+	t.answered.Store(agreement.UnknownBroker)
 	value, err := read(context.WithValue(ctx, turnKey{}, t))
-	return plan.Answer[T]{Broker: t.answered.Load(), Value: value}, err
+	return agreement.Answer[T]{Broker: t.answered.Load(), Value: value}, err
 }
 
 // OfEachBroker calls reads of Client for each broker, and returns the answers by broker. It fails only if no broker answers.
-func OfEachBroker[T any](ctx context.Context, c Client, read func(context.Context) (T, error)) (answers []plan.Answer[T], failure error) {
+func OfEachBroker[T any](ctx context.Context, c Client, read func(context.Context) (T, error)) (answers []agreement.Answer[T], failure error) {
 	ids := c.BrokerIDs()
 	if len(ids) == 0 {
 		if _, err := c.Probe(ctx); err != nil {
@@ -95,7 +95,7 @@ func OfEachBroker[T any](ctx context.Context, c Client, read func(context.Contex
 		ids = c.BrokerIDs()
 	}
 	type result struct {
-		plan.Answer[T]
+		agreement.Answer[T]
 		err error
 	}
 	results, slots := make(chan result, len(ids)), make(chan struct{}, readsAtOnce)
@@ -104,7 +104,7 @@ func OfEachBroker[T any](ctx context.Context, c Client, read func(context.Contex
 			slots <- struct{}{}
 			defer func() { <-slots }()
 			value, err := read(context.WithValue(ctx, pinned{}, id))
-			results <- result{plan.Answer[T]{Broker: id, Value: value}, err}
+			results <- result{agreement.Answer[T]{Broker: id, Value: value}, err}
 		}()
 	}
 	begun := time.Now()
@@ -128,6 +128,6 @@ collect:
 	if len(answers) == 0 {
 		return nil, cmp.Or(failure, errors.New("the other cluster names no broker"))
 	}
-	slices.SortFunc(answers, func(a, b plan.Answer[T]) int { return cmp.Compare(a.Broker, b.Broker) })
+	slices.SortFunc(answers, func(a, b agreement.Answer[T]) int { return cmp.Compare(a.Broker, b.Broker) })
 	return answers, nil
 }

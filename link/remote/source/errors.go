@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/fetchplan"
 )
 
 // Class is the kind of a connection error. Use errors.As with *Error.
@@ -59,12 +59,12 @@ func (e *Error) Error() string {
 func (e *Error) Unwrap() error { return e.Err }
 
 // Fault returns the fault that a fetcher shows for the error.
-func (e *Error) Fault() plan.Fault {
+func (e *Error) Fault() fetchplan.Fault {
 	switch e.Class {
 	case Auth, TLS:
-		return plan.SourceAuth
+		return fetchplan.SourceAuth
 	default:
-		return plan.SourceUnreachable
+		return fetchplan.SourceUnreachable
 	}
 }
 

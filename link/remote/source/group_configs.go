@@ -8,11 +8,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/hawserio/hawser/config"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
 )
 
 // GroupSupport implements Target.
-func (c *Cluster) GroupSupport(ctx context.Context) (plan.GroupSupport, error) {
+func (c *Cluster) GroupSupport(ctx context.Context) (offsetplan.GroupSupport, error) {
 	s, writes, err := c.groupSupport(ctx)
 	if err != nil || !writes {
 		return s, err
@@ -23,7 +23,7 @@ func (c *Cluster) GroupSupport(ctx context.Context) (plan.GroupSupport, error) {
 }
 
 // groupSupport leaves out Exact. writes says that the cluster has the request for it.
-func (c *Cluster) groupSupport(ctx context.Context) (s plan.GroupSupport, writes bool, _ error) {
+func (c *Cluster) groupSupport(ctx context.Context) (s offsetplan.GroupSupport, writes bool, _ error) {
 	resp, err := c.askAny(ctx, versionsRequest)
 	keys, err := offeredIn(resp, err)
 	if err != nil {

@@ -16,7 +16,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
 )
 
 // groupsAsked is the maximum number of groups in one offset request.
@@ -37,7 +37,7 @@ var offsetKinds = []string{"", "consumer", StreamsKind}
 // GroupOffsets has the committed offsets of a group.
 type GroupOffsets struct {
 	Err    error // of the group or of some partitions; List has the others
-	List   []plan.Commit
+	List   []offsetplan.Commit
 	epochs map[kafka.TopicPartition]kafka.LeaderEpoch
 }
 
@@ -171,7 +171,7 @@ func (c *Cluster) offsetsOf(group kmsg.OffsetFetchResponseGroup, wants func(topi
 				g.Err = errors.Join(g.Err, answered(p.ErrorCode, "offset of group %s for %s-%d", group.Group, name, p.Partition))
 			} else if p.Offset >= 0 {
 				g.epochs[kafka.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = kafka.LeaderEpoch(p.LeaderEpoch)
-				g.List = append(g.List, plan.Commit{
+				g.List = append(g.List, offsetplan.Commit{
 					TopicPartition: kafka.TopicPartition{Topic: t.Topic, Partition: p.Partition},
 					Offset:         kafka.Offset(p.Offset),
 					Metadata:       orEmpty(p.Metadata),

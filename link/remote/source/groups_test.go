@@ -14,7 +14,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
 )
 
 // respond answers the requests of a connection until it ends.
@@ -181,7 +181,7 @@ func TestGroupsAreFollowedAwayFromABrokerThatIsAway(t *testing.T) {
 			return err
 		},
 		"commit": func(ctx context.Context, c *source.Cluster) error {
-			return c.Commit(ctx, "g", []plan.Commit{{TopicPartition: kafka.TopicPartition{Topic: "t"}, Offset: 7}}, nil)
+			return c.Commit(ctx, "g", []offsetplan.Commit{{TopicPartition: kafka.TopicPartition{Topic: "t"}, Offset: 7}}, nil)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -6,12 +6,12 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
 )
 
 // Members describes groups of any kind, as the last listing has found them. Unlike DescribeGroups, it does not wait for coordinators.
-func (c *Cluster) Members(ctx context.Context, groups []string) (map[string]plan.TargetGroup, error) {
-	describe := map[string]func(context.Context, string) (plan.TargetGroup, error){ShareKind: c.shareGroup, StreamsKind: c.streamsGroup}
+func (c *Cluster) Members(ctx context.Context, groups []string) (map[string]offsetplan.TargetGroup, error) {
+	describe := map[string]func(context.Context, string) (offsetplan.TargetGroup, error){ShareKind: c.shareGroup, StreamsKind: c.streamsGroup}
 	all, err := c.describeGroups(ctx, slices.DeleteFunc(slices.Clone(groups), func(name string) bool { return describe[c.KindOf(name)] != nil }))
 	if err != nil {
 		return nil, err

@@ -7,11 +7,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
 )
 
 // Quotas returns all client quotas of users, client IDs and addresses. It needs DESCRIBE_CONFIGS on the cluster, and Kafka 2.6.
-func (c *Cluster) Quotas(ctx context.Context) (plan.Quotas, error) {
+func (c *Cluster) Quotas(ctx context.Context) (aclplan.Quotas, error) {
 	answer, err := c.askAny(ctx, func() kmsg.Request { return kmsg.NewPtrDescribeClientQuotasRequest() })
 	if err != nil {
 		return nil, err
@@ -20,7 +20,7 @@ func (c *Cluster) Quotas(ctx context.Context) (plan.Quotas, error) {
 	if code := kafka.ErrorCode(resp.ErrorCode); code == kafka.ClusterAuthorizationFailed {
 		return nil, kafka.Errorf(code, "the link's principal needs DESCRIBE_CONFIGS on the %s cluster to list its client quotas", c.side())
 	}
-	all := plan.Quotas{}
+	all := aclplan.Quotas{}
 	for _, entry := range resp.Entries {
 		if entity, known := quotaEntity(entry.Entity); known {
 			all[entity] = map[string]float64{}
@@ -33,7 +33,7 @@ func (c *Cluster) Quotas(ctx context.Context) (plan.Quotas, error) {
 }
 
 // quotaEntity returns false for an entity that hawser cannot have. Without one of its parts, the quota would apply to other clients.
-func quotaEntity(parts []kmsg.DescribeClientQuotasResponseEntryEntity) (entity plan.QuotaEntity, known bool) {
+func quotaEntity(parts []kmsg.DescribeClientQuotasResponseEntryEntity) (entity aclplan.QuotaEntity, known bool) {
 	fields := map[string]*string{"user": &entity.User, "client-id": &entity.ClientID, "ip": &entity.IP}
 	for _, part := range parts {
 		field := fields[part.Type]
@@ -50,7 +50,7 @@ func quotaEntity(parts []kmsg.DescribeClientQuotasResponseEntryEntity) (entity p
 }
 
 // AlterQuotas sets the limits of client quotas, and removes those that are 0.
-func (c *Cluster) AlterQuotas(ctx context.Context, limits plan.Quotas) error {
+func (c *Cluster) AlterQuotas(ctx context.Context, limits aclplan.Quotas) error {
 	const entitiesAtOnce = 1000
 	for some := range slices.Chunk(limits.Entities(), entitiesAtOnce) {
 		rq := kmsg.NewPtrAlterClientQuotasRequest()

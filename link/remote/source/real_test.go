@@ -16,7 +16,9 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/fetcher"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/fetchplan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
 	"github.com/hawserio/hawser/partition"
 	"github.com/hawserio/hawser/test/stubtest"
 )
@@ -212,7 +214,7 @@ func TestRealKafkaTrimsRecreatesAndIsCaughtUp(t *testing.T) {
 	b.producer = fresh
 	b.produce(60, "new")
 	for e := range events {
-		if e.Fault == plan.TopicIDChanged {
+		if e.Fault == fetchplan.TopicIDChanged {
 			break
 		}
 		t.Log(e)
@@ -268,7 +270,7 @@ func TestRealKafkaGroupsAndConfigs(t *testing.T) {
 		t.Errorf("groups %v %v", groups, err)
 	}
 	offsets, err := b.cluster.GroupOffsets(b.ctx, []string{group, "none"}, []string{b.topic})
-	want := plan.Commit{TopicPartition: b.tp, Offset: 2, Metadata: "words"}
+	want := offsetplan.Commit{TopicPartition: b.tp, Offset: 2, Metadata: "words"}
 	if g := offsets[group]; err != nil || g.Err != nil || len(g.List) != 1 || g.List[0] != want {
 		t.Errorf("offsets %+v %v", offsets, err)
 	}
@@ -295,7 +297,7 @@ func TestRealKafkaACLs(t *testing.T) {
 	if _, err := b.admin.CreateACLs(b.ctx, builder); err != nil {
 		t.Fatal(err)
 	}
-	want := []plan.ACL{
+	want := []aclplan.ACL{
 		{ResourceType: "TOPIC", Resource: b.topic, PatternType: "PREFIXED", Principal: "User:u", Host: "*", Operation: "READ", Permission: "ALLOW"},
 		{ResourceType: "TOPIC", Resource: b.topic, PatternType: "PREFIXED", Principal: "User:v", Host: "1.2.3.4", Operation: "READ", Permission: "DENY"},
 	}
@@ -304,7 +306,7 @@ func TestRealKafkaACLs(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%v; last seen %+v", err, seen)
 		}
-		if !slices.ContainsFunc(want, func(acl plan.ACL) bool { return !slices.Contains(list, acl) }) {
+		if !slices.ContainsFunc(want, func(acl aclplan.ACL) bool { return !slices.Contains(list, acl) }) {
 			return
 		}
 		seen = list

@@ -9,14 +9,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
 	"github.com/hawserio/hawser/share/ranges"
 )
 
-// Shares has the states of a share group. A partition that it subscribes to, but has no position on, has plan.NoShare.
+// Shares has the states of a share group. A partition that it subscribes to, but has no position on, has offsetplan.NoShare.
 type Shares struct {
 	Err  error
-	List []plan.Share
+	List []offsetplan.Share
 	// IDs has the IDs that their topics have now.
 	IDs map[string]kafka.TopicID
 	// StartsOnly says that the principal may not read the state of each record.
@@ -119,7 +119,7 @@ func startsOf(group kmsg.DescribeShareGroupOffsetsResponseGroup, wants func(topi
 			case code != kafka.None:
 				g.Err = cmp.Or(g.Err, answered(p.ErrorCode, "the start offset of share group '%s' for %s", group.GroupID, tp))
 			default:
-				g.List = append(g.List, plan.Share{TopicPartition: tp, Snapshot: ranges.Snapshot{Start: max(kafka.Offset(p.StartOffset), kafka.NoOffset)}})
+				g.List = append(g.List, offsetplan.Share{TopicPartition: tp, Snapshot: ranges.Snapshot{Start: max(kafka.Offset(p.StartOffset), kafka.NoOffset)}})
 			}
 		}
 	}

@@ -16,7 +16,11 @@ import (
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/fetcher"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/configplan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
+	"github.com/hawserio/hawser/link/state/topicplan"
 )
 
 // Target is what pushes and failbacks use of Cluster. It is the only way in which hawser changes another cluster. Each change can be repeated.
@@ -31,7 +35,7 @@ type Target interface {
 
 	// Topics returns the topics with these names, or all for nil.
 	Topics(ctx context.Context, names []string) ([]Topic, error)
-	Describe(ctx context.Context, topics []string) (map[string]plan.Target, error)
+	Describe(ctx context.Context, topics []string) (map[string]pushplan.Target, error)
 	// Copies lists the brokers that have a log of a topic: the leaders, then a follower of each partition, and so on.
 	Copies(ctx context.Context, topic string) ([]fetcher.Leaders, error)
 	// Denied lists the operations on the cluster that the principal may not perform, as far as the cluster tells.
@@ -50,41 +54,41 @@ type Target interface {
 
 	// TryTopics and TryConfigs return what the cluster would refuse, by topic. TryWrites says why it would refuse records, or markers. None of
 	// them changes anything.
-	TryTopics(ctx context.Context, topics map[string]plan.NewTopic) (map[string]error, error)
+	TryTopics(ctx context.Context, topics map[string]configplan.NewTopic) (map[string]error, error)
 	TryConfigs(ctx context.Context, configs map[string]map[string]*string) (map[string]error, error)
 	TryWrites(ctx context.Context, markers bool) (whyNot string, _ error)
 	// PreviewTopics returns the replicas and configs that topics would get. It leaves out those that the cluster refuses, or says nothing about.
-	PreviewTopics(ctx context.Context, topics map[string]plan.NewTopic) (map[string]plan.Target, error)
+	PreviewTopics(ctx context.Context, topics map[string]configplan.NewTopic) (map[string]pushplan.Target, error)
 	// TopicDefaults returns the values that topics inherit, as far as the principal may read the configs of a broker.
 	TopicDefaults(ctx context.Context) (map[string]string, error)
 
-	ACLs(ctx context.Context) ([]plan.ACL, error)
-	CreateACLs(ctx context.Context, list []plan.ACL) error
-	DeleteACLs(ctx context.Context, list []plan.ACL) error
+	ACLs(ctx context.Context) ([]aclplan.ACL, error)
+	CreateACLs(ctx context.Context, list []aclplan.ACL) error
+	DeleteACLs(ctx context.Context, list []aclplan.ACL) error
 	// Unanswered counts the requests to controllers and coordinators whose response was lost. The client repeats them without an error, but the
 	// first copy can still take effect.
 	Unanswered() int64
-	Quotas(ctx context.Context) (plan.Quotas, error)
-	AlterQuotas(ctx context.Context, limits plan.Quotas) error
+	Quotas(ctx context.Context) (aclplan.Quotas, error)
+	AlterQuotas(ctx context.Context, limits aclplan.Quotas) error
 	ScramUsers(ctx context.Context) (map[string][]string, error)
 	// Settled reports whether every broker has these topic configs, and has the ACLs that are true in acls but not the others.
-	Settled(ctx context.Context, configs map[string]map[string]*string, acls map[plan.ACL]bool) (bool, error)
+	Settled(ctx context.Context, configs map[string]map[string]*string, acls map[aclplan.ACL]bool) (bool, error)
 
 	Groups(ctx context.Context) ([]string, error)
 	GroupOffsets(ctx context.Context, groups []string, topics []string) (map[string]GroupOffsets, error)
-	DescribeGroups(ctx context.Context, groups []string) (map[string]plan.TargetGroup, error)
+	DescribeGroups(ctx context.Context, groups []string) (map[string]offsetplan.TargetGroup, error)
 	// Commit commits offsets for a group without members. ids has the IDs of their topics.
-	Commit(ctx context.Context, group string, offsets []plan.Commit, ids map[string]kafka.TopicID) error
+	Commit(ctx context.Context, group string, offsets []offsetplan.Commit, ids map[string]kafka.TopicID) error
 	// RemoveMembers ends the sessions of the members of classic groups. Those that still run join again.
 	RemoveMembers(ctx context.Context, groups []string) error
 	// OtherGroups describes all share groups and streams groups.
-	OtherGroups(ctx context.Context) (map[string]plan.TargetGroup, error)
-	GroupSupport(ctx context.Context) (plan.GroupSupport, error)
+	OtherGroups(ctx context.Context) (map[string]offsetplan.TargetGroup, error)
+	GroupSupport(ctx context.Context) (offsetplan.GroupSupport, error)
 	// Shares is GroupOffsets for share groups.
 	Shares(ctx context.Context, groups, topics []string) (map[string]Shares, error)
 	// SetShares gives a share group without members these states on the topic with this ID, and creates it if it is missing. The states have
-	// only finished ranges. exact is that of plan.GroupSupport. It returns how many finished offsets the group may get again.
-	SetShares(ctx context.Context, group string, id kafka.TopicID, list []plan.Share, exact bool) (repeated int64, _ error)
+	// only finished ranges. exact is that of offsetplan.GroupSupport. It returns how many finished offsets the group may get again.
+	SetShares(ctx context.Context, group string, id kafka.TopicID, list []offsetplan.Share, exact bool) (repeated int64, _ error)
 	// CreateStreamsGroup makes a missing or empty classic group a streams group. Kafka refuses later members with another topology.
 	CreateStreamsGroup(ctx context.Context, group string, topology *kmsg.StreamsGroupHeartbeatRequestTopology) error
 	// GroupConfigs and ConfigureGroups have an error for each group.
@@ -114,8 +118,8 @@ func denied(authorized int32) (names []string) {
 }
 
 // Describe implements Target.
-func (c *Cluster) Describe(ctx context.Context, topics []string) (map[string]plan.Target, error) {
-	all := make(map[string]plan.Target, len(topics))
+func (c *Cluster) Describe(ctx context.Context, topics []string) (map[string]pushplan.Target, error) {
+	all := make(map[string]pushplan.Target, len(topics))
 	for some := range slices.Chunk(topics, configsAsked) {
 		resp, err := c.askAny(ctx, func() kmsg.Request { return metadataWithOperations(some) })
 		if err != nil {
@@ -128,14 +132,14 @@ func (c *Cluster) Describe(ctx context.Context, topics []string) (map[string]pla
 			switch code := kafka.ErrorCode(t.ErrorCode); {
 			case code == kafka.UnknownTopicOrPartition:
 				if t.AuthorizedOperations != 0 { // whoever learns this may at least describe it
-					all[name] = plan.Target{DeniedIfCreated: denied(t.AuthorizedOperations)}
+					all[name] = pushplan.Target{DeniedIfCreated: denied(t.AuthorizedOperations)}
 				}
 			case code == kafka.TopicAuthorizationFailed:
-				all[name] = plan.Target{Denied: denied(0)}
+				all[name] = pushplan.Target{Denied: denied(0)}
 			case code != kafka.None || len(t.Partitions) == 0 || len(t.Partitions) > partitionsMax:
 				return nil, answered(int16(cmp.Or(code, kafka.LeaderNotAvailable)), "topic '%s'", name)
 			default:
-				all[name] = plan.Target{Exists: true, ID: t.TopicID, Partitions: int32(len(t.Partitions)),
+				all[name] = pushplan.Target{Exists: true, ID: t.TopicID, Partitions: int32(len(t.Partitions)),
 					Replicas: int16(len(t.Partitions[0].Replicas)), Denied: denied(t.AuthorizedOperations)}
 				readable = append(readable, name)
 			}
@@ -208,11 +212,11 @@ func (c *Cluster) timeoutMillis() int32 { return int32(c.cfg.RequestTimeout.Mill
 
 // CreateTopic implements Target.
 func (c *Cluster) CreateTopic(ctx context.Context, name string, partitions int32, replicas int16, configs map[string]string) error {
-	failed, err := c.createTopics(ctx, map[string]plan.NewTopic{name: {Partitions: partitions, Replicas: replicas, Configs: configs}}, false)
+	failed, err := c.createTopics(ctx, map[string]configplan.NewTopic{name: {Partitions: partitions, Replicas: replicas, Configs: configs}}, false)
 	return cmp.Or(err, failed[name])
 }
 
-func (c *Cluster) createTopics(ctx context.Context, topics map[string]plan.NewTopic, validateOnly bool) (map[string]error, error) {
+func (c *Cluster) createTopics(ctx context.Context, topics map[string]configplan.NewTopic, validateOnly bool) (map[string]error, error) {
 	answers, err := c.askToCreate(ctx, topics, validateOnly)
 	failed := map[string]error{}
 	for _, t := range answers {
@@ -223,7 +227,7 @@ func (c *Cluster) createTopics(ctx context.Context, topics map[string]plan.NewTo
 	return failed, err
 }
 
-func (c *Cluster) askToCreate(ctx context.Context, topics map[string]plan.NewTopic, validateOnly bool) (answers []kmsg.CreateTopicsResponseTopic, _ error) {
+func (c *Cluster) askToCreate(ctx context.Context, topics map[string]configplan.NewTopic, validateOnly bool) (answers []kmsg.CreateTopicsResponseTopic, _ error) {
 	const topicsAtOnce = 20 // Kafka refuses a request for more than 10,000 partitions
 	for some := range slices.Chunk(slices.Sorted(maps.Keys(topics)), topicsAtOnce) {
 		rq := &kmsg.CreateTopicsRequest{TimeoutMillis: c.timeoutMillis(), ValidateOnly: validateOnly}
@@ -245,7 +249,7 @@ func (c *Cluster) askToCreate(ctx context.Context, topics map[string]plan.NewTop
 
 // DeleteTopic implements Target. It names the topic by its ID, so a late request cannot delete its successor.
 func (c *Cluster) DeleteTopic(ctx context.Context, name string, id kafka.TopicID) error {
-	if err := plan.MayChange(name); err != nil {
+	if err := topicplan.MayChange(name); err != nil {
 		return err
 	}
 	if id.IsZero() {
@@ -264,7 +268,7 @@ func (c *Cluster) DeleteTopic(ctx context.Context, name string, id kafka.TopicID
 
 // Widen implements Target.
 func (c *Cluster) Widen(ctx context.Context, name string, partitions int32) error {
-	if err := plan.MayChange(name); err != nil {
+	if err := topicplan.MayChange(name); err != nil {
 		return err
 	}
 	resp, err := change[*kmsg.CreatePartitionsResponse](ctx, c, &kmsg.CreatePartitionsRequest{TimeoutMillis: c.timeoutMillis(),
@@ -317,7 +321,7 @@ func (c *Cluster) configureAll(ctx context.Context, kind kmsg.ConfigResourceType
 }
 
 // Settled implements Target. A change is acknowledged before every broker has applied it.
-func (c *Cluster) Settled(ctx context.Context, configs map[string]map[string]*string, acls map[plan.ACL]bool) (bool, error) {
+func (c *Cluster) Settled(ctx context.Context, configs map[string]map[string]*string, acls map[aclplan.ACL]bool) (bool, error) {
 	if len(configs) == 0 && len(acls) == 0 {
 		return true, nil
 	}

@@ -11,13 +11,13 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
 )
 
 // aclsAsked is the maximum number of ACLs in one request.
 const aclsAsked = 1000
 
-func creation(a plan.ACL) (c kmsg.CreateACLsRequestCreation, _ error) {
+func creation(a aclplan.ACL) (c kmsg.CreateACLsRequestCreation, _ error) {
 	c.ResourceName, c.Principal, c.Host = a.Resource, a.Principal, a.Host
 	var errs [4]error
 	c.ResourceType, errs[0] = kmsg.ParseACLResourceType(a.ResourceType)
@@ -32,13 +32,13 @@ func creation(a plan.ACL) (c kmsg.CreateACLsRequestCreation, _ error) {
 
 type aclRefusal struct {
 	error
-	reasons map[plan.ACL]string
+	reasons map[aclplan.ACL]string
 }
 
 func (e *aclRefusal) Unwrap() error { return e.error }
 
 // RefusedACLs returns the entries for which an error of CreateACLs stands, with the cluster's reasons. It may have created the others.
-func RefusedACLs(err error) map[plan.ACL]string {
+func RefusedACLs(err error) map[aclplan.ACL]string {
 	if e, is := errors.AsType[*aclRefusal](err); is {
 		return e.reasons
 	}
@@ -46,8 +46,8 @@ func RefusedACLs(err error) map[plan.ACL]string {
 }
 
 // CreateACLs implements Target.
-func (c *Cluster) CreateACLs(ctx context.Context, list []plan.ACL) error {
-	return inParts(list, aclsAsked, func(some []plan.ACL) error {
+func (c *Cluster) CreateACLs(ctx context.Context, list []aclplan.ACL) error {
+	return inParts(list, aclsAsked, func(some []aclplan.ACL) error {
 		rq := kmsg.NewPtrCreateACLsRequest()
 		for _, a := range some {
 			one, err := creation(a)
@@ -60,7 +60,7 @@ func (c *Cluster) CreateACLs(ctx context.Context, list []plan.ACL) error {
 		if err != nil {
 			return err
 		}
-		refused := map[plan.ACL]string{}
+		refused := map[aclplan.ACL]string{}
 		for i, r := range resp.Results[:min(len(resp.Results), len(some))] {
 			err = cmp.Or(err, refusal(r.ErrorCode, r.ErrorMessage, "create ACLs"))
 			code := kafka.ErrorCode(r.ErrorCode)
@@ -76,8 +76,8 @@ func (c *Cluster) CreateACLs(ctx context.Context, list []plan.ACL) error {
 }
 
 // DeleteACLs implements Target. Each filter matches exactly one ACL.
-func (c *Cluster) DeleteACLs(ctx context.Context, list []plan.ACL) error {
-	return inParts(list, aclsAsked, func(some []plan.ACL) error {
+func (c *Cluster) DeleteACLs(ctx context.Context, list []aclplan.ACL) error {
+	return inParts(list, aclsAsked, func(some []aclplan.ACL) error {
 		rq := kmsg.NewPtrDeleteACLsRequest()
 		for _, a := range some {
 			one, err := creation(a)
@@ -107,7 +107,7 @@ func checkResults(got, want int, what string) error {
 	return refusal(int16(kafka.InvalidRequest), new("its authorizer does not change ACLs"), what)
 }
 
-func (c *Cluster) hasACLs(ctx context.Context, broker int32, want map[plan.ACL]bool) (bool, error) {
+func (c *Cluster) hasACLs(ctx context.Context, broker int32, want map[aclplan.ACL]bool) (bool, error) {
 	if len(want) == 0 {
 		return true, nil
 	}
@@ -115,7 +115,7 @@ func (c *Cluster) hasACLs(ctx context.Context, broker int32, want map[plan.ACL]b
 	if err != nil {
 		return false, err
 	}
-	has := make(map[plan.ACL]bool, len(list))
+	has := make(map[aclplan.ACL]bool, len(list))
 	for _, a := range list {
 		has[a] = true
 	}

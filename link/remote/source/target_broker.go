@@ -12,7 +12,8 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
+	"github.com/hawserio/hawser/link/state/topicplan"
 )
 
 // Exchanger is a connection to a broker of a target.
@@ -46,7 +47,7 @@ type Call struct {
 	Batches   []batch.Batch
 	Step      Step
 	Producer  kafka.ProducerID
-	Markers   []plan.Marker
+	Markers   []pushplan.Marker
 	Offset    kafka.Offset
 	Isolation kafka.Isolation
 	MaxBytes  int
@@ -70,7 +71,7 @@ type Call struct {
 // refuse gives a call its errors if it would change a topic of the cluster itself.
 func (c *Call) refuse() (refused bool) {
 	changes := len(c.Batches) > 0 || c.Step == WriteMarkers || c.Step == DeleteRecords || c.Step == RelayAppends
-	err := plan.MayChange(c.Partition.Topic)
+	err := topicplan.MayChange(c.Partition.Topic)
 	if !changes || err == nil {
 		return false
 	}
@@ -282,7 +283,7 @@ func (l *leader) produceOne(calls []*Call, n int) {
 func markersOf(calls []*Call) (list []kmsg.WriteTxnMarkersRequestMarker) {
 	for n := 0; len(calls) > 0; n++ {
 		calls = slices.DeleteFunc(slices.Clone(calls), func(c *Call) bool { return len(c.Markers) <= n })
-		for _, same := range grouped(calls, func(c *Call) plan.Marker { return c.Markers[n] }) {
+		for _, same := range grouped(calls, func(c *Call) pushplan.Marker { return c.Markers[n] }) {
 			m := same[0].Markers[n]
 			list = append(list, kmsg.WriteTxnMarkersRequestMarker{ProducerID: int64(m.Producer), ProducerEpoch: m.Epoch, Committed: true,
 				CoordinatorEpoch: m.CoordinatorEpoch, Topics: byTopic(same, func(c *Call) int32 { return c.Partition.Partition },

@@ -8,7 +8,7 @@ import (
 
 	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/configplan"
 )
 
 // SafeReplicas is for a lost topic whose replication factor is unknown. The default is 1 on a Kafka that was just built.
@@ -30,17 +30,17 @@ func unthrottled(ctx context.Context, change func() error) error {
 }
 
 // CreateTopic creates a topic, and waits out a quota.
-func CreateTopic(ctx context.Context, target Target, name string, t plan.NewTopic) error {
+func CreateTopic(ctx context.Context, target Target, name string, t configplan.NewTopic) error {
 	return unthrottled(ctx, func() error { return target.CreateTopic(ctx, name, t.Partitions, t.Replicas, t.Configs) })
 }
 
 // FitTopic returns as much of a topic as a cluster would create, and what it has left out. It asks with the real topic, because a policy can
 // refuse a bare one. Only a lack of brokers lowers the replication factor.
-func FitTopic(ctx context.Context, target Target, name string, want plan.NewTopic) (got plan.NewTopic, left []string, err error) {
+func FitTopic(ctx context.Context, target Target, name string, want configplan.NewTopic) (got configplan.NewTopic, left []string, err error) {
 	var lost error // an unanswered request says nothing about a config
-	try := func(t plan.NewTopic) error {
+	try := func(t configplan.NewTopic) error {
 		return unthrottled(ctx, func() error {
-			refused, err := target.TryTopics(ctx, map[string]plan.NewTopic{name: t})
+			refused, err := target.TryTopics(ctx, map[string]configplan.NewTopic{name: t})
 			lost = cmp.Or(lost, err)
 			return cmp.Or(err, refused[name])
 		})
@@ -50,7 +50,7 @@ func FitTopic(ctx context.Context, target Target, name string, want plan.NewTopi
 	}
 	fewer := want
 	for ; ; fewer.Replicas-- {
-		got, left, err = plan.Fit(fewer, true, try)
+		got, left, err = configplan.Fit(fewer, true, try)
 		if fewer.Replicas <= 1 || kafka.CodeOf(err) != kafka.InvalidReplicationFactor {
 			break
 		}

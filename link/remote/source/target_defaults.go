@@ -8,7 +8,9 @@ import (
 
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/configplan"
+	"github.com/hawserio/hawser/link/state/moveplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 )
 
 // TopicDefaults implements Target.
@@ -17,20 +19,20 @@ func (c *Cluster) TopicDefaults(ctx context.Context) (_ map[string]string, err e
 		var found config.Described
 		found, err = c.describeBroker(ctx, id)
 		if err == nil || slices.Contains([]kafka.ErrorCode{kafka.ClusterAuthorizationFailed, kafka.InvalidRequest, kafka.PolicyViolation}, kafka.CodeOf(err)) {
-			return plan.TopicDefaults(config.Combine(found)), nil
+			return moveplan.TopicDefaults(config.Combine(found)), nil
 		}
 	}
 	return nil, err
 }
 
 // PreviewTopics implements Target. The controller answers with the defaults of its own properties file, so those of a broker count first.
-func (c *Cluster) PreviewTopics(ctx context.Context, topics map[string]plan.NewTopic) (map[string]plan.Target, error) {
+func (c *Cluster) PreviewTopics(ctx context.Context, topics map[string]configplan.NewTopic) (map[string]pushplan.Target, error) {
 	answers, err := c.askToCreate(ctx, topics, true)
 	if err != nil || len(answers) == 0 {
 		return nil, err
 	}
 	defaults, err := c.TopicDefaults(ctx)
-	all := map[string]plan.Target{}
+	all := map[string]pushplan.Target{}
 	for _, t := range answers {
 		if t.ErrorCode != 0 || len(t.Configs) == 0 {
 			continue
@@ -42,7 +44,7 @@ func (c *Cluster) PreviewTopics(ctx context.Context, topics map[string]plan.NewT
 			}
 		}
 		maps.Copy(values, asked.Configs)
-		all[t.Topic] = plan.Target{Partitions: asked.Partitions, Replicas: t.ReplicationFactor, Configs: values, Set: asked.Configs}
+		all[t.Topic] = pushplan.Target{Partitions: asked.Partitions, Replicas: t.ReplicationFactor, Configs: values, Set: asked.Configs}
 	}
 	return all, err
 }

@@ -9,11 +9,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
 )
 
 // DescribeGroups implements Target. A group that does not exist has no members.
-func (c *Cluster) DescribeGroups(ctx context.Context, groups []string) (map[string]plan.TargetGroup, error) {
+func (c *Cluster) DescribeGroups(ctx context.Context, groups []string) (map[string]offsetplan.TargetGroup, error) {
 	// A cluster that has just come back still loads its groups, and one that never had any must first create their topic.
 	const tries, pause = 60, 500 * time.Millisecond
 	for try := 1; ; try++ {
@@ -30,8 +30,8 @@ func (c *Cluster) DescribeGroups(ctx context.Context, groups []string) (map[stri
 	}
 }
 
-func (c *Cluster) describeGroups(ctx context.Context, groups []string) (map[string]plan.TargetGroup, error) {
-	all := make(map[string]plan.TargetGroup, len(groups))
+func (c *Cluster) describeGroups(ctx context.Context, groups []string) (map[string]offsetplan.TargetGroup, error) {
+	all := make(map[string]offsetplan.TargetGroup, len(groups))
 	for some := range slices.Chunk(groups, groupsAsked) {
 		described, err := c.askGroups(ctx, some)
 		if err != nil {
@@ -41,7 +41,7 @@ func (c *Cluster) describeGroups(ctx context.Context, groups []string) (map[stri
 		for _, g := range described {
 			switch code := kafka.ErrorCode(g.ErrorCode); {
 			case code == kafka.GroupAuthorizationFailed:
-				all[g.Group] = plan.TargetGroup{Denied: true, Hidden: true}
+				all[g.Group] = offsetplan.TargetGroup{Denied: true, Hidden: true}
 			case code == kafka.GroupIDNotFound, code == kafka.None && g.State == "Dead":
 				unknown = append(unknown, g.Group)
 			case code != kafka.None:
@@ -79,8 +79,8 @@ func (c *Cluster) askGroups(ctx context.Context, groups []string) (described []k
 	return described, nil
 }
 
-func classicGroup(g kmsg.DescribeGroupsResponseGroup) plan.TargetGroup {
-	found := plan.TargetGroup{Active: len(g.Members) > 0, Denied: slices.Contains(denied(g.AuthorizedOperations), string(Read))}
+func classicGroup(g kmsg.DescribeGroupsResponseGroup) offsetplan.TargetGroup {
+	found := offsetplan.TargetGroup{Active: len(g.Members) > 0, Denied: slices.Contains(denied(g.AuthorizedOperations), string(Read))}
 	for _, m := range g.Members {
 		var assignment kmsg.ConsumerMemberAssignment
 		if g.ProtocolType == "consumer" && assignment.ReadFrom(m.MemberAssignment) == nil {
@@ -92,7 +92,7 @@ func classicGroup(g kmsg.DescribeGroupsResponseGroup) plan.TargetGroup {
 	return found
 }
 
-func assign(g *plan.TargetGroup, topic string, partitions []int32) {
+func assign(g *offsetplan.TargetGroup, topic string, partitions []int32) {
 	g.Topics = append(g.Topics, topic)
 	for _, p := range partitions {
 		g.Assigned = append(g.Assigned, kafka.TopicPartition{Topic: topic, Partition: p})
@@ -100,7 +100,7 @@ func assign(g *plan.TargetGroup, topic string, partitions []int32) {
 }
 
 // describeConsumerGroups adds groups with the consumer protocol, which DescribeGroups does not know.
-func (c *Cluster) describeConsumerGroups(ctx context.Context, groups []string, into map[string]plan.TargetGroup) error {
+func (c *Cluster) describeConsumerGroups(ctx context.Context, groups []string, into map[string]offsetplan.TargetGroup) error {
 	if len(groups) == 0 {
 		return nil
 	}
@@ -121,7 +121,7 @@ func (c *Cluster) describeConsumerGroups(ctx context.Context, groups []string, i
 		if kafka.ErrorCode(g.ErrorCode).Retriable() {
 			return answered(g.ErrorCode, "group %q", g.Group)
 		}
-		found := plan.TargetGroup{Active: len(g.Members) > 0}
+		found := offsetplan.TargetGroup{Active: len(g.Members) > 0}
 		for _, m := range g.Members {
 			found.Topics = append(found.Topics, m.SubscribedTopics...)
 			for _, t := range m.Assignment.TopicPartitions {
@@ -134,7 +134,7 @@ func (c *Cluster) describeConsumerGroups(ctx context.Context, groups []string, i
 }
 
 // Commit implements Target. The offsets get no leader epoch: with one of this cluster, a consumer would wait until the target reaches it.
-func (c *Cluster) Commit(ctx context.Context, group string, offsets []plan.Commit, ids map[string]kafka.TopicID) error {
+func (c *Cluster) Commit(ctx context.Context, group string, offsets []offsetplan.Commit, ids map[string]kafka.TopicID) error {
 	rq := kmsg.NewPtrOffsetCommitRequest()
 	rq.Group = group
 	index := map[string]int{}

@@ -8,22 +8,22 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
 )
 
 // OtherGroups implements Target. It sends the requests of Kafka 4 only to a cluster that lists such groups.
-func (c *Cluster) OtherGroups(ctx context.Context) (map[string]plan.TargetGroup, error) {
+func (c *Cluster) OtherGroups(ctx context.Context) (map[string]offsetplan.TargetGroup, error) {
 	byKind, err := c.groupsByKind(ctx)
 	if err != nil {
 		return nil, err
 	}
-	all := map[string]plan.TargetGroup{}
-	for kind, describe := range map[string]func(context.Context, string) (plan.TargetGroup, error){ShareKind: c.shareGroup, StreamsKind: c.streamsGroup} {
+	all := map[string]offsetplan.TargetGroup{}
+	for kind, describe := range map[string]func(context.Context, string) (offsetplan.TargetGroup, error){ShareKind: c.shareGroup, StreamsKind: c.streamsGroup} {
 		for _, name := range byKind[kind] {
 			all[name], err = describe(ctx, name)
 			switch code := cmp.Or(codeOf(err), kafka.CodeOf(err)); {
 			case code == kafka.GroupAuthorizationFailed:
-				all[name] = plan.TargetGroup{Share: kind == ShareKind, Streams: kind == StreamsKind, Denied: true, Hidden: true}
+				all[name] = offsetplan.TargetGroup{Share: kind == ShareKind, Streams: kind == StreamsKind, Denied: true, Hidden: true}
 			case code == kafka.GroupIDNotFound:
 				delete(all, name)
 			case err != nil:
@@ -34,7 +34,7 @@ func (c *Cluster) OtherGroups(ctx context.Context) (map[string]plan.TargetGroup,
 	return all, nil
 }
 
-func (c *Cluster) shareGroup(ctx context.Context, name string) (found plan.TargetGroup, _ error) {
+func (c *Cluster) shareGroup(ctx context.Context, name string) (found offsetplan.TargetGroup, _ error) {
 	resp, err := change[*kmsg.ShareGroupDescribeResponse](ctx, c, &kmsg.ShareGroupDescribeRequest{GroupIDs: []string{name}, IncludeAuthorizedOperations: true})
 	if err != nil {
 		return found, err
@@ -42,12 +42,12 @@ func (c *Cluster) shareGroup(ctx context.Context, name string) (found plan.Targe
 	what := "describe share group '" + name + "'"
 	for _, g := range resp.Groups {
 		if kafka.ErrorCode(g.ErrorCode) == kafka.TopicAuthorizationFailed { // its members have such topics
-			return plan.TargetGroup{Share: true, Active: true, Hidden: true}, nil
+			return offsetplan.TargetGroup{Share: true, Active: true, Hidden: true}, nil
 		}
 		if g.ErrorCode != 0 {
 			return found, refusal(g.ErrorCode, g.ErrorMessage, what)
 		}
-		found = plan.TargetGroup{Share: true, Active: len(g.Members) > 0, Denied: slices.Contains(denied(g.AuthorizedOperations), string(Read))}
+		found = offsetplan.TargetGroup{Share: true, Active: len(g.Members) > 0, Denied: slices.Contains(denied(g.AuthorizedOperations), string(Read))}
 		for _, m := range g.Members {
 			found.Topics = append(found.Topics, m.SubscribedTopicNames...)
 		}
@@ -64,7 +64,7 @@ func (c *Cluster) coordinatorOf(ctx context.Context, kind int8, key, what string
 	return at.NodeID, refusal(at.ErrorCode, at.ErrorMessage, what)
 }
 
-func (c *Cluster) streamsGroup(ctx context.Context, name string) (found plan.TargetGroup, _ error) {
+func (c *Cluster) streamsGroup(ctx context.Context, name string) (found offsetplan.TargetGroup, _ error) {
 	what := "describe streams group '" + name + "'"
 	broker, err := c.coordinatorOf(ctx, 0, name, what)
 	if err != nil {
@@ -76,11 +76,11 @@ func (c *Cluster) streamsGroup(ctx context.Context, name string) (found plan.Tar
 	}
 	for _, g := range resp.(*kmsg.StreamsGroupDescribeResponse).Groups {
 		if kafka.ErrorCode(g.ErrorCode) == kafka.TopicAuthorizationFailed {
-			return plan.TargetGroup{Streams: true, Hidden: true}, nil
+			return offsetplan.TargetGroup{Streams: true, Hidden: true}, nil
 		}
 		err = refusal(g.ErrorCode, g.ErrorMessage, what)
 		members := slices.DeleteFunc(slices.Clone(g.Members), func(m kmsg.StreamsGroupDescribeResponseGroupMember) bool { return m.MemberID == creatorID })
-		found = plan.TargetGroup{Streams: len(members) == len(g.Members), Active: len(members) > 0,
+		found = offsetplan.TargetGroup{Streams: len(members) == len(g.Members), Active: len(members) > 0,
 			Denied: slices.Contains(denied(g.AuthorizedOperations), string(Read))}
 		if !found.Active || g.Topology == nil {
 			continue

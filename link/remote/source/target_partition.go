@@ -9,12 +9,12 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/remote/fetcher"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 )
 
 // Partition reaches the leader of one partition of a target. Requests arrive in order, and none is sent twice. One goroutine uses it.
 type Partition interface {
-	Bounds() (plan.Bounds, error)
+	Bounds() (pushplan.Bounds, error)
 	// Producer returns the state of a producer together with the bounds.
 	Producer(id kafka.ProducerID) (Producing, error)
 	// Tip is Producer with fewer requests. Of the offsets, it has only End, which can be newer than the sequence number.
@@ -29,7 +29,7 @@ type Partition interface {
 	Swap(used []byte) []byte
 	// Mark writes COMMIT markers, and returns the high watermark after that. The response has no offset, and one error code for all of them.
 	// MarkersMax is how many of them keep a wave short.
-	Mark(markers []plan.Marker) (high kafka.Offset, refusal kafka.ErrorCode, err error)
+	Mark(markers []pushplan.Marker) (high kafka.Offset, refusal kafka.ErrorCode, err error)
 	MarkersMax() int64
 	// Relay has an agent carry out appends for about a time, if Relays reports true. It returns how many have landed. Without an error, that is at
 	// least one, and the others were not sent.
@@ -46,7 +46,7 @@ type Partition interface {
 
 // Producing is the state of a producer in a partition.
 type Producing struct {
-	plan.Bounds
+	pushplan.Bounds
 	// Sequence is the number of its next batch. If Known is false, the leader accepts any.
 	Sequence int32
 	Known    bool
@@ -149,7 +149,7 @@ func (s *seat) ask(c Call) Call {
 	return c
 }
 
-func (s *seat) Bounds() (plan.Bounds, error) {
+func (s *seat) Bounds() (pushplan.Bounds, error) {
 	c := s.ask(Call{Step: AskBounds})
 	return c.Bounds, c.Err
 }
@@ -201,7 +201,7 @@ func (s *seat) Landed() (kafka.Offset, error) {
 
 func (s *seat) Waited() time.Duration { return s.lane.waited }
 
-func (s *seat) Mark(markers []plan.Marker) (high kafka.Offset, refusal kafka.ErrorCode, err error) {
+func (s *seat) Mark(markers []pushplan.Marker) (high kafka.Offset, refusal kafka.ErrorCode, err error) {
 	c := s.ask(Call{Step: WriteMarkers, Markers: markers})
 	return c.High, c.Refusal, c.Err
 }

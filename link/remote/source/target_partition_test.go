@@ -11,7 +11,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/remote/fetcher"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 )
 
 // tiered is a broker that drops reads of more than some bytes, and those without time for its remote storage.
@@ -62,9 +62,9 @@ func TestAFetchAsksTieredStorageForLess(t *testing.T) {
 }
 
 func TestPartitionsShareMarkersInTheirOwnOrder(t *testing.T) {
-	a, b, c := plan.Marker{Epoch: 1}, plan.Marker{Epoch: 2}, plan.Marker{Epoch: 3}
+	a, b, c := pushplan.Marker{Epoch: 1}, pushplan.Marker{Epoch: 2}, pushplan.Marker{Epoch: 3}
 	var calls []*Call
-	for p, markers := range [][]plan.Marker{{b, c}, {a, b, c}, {a, b}} {
+	for p, markers := range [][]pushplan.Marker{{b, c}, {a, b, c}, {a, b}} {
 		calls = append(calls, &Call{Partition: kafka.TopicPartition{Topic: "t", Partition: int32(p)}, Markers: markers})
 	}
 	got := ""

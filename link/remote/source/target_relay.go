@@ -17,7 +17,7 @@ import (
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/kafka/wire"
 	"github.com/hawserio/hawser/link/remote/protocol"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 )
 
 // A partition must wait before and after its markers. An agent beside the target can do that waiting: it gets many appends at once, and relays
@@ -49,7 +49,7 @@ type Agents interface {
 type Append struct {
 	Base    kafka.Offset
 	Batch   batch.Batch
-	Markers []plan.Marker
+	Markers []pushplan.Marker
 	Awaited bool // the batch must have landed before the next one is sent
 }
 
@@ -219,7 +219,7 @@ func decodeAppends(body []byte) (broker int32, limit time.Duration, calls []*Cal
 		for n := in.ArrayLen(); n > 0 && in.Ok(); n-- {
 			a := Append{Base: kafka.Offset(in.Int64()), Awaited: in.Bool(), Batch: in.NullableBytes()}
 			for n := in.ArrayLen(); n > 0 && in.Ok(); n-- {
-				a.Markers = append(a.Markers, plan.Marker{Producer: kafka.ProducerID(in.Int64()), Epoch: in.Int16(), CoordinatorEpoch: in.Int32()})
+				a.Markers = append(a.Markers, pushplan.Marker{Producer: kafka.ProducerID(in.Int64()), Epoch: in.Int16(), CoordinatorEpoch: in.Int32()})
 			}
 			if (a.Batch == nil) == (a.Markers == nil) || a.Batch != nil && len(a.Batch) < batch.HeaderSize {
 				return 0, 0, nil, errors.New("an append must have a batch or markers")

@@ -6,12 +6,12 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 )
 
 func FuzzRelayedAppends(f *testing.F) {
 	calls := []*Call{{Partition: kafka.TopicPartition{Topic: "t", Partition: 3},
-		Appends: []Append{{Base: 7, Batch: make(batch.Batch, batch.HeaderSize), Awaited: true}, {Base: 8, Markers: plan.Markers(8, 1, 2, 5, 0)}}}}
+		Appends: []Append{{Base: 7, Batch: make(batch.Batch, batch.HeaderSize), Awaited: true}, {Base: 8, Markers: pushplan.Markers(8, 1, 2, 5, 0)}}}}
 	if broker, _, got, err := decodeAppends(encodeAppends(2, calls)); err != nil || broker != 2 || !reflect.DeepEqual(got, calls) {
 		f.Fatalf("broker %d, calls %v, error %v", broker, got, err)
 	}

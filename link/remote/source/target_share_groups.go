@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
 	"github.com/hawserio/hawser/share/ranges"
 )
 
@@ -36,11 +36,11 @@ var errRedelivered = errors.New("the leader delivers other records than those af
 
 // SetShares implements Target. Each attempt begins with the start offsets, which remove all other state. So wherever it ends, the group gets
 // each unfinished record.
-func (c *Cluster) SetShares(ctx context.Context, group string, id kafka.TopicID, list []plan.Share, exact bool) (repeated int64, err error) {
-	var accepted, written []plan.Share
+func (c *Cluster) SetShares(ctx context.Context, group string, id kafka.TopicID, list []offsetplan.Share, exact bool) (repeated int64, err error) {
+	var accepted, written []offsetplan.Share
 	for _, s := range list {
 		switch {
-		case exact && plan.OutOfReach(s.Snapshot) > 0:
+		case exact && offsetplan.OutOfReach(s.Snapshot) > 0:
 			written = append(written, s)
 		case len(s.Ranges) > 0:
 			accepted = append(accepted, s)
@@ -76,7 +76,7 @@ func (c *Cluster) SetShares(ctx context.Context, group string, id kafka.TopicID,
 }
 
 // setStarts sets start offsets on one topic. It creates a group that is missing.
-func (c *Cluster) setStarts(ctx context.Context, group string, list []plan.Share) error {
+func (c *Cluster) setStarts(ctx context.Context, group string, list []offsetplan.Share) error {
 	var topic kmsg.AlterShareGroupOffsetsRequestTopic
 	for _, s := range list {
 		topic.Topic = s.Topic
@@ -98,7 +98,7 @@ func (c *Cluster) setStarts(ctx context.Context, group string, list []plan.Share
 }
 
 // acceptFinished acknowledges the finished ranges as a consumer. It returns how many offsets of them the leaders have not offered.
-func (c *Cluster) acceptFinished(ctx context.Context, group string, id kafka.TopicID, list []plan.Share) (left int64, _ error) {
+func (c *Cluster) acceptFinished(ctx context.Context, group string, id kafka.TopicID, list []offsetplan.Share) (left int64, _ error) {
 	if len(list) == 0 {
 		return 0, nil
 	}
@@ -203,7 +203,7 @@ func (s *acceptSession) fetch() *kmsg.ShareFetchRequest {
 	for n, p := range s.parts {
 		if !slices.Contains(s.forgotten, n) {
 			topic.Partitions = append(topic.Partitions, kmsg.ShareFetchRequestTopicPartition{Partition: n, AcknowledgementBatches: p.due})
-			p.due, rq.MaxRecords = nil, rq.MaxRecords+int32(min(p.state.End()-p.next, plan.ShareWindow))
+			p.due, rq.MaxRecords = nil, rq.MaxRecords+int32(min(p.state.End()-p.next, offsetplan.ShareWindow))
 		}
 	}
 	rq.BatchSize, rq.Topics = rq.MaxRecords, []kmsg.ShareFetchRequestTopic{topic}
@@ -267,7 +267,7 @@ func (c *Cluster) endSession(ctx context.Context, client *kgo.Client, address st
 
 // writeShareState stores ranges as the leader of a partition does. Kafka keeps the leader epoch of the request, so a higher one than the
 // partition has would fence the real leader.
-func (c *Cluster) writeShareState(ctx context.Context, group string, id kafka.TopicID, s plan.Share) error {
+func (c *Cluster) writeShareState(ctx context.Context, group string, id kafka.TopicID, s offsetplan.Share) error {
 	const shareKey = 2
 	what := fmt.Sprintf("store the state of share group '%s' for %s", group, s.TopicPartition)
 	leaders, err := c.Leaders(ctx, s.Topic, true)

@@ -8,11 +8,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/configplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 )
 
 // TryTopics implements Target.
-func (c *Cluster) TryTopics(ctx context.Context, topics map[string]plan.NewTopic) (map[string]error, error) {
+func (c *Cluster) TryTopics(ctx context.Context, topics map[string]configplan.NewTopic) (map[string]error, error) {
 	return c.createTopics(ctx, topics, true)
 }
 
@@ -39,7 +40,7 @@ func (c *Cluster) TryWrites(ctx context.Context, markers bool) (whyNot string, _
 // tryMarker sends a marker for a partition that cannot exist. Kafka checks the permission first.
 func (c *Cluster) tryMarker(ctx context.Context) (whyNot string, _ error) {
 	resp, err := c.askAny(ctx, func() kmsg.Request {
-		return &kmsg.WriteTxnMarkersRequest{Markers: []kmsg.WriteTxnMarkersRequestMarker{{ProducerID: int64(plan.PushProducer), Committed: true,
+		return &kmsg.WriteTxnMarkersRequest{Markers: []kmsg.WriteTxnMarkersRequestMarker{{ProducerID: int64(pushplan.PushProducer), Committed: true,
 			Topics: []kmsg.WriteTxnMarkersRequestMarkerTopic{{Topic: "hawser.probe.none", Partitions: []int32{math.MaxInt32}}}}}}
 	})
 	if err != nil || markerRefusal(resp.(*kmsg.WriteTxnMarkersResponse)) != kafka.ClusterAuthorizationFailed {

@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/topicplan"
 )
 
 // configsAsked is the maximum number of topics in one DescribeConfigs request.
@@ -94,7 +94,7 @@ func readTopics(answer *kmsg.MetadataResponse) (list []Topic) {
 			Shown:      shownID(&t),
 			Partitions: int32(len(t.Partitions)),
 			Replicas:   replicasOf(t.Partitions),
-			Internal:   t.IsInternal || plan.Temporary(*t.Topic),
+			Internal:   t.IsInternal || topicplan.Temporary(*t.Topic),
 			Err:        answered(t.ErrorCode, "topic '%s'", *t.Topic),
 		})
 	}

@@ -4,7 +4,8 @@ import (
 	"strings"
 
 	"github.com/hawserio/hawser/config"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/topicplan"
 )
 
 // Kafka hides the value of allow.everyone.if.no.acl.found. So hawser compares what it may do with what the ACLs say.
@@ -32,19 +33,19 @@ type Authorizer struct {
 
 // Nobody has resources with these names.
 const (
-	ProbeName = plan.ScratchPrefix + "none"
-	TrialName = plan.ScratchPrefix + "bound"
+	ProbeName = topicplan.ScratchPrefix + "none"
+	TrialName = topicplan.ScratchPrefix + "bound"
 )
 
 // Trial returns an entry that shows whether ACLs bind a principal, and has no other effect.
-func Trial(principal string) plan.ACL {
+func Trial(principal string) aclplan.ACL {
 	return named(Topic, TrialName).entry(deny, principal, describe)
 }
 
 // Probes has what a cluster has answered.
 type Probes struct {
 	Principal string
-	ACLs      []plan.ACL
+	ACLs      []aclplan.ACL
 	Configs   config.Described // nil if they may not be read
 	// Describes says for the types that were asked whether hawser may describe ProbeName. ActsAsBroker says that it has CLUSTER_ACTION.
 	Describes    map[string]bool

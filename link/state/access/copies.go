@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
 )
 
 // CopiesMax is the maximum number of ACLs that a link copies to its target. They are all in the link's record.
@@ -14,13 +14,13 @@ const CopiesMax = 5000
 // Facts has the ACLs of both clusters of a link that pushes.
 type Facts struct {
 	// Source has the entries that the link selects. Ignores reports whether its filters no longer concern a copy. It can be nil.
-	Source  []plan.ACL
-	Ignores func(plan.ACL) bool
+	Source  []aclplan.ACL
+	Ignores func(aclplan.ACL) bool
 	// Seen has all entries of the target. Copied and Locks have those that are hawser's, or are about to be. An entry can be in both.
-	Seen, Copied []plan.ACL
-	Locks        map[plan.ACL]bool
-	Refused      map[plan.ACL]string // with the target's words
-	Locked       []plan.Locked
+	Seen, Copied []aclplan.ACL
+	Locks        map[aclplan.ACL]bool
+	Refused      map[aclplan.ACL]string // with the target's words
+	Locked       []aclplan.Locked
 	// Readable has the locked topics of a move that are ready for consumers. Open has those that open now, and for a push by hand, the complete ones.
 	Readable, Open []string
 	Move           *Move // nil for a push by hand
@@ -29,7 +29,7 @@ type Facts struct {
 // Copies is the result of Decide.
 type Copies struct {
 	// Wanted has the entries that the link should own on the target, also the refused ones.
-	Wanted []plan.ACL
+	Wanted []aclplan.ACL
 	d      *decision
 }
 
@@ -37,17 +37,17 @@ type decision struct {
 	Facts
 	estate
 	source, seen, copied entries
-	has                  entries    // those that were seen, and that outlast the locks
-	others               []plan.ACL // those of them that are the target's own
-	there, listed        index      // of Seen, and of others
-	denies               map[string][]plan.ACL
-	locked               map[scope]plan.Locked
+	has                  entries       // those that were seen, and that outlast the locks
+	others               []aclplan.ACL // those of them that are the target's own
+	there, listed        index         // of Seen, and of others
+	denies               map[string][]aclplan.ACL
+	locked               map[scope]aclplan.Locked
 	lockedNames          scopes
 	anchors              scopes // on which the target gets entries as the source has them
 
 	wanted  entries
 	closing []scope // that get entries, now or when their topics open
-	reasons map[plan.ACL]reason
+	reasons map[aclplan.ACL]reason
 	partial entries // those with a reason of which the target gets a part
 }
 
@@ -76,13 +76,13 @@ func Decide(f Facts) Copies {
 	d.keepCopies(false)
 	d.addPasses()
 	d.keepCopies(true)
-	wanted := slices.DeleteFunc(d.wanted.list(), func(a plan.ACL) bool { return d.has[a] && !d.copied[a] })
+	wanted := slices.DeleteFunc(d.wanted.list(), func(a aclplan.ACL) bool { return d.has[a] && !d.copied[a] })
 	return Copies{wanted, d}
 }
 
 func newDecision(f Facts) *decision {
 	d := &decision{Facts: f, source: setOf(f.Source), seen: setOf(f.Seen), copied: setOf(f.Copied), has: entries{}, there: indexOf(f.Seen),
-		denies: map[string][]plan.ACL{}, locked: map[scope]plan.Locked{}, wanted: entries{}, reasons: map[plan.ACL]reason{}, partial: entries{}}
+		denies: map[string][]aclplan.ACL{}, locked: map[scope]aclplan.Locked{}, wanted: entries{}, reasons: map[aclplan.ACL]reason{}, partial: entries{}}
 	for _, a := range f.Seen {
 		d.has[a] = d.copied[a] || !f.Locks[a]
 		if d.has[a] && !d.copied[a] {
@@ -107,7 +107,7 @@ func newDecision(f Facts) *decision {
 }
 
 // parts returns the scopes on which a pattern is repeated if it cannot be copied, the wider ones first.
-func (d *decision) parts(a plan.ACL) scopes {
+func (d *decision) parts(a aclplan.ACL) scopes {
 	s, unlisted := scopeOf(a), Closed
 	if d.Move != nil {
 		unlisted = d.Move.Default
@@ -123,12 +123,12 @@ func (d *decision) parts(a plan.ACL) scopes {
 }
 
 // narrow returns an entry, or those of its parts that are possible.
-func (d *decision) narrow(a plan.ACL, possible func(plan.ACL) bool) []plan.ACL {
+func (d *decision) narrow(a aclplan.ACL, possible func(aclplan.ACL) bool) []aclplan.ACL {
 	if possible(a) {
-		return []plan.ACL{a}
+		return []aclplan.ACL{a}
 	}
 	found := entries{}
-	add := func(part plan.ACL) {
+	add := func(part aclplan.ACL) {
 		if !found.includes(part) && possible(part) {
 			found[part] = true
 		}
@@ -145,10 +145,10 @@ func (d *decision) narrow(a plan.ACL, possible func(plan.ACL) bool) []plan.ACL {
 	return found.list()
 }
 
-func (d *decision) isFree(a plan.ACL) bool { return d.obstacle(a) == fits }
+func (d *decision) isFree(a aclplan.ACL) bool { return d.obstacle(a) == fits }
 
 // addDeny turns a DENY for everybody, which would stop hawser too, into one for each principal whose ALLOW it limits.
-func (d *decision) addDeny(a plan.ACL) {
+func (d *decision) addDeny(a aclplan.ACL) {
 	d.reasons[a] = d.obstacle(a)
 	each := entries{a: true}
 	if d.reasons[a] == shutsHawser {
@@ -166,13 +166,13 @@ func (d *decision) addDeny(a plan.ACL) {
 	}
 }
 
-func (d *decision) close(list []plan.ACL) {
+func (d *decision) close(list []aclplan.ACL) {
 	for _, a := range list {
 		d.closing = append(d.closing, scopeOf(a))
 	}
 }
 
-func (d *decision) addAllow(a plan.ACL) {
+func (d *decision) addAllow(a aclplan.ACL) {
 	d.reasons[a] = d.obstacle(a)
 	if !d.isGuarded(a) {
 		d.reasons[a] = cmp.Or(d.reasons[a], lacksDeny)
@@ -181,7 +181,7 @@ func (d *decision) addAllow(a plan.ACL) {
 		d.wanted[a], d.partial[a] = true, true
 		return
 	}
-	parts := d.narrow(a, func(part plan.ACL) bool { return d.isFree(part) && d.isGuarded(part) })
+	parts := d.narrow(a, func(part aclplan.ACL) bool { return d.isFree(part) && d.isGuarded(part) })
 	d.partial[a] = len(parts) > 0
 	for _, part := range parts {
 		if d.has[part] || !d.opens(part) {
@@ -193,7 +193,7 @@ func (d *decision) addAllow(a plan.ACL) {
 }
 
 // isGuarded reports whether the target gets each DENY that limits an ALLOW. One that it has already stays while the link's own names have them.
-func (d *decision) isGuarded(a plan.ACL) bool {
+func (d *decision) isGuarded(a aclplan.ACL) bool {
 	principals := []string{a.Principal, everybody}
 	if a.Principal == everybody {
 		principals = slices.Collect(maps.Keys(d.denies))
@@ -215,8 +215,8 @@ func (d *decision) isGuarded(a plan.ACL) bool {
 }
 
 // gets reports whether the target will deny something.
-func (d *decision) gets(part plan.ACL) bool {
-	for _, one := range []plan.ACL{part, forEverybody(part)} {
+func (d *decision) gets(part aclplan.ACL) bool {
+	for _, one := range []aclplan.ACL{part, forEverybody(part)} {
 		for wide := range d.wanted.including(one) {
 			if d.seen[wide] || d.Refused[wide] == "" {
 				return true
@@ -227,18 +227,18 @@ func (d *decision) gets(part plan.ACL) bool {
 }
 
 // opens reports whether an ALLOW must wait, because the target lacks the DENYs that keep a locked topic closed.
-func (d *decision) opens(a plan.ACL) bool {
+func (d *decision) opens(a aclplan.ACL) bool {
 	s := scopeOf(a)
 	anybodyWrites := a.Principal == everybody && a.LetsWrite(a.Resource)
 	mayLock := d.Move != nil && d.Move.Unfinished && (s.isPrefix || !slices.Contains(d.Open, s.name))
 	return anybodyWrites && mayLock || slices.ContainsFunc(d.lockedNames.within(s), func(name scope) bool {
 		denies, possible := d.locked[name].Denies(a)
-		return !possible || slices.ContainsFunc(denies, func(one plan.ACL) bool { return !d.seen[one] })
+		return !possible || slices.ContainsFunc(denies, func(one aclplan.ACL) bool { return !d.seen[one] })
 	})
 }
 
 // standIn gives single topics what they can have of an ALLOW that waits.
-func (d *decision) standIn(a plan.ACL) {
+func (d *decision) standIn(a aclplan.ACL) {
 	s := scopeOf(a)
 	d.closing = append(d.closing, s)
 	for _, topic := range d.Open {
@@ -257,7 +257,7 @@ func (d *decision) standIn(a plan.ACL) {
 
 // spareMovedGroups leaves out the new entries that concern only groups that have moved. The target has got them, and may have deleted them since.
 func (d *decision) spareMovedGroups() {
-	var spared, granted []plan.ACL
+	var spared, granted []aclplan.ACL
 	for a := range d.wanted {
 		switch {
 		case d.Move == nil, a.ResourceType != Group, d.has[a]:
@@ -268,14 +268,14 @@ func (d *decision) spareMovedGroups() {
 		}
 	}
 	for _, a := range spared {
-		if !a.Denies() || !slices.ContainsFunc(granted, func(other plan.ACL) bool { _, limits := limit(a, other); return limits }) {
+		if !a.Denies() || !slices.ContainsFunc(granted, func(other aclplan.ACL) bool { _, limits := limit(a, other); return limits }) {
 			delete(d.wanted, a)
 		}
 	}
 }
 
 // pass returns the entry with which hawser keeps its access to a scope.
-func (d *decision) pass(s scope) plan.ACL { return s.entry(allow, d.Move.Principal, all) }
+func (d *decision) pass(s scope) aclplan.ACL { return s.entry(allow, d.Move.Principal, all) }
 
 // addPasses is for a target that may be open without ACLs. The first ACL of a resource denies it to all others.
 func (d *decision) addPasses() {
@@ -290,8 +290,8 @@ func (d *decision) addPasses() {
 			continue
 		}
 		parts := d.narrow(pass, d.isFree)
-		if slices.ContainsFunc(parts, func(a plan.ACL) bool { return d.Refused[a] != "" }) {
-			maps.DeleteFunc(d.wanted, func(a plan.ACL, _ bool) bool { return !d.has[a] && s.includes(scopeOf(a)) })
+		if slices.ContainsFunc(parts, func(a aclplan.ACL) bool { return d.Refused[a] != "" }) {
+			maps.DeleteFunc(d.wanted, func(a aclplan.ACL, _ bool) bool { return !d.has[a] && s.includes(scopeOf(a)) })
 		}
 		maps.Copy(d.wanted, setOf(parts))
 	}

@@ -3,7 +3,7 @@ package access
 import (
 	"slices"
 
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
 )
 
 // keepCopies decides about the copies that nothing has asked for so far: hawser's own ALLOWs, or the others.
@@ -23,7 +23,7 @@ func (d *decision) keepCopies(passes bool) {
 }
 
 // isReplaced reports whether the target has a wider entry that stays.
-func (d *decision) isReplaced(a plan.ACL) bool {
+func (d *decision) isReplaced(a aclplan.ACL) bool {
 	for wide := range d.wanted.including(a) {
 		if d.has[wide] {
 			return true
@@ -33,13 +33,13 @@ func (d *decision) isReplaced(a plan.ACL) bool {
 }
 
 // isOverruled reports whether a copy is a shield on something that the target's owner has allowed its principal since.
-func (d *decision) isOverruled(a plan.ACL) bool {
+func (d *decision) isOverruled(a aclplan.ACL) bool {
 	isShield := d.Move != nil && a.ResourceType == Transactional && a == scopeOf(a).entry(deny, a.Principal, all)
 	return isShield && !d.source.includes(a) && d.listed.allows(a.Principal, "WRITE", scopeOf(a))
 }
 
 // stillHolds reports whether a copy is a part of an entry of the source, or its shield.
-func (d *decision) stillHolds(a plan.ACL) bool {
+func (d *decision) stillHolds(a aclplan.ACL) bool {
 	if !a.Denies() {
 		return d.source.includes(a) && d.isGuarded(a)
 	}
@@ -48,16 +48,16 @@ func (d *decision) stillHolds(a plan.ACL) bool {
 }
 
 // locksRelyOn reports whether a copy keeps a topic closed, whose lock has not stored an entry for that yet.
-func (d *decision) locksRelyOn(a plan.ACL) bool {
+func (d *decision) locksRelyOn(a aclplan.ACL) bool {
 	return slices.ContainsFunc(d.lockedNames.within(scopeOf(a)), func(name scope) bool {
 		l, there := d.locked[name], d.there.on(name)
 		if !a.Denies() {
-			isLast := !slices.ContainsFunc(there, func(other plan.ACL) bool {
+			isLast := !slices.ContainsFunc(there, func(other aclplan.ACL) bool {
 				return d.Locks[other] && !other.Denies() || !d.copied[other] && d.has[other]
 			})
 			return a.Principal == l.Principal && isLast
 		}
-		return !d.Locks[a] && slices.ContainsFunc(there, func(other plan.ACL) bool {
+		return !d.Locks[a] && slices.ContainsFunc(there, func(other aclplan.ACL) bool {
 			denies, _ := l.Denies(other)
 			return slices.Contains(denies, a)
 		})
@@ -65,7 +65,7 @@ func (d *decision) locksRelyOn(a plan.ACL) bool {
 }
 
 // preserve is for a copy whose original is gone. The names whose access must not change get it as a literal entry.
-func (d *decision) preserve(gone plan.ACL) {
+func (d *decision) preserve(gone aclplan.ACL) {
 	for _, name := range slices.Concat(d.moved.within(scopeOf(gone)), d.own.within(scopeOf(gone))) {
 		part := name.of(gone)
 		if isInternal(name) || d.isReplaced(part) {
@@ -79,7 +79,7 @@ func (d *decision) preserve(gone plan.ACL) {
 }
 
 // Shared returns the ALLOWs of the target's own that the source has too, or has had according to an earlier result. revoked has the latter.
-func (c Copies) Shared(earlier []plan.ACL) (shared, revoked []plan.ACL) {
+func (c Copies) Shared(earlier []aclplan.ACL) (shared, revoked []aclplan.ACL) {
 	d, was := c.d, setOf(earlier)
 	for _, a := range setOf(d.others).list() {
 		switch s := scopeOf(a); {

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/hawserio/hawser/internal/brief"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
 )
 
 // The codes of the notes. They are those of the link's check.
@@ -36,7 +36,7 @@ var words = []struct{ subject, because, fix string }{
 	lacksDeny:   {"deny", "the target does not get a DENY that limits them", byHand},
 }
 
-func listed(list []plan.ACL) string {
+func listed(list []aclplan.ACL) string {
 	texts := make([]string, len(list))
 	for i, a := range list {
 		texts[i] = a.String()
@@ -45,15 +45,15 @@ func listed(list []plan.ACL) string {
 }
 
 // Notes says how the ACLs of a move's target differ from those of its source. It leaves out what only spares the topics that have moved.
-func (c Copies) Notes() (notes []plan.AccessNote) {
+func (c Copies) Notes() (notes []aclplan.AccessNote) {
 	d, source := c.d, c.d.source.list()
-	those := func(test func(plan.ACL) bool) []plan.ACL {
-		return slices.DeleteFunc(slices.Clone(source), func(a plan.ACL) bool { return !test(a) })
+	those := func(test func(aclplan.ACL) bool) []aclplan.ACL {
+		return slices.DeleteFunc(slices.Clone(source), func(a aclplan.ACL) bool { return !test(a) })
 	}
 	for why := coversOwn; why <= lacksDeny; why++ {
 		add := func(code, what string, partial bool) {
-			if list := those(func(a plan.ACL) bool { return d.reasons[a] == why && d.partial[a] == partial }); len(list) > 0 {
-				notes = append(notes, plan.AccessNote{Code: code, Subject: words[why].subject, Fix: words[why].fix,
+			if list := those(func(a aclplan.ACL) bool { return d.reasons[a] == why && d.partial[a] == partial }); len(list) > 0 {
+				notes = append(notes, aclplan.AccessNote{Code: code, Subject: words[why].subject, Fix: words[why].fix,
 					Text: fmt.Sprintf("These ACLs are %s, because %s: %s.", what, words[why].because, listed(list))})
 			}
 		}
@@ -61,35 +61,35 @@ func (c Copies) Notes() (notes []plan.AccessNote) {
 		add(CodeLeftOut, "not copied", false)
 	}
 	if _, known := d.Move.OnSource[Transactional]; !known && d.Move.Default != Open {
-		if list := those(func(a plan.ACL) bool {
+		if list := those(func(a aclplan.ACL) bool {
 			return a.ResourceType == Transactional && grants(a, "WRITE") && !a.Denies() && !d.wanted[a]
 		}); len(list) > 0 {
-			notes = append(notes, plan.AccessNote{Code: CodeUnknownIDs, IsError: true,
+			notes = append(notes, aclplan.AccessNote{Code: CodeUnknownIDs, IsError: true,
 				Text: "Transactional producers may be refused on the target. Hawser cannot list the IDs that they use on the source, and cannot copy " +
 					listed(list) + ".",
 				Fix: "give the link's user DESCRIBE on the source's transactional ID *. Otherwise, " + byHand})
 		}
 	}
 	for _, a := range c.Refused() {
-		notes = append(notes, plan.AccessNote{Code: CodeRefused, Subject: a.Resource, Text: c.Refusal(a),
+		notes = append(notes, aclplan.AccessNote{Code: CodeRefused, Subject: a.Resource, Text: c.Refusal(a),
 			Fix: "replace it on the source by one that the target accepts. Otherwise, " + byHand})
 	}
 	return notes
 }
 
 // Refused lists the wanted entries that the target does not accept.
-func (c Copies) Refused() []plan.ACL {
-	return slices.DeleteFunc(slices.Clone(c.Wanted), func(a plan.ACL) bool { return c.d.Refused[a] == "" || c.d.seen[a] })
+func (c Copies) Refused() []aclplan.ACL {
+	return slices.DeleteFunc(slices.Clone(c.Wanted), func(a aclplan.ACL) bool { return c.d.Refused[a] == "" || c.d.seen[a] })
 }
 
 // Refusal is a sentence about one of them.
-func (c Copies) Refusal(a plan.ACL) string {
+func (c Copies) Refusal(a aclplan.ACL) string {
 	return fmt.Sprintf("The target refuses the ACL %s: %s.", a, strings.TrimSuffix(c.d.Refused[a], "."))
 }
 
 // NeedsNames reports whether the result depends on the groups or transactional IDs of the source.
 func (c Copies) NeedsNames() bool {
-	return slices.ContainsFunc(c.d.Source, func(a plan.ACL) bool {
+	return slices.ContainsFunc(c.d.Source, func(a aclplan.ACL) bool {
 		return c.d.reasons[a] != fits && (a.ResourceType == Group || a.ResourceType == Transactional)
 	})
 }
@@ -98,12 +98,12 @@ func (c Copies) NeedsNames() bool {
 func (c Copies) HasOwnTopics() bool { return c.d.hasTopics }
 
 // Revoked is the note about such a result of Shared.
-func Revoked(a plan.ACL) plan.AccessNote {
-	return plan.AccessNote{Code: CodeRevoked, Subject: a.Principal, Fix: "delete it on the target, or acknowledge this",
+func Revoked(a aclplan.ACL) aclplan.AccessNote {
+	return aclplan.AccessNote{Code: CodeRevoked, Subject: a.Principal, Fix: "delete it on the target, or acknowledge this",
 		Text: "The source has revoked the ACL " + a.String() + ". The target keeps it, because this link has not created it there."}
 }
 
 // Unbound is the note about Authorizer.Unbound.
-var Unbound = plan.AccessNote{Code: CodeUnbound,
+var Unbound = aclplan.AccessNote{Code: CodeUnbound,
 	Text: "The ACLs of the target do not bind hawser's user. If producers log in the same way, the lock does not stop them.",
 	Fix:  "if hawser's user is a super user, acknowledge this. Otherwise, keep producers away from a topic there until it has moved"}

@@ -5,7 +5,8 @@ import (
 
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/topicplan"
 )
 
 // Target is what a move has read of its target.
@@ -26,7 +27,7 @@ type Move struct {
 	OnSource Names
 	// MovedTopics have opened on the target. Moved also knows their groups.
 	MovedTopics []string
-	Moved       plan.Moved
+	Moved       aclplan.Moved
 	// Unfinished says that topics are left, so that new ones may have to be locked.
 	Unfinished bool
 }
@@ -55,11 +56,11 @@ const (
 )
 
 func isInternal(s scope) bool {
-	return s.kind == Topic && (kafka.IsInternal(s.name) || plan.Temporary(s.name))
+	return s.kind == Topic && (kafka.IsInternal(s.name) || topicplan.Temporary(s.name))
 }
 
 func isService(s scope) bool {
-	return s.kind == Topic && plan.ServiceTopic(s.name) || s.kind == Group && plan.ServiceGroup(s.name)
+	return s.kind == Topic && topicplan.ServiceTopic(s.name) || s.kind == Group && topicplan.ServiceGroup(s.name)
 }
 
 func (d *decision) findOwners() {
@@ -123,14 +124,14 @@ func (d *decision) sees(s scope) bool {
 }
 
 // obstacle says why the target cannot get an entry, whatever its other copies are.
-func (d *decision) obstacle(a plan.ACL) reason {
+func (d *decision) obstacle(a aclplan.ACL) reason {
 	s := scopeOf(a)
 	if d.Move == nil || d.has[a] {
 		return fits
 	}
 	mayBeOpen := d.Move.Default != Closed
 	switch {
-	case plant.On("fence-copied-to-live-topic") && a == plan.DenyAll(a.Resource) && d.own.has(s):
+	case plant.On("fence-copied-to-live-topic") && a == aclplan.DenyAll(a.Resource) && d.own.has(s):
 		return fits
 	case d.shutsHawser(a):
 		return shutsHawser
@@ -153,13 +154,13 @@ func (d *decision) obstacle(a plan.ACL) reason {
 }
 
 // changed returns those of some scopes for which an entry would be news.
-func (d *decision) changed(a plan.ACL, list scopes) []scope {
+func (d *decision) changed(a aclplan.ACL, list scopes) []scope {
 	return slices.DeleteFunc(slices.Clone(list.within(scopeOf(a))), func(s scope) bool { return d.has.includes(s.of(a)) })
 }
 
 // coversUnseen reports whether an entry may apply to something that the target hides. All topics of the link are known, so any other one may be
 // the target's. Applications also use transactional IDs that no cluster lists yet, so those need a sign: an ACL of the target.
-func (d *decision) coversUnseen(a plan.ACL) bool {
+func (d *decision) coversUnseen(a aclplan.ACL) bool {
 	s := scopeOf(a)
 	needsSight := s.kind == Topic && !d.moved.has(s)
 	if needsSight && !d.sees(s) || len(d.changed(a, d.unseen)) > 0 {
@@ -173,20 +174,20 @@ func (d *decision) coversUnseen(a plan.ACL) bool {
 	return false
 }
 
-func (d *decision) shutsHawser(a plan.ACL) bool {
+func (d *decision) shutsHawser(a aclplan.ACL) bool {
 	concerns := d.Move != nil && a.Denies() && (a.Principal == everybody || a.Principal == d.Move.Principal)
 	return concerns && a.ResourceType != Transactional
 }
 
 // shields returns the DENYs with which a pattern of transactional IDs spares those of the target, or nil if there are none. Flink and Kafka
 // Streams invent new IDs, so they could not work with a list of the present ones.
-func (d *decision) shields(a plan.ACL) (list []plan.ACL) {
+func (d *decision) shields(a aclplan.ACL) (list []aclplan.ACL) {
 	if a.ResourceType != Transactional || a.Principal == everybody || d.Move == nil || d.Move.Default != Closed {
 		return nil
 	}
 	for _, s := range slices.Concat(d.changed(a, d.own), d.changed(a, d.unseen)) {
 		shield := s.entry(deny, a.Principal, all)
-		takes := !d.has[shield] && slices.ContainsFunc(d.Seen, func(other plan.ACL) bool {
+		takes := !d.has[shield] && slices.ContainsFunc(d.Seen, func(other aclplan.ACL) bool {
 			_, limits := limit(shield, other)
 			return limits && !other.Denies()
 		})

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
 )
 
 // The types of resources that have names.
@@ -53,7 +53,7 @@ var theCluster = named(cluster, "kafka-cluster")
 func named(kind, name string) scope { return scope{kind, name, false} }
 func every(kind string) scope       { return scope{kind, "", true} }
 
-func scopeOf(a plan.ACL) scope {
+func scopeOf(a aclplan.ACL) scope {
 	if a.PatternType == "LITERAL" && a.Resource == "*" {
 		return every(a.ResourceType)
 	}
@@ -89,7 +89,7 @@ func (s scope) around() iter.Seq[scope] {
 }
 
 // of returns an entry like a for this scope.
-func (s scope) of(a plan.ACL) plan.ACL {
+func (s scope) of(a aclplan.ACL) aclplan.ACL {
 	a.ResourceType, a.Resource, a.PatternType = s.kind, s.name, "LITERAL"
 	if s.isEvery() {
 		a.Resource = "*"
@@ -99,8 +99,8 @@ func (s scope) of(a plan.ACL) plan.ACL {
 	return a
 }
 
-func (s scope) entry(permission, principal, operation string) plan.ACL {
-	return s.of(plan.ACL{Permission: permission, Principal: principal, Operation: operation, Host: anyHost})
+func (s scope) entry(permission, principal, operation string) aclplan.ACL {
+	return s.of(aclplan.ACL{Permission: permission, Principal: principal, Operation: operation, Host: anyHost})
 }
 
 // compareScopes puts a scope directly before those that it includes.
@@ -152,13 +152,13 @@ func (list scopes) within(s scope) scopes {
 }
 
 // entries is a set of ACLs.
-type entries map[plan.ACL]bool
+type entries map[aclplan.ACL]bool
 
-func setOf(lists ...[]plan.ACL) entries { return plan.ACLSet(slices.Concat(lists...), true) }
+func setOf(lists ...[]aclplan.ACL) entries { return aclplan.ACLSet(slices.Concat(lists...), true) }
 
 // including yields the entries that allow or deny a's principal at least the same as a.
-func (set entries) including(a plan.ACL) iter.Seq[plan.ACL] {
-	return func(yield func(plan.ACL) bool) {
+func (set entries) including(a aclplan.ACL) iter.Seq[aclplan.ACL] {
+	return func(yield func(aclplan.ACL) bool) {
 		for s := range scopeOf(a).around() {
 			wide := s.of(a)
 			for _, wide.Operation = range []string{a.Operation, all} {
@@ -170,7 +170,7 @@ func (set entries) including(a plan.ACL) iter.Seq[plan.ACL] {
 	}
 }
 
-func (set entries) includes(a plan.ACL) bool {
+func (set entries) includes(a aclplan.ACL) bool {
 	for range set.including(a) {
 		return true
 	}
@@ -178,19 +178,19 @@ func (set entries) includes(a plan.ACL) bool {
 }
 
 // Includes returns a test of whether an entry is a part of one in a list.
-func Includes(list []plan.ACL) func(plan.ACL) bool { return setOf(list).includes }
+func Includes(list []aclplan.ACL) func(aclplan.ACL) bool { return setOf(list).includes }
 
-func (set entries) list() []plan.ACL {
-	return slices.SortedFunc(maps.Keys(set), func(a, b plan.ACL) int {
+func (set entries) list() []aclplan.ACL {
+	return slices.SortedFunc(maps.Keys(set), func(a, b aclplan.ACL) int {
 		return cmp.Or(compareScopes(scopeOf(a), scopeOf(b)), cmp.Compare(a.Principal, b.Principal), cmp.Compare(a.Operation, b.Operation),
 			cmp.Compare(a.Permission, b.Permission), cmp.Compare(a.Host, b.Host))
 	})
 }
 
 // index has entries by their scope.
-type index map[scope][]plan.ACL
+type index map[scope][]aclplan.ACL
 
-func indexOf(list []plan.ACL) index {
+func indexOf(list []aclplan.ACL) index {
 	x := index{}
 	for _, a := range list {
 		x[scopeOf(a)] = append(x[scopeOf(a)], a)
@@ -199,7 +199,7 @@ func indexOf(list []plan.ACL) index {
 }
 
 // on returns the entries that apply to all of a scope.
-func (x index) on(s scope) (list []plan.ACL) {
+func (x index) on(s scope) (list []aclplan.ACL) {
 	for wide := range s.around() {
 		list = append(list, x[wide]...)
 	}
@@ -220,12 +220,12 @@ func (x index) allows(principal, operation string, s scope) (is bool) {
 	return is
 }
 
-func grants(a plan.ACL, operation string) bool {
+func grants(a aclplan.ACL, operation string) bool {
 	return a.Operation == operation || a.Operation == all || implied[a.Operation] == operation
 }
 
 // limit returns the part of a DENY that is an exception to an ALLOW.
-func limit(d, a plan.ACL) (part plan.ACL, is bool) {
+func limit(d, a aclplan.ACL) (part aclplan.ACL, is bool) {
 	meet := func(one, other, wildcard string) bool { return one == other || one == wildcard || other == wildcard }
 	s, overlap := scopeOf(d).common(scopeOf(a))
 	sameClient := meet(d.Principal, a.Principal, everybody) && meet(d.Host, a.Host, anyHost)
@@ -235,7 +235,7 @@ func limit(d, a plan.ACL) (part plan.ACL, is bool) {
 	return s.of(d), overlap && sameClient && (d.Operation == all || grants(a, d.Operation))
 }
 
-func forEverybody(a plan.ACL) plan.ACL {
+func forEverybody(a aclplan.ACL) aclplan.ACL {
 	a.Principal = everybody
 	return a
 }

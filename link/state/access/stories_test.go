@@ -9,8 +9,8 @@ import (
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/link/state/access"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/footprint"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/test/permits"
 )
 
@@ -29,11 +29,11 @@ type cluster struct {
 	names access.Names
 }
 
-func (c *cluster) ACLs() []plan.ACL { return slices.Clone(c.Rules.ACLs) }
-func (c *cluster) Grant(list ...plan.ACL) {
-	c.Rules.ACLs = append(plan.WithoutACLs(c.Rules.ACLs, list), list...)
+func (c *cluster) ACLs() []aclplan.ACL { return slices.Clone(c.Rules.ACLs) }
+func (c *cluster) Grant(list ...aclplan.ACL) {
+	c.Rules.ACLs = append(aclplan.WithoutACLs(c.Rules.ACLs, list), list...)
 }
-func (c *cluster) Revoke(list ...plan.ACL) { c.Rules.ACLs = plan.WithoutACLs(c.Rules.ACLs, list) }
+func (c *cluster) Revoke(list ...aclplan.ACL) { c.Rules.ACLs = aclplan.WithoutACLs(c.Rules.ACLs, list) }
 
 func (c *cluster) Create(r permits.Resource, _ string) {
 	c.names[r.Kind] = append(c.names[r.Kind], r.Name)
@@ -68,7 +68,7 @@ type world struct {
 	from, to *cluster
 	judge    permits.Judge
 	move     access.Move
-	copied   []plan.ACL
+	copied   []aclplan.ACL
 	diary    []string
 }
 
@@ -116,12 +116,12 @@ func (w *world) sync() (changed bool) {
 	w.move.Target = w.to.read()
 	wanted := access.Decide(access.Facts{Source: w.from.ACLs(), Seen: w.to.ACLs(), Copied: w.copied, Move: &w.move}).Wanted
 	var wish []footprint.Entry
-	for need, list := range map[footprint.Need][]plan.ACL{footprint.Lift: w.copied, footprint.Set: wanted} {
+	for need, list := range map[footprint.Need][]aclplan.ACL{footprint.Lift: w.copied, footprint.Set: wanted} {
 		for _, a := range list {
 			wish = append(wish, footprint.Entry{ACL: a, Owner: footprint.Owner{Kind: footprint.OfCopy}, Need: need})
 		}
 	}
-	changes, _ := footprint.NextCopies(wish, plan.ACLSet(w.to.ACLs(), true), w.move.Principal)
+	changes, _ := footprint.NextCopies(wish, aclplan.ACLSet(w.to.ACLs(), true), w.move.Principal)
 	for _, c := range changes {
 		w.Note("hawser creates %v, and deletes %v", c.Create, c.Delete)
 		w.to.Grant(c.Create...)

@@ -5,7 +5,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -13,7 +14,7 @@ import (
 // Closing is what the records ask of the fence of the whole link. From the first fence or lock of an outage to the last, that fence names the
 // undo, and has DENYs by pattern. They close new topics, and serve as the lock of the others (rules F19 and F20).
 type Closing struct {
-	plan.Scope
+	aclplan.Scope
 	// Logins may change it, the best one first. That of a failback without a lock may lack the permission for ACLs.
 	Logins []string
 	// Relying has the failbacks that keep their source closed. They need locks of their own before a pattern goes.
@@ -41,14 +42,14 @@ func (l Link) Closing() (c Closing) {
 			closed[f.Name] = stays
 		}
 	}
-	patterns, running, finished := plan.IndexACLs(Patterns(img, l.ID)), 0, 0
+	patterns, running, finished := aclplan.IndexACLs(Patterns(img, l.ID)), 0, 0
 	for _, p := range stored.PushesOver(img, l.ID) {
 		stage, policy, name := stored.StageOf(p), stored.PolicyOf(p), p.Target.Name
-		if !p.Failback || !stored.Running(p) || stage.Opened() && stage != plan.Opening {
+		if !p.Failback || !stored.Running(p) || stage.Opened() && stage != pushplan.Opening {
 			continue
 		}
 		running++
-		c.Opens = c.Opens || stage == plan.Opening
+		c.Opens = c.Opens || stage == pushplan.Opening
 		c.Logins = with(c.Logins, p.Login)
 		if stored.MethodOf(p).Writes() {
 			c.Writers = with(c.Writers, p.Principal)
@@ -76,8 +77,8 @@ func (l Link) Closing() (c Closing) {
 		}
 	}
 	step := stored.StepOf(img, l.ID)
-	c.Opens = c.Opens || step == plan.StepOpening
-	returned := step == plan.StepOpening && (finished > 0 || running == 0)
+	c.Opens = c.Opens || step == pushplan.StepOpening
+	returned := step == pushplan.StepOpening && (finished > 0 || running == 0)
 	if img.Links[l.ID] == nil || l.TwoWay || !step.Open() || returned || stored.Released(img, l.ID) {
 		c.Closed = nil
 	}
@@ -92,8 +93,8 @@ func (l Link) Needed(c Closing) bool {
 
 // Cover returns the patterns that the link should have. topics has those of the source, and whether the link selects each. They stay open unless
 // they have a fence, or have appeared behind a pattern and belong to the link. c needs its Selects, Admin and Reader.
-func (l Link) Cover(c Closing, topics map[string]bool, existing []plan.ACL) []plan.ACL {
-	covered := plan.IndexACLs(Patterns(l.Image, l.ID))
+func (l Link) Cover(c Closing, topics map[string]bool, existing []aclplan.ACL) []aclplan.ACL {
+	covered := aclplan.IndexACLs(Patterns(l.Image, l.ID))
 	c.Open = slices.Clone(c.Open)
 	for name, selected := range topics {
 		if !selected || stored.StaysOnSource(l.Image, l.ID, name) || len(covered.Of(name)) == 0 {
@@ -108,7 +109,7 @@ func (l Link) Cover(c Closing, topics map[string]bool, existing []plan.ACL) []pl
 		return closed
 	})
 	own := stored.Locks(l.Image, l.ID)
-	return plan.Patterns(slices.DeleteFunc(slices.Clone(existing), func(a plan.ACL) bool { return own[a] }), c.Scope)
+	return aclplan.Patterns(slices.DeleteFunc(slices.Clone(existing), func(a aclplan.ACL) bool { return own[a] }), c.Scope)
 }
 
 func with(list []string, more ...string) []string {

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -24,7 +24,7 @@ func ConfigsOf(p *meta.Push) Configs {
 }
 
 // Lasting returns the value that a config has without the push. That is the stored one, unless someone has set another since.
-func (c Configs) Lasting(t plan.Target, name string) meta.ChangedConfig {
+func (c Configs) Lasting(t pushplan.Target, name string) meta.ChangedConfig {
 	if was, changed := c.Changed[name]; changed && (c.anyValue || slices.Contains(c.Temporary[name], t.Configs[name])) {
 		return was
 	}
@@ -33,7 +33,7 @@ func (c Configs) Lasting(t plan.Target, name string) meta.ChangedConfig {
 }
 
 // Restored returns the lasting values of all changed configs. nil means that one is not set.
-func (c Configs) Restored(t plan.Target) map[string]*string {
+func (c Configs) Restored(t pushplan.Target) map[string]*string {
 	final := map[string]*string{}
 	for name := range c.Changed {
 		final[name] = nil
@@ -45,7 +45,7 @@ func (c Configs) Restored(t plan.Target) map[string]*string {
 }
 
 // Has reports whether a topic has such a value already.
-func Has(t plan.Target, name string, want *string) bool {
+func Has(t pushplan.Target, name string, want *string) bool {
 	now, set := t.Set[name]
 	return set == (want != nil) && (!set || now == *want)
 }

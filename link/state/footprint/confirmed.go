@@ -3,7 +3,7 @@ package footprint
 import (
 	"slices"
 
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -18,7 +18,7 @@ func Closers(p *meta.Push) []meta.ACL {
 
 // Gone returns those that the target of a move has had, and has no more (rule F26). Below feature level 8, none is stored as confirmed. Then all
 // count if the push has compared records.
-func Gone(p *meta.Push, exists map[plan.ACL]bool) (gone []plan.ACL) {
+func Gone(p *meta.Push, exists map[aclplan.ACL]bool) (gone []aclplan.ACL) {
 	m := p.Merged()
 	hasCopied := m.Settled || slices.ContainsFunc(p.Parts, func(part meta.PushPart) bool { return part.Target > part.Base })
 	allCount := len(m.Confirmed) == 0 && !m.Readable && hasCopied

@@ -4,13 +4,13 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
 // Copied returns the ACLs of applications that a link has created on its target, or is about to.
-func Copied(img *meta.Image, id kafka.TopicID) []plan.ACL {
+func Copied(img *meta.Image, id kafka.TopicID) []aclplan.ACL {
 	if link := img.Links[id]; link != nil {
 		return stored.PlanACLs(link.PushedACLs)
 	}
@@ -18,7 +18,7 @@ func Copied(img *meta.Image, id kafka.TopicID) []plan.ACL {
 }
 
 // owned returns the ACLs that any owner has stored.
-func (l Link) owned() map[plan.ACL]bool {
+func (l Link) owned() map[aclplan.ACL]bool {
 	owned := stored.Locks(l.Image, l.ID)
 	for _, a := range Copied(l.Image, l.ID) {
 		owned[a] = true
@@ -26,7 +26,7 @@ func (l Link) owned() map[plan.ACL]bool {
 	return owned
 }
 
-func (l Link) copyNeeds(a plan.ACL) Need {
+func (l Link) copyNeeds(a aclplan.ACL) Need {
 	switch {
 	case l.Copies == nil:
 		return Keep
@@ -39,9 +39,9 @@ func (l Link) copyNeeds(a plan.ACL) Need {
 // NextCopies is Next for the copies. The ALLOWs of hawser's principal come first, because any other entry can close an open resource. Then come
 // the DENYs, and then the other ALLOWs. They go in the opposite order, after all that replaces them is there. A broker applies changes in their
 // order, so only the result must be confirmed.
-func NextCopies(wish []Entry, seen map[plan.ACL]bool, principal string) (changes []Change, confirm map[plan.ACL]bool) {
+func NextCopies(wish []Entry, seen map[aclplan.ACL]bool, principal string) (changes []Change, confirm map[aclplan.ACL]bool) {
 	free, add, replaced := Next(wish, func(o Owner) bool { return o.Kind == OfCopy }, seen, false)
-	rank := func(a plan.ACL) int {
+	rank := func(a aclplan.ACL) int {
 		switch {
 		case a.Denies():
 			return 1

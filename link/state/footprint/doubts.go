@@ -7,7 +7,8 @@ import (
 
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -26,10 +27,10 @@ const (
 
 // Doubts has the changes that got no answer, and may still take effect. Record has those that must be stored. The zero value has none.
 type Doubts struct {
-	acls     map[plan.ACL]doubt
+	acls     map[aclplan.ACL]doubt
 	configs  map[string]map[config]doubt // by topic
 	undos    map[string]doubt
-	removals map[plan.ACL]time.Time
+	removals map[aclplan.ACL]time.Time
 	recent   map[string]time.Time // by topic or pattern, so that the retries for one do not hold up the others. "" stands for all
 }
 
@@ -154,8 +155,8 @@ func (d *Doubts) Clone() *Doubts {
 // Expire forgets old doubts, and reports whether any is left.
 func (d *Doubts) Expire(now time.Time) bool {
 	maps.DeleteFunc(d.recent, func(_ string, at time.Time) bool { return now.Sub(at) >= quietAfter })
-	maps.DeleteFunc(d.removals, func(_ plan.ACL, at time.Time) bool { return now.Sub(at) >= removalMax })
-	maps.DeleteFunc(d.acls, func(_ plan.ACL, one doubt) bool { return now.After(one.until) })
+	maps.DeleteFunc(d.removals, func(_ aclplan.ACL, at time.Time) bool { return now.Sub(at) >= removalMax })
+	maps.DeleteFunc(d.acls, func(_ aclplan.ACL, one doubt) bool { return now.After(one.until) })
 	maps.DeleteFunc(d.configs, func(_ string, own map[config]doubt) bool {
 		maps.DeleteFunc(own, func(_ config, one doubt) bool { return now.After(one.until) })
 		return len(own) == 0
@@ -173,14 +174,14 @@ func (d *Doubts) Recent(resource string) bool {
 }
 
 // MayVanish reports whether a deletion of an ACL may be on its way.
-func (d *Doubts) MayVanish(a plan.ACL) bool { return !d.removals[a].IsZero() }
+func (d *Doubts) MayVanish(a aclplan.ACL) bool { return !d.removals[a].IsZero() }
 
 // ACLs returns those that may appear although no record has them. They are not the user's, so a new fence or lock stores them again.
-func (d *Doubts) ACLs(l Link) map[plan.ACL]bool {
+func (d *Doubts) ACLs(l Link) map[aclplan.ACL]bool {
 	if len(d.acls) == 0 {
 		return nil
 	}
-	owned, late := l.owned(), map[plan.ACL]bool{}
+	owned, late := l.owned(), map[aclplan.ACL]bool{}
 	for a, one := range d.acls {
 		if one.known && !owned[a] {
 			late[a] = true
@@ -190,7 +191,7 @@ func (d *Doubts) ACLs(l Link) map[plan.ACL]bool {
 }
 
 // Shown notes that all brokers have some ACLs, or lack them.
-func (d *Doubts) Shown(exist map[plan.ACL]bool) {
+func (d *Doubts) Shown(exist map[aclplan.ACL]bool) {
 	for a, one := range d.acls {
 		if exists, is := exist[a]; is {
 			one.known = !exists
@@ -200,14 +201,14 @@ func (d *Doubts) Shown(exist map[plan.ACL]bool) {
 }
 
 // Removed notes that such ACLs had appeared, and are gone.
-func (d *Doubts) Removed(list []plan.ACL) {
+func (d *Doubts) Removed(list []aclplan.ACL) {
 	for _, a := range list {
 		spend(d.acls, a)
 	}
 }
 
 // Forget notes that some ACLs are no longer hawser's, whenever they appear.
-func (d *Doubts) Forget(list []plan.ACL) {
+func (d *Doubts) Forget(list []aclplan.ACL) {
 	for _, a := range list {
 		delete(d.acls, a)
 	}
@@ -246,7 +247,7 @@ func (d *Doubts) Topics(l Link) []string {
 
 // Revert takes a look at such a topic, and returns the changes that undo its late configs. Where hawser has not restored a config itself, as after
 // a release, only a change since an earlier look counts: the first value may be the operator's choice.
-func (d *Doubts) Revert(topic string, t plan.Target) (changes map[string]*string) {
+func (d *Doubts) Revert(topic string, t pushplan.Target) (changes map[string]*string) {
 	if t.Configs == nil {
 		return nil
 	}
@@ -271,7 +272,7 @@ func (d *Doubts) Revert(topic string, t plan.Target) (changes map[string]*string
 }
 
 // Reverted notes that those changes were made. t is the topic before them.
-func (d *Doubts) Reverted(topic string, t plan.Target, changes map[string]*string) {
+func (d *Doubts) Reverted(topic string, t pushplan.Target, changes map[string]*string) {
 	for name := range changes {
 		spend(d.configs[topic], config{t.ID, name, t.Set[name]})
 	}

@@ -6,18 +6,19 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/meta"
 )
 
-func deny(principal, topic string) plan.ACL {
-	a := plan.DenyAll(topic)
+func deny(principal, topic string) aclplan.ACL {
+	a := aclplan.DenyAll(topic)
 	a.Principal = principal
 	return a
 }
 
 func short(c Change) (text string) {
-	for sign, list := range [][]plan.ACL{c.Create, c.Delete} {
+	for sign, list := range [][]aclplan.ACL{c.Create, c.Delete} {
 		for _, a := range list {
 			text += fmt.Sprintf("%c%s/%s ", "+-"[sign], a.Principal, a.Resource)
 		}
@@ -30,20 +31,20 @@ func TestNext(t *testing.T) {
 	fence, lock, patterns, away := Owner{OfFence, "t"}, Owner{OfLock, "t"}, Owner{Kind: OfPatterns}, Owner{OfLock, "away"}
 	for name, c := range map[string]struct {
 		wish []Entry
-		seen []plan.ACL
+		seen []aclplan.ACL
 		bare bool
 		want string
 	}{
-		"a lock comes before its fence opens":      {[]Entry{{all, fence, Lift}, {app, lock, Set}}, []plan.ACL{all}, false, "|+app/t |-*/t "},
+		"a lock comes before its fence opens":      {[]Entry{{all, fence, Lift}, {app, lock, Set}}, []aclplan.ACL{all}, false, "|+app/t |-*/t "},
 		"a fence closes before its lock goes":      {[]Entry{{all, fence, Set}, {app, lock, Drop}}, nil, false, "|+*/t |-app/t "},
-		"a lock comes before its pattern goes":     {[]Entry{{wide, patterns, Drop}, {app, lock, Set}}, []plan.ACL{wide}, false, "|+app/t |-app/* "},
+		"a lock comes before its pattern goes":     {[]Entry{{wide, patterns, Drop}, {app, lock, Set}}, []aclplan.ACL{wide}, false, "|+app/t |-app/* "},
 		"another topic does not wait":              {[]Entry{{other, Owner{OfFence, "u"}, Drop}, {all, fence, Set}}, nil, false, "-*/u |+*/t |"},
-		"an ACL stays while any owner wants it":    {[]Entry{{app, lock, Drop}, {app, away, Set}}, []plan.ACL{app}, false, "||"},
-		"an owner waits for its turn":              {[]Entry{{app, away, Set}, {all, away, Drop}}, []plan.ACL{all}, false, "||"},
-		"the ACLs of the user are left alone":      {[]Entry{{all, fence, Drop}}, []plan.ACL{all, app}, false, "-*/t ||"},
-		"a refused try does not keep a fence shut": {[]Entry{{all, fence, Lift}, {app, fence, Try}}, []plan.ACL{all}, true, "-*/t ||"},
+		"an ACL stays while any owner wants it":    {[]Entry{{app, lock, Drop}, {app, away, Set}}, []aclplan.ACL{app}, false, "||"},
+		"an owner waits for its turn":              {[]Entry{{app, away, Set}, {all, away, Drop}}, []aclplan.ACL{all}, false, "||"},
+		"the ACLs of the user are left alone":      {[]Entry{{all, fence, Drop}}, []aclplan.ACL{all, app}, false, "-*/t ||"},
+		"a refused try does not keep a fence shut": {[]Entry{{all, fence, Lift}, {app, fence, Try}}, []aclplan.ACL{all}, true, "-*/t ||"},
 	} {
-		free, add, replaced := Next(c.wish, func(o Owner) bool { return o != away }, plan.ACLSet(c.seen, true), c.bare)
+		free, add, replaced := Next(c.wish, func(o Owner) bool { return o != away }, aclplan.ACLSet(c.seen, true), c.bare)
 		if got := short(free) + "|" + short(add) + "|" + short(replaced); got != c.want {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
@@ -53,13 +54,13 @@ func TestNext(t *testing.T) {
 func TestADoubtEndsWithItsCopiesOrItsTime(t *testing.T) {
 	var d Doubts
 	l, now, a, b := Link{Image: &meta.Image{}}, time.Unix(1, 0), deny("*", "t"), deny("*", "u")
-	d.Sent(Change{Create: []plan.ACL{a, b}}, 2, now)
+	d.Sent(Change{Create: []aclplan.ACL{a, b}}, 2, now)
 	if len(d.ACLs(l)) > 0 {
 		t.Error("an ACL is late although hawser has never removed it")
 	}
-	d.Shown(map[plan.ACL]bool{a: false})
+	d.Shown(map[aclplan.ACL]bool{a: false})
 	for _, want := range []bool{true, false} {
-		d.Removed([]plan.ACL{a})
+		d.Removed([]aclplan.ACL{a})
 		if d.ACLs(l)[a] != want {
 			t.Errorf("doubted: %v", !want)
 		}
@@ -94,7 +95,7 @@ func TestOnlyALateConfigIsReverted(t *testing.T) {
 		}
 		got := ""
 		for _, value := range c.looks {
-			seen := plan.Target{ID: id, Configs: map[string]string{name: value}, Set: map[string]string{name: value}}
+			seen := pushplan.Target{ID: id, Configs: map[string]string{name: value}, Set: map[string]string{name: value}}
 			if value == "new" {
 				seen.ID, seen.Set[name] = kafka.TopicID{2}, "-1"
 			}

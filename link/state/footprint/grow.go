@@ -4,8 +4,9 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/obstacle"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -13,20 +14,20 @@ import (
 // What the records of fences and locks must gain, given the ACLs that apply to their topic. None gains an ACL that exists (invariant 1).
 
 // GrowFence returns the new ACLs of a fence that Closes, or why there are none.
-func (l Link) GrowFence(f *meta.Fence, existing []plan.ACL) (more []plan.ACL, whyNot string) {
+func (l Link) GrowFence(f *meta.Fence, existing []aclplan.ACL) (more []aclplan.ACL, whyNot string) {
 	if p := l.Image.FailbackOf(f.Topic); p != nil { // a canceled failback is about to remove its lock
-		existing = plan.WithoutACLs(existing, plan.WithoutACLs(stored.PlanACLs(p.Target.Lock), stored.PlanACLs(f.ACLs)))
+		existing = aclplan.WithoutACLs(existing, aclplan.WithoutACLs(stored.PlanACLs(p.Target.Lock), stored.PlanACLs(f.ACLs)))
 	}
-	return plan.Fence(existing, f.Name, f.Reader)
+	return aclplan.Fence(existing, f.Name, f.Reader)
 }
 
 // GrowPass returns the new ACLs of a fence that Passes. If the failback has no lock, the fence keeps the others out as far as it can.
-func GrowPass(f *meta.Fence, p *meta.Push, existing, patterns []plan.ACL) (more []plan.ACL) {
+func GrowPass(f *meta.Fence, p *meta.Push, existing, patterns []aclplan.ACL) (more []aclplan.ACL) {
 	if pass, needed := passFor(f, p.Principal); needed {
 		more = append(more, pass)
 	}
 	if !Locks(p) && len(existing) > 0 {
-		lock, _ := plan.Lock(existing, f.Name, p.Principal) // the operator has accepted that there may be none
+		lock, _ := aclplan.Lock(existing, f.Name, p.Principal) // the operator has accepted that there may be none
 		more = append(more, beyond(p, patterns, lock)...)
 	}
 	return more
@@ -39,7 +40,7 @@ func Excludes(f *meta.Fence, principal string) bool {
 }
 
 // passFor returns the ACL that a principal needs because a fence has given an open topic its first ACL.
-func passFor(f *meta.Fence, principal string) (pass plan.ACL, needed bool) {
+func passFor(f *meta.Fence, principal string) (pass aclplan.ACL, needed bool) {
 	if f == nil || principal == "" || principal == f.Reader {
 		return pass, false
 	}
@@ -54,63 +55,63 @@ func passFor(f *meta.Fence, principal string) (pass plan.ACL, needed bool) {
 
 // Lock is what the record of a push must gain or forget.
 type Lock struct {
-	More, Gone []plan.ACL
+	More, Gone []aclplan.ACL
 	Removed    bool              // someone has deleted a part of the lock
 	None       obstacle.Obstacle // why the push can have no lock
 }
 
 // Around has the ACLs that apply to the topic of a lock.
 type Around struct {
-	Existing, Patterns []plan.ACL
+	Existing, Patterns []aclplan.ACL
 	// Copied has those of applications that the link owns, and Coming those that it is about to copy.
-	Copied, Coming []plan.ACL
+	Copied, Coming []aclplan.ACL
 	// Open says that the cluster is known to allow everybody where it has no ACL.
 	Open bool
 }
 
 // Listed implements Link.Listed.
 func (a Around) Listed(p *meta.Push) bool {
-	return len(a.Copied)+len(plan.WithoutACLs(a.Existing, stored.PlanACLs(p.Target.Lock))) > 0
+	return len(a.Copied)+len(aclplan.WithoutACLs(a.Existing, stored.PlanACLs(p.Target.Lock))) > 0
 }
 
 // GrowLock returns that for a push that Locks. It relies on no copy, because the source can revoke that.
 func GrowLock(p *meta.Push, around Around) Lock {
 	existing, patterns, coming := around.Existing, around.Patterns, around.Coming
 	stage, own := stored.StageOf(p), stored.PlanACLs(p.Target.Lock)
-	others := slices.DeleteFunc(plan.WithoutACLs(existing, own), func(a plan.ACL) bool { return a.Denies() && slices.Contains(around.Copied, a) })
-	more, whyNot := plan.Lock(others, p.Target.Name, p.Principal)
-	if whyNot != "" && stage == plan.Locking {
+	others := slices.DeleteFunc(aclplan.WithoutACLs(existing, own), func(a aclplan.ACL) bool { return a.Denies() && slices.Contains(around.Copied, a) })
+	more, whyNot := aclplan.Lock(others, p.Target.Name, p.Principal)
+	if whyNot != "" && stage == pushplan.Locking {
 		return Lock{None: CannotLock(p.Target.Name, whyNot)}
 	}
 	if hidesFillers(p) {
-		readers, whyNot := plan.ReadLock(others, p.Target.Name, p.Principal)
+		readers, whyNot := aclplan.ReadLock(others, p.Target.Name, p.Principal)
 		if whyNot != "" && stored.FillStep(p).MayShow() {
 			return Lock{None: obstacle.New(obstacle.CannotLock, "Consumers can no longer be kept from the fillers of topic '%s' on the other cluster, "+
 				"because %s. Run the command again.", p.Target.Name, whyNot)}
 		}
 		more = append(more, readers...)
 	}
-	more = append(more, plan.WithoutACLs(Awaiting(p, coming), others)...)
-	if len(plan.WithoutACLs(others, around.Copied)) == 0 {
-		first, _ := plan.Lock(nil, p.Target.Name, p.Principal)
+	more = append(more, aclplan.WithoutACLs(Awaiting(p, coming), others)...)
+	if len(aclplan.WithoutACLs(others, around.Copied)) == 0 {
+		first, _ := aclplan.Lock(nil, p.Target.Name, p.Principal)
 		more = append(more, first...)
 	}
 	if staysOpen := around.Open && !around.Listed(p) && len(coming) == 0; staysOpen && admitsReaders(p) {
-		more = append(more, plan.ReadAll(p.Target.Name))
+		more = append(more, aclplan.ReadAll(p.Target.Name))
 	}
-	removed := stage != plan.Locking && slices.ContainsFunc(own, func(a plan.ACL) bool {
-		return !slices.Contains(existing, a) && isNeeded(p, a) && (!a.IsReadLock() || stage == plan.Copying)
+	removed := stage != pushplan.Locking && slices.ContainsFunc(own, func(a aclplan.ACL) bool {
+		return !slices.Contains(existing, a) && isNeeded(p, a) && (!a.IsReadLock() || stage == pushplan.Copying)
 	})
-	return Lock{More: plan.WithoutACLs(beyond(p, patterns, more), own), Removed: removed}
+	return Lock{More: aclplan.WithoutACLs(beyond(p, patterns, more), own), Removed: removed}
 }
 
 // Awaiting returns the DENYs that a lock needs before some ACLs may be copied.
-func Awaiting(p *meta.Push, coming []plan.ACL) (denies []plan.ACL) {
+func Awaiting(p *meta.Push, coming []aclplan.ACL) (denies []aclplan.ACL) {
 	locked := stored.LockedOf(p)
 	locked.Unread = hidesFillers(p)
 	for _, a := range coming {
 		more, _ := locked.Denies(a) // the others are not copied
-		denies = append(denies, plan.WithoutACLs(more, denies)...)
+		denies = append(denies, aclplan.WithoutACLs(more, denies)...)
 	}
 	return denies
 }
@@ -122,15 +123,15 @@ func CannotLock(topic, why string, remedies ...obstacle.Remedy) obstacle.Obstacl
 }
 
 // beyond returns what a lock needs beside the patterns. A topic with fillers stays locked when a release removes those.
-func beyond(p *meta.Push, patterns, lock []plan.ACL) []plan.ACL {
+func beyond(p *meta.Push, patterns, lock []aclplan.ACL) []aclplan.ACL {
 	if !stored.PolicyOf(p).Releasable || stored.FillStep(p).Open() {
 		return lock
 	}
-	return plan.Beyond(patterns, lock, p.Target.Name)
+	return aclplan.Beyond(patterns, lock, p.Target.Name)
 }
 
 // With returns a copy of a stored list with the entries that it lacks.
-func With(list []meta.ACL, more ...plan.ACL) []meta.ACL {
+func With(list []meta.ACL, more ...aclplan.ACL) []meta.ACL {
 	list = slices.Clone(list)
 	for _, a := range more {
 		if entry := *stored.MetaACL(a, kafka.TopicID{}); !slices.Contains(list, entry) {

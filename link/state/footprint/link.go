@@ -5,8 +5,9 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -23,7 +24,7 @@ type Link struct {
 	// Waits reports whether a failback leaves its source open, because consumers still run there.
 	Waits func(*meta.Push) bool
 	// Copies has the ACLs of applications that the link should own. If it is nil, they stay as they are.
-	Copies map[plan.ACL]bool
+	Copies map[aclplan.ACL]bool
 	// Listed has the locked topics to which other ACLs apply than those of their locks.
 	Listed map[string]bool
 }
@@ -73,7 +74,7 @@ func (l Link) Lifts(f *meta.Fence) bool {
 			return true
 		}
 	}
-	return StateOf(f) == plan.FenceLifting || stored.StaysOnSource(img, l.ID, f.Name) // an earlier version has fenced those
+	return StateOf(f) == aclplan.FenceLifting || stored.StaysOnSource(img, l.ID, f.Name) // an earlier version has fenced those
 }
 
 // ofMoved reports whether the topic of a fence has moved here for good before the outage. It stays live here, so a release leaves that fence.
@@ -100,7 +101,7 @@ func (l Link) Fences() (list []*meta.Fence) {
 func (l Link) Locking() []*meta.Push {
 	return slices.DeleteFunc(stored.PushesOver(l.Image, l.ID), func(p *meta.Push) bool {
 		stage := stored.StageOf(p)
-		return !stored.PolicyOf(p).Releasable || stage.Ended() || stage == plan.Fetching || stage == plan.Replacing
+		return !stored.PolicyOf(p).Releasable || stage.Ended() || stage == pushplan.Fetching || stage == pushplan.Replacing
 	})
 }
 
@@ -108,7 +109,7 @@ func (l Link) Locking() []*meta.Push {
 func Mirrors(state mirror.State) bool { return state.Follows() || state == mirror.Failed }
 
 // StateOf returns the stored state of a fence.
-func StateOf(f *meta.Fence) plan.FenceState { return plan.FenceState(f.State) }
+func StateOf(f *meta.Fence) aclplan.FenceState { return aclplan.FenceState(f.State) }
 
 // TopicOf returns the topic of a fence. If that was deleted, another one may have mirrored the same source since.
 func TopicOf(img *meta.Image, f *meta.Fence) kafka.TopicID {
@@ -136,7 +137,7 @@ func FenceOf(img *meta.Image, p *meta.Push) *meta.Fence {
 }
 
 // Patterns returns the DENYs by pattern that a link has stored.
-func Patterns(img *meta.Image, link kafka.TopicID) []plan.ACL {
+func Patterns(img *meta.Image, link kafka.TopicID) []aclplan.ACL {
 	if f := stored.LinkFence(img, link); f != nil {
 		return stored.PlanACLs(f.ACLs)
 	}

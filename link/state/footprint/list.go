@@ -8,7 +8,7 @@ import (
 
 	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -45,8 +45,8 @@ func (l Link) List() (list []Thing) {
 	return list
 }
 
-func aclThing(owner Owner, a plan.ACL, why, until string) Thing {
-	return Thing{Kind: owner.Kind, Topic: owner.Topic, What: a.String(), Why: why, Until: until, Command: ACLCommand(plan.ACLChange{ACL: a, Remove: true})}
+func aclThing(owner Owner, a aclplan.ACL, why, until string) Thing {
+	return Thing{Kind: owner.Kind, Topic: owner.Topic, What: a.String(), Why: why, Until: until, Command: ACLCommand(aclplan.ACLChange{ACL: a, Remove: true})}
 }
 
 func (l Link) explain(e Entry) (why, until string) {
@@ -57,7 +57,7 @@ func (l Link) explain(e Entry) (why, until string) {
 		return "the fence is being lifted", "the source has deleted it"
 	case e.Owner.Kind == OfFence:
 		return "producers belong on this cluster", "a failback ends, or 'hawser link unfence'"
-	case e.ACL == plan.ReadAll(e.Owner.Topic):
+	case e.ACL == aclplan.ReadAll(e.Owner.Topic):
 		return "the lock must not keep consumers from an open topic", untilPushEnds
 	case e.IsReadLock():
 		return "consumers must not read fillers", "the cleaner has removed them"
@@ -84,23 +84,23 @@ func configThings(p *meta.Push) (list []Thing) {
 }
 
 // Left returns the ACLs that the fences of deleted links have left on the other cluster of a link. They are not the user's.
-func Left(img *meta.Image, id kafka.TopicID) []plan.ACL {
-	link, left := img.Links[id], map[plan.ACL]bool{}
+func Left(img *meta.Image, id kafka.TopicID) []aclplan.ACL {
+	link, left := img.Links[id], map[aclplan.ACL]bool{}
 	for _, h := range img.Histories {
 		if link != nil && h.Fence != nil && h.Cluster == link.RemoteClusterID {
-			maps.Copy(left, plan.ACLSet(stored.PlanACLs(slices.Concat(h.Fence.ACLs, h.Fence.Patterns)), true))
+			maps.Copy(left, aclplan.ACLSet(stored.PlanACLs(slices.Concat(h.Fence.ACLs, h.Fence.Patterns)), true))
 		}
 	}
 	if len(left) == 0 {
 		return nil
 	}
 	owned := stored.Locks(img, id)
-	maps.DeleteFunc(left, func(a plan.ACL, _ bool) bool { return owned[a] })
-	return slices.SortedFunc(maps.Keys(left), func(a, b plan.ACL) int { return cmp.Compare(a.String(), b.String()) })
+	maps.DeleteFunc(left, func(a aclplan.ACL, _ bool) bool { return owned[a] })
+	return slices.SortedFunc(maps.Keys(left), func(a, b aclplan.ACL) int { return cmp.Compare(a.String(), b.String()) })
 }
 
 // ACLCommand returns the words of Kafka's tool for a change.
-func ACLCommand(change plan.ACLChange) []string {
+func ACLCommand(change aclplan.ACLChange) []string {
 	a, command, side := change.ACL, []string{"kafka-acls.sh", "--add"}, "--deny"
 	if change.Remove {
 		command = []string{"kafka-acls.sh", "--remove", "--force"}

@@ -3,20 +3,20 @@ package footprint
 import (
 	"maps"
 
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
 )
 
 // Change is one request. The next one may follow when all brokers have the ACLs that are true in Confirm, and lack the others.
 type Change struct {
-	Create, Delete []plan.ACL
-	Confirm        map[plan.ACL]bool
+	Create, Delete []aclplan.ACL
+	Confirm        map[aclplan.ACL]bool
 }
 
 // Next returns the changes that lead from the ACLs that were seen to a wish: the removals that nothing replaces, the additions, and the other
 // removals. Any of them can be empty. It acts only for the owners whose turn it is, so that the errors of one do not hold up the others. Those
 // still keep their ACLs. With bare, it does without the missing ACLs that are only to Try.
-func Next(wish []Entry, turn func(Owner) bool, seen map[plan.ACL]bool, bare bool) (free, add, replaced Change) {
-	needs, due, order := map[plan.ACL]Need{}, map[plan.ACL]bool{}, []plan.ACL(nil)
+func Next(wish []Entry, turn func(Owner) bool, seen map[aclplan.ACL]bool, bare bool) (free, add, replaced Change) {
+	needs, due, order := map[aclplan.ACL]Need{}, map[aclplan.ACL]bool{}, []aclplan.ACL(nil)
 	for _, e := range wish {
 		if !turn(e.Owner) && e.Need > Keep || e.Need == Try && bare && !seen[e.ACL] {
 			e.Need = Keep
@@ -27,8 +27,8 @@ func Next(wish []Entry, turn func(Owner) bool, seen map[plan.ACL]bool, bare bool
 			order = append(order, e.ACL)
 		}
 	}
-	free.Confirm, add.Confirm, replaced.Confirm = map[plan.ACL]bool{}, map[plan.ACL]bool{}, map[plan.ACL]bool{}
-	var staying []plan.ACL
+	free.Confirm, add.Confirm, replaced.Confirm = map[aclplan.ACL]bool{}, map[aclplan.ACL]bool{}, map[aclplan.ACL]bool{}
+	var staying []aclplan.ACL
 	for _, a := range order {
 		if needs[a] > Keep {
 			staying = append(staying, a)
@@ -38,7 +38,7 @@ func Next(wish []Entry, turn func(Owner) bool, seen map[plan.ACL]bool, bare bool
 			}
 		}
 	}
-	index := plan.IndexACLs(staying)
+	index := aclplan.IndexACLs(staying)
 	for _, a := range order {
 		if needs[a] >= Keep {
 			continue
@@ -62,8 +62,8 @@ func Next(wish []Entry, turn func(Owner) bool, seen map[plan.ACL]bool, bare bool
 }
 
 // Shared returns the ACLs that one owner gives up, and another keeps. The first one may forget them although they exist.
-func Shared(wish []Entry) map[plan.ACL]bool {
-	kept, shared := map[plan.ACL]bool{}, map[plan.ACL]bool{}
+func Shared(wish []Entry) map[aclplan.ACL]bool {
+	kept, shared := map[aclplan.ACL]bool{}, map[aclplan.ACL]bool{}
 	for _, e := range wish {
 		if e.Need >= Keep {
 			kept[e.ACL] = true

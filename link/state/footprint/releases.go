@@ -5,8 +5,9 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -23,9 +24,9 @@ type Effect struct {
 
 // EffectOf takes the marks with one ID. exists has the ACLs of the source. recent says that the release is known to follow the failover. Its
 // time comes from the clock of an operator, so it can stop a fence, but never allow one.
-func (l Link) EffectOf(marks []plan.Release, exists map[plan.ACL]bool, recent bool) (e Effect) {
+func (l Link) EffectOf(marks []aclplan.Release, exists map[aclplan.ACL]bool, recent bool) (e Effect) {
 	step, s := stored.StepOf(l.Image, l.ID), l.Image.Switchovers[l.ID]
-	if step == plan.StepOpening || stored.Released(l.Image, l.ID) {
+	if step == pushplan.StepOpening || stored.Released(l.Image, l.ID) {
 		return e
 	}
 	follows := func(ms int64) bool { return recent || marks[0].AtMs() >= ms }
@@ -64,26 +65,26 @@ func (l Link) leavesSource(m stored.Mirror) bool {
 }
 
 // staysHere reports whether the release of a link spares a topic that has switched singly: it has moved for good, or its fence stands.
-func (l Link) staysHere(m stored.Mirror, exists map[plan.ACL]bool) bool {
+func (l Link) staysHere(m stored.Mirror, exists map[aclplan.ACL]bool) bool {
 	f := l.Image.Fences[meta.FenceID(l.ID, m.Rec.SourceTopic)]
 	movedForGood := l.SplitOff(m.Topic.Name) || f == nil && m.Rec.Promoted
-	return movedForGood || exists[plan.DenyAll(m.Rec.SourceTopic)]
+	return movedForGood || exists[aclplan.DenyAll(m.Rec.SourceTopic)]
 }
 
 // Lacking lists the fences that should keep all writers out, and that the source does not have.
-func (l Link) Lacking(exists map[plan.ACL]bool) []*meta.Fence {
-	return slices.DeleteFunc(l.Fences(), func(f *meta.Fence) bool { return l.RoleOf(f) != Closes || exists[plan.DenyAll(f.Name)] })
+func (l Link) Lacking(exists map[aclplan.ACL]bool) []*meta.Fence {
+	return slices.DeleteFunc(l.Fences(), func(f *meta.Fence) bool { return l.RoleOf(f) != Closes || exists[aclplan.DenyAll(f.Name)] })
 }
 
 // OfOutage reports whether a fence belongs to the failover of the whole link, so that its patterns close the topic too.
 func (l Link) OfOutage(f *meta.Fence) bool { return !l.ofMoved(f) }
 
 // Bare reports whether a failback that has not locked its topic yet finds nothing of the fence that it was to take over.
-func Bare(img *meta.Image, p *meta.Push, exists map[plan.ACL]bool) bool {
+func Bare(img *meta.Image, p *meta.Push, exists map[aclplan.ACL]bool) bool {
 	f := FenceOf(img, p)
-	if f == nil || len(f.ACLs) == 0 || stored.StageOf(p) != plan.Locking {
+	if f == nil || len(f.ACLs) == 0 || stored.StageOf(p) != pushplan.Locking {
 		return false
 	}
-	all := slices.Concat(stored.PlanACLs(f.ACLs), stored.PlanACLs(p.Target.Lock), plan.Covering(Patterns(img, p.Link), p.Target.Name))
-	return !slices.ContainsFunc(all, func(a plan.ACL) bool { return exists[a] })
+	all := slices.Concat(stored.PlanACLs(f.ACLs), stored.PlanACLs(p.Target.Lock), aclplan.Covering(Patterns(img, p.Link), p.Target.Name))
+	return !slices.ContainsFunc(all, func(a aclplan.ACL) bool { return exists[a] })
 }

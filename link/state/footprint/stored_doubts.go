@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -18,13 +18,13 @@ const storedMax = 500
 // Record returns the doubts that must outlast this process, or nil. Patterns come first, because a late one closes the most topics.
 func (d *Doubts) Record(undos []meta.UnansweredUndo) *meta.LateChanges {
 	rec := meta.LateChanges{Undos: undos}
-	literal := func(a plan.ACL) int {
+	literal := func(a aclplan.ACL) int {
 		if a.PatternType == "LITERAL" && a.Resource != "*" {
 			return 1
 		}
 		return 0
 	}
-	for _, a := range slices.SortedFunc(maps.Keys(d.acls), func(a, b plan.ACL) int {
+	for _, a := range slices.SortedFunc(maps.Keys(d.acls), func(a, b aclplan.ACL) int {
 		return cmp.Or(literal(a)-literal(b), cmp.Compare(a.String(), b.String()))
 	}) {
 		if one := d.acls[a]; one.sent && len(rec.ACLs) < storedMax {

@@ -4,7 +4,7 @@ import (
 	"maps"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -36,7 +36,7 @@ type UndoTopic struct {
 }
 
 // Final returns the changes that a release makes to the configs of the topic.
-func (u UndoTopic) Final(t plan.Target) map[string]*string {
+func (u UndoTopic) Final(t pushplan.Target) map[string]*string {
 	final := Configs{Changed: u.Changed, Temporary: u.Temporary}.Restored(t)
 	maps.DeleteFunc(final, func(name string, want *string) bool { return Has(t, name, want) })
 	for name, value := range u.Carried {
@@ -76,7 +76,7 @@ func (l Link) Undo(carried func(*meta.Push) map[string]string) Undo {
 	for _, p := range l.Locking() {
 		name, merged, step := p.Target.Name, p.Merged(), stored.FillStep(p)
 		u.Topics[name] = UndoTopic{ID: p.Target.ID, ACLs: With(u.Topics[name].ACLs, stored.PlanACLs(p.Target.Lock)...), Changed: p.Target.Changed,
-			Temporary: merged.Temporary, Carried: carried(p), Fillers: step.MayShow() || step.Open() && stored.StageOf(p) == plan.Preparing,
+			Temporary: merged.Temporary, Carried: carried(p), Fillers: step.MayShow() || step.Open() && stored.StageOf(p) == pushplan.Preparing,
 			Purged: MayEndWithFillers(p), Contested: merged.LiveWins && merged.Contested && !p.Standby.Repaired}
 		if Locks(p) {
 			put(&u.Principals, p.Login, p.Principal)

@@ -4,7 +4,8 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/internal/plant"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -44,20 +45,20 @@ type Owner struct {
 
 // Entry is what one owner asks for one ACL.
 type Entry struct {
-	plan.ACL
+	aclplan.ACL
 	Owner Owner
 	Need  Need
 }
 
 // Want returns all ACLs that the link has stored, and what should become of them. patterns are those that the link should have: see Closing.
-func (l Link) Want(patterns []plan.ACL) (wish []Entry) {
-	add := func(owner Owner, list []plan.ACL, need func(plan.ACL) Need) {
+func (l Link) Want(patterns []aclplan.ACL) (wish []Entry) {
+	add := func(owner Owner, list []aclplan.ACL, need func(aclplan.ACL) Need) {
 		for _, a := range list {
 			wish = append(wish, Entry{a, owner, need(a)})
 		}
 	}
-	wanted := plan.ACLSet(patterns, true)
-	add(Owner{Kind: OfPatterns}, Patterns(l.Image, l.ID), func(a plan.ACL) Need {
+	wanted := aclplan.ACLSet(patterns, true)
+	add(Owner{Kind: OfPatterns}, Patterns(l.Image, l.ID), func(a aclplan.ACL) Need {
 		if wanted[a] {
 			return Set
 		}
@@ -65,10 +66,10 @@ func (l Link) Want(patterns []plan.ACL) (wish []Entry) {
 	})
 	for _, f := range l.Fences() {
 		role := l.RoleOf(f)
-		add(Owner{OfFence, f.Name}, l.Entries(f), func(a plan.ACL) Need { return l.fenceNeeds(f, role, a) })
+		add(Owner{OfFence, f.Name}, l.Entries(f), func(a aclplan.ACL) Need { return l.fenceNeeds(f, role, a) })
 	}
 	for _, p := range stored.PushesOver(l.Image, l.ID) {
-		add(Owner{OfLock, p.Target.Name}, stored.PlanACLs(p.Target.Lock), func(a plan.ACL) Need { return l.lockNeeds(p, a) })
+		add(Owner{OfLock, p.Target.Name}, stored.PlanACLs(p.Target.Lock), func(a aclplan.ACL) Need { return l.lockNeeds(p, a) })
 	}
 	if l.Copies != nil || !plant.On("lock-deletes-copied-deny") {
 		add(Owner{Kind: OfCopy}, Copied(l.Image, l.ID), l.copyNeeds)
@@ -77,19 +78,19 @@ func (l Link) Want(patterns []plan.ACL) (wish []Entry) {
 }
 
 // Entries returns the ACLs of a fence. If it was released singly, the marks of that go with it.
-func (l Link) Entries(f *meta.Fence) []plan.ACL {
+func (l Link) Entries(f *meta.Fence) []aclplan.ACL {
 	list := stored.PlanACLs(f.ACLs)
 	if Released(l.Image, f) && l.RoleOf(f) == Goes {
-		list = append(list, plan.ReleaseMarks(f.Name)...)
+		list = append(list, aclplan.ReleaseMarks(f.Name)...)
 	}
 	return list
 }
 
-func (l Link) fenceNeeds(f *meta.Fence, role Role, a plan.ACL) Need {
+func (l Link) fenceNeeds(f *meta.Fence, role Role, a aclplan.ACL) Need {
 	switch p := l.Failback(f); {
 	case role == Closes:
 		return Set
-	case role == Rests, StateOf(f) == plan.Fenced: // its record changes first, or a failover would trust a fence without ACLs (rule S3)
+	case role == Rests, StateOf(f) == aclplan.Fenced: // its record changes first, or a failover would trust a fence without ACLs (rule S3)
 		return Keep
 	case role == Goes:
 		return Drop
@@ -101,13 +102,13 @@ func (l Link) fenceNeeds(f *meta.Fence, role Role, a plan.ACL) Need {
 	return Try // the operator has accepted that there may be no lock
 }
 
-func (l Link) lockNeeds(p *meta.Push, a plan.ACL) Need {
+func (l Link) lockNeeds(p *meta.Push, a aclplan.ACL) Need {
 	switch {
 	case l.Finished(p):
 		return Drop
 	case !stored.Running(p), !Locks(p): // it still restores its topic, or has yielded to a writer
 		return Keep
-	case isNeeded(p, a), a == plan.ReadAll(p.Target.Name) && admitsReaders(p) && !l.Listed[p.Target.Name]:
+	case isNeeded(p, a), a == aclplan.ReadAll(p.Target.Name) && admitsReaders(p) && !l.Listed[p.Target.Name]:
 		return Set
 	}
 	return Lift
@@ -117,8 +118,8 @@ func (l Link) lockNeeds(p *meta.Push, a plan.ACL) Need {
 func Locks(p *meta.Push) bool { return !p.NoLock && stored.MethodOf(p).Writes() }
 
 // isNeeded reports whether an entry of a lock must exist now to keep others out.
-func isNeeded(p *meta.Push, a plan.ACL) bool {
-	return a != plan.ReadAll(p.Target.Name) && !a.Shuts(p.Principal) && (!a.IsReadLock() || hidesFillers(p))
+func isNeeded(p *meta.Push, a aclplan.ACL) bool {
+	return a != aclplan.ReadAll(p.Target.Name) && !a.Shuts(p.Principal) && (!a.IsReadLock() || hidesFillers(p))
 }
 
 func admitsReaders(p *meta.Push) bool {
@@ -130,31 +131,31 @@ func hidesFillers(p *meta.Push) bool {
 	if p.Merged().HidesStart {
 		return true
 	}
-	if step := stored.FillStep(p); step != plan.FillPlanned {
+	if step := stored.FillStep(p); step != pushplan.FillPlanned {
 		return step.Open()
 	}
-	return stored.StageOf(p) == plan.Preparing && !plant.On("fillers-not-hidden")
+	return stored.StageOf(p) == pushplan.Preparing && !plant.On("fillers-not-hidden")
 }
 
 // Unlocked reports whether a push has locked its target, and none of those ACLs exists any more.
-func Unlocked(img *meta.Image, p *meta.Push, exists map[plan.ACL]bool) bool {
-	lock := append(stored.PlanACLs(p.Target.Lock), plan.Covering(Patterns(img, p.Link), p.Target.Name)...)
+func Unlocked(img *meta.Image, p *meta.Push, exists map[aclplan.ACL]bool) bool {
+	lock := append(stored.PlanACLs(p.Target.Lock), aclplan.Covering(Patterns(img, p.Link), p.Target.Name)...)
 	if f := FenceOf(img, p); f != nil {
 		lock = append(lock, stored.PlanACLs(f.ACLs)...)
 	}
-	lock = slices.DeleteFunc(lock, func(a plan.ACL) bool { return !isNeeded(p, a) })
-	locked := Locks(p) && stored.Running(p) && stored.StageOf(p) != plan.Locking && len(lock) > 0
-	return locked && !slices.ContainsFunc(lock, func(a plan.ACL) bool { return exists[a] })
+	lock = slices.DeleteFunc(lock, func(a aclplan.ACL) bool { return !isNeeded(p, a) })
+	locked := Locks(p) && stored.Running(p) && stored.StageOf(p) != pushplan.Locking && len(lock) > 0
+	return locked && !slices.ContainsFunc(lock, func(a aclplan.ACL) bool { return exists[a] })
 }
 
 // Unfenced reports whether the whole link has fenced its source, and none of the ACLs that a release deletes exists any more.
-func (l Link) Unfenced(exists map[plan.ACL]bool) bool {
+func (l Link) Unfenced(exists map[aclplan.ACL]bool) bool {
 	all, was := Patterns(l.Image, l.ID), false
 	for _, f := range l.Fences() {
 		if !l.ofMoved(f) {
 			all = append(all, stored.PlanACLs(f.ACLs)...)
-			was = was || StateOf(f) == plan.Fenced && len(f.ACLs) > 0
+			was = was || StateOf(f) == aclplan.Fenced && len(f.ACLs) > 0
 		}
 	}
-	return was && !slices.ContainsFunc(all, func(a plan.ACL) bool { return exists[a] })
+	return was && !slices.ContainsFunc(all, func(a aclplan.ACL) bool { return exists[a] })
 }

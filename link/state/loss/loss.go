@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
 )
 
 // Kind is a kind of damage. Statuses and metrics show it, so it never changes.
@@ -55,7 +55,7 @@ type Finding struct {
 	// FirstMs and LastMs are when the deletion of records was found, and when it has last grown, in Unix ms.
 	FirstMs, LastMs int64
 	Configs         map[string]string
-	ACLs            []plan.ACL
+	ACLs            []aclplan.ACL
 }
 
 // Damaged reports whether a finding is severe.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
 )
 
 func TestALargePartitionIsNotCopied(t *testing.T) {
@@ -83,8 +83,8 @@ func TestMassOfTopics(t *testing.T) {
 }
 
 func TestMassOfACLs(t *testing.T) {
-	of := func(permission string, n int) []plan.ACL {
-		return slices.Repeat([]plan.ACL{{Permission: permission}}, n)
+	of := func(permission string, n int) []aclplan.ACL {
+		return slices.Repeat([]aclplan.ACL{{Permission: permission}}, n)
 	}
 	if MassOfACLs(of("ALLOW", 1), nil) || MassOfACLs(of("ALLOW", 4), of("ALLOW", 4)) || MassOfACLs(of("DENY", 9), of("ALLOW", 1)) {
 		t.Error("a revocation counts as a mass deletion")

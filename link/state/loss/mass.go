@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
 )
 
 // Together is the time within which deletions count as one.
@@ -66,12 +66,12 @@ func mostWent(topics []Life, sinceMs int64) bool {
 }
 
 // MassOfACLs reports whether over half of the ALLOWs have gone. A single one is always a revocation.
-func MassOfACLs(gone, left []plan.ACL) bool {
+func MassOfACLs(gone, left []aclplan.ACL) bool {
 	n := allows(gone)
 	return n > 1 && Most(n, n+allows(left))
 }
 
-func allows(list []plan.ACL) (n int) {
+func allows(list []aclplan.ACL) (n int) {
 	for _, a := range list {
 		if !a.Denies() {
 			n++

@@ -6,7 +6,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -44,7 +44,7 @@ func Activities(img *meta.Image, topic *meta.Topic) mirror.Activities {
 
 // needsStaging reports whether a failback counts on its staging topic. Before, that only saves time, and the failback deletes it if it is unfit.
 func needsStaging(p *meta.Push) bool {
-	return StageOf(p) == plan.Replacing || StageOf(p) == plan.Fetching && p.Ranges != nil
+	return StageOf(p) == pushplan.Replacing || StageOf(p) == pushplan.Fetching && p.Ranges != nil
 }
 
 // addState adds what the topic itself is doing.

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/roleplan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -42,10 +42,10 @@ func WithoutAncestor(list []meta.Ancestor, cluster string, topic kafka.TopicID) 
 	return slices.DeleteFunc(list, func(one meta.Ancestor) bool { return one == meta.Ancestor{Cluster: cluster, Topic: topic} })
 }
 
-func planned(list []meta.Ancestor) []plan.Ancestor {
-	out := make([]plan.Ancestor, len(list))
+func planned(list []meta.Ancestor) []roleplan.Ancestor {
+	out := make([]roleplan.Ancestor, len(list))
 	for i, one := range list {
-		out[i] = plan.Ancestor(one)
+		out[i] = roleplan.Ancestor(one)
 	}
 	return out
 }

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -95,10 +95,10 @@ func ACLsOn(img *meta.Image, topic string, atMs int64) (list []meta.ACL) {
 }
 
 // deniesFirst relies on the text of an ACL, which begins with DENY or ALLOW.
-func deniesFirst(a, b plan.ACL) int { return cmp.Compare(b.String(), a.String()) }
+func deniesFirst(a, b aclplan.ACL) int { return cmp.Compare(b.String(), a.String()) }
 
 // OwnACLs returns the ACLs that return with one topic, DENYs first. Each names only that topic, so a removed pattern stays removed for others.
-func (a Aside) OwnACLs(img *meta.Image) (list []plan.ACL) {
+func (a Aside) OwnACLs(img *meta.Image) (list []aclplan.ACL) {
 	for _, one := range a.ACLs {
 		own := PlanACL(&one)
 		own.Resource = a.Name
@@ -130,7 +130,7 @@ func HasLoss(img *meta.Image, link kafka.TopicID) bool {
 }
 
 // RemovedACLs returns the ACLs that a link has removed in a mass deletion, or after asOfMs unless that is 0. DENYs come first.
-func RemovedACLs(img *meta.Image, link kafka.TopicID, asOfMs int64) (list []plan.ACL) {
+func RemovedACLs(img *meta.Image, link kafka.TopicID, asOfMs int64) (list []aclplan.ACL) {
 	mass := MassDeletion(img, link)
 	for _, r := range img.RemovedACLs {
 		a := PlanACL(&r.ACL)
@@ -144,7 +144,7 @@ func RemovedACLs(img *meta.Image, link kafka.TopicID, asOfMs int64) (list []plan
 }
 
 // ACLsBefore returns the ACLs that the source had before its open mass deletion, DENYs first. ACL sync has removed none since it was found.
-func ACLsBefore(img *meta.Image, link kafka.TopicID) []plan.ACL {
+func ACLsBefore(img *meta.Image, link kafka.TopicID) []aclplan.ACL {
 	if MassDeletion(img, link) == nil {
 		return nil
 	}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -144,7 +144,7 @@ func FailedBack(img *meta.Image, from *meta.Mirror, p *meta.Push, nowMs int64) *
 	}
 	readAgain := func(part meta.PushPart) bool { return part.Kept == kafka.NoOffset || part.Cut < part.Floor }
 	// Only a failover that is undone gets its window back. The checkpoints do not know the records that were written here.
-	if plan.Method(p.Method).Writes() || slices.ContainsFunc(p.Parts, readAgain) {
+	if pushplan.Method(p.Method).Writes() || slices.ContainsFunc(p.Parts, readAgain) {
 		rec.Window = nil
 	}
 	rec.Halted = nil

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -17,13 +17,13 @@ const groupEntity = "group:"
 func commonEntity(cluster string) string { return "group-common:" + url.PathEscape(cluster) + ":" }
 
 // GroupConfigs returns the configs of a group of this cluster, to be compared with those that it has on another one.
-func GroupConfigs(img *meta.Image, cluster, group string, there map[string]string) plan.GroupConfigs {
+func GroupConfigs(img *meta.Image, cluster, group string, there map[string]string) offsetplan.GroupConfigs {
 	name := url.PathEscape(group)
-	return plan.GroupConfigs{Here: img.Configs[groupEntity+name], There: there, Common: img.Configs[commonEntity(cluster)+name]}
+	return offsetplan.GroupConfigs{Here: img.Configs[groupEntity+name], There: there, Common: img.Configs[commonEntity(cluster)+name]}
 }
 
 // PutGroupConfigs returns the changes, at most two, that store Here and Common.
-func PutGroupConfigs(img *meta.Image, cluster, group string, g plan.GroupConfigs) (changes []meta.Change) {
+func PutGroupConfigs(img *meta.Image, cluster, group string, g offsetplan.GroupConfigs) (changes []meta.Change) {
 	name := url.PathEscape(group)
 	if !maps.Equal(img.Configs[groupEntity+name], g.Here) {
 		changes = append(changes, meta.PutConfigs(groupEntity+name, g.Here))

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/configplan"
 	"github.com/hawserio/hawser/link/state/position"
 	"github.com/hawserio/hawser/meta"
 )
@@ -71,7 +71,7 @@ func (l Losses) cuts(topic *meta.Topic, rec *meta.Mirror, partition int32, since
 			restores = false
 		case !cut.Replaced && !rewinds:
 			list = append(list, position.Loss{Offset: cut.Offset, LastEpoch: knownEpoch(slices.Max(append([]kafka.LeaderEpoch{cut.Last}, cut.Dead...))),
-				ToMs: cut.AtMs, Emptied: cut.Offset == 0 && plan.Compacts(topic.Configs["cleanup.policy"])}) // rule T2
+				ToMs: cut.AtMs, Emptied: cut.Offset == 0 && configplan.Compacts(topic.Configs["cleanup.policy"])}) // rule T2
 		}
 	}
 	return list

@@ -14,7 +14,7 @@ import (
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/roleplan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -186,7 +186,7 @@ func Step(rec *meta.Mirror, state mirror.State, e mirror.Event, nowMs int64) boo
 		rec.RoleChange = &roleChange
 		if e == mirror.FailoverAsked || e == mirror.FailoverForced {
 			// The other cluster may not hear of it before it asks to freeze the topic again.
-			rec.Ended = plan.WithEnded(rec.Ended, roleChange.ID)
+			rec.Ended = roleplan.WithEnded(rec.Ended, roleChange.ID)
 		}
 	}
 	return change != mirror.Nothing

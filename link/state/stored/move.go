@@ -9,7 +9,7 @@ import (
 	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/moveplan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -144,11 +144,11 @@ func WhereMoved(img *meta.Image, rec *meta.Mirror) string {
 }
 
 // OriginalOf returns the configs of a mirror topic's source. rec can be nil. If they were never read, those of the mirror topic count as set.
-func OriginalOf(topic *meta.Topic, rec *meta.Mirror) plan.OriginalConfigs {
+func OriginalOf(topic *meta.Topic, rec *meta.Mirror) moveplan.OriginalConfigs {
 	if rec == nil || rec.Shape == nil {
-		return plan.OriginalOf(topic.Configs, nil, topic.Configs)
+		return moveplan.OriginalOf(topic.Configs, nil, topic.Configs)
 	}
-	return plan.OriginalOf(rec.Shape.Set, rec.Shape.Inherited, topic.Configs)
+	return moveplan.OriginalOf(rec.Shape.Set, rec.Shape.Inherited, topic.Configs)
 }
 
 // Removes reports whether the target of a push deletes and compacts records while it is written to.

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -27,7 +27,7 @@ func InFirstCopy(p *meta.Push) bool {
 // StillDeniesRead reports whether a move has yet to lift the lock that hid its fillers. A topic that has stopped loses it with the rest.
 func StillDeniesRead(p *meta.Push) bool {
 	isLifting := OfMove(p) && !p.NoLock && !p.Finish
-	return isLifting && !LockedOf(p).Unread && slices.ContainsFunc(PlanACLs(p.Target.Lock), plan.ACL.IsReadLock)
+	return isLifting && !LockedOf(p).Unread && slices.ContainsFunc(PlanACLs(p.Target.Lock), aclplan.ACL.IsReadLock)
 }
 
 // MayBeLive is the error of a push that AwaitsCommand.

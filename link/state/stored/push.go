@@ -6,24 +6,25 @@ import (
 
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/meta"
 )
 
 // This file has what the rest of the broker must know about pushes and failbacks.
 
 // StageOf returns the stage of a push, or "" for nil.
-func StageOf(p *meta.Push) plan.Stage {
+func StageOf(p *meta.Push) pushplan.Stage {
 	if p == nil {
 		return ""
 	}
-	return plan.Stage(p.Stage)
+	return pushplan.Stage(p.Stage)
 }
 
 // Apply changes a copy of a record to its stage after an event. Nothing else changes a stage.
-func Apply(p *meta.Push, e plan.Event, nowMs int64) error {
+func Apply(p *meta.Push, e pushplan.Event, nowMs int64) error {
 	next := StageOf(p).After(e)
-	if next == "" && e != plan.OnAmended {
+	if next == "" && e != pushplan.OnAmended {
 		return fmt.Errorf("BUG: stage %s has no event %q", p.Stage, e)
 	}
 	if next != "" && next != StageOf(p) {
@@ -35,11 +36,11 @@ func Apply(p *meta.Push, e plan.Event, nowMs int64) error {
 
 // Running reports whether a push exists, and has neither ended nor been canceled.
 func Running(p *meta.Push) bool {
-	return p != nil && !StageOf(p).Ended() && StageOf(p) != plan.Canceling
+	return p != nil && !StageOf(p).Ended() && StageOf(p) != pushplan.Canceling
 }
 
 // Pushed reports whether a push that is no failback is complete.
-func Pushed(p *meta.Push) bool { return StageOf(p) == plan.Complete && !p.Failback }
+func Pushed(p *meta.Push) bool { return StageOf(p) == pushplan.Complete && !p.Failback }
 
 // HasOpened reports whether applications may use the target of a push: it is complete, or follows a complete one.
 func HasOpened(p *meta.Push) bool { return Pushed(p) || p != nil && p.Merged().WasComplete }
@@ -58,8 +59,8 @@ func OpenedPushes(img *meta.Image, topic kafka.TopicID) (list []*meta.Push) {
 }
 
 // LockedOf returns what a running push keeps applications from on its target.
-func LockedOf(p *meta.Push) plan.Locked {
-	return plan.Locked{Topic: p.Target.Name, Principal: p.Principal, Unread: FillStep(p).Open() || p.Merged().HidesStart}
+func LockedOf(p *meta.Push) aclplan.Locked {
+	return aclplan.Locked{Topic: p.Target.Name, Principal: p.Principal, Unread: FillStep(p).Open() || p.Merged().HidesStart}
 }
 
 // FrozenFor reports whether partitions of a topic are frozen for its failback.
@@ -97,7 +98,7 @@ func Unpushed(img *meta.Image, id kafka.PartitionID) kafka.Offset {
 		var from kafka.Offset
 		if int(id.Partition) < len(p.Parts) {
 			from = p.Parts[id.Partition].Local
-			if plan.Method(p.Method) == plan.TranslateOffsets {
+			if pushplan.Method(p.Method) == pushplan.TranslateOffsets {
 				from = p.Parts[id.Partition].From
 			}
 		}
@@ -151,7 +152,7 @@ func RefuseWrite(img *meta.Image, topic kafka.TopicID, code kafka.ErrorCode) err
 // goesAside reports whether the switch of a false alarm runs, and has left out a topic of its failover because the source has deleted it (rule H8).
 func goesAside(img *meta.Image, rec *meta.Mirror) bool {
 	s, step := img.Switchovers[rec.Link], StepOf(img, rec.Link)
-	switches := step == plan.StepSwitching || step == plan.StepOpening
+	switches := step == pushplan.StepSwitching || step == pushplan.StepOpening
 	undoesAlarm := switches && s.Return != nil && s.Return.FalseAlarm
 	if !undoesAlarm || img.Topics[rec.Topic] == nil {
 		return false
@@ -163,7 +164,7 @@ func goesAside(img *meta.Image, rec *meta.Mirror) bool {
 // transaction that reads the first topic and writes the second would arrive there without its offsets (rule F5).
 func ReturnedEarly(img *meta.Image, topic kafka.TopicID) bool {
 	own := img.FailbackOf(topic)
-	if StageOf(own) != plan.Complete {
+	if StageOf(own) != pushplan.Complete {
 		return false
 	}
 	for _, p := range img.Pushes {
@@ -175,8 +176,8 @@ func ReturnedEarly(img *meta.Image, topic kafka.TopicID) bool {
 }
 
 // Locks returns the ACLs that the pushes and fences of any link have created on the other cluster of a link, or are about to create.
-func Locks(img *meta.Image, link kafka.TopicID) map[plan.ACL]bool {
-	locks := map[plan.ACL]bool{}
+func Locks(img *meta.Image, link kafka.TopicID) map[aclplan.ACL]bool {
+	locks := map[aclplan.ACL]bool{}
 	add := func(of kafka.TopicID, list []meta.ACL) {
 		if own, other := img.Links[link], img.Links[of]; of == link || own != nil && other != nil && own.RemoteClusterID == other.RemoteClusterID {
 			for _, a := range list {
@@ -215,15 +216,15 @@ func CheckNoPushes(img *meta.Image, link *meta.Link) error {
 }
 
 // PlanACL converts a stored ACL.
-func PlanACL(a *meta.ACL) plan.ACL {
-	return plan.ACL{
+func PlanACL(a *meta.ACL) aclplan.ACL {
+	return aclplan.ACL{
 		ResourceType: a.ResourceType, Resource: a.Resource, PatternType: a.PatternType,
 		Principal: a.Principal, Host: a.Host, Operation: a.Operation, Permission: a.Permission,
 	}
 }
 
 // MetaACL converts an ACL for storing. link is the link that has copied it to this cluster, or zero.
-func MetaACL(a plan.ACL, link kafka.TopicID) *meta.ACL {
+func MetaACL(a aclplan.ACL, link kafka.TopicID) *meta.ACL {
 	return &meta.ACL{
 		ResourceType: a.ResourceType, Resource: a.Resource, PatternType: a.PatternType,
 		Principal: a.Principal, Host: a.Host, Operation: a.Operation, Permission: a.Permission, Link: link,

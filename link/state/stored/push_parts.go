@@ -5,7 +5,8 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -21,10 +22,10 @@ func PushesOver(img *meta.Image, link kafka.TopicID) (list []*meta.Push) {
 }
 
 // MethodOf returns the method of a push.
-func MethodOf(rec *meta.Push) plan.Method { return plan.Method(rec.Method) }
+func MethodOf(rec *meta.Push) pushplan.Method { return pushplan.Method(rec.Method) }
 
 // PlanACLs converts the ACLs of a lock or fence.
-func PlanACLs(acls []meta.ACL) (list []plan.ACL) {
+func PlanACLs(acls []meta.ACL) (list []aclplan.ACL) {
 	for _, a := range acls {
 		list = append(list, PlanACL(&a))
 	}
@@ -32,42 +33,42 @@ func PlanACLs(acls []meta.ACL) (list []plan.ACL) {
 }
 
 // PartOf returns a partition of a push. One that was added since begins at 0.
-func PartOf(rec *meta.Push, partition int32) plan.PushPart {
+func PartOf(rec *meta.Push, partition int32) pushplan.PushPart {
 	if int(partition) < len(rec.Parts) {
-		return plan.PushPart(rec.Parts[partition])
+		return pushplan.PushPart(rec.Parts[partition])
 	}
-	return plan.PushPart{Tail: kafka.NoOffset}
+	return pushplan.PushPart{Tail: kafka.NoOffset}
 }
 
 // FillStep returns how far the fillers of a push are, or "" if it has none.
-func FillStep(rec *meta.Push) plan.FillStep {
+func FillStep(rec *meta.Push) pushplan.FillStep {
 	if fill := rec.Merged().Fill; fill != nil {
-		return plan.FillStep(fill.Step)
+		return pushplan.FillStep(fill.Step)
 	}
 	return ""
 }
 
 // FillPart returns the fillers of a partition.
-func FillPart(rec *meta.Push, partition int32) plan.FillPart {
+func FillPart(rec *meta.Push, partition int32) pushplan.FillPart {
 	if fill := rec.Merged().Fill; fill != nil && int(partition) < len(fill.Parts) {
-		return plan.FillPart(fill.Parts[partition])
+		return pushplan.FillPart(fill.Parts[partition])
 	}
-	return plan.FillPart{}
+	return pushplan.FillPart{}
 }
 
 // Decided reports whether a failback has decided about the unmirrored records of its topic.
 func Decided(rec *meta.Push) bool {
-	return Running(rec) || StageOf(rec) == plan.Complete || rec.Target.Deleted
+	return Running(rec) || StageOf(rec) == pushplan.Complete || rec.Target.Deleted
 }
 
 // DropsTransactions reports whether a failback removes committed transactions from the source, or overwrites the state that they wrote.
 func DropsTransactions(rec *meta.Push) bool {
 	m := rec.Merged()
-	return len(m.Producers) > 0 && (MethodOf(rec) == plan.Recreate || m.Contested && m.OwnOffsets)
+	return len(m.Producers) > 0 && (MethodOf(rec) == pushplan.Recreate || m.Contested && m.OwnOffsets)
 }
 
 // MetaACLs is the inverse of PlanACLs.
-func MetaACLs(acls []plan.ACL) (list []meta.ACL) {
+func MetaACLs(acls []aclplan.ACL) (list []meta.ACL) {
 	for _, a := range acls {
 		list = append(list, *MetaACL(a, kafka.TopicID{}))
 	}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -21,7 +21,7 @@ func Recovered(rec *meta.Mirror) bool {
 // Torn reports whether the last failover of a topic may have left groups beyond the input of unmirrored transactions.
 func Torn(img *meta.Image, rec *meta.Mirror) bool {
 	s := img.Switchovers[rec.Link]
-	return s == nil || !s.Consistent || !plan.Step(s.Step).Open()
+	return s == nil || !s.Consistent || !pushplan.Step(s.Step).Open()
 }
 
 // WithUnmirrored returns the outages of a topic whose records wait for a repair, once a failback is complete.
@@ -42,7 +42,7 @@ func unmirroredOf(img *meta.Image, rec *meta.Mirror, failback *meta.Push) (u met
 		return u, false
 	}
 	u = meta.Unmirrored{AtMs: rec.LastStop.AtMs, ReturnedMs: failback.StageMs, Source: rec.SourceTopicID, Origin: rec.SourceTopicID,
-		Recreated: MethodOf(failback) == plan.Recreate, Torn: Torn(img, rec)}
+		Recreated: MethodOf(failback) == pushplan.Recreate, Torn: Torn(img, rec)}
 	merge := failback.Merged()
 	saved := merge.Overwritten
 	if u.Recreated {
@@ -174,7 +174,7 @@ func NoPushAfterStop(img *meta.Image, rec *meta.Mirror, partition int32) bool {
 		return stop.Returned == 0
 	}
 	mirrored := int(partition) < len(last.Parts) && last.Parts[partition].Target <= stop.Offset
-	return mirrored && stop.Returned == 0 && StageOf(last) == plan.Complete && MethodOf(last).Writes()
+	return mirrored && stop.Returned == 0 && StageOf(last) == pushplan.Complete && MethodOf(last).Writes()
 }
 
 // Unfenced reports whether the source of a STOPPED topic was made live by a release of single topics (rule F19).

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/configplan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -30,7 +30,7 @@ func ConfigsOf(m Mirror) Configs { return Configs{m.Topic.Configs, m.Rec.Replace
 func (c Configs) Change(set map[string]string, present func(name string) string, atMs int64) Configs {
 	before := map[string]string{}
 	for name, value := range set {
-		if old := present(name); old != value && plan.RemovesRecords(name) {
+		if old := present(name); old != value && configplan.RemovesRecords(name) {
 			before[name] = old
 		}
 	}
@@ -65,7 +65,7 @@ func (c Configs) Held() map[string]string {
 	}
 	held := map[string]string{}
 	see := func(name, value string) {
-		if old, is := held[name]; !is || !plan.DeletesMore(name, old, value) {
+		if old, is := held[name]; !is || !configplan.DeletesMore(name, old, value) {
 			held[name] = value
 		}
 	}
@@ -74,7 +74,7 @@ func (c Configs) Held() map[string]string {
 			see(name, value)
 		}
 	}
-	maps.DeleteFunc(held, func(name, old string) bool { return !plan.DeletesMore(name, old, c.Set[name]) })
+	maps.DeleteFunc(held, func(name, old string) bool { return !configplan.DeletesMore(name, old, c.Set[name]) })
 	return held
 }
 
@@ -109,7 +109,7 @@ func (c Configs) Recovered() Configs {
 		if deletes := strings.Contains(c.Set[name], "delete"); name == "cleanup.policy" && deletes != strings.Contains(value, "delete") {
 			return !deletes // the records of a table are older than any retention
 		}
-		return plan.DeletesMore(name, c.Set[name], value)
+		return configplan.DeletesMore(name, c.Set[name], value)
 	})
 	return Configs{Set: overlaid(c.Set, old)}
 }

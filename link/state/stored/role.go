@@ -5,15 +5,15 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/roleplan"
 	"github.com/hawserio/hawser/meta"
 )
 
-// This file converts the record of a topic to the facts that link/state/plan needs for role changes, and updates the record.
+// This file converts the record of a topic to the facts that link/state/roleplan needs for role changes, and updates the record.
 
 // Facts returns the facts for deciding on a request of the other cluster. A topic without a record is a regular one.
-func Facts(m Mirror) plan.SideFacts {
-	f := plan.SideFacts{Topic: m.Topic.Name, State: m.State}
+func Facts(m Mirror) roleplan.SideFacts {
+	f := roleplan.SideFacts{Topic: m.Topic.Name, State: m.State}
 	if m.Rec == nil {
 		return f
 	}
@@ -28,8 +28,8 @@ func Facts(m Mirror) plan.SideFacts {
 }
 
 // RoleFacts returns the facts for describing a reversal that this cluster has started.
-func RoleFacts(m Mirror) plan.RoleChangeFacts {
-	f := plan.RoleChangeFacts{State: m.State, Topic: m.Rec.Topic, RoleChanges: m.Rec.RoleChanges, Stopped: m.Rec.RoleChangesStopped, Recorded: true}
+func RoleFacts(m Mirror) roleplan.RoleChangeFacts {
+	f := roleplan.RoleChangeFacts{State: m.State, Topic: m.Rec.Topic, RoleChanges: m.Rec.RoleChanges, Stopped: m.Rec.RoleChangesStopped, Recorded: true}
 	if t := m.Rec.RoleChange; t != nil && !t.Restore {
 		f.ID, f.Over, f.Handed, f.Paused = t.ID, t.Over, t.Handed, t.Paused
 	}
@@ -38,9 +38,9 @@ func RoleFacts(m Mirror) plan.RoleChangeFacts {
 
 // HoldFacts returns the facts for deciding on a request to hold a topic for a restore. The request came over a link. found are ancestors that the record
 // does not list.
-func HoldFacts(img *meta.Image, topic *meta.Topic, link kafka.TopicID, found []meta.Ancestor) plan.HoldFacts {
+func HoldFacts(img *meta.Image, topic *meta.Topic, link kafka.TopicID, found []meta.Ancestor) roleplan.HoldFacts {
 	rec := img.Mirrors[topic.ID]
-	f := plan.HoldFacts{SideFacts: plan.SideFacts{Topic: topic.Name, State: mirror.Stopped},
+	f := roleplan.HoldFacts{SideFacts: roleplan.SideFacts{Topic: topic.Name, State: mirror.Stopped},
 		Ancestors: planned(WithAncestors(Ancestors(img, topic), found...))}
 	if rec != nil {
 		f.SideFacts = Facts(NewMirror(rec, topic))
@@ -154,7 +154,7 @@ func RememberCompleted(rec, before *meta.Mirror) {
 // NewRoleChange is a reversal or restore that this cluster starts.
 func NewRoleChange(rec *meta.Mirror, nowMs int64) *meta.RoleChange {
 	rec.RoleChanges++
-	return &meta.RoleChange{ID: plan.RoleChangeID(rec.Topic, rec.RoleChanges), SinceMs: nowMs}
+	return &meta.RoleChange{ID: roleplan.RoleChangeID(rec.Topic, rec.RoleChanges), SinceMs: nowMs}
 }
 
 // ReleaseHold frees a topic that was in use by a restore, and remembers the restore, so that it cannot use the topic again.

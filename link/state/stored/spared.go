@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/internal/plant"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -12,7 +12,7 @@ import (
 func sparedAfter(img *meta.Image, from *meta.Mirror, p *meta.Push, nowMs int64) *meta.Spared {
 	entries := img.Partitions[from.Topic]
 	holds := from.Spared != nil && entries != nil && img.Topics[from.Topic] != nil
-	sourceIsNew := p.Target.Created || MethodOf(p) == plan.Recreate
+	sourceIsNew := p.Target.Created || MethodOf(p) == pushplan.Recreate
 	if !holds || sourceIsNew || plant.On("failback-forgets-hold") {
 		return nil
 	}

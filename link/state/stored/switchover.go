@@ -4,14 +4,15 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/apps"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/meta"
 )
 
 // StepOf returns the step of a link's switchover, or "" if it has none.
-func StepOf(img *meta.Image, link kafka.TopicID) plan.Step {
+func StepOf(img *meta.Image, link kafka.TopicID) pushplan.Step {
 	if s := img.Switchovers[link]; s != nil {
-		return plan.Step(s.Step)
+		return pushplan.Step(s.Step)
 	}
 	return ""
 }
@@ -22,8 +23,8 @@ func HasLeftSource(img *meta.Image, link kafka.TopicID) bool {
 }
 
 // SideOf returns where a topic with a mirror record accepts writes. Plans, statuses, the record of an outage and clients all ask here.
-func SideOf(img *meta.Image, rec *meta.Mirror) plan.Side {
-	return plan.SideOfTopic(NewMirror(rec, nil).State, StageOf(img.FailbackOf(rec.Topic)))
+func SideOf(img *meta.Image, rec *meta.Mirror) apps.Side {
+	return apps.SideOfTopic(NewMirror(rec, nil).State, StageOf(img.FailbackOf(rec.Topic)))
 }
 
 // LeftOut reports whether a topic does not switch with its link: it belongs to the source cluster itself, or the failover has left it there.
@@ -59,21 +60,21 @@ func PolicyOf(p *meta.Push) Policy {
 
 // Handed reports whether a failback has done all that comes before the source is opened.
 func Handed(p *meta.Push) bool {
-	if StageOf(p) == plan.HandingOver {
+	if StageOf(p) == pushplan.HandingOver {
 		return PolicyOf(p).Together && p.Whole.HandedMs == p.StageMs
 	}
-	return StageOf(p).HoldsCommits() || StageOf(p) == plan.Complete
+	return StageOf(p).HoldsCommits() || StageOf(p) == pushplan.Complete
 }
 
 // MayOpen reports whether a failback may open its source. Those of a whole link wait for the decision about all of them.
 func MayOpen(img *meta.Image, p *meta.Push) bool {
-	return !PolicyOf(p).Together || StepOf(img, p.Link) == plan.StepOpening
+	return !PolicyOf(p).Together || StepOf(img, p.Link) == pushplan.StepOpening
 }
 
 // RefuseAutoCreate returns an error if a client must not create a topic by using it. An empty topic would hide that its records are missing.
 func RefuseAutoCreate(img *meta.Image, topic string) error {
 	for id, s := range img.Switchovers {
-		if _, is := slices.BinarySearch(s.Missing, topic); is && plan.Step(s.Step).Open() && img.Links[id] != nil {
+		if _, is := slices.BinarySearch(s.Missing, topic); is && pushplan.Step(s.Step).Open() && img.Links[id] != nil {
 			return kafka.Errorf(kafka.UnknownTopicOrPartition, "Topic '%s' was not mirrored before the failover of link '%s', so only its source "+
 				"has it. To begin with an empty topic, create it with 'hawser topic create'.", topic, img.Links[id].Name)
 		}
@@ -99,7 +100,7 @@ func UsesLogin(img *meta.Image, link kafka.TopicID, name string) bool {
 // Discarded returns a push that has ended without undoing anything on its target. Its runner still opens the topic and removes staged records.
 func Discarded(p *meta.Push, nowMs int64) *meta.Push {
 	next := *p
-	_ = Apply(&next, plan.OnDiscarded, nowMs) // callers leave out a push that has ended or is REPLACING
+	_ = Apply(&next, pushplan.OnDiscarded, nowMs) // callers leave out a push that has ended or is REPLACING
 	next.Target.Lock, next.Target.Changed, next.Target.Deleted = nil, nil, false
 	return &next
 }

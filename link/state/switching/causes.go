@@ -5,10 +5,13 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/apps"
+	"github.com/hawserio/hawser/link/state/configplan"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/obstacle"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/purpose"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/rest/api"
 )
@@ -65,11 +68,11 @@ func (j *judging) fences() (fenced, pending int, leftover []string, problem stri
 		rec := cmp.Or(img.Mirrors[f.Topic], img.Mirrors[img.TopicIDs[j.link.Settings.Prefix+f.Name]])
 		switch {
 		case stored.OutlivesCopy(img, f):
-		case rec == nil || stored.SideOf(img, rec) == plan.SideSource:
+		case rec == nil || stored.SideOf(img, rec) == apps.SideSource:
 			leftover = append(leftover, f.Name)
-		case plan.FenceState(f.State) == plan.Fenced:
+		case aclplan.FenceState(f.State) == aclplan.Fenced:
 			fenced++
-		case plan.FenceState(f.State) == plan.FencePending:
+		case aclplan.FenceState(f.State) == aclplan.FencePending:
 			pending++
 		}
 		problem = cmp.Or(problem, j.FenceProblems[f.Name])
@@ -166,7 +169,7 @@ func (j *judging) waits() {
 
 func (j *judging) undone() {
 	rec := j.link.Record
-	alarmWasReal := j.link.Step == plan.StepHere && j.TopicsOnSource == 0 && j.link.since(rec.StepMs) < givenUpFor
+	alarmWasReal := j.link.Step == pushplan.StepHere && j.TopicsOnSource == 0 && j.link.since(rec.StepMs) < givenUpFor
 	if rec.Undone != "" && (rec.Return != nil || alarmWasReal) {
 		j.Warnings.add(Note{Kind: SwitchUndone, Text: rec.Undone})
 	}
@@ -196,7 +199,7 @@ func (j *judging) missing() {
 // held says when the first compacted topic stops holding its compaction.
 func (j *judging) held() {
 	set := j.link.Settings
-	held := those(j.topics, func(t Topic) bool { return !t.mirrors() && plan.Compacts(t.Topic.Configs["cleanup.policy"]) })
+	held := those(j.topics, func(t Topic) bool { return !t.mirrors() && configplan.Compacts(t.Topic.Configs["cleanup.policy"]) })
 	if set.Hold == 0 || len(held) == 0 {
 		return
 	}
@@ -233,7 +236,7 @@ func (j *judging) fence() Note {
 	switch fenced, pending, _, problem := j.fences(); {
 	case j.Standby.Unfenced:
 		return Note{Kind: WasUnfenced}
-	case pending > 0 || fenced > 0 && j.link.restoreWaits() || rec.Fence && j.link.Step == plan.StepHere:
+	case pending > 0 || fenced > 0 && j.link.restoreWaits() || rec.Fence && j.link.Step == pushplan.StepHere:
 		n := Note{Kind: NotFencedYet, Text: problem, Yes: j.sourceIsDown()}
 		if j.LastAuthorizer != nil && *j.LastAuthorizer {
 			n.N = 1

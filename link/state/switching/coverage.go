@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/hawserio/hawser/link/state/obstacle"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
 )
 
 // planCoverage blocks a planned failover unless the link is known to hold what applications need. Draining its mirror topics does not show that.
@@ -21,7 +21,7 @@ func (f *failover) planCoverage() {
 	if taken := f.takenNames(); len(taken) > 0 {
 		f.block(Note{Kind: NamesInUse, Names: taken}, obstacle.AcceptLoss)
 	}
-	if refused := those(f.Differences.Unread, func(gap plan.GroupGap) bool { return !f.Settings.MaySkip(gap.Group) }); len(refused) > 0 {
+	if refused := those(f.Differences.Unread, func(gap offsetplan.GroupGap) bool { return !f.Settings.MaySkip(gap.Group) }); len(refused) > 0 {
 		f.block(aboutGaps(SkipsUnread, refused), obstacle.AcceptLoss)
 	}
 	f.planDifferences()
@@ -70,8 +70,8 @@ func (f *failover) planAhead() {
 		f.Warnings.add(Note{Kind: AheadUnknown, Text: f.Results[AskAhead].Text})
 	}
 	moving := names(f.moving, every)
-	warn := func(k Kind, gaps []plan.GroupGap) {
-		if named := those(gaps, func(gap plan.GroupGap) bool { return has(moving, gap.Topic) }); len(named) > 0 {
+	warn := func(k Kind, gaps []offsetplan.GroupGap) {
+		if named := those(gaps, func(gap offsetplan.GroupGap) bool { return has(moving, gap.Topic) }); len(named) > 0 {
 			f.Warnings.add(aboutGaps(k, named))
 		}
 	}
@@ -80,7 +80,7 @@ func (f *failover) planAhead() {
 	warn(GroupsDoubtful, f.Doubts.Doubtful)
 }
 
-func aboutGaps(k Kind, gaps []plan.GroupGap) Note {
+func aboutGaps(k Kind, gaps []offsetplan.GroupGap) Note {
 	n := Note{Kind: k}
 	for _, gap := range gaps {
 		n.Names = append(n.Names, gap.Group)

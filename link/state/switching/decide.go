@@ -3,8 +3,9 @@ package switching
 import (
 	"slices"
 
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/obstacle"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/rest/api"
 )
 
@@ -71,7 +72,7 @@ type Reported struct {
 	SinceMs        int64            // when the first topic left the source
 	Unmirrored     map[string]int64 // of the topics for which that is known
 	Assessed       []Assessment
-	ACLs           []plan.ACLChange
+	ACLs           []aclplan.ACLChange
 }
 
 type deciding struct {
@@ -155,15 +156,15 @@ func (d *deciding) finished(k Kind) {
 // cancel ends a planned failover or a failback that has not switched yet.
 func (d *deciding) cancel() {
 	switch d.Step {
-	case plan.StepFencing:
+	case pushplan.StepFencing:
 		d.Summary.say(FailoverCanceled)
 		d.Change = withdrawal(d.State)
-	case plan.StepCopying, plan.StepSwitching, plan.StepHere:
+	case pushplan.StepCopying, pushplan.StepSwitching, pushplan.StepHere:
 		d.cancelFailback()
-	case plan.StepRestoring:
+	case pushplan.StepRestoring:
 		d.Summary.say(TakeBackCanceled)
 		d.Change = &Change{Event: Withdrawn, Record: d.Record}
-	case "", plan.StepEnded:
+	case "", pushplan.StepEnded:
 		d.finished(NothingToCancel)
 	default:
 		d.block(Note{Kind: TooLateToCancel})
@@ -181,9 +182,11 @@ func (d *deciding) cancelFailback() {
 	d.Lines.about(UndoesConfigs, names(running, every))
 	d.Lines.about(DeletesCopies, names(running, func(t Topic) bool {
 		fill := t.Failback.Merged().Fill
-		return fill != nil && plan.FillStep(fill.Step).MayShow()
+		return fill != nil && pushplan.FillStep(fill.Step).MayShow()
 	}))
-	d.Warnings.about(IncompleteCopies, names(running, func(t Topic) bool { return t.Failback.Target.Deleted || plan.Stage(t.Failback.Stage) == plan.Deleting }))
+	d.Warnings.about(IncompleteCopies, names(running, func(t Topic) bool {
+		return t.Failback.Target.Deleted || pushplan.Stage(t.Failback.Stage) == pushplan.Deleting
+	}))
 	d.Record.Return = nil
 	d.Record.Undone = ""
 	d.Change = &Change{Event: StaysHere, Record: d.Record}

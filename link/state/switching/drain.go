@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/internal/plant"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/obstacle"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -276,7 +276,7 @@ func (d *stepping) awaitsFences(terms meta.Terms) bool {
 		return true
 	}
 	d.Memory.FencedMs = terms.DrainMs
-	pending := those(topics, func(t Topic) bool { return t.Fence == nil || plan.FenceState(t.Fence.State) != plan.Fenced })
+	pending := those(topics, func(t Topic) bool { return t.Fence == nil || aclplan.FenceState(t.Fence.State) != aclplan.Fenced })
 	if len(pending) > 0 && !d.needs(Action{Verb: Observe}) {
 		d.wait(Note{Kind: FencePending, Names: names(pending, every), Text: d.FenceProblems[pending[0].Rec.SourceTopic]}, obstacle.NoFence)
 	}

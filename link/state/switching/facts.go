@@ -4,11 +4,16 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/apps"
 	"github.com/hawserio/hawser/link/state/loss"
 	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/moveplan"
 	"github.com/hawserio/hawser/link/state/obstacle"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
+	"github.com/hawserio/hawser/link/state/promoteplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
+	"github.com/hawserio/hawser/link/state/roleplan"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest/api"
 )
@@ -98,8 +103,8 @@ type Action struct {
 
 // Result is how an action has ended.
 type Result struct {
-	plan.Problem // empty after a success
-	Took         time.Duration
+	mirror.Problem // empty after a success
+	Took           time.Duration
 }
 
 // Facts is what one look at a link has found so far.
@@ -113,21 +118,21 @@ type Facts struct {
 	// mirror, under their names there.
 	Missing, Coming []string
 	Taken           []string // topics that applications would mistake for those of the source
-	Ahead           []plan.GroupGap
-	Doubts          plan.Doubts
-	Differences     plan.Differences
+	Ahead           []offsetplan.GroupGap
+	Doubts          offsetplan.Doubts
+	Differences     promoteplan.Differences
 	Fencing         Fencing
 	ActiveGroups    []string // on the source
 	Cut             Cut
 	Returning       []string // topics that a failover brings back, sorted
 
-	MirroredThere map[string]bool      // topics that another hawser mirrors from this one; nil if unknown
-	Pairs         map[string]plan.Pair // topics that one of two hawsers has mirrored from the other; nil if unknown
-	Restores      map[string]int64     // topics that can be restored from it, with the records that only this cluster has
+	MirroredThere map[string]bool          // topics that another hawser mirrors from this one; nil if unknown
+	Pairs         map[string]roleplan.Pair // topics that one of two hawsers has mirrored from the other; nil if unknown
+	Restores      map[string]int64         // topics that can be restored from it, with the records that only this cluster has
 
 	Cluster       string // that answers at the address of the source
 	NoAuthorizer  bool
-	There         map[string]plan.Target // by their names here
+	There         map[string]pushplan.Target // by their names here
 	Assessed      []Assessment
 	SchemaLines   []api.PlanLine
 	Access        Access
@@ -154,9 +159,9 @@ type Observed struct {
 	At          time.Time
 	Seen        map[string]Seen
 	Health      mirror.LinkHealth
-	Problem     plan.Problem // of the last check of the connection. One failure counts, although the link stays ACTIVE until the third
-	Throttled   bool         // by a quota of the source
-	LastContact time.Time    // zero if unknown
+	Problem     mirror.Problem // of the last check of the connection. One failure counts, although the link stays ACTIVE until the third
+	Throttled   bool           // by a quota of the source
+	LastContact time.Time      // zero if unknown
 
 	// CheckedMs is when the last check of the link read the source, or 0. Checking says that a newer one is on its way.
 	CheckedMs int64
@@ -165,11 +170,11 @@ type Observed struct {
 	// HiddenLogs has the internal topics that the source uses, but does not show.
 	HiddenLogs []string
 	// Readers has the groups that the last check has found on the source, for the topics of a migration that it knows.
-	Readers map[string]plan.Readers
+	Readers map[string]promoteplan.Readers
 	// Unpushed has how many offsets topics have got since their push was complete, by the ID of the push.
 	Unpushed map[kafka.TopicID]int64
 	// Target is nil for a link without one.
-	Target *plan.TargetState
+	Target *moveplan.TargetState
 	// LastMissing is what the link has last known of the topics that only the source has.
 	LastMissing    []string
 	LastTaken      []string
@@ -179,8 +184,8 @@ type Observed struct {
 	ChangedUsers   []string          // have other passwords since the failover
 	Registry       Registry
 	Damage         []loss.Finding
-	Standby        plan.Standby
-	Outlook        plan.Outlook // zero if unknown
+	Standby        pushplan.Standby
+	Outlook        pushplan.Outlook // zero if unknown
 	// TransactionLog describes the topic that a failback lets the source create for transactions, if any.
 	TransactionLog string
 	// LastGroups had members on the source when that was last live. Census is nil while the status lists no applications.
@@ -215,8 +220,8 @@ type Seen struct {
 	Problem  string // why it does not follow its source, or does not reach its next state
 	Paused   bool   // that is its problem
 	RPO      *time.Duration
-	Stranded int64        // records that only the source has; 0 also if that is unknown
-	Outside  plan.Outside // a part of those
+	Stranded int64               // records that only the source has; 0 also if that is unknown
+	Outside  promoteplan.Outside // a part of those
 	Reused   []apps.Reused
 	// PassesFence says that the source has lately got records in spite of its fence.
 	PassesFence bool
@@ -235,7 +240,7 @@ type Seen struct {
 	BytesPerSecond int64 // that the source gets; 0 also if that is unknown
 
 	// Of its failback, if one is running or has failed in this outage:
-	Stage   plan.Stage
+	Stage   pushplan.Stage
 	KeepsUp bool
 	Lost    bool  // the source has lost records since it got them back
 	Lag     int64 // or Unknown
@@ -298,9 +303,9 @@ type Cut struct {
 
 // Assessment is what a failback would do to one topic.
 type Assessment struct {
-	plan.Found
+	pushplan.Found
 	Topic    string
-	Method   plan.Method
+	Method   pushplan.Method
 	Obstacle obstacle.Obstacle
 	Shown    api.PushOutcome
 }
@@ -311,7 +316,7 @@ func (a Assessment) refused() bool { return a.Shown.ErrorCode != 0 }
 type Access struct {
 	Unreadable bool // with these credentials
 	Unrecorded bool // by the failover
-	ACLs       plan.CarriedACLs
+	ACLs       aclplan.CarriedACLs
 	Quotas     []string
 	// NoACLs and NoQuotas say why the changes of this cluster do not return.
 	NoACLs, NoQuotas         string

@@ -9,8 +9,9 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/obstacle"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest/api"
 )
@@ -36,7 +37,7 @@ func (d *deciding) failBack(rq api.FailbackRequest) {
 	case d.Step.Fences():
 		d.block(Note{Kind: StillFailingOver}, obstacle.Wait)
 		return
-	case d.Step == plan.StepSwitching || d.Step == plan.StepOpening:
+	case d.Step == pushplan.StepSwitching || d.Step == pushplan.StepOpening:
 		d.Summary.say(SwitchingAlready)
 		if len(d.cmd.Admin) > 0 { // these steps cannot be planned again, but may need new credentials
 			d.Change = &Change{Record: d.Record}
@@ -208,7 +209,7 @@ func (f *failback) planDeletions() {
 	for _, name := range f.topics.deleted {
 		there := strings.TrimPrefix(name, f.Settings.Prefix)
 		switch t := f.There[name]; {
-		case !t.Exists || plan.ServiceTopic(there):
+		case !t.Exists || topicplan.ServiceTopic(there):
 		case !slices.Contains(f.rq.Delete, name) && (before[there] != t.ID || t.ID.IsZero()):
 			kept = append(kept, name)
 		case slices.Contains(t.Denied, "DELETE"):

@@ -1,8 +1,8 @@
 package switching
 
 import (
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/obstacle"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/rest/api"
 )
 
@@ -13,7 +13,7 @@ func (f *failback) planAccess() {
 		f.block(Note{Kind: MayNotReadAccess}, obstacle.AdminLogin)
 		return
 	}
-	var granted, revoked []plan.ACL
+	var granted, revoked []aclplan.ACL
 	for _, c := range a.ACLs.Changes {
 		if c.Remove {
 			revoked = append(revoked, c.ACL)
@@ -50,7 +50,7 @@ func (f *failback) planAccess() {
 	}
 }
 
-func (f *failback) planACLs(k Kind, list []plan.ACL) (principals []string) {
+func (f *failback) planACLs(k Kind, list []aclplan.ACL) (principals []string) {
 	for _, a := range list {
 		principals = append(principals, a.Principal)
 	}
@@ -61,7 +61,7 @@ func (f *failback) planACLs(k Kind, list []plan.ACL) (principals []string) {
 	return principals
 }
 
-func aclTexts(list []plan.ACL) (texts []string) {
+func aclTexts(list []aclplan.ACL) (texts []string) {
 	for _, a := range list {
 		texts = append(texts, a.String())
 	}

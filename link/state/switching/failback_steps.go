@@ -5,7 +5,8 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/internal/plant"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -68,9 +69,9 @@ func (d *stepping) awaitsFailbacks() bool {
 	for _, name := range a.returning() {
 		switch p := d.failbackOf(name); {
 		case stored.Running(p) && (issued || stored.StageOf(p).ReadOnly()):
-		case stored.StageOf(p) == plan.PushFailed && stored.MethodOf(p) == plan.MirrorAgain: // it has got its first records here
+		case stored.StageOf(p) == pushplan.PushFailed && stored.MethodOf(p) == pushplan.MirrorAgain: // it has got its first records here
 			todo = append(todo, name)
-		case !stored.Running(p) && p != nil && p.StageMs > options.AtMs && stored.StageOf(p) != plan.Complete:
+		case !stored.Running(p) && p != nil && p.StageMs > options.AtMs && stored.StageOf(p) != pushplan.Complete:
 			ended = append(ended, name)
 		default:
 			todo = append(todo, name)
@@ -101,7 +102,7 @@ func (d *stepping) switchBack() {
 	for _, t := range d.returning() {
 		switch p := t.Failback; {
 		case p == nil || stored.Handed(p):
-		case !t.returns() || stored.StageOf(p) == plan.Copying && p.StageMs > d.Record.StepMs:
+		case !t.returns() || stored.StageOf(p) == pushplan.Copying && p.StageMs > d.Record.StepMs:
 			d.Change = reopening(d.Record, Note{Kind: TopicDidNotFinish, Names: []string{t.Name}, Text: p.ErrorText})
 			return
 		case !stored.StageOf(p).ReadOnly():
@@ -139,14 +140,14 @@ func reopening(rec meta.Switchover, why Note) *Change {
 func (d *stepping) open() {
 	var deleted, lifting []string
 	for _, f := range d.Fences {
-		if plan.FenceState(f.State) == plan.FenceLifting {
+		if aclplan.FenceState(f.State) == aclplan.FenceLifting {
 			lifting = append(lifting, f.Name)
 		} else if d.Image.Topics[f.Topic] == nil && d.Image.TopicByName(d.Settings.Prefix+f.Name) == nil {
 			deleted = append(deleted, f.Name)
 		}
 	}
 	topics := d.returning()
-	undoes := func(t Topic) bool { return stored.StageOf(t.Failback) == plan.Canceling }
+	undoes := func(t Topic) bool { return stored.StageOf(t.Failback) == pushplan.Canceling }
 	switch {
 	case d.awaits(Action{Verb: HandOver}): // one may have gone back just before the decision
 	case d.awaitsGone():

@@ -7,8 +7,9 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/link/state/obstacle"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/rest/api"
 )
 
@@ -47,7 +48,7 @@ func wentOnAlone(list []Assessment) (topics []string) {
 		if !a.Assessed || a.Written {
 			return nil
 		}
-		if a.Known && a.Unmirrored > 0 && !plan.MayBeService(a.Topic) {
+		if a.Known && a.Unmirrored > 0 && !topicplan.MayBeService(a.Topic) {
 			topics = append(topics, a.Topic)
 		}
 		disturbs = disturbs || a.NeedsMethod || a.Keys > 0 || a.Passing
@@ -62,9 +63,9 @@ func wentOnAlone(list []Assessment) (topics []string) {
 func (f *failback) assessReplacement() {
 	var taken []string
 	for _, name := range f.topics.returning() {
-		a := Assessment{Topic: name, Method: plan.Recreate, Found: plan.Found{Assessed: true, Exists: f.There[name].Exists}}
+		a := Assessment{Topic: name, Method: pushplan.Recreate, Found: pushplan.Found{Assessed: true, Exists: f.There[name].Exists}}
 		if has(f.options.Translate, name) {
-			a.Method = plan.TranslateOffsets
+			a.Method = pushplan.TranslateOffsets
 		} else if a.Exists && !has(f.options.Recreate, name) {
 			taken = append(taken, name)
 			continue
@@ -144,16 +145,16 @@ func (f *failback) planTopics() {
 	}
 	f.Summary.add(summary)
 	f.Warnings.each(Quoted, warnings)
-	recreated := func(a Assessment) bool { return a.Exists && a.Method == plan.Recreate }
-	appended := func(a Assessment) bool { return a.Exists && a.Method == plan.TranslateOffsets }
+	recreated := func(a Assessment) bool { return a.Exists && a.Method == pushplan.Recreate }
+	appended := func(a Assessment) bool { return a.Exists && a.Method == pushplan.TranslateOffsets }
 	f.Lines.about(Continues, running)
 	line(KeepsOffsets, func(a Assessment) bool { return a.Exists && !recreated(a) && !appended(a) }, nil)
 	line(Creates, func(a Assessment) bool { return !a.Exists }, nil)
 	f.risk(api.RiskDeleteTopic, line(Recreates, recreated, nil))
 	f.risk(api.RiskOtherOffsets, line(Appends, appended, nil))
-	line(ChangesTopics, func(a Assessment) bool { return a.Configs > 0 || a.Widens && a.Method != plan.Recreate }, nil)
+	line(ChangesTopics, func(a Assessment) bool { return a.Configs > 0 || a.Widens && a.Method != pushplan.Recreate }, nil)
 	line(AppendsLost, func(a Assessment) bool { return a.Lost > 0 }, func(a Assessment) int64 { return a.Lost })
-	keeps := func(a Assessment) bool { return a.Unmirrored > 0 && a.Method != plan.Recreate }
+	keeps := func(a Assessment) bool { return a.Unmirrored > 0 && a.Method != pushplan.Recreate }
 	unmirrored := func(a Assessment) int64 { return a.Unmirrored }
 	line(KeepsUnmirrored, func(a Assessment) bool { return keeps(a) && a.Known && !a.Repaired }, unmirrored)
 	line(KeepsRepaired, func(a Assessment) bool { return keeps(a) && a.Known && a.Repaired }, unmirrored)
@@ -202,7 +203,7 @@ func (f *failback) looksRebuilt() bool {
 		if !a.Assessed {
 			return has(f.topics.old, a.Topic)
 		}
-		return a.Known || p != nil && p.Target.Deleted && stored.StageOf(p) != plan.Complete
+		return a.Known || p != nil && p.Target.Deleted && stored.StageOf(p) != pushplan.Complete
 	})
 }
 

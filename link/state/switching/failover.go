@@ -9,8 +9,9 @@ import (
 
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/obstacle"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest/api"
 )
@@ -40,14 +41,14 @@ func (d *deciding) failOver(rq api.FailoverRequest) {
 	}
 	f.moving = those(d.Topics, func(t Topic) bool { return !t.isHere() && !has(f.agreed.Leave, t.Name) })
 	unknown := without(rq.Leave, names(slices.Concat(d.Topics, d.LeftOut), in(mirror.Active, mirror.Paused, mirror.Failed)))
-	inOutage := d.Step == plan.StepHere || d.Step == plan.StepCopying
+	inOutage := d.Step == pushplan.StepHere || d.Step == pushplan.StepCopying
 	repeats := d.terms().AsOfMs != 0 && rq.AsOfMs >= d.terms().AsOfMs // a time such as 15m is later at each repetition
 	switch {
 	case len(unknown) > 0:
 		d.Mistake = Note{Kind: LeavesUnknown, Names: unknown}
 	case rq.AsOfMs != 0 && !repeats && d.Step.Open() && !slices.ContainsFunc(f.moving, Topic.mirrors):
 		d.Mistake = Note{Kind: RewindsLive}
-	case d.Step == plan.StepSwitching, d.Step == plan.StepCopying && d.Record.Return.Finish && len(f.moving) == 0:
+	case d.Step == pushplan.StepSwitching, d.Step == pushplan.StepCopying && d.Record.Return.Finish && len(f.moving) == 0:
 		d.Summary.say(StillLive)
 		d.Change = reopening(d.Record, Note{Kind: EndedByFailover})
 		d.Then = &Action{Verb: KeepCopying}
@@ -78,7 +79,7 @@ func (f *failover) begin(inOutage bool) {
 	rec.Rebuilt = f.Record.Rebuilt
 	rec.LostACLs = f.Record.LostACLs
 	rec.LostQuotas = f.Record.LostQuotas
-	if f.Step == plan.StepStopping {
+	if f.Step == pushplan.StepStopping {
 		*rec = f.Record
 		rec.Fence = rec.Fence && !f.rq.NoFence
 	}
@@ -87,12 +88,12 @@ func (f *failover) begin(inOutage bool) {
 	}
 	f.Change = f.next
 	switch {
-	case f.Step == plan.StepStopping && f.rq.Mode == api.Planned:
+	case f.Step == pushplan.StepStopping && f.rq.Mode == api.Planned:
 		f.Mode = api.Planned
 		f.Summary.say(OpeningAlready)
 		f.Change = nil
 		return
-	case f.Step == plan.StepStopping, f.rq.Mode == api.Emergency, f.rq.AsOfMs != 0:
+	case f.Step == pushplan.StepStopping, f.rq.Mode == api.Emergency, f.rq.AsOfMs != 0:
 		f.emergency()
 	case f.needs(f.probe()):
 		return
@@ -128,7 +129,7 @@ func (a *asking) probe() Action {
 // planned plans a failover that takes all that the source can give.
 func (f *failover) planned() {
 	f.Mode = api.Planned
-	if f.Step == plan.StepPromoting {
+	if f.Step == pushplan.StepPromoting {
 		f.Summary.say(OpeningAlready)
 		f.Change = nil
 		return
@@ -137,7 +138,7 @@ func (f *failover) planned() {
 	f.next.Record.Planned = true
 	f.next.Record.Terms = &f.agreed
 	f.agreed.PauseMs = cmp.Or(f.rq.MaxPauseMs, f.defaultPause().Milliseconds())
-	if f.Step == plan.StepFencing && f.fencesFirst() { // repeating the command does not keep the source closed for longer
+	if f.Step == pushplan.StepFencing && f.fencesFirst() { // repeating the command does not keep the source closed for longer
 		f.agreed.DrainMs = f.terms().DrainMs
 		f.agreed.PauseMs = cmp.Or(f.rq.MaxPauseMs, f.terms().PauseMs)
 	}
@@ -272,7 +273,7 @@ func (f *failover) planLosses() {
 // setsAside reports whether the source has deleted a topic just now. The drain lets the link set it aside, so it does not open.
 func (f *failover) setsAside(t Topic) bool {
 	can := f.Settings.Protects && f.Link.SetsAside && !f.failed(FollowSource)
-	return can && f.Ends[t.Name].Gone && t.State.Steady() && !plan.ServiceTopic(t.Rec.SourceTopic)
+	return can && f.Ends[t.Name].Gone && t.State.Steady() && !topicplan.ServiceTopic(t.Rec.SourceTopic)
 }
 
 // escapesFence reports whether the writer of a topic looks like a part of the source cluster, which nobody can stop. Where no topic has an ACL
@@ -286,7 +287,7 @@ func (f *failover) planObstacles() {
 	var troubles []TopicText
 	for _, t := range those(f.moving, in(mirror.Active)) {
 		explained := f.agreed.MayLoseAny(t.Name) || f.setsAside(t) || f.Here[t.Name].Unwritable != ""
-		if problem := f.Seen[t.Name].Problem; problem != "" && !explained && f.Step != plan.StepFencing {
+		if problem := f.Seen[t.Name].Problem; problem != "" && !explained && f.Step != pushplan.StepFencing {
 			troubles = append(troubles, TopicText{t.Name, problem})
 		}
 	}
@@ -303,7 +304,7 @@ func (f *failover) planObstacles() {
 		f.block(Note{Kind: LinkPaused}, obstacle.ResumeLink, obstacle.AcceptLoss)
 	case len(paused) > 0:
 		f.block(Note{Kind: TopicsPaused, Names: paused}, obstacle.ResumeTopics, obstacle.AcceptLoss)
-	case slices.ContainsFunc(f.moving, Topic.returns) || f.Step == plan.StepOpening:
+	case slices.ContainsFunc(f.moving, Topic.returns) || f.Step == pushplan.StepOpening:
 		f.block(Note{Kind: FailbackFinishing}, obstacle.Wait, obstacle.AcceptLoss)
 	case f.restoreWaits():
 		f.block(Note{Kind: RestoreUnconfirmed, Text: meta.RestoreWaits}, obstacle.AcceptLoss)
@@ -341,7 +342,7 @@ func (f *failover) emergency() {
 		f.Summary.add(f.atRisk(rpo))
 	case len(f.Returning) > 0:
 		f.Summary.say(RiskUnknown)
-	case f.Step == plan.StepOpening:
+	case f.Step == pushplan.StepOpening:
 		f.Summary.say(AtRiskSinceOpening)
 	default:
 		f.Summary.say(NothingMirrors)

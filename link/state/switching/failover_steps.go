@@ -5,9 +5,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/obstacle"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -39,7 +39,7 @@ func (d *stepping) promote() {
 		steady = those(steady, in(mirror.Failed))
 	}
 	sealed := func(t Topic) bool { // rule S3
-		return t.Fence != nil && plan.FenceState(t.Fence.State) == plan.Fenced && d.Record.Terms != nil && !terms.MayLoseAny(t.Name)
+		return t.Fence != nil && aclplan.FenceState(t.Fence.State) == aclplan.Fenced && d.Record.Terms != nil && !terms.MayLoseAny(t.Name)
 	}
 	if d.awaitsFor(StopDrained, names(steady, sealed)) || d.awaitsFor(StopTopics, names(steady, not(sealed))) {
 		return
@@ -125,7 +125,7 @@ func (d *stepping) arrive() {
 
 // fenceWritable fences the source of each topic that can take records here. It reports whether there is no other.
 func (d *stepping) fenceWritable() (done bool) {
-	open := func(t Topic) bool { return t.Fence == nil || plan.FenceState(t.Fence.State) == plan.FenceLifting } // that of an earlier attempt
+	open := func(t Topic) bool { return t.Fence == nil || aclplan.FenceState(t.Fence.State) == aclplan.FenceLifting } // that of an earlier attempt
 	todo := those(d.Topics, func(t Topic) bool { return open(t) && !t.returns() && in(mirror.Stopping, mirror.Stopped)(t) })
 	if len(todo) > 0 && d.needs(Action{Verb: AskHere}) {
 		return false
@@ -167,7 +167,7 @@ func returnsWithLink(t Topic) bool { return t.returns() && stored.PolicyOf(t.Fai
 
 // EmptyFence reports whether a fence has never reached the source.
 func EmptyFence(f *meta.Fence) bool {
-	return len(f.ACLs) == 0 && plan.FenceState(f.State) == plan.FencePending
+	return len(f.ACLs) == 0 && aclplan.FenceState(f.State) == aclplan.FencePending
 }
 
 // forgetsFences drops fences that were stored while the source was down, if that has turned out to have no authorizer. It reports whether the

@@ -3,10 +3,12 @@ package switching
 import (
 	"slices"
 
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/apps"
 	"github.com/hawserio/hawser/link/state/obstacle"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -37,7 +39,7 @@ func (s State) movedBefore() []string {
 
 // whyNoFalseAlarm returns what the metadata has against that, or a note without a kind.
 func (s State) whyNoFalseAlarm() Note {
-	if s.Settings.TwoWay || s.Step != plan.StepHere && !s.undoesAlarm() || s.Record.Planned || s.Record.FailoverMs == 0 || s.released() {
+	if s.Settings.TwoWay || s.Step != pushplan.StepHere && !s.undoesAlarm() || s.Record.Planned || s.Record.FailoverMs == 0 || s.released() {
 		return Note{Kind: NoEmergency}
 	}
 	lost := names(s.Topics, func(t Topic) bool { return stored.Recovers(s.Image, t.Rec) })
@@ -98,7 +100,7 @@ func (j *judging) falseAlarm() {
 	}
 	moved := j.link.movedBefore()
 	inUse := j.count(func(t Topic) bool {
-		return j.Seen[t.Name].Stranded > 0 && !plan.MayBeService(t.Name) && !has(moved, t.Name)
+		return j.Seen[t.Name].Stranded > 0 && !topicplan.MayBeService(t.Name) && !has(moved, t.Name)
 	}) > 0
 	if j.Census != nil {
 		if len(moved) == 0 && apps.Locate(*j.Census).Arrived > 0 {
@@ -156,7 +158,7 @@ func (f *failback) planFalseAlarm() {
 // LostOnSource lists the topics of which the assessments of a false alarm have found that the source lacks something that was mirrored.
 func LostOnSource(list []Assessment) (topics []string) {
 	for _, a := range list {
-		if a.Obstacle.Code == obstacle.TopicReplaced || a.Assessed && (!a.Known || a.Method != plan.DiscardWrites) {
+		if a.Obstacle.Code == obstacle.TopicReplaced || a.Assessed && (!a.Known || a.Method != pushplan.DiscardWrites) {
 			topics = append(topics, a.Topic)
 		}
 	}
@@ -171,7 +173,7 @@ func (d *stepping) awaitsGone() bool {
 	gone := those(d.Topics, func(t Topic) bool {
 		return t.isHere() && has(d.Record.Return.Leave, t.Name) && !has(d.movedBefore(), t.Name)
 	})
-	fenced := func(t Topic) bool { return t.Fence != nil && plan.FenceState(t.Fence.State) != plan.FenceLifting }
+	fenced := func(t Topic) bool { return t.Fence != nil && aclplan.FenceState(t.Fence.State) != aclplan.FenceLifting }
 	return d.awaitsFor(LiftFences, names(gone, fenced)) || d.awaitsFor(MoveUncopied, names(gone, every))
 }
 

@@ -4,7 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
+	"github.com/hawserio/hawser/link/state/promoteplan"
 	"github.com/hawserio/hawser/link/state/stored"
 )
 
@@ -18,7 +19,7 @@ func (j *judging) outside() {
 		if !j.sourceAnswers() { // another note says that
 			o.Unknown = ""
 		}
-		for _, text := range (plan.MovingTopic{Link: j.link.Link.Name, Name: t.Name}).Outside(o) {
+		for _, text := range (promoteplan.MovingTopic{Link: j.link.Link.Name, Name: t.Name}).Outside(o) {
 			if !j.link.Settings.MayStrand(t.Name) {
 				open = append(open, TopicText{t.Name, text})
 			}
@@ -34,8 +35,8 @@ func (j *judging) targetGroups() (moved []string) {
 		g := j.Readers[t.Name].Target
 		moved = append(append(moved, g.Running...), stored.MovedGroups(j.link.pushToTarget(t))...)
 		if t.mirrors() && j.Seen[t.Name].Problem == "" {
-			own, stale, inUse = append(own, plan.GroupsOf(g.Own)...), append(stale, plan.GroupsOf(g.Stale)...), append(inUse, g.InUse...)
-			own = append(own, plan.GroupsOf(g.Outlived)...)
+			own, stale, inUse = append(own, offsetplan.GroupsOf(g.Own)...), append(stale, offsetplan.GroupsOf(g.Stale)...), append(inUse, g.InUse...)
+			own = append(own, offsetplan.GroupsOf(g.Outlived)...)
 		}
 	}
 	j.Details.about(GroupsInUse, union(inUse, nil))
@@ -45,7 +46,9 @@ func (j *judging) targetGroups() (moved []string) {
 }
 
 func (j *judging) hasLostOffsets(t Topic) bool {
-	return slices.ContainsFunc(j.Findings, func(f Finding) bool { return f.Code == plan.OffsetsLost && strings.HasPrefix(f.Subject, t.Name+"/") })
+	return slices.ContainsFunc(j.Findings, func(f Finding) bool {
+		return f.Code == promoteplan.OffsetsLost && strings.HasPrefix(f.Subject, t.Name+"/")
+	})
 }
 
 // lacksLookAtCommits reports whether nobody has looked at the groups of a topic since it has moved to the target.

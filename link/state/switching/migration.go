@@ -7,7 +7,7 @@ import (
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/link/state/loss"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/promoteplan"
 	"github.com/hawserio/hawser/link/state/purpose"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/rest/api"
@@ -28,7 +28,7 @@ func (j *judging) migrating() {
 	moved, missing := j.count(j.hasMoved), j.toMirror()
 	topics := union(names(j.topics, every), missing)
 	var groups []string
-	var readers []plan.Readers
+	var readers []promoteplan.Readers
 	for _, t := range j.topics {
 		found := j.Readers[t.Name]
 		if j.hasMoved(t) { // its offsets came with it, perhaps after the last check
@@ -38,7 +38,7 @@ func (j *judging) migrating() {
 		groups = append(groups, j.Readers[t.Name].Running...)
 	}
 	groups = union(groups, nil)
-	arrived, arriving := plan.Stopped(readers)
+	arrived, arriving := promoteplan.Stopped(readers)
 	written := names(j.topics, j.isWritten)
 	var ready []string
 	if !slices.ContainsFunc(j.Errors, not(isAboutItsTopics)) {
@@ -80,7 +80,7 @@ func (j *judging) migrating() {
 // isAboutItsTopics reports whether an error keeps only the topics that it names from moving.
 func isAboutItsTopics(n Note) bool {
 	ofAutoMirroring := n.Code == "TASK_IN_ERROR" && slices.Equal(n.Names, []string{"AutoCreateMirror"}) && n.Cause == nil
-	ofGroups := n.Code == plan.OffsetsStranded || n.Code == plan.OffsetsLost
+	ofGroups := n.Code == promoteplan.OffsetsStranded || n.Code == promoteplan.OffsetsLost
 	return ofAutoMirroring || ofGroups || slices.Contains([]Kind{TopicProblem, Behind, NotMirrored, StrandedAfterMove, RecordsNotPushed, LostRecords, HaltedPartitions, ReplacedTopics,
 		DeletedTopics, DeletedRecords, LacksLeaders, LacksReplicas, StopsOnTarget, LeftOnTarget, OpensNowhere,
 		StrandedOutside, StrandedHere, OpenedBeforeTarget}, n.Kind)

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/rest/api"
 )
@@ -58,17 +58,17 @@ func (j *judging) phaseOfLink() phase {
 		return unlocked
 	case s.Step.Fences():
 		return failingOver
-	case s.Step == plan.StepRestoring:
+	case s.Step == pushplan.StepRestoring:
 		return restoring
-	case s.Step == plan.StepReversing:
+	case s.Step == pushplan.StepReversing:
 		return reversing
-	case s.Step == plan.StepOpening:
+	case s.Step == pushplan.StepOpening:
 		return opening
-	case s.Step == plan.StepSwitching:
+	case s.Step == pushplan.StepSwitching:
 		return switchingBack
 	case j.waitsForSwitch() && j.standbyLag().Kind == None:
 		return prepared
-	case s.Step == plan.StepCopying, topicsReturn && (!s.Step.Open() || j.TopicsOnSource == 0):
+	case s.Step == pushplan.StepCopying, topicsReturn && (!s.Step.Open() || j.TopicsOnSource == 0):
 		return copying
 	case s.Settings.TwoWay && j.TopicsOnSource == 0:
 		return liveOfTwo
@@ -154,19 +154,19 @@ func (j *judging) goesOn() bool {
 
 // failoverLacksSource reports whether a failover without loss waits for a source that does not answer.
 func (j *judging) failoverLacksSource() bool {
-	needsSource := j.link.Step == plan.StepFencing || j.count(func(t Topic) bool { return follows(t) && t.State != mirror.Active }) > 0
-	return j.link.Step != plan.StepStopping && needsSource && j.sourceIsDown()
+	needsSource := j.link.Step == pushplan.StepFencing || j.count(func(t Topic) bool { return follows(t) && t.State != mirror.Active }) > 0
+	return j.link.Step != pushplan.StepStopping && needsSource && j.sourceIsDown()
 }
 
 func (j *judging) failbacksRun() bool {
 	ended := func(t Topic) bool {
-		return j.Seen[t.Name].Stage == plan.PushFailed || j.Seen[t.Name].Stage == plan.Canceled
+		return j.Seen[t.Name].Stage == pushplan.PushFailed || j.Seen[t.Name].Stage == pushplan.Canceled
 	}
 	return !j.wait.Stuck && j.count(ended) == 0
 }
 
 func (j *judging) copyGoesOn() bool {
-	if j.allKeepUp() && j.link.Step != plan.StepCopying { // failbacks of single topics make no standby, and can wait for a command
+	if j.allKeepUp() && j.link.Step != pushplan.StepCopying { // failbacks of single topics make no standby, and can wait for a command
 		return j.count(func(t Topic) bool { return stored.Running(t.Failback) && t.Failback.Finish }) > 0
 	}
 	return j.failbacksRun()
@@ -190,7 +190,7 @@ func (j *judging) allKeepUp() bool {
 
 // waitsForSwitch reports whether the source has caught up with all topics, and the failback waits for a command.
 func (j *judging) waitsForSwitch() bool {
-	return j.link.Step == plan.StepCopying && j.allKeepUp() && !j.finishes() && j.wait.Kind == None && !j.sourceIsDown()
+	return j.link.Step == pushplan.StepCopying && j.allKeepUp() && !j.finishes() && j.wait.Kind == None && !j.sourceIsDown()
 }
 
 // progress returns how far the step of a switch is, or nil without one.
@@ -211,8 +211,8 @@ func (j *judging) progress() *api.SwitchProgress {
 		return nil
 	}
 	step := j.link.Step
-	p := &api.SwitchProgress{Step: string(cmp.Or(step, plan.StepCopying)), Topics: len(j.topics), TopicsDone: j.count(done)}
-	if step == plan.StepCopying || step == plan.StepSwitching {
+	p := &api.SwitchProgress{Step: string(cmp.Or(step, pushplan.StepCopying)), Topics: len(j.topics), TopicsDone: j.count(done)}
+	if step == pushplan.StepCopying || step == pushplan.StepSwitching {
 		p.Lag, p.LeftMs = j.leftToCopy()
 	}
 	return p

@@ -6,7 +6,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/obstacle"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest/api"
@@ -14,7 +14,7 @@ import (
 
 // released reports whether the source was made live without this cluster (rule F15).
 func (s State) released() bool {
-	return s.Step.Open() && s.Step != plan.StepOpening && s.Record.ReleasedMs != 0
+	return s.Step.Open() && s.Step != pushplan.StepOpening && s.Record.ReleasedMs != 0
 }
 
 // giveUpReleased ends the failback to such a source.
@@ -119,7 +119,7 @@ func (j *judging) describeStandby() {
 	expiring := Note{Kind: UnmirroredExpire}
 	for _, t := range topics {
 		unmirrored := slices.ContainsFunc(t.Failback.Parts, func(part meta.PushPart) bool { return part.Tail != kafka.NoOffset })
-		at := plan.Expiry(t.Topic.Configs, time.UnixMilli(t.Rec.StateMs))
+		at := pushplan.Expiry(t.Topic.Configs, time.UnixMilli(t.Rec.StateMs))
 		unmirrored = unmirrored && !stored.RepairedSinceStop(j.link.Image, t.Rec)
 		if !unmirrored || at.IsZero() || !stored.StandsBy(t.Failback) || t.Failback.Merged().Overwritten != "" {
 			continue

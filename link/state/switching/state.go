@@ -10,9 +10,10 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/state/apps"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/purpose"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest/api"
@@ -70,7 +71,7 @@ type Records struct {
 type Topic struct {
 	stored.Mirror
 	Name     string
-	Side     plan.Side   // where it accepts writes
+	Side     apps.Side   // where it accepts writes
 	Failback *meta.Push  // the last one, or nil
 	Fence    *meta.Fence // or nil
 }
@@ -80,14 +81,14 @@ func (t Topic) mirrors() bool { return t.State.Live() }
 
 func (t Topic) returns() bool { return stored.Running(t.Failback) }
 
-func (t Topic) isHere() bool { return t.Side == plan.SideHere }
+func (t Topic) isHere() bool { return t.Side == apps.SideHere }
 
 // State is where a link is.
 type State struct {
 	Records
 	Now    time.Time
 	Record meta.Switchover // empty if the link has none
-	Step   plan.Step
+	Step   pushplan.Step
 	// Topics switch together. It lacks those in SplitOff, which have moved for good, and those in LeftOut, which stay mirror topics. All are sorted.
 	Topics, SplitOff, LeftOut []Topic
 	Fences                    []*meta.Fence // sorted; also those of deleted topics

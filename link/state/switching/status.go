@@ -6,7 +6,6 @@ import (
 
 	"github.com/hawserio/hawser/link/state/apps"
 	"github.com/hawserio/hawser/link/state/obstacle"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/rest/api"
 )
 
@@ -113,7 +112,7 @@ func (j judging) judge() Status {
 	return j.Status
 }
 
-func onSource(t Topic) bool { return t.Side == plan.SideSource }
+func onSource(t Topic) bool { return t.Side == apps.SideSource }
 
 func (j *judging) copied(t Topic) bool { return j.Seen[t.Name].Stage != "" }
 

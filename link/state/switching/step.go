@@ -4,14 +4,14 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/link/state/obstacle"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/meta"
 )
 
 // Wait says why a step is not done.
 type Wait struct {
 	Note
-	Step  plan.Step
+	Step  pushplan.Step
 	Stuck bool // it needs a command
 }
 
@@ -54,11 +54,11 @@ func Step(s State, m Memory, f *Facts) Move {
 	}
 	d.Memory.Written = nil
 	d.Memory.Wait = Wait{Step: s.Step}
-	if s.restoreWaits() && s.Step != plan.StepStopping {
+	if s.restoreWaits() && s.Step != pushplan.StepStopping {
 		d.stuck(Note{Kind: RestoreUnconfirmed, Text: meta.RestoreWaits})
 	} else if s.released() && s.Step.Returns() {
 		d.giveUpReleased()
-	} else if s.released() && s.Step == plan.StepFencing {
+	} else if s.released() && s.Step == pushplan.StepFencing {
 		d.Change = withdrawal(s)
 		d.Change.Undone = &Note{Kind: ReleasedInDrain}
 	} else {

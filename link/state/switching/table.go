@@ -3,7 +3,7 @@ package switching
 import (
 	"fmt"
 
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -30,38 +30,38 @@ const (
 
 // Row is one step, with its work and the steps that can follow it.
 type Row struct {
-	Step plan.Step
+	Step pushplan.Step
 	Work string
-	Next map[Event]plan.Step
+	Next map[Event]pushplan.Step
 	work func(*stepping)
 }
 
 // Table returns all steps. A link without a record is in the first.
 func Table() []Row {
-	type to = map[Event]plan.Step
-	const fencing, stopping, here, copying, ended = plan.StepFencing, plan.StepStopping, plan.StepHere, plan.StepCopying, plan.StepEnded
+	type to = map[Event]pushplan.Step
+	const fencing, stopping, here, copying, ended = pushplan.StepFencing, pushplan.StepStopping, pushplan.StepHere, pushplan.StepCopying, pushplan.StepEnded
 	return []Row{
 		{ended, "mirror the source", to{PlannedAsked: fencing, EmergencyAsked: stopping, FailbackAsked: copying, SourceReplaced: here,
-			TakeBackAsked: plan.StepRestoring}, func(*stepping) {}},
+			TakeBackAsked: pushplan.StepRestoring}, func(*stepping) {}},
 		{fencing, "catch up, fence the source, and copy its last records and group offsets", to{PlannedAsked: fencing, EmergencyAsked: stopping,
-			Drained: plan.StepPromoting, DrainedInPart: stopping, Withdrawn: ended, StaysHere: here}, (*stepping).fence},
-		{plan.StepPromoting, "open all topics, or reverse them", to{EmergencyAsked: stopping, Opened: here}, (*stepping).promote},
+			Drained: pushplan.StepPromoting, DrainedInPart: stopping, Withdrawn: ended, StaysHere: here}, (*stepping).fence},
+		{pushplan.StepPromoting, "open all topics, or reverse them", to{EmergencyAsked: stopping, Opened: here}, (*stepping).promote},
 		{stopping, "open all topics with a gap, and keep transactions whole", to{EmergencyAsked: stopping, Opened: here}, (*stepping).stop},
 		{here, "keep the source fenced", to{PlannedAsked: fencing, EmergencyAsked: stopping, FailbackAsked: copying, SourceReplaced: here,
-			TakeBackAsked: plan.StepRestoring, StaysHere: here, Finished: ended}, (*stepping).stayHere},
+			TakeBackAsked: pushplan.StepRestoring, StaysHere: here, Finished: ended}, (*stepping).stayHere},
 		{copying, "copy all topics to the source, also new ones", to{PlannedAsked: fencing, EmergencyAsked: stopping, FailbackAsked: copying,
-			SourceReplaced: here, StaysHere: here, Withdrawn: copying, CaughtUp: plan.StepSwitching}, (*stepping).copy},
-		{plan.StepSwitching, "make all topics read-only, and copy the rest", to{Withdrawn: copying, StaysHere: here, HandedOver: plan.StepOpening},
+			SourceReplaced: here, StaysHere: here, Withdrawn: copying, CaughtUp: pushplan.StepSwitching}, (*stepping).copy},
+		{pushplan.StepSwitching, "make all topics read-only, and copy the rest", to{Withdrawn: copying, StaysHere: here, HandedOver: pushplan.StepOpening},
 			(*stepping).switchBack},
-		{plan.StepOpening, "unlock the source, and mirror it again", to{EmergencyAsked: stopping, StaysHere: here, Finished: ended}, (*stepping).open},
-		{plan.StepRestoring, "follow the other hawser cluster", to{PlannedAsked: fencing, EmergencyAsked: stopping, TakeBackAsked: plan.StepRestoring,
-			Withdrawn: ended, CaughtUp: plan.StepReversing, Finished: ended}, (*stepping).restore},
-		{plan.StepReversing, "take all topics back from the other hawser cluster", to{PlannedAsked: fencing, EmergencyAsked: stopping, Finished: ended},
+		{pushplan.StepOpening, "unlock the source, and mirror it again", to{EmergencyAsked: stopping, StaysHere: here, Finished: ended}, (*stepping).open},
+		{pushplan.StepRestoring, "follow the other hawser cluster", to{PlannedAsked: fencing, EmergencyAsked: stopping, TakeBackAsked: pushplan.StepRestoring,
+			Withdrawn: ended, CaughtUp: pushplan.StepReversing, Finished: ended}, (*stepping).restore},
+		{pushplan.StepReversing, "take all topics back from the other hawser cluster", to{PlannedAsked: fencing, EmergencyAsked: stopping, Finished: ended},
 			(*stepping).reverse},
 	}
 }
 
-func rowOf(step plan.Step) Row {
+func rowOf(step pushplan.Step) Row {
 	rows := Table()
 	for _, row := range rows {
 		if row.Step == step {
@@ -83,7 +83,7 @@ type Change struct {
 // Apply returns the record in its next step. Nothing else changes a step.
 func (c Change) Apply(nowMs int64) (meta.Switchover, error) {
 	rec := c.Record
-	next, allowed := rowOf(plan.Step(rec.Step)).Next[c.Event]
+	next, allowed := rowOf(pushplan.Step(rec.Step)).Next[c.Event]
 	switch {
 	case c.Event == Amended:
 	case !allowed:
@@ -92,7 +92,7 @@ func (c Change) Apply(nowMs int64) (meta.Switchover, error) {
 		rec.Step = string(next)
 		rec.StepMs = nowMs
 	}
-	if c.Event == PlannedAsked || c.Event == EmergencyAsked || next == plan.StepEnded { // a new failover overrules a release
+	if c.Event == PlannedAsked || c.Event == EmergencyAsked || next == pushplan.StepEnded { // a new failover overrules a release
 		rec.ReleasedMs = 0
 	}
 	return rec, nil

@@ -4,17 +4,17 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/roleplan"
 	"github.com/hawserio/hawser/rest/api"
 )
 
 // taken lists the topics with this last takeover, sorted.
-func (f *Facts) taken(last plan.Takeover) []string {
+func (f *Facts) taken(last roleplan.Takeover) []string {
 	return those(slices.Sorted(maps.Keys(f.Pairs)), func(name string) bool { return f.Pairs[name].Last == last })
 }
 
 // contested lists those of them that accept writes on both clusters, unless they have moved for good.
-func (f *Facts) contested(s State, last plan.Takeover) []string {
+func (f *Facts) contested(s State, last roleplan.Takeover) []string {
 	return those(f.taken(last), func(name string) bool { return f.Pairs[name].Contested && !s.Settings.SplitOff(name) })
 }
 
@@ -23,8 +23,8 @@ func (f *Facts) LiveTopics() *api.LiveTopics {
 	if f.Pairs == nil {
 		return nil
 	}
-	return &api.LiveTopics{Here: f.taken(plan.TakenHere), There: f.taken(plan.TakenThere), Both: f.taken(plan.TakenByBoth),
-		Unknown: f.taken(plan.TakeoverUnknown)}
+	return &api.LiveTopics{Here: f.taken(roleplan.TakenHere), There: f.taken(roleplan.TakenThere), Both: f.taken(roleplan.TakenByBoth),
+		Unknown: f.taken(roleplan.TakeoverUnknown)}
 }
 
 // contest has the topics that accept writes on both of two hawsers, by the cluster that took them over last. Each cluster alone would take
@@ -38,8 +38,8 @@ func (j *judging) contest() (c contest) {
 	switch {
 	case j.Progress != nil, j.link.released(), j.phase == liveOfTwo && j.otherIsSilent():
 	case j.Pairs != nil:
-		c = contest{j.contested(j.link, plan.TakenHere), j.contested(j.link, plan.TakenThere), j.contested(j.link, plan.TakenByBoth),
-			j.contested(j.link, plan.TakeoverUnknown)}
+		c = contest{j.contested(j.link, roleplan.TakenHere), j.contested(j.link, roleplan.TakenThere), j.contested(j.link, roleplan.TakenByBoth),
+			j.contested(j.link, roleplan.TakeoverUnknown)}
 	case j.phase == liveOfTwo && j.isDeserted(): // an older version does not say whether it has mirrored them since
 		c.unknown = names(j.topics, Topic.isHere)
 	}
@@ -112,7 +112,7 @@ func (f *Facts) TakenSingly(s State) []Topic {
 			return false
 		}
 		if pair, known := f.Pairs[t.Name]; known {
-			return pair.Contested && pair.Last != plan.TakenThere
+			return pair.Contested && pair.Last != roleplan.TakenThere
 		}
 		reversal := t.Rec.RoleChange
 		return reversal == nil || !reversal.Handed || reversal.Over

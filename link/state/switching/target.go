@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/rest/api"
 )
@@ -130,7 +129,9 @@ func (j *judging) flowToTarget(mirrored *int64) *api.TargetFlow {
 		return nil
 	}
 	waiting := those(j.topics, j.awaitsTarget)
-	flow := &api.TargetFlow{TopicsFailing: len(those(waiting, func(t Topic) bool { return cmp.Or(j.Target.Problem, j.Target.Topics[t.Name].Problem) != plan.Problem{} }))}
+	flow := &api.TargetFlow{TopicsFailing: len(those(waiting, func(t Topic) bool {
+		return cmp.Or(j.Target.Problem, j.Target.Topics[t.Name].Problem) != mirror.Problem{}
+	}))}
 	if j.Target.Problem.Code != "" && len(waiting) > 0 {
 		return flow
 	}

@@ -3,7 +3,7 @@ package switching
 import (
 	"time"
 
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/rest/api"
 )
 
@@ -21,8 +21,8 @@ func (j *judging) advancing(topics []Topic) []Topic {
 }
 
 // progressOf adds up the copies of some topics, and what their mirror topics still lack. It returns nil if none is known.
-func (j *judging) progressOf(topics []Topic) *plan.CopyProgress {
-	var sum *plan.CopyProgress
+func (j *judging) progressOf(topics []Topic) *pushplan.CopyProgress {
+	var sum *pushplan.CopyProgress
 	for _, t := range topics {
 		if one := j.Target.Topics[t.Name].Progress; one != nil {
 			sum = one.Plus(sum)

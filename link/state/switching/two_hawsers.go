@@ -5,9 +5,11 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/obstacle"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
+	"github.com/hawserio/hawser/link/state/roleplan"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest/api"
 )
@@ -22,13 +24,13 @@ func (d *deciding) takeBack(rq api.FailbackRequest) {
 	if d.needs(Action{Verb: AskOther}) {
 		return
 	}
-	overtaken := len(d.contested(d.State, plan.TakenThere)) > 0
+	overtaken := len(d.contested(d.State, roleplan.TakenThere)) > 0
 	switch {
 	case len(rq.Recreate)+len(rq.TranslateOffsets)+len(rq.Delete) > 0 || rq.NewClusterID != "":
 		d.Mistake = Note{Kind: OptionsOfTwo}
-	case d.Step == plan.StepReversing:
+	case d.Step == pushplan.StepReversing:
 		d.Summary.say(ReversingAlready)
-	case d.Step.Open() && d.Step != plan.StepRestoring && (d.Step != plan.StepHere || !overtaken), !overtaken && d.tookOver():
+	case d.Step.Open() && d.Step != pushplan.StepRestoring && (d.Step != pushplan.StepHere || !overtaken), !overtaken && d.tookOver():
 		d.block(Note{Kind: RunOnOldSource})
 	case len(following) > 0 && !overtaken && (d.Record.FailoverMs != 0 || !changedRoles):
 		d.finished(StandbyAlready)
@@ -43,7 +45,7 @@ func (d *deciding) takeBack(rq api.FailbackRequest) {
 // tookOver reports whether this cluster is the live one in an outage. If the other one cannot say, the record of the outage must do.
 func (d *deciding) tookOver() bool {
 	if d.Pairs != nil {
-		return d.Step != plan.StepRestoring && len(d.contested(d.State, plan.TakenHere)) > 0
+		return d.Step != pushplan.StepRestoring && len(d.contested(d.State, roleplan.TakenHere)) > 0
 	}
 	o := d.Image.Outages[d.Link.ID]
 	return o != nil && o.DownMs != 0
@@ -83,7 +85,7 @@ func (d *deciding) planTakeBack(rq api.FailbackRequest, following int) {
 // restorable returns the topics that the other cluster has failed over.
 func (f *Facts) restorable(leave []string) (topics []string, refused []TopicText) {
 	wanted := func(name string) bool {
-		return !f.MirroredThere[name] && f.Pairs[name].Last != plan.TakenHere && !slices.Contains(leave, name)
+		return !f.MirroredThere[name] && f.Pairs[name].Last != roleplan.TakenHere && !slices.Contains(leave, name)
 	}
 	return those(slices.Sorted(maps.Keys(f.Restores)), wanted), those(f.Refused[PlanRestore], func(one TopicText) bool { return wanted(one.Topic) })
 }
@@ -135,7 +137,7 @@ func (d *stepping) reverse() {
 
 // awaitsUnfencing lifts the fences of topics that have become mirror topics there. They would deny the producers after the reversal.
 func (d *stepping) awaitsUnfencing() bool {
-	fenced := those(d.Topics, func(t Topic) bool { return t.Fence != nil && plan.FenceState(t.Fence.State) != plan.FenceLifting })
+	fenced := those(d.Topics, func(t Topic) bool { return t.Fence != nil && aclplan.FenceState(t.Fence.State) != aclplan.FenceLifting })
 	if len(fenced) > 0 && d.needs(Action{Verb: AskOther}) {
 		return true
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/settings"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/outage"
 	"github.com/hawserio/hawser/meta"
@@ -21,24 +21,24 @@ import (
 
 // ACLTarget is a cluster whose ACLs can be changed.
 type ACLTarget interface {
-	ACLs(ctx context.Context) ([]plan.ACL, error)
-	CreateACLs(ctx context.Context, list []plan.ACL) error
-	DeleteACLs(ctx context.Context, list []plan.ACL) error
-	Settled(ctx context.Context, configs map[string]map[string]*string, acls map[plan.ACL]bool) (bool, error)
+	ACLs(ctx context.Context) ([]aclplan.ACL, error)
+	CreateACLs(ctx context.Context, list []aclplan.ACL) error
+	DeleteACLs(ctx context.Context, list []aclplan.ACL) error
+	Settled(ctx context.Context, configs map[string]map[string]*string, acls map[aclplan.ACL]bool) (bool, error)
 }
 
 // Admin is what the failback of a whole link uses of source.Cluster.
 type Admin interface {
 	ACLTarget
-	Quotas(ctx context.Context) (plan.Quotas, error)
-	AlterQuotas(ctx context.Context, limits plan.Quotas) error
+	Quotas(ctx context.Context) (aclplan.Quotas, error)
+	AlterQuotas(ctx context.Context, limits aclplan.Quotas) error
 	ScramUsers(ctx context.Context) (map[string][]string, error)
 }
 
 // AccessChanges is what a failback does to the ACLs and quotas of the source.
 type AccessChanges struct {
-	ACLs   plan.CarriedACLs
-	Quotas plan.Quotas
+	ACLs   aclplan.CarriedACLs
+	Quotas aclplan.Quotas
 	// NoACLs and NoQuotas say why the changes of this cluster do not return.
 	NoACLs, NoQuotas string
 	// Unrecorded says that the failover has not recorded the ACLs and users, so deletions here are unknown.
@@ -46,8 +46,8 @@ type AccessChanges struct {
 	// LostACLs and LostQuotas say that the source seems to lack them by accident.
 	LostACLs, LostQuotas bool
 
-	ownQuotas []plan.QuotaEntity
-	there     []plan.ACL // with locks and fences
+	ownQuotas []aclplan.QuotaEntity
+	there     []aclplan.ACL // with locks and fences
 }
 
 // Compare compares both clusters with the record of the outage. login has the credentials of a command, if any. lacking has topics that the
@@ -64,9 +64,9 @@ func (c Access) Compare(ctx context.Context, a Admin, rebuilt bool, login map[st
 	rebuilt = rebuilt || c.wasRestored(img)
 	earlier := cmp.Or(img.Switchovers[c.ID], &meta.Switchover{})
 	found.Unrecorded = then == nil && len(img.ACLs)+len(img.Scrams) > 0
-	acls := plan.ACLStates{Here: map[plan.ACL]bool{}, There: map[plan.ACL]bool{}, Match: set.ACLs.Match, Rebuilt: rebuilt || earlier.LostACLs}
+	acls := aclplan.ACLStates{Here: map[aclplan.ACL]bool{}, There: map[aclplan.ACL]bool{}, Match: set.ACLs.Match, Rebuilt: rebuilt || earlier.LostACLs}
 	others := c.others(img)
-	quotas := plan.QuotaStates{Here: plan.Quotas{}, Copied: map[plan.QuotaEntity]bool{}, Factor: set.Quotas.Factor, Rebuilt: rebuilt, Then: plan.Quotas{}}
+	quotas := aclplan.QuotaStates{Here: aclplan.Quotas{}, Copied: map[aclplan.QuotaEntity]bool{}, Factor: set.Quotas.Factor, Rebuilt: rebuilt, Then: aclplan.Quotas{}}
 	for _, one := range img.ACLs {
 		if !others.haveACL(one) {
 			acls.Here[stored.PlanACL(one)] = !one.Link.IsZero()
@@ -76,13 +76,13 @@ func (c Access) Compare(ctx context.Context, a Admin, rebuilt bool, login map[st
 		if others.haveQuota(q) {
 			continue
 		}
-		quotas.Here[plan.QuotaEntity(entity)], quotas.Copied[plan.QuotaEntity(entity)] = q.Values, !q.Link.IsZero()
+		quotas.Here[aclplan.QuotaEntity(entity)], quotas.Copied[aclplan.QuotaEntity(entity)] = q.Values, !q.Link.IsZero()
 		if then == nil && !q.Link.IsZero() { // each of the others may be new
-			quotas.Then[plan.QuotaEntity(entity)] = q.Values
+			quotas.Then[aclplan.QuotaEntity(entity)] = q.Values
 		}
 	}
 	if then != nil {
-		acls.Then = map[plan.ACL]bool{}
+		acls.Then = map[aclplan.ACL]bool{}
 		for _, one := range then.ACLs {
 			if !others.haveACL(&one) {
 				acls.Then[stored.PlanACL(&one)] = !one.Link.IsZero()
@@ -90,9 +90,9 @@ func (c Access) Compare(ctx context.Context, a Admin, rebuilt bool, login map[st
 		}
 		for _, q := range then.Quotas {
 			if others.haveQuota(&q) {
-				delete(quotas.Here, plan.QuotaEntity(q.Entity))
+				delete(quotas.Here, aclplan.QuotaEntity(q.Entity))
 			} else {
-				quotas.Then[plan.QuotaEntity(q.Entity)] = q.Values
+				quotas.Then[aclplan.QuotaEntity(q.Entity)] = q.Values
 			}
 		}
 	}
@@ -111,19 +111,19 @@ func (c Access) Compare(ctx context.Context, a Admin, rebuilt bool, login map[st
 		acls.There[one] = !locks[one] && !one.OfUndo()
 	}
 	if found.NoACLs != "" {
-		acls.Match, acls.Rebuilt = func(plan.ACL) bool { return true }, false
+		acls.Match, acls.Rebuilt = func(aclplan.ACL) bool { return true }, false
 	}
-	found.ACLs = plan.CarryACLs(acls)
+	found.ACLs = aclplan.CarryACLs(acls)
 	if len(found.ACLs.Lost) > 0 && found.NoACLs == "" {
 		lost := erased(found.ACLs.Lost, acls)
 		found.LostACLs = len(lost) > 0
-		acls.Erased = plan.DeniesOn(found.ACLs.Lost, append(c.recreated(img), lacking...))
+		acls.Erased = aclplan.DeniesOn(found.ACLs.Lost, append(c.recreated(img), lacking...))
 		maps.Copy(acls.Erased, lost)
 	}
-	if plan.Removes(found.ACLs.Changes) { // it can take round trips, while topics are read-only
+	if aclplan.Removes(found.ACLs.Changes) { // it can take round trips, while topics are read-only
 		acls.Spared = c.spared(ctx, img, login)
 	}
-	found.ACLs = plan.CarryACLs(acls)
+	found.ACLs = aclplan.CarryACLs(acls)
 	if !set.Quotas.Enabled {
 		found.NoQuotas, quotas.There, quotas.Rebuilt = "the link does not sync quotas", quotas.Then, false
 	} else if quotas.There, err = a.Quotas(ctx); err != nil {
@@ -131,7 +131,7 @@ func (c Access) Compare(ctx context.Context, a Admin, rebuilt bool, login map[st
 	}
 	found.LostQuotas = len(quotas.There) == 0 && len(quotas.Then) > 1
 	quotas.Rebuilt = quotas.Rebuilt || found.LostQuotas || earlier.LostQuotas && set.Quotas.Enabled
-	found.Quotas, found.ownQuotas = plan.CarryQuotas(quotas)
+	found.Quotas, found.ownQuotas = aclplan.CarryQuotas(quotas)
 	return found, nil
 }
 
@@ -152,7 +152,7 @@ func (c Access) Carry(ctx context.Context, a Admin, rebuilt bool) (found AccessC
 	if err := c.applyACLs(ctx, a, "failback", found.ACLs.Changes); err != nil {
 		return found, false, err
 	}
-	want := plan.ACLSet(found.ACLs.Own, true)
+	want := aclplan.ACLSet(found.ACLs.Own, true)
 	for _, one := range found.ACLs.Changes {
 		want[one.ACL] = !one.Remove
 	}
@@ -160,7 +160,7 @@ func (c Access) Carry(ctx context.Context, a Admin, rebuilt bool) (found AccessC
 	return found, settled, err
 }
 
-func (c Access) auditQuotas(procedure string, quotas plan.Quotas) {
+func (c Access) auditQuotas(procedure string, quotas aclplan.Quotas) {
 	for _, entity := range quotas.Entities() {
 		if c.Broker.Audit != nil {
 			c.Broker.Audit(event.AuditEntry{Verb: procedure + "-client-quotas", Link: c.Name, Users: []string{entity.String()},
@@ -213,9 +213,9 @@ func (c Access) Follow(ctx context.Context, found AccessChanges) error {
 }
 
 // applyACLs makes changes in their order, so that no ALLOW is in effect without its DENY. procedure begins the verb of their audit entries.
-func (c Access) applyACLs(ctx context.Context, target ACLTarget, procedure string, changes []plan.ACLChange) error {
+func (c Access) applyACLs(ctx context.Context, target ACLTarget, procedure string, changes []aclplan.ACLChange) error {
 	for len(changes) > 0 {
-		list := plan.NextACLs(changes)
+		list := aclplan.NextACLs(changes)
 		apply, verb := target.CreateACLs, "-create-acls"
 		if changes[0].Remove {
 			apply, verb = target.DeleteACLs, "-delete-acls"

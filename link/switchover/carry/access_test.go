@@ -10,7 +10,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/remote/settings"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -24,11 +24,11 @@ func (r records) Image() *meta.Image { return r.img }
 
 type kafkaWith struct {
 	Admin
-	acls []plan.ACL
+	acls []aclplan.ACL
 }
 
-func (k kafkaWith) ACLs(context.Context) ([]plan.ACL, error)  { return k.acls, nil }
-func (kafkaWith) Quotas(context.Context) (plan.Quotas, error) { return plan.Quotas{}, nil }
+func (k kafkaWith) ACLs(context.Context) ([]aclplan.ACL, error)  { return k.acls, nil }
+func (kafkaWith) Quotas(context.Context) (aclplan.Quotas, error) { return aclplan.Quotas{}, nil }
 
 func TestOnlyTheLostAccessOfItsOwnLinkReturns(t *testing.T) {
 	own, other := kafka.TopicID{1}, kafka.TopicID{2}
@@ -37,14 +37,14 @@ func TestOnlyTheLostAccessOfItsOwnLinkReturns(t *testing.T) {
 		t.Fatal(err)
 	}
 	img := empty.Image()
-	var synced []plan.ACL
+	var synced []aclplan.ACL
 	for link, users := range map[kafka.TopicID][]string{own: {"link", "app"}, other: {"tester"}} {
 		img.Links[link] = &meta.Link{ID: link, RemoteClusterID: link.String()}
 		entity := meta.QuotaEntity{User: users[0]}
 		img.Quotas[entity] = &meta.Quota{Entity: entity, Link: link, Values: map[string]float64{"producer_byte_rate": 1}}
 		for _, user := range users {
 			for _, operation := range []string{"READ", "WRITE"} {
-				a := plan.ACL{ResourceType: "TOPIC", Resource: "*", PatternType: "LITERAL", Principal: "User:" + user, Host: "*", Operation: operation,
+				a := aclplan.ACL{ResourceType: "TOPIC", Resource: "*", PatternType: "LITERAL", Principal: "User:" + user, Host: "*", Operation: operation,
 					Permission: "ALLOW"}
 				img.ACLs[stored.MetaACL(a, link).Key()] = stored.MetaACL(a, link)
 				if link == own {
@@ -85,18 +85,18 @@ func accessOver(t *testing.T, img *meta.Image, own kafka.TopicID) Access {
 // lagging has a broker that gets no ACLs.
 type lagging struct{ kafkaWith }
 
-func (k *lagging) CreateACLs(_ context.Context, list []plan.ACL) error {
+func (k *lagging) CreateACLs(_ context.Context, list []aclplan.ACL) error {
 	k.acls = append(k.acls, list...)
 	return nil
 }
 
-func (*lagging) Settled(_ context.Context, _ map[string]map[string]*string, want map[plan.ACL]bool) (bool, error) {
+func (*lagging) Settled(_ context.Context, _ map[string]map[string]*string, want map[aclplan.ACL]bool) (bool, error) {
 	return len(want) == 0, nil
 }
 
 func TestADenyComesBeforeTheRecordsUnlessItStopsTheCopy(t *testing.T) {
-	entry := func(permission, user, operation string) plan.ACL {
-		return plan.ACL{ResourceType: "TOPIC", Resource: "payroll", PatternType: "LITERAL", Principal: "User:" + user, Host: "*", Operation: operation,
+	entry := func(permission, user, operation string) aclplan.ACL {
+		return aclplan.ACL{ResourceType: "TOPIC", Resource: "payroll", PatternType: "LITERAL", Principal: "User:" + user, Host: "*", Operation: operation,
 			Permission: permission}
 	}
 	empty, err := meta.NewMemory()
@@ -106,11 +106,11 @@ func TestADenyComesBeforeTheRecordsUnlessItStopsTheCopy(t *testing.T) {
 	img := empty.Image()
 	link := kafka.TopicID{1}
 	img.Links[link] = &meta.Link{ID: link}
-	for _, a := range []plan.ACL{entry("DENY", "bob", "READ"), entry("DENY", "writer", "ALL"), entry("DENY", "*", "WRITE")} {
+	for _, a := range []aclplan.ACL{entry("DENY", "bob", "READ"), entry("DENY", "writer", "ALL"), entry("DENY", "*", "WRITE")} {
 		img.ACLs[stored.MetaACL(a, link).Key()] = stored.MetaACL(a, link)
 	}
 	k := &lagging{}
-	expect := func(settled bool, acls ...plan.ACL) {
+	expect := func(settled bool, acls ...aclplan.ACL) {
 		t.Helper()
 		got, err := accessOver(t, img, link).Hide(t.Context(), k, []string{"payroll"}, "User:writer")
 		if err != nil || got != settled || !slices.Equal(k.acls, acls) {
@@ -119,7 +119,7 @@ func TestADenyComesBeforeTheRecordsUnlessItStopsTheCopy(t *testing.T) {
 	}
 	expect(true)
 	lock := entry("ALLOW", "writer", "ALL")
-	k.acls = []plan.ACL{lock}
+	k.acls = []aclplan.ACL{lock}
 	for range 2 {
 		expect(false, lock, entry("DENY", "bob", "READ"))
 	}

@@ -5,8 +5,9 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -17,7 +18,7 @@ func OwnPositions(ctx context.Context, target source.Target, p *meta.Push) (grou
 		return nil, err
 	}
 	names := []string{p.Target.Name}
-	present, err := target.GroupOffsets(ctx, slices.DeleteFunc(all, plan.ServiceGroup), names)
+	present, err := target.GroupOffsets(ctx, slices.DeleteFunc(all, topicplan.ServiceGroup), names)
 	if err != nil {
 		return nil, err
 	}
@@ -26,7 +27,7 @@ func OwnPositions(ctx context.Context, target source.Target, p *meta.Push) (grou
 		return nil, err
 	}
 	shares, err := readShares(ctx, target, others, names)
-	commits, moved := byTopic(present, func(g source.GroupOffsets) []plan.Commit { return g.List }), stored.MovedGroups(p)
+	commits, moved := byTopic(present, func(g source.GroupOffsets) []offsetplan.Commit { return g.List }), stored.MovedGroups(p)
 	for _, there := range slices.Concat(commits[p.Target.Name], byTopic(shares, startsOf)[p.Target.Name]) {
 		isCopy := func(c meta.CopiedOffset) bool {
 			return c.Partition == there.Partition && (c.Offset == there.Offset || c.Replaces == there.Offset)

@@ -10,7 +10,7 @@ import (
 	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/share/ranges"
 )
@@ -18,7 +18,7 @@ import (
 // The groups of a topic that a move continues can have positions on both clusters, and no record says which is the newer one.
 
 // Sides has the groups of one cluster, by topic.
-type Sides map[string]map[groupPartition]plan.GroupSide
+type Sides map[string]map[groupPartition]offsetplan.GroupSide
 
 // ReadSides reads the positions and members of the synced groups on some topics. It changes nothing.
 // The target is asked only for groups that the source has on them, because hawser needs no permission for its others.
@@ -59,26 +59,26 @@ func readSide(ctx context.Context, from source.Target, topics []string, wants fu
 	if err != nil {
 		return nil, err
 	}
-	maps.DeleteFunc(others, func(name string, _ plan.TargetGroup) bool { return !wants(name) })
+	maps.DeleteFunc(others, func(name string, _ offsetplan.TargetGroup) bool { return !wants(name) })
 	maps.Copy(described, others)
 	shares, err := readShares(ctx, from, others, topics)
 	all := Sides{}
 	for name, g := range commits {
 		for _, c := range g.List {
-			all.add(name, c.TopicPartition, plan.GroupSide{State: ranges.Snapshot{Start: c.Offset}, Group: described[name]})
+			all.add(name, c.TopicPartition, offsetplan.GroupSide{State: ranges.Snapshot{Start: c.Offset}, Group: described[name]})
 		}
 	}
 	for name, g := range shares {
 		for _, s := range g.List {
-			all.add(name, s.TopicPartition, plan.GroupSide{State: plan.Settled(s.Snapshot), Group: described[name]})
+			all.add(name, s.TopicPartition, offsetplan.GroupSide{State: offsetplan.Settled(s.Snapshot), Group: described[name]})
 		}
 	}
 	return all, err
 }
 
-func (s Sides) add(group string, tp kafka.TopicPartition, side plan.GroupSide) {
+func (s Sides) add(group string, tp kafka.TopicPartition, side offsetplan.GroupSide) {
 	if s[tp.Topic] == nil {
-		s[tp.Topic] = map[groupPartition]plan.GroupSide{}
+		s[tp.Topic] = map[groupPartition]offsetplan.GroupSide{}
 	}
 	if side.State.Start != kafka.NoOffset {
 		s[tp.Topic][groupPartition{group, tp.Partition}] = side
@@ -106,11 +106,11 @@ func ChooseSides(topic string, starts map[int32]kafka.Offset, onSource, onTarget
 		if !hasBoth {
 			continue
 		}
-		winner, seed := plan.ChooseSide(tp, starts[key.partition], from, there)
+		winner, seed := offsetplan.ChooseSide(tp, starts[key.partition], from, there)
 		line := fmt.Sprintf("Group '%s' has offset %d of partition %d on the source, and %d on the target. %s.", key.group, from.State.Start,
 			key.partition, there.State.Start, winnerTexts[winner])
 		switch {
-		case winner == plan.BothAreRead, winner == plan.ReadersUnknown:
+		case winner == offsetplan.BothAreRead, winner == offsetplan.ReadersUnknown:
 			return Chosen{Refusal: line}
 		case seeds == copiedMax:
 			return Chosen{Refusal: "Too many running groups are behind their offsets on the other cluster. Delete those offsets."}
@@ -127,18 +127,18 @@ func ChooseSides(topic string, starts map[int32]kafka.Offset, onSource, onTarget
 	return c
 }
 
-var winnerTexts = map[plan.Winner]string{
-	plan.SourceIsRead:   "The source wins, because the group reads there",
-	plan.TargetIsRead:   "The target wins, because the group reads there",
-	plan.SourceIsAhead:  "The source wins, because it is ahead",
-	plan.TargetIsAhead:  "The target wins, because it is ahead",
-	plan.BothAreRead:    "It reads that partition on both. Stop it on one cluster",
-	plan.ReadersUnknown: "Its members are rebalancing, or hawser may not describe them. Try again, or stop the group",
+var winnerTexts = map[offsetplan.Winner]string{
+	offsetplan.SourceIsRead:   "The source wins, because the group reads there",
+	offsetplan.TargetIsRead:   "The target wins, because the group reads there",
+	offsetplan.SourceIsAhead:  "The source wins, because it is ahead",
+	offsetplan.TargetIsAhead:  "The target wins, because it is ahead",
+	offsetplan.BothAreRead:    "It reads that partition on both. Stop it on one cluster",
+	offsetplan.ReadersUnknown: "Its members are rebalancing, or hawser may not describe them. Try again, or stop the group",
 }
 
-func otherChoice(group string, tp kafka.TopicPartition, winner plan.Winner, from, there plan.GroupSide) string {
+func otherChoice(group string, tp kafka.TopicPartition, winner offsetplan.Winner, from, there offsetplan.GroupSide) string {
 	side, other := "source", there
-	if winner == plan.TargetIsRead || winner == plan.TargetIsAhead {
+	if winner == offsetplan.TargetIsRead || winner == offsetplan.TargetIsAhead {
 		side, other = "target", from
 	}
 	text := "To choose the other offset, stop the group, and set that offset on the cluster that wins"

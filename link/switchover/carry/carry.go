@@ -8,7 +8,9 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/remote/settings"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/configplan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -22,7 +24,7 @@ type Link struct {
 	// Principal returns the name of some credentials on the other cluster, or of the link's for nil. Only Access.Compare needs it.
 	Principal func(ctx context.Context, configs map[string]string) string
 	// Heard returns the positions on the source of a move, for the topics whose groups were read there. Only Groups needs it.
-	Heard func(ctx context.Context, topics []kafka.TopicID) (map[kafka.TopicID][]plan.GroupPosition, error)
+	Heard func(ctx context.Context, topics []kafka.TopicID) (map[kafka.TopicID][]offsetplan.GroupPosition, error)
 }
 
 // Groups carries the positions, kinds and configs of groups.
@@ -42,16 +44,16 @@ type Topic struct {
 	Compared []meta.PushPart
 	// Earlier has the positions that the target gets instead of the present ones. It may be nil.
 	Earlier *Positions
-	// Unwatched is that of plan.GroupSides.
+	// Unwatched is that of offsetplan.GroupSides.
 	Unwatched bool
 	// given replaces the positions of the source, unless it is nil.
-	given []plan.GroupPosition
+	given []offsetplan.GroupPosition
 	// Translate replaces offsets below that by those of the target, if the push does not keep them.
 	Translate func(context.Context, []meta.PushCommit) error
 }
 
-func (t *Topic) stage() plan.Stage   { return stored.StageOf(t.Push) }
-func (t *Topic) method() plan.Method { return stored.MethodOf(t.Push) }
+func (t *Topic) stage() pushplan.Stage   { return stored.StageOf(t.Push) }
+func (t *Topic) method() pushplan.Method { return stored.MethodOf(t.Push) }
 
 func targetNames(topics []*Topic) (names []string) {
 	for _, t := range topics {
@@ -63,11 +65,11 @@ func targetNames(topics []*Topic) (names []string) {
 // Configs returns the configs of this cluster that the target gets at the end, and says which others differ.
 func Configs(img *meta.Image, rec *meta.Push, topic *meta.Topic, there map[string]string, include []string) (carried map[string]string, notes []string) {
 	if !rec.Failback || there == nil {
-		return plan.CarriedConfigs(there, topic.Configs, include), nil
+		return configplan.CarriedConfigs(there, topic.Configs, include), nil
 	}
-	states := plan.ConfigStates{Here: topic.Configs, There: there, Include: include, Own: rec.Merged().OwnConfigs}
+	states := configplan.ConfigStates{Here: topic.Configs, There: there, Include: include, Own: rec.Merged().OwnConfigs}
 	if stop := stored.AtStop(img, img.Mirrors[rec.Topic]); stop != nil {
 		states.Then = stop.Configs
 	}
-	return plan.MergeConfigs(states)
+	return configplan.MergeConfigs(states)
 }

@@ -8,7 +8,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/errcode"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/outage"
 	"github.com/hawserio/hawser/meta"
@@ -25,7 +25,7 @@ type memory int
 const (
 	noMemory     memory = iota // each sync overwrites the target's offsets, which can only repeat records
 	copiesOnly                 // feature level 7: a group has moved while its position differs from the last copy
-	wholeHistory               // all of plan.CopiedOffset
+	wholeHistory               // all of offsetplan.CopiedOffset
 )
 
 func (r Groups) memory(ctx context.Context) (memory, error) {
@@ -69,7 +69,7 @@ func (p *GroupPlan) copiedTo(t *Topic, m memory) (copied map[string][]meta.Copie
 		return nil, to
 	}
 	if m == wholeHistory {
-		to = meta.CopiedTo{ID: t.Target.ID, Translated: t.method() == plan.TranslateOffsets}
+		to = meta.CopiedTo{ID: t.Target.ID, Translated: t.method() == pushplan.TranslateOffsets}
 	}
 	return copied, to
 }

@@ -5,7 +5,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -24,7 +25,7 @@ func (c Access) recreated(img *meta.Image) (topics []string) {
 		if p == nil || !stored.PolicyOf(p).Rebuilds {
 			continue
 		}
-		current := stored.Running(p) || stored.StageOf(p) == plan.Complete && p.StageMs >= s.Return.AtMs
+		current := stored.Running(p) || stored.StageOf(p) == pushplan.Complete && p.StageMs >= s.Return.AtMs
 		if current && stored.MethodOf(p).FillsAnother(p.Target.ID == m.Rec.SourceTopicID) {
 			topics = append(topics, m.Topic.Name)
 		}
@@ -33,14 +34,14 @@ func (c Access) recreated(img *meta.Image) (topics []string) {
 }
 
 // Hiding returns the DENYs of this cluster that keep readers from some topics.
-func (c Access) Hiding(topics []string) map[plan.ACL]bool {
-	var denies []plan.ACL
+func (c Access) Hiding(topics []string) map[aclplan.ACL]bool {
+	var denies []aclplan.ACL
 	for _, one := range c.Broker.Metadata.Image().ACLs {
 		if a := stored.PlanACL(one); a.Hides() {
 			denies = append(denies, a)
 		}
 	}
-	return plan.DeniesOn(denies, topics)
+	return aclplan.DeniesOn(denies, topics)
 }
 
 // Hide gives the source those DENYs, and reports whether all of its brokers have them. It leaves out what would stop the copy by writer: the DENYs
@@ -50,16 +51,16 @@ func (c Access) Hide(ctx context.Context, a Admin, topics []string, writer strin
 	if err != nil || found.NoACLs != "" {
 		return err == nil, err
 	}
-	index := plan.IndexACLs(found.there)
+	index := aclplan.IndexACLs(found.there)
 	want := c.Hiding(slices.DeleteFunc(slices.Clone(topics), func(name string) bool { return len(index.Of(name)) == 0 }))
-	changes := slices.DeleteFunc(found.ACLs.Changes, func(one plan.ACLChange) bool { return !want[one.ACL] || one.ACL.Principal == writer })
+	changes := slices.DeleteFunc(found.ACLs.Changes, func(one aclplan.ACLChange) bool { return !want[one.ACL] || one.ACL.Principal == writer })
 	if err := c.applyACLs(ctx, a, "failback", changes); err != nil {
 		return false, err
 	}
-	given := plan.ACLSet(found.there, true) // those of an earlier call may have reached only one broker
+	given := aclplan.ACLSet(found.there, true) // those of an earlier call may have reached only one broker
 	for _, one := range changes {
 		given[one.ACL] = true
 	}
-	maps.DeleteFunc(want, func(deny plan.ACL, _ bool) bool { return !given[deny] })
+	maps.DeleteFunc(want, func(deny aclplan.ACL, _ bool) bool { return !given[deny] })
 	return a.Settled(ctx, nil, want)
 }

@@ -6,29 +6,32 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/configplan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
+	"github.com/hawserio/hawser/link/state/promoteplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/meta"
 )
 
 // How the groups of a move differ between its source and its target. Nothing in this file changes the target.
 
 // Compare is for topics that are still copied. readers, by topic, has what the source has just answered, and members the groups of the target.
-func (r Groups) Compare(ctx context.Context, target source.Target, topics []*Topic, readers map[string]plan.Readers,
-	members map[string]plan.TargetGroup) (map[string]plan.TargetGroups, error) {
+func (r Groups) Compare(ctx context.Context, target source.Target, topics []*Topic, readers map[string]promoteplan.Readers,
+	members map[string]offsetplan.TargetGroup) (map[string]offsetplan.TargetGroups, error) {
 	d, err := r.decide(ctx, target, topics)
 	if err != nil {
 		return nil, err
 	}
-	all := map[string]plan.TargetGroups{}
+	all := map[string]offsetplan.TargetGroups{}
 	for t, p := range d.plans {
 		all[t.Local.Name] = d.view.compare(p, readers[t.Local.Name].Positions, members)
 	}
 	return all, nil
 }
 
-func (v groupView) compare(p *GroupPlan, onSource []plan.GroupPosition, members map[string]plan.TargetGroup) plan.TargetGroups {
-	found := plan.TargetGroups{Compared: true, Dated: p.dated(), InUse: slices.Concat(p.shareNames, p.otherKind)}
-	unmet, subscribed := map[groupPartition]*plan.GroupPosition{}, map[string]bool{}
+func (v groupView) compare(p *GroupPlan, onSource []offsetplan.GroupPosition, members map[string]offsetplan.TargetGroup) offsetplan.TargetGroups {
+	found := offsetplan.TargetGroups{Compared: true, Dated: p.dated(), InUse: slices.Concat(p.shareNames, p.otherKind)}
+	unmet, subscribed := map[groupPartition]*offsetplan.GroupPosition{}, map[string]bool{}
 	for i, one := range onSource {
 		unmet[groupPartition{one.Group, one.Partition}], subscribed[one.Group] = &onSource[i], one.Share
 	}
@@ -78,13 +81,13 @@ func (p *GroupPlan) dated() (groups []string) {
 	return slices.DeleteFunc(distinct(groups), func(group string) bool { return hasLeft[group] })
 }
 
-func (at *place) needs(offset kafka.Offset) plan.GroupOffset {
-	return plan.GroupOffset{Group: at.group, Partition: at.Partition, Offset: offset, Share: at.Share}
+func (at *place) needs(offset kafka.Offset) offsetplan.GroupOffset {
+	return offsetplan.GroupOffset{Group: at.group, Partition: at.Partition, Offset: offset, Share: at.Share}
 }
 
 // isBehind reports whether a group must not start on the target yet. now is nil if the source has no position for it. Members on the target need
 // none that has only expired there, or that the log start has passed.
-func (v groupView) isBehind(at *place, now *plan.GroupPosition, runs bool) bool {
+func (v groupView) isBehind(at *place, now *offsetplan.GroupPosition, runs bool) bool {
 	s := at.sides
 	switch {
 	case at.unread, at.Owed, v.since(at.UnansweredMs) < commitQuiet:
@@ -102,11 +105,11 @@ func (v groupView) isBehind(at *place, now *plan.GroupPosition, runs bool) bool 
 
 // Late finds the commits that the source has got on topics which have moved (rule G10). It stores those that the target has too, so that they stay
 // settled when the group reads on there.
-func (r Groups) Late(ctx context.Context, target source.Target, topics []*Topic, readers map[string]plan.Readers) (map[string]plan.TargetGroups, error) {
+func (r Groups) Late(ctx context.Context, target source.Target, topics []*Topic, readers map[string]promoteplan.Readers) (map[string]offsetplan.TargetGroups, error) {
 	v := groupView{set: r.Settings()}
-	all := map[string]plan.TargetGroups{}
+	all := map[string]offsetplan.TargetGroups{}
 	for _, t := range topics {
-		found, there := plan.TargetGroups{SinceMove: true}, readers[t.Local.Name]
+		found, there := offsetplan.TargetGroups{SinceMove: true}, readers[t.Local.Name]
 		for _, p := range there.Positions {
 			isKnown := func(c meta.CopiedOffset) bool {
 				isSame := c.Source != nil && *c.Source == p.Commit
@@ -115,7 +118,7 @@ func (r Groups) Late(ctx context.Context, target source.Target, topics []*Topic,
 			switch {
 			case !v.syncs(p.Group), p.State.Start == kafka.NoOffset:
 			case there.Recreated || int(p.Partition) >= len(t.Compared):
-				found.Late = append(found.Late, plan.GroupOffset{Group: p.Group, Partition: p.Partition, Offset: kafka.NoOffset, Share: p.Share})
+				found.Late = append(found.Late, offsetplan.GroupOffset{Group: p.Group, Partition: p.Partition, Offset: kafka.NoOffset, Share: p.Share})
 			case !slices.ContainsFunc(t.Merged().Copied[p.Group], isKnown):
 				t.given = append(t.given, p)
 			}
@@ -141,11 +144,11 @@ func (r Groups) Late(ctx context.Context, target source.Target, topics []*Topic,
 	return all, r.storeCopied(ctx, d.topics, d.plans, d.memory)
 }
 
-func (v groupView) late(t *Topic, p *GroupPlan) (list []plan.GroupOffset) {
+func (v groupView) late(t *Topic, p *GroupPlan) (list []offsetplan.GroupOffset) {
 	for _, group := range distinct(slices.Concat(p.shareNames, p.otherKind, p.noShares)) {
-		list = append(list, plan.GroupOffset{Group: group, Offset: kafka.NoOffset})
+		list = append(list, offsetplan.GroupOffset{Group: group, Offset: kafka.NoOffset})
 	}
-	isTranslated := t.method() == plan.TranslateOffsets
+	isTranslated := t.method() == pushplan.TranslateOffsets
 	for _, at := range p.places {
 		at.groupMoved = true // with its topic
 		given := v.sources[t][groupPartition{at.group, at.Partition}]
@@ -157,7 +160,7 @@ func (v groupView) late(t *Topic, p *GroupPlan) (list []plan.GroupOffset) {
 		switch {
 		case !at.OnlyOnSource(at.sides), isPurged && at.Source == nil && at.Offset != kafka.NoOffset:
 			at.Source, at.Due = new(given.Commit), false
-		case isPurged, isTranslated && plan.Compacts(t.Local.Configs["cleanup.policy"]):
+		case isPurged, isTranslated && configplan.Compacts(t.Local.Configs["cleanup.policy"]):
 			list = append(list, at.needs(kafka.NoOffset))
 		default:
 			list = append(list, at.needs(at.sides.Want.Start))

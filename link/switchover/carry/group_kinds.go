@@ -12,7 +12,7 @@ import (
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -60,7 +60,7 @@ func (v groupView) configuredGroups() []string {
 }
 
 // groupConfigs gives a move the values of its source, and none that a client has set on this cluster.
-func (v groupView) groupConfigs(t *Topic, name string) plan.GroupConfigs {
+func (v groupView) groupConfigs(t *Topic, name string) offsetplan.GroupConfigs {
 	g := stored.GroupConfigs(v.img, v.cluster, name, v.configs[v.nameThere(name)].Set)
 	if move := v.img.Links[t.Merged().Move]; move != nil {
 		g.Here = stored.GroupConfigs(v.img, move.RemoteClusterID, name, nil).Common
@@ -103,7 +103,7 @@ func (v groupView) planKinds(t *Topic, p *GroupPlan) {
 	for _, name := range v.configured[t] {
 		group := v.nameThere(name)
 		g := v.groupConfigs(t, name)
-		changes, conflicts := plan.CarryGroupConfigs(g)
+		changes, conflicts := offsetplan.CarryGroupConfigs(g)
 		switch err := v.configs[group].Err; {
 		case t.Failback && v.separate(t, name) && !carries(name):
 		case err != nil && maps.Equal(g.Here, g.Common): // nothing has changed here

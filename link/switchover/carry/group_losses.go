@@ -7,9 +7,11 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
 	"github.com/hawserio/hawser/link/state/position"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -25,7 +27,7 @@ func (v groupView) strangers(ctx context.Context, target source.Target, topics [
 		listed, err = target.Groups(ctx)
 	}
 	for _, name := range listed {
-		if _, is := slices.BinarySearch(known, name); !is && !plan.ServiceGroup(name) {
+		if _, is := slices.BinarySearch(known, name); !is && !topicplan.ServiceGroup(name) {
 			found[name] = true
 		}
 	}
@@ -36,7 +38,7 @@ func (v groupView) strangers(ctx context.Context, target source.Target, topics [
 func (r Groups) recreatedEpochs(ctx context.Context, topics []*Topic) leaders.Parts[[]position.Epoch] {
 	var asked []leaders.Range
 	for _, t := range topics {
-		if t.method() == plan.Recreate {
+		if t.method() == pushplan.Recreate {
 			asked = append(asked, leaders.Whole(t.Local)...)
 		}
 	}
@@ -45,7 +47,7 @@ func (r Groups) recreatedEpochs(ctx context.Context, topics []*Topic) leaders.Pa
 }
 
 // mayBeLost reports whether the source must not keep a commit, because the records below it may be others than its group has read.
-func (v groupView) mayBeLost(t *Topic, key groupPartition, s plan.OffsetStates) bool {
+func (v groupView) mayBeLost(t *Topic, key groupPartition, s offsetplan.OffsetStates) bool {
 	if v.img.Mirrors[t.Topic] == nil || !t.method().Writes() || s.There <= s.Here {
 		return false
 	}
@@ -56,8 +58,8 @@ func (v groupView) mayBeLost(t *Topic, key groupPartition, s plan.OffsetStates) 
 
 // needsEpoch reports whether a commit loses the epoch with which its consumer could find a loss that this cluster has not seen. Such a loss has
 // begun a leader epoch among the mirrored records that the group has read only on the source.
-func (v groupView) needsEpoch(t *Topic, partition int32, s plan.OffsetStates) bool {
-	if t.method() != plan.Recreate {
+func (v groupView) needsEpoch(t *Topic, partition int32, s offsetplan.OffsetStates) bool {
+	if t.method() != pushplan.Recreate {
 		return false
 	}
 	stop, _ := v.stopOf(t, partition)
@@ -67,7 +69,7 @@ func (v groupView) needsEpoch(t *Topic, partition int32, s plan.OffsetStates) bo
 
 // epochThere returns the leader epoch of a commit on the source. A topic that is created again keeps none.
 func (v groupView) epochThere(t *Topic, key groupPartition) kafka.LeaderEpoch {
-	if t.method() == plan.Recreate {
+	if t.method() == pushplan.Recreate {
 		return kafka.NoEpoch
 	}
 	return max(v.present[key.group].EpochOf(kafka.TopicPartition{Topic: t.Target.Name, Partition: key.partition}), kafka.NoEpoch)

@@ -15,9 +15,11 @@ import (
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
 	"github.com/hawserio/hawser/link/state/position"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -35,10 +37,10 @@ type groupView struct {
 	now       time.Time
 	img       *meta.Image
 	set       settings.Settings
-	own       map[*Topic][]meta.PushCommit                      // under their names here
-	sources   map[*Topic]map[groupPartition]*plan.GroupPosition // of pushes, with ownShares
-	shown     map[*Topic][]kafka.Offset                         // see pastGaps
-	described map[string]plan.TargetGroup
+	own       map[*Topic][]meta.PushCommit                            // under their names here
+	sources   map[*Topic]map[groupPartition]*offsetplan.GroupPosition // of pushes, with ownShares
+	shown     map[*Topic][]kafka.Offset                               // see pastGaps
+	described map[string]offsetplan.TargetGroup
 	present   map[string]source.GroupOffsets
 	there     map[string][]meta.PushCommit // present, by topic
 	losses    stored.Losses
@@ -47,20 +49,20 @@ type groupView struct {
 	droppedMs int64           // see lastDrop
 	changed   bool            // see changesSource
 
-	cluster     string                             // the ID of the target
-	listed      []string                           // its groups that commit offsets, if they were listed
-	ownShares   map[*Topic]map[string][]plan.Share // under their names here
-	logs        leaders.Parts[leaders.State]       // see needsLog
+	cluster     string                                   // the ID of the target
+	listed      []string                                 // its groups that commit offsets, if they were listed
+	ownShares   map[*Topic]map[string][]offsetplan.Share // under their names here
+	logs        leaders.Parts[leaders.State]             // see needsLog
 	theirShares map[string]source.Shares
 	topologies  map[string]*leaders.Topology // of the streams groups here
 	configured  map[*Topic][]string          // groups of this cluster whose configs are compared
 	configs     map[string]source.TopicConfigs
-	support     plan.GroupSupport // zero if no group needs it
+	support     offsetplan.GroupSupport // zero if no group needs it
 }
 
 // viewGroups reads the groups. With members, it describes all groups of the target. Otherwise, only share groups and streams groups.
 func (r Groups) viewGroups(ctx context.Context, img *meta.Image, target source.Target, topics []*Topic, members bool) (v groupView, err error) {
-	v = groupView{now: r.Broker.Now(), img: img, set: r.Settings(), own: map[*Topic][]meta.PushCommit{}, described: map[string]plan.TargetGroup{}}
+	v = groupView{now: r.Broker.Now(), img: img, set: r.Settings(), own: map[*Topic][]meta.PushCommit{}, described: map[string]offsetplan.TargetGroup{}}
 	v.droppedMs = lastDrop(img, r.ID)
 	v.losses = stored.LossesOf(img, r.ID)
 	v.changed = v.changesSource(r.ID)
@@ -71,7 +73,7 @@ func (r Groups) viewGroups(ctx context.Context, img *meta.Image, target source.T
 		return v, err
 	}
 	// While a push copies, only positions are synced.
-	final := members || slices.ContainsFunc(topics, func(t *Topic) bool { return t.stage() != plan.Copying && t.given == nil })
+	final := members || slices.ContainsFunc(topics, func(t *Topic) bool { return t.stage() != pushplan.Copying && t.given == nil })
 	var names []string
 	for _, t := range topics {
 		for name := range v.ownShares[t] {
@@ -92,12 +94,12 @@ func (r Groups) viewGroups(ctx context.Context, img *meta.Image, target source.T
 		if v.listed, err = target.Groups(ctx); err != nil {
 			return v, err
 		}
-		names = append(names, slices.DeleteFunc(slices.Clone(v.listed), plan.ServiceGroup)...)
+		names = append(names, slices.DeleteFunc(slices.Clone(v.listed), topicplan.ServiceGroup)...)
 	} else if members {
 		if v.listed, err = target.Groups(ctx); err != nil {
 			return v, err
 		}
-		all := slices.DeleteFunc(distinct(slices.Concat(v.listed, names)), plan.ServiceGroup)
+		all := slices.DeleteFunc(distinct(slices.Concat(v.listed, names)), topicplan.ServiceGroup)
 		described, err := target.DescribeGroups(ctx, all)
 		if err != nil {
 			return v, err
@@ -129,7 +131,7 @@ func (r Groups) viewGroups(ctx context.Context, img *meta.Image, target source.T
 	v.epochs = r.recreatedEpochs(ctx, topics)
 	names = slices.DeleteFunc(distinct(slices.AppendSeq(names, maps.Keys(v.foreign))), func(name string) bool { return others[name].Share })
 	v.present, err = target.GroupOffsets(ctx, names, targetNames(topics))
-	v.there = byTopic(v.present, func(g source.GroupOffsets) []plan.Commit { return g.List })
+	v.there = byTopic(v.present, func(g source.GroupOffsets) []offsetplan.Commit { return g.List })
 	v.dropForgotten()
 	v.shown = r.pastGaps(ctx, v.own)
 	return v, err
@@ -137,7 +139,7 @@ func (r Groups) viewGroups(ctx context.Context, img *meta.Image, target source.T
 
 func distinct(names []string) []string { return slices.Compact(slices.Sorted(slices.Values(names))) }
 
-func byTopic[G any](groups map[string]G, commits func(G) []plan.Commit) map[string][]meta.PushCommit {
+func byTopic[G any](groups map[string]G, commits func(G) []offsetplan.Commit) map[string][]meta.PushCommit {
 	all := map[string][]meta.PushCommit{}
 	for _, name := range slices.Sorted(maps.Keys(groups)) {
 		for _, c := range commits(groups[name]) {
@@ -149,7 +151,7 @@ func byTopic[G any](groups map[string]G, commits func(G) []plan.Commit) map[stri
 }
 
 // willDelete reports whether the source still has the topic that a failback creates again.
-func (t *Topic) willDelete() bool { return t.method() == plan.Recreate && !t.Target.Deleted }
+func (t *Topic) willDelete() bool { return t.method() == pushplan.Recreate && !t.Target.Deleted }
 
 func (v groupView) nameThere(group string) string {
 	return strings.TrimPrefix(group, v.set.Offsets.GroupPrefix)
@@ -158,12 +160,12 @@ func (v groupView) nameThere(group string) string {
 // committed returns the offsets on this cluster that a push may carry to the target.
 func (r Groups) committed(ctx context.Context, t *Topic) (list []meta.PushCommit, _ error) {
 	set := r.Settings().Push.Offsets
-	if t.method() == plan.DiscardWrites || !t.Failback && !set.Wanted() {
+	if t.method() == pushplan.DiscardWrites || !t.Failback && !set.Wanted() {
 		return nil, nil
 	}
 	all, err := r.commitsOn(ctx, t)
 	for _, name := range slices.Sorted(maps.Keys(all)) {
-		if !t.Failback && !set.Filters.Match(name) || plan.ServiceGroup(name) {
+		if !t.Failback && !set.Filters.Match(name) || topicplan.ServiceGroup(name) {
 			continue
 		}
 		slices.SortFunc(all[name], func(a, b group.Synced) int {
@@ -185,12 +187,12 @@ type GroupPlan struct {
 	written   []string    // groups that have got their positions
 	wanted    shareStates // also those that the target has already
 	ownShares []ownShare
-	shares    map[string][]plan.Share      // the states that the target gets
-	reopened  map[string][]plan.Share      // those that this cluster gets, under its names
-	streams   map[string]*leaders.Topology // groups that are created
+	shares    map[string][]offsetplan.Share // the states that the target gets
+	reopened  map[string][]offsetplan.Share // those that this cluster gets, under its names
+	streams   map[string]*leaders.Topology  // groups that are created
 	configs   map[string]map[string]*string
 	Needed    []Permission // that the principal lacks
-	// Translated and Behind are those of meta.PushMerge, and Input is that of plan.Returning.
+	// Translated and Behind are those of meta.PushMerge, and Input is that of pushplan.Returning.
 	Translated, Behind []meta.PushCommit
 	Input              bool
 	// Err says why a group of this topic has not got its position.
@@ -216,7 +218,7 @@ type groupPartition struct {
 func (v groupView) plan(t *Topic) *GroupPlan {
 	p := &GroupPlan{}
 	theirs := v.there[t.Target.Name]
-	if t.method() == plan.Recreate && !t.willDelete() {
+	if t.method() == pushplan.Recreate && !t.willDelete() {
 		theirs = t.Target.Groups // Kafka has deleted them with the topic, but the push has saved them
 	}
 	there := map[groupPartition]kafka.Offset{}
@@ -241,18 +243,18 @@ func (v groupView) planOwnOffsets(t *Topic, p *GroupPlan, own map[string]bool, t
 	lastNamed := "" // in p.moves
 	for i, c := range v.own[t] {
 		key := groupPartition{v.nameThere(c.Group), c.Partition}
-		s := plan.OffsetStates{Then: kafka.NoOffset, Here: c.Offset, There: offsetIn(there, key), Separate: v.separate(t, c.Group),
+		s := offsetplan.OffsetStates{Then: kafka.NoOffset, Here: c.Offset, There: offsetIn(there, key), Separate: v.separate(t, c.Group),
 			Live: t.method().Writes(), Own: rereads}
 		if stop != nil {
 			s.Then = offsetIn(stop.Groups[c.Group], c.Partition)
 		}
-		if t.method() == plan.MirrorAgain && int(c.Partition) < len(t.Parts) {
+		if t.method() == pushplan.MirrorAgain && int(c.Partition) < len(t.Parts) {
 			s.Here = min(s.Here, t.Parts[c.Partition].Kept) // it may be in the gap, where the source has other records
 		}
-		verdict := plan.Carry
+		verdict := offsetplan.Carry
 		if t.Failback {
 			s.Lost = v.mayBeLost(t, key, s)
-			verdict = plan.MergeOffset(s)
+			verdict = offsetplan.MergeOffset(s)
 			p.noteInput(meta.PushCommit{Group: key.group, Partition: c.Partition, Offset: s.Here}, s)
 		}
 		if !s.Separate && max(s.Here, s.There, v.shownStart(t, c.Partition)) < t.startThere(c.Partition) {
@@ -263,9 +265,9 @@ func (v groupView) planOwnOffsets(t *Topic, p *GroupPlan, own map[string]bool, t
 		switch {
 		case v.described[key.group].Share:
 			p.shareNames = append(p.shareNames, c.Group)
-		case verdict == plan.Leave, nameIsTaken:
+		case verdict == offsetplan.Leave, nameIsTaken:
 			p.left = append(p.left, c.Group)
-		case verdict != plan.Keep:
+		case verdict != offsetplan.Keep:
 			c.Group = key.group
 			if shown := v.shown[t]; i < len(shown) && shown[i] > c.Offset && !s.Separate {
 				c.Offset, s.Here = shown[i], shown[i]
@@ -280,7 +282,7 @@ func (v groupView) planOwnOffsets(t *Topic, p *GroupPlan, own map[string]bool, t
 			delete(there, key)
 			// Below the log start of the source, there is nothing to read again.
 			resumesAt := min(c.Offset, max(s.Here, t.passed(c.Partition).To))
-			if verdict == plan.CarryBack && max(resumesAt, t.startThere(c.Partition)) < s.There {
+			if verdict == offsetplan.CarryBack && max(resumesAt, t.startThere(c.Partition)) < s.There {
 				p.back = append(p.back, c.Group)
 			}
 			changes := s.Here != s.There && c.Offset != s.There
@@ -318,7 +320,7 @@ func (v groupView) planTheirOffsets(t *Topic, p *GroupPlan, own map[string]bool,
 		if expired {
 			c.Offset = t.startThere(c.Partition)
 		}
-		if stays && (beyond || expired || t.method() == plan.Recreate) {
+		if stays && (beyond || expired || t.method() == pushplan.Recreate) {
 			p.kept = append(p.kept, c)
 		}
 	}
@@ -334,18 +336,18 @@ func (v groupView) rereads(t *Topic) bool {
 
 // appends reports whether a failback adds records to what the source has in a partition.
 func (t *Topic) appends(partition int32) bool {
-	return t.Failback && t.method().Writes() && t.method() != plan.Recreate && int(partition) < len(t.Parts)
+	return t.Failback && t.method().Writes() && t.method() != pushplan.Recreate && int(partition) < len(t.Parts)
 }
 
 // endThere returns the source's log end before the failback appended. If another write has interrupted an earlier run with translated offsets, that
 // end is no longer known, and the last shared offset stands for it.
 func (v groupView) endThere(t *Topic, partition int32) kafka.Offset {
 	part := stored.PartOf(t.Push, partition)
-	if t.method() == plan.SameOffsets {
+	if t.method() == pushplan.SameOffsets {
 		return max(part.Base, part.Kept)
 	}
 	stop, gapEnd := v.stopOf(t, partition)
-	pushedBefore := t.method() == plan.TranslateOffsets && part.From > max(stop, gapEnd)
+	pushedBefore := t.method() == pushplan.TranslateOffsets && part.From > max(stop, gapEnd)
 	if pushedBefore && part.Kept != kafka.NoOffset {
 		return min(part.Base, part.Kept)
 	}
@@ -377,11 +379,11 @@ func (v groupView) separate(t *Topic, group string) bool {
 	return lacksPrefix || isFilteredOut || wasDrill
 }
 
-func moveText(c meta.PushCommit, there kafka.Offset, method plan.Method) string {
+func moveText(c meta.PushCommit, there kafka.Offset, method pushplan.Method) string {
 	switch {
 	case there == kafka.NoOffset:
 		return fmt.Sprintf("'%s' (new)", c.Group)
-	case method == plan.TranslateOffsets:
+	case method == pushplan.TranslateOffsets:
 		return "'" + c.Group + "'"
 	}
 	return fmt.Sprintf("'%s' (partition %d from %d to %d)", c.Group, c.Partition, there, c.Offset)

@@ -13,7 +13,8 @@ import (
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/share/ranges"
@@ -24,19 +25,19 @@ type ownShare struct {
 	groupPartition        // with the name on the target
 	name           string // here
 	state          ranges.Snapshot
-	verdict        plan.OffsetVerdict
-	unseen         kafka.Offset // as in plan.ShareReturn
+	verdict        offsetplan.OffsetVerdict
+	unseen         kafka.Offset // as in offsetplan.ShareReturn
 }
 
 // readOwnShares returns the states on this cluster that pushes may carry, by topic and group.
-func (r Groups) readOwnShares(ctx context.Context, topics []*Topic) (map[*Topic]map[string][]plan.Share, error) {
+func (r Groups) readOwnShares(ctx context.Context, topics []*Topic) (map[*Topic]map[string][]offsetplan.Share, error) {
 	set, byName := r.Settings().Push.Offsets, map[string]*Topic{}
 	for _, t := range topics {
-		if t.method() != plan.DiscardWrites && (t.Failback || set.Wanted()) {
+		if t.method() != pushplan.DiscardWrites && (t.Failback || set.Wanted()) {
 			byName[t.Local.Name] = t
 		}
 	}
-	all := map[*Topic]map[string][]plan.Share{}
+	all := map[*Topic]map[string][]offsetplan.Share{}
 	if len(byName) == 0 {
 		return all, nil
 	}
@@ -45,7 +46,7 @@ func (r Groups) readOwnShares(ctx context.Context, topics []*Topic) (map[*Topic]
 		for _, s := range list {
 			if t := byName[s.Topic]; t != nil && (t.Failback || set.Filters.Match(name)) {
 				if all[t] == nil {
-					all[t] = map[string][]plan.Share{}
+					all[t] = map[string][]offsetplan.Share{}
 				}
 				all[t][name] = append(all[t][name], s)
 			}
@@ -55,11 +56,11 @@ func (r Groups) readOwnShares(ctx context.Context, topics []*Topic) (map[*Topic]
 }
 
 // sharesIn lists the share groups that may be described.
-func sharesIn(groups map[string]plan.TargetGroup) []string {
+func sharesIn(groups map[string]offsetplan.TargetGroup) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(groups)), func(name string) bool { return !groups[name].Share || groups[name].Hidden && groups[name].Denied })
 }
 
-func readShares(ctx context.Context, target source.Target, groups map[string]plan.TargetGroup, topics []string) (map[string]source.Shares, error) {
+func readShares(ctx context.Context, target source.Target, groups map[string]offsetplan.TargetGroup, topics []string) (map[string]source.Shares, error) {
 	names := sharesIn(groups)
 	if len(names) == 0 {
 		return nil, nil
@@ -71,10 +72,10 @@ func readShares(ctx context.Context, target source.Target, groups map[string]pla
 	return found, err
 }
 
-func startsOf(g source.Shares) (starts []plan.Commit) {
+func startsOf(g source.Shares) (starts []offsetplan.Commit) {
 	for _, s := range g.List {
 		if s.Start != kafka.NoOffset {
-			starts = append(starts, plan.Commit{TopicPartition: s.TopicPartition, Offset: s.Start})
+			starts = append(starts, offsetplan.Commit{TopicPartition: s.TopicPartition, Offset: s.Start})
 		}
 	}
 	return starts
@@ -86,7 +87,7 @@ func (s shareStates) of(key groupPartition) ranges.Snapshot {
 	if state, is := s[key]; is {
 		return state
 	}
-	return plan.NoShare()
+	return offsetplan.NoShare()
 }
 
 // presentShares returns the states that the target has now.
@@ -104,7 +105,7 @@ func (v groupView) presentShares(t *Topic) shareStates {
 
 // formerShares is presentShares, but returns the saved start offsets once the topic has been deleted.
 func (v groupView) formerShares(t *Topic) shareStates {
-	if t.method() != plan.Recreate || t.willDelete() {
+	if t.method() != pushplan.Recreate || t.willDelete() {
 		return v.presentShares(t)
 	}
 	states := shareStates{}
@@ -131,33 +132,33 @@ func (v groupView) chooseShares(t *Topic, p *GroupPlan) {
 			continue
 		}
 		for _, s := range v.ownShares[t][name] {
-			own := ownShare{groupPartition{group, s.Partition}, name, s.Snapshot, plan.CarryBack, 0} // the target of a push has no say
-			isNew := int(s.Partition) >= len(t.Parts) && t.stage() != plan.Copying
+			own := ownShare{groupPartition{group, s.Partition}, name, s.Snapshot, offsetplan.CarryBack, 0} // the target of a push has no say
+			isNew := int(s.Partition) >= len(t.Parts) && t.stage() != pushplan.Copying
 			isUncompared := !t.Failback && int(s.Partition) >= len(t.Compared)
-			isUnshared := t.method() == plan.MirrorAgain && stored.PartOf(t.Push, s.Partition).Kept == kafka.NoOffset
+			isUnshared := t.method() == pushplan.MirrorAgain && stored.PartOf(t.Push, s.Partition).Kept == kafka.NoOffset
 			if isNew || isUncompared || isUnshared {
 				continue
 			}
 			if t.Failback {
-				states := plan.OffsetStates{Then: kafka.NoOffset, Here: s.Start, There: there.of(own.groupPartition).Start,
+				states := offsetplan.OffsetStates{Then: kafka.NoOffset, Here: s.Start, There: there.of(own.groupPartition).Start,
 					Separate: v.separate(t, name), Live: t.method().Writes(), Own: v.rereads(t)}
 				placed := false
 				if stop != nil {
 					_, placed = stop.Groups[name][s.Partition]
 					states.Then = offsetIn(stop.Groups[name], s.Partition)
 				}
-				own.verdict, own.unseen = plan.MergeOffset(states), v.originOf(t, own.groupPartition, states, placed).Unseen()
-				if own.verdict == plan.CarryBack {
+				own.verdict, own.unseen = offsetplan.MergeOffset(states), v.originOf(t, own.groupPartition, states, placed).Unseen()
+				if own.verdict == offsetplan.CarryBack {
 					p.back = append(p.back, group)
 				}
-				if own.verdict == plan.Leave {
+				if own.verdict == offsetplan.Leave {
 					p.left = append(p.left, name)
 				}
 				// After a false alarm, the source must not get the log start that the sync has put in the place of no position. Ranges show
 				// that workers were here, although their first job has kept the start offset where it was.
 				untouched := states.Here == states.Then && len(s.Ranges) == 0
 				filler := !t.method().Writes() && untouched && states.There == kafka.NoOffset && v.described[group].Share
-				if filler || states.Separate && (own.verdict != plan.Carry || t.stage() == plan.Copying) {
+				if filler || states.Separate && (own.verdict != offsetplan.Carry || t.stage() == pushplan.Copying) {
 					continue
 				}
 			}
@@ -166,16 +167,16 @@ func (v groupView) chooseShares(t *Topic, p *GroupPlan) {
 	}
 }
 
-func (v groupView) originOf(t *Topic, key groupPartition, s plan.OffsetStates, placed bool) plan.ShareOrigin {
-	o := plan.ShareOrigin{Then: s.Then, There: s.There, Placed: placed, Start: s.Then, StartThere: t.startThere(key.partition),
-		Subscribed: slices.ContainsFunc(v.theirShares[key.group].List, func(s plan.Share) bool { return s.Topic == t.Target.Name })}
+func (v groupView) originOf(t *Topic, key groupPartition, s offsetplan.OffsetStates, placed bool) offsetplan.ShareOrigin {
+	o := offsetplan.ShareOrigin{Then: s.Then, There: s.There, Placed: placed, Start: s.Then, StartThere: t.startThere(key.partition),
+		Subscribed: slices.ContainsFunc(v.theirShares[key.group].List, func(s offsetplan.Share) bool { return s.Topic == t.Target.Name })}
 	if log, known := v.logs[t.Topic][key.partition]; known && log.Offline == "" {
 		o.Start = log.Start
 	}
 	switch stop, _ := v.stopOf(t, key.partition); t.method() {
-	case plan.SameOffsets:
+	case pushplan.SameOffsets:
 		o.Shared = stop
-	case plan.MirrorAgain, plan.TranslateOffsets:
+	case pushplan.MirrorAgain, pushplan.TranslateOffsets:
 		o.Shared = min(stop, stored.PartOf(t.Push, key.partition).Kept)
 	}
 	return o
@@ -197,7 +198,7 @@ func (p *GroupPlan) needsStop(group string) bool {
 // shareEdges returns the offsets of the chosen states that onTarget must map.
 func (p *GroupPlan) shareEdges() (list []meta.PushCommit) {
 	for _, s := range p.ownShares {
-		for _, offset := range plan.ShareEdges(s.state) {
+		for _, offset := range offsetplan.ShareEdges(s.state) {
 			list = append(list, meta.PushCommit{Group: s.group, Partition: s.partition, Offset: offset})
 		}
 	}
@@ -207,11 +208,11 @@ func (p *GroupPlan) shareEdges() (list []meta.PushCommit) {
 // moveEdges replaces those offsets.
 func (p *GroupPlan) moveEdges(moved []meta.PushCommit) {
 	for i, s := range p.ownShares {
-		edges := plan.ShareEdges(s.state)
+		edges := offsetplan.ShareEdges(s.state)
 		for n := range edges {
 			edges[n], moved = moved[0].Offset, moved[1:]
 		}
-		p.ownShares[i].state = plan.ShareOfEdges(edges)
+		p.ownShares[i].state = offsetplan.ShareOfEdges(edges)
 	}
 }
 
@@ -219,9 +220,9 @@ func (p *GroupPlan) moveEdges(moved []meta.PushCommit) {
 func (t *Topic) estimateEdges(list []meta.PushCommit) []meta.PushCommit {
 	for i, c := range list {
 		switch part := stored.PartOf(t.Push, c.Partition); t.method() {
-		case plan.MirrorAgain:
+		case pushplan.MirrorAgain:
 			list[i].Offset = min(c.Offset, part.Kept)
-		case plan.TranslateOffsets:
+		case pushplan.TranslateOffsets:
 			list[i].Offset = part.Translate(c.Offset, part.Base+c.Offset-part.From)
 		}
 	}
@@ -229,16 +230,16 @@ func (t *Topic) estimateEdges(list []meta.PushCommit) []meta.PushCommit {
 }
 
 // shareReturn returns where the records of both clusters are in a partition of the target.
-func (v groupView) shareReturn(t *Topic, partition int32) (r plan.ShareReturn) {
+func (v groupView) shareReturn(t *Topic, partition int32) (r offsetplan.ShareReturn) {
 	part := stored.PartOf(t.Push, partition)
 	stop, gapEnd := v.stopOf(t, partition)
 	r.Base = part.Base
 	switch t.method() {
-	case plan.MirrorAgain, plan.DiscardWrites:
+	case pushplan.MirrorAgain, pushplan.DiscardWrites:
 		r.Base = math.MaxInt64
-	case plan.Recreate:
+	case pushplan.Recreate:
 		r.Base = stop
-	case plan.TranslateOffsets:
+	case pushplan.TranslateOffsets:
 		r.Tail, r.TailEnd = part.Floor, part.Base
 		if part.Tail != kafka.NoOffset { // it is below Floor in a transaction that only the source has committed
 			r.Tail = min(r.Tail, part.Tail)
@@ -246,7 +247,7 @@ func (v groupView) shareReturn(t *Topic, partition int32) (r plan.ShareReturn) {
 		if gapEnd > 0 {
 			r.Same, r.SameEnd = gapEnd, part.Kept
 		}
-	case plan.SameOffsets:
+	case pushplan.SameOffsets:
 		if part.Tail != kafka.NoOffset {
 			r.Tail, r.TailEnd = part.Tail, min(part.Base, cmp.Or(gapEnd, part.Base)) // an earlier run has pushed those after the gap
 		}
@@ -260,30 +261,30 @@ func (v groupView) mergeShares(t *Topic, p *GroupPlan) {
 	for _, s := range p.ownShares {
 		own[s.groupPartition], groups[s.group] = s, true
 	}
-	if t.Failback && t.method().Writes() && t.stage() != plan.Copying { // the groups that have stayed must get the pushed records too
+	if t.Failback && t.method().Writes() && t.stage() != pushplan.Copying { // the groups that have stayed must get the pushed records too
 		for key := range there {
 			groups[key.group] = true
 		}
 	}
-	p.shares, p.reopened, p.wanted = map[string][]plan.Share{}, map[string][]plan.Share{}, shareStates{}
+	p.shares, p.reopened, p.wanted = map[string][]offsetplan.Share{}, map[string][]offsetplan.Share{}, shareStates{}
 	for _, group := range slices.Sorted(maps.Keys(groups)) {
 		for n := range t.Local.Partitions {
 			key := groupPartition{group, n}
 			r := v.shareReturn(t, n)
 			s, is := own[key]
 			r.Here, r.Verdict, r.Unseen, r.There = s.state, s.verdict, s.unseen, there.of(key)
-			want := plan.Settled(r.There.Cut(r.Base))
+			want := offsetplan.Settled(r.There.Cut(r.Base))
 			switch {
 			case is:
-				want = plan.ReturnShare(r)
+				want = offsetplan.ReturnShare(r)
 				if r.Unseen > 0 && r.There.Start == kafka.NoOffset {
 					p.unplaced = append(p.unplaced, group)
 				} else if r.Unseen > 0 {
 					p.unseen = append(p.unseen, group)
 				}
-				if t.Failback && t.method() == plan.SameOffsets && t.stage() == plan.HandingOver && r.Tail < r.TailEnd && !want.Equal(s.state) {
+				if t.Failback && t.method() == pushplan.SameOffsets && t.stage() == pushplan.HandingOver && r.Tail < r.TailEnd && !want.Equal(s.state) {
 					here := kafka.TopicPartition{Topic: t.Local.Name, Partition: n}
-					p.reopened[s.name] = append(p.reopened[s.name], plan.Share{TopicPartition: here, Snapshot: want})
+					p.reopened[s.name] = append(p.reopened[s.name], offsetplan.Share{TopicPartition: here, Snapshot: want})
 				}
 			case !t.method().Writes():
 				continue
@@ -292,8 +293,8 @@ func (v groupView) mergeShares(t *Topic, p *GroupPlan) {
 			}
 			want = want.From(t.startThere(n))
 			p.wanted[key] = want
-			if !want.Equal(plan.Settled(present.of(key))) || t.willDelete() {
-				p.shares[group] = append(p.shares[group], plan.Share{TopicPartition: kafka.TopicPartition{Topic: t.Target.Name, Partition: n}, Snapshot: want})
+			if !want.Equal(offsetplan.Settled(present.of(key))) || t.willDelete() {
+				p.shares[group] = append(p.shares[group], offsetplan.Share{TopicPartition: kafka.TopicPartition{Topic: t.Target.Name, Partition: n}, Snapshot: want})
 			}
 		}
 	}
@@ -303,7 +304,7 @@ func (v groupView) mergeShares(t *Topic, p *GroupPlan) {
 func (v groupView) foreseeRepeats(p *GroupPlan) {
 	for group, list := range p.shares {
 		for _, s := range list {
-			if n := plan.OutOfReach(s.Snapshot); n > 0 && !v.support.Exact {
+			if n := offsetplan.OutOfReach(s.Snapshot); n > 0 && !v.support.Exact {
 				p.repeating, p.repeated = append(p.repeating, group), p.repeated+n
 			}
 		}

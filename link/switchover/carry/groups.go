@@ -13,8 +13,10 @@ import (
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -33,7 +35,7 @@ func ReadSourceGroups(ctx context.Context, target source.Target, topics []string
 	if err != nil {
 		return SourceGroups{}, err
 	}
-	groups = slices.DeleteFunc(groups, plan.ServiceGroup)
+	groups = slices.DeleteFunc(groups, topicplan.ServiceGroup)
 	found, err := target.GroupOffsets(ctx, groups, topics)
 	for _, group := range groups {
 		err = cmp.Or(err, found[group].Err)
@@ -46,7 +48,7 @@ func ReadSourceGroups(ctx context.Context, target source.Target, topics []string
 		return SourceGroups{}, err
 	}
 	shares, err := readShares(ctx, target, others, topics)
-	return SourceGroups{byTopic(found, func(g source.GroupOffsets) []plan.Commit { return g.List }), byTopic(shares, startsOf)}, err
+	return SourceGroups{byTopic(found, func(g source.GroupOffsets) []offsetplan.Commit { return g.List }), byTopic(shares, startsOf)}, err
 }
 
 // onTarget returns offsets of this cluster as those of the target. None is above the compared records.
@@ -55,18 +57,18 @@ func (t *Topic) onTarget(ctx context.Context, list []meta.PushCommit) ([]meta.Pu
 	list = slices.DeleteFunc(slices.Clone(list), func(c meta.PushCommit) bool { return int(c.Partition) >= len(parts) })
 	for i, c := range list {
 		list[i].Offset = min(c.Offset, parts[c.Partition].Local)
-		if t.method() == plan.MirrorAgain {
+		if t.method() == pushplan.MirrorAgain {
 			list[i].Offset = min(c.Offset, parts[c.Partition].Kept)
 		}
 	}
-	if t.method() == plan.TranslateOffsets && !plant.On("offsets-not-translated") {
+	if t.method() == pushplan.TranslateOffsets && !plant.On("offsets-not-translated") {
 		return list, t.Translate(ctx, list)
 	}
 	return list, nil
 }
 
-func (t *Topic) commit(c meta.PushCommit) plan.Commit {
-	return plan.Commit{TopicPartition: kafka.TopicPartition{Topic: t.Target.Name, Partition: c.Partition}, Offset: c.Offset, Metadata: c.Metadata}
+func (t *Topic) commit(c meta.PushCommit) offsetplan.Commit {
+	return offsetplan.Commit{TopicPartition: kafka.TopicPartition{Topic: t.Target.Name, Partition: c.Partition}, Offset: c.Offset, Metadata: c.Metadata}
 }
 
 // decision is what some pushes do with their groups.
@@ -108,10 +110,10 @@ func (r Groups) decide(ctx context.Context, target source.Target, topics []*Topi
 
 func (v groupView) planOnTarget(ctx context.Context, t *Topic) (_ *GroupPlan, err error) {
 	p := v.plan(t)
-	if t.Failback && t.stage() == plan.Copying { // only the hand-over decides about groups that may be two applications
+	if t.Failback && t.stage() == pushplan.Copying { // only the hand-over decides about groups that may be two applications
 		p.carried = slices.DeleteFunc(p.carried, func(c meta.PushCommit) bool { return v.separate(t, v.set.Offsets.GroupPrefix+c.Group) })
 	}
-	if t.Failback && t.method() == plan.TranslateOffsets {
+	if t.Failback && t.method() == pushplan.TranslateOffsets {
 		if p.Translated, err = t.onTarget(ctx, v.own[t]); err != nil {
 			return nil, err
 		}
@@ -148,7 +150,7 @@ func (r Groups) Sync(ctx context.Context, target source.Target, topics []*Topic)
 		return nil, err
 	}
 	v, topics, plans := d.view, d.topics, d.plans
-	byID, byGroup := map[kafka.TopicID]*GroupPlan{}, map[string][]plan.Commit{}
+	byID, byGroup := map[kafka.TopicID]*GroupPlan{}, map[string][]offsetplan.Commit{}
 	for _, t := range topics {
 		p := plans[t]
 		byID[t.Topic] = p
@@ -187,7 +189,7 @@ func (r Groups) Sync(ctx context.Context, target source.Target, topics []*Topic)
 }
 
 // commitAll adds the groups that were left out to the plans. Only a failback that has written records insists on all of them.
-func (r Groups) commitAll(ctx context.Context, target source.Target, byGroup map[string][]plan.Commit, present map[string]source.GroupOffsets,
+func (r Groups) commitAll(ctx context.Context, target source.Target, byGroup map[string][]offsetplan.Commit, present map[string]source.GroupOffsets,
 	plans map[*Topic]*GroupPlan) error {
 	ids, byName := map[string]kafka.TopicID{}, map[string]*Topic{}
 	for t := range plans {

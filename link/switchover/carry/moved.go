@@ -9,13 +9,14 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/share/ranges"
 )
 
-// Groups that have moved to the target of a push keep their positions there (rules G6 and G9). This file has the facts for plan.CopiedOffset.
+// Groups that have moved to the target of a push keep their positions there (rules G6 and G9). This file has the facts for offsetplan.CopiedOffset.
 
 const (
 	// commitQuiet is how long a group has not arrived after a commit without an answer, which could still overwrite a newer one.
@@ -26,9 +27,9 @@ const (
 
 // place is one partition of a group.
 type place struct {
-	plan.CopiedOffset
+	offsetplan.CopiedOffset
 	group      string
-	sides      plan.GroupSides
+	sides      offsetplan.GroupSides
 	groupMoved bool
 	unread     bool // the target has not answered for the group, so nothing is decided
 	changes    bool // the target gets another position
@@ -51,13 +52,13 @@ func (v groupView) mayOwe(t *Topic) bool {
 }
 
 // recall returns a stored offset as it applies to the present copy of its topic.
-func (v groupView) recall(t *Topic, was meta.CopiedOffset) plan.CopiedOffset {
-	c := plan.CopiedOffset(was)
+func (v groupView) recall(t *Topic, was meta.CopiedOffset) offsetplan.CopiedOffset {
+	c := offsetplan.CopiedOffset(was)
 	if v.since(c.UnansweredMs) >= commitDoubt {
 		c.UnansweredMs = 0
 	}
 	if v.isNewCopy(t) {
-		c.LoseTopic(!v.merged(t).CopiedTo.Translated && t.method() != plan.TranslateOffsets)
+		c.LoseTopic(!v.merged(t).CopiedTo.Translated && t.method() != pushplan.TranslateOffsets)
 	}
 	if entries := v.img.Partitions[t.Topic]; c.Owed && entries != nil && int(c.Partition) < len(entries.List) {
 		if to, is := entries.List[c.Partition].TruncatedTo(c.Truncations); is {
@@ -72,7 +73,7 @@ func (v groupView) placesOf(t *Topic, p *GroupPlan) []*place {
 	all := map[groupPartition]*place{}
 	at := func(key groupPartition) *place {
 		if all[key] == nil {
-			all[key] = &place{CopiedOffset: plan.NeverCopied(key.partition), group: key.group, sides: plan.GroupSides{There: plan.NoShare()}}
+			all[key] = &place{CopiedOffset: offsetplan.NeverCopied(key.partition), group: key.group, sides: offsetplan.GroupSides{There: offsetplan.NoShare()}}
 		}
 		return all[key]
 	}
@@ -87,14 +88,14 @@ func (v groupView) placesOf(t *Topic, p *GroupPlan) []*place {
 		one.sides.HasEpoch = v.epochThere(t, groupPartition{c.Group, c.Partition}) != kafka.NoEpoch
 	}
 	for key, state := range v.presentShares(t) {
-		at(key).Share, at(key).sides.There = true, plan.Settled(state)
+		at(key).Share, at(key).sides.There = true, offsetplan.Settled(state)
 	}
 	for _, c := range p.carried {
 		key := groupPartition{c.Group, c.Partition}
 		at(key).Share, at(key).sides.Source, at(key).sides.Want = false, v.sources[t][key], ranges.Snapshot{Start: c.Offset}
 	}
 	for key, want := range p.wanted {
-		at(key).Share, at(key).sides.Source, at(key).sides.Want = true, cmp.Or(v.sources[t][key], &plan.GroupPosition{Share: true}), want // rule G3
+		at(key).Share, at(key).sides.Source, at(key).sides.Want = true, cmp.Or(v.sources[t][key], &offsetplan.GroupPosition{Share: true}), want // rule G3
 	}
 	for _, one := range all {
 		v.complete(t, one)
@@ -111,8 +112,8 @@ func (v groupView) complete(t *Topic, at *place) {
 	}
 	s := &at.sides
 	s.Start, s.End, s.Truncations = v.logs[t.Topic][at.Partition].Start, part.Target, part.Truncations
-	s.Short = s.Source != nil && plan.Settled(s.Source.State).End() > part.Local
-	s.Doubted, s.Unwatched, s.Final = at.UnansweredMs != 0, t.Unwatched, t.stage() == plan.HandingOver
+	s.Short = s.Source != nil && offsetplan.Settled(s.Source.State).End() > part.Local
+	s.Doubted, s.Unwatched, s.Final = at.UnansweredMs != 0, t.Unwatched, t.stage() == pushplan.HandingOver
 	at.unread = v.present[at.group].Err != nil || v.described[at.group].Hidden && v.described[at.group].Denied
 }
 
@@ -139,7 +140,7 @@ func (v groupView) spareMoved(link kafka.TopicID, plans map[*Topic]*GroupPlan) {
 		if t.Failback {
 			continue
 		}
-		p.carried, p.shares = nil, map[string][]plan.Share{}
+		p.carried, p.shares = nil, map[string][]offsetplan.Share{}
 		for _, at := range p.places {
 			at.groupMoved = moved[at.group]
 			p.place(t, at)
@@ -160,7 +161,7 @@ func (p *GroupPlan) place(t *Topic, at *place) {
 	case !at.Share:
 		p.carried = append(p.carried, meta.PushCommit{Group: at.group, Partition: at.Partition, Offset: state.Start, Metadata: at.sides.Source.Metadata})
 	case at.changes:
-		p.shares[at.group] = append(p.shares[at.group], plan.Share{TopicPartition: kafka.TopicPartition{Topic: t.Target.Name, Partition: at.Partition}, Snapshot: state})
+		p.shares[at.group] = append(p.shares[at.group], offsetplan.Share{TopicPartition: kafka.TopicPartition{Topic: t.Target.Name, Partition: at.Partition}, Snapshot: state})
 	}
 }
 
@@ -202,7 +203,7 @@ func (p *GroupPlan) SawAll() bool {
 func withoutLost(ctx context.Context, target source.Target, v groupView, topics []*Topic) ([]*Topic, error) {
 	needsLook := func(t *Topic) bool {
 		hasGroups := len(v.sources[t])+len(v.merged(t).Copied) > 0
-		return !t.Failback && t.stage() != plan.HandingOver && hasGroups
+		return !t.Failback && t.stage() != pushplan.HandingOver && hasGroups
 	}
 	asked := slices.DeleteFunc(slices.Clone(topics), func(t *Topic) bool { return !needsLook(t) })
 	if len(asked) == 0 {
@@ -219,7 +220,7 @@ func withoutLost(ctx context.Context, target source.Target, v groupView, topics 
 // Watch stores where the groups are on copies that get no offsets any more. It changes nothing on the target.
 func (r Groups) Watch(ctx context.Context, target source.Target, topics []*Topic) (map[*Topic]*GroupPlan, error) {
 	for _, t := range topics {
-		t.given = []plan.GroupPosition{}
+		t.given = []offsetplan.GroupPosition{}
 	}
 	d, err := r.decide(ctx, target, topics)
 	if err != nil {

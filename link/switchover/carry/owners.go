@@ -6,8 +6,8 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/loss"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -70,8 +70,8 @@ func (c Access) wasRestored(img *meta.Image) bool {
 }
 
 // erased returns the ACLs that the source lacks, if that is a mass deletion. Otherwise, they were revoked (rule L3).
-func erased(lacking []plan.ACL, s plan.ACLStates) map[plan.ACL]bool {
-	var left []plan.ACL
+func erased(lacking []aclplan.ACL, s aclplan.ACLStates) map[aclplan.ACL]bool {
+	var left []aclplan.ACL
 	for a, there := range s.There {
 		copied, here := s.Here[a]
 		if there && (copied || !here) { // what the failback grants must not change the verdict
@@ -79,7 +79,7 @@ func erased(lacking []plan.ACL, s plan.ACLStates) map[plan.ACL]bool {
 		}
 	}
 	if loss.MassOfACLs(lacking, left) {
-		return plan.ACLSet(lacking, true)
+		return aclplan.ACLSet(lacking, true)
 	}
 	return nil
 }

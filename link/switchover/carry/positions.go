@@ -7,14 +7,14 @@ import (
 
 	"github.com/hawserio/hawser/group"
 	"github.com/hawserio/hawser/link/local/leaders"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
 	"github.com/hawserio/hawser/link/state/stored"
 )
 
 // Positions has the groups of this cluster at one moment.
 type Positions struct {
 	commits map[string]map[string][]group.Synced // by topic and group
-	shares  map[string][]plan.Share              // by group
+	shares  map[string][]offsetplan.Share        // by group
 }
 
 // Positions reads the groups of some topics.
@@ -43,7 +43,7 @@ func (r Groups) commitsOn(ctx context.Context, t *Topic) (map[string][]group.Syn
 }
 
 // sharesOn needs topics that all have the same Earlier.
-func (r Groups) sharesOn(ctx context.Context, topics map[string]*Topic) (map[string][]plan.Share, error) {
+func (r Groups) sharesOn(ctx context.Context, topics map[string]*Topic) (map[string][]offsetplan.Share, error) {
 	names := slices.Sorted(maps.Keys(topics))
 	if len(names) > 0 && topics[names[0]].Earlier != nil {
 		return topics[names[0]].Earlier.shares, nil

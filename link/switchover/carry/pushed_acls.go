@@ -9,8 +9,10 @@ import (
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/access"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/footprint"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -20,8 +22,8 @@ var TooManyACLs = fmt.Sprintf("the target would get more than %d ACLs, the maxim
 	"topics. Leave some out of acl.filters, or create the patterns on the target yourself", access.CopiesMax)
 
 // ownACLs returns those of this cluster. For a move, they must come from its source.
-func ownACLs(img *meta.Image, set settings.Push) plan.ACLFacts {
-	facts := plan.ACLFacts{Match: set.ACLs.Match, OfTopics: set.ACLs.OfTopics()}
+func ownACLs(img *meta.Image, set settings.Push) aclplan.ACLFacts {
+	facts := aclplan.ACLFacts{Match: set.ACLs.Match, OfTopics: set.ACLs.OfTopics()}
 	for _, own := range img.ACLs {
 		if set.ACLs.Enabled && (set.Move.IsZero() || OfMove(img, set.Move, own)) {
 			facts.Source = append(facts.Source, stored.PlanACL(own))
@@ -40,7 +42,7 @@ func OfMove(img *meta.Image, id kafka.TopicID, a *meta.ACL) bool {
 }
 
 // ACLFacts returns what the records of a link say. A move also needs AddGroups, and what was read of both clusters.
-func ACLFacts(l footprint.Link, set settings.Push, seen []plan.ACL) access.Facts {
+func ACLFacts(l footprint.Link, set settings.Push, seen []aclplan.ACL) access.Facts {
 	img, own := l.Image, ownACLs(l.Image, set)
 	f := access.Facts{Source: own.Selected(), Seen: seen, Copied: footprint.Copied(img, l.ID), Locks: stored.Locks(img, l.ID)}
 	for _, p := range stored.PushesOver(img, l.ID) {
@@ -56,17 +58,19 @@ func ACLFacts(l footprint.Link, set settings.Push, seen []plan.ACL) access.Facts
 		}
 	}
 	if set.Move.IsZero() {
-		f.Ignores = func(a plan.ACL) bool { return !own.Match(a) }
+		f.Ignores = func(a aclplan.ACL) bool { return !own.Match(a) }
 		return f
 	}
 	unselected := access.Includes(slices.DeleteFunc(own.Source, own.Match))
-	f.Ignores = func(a plan.ACL) bool { return a.Resource != access.TrialName && (!set.ACLs.Enabled || unselected(a)) }
+	f.Ignores = func(a aclplan.ACL) bool {
+		return a.Resource != access.TrialName && (!set.ACLs.Enabled || unselected(a))
+	}
 	addMove(l, set.Move, &f)
 	return f
 }
 
 func opens(l footprint.Link, p *meta.Push) bool {
-	return stored.StageOf(p) == plan.Opening && l.Finished(p)
+	return stored.StageOf(p) == pushplan.Opening && l.Finished(p)
 }
 
 // isTheTargets reports whether applications may be using the topic of a move's push. p can be nil.
@@ -82,13 +86,13 @@ func addMove(l footprint.Link, move kafka.TopicID, f *access.Facts) {
 		case isTheTargets(p):
 			m.MovedTopics, m.Unfinished = append(m.MovedTopics, name), m.Unfinished || stored.AwaitsCommand(p)
 		case !stored.Moves(img, one.Rec, l.ID):
-		case stored.StageOf(p) == plan.Locking, stored.StageOf(p) == plan.Checking: // the push may still find a foreign record
+		case stored.StageOf(p) == pushplan.Locking, stored.StageOf(p) == pushplan.Checking: // the push may still find a foreign record
 			m.Awaited, m.Unfinished = append(m.Awaited, name), true
 		case stored.Running(p):
 			m.Brought[access.Topic], m.Unfinished = append(m.Brought[access.Topic], name), m.Unfinished || !opens(l, p)
 		default:
 			m.Awaited, m.Unfinished = append(m.Awaited, name), true
-			f.Locked = append(f.Locked, plan.Locked{Topic: name})
+			f.Locked = append(f.Locked, aclplan.Locked{Topic: name})
 		}
 	}
 }
@@ -97,7 +101,7 @@ func addMove(l footprint.Link, move kafka.TopicID, f *access.Facts) {
 func (c Access) AddGroups(ctx context.Context, f access.Facts) error {
 	m := f.Move
 	uses, err := leaders.UsesWithShares(ctx, c.Broker, nil)
-	moved := plan.MovedFacts{Topics: map[string]bool{}, Groups: map[string]plan.GroupUse{}, ACLs: f.Source}
+	moved := aclplan.MovedFacts{Topics: map[string]bool{}, Groups: map[string]offsetplan.GroupUse{}, ACLs: f.Source}
 	begun := map[string]bool{} // the target may have a topic of its own with an awaited name, and groups on that
 	for i, topic := range slices.Concat(m.MovedTopics, m.Brought[access.Topic], m.Awaited) {
 		moved.Topics[topic], begun[topic] = i < len(m.MovedTopics), i < len(m.MovedTopics)+len(m.Brought[access.Topic])
@@ -113,41 +117,41 @@ func (c Access) AddGroups(ctx context.Context, f access.Facts) error {
 			m.Brought[access.Group] = append(m.Brought[access.Group], name)
 		}
 		if reads[false] { // it still needs its ACLs
-			use = plan.GroupUse{Topics: slices.DeleteFunc(slices.Clone(use.Topics), func(topic string) bool { return moved.Topics[topic] })}
+			use = offsetplan.GroupUse{Topics: slices.DeleteFunc(slices.Clone(use.Topics), func(topic string) bool { return moved.Topics[topic] })}
 		}
 		moved.Groups[name] = use
 	}
-	m.Moved = plan.FindMoved(moved)
+	m.Moved = aclplan.FindMoved(moved)
 	return err
 }
 
 // NamesClients reports whether an entry is about groups or transactional IDs.
-func NamesClients(a plan.ACL) bool {
+func NamesClients(a aclplan.ACL) bool {
 	return a.ResourceType == access.Group || a.ResourceType == access.Transactional
 }
 
 // Coming returns the ACLs that the target is to get, so that locks can be ready for them.
-func (c Access) Coming() plan.ACLIndex {
-	return plan.IndexACLs(ownACLs(c.Broker.Metadata.Image(), c.Settings().Push).Selected())
+func (c Access) Coming() aclplan.ACLIndex {
+	return aclplan.IndexACLs(ownACLs(c.Broker.Metadata.Image(), c.Settings().Push).Selected())
 }
 
 // Released returns the copies that the applications of completed pushes may need. Their originals are about to be cleaned up. Literal entries
 // that stand in for a pattern stay with the link, which replaces them. A move keeps all, because its own sync spares what has moved.
-func (c Access) Released(completed []string) []plan.ACL {
+func (c Access) Released(completed []string) []aclplan.ACL {
 	img, set := c.Broker.Metadata.Image(), c.Settings().Push
 	if !set.Move.IsZero() {
 		return nil
 	}
 	own := ownACLs(img, set).Selected()
-	isOriginal, isPart := plan.ACLSet(own, true), access.Includes(own)
-	return slices.DeleteFunc(footprint.Copied(img, c.ID), func(a plan.ACL) bool {
+	isOriginal, isPart := aclplan.ACLSet(own, true), access.Includes(own)
+	return slices.DeleteFunc(footprint.Copied(img, c.ID), func(a aclplan.ACL) bool {
 		return !isOriginal[a] && isPart(a) || a.ResourceType == access.Topic && !slices.ContainsFunc(completed, a.AppliesTo)
 	})
 }
 
 // StoreShared remembers the ALLOWs that both clusters of a move have, and returns those that only the target has kept. Beside an older broker,
 // it does nothing.
-func (c Access) StoreShared(ctx context.Context, copies access.Copies) (revoked []plan.ACL, _ error) {
+func (c Access) StoreShared(ctx context.Context, copies access.Copies) (revoked []aclplan.ACL, _ error) {
 	link := c.Broker.Metadata.Image().Links[c.ID]
 	if link == nil {
 		return nil, nil

@@ -8,21 +8,22 @@ import (
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/access"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/moveplan"
 	"github.com/hawserio/hawser/meta"
 )
 
 // SyncQuotas gives the target of a move the client quotas that its migration has copied from the source.
-func (c Access) SyncQuotas(ctx context.Context, target source.Target, principal string, hasOwnTopics bool) ([]plan.AccessNote, error) {
+func (c Access) SyncQuotas(ctx context.Context, target source.Target, principal string, hasOwnTopics bool) ([]aclplan.AccessNote, error) {
 	img, set := c.Broker.Metadata.Image(), c.Settings().Push
 	link := img.Links[c.ID]
 	if !set.Quotas.Enabled || link == nil {
 		return nil, nil
 	}
-	here, given := plan.Quotas{}, GivenQuotas(link)
+	here, given := aclplan.Quotas{}, GivenQuotas(link)
 	for entity, q := range img.Quotas {
 		if q.Link == set.Move {
-			here[plan.QuotaEntity(entity)] = q.Values
+			here[aclplan.QuotaEntity(entity)] = q.Values
 		}
 	}
 	if len(here)+len(given) == 0 {
@@ -38,16 +39,16 @@ func (c Access) SyncQuotas(ctx context.Context, target source.Target, principal 
 }
 
 // GivenQuotas returns those that a link has set on its target.
-func GivenQuotas(link *meta.Link) plan.GivenQuotas {
-	given := plan.GivenQuotas{}
+func GivenQuotas(link *meta.Link) moveplan.GivenQuotas {
+	given := moveplan.GivenQuotas{}
 	for _, q := range link.PushedQuotas {
-		given[plan.QuotaEntity(q.Entity)] = append(given[plan.QuotaEntity(q.Entity)], q.Values)
+		given[aclplan.QuotaEntity(q.Entity)] = append(given[aclplan.QuotaEntity(q.Entity)], q.Values)
 	}
 	return given
 }
 
-func (c Access) changeQuotas(ctx context.Context, target source.Target, here, there plan.Quotas, given plan.GivenQuotas) error {
-	changes, before, after := plan.MoveQuotas(here, there, given)
+func (c Access) changeQuotas(ctx context.Context, target source.Target, here, there aclplan.Quotas, given moveplan.GivenQuotas) error {
+	changes, before, after := moveplan.MoveQuotas(here, there, given)
 	if len(changes) > 0 {
 		if err := c.storeQuotas(ctx, before); err != nil {
 			return err
@@ -61,8 +62,8 @@ func (c Access) changeQuotas(ctx context.Context, target source.Target, here, th
 	return c.storeQuotas(ctx, after)
 }
 
-func (c Access) storeQuotas(ctx context.Context, given plan.GivenQuotas) error {
-	entities := plan.Quotas{}
+func (c Access) storeQuotas(ctx context.Context, given moveplan.GivenQuotas) error {
+	entities := aclplan.Quotas{}
 	for entity := range given {
 		entities[entity] = nil
 	}

@@ -8,8 +8,10 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/share/ranges"
 )
@@ -33,7 +35,7 @@ func (r Groups) readSources(ctx context.Context, v *groupView, topics []*Topic) 
 	if v.logs, err = r.readLogs(ctx, slices.DeleteFunc(slices.Clone(topics), func(t *Topic) bool { return !v.needsLog(t) })); err != nil {
 		return err
 	}
-	var uses map[string]plan.GroupUse
+	var uses map[string]offsetplan.GroupUse
 	if slices.ContainsFunc(local, (*Topic).moves) {
 		if uses, err = leaders.UsesWithShares(ctx, r.Broker, nil); err != nil {
 			return err
@@ -44,7 +46,7 @@ func (r Groups) readSources(ctx context.Context, v *groupView, topics []*Topic) 
 			known[t] = v.withoutClients(t, v.localPositions(t), uses)
 		}
 	}
-	v.sources = map[*Topic]map[groupPartition]*plan.GroupPosition{}
+	v.sources = map[*Topic]map[groupPartition]*offsetplan.GroupPosition{}
 	for t, list := range known {
 		v.takeSources(t, list)
 	}
@@ -55,26 +57,26 @@ func (t *Topic) moves() bool { return stored.OfMove(t.Push) }
 
 // hear returns the positions that are known of the source, and the topics that get those of this cluster. A topic of a move gets them only if it
 // must open without its source.
-func (r Groups) hear(ctx context.Context, topics []*Topic) (known map[*Topic][]plan.GroupPosition, local []*Topic) {
+func (r Groups) hear(ctx context.Context, topics []*Topic) (known map[*Topic][]offsetplan.GroupPosition, local []*Topic) {
 	var asked []kafka.TopicID
 	for _, t := range topics {
 		if t.moves() && t.given == nil {
 			asked = append(asked, t.Topic)
 		}
 	}
-	var heard map[kafka.TopicID][]plan.GroupPosition
+	var heard map[kafka.TopicID][]offsetplan.GroupPosition
 	var err error
 	if len(asked) > 0 {
 		heard, err = r.Heard(ctx, asked)
 	}
-	known = map[*Topic][]plan.GroupPosition{}
+	known = map[*Topic][]offsetplan.GroupPosition{}
 	for _, t := range topics {
 		switch list, is := heard[t.Topic]; {
 		case t.given != nil:
 			known[t] = t.given
 		case is:
 			known[t] = list
-		case !t.moves(), t.stage() != plan.Copying, errors.Is(err, ErrOldCoordinator):
+		case !t.moves(), t.stage() != pushplan.Copying, errors.Is(err, ErrOldCoordinator):
 			local = append(local, t)
 		}
 	}
@@ -107,13 +109,13 @@ func (r Groups) readLogs(ctx context.Context, topics []*Topic) (leaders.Parts[le
 }
 
 // localPositions returns those of this cluster. Offset sync raises them to the log start, and so does retention with those of share groups.
-func (v groupView) localPositions(t *Topic) (list []plan.GroupPosition) {
+func (v groupView) localPositions(t *Topic) (list []offsetplan.GroupPosition) {
 	for _, c := range v.own[t] {
-		list = append(list, plan.GroupPosition{Group: c.Group, Partition: c.Partition, State: ranges.Snapshot{Start: c.Offset}, Metadata: c.Metadata})
+		list = append(list, offsetplan.GroupPosition{Group: c.Group, Partition: c.Partition, State: ranges.Snapshot{Start: c.Offset}, Metadata: c.Metadata})
 	}
 	for group, shares := range v.ownShares[t] {
 		for _, s := range shares {
-			list = append(list, plan.GroupPosition{Group: group, Partition: s.Partition, State: s.Snapshot, Share: true})
+			list = append(list, offsetplan.GroupPosition{Group: group, Partition: s.Partition, State: s.Snapshot, Share: true})
 		}
 	}
 	for i := range list {
@@ -126,10 +128,12 @@ func (v groupView) localPositions(t *Topic) (list []plan.GroupPosition) {
 
 // withoutClients undoes what clients of this cluster have done to the positions of a move. They keep later commits of the source from this cluster,
 // so a group that the target has already stays as it is there.
-func (v groupView) withoutClients(t *Topic, list []plan.GroupPosition, uses map[string]plan.GroupUse) (kept []plan.GroupPosition) {
+func (v groupView) withoutClients(t *Topic, list []offsetplan.GroupPosition, uses map[string]offsetplan.GroupUse) (kept []offsetplan.GroupPosition) {
 	for _, p := range list {
 		use := uses[p.Group]
-		i := slices.IndexFunc(use.Own, func(own plan.OwnPosition) bool { return own.Topic == t.Local.Name && own.Partition == p.Partition })
+		i := slices.IndexFunc(use.Own, func(own offsetplan.OwnPosition) bool {
+			return own.Topic == t.Local.Name && own.Partition == p.Partition
+		})
 		switch {
 		case !t.moves(), i < 0 && !use.Members:
 		case len(v.merged(t).Copied[p.Group]) > 0, i >= 0 && use.Own[i].Base == kafka.NoOffset:
@@ -146,20 +150,20 @@ func (v groupView) withoutClients(t *Topic, list []plan.GroupPosition, uses map[
 
 func (v groupView) syncs(group string) bool {
 	set := v.set.Push.Offsets
-	return set.Wanted() && set.Filters.Match(group) && !plan.ServiceGroup(group)
+	return set.Wanted() && set.Filters.Match(group) && !topicplan.ServiceGroup(group)
 }
 
-func (v groupView) takeSources(t *Topic, list []plan.GroupPosition) {
-	list = slices.DeleteFunc(slices.Clone(list), func(p plan.GroupPosition) bool { return !v.syncs(p.Group) || p.Partition >= t.Local.Partitions })
-	slices.SortFunc(list, func(a, b plan.GroupPosition) int {
+func (v groupView) takeSources(t *Topic, list []offsetplan.GroupPosition) {
+	list = slices.DeleteFunc(slices.Clone(list), func(p offsetplan.GroupPosition) bool { return !v.syncs(p.Group) || p.Partition >= t.Local.Partitions })
+	slices.SortFunc(list, func(a, b offsetplan.GroupPosition) int {
 		return cmp.Or(cmp.Compare(a.Group, b.Group), cmp.Compare(a.Partition, b.Partition))
 	})
-	v.own[t], v.sources[t] = nil, map[groupPartition]*plan.GroupPosition{}
-	shares := map[string][]plan.Share{}
+	v.own[t], v.sources[t] = nil, map[groupPartition]*offsetplan.GroupPosition{}
+	shares := map[string][]offsetplan.Share{}
 	for i, p := range list {
 		v.sources[t][groupPartition{v.nameThere(p.Group), p.Partition}] = &list[i]
 		if p.Share {
-			shares[p.Group] = append(shares[p.Group], plan.Share{TopicPartition: kafka.TopicPartition{Topic: t.Local.Name, Partition: p.Partition}, Snapshot: p.State})
+			shares[p.Group] = append(shares[p.Group], offsetplan.Share{TopicPartition: kafka.TopicPartition{Topic: t.Local.Name, Partition: p.Partition}, Snapshot: p.State})
 		} else {
 			v.own[t] = append(v.own[t], meta.PushCommit{Group: p.Group, Partition: p.Partition, Offset: p.State.Start, Metadata: p.Metadata})
 		}

@@ -9,7 +9,8 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/errcode"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -20,7 +21,7 @@ func (r Groups) forgetStops(ctx context.Context, plans map[*Topic]*GroupPlan) er
 	for t, p := range plans {
 		without := func(img *meta.Image) []meta.Change {
 			link := img.Links[r.ID]
-			if link == nil || !t.Failback || t.stage() != plan.Copying {
+			if link == nil || !t.Failback || t.stage() != pushplan.Copying {
 				return nil
 			}
 			h := img.HistoryOf(t.Local, link.RemoteClusterID)
@@ -95,10 +96,10 @@ func lastDrop(img *meta.Image, link kafka.TopicID) (atMs int64) {
 const BehindMax = 20
 
 // noteInput notes an offset of this cluster if the group has read further on the source, and nothing else takes it back.
-func (p *GroupPlan) noteInput(here meta.PushCommit, s plan.OffsetStates) {
+func (p *GroupPlan) noteInput(here meta.PushCommit, s offsetplan.OffsetStates) {
 	rereads := s.Own
 	s.Own = false
-	if s.Separate || s.There <= s.Here || plan.MergeOffset(s) != plan.Keep {
+	if s.Separate || s.There <= s.Here || offsetplan.MergeOffset(s) != offsetplan.Keep {
 		return
 	}
 	p.Input = true
@@ -134,7 +135,7 @@ func (t *Topic) passed(partition int32) (none meta.OffsetRange) {
 func (t *Topic) repaired(img *meta.Image, partition int32) (none meta.OffsetRange) {
 	part := stored.PartOf(t.Push, partition)
 	done := stored.ReplayOf(img, t.Topic, partition, t.Target.ID, part.Kept).Done
-	if !t.Failback || t.method() != plan.SameOffsets || part.Tail == kafka.NoOffset || done.Batches == 0 {
+	if !t.Failback || t.method() != pushplan.SameOffsets || part.Tail == kafka.NoOffset || done.Batches == 0 {
 		return none
 	}
 	states := img.Partitions[t.Topic]
@@ -172,7 +173,7 @@ func (r Groups) pastGaps(ctx context.Context, own map[*Topic][]meta.PushCommit) 
 		shown[t] = make([]kafka.Offset, len(commits))
 		for i, c := range commits {
 			shown[t][i] = c.Offset
-			if t.method().Writes() && t.method() != plan.TranslateOffsets { // a translation leaves no gap
+			if t.method().Writes() && t.method() != pushplan.TranslateOffsets { // a translation leaves no gap
 				list = append(list, leaders.GroupOffset{Partition: kafka.TopicPartition{Topic: t.Local.Name, Partition: c.Partition}, Offset: &shown[t][i]})
 			}
 		}

@@ -11,7 +11,7 @@ import (
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/settings"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/apps"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -32,7 +32,7 @@ type Bootstrap struct {
 	Broker *local.Broker
 	Link   kafka.TopicID
 	// Listeners returns those of this broker, or none while it starts. Serve has one of them serve a connection, and close it.
-	Listeners func() []plan.Listener
+	Listeners func() []apps.Listener
 	Serve     func(listener string, conn net.Conn) error
 
 	port    Port
@@ -72,7 +72,7 @@ func (b *Bootstrap) pass(ctx context.Context, conn net.Conn) {
 			return
 		}
 		set := settings.ClientsOf(link.Configs)
-		if side == plan.SideHere && b.toListener(period, conn, link) || side == plan.SideSource && b.port.Connect(period, conn, set.Servers()) {
+		if side == apps.SideHere && b.toListener(period, conn, link) || side == apps.SideSource && b.port.Connect(period, conn, set.Servers()) {
 			return
 		}
 		await(period, nil, dialPause)
@@ -80,7 +80,7 @@ func (b *Bootstrap) pass(ctx context.Context, conn net.Conn) {
 }
 
 // ListenerFor returns the listener that serves the bootstrap address of a link. It is "" if there is no address, or no listener is open yet.
-func ListenerFor(link *meta.Link, listeners []plan.Listener) (string, error) {
+func ListenerFor(link *meta.Link, listeners []apps.Listener) (string, error) {
 	if len(listeners) == 0 || settings.ClientsOf(link.Configs).Address() == "" {
 		return "", nil
 	}

@@ -11,8 +11,10 @@ import (
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/apps"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/link/switchover/outage"
 	"github.com/hawserio/hawser/meta"
 )
@@ -31,8 +33,8 @@ const (
 // GroupSource is what a census uses of source.Cluster. It only reads.
 type GroupSource interface {
 	Groups(ctx context.Context) ([]string, error)
-	DescribeGroups(ctx context.Context, groups []string) (map[string]plan.TargetGroup, error)
-	OtherGroups(ctx context.Context) (map[string]plan.TargetGroup, error)
+	DescribeGroups(ctx context.Context, groups []string) (map[string]offsetplan.TargetGroup, error)
+	OtherGroups(ctx context.Context) (map[string]offsetplan.TargetGroup, error)
 }
 
 // Census collects the facts about the applications of one link, on the broker that coordinates it. It stores nothing.
@@ -56,7 +58,7 @@ type Census struct {
 func (c *Census) Run(ctx context.Context) {
 	for await(ctx, nil, countEvery) {
 		img := c.Broker.Metadata.Image()
-		if link := img.Links[c.Link]; link != nil && plan.Side(link.Clients) == plan.SideHere {
+		if link := img.Links[c.Link]; link != nil && apps.Side(link.Clients) == apps.SideHere {
 			c.Courses.share(ctx, c.Link)
 		}
 		if isWatched(img, c.Link, c.Broker.Now()) {
@@ -96,7 +98,7 @@ const arrivedMax = 10_000
 // arrived adds some groups to those that have had members here in the present outage. The caller holds mu.
 func (c *Census) arrived(img *meta.Image, groups []apps.Group) (names []string) {
 	s := img.Switchovers[c.Link]
-	if s == nil || !plan.Step(s.Step).LeftSource() {
+	if s == nil || !pushplan.Step(s.Step).LeftSource() {
 		return nil
 	}
 	if c.facts.NowMs > s.FailoverMs {
@@ -189,7 +191,7 @@ func (c *Census) list(ctx context.Context, img *meta.Image) (active []string, kn
 		mirrored[m.Rec.SourceTopic] = !stored.LeftOut(img, m.Rec)
 	}
 	for name, g := range groups {
-		if g.Active && !plan.ServiceGroup(name) && slices.ContainsFunc(g.Topics, func(topic string) bool { return mirrored[topic] }) {
+		if g.Active && !topicplan.ServiceGroup(name) && slices.ContainsFunc(g.Topics, func(topic string) bool { return mirrored[topic] }) {
 			active = append(active, printable(c.GroupPrefix()+name))
 		}
 	}
@@ -197,7 +199,7 @@ func (c *Census) list(ctx context.Context, img *meta.Image) (active []string, kn
 	return active, true
 }
 
-func describeAll(ctx context.Context, src GroupSource) (map[string]plan.TargetGroup, error) {
+func describeAll(ctx context.Context, src GroupSource) (map[string]offsetplan.TargetGroup, error) {
 	names, err := src.Groups(ctx)
 	if err != nil {
 		return nil, err
@@ -229,10 +231,10 @@ func (c *Census) Facts() (f apps.Facts, known bool) {
 	f = c.facts
 	s := img.Switchovers[c.Link]
 	switchedMs := s.FailoverMs
-	switch step := plan.Step(s.Step); {
-	case step == plan.StepHere || step == plan.StepCopying:
+	switch step := pushplan.Step(s.Step); {
+	case step == pushplan.StepHere || step == pushplan.StepCopying:
 		f.Before = c.wereOnSource
-	case step == plan.StepEnded && isStandby(img, c.Link):
+	case step == pushplan.StepEnded && isStandby(img, c.Link):
 		switchedMs = s.StepMs
 		f.Returned = true
 		f.ReturnedMs = s.StepMs

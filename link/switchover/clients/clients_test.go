@@ -18,8 +18,8 @@ import (
 	"github.com/hawserio/hawser/link/remote/protocol"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/apps"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
 )
@@ -74,16 +74,16 @@ func TestTheSideFollowsTheTopics(t *testing.T) {
 		state  mirror.State
 		target string
 		other  error
-		want   plan.Side
+		want   apps.Side
 	}{
-		{mirror.Active, "auto", down, plan.NoSide},
-		{mirror.Active, "auto", nil, plan.SideSource},
-		{mirror.Stopping, "auto", down, plan.SideSource},
-		{mirror.Stopped, "auto", down, plan.SideHere},
-		{mirror.Stopped, "source", down, plan.SideSource},
-		{mirror.Active, "here", down, plan.SideHere},
-		{mirror.Active, "auto", down, plan.SideHere},
-		{mirror.Active, "auto", nil, plan.SideSource},
+		{mirror.Active, "auto", down, apps.NoSide},
+		{mirror.Active, "auto", nil, apps.SideSource},
+		{mirror.Stopping, "auto", down, apps.SideSource},
+		{mirror.Stopped, "auto", down, apps.SideHere},
+		{mirror.Stopped, "source", down, apps.SideSource},
+		{mirror.Active, "here", down, apps.SideHere},
+		{mirror.Active, "auto", down, apps.SideHere},
+		{mirror.Active, "auto", nil, apps.SideSource},
 	} {
 		b.enter(step.state)
 		b.configure(settings.KeyClientTarget, step.target)
@@ -93,7 +93,7 @@ func TestTheSideFollowsTheTopics(t *testing.T) {
 			}}
 		_, err := d.decide(t.Context())
 		img := b.broker.Metadata.Image()
-		if got := plan.Side(img.Links[b.link].Clients); got != step.want || b.courses().Of("CLIENTS", "", "", Course{}).Away != (got == plan.SideSource) {
+		if got := apps.Side(img.Links[b.link].Clients); got != step.want || b.courses().Of("CLIENTS", "", "", Course{}).Away != (got == apps.SideSource) {
 			t.Errorf("step %d: %q, %v", i, got, err)
 		}
 	}
@@ -116,8 +116,8 @@ func TestWhereTheBootstrapAddressLeads(t *testing.T) {
 	}()
 	address := ports.Address(t)
 	b.configure(settings.KeyBootstrap, far.Addr().String())
-	offer := &Bootstrap{Broker: b.broker, Link: b.link, Serve: greet, Listeners: func() []plan.Listener {
-		return []plan.Listener{{Name: "PRIVATE", Protocol: "PLAINTEXT"}, {Name: "CLIENTS", Protocol: "SASL_SSL"}}
+	offer := &Bootstrap{Broker: b.broker, Link: b.link, Serve: greet, Listeners: func() []apps.Listener {
+		return []apps.Listener{{Name: "PRIVATE", Protocol: "PLAINTEXT"}, {Name: "CLIENTS", Protocol: "SASL_SSL"}}
 	}}
 	wake := make(chan struct{})
 	var running sync.WaitGroup

@@ -15,7 +15,8 @@ import (
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/settings"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/apps"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -46,7 +47,7 @@ type Course struct {
 // Courses knows, on one broker, which clients follow which link.
 type Courses struct {
 	Broker    *local.Broker
-	Listeners func() []plan.Listener
+	Listeners func() []apps.Listener
 
 	used   atomic.Bool // spares the lock on a broker whose links move no clients
 	mu     sync.RWMutex
@@ -86,7 +87,7 @@ func (c *Courses) Follow(img *meta.Image) {
 		}
 		r := c.routes[id]
 		if r == nil {
-			r = &route{guests: map[uint64]bool{}, complete: SideOf(link) != plan.SideHere}
+			r = &route{guests: map[uint64]bool{}, complete: SideOf(link) != apps.SideHere}
 		}
 		r.follow(img, link, c.Broker.Now())
 		routes[id] = r
@@ -102,7 +103,7 @@ func (r *route) follow(img *meta.Image, link *meta.Link, now time.Time) {
 		r.entrance.Store(nil)
 	}
 	side := SideOf(link)
-	here := side == plan.SideHere
+	here := side == apps.SideHere
 	switch {
 	case r.here && !here:
 		r.left = now
@@ -113,7 +114,7 @@ func (r *route) follow(img *meta.Image, link *meta.Link, now time.Time) {
 	}
 	r.here = here
 	step := stored.StepOf(img, link.ID)
-	if r.Switching && step == plan.StepEnded {
+	if r.Switching && step == pushplan.StepEnded {
 		r.leaveUntil = now.Add(dismissMax + leaveTime) // the side can be stored a moment later
 	}
 	if !here {
@@ -122,8 +123,8 @@ func (r *route) follow(img *meta.Image, link *meta.Link, now time.Time) {
 	r.Course = Course{
 		Link:      link.ID,
 		OneWay:    !settings.Bidirectional(link),
-		Switching: (step == plan.StepSwitching || step == plan.StepOpening) && ReturnWith(img, link, leftTopics(img, link.ID)),
-		Away:      side == plan.SideSource && !img.Restore.Waits(link.ID),
+		Switching: (step == pushplan.StepSwitching || step == pushplan.StepOpening) && ReturnWith(img, link, leftTopics(img, link.ID)),
+		Away:      side == apps.SideSource && !img.Restore.Waits(link.ID),
 	}
 }
 
@@ -141,7 +142,7 @@ func ReturnWith(img *meta.Image, link *meta.Link, left []string) bool {
 		return rec != nil && rec.Link == link.ID
 	}
 	automatic := settings.ClientsOf(link.Configs).Target() == config.TargetAuto && !img.Restore.Waits(link.ID)
-	return automatic && SideOf(link) == plan.SideHere && !slices.ContainsFunc(left, keepsClients)
+	return automatic && SideOf(link) == apps.SideHere && !slices.ContainsFunc(left, keepsClients)
 }
 
 // Of returns the course of a client. before is the last one on the same connection, where a guest stays one.

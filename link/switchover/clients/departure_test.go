@@ -9,8 +9,8 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/state/apps"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -29,31 +29,31 @@ func TestClientsAreReadyBeforeTheyAreRedirected(t *testing.T) {
 		asked++
 		return answer
 	}}
-	step := func(state mirror.State, want plan.Side, wantAsked int) {
+	step := func(state mirror.State, want apps.Side, wantAsked int) {
 		t.Helper()
 		b.enter(state)
 		_, err := d.decide(t.Context())
-		if got := plan.Side(b.broker.Metadata.Image().Links[b.link].Clients); got != want || asked != wantAsked || err != nil {
+		if got := apps.Side(b.broker.Metadata.Image().Links[b.link].Clients); got != want || asked != wantAsked || err != nil {
 			t.Fatalf("clients go to %q after %d requests for a coordinator, want %q after %d: %v", got, asked, want, wantAsked, err)
 		}
 	}
-	step(mirror.Active, plan.SideSource, 0)
-	step(mirror.Stopped, plan.SideHere, 0) // a failover waits for nobody
-	step(mirror.Active, plan.SideHere, 0)
+	step(mirror.Active, apps.SideSource, 0)
+	step(mirror.Stopped, apps.SideHere, 0) // a failover waits for nobody
+	step(mirror.Active, apps.SideHere, 0)
 	members.left = 0
-	step(mirror.Active, plan.SideSource, 0)
+	step(mirror.Active, apps.SideSource, 0)
 
 	members.left = 1
 	b.store(meta.PutTopic(&meta.Topic{ID: kafka.NewTopicID(), Name: kafka.TransactionStateTopic, Partitions: 1}))
-	step(mirror.Stopped, plan.SideHere, 0)
-	step(mirror.Active, plan.SideHere, 1)
-	step(mirror.Active, plan.SideHere, 1)
+	step(mirror.Stopped, apps.SideHere, 0)
+	step(mirror.Active, apps.SideHere, 1)
+	step(mirror.Active, apps.SideHere, 1)
 	now = now.Add(dismissMax + time.Second) // the thread is dead
-	step(mirror.Active, plan.SideSource, 1)
+	step(mirror.Active, apps.SideSource, 1)
 
 	members.left, answer = 0, context.DeadlineExceeded
-	step(mirror.Stopped, plan.SideHere, 1)
-	step(mirror.Active, plan.SideHere, 2)
+	step(mirror.Stopped, apps.SideHere, 1)
+	step(mirror.Active, apps.SideHere, 2)
 	answer = nil
-	step(mirror.Active, plan.SideSource, 3)
+	step(mirror.Active, apps.SideSource, 3)
 }

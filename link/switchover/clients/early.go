@@ -10,7 +10,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/apps"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -35,7 +35,7 @@ func OfferSources(ctx context.Context, read func(context.Context) (*meta.Image, 
 		if err != nil {
 			img = new(meta.Image) // the side may have changed
 		}
-		maps.DeleteFunc(img.Links, func(_ kafka.TopicID, link *meta.Link) bool { return SideOf(link) != plan.SideSource })
+		maps.DeleteFunc(img.Links, func(_ kafka.TopicID, link *meta.Link) bool { return SideOf(link) != apps.SideSource })
 		links.image.Store(img)
 		for id := range img.Links {
 			if wakes[id] == nil {

@@ -3,8 +3,8 @@ package clients
 import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/state/apps"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -24,7 +24,7 @@ func EpochsHiddenSince(img *meta.Image, id kafka.TopicID) int64 {
 	for _, o := range img.Outages {
 		link, topic := img.Links[o.Link], img.Topics[id]
 		createdMeanwhile := topic != nil && topic.CreatedMs >= o.SinceMs && !kafka.IsInternal(topic.Name)
-		if createdMeanwhile && takesClientsBack(link) && plan.Side(link.Clients) == plan.SideHere {
+		if createdMeanwhile && takesClientsBack(link) && apps.Side(link.Clients) == apps.SideHere {
 			return topic.CreatedMs
 		}
 	}

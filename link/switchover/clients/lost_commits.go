@@ -8,8 +8,9 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -59,10 +60,10 @@ func endsAtStops(ctx context.Context, img *meta.Image, src source.Client, topics
 func stoppedBehindFence(img *meta.Image, m stored.Mirror) bool {
 	s := img.Switchovers[m.Rec.Link]
 	fence := img.Fences[meta.FenceID(m.Rec.Link, m.Rec.SourceTopic)]
-	if s == nil || !s.Planned || !plan.Step(s.Step).Open() || s.Terms == nil || len(s.Missing) > 0 {
+	if s == nil || !s.Planned || !pushplan.Step(s.Step).Open() || s.Terms == nil || len(s.Missing) > 0 {
 		return false
 	}
-	fenced := fence != nil && plan.FenceState(fence.State) == plan.Fenced && s.Unfenced == "" && !s.Terms.FenceLater
+	fenced := fence != nil && aclplan.FenceState(fence.State) == aclplan.Fenced && s.Unfenced == "" && !s.Terms.FenceLater
 	inDrain := s.Terms.DrainMs != 0 && m.Rec.StateMs >= s.Terms.DrainMs
 	return fenced && inDrain && m.Rec.Gap == 0 && !s.Terms.MayLoseAny(m.Topic.Name)
 }

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/hawserio/hawser/internal/descriptors"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/apps"
 )
 
 // Port accepts the connections of a bootstrap address, on a broker or in an agent.
@@ -21,14 +21,14 @@ type Port struct {
 	address  string
 	listener net.Listener // nil if the address is not bound
 	problem  string       // why it is not
-	side     plan.Side
+	side     apps.Side
 	period   context.Context // ends when the side changes
 	end      context.CancelFunc
 	open     int
 }
 
 // Set binds an address, or none for "". Each connection is closed when serve returns.
-func (p *Port) Set(ctx context.Context, address string, side plan.Side, serve func(context.Context, net.Conn)) error {
+func (p *Port) Set(ctx context.Context, address string, side apps.Side, serve func(context.Context, net.Conn)) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if side != p.side || address != p.address || p.period == nil {
@@ -57,7 +57,7 @@ func (p *Port) Set(ctx context.Context, address string, side plan.Side, serve fu
 }
 
 // Side returns where the port leads, and a context that ends when that changes.
-func (p *Port) Side() (plan.Side, context.Context) {
+func (p *Port) Side() (apps.Side, context.Context) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.side, p.period

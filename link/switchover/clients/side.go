@@ -13,7 +13,7 @@ import (
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/remote/protocol"
 	"github.com/hawserio/hawser/link/remote/settings"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/apps"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -27,22 +27,22 @@ const (
 )
 
 // SideOf returns the cluster that a link sends clients to. It is NoSide if the link moves no clients, or has not decided yet.
-func SideOf(link *meta.Link) plan.Side {
+func SideOf(link *meta.Link) apps.Side {
 	if link == nil {
-		return plan.NoSide
+		return apps.NoSide
 	}
 	if set := settings.ClientsOf(link.Configs); set.Moves() {
-		return sideFor(set, plan.Side(link.Clients))
+		return sideFor(set, apps.Side(link.Clients))
 	}
-	return plan.NoSide
+	return apps.NoSide
 }
 
-func sideFor(set settings.Clients, auto plan.Side) plan.Side {
+func sideFor(set settings.Clients, auto apps.Side) apps.Side {
 	switch set.Target() {
 	case config.TargetHere:
-		return plan.SideHere
+		return apps.SideHere
 	case config.TargetSource:
-		return plan.SideSource
+		return apps.SideSource
 	}
 	return auto
 }
@@ -108,7 +108,7 @@ func (d *Decider) decide(ctx context.Context) (pause time.Duration, _ error) {
 		}
 	}
 	side := sideFor(set, facts.Side(mirrored))
-	if facts.Before == plan.SideHere && side == plan.SideSource && set.Target() == config.TargetAuto && !d.mayDepart(ctx, img, link) {
+	if facts.Before == apps.SideHere && side == apps.SideSource && set.Target() == config.TargetAuto && !d.mayDepart(ctx, img, link) {
 		return dismissEvery, nil
 	}
 	d.departing = time.Time{}
@@ -118,24 +118,24 @@ func (d *Decider) decide(ctx context.Context) (pause time.Duration, _ error) {
 	return pause, d.store(ctx, link, facts, side)
 }
 
-func factsOf(img *meta.Image, link *meta.Link) (facts plan.ClientFacts, failingBack bool) {
-	facts = plan.ClientFacts{Before: plan.Side(link.Clients), TwoWay: settings.Bidirectional(link)}
+func factsOf(img *meta.Image, link *meta.Link) (facts apps.ClientFacts, failingBack bool) {
+	facts = apps.ClientFacts{Before: apps.Side(link.Clients), TwoWay: settings.Bidirectional(link)}
 	for id, rec := range img.Mirrors {
 		if topic := img.Topics[id]; rec.Link != link.ID || topic == nil || kafka.IsInternal(topic.Name) || stored.LeftOut(img, rec) {
 			continue
 		}
 		failingBack = failingBack || stored.FailingBack(img, id)
 		switch stored.SideOf(img, rec) {
-		case plan.SideHere:
+		case apps.SideHere:
 			facts.Here++
-		case plan.SideSource:
+		case apps.SideSource:
 			facts.Source++
 		default:
 			facts.Moving++
 		}
 	}
 	if stored.Released(img, link.ID) {
-		facts = plan.ClientFacts{Before: facts.Before, Source: facts.Here + facts.Source + facts.Moving}
+		facts = apps.ClientFacts{Before: facts.Before, Source: facts.Here + facts.Source + facts.Moving}
 	}
 	return facts, failingBack
 }
@@ -154,7 +154,7 @@ func (d *Decider) isMirrored(ctx context.Context) (bool, error) {
 }
 
 // store stores a side, unless what it follows from has changed meanwhile.
-func (d *Decider) store(ctx context.Context, read *meta.Link, facts plan.ClientFacts, side plan.Side) error {
+func (d *Decider) store(ctx context.Context, read *meta.Link, facts apps.ClientFacts, side apps.Side) error {
 	if read.Clients == "" {
 		if err := d.Require(ctx); err != nil {
 			return err

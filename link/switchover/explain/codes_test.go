@@ -11,7 +11,7 @@ import (
 
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/obstacle"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	sw "github.com/hawserio/hawser/link/state/switching"
 )
 
@@ -85,17 +85,17 @@ func stepRows() (rows []string) {
 }
 
 func stageRows() (rows []string) {
-	for _, row := range plan.StageTable() {
-		events := map[plan.Stage][]string{}
+	for _, row := range pushplan.StageTable() {
+		events := map[pushplan.Stage][]string{}
 		for _, e := range slices.Sorted(maps.Keys(row.Next)) {
 			text := string(e)
-			if e == plan.OnCanceled && row.Deleted {
+			if e == pushplan.OnCanceled && row.Deleted {
 				text += " (after `--recreate`, only of the whole link)"
 			}
 			events[row.Next[e]] = append(events[row.Next[e]], text)
 		}
 		var next []string
-		for _, to := range plan.StageTable() {
+		for _, to := range pushplan.StageTable() {
 			if to.Stage != row.Stage && events[to.Stage] != nil {
 				next = append(next, fmt.Sprintf("`%s`: %s", to.Stage, strings.Join(events[to.Stage], ", ")))
 			}

@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/loss"
 	"github.com/hawserio/hawser/link/state/obstacle"
-	"github.com/hawserio/hawser/link/state/plan"
 	sw "github.com/hawserio/hawser/link/state/switching"
 	"github.com/hawserio/hawser/rest/api"
 )
@@ -22,7 +22,7 @@ var rewrite = flag.Bool("rewrite", false, "write docs/codes.md and docs/status.m
 func example(k sw.Kind) sw.Note {
 	return sw.Note{Kind: k, Names: []string{"NAME"}, N: 5000, Text: "REASON", Span: new(time.Minute), Time: time.Date(2026, 12, 26, 14, 5, 0, 0, time.UTC),
 		Cause: &sw.Note{Kind: sw.Quoted, Text: "REASON"},
-		Damage: loss.Total{Count: 1, Finding: loss.Finding{Records: 5000, Partitions: 2, ACLs: make([]plan.ACL, 2)},
+		Damage: loss.Total{Count: 1, Finding: loss.Finding{Records: 5000, Partitions: 2, ACLs: make([]aclplan.ACL, 2)},
 			Quarantines: []string{"QUARANTINE"}, Principals: []string{"User:NAME"}}}
 }
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	sw "github.com/hawserio/hawser/link/state/switching"
 	"github.com/hawserio/hawser/meta"
@@ -97,7 +97,7 @@ func Record(s sw.State, c sw.Change, p sw.Plan, principal string) meta.Switchove
 	case c.Event == sw.Finished:
 		r.Ended = now
 		AddRepairs(&r.OutageReport, s.Image, s.Link) // the records of repairs end with their quarantine topics
-		if r.Failback != nil && (s.Step == plan.StepOpening || s.Step == plan.StepReversing) {
+		if r.Failback != nil && (s.Step == pushplan.StepOpening || s.Step == pushplan.StepReversing) {
 			r.returned(c.Warnings)
 		}
 	case len(c.Warnings) > 0 && r.Failover != nil:

@@ -3,7 +3,7 @@ package explain
 import (
 	"fmt"
 
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/roleplan"
 	"github.com/hawserio/hawser/rest/api"
 )
 
@@ -12,7 +12,7 @@ import (
 type Restore struct {
 	Topic, Link        string
 	Clusters           api.LinkClusters
-	Last               plan.Takeover
+	Last               roleplan.Takeover
 	Here, There, Total int64
 }
 
@@ -20,9 +20,9 @@ func (r Restore) String() string {
 	here, there := apposed(r.Clusters.Here), apposed(r.Clusters.Source)
 	text := fmt.Sprintf("Hawser cannot tell which cluster took over topic '%s' last.", r.Topic)
 	switch r.Last {
-	case plan.TakenHere:
+	case roleplan.TakenHere:
 		text = fmt.Sprintf("This cluster is the live one for topic '%s': it took the topic over last. A restore belongs on the other cluster.", r.Topic)
-	case plan.TakenByBoth:
+	case roleplan.TakenByBoth:
 		text = fmt.Sprintf("Both clusters were forced open for topic '%s'.", r.Topic)
 	}
 	return text + fmt.Sprintf(" Here%s, a restore removes %s, and makes the topic read-only. The other cluster%s has up to %s that this one lacks. "+

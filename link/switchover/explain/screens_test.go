@@ -6,9 +6,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hawserio/hawser/link/state/apps"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/obstacle"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	sw "github.com/hawserio/hawser/link/state/switching"
 	"github.com/hawserio/hawser/meta"
@@ -20,14 +21,14 @@ func TestScreensThatNoScenarioHas(t *testing.T) {
 	f := sw.NewFacts()
 	f.Observed = sw.Observed{Health: mirror.LinkActive, CheckedMs: 1, Seen: map[string]sw.Seen{"a": {RPO: new(time.Second)}, "b": {RPO: new(time.Second)}}}
 	f.Registry = sw.Registry{Unfinished: "The registry does not follow the source yet.", Problem: "no answer"}
-	f.Results[sw.PlanSchemas] = sw.Result{Problem: plan.Problem{Code: "TIMEOUT", Text: "the registry does not answer"}}
-	f.Assessed = []sw.Assessment{{Topic: "a", Method: plan.SameOffsets, Found: plan.Found{Assessed: true}, Shown: api.PushOutcome{ErrorCode: 400},
+	f.Results[sw.PlanSchemas] = sw.Result{Problem: mirror.Problem{Code: "TIMEOUT", Text: "the registry does not answer"}}
+	f.Assessed = []sw.Assessment{{Topic: "a", Method: pushplan.SameOffsets, Found: pushplan.Found{Assessed: true}, Shown: api.PushOutcome{ErrorCode: 400},
 		Obstacle: obstacle.New(obstacle.CannotLock, "Topic 'a' cannot be locked.").With(obstacle.NamePrincipal, obstacle.NoLock)}}
 	in := func(state mirror.State) sw.State {
 		s := sw.Read(sw.Records{Image: &meta.Image{}, Link: &meta.Link{Name: "prod"}, Settings: sw.Settings{HasAddress: true}}, time.Unix(1000, 0))
 		s.Began = func(ms int64) int64 { return ms }
 		for _, name := range []string{"a", "b"} {
-			s.Topics = append(s.Topics, sw.Topic{Name: name, Side: plan.SideOfTopic(state, ""),
+			s.Topics = append(s.Topics, sw.Topic{Name: name, Side: apps.SideOfTopic(state, ""),
 				Mirror: stored.Mirror{Rec: &meta.Mirror{}, Topic: &meta.Topic{Name: name}, State: state}})
 		}
 		return s

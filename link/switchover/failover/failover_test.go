@@ -10,7 +10,6 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
@@ -67,10 +66,10 @@ func (f *fake) Update(_ context.Context, decide func(*meta.Image) ([]meta.Change
 
 func (*fake) Mirror(kafka.PartitionID) local.MirrorPartition             { return openPart{} }
 func (*fake) StopMirrors(context.Context, []kafka.TopicID, string) error { return nil }
-func (*fake) Note(kafka.TopicID, []plan.Problem)                         {}
+func (*fake) Note(kafka.TopicID, []mirror.Problem)                       {}
 func (*fake) WarnOfDeletions(context.Context, []stored.Mirror) error     { return nil }
 func (*fake) Report([]stored.Mirror, map[kafka.TopicID]*meta.LastStop)   {}
-func (*fake) Blocked() (plan.Problem, bool)                              { return plan.Problem{}, false }
+func (*fake) Blocked() (mirror.Problem, bool)                            { return mirror.Problem{}, false }
 func (*fake) CheckConfigs(context.Context, []*Promotion)                 {}
 func (*fake) CheckOffsets(context.Context, []*Promotion)                 {}
 func (*fake) Storing() func()                                            { return func() {} }

@@ -10,7 +10,7 @@ import (
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/promoteplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -22,8 +22,8 @@ const promoteMax = 10 * time.Minute
 // Promotion is one topic that is being promoted, and what was found out about it.
 type Promotion struct {
 	Mirror stored.Mirror
-	Facts  plan.PromoteFacts
-	// Inherited has the configs that the topic of a migration has not set on the source, as in plan.Inherited.
+	Facts  promoteplan.PromoteFacts
+	// Inherited has the configs that the topic of a migration has not set on the source, as in promoteplan.Inherited.
 	Inherited map[string]string
 }
 
@@ -39,9 +39,9 @@ func Mirrors(list []*Promotion) []stored.Mirror {
 // PromoteLink is what promotions need of the link that they belong to.
 type PromoteLink interface {
 	// Blocked says why nothing can be asked of the source now, if that is so.
-	Blocked() (problem plan.Problem, is bool)
+	Blocked() (problem mirror.Problem, is bool)
 	// Note shows what a topic waits for, instead of what was noted before.
-	Note(topic kafka.TopicID, problems []plan.Problem)
+	Note(topic kafka.TopicID, problems []mirror.Problem)
 	// CheckRecords compares the records of topics with the source's.
 	CheckRecords(ctx context.Context, list []*Promotion)
 	// CheckConfigs and CheckOffsets sync configs and group offsets once more, and add any problems to the promotions.
@@ -63,7 +63,7 @@ func (c *Promotions) Confirmed(link kafka.TopicID) (list []stored.Mirror) {
 	img := c.Broker.Metadata.Image()
 	for _, m := range stored.Mirrors(img, link) {
 		if stored.RestoredPromotion(img, m) {
-			c.Link.Note(m.Topic.ID, []plan.Problem{{Code: string(mirror.InvalidRequest), Text: meta.RestoreWaits}})
+			c.Link.Note(m.Topic.ID, []mirror.Problem{{Code: string(mirror.InvalidRequest), Text: meta.RestoreWaits}})
 		} else {
 			list = append(list, m)
 		}
@@ -72,7 +72,7 @@ func (c *Promotions) Confirmed(link kafka.TopicID) (list []stored.Mirror) {
 }
 
 // Obstacles returns what keeps the topic from stopping without loss.
-func (p *Promotion) Obstacles() []plan.Problem { return plan.PromoteObstacles(p.Facts) }
+func (p *Promotion) Obstacles() []mirror.Problem { return promoteplan.PromoteObstacles(p.Facts) }
 
 // Examine checks mirror topics once, all together, and changes no state. The order is that of rule G2: records, then configs and offsets as they
 // are after that, then the records again, because the source may have been written to meanwhile.
@@ -102,7 +102,7 @@ func (c *Promotions) Confirm(ctx context.Context, mirrors []stored.Mirror, check
 func (c *Promotions) begin(mirrors []stored.Mirror) (list []*Promotion, blocked bool) {
 	problem, blocked := c.Link.Blocked()
 	for _, m := range mirrors {
-		p := &Promotion{Mirror: m, Facts: plan.PromoteFacts{Topic: m.Topic.Name, MirrorPartitions: m.Topic.Partitions}}
+		p := &Promotion{Mirror: m, Facts: promoteplan.PromoteFacts{Topic: m.Topic.Name, MirrorPartitions: m.Topic.Partitions}}
 		if blocked {
 			p.Facts.Blocked = &problem
 		}
@@ -146,7 +146,7 @@ func (c *Promotions) Check(ctx context.Context, mirrors []stored.Mirror) {
 	var configs func(*meta.Topic) map[string]string
 	if inherits && stored.TargetOf(c.Broker.Metadata.Image(), pending[0].Rec.Link) == nil { // a target has its own defaults
 		configs = func(t *meta.Topic) map[string]string {
-			return plan.Inherit(t.Configs, read[t.ID].Inherited, c.Broker.TopicConfigs(nil).Text)
+			return promoteplan.Inherit(t.Configs, read[t.ID].Inherited, c.Broker.TopicConfigs(nil).Text)
 		}
 	}
 	if err := stored.UpdateWithConfigs(ctx, c.Broker.Metadata, c.Broker.Events, done, stop, configs); err != nil {

@@ -13,7 +13,6 @@ import (
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -21,7 +20,7 @@ import (
 // StopLink is what stops need of the link that they belong to.
 type StopLink interface {
 	// Note replaces the problems that are shown for a topic.
-	Note(topic kafka.TopicID, problems []plan.Problem)
+	Note(topic kafka.TopicID, problems []mirror.Problem)
 	// WarnOfDeletions stores a warning for topics that may lack deletions. Once they accept writes, nobody can find that out.
 	WarnOfDeletions(ctx context.Context, stopping []stored.Mirror) error
 	// Halt returns when no broker fetches the topics, with what each of them lacks. The error says why topics are missing in the result.
@@ -228,7 +227,7 @@ func (s *Stops) only(mirrors []stored.Mirror, step string, err error, succeeded 
 // failed notes why topics are not stopped yet. The link tries again.
 func (s *Stops) failed(ids []kafka.TopicID, what string, err error) {
 	for _, id := range ids {
-		s.Link.Note(id, []plan.Problem{{Code: string(mirror.InternalError), Text: what + ": " + err.Error()}})
+		s.Link.Note(id, []mirror.Problem{{Code: string(mirror.InternalError), Text: what + ": " + err.Error()}})
 	}
 	level := slog.LevelError
 	if leaders.Moving(err) {

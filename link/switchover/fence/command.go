@@ -14,10 +14,10 @@ import (
 	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/footprint"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/obstacle"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -40,9 +40,9 @@ type Command struct {
 // Info describes a fence, or what a command would make of it.
 type Info struct {
 	Topic, SourceTopic string // Topic is empty if it was deleted
-	State              plan.FenceState
-	ACLs               []plan.ACL
-	Problem            plan.Problem // why it waits
+	State              aclplan.FenceState
+	ACLs               []aclplan.ACL
+	Problem            mirror.Problem // why it waits
 	Warnings           []string
 }
 
@@ -63,11 +63,11 @@ func (k *Keeper) describeFences(img *meta.Image, fences []*meta.Fence) []Info {
 	for i, f := range fences {
 		list[i] = Info{Topic: topicOf(img, f), SourceTopic: f.Name, State: footprint.StateOf(f), ACLs: stored.PlanACLs(f.ACLs), Problem: k.problems[f.Name],
 			Warnings: k.notes[f.Name].warnings()}
-		if k.held[f.Name] && list[i].State == plan.Fenced {
-			list[i].State = plan.FencePending
+		if k.held[f.Name] && list[i].State == aclplan.Fenced {
+			list[i].State = aclplan.FencePending
 		}
 		if k.View(img).Failback(f) != nil {
-			list[i].Problem, list[i].Warnings = plan.Problem{}, []string{"A failback has taken over the fence."}
+			list[i].Problem, list[i].Warnings = mirror.Problem{}, []string{"A failback has taken over the fence."}
 		}
 	}
 	return list
@@ -145,7 +145,7 @@ func (k *Keeper) selectFences(img *meta.Image, cmd Command) ([]*meta.Fence, erro
 		all, what = nil, "has a fence"
 		for _, f := range k.View(img).Fences() {
 			next := *f
-			next.State = string(plan.FenceLifting)
+			next.State = string(aclplan.FenceLifting)
 			all = append(all, &next)
 		}
 	}
@@ -199,7 +199,7 @@ func (k *Keeper) fenceable(img *meta.Image, cmd Command) (list []*meta.Fence) {
 		if old := img.Fences[f.ID()]; old != nil {
 			f = *old
 		}
-		f.Topic, f.State, f.Reader = m.Topic.ID, string(plan.FencePending), cmp.Or(cmd.Principal, f.Reader)
+		f.Topic, f.State, f.Reader = m.Topic.ID, string(aclplan.FencePending), cmp.Or(cmd.Principal, f.Reader)
 		list = append(list, &f)
 	}
 	slices.SortFunc(list, func(a, b *meta.Fence) int { return cmp.Compare(a.Name, b.Name) })
@@ -230,7 +230,7 @@ func (k *Keeper) preview(ctx context.Context, cmd Command, fences []*meta.Fence,
 	case errors.Is(err, context.Canceled):
 		return err
 	}
-	index := plan.IndexACLs(existing)
+	index := aclplan.IndexACLs(existing)
 	var reader string
 	if err == nil {
 		reader = k.readerOf(ctx, fences, index)
@@ -240,7 +240,7 @@ func (k *Keeper) preview(ctx context.Context, cmd Command, fences []*meta.Fence,
 	}
 	for i, f := range fences {
 		info := &list[i]
-		info.Problem = (plan.Problem{})
+		info.Problem = (mirror.Problem{})
 		if err != nil {
 			info.Problem = errcode.Problem(err)
 			info.Warnings = append(info.Warnings, "The source cannot be read now, so it is unknown who may write there. Hawser keeps trying.")
@@ -248,12 +248,12 @@ func (k *Keeper) preview(ctx context.Context, cmd Command, fences []*meta.Fence,
 		}
 		existing := index.Of(f.Name)
 		f.Reader = cmp.Or(f.Reader, reader)
-		more, whyNot := plan.Fence(existing, f.Name, f.Reader)
+		more, whyNot := aclplan.Fence(existing, f.Name, f.Reader)
 		if whyNot != "" {
 			return obstacle.New(obstacle.CannotFence, "Topic '%s' cannot be fenced: %s.", info.Topic, whyNot).With(obstacle.NamePrincipal).Err()
 		}
-		info.ACLs = append(slices.DeleteFunc(info.ACLs, func(a plan.ACL) bool { return slices.Contains(more, a) }), more...)
-		if plan.Unlisted(existing, f.Name) {
+		info.ACLs = append(slices.DeleteFunc(info.ACLs, func(a aclplan.ACL) bool { return slices.Contains(more, a) }), more...)
+		if aclplan.Unlisted(existing, f.Name) {
 			info.Warnings = append(info.Warnings, "The topic has no ACL. If the source has allow.everyone.if.no.acl.found=true, the fence locks out "+
 				"all its writers, and also its readers except "+f.Reader+".")
 		}

@@ -6,17 +6,17 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/footprint"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
 // Copy makes the ACLs of applications that the link owns on its target be the wanted ones. seen has all that the target has listed, and principal
 // is hawser's. It reports whether all brokers show that.
-func (k *Keeper) Copy(ctx context.Context, target source.Target, seen, wanted []plan.ACL, principal string) (done bool, _ error) {
-	before, wants, exists := footprint.Copied(k.Broker.Metadata.Image(), k.Link), plan.ACLSet(wanted, true), plan.ACLSet(seen, true)
-	going := slices.DeleteFunc(slices.Clone(before), func(a plan.ACL) bool { return wants[a] })
+func (k *Keeper) Copy(ctx context.Context, target source.Target, seen, wanted []aclplan.ACL, principal string) (done bool, _ error) {
+	before, wants, exists := footprint.Copied(k.Broker.Metadata.Image(), k.Link), aclplan.ACLSet(wanted, true), aclplan.ACLSet(seen, true)
+	going := slices.DeleteFunc(slices.Clone(before), func(a aclplan.ACL) bool { return wants[a] })
 	if err := k.storeCopies(ctx, slices.Concat(wanted, going)); err != nil {
 		return false, err
 	}
@@ -30,7 +30,7 @@ func (k *Keeper) Copy(ctx context.Context, target source.Target, seen, wanted []
 		}
 		_, err := k.Send(ctx, target, k.loginOf(""), c)
 		if refused := source.RefusedACLs(err); err == nil || len(refused) > 0 {
-			k.Broker.AuditACLs("push-create-acls", k.Name, plan.WithoutACLs(c.Create, slices.Collect(maps.Keys(refused))))
+			k.Broker.AuditACLs("push-create-acls", k.Name, aclplan.WithoutACLs(c.Create, slices.Collect(maps.Keys(refused))))
 			k.Broker.AuditACLs("push-delete-acls", k.Name, c.Delete)
 		}
 		if err != nil {
@@ -47,23 +47,23 @@ func (k *Keeper) Copy(ctx context.Context, target source.Target, seen, wanted []
 }
 
 // overtakes reports whether a request without an answer could leave an ALLOW without its DENY, if it arrived after a change.
-func (k *Keeper) overtakes(c footprint.Change, wanted []plan.ACL) bool {
+func (k *Keeper) overtakes(c footprint.Change, wanted []aclplan.ACL) bool {
 	if len(c.Create) > 0 && !c.Create[0].Denies() {
-		return slices.ContainsFunc(wanted, func(a plan.ACL) bool { return a.Denies() && k.mayVanish(a) })
+		return slices.ContainsFunc(wanted, func(a aclplan.ACL) bool { return a.Denies() && k.mayVanish(a) })
 	}
 	return k.anyRecent(c.Delete)
 }
 
 // Leave gives some copies to the target for good.
-func (k *Keeper) Leave(ctx context.Context, left []plan.ACL) error {
+func (k *Keeper) Leave(ctx context.Context, left []aclplan.ACL) error {
 	k.doubt(func(d *footprint.Doubts) { d.Forget(left) })
 	if err := k.storeDoubts(ctx); err != nil {
 		return err
 	}
-	return k.storeCopies(ctx, plan.WithoutACLs(footprint.Copied(k.Broker.Metadata.Image(), k.Link), left))
+	return k.storeCopies(ctx, aclplan.WithoutACLs(footprint.Copied(k.Broker.Metadata.Image(), k.Link), left))
 }
 
-func (k *Keeper) storeCopies(ctx context.Context, list []plan.ACL) error {
+func (k *Keeper) storeCopies(ctx context.Context, list []aclplan.ACL) error {
 	if slices.Equal(footprint.Copied(k.Broker.Metadata.Image(), k.Link), list) {
 		return nil
 	}

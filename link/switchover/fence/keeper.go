@@ -22,8 +22,10 @@ import (
 	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/footprint"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/undo"
 	"github.com/hawserio/hawser/meta"
@@ -36,7 +38,7 @@ type Pushes interface {
 	// StoreLocks changes the records of pushes, by their run. It ends those that can have no lock.
 	StoreLocks(context.Context, map[kafka.TopicID]footprint.Lock) error
 	// Coming returns the ACLs of applications that the link is about to copy.
-	Coming() plan.ACLIndex
+	Coming() aclplan.ACLIndex
 	// Heed returns an error if the source is being released. gone says that its fences have disappeared while this cluster was away.
 	Heed(ctx context.Context, target source.Target, seen undo.Authority, gone bool) error
 	// Release stores the release of the whole link, or ends the failbacks of some released topics. No undo has served it.
@@ -74,7 +76,7 @@ type Keeper struct {
 	begunAt                               time.Time
 
 	mu       sync.Mutex // guards the fields below
-	problems map[string]plan.Problem
+	problems map[string]mirror.Problem
 	notes    map[string]fenceNotes // both by source topic
 	held     map[string]bool       // see ErrHeld
 	marks    markState
@@ -129,11 +131,11 @@ func (k *Keeper) keepFences(ctx context.Context) time.Duration {
 		k.checkedAt = time.Time{}
 	}
 	l, began := k.view(), k.Broker.Now()
-	p, all := k.newPass(l), began.Sub(k.checkedAt) >= plan.FenceAgain
+	p, all := k.newPass(l), began.Sub(k.checkedAt) >= aclplan.FenceAgain
 	p.keeps = true
 	for _, f := range l.Fences() {
 		role, failback := l.RoleOf(f), l.Failback(f)
-		if role == footprint.Closes && (all || footprint.StateOf(f) != plan.Fenced) || role == footprint.Goes && (failback == nil || !l.Finished(failback)) {
+		if role == footprint.Closes && (all || footprint.StateOf(f) != aclplan.Fenced) || role == footprint.Goes && (failback == nil || !l.Finished(failback)) {
 			p.fences = append(p.fences, f)
 		}
 	}
@@ -257,15 +259,15 @@ func (k *Keeper) Tidy() {
 }
 
 // Await shows a problem for all fences, in the place of a step.
-func (k *Keeper) Await(problem plan.Problem) {
-	problems := map[string]plan.Problem{}
+func (k *Keeper) Await(problem mirror.Problem) {
+	problems := map[string]mirror.Problem{}
 	for _, f := range k.view().Fences() {
 		problems[f.Name] = problem
 	}
 	k.showFences(problems)
 }
 
-func (k *Keeper) showFences(problems map[string]plan.Problem) {
+func (k *Keeper) showFences(problems map[string]mirror.Problem) {
 	k.mu.Lock()
 	before := k.problems
 	k.problems = problems
@@ -279,7 +281,7 @@ func (k *Keeper) showFences(problems map[string]plan.Problem) {
 }
 
 // Show adds what the keeper knows of the source. Any goroutine may call it.
-func (k *Keeper) Show(s *plan.Standby) {
+func (k *Keeper) Show(s *pushplan.Standby) {
 	s.Unfenced = len(k.Held()) > 0
 	k.mu.Lock()
 	defer k.mu.Unlock()

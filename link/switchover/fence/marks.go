@@ -13,8 +13,9 @@ import (
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/footprint"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/undo"
 	"github.com/hawserio/hawser/meta"
@@ -42,7 +43,7 @@ type markState struct {
 // lookState says when Look is due.
 type lookState struct {
 	notBefore time.Time
-	step      plan.Step
+	step      pushplan.Step
 	skipped   *meta.Link // that had no reason to look. A new link becomes a protecting one a moment later
 }
 
@@ -69,7 +70,7 @@ func (k *Keeper) Look(ctx context.Context) {
 	case err != nil && now.Sub(k.begunAt) < lookEvery: // the link is still connecting, and can fail over at any moment
 		k.look.notBefore = k.Broker.Now().Add(errorRest)
 	case err != nil, stored.Released(k.Broker.Metadata.Image(), k.Link): // a failover can follow at once, and must know all marks
-		k.look.notBefore = k.Broker.Now().Add(plan.FenceAgain)
+		k.look.notBefore = k.Broker.Now().Add(aclplan.FenceAgain)
 	}
 }
 
@@ -89,8 +90,8 @@ func (k *Keeper) lookWith(ctx context.Context, c connection, away bool) error {
 }
 
 // unseen returns the new marks for the link and its topics, by ID.
-func (k *Keeper) unseen(marks []plan.Release) map[string][]plan.Release {
-	link, byID := k.Broker.Metadata.Image().Links[k.Link], map[string][]plan.Release{}
+func (k *Keeper) unseen(marks []aclplan.Release) map[string][]aclplan.Release {
+	link, byID := k.Broker.Metadata.Image().Links[k.Link], map[string][]aclplan.Release{}
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for _, r := range marks {
@@ -103,7 +104,7 @@ func (k *Keeper) unseen(marks []plan.Release) map[string][]plan.Release {
 }
 
 // heedMarks stores the releases that the source shows. It returns the source topics whose fences must wait for a command.
-func (k *Keeper) heedMarks(ctx context.Context, seen undo.Authority, marks []plan.Release) (doubted map[string]bool, _ error) {
+func (k *Keeper) heedMarks(ctx context.Context, seen undo.Authority, marks []aclplan.Release) (doubted map[string]bool, _ error) {
 	var unsettled bool
 	defer func() {
 		k.mu.Lock()
@@ -118,7 +119,7 @@ func (k *Keeper) heedMarks(ctx context.Context, seen undo.Authority, marks []pla
 		return nil, nil
 	}
 	doubted = map[string]bool{}
-	exists := plan.ACLSet(seen.ACLs, true)
+	exists := aclplan.ACLSet(seen.ACLs, true)
 	for _, id := range slices.Sorted(maps.Keys(byID)) {
 		k.mu.Lock()
 		recent := len(k.held) > 0 && !k.marks.doubted[id] // the status has asked for it
@@ -168,12 +169,12 @@ func (k *Keeper) noteMark(id string, settled bool) {
 }
 
 // See notes the marks among the ACLs of the source that concern no failover yet. Any goroutine may call it.
-func (k *Keeper) See(ctx context.Context, acls []plan.ACL) error { return k.see(ctx, acls, false) }
+func (k *Keeper) See(ctx context.Context, acls []aclplan.ACL) error { return k.see(ctx, acls, false) }
 
 // see also gives up the doubted marks if a command overrules them.
-func (k *Keeper) see(ctx context.Context, acls []plan.ACL, overrules bool) error {
+func (k *Keeper) see(ctx context.Context, acls []aclplan.ACL, overrules bool) error {
 	for id, marks := range k.unseen(undo.Authority{ACLs: acls}.Marks()) {
-		e := k.view().EffectOf(marks, plan.ACLSet(acls, true), false)
+		e := k.view().EffectOf(marks, aclplan.ACLSet(acls, true), false)
 		releases := e.Whole || len(e.Topics) > 0
 		if !releases && (overrules || len(e.Doubted) == 0) {
 			k.noteMark(id, true)
@@ -214,9 +215,9 @@ func (k *Keeper) storeSeen(ctx context.Context) error {
 // has gone together with its undo while this cluster was away. A copy of the disk from a finished drill finds just that.
 func (p *pass) hold(ctx context.Context, doubted map[string]bool, away bool) (held map[string]bool, _ error) {
 	l := p.view()
-	lacking := l.Lacking(plan.ACLSet(p.seen.ACLs, true))
+	lacking := l.Lacking(aclplan.ACLSet(p.seen.ACLs, true))
 	gone := func(f *meta.Fence) bool {
-		return away && footprint.StateOf(f) == plan.Fenced && !plant.On("gone-fence-set-again")
+		return away && footprint.StateOf(f) == aclplan.Fenced && !plant.On("gone-fence-set-again")
 	}
 	var standing undo.Undo
 	if name := l.UndoName(); name != "" && slices.ContainsFunc(lacking, gone) {

@@ -10,9 +10,10 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/errcode"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/footprint"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/undo"
 	"github.com/hawserio/hawser/meta"
@@ -49,7 +50,7 @@ type pass struct {
 	asked   []*meta.Push
 
 	method, plainer method // the present one, and that which the source has asked for
-	problems        map[string]plan.Problem
+	problems        map[string]mirror.Problem
 	unfinished      bool // a fence could not be set, although no request has failed
 	stays           bool // a fence that was to go has got a command meanwhile
 	attempt
@@ -62,8 +63,8 @@ type method struct{ plain, bare bool }
 type attempt struct {
 	connection
 	seen     undo.Authority
-	foreign  []plan.ACL // those that were seen, without late ones
-	patterns []plan.ACL // that the link should have
+	foreign  []aclplan.ACL // those that were seen, without late ones
+	patterns []aclplan.ACL // that the link should have
 	pushes   []*meta.Push
 	// closed has the fences that keep all writers out, and going those whose ACLs and records go.
 	closed, going []*meta.Fence
@@ -71,14 +72,14 @@ type attempt struct {
 	waiting       map[string]bool // the source topics whose fences wait for a command
 	listed        map[string]bool // as in footprint.Link
 	wish          []footprint.Entry
-	grown         bool              // a lock has got new entries
-	shown         map[plan.ACL]bool // whether all brokers have an ACL, or none
-	shared        map[plan.ACL]bool // those that an owner wants to keep
-	set           bool              // all additions are shown
+	grown         bool                 // a lock has got new entries
+	shown         map[aclplan.ACL]bool // whether all brokers have an ACL, or none
+	shared        map[aclplan.ACL]bool // those that an owner wants to keep
+	set           bool                 // all additions are shown
 }
 
 func (k *Keeper) newPass(l footprint.Link) *pass {
-	return &pass{Keeper: k, closing: l.Closing(), problems: map[string]plan.Problem{}, method: method{plain: k.isPlain()}}
+	return &pass{Keeper: k, closing: l.Closing(), problems: map[string]mirror.Problem{}, method: method{plain: k.isPlain()}}
 }
 
 // run returns nil if all brokers show the wish. If the source refuses a part that has a plainer method, it uses that.
@@ -166,7 +167,7 @@ func (p *pass) read(ctx context.Context) (err error) {
 		return p.seen.Refusal
 	}
 	late := p.Doubted()
-	p.foreign = slices.DeleteFunc(slices.Clone(p.seen.ACLs), func(a plan.ACL) bool { return late[a] })
+	p.foreign = slices.DeleteFunc(slices.Clone(p.seen.ACLs), func(a aclplan.ACL) bool { return late[a] })
 	return p.heed(ctx)
 }
 
@@ -189,7 +190,7 @@ func (p *pass) heed(ctx context.Context) error {
 	now := p.Broker.Now()
 	away := now.Sub(p.seenAt) >= AwayAfter && p.seen.Refusal == nil
 	held := map[string]bool{}
-	err = p.Pushes.Heed(ctx, p.Target, p.seen, away && before.Unfenced(plan.ACLSet(p.seen.ACLs, true)))
+	err = p.Pushes.Heed(ctx, p.Target, p.seen, away && before.Unfenced(aclplan.ACLSet(p.seen.ACLs, true)))
 	if errors.Is(err, ErrHeld) {
 		for _, f := range before.Fences() {
 			held[f.Name] = true
@@ -213,8 +214,8 @@ func locks(l footprint.Link, rec *meta.Push) bool {
 }
 
 func (p *pass) storeLocks(ctx context.Context) error {
-	l, index, plans := p.view(), plan.IndexACLs(p.foreign), map[kafka.TopicID]footprint.Lock{}
-	coming, copied := p.Pushes.Coming(), plan.IndexACLs(footprint.Copied(l.Image, p.Link))
+	l, index, plans := p.view(), aclplan.IndexACLs(p.foreign), map[kafka.TopicID]footprint.Lock{}
+	coming, copied := p.Pushes.Coming(), aclplan.IndexACLs(footprint.Copied(l.Image, p.Link))
 	p.listed = map[string]bool{}
 	for _, rec := range p.pushes {
 		if !locks(l, rec) {
@@ -247,13 +248,13 @@ func (p *pass) apply(ctx context.Context) error {
 	l := p.view()
 	l.Listed = p.listed
 	wish := l.Want(p.patterns)
-	free, add, replaced := footprint.Next(wish, func(o footprint.Owner) bool { return p.turn[o] }, plan.ACLSet(p.seen.ACLs, true), p.method.bare)
-	p.wish, p.shown, p.shared = wish, map[plan.ACL]bool{}, footprint.Shared(wish)
+	free, add, replaced := footprint.Next(wish, func(o footprint.Owner) bool { return p.turn[o] }, aclplan.ACLSet(p.seen.ACLs, true), p.method.bare)
+	p.wish, p.shown, p.shared = wish, map[aclplan.ACL]bool{}, footprint.Shared(wish)
 	freed := p.confirm(ctx, free)
 	if unlessMoment(freed) != nil {
 		return freed
 	}
-	newPatterns := slices.ContainsFunc(add.Create, plan.ACL.IsPattern)
+	newPatterns := slices.ContainsFunc(add.Create, aclplan.ACL.IsPattern)
 	if p.needsUndo(len(add.Create) > 0) && !p.StoreUndo(ctx) {
 		return errUndoWaits
 	}
@@ -275,7 +276,7 @@ func (p *pass) apply(ctx context.Context) error {
 		return err
 	}
 	p.plainer = p.method
-	p.set = !slices.ContainsFunc(slices.Collect(maps.Keys(add.Confirm)), func(a plan.ACL) bool { return add.Confirm[a] && p.mayVanish(a) })
+	p.set = !slices.ContainsFunc(slices.Collect(maps.Keys(add.Confirm)), func(a aclplan.ACL) bool { return add.Confirm[a] && p.mayVanish(a) })
 	if !p.set {
 		return errUnsettled
 	}
@@ -288,7 +289,7 @@ func (p *pass) needsUndo(adds bool) bool {
 		return true
 	}
 	return slices.ContainsFunc(p.pushes, func(rec *meta.Push) bool {
-		return stored.StageOf(rec) == plan.Locking || stored.Running(rec) && (adds || p.grown)
+		return stored.StageOf(rec) == pushplan.Locking || stored.Running(rec) && (adds || p.grown)
 	})
 }
 
@@ -302,7 +303,7 @@ func (p *pass) confirm(ctx context.Context, c footprint.Change) error {
 
 // forgetLifted takes the entries out of running locks that no broker has any more, or that stay as copies.
 func (p *pass) forgetLifted(ctx context.Context) error {
-	gone, plans := map[string][]plan.ACL{}, map[kafka.TopicID]footprint.Lock{}
+	gone, plans := map[string][]aclplan.ACL{}, map[kafka.TopicID]footprint.Lock{}
 	for _, e := range p.wish {
 		exists, isShown := p.shown[e.ACL]
 		isOver := isShown && !exists && !p.Awaits(e.Resource) || p.shared[e.ACL]

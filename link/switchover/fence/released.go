@@ -9,9 +9,9 @@ import (
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/errcode"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/footprint"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -20,17 +20,17 @@ import (
 
 // withoutReleased stores the releases that the ACLs of the source show, and returns the other fences.
 func (p *pass) withoutReleased(ctx context.Context, list []*meta.Fence) (rest []*meta.Fence, _ error) {
-	img, has := p.Broker.Metadata.Image(), plan.ACLSet(p.seen.ACLs, true)
-	var stale []plan.ACL
+	img, has := p.Broker.Metadata.Image(), aclplan.ACLSet(p.seen.ACLs, true)
+	var stale []aclplan.ACL
 	var stopped []*meta.Fence
 	for _, f := range list {
-		marks := slices.DeleteFunc(plan.ReleaseMarks(f.Name), func(a plan.ACL) bool { return !has[a] })
+		marks := slices.DeleteFunc(aclplan.ReleaseMarks(f.Name), func(a aclplan.ACL) bool { return !has[a] })
 		// An earlier version removes only the first mark, so the second one alone counts only if the fence is gone.
-		outdated := len(marks) == 1 && marks[0] != plan.ReleaseMarks(f.Name)[0] && has[plan.DenyAll(f.Name)]
+		outdated := len(marks) == 1 && marks[0] != aclplan.ReleaseMarks(f.Name)[0] && has[aclplan.DenyAll(f.Name)]
 		switch rec := img.Mirrors[footprint.TopicOf(img, f)]; {
 		case len(marks) == 0:
 			rest = append(rest, f)
-		case len(f.ACLs) == 0 && footprint.StateOf(f) == plan.FencePending: // the marks are about an earlier fence
+		case len(f.ACLs) == 0 && footprint.StateOf(f) == aclplan.FencePending: // the marks are about an earlier fence
 			stale = append(stale, marks...)
 		case outdated:
 			rest = append(rest, f)
@@ -52,7 +52,7 @@ func (p *pass) withoutReleased(ctx context.Context, list []*meta.Fence) (rest []
 // showLifted is for a release that cannot be stored, as beside an old broker. The status must not call that source fenced.
 func (k *Keeper) showLifted(ctx context.Context, list []*meta.Fence, why error) error {
 	_, err := k.changeFences(ctx, list, func(_ *meta.Image, f *meta.Fence) bool {
-		f.State = string(plan.FencePending)
+		f.State = string(aclplan.FencePending)
 		return true
 	})
 	return cmp.Or(err, errcode.Local(fmt.Errorf("the source was released, but this cluster accepts writes too: %w", why)))

@@ -16,8 +16,8 @@ import (
 	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/footprint"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/switchover/undo"
 	"github.com/hawserio/hawser/meta"
 )
@@ -253,17 +253,17 @@ func (k *Keeper) Awaits(topic string) (is bool) {
 	return is
 }
 
-func (k *Keeper) anyRecent(list []plan.ACL) bool {
-	return slices.ContainsFunc(list, func(a plan.ACL) bool { return k.Awaits(a.Resource) })
+func (k *Keeper) anyRecent(list []aclplan.ACL) bool {
+	return slices.ContainsFunc(list, func(a aclplan.ACL) bool { return k.Awaits(a.Resource) })
 }
 
-func (k *Keeper) mayVanish(a plan.ACL) (is bool) {
+func (k *Keeper) mayVanish(a aclplan.ACL) (is bool) {
 	k.doubt(func(d *footprint.Doubts) { is = d.MayVanish(a) })
 	return is
 }
 
 // Doubted returns the ACLs that can still appear on the source, although no record has them. Any goroutine may call it.
-func (k *Keeper) Doubted() (late map[plan.ACL]bool) {
+func (k *Keeper) Doubted() (late map[aclplan.ACL]bool) {
 	l := k.view()
 	k.doubt(func(d *footprint.Doubts) { late = d.ACLs(l) })
 	return late
@@ -275,7 +275,7 @@ func (k *Keeper) sweep(ctx context.Context) {
 		return
 	}
 	l := k.view()
-	var acls map[plan.ACL]bool
+	var acls map[aclplan.ACL]bool
 	var topics, undos []string
 	var doubters []logins.Login
 	k.doubt(func(d *footprint.Doubts) {
@@ -299,7 +299,7 @@ func (k *Keeper) sweep(ctx context.Context) {
 	k.sweptAt = k.Broker.Now()
 }
 
-func (k *Keeper) sweepACLs(ctx context.Context, c connection, late map[plan.ACL]bool, undos []string) error {
+func (k *Keeper) sweepACLs(ctx context.Context, c connection, late map[aclplan.ACL]bool, undos []string) error {
 	if len(late)+len(undos) == 0 {
 		return nil
 	}
@@ -307,9 +307,9 @@ func (k *Keeper) sweepACLs(ctx context.Context, c connection, late map[plan.ACL]
 	if err != nil {
 		return err
 	}
-	if found := slices.DeleteFunc(slices.Clone(seen.ACLs), func(a plan.ACL) bool { return !late[a] }); len(found) > 0 {
+	if found := slices.DeleteFunc(slices.Clone(seen.ACLs), func(a aclplan.ACL) bool { return !late[a] }); len(found) > 0 {
 		k.Broker.Logger.Warn("removing ACLs that have reached the other cluster late", "link", k.Name, "count", len(found), "first", found[0].String())
-		if gone, err := k.Send(ctx, c.Target, c.login, footprint.Change{Delete: found, Confirm: plan.ACLSet(found, false)}); !gone {
+		if gone, err := k.Send(ctx, c.Target, c.login, footprint.Change{Delete: found, Confirm: aclplan.ACLSet(found, false)}); !gone {
 			return err
 		}
 		k.doubt(func(d *footprint.Doubts) { d.Removed(found) })

@@ -11,9 +11,9 @@ import (
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/footprint"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -26,14 +26,14 @@ func (p *pass) beginLifting(ctx context.Context) ([]*meta.Fence, error) {
 	due := slices.DeleteFunc(slices.Clone(p.fences), func(f *meta.Fence) bool { return l.RoleOf(f) != footprint.Goes })
 	going, err := p.changeFences(ctx, due, func(img *meta.Image, f *meta.Fence) bool {
 		if p.View(img).Lifts(f) {
-			f.State = string(plan.FenceLifting)
+			f.State = string(aclplan.FenceLifting)
 		}
 		return true
 	})
 	if err != nil {
 		return nil, err
 	}
-	going = slices.DeleteFunc(going, func(f *meta.Fence) bool { return footprint.StateOf(f) != plan.FenceLifting })
+	going = slices.DeleteFunc(going, func(f *meta.Fence) bool { return footprint.StateOf(f) != aclplan.FenceLifting })
 	p.stays = len(going) < len(due)
 	empty := func(f *meta.Fence) bool { return len(l.Entries(f)) == 0 }
 	err = p.forget(ctx, slices.DeleteFunc(slices.Clone(going), func(f *meta.Fence) bool { return !empty(f) }))
@@ -49,16 +49,16 @@ func (p *pass) storeFences(ctx context.Context) error {
 		return err
 	}
 	list = slices.DeleteFunc(list, func(f *meta.Fence) bool { return p.waiting[f.Name] })
-	index, has := plan.IndexACLs(p.foreign), plan.ACLSet(p.seen.ACLs, true)
+	index, has := aclplan.IndexACLs(p.foreign), aclplan.ACLSet(p.seen.ACLs, true)
 	reader, removed := p.readerOf(ctx, list, index), map[string]bool{}
 	p.closed, err = p.changeFences(ctx, list, func(_ *meta.Image, f *meta.Fence) bool {
 		f.Reader = cmp.Or(f.Reader, reader)
 		more, whyNot := l.GrowFence(f, index.Of(f.Name))
 		if whyNot != "" {
-			p.problems[f.Name] = plan.Problem{Code: string(mirror.InvalidRequest), Text: whyNot}
+			p.problems[f.Name] = mirror.Problem{Code: string(mirror.InvalidRequest), Text: whyNot}
 		}
-		if footprint.StateOf(f) == plan.Fenced && slices.ContainsFunc(stored.PlanACLs(f.ACLs), func(a plan.ACL) bool { return !has[a] }) {
-			f.State, removed[f.Name] = string(plan.FencePending), true
+		if footprint.StateOf(f) == aclplan.Fenced && slices.ContainsFunc(stored.PlanACLs(f.ACLs), func(a aclplan.ACL) bool { return !has[a] }) {
+			f.State, removed[f.Name] = string(aclplan.FencePending), true
 		}
 		f.ACLs = footprint.With(f.ACLs, more...)
 		return true
@@ -74,7 +74,7 @@ func (p *pass) storeFences(ctx context.Context) error {
 
 // storePasses prepares the fences of failbacks. They are PENDING from then on, so they close again if their failback is canceled.
 func (p *pass) storePasses(ctx context.Context) error {
-	l, index, byName := p.view(), plan.IndexACLs(p.foreign), map[string]*meta.Push{}
+	l, index, byName := p.view(), aclplan.IndexACLs(p.foreign), map[string]*meta.Push{}
 	var list []*meta.Fence
 	for _, rec := range p.pushes {
 		f := footprint.FenceOf(l.Image, rec)
@@ -82,15 +82,15 @@ func (p *pass) storePasses(ctx context.Context) error {
 			continue
 		}
 		switch role := l.RoleOf(f); {
-		case role == footprint.Closes && len(plan.WithoutACLs(stored.PlanACLs(rec.Target.Lock), stored.PlanACLs(f.ACLs))) > 0:
+		case role == footprint.Closes && len(aclplan.WithoutACLs(stored.PlanACLs(rec.Target.Lock), stored.PlanACLs(f.ACLs))) > 0:
 			p.giveTurn([]*meta.Fence{f}) // no writer may get in between a canceled lock and its fence
 		case role == footprint.Passes && stored.Running(rec), role == footprint.Goes && stored.Running(rec) && l.Finished(rec):
 			list, byName[f.Name] = append(list, f), rec
 		}
 	}
 	list, err := p.changeFences(ctx, list, func(_ *meta.Image, f *meta.Fence) bool {
-		if footprint.StateOf(f) == plan.Fenced {
-			f.State = string(plan.FencePending)
+		if footprint.StateOf(f) == aclplan.Fenced {
+			f.State = string(aclplan.FencePending)
 		}
 		if rec := byName[f.Name]; !l.Finished(rec) {
 			f.ACLs = footprint.With(f.ACLs, footprint.GrowPass(f, rec, index.Of(f.Name), p.patterns)...)
@@ -117,11 +117,11 @@ func (p *pass) concludeFences(ctx context.Context) error {
 		return nil
 	}
 	p.testFences(ctx, slices.DeleteFunc(slices.Clone(p.closed), func(f *meta.Fence) bool {
-		return footprint.StateOf(f) == plan.Fenced && p.notesOn(f).tested
+		return footprint.StateOf(f) == aclplan.Fenced && p.notesOn(f).tested
 	}))
 	_, err := p.changeFences(ctx, p.closed, func(_ *meta.Image, f *meta.Fence) bool {
 		if p.problems[f.Name].Code == "" && p.shows(stored.PlanACLs(f.ACLs), true) {
-			f.State = string(plan.Fenced)
+			f.State = string(aclplan.Fenced)
 		}
 		return true
 	})
@@ -147,8 +147,8 @@ func (p *pass) forgetFences(ctx context.Context) error {
 }
 
 // shows reports whether all brokers have shown that some ACLs exist, or that they do not. One that another owner keeps need not go.
-func (p *pass) shows(list []plan.ACL, exist bool) bool {
-	return !slices.ContainsFunc(list, func(a plan.ACL) bool {
+func (p *pass) shows(list []aclplan.ACL, exist bool) bool {
+	return !slices.ContainsFunc(list, func(a aclplan.ACL) bool {
 		is, confirmed := p.shown[a]
 		return !(confirmed && is == exist) && (exist || !p.shared[a])
 	})
@@ -165,7 +165,7 @@ func (k *Keeper) forget(ctx context.Context, list []*meta.Fence) error {
 }
 
 // readerOf returns the link's principal if a fence lacks it, and needs it because its topic has no ACL.
-func (k *Keeper) readerOf(ctx context.Context, list []*meta.Fence, acls plan.ACLIndex) string {
+func (k *Keeper) readerOf(ctx context.Context, list []*meta.Fence, acls aclplan.ACLIndex) string {
 	if !slices.ContainsFunc(list, func(f *meta.Fence) bool { return f.Reader == "" && len(acls.Of(f.Name)) == 0 }) {
 		return ""
 	}

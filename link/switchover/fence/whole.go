@@ -12,9 +12,11 @@ import (
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/footprint"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/link/switchover/undo"
 	"github.com/hawserio/hawser/meta"
 )
@@ -26,7 +28,7 @@ const refusedFor = time.Minute
 
 type wholeState struct {
 	// patterns are those that all brokers have shown, and madeFor is what they were planned for.
-	patterns                    []plan.ACL
+	patterns                    []aclplan.ACL
 	madeFor                     string
 	madeAt, refusedAt, markerAt time.Time
 
@@ -45,7 +47,7 @@ func purpose(l footprint.Link, c footprint.Closing, plain bool) string {
 
 // wholeIsDue reports whether the patterns may no longer fit. The source can get new topics and writers at any time.
 func (k *Keeper) wholeIsDue(l footprint.Link, c footprint.Closing) bool {
-	return purpose(l, c, k.isPlain()) != k.cover.madeFor || k.Broker.Now().Sub(k.cover.madeAt) >= plan.FenceAgain
+	return purpose(l, c, k.isPlain()) != k.cover.madeFor || k.Broker.Now().Sub(k.cover.madeAt) >= aclplan.FenceAgain
 }
 
 // seesMarker reports whether a release may have begun while no failback watches the source.
@@ -55,7 +57,7 @@ func (k *Keeper) seesMarker(ctx context.Context, l footprint.Link, c footprint.C
 		return false
 	}
 	k.cover.markerAt = k.Broker.Now()
-	var found map[string]plan.Target
+	var found map[string]pushplan.Target
 	err := k.withLogins(c.Logins, func(conn connection) (err error) {
 		found, err = conn.Describe(ctx, []string{undo.Marker(name)})
 		return err
@@ -66,7 +68,7 @@ func (k *Keeper) seesMarker(ctx context.Context, l footprint.Link, c footprint.C
 // NewUndo returns a name that no application can foresee, and that no old release has marked.
 func (k *Keeper) NewUndo() string {
 	id := k.Broker.NewID()
-	return fmt.Sprintf("%s%x", plan.UndoPrefix, id[:8])
+	return fmt.Sprintf("%s%x", topicplan.UndoPrefix, id[:8])
 }
 
 // storeWhole gives the link its fence. Beside older brokers, or without the ACLs of the source, only its topics have theirs.
@@ -93,8 +95,8 @@ func (p *pass) storeWhole(ctx context.Context) (err error) {
 }
 
 // putWhole stores that record, unless it is so already. It takes over what the fences of a deleted link have brought.
-func (p *pass) putWhole(ctx context.Context, undo string, patterns []plan.ACL) error {
-	next := &meta.Fence{Link: p.Link, Name: meta.AllTopics, State: string(plan.Fenced), Undo: undo, Login: p.name, ACLs: footprint.With(nil, patterns...)}
+func (p *pass) putWhole(ctx context.Context, undo string, patterns []aclplan.ACL) error {
+	next := &meta.Fence{Link: p.Link, Name: meta.AllTopics, State: string(aclplan.Fenced), Undo: undo, Login: p.name, ACLs: footprint.With(nil, patterns...)}
 	heirs := slices.DeleteFunc(p.view().Fences(), func(f *meta.Fence) bool { return f.Undo == "" })
 	for _, f := range heirs {
 		next.ACLs = footprint.With(next.ACLs, stored.PlanACLs(f.Patterns)...)
@@ -130,13 +132,13 @@ func (p *pass) storePatterns(ctx context.Context) error {
 		return err
 	}
 	if p.closing.Opens || p.method.plain {
-		has := plan.ACLSet(p.seen.ACLs, true)
-		want = slices.DeleteFunc(want, func(a plan.ACL) bool { return !has[a] })
+		has := aclplan.ACLSet(p.seen.ACLs, true)
+		want = slices.DeleteFunc(want, func(a aclplan.ACL) bool { return !has[a] })
 	}
 	p.patterns = want
 	p.turn[footprint.Owner{Kind: footprint.OfPatterns}] = true
 	old := stored.PlanACLs(own.ACLs)
-	if len(plan.WithoutACLs(old, want)) > 0 && own.Undo != "" && !p.seen.Releases(own.Undo, false) {
+	if len(aclplan.WithoutACLs(old, want)) > 0 && own.Undo != "" && !p.seen.Releases(own.Undo, false) {
 		asked := map[kafka.TopicID]bool{}
 		for _, rec := range p.pushes {
 			asked[rec.Run] = true
@@ -146,7 +148,7 @@ func (p *pass) storePatterns(ctx context.Context) error {
 	return p.putWhole(ctx, own.Undo, append(old, want...))
 }
 
-func (p *pass) planPatterns(ctx context.Context) ([]plan.ACL, error) {
+func (p *pass) planPatterns(ctx context.Context) ([]aclplan.ACL, error) {
 	c, auto := p.closing, p.Settings().AutoCreate
 	if len(c.Closed) == 0 || !auto.Enabled {
 		return nil, nil
@@ -186,7 +188,7 @@ func (k *Keeper) principalOf(ctx context.Context, login string) string {
 // concludeWhole forgets the patterns that are gone. After the last ACL that the undo names, it deletes that, and then the record.
 func (p *pass) concludeWhole(ctx context.Context) error {
 	if own := stored.LinkFence(p.Broker.Metadata.Image(), p.Link); own != nil {
-		if !p.closing.Opens && p.anyRecent(plan.WithoutACLs(stored.PlanACLs(own.ACLs), p.patterns)) {
+		if !p.closing.Opens && p.anyRecent(aclplan.WithoutACLs(stored.PlanACLs(own.ACLs), p.patterns)) {
 			return errRecent
 		}
 		if err := p.putWhole(ctx, own.Undo, p.patterns); err != nil {

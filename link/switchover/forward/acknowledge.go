@@ -10,8 +10,8 @@ import (
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/state/apps"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -124,7 +124,7 @@ func (x *flight) isLate(at time.Time) bool {
 	img, status := f.broker.Metadata.Image(), f.link.Status(x.mirror, x.to.Partition)
 	rec, link := img.Mirrors[x.to.Topic], img.Links[f.id]
 	paused := rec != nil && (rec.Paused || rec.State == mirror.Paused.String()) || link != nil && settings.IsTrue(link.Configs[settings.KeyPaused])
-	return plan.Awaited{Paused: paused, Stored: at, Heard: status.LastContact, Behind: status.Behind, Patience: x.patience}.Late()
+	return apps.Awaited{Paused: paused, Stored: at, Heard: status.LastContact, Behind: status.Behind, Patience: x.patience}.Late()
 }
 
 // acknowledgeEarly returns nil if the mirror can still get the batch (rule W2). It counts the batch before it looks, so each failover either

@@ -20,8 +20,8 @@ import (
 	"github.com/hawserio/hawser/link/remote/fetcher"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/apps"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -54,7 +54,7 @@ type flight struct {
 	to        kafka.PartitionID
 	header    batch.Batch
 	strict    bool
-	patience  time.Duration // see plan.Awaited
+	patience  time.Duration // see apps.Awaited
 	part      *part
 	round     int
 
@@ -71,7 +71,7 @@ type flight struct {
 
 // part is a partition that has forwarded batches.
 type part struct {
-	plan.Forwarded
+	apps.Forwarded
 	mirrors context.Context // ends when the topic stops
 	stop    context.CancelFunc
 }
@@ -90,7 +90,7 @@ type Link interface {
 	NoteAcknowledged(m stored.Mirror, partition, records int32, end, synced kafka.Offset)
 	Quiet() time.Duration // promote.quiet.ms
 	// Noted returns what a promotion waits for.
-	Noted(topic kafka.TopicID) []plan.Problem
+	Noted(topic kafka.TopicID) []mirror.Problem
 }
 
 // Forwarder forwards for one link on one broker.
@@ -141,12 +141,12 @@ type Counts struct {
 func (f *Forwarder) Counts() Counts { return Counts{f.stored.Load(), f.failed.Load(), f.early.Load()} }
 
 // WayOf returns what happens to a write to a topic.
-func WayOf(img *meta.Image, topic kafka.TopicID) plan.Way {
+func WayOf(img *meta.Image, topic kafka.TopicID) apps.Way {
 	rec := img.Mirrors[topic]
 	if rec == nil || img.Topics[topic] == nil || !settings.Forwards(img.Links[rec.Link]) || img.Restore.Waits(rec.Link) {
-		return plan.WriteHere
+		return apps.WriteHere
 	}
-	return plan.WayOf(stored.NewMirror(rec, nil).State, rec.HeldMs != 0)
+	return apps.WayOf(stored.NewMirror(rec, nil).State, rec.HeldMs != 0)
 }
 
 // hasStopped reports whether a topic gets no more records from its source.
@@ -189,7 +189,7 @@ func (f *Forwarder) Forward(ctx context.Context, w Write, batches []*Batch) {
 
 func anySuspended(img *meta.Image, batches []*Batch) bool {
 	for _, b := range batches {
-		if WayOf(img, b.To.Topic) == plan.WriteLater {
+		if WayOf(img, b.To.Topic) == apps.WriteLater {
 			return true
 		}
 	}
@@ -206,7 +206,7 @@ func (f *Forwarder) begin(w Write, batches []*Batch) (passing []*Batch, ok bool)
 		return nil, false
 	}
 	for _, b := range batches {
-		b.Local = WayOf(img, b.To.Topic) == plan.WriteHere
+		b.Local = WayOf(img, b.To.Topic) == apps.WriteHere
 		if b.Local {
 			continue
 		}
@@ -260,7 +260,7 @@ func (x *flight) translate(err error) error {
 	switch img, code := x.forwarder.broker.Metadata.Image(), kafka.CodeOf(err); {
 	case hasStopped(img, x.to.Topic):
 		return errMoved
-	case code == kafka.InvalidRequest && plan.WayOf(stored.NewMirror(img.Mirrors[x.to.Topic], nil).State, false) == plan.WriteLater:
+	case code == kafka.InvalidRequest && apps.WayOf(stored.NewMirror(img.Mirrors[x.to.Topic], nil).State, false) == apps.WriteLater:
 		return errMoved // the source of a topic that is being reversed refuses writes as a mirror topic does
 	case code == kafka.NotLeaderForPartition, code == kafka.LeaderNotAvailable, code == kafka.UnknownTopicOrPartition:
 		return unsent(err) // this broker still leads the mirror partition, so the client need not look for another

@@ -12,8 +12,8 @@ import (
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/state/fetchplan"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -53,7 +53,7 @@ var SurveyQuery = leaders.Query[*Forwarder, leaders.None, survey]{Name: "forward
 			defer f.mu.Unlock()
 			own := cmp.Or(f.parts[l.ID], &part{})
 			return survey{Foreign: status.Written.After(quietSince) && own.Foreign(status.SourceEnd, quietSince),
-				Behind: status.Fault != plan.NoFault || status.Silent || !status.Behind.IsZero() && status.Behind.Before(behindSince)}
+				Behind: status.Fault != fetchplan.NoFault || status.Silent || !status.Behind.IsZero() && status.Behind.Before(behindSince)}
 		}), nil
 	}}
 
@@ -199,6 +199,6 @@ func (f *Forwarder) worthWaiting(ctx context.Context, mirrors []stored.Mirror) b
 	written := f.Written(ctx, mirrors...)
 	return slices.ContainsFunc(mirrors, func(m stored.Mirror) bool {
 		return len(written[m.Topic.ID]) == 0 &&
-			!slices.ContainsFunc(f.link.Noted(m.Topic.ID), func(p plan.Problem) bool { return p.Code != string(mirror.LagNotZero) })
+			!slices.ContainsFunc(f.link.Noted(m.Topic.ID), func(p mirror.Problem) bool { return p.Code != string(mirror.LagNotZero) })
 	})
 }

@@ -19,7 +19,6 @@ import (
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
@@ -129,7 +128,7 @@ func (w *world) ends(b *Batch, want kafka.ErrorCode, after time.Duration) (offse
 func (w *world) Mirror(kafka.PartitionID) local.MirrorPartition { return w }
 func (w *world) ForwardSource() (Source, error)                 { return w, nil }
 func (w *world) Quiet() time.Duration                           { return time.Second }
-func (w *world) Noted(kafka.TopicID) []plan.Problem             { return nil }
+func (w *world) Noted(kafka.TopicID) []mirror.Problem           { return nil }
 func (w *world) Prefer(stored.Mirror, int32)                    { w.with(func() { w.preferred = true }) }
 
 func (w *world) NoteAcknowledged(_ stored.Mirror, _, records int32, _, _ kafka.Offset) {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -38,7 +38,7 @@ type Keeper struct {
 	// Forgotten reports whether the source is known to lack a group of this cluster. It sends no request.
 	Forgotten func(group string) bool
 	// Doubts returns the groups whose positions are not exact. It does not need the source.
-	Doubts func(context.Context) (plan.Doubts, error)
+	Doubts func(context.Context) (offsetplan.Doubts, error)
 	// Resumed is called when the tasks may follow the source again.
 	Resumed func()
 	Wakes   chan struct{} // room for one

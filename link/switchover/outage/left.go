@@ -10,7 +10,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/quarantine"
 	"github.com/hawserio/hawser/link/remote/settings"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -45,7 +45,7 @@ func Began(img *meta.Image, link kafka.TopicID, stoppedMs int64) int64 {
 }
 
 // LeftBehind compares this cluster with the beginning of the outage. there has the ACLs of the source, or is nil if they are unknown.
-func LeftBehind(img *meta.Image, link kafka.TopicID, returning map[string]bool, there map[plan.ACL]bool) (left Left) {
+func LeftBehind(img *meta.Image, link kafka.TopicID, returning map[string]bool, there map[aclplan.ACL]bool) (left Left) {
 	o := meta.Outage{SinceMs: math.MaxInt64}
 	for _, m := range stored.Mirrors(img, link) {
 		switch stop := stored.AtStop(img, m.Rec); {
@@ -77,12 +77,12 @@ func LeftBehind(img *meta.Image, link kafka.TopicID, returning map[string]bool, 
 	return left
 }
 
-func (l *Left) compareAccess(link kafka.TopicID, then, now *meta.Access, there map[plan.ACL]bool) {
+func (l *Left) compareAccess(link kafka.TopicID, then, now *meta.Access, there map[aclplan.ACL]bool) {
 	if then == nil {
 		l.Unrecorded = len(now.ACLs)+len(now.Users) > 0
 		then = &meta.Access{Users: now.Users} // each ACL may be new
 	}
-	gone := map[plan.ACL]bool{}
+	gone := map[aclplan.ACL]bool{}
 	for _, a := range then.ACLs {
 		gone[stored.PlanACL(&a)] = true
 	}

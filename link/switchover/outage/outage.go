@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/state/apps"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -41,7 +41,7 @@ func Describe(img *meta.Image, link kafka.TopicID, mirrors []stored.Mirror) *Inf
 	}
 	info := &Info{SinceMs: o.SinceMs, SyncWaits: SyncWaits(img, link)}
 	for _, m := range mirrors {
-		if hasStopped(m) && stored.SideOf(img, m.Rec) != plan.SideSource {
+		if hasStopped(m) && stored.SideOf(img, m.Rec) != apps.SideSource {
 			info.Here++
 		} else {
 			info.OnSource++

@@ -9,8 +9,8 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -133,7 +133,7 @@ func TestOnlyACommandEndsTheWaitOfALinkWithoutTopics(t *testing.T) {
 }
 
 func TestLeftBehindComparesThreeStates(t *testing.T) {
-	c, there := newCluster(t), map[plan.ACL]bool{}
+	c, there := newCluster(t), map[aclplan.ACL]bool{}
 	acl := func(user string, link kafka.TopicID, onSource bool) kafka.TopicID {
 		a := &meta.ACL{Principal: user, Link: link}
 		c.img.ACLs[a.Key()], there[stored.PlanACL(a)] = a, onSource
@@ -155,7 +155,7 @@ func TestLeftBehindComparesThreeStates(t *testing.T) {
 	c.img.Scrams[meta.ScramKey{User: "alice"}] = &meta.Scram{}
 	c.create("new")
 	c.change(meta.DeleteTopic(idOf("b"), "b"), meta.DeleteMirror(idOf("b")))
-	text := func(user string) []string { return []string{plan.ACL{Principal: user}.String()} }
+	text := func(user string) []string { return []string{aclplan.ACL{Principal: user}.String()} }
 	want := Left{Created: []string{"new"}, Deleted: []string{"b"}, Granted: text("granted"), Revoked: text("revoked"), Lost: text("lost"),
 		Users: []string{"alice"}}
 	if got := LeftBehind(c.img, linkID, map[string]bool{"a": true}, there).Warnings(); len(got) != 6 || !slices.Equal(got, want.Warnings()) {

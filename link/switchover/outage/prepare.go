@@ -5,7 +5,7 @@ import (
 	"maps"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -42,10 +42,10 @@ func (k *Keeper) copyAccess(img *meta.Image) accessCopy {
 func (k *Keeper) prepare(ctx context.Context) {
 	img := k.Broker.Metadata.Image()
 	switch step := stored.StepOf(img, k.Link); {
-	case step != plan.StepFencing && step != plan.StepPromoting || Of(img, k.Link) != nil:
+	case step != pushplan.StepFencing && step != pushplan.StepPromoting || Of(img, k.Link) != nil:
 		k.prepared = accessCopy{}
 		return
-	case step != plan.StepFencing || k.prepared.of != nil || img.Switchovers[k.Link].Terms == nil || img.Switchovers[k.Link].Terms.DrainMs == 0:
+	case step != pushplan.StepFencing || k.prepared.of != nil || img.Switchovers[k.Link].Terms == nil || img.Switchovers[k.Link].Terms.DrainMs == 0:
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, recordMax)

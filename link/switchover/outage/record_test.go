@@ -10,7 +10,7 @@ import (
 	"github.com/hawserio/hawser/group"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -72,12 +72,12 @@ func TestAPlannedFailoverStoresItsPagesEarly(t *testing.T) {
 	const acls = 5000
 	for _, then := range []string{"stop", "grant", "give up"} {
 		c := withACLs(t, acls)
-		c.change(meta.PutSwitchover(meta.Switchover{Link: linkID, Step: string(plan.StepFencing), Terms: &meta.Terms{DrainMs: 1}}))
+		c.change(meta.PutSwitchover(meta.Switchover{Link: linkID, Step: string(pushplan.StepFencing), Terms: &meta.Terms{DrainMs: 1}}))
 		c.waits(false, "it drains")
 		early, want := slices.Collect(maps.Keys(c.img.AccessPages)), acls
 		switch then {
 		case "give up":
-			c.change(meta.PutSwitchover(meta.Switchover{Link: linkID, Step: string(plan.StepEnded)}))
+			c.change(meta.PutSwitchover(meta.Switchover{Link: linkID, Step: string(pushplan.StepEnded)}))
 			c.waits(false, then)
 			if len(early) == 0 || len(c.img.AccessPages) > 0 {
 				t.Errorf("%d of %d pages are left", len(c.img.AccessPages), len(early))

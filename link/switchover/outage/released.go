@@ -7,8 +7,8 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/check/readiness"
 	"github.com/hawserio/hawser/link/remote/settings"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -41,5 +41,5 @@ func belongs(img *meta.Image, s *meta.Switchover, id kafka.TopicID) bool {
 		return !readiness.SplitOff(set.Acknowledged, topic.Name)
 	}
 	name, prefixed := strings.CutPrefix(topic.Name, set.Prefix)
-	return err == nil && prefixed && set.AutoCreate.Enabled && set.AutoCreate.Filters.Match(name) && !plan.ServiceTopic(name)
+	return err == nil && prefixed && set.AutoCreate.Enabled && set.AutoCreate.Filters.Match(name) && !topicplan.ServiceTopic(name)
 }

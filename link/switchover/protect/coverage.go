@@ -11,8 +11,8 @@ import (
 	"github.com/hawserio/hawser/link/check/readiness"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/mirroring/task"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/state/topicplan"
 )
 
 // aheadMax is how long a broker that does not answer can delay the plan of a failover.
@@ -22,28 +22,28 @@ const aheadMax = time.Second
 type lacks struct {
 	missing, coming, taken []string
 	unselected             int
-	refused                []plan.TopicCoverage // those of coming that the last try could not mirror
+	refused                []topicplan.TopicCoverage // those of coming that the last try could not mirror
 }
 
-func (r *Runner) lacksOf(topics []plan.SourceTopic) (l lacks) {
+func (r *Runner) lacksOf(topics []topicplan.SourceTopic) (l lacks) {
 	selection := r.Tasks.Selection()
 	img := r.image()
 	for _, c := range selection.CoverAll(topics) {
 		name := selection.Prefix + c.Name
 		switch here := img.TopicByName(name); {
-		case c.Coverage == plan.Ignored, c.Coverage == plan.Covered:
+		case c.Coverage == topicplan.Ignored, c.Coverage == topicplan.Covered:
 		case here == nil:
 			l.missing = append(l.missing, name)
-		case c.Coverage == plan.NameTaken:
+		case c.Coverage == topicplan.NameTaken:
 			l.taken = append(l.taken, name)
 		}
 		switch c.Coverage {
-		case plan.Coming:
+		case topicplan.Coming:
 			l.coming = append(l.coming, c.Name)
 			if c.Why != "" && c.Name != config.SchemasTopic { // that has a finding of its own
 				l.refused = append(l.refused, c)
 			}
-		case plan.Unselected:
+		case topicplan.Unselected:
 			l.unselected++
 		}
 	}
@@ -71,7 +71,7 @@ func (r *Runner) lastLacks(findings []readiness.Finding) lacks {
 	if topics == nil {
 		for _, f := range findings {
 			if f.Code == "TOPIC_NOT_MIRRORED" || f.Code == "SCHEMAS_NOT_MIRRORED" {
-				topics = append(topics, plan.SourceTopic{Name: f.Subject})
+				topics = append(topics, topicplan.SourceTopic{Name: f.Subject})
 			}
 		}
 	}

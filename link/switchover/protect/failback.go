@@ -10,9 +10,10 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/obstacle"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/state/switching"
+	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/link/switchover/carry"
 	"github.com/hawserio/hawser/link/switchover/explain"
 	"github.com/hawserio/hawser/link/switchover/push"
@@ -44,7 +45,7 @@ func (r *Runner) describeThere(ctx context.Context, job Job, a admin) error {
 		there[i] = strings.TrimPrefix(name, job.State.Settings.Prefix)
 	}
 	found, err := a.Describe(ctx, there)
-	job.Facts.There = map[string]plan.Target{}
+	job.Facts.There = map[string]pushplan.Target{}
 	for i, name := range job.Topics {
 		job.Facts.There[name] = found[there[i]]
 	}
@@ -54,16 +55,16 @@ func (r *Runner) describeThere(ctx context.Context, job Job, a admin) error {
 // beginFailbacks begins the failbacks of some topics, or finds out what they would do.
 func (r *Runner) beginFailbacks(ctx context.Context, job Job) error {
 	o := job.Return
-	whole := &push.Whole{Methods: map[string]plan.Method{}, New: job.Created, NoClients: o.NoClients}
+	whole := &push.Whole{Methods: map[string]pushplan.Method{}, New: job.Created, NoClients: o.NoClients}
 	for _, name := range o.Recreate {
-		whole.Methods[name] = plan.Recreate
+		whole.Methods[name] = pushplan.Recreate
 	}
 	for _, name := range o.Translate {
-		whole.Methods[name] = plan.TranslateOffsets
+		whole.Methods[name] = pushplan.TranslateOffsets
 	}
 	for _, name := range job.Topics {
 		if o.FalseAlarm { // only a repair can have written here
-			whole.Methods[name] = plan.DiscardWrites
+			whole.Methods[name] = pushplan.DiscardWrites
 		}
 	}
 	outcomes, err := r.Pushes.Command(ctx, push.Command{Verb: push.Failback, Topics: job.Topics, Whole: whole, Prepare: true, LiveWins: !o.FalseAlarm,
@@ -152,7 +153,7 @@ func (r *Runner) cleanUp(ctx context.Context, job Job, a admin) error {
 	for _, name := range slices.Sorted(maps.Keys(job.Return.Delete)) {
 		switch err := a.DeleteTopic(ctx, name, job.Return.Delete[name]); {
 		case err == nil:
-		case slices.Contains(refusals, kafka.CodeOf(err)) || plan.ServiceTopic(name): // that must not keep the outage from ending
+		case slices.Contains(refusals, kafka.CodeOf(err)) || topicplan.ServiceTopic(name): // that must not keep the outage from ending
 			job.Facts.Undeleted = append(job.Facts.Undeleted, switching.TopicText{Topic: name, Text: err.Error()})
 		default:
 			return err

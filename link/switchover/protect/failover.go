@@ -9,9 +9,10 @@ import (
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/recovery/aside"
 	"github.com/hawserio/hawser/link/recovery/rewind"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/promoteplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/state/switching"
+	"github.com/hawserio/hawser/link/state/topicplan"
 )
 
 // roomMin is the free space below which a disk counts as full.
@@ -46,7 +47,7 @@ func (r *Runner) askGroups(ctx context.Context, job Job, a admin) error {
 	groups, _ := a.Groups(ctx)
 	described, err := a.DescribeGroups(ctx, groups)
 	slices.Sort(groups)
-	job.Facts.ActiveGroups = slices.DeleteFunc(groups, func(name string) bool { return !described[name].Active || plan.ServiceGroup(name) })
+	job.Facts.ActiveGroups = slices.DeleteFunc(groups, func(name string) bool { return !described[name].Active || topicplan.ServiceGroup(name) })
 	return err
 }
 
@@ -74,7 +75,7 @@ func (r *Runner) syncBefore(ctx context.Context, job Job) error {
 // groups.
 func (r *Runner) syncLast(ctx context.Context, job Job) error {
 	for _, p := range r.Promotions.Confirm(ctx, job.mirrors(), r.Mirrors.CheckLast) {
-		if list := plan.PromoteObstacles(p.Facts); len(list) > 0 {
+		if list := promoteplan.PromoteObstacles(p.Facts); len(list) > 0 {
 			job.Refuse(p.Mirror.Topic.Name, list[0].Text)
 		}
 	}

@@ -9,8 +9,9 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/recovery/aside"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/configplan"
 	"github.com/hawserio/hawser/link/state/obstacle"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/state/switching"
 	"github.com/hawserio/hawser/link/switchover/fence"
@@ -21,7 +22,7 @@ import (
 const controllerMax = 10 * time.Second
 
 // mayFence finds out whether the credentials can fence anybody, and returns the ACLs of the source if so.
-func mayFence(ctx context.Context, a admin) (f switching.Fencing, acls []plan.ACL, _ error) {
+func mayFence(ctx context.Context, a admin) (f switching.Fencing, acls []aclplan.ACL, _ error) {
 	acls, err := a.ACLs(ctx)
 	denied, _ := a.Denied(ctx) // before Kafka 2.8, it is unknown
 	f.NoAuthorizer = kafka.CodeOf(err) == kafka.SecurityDisabled
@@ -43,14 +44,14 @@ func (r *Runner) askFence(ctx context.Context, job Job, a admin) error {
 		return err
 	}
 	reader := cmp.Or(job.Principal, r.Pushes.Principal(ctx, nil))
-	index := plan.IndexACLs(acls)
+	index := aclplan.IndexACLs(acls)
 	for _, m := range job.mirrors() {
 		name := m.Rec.SourceTopic
 		own := index.Of(name)
-		if _, whyNot := plan.Fence(own, name, reader); whyNot != "" {
+		if _, whyNot := aclplan.Fence(own, name, reader); whyNot != "" {
 			f.Refusal = "Topic '" + name + "' cannot be fenced: " + whyNot
 		}
-		if !slices.ContainsFunc(own, func(one plan.ACL) bool { return one.LetsWrite(name) }) {
+		if !slices.ContainsFunc(own, func(one aclplan.ACL) bool { return one.LetsWrite(name) }) {
 			f.NoWriters = append(f.NoWriters, m.Topic.Name)
 		}
 	}
@@ -58,7 +59,7 @@ func (r *Runner) askFence(ctx context.Context, job Job, a admin) error {
 	asking, cancel := context.WithTimeout(ctx, controllerMax)
 	defer cancel()
 	const probe = "hawser.probe.none"
-	refusals, _ := a.TryTopics(asking, map[string]plan.NewTopic{probe: {Partitions: 1, Replicas: 1}})
+	refusals, _ := a.TryTopics(asking, map[string]configplan.NewTopic{probe: {Partitions: 1, Replicas: 1}})
 	code := kafka.CodeOf(refusals[probe])
 	f.NoController = asking.Err() != nil || code == kafka.RequestTimedOut || code == kafka.NotController
 	return nil

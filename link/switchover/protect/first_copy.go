@@ -9,8 +9,8 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/check/readiness"
 	"github.com/hawserio/hawser/link/remote/settings"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/link/switchover/explain"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest/api"
@@ -49,7 +49,7 @@ func firstCopy(ctx context.Context, src readiness.Source, filters config.Filters
 	}
 	var sum int64
 	for topic, bytes := range sizes {
-		if !kafka.IsInternal(topic) && !plan.ServiceTopic(topic) && filters.Match(topic) {
+		if !kafka.IsInternal(topic) && !topicplan.ServiceTopic(topic) && filters.Match(topic) {
 			sum += bytes
 		}
 	}

@@ -15,8 +15,9 @@ import (
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/obstacle"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/state/switching"
 	"github.com/hawserio/hawser/link/switchover/explain"
@@ -68,7 +69,7 @@ func (l *Loop) do(ctx context.Context, job Job) error {
 	err := actions[job.Verb](l.runner, bounded, job)
 	result := switching.Result{Took: l.Broker.Now().Sub(begun)}
 	if err != nil {
-		result.Problem = plan.Problem{Code: errcode.Of(err), Text: err.Error()}
+		result.Problem = mirror.Problem{Code: errcode.Of(err), Text: err.Error()}
 	}
 	job.Facts.Results[job.Verb] = result
 	return err
@@ -225,7 +226,7 @@ func (l *Loop) store(ctx context.Context, s switching.State, c switching.Change,
 	if err != nil {
 		return err
 	}
-	step := plan.Step(rec.Step)
+	step := pushplan.Step(rec.Step)
 	err = l.Broker.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
 		link := img.Links[l.ID]
 		old := cmp.Or(img.Switchovers[l.ID], &meta.Switchover{Link: l.ID})
@@ -236,7 +237,7 @@ func (l *Loop) store(ctx context.Context, s switching.State, c switching.Change,
 			return nil, errOvertaken
 		}
 		rec.ForgetAdmin = old.ForgetAdmin
-		rec.SyncResumed = old.SyncResumed && s.Step.LeftSource() && step != plan.StepStopping
+		rec.SyncResumed = old.SyncResumed && s.Step.LeftSource() && step != pushplan.StepStopping
 		if len(cmd.Admin) == 0 {
 			return []meta.Change{meta.PutSwitchover(rec), meta.KeepLink(l.ID)}, nil
 		}

@@ -13,10 +13,12 @@ import (
 	"github.com/hawserio/hawser/link/schemas/merge"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/obstacle"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/purpose"
+	"github.com/hawserio/hawser/link/state/pushplan"
+	"github.com/hawserio/hawser/link/state/roleplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/state/switching"
+	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/link/switchover/clients"
 	"github.com/hawserio/hawser/link/switchover/explain"
 	"github.com/hawserio/hawser/link/switchover/outage"
@@ -92,7 +94,7 @@ func (r *Runner) seen(s switching.State) map[string]switching.Seen {
 	for _, info := range r.Pushes.Infos(img, s.Link) {
 		id := img.TopicIDs[info.Topic]
 		running := stored.Running(img.FailbackOf(id))
-		failed := s.Record.Return != nil && info.StageMs > s.Record.Return.AtMs && info.Stage != plan.Complete
+		failed := s.Record.Return != nil && info.StageMs > s.Record.Return.AtMs && info.Stage != pushplan.Complete
 		if img.Mirrors[id] == nil || stored.NewMirror(img.Mirrors[id], nil).State.Live() || !running && !failed {
 			continue
 		}
@@ -102,7 +104,7 @@ func (r *Runner) seen(s switching.State) map[string]switching.Seen {
 		t.Lost = info.Problem.Code == string(mirror.TargetDiffers)
 		t.Lag = info.Lag()
 		t.Problem = explain.ForLink(r.Name, obstacle.Obstacle{Reason: info.Problem.Text, Topics: []string{info.Topic}, Remedies: info.Remedies})
-		if info.TimeLeft != plan.TimeUnknown {
+		if info.TimeLeft != pushplan.TimeUnknown {
 			t.Left = &info.TimeLeft
 		}
 		if !running {
@@ -132,7 +134,7 @@ func (r *Runner) addCheck(o *switching.Observed) {
 	refused := map[string]bool{}
 	for _, c := range l.refused { // the last check can be older than the refusal
 		refused[c.Name] = true
-		if !plan.Acknowledges(set.Acknowledged, purpose.TopicNotMirrored, c.Name) {
+		if !topicplan.Acknowledges(set.Acknowledged, purpose.TopicNotMirrored, c.Name) {
 			o.Findings = append(o.Findings, switching.Finding{Code: purpose.TopicNotMirrored, Subject: c.Name, Text: c.Why})
 		}
 	}
@@ -161,8 +163,8 @@ const otherEvery = 2 * time.Second
 // otherCluster is what that cluster has last said.
 type otherCluster struct {
 	at       time.Time
-	mirrored map[string]bool      // topics of this cluster; nil if it has not answered
-	pairs    map[string]plan.Pair // the same
+	mirrored map[string]bool          // topics of this cluster; nil if it has not answered
+	pairs    map[string]roleplan.Pair // the same
 }
 
 func (r *Runner) askOther(ctx context.Context, job Job) (err error) {

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/state/switching"
 )
@@ -14,13 +14,13 @@ import (
 const outlookFirst = time.Minute
 
 type outlook struct {
-	plan.Outlook
+	pushplan.Outlook
 	failoverMs int64
 	live       time.Duration
 }
 
 func (r *Runner) predict(ctx context.Context) {
-	if stored.StepOf(r.image(), r.ID) != plan.StepHere {
+	if stored.StepOf(r.image(), r.ID) != pushplan.StepHere {
 		return
 	}
 	s, err := r.loop.read(nil)
@@ -44,7 +44,7 @@ func (r *Runner) predict(ctx context.Context) {
 	}
 }
 
-func (r *Runner) outlookOf(s switching.State) (none plan.Outlook) {
+func (r *Runner) outlookOf(s switching.State) (none pushplan.Outlook) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.outlook.failoverMs != s.Record.FailoverMs {

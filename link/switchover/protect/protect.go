@@ -20,7 +20,9 @@ import (
 	"github.com/hawserio/hawser/link/recovery/rewind"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/schemas"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/moveplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
+	"github.com/hawserio/hawser/link/state/roleplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/state/switching"
 	"github.com/hawserio/hawser/link/switchover/clients"
@@ -42,9 +44,9 @@ type Mirrors interface {
 	// CheckLast makes the checks of a promotion that follow its first comparison of the records.
 	CheckLast(ctx context.Context, list []*failover.Promotion)
 	// Takeovers says which of two hawser clusters took each topic over last.
-	Takeovers(ctx context.Context) (map[string]plan.Pair, error)
+	Takeovers(ctx context.Context) (map[string]roleplan.Pair, error)
 	// TargetState is nil for a link without a target.
-	TargetState(ctx context.Context) *plan.TargetState
+	TargetState(ctx context.Context) *moveplan.TargetState
 	CreateMirror(ctx context.Context, source string) error
 	AlterConfigs(ctx context.Context, changes []settings.Change, validateOnly bool) error
 }
@@ -161,12 +163,12 @@ func (r *Runner) look(ctx context.Context) (rest time.Duration) {
 }
 
 // entered is called once a new step is stored.
-func (r *Runner) entered(step plan.Step) {
+func (r *Runner) entered(step pushplan.Step) {
 	r.Pushes.Wake()
-	if step == plan.StepFencing {
+	if step == pushplan.StepFencing {
 		r.Tasks.PokeForSwitch()
 	}
-	if step == plan.StepEnded {
+	if step == pushplan.StepEnded {
 		r.Tasks.Poke()
 		r.check()
 	}

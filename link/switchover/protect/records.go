@@ -9,8 +9,9 @@ import (
 	"github.com/hawserio/hawser/link/local/quarantine"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/switching"
+	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/link/switchover/explain"
 	"github.com/hawserio/hawser/link/switchover/outage"
 	"github.com/hawserio/hawser/meta"
@@ -34,7 +35,7 @@ func (l *Loop) read(unstored *meta.Switchover) (s switching.State, err error) {
 	r.GapFloor = gaps.Floor
 	r.MarkedFloor = gaps.MarkedFloor
 	r.Marked = gaps.Marked
-	if rec := img.Switchovers[l.ID]; rec != nil && plan.Step(rec.Step).Fences() {
+	if rec := img.Switchovers[l.ID]; rec != nil && pushplan.Step(rec.Step).Fences() {
 		report := explain.Report(*rec)
 		r.Arrived = report.Failback != nil || report.Failover != nil && report.Failover.Writable != ""
 	}
@@ -85,7 +86,7 @@ func SettingsOf(link *meta.Link, set settings.Settings) switching.Settings {
 		SplitOff:  func(topic string) bool { return readiness.SplitOff(set.Acknowledged, topic) },
 		MaySkip:   func(group string) bool { return accepted(string(mirror.UnreadNotMirrored), group) },
 		Selects: func(topic string) bool {
-			return !plan.ServiceTopic(topic) && (!set.AutoCreate.Enabled || set.AutoCreate.Filters.Match(topic))
+			return !topicplan.ServiceTopic(topic) && (!set.AutoCreate.Enabled || set.AutoCreate.Filters.Match(topic))
 		},
 		Unneeded: func(topic string) bool {
 			there := strings.TrimPrefix(topic, set.Prefix)

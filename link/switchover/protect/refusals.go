@@ -11,8 +11,9 @@ import (
 	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/link/switchover/fence"
 	"github.com/hawserio/hawser/link/switchover/replay"
 	"github.com/hawserio/hawser/link/switchover/undo"
@@ -29,7 +30,7 @@ func (r *Runner) AskRefusals(ctx context.Context, there readiness.There) (found 
 		if !there.Open {
 			found.Unbound = r.unbound(ctx, there)
 			// Kafka has no dry run for ACLs, but nobody has this one.
-			if err := a.DeleteACLs(ctx, plan.Statements(plan.UndoPrefix+"none", "probe")[:1]); fence.Refused(err) && kafka.CodeOf(err) != kafka.SecurityDisabled {
+			if err := a.DeleteACLs(ctx, aclplan.Statements(topicplan.UndoPrefix+"none", "probe")[:1]); fence.Refused(err) && kafka.CodeOf(err) != kafka.SecurityDisabled {
 				found.ACLs = *kafka.MessageOf(err)
 			}
 		}
@@ -63,13 +64,13 @@ func (r *Runner) refusesTopic(ctx context.Context, a admin) string {
 
 // unbound implements Refusals.Unbound. The source tells permissions only for the login that asks, and an administrator is often a super user.
 func (r *Runner) unbound(ctx context.Context, there readiness.There) string {
-	index := plan.IndexACLs(there.ACLs)
+	index := aclplan.IndexACLs(there.ACLs)
 	at := slices.IndexFunc(there.Topics, func(name string) bool { return len(index.Of(name)) > 0 })
 	if at < 0 {
 		return ""
 	}
 	name, reader := there.Topics[at], r.Pushes.Principal(ctx, nil)
-	granted := slices.ContainsFunc(index.Of(name), func(a plan.ACL) bool {
+	granted := slices.ContainsFunc(index.Of(name), func(a aclplan.ACL) bool {
 		return a.LetsWrite(name) && (a.Principal == reader || a.Principal == "User:*")
 	})
 	if granted || reader == "" {

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/outage"
 	"github.com/hawserio/hawser/meta"
@@ -20,7 +20,7 @@ func (r *Runner) replaceSource(ctx context.Context, job Job) error {
 				return nil, errDeleted
 			}
 			for _, p := range stored.PushesOver(img, r.ID) {
-				if stored.StageOf(p) == plan.Replacing { // only its staging topic has all records now
+				if stored.StageOf(p) == pushplan.Replacing { // only its staging topic has all records now
 					return nil, refuse("A failback is replacing the records of topic '%s' here. Repeat the command when 'hawser push list' shows its end.", p.Target.Name)
 				}
 			}

@@ -8,7 +8,7 @@ import (
 	"github.com/hawserio/hawser/internal/wakeup"
 	"github.com/hawserio/hawser/link/check/readiness"
 	"github.com/hawserio/hawser/link/remote/settings"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest/api"
 )
@@ -41,7 +41,7 @@ func (r *Runner) Status(ctx context.Context, look Look) (api.LinkStatus, error) 
 	}
 	img := r.image()
 	moves := settings.PurposeOf(cmp.Or(img.Links[r.ID], &meta.Link{})).Moves
-	if rec := cmp.Or(img.Switchovers[r.ID], &meta.Switchover{}); look != Passive && (!plan.Step(rec.Step).Open() || moves && rec.Step == string(plan.StepHere)) {
+	if rec := cmp.Or(img.Switchovers[r.ID], &meta.Switchover{}); look != Passive && (!pushplan.Step(rec.Step).Open() || moves && rec.Step == string(pushplan.StepHere)) {
 		r.refresh(ctx, look, answers, moves, rec.StepMs)
 	}
 	return r.loop.Status(ctx)

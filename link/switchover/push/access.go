@@ -14,9 +14,9 @@ import (
 	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/access"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/footprint"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/carry"
 )
@@ -36,7 +36,7 @@ type granter struct {
 	target   access.Target
 	bound    *bool // the result of access.Trial
 	onSource access.Names
-	refused  map[plan.ACL]string
+	refused  map[aclplan.ACL]string
 	last     *access.Copies // nil before the first decision
 
 	shown accessState // guarded by mu
@@ -61,7 +61,7 @@ func (g *granter) syncInTime(ctx context.Context) {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.shown.aclsError = plan.Problem{}
+	g.shown.aclsError = mirror.Problem{}
 	if err != nil && ctx.Err() == nil {
 		g.shown.aclsError = g.syncProblem(err)
 	}
@@ -70,7 +70,7 @@ func (g *granter) syncInTime(ctx context.Context) {
 // sync reports whether all brokers of the target have the ACLs that they can have now.
 func (g *granter) sync(ctx context.Context, target source.Target) (done bool, _ error) {
 	if now := g.broker.Now(); now.Sub(g.refusedAt) >= surveyEvery {
-		g.refused, g.refusedAt = map[plan.ACL]string{}, now
+		g.refused, g.refusedAt = map[aclplan.ACL]string{}, now
 	}
 	for range grantRounds {
 		shown, changed, err := g.round(ctx, target)
@@ -119,7 +119,7 @@ func (g *granter) round(ctx context.Context, target source.Target) (shown, chang
 	if err := g.checkPossible(copies); err != nil {
 		return false, false, err
 	}
-	wanted := plan.WithoutACLs(copies.Wanted, copies.Refused())
+	wanted := aclplan.WithoutACLs(copies.Wanted, copies.Refused())
 	if shown, err = g.fences.Copy(ctx, target, seen, wanted, g.target.Principal); err == nil {
 		err = g.report(ctx, copies, set)
 	}
@@ -128,8 +128,8 @@ func (g *granter) round(ctx context.Context, target source.Target) (shown, chang
 
 // differs reports whether a decision changes the target or the record.
 func differs(facts access.Facts, copies access.Copies) bool {
-	seen, wanted := plan.ACLSet(facts.Seen, true), plan.WithoutACLs(copies.Wanted, copies.Refused())
-	return !slices.Equal(wanted, facts.Copied) || slices.ContainsFunc(wanted, func(a plan.ACL) bool { return !seen[a] })
+	seen, wanted := aclplan.ACLSet(facts.Seen, true), aclplan.WithoutACLs(copies.Wanted, copies.Refused())
+	return !slices.Equal(wanted, facts.Copied) || slices.ContainsFunc(wanted, func(a aclplan.ACL) bool { return !seen[a] })
 }
 
 func (g *granter) checkPossible(copies access.Copies) error {
@@ -206,9 +206,9 @@ func (g *granter) principal(ctx context.Context) (name string) {
 }
 
 // tryDeny finds out whether ACLs bind hawser. The next decision does not want that entry, and so removes it.
-func (g *granter) tryDeny(ctx context.Context, target source.Target, facts access.Facts, trial plan.ACL) (shown bool, err error) {
-	seen := plan.ACLSet(facts.Seen, true)
-	kept := slices.DeleteFunc(slices.Clone(facts.Copied), func(a plan.ACL) bool { return !seen[a] || a == trial })
+func (g *granter) tryDeny(ctx context.Context, target source.Target, facts access.Facts, trial aclplan.ACL) (shown bool, err error) {
+	seen := aclplan.ACLSet(facts.Seen, true)
+	kept := slices.DeleteFunc(slices.Clone(facts.Copied), func(a aclplan.ACL) bool { return !seen[a] || a == trial })
 	if shown, err = g.fences.Copy(ctx, target, facts.Seen, append(kept, trial), trial.Principal); !shown || err != nil {
 		return false, err
 	}
@@ -222,11 +222,11 @@ func (g *granter) tryDeny(ctx context.Context, target source.Target, facts acces
 
 // dropTrial removes that entry for a move that is given up, and so gets no further decision.
 func (g *granter) dropTrial(ctx context.Context, target source.Target) (gone bool, _ error) {
-	left := slices.DeleteFunc(footprint.Copied(g.broker.Metadata.Image(), g.id), func(a plan.ACL) bool { return a != access.Trial(a.Principal) })
+	left := slices.DeleteFunc(footprint.Copied(g.broker.Metadata.Image(), g.id), func(a aclplan.ACL) bool { return a != access.Trial(a.Principal) })
 	if len(left) == 0 {
 		return true, nil
 	}
-	if gone, err := g.fences.Send(ctx, target, logins.Login{}, footprint.Change{Delete: left, Confirm: plan.ACLSet(left, false)}); !gone {
+	if gone, err := g.fences.Send(ctx, target, logins.Login{}, footprint.Change{Delete: left, Confirm: aclplan.ACLSet(left, false)}); !gone {
 		return false, err
 	}
 	return !g.fences.Awaits(access.TrialName), nil
@@ -237,13 +237,13 @@ func (g *granter) syncQuotas(ctx context.Context, target source.Target) {
 	notes, err := g.access.SyncQuotas(ctx, target, g.target.Principal, g.last == nil || g.last.HasOwnTopics())
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.shown.quotas, g.shown.quotasError = notes, plan.Problem{}
+	g.shown.quotas, g.shown.quotasError = notes, mirror.Problem{}
 	if err != nil && ctx.Err() == nil {
 		g.shown.quotasError = g.syncProblem(err)
 	}
 }
 
-func (g *granter) syncProblem(err error) plan.Problem {
+func (g *granter) syncProblem(err error) mirror.Problem {
 	if g.link.Settings().Push.Move.IsZero() {
 		return errcode.Problem(err)
 	}

@@ -8,9 +8,11 @@ import (
 	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/access"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/moveplan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/state/topicplan"
 )
 
 // warningsMax is how many ACLs the status names. The check has the others.
@@ -18,8 +20,8 @@ const warningsMax = 5
 
 // accessState is the result of the last syncs of ACLs and quotas. Its slices and maps are replaced, and never changed.
 type accessState struct {
-	aclsError, quotasError plan.Problem
-	acls, quotas           []plan.AccessNote
+	aclsError, quotasError mirror.Problem
+	acls, quotas           []aclplan.AccessNote
 	stops                  map[string]string // why a topic must not open
 	warnings               []string
 }
@@ -33,7 +35,7 @@ func (g *granter) state() accessState {
 // report keeps what the operator must know of a decision.
 func (g *granter) report(ctx context.Context, copies access.Copies, set settings.Push) (err error) {
 	img := g.broker.Metadata.Image()
-	var notes []plan.AccessNote
+	var notes []aclplan.AccessNote
 	var warnings, acknowledged []string
 	wayOut := func(string, string) string { return "leave it out of acl.filters." }
 	if move := img.Links[set.Move]; move != nil {
@@ -44,19 +46,19 @@ func (g *granter) report(ctx context.Context, copies access.Copies, set settings
 		if g.target.Unbound {
 			notes = append(notes, access.Unbound)
 		}
-		var revoked []plan.ACL
+		var revoked []aclplan.ACL
 		revoked, err = g.access.StoreShared(ctx, copies)
 		for _, a := range revoked {
 			n := access.Revoked(a)
 			notes = append(notes, n)
-			if !plan.Acknowledges(acknowledged, n.Code, n.Subject) {
+			if !topicplan.Acknowledges(acknowledged, n.Code, n.Subject) {
 				warnings = append(warnings, n.Text+" Delete it there, or "+wayOut(n.Code, n.Subject))
 			}
 		}
 	}
 	stops, pushes := map[string]string{}, stored.PushesOver(img, g.id)
 	for _, a := range copies.Refused() {
-		if plan.Acknowledges(acknowledged, access.CodeRefused, a.Resource) {
+		if topicplan.Acknowledges(acknowledged, access.CodeRefused, a.Resource) {
 			continue
 		}
 		why, stopsOne := copies.Refusal(a)+" Replace the original by one that the target accepts, or "+wayOut(access.CodeRefused, a.Resource), false
@@ -75,24 +77,24 @@ func (g *granter) report(ctx context.Context, copies access.Copies, set settings
 	return err
 }
 
-func (a accessState) addTo(s *plan.TargetState) {
+func (a accessState) addTo(s *moveplan.TargetState) {
 	s.Problem, s.QuotaProblem = cmp.Or(s.Problem, a.aclsError), a.quotasError
 	s.Access, s.AccessWarnings = slices.Concat(a.acls, a.quotas), a.warnings
 }
 
 // problemOf says why the target lacks ACLs of a topic.
-func (a accessState) problemOf(topic string) plan.Problem {
+func (a accessState) problemOf(topic string) mirror.Problem {
 	if why := a.stops[topic]; why != "" {
-		return plan.Problem{Code: string(mirror.InvalidRequest), Text: why}
+		return mirror.Problem{Code: string(mirror.InvalidRequest), Text: why}
 	}
 	return a.aclsError
 }
 
 // SyncProblems says why the last sync of ACLs or of quotas has failed. The status of a move names refused ACLs itself.
-func (r *Runner) SyncProblems() (acls, quotas plan.Problem) {
+func (r *Runner) SyncProblems() (acls, quotas mirror.Problem) {
 	s := r.granter.state()
 	if len(s.warnings) > 0 && r.link.Settings().Push.Move.IsZero() {
-		acls = plan.Problem{Code: string(mirror.InvalidRequest), Text: s.warnings[0]}
+		acls = mirror.Problem{Code: string(mirror.InvalidRequest), Text: s.warnings[0]}
 	}
 	return cmp.Or(s.aclsError, acls), s.quotasError
 }

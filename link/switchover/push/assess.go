@@ -15,10 +15,13 @@ import (
 	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/configplan"
 	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/moveplan"
 	"github.com/hawserio/hawser/link/state/obstacle"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/link/switchover/writer"
 	"github.com/hawserio/hawser/meta"
 )
@@ -28,20 +31,20 @@ type assessment struct {
 	rec     *meta.Push // stored or not. Its target has the ID of the topic that is expected
 	old     *meta.Push // the run that a new one continues, or nil
 	topic   *meta.Topic
-	asked   plan.Method
+	asked   pushplan.Method
 	prepare bool
 	earlier []meta.PushPart
 	img     *meta.Image // with the records that the link takes over from the topic's history
 
-	target  plan.Target
-	facts   plan.PushFacts
-	plan    plan.PushPlan
+	target  pushplan.Target
+	facts   pushplan.PushFacts
+	plan    pushplan.PushPlan
 	carried map[string]string // the configs of a topic that is created from this cluster's
 	err     error             // why there is no plan
-	input   bool              // as in plan.Returning
+	input   bool              // as in pushplan.Returning
 
 	// Of a move:
-	original plan.OriginalConfigs
+	original moveplan.OriginalConfigs
 	replicas int16    // of the original
 	usedBy   []string // the groups that the target has on a declared topic
 	// hiddenGroups may use it too. Hawser may not describe them.
@@ -64,7 +67,7 @@ func (r *assessor) assess(ctx context.Context, target source.Target, login login
 	asked := writer.SurveyAsked{Login: login, Topics: map[kafka.TopicID]writer.Surveyed{}}
 	var ranges []leaders.Range
 	for _, a := range list {
-		a.target, a.carried = found[a.rec.Target.Name], plan.CarriedConfigs(nil, a.topic.Configs, r.link.Settings().Configs.Include)
+		a.target, a.carried = found[a.rec.Target.Name], configplan.CarriedConfigs(nil, a.topic.Configs, r.link.Settings().Configs.Include)
 		if stored.OfMove(a.rec) {
 			a.original = r.originalOf(a.topic)
 			a.carried = a.original.AtCreation()
@@ -91,7 +94,7 @@ func (r *assessor) assess(ctx context.Context, target source.Target, login login
 			}
 		}
 		if a.err == nil {
-			a.plan = plan.PlanPush(a.facts)
+			a.plan = pushplan.PlanPush(a.facts)
 			if why := cmp.Or(r.refuseMirror(ctx, a), a.refuseFound(), a.refuseChangedOwner()); why != "" {
 				a.plan.Obstacle = obstacle.New(obstacle.TopicRefused, "%s", why)
 			}
@@ -113,12 +116,12 @@ func (a *assessment) question(img *meta.Image, nowMs int64) writer.Surveyed {
 	t, rec := a.target, a.rec
 	known := t.Exists && t.ID == rec.Target.ID && (rec.Failback || !t.ID.IsZero())
 	// The first check stores the ID of the topic that it has found. That does not give another topic the bytes that were mirrored.
-	if m := img.Mirrors[a.topic.ID]; a.asked == plan.DiscardWrites && m != nil && m.SourceTopicID != t.ID {
+	if m := img.Mirrors[a.topic.ID]; a.asked == pushplan.DiscardWrites && m != nil && m.SourceTopicID != t.ID {
 		known = false
 	}
-	compacted := plan.Compacts(a.topic.Configs["cleanup.policy"])
-	a.facts = plan.PushFacts{Topic: rec.Target.Name, Failback: rec.Failback, Asked: a.asked, Prepare: a.prepare, Exists: t.Exists, Known: known}
-	compactedThere := plan.Compacts(t.Configs["cleanup.policy"])
+	compacted := configplan.Compacts(a.topic.Configs["cleanup.policy"])
+	a.facts = pushplan.PushFacts{Topic: rec.Target.Name, Failback: rec.Failback, Asked: a.asked, Prepare: a.prepare, Exists: t.Exists, Known: known}
+	compactedThere := configplan.Compacts(t.Configs["cleanup.policy"])
 	a.facts.Continued = rec.Merged().Continued
 	a.facts.KeepsPolicy = a.facts.Continued || compactedThere && !(rec.Target.Created && known)
 	a.facts.LiveWins, a.facts.Widens = rec.Merged().LiveWins, t.Exists && t.Partitions < a.topic.Partitions
@@ -153,15 +156,15 @@ func (a *assessment) question(img *meta.Image, nowMs int64) writer.Surveyed {
 		a.earlier = nil
 	}
 	translated := rec.Merged().Appended
-	if a.asked == plan.TranslateOffsets || !known {
+	if a.asked == pushplan.TranslateOffsets || !known {
 		translated = a.earlier
 	}
 	for _, part := range translated {
-		a.facts.Earlier = append(a.facts.Earlier, plan.PushPart(part))
+		a.facts.Earlier = append(a.facts.Earlier, pushplan.PushPart(part))
 	}
 	return writer.Surveyed{Target: meta.PushTarget{Name: rec.Target.Name, ID: t.ID, Partitions: t.Partitions}, Failback: rec.Failback, Known: known,
-		Translate: a.asked == plan.TranslateOffsets, Compacted: compacted || compactedThere, Earlier: a.earlier, StoppedMs: a.facts.StoppedMs,
-		StoodBy: (stored.PolicyOf(rec).Standby || rec.Merged().Settled) && a.asked != plan.TranslateOffsets,
+		Translate: a.asked == pushplan.TranslateOffsets, Compacted: compacted || compactedThere, Earlier: a.earlier, StoppedMs: a.facts.StoppedMs,
+		StoodBy: (stored.PolicyOf(rec).Standby || rec.Merged().Settled) && a.asked != pushplan.TranslateOffsets,
 		Keyed:   compacted || compactedThere || rec.Target.Name == "_schemas", ExpiredMs: expiredMs, Continued: rec.Merged().Continued}
 }
 
@@ -175,18 +178,18 @@ func (a *assessment) denied(operations ...string) []string {
 }
 
 // creates reports whether the push creates the target's topic.
-func (a *assessment) creates() bool { return a.plan.Method == plan.Recreate || !a.target.Exists }
+func (a *assessment) creates() bool { return a.plan.Method == pushplan.Recreate || !a.target.Exists }
 
 // isNew also counts a declared topic that never had a record.
 func (a *assessment) isNew() bool { return a.creates() || a.rec.Merged().Declared && a.isEmpty() }
 
 func (a *assessment) isEmpty() bool {
-	return !slices.ContainsFunc(a.facts.Parts, func(s plan.Survey) bool { return s.Target.End > 0 })
+	return !slices.ContainsFunc(a.facts.Parts, func(s pushplan.Survey) bool { return s.Target.End > 0 })
 }
 
 // contested reports whether the records of this cluster join unmirrored ones whose keys matter.
 func (a *assessment) contested() bool {
-	return a.plan.Method.Writes() && a.plan.Method != plan.Recreate && a.facts.Unmirrored().Keys > 0
+	return a.plan.Method.Writes() && a.plan.Method != pushplan.Recreate && a.facts.Unmirrored().Keys > 0
 }
 
 // chooseSides decides where the values of this cluster count, although only the source has changed.
@@ -194,11 +197,11 @@ func (a *assessment) chooseSides() {
 	if !a.rec.Failback || a.rec.Target.Deleted {
 		return
 	}
-	rewind, recreates := a.img.Mirrors[a.topic.ID].Rewind, a.plan.Method == plan.Recreate
+	rewind, recreates := a.img.Mirrors[a.topic.ID].Rewind, a.plan.Method == pushplan.Recreate
 	m := a.rec.Merge
 	m.Producers, m.Contested = a.facts.Unmirrored().Producers, a.contested()
 	m.OwnConfigs = !a.facts.Known || a.facts.Rescued || rewind != nil && rewind.AsOfMs != 0 ||
-		a.facts.Windowed && recreates && slices.ContainsFunc(a.facts.Parts, func(s plan.Survey) bool { return s.Recovered })
+		a.facts.Windowed && recreates && slices.ContainsFunc(a.facts.Parts, func(s pushplan.Survey) bool { return s.Recovered })
 	m.OwnOffsets = rewind != nil && recreates || m.LiveWins && m.Contested && len(m.Producers) > 0
 }
 
@@ -208,7 +211,7 @@ func (a *assessment) applyTo(rec *meta.Push) {
 	rec.Method, rec.Earlier, rec.Parts = string(a.plan.Method), nil, make([]meta.PushPart, len(a.plan.Parts))
 	for p, part := range a.plan.Parts {
 		rec.Parts[p] = meta.PushPart(part)
-		if a.plan.Method == plan.MirrorAgain && rec.Merged().Overwritten != "" && p < len(before) {
+		if a.plan.Method == pushplan.MirrorAgain && rec.Merged().Overwritten != "" && p < len(before) {
 			rec.Parts[p].Tail = before[p].Tail // a replay finds the overwritten values by it
 		}
 	}
@@ -222,7 +225,7 @@ func (a *assessment) applyTo(rec *meta.Push) {
 		m.Passes = a.passes()
 		m.TailEnds = a.tailEnds()
 		m.Starts = nil
-		if rec.Failback && !a.creates() && slices.ContainsFunc(a.facts.Parts, func(s plan.Survey) bool { return s.Target.Start > 0 }) {
+		if rec.Failback && !a.creates() && slices.ContainsFunc(a.facts.Parts, func(s pushplan.Survey) bool { return s.Target.Start > 0 }) {
 			for _, s := range a.facts.Parts {
 				m.Starts = append(m.Starts, s.Target.Start)
 			}
@@ -244,10 +247,10 @@ func (a *assessment) applyTo(rec *meta.Push) {
 
 // createsLost lets the failback of a whole link create a topic that the source lacks. That deletes nothing, so it needs no option.
 func (a *assessment) createsLost() {
-	if stored.PolicyOf(a.rec).Rebuilds && a.rec.Stage == "" && a.asked != plan.Recreate && !a.target.Exists {
-		a.asked, a.rec.Whole = plan.Recreate, &meta.PushWhole{Creates: true}
+	if stored.PolicyOf(a.rec).Rebuilds && a.rec.Stage == "" && a.asked != pushplan.Recreate && !a.target.Exists {
+		a.asked, a.rec.Whole = pushplan.Recreate, &meta.PushWhole{Creates: true}
 	}
-	if a.old != nil && stored.MethodOf(a.old) == plan.Recreate && len(a.old.Parts) > 0 && a.asked == plan.Recreate && !a.target.Exists {
+	if a.old != nil && stored.MethodOf(a.old) == pushplan.Recreate && len(a.old.Parts) > 0 && a.asked == pushplan.Recreate && !a.target.Exists {
 		a.rec.Target.Deleted = true // that run has ended before it could store its deletion
 		a.continueAfter(a.old)
 	}
@@ -269,10 +272,10 @@ func keepsSourceState(rec *meta.Push, m *meta.Mirror) bool {
 
 // refuseMirror says why a topic cannot go to one that is a mirror topic itself, or is failing back to it (rule T6). It is empty if it can.
 func (r *assessor) refuseMirror(ctx context.Context, a *assessment) string {
-	if a.target.Configs[plan.ConfigMirrorLink] == "" {
+	if a.target.Configs[topicplan.ConfigMirrorLink] == "" {
 		return ""
 	}
-	if plan.IsMirror(a.target.Configs) && a.plan.Method.Writes() {
+	if topicplan.IsMirror(a.target.Configs) && a.plan.Method.Writes() {
 		return fmt.Sprintf("Topic '%s' is a mirror topic on the other cluster, so it accepts no records. If it mirrors this topic, run 'hawser "+
 			"mirror reverse-and-start' there. Otherwise, promote it or fail it over first.", a.rec.Target.Name)
 	}
@@ -287,7 +290,7 @@ func (r *assessor) reassess(ctx context.Context, target source.Target, jobs []*j
 	list := make([]*assessment, len(jobs))
 	for i, j := range jobs {
 		list[i] = &assessment{rec: j.Push, topic: j.topic, asked: j.method(), earlier: j.Earlier, img: r.broker.Metadata.Image()}
-		if j.method() == plan.MirrorAgain {
+		if j.method() == pushplan.MirrorAgain {
 			list[i].asked = ""
 		}
 	}

@@ -12,10 +12,11 @@ import (
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/footprint"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/obstacle"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/outage"
 	"github.com/hawserio/hawser/meta"
@@ -107,7 +108,7 @@ func (e *execution) startReview(ctx context.Context, target source.Target, list 
 // is also compared with the topics that have returned earlier, and with those that will return later.
 func (e *execution) chooseCandidates(ctx context.Context, target source.Target, checks review, list []*assessment,
 	outcomes []*Outcome) (planned []candidate, err error) {
-	var later []plan.Returning // read only if a topic needs it
+	var later []pushplan.Returning // read only if a topic needs it
 	for i, a := range list {
 		a.rec.Method = string(a.plan.Method)
 		earlier := e.returnedBefore(a)
@@ -208,7 +209,7 @@ func (e *execution) nameLeftovers(ctx context.Context, img *meta.Image, outcomes
 }
 
 // sourceACLs returns the ACLs of the source, or nil if they cannot be compared with those of this cluster.
-func (e *execution) sourceACLs(ctx context.Context, img *meta.Image) map[plan.ACL]bool {
+func (e *execution) sourceACLs(ctx context.Context, img *meta.Image) map[aclplan.ACL]bool {
 	set := e.link.Settings()
 	usesACLs := len(img.ACLs) > 0 || set.ACLs.Enabled
 	if set.Prefix != "" || !usesACLs {
@@ -225,7 +226,7 @@ func (e *execution) sourceACLs(ctx context.Context, img *meta.Image) map[plan.AC
 	if err != nil {
 		return nil
 	}
-	return plan.ACLSet(list, true)
+	return aclplan.ACLSet(list, true)
 }
 
 // lacking refuses a push for the permissions that its user lacks on the other cluster.
@@ -258,7 +259,7 @@ func (e *execution) checkGroups(ctx context.Context, target source.Target, list 
 		out.Missing = append(out.Missing, groups.Needed...)
 		out.Changes = append(out.Changes, groups.Changes()...)
 		out.Warnings = append(out.Warnings, groups.Warnings()...)
-		deletesTopic := jobs[i].method() == plan.Recreate && list[i].facts.Known
+		deletesTopic := jobs[i].method() == pushplan.Recreate && list[i].facts.Known
 		if groups.Unreadable && deletesTopic { // Kafka deletes the offsets with the topic, so they must be read first
 			out.lacks("DESCRIBE", "GROUP", "*")
 		} else if len(groups.Hidden) > 0 {

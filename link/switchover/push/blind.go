@@ -9,14 +9,14 @@ import (
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/obstacle"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 )
 
 // blindReaders says, by topic, which failbacks would make a consumer of this cluster skip records without an error (rule F21).
 func (r *tracker) blindReaders(ctx context.Context, jobs []*job) (map[kafka.TopicID]string, error) {
 	var topics []kafka.TopicID
 	for _, j := range jobs {
-		if j.Failback && (j.method() == plan.DiscardWrites || j.method() == plan.TranslateOffsets) {
+		if j.Failback && (j.method() == pushplan.DiscardWrites || j.method() == pushplan.TranslateOffsets) {
 			topics = append(topics, j.Topic)
 		}
 	}
@@ -38,7 +38,7 @@ func (r *tracker) blindReaders(ctx context.Context, jobs []*job) (map[kafka.Topi
 func (e *execution) refuseBlind(ctx context.Context, list []candidate) error {
 	var jobs []*job
 	for _, c := range list {
-		if slices.ContainsFunc(c.facts.Parts, func(s plan.Survey) bool { return s.Written }) {
+		if slices.ContainsFunc(c.facts.Parts, func(s pushplan.Survey) bool { return s.Written }) {
 			jobs = append(jobs, c.planned())
 		}
 	}
@@ -57,7 +57,7 @@ func (e *execution) refuseBlind(ctx context.Context, list []candidate) error {
 // withoutBlind returns the jobs that no such consumer keeps waiting. One that discards has a quarantine topic once it has found records.
 func (r *tracker) withoutBlind(ctx context.Context, jobs []*job) []*job {
 	moving := where(jobs, func(j *job) bool {
-		return j.method() == plan.TranslateOffsets || j.method() == plan.DiscardWrites && j.Quarantine != ""
+		return j.method() == pushplan.TranslateOffsets || j.method() == pushplan.DiscardWrites && j.Quarantine != ""
 	})
 	found, err := r.blindReaders(ctx, moving)
 	return r.filter(ctx, jobs, func(j *job) (bool, error) {

@@ -10,7 +10,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/writer"
 	"github.com/hawserio/hawser/meta"
@@ -64,7 +64,7 @@ func (r *finisher) undo(ctx context.Context, target source.Target, jobs []*job) 
 		return nil, nil
 	}
 	failed, canceled := split(jobs, func(j *job) bool { return j.Error != "" })
-	return slices.Concat(on(plan.OnFailed, failed, restored), on(plan.OnDone, canceled, restored)), nil
+	return slices.Concat(on(pushplan.OnFailed, failed, restored), on(pushplan.OnDone, canceled, restored)), nil
 }
 
 // tidy removes what pushes have left when they ended. It reports whether the link has pushes.

@@ -15,7 +15,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/carry"
 	"github.com/hawserio/hawser/meta"
@@ -28,7 +28,7 @@ func (r *tracker) carried(jobs []*job) []*carry.Topic {
 	list := make([]*carry.Topic, len(jobs))
 	for i, j := range jobs {
 		t := &carry.Topic{Push: j.Push, Local: j.topic, Compared: j.Parts, Unwatched: r.isUnwatched(j)}
-		if j.stage() == plan.Copying && j.live != nil {
+		if j.stage() == pushplan.Copying && j.live != nil {
 			t.Compared = progressOf(j)
 		}
 		t.Translate = func(ctx context.Context, offsets []meta.PushCommit) error {
@@ -64,7 +64,7 @@ func (r *copier) syncGroupsInTime(ctx context.Context, target source.Target, job
 	now := r.broker.Now()
 	jobs = slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool {
 		set := r.link.Settings().Push.Offsets
-		return !set.Wanted() || j.policy().Standby || now.Sub(j.live.committedAt) < set.Period || j.stage() != plan.Copying
+		return !set.Wanted() || j.policy().Standby || now.Sub(j.live.committedAt) < set.Period || j.stage() != pushplan.Copying
 	})
 	if len(jobs) == 0 {
 		return
@@ -120,7 +120,7 @@ func (r *assessor) withoutReaders(ctx context.Context, target source.Target, job
 // offsetsAreFinal reports whether no open transaction has offsets on the topic of a failback. If it committed after the hand-over, its records
 // would reach the source without them (rule F5).
 func (r *finisher) offsetsAreFinal(ctx context.Context, j *job) (bool, error) {
-	if !j.Failback || j.method() == plan.DiscardWrites {
+	if !j.Failback || j.method() == pushplan.DiscardWrites {
 		return true, nil
 	}
 	groups, err := leaders.Undecided(ctx, r.broker, j.topic.Name)
@@ -136,7 +136,7 @@ func (r *Runner) Readers(ctx context.Context) (map[string]string, error) {
 	img := r.broker.Metadata.Image()
 	var jobs []*job
 	for _, rec := range stored.PushesOver(img, r.id) {
-		if stored.PolicyOf(rec).Together && stored.StageOf(rec) == plan.Copying && img.Topics[rec.Topic] != nil {
+		if stored.PolicyOf(rec).Together && stored.StageOf(rec) == pushplan.Copying && img.Topics[rec.Topic] != nil {
 			jobs = append(jobs, &job{Push: rec, topic: img.Topics[rec.Topic]})
 		}
 	}

@@ -11,8 +11,9 @@ import (
 	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/obstacle"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/link/switchover/outage"
 	"github.com/hawserio/hawser/meta"
 )
@@ -35,26 +36,26 @@ const (
 func (v Verb) OfFailbacks() bool { return v == Failback || v == CancelFailback || v == Abandon }
 
 // event returns how the verb changes the stage of a push, if it does.
-func (v Verb) event(rec *meta.Push) plan.Event {
+func (v Verb) event(rec *meta.Push) pushplan.Event {
 	switch {
 	case v == Abandon:
-		return plan.OnAbandoned
+		return pushplan.OnAbandoned
 	case v == Delete, v == CancelFailback:
-		return plan.OnCanceled
+		return pushplan.OnCanceled
 	case stored.MethodOf(rec).Writes():
-		return plan.OnBegun
+		return pushplan.OnBegun
 	}
-	return plan.OnNoCopy
+	return pushplan.OnNoCopy
 }
 
 // Command is a command to the pushes or failbacks of some topics.
 type Command struct {
 	Verb    Verb
 	Topics  []string
-	Pattern string      // a regular expression that matches full names. Package link resolves it
-	Matched bool        // a pattern has selected Topics
-	Method  plan.Method // empty: the same offsets
-	Prepare bool        // a failback stays in the stage COPYING
+	Pattern string          // a regular expression that matches full names. Package link resolves it
+	Matched bool            // a pattern has selected Topics
+	Method  pushplan.Method // empty: the same offsets
+	Prepare bool            // a failback stays in the stage COPYING
 	NoLock  bool
 	// AcceptDifference allows a failback that undoes a recovery.
 	AcceptDifference bool
@@ -73,7 +74,7 @@ type Command struct {
 
 // Whole makes a command a part of the failback of a whole link. It changes all of its topics or none.
 type Whole struct {
-	Methods map[string]plan.Method // by topic. The others keep their offsets
+	Methods map[string]pushplan.Method // by topic. The others keep their offsets
 	// New has topics that were created on this cluster. They get a mirror record, and so become mirror topics in place.
 	New []string
 	// NoClients says that the operator has asked for Command.NoLock. It is also set without that, for a source that has no authorizer.
@@ -225,23 +226,23 @@ func (e *execution) apply(old *meta.Push, topic string) (*meta.Push, error) {
 		rec.Gap = e.cmd.Gap // the source may have new records
 	}
 	switch verb := e.cmd.Verb; {
-	case verb == CancelFailback && stage == plan.Canceling:
-	case verb == Delete && (stage.Ended() || stage == plan.Canceling):
+	case verb == CancelFailback && stage == pushplan.Canceling:
+	case verb == Delete && (stage.Ended() || stage == pushplan.Canceling):
 		rec.Forget = true
-	case verb == Abandon && stage.After(plan.OnAbandoned) == stage:
+	case verb == Abandon && stage.After(pushplan.OnAbandoned) == stage:
 		rec.Stop = true
-	case verb == Complete && stage == plan.Complete:
+	case verb == Complete && stage == pushplan.Complete:
 		return nil, nil
-	case (verb == Abandon || verb == CancelFailback) && !stored.Running(old) && stage != plan.Complete:
+	case (verb == Abandon || verb == CancelFailback) && !stored.Running(old) && stage != pushplan.Complete:
 		return nil, nil
-	case stage == plan.Canceling && e.overrules:
-	case stage == plan.Canceling:
+	case stage == pushplan.Canceling && e.overrules:
+	case stage == pushplan.Canceling:
 		return nil, fmt.Errorf("The last %s of topic '%s' is still undoing its changes on the other cluster. Wait until it has ended. "+
 			"If 'hawser push list' shows that its credentials are refused, cancel it again with others.", kind, topic)
 	case stage.Ended():
 		return nil, fmt.Errorf("The %s of topic '%s' has ended: it is %s. %s", kind, topic, stage, old.ErrorText)
 	case verb == Abandon, verb == Delete, verb == CancelFailback:
-		if why := plan.CannotCancel(stage, stored.MethodOf(old)); why != "" && verb != Abandon {
+		if why := pushplan.CannotCancel(stage, stored.MethodOf(old)); why != "" && verb != Abandon {
 			return nil, fmt.Errorf("The %s of topic '%s' can no longer be canceled, because %s. If that cluster has failed again, fail the "+
 				"topic over.", kind, topic, why)
 		}
@@ -285,7 +286,7 @@ func (e *execution) draft(img *meta.Image, topic *meta.Topic, old *meta.Push) (*
 	}
 	if m := img.Mirrors[topic.ID]; rec.Failback {
 		rec.Finish, rec.Target.Name, rec.Target.ID = !e.cmd.Prepare, m.SourceTopic, m.SourceTopicID
-		if old != nil && stored.StageOf(old) == plan.Complete { // it belongs to an earlier failover
+		if old != nil && stored.StageOf(old) == pushplan.Complete { // it belongs to an earlier failover
 			rec.Attempt, old = old.Attempt, nil
 		}
 	}
@@ -294,10 +295,10 @@ func (e *execution) draft(img *meta.Image, topic *meta.Topic, old *meta.Push) (*
 	}
 	asked := cmp.Or(e.methodFor(topic.Name, old), e.joinMove(img, rec))
 	a := &assessment{rec: rec, old: old, topic: e.topicOf(img, rec), asked: asked, prepare: e.cmd.Prepare, img: img}
-	if err := plan.MayChange(rec.Target.Name); err != nil && a.asked != plan.DiscardWrites {
+	if err := topicplan.MayChange(rec.Target.Name); err != nil && a.asked != pushplan.DiscardWrites {
 		return nil, err
 	}
-	if a.asked == plan.DiscardWrites {
+	if a.asked == pushplan.DiscardWrites {
 		rec.Merge.Released = copiedUntilRelease(img, rec, old)
 	} else if rec.Failback && outage.RefuseReleased(img, topic.ID, kafka.InvalidRequest) != nil {
 		return nil, obstacle.New(obstacle.TopicRefused, "'hawser link release' has made the source of topic '%s' live, so this failback would put "+
@@ -309,7 +310,7 @@ func (e *execution) draft(img *meta.Image, topic *meta.Topic, old *meta.Push) (*
 	if old.Staging != "" {
 		return nil, obstacle.New(obstacle.TopicRefused, "The last failback of topic '%s' is still cleaning up. Wait a moment.", topic.Name).With(obstacle.Wait).Err()
 	}
-	if old.Target.Deleted && a.asked != plan.Recreate {
+	if old.Target.Deleted && a.asked != pushplan.Recreate {
 		return nil, obstacle.New(obstacle.IncompleteCopy, "An earlier failback has deleted topic '%s' on the source, and has not copied it completely.",
 			rec.Target.Name).With(obstacle.Recreate).Err()
 	}
@@ -327,25 +328,25 @@ func (a *assessment) continueAfter(old *meta.Push) {
 	rec.Merge.Read = old.Merged().Read // that run may have moved the groups
 	rec.Merge.Overwritten = old.Merged().Overwritten
 	rec.Merge.Copied, rec.Merge.CopiedTo = old.Merged().Copied, old.Merged().CopiedTo
-	rec.Merge.Settled = old.Merged().Settled && a.asked != plan.TranslateOffsets
+	rec.Merge.Settled = old.Merged().Settled && a.asked != pushplan.TranslateOffsets
 	if len(parts) == 0 { // it ended before its own check
 		parts = old.Earlier
 	}
 	switch method := stored.MethodOf(old); {
-	case method == plan.TranslateOffsets:
+	case method == pushplan.TranslateOffsets:
 		rec.Merge.Appended = parts
-	case method != plan.SameOffsets || len(old.Parts) == 0: // otherwise, its check has found that nothing was appended
+	case method != pushplan.SameOffsets || len(old.Parts) == 0: // otherwise, its check has found that nothing was appended
 		rec.Merge.Appended = old.Merged().Appended
 	}
 	switch method := stored.MethodOf(old); {
-	case a.asked == plan.TranslateOffsets:
+	case a.asked == pushplan.TranslateOffsets:
 		a.earlier, rec.Merge.Appended = rec.Merge.Appended, nil
-		if method == plan.TranslateOffsets || a.earlier != nil {
+		if method == pushplan.TranslateOffsets || a.earlier != nil {
 			rec.Target.ID = old.Target.ID
 		}
-	case method == plan.SameOffsets:
+	case method == pushplan.SameOffsets:
 		a.earlier = parts
-	case method == plan.Recreate && a.asked == plan.Recreate: // the topic that these came from may be gone
+	case method == pushplan.Recreate && a.asked == pushplan.Recreate: // the topic that these came from may be gone
 		rec.Target.Groups, rec.Target.Configs, rec.Target.Replicas = old.Target.Groups, old.Target.Configs, old.Target.Replicas
 		rec.Merge = new(old.Merged())
 		rec.Merge.Temporary, rec.Merge.Fill = nil, nil
@@ -426,12 +427,12 @@ func (e *execution) storeAll(ctx context.Context, outcomes []Outcome) error {
 }
 
 // methodFor returns the method that the command asks for. old is the last push of the topic, or nil.
-func (e *execution) methodFor(topic string, old *meta.Push) plan.Method {
+func (e *execution) methodFor(topic string, old *meta.Push) pushplan.Method {
 	switch w := e.cmd.Whole; {
 	case w == nil:
 		return e.cmd.Method
-	case old != nil && old.Target.Deleted && stored.StageOf(old) != plan.Complete: // the source has only an incomplete copy
-		return plan.Recreate
+	case old != nil && old.Target.Deleted && stored.StageOf(old) != pushplan.Complete: // the source has only an incomplete copy
+		return pushplan.Recreate
 	default:
 		return w.Methods[topic]
 	}

@@ -16,8 +16,11 @@ import (
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/configplan"
 	"github.com/hawserio/hawser/link/state/footprint"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/moveplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/carry"
 	"github.com/hawserio/hawser/meta"
@@ -31,22 +34,22 @@ type shaper struct {
 }
 
 // copyConfigs returns the changes that the target's topic needs for the copy.
-func (j *job) copyConfigs(t plan.Target) map[string]string {
+func (j *job) copyConfigs(t pushplan.Target) map[string]string {
 	if !j.method().Writes() {
 		return nil
 	}
 	own := j.ownConfigs(t)
-	if largest := j.Merged().Largest; largest > plan.BatchMax(own) {
-		own = with(maps.Clone(own), plan.MaxMessageBytes, strconv.Itoa(largest))
+	if largest := j.Merged().Largest; largest > configplan.BatchMax(own) {
+		own = with(maps.Clone(own), configplan.MaxMessageBytes, strconv.Itoa(largest))
 	}
 	needed := configsFor(j.Push)(t.Configs, own, j.Target.Created)
 	if j.Merged().Settled && j.live != nil && !j.Merged().Continued {
-		needed = plan.SettledConfigs(t.Configs, own, j.live.keepsUp)
+		needed = moveplan.SettledConfigs(t.Configs, own, j.live.keepsUp)
 	}
 	if step := j.fillStep(); step.Open() && t.Configs != nil {
 		for name, value := range j.fillConfigs(t) {
 			needed[name] = value
-			if now, known := t.Configs[name]; !known || plan.SameValue(now, value) {
+			if now, known := t.Configs[name]; !known || configplan.SameValue(now, value) {
 				delete(needed, name)
 			}
 		}
@@ -56,7 +59,7 @@ func (j *job) copyConfigs(t plan.Target) map[string]string {
 
 // storeCopyConfigs stores the present values of the configs that must change, and returns the changes.
 func (r *shaper) storeCopyConfigs(ctx context.Context, target source.Target, jobs []*job,
-	found map[string]plan.Target) (map[string]map[string]*string, error) {
+	found map[string]pushplan.Target) (map[string]map[string]*string, error) {
 	changes, targets := map[string]map[string]*string{}, map[*job]meta.PushTarget{}
 	for _, j := range jobs {
 		for name, value := range j.copyConfigs(found[j.Target.Name]) {
@@ -72,7 +75,7 @@ func (r *shaper) storeCopyConfigs(ctx context.Context, target source.Target, job
 	var changed []*job
 	for _, j := range jobs {
 		t, next, fresh := found[j.Target.Name], j.Target, false
-		next.ID, next.Changed, next.BatchMax = t.ID, maps.Clone(next.Changed), max(plan.BatchMax(t.Configs), plan.BatchMax(j.topic.Configs))
+		next.ID, next.Changed, next.BatchMax = t.ID, maps.Clone(next.Changed), max(configplan.BatchMax(t.Configs), configplan.BatchMax(j.topic.Configs))
 		for name, value := range changes[next.Name] {
 			next.Changed = with(next.Changed, name, footprint.ConfigsOf(j.Push).Lasting(t, name))
 			isStored := j.Merge != nil && value != nil
@@ -115,7 +118,7 @@ func tryCopyConfigs(ctx context.Context, target source.Target, changes map[strin
 	fewer := map[string]map[string]*string{}
 	for topic, why := range failed {
 		if refusesConfig(why) {
-			maps.DeleteFunc(changes[topic], func(name string, _ *string) bool { return plan.Precaution(name) })
+			maps.DeleteFunc(changes[topic], func(name string, _ *string) bool { return pushplan.Precaution(name) })
 			delete(failed, topic)
 			fewer[topic] = changes[topic]
 		}
@@ -139,14 +142,14 @@ func refusesConfig(err error) bool {
 var errRestamps = kafka.Errorf(kafka.InvalidConfig, "the topic has LogAppendTime again on the other cluster, and hawser is changing that")
 
 // warnOfReset names the configs for the copy that someone has changed back.
-func (r *shaper) warnOfReset(ctx context.Context, j *job, t plan.Target) error {
+func (r *shaper) warnOfReset(ctx context.Context, j *job, t pushplan.Target) error {
 	if !j.fillStep().Writes() && j.live.settledAt.IsZero() { // the push itself is changing them
 		return nil
 	}
 	var texts []string
 	needed := j.copyConfigs(t)
 	for _, name := range slices.Sorted(maps.Keys(needed)) {
-		if !slices.Contains(j.Merged().Temporary[name], needed[name]) || j.Merged().Settled && plan.FollowsOriginal(name) {
+		if !slices.Contains(j.Merged().Temporary[name], needed[name]) || j.Merged().Settled && moveplan.FollowsOriginal(name) {
 			continue
 		}
 		if text := resetWarning(name); !slices.Contains(j.Warnings, text) {
@@ -162,14 +165,14 @@ func (r *shaper) warnOfReset(ctx context.Context, j *job, t plan.Target) error {
 func resetWarning(name string) string {
 	text := fmt.Sprintf("Someone has changed %s on the other cluster, and hawser sets it again for the copy. If a tool such as Strimzi or "+
 		"Terraform manages the topic, pause that tool.", name)
-	if name == plan.TimestampType {
+	if name == configplan.TimestampType {
 		text += " Records that were copied in between have the time of the copy as their timestamp."
 	}
 	return text
 }
 
 // finalConfigs returns the changes that give the target's topic the configs that it has after a push.
-func (r *shaper) finalConfigs(j *job, t plan.Target, carries bool) map[string]*string {
+func (r *shaper) finalConfigs(j *job, t pushplan.Target, carries bool) map[string]*string {
 	final := footprint.ConfigsOf(j.Push).Restored(t)
 	if carries && stored.OfMove(j.Push) && !plant.On("moved-topic-gets-defaults") {
 		maps.Copy(final, r.movedConfigs(j, t))
@@ -249,10 +252,10 @@ func (r *shaper) configure(ctx context.Context, target source.Target, jobs []*jo
 
 // goesOnWithout reports whether a push leaves out a last change of configs that has this error. Producers wait for the end of a failback.
 func (r *shaper) goesOnWithout(j *job, err error) bool {
-	if j.stage() == plan.Opening && j.Failback && kafka.CodeOf(err) == kafka.TopicAuthorizationFailed {
+	if j.stage() == pushplan.Opening && j.Failback && kafka.CodeOf(err) == kafka.TopicAuthorizationFailed {
 		return r.broker.Now().Sub(time.UnixMilli(j.StageMs)) >= readOnlyMax
 	}
-	return refusesConfig(err) && (j.stage() == plan.Opening || j.stage() == plan.Canceling)
+	return refusesConfig(err) && (j.stage() == pushplan.Opening || j.stage() == pushplan.Canceling)
 }
 
 // setSingly sets those configs that the target accepts, and returns them. It notes the others for the warnings at the end.
@@ -268,7 +271,7 @@ func (r *shaper) setSingly(ctx context.Context, target source.Target, j *job, wa
 			return nil, err
 		}
 	}
-	refusals := plan.SetSingly(want, was.Value, func(some map[string]*string) error {
+	refusals := pushplan.SetSingly(want, was.Value, func(some map[string]*string) error {
 		if lost != nil {
 			return lost
 		}
@@ -318,7 +321,7 @@ func (r *shaper) syncShape(ctx context.Context, target source.Target, jobs []*jo
 		failures = r.syncConfigs(ctx, target, jobs, found)
 	}
 	for _, j := range jobs {
-		j.live.syncedAt, j.live.syncProblem = now, plan.Problem{}
+		j.live.syncedAt, j.live.syncProblem = now, mirror.Problem{}
 		r.noteShape(j, found[j.Target.Name], states[j])
 		failure := cmp.Or(err, failures[j])
 		if failure != nil {
@@ -326,7 +329,7 @@ func (r *shaper) syncShape(ctx context.Context, target source.Target, jobs []*jo
 		}
 		if t := found[j.Target.Name]; err == nil {
 			j.live.unwritable = nil
-			if t.Configs[plan.TimestampType] == "LogAppendTime" {
+			if t.Configs[configplan.TimestampType] == "LogAppendTime" {
 				j.live.unwritable = cmp.Or(failure, errRestamps)
 			} else if j.Finish && errors.As(failure, new(definitionError)) { // until then, its readers on the target get their records
 				j.live.unwritable = failure
@@ -339,7 +342,7 @@ func (r *shaper) syncShape(ctx context.Context, target source.Target, jobs []*jo
 }
 
 // syncConfigs returns the errors of the jobs. They share their requests, because no round runs meanwhile, and a move changes all its topics at once.
-func (r *shaper) syncConfigs(ctx context.Context, target source.Target, jobs []*job, found map[string]plan.Target) map[*job]error {
+func (r *shaper) syncConfigs(ctx context.Context, target source.Target, jobs []*job, found map[string]pushplan.Target) map[*job]error {
 	failures := map[*job]error{}
 	keep := func(step func(*job) error) {
 		for _, j := range jobs {
@@ -382,7 +385,7 @@ func (r *shaper) syncConfigs(ctx context.Context, target source.Target, jobs []*
 }
 
 // addCarried adds the configs of the topic that the target gets during the copy to changes.
-func (r *shaper) addCarried(ctx context.Context, target source.Target, j *job, t plan.Target, changes map[string]map[string]*string) error {
+func (r *shaper) addCarried(ctx context.Context, target source.Target, j *job, t pushplan.Target, changes map[string]map[string]*string) error {
 	switch {
 	case j.Failback:
 		j.live.carried, _ = carry.Configs(r.broker.Metadata.Image(), j.Push, j.topic, j.lastingConfigs(t), r.link.Settings().Configs.Include)
@@ -396,9 +399,9 @@ func (r *shaper) addCarried(ctx context.Context, target source.Target, j *job, t
 			changes[j.Target.Name] = with(changes[j.Target.Name], name, value)
 		}
 	default:
-		carried := plan.CarriedConfigs(t.Configs, j.topic.Configs, r.link.Settings().Configs.Include)
+		carried := configplan.CarriedConfigs(t.Configs, j.topic.Configs, r.link.Settings().Configs.Include)
 		for name, value := range carried {
-			if !plan.ChangesCopy(name) && !(j.fillStep().Open() && plan.ChangesFill(name)) {
+			if !pushplan.ChangesCopy(name) && !(j.fillStep().Open() && pushplan.ChangesFill(name)) {
 				changes[j.Target.Name] = with(changes[j.Target.Name], name, &value)
 			}
 		}
@@ -407,7 +410,7 @@ func (r *shaper) addCarried(ctx context.Context, target source.Target, j *job, t
 }
 
 // shape creates the target's topic or adds partitions. It reports whether neither was needed.
-func (r *shaper) shape(ctx context.Context, target source.Target, j *job, t plan.Target) (done bool, _ error) {
+func (r *shaper) shape(ctx context.Context, target source.Target, j *job, t pushplan.Target) (done bool, _ error) {
 	partitions := max(j.topic.Partitions, j.Target.Partitions)
 	switch {
 	case checkVisible(j, t) != nil:
@@ -432,7 +435,7 @@ func (r *shaper) shape(ctx context.Context, target source.Target, j *job, t plan
 }
 
 // checkVisible returns an error if the target hides a topic or its configs, which must not be taken for a deletion.
-func checkVisible(j *job, t plan.Target) error {
+func checkVisible(j *job, t pushplan.Target) error {
 	if t.Configs != nil || !slices.Contains(t.Denied, string(source.DescribeConfigs)) {
 		return nil
 	}
@@ -441,10 +444,10 @@ func checkVisible(j *job, t plan.Target) error {
 }
 
 // checkNew returns an error if a client has created the topic, and not the push. Its records would be deleted as fillers.
-func (r *shaper) checkNew(ctx context.Context, target source.Target, j *job, t plan.Target) error {
+func (r *shaper) checkNew(ctx context.Context, target source.Target, j *job, t pushplan.Target) error {
 	foreign := j.Target.Replicas > 0 && t.Replicas != j.Target.Replicas
 	for name, value := range j.Target.Configs {
-		foreign = foreign || !plan.SameValue(t.Set[name], value)
+		foreign = foreign || !configplan.SameValue(t.Set[name], value)
 	}
 	if stored.OfMove(j.Push) && j.hasOwnDefinition(t) {
 		return errcode.Invalid(ownerHasChanged)
@@ -454,7 +457,7 @@ func (r *shaper) checkNew(ctx context.Context, target source.Target, j *job, t p
 		if err != nil {
 			return err
 		}
-		foreign = slices.ContainsFunc(now, func(b plan.Bounds) bool { return b.End > 0 })
+		foreign = slices.ContainsFunc(now, func(b pushplan.Bounds) bool { return b.End > 0 })
 	}
 	if foreign {
 		return errcode.Differs("someone else has created topic '%s' on the other cluster meanwhile. Stop its clients, or turn off "+

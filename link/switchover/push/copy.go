@@ -13,7 +13,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/writer"
 	"github.com/hawserio/hawser/meta"
@@ -50,7 +50,7 @@ type copier struct {
 func (r *copier) copy(ctx context.Context, target source.Target, jobs []*job) ([]transition, error) {
 	if r.link.Settings().Paused {
 		for _, j := range jobs {
-			r.show(j, plan.Problem{Code: string(mirror.InvalidRequest), Text: "the link is paused"})
+			r.show(j, mirror.Problem{Code: string(mirror.InvalidRequest), Text: "the link is paused"})
 		}
 		return nil, nil
 	}
@@ -87,14 +87,14 @@ func (r *copier) copy(ctx context.Context, target source.Target, jobs []*job) ([
 		}
 	}
 	ready := where(jobs, func(j *job) bool {
-		shallFinish := j.stage() == plan.Copying && j.Finish
+		shallFinish := j.stage() == pushplan.Copying && j.Finish
 		hasRecords := !j.method().Writes() || slices.Contains(caughtUp, j)
 		return shallFinish && hasRecords && !late(j)
 	})
 	if ready, err = r.assessor.withoutReaders(ctx, target, r.withoutBlind(ctx, ready)); err != nil {
 		return nil, err
 	}
-	transitions := on(plan.OnDone, ready, func(j *job, rec *meta.Push) {
+	transitions := on(pushplan.OnDone, ready, func(j *job, rec *meta.Push) {
 		j.live.failingSince = time.Time{}
 		storeProgress(j, rec)
 	})
@@ -120,7 +120,7 @@ func (r *copier) watchUnwritten(ctx context.Context, target source.Target, jobs 
 	found, err := r.assessor.reassess(ctx, target, jobs)
 	for j := range found {
 		j.live.syncedAt = now
-		r.show(j, plan.Problem{})
+		r.show(j, mirror.Problem{})
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -146,7 +146,7 @@ func (r *copier) round(ctx context.Context, target source.Target, jobs []*job, t
 	}
 	byTopic, ranges := steps(jobs)
 	asked := writer.RoundAsked{Steps: byTopic, OldAfter: r.oldAfter, Time: writer.RoundTime, Passed: r.standby.passed}
-	if jobs[0].stage() == plan.Copying {
+	if jobs[0].stage() == pushplan.Copying {
 		asked.CatchUp = catchingUp(jobs)
 		asked.Time = r.copyTime(r.movedAt)
 		if jobs[0].Failback {
@@ -193,7 +193,7 @@ func (r *copier) round(ctx context.Context, target source.Target, jobs []*job, t
 	return passed, r.amend(ctx, due, storeProgress)
 }
 
-func (r *tracker) spoiledText(j *job, partition int32, problem plan.Problem) string {
+func (r *tracker) spoiledText(j *job, partition int32, problem mirror.Problem) string {
 	next := "Delete the topic on the target, and create the push again."
 	if j.Failback {
 		next = "This cluster's topic is unchanged and writable. Stop the writers on the source. Then run the failback again, which names its options."
@@ -273,7 +273,7 @@ func (r *copier) drain(ctx context.Context, target source.Target, jobs []*job) (
 	found, err := r.assessor.reassess(ctx, target, others)
 	others = where(others, func(j *job) bool { return found[j] != nil })
 	discard := func(j *job, rec *meta.Push) { r.planDiscard(j, found[j], rec) }
-	return slices.Concat(on(plan.OnDone, sealed, storeProgress), on(plan.OnDone, others, discard)), err
+	return slices.Concat(on(pushplan.OnDone, sealed, storeProgress), on(pushplan.OnDone, others, discard)), err
 }
 
 // freeze ends the open transactions of failbacks, and has their partitions store their ends. It returns the jobs that need no more of that.

@@ -6,8 +6,8 @@ import (
 
 	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/footprint"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/switchover/fence"
 )
 
@@ -20,7 +20,7 @@ func (r *Runner) Fences() []fence.Info { return r.fences.List() }
 func (r *Runner) HeldFences() []string { return r.fences.Held() }
 
 // SeeReleases is fence.Keeper.See.
-func (r *Runner) SeeReleases(ctx context.Context, acls []plan.ACL) error {
+func (r *Runner) SeeReleases(ctx context.Context, acls []aclplan.ACL) error {
 	return r.fences.See(ctx, acls)
 }
 
@@ -28,8 +28,8 @@ func (r *Runner) SeeReleases(ctx context.Context, acls []plan.ACL) error {
 func (r *Runner) Footprint() *fence.Keeper { return r.fences }
 
 // Leftovers returns the ACLs that hawser may have on the source although no record of a link has them: late ones, and those of deleted links.
-func (r *Runner) Leftovers() map[plan.ACL]bool {
-	left := plan.ACLSet(footprint.Left(r.broker.Metadata.Image(), r.id), true)
+func (r *Runner) Leftovers() map[aclplan.ACL]bool {
+	left := aclplan.ACLSet(footprint.Left(r.broker.Metadata.Image(), r.id), true)
 	maps.Copy(left, r.fences.Doubted())
 	return left
 }

@@ -11,8 +11,10 @@ import (
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/footprint"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -26,7 +28,7 @@ type filler struct {
 	shaper *shaper
 }
 
-func (j *job) fillStep() plan.FillStep { return stored.FillStep(j.Push) }
+func (j *job) fillStep() pushplan.FillStep { return stored.FillStep(j.Push) }
 
 const fillersShow = "Without a lock, a consumer that reads the topic on the other cluster during the copy gets records without key and value. " +
 	"Start consumers there only when the copy has caught up."
@@ -41,7 +43,7 @@ func (a *assessment) applyFill(m *meta.PushMerge) {
 		m.Fill = nil
 		return
 	}
-	m.Fill = &meta.PushFill{Step: string(plan.FillPlanned), Saves: m.Fill.Saves}
+	m.Fill = &meta.PushFill{Step: string(pushplan.FillPlanned), Saves: m.Fill.Saves}
 	for _, s := range a.facts.Parts {
 		m.Fill.Parts = append(m.Fill.Parts, meta.FillPart(s.Fill))
 	}
@@ -57,7 +59,7 @@ func changeFill(rec *meta.Push, change func(*meta.PushFill)) {
 }
 
 // lastingConfigs returns the configs that the target's topic has without the push.
-func (j *job) lastingConfigs(t plan.Target) map[string]string {
+func (j *job) lastingConfigs(t pushplan.Target) map[string]string {
 	configs := maps.Clone(t.Configs)
 	for name := range j.Target.Changed {
 		configs[name] = footprint.ConfigsOf(j.Push).Lasting(t, name).Value
@@ -66,8 +68,8 @@ func (j *job) lastingConfigs(t plan.Target) map[string]string {
 }
 
 // admitFillers returns the jobs that may begin to copy. Those with fillers lock consumers out first, or do without fillers.
-func (r *filler) admitFillers(ctx context.Context, target source.Target, jobs []*job, found map[string]plan.Target) ([]*job, error) {
-	filling := slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool { return j.fillStep() != plan.FillPlanned })
+func (r *filler) admitFillers(ctx context.Context, target source.Target, jobs []*job, found map[string]pushplan.Target) ([]*job, error) {
+	filling := slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool { return j.fillStep() != pushplan.FillPlanned })
 	if len(filling) == 0 {
 		return jobs, nil
 	}
@@ -78,7 +80,7 @@ func (r *filler) admitFillers(ctx context.Context, target source.Target, jobs []
 		}
 	}
 	refusals, err := target.TryConfigs(ctx, changes)
-	var existing []plan.ACL
+	var existing []aclplan.ACL
 	if err == nil && slices.ContainsFunc(filling, func(j *job) bool { return !j.NoLock }) {
 		existing, err = target.ACLs(ctx)
 	}
@@ -93,7 +95,7 @@ func (r *filler) admitFillers(ctx context.Context, target source.Target, jobs []
 			return nil, why
 		}
 		if !j.NoLock {
-			_, reasons[j] = plan.ReadLock(plan.WithoutACLs(existing, stored.PlanACLs(j.Target.Lock)), j.Target.Name, j.Principal)
+			_, reasons[j] = aclplan.ReadLock(aclplan.WithoutACLs(existing, stored.PlanACLs(j.Target.Lock)), j.Target.Name, j.Principal)
 		}
 		if why != nil {
 			reasons[j] = why.Error()
@@ -116,7 +118,7 @@ func (r *filler) admitFillers(ctx context.Context, target source.Target, jobs []
 	if locked, err := r.locker.applyLocks(ctx, filling); !locked {
 		return slices.DeleteFunc(jobs, func(j *job) bool { return slices.Contains(filling, j) }), err
 	}
-	return slices.DeleteFunc(jobs, func(j *job) bool { return j.stage() != plan.Preparing }), nil
+	return slices.DeleteFunc(jobs, func(j *job) bool { return j.stage() != pushplan.Preparing }), nil
 }
 
 // fill takes the pushes with fillers to their next step, if they are ready for it. Those that write have just had their round.
@@ -127,7 +129,7 @@ func (r *filler) fill(ctx context.Context, target source.Target, jobs []*job) er
 	var done, waiting []*job
 	for _, j := range jobs {
 		switch step := j.fillStep(); {
-		case !step.Open() || j.stage() != plan.Copying:
+		case !step.Open() || j.stage() != pushplan.Copying:
 		case !step.Writes():
 			waiting = append(waiting, j)
 		case j.atLimit():
@@ -143,17 +145,17 @@ func (r *filler) fill(ctx context.Context, target source.Target, jobs []*job) er
 		return err
 	}
 	done = append(done, r.filter(ctx, configured, func(j *job) (bool, error) {
-		if !r.settled(j) || j.fillStep() != plan.Cleaning {
+		if !r.settled(j) || j.fillStep() != pushplan.Cleaning {
 			return r.settled(j), nil
 		}
 		return r.isClean(ctx, target, j)
 	})...)
-	from := map[*job]plan.FillStep{}
+	from := map[*job]pushplan.FillStep{}
 	for _, j := range done {
 		from[j], r.busy, j.live.settledAt, j.live.lockedAt = j.fillStep(), true, time.Time{}, time.Time{}
-		r.show(j, plan.Problem{})
+		r.show(j, mirror.Problem{})
 		r.mu.Lock()
-		j.live.pace = plan.Pace{} // the steps have different rates
+		j.live.pace = pushplan.Pace{} // the steps have different rates
 		r.mu.Unlock()
 	}
 	return r.amend(ctx, done, func(j *job, rec *meta.Push) {
@@ -195,7 +197,7 @@ func (r *filler) configureStep(ctx context.Context, target source.Target, jobs [
 		if len(changes[j.Target.Name]) > 0 {
 			j.live.settledAt = time.Time{}
 		} else if j.live.settledAt.IsZero() { // before a restart, only one broker may have got them
-			for name := range plan.FillConfigs(j.fillStep(), nil) {
+			for name := range pushplan.FillConfigs(j.fillStep(), nil) {
 				if value, set := found[j.Target.Name].Set[name]; set {
 					j.live.awaited = with(j.live.awaited, name, &value)
 				}

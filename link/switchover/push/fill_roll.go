@@ -7,7 +7,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -20,7 +20,7 @@ const rollsMax = 8
 // checkRolls returns the jobs that may leave their step. One that has lost segment.ms since it was set may have its last fillers in the newest
 // segment. Kafka does not tell, so it sets the config again and writes its next batches.
 func (r *filler) checkRolls(ctx context.Context, target source.Target, jobs []*job) ([]*job, error) {
-	rolled := slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool { return j.fillStep() != plan.Rolling })
+	rolled := slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool { return j.fillStep() != pushplan.Rolling })
 	if len(rolled) == 0 {
 		return jobs, nil
 	}
@@ -42,7 +42,7 @@ func (r *filler) checkRolls(ctx context.Context, target source.Target, jobs []*j
 func keepsSealing(ctx context.Context, target source.Target, jobs ...*job) (bool, error) {
 	want := map[string]map[string]*string{}
 	for _, j := range jobs {
-		for name, value := range plan.FillConfigs(plan.Sealing, nil) {
+		for name, value := range pushplan.FillConfigs(pushplan.Sealing, nil) {
 			want[j.Target.Name] = with(want[j.Target.Name], name, &value)
 		}
 	}
@@ -64,12 +64,12 @@ func (r *filler) rollAgain(ctx context.Context, j *job) (noneLeft bool, _ error)
 	j.live.rolls, j.live.settledAt, r.busy = j.live.rolls+1, time.Time{}, true
 	err := r.amend(ctx, []*job{j}, func(j *job, rec *meta.Push) {
 		rec.Warnings = withNew(rec.Warnings, []string{resetWarning("segment.ms")})
-		if len(spares) == 0 || stored.FillStep(rec) != plan.Rolling {
+		if len(spares) == 0 || stored.FillStep(rec) != pushplan.Rolling {
 			return
 		}
 		storeProgress(j, rec)
 		changeFill(rec, func(fill *meta.PushFill) {
-			fill.Step = string(plan.Sealing)
+			fill.Step = string(pushplan.Sealing)
 			for p, end := range spares {
 				fill.Parts[p].Rolled = max(fill.Parts[p].Rolled, end)
 			}

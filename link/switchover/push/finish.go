@@ -8,7 +8,7 @@ import (
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/local/quarantine"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/writer"
 	"github.com/hawserio/hawser/meta"
@@ -37,7 +37,7 @@ type finisher struct {
 // --discard-writes, rec also gets the ranges that this cluster gives up, and the name of the topic that saves them.
 func (r *copier) planDiscard(j *job, a *assessment, rec *meta.Push) {
 	a.applyTo(rec)
-	if j.method() != plan.DiscardWrites {
+	if j.method() != pushplan.DiscardWrites {
 		return
 	}
 	rec.Ranges = make([]meta.OffsetRange, len(rec.Parts))
@@ -55,7 +55,7 @@ func (r *finisher) handOver(ctx context.Context, target source.Target, jobs []*j
 	img := r.broker.Metadata.Image()
 	mayOpen := func(j *job) bool { return stored.MayOpen(img, j.Push) }
 	handedEarlier, jobs := split(jobs, func(j *job) bool { return stored.Handed(j.Push) })
-	transitions := on(plan.OnDone, where(handedEarlier, mayOpen), nil)
+	transitions := on(pushplan.OnDone, where(handedEarlier, mayOpen), nil)
 	if len(jobs) == 0 {
 		return transitions, nil
 	}
@@ -81,12 +81,12 @@ func (r *finisher) handOver(ctx context.Context, target source.Target, jobs []*j
 		}
 	}
 	opening, waiting := split(jobs, mayOpen)
-	return slices.Concat(transitions, on(plan.OnDone, opening, noteGroups), on(plan.OnAmended, waiting, noteWaiting)), nil
+	return slices.Concat(transitions, on(pushplan.OnDone, opening, noteGroups), on(pushplan.OnAmended, waiting, noteWaiting)), nil
 }
 
 // saveDiscarded copies the records that a failback with --discard-writes gives up to their quarantine topic.
 func (r *finisher) saveDiscarded(ctx context.Context, j *job) error {
-	if j.method() != plan.DiscardWrites || j.Quarantine == "" {
+	if j.method() != pushplan.DiscardWrites || j.Quarantine == "" {
 		return nil
 	}
 	starts := make([]kafka.Offset, len(j.Ranges))
@@ -126,7 +126,7 @@ func (r *finisher) open(ctx context.Context, target source.Target, jobs []*job) 
 		return nil, err
 	}
 	failbacks, pushes := split(jobs, func(j *job) bool { return j.Failback })
-	transitions := on(plan.OnDone, failbacks, restored)
+	transitions := on(pushplan.OnDone, failbacks, restored)
 	if len(pushes) == 0 {
 		return transitions, nil
 	}
@@ -136,7 +136,7 @@ func (r *finisher) open(ctx context.Context, target source.Target, jobs []*job) 
 	if slices.ContainsFunc(recordsOf(pushes), stored.OfMove) {
 		_ = r.prober.sweepProbe(ctx, target) // a late request can create the probe topic again. After an error, the next wave tries
 	}
-	return append(transitions, on(plan.OnPushed, pushes, restored)...), nil
+	return append(transitions, on(pushplan.OnPushed, pushes, restored)...), nil
 }
 
 // restored notes in a push's record that the target has neither a lock nor temporary configs any more.

@@ -14,8 +14,9 @@ import (
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/moveplan"
 	"github.com/hawserio/hawser/link/state/obstacle"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/writer"
 	"github.com/hawserio/hawser/meta"
@@ -48,7 +49,7 @@ func (e *execution) planFirstCopy(ctx context.Context, c candidate) {
 	}
 	m := c.rec.Merge
 	fills := gap > 0 && c.plan.Method.KeepsOffsets()
-	mayHaveReaders := c.wasReadable() && (c.facts.Known || max(gap, holes) <= plan.GapMax)
+	mayHaveReaders := c.wasReadable() && (c.facts.Known || max(gap, holes) <= moveplan.GapMax)
 	if mayHaveReaders || m.Continued {
 		fills, m.Fill = false, nil
 	}
@@ -68,7 +69,7 @@ func (a *assessment) wasReadable() bool {
 
 // missedBefore returns PushMerge.Missed for a new run. Nobody misses what the source had deleted before the first one.
 func (a *assessment) missedBefore() []meta.MissedOffsets {
-	if !stored.OfMove(a.rec) || !slices.ContainsFunc(a.facts.Parts, func(s plan.Survey) bool { return s.Start > 0 }) {
+	if !stored.OfMove(a.rec) || !slices.ContainsFunc(a.facts.Parts, func(s pushplan.Survey) bool { return s.Start > 0 }) {
 		return nil
 	}
 	list := make([]meta.MissedOffsets, len(a.facts.Parts))

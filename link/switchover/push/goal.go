@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -14,7 +14,7 @@ import (
 
 // Finish lets the failbacks of the whole link become read-only.
 func (r *Runner) Finish(ctx context.Context) error {
-	return r.changeWhole(ctx, plan.OnAmended, func(rec *meta.Push) bool {
+	return r.changeWhole(ctx, pushplan.OnAmended, func(rec *meta.Push) bool {
 		if rec.Finish {
 			return false
 		}
@@ -25,8 +25,8 @@ func (r *Runner) Finish(ctx context.Context) error {
 
 // Reopen makes the topics of those failbacks writable again, and lets them keep copying.
 func (r *Runner) Reopen(ctx context.Context) error {
-	return r.changeWhole(ctx, plan.OnReopened, func(rec *meta.Push) bool {
-		reopened := stored.Apply(rec, plan.OnReopened, r.broker.Now().UnixMilli()) == nil
+	return r.changeWhole(ctx, pushplan.OnReopened, func(rec *meta.Push) bool {
+		reopened := stored.Apply(rec, pushplan.OnReopened, r.broker.Now().UnixMilli()) == nil
 		if !reopened && (!rec.Finish || stored.StageOf(rec).ReadOnly()) {
 			return false
 		}
@@ -35,7 +35,7 @@ func (r *Runner) Reopen(ctx context.Context) error {
 	})
 }
 
-func (r *Runner) changeWhole(ctx context.Context, cause plan.Event, change func(*meta.Push) bool) error {
+func (r *Runner) changeWhole(ctx context.Context, cause pushplan.Event, change func(*meta.Push) bool) error {
 	var before, after []*meta.Push
 	changes := func(img *meta.Image) (list []meta.Change) {
 		before, after = nil, nil

@@ -9,7 +9,7 @@ import (
 	"github.com/hawserio/hawser/link/state/footprint"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/obstacle"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -21,24 +21,24 @@ const LagUnknown = -1
 type Info struct {
 	Link, Topic, TargetTopic string
 	Failback                 bool
-	Stage                    plan.Stage
-	Method                   plan.Method
+	Stage                    pushplan.Stage
+	Method                   pushplan.Method
 	StageMs, SinceMs         int64
 	Finish                   bool // it ends when it has caught up
 	KeepsUp                  bool // it lacks at most the records of the last moment
 	Locked                   bool
-	// TimeLeft predicts how long it still copies: until it keeps up, or in the stage DRAINING until it has all records. It is plan.TimeUnknown
+	// TimeLeft predicts how long it still copies: until it keeps up, or in the stage DRAINING until it has all records. It is pushplan.TimeUnknown
 	// before there is a rate, and while the topic grows faster than that. LosesGround says that this has lasted for some time.
 	TimeLeft    time.Duration
 	LosesGround bool
 	// Behind is for how long it has lacked records. It is nil if it has not kept up since this broker began to coordinate it.
 	Behind *time.Duration `json:",omitempty"`
 	// Fill is the way to the log start of the topic. It is nil unless the copy is known to be on that way.
-	Fill       *FillInfo          `json:",omitempty"`
-	Progress   *plan.CopyProgress `json:",omitempty"` // nil before its first round
+	Fill       *FillInfo              `json:",omitempty"`
+	Progress   *pushplan.CopyProgress `json:",omitempty"` // nil before its first round
 	Partitions []PartInfo
 	// Problem is why it waits. Error is why it has failed, or why it could not finish.
-	Problem, Error plan.Problem
+	Problem, Error mirror.Problem
 	Remedies       []obstacle.Remedy `json:"-"` // of Problem
 	Quarantine     string
 	Warnings       []string
@@ -47,7 +47,7 @@ type Info struct {
 // FillInfo counts the offsets that a push uses up before the first records of its partitions.
 type FillInfo struct {
 	Done, Total int64
-	// TimeLeft follows from the rate of the last seconds. It is plan.TimeUnknown before there is one, and while the push waits.
+	// TimeLeft follows from the rate of the last seconds. It is pushplan.TimeUnknown before there is one, and while the push waits.
 	TimeLeft time.Duration
 }
 
@@ -56,7 +56,7 @@ func fillOf(rec *meta.Push, l *live, info *Info) *FillInfo {
 	if !info.Stage.Writes() || !info.Method.KeepsOffsets() {
 		return nil
 	}
-	fill := FillInfo{TimeLeft: plan.TimeUnknown}
+	fill := FillInfo{TimeLeft: pushplan.TimeUnknown}
 	for _, part := range info.Partitions {
 		now, from := l.parts[part.Partition], stored.PartOf(rec, part.Partition).From
 		if !now.Known {
@@ -109,17 +109,17 @@ func (r *Runner) Infos(img *meta.Image, link *meta.Link) []Info {
 		if l == nil || info.Stage.Ended() {
 			return
 		}
-		info.Problem, info.KeepsUp = cmp.Or(l.problem, r.granter.shown.problemOf(info.Topic)), l.keepsUp && info.Stage == plan.Copying
+		info.Problem, info.KeepsUp = cmp.Or(l.problem, r.granter.shown.problemOf(info.Topic)), l.keepsUp && info.Stage == pushplan.Copying
 		if info.KeepsUp && info.Problem.Code == "" {
 			info.Behind = new(time.Duration)
 		} else if !l.currentAt.IsZero() {
 			info.Behind = new(r.broker.Now().Sub(l.currentAt))
 		}
-		if f := l.pace.Forecast(); info.Stage == plan.Draining && info.Problem.Code == "" {
+		if f := l.pace.Forecast(); info.Stage == pushplan.Draining && info.Problem.Code == "" {
 			info.TimeLeft = f.Drain
-		} else if info.Stage == plan.Copying && !stored.FillStep(rec).Open() && (info.Problem.Code == "" || f.LosesGround) {
+		} else if info.Stage == pushplan.Copying && !stored.FillStep(rec).Open() && (info.Problem.Code == "" || f.LosesGround) {
 			info.TimeLeft, info.LosesGround = f.CatchUp, f.LosesGround
-		} else if stored.FillStep(rec) == plan.Filling && stored.OfMove(rec) && info.Problem.Code == "" {
+		} else if stored.FillStep(rec) == pushplan.Filling && stored.OfMove(rec) && info.Problem.Code == "" {
 			info.TimeLeft = f.TimeToFill()
 		}
 		if info.LosesGround && info.Problem.Code == string(mirror.LagNotZero) && info.Method.KeepsOffsets() && !hasAgent {
@@ -136,13 +136,13 @@ func (r *Runner) Infos(img *meta.Image, link *meta.Link) []Info {
 }
 
 // Problem says why the failback of a topic waits, if it does.
-func (r *Runner) Problem(rec *meta.Push) plan.Problem {
+func (r *Runner) Problem(rec *meta.Push) mirror.Problem {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if l := r.lives[rec.Run]; l != nil && !stored.StageOf(rec).Ended() {
 		return l.problem
 	}
-	return plan.Problem{}
+	return mirror.Problem{}
 }
 
 func infos(img *meta.Image, link *meta.Link, add func(*meta.Push, *Info)) (list []Info) {
@@ -155,17 +155,17 @@ func infos(img *meta.Image, link *meta.Link, add func(*meta.Push, *Info)) (list 
 		info := Info{Link: link.Name, Topic: topic.Name, TargetTopic: rec.Target.Name, Failback: rec.Failback, Stage: stage, Method: stored.MethodOf(rec),
 			StageMs: rec.StageMs, SinceMs: rec.SinceMs, Finish: rec.Finish, Locked: len(rec.Target.Lock) > 0,
 			Quarantine: cmp.Or(rec.Quarantine, rec.Merged().Overwritten),
-			Error:      plan.Problem{Code: rec.Error, Text: rec.ErrorText}, Warnings: rec.Warnings}
+			Error:      mirror.Problem{Code: rec.Error, Text: rec.ErrorText}, Warnings: rec.Warnings}
 		if footprint.Locks(rec) && stored.Running(rec) && !stage.Opened() && stored.LinkFence(img, link.ID) != nil {
-			info.Locked = info.Locked || stage != plan.Locking // patterns may be all of its lock
+			info.Locked = info.Locked || stage != pushplan.Locking // patterns may be all of its lock
 		}
-		if !stage.HoldsCommits() && stage != plan.Complete {
-			info.TimeLeft = plan.TimeUnknown
+		if !stage.HoldsCommits() && stage != pushplan.Complete {
+			info.TimeLeft = pushplan.TimeUnknown
 		}
 		for p := range topic.Partitions {
 			part := stored.PartOf(rec, p)
 			one := PartInfo{Partition: p, Lag: LagUnknown, Unchecked: LagUnknown, Compared: part.Local, TargetCompared: part.Target}
-			if stage.HoldsCommits() || stage == plan.Complete {
+			if stage.HoldsCommits() || stage == pushplan.Complete {
 				one.Lag, one.Unchecked = 0, 0
 			}
 			info.Partitions = append(info.Partitions, one)

@@ -9,9 +9,10 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/footprint"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -44,7 +45,7 @@ func (r *locker) lock(ctx context.Context, target source.Target, jobs []*job) ([
 	if done, err := r.hide(ctx, target, jobs); !done || err != nil {
 		return nil, err
 	}
-	return on(plan.OnDone, where(jobs, func(j *job) bool { return j.NoLock || r.settled(j) }), nil), nil
+	return on(pushplan.OnDone, where(jobs, func(j *job) bool { return j.NoLock || r.settled(j) }), nil), nil
 }
 
 // withoutRefused stops the pushes of whose locks the target has refused an entry, and returns the others.
@@ -88,7 +89,7 @@ func (r *locker) keepLocks(ctx context.Context, jobs []*job) {
 	now := r.broker.Now()
 	jobs = slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool {
 		stage := j.stage()
-		if stage == plan.Locking || stage == plan.Canceling || stage.HoldsCommits() {
+		if stage == pushplan.Locking || stage == pushplan.Canceling || stage.HoldsCommits() {
 			return true
 		}
 		return j.live.lockedFor == j.Principal && now.Sub(j.live.lockedAt) < r.link.Settings().Configs.Period
@@ -128,7 +129,7 @@ const lockRemoved = "Someone has removed the lock on the other cluster, and haws
 	"manages its ACLs, pause that tool."
 
 // Coming implements fence.Pushes.
-func (r *tracker) Coming() plan.ACLIndex { return r.access.Coming() }
+func (r *tracker) Coming() aclplan.ACLIndex { return r.access.Coming() }
 
 // StoreLocks implements fence.Pushes.
 func (r *tracker) StoreLocks(ctx context.Context, locks map[kafka.TopicID]footprint.Lock) error {
@@ -143,7 +144,7 @@ func (r *tracker) StoreLocks(ctx context.Context, locks map[kafka.TopicID]footpr
 		}
 	}
 	return r.amend(ctx, changed, func(j *job, rec *meta.Push) {
-		rec.Target.Lock = footprint.With(stored.MetaACLs(plan.WithoutACLs(stored.PlanACLs(rec.Target.Lock), locks[j.Run].Gone)), locks[j.Run].More...)
+		rec.Target.Lock = footprint.With(stored.MetaACLs(aclplan.WithoutACLs(stored.PlanACLs(rec.Target.Lock), locks[j.Run].Gone)), locks[j.Run].More...)
 		if locks[j.Run].Removed {
 			rec.Warnings = withNew(rec.Warnings, []string{lockRemoved})
 		}
@@ -153,12 +154,12 @@ func (r *tracker) StoreLocks(ctx context.Context, locks map[kafka.TopicID]footpr
 // reviewFence says what a new failback does to its fence. A permission to write that only the fence denies is not missing.
 func reviewFence(a *assessment, out *Outcome) {
 	f := footprint.FenceOf(a.img, a.rec)
-	denies := plan.Covering(footprint.Patterns(a.img, a.rec.Link), a.rec.Target.Name)
+	denies := aclplan.Covering(footprint.Patterns(a.img, a.rec.Link), a.rec.Target.Name)
 	if f != nil {
 		denies = append(denies, stored.PlanACLs(f.ACLs)...)
 		out.Changes = append(out.Changes, "Take over the fence, and lift it at the end. Meanwhile, it stops only writers that need an ACL.")
 	}
-	if footprint.Excludes(f, a.rec.Principal) || slices.ContainsFunc(denies, func(entry plan.ACL) bool { return entry.Shuts(a.rec.Principal) }) {
+	if footprint.Excludes(f, a.rec.Principal) || slices.ContainsFunc(denies, func(entry aclplan.ACL) bool { return entry.Shuts(a.rec.Principal) }) {
 		a.target.Denied = slices.DeleteFunc(slices.Clone(a.target.Denied), func(op string) bool { return op == string(source.Write) })
 	}
 }

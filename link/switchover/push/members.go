@@ -10,7 +10,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -59,5 +59,5 @@ func (r *tracker) Waits(rec *meta.Push) bool {
 
 // awaitsMembers reports whether applications may still run on the source. No lock stops them meanwhile.
 func (j *job) awaitsMembers() bool {
-	return j.stage() == plan.Locking && j.policy().Leads && !j.live.unread
+	return j.stage() == pushplan.Locking && j.policy().Leads && !j.live.unread
 }

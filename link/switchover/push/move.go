@@ -10,8 +10,9 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/state/configplan"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/outage"
 	"github.com/hawserio/hawser/meta"
@@ -37,7 +38,7 @@ const (
 
 // refusal is why the push of a move's topic has not begun.
 type refusal struct {
-	plan.Problem
+	mirror.Problem
 	at              time.Time
 	invitesDeletion bool // see obstacle.Obstacle
 }
@@ -75,7 +76,7 @@ func (r *Runner) followed(img *meta.Image, old *meta.Push) *meta.Push {
 	switch {
 	case stored.HasLostMove(img, old):
 		rec.Error, rec.ErrorText = "", ""
-		if stored.Apply(&rec, plan.OnCanceled, r.broker.Now().UnixMilli()) != nil {
+		if stored.Apply(&rec, pushplan.OnCanceled, r.broker.Now().UnixMilli()) != nil {
 			return nil
 		}
 	case !stored.Moves(img, m, r.id):
@@ -122,7 +123,7 @@ func (r *Runner) followMove(ctx context.Context) error {
 			return err
 		}
 		for _, c := range changed {
-			r.announce(c.before.Stage, plan.OnCanceled, c.after)
+			r.announce(c.before.Stage, pushplan.OnCanceled, c.after)
 		}
 	}
 	return nil
@@ -136,7 +137,7 @@ func (r *Runner) unpushed(ctx context.Context, img *meta.Image, move *meta.Link)
 		old := img.Pushes[meta.PushID(r.id, m.Topic.ID)]
 		isBusy := old != nil && (!stored.StageOf(old).Ended() || old.Forget)
 		hasMoved := stored.Pushed(old) || stored.OnTarget(img, m.Rec)
-		justFailed := stored.StageOf(old) == plan.PushFailed && now.Sub(time.UnixMilli(old.StageMs)) < beginAgain
+		justFailed := stored.StageOf(old) == pushplan.PushFailed && now.Sub(time.UnixMilli(old.StageMs)) < beginAgain
 		justRefused := now.Sub(r.refusalOf(m.Topic.ID).at) < beginAgain
 		switch {
 		case isBusy, hasMoved, !stored.Moves(img, m.Rec, r.id): // it needs no new push
@@ -144,7 +145,7 @@ func (r *Runner) unpushed(ctx context.Context, img *meta.Image, move *meta.Link)
 		case m.State == mirror.Stopped:
 			list = append(list, m)
 		case m.Rec.Shape == nil, isStarting(img, m): // too little is known to create it on the target
-		case plan.Compacts(m.Topic.Configs["cleanup.policy"]):
+		case configplan.Compacts(m.Topic.Configs["cleanup.policy"]):
 			tables = append(tables, m)
 		default:
 			list = append(list, m)
@@ -208,7 +209,7 @@ func (r *Runner) beginMove(ctx context.Context) {
 }
 
 // joinMove makes a new push a part of the move of its topic, if it has one. It returns the method that the migration asks for, or "".
-func (e *execution) joinMove(img *meta.Image, rec *meta.Push) plan.Method {
+func (e *execution) joinMove(img *meta.Image, rec *meta.Push) pushplan.Method {
 	m := img.Mirrors[rec.Topic]
 	if rec.Failback || !stored.Moves(img, m, e.id) {
 		return ""
@@ -216,7 +217,7 @@ func (e *execution) joinMove(img *meta.Image, rec *meta.Push) plan.Method {
 	rec.Merge.Move = m.Link
 	rec.Finish = m.State == mirror.Stopped.String()
 	if settings.Translates(img.Links[m.Link], rec.Target.Name) {
-		return plan.TranslateOffsets
+		return pushplan.TranslateOffsets
 	}
 	return ""
 }

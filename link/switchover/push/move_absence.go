@@ -12,9 +12,11 @@ import (
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/footprint"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/moveplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/fence"
 	"github.com/hawserio/hawser/link/switchover/writer"
@@ -104,14 +106,14 @@ func (r *Runner) look(ctx context.Context, target source.Target, jobs []*job) er
 		return nil
 	}
 	found, err := target.Describe(ctx, targetNames(jobs))
-	var acls []plan.ACL
+	var acls []aclplan.ACL
 	if err == nil && slices.ContainsFunc(jobs, func(j *job) bool { return len(j.Target.Lock) > 0 }) {
 		acls, err = target.ACLs(ctx)
 	}
 	if err != nil && kafka.CodeOf(err) != kafka.SecurityDisabled {
 		return err
 	}
-	exists, signs := plan.ACLSet(acls, true), map[*job]string{}
+	exists, signs := aclplan.ACLSet(acls, true), map[*job]string{}
 	written, unread := foreignWrites(ctx, target, jobs, found)
 	for _, j := range jobs {
 		t := found[j.Target.Name]
@@ -124,18 +126,18 @@ func (r *Runner) look(ctx context.Context, target source.Target, jobs []*job) er
 			r.failed(ctx, j, errcode.New(mirror.Reason(errcode.Of(hidden)), hidden.Error()))
 		default:
 			j.live.watchedAt = r.broker.Now()
-			r.show(j, plan.Problem{})
+			r.show(j, mirror.Problem{})
 		}
 	}
 	return r.hold(ctx, where(jobs, func(j *job) bool { return signs[j] != "" }), signs, exists)
 }
 
 // hold makes pushes wait for a command. One that is being canceled has had its command, but must not make the target remove anything.
-func (r *Runner) hold(ctx context.Context, jobs []*job, signs map[*job]string, exists map[plan.ACL]bool) error {
+func (r *Runner) hold(ctx context.Context, jobs []*job, signs map[*job]string, exists map[aclplan.ACL]bool) error {
 	err := r.amend(ctx, jobs, func(j *job, rec *meta.Push) {
 		if !stored.Running(rec) {
 			rec.Target.Changed = maps.Clone(rec.Target.Changed)
-			maps.DeleteFunc(rec.Target.Changed, func(name string, _ meta.ChangedConfig) bool { return plan.FollowsOriginal(name) })
+			maps.DeleteFunc(rec.Target.Changed, func(name string, _ meta.ChangedConfig) bool { return moveplan.FollowsOriginal(name) })
 			rec.ChangeMerge(func(m *meta.PushMerge) { m.Discards = false })
 			return
 		}
@@ -143,7 +145,7 @@ func (r *Runner) hold(ctx context.Context, jobs []*job, signs map[*job]string, e
 		rec.ErrorText = fmt.Sprintf("The topic may be live on the target: hawser was away, and %s. Hawser changes nothing of it. If it has moved, run "+
 			"%s. To lock it and go on with its move, run %s. Both commands take several topics, or --pattern.", signs[j],
 			r.command("complete", j.Target.Name), r.command("create", j.Target.Name))
-		if slices.ContainsFunc(footprint.Gone(rec, exists), plan.ACL.IsReadLock) { // readers may have started
+		if slices.ContainsFunc(footprint.Gone(rec, exists), aclplan.ACL.IsReadLock) { // readers may have started
 			rec.ChangeMerge(func(m *meta.PushMerge) { m.HidesStart = false })
 		}
 	})
@@ -154,7 +156,7 @@ func (r *Runner) hold(ctx context.Context, jobs []*job, signs map[*job]string, e
 		j.live.awaits, j.live.watchedAt = false, r.broker.Now()
 		if stored.Running(j.Push) {
 			j.live.awaits, j.live.watchedAt = true, time.Time{}
-			r.show(j, plan.Problem{})
+			r.show(j, mirror.Problem{})
 			r.broker.Logger.Warn("a topic may be live on the target, and waits for a command", "link", r.name, "topic", j.Target.Name, "sign", signs[j])
 		}
 	}
@@ -162,7 +164,7 @@ func (r *Runner) hold(ctx context.Context, jobs []*job, signs map[*job]string, e
 }
 
 // foreignWrites finds the topics with a partition that ends in a new batch of someone else.
-func foreignWrites(ctx context.Context, target source.Target, jobs []*job, found map[string]plan.Target) (map[*job]bool, map[*job]error) {
+func foreignWrites(ctx context.Context, target source.Target, jobs []*job, found map[string]pushplan.Target) (map[*job]bool, map[*job]error) {
 	var owners []*job
 	var partitions []int32
 	for _, j := range jobs {
@@ -176,7 +178,7 @@ func foreignWrites(ctx context.Context, target source.Target, jobs []*job, found
 	foreign, errs := make([]bool, len(owners)), make([]error, len(owners))
 	source.Waves{}.Run(ctx, len(owners), func(i int, open source.Open) {
 		j, t := owners[i], found[owners[i].Target.Name]
-		var b plan.Bounds
+		var b pushplan.Bounds
 		remote, err := open(target, kafka.TopicPartition{Topic: j.Target.Name, Partition: partitions[i]}, t.ID, true)
 		if err == nil {
 			b, err = remote.Bounds()

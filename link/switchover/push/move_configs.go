@@ -11,19 +11,20 @@ import (
 
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/footprint"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/moveplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
 // The topic of a move ends with the values that apply on its source, unless they would weaken the replication of the target (rule F24).
 
-func (r *tracker) originalOf(topic *meta.Topic) plan.OriginalConfigs {
+func (r *tracker) originalOf(topic *meta.Topic) moveplan.OriginalConfigs {
 	return stored.OriginalOf(topic, r.broker.Metadata.Image().Mirrors[topic.ID])
 }
 
 // lasting returns the target's topic as it is without the push.
-func (j *job) lasting(t plan.Target) plan.Target {
+func (j *job) lasting(t pushplan.Target) pushplan.Target {
 	lasting := t
 	lasting.Configs, lasting.Set = j.lastingConfigs(t), maps.Clone(t.Set)
 	for name := range j.Target.Changed {
@@ -36,7 +37,7 @@ func (j *job) lasting(t plan.Target) plan.Target {
 }
 
 // movedConfigs returns the changes that the lasting configs of a move's topic need, without those that the target has refused.
-func (r *shaper) movedConfigs(j *job, t plan.Target) map[string]*string {
+func (r *shaper) movedConfigs(j *job, t pushplan.Target) map[string]*string {
 	if j.Merged().Continued || j.Merged().Declared {
 		return nil
 	}
@@ -64,19 +65,19 @@ func (r *shaper) readDefaults(ctx context.Context, target source.Target) {
 }
 
 // syncMovedConfigs returns those of movedConfigs that the copy leaves alone. It names the ones that the target refuses.
-func (r *shaper) syncMovedConfigs(ctx context.Context, target source.Target, j *job, t plan.Target, temporary map[string]*string) (map[string]*string, error) {
+func (r *shaper) syncMovedConfigs(ctx context.Context, target source.Target, j *job, t pushplan.Target, temporary map[string]*string) (map[string]*string, error) {
 	r.readDefaults(ctx, target)
 	changes := r.movedConfigs(j, t)
 	maps.DeleteFunc(changes, func(name string, _ *string) bool {
 		_, isTemporary := j.Target.Changed[name]
-		awaitsFillers := j.fillStep().Open() && plan.ChangesFill(name) || plan.IsTiering(name) && j.mayHaveFillers()
-		return isTemporary || plan.ChangesCopy(name) || awaitsFillers
+		awaitsFillers := j.fillStep().Open() && pushplan.ChangesFill(name) || moveplan.IsTiering(name) && j.mayHaveFillers()
+		return isTemporary || pushplan.ChangesCopy(name) || awaitsFillers
 	})
 	asked := topicChanges{j.Target.Name: changes}
 	var refused map[string]error
-	ask := configTrials(target.TryConfigs).checking(map[string]plan.Target{j.Target.Name: t})
-	_, err := ask.fitAll(ctx, asked, func(_ string, want map[string]*string, try plan.ConfigTrial) (got map[string]*string, _ error) {
-		got, refused = plan.FitLasting(want, try)
+	ask := configTrials(target.TryConfigs).checking(map[string]pushplan.Target{j.Target.Name: t})
+	_, err := ask.fitAll(ctx, asked, func(_ string, want map[string]*string, try moveplan.ConfigTrial) (got map[string]*string, _ error) {
+		got, refused = moveplan.FitLasting(want, try)
 		return got, nil
 	})
 	if err != nil {

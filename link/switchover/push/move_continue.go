@@ -10,9 +10,10 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/footprint"
 	"github.com/hawserio/hawser/link/state/obstacle"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/carry"
 	"github.com/hawserio/hawser/link/switchover/writer"
@@ -25,8 +26,8 @@ import (
 // foundTopic is a topic of a move that the target has, although no push of this link has created it.
 type foundTopic struct {
 	candidate
-	there   plan.Target
-	lock    plan.FoundLock
+	there   pushplan.Target
+	lock    aclplan.FoundLock
 	matches []writer.Match // by partition
 	skipped bool
 
@@ -95,7 +96,7 @@ func describeFound(ctx context.Context, target source.Target, list []*foundTopic
 func (t *foundTopic) isKnown() bool { return t.old != nil && t.old.Target.ID == t.there.ID }
 
 func (e *execution) examine(ctx context.Context, target source.Target, list []*foundTopic) (progress string, _ error) {
-	isNamedAndTranslated := func(t *foundTopic) bool { return t.asked == plan.TranslateOffsets && !e.cmd.Matched }
+	isNamedAndTranslated := func(t *foundTopic) bool { return t.asked == pushplan.TranslateOffsets && !e.cmd.Matched }
 	translated := slices.DeleteFunc(slices.Clone(list), func(t *foundTopic) bool { return !isNamedAndTranslated(t) })
 	list = slices.DeleteFunc(list, isNamedAndTranslated)
 	if err := e.refuseUsed(ctx, target, translated, "The link translates its offsets. To append to it, add --translate-offsets."); err != nil || len(list) == 0 {
@@ -135,7 +136,7 @@ func (e *execution) examine(ctx context.Context, target source.Target, list []*f
 // screen does the checks that need no records.
 func (e *execution) screen(t *foundTopic) {
 	switch {
-	case t.asked == plan.TranslateOffsets:
+	case t.asked == pushplan.TranslateOffsets:
 		t.skipped = true
 		t.out.warn("Skipped, because a topic with translated offsets cannot be continued.")
 	case t.fencedOnSource && e.cmd.Matched && !e.cmd.ofMove:
@@ -143,7 +144,7 @@ func (e *execution) screen(t *foundTopic) {
 		t.out.warn("Skipped, because it is fenced on the source. It has probably moved, so leave it out of the link.")
 	case t.fencedOnSource:
 		t.refuse("The topic is fenced on the source. So it has probably moved: leave it out of the link. To use it on the source again, "+
-			"lift the fence of only this topic with 'hawser link unfence', or remove the ACL %s there.", plan.DenyAll(t.topic.Name))
+			"lift the fence of only this topic with 'hawser link unfence', or remove the ACL %s there.", aclplan.DenyAll(t.topic.Name))
 	case e.cmd.ofMove && (len(t.lock.Complete) > 0 || t.isKnown()):
 		t.out.refuse(obstacle.New(obstacle.TopicRefused, "The target has a topic with this name from an earlier move. %s",
 			MoveTerms{TargetLink: e.name}.continueOffer(t.topic.Name)))
@@ -151,7 +152,7 @@ func (e *execution) screen(t *foundTopic) {
 	case e.cmd.Matched && !t.lock.Closed:
 		e.skip(t, "it has no lock of an earlier move")
 	case t.fencedOnTarget:
-		t.refuse("It is fenced. Lift that fence with 'hawser link unfence' on the link that has set it, or remove the ACL %s.", plan.DenyAll(t.topic.Name))
+		t.refuse("It is fenced. Lift that fence with 'hawser link unfence' on the link that has set it, or remove the ACL %s.", aclplan.DenyAll(t.topic.Name))
 	case t.there.Partitions > t.topic.Partitions:
 		t.refuse("It has %d partitions, and the source has %d. Add the others on the source.", t.there.Partitions, t.topic.Partitions)
 	case e.originalOf(t.topic).AwaitsCleaner(t.there):
@@ -176,7 +177,7 @@ func (e *execution) refuseUsed(ctx context.Context, target source.Target, list [
 		if err != nil {
 			return err
 		}
-		if slices.ContainsFunc(all, func(b plan.Bounds) bool { return b.End > 0 }) {
+		if slices.ContainsFunc(all, func(b pushplan.Bounds) bool { return b.End > 0 }) {
 			t.refuse("%s", why)
 		}
 	}

@@ -9,7 +9,9 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/configplan"
+	"github.com/hawserio/hawser/link/state/moveplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/switchover/writer"
 	"github.com/hawserio/hawser/meta"
 )
@@ -27,7 +29,7 @@ type MoveAsked struct {
 	Topics           []string
 	Translates       func(topic string) bool
 	// Start returns where the mirror of a partition begins.
-	Start func(context.Context, kafka.TopicPartition, plan.Bounds) (kafka.Offset, error)
+	Start func(context.Context, kafka.TopicPartition, pushplan.Bounds) (kafka.Offset, error)
 	// Begun has the topics whose copy on the target is hawser's own.
 	Begun     map[string]bool
 	Fills     bool   // push.fillers.enable
@@ -37,7 +39,7 @@ type MoveAsked struct {
 
 // MoveSurvey is what both clusters say about a move.
 type MoveSurvey struct {
-	Topics []plan.MoveTopic
+	Topics []moveplan.MoveTopic
 	// Bytes is one copy of the topics, or nil if the source does not tell.
 	Bytes     *int64
 	Unsampled int   // topics whose holes are unknown
@@ -61,7 +63,7 @@ func SurveyMove(ctx context.Context, from source.Client, to source.Target, asked
 	return s, nil
 }
 
-func (s *MoveSurvey) readSource(ctx context.Context, from source.Client, asked MoveAsked, originals map[string]plan.Target) error {
+func (s *MoveSurvey) readSource(ctx context.Context, from source.Client, asked MoveAsked, originals map[string]pushplan.Target) error {
 	type place struct {
 		topic     int
 		partition int32
@@ -76,10 +78,10 @@ func (s *MoveSurvey) readSource(ctx context.Context, from source.Client, asked M
 		for p := range t.Partitions {
 			all = append(all, place{len(s.Topics), p})
 		}
-		s.Topics = append(s.Topics, plan.MoveTopic{Name: name, Compacted: plan.Compacts(t.Configs["cleanup.policy"]), Translated: asked.Translates(name),
-			Tiered: t.Configs["remote.storage.enable"] == "true", Replicas: t.Replicas, Parts: make([]plan.Bounds, t.Partitions)})
+		s.Topics = append(s.Topics, moveplan.MoveTopic{Name: name, Compacted: configplan.Compacts(t.Configs["cleanup.policy"]), Translated: asked.Translates(name),
+			Tiered: t.Configs["remote.storage.enable"] == "true", Replicas: t.Replicas, Parts: make([]pushplan.Bounds, t.Partitions)})
 	}
-	each := func(list []place, do func(*plan.MoveTopic, int32, source.Partition) error) error {
+	each := func(list []place, do func(*moveplan.MoveTopic, int32, source.Partition) error) error {
 		errs := make([]error, len(list))
 		source.Waves{}.Run(ctx, len(list), func(i int, open source.Open) {
 			t, p := &s.Topics[list[i].topic], list[i].partition
@@ -91,7 +93,7 @@ func (s *MoveSurvey) readSource(ctx context.Context, from source.Client, asked M
 		})
 		return cmp.Or(errs...)
 	}
-	err := each(all, func(t *plan.MoveTopic, p int32, remote source.Partition) (err error) {
+	err := each(all, func(t *moveplan.MoveTopic, p int32, remote source.Partition) (err error) {
 		t.Parts[p], err = remote.Bounds()
 		return err
 	})
@@ -102,7 +104,7 @@ func (s *MoveSurvey) readSource(ctx context.Context, from source.Client, asked M
 	for i, t := range s.Topics {
 		whole[i] = t.Offsets()
 	}
-	err = each(all, func(t *plan.MoveTopic, p int32, _ source.Partition) (err error) {
+	err = each(all, func(t *moveplan.MoveTopic, p int32, _ source.Partition) (err error) {
 		t.Parts[p].Start, err = asked.Start(ctx, kafka.TopicPartition{Topic: t.Name, Partition: p}, t.Parts[p])
 		return err
 	})
@@ -122,10 +124,10 @@ func (s *MoveSurvey) readSource(ctx context.Context, from source.Client, asked M
 	})
 	s.Unsampled = max(len(largest)-sampledMax, 0)
 	for some := range slices.Chunk(largest[:len(largest)-s.Unsampled], sampledAtOnce) {
-		err = cmp.Or(err, each(some, func(t *plan.MoveTopic, p int32, remote source.Partition) error {
+		err = cmp.Or(err, each(some, func(t *moveplan.MoveTopic, p int32, remote source.Partition) error {
 			t.Sample = writer.SampleHoles(remote, t.Parts[p])
 			if t.Compacted && !t.Translated && t.Sample.Empty > 0 {
-				limits := plan.FillLimitsOf(originals[t.Name].Configs, asked.Now().UnixMilli(), true)
+				limits := pushplan.FillLimitsOf(originals[t.Name].Configs, asked.Now().UnixMilli(), true)
 				t.Sample.Fill, t.Sample.Unfilled = writer.SampleFill(remote, t.Parts[p], limits, func(ms int64) (kafka.Offset, error) {
 					return from.ListOffset(ctx, kafka.TopicPartition{Topic: t.Name, Partition: p}, ms)
 				})

@@ -9,7 +9,7 @@ import (
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/obstacle"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/writer"
 	"github.com/hawserio/hawser/meta"
@@ -115,7 +115,7 @@ func (e *execution) leave(ctx context.Context, topic *meta.Topic, old *meta.Push
 		rec.Parts, rec.Finish, rec.Target.ID = parts, true, s.id
 		rec.ChangeMerge(func(m *meta.PushMerge) { m.Left, m.Uncounted, m.HidesStart, m.Fill = true, isUncounted, false, nil })
 		for err == nil && !stored.StageOf(rec).Opened() {
-			err = stored.Apply(rec, plan.OnDone, e.broker.Now().UnixMilli())
+			err = stored.Apply(rec, pushplan.OnDone, e.broker.Now().UnixMilli())
 		}
 		return err
 	}, nil

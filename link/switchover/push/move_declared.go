@@ -11,23 +11,24 @@ import (
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/footprint"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/moveplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/meta"
 )
 
 // A topic that the owner of the target has created gets temporary configs, and no others (rule F28).
 
 // ownConfigs returns the configs from which those for the copy follow.
-func (j *job) ownConfigs(t plan.Target) map[string]string {
+func (j *job) ownConfigs(t pushplan.Target) map[string]string {
 	if !j.Merged().Declared || t.Configs == nil {
 		return j.topic.Configs
 	}
-	return plan.KeepingMore(j.topic.Configs, j.lastingConfigs(t))
+	return moveplan.KeepingMore(j.topic.Configs, j.lastingConfigs(t))
 }
 
 // inherits reports whether a declared topic gets a value back by the removal of its override.
-func (j *job) inherits(t plan.Target, name, value string) bool {
-	return j.Merged().Declared && plan.FollowsOriginal(name) && footprint.ConfigsOf(j.Push).Lasting(t, name) == meta.ChangedConfig{Value: value}
+func (j *job) inherits(t pushplan.Target, name, value string) bool {
+	return j.Merged().Declared && moveplan.FollowsOriginal(name) && footprint.ConfigsOf(j.Push).Lasting(t, name) == meta.ChangedConfig{Value: value}
 }
 
 // definitionError stops a declared topic before its promotion.
@@ -36,7 +37,7 @@ type definitionError struct{ error }
 func (e definitionError) Unwrap() error { return e.error }
 
 // checkDefinition compares a declared topic with its original again, because both can change.
-func (r *shaper) checkDefinition(ctx context.Context, target source.Target, j *job, t plan.Target) error {
+func (r *shaper) checkDefinition(ctx context.Context, target source.Target, j *job, t pushplan.Target) error {
 	if !j.Merged().Declared || t.Configs == nil {
 		return nil
 	}
@@ -63,13 +64,13 @@ func (r *shaper) checkDefinition(ctx context.Context, target source.Target, j *j
 
 // handBack forgets the temporary values that are no longer in effect. Otherwise, the owner could not choose an equal one, such as retention.ms=-1.
 // One that is in effect stays for good if the definition needs exactly that, because nothing would show its correction.
-func (r *shaper) handBack(ctx context.Context, target source.Target, j *job, t plan.Target, needs map[string]string) error {
+func (r *shaper) handBack(ctx context.Context, target source.Target, j *job, t pushplan.Target, needs map[string]string) error {
 	done, terms := map[string]*string{}, r.moveTerms(ctx, false)
 	var notes []string
 	for name, value := range footprint.ConfigsOf(j.Push).Restored(t) {
 		need, isNeeded := needs[name]
 		isNeeded = isNeeded && terms.refuseDefinition(j.Target.Name, map[string]string{name: need}) != ""
-		isOver := j.Merged().Settled && plan.FollowsOriginal(name) && !r.fences.DoubtsConfigs(j.Target.Name)
+		isOver := j.Merged().Settled && moveplan.FollowsOriginal(name) && !r.fences.DoubtsConfigs(j.Target.Name)
 		switch {
 		case footprint.Has(t, name, value) && (isNeeded || isOver):
 			done[name] = value

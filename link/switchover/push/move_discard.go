@@ -10,7 +10,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/obstacle"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/carry"
 	"github.com/hawserio/hawser/meta"
@@ -53,7 +53,7 @@ func (e *execution) spareMovedGroups(ctx context.Context, img *meta.Image, out *
 	if err == nil {
 		groups, err = carry.OwnPositions(ctx, target, next)
 	}
-	var members map[string]plan.TargetGroup
+	var members map[string]offsetplan.TargetGroup
 	if err == nil {
 		members, err = membersOf(ctx, target, groups)
 	}

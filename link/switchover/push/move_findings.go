@@ -12,7 +12,8 @@ import (
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/state/loss"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/moveplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/writer"
 	"github.com/hawserio/hawser/meta"
@@ -59,14 +60,14 @@ func (j *job) differences() (list []difference) {
 }
 
 // blocker returns the first difference that the operator has not accepted.
-func (j *job) blocker(img *meta.Image) (none plan.Problem) {
+func (j *job) blocker(img *meta.Image) (none mirror.Problem) {
 	for _, d := range j.differences() {
 		if !d.ofHistory {
-			return plan.Problem{Code: string(mirror.DiffersFromSource), Text: "It cannot move: " + d.text + "."}
+			return mirror.Problem{Code: string(mirror.DiffersFromSource), Text: "It cannot move: " + d.text + "."}
 		}
-		if !writer.Acknowledged(img, j.Push, plan.RecordsNotCopied) {
-			return plan.Problem{Code: string(mirror.DiffersFromSource), Text: "It cannot move: " + d.text + ". Check what deletes them " +
-				"there. If nobody needs them, run " + writer.Acknowledge(img, j.Push, plan.RecordsNotCopied) + "."}
+		if !writer.Acknowledged(img, j.Push, moveplan.RecordsNotCopied) {
+			return mirror.Problem{Code: string(mirror.DiffersFromSource), Text: "It cannot move: " + d.text + ". Check what deletes them " +
+				"there. If nobody needs them, run " + writer.Acknowledge(img, j.Push, moveplan.RecordsNotCopied) + "."}
 		}
 	}
 	return none
@@ -115,7 +116,7 @@ func (r *tracker) stateMs(j *job) int64 {
 }
 
 // noteShape remembers a topic of the target that was read after stateMs.
-func (r *tracker) noteShape(j *job, t plan.Target, stateMs int64) {
+func (r *tracker) noteShape(j *job, t pushplan.Target, stateMs int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	j.live.shape.stateMs = stateMs
@@ -142,16 +143,16 @@ func (r *copier) mayMove(ctx context.Context, j *job) (bool, error) {
 }
 
 // addFindings adds what the target of a move lacks of a topic.
-func (r *Runner) addFindings(img *meta.Image, topic string, c *plan.TargetCopy) {
+func (r *Runner) addFindings(img *meta.Image, topic string, c *moveplan.TargetCopy) {
 	id := img.TopicIDs[topic]
 	rec, m := img.Pushes[meta.PushID(r.id, id)], img.Mirrors[id]
 	if m == nil || !stored.OfMove(rec) {
 		return
 	}
-	if text := missedText(rec); text != "" && !writer.Acknowledged(img, rec, plan.RecordsMissed) {
-		c.Warnings = append(slices.Clip(c.Warnings), text+" To accept that, run "+writer.Acknowledge(img, rec, plan.RecordsMissed)+".")
+	if text := missedText(rec); text != "" && !writer.Acknowledged(img, rec, moveplan.RecordsMissed) {
+		c.Warnings = append(slices.Clip(c.Warnings), text+" To accept that, run "+writer.Acknowledge(img, rec, moveplan.RecordsMissed)+".")
 	}
-	if stored.StageOf(rec) != plan.Copying || m.Move != nil {
+	if stored.StageOf(rec) != pushplan.Copying || m.Move != nil {
 		return
 	}
 	j := r.jobOf(img, rec)
@@ -162,7 +163,7 @@ func (r *Runner) addFindings(img *meta.Image, topic string, c *plan.TargetCopy) 
 	}
 	c.Problem, c.KeepsUp = cmp.Or(c.Problem, j.blocker(img)), c.KeepsUp && j.isInspected(m)
 	if stored.MayLackDeletions(m) {
-		c.Problem = cmp.Or(c.Problem, plan.Problem{Code: string(mirror.DeletionsMissed), Text: "It may have missed tombstones, so it cannot move " +
+		c.Problem = cmp.Or(c.Problem, mirror.Problem{Code: string(mirror.DeletionsMissed), Text: "It may have missed tombstones, so it cannot move " +
 			"before hawser has mirrored it again. To move it as it is, fail it over."})
 	}
 }

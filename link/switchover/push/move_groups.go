@@ -10,7 +10,9 @@ import (
 	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
+	"github.com/hawserio/hawser/link/state/promoteplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -27,7 +29,7 @@ func (r *tracker) isUnwatched(j *job) bool {
 // watchGroups follows the groups on copies that have stopped, up to their deletion, so that a new copy gets their positions (rule G9).
 func (r *tracker) watchGroups(ctx context.Context, target source.Target, jobs []*job) error {
 	now, set := r.broker.Now(), r.link.Settings().Push.Offsets
-	discards := func(j *job) bool { return j.stage() == plan.Canceling && j.Merged().Discards && j.topic != nil }
+	discards := func(j *job) bool { return j.stage() == pushplan.Canceling && j.Merged().Discards && j.topic != nil }
 	jobs = where(jobs, func(j *job) bool { return discards(j) || j.isHalted() && now.Sub(j.live.committedAt) >= set.Period })
 	if len(jobs) == 0 || !set.Wanted() {
 		return nil
@@ -66,7 +68,7 @@ func (r *tracker) datePositions(ctx context.Context, j *job) error {
 
 // CompareGroups adds to the readers of a move's topics what the target has of them. A group can start there only if its offsets have arrived, on
 // topics that it can read. After an error, none can. Any broker can ask.
-func (r *Runner) CompareGroups(ctx context.Context, mirrors []stored.Mirror, readers map[string]plan.Readers) error {
+func (r *Runner) CompareGroups(ctx context.Context, mirrors []stored.Mirror, readers map[string]promoteplan.Readers) error {
 	img := r.broker.Metadata.Image()
 	mirrors = slices.DeleteFunc(slices.Clone(mirrors), func(m stored.Mirror) bool {
 		_, known := readers[m.Topic.Name]
@@ -94,17 +96,17 @@ func (r *Runner) CompareGroups(ctx context.Context, mirrors []stored.Mirror, rea
 }
 
 func takesReaders(rec *meta.Push) bool {
-	isCopying := stored.StageOf(rec) == plan.Copying && rec.Error == ""
+	isCopying := stored.StageOf(rec) == pushplan.Copying && rec.Error == ""
 	return isCopying && !stored.InFirstCopy(rec) && !stored.StillDeniesRead(rec)
 }
 
-func (r *Runner) compareGroups(ctx context.Context, copying, moved []*job, readers map[string]plan.Readers) (compared map[string]plan.TargetGroups,
-	members map[string]plan.TargetGroup, err error) {
+func (r *Runner) compareGroups(ctx context.Context, copying, moved []*job, readers map[string]promoteplan.Readers) (compared map[string]offsetplan.TargetGroups,
+	members map[string]offsetplan.TargetGroup, err error) {
 	target, err := r.leader.Connect(logins.Login{})
 	if err != nil {
 		return nil, nil, err
 	}
-	compared = map[string]plan.TargetGroups{}
+	compared = map[string]offsetplan.TargetGroups{}
 	late, lateErr := r.groups.Late(ctx, target, r.carried(moved), readers)
 	maps.Copy(compared, late)
 	if _, blocked := r.link.Blocked(); blocked {
@@ -125,7 +127,7 @@ func (r *Runner) compareGroups(ctx context.Context, copying, moved []*job, reade
 }
 
 // membersOf describes groups of all kinds.
-func membersOf(ctx context.Context, target source.Target, groups []string) (map[string]plan.TargetGroup, error) {
+func membersOf(ctx context.Context, target source.Target, groups []string) (map[string]offsetplan.TargetGroup, error) {
 	if len(groups) == 0 {
 		return nil, nil
 	}

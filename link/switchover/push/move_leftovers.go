@@ -11,8 +11,9 @@ import (
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/access"
+	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/configplan"
 	"github.com/hawserio/hawser/link/state/footprint"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/carry"
 	"github.com/hawserio/hawser/meta"
@@ -21,7 +22,7 @@ import (
 // What a lost hawser may have left on a topic. Its owner may have set the same, so only a complete lock is removed (rule F32).
 
 // aclsOf returns none for a cluster without an authorizer, and for a principal that may not list them.
-func aclsOf(ctx context.Context, cluster source.Target) (list []plan.ACL, hidden bool, err error) {
+func aclsOf(ctx context.Context, cluster source.Target) (list []aclplan.ACL, hidden bool, err error) {
 	list, err = cluster.ACLs(ctx)
 	if code := kafka.CodeOf(err); code == kafka.SecurityDisabled || code == kafka.ClusterAuthorizationFailed {
 		return nil, code != kafka.SecurityDisabled, nil
@@ -34,13 +35,13 @@ func (e *execution) readLocks(ctx context.Context, target source.Target, list []
 	if err != nil {
 		return err
 	}
-	var originals []plan.ACL
+	var originals []aclplan.ACL
 	var hidden bool
 	from, lost := e.link.SourceOf(list[0].rec.Merge.Move)
 	if lost == nil {
 		originals, hidden, lost = aclsOf(ctx, from)
 	}
-	onTarget, onSource := plan.IndexACLs(theirs), plan.IndexACLs(originals)
+	onTarget, onSource := aclplan.IndexACLs(theirs), aclplan.IndexACLs(originals)
 	if lost != nil { // a topic that has failed over must open without its source
 		onSource = e.Coming()
 	}
@@ -51,18 +52,18 @@ func (e *execution) readLocks(ctx context.Context, target source.Target, list []
 	}
 	for _, t := range list {
 		name := t.rec.Target.Name
-		t.lock = plan.FindLock(plan.LockFacts{Topic: name, Principal: e.principal, Target: onTarget.Of(name), Source: onSource.Of(name), MayBeOpen: mayBeOpen})
-		t.lock.Complete = slices.DeleteFunc(t.lock.Complete, func(a plan.ACL) bool { return owned[a] })
-		t.lock.Others = slices.DeleteFunc(t.lock.Others, func(a plan.ACL) bool { return owned[a] })
-		t.fencedOnTarget = slices.Contains(onTarget.Of(name), plan.DenyAll(name))
+		t.lock = aclplan.FindLock(aclplan.LockFacts{Topic: name, Principal: e.principal, Target: onTarget.Of(name), Source: onSource.Of(name), MayBeOpen: mayBeOpen})
+		t.lock.Complete = slices.DeleteFunc(t.lock.Complete, func(a aclplan.ACL) bool { return owned[a] })
+		t.lock.Others = slices.DeleteFunc(t.lock.Others, func(a aclplan.ACL) bool { return owned[a] })
+		t.fencedOnTarget = slices.Contains(onTarget.Of(name), aclplan.DenyAll(name))
 		own := t.img.Fences[meta.FenceID(t.rec.Merge.Move, name)]
-		t.fencedOnSource = own == nil && slices.Contains(onSource.Of(name), plan.DenyAll(name)) || stored.OutlivesCopy(t.img, own)
+		t.fencedOnSource = own == nil && slices.Contains(onSource.Of(name), aclplan.DenyAll(name)) || stored.OutlivesCopy(t.img, own)
 		switch {
 		case e.cmd.ofMove:
 		case lost != nil && !t.rec.Finish:
 			t.refuse("Hawser cannot read the ACLs of the source: %v. Try again.", lost)
 		case hidden:
-			t.lock = plan.FoundLock{Others: slices.Concat(t.lock.Complete, t.lock.Others)}
+			t.lock = aclplan.FoundLock{Others: slices.Concat(t.lock.Complete, t.lock.Others)}
 			t.out.warn("Hawser may not read the ACLs of the source, so it could not look for a fence there.")
 		}
 	}
@@ -70,8 +71,8 @@ func (e *execution) readLocks(ctx context.Context, target source.Target, list []
 }
 
 // mayBeOpen reports whether an ALLOW for hawser can be a lock. On a closed target, it is a permission.
-func (e *execution) mayBeOpen(ctx context.Context, target source.Target, acls []plan.ACL) (bool, error) {
-	if !slices.ContainsFunc(acls, func(a plan.ACL) bool {
+func (e *execution) mayBeOpen(ctx context.Context, target source.Target, acls []aclplan.ACL) (bool, error) {
+	if !slices.ContainsFunc(acls, func(a aclplan.ACL) bool {
 		return a.Principal == e.principal && a.ResourceType == access.Topic && !a.IsPattern()
 	}) {
 		return false, nil
@@ -84,10 +85,10 @@ func (e *execution) typed(img *meta.Image, command []string) string {
 	return footprint.Typed(command, img.Links[e.id].Configs[settings.KeyBootstrap])
 }
 
-func (e *execution) removals(img *meta.Image, list []plan.ACL) string {
+func (e *execution) removals(img *meta.Image, list []aclplan.ACL) string {
 	var commands []string
 	for _, a := range list {
-		commands = append(commands, e.typed(img, footprint.ACLCommand(plan.ACLChange{ACL: a, Remove: true})))
+		commands = append(commands, e.typed(img, footprint.ACLCommand(aclplan.ACLChange{ACL: a, Remove: true})))
 	}
 	return strings.Join(commands, " && ")
 }
@@ -99,13 +100,13 @@ func (e *execution) nameLeft(t *foundTopic, defaults map[string]string) {
 	}
 	for _, a := range t.lock.Others {
 		t.out.warn(phrase.LeftByAMove + "the ACL " + a.String() + ". It is no complete lock, so it stays. To remove it after the " +
-			"promotion, run: " + e.removals(t.img, []plan.ACL{a}))
+			"promotion, run: " + e.removals(t.img, []aclplan.ACL{a}))
 	}
 	original := e.originalOf(t.topic)
 	var left, commands, unequal []string
 	for _, name := range original.Leftovers(t.there) {
 		value := new(original.Values[name])
-		if _, isSet := original.Set[name]; !isSet && plan.SameValue(defaults[name], *value) {
+		if _, isSet := original.Set[name]; !isSet && configplan.SameValue(defaults[name], *value) {
 			value = nil
 		}
 		left = append(left, name+"="+t.there.Set[name])

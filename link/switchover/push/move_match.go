@@ -14,9 +14,9 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/logins"
+	"github.com/hawserio/hawser/link/state/configplan"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/obstacle"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/writer"
 	"github.com/hawserio/hawser/meta"
@@ -109,14 +109,14 @@ func (e *execution) matchRound(ctx context.Context, list []*foundTopic) (more bo
 	for _, t := range list {
 		ranges = append(ranges, t.unmatched()...)
 		asked.Topics[t.topic.ID] = writer.Surveyed{Target: meta.PushTarget{Name: t.rec.Target.Name, ID: t.there.ID, Partitions: t.there.Partitions},
-			Compacted: plan.Compacts(t.topic.Configs["cleanup.policy"]) || plan.Compacts(t.there.Configs["cleanup.policy"])}
+			Compacted: configplan.Compacts(t.topic.Configs["cleanup.policy"]) || configplan.Compacts(t.there.Configs["cleanup.policy"])}
 	}
 	found, missing := writer.MatchQuery.Ask(ctx, e.leader, ranges, asked)
 	for _, t := range list {
 		for _, one := range t.unmatched() {
 			m, known := found[t.topic.ID][one.First]
 			if !known {
-				m.Problem = plan.Problem{Code: string(mirror.BrokerUnavailable), Text: fmt.Sprint(missing)}
+				m.Problem = mirror.Problem{Code: string(mirror.BrokerUnavailable), Text: fmt.Sprint(missing)}
 			}
 			if m.Problem.Code == "" || t.matches[one.First].Target.End == 0 {
 				t.matches[one.First] = m

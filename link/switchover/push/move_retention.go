@@ -6,7 +6,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/moveplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -14,7 +15,7 @@ import (
 // The stored configs of a mirror topic are old after a start or a pause. The owner may have raised the retention on both clusters since.
 
 // withholdUnconfirmed removes the changes that would let the target of a move remove more, unless the source has those values now.
-func (r *shaper) withholdUnconfirmed(ctx context.Context, jobs []*job, found map[string]plan.Target, changes map[string]map[string]*string) {
+func (r *shaper) withholdUnconfirmed(ctx context.Context, jobs []*job, found map[string]pushplan.Target, changes map[string]map[string]*string) {
 	var topics []*meta.Topic
 	jobs = where(jobs, func(j *job) bool { return stored.OfMove(j.Push) })
 	for _, j := range jobs {
@@ -22,7 +23,7 @@ func (r *shaper) withholdUnconfirmed(ctx context.Context, jobs []*job, found map
 		for name, value := range changes[j.Target.Name] {
 			mirrored, isMirrored := j.topic.Configs[name]
 			follows := isMirrored && (value == nil || *value == mirrored)
-			if follows && plan.RemovesMore(name, found[j.Target.Name].Configs[name], mirrored) && !j.fillStep().Open() {
+			if follows && moveplan.RemovesMore(name, found[j.Target.Name].Configs[name], mirrored) && !j.fillStep().Open() {
 				j.live.shape.withheld = append(j.live.shape.withheld, name)
 			}
 		}
@@ -37,7 +38,7 @@ func (r *shaper) withholdUnconfirmed(ctx context.Context, jobs []*job, found map
 	for _, j := range jobs {
 		isConfirmed := func(name string) bool {
 			now, known := originals[j.Topic].Configs[name]
-			return originals[j.Topic].Configs != nil && (!known || !plan.RemovesMore(name, now, j.topic.Configs[name]))
+			return originals[j.Topic].Configs != nil && (!known || !moveplan.RemovesMore(name, now, j.topic.Configs[name]))
 		}
 		if !slices.ContainsFunc(j.live.shape.withheld, func(name string) bool { return !isConfirmed(name) }) {
 			j.live.shape.withheld = nil // otherwise, all wait: a retention without its policy would delete the keys of a table
@@ -49,9 +50,9 @@ func (r *shaper) withholdUnconfirmed(ctx context.Context, jobs []*job, found map
 }
 
 // spareRecords leaves out the last changes of configs that rest on old knowledge: after a failover, and for a topic that is left to the target.
-func (r *shaper) spareRecords(j *job, t plan.Target, final map[string]*string) {
+func (r *shaper) spareRecords(j *job, t pushplan.Target, final map[string]*string) {
 	m := r.broker.Metadata.Image().Mirrors[j.Topic]
-	if m == nil || j.stage() != plan.Opening {
+	if m == nil || j.stage() != pushplan.Opening {
 		return
 	}
 	for _, name := range slices.Sorted(maps.Keys(final)) {
@@ -61,7 +62,7 @@ func (r *shaper) spareRecords(j *job, t plan.Target, final map[string]*string) {
 		switch left := j.Merged().Left; {
 		case left && !isOwn:
 			delete(final, name)
-		case isUnconfirmed, left && plan.RemovesMore(name, now, mirrored):
+		case isUnconfirmed, left && moveplan.RemovesMore(name, now, mirrored):
 			delete(final, name)
 			j.live.notes = withNew(j.live.notes, []string{fmt.Sprintf("The target keeps %s=%s, because %s would remove more. Set that "+
 				"yourself if it is still right.", name, now, mirrored)})

@@ -11,8 +11,11 @@ import (
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/configplan"
+	"github.com/hawserio/hawser/link/state/moveplan"
 	"github.com/hawserio/hawser/link/state/obstacle"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
+	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -31,7 +34,7 @@ type MoveReview struct {
 }
 
 // readTarget takes each topic through the review with which its push will begin (rule F29).
-func (s *MoveSurvey) readTarget(ctx context.Context, to source.Target, asked MoveAsked, originals map[string]plan.Target) error {
+func (s *MoveSurvey) readTarget(ctx context.Context, to source.Target, asked MoveAsked, originals map[string]pushplan.Target) error {
 	v, err := reviewTarget(ctx, to, asked.Now)
 	if err != nil {
 		return err
@@ -39,7 +42,7 @@ func (s *MoveSurvey) readTarget(ctx context.Context, to source.Target, asked Mov
 	v.move, v.unlocked, v.fills = asked.MoveTerms, asked.unlocked, asked.Fills
 	s.RoundTrip, s.Unlocked = v.roundTrip, v.noACLs == noAuthorizer
 	s.NoQuotas = slices.Contains(v.denied, "ALTER_CONFIGS")
-	if err := tryScratch(ctx, to, plan.ScratchPrefix+asked.TargetID.String(), false); refusesScratch(err) {
+	if err := tryScratch(ctx, to, topicplan.ScratchPrefix+asked.TargetID.String(), false); refusesScratch(err) {
 		s.NoScratch = *kafka.MessageOf(err)
 	} else if err != nil {
 		return err
@@ -51,7 +54,7 @@ func (s *MoveSurvey) readTarget(ctx context.Context, to source.Target, asked Mov
 	if err != nil {
 		return err
 	}
-	all, byID := make([]candidate, len(list)), map[kafka.TopicID]plan.Target{}
+	all, byID := make([]candidate, len(list)), map[kafka.TopicID]pushplan.Target{}
 	for i, a := range list {
 		all[i], byID[a.topic.ID] = candidate{a, &Outcome{Topic: a.topic.Name}}, originals[a.topic.Name]
 		if why := obstacle.First(v.move.refuseTaken(a), refusalOf(a, obstacle.Obstacle{})); why.Blocks() {
@@ -92,13 +95,13 @@ func (s *MoveSurvey) note(c candidate) {
 }
 
 // assess is assessor.assess for topics that this cluster does not have yet.
-func (s *MoveSurvey) assess(ctx context.Context, to source.Target, asked MoveAsked, originals map[string]plan.Target) (list []*assessment, _ error) {
+func (s *MoveSurvey) assess(ctx context.Context, to source.Target, asked MoveAsked, originals map[string]pushplan.Target) (list []*assessment, _ error) {
 	there, err := to.Describe(ctx, asked.Topics)
 	if err != nil {
 		return nil, err
 	}
 	for i, t := range s.Topics {
-		if err := plan.MayChange(t.Name); err != nil {
+		if err := topicplan.MayChange(t.Name); err != nil {
 			s.Refused[t.Name] = *kafka.MessageOf(err)
 		} else if !asked.Begun[t.Name] {
 			a := asked.draft(t, originals[t.Name], there[t.Name])
@@ -110,20 +113,20 @@ func (s *MoveSurvey) assess(ctx context.Context, to source.Target, asked MoveAsk
 		return nil, err
 	}
 	for _, a := range list {
-		a.plan = plan.PlanPush(a.facts)
+		a.plan = pushplan.PlanPush(a.facts)
 		a.rec.Method = string(a.plan.Method)
 	}
 	return list, nil
 }
 
-func (asked MoveAsked) draft(t plan.MoveTopic, from, there plan.Target) *assessment {
-	mirrored, _ := plan.Reconfigure(plan.ConfigFacts{Source: from.Configs, Check: func(string, string) error { return nil }})
+func (asked MoveAsked) draft(t moveplan.MoveTopic, from, there pushplan.Target) *assessment {
+	mirrored, _ := configplan.Reconfigure(configplan.ConfigFacts{Source: from.Configs, Check: func(string, string) error { return nil }})
 	a := &assessment{img: asked.Image, target: there, topic: &meta.Topic{Name: t.Name, Partitions: from.Partitions, Configs: mirrored}}
 	a.rec = &meta.Push{Link: asked.TargetID, Principal: asked.Principal, Target: meta.PushTarget{Name: t.Name}, Merge: &meta.PushMerge{Move: asked.MoveID}}
-	a.original = plan.OriginalOf(from.Set, plan.InheritedConfigs(from.Configs, from.Set), mirrored)
+	a.original = moveplan.OriginalOf(from.Set, moveplan.InheritedConfigs(from.Configs, from.Set), mirrored)
 	a.carried, a.err = a.original.AtCreation(), a.checkReadable()
 	if t.Translated {
-		a.asked = plan.TranslateOffsets
+		a.asked = pushplan.TranslateOffsets
 	}
 	a.question(a.img, asked.Now().UnixMilli())
 	a.facts.Parts = t.Surveys()

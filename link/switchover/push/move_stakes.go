@@ -16,7 +16,8 @@ import (
 	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/moveplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/carry"
 	"github.com/hawserio/hawser/link/switchover/writer"
@@ -63,8 +64,8 @@ func (s stakes) String() string {
 }
 
 // ownedFrom returns where the pushed records of a partition begin, and up to where they were compared.
-func ownedFrom(rec *meta.Push, t plan.Target, p int32, b plan.Bounds) (first, compared kafka.Offset) {
-	var part plan.PushPart
+func ownedFrom(rec *meta.Push, t pushplan.Target, p int32, b pushplan.Bounds) (first, compared kafka.Offset) {
+	var part pushplan.PushPart
 	if t.ID == rec.Target.ID {
 		part = stored.PartOf(rec, p)
 	}
@@ -101,13 +102,13 @@ func (r *tracker) weigh(ctx context.Context, topic *meta.Topic, rec *meta.Push) 
 		errs[i] = err
 	})
 	for p, one := range parts {
-		isUncounted := rec.Method == string(plan.TranslateOffsets) && here[topic.ID][int32(p)].Start > stored.PartOf(rec, int32(p)).Local
+		isUncounted := rec.Method == string(pushplan.TranslateOffsets) && here[topic.ID][int32(p)].Start > stored.PartOf(rec, int32(p)).Local
 		if len(one.blurred) > 0 || isUncounted {
 			s.blurred = append(s.blurred, int32(p))
 		}
 		s.foreign, s.dropped, s.pushedEnds = s.foreign.Plus(one.foreign), s.dropped.Plus(one.dropped), append(s.pushedEnds, one.pushedEnds...)
 	}
-	isExact := isOnSource && rec.Method != string(plan.TranslateOffsets)
+	isExact := isOnSource && rec.Method != string(pushplan.TranslateOffsets)
 	s.dropped.UpTo = s.dropped.UpTo || s.dropped.N > 0 && !isExact
 	s.isCopy = t.ID == rec.Target.ID
 	s.foreign.UpTo = s.foreign.UpTo || s.foreign.N > 0 && !s.isCopy // they were never compared
@@ -134,7 +135,7 @@ func (r *tracker) stillOnSource(rec *meta.Push, p int32, here leaders.State) (ke
 	return kept
 }
 
-func weighPartition(remote source.Partition, rec *meta.Push, t plan.Target, p int32, kept meta.OffsetRange) (s stakes, _ error) {
+func weighPartition(remote source.Partition, rec *meta.Push, t pushplan.Target, p int32, kept meta.OffsetRange) (s stakes, _ error) {
 	b, err := remote.Bounds()
 	if err != nil {
 		return s, err
@@ -143,7 +144,7 @@ func weighPartition(remote source.Partition, rec *meta.Push, t plan.Target, p in
 	end, err := writer.PushedEnd(remote, first, b.High)
 	count := func(from, to kafka.Offset, pushed bool) (c writer.Count) {
 		if err == nil {
-			c, err = writer.CountRecords(remote, max(from, b.Start), min(to, b.High), func(b batch.Batch) bool { return plan.Pushed(b) == pushed })
+			c, err = writer.CountRecords(remote, max(from, b.Start), min(to, b.High), func(b batch.Batch) bool { return pushplan.Pushed(b) == pushed })
 		}
 		return c
 	}
@@ -157,7 +158,7 @@ func weighPartition(remote source.Partition, rec *meta.Push, t plan.Target, p in
 	if rec.Error == string(mirror.TargetDiffers) { // a batch of the push can have landed after the first foreign one
 		s.foreign = s.foreign.Plus(count(compared, end, false))
 	}
-	if !rec.Target.Created && rec.Method == string(plan.TranslateOffsets) {
+	if !rec.Target.Created && rec.Method == string(pushplan.TranslateOffsets) {
 		s.foreign = s.foreign.Plus(count(b.Start, first, false))
 	}
 	s.dropped = count(b.Start, min(kept.From, end), true).Plus(count(max(kept.From, kept.To), end, true))
@@ -165,12 +166,12 @@ func weighPartition(remote source.Partition, rec *meta.Push, t plan.Target, p in
 }
 
 // needsNewCopy reports whether a new copy would end the problem of a running push.
-func needsNewCopy(rec *meta.Push, problem plan.Problem) bool {
+func needsNewCopy(rec *meta.Push, problem mirror.Problem) bool {
 	return stored.Running(rec) && (rec.Error != "" || problem.Code == string(mirror.TargetDiffers) || problem.Code == string(mirror.DiffersFromSource))
 }
 
 // mayBeDeleted reports whether the status speaks of deleting a topic on the target. A caller other than RunMove must hold r.mu.
-func (r *Runner) mayBeDeleted(img *meta.Image, topic kafka.TopicID, problem plan.Problem) bool {
+func (r *Runner) mayBeDeleted(img *meta.Image, topic kafka.TopicID, problem mirror.Problem) bool {
 	rec, m := img.Pushes[meta.PushID(r.id, topic)], img.Mirrors[topic]
 	if !stored.Moves(img, m, r.id) {
 		return false
@@ -195,7 +196,7 @@ func (r *Runner) isUntroubled(img *meta.Image) bool {
 		case rec.Error != "", m.State == mirror.Failed.String():
 			return false
 		case stored.StageOf(rec).Ended():
-		case stored.StageOf(rec) != plan.Copying, !stored.OfMove(rec), l == nil, l.problem.Code != "":
+		case stored.StageOf(rec) != pushplan.Copying, !stored.OfMove(rec), l == nil, l.problem.Code != "":
 			return false
 		case (&job{Push: rec, topic: img.Topics[rec.Topic], live: l}).blocker(img).Code != "":
 			return false
@@ -233,7 +234,7 @@ func (r *Runner) weighMove(ctx context.Context) {
 }
 
 // TargetState describes the topics of a move. Only the broker that coordinates the link knows it.
-func (r *Runner) TargetState(img *meta.Image) plan.TargetState {
+func (r *Runner) TargetState(img *meta.Image) moveplan.TargetState {
 	state := r.targetState(img)
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -247,7 +248,7 @@ func (r *Runner) TargetState(img *meta.Image) plan.TargetState {
 }
 
 // advised returns the text of a problem with its remedy.
-func (r *Runner) advised(rec *meta.Push, problem plan.Problem, s stakes) string {
+func (r *Runner) advised(rec *meta.Push, problem mirror.Problem, s stakes) string {
 	const discards = "To delete the topic on the target and copy it again, run "
 	if problem.Code == "" || s.known && !s.exists {
 		return problem.Text

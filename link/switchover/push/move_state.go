@@ -4,7 +4,8 @@ import (
 	"cmp"
 
 	"github.com/hawserio/hawser/internal/shellword"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/moveplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -14,20 +15,20 @@ import (
 // the status does not wait for a target that is down.
 
 // targetState describes the copy of each topic, and the problems of the whole link. TargetState adds what deleting a topic there would lose.
-func (r *Runner) targetState(img *meta.Image) plan.TargetState {
-	s := plan.TargetState{Topics: map[string]plan.TargetCopy{}}
+func (r *Runner) targetState(img *meta.Image) moveplan.TargetState {
+	s := moveplan.TargetState{Topics: map[string]moveplan.TargetCopy{}}
 	link := img.Links[r.id]
 	if link == nil {
 		return s
 	}
 	for _, info := range r.Infos(img, link) {
-		c := plan.TargetCopy{KeepsUp: info.KeepsUp, Complete: info.Stage == plan.Complete, Problem: cmp.Or(info.Error, info.Problem), Warnings: info.Warnings}
+		c := moveplan.TargetCopy{KeepsUp: info.KeepsUp, Complete: info.Stage == pushplan.Complete, Problem: cmp.Or(info.Error, info.Problem), Warnings: info.Warnings}
 		if lag := info.Lag(); lag != LagUnknown {
 			c.Lag = &lag
 			c.Behind = info.Behind
 		}
 		c.Progress = info.Progress
-		if info.TimeLeft != plan.TimeUnknown {
+		if info.TimeLeft != pushplan.TimeUnknown {
 			c.Left = &info.TimeLeft
 		}
 		r.addFindings(img, info.Topic, &c)
@@ -42,7 +43,7 @@ func (r *Runner) targetState(img *meta.Image) plan.TargetState {
 	defer r.mu.Unlock()
 	for id, why := range r.refusals { // a refused topic has no push that could show the reason
 		if topic := img.Topics[id]; topic != nil && !stored.Running(img.Pushes[meta.PushID(r.id, id)]) {
-			s.Topics[topic.Name] = plan.TargetCopy{Problem: why.Problem, Complete: s.Topics[topic.Name].Complete}
+			s.Topics[topic.Name] = moveplan.TargetCopy{Problem: why.Problem, Complete: s.Topics[topic.Name].Complete}
 		}
 	}
 	return s

@@ -9,10 +9,13 @@ import (
 
 	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/configplan"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/obstacle"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/link/switchover/carry"
 )
 
@@ -36,7 +39,7 @@ func (m MoveTerms) findOwners(ctx context.Context, target source.Target, list []
 		}
 		if a.isNew() && !a.plan.Obstacle.Blocks() {
 			a.facts.KeepsPolicy = false
-			a.plan, empty = plan.PlanPush(a.facts), append(empty, a.topic.Name)
+			a.plan, empty = pushplan.PlanPush(a.facts), append(empty, a.topic.Name)
 		}
 	}
 	if len(empty) == 0 || m.byOperator {
@@ -53,9 +56,9 @@ func (m MoveTerms) findOwners(ctx context.Context, target source.Target, list []
 func groupsOn(ctx context.Context, target source.Target, topics []string) (users map[string][]string, hidden []string, _ error) {
 	others, errOthers := target.OtherGroups(ctx)
 	names, errNames := target.Groups(ctx)
-	described, err := target.DescribeGroups(ctx, slices.DeleteFunc(names, plan.ServiceGroup))
+	described, err := target.DescribeGroups(ctx, slices.DeleteFunc(names, topicplan.ServiceGroup))
 	users = map[string][]string{}
-	for _, groups := range []map[string]plan.TargetGroup{described, others} {
+	for _, groups := range []map[string]offsetplan.TargetGroup{described, others} {
 		for name, g := range groups {
 			if g.Hidden && g.Denied {
 				hidden = append(hidden, name)
@@ -102,7 +105,7 @@ func topicRefused(why string) obstacle.Obstacle {
 // refusalFor words the refusal of a command for the status of a move.
 func refusalFor(out Outcome, now time.Time) refusal {
 	why := out.Obstacle
-	r := refusal{Problem: plan.Problem{Code: string(mirror.InvalidRequest), Text: out.Text}, at: now, invitesDeletion: why.InvitesDeletion}
+	r := refusal{Problem: mirror.Problem{Code: string(mirror.InvalidRequest), Text: out.Text}, at: now, invitesDeletion: why.InvitesDeletion}
 	if why.Offers(obstacle.DeleteOnTarget) {
 		r.Text += " Otherwise, delete it there, and hawser copies the topic."
 		r.invitesDeletion = true
@@ -111,7 +114,7 @@ func refusalFor(out Outcome, now time.Time) refusal {
 }
 
 func (a *assessment) isTranslatedCopy() bool {
-	return a.asked == plan.TranslateOffsets && a.plan.Obstacle.Blocks() && slices.ContainsFunc(a.facts.Parts, func(s plan.Survey) bool { return s.Copy })
+	return a.asked == pushplan.TranslateOffsets && a.plan.Obstacle.Blocks() && slices.ContainsFunc(a.facts.Parts, func(s pushplan.Survey) bool { return s.Copy })
 }
 
 // whyTaken is for the cases in which only the operator knows whose topic it is.
@@ -165,8 +168,8 @@ func (a *assessment) refuseChangedOwner() string {
 const ownerHasChanged = "Someone has created or deleted the topic on the target meanwhile. Hawser looks at it again in a moment."
 
 // hasOwnDefinition reports whether a topic that the push was about to create has more than it would have given it.
-func (j *job) hasOwnDefinition(t plan.Target) bool {
-	return t.Partitions > j.topic.Partitions || slices.ContainsFunc(plan.Portable(), func(name string) bool {
+func (j *job) hasOwnDefinition(t pushplan.Target) bool {
+	return t.Partitions > j.topic.Partitions || slices.ContainsFunc(configplan.Portable(), func(name string) bool {
 		return t.Set[name] != "" && j.Target.Configs[name] == ""
 	})
 }

@@ -8,8 +8,9 @@ import (
 
 	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/link/remote/settings"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/moveplan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -43,9 +44,9 @@ func (m MoveTerms) refuseDefinition(topic string, needs map[string]string) strin
 	var flags []string
 	open := map[string]string{}
 	for _, name := range slices.Sorted(maps.Keys(needs)) {
-		if subject := topic + "/" + name; !plan.Acknowledges(m.Acknowledged, plan.DefinitionLosesRecords, subject) {
+		if subject := topic + "/" + name; !topicplan.Acknowledges(m.Acknowledged, moveplan.DefinitionLosesRecords, subject) {
 			open[name] = needs[name]
-			flags = append(flags, "--acknowledge", plan.DefinitionLosesRecords+":"+subject)
+			flags = append(flags, "--acknowledge", moveplan.DefinitionLosesRecords+":"+subject)
 		}
 	}
 	if len(open) == 0 {

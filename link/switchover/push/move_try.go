@@ -12,8 +12,10 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/configplan"
+	"github.com/hawserio/hawser/link/state/moveplan"
 	"github.com/hawserio/hawser/link/state/obstacle"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -27,7 +29,7 @@ type topicChanges = map[string]map[string]*string
 type configTrials func(context.Context, topicChanges) (map[string]error, error)
 
 // fitting replaces changes of a topic that the target has refused together.
-type fitting func(topic string, want map[string]*string, try plan.ConfigTrial) (map[string]*string, error)
+type fitting func(topic string, want map[string]*string, try moveplan.ConfigTrial) (map[string]*string, error)
 
 // fittedAtOnce limits the topics that try their configs one by one at the same time.
 const fittedAtOnce = 16
@@ -71,11 +73,11 @@ func (ask configTrials) fitAll(ctx context.Context, changes topicChanges, fit fi
 }
 
 // checking adds the refusal of a min.insync.replicas for which a topic has too few replicas.
-func (ask configTrials) checking(found map[string]plan.Target) configTrials {
+func (ask configTrials) checking(found map[string]pushplan.Target) configTrials {
 	return func(ctx context.Context, changes topicChanges) (map[string]error, error) {
 		failed, err := ask(ctx, changes)
 		for name, some := range changes {
-			if why := plan.CheckReplicas(some, found[name].Replicas); why != nil {
+			if why := moveplan.CheckReplicas(some, found[name].Replicas); why != nil {
 				failed = with(failed, name, why)
 			}
 		}
@@ -84,26 +86,26 @@ func (ask configTrials) checking(found map[string]plan.Target) configTrials {
 }
 
 // fitCopies replaces the temporary configs of moves by those that the target accepts.
-func (m MoveTerms) fitCopies(ctx context.Context, ask configTrials, jobs []*job, found map[string]plan.Target, changes topicChanges) (map[string]error, error) {
-	return ask.fitAll(ctx, changes, func(name string, want map[string]*string, try plan.ConfigTrial) (map[string]*string, error) {
+func (m MoveTerms) fitCopies(ctx context.Context, ask configTrials, jobs []*job, found map[string]pushplan.Target, changes topicChanges) (map[string]error, error) {
+	return ask.fitAll(ctx, changes, func(name string, want map[string]*string, try moveplan.ConfigTrial) (map[string]*string, error) {
 		j := jobs[slices.IndexFunc(jobs, func(j *job) bool { return j.Target.Name == name })]
-		terms := plan.CopyTerms{There: found[name].Configs, Own: j.ownConfigs(found[name]), Declared: j.Merged().Declared, Settled: j.Merged().Settled}
+		terms := moveplan.CopyTerms{There: found[name].Configs, Own: j.ownConfigs(found[name]), Declared: j.Merged().Declared, Settled: j.Merged().Settled}
 		terms.MayExpire = j.mayExpire() && m.IsUpgraded()
 		return terms.Fit(want, try)
 	})
 }
 
 func (j *job) mayExpire() bool {
-	return j.method().KeepsOffsets() && !plan.Compacts(j.topic.Configs["cleanup.policy"]) && !j.fillStep().Open()
+	return j.method().KeepsOffsets() && !configplan.Compacts(j.topic.Configs["cleanup.policy"]) && !j.fillStep().Open()
 }
 
 // asIfCreated tries the changes of a topic that does not exist yet by validating its creation with them. Kafka has no other way.
-func asIfCreated(target source.Target, designs map[string]plan.NewTopic) configTrials {
+func asIfCreated(target source.Target, designs map[string]configplan.NewTopic) configTrials {
 	return func(ctx context.Context, changes topicChanges) (map[string]error, error) {
-		existing, created := topicChanges{}, map[string]plan.NewTopic{}
+		existing, created := topicChanges{}, map[string]configplan.NewTopic{}
 		for name, some := range changes {
 			if t, isNew := designs[name]; isNew {
-				t.Configs = plan.Target{Set: t.Configs}.With(some).Set
+				t.Configs = pushplan.Target{Set: t.Configs}.With(some).Set
 				created[name] = t
 			} else {
 				existing[name] = some
@@ -128,10 +130,10 @@ type forecast struct {
 
 // tryMoves tries the temporary and the lasting configs of topics that move, and says how these will differ from their originals.
 func (v review) tryMoves(ctx context.Context, target source.Target, list []candidate) error {
-	designs := map[string]plan.NewTopic{}
+	designs := map[string]configplan.NewTopic{}
 	for _, c := range list {
 		if t := c.rec.Target; !c.target.Exists {
-			designs[t.Name] = plan.NewTopic{Partitions: c.topic.Partitions, Replicas: t.Replicas, Configs: t.Configs}
+			designs[t.Name] = configplan.NewTopic{Partitions: c.topic.Partitions, Replicas: t.Replicas, Configs: t.Configs}
 		}
 	}
 	found, err := target.PreviewTopics(ctx, designs)
@@ -156,8 +158,8 @@ func (v review) tryMoves(ctx context.Context, target source.Target, list []candi
 	ask := asIfCreated(target, designs)
 	noCopy, errCopy := v.move.fitCopies(ctx, ask, jobs, found, temporary)
 	noCleaning, errCleaning := ask(ctx, cleaning)
-	unknown, errLasting := ask.checking(found).fitAll(ctx, lasting, func(_ string, want map[string]*string, try plan.ConfigTrial) (map[string]*string, error) {
-		got, _ := plan.FitLasting(want, try)
+	unknown, errLasting := ask.checking(found).fitAll(ctx, lasting, func(_ string, want map[string]*string, try moveplan.ConfigTrial) (map[string]*string, error) {
+		got, _ := moveplan.FitLasting(want, try)
 		return got, nil
 	})
 	if err := cmp.Or(errCopy, errCleaning, errLasting); err != nil {
@@ -192,10 +194,10 @@ func settingAll(values map[string]string) (changes map[string]*string) {
 }
 
 // foresee compares a topic with its original, as it begins and ends on the target.
-func (c candidate) foresee(begins, ends plan.Target) {
+func (c candidate) foresee(begins, ends pushplan.Target) {
 	c.untried = begins.Configs == nil
 	if c.untried {
-		ends = plan.Target{Configs: c.rec.Target.Configs}
+		ends = pushplan.Target{Configs: c.rec.Target.Configs}
 	}
 	c.differences = c.original.Differences(ends)
 	if tiered := "remote.storage.enable"; ends.Configs[tiered] == "true" && c.original.Values[tiered] == "" {
@@ -204,7 +206,7 @@ func (c candidate) foresee(begins, ends plan.Target) {
 	if ends.Replicas > 0 && ends.Replicas < c.replicas {
 		c.differences = append(c.differences, fmt.Sprintf("Its replication factor is %d (source: %d).", ends.Replicas, c.replicas))
 	}
-	if ends.Replicas > 0 && (plan.NewTopic{Replicas: ends.Replicas, Configs: ends.Configs}).MayRefuseWrites() { // Kafka 4 counts at most the replicas
+	if ends.Replicas > 0 && (configplan.NewTopic{Replicas: ends.Replicas, Configs: ends.Configs}).MayRefuseWrites() { // Kafka 4 counts at most the replicas
 		const text = "It has fewer replicas than its min.insync.replicas. If the target refuses the copy (NOT_ENOUGH_REPLICAS), lower that there."
 		c.differences = append(c.differences, text)
 		c.out.warn(text)
@@ -219,7 +221,7 @@ func (c candidate) foresee(begins, ends plan.Target) {
 }
 
 // nameFutureLimit is for a target that keeps its limit during the copy. Only all records could show whether that matters.
-func (c candidate) nameFutureLimit(during plan.Target) {
+func (c candidate) nameFutureLimit(during pushplan.Target) {
 	const name, year = "message.timestamp.after.max.ms", 365 * 86_400_000
 	limit, unknown := strconv.ParseInt(during.Configs[name], 10, 64)
 	if unknown == nil && limit < year {
@@ -238,7 +240,7 @@ func (c candidate) refusedOnTarget(why string) obstacle.Obstacle {
 }
 
 // tryTemporary replaces the temporary configs that the target refuses. The real change reports a refusal that is left.
-func (r *shaper) tryTemporary(ctx context.Context, target source.Target, jobs []*job, found map[string]plan.Target, changes topicChanges) error {
+func (r *shaper) tryTemporary(ctx context.Context, target source.Target, jobs []*job, found map[string]pushplan.Target, changes topicChanges) error {
 	moving, moved := where(jobs, func(j *job) bool { return stored.OfMove(j.Push) && len(changes[j.Target.Name]) > 0 }), topicChanges{}
 	for _, name := range targetNames(moving) {
 		moved[name] = changes[name]
@@ -252,7 +254,7 @@ func (r *shaper) tryTemporary(ctx context.Context, target source.Target, jobs []
 	}
 	maps.Copy(changes, moved)
 	expiring := where(moving, func(j *job) bool {
-		return !stored.Removes(j.Push) && j.mayExpire() && plan.Expires(found[j.Target.Name].With(moved[j.Target.Name]).Configs)
+		return !stored.Removes(j.Push) && j.mayExpire() && moveplan.Expires(found[j.Target.Name].With(moved[j.Target.Name]).Configs)
 	})
 	return r.amend(ctx, expiring, func(_ *job, rec *meta.Push) { rec.ChangeMerge(func(m *meta.PushMerge) { m.Expires = true }) })
 }

@@ -6,7 +6,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/obstacle"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/carry"
 	"github.com/hawserio/hawser/rest/api"
@@ -21,7 +21,7 @@ type Outcome struct {
 	Code     int32             // 0 for success, otherwise an HTTP status
 	Text     string            // the reason of Obstacle. Worded adds its remedies
 	Obstacle obstacle.Obstacle `json:"-"`
-	Method   plan.Method
+	Method   pushplan.Method
 	Changes  []string // of the other cluster
 	Missing  []Permission
 	// OffsetsToFill is how many offsets must be used up before the first record, and FillTime estimates the time for that.
@@ -30,7 +30,7 @@ type Outcome struct {
 	Warnings      []string
 	// Advice has the remedies of some warnings, by their text.
 	Advice map[string][]obstacle.Remedy `json:"-"`
-	Found  plan.Found                   `json:"-"`
+	Found  pushplan.Found               `json:"-"`
 }
 
 // JSON returns the outcome as REST shows it.
@@ -85,11 +85,11 @@ func (a *assessment) repaired() bool {
 	return true
 }
 
-func (a *assessment) summarize(f *plan.Found, include []string) {
+func (a *assessment) summarize(f *pushplan.Found, include []string) {
 	f.Assessed, f.Exists, f.Known, f.Widens = true, a.target.Exists, a.facts.Known, a.facts.Widens
 	f.Fillers, f.Unmirrored = stored.FillStep(a.rec).Open(), a.facts.Unmirrored().Records
-	if plan.PlanPush(a.facts).Obstacle.Blocks() {
-		f.Passing = slices.ContainsFunc(a.facts.Parts, func(s plan.Survey) bool { return s.Target.Stable < s.Target.High })
+	if pushplan.PlanPush(a.facts).Obstacle.Blocks() {
+		f.Passing = slices.ContainsFunc(a.facts.Parts, func(s pushplan.Survey) bool { return s.Target.Stable < s.Target.High })
 		f.NeedsMethod = !f.Passing
 	}
 	for p, s := range a.facts.Parts {
@@ -103,7 +103,7 @@ func (a *assessment) summarize(f *plan.Found, include []string) {
 		}
 	}
 	f.Lost, f.Repaired = a.lost(), a.repaired()
-	if a.plan.Method != plan.Recreate {
+	if a.plan.Method != pushplan.Recreate {
 		f.Transactional = a.facts.Unmirrored().Transactional
 	}
 	if a.contested() {

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/switchover/writer"
 	"github.com/hawserio/hawser/meta"
 )
@@ -20,7 +20,7 @@ const shortRound = 150 * time.Millisecond
 
 func (r *tracker) noteMove(rec *meta.Push) {
 	r.movedAt = r.broker.Now()
-	if stage := plan.Stage(rec.Stage); rec.Failback && (stage == plan.Draining || stage == plan.HandingOver || stage == plan.Opening) {
+	if stage := pushplan.Stage(rec.Stage); rec.Failback && (stage == pushplan.Draining || stage == pushplan.HandingOver || stage == pushplan.Opening) {
 		r.frozenAt = r.movedAt
 	}
 }
@@ -43,7 +43,7 @@ func (r *tracker) copyTime(moved time.Time) time.Duration {
 
 // fetchRate returns the bytes per second at which failbacks read their records back. It is no limit while producers wait for a read-only topic.
 func (r *tracker) fetchRate() int64 {
-	if len(r.jobs(plan.Draining))+len(r.jobs(plan.HandingOver))+len(r.jobs(plan.Opening)) > 0 {
+	if len(r.jobs(pushplan.Draining))+len(r.jobs(pushplan.HandingOver))+len(r.jobs(pushplan.Opening)) > 0 {
 		return 0
 	}
 	return r.link.Settings().Fetch.RateMax
@@ -51,16 +51,16 @@ func (r *tracker) fetchRate() int64 {
 
 // postponed reports whether a push must wait for read-only topics, because its stage does not work in short rounds.
 func (r *tracker) postponed(j *job) bool {
-	return (j.stage() == plan.Checking || j.stage() == plan.Saving) && r.broker.Now().Sub(r.frozenAt) < precedence
+	return (j.stage() == pushplan.Checking || j.stage() == pushplan.Saving) && r.broker.Now().Sub(r.frozenAt) < precedence
 }
 
 // measurePace adds a round without errors to the pace of a push, and returns its problem if it loses ground. current is the result of its test.
-func (r *copier) measurePace(j *job, began time.Time, current bool) plan.Problem {
+func (r *copier) measurePace(j *job, began time.Time, current bool) mirror.Problem {
 	now := r.broker.Now()
-	s := plan.Sample{At: now, Took: now.Sub(began), Current: current}
+	s := pushplan.Sample{At: now, Took: now.Sub(began), Current: current}
 	for _, p := range j.live.parts {
 		if !p.Known { // it has not had its turn
-			return plan.Problem{}
+			return mirror.Problem{}
 		}
 		s.Compared, s.Pushed = s.Compared+int64(p.Compared.Local), s.Pushed+int64(p.Pushed.Local)
 		s.Bytes += pushedBytes(p)
@@ -68,22 +68,22 @@ func (r *copier) measurePace(j *job, began time.Time, current bool) plan.Problem
 	}
 	r.mu.Lock()
 	if j.waits() { // that says nothing about its rate
-		j.live.pace = plan.Pace{}
+		j.live.pace = pushplan.Pace{}
 	}
 	j.live.pace.Add(s)
 	f := j.live.pace.Forecast()
 	r.mu.Unlock()
-	if !f.LosesGround || j.stage() != plan.Copying {
-		return plan.Problem{}
+	if !f.LosesGround || j.stage() != pushplan.Copying {
+		return mirror.Problem{}
 	}
 	remedy := "Stop or slow down its producers"
-	if f.Drain != plan.TimeUnknown {
+	if f.Drain != pushplan.TimeUnknown {
 		remedy += fmt.Sprintf(": without them, the rest takes about %v", f.Drain.Round(time.Second))
 	}
 	if j.method().KeepsOffsets() {
 		remedy += ". " + r.markerRemedy(j)
 	}
-	return plan.Problem{Code: string(mirror.LagNotZero), Text: fmt.Sprintf("the copy loses ground. The topic gets %.1f offsets per second, and "+
+	return mirror.Problem{Code: string(mirror.LagNotZero), Text: fmt.Sprintf("the copy loses ground. The topic gets %.1f offsets per second, and "+
 		"%.1f are copied. It stays writable. %s", f.Written, f.Copied, remedy)}
 }
 
@@ -96,11 +96,11 @@ func pushedBytes(p writer.Progress) int64 {
 }
 
 // progress returns Info.Progress.
-func (l *live) progress() *plan.CopyProgress {
+func (l *live) progress() *pushplan.CopyProgress {
 	if len(l.parts) == 0 {
 		return nil
 	}
-	sum := plan.CopyProgress{}
+	sum := pushplan.CopyProgress{}
 	for _, p := range l.parts {
 		sum.Bytes, sum.Copied = sum.Bytes+p.Bytes, sum.Copied+pushedBytes(p)
 	}

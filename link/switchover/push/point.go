@@ -12,7 +12,7 @@ import (
 	"github.com/hawserio/hawser/link/local/quarantine"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/carry"
 	"github.com/hawserio/hawser/meta"
@@ -38,7 +38,7 @@ type point struct {
 func (r *standby) syncPoint(ctx context.Context, target source.Target) {
 	img, s := r.broker.Metadata.Image(), &r.standbyState
 	jobs := where(r.locking(img), func(j *job) bool { return j.topic != nil && j.policy().Standby })
-	if len(jobs) == 0 || r.lacksTopics(img) || slices.ContainsFunc(jobs, func(j *job) bool { return j.stage() != plan.Copying || j.Finish }) {
+	if len(jobs) == 0 || r.lacksTopics(img) || slices.ContainsFunc(jobs, func(j *job) bool { return j.stage() != pushplan.Copying || j.Finish }) {
 		s.next = nil
 		return
 	}
@@ -73,7 +73,7 @@ func (r *standby) lacksTopics(img *meta.Image) bool {
 	}
 	for id, t := range img.Topics {
 		rec := img.Pushes[meta.PushID(r.id, id)]
-		failed := rec != nil && stored.PolicyOf(rec).Standby && rec.StageMs > s.Return.AtMs && !stored.Running(rec) && stored.StageOf(rec) != plan.Complete
+		failed := rec != nil && stored.PolicyOf(rec).Standby && rec.StageMs > s.Return.AtMs && !stored.Running(rec) && stored.StageOf(rec) != pushplan.Complete
 		isNew := rec == nil && t.CreatedMs > s.Return.AtMs && r.broker.Now().Sub(time.UnixMilli(t.CreatedMs)) < newTopicWait
 		if failed || isNew && !kafka.IsInternal(t.Name) && !quarantine.Is(t.Name) {
 			return true
@@ -172,6 +172,6 @@ func (r *standby) commitPoint(ctx context.Context, target source.Target, jobs []
 		}
 	}
 	r.storeUndo(ctx, target, p.at) // before the status says that the source is prepared
-	r.showStandby(func(s *plan.Standby) { s.At = p.at })
+	r.showStandby(func(s *pushplan.Standby) { s.At = p.at })
 	return nil
 }

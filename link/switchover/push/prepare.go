@@ -14,7 +14,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/obstacle"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/carry"
 	"github.com/hawserio/hawser/meta"
@@ -58,7 +58,7 @@ func (r *preparer) check(ctx context.Context, target source.Target, jobs []*job)
 		return nil, err
 	}
 	jobs = where(jobs, func(j *job) bool { return found[j] != nil })
-	recreating, others := split(jobs, func(j *job) bool { return j.method() == plan.Recreate })
+	recreating, others := split(jobs, func(j *job) bool { return j.method() == pushplan.Recreate })
 	// The groups of an unknown topic are not kept.
 	groups, err := carry.ReadSourceGroups(ctx, target, targetNames(where(recreating, func(j *job) bool { return found[j].facts.Known })))
 	var transitions []transition
@@ -83,7 +83,7 @@ func (r *preparer) planRecreate(ctx context.Context, target source.Target, j *jo
 		return nil, err
 	}
 	for p := range ranges {
-		s := plan.Survey{Committed: kafka.NoOffset}
+		s := pushplan.Survey{Committed: kafka.NoOffset}
 		if p < len(a.facts.Parts) {
 			s = a.facts.Parts[p]
 		} else {
@@ -92,7 +92,7 @@ func (r *preparer) planRecreate(ctx context.Context, target source.Target, j *jo
 		ranges[p] = meta.OffsetRange{From: a.facts.SavedFrom(s), To: s.Target.End}
 		some = some || ranges[p].From < ranges[p].To
 	}
-	return on(plan.OnRecreate, []*job{j}, func(_ *job, rec *meta.Push) {
+	return on(pushplan.OnRecreate, []*job{j}, func(_ *job, rec *meta.Push) {
 		a.applyTo(rec)
 		rec.Ranges = ranges
 		if len(groups) > 0 {
@@ -122,7 +122,7 @@ func (r *preparer) save(ctx context.Context, target source.Target, jobs []*job) 
 		return true, r.checkSaved(ctx, target, j)
 	})
 	saved, err := r.mayDelete(ctx, target, saved)
-	return on(plan.OnDone, saved, nil), err
+	return on(pushplan.OnDone, saved, nil), err
 }
 
 // checkSaved returns an error if the source's topic has got records that were not saved.
@@ -161,7 +161,7 @@ func (r *preparer) deleteTargets(ctx context.Context, target source.Target, jobs
 		}
 		return false, err
 	})
-	return on(plan.OnDone, gone, func(_ *job, rec *meta.Push) {
+	return on(pushplan.OnDone, gone, func(_ *job, rec *meta.Push) {
 		rec.Target.ID, rec.Target.Deleted, rec.Ranges = kafka.TopicID{}, true, nil
 	}), nil
 }
@@ -201,15 +201,15 @@ func (r *preparer) prepare(ctx context.Context, target source.Target, jobs []*jo
 		return nil, err
 	}
 	ready := where(configured, func(j *job) bool { return len(j.Target.Changed) == 0 || r.settled(j) })
-	return on(plan.OnDone, ready, func(_ *job, rec *meta.Push) {
-		changeFill(rec, func(fill *meta.PushFill) { fill.Step = string(plan.Filling) })
+	return on(pushplan.OnDone, ready, func(_ *job, rec *meta.Push) {
+		changeFill(rec, func(fill *meta.PushFill) { fill.Step = string(pushplan.Filling) })
 	}), nil
 }
 
 // allBounds returns the bounds of the partitions of a topic of the target, from first on and below end.
-func (r *tracker) allBounds(ctx context.Context, target source.Target, topic string, id kafka.TopicID, first, end int) ([]plan.Bounds, error) {
+func (r *tracker) allBounds(ctx context.Context, target source.Target, topic string, id kafka.TopicID, first, end int) ([]pushplan.Bounds, error) {
 	n := max(end-first, 0)
-	list, errs := make([]plan.Bounds, n), make([]error, n)
+	list, errs := make([]pushplan.Bounds, n), make([]error, n)
 	source.Waves{}.Run(ctx, n, func(i int, open source.Open) {
 		remote, err := open(target, kafka.TopicPartition{Topic: topic, Partition: int32(first + i)}, id, true)
 		if err == nil {

@@ -12,8 +12,10 @@ import (
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/configplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/state/topicplan"
 )
 
 // probeTries is how often a target must fail the probe. A late request of an interrupted probe can spoil one.
@@ -26,10 +28,10 @@ type prober struct {
 	probesFailed int
 }
 
-func (r *tracker) probeTopic() string { return plan.ScratchPrefix + r.id.String() }
+func (r *tracker) probeTopic() string { return topicplan.ScratchPrefix + r.id.String() }
 
 func (r *prober) awaitedBy(jobs []*job) bool {
-	return !r.probed && slices.ContainsFunc(jobs, func(j *job) bool { return !j.Failback && j.method() == plan.SameOffsets })
+	return !r.probed && slices.ContainsFunc(jobs, func(j *job) bool { return !j.Failback && j.method() == pushplan.SameOffsets })
 }
 
 // probe checks on a scratch topic that the target refuses a second marker and a second batch for one offset. Other implementations of the
@@ -77,7 +79,7 @@ func (r *prober) probe(ctx context.Context, target source.Target) error {
 
 // tryTwice writes a batch twice, and with markers, first one of those three times.
 func (r *prober) tryTwice(remote source.Partition, markers bool) error {
-	before, err := remote.Producer(plan.PushProducer)
+	before, err := remote.Producer(pushplan.PushProducer)
 	if err != nil {
 		return err
 	}
@@ -86,7 +88,7 @@ func (r *prober) tryTwice(remote source.Partition, markers bool) error {
 		attempts, want = nil, before.End+1
 	}
 	for _, attempt := range attempts {
-		_, refusal, err := remote.Mark(plan.Markers(before.End, before.Sequence, 1, attempt, 0))
+		_, refusal, err := remote.Mark(pushplan.Markers(before.End, before.Sequence, 1, attempt, 0))
 		if err != nil {
 			return err
 		}
@@ -98,7 +100,7 @@ func (r *prober) tryTwice(remote source.Partition, markers bool) error {
 	if err != nil {
 		return err
 	}
-	b.Stamp(plan.PushProducer, before.Sequence)
+	b.Stamp(pushplan.PushProducer, before.Sequence)
 	for range 2 {
 		remote.Send(b)
 		if _, err := remote.Landed(); err != nil && !errors.Is(err, source.ErrRestamped) { // LogAppendTime can be the default
@@ -150,7 +152,7 @@ func tryScratch(ctx context.Context, target source.Target, name string, isLocked
 			return kafka.Errorf(kafka.TopicAuthorizationFailed, "the principal lacks %s", op)
 		}
 	}
-	failed, err := target.TryTopics(ctx, map[string]plan.NewTopic{name: {Partitions: 1, Replicas: -1, Configs: scratchConfigs}})
+	failed, err := target.TryTopics(ctx, map[string]configplan.NewTopic{name: {Partitions: 1, Replicas: -1, Configs: scratchConfigs}})
 	return cmp.Or(err, failed[name])
 }
 

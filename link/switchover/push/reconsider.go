@@ -8,7 +8,8 @@ import (
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/writer"
 	"github.com/hawserio/hawser/meta"
@@ -24,8 +25,8 @@ const (
 )
 
 // reconsider returns the jobs that go on with their stage.
-func (r *Runner) reconsider(ctx context.Context, target source.Target, stage plan.Stage, jobs []*job) ([]*job, error) {
-	if stage.After(plan.OnLost) == "" && stage.After(plan.OnYielded) == "" {
+func (r *Runner) reconsider(ctx context.Context, target source.Target, stage pushplan.Stage, jobs []*job) ([]*job, error) {
+	if stage.After(pushplan.OnLost) == "" && stage.After(pushplan.OnYielded) == "" {
 		return jobs, nil
 	}
 	now := r.broker.Now()
@@ -42,7 +43,7 @@ func (r *Runner) reconsider(ctx context.Context, target source.Target, stage pla
 	for _, j := range troubled {
 		j.live.reconsideredAt = now
 		if j.live.spoiled != nil && !r.mayYield(j) && stored.Running(j.Push) {
-			r.end(ctx, plan.OnError, j, errcode.Problem(j.live.spoiled))
+			r.end(ctx, pushplan.OnError, j, errcode.Problem(j.live.spoiled))
 		}
 	}
 	return where(jobs, func(j *job) bool { return j.stage() == stage && j.live.spoiled == nil && !j.live.topicLost }), nil
@@ -51,7 +52,7 @@ func (r *Runner) reconsider(ctx context.Context, target source.Target, stage pla
 // findLostTopics ends the pushes whose topics the target has lost. The next command creates them again. A failback that may have opened its source
 // waits instead, because both clusters would accept writes.
 func (r *Runner) findLostTopics(ctx context.Context, target source.Target, jobs []*job) error {
-	jobs = where(jobs, func(j *job) bool { return !j.Target.ID.IsZero() && j.stage().After(plan.OnLost) != "" })
+	jobs = where(jobs, func(j *job) bool { return !j.Target.ID.IsZero() && j.stage().After(pushplan.OnLost) != "" })
 	if len(jobs) == 0 {
 		return nil
 	}
@@ -70,18 +71,18 @@ func (r *Runner) findLostTopics(ctx context.Context, target source.Target, jobs 
 		}
 		switch {
 		case !j.live.topicLost:
-		case j.stage().After(plan.OnLost) != j.stage():
-			r.end(ctx, plan.OnLost, j, gone)
+		case j.stage().After(pushplan.OnLost) != j.stage():
+			r.end(ctx, pushplan.OnLost, j, gone)
 		case j.Failback:
 			r.show(j, errcode.Problem(errcode.Differs("the source has lost the topic, so this cluster keeps its records. %s", writer.FailBackAgain)))
 		default:
-			r.end(ctx, plan.OnPushLost, j, gone)
+			r.end(ctx, pushplan.OnPushLost, j, gone)
 		}
 	}
 	return nil
 }
 
-func isLost(j *job, t plan.Target, now time.Time) bool {
+func isLost(j *job, t pushplan.Target, now time.Time) bool {
 	if t.Exists || checkVisible(j, t) != nil {
 		j.live.missingSince = time.Time{}
 		isAnother := t.Exists && !t.ID.IsZero() && t.ID != j.Target.ID
@@ -97,7 +98,7 @@ func isLost(j *job, t plan.Target, now time.Time) bool {
 func (r *tracker) mayYield(j *job) bool {
 	const markers = 64 // of the transactions that the failover has aborted
 	states := r.broker.Metadata.Image().Partitions[j.Topic]
-	if !j.policy().Leads || j.method() != plan.SameOffsets || j.stage().After(plan.OnYielded) == "" || states == nil || j.live.written {
+	if !j.policy().Leads || j.method() != pushplan.SameOffsets || j.stage().After(pushplan.OnYielded) == "" || states == nil || j.live.written {
 		return false
 	}
 	for p, entry := range states.List {
@@ -110,7 +111,7 @@ func (r *tracker) mayYield(j *job) bool {
 
 // yieldToWriters lets topics mirror the source as it is, if their only writer has passed the lock there (rule L4). The other spoiled ones fail.
 func (r *Runner) yieldToWriters(ctx context.Context, target source.Target, jobs []*job) error {
-	jobs = where(jobs, func(j *job) bool { return j.live.spoiled != nil || j.stage() != plan.Checking })
+	jobs = where(jobs, func(j *job) bool { return j.live.spoiled != nil || j.stage() != pushplan.Checking })
 	if len(jobs) == 0 {
 		return nil
 	}
@@ -128,15 +129,15 @@ func (r *Runner) yieldToWriters(ctx context.Context, target source.Target, jobs 
 			a.facts.PassedLock = a.facts.PassedLock || s.Unmirrored.End > stored.PartOf(j.Push, int32(p)).Base
 		}
 		if a.err == nil {
-			a.plan = plan.PlanPush(a.facts)
+			a.plan = pushplan.PlanPush(a.facts)
 		}
 		switch {
 		case a.err != nil && !errcode.IsFinal(a.err):
 			r.failed(ctx, j, a.err)
-		case a.facts.PassedLock && a.plan.Method == plan.MirrorAgain && !a.plan.Obstacle.Blocks():
+		case a.facts.PassedLock && a.plan.Method == pushplan.MirrorAgain && !a.plan.Obstacle.Blocks():
 			r.failed(ctx, j, r.yield(ctx, j, a))
 		case j.live.spoiled != nil:
-			r.end(ctx, plan.OnError, j, errcode.Problem(j.live.spoiled))
+			r.end(ctx, pushplan.OnError, j, errcode.Problem(j.live.spoiled))
 		}
 	}
 	return nil
@@ -151,7 +152,7 @@ func (r *Runner) yield(ctx context.Context, j *job, a *assessment) error {
 	if saved := j.Merged().Overwritten; saved != "" {
 		warning += fmt.Sprintf(" Some keys may have got the values of this cluster before. Topic '%s' has their earlier values.", saved)
 	}
-	err := r.interject(ctx, plan.OnYielded, []*job{j}, func(_ *job, rec *meta.Push) {
+	err := r.interject(ctx, pushplan.OnYielded, []*job{j}, func(_ *job, rec *meta.Push) {
 		a.applyTo(rec)
 		rec.Warnings = withNew(rec.Warnings, []string{warning})
 	})
@@ -163,6 +164,6 @@ func (r *Runner) yield(ctx context.Context, j *job, a *assessment) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	j.live.parts = nil
-	j.live.problem = plan.Problem{}
+	j.live.problem = mirror.Problem{}
 	return nil
 }

@@ -13,9 +13,10 @@ import (
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/footprint"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/fence"
 	"github.com/hawserio/hawser/link/switchover/undo"
@@ -32,14 +33,14 @@ var errUnlocked = errcode.New(mirror.InvalidRequest, "the source was unlocked, a
 // maySteer reports whether a step may change the source.
 func (r *standby) maySteer(ctx context.Context) bool {
 	img, s := r.broker.Metadata.Image(), &r.standbyState
-	jobs := where(r.locking(img), func(j *job) bool { return j.stage().After(plan.OnReleased) != "" })
+	jobs := where(r.locking(img), func(j *job) bool { return j.stage().After(pushplan.OnReleased) != "" })
 	var err error
 	switch {
 	case len(r.locking(img)) == 0:
 		r.mu.Lock()
 		*s = standbyState{}
 		r.mu.Unlock()
-	case len(jobs) == 0 || stored.StepOf(img, r.id) == plan.StepOpening || plant.On("release-unseen"):
+	case len(jobs) == 0 || stored.StepOf(img, r.id) == pushplan.StepOpening || plant.On("release-unseen"):
 	case stored.Released(img, r.id):
 		err = r.endReleased(ctx, jobs)
 	case r.broker.Now().Sub(s.watchedAt) >= undo.WatchEvery:
@@ -57,7 +58,7 @@ func (r *standby) watch(ctx context.Context, img *meta.Image, jobs []*job) error
 	defer cancel()
 	s, now, name := &r.standbyState, r.broker.Now(), r.undoName(img)
 	target, err := r.leader.Connect(logins.Login{Name: jobs[0].Login})
-	var found map[string]plan.Target
+	var found map[string]pushplan.Target
 	if err == nil && name != "" {
 		found, err = target.Describe(ctx, []string{undo.Marker(name)})
 	}
@@ -94,7 +95,7 @@ func (r *standby) Heed(ctx context.Context, target source.Target, seen undo.Auth
 	img := r.broker.Metadata.Image()
 	step, name := stored.StepOf(img, r.id), r.undoName(img)
 	switch marked, copies := seen.Releases(name, false), len(r.locking(img)) > 0; {
-	case !step.Open() || step == plan.StepOpening || stored.Released(img, r.id) || plant.On("release-unseen"):
+	case !step.Open() || step == pushplan.StepOpening || stored.Released(img, r.id) || plant.On("release-unseen"):
 		return nil
 	case marked && copies:
 		return errUnlocked
@@ -155,7 +156,7 @@ func (s *signs) read(ctx context.Context, img *meta.Image, target source.Target,
 	if err != nil {
 		return err
 	}
-	exists := plan.ACLSet(authority.ACLs, true)
+	exists := aclplan.ACLSet(authority.ACLs, true)
 	s.mark = authority.Releases(name, s.marker)
 	s.unlocked = slices.ContainsFunc(jobs, func(j *job) bool { return footprint.Unlocked(img, j.Push, exists) })
 	if s.unlocked && authority.Refusal != nil {
@@ -177,12 +178,12 @@ func (r *standby) Release(ctx context.Context, whole bool, topics []kafka.TopicI
 	img := r.broker.Metadata.Image()
 	var jobs []*job
 	for _, rec := range stored.PushesOver(img, r.id) {
-		if rec.Failback && stored.Running(rec) && stored.StageOf(rec).After(plan.OnReleased) != "" && (whole || slices.Contains(topics, rec.Topic)) {
+		if rec.Failback && stored.Running(rec) && stored.StageOf(rec).After(pushplan.OnReleased) != "" && (whole || slices.Contains(topics, rec.Topic)) {
 			jobs = append(jobs, r.jobOf(img, rec))
 		}
 	}
 	defer r.link.Wake()
-	err := r.interject(ctx, plan.OnReleased, jobs, func(_ *job, rec *meta.Push) { rec.Target.Deleted = false })
+	err := r.interject(ctx, pushplan.OnReleased, jobs, func(_ *job, rec *meta.Push) { rec.Target.Deleted = false })
 	if err != nil || !whole {
 		return err
 	}
@@ -227,7 +228,7 @@ func (r *standby) noteReleased(ctx context.Context, undone bool) error {
 // endReleased leaves the configs that the release has set. The locks are removed once more, because one may have arrived late.
 func (r *standby) endReleased(ctx context.Context, jobs []*job) error {
 	jobs = where(jobs, func(j *job) bool { return stored.Running(j.Push) || j.Target.Changed != nil || j.Target.Deleted })
-	return r.interject(ctx, plan.OnReleased, jobs, func(_ *job, rec *meta.Push) {
+	return r.interject(ctx, pushplan.OnReleased, jobs, func(_ *job, rec *meta.Push) {
 		rec.Target.Changed = nil
 		rec.Target.Deleted = false // a topic that the failback has created is live now, and must not be created again
 	})
@@ -239,9 +240,9 @@ func copiedUntilRelease(img *meta.Image, rec, old *meta.Push) (parts []meta.Push
 	case !stored.Released(img, rec.Link) && !stored.Unfenced(img.Mirrors[rec.Topic]):
 		return nil
 	case old == nil:
-	case stored.MethodOf(old) == plan.DiscardWrites:
+	case stored.MethodOf(old) == pushplan.DiscardWrites:
 		return old.Merged().Released
-	case stored.StageOf(old) == plan.PushFailed: // the source may have lost what was copied
+	case stored.StageOf(old) == pushplan.PushFailed: // the source may have lost what was copied
 		return nil
 	case len(old.Parts) > 0:
 		return old.Parts

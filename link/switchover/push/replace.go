@@ -10,7 +10,7 @@ import (
 	"github.com/hawserio/hawser/link/local/quarantine"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/settings"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/writer"
 	"github.com/hawserio/hawser/meta"
@@ -47,7 +47,7 @@ func (r *stager) clampGroups(ctx context.Context, j *job, m stored.Mirror) error
 	}
 	commits, shares := make([]kafka.Offset, len(j.Parts)), make([]kafka.Offset, len(j.Parts))
 	for p, part := range j.Parts {
-		commits[p], shares[p] = plan.PushPart(part).GroupEnds(j.method())
+		commits[p], shares[p] = pushplan.PushPart(part).GroupEnds(j.method())
 	}
 	if _, err := leaders.Clamp(ctx, r.broker, m, commits); err != nil || slices.Equal(commits, shares) {
 		return err
@@ -71,7 +71,7 @@ func (r *stager) saveUnstaged(ctx context.Context, j *job) error {
 		if s.Offline != "" {
 			return errcode.Local(kafka.Errorf(kafka.KafkaStorageError, "partition %d is offline: %s", p, s.Offline))
 		}
-		if j.method() == plan.TranslateOffsets && to > part.Floor { // it is unknown which of the pushed records the source has deleted
+		if j.method() == pushplan.TranslateOffsets && to > part.Floor { // it is unknown which of the pushed records the source has deleted
 			to = s.Synced
 		}
 		starts[p] = max(part.Cut, s.Start)
@@ -136,9 +136,9 @@ func (r *stager) mirrorAgain(ctx context.Context, jobs []*job) {
 		changes[rec.Topic] = change{from, to}
 		return append(withNewID(img, rec), meta.PutMirror(to))
 	}
-	r.conclude(ctx, plan.Replacing, []transition{{event: plan.OnDone, jobs: jobs, beside: mirrors}})
+	r.conclude(ctx, pushplan.Replacing, []transition{{event: pushplan.OnDone, jobs: jobs, beside: mirrors}})
 	for _, j := range jobs {
-		if c, is := changes[j.Topic]; is && j.stage() == plan.Complete {
+		if c, is := changes[j.Topic]; is && j.stage() == pushplan.Complete {
 			r.broker.Events.Emit(stored.StateChanged(r.broker.Metadata.Image(), c.from, c.to))
 			r.link.Wake()
 		}

@@ -8,20 +8,21 @@ import (
 
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/access"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/carry"
 	"github.com/hawserio/hawser/meta"
 )
 
 // restoreProblem is shown for pushes and fences that wait for the confirmation of a restore.
-var restoreProblem = plan.Problem{Code: string(mirror.InvalidRequest), Text: meta.RestoreWaits}
+var restoreProblem = mirror.Problem{Code: string(mirror.InvalidRequest), Text: meta.RestoreWaits}
 
 // awaitRestore is a step while the other cluster must stay as it is. What does not need that cluster continues.
 func (r *Runner) awaitRestore(ctx context.Context) (rest time.Duration) {
 	r.thaw(ctx)
-	r.stager.replace(ctx, r.jobs(plan.Replacing))
+	r.stager.replace(ctx, r.jobs(pushplan.Replacing))
 	img := r.broker.Metadata.Image()
 	for _, rec := range stored.PushesOver(img, r.id) {
 		if !stored.StageOf(rec).Ended() {
@@ -40,7 +41,7 @@ func (r *assessor) warnOfLeftovers(ctx context.Context, target source.Target, v 
 	}
 	if v.acls == nil {
 		list, _ := target.ACLs(ctx) // a failback that writes nothing needs no permission for this
-		index := plan.IndexACLs(list)
+		index := aclplan.IndexACLs(list)
 		v.acls = &index
 	}
 	isClosed := sync.OnceValue(func() bool {
@@ -51,10 +52,10 @@ func (r *assessor) warnOfLeftovers(ctx context.Context, target source.Target, v 
 	own := stored.Locks(r.broker.Metadata.Image(), r.id)
 	for _, a := range list {
 		getsFirstACL := len(v.acls.Of(a.rec.Target.Name)) == 0 && len(v.coming.Of(a.rec.Target.Name)) > 0
-		if appends := a.target.Exists && a.plan.Method == plan.TranslateOffsets; appends && getsFirstACL && !isClosed() {
+		if appends := a.target.Exists && a.plan.Method == pushplan.TranslateOffsets; appends && getsFirstACL && !isClosed() {
 			a.out.warn("The topic has no ACL on the target, and gets those of the source. Its present users there then need ACLs of their own.")
 		}
-		for _, entry := range plan.LikeLock(v.acls.Of(a.rec.Target.Name), a.rec.Target.Name, a.rec.Principal) {
+		for _, entry := range aclplan.LikeLock(v.acls.Of(a.rec.Target.Name), a.rec.Target.Name, a.rec.Principal) {
 			switch {
 			case own[entry], a.rec.Merged().Continued, slices.Contains(stored.PlanACLs(a.rec.Target.Lock), entry):
 			case !a.rec.Failback && !entry.Denies() && (len(v.coming.Of(a.rec.Target.Name)) > 0 || isClosed()): // it is hawser's own permission

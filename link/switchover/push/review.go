@@ -13,21 +13,23 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/configplan"
 	"github.com/hawserio/hawser/link/state/footprint"
 	"github.com/hawserio/hawser/link/state/obstacle"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/carry"
 )
 
 // review says what a new push would change on the other cluster, and whether it may.
 type review struct {
-	include   []string       // topic.config.sync.include
-	denied    []string       // operations on the cluster
-	acls      *plan.ACLIndex // nil if no push writes
-	coming    plan.ACLIndex  // of applications, which the link copies
-	noACLs    string         // why they cannot be read or changed
-	probe     string         // the scratch topic
+	include   []string          // topic.config.sync.include
+	denied    []string          // operations on the cluster
+	acls      *aclplan.ACLIndex // nil if no push writes
+	coming    aclplan.ACLIndex  // of applications, which the link copies
+	noACLs    string            // why they cannot be read or changed
+	probe     string            // the scratch topic
 	roundTrip time.Duration
 	nowMs     int64
 	fills     bool // push.fillers.enable
@@ -60,7 +62,7 @@ func reviewTarget(ctx context.Context, target source.Target, now func() time.Tim
 	v.nowMs = between.UnixMilli()
 	acls, err := target.ACLs(ctx)
 	v.roundTrip = min(between.Sub(began), now().Sub(between)) // one of them may have opened a connection
-	index := plan.IndexACLs(acls)
+	index := aclplan.IndexACLs(acls)
 	v.acls = &index
 	switch code := kafka.CodeOf(err); {
 	case code == kafka.SecurityDisabled:
@@ -102,11 +104,11 @@ func (v review) describe(a *assessment, out *Outcome) {
 		v.describeLock(a, out)
 		need("WRITE")
 	}
-	if a.plan.Method == plan.SameOffsets && !a.rec.Failback {
+	if a.plan.Method == pushplan.SameOffsets && !a.rec.Failback {
 		change("Create and delete the scratch topic '%s'.", v.probe)
 	}
 	switch {
-	case a.plan.Method == plan.Recreate && a.target.Exists:
+	case a.plan.Method == pushplan.Recreate && a.target.Exists:
 		change("Save the topic's own records in a quarantine topic on this cluster. Then delete the topic, and create it again.")
 		need("DELETE", "ALTER_CONFIGS")
 		if slices.Contains(v.denied, "CREATE") {
@@ -122,7 +124,7 @@ func (v review) describe(a *assessment, out *Outcome) {
 		change("Add partitions: from %d to %d.", a.target.Partitions, a.topic.Partitions)
 		need("ALTER")
 	}
-	if a.plan.Method == plan.Recreate && len(a.facts.Unmirrored().Producers) > 0 {
+	if a.plan.Method == pushplan.Recreate && len(a.facts.Unmirrored().Producers) > 0 {
 		out.warn("The source loses records of committed transactions. So groups go back to their offsets of this " +
 			"cluster, also on the other topics that have not returned yet.")
 	}
@@ -143,7 +145,7 @@ func (v review) describe(a *assessment, out *Outcome) {
 	v.chooseFillers(a, out)
 	v.describeWrites(a, out, carried)
 	reconfigures := a.target.Exists && len(carried)+len(configsFor(a.rec)(a.target.Configs, a.topic.Configs, a.isNew())) > 0
-	if stored.OfMove(a.rec) || reconfigures && a.plan.Method != plan.Recreate {
+	if stored.OfMove(a.rec) || reconfigures && a.plan.Method != pushplan.Recreate {
 		need("ALTER_CONFIGS")
 	}
 	if stored.OfMove(a.rec) && a.plan.Fillers > 0 { // for DeleteRecords
@@ -153,9 +155,9 @@ func (v review) describe(a *assessment, out *Outcome) {
 
 // describeUndo warns of what a failback that writes nothing leaves as it is. changed says that configs were changed here.
 func (v review) describeUndo(a *assessment, out *Outcome, changed bool) {
-	if differing := plan.CarriedConfigs(a.target.Configs, a.topic.Configs, v.include); len(differing) > 0 {
+	if differing := configplan.CarriedConfigs(a.target.Configs, a.topic.Configs, v.include); len(differing) > 0 {
 		text := "The source's configs replace those that differ here" + listed(": ", differing) + "."
-		if changed && a.plan.Method == plan.MirrorAgain && !a.facts.Whole {
+		if changed && a.plan.Method == pushplan.MirrorAgain && !a.facts.Whole {
 			out.warn(text, obstacle.Prepare)
 		} else {
 			out.warn(text)
@@ -165,18 +167,18 @@ func (v review) describeUndo(a *assessment, out *Outcome, changed bool) {
 		out.warn("Only the source has got records since the failover. So the topic is not locked there, and is mirrored as it is.")
 		return
 	}
-	pastGap := func(s plan.Survey) bool { return s.Own > s.Stop && s.End >= s.Own && s.End > s.Target.End }
-	if a.plan.Method == plan.MirrorAgain && slices.ContainsFunc(a.facts.Parts, pastGap) { // feature level 2 did not only reserve a gap
+	pastGap := func(s pushplan.Survey) bool { return s.Own > s.Stop && s.End >= s.Own && s.End > s.Target.End }
+	if a.plan.Method == pushplan.MirrorAgain && slices.ContainsFunc(a.facts.Parts, pastGap) { // feature level 2 did not only reserve a gap
 		out.warn("The end offsets go back, because the failover has moved them past its gap. An application such as Spark may have stored them.",
 			obstacle.Prepare)
 	}
-	if a.facts.Appended() || slices.ContainsFunc(a.facts.Parts, func(s plan.Survey) bool { return s.Matched && s.Written }) {
+	if a.facts.Appended() || slices.ContainsFunc(a.facts.Parts, func(s pushplan.Survey) bool { return s.Matched && s.Written }) {
 		out.warn("The records that an earlier failback has copied stay on the source, and are mirrored again.")
 	}
 }
 
 func (v review) describeWrites(a *assessment, out *Outcome, carried map[string]string) {
-	if !a.target.Exists && stored.StandsBy(a.rec) && !plan.Compacts(a.topic.Configs["cleanup.policy"]) {
+	if !a.target.Exists && stored.StandsBy(a.rec) && !configplan.Compacts(a.topic.Configs["cleanup.policy"]) {
 		out.Changes = append(out.Changes, "Until the copy is complete, turn off the topic's recompression and timestamp checks.")
 	} else if !a.target.Exists {
 		out.Changes = append(out.Changes, "Until the copy is complete, turn off the topic's retention, compaction, recompression and timestamp checks.")
@@ -198,28 +200,28 @@ func (v review) describeWrites(a *assessment, out *Outcome, carried map[string]s
 	}
 	out.Changes = append(out.Changes, fmt.Sprintf("Append the records of about %d offsets, and commit the offsets of their groups.", offsets))
 	v.describeMarkers(a, out)
-	if a.plan.Method != plan.TranslateOffsets && slices.Contains(v.denied, "ALTER") && slices.Contains(v.denied, "CLUSTER_ACTION") {
+	if a.plan.Method != pushplan.TranslateOffsets && slices.Contains(v.denied, "ALTER") && slices.Contains(v.denied, "CLUSTER_ACTION") {
 		out.lacks("ALTER", "CLUSTER", "kafka-cluster")
 	}
-	if a.plan.Method == plan.TranslateOffsets && a.facts.MayLackTombstones() {
+	if a.plan.Method == pushplan.TranslateOffsets && a.facts.MayLackTombstones() {
 		out.warn("Compaction may have removed tombstones that were written here. Their keys then stay on the source.")
 	}
 }
 
 func (v review) describeLock(a *assessment, out *Outcome) {
-	lock, whyNot := plan.Lock(v.acls.Of(a.rec.Target.Name), a.rec.Target.Name, a.rec.Principal)
+	lock, whyNot := aclplan.Lock(v.acls.Of(a.rec.Target.Name), a.rec.Target.Name, a.rec.Principal)
 	whyNot = cmp.Or(v.noACLs, whyNot)
 	switch {
 	case a.rec.NoLock:
 	case whyNot == "":
 		if stored.PolicyOf(a.rec).Releasable {
-			lock = plan.Beyond(footprint.Patterns(a.img, a.rec.Link), lock, a.rec.Target.Name)
+			lock = aclplan.Beyond(footprint.Patterns(a.img, a.rec.Link), lock, a.rec.Target.Name)
 		}
-		lock = append(lock, plan.WithoutACLs(footprint.Awaiting(a.rec, v.coming.Of(a.rec.Target.Name)), lock)...)
-		for _, entry := range plan.WithoutACLs(lock, stored.PlanACLs(a.rec.Target.Lock)) {
+		lock = append(lock, aclplan.WithoutACLs(footprint.Awaiting(a.rec, v.coming.Of(a.rec.Target.Name)), lock)...)
+		for _, entry := range aclplan.WithoutACLs(lock, stored.PlanACLs(a.rec.Target.Lock)) {
 			out.Changes = append(out.Changes, "Until the copy is complete, add the ACL "+entry.String()+".")
 		}
-		if !slices.ContainsFunc(v.acls.Of(a.rec.Target.Name), func(entry plan.ACL) bool {
+		if !slices.ContainsFunc(v.acls.Of(a.rec.Target.Name), func(entry aclplan.ACL) bool {
 			return entry.LetsWrite(a.rec.Target.Name) && entry.Principal != a.rec.Principal
 		}) &&
 			a.target.Exists && !a.rec.Merge.Declared {
@@ -256,7 +258,7 @@ func briefly(configs map[string]string) string {
 	own := maps.Clone(configs)
 	maps.DeleteFunc(own, func(name, value string) bool {
 		key, known := config.Topic.Key(name)
-		return known && plan.SameValue(key.Default, value)
+		return known && configplan.SameValue(key.Default, value)
 	})
 	if len(own) == len(configs) {
 		return listed(" and the configs ", own)

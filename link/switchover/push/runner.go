@@ -14,8 +14,11 @@ import (
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/access"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/offsetplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/link/switchover/carry"
 	"github.com/hawserio/hawser/link/switchover/fence"
 	"github.com/hawserio/hawser/link/switchover/writer"
@@ -44,11 +47,11 @@ const (
 type Link interface {
 	Settings() settings.Settings
 	// Blocked says why nothing can be asked of the other cluster now, if that is so.
-	Blocked() (plan.Problem, bool)
+	Blocked() (mirror.Problem, bool)
 	// CaughtUpOnceOver returns those mirror topics of another link that have had all records of their sources.
 	CaughtUpOnceOver(ctx context.Context, link kafka.TopicID, mirrors []stored.Mirror) []stored.Mirror
 	// Heard is that of carry.Link.
-	Heard(ctx context.Context, topics []kafka.TopicID) (map[kafka.TopicID][]plan.GroupPosition, error)
+	Heard(ctx context.Context, topics []kafka.TopicID) (map[kafka.TopicID][]offsetplan.GroupPosition, error)
 	// Loop says how a topic would become a mirror of itself if it mirrored a source topic with these configs. It is empty if it would not.
 	Loop(ctx context.Context, topic, source string, configs map[string]string) string
 	// SourceOf returns the source of another link, which must only be read.
@@ -62,7 +65,7 @@ type Link interface {
 	// SourceNames returns access.Move.OnSource for the move that names the link, or nil if its source cannot be read.
 	SourceNames(context.Context) access.Names
 	// Originals describes the source topics of present or former mirror topics of any link, as far as they can be read.
-	Originals(ctx context.Context, topics []*meta.Topic) map[kafka.TopicID]plan.Target
+	Originals(ctx context.Context, topics []*meta.Topic) map[kafka.TopicID]pushplan.Target
 }
 
 // Runner carries out the pushes and failbacks of one link, on the broker that coordinates the link. It reads from their records what to do next,
@@ -77,7 +80,7 @@ type Runner struct {
 	prober   *prober
 	stager   *stager
 	standby  *standby
-	work     map[plan.Stage]work
+	work     map[pushplan.Stage]work
 
 	wakes     chan struct{}      // room for one
 	trying    sync.Mutex         // held during a trial
@@ -107,10 +110,10 @@ func NewRunner(leader *writer.Leader, link Link, name string) *Runner {
 	copies := &copier{tracker: t, assessor: r.assessor, filler: fills, shaper: shapes, stager: r.stager, standby: r.standby}
 	finishes := &finisher{tracker: t, granter: r.granter, filler: fills, prober: r.prober, shaper: shapes, standby: r.standby}
 	t.fences.Pushes = r.standby
-	r.work = map[plan.Stage]work{plan.Locking: r.locker.lock, plan.Checking: prepares.check, plan.Saving: prepares.save,
-		plan.Deleting: prepares.deleteTargets, plan.Preparing: r.locker.granted(prepares.prepare),
-		plan.Copying: copies.copy, plan.Draining: copies.drain,
-		plan.HandingOver: finishes.handOver, plan.Opening: finishes.open, plan.Fetching: r.stager.fetch, plan.Canceling: finishes.undo}
+	r.work = map[pushplan.Stage]work{pushplan.Locking: r.locker.lock, pushplan.Checking: prepares.check, pushplan.Saving: prepares.save,
+		pushplan.Deleting: prepares.deleteTargets, pushplan.Preparing: r.locker.granted(prepares.prepare),
+		pushplan.Copying: copies.copy, pushplan.Draining: copies.drain,
+		pushplan.HandingOver: finishes.handOver, pushplan.Opening: finishes.open, pushplan.Fetching: r.stager.fetch, pushplan.Canceling: finishes.undo}
 	return r
 }
 
@@ -164,12 +167,12 @@ func (r *Runner) Step(ctx context.Context) (rest time.Duration) {
 	}
 	idle := !slices.ContainsFunc(stored.PushesOver(r.broker.Metadata.Image(), r.id), hasWork) // the records of a drill stay for good
 	r.thaw(ctx)
-	r.stager.replace(ctx, r.jobs(plan.Replacing))
+	r.stager.replace(ctx, r.jobs(pushplan.Replacing))
 	r.fences.Look(ctx)
 	if !r.standby.maySteer(ctx) || !r.lookAfterAbsence(ctx) {
 		return retryAfter
 	}
-	for _, row := range plan.StageTable() {
+	for _, row := range pushplan.StageTable() {
 		byLogin := r.due(ctx, row.Stage)
 		for _, login := range slices.Sorted(maps.Keys(byLogin)) {
 			if !r.standby.maySteer(ctx) { // an earlier stage may have waited long
@@ -204,7 +207,7 @@ func (r *Runner) allFollowed() bool {
 	defer r.mu.Unlock()
 	for _, rec := range img.Pushes {
 		l := r.lives[rec.Run]
-		onlyCopies := stored.StageOf(rec) == plan.Copying && !rec.Finish
+		onlyCopies := stored.StageOf(rec) == pushplan.Copying && !rec.Finish
 		followed := onlyCopies && l != nil && l.followed && l.keepsUp
 		if rec.Link == r.id && hasWork(rec) && !followed {
 			return false
@@ -217,7 +220,7 @@ func (r *Runner) allFollowed() bool {
 func hasWork(rec *meta.Push) bool { return !stored.StageOf(rec).Ended() || rec.Staging != "" }
 
 // due returns the pushes that can do the work of a stage now, by their credentials.
-func (r *Runner) due(ctx context.Context, stage plan.Stage) map[string][]*job {
+func (r *Runner) due(ctx context.Context, stage pushplan.Stage) map[string][]*job {
 	if r.work[stage] == nil {
 		return nil
 	}
@@ -225,8 +228,8 @@ func (r *Runner) due(ctx context.Context, stage plan.Stage) map[string][]*job {
 	for _, j := range r.jobs(stage) {
 		r.noteCommand(j)
 		wouldWrite := j.method().Writes() && stored.Running(j.Push) && !stage.HoldsCommits()
-		if err := plan.MayChange(j.Target.Name); err != nil && wouldWrite {
-			r.end(ctx, plan.OnError, j, errcode.Problem(err)) // an earlier version has begun a push to an internal topic
+		if err := topicplan.MayChange(j.Target.Name); err != nil && wouldWrite {
+			r.end(ctx, pushplan.OnError, j, errcode.Problem(err)) // an earlier version has begun a push to an internal topic
 		} else if !r.postponed(j) && r.hasSchemas(ctx, j) {
 			byLogin[j.Login] = append(byLogin[j.Login], j)
 		}
@@ -236,7 +239,7 @@ func (r *Runner) due(ctx context.Context, stage plan.Stage) map[string][]*job {
 
 // runStage does the work of a stage for pushes with the same credentials, and stores the result. Someone may have changed the target since the last
 // step, so it first looks whether each push may still go on.
-func (r *Runner) runStage(ctx context.Context, stage plan.Stage, jobs []*job) error {
+func (r *Runner) runStage(ctx context.Context, stage pushplan.Stage, jobs []*job) error {
 	bounded, cancel := context.WithTimeout(ctx, stepMax)
 	defer cancel()
 	target, err := r.leader.Connect(logins.Login{Name: jobs[0].Login})
@@ -258,7 +261,7 @@ func (r *Runner) runStage(ctx context.Context, stage plan.Stage, jobs []*job) er
 		return nil
 	}
 	transitions, err := r.work[stage](bounded, target, jobs)
-	createsTopics := stage == plan.Locking || stage == plan.Preparing
+	createsTopics := stage == pushplan.Locking || stage == pushplan.Preparing
 	if bounded.Err() != nil && createsTopics { // the request can still arrive
 		for _, j := range jobs {
 			r.fences.Interrupted(j.Target.Name)

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/link/state/obstacle"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/rest/api"
 )
@@ -19,7 +19,7 @@ type Schemas interface {
 // hasSchemas holds a failback until the source registry has the schemas of its records: before it changes the source, and again when the
 // topic is read-only.
 func (r *Runner) hasSchemas(ctx context.Context, j *job) bool {
-	if r.Schemas == nil || !j.Failback || j.method() == plan.DiscardWrites || j.stage() != plan.Locking && j.stage() != plan.HandingOver ||
+	if r.Schemas == nil || !j.Failback || j.method() == pushplan.DiscardWrites || j.stage() != pushplan.Locking && j.stage() != pushplan.HandingOver ||
 		stored.Handed(j.Push) {
 		return true
 	}
@@ -30,7 +30,7 @@ func (r *Runner) hasSchemas(ctx context.Context, j *job) bool {
 
 // nameSchemas adds the changes of the source registry to the first topic that returns, or refuses all that would begin to.
 func (e *execution) nameSchemas(ctx context.Context, outcomes []Outcome) {
-	needs := func(out Outcome) bool { return out.Code == 0 && out.Method != plan.DiscardWrites }
+	needs := func(out Outcome) bool { return out.Code == 0 && out.Method != pushplan.DiscardWrites }
 	first := slices.IndexFunc(outcomes, needs)
 	if e.Schemas == nil || first < 0 {
 		return

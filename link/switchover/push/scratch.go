@@ -16,9 +16,10 @@ import (
 	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/footprint"
 	"github.com/hawserio/hawser/link/state/obstacle"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/switchover/fence"
 	"github.com/hawserio/hawser/rest/api"
 )
@@ -108,21 +109,21 @@ func (s *scratch) keep(ctx context.Context, change func(*readiness.Trials)) erro
 }
 
 // planLock returns the ACLs that a failback would add, and a DENY in any case. It returns none if there can be no lock.
-func (s *scratch) planLock(ctx context.Context) ([]plan.ACL, error) {
+func (s *scratch) planLock(ctx context.Context) ([]aclplan.ACL, error) {
 	v, err := s.assessor.newReview(ctx, s.target, true)
 	if err != nil {
 		return nil, err
 	}
-	lock, whyNot := plan.Lock(plan.WithoutACLs(v.acls.Of(s.left.Topic), s.left.ACLs), s.left.Topic, s.result.Principal)
+	lock, whyNot := aclplan.Lock(aclplan.WithoutACLs(v.acls.Of(s.left.Topic), s.left.ACLs), s.left.Topic, s.result.Principal)
 	if why := cmp.Or(v.noACLs, whyNot); why != "" {
 		s.note("There is no lock against other writers: %s.", why)
 		return nil, nil
 	}
-	return append(lock, plan.ACL{ResourceType: "TOPIC", Resource: s.left.Topic, PatternType: "LITERAL", Principal: "User:hawser.probe.none", Host: "*",
+	return append(lock, aclplan.ACL{ResourceType: "TOPIC", Resource: s.left.Topic, PatternType: "LITERAL", Principal: "User:hawser.probe.none", Host: "*",
 		Operation: "WRITE", Permission: "DENY"}), nil
 }
 
-func (s *scratch) changes(lock []plan.ACL) []string {
+func (s *scratch) changes(lock []aclplan.ACL) []string {
 	list := []string{fmt.Sprintf("Create the scratch topic '%s' with 1 partition, and give it the configs for a copy.", s.left.Topic)}
 	for _, a := range lock {
 		list = append(list, "Add the ACL "+a.String()+".")
@@ -167,9 +168,9 @@ func (s *scratch) explain(err error) error {
 		cmp.Or(s.result.Principal, "hawser expects")).With(obstacle.NamePrincipal, obstacle.AdminLogin).Err()
 }
 
-func (s *scratch) work(ctx context.Context, lock []plan.ACL) error {
+func (s *scratch) work(ctx context.Context, lock []aclplan.ACL) error {
 	name := s.left.Topic
-	var t plan.Target
+	var t pushplan.Target
 	err := leaders.Change(ctx, s.broker, func() error {
 		return s.target.CreateTopic(ctx, name, 1, -1, scratchConfigs)
 	})
@@ -198,7 +199,7 @@ func (s *scratch) work(ctx context.Context, lock []plan.ACL) error {
 // tryCleaning only validates the configs, as a push does before it chooses fillers.
 func (s *scratch) tryCleaning(ctx context.Context) error {
 	name, changes := s.left.Topic, map[string]map[string]*string{}
-	for key, value := range plan.FillConfigs(plan.Cleaning, nil) {
+	for key, value := range pushplan.FillConfigs(pushplan.Cleaning, nil) {
 		changes[name] = with(changes[name], key, &value)
 	}
 	failed, err := s.target.TryConfigs(ctx, changes)
@@ -208,7 +209,7 @@ func (s *scratch) tryCleaning(ctx context.Context) error {
 	return err
 }
 
-func (s *scratch) tryLock(ctx context.Context, lock []plan.ACL) error {
+func (s *scratch) tryLock(ctx context.Context, lock []aclplan.ACL) error {
 	if len(lock) == 0 {
 		return nil
 	}
@@ -217,7 +218,7 @@ func (s *scratch) tryLock(ctx context.Context, lock []plan.ACL) error {
 		return err
 	}
 	err := patiently(ctx, func() (bool, error) {
-		return s.fences.Send(ctx, s.target, s.login, footprint.Change{Create: lock, Confirm: plan.ACLSet(lock, true)})
+		return s.fences.Send(ctx, s.target, s.login, footprint.Change{Create: lock, Confirm: aclplan.ACLSet(lock, true)})
 	})
 	if fence.Refused(err) && kafka.CodeOf(err) != kafka.ClusterAuthorizationFailed {
 		s.note("There is no lock against other writers: %s.", *kafka.MessageOf(err))
@@ -228,9 +229,9 @@ func (s *scratch) tryLock(ctx context.Context, lock []plan.ACL) error {
 }
 
 // tryConfigs reports whether the source accepts the configs without which no failback begins.
-func (s *scratch) tryConfigs(ctx context.Context, t plan.Target) (accepted bool, _ error) {
+func (s *scratch) tryConfigs(ctx context.Context, t pushplan.Target) (accepted bool, _ error) {
 	name, changes := s.left.Topic, map[string]map[string]*string{}
-	for key, value := range plan.CopyConfigs(t.Configs, nil, false) {
+	for key, value := range pushplan.CopyConfigs(t.Configs, nil, false) {
 		changes[name] = with(changes[name], key, &value)
 	}
 	var failed map[string]error
@@ -247,7 +248,7 @@ func (s *scratch) tryConfigs(ctx context.Context, t plan.Target) (accepted bool,
 	return err == nil, err
 }
 
-func (s *scratch) tryWrites(ctx context.Context, t plan.Target) error {
+func (s *scratch) tryWrites(ctx context.Context, t pushplan.Target) error {
 	noMarkers, err := s.target.TryWrites(ctx, true)
 	if err != nil {
 		return err
@@ -267,20 +268,20 @@ func (s *scratch) tryWrites(ctx context.Context, t plan.Target) error {
 	} else if err := try(true); errcode.IsFinal(err) {
 		s.note("%v", err)
 	} else {
-		s.result.Method = string(plan.SameOffsets)
+		s.result.Method = string(pushplan.SameOffsets)
 		return err
 	}
 	if err = try(false); errcode.IsFinal(err) {
 		s.note("The source writes a batch again that it already has, so a failback could duplicate records.")
 		return nil
 	}
-	s.result.Method = string(plan.TranslateOffsets)
+	s.result.Method = string(pushplan.TranslateOffsets)
 	return err
 }
 
 // clear removes the ACLs first, because the lock may keep out a principal whose name hawser has got wrong.
 func (s *scratch) clear(ctx context.Context) error {
-	unlock := footprint.Change{Delete: s.left.ACLs, Confirm: plan.ACLSet(s.left.ACLs, false)}
+	unlock := footprint.Change{Delete: s.left.ACLs, Confirm: aclplan.ACLSet(s.left.ACLs, false)}
 	if err := patiently(ctx, func() (bool, error) { return s.fences.Send(ctx, s.target, s.login, unlock) }); err != nil {
 		return err
 	}

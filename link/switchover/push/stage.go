@@ -13,7 +13,8 @@ import (
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/configplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/writer"
 	"github.com/hawserio/hawser/meta"
@@ -65,10 +66,10 @@ func (r *stager) planStaging(ctx context.Context, jobs []*job) error {
 	for _, j := range jobs {
 		whole[j] = r.outlivesTombstones(j)
 	}
-	planned := func(j *job, p int) (plan.PushPart, kafka.Offset) {
+	planned := func(j *job, p int) (pushplan.PushPart, kafka.Offset) {
 		f := found[j.Topic][int32(p)].Returned
 		f.LacksHead = f.LacksHead || whole[j]
-		return plan.PlanReplacement(j.method(), plan.PushPart(j.Parts[p]), f)
+		return pushplan.PlanReplacement(j.method(), pushplan.PushPart(j.Parts[p]), f)
 	}
 	err := r.dropUnfit(ctx, jobs, func(j *job, p int) kafka.Offset {
 		part, _ := planned(j, p)
@@ -91,7 +92,7 @@ func (r *stager) planStaging(ctx context.Context, jobs []*job) error {
 
 // endStaging ends the stage FETCHING. For some topics, it first asks what the source has removed by now.
 func (r *stager) endStaging(ctx context.Context, jobs []*job) []transition {
-	doubted, ready := split(jobs, func(j *job) bool { return plan.Compacts(j.topic.Configs["cleanup.policy"]) || r.savesExpired(j) })
+	doubted, ready := split(jobs, func(j *job) bool { return configplan.Compacts(j.topic.Configs["cleanup.policy"]) || r.savesExpired(j) })
 	doubted, found := r.askReturned(ctx, doubted)
 	doubted = r.filter(ctx, doubted, func(j *job) (bool, error) { return true, r.saveExpired(ctx, j, found[j.Topic]) })
 	compactsSince := map[kafka.TopicID]int64{} // rule T3
@@ -113,14 +114,14 @@ func (r *stager) endStaging(ctx context.Context, jobs []*job) []transition {
 		next.CaughtUpMs = compactsSince[rec.Topic]
 		return []meta.Change{meta.PutMirror(&next)}
 	}
-	return append(on(plan.OnDone, ready, r.warnOfPushes), transition{plan.OnDone, doubted, r.warnOfPushes, caughtUp})
+	return append(on(pushplan.OnDone, ready, r.warnOfPushes), transition{pushplan.OnDone, doubted, r.warnOfPushes, caughtUp})
 }
 
 // savesExpired reports whether the mirror topic would keep records that the source deletes, but cannot, because they have got other offsets.
 func (r *stager) savesExpired(j *job) bool {
 	link := r.broker.Metadata.Image().Links[r.id]
 	delays := link != nil && (settings.Window(link) > 0 || settings.Protecting(link))
-	return j.method() == plan.TranslateOffsets && (r.link.Settings().Fetch.KeepHoles || delays)
+	return j.method() == pushplan.TranslateOffsets && (r.link.Settings().Fetch.KeepHoles || delays)
 }
 
 // saveExpired copies the pushed records of those partitions to a quarantine topic in which the source has deleted some already (rule F6).
@@ -156,7 +157,7 @@ func (r *stager) saveExpired(ctx context.Context, j *job, found map[int32]writer
 // warnOfPushes names the other pushes of a topic if the source's own records appear at offsets that they have passed.
 func (r *stager) warnOfPushes(j *job, rec *meta.Push) {
 	img := r.broker.Metadata.Image()
-	if j.method() != plan.SameOffsets || !slices.ContainsFunc(j.Parts, func(part meta.PushPart) bool { return part.Tail != kafka.NoOffset }) {
+	if j.method() != pushplan.SameOffsets || !slices.ContainsFunc(j.Parts, func(part meta.PushPart) bool { return part.Tail != kafka.NoOffset }) {
 		return
 	}
 	for _, name := range slices.Sorted(maps.Keys(img.LinkIDs)) {

@@ -9,7 +9,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/local/quarantine"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/configplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/writer"
 	"github.com/hawserio/hawser/meta"
@@ -28,7 +28,7 @@ func (r *stager) outlivesTombstones(j *job) bool {
 	if err != nil {
 		keptMs = kafkaDefault
 	}
-	return stored.StandsBy(j.Push) && plan.Compacts(j.topic.Configs["cleanup.policy"]) && r.broker.Now().UnixMilli()-j.SinceMs > keptMs/2
+	return stored.StandsBy(j.Push) && configplan.Compacts(j.topic.Configs["cleanup.policy"]) && r.broker.Now().UnixMilli()-j.SinceMs > keptMs/2
 }
 
 // stageEarly gives a staging topic to the failbacks that have something to copy. After an error, the stage FETCHING does the work.

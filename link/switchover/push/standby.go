@@ -10,7 +10,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/errcode"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/writer"
 	"github.com/hawserio/hawser/meta"
@@ -27,7 +27,7 @@ type standby struct {
 
 // standbyState ends with the failbacks.
 type standbyState struct {
-	shown plan.Standby // guarded by tracker.mu
+	shown pushplan.Standby // guarded by tracker.mu
 
 	next    *point // nil if none waits for the copy
 	takenAt time.Time
@@ -42,7 +42,7 @@ type standbyState struct {
 }
 
 // Standby describes the source during the failback of the whole link.
-func (r *Runner) Standby() plan.Standby {
+func (r *Runner) Standby() pushplan.Standby {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	s := r.standby.shown
@@ -52,7 +52,7 @@ func (r *Runner) Standby() plan.Standby {
 	return s
 }
 
-func (r *standby) showStandby(change func(*plan.Standby)) {
+func (r *standby) showStandby(change func(*pushplan.Standby)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	change(&r.shown)
@@ -82,12 +82,12 @@ func (e *execution) chooseStandby(ctx context.Context, list []candidate) error {
 	}
 	name := cmp.Or(e.undoName(e.broker.Metadata.Image()), e.fences.NewUndo())
 	for _, c := range list {
-		purges := c.plan.Method == plan.SameOffsets && plan.Purges(c.rec.Target.Name, c.target, c.topic.Configs, c.facts.Parts)
+		purges := c.plan.Method == pushplan.SameOffsets && pushplan.Purges(c.rec.Target.Name, c.target, c.topic.Configs, c.facts.Parts)
 		c.rec.Standby = meta.PushStandby{Undo: name, Purges: purges}
 		c.out.Found.Purges = purges
 		if purges {
 			c.plan.Fillers += c.plan.Markers
-			c.plan.Trips = max(c.plan.Trips-c.plan.Markers/plan.MarkersAtOnce, 0)
+			c.plan.Trips = max(c.plan.Trips-c.plan.Markers/pushplan.MarkersAtOnce, 0)
 			c.plan.Markers = 0
 			c.out.Changes = append(c.out.Changes, "Delete the records that this cluster has deleted. First save unmirrored ones in a quarantine topic.")
 		}
@@ -100,9 +100,9 @@ func (e *execution) chooseStandby(ctx context.Context, list []candidate) error {
 func configsFor(rec *meta.Push) func(effective, own map[string]string, created bool) map[string]string {
 	contested := rec.Merged().Contested && !rec.Standby.Repaired && stored.StageOf(rec).Writes()
 	if stored.StandsBy(rec) && !contested || rec.Merged().Continued {
-		return plan.StandbyConfigs
+		return pushplan.StandbyConfigs
 	}
-	return plan.CopyConfigs
+	return pushplan.CopyConfigs
 }
 
 // repairFirst gives the keys of unmirrored records the values of this cluster before the copy. It returns the jobs that are done with that.
@@ -144,15 +144,15 @@ func (r *preparer) repairFirst(ctx context.Context, jobs []*job) ([]*job, error)
 }
 
 // Outlook predicts the failback of some topics, which have been live here for a time.
-func (r *Runner) Outlook(ctx context.Context, topics []*meta.Topic, live, roundTrip time.Duration) (plan.Outlook, error) {
+func (r *Runner) Outlook(ctx context.Context, topics []*meta.Topic, live, roundTrip time.Duration) (pushplan.Outlook, error) {
 	var ranges []leaders.Range
 	for _, t := range topics {
 		ranges = append(ranges, leaders.Whole(t)...)
 	}
 	found, err := writer.BacklogQuery.Await(ctx, r.leader, ranges, leaders.None{})
-	backlogs := map[string][]plan.Backlog{}
+	backlogs := map[string][]pushplan.Backlog{}
 	for _, t := range topics {
 		backlogs[t.Name] = slices.Collect(maps.Values(found[t.ID]))
 	}
-	return plan.PredictFailback(backlogs, live, roundTrip, r.link.HasAgent()), err
+	return pushplan.PredictFailback(backlogs, live, roundTrip, r.link.HasAgent()), err
 }

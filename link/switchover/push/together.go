@@ -10,19 +10,19 @@ import (
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/obstacle"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
 // Some topics must not return without others.
 
-func returning(topic *meta.Topic, rec *meta.Push) plan.Returning {
-	return plan.Returning{Topic: topic.Name, Producers: rec.Merged().Producers, Drops: stored.MethodOf(rec) == plan.Recreate}
+func returning(topic *meta.Topic, rec *meta.Push) pushplan.Returning {
+	return pushplan.Returning{Topic: topic.Name, Producers: rec.Merged().Producers, Drops: stored.MethodOf(rec) == pushplan.Recreate}
 }
 
 // returnedBefore lists the topics with unmirrored transactions whose failback has begun since a topic stopped.
-func (e *execution) returnedBefore(a *assessment) (list []plan.Returning) {
+func (e *execution) returnedBefore(a *assessment) (list []pushplan.Returning) {
 	m := a.img.Mirrors[a.topic.ID]
 	if !a.rec.Failback {
 		return nil
@@ -32,17 +32,17 @@ func (e *execution) returnedBefore(a *assessment) (list []plan.Returning) {
 			list = append(list, returning(topic, rec))
 		}
 	}
-	slices.SortFunc(list, func(a, b plan.Returning) int { return cmp.Compare(a.Topic, b.Topic) })
+	slices.SortFunc(list, func(a, b pushplan.Returning) int { return cmp.Compare(a.Topic, b.Topic) })
 	return list
 }
 
 // returningLater lists the STOPPED topics of the link that are in no failback, with the producers of their unmirrored transactions.
-func (e *execution) returningLater(ctx context.Context, target source.Target, img *meta.Image) (later []plan.Returning, _ error) {
+func (e *execution) returningLater(ctx context.Context, target source.Target, img *meta.Image) (later []pushplan.Returning, _ error) {
 	var list []*assessment
 	for _, m := range stored.Mirrors(img, e.id) {
 		if !m.State.Live() && !stored.Running(img.FailbackOf(m.Topic.ID)) {
 			rec := &meta.Push{Link: e.id, Topic: m.Topic.ID, Failback: true, Target: meta.PushTarget{Name: m.Rec.SourceTopic, ID: m.Rec.SourceTopicID}}
-			list = append(list, &assessment{rec: rec, topic: m.Topic, asked: plan.Recreate, img: img})
+			list = append(list, &assessment{rec: rec, topic: m.Topic, asked: pushplan.Recreate, img: img})
 		}
 	}
 	err := e.assessNew(ctx, target, list)
@@ -50,7 +50,7 @@ func (e *execution) returningLater(ctx context.Context, target source.Target, im
 		if !errcode.IsFinal(a.err) { // a topic that the principal may never read must not block the others
 			err = cmp.Or(err, a.err)
 		}
-		later = append(later, plan.Returning{Topic: a.topic.Name, Producers: a.facts.Unmirrored().Producers})
+		later = append(later, pushplan.Returning{Topic: a.topic.Name, Producers: a.facts.Unmirrored().Producers})
 	}
 	return later, err
 }
@@ -61,14 +61,14 @@ func (e *execution) decideTogether(img *meta.Image, begun []*assessment, outcome
 	for _, a := range begun {
 		producers[a.topic.Name], inputs[a.topic.Name] = a.rec.Merge.Producers, a.input
 	}
-	var list []plan.Returning
+	var list []pushplan.Returning
 	for _, out := range outcomes {
 		if m := img.Mirrors[img.TopicIDs[out.Topic]]; m != nil && m.Link == e.id && !stored.NewMirror(m, nil).State.Live() {
-			list = append(list, plan.Returning{Topic: out.Topic, Producers: producers[out.Topic], Refused: out.Code != 0, Input: inputs[out.Topic]})
+			list = append(list, pushplan.Returning{Topic: out.Topic, Producers: producers[out.Topic], Refused: out.Code != 0, Input: inputs[out.Topic]})
 		}
 	}
 	movesClients := img.Links[e.id] != nil && settings.ClientsOf(img.Links[e.id].Configs).Moves() && !e.cmd.Prepare
-	tied, all := plan.RefuseTogether(list, false), plan.RefuseTogether(list, movesClients)
+	tied, all := pushplan.RefuseTogether(list, false), pushplan.RefuseTogether(list, movesClients)
 	for i := range outcomes {
 		switch out := &outcomes[i]; {
 		case tied[out.Topic] != "" && len(producers[out.Topic]) == 0:
@@ -90,7 +90,7 @@ func (e *execution) decideTogether(img *meta.Image, begun []*assessment, outcome
 // decideWhole describes the new failbacks, and refuses those that would keep a part of a transaction whose other parts the source loses (rule F7).
 // It reports whether all topics can return.
 func (e *execution) decideWhole(begun []*assessment, theirs []*Outcome, outcomes []Outcome) bool {
-	var list []plan.Returning
+	var list []pushplan.Returning
 	for i, a := range begun {
 		if a.err == nil {
 			a.summarize(&theirs[i].Found, e.link.Settings().Configs.Include)
@@ -99,7 +99,7 @@ func (e *execution) decideWhole(begun []*assessment, theirs []*Outcome, outcomes
 		r.Refused = r.Drops || theirs[i].Found.NeedsMethod
 		list = append(list, r)
 	}
-	tied := plan.RefuseTogether(list, false)
+	tied := pushplan.RefuseTogether(list, false)
 	for i, a := range begun {
 		if other := tied[a.topic.Name]; other != "" && !e.cmd.AcceptDifference {
 			theirs[i].Found.NeedsMethod = true

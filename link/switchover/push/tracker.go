@@ -15,8 +15,9 @@ import (
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/errcode"
+	"github.com/hawserio/hawser/link/state/configplan"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/carry"
 	"github.com/hawserio/hawser/link/switchover/fence"
@@ -57,9 +58,9 @@ type tracker struct {
 // live is what the runner knows of a push beside its record. The fields are grouped by the part of the runner that owns them.
 type live struct {
 	// Errors and waits (this file).
-	problem      plan.Problem // what the status shows
-	notBefore    time.Time    // the push takes no step before this time
-	failingSince time.Time    // since when errors have kept the topic of a failback read-only
+	problem      mirror.Problem // what the status shows
+	notBefore    time.Time      // the push takes no step before this time
+	failingSince time.Time      // since when errors have kept the topic of a failback read-only
 
 	// The copy of the records (copy.go, first_copy.go).
 	parts     map[int32]writer.Progress
@@ -72,14 +73,14 @@ type live struct {
 	first     firstCopy
 
 	// The speed of the copy, and new commands (pace.go).
-	pace     plan.Pace
+	pace     pushplan.Pace
 	seen     bool // a step has seen the push
 	finishes bool // the value of Finish that the last step has seen
 
 	// The configs and partitions of the target's topic (configs.go, configs_wait.go, move_configs.go).
 	shape        shapeThere
 	syncedAt     time.Time          // when they were last synced
-	syncProblem  plan.Problem       // why they, or the groups, could not be synced
+	syncProblem  mirror.Problem     // why they, or the groups, could not be synced
 	unwritable   error              // why no record may be written: the target would replace its timestamp
 	awaited      map[string]*string // configs that were set, but not seen on all brokers yet
 	awaitedSince time.Time
@@ -125,9 +126,9 @@ type job struct {
 	live  *live
 }
 
-func (j *job) stage() plan.Stage     { return stored.StageOf(j.Push) }
-func (j *job) policy() stored.Policy { return stored.PolicyOf(j.Push) }
-func (j *job) method() plan.Method   { return stored.MethodOf(j.Push) }
+func (j *job) stage() pushplan.Stage   { return stored.StageOf(j.Push) }
+func (j *job) policy() stored.Policy   { return stored.PolicyOf(j.Push) }
+func (j *job) method() pushplan.Method { return stored.MethodOf(j.Push) }
 
 func (r *tracker) jobOf(img *meta.Image, rec *meta.Push) *job {
 	r.mu.Lock()
@@ -147,7 +148,7 @@ func (r *tracker) topicOf(img *meta.Image, rec *meta.Push) *meta.Topic {
 	}
 	values, full := r.broker.TopicConfigs(topic.Configs), *topic
 	full.Configs = map[string]string{}
-	for _, name := range plan.Synced(nil) {
+	for _, name := range configplan.Synced(nil) {
 		full.Configs[name] = values.Text(name)
 	}
 	maps.Copy(full.Configs, topic.Configs)
@@ -155,13 +156,13 @@ func (r *tracker) topicOf(img *meta.Image, rec *meta.Push) *meta.Topic {
 }
 
 // jobs lists the pushes in a stage that need not wait.
-func (r *tracker) jobs(stage plan.Stage) (list []*job) {
+func (r *tracker) jobs(stage pushplan.Stage) (list []*job) {
 	img, now := r.broker.Metadata.Image(), r.broker.Now()
 	for _, rec := range stored.PushesOver(img, r.id) {
 		if stored.StageOf(rec) != stage {
 			continue
 		}
-		if j := r.jobOf(img, rec); !now.Before(j.live.notBefore) && (j.topic != nil || stage == plan.Canceling) {
+		if j := r.jobOf(img, rec); !now.Before(j.live.notBefore) && (j.topic != nil || stage == pushplan.Canceling) {
 			list = append(list, j)
 		}
 	}
@@ -179,7 +180,7 @@ func steps(jobs []*job) (map[kafka.TopicID]writer.Step, []leaders.Range) {
 }
 
 // partitionError is the problem of one partition, as its leader has told it.
-func partitionError(partition int32, problem plan.Problem) error {
+func partitionError(partition int32, problem mirror.Problem) error {
 	return errcode.New(mirror.Reason(problem.Code), fmt.Sprintf("partition %d: %s", partition, problem.Text))
 }
 
@@ -192,8 +193,8 @@ func (r *tracker) failed(ctx context.Context, j *job, err error) {
 		r.busy = true
 	case errcode.IsFinal(err) && j.halts():
 		r.halt(ctx, j, errcode.Problem(err))
-	case errcode.IsFinal(err) && j.stage().After(plan.OnError) != "":
-		r.end(ctx, plan.OnError, j, errcode.Problem(err))
+	case errcode.IsFinal(err) && j.stage().After(pushplan.OnError) != "":
+		r.end(ctx, pushplan.OnError, j, errcode.Problem(err))
 	default:
 		j.live.notBefore = r.broker.Now().Add(retryAfter)
 		r.show(j, errcode.Problem(err))
@@ -202,7 +203,7 @@ func (r *tracker) failed(ctx context.Context, j *job, err error) {
 }
 
 // show sets the problem in the status of a push, and logs it if it is new. An empty problem clears the status.
-func (r *tracker) show(j *job, problem plan.Problem) {
+func (r *tracker) show(j *job, problem mirror.Problem) {
 	if stored.OfMove(j.Push) {
 		problem = errcode.OnTarget(problem)
 	}
@@ -220,7 +221,7 @@ func (r *tracker) show(j *job, problem plan.Problem) {
 }
 
 // end stores the error of a push, which then undoes its changes.
-func (r *tracker) end(ctx context.Context, cause plan.Event, j *job, problem plan.Problem) {
+func (r *tracker) end(ctx context.Context, cause pushplan.Event, j *job, problem mirror.Problem) {
 	err := r.interject(ctx, cause, []*job{j}, func(_ *job, rec *meta.Push) { rec.Error, rec.ErrorText = problem.Code, problem.Text })
 	if err != nil {
 		r.show(j, problem)
@@ -229,7 +230,7 @@ func (r *tracker) end(ctx context.Context, cause plan.Event, j *job, problem pla
 
 // transition is an event for some pushes, with what must be stored together with it.
 type transition struct {
-	event plan.Event
+	event pushplan.Event
 	jobs  []*job
 	// more gets a copy whose slices and maps it must replace, and not change. It can be called repeatedly.
 	more func(*job, *meta.Push)
@@ -237,12 +238,12 @@ type transition struct {
 	beside func(*meta.Image, *meta.Push) []meta.Change
 }
 
-func on(e plan.Event, jobs []*job, more func(*job, *meta.Push)) []transition {
+func on(e pushplan.Event, jobs []*job, more func(*job, *meta.Push)) []transition {
 	return []transition{{event: e, jobs: jobs, more: more}}
 }
 
 // conclude stores what the work of a stage has returned. An error may have ended some of its jobs meanwhile.
-func (r *tracker) conclude(ctx context.Context, stage plan.Stage, transitions []transition) {
+func (r *tracker) conclude(ctx context.Context, stage pushplan.Stage, transitions []transition) {
 	for _, m := range transitions {
 		m.jobs = inStage(m.jobs, stage)
 		err := r.apply(ctx, m)
@@ -253,13 +254,13 @@ func (r *tracker) conclude(ctx context.Context, stage plan.Stage, transitions []
 }
 
 // interject stores an event that is not the result of a stage.
-func (r *tracker) interject(ctx context.Context, e plan.Event, jobs []*job, more func(*job, *meta.Push)) error {
+func (r *tracker) interject(ctx context.Context, e pushplan.Event, jobs []*job, more func(*job, *meta.Push)) error {
 	return r.apply(ctx, transition{event: e, jobs: jobs, more: more})
 }
 
 // amend changes records within their stage.
 func (r *tracker) amend(ctx context.Context, jobs []*job, more func(*job, *meta.Push)) error {
-	return r.interject(ctx, plan.OnAmended, jobs, more)
+	return r.interject(ctx, pushplan.OnAmended, jobs, more)
 }
 
 // apply stores a transition for the pushes that are still as they were read. Their jobs get the new record.
@@ -303,7 +304,7 @@ func (r *tracker) store(ctx context.Context, m transition) error {
 			if m.more != nil {
 				m.more(j, &rec)
 			}
-			if j.opensMove() && stored.StageOf(&rec) == plan.Opening {
+			if j.opensMove() && stored.StageOf(&rec) == pushplan.Opening {
 				opened, stillMoves := stored.OpenThere(img, &rec)
 				if !stillMoves {
 					continue
@@ -332,7 +333,7 @@ func (r *tracker) store(ctx context.Context, m transition) error {
 			j.live.notBefore = time.Time{}
 			j.live.settledAt = time.Time{}
 			r.noteMove(rec)
-			r.show(j, plan.Problem{})
+			r.show(j, mirror.Problem{})
 			r.announce(j.Stage, m.event, rec)
 		}
 		j.Push = rec
@@ -340,7 +341,7 @@ func (r *tracker) store(ctx context.Context, m transition) error {
 	return err
 }
 
-func (r *tracker) announce(from string, cause plan.Event, rec *meta.Push) {
+func (r *tracker) announce(from string, cause pushplan.Event, rec *meta.Push) {
 	if from == rec.Stage {
 		return
 	}
@@ -400,7 +401,7 @@ func split(jobs []*job, test func(*job) bool) (passed, others []*job) {
 	return byResult[true], byResult[false]
 }
 
-func inStage(jobs []*job, stage plan.Stage) []*job {
+func inStage(jobs []*job, stage pushplan.Stage) []*job {
 	return where(jobs, func(j *job) bool { return j.stage() == stage })
 }
 
@@ -414,7 +415,7 @@ func recordsOf(jobs []*job) []*meta.Push {
 
 // limitReadOnly makes the topic of a failback writable again if errors keep it from finishing. Producers wait meanwhile.
 func (r *tracker) limitReadOnly(ctx context.Context, j *job) {
-	canReopen := j.Failback && j.stage().After(plan.OnReopened) != ""
+	canReopen := j.Failback && j.stage().After(pushplan.OnReopened) != ""
 	if !canReopen {
 		return
 	}
@@ -432,11 +433,11 @@ func (r *tracker) limitReadOnly(ctx context.Context, j *job) {
 	problem.Text = fmt.Sprintf("The failback could not finish within %v, so the topic is writable again: %s. Correct that, and run the "+
 		"command again.", readOnlyMax, problem.Text)
 	if !j.method().Writes() {
-		r.end(ctx, plan.OnError, j, problem)
+		r.end(ctx, pushplan.OnError, j, problem)
 		return
 	}
 	// After an error, the next failure comes here again.
-	_ = r.interject(ctx, plan.OnReopened, []*job{j}, func(_ *job, rec *meta.Push) {
+	_ = r.interject(ctx, pushplan.OnReopened, []*job{j}, func(_ *job, rec *meta.Push) {
 		rec.Finish, rec.Error, rec.ErrorText = false, problem.Code, problem.Text
 	})
 }

@@ -11,9 +11,10 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/configplan"
 	"github.com/hawserio/hawser/link/state/footprint"
 	"github.com/hawserio/hawser/link/state/obstacle"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/carry"
 	"github.com/hawserio/hawser/link/switchover/writer"
@@ -34,8 +35,8 @@ func (e *execution) designTopics(ctx context.Context, target source.Target, list
 }
 
 // designLike gets the originals of the topics that have no stored shape.
-func designLike(ctx context.Context, target source.Target, list []candidate, originals map[kafka.TopicID]plan.Target) error {
-	wanted := map[string]plan.NewTopic{}
+func designLike(ctx context.Context, target source.Target, list []candidate, originals map[kafka.TopicID]pushplan.Target) error {
+	wanted := map[string]configplan.NewTopic{}
 	safe, err := safeReplicas(ctx, target, list)
 	if err != nil {
 		return err
@@ -43,7 +44,7 @@ func designLike(ctx context.Context, target source.Target, list []candidate, ori
 	for _, c := range list {
 		original := originals[c.topic.ID]
 		if was := c.shape(); was != nil {
-			original = plan.Target{Exists: true, Replicas: was.Replicas, Set: was.Set}
+			original = pushplan.Target{Exists: true, Replicas: was.Replicas, Set: was.Set}
 		}
 		if t := c.design(original, safe); t.Partitions > 0 {
 			wanted[c.rec.Target.Name] = t
@@ -69,32 +70,34 @@ func designLike(ctx context.Context, target source.Target, list []candidate, ori
 
 // topicTrials asks a target about the topics that it is to create.
 type topicTrials struct {
-	ask     func(map[string]plan.NewTopic) (map[string]error, error)
+	ask     func(map[string]configplan.NewTopic) (map[string]error, error)
 	failed  map[string]error // as they were wanted
 	answers map[string]error // many topics ask the same
 	lost    error            // of a request
 }
 
-func newTopicTrials(ctx context.Context, target source.Target, wanted map[string]plan.NewTopic) (_ *topicTrials, err error) {
+func newTopicTrials(ctx context.Context, target source.Target, wanted map[string]configplan.NewTopic) (_ *topicTrials, err error) {
 	t := &topicTrials{answers: map[string]error{}}
-	t.ask = func(topics map[string]plan.NewTopic) (map[string]error, error) { return target.TryTopics(ctx, topics) }
+	t.ask = func(topics map[string]configplan.NewTopic) (map[string]error, error) {
+		return target.TryTopics(ctx, topics)
+	}
 	t.failed, err = t.ask(wanted)
 	return t, err
 }
 
-func (t *topicTrials) doubts(name string, topic plan.NewTopic) bool {
+func (t *topicTrials) doubts(name string, topic configplan.NewTopic) bool {
 	return t.failed[name] != nil || topic.MayRefuseWrites()
 }
 
-// of returns the trial that plan.Fit needs for one topic.
-func (t *topicTrials) of(name string) func(plan.NewTopic) error {
-	return func(topic plan.NewTopic) error {
+// of returns the trial that configplan.Fit needs for one topic.
+func (t *topicTrials) of(name string) func(configplan.NewTopic) error {
+	return func(topic configplan.NewTopic) error {
 		key := fmt.Sprint(kafka.CodeOf(t.failed[name]), topic)
 		if kafka.CodeOf(t.failed[name]) == kafka.PolicyViolation { // a policy can look at the name
 			key += name
 		}
 		if _, known := t.answers[key]; !known {
-			one, lost := t.ask(map[string]plan.NewTopic{name: topic})
+			one, lost := t.ask(map[string]configplan.NewTopic{name: topic})
 			t.answers[key], t.lost = one[name], cmp.Or(t.lost, lost)
 		}
 		return t.answers[key]
@@ -121,8 +124,8 @@ func safeReplicas(ctx context.Context, target source.Target, list []candidate) (
 	if i < 0 {
 		return 0, nil
 	}
-	configs, _ := plan.CopyOf(nil, list[i].topic.Configs)
-	fitted, _, err := source.FitTopic(ctx, target, list[i].rec.Target.Name, plan.NewTopic{Partitions: 1, Replicas: source.SafeReplicas, Configs: configs})
+	configs, _ := configplan.CopyOf(nil, list[i].topic.Configs)
+	fitted, _, err := source.FitTopic(ctx, target, list[i].rec.Target.Name, configplan.NewTopic{Partitions: 1, Replicas: source.SafeReplicas, Configs: configs})
 	if err != nil || fitted.Replicas < 2 { // the topic's own trial names a refusal
 		return 0, ctx.Err()
 	}
@@ -130,14 +133,14 @@ func safeReplicas(ctx context.Context, target source.Target, list []candidate) (
 }
 
 // design returns the topic to create, or none. It names what the target will not have of the original.
-func (c candidate) design(original plan.Target, safe int16) (t plan.NewTopic) {
+func (c candidate) design(original pushplan.Target, safe int16) (t configplan.NewTopic) {
 	if c.rec.Failback && (c.target.Exists || c.rec.Target.Configs != nil) {
 		return t
 	}
 	warn := func(format string, args ...any) {
 		c.out.warn(fmt.Sprintf(format, args...))
 	}
-	configs, left := plan.CopyOf(original.Set, c.topic.Configs)
+	configs, left := configplan.CopyOf(original.Set, c.topic.Configs)
 	if stored.OfMove(c.rec) { // an existing topic keeps its configs, or gets them during the copy
 		configs, left, c.replicas = maps.Clone(c.carried), c.original.Left, original.Replicas
 	}
@@ -163,10 +166,10 @@ func (c candidate) design(original plan.Target, safe int16) (t plan.NewTopic) {
 		warn("These configs depend on the cluster, and are left out: %s.", strings.Join(left, ", "))
 	}
 	if !c.target.Exists {
-		return plan.NewTopic{Partitions: c.topic.Partitions, Replicas: cmp.Or(c.rec.Target.Replicas, plan.ReplicasFor(replicas)), Configs: configs}
+		return configplan.NewTopic{Partitions: c.topic.Partitions, Replicas: cmp.Or(c.rec.Target.Replicas, configplan.ReplicasFor(replicas)), Configs: configs}
 	}
 	maps.DeleteFunc(configs, func(name, value string) bool {
-		return c.carried[name] != "" || plan.SameValue(c.target.Configs[name], value)
+		return c.carried[name] != "" || configplan.SameValue(c.target.Configs[name], value)
 	})
 	if len(configs) > 0 {
 		warn("The topic exists on the other cluster, and does not get%s.", listed(" ", configs))
@@ -177,8 +180,8 @@ func (c candidate) design(original plan.Target, safe int16) (t plan.NewTopic) {
 	return t
 }
 
-func (c candidate) fit(want plan.NewTopic, askedReplicas bool, try func(plan.NewTopic) error) plan.NewTopic {
-	got, left, err := plan.Fit(want, askedReplicas, try)
+func (c candidate) fit(want configplan.NewTopic, askedReplicas bool, try func(configplan.NewTopic) error) configplan.NewTopic {
+	got, left, err := configplan.Fit(want, askedReplicas, try)
 	switch {
 	case kafka.CodeOf(err) == kafka.TopicAuthorizationFailed:
 		c.out.lacks("CREATE", "TOPIC", c.rec.Target.Name)
@@ -204,11 +207,11 @@ func changeRefused(rec *meta.Push, why string) obstacle.Obstacle {
 // trial is a push whose changes are tried on the target.
 type trial struct {
 	*job
-	there   plan.Target
+	there   pushplan.Target
 	markers bool
 }
 
-func (t trial) deletes() bool { return t.method() == plan.Recreate && t.there.Exists }
+func (t trial) deletes() bool { return t.method() == pushplan.Recreate && t.there.Exists }
 
 // deletesTopics asks for the deletion of an ID that no topic has. Kafka cannot validate a deletion, but checks its config before it looks for the
 // topic. The config itself is that of the controller, which clients cannot read.
@@ -253,7 +256,7 @@ func (v review) tryAll(ctx context.Context, img *meta.Image, target source.Targe
 
 // tryPushes returns for each push what the target would refuse, or "".
 func tryPushes(ctx context.Context, img *meta.Image, target source.Target, include []string, list []trial) (refusals []string, err error) {
-	during, after, topics := map[string]map[string]*string{}, map[string]map[string]*string{}, map[string]plan.NewTopic{}
+	during, after, topics := map[string]map[string]*string{}, map[string]map[string]*string{}, map[string]configplan.NewTopic{}
 	writes := map[bool]string{}
 	// Kafka does not look at the rest of a request for a topic that exists. The same prefix has the same ACLs and policies.
 	beside := func(t trial) string { return t.Target.Name + "0" }
@@ -264,7 +267,7 @@ func tryPushes(ctx context.Context, img *meta.Image, target source.Target, inclu
 		}
 	}
 	for _, t := range list {
-		markers := t.markers || t.method() == plan.Recreate
+		markers := t.markers || t.method() == pushplan.Recreate
 		if _, asked := writes[markers]; !asked {
 			if writes[markers], err = target.TryWrites(ctx, markers); err != nil {
 				return nil, err
@@ -281,8 +284,8 @@ func tryPushes(ctx context.Context, img *meta.Image, target source.Target, inclu
 		for name, value := range carried {
 			after[t.Target.Name] = with(after[t.Target.Name], name, &value)
 		}
-		if t.method() == plan.Recreate {
-			topics[beside(t)] = plan.NewTopic{Partitions: max(t.topic.Partitions, t.there.Partitions), Replicas: t.Target.Replicas, Configs: t.Target.Configs}
+		if t.method() == pushplan.Recreate {
+			topics[beside(t)] = configplan.NewTopic{Partitions: max(t.topic.Partitions, t.there.Partitions), Replicas: t.Target.Replicas, Configs: t.Target.Configs}
 		}
 	}
 	notDuring, errDuring := tryCopyConfigs(ctx, target, during)
@@ -335,7 +338,7 @@ func (r *preparer) measure(ctx context.Context, j *job) (done bool, _ error) {
 	if j.Merge == nil {
 		return true, nil
 	}
-	found, err := writer.LargestQuery.Ask(ctx, r.leader, leaders.Whole(j.topic), writer.LargestAsked{Limit: plan.BatchMax(j.topic.Configs), Before: j.live.measured})
+	found, err := writer.LargestQuery.Ask(ctx, r.leader, leaders.Whole(j.topic), writer.LargestAsked{Limit: configplan.BatchMax(j.topic.Configs), Before: j.live.measured})
 	if err != nil {
 		return false, err
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/footprint"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/undo"
 	"github.com/hawserio/hawser/meta"
@@ -79,7 +79,7 @@ func (r *finisher) dropPurged(ctx context.Context, target source.Target, jobs []
 }
 
 // fillerLimits returns the log starts of this cluster, where true fillers end. Without a lock, an application can write what looks like one.
-func (r *finisher) fillerLimits(ctx context.Context, jobs []*job, found map[string]plan.Target) (map[kafka.TopicPartition]kafka.Offset, error) {
+func (r *finisher) fillerLimits(ctx context.Context, jobs []*job, found map[string]pushplan.Target) (map[kafka.TopicPartition]kafka.Offset, error) {
 	var ranges []leaders.Range
 	for _, j := range jobs {
 		if j.topic != nil {

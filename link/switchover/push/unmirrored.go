@@ -13,7 +13,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/obstacle"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/carry"
 	"github.com/hawserio/hawser/link/switchover/writer"
@@ -24,7 +24,7 @@ import (
 
 // passes returns meta.PushMerge.Passes.
 func (a *assessment) passes() []meta.OffsetRange {
-	if !a.facts.Whole || a.plan.Method != plan.SameOffsets || len(a.facts.Unmirrored().Producers) == 0 {
+	if !a.facts.Whole || a.plan.Method != pushplan.SameOffsets || len(a.facts.Unmirrored().Producers) == 0 {
 		return nil
 	}
 	list := make([]meta.OffsetRange, len(a.facts.Parts))
@@ -37,7 +37,7 @@ func (a *assessment) passes() []meta.OffsetRange {
 // unmirrored returns where the source has records of its own, with their markers, by partition. It is nil if it keeps none.
 func (a *assessment) unmirrored() []meta.OffsetRange {
 	const markers = 64 // without a gap, they have the offsets of this cluster's markers
-	if !a.rec.Failback || !a.facts.Known || !slices.ContainsFunc(a.plan.Parts, func(part plan.PushPart) bool { return part.Tail != kafka.NoOffset }) {
+	if !a.rec.Failback || !a.facts.Known || !slices.ContainsFunc(a.plan.Parts, func(part pushplan.PushPart) bool { return part.Tail != kafka.NoOffset }) {
 		return nil
 	}
 	list := make([]meta.OffsetRange, len(a.facts.Parts))
@@ -45,7 +45,7 @@ func (a *assessment) unmirrored() []meta.OffsetRange {
 		switch {
 		case s.Tail == kafka.NoOffset:
 			list[p] = meta.OffsetRange{From: s.Stop, To: s.Stop}
-		case a.plan.Method == plan.SameOffsets:
+		case a.plan.Method == pushplan.SameOffsets:
 			list[p] = meta.OffsetRange{From: s.Tail, To: min(s.Target.End, max(s.Own, s.Stop+markers))}
 		default:
 			list[p] = meta.OffsetRange{From: s.Tail, To: s.Target.End}
@@ -77,7 +77,7 @@ func (a *assessment) tailEnds() (ends []kafka.Offset) {
 
 // repairs reports whether the replacement must begin before the stop point, which older brokers would not do.
 func (a *assessment) repairs() bool {
-	return a.plan.Method == plan.SameOffsets && slices.ContainsFunc(a.plan.Parts, func(part plan.PushPart) bool { return part.Floor < part.Kept })
+	return a.plan.Method == pushplan.SameOffsets && slices.ContainsFunc(a.plan.Parts, func(part pushplan.PushPart) bool { return part.Floor < part.Kept })
 }
 
 // endCheck returns the plans of pushes that keep the target's topic, with what a replay needs later.
@@ -97,7 +97,7 @@ func (r *preparer) endCheck(ctx context.Context, target source.Target, jobs []*j
 		return true, nil
 	})
 	groups, _ := carry.ReadSourceGroups(ctx, target, targetNames(keeping)) // they are only for a message
-	return on(plan.OnDone, jobs, func(j *job, rec *meta.Push) {
+	return on(pushplan.OnDone, jobs, func(j *job, rec *meta.Push) {
 		found[j].applyTo(rec)
 		ranges := found[j].unmirrored()
 		rec.ChangeMerge(func(m *meta.PushMerge) {
@@ -155,7 +155,7 @@ func (r *preparer) saveOverwritten(ctx context.Context, jobs []*job) ([]*job, er
 // describeSource says what becomes of the records that the source has lost, deleted or committed alone. The plan of a whole link has their sums.
 func describeSource(a *assessment, out *Outcome) {
 	hidden, deleted := a.deletedHere()
-	if a.plan.Method == plan.Recreate {
+	if a.plan.Method == pushplan.Recreate {
 		if hidden > 0 {
 			out.warn(fmt.Sprintf("The new topic also gets records that the source had purged, up to %d, because this is their last copy. Groups "+
 				"that have not passed them get them.", hidden))
@@ -166,16 +166,16 @@ func describeSource(a *assessment, out *Outcome) {
 		out.warn(fmt.Sprintf("Records were deleted only on this cluster, up to %d. They stay on the source, where applications get them again.", deleted))
 	}
 	spared := a.rec.Failback && a.img.Mirrors[a.topic.ID].Spared != nil && hidden == 0 // applications have not got hidden ones here either
-	if spared && slices.ContainsFunc(a.facts.Parts, func(s plan.Survey) bool { return s.Recovered }) {
+	if spared && slices.ContainsFunc(a.facts.Parts, func(s pushplan.Survey) bool { return s.Recovered }) {
 		out.warn("The source does not get back the records that it has deleted. This cluster keeps them for protection.hold.ms.", obstacle.Recreate)
 	}
-	if a.plan.Method != plan.SameOffsets {
+	if a.plan.Method != pushplan.SameOffsets {
 		return
 	}
 	if n := a.lost(); n > 0 {
 		out.Changes = append(out.Changes, fmt.Sprintf("Append the %d mirrored offsets that the source has lost.", n))
 	}
-	if !a.facts.Whole && slices.ContainsFunc(a.facts.Parts, func(s plan.Survey) bool { return s.Committed != kafka.NoOffset }) {
+	if !a.facts.Whole && slices.ContainsFunc(a.facts.Parts, func(s pushplan.Survey) bool { return s.Committed != kafka.NoOffset }) {
 		out.warn("The source keeps a transaction that the failover has aborted. If its application has repeated it, a reader of the whole topic gets both.")
 	}
 }
@@ -198,7 +198,7 @@ func (a *assessment) deletedHere() (hidden, deleted int64) {
 // lost returns how many mirrored offsets the source gets back at the end of its partitions.
 func (a *assessment) lost() (n int64) {
 	for _, s := range a.facts.Parts {
-		if a.facts.Known && a.plan.Method == plan.SameOffsets {
+		if a.facts.Known && a.plan.Method == pushplan.SameOffsets {
 			n += int64(max(s.Stop-s.Target.End, 0))
 		}
 	}
@@ -208,8 +208,8 @@ func (a *assessment) lost() (n int64) {
 // describeKeys names the keys that have two histories.
 func describeKeys(a *assessment, out *Outcome) {
 	u := a.facts.Unmirrored()
-	stayed := a.facts.Whole && a.plan.Method == plan.MirrorAgain
-	if u.Keys == 0 || stayed || a.plan.Method == plan.Recreate || a.plan.Method == plan.DiscardWrites {
+	stayed := a.facts.Whole && a.plan.Method == pushplan.MirrorAgain
+	if u.Keys == 0 || stayed || a.plan.Method == pushplan.Recreate || a.plan.Method == pushplan.DiscardWrites {
 		return
 	}
 	keys := fmt.Sprintf("%d keys (%s)", u.Keys, strings.Join(u.SomeKeys[:min(len(u.SomeKeys), writer.KeysShown)], ", "))

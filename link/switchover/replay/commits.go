@@ -12,7 +12,7 @@ import (
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/state/delivery"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
 	"github.com/hawserio/hawser/link/state/position"
 	"github.com/hawserio/hawser/link/state/stored"
 )
@@ -31,12 +31,12 @@ const (
 type history struct {
 	readable     bool
 	untilMs      int64 // it has no gap up to then
-	transactions map[kafka.ProducerID][]plan.OffsetsTransaction
+	transactions map[kafka.ProducerID][]delivery.OffsetsTransaction
 	commits      map[kafka.TopicPartition][]commit // only of the topics of the repair. Those of one group are sorted by time
 }
 
 type commit struct {
-	plan.Commit
+	offsetplan.Commit
 	group         string
 	epoch         kafka.LeaderEpoch
 	atMs          int64
@@ -45,7 +45,7 @@ type commit struct {
 }
 
 func newHistory() history {
-	return history{transactions: map[kafka.ProducerID][]plan.OffsetsTransaction{}, commits: map[kafka.TopicPartition][]commit{}}
+	return history{transactions: map[kafka.ProducerID][]delivery.OffsetsTransaction{}, commits: map[kafka.TopicPartition][]commit{}}
 }
 
 // before returns the last commit of each group on a partition, up to a Unix time in ms.
@@ -230,7 +230,7 @@ func (c *commitReader) take(b batch.Batch) error {
 			return err
 		}
 		if l, err := position.Decode(record); err == nil && l.Offset >= 0 && c.topics[l.Topic] {
-			list = append(list, commit{Commit: plan.Commit{TopicPartition: l.TopicPartition, Offset: l.Offset}, group: l.Group, epoch: l.Epoch, atMs: l.AtMs,
+			list = append(list, commit{Commit: offsetplan.Commit{TopicPartition: l.TopicPartition, Offset: l.Offset}, group: l.Group, epoch: l.Epoch, atMs: l.AtMs,
 				transactional: b.IsTransactional(), producer: id})
 		}
 	}
@@ -239,7 +239,7 @@ func (c *commitReader) take(b batch.Batch) error {
 		return nil
 	}
 	if !begun {
-		c.transactions[id] = append(c.transactions[id], plan.OffsetsTransaction{Epoch: b.ProducerEpoch(), BeganMs: b.MaxTimestamp()})
+		c.transactions[id] = append(c.transactions[id], delivery.OffsetsTransaction{Epoch: b.ProducerEpoch(), BeganMs: b.MaxTimestamp()})
 	}
 	c.open[id] = list
 	return nil
@@ -268,7 +268,7 @@ func (c *commitReader) keep(list []commit) {
 // markers has the COMMIT markers of a producer in a lost log.
 type markers struct {
 	offsets []kafka.Offset
-	ends    []plan.Ending
+	ends    []delivery.Ending
 }
 
 // judgeTransaction decides about the records of a batch, whatever their keys.
@@ -293,10 +293,10 @@ func (p *pieceRun) judgeTransaction(b batch.Batch) (delivery.Reason, error) {
 	if i == len(m.offsets) {
 		return delivery.Output, nil
 	}
-	switch fate := plan.FateOf(m.ends, i, b.ProducerEpoch(), kept); {
-	case fate == plan.CommitSurvived, fate == plan.CommitLikely && !p.facts.Advised:
+	switch fate := delivery.FateOf(m.ends, i, b.ProducerEpoch(), kept); {
+	case fate == delivery.CommitSurvived, fate == delivery.CommitLikely && !p.facts.Advised:
 		return delivery.Lacking, nil
-	case fate == plan.CommitLost && b.BaseOffset() >= p.origin.High-markersRead:
+	case fate == delivery.CommitLost && b.BaseOffset() >= p.origin.High-markersRead:
 		return delivery.Derived, nil
 	}
 	return delivery.Output, nil
@@ -311,7 +311,7 @@ func (p *pieceRun) readMarkers() error {
 		if marker, _, is := b.Marker(); is && marker == batch.Commit {
 			m := cmp.Or(p.markers[b.ProducerID()], &markers{})
 			m.offsets = append(m.offsets, b.BaseOffset())
-			m.ends = append(m.ends, plan.Ending{AtMs: b.MaxTimestamp(), Epoch: b.ProducerEpoch()})
+			m.ends = append(m.ends, delivery.Ending{AtMs: b.MaxTimestamp(), Epoch: b.ProducerEpoch()})
 			p.markers[b.ProducerID()] = m
 		}
 		return true

@@ -15,9 +15,11 @@ import (
 	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/configplan"
 	"github.com/hawserio/hawser/link/state/footprint"
 	"github.com/hawserio/hawser/link/state/loss"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/explain"
 	"github.com/hawserio/hawser/meta"
@@ -27,9 +29,9 @@ import (
 // so that a later request undoes it (rule H7).
 
 // designTopic returns the topic as the source had it, and the same with all synced configs set.
-func designTopic(link *meta.Link, copied *meta.Topic, was *meta.Shape) (own, synced plan.NewTopic) {
-	synced = plan.NewTopic{Partitions: copied.Partitions, Replicas: source.SafeReplicas,
-		Configs: plan.CarriedConfigs(nil, copied.Configs, settings.SyncedConfigs(link))}
+func designTopic(link *meta.Link, copied *meta.Topic, was *meta.Shape) (own, synced configplan.NewTopic) {
+	synced = configplan.NewTopic{Partitions: copied.Partitions, Replicas: source.SafeReplicas,
+		Configs: configplan.CarriedConfigs(nil, copied.Configs, settings.SyncedConfigs(link))}
 	if was == nil {
 		return synced, synced
 	}
@@ -37,7 +39,7 @@ func designTopic(link *meta.Link, copied *meta.Topic, was *meta.Shape) (own, syn
 	own = synced
 	own.Configs = maps.Collect(maps.All(was.Set))
 	for name := range own.Configs {
-		if held, is := synced.Configs[name]; is && plan.RemovesRecords(name) { // the last value may have been set to empty the topic
+		if held, is := synced.Configs[name]; is && configplan.RemovesRecords(name) { // the last value may have been set to empty the topic
 			own.Configs[name] = held
 		}
 	}
@@ -46,7 +48,7 @@ func designTopic(link *meta.Link, copied *meta.Topic, was *meta.Shape) (own, syn
 }
 
 // TryTopic returns how a repair would create a topic again, and the settings that the source refuses. was can be nil.
-func TryTopic(ctx context.Context, target source.Target, name string, link *meta.Link, copied *meta.Topic, was *meta.Shape) (plan.NewTopic, []string, error) {
+func TryTopic(ctx context.Context, target source.Target, name string, link *meta.Link, copied *meta.Topic, was *meta.Shape) (configplan.NewTopic, []string, error) {
 	own, synced := designTopic(link, copied, was)
 	topic, left, err := source.FitTopic(ctx, target, name, own)
 	if kafka.CodeOf(err) == kafka.PolicyViolation { // it may demand a config that the topic did not have
@@ -55,7 +57,7 @@ func TryTopic(ctx context.Context, target source.Target, name string, link *meta
 	return topic, left, err
 }
 
-func (r *repairRun) createTopic(ctx context.Context, target source.Target, d *debt) (there plan.Target, _ error) {
+func (r *repairRun) createTopic(ctx context.Context, target source.Target, d *debt) (there pushplan.Target, _ error) {
 	name := d.mirror.SourceTopic
 	describe := func() error {
 		found, err := target.Describe(ctx, []string{name})
@@ -78,7 +80,7 @@ func (r *repairRun) createTopic(ctx context.Context, target source.Target, d *de
 		d.warn("The source cannot give the topic these settings: %s.", strings.Join(left, ", "))
 	}
 	if r.ValidateOnly {
-		if wanted := plan.TimestampConfigs(topic.Configs); len(wanted) > 0 && r.storesChanges() {
+		if wanted := pushplan.TimestampConfigs(topic.Configs); len(wanted) > 0 && r.storesChanges() {
 			r.line("Set", "%s on %s, until its records are back", loss.Configs(wanted), name)
 		}
 		return there, nil
@@ -96,16 +98,16 @@ func (r *repairRun) createTopic(ctx context.Context, target source.Target, d *de
 }
 
 // fitTopic adds the partitions and configs that a topic lacks: if a client has created it again, or if the defaults of the source have changed.
-func (r *repairRun) fitTopic(ctx context.Context, target source.Target, d *debt, there plan.Target) error {
+func (r *repairRun) fitTopic(ctx context.Context, target source.Target, d *debt, there pushplan.Target) error {
 	name := d.mirror.SourceTopic
-	lacking := plan.CarriedConfigs(there.Configs, d.quarantine.Configs, settings.SyncedConfigs(r.link))
+	lacking := configplan.CarriedConfigs(there.Configs, d.quarantine.Configs, settings.SyncedConfigs(r.link))
 	if was := d.aside.Whole.Mirror.Shape; was != nil && !d.emptied() {
-		vital := plan.Synced(settings.SyncedConfigs(r.link))
+		vital := configplan.Synced(settings.SyncedConfigs(r.link))
 		maps.DeleteFunc(lacking, func(key, _ string) bool { return !slices.Contains(vital, key) }) // the others may be overrides of the mirror topic
 		own, _ := designTopic(r.link, d.quarantine, was)
 		for key, value := range own.Configs {
-			unsafe := plan.NewTopic{Replicas: there.Replicas, Configs: map[string]string{key: value}}.MayRefuseWrites()
-			if now, known := there.Configs[key]; known && !unsafe && !plan.SameValue(now, value) {
+			unsafe := configplan.NewTopic{Replicas: there.Replicas, Configs: map[string]string{key: value}}.MayRefuseWrites()
+			if now, known := there.Configs[key]; known && !unsafe && !configplan.SameValue(now, value) {
 				lacking[key] = value
 			}
 		}
@@ -227,9 +229,9 @@ func (r *repairRun) noteChange(ctx context.Context, d *debt, how func(*meta.Temp
 }
 
 // admitOldRecords lets a topic take the timestamps of its deleted records. added has the configs that it has got since it was described.
-func (r *repairRun) admitOldRecords(ctx context.Context, target source.Target, d *debt, there plan.Target, added map[string]string) error {
-	wanted := plan.TimestampConfigs(d.topic.Configs)
-	stampsLive := d.emptied() && wanted[plan.TimestampType] != "" // its producers still run, and may rely on that
+func (r *repairRun) admitOldRecords(ctx context.Context, target source.Target, d *debt, there pushplan.Target, added map[string]string) error {
+	wanted := pushplan.TimestampConfigs(d.topic.Configs)
+	stampsLive := d.emptied() && wanted[configplan.TimestampType] != "" // its producers still run, and may rely on that
 	if len(wanted) == 0 || stampsLive || !r.storesChanges() {
 		return nil
 	}
@@ -260,10 +262,10 @@ func (r *repairRun) admitOldRecords(ctx context.Context, target source.Target, d
 
 // closeTopics gives a private topic an ACL before it returns, because Kafka can let everybody read a topic without any. It returns those of
 // the restored ALLOWs that must do that instead of a lock.
-func (r *repairRun) closeTopics(ctx context.Context, debts []*debt, allows []plan.ACL) (early []plan.ACL, _ error) {
+func (r *repairRun) closeTopics(ctx context.Context, debts []*debt, allows []aclplan.ACL) (early []aclplan.ACL, _ error) {
 	private := slices.DeleteFunc(slices.Clone(debts), func(d *debt) bool {
 		return d.kind != deletedTopic || !d.OnSource || d.Err != nil || d.emptied() ||
-			!slices.ContainsFunc(allows, func(a plan.ACL) bool { return a.AppliesTo(d.mirror.SourceTopic) })
+			!slices.ContainsFunc(allows, func(a aclplan.ACL) bool { return a.AppliesTo(d.mirror.SourceTopic) })
 	})
 	if len(private) == 0 {
 		return nil, nil
@@ -273,20 +275,20 @@ func (r *repairRun) closeTopics(ctx context.Context, debts []*debt, allows []pla
 		return nil, fmt.Errorf("read the ACLs of the source: %w", err)
 	}
 	principal := r.Principal(ctx, r.link.ID, r.Configs)
-	var locks []plan.ACL
+	var locks []aclplan.ACL
 	for _, d := range private {
 		name := d.mirror.SourceTopic
-		applies := func(a plan.ACL) bool { return a.AppliesTo(name) }
+		applies := func(a aclplan.ACL) bool { return a.AppliesTo(name) }
 		if slices.ContainsFunc(present, applies) {
 			continue
 		}
-		lock, _ := plan.Lock(nil, name, principal)
+		lock, _ := aclplan.Lock(nil, name, principal)
 		if len(lock) > 0 && slices.Contains(allows, lock[0]) {
 			early = append(early, lock[0])
 			continue
 		}
 		if len(lock) == 0 || !r.storesChanges() {
-			early = append(early, slices.DeleteFunc(slices.Clone(allows), func(a plan.ACL) bool { return !applies(a) })...)
+			early = append(early, slices.DeleteFunc(slices.Clone(allows), func(a aclplan.ACL) bool { return !applies(a) })...)
 			continue
 		}
 		r.line("Close", "topic %s to all but %s, until its ACLs are back", name, principal)
@@ -295,7 +297,7 @@ func (r *repairRun) closeTopics(ctx context.Context, debts []*debt, allows []pla
 		}
 		locks = append(locks, lock[0])
 	}
-	if err := r.sendLocks(ctx, footprint.Change{Create: locks, Confirm: plan.ACLSet(locks, true)}); err != nil {
+	if err := r.sendLocks(ctx, footprint.Change{Create: locks, Confirm: aclplan.ACLSet(locks, true)}); err != nil {
 		return nil, fmt.Errorf("create the ACLs: %w", err)
 	}
 	if len(locks) > 0 && !r.ValidateOnly {
@@ -350,8 +352,8 @@ func (r *repairRun) restoreConfigs(ctx context.Context, target source.Target, na
 func (r *repairRun) unlock(ctx context.Context, target source.Target, name string, exists bool, lock *meta.ACL) (*meta.ACL, error) {
 	own := stored.PlanACL(lock)
 	present, err := target.ACLs(ctx)
-	if err != nil || exists && !slices.ContainsFunc(present, func(a plan.ACL) bool { return a != own && a.AppliesTo(name) }) {
+	if err != nil || exists && !slices.ContainsFunc(present, func(a aclplan.ACL) bool { return a != own && a.AppliesTo(name) }) {
 		return lock, err
 	}
-	return nil, r.sendLocks(ctx, footprint.Change{Delete: []plan.ACL{own}, Confirm: map[plan.ACL]bool{own: false}})
+	return nil, r.sendLocks(ctx, footprint.Change{Delete: []aclplan.ACL{own}, Confirm: map[aclplan.ACL]bool{own: false}})
 }

@@ -10,8 +10,9 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/delivery"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -209,7 +210,7 @@ func generationOf(img *meta.Image, topic kafka.TopicID, partition int32) int64 {
 func (d *debt) detach(of meta.Mirror) {
 	d.topic = new(*d.quarantine)
 	d.mirror = &meta.Mirror{Link: of.Link, SourceTopic: of.SourceTopic}
-	d.Err = plan.MayChange(of.SourceTopic)
+	d.Err = topicplan.MayChange(of.SourceTopic)
 }
 
 func (l ledger) wholeDebt(a stored.Aside) *debt {
@@ -345,7 +346,7 @@ func (l ledger) heldDebts(name string) (list []*debt) {
 
 // step is one piece of a debt.
 type step struct {
-	plan.Piece
+	delivery.Piece
 	debt *debt
 	owed *owed
 }
@@ -369,14 +370,14 @@ func (l ledger) chains(name string, debts []*debt) (chains [][]step) {
 	return chains
 }
 
-func chain(steps []step, others []plan.Break) (list []step) {
+func chain(steps []step, others []delivery.Break) (list []step) {
 	type entry struct {
-		plan.Break
+		delivery.Break
 		step step
 	}
 	var entries []entry
 	for _, s := range steps {
-		entries = append(entries, entry{plan.Break{AtMs: s.owed.atMs, Cut: s.owed.cut, Owed: true}, s})
+		entries = append(entries, entry{delivery.Break{AtMs: s.owed.atMs, Cut: s.owed.cut, Owed: true}, s})
 	}
 	for _, b := range others {
 		if !slices.ContainsFunc(steps, func(s step) bool { return s.owed.atMs == b.AtMs || s.debt.returnedMs == b.AtMs }) {
@@ -384,11 +385,11 @@ func chain(steps []step, others []plan.Break) (list []step) {
 		}
 	}
 	slices.SortStableFunc(entries, func(a, b entry) int { return cmp.Compare(a.AtMs, b.AtMs) })
-	breaks := make([]plan.Break, len(entries))
+	breaks := make([]delivery.Break, len(entries))
 	for i, e := range entries {
 		breaks[i] = e.Break
 	}
-	for _, piece := range plan.Pieces(breaks) {
+	for _, piece := range delivery.Pieces(breaks) {
 		s := entries[piece.Break].step
 		s.Piece = piece
 		list = append(list, s)
@@ -397,12 +398,12 @@ func chain(steps []step, others []plan.Break) (list []step) {
 }
 
 // breaks lists when the live log of a partition has used offsets again, whether or not records are owed for that.
-func (l ledger) breaks(name string, partition int32) (list []plan.Break) {
+func (l ledger) breaks(name string, partition int32) (list []delivery.Break) {
 	for _, a := range l.asides[name] {
 		if t, is := stored.TailOf(a.Tails, partition); is && a.Cause == meta.CauseLostEnd {
-			list = append(list, plan.Break{AtMs: t.AtMs, Cut: t.Reused()})
+			list = append(list, delivery.Break{AtMs: t.AtMs, Cut: t.Reused()})
 		} else if wasDeleted(a) {
-			list = append(list, plan.Break{AtMs: a.AtMs})
+			list = append(list, delivery.Break{AtMs: a.AtMs})
 		}
 	}
 	rec := l.img.Mirrors[l.img.TopicIDs[name]]
@@ -410,10 +411,10 @@ func (l ledger) breaks(name string, partition int32) (list []plan.Break) {
 		return list
 	}
 	if w := rec.Rewind; w != nil && stored.Recovered(rec) && int(partition) < len(w.Parts) {
-		list = append(list, plan.Break{AtMs: w.SinceMs, Cut: w.Parts[partition].To})
+		list = append(list, delivery.Break{AtMs: w.SinceMs, Cut: w.Parts[partition].To})
 	}
-	if p := returned(l.img, rec); p != nil && stored.MethodOf(p) == plan.TranslateOffsets && int(partition) < len(p.Parts) {
-		list = append(list, plan.Break{AtMs: p.StageMs, Cut: max(p.Parts[partition].Kept, 0)})
+	if p := returned(l.img, rec); p != nil && stored.MethodOf(p) == pushplan.TranslateOffsets && int(partition) < len(p.Parts) {
+		list = append(list, delivery.Break{AtMs: p.StageMs, Cut: max(p.Parts[partition].Kept, 0)})
 	}
 	return list
 }

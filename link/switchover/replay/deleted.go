@@ -16,11 +16,12 @@ import (
 	"github.com/hawserio/hawser/link/recovery/aside"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/apps"
 	"github.com/hawserio/hawser/link/state/delivery"
 	"github.com/hawserio/hawser/link/state/loss"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -72,8 +73,8 @@ func (r *repairRun) bringBack(ctx context.Context, debts []*debt) ([]*debt, erro
 }
 
 // lackingACLs returns those that a live source lacks. A failover restores those of this cluster.
-func (r *repairRun) lackingACLs(ctx context.Context, debts []*debt) (denies, allows []plan.ACL, _ error) {
-	var wanted []plan.ACL
+func (r *repairRun) lackingACLs(ctx context.Context, debts []*debt) (denies, allows []aclplan.ACL, _ error) {
+	var wanted []aclplan.ACL
 	mass := len(r.cmd.Topics) == 0 && stored.MassDeletion(r.img, r.link.ID) != nil && !stored.StepOf(r.img, r.link.ID).Open()
 	if mass {
 		wanted = r.withoutMoved(stored.ACLsBefore(r.img, r.link.ID))
@@ -92,9 +93,9 @@ func (r *repairRun) lackingACLs(ctx context.Context, debts []*debt) (denies, all
 		return nil, nil, err
 	}
 	present, err := target.ACLs(ctx)
-	has := map[plan.ACL]bool{}
-	maps.Copy(has, plan.ACLSet(present, true))
-	names := plan.ACLFacts{TopicPrefix: settings.PrefixOf(r.link.Configs), GroupPrefix: r.groupPrefix}
+	has := map[aclplan.ACL]bool{}
+	maps.Copy(has, aclplan.ACLSet(present, true))
+	names := aclplan.ACLFacts{TopicPrefix: settings.PrefixOf(r.link.Configs), GroupPrefix: r.groupPrefix}
 	for _, a := range wanted {
 		a = names.Unname(a)
 		if !has[a] && a.Denies() {
@@ -108,7 +109,7 @@ func (r *repairRun) lackingACLs(ctx context.Context, debts []*debt) (denies, all
 }
 
 // withoutMoved leaves out the ALLOWs for topics that have moved here for good. ACL sync has kept those after the source revoked them.
-func (r *repairRun) withoutMoved(list []plan.ACL) []plan.ACL {
+func (r *repairRun) withoutMoved(list []aclplan.ACL) []aclplan.ACL {
 	acknowledged := settings.Acknowledged(r.link)
 	topics := map[string]bool{}
 	for name := range r.asides {
@@ -117,25 +118,25 @@ func (r *repairRun) withoutMoved(list []plan.ACL) []plan.ACL {
 	for _, m := range stored.Mirrors(r.img, r.link.ID) {
 		topics[m.Topic.Name] = !m.State.Live() && readiness.Moved(acknowledged, m)
 	}
-	moved := plan.FindMoved(plan.MovedFacts{Topics: topics})
-	return slices.DeleteFunc(list, func(a plan.ACL) bool { return !a.Denies() && moved.Owns(a) })
+	moved := aclplan.FindMoved(aclplan.MovedFacts{Topics: topics})
+	return slices.DeleteFunc(list, func(a aclplan.ACL) bool { return !a.Denies() && moved.Owns(a) })
 }
 
 // aclsOf returns the ACLs of one topic that came from the source. After a mass deletion, that may also lack DENYs that this cluster still has.
-func (r *repairRun) aclsOf(a stored.Aside) []plan.ACL {
+func (r *repairRun) aclsOf(a stored.Aside) []aclplan.ACL {
 	a.ACLs = slices.DeleteFunc(slices.Clone(a.ACLs), func(one meta.ACL) bool { return one.Link != r.link.ID })
-	denies := slices.DeleteFunc(stored.ACLsBefore(r.img, r.link.ID), func(one plan.ACL) bool { return !one.Denies() || !one.AppliesTo(a.Name) })
+	denies := slices.DeleteFunc(stored.ACLsBefore(r.img, r.link.ID), func(one aclplan.ACL) bool { return !one.Denies() || !one.AppliesTo(a.Name) })
 	return append(denies, a.OwnACLs(r.img)...)
 }
 
-func (r *repairRun) createACLs(ctx context.Context, list []plan.ACL) error {
+func (r *repairRun) createACLs(ctx context.Context, list []aclplan.ACL) error {
 	for _, a := range list {
 		r.line("Create", "ACL %s", a)
 	}
 	return r.sendACLs(ctx, list)
 }
 
-func (r *repairRun) sendACLs(ctx context.Context, list []plan.ACL) error {
+func (r *repairRun) sendACLs(ctx context.Context, list []aclplan.ACL) error {
 	if len(list) == 0 || r.ValidateOnly {
 		return nil
 	}
@@ -148,7 +149,7 @@ func (r *repairRun) sendACLs(ctx context.Context, list []plan.ACL) error {
 	}
 	r.Broker.AuditACLs("repair-acls", r.link.Name, list)
 	return await(ctx, func() error {
-		if settled, err := target.Settled(ctx, nil, plan.ACLSet(list, true)); settled || err != nil {
+		if settled, err := target.Settled(ctx, nil, aclplan.ACLSet(list, true)); settled || err != nil {
 			return err
 		}
 		return errors.New("some brokers of the source do not have the new ACLs yet")
@@ -234,7 +235,7 @@ func (r *repairRun) restoreTopic(ctx context.Context, d *debt) error {
 }
 
 // aimAt chooses the records that a source topic lacks. One that is deleted once more needs all again.
-func (r *repairRun) aimAt(ctx context.Context, target source.Target, d *debt, there plan.Target) error {
+func (r *repairRun) aimAt(ctx context.Context, target source.Target, d *debt, there pushplan.Target) error {
 	id := there.ID
 	d.mirror.SourceTopicID = id
 	if d.emptied() && id == d.aside.Whole.Mirror.SourceTopicID {

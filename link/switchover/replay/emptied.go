@@ -15,8 +15,9 @@ import (
 	"github.com/hawserio/hawser/link/recovery/aside"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/configplan"
 	"github.com/hawserio/hawser/link/state/loss"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -128,14 +129,14 @@ func (d *debt) beginAt(starts []kafka.Offset) {
 }
 
 // setEmptiedAside first ends the deletions of the source, so that its log starts are final.
-func (r *repairRun) setEmptiedAside(ctx context.Context, target source.Target, d *debt, there plan.Target) error {
+func (r *repairRun) setEmptiedAside(ctx context.Context, target source.Target, d *debt, there pushplan.Target) error {
 	if d.aside.Topic.Aside != nil {
 		return nil
 	}
 	if err := r.restoreRetention(ctx, target, *d.aside, there); err != nil {
 		return fmt.Errorf("restore its retention: %w", err)
 	}
-	compacts := d.compacted() && plan.Compacts(there.Configs[cleanupPolicy])
+	compacts := d.compacted() && configplan.Compacts(there.Configs[cleanupPolicy])
 	if compacts {
 		r.warnCompacted(d.Topic)
 	}
@@ -213,14 +214,14 @@ func (r *repairRun) endCompaction(ctx context.Context, d *debt) error {
 
 // restoreRetention sets the configs back by which the mirror topic has kept its records, also in there. It compares them with what the source
 // has now, because config sync may not have read that yet.
-func (r *repairRun) restoreRetention(ctx context.Context, target source.Target, a stored.Aside, there plan.Target) error {
+func (r *repairRun) restoreRetention(ctx context.Context, target source.Target, a stored.Aside, there pushplan.Target) error {
 	old := map[string]string{}
-	for _, key := range plan.Synced(settings.SyncedConfigs(r.link)) {
+	for _, key := range configplan.Synced(settings.SyncedConfigs(r.link)) {
 		value, had := a.Topic.Configs[key]
 		now, has := there.Configs[key]
 		keepsTable := key == cleanupPolicy && strings.Contains(value, "delete") && !strings.Contains(now, "delete") // rule K6
 		judged := had && has && loss.Judged(key)
-		if judged && plan.DeletesMore(key, value, now) && !keepsTable {
+		if judged && configplan.DeletesMore(key, value, now) && !keepsTable {
 			old[key] = value
 		}
 	}

@@ -9,7 +9,8 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/promoteplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/explain"
 	"github.com/hawserio/hawser/meta"
@@ -52,7 +53,7 @@ func (c copies) reach(r batch.Record) bool { return c.n > 0 && r.Timestamp <= c.
 // hasDelivered reports whether a batch of the target has records of the source at other offsets. A push can have got further than a restored
 // cluster, if that has failed over without its source.
 func (j *job) hasDelivered(b batch.Batch) bool {
-	if plan.Pushed(b) {
+	if pushplan.Pushed(b) {
 		return !b.IsControl() && !stored.MethodOf(j.moved).KeepsOffsets()
 	}
 	hasReplayProducer := b.ProducerID() >= firstProducer && b.ProducerID() < repairProducer
@@ -154,7 +155,7 @@ func (f *forgotten) add(b batch.Batch) error {
 	f.found += len(records)
 	if f.found > forgottenMax {
 		return fmt.Errorf("the target has over %d records of repairs that hawser has forgotten in a restore, which are too many to compare. "+
-			"Copy later records yourself, and acknowledge %s for the topic", forgottenMax, plan.RecordsStranded)
+			"Copy later records yourself, and acknowledge %s for the topic", forgottenMax, promoteplan.RecordsStranded)
 	}
 	for _, r := range records {
 		id := identityOf(r, r.Timestamp)

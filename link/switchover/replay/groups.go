@@ -14,9 +14,10 @@ import (
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
 	"github.com/hawserio/hawser/link/state/position"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -25,7 +26,7 @@ import (
 // sourceGroups has the present offsets on the topics of a repair, by partition and group.
 type sourceGroups struct {
 	commits   map[kafka.TopicPartition]map[string]commit
-	described map[string]plan.TargetGroup
+	described map[string]offsetplan.TargetGroup
 }
 
 func (r *repairRun) readGroups(ctx context.Context, topics map[string]bool) (sourceGroups, error) {
@@ -41,7 +42,7 @@ func readGroupsOf(ctx context.Context, src source.Target, cluster string, topics
 	if err != nil {
 		return all, fmt.Errorf("list the groups of %s: %w", cluster, err)
 	}
-	names = slices.DeleteFunc(names, plan.ServiceGroup)
+	names = slices.DeleteFunc(names, topicplan.ServiceGroup)
 	if all.described, err = src.DescribeGroups(ctx, names); err != nil {
 		return all, fmt.Errorf("describe the groups of %s: %w", cluster, err)
 	}
@@ -217,7 +218,7 @@ func (p *pieceRun) liveCommits() (map[string]commit, error) {
 	for name, offsets := range all {
 		for _, c := range offsets {
 			if c.TopicPartition.Partition == p.partition {
-				commits[strings.TrimPrefix(name, p.repair.groupPrefix)] = commit{Commit: plan.Commit(c), group: name, epoch: kafka.NoEpoch}
+				commits[strings.TrimPrefix(name, p.repair.groupPrefix)] = commit{Commit: offsetplan.Commit(c), group: name, epoch: kafka.NoEpoch}
 			}
 		}
 	}
@@ -248,7 +249,7 @@ func (p *pieceRun) nameSkipped(group string, from, to kafka.Offset) {
 }
 
 // commit sets an offset on the source, unless the group is running.
-func (p *pieceRun) commit(group string, c plan.Commit) (running bool, _ error) {
+func (p *pieceRun) commit(group string, c offsetplan.Commit) (running bool, _ error) {
 	if !p.writes() {
 		return false, nil
 	}
@@ -262,12 +263,12 @@ func (p *pieceRun) commit(group string, c plan.Commit) (running bool, _ error) {
 	return false, nil
 }
 
-func (p *pieceRun) sendCommit(name string, c plan.Commit) error {
+func (p *pieceRun) sendCommit(name string, c offsetplan.Commit) error {
 	target, err := p.repair.admin()
 	if err != nil {
 		return err
 	}
-	return target.Commit(p.ctx, name, []plan.Commit{c}, map[string]kafka.TopicID{c.TopicPartition.Topic: p.job.mirror.SourceTopicID})
+	return target.Commit(p.ctx, name, []offsetplan.Commit{c}, map[string]kafka.TopicID{c.TopicPartition.Topic: p.job.mirror.SourceTopicID})
 }
 
 // placeGroups gives the groups of a deleted topic the offsets at which their next records have landed. None passes a record of another producer.
@@ -298,7 +299,7 @@ func (p *pieceRun) placeGroups() (err error) {
 		if !reads && p.debt.emptied() && c.Offset > p.owed.base { // it reads only here, in records that keep their offsets
 			offset = min(c.Offset, p.live.End)
 		}
-		running, err := p.commit(group, plan.Commit{TopicPartition: tp, Offset: offset, Metadata: c.Metadata})
+		running, err := p.commit(group, offsetplan.Commit{TopicPartition: tp, Offset: offset, Metadata: c.Metadata})
 		if err != nil {
 			return err
 		}

@@ -12,7 +12,8 @@ import (
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/local/leaders"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/delivery"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/partition"
 )
 
@@ -23,7 +24,7 @@ import (
 const resultsMax, readingsMax = 1000, 8
 
 // results has the last COMMIT markers of a partition, by producer.
-type results map[kafka.ProducerID][]plan.Ending
+type results map[kafka.ProducerID][]delivery.Ending
 
 // timesQuery is resultsQuery without the epochs, for brokers below feature level 6.
 var timesQuery = leaders.Query[*local.Broker, int64, map[kafka.ProducerID][]int64]{Name: "replay.results",
@@ -54,7 +55,7 @@ func (r *repairRun) askResults(ctx context.Context, ranges []leaders.Range, unti
 			all[topic][p] = results{}
 			for id, times := range one {
 				for _, ms := range times {
-					all[topic][p][id] = append(all[topic][p][id], plan.Ending{AtMs: ms, Epoch: -1})
+					all[topic][p][id] = append(all[topic][p][id], delivery.Ending{AtMs: ms, Epoch: -1})
 				}
 			}
 		}
@@ -89,13 +90,13 @@ func resultsOf(log *partition.Partition, untilMs int64) (results, error) {
 	}
 	type marker struct {
 		producer kafka.ProducerID
-		plan.Ending
+		delivery.Ending
 	}
 	var last []marker
 	// The clocks of producers can be ahead, so markers can follow the first later record.
 	err = log.ScanHeaders(max(later.Offset-commitsRead, at.LogStart), later.Offset+commitsRead, func(b batch.Batch) error {
-		if kind, _, is := b.Marker(); is && kind == batch.Commit && b.MaxTimestamp() <= untilMs && !plan.Pushed(b) {
-			last = append(last, marker{b.ProducerID(), plan.Ending{AtMs: b.MaxTimestamp(), Epoch: b.ProducerEpoch()}})
+		if kind, _, is := b.Marker(); is && kind == batch.Commit && b.MaxTimestamp() <= untilMs && !pushplan.Pushed(b) {
+			last = append(last, marker{b.ProducerID(), delivery.Ending{AtMs: b.MaxTimestamp(), Epoch: b.ProducerEpoch()}})
 		}
 		return nil
 	})
@@ -166,19 +167,19 @@ func (p *pieceRun) suspectAll(s suspects, from kafka.Offset) error {
 }
 
 // haveResults reports whether the suspects have committed a transaction up to a time that has survived, and that is not among some known ones.
-func (p *pieceRun) haveResults(s suspects, untilMs int64, known map[kafka.ProducerID][]plan.OffsetsTransaction) (bool, error) {
+func (p *pieceRun) haveResults(s suspects, untilMs int64, known map[kafka.ProducerID][]delivery.OffsetsTransaction) (bool, error) {
 	if len(s) == 0 {
 		return false, nil
 	}
 	s.add(kafka.NoProducerID, math.MaxInt64)
-	byTime := func(e plan.Ending, ms int64) int { return cmp.Compare(e.AtMs, ms) }
+	byTime := func(e delivery.Ending, ms int64) int { return cmp.Compare(e.AtMs, ms) }
 	all, err := p.repair.resultsUntil(p.ctx, untilMs)
 	for _, one := range all {
 		for id, ends := range one {
 			s.add(id, s[kafka.NoProducerID])
 			from, _ := slices.BinarySearchFunc(ends, s[id], byTime)
 			to, _ := slices.BinarySearchFunc(ends, untilMs+1, byTime)
-			if orphaned, guessed := plan.Orphaned(ends[min(from, to):to], known[id]); orphaned || guessed && p.facts.Advised {
+			if orphaned, guessed := delivery.Orphaned(ends[min(from, to):to], known[id]); orphaned || guessed && p.facts.Advised {
 				return true, nil
 			}
 		}

@@ -10,8 +10,9 @@ import (
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/configplan"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -106,7 +107,7 @@ func replaysByPartition(img *meta.Image) map[kafka.TopicID]map[int32][]meta.Repl
 // returned returns the failback that has ended the last outage of a mirror topic, or nil.
 func returned(img *meta.Image, m *meta.Mirror) *meta.Push {
 	p := img.FailbackOf(m.Topic)
-	if p == nil || stored.StageOf(p) != plan.Complete || m.LastStop == nil || p.SinceMs < m.LastStop.AtMs || !stored.NewMirror(m, nil).State.Live() {
+	if p == nil || stored.StageOf(p) != pushplan.Complete || m.LastStop == nil || p.SinceMs < m.LastStop.AtMs || !stored.NewMirror(m, nil).State.Live() {
 		return nil
 	}
 	return p
@@ -136,7 +137,7 @@ func (j *job) plan(img *meta.Image, cmd Command, name string) error {
 	switch {
 	case j.Topic == config.SchemasTopic:
 		j.refusal = "a replay could give one schema ID to two schemas. Register the missing schemas again"
-	case plan.Compacts(j.topic.Configs["cleanup.policy"]) && !cmd.OverwriteKeys:
+	case configplan.Compacts(j.topic.Configs["cleanup.policy"]) && !cmd.OverwriteKeys:
 		j.refusal = "the topic is compacted, so these records would replace newer values of their keys. 'hawser link repair' writes only those that " +
 			"do not. --overwrite-keys writes all"
 	}
@@ -160,8 +161,8 @@ func (j *job) checkState(img *meta.Image, cmd Command) error {
 		return errors.New("it is neither a quarantine topic nor a topic of a link")
 	case j.link == "":
 		return nil
-	case stored.Running(failback) && (stored.StageOf(failback).ReadOnly() || failback.Method == string(plan.Recreate) ||
-		!plan.Method(failback.Method).Writes() || j.Origin != "" && (j.Origin == failback.Staging || j.Origin == failback.Quarantine ||
+	case stored.Running(failback) && (stored.StageOf(failback).ReadOnly() || failback.Method == string(pushplan.Recreate) ||
+		!pushplan.Method(failback.Method).Writes() || j.Origin != "" && (j.Origin == failback.Staging || j.Origin == failback.Quarantine ||
 		j.Origin == failback.Merged().Overwritten)):
 		return errors.New("a failback of the topic is running. Run the command when it is complete")
 	}
@@ -189,7 +190,7 @@ func (j *job) planReturned(img *meta.Image, cmd Command) error {
 	switch {
 	case failback == nil:
 		return errors.New("the topic has not failed over, or has not returned with a failback. To replay a quarantine topic, name that")
-	case failback.Method == string(plan.Recreate) && img.TopicByName(failback.Quarantine) != nil:
+	case failback.Method == string(pushplan.Recreate) && img.TopicByName(failback.Quarantine) != nil:
 		err := j.planQuarantine(img, failback.Quarantine)
 		j.skipRecovered(cmd)
 		return err
@@ -261,7 +262,7 @@ func (j *job) planQuarantine(img *meta.Image, name string) error {
 		for _, part := range m.Rewind.Parts {
 			stops = append(stops, part.To)
 		}
-	} else if p := img.FailbackOf(j.topic.ID); p != nil && p.Quarantine == name && p.Method == string(plan.Recreate) {
+	} else if p := img.FailbackOf(j.topic.ID); p != nil && p.Quarantine == name && p.Method == string(pushplan.Recreate) {
 		for _, last := range m.LastSourceFetchOffset {
 			stops = append(stops, last+1)
 		}

@@ -7,7 +7,8 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/configplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 )
 
 // A dry run sends no record, so it applies the live topic's limits itself.
@@ -40,8 +41,8 @@ func (r *repairRun) readLimits(ctx context.Context, debts []*debt) error {
 		if d.OnSource && d.Err == nil && len(d.parts) > 0 {
 			d.limits = found[d.mirror.SourceTopic].Configs
 		}
-		if d.limits[plan.TimestampType] == logAppendTime && !d.admitsOld {
-			d.warn("The topic has %s=%s, so the records get the time of the repair.", plan.TimestampType, logAppendTime)
+		if d.limits[configplan.TimestampType] == logAppendTime && !d.admitsOld {
+			d.warn("The topic has %s=%s, so the records get the time of the repair.", configplan.TimestampType, logAppendTime)
 		}
 	}
 	return nil
@@ -53,17 +54,17 @@ func (p *pieceRun) tryWrite(records []batch.Record) error {
 	if limits == nil {
 		return nil
 	}
-	ageMax, err := strconv.ParseInt(plan.AgeLimit(limits), 10, 64)
-	limitsAge := err == nil && !p.debt.admitsOld && limits[plan.TimestampType] != logAppendTime
+	ageMax, err := strconv.ParseInt(pushplan.AgeLimit(limits), 10, 64)
+	limitsAge := err == nil && !p.debt.admitsOld && limits[configplan.TimestampType] != logAppendTime
 	for _, r := range records {
 		switch {
 		case limitsAge && r.Timestamp >= 0 && p.Broker.Now().UnixMilli()-r.Timestamp > ageMax:
 			return kafka.Errorf(kafka.InvalidTimestamp, "the record at offset %d is older than the topic allows", r.Offset)
-		case r.Key == nil && plan.Compacts(limits["cleanup.policy"]):
+		case r.Key == nil && configplan.Compacts(limits["cleanup.policy"]):
 			return fmt.Errorf("the record at offset %d has no key, and the topic is compacted now. Set cleanup.policy=delete until it is repaired", r.Offset)
-		case sizeOf(r)+batch.HeaderSize > plan.BatchMax(limits):
+		case sizeOf(r)+batch.HeaderSize > configplan.BatchMax(limits):
 			b, err := build(batch.Spec{Codec: p.codec}, []batch.Record{r})
-			if err == nil && len(b) > plan.BatchMax(limits) {
+			if err == nil && len(b) > configplan.BatchMax(limits) {
 				return fmt.Errorf("the record at offset %d needs %d bytes. Raise max.message.bytes of the topic until it is repaired", r.Offset, len(b))
 			}
 		}

@@ -10,7 +10,7 @@ import (
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/partition"
 )
 
@@ -21,7 +21,7 @@ type Partitions interface {
 
 // log is a partition of either cluster.
 type log interface {
-	Bounds() (plan.Bounds, error)
+	Bounds() (pushplan.Bounds, error)
 	// Fetch returns batches that are valid until the next call.
 	Fetch(from kafka.Offset, isolation kafka.Isolation) (batch.Batches, []kafka.Aborted, error)
 	// Append returns the offset of a batch once it is durable.
@@ -55,7 +55,7 @@ type logAsked struct {
 }
 
 type logAnswer struct {
-	Bounds  plan.Bounds
+	Bounds  pushplan.Bounds
 	Base    kafka.Offset
 	Batches []byte          `json:",omitempty"`
 	Aborted []kafka.Aborted `json:",omitempty"`
@@ -109,7 +109,7 @@ func answer(ctx context.Context, p *partition.Partition, in logAsked) (out logAn
 		return out, err
 	}
 	at := p.Offsets()
-	return logAnswer{Bounds: plan.Bounds{Start: at.LogStart, Stable: at.LastStable, High: at.HighWatermark, End: at.LogEnd}}, nil
+	return logAnswer{Bounds: pushplan.Bounds{Start: at.LogStart, Stable: at.LastStable, High: at.HighWatermark, End: at.LogEnd}}, nil
 }
 
 func (l localLog) ask(in logAsked) (logAnswer, error) {
@@ -120,7 +120,7 @@ func (l localLog) ask(in logAsked) (logAnswer, error) {
 	return logAnswer{}, cmp.Or[error](err, kafka.LeaderNotAvailable)
 }
 
-func (l localLog) Bounds() (plan.Bounds, error) {
+func (l localLog) Bounds() (pushplan.Bounds, error) {
 	out, err := l.ask(logAsked{})
 	return out.Bounds, err
 }

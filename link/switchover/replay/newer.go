@@ -14,7 +14,8 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/state/compare"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/configplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 )
 
 // A repair writes no record after a newer one of its key (rule H1).
@@ -50,7 +51,7 @@ func ageOf(b batch.Batch) int64 { return int64(b.ProducerID()-repairProducer) >>
 
 // older reports whether a batch of the live log has records from before the piece, although it was written later.
 func (p *pieceRun) older(b batch.Batch) bool {
-	return writtenWith(b, repairEpoch) && ageOf(b) <= p.AgeMs/1000 || b.ProducerID() == plan.RepairProducer
+	return writtenWith(b, repairEpoch) && ageOf(b) <= p.AgeMs/1000 || b.ProducerID() == pushplan.RepairProducer
 }
 
 // collect reads the keys of the next records of the origin.
@@ -87,7 +88,7 @@ func (p *pieceRun) catchUp(s *sieve) (err error) {
 	err = rest.Batches(func(b batch.Batch) (_ bool, err error) {
 		follows := b.BaseOffset() == s.restated || p.released && !s.newer // a release can end a copy anywhere
 		switch {
-		case plan.Pushed(b) && follows && b.MaxTimestamp() <= p.debt.returnedMs:
+		case pushplan.Pushed(b) && follows && b.MaxTimestamp() <= p.debt.returnedMs:
 			s.restated = b.NextOffset()
 		case !p.older(b):
 			s.newer = true
@@ -116,7 +117,7 @@ func (p *pieceRun) findHoles(s *sieve) error {
 	}
 	wasLeft := p.job.moved != nil && p.job.moved.Merged().Left // it opened on the target at an unknown time before its stop
 	isRecent := !wasLeft && p.Broker.Now().UnixMilli()-p.AgeMs < keptMs
-	if s.blind || !plan.Compacts(configs["cleanup.policy"]) || isRecent {
+	if s.blind || !configplan.Compacts(configs["cleanup.policy"]) || isRecent {
 		return nil
 	}
 	_, err = p.live.scan(s.checked, s.scanned, func(b batch.Batch) bool {

@@ -8,7 +8,8 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/state/compare"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/configplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -174,7 +175,7 @@ func (p *partitionRun) bound() (first kafka.Offset, err error) {
 	if p.untilPush {
 		pushed := false
 		end, err := o.scan(p.from, p.to, func(b batch.Batch) bool {
-			pushed = plan.Pushed(b)
+			pushed = pushplan.Pushed(b)
 			return !pushed
 		})
 		if err != nil || p.needsPush && !pushed {
@@ -214,7 +215,7 @@ func (p *partitionRun) takeBatch(b batch.Batch, from kafka.Offset) error {
 
 // lacking passes on those records of a batch that the live topic lacks.
 func (p *partitionRun) lacking(b batch.Batch, from kafka.Offset, take func(batch.Record) error) error {
-	if plan.Pushed(b) && !p.rescued && (!p.unpushed || b.BaseOffset() < p.mirrored) {
+	if pushplan.Pushed(b) && !p.rescued && (!p.unpushed || b.BaseOffset() < p.mirrored) {
 		// A failback has copied it from the topic, which has it until the source loses it.
 		return nil
 	}
@@ -255,7 +256,7 @@ func (p *partitionRun) lacks(b batch.Batch, record batch.Record) (bool, error) {
 	if err := p.openOwn(); err != nil {
 		return false, err
 	}
-	compacted := plan.Compacts(p.job.topic.Configs["cleanup.policy"])
+	compacted := configplan.Compacts(p.job.topic.Configs["cleanup.policy"])
 	switch {
 	case (p.aborted || p.rescued && record.Offset < p.mirrored) && !b.IsTransactional():
 		return false, nil

@@ -14,7 +14,6 @@ import (
 	"github.com/hawserio/hawser/link/recovery/aside"
 	"github.com/hawserio/hawser/link/state/compare"
 	"github.com/hawserio/hawser/link/state/delivery"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -31,7 +30,7 @@ type counts [delivery.Reasons]int64
 // pieceRun repairs one piece of a partition. It selects records and stores its progress as a replay does.
 type pieceRun struct {
 	*partitionRun
-	plan.Piece
+	delivery.Piece
 	repair *repairRun
 	debt   *debt
 	owed   *owed

@@ -10,7 +10,6 @@ import (
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/delivery"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -30,7 +29,7 @@ func sifted(t *testing.T, keysMax int, age time.Duration, hole kafka.Offset) *pi
 			Target: func(kafka.TopicID, map[string]string) (Partitions, error) { return cluster{w: live}, nil }}}
 	j := &job{Outcome: Outcome{OnSource: true}, mirror: &meta.Mirror{}, topic: &meta.Topic{Configs: map[string]string{"cleanup.policy": "compact"}}}
 	p := &pieceRun{partitionRun: &partitionRun{run: r, ctx: t.Context(), job: j, span: span{to: noEnd}}, repair: &repairRun{run: r, choices: map[string]*Choice{}},
-		Piece: plan.Piece{To: noEnd, Later: noEnd, AgeMs: time.Now().Add(-age).UnixMilli()}, debt: &debt{job: j}, owed: &owed{}}
+		Piece: delivery.Piece{To: noEnd, Later: noEnd, AgeMs: time.Now().Add(-age).UnixMilli()}, debt: &debt{job: j}, owed: &owed{}}
 	if err := p.work(); err != nil {
 		t.Fatal(err)
 	}

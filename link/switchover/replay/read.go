@@ -9,7 +9,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/state/compare"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 )
 
 // plainMax limits the decompressed records of one batch, in bytes.
@@ -21,7 +21,7 @@ var errTime = errors.New("the command has used up its time")
 // reader reads a log, as far as that reached when it was opened.
 type reader struct {
 	log
-	plan.Bounds
+	pushplan.Bounds
 	late func() bool
 	// undone has the transactions from Stable on that were not committed; see settle.
 	undone []undone
@@ -151,7 +151,7 @@ func (t *twin) has(want batch.Record) (bool, error) {
 		case len(t.batches) > 0:
 			var err error
 			t.records, err = recordsOf(t.batches[0])
-			t.pushed, t.batches = plan.Pushed(t.batches[0]), t.batches[1:]
+			t.pushed, t.batches = pushplan.Pushed(t.batches[0]), t.batches[1:]
 			if err != nil {
 				return false, err
 			}

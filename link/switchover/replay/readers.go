@@ -10,8 +10,9 @@ import (
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/apps"
+	"github.com/hawserio/hawser/link/state/configplan"
 	"github.com/hawserio/hawser/link/state/delivery"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
 	"github.com/hawserio/hawser/link/state/position"
 	"github.com/hawserio/hawser/link/state/stored"
 )
@@ -22,7 +23,7 @@ import (
 func (p *pieceRun) findReaders() (err error) {
 	around, a := &p.repair.around, p.repair.around.accidents[p.debt]
 	f := &p.facts
-	*f = delivery.Partition{Advised: p.repair.cmd.Advised && p.debt.kind != heldBack, Table: plan.Compacts(p.job.topic.Configs["cleanup.policy"])}
+	*f = delivery.Partition{Advised: p.repair.cmd.Advised && p.debt.kind != heldBack, Table: configplan.Compacts(p.job.topic.Configs["cleanup.policy"])}
 	if p.debt.kind == deletedTopic {
 		f.Groups = p.owed.rereaders // the others get their positions back
 		f.Unseen = p.debt.inUse && settings.ListedForGap(p.repair.link, p.job.Topic)
@@ -160,7 +161,7 @@ func (p *pieceRun) nameIdle() {
 }
 
 // isIdle reports whether a group of this cluster has no members, and has not moved since the failover.
-func (p *pieceRun) isIdle(uses map[string]plan.GroupUse, at commit) bool {
+func (p *pieceRun) isIdle(uses map[string]offsetplan.GroupUse, at commit) bool {
 	began := stored.AtStop(p.repair.img, p.job.mirror)
 	return began != nil && !uses[at.group].Members && began.Groups[at.group][p.partition] == at.Offset
 }

@@ -15,7 +15,8 @@ import (
 	"github.com/hawserio/hawser/link/recovery/aside"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -138,7 +139,7 @@ func (r *repairRun) check(ctx context.Context) error {
 // checkSettled refuses a link that has no single live side.
 func checkSettled(img *meta.Image, link kafka.TopicID) error {
 	switch step := stored.StepOf(img, link); {
-	case step.Fences(), step == plan.StepSwitching, step == plan.StepOpening:
+	case step.Fences(), step == pushplan.StepSwitching, step == pushplan.StepOpening:
 		return Refusal("The link is switching. Repair it when that has ended.")
 	case step.Open() && img.Switchovers[link].ReleasedMs != 0:
 		return Refusal("The source was released. First mirror it again, with the command that 'hawser link status' prints.")
@@ -177,8 +178,8 @@ func (r *repairRun) repairAll(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	early = slices.DeleteFunc(slices.Clone(allows), func(a plan.ACL) bool { return !slices.Contains(early, a) })
-	allows = slices.DeleteFunc(allows, func(a plan.ACL) bool { return slices.Contains(early, a) })
+	early = slices.DeleteFunc(slices.Clone(allows), func(a aclplan.ACL) bool { return !slices.Contains(early, a) })
+	allows = slices.DeleteFunc(allows, func(a aclplan.ACL) bool { return slices.Contains(early, a) })
 	if err := r.createACLs(ctx, slices.Concat(denies, early)); err != nil {
 		return err
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/meta/metatest"
 )
@@ -65,8 +65,8 @@ func (cluster) Groups(context.Context) ([]string, error) { return nil, nil }
 
 func (p onePartition) Close() {}
 
-func (p onePartition) Bounds() (plan.Bounds, error) {
-	return plan.Bounds{Stable: p.w.end, High: p.w.end, End: p.w.end}, nil
+func (p onePartition) Bounds() (pushplan.Bounds, error) {
+	return pushplan.Bounds{Stable: p.w.end, High: p.w.end, End: p.w.end}, nil
 }
 
 func (p onePartition) Fetch(from kafka.Offset, _ kafka.Isolation) (batch.Batches, []kafka.Aborted, error) {
@@ -137,8 +137,8 @@ func TestAReplayIsOnceWhereverItIsInterrupted(t *testing.T) {
 			w := &world{Meta: m, crashAt: crashAt, after: way%2 == 1, forgets: way >= 2}
 			w.add(1, "mirrored")
 			w.add(1, "a", "b", "c")
-			w.add(plan.PushProducer+1<<50, "d", "e") // a quarter of all hawser clusters assign IDs between those of pushes and replays
-			w.add(plan.PushProducer, "pushed")
+			w.add(pushplan.PushProducer+1<<50, "d", "e") // a quarter of all hawser clusters assign IDs between those of pushes and replays
+			w.add(pushplan.PushProducer, "pushed")
 			topic := &meta.Topic{ID: kafka.NewTopicID(), Configs: map[string]string{"max.message.bytes": "200"}} // two records
 			r := &Replayer{Broker: &local.Broker{Metadata: w, Now: time.Now},
 				Source: func(kafka.TopicID) (source.Client, error) { return cluster{w: w}, nil },
@@ -186,7 +186,7 @@ func TestAnOpenTransactionDoesNotHideTheRestOfAQuarantineTopic(t *testing.T) {
 		_ = w.store(b)
 	}
 	w.add(4, "plain")
-	r := &reader{log: remoteLog{onePartition{w: w}}, Bounds: plan.Bounds{High: w.end}, late: func() bool { return false }}
+	r := &reader{log: remoteLog{onePartition{w: w}}, Bounds: pushplan.Bounds{High: w.end}, late: func() bool { return false }}
 	if err := r.settle(); err != nil {
 		t.Fatal(err)
 	}
@@ -197,11 +197,11 @@ func TestAnOpenTransactionDoesNotHideTheRestOfAQuarantineTopic(t *testing.T) {
 
 func TestWhatIsPlanned(t *testing.T) {
 	link, id := &meta.Link{ID: kafka.NewTopicID(), Name: "l"}, kafka.NewTopicID()
-	failback := func(method plan.Method, stage plan.Stage, part meta.PushPart) func(*meta.Image) {
+	failback := func(method pushplan.Method, stage pushplan.Stage, part meta.PushPart) func(*meta.Image) {
 		return func(img *meta.Image) {
 			img.Pushes[meta.PushID(link.ID, id)] = &meta.Push{Link: link.ID, Topic: id, Failback: true, Method: string(method), Stage: string(stage),
 				SinceMs: 2, Parts: []meta.PushPart{part}}
-			if stage == plan.Complete {
+			if stage == pushplan.Complete {
 				img.Mirrors[id].State = "ACTIVE"
 			}
 		}
@@ -215,10 +215,10 @@ func TestWhatIsPlanned(t *testing.T) {
 		"from 10 aborted ":             rewind(meta.Rewind{Consistent: true}),
 		"from 15 earlier state":        rewind(meta.Rewind{AsOfMs: 1}),
 		"from 10 aborted is compacted": func(img *meta.Image) { img.Topics[id].Configs = map[string]string{"cleanup.policy": "compact,delete"} },
-		"failback of the topic":        failback(plan.SameOffsets, plan.Draining, meta.PushPart{}),
-		"from 11":                      failback(plan.SameOffsets, plan.Complete, meta.PushPart{Tail: 11, Target: 99}),
-		"from 8":                       failback(plan.TranslateOffsets, plan.Complete, meta.PushPart{Tail: 8, Kept: 10, Target: 20}),
-		"":                             failback(plan.MirrorAgain, plan.Complete, meta.PushPart{Tail: kafka.NoOffset}),
+		"failback of the topic":        failback(pushplan.SameOffsets, pushplan.Draining, meta.PushPart{}),
+		"from 11":                      failback(pushplan.SameOffsets, pushplan.Complete, meta.PushPart{Tail: 11, Target: 99}),
+		"from 8":                       failback(pushplan.TranslateOffsets, pushplan.Complete, meta.PushPart{Tail: 8, Kept: 10, Target: 20}),
+		"":                             failback(pushplan.MirrorAgain, pushplan.Complete, meta.PushPart{Tail: kafka.NoOffset}),
 	} {
 		img := &meta.Image{Links: map[kafka.TopicID]*meta.Link{link.ID: link}, LinkIDs: map[string]kafka.TopicID{"l": link.ID},
 			Topics: map[kafka.TopicID]*meta.Topic{id: {ID: id, Name: "t", Partitions: 1}}, TopicIDs: map[string]kafka.TopicID{"t": id},
@@ -247,7 +247,7 @@ func TestARescuedLogIsReplayedWhole(t *testing.T) {
 	w := &world{}
 	w.add(1, "old")
 	w.add(1, "unmirrored")
-	w.add(plan.PushProducer, "of", "the", "outage")
+	w.add(pushplan.PushProducer, "of", "the", "outage")
 	earlier := meta.Replay{Origin: kafka.NewTopicID(), From: 1, Done: meta.ReplayMark{Next: 2, Records: 1, Last: fingerprint(w.batches[1])}}
 	for _, list := range [][]meta.Replay{nil, {earlier}} {
 		r := &run{until: time.Now().Add(time.Hour), Replayer: &Replayer{Broker: &local.Broker{Now: time.Now},

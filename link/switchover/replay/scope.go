@@ -10,7 +10,7 @@ import (
 
 	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -69,7 +69,7 @@ func (r *repairRun) coverDebts(debts []*debt, chosen func(*debt) bool) error {
 }
 
 // coverACLs has a part for each ACL, because an earlier request can have created some. Too many would not fit into a request.
-func (r *repairRun) coverACLs(list []plan.ACL) error {
+func (r *repairRun) coverACLs(list []aclplan.ACL) error {
 	const partsMax = 2000
 	if len(list) > partsMax {
 		return r.cover(list)
@@ -155,7 +155,7 @@ func (l ledger) wantedDeletion(name string, named []string) (wanted kafka.TopicI
 
 // checkReaders refuses the deleted topics whose records would get new readers, unless the command names their quarantine topics.
 func (r *repairRun) checkReaders(ctx context.Context, debts []*debt) (err error) {
-	bySide := map[bool][]plan.ACL{}
+	bySide := map[bool][]aclplan.ACL{}
 	for _, d := range debts {
 		if d.kind != deletedTopic || d.emptied() || d.Err != nil || slices.Contains(r.cmd.Topics, d.aside.Topic.Name) {
 			continue
@@ -174,7 +174,7 @@ func (r *repairRun) checkReaders(ctx context.Context, debts []*debt) (err error)
 		}
 		now := bySide[d.OnSource]
 		if t := d.aside.Temporary; t != nil && t.Lock != nil {
-			now = plan.WithoutACLs(now, []plan.ACL{stored.PlanACL(t.Lock)})
+			now = aclplan.WithoutACLs(now, []aclplan.ACL{stored.PlanACL(t.Lock)})
 		}
 		if added := newReaders(d.aside.ACLs, now, name); len(added) > 0 {
 			d.Err = fmt.Errorf("%w: %s can read it, but could not read the deleted topic. To give them its records, use --topics=%s. "+
@@ -189,7 +189,7 @@ func (r *repairRun) disputes(d *debt) bool {
 	return len(r.cmd.Topics) == 0 && errors.Is(d.Err, errOtherReaders)
 }
 
-func (r *repairRun) liveACLs(ctx context.Context, onSource bool) (list []plan.ACL, _ error) {
+func (r *repairRun) liveACLs(ctx context.Context, onSource bool) (list []aclplan.ACL, _ error) {
 	if !onSource {
 		for _, a := range r.img.ACLs {
 			list = append(list, stored.PlanACL(a))
@@ -204,8 +204,8 @@ func (r *repairRun) liveACLs(ctx context.Context, onSource bool) (list []plan.AC
 }
 
 // newReaders leaves out the principals that may read all topics.
-func newReaders(before []meta.ACL, now []plan.ACL, topic string) (principals []string) {
-	reads := func(a plan.ACL) bool { return !a.Denies() && (a.Operation == "READ" || a.Operation == "ALL") }
+func newReaders(before []meta.ACL, now []aclplan.ACL, topic string) (principals []string) {
+	reads := func(a aclplan.ACL) bool { return !a.Denies() && (a.Operation == "READ" || a.Operation == "ALL") }
 	could := map[string]bool{}
 	for _, one := range before {
 		if a := stored.PlanACL(&one); reads(a) {
@@ -221,13 +221,13 @@ func newReaders(before []meta.ACL, now []plan.ACL, topic string) (principals []s
 }
 
 // withoutUnwanted leaves out the ALLOWs that were revoked after a mass deletion, and the ACLs of names that may belong to another team.
-func (r *repairRun) withoutUnwanted(list []plan.ACL, debts []*debt) []plan.ACL {
+func (r *repairRun) withoutUnwanted(list []aclplan.ACL, debts []*debt) []aclplan.ACL {
 	taken := map[string]bool{}
 	for _, d := range debts {
 		taken[d.Topic] = taken[d.Topic] || errors.Is(d.Err, errOtherReaders)
 	}
 	mass := stored.MassDeletion(r.img, r.link.ID)
-	return slices.DeleteFunc(list, func(a plan.ACL) bool {
+	return slices.DeleteFunc(list, func(a aclplan.ACL) bool {
 		if mass != nil && slices.Contains(mass.Revoked, stored.MetaACL(a, r.link.ID).Key()) {
 			r.warn("ACL %s is not restored, because it was revoked after the mass deletion.", a)
 			return true

@@ -7,7 +7,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -87,7 +87,7 @@ func (r *repairRun) readTargets(ctx context.Context, debts []*debt) error {
 			return err
 		}
 		groups, err := readGroupsOf(ctx, target, "the target", topics)
-		var found map[string]plan.Target
+		var found map[string]pushplan.Target
 		if err == nil && r.ValidateOnly {
 			found, err = target.Describe(ctx, distinct(names))
 		}
@@ -116,8 +116,8 @@ func (p *partitionRun) lacksOnTarget(b batch.Batch, record batch.Record) (bool, 
 		p.moved = &twin{reader: target.patient()}
 	}
 	if record.Offset < p.moved.Start {
-		return !plan.Pushed(b), nil
+		return !pushplan.Pushed(b), nil
 	}
 	has, err := p.moved.has(record)
-	return !has || !plan.Pushed(b) && !p.moved.pushed, err
+	return !has || !pushplan.Pushed(b) && !p.moved.pushed, err
 }

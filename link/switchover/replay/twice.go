@@ -12,7 +12,7 @@ import (
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/compare"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 )
 
@@ -73,7 +73,7 @@ func (r *run) tellRead(ctx context.Context, jobs []*job) {
 		if j.mirror == nil || len(j.Parts) == 0 || j.Origin != "" {
 			continue
 		}
-		if p := img.FailbackOf(j.topic.ID); p != nil && (j.OnSource || stored.StageOf(p) != plan.Complete) {
+		if p := img.FailbackOf(j.topic.ID); p != nil && (j.OnSource || stored.StageOf(p) != pushplan.Complete) {
 			j.warnRead(p.Merged().Read)
 		} else {
 			asked[j.mirror.Link] = append(asked[j.mirror.Link], j)

@@ -14,7 +14,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/state/compare"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -23,7 +23,7 @@ import (
 
 const (
 	// firstProducer begins the producer IDs of replays, above those of pushes and their markers.
-	firstProducer = plan.PushProducer + 1<<61
+	firstProducer = pushplan.PushProducer + 1<<61
 	// batchBytes limits a batch before compression, unless it has only one record.
 	batchBytes = 512 << 10
 )
@@ -131,7 +131,7 @@ func (p *partitionRun) search(rec meta.Replay) (landed bool, end kafka.Offset, e
 	}
 	end, err = p.live.scan(from, noEnd, func(b batch.Batch) bool {
 		landed = b.ProducerID() == producer
-		if last != nil && b.ProducerID() == plan.PushProducer {
+		if last != nil && b.ProducerID() == pushplan.PushProducer {
 			records, _ := recordsOf(b) // the failback has compared them
 			landed = slices.ContainsFunc(records, func(r batch.Record) bool {
 				return same(r, *last) || p.job.topic.Configs["message.timestamp.type"] == "LogAppendTime" && sameContent(r, *last)

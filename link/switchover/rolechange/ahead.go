@@ -9,8 +9,8 @@ import (
 
 	"github.com/hawserio/hawser/internal/wakeup"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/state/fetchplan"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 )
 
@@ -33,13 +33,13 @@ type lookahead struct {
 // ahead is what one reversal has found out early. lookahead.mu guards it.
 type ahead struct {
 	roleChange string
-	groups     []string        // of the source, that have committed offsets for the topic
-	known      bool            // groups was read
-	search     chan struct{}   // closed when the search for groups has ended; nil for none
-	logs       []plan.LogFacts // the source's, as last told
-	peeks      int             // questions for them that are under way, or about to be
-	news       chan struct{}   // room for one: logs or peeks have changed
-	called     chan struct{}   // room for one: the source has called back
+	groups     []string             // of the source, that have committed offsets for the topic
+	known      bool                 // groups was read
+	search     chan struct{}        // closed when the search for groups has ended; nil for none
+	logs       []fetchplan.LogFacts // the source's, as last told
+	peeks      int                  // questions for them that are under way, or about to be
+	news       chan struct{}        // room for one: logs or peeks have changed
+	called     chan struct{}        // room for one: the source has called back
 	end        context.CancelFunc
 }
 
@@ -123,7 +123,7 @@ func closed(c <-chan struct{}) bool {
 }
 
 // finalOffsets copies what the groups have committed until the hand-over.
-func (l *lookahead) finalOffsets(ctx context.Context, m stored.Mirror) []plan.Problem {
+func (l *lookahead) finalOffsets(ctx context.Context, m stored.Mirror) []mirror.Problem {
 	a := l.of(m)
 	if a == nil {
 		return l.other.link.SyncOffsets(ctx, m)
@@ -175,7 +175,7 @@ func (l *lookahead) peek(ctx context.Context, m stored.Mirror, a *ahead, at []ti
 			case <-ctx.Done():
 			case <-t.C:
 			}
-			var logs []plan.LogFacts
+			var logs []fetchplan.LogFacts
 			err := ctx.Err()
 			if err == nil {
 				logs, err = l.other.logs(ctx, m, len(below), below)
@@ -193,7 +193,7 @@ func (l *lookahead) peek(ctx context.Context, m stored.Mirror, a *ahead, at []ti
 }
 
 // ended is how many offsets logs have together.
-func ended(logs []plan.LogFacts) (sum kafka.Offset) {
+func ended(logs []fetchplan.LogFacts) (sum kafka.Offset) {
 	for _, l := range logs {
 		sum += l.End
 	}
@@ -202,7 +202,7 @@ func ended(logs []plan.LogFacts) (sum kafka.Offset) {
 
 // frozenLogs describes the source's logs up to the frozen ends. An earlier response with these ends is still valid, because a writable
 // log is never truncated.
-func (l *lookahead) frozenLogs(ctx context.Context, m stored.Mirror, ends []kafka.Offset) ([]plan.LogFacts, error) {
+func (l *lookahead) frozenLogs(ctx context.Context, m stored.Mirror, ends []kafka.Offset) ([]fetchplan.LogFacts, error) {
 	for a := l.of(m); a != nil; {
 		l.mu.Lock()
 		logs, peeks := a.logs, a.peeks
@@ -222,7 +222,7 @@ func (l *lookahead) frozenLogs(ctx context.Context, m stored.Mirror, ends []kafk
 	return l.other.logs(ctx, m, len(ends), ends)
 }
 
-func endAt(logs []plan.LogFacts, ends []kafka.Offset) bool {
+func endAt(logs []fetchplan.LogFacts, ends []kafka.Offset) bool {
 	for p, l := range logs {
 		if l.End != ends[p] {
 			return false

@@ -11,7 +11,8 @@ import (
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/protocol"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/fetchplan"
+	"github.com/hawserio/hawser/link/state/roleplan"
 	"github.com/hawserio/hawser/link/state/stored"
 )
 
@@ -22,7 +23,7 @@ func (r *Runner) CheckReversal(ctx context.Context, m stored.Mirror) ([]protocol
 	if err := r.broker.checkOnline(ctx, m.Topic); err != nil {
 		return nil, err
 	}
-	rq := protocol.FreezeRequest{RoleChange: plan.RoleChangeID(m.Topic.ID, m.Rec.RoleChanges+1), Topic: m.Rec.SourceTopicID, Mirror: m.Topic.ID,
+	rq := protocol.FreezeRequest{RoleChange: roleplan.RoleChangeID(m.Topic.ID, m.Rec.RoleChanges+1), Topic: m.Rec.SourceTopicID, Mirror: m.Topic.ID,
 		MirrorName: m.Topic.Name, Validate: true}
 	answer, err := ask(ctx, r.other, protocol.Freeze, m.Rec.SourceTopic, rq.Encode(), protocol.DecodeFreezeAnswer)
 	if err != nil {
@@ -42,9 +43,9 @@ func (r *Runner) EndReversal(ctx context.Context, m stored.Mirror) error {
 	ctx, cancel := context.WithTimeout(ctx, commandAskMax)
 	defer cancel()
 	switch word, _, err := r.other.askReversal(ctx, m, true); word {
-	case plan.Dead:
+	case roleplan.Dead:
 		return nil
-	case plan.Silent:
+	case roleplan.Silent:
 		return fmt.Errorf("Topic '%s' was handed over, and it is unknown whether it is writable on cluster %s. If that cluster is gone, "+
 			"force the failover with --allow-two-writers (allow_two_writers=true in REST). The error was: %w", m.Topic.Name, remote, err)
 	default:
@@ -57,7 +58,7 @@ func (r *Runner) EndReversal(ctx context.Context, m stored.Mirror) error {
 type PlannedRestore struct {
 	Source   string // the other cluster's topic
 	SourceID kafka.TopicID
-	Cuts     []plan.Cut
+	Cuts     []fetchplan.Cut
 	Records  []int64       // that are removed, by partition. It counts offsets, without the gap of a failover
 	Gained   int64         // offsets that only the other cluster has
 	Groups   []GroupOffset // that are lowered
@@ -131,7 +132,7 @@ func (r *Runner) PlanRestore(ctx context.Context, m stored.Mirror) (*PlannedRest
 
 // findMirror finds the topic that mirrored this one: by the name in the record, else by this topic's name with the other link's prefix.
 func (r *Runner) findMirror(ctx context.Context, m stored.Mirror) (protocol.HoldAnswer, string, error) {
-	rq := protocol.HoldRequest{RoleChange: plan.RoleChangeID(m.Topic.ID, m.Rec.RoleChanges+1), Topic: m.Topic.ID, Name: m.Topic.Name, Validate: true}
+	rq := protocol.HoldRequest{RoleChange: roleplan.RoleChangeID(m.Topic.ID, m.Rec.RoleChanges+1), Topic: m.Topic.ID, Name: m.Topic.Name, Validate: true}
 	var names []string
 	if m.Rec.SourceTopic != "" && m.Rec.Link == r.id {
 		names = append(names, m.Rec.SourceTopic)

@@ -7,7 +7,7 @@ import (
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/protocol"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/fetchplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
@@ -16,28 +16,28 @@ import (
 // What the two clusters tell each other of their logs, to find out what they have in common.
 
 // localLogs returns the histories of this cluster's topic in the same form, one for each offset in below.
-func (r *Runner) localLogs(ctx context.Context, m stored.Mirror, below []kafka.Offset) ([]plan.LogFacts, error) {
+func (r *Runner) localLogs(ctx context.Context, m stored.Mirror, below []kafka.Offset) ([]fetchplan.LogFacts, error) {
 	histories, err := leaders.Histories(ctx, r.broker.Broker, leaders.Range{Topic: m.Topic.ID, End: int32(len(below))}, below)
 	own, remote := r.other.clusters()
-	list := make([]plan.LogFacts, len(histories))
+	list := make([]fetchplan.LogFacts, len(histories))
 	for p, h := range histories {
 		list[p] = facts(describeLog(h), own, remote)
 	}
 	return list, err
 }
 
-// facts converts a history from the form of package protocol to that of package plan.
-func facts(l protocol.Log, teller, asker string) plan.LogFacts {
-	f := plan.LogFacts{Start: l.Start, End: l.End, CleanedTo: l.CleanedTo, Stop: l.Stop}
-	entries := make([]plan.Minted, len(l.Entries))
+// facts converts a history from the form of package protocol to that of package fetchplan.
+func facts(l protocol.Log, teller, asker string) fetchplan.LogFacts {
+	f := fetchplan.LogFacts{Start: l.Start, End: l.End, CleanedTo: l.CleanedTo, Stop: l.Stop}
+	entries := make([]fetchplan.Minted, len(l.Entries))
 	for i, e := range l.Entries {
-		entries[i] = plan.Minted(e)
+		entries[i] = fetchplan.Minted(e)
 	}
 	first := teller
 	if l.Born {
 		first = ""
 	}
-	f.Epochs = plan.Lineage(l.Epochs, entries, first, asker)
+	f.Epochs = fetchplan.Lineage(l.Epochs, entries, first, asker)
 	f.Fingerprints = append(f.Fingerprints, l.Fingerprints...)
 	return f
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/protocol"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/roleplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -41,7 +41,7 @@ func (r *Runner) answerHold(ctx context.Context, q Question) ([]byte, error) {
 			return nil, kafka.Errorf(kafka.UnknownTopicOrPartition, "Topic '%s' was deleted.", topic.Name)
 		}
 		facts := stored.HoldFacts(img, kept, q.Link, found)
-		if err := plan.CheckHold(facts, rq.RoleChange, rq.Topic, q.Caller); err != nil {
+		if err := roleplan.CheckHold(facts, rq.RoleChange, rq.Topic, q.Caller); err != nil {
 			return nil, err
 		}
 		if err := stored.Activities(img, kept).Allow(mirror.Hold); err != nil {
@@ -173,7 +173,7 @@ func (r *Runner) isHeld(rec *meta.Mirror) bool {
 // checkHold releases one topic if its restore has ended.
 func (r *Runner) checkHold(ctx context.Context, name string, rec *meta.Mirror) {
 	word, _ := r.AskRestore(ctx, rec.Hold)
-	if word == plan.Live || word == plan.Silent {
+	if word == roleplan.Live || word == roleplan.Silent {
 		return // it is under way, as far as is known here
 	}
 	if err := r.broker.endHold(ctx, rec.Topic, rec.Hold.ID); err != nil {
@@ -182,11 +182,11 @@ func (r *Runner) checkHold(ctx context.Context, name string, rec *meta.Mirror) {
 }
 
 // AskRestore requests the state of the restore that uses a topic.
-func (r *Runner) AskRestore(ctx context.Context, hold *meta.Hold) (plan.Word, error) {
+func (r *Runner) AskRestore(ctx context.Context, hold *meta.Hold) (roleplan.Word, error) {
 	rq := protocol.ReverseRequest{RoleChange: hold.ID, Topic: hold.Topic}
 	answer, err := ask(ctx, r.other, protocol.DescribeReverse, hold.Name, rq.Encode(), protocol.DecodeReverseAnswer)
 	if err != nil {
-		return plan.Silent, err
+		return roleplan.Silent, err
 	}
-	return plan.ParseWord(answer.Word), nil
+	return roleplan.ParseWord(answer.Word), nil
 }

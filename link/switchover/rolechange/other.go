@@ -8,7 +8,8 @@ import (
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/protocol"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/fetchplan"
+	"github.com/hawserio/hawser/link/state/roleplan"
 	"github.com/hawserio/hawser/link/state/stored"
 )
 
@@ -51,7 +52,7 @@ func isFinal(err error) bool {
 	case errcode.NotHawser:
 		return true
 	case errcode.Refused:
-		return plan.Final(kafka.CodeOf(err))
+		return roleplan.Final(kafka.CodeOf(err))
 	}
 	return false
 }
@@ -67,8 +68,8 @@ func (o *otherCluster) clusters() (own, remote string) {
 
 // logs asks for the histories of the other topic's first n partitions, in as many questions as it takes. below limits the batches
 // that are described.
-func (o *otherCluster) logs(ctx context.Context, m stored.Mirror, n int, below []kafka.Offset) ([]plan.LogFacts, error) {
-	var list []plan.LogFacts
+func (o *otherCluster) logs(ctx context.Context, m stored.Mirror, n int, below []kafka.Offset) ([]fetchplan.LogFacts, error) {
+	var list []fetchplan.LogFacts
 	for len(list) < n {
 		rq := protocol.LineageRequest{First: int32(len(list))}
 		if below != nil {
@@ -91,13 +92,13 @@ func (o *otherCluster) logs(ctx context.Context, m stored.Mirror, n int, below [
 
 // askReversal asks the mirror's cluster about the reversal of a topic. With end it asks to end the reversal if it is not decided yet. err says
 // why there is no answer.
-func (o *otherCluster) askReversal(ctx context.Context, m stored.Mirror, end bool) (plan.Word, protocol.ReverseAnswer, error) {
+func (o *otherCluster) askReversal(ctx context.Context, m stored.Mirror, end bool) (roleplan.Word, protocol.ReverseAnswer, error) {
 	rq := protocol.ReverseRequest{RoleChange: m.Rec.RoleChange.ID, Topic: m.Rec.SourceTopicID, End: end}
 	answer, err := ask(ctx, o, protocol.DescribeReverse, m.Rec.SourceTopic, rq.Encode(), protocol.DecodeReverseAnswer)
 	if err != nil {
-		return plan.Silent, protocol.ReverseAnswer{}, err
+		return roleplan.Silent, protocol.ReverseAnswer{}, err
 	}
-	return plan.ParseWord(answer.Word), answer, nil
+	return roleplan.ParseWord(answer.Word), answer, nil
 }
 
 // askHold asks the other cluster to hold its topic for this restore. The answer for another topic does not count: if the topic was deleted

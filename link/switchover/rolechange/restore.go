@@ -12,8 +12,8 @@ import (
 	"github.com/hawserio/hawser/link/local/quarantine"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/protocol"
+	"github.com/hawserio/hawser/link/state/fetchplan"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -46,7 +46,7 @@ func (r *Runner) prepareRestore(ctx context.Context, m stored.Mirror) (time.Dura
 	case err != nil:
 		return restLong, &failure{errcode.OfPeer(err), "compare the histories", err}
 	}
-	caughtUp := plan.RestoredCaughtUp(cuts, theirs, time.UnixMilli(held.StoppedMs), r.broker.Now())
+	caughtUp := fetchplan.RestoredCaughtUp(cuts, theirs, time.UnixMilli(held.StoppedMs), r.broker.Now())
 	stored := make([]meta.RestoreCut, len(cuts))
 	for p, c := range cuts {
 		stored[p] = meta.RestoreCut{To: c.To, Tail: c.Tail, Groups: c.Groups, End: ends[p], Kept: c.Tail >= ends[p]}
@@ -111,7 +111,7 @@ func (r *Runner) cancelRestore(ctx context.Context, m stored.Mirror, why *failur
 // findTruncations compares the logs of both clusters and decides where to truncate each partition. It requests the other cluster's
 // leader epochs first, and then the batches below the divergence. ends limits this cluster's logs, unless it is nil.
 func (r *Runner) findTruncations(ctx context.Context, m stored.Mirror, held protocol.HoldAnswer,
-	ends []kafka.Offset) (cuts []plan.Cut, theirs []plan.LogFacts, err error) {
+	ends []kafka.Offset) (cuts []fetchplan.Cut, theirs []fetchplan.LogFacts, err error) {
 	if held.Partitions < m.Topic.Partitions {
 		return nil, nil, kafka.Errorf(kafka.InvalidRequest,
 			"The topic has %d partitions here and %d on the other cluster, and partitions cannot be removed.", m.Topic.Partitions,
@@ -119,7 +119,7 @@ func (r *Runner) findTruncations(ctx context.Context, m stored.Mirror, held prot
 	}
 	n := int(m.Topic.Partitions)
 	common := make([]kafka.Offset, n)
-	var mine []plan.LogFacts
+	var mine []fetchplan.LogFacts
 	for _, withBatches := range []bool{false, true} {
 		var below []kafka.Offset
 		if withBatches {
@@ -136,15 +136,15 @@ func (r *Runner) findTruncations(ctx context.Context, m stored.Mirror, held prot
 				mine[p].End = ends[p]
 			}
 			if !withBatches {
-				common[p] = plan.Common(mine[p], theirs[p])
+				common[p] = fetchplan.Common(mine[p], theirs[p])
 			}
 		}
 	}
 	age := r.broker.Now().UnixMilli() - held.StoppedMs
-	cuts = make([]plan.Cut, n)
+	cuts = make([]fetchplan.Cut, n)
 	for p := range cuts {
 		unseen := held.Compacted && age > held.DeleteRetentionMs && theirs[p].CleanedTo > common[p]
-		cuts[p] = plan.FindTruncation(mine[p], theirs[p], common[p], unseen)
+		cuts[p] = fetchplan.FindTruncation(mine[p], theirs[p], common[p], unseen)
 	}
 	return cuts, theirs, nil
 }
@@ -176,7 +176,7 @@ func (r *Runner) restore(ctx context.Context, img *meta.Image, m stored.Mirror) 
 			r.note(m, problem)
 			return restLong, nil
 		}
-		r.note(m, plan.Problem{Code: string(mirror.LagNotZero), Text: fmt.Sprintf("partition %d has not been fetched yet", p)})
+		r.note(m, mirror.Problem{Code: string(mirror.LagNotZero), Text: fmt.Sprintf("partition %d has not been fetched yet", p)})
 		return restShort, nil
 	}
 	e := mirror.Restored

@@ -12,7 +12,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/protocol"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/roleplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -23,7 +23,7 @@ import (
 // synchronize asks the source to freeze its topic, then waits until all records are here and synced to disk.
 func (r *Runner) synchronize(ctx context.Context, m stored.Mirror) (time.Duration, error) {
 	if m.Rec.Paused {
-		r.note(m, plan.Problem{Code: string(mirror.InvalidRequest),
+		r.note(m, mirror.Problem{Code: string(mirror.InvalidRequest),
 			Text: "the reversal is paused, and the source topic is read-only. Resume the mirror topic, or fail it over"})
 		return restLong, nil
 	}
@@ -45,14 +45,14 @@ func (r *Runner) synchronize(ctx context.Context, m stored.Mirror) (time.Duratio
 			r.note(m, problem)
 			return restLong, nil
 		}
-		r.note(m, plan.Problem{Code: string(mirror.LagNotZero), Text: text})
+		r.note(m, mirror.Problem{Code: string(mirror.LagNotZero), Text: text})
 		return restShort, nil
 	}
 	switch p, err := r.differingTail(ctx, m); {
 	case err != nil:
 		return restLong, &failure{errcode.OfPeer(err), "compare the last batches with the source's", err}
 	case p >= 0:
-		r.note(m, plan.Problem{Code: string(mirror.LagNotZero),
+		r.note(m, mirror.Problem{Code: string(mirror.LagNotZero),
 			Text: fmt.Sprintf("partition %d has the same end offset as the source but different batches. These are removed and mirrored again", p)})
 		return restShort, nil
 	}
@@ -61,7 +61,7 @@ func (r *Runner) synchronize(ctx context.Context, m stored.Mirror) (time.Duratio
 }
 
 // prepare syncs configs and group offsets before the source is frozen, and returns the problems. Then it begins to look ahead.
-func (r *Runner) prepare(ctx context.Context, m stored.Mirror) []plan.Problem {
+func (r *Runner) prepare(ctx context.Context, m stored.Mirror) []mirror.Problem {
 	if !r.broker.Ahead || r.ahead.of(m) != nil {
 		return nil
 	}
@@ -92,14 +92,14 @@ func (r *Runner) differingTail(ctx context.Context, m stored.Mirror) (int32, err
 		return -1, err
 	}
 	for p, end := range ends {
-		if plan.OtherTail(mine[p], theirs[p], end) {
+		if roleplan.OtherTail(mine[p], theirs[p], end) {
 			return int32(p), nil
 		}
 	}
 	return -1, nil
 }
 
-// drained compares the synced ends of a topic's partitions with those of its frozen source; see plan.Drained.
+// drained compares the synced ends of a topic's partitions with those of its frozen source; see roleplan.Drained.
 func (r *Runner) drained(ctx context.Context, m stored.Mirror) (done, beyond bool, text string) {
 	states, err := leaders.States(ctx, r.broker.Broker, leaders.Of(m))
 	if err != nil {
@@ -110,7 +110,7 @@ func (r *Runner) drained(ctx context.Context, m stored.Mirror) (done, beyond boo
 		at := states[m.Topic.ID][p]
 		synced[p] = min(at.Synced, at.End)
 	}
-	return plan.Drained(m.Rec.RoleChange.Ends, synced)
+	return roleplan.Drained(m.Rec.RoleChange.Ends, synced)
 }
 
 // askFreeze asks the source to freeze its topic, again and again until it knows the ends of all partitions. They are stored once.
@@ -133,7 +133,7 @@ func (r *Runner) askFreeze(ctx context.Context, m stored.Mirror) (time.Duration,
 		if len(answer.Open) > 0 { // their records may not be mirrored yet
 			r.outputs.set(m.Rec, true)
 		}
-		r.note(m, plan.Problem{Code: string(mirror.LagNotZero), Text: "the source topic is becoming read-only: " + answer.Text})
+		r.note(m, mirror.Problem{Code: string(mirror.LagNotZero), Text: "the source topic is becoming read-only: " + answer.Text})
 		return restShort, nil
 	}
 	return 0, r.change(ctx, m, func(change *meta.RoleChange) {
@@ -146,7 +146,7 @@ func (r *Runner) askFreeze(ctx context.Context, m stored.Mirror) (time.Duration,
 // askHandOver copies the last metadata, then asks the source to hand the topic over. The source's consent decides the reversal.
 func (r *Runner) askHandOver(ctx context.Context, m stored.Mirror) (time.Duration, error) {
 	if r.awaitsOutputs(m) && !plant.On("input-before-output") {
-		r.note(m, plan.Problem{Code: string(mirror.LagNotZero), Text: "the group offsets are not final, because transactions can still write to " +
+		r.note(m, mirror.Problem{Code: string(mirror.LagNotZero), Text: "the group offsets are not final, because transactions can still write to " +
 			"other topics of this reversal. See the topics in PENDING_SYNCHRONIZE"})
 		return restLong, nil // each change of their records wakes this topic
 	}
@@ -165,7 +165,7 @@ func (r *Runner) askHandOver(ctx context.Context, m stored.Mirror) (time.Duratio
 	case err != nil && isFinal(err):
 		return 0, r.giveUp(ctx, m, &failure{errcode.OfPeer(err), "the source cluster does not complete the reversal", err})
 	case kafka.CodeOf(err) == kafka.ReassignmentInProgress:
-		r.note(m, plan.Problem{Code: string(mirror.LagNotZero), Text: "the source topic is being handed over: " + err.Error()})
+		r.note(m, mirror.Problem{Code: string(mirror.LagNotZero), Text: "the source topic is being handed over: " + err.Error()})
 		return restLong, nil
 	case err != nil && !plant.On("hand-over-assumed"):
 		return restLong, &failure{errcode.OfPeer(err), "complete the reversal on the source cluster", err}
@@ -190,7 +190,7 @@ func (r *Runner) lacksRecords(ctx context.Context, m stored.Mirror) bool {
 	if done || beyond {
 		return false
 	}
-	r.note(m, plan.Problem{Code: string(mirror.LagNotZero), Text: text})
+	r.note(m, mirror.Problem{Code: string(mirror.LagNotZero), Text: text})
 	return true
 }
 
@@ -203,34 +203,34 @@ func (r *Runner) answerReversal(ctx context.Context, q Question) ([]byte, error)
 	}
 	rec, topic := q.Image.Mirrors[rq.Topic], q.Image.Topics[rq.Topic]
 	if rec == nil || topic == nil || !q.names(topic.Name) {
-		return protocol.ReverseAnswer{Word: plan.Unheard.String()}.Encode(), nil
+		return protocol.ReverseAnswer{Word: roleplan.Unheard.String()}.Encode(), nil
 	}
 	if c := stored.Completed(rec, q.Link, rq.RoleChange); c != nil {
-		word := plan.SpeakOfCompleted(c.Paused, stored.KeepsStops(q.Image, rq.Topic, c.Ends))
+		word := roleplan.SpeakOfCompleted(c.Paused, stored.KeepsStops(q.Image, rq.Topic, c.Ends))
 		return protocol.ReverseAnswer{Word: word.String(), Ends: c.Ends}.Encode(), nil
 	}
 	if rec.Link != q.Link {
-		return protocol.ReverseAnswer{Word: plan.Unheard.String()}.Encode(), nil
+		return protocol.ReverseAnswer{Word: roleplan.Unheard.String()}.Encode(), nil
 	}
-	if m := stored.NewMirror(rec, topic); rq.End && plan.Speak(stored.RoleFacts(m), rq.RoleChange) == plan.Live {
+	if m := stored.NewMirror(rec, topic); rq.End && roleplan.Speak(stored.RoleFacts(m), rq.RoleChange) == roleplan.Live {
 		if _, err := r.advance(ctx, m, mirror.PeerDead, nil); err != nil {
 			return nil, err
 		}
 		rec = r.broker.Metadata.Image().Mirrors[rq.Topic]
 		if rec == nil {
-			return protocol.ReverseAnswer{Word: plan.Unheard.String()}.Encode(), nil
+			return protocol.ReverseAnswer{Word: roleplan.Unheard.String()}.Encode(), nil
 		}
 	}
 	m := stored.NewMirror(rec, topic)
-	word := plan.Speak(stored.RoleFacts(m), rq.RoleChange)
-	if word == plan.Live {
+	word := roleplan.Speak(stored.RoleFacts(m), rq.RoleChange)
+	if word == roleplan.Live {
 		r.ahead.calledBack(m)
 	}
 	if rec.RoleChange != nil && rec.RoleChange.Restore && rec.RoleChange.ID == rq.RoleChange {
-		word = plan.SpeakOfRestore(m.State)
+		word = roleplan.SpeakOfRestore(m.State)
 	}
 	answer := protocol.ReverseAnswer{Word: word.String(), Halted: rec.Paused}
-	if word == plan.Completed || word == plan.CompletedPaused {
+	if word == roleplan.Completed || word == roleplan.CompletedPaused {
 		answer.Ends = stored.StopPoints(r.broker.Metadata.Image().Partitions[rq.Topic])
 	}
 	return answer.Encode(), nil

@@ -14,7 +14,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/protocol"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/roleplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -47,7 +47,7 @@ func (r *Runner) answerFreeze(ctx context.Context, q Question) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := plan.MayFreeze(stored.Facts(m), rq.RoleChange); err != nil {
+	if err := roleplan.MayFreeze(stored.Facts(m), rq.RoleChange); err != nil {
 		return nil, err
 	}
 	if m.State == mirror.Stopped {
@@ -109,7 +109,7 @@ func (b *Broker) checkOnline(ctx context.Context, topic *meta.Topic) error {
 // not take effect then (rule R4).
 func (r *Runner) confirm(ctx context.Context, rq protocol.FreezeRequest) error {
 	word, err := r.callBack(ctx, rq)
-	if err == nil && word != plan.Live {
+	if err == nil && word != roleplan.Live {
 		err = kafka.Errorf(kafka.InvalidRequest, "The reversal %s is no longer active on the cluster of the mirror topic. Its state there is "+
 			"%s.", rq.RoleChange, word)
 	}
@@ -117,7 +117,7 @@ func (r *Runner) confirm(ctx context.Context, rq protocol.FreezeRequest) error {
 }
 
 // callBack asks the mirror's cluster about the reversal over this cluster's own link.
-func (r *Runner) callBack(ctx context.Context, rq protocol.FreezeRequest) (plan.Word, error) {
+func (r *Runner) callBack(ctx context.Context, rq protocol.FreezeRequest) (roleplan.Word, error) {
 	back := protocol.ReverseRequest{RoleChange: rq.RoleChange, Topic: rq.Mirror}
 	answer, err := ask(ctx, r.other, protocol.DescribeReverse, rq.MirrorName, back.Encode(), protocol.DecodeReverseAnswer)
 	if err != nil {
@@ -125,10 +125,10 @@ func (r *Runner) callBack(ctx context.Context, rq protocol.FreezeRequest) (plan.
 		if isFinal(err) {
 			code = kafka.InvalidRequest
 		}
-		return plan.Silent, kafka.Errorf(code, "Cluster %s cannot connect to the cluster of the mirror topic over cluster link '%s': %v",
+		return roleplan.Silent, kafka.Errorf(code, "Cluster %s cannot connect to the cluster of the mirror topic over cluster link '%s': %v",
 			r.broker.Metadata.Image().Cluster.ID, r.name, err)
 	}
-	return plan.ParseWord(answer.Word), nil
+	return roleplan.ParseWord(answer.Word), nil
 }
 
 // storeFreeze stores PENDING_MIRROR. A topic that was never a mirror gets a record for it. confirmedAfter is the topic's last role
@@ -147,7 +147,7 @@ func (r *Runner) storeFreeze(ctx context.Context, rq protocol.FreezeRequest, con
 		if old != nil {
 			m = stored.NewMirror(old, topic)
 		}
-		if err := plan.MayFreeze(stored.Facts(m), rq.RoleChange); err != nil {
+		if err := roleplan.MayFreeze(stored.Facts(m), rq.RoleChange); err != nil {
 			return nil, err
 		}
 		if err := stored.Activities(img, topic).Allow(mirror.Freeze); err != nil {
@@ -272,22 +272,22 @@ func (r *Runner) freeze(ctx context.Context, img *meta.Image, m stored.Mirror) (
 func (r *Runner) followReversal(ctx context.Context, img *meta.Image, m stored.Mirror) (time.Duration, error) {
 	word, answer, unanswered := r.other.askReversal(ctx, m, false)
 	ends := stored.FrozenEnds(img, m.Topic, m.Rec.RoleChange.ID)
-	e, is, problem := plan.Hear(m.State, word, ends != nil && slices.Equal(ends, answer.Ends))
-	if word == plan.Silent && unanswered != nil {
-		problem = plan.Problem{Code: errcode.OfPeer(unanswered), Text: problem.Text + ": " + unanswered.Error()}
+	e, is, problem := roleplan.Hear(m.State, word, ends != nil && slices.Equal(ends, answer.Ends))
+	if word == roleplan.Silent && unanswered != nil {
+		problem = mirror.Problem{Code: errcode.OfPeer(unanswered), Text: problem.Text + ": " + unanswered.Error()}
 	}
 	if is {
 		_, err := r.advance(ctx, m, e, nil)
 		return 0, err
 	}
-	if word == plan.Live && answer.Halted {
+	if word == roleplan.Live && answer.Halted {
 		frozen := time.Duration(r.broker.Now().UnixMilli()-m.Rec.RoleChange.SinceMs) * time.Millisecond
-		problem = plan.Problem{Code: string(mirror.InvalidRequest),
+		problem = mirror.Problem{Code: string(mirror.InvalidRequest),
 			Text: fmt.Sprintf("the reversal is paused on the cluster of the mirror topic. This topic has been read-only for "+
 				"%v", frozen.Round(time.Second))}
 	}
 	r.note(m, problem)
-	if word == plan.Live && m.State == mirror.HandedOver {
+	if word == roleplan.Live && m.State == mirror.HandedOver {
 		return restShort, nil
 	}
 	return restLong, nil
@@ -303,7 +303,7 @@ func (r *Runner) answerHandOver(ctx context.Context, q Question) ([]byte, error)
 	if err != nil {
 		return nil, err
 	}
-	if err := plan.MayHandOver(stored.Facts(m), rq.RoleChange); err != nil {
+	if err := roleplan.MayHandOver(stored.Facts(m), rq.RoleChange); err != nil {
 		return nil, err
 	}
 	ends := stored.FrozenEnds(q.Image, m.Topic, rq.RoleChange)
@@ -326,7 +326,7 @@ func (r *Runner) answerHandOver(ctx context.Context, q Question) ([]byte, error)
 		if err != nil {
 			return nil, err
 		}
-		if err := plan.MayHandOver(stored.Facts(now), rq.RoleChange); err != nil {
+		if err := roleplan.MayHandOver(stored.Facts(now), rq.RoleChange); err != nil {
 			return nil, err
 		}
 		if now.State != mirror.HandedOver {

@@ -11,7 +11,7 @@ import (
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/remote/protocol"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/roleplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
@@ -41,7 +41,7 @@ func TestAnOutdatedConfirmationFreezesNothing(t *testing.T) {
 	}}
 	r := NewRunner(&Broker{Broker: &local.Broker{Metadata: metadata, Now: time.Now, Events: event.Discard}}, nil, link, "ab")
 	rq := protocol.FreezeRequest{RoleChange: "there", Topic: topic}
-	if err := r.storeFreeze(t.Context(), rq, "earlier"); err == nil || plan.Final(kafka.CodeOf(err)) || len(metadata.changes) > 0 {
+	if err := r.storeFreeze(t.Context(), rq, "earlier"); err == nil || roleplan.Final(kafka.CodeOf(err)) || len(metadata.changes) > 0 {
 		t.Errorf("an outdated confirmation made %d changes: %v", len(metadata.changes), err)
 	}
 	if err := r.storeFreeze(t.Context(), rq, "back"); err != nil || len(metadata.changes) == 0 {
@@ -70,7 +70,7 @@ func (m *fixedMetadata) runner(link Link, id kafka.TopicID) *Runner {
 func TestNoRoleChangeBeginsBeforeAllPartitionsAreOpen(t *testing.T) {
 	metadata, m := stopped(mirror.StorageError)
 	err := metadata.runner(nil, m.Rec.Link).storeFreeze(t.Context(), protocol.FreezeRequest{RoleChange: "there", Topic: m.Topic.ID}, "")
-	if err == nil || plan.Final(kafka.CodeOf(err)) {
+	if err == nil || roleplan.Final(kafka.CodeOf(err)) {
 		t.Errorf("the reversal does not wait: %v", err)
 	}
 	restore := stored.Command{Event: mirror.RestoreAsked, Link: metadata.image.Links[m.Rec.Link], TwoWay: true}
@@ -81,9 +81,9 @@ func TestNoRoleChangeBeginsBeforeAllPartitionsAreOpen(t *testing.T) {
 
 type quietLink struct{ Link }
 
-func (quietLink) Grace() time.Duration               { return time.Minute }
-func (quietLink) Wake()                              {}
-func (quietLink) Note(kafka.TopicID, []plan.Problem) {}
+func (quietLink) Grace() time.Duration                 { return time.Minute }
+func (quietLink) Wake()                                {}
+func (quietLink) Note(kafka.TopicID, []mirror.Problem) {}
 
 // Rule T3: the deleted keys stay in the log until it is copied again.
 func TestRoleChangesKeepTheMarkOfMissedDeletions(t *testing.T) {
@@ -178,7 +178,7 @@ func TestAHandOverGivesTransactionsWithOffsetsTheGraceTime(t *testing.T) {
 		r := metadata.runner(quietLink{}, m.Rec.Link)
 		r.broker.Groups = openOffsets{names: []string{"billing"}}
 		r.broker.Now = func() time.Time { return time.UnixMilli(m.Rec.StateMs).Add(c.age) }
-		if err := handOver(t, r, metadata, m); (err != nil) != c.waits || c.waits && plan.Final(kafka.CodeOf(err)) {
+		if err := handOver(t, r, metadata, m); (err != nil) != c.waits || c.waits && roleplan.Final(kafka.CodeOf(err)) {
 			t.Errorf("%+v: %v", c, err)
 		}
 	}
@@ -197,12 +197,12 @@ type groupInUse struct {
 	local.Partitions
 }
 
-func (groupInUse) Call(context.Context, protocol.Ask) ([]byte, error)        { return nil, nil }
-func (groupInUse) SyncConfigs(context.Context, stored.Mirror) []plan.Problem { return nil }
-func (groupInUse) Mirror(kafka.PartitionID) local.MirrorPartition            { return emptyPart{} }
+func (groupInUse) Call(context.Context, protocol.Ask) ([]byte, error)          { return nil, nil }
+func (groupInUse) SyncConfigs(context.Context, stored.Mirror) []mirror.Problem { return nil }
+func (groupInUse) Mirror(kafka.PartitionID) local.MirrorPartition              { return emptyPart{} }
 
-func (groupInUse) SyncOffsets(context.Context, stored.Mirror) []plan.Problem {
-	return []plan.Problem{{Code: string(mirror.ConsumerGroupInUse)}}
+func (groupInUse) SyncOffsets(context.Context, stored.Mirror) []mirror.Problem {
+	return []mirror.Problem{{Code: string(mirror.ConsumerGroupInUse)}}
 }
 
 type emptyPart struct{ local.MirrorPartition }

@@ -16,7 +16,6 @@ import (
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/remote/protocol"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -35,21 +34,21 @@ type Link interface {
 	// Call asks the other cluster.
 	Call(ctx context.Context, ask protocol.Ask) ([]byte, error)
 	// Blocked says why nothing is copied over the link now, if that is so.
-	Blocked() (problem plan.Problem, is bool)
+	Blocked() (problem mirror.Problem, is bool)
 	// Note shows what a topic waits for, instead of what was noted before. Noted returns that.
-	Note(topic kafka.TopicID, problems []plan.Problem)
-	Noted(topic kafka.TopicID) []plan.Problem
+	Note(topic kafka.TopicID, problems []mirror.Problem)
+	Noted(topic kafka.TopicID) []mirror.Problem
 	// Wake makes the link read what is stored.
 	Wake()
 	// Unfetched returns a partition whose source has not answered since fetching began, or -1.
 	Unfetched(ctx context.Context, m stored.Mirror) int32
 	// SyncConfigs and SyncOffsets sync the configs and the group offsets of the source topic once more, and return the problems.
-	SyncConfigs(ctx context.Context, m stored.Mirror) []plan.Problem
-	SyncOffsets(ctx context.Context, m stored.Mirror) []plan.Problem
+	SyncConfigs(ctx context.Context, m stored.Mirror) []mirror.Problem
+	SyncOffsets(ctx context.Context, m stored.Mirror) []mirror.Problem
 	// FindGroups lists the source's groups that have committed offsets for a topic. SyncGroups is SyncOffsets for the groups that Runner.Groups
 	// knows.
 	FindGroups(ctx context.Context, topic string) ([]string, error)
-	SyncGroups(ctx context.Context, m stored.Mirror) []plan.Problem
+	SyncGroups(ctx context.Context, m stored.Mirror) []mirror.Problem
 	// CheckPermissions says which permissions the link lacks to mirror a topic of the other cluster.
 	CheckPermissions(ctx context.Context, topic string) error
 	// RemotePrefix is what the other cluster puts before the names of its mirror topics.
@@ -208,7 +207,7 @@ func (r *Runner) Step(ctx context.Context, id kafka.TopicID) (rest time.Duration
 	}
 	m := stored.NewMirror(rec, topic)
 	if stored.RestoredRoleChange(img, m) {
-		r.note(m, plan.Problem{Code: string(mirror.InvalidRequest), Text: meta.RestoreWaits})
+		r.note(m, mirror.Problem{Code: string(mirror.InvalidRequest), Text: meta.RestoreWaits})
 		return restLong, true
 	}
 	rest, err := r.step(ctx, img, m)

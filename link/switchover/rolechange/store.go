@@ -10,7 +10,6 @@ import (
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/protocol"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -25,19 +24,19 @@ type failure struct {
 func (e *failure) Error() string { return e.what + ": " + e.err.Error() }
 func (e *failure) Unwrap() error { return e.err }
 
-func problemOf(err error) plan.Problem {
+func problemOf(err error) mirror.Problem {
 	var failed *failure
 	if errors.As(err, &failed) {
-		return plan.Problem{Code: failed.code, Text: failed.Error()}
+		return mirror.Problem{Code: failed.code, Text: failed.Error()}
 	}
-	return plan.Problem{Code: errcode.Of(err), Text: err.Error()}
+	return mirror.Problem{Code: errcode.Of(err), Text: err.Error()}
 }
 
 // note shows what a role change waits for among the topic's state-transition errors. An empty problem clears it.
-func (r *Runner) note(m stored.Mirror, p plan.Problem) {
-	var list []plan.Problem
+func (r *Runner) note(m stored.Mirror, p mirror.Problem) {
+	var list []mirror.Problem
 	if p.Code != "" {
-		list = []plan.Problem{p}
+		list = []mirror.Problem{p}
 	}
 	old := r.link.Noted(m.Topic.ID)
 	if p.Code != "" && (len(old) == 0 || old[0] != p) {

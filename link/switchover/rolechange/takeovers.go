@@ -9,7 +9,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/protocol"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/roleplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -54,11 +54,11 @@ func AnswerCopies(img *meta.Image, link *meta.Link, body []byte) ([]byte, error)
 
 // Takeovers says which cluster took each topic over last, by its name here. It lacks the topics that no cluster has mirrored from the other.
 // After an error, it has what this cluster knows alone.
-func (r *Runner) Takeovers(ctx context.Context) (map[string]plan.Pair, error) {
+func (r *Runner) Takeovers(ctx context.Context) (map[string]roleplan.Pair, error) {
 	theirs, err := r.otherCopies(ctx)
 	img := r.broker.Metadata.Image()
 	link := img.Links[r.id]
-	pairs := map[string]plan.Pair{}
+	pairs := map[string]roleplan.Pair{}
 	if link == nil {
 		return pairs, err
 	}
@@ -68,22 +68,22 @@ func (r *Runner) Takeovers(ctx context.Context) (map[string]plan.Pair, error) {
 		switch {
 		case !related(img, link, topic), !told && of.IsZero():
 		case err != nil:
-			pairs[topic.Name] = plan.Pair{Last: plan.LastTakeover(here, nil)}
+			pairs[topic.Name] = roleplan.Pair{Last: roleplan.LastTakeover(here, nil)}
 		case !told:
-			there = plan.Original
+			there = roleplan.Original
 			fallthrough
 		default:
-			pairs[topic.Name] = plan.Pair{Last: plan.LastTakeover(here, &there), Contested: here.Open && there.Open}
+			pairs[topic.Name] = roleplan.Pair{Last: roleplan.LastTakeover(here, &there), Contested: here.Open && there.Open}
 		}
 	}
 	return pairs, err
 }
 
 // otherCopies returns the copies of the other cluster, by the ID of their topic here.
-func (r *Runner) otherCopies(ctx context.Context) (map[kafka.TopicID]plan.Copy, error) {
+func (r *Runner) otherCopies(ctx context.Context) (map[kafka.TopicID]roleplan.Copy, error) {
 	ctx, cancel := context.WithTimeout(ctx, commandAskMax)
 	defer cancel()
-	copies := map[kafka.TopicID]plan.Copy{}
+	copies := map[kafka.TopicID]roleplan.Copy{}
 	var rq protocol.MirrorsRequest
 	for range copyPagesMax {
 		body, err := r.link.Call(ctx, protocol.Ask{Key: protocol.DescribeCopies, Body: rq.Encode()})
@@ -95,9 +95,9 @@ func (r *Runner) otherCopies(ctx context.Context) (map[kafka.TopicID]plan.Copy, 
 			return nil, errcode.Malformed(err)
 		}
 		for _, told := range page.Copies {
-			c := plan.Copy{Open: told.Open, Followed: told.Followed, OpenedIn: told.OpenedIn}
+			c := roleplan.Copy{Open: told.Open, Followed: told.Followed, OpenedIn: told.OpenedIn}
 			for _, t := range told.Terms {
-				c.Terms = append(c.Terms, plan.Term(t))
+				c.Terms = append(c.Terms, roleplan.Term(t))
 			}
 			copies[told.Of] = c
 			rq.After = told.Name

@@ -15,8 +15,11 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/compare"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/configplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
+	"github.com/hawserio/hawser/link/state/topicplan"
 )
 
 const (
@@ -37,10 +40,10 @@ type Journal struct {
 	values map[string][]byte // nil until they are read
 	// own says that hawser has written all values. Only then may it keep some, and vouch for them.
 	own       bool
-	voucher   plan.ACL
+	voucher   aclplan.ACL
 	vouchedAt time.Time
-	patterns  []plan.ACL // that its lock relies on
-	principal string     // that its lock lets in
+	patterns  []aclplan.ACL // that its lock relies on
+	principal string        // that its lock lets in
 }
 
 func (j *Journal) load(ctx context.Context, target source.Target) (exists bool, _ error) {
@@ -98,8 +101,8 @@ func rangeOf(remote source.Partition, from, to kafka.Offset) compare.Range {
 
 // Open reads the topic, unless it has done so. It creates a missing one with as many replicas as another topic has. Unless
 // principal is empty, it keeps the writers of all topics out: their records would void the voucher. patterns may do that already.
-func (j *Journal) Open(ctx context.Context, target source.Target, like, principal string, patterns ...plan.ACL) error {
-	patterns = plan.Covering(patterns, j.Topic)
+func (j *Journal) Open(ctx context.Context, target source.Target, like, principal string, patterns ...aclplan.ACL) error {
+	patterns = aclplan.Covering(patterns, j.Topic)
 	if j.values != nil && slices.Equal(patterns, j.patterns) && principal == j.principal {
 		return nil
 	}
@@ -120,9 +123,9 @@ func (j *Journal) Open(ctx context.Context, target source.Target, like, principa
 	}
 	if principal != "" {
 		existing := authority.ACLs
-		lock, _ := plan.Lock(existing, j.Topic, principal)                                                         // where nothing can be locked, the operator has accepted that
-		own := slices.DeleteFunc(denials(existing, j.Topic), func(a plan.ACL) bool { return !a.Shuts(principal) }) // the credentials have changed
-		if err := cmp.Or(authority.Refusal, target.CreateACLs(ctx, denials(plan.Beyond(patterns, lock, j.Topic), j.Topic)), target.DeleteACLs(ctx, own)); err != nil {
+		lock, _ := aclplan.Lock(existing, j.Topic, principal)                                                         // where nothing can be locked, the operator has accepted that
+		own := slices.DeleteFunc(denials(existing, j.Topic), func(a aclplan.ACL) bool { return !a.Shuts(principal) }) // the credentials have changed
+		if err := cmp.Or(authority.Refusal, target.CreateACLs(ctx, denials(aclplan.Beyond(patterns, lock, j.Topic), j.Topic)), target.DeleteACLs(ctx, own)); err != nil {
 			return err
 		}
 	}
@@ -134,21 +137,21 @@ func (j *Journal) Open(ctx context.Context, target source.Target, like, principa
 	return kafka.Errorf(kafka.LeaderNotAvailable, "topic '%s' is being created", j.Topic)
 }
 
-func denials(list []plan.ACL, topic string) []plan.ACL {
-	return slices.DeleteFunc(list, func(a plan.ACL) bool { return a.Resource != topic || !a.Shuts("") })
+func denials(list []aclplan.ACL, topic string) []aclplan.ACL {
+	return slices.DeleteFunc(list, func(a aclplan.ACL) bool { return a.Resource != topic || !a.Shuts("") })
 }
 
 var topicConfigs = map[string]string{"cleanup.policy": "compact"}
 
 // Try returns why the source would refuse an undo, or nil if it would not or does not tell. It changes nothing.
 func Try(ctx context.Context, target source.Target) error {
-	const name = plan.UndoPrefix + "0123456789abcdef"
+	const name = topicplan.UndoPrefix + "0123456789abcdef"
 	found, _ := target.Describe(ctx, []string{name})
 	denied := slices.Concat(found[name].Denied, found[name].DeniedIfCreated)
 	if slices.Contains(denied, string(source.Read)) || slices.Contains(denied, string(source.Write)) {
 		return errDenied
 	}
-	failed, _ := target.TryTopics(ctx, map[string]plan.NewTopic{name: {Partitions: 1, Replicas: -1, Configs: topicConfigs}})
+	failed, _ := target.TryTopics(ctx, map[string]configplan.NewTopic{name: {Partitions: 1, Replicas: -1, Configs: topicConfigs}})
 	// The real one gets as many replicas as the topics of the link.
 	if why := failed[name]; Refused(why) && kafka.CodeOf(why) != kafka.InvalidReplicationFactor {
 		return why
@@ -156,7 +159,7 @@ func Try(ctx context.Context, target source.Target) error {
 	return nil
 }
 
-var errDenied = kafka.Errorf(kafka.TopicAuthorizationFailed, "the credentials need CREATE, READ, WRITE and DELETE on the topics that begin with '%s'", plan.UndoPrefix)
+var errDenied = kafka.Errorf(kafka.TopicAuthorizationFailed, "the credentials need CREATE, READ, WRITE and DELETE on the topics that begin with '%s'", topicplan.UndoPrefix)
 
 // create creates a topic with fewer replicas if brokers are missing.
 func create(ctx context.Context, target source.Target, name string, replicas int16) error {
@@ -200,7 +203,7 @@ func (j *Journal) Set(ctx context.Context, target source.Target, now time.Time, 
 		err = j.write(ctx, target, now, next)
 	}
 	if err == nil {
-		err = target.DeleteACLs(ctx, plan.WithoutACLs(authority.vouchers(j.Topic), entries))
+		err = target.DeleteACLs(ctx, aclplan.WithoutACLs(authority.vouchers(j.Topic), entries))
 	}
 	if err == nil {
 		j.voucher = entries[0]
@@ -245,7 +248,7 @@ func (j *Journal) append(ctx context.Context, target source.Target, records []ba
 		return err
 	}
 	defer remote.Close()
-	state, err := remote.Producer(plan.PushProducer)
+	state, err := remote.Producer(pushplan.PushProducer)
 	if err != nil {
 		return err
 	}
@@ -253,7 +256,7 @@ func (j *Journal) append(ctx context.Context, target source.Target, records []ba
 		return errChanged
 	}
 	for _, b := range batches {
-		b.Stamp(plan.PushProducer, state.Sequence)
+		b.Stamp(pushplan.PushProducer, state.Sequence)
 		remote.Send(b)
 		if _, err := remote.Landed(); err != nil && !errors.Is(err, source.ErrRestamped) { // LogAppendTime can be the default
 			return err

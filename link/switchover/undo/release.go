@@ -14,7 +14,9 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
+	"github.com/hawserio/hawser/link/state/topicplan"
 )
 
 const (
@@ -27,7 +29,7 @@ const (
 // Cluster is what a release uses of source.Cluster.
 type Cluster interface {
 	source.Target
-	AlterQuotas(ctx context.Context, limits plan.Quotas) error
+	AlterQuotas(ctx context.Context, limits aclplan.Quotas) error
 }
 
 // Found is what a source has of undos.
@@ -39,7 +41,7 @@ type Found struct {
 
 // Find reads the undos among some topics, but at most strangersMax of those that no ACL names.
 func Find(ctx context.Context, target source.Target, topics []source.Topic, strangersMax int) (found Found, _ error) {
-	topics = slices.DeleteFunc(slices.Clone(topics), func(t source.Topic) bool { return !strings.HasPrefix(t.Name, plan.UndoPrefix) })
+	topics = slices.DeleteFunc(slices.Clone(topics), func(t source.Topic) bool { return !strings.HasPrefix(t.Name, topicplan.UndoPrefix) })
 	if len(topics) == 0 {
 		return found, nil
 	}
@@ -70,7 +72,7 @@ func Find(ctx context.Context, target source.Target, topics []source.Topic, stra
 type Release struct {
 	Undo
 	Configs map[string]map[string]*string // a nil value removes the config
-	Purged  map[string]plan.Target        // the topics that may end with fillers
+	Purged  map[string]pushplan.Target    // the topics that may end with fillers
 
 	unread error // of the configs of a topic
 }
@@ -80,7 +82,7 @@ func (u Release) Empties(topic string) bool { return u.Vouched && !u.opened[topi
 
 // Plan changes nothing.
 func (u Undo) Plan(ctx context.Context, c Cluster) (Release, error) {
-	r := Release{Undo: u, Configs: map[string]map[string]*string{}, Purged: map[string]plan.Target{}}
+	r := Release{Undo: u, Configs: map[string]map[string]*string{}, Purged: map[string]pushplan.Target{}}
 	if u.unlisted != nil {
 		return r, u.unlisted
 	}
@@ -123,7 +125,7 @@ func (u Undo) Begin(ctx context.Context, c Cluster) (Release, error) {
 }
 
 func (u Undo) mark(ctx context.Context, c Cluster) error {
-	err := state(ctx, c, append(Marks(u.Topic), plan.Release{ID: newID(), Link: u.Name}.ACLs()...))
+	err := state(ctx, c, append(Marks(u.Topic), aclplan.Release{ID: newID(), Link: u.Name}.ACLs()...))
 	// A failback without a lock needs no permission for ACLs, and the marker stops it.
 	needless := kafka.CodeOf(err) == kafka.SecurityDisabled || Refused(err) && len(u.Locks) == 0
 	if err != nil && !needless {
@@ -159,7 +161,7 @@ func (u Release) Finish(ctx context.Context, c Cluster) error {
 func (u Release) restoreTopics(ctx context.Context, c Cluster) (map[string]map[string]*string, error) {
 	configs := maps.Clone(u.Configs)
 	purged := maps.Clone(u.Purged)
-	maps.DeleteFunc(purged, func(name string, _ plan.Target) bool { return !u.Empties(name) })
+	maps.DeleteFunc(purged, func(name string, _ pushplan.Target) bool { return !u.Empties(name) })
 	failure := cmp.Or(DeleteFillers(ctx, c, purged, nil), u.unread)
 	refused, err := c.Configure(ctx, configs)
 	if err != nil {
@@ -174,7 +176,7 @@ func (u Release) restoreTopics(ctx context.Context, c Cluster) (map[string]map[s
 
 func setSingly(ctx context.Context, c Cluster, name string, want map[string]*string, t Topic) error {
 	policy := cmp.Or(t.Carried["cleanup.policy"], t.Changed["cleanup.policy"].Value)
-	refusals := plan.SetSingly(want, policy, func(some map[string]*string) error {
+	refusals := pushplan.SetSingly(want, policy, func(some map[string]*string) error {
 		failed, err := c.Configure(ctx, map[string]map[string]*string{name: some})
 		return cmp.Or(err, failed[name])
 	})
@@ -185,18 +187,18 @@ func setSingly(ctx context.Context, c Cluster, name string, want map[string]*str
 func (u Undo) unlock(ctx context.Context, c Cluster, configs map[string]map[string]*string) error {
 	changes := slices.Clone(u.ACLs)
 	for _, a := range u.Locks {
-		changes = append(changes, plan.ACLChange{ACL: a, Remove: true})
+		changes = append(changes, aclplan.ACLChange{ACL: a, Remove: true})
 	}
-	want := map[plan.ACL]bool{}
+	want := map[aclplan.ACL]bool{}
 	for len(changes) > 0 {
-		list, apply := plan.NextACLs(changes), c.CreateACLs
+		list, apply := aclplan.NextACLs(changes), c.CreateACLs
 		if changes[0].Remove {
 			apply = c.DeleteACLs
 		}
 		if err := apply(ctx, list); err != nil {
 			return err
 		}
-		maps.Copy(want, plan.ACLSet(list, !changes[0].Remove))
+		maps.Copy(want, aclplan.ACLSet(list, !changes[0].Remove))
 		changes = changes[len(list):]
 	}
 	ctx, cancel := context.WithTimeout(ctx, settleMax)
@@ -221,7 +223,7 @@ func Filler(n int, ms int64) (batch.Batch, error) {
 
 // DeleteFillers moves the log start of partitions that end with fillers. Their writer was stopped before it could do that. A partition stays
 // as it is if it has a limit, and ends after it.
-func DeleteFillers(ctx context.Context, target source.Target, topics map[string]plan.Target, limits map[kafka.TopicPartition]kafka.Offset) error {
+func DeleteFillers(ctx context.Context, target source.Target, topics map[string]pushplan.Target, limits map[kafka.TopicPartition]kafka.Offset) error {
 	var parts []kafka.TopicPartition
 	for _, name := range slices.Sorted(maps.Keys(topics)) {
 		for p := range topics[name].Partitions {
@@ -251,7 +253,7 @@ func deleteFillers(remote source.Partition, limit kafka.Offset, limited bool) er
 	last := rangeOf(remote, bounds.Stable-1, bounds.Stable)
 	err = last.Batches(func(b batch.Batch) (bool, error) {
 		return false, last.Records(b, func(r batch.Record) {
-			filled = b.ProducerID() == plan.PushProducer && r.Key == nil && r.Value == nil && len(r.Headers) == 1 && string(r.Headers[0].Key) == fillerHeader
+			filled = b.ProducerID() == pushplan.PushProducer && r.Key == nil && r.Value == nil && len(r.Headers) == 1 && string(r.Headers[0].Key) == fillerHeader
 		})
 	})
 	if err != nil || !filled {

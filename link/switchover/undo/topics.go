@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/internal/backoff"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
 )
 
 // The fences of single topics, of bidirectional links and of version 0.5 have no undo. So the administrator names their topics.
@@ -15,7 +15,7 @@ import (
 // Fenced returns the sorted names of the topics that have the DENY of a fence.
 func (a Authority) Fenced() (topics []string) {
 	for _, one := range a.ACLs {
-		if one == plan.DenyAll(one.Resource) && !one.OfUndo() {
+		if one == aclplan.DenyAll(one.Resource) && !one.OfUndo() {
 			topics = append(topics, one.Resource)
 		}
 	}
@@ -30,14 +30,14 @@ func (a Authority) OfTopics(topics []string) (Undo, error) {
 	if a.Refusal != nil {
 		return u, fmt.Errorf("list the ACLs of the source: %w", a.Refusal)
 	}
-	has := plan.ACLSet(a.ACLs, true)
-	index := plan.IndexACLs(a.ACLs)
+	has := aclplan.ACLSet(a.ACLs, true)
+	index := aclplan.IndexACLs(a.ACLs)
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(topics))) {
 		u.Topics[name] = Topic{}
-		if has[plan.DenyAll(name)] {
-			u.Locks = append(u.Locks, plan.DenyAll(name))
+		if has[aclplan.DenyAll(name)] {
+			u.Locks = append(u.Locks, aclplan.DenyAll(name))
 		}
-		rest := plan.WithoutACLs(index.Of(name), []plan.ACL{plan.DenyAll(name)})
+		rest := aclplan.WithoutACLs(index.Of(name), []aclplan.ACL{aclplan.DenyAll(name)})
 		for _, one := range rest {
 			if mayLock(one, name, len(rest) == 1) && !slices.Contains(u.Doubted, one) {
 				u.Doubted = append(u.Doubted, one)
@@ -48,13 +48,13 @@ func (a Authority) OfTopics(topics []string) (Undo, error) {
 }
 
 // mayLock is also true for hawser's own ALLOW, which closes a topic that had no ACL.
-func mayLock(one plan.ACL, topic string, alone bool) bool {
+func mayLock(one aclplan.ACL, topic string, alone bool) bool {
 	return one.Resource == topic && alone && one.Operation == "ALL" || one.Denies() && one.Operation == "WRITE"
 }
 
 // Denying returns the ACLs that keep somebody from writing to any of some topics.
-func (a Authority) Denying(topics []string) (list []plan.ACL) {
-	denies := plan.DeniesOn(a.ACLs, topics)
+func (a Authority) Denying(topics []string) (list []aclplan.ACL) {
+	denies := aclplan.DeniesOn(a.ACLs, topics)
 	for _, one := range a.ACLs {
 		if denies[one] && one.Operation == "WRITE" {
 			list = append(list, one)
@@ -64,13 +64,13 @@ func (a Authority) Denying(topics []string) (list []plan.ACL) {
 }
 
 // topicMarks returns the ACLs that tell hawser of the release of such an undo. Earlier versions know only those of a fence.
-func (u Undo) topicMarks() (list []plan.ACL) {
+func (u Undo) topicMarks() (list []aclplan.ACL) {
 	id := newID()
 	for _, name := range slices.Sorted(maps.Keys(u.Topics)) {
-		list = append(list, plan.Release{ID: id, Topic: name}.ACLs()...)
+		list = append(list, aclplan.Release{ID: id, Topic: name}.ACLs()...)
 	}
 	for _, lock := range u.Locks {
-		list = append(list, plan.ReleaseMarks(lock.Resource)...)
+		list = append(list, aclplan.ReleaseMarks(lock.Resource)...)
 	}
 	return list
 }
@@ -80,7 +80,7 @@ func (u Undo) ReleaseTopics(ctx context.Context, c Cluster) error {
 	if err := state(ctx, c, u.topicMarks()); err != nil {
 		return fmt.Errorf("nothing was unlocked, because the release cannot be stored: %w", err)
 	}
-	if !backoff.Sleep(ctx, 2*plan.FenceAgain) {
+	if !backoff.Sleep(ctx, 2*aclplan.FenceAgain) {
 		return ctx.Err()
 	}
 	return u.unlock(ctx, c, nil)

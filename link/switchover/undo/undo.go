@@ -14,9 +14,10 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/footprint"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -65,7 +66,7 @@ type Access struct {
 }
 
 // AccessRecords returns the records for the ACLs and quotas of an outage. Their keys keep the order of the changes.
-func AccessRecords(acls []plan.ACLChange, quotas plan.Quotas) map[string]any {
+func AccessRecords(acls []aclplan.ACLChange, quotas aclplan.Quotas) map[string]any {
 	records := map[string]any{}
 	add := func(one Access) { records[fmt.Sprintf("%s%08d", KeyAccess, len(records))] = one }
 	for _, entity := range quotas.Entities() {
@@ -82,12 +83,12 @@ type Undo struct {
 	Link
 	Topic  string
 	Topics map[string]Topic
-	ACLs   []plan.ACLChange
-	Quotas plan.Quotas
+	ACLs   []aclplan.ACLChange
+	Quotas aclplan.Quotas
 	// Vouched says that an administrator of the source has written it. Otherwise, an earlier version or any application may have.
 	Vouched bool
 	// Locks has the ACLs that a release deletes. Doubted has those that it leaves, although they exist and the undo names them.
-	Locks, Doubted []plan.ACL
+	Locks, Doubted []aclplan.ACL
 	patterns       []meta.ACL
 	// unlisted is why the locks that it names cannot be seen.
 	unlisted error
@@ -102,13 +103,13 @@ func Marker(topic string) string { return topic + markerSuffix }
 
 // Is reports whether a topic has the name of an undo. One with another dot could have the name of a statement, which its release would delete.
 func Is(topic string) bool {
-	id, is := strings.CutPrefix(topic, plan.UndoPrefix)
+	id, is := strings.CutPrefix(topic, topicplan.UndoPrefix)
 	return is && !strings.Contains(id, ".")
 }
 
 // Read reads an undo. It has no Topics if it is missing, or if nothing is left to undo.
 func Read(ctx context.Context, target source.Target, topic string) (Undo, error) {
-	u := Undo{Topic: topic, Topics: map[string]Topic{}, Quotas: plan.Quotas{}}
+	u := Undo{Topic: topic, Topics: map[string]Topic{}, Quotas: aclplan.Quotas{}}
 	j := &Journal{Topic: topic}
 	if exists, err := j.load(ctx, target); !exists {
 		return u, err
@@ -146,10 +147,10 @@ func (u *Undo) add(key string, value []byte) (err error) {
 		var a Access
 		err = json.Unmarshal(value, &a)
 		if a.ACL != nil {
-			u.ACLs = append(u.ACLs, plan.ACLChange{ACL: stored.PlanACL(a.ACL), Remove: a.Remove})
+			u.ACLs = append(u.ACLs, aclplan.ACLChange{ACL: stored.PlanACL(a.ACL), Remove: a.Remove})
 		}
 		if a.Quota != nil {
-			u.Quotas[plan.QuotaEntity(a.Quota.Entity)] = a.Quota.Values
+			u.Quotas[aclplan.QuotaEntity(a.Quota.Entity)] = a.Quota.Values
 		}
 	}
 	return err
@@ -157,24 +158,24 @@ func (u *Undo) add(key string, value []byte) (err error) {
 
 // sortLocks sets Locks and Doubted. Consumers stay locked out of fillers.
 func (u *Undo) sortLocks(authority Authority) {
-	granted := map[plan.ACL]bool{}
+	granted := map[aclplan.ACL]bool{}
 	for _, change := range u.ACLs {
 		granted[change.ACL] = !change.Remove
 	}
 	names := u.Where(func(t Topic) bool { return !t.Fillers })
-	claimed := map[string][]plan.ACL{}
+	claimed := map[string][]aclplan.ACL{}
 	for _, name := range names {
-		claimed[name] = slices.DeleteFunc(stored.PlanACLs(u.Topics[name].ACLs), func(a plan.ACL) bool { return granted[a] })
+		claimed[name] = slices.DeleteFunc(stored.PlanACLs(u.Topics[name].ACLs), func(a aclplan.ACL) bool { return granted[a] })
 	}
-	exists := plan.ACLSet(authority.ACLs, true)
-	shaped := plan.ShapedLikeLocks(authority.ACLs, u.Topic, claimed)
+	exists := aclplan.ACLSet(authority.ACLs, true)
+	shaped := aclplan.ShapedLikeLocks(authority.ACLs, u.Topic, claimed)
 	u.opened = map[string]bool{}
-	patterns := slices.DeleteFunc(stored.PlanACLs(u.patterns), func(a plan.ACL) bool { return granted[a] })
-	index := plan.IndexACLs(patterns)
+	patterns := slices.DeleteFunc(stored.PlanACLs(u.patterns), func(a aclplan.ACL) bool { return granted[a] })
+	index := aclplan.IndexACLs(patterns)
 	all := patterns
 	for _, name := range names {
 		lock := slices.Concat(claimed[name], index.Of(name))
-		u.opened[name] = !authority.Open && !slices.ContainsFunc(lock, func(a plan.ACL) bool { return exists[a] })
+		u.opened[name] = !authority.Open && !slices.ContainsFunc(lock, func(a aclplan.ACL) bool { return exists[a] })
 		all = append(all, claimed[name]...)
 	}
 	for _, a := range all {

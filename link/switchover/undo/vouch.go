@@ -13,7 +13,7 @@ import (
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
 )
 
 // What an administrator of the source has stated about its undos (rule F18).
@@ -21,7 +21,7 @@ import (
 const voucherText = "sha256-"
 
 // voucher returns the ACLs that vouch for the values of an undo. It leaves out Link.AtMs, which steers nothing, and changes every few seconds.
-func voucher(topic string, values map[string][]byte) []plan.ACL {
+func voucher(topic string, values map[string][]byte) []aclplan.ACL {
 	sum := sha256.New()
 	for _, key := range slices.Sorted(maps.Keys(values)) {
 		value := values[key]
@@ -31,21 +31,21 @@ func voucher(topic string, values map[string][]byte) []plan.ACL {
 		}
 		sum.Write(fmt.Appendf(nil, "%d %d %s%s", len(key), len(value), key, value))
 	}
-	return plan.Statements(topic, fmt.Sprintf("%s%x", voucherText, sum.Sum(nil)))
+	return aclplan.Statements(topic, fmt.Sprintf("%s%x", voucherText, sum.Sum(nil)))
 }
 
 // Marks returns the ACLs that say that a release has begun.
-func Marks(topic string) []plan.ACL { return plan.Statements(topic, "is-released") }
+func Marks(topic string) []aclplan.ACL { return aclplan.Statements(topic, "is-released") }
 
-// state creates some plan.Statements. If the source refuses one kind of principal, the other one suffices.
-func state(ctx context.Context, target source.Target, list []plan.ACL) error {
+// state creates some aclplan.Statements. If the source refuses one kind of principal, the other one suffices.
+func state(ctx context.Context, target source.Target, list []aclplan.ACL) error {
 	err := target.CreateACLs(ctx, list)
 	var answer *kafka.Error
 	if !errors.As(err, &answer) || answer.Code.Retriable() || answer.Code == kafka.ClusterAuthorizationFailed || answer.Code == kafka.SecurityDisabled {
 		return err
 	}
 	for _, first := range []bool{true, false} {
-		some := slices.DeleteFunc(slices.Clone(list), func(a plan.ACL) bool { return (a.Principal == list[0].Principal) != first })
+		some := slices.DeleteFunc(slices.Clone(list), func(a aclplan.ACL) bool { return (a.Principal == list[0].Principal) != first })
 		if target.CreateACLs(ctx, some) == nil {
 			return nil
 		}
@@ -55,7 +55,7 @@ func state(ctx context.Context, target source.Target, list []plan.ACL) error {
 
 // Authority is the ACLs of a source. It has none if the credentials may not list them.
 type Authority struct {
-	ACLs []plan.ACL
+	ACLs []aclplan.ACL
 	// Open says that the source has no authorizer, so that every client is an administrator.
 	Open bool
 	// Refusal is why the source has not listed its ACLs.
@@ -76,8 +76,8 @@ func (a Authority) Releases(topic string, hasMarker bool) bool {
 	return a.Open && hasMarker || a.hasAny(Marks(topic))
 }
 
-func (a Authority) hasAny(list []plan.ACL) bool {
-	return slices.ContainsFunc(a.ACLs, func(one plan.ACL) bool { return slices.Contains(list, one) })
+func (a Authority) hasAny(list []aclplan.ACL) bool {
+	return slices.ContainsFunc(a.ACLs, func(one aclplan.ACL) bool { return slices.Contains(list, one) })
 }
 
 // Names reports whether an ACL vouches for an undo, or locks it.
@@ -89,8 +89,8 @@ func (a Authority) vouches(topic string, values map[string][]byte) bool {
 	return a.Open || a.hasAny(voucher(topic, values)) || plant.On("any-undo-trusted")
 }
 
-func (a Authority) vouchers(topic string) []plan.ACL {
-	return slices.DeleteFunc(slices.Clone(a.ACLs), func(one plan.ACL) bool {
+func (a Authority) vouchers(topic string) []aclplan.ACL {
+	return slices.DeleteFunc(slices.Clone(a.ACLs), func(one aclplan.ACL) bool {
 		return !one.OfUndo() || !strings.HasPrefix(one.Resource, topic+"."+voucherText)
 	})
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/state/compare"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 )
 
@@ -123,7 +123,7 @@ func (r *round) fill(end kafka.Offset, timestamp func() (int64, error)) error {
 		return err
 	}
 	// Small batches cost Kafka three times as much for each offset. So partitions take turns, instead of sharing the memory evenly.
-	full := min(plan.FillersAtOnce, max(r.rec.Target.BatchMax/batch.FillerBytes/2, 1))
+	full := min(pushplan.FillersAtOnce, max(r.rec.Target.BatchMax/batch.FillerBytes/2, 1))
 	n := int(min(end-r.Pushed.Local, kafka.Offset(full)))
 	if r.filler == nil || int(r.filler.Count()) != n {
 		ms, err := timestamp()
@@ -147,7 +147,7 @@ func (r *round) fill(end kafka.Offset, timestamp func() (int64, error)) error {
 func (r *round) fillerTime(start kafka.Offset) (ms int64, _ error) {
 	ms = r.leader.Broker.Now().UnixMilli()
 	if start < r.filled.To {
-		ms = min(ms, r.filled.Ms-plan.RollAge)
+		ms = min(ms, r.filled.Ms-pushplan.RollAge)
 	}
 	rest := ours(r.ctx, r.log, start, r.log.Offsets().LastStable)
 	err := rest.Batches(func(b batch.Batch) (bool, error) {
@@ -202,7 +202,7 @@ func (r *round) mark(n int64, idRange int) error {
 		return err
 	}
 	at := r.Pushed.Target
-	markers := plan.Markers(at, r.sequence, n, r.attempt, idRange)
+	markers := pushplan.Markers(at, r.sequence, n, r.attempt, idRange)
 	want := at + kafka.Offset(len(markers))
 	r.markersInDoubt, r.Marked = true, true
 	r.sent.markerRuns++
@@ -216,7 +216,7 @@ func (r *round) mark(n int64, idRange int) error {
 	switch {
 	case !fenced && refusal != kafka.None:
 		return kafka.Errorf(refusal, "the other cluster refuses the transaction markers that use up offset %d", at)
-	case fenced && high == at && idRange+1 < plan.MarkerRanges:
+	case fenced && high == at && idRange+1 < pushplan.MarkerRanges:
 		// If nothing is in flight, an earlier request has lost a marker, and the one for this offset has taken its place.
 		if now, err := r.remote.Bounds(); err != nil || now.End != at {
 			return errMoving

@@ -7,7 +7,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/partition"
 )
 
@@ -15,15 +15,15 @@ import (
 const backlogSamples = 16
 
 // BacklogQuery estimates what partitions have got since their failover. It does not need the source.
-var BacklogQuery = leaders.Query[*Leader, leaders.None, plan.Backlog]{Name: "push.backlog",
-	Here: func(ctx context.Context, _ *Leader, led []leaders.Led, _ leaders.None) ([]plan.Backlog, error) {
+var BacklogQuery = leaders.Query[*Leader, leaders.None, pushplan.Backlog]{Name: "push.backlog",
+	Here: func(ctx context.Context, _ *Leader, led []leaders.Led, _ leaders.None) ([]pushplan.Backlog, error) {
 		type sample struct {
 			log      log
 			from, to kafka.Offset
-			found    *plan.Backlog
+			found    *pushplan.Backlog
 		}
 		var samples []sample
-		list := make([]plan.Backlog, len(led))
+		list := make([]pushplan.Backlog, len(led))
 		for i, part := range led {
 			l, err := logOf(part.MirrorPartition)
 			if err != nil {

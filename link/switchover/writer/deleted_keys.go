@@ -10,7 +10,7 @@ import (
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/state/compare"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/configplan"
 )
 
 // deletedKeys is the state of checkDeletedKeys between rounds.
@@ -50,7 +50,7 @@ func (r *round) checkDeletedKeys() (stale staleKeys, done bool, err error) {
 	}
 	// The cleaner here can have removed a tombstone between the comparison of a continued topic and the start of its push.
 	mayLack := !home.IsZero() || r.rec.Merged().Continued && r.log.CleanedTo() > r.first.Local
-	if !mayLack || d.passed || r.rec.Failback || !plan.Compacts(r.retention().Policy) {
+	if !mayLack || d.passed || r.rec.Failback || !configplan.Compacts(r.retention().Policy) {
 		return stale, true, nil
 	}
 	find := r.findDeletedKeys

@@ -13,7 +13,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
 )
@@ -35,7 +35,7 @@ type FetchAsked struct {
 
 type Fetched struct {
 	Done    bool
-	Problem plan.Problem
+	Problem mirror.Problem
 }
 
 // FetchQuery copies the target's records into a quarantine topic, for one round.

@@ -6,19 +6,19 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
 // CheckOnlyCopy returns an error unless the push has written all that the target's topic has.
-func (l *Leader) CheckOnlyCopy(ctx context.Context, target source.Brokers, rec *meta.Push, t plan.Target) error {
+func (l *Leader) CheckOnlyCopy(ctx context.Context, target source.Brokers, rec *meta.Push, t pushplan.Target) error {
 	errs := make([]error, t.Partitions)
 	source.Waves{}.Run(ctx, len(errs), func(p int, open source.Open) {
 		var found source.Producing
 		remote, err := open(target, kafka.TopicPartition{Topic: rec.Target.Name, Partition: int32(p)}, t.ID, true)
 		if err == nil {
-			found, err = remote.Producer(plan.PushProducer)
+			found, err = remote.Producer(pushplan.PushProducer)
 		}
 		if err == nil && (!found.Known || found.Sequence != sequenceAt(found.End)) { // otherwise, each offset has had a sequence number
 			err = checkPushed(remote, p, max(stored.PartOf(rec, int32(p)).Target, found.Start), found.End)
@@ -42,7 +42,7 @@ func checkPushed(remote source.Partition, partition int, from, to kafka.Offset) 
 			return err
 		}
 		for b, err := range read.All() {
-			if err != nil || !plan.Pushed(b) {
+			if err != nil || !pushplan.Pushed(b) {
 				return cmp.Or(err, errForeign)
 			}
 			from = b.NextOffset()

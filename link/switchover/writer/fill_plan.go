@@ -6,7 +6,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/state/compare"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 )
 
@@ -15,7 +15,7 @@ import (
 const segmentsMax = 256
 
 // fewMarkers is how many holes may follow the fillers. To fill more than that, a partition gives up its spare tries.
-const fewMarkers = plan.MarkersAtOnce
+const fewMarkers = pushplan.MarkersAtOnce
 
 // table is a compacted partition of this cluster, or of the source in the plan of a move.
 type table struct {
@@ -23,7 +23,7 @@ type table struct {
 	// search returns the first offset with at least a timestamp, or NoOffset. It may also find markers and aborted records.
 	search func(ms int64) (kafka.Offset, error)
 	enough func() bool // ends the reading of all batches
-	plan.FillLimits
+	pushplan.FillLimits
 }
 
 func (t table) from(at kafka.Offset) compare.Range {
@@ -31,10 +31,12 @@ func (t table) from(at kafka.Offset) compare.Range {
 }
 
 // unfilled estimates the holes that get markers.
-func (t table) unfilled(part plan.FillPart) plan.HoleCount { return sample(t.from(part.To)).HoleCount }
+func (t table) unfilled(part pushplan.FillPart) pushplan.HoleCount {
+	return sample(t.from(part.To)).HoleCount
+}
 
 // planFill chooses up to where a partition gets fillers: where the timestamps of its last batches are first reached.
-func (t table) planFill() (best plan.FillPart, _ error) {
+func (t table) planFill() (best pushplan.FillPart, _ error) {
 	last, err := t.lastTimes()
 	if err != nil {
 		return best, err
@@ -44,7 +46,7 @@ func (t table) planFill() (best plan.FillPart, _ error) {
 	}
 	slices.Sort(last)
 	for _, ms := range slices.Compact(last) {
-		part, err := t.fillBefore(plan.FillEnd{Ms: ms})
+		part, err := t.fillBefore(pushplan.FillEnd{Ms: ms})
 		if err != nil {
 			return best, err
 		}
@@ -61,22 +63,22 @@ func (t table) planFill() (best plan.FillPart, _ error) {
 
 // lastTimes returns the timestamps of the last batches.
 func (t table) lastTimes() (last []int64, _ error) {
-	for back := kafka.Offset(2 * plan.RollTries); ; back *= 16 {
+	for back := kafka.Offset(2 * pushplan.RollTries); ; back *= 16 {
 		last = nil
 		err := t.from(t.To - back).Batches(func(b batch.Batch) (bool, error) {
-			last = append(last[max(len(last)-plan.RollTries+1, 0):], b.MaxTimestamp())
+			last = append(last[max(len(last)-pushplan.RollTries+1, 0):], b.MaxTimestamp())
 			return true, nil
 		})
 		isFar := t.To-back <= t.From || back > 1<<20
-		if err != nil || len(last) == plan.RollTries || isFar {
+		if err != nil || len(last) == pushplan.RollTries || isFar {
 			return last, err
 		}
 	}
 }
 
 // extend looks for a later end in all batches that follow. The last ones are late, or an earlier one is ahead of its time.
-func (t table) extend(best plan.FillPart) (plan.FillPart, error) {
-	ends := plan.FillEnds{FillLimits: t.FillLimits, After: best}
+func (t table) extend(best pushplan.FillPart) (pushplan.FillPart, error) {
+	ends := pushplan.FillEnds{FillLimits: t.FillLimits, After: best}
 	err := t.from(best.To).Batches(func(b batch.Batch) (bool, error) {
 		return ends.Add(b.BaseOffset(), b.MaxTimestamp()) && !t.enough(), nil
 	})
@@ -90,7 +92,7 @@ func (t table) extend(best plan.FillPart) (plan.FillPart, error) {
 }
 
 // latest returns the plan for the last of some ends that is possible, if that is better.
-func (t table) latest(best plan.FillPart, ends []plan.FillEnd) (plan.FillPart, error) {
+func (t table) latest(best pushplan.FillPart, ends []pushplan.FillEnd) (pushplan.FillPart, error) {
 	for _, end := range slices.Backward(ends) {
 		if part, err := t.fillBefore(end); err != nil || part.To > best.To {
 			return part, err
@@ -100,9 +102,9 @@ func (t table) latest(best plan.FillPart, ends []plan.FillEnd) (plan.FillPart, e
 }
 
 // fillBefore plans fillers below the first record that is about as new as an end. It returns the zero value if there can be none.
-func (t table) fillBefore(end plan.FillEnd) (none plan.FillPart, err error) {
-	part, older := plan.FillPart{To: kafka.NoOffset, Ms: end.Ms, Ahead: end.From > 0}, end.Ms-plan.RollAge
-	if end.Ms < plan.RollAge {
+func (t table) fillBefore(end pushplan.FillEnd) (none pushplan.FillPart, err error) {
+	part, older := pushplan.FillPart{To: kafka.NoOffset, Ms: end.Ms, Ahead: end.From > 0}, end.Ms-pushplan.RollAge
+	if end.Ms < pushplan.RollAge {
 		return none, nil
 	}
 	if !part.Ahead {
@@ -152,7 +154,7 @@ func nextRoll(rest compare.Range, ms int64) (end kafka.Offset, _ error) {
 // findSpare notes where another try would end, once the writer has compared this one.
 func (r *round) findSpare() (err error) {
 	r.Spare = 0
-	if stored.FillStep(r.rec) == plan.Rolling && r.filled.To > 0 {
+	if stored.FillStep(r.rec) == pushplan.Rolling && r.filled.To > 0 {
 		r.Spare, err = nextRoll(ours(r.ctx, r.log, r.filled.Rolled, r.log.Offsets().LastStable), r.filled.Ms)
 	}
 	return err

@@ -7,7 +7,8 @@ import (
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/state/compare"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/moveplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 )
 
@@ -36,7 +37,7 @@ func sequenceAt(offset kafka.Offset) int32 { return int32(offset & math.MaxInt32
 func passFillers(v *compare.Visible, below kafka.Offset, found func(kafka.Offset)) {
 	v.Ours.Filler = func(_ batch.Batch, record batch.Record) bool { return record.Key == nil && record.Offset < below }
 	v.Theirs.Filler = func(b batch.Batch, record batch.Record) bool {
-		is := record.Key == nil && record.Offset < below && b.ProducerID() == plan.PushProducer
+		is := record.Key == nil && record.Offset < below && b.ProducerID() == pushplan.PushProducer
 		if is {
 			found(record.Offset)
 		}
@@ -102,10 +103,10 @@ func (r *round) join(j *joined, b batch.Batch, below kafka.Offset) (done bool, _
 		if record.Offset < next || record.Offset >= below {
 			continue
 		}
-		holes, size := int(min(record.Offset-next, plan.OwnBatchHoles)), sizeOf(record)
+		holes, size := int(min(record.Offset-next, moveplan.OwnBatchHoles)), sizeOf(record)
 		// A full segment ends before any batch. So records that are ahead get a small one of their own, which is unlikely to be that.
 		isApart := r.filled.IsAhead(record.Timestamp) != (len(j.records) > 0 && r.filled.IsAhead(j.records[0].Timestamp))
-		if isApart || holes == plan.OwnBatchHoles || size+holes*batch.FillerBytes > j.limit {
+		if isApart || holes == moveplan.OwnBatchHoles || size+holes*batch.FillerBytes > j.limit {
 			if done, err := r.fillTo(j, record.Offset); !done {
 				return false, err
 			}

@@ -10,7 +10,7 @@ import (
 	"github.com/hawserio/hawser/internal/wakeup"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
@@ -103,7 +103,7 @@ func (l *Leader) follow(ctx context.Context, f *follower) {
 // follows reports whether a push may write between rounds. A failback may not, because the coordinator must first look whether someone has released
 // its source. No filler may be under way when readers are let in. A move that an error has halted stays in its stage.
 func follows(rec *meta.Push) bool {
-	return !rec.Failback && rec.Error == "" && stored.StageOf(rec) == plan.Copying && !stored.LockedOf(rec).Unread
+	return !rec.Failback && rec.Error == "" && stored.StageOf(rec) == pushplan.Copying && !stored.LockedOf(rec).Unread
 }
 
 func (f *follower) changed() map[kafka.PartitionID]bool {
@@ -152,7 +152,7 @@ func (r *round) resumeQuickly() (bool, error) {
 	if err != nil || !found.Known || found.Sequence != r.expected || found.End != r.Pushed.Target {
 		return false, err
 	}
-	r.bounds = plan.Bounds{Start: max(r.TargetStart, r.start), Stable: found.End, High: found.End, End: found.End}
+	r.bounds = pushplan.Bounds{Start: max(r.TargetStart, r.start), Stable: found.End, High: found.End, End: found.End}
 	r.sequence, r.knownProducer = found.Sequence, true
 	return true, r.checkTruncations()
 }

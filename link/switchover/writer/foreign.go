@@ -5,7 +5,7 @@ import (
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 )
 
@@ -50,7 +50,7 @@ func PushedEnd(remote source.Partition, from, to kafka.Offset) (kafka.Offset, er
 		if err != nil {
 			return 0, err
 		}
-		if plan.Pushed(batch.Batch(read)) {
+		if pushplan.Pushed(batch.Batch(read)) {
 			from = at + 1
 		} else {
 			to = at

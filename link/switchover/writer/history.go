@@ -6,7 +6,9 @@ import (
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/configplan"
+	"github.com/hawserio/hawser/link/state/moveplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 )
 
 // The mirror topic of a move deletes only what its source has deleted. So the target lacks history if its log begins later, unless the source's
@@ -39,7 +41,7 @@ func (r *round) findLacking() (none lacking, done bool, _ error) {
 	if !done || shared.Local <= at.LogStart || plant.On("missing-history-unseen") {
 		return none, done, err
 	}
-	of := historyRange{r.log.Entry().Home, min(shared.Local, at.LastStable), plan.Compacts(keeps.Policy)}
+	of := historyRange{r.log.Entry().Home, min(shared.Local, at.LastStable), configplan.Compacts(keeps.Policy)}
 	kept, err := r.keptFrom(keeps, of.below)
 	if err != nil || kept == kafka.NoOffset {
 		*h = history{}
@@ -64,7 +66,7 @@ func (r *round) findLacking() (none lacking, done bool, _ error) {
 }
 
 // keptFrom returns the first committed record below an offset that is too young for the retention, or NoOffset.
-func (r *round) keptFrom(keeps plan.Retention, below kafka.Offset) (kafka.Offset, error) {
+func (r *round) keptFrom(keeps moveplan.Retention, below kafka.Offset) (kafka.Offset, error) {
 	from := r.log.Offsets().LogStart
 	if now := r.leader.Broker.Now().UnixMilli(); keeps.Ms >= 0 && keeps.Ms < now {
 		young, err := r.log.SearchBelow(now-keeps.Ms, below)
@@ -120,5 +122,5 @@ func (r *round) bytesThere(end kafka.Offset) int64 {
 	h, id, logs := &r.history, kafka.PartitionID{Topic: r.rec.Topic, Partition: r.partition}, r.leader.Broker.Partitions
 	bytes := min(logs.Tail(id, h.of.below), logs.Tail(id, h.from)-h.bytes) // it counts whole segments
 	holes := holesIn(r.ctx, r.wholeLog(), h.of.below, end)
-	return bytes + bytes/10 + holes.Runs*batch.HeaderSize + holes.Empty*plan.MarkerBytes
+	return bytes + bytes/10 + holes.Runs*batch.HeaderSize + holes.Empty*pushplan.MarkerBytes
 }

@@ -9,7 +9,8 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/compare"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/moveplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -23,7 +24,7 @@ const (
 	searchTime, searchBytes = 15 * time.Second, 16 << 20
 )
 
-func (s *surveyor) countHoles(limits func() plan.FillLimits, enough func() bool) (err error) {
+func (s *surveyor) countHoles(limits func() pushplan.FillLimits, enough func() bool) (err error) {
 	f, at := &s.found, s.log.Offsets()
 	from := max(f.Start, f.Own, f.Local)
 	later, earlier := holesIn(s.ctx, s.log, from, at.LastStable), holesIn(s.ctx, s.log, f.Start, min(from, at.LastStable))
@@ -41,18 +42,18 @@ func (s *surveyor) countHoles(limits func() plan.FillLimits, enough func() bool)
 	return err
 }
 
-func (l *Leader) fillLimits(ctx context.Context, topic kafka.TopicID) plan.FillLimits {
+func (l *Leader) fillLimits(ctx context.Context, topic kafka.TopicID) pushplan.FillLimits {
 	img := l.Broker.Metadata.Image()
 	passes := stored.Moves(img, img.Mirrors[topic], l.Link) && (l.Broker.Require == nil || l.Broker.Require(ctx, meta.LongMoves) == nil)
-	return plan.FillLimitsOf(cmp.Or(img.Topics[topic], &meta.Topic{}).Configs, l.Broker.Now().UnixMilli(), passes)
+	return pushplan.FillLimitsOf(cmp.Or(img.Topics[topic], &meta.Topic{}).Configs, l.Broker.Now().UnixMilli(), passes)
 }
 
-func holesIn(ctx context.Context, l log, from, to kafka.Offset) plan.HoleCount {
+func holesIn(ctx context.Context, l log, from, to kafka.Offset) pushplan.HoleCount {
 	return sample(ours(ctx, l, from, to)).HoleCount
 }
 
 // SampleHoles reads some pages of a partition of another cluster.
-func SampleHoles(remote source.Partition, at plan.Bounds) plan.HoleSample {
+func SampleHoles(remote source.Partition, at pushplan.Bounds) moveplan.HoleSample {
 	return sample(theirs(remote, at.Start, at.Start, at.Stable))
 }
 
@@ -60,8 +61,8 @@ var errReadEnough = errors.New("the sample has ended")
 
 // SampleFill plans the fillers of such a partition as a survey would, and also returns the holes that they leave. If it cannot read enough for that,
 // it expects none. A survey decides again before the copy.
-func SampleFill(remote source.Partition, at plan.Bounds, limits plan.FillLimits,
-	search func(ms int64) (kafka.Offset, error)) (plan.FillPart, plan.HoleCount) {
+func SampleFill(remote source.Partition, at pushplan.Bounds, limits pushplan.FillLimits,
+	search func(ms int64) (kafka.Offset, error)) (pushplan.FillPart, pushplan.HoleCount) {
 	whole, left := theirs(remote, at.Start, at.Start, at.Stable), searchBytes
 	t := table{Range: whole, FillLimits: limits, search: search, enough: func() bool { return false }}
 	t.Read = func(from kafka.Offset) (compare.Page, error) {
@@ -74,7 +75,7 @@ func SampleFill(remote source.Partition, at plan.Bounds, limits plan.FillLimits,
 	}
 	part, err := t.planFill()
 	if err != nil {
-		return plan.FillPart{To: at.Stable}, plan.HoleCount{}
+		return pushplan.FillPart{To: at.Stable}, pushplan.HoleCount{}
 	}
 	t.Range = whole
 	return part, t.unfilled(part)
@@ -88,8 +89,8 @@ func bytesOf(page compare.Page) (bytes int) {
 }
 
 // sample estimates what a range has from some of its pages.
-func sample(r compare.Range) plan.HoleSample {
-	s, from := plan.HoleSample{Offsets: int64(r.To - r.From)}, r.From
+func sample(r compare.Range) moveplan.HoleSample {
+	s, from := moveplan.HoleSample{Offsets: int64(r.To - r.From)}, r.From
 	for n := kafka.Offset(holeSamples); n > 0 && from < r.To; n-- {
 		page, err := r.Read(from)
 		if err != nil || page.Next <= from {
@@ -109,8 +110,8 @@ func sample(r compare.Range) plan.HoleSample {
 	return s
 }
 
-func holesOf(page compare.Page, from, to kafka.Offset) plan.HoleCount {
-	found, next := plan.HoleCount{Empty: int64(to - from)}, from
+func holesOf(page compare.Page, from, to kafka.Offset) pushplan.HoleCount {
+	found, next := pushplan.HoleCount{Empty: int64(to - from)}, from
 	_ = compare.Range{From: from, To: to, Read: func(kafka.Offset) (compare.Page, error) { return page, nil }}.Offsets(
 		func(first, after kafka.Offset) bool {
 			if first > next {

@@ -3,7 +3,8 @@ package writer
 import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/errcode"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/moveplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 )
 
@@ -27,7 +28,7 @@ type inspected struct {
 	stateMs   int64
 	home      kafka.TopicID
 	start     kafka.Offset
-	retention plan.Retention
+	retention moveplan.Retention
 }
 
 // inspector is the state of inspections between rounds.
@@ -39,11 +40,11 @@ type inspector struct {
 	shared     Position   // the last result of sharedStart
 }
 
-func (r *round) retention() plan.Retention {
+func (r *round) retention() moveplan.Retention {
 	if topic := r.leader.Broker.Metadata.Image().Topics[r.rec.Topic]; topic != nil {
-		return plan.RetentionOf(topic.Configs)
+		return moveplan.RetentionOf(topic.Configs)
 	}
-	return plan.RetentionOf(nil)
+	return moveplan.RetentionOf(nil)
 }
 
 // toInspect returns the zero value for a push that gets no inspection now.
@@ -84,7 +85,7 @@ func (r *round) inspect(before inspected) (done bool, err error) {
 
 // inspectAtTheEnd is for a push by hand, which no status watches.
 func (r *round) inspectAtTheEnd() (done bool, _ error) {
-	if stored.StageOf(r.rec) != plan.Draining || r.Pushed.Local < r.log.Offsets().LogEnd {
+	if stored.StageOf(r.rec) != pushplan.Draining || r.Pushed.Local < r.log.Offsets().LogEnd {
 		return true, nil
 	}
 	stale, done, err := r.checkDeletedKeys()

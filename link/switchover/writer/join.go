@@ -10,7 +10,7 @@ import (
 )
 
 // Kafka replicates one request of a connection at a time, and each old batch costs a round trip. So neighbors are sent as one batch. Rule F1
-// holds with any borders, because sequence numbers count records. For compressed batches, plan.JoinChoice says whether that is worth its CPU time.
+// holds with any borders, because sequence numbers count records. For compressed batches, pushplan.JoinChoice says whether that is worth its CPU time.
 
 const (
 	// joinedBytes limits a joined batch of new records. One of old records can have a whole page.

@@ -9,7 +9,8 @@ import (
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/errcode"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/configplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -17,14 +18,14 @@ import (
 // original is a partition whose bytes a staging topic is about to replace. It makes sure that none of its records is lost by that (rule F6).
 type original struct {
 	log       log
-	part      plan.PushPart
-	method    plan.Method
+	part      pushplan.PushPart
+	method    pushplan.Method
 	compacted bool
 }
 
 func (l *Leader) originalIn(rec *meta.Push, partition int32, log log) *original {
 	topic := l.Broker.Metadata.Image().Topics[rec.Topic]
-	return &original{log, stored.PartOf(rec, partition), stored.MethodOf(rec), topic != nil && plan.Compacts(topic.Configs["cleanup.policy"])}
+	return &original{log, stored.PartOf(rec, partition), stored.MethodOf(rec), topic != nil && configplan.Compacts(topic.Configs["cleanup.policy"])}
 }
 
 // admit reports whether batches of the source may be staged next. First it stages the records below deleted, until it has had enough.
@@ -51,7 +52,7 @@ func (o *original) check(ctx context.Context, read batch.Batches) error {
 			return err
 		}
 		from, to := max(b.BaseOffset(), o.part.Base), min(b.NextOffset(), o.part.Target)
-		if from >= to || b.ProducerID() == plan.PushProducer || b.IsControl() || b.Count() == 0 {
+		if from >= to || b.ProducerID() == pushplan.PushProducer || b.IsControl() || b.Count() == 0 {
 			continue
 		}
 		if o.method.KeepsOffsets() { // an aborted transaction can have used up offsets without a record

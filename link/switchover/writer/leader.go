@@ -19,7 +19,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
@@ -79,7 +79,7 @@ func Methods() []leaders.Method[*Leader] {
 // Step names the stored state of a push that a call was made for.
 type Step struct {
 	Run   kafka.TopicID
-	Stage plan.Stage
+	Stage pushplan.Stage
 }
 
 // StepOf returns the state of a push now.
@@ -248,7 +248,7 @@ func (l *Leader) begin(ctx context.Context, part leaders.Led, in RoundAsked, unt
 	w.catchUp(stored.PartOf(rec, part.ID.Partition))
 	r := round{writer: w, ctx: ctx, leader: l, rec: rec, partition: part.ID.Partition, log: log, until: until, oldAfter: in.OldAfter, byAppend: byAppend,
 		filled: stored.FillPart(rec, part.ID.Partition), passed: in.Passed[part.ID.Topic][part.ID.Partition], catchesUp: in.CatchUp[part.ID.Topic]}
-	w.Sealed = w.Sealed && stored.StageOf(rec) == plan.Draining
+	w.Sealed = w.Sealed && stored.StageOf(rec) == pushplan.Draining
 	// The coordinator must see each problem before the next try. It may have to correct a config.
 	needsCoordinator := w.problemUnseen || byAppend && !w.Followed
 	held := w.Spoiled || needsCoordinator
@@ -279,7 +279,7 @@ func (w *writer) progressInRound(log log, now time.Time) Progress {
 	waited := now.Sub(other.since)
 	p.Current = waited <= other.usual
 	if waited > overdueAfter {
-		p.Problem = plan.Problem{Code: string(mirror.Timeout), Text: fmt.Sprintf("the target has not confirmed new records for %v. Check its "+
+		p.Problem = mirror.Problem{Code: string(mirror.Timeout), Text: fmt.Sprintf("the target has not confirmed new records for %v. Check its "+
 			"brokers and the network", waited.Round(time.Second))}
 	}
 	return p
@@ -337,7 +337,7 @@ func (r *round) end(log log, current bool) Progress {
 }
 
 // catchUp adopts what another broker has compared while it led the partition. Compaction may have changed those records since.
-func (w *writer) catchUp(part plan.PushPart) {
+func (w *writer) catchUp(part pushplan.PushPart) {
 	if part.Target > w.Compared.Target {
 		w.Known = false
 		w.Compared = Position{part.Local, part.Target}
@@ -353,7 +353,7 @@ func (w *writer) note(err error) {
 	if code := kafka.CodeOf(err); code == kafka.MessageTooLarge || code == kafka.RecordListTooLarge {
 		w.tooLarge++
 	}
-	w.Problem = plan.Problem{}
+	w.Problem = mirror.Problem{}
 	w.Spoiled = errcode.IsFinal(err)
 	if err != nil {
 		w.Problem = errcode.Problem(err)

@@ -14,7 +14,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/state/compare"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 )
 
@@ -46,13 +46,13 @@ type liveValues struct {
 }
 
 type valuesKey struct {
-	stage     plan.Stage
+	stage     pushplan.Stage
 	partition int32
 }
 
 // writeLiveValues works for a round.
 func (l *Leader) writeLiveValues(ctx context.Context, led leaders.Led, want Step, until time.Time) (done bool, _ error) {
-	return l.withValues(ctx, led, want, until, func(r *round, v *liveValues, part plan.PushPart) (bool, error) {
+	return l.withValues(ctx, led, want, until, func(r *round, v *liveValues, part pushplan.PushPart) (bool, error) {
 		if err := r.findContested(v, part); err != nil {
 			return false, err
 		}
@@ -65,7 +65,7 @@ func (l *Leader) writeLiveValues(ctx context.Context, led leaders.Led, want Step
 
 // withValues calls do with a connection to a partition that has unmirrored records, unless an earlier call was done.
 func (l *Leader) withValues(ctx context.Context, led leaders.Led, want Step, until time.Time,
-	do func(*round, *liveValues, plan.PushPart) (bool, error)) (done bool, _ error) {
+	do func(*round, *liveValues, pushplan.PushPart) (bool, error)) (done bool, _ error) {
 	rec, err := l.current(led.ID.Topic, want)
 	if err != nil {
 		return false, err
@@ -80,7 +80,7 @@ func (l *Leader) withValues(ctx context.Context, led leaders.Led, want Step, unt
 		return false, nil // a round for an earlier coordinator is still waiting for the source
 	}
 	defer v.mu.Unlock()
-	r := &round{writer: newWriter(part), ctx: ctx, leader: l, rec: rec, until: until, oldAfter: time.Minute, repairs: want.Stage == plan.Preparing}
+	r := &round{writer: newWriter(part), ctx: ctx, leader: l, rec: rec, until: until, oldAfter: time.Minute, repairs: want.Stage == pushplan.Preparing}
 	if v.done || r.enough() {
 		return v.done, nil
 	}
@@ -102,14 +102,14 @@ func (l *Leader) withValues(ctx context.Context, led leaders.Led, want Step, unt
 	return v.done, err
 }
 
-func (r *round) writeFound(v *liveValues, part plan.PushPart) (done bool, _ error) {
+func (r *round) writeFound(v *liveValues, part pushplan.PushPart) (done bool, _ error) {
 	err := r.writeValues(v, part)
 	v.restamp = v.restamp || kafka.CodeOf(err) == kafka.InvalidTimestamp
 	return err == nil && (len(v.last) == 0 || v.written >= part.From), err
 }
 
 // findContested notes the keys of the source's own records, without those that an earlier round has written.
-func (r *round) findContested(v *liveValues, part plan.PushPart) error {
+func (r *round) findContested(v *liveValues, part pushplan.PushPart) error {
 	if v.last == nil {
 		u, stop := newUnmirrored(true), r.log.Entry().Stop
 		mixed := r.dense() || stop != nil && stop.Returned > stop.Offset // the source has accepted writes between pushed records
@@ -126,7 +126,7 @@ func (r *round) findContested(v *liveValues, part plan.PushPart) error {
 		later.To = min(later.To, r.gapEnd())
 	}
 	err := later.Batches(func(b batch.Batch) (bool, error) {
-		if r.repairs && b.ProducerID() != plan.RepairProducer {
+		if r.repairs && b.ProducerID() != pushplan.RepairProducer {
 			return true, nil
 		}
 		return true, later.Records(b, func(record batch.Record) { delete(v.last, string(record.Key)) })
@@ -138,7 +138,7 @@ func (r *round) findContested(v *liveValues, part plan.PushPart) error {
 }
 
 // findValues searches for the last offset of each key.
-func (r *round) findValues(v *liveValues, part plan.PushPart) (err error) {
+func (r *round) findValues(v *liveValues, part pushplan.PushPart) (err error) {
 	if len(v.last) == 0 {
 		return nil
 	}
@@ -170,7 +170,7 @@ func (r *round) readOn(rest compare.Range, do func(batch.Batch) error) (next kaf
 }
 
 // writeValues appends the tombstones, and then the records that findValues has found.
-func (r *round) writeValues(v *liveValues, part plan.PushPart) error {
+func (r *round) writeValues(v *liveValues, part pushplan.PushPart) error {
 	if len(v.last) == 0 {
 		return nil
 	}

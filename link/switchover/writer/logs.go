@@ -13,7 +13,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/compare"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
 )
@@ -87,7 +87,9 @@ func theirs(remote source.Partition, start, from, to kafka.Offset) compare.Range
 
 // restamped reports whether a pushed batch has landed while someone had set LogAppendTime again. That cannot be undone, and other timestamps on
 // some records are better than the loss of all offsets.
-func restamped(b batch.Batch) bool { return b.ProducerID() == plan.PushProducer && b.IsLogAppendTime() }
+func restamped(b batch.Batch) bool {
+	return b.ProducerID() == pushplan.PushProducer && b.IsLogAppendTime()
+}
 
 func errTruncated(to, pushed kafka.Offset) error {
 	return errcode.Final(mirror.PushedRecordsTruncated, fmt.Sprintf("the partition was truncated to offset %d, but the target has its records up to "+

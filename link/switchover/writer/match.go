@@ -16,7 +16,8 @@ import (
 	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/compare"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/pushplan"
 )
 
 // Before a move continues a topic that no record knows, the leaders compare all of it (rule F31). They only read.
@@ -27,7 +28,7 @@ const matchKept = 10 * time.Minute
 // Match is how far that comparison is in one partition.
 type Match struct {
 	Done        bool
-	Target      plan.Bounds
+	Target      pushplan.Bounds
 	Start       kafka.Offset // of this cluster
 	Next        kafka.Offset // the records below it were compared
 	Truncations int64
@@ -36,7 +37,7 @@ type Match struct {
 	// Refusal says why the partition cannot be continued. Passes says that waiting can help.
 	Refusal string
 	Passes  bool
-	Problem plan.Problem
+	Problem mirror.Problem
 }
 
 // matching is the comparison of one partition between rounds.
@@ -135,7 +136,7 @@ func (r *matchRound) run(ctx context.Context, part leaders.Led, open dial, login
 		f.Refusal = fmt.Sprintf("the target ends at offset %d, and the source at %d", f.Target.End, end)
 	case f.Target.Stable < f.Target.High:
 		f.Refusal, f.Passes = fmt.Sprintf("the target has an open transaction from offset %d on. Stop its producer, and wait until it has ended. %s",
-			f.Target.Stable, plan.IfHanging(r.Target.Name, part.ID.Partition, f.Target.Stable)), true
+			f.Target.Stable, pushplan.IfHanging(r.Target.Name, part.ID.Partition, f.Target.Stable)), true
 	case isGrowing, !f.Target.AtRest():
 		f.Refusal, f.Passes = "the target still gets records. Stop its producers, and any other hawser", true
 	default:
@@ -176,15 +177,15 @@ var flawTexts = map[compare.Flaw]string{
 }
 
 func looksLikeFiller(b batch.Batch, r batch.Record) bool {
-	return b.ProducerID() == plan.PushProducer && r.Key == nil && len(r.Value)+len(r.Headers) == 0
+	return b.ProducerID() == pushplan.PushProducer && r.Key == nil && len(r.Value)+len(r.Headers) == 0
 }
 
 // checkMatched is the survey of a partition that has passed. It finds what has changed on either side since.
 func (s *surveyor) checkMatched() error {
 	f := &s.found
-	var matched plan.PushPart
+	var matched pushplan.PushPart
 	if int(s.partition) < len(s.Earlier) {
-		matched = plan.PushPart(s.Earlier[s.partition])
+		matched = pushplan.PushPart(s.Earlier[s.partition])
 	}
 	f.Local, f.Same, f.Matched = matched.Local, matched.Local, true
 	if to, is := s.log.Entry().TruncatedTo(matched.Truncations); is && to < matched.Local || f.Target.End != matched.Local {

@@ -8,7 +8,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/state/compare"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/configplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -48,7 +48,7 @@ func (r *round) positionOf(target kafka.Offset) (Position, error) {
 // reach goes on through the offsets that the target's cleaner has emptied, as far as later records there replace those of this cluster.
 func (r *round) reach(pushedEnd kafka.Offset) (Position, error) {
 	at, err := r.positionOf(pushedEnd)
-	if err != nil || at.Local >= r.log.Offsets().LastStable || !plan.Compacts(r.retention().Policy) {
+	if err != nil || at.Local >= r.log.Offsets().LastStable || !configplan.Compacts(r.retention().Policy) {
 		return at, err
 	}
 	remote, err := r.leader.remote(r.ctx, logins.Login{}, meta.PushTarget{Name: r.rec.Target.Name}, r.partition, true)

@@ -8,7 +8,7 @@ import (
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/compare"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 )
 
 // An agent beside the target gets the appends of a page at once. They are those that append.go would send, and it waits where that would.
@@ -135,7 +135,7 @@ func (r *round) scriptOf(page compare.Page) (*script, error) {
 		bytesLeft: 2 * max(len(r.room), batch.HeaderSize), most: min(max(2*r.agent.done, scriptLeast), scriptMax)}
 	skipTo := func(end kafka.Offset) {
 		for s.next < end && !s.full() {
-			a := source.Append{Base: s.next, Markers: plan.Markers(s.next, s.sequence, min(int64(end-s.next), r.remote.MarkersMax()), r.attempt, 0)}
+			a := source.Append{Base: s.next, Markers: pushplan.Markers(s.next, s.sequence, min(int64(end-s.next), r.remote.MarkersMax()), r.attempt, 0)}
 			s.next, s.markersLeft = s.next+kafka.Offset(len(a.Markers)), s.markersLeft-int64(len(a.Markers))
 			s.add(a)
 		}
@@ -160,7 +160,7 @@ func (r *round) scriptOf(page compare.Page) (*script, error) {
 			}
 			old, n := r.isOld(run), run.Count()
 			a := source.Append{Base: s.next, Batch: run, Awaited: !s.knownProducer || old}
-			run.Stamp(plan.PushProducer, s.sequence)
+			run.Stamp(pushplan.PushProducer, s.sequence)
 			s.scriptState, s.bytesLeft = scriptState{s.next + kafka.Offset(n), batch.AddSequence(s.sequence, n), !old}, s.bytesLeft-len(run)
 			s.add(a)
 		}

@@ -9,7 +9,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/errcode"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 )
 
 // A standby must not have wrong values until the switch. So they are corrected before the copy, at offsets of the gap. The switch repeats that for
@@ -50,7 +50,7 @@ func (l *Leader) repair(ctx context.Context, led leaders.Led, want Step, until t
 	return result, nil
 }
 
-func (r *round) repair(v *liveValues, part plan.PushPart) (done bool, _ error) {
+func (r *round) repair(v *liveValues, part pushplan.PushPart) (done bool, _ error) {
 	free := r.gapEnd()
 	first, err := ours(r.ctx, r.log, part.Local, free).First()
 	if err != nil {

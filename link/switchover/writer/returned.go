@@ -10,7 +10,8 @@ import (
 	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -24,10 +25,10 @@ type ReturnedAsked struct {
 }
 
 type Returned struct {
-	plan.Returned
+	pushplan.Returned
 	// AllDeletions says that the topic and the staged records together lack no tombstone of the source (rule T3).
 	AllDeletions bool
-	Problem      plan.Problem
+	Problem      mirror.Problem
 }
 
 // ReturnedQuery finds the facts for the replacement.
@@ -75,7 +76,7 @@ func (l *Leader) findReturned(ctx context.Context, led leaders.Led, open dial, i
 			return f, err
 		}
 	}
-	if stored.MethodOf(rec) == plan.MirrorAgain && f.Source.Start <= f.Stop && f.Source.Stable >= f.End && f.End-f.Stop <= plan.MarkersAtOnce {
+	if stored.MethodOf(rec) == pushplan.MirrorAgain && f.Source.Start <= f.Stop && f.Source.Stable >= f.End && f.End-f.Stop <= pushplan.MarkersAtOnce {
 		first, err := theirs(remote, f.Source.Start, f.Stop, f.End).First()
 		if err != nil {
 			return f, err
@@ -132,7 +133,7 @@ func (l *Leader) lacksHead(remote source.Partition, id kafka.TopicID, last kafka
 const uncompactedPages = 16
 
 // hasAllDeletions reports whether the source has removed none of the records that it got after the stop, and whether they are all staged.
-func hasAllDeletions(remote source.Partition, f plan.Returned, rec *meta.Push, partition int32) (bool, error) {
+func hasAllDeletions(remote source.Partition, f pushplan.Returned, rec *meta.Push, partition int32) (bool, error) {
 	staged, own := rec.Ranges[partition], f.Source.High
 	if stored.MethodOf(rec).Writes() {
 		own = stored.PartOf(rec, partition).Base
@@ -163,7 +164,7 @@ func hasAllDeletions(remote source.Partition, f plan.Returned, rec *meta.Push, p
 }
 
 // checkReaches returns an error unless the source has the offsets below pushed.
-func checkReaches(b plan.Bounds, pushed kafka.Offset) error {
+func checkReaches(b pushplan.Bounds, pushed kafka.Offset) error {
 	switch {
 	case b.End < pushed:
 		return errPushedLost(b.End)

@@ -8,13 +8,13 @@ import (
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/compare"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 )
 
 // A target that has lost its last records gives their offsets to new ones. So its end does not show that it still has what was compared (rule F17).
 
 // foreignAt returns the batch of the target that has an offset, or nil if there is none, or a push has written it. It is valid until the next fetch.
-func foreignAt(remote source.Partition, there plan.Bounds, at kafka.Offset) (batch.Batch, error) {
+func foreignAt(remote source.Partition, there pushplan.Bounds, at kafka.Offset) (batch.Batch, error) {
 	if at < there.Start || at >= there.High {
 		return nil, nil
 	}
@@ -26,26 +26,26 @@ func foreignAt(remote source.Partition, there plan.Bounds, at kafka.Offset) (bat
 		if err != nil || b.BaseOffset() > at {
 			return nil, err
 		}
-		if b.NextOffset() > at && !plan.Pushed(b) {
+		if b.NextOffset() > at && !pushplan.Pushed(b) {
 			return b, nil
 		}
 	}
 	return nil, nil
 }
 
-func usedByOthers(remote source.Partition, there plan.Bounds, at kafka.Offset) (bool, error) {
+func usedByOthers(remote source.Partition, there pushplan.Bounds, at kafka.Offset) (bool, error) {
 	b, err := foreignAt(remote, there, at)
 	return b != nil, err
 }
 
 // lostMirrored reports whether the source has other records now where the survey has found the last mirrored ones.
-func (o *original) lostMirrored(ctx context.Context, remote source.Partition, there plan.Bounds) (bool, error) {
+func (o *original) lostMirrored(ctx context.Context, remote source.Partition, there pushplan.Bounds) (bool, error) {
 	stop := o.log.Entry().Stop
 	if stop == nil {
 		return false, nil
 	}
 	s := &surveyor{ctx: ctx, log: o.log, remote: remote}
-	s.found = plan.Survey{Start: o.log.Offsets().LogStart, CleanedTo: o.log.CleanedTo(), Stop: min(stop.Offset, o.part.Kept), Target: there,
+	s.found = pushplan.Survey{Start: o.log.Offsets().LogStart, CleanedTo: o.log.CleanedTo(), Stop: min(stop.Offset, o.part.Kept), Target: there,
 		Committed: kafka.NoOffset}
 	at := min(s.found.Stop, there.High) - 1
 	if at < s.found.Start {
@@ -57,7 +57,7 @@ func (o *original) lostMirrored(ctx context.Context, remote source.Partition, th
 	}
 	s.Compacted = o.compacted
 	err = s.checkBelow()
-	keepsBytes := o.method == plan.SameOffsets || o.part.Cut > s.found.Start
+	keepsBytes := o.method == pushplan.SameOffsets || o.part.Cut > s.found.Start
 	return s.found.Diverged != "" && (keepsBytes || s.found.Same < s.found.Stop), err
 }
 
@@ -92,7 +92,7 @@ func (r *round) checkKept() error {
 }
 
 // checkLastPushed returns an error if the source has lost its last pushed record, and has used the offset again. Nothing else reads it once more.
-func checkLastPushed(ctx context.Context, remote source.Partition, own *original, there plan.Bounds) error {
+func checkLastPushed(ctx context.Context, remote source.Partition, own *original, there pushplan.Bounds) error {
 	last := own.part.Target - 1
 	if there.High <= own.part.Target || last < max(own.part.Base, there.Start) {
 		return nil
@@ -101,7 +101,7 @@ func checkLastPushed(ctx context.Context, remote source.Partition, own *original
 	if err != nil {
 		return err
 	}
-	if b := batch.Batch(read); b.BaseOffset() <= last && b.Count() > 0 && !plan.Pushed(b) && !b.IsTransactional() {
+	if b := batch.Batch(read); b.BaseOffset() <= last && b.Count() > 0 && !pushplan.Pushed(b) && !b.IsTransactional() {
 		return errPushedLost(b.BaseOffset()) // also a staged marker must not hide a record
 	}
 	return own.check(ctx, read)

@@ -7,7 +7,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/local/leaders"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
@@ -69,7 +69,7 @@ func (l *Leader) changeRoles(ctx context.Context, topic kafka.TopicID, in RoleAs
 		return parts.FrozenBecomeMirror(ctx, topic, rec.Run.String(), in.Source, in.Cuts[topic])
 	case in.Replaced:
 		return parts.EndReplace(ctx, topic)
-	case stored.StageOf(rec) == plan.Replacing:
+	case stored.StageOf(rec) == pushplan.Replacing:
 		return parts.BeginReplace(ctx, topic, rec.Run.String(), in.Source, replacements(rec))
 	case stored.StageOf(rec).ReadOnly():
 		_, err = parts.Freeze(ctx, topic, rec.Run.String())
@@ -84,7 +84,7 @@ func unfreeze(ctx context.Context, parts owner, rec *meta.Push) error {
 	if rec.Gap > 0 {
 		returned := make([]kafka.Offset, len(rec.Parts))
 		for p, part := range rec.Parts {
-			if stored.MethodOf(rec) == plan.SameOffsets {
+			if stored.MethodOf(rec) == pushplan.SameOffsets {
 				returned[p] = part.Target
 			}
 		}
@@ -99,7 +99,7 @@ func unfreeze(ctx context.Context, parts owner, rec *meta.Push) error {
 func replacements(rec *meta.Push) []partition.Replacement {
 	list := make([]partition.Replacement, len(rec.Parts))
 	for p, part := range rec.Parts {
-		list[p] = partition.Replacement{From: max(part.Cut, 0), Same: plan.PushPart(part).Same(stored.MethodOf(rec))}
+		list[p] = partition.Replacement{From: max(part.Cut, 0), Same: pushplan.PushPart(part).Same(stored.MethodOf(rec))}
 		if p < len(rec.Ranges) {
 			list[p].To = rec.Ranges[p].To
 		}

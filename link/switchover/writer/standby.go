@@ -7,7 +7,8 @@ import (
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/compare"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/configplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -39,7 +40,7 @@ func (r *round) stageCompared() error {
 	if at.LogEnd > r.bounds.End {
 		return errcode.Differs("the target ends at offset %d, but had records up to offset %d. It has lost them", r.bounds.End, at.LogEnd)
 	}
-	if stored.StageOf(r.rec) != plan.Copying {
+	if stored.StageOf(r.rec) != pushplan.Copying {
 		return nil // producers wait
 	}
 	if err := r.staging.FollowLogStart(r.ctx, at.Generation, r.deletedOnBoth()); err != nil {
@@ -66,7 +67,7 @@ func (r *round) withStandby(from, end kafka.Offset) compare.Visible {
 	back := &readBack{Partition: r.remote, round: r}
 	v := compare.Visible{Ours: ours(r.ctx, r.log, from, end), Theirs: theirs(back, r.bounds.Start, from, end), Enough: r.enough}
 	topic := r.leader.Broker.Metadata.Image().Topics[r.rec.Topic]
-	if topic != nil && plan.Compacts(topic.Configs["cleanup.policy"]) {
+	if topic != nil && configplan.Compacts(topic.Configs["cleanup.policy"]) {
 		v.Accept = back.compacted
 	}
 	return v
@@ -103,7 +104,7 @@ func (b *readBack) Fetch(from kafka.Offset, isolation kafka.Isolation) (batch.Ba
 		switch last := len(b.taken) - 1; {
 		case err != nil:
 			return nil, nil, err
-		case one.ProducerID() == plan.PushProducer:
+		case one.ProducerID() == pushplan.PushProducer:
 		case last >= 0 && b.taken[last].To == one.BaseOffset():
 			b.taken[last].To = one.NextOffset()
 		default:

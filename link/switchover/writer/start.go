@@ -9,8 +9,10 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/configplan"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/moveplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -20,7 +22,7 @@ import (
 // movesStart reports whether the target's log start follows that of this cluster.
 func (r *round) movesStart() bool {
 	purged := r.rec.Standby.Purges && r.log.Offsets().LogStart > r.stopOffset()
-	return (r.rec.Target.Created || purged) && !r.dense() && !plan.Compacts(r.settledPolicy())
+	return (r.rec.Target.Created || purged) && !r.dense() && !configplan.Compacts(r.settledPolicy())
 }
 
 // settledPolicy returns the cleanup.policy of a move's target once that applies it, and otherwise "". A topic that compacts refuses fillers.
@@ -42,7 +44,7 @@ func (r *round) stopOffset() kafka.Offset {
 // deleted offsets then get markers, because fillers must be deleted at once.
 func (r *round) delaysStart() bool {
 	missed := r.log.Offsets().LogStart - r.Pushed.Local
-	return r.standsBy() && (missed < 0 || r.keptUp && missed < plan.ManyPurged)
+	return r.standsBy() && (missed < 0 || r.keptUp && missed < pushplan.ManyPurged)
 }
 
 // keepsInput reports whether fillers must wait. Deleting them deletes all older records, and a source that is being prepared must first have the
@@ -54,7 +56,7 @@ func (r *round) keepsInput() bool {
 }
 
 func (r *round) standsBy() bool {
-	return stored.StandsBy(r.rec) && stored.StageOf(r.rec) == plan.Copying && !stored.FillStep(r.rec).Open()
+	return stored.StandsBy(r.rec) && stored.StageOf(r.rec) == pushplan.Copying && !stored.FillStep(r.rec).Open()
 }
 
 // followStart passes the offsets below the log start, and has the target delete them if the push has created its topic.
@@ -130,10 +132,10 @@ func (r *round) markGap(start kafka.Offset) error {
 		return err
 	}
 	gap, img := int64(start-r.Pushed.Local), r.leader.Broker.Metadata.Image()
-	isTooLarge := gap > plan.GapMax && stored.OfMove(r.rec) && !r.dense()
-	if isTooLarge && !Acknowledged(img, r.rec, plan.GapTooLarge) {
+	isTooLarge := gap > moveplan.GapMax && stored.OfMove(r.rec) && !r.dense()
+	if isTooLarge && !Acknowledged(img, r.rec, moveplan.GapTooLarge) {
 		return errcode.New(mirror.TargetDiffers, fmt.Sprintf("the source has deleted %d offsets before they were copied. The target needs %.1f GB of "+
-			"markers to pass them. To go on with those, run %s", gap, float64(gap)/plan.GapMax, Acknowledge(img, r.rec, plan.GapTooLarge)))
+			"markers to pass them. To go on with those, run %s", gap, float64(gap)/moveplan.GapMax, Acknowledge(img, r.rec, moveplan.GapTooLarge)))
 	}
 	return r.skipTo(start)
 }

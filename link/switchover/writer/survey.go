@@ -12,7 +12,8 @@ import (
 	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/compare"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -23,14 +24,14 @@ const checkedBelow = 64
 type Surveyed struct {
 	Target    meta.PushTarget // with the ID and the number of partitions that it has now
 	Failback  bool
-	Known     bool // as in plan.PushFacts
+	Known     bool // as in pushplan.PushFacts
 	Translate bool
 	Compacted bool
 	Continued bool  // Earlier says where MatchQuery has ended
 	StoodBy   bool  // the target has gone on deleting and compacting what an earlier failback has written
 	Keyed     bool  // the keys of unmirrored records matter
 	ExpiredMs int64 // retention.ms lets records up to this timestamp be deleted
-	StoppedMs int64 // as in plan.PushFacts
+	StoppedMs int64 // as in pushplan.PushFacts
 	// Earlier has the partitions of an earlier push of the same kind, whose comparison need not be repeated.
 	Earlier []meta.PushPart
 }
@@ -41,8 +42,8 @@ type SurveyAsked struct {
 }
 
 type SurveyResult struct {
-	Survey  plan.Survey
-	Problem plan.Problem
+	Survey  pushplan.Survey
+	Problem mirror.Problem
 	Spoiled bool
 }
 
@@ -55,7 +56,7 @@ var SurveyQuery = leaders.Query[*Leader, SurveyAsked, SurveyResult]{Name: "push.
 			s := &surveyor{ctx: ctx, Surveyed: in.Topics[part.ID.Topic], partition: part.ID.Partition}
 			err := s.run(part, open, in.Login)
 			if err == nil && !s.Translate {
-				err = s.countHoles(func() plan.FillLimits { return l.fillLimits(ctx, part.ID.Topic) }, enough)
+				err = s.countHoles(func() pushplan.FillLimits { return l.fillLimits(ctx, part.ID.Topic) }, enough)
 			}
 			if err != nil {
 				return SurveyResult{Problem: errcode.Problem(err), Spoiled: errcode.IsFinal(err)}
@@ -81,12 +82,12 @@ type surveyor struct {
 	partition int32
 	log       log
 	remote    source.Partition
-	found     plan.Survey
+	found     pushplan.Survey
 	gap       kafka.Offset // where the last gap begins
 }
 
 // bounds asks again if a batch may have landed between its requests. That would look like an open transaction, or would not be compared.
-func (s *surveyor) bounds() (plan.Bounds, error) {
+func (s *surveyor) bounds() (pushplan.Bounds, error) {
 	at, err := s.remote.Bounds()
 	if err != nil || at.Stable >= at.End {
 		return at, err
@@ -148,7 +149,7 @@ func (s *surveyor) compare() error {
 		return s.checkMatched()
 	}
 	if s.Translate && int(s.partition) < len(s.Earlier) {
-		earlier := &original{s.log, plan.PushPart(s.Earlier[s.partition]), plan.TranslateOffsets, s.Compacted}
+		earlier := &original{s.log, pushplan.PushPart(s.Earlier[s.partition]), pushplan.TranslateOffsets, s.Compacted}
 		lost, err := earlier.lostMirrored(s.ctx, s.remote, s.found.Target)
 		if err != nil {
 			return err
@@ -185,7 +186,7 @@ func (s *surveyor) checkCopy() error {
 
 func (s *surveyor) readOurs() error {
 	at, entry := s.log.Offsets(), s.log.Entry()
-	s.found = plan.Survey{Start: at.LogStart, End: at.HighWatermark, CleanedTo: s.log.CleanedTo(), Truncations: entry.Truncations,
+	s.found = pushplan.Survey{Start: at.LogStart, End: at.HighWatermark, CleanedTo: s.log.CleanedTo(), Truncations: entry.Truncations,
 		Committed: kafka.NoOffset, Tail: kafka.NoOffset}
 	if !s.Failback {
 		return nil

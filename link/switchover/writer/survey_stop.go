@@ -11,7 +11,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/compare"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 )
 
 // What the source has lost or committed just before the stop point.
@@ -40,7 +40,7 @@ func (s *surveyor) findLost(last batch.Batch) error {
 	if last == nil {
 		return nil
 	}
-	if !plan.Pushed(last) {
+	if !pushplan.Pushed(last) {
 		// The comparison cannot tell a new record in a hole from one that compaction has removed, or from a transaction that has committed.
 		// It sees neither markers nor aborted records.
 		at := min(last.LastOffset(), f.Stop-1)
@@ -55,7 +55,7 @@ func (s *surveyor) findLost(last batch.Batch) error {
 		return errcode.Local(err)
 	}
 	sameBytes := own != nil && own.CRC() == last.CRC()
-	cleaned := s.Compacted && (own == nil || own.BaseOffset() > last.LastOffset() || plan.Pushed(own))
+	cleaned := s.Compacted && (own == nil || own.BaseOffset() > last.LastOffset() || pushplan.Pushed(own))
 	if (sameBytes || cleaned) && last.LeaderEpoch() == s.epochAt(last.LastOffset()) {
 		return nil // it is from an earlier outage
 	}

@@ -6,7 +6,7 @@ import (
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/state/compare"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -75,7 +75,7 @@ func (s *surveyor) passShifted() error {
 	if !s.Translate || f.Same >= f.Target.Stable {
 		return nil
 	}
-	if pushed, err := s.remote.Producer(plan.PushProducer); !pushed.Known || err != nil {
+	if pushed, err := s.remote.Producer(pushplan.PushProducer); !pushed.Known || err != nil {
 		return err
 	}
 	rest := theirs(s.remote, f.Target.Start, f.Same, f.Target.Stable)
@@ -86,7 +86,7 @@ func (s *surveyor) passShifted() error {
 		}
 		for _, b := range page.Batches {
 			// A page can have batches that arrived after the target was asked for its end. The writer will find them there.
-			if b.ProducerID() != plan.PushProducer || b.BaseOffset() >= rest.To && !plant.On("late-batch-passed-twice") {
+			if b.ProducerID() != pushplan.PushProducer || b.BaseOffset() >= rest.To && !plant.On("late-batch-passed-twice") {
 				continue
 			}
 			one := compare.Range{From: max(b.BaseOffset(), at), To: b.NextOffset(), Restamped: restamped,

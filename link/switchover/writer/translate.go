@@ -7,7 +7,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/errcode"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -81,7 +81,7 @@ func (l *Leader) Translate(ctx context.Context, topic *meta.Topic, parts []meta.
 	}
 	*last = known
 	for i, c := range list {
-		list[i].Offset = plan.PushPart(parts[c.Partition]).Translate(c.Offset, known[c.Partition][c.Offset])
+		list[i].Offset = pushplan.PushPart(parts[c.Partition]).Translate(c.Offset, known[c.Partition][c.Offset])
 	}
 	return nil
 }

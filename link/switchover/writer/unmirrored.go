@@ -8,7 +8,7 @@ import (
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/check/stranded"
 	"github.com/hawserio/hawser/link/state/compare"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -26,12 +26,12 @@ const (
 
 // unmirrored collects what the records of the source's own producers have.
 type unmirrored struct {
-	plan.Unmirrored
+	pushplan.Unmirrored
 	keyed  bool
 	keys   map[string]bool
 	first  kafka.Offset
 	bytes  int
-	rhythm plan.Rhythm
+	rhythm pushplan.Rhythm
 	// unread has the ranges that were too long.
 	unread []meta.OffsetRange
 }
@@ -43,10 +43,10 @@ func newUnmirrored(keyed bool) *unmirrored {
 // read adds a range of the source. pushed gets the offset of each batch that a push has written, and says whether others can follow.
 func (u *unmirrored) read(r compare.Range, pushed func(kafka.Offset) (more bool)) error {
 	return r.Batches(func(b batch.Batch) (bool, error) {
-		if b.ProducerID() == plan.RepairProducer {
+		if b.ProducerID() == pushplan.RepairProducer {
 			return true, nil
 		}
-		if b.ProducerID() == plan.PushProducer {
+		if b.ProducerID() == pushplan.PushProducer {
 			return pushed(b.BaseOffset()), nil
 		}
 		u.Partial = u.bytes > keyedBytes || !u.keyed && u.bytes > sampleBytes || len(u.keys) > keysMax
@@ -80,7 +80,7 @@ func (u *unmirrored) read(r compare.Range, pushed func(kafka.Offset) (more bool)
 // readLast notes only where and when a range ends that was too long to read.
 func (u *unmirrored) readLast(r compare.Range) error {
 	return r.Batches(func(b batch.Batch) (bool, error) {
-		if !plan.Pushed(b) {
+		if !pushplan.Pushed(b) {
 			u.NewestMs = max(u.NewestMs, b.MaxTimestamp())
 			u.End = max(u.End, b.NextOffset())
 		}
@@ -89,7 +89,7 @@ func (u *unmirrored) readLast(r compare.Range) error {
 }
 
 func (u *unmirrored) add(r batch.Record) {
-	if id, is := plan.SchemaID(r.Key, r.Value); is && len(u.Schemas) < producersMax {
+	if id, is := pushplan.SchemaID(r.Key, r.Value); is && len(u.Schemas) < producersMax {
 		u.Schemas = append(u.Schemas, id)
 	}
 	if r.Key == nil || u.keys[string(r.Key)] {

@@ -8,7 +8,8 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/state/compare"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/configplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -34,7 +35,7 @@ func (l *Leader) Verify(ctx context.Context, id kafka.PartitionID) (found compar
 	if err != nil {
 		return found, err
 	}
-	at, pushed, compacted := log.Offsets(), stored.PartOf(rec, id.Partition), plan.Compacts(topic.Configs["cleanup.policy"])
+	at, pushed, compacted := log.Offsets(), stored.PartOf(rec, id.Partition), configplan.Compacts(topic.Configs["cleanup.policy"])
 	found.Here, found.There = compare.Range{From: at.LogStart, To: at.LastStable}, compare.Range{From: bounds.Start, To: bounds.Stable}
 	r := &round{writer: newWriter(pushed), ctx: ctx, leader: l, rec: rec, partition: id.Partition, log: log, bounds: bounds,
 		until: l.Broker.Now().Add(math.MaxInt64)}
@@ -61,7 +62,7 @@ func (l *Leader) Verify(ctx context.Context, id kafka.PartitionID) (found compar
 		return found, err
 	}
 	from, to := max(at.LogStart, bounds.Start), min(at.LastStable, bounds.Stable)
-	if plan.Stage(rec.Stage).Ended() { // both sides may have got other records since
+	if pushplan.Stage(rec.Stage).Ended() { // both sides may have got other records since
 		to = pushed.Local
 	}
 	to = max(from, to, pushed.Local)

@@ -17,7 +17,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/compare"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -56,13 +56,13 @@ type Progress struct {
 	TargetStart      kafka.Offset `json:",omitempty"` // the log start of the target
 	// Skipped has the last offsets that this cluster had deleted before they were pushed.
 	Skipped meta.OffsetRange `json:",omitzero"`
-	Filled  kafka.Offset     `json:",omitempty"` // as in plan.FillPart
+	Filled  kafka.Offset     `json:",omitempty"` // as in pushplan.FillPart
 	Spare   kafka.Offset     `json:",omitempty"` // the next value for its Rolled; 0 for none
 	// Waits says that the copy cannot pass deleted offsets yet, because the groups of a standby still need its older records.
 	Waits bool `json:",omitempty"`
 	// Sealed says that all records were pushed and compared, and that the target had no others when it was asked in the stage DRAINING.
 	Sealed  bool
-	Problem plan.Problem
+	Problem mirror.Problem
 	Spoiled bool // the problem is final
 	// Followed says that the leader pushes new records as they come, without waiting for a round.
 	Followed bool `json:",omitempty"`
@@ -100,10 +100,10 @@ type writer struct {
 
 	took     time.Duration // how long the last round with work has taken
 	lastSent sent
-	joins    plan.JoinChoice
+	joins    pushplan.JoinChoice
 }
 
-func newWriter(part plan.PushPart) *writer {
+func newWriter(part pushplan.PushPart) *writer {
 	at := Position{part.Local, part.Target}
 	return &writer{
 		Progress:       Progress{Pushed: at, Compared: at, Truncations: part.Truncations},
@@ -124,7 +124,7 @@ type round struct {
 	heavier   []atomic.Bool // whether the waves of each heavier load have ended
 	// oldAfter is the age of a record from which Kafka may forget its producer at any moment.
 	oldAfter time.Duration
-	filled   plan.FillPart
+	filled   pushplan.FillPart
 	// passed is the log start that this cluster had at the last point whose output a standby has.
 	passed kafka.Offset
 	// repairs says that the round writes values into the gap, and no copies.
@@ -135,7 +135,7 @@ type round struct {
 	staging   *leaders.Led // nil if this broker stages nothing for the partition
 
 	remote  source.Partition
-	bounds  plan.Bounds
+	bounds  pushplan.Bounds
 	room    []byte // for the page that is being written
 	waited  bool   // the round has waited for memory until its time was over
 	reached bool   // it has pushed and compared all that was there at its start
@@ -143,13 +143,13 @@ type round struct {
 }
 
 // dense reports whether the target gets the visible records one after the other, and so at other offsets than here.
-func (r *round) dense() bool { return stored.MethodOf(r.rec) == plan.TranslateOffsets }
+func (r *round) dense() bool { return stored.MethodOf(r.rec) == pushplan.TranslateOffsets }
 
 func (r *round) producer() kafka.ProducerID {
 	if r.repairs {
-		return plan.RepairProducer
+		return pushplan.RepairProducer
 	}
-	return plan.PushProducer
+	return pushplan.PushProducer
 }
 
 // idle reports whether the round has nothing to do.
@@ -164,7 +164,7 @@ func (r *round) idle(lead time.Duration) bool {
 	if r.Inspection.Due || r.toInspect() != r.inspector.last {
 		return false
 	}
-	if stored.StageOf(r.rec) == plan.Draining {
+	if stored.StageOf(r.rec) == pushplan.Draining {
 		return r.Sealed && r.Pushed.Local >= at.LogEnd
 	}
 	return r.leader.Broker.Now().Sub(r.contacted) < recheckEvery-lead
@@ -216,7 +216,7 @@ func (r *round) run() error {
 	if done, err := r.inspect(subject); !done {
 		return err
 	}
-	if stored.StageOf(r.rec) != plan.Draining || r.Pushed.Local < r.log.Offsets().LogEnd {
+	if stored.StageOf(r.rec) != pushplan.Draining || r.Pushed.Local < r.log.Offsets().LogEnd {
 		return nil
 	}
 	if r.Pushed != before { // a foreign record can have come after the last one
@@ -246,7 +246,7 @@ func (r *round) resume() error {
 	switch {
 	case r.bounds.Stable < r.bounds.High:
 		return kafka.Errorf(kafka.ConcurrentTransactions, "the target has an open transaction from offset %d on. %s", r.bounds.Stable,
-			plan.IfHanging(r.rec.Target.Name, r.partition, r.bounds.Stable))
+			pushplan.IfHanging(r.rec.Target.Name, r.partition, r.bounds.Stable))
 	case !r.bounds.AtRest() || found.HighBefore != r.bounds.End:
 		return errMoving
 	case r.bounds.End < r.Compared.Target:

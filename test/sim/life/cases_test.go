@@ -15,7 +15,7 @@ import (
 	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest/api"
@@ -31,10 +31,10 @@ func TestALateBatchDuringASurveyIsNotPushedAgain(t *testing.T) {
 		simulate(t, 0, func(w *world) {
 			w.script("outage a=1", "here write t a=2", "hawser mirror failback t --translate-offsets --prepare --wait", "hawser mirror failback t --cancel",
 				"until CANCELED", "here write t a=3", "kafka write t x=9", "hawser mirror failback t --translate-offsets", fmt.Sprint("until CHECKING ", requests))
-			checks = stored.StageOf(w.push("t")) == plan.Checking
+			checks = stored.StageOf(w.push("t")) == pushplan.Checking
 			record := read(w.here(), w.partition("t"))[2]
 			record.Offset = 0
-			late, err := batch.Build(batch.Spec{ProducerID: plan.PushProducer, BaseSequence: 1}, []batch.Record{record})
+			late, err := batch.Build(batch.Spec{ProducerID: pushplan.PushProducer, BaseSequence: 1}, []batch.Record{record})
 			w.must(err)
 			w.must(w.kafka.Deliver(w.partition("t"), late))
 			w.do("until COMPLETE")
@@ -154,7 +154,7 @@ func (w *world) switchover() meta.Switchover {
 }
 
 func TestAFailoverOfFeatureLevel3Ends(t *testing.T) {
-	for step, writer := range map[plan.Step]string{plan.StepFencing: app, plan.StepPromoting: stubtest.Admin} {
+	for step, writer := range map[pushplan.Step]string{pushplan.StepFencing: app, pushplan.StepPromoting: stubtest.Admin} {
 		simulate(t, 0, func(w *world) {
 			w.script("kafka create t 1", "protect", "kafka write t a=0", "hawser link failover prod --yes --no-wait", "pass 2s", "each producer kafka write t a=# --user="+writer)
 			rec := w.switchover()
@@ -205,7 +205,7 @@ func (w *world) overtake(change func(*meta.Switchover)) {
 func TestAnOldDecisionIsNotStored(t *testing.T) {
 	simulate(t, 0, func(w *world) {
 		w.script("kafka create t 1", "protect", "kafka write t a=1", "hawser link failover prod --yes --no-wait", "pass 4s")
-		w.overtake(func(rec *meta.Switchover) { rec.Step = string(plan.StepEnded) })
+		w.overtake(func(rec *meta.Switchover) { rec.Step = string(pushplan.StepEnded) })
 		w.do("pass 10s")
 		w.shows("states", "link:ENDED t:ACTIVE")
 	})

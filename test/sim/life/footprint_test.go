@@ -11,8 +11,9 @@ import (
 
 	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/footprint"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/link/switchover/fence"
 	"github.com/hawserio/hawser/test/stubtest"
 )
@@ -37,11 +38,11 @@ func (w *world) mayRest() {
 	}
 }
 
-func isMark(a plan.ACL) bool { return a.OfUndo() && strings.HasSuffix(a.Resource, ".is-released") }
+func isMark(a aclplan.ACL) bool { return a.OfUndo() && strings.HasSuffix(a.Resource, ".is-released") }
 
 func (w *world) footprintDiffers() string {
 	l := fence.Stored(w.image(), w.image().LinkIDs[linkName])
-	undo, has, needs := l.UndoName(), plan.ACLSet(w.kafka.ACLs(), true), map[plan.ACL]footprint.Need{}
+	undo, has, needs := l.UndoName(), aclplan.ACLSet(w.kafka.ACLs(), true), map[aclplan.ACL]footprint.Need{}
 	for _, e := range l.Want(footprint.Patterns(l.Image, l.ID)) {
 		needs[e.ACL] = max(needs[e.ACL], e.Need)
 	}
@@ -55,11 +56,11 @@ func (w *world) footprintDiffers() string {
 			return "has " + a.String()
 		}
 	}
-	if lost := plan.WithoutACLs(w.acls, w.kafka.ACLs()); len(lost) > 0 {
+	if lost := aclplan.WithoutACLs(w.acls, w.kafka.ACLs()); len(lost) > 0 {
 		return fmt.Sprint("has lost ", lost)
 	}
 	for _, name := range w.kafka.Topics() {
-		if strings.HasPrefix(name, plan.UndoPrefix) && name != undo && !strings.HasSuffix(name, ".released") {
+		if strings.HasPrefix(name, topicplan.UndoPrefix) && name != undo && !strings.HasSuffix(name, ".released") {
 			return "has the topic " + name
 		}
 	}
@@ -188,7 +189,7 @@ func runProcedure(t *testing.T, name string, number int, m mishap) (changes int)
 		w.do("pass %v", m.fate.Delay+3*time.Second)
 		w.do("rest")
 		changes = count()
-		added := slices.DeleteFunc(w.addedACLs(), func(a plan.ACL) bool { return isMark(a) && name == "release" })
+		added := slices.DeleteFunc(w.addedACLs(), func(a aclplan.ACL) bool { return isMark(a) && name == "release" })
 		topics := slices.DeleteFunc(w.kafka.Topics(), func(topic string) bool { return strings.HasSuffix(topic, ".released") && name == "release" })
 		if got := fmt.Sprint(added, topics, w.kafka.Topic("t").Set); got != "[] [t] map[message.timestamp.type:LogAppendTime retention.ms:86400000]" {
 			w.fail("Kafka ends with %s", got)

@@ -12,7 +12,8 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/state/switching"
 	"github.com/hawserio/hawser/meta"
@@ -72,7 +73,7 @@ func judgeWriters(w *world) {
 		}
 	})
 	var closed time.Time
-	var step plan.Step
+	var step pushplan.Step
 	w.afterLine = append(w.afterLine, func() {
 		limit := w.pauseLimit()
 		before := step
@@ -101,7 +102,7 @@ func (w *world) checkLocks(writers map[kafka.TopicID]bool) {
 	for _, p := range img.Pushes {
 		name := p.Target.Name
 		writers[p.Run] = writers[p.Run] || stored.MethodOf(p).Writes()
-		locked := stored.Running(p) && stored.StageOf(p) != plan.Locking && !p.NoLock && !w.unlocked
+		locked := stored.Running(p) && stored.StageOf(p) != pushplan.Locking && !p.NoLock && !w.unlocked
 		if locked && p.Failback && writers[p.Run] && opensHere(img, name) && w.kafka.Allows(app, "WRITE", "TOPIC", name) {
 			w.fail("both clusters accept writes to %s in the stage %s", name, p.Stage)
 		}
@@ -110,7 +111,7 @@ func (w *world) checkLocks(writers map[kafka.TopicID]bool) {
 
 func (w *world) checkStep(before, after *meta.Image) {
 	for id := range after.Switchovers {
-		from := cmp.Or(stored.StepOf(before, id), plan.StepEnded)
+		from := cmp.Or(stored.StepOf(before, id), pushplan.StepEnded)
 		to := stored.StepOf(after, id)
 		if from == to {
 			continue
@@ -121,7 +122,7 @@ func (w *world) checkStep(before, after *meta.Image) {
 			w.fail("an old decision has taken the link from %s to %s", from, to)
 		}
 		for _, p := range after.Pushes {
-			if to == plan.StepOpening && stored.Running(p) && p.Whole != nil && !stored.Handed(p) {
+			if to == pushplan.StepOpening && stored.Running(p) && p.Whole != nil && !stored.Handed(p) {
 				w.fail("F11: Kafka opens while %s is %s", p.Target.Name, p.Stage)
 			}
 		}
@@ -138,7 +139,7 @@ func (w *world) checkGaps() func(before, after *meta.Image) {
 			if t == nil {
 				continue
 			}
-			begins := (step == plan.StepPromoting || step == plan.StepStopping) && !opensHere(before, t.Name)
+			begins := (step == pushplan.StepPromoting || step == pushplan.StepStopping) && !opensHere(before, t.Name)
 			opening[id] = (opening[id] || begins) && opensHere(after, t.Name)
 			if !opening[id] || after.Partitions[id].List[0].Frozen != nil {
 				continue
@@ -155,12 +156,12 @@ func (w *world) checkGaps() func(before, after *meta.Image) {
 // pauseLimit returns how long the present step may keep both clusters closed, or 0 if it does not close them.
 func (w *world) pauseLimit() time.Duration {
 	for _, s := range w.image().Switchovers {
-		switch step := plan.Step(s.Step); {
-		case step == plan.StepSwitching:
+		switch step := pushplan.Step(s.Step); {
+		case step == pushplan.StepSwitching:
 			return switching.ReadOnlyMax
-		case step == plan.StepPromoting, step == plan.StepStopping:
+		case step == pushplan.StepPromoting, step == pushplan.StepStopping:
 			return time.Minute
-		case step == plan.StepFencing && s.Terms != nil && len(w.addedACLs()) > 0:
+		case step == pushplan.StepFencing && s.Terms != nil && len(w.addedACLs()) > 0:
 			return s.Terms.Pause()
 		}
 	}
@@ -174,7 +175,7 @@ func judgeRestored(w *world) {
 	failed := map[string]string{}
 	w.onStored = append(w.onStored, func(_, after *meta.Image) {
 		for _, p := range after.Pushes {
-			if stored.StageOf(p) == plan.PushFailed && stored.MethodOf(p).Writes() {
+			if stored.StageOf(p) == pushplan.PushFailed && stored.MethodOf(p).Writes() {
 				failed[p.Target.Name] = p.ErrorText
 			}
 		}
@@ -201,7 +202,7 @@ func (w *world) checkRestored() {
 	for left := 20; left > 0 && w.onlyUndosAreLeft(); left-- {
 		w.do("pass 1s")
 	}
-	if added, lost := w.addedACLs(), plan.WithoutACLs(w.acls, w.kafka.ACLs()); len(added)+len(lost) > 0 {
+	if added, lost := w.addedACLs(), aclplan.WithoutACLs(w.acls, w.kafka.ACLs()); len(added)+len(lost) > 0 {
 		w.fail("Kafka has the ACLs %v, and lacks %v", added, lost)
 	}
 	for _, name := range w.kafka.Topics() {

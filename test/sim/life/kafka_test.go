@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/test/stubtest"
 )
 
@@ -42,9 +42,9 @@ func (w *world) startKafka() {
 }
 
 // acls reads USER OPERATIONS TYPE NAME. A name such as team.* is a prefix.
-func acls(permission string, args []string) (list []plan.ACL) {
+func acls(permission string, args []string) (list []aclplan.ACL) {
 	for operation := range strings.SplitSeq(args[1], ",") {
-		a := plan.ACL{Principal: "User:" + args[0], Operation: operation, ResourceType: args[2], Resource: args[3], PatternType: "LITERAL", Host: "*",
+		a := aclplan.ACL{Principal: "User:" + args[0], Operation: operation, ResourceType: args[2], Resource: args[3], PatternType: "LITERAL", Host: "*",
 			Permission: permission}
 		if prefix, is := strings.CutSuffix(a.Resource, "*"); is && prefix != "" {
 			a.Resource = prefix
@@ -55,13 +55,13 @@ func acls(permission string, args []string) (list []plan.ACL) {
 	return list
 }
 
-func (w *world) grant(list []plan.ACL) {
+func (w *world) grant(list []aclplan.ACL) {
 	w.kafka.Grant(list...)
-	w.acls = append(plan.WithoutACLs(w.acls, list), list...)
+	w.acls = append(aclplan.WithoutACLs(w.acls, list), list...)
 }
 
 // addedACLs returns those that no line has granted.
-func (w *world) addedACLs() []plan.ACL { return plan.WithoutACLs(w.kafka.ACLs(), w.acls) }
+func (w *world) addedACLs() []aclplan.ACL { return aclplan.WithoutACLs(w.kafka.ACLs(), w.acls) }
 
 // kafkaVerbs are what the administrators of Kafka do.
 func kafkaVerbs(w *world) {
@@ -97,7 +97,7 @@ func kafkaVerbs(w *world) {
 	w.act("kafka revoke", func(args []string) {
 		list := append(acls("ALLOW", args), acls("DENY", args)...)
 		k.Revoke(list...)
-		w.acls = plan.WithoutACLs(w.acls, list)
+		w.acls = aclplan.WithoutACLs(w.acls, list)
 	})
 	w.act("kafka lag", func(args []string) { k.Broker(int32(w.number(args, 0))).Lag() })
 	w.act("kafka catch-up", func(args []string) { k.Broker(int32(w.number(args, 0))).CatchUp() })

@@ -8,7 +8,9 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/configplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest/api"
@@ -22,7 +24,7 @@ type ledger struct {
 	topics   map[string]*topicLedger
 	open     map[string]*transaction // by name
 	groups   map[string]bool         // that consume
-	acls     []plan.ACL              // that Kafka's administrators want
+	acls     []aclplan.ACL           // that Kafka's administrators want
 	lostEnds map[kafka.TopicPartition]*lostEnds
 	// hidesLogs says that Kafka has hidden its internal topics.
 	hidesLogs bool
@@ -83,7 +85,7 @@ type topicLedger struct {
 	wasHere                          bool // hawser was live at the last look
 }
 
-func (t *topicLedger) compacted() bool { return plan.Compacts(t.configs["cleanup.policy"]) }
+func (t *topicLedger) compacted() bool { return configplan.Compacts(t.configs["cleanup.policy"]) }
 
 // rewritten reports whether a failback may have written values of a partition again, because Kafka had others.
 func (l *ledger) rewritten(tp kafka.TopicPartition) bool {
@@ -121,7 +123,7 @@ func (w *world) acknowledge(rq request, in *transaction, base kafka.Offset, reco
 // standsBy reports whether Kafka's topic is neither mirrored nor opened by a failback.
 func (w *world) standsBy(topic string) bool {
 	stage := stored.StageOf(w.push(topic))
-	return opensHere(w.image(), topic) || stage == plan.Draining || stage == plan.HandingOver
+	return opensHere(w.image(), topic) || stage == pushplan.Draining || stage == pushplan.HandingOver
 }
 
 // push returns the last push or failback of a topic, or nil.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/test/market"
 	"github.com/hawserio/hawser/test/stubtest"
 )
@@ -108,7 +108,7 @@ func (v *wave) results(k *stubtest.Cluster) map[string]string {
 type detour struct {
 	*moveTwin
 	wave       *wave
-	sourceACLs []plan.ACL
+	sourceACLs []aclplan.ACL
 	configs    string
 	leftovers  string // the screen with the commands that remove them
 }
@@ -342,10 +342,10 @@ func (d *detour) finish() {
 	d.work(d.to.Cluster)
 	d.deleteLink(linkName, "")
 	d.script("stop", "pass "+lateMax.String())
-	if now := d.kafka.ACLs(); len(now) != len(d.sourceACLs) || len(plan.WithoutACLs(now, d.sourceACLs)) > 0 || d.sourceConfigs() != d.configs {
+	if now := d.kafka.ACLs(); len(now) != len(d.sourceACLs) || len(aclplan.WithoutACLs(now, d.sourceACLs)) > 0 || d.sourceConfigs() != d.configs {
 		d.fail("the source ends with the ACLs %v and the configs %s", now, d.sourceConfigs())
 	}
-	if slices.ContainsFunc(d.to.ACLs(), plan.ACL.Denies) {
+	if slices.ContainsFunc(d.to.ACLs(), aclplan.ACL.Denies) {
 		d.fail("the target ends with a DENY: %v", d.to.ACLs())
 	}
 }

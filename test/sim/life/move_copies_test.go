@@ -11,7 +11,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/test/stubtest"
 )
@@ -43,7 +43,7 @@ func copyVerbs(w *world) {
 	})
 	w.act("target unlock", func(args []string) {
 		k := w.target.Load()
-		k.Revoke(slices.DeleteFunc(k.ACLs(), func(a plan.ACL) bool { return !a.Denies() || a.Resource != args[0] })...)
+		k.Revoke(slices.DeleteFunc(k.ACLs(), func(a aclplan.ACL) bool { return !a.Denies() || a.Resource != args[0] })...)
 	})
 	w.act("restored", func([]string) { w.put(meta.PutRestore(&meta.Restore{AtMs: time.Now().UnixMilli()})) })
 	var restore func()

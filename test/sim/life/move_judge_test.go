@@ -11,7 +11,8 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/configplan"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/test/market"
 	"github.com/hawserio/hawser/test/stubtest"
@@ -169,7 +170,7 @@ func (j *moveJudge) checkCopied(tp kafka.TopicPartition, copied []batch.Record) 
 func (j *moveJudge) checkMoved(name string) {
 	const policy = "cleanup.policy"
 	set := j.to.Topic(name).Set
-	if j.set[name][policy] == "" && plan.Compacts(set[policy]) && set[policy] == j.kafka.Topic(name).Configs[policy] {
+	if j.set[name][policy] == "" && configplan.Compacts(set[policy]) && set[policy] == j.kafka.Topic(name).Configs[policy] {
 		delete(set, policy) // a table is created as one, and then no topic may show the target's default
 	}
 	if !maps.Equal(set, j.set[name]) && !isOwners(name) {
@@ -183,7 +184,7 @@ func (j *moveJudge) checkMoved(name string) {
 			sameKey := func(other batch.Record) bool { return string(other.Key) == string(r.Key) }
 			isReplaced := slices.ContainsFunc(records[i+1:], sameKey) ||
 				slices.ContainsFunc(all, func(own batch.Record) bool { return own.Offset >= j.ends[tp] && sameKey(own) })
-			mayLack := isReplaced && plan.Compacts(j.to.Topic(name).Configs[policy])
+			mayLack := isReplaced && configplan.Compacts(j.to.Topic(name).Configs[policy])
 			if !mayLack && !slices.ContainsFunc(all, func(there batch.Record) bool { return stampedText(there) == stampedText(r) }) {
 				j.fail("the target lacks %s at offset %d of %s", stampedText(r), r.Offset, tp)
 			}
@@ -254,7 +255,7 @@ func (j *moveJudge) atTheEnd() {
 		j.checkMoved(name)
 	}
 	want := slices.Concat(j.to.own, j.acls)
-	if extra, lacking := plan.WithoutACLs(j.to.ACLs(), want), plan.WithoutACLs(want, j.to.ACLs()); len(extra)+len(lacking) > 0 {
+	if extra, lacking := aclplan.WithoutACLs(j.to.ACLs(), want), aclplan.WithoutACLs(want, j.to.ACLs()); len(extra)+len(lacking) > 0 {
 		j.fail("the target has the ACLs %v too, and lacks %v", extra, lacking)
 	}
 	j.shows("target quotas", "map[user=both:map[producer_byte_rate:5] user=local:map[producer_byte_rate:7] user=web:map[producer_byte_rate:1000]]")

@@ -13,7 +13,10 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/configplan"
+	"github.com/hawserio/hawser/link/state/moveplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
+	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/rest/api"
 	"github.com/hawserio/hawser/test/market"
 )
@@ -24,13 +27,13 @@ type targetOwner struct {
 	*moveTwin
 	dice     *rand.Rand
 	topics   []string
-	declared map[string]plan.Target // as they must end
-	exempt   sync.Map               // the topics for which the policy was lifted
-	accepted []string               // for check.acknowledged
-	defaults map[string]string      // of the target
-	planned  []string               // the topics that existed at the time of the plan
-	screen   string                 // the plan
-	isPaused bool                   // the tool
+	declared map[string]pushplan.Target // as they must end
+	exempt   sync.Map                   // the topics for which the policy was lifted
+	accepted []string                   // for check.acknowledged
+	defaults map[string]string          // of the target
+	planned  []string                   // the topics that existed at the time of the plan
+	screen   string                     // the plan
+	isPaused bool                       // the tool
 }
 
 // planCounts has the topics in the first plans of all seeds, and the refused ones. The index is 0 for a stock target.
@@ -47,7 +50,7 @@ const uncleanElection = "unclean.leader.election.enable"
 func isOwners(topic string) bool { return strings.HasPrefix(topic, "dept") }
 
 func ownerPart(m *moveTwin, dice *rand.Rand) movePart {
-	o := &targetOwner{moveTwin: m, dice: dice, declared: map[string]plan.Target{}}
+	o := &targetOwner{moveTwin: m, dice: dice, declared: map[string]pushplan.Target{}}
 	return movePart{furnish: o.equip, pause: o.applyDefinitions, status: o.promoteOwn, atTheEnd: o.judgePlan}
 }
 
@@ -121,7 +124,7 @@ func (o *targetOwner) govern() {
 	o.note("the target has the policy %s", rule)
 	o.to.Policy(func(topic string, configs map[string]string) error {
 		_, isExempt := o.exempt.Load(topic)
-		if isExempt || !isOwners(topic) && !strings.HasPrefix(topic, plan.ScratchPrefix) {
+		if isExempt || !isOwners(topic) && !strings.HasPrefix(topic, topicplan.ScratchPrefix) {
 			return nil
 		}
 		return policyOf(rule)(topic, configs)
@@ -166,8 +169,8 @@ func (o *targetOwner) remedy(name, why string) {
 	switch needs := neededByDefinition.FindStringSubmatch(why); {
 	case needs != nil:
 		for key, value := range pairs(strings.Split(needs[1], ", ")) {
-			if key == plan.MaxMessageBytes { // no record is that large
-				o.accepted = append(o.accepted, plan.DefinitionLosesRecords+":"+name+"/"+key)
+			if key == configplan.MaxMessageBytes { // no record is that large
+				o.accepted = append(o.accepted, moveplan.DefinitionLosesRecords+":"+name+"/"+key)
 			} else {
 				o.declared[name].Set[key] = value
 			}
@@ -219,7 +222,7 @@ func (o *targetOwner) judgePlan() {
 		}
 		for key, value := range to.Configs {
 			isJudged := isOwners(name) || key == uncleanElection // moveJudge wants the others equal at the promotion
-			isIdle := plan.IsTiering(key) && from.Set["remote.storage.enable"] == ""
+			isIdle := moveplan.IsTiering(key) && from.Set["remote.storage.enable"] == ""
 			if isJudged && !isIdle && value != from.Configs[key] && !strings.Contains(named, " "+key+"="+value+" ") {
 				o.fail("%s ends with %s=%s and not %s, and the plan says:%s", name, key, value, from.Configs[key], named)
 			}

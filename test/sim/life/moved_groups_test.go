@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
 	"github.com/hawserio/hawser/test/stubtest"
 )
 
@@ -20,11 +20,11 @@ func movedGroupVerbs(w *world) {
 			for i := 2; i < len(args); i++ {
 				edges = append(edges, kafka.Offset(w.number(args, i)))
 			}
-			return "", k().SetShare(args[1], w.partition(args[0]), plan.ShareOfEdges(edges))
+			return "", k().SetShare(args[1], w.partition(args[0]), offsetplan.ShareOfEdges(edges))
 		}
 		w.verbs[side+" finished"] = func(args []string) (string, error) {
 			if s, has := k().Share(args[1], w.partition(args[0])); has {
-				return fmt.Sprint(plan.ShareEdges(s)), nil
+				return fmt.Sprint(offsetplan.ShareEdges(s)), nil
 			}
 			return "none", nil
 		}

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/hawserio/hawser/internal/tier"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/rest/api"
 )
 
@@ -60,7 +60,7 @@ func playWith(w *world, c cast) (actions []string) {
 	for i, group := range c.groups {
 		w.must(w.kafka.Commit(app, group, w.partition("orders"), 1)) // a line would take the name apart
 		w.kafka.Join(group, true, "orders")
-		w.grant([]plan.ACL{{Principal: "User:" + c.users[i], Operation: "READ", ResourceType: "TOPIC", Resource: "orders", PatternType: "LITERAL", Host: "*",
+		w.grant([]aclplan.ACL{{Principal: "User:" + c.users[i], Operation: "READ", ResourceType: "TOPIC", Resource: "orders", PatternType: "LITERAL", Host: "*",
 			Permission: "ALLOW"}})
 	}
 	w.script("protect --config consumer.offset.sync.enable=false --config remote.cluster.name="+c.source, "pass 10s")

@@ -13,7 +13,7 @@ import (
 	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/undo"
 	"github.com/hawserio/hawser/rest/api"
@@ -39,7 +39,7 @@ func releaseVerbs(w *world) {
 		w.must(refusal(joined.ErrorCode))
 	})
 	w.act("kafka forge", func(args []string) {
-		b, err := batch.Build(batch.Spec{ProducerID: plan.PushProducer}, []batch.Record{{Key: []byte("forged"), Value: []byte("1"), Timestamp: time.Now().UnixMilli()}})
+		b, err := batch.Build(batch.Spec{ProducerID: pushplan.PushProducer}, []batch.Record{{Key: []byte("forged"), Value: []byte("1"), Timestamp: time.Now().UnixMilli()}})
 		w.must(err)
 		w.must(w.kafka.Deliver(w.partition(args[0]), b))
 	})
@@ -284,7 +284,7 @@ func TestACancelWithoutALockRemovesOnlyItsOwnFillers(t *testing.T) {
 		before := purged.Bounds()
 		filler, err := undo.Filler(1, time.Now().UnixMilli())
 		w.must(err)
-		filler.Stamp(plan.PushProducer, 1)
+		filler.Stamp(pushplan.PushProducer, 1)
 		w.must(w.kafka.Deliver(w.partition("fresh"), filler))
 		w.script("hawser link failback prod --cancel --no-wait", "network up", "until fresh:CANCELED")
 		w.shows("kafka read fresh", "b=2")

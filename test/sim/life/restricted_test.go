@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/hawserio/hawser/internal/tier"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
 )
 
 var fewConfigs = regexp.MustCompile(`^(cleanup.policy|compression.type|max.message.bytes|message.timestamp.(type|difference.max.ms)|retention.*)$`)
@@ -24,10 +24,10 @@ func restrictionVerbs(w *world) {
 	})
 	w.act("kafka strimzi", func([]string) { // one round of its User Operator, while each KafkaUser is paused
 		w.watch(func() { w.unlocked = true })
-		w.kafka.Revoke(slices.DeleteFunc(w.kafka.ACLs(), func(a plan.ACL) bool { return a.Principal != "User:*" })...)
+		w.kafka.Revoke(slices.DeleteFunc(w.kafka.ACLs(), func(a aclplan.ACL) bool { return a.Principal != "User:*" })...)
 	})
 	w.act("kafka remove-marks", func([]string) {
-		w.kafka.Revoke(slices.DeleteFunc(w.kafka.ACLs(), func(a plan.ACL) bool { return !isMark(a) })...)
+		w.kafka.Revoke(slices.DeleteFunc(w.kafka.ACLs(), func(a aclplan.ACL) bool { return !isMark(a) })...)
 	})
 	w.act("kafka marker", func([]string) { w.do("kafka create %s.released 1", w.undoTopic()) })
 	w.act("kafka create-policy", func(args []string) {

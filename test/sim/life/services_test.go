@@ -9,7 +9,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/test/stubtest"
 )
@@ -50,7 +50,7 @@ func TestTheTopicOfARunningServiceIsLeftAlone(t *testing.T) {
 			w.script("start", "kafka join service t", "each service beat")
 			w.shows("hawser link failback prod --yes --no-wait --verbose", "mirrored as it is")
 			w.do("until COMPLETE")
-			if l, _ := w.there().log(w.partition("t")); slices.ContainsFunc(l.batches, plan.Pushed) {
+			if l, _ := w.there().log(w.partition("t")); slices.ContainsFunc(l.batches, pushplan.Pushed) {
 				w.fail("hawser has written to the topic")
 			}
 		})
@@ -137,7 +137,7 @@ func TestRecordsStayThatAnEarlierVersionHasNotStaged(t *testing.T) {
 		w.script("outage a=1 b=1 c=1", "hawser mirror failback t", "until FETCHING", "kafka trim t 100%")
 		end := w.kafka.Partition(w.partition("t")).Bounds().End
 		w.changePush(func(rec *meta.Push) {
-			rec.Stage = string(plan.Replacing)
+			rec.Stage = string(pushplan.Replacing)
 			rec.Parts[0].Cut = kafka.NoOffset
 			rec.Ranges = []meta.OffsetRange{{From: end, To: end}}
 		})

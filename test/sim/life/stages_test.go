@@ -11,25 +11,25 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/internal/tier"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
 // cell is a move of the stage table.
 type cell struct {
-	from  plan.Stage
-	event plan.Event
+	from  pushplan.Stage
+	event pushplan.Event
 }
 
 // story returns lines that take topic t to a stage, and cause an event there.
 func (c cell) story() []string {
 	method := ""
-	if c.from == plan.Saving || c.from == plan.Deleting || c.event == plan.OnRecreate {
+	if c.from == pushplan.Saving || c.from == pushplan.Deleting || c.event == pushplan.OnRecreate {
 		method = " --recreate"
 	}
 	until := []string{"until " + string(c.from)}
-	if c.from == plan.Canceling {
+	if c.from == pushplan.Canceling {
 		until = []string{"until COPYING", "network down", "hawser mirror failover t"}
 	}
 	single := slices.Concat([]string{"outage a=1", "kafka write t y=9", "here write t a=2", "hawser mirror failback t --yes" + method}, until)
@@ -39,32 +39,32 @@ func (c cell) story() []string {
 	idle := slices.Concat([]string{"kafka create u 1", "link outage a=1", "here write u b=1", "hawser link failback prod --yes --no-wait"}, until)
 	const foreign = "kafka write t x=# --records=30 --user=admin"
 	special := map[cell][]string{
-		{plan.Locking, plan.OnError}:      then(single, "as-service-topic"),
-		{plan.Preparing, plan.OnError}:    then(single, "kafka delete t", "kafka create t 1"),
-		{plan.HandingOver, plan.OnError}:  {"outage a=1", "here commit t g 0", "hawser mirror failback t", "until HANDING_OVER", "network down"},
-		{plan.Preparing, plan.OnYielded}:  then(idle, "network down", foreign, "pass 3s", "network up"),
-		{plan.Canceling, plan.OnReleased}: then(whole[:7], "until COPYING", "network down", "hawser link failback prod --cancel", "until CANCELING", "stop", "release", "start"),
-		{plan.Copying, plan.OnDiscarded}:  then(whole, "kafka rebuild new", "hawser link failback prod --new-cluster-id=new --yes --no-wait", "obey"),
+		{pushplan.Locking, pushplan.OnError}:      then(single, "as-service-topic"),
+		{pushplan.Preparing, pushplan.OnError}:    then(single, "kafka delete t", "kafka create t 1"),
+		{pushplan.HandingOver, pushplan.OnError}:  {"outage a=1", "here commit t g 0", "hawser mirror failback t", "until HANDING_OVER", "network down"},
+		{pushplan.Preparing, pushplan.OnYielded}:  then(idle, "network down", foreign, "pass 3s", "network up"),
+		{pushplan.Canceling, pushplan.OnReleased}: then(whole[:7], "until COPYING", "network down", "hawser link failback prod --cancel", "until CANCELING", "stop", "release", "start"),
+		{pushplan.Copying, pushplan.OnDiscarded}:  then(whole, "kafka rebuild new", "hawser link failback prod --new-cluster-id=new --yes --no-wait", "obey"),
 	}
 	if lines := special[c]; lines != nil {
 		return lines
 	}
-	return map[plan.Event][]string{
-		plan.OnNoCopy:    {"outage a=1", "hawser mirror failback t"},
-		plan.OnBegun:     single[:4],
-		plan.OnDone:      then(single, "network up"),
-		plan.OnRecreate:  single,
-		plan.OnCanceled:  then(single, "network down", "hawser mirror failback t --cancel"),
-		plan.OnAbandoned: then(single, "network down", "hawser mirror failover t"),
-		plan.OnLost:      then(single, "kafka delete t"),
-		plan.OnError:     then(single, foreign),
-		plan.OnFailed:    then(single[:4], foreign),
-		plan.OnReopened:  then(single, "network down"),
-		plan.OnPushed:    push,
-		plan.OnPushLost:  then(push, "network down", "kafka delete t", "kafka create t 1", "pass 40s", "network up"),
-		plan.OnYielded:   then(idle, foreign),
-		plan.OnReleased:  then(whole, "stop", "release", "start"),
-		plan.OnDiscarded: then(single, "restored", "hawser cluster confirm-restore --discard"),
+	return map[pushplan.Event][]string{
+		pushplan.OnNoCopy:    {"outage a=1", "hawser mirror failback t"},
+		pushplan.OnBegun:     single[:4],
+		pushplan.OnDone:      then(single, "network up"),
+		pushplan.OnRecreate:  single,
+		pushplan.OnCanceled:  then(single, "network down", "hawser mirror failback t --cancel"),
+		pushplan.OnAbandoned: then(single, "network down", "hawser mirror failover t"),
+		pushplan.OnLost:      then(single, "kafka delete t"),
+		pushplan.OnError:     then(single, foreign),
+		pushplan.OnFailed:    then(single[:4], foreign),
+		pushplan.OnReopened:  then(single, "network down"),
+		pushplan.OnPushed:    push,
+		pushplan.OnPushLost:  then(push, "network down", "kafka delete t", "kafka create t 1", "pass 40s", "network up"),
+		pushplan.OnYielded:   then(idle, foreign),
+		pushplan.OnReleased:  then(whole, "stop", "release", "start"),
+		pushplan.OnDiscarded: then(single, "restored", "hawser cluster confirm-restore --discard"),
 	}[c.event]
 }
 
@@ -75,12 +75,12 @@ func (w *world) watchCells(reached map[cell]bool) {
 		for a := range r.Attrs {
 			attrs[a.Key] = a.Value.String()
 		}
-		reached[cell{plan.Stage(attrs["from"]), plan.Event(attrs["cause"])}] = true
+		reached[cell{pushplan.Stage(attrs["from"]), pushplan.Event(attrs["cause"])}] = true
 	})
 	w.onStored = append(w.onStored, func(before, after *meta.Image) {
 		for id, p := range after.Pushes {
 			if old := before.Pushes[id]; old != nil && old.Stage != p.Stage && reflect.DeepEqual(stored.Discarded(old, p.StageMs), p) {
-				reached[cell{stored.StageOf(old), plan.OnDiscarded}] = true // it has no line in the log
+				reached[cell{stored.StageOf(old), pushplan.OnDiscarded}] = true // it has no line in the log
 			}
 		}
 	})
@@ -91,7 +91,7 @@ func TestEveryCellIsReached(t *testing.T) {
 	tier.Long(t, "it simulates a failback for each cell")
 	t.Parallel()
 	reached := map[cell]bool{}
-	for _, row := range slices.Backward(plan.StageTable()) { // the way to a late stage passes early cells
+	for _, row := range slices.Backward(pushplan.StageTable()) { // the way to a late stage passes early cells
 		for _, event := range slices.Sorted(maps.Keys(row.Next)) {
 			if c := (cell{row.Stage, event}); row.Next[event] != row.Stage && !reached[c] {
 				t.Run(fmt.Sprint(c.from, " ", c.event), func(t *testing.T) { simulate(t, 0, func(w *world) { w.reach(c, reached) }) })
@@ -117,7 +117,7 @@ func (w *world) reach(c cell, reached map[cell]bool) {
 		return
 	}
 	w.script("obey", "pass 2s")
-	if c.event == plan.OnDiscarded || c.event == plan.OnReleased { // they leave a lock, or the mark of a release, to the operator
+	if c.event == pushplan.OnDiscarded || c.event == pushplan.OnReleased { // they leave a lock, or the mark of a release, to the operator
 		w.do("kafka reset-acls")
 	}
 	for _, name := range w.kafka.Topics() {
@@ -125,7 +125,7 @@ func (w *world) reach(c cell, reached map[cell]bool) {
 			w.kafka.Delete(name)
 		}
 	}
-	if c.event == plan.OnDiscarded {
+	if c.event == pushplan.OnDiscarded {
 		w.do("kafka reset-configs t")
 	}
 	w.do("judge")
@@ -134,20 +134,20 @@ func (w *world) reach(c cell, reached map[cell]bool) {
 // An event that leaves the stage as it is has no line in the log. So each case shows its effect.
 func TestEveryCellThatKeepsItsStage(t *testing.T) {
 	t.Parallel()
-	effects := map[plan.Event][]string{
-		plan.OnYielded:   {"hawser push list -o json", "So the topic is mirrored as the source has it"},
-		plan.OnLost:      {"hawser push list", "the source has lost the topic"},
-		plan.OnAbandoned: {"states", "t:COMPLETE t:STOPPED"},
-		plan.OnReleased:  {"hawser link status prod", "released"},
+	effects := map[pushplan.Event][]string{
+		pushplan.OnYielded:   {"hawser push list -o json", "So the topic is mirrored as the source has it"},
+		pushplan.OnLost:      {"hawser push list", "the source has lost the topic"},
+		pushplan.OnAbandoned: {"states", "t:COMPLETE t:STOPPED"},
+		pushplan.OnReleased:  {"hawser link status prod", "released"},
 	}
-	for _, row := range plan.StageTable() {
+	for _, row := range pushplan.StageTable() {
 		for event, next := range row.Next {
 			if next != row.Stage {
 				continue
 			}
 			t.Run(fmt.Sprint(next, " ", event), func(t *testing.T) {
 				simulate(t, 0, func(w *world) {
-					if next == plan.Replacing {
+					if next == pushplan.Replacing {
 						w.fillDiskAtReplacing()
 					}
 					w.script(then(cell{next, event}.story(), "disk free", "network up", "pass 45s", "judge copies")...)
@@ -162,7 +162,7 @@ func TestEveryCellThatKeepsItsStage(t *testing.T) {
 func (w *world) fillDiskAtReplacing() {
 	w.watch(func() {
 		w.onStored = append(w.onStored, func(before, _ *meta.Image) {
-			if slices.Contains(states(before), "t:FETCHING") && stored.StageOf(w.push("t")) == plan.Replacing {
+			if slices.Contains(states(before), "t:FETCHING") && stored.StageOf(w.push("t")) == pushplan.Replacing {
 				w.hawser.full.Store(true)
 			}
 		})

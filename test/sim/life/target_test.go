@@ -12,15 +12,15 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/test/stubtest"
 )
 
 // target is the second Kafka of a move. It has the weather of the first one.
 type target struct {
 	*stubtest.Cluster
-	own      []plan.ACL // that lines have granted
-	declared sync.Map   // the names of the topics that its owner has created for a move
+	own      []aclplan.ACL // that lines have granted
+	declared sync.Map      // the names of the topics that its owner has created for a move
 }
 
 // maintain runs the periodic work of all Kafkas.
@@ -45,7 +45,7 @@ func (w *world) startTarget() *target {
 	return k
 }
 
-func (k *target) grant(list []plan.ACL) {
+func (k *target) grant(list []aclplan.ACL) {
 	k.Grant(list...)
 	k.own = append(k.own, list...)
 }
@@ -95,7 +95,7 @@ func targetVerbs(w *world) {
 	shows("configs", func(k *target, args []string) (any, error) { return k.Topic(args[0]).Set, nil })
 	shows("quotas", func(k *target, _ []string) (any, error) { return k.Quotas(), nil })
 	shows("acls", func(k *target, _ []string) (any, error) { // without those that both clusters have
-		return plan.WithoutACLs(plan.WithoutACLs(k.ACLs(), k.own), w.acls), nil
+		return aclplan.WithoutACLs(aclplan.WithoutACLs(k.ACLs(), k.own), w.acls), nil
 	})
 	shows("allows", func(k *target, args []string) (any, error) { return k.Allows(args[0], args[1], "TOPIC", args[2]), nil })
 	shows("read", func(k *target, args []string) (any, error) {
@@ -127,7 +127,7 @@ func targetVerbs(w *world) {
 
 // setQuota reads USER RATE.
 func setQuota(w *world, k *stubtest.Cluster, args []string) {
-	k.SetQuota(plan.QuotaEntity{User: args[0]}, "producer_byte_rate", float64(w.number(args, 1)))
+	k.SetQuota(aclplan.QuotaEntity{User: args[0]}, "producer_byte_rate", float64(w.number(args, 1)))
 }
 
 // refusing is a policy against some configs, each as NAME=VALUE.

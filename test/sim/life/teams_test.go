@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/hawserio/hawser/internal/tier"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest/api"
 	"github.com/hawserio/hawser/test/stubtest"
@@ -185,7 +185,7 @@ func TestACleanupSparesTheUserQuotaAndGroupConfigsOfAMovedTeam(t *testing.T) {
 		c := foundCompany(w, "shop", "audit")
 		configure := func(rate float64, configs map[string]string) {
 			for _, one := range c.teams {
-				w.kafka.SetQuota(plan.QuotaEntity{User: one.name}, "producer_byte_rate", rate)
+				w.kafka.SetQuota(aclplan.QuotaEntity{User: one.name}, "producer_byte_rate", rate)
 				w.kafka.SetGroupConfigs(one.name, configs)
 			}
 		}

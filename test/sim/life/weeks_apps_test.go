@@ -9,7 +9,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
 	"github.com/hawserio/hawser/share/ranges"
 	"github.com/hawserio/hawser/test/stubtest"
 )
@@ -114,7 +114,7 @@ func (j *weekJob) unread(c *stubtest.Cluster, tp kafka.TopicPartition) []batch.R
 // finish takes the records up to the number last. A share group leaves the one with the number open unfinished.
 func (j *weekJob) finish(c *stubtest.Cluster, tp kafka.TopicPartition, last, open int) (got []batch.Record, _ error) {
 	s, _ := j.state(c, tp)
-	edges := append(plan.ShareEdges(s), 0, c.Partition(tp).Bounds().Start)
+	edges := append(offsetplan.ShareEdges(s), 0, c.Partition(tp).Bounds().Start)
 	var from kafka.Offset
 	for _, r := range j.unread(c, tp) {
 		if n := numberOf(r); j.share && n == open {
@@ -123,7 +123,7 @@ func (j *weekJob) finish(c *stubtest.Cluster, tp kafka.TopicPartition, last, ope
 			got, edges = append(got, r), append(edges, from, r.Offset+1)
 		}
 	}
-	s = plan.ShareOfEdges(edges)
+	s = offsetplan.ShareOfEdges(edges)
 	if j.share {
 		return got, c.SetShare(j.name, tp, s)
 	}
@@ -143,7 +143,7 @@ func (k *weeks) run(j *weekJob) {
 		twin, err := j.finish(k.stayed, tp, last, open)
 		k.must(err)
 		s, _ := j.state(j.at, tp)
-		k.note("%s gets %v of %s, and is at %v. On the target: %t", j.name, texts(got), tp, plan.ShareEdges(s), j.at != k.kafka)
+		k.note("%s gets %v of %s, and is at %v. On the target: %t", j.name, texts(got), tp, offsetplan.ShareEdges(s), j.at != k.kafka)
 		if is, was := j.input.numbers(got), j.input.numbers(twin); !slices.Equal(is, was) {
 			k.fail("%s gets %v of %s, and its twin %v", j.name, is, tp, was)
 		}

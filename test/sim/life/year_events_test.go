@@ -10,8 +10,8 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/loss"
-	"github.com/hawserio/hawser/link/state/plan"
 )
 
 type chore struct {
@@ -79,7 +79,7 @@ var chores = []chore{
 		y.teams = y.teams[1:]
 	}},
 	{"change a quota", func(y *year) {
-		y.kafka.SetQuota(plan.QuotaEntity{User: app}, "producer_byte_rate", float64(1e8+y.random.IntN(1e6)))
+		y.kafka.SetQuota(aclplan.QuotaEntity{User: app}, "producer_byte_rate", float64(1e8+y.random.IntN(1e6)))
 	}},
 	{"rotate the password", (*year).rotatePassword},
 	{"lack READ for an hour", func(y *year) {

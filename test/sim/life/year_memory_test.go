@@ -8,7 +8,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/aclplan"
 )
 
 // limited matches the fields whose limits this test does not reach.
@@ -67,7 +67,7 @@ func (y *year) comeAndGo(n int) {
 		y.must(err)
 		y.must(p.End(true))
 		y.do("kafka grant %s READ TOPIC %[1]s", name)
-		y.kafka.SetQuota(plan.QuotaEntity{User: name}, "producer_byte_rate", 1e8)
+		y.kafka.SetQuota(aclplan.QuotaEntity{User: name}, "producer_byte_rate", 1e8)
 	}
 	y.matches()
 	y.status()
@@ -75,7 +75,7 @@ func (y *year) comeAndGo(n int) {
 	for _, name := range names {
 		y.kafka.Delete(name)
 		y.kafka.DeleteGroup(name)
-		y.kafka.SetQuota(plan.QuotaEntity{User: name}, "producer_byte_rate", 0)
+		y.kafka.SetQuota(aclplan.QuotaEntity{User: name}, "producer_byte_rate", 0)
 		y.do("kafka revoke %s READ TOPIC %[1]s", name)
 	}
 	y.do("pass 15s")

@@ -17,8 +17,9 @@ import (
 	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
+	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/configplan"
 	"github.com/hawserio/hawser/link/state/loss"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest/api"
@@ -182,18 +183,18 @@ func (y *year) difference() string {
 			return m.Topic.Name + " has other " + wrong
 		}
 	}
-	var copied []plan.ACL
+	var copied []aclplan.ACL
 	for _, a := range img.ACLs {
 		copied = append(copied, stored.PlanACL(a))
 	}
-	quotas := plan.Quotas{}
+	quotas := aclplan.Quotas{}
 	for entity, q := range img.Quotas {
-		quotas[plan.QuotaEntity(entity)] = q.Values
+		quotas[aclplan.QuotaEntity(entity)] = q.Values
 	}
 	switch {
 	case !slices.Equal(names, y.kafka.Topics()):
 		return fmt.Sprint("hawser mirrors ", names, ", and Kafka has ", y.kafka.Topics())
-	case !maps.Equal(plan.ACLSet(copied, true), plan.ACLSet(y.kafka.ACLs(), true)):
+	case !maps.Equal(aclplan.ACLSet(copied, true), aclplan.ACLSet(y.kafka.ACLs(), true)):
 		return fmt.Sprint("hawser has the ACLs ", copied)
 	case fmt.Sprint(quotas) != fmt.Sprint(y.kafka.Quotas()):
 		return fmt.Sprint("hawser has the quotas ", quotas)
@@ -225,7 +226,7 @@ func (y *year) differenceOf(m stored.Mirror) string {
 		return "partitions"
 	}
 	for _, name := range []string{"retention.ms", "cleanup.policy"} {
-		if value := there.Configs[name]; m.Topic.Configs[name] != value && !plan.DeletesMore(name, m.Topic.Configs[name], value) {
+		if value := there.Configs[name]; m.Topic.Configs[name] != value && !configplan.DeletesMore(name, m.Topic.Configs[name], value) {
 			return name
 		}
 	}

@@ -1,0 +1,47 @@
+package configplan
+
+import (
+	"math"
+	"strconv"
+	"strings"
+)
+
+// A policy that forbids "no limit" may allow 100 years, or an exbibyte.
+const NearlyEndlessMs, NearlyEndlessBytes = "3153600000000", "1152921504606846976"
+
+// LimitOf returns a limit of retention. It is the highest number if there is no limit.
+func LimitOf(configs map[string]string, name string) (limit int64, known bool) {
+	limit, err := strconv.ParseInt(configs[name], 10, 64)
+	if limit < 0 {
+		limit = math.MaxInt64
+	}
+	return limit, err == nil
+}
+
+// Exceeds reports whether a limit is higher in the configs a than in b. It is false if either value is unknown.
+func Exceeds(a, b map[string]string, name string) bool {
+	first, knowsFirst := LimitOf(a, name)
+	second, knowsSecond := LimitOf(b, name)
+	return knowsFirst && knowsSecond && first > second
+}
+
+// Compacts reports whether a cleanup.policy includes compact.
+func Compacts(policy string) bool { return strings.Contains(policy, "compact") }
+
+// DeletesMore reports whether a topic removes records with the new value of a config that it keeps with the old one. The deletions of such a
+// change wait for the recovery window (rule K1).
+func DeletesMore(name, before, after string) bool {
+	switch name {
+	case "cleanup.policy":
+		gains := func(policy string) bool { return strings.Contains(after, policy) && !strings.Contains(before, policy) }
+		return gains("delete") || gains("compact")
+	case RetentionMs, RetentionBytes, "delete.retention.ms", "min.compaction.lag.ms":
+		old, unset := strconv.ParseInt(before, 10, 64)
+		now, err := strconv.ParseInt(after, 10, 64)
+		return err == nil && now >= 0 && (unset != nil || old < 0 || now < old)
+	}
+	return false
+}
+
+// RemovesRecords reports whether DeletesMore can be true for a config.
+func RemovesRecords(name string) bool { return DeletesMore(name, "", "1") || name == CleanupPolicy }
