@@ -15,7 +15,7 @@ var Replacements = Feature{3, "failbacks that keep the positions of consumers"}
 // Repairs is needed for failbacks that keep the transactions of their source, append what it has lost, and save what they overwrite.
 var Repairs = Feature{4, "failbacks that repair their source"}
 
-// Waves is needed for Copied, HidesStart and WasComplete of PushMerge.
+// Waves is needed for Copied, HidesStart and WasComplete of PushDetails.
 var Waves = Feature{7, "pushes that leave moved groups alone"}
 
 // Push copies a topic of this cluster into the other cluster of a link, which is its target. In a failback, the target is the former source,
@@ -59,7 +59,7 @@ type Push struct {
 	Ranges []OffsetRange `json:"ranges,omitempty"`
 
 	// Merge is nil if a broker of feature level 2 began the push. Such a broker may still read the record.
-	Merge *PushMerge `json:"merge,omitempty"`
+	Merge *PushDetails `json:"merge,omitempty"`
 	// Whole is set if the failback belongs to the switchover of its link.
 	Whole *PushWhole `json:"whole,omitempty"`
 	// Standby is set if it has begun as such a failback, with feature level 4.
@@ -83,8 +83,8 @@ type PushStandby struct {
 	Repaired bool `json:"repaired,omitempty"`
 }
 
-// PushMerge is what a push knows about the changes that both clusters have made since they were the same.
-type PushMerge struct {
+// PushDetails is what a push knows about the changes that both clusters have made since they were the same.
+type PushDetails struct {
 	// Appended has the partitions of an earlier run with translated offsets. Its records stay on the target, whichever run follows.
 	Appended []PushPart `json:"appended,omitempty"`
 	// Producers have committed transactions that only the source has. Topics with a producer in common keep or lose those together.
@@ -173,15 +173,15 @@ type FillPart struct {
 }
 
 // Merged returns Merge, or its zero value.
-func (p *Push) Merged() PushMerge {
+func (p *Push) Merged() PushDetails {
 	if p.Merge == nil {
-		return PushMerge{}
+		return PushDetails{}
 	}
 	return *p.Merge
 }
 
 // ChangeMerge replaces Merge by a changed copy, unless it is nil.
-func (p *Push) ChangeMerge(change func(*PushMerge)) {
+func (p *Push) ChangeMerge(change func(*PushDetails)) {
 	if p.Merge != nil {
 		p.Merge = new(*p.Merge)
 		change(p.Merge)

@@ -2,7 +2,7 @@ package meta
 
 import "github.com/hawserio/hawser/kafka"
 
-// The fields in this file, Shape.Inherited, and Move, Settled and Discards of PushMerge are stored only for a link that has or had the config
+// The fields in this file, Shape.Inherited, and Move, Settled and Discards of PushDetails are stored only for a link that has or had the config
 // target.link. That config needs feature level 7.
 
 // LongMoves is needed for the fields that meta/testdata/fields.txt lists with level 8.

@@ -60,8 +60,8 @@ type Lock struct {
 	None       obstacle.Obstacle // why the push can have no lock
 }
 
-// Around has the ACLs that apply to the topic of a lock.
-type Around struct {
+// TopicACLs has the ACLs that apply to the topic of a lock.
+type TopicACLs struct {
 	Existing, Patterns []aclplan.ACL
 	// Copied has those of applications that the link owns, and Coming those that it is about to copy.
 	Copied, Coming []aclplan.ACL
@@ -70,12 +70,12 @@ type Around struct {
 }
 
 // Listed implements Link.Listed.
-func (a Around) Listed(p *meta.Push) bool {
+func (a TopicACLs) Listed(p *meta.Push) bool {
 	return len(a.Copied)+len(aclplan.WithoutACLs(a.Existing, stored.PlanACLs(p.Target.Lock))) > 0
 }
 
 // GrowLock returns that for a push that Locks. It relies on no copy, because the source can revoke that.
-func GrowLock(p *meta.Push, around Around) Lock {
+func GrowLock(p *meta.Push, around TopicACLs) Lock {
 	existing, patterns, coming := around.Existing, around.Patterns, around.Coming
 	stage, own := stored.StageOf(p), stored.PlanACLs(p.Target.Lock)
 	others := slices.DeleteFunc(aclplan.WithoutACLs(existing, own), func(a aclplan.ACL) bool { return a.Denies() && slices.Contains(around.Copied, a) })

@@ -83,7 +83,7 @@ type PushFacts struct {
 	LiveWins, Widens bool
 	// KeepsPolicy says that the target's topic is compacted and was not created by a push. It refuses fillers, also below the log start.
 	KeepsPolicy bool
-	Continued   bool // as in meta.PushMerge
+	Continued   bool // as in meta.PushDetails
 	// Earlier has the partitions of an earlier push to this topic that translated offsets.
 	Earlier []PushPart
 	Parts   []Survey

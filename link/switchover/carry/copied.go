@@ -42,11 +42,11 @@ func (r Groups) memory(ctx context.Context) (memory, error) {
 }
 
 // merged returns what is stored now. A job does not get the changes of this file.
-func (v groupView) merged(t *Topic) meta.PushMerge {
+func (v groupView) merged(t *Topic) meta.PushDetails {
 	if rec := v.img.Pushes[t.ID()]; rec != nil {
 		return rec.Merged()
 	}
-	return meta.PushMerge{}
+	return meta.PushDetails{}
 }
 
 // copiedTo returns what a record gets. The groups that have moved come first, if there is no room for all.
@@ -85,7 +85,7 @@ func (r Groups) storeCopied(ctx context.Context, topics []*Topic, plans map[*Top
 			return new(*rec)
 		}
 		rec := *now
-		rec.ChangeMerge(func(merge *meta.PushMerge) { merge.Copied, merge.CopiedTo = plans[t].copiedTo(t, m) })
+		rec.ChangeMerge(func(merge *meta.PushDetails) { merge.Copied, merge.CopiedTo = plans[t].copiedTo(t, m) })
 		if reflect.DeepEqual(rec.Merge, now.Merge) {
 			return nil
 		}

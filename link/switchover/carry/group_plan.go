@@ -192,7 +192,7 @@ type GroupPlan struct {
 	streams   map[string]*leaders.Topology  // groups that are created
 	configs   map[string]map[string]*string
 	Needed    []Permission // that the principal lacks
-	// Translated and Behind are those of meta.PushMerge, and Input is that of pushplan.Returning.
+	// Translated and Behind are those of meta.PushDetails, and Input is that of pushplan.Returning.
 	Translated, Behind []meta.PushCommit
 	Input              bool
 	// Err says why a group of this topic has not got its position.

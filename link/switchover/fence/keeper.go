@@ -60,7 +60,7 @@ type Keeper struct {
 	Storing atomic.Int32
 	// Due makes the next Step look at all fences. Any goroutine may set it.
 	Due atomic.Bool
-	// OpenWithoutACLs is footprint.Around.Open.
+	// OpenWithoutACLs is footprint.TopicACLs.Open.
 	OpenWithoutACLs bool
 
 	begun       atomic.Bool            // the stored doubts are loaded

@@ -222,7 +222,7 @@ func (p *pass) storeLocks(ctx context.Context) error {
 			continue
 		}
 		name := rec.Target.Name
-		around := footprint.Around{Existing: index.Of(name), Patterns: p.patterns, Copied: copied.Of(name), Coming: coming.Of(name), Open: p.OpenWithoutACLs}
+		around := footprint.TopicACLs{Existing: index.Of(name), Patterns: p.patterns, Copied: copied.Of(name), Coming: coming.Of(name), Open: p.OpenWithoutACLs}
 		p.listed[name] = around.Listed(rec)
 		lock := footprint.GrowLock(rec, around)
 		lock.Removed = lock.Removed && !p.unsettled[rec.Run]

@@ -215,7 +215,7 @@ func (a *assessment) applyTo(rec *meta.Push) {
 			rec.Parts[p].Tail = before[p].Tail // a replay finds the overwritten values by it
 		}
 	}
-	rec.ChangeMerge(func(m *meta.PushMerge) {
+	rec.ChangeMerge(func(m *meta.PushDetails) {
 		m.Contested = a.contested()
 		m.LiveWins = m.LiveWins && m.Contested
 		if a.facts.Known {

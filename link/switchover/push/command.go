@@ -280,7 +280,7 @@ func (e *execution) draft(img *meta.Image, topic *meta.Topic, old *meta.Push) (*
 	now := e.broker.Now().UnixMilli()
 	rec := &meta.Push{Link: e.id, Topic: topic.ID, Run: e.broker.NewID(), Failback: e.cmd.Verb == Failback, StageMs: now, SinceMs: now,
 		Login: e.login.Name, NoLock: e.cmd.NoLock, AcceptDifference: e.cmd.AcceptDifference, Target: meta.PushTarget{Name: topic.Name, Replicas: e.cmd.Replicas}}
-	rec.Merge = &meta.PushMerge{LiveWins: e.cmd.LiveWins}
+	rec.Merge = &meta.PushDetails{LiveWins: e.cmd.LiveWins}
 	if err := e.checkTopic(img, topic); err != nil {
 		return nil, err
 	}
@@ -404,7 +404,7 @@ func (e *execution) storeAll(ctx context.Context, outcomes []Outcome) error {
 					out.refuse(obstacleOf(err))
 				} else if rec != nil {
 					before, after, changes = append(before, img.Pushes[rec.ID()]), append(after, rec), append(changes, meta.PutPush(rec))
-					changes = append(changes, besideLeft(img, rec)...)
+					changes = append(changes, mirrorChangesOnHandOff(img, rec)...)
 					if rec.Failback && img.Mirrors[rec.Topic] != nil {
 						changes = append(changes, meta.KeepMirror(rec.Topic))
 					}

@@ -102,7 +102,7 @@ func (r *shaper) storeCopyConfigs(ctx context.Context, target source.Target, job
 }
 
 func addTemporary(rec *meta.Push, values map[string]*string) {
-	rec.ChangeMerge(func(m *meta.PushMerge) {
+	rec.ChangeMerge(func(m *meta.PushDetails) {
 		m.Temporary = maps.Clone(m.Temporary)
 		for name, value := range values {
 			if value != nil && !slices.Contains(m.Temporary[name], *value) {

@@ -233,7 +233,7 @@ func storeProgress(j *job, rec *meta.Push) {
 			starts[p] = max(starts[p], j.live.parts[int32(p)].TargetStart)
 		}
 		if slices.Max(starts) > 0 {
-			rec.ChangeMerge(func(m *meta.PushMerge) { m.Starts = starts })
+			rec.ChangeMerge(func(m *meta.PushDetails) { m.Starts = starts })
 		}
 	}
 	if stored.FillStep(rec).Open() {

@@ -38,7 +38,7 @@ func withoutFillers(why string) string {
 }
 
 // applyFill puts the offsets of the fillers into the record, or removes them if the push no longer creates the topic.
-func (a *assessment) applyFill(m *meta.PushMerge) {
+func (a *assessment) applyFill(m *meta.PushDetails) {
 	if m.Fill == nil || !a.isNew() {
 		m.Fill = nil
 		return
@@ -54,7 +54,7 @@ func changeFill(rec *meta.Push, change func(*meta.PushFill)) {
 	if fill := rec.Merged().Fill; fill != nil {
 		next := &meta.PushFill{Step: fill.Step, Parts: slices.Clone(fill.Parts), Saves: fill.Saves}
 		change(next)
-		rec.ChangeMerge(func(m *meta.PushMerge) { m.Fill = next })
+		rec.ChangeMerge(func(m *meta.PushDetails) { m.Fill = next })
 	}
 }
 
@@ -109,7 +109,7 @@ func (r *filler) admitFillers(ctx context.Context, target source.Target, jobs []
 	jobs = where(jobs, func(j *job) bool { return !slices.Contains(held, j) })
 	dropped := slices.DeleteFunc(slices.Clone(filling), func(j *job) bool { return reasons[j] == "" })
 	err = r.amend(ctx, dropped, func(j *job, rec *meta.Push) {
-		rec.ChangeMerge(func(m *meta.PushMerge) { m.Fill = nil })
+		rec.ChangeMerge(func(m *meta.PushDetails) { m.Fill = nil })
 		rec.Warnings = withNew(rec.Warnings, []string{withoutFillers(reasons[j])})
 	})
 	if err != nil {

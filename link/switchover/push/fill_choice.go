@@ -174,5 +174,5 @@ func (r *filler) noteMarkers(ctx context.Context, jobs []*job) error {
 	if len(due) == 0 || !r.knowsLongMoves(ctx) {
 		return nil
 	}
-	return r.amend(ctx, due, func(_ *job, rec *meta.Push) { rec.ChangeMerge(func(m *meta.PushMerge) { m.Marked = true }) })
+	return r.amend(ctx, due, func(_ *job, rec *meta.Push) { rec.ChangeMerge(func(m *meta.PushDetails) { m.Marked = true }) })
 }

@@ -69,7 +69,7 @@ func (r *finisher) handOver(ctx context.Context, target source.Target, jobs []*j
 		groups := handed[j.Topic]
 		rec.Ranges = nil
 		rec.Warnings = withNew(rec.Warnings, groups.Warnings())
-		rec.ChangeMerge(func(m *meta.PushMerge) {
+		rec.ChangeMerge(func(m *meta.PushDetails) {
 			m.Translated = groups.Translated
 			m.Behind = groups.Behind
 		})
@@ -193,6 +193,6 @@ func (r *finisher) letLiveWin(ctx context.Context, j *job) (done bool, _ error) 
 		return false, nil
 	}
 	return true, r.amend(ctx, []*job{j}, func(_ *job, rec *meta.Push) {
-		rec.ChangeMerge(func(m *meta.PushMerge) { m.LiveWins = false })
+		rec.ChangeMerge(func(m *meta.PushDetails) { m.LiveWins = false })
 	})
 }

@@ -67,7 +67,7 @@ func (a *assessment) wasReadable() bool {
 	return a.old != nil && !a.old.Target.ID.IsZero() && !stored.FillsStart(a.old) && !stored.FillStep(a.old).Open()
 }
 
-// missedBefore returns PushMerge.Missed for a new run. Nobody misses what the source had deleted before the first one.
+// missedBefore returns PushDetails.Missed for a new run. Nobody misses what the source had deleted before the first one.
 func (a *assessment) missedBefore() []meta.MissedOffsets {
 	if !stored.OfMove(a.rec) || !slices.ContainsFunc(a.facts.Parts, func(s pushplan.Survey) bool { return s.Start > 0 }) {
 		return nil
@@ -173,7 +173,7 @@ func (r *filler) endFirstCopies(ctx context.Context, target source.Target, caugh
 	err := r.amend(ctx, done, func(j *job, rec *meta.Push) {
 		storeProgress(j, rec)
 		settles := stored.OfMove(rec) && j.method().KeepsOffsets()
-		rec.ChangeMerge(func(m *meta.PushMerge) { m.HidesStart, m.Readable, m.Settled = false, readable, m.Settled || settles })
+		rec.ChangeMerge(func(m *meta.PushDetails) { m.HidesStart, m.Readable, m.Settled = false, readable, m.Settled || settles })
 	})
 	return where(caughtUp, func(j *job) bool {
 		return !stored.InFirstCopy(j.Push) && !stored.StillDeniesRead(j.Push) && !slices.Contains(hidden, j)

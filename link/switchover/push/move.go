@@ -82,7 +82,7 @@ func (r *Runner) followed(img *meta.Image, old *meta.Push) *meta.Push {
 	case !stored.Moves(img, m, r.id):
 		return nil
 	case !stored.OfMove(old) && !old.Finish: // the operator had begun it before the link got its target
-		rec.ChangeMerge(func(merge *meta.PushMerge) { merge.Move = m.Link })
+		rec.ChangeMerge(func(merge *meta.PushDetails) { merge.Move = m.Link })
 	case stored.OfMove(old) && !old.Finish && m.State == mirror.Stopped.String():
 		rec.Finish = true
 	default:

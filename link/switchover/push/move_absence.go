@@ -35,7 +35,7 @@ func (r *locker) storeConfirmed(ctx context.Context, jobs []*job) error {
 		return nil
 	}
 	return r.amend(ctx, changed, func(j *job, rec *meta.Push) {
-		rec.ChangeMerge(func(m *meta.PushMerge) { m.Confirmed = footprint.Closers(j.Push) })
+		rec.ChangeMerge(func(m *meta.PushDetails) { m.Confirmed = footprint.Closers(j.Push) })
 	})
 }
 
@@ -138,7 +138,7 @@ func (r *Runner) hold(ctx context.Context, jobs []*job, signs map[*job]string, e
 		if !stored.Running(rec) {
 			rec.Target.Changed = maps.Clone(rec.Target.Changed)
 			maps.DeleteFunc(rec.Target.Changed, func(name string, _ meta.ChangedConfig) bool { return moveplan.FollowsOriginal(name) })
-			rec.ChangeMerge(func(m *meta.PushMerge) { m.Discards = false })
+			rec.ChangeMerge(func(m *meta.PushDetails) { m.Discards = false })
 			return
 		}
 		rec.Error = stored.MayBeLive
@@ -146,7 +146,7 @@ func (r *Runner) hold(ctx context.Context, jobs []*job, signs map[*job]string, e
 			"%s. To lock it and go on with its move, run %s. Both commands take several topics, or --pattern.", signs[j],
 			r.command("complete", j.Target.Name), r.command("create", j.Target.Name))
 		if slices.ContainsFunc(footprint.Gone(rec, exists), aclplan.ACL.IsReadLock) { // readers may have started
-			rec.ChangeMerge(func(m *meta.PushMerge) { m.HidesStart = false })
+			rec.ChangeMerge(func(m *meta.PushDetails) { m.HidesStart = false })
 		}
 	})
 	if err != nil {

@@ -73,7 +73,7 @@ func (e *execution) goOn(s stakes, out *Outcome) (func(*meta.Push) error, error)
 	}
 	out.Changes = append(out.Changes, "Lock the topic again, and go on with its copy.")
 	return func(rec *meta.Push) error {
-		rec.ChangeMerge(func(m *meta.PushMerge) { m.Confirmed = nil })
+		rec.ChangeMerge(func(m *meta.PushDetails) { m.Confirmed = nil })
 		return nil
 	}, nil
 }
@@ -113,7 +113,7 @@ func (e *execution) leave(ctx context.Context, topic *meta.Topic, old *meta.Push
 			parts[p].Local, parts[p].Target = at.Local, at.Target
 		}
 		rec.Parts, rec.Finish, rec.Target.ID = parts, true, s.id
-		rec.ChangeMerge(func(m *meta.PushMerge) { m.Left, m.Uncounted, m.HidesStart, m.Fill = true, isUncounted, false, nil })
+		rec.ChangeMerge(func(m *meta.PushDetails) { m.Left, m.Uncounted, m.HidesStart, m.Fill = true, isUncounted, false, nil })
 		for err == nil && !stored.StageOf(rec).Opened() {
 			err = stored.Apply(rec, pushplan.OnDone, e.broker.Now().UnixMilli())
 		}
@@ -121,8 +121,8 @@ func (e *execution) leave(ctx context.Context, topic *meta.Topic, old *meta.Push
 	}, nil
 }
 
-// besideLeft returns the change of the mirror record that is stored with a topic that is left to the target (rule F23).
-func besideLeft(img *meta.Image, rec *meta.Push) []meta.Change {
+// mirrorChangesOnHandOff returns the change of the mirror record that is stored with a topic that is left to the target (rule F23).
+func mirrorChangesOnHandOff(img *meta.Image, rec *meta.Push) []meta.Change {
 	if !rec.Merged().Left || img.Mirrors[rec.Topic] == nil {
 		return nil
 	}

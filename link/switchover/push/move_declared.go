@@ -87,7 +87,7 @@ func (r *shaper) handBack(ctx context.Context, target source.Target, j *job, t p
 	}
 	return r.amend(ctx, []*job{j}, func(_ *job, rec *meta.Push) {
 		rec.Target.Changed, rec.Warnings = maps.Clone(rec.Target.Changed), withNew(rec.Warnings, notes)
-		rec.ChangeMerge(func(m *meta.PushMerge) {
+		rec.ChangeMerge(func(m *meta.PushDetails) {
 			m.Temporary = maps.Clone(m.Temporary)
 			for name := range done {
 				delete(rec.Target.Changed, name)

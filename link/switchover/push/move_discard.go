@@ -32,7 +32,7 @@ func (e *execution) applyToMove(rec *meta.Push, topic string) error {
 	case e.cmd.Verb == Delete && stored.Running(rec):
 		isUseless := m.State == mirror.Failed.String() || rec.Error == string(mirror.PushedRecordsTruncated)
 		discards := isUseless && mayDelete(rec) && !stored.HasOpened(rec) && rec.Error != string(mirror.TargetDiffers)
-		rec.ChangeMerge(func(merge *meta.PushMerge) { merge.Discards = discards })
+		rec.ChangeMerge(func(merge *meta.PushDetails) { merge.Discards = discards })
 	}
 	return nil
 }

@@ -137,7 +137,7 @@ func (r *copier) mayMove(ctx context.Context, j *job) (bool, error) {
 	return true, r.amend(ctx, []*job{j}, func(_ *job, rec *meta.Push) {
 		for _, d := range list {
 			rec.Warnings = withNew(rec.Warnings, []string{"The topic has moved although " + d.text + "."})
-			rec.ChangeMerge(func(m *meta.PushMerge) { m.LacksHistory = d.ofHistory && knows })
+			rec.ChangeMerge(func(m *meta.PushDetails) { m.LacksHistory = d.ofHistory && knows })
 		}
 	})
 }

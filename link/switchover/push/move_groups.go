@@ -62,7 +62,7 @@ func (r *tracker) datePositions(ctx context.Context, j *job) error {
 				copied[group][i].Dated = c.Dated || c.Own != nil && !c.Owed
 			}
 		}
-		rec.ChangeMerge(func(m *meta.PushMerge) { m.Copied = copied })
+		rec.ChangeMerge(func(m *meta.PushDetails) { m.Copied = copied })
 	})
 }
 

@@ -122,7 +122,7 @@ func (s *MoveSurvey) assess(ctx context.Context, to source.Target, asked MoveAsk
 func (asked MoveAsked) draft(t moveplan.MoveTopic, from, there pushplan.Target) *assessment {
 	mirrored, _ := configplan.Reconfigure(configplan.ConfigFacts{Source: from.Configs, Check: func(string, string) error { return nil }})
 	a := &assessment{img: asked.Image, target: there, topic: &meta.Topic{Name: t.Name, Partitions: from.Partitions, Configs: mirrored}}
-	a.rec = &meta.Push{Link: asked.TargetID, Principal: asked.Principal, Target: meta.PushTarget{Name: t.Name}, Merge: &meta.PushMerge{Move: asked.MoveID}}
+	a.rec = &meta.Push{Link: asked.TargetID, Principal: asked.Principal, Target: meta.PushTarget{Name: t.Name}, Merge: &meta.PushDetails{Move: asked.MoveID}}
 	a.original = moveplan.OriginalOf(from.Set, moveplan.InheritedConfigs(from.Configs, from.Set), mirrored)
 	a.carried, a.err = a.original.AtCreation(), a.checkReadable()
 	if t.Translated {

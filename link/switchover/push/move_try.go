@@ -256,7 +256,7 @@ func (r *shaper) tryTemporary(ctx context.Context, target source.Target, jobs []
 	expiring := where(moving, func(j *job) bool {
 		return !stored.Removes(j.Push) && j.mayExpire() && moveplan.Expires(found[j.Target.Name].With(moved[j.Target.Name]).Configs)
 	})
-	return r.amend(ctx, expiring, func(_ *job, rec *meta.Push) { rec.ChangeMerge(func(m *meta.PushMerge) { m.Expires = true }) })
+	return r.amend(ctx, expiring, func(_ *job, rec *meta.Push) { rec.ChangeMerge(func(m *meta.PushDetails) { m.Expires = true }) })
 }
 
 // withRemedy completes the refusal of a change for which a move has found no substitute.

@@ -99,7 +99,7 @@ func (r *preparer) planRecreate(ctx context.Context, target source.Target, j *jo
 			rec.Target.Groups = groups
 		}
 		if len(shares) > 0 {
-			rec.ChangeMerge(func(m *meta.PushMerge) { m.Shares = shares })
+			rec.ChangeMerge(func(m *meta.PushDetails) { m.Shares = shares })
 		}
 		if some {
 			rec.Quarantine = quarantine.Name(r.broker.Metadata.Image(), j.topic, rec.SinceMs)

@@ -129,7 +129,7 @@ func (r *standby) spareReleasedKeys(ctx context.Context, target source.Target, j
 	if authority, err := undo.ReadAuthority(ctx, target); err != nil || !authority.Releases(name, true) {
 		return err
 	}
-	return r.amend(ctx, jobs, func(_ *job, rec *meta.Push) { rec.ChangeMerge(func(m *meta.PushMerge) { m.LiveWins = false }) })
+	return r.amend(ctx, jobs, func(_ *job, rec *meta.Push) { rec.ChangeMerge(func(m *meta.PushDetails) { m.LiveWins = false }) })
 }
 
 // overruled reports whether the operator has repeated the failback since the source was found unlocked. It needs mu.
@@ -234,7 +234,7 @@ func (r *standby) endReleased(ctx context.Context, jobs []*job) error {
 	})
 }
 
-// copiedUntilRelease returns meta.PushMerge.Released for a run. old is the one before it, or nil.
+// copiedUntilRelease returns meta.PushDetails.Released for a run. old is the one before it, or nil.
 func copiedUntilRelease(img *meta.Image, rec, old *meta.Push) (parts []meta.PushPart) {
 	switch {
 	case !stored.Released(img, rec.Link) && !stored.Unfenced(img.Mirrors[rec.Topic]):

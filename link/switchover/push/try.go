@@ -355,6 +355,6 @@ func (r *preparer) measure(ctx context.Context, j *job) (done bool, _ error) {
 		return true, nil
 	}
 	return true, r.amend(ctx, []*job{j}, func(_ *job, rec *meta.Push) {
-		rec.ChangeMerge(func(m *meta.PushMerge) { m.Largest = largest })
+		rec.ChangeMerge(func(m *meta.PushDetails) { m.Largest = largest })
 	})
 }

@@ -22,7 +22,7 @@ import (
 
 // State and groups follow this cluster, and what only the source has stays where it is (rule F13).
 
-// passes returns meta.PushMerge.Passes.
+// passes returns meta.PushDetails.Passes.
 func (a *assessment) passes() []meta.OffsetRange {
 	if !a.facts.Whole || a.plan.Method != pushplan.SameOffsets || len(a.facts.Unmirrored().Producers) == 0 {
 		return nil
@@ -60,11 +60,11 @@ func (e *execution) remember(ctx context.Context, list []candidate) {
 		return
 	}
 	for _, c := range list {
-		c.rec.ChangeMerge(func(m *meta.PushMerge) { m.Remembered = c.rec.Failback })
+		c.rec.ChangeMerge(func(m *meta.PushDetails) { m.Remembered = c.rec.Failback })
 	}
 }
 
-// tailEnds returns meta.PushMerge.TailEnds.
+// tailEnds returns meta.PushDetails.TailEnds.
 func (a *assessment) tailEnds() (ends []kafka.Offset) {
 	if !a.rec.Merged().Remembered || !a.facts.Known || a.facts.Unmirrored().Records == 0 {
 		return nil
@@ -100,7 +100,7 @@ func (r *preparer) endCheck(ctx context.Context, target source.Target, jobs []*j
 	return on(pushplan.OnDone, jobs, func(j *job, rec *meta.Push) {
 		found[j].applyTo(rec)
 		ranges := found[j].unmirrored()
-		rec.ChangeMerge(func(m *meta.PushMerge) {
+		rec.ChangeMerge(func(m *meta.PushDetails) {
 			if !m.LiveWins && !rec.Standby.Purges {
 				m.Overwritten = ""
 			}
@@ -124,7 +124,7 @@ func (r *preparer) endCheck(ctx context.Context, target source.Target, jobs []*j
 
 const withoutRepairs = "This cluster has older brokers. So overwritten values are not saved, and groups can read unmirrored transactions twice."
 
-// readBy returns meta.PushMerge.Read.
+// readBy returns meta.PushDetails.Read.
 func readBy(commits []meta.PushCommit, unmirrored []meta.OffsetRange) (read map[string]int64) {
 	const groupsMax = 50
 	for _, c := range commits {

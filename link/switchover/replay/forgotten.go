@@ -28,8 +28,8 @@ const (
 	restamped = -2
 )
 
-// forgotten is what one run knows of them.
-type forgotten struct {
+// earlierDeliveries has the records on the target that a repair wrote before hawser was restored, as far as one run has found them.
+type earlierDeliveries struct {
 	search meta.Replay // its origin is the target's topic
 	// contents and keys count the records that the run has not met in its origin yet, by their hashes.
 	contents, keys map[uint64]copies
@@ -89,12 +89,12 @@ func (p *partitionRun) findForgotten() error {
 	if err != nil {
 		return err
 	}
-	p.forgotten = &forgotten{search: search, contents: map[uint64]copies{}, keys: map[uint64]copies{}}
+	p.earlier = &earlierDeliveries{search: search, contents: map[uint64]copies{}, keys: map[uint64]copies{}}
 	if len(search.Forgotten) > 0 {
 		from = min(from, search.Forgotten[0].From)
 	}
-	p.forgotten.isPartial = from < p.live.Start || p.live.Start > 0 && p.job.moved.Merged().Uncounted
-	return p.forgotten.read(p.job, p.live)
+	p.earlier.isPartial = from < p.live.Start || p.live.Start > 0 && p.job.moved.Merged().Uncounted
+	return p.earlier.read(p.job, p.live)
 }
 
 func (p *partitionRun) searchTarget() (search meta.Replay, from kafka.Offset, err error) {
@@ -134,7 +134,7 @@ func withBatch(list []meta.OffsetRange, b batch.Batch) []meta.OffsetRange {
 	return list
 }
 
-func (f *forgotten) read(j *job, live *reader) error {
+func (f *earlierDeliveries) read(j *job, live *reader) error {
 	for _, r := range f.search.Forgotten {
 		var failed error
 		_, err := live.patient().scan(r.From, r.To, func(b batch.Batch) bool {
@@ -150,7 +150,7 @@ func (f *forgotten) read(j *job, live *reader) error {
 	return nil
 }
 
-func (f *forgotten) add(b batch.Batch) error {
+func (f *earlierDeliveries) add(b batch.Batch) error {
 	records, err := recordsOf(b)
 	f.found += len(records)
 	if f.found > forgottenMax {
@@ -167,7 +167,7 @@ func (f *forgotten) add(b batch.Batch) error {
 	return err
 }
 
-func (f *forgotten) count(id uint64, r batch.Record, n int) {
+func (f *earlierDeliveries) count(id uint64, r batch.Record, n int) {
 	f.contents[id] = f.contents[id].plus(n, r.Timestamp)
 	if r.Key != nil {
 		f.keys[hashOf(r.Key)] = f.keys[hashOf(r.Key)].plus(n, r.Timestamp)
@@ -175,7 +175,7 @@ func (f *forgotten) count(id uint64, r batch.Record, n int) {
 }
 
 // take reports whether the target has a record of the origin. Each copy stands for one. In this method and the next ones, f can be nil.
-func (f *forgotten) take(r batch.Record) bool {
+func (f *earlierDeliveries) take(r batch.Record) bool {
 	if f == nil {
 		return false
 	}
@@ -194,19 +194,19 @@ func (f *forgotten) take(r batch.Record) bool {
 }
 
 // hasNewer reports whether the target has a later record of the origin with the same key (rule H1).
-func (f *forgotten) hasNewer(r batch.Record) bool {
+func (f *earlierDeliveries) hasNewer(r batch.Record) bool {
 	return f != nil && r.Key != nil && f.keys[hashOf(r.Key)].reach(r)
 }
 
 // pass notes a batch that this run has written.
-func (f *forgotten) pass(base kafka.Offset, b batch.Batch) {
+func (f *earlierDeliveries) pass(base kafka.Offset, b batch.Batch) {
 	if f != nil {
 		f.search.Done.Next = max(f.search.Done.Next, base+kafka.Offset(b.Count()))
 	}
 }
 
 // beside returns what is stored together with the progress of the run.
-func (f *forgotten) beside(done meta.ReplayMark) []meta.Change {
+func (f *earlierDeliveries) beside(done meta.ReplayMark) []meta.Change {
 	if f == nil {
 		return nil
 	}
@@ -218,10 +218,10 @@ func (f *forgotten) beside(done meta.ReplayMark) []meta.Change {
 }
 
 func (p *partitionRun) tellForgotten() {
-	if f := p.forgotten; f != nil && f.met > 0 {
+	if f := p.earlier; f != nil && f.met > 0 {
 		p.warn("the target has %s already, which hawser has forgotten in a restore.", explain.Count(f.met, "record"))
 	}
-	if f := p.forgotten; f != nil && f.isPartial && f.asked > f.met {
+	if f := p.earlier; f != nil && f.isPartial && f.asked > f.met {
 		p.warn("the target has deleted its records below offset %d. If hawser was restored from a backup, it cannot tell which of those it had "+
 			"delivered, and delivers them again.", p.live.Start)
 	}

@@ -34,7 +34,7 @@ const (
 )
 
 func (p *pieceRun) producer(counter int64) kafka.ProducerID {
-	if p.forgotten != nil { // a restore takes the counter back, and Kafka would drop the batch as a duplicate
+	if p.earlier != nil { // a restore takes the counter back, and Kafka would drop the batch as a duplicate
 		counter = 1<<(counterBits-1) + int64(p.live.High)
 	}
 	id := p.stored.ID()

@@ -23,7 +23,7 @@ type partitionRun struct {
 	origin, live *reader // live is opened when it is needed
 	own, moved   *twin   // the same
 	writer
-	forgotten *forgotten // nil unless the live topic is on a target
+	earlier *earlierDeliveries // nil unless the live topic is on a target
 
 	open     compare.Open // at the offset mirrored, in a span that is undecided
 	note     note         // of the held-back record that lacking passes on
@@ -242,7 +242,7 @@ func (p *partitionRun) lacking(b batch.Batch, from kafka.Offset, take func(batch
 				return err
 			}
 		}
-		if lacks && !p.forgotten.take(record) {
+		if lacks && !p.earlier.take(record) {
 			if err := take(record); err != nil {
 				return err
 			}

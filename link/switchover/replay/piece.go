@@ -198,7 +198,7 @@ func (p *pieceRun) add(of batch.Batch, record batch.Record, harm delivery.Reason
 		harm = delivery.Processed
 	case p.debt.kind != heldBack && p.repair.lostSchemas.usedBy(record):
 		harm = delivery.Schema
-	case p.debt.kind != heldBack && p.forgotten.hasNewer(record):
+	case p.debt.kind != heldBack && p.earlier.hasNewer(record):
 		harm = delivery.Outdated
 	}
 	p.chunk = append(p.chunk, judged{compare.Detached(record), harm, of.IsTransactional()})
@@ -350,7 +350,7 @@ func (p *pieceRun) appendLive(spec batch.Spec, records []batch.Record) (base kaf
 		return err
 	})
 	if err == nil {
-		p.forgotten.pass(base, b)
+		p.earlier.pass(base, b)
 	}
 	return base, err
 }

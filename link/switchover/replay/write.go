@@ -63,7 +63,7 @@ func (p *partitionRun) store(before *meta.Replay, next meta.Replay) error {
 		case !reflect.DeepEqual(now, before):
 			return nil, errRaced
 		}
-		return append(p.forgotten.beside(next.Done), meta.PutReplay(next)), nil
+		return append(p.earlier.beside(next.Done), meta.PutReplay(next)), nil
 	})
 }
 
@@ -245,7 +245,7 @@ func (p *partitionRun) send(done meta.ReplayMark) error {
 	case err != nil:
 		return err
 	}
-	p.forgotten.pass(base, b)
+	p.earlier.pass(base, b)
 	p.liveEnd, p.done = max(p.liveEnd, base), &done
 	return nil
 }

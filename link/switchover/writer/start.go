@@ -166,7 +166,7 @@ func (r *round) storeMissed(start kafka.Offset) error {
 			return nil, nil
 		}
 		list[p] = meta.MissedOffsets{Count: list[p].Count + int64(start-max(list[p].Below, r.Pushed.Local)), Below: start}
-		next.ChangeMerge(func(m *meta.PushMerge) { m.Missed = list })
+		next.ChangeMerge(func(m *meta.PushDetails) { m.Missed = list })
 		return []meta.Change{meta.PutPush(&next)}, nil
 	})
 	if err != nil {
