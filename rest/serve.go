@@ -243,7 +243,7 @@ func (c *call) noContent() error {
 
 // writeJSON writes a response. Its content type must be exactly this one, because generated clients do not decode another.
 func writeJSON(w http.ResponseWriter, status int, body any) {
-	raw, err := json.Marshal(body)
+	raw, err := json.Marshal(withEmptyLists(body))
 	if err != nil {
 		panic("BUG: marshal an answer: " + err.Error())
 	}

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/iotest"
 
 	"github.com/getkin/kin-openapi/openapi3"
 
@@ -41,18 +42,24 @@ func NewChecker(tb testing.TB) *Checker {
 	if err != nil {
 		tb.Fatalf("read openapi.yaml: %v", err)
 	}
-	c := &Checker{doc: doc, mux: http.NewServeMux()}
+	return &Checker{doc: doc, mux: paths()}
+}
+
+// paths answers each request with the template of its path.
+var paths = sync.OnceValue(func() *http.ServeMux {
+	doc, _ := document() // NewChecker has reported the error
+	mux := http.NewServeMux()
 	for path, item := range doc.Paths.Map() {
 		roots := []string{"/kafka/v3", "/v3"}
 		if len(item.Servers) > 0 {
 			roots = []string{""}
 		}
 		for _, root := range roots {
-			c.mux.HandleFunc(root+path, func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, path) })
+			mux.HandleFunc(root+path, func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, path) })
 		}
 	}
-	return c
-}
+	return mux
+})
 
 // Doc is the document.
 func (c *Checker) Doc() *openapi3.T { return c.doc }
@@ -77,6 +84,24 @@ func (c *Checker) Check(rq *http.Request, status int, header http.Header, body [
 		return nil
 	}
 	return checkBody(response.Value, rq, status, header, body)
+}
+
+// CheckResponse is Check for the response of a real broker. The caller can still read the body. A body that breaks off is not judged.
+func (c *Checker) CheckResponse(rs *http.Response) error {
+	if c.template(rs.Request) == "" {
+		return nil
+	}
+	body, broken := io.ReadAll(rs.Body)
+	rs.Body.Close()
+	if broken != nil {
+		rs.Body = io.NopCloser(iotest.ErrReader(broken))
+		return nil
+	}
+	rs.Body = io.NopCloser(bytes.NewReader(body))
+	if err := c.Check(rs.Request, rs.StatusCode, rs.Header, body); err != nil {
+		return fmt.Errorf("the response to %s %s does not match openapi.yaml: %w", rs.Request.Method, rs.Request.URL, err)
+	}
+	return nil
 }
 
 func checkBody(response *openapi3.Response, rq *http.Request, status int, header http.Header, body []byte) error {

@@ -19,7 +19,7 @@ type journeyer func(t *testing.T) (*Hawser, *person)
 func journeyWith(keyboard bool, width int) journeyer {
 	return func(t *testing.T) (*Hawser, *person) {
 		h := StartHawser(t, "--set", "hawser.cluster.name=west")
-		p := atPage(t, h.HTTP)
+		p := atPage(t, checkedConsole(t, h))
 		p.keyboard, p.width = keyboard, width
 		fatal(t, p.page.Resize(width, 900))
 		p.sees("No cluster links yet")

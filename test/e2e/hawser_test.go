@@ -22,6 +22,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/rest/resttest"
 )
 
 // binary is the hawser under test, built once by TestMain.
@@ -253,6 +254,9 @@ func (h *Hawser) Call(method, path string, body any) (int, map[string]any) {
 	rs, err := http.DefaultClient.Do(rq)
 	if err != nil {
 		h.t.Fatal(err)
+	}
+	if err := resttest.NewChecker(h.t).CheckResponse(rs); err != nil {
+		h.t.Error(err)
 	}
 	defer rs.Body.Close()
 	text, err := io.ReadAll(rs.Body)

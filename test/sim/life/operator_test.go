@@ -164,6 +164,11 @@ func (p *process) RoundTrip(r *http.Request) (*http.Response, error) {
 		resp.Body.Close()
 		return nil, errCrashed
 	}
+	if w := p.m.w; err == nil && w.openAPI != nil {
+		if err := w.openAPI.CheckResponse(resp); err != nil {
+			w.fail("%v", err)
+		}
+	}
 	if err == nil && strings.HasSuffix(r.URL.Path, "/switchover:failover") {
 		body, _ := io.ReadAll(resp.Body) // the command notices a short one
 		resp.Body.Close()

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/hawserio/hawser/rest/resttest"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write the screens into the scenario files")
@@ -84,6 +86,7 @@ func TestScenarios(t *testing.T) {
 var varying = regexp.MustCompile(`\d\d:\d\d:\d\d|\d+\.\d+ s\b|(answered for |RPO is )\d+ s|\d{8}T[\d.]+Z|127\.0\.0\.1:\d+`)
 
 func (w *world) play(steps []*step) {
+	w.openAPI = resttest.NewChecker(w.t)
 	for _, s := range steps {
 		shown, ok := w.try("%s", s.line)
 		if wrong := s.compare(shown, ok); wrong != "" {

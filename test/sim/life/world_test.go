@@ -23,6 +23,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/meta"
+	"github.com/hawserio/hawser/rest/resttest"
 	"github.com/hawserio/hawser/test/stubtest"
 )
 
@@ -55,6 +56,8 @@ type world struct {
 	restful bool          // see mayRest
 	age     time.Duration // of the records that generators write, by the clock of their producer
 	shaker  *shaker       // nil if generators lose no log end before their failovers
+
+	openAPI *resttest.Checker // judges the responses in scenarios. Searches have none, to save time
 
 	verbs map[string]verb // by their one or two words
 	// judges run at the line "judge". afterLine runs after each line, and each second while time passes.
