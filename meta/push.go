@@ -153,6 +153,8 @@ type PushDetails struct {
 	Left bool `json:"left,omitempty"`
 	// Uncounted says that retention had hidden the end of its copy by then, so Parts can include records that the target has never got (rule G10).
 	Uncounted bool `json:"uncounted,omitempty"`
+	// Diverged says that the source had lost copied records, and that a failover has opened the topic with the records of the target.
+	Diverged bool `json:"diverged,omitempty"`
 }
 
 // PushFill says which offsets of a compacted topic get fillers, and how far their removal is (rule F12).

@@ -255,6 +255,10 @@ type Link struct {
 	PushedQuotas []PushedQuota `json:"pushed_quotas,omitempty"`
 	// CreatedWith is the migration whose creation has created this link as its target. They are deleted together.
 	CreatedWith kafka.TopicID `json:"created_with,omitzero"`
+	// Returns has the last failback of each moved topic, by name. Replace the map to change it.
+	Returns map[string]*TopicReturn `json:"returns,omitempty"`
+	// ReturnOf is set in the two hidden links that carry out the Returns of a move.
+	ReturnOf kafka.TopicID `json:"return_of,omitzero"`
 	// Clients is the link/state/apps.Side that clients were last sent to. It is empty if the link has never moved clients.
 	Clients string `json:"clients,omitempty"`
 	// Rehearsals are the clones that read its mirror topics. RehearsedMs is when the last one ended with a report, in Unix ms, or 0.
