@@ -362,8 +362,8 @@ func checkPage(t *testing.T, all map[string]family) {
 	var page strings.Builder
 	page.WriteString("# Metrics\n\nThe HTTP port serves these metrics at `/metrics`, in the text format of Prometheus. It also serves those of the Go\n" +
 		"runtime (`go_…`) and of the process (`process_…`). Histograms have `_bucket`, `_sum` and `_count`. The first table is generated. Do not edit it.\n\n" +
-		"Set up [alerts](operations.md#monitor-lag-and-rpo) for at least `hawser_mirror_rpo_seconds`, `hawser_mirror_state`, `hawser_link_state`,\n" +
-		"`hawser_mirror_lost_records_total` and `hawser_partitions`. `deploy/` has alert rules and a Grafana dashboard.\n\n" +
+		"Hawser comes with alert rules and a Grafana dashboard for these metrics.\n" +
+		"[Monitoring](monitoring.md) says how to set them up, and which alerts your job needs.\n\n" +
 		"| Metric | Type | Labels | Description |\n|---|---|---|---|\n")
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		if f := all[name]; strings.HasPrefix(name, "hawser_") {

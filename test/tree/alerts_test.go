@@ -2,6 +2,7 @@ package tree_test
 
 import (
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -29,5 +30,24 @@ func TestKubernetesHasTheAlertRules(t *testing.T) {
 	}
 	if got, err := os.ReadFile(file); err != nil || string(got) != want.String() {
 		t.Errorf("%s is outdated (%v). Run: HAWSER_UPDATE=1 go test ./test/tree -run KubernetesHasTheAlertRules", file, err)
+	}
+}
+
+// TestEveryAlertIsInTheManual checks that someone who gets an alert can look up what to do.
+func TestEveryAlertIsInTheManual(t *testing.T) {
+	t.Chdir(root)
+	rules, err := os.ReadFile("deploy/prometheus/alerts.yml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	alerts := regexp.MustCompile(`- alert: (\w+)`).FindAllStringSubmatch(string(rules), -1)
+	if len(alerts) == 0 {
+		t.Fatal("the rules have no alert")
+	}
+	page := pages(t)["docs/monitoring.md"]
+	for _, alert := range alerts {
+		if !strings.Contains(page, "| `"+alert[1]+"` |") {
+			t.Errorf("docs/monitoring.md has no row for the alert %s", alert[1])
+		}
 	}
 }

@@ -22,7 +22,7 @@ const root = "../../../"
 
 // followedPages are the README, the guides and the pages for an outage.
 var followedPages = []string{"README", "move", "move-problems", "move-back", "migrate", "sharing", "protect", "confluent", "failover", "failback", "damage", "repair",
-	"recovery", "release", "two-clusters"}
+	"recovery", "release", "two-clusters", "mirrormaker"}
 
 // TestManual follows each page with its script in testdata/manual. It fails if the script leaves out a command of the page.
 func TestManual(t *testing.T) {
@@ -187,8 +187,19 @@ func (f *follower) real(words []string) []string {
 		if strings.HasPrefix(words[i], "outage.") {
 			words[i] = filepath.Join(f.hawser.dir, words[i])
 		}
+		if words[i] == "mm2.properties" {
+			words[i] = f.writeMirrorMakerFile()
+		}
 	}
 	return words
+}
+
+// writeMirrorMakerFile returns the path of a file with a flow from the simulated Kafka, whose address is known only while the test runs.
+func (f *follower) writeMirrorMakerFile() string {
+	const flow = "clusters=old,new\nold.bootstrap.servers=%s\nnew.bootstrap.servers=new-1:9092\nold->new.enabled=true\n"
+	path := filepath.Join(f.t.TempDir(), "mm2.properties")
+	f.must(os.WriteFile(path, fmt.Appendf(nil, flow, f.kafka.Bootstrap()[0]), 0o600))
+	return path
 }
 
 var loopback = regexp.MustCompile(`127\.0\.0\.1:\d+`)

@@ -85,6 +85,7 @@ func targetVerbs(w *world) {
 	does("broker-config", func(k *target, args []string) { k.SetBrokerConfig(args[0], args[1]) })
 	does("join", func(k *target, args []string) { k.Join(args[0], true, args[1:]...) })
 	does("leave", func(k *target, args []string) { k.Leave(args[0]) })
+	does("password", func(k *target, args []string) { k.Password(args[0]) })
 	does("refuse", func(k *target, refused []string) { k.Policy(refusing(refused)) })
 	does("quota", func(k *target, args []string) { setQuota(w, k.Cluster, args) })
 	w.act("kafka quota", func(args []string) { setQuota(w, w.kafka, args) })
