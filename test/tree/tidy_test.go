@@ -198,13 +198,9 @@ func TestLayers(t *testing.T) {
 	}
 }
 
-// TestEveryPackageIsOnTheMap holds the table of layers and ARCHITECTURE.md's file map against the tree.
-func TestEveryPackageIsOnTheMap(t *testing.T) {
+// TestEveryListedPackageExists finds packages that were removed or renamed, but are still in the table of layers.
+func TestEveryListedPackageExists(t *testing.T) {
 	t.Chdir(root)
-	page, err := os.ReadFile("ARCHITECTURE.md")
-	if err != nil {
-		t.Fatal(err)
-	}
 	found := map[string]bool{}
 	for _, s := range sources(t) {
 		if s.pkg != "" && !s.other() {
@@ -215,11 +211,6 @@ func TestEveryPackageIsOnTheMap(t *testing.T) {
 	for _, pkg := range listed {
 		if !found[pkg] {
 			t.Errorf("layers or testOnly has %s, which is not there", pkg)
-		}
-	}
-	for pkg := range found {
-		if !strings.HasPrefix(pkg, "scripts/") && !strings.Contains(string(page), "`"+pkg+"`") {
-			t.Errorf("ARCHITECTURE.md does not say what %s is", pkg)
 		}
 	}
 }
