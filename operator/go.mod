@@ -1,15 +1,15 @@
 module github.com/hawserio/hawser/operator
 
-go 1.26.7
+go 1.26.0
 
 require (
 	github.com/go-logr/logr v1.4.4
 	github.com/hawserio/hawser v0.0.0-00010101000000-000000000000
 	github.com/twmb/franz-go v1.22.5
 	golang.org/x/net v0.65.0
-	k8s.io/api v0.37.0
-	k8s.io/apimachinery v0.37.0
-	k8s.io/client-go v0.37.0
+	k8s.io/api v0.37.4
+	k8s.io/apimachinery v0.37.4
+	k8s.io/client-go v0.37.4
 	sigs.k8s.io/controller-runtime v0.25.3
 )
 

@@ -1,6 +1,6 @@
 module github.com/hawserio/hawser/terraform
 
-go 1.26.7
+go 1.26.0
 
 require (
 	github.com/hashicorp/terraform-plugin-framework v1.19.0
