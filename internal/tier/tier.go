@@ -24,6 +24,16 @@ func Nightly(t testing.TB, reason string) {
 	}
 }
 
+// CannotRun skips a test for which this machine lacks a program or a privilege. In CI, it fails the test, because the run would otherwise pass
+// without that check.
+func CannotRun(t testing.TB, reason string) {
+	t.Helper()
+	if os.Getenv("CI") != "" {
+		t.Fatalf("CI must run this test, but %s", reason)
+	}
+	t.Skip(reason)
+}
+
 func isShort() bool { return os.Getenv("HAWSER_TIER") == "short" }
 
 // Long skips the test in make test and make check, which must stay short. All other runs have it.

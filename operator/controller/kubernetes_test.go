@@ -26,6 +26,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/envtest"
 
+	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/manifest/livetest"
 	"github.com/hawserio/hawser/operator/api/v1alpha1"
 	"github.com/hawserio/hawser/operator/kubetest"
@@ -95,7 +96,7 @@ func start(t *testing.T) *kubernetes {
 	t.Helper()
 	bin := os.Getenv("HAWSER_KUBERNETES")
 	if bin == "" {
-		t.Skip("HAWSER_KUBERNETES does not name a directory with kube-apiserver; scripts/tools installs one")
+		tier.CannotRun(t, "HAWSER_KUBERNETES does not name a directory with kube-apiserver; scripts/tools installs one")
 	}
 	sharedOnce.Do(func() { shared = boot(t, bin) })
 	if shared == nil {
@@ -147,7 +148,7 @@ func withPods(t *testing.T, name string) *kubernetes {
 	t.Helper()
 	k := *start(t)
 	if k.nodes == nil {
-		t.Skip("pods need Linux, root, and the programs unshare and ip")
+		tier.CannotRun(t, "pods need Linux, root, and the programs unshare and ip")
 	}
 	k.namespace = name
 	t.Cleanup(func() {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/manifest/livetest"
 	"github.com/hawserio/hawser/operator/kubetest"
 )
@@ -103,7 +104,7 @@ func TestFromYAMLToAMirror(t *testing.T) {
 func TestManifests(t *testing.T) {
 	helm := os.Getenv("HAWSER_KUBERNETES")
 	if helm == "" {
-		t.Skip("HAWSER_KUBERNETES does not name a directory with helm; scripts/tools installs one")
+		tier.CannotRun(t, "HAWSER_KUBERNETES does not name a directory with helm; scripts/tools installs one")
 	}
 	want, err := exec.Command(helm+"/helm", "template", "hawser-operator", "../chart/hawser-operator", "--include-crds", "--namespace", namespace).Output()
 	if err != nil {

@@ -22,6 +22,7 @@ import (
 
 	"github.com/hawserio/hawser/internal/ports"
 	"github.com/hawserio/hawser/internal/servers"
+	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/manifest/livetest"
 	"github.com/hawserio/hawser/operator/kubetest"
 )
@@ -86,7 +87,7 @@ func (k *kubernetes) startStorage(t *testing.T, etcd, s3 string) {
 	t.Helper()
 	program := os.Getenv("HAWSER_S3")
 	if program == "" {
-		t.Skip("HAWSER_S3 does not name versitygw; scripts/tools installs it")
+		tier.CannotRun(t, "HAWSER_S3 does not name versitygw; scripts/tools installs it")
 	}
 	peer, buckets := "http://"+ports.Address(t), t.TempDir()
 	serve(t, etcd, filepath.Join(k.bin, "etcd"), servers.Etcd{Dir: t.TempDir(), Client: "http://" + etcd, Peer: peer}.Args("--unsafe-no-fsync")...)

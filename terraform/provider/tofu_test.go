@@ -10,6 +10,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/manifest/livetest"
 )
 
@@ -45,7 +46,7 @@ type workspace struct {
 func newWorkspace(t *testing.T) *workspace {
 	t.Helper()
 	if os.Getenv("HAWSER_TOFU") == "" {
-		t.Skip("HAWSER_TOFU does not name an OpenTofu binary; scripts/tools installs one")
+		tier.CannotRun(t, "HAWSER_TOFU does not name an OpenTofu binary; scripts/tools installs one")
 	}
 	t.Parallel()
 	provider, err := built()

@@ -16,7 +16,7 @@ func TestConsole_IsAccessible(t *testing.T) {
 	t.Parallel()
 	axe, err := os.ReadFile(os.Getenv("HAWSER_AXE"))
 	if err != nil {
-		t.Skip("set HAWSER_AXE to axe.min.js: ", err)
+		tier.CannotRun(t, "HAWSER_AXE does not name axe.min.js: "+err.Error())
 	}
 	src, h := StartHawser(t), StartHawser(t)
 	source := byHand(t, src.Kafka)

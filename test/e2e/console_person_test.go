@@ -15,6 +15,7 @@ import (
 
 	"github.com/hawserio/hawser/internal/browser"
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/tier"
 )
 
 // person uses a page with a mouse and a keyboard, or with the keyboard alone.
@@ -32,7 +33,7 @@ type person struct {
 func atPage(t *testing.T, url string) *person {
 	t.Helper()
 	if _, err := exec.LookPath("chromium"); err != nil {
-		t.Skip("this machine has no chromium")
+		tier.CannotRun(t, "this machine has no chromium")
 	}
 	page, err := browser.Open(testContext(t), url, 1240, 900)
 	fatal(t, err)

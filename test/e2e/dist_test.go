@@ -30,7 +30,7 @@ const released = "9.8.7+6.gabcdef0"
 func TestDist_ReleaseMirrors(t *testing.T) {
 	tier.Nightly(t, "it builds all programs again")
 	if _, err := exec.LookPath("dpkg-deb"); err != nil {
-		t.Skip("this machine has no dpkg-deb")
+		tier.CannotRun(t, "this machine has no dpkg-deb")
 	}
 	t.Parallel()
 	out := filepath.Join(t.TempDir(), "dist")
@@ -105,7 +105,7 @@ func unpackImage(t *testing.T, archive string) string {
 func providerMirrors(t *testing.T, k *Kafka, providers string) {
 	t.Helper()
 	if os.Getenv("HAWSER_TOFU") == "" {
-		t.Skip("HAWSER_TOFU does not name an OpenTofu binary; scripts/tools installs one")
+		tier.CannotRun(t, "HAWSER_TOFU does not name an OpenTofu binary; scripts/tools installs one")
 	}
 	h, source, home := StartHawser(t), byHand(t, k.Bootstrap()), t.TempDir()
 	topic := "provider-" + strings.ToLower(randomClusterID())

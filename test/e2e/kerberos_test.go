@@ -21,6 +21,7 @@ import (
 
 	"github.com/hawserio/hawser/auth/krb5conf"
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/tier"
 )
 
 // startKDC runs MIT's KDC for the realm EXAMPLE.COM, with its krb5.conf in dir. It returns a function that runs a command of kadmin.
@@ -28,7 +29,7 @@ func startKDC(t *testing.T, dir string, port int) (kadmin func(query string)) {
 	t.Helper()
 	home := os.Getenv("HAWSER_KRB5")
 	if home == "" {
-		t.Skip("HAWSER_KRB5 is not set. scripts/tools installs the KDC if micromamba is there")
+		tier.CannotRun(t, "HAWSER_KRB5 is not set. scripts/tools installs the KDC if micromamba is there")
 	}
 	address := fmt.Sprint("127.0.0.1:", port)
 	conf := saved(t, dir, "krb5.conf", "[libdefaults]\n default_realm = EXAMPLE.COM\n dns_lookup_kdc = false\n dns_lookup_realm = false\n"+
