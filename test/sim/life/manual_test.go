@@ -22,7 +22,7 @@ const root = "../../../"
 
 // followedPages are the README, the guides and the pages for an outage.
 var followedPages = []string{"README", "move", "move-problems", "move-back", "migrate", "sharing", "protect", "confluent", "failover", "failback", "damage", "repair",
-	"recovery", "release", "two-clusters", "mirrormaker"}
+	"recovery", "release", "two-clusters", "troubleshooting", "mirrormaker"}
 
 // TestManual follows each page with its script in testdata/manual. It fails if the script leaves out a command of the page.
 func TestManual(t *testing.T) {
@@ -101,6 +101,7 @@ func followPage(w *world, p *page, steps []*step) {
 	w.folds = true
 	w.act("site", f.startSite)
 	w.act("another-kafka", f.startKafka)
+	w.act("replacement-kafka", f.startReplacement)
 	w.verbs["at"] = func(args []string) (string, error) { return f.run(args[0], f.real(args[1:])) }
 	w.verbs["put"] = func(args []string) (string, error) { return "", f.sites[args[0]].put(args[1]) }
 	w.verbs["bounds"] = func(args []string) (string, error) {
@@ -156,6 +157,13 @@ func (f *follower) startKafka(args []string) {
 		_, err := k.Write(app, f.partition(topic), batch.Record{Value: []byte(args[0])})
 		f.must(err)
 	}
+}
+
+// startReplacement starts an empty Kafka at new-1, with the given cluster ID, and with the users and ACLs of the first Kafka.
+func (f *follower) startReplacement(args []string) {
+	k := f.startTarget()
+	k.Rebuild(args[0])
+	k.grant(f.acls)
 }
 
 // addresses has the real address for each one of the pages.
