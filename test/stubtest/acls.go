@@ -105,7 +105,7 @@ func (c *Cluster) check(user, operation, kind, name string) kafka.ErrorCode {
 		}
 		listed = true
 		switch named := a.Operation == operation || a.Operation == "ALL"; {
-		case a.Principal != principal && a.Principal != "User:*", a.Host != "*" && a.Host != "127.0.0.1":
+		case a.Principal != principal && a.Principal != "User:*", !c.isClientHost(a.Host):
 		case a.Permission == "ALLOW":
 			allowed = allowed || named || implied[a.Operation] == operation
 		case named:
@@ -190,7 +190,7 @@ func matches(f kmsg.DeleteACLsRequestFilter, a aclplan.ACL) bool {
 	text := func(want *string, have string) bool { return want == nil || *want == have }
 	word := func(want, have string) bool { return want == "ANY" || want == have }
 	return text(f.ResourceName, a.Resource) && text(f.Principal, a.Principal) && text(f.Host, a.Host) && word(f.ResourceType.String(), a.ResourceType) &&
-		word(f.ResourcePatternType.String(), a.PatternType) && word(f.Operation.String(), a.Operation) && word(f.PermissionType.String(), a.Permission)
+		word(f.ResourcePatternType.String(), a.PatternType) && word(kafka.ACLOperation(int8(f.Operation)), a.Operation) && word(f.PermissionType.String(), a.Permission)
 }
 
 func (c *connection) describeACLs(req *kmsg.DescribeACLsRequest, resp *kmsg.DescribeACLsResponse) {
@@ -217,7 +217,7 @@ func (c *connection) createACLs(req *kmsg.CreateACLsRequest, resp *kmsg.CreateAC
 	for _, a := range req.Creations {
 		invalid := a.ResourceName == "" || !strings.Contains(a.Principal, ":") || a.ResourceType == kmsg.ACLResourceTypeCluster && a.ResourceName != clusterName
 		invalid = invalid || c.settings[refusedPrincipal] == a.Principal
-		code := cmp.Or(denied, when(invalid, kafka.InvalidRequest))
+		code := cmp.Or(denied, when(invalid, kafka.InvalidRequest), c.checkHost(a.Host))
 		if code == kafka.None {
 			list = append(list, aclplan.ACL{ResourceType: a.ResourceType.String(), Resource: a.ResourceName, PatternType: a.ResourcePatternType.String(),
 				Principal: a.Principal, Host: a.Host, Operation: kafka.ACLOperation(int8(a.Operation)), Permission: a.PermissionType.String()})

@@ -60,6 +60,17 @@ func (q *part) roll(b batch.Batch) {
 	q.segments[last].size += int64(len(b))
 }
 
+// Segments returns the base offsets of a partition's segments. The cleaner does not merge them, as Kafka's would after a while.
+func (c *Cluster) Segments(tp kafka.TopicPartition) (bases []kafka.Offset) {
+	defer c.lock()()
+	if q := c.part(tp); q != nil {
+		for _, s := range q.segments {
+			bases = append(bases, s.base)
+		}
+	}
+	return bases
+}
+
 func (q *part) segmentEnd(i int) kafka.Offset {
 	if i+1 < len(q.segments) {
 		return q.segments[i+1].base

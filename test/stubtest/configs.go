@@ -24,10 +24,11 @@ var topicDefaults = map[string]string{
 	"unclean.leader.election.enable": "false", "local.retention.ms": "-2", "remote.storage.enable": "false",
 }
 
-// brokerDefaults also has the levels of two features.
+// brokerDefaults also has the levels of three features.
 var brokerDefaults = map[string]string{
 	"authorizer.class.name": "", "auto.create.topics.enable": "false", "delete.topic.enable": "true", "log.cleaner.enable": "true",
 	"num.partitions": "1", "offsets.retention.minutes": "10080", "producer.id.expiration.ms": "86400000", "share.version": "1", "transaction.version": "2",
+	"metadata.version": "33",
 }
 
 func merged(layers ...map[string]string) map[string]string {
@@ -59,6 +60,7 @@ func (c *Cluster) SetBrokerConfig(name, value string) {
 func (c *Cluster) Before4() {
 	defer c.lock()()
 	c.before4 = true
+	c.settings["metadata.version"] = "21"
 	c.settings["transaction.version"] = "0"
 	c.settings["share.version"] = "0"
 }

@@ -17,6 +17,7 @@ type member struct {
 	topics       []string
 	active, runs bool
 	leftMs       int64
+	modern       bool // it has group.protocol=consumer
 }
 
 // Join gives a group a member that reads these topics. If it runs, it joins again when somebody removes it.
@@ -26,11 +27,18 @@ func (c *Cluster) Join(group string, runs bool, topics ...string) {
 	c.members[group] = member{topics: topics, active: true, runs: runs}
 }
 
+// JoinModern is Join for a running member with group.protocol=consumer.
+func (c *Cluster) JoinModern(group string, topics ...string) {
+	defer c.lock()()
+	c.logOf(kafka.ConsumerOffsetsTopic, group)
+	c.members[group] = member{topics: topics, active: true, runs: true, modern: true}
+}
+
 // Leave removes the member of a group.
 func (c *Cluster) Leave(group string) {
 	defer c.lock()()
 	if c.members[group].active {
-		c.members[group] = member{leftMs: nowMs()}
+		c.members[group] = member{leftMs: nowMs(), modern: c.members[group].modern}
 	}
 }
 
@@ -177,6 +185,9 @@ func (c *Cluster) listed(group string) kmsg.ListGroupsResponseGroup {
 	case c.isShareGroup(group):
 		row.ProtocolType = "share"
 		row.GroupType = "share"
+	case m.modern:
+		row.ProtocolType = "consumer"
+		row.GroupType = "consumer"
 	case joined:
 		row.ProtocolType = "consumer"
 	case c.offsets[group] == nil:
@@ -213,11 +224,28 @@ func (c *connection) describeGroups(req *kmsg.DescribeGroupsRequest, resp *kmsg.
 	}
 }
 
-// describeConsumerGroups finds none, because all consumers use the classic protocol.
+// seesTopicsOf refuses a group whose members read a topic that the user may not describe. Kafka does that for all groups but the classic ones.
+func (c *connection) seesTopicsOf(group string) (code kafka.ErrorCode) {
+	for _, topic := range c.members[group].topics {
+		code = cmp.Or(code, c.may("DESCRIBE", "TOPIC", topic))
+	}
+	return code
+}
+
 func (c *connection) describeConsumerGroups(req *kmsg.ConsumerGroupDescribeRequest, resp *kmsg.ConsumerGroupDescribeResponse) {
 	for _, group := range req.Groups {
-		code := cmp.Or(c.onGroup("DESCRIBE", group), kafka.GroupIDNotFound)
-		resp.Groups = append(resp.Groups, kmsg.ConsumerGroupDescribeResponseGroup{Group: group, ErrorCode: int16(code)})
+		m := c.members[group]
+		code := cmp.Or(c.onGroup("DESCRIBE", group), when(!m.modern, kafka.GroupIDNotFound), c.seesTopicsOf(group))
+		row := kmsg.ConsumerGroupDescribeResponseGroup{Group: group, ErrorCode: int16(code),
+			AuthorizedOperations: c.operations(req.IncludeAuthorizedOperations && code == kafka.None, "GROUP", group)}
+		if code == kafka.None && m.active {
+			one := kmsg.ConsumerGroupDescribeResponseGroupMember{MemberID: "member", SubscribedTopics: m.topics}
+			for _, topic := range m.topics {
+				one.Assignment.TopicPartitions = append(one.Assignment.TopicPartitions, kmsg.AssignmentTopicPartition{Topic: topic, Partitions: []int32{0}})
+			}
+			row.Members = append(row.Members, one)
+		}
+		resp.Groups = append(resp.Groups, row)
 	}
 }
 

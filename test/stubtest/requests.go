@@ -87,7 +87,7 @@ func (c *connection) versions(resp *kmsg.ApiVersionsResponse) {
 	}
 	resp.ApiKeys[kmsg.Fetch].MaxVersion = c.broker.maxFetch
 	resp.FinalizedFeaturesEpoch = 1
-	for _, name := range []string{"share.version", "transaction.version"} {
+	for _, name := range []string{"metadata.version", "share.version", "transaction.version"} {
 		level := int16(c.number(name))
 		resp.FinalizedFeatures = append(resp.FinalizedFeatures, kmsg.ApiVersionsResponseFinalizedFeature{Name: name, MinVersionLevel: level, MaxVersionLevel: level})
 	}

@@ -41,11 +41,14 @@ func (w *world) startKafka() {
 	}
 }
 
-// acls reads USER OPERATIONS TYPE NAME. A name such as team.* is a prefix.
+// acls reads USER OPERATIONS TYPE NAME [HOST]. A name such as team.* is a prefix.
 func acls(permission string, args []string) (list []aclplan.ACL) {
 	for operation := range strings.SplitSeq(args[1], ",") {
 		a := aclplan.ACL{Principal: "User:" + args[0], Operation: operation, ResourceType: args[2], Resource: args[3], PatternType: "LITERAL", Host: "*",
 			Permission: permission}
+		if len(args) > 4 {
+			a.Host = args[4]
+		}
 		if prefix, is := strings.CutSuffix(a.Resource, "*"); is && prefix != "" {
 			a.Resource = prefix
 			a.PatternType = "PREFIXED"
