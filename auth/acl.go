@@ -3,15 +3,16 @@
 package auth
 
 import (
-	"net/netip"
 	"reflect"
 	"slices"
 	"strings"
 	"sync/atomic"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/hawserio/hawser/internal/aclhost"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/meta"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // ClusterName is the resource name of the cluster.
@@ -151,7 +152,7 @@ type verdict struct{ spoken, allowed, denied bool }
 
 func (v *verdict) add(acl *meta.ACL, principal, host string, op kmsg.ACLOperation) {
 	v.spoken = true
-	if acl.Principal != principal && acl.Principal != anyPrincipal || !coversHost(acl.Host, host) {
+	if acl.Principal != principal && acl.Principal != anyPrincipal || !aclhost.Covers(acl.Host, host) {
 		return
 	}
 	switch granted, err := parseOperation(acl.Operation); {
@@ -186,7 +187,7 @@ func (a *Authorizer) Names(principal string) bool {
 // AllowedByName is Allowed with only such grants: without User:*, allow.everyone.if.no.acl.found, and what links have synced.
 func (a *Authorizer) AllowedByName(principal, host string, op kmsg.ACLOperation, kind kmsg.ACLResourceType, name string) bool {
 	for acl := range a.current().about(kind, name) {
-		if !isOwnGrant(acl) || acl.Principal != principal || !coversHost(acl.Host, host) {
+		if !isOwnGrant(acl) || acl.Principal != principal || !aclhost.Covers(acl.Host, host) {
 			continue
 		}
 		if granted, err := parseOperation(acl.Operation); err == nil && grants(granted, op) {
@@ -198,17 +199,6 @@ func (a *Authorizer) AllowedByName(principal, host string, op kmsg.ACLOperation,
 
 func isOwnGrant(acl *meta.ACL) bool {
 	return acl.Link.IsZero() && acl.Permission == kmsg.ACLPermissionTypeAllow.String()
-}
-
-// coversHost reports whether the host of an ACL applies to a client. The Kafka listener writes a slash before the address of a client,
-// and Java writes IPv6 addresses without "::".
-func coversHost(ofACL, client string) bool {
-	if ofACL == Wildcard || ofACL == client {
-		return true
-	}
-	want, err1 := netip.ParseAddr(ofACL)
-	have, err2 := netip.ParseAddr(strings.TrimPrefix(client, "/"))
-	return err1 == nil && err2 == nil && want == have
 }
 
 func grants(granted, op kmsg.ACLOperation) bool {
@@ -255,7 +245,7 @@ func (a *Authorizer) AllowedSomewhere(principal, host string, op kmsg.ACLOperati
 	mine := func(acl *meta.ACL) bool {
 		granted, err := parseOperation(acl.Operation)
 		return err == nil && acl.Permission == kmsg.ACLPermissionTypeAllow.String() && grants(granted, op) &&
-			(acl.Principal == principal || acl.Principal == anyPrincipal) && coversHost(acl.Host, host)
+			(acl.Principal == principal || acl.Principal == anyPrincipal) && aclhost.Covers(acl.Host, host)
 	}
 	for key, acls := range index.literal {
 		for _, acl := range acls {
@@ -332,6 +322,8 @@ func CheckACL(acl meta.ACL) error {
 		return bad("Principal '%s' is not valid. Use the form Type:name, such as User:alice.", acl.Principal)
 	case acl.Host == "":
 		return bad("The host is empty. Use '*' for all hosts.")
+	case aclhost.IsMistyped(acl.Host):
+		return bad("Host '%s' is not a valid network. Use an address and a prefix length, such as 10.0.0.0/8.", acl.Host)
 	}
 	return nil
 }

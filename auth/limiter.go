@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hawserio/hawser/internal/aclhost"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/quota"
@@ -206,7 +207,7 @@ func quotaOfAddress(quotas map[meta.QuotaEntity]*meta.Quota, ip string) *meta.Qu
 		return found
 	}
 	for entity, q := range quotas {
-		if strings.Contains(entity.IP, ":") && coversHost(entity.IP, ip) && (found == nil || entity.IP < found.Entity.IP) {
+		if strings.Contains(entity.IP, ":") && aclhost.Covers(entity.IP, ip) && (found == nil || entity.IP < found.Entity.IP) {
 			found = q
 		}
 	}

@@ -3,9 +3,11 @@ package handler
 import (
 	"context"
 
-	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/state/apps"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/remote/protocol"
+	"github.com/hawserio/hawser/link/state/apps"
 )
 
 // ApiVersions, key 18, versions 0-5. Lists the table.
@@ -35,6 +37,9 @@ func apiVersions(_ context.Context, c *call, rq *kmsg.ApiVersionsRequest) (kmsg.
 	}
 	resp.ApiKeys = c.Server.apiKeys()
 	c.Server.features(resp)
+	if rq.ClientSoftwareName == protocol.SoftwareName {
+		resp.UnknownTags.Set(protocol.NetworksTag, nil)
+	}
 	return resp, nil
 }
 

@@ -77,7 +77,7 @@ func (a accessPlan) addTo(ctx context.Context, p *api.MovePlan) error {
 	if hasACLs && facts.Move.Undecided {
 		p.Steps = append(p.Steps, line("Try", "a DENY for hawser's user on an unused name for a moment, to see whether the target is open without ACLs."))
 	}
-	if facts.Move.Default != access.Closed && len(copies.Wanted) > 0 {
+	if copies.MayBeOpen() && len(copies.Wanted) > 0 {
 		p.Steps = append(p.Steps, line("Allow", "hawser's user the topics and groups that get their first ACL. Delete those entries after the move."))
 	}
 	return nil
@@ -125,6 +125,9 @@ func (a accessPlan) read(ctx context.Context) (facts access.Facts, hasACLs bool,
 		if err := a.readSource(ctx, &facts); err != nil {
 			return facts, false, fmt.Errorf("the source: %w", err)
 		}
+	}
+	if facts.LacksNetworks, err = a.to.LacksNetworks(ctx, facts.Source); err != nil {
+		return facts, false, fmt.Errorf("the target: %w", err)
 	}
 	return facts, hasACLs, nil
 }

@@ -8,6 +8,9 @@
 //  3. Hawser keeps its access, and the target keeps its own ACLs.
 //  4. At rest, applications may do what the source allows, except write to a locked topic.
 //
+// Two things differ on purpose. A target that matches no networks may refuse a user for whom the source has an ACL with a network. And an ALLOW for
+// transactional IDs may outlast its revocation if hawser cannot list those IDs on the target.
+//
 // For example, if web may read * on the source, it may read the link's topic orders on the target, but not that cluster's topic salaries.
 package permits
 
@@ -63,6 +66,20 @@ func questions(r Resource, users ...string) (list []Question) {
 type Rules struct {
 	ACLs []aclplan.ACL
 	Open bool
+	// Old says that it matches no networks.
+	Old bool
+}
+
+// All clients are in ownNetwork.
+const ownNetwork, otherNetwork = "127.0.0.0/8", "192.0.2.0/24"
+
+// hasNetwork reports whether an entry with a network may decide a question for some client.
+func (r Rules) hasNetwork(q Question) bool {
+	return !r.Old && slices.ContainsFunc(r.ACLs, func(a aclplan.ACL) bool {
+		listed, _, _ := Rules{ACLs: []aclplan.ACL{a}}.match(q)
+		limitsUser := a.Denies() && slices.ContainsFunc(r.ACLs, func(other aclplan.ACL) bool { return other.Principal == "User:*" })
+		return listed && a.Host != "*" && (a.Principal == "User:"+q.User || a.Principal == "User:*" || limitsUser)
+	})
 }
 
 func (r Rules) match(q Question) (listed, allowed, denied bool) {
@@ -72,6 +89,9 @@ func (r Rules) match(q Question) (listed, allowed, denied bool) {
 			continue
 		}
 		listed = true
+		if a.Host != "*" && (a.Host != ownNetwork || r.Old) {
+			continue
+		}
 		if user := a.Principal[len("User:"):]; user == q.User || user == "*" {
 			named := a.Operation == q.Operation || a.Operation == "ALL"
 			implies := q.Operation == "DESCRIBE" && slices.Contains([]string{"READ", "WRITE", "DELETE", "ALTER"}, a.Operation)
@@ -89,12 +109,13 @@ func (r Rules) Allows(q Question) bool {
 
 // Judge knows what administrators have done. Any goroutine may use it.
 type Judge struct {
-	mu      sync.Mutex
-	target  Rules   // its own
-	sources []Rules // those that the target may still follow, the present one last
-	fixed   map[Resource]Rules
-	brought []Resource
-	locked  map[string]bool
+	mu       sync.Mutex
+	target   Rules   // its own
+	sources  []Rules // those that the target may still follow, the present one last
+	fixed    map[Resource]Rules
+	brought  []Resource
+	locked   map[string]bool
+	withheld Rules // the revoked ALLOWs that the target may keep
 }
 
 // Begin is called before a link is created. All ACLs that the target has then are its own.
@@ -133,7 +154,7 @@ func (j *Judge) Check(acls []aclplan.ACL, allows func(Question) bool) error {
 	}
 	for _, r := range j.brought {
 		for _, q := range questions(r, Users...) {
-			granted := j.target.Allows(q) || slices.ContainsFunc(j.sources, func(source Rules) bool { return source.Allows(q) })
+			granted := j.target.Allows(q) || j.withheld.Allows(q) || slices.ContainsFunc(j.sources, func(source Rules) bool { return source.Allows(q) })
 			if locked := r.Kind == Topic && j.locked[r.Name] && q.Operation == "WRITE"; (locked || !granted) && allows(q) {
 				return fmt.Errorf("%v is allowed. Locked: %v. Granted by a cluster: %v", q, locked, granted)
 			}
@@ -163,6 +184,11 @@ func (j *Judge) atRest(allows func(Question) bool, locked []string) error {
 			works := source.Allows(q) && source.Allows(Question{q.User, "DESCRIBE", r}) && q.Operation != "DESCRIBE" // clients describe what they use
 			must := works && !deniedThere && (listed || isOpen)
 			may := source.Allows(q) || allowedThere || isOpen && (!listed || r.Kind != Topic)
+			staysListed, staysAllowed, _ := j.withheld.match(q)
+			may = may || staysAllowed
+			if staysListed && !listed || j.target.Old && source.hasNetwork(q) {
+				must = false
+			}
 			if isLocked {
 				must, may = must && q.Operation == "READ", may && q.Operation != "WRITE"
 			}

@@ -41,11 +41,21 @@ type Plot struct {
 	SourceOpen, TargetOpen bool
 	// InUse says that the target has resources of its own. NoLocks is for a world that only copies ACLs.
 	InUse, NoLocks bool
+	// Networks gives some ACLs of the source a network as their host. SourceOld and TargetOld say that a cluster matches none.
+	Networks, SourceOld, TargetOld bool
 }
 
 // PlotOf gives four seeds in a row all kinds of clusters.
 func PlotOf(seed uint64) Plot {
 	return Plot{Seed: seed, TargetOpen: seed%2 == 0, SourceOpen: seed%4 >= 2, InUse: seed%7 != 6}
+}
+
+// WithNetworks is for a world that can choose the versions of its clusters.
+func (p Plot) WithNetworks() Plot {
+	p.Networks = p.Seed%5 > 0
+	p.SourceOld = p.Seed%5 == 1
+	p.TargetOld = p.Seed%3 > 0
+	return p
 }
 
 // Trimmed is a topic whose lock must keep out consumers for a while.
@@ -66,7 +76,7 @@ type story struct {
 	World
 	Plot
 	judge        *Judge
-	dice         *rand.Rand
+	dice, hosts  *rand.Rand
 	own, brought []Resource
 	left, moved  []string // topics
 }
@@ -74,6 +84,7 @@ type story struct {
 // Run moves three topics while the ACLs of the source change. Most stories give the move up, and begin again.
 func Run(plot Plot, w World, j *Judge) {
 	s := &story{World: w, Plot: plot, judge: j, dice: rand.New(rand.NewPCG(plot.Seed, 101)), left: []string{Trimmed, "shop.carts", "clicks"}}
+	s.hosts = rand.New(rand.NewPCG(plot.Seed, 102))
 	s.dice.Shuffle(len(s.left), func(a, b int) { s.left[a], s.left[b] = s.left[b], s.left[a] })
 	s.furnishSource()
 	s.furnishTarget()
@@ -110,7 +121,11 @@ func (s *story) draw(users ...string) aclplan.ACL {
 }
 
 func (s *story) drawForSource() aclplan.ACL {
-	return s.draw("app", "app", "app", "web", "web", "web", "*", "*", Hawser)
+	a := s.draw("app", "app", "app", "web", "web", "web", "*", "*", Hawser)
+	if s.Networks {
+		a.Host = oneOf(s.hosts, "*", "*", "*", "*", ownNetwork, otherNetwork)
+	}
+	return a
 }
 
 func (s *story) furnishSource() {
@@ -169,8 +184,8 @@ func (s *story) furnishTarget() {
 	s.Target().Grant(there.ACLs...)
 }
 
-func (s *story) source() Rules { return Rules{s.Source().ACLs(), s.SourceOpen} }
-func (s *story) target() Rules { return Rules{s.Target().ACLs(), s.TargetOpen} }
+func (s *story) source() Rules { return Rules{s.Source().ACLs(), s.SourceOpen, s.SourceOld} }
+func (s *story) target() Rules { return Rules{s.Target().ACLs(), s.TargetOpen, s.TargetOld} }
 
 func (s *story) link() {
 	s.judge.Begin(s.source(), s.target(), s.own, s.brought)
@@ -208,8 +223,21 @@ func (s *story) changeSource() {
 	}
 	s.Note("the source has %v: %v", a, slices.Contains(next.ACLs, a))
 	s.judge.change(func() { s.judge.sources = append(s.judge.sources, next) })
+	isRevokedID := a.ResourceType == ID && !a.Denies() && !slices.Contains(next.ACLs, a)
+	if isRevokedID && !s.listsIDs(a) {
+		s.judge.change(func() { s.judge.withheld.ACLs = append(s.judge.withheld.ACLs, a) })
+	}
 	change(a)
 	s.rest()
+}
+
+// listsIDs reports whether the target lets hawser see the transactional IDs of an entry.
+func (s *story) listsIDs(a aclplan.ACL) bool {
+	return !slices.ContainsFunc([]string{a.Resource, "shop.", "shop.tx"}, func(name string) bool {
+		q := Question{Hawser, "DESCRIBE", Resource{ID, name}}
+		isCovered, _, _ := Rules{ACLs: []aclplan.ACL{a}}.match(q)
+		return isCovered && !s.target().Allows(q)
+	})
 }
 
 // give says that a resource belongs to the target from now on.

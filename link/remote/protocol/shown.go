@@ -6,3 +6,9 @@ const LinkClientPrefix = "hawser-link-"
 
 // ShownIDTag is a tagged field of a topic in the Metadata responses for links. It has the ID that other clients see, if that differs.
 const ShownIDTag = 0x4857
+
+// SoftwareName is how a link names its software in an ApiVersions request.
+const SoftwareName = "hawser"
+
+// NetworksTag is an empty tagged field of the response to such a request. It says that the broker matches networks in ACLs.
+const NetworksTag = 0x4858

@@ -15,7 +15,15 @@ import (
 // ACLs returns all ACLs of the source, in a fixed order. It needs DESCRIBE on the cluster. If the source has
 // responded with an error, this is a kafka.Error, such as SECURITY_DISABLED without an authorizer.
 func (c *Cluster) ACLs(ctx context.Context) ([]aclplan.ACL, error) {
-	return c.readACLs(c.askAny(ctx, describeACLs))
+	list, err := c.readACLs(c.askAny(ctx, describeACLs))
+	if err != nil {
+		return nil, err
+	}
+	if err := c.markUnmatched(ctx, list); err != nil {
+		return nil, err
+	}
+	slices.SortFunc(list, compareACLs)
+	return slices.Compact(list), nil
 }
 
 func describeACLs() kmsg.Request {
@@ -50,7 +58,6 @@ func (c *Cluster) readACLs(resp kmsg.Response, err error) ([]aclplan.ACL, error)
 			})
 		}
 	}
-	slices.SortFunc(list, compareACLs)
 	return list, nil
 }
 

@@ -65,6 +65,8 @@ type Target interface {
 	ACLs(ctx context.Context) ([]aclplan.ACL, error)
 	CreateACLs(ctx context.Context, list []aclplan.ACL) error
 	DeleteACLs(ctx context.Context, list []aclplan.ACL) error
+	// LacksNetworks reports whether one of some ACLs has a network as its host, and the cluster is not known to match that.
+	LacksNetworks(ctx context.Context, list []aclplan.ACL) (bool, error)
 	// Unanswered counts the requests to controllers and coordinators whose response was lost. The client repeats them without an error, but the
 	// first copy can still take effect.
 	Unanswered() int64

@@ -22,7 +22,9 @@ func creation(a aclplan.ACL) (c kmsg.CreateACLsRequestCreation, _ error) {
 	var errs [4]error
 	c.ResourceType, errs[0] = kmsg.ParseACLResourceType(a.ResourceType)
 	c.ResourcePatternType, errs[1] = kmsg.ParseACLResourcePatternType(a.PatternType)
-	c.Operation, errs[2] = kmsg.ParseACLOperation(a.Operation)
+	var operation int8
+	operation, errs[2] = kafka.ParseACLOperation(a.Operation) // the client library lacks TWO_PHASE_COMMIT
+	c.Operation = kmsg.ACLOperation(operation)
 	c.PermissionType, errs[3] = kmsg.ParseACLPermissionType(a.Permission)
 	if err := errors.Join(errs[:]...); err != nil {
 		return c, fmt.Errorf("encode the ACL %s: %w", a, err)
@@ -45,8 +47,45 @@ func RefusedACLs(err error) map[aclplan.ACL]string {
 	return nil
 }
 
+// unsendable returns an aclRefusal for the entries that must not reach the cluster. An older Kafka would store a DENY for a network without
+// enforcing it. And it cannot parse a request with an operation that it does not know, so that the other entries would never arrive.
+func (c *Cluster) unsendable(ctx context.Context, list []aclplan.ACL) error {
+	lacksNetworks, err := c.LacksNetworks(ctx, list)
+	if err != nil {
+		return err
+	}
+	isTwoPhase := func(a aclplan.ACL) bool { return a.Operation == "TWO_PHASE_COMMIT" }
+	var age Age
+	if slices.ContainsFunc(list, isTwoPhase) {
+		if age, err = c.Age(ctx); err != nil {
+			return err
+		}
+	}
+	refused := &aclRefusal{reasons: map[aclplan.ACL]string{}}
+	for _, a := range list {
+		switch _, unknown := creation(a); {
+		case unknown != nil:
+			refused.reasons[a] = "this version of hawser cannot send its values"
+		case lacksNetworks && a.HasNetwork():
+			refused.reasons[a] = "a network as the host needs Kafka 4.4"
+		case age.OldCommits && isTwoPhase(a):
+			refused.reasons[a] = "its operation needs Kafka 4.1"
+		default:
+			continue
+		}
+		refused.error = kafka.Errorf(kafka.InvalidRequest, "the other cluster cannot get the ACL %s: %s", a, refused.reasons[a])
+	}
+	if refused.error == nil {
+		return nil
+	}
+	return refused
+}
+
 // CreateACLs implements Target.
 func (c *Cluster) CreateACLs(ctx context.Context, list []aclplan.ACL) error {
+	if err := c.unsendable(ctx, list); err != nil {
+		return err
+	}
 	return inParts(list, aclsAsked, func(some []aclplan.ACL) error {
 		rq := kmsg.NewPtrCreateACLsRequest()
 		for _, a := range some {
@@ -77,6 +116,10 @@ func (c *Cluster) CreateACLs(ctx context.Context, list []aclplan.ACL) error {
 
 // DeleteACLs implements Target. Each filter matches exactly one ACL.
 func (c *Cluster) DeleteACLs(ctx context.Context, list []aclplan.ACL) error {
+	list, err := c.withStoredForms(ctx, list)
+	if err != nil {
+		return err
+	}
 	return inParts(list, aclsAsked, func(some []aclplan.ACL) error {
 		rq := kmsg.NewPtrDeleteACLsRequest()
 		for _, a := range some {
@@ -94,6 +137,9 @@ func (c *Cluster) DeleteACLs(ctx context.Context, list []aclplan.ACL) error {
 		}
 		for _, r := range resp.Results {
 			err = cmp.Or(err, refusal(r.ErrorCode, r.ErrorMessage, "delete ACLs"))
+			for _, match := range r.MatchingACLs {
+				err = cmp.Or(err, refusal(match.ErrorCode, match.ErrorMessage, "delete ACLs"))
+			}
 		}
 		return cmp.Or(err, checkResults(len(resp.Results), len(some), "delete ACLs"))
 	})
@@ -111,7 +157,7 @@ func (c *Cluster) hasACLs(ctx context.Context, broker int32, want map[aclplan.AC
 	if len(want) == 0 {
 		return true, nil
 	}
-	list, err := c.readACLs(c.askBroker(ctx, broker, describeACLs()))
+	list, err := c.ACLs(context.WithValue(ctx, pinned{}, broker))
 	if err != nil {
 		return false, err
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/remote/protocol"
 	"github.com/hawserio/hawser/link/state/configplan"
 	"github.com/hawserio/hawser/link/state/pushplan"
 )
@@ -68,7 +69,7 @@ func (c *Cluster) apiVersions(ctx context.Context) ([]kmsg.ApiVersionsResponseAp
 // versionsRequest names the software, because Kafka lists nothing otherwise.
 func versionsRequest() kmsg.Request {
 	rq := kmsg.NewPtrApiVersionsRequest()
-	rq.ClientSoftwareName, rq.ClientSoftwareVersion = "hawser", "1"
+	rq.ClientSoftwareName, rq.ClientSoftwareVersion = protocol.SoftwareName, "1"
 	return rq
 }
 

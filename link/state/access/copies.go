@@ -24,6 +24,8 @@ type Facts struct {
 	// Readable has the locked topics of a move that are ready for consumers. Open has those that open now, and for a push by hand, the complete ones.
 	Readable, Open []string
 	Move           *Move // nil for a push by hand
+	// LacksNetworks says that the target is not known to match a network as the host of an entry.
+	LacksNetworks bool
 }
 
 // Copies is the result of Decide.
@@ -49,6 +51,8 @@ type decision struct {
 	closing []scope // that get entries, now or when their topics open
 	reasons map[aclplan.ACL]reason
 	partial entries // those with a reason of which the target gets a part
+
+	withheld []aclplan.AccessNote // see withholdRevocations
 }
 
 // Decide returns what the target should have now. Hawser's own ALLOWs must arrive first, then the DENYs, and then the other ALLOWs. Entries go
@@ -73,6 +77,7 @@ func Decide(f Facts) Copies {
 		}
 	}
 	d.spareMovedGroups()
+	d.withholdRevocations()
 	d.keepCopies(false)
 	d.addPasses()
 	d.keepCopies(true)
@@ -80,7 +85,26 @@ func Decide(f Facts) Copies {
 	return Copies{wanted, d}
 }
 
+// listsEverything reports whether the target's own ACLs cover all resources. No probe can show its default then, but the default never applies.
+func (f Facts) listsEverything() bool {
+	copied := setOf(f.Copied)
+	own := indexOf(slices.DeleteFunc(slices.Clone(f.Seen), func(a aclplan.ACL) bool { return copied[a] || f.Locks[a] }))
+	return !slices.ContainsFunc([]scope{every(Topic), every(Group), every(Transactional), theCluster}, func(s scope) bool { return len(own.on(s)) == 0 })
+}
+
+func (f Facts) mayBeOpen() bool { return f.Move == nil || f.Move.Default != Closed }
+
+// MayBeOpen reports whether the first ACL of a resource could close it on the target.
+func (c Copies) MayBeOpen() bool { return c.d.mayBeOpen() }
+
 func newDecision(f Facts) *decision {
+	if f.Move != nil && f.Move.Default == Unknown && f.listsEverything() {
+		f.Move = new(*f.Move)
+		f.Move.Default = Closed
+	}
+	if f.LacksNetworks && f.mayBeOpen() {
+		f.Source = slices.Concat(f.Source, closers(f.Source))
+	}
 	d := &decision{Facts: f, source: setOf(f.Source), seen: setOf(f.Seen), copied: setOf(f.Copied), has: entries{}, there: indexOf(f.Seen),
 		denies: map[string][]aclplan.ACL{}, locked: map[scope]aclplan.Locked{}, wanted: entries{}, reasons: map[aclplan.ACL]reason{}, partial: entries{}}
 	for _, a := range f.Seen {
@@ -176,6 +200,9 @@ func (d *decision) addAllow(a aclplan.ACL) {
 	d.reasons[a] = d.obstacle(a)
 	if !d.isGuarded(a) {
 		d.reasons[a] = cmp.Or(d.reasons[a], lacksDeny)
+		if d.LacksNetworks && NeedsNetworks(d.Source)(a) {
+			d.reasons[a] = lacksNetworks
+		}
 	} else if shields := d.shields(a); d.reasons[a] != fits && shields != nil {
 		maps.Copy(d.wanted, setOf(shields))
 		d.wanted[a], d.partial[a] = true, true

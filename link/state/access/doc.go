@@ -7,7 +7,8 @@
 //     pattern that would change it is narrowed. One that the source revokes leaves an entry for each such name.
 //  2. No ALLOW reaches further than the DENYs that limit it, and none opens a locked topic (rule G12).
 //  3. Hawser keeps its own access. It gets no DENY, and an ALLOW wherever a copy could close something that was open.
-//  4. A copy goes only if the source no longer grants or denies that, or if a wider entry has replaced it.
+//  4. A copy goes only if the source no longer grants or denies that, or if a wider entry has replaced it. An ALLOW that a transactional ID
+//     may need on the target stays even then (rule G15).
 //
 // # Example
 //

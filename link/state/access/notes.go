@@ -33,7 +33,10 @@ var words = []struct{ subject, because, fix string }{
 	closes:      {"open", "they could close what is open to everybody on the target", byHand},
 	ofCluster:   {"cluster", "the target has topics of its own, or does not show all to hawser", byHand},
 	shutsHawser: {"hawser", "they would stop hawser too", "create them on the target after the move, and acknowledge this"},
-	lacksDeny:   {"deny", "the target does not get a DENY that limits them", byHand},
+	stopsUsedID: {"transactions", "they would stop transactional IDs that are in use on the target", byHand},
+	lacksNetworks: {SubjectNetworks, "they or a DENY that limits them have a network as their host, and the target is not known to match networks",
+		"upgrade the target to Kafka 4.4 with its metadata.version. Otherwise, " + byHand},
+	lacksDeny: {"deny", "the target does not get a DENY that limits them", byHand},
 }
 
 func listed(list []aclplan.ACL) string {
@@ -51,14 +54,7 @@ func (c Copies) Notes() (notes []aclplan.AccessNote) {
 		return slices.DeleteFunc(slices.Clone(source), func(a aclplan.ACL) bool { return !test(a) })
 	}
 	for why := coversOwn; why <= lacksDeny; why++ {
-		add := func(code, what string, partial bool) {
-			if list := those(func(a aclplan.ACL) bool { return d.reasons[a] == why && d.partial[a] == partial }); len(list) > 0 {
-				notes = append(notes, aclplan.AccessNote{Code: code, Subject: words[why].subject, Fix: words[why].fix,
-					Text: fmt.Sprintf("These ACLs are %s, because %s: %s.", what, words[why].because, listed(list))})
-			}
-		}
-		add(CodeNarrowed, "narrowed to what the link brings", true)
-		add(CodeLeftOut, "not copied", false)
+		notes = append(notes, d.notesFor(why, source)...)
 	}
 	if _, known := d.Move.OnSource[Transactional]; !known && d.Move.Default != Open {
 		if list := those(func(a aclplan.ACL) bool {
@@ -74,6 +70,20 @@ func (c Copies) Notes() (notes []aclplan.AccessNote) {
 		notes = append(notes, aclplan.AccessNote{Code: CodeRefused, Subject: a.Resource, Text: c.Refusal(a),
 			Fix: "replace it on the source by one that the target accepts. Otherwise, " + byHand})
 	}
+	return notes
+}
+
+// notesFor names those entries of the source that the target does not get as they are, for one reason.
+func (d *decision) notesFor(why reason, source []aclplan.ACL) (notes []aclplan.AccessNote) {
+	add := func(code, what string, partial bool) {
+		list := slices.DeleteFunc(slices.Clone(source), func(a aclplan.ACL) bool { return d.reasons[a] != why || d.partial[a] != partial })
+		if len(list) > 0 {
+			notes = append(notes, aclplan.AccessNote{Code: code, Subject: words[why].subject, Fix: words[why].fix,
+				Text: fmt.Sprintf("These ACLs are %s, because %s: %s.", what, words[why].because, listed(list))})
+		}
+	}
+	add(CodeNarrowed, "narrowed to what the link brings", true)
+	add(CodeLeftOut, "not copied", false)
 	return notes
 }
 
@@ -99,8 +109,12 @@ func (c Copies) HasOwnTopics() bool { return c.d.hasTopics }
 
 // Revoked is the note about such a result of Shared.
 func Revoked(a aclplan.ACL) aclplan.AccessNote {
+	return revocation(a, "this link has not created it there")
+}
+
+func revocation(a aclplan.ACL, because string) aclplan.AccessNote {
 	return aclplan.AccessNote{Code: CodeRevoked, Subject: a.Principal, Fix: "delete it on the target, or acknowledge this",
-		Text: "The source has revoked the ACL " + a.String() + ". The target keeps it, because this link has not created it there."}
+		Text: "The source has revoked the ACL " + a.String() + ". The target keeps it, because " + because + "."}
 }
 
 // Unbound is the note about Authorizer.Unbound.

@@ -30,12 +30,17 @@ type Move struct {
 	Moved       aclplan.Moved
 	// Unfinished says that topics are left, so that new ones may have to be locked.
 	Unfinished bool
+	// Spared has the ALLOWs for transactional IDs that the source has revoked, and that this cluster keeps because their principals have moved.
+	// They are not in Facts.Source.
+	Spared []aclplan.ACL
 }
 
 // estate says whose the resources of the target are.
 type estate struct {
 	// live has the names that follow the source. Access to own and moved must not change.
 	live, own, moved scopes
+	// ids has the transactional IDs that the target lists, whether or not the source does too.
+	ids scopes
 	// unseen has the scopes of the target's own ACLs that hawser cannot look into.
 	unseen           scopes
 	hasTopics, inUse bool
@@ -52,6 +57,8 @@ const (
 	closes
 	ofCluster
 	shutsHawser
+	stopsUsedID
+	lacksNetworks
 	lacksDeny
 )
 
@@ -66,6 +73,7 @@ func isService(s scope) bool {
 func (d *decision) findOwners() {
 	m := d.Move
 	there := m.Has.scopes()
+	d.ids = slices.Clone(there.within(every(Transactional)))
 	// A client of hawser can commit for any group, so the source must know it too.
 	onSource := m.OnSource.scopes()
 	_, knowsGroups := m.OnSource[Group]
@@ -126,6 +134,9 @@ func (d *decision) sees(s scope) bool {
 // obstacle says why the target cannot get an entry, whatever its other copies are.
 func (d *decision) obstacle(a aclplan.ACL) reason {
 	s := scopeOf(a)
+	if d.LacksNetworks && a.HasNetwork() && !d.has[a] {
+		return lacksNetworks
+	}
 	if d.Move == nil || d.has[a] {
 		return fits
 	}
@@ -135,6 +146,8 @@ func (d *decision) obstacle(a aclplan.ACL) reason {
 		return fits
 	case d.shutsHawser(a):
 		return shutsHawser
+	case d.stopsUsedID(a):
+		return stopsUsedID
 	case d.live.has(s), mayBeOpen && plant.On("copies-close-target"):
 		return fits
 	case !a.Denies() && plant.On("copies-open-own-topics"):

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hawserio/hawser/internal/aclhost"
 	"github.com/hawserio/hawser/link/state/aclplan"
 )
 
@@ -210,7 +211,7 @@ func (x index) on(s scope) (list []aclplan.ACL) {
 func (x index) allows(principal, operation string, s scope) (is bool) {
 	for _, a := range x.on(s) {
 		switch {
-		case a.Principal != principal && a.Principal != everybody:
+		case a.Principal != principal && a.Principal != everybody, aclhost.IsUnmatched(a.Host):
 		case !a.Denies():
 			is = is || grants(a, operation)
 		case a.Operation == operation, a.Operation == all:
@@ -228,11 +229,17 @@ func grants(a aclplan.ACL, operation string) bool {
 func limit(d, a aclplan.ACL) (part aclplan.ACL, is bool) {
 	meet := func(one, other, wildcard string) bool { return one == other || one == wildcard || other == wildcard }
 	s, overlap := scopeOf(d).common(scopeOf(a))
-	sameClient := meet(d.Principal, a.Principal, everybody) && meet(d.Host, a.Host, anyHost)
+	sameClient := meet(d.Principal, a.Principal, everybody) && aclhost.Overlap(d.Host, a.Host)
 	if d.Principal == everybody {
 		d.Principal = a.Principal
 	}
 	return s.of(d), overlap && sameClient && (d.Operation == all || grants(a, d.Operation))
+}
+
+// limitsAllow reports whether d is a DENY that makes an exception to the ALLOW a.
+func limitsAllow(d, a aclplan.ACL) bool {
+	_, limits := limit(d, a)
+	return limits && d.Denies() && !a.Denies()
 }
 
 func forEverybody(a aclplan.ACL) aclplan.ACL {

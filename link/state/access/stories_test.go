@@ -17,9 +17,10 @@ import (
 func TestRandomMovesChangeNobodysAccess(t *testing.T) {
 	first := tier.Rand(t).Uint64N(1 << 20)
 	for n := range uint64(tier.Size("HAWSER_STORIES", 200, 20_000)) {
-		plot := permits.PlotOf(first + n)
+		plot := permits.PlotOf(first + n).WithNetworks()
+		plot.SourceOld = false // package source deals with that
 		plot.NoLocks = true
-		w := &world{t: t, from: &cluster{names: access.Names{}}, to: &cluster{Rules: permits.Rules{Open: plot.TargetOpen}, names: access.Names{}}}
+		w := &world{t: t, from: &cluster{names: access.Names{}}, to: &cluster{Rules: permits.Rules{Open: plot.TargetOpen, Old: plot.TargetOld}, names: access.Names{}}}
 		permits.Run(plot, w, &w.judge)
 	}
 }
@@ -114,7 +115,7 @@ func (w *world) Await(test func(func(permits.Question) bool) error) {
 
 func (w *world) sync() (changed bool) {
 	w.move.Target = w.to.read()
-	wanted := access.Decide(access.Facts{Source: w.from.ACLs(), Seen: w.to.ACLs(), Copied: w.copied, Move: &w.move}).Wanted
+	wanted := access.Decide(access.Facts{Source: w.from.ACLs(), Seen: w.to.ACLs(), Copied: w.copied, Move: &w.move, LacksNetworks: w.to.Old}).Wanted
 	var wish []footprint.Entry
 	for need, list := range map[footprint.Need][]aclplan.ACL{footprint.Lift: w.copied, footprint.Set: wanted} {
 		for _, a := range list {

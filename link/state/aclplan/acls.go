@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hawserio/hawser/internal/aclhost"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/mirror"
 )
@@ -22,6 +23,9 @@ func (a ACL) String() string {
 	return fmt.Sprintf("%s %s %s on %s %s %s from %s", a.Permission, a.Principal, a.Operation, a.PatternType, a.ResourceType,
 		a.Resource, a.Host)
 }
+
+// HasNetwork reports whether the host is a network, such as 10.0.0.0/8.
+func (a ACL) HasNetwork() bool { return aclhost.IsNetwork(a.Host) }
 
 // known reports whether this version knows all values of the entry. A newer Kafka can have others.
 func (a ACL) known() bool {

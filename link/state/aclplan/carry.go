@@ -23,6 +23,8 @@ type CarriedACLs struct {
 	Own []ACL
 	// Lost were removed only on the source, and are about to be removed here too. Kept were removed here, but hawser needs them there.
 	Lost, Kept []ACL
+	// NeedNetworks stay here, because the source cannot match their networks, or that of a DENY which limits them.
+	NeedNetworks []ACL
 }
 
 // CarryACLs carries what has changed on this cluster since the failover. What has changed only on the source stays.

@@ -35,6 +35,7 @@ func (f *failback) planAccess() {
 	if a.NoACLs == "" {
 		f.Warnings.about(ACLsLost, aclTexts(a.ACLs.Lost))
 		f.Warnings.about(ACLsKept, aclTexts(a.ACLs.Kept))
+		f.Warnings.about(ACLsNeedNetworks, aclTexts(a.ACLs.NeedNetworks))
 	}
 	if a.Unrecorded {
 		f.Warnings.say(AccessUnrecorded)

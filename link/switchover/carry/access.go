@@ -13,6 +13,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/state/access"
 	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/outage"
@@ -30,6 +31,7 @@ type ACLTarget interface {
 // Admin is what the failback of a whole link uses of source.Cluster.
 type Admin interface {
 	ACLTarget
+	LacksNetworks(ctx context.Context, list []aclplan.ACL) (bool, error)
 	Quotas(ctx context.Context) (aclplan.Quotas, error)
 	AlterQuotas(ctx context.Context, limits aclplan.Quotas) error
 	ScramUsers(ctx context.Context) (map[string][]string, error)
@@ -124,6 +126,9 @@ func (c Access) Compare(ctx context.Context, a Admin, rebuilt bool, login map[st
 		acls.Spared = c.spared(ctx, img, login)
 	}
 	found.ACLs = aclplan.CarryACLs(acls)
+	if err := withoutNetworks(ctx, a, acls, &found.ACLs); err != nil {
+		return found, err
+	}
 	if !set.Quotas.Enabled {
 		found.NoQuotas, quotas.There, quotas.Rebuilt = "the link does not sync quotas", quotas.Then, false
 	} else if quotas.There, err = a.Quotas(ctx); err != nil {
@@ -133,6 +138,27 @@ func (c Access) Compare(ctx context.Context, a Admin, rebuilt bool, login map[st
 	quotas.Rebuilt = quotas.Rebuilt || found.LostQuotas || earlier.LostQuotas && set.Quotas.Enabled
 	found.Quotas, found.ownQuotas = aclplan.CarryQuotas(quotas)
 	return found, nil
+}
+
+// withoutNetworks keeps those new ACLs from an older source that need it to match networks (rule G14).
+func withoutNetworks(ctx context.Context, a Admin, states aclplan.ACLStates, carried *aclplan.CarriedACLs) error {
+	here := slices.Collect(maps.Keys(states.Here))
+	lacks, err := a.LacksNetworks(ctx, here)
+	if err != nil || !lacks {
+		return err
+	}
+	needsNetworks := access.NeedsNetworks(here)
+	var changes []aclplan.ACLChange
+	for _, c := range carried.Changes {
+		if !c.Remove && needsNetworks(c.ACL) {
+			carried.NeedNetworks = append(carried.NeedNetworks, c.ACL)
+		} else {
+			changes = append(changes, c)
+		}
+	}
+	carried.Changes = changes
+	carried.Own = aclplan.WithoutACLs(carried.Own, carried.NeedNetworks)
+	return nil
 }
 
 // Carry gives the source the ACLs and quotas that have changed here. It reports whether all of its brokers have the ACLs.

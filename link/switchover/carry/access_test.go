@@ -27,8 +27,9 @@ type kafkaWith struct {
 	acls []aclplan.ACL
 }
 
-func (k kafkaWith) ACLs(context.Context) ([]aclplan.ACL, error)  { return k.acls, nil }
-func (kafkaWith) Quotas(context.Context) (aclplan.Quotas, error) { return aclplan.Quotas{}, nil }
+func (k kafkaWith) ACLs(context.Context) ([]aclplan.ACL, error)              { return k.acls, nil }
+func (kafkaWith) LacksNetworks(context.Context, []aclplan.ACL) (bool, error) { return false, nil }
+func (kafkaWith) Quotas(context.Context) (aclplan.Quotas, error)             { return aclplan.Quotas{}, nil }
 
 func TestOnlyTheLostAccessOfItsOwnLinkReturns(t *testing.T) {
 	own, other := kafka.TopicID{1}, kafka.TopicID{2}

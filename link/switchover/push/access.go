@@ -26,6 +26,8 @@ const (
 	surveyEvery = 30 * time.Second
 	// grantRounds limits the decisions of one sync. Each can remove what the last has replaced, or do without what the target has refused.
 	grantRounds = 6
+	// askSourceMax limits the time for which the pushes of a move wait for its source.
+	askSourceMax = 5 * time.Second
 )
 
 // granter gives the target the ACLs and quotas of applications. Only Step uses it, except for shown.
@@ -38,6 +40,8 @@ type granter struct {
 	onSource access.Names
 	refused  map[aclplan.ACL]string
 	last     *access.Copies // nil before the first decision
+	spared   []aclplan.ACL  // see access.Move
+	sparedAt time.Time
 
 	shown accessState // guarded by mu
 }
@@ -102,6 +106,9 @@ func (g *granter) round(ctx context.Context, target source.Target) (shown, chang
 	facts := carry.ACLFacts(g.fences.View(g.broker.Metadata.Image()), set, seen)
 	maps.Copy(facts.Locks, g.fences.Doubted())
 	facts.Refused = g.refused
+	if facts.LacksNetworks, err = target.LacksNetworks(ctx, facts.Source); err != nil {
+		return false, false, err
+	}
 	copies, err := g.decide(ctx, target, facts)
 	if err != nil {
 		return false, false, err
@@ -152,6 +159,9 @@ func (g *granter) decide(ctx context.Context, target source.Target, facts access
 	if err := g.access.AddGroups(ctx, facts); err != nil {
 		return none, errcode.Local(err)
 	}
+	g.findSpared(ctx, facts)
+	facts.Move.Spared = g.spared
+	facts.Source = aclplan.WithoutACLs(facts.Source, g.spared)
 	if g.last != nil && g.last.NeedsNames() {
 		g.readSource(ctx)
 	}
@@ -169,6 +179,25 @@ func (g *granter) decide(ctx context.Context, target source.Target, facts access
 		g.readSource(ctx)
 	}
 	return g.decideMove(facts), nil
+}
+
+// findSpared asks the source which revocations ACL sync has kept from this cluster, so that the status can name them. Without an answer, the last
+// result stays.
+func (g *granter) findSpared(ctx context.Context, facts access.Facts) {
+	mayBeSpared := slices.DeleteFunc(slices.Clone(facts.Source), func(a aclplan.ACL) bool { return !access.LetsTransact(a) || !facts.Move.Moved.Owns(a) })
+	if len(mayBeSpared)+len(g.spared) == 0 || g.broker.Now().Sub(g.sparedAt) < surveyEvery {
+		return
+	}
+	g.sparedAt = g.broker.Now()
+	from, err := g.link.SourceOf(g.link.Settings().Push.Move)
+	if err != nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, askSourceMax)
+	defer cancel()
+	if originals, err := from.ACLs(ctx); err == nil {
+		g.spared = aclplan.WithoutACLs(withNew(g.spared, mayBeSpared), originals)
+	}
 }
 
 // readSource keeps the last names while the source is lost, because its topics must still open on the target.

@@ -48,12 +48,20 @@ func (g *granter) report(ctx context.Context, copies access.Copies, set settings
 		}
 		var revoked []aclplan.ACL
 		revoked, err = g.access.StoreShared(ctx, copies)
+		withheld := copies.Withheld()
 		for _, a := range revoked {
-			n := access.Revoked(a)
+			withheld = append(withheld, access.Revoked(a))
+		}
+		for _, n := range withheld {
 			notes = append(notes, n)
 			if !topicplan.Acknowledges(acknowledged, n.Code, n.Subject) {
 				warnings = append(warnings, n.Text+" Delete it there, or "+wayOut(n.Code, n.Subject))
 			}
+		}
+	}
+	for _, n := range copies.NetworkNotes() {
+		if !topicplan.Acknowledges(acknowledged, n.Code, n.Subject) {
+			warnings = append(warnings, n.Text+" Upgrade the target to Kafka 4.4, or "+wayOut(n.Code, n.Subject))
 		}
 	}
 	stops, pushes := map[string]string{}, stored.PushesOver(img, g.id)

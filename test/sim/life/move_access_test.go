@@ -49,7 +49,13 @@ type accessTwin struct {
 }
 
 func runAccessTwin(w *world) {
-	m, plot := &accessTwin{world: w, to: w.startTarget()}, permits.PlotOf(w.seed)
+	m, plot := &accessTwin{world: w, to: w.startTarget()}, permits.PlotOf(w.seed).WithNetworks()
+	if plot.SourceOld {
+		w.kafka.Before44()
+	}
+	if plot.TargetOld {
+		m.to.Before44()
+	}
 	w.kafka.Authorize("hawser")
 	for k, open := range map[*stubtest.Cluster]bool{w.kafka: plot.SourceOpen, m.to.Cluster: plot.TargetOpen} {
 		k.Revoke(k.ACLs()...)
