@@ -55,7 +55,7 @@ func (w moveWords) steps(translated []string) []api.PlanLine {
 	steps := []api.PlanLine{
 		line("Create", "each missing topic with the source's configs, and a scratch topic for a moment. Safer defaults for replication stay."),
 		line("Copy", "%s. What the target has already stays.", some(copied)),
-		line("Set", "temporary topic configs that keep timestamps and compression. Retention and compaction wait for the first comparison."),
+		line("Set", "temporary topic configs that keep timestamps and compression. Retention, compaction and segment.ms wait for the first comparison."),
 	}
 	if len(w.Declared) > 0 {
 		steps = slices.Insert(steps, 1, line("Use", "%s: Each exists without records, and keeps its replicas and configs.", strings.Join(w.Declared, ", ")))

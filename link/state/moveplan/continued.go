@@ -12,10 +12,12 @@ import (
 // Leftovers lists the configs of a target's topic that have the value of a copy, and not that of the original. Kafka accepts the original's
 // values in this order, and no retention applies to a table in between.
 func (o OriginalConfigs) Leftovers(there pushplan.Target) (names []string) {
-	for _, temporary := range []map[string]string{pushplan.CopyConfigs(o.Values, o.Values, true), pushplan.CopyConfigs(o.Values, o.Values, false), pushplan.FillConfigs(pushplan.Cleaning, nil)} {
+	ofCopies := []map[string]string{pushplan.CopyConfigs(o.Values, o.Values, true), pushplan.CopyConfigs(o.Values, o.Values, false), pushplan.FillConfigs(pushplan.Cleaning, nil),
+		pushplan.HoldingConfigs(nil)}
+	for _, temporary := range ofCopies {
 		for name, value := range temporary {
 			now, isSet := there.Set[name]
-			isSubstitute := isRetention(name) && (now == configplan.NearlyEndlessMs || now == configplan.NearlyEndlessBytes)
+			isSubstitute := (isRetention(name) || name == pushplan.SegmentMs) && (now == configplan.NearlyEndlessMs || now == configplan.NearlyEndlessBytes)
 			isTemporary := configplan.SameValue(now, value) || isSubstitute
 			copyChangesIt := name != configplan.CleanupPolicy || configplan.Compacts(o.Values[name])
 			isSetByCopy := isSet && isTemporary && copyChangesIt
@@ -31,7 +33,7 @@ func (o OriginalConfigs) Leftovers(there pushplan.Target) (names []string) {
 
 // AwaitsCleaner reports whether a copy has ended while the cleaner removed its fillers. Followers can still have them when the leader has none.
 func (o OriginalConfigs) AwaitsCleaner(there pushplan.Target) bool {
-	return configplan.Compacts(o.Values[configplan.CleanupPolicy]) && slices.Contains(o.Leftovers(there), pushplan.SegmentMs)
+	return configplan.Compacts(o.Values[configplan.CleanupPolicy]) && there.Set[pushplan.SegmentMs] == "1" && slices.Contains(o.Leftovers(there), pushplan.SegmentMs)
 }
 
 // Unequal lists the other configs that differ.

@@ -23,6 +23,7 @@ type CopyTerms struct {
 	MayExpire bool
 	Declared  bool // its owner has chosen that retention, or accepted it
 	Settled   bool // it has the old records
+	Ahead     bool // it fills a partition with FillPart.Ahead, in which no timestamp at all may begin a segment
 }
 
 // Fit returns the temporary configs for a target that has refused want. The error names one without which the copy would stop or do harm.
@@ -42,7 +43,7 @@ func (c CopyTerms) Fit(want map[string]*string, try ConfigTrial) (map[string]*st
 			got[name] = &value
 			return value == c.There[name] || try(got) == nil
 		})
-		if i < 0 && !c.canDoWithout(name) {
+		if i < 0 && !c.canDoWithout(name, want[name]) {
 			return want, fmt.Errorf("the copy needs %s=%s for a while, but %w", name, *want[name], refusal)
 		}
 		if i < 0 || others[i] == c.There[name] {
@@ -62,6 +63,8 @@ func (c CopyTerms) substitutes(name, value string) (others []string) {
 		return []string{"compact"}
 	case value != "-1" && value != configplan.Unlimited:
 		return nil
+	case name == pushplan.SegmentMs && !c.Ahead:
+		return pushplan.HoldingSubstitutes(c.There[name])
 	case name == configplan.RetentionBytes:
 		others = []string{configplan.NearlyEndlessBytes}
 	default:
@@ -73,9 +76,11 @@ func (c CopyTerms) substitutes(name, value string) (others []string) {
 	return others
 }
 
-func (c CopyTerms) canDoWithout(name string) bool {
+func (c CopyTerms) canDoWithout(name string, value *string) bool {
 	isLasting := c.Settled && FollowsOriginal(name) && name != configplan.CleanupPolicy
 	switch {
+	case pushplan.IsHolding(name, value):
+		return !c.Ahead && (c.Settled || !pushplan.RollsOften(c.There))
 	case isLasting && !(OriginalConfigs{Values: c.Own}).LosesWith(name, c.There[name]):
 		return true
 	case isRetention(name):

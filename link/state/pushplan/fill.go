@@ -93,7 +93,6 @@ func WorthFilling(parts []Survey, moves bool) bool {
 
 // Configs for the cleaning.
 const (
-	SegmentMs  = "segment.ms"
 	dirtyRatio = "min.cleanable.dirty.ratio"
 )
 
@@ -109,9 +108,6 @@ func FillConfigs(s FillStep, lasting map[string]string) map[string]string {
 	}
 	return nil
 }
-
-// AheadConfigs keeps timestamps from beginning segments, while a topic with FillPart.Ahead gets its fillers.
-func AheadConfigs() map[string]string { return map[string]string{SegmentMs: configplan.Unlimited} }
 
 // ChangesFill reports whether FillConfigs decides about a config that CopyConfigs leaves alone.
 func ChangesFill(name string) bool { return name == SegmentMs || name == dirtyRatio }

@@ -46,6 +46,7 @@ func (j *job) copyConfigs(t pushplan.Target) map[string]string {
 	if j.Merged().Settled && j.live != nil && !j.Merged().Continued {
 		needed = moveplan.SettledConfigs(t.Configs, own, j.live.keepsUp)
 	}
+	j.addHolding(t, needed)
 	if step := j.fillStep(); step.Open() && t.Configs != nil {
 		for name, value := range j.fillConfigs(t) {
 			needed[name] = value
@@ -149,7 +150,8 @@ func (r *shaper) warnOfReset(ctx context.Context, j *job, t pushplan.Target) err
 	var texts []string
 	needed := j.copyConfigs(t)
 	for _, name := range slices.Sorted(maps.Keys(needed)) {
-		if !slices.Contains(j.Merged().Temporary[name], needed[name]) || j.Merged().Settled && moveplan.FollowsOriginal(name) {
+		mayBeReleased := stored.Removes(j.Push) && !j.fillStep().Open() && pushplan.IsHolding(name, new(needed[name]))
+		if !slices.Contains(j.Merged().Temporary[name], needed[name]) || mayBeReleased || j.Merged().Settled && moveplan.FollowsOriginal(name) {
 			continue
 		}
 		if text := resetWarning(name); !slices.Contains(j.Warnings, text) {
@@ -304,6 +306,9 @@ func (r *shaper) setSingly(ctx context.Context, target source.Target, j *job, wa
 // syncShape gives the target the partitions that were added since. For a push, it also syncs the configs that the copy leaves alone.
 func (r *shaper) syncShape(ctx context.Context, target source.Target, jobs []*job) {
 	now, set := r.broker.Now(), r.link.Settings()
+	for _, j := range jobs {
+		j.noteCurrency(now)
+	}
 	jobs = where(jobs, func(j *job) bool {
 		isLastLook := j.Finish && j.Merged().Declared // the promotion can have brought other configs
 		return isLastLook || now.Sub(j.live.syncedAt) >= set.Configs.Period || j.live.shape.stateMs != r.stateMs(j)
@@ -361,6 +366,9 @@ func (r *shaper) syncConfigs(ctx context.Context, target source.Target, jobs []*
 		return r.warnOfReset(ctx, j, found[j.Target.Name])
 	})
 	changes, err := r.storeCopyConfigs(ctx, target, jobs, found)
+	if err == nil {
+		err = r.releaseSegments(ctx, target, jobs, found, changes)
+	}
 	keep(func(j *job) error {
 		if err != nil {
 			return err
@@ -401,7 +409,8 @@ func (r *shaper) addCarried(ctx context.Context, target source.Target, j *job, t
 	default:
 		carried := configplan.CarriedConfigs(t.Configs, j.topic.Configs, r.link.Settings().Configs.Include)
 		for name, value := range carried {
-			if !pushplan.ChangesCopy(name) && !(j.fillStep().Open() && pushplan.ChangesFill(name)) {
+			isHeld := name == pushplan.SegmentMs && j.holdsSegments(t)
+			if !pushplan.ChangesCopy(name) && !isHeld && !(j.fillStep().Open() && pushplan.ChangesFill(name)) {
 				changes[j.Target.Name] = with(changes[j.Target.Name], name, &value)
 			}
 		}

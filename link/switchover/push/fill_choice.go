@@ -72,17 +72,20 @@ func (v review) chooseFillers(a *assessment, out *Outcome) {
 	}
 }
 
-// fillConfigs returns the configs that the step of the fillers needs.
+// fillConfigs returns the configs that the present step of the fillers needs.
 func (j *job) fillConfigs(t pushplan.Target) map[string]string {
-	step := j.fillStep()
-	isAhead := slices.ContainsFunc(j.Merge.Fill.Parts, func(p meta.FillPart) bool { return p.Ahead })
-	if isAhead && (step == pushplan.FillPlanned || step == pushplan.Filling) {
-		return pushplan.AheadConfigs()
-	}
-	if step == pushplan.Cleaning {
+	if j.fillStep() == pushplan.Cleaning {
 		return j.cleaningConfigs(t)
 	}
-	return pushplan.FillConfigs(step, j.lastingConfigs(t))
+	// Old records can follow the fillers, so segment.ms returns to the value that has held the segments before.
+	after := j.lastingConfigs(t)
+	values := append([]string{after[pushplan.SegmentMs]}, j.Merged().Temporary[pushplan.SegmentMs]...)
+	return pushplan.FillConfigs(j.fillStep(), with(after, pushplan.SegmentMs, pushplan.LongestSegmentMs(values...)))
+}
+
+// fillsAhead reports whether a push writes fillers around records that must not begin a segment (rule F30).
+func (j *job) fillsAhead() bool {
+	return j.fillStep().Open() && slices.ContainsFunc(j.Merge.Fill.Parts, func(p meta.FillPart) bool { return p.Ahead })
 }
 
 // cleaningConfigs returns those of the step CLEANING. A topic that will end with the compaction lag of its source needs that already now.

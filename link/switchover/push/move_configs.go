@@ -71,7 +71,8 @@ func (r *shaper) syncMovedConfigs(ctx context.Context, target source.Target, j *
 	maps.DeleteFunc(changes, func(name string, _ *string) bool {
 		_, isTemporary := j.Target.Changed[name]
 		awaitsFillers := j.fillStep().Open() && pushplan.ChangesFill(name) || moveplan.IsTiering(name) && j.mayHaveFillers()
-		return isTemporary || pushplan.ChangesCopy(name) || awaitsFillers
+		isHeld := name == pushplan.SegmentMs && j.holdsSegments(t)
+		return isTemporary || isHeld || pushplan.ChangesCopy(name) || awaitsFillers
 	})
 	asked := topicChanges{j.Target.Name: changes}
 	var refused map[string]error

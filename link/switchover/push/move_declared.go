@@ -3,7 +3,6 @@ package push
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -86,14 +85,8 @@ func (r *shaper) handBack(ctx context.Context, target source.Target, j *job, t p
 		return err
 	}
 	return r.amend(ctx, []*job{j}, func(_ *job, rec *meta.Push) {
-		rec.Target.Changed, rec.Warnings = maps.Clone(rec.Target.Changed), withNew(rec.Warnings, notes)
-		rec.ChangeMerge(func(m *meta.PushDetails) {
-			m.Temporary = maps.Clone(m.Temporary)
-			for name := range done {
-				delete(rec.Target.Changed, name)
-				delete(m.Temporary, name)
-			}
-		})
+		rec.Warnings = withNew(rec.Warnings, notes)
+		forgetChanged(rec, done)
 	})
 }
 

@@ -26,6 +26,7 @@ type shapeThere struct {
 	stateMs    int64 // of the mirror record before that
 	partitions int32
 	withheld   []string // configs that would remove more, and that the source has not confirmed
+	currency   currency
 }
 
 // difference is why a copy is not what its source has.

@@ -91,6 +91,7 @@ func (m MoveTerms) fitCopies(ctx context.Context, ask configTrials, jobs []*job,
 		j := jobs[slices.IndexFunc(jobs, func(j *job) bool { return j.Target.Name == name })]
 		terms := moveplan.CopyTerms{There: found[name].Configs, Own: j.ownConfigs(found[name]), Declared: j.Merged().Declared, Settled: j.Merged().Settled}
 		terms.MayExpire = j.mayExpire() && m.IsUpgraded()
+		terms.Ahead = j.fillsAhead()
 		return terms.Fit(want, try)
 	})
 }
@@ -245,6 +246,9 @@ func (r *shaper) tryTemporary(ctx context.Context, target source.Target, jobs []
 	for _, name := range targetNames(moving) {
 		moved[name] = changes[name]
 		delete(changes, name)
+	}
+	if err := r.fitHolding(ctx, target, jobs, found, changes); err != nil {
+		return err
 	}
 	if _, err := tryCopyConfigs(ctx, target, changes); err != nil || len(moving) == 0 {
 		return err

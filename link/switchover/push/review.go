@@ -179,11 +179,13 @@ func (v review) describeUndo(a *assessment, out *Outcome, changed bool) {
 
 func (v review) describeWrites(a *assessment, out *Outcome, carried map[string]string) {
 	if !a.target.Exists && stored.StandsBy(a.rec) && !configplan.Compacts(a.topic.Configs["cleanup.policy"]) {
-		out.Changes = append(out.Changes, "Until the copy is complete, turn off the topic's recompression and timestamp checks.")
+		out.Changes = append(out.Changes, "Until the copy is complete, turn off the topic's recompression and timestamp checks, and raise its segment.ms.")
 	} else if !a.target.Exists {
-		out.Changes = append(out.Changes, "Until the copy is complete, turn off the topic's retention, compaction, recompression and timestamp checks.")
+		out.Changes = append(out.Changes, "Until the copy is complete, turn off the topic's retention, compaction, recompression and timestamp checks, and raise its segment.ms.")
 	} else {
-		if temporary := configsFor(a.rec)(a.target.Configs, a.topic.Configs, a.isNew()); len(temporary) > 0 {
+		temporary := configsFor(a.rec)(a.target.Configs, a.topic.Configs, a.isNew())
+		candidate{assessment: a}.planned().addHolding(a.target, temporary)
+		if len(temporary) > 0 {
 			out.Changes = append(out.Changes, "Until the copy is complete, set"+listed(" ", temporary)+".")
 		}
 		if len(carried) > 0 {

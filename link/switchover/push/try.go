@@ -278,7 +278,9 @@ func tryPushes(ctx context.Context, img *meta.Image, target source.Target, inclu
 			continue
 		}
 		for name, value := range t.copyConfigs(t.there) {
-			during[t.Target.Name] = with(during[t.Target.Name], name, &value)
+			if name != pushplan.SegmentMs { // see fitHolding
+				during[t.Target.Name] = with(during[t.Target.Name], name, &value)
+			}
 		}
 		carried, _ := carry.Configs(img, t.Push, t.topic, t.there.Configs, include)
 		for name, value := range carried {
