@@ -22,7 +22,7 @@ func TestS2IsRejectedExactlyWhenJavaCannotReadIt(t *testing.T) {
 			}
 			plain = append(plain, bytes.Repeat(part, 1+random.IntN(3))...)
 		}
-		for _, block := range [][]byte{snappy.Encode(nil, plain), s2.Encode(nil, plain)} {
+		for _, block := range [][]byte{snappy.Encode(nil, plain), s2.Encode(nil, plain)} { //nolint:staticcheck // S2 is deprecated, but such blocks can still arrive
 			_, strict := snappy.DecodeStrict(nil, block)
 			got := rejectS2(block)
 			if (got == nil) != (strict == nil) {

@@ -36,7 +36,7 @@ func TestAFailbackNeverUndoesARecovery(t *testing.T) {
 		f.Failback, f.Exists, f.Known = true, true, true
 		for _, f.Asked = range []Method{"", TranslateOffsets, DiscardWrites} {
 			if why := PlanPush(f).Obstacle; !strings.Contains(why.Reason, "undo its recovery") || !why.Offers(obstacle.Recreate) {
-				t.Errorf("%s, %q: the refusal is %q", name, f.Asked, why)
+				t.Errorf("%s, %q: the refusal is %+v", name, f.Asked, why)
 			}
 		}
 		recreated, accepted, plain := f, f, f
