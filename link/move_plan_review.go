@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hawserio/hawser/internal/cause"
 	"github.com/hawserio/hawser/link/switchover/explain"
 	"github.com/hawserio/hawser/rest/api"
 )
@@ -29,7 +28,7 @@ func (w moveWords) refusals() []api.PlanLine {
 func byReason(verb string, reasons map[string]string) (lines []api.PlanLine) {
 	topics := map[string][]string{}
 	for _, name := range slices.Sorted(maps.Keys(reasons)) {
-		why := cause.WithoutName(reasons[name], name)
+		why := withPlaceholder(reasons[name], name)
 		topics[why] = append(topics[why], name)
 	}
 	for _, why := range slices.Sorted(maps.Keys(topics)) {
@@ -40,6 +39,16 @@ func byReason(verb string, reasons map[string]string) (lines []api.PlanLine) {
 		lines = append(lines, line(verb, "%s: %s", strings.Join(names, ", "), why))
 	}
 	return lines
+}
+
+// withPlaceholder replaces the name of a topic by TOPIC, where it is in quotes or in a command. Elsewhere, a name such as "records" or
+// "retention" can be a word of the sentence.
+func withPlaceholder(text, topic string) string {
+	return strings.NewReplacer(
+		"'"+topic+"'", "'TOPIC'",
+		":"+topic+"/", ":TOPIC/", // the value of --acknowledge
+		"push create "+topic+" ", "push create TOPIC ",
+	).Replace(text)
 }
 
 func (w moveWords) steps(translated []string) []api.PlanLine {
