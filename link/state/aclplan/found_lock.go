@@ -2,7 +2,7 @@ package aclplan
 
 import "slices"
 
-// This file decides about the ACLs, configs and groups of a topic that a move continues (rules F31 and F32).
+// This file finds the lock that an earlier move has left on a topic that a new move continues (rules F31 and F32).
 
 // LockFacts has the ACLs that apply to such a topic.
 type LockFacts struct {

@@ -5,7 +5,7 @@
 //
 //   - A mirror topic gets the effective values of its source, because the two clusters can have different defaults.
 //   - A value that cannot be set is skipped and reported. It does not stop the other configs.
-//   - If both clusters have changed a config, a failback chooses the value that loses no record.
+//   - If both clusters have changed a limit such as retention.ms, a failback chooses the value that keeps more records.
 //
 // # Example
 //
