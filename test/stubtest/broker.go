@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/hawserio/hawser/quota"
 )
 
 // Broker is a broker of a Cluster.
@@ -28,10 +30,12 @@ type Broker struct {
 	readMost   int       // larger reads return nothing; in bytes, 0 for no limit
 	behind     *snapshot // what it answers about configs, ACLs and quotas; nil for the present state
 	forgotten  int       // how often the sessions were forgotten
+	rates      map[rateKey]*quota.Rate
+	resumed    chan struct{} // nil unless it hangs
 }
 
 func (c *Cluster) addBroker() *Broker {
-	b := &Broker{id: int32(len(c.brokers) + 1), cluster: c, address: "127.0.0.1:0", maxFetch: 17}
+	b := &Broker{id: int32(len(c.brokers) + 1), cluster: c, address: "127.0.0.1:0", maxFetch: 17, rates: map[rateKey]*quota.Rate{}}
 	c.brokers = append(c.brokers, b)
 	b.start()
 	b.address = b.listener.Addr().String()

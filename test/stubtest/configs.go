@@ -187,7 +187,7 @@ func (c *connection) listConfigResources(req *kmsg.ListConfigResourcesRequest, r
 	}
 }
 
-// SetQuota stores a client quota, which slows nobody down. The limit 0 removes it.
+// SetQuota stores a client quota. Only the byte rates of a user slow its connections down. The limit 0 removes it.
 func (c *Cluster) SetQuota(entity aclplan.QuotaEntity, key string, limit float64) {
 	c.change(func() { c.setQuota(entity, key, limit) })
 }

@@ -44,6 +44,7 @@ type connection struct {
 	stop         chan struct{}
 	user         string
 	authed, late bool
+	mutedUntil   time.Time                   // because of a quota
 	fate         Fate                        // of the present request
 	acquired     map[ranges.Key]kafka.Offset // how far its share session has read
 
@@ -54,7 +55,7 @@ type connection struct {
 }
 
 func (c *connection) serve() {
-	for {
+	for c.pause(time.Until(c.mutedUntil)) {
 		req, correlation := c.receive()
 		if req == nil || !c.handle(Request{req, c.broker.id, c.user}, correlation) {
 			break
@@ -93,7 +94,7 @@ func (c *connection) receive() (_ kmsg.Request, correlation int32) {
 
 // handle reports whether the connection goes on.
 func (c *connection) handle(r Request, correlation int32) bool {
-	if !c.arrives(r) {
+	if !c.arrives(r) || !c.awaitResume() {
 		return false
 	}
 	c.mu.Lock()
@@ -118,7 +119,7 @@ func (c *connection) handle(r Request, correlation int32) bool {
 	}
 	out = resp.AppendTo(out)
 	binary.BigEndian.PutUint32(out, uint32(len(out)-4))
-	if !c.pause(b.travelTime(len(out))) {
+	if !c.pause(b.travelTime(len(out))) || !c.awaitResume() {
 		return false
 	}
 	_, err := c.conn.Write(out)
