@@ -56,7 +56,7 @@ func KafkaReason(err error) mirror.Reason {
 		return mirror.PolicyViolation
 	case kafka.SecurityDisabled:
 		return mirror.SecurityDisabled
-	case kafka.RequestTimedOut:
+	case kafka.RequestTimedOut, kafka.ThrottlingQuotaExceeded:
 		return mirror.Timeout
 	case kafka.NonEmptyGroup:
 		return mirror.ConsumerGroupInUse

@@ -61,6 +61,7 @@ func (c *Connections) Connect(login Login) (source.Target, error) {
 		return nil, fmt.Errorf("use the credentials: %w", err)
 	}
 	set.Source.Logger, set.Source.ClusterID = c.Broker.Logger, link.RemoteClusterID
+	set.Source.SkipsHung = true
 	cluster, err := c.Dial(set)
 	if err != nil {
 		return nil, err

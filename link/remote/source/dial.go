@@ -23,6 +23,7 @@ type dialer struct {
 	names   func(ctx context.Context, address string) string
 	buffer  int
 	tls     *stores.ClientTLS // nil for plaintext
+	hangs   *hangs            // nil unless Config.SkipsHung
 }
 
 func newDialer(cfg Config) (dialer, error) {
@@ -64,7 +65,16 @@ func (d dialer) dial(ctx context.Context, network, address string) (conn net.Con
 	if to, ok := d.mapped[configured]; ok {
 		target = to
 	}
-	conn, err = d.base(ctx, network, target)
+	conn, err = d.hangs.dial(ctx, configured, func(ctx context.Context) (net.Conn, error) { return d.connect(ctx, network, address, target) })
+	if err != nil || d.tls == nil {
+		return conn, err
+	}
+	return d.secure(ctx, conn, address)
+}
+
+// connect opens the TCP connection for an address. target is where bootstrap.address.map sends it.
+func (d dialer) connect(ctx context.Context, network, address, target string) (net.Conn, error) {
+	conn, err := d.base(ctx, network, target)
 	if err != nil {
 		var known *Error
 		if errors.As(err, &known) {
@@ -86,10 +96,7 @@ func (d dialer) dial(ctx context.Context, network, address string) (conn net.Con
 				Hint: "Check replica.socket.receive.buffer.bytes."}
 		}
 	}
-	if d.tls == nil {
-		return conn, nil
-	}
-	return d.secure(ctx, conn, address)
+	return conn, nil
 }
 
 // secure makes the TLS handshake. The certificate must match the advertised name, not the replaced one.
@@ -106,6 +113,9 @@ func (d dialer) secure(ctx context.Context, conn net.Conn, address string) (net.
 	secured := tls.Client(conn, cfg)
 	if err := secured.HandshakeContext(ctx); err != nil {
 		conn.Close()
+		if timedOut(err) { // the broker hangs
+			return nil, err
+		}
 		class, hint := TLS, hints[TLS]
 		switch {
 		case isTimeout(err) || ctx.Err() != nil:

@@ -141,6 +141,19 @@ func (c *Cluster) resolve(l *lookup) {
 	}
 }
 
+// refreshLeaders renews a cached topic from the response to another request. A push describes its topics every few seconds, so its writes then
+// never wait for a lookup.
+func (c *Cluster) refreshLeaders(topic *kmsg.MetadataResponseTopic) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if _, isCached := c.topics[orEmpty(topic.Topic)]; !isCached {
+		return
+	}
+	if known := readLeaders(topic, time.Now()); known.err == nil {
+		c.topics[*topic.Topic] = known
+	}
+}
+
 func readLeaders(topic *kmsg.MetadataResponseTopic, at time.Time) cachedTopic {
 	name := *topic.Topic
 	known := cachedTopic{at: at}

@@ -10,6 +10,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kbin"
@@ -41,6 +42,20 @@ type pipe struct {
 	offered        []kmsg.ApiVersionsResponseApiKey
 	probed, relays bool // it was asked whether an agent relays appends, and the answer
 	err            error
+	contact        *Contact                 // of its present user; nil for none
+	muted          atomic.Pointer[Throttle] // the broker ignores the connection until this has ended
+}
+
+func (p *pipe) lastThrottle() Throttle {
+	if t := p.muted.Load(); t != nil {
+		return *t
+	}
+	return Throttle{}
+}
+
+// deadline is for a read or a write that begins now. The time of a throttle does not count.
+func (p *pipe) deadline() time.Time {
+	return time.Now().Add(max(time.Until(p.lastThrottle().Until), 0) + p.patience)
 }
 
 // pipe returns a connection to a broker. release gives it back.
@@ -117,6 +132,7 @@ func (p *pipe) release() {
 		p.conn.Close()
 		return
 	}
+	p.contact = nil
 	p.fetched, p.out, p.used = nil, nil, time.Now()
 	c.pipes[p.address] = append(c.pipes[p.address], p)
 }
@@ -179,8 +195,11 @@ func (p *pipe) gather(requests []kmsg.Request, correlation int32) bool {
 }
 
 func (p *pipe) transmit(pieces net.Buffers) error {
-	if err := p.conn.SetWriteDeadline(time.Now().Add(p.patience)); err != nil {
+	if err := p.conn.SetWriteDeadline(p.deadline()); err != nil {
 		return err
+	}
+	if conn, is := p.conn.(*vigilConn); is {
+		return conn.writePieces(pieces)
 	}
 	_, err := pieces.WriteTo(p.conn)
 	return err
@@ -234,6 +253,10 @@ func (p *pipe) encode(rq kmsg.Request, correlation int32) (pieces net.Buffers) {
 }
 
 func (p *pipe) broken(err error) error {
+	var hung *Error
+	if errors.As(err, &hung) {
+		return hung
+	}
 	class := Refused
 	if isTimeout(err) {
 		class = Timeout
@@ -253,7 +276,7 @@ func (p *pipe) receive(resp kmsg.Response, correlation int32) {
 }
 
 func (p *pipe) read(resp kmsg.Response, correlation int32) error {
-	if err := p.conn.SetReadDeadline(time.Now().Add(p.patience)); err != nil {
+	if err := p.conn.SetReadDeadline(p.deadline()); err != nil {
 		return err
 	}
 	var head [answerHead]byte
@@ -269,6 +292,7 @@ func (p *pipe) read(resp kmsg.Response, correlation int32) error {
 	}
 	var body []byte
 	if resp.Key() == kmsg.Fetch.Int16() {
+		p.contact.expect(int(size))
 		used := len(p.fetched)
 		p.fetched = slices.Grow(p.fetched, int(size-4))[:used+int(size-4)]
 		body = p.fetched[used:]
@@ -283,5 +307,12 @@ func (p *pipe) read(resp kmsg.Response, correlation int32) error {
 		kmsg.SkipTags(&tags)
 		body = tags.Src
 	}
-	return resp.ReadFrom(body)
+	if err := resp.ReadFrom(body); err != nil {
+		return err
+	}
+	if t, has := throttleIn(resp); has {
+		p.muted.Store(new(t))
+		_ = p.conn.SetWriteDeadline(p.deadline()) // for a write that is under way, which reports a closed connection itself
+	}
+	return nil
 }

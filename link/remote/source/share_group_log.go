@@ -87,6 +87,7 @@ func (c *Cluster) readShareLog(ctx context.Context) (failure error) {
 
 func (c *Cluster) readShareParts(ctx context.Context, broker int32, partitions []int32) (failure error) {
 	l, ends := &c.shares, map[int32]kafka.Offset{}
+	served := time.Now()
 	for len(partitions) > 0 {
 		topic := kmsg.FetchRequestTopic{Topic: kafka.ShareStateTopic, TopicID: l.topic}
 		asked := map[int32]bool{}
@@ -105,6 +106,13 @@ func (c *Cluster) readShareParts(ctx context.Context, broker int32, partitions [
 		if err := answered(answer.ErrorCode, "a fetch of %s", kafka.ShareStateTopic); err != nil {
 			return err
 		}
+		if answer.ThrottleMillis > 0 && len(answer.Topics) == 0 {
+			if time.Since(served) >= restMost {
+				return errThrottled(broker, ReadQuota)
+			}
+			continue // the client library waits before its next request
+		}
+		served = time.Now()
 		partitions = nil
 		for _, t := range answer.Topics {
 			for i := range t.Partitions {

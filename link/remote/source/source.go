@@ -24,6 +24,8 @@ import (
 type Config struct {
 	// IsTarget says that the link only pushes to the cluster. Its errors then do not call it the source.
 	IsTarget bool
+	// SkipsHung makes requests to a broker fail at once while it hangs and other brokers respond (hung.go).
+	SkipsHung bool
 	// ClusterID is the expected cluster. No request is sent to another one. Empty: any cluster.
 	ClusterID       string
 	Bootstrap       []string          // host:port; a PROTOCOL:// prefix is removed
@@ -82,6 +84,7 @@ type Cluster struct {
 	sizes     sizes       // of Fetch responses
 	shares    shareLog
 	heard     heard
+	throttles throttles
 	unused    unusedSessions
 
 	mu      sync.Mutex             // guards the following fields
@@ -131,6 +134,9 @@ func Dial(cfg Config) (*Cluster, error) {
 	var err error
 	if c.dialer, err = newDialer(cfg); err != nil {
 		return nil, err
+	}
+	if cfg.SkipsHung {
+		c.dialer.hangs = &hangs{cluster: c, plain: c.dialer, brokers: map[string]*vigil{}}
 	}
 	if c.opts, err = cfg.options(); err != nil {
 		return nil, err

@@ -143,6 +143,7 @@ func (c *Cluster) Describe(ctx context.Context, topics []string) (map[string]pus
 			default:
 				all[name] = pushplan.Target{Exists: true, ID: t.TopicID, Partitions: int32(len(t.Partitions)),
 					Replicas: int16(len(t.Partitions[0].Replicas)), Denied: denied(t.AuthorizedOperations)}
+				c.refreshLeaders(&t)
 				readable = append(readable, name)
 			}
 		}

@@ -53,6 +53,8 @@ type Call struct {
 	MaxBytes  int
 	Appends   []Append
 	Time      time.Duration // in which they may begin
+	guard     Guard
+	contact   *Contact // the same for all calls of a wave
 
 	// The results. Landings has an entry for each batch, and Err belongs to the step.
 	Landings []Landing
@@ -66,18 +68,28 @@ type Call struct {
 	Crowded bool
 	// Dropped says that it has returned none although there are some. Kafka does that if its tiered storage is too slow for the size.
 	Dropped bool
+	// Throttled says that it has returned none because of a quota.
+	Throttled bool
+}
+
+func (c *Call) changes() bool {
+	return len(c.Batches) > 0 || c.Step == WriteMarkers || c.Step == DeleteRecords || c.Step == RelayAppends
 }
 
 // refuse gives a call its errors if it would change a topic of the cluster itself.
 func (c *Call) refuse() (refused bool) {
-	changes := len(c.Batches) > 0 || c.Step == WriteMarkers || c.Step == DeleteRecords || c.Step == RelayAppends
 	err := topicplan.MayChange(c.Partition.Topic)
-	if !changes || err == nil {
+	if !c.changes() || err == nil {
 		return false
 	}
+	c.failWhole(err)
+	return true
+}
+
+// failWhole is for a call of which nothing is sent.
+func (c *Call) failWhole(err error) {
 	c.Err = err
 	c.Landings = slices.Repeat([]Landing{{Base: kafka.NoOffset, Err: err}}, len(c.Batches))
-	return true
 }
 
 // Landing is the result of a batch.
@@ -153,7 +165,12 @@ const (
 )
 
 func (l *leader) Exchange(calls []*Call) {
-	calls = slices.DeleteFunc(slices.Clone(calls), (*Call).refuse)
+	if len(calls) > 0 {
+		l.contact = calls[0].contact
+	}
+	calls = l.admit(calls)
+	l.contact.expect(bytesToSend(calls))
+	defer l.contact.rest()
 	with := func(steps ...Step) []*Call {
 		return slices.DeleteFunc(slices.Clone(calls), func(c *Call) bool { return !slices.Contains(steps, c.Step) })
 	}
@@ -171,8 +188,30 @@ func (l *leader) Exchange(calls []*Call) {
 	for _, same := range grouped(with(FetchRecords), func(c *Call) kafka.Isolation { return c.Isolation }) {
 		l.fetch(same)
 	}
-	l.exchange(l.requests, func(i int, resp kmsg.Response, err error) { l.takers[i](resp, err) })
+	throttled := false
+	l.exchange(l.requests, func(i int, resp kmsg.Response, err error) {
+		if err == nil {
+			throttled = l.noteResponse(resp) || throttled
+		}
+		l.takers[i](resp, err)
+	})
+	if !throttled {
+		l.noteUnthrottled(calls)
+	}
+	l.contact.limitWrites(l.cluster.throttles.of(l.id, WriteQuota).waveBytes)
 	l.requests, l.takers = nil, nil
+}
+
+func bytesToSend(calls []*Call) (n int) {
+	for _, c := range calls {
+		for _, b := range c.Batches {
+			n += len(b)
+		}
+		for _, a := range c.Appends {
+			n += len(a.Batch)
+		}
+	}
+	return n
 }
 
 // answers has the calls of a request that its response has not named yet.
@@ -378,7 +417,8 @@ func (l *leader) deleteRecords(calls []*Call) {
 const remoteWait = 5 * time.Second
 
 func (l *leader) fetch(calls []*Call) {
-	rq := &kmsg.FetchRequest{ReplicaID: consumer, MaxWaitMillis: int32(remoteWait.Milliseconds()), MaxBytes: fetchBytes, IsolationLevel: int8(calls[0].Isolation), SessionEpoch: -1,
+	most := cmp.Or(l.cluster.throttles.of(l.id, ReadQuota).waveBytes, fetchBytes)
+	rq := &kmsg.FetchRequest{ReplicaID: consumer, MaxWaitMillis: int32(remoteWait.Milliseconds()), MaxBytes: int32(most), IsolationLevel: int8(calls[0].Isolation), SessionEpoch: -1,
 		Topics: byTopic(calls,
 			func(c *Call) kmsg.FetchRequestTopicPartition {
 				return kmsg.FetchRequestTopicPartition{Partition: c.Partition.Partition, CurrentLeaderEpoch: -1, FetchOffset: int64(c.Offset),
@@ -403,6 +443,12 @@ func (l *leader) fetch(calls []*Call) {
 					c.Aborted = append(c.Aborted, kafka.Aborted{Producer: kafka.ProducerID(a.ProducerID), FirstOffset: kafka.Offset(a.FirstOffset)})
 				}
 			}
+		}
+		if resp.ThrottleMillis > 0 {
+			for _, c := range open {
+				c.Throttled = c.Err == nil
+			}
+			clear(open)
 		}
 		// Only the first partition with records may exceed the limits. So each response serves at least one.
 		if slices.ContainsFunc(calls, (*Call).hasBatch) {

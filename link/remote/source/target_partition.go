@@ -35,12 +35,14 @@ type Partition interface {
 	// least one, and the others were not sent.
 	Relay(appends []Append, limit time.Duration) (done int, _ error)
 	Relays() bool
-	// Fetch returns some batches from an offset on, without waiting for more. They are valid until the next Fetch.
+	// Fetch returns some batches from an offset on, without waiting for more. They are valid until the next Fetch. It waits for a quota.
 	Fetch(from kafka.Offset, isolation kafka.Isolation) (batch.Batches, []kafka.Aborted, error)
 	DeleteBefore(offset kafka.Offset) error
 	// Share waits until the caller may read records from elsewhere into memory, and returns how many bytes. Hold says how many it has now.
 	Share() (bytes int, _ error)
 	Hold(bytes int)
+	// Guard sets what decides about all later changes.
+	Guard(Guard)
 	Close()
 }
 
@@ -108,7 +110,7 @@ func Alone(ctx context.Context, on Brokers, tp kafka.TopicPartition, id kafka.To
 	if err != nil {
 		return nil, err
 	}
-	s.lane = &lane{broker: broker, seats: []*seat{s}, budget: 2 * fetchBytes}
+	s.lane = &lane{broker: broker, contact: &Contact{Broker: leader}, seats: []*seat{s}, budget: 2 * fetchBytes}
 	s.wait, s.close = func() { s.lane.wave() }, broker.Close
 	return s, nil
 }
@@ -122,6 +124,7 @@ type seat struct {
 	wait  func()
 	next  func() bool
 	close func()
+	guard Guard
 
 	call    Call // for the next wave. It has the results after that
 	landed  []Landing
@@ -139,6 +142,8 @@ func (s *seat) Close() {
 		s.close()
 	}
 }
+
+func (s *seat) Guard(g Guard) { s.guard = g }
 
 // ask takes part in the next wave.
 func (s *seat) ask(c Call) Call {
@@ -221,6 +226,7 @@ func (s *seat) DeleteBefore(offset kafka.Offset) error {
 
 func (s *seat) Fetch(from kafka.Offset, isolation kafka.Isolation) (batch.Batches, []kafka.Aborted, error) {
 	s.free = nil // the writing is over, and these do not count as used
+	began := time.Now()
 	for crowded := 0; ; {
 		share, err := s.Share()
 		if crowded > 1 && s.givesUp() {
@@ -237,7 +243,12 @@ func (s *seat) Fetch(from kafka.Offset, isolation kafka.Isolation) (batch.Batche
 		}
 		size := min(share, cmp.Or(s.most, fetchBytes))
 		switch c := s.ask(Call{Step: FetchRecords, Offset: from, Isolation: isolation, MaxBytes: size}); {
+		case c.Throttled:
+			if err := s.lane.checkPatience(time.Since(began)); err != nil {
+				return nil, nil, err
+			}
 		case c.Crowded:
+			began = time.Now() // the quota has served another partition
 			s.large, crowded = true, crowded+1
 		case c.Dropped && size > shareLeast:
 			s.most = size / 4

@@ -31,7 +31,7 @@ func (b *tiered) Broker(context.Context, int32) (Exchanger, error) { return b, n
 func (*tiered) Close() {}
 
 func (b *tiered) Exchange(calls []*Call) {
-	l := &leader{pipe: &pipe{offered: []kmsg.ApiVersionsResponseApiKey{{ApiKey: kmsg.Fetch.Int16(), MaxVersion: 11}}}}
+	l := &leader{pipe: &pipe{cluster: &Cluster{}, offered: []kmsg.ApiVersionsResponseApiKey{{ApiKey: kmsg.Fetch.Int16(), MaxVersion: 11}}}}
 	l.fetch(calls)
 	b.fetches++
 	rq, p := l.requests[0].(*kmsg.FetchRequest), kmsg.FetchResponseTopicPartition{HighWatermark: 1, LastStableOffset: 1}

@@ -157,6 +157,7 @@ func (l *leader) relay(calls []*Call) {
 	}
 	response, err := send(encodeAppends(l.id, calls))
 	if err == nil {
+		l.contact.noteAnswer()
 		err = decodeDone(response, calls)
 	}
 	for _, c := range calls {
@@ -285,14 +286,25 @@ func (c *Cluster) AnswerRelay(ctx context.Context, frame []byte) ([]byte, error)
 	if err != nil {
 		return nil, fmt.Errorf("decode the appends: %w", err)
 	}
-	until := time.Now().Add(limit)
-	broker, err := c.Broker(ctx, id)
-	if err == nil {
-		Perform(broker, calls, func() bool { return time.Now().After(until) || ctx.Err() != nil })
-		broker.Close()
-	}
+	err = c.performFor(ctx, id, calls, limit)
 	for _, call := range calls {
 		call.Err = cmp.Or(err, call.Err)
 	}
 	return wire.AppendResponse(nil, correlation, &relayed{encodeDone(calls)}), nil
+}
+
+// performFor carries out appends for about a time. It does not wait for the quota of writes, because only hawser can tell whether a write is still
+// allowed after that.
+func (c *Cluster) performFor(ctx context.Context, id int32, calls []*Call, limit time.Duration) error {
+	if c.throttles.holdsWrites(id) {
+		return errThrottled(id, WriteQuota)
+	}
+	until := time.Now().Add(limit)
+	broker, err := c.Broker(ctx, id)
+	if err != nil {
+		return err
+	}
+	defer broker.Close()
+	Perform(broker, calls, func() bool { return time.Now().After(until) || ctx.Err() != nil || c.throttles.holdsWrites(id) })
+	return nil
 }

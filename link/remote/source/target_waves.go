@@ -40,6 +40,12 @@ type Waves struct {
 	SeatsEach int
 	// Beside is how many other runs share the memory and FetchMax with this one.
 	Beside int
+	// OtherBrokers is for a caller that gives each broker runs of its own. It is for how many other brokers they are under way, with the same sharing.
+	OtherBrokers int
+	// Seated may be nil. It tells which connection a partition gets, before that is opened.
+	Seated func(i int, c *Contact)
+	// Impatient reports whether a throttled fetch should fail, instead of waiting. nil: only if it cannot succeed.
+	Impatient func() bool
 	// Over reports whether partitions that still wait for memory should give up. nil: never.
 	Over func() bool
 	// FetchMax is how many bytes all connections fetch at a time, unless single batches are larger; no limit if 0. Fetched may be nil. It gets the
@@ -57,9 +63,14 @@ func (w Waves) Run(ctx context.Context, n int, do func(i int, open Open)) {
 	for i := range seats {
 		seats[i] = newSeat(func(open Open) { do(i, open) })
 	}
-	seats = w.advance(seats)
-	lanes := w.lanes(ctx, seats)
-	w.advance(slices.DeleteFunc(seats, func(s *seat) bool { return s.err == nil }))
+	opened := w.advance(seats)
+	lanes := w.lanes(ctx, opened)
+	for i, s := range seats {
+		if s.lane != nil && w.Seated != nil {
+			w.Seated(i, s.lane.contact)
+		}
+	}
+	w.advance(slices.DeleteFunc(opened, func(s *seat) bool { return s.err == nil }))
 	w.each(len(lanes), len(lanes), func(i int) { w.serve(ctx, lanes[i]) })
 }
 
@@ -162,7 +173,8 @@ func (w Waves) lanes(ctx context.Context, seats []*seat) (all []*lane) {
 			n = 1
 		}
 		for first := range n {
-			l := &lane{to: leaders[led[0]], over: w.Over}
+			to := leaders[led[0]]
+			l := &lane{to: to, contact: &Contact{Broker: to.id}, over: w.Over, impatient: w.Impatient}
 			for i := first; i < len(led); i += n {
 				led[i].lane, l.seats = l, append(l.seats, led[i])
 			}
@@ -170,33 +182,44 @@ func (w Waves) lanes(ctx context.Context, seats []*seat) (all []*lane) {
 		}
 	}
 	for _, l := range all {
-		shares := len(all) * (w.Beside + 1)
+		alike := len(all) * (w.OtherBrokers + 1)
+		shares := alike * (w.Beside + 1)
 		l.budget = wavesBytes / shares
 		l.fetchMax = (w.FetchMax + shares - 1) / shares
-		l.others = len(all) - 1
+		l.others = alike - 1
 	}
 	return all
 }
 
 // lane is a connection to a broker, and the partitions that use it. Lanes do not wait for each other.
 type lane struct {
-	to     brokerOf
-	broker Exchanger
-	seats  []*seat // that have not ended. It changes only while they wait
-	over   func() bool
-	budget int          // in bytes
-	used   atomic.Int64 // of the budget
+	to        brokerOf
+	broker    Exchanger
+	seats     []*seat // that have not ended. It changes only while they wait
+	contact   *Contact
+	over      func() bool
+	impatient func() bool
+	budget    int          // in bytes
+	used      atomic.Int64 // of the budget
 
 	fetchMax int           // in bytes, for one wave; 0 for no limit
-	others   int           // lanes of its run
+	others   int           // lanes of its run, and of those for other brokers
 	waited   time.Duration // for Partition.Waited
 }
 
 // share leaves room for a page of records, and for as much on its way.
-func (l *lane) share() int { return min(max(l.budget/2/len(l.seats), shareLeast), shareMost) }
+func (l *lane) share() int {
+	all := l.budget / 2
+	if limit := l.contact.writeLimit(); limit > 0 {
+		all = min(all, limit)
+	}
+	return min(max(all/len(l.seats), shareLeast), shareMost)
+}
 
 func (w Waves) serve(ctx context.Context, l *lane) {
+	l.contact.expect(0)
 	broker, err := l.to.on.Broker(ctx, l.to.id)
+	l.contact.rest()
 	if err == nil {
 		defer broker.Close()
 	}
@@ -218,6 +241,8 @@ func (l *lane) wave() (fetched int) {
 	for _, s := range l.seats {
 		if s.call.Step != NoStep || len(s.call.Batches) > 0 {
 			s.call.Partition, s.call.Landings = s.tp, make([]Landing, len(s.call.Batches))
+			s.call.guard = s.guard
+			s.call.contact = l.contact
 			calls = append(calls, &s.call)
 		}
 	}

@@ -126,17 +126,23 @@ type walk struct {
 	found        Agreement
 }
 
-// Run compares until the end, the first mismatch that is not accepted, or Enough.
+// Run compares until the end, the first mismatch that is not accepted, or Enough. With an error, it returns how far the copies have agreed at the
+// end of the last page of Theirs, or the zero value.
 func (v Visible) Run() (Agreement, error) {
 	w := &walk{Visible: v, ours: cursor{Range: v.Ours, next: v.Ours.From}, theirs: cursor{Range: v.Theirs, next: v.Theirs.From}}
+	var safe Agreement
 	for !w.found.Done && w.found.Mismatch == 0 {
 		read, err := w.step()
 		if err != nil {
-			return Agreement{}, err
+			return safe, err
 		}
 		w.place()
 		betweenPages := w.theirs.empty() && (read || w.theirs.next < w.theirs.To)
-		if betweenPages && w.found.Theirs > v.Theirs.From && v.Enough != nil && v.Enough() {
+		if !betweenPages || w.found.Theirs <= v.Theirs.From {
+			continue
+		}
+		safe = w.found
+		if v.Enough != nil && v.Enough() {
 			break
 		}
 	}

@@ -24,14 +24,15 @@ type log interface {
 	Bounds() (pushplan.Bounds, error)
 	// Fetch returns batches that are valid until the next call.
 	Fetch(from kafka.Offset, isolation kafka.Isolation) (batch.Batches, []kafka.Aborted, error)
-	// Append returns the offset of a batch once it is durable.
-	Append(b batch.Batch) (kafka.Offset, error)
+	// Append returns the offset of a batch once it is durable. It asks allowed just before it writes, and so after any wait for a quota.
+	Append(b batch.Batch, allowed func() error) (kafka.Offset, error)
 	Close()
 }
 
 type remoteLog struct{ source.Partition }
 
-func (l remoteLog) Append(b batch.Batch) (kafka.Offset, error) {
+func (l remoteLog) Append(b batch.Batch, allowed func() error) (kafka.Offset, error) {
+	l.Guard(source.Guard{Check: allowed})
 	l.Send(b)
 	base, err := l.Landed()
 	if errors.Is(err, source.ErrRestamped) { // the live topic does that to every record
@@ -130,7 +131,10 @@ func (l localLog) Fetch(from kafka.Offset, isolation kafka.Isolation) (batch.Bat
 	return out.Batches, out.Aborted, err
 }
 
-func (l localLog) Append(b batch.Batch) (kafka.Offset, error) {
+func (l localLog) Append(b batch.Batch, allowed func() error) (kafka.Offset, error) {
+	if err := allowed(); err != nil {
+		return 0, err
+	}
 	out, err := l.ask(logAsked{Batch: b})
 	return out.Base, err
 }

@@ -343,11 +343,8 @@ func (p *pieceRun) appendLive(spec batch.Spec, records []batch.Record) (base kaf
 	if err != nil {
 		return 0, err
 	}
-	err = leaders.Change(p.ctx, p.Broker, func() (err error) {
-		if err = p.repair.checkUnchanged(p.debt, p.owed); err == nil {
-			base, err = p.live.Append(b)
-		}
-		return err
+	base, err = p.live.Append(b, func() error {
+		return leaders.Change(p.ctx, p.Broker, func() error { return p.repair.checkUnchanged(p.debt, p.owed) })
 	})
 	if err == nil {
 		p.earlier.pass(base, b)

@@ -13,6 +13,7 @@ import (
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
+	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/state/compare"
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/meta"
@@ -238,7 +239,7 @@ func (p *partitionRun) send(done meta.ReplayMark) error {
 	if err != nil {
 		return err
 	}
-	base, err := p.live.Append(b)
+	base, err := p.live.Append(b, func() error { return leaders.Change(p.ctx, p.Broker, func() error { return nil }) })
 	switch {
 	case p.job.OnSource && kafka.CodeOf(err) == kafka.TopicAuthorizationFailed:
 		return fmt.Errorf("%w. Give credentials with WRITE on the topic with --config", err)
