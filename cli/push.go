@@ -108,9 +108,29 @@ func (a *app) pushList() *cobra.Command {
 		for i, p := range pushes {
 			rows[i] = pushRow{p.LinkName, p.TopicName, p.Type, p.State, p.StateTimeMs, p.Method, pushLag(p), pushError(p)}
 		}
-		return printRows(a, rows)
+		if err := printRows(a, rows); err != nil {
+			return err
+		}
+		a.warnOfSlowPushes(pushes)
+		return nil
 	}
 	return cmd
+}
+
+// warnOfSlowPushes prints the warnings of pushes that are behind, because those can name the cause, such as a quota.
+func (a *app) warnOfSlowPushes(pushes []api.Push) {
+	var warnings causes
+	for _, p := range pushes {
+		if p.State != api.PushCopying || p.KeepsUp {
+			continue
+		}
+		for _, text := range p.Warnings {
+			warnings.add("Warning: ", p.TopicName, text)
+		}
+	}
+	for _, line := range warnings.lines() {
+		fmt.Fprintln(a.out, line)
+	}
 }
 
 func pushLag(p api.Push) string {

@@ -107,6 +107,9 @@ func (r *Runner) seen(s switching.State) map[string]switching.Seen {
 		if info.TimeLeft != pushplan.TimeUnknown {
 			t.Left = &info.TimeLeft
 		}
+		if t.Problem == "" && !info.KeepsUp {
+			t.Problem = info.Throttle
+		}
 		if !running {
 			t.Problem = cmp.Or(info.Error.Text, t.Problem)
 		}

@@ -76,6 +76,9 @@ func (r *assessor) assess(ctx context.Context, target source.Target, login login
 		if a.err != nil {
 			continue
 		}
+		if a.rec.Failback && stored.StageOf(a.rec) == pushplan.Draining {
+			asked.Patience = readOnlyMax
+		}
 		a.createsLost()
 		asked.Topics[a.topic.ID], ranges = a.question(a.img, r.broker.Now().UnixMilli()), append(ranges, leaders.Whole(a.topic)...)
 	}

@@ -30,7 +30,7 @@ import (
 const (
 	// storeEvery is how often the compared offsets are stored. After a restart, the comparison continues there.
 	storeEvery = 5 * time.Second
-	// readOnlyMax is how long errors may keep the topic of a failback read-only, while it can still become writable.
+	// readOnlyMax is how long errors and quotas may keep the topic of a failback read-only, while it can still become writable.
 	readOnlyMax = time.Minute
 )
 
@@ -155,10 +155,12 @@ func (r *copier) round(ctx context.Context, target source.Target, jobs []*job, t
 	}
 	found, missing := writer.RoundQuery.Ask(ctx, r.leader, ranges, asked)
 	var due []*job
+	advancing := map[*job]bool{}
 	passed := r.filter(ctx, jobs, func(j *job) (bool, error) {
 		before, parts := j.live.parts, found[j.Topic]
 		r.mu.Lock()
 		j.live.parts = parts
+		j.live.shown = reading{parts: parts, at: r.broker.Now()}
 		r.mu.Unlock()
 		all, err := found.Complete(j.topic), error(nil)
 		for p := range j.topic.Partitions {
@@ -169,11 +171,10 @@ func (r *copier) round(ctx context.Context, target source.Target, jobs []*job, t
 			case !known:
 				err = cmp.Or(err, missing)
 			case one.Problem.Code != "":
-				err = cmp.Or(err, partitionError(p, one.Problem))
+				err = cmp.Or(err, progressError(p, one))
 				j.live.syncedAt = time.Time{} // someone may have changed a config
-			case one.Followed:
-			case one.Pushed.Local < one.Stable || one.Compared != one.Pushed || !one.Known:
-				r.busy = r.busy || one != before[p]
+			case advances(one, before[p]):
+				advancing[j] = true
 			}
 			if one.End != before[p].End || before == nil {
 				j.live.writtenAt = now
@@ -190,7 +191,24 @@ func (r *copier) round(ctx context.Context, target source.Target, jobs []*job, t
 		}
 		return all, err
 	})
+	tookLong := r.broker.Now().Sub(now) >= retryAfter
+	for j := range advancing {
+		r.busy = true
+		if tookLong { // the round was pause enough after the problem of one partition, and the others must go on
+			j.live.notBefore = time.Time{}
+		}
+	}
 	return passed, r.amend(ctx, due, storeProgress)
+}
+
+// advances reports whether a partition needs the next round at once.
+func advances(now, before writer.Progress) bool {
+	if now.Followed {
+		return false
+	}
+	behind := now.Pushed.Local < now.Stable || now.Compared != now.Pushed || !now.Known
+	before.Contact = now.Contact // an answer alone is no progress
+	return now.Underway || behind && now != before
 }
 
 func (r *tracker) spoiledText(j *job, partition int32, problem mirror.Problem) string {
@@ -257,6 +275,11 @@ func (r *copier) drain(ctx context.Context, target source.Target, jobs []*job) (
 	if err != nil {
 		return nil, err
 	}
+	for _, j := range inStage(writing, pushplan.Draining) {
+		if !slices.Contains(sealed, j) {
+			r.limitThrottled(ctx, j)
+		}
+	}
 	sealed = r.filter(ctx, sealed, func(j *job) (bool, error) {
 		if j.live.lacks != "" {
 			return false, errcode.New(mirror.LagNotZero, "the topic is a mirror topic that has not caught up: "+j.live.lacks)
@@ -270,6 +293,9 @@ func (r *copier) drain(ctx context.Context, target source.Target, jobs []*job) (
 		return true, nil
 	})
 	sealed = r.filter(ctx, sealed, func(j *job) (bool, error) { return r.mayMove(ctx, j) })
+	for _, j := range others { // the survey can wait for a quota, and that time counts if it fails
+		j.live.failingSince = cmp.Or(j.live.failingSince, now)
+	}
 	found, err := r.assessor.reassess(ctx, target, others)
 	others = where(others, func(j *job) bool { return found[j] != nil })
 	discard := func(j *job, rec *meta.Push) { r.planDiscard(j, found[j], rec) }

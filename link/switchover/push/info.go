@@ -37,6 +37,10 @@ type Info struct {
 	Fill       *FillInfo              `json:",omitempty"`
 	Progress   *pushplan.CopyProgress `json:",omitempty"` // nil before its first round
 	Partitions []PartInfo
+	// MeasuredMs is when the lag of the partitions was measured; 0 if it was not.
+	MeasuredMs int64 `json:",omitempty"`
+	// Throttle names the quotas of the target that slow the copy down. That is no Problem, so Warnings has it too.
+	Throttle string `json:",omitempty"`
 	// Problem is why it waits. Error is why it has failed, or why it could not finish.
 	Problem, Error mirror.Problem
 	Remedies       []obstacle.Remedy `json:"-"` // of Problem
@@ -81,6 +85,11 @@ type PartInfo struct {
 	Lag, Unchecked int64
 	// The records below Compared are known to be on the target, below TargetCompared.
 	Compared, TargetCompared kafka.Offset
+	// Broker leads the partition on the target; nil if unknown. The other fields are those of writer.Contact.
+	Broker     *int32 `json:",omitempty"`
+	AnsweredMs int64  `json:",omitempty"`
+	Silent     bool   `json:",omitempty"`
+	Quota      string `json:",omitempty"`
 }
 
 // Lag is the sum of the lags of all partitions, or LagUnknown if one is unknown.
@@ -110,6 +119,10 @@ func (r *Runner) Infos(img *meta.Image, link *meta.Link) []Info {
 			return
 		}
 		info.Problem, info.KeepsUp = cmp.Or(l.problem, r.granter.shown.problemOf(info.Topic)), l.keepsUp && info.Stage == pushplan.Copying
+		l.shown.addTo(info)
+		if info.Throttle != "" {
+			info.Warnings = append(slices.Clip(info.Warnings), info.Throttle+".")
+		}
 		if info.KeepsUp && info.Problem.Code == "" {
 			info.Behind = new(time.Duration)
 		} else if !l.currentAt.IsZero() {
@@ -122,16 +135,10 @@ func (r *Runner) Infos(img *meta.Image, link *meta.Link) []Info {
 		} else if stored.FillStep(rec) == pushplan.Filling && stored.OfMove(rec) && info.Problem.Code == "" {
 			info.TimeLeft = f.TimeToFill()
 		}
-		if info.LosesGround && info.Problem.Code == string(mirror.LagNotZero) && info.Method.KeepsOffsets() && !hasAgent {
+		if info.LosesGround && info.Problem.Code == string(mirror.LagNotZero) && info.Method.KeepsOffsets() && !hasAgent && info.Throttle == "" {
 			info.Remedies = []obstacle.Remedy{obstacle.RunAgent}
 		}
 		info.Fill, info.Progress = fillOf(rec, l, info), l.progress()
-		for p := range info.Partitions {
-			if now, part := l.parts[int32(p)], &info.Partitions[p]; now.Known && info.Stage.Writes() {
-				part.Lag, part.Unchecked = int64(max(now.End-now.Pushed.Local, 0)), int64(now.Pushed.Local-now.Compared.Local)
-				part.Compared, part.TargetCompared = now.Compared.Local, now.Compared.Target
-			}
-		}
 	})
 }
 

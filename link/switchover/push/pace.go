@@ -63,6 +63,7 @@ func (r *copier) measurePace(j *job, began time.Time, current bool) mirror.Probl
 			return mirror.Problem{}
 		}
 		s.Compared, s.Pushed = s.Compared+int64(p.Compared.Local), s.Pushed+int64(p.Pushed.Local)
+		s.Took = max(s.Took, p.LastTook) // a slow round spans several calls
 		s.Bytes += pushedBytes(p)
 		s.Stable += int64(max(p.Stable, p.Pushed.Local)) // a quiet partition can end below its pushed gap
 	}
@@ -80,7 +81,9 @@ func (r *copier) measurePace(j *job, began time.Time, current bool) mirror.Probl
 	if f.Drain != pushplan.TimeUnknown {
 		remedy += fmt.Sprintf(": without them, the rest takes about %v", f.Drain.Round(time.Second))
 	}
-	if j.method().KeepsOffsets() {
+	if text := throttleText(j.live.parts, j.Failback); text != "" {
+		remedy = text
+	} else if j.method().KeepsOffsets() {
 		remedy += ". " + r.markerRemedy(j)
 	}
 	return mirror.Problem{Code: string(mirror.LagNotZero), Text: fmt.Sprintf("the copy loses ground. The topic gets %.1f offsets per second, and "+

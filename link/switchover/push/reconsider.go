@@ -164,6 +164,7 @@ func (r *Runner) yield(ctx context.Context, j *job, a *assessment) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	j.live.parts = nil
+	j.live.shown = reading{}
 	j.live.problem = mirror.Problem{}
 	return nil
 }

@@ -134,6 +134,9 @@ func (r *Runner) hurry() {
 
 // Run carries out pushes until ctx ends.
 func (r *Runner) Run(ctx context.Context) {
+	var lag sync.WaitGroup
+	defer lag.Wait()
+	lag.Go(func() { r.watchLag(ctx) })
 	r.fences.Begin(ctx)
 	for ctx.Err() == nil {
 		step, cancel := context.WithCancel(ctx)

@@ -60,16 +60,17 @@ type live struct {
 	// Errors and waits (this file).
 	problem      mirror.Problem // what the status shows
 	notBefore    time.Time      // the push takes no step before this time
-	failingSince time.Time      // since when errors have kept the topic of a failback read-only
+	failingSince time.Time      // since when errors or quotas have kept the topic of a failback read-only
 
 	// The copy of the records (copy.go, first_copy.go).
-	parts     map[int32]writer.Progress
-	keepsUp   bool      // the last round has pushed and compared all that was there one round before, and little has come since
-	currentAt time.Time // when keepsUp was last true
-	followed  bool      // the leaders push new records without waiting for a round
-	storedAt  time.Time // when the compared offsets were last stored
-	writtenAt time.Time // when the topic was last seen to grow
-	lacks     string    // what a pushed mirror topic lacks of its own source
+	parts     map[int32]writer.Progress // as the last round has left them
+	shown     reading                   // the same for the status, or newer (lag.go)
+	keepsUp   bool                      // the last round has pushed and compared all that was there one round before, and little has come since
+	currentAt time.Time                 // when keepsUp was last true
+	followed  bool                      // the leaders push new records without waiting for a round
+	storedAt  time.Time                 // when the compared offsets were last stored
+	writtenAt time.Time                 // when the topic was last seen to grow
+	lacks     string                    // what a pushed mirror topic lacks of its own source
 	first     firstCopy
 
 	// The speed of the copy, and new commands (pace.go).
@@ -198,7 +199,7 @@ func (r *tracker) failed(ctx context.Context, j *job, err error) {
 	default:
 		j.live.notBefore = r.broker.Now().Add(retryAfter)
 		r.show(j, errcode.Problem(err))
-		r.limitReadOnly(ctx, j)
+		r.limitReadOnly(ctx, j, j.live.problem)
 	}
 }
 
@@ -413,8 +414,8 @@ func recordsOf(jobs []*job) []*meta.Push {
 	return list
 }
 
-// limitReadOnly makes the topic of a failback writable again if errors keep it from finishing. Producers wait meanwhile.
-func (r *tracker) limitReadOnly(ctx context.Context, j *job) {
+// limitReadOnly makes the topic of a failback writable again if a problem keeps it from finishing. Producers wait meanwhile.
+func (r *tracker) limitReadOnly(ctx context.Context, j *job, problem mirror.Problem) {
 	canReopen := j.Failback && j.stage().After(pushplan.OnReopened) != ""
 	if !canReopen {
 		return
@@ -429,7 +430,6 @@ func (r *tracker) limitReadOnly(ctx context.Context, j *job) {
 	if now.Sub(j.live.failingSince) < readOnlyMax {
 		return
 	}
-	problem := j.live.problem
 	problem.Text = fmt.Sprintf("The failback could not finish within %v, so the topic is writable again: %s. Correct that, and run the "+
 		"command again.", readOnlyMax, problem.Text)
 	if !j.method().Writes() {

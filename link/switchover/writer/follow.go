@@ -2,82 +2,95 @@ package writer
 
 import (
 	"context"
-	"maps"
-	"slices"
 	"sync"
-	"time"
 
 	"github.com/hawserio/hawser/internal/wakeup"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/state/pushplan"
-	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
 )
 
-// A partition of a push that has caught up does not wait for the next round. An append wakes its leader, which then has a round of its own for the
-// partitions that have changed. All that goes wrong is left to the coordinator's next round.
+// A partition of a push that has caught up does not wait for the coordinator. An append wakes its leader, which begins a trip for the partitions that
+// have changed. If their broker on the target has enough trips under way, they wait for one of those, and share the next. All that goes wrong is left
+// to the coordinator's next round.
 
-const (
-	// followTime is how long a round of the coordinator allows that, unless the next one holds the push. Between its rounds, the coordinator can
-	// need seconds to sync groups.
-	followTime = 10 * time.Second
-	// followersEach is how many partitions share a connection before they get another. Each connection costs the target its own requests.
-	followersEach = 128
-	// overdueAfter is how long a round may wait for the target before that is a problem.
-	overdueAfter = 5 * RoundTime
-)
-
-// permit is the last round that the coordinator has asked for.
-type permit struct {
-	asked RoundAsked
-	until time.Time
-}
-
-// underway is a round that has a writer.
-type underway struct {
-	since time.Time
-	usual time.Duration // how long it takes at most if the target is as quick as before
-}
+// followersEach is how many partitions share a connection before they get another. Each connection costs the target its own requests.
+const followersEach = 128
 
 // follower has the partitions that wait for an append.
 type follower struct {
 	alarm *partition.Alarm
+	// queued has the partitions that wait for a trip, by broker of the target. Only Follow uses it.
+	queued map[int32]map[kafka.PartitionID]bool
 
-	mu     sync.Mutex                 // guards the fields below
-	due    map[kafka.PartitionID]bool // they have changed before their alarm was set
-	steps  map[kafka.TopicID]Step     // of the running round, by topic
-	cancel context.CancelFunc         // ends it
+	mu  sync.Mutex                 // guards due
+	due map[kafka.PartitionID]bool // they have changed before their alarm was set
 }
 
-// Follow pushes new records between the rounds of the coordinator, until ctx ends.
+// Follow pushes new records between the rounds of the coordinator. When ctx ends, it ends all rounds of the leader.
 func (l *Leader) Follow(ctx context.Context) {
-	f := &follower{alarm: partition.NewAlarm(), due: map[kafka.PartitionID]bool{}}
+	f := &follower{alarm: partition.NewAlarm(), queued: map[int32]map[kafka.PartitionID]bool{}, due: map[kafka.PartitionID]bool{}}
 	l.follower.Store(f)
 	defer l.follower.Store(nil)
 	var watch sync.WaitGroup
 	defer watch.Wait()
-	watch.Go(func() { l.Broker.Metadata.Watch(ctx, func(_, img *meta.Image) { f.interrupt(img, l.Link) }) })
+	defer l.trips.stop()
+	watch.Go(func() { l.Broker.Metadata.Watch(ctx, func(_, img *meta.Image) { l.trips.interrupt(img, l.Link) }) })
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-f.alarm.C:
-			l.follow(ctx, f)
+			l.queueChanged(f)
+			l.startTrips(ctx, f)
 		}
 	}
 }
 
-// follow is one round for the partitions that have changed.
-func (l *Leader) follow(ctx context.Context, f *follower) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	changed, img, now := f.changed(), l.Broker.Metadata.Image(), l.Broker.Now()
+func (l *Leader) queueChanged(f *follower) {
+	img := l.Broker.Metadata.Image()
+	for id := range f.changed() {
+		rec := img.Pushes[meta.PushID(l.Link, id.Topic)]
+		if rec == nil || !follows(rec) {
+			continue
+		}
+		broker := l.writerOf(rec, id.Partition).report.broker()
+		if f.queued[broker] == nil {
+			f.queued[broker] = map[kafka.PartitionID]bool{}
+		}
+		f.queued[broker][id] = true
+	}
+}
+
+func (l *Leader) startTrips(ctx context.Context, f *follower) {
+	otherBrokers := len(f.queued) - 1
+	for broker, ids := range f.queued {
+		if len(ids) == 0 {
+			continue
+		}
+		t := l.trips.open(ctx, tripKind{broker: broker, byAppend: true})
+		if t == nil {
+			continue
+		}
+		f.queued[broker] = nil // the broker keeps its share of the memory
+		go func() {
+			l.follow(t, ids, otherBrokers)
+			l.trips.close(t)
+			wakeup.Send(f.alarm.C)
+		}()
+	}
+}
+
+// follow runs the rounds of partitions that have changed.
+func (l *Leader) follow(t *trip, changed map[kafka.PartitionID]bool, otherBrokers int) {
+	img := l.Broker.Metadata.Image()
 	if link := img.Links[l.Link]; link == nil || link.PausedMs != 0 {
 		return
 	}
-	until, steps := now.Add(RoundTime), map[kafka.TopicID]Step{}
+	now := l.Broker.Now()
+	until := now.Add(RoundTime)
 	var rounds []*round
 	for id := range changed {
 		rec, part := img.Pushes[meta.PushID(l.Link, id.Topic)], l.Broker.Partitions.Mirror(id)
@@ -88,22 +101,15 @@ func (l *Leader) follow(ctx context.Context, f *follower) {
 		if allowed == nil || now.After(allowed.until) {
 			continue
 		}
-		if r, _ := l.begin(ctx, leaders.Led{ID: id, MirrorPartition: part}, allowed.asked, until, true); r != nil {
-			rounds, steps[id.Topic] = append(rounds, r), StepOf(rec)
+		r, _ := l.roundOf(leaders.Led{ID: id, MirrorPartition: part}, allowed.asked)
+		if r.begin(t, until, 0) {
+			rounds = append(rounds, &r)
 		}
 	}
-	f.mu.Lock()
-	f.steps, f.cancel = steps, cancel
-	f.mu.Unlock()
-	waves := l.roundWaves(ctx, until, 0)
+	waves := l.roundWaves(t.ctx, until, 0)
 	waves.SeatsEach = followersEach
-	inWaves(ctx, l, rounds, waves, (*round).work)
-}
-
-// follows reports whether a push may write between rounds. A failback may not, because the coordinator must first look whether someone has released
-// its source. No filler may be under way when readers are let in. A move that an error has halted stays in its stage.
-func follows(rec *meta.Push) bool {
-	return !rec.Failback && rec.Error == "" && stored.StageOf(rec) == pushplan.Copying && !stored.LockedOf(rec).Unread
+	waves.OtherBrokers = otherBrokers
+	l.workInWaves(t.ctx, rounds, waves)
 }
 
 func (f *follower) changed() map[kafka.PartitionID]bool {
@@ -127,19 +133,6 @@ func (f *follower) await(p *partition.Partition, at partition.Offsets, from kafk
 	defer f.mu.Unlock()
 	f.due[p.ID()] = true
 	wakeup.Send(f.alarm.C)
-}
-
-// interrupt ends the running round if one of its pushes must not write any more. That push is about to lift its lock.
-func (f *follower) interrupt(img *meta.Image, link kafka.TopicID) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	ended := func(topic kafka.TopicID) bool {
-		rec := img.Pushes[meta.PushID(link, topic)]
-		return rec == nil || rec.Run != f.steps[topic].Run || !stored.StageOf(rec).Writes()
-	}
-	if slices.ContainsFunc(slices.Collect(maps.Keys(f.steps)), ended) {
-		f.cancel()
-	}
 }
 
 // resumeQuickly replaces the six requests of resume with two. It reports whether the target's end and sequence number are still those that this

@@ -3,11 +3,9 @@
 package writer
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -27,7 +25,7 @@ import (
 )
 
 // One broker coordinates a link, but only the leader of a partition can read its records. So the coordinator sends RoundQuery to the leaders, about
-// once a second. A leader gives each of its partitions a round (writer.go), and responds with how far they are.
+// once a second. A leader gives each of its partitions a round (writer.go), and responds with how far they are (asked.go).
 //
 // A call can arrive late, when its push was canceled or has reached another stage. So each call names the stage that it was made for, and mayWrite
 // compares that with the stored push before each write. Calls can also overlap, for example after the coordinator has changed. So each partition has
@@ -49,6 +47,9 @@ type Leader struct {
 	follower atomic.Pointer[follower] // nil unless Follow runs
 	fillers  fillerCache
 	matches  matches
+	trips    trips
+
+	permitsChange signal
 
 	mu      sync.Mutex // guards the fields below
 	fetched quota.Bucket
@@ -73,7 +74,7 @@ func (l *Leader) Site() (*local.Broker, kafka.TopicID) { return l.Broker, l.Link
 // Methods lists the calls of this package.
 func Methods() []leaders.Method[*Leader] {
 	return []leaders.Method[*Leader]{LiveWinsQuery, RepairQuery, BacklogQuery, LargestQuery,
-		RoundQuery, SurveyQuery, MatchQuery, translateQuery, FetchQuery, StageQuery, ReturnedQuery, RoleQuery, ReachQuery}
+		RoundQuery, ProgressQuery, SurveyQuery, MatchQuery, translateQuery, FetchQuery, StageQuery, ReturnedQuery, RoleQuery, ReachQuery}
 }
 
 // Step names the stored state of a push that a call was made for.
@@ -181,153 +182,93 @@ func (l *Leader) remote(ctx context.Context, login logins.Login, target meta.Pus
 	return cluster.Partition(ctx, kafka.TopicPartition{Topic: target.Name, Partition: partition}, target.ID, refresh)
 }
 
-// RoundAsked is the coordinator's request for one round.
-type RoundAsked struct {
-	Steps    map[kafka.TopicID]Step // by topic
-	OldAfter time.Duration
-	Time     time.Duration `json:",omitempty"` // 0: RoundTime
-	Rate     int64         `json:",omitempty"` // of fetches, in bytes per second; no limit if 0 or less
-	// Passed has the log starts of standbys, by topic and partition.
-	Passed map[kafka.TopicID]map[int32]kafka.Offset `json:",omitempty"`
-	// CatchUp has the topics for round.catchesUp.
-	CatchUp map[kafka.TopicID]bool `json:",omitempty"`
-	// Held has the pushes that must not write, also between rounds.
-	Held map[kafka.TopicID]Step `json:",omitempty"`
-
-	lead time.Duration // the recheckLead of one partition, which its leader sets
-}
-
-// RoundQuery pushes and compares for one round.
-var RoundQuery = leaders.Query[*Leader, RoundAsked, Progress]{Name: "push.round",
-	Here: func(ctx context.Context, l *Leader, led []leaders.Led, in RoundAsked) ([]Progress, error) {
-		until := l.Broker.Now().Add(cmp.Or(in.Time, RoundTime))
-		values := make([]Progress, len(led))
-		l.allow(in.Held, nil)
-		l.allow(in.Steps, &permit{in, l.Broker.Now().Add(followTime)})
-		var rounds []*round
-		places := map[*round]int{}
-		for i, part := range led {
-			in.lead = recheckLead(i)
-			r, p := l.begin(ctx, part, in, until, false)
-			values[i] = p
-			if r != nil {
-				rounds = append(rounds, r)
-				places[r] = i
-			}
-		}
-		slices.SortStableFunc(rounds, func(a, b *round) int { return a.served.Compare(b.served) }) // so that each gets its turn
-		for i, p := range l.workByLoad(ctx, rounds, l.roundWaves(ctx, until, in.Rate)) {
-			values[places[rounds[i]]] = p
-		}
-		return values, nil
-	}}
-
-// allow gives pushes the permit to follow their topics. nil takes it back.
-func (l *Leader) allow(steps map[kafka.TopicID]Step, allowed *permit) {
-	for topic, step := range steps {
-		if rec, err := l.current(topic, step); err == nil {
-			l.runOf(rec).permit.Store(allowed)
-		}
-	}
-}
-
-// begin returns the round of a partition, whose work must be called. If there is nothing to do, it returns the progress instead.
-func (l *Leader) begin(ctx context.Context, part leaders.Led, in RoundAsked, until time.Time, byAppend bool) (*round, Progress) {
-	rec, err := l.current(part.ID.Topic, in.Steps[part.ID.Topic])
+// roundOf returns a round that has not begun. It has no writer if the push has moved on, or if the partition has a problem here.
+func (l *Leader) roundOf(part leaders.Led, in RoundAsked) (round, mirror.Problem) {
+	topic, p := part.ID.Topic, part.ID.Partition
+	rec, err := l.current(topic, in.Steps[topic])
 	if err != nil {
-		return nil, Progress{}
+		return round{}, mirror.Problem{}
 	}
 	log, err := logOf(part.MirrorPartition)
 	if err != nil {
-		return nil, Progress{Problem: errcode.Problem(errcode.Local(err))}
+		return round{}, errcode.Problem(errcode.Local(err))
 	}
-	w := l.writerOf(rec, part.ID.Partition)
-	if !w.mu.TryLock() {
-		return nil, w.progressInRound(log, l.Broker.Now())
-	}
-	w.catchUp(stored.PartOf(rec, part.ID.Partition))
-	r := round{writer: w, ctx: ctx, leader: l, rec: rec, partition: part.ID.Partition, log: log, until: until, oldAfter: in.OldAfter, byAppend: byAppend,
-		filled: stored.FillPart(rec, part.ID.Partition), passed: in.Passed[part.ID.Topic][part.ID.Partition], catchesUp: in.CatchUp[part.ID.Topic]}
-	w.Sealed = w.Sealed && stored.StageOf(rec) == pushplan.Draining
-	// The coordinator must see each problem before the next try. It may have to correct a config.
-	needsCoordinator := w.problemUnseen || byAppend && !w.Followed
-	held := w.Spoiled || needsCoordinator
-	w.problemUnseen = w.problemUnseen && byAppend
-	if held || r.idle(in.lead) {
-		return nil, r.end(log, !held)
-	}
-	w.underway.Store(&underway{since: l.Broker.Now(), usual: min(RoundTime+2*w.took, overdueAfter)})
-	busy := r // a copy, so that the rounds of idle partitions stay off the heap
-	busy.staging = l.stagingOf(rec, part.ID.Partition)
-	return &busy, Progress{}
+	return round{writer: l.writerOf(rec, p), leader: l, rec: rec, partition: p, log: log, oldAfter: in.OldAfter,
+		filled: stored.FillPart(rec, p), passed: in.Passed[topic][p], catchesUp: in.CatchUp[topic]}, mirror.Problem{}
 }
 
-// progressInRound returns the progress of a writer that another round has locked. If the partition is not followed, an earlier coordinator has
-// asked for that round, and nothing is known until the target responds.
-func (w *writer) progressInRound(log log, now time.Time) Progress {
-	last := w.followed.Load()
-	if last == nil {
-		return Progress{}
+// begin makes the round a part of a trip, unless another round has the writer, or there is nothing to do. If it does, work must be called.
+func (r *round) begin(t *trip, until time.Time, lead time.Duration) bool {
+	if r.writer == nil || !r.mu.TryLock() {
+		return false
 	}
-	p, at := *last, log.Offsets()
-	p.Stable, p.End = at.LastStable, at.LogEnd
-	other := w.underway.Load()
-	if other == nil { // it is just beginning or ending
-		p.Current = true
-		return p
+	r.byAppend = t.byAppend
+	if _, needless := r.endIfNeedless(lead); needless {
+		return false
 	}
-	waited := now.Sub(other.since)
-	p.Current = waited <= other.usual
-	if waited > overdueAfter {
-		p.Problem = mirror.Problem{Code: string(mirror.Timeout), Text: fmt.Sprintf("the target has not confirmed new records for %v. Check its "+
-			"brokers and the network", waited.Round(time.Second))}
+	r.trip = t
+	r.ctx = t.ctx
+	r.until = until
+	r.staging = r.leader.stagingOf(r.rec, r.partition)
+	r.leader.trips.count(t, r.rec, 1)
+	r.report.noteBegun(r.Progress, &underway{since: r.leader.Broker.Now(), lastTook: r.took, asked: !r.byAppend})
+	return true
+}
+
+// endIfNeedless ends a round whose writer is locked, if it has nothing to do or must not run.
+func (r *round) endIfNeedless(lead time.Duration) (_ Progress, needless bool) {
+	r.catchUp(stored.PartOf(r.rec, r.partition))
+	r.Sealed = r.Sealed && stored.StageOf(r.rec) == pushplan.Draining
+	// The coordinator must see each problem before the next try. It may have to correct a config.
+	needsCoordinator := r.report.hasUnseenProblem() || r.byAppend && !r.Followed
+	held := r.Spoiled || needsCoordinator
+	if held || r.idle(lead) {
+		return r.end(r.log, !held, nil), true
 	}
-	return p
+	return Progress{}, false
 }
 
 // work connects to the target, runs the round, and ends it.
-func (r *round) work(open dial) Progress {
+func (r *round) work(open dial) {
 	log := r.log
 	var err error
 	if r.remote, err = open(logins.Login{Name: r.rec.Login}, r.rec.Target, r.partition, r.Problem.Code != ""); err == nil {
+		r.remote.Guard(source.Guard{Await: r.awaitPermit, Check: r.maySend})
 		r.log = rationed{log, r.remote}
 		err = r.run()
 	}
-	interrupted := r.byAppend && r.ctx.Err() != nil
-	if errors.Is(err, source.ErrNoTurn) || interrupted {
+	now := r.leader.Broker.Now()
+	if errors.Is(err, source.ErrNoTurn) || r.isCalledOff(err) && !errcode.IsFinal(err) {
 		err = nil
 	} else if !r.waited {
-		r.served = r.leader.Broker.Now()
+		r.served = now
 	}
 	if r.sent != (sent{}) {
 		r.lastSent = r.sent
 	}
 	r.note(err)
-	r.problemUnseen = r.byAppend && err != nil
-	return r.end(log, r.reached && err == nil)
+	r.took = now.Sub(r.report.running().since)
+	r.leader.trips.count(r.trip, r.rec, -1)
+	r.end(log, r.reached && err == nil, err)
 }
 
 // end unlocks the writer, and returns its progress. current says that the target has all that was here when the round began.
-func (r *round) end(log log, current bool) Progress {
+func (r *round) end(log log, current bool, err error) Progress {
 	at := log.Offsets()
 	f := r.leader.follower.Load()
 	own, hasAlarms := log.(*partition.Partition)
-	r.Start = at.LogStart
-	r.Stable = at.LastStable
-	r.End = at.LogEnd
+	r.noteOffsets(at)
 	r.CleanedTo = log.CleanedTo()
-	r.Bytes = at.Size
 	r.Sealed = r.Sealed && r.Pushed.Local >= r.End
+	if r.Known {
+		r.Confirmed = r.Pushed.Local
+		r.WasKnown = true
+	}
 	current = current && !r.Inspection.Due
 	r.Followed = current && hasAlarms && f != nil && follows(r.rec)
-	p := r.Progress
-	if last := r.followed.Load(); !p.Followed {
-		r.followed.Store(nil)
-	} else if last == nil || *last != p {
-		r.followed.Store(new(p))
-	}
-	if ended := r.underway.Swap(nil); ended != nil {
-		r.took = r.leader.Broker.Now().Sub(ended.since)
+	p := r.report.noteEnded(r.Progress, current, err, r.leader.Broker.Now())
+	if r.result != nil {
+		r.result.Store(new(p))
 	}
 	r.mu.Unlock()
 	if p.Followed { // only now, or the follower could find the writer in use, and forget it

@@ -13,6 +13,7 @@ import (
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/logins"
+	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/compare"
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -91,6 +92,7 @@ func (l *Leader) withValues(ctx context.Context, led leaders.Led, want Step, unt
 		return false, err
 	}
 	defer r.remote.Close()
+	r.remote.Guard(source.Guard{Check: func() error { return l.mayWrite(ctx, rec) }})
 	if err := r.resume(); err != nil {
 		return false, err
 	}

@@ -48,38 +48,34 @@ func (r *round) load() load {
 	return recordLoad
 }
 
-// workByLoad gives each load waves of its own, and returns the progress of the rounds. The coordinator waits for the heaviest load, which
-// overruns its time the most. So the lighter ones go on until that has ended.
-func (l *Leader) workByLoad(ctx context.Context, rounds []*round, waves source.Waves) []Progress {
-	groups := make([][]int, loads)
-	for i, r := range rounds {
+// workByLoad gives each load waves of its own. The trip ends with the heaviest load, which overruns its time the most. So the lighter ones go on
+// until that has ended.
+func (l *Leader) workByLoad(ctx context.Context, rounds []*round, waves source.Waves) {
+	groups := make([][]*round, loads)
+	for _, r := range rounds {
 		of := r.load()
-		groups[of] = append(groups[of], i)
+		groups[of] = append(groups[of], r)
 	}
-	groups = slices.DeleteFunc(groups, func(group []int) bool { return len(group) == 0 })
+	groups = slices.DeleteFunc(groups, func(group []*round) bool { return len(group) == 0 })
 	waves.Beside = len(groups) - 1
-	values, ended := make([]Progress, len(rounds)), make([]atomic.Bool, len(groups))
+	ended := make([]atomic.Bool, len(groups))
 	var all sync.WaitGroup
 	for n, group := range groups {
 		all.Go(func() {
 			defer ended[n].Store(true)
 			var last sent
-			for _, i := range group {
-				last.bytes, last.unjoined = last.bytes+rounds[i].lastSent.bytes, last.unjoined+rounds[i].lastSent.unjoined
+			for _, r := range group {
+				last.bytes += r.lastSent.bytes
+				last.unjoined += r.lastSent.unjoined
+				r.heavier = ended[n+1:]
+				r.peers = len(group) * (waves.OtherBrokers + 1)
 			}
 			waves := waves
 			waves.SeatsEach = last.seatsEach()
-			found := inWaves(ctx, l, group, waves, func(i int, open dial) Progress {
-				rounds[i].heavier, rounds[i].peers = ended[n+1:], len(group)
-				return rounds[i].work(open)
-			})
-			for at, i := range group {
-				values[i] = found[at]
-			}
+			l.workInWaves(ctx, group, waves)
 		})
 	}
 	all.Wait()
-	return values
 }
 
 // enough reports whether the round must end.

@@ -83,6 +83,12 @@ func (r *round) relay(page compare.Page) error {
 	r.markersInDoubt, r.Marked = true, true
 	r.remote.Hold(2 * cap(r.room)) // with the joined batches
 	done, err := r.remote.Relay(s.appends, r.relayTime())
+	if kafka.CodeOf(err) == kafka.ThrottlingQuotaExceeded && done == 0 {
+		// The agent has sent nothing. It leaves the waiting to the writer, which can check its permit afterwards.
+		r.markersInDoubt = false
+		r.agent.aloneUntil = r.leader.Broker.Now().Add(aloneLeast)
+		return nil
+	}
 	if err != nil {
 		return r.agentFailed(err)
 	}
@@ -118,7 +124,7 @@ func (r *round) agentFailed(err error) error {
 	if code := kafka.CodeOf(err); code == kafka.TopicAuthorizationFailed || code == kafka.ClusterAuthorizationFailed {
 		err = kafka.Errorf(code, "%s. The agent needs the login that hawser writes with, because the lock keeps other users out", *kafka.MessageOf(err))
 	}
-	if r.ctx.Err() == nil {
+	if !r.isCalledOff(err) {
 		r.agent.failures++
 	}
 	if r.agent.failures > 1 { // after one, a leader may just have moved

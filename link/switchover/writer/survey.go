@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
@@ -39,6 +40,8 @@ type Surveyed struct {
 type SurveyAsked struct {
 	Login  logins.Login
 	Topics map[kafka.TopicID]Surveyed
+	// Patience is the time after which a survey no longer waits for a quota; 0 for no limit.
+	Patience time.Duration `json:",omitempty"`
 }
 
 type SurveyResult struct {
@@ -63,14 +66,15 @@ var SurveyQuery = leaders.Query[*Leader, SurveyAsked, SurveyResult]{Name: "push.
 			}
 			return SurveyResult{Survey: s.found}
 		}
-		results := inWaves(ctx, l, led, source.Waves{}, survey)
+		waves := source.Waves{Impatient: func() bool { return in.Patience > 0 && l.Broker.Now().Sub(began) >= in.Patience }}
+		results := inWaves(ctx, l, led, waves, survey)
 		var failed []int // a leader may have moved, and a command has no later round
 		for i, one := range results {
 			if one.Problem.Code != "" && !one.Spoiled {
 				failed = append(failed, i)
 			}
 		}
-		for i, one := range inWaves(ctx, l, failed, source.Waves{}, func(i int, open dial) SurveyResult { return survey(led[i], open) }) {
+		for i, one := range inWaves(ctx, l, failed, waves, func(i int, open dial) SurveyResult { return survey(led[i], open) }) {
 			results[failed[i]] = one
 		}
 		return results, nil

@@ -33,6 +33,15 @@ func inWaves[P, V any](ctx context.Context, l *Leader, parts []P, waves source.W
 	return values
 }
 
+// workInWaves runs rounds that have begun.
+func (l *Leader) workInWaves(ctx context.Context, rounds []*round, waves source.Waves) {
+	waves.Seated = func(i int, lane *source.Contact) { rounds[i].report.noteSeated(lane) }
+	inWaves(ctx, l, rounds, waves, func(r *round, open dial) struct{} {
+		r.work(open)
+		return struct{}{}
+	})
+}
+
 // pauseMax limits the wait after one fetch. The next ones wait for the rest.
 const pauseMax = 5 * time.Second
 

@@ -72,12 +72,28 @@ type Progress struct {
 	Inspection Inspection `json:",omitzero"`
 	// AgentError is why the agent has failed, until it succeeds again.
 	AgentError string `json:",omitempty"`
+	// Underway says that a round which the coordinator has asked for goes on. The target may then have more than Pushed.
+	Underway bool          `json:",omitempty"`
+	LastTook time.Duration `json:",omitempty"` // the time of the round before that one
+	Contact  Contact       `json:",omitzero"`
+	// Confirmed is Pushed.Local as it was when Known was last true. WasKnown says that there was such a time.
+	Confirmed kafka.Offset `json:",omitempty"`
+	WasKnown  bool         `json:",omitempty"`
+}
+
+// ConfirmedEnd returns the offset of this cluster below which the target has confirmed all records. After a failed write, the target may have more.
+// The next round usually finds out at once, but not while the broker is silent or throttles. The last confirmed end counts then.
+func (p Progress) ConfirmedEnd() (_ kafka.Offset, known bool) {
+	if p.Known {
+		return p.Pushed.Local, true
+	}
+	isDelayed := p.Contact.Silent || p.Contact.Quota != ""
+	return max(p.Confirmed, p.Compared.Local), p.WasKnown && isDelayed
 }
 
 // writer pushes one partition. It works in rounds, and each begins by asking the target where it stands. What it remembers only saves work.
 type writer struct {
-	followed atomic.Pointer[Progress] // as the last round has left it; nil unless that was Followed
-	underway atomic.Pointer[underway] // nil between rounds
+	report report
 
 	mu sync.Mutex // held during a round
 	Progress
@@ -92,11 +108,10 @@ type writer struct {
 	attempt        int64
 	markersInDoubt bool
 
-	agent         agentUse
-	lastMs        *int64 // the timestamp for fillers: that of a record before them
-	tooLarge      int    // how often the target has refused the size of a batch, as it does with a small segment.bytes
-	keptUp        bool   // the partition has caught up since it last got fillers below the log start
-	problemUnseen bool   // the coordinator has not seen Problem yet
+	agent    agentUse
+	lastMs   *int64 // the timestamp for fillers: that of a record before them
+	tooLarge int    // how often the target has refused the size of a batch, as it does with a small segment.bytes
+	keptUp   bool   // the partition has caught up since it last got fillers below the log start
 
 	took     time.Duration // how long the last round with work has taken
 	lastSent sent
@@ -131,8 +146,11 @@ type round struct {
 	repairs bool
 	// catchesUp says that the mirror topic has not had all records of its source since the start. It may have returned from a copy of its disk.
 	catchesUp bool
-	byAppend  bool         // an append has begun it, and not the coordinator
-	staging   *leaders.Led // nil if this broker stages nothing for the partition
+	byAppend  bool // an append has begun it, and not the coordinator
+	trip      *trip
+	result    *atomic.Pointer[Progress] // gets the progress at the end, unless it is nil
+	refused   error                     // why a wave was not sent
+	staging   *leaders.Led              // nil if this broker stages nothing for the partition
 
 	remote  source.Partition
 	bounds  pushplan.Bounds
@@ -204,6 +222,7 @@ func (r *round) run() error {
 	if r.Pushed.Local < goal || r.Waits {
 		return nil // writing comes first
 	}
+	r.report.noteWritten(r.Progress)
 	if err := r.compareTo(r.Pushed.Target); err != nil || r.Compared.Target < r.Pushed.Target {
 		return err
 	}
@@ -312,15 +331,17 @@ func (r *round) compareTo(end kafka.Offset) error {
 	}
 	found, err := v.Run()
 	if err != nil {
-		return fmt.Errorf("compare the pushed records: %w", err)
+		err = fmt.Errorf("compare the pushed records: %w", err)
 	}
 	after := r.log.Offsets()
 	entry := r.log.Entry()
 	logChanged := after.Generation != at.Generation || after.LogStart != at.LogStart || entry.Truncations != r.Truncations
 	targetIsAhead := found.Ours > at.LastStable || found.Ours == at.LastStable && found.Mismatch == compare.OnlyTheirs
 	switch {
+	case err != nil && found.Theirs <= r.Compared.Target:
+		return err
 	case logChanged || r.log.Err() != nil:
-		return nil // the result does not count, and the next round compares again
+		return err // the result does not count, and the next round compares again
 	case r.catchesUp && targetIsAhead:
 		return errcode.New(mirror.LagNotZero, "the target has more records than the mirror topic, which has not caught up with its source yet")
 	case found.Mismatch != 0:
@@ -329,8 +350,8 @@ func (r *round) compareTo(end kafka.Offset) error {
 	case found.Ours > max(after.LastStable, entry.GapEnd()):
 		return errcode.Differs("the target has used the offsets up to %d, but this cluster only those up to %d", end, after.LastStable)
 	}
-	r.Compared = Position{found.Ours, found.Theirs}
-	return nil
+	r.Compared = Position{found.Ours, found.Theirs} // also after an error, or each round could fail at the same page
+	return err
 }
 
 // write appends what the target lacks below goal. After an error, nothing is sent again: the next round asks the target.

@@ -33,6 +33,7 @@ var moveParts = []struct {
 	make func(m *moveTwin, dice *rand.Rand) movePart
 }{
 	{"owner", ownerPart},
+	{"slow", slowBrokersPart},
 }
 
 // hasPart is false for the parts in HAWSER_MOVES_SKIP, which helps to find the cause of a failure.

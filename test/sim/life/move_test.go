@@ -30,6 +30,9 @@ func TestTwinsOfAMove(t *testing.T) {
 		if hasPart("back") {
 			t.Run("back", func(t *testing.T) { twinsOfAWayBack(t, seed) })
 		}
+		if hasPart("brokers") {
+			t.Run("brokers", func(t *testing.T) { simulate(t, seed, moveWithSlowBrokers) })
+		}
 		if hasPart("weeks") {
 			t.Run("weeks", func(t *testing.T) { simulate(t, seed, func(w *world) { t.Log(moveForWeeks(w)) }) })
 		}

@@ -36,7 +36,7 @@ const (
 
 // parts add the verbs and judges of a world.
 var parts = []func(*world){asideVerbs, hiddenLogVerbs, neighborVerbs, clockVerbs, hawserVerbs, kafkaVerbs, clientVerbs, operatorVerbs, networkVerbs, distanceVerbs, judgeRecords, judgeGroups, judgeWriters,
-	judgeFootprint, shapeVerbs, historyVerbs, restrictionVerbs,
+	judgeFootprint, shapeVerbs, historyVerbs, slowBrokerVerbs, restrictionVerbs,
 	judgeRestored, judgeFillers, flinkVerbs, releaseVerbs, shopVerbs, targetVerbs, lostVerbs, accessVerbs, copyVerbs, movedGroupVerbs, groupConfigVerbs}
 
 // verb carries out a line, and returns what it shows. args are the words after its name.

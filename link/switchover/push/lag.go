@@ -1,0 +1,165 @@
+package push
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/hawserio/hawser/internal/backoff"
+	"github.com/hawserio/hawser/link/remote/errcode"
+	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/switchover/writer"
+)
+
+// The lag of a push usually comes from its last round. But there are no rounds while a push is paused or halted, or while the runner waits for a
+// target that hangs. The topic grows all the same. So the runner then reads the reports of the leaders beside its steps. Only the status uses those:
+// no stage decides anything by them.
+
+// lagEvery is how old the lag of a push gets before it is read again.
+const lagEvery = 2 * time.Second
+
+// reading is the progress of a push's partitions at one time.
+type reading struct {
+	parts map[int32]writer.Progress
+	at    time.Time
+	// fellBehind says that a partition has stopped keeping up since the last round.
+	fellBehind bool
+}
+
+// watchLag keeps live.shown fresh until ctx ends.
+func (r *Runner) watchLag(ctx context.Context) {
+	for backoff.Sleep(ctx, lagEvery) {
+		r.readLag(ctx)
+	}
+}
+
+func (r *Runner) readLag(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, lagEvery)
+	defer cancel()
+	now := r.broker.Now()
+	jobs := r.withOldLag(now)
+	byTopic, ranges := steps(jobs)
+	found, _ := writer.ProgressQuery.Ask(ctx, r.leader, ranges, byTopic) // a partition without an answer has an unknown lag
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, j := range jobs {
+		before := j.live.shown
+		if !before.at.Before(now) { // a round has ended meanwhile
+			continue
+		}
+		j.live.shown = reading{parts: found[j.Topic], at: now}
+		for p := range j.topic.Partitions {
+			if !isCaughtUp(found[j.Topic][p], before.parts[p]) {
+				j.live.shown.fellBehind = true
+			}
+		}
+	}
+}
+
+func (r *Runner) withOldLag(now time.Time) (jobs []*job) {
+	img := r.broker.Metadata.Image()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, rec := range img.Pushes {
+		l := r.lives[rec.Run]
+		isOld := l != nil && !l.shown.at.IsZero() && now.Sub(l.shown.at) >= lagEvery
+		if topic := img.Topics[rec.Topic]; isOld && topic != nil && stored.StageOf(rec).Writes() {
+			jobs = append(jobs, &job{Push: rec, topic: topic, live: l})
+		}
+	}
+	return jobs
+}
+
+// addTo describes the partitions of a push that copies records.
+func (rd reading) addTo(info *Info) {
+	if rd.at.IsZero() || !info.Stage.Writes() {
+		return
+	}
+	info.MeasuredMs = rd.at.UnixMilli()
+	info.Throttle = throttleText(rd.parts, info.Failback)
+	info.KeepsUp = info.KeepsUp && !rd.fellBehind
+	for i := range info.Partitions {
+		part := &info.Partitions[i]
+		now := rd.parts[part.Partition]
+		part.AnsweredMs = now.Contact.AnsweredMs
+		part.Silent = now.Contact.Silent
+		part.Quota = string(now.Contact.Quota)
+		if now.Contact.Located {
+			part.Broker = new(now.Contact.Broker)
+		}
+		if part.Silent && info.Problem.Code == "" {
+			info.Problem = errcode.Problem(progressError(part.Partition, now))
+		}
+		if confirmed, known := now.ConfirmedEnd(); known {
+			part.Lag = int64(max(now.End-confirmed, 0))
+			part.Unchecked = int64(confirmed - now.Compared.Local)
+			part.Compared = now.Compared.Local
+			part.TargetCompared = now.Compared.Target
+		}
+	}
+}
+
+// SilentBrokers lists the brokers of the target whose responses are overdue, or that cannot be reached.
+func (i Info) SilentBrokers() (ids []int32) {
+	for _, p := range i.Partitions {
+		if p.Silent && p.Broker != nil {
+			ids = append(ids, *p.Broker)
+		}
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}
+
+// progressError is partitionError, but also names a broker that is silent.
+func progressError(partition int32, p writer.Progress) error {
+	if !p.Contact.Silent || !p.Contact.Located {
+		return partitionError(partition, p.Problem)
+	}
+	return errcode.New(mirror.Reason(p.Problem.Code), fmt.Sprintf("partition %d on broker %d: %s", partition, p.Contact.Broker, p.Problem.Text))
+}
+
+// throttleText names the quotas that slow a push down, without a period at its end. It is empty if none does.
+func throttleText(parts map[int32]writer.Progress, failback bool) string {
+	brokers := map[source.Quota][]int32{}
+	for _, p := range parts {
+		if c := p.Contact; c.Quota != "" && !slices.Contains(brokers[c.Quota], c.Broker) {
+			brokers[c.Quota] = append(brokers[c.Quota], c.Broker)
+		}
+	}
+	if len(brokers) == 0 {
+		return ""
+	}
+	var quotas []string
+	for _, quota := range slices.Sorted(maps.Keys(brokers)) {
+		quotas = append(quotas, fmt.Sprintf("%s on %s", quota, brokerList(brokers[quota])))
+	}
+	side := "target"
+	if failback {
+		side = "source"
+	}
+	return fmt.Sprintf("A quota of the %s slows the copy down: %s. To copy faster, raise it for hawser's user", side, strings.Join(quotas, ", and "))
+}
+
+func brokerList(ids []int32) string {
+	if len(ids) == 1 {
+		return fmt.Sprint("broker ", ids[0])
+	}
+	var names []string
+	for _, id := range slices.Sorted(slices.Values(ids)) {
+		names = append(names, fmt.Sprint(id))
+	}
+	return "brokers " + strings.Join(names, ", ")
+}
+
+// limitThrottled counts a throttle toward readOnlyMax. It is no error, but the producers of a failback wait all the same.
+func (r *copier) limitThrottled(ctx context.Context, j *job) {
+	if text := throttleText(j.live.parts, j.Failback); text != "" {
+		r.limitReadOnly(ctx, j, cmp.Or(j.live.problem, mirror.Problem{Code: string(mirror.Timeout), Text: text}))
+	}
+}

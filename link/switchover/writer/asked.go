@@ -1,0 +1,172 @@
+package writer
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/local/leaders"
+)
+
+// When the coordinator asks for a round, each broker of the target that has work gets a trip. The call returns when all trips have ended, or soon
+// after the round's time. A trip that is late goes on by itself, and the call responds with the reports of its partitions. The next call waits for
+// that trip, and gives its partitions the rest of the time. Meanwhile, all others have their rounds as usual.
+
+// overrun is how long a call waits for its trips after their time. They still have to get their last responses then.
+const overrun = RoundTime / 4
+
+// RoundAsked is the coordinator's request for one round.
+type RoundAsked struct {
+	Steps    map[kafka.TopicID]Step // by topic
+	OldAfter time.Duration
+	Time     time.Duration `json:",omitempty"` // 0: RoundTime
+	Rate     int64         `json:",omitempty"` // of fetches, in bytes per second; no limit if 0 or less
+	// Passed has the log starts of standbys, by topic and partition.
+	Passed map[kafka.TopicID]map[int32]kafka.Offset `json:",omitempty"`
+	// CatchUp has the topics for round.catchesUp.
+	CatchUp map[kafka.TopicID]bool `json:",omitempty"`
+	// Held has the pushes that must not write, also between rounds.
+	Held map[kafka.TopicID]Step `json:",omitempty"`
+}
+
+// RoundQuery pushes and compares for one round.
+var RoundQuery = leaders.Query[*Leader, RoundAsked, Progress]{Name: "push.round",
+	Here: func(ctx context.Context, l *Leader, led []leaders.Led, in RoundAsked) ([]Progress, error) {
+		now := l.Broker.Now()
+		allowed := &permit{asked: in, until: now.Add(permitTime)}
+		l.allow(in.Held, nil)
+		l.allow(in.Steps, allowed)
+		c := &call{leader: l, asked: in, until: now.Add(cmp.Or(in.Time, RoundTime)), values: make([]Progress, len(led))}
+		c.findWork(led)
+		var brokers sync.WaitGroup
+		for broker := range c.due {
+			brokers.Go(func() { c.serve(ctx, broker) })
+		}
+		brokers.Wait()
+		allowed.returned.Store(true)
+		return c.collect(), nil
+	}}
+
+// call is one call of RoundQuery.
+type call struct {
+	leader *Leader
+	asked  RoundAsked
+	until  time.Time
+	values []Progress
+	due    map[int32][]*duePart // by broker of the target
+}
+
+// duePart is a partition that needs a round, or is in one.
+type duePart struct {
+	leaders.Led
+	index  int // in call.values
+	report *report
+	result atomic.Pointer[Progress] // nil unless this call has given it a round, and that has ended
+}
+
+// findWork notes the progress of the partitions that have nothing to do, and groups the others.
+func (c *call) findWork(led []leaders.Led) {
+	c.due = map[int32][]*duePart{}
+	for i, part := range led {
+		r, problem := c.leader.roundOf(part, c.asked)
+		if r.writer == nil {
+			c.values[i].Problem = problem
+			continue
+		}
+		if r.mu.TryLock() {
+			if p, needless := r.endIfNeedless(recheckLead(i)); needless {
+				c.values[i] = p
+				r.report.noteSeen(p.Problem)
+				continue
+			}
+			r.mu.Unlock() // its broker may have no trip for it yet
+		}
+		broker := r.report.broker()
+		c.due[broker] = append(c.due[broker], &duePart{Led: part, index: i, report: &r.report})
+	}
+}
+
+// serve gives each partition of a broker one round. Some may have to wait for the trip of an earlier call. The call stays open meanwhile, because
+// some pushes can write only during a call.
+func (c *call) serve(ctx context.Context, broker int32) {
+	trips := &c.leader.trips
+	var begun []*trip
+	for waiting := c.due[broker]; ctx.Err() == nil; {
+		nextEnd := trips.askedEnds.next()
+		if free, inRound := splitByRound(waiting); len(free) > 0 {
+			if t := trips.open(ctx, tripKind{broker: broker}); t != nil {
+				go c.travel(t, free)
+				begun = append(begun, t)
+				waiting = inRound
+			}
+		}
+		if len(waiting) == 0 || !c.await(ctx, nextEnd, c.until) {
+			break
+		}
+	}
+	for _, t := range begun {
+		c.await(ctx, t.ended, c.until.Add(overrun))
+		if ctx.Err() != nil {
+			t.cancel()
+		}
+	}
+}
+
+// splitByRound sets the partitions apart that are still in a round of an earlier call.
+func splitByRound(parts []*duePart) (free, inRound []*duePart) {
+	for _, part := range parts {
+		if part.report.running().asked {
+			inRound = append(inRound, part)
+		} else {
+			free = append(free, part)
+		}
+	}
+	return free, inRound
+}
+
+func (c *call) await(ctx context.Context, event <-chan struct{}, until time.Time) (inTime bool) {
+	select {
+	case <-event:
+		return true
+	case <-time.After(until.Sub(c.leader.Broker.Now())):
+	case <-ctx.Done():
+	}
+	return false
+}
+
+// travel runs the rounds of a trip. It can outlast the call.
+func (c *call) travel(t *trip, parts []*duePart) {
+	l := c.leader
+	defer l.trips.close(t)
+	var rounds []*round
+	for _, part := range parts {
+		r, _ := l.roundOf(part.Led, c.asked)
+		r.result = &part.result
+		if r.begin(t, c.until, recheckLead(part.index)) {
+			rounds = append(rounds, &r)
+		}
+	}
+	slices.SortStableFunc(rounds, func(a, b *round) int { return a.served.Compare(b.served) }) // so that each gets its turn
+	waves := l.roundWaves(t.ctx, c.until, c.asked.Rate)
+	waves.OtherBrokers = len(c.due) - 1
+	l.workByLoad(t.ctx, rounds, waves)
+}
+
+// collect returns the progress of all partitions.
+func (c *call) collect() []Progress {
+	for _, parts := range c.due {
+		for _, part := range parts {
+			p := part.result.Load()
+			if p == nil {
+				p = new(part.report.progress(part.Offsets(), c.leader.Broker.Now()))
+			}
+			c.values[part.index] = *p
+			part.report.noteSeen(p.Problem)
+		}
+	}
+	return c.values
+}
