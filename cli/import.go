@@ -24,6 +24,7 @@ type imported struct {
 	Target  string            `json:"target_cluster,omitempty"` // the alias of the cluster where it is created
 	Configs map[string]string `json:"configs"`                  // with secrets, which are not printed
 	Notes   []importNote      `json:"not_carried_over"`
+	Move    *importedMove     `json:"move,omitempty"` // nil unless the file is MirrorMaker's
 }
 
 // importNote explains a line of the file that has another meaning, or none, in hawser.
@@ -70,6 +71,9 @@ func (l *imported) finish(extra map[string]string) error {
 	if does, seems := config.MirrorsSchemas(set); seems && !does {
 		l.note(config.SchemasTopic, "", "%s", strings.TrimRight(config.SchemasWarning, "."))
 	}
+	if l.Move != nil {
+		l.Move.Command = l.moveCommand()
+	}
 	return nil
 }
 
@@ -85,7 +89,8 @@ func (a *app) linkImport() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "import <file>", Short: "Create links from a MirrorMaker 2 or cluster link configuration file", Args: exactArgs("<file>"),
 		Long: "Read a MirrorMaker 2 properties file, the JSON of its connectors, their Kubernetes resources, or a cluster link configuration file.\n" +
-			"Print the equivalent links and the settings that have no equivalent. The links are created only with --apply.",
+			"Print the equivalent links and the settings that have no equivalent. The links are created only with --apply.\n" +
+			"They copy into hawser. For a MirrorMaker file, the output also has the command for a move to its second Kafka.",
 		Example: "  hawser link import mm2.properties\n  hawser link import mm2.properties --target dr --apply\n" +
 			"  hawser link import link.config --link from-west --apply",
 	}
@@ -237,7 +242,7 @@ func (a *app) printImport(links []imported, apply bool) error {
 	for _, l := range shown {
 		where := ""
 		if l.Target != "" {
-			where = fmt.Sprintf(" on cluster %q", l.Target)
+			where = fmt.Sprintf(" copies into hawser, in place of cluster %q", l.Target)
 		}
 		if err := a.say("Link \"%s\"%s:", l.Name, where); err != nil {
 			return err
@@ -257,8 +262,10 @@ func (a *app) printImport(links []imported, apply bool) error {
 				return err
 			}
 		}
-		if err := a.say(""); err != nil {
-			return err
+		for _, line := range append(l.moveLines(), "") {
+			if err := a.say("%s", strings.ReplaceAll(line, "\n", " ")); err != nil {
+				return err
+			}
 		}
 	}
 	if apply {

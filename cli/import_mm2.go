@@ -111,6 +111,7 @@ func importFlow(set map[string]string, f flow, alone bool) imported {
 	m := &mm2{set: set, flow: f, read: map[string]bool{"clusters": true, f.arrow() + ".enabled": true}, link: &l,
 		aliases: splitList(set["clusters"]), alone: alone}
 	m.connection()
+	m.target()
 	m.acls(m.topics(m.naming()))
 	m.topicConfigs()
 	m.groups()

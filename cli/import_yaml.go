@@ -163,7 +163,11 @@ func (found *resources) addMaker(maker strimziMaker) error {
 		if m.Records == nil {
 			continue
 		}
-		l, err := m.link()
+		target := maker.Target
+		if i := slices.IndexFunc(maker.Clusters, func(c strimziCluster) bool { return c.Alias == m.TargetCluster }); i >= 0 && target.Alias == "" {
+			target = maker.Clusters[i]
+		}
+		l, err := m.link(target)
 		if err != nil {
 			return err
 		}
@@ -173,10 +177,13 @@ func (found *resources) addMaker(maker strimziMaker) error {
 }
 
 // link follows Strimzi's order: the config of a connector replaces that of the clusters, and the patterns replace both.
-func (m strimziMirror) link() (imported, error) {
+func (m strimziMirror) link(target strimziCluster) (imported, error) {
 	set := map[string]string{"target.cluster.alias": m.TargetCluster}
 	for key, value := range m.Source.configs() {
 		set["source.cluster."+key] = value
+	}
+	for key, value := range target.configs() {
+		set["target.cluster."+key] = value
 	}
 	maps.Copy(set, m.Records.Config)
 	set = withCheckpoints(set, m.Checkpoints.Config)

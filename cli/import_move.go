@@ -1,0 +1,89 @@
+package cli
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/hawserio/hawser/internal/shellword"
+)
+
+// MirrorMaker copies from one Kafka to a second one, but an imported link copies into hawser. So the import says that the second Kafka gets nothing,
+// and prints the command of a move for those who want the records there.
+
+// importedMove is the move between the two Kafkas of a MirrorMaker file.
+type importedMove struct {
+	TargetAddress string `json:"target_bootstrap_servers"`
+	Command       string `json:"command"`
+	targetLogsIn  bool
+}
+
+// The command names these files in place of the logins, so that it has no password.
+const sourceLoginFile, targetLoginFile = "source.properties", "target.properties"
+
+// keptByMove has the configs that choose what is copied. For all else, the defaults of a move fit better than those of MirrorMaker.
+var keptByMove = []string{"auto.create.mirror.topics.enable", "auto.create.mirror.topics.filters", "consumer.offset.group.filters", "mirror.start.offset.spec"}
+
+// target reads what the file says about the Kafka that MirrorMaker writes to. A connector's file may lack its address, because the worker has that.
+func (m *mm2) target() {
+	own := m.flow.target + "."
+	move := &importedMove{TargetAddress: strings.TrimSpace(m.set[own+"bootstrap.servers"])}
+	for key, value := range m.set {
+		name, isOwn := strings.CutPrefix(key, own)
+		if isOwn {
+			name = strings.TrimPrefix(strings.TrimPrefix(name, "producer."), "admin.")
+		}
+		move.targetLogsIn = move.targetLogsIn || needsLogin(name, value)
+	}
+	m.link.Move = move
+}
+
+func needsLogin(key, value string) bool {
+	return isSecurity(key) && !strings.EqualFold(strings.TrimSpace(value), "PLAINTEXT")
+}
+
+func (l imported) sourceLogsIn() bool {
+	return slices.ContainsFunc(slices.Collect(maps.Keys(l.Configs)), func(key string) bool { return needsLogin(key, l.Configs[key]) })
+}
+
+func (l imported) moveCommand() string {
+	flags := []string{"--source-bootstrap-server", l.Configs["bootstrap.servers"], "--target-bootstrap-server", orElse(l.Move.TargetAddress, "HOST:PORT")}
+	if l.sourceLogsIn() {
+		flags = append(flags, "--config-file", sourceLoginFile)
+	}
+	if l.Move.targetLogsIn {
+		flags = append(flags, "--target-config-file", targetLoginFile)
+	}
+	for _, key := range keptByMove {
+		if value, isSet := l.Configs[key]; isSet {
+			flags = append(flags, "--config", key+"="+value)
+		}
+	}
+	return shellword.Command("hawser link create", l.Name, flags...)
+}
+
+// moveLines says where the records of an imported link go, and how to get them to the second Kafka instead.
+func (l imported) moveLines() []string {
+	if l.Move == nil {
+		return nil
+	}
+	second := "The Kafka that MirrorMaker writes to"
+	if l.Move.TargetAddress != "" {
+		second = "The Kafka at " + l.Move.TargetAddress
+	}
+	lines := []string{second + " gets no records from this link, because hawser takes its place.",
+		"To move the topics to that Kafka, create this link instead of the imported one:", "  " + l.Move.Command}
+	if l.Move.TargetAddress == "" {
+		lines = append(lines, "Replace HOST:PORT with its address, which the file does not have.")
+	}
+	if l.sourceLogsIn() {
+		lines = append(lines, "Put the login of the source into the client properties file "+sourceLoginFile+".")
+	}
+	if l.Move.targetLogsIn {
+		lines = append(lines, "Put the login of the target into the client properties file "+targetLoginFile+".")
+	}
+	if prefix := l.Configs["cluster.link.prefix"]; prefix != "" {
+		lines = append(lines, "A move keeps the names of the topics. It cannot add the prefix \""+prefix+"\".")
+	}
+	return append(lines, "A move is no standby: the target refuses producers until you promote a topic, so it cannot take over without hawser.")
+}
