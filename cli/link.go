@@ -220,7 +220,7 @@ func (a *app) linkUpdate(use, short string) *cobra.Command {
 	var files, configs, remove []string
 	var names nameFlags
 	var protect protectFlags
-	var dryRun, noValidate, yes bool
+	var dryRun, noValidate bool
 	var apiKey, apiSecret string
 	cmd := &cobra.Command{Use: use + " <link>", Short: short, Args: exactArgs("<link>"),
 		Example: "  hawser link update my-link --config cluster.link.paused=true\n" +
@@ -237,7 +237,8 @@ func (a *app) linkUpdate(use, short string) *cobra.Command {
 		"uses SASL_SSL and PLAIN.")
 	cmd.Flags().StringVar(&apiSecret, "source-api-secret", "", "`password` of --source-api-key")
 	removeFlag(cmd, &remove)
-	bindYes(cmd, &yes)
+	var movePlan planFlags
+	movePlan.bind(cmd)
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "validate the change without applying it")
 	cmd.Flags().BoolVar(&noValidate, "no-validate", false, "skip the connection test")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -268,7 +269,7 @@ func (a *app) linkUpdate(use, short string) *cobra.Command {
 			return err
 		}
 		a.keepSchemas(cmd.Context(), c, args[0], names.topics, set)
-		if err := a.agreeToTarget(cmd.Context(), c, args[0], set, alterations(set, remove), dryRun, yes); err != nil {
+		if err := a.agreeToTarget(cmd.Context(), c, args[0], set, alterations(set, remove), dryRun, movePlan); err != nil {
 			return err
 		}
 		if err := alterLink(cmd.Context(), c, args[0], alterations(set, remove), mode(dryRun), noValidate); err != nil {

@@ -108,7 +108,7 @@ func (a *app) linkCreate() *cobra.Command {
 		}
 		request := client.NewLink{Name: args[0], Body: body, SkipValidate: f.noValidate, ValidateOnly: f.dryRun}
 		if body.Target != nil || given[config.TargetLink] != "" {
-			if agreed, err := a.agreeToNewMove(cmd.Context(), c, &request, f.move.yes); !agreed {
+			if agreed, err := a.agreeToNewMove(cmd.Context(), c, &request, f.move.planFlags); !agreed {
 				return err
 			}
 		}

@@ -16,18 +16,22 @@ import (
 // moveFlags belong to a link with a source and a target.
 type moveFlags struct {
 	files, configs []string
-	yes            bool
+	planFlags
 }
+
+// planFlags say how the plan of a move is shown and confirmed.
+type planFlags struct{ yes, steps bool }
 
 func (f *moveFlags) bind(cmd *cobra.Command) {
 	cmd.Flags().StringArrayVar(&f.configs, "target-config", nil, "like --config, for the target of a link that also has a source: `key=value` or a "+
 		"client properties file with its login")
 	cmd.Flags().StringArrayVar(&f.files, "target-config-file", nil, "properties `file` with such configs")
-	bindYes(cmd, &f.yes)
+	f.planFlags.bind(cmd)
 }
 
-func bindYes(cmd *cobra.Command, yes *bool) {
-	cmd.Flags().BoolVar(yes, "yes", false, "confirm the plan of a move to a target without asking")
+func (f *planFlags) bind(cmd *cobra.Command) {
+	cmd.Flags().BoolVar(&f.steps, "steps", false, "list all costs, assumptions and steps in the plan of a move")
+	cmd.Flags().BoolVar(&f.yes, "yes", false, "confirm the plan of a move to a target without asking")
 }
 
 // moves reports whether the flags name both Kafkas.
@@ -61,7 +65,7 @@ func (f *linkCreateFlags) newTarget(warnings io.Writer) (*api.NewTarget, error) 
 }
 
 // agreeToNewMove shows the plan of a new link that has a target. It reports whether the link is to be created.
-func (a *app) agreeToNewMove(ctx context.Context, c *client.Client, link *client.NewLink, yes bool) (bool, error) {
+func (a *app) agreeToNewMove(ctx context.Context, c *client.Client, link *client.NewLink, f planFlags) (bool, error) {
 	preview, err := c.PreviewLink(ctx, *link)
 	if err != nil {
 		return false, err
@@ -80,17 +84,17 @@ func (a *app) agreeToNewMove(ctx context.Context, c *client.Client, link *client
 	if link.ValidateOnly { // otherwise, the creation prints them
 		preview.Move.Warnings = append(preview.Move.Warnings, preview.Warnings...)
 	}
-	return a.agreeToMove(ctx, *preview.Move, link.ValidateOnly, yes)
+	return a.agreeToMove(ctx, *preview.Move, link.ValidateOnly, f)
 }
 
 // agreeToTarget does the same for an update that gives a link its target. Other updates need no plan. It adds to set what the plan acknowledges.
-func (a *app) agreeToTarget(ctx context.Context, c *client.Client, link string, set map[string]string, changes []api.AlterConfig, dryRun, yes bool) error {
+func (a *app) agreeToTarget(ctx context.Context, c *client.Client, link string, set map[string]string, changes []api.AlterConfig, dryRun bool, f planFlags) error {
 	if set[config.TargetLink] == "" {
 		return nil
 	}
 	p, err := c.PlanMove(ctx, link, changes)
 	if err == nil {
-		_, err = a.agreeToMove(ctx, p, dryRun, yes)
+		_, err = a.agreeToMove(ctx, p, dryRun, f)
 	}
 	if err != nil || len(p.Acknowledgements) == 0 {
 		return err
@@ -103,27 +107,15 @@ func (a *app) agreeToTarget(ctx context.Context, c *client.Client, link string, 
 	return err
 }
 
-func (a *app) agreeToMove(ctx context.Context, p api.MovePlan, dryRun, yes bool) (bool, error) {
+func (a *app) agreeToMove(ctx context.Context, p api.MovePlan, dryRun bool, f planFlags) (bool, error) {
 	out := a.out
 	if a.format != "human" {
 		out = a.err
 	}
 	fmt.Fprintln(out, dryRunMark(dryRun)+clean(p.Summary))
-	fmt.Fprintln(out, "What it costs:")
-	writeLines(out, p.Costs)
-	if len(p.Refusals) == 0 {
-		fmt.Fprintln(out, "What the target refuses: nothing.")
-	} else {
-		fmt.Fprintln(out, "What the target refuses:")
-		writeLines(out, p.Refusals)
-	}
-	fmt.Fprintln(out, "What hawser does on the target (it does not change the source):")
-	writeLines(out, p.Steps)
-	for _, warning := range p.Warnings {
-		fmt.Fprintln(out, "Warning: "+clean(warning))
-	}
+	writeMovePlan(out, p, f.steps || len(p.Overview) == 0) // an older broker has only the long form
 	switch {
-	case dryRun || yes:
+	case dryRun || f.yes:
 		return !dryRun, nil
 	case !isTerminal(a.in()):
 		return false, errors.New("nothing was changed. To confirm this plan, add --yes")
@@ -131,4 +123,34 @@ func (a *app) agreeToMove(ctx context.Context, p api.MovePlan, dryRun, yes bool)
 		return false, errors.New("nothing was changed")
 	}
 	return true, nil
+}
+
+func writeMovePlan(out io.Writer, p api.MovePlan, steps bool) {
+	for _, line := range p.Overview {
+		fmt.Fprintf(out, "  %-12s%s\n", clean(line.Verb), clean(line.Text))
+	}
+	if len(p.Notices) > 0 {
+		fmt.Fprintln(out, "What your applications can notice:")
+	}
+	for _, text := range p.Notices {
+		fmt.Fprintln(out, " ", clean(text))
+	}
+	if len(p.Refusals) == 0 {
+		fmt.Fprintln(out, "What the target refuses: nothing.")
+	} else {
+		fmt.Fprintln(out, "What the target refuses:")
+		writeLines(out, p.Refusals)
+	}
+	if steps {
+		fmt.Fprintln(out, "What it costs:")
+		writeLines(out, p.Costs)
+		fmt.Fprintln(out, "What hawser does on the target (it does not change the source):")
+		writeLines(out, p.Steps)
+	}
+	for _, warning := range p.Warnings {
+		fmt.Fprintln(out, "Warning: "+clean(warning))
+	}
+	if !steps {
+		fmt.Fprintln(out, "To list all costs and steps, add --steps.")
+	}
 }

@@ -56,10 +56,16 @@ func (a accessPlan) addTo(ctx context.Context, p *api.MovePlan) error {
 		return err
 	}
 	copies := access.Decide(facts)
-	notes := append(copies.Notes(), a.quotaNotes(ctx, copies)...)
+	notes := append(copies.Notes(settings.OwnUsers(a.move, a.target)...), a.quotaNotes(ctx, copies)...)
 	for _, n := range notes {
 		if verb := accessVerbs[n.Code]; verb != "" {
-			p.Steps = append(p.Steps, line(verb, "%s", n.Text))
+			step := line(verb, "%s", n.Text)
+			p.Steps = append(p.Steps, step)
+			if n.Code == access.CodeQuotaLimits { // that slows down the copy, and no application
+				p.Overview = append(p.Overview, step)
+			} else {
+				p.Notices = append(p.Notices, n.Text)
+			}
 		} else {
 			p.Refusals = append(p.Refusals, line("Differs", "%s To prevent that, %s.", n.Text, n.Fix))
 		}
@@ -79,6 +85,7 @@ func (a accessPlan) addTo(ctx context.Context, p *api.MovePlan) error {
 	}
 	if copies.MayBeOpen() && len(copies.Wanted) > 0 {
 		p.Steps = append(p.Steps, line("Allow", "hawser's user the topics and groups that get their first ACL. Delete those entries after the move."))
+		p.Overview = append(p.Overview, line("Afterwards", "delete the ACLs that hawser gives its own user on the target."))
 	}
 	return nil
 }

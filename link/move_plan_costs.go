@@ -81,12 +81,16 @@ func (w moveWords) count(p *api.MovePlan) {
 	p.Marked = c.named(func(t moveplan.MoveTopic) bool { return c.each[t.Name].Markers > 0 })
 	p.OffsetsToFill, p.FillMs = c.sum.BelowStart+c.sum.Fillers+c.sum.Markers, c.sum.OffsetTime(c.in).Milliseconds()
 	p.TimeMs, p.TargetBytes, p.FillerBytes = c.sum.Time(c.in).Milliseconds(), c.sum.TargetBytes(), c.sum.FillerBytes
+	p.Overview = c.overview()
+	p.Notices = c.notices(p)
 	p.Costs = slices.Concat(c.time(), []api.PlanLine{c.disk(), c.target(), c.starts(), c.holes()}, c.markers(p.Marked))
 	for _, t := range c.topics {
 		if excess := c.each[t.Name].Excess; excess > 0 {
 			p.Acknowledgements = append(p.Acknowledgements, api.Acknowledgement(pushplan.ManyMarkers, t.Name))
-			p.Costs = append(p.Costs, line("Warning", "%s has %s, and its markers take %s on each replica (%s).", t.Name, explain.Size(t.Bytes),
-				explain.Size(excess), pushplan.ManyMarkers))
+			warning := line("Warning", "%s has %s, and its markers take %s on each replica (%s).", t.Name, explain.Size(t.Bytes),
+				explain.Size(excess), pushplan.ManyMarkers)
+			p.Costs = append(p.Costs, warning)
+			p.Overview = append(p.Overview, warning) // whoever confirms the plan acknowledges it
 		}
 	}
 	p.Costs = append(p.Costs, c.slowest()...)
@@ -125,14 +129,19 @@ func (c moveCosts) disk() api.PlanLine {
 	if c.Bytes != nil {
 		disk = line("Disk", "Hawser stores one copy of the topics: %s.", explain.Size(*c.Bytes))
 	}
+	disk.Text += c.diskCaveats()
+	return disk
+}
+
+func (c moveCosts) diskCaveats() (text string) {
 	if tiered := c.named(func(t moveplan.MoveTopic) bool { return t.Tiered }); len(tiered) > 0 {
-		disk.Text += " Kafka does not tell what tiered storage has of " + explain.List(tiered) + ", so only a sample counts that."
+		text += " Kafka does not tell what tiered storage has of " + explain.List(tiered) + ", so only a sample counts that."
 	}
 	if !c.fits {
-		disk.Text += " Its disk has less room. To move more than one disk holds, start hawser with a bucket (hawser.store.url). Or move fewer topics " +
+		text += " Hawser's disk has less room. To move more than one disk holds, start hawser with a bucket (hawser.store.url). Or move fewer topics " +
 			"at a time, and delete hawser's copies of those that have moved."
 	}
-	return disk
+	return text
 }
 
 func (c moveCosts) target() api.PlanLine {
@@ -159,7 +168,7 @@ func (c moveCosts) holes() api.PlanLine {
 	if n := c.sum.Fillers + c.sum.Markers; n > 0 {
 		holes = line("Holes", "By a sample, transactions and compaction have left %s without a record.", explain.Count(int(n), "offset"))
 	}
-	if filled := c.named(func(t moveplan.MoveTopic) bool { return c.each[t.Name].Fillers > 0 }); len(filled) > 0 {
+	if filled := c.filled(); len(filled) > 0 {
 		holes.Text += " Nobody can read " + explain.List(filled) + " on the target until its cleaner has removed the fillers."
 	}
 	if c.Unsampled > 0 {

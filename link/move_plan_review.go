@@ -52,15 +52,7 @@ func withPlaceholder(text, topic string) string {
 }
 
 func (w moveWords) steps(translated []string) []api.PlanLine {
-	var copied []string
-	for _, part := range []struct {
-		is   bool
-		what string
-	}{{true, "records"}, {w.set.Offsets.Wanted(), "group offsets"}, {w.set.ACLs.Enabled, "ACLs"}, {w.set.Quotas.Enabled, "client quotas"}} {
-		if part.is {
-			copied = append(copied, part.what)
-		}
-	}
+	copied, _ := w.copied()
 	steps := []api.PlanLine{
 		line("Create", "each missing topic with the source's configs, and a scratch topic for a moment. Safer defaults for replication stay."),
 		line("Copy", "%s. What the target has already stays.", some(copied)),

@@ -1935,6 +1935,8 @@ components:
         acknowledgements: {type: array, items: {type: string}, description: 'Findings that the plan shows. To confirm them, add them to check.acknowledged'}
         translated: {type: array, items: {type: string}, description: Topics that get other offsets}
         refused: {type: array, items: {type: string}, description: Topics that would stop}
+        overview: {type: array, items: {$ref: '#/components/schemas/PlanLine'}, description: 'The time, the disk, and what happens to each cluster'}
+        notices: {type: array, items: {type: string}, description: What applications can notice}
         costs: {type: array, items: {$ref: '#/components/schemas/PlanLine'}}
         refusals: {type: array, items: {$ref: '#/components/schemas/PlanLine'}}
         steps: {type: array, items: {$ref: '#/components/schemas/PlanLine'}, description: What hawser does on the target}

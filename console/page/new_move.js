@@ -21,12 +21,16 @@ export function targetStep() {
 /** @param {import("./types.js").MovePlan} plan */
 export function drawMove(plan) {
   /** @param {string} title @param {import("./types.js").PlanLine[]} lines @param {string} classes */
-  const part = (title, lines, classes) => make("div", "part-of-plan " + (lines.length ? classes : ""), make("h3", "", title), lines.length ? drawLines("ul", lines) : make("p", "", "Nothing."));
+  const part = (title, lines, classes) => lines.length ? make("div", "part-of-plan " + classes, make("h3", "", title), drawLines("ul", lines)) : null;
   const namesTopics = ["Stops", "Differs"]; // their colon follows the names
   const labelled = (/** @type {import("./types.js").PlanLine[]} */ lines) => lines.map((line) => namesTopics.includes(line.verb) ? line : { ...line, verb: line.verb + ":" });
-  return [make("p", "", plan.summary), ...(plan.warnings || []).map((text) => make("p", "message bad", text)),
-    make("div", "parts-of-plan", part("What it costs", labelled(plan.costs), ""), part("What the target refuses", labelled(plan.refusals), "loses"),
-    part("What hawser does on the target", plan.steps, ""))];
+  const rest = make("details", "", make("summary", "", "All costs and steps"),
+    make("div", "parts-of-plan", part("What it costs", labelled(plan.costs), ""), part("What hawser does on the target", plan.steps, "")));
+  rest.open = !plan.overview; // an older broker has only the long form
+  return [make("p", "", make("b", "", plan.summary)), make("dl", "overview", ...(plan.overview || []).flatMap((line) => [make("dt", "", line.verb), make("dd", "", line.text)])),
+    ...(plan.warnings || []).map((text) => make("p", "message bad", text)),
+    make("div", "parts-of-plan", part("What your applications can notice", (plan.notices || []).map((text) => ({ verb: "", text })), ""),
+      part("What the target refuses", labelled(plan.refusals || []), "loses")), rest];
 }
 
 // acknowledge adds the findings that a plan shows to the configs of its link.

@@ -38,7 +38,7 @@
  *   migration?: {can_move: string[], groups_on_source: string[], written_on_source: string[], incomplete?: string[],
  *   offsets_arrived?: string[], offsets_arriving?: string[], groups_on_target?: string[]}}} LinkStatus
  * @typedef {{lag: number | null, rpo_ms: number | null, topics_failing: number, bytes?: number, bytes_copied?: number, bytes_per_second?: number, left_ms?: number}} TargetFlow
- * @typedef {{summary: string, costs: PlanLine[], refusals: PlanLine[], steps: PlanLine[], acknowledgements?: string[], warnings?: string[]}} MovePlan
+ * @typedef {{summary: string, overview?: PlanLine[], notices?: string[], costs: PlanLine[], refusals: PlanLine[], steps: PlanLine[], acknowledgements?: string[], warnings?: string[]}} MovePlan
  * @typedef {{code: string, message: string, names?: string[], passing?: boolean, view_text?: string, actions?: Action[]}} Obstacle
  * @typedef {{verb: string, text: string, view_text?: string}} PlanLine
  * @typedef {{title?: string, summary: string, losses: PlanLine[], duties: PlanLine[], duties_before?: number, steps: PlanLine[], steps_summary: string, changes_source: boolean, warnings: string[]}} PlanParts

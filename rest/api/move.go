@@ -27,6 +27,10 @@ type MovePlan struct {
 	// Translated has the topics that get other offsets, and Refused those that would stop.
 	Translated []string `json:"translated"`
 	Refused    []string `json:"refused"`
+	// Overview has the time, the disk, and what happens to each cluster. Notices has what applications can notice. With Refusals and Warnings,
+	// they are the short form of the plan. An older broker sends neither.
+	Overview []PlanLine `json:"overview,omitempty"`
+	Notices  []string   `json:"notices,omitempty"`
 	// Costs, Refusals and Steps say all of that for people.
 	Costs    []PlanLine `json:"costs"`
 	Refusals []PlanLine `json:"refusals"`

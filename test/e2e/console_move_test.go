@@ -27,7 +27,7 @@ func TestConsole_MoveToAnotherKafka(t *testing.T) {
 	p.inspects("move-target")
 	p.clicks("Next: topics")
 	p.clicks("Next: summary")
-	p.sees("Move 2 topics with 4 partitions from east to north.", "What it costs", "no authorizer", "--target-bootstrap-server "+to.Bootstrap(),
+	p.sees("Move 2 topics with 4 partitions from east to north.", "First copy", "no authorizer", "--target-bootstrap-server "+to.Bootstrap(),
 		"target.link: move-target")
 	p.inspects("move-summary")
 	p.createsLink(h, "move")

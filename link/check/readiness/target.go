@@ -194,8 +194,7 @@ func (f *findings) targetUsers(here Here, source, target There) {
 		const fix = "create the user on the target with kafka-configs.sh, or acknowledge this if it logs in another way there"
 		switch {
 		case len(missing) == 0:
-		case "User:"+name == here.Principal:
-			f.add(Warning, codeNoCredentials, here.Principal, "acknowledge this if no application uses it", "The link's own user has no password on the target.")
+		case "User:"+name == here.Principal: // hawser has its own login for the target
 		case len(missing) == len(mechanisms):
 			f.add(severity, codeNoCredentials, "User:"+name, fix, "The user has a SCRAM password on the source, but none on the target.")
 		default:

@@ -48,8 +48,10 @@ func listed(list []aclplan.ACL) string {
 }
 
 // Notes says how the ACLs of a move's target differ from those of its source. It leaves out what only spares the topics that have moved.
-func (c Copies) Notes() (notes []aclplan.AccessNote) {
-	d, source := c.d, c.d.source.list()
+// It also leaves out the ALLOWs of hawser's own users, because no application misses them.
+func (c Copies) Notes(ownUsers ...string) (notes []aclplan.AccessNote) {
+	d := c.d
+	source := slices.DeleteFunc(slices.Clone(d.source.list()), func(a aclplan.ACL) bool { return !a.Denies() && slices.Contains(ownUsers, a.Principal) })
 	those := func(test func(aclplan.ACL) bool) []aclplan.ACL {
 		return slices.DeleteFunc(slices.Clone(source), func(a aclplan.ACL) bool { return !test(a) })
 	}

@@ -124,7 +124,7 @@ func (w *world) command(args []string) (string, error) {
 			args[i] = list[slices.IndexFunc(list, func(a stored.Aside) bool { return a.Name == topic })].Topic.Name
 		}
 	}
-	if !w.folds && len(args) > 1 && args[0] == "link" && strings.HasPrefix(args[1], "fail") {
+	if !w.folds && len(args) > 1 && args[0] == "link" && (strings.HasPrefix(args[1], "fail") || slices.Contains(args, "--target-bootstrap-server")) {
 		args = append(args, "--steps")
 	}
 	hooks := cli.Hooks{In: strings.NewReader(password + "\n"), HTTP: &http.Transport{DialContext: w.network.Dial}, Release: release.Hook(w.network.Dial)}

@@ -1,0 +1,13 @@
+package settings
+
+import "github.com/hawserio/hawser/meta"
+
+// OwnUsers returns the principals with which some links log in, as far as their configs tell. The anonymous user is shared with applications.
+func OwnUsers(links ...*meta.Link) (users []string) {
+	for _, link := range links {
+		if name, _ := Principal(link, nil); name != "" && name != "User:ANONYMOUS" {
+			users = append(users, name)
+		}
+	}
+	return users
+}
