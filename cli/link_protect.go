@@ -107,7 +107,7 @@ func (a *app) protect(ctx context.Context, c *client.Client, link string, rq api
 	}
 	status, err := settledStatus(ctx, c, link, protectPatience)
 	if err == nil {
-		writeStatus(a.out, status)
+		writeStatus(a.out, status, false)
 	}
 	return err
 }

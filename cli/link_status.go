@@ -31,6 +31,8 @@ func (a *app) linkStatus() *cobra.Command {
 		Long: "Show which cluster of a link is live, each cause of that state, and the next command. The only link of a cluster needs no name.\n" +
 			"With the purpose migration or sharing, the exit code is 0 if there is no error. For other links, it is 0 only if the live cluster has a\n" +
 			"usable standby: in the states PROTECTED and PREPARED."}
+	var all bool
+	cmd.Flags().BoolVar(&all, "all", false, "list all topics and groups of a move or migration, however many there are")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		c, err := a.client(cmd.Context())
 		if err != nil {
@@ -45,7 +47,7 @@ func (a *app) linkStatus() *cobra.Command {
 			return err
 		}
 		if a.format == "human" {
-			writeStatus(a.out, status)
+			writeStatus(a.out, status, all)
 		} else if err := a.printData(status); err != nil {
 			return err
 		}
@@ -86,15 +88,15 @@ func headline(status api.LinkStatus) string {
 	return clean(strings.ReplaceAll(cmp.Or(status.Headline, status.State), "_", " ") + ". " + status.Summary)
 }
 
-func writeStatus(out io.Writer, status api.LinkStatus) {
+func writeStatus(out io.Writer, status api.LinkStatus, allRows bool) {
 	fmt.Fprintln(out, headline(status)+leftText(status.Progress))
-	for _, text := range status.Details {
-		fmt.Fprintln(out, "  "+clean(text))
-	}
-	for _, cause := range status.Causes {
-		if cause.Code != api.CheckRunning || len(status.Causes) == 1 {
-			fmt.Fprintln(out, causeLine(cause))
-		}
+	if m := status.Migration; m != nil && len(m.TopicRows)+len(m.GroupRows) > 0 {
+		writeStatusTables(out, status, allRows)
+		writeCauses(out, status.Causes)
+		writeDetails(out, status.Details) // they lead to the next command
+	} else {
+		writeDetails(out, status.Details)
+		writeCauses(out, status.Causes)
 	}
 	writeApplications(out, status.Applications)
 	if status.Backlog != nil {
@@ -102,6 +104,20 @@ func writeStatus(out io.Writer, status api.LinkStatus) {
 	}
 	if status.NextCommand != "" {
 		fmt.Fprintln(out, "Next:", clean(status.NextCommand))
+	}
+}
+
+func writeDetails(out io.Writer, details []string) {
+	for _, text := range details {
+		fmt.Fprintln(out, "  "+clean(text))
+	}
+}
+
+func writeCauses(out io.Writer, causes []api.Cause) {
+	for _, cause := range causes {
+		if cause.Code != api.CheckRunning || len(causes) == 1 {
+			fmt.Fprintln(out, causeLine(cause))
+		}
 	}
 }
 

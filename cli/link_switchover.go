@@ -483,7 +483,7 @@ func (r *switchRun) end(status api.LinkStatus, reached bool) error {
 	if p := r.result.Plan; p.Mode == api.Emergency && p.Parts != nil && reached && hasCause(status, api.SourceDown) { // its first duty has said it
 		status.Causes = slices.DeleteFunc(slices.Clone(status.Causes), func(c api.Cause) bool { return c.Code == "NOT_FENCED" })
 	}
-	writeStatus(r.people(), status)
+	writeStatus(r.people(), status, false)
 	if !reached {
 		return errQuiet
 	}

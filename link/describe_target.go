@@ -5,14 +5,35 @@ import (
 	"context"
 	"math"
 	"sync"
+	"time"
 
+	"github.com/hawserio/hawser/link/state/board"
 	"github.com/hawserio/hawser/link/state/moveplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest/api"
 )
 
-// targetCopies returns what describes a mirror topic on the target of its link. It asks the target's coordinator once at most.
+// mirrorFacts adds up the partitions of a mirror topic for package board.
+func mirrorFacts(info MirrorInfo, rec *meta.Mirror, now time.Time) board.Mirror {
+	m := board.Mirror{At: now, QuietFor: math.MaxInt64, RPO: highestRPO(info, rec, now)}
+	for _, l := range info.Lags {
+		if l.LastContact.Before(m.At) {
+			m.At = l.LastContact
+		}
+		m.Overdue = m.Overdue || l.Records == LagUnknown
+		m.Failing = m.Failing || l.Err != ""
+		m.Lag += min(l.AtLeast, lagMost)
+		m.Fetched += min(int64(l.LastSourceFetch), lagMost) + 1
+		if l.SourceEnd != 0 { // otherwise, it has never got a record, however new it is
+			m.QuietFor = min(m.QuietFor, max(l.LastContact.Sub(l.Written), 0)) // a broker that hangs sends no records either
+		}
+	}
+	return m
+}
+
+// targetCopies returns what describes a mirror topic on the target of its link, with the figures of its row in the status. It asks the target's
+// coordinator once at most.
 func (ls *Links) targetCopies(img *meta.Image, link *meta.Link) func(stored.Mirror, MirrorInfo) *api.TargetCopy {
 	r, target := ls.runner(link.ID), stored.TargetOf(img, link.ID)
 	ask := sync.OnceValue(func() *moveplan.TargetState {
@@ -23,25 +44,16 @@ func (ls *Links) targetCopies(img *meta.Image, link *meta.Link) func(stored.Mirr
 		if r == nil || !isOnItsWay {
 			return nil
 		}
-		c, out := ask().Topics[m.Topic.Name], &api.TargetCopy{}
-		if problem := cmp.Or(ask().Problem, c.Problem); problem.Code != "" {
+		state := ask()
+		now := ls.env.Now()
+		topic := board.Topic{Name: m.Topic.Name, Mirror: mirrorFacts(info, m.Rec, now)}
+		if !m.State.Live() {
+			topic.Place = board.Opening
+		}
+		row := board.Make(board.Facts{Now: now, Topics: []board.Topic{topic}, Target: state}).Topics[0]
+		out := &api.TargetCopy{CaughtUp: row.CaughtUp, Lag: row.Lag, RPOMs: row.RPOMs, LeftMs: row.LeftMs}
+		if problem := cmp.Or(state.Problem, state.Topics[topic.Name].Problem); problem.Code != "" {
 			out.Problem = &api.CodedError{ErrorCode: problem.Code, ErrorMessage: problem.Text}
-			return out // its last figures would look like present ones
-		}
-		rpo := highestRPO(info, m.Rec, ls.env.Now())
-		out.CaughtUp = c.KeepsUp && rpo != nil
-		if c.Lag != nil && MaxLag(info.Lags) != LagUnknown {
-			lag := *c.Lag
-			for _, l := range info.Lags {
-				lag += min(l.Records, math.MaxInt64-lag)
-			}
-			out.Lag = &lag
-		}
-		if c.Behind != nil && rpo != nil {
-			out.RPOMs = new((*c.Behind + *rpo).Milliseconds())
-		}
-		if c.Left != nil && rpo != nil { // it counts only the records that hawser has, which are not all during the first copy
-			out.LeftMs = new(c.Left.Milliseconds())
 		}
 		return out
 	}

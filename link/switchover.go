@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/hawserio/hawser/link/mirroring/task"
 	"github.com/hawserio/hawser/link/remote/settings"
@@ -148,18 +149,17 @@ func (w linkMirrors) Seen() map[string]switching.Seen {
 	h := hearOf(w.ls, img, []string{w.name})
 	for _, m := range mirrors {
 		info := w.ls.mirrorInfo(img, link, m, h)
-		t := switching.Seen{RPO: highestRPO(info, m.Rec, w.ls.env.Now()), Stranded: *cmp.Or(info.Stranded, new(int64))}
+		facts := mirrorFacts(info, m.Rec, w.ls.env.Now())
+		t := switching.Seen{Mirror: facts, RPO: facts.RPO, Stranded: *cmp.Or(info.Stranded, new(int64))}
 		t.StrandedKnown, t.Comparing = info.Stranded != nil, w.stranded.Comparing(m.Rec)
 		t.Reused, t.Outside = w.stranded.Reused(m.Rec), w.stranded.Outside(m.Rec)
 		t.PassesFence = w.stranded.PassesFence(m.Rec)
 		for _, lag := range info.Lags {
 			t.Backlog.Add(lag.AtLeast, lag.Backlog.RecordBytes, lag.Backlog.BytesPerSecond, lag.Traffic.BytesPerSecond)
 			t.BytesPerSecond += lag.Traffic.BytesPerSecond
-			if t.MirrorLag == switching.Unknown || lag.Records == LagUnknown {
-				t.MirrorLag = switching.Unknown
-			} else {
-				t.MirrorLag += min(lag.Records, lagMost)
-			}
+		}
+		if backlog := t.Backlog.Estimate(); backlog != nil && backlog.LeftMs != nil {
+			t.Mirror.Left = new(time.Duration(*backlog.LeftMs) * time.Millisecond)
 		}
 		switch {
 		case m.State.Live() && isLeaving(link, info, t.RPO):

@@ -155,6 +155,7 @@ func (one partView) fill(l *Lag, now time.Time) {
 	}
 	l.CaughtUp, l.Behind, l.Traffic = s.CaughtUp, s.Behind, s.Traffic
 	l.Backlog = s.Backlog
+	l.Written = s.Written
 	l.AtLeast, l.Unmirrored = max(s.LagRecords, 0), s.Unmirrored
 	if s.SourceEnd >= 0 && !s.Silent && s.LagRecords >= 0 {
 		l.Records = s.LagRecords

@@ -1917,6 +1917,40 @@ components:
           properties:
             cluster_id: {type: string}
             configs: {type: array, items: {$ref: '#/components/schemas/ConfigData'}}
+    TopicRow:
+      type: object
+      description: Where a topic of a move or migration stands. Without age_ms, that was true within the last 15 s
+      additionalProperties: false
+      required: [topic, state, lag, rpo_ms, caught_up]
+      properties:
+        topic: {type: string}
+        state: {type: string, enum: [BLOCKED, UNKNOWN, CAN_MOVE, MOVING, COPYING, IN_USE, NOT_MIRRORED, MOVED]}
+        waits_for:
+          type: array
+          items: {type: string, enum: [ERROR, SOURCE, TARGET, CHECK, FIRST_COPY, RECORDS, GROUPS, PRODUCERS, TRANSACTION, OFFSETS, REGISTRY, PROMOTION]}
+        text: {type: string, description: 'What it waits for, for people'}
+        code: {type: string, description: Of the error that blocks it}
+        groups: {type: array, items: {type: string}, description: The first 20 groups that it waits for}
+        group_count: {type: integer}
+        lag: {type: integer, format: int64, nullable: true, description: 'Offsets of the source that its destination lacks. Null if unknown, and after its move'}
+        rpo_ms: {type: integer, format: int64, nullable: true}
+        caught_up: {type: boolean}
+        percent: {type: integer, description: An estimate of how much is copied}
+        left_ms: {type: integer, format: int64}
+        age_ms: {type: integer, format: int64, description: Set if the state comes from old answers of the source}
+    GroupRow:
+      type: object
+      description: Where a group of a move or migration stands. Without age_ms, that was true within the last 15 s
+      additionalProperties: false
+      required: [group, runs_on, topics, topic_count, offsets, text]
+      properties:
+        group: {type: string}
+        runs_on: {type: string, enum: [SOURCE, TARGET, NOWHERE, NOT_ON_SOURCE, UNKNOWN]}
+        topics: {type: array, items: {type: string}, description: The first 20 topics of the link that it reads}
+        topic_count: {type: integer}
+        offsets: {type: string, enum: [FOLLOWING, ARRIVING, SAME, DIFFERENT, OWN, UNKNOWN], description: 'At the destination, compared with the source'}
+        text: {type: string, description: The same for people}
+        age_ms: {type: integer, format: int64}
     MovePlan:
       type: object
       additionalProperties: false
@@ -2833,7 +2867,7 @@ components:
               current: {type: boolean}
         migration:
           type: object
-          description: Each list has at most 200 names
+          description: Each list of names has at most 200
           additionalProperties: false
           required: [topics, topics_moved, can_move, groups_on_source, written_on_source, not_mirrored]
           properties:
@@ -2847,6 +2881,8 @@ components:
             offsets_arriving: {type: array, items: {type: string}, description: Such groups whose offsets are not synced yet}
             groups_on_target: {type: array, items: {type: string}, description: Groups that run or have committed on the target of the link}
             incomplete: {type: array, items: {type: string}, description: Topics that have not opened on the target of the link}
+            topic_rows: {type: array, items: {$ref: '#/components/schemas/TopicRow'}}
+            group_rows: {type: array, items: {$ref: '#/components/schemas/GroupRow'}}
         flow:
           type: object
           description: What the mirror topics of the link get
@@ -2863,6 +2899,7 @@ components:
               required: [lag, rpo_ms, topics_failing]
               properties:
                 lag: {type: integer, format: int64, nullable: true, description: In offsets. Null if unknown}
+                first_copy_offsets: {type: integer, format: int64, description: Changes while first copies advance. Set only while they are why rpo_ms is null}
                 rpo_ms: {type: integer, format: int64, nullable: true}
                 topics_failing: {type: integer}
                 bytes_copied: {type: integer, format: int64, nullable: true, description: What the target has of these topics}

@@ -34,6 +34,8 @@ var (
 		"moved. Absent if unknown.", "link")
 	metricTargetRPO = desc("hawser_link_target_rpo_seconds", "How far the target of a move is behind the source, at most. Absent if unknown.",
 		"link")
+	metricFirstCopy = desc("hawser_link_target_first_copy_offsets", "Changes while the first copies of a move advance. It is 0 unless they are "+
+		"the one reason why the RPO of the target is unknown.", "link")
 	metricTargetFailing = desc("hawser_link_target_failing_topics", "Topics of a move whose copy to the target has a problem.", "link")
 	metricProtected     = desc("hawser_link_protected", "1 if the live cluster of a link has a usable standby, else 0. The state is that of 'hawser link "+
 		"status'. Only for standbys, and for links without a purpose in an outage.", "link", "state")
@@ -79,7 +81,7 @@ type linkCollector struct{ links *link.Links }
 func (c linkCollector) Describe(out chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{metricLinks, metricTasks, metricTaskError, metricFetches, metricLent, metricFindings, metricRehearsed,
 		metricSchemasMissing, metricSchemasSynced, metricReplayed, metricDamage, metricOnlyHere, metricHoldEnd, metricCrowded,
-		metricTruncated, metricHeldBack, metricLostCommits, metricProtected, metricApplications, metricTargetLag, metricTargetRPO, metricTargetFailing} {
+		metricTruncated, metricHeldBack, metricLostCommits, metricProtected, metricApplications, metricTargetLag, metricTargetRPO, metricTargetFailing, metricFirstCopy} {
 		out <- d
 	}
 }
@@ -90,6 +92,7 @@ func collectTarget(out chan<- prometheus.Metric, link string, flow api.TargetFlo
 	if flow.Lag != nil {
 		gauge(metricTargetLag, float64(*flow.Lag), link)
 	}
+	gauge(metricFirstCopy, float64(flow.FirstCopyOffsets), link)
 	if flow.RPOMs != nil {
 		gauge(metricTargetRPO, float64(*flow.RPOMs)/1000, link)
 	}

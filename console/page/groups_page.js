@@ -20,7 +20,10 @@ export async function groupsPage(box, name) {
   if (name) return groupPage(box, name);
   const [{ data: groups }, all, moving] = await Promise.all([ask(root() + "/consumer-groups?all_types=true"), groupLags(), movingGroups()]);
   const lags = new Map(all.data.map((g) => [g.consumer_group_id, g.total_lag]));
-  const standing = (/** @type {any} */ g) => moving.has(g.consumer_group_id) ? [moving.get(g.consumer_group_id), "–"] : [words(g.state), number(lags.get(g.consumer_group_id))];
+  const standing = (/** @type {any} */ g) => {
+    const inMove = moving.get(g.consumer_group_id);
+    return [inMove?.place || words(g.state), inMove && !inMove.hasLag ? "–" : number(lags.get(g.consumer_group_id))];
+  };
   box.replaceChildren(listCard({ title: "Consumer groups", columns: ["Group", "Type", "State", hasTarget() ? "#Lag on this cluster" : "#Lag"], items: groups, name: (/** @type {any} */ g) => g.consumer_group_id,
     row: (/** @type {any} */ g) => [pageLink("groups", g.consumer_group_id), words(g.type), ...standing(g)], empty: "No consumer groups yet. A group appears here when its first consumer joins or commits an offset." }));
 }
@@ -32,7 +35,7 @@ async function groupPage(box, name) {
     const [group, lags, members, moving] = await Promise.all([ask(at), ask(at + "/lags"), ask(at + "/consumers"), movingGroups()]);
     const names = new Set(lags.data.map((/** @type {GroupLag} */ l) => l.synced_by_link).filter(Boolean));
     const links = await Promise.all([...names].map((one) => ask(linkPath(one) + "?include_tasks=true").catch(() => ({ link_name: one }))));
-    return { group, links, place: moving.get(name), lags: /** @type {GroupLag[]} */ (lags.data), members: /** @type {any[]} */ (members.data) };
+    return { group, links, place: moving.get(name)?.place, lags: /** @type {GroupLag[]} */ (lags.data), members: /** @type {any[]} */ (members.data) };
   };
   let now = await load();
   const summary = make("p", "quiet"), sync = make("div"), said = message();

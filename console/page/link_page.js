@@ -69,7 +69,7 @@ export async function linkPage(box, name) {
   /** @type {import("./types.js").GroupLags | null} */
   let lags = null;
   const namesOf = (/** @type {Mirror[]} */ list) => new Set(list.map((m) => m.mirror_topic_name));
-  const showGroups = () => page.status?.view?.target ? patch(groups, drawMovingGroups(page.status)) :
+  const showGroups = () => page.status?.migration?.topic_rows ? patch(groups, drawMovingGroups(page.status, lags)) :
     lags && patch(groups, drawGroups(lags, namesOf(page.mirrors), page.status?.migration?.groups_on_source || [], namesOf(page.mirrors.filter((m) => !live(m)))));
   // Groups and events come when they are ready. The state does not wait for them.
   const loadRest = () => {

@@ -7,7 +7,7 @@ import { cancelFailbacks, failBackTopics } from "./failback.js";
 import { age, bytes, count, lagOf, lagWords, live, seconds, several, since, totalLag } from "./figures.js";
 import { input, press, select, whyOff } from "./form.js";
 import { pageLink, pager } from "./list.js";
-import { targetFigures } from "./move.js";
+import { rowFigures, rowState, rowWeight } from "./move.js";
 import { utc } from "./recovery.js";
 import { bothWays, plainWords, topicMood, topicState } from "./status.js";
 import { nextStep } from "./steps.js";
@@ -20,9 +20,9 @@ const pageRows = 25; // groups, events and settings should not be a thousand row
 const partitionsMax = 200; // of an opened topic
 
 // What is unknown may be the worst, so it comes first. What is stopped comes last.
-/** @type {Record<string, (m: Mirror) => number>} */
+/** @type {Record<string, (m: Mirror, row?: import("./types.js").TopicRow) => number>} */
 const weights = {
-  State: (m) => topicMood(m) === "bad" ? 2 : topicMood(m) === "wait" ? 1 : 0,
+  State: (m, row) => row ? rowWeight(row) : topicMood(m) === "bad" ? 2 : topicMood(m) === "wait" ? 1 : 0,
   Topic: () => 0, // they come by name
   Lag: (m) => !live(m) ? -1 : m.target ? m.target.lag ?? Number.MAX_VALUE : totalLag(m).unknown ? Number.MAX_VALUE : totalLag(m).records,
   RPO: (m) => !live(m) ? -1 : (m.target ? m.target.rpo_ms : age(m)) ?? Number.MAX_VALUE,
@@ -47,11 +47,10 @@ function drawDetails(m) {
 /** notes has what stands below the state of a topic. The error of the link is not repeated in a thousand rows. @param {LinkPage} page @param {Mirror} m */
 function notes({ link, status }, m) {
   const own = m.mirror_topic_error_message && !(link.link_error_message || "").includes(m.mirror_topic_error_message) && !/^(SOURCE|LINK)_/.test(m.mirror_status);
-  const moving = status?.migration, name = m.mirror_topic_name, f = m.failback;
+  const f = m.failback;
   return [own ? make("span", "why", m.mirror_topic_error + ": " + m.mirror_topic_error_message) : null,
     m.target?.problem && !status?.view?.target?.down ? make("span", "why", m.target.problem.error_message) : null,
-    ...[f?.error?.error_message, f?.waiting_for?.error_message,
-      moving?.can_move.includes(name) && "Can move now", moving?.written_on_source.includes(name) && "Still gets records on the source"].filter(Boolean).map((text) => make("span", "line quiet", text))];
+    ...[f?.error?.error_message, f?.waiting_for?.error_message].filter(Boolean).map((text) => make("span", "line quiet", text))];
 }
 
 /** @param {string} label @param {boolean} on @param {() => void} act */
@@ -81,6 +80,8 @@ function drawCommands(page) {
 export function topicsCard(page) {
   const filter = input("search"), status = select([["", "All states"], [canMove, "Can move now"], ...Object.keys(plainWords).map((s) => /** @type {[string, string]} */ ([s, s + " (" + plainWords[s] + ")"]))]);
   const head = make("div", "head"), plots = make("div"), tools = make("div", "tools", filter, status), rows = make("div"), opened = new Set();
+  /** @type {Map<string, import("./types.js").TopicRow>} */
+  let moving = new Map();
   let sorting = "State", first = 0;
   filter.placeholder = "Search topics";
   filter.setAttribute("aria-label", "Search topics");
@@ -101,18 +102,21 @@ export function topicsCard(page) {
     const name = m.mirror_topic_name, toggle = press(name, "topic " + name, then(() => opened.delete(name) || opened.add(name)), "toggle");
     toggle.setAttribute("aria-expanded", String(opened.has(name)));
     const lag = live(m) ? lagWords(totalLag(m)) : !m.failback ? "–" : m.failback.lag < 0 ? "unknown" : count(m.failback.lag) + " to copy back";
-    const figures = m.target ? targetFigures(m.target) : [lag, live(m) ? seconds(age(m)) : "–"];
+    const inMove = moving.get(name)?.state === "MOVED" ? null : moving.get(name);
+    const figures = inMove || m.target ? rowFigures(inMove || m.target) : [lag, live(m) ? seconds(age(m)) : "–"];
     return [make("tr", page.selected.has(name) ? "selected" : "", make("td", "pick", tick("Select " + name, page.selected.has(name), then(() => page.selected.delete(name) || page.selected.add(name)))),
-      make("td", "name", toggle, m.source_topic_name === name ? null : make("span", "line quiet", "from " + m.source_topic_name)), make("td", "", topicState(m), ...notes(page, m)),
+      make("td", "name", toggle, m.source_topic_name === name ? null : make("span", "line quiet", "from " + m.source_topic_name)), make("td", "", inMove ? rowState(inMove) : topicState(m),
+        inMove && m.mirror_status !== "ACTIVE" ? make("span", "line quiet", m.mirror_status) : null, ...notes(page, m)),
       make("td", "n wide", count(m.num_partitions)), make("td", "n", figures[0]), make("td", "n wide", figures[1])), ...opened.has(name) ? [drawDetails(m)] : []];
   };
   /** @returns {void} */
   const draw = () => {
     const wanted = filter.value.trim().toLowerCase(), all = page.mirrors, adding = page.denied || lacks("ALTER_CONFIGS"), title = make("h2", "", "Topics");
-    const hasState = (/** @type {Mirror} */ m) => status.value === canMove ? page.status?.migration?.can_move.includes(m.mirror_topic_name) : m.mirror_status === status.value;
+    moving = new Map((page.status?.migration?.topic_rows || []).map((one) => [one.topic, one]));
+    const hasState = (/** @type {Mirror} */ m) => status.value === canMove ? moving.get(m.mirror_topic_name)?.state === canMove : m.mirror_status === status.value;
     status.options[1].hidden = !page.status?.migration;
     const fits = all.filter((m) => (!status.value || hasState(m)) && m.mirror_topic_name.toLowerCase().includes(wanted))
-      .map((m) => ({ m, weight: weights[sorting](m) })).sort((a, b) => b.weight - a.weight).map((one) => one.m);
+      .map((m) => ({ m, weight: weights[sorting](m, moving.get(m.mirror_topic_name)) })).sort((a, b) => b.weight - a.weight).map((one) => one.m);
     if (first >= fits.length) first = 0;
     const counted = all.every(live) && !bothWays(page.link) ? count(all.length) : several(all.length, "topic") + " from the link. Those that were created here are not listed.";
     title.tabIndex = -1;

@@ -3,6 +3,7 @@ import { statusOf } from "./api.js";
 import { make } from "./dom.js";
 import { bytes, count, long, rate, seconds } from "./figures.js";
 import { table } from "./form.js";
+import { number, pageLink } from "./list.js";
 import { state } from "./state.js";
 
 /** @typedef {import("./types.js").LinkStatus} LinkStatus @typedef {import("./types.js").TargetCopy} TargetCopy */
@@ -12,8 +13,25 @@ const rowsMax = 50;
 /** @param {number} ms */
 const timeLeft = (ms) => "about " + long(Math.max(ms, 1000)) + " left";
 
-/** targetFigures has the cells for lag and RPO. @param {TargetCopy} c */
-export const targetFigures = (c) => c.problem ? ["–", "–"] : [c.lag === null ? "unknown" : count(c.lag), seconds(c.rpo_ms)];
+/** @typedef {import("./types.js").TopicRow} TopicRow @typedef {import("./types.js").GroupRow} GroupRow */
+
+// The broker makes a row for each topic and group of a move or migration. The pages only lay them out, in the order of 'hawser link status'.
+/** @type {Record<string, string>} */
+const rowMoods = { BLOCKED: "bad", UNKNOWN: "wait", CAN_MOVE: "good", MOVING: "", COPYING: "", IN_USE: "", NOT_MIRRORED: "", MOVED: "" };
+const groupOrder = ["DIFFERENT", "UNKNOWN", "FOLLOWING", "ARRIVING", "SAME", "OWN"];
+
+/** @param {string} code */
+const inWords = (code) => code.replaceAll("_", " ").toLowerCase();
+
+/** @param {TopicRow} row */
+export const rowWeight = (row) => -Object.keys(rowMoods).indexOf(row.state);
+
+/** @param {TopicRow} row */
+export const rowState = (row) => make("span", "state", make("span", "badge " + (rowMoods[row.state] || ""), row.state.replaceAll("_", " ")), " ",
+  (row.waits_for ? "waits for " : "") + (row.text || ""));
+
+/** rowFigures has the cells for lag and RPO. @param {{lag: number | null, rpo_ms: number | null}} row */
+export const rowFigures = (row) => [row.lag === null ? "unknown" : count(row.lag), seconds(row.rpo_ms)];
 
 /** @param {TargetCopy} c */
 export function targetWords(c) {
@@ -34,20 +52,22 @@ export function drawCopy({ status, mirrors }) {
   return make("div", "padded", make("p", "progress", bar, words.join(" · ")));
 }
 
-/** placesOf says where each group runs, and whether its offsets have arrived. A later list counts more. @param {LinkStatus | undefined} s */
-function placesOf(s) {
-  const m = s?.migration;
-  /** @type {[string[] | undefined, string, string][]} */
-  const lists = [[m?.offsets_arrived, "Stopped", "Arrived"], [m?.groups_on_target, "On the target", "Committed there"], [m?.offsets_arriving, "Stopped", "Not arrived yet"],
-    [m?.groups_on_source, "On the source", "Follow the source"]];
-  return new Map(lists.flatMap(([names, where, offsets]) => (names || []).map((name) => [name, [where, offsets]])));
-}
+/** hasLagHere says whether this cluster's copy of a group's offsets tells its lag. In a move, that ends when it reads on the target. @param {GroupRow} row */
+const hasLagHere = (row) => row.runs_on !== "TARGET" && ["FOLLOWING", "ARRIVING", "SAME"].includes(row.offsets);
 
-/** @param {LinkStatus} s */
-export function drawMovingGroups(s) {
-  const rows = [...placesOf(s)].sort(([a], [b]) => a.localeCompare(b)).map(([name, cells]) => [name, ...cells]);
-  return make("div", "", rows.length ? table("Consumer groups", ["Group", "Runs", "Offsets on the target"], rows.slice(0, rowsMax)) : make("p", "quiet", "No group is known to wait for the move."),
-    rows.length > rowsMax ? make("p", "quiet", "and " + count(rows.length - rowsMax) + " more") : null);
+/** @param {LinkStatus} s @param {import("./types.js").GroupLags | null} all */
+export function drawMovingGroups(s, all) {
+  const groups = [...s.migration.group_rows || []].sort((a, b) => groupOrder.indexOf(a.offsets) - groupOrder.indexOf(b.offsets));
+  const lags = new Map((all?.data || []).map((g) => [g.consumer_group_id, g.total_lag])), moves = Boolean(s.view?.target);
+  const rows = groups.slice(0, rowsMax).map((g) => {
+    const topics = g.topics.slice(0, 3), more = g.topic_count - topics.length, open = pageLink("groups", g.group);
+    open.dataset.id = "group " + g.group;
+    return [lags.has(g.group) ? open : g.group, inWords(g.runs_on), topics.join(", ") + (more ? " and " + count(more) + " more" : ""), g.text,
+      lags.has(g.group) && (!moves || hasLagHere(g)) ? number(lags.get(g.group)) : "–"];
+  });
+  const titles = ["Group", "Runs on", "Reads", moves ? "Offsets on the target" : "Offsets on this cluster", "#Lag on this cluster"];
+  return make("div", "", rows.length ? table("Consumer groups", titles, rows) : make("p", "quiet", "No group is known to wait for the move."),
+    groups.length > rowsMax ? make("p", "quiet", "and " + count(groups.length - rowsMax) + " more") : null);
 }
 
 /** hasTarget says whether a link of this cluster writes to another one, where groups can have other offsets. */
@@ -58,5 +78,6 @@ export async function movingGroups() {
   const links = state.seen.links;
   /** @type {LinkStatus[]} */
   const all = hasTarget() ? await Promise.all(links.filter((l) => l.source_cluster_id).map(statusOf)) : [];
-  return new Map(all.filter((s) => s?.view?.target).flatMap((s) => [...placesOf(s)].map(([name, [where, offsets]]) => [name, where + ". Offsets: " + offsets.toLowerCase()])));
+  const rows = all.filter((s) => s?.view?.target).flatMap((s) => s.migration?.group_rows || []);
+  return new Map(rows.map((g) => [g.group, { place: "Runs on: " + inWords(g.runs_on) + ". Offsets on the target: " + g.text, hasLag: hasLagHere(g) }]));
 }

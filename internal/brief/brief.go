@@ -12,6 +12,15 @@ func List(names []string, n int) string {
 	return strings.Join(names[:min(len(names), n)], ", ") + More(len(names), n)
 }
 
+// Part is List for a caller that has only some of total names.
+func Part(names []string, n, total int) string {
+	if len(names) == 0 {
+		return ""
+	}
+	n = min(len(names), n)
+	return strings.Join(names[:n], ", ") + More(total, n)
+}
+
 // More returns the end of a list that shows only some of its items, or "" if it shows all.
 func More(total, shown int) string {
 	if total <= shown {

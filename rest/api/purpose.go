@@ -24,7 +24,7 @@ type PurposeStep struct {
 	Current bool   `json:"current,omitempty"`
 }
 
-// Migration says how far a migration is. Each list has at most 200 names.
+// Migration says how far a migration is. Each list of names has at most 200.
 type Migration struct {
 	Topics      int `json:"topics"` // also those that only the source has
 	TopicsMoved int `json:"topics_moved"`
@@ -41,6 +41,9 @@ type Migration struct {
 	GroupsOnTarget []string `json:"groups_on_target,omitempty"`
 	// Incomplete has the topics that have not opened on the target of the link.
 	Incomplete []string `json:"incomplete,omitempty"`
+	// TopicRows and GroupRows have all topics and groups, by name. An older broker sends neither.
+	TopicRows []TopicRow `json:"topic_rows,omitempty"`
+	GroupRows []GroupRow `json:"group_rows,omitempty"`
 }
 
 // Flow is what the mirror topics of a link get.
@@ -62,6 +65,8 @@ type TargetFlow struct {
 	Bytes          *int64 `json:"bytes"`
 	BytesPerSecond *int64 `json:"bytes_per_second"`
 	LeftMs         *int64 `json:"left_ms"`
+	// FirstCopyOffsets changes while first copies advance. It is set only while they are the one reason why RPOMs is unknown.
+	FirstCopyOffsets int64 `json:"first_copy_offsets,omitempty"`
 }
 
 // Succeeds reports whether 'hawser link status' exits with 0.

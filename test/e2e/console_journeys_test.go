@@ -103,7 +103,7 @@ func migrateInConsole(t *testing.T, k *Kafka, open journeyer) {
 	p.clicks("Next: topics")
 	p.clicks("Next: summary")
 	p.createsLink(h, "move")
-	p.sees("0 of 2 topics have moved", "Groups that still read on the source: orders, payments", "get records on the source: orders, payments", "B/s")
+	p.sees("0 of 2 topics have moved", "the group orders, and its producers", "the group payments, and its producers", "B/s")
 	p.seesLive("east")
 	p.inspects("migration-begun")
 	for i, w := range waves {

@@ -31,8 +31,8 @@ func TestConsole_MoveToAnotherKafka(t *testing.T) {
 		"target.link: move-target")
 	p.inspects("move-summary")
 	p.createsLink(h, "move")
-	p.sees("0 of 2 topics have moved", "Groups that still read on the source: orders, payments", "From end to end: lag",
-		"the target has caught up", "Follow the source")
+	p.sees("0 of 2 topics have moved", "the group orders, and its producers", "From end to end: lag",
+		"the group payments, and its producers", "not final while it runs")
 	p.seesLive("east")
 	p.inspects("move-begun")
 	p.looksAtMap("move-map", "east")

@@ -168,7 +168,7 @@ func migrateInWaves(t *testing.T, k *Kafka, whileDown func()) {
 	j.obey("move", "0 of 4 topics have moved from the source (east) to this cluster (west)")
 	j.obey("move", "Can move now: prices.")
 	for i, w := range waves {
-		j.await("move", "Groups that still read on the source: "+w.name, "get records on the source: "+w.name)
+		j.await("move", "the group "+w.name+", and its producers")
 		w.stop["consumers"]()
 		j.await("move", "Stopped groups whose offsets have arrived: "+w.name, "bootstrap.servers="+j.Kafka)
 		w.stop["producers"]()

@@ -115,7 +115,9 @@ func (t *Tasks) Readers(ctx context.Context, mirrors []stored.Mirror) (map[strin
 	all := map[string]promoteplan.Readers{}
 	for _, m := range mirrors {
 		r := bySource[m.Rec.SourceTopic]
-		r.Idle = slices.DeleteFunc(r.Idle, func(g string) bool { return uses[offsetplan.GroupName(t.offsets.Prefix(), g)].Continues(m.Topic.Name) })
+		continues := func(g string) bool { return uses[offsetplan.GroupName(t.offsets.Prefix(), g)].Continues(m.Topic.Name) }
+		r.Continued = slices.DeleteFunc(slices.Clone(r.Idle), func(g string) bool { return !continues(g) })
+		r.Idle = slices.DeleteFunc(r.Idle, continues)
 		all[m.Topic.Name] = r
 	}
 	return all, cmp.Or(err, t.addArrivals(ctx, src, mirrors, positions, all))

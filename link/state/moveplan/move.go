@@ -187,7 +187,14 @@ type TargetCopy struct {
 	Lag          *int64                 `json:",omitempty"`
 	Behind, Left *time.Duration         `json:",omitempty"`
 	Progress     *pushplan.CopyProgress `json:",omitempty"` // nil if it is unknown
-	Warnings     []string               `json:",omitempty"`
+	// Age is how old those figures are. Silent says that a broker of the target owes an answer for one of its partitions.
+	Age    time.Duration `json:",omitempty"`
+	Silent bool          `json:",omitempty"`
+	// Stopped says that the copy goes on only after the operator has removed its Problem.
+	Stopped bool `json:",omitempty"`
+	// Done adds up the offsets that were written and those that were compared, so it changes whenever the copy advances.
+	Done     int64    `json:",omitempty"`
+	Warnings []string `json:",omitempty"`
 }
 
 // TargetState is what the link of a target knows.

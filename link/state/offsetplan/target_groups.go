@@ -29,8 +29,9 @@ type TargetGroups struct {
 	Compared bool
 	// Behind lack their position so far. InUse has those of them whose names others use on the target.
 	Behind, InUse []string
-	// Running have members on the target, and none on the source.
-	Running []string
+	// Running have members on the target, and none on the source. KnowsMembers is false if the target has not said that.
+	Running      []string
+	KnowsMembers bool
 	// Lost have moved, and nobody knows their position in a new copy. Dated have got one there that may be old.
 	Lost, Dated []string
 	// Own have no members on the target, and keep a position of their own there. Stale have a copied one that the source no longer has.

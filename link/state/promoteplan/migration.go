@@ -2,7 +2,6 @@ package promoteplan
 
 import (
 	"maps"
-	"slices"
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/configplan"
@@ -46,18 +45,4 @@ func Inherit(set, inherited map[string]string, defaultOf func(name string) strin
 func Arrived(there, here, start kafka.Offset) bool {
 	raisedToStart := there < here && here <= start
 	return there < 0 || here == there || raisedToStart
-}
-
-// Stopped splits the idle groups of some topics by whether all their offsets have arrived. Both lists are sorted.
-func Stopped(topics []Readers) (arrived, arriving []string) {
-	for _, r := range topics {
-		arrived, arriving = append(arrived, r.Arrived...), append(arriving, r.Arriving...)
-	}
-	slices.Sort(arrived)
-	slices.Sort(arriving)
-	arrived = slices.DeleteFunc(slices.Compact(arrived), func(group string) bool {
-		_, waits := slices.BinarySearch(arriving, group)
-		return waits
-	})
-	return arrived, slices.Compact(arriving)
 }

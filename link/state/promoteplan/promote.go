@@ -88,6 +88,8 @@ type Readers struct {
 	Running, Idle []string
 	// Arrived and Arriving split the idle consumer groups of a mirror topic by whether their offsets are synced.
 	Arrived, Arriving []string
+	// Continued are idle on the source, and have read on in this cluster. Idle lacks them.
+	Continued []string
 	// Only a link with a target has the other fields. Recreated says that Positions are in another topic than the one that has moved.
 	Positions []offsetplan.GroupPosition
 	Recreated bool
@@ -122,6 +124,7 @@ func FindReaders(positions map[string][]offsetplan.Commit, members map[string]of
 // OnTarget sorts the idle groups by what Target says, and by their members there. Nobody has to start a group that runs, but one whose offsets are
 // still due stays in Arriving. stopped says that the topic has left its source, and opened that it has opened on the target.
 func (r Readers) OnTarget(members map[string]offsetplan.TargetGroup, stopped, opened bool) Readers {
+	r.Target.KnowsMembers = members != nil
 	idle := r.Idle
 	r.Idle, r.Arrived, r.Arriving = nil, nil, nil
 	for _, group := range idle {

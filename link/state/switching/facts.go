@@ -6,6 +6,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/apps"
+	"github.com/hawserio/hawser/link/state/board"
 	"github.com/hawserio/hawser/link/state/loss"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/moveplan"
@@ -226,8 +227,8 @@ type Seen struct {
 	// PassesFence says that the source has lately got records in spite of its fence.
 	PassesFence bool
 
-	// StrandedKnown says that the source was compared since the stop. Written says that a migrating topic has just got records there.
-	StrandedKnown, Written bool
+	// StrandedKnown says that the source was compared since the stop.
+	StrandedKnown bool
 	// Refuses says that a migrating topic has lately refused a producer here.
 	Refuses bool
 	// InTransaction says that a migrating topic has an open transaction.
@@ -236,7 +237,7 @@ type Seen struct {
 	Comparing bool
 
 	Backlog        Backlog
-	MirrorLag      int64 // or Unknown
+	Mirror         board.Mirror
 	BytesPerSecond int64 // that the source gets; 0 also if that is unknown
 
 	// Of its failback, if one is running or has failed in this outage:

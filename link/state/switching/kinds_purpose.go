@@ -25,16 +25,17 @@ var (
 		"{{if not .OmitsDestination}} to {{.Destination}}{{end}}.")
 	CanMove = kind("", "Can move now: {{.List}}. Make sure that their producers have stopped, also services that read other topics. After the "+
 		"promotion, start them with {{.HereAddress}}.")
-	GroupsOnSource = kind("", "Groups that still read on the source: {{.List}}. Stop a group, and wait until its offsets have arrived. If its service "+
-		"also writes, it moves together with the topics that it writes.")
-	OffsetsArriving = kind("", "Stopped groups whose offsets have not arrived yet: {{.List}}.")
-	OffsetsArrived  = kind("", "Stopped groups whose offsets have arrived: {{.List}}. If a group's service also writes, first promote those topics. Then start the group with "+
+	StopsApplications = kind("", "To move a topic that is in use, stop its groups and then its producers. A service that reads and writes moves together "+
+		"with the topics that it writes.")
+	StopsRegistry = kind("", "Stop the schema registry before you promote {{.List}}, because schemas that it registers later stay on the source. Then "+
+		"start it with {{.HereAddress}}.")
+	GroupsOnSource = kind("", "Groups that still read on the source: {{.List}}. Their topics have moved, so they get no new records there.")
+	OffsetsArrived = kind("", "Stopped groups whose offsets have arrived: {{.List}}. If a group's service also writes, first promote those topics. Then start the group with "+
 		"{{.HereAddress}}.")
 	RefusesWrites = kind("WRITES_REFUSED", "Producers on this cluster were refused in the last minute, because these topics are still mirror topics: "+
 		"{{.List}}. A service that only logs such errors loses its results. Stop it until the topics are promoted{{if .HasTarget}}, and then start it "+
 		"with {{.HereAddress}}{{end}}.")
-	WrittenOnSource = kind("", "Topics that may still get records on the source: {{.List}}. Stop the producers of a topic when its groups have moved.")
-	NotMirroredYet  = kind("", "Only on the source: {{.List}}.{{if .Yes}} Mirror one with '{{.CreateMirror}}'. If it stays "+
+	NotMirroredYet = kind("", "Only on the source: {{.List}}.{{if .Yes}} Mirror one with '{{.CreateMirror}}'. If it stays "+
 		"there, run '{{.Run `check` `--acknowledge` `TOPIC_NOT_MIRRORED:TOPIC`}}'.{{end}}")
 	LiveOnTarget = kind("", "A complete push has opened these topics on the target of link '{{.Text}}': {{.List}}. If no client "+
 		"uses them there, run '{{.OnPush `delete`}}'.")
@@ -51,8 +52,7 @@ var (
 		"out there, see '{{.Run `check`}}'.")
 	GroupsStale = kind("TARGET_WARNING", "The target keeps offsets that the source no longer has, of these groups: {{.List}}. If one was deleted in "+
 		"order to start again, see '{{.Run `check`}}'.")
-	InTransaction = kind("", "Topics with an open transaction on the source: {{.List}}. They can move when it ends or times out.")
-	TargetFails   = kind("TARGET_DOWN", "The link cannot use the target{{.TargetLabel}}: {{.Sentence}} {{if .Yes}}Topics that have stopped open when it can. If it is "+
+	TargetFails = kind("TARGET_DOWN", "The link cannot use the target{{.TargetLabel}}: {{.Sentence}} {{if .Yes}}Topics that have stopped open when it can. If it is "+
 		"gone for good, run '{{.Run `update` `--remove` `target.link`}}', and fail them over to this cluster.{{else}}The move continues when it can.{{end}}")
 	StopsOnTarget = kind("TARGET_PROBLEM", "{{.Text}}")
 	StrandedHere  = kind("RECORDS_STRANDED", "The target may lack records that the source had when these topics were left to it: {{.List}}. These are "+
@@ -62,12 +62,11 @@ var (
 		"'{{.OnMirror `failover`}}'. To delete it there, run '{{.OnTarget `delete`}}', and then delete the mirror topic. {{.Text}}")
 	DiffersOnTarget    = kind("TARGET_WARNING", "{{.Text}}")
 	QuotasFailOnTarget = kind("TARGET_WARNING", "The client quotas cannot be copied to the target: {{.Sentence}}")
-	CopiesToTarget     = kind("", "The target has not caught up yet with {{.List}}.{{if gt .N 0}} It lacks {{.Number `offset`}}.{{end}}"+
+	CopiesToTarget     = kind("", "The target has not caught up yet with {{.Count `topic`}}.{{if gt .N 0}} It lacks {{.Number `offset`}}.{{end}}"+
 		"{{if .Span}} At the measured rates, the rest takes about {{.Duration}}.{{end}}")
 	MayLetGo = kind("", "To get room, let go of the topics that have moved: {{.List}}. Take them out of the list of '{{.Run `update` `--auto-mirror`}}', "+
 		"and delete their copies with 'hawser topic delete'. The target keeps them, but the link no longer notices their forgotten producers.")
-	OpensOnTarget = kind("", "Opening on the target: {{.List}}.")
-	OpensNowhere  = kind("TARGET_REMOVED", "These topics have stopped for a target that the link no longer has: {{.List}}. To open one on this cluster, run "+
+	OpensNowhere = kind("TARGET_REMOVED", "These topics have stopped for a target that the link no longer has: {{.List}}. To open one on this cluster, run "+
 		"'{{.OnMirror `failover`}}'. Otherwise, set target.link again.")
 	SplitByTarget = kind("TARGET_REMOVED", "These topics have moved to a target that the link no longer has: {{.List}}. The others would now open on "+
 		"this cluster. To go on with the move, set target.link again.")

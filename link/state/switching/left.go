@@ -1,9 +1,6 @@
 package switching
 
 import (
-	"slices"
-	"strings"
-
 	"github.com/hawserio/hawser/link/state/offsetplan"
 	"github.com/hawserio/hawser/link/state/promoteplan"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -43,12 +40,6 @@ func (j *judging) targetGroups() (moved []string) {
 	j.Details.about(GroupsKeepOwn, union(own, nil))
 	j.Warnings.about(GroupsStale, union(stale, nil))
 	return union(moved, nil)
-}
-
-func (j *judging) hasLostOffsets(t Topic) bool {
-	return slices.ContainsFunc(j.Findings, func(f Finding) bool {
-		return f.Code == promoteplan.OffsetsLost && strings.HasPrefix(f.Subject, t.Name+"/")
-	})
 }
 
 // lacksLookAtCommits reports whether nobody has looked at the groups of a topic since it has moved to the target.

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/hawserio/hawser/internal/plant"
+	"github.com/hawserio/hawser/link/state/board"
 	"github.com/hawserio/hawser/link/state/loss"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/promoteplan"
@@ -13,11 +14,8 @@ import (
 	"github.com/hawserio/hawser/rest/api"
 )
 
-const (
-	// migrationListMax limits each list of api.Migration, and promotedMax the topics of one command.
-	migrationListMax = 200
-	promotedMax      = 50
-)
+// promotedMax limits the topics of one command.
+const promotedMax = 50
 
 // migrating is for a link whose topics move here for good.
 func (j *judging) migrating() {
@@ -25,53 +23,35 @@ func (j *judging) migrating() {
 	j.target()
 	j.outside()
 	set := j.link.Settings
-	moved, missing := j.count(j.hasMoved), j.toMirror()
-	topics := union(names(j.topics, every), missing)
-	var groups []string
-	var readers []promoteplan.Readers
-	for _, t := range j.topics {
-		found := j.Readers[t.Name]
-		if j.hasMoved(t) { // its offsets came with it, perhaps after the last check
-			found.Arriving = nil
-		}
-		readers = append(readers, found)
-		groups = append(groups, j.Readers[t.Name].Running...)
-	}
-	groups = union(groups, nil)
-	arrived, arriving := promoteplan.Stopped(readers)
-	written := names(j.topics, j.isWritten)
-	var ready []string
-	if !slices.ContainsFunc(j.Errors, not(isAboutItsTopics)) {
-		ready = names(j.topics, j.canMove)
-		for _, n := range j.Errors {
-			ready = without(ready, n.Names)
-		}
-	}
-	some := func(list []string) []string { return append([]string{}, list[:min(len(list), migrationListMax)]...) }
-	j.Migration = &api.Migration{Topics: len(topics), TopicsMoved: moved, CanMove: some(ready), GroupsOnSource: some(groups),
-		WrittenOnSource: some(written), NotMirrored: some(missing), OffsetsArrived: some(arrived), OffsetsArriving: some(arriving)}
-	j.Migration.Incomplete = some(names(j.topics, j.awaitsTarget))
+	missing := j.toMirror()
+	facts := j.boardFacts(missing)
+	j.rows = board.Make(facts)
+	j.Migration = j.migration(facts, missing)
 	if j.allMoved() {
 		j.Errors = append(j.Errors, j.leftBehind()...)
 	}
 	j.Errors.about(RefusesWrites, names(j.topics, j.refusesWrites)) // only now, because a promotion is its remedy
 
-	j.Says.add(Note{Kind: IsMigrating, N: int64(moved), Names: topics, OmitsDestination: len(j.onFormerTarget()) > 0})
+	j.Says.add(Note{Kind: IsMigrating, N: int64(j.Migration.TopicsMoved), Names: union(names(j.topics, every), missing), OmitsDestination: len(j.onFormerTarget()) > 0})
 	if j.Unselected > 0 {
 		j.Says.add(Note{Kind: LeavesUnselected, N: int64(j.Unselected)})
 	}
-	j.Details.about(CanMove, ready)
-	j.Details.about(GroupsOnSource, groups)
-	j.Details.about(OffsetsArriving, arriving)
-	if !plant.On("advice-forgets-writers") {
-		j.Details.about(OffsetsArrived, arrived)
+	j.copyingToTarget()
+	if len(j.topicsIn(api.TopicInUse)) > 0 {
+		j.Details.say(StopsApplications)
+	} else if j.allMoved() {
+		j.Details.about(GroupsOnSource, j.groupsWith(api.OffsetsFollow))
 	}
-	j.Migration.GroupsOnTarget = some(without(j.targetGroups(), groups))
-	j.Details.about(WrittenOnSource, written)
-	j.Details.about(InTransaction, without(names(j.topics, func(t Topic) bool { return j.Seen[t.Name].InTransaction && j.sourceAnswers() }), written))
+	if !plant.On("advice-forgets-writers") {
+		j.Details.about(OffsetsArrived, j.groupsWith(api.OffsetsSame))
+	}
+	j.Migration.GroupsOnTarget = limited(without(j.targetGroups(), j.groupsWith(api.OffsetsFollow)))
 	if len(missing) > 0 {
 		j.Details.add(Note{Kind: NotMirroredYet, Names: missing, Yes: set.Manual || j.autoMirroringWaits(), Text: set.Prefix})
 	}
+	wave, ofRegistry := Wave(j.Migration)
+	j.Details.about(StopsRegistry, ofRegistry)
+	j.Details.about(CanMove, wave)
 	if j.onlyLinkIsLeft() {
 		j.afterMoving()
 	}
@@ -112,34 +92,18 @@ func (j *judging) stepOfMigration() string {
 		return purpose.StepDelete
 	case j.Details.has(CopiesToTarget): // small topics can move long before the others are copied
 		return purpose.StepMirror
-	case j.allMoved(), j.Details.has(CanMove), j.Details.has(OpensOnTarget):
+	case j.allMoved(), j.Details.has(CanMove), j.count(j.isUnderway) > 0:
 		return purpose.StepMove
 	case following && len(j.Errors) > 0:
 		return purpose.StepPrepare
-	case !following, j.Details.has(FirstCopy):
+	case !following, len(j.topicsIn(api.TopicCopying)) > 0 && j.Target == nil:
 		return purpose.StepMirror
 	}
 	return purpose.StepMove
 }
 
-// isWritten is false with forwarding, where the promotion itself takes the source from the producers.
-func (j *judging) isWritten(t Topic) bool {
-	seen := j.Seen[t.Name]
-	return t.mirrors() && seen.Written && seen.RPO != nil && !j.link.Settings.Forwards
-}
-
 func (j *judging) refusesWrites(t Topic) bool {
 	return t.State != mirror.PendingStopped && j.Seen[t.Name].Refuses
-}
-
-func (j *judging) canMove(t Topic) bool {
-	seen := j.Seen[t.Name]
-	readers, known := j.Readers[t.Name]
-	isCurrent := t.State == mirror.Active && seen.Problem == "" && !seen.behind(RPOMax)
-	isQuiet := j.sourceAnswers() && !j.isWritten(t) && !seen.InTransaction
-	isUnread := known && len(readers.Running) == 0
-	isReady := j.isReadyOnTarget(t) && !j.hasLostOffsets(t)
-	return isCurrent && isQuiet && isUnread && isReady
 }
 
 // autoMirroringWaits is true after a failover of the whole link.
@@ -160,7 +124,7 @@ func (j *judging) firstUnmirrored() Advice {
 }
 
 func (j *judging) nextWave() Advice {
-	ready := j.Migration.CanMove
+	ready, _ := Wave(j.Migration)
 	return Advice{Names: ready[:min(len(ready), promotedMax)]}
 }
 

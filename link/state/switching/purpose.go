@@ -126,7 +126,9 @@ func (j *judging) followers() {
 		})
 	}
 	j.Errors.about(Behind, behind(false))
-	j.Details.about(FirstCopy, behind(true))
+	if j.phase != migrating { // that has a row for each topic
+		j.Details.about(FirstCopy, behind(true))
+	}
 	j.backlog()
 }
 

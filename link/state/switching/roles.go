@@ -162,15 +162,15 @@ func (j *judging) flow() *api.Flow {
 		if seen.Problem != "" {
 			flow.TopicsFailing++
 		}
-		if seen.MirrorLag == Unknown {
+		if seen.Mirror.Overdue {
 			flow.Lag = nil
 		} else if flow.Lag != nil {
-			*flow.Lag = min(*flow.Lag+min(seen.MirrorLag, backlogMost), backlogMost)
+			*flow.Lag = min(*flow.Lag+min(seen.Mirror.Lag, backlogMost), backlogMost)
 		}
 	}
 	if rate > 0 && j.sourceAnswers() {
 		flow.BytesPerSecond = &rate
 	}
-	flow.Target = j.flowToTarget(flow.Lag)
+	flow.Target = j.flowToTarget()
 	return flow
 }

@@ -2,9 +2,9 @@ package switching
 
 import (
 	"slices"
-	"time"
 
 	"github.com/hawserio/hawser/link/state/apps"
+	"github.com/hawserio/hawser/link/state/board"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/rest/api"
 )
@@ -13,7 +13,7 @@ import (
 // verdict.go then gives the state and the next step, and nothing else does.
 
 // RPOMax is the RPO from which a topic counts as behind, as in the alert rules.
-const RPOMax = time.Minute
+const RPOMax = board.RPOMax
 
 // Advice is something to do. Package explain makes both its command and its button of it.
 type Advice struct {
@@ -41,6 +41,7 @@ type judging struct {
 	topics []Topic
 	wait   Wait
 	phase  phase
+	rows   board.Board // of a migration
 }
 
 // StatusNeeds returns the questions whose facts Judge needs.

@@ -3,7 +3,6 @@ package switching
 import (
 	"cmp"
 	"strings"
-	"time"
 
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -29,11 +28,6 @@ func (j *judging) onFormerTarget() []string {
 // awaitsTarget reports whether the target must still get a topic, or open it.
 func (j *judging) awaitsTarget(t Topic) bool {
 	return j.Target != nil && !j.hasMoved(t) && !j.isOnlyHere(t) && !stored.MayOpenHere(j.link.Image, t.Rec) && !j.Target.Topics[t.Name].Complete
-}
-
-// isReadyOnTarget includes the offsets of the stopped groups, because these start as soon as the topic has moved.
-func (j *judging) isReadyOnTarget(t Topic) bool {
-	return j.Target == nil || j.Target.Obstacle(t.Name).Code == "" && len(j.Readers[t.Name].Arriving) == 0
 }
 
 // failedShown limits the errors about failed topics. Each has its own, with what its deletion would cost (rule F27).
@@ -78,18 +72,24 @@ func (j *judging) target() {
 	if problem := j.Target.QuotaProblem; problem.Code != "" {
 		j.Warnings.add(Note{Kind: QuotasFailOnTarget, Text: problem.Text})
 	}
-	going := those(waiting, func(t Topic) bool { return j.Target.Topics[t.Name].Problem.Code == "" && t.State != mirror.Failed })
-	j.Details.about(OpensOnTarget, names(going, j.isUnderway))
-	j.copyingToTarget(those(going, func(t Topic) bool { return !j.isUnderway(t) && !j.Target.Topics[t.Name].KeepsUp }))
 }
 
-func (j *judging) copyingToTarget(topics []Topic) {
-	if len(topics) == 0 {
-		return
+// copyingToTarget adds up what the target still lacks of the topics that have not caught up.
+func (j *judging) copyingToTarget() {
+	n := Note{Kind: CopiesToTarget}
+	for _, row := range j.rows.Topics {
+		if row.State != api.TopicCopying || row.CaughtUp {
+			continue
+		}
+		n.Names = append(n.Names, row.Topic)
+		if row.Lag == nil || n.N == Unknown {
+			n.N = Unknown
+		} else {
+			n.N = min(n.N+*row.Lag, backlogMost)
+		}
 	}
-	n := Note{Kind: CopiesToTarget, Names: names(topics, every), N: Unknown}
-	if lag := j.lagOfTarget(topics); lag != nil {
-		n.N = *lag
+	if j.Target == nil || len(n.Names) == 0 {
+		return
 	}
 	if left := j.leftToTarget(); left != nil && *left > 0 {
 		n.Span = left
@@ -97,56 +97,12 @@ func (j *judging) copyingToTarget(topics []Topic) {
 	j.Details.add(n)
 }
 
-// lagOfTarget returns how many offsets of this cluster the target lacks, or nil if that is unknown for one of the topics.
-func (j *judging) lagOfTarget(topics []Topic) *int64 {
-	var sum int64
-	for _, t := range topics {
-		lag := j.Target.Topics[t.Name].Lag
-		if lag == nil {
-			return nil
-		}
-		sum = min(sum+min(*lag, backlogMost), backlogMost)
+// flowToTarget returns the totals of the rows, with an estimate of the rest. It is nil for a link without a target.
+func (j *judging) flowToTarget() *api.TargetFlow {
+	if j.rows.Target != nil && j.Target.Problem.Code == "" {
+		j.addProgress(j.rows.Target, those(j.topics, j.awaitsTarget))
 	}
-	return &sum
-}
-
-// longest is nil if one of the times is.
-func longest(topics []Topic, of func(Topic) *time.Duration) *time.Duration {
-	var most time.Duration
-	for _, t := range topics {
-		one := of(t)
-		if one == nil {
-			return nil
-		}
-		most = max(most, *one)
-	}
-	return &most
-}
-
-// flowToTarget returns the lag from end to end, or nil for a link without a target. mirrored is that of the mirror topics.
-func (j *judging) flowToTarget(mirrored *int64) *api.TargetFlow {
-	if j.Target == nil {
-		return nil
-	}
-	waiting := those(j.topics, j.awaitsTarget)
-	flow := &api.TargetFlow{TopicsFailing: len(those(waiting, func(t Topic) bool {
-		return cmp.Or(j.Target.Problem, j.Target.Topics[t.Name].Problem) != mirror.Problem{}
-	}))}
-	if j.Target.Problem.Code != "" && len(waiting) > 0 {
-		return flow
-	}
-	j.addProgress(flow, waiting)
-	if lag := j.lagOfTarget(j.advancing(waiting)); lag != nil && mirrored != nil {
-		flow.Lag = new(min(*lag+*mirrored, backlogMost))
-	}
-	flow.RPOMs = millis(longest(waiting, func(t Topic) *time.Duration {
-		behind, rpo := j.Target.Topics[t.Name].Behind, j.Seen[t.Name].RPO
-		if behind == nil || rpo == nil {
-			return nil
-		}
-		return new(*behind + *rpo)
-	}))
-	return flow
+	return j.rows.Target
 }
 
 // offerRoom names the copies that only serve the watch for forgotten producers, when other topics need their disk.

@@ -9,17 +9,6 @@ import (
 
 // The plan of a move estimates its time. The status replaces that by measured rates.
 
-// advancing leaves out the topics that have an error, so that they do not make the figures of the others unknown.
-func (j *judging) advancing(topics []Topic) []Topic {
-	going := those(topics, func(t Topic) bool {
-		return j.Target.Topics[t.Name].Problem.Code == "" || j.Target.Topics[t.Name].Lag != nil
-	})
-	if len(going) == 0 {
-		return topics
-	}
-	return going
-}
-
 // progressOf adds up the copies of some topics, and what their mirror topics still lack. It returns nil if none is known.
 func (j *judging) progressOf(topics []Topic) *pushplan.CopyProgress {
 	var sum *pushplan.CopyProgress

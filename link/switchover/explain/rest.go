@@ -69,6 +69,9 @@ func Status(s sw.Status) api.LinkStatus {
 	for _, n := range naming(s.Clusters, s.Details) {
 		out.Details = append(out.Details, messages(link, n)...)
 	}
+	if out.Migration != nil {
+		wordRows(out.Migration)
+	}
 	out.Causes = []api.Cause{}
 	add := func(severity string, notes sw.Notes) {
 		for _, n := range namingTarget(s.Clusters, notes) {

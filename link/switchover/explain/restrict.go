@@ -58,9 +58,10 @@ func (r Reader) migration(s *api.LinkStatus) []string {
 	m.WrittenOnSource, m.NotMirrored = keep(m.WrittenOnSource, r.Topic), keep(m.NotMirrored, r.Topic)
 	m.Incomplete, m.GroupsOnTarget = keep(m.Incomplete, r.Topic), keep(m.GroupsOnTarget, r.Group)
 	m.OffsetsArriving, m.OffsetsArrived = keep(m.OffsetsArriving, r.Group), keep(m.OffsetsArrived, r.Group)
-	notes := sw.Notes{{Kind: sw.CanMove, Names: m.CanMove}, {Kind: sw.GroupsOnSource, Names: m.GroupsOnSource},
-		{Kind: sw.OffsetsArriving, Names: m.OffsetsArriving}, {Kind: sw.OffsetsArrived, Names: m.OffsetsArrived},
-		{Kind: sw.WrittenOnSource, Names: m.WrittenOnSource}, {Kind: sw.NotMirroredYet, Names: m.NotMirrored}}
+	r.restrictRows(m)
+	wave, ofRegistry := sw.Wave(m)
+	notes := sw.Notes{{Kind: sw.OffsetsArrived, Names: m.OffsetsArrived}, {Kind: sw.NotMirroredYet, Names: m.NotMirrored},
+		{Kind: sw.StopsRegistry, Names: ofRegistry}, {Kind: sw.CanMove, Names: wave}}
 	return messages(s.LinkName, naming(s.Clusters, slices.DeleteFunc(notes, func(n sw.Note) bool { return len(n.Names) == 0 }))...)
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/check/readiness"
 	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/mirroring/task"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/schemas/merge"
 	"github.com/hawserio/hawser/link/state/mirror"
@@ -49,7 +50,7 @@ func (r *Runner) observe(ctx context.Context, job Job) error {
 	}
 	o.Unpushed = r.unpushed(ctx, s)
 	o.Target = r.Mirrors.TargetState(ctx)
-	r.addCheck(o)
+	r.addCheck(o, s.Settings.Purpose.Moves)
 	r.addApplications(o)
 	if s.Settings.Purpose.Moves {
 		r.addWrites(ctx, s, o.Seen)
@@ -65,12 +66,12 @@ func (r *Runner) unpushed(ctx context.Context, s switching.State) map[kafka.Topi
 	return found
 }
 
-// addWrites marks the mirror topics whose producers still run on the source, or already run here.
+// addWrites marks the mirror topics whose producers have an open transaction on the source, or already run here.
 func (r *Runner) addWrites(ctx context.Context, s switching.State, all map[string]switching.Seen) {
 	ctx, cancel := context.WithTimeout(ctx, aheadMax)
 	defer cancel()
 	following := slices.DeleteFunc(stored.Mirrors(s.Image, r.ID), func(m stored.Mirror) bool { return !m.State.Follows() })
-	written, refusing := r.Partitions.Written(ctx, following), r.Partitions.Refusing(ctx, following)
+	refusing := r.Partitions.Refusing(ctx, following)
 	var whole []leaders.Range
 	for _, m := range following {
 		whole = append(whole, leaders.Whole(m.Topic)...)
@@ -81,7 +82,6 @@ func (r *Runner) addWrites(ctx context.Context, s switching.State, all map[strin
 		for _, part := range states[m.Topic.ID] {
 			t.InTransaction = t.InTransaction || len(part.Transactions) > 0
 		}
-		t.Written = len(written[m.Topic.ID]) > 0
 		t.Refuses = refusing[m.Topic.ID]
 		all[m.Topic.Name] = t
 	}
@@ -119,7 +119,7 @@ func (r *Runner) seen(s switching.State) map[string]switching.Seen {
 }
 
 // addCheck adds the errors of the last check that the operator has not accepted, and the topics that only the source had then or since.
-func (r *Runner) addCheck(o *switching.Observed) {
+func (r *Runner) addCheck(o *switching.Observed, moves bool) {
 	r.mu.Lock()
 	o.Checking = r.checked != nil
 	r.mu.Unlock()
@@ -141,7 +141,11 @@ func (r *Runner) addCheck(o *switching.Observed) {
 			o.Findings = append(o.Findings, switching.Finding{Code: purpose.TopicNotMirrored, Subject: c.Name, Text: c.Why})
 		}
 	}
+	onlyLostTopics := moves && r.onlyLacksTopics()
 	for _, f := range last.Findings {
+		if onlyLostTopics && f.Code == "TASK_IN_ERROR" && f.Subject == task.TopicConfigsSync {
+			continue
+		}
 		if f.Code == purpose.TopicNotMirrored && refused[f.Subject] {
 			continue
 		}
@@ -158,6 +162,20 @@ func (r *Runner) addCheck(o *switching.Observed) {
 			o.Findings = append(o.Findings, switching.Finding{Code: f.Code, Subject: f.Subject, Text: f.Text, Advice: f.Advice, Coming: coming})
 		}
 	}
+}
+
+// onlyLacksTopics reports whether config sync fails only for topics that the source has deleted. Each of those has an error of its own. An error of the
+// task would be about the whole link, and keep the other topics from moving.
+func (r *Runner) onlyLacksTopics() bool {
+	isOther := func(p mirror.Problem) bool {
+		return p.Code != string(mirror.UnknownTopicOrPartition) && p.Code != string(mirror.SourceTopicIDChanged)
+	}
+	for _, one := range r.Tasks.Infos() {
+		if one.Name == task.TopicConfigsSync {
+			return len(one.Problems) > 0 && !slices.ContainsFunc(one.Problems, isOther)
+		}
+	}
+	return false
 }
 
 // otherEvery is how long a status uses the answer of another hawser cluster about its mirror topics.

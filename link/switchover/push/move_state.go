@@ -27,6 +27,10 @@ func (r *Runner) targetState(img *meta.Image) moveplan.TargetState {
 			c.Lag = &lag
 			c.Behind = info.Behind
 		}
+		c.Stopped = info.Error.Code != ""
+		for _, part := range info.Partitions {
+			c.Done += 2*int64(part.Compared) + max(part.Unchecked, 0)
+		}
 		c.Progress = info.Progress
 		if info.TimeLeft != pushplan.TimeUnknown {
 			c.Left = &info.TimeLeft
@@ -43,7 +47,7 @@ func (r *Runner) targetState(img *meta.Image) moveplan.TargetState {
 	defer r.mu.Unlock()
 	for id, why := range r.refusals { // a refused topic has no push that could show the reason
 		if topic := img.Topics[id]; topic != nil && !stored.Running(img.Pushes[meta.PushID(r.id, id)]) {
-			s.Topics[topic.Name] = moveplan.TargetCopy{Problem: why.Problem, Complete: s.Topics[topic.Name].Complete}
+			s.Topics[topic.Name] = moveplan.TargetCopy{Problem: why.Problem, Stopped: true, Complete: s.Topics[topic.Name].Complete}
 		}
 	}
 	return s

@@ -1,0 +1,108 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/hawserio/hawser/internal/brief"
+	"github.com/hawserio/hawser/rest/api"
+)
+
+// The status of a move or migration has a table of its topics, and one of its groups. A table with more than wholeTableMax rows would push the errors
+// off the screen, so it shows only the first rows of each kind, and counts all.
+const (
+	wholeTableMax = 25
+	rowsOfAKind   = 4
+)
+
+// statusRow is a row of either table.
+type statusRow struct {
+	rank  int    // rows that need attention have a low one
+	kind  string // as it is counted
+	done  bool   // a long table leaves it out
+	cells []string
+}
+
+func writeStatusTables(out io.Writer, status api.LinkStatus, all bool) {
+	m := status.Migration
+	offsets := "OFFSETS ON THIS CLUSTER"
+	if status.Clusters.TargetLink != "" {
+		offsets = "OFFSETS ON THE TARGET"
+	}
+	writeStatusTable(out, "topic", []string{"TOPIC", "STATE", "BEHIND", "WAITS FOR"}, topicStatusRows(m.TopicRows), all)
+	writeStatusTable(out, "group", []string{"GROUP", "RUNS ON", "READS", offsets}, groupStatusRows(m.GroupRows), all)
+	fmt.Fprintln(out)
+}
+
+func inWords(code string) string { return strings.ToLower(strings.ReplaceAll(clean(code), "_", " ")) }
+
+func topicStatusRows(topics []api.TopicRow) (rows []statusRow) {
+	for _, t := range topics {
+		lag := "?"
+		if t.Lag != nil {
+			lag = fmt.Sprint(*t.Lag)
+		} else if t.State == api.TopicMoved || t.State == api.TopicNotMirrored {
+			lag = ""
+		}
+		rows = append(rows, statusRow{rank: slices.Index(api.TopicStates(), t.State), kind: inWords(t.State), done: t.State == api.TopicMoved,
+			cells: []string{clean(t.Topic), inWords(t.State), lag, clean(t.Text)}})
+	}
+	return rows
+}
+
+func groupStatusRows(groups []api.GroupRow) (rows []statusRow) {
+	order := []string{api.OffsetsDifferent, api.OffsetsUnknown, api.OffsetsFollow, api.OffsetsArriving, api.OffsetsSame, api.OffsetsOwn}
+	kinds := map[string]string{api.OffsetsDifferent: "with other offsets", api.OffsetsFollow: "on the source", api.OffsetsArriving: "waiting for offsets",
+		api.OffsetsSame: "ready to start", api.OffsetsOwn: "moved"}
+	for _, g := range groups {
+		rows = append(rows, statusRow{rank: slices.Index(order, g.Offsets), kind: cmp.Or(kinds[g.Offsets], inWords(g.Offsets)), done: g.Offsets == api.OffsetsOwn,
+			cells: []string{clean(g.Group), inWords(g.RunsOn), clean(brief.Part(g.Topics, 3, g.TopicCount)), clean(g.Text)}})
+	}
+	return rows
+}
+
+func writeStatusTable(out io.Writer, noun string, titles []string, rows []statusRow, all bool) {
+	if len(rows) == 0 {
+		return
+	}
+	slices.SortStableFunc(rows, func(a, b statusRow) int { return cmp.Compare(a.rank, b.rank) })
+	isWhole := all || len(rows) <= wholeTableMax
+	lines := [][]string{titles}
+	counts := map[string]int{}
+	var kinds []string
+	for _, row := range rows {
+		if counts[row.kind] == 0 {
+			kinds = append(kinds, row.kind)
+		}
+		counts[row.kind]++
+		if isWhole || counts[row.kind] <= rowsOfAKind && !row.done {
+			lines = append(lines, row.cells)
+		}
+	}
+	fmt.Fprintln(out)
+	if len(lines) > 1 {
+		writeColumns(out, lines)
+	}
+	if !isWhole {
+		for i, kind := range kinds {
+			kinds[i] = fmt.Sprint(counts[kind], " ", kind)
+		}
+		fmt.Fprintf(out, "  %s: %s. To list all, add --all.\n", numbered(len(rows), noun), strings.Join(kinds, ", "))
+	}
+}
+
+// writeColumns indents each line, so that no name can pose as the line with the next command.
+func writeColumns(out io.Writer, lines [][]string) {
+	widths := columnWidths(lines)
+	for _, cells := range lines {
+		var line strings.Builder
+		for i, text := range cells {
+			line.WriteString("  " + text + strings.Repeat(" ", widths[i]-utf8.RuneCountInString(text)))
+		}
+		fmt.Fprintln(out, strings.TrimRight(line.String(), " "))
+	}
+}

@@ -1,0 +1,119 @@
+// Package board makes one row for each topic of a move or migration, and one for each group. The status, 'hawser mirror list', the console and the
+// metrics all show these rows, so they cannot disagree. It has no clock and no I/O.
+//
+// Invariants:
+//   - Each fact carries its time. A lag from facts older than Fresh is unknown, and never the last known number.
+//   - A state from older answers of the source has their age beside it, so that the topics of a slow source can still move.
+//   - The rows only inform. A promotion asks both clusters for itself.
+//
+// For example, orders has caught up, and the check has found 3 s ago that the group billing reads it on the source. Its row is IN_USE, and names
+// billing. If the source then stops answering, both rows become UNKNOWN.
+package board
+
+import (
+	"time"
+
+	"github.com/hawserio/hawser/link/state/moveplan"
+	"github.com/hawserio/hawser/link/state/promoteplan"
+	"github.com/hawserio/hawser/rest/api"
+)
+
+const (
+	// Fresh is the age up to which a fact counts as the present state. Hawser promises 15 s, of which the rest is for the way to the screen.
+	Fresh = 13 * time.Second
+	// RPOMax is the RPO from which a topic counts as behind, as in the alert rules.
+	RPOMax = time.Minute
+	// namesMax limits the names in one row.
+	namesMax = 20
+	// lagMost keeps a sum of lags in range, because the end of a source comes from outside.
+	lagMost = 1 << 60
+)
+
+// Facts is what hawser knows of a link.
+type Facts struct {
+	Now    time.Time
+	Topics []Topic
+	// SourceAnswers is false if the last test of the connection has failed, or the link is paused.
+	SourceAnswers bool
+	// Readers has the groups of each topic, as a check has found them that began at ReadersAt. It lacks the topics that were not checked.
+	Readers   map[string]promoteplan.Readers
+	ReadersAt time.Time
+	// Target is nil if the topics move to this cluster.
+	Target *moveplan.TargetState
+	// Quiet is how long a topic must have got no record. Forwards says that producers need not stop, because a promotion redirects them.
+	Quiet    time.Duration
+	Forwards bool
+	// Error is the code of an error that keeps all topics from moving, if there is one.
+	Error string
+}
+
+// Place says how far the commands of the operator have taken a topic.
+type Place int
+
+// The places.
+const (
+	Mirrored     Place = iota
+	OnlyOnSource       // it has no mirror topic
+	Promoting          // it is still mirrored, until its promotion has the last records
+	Opening            // mirroring has stopped, and the target does not accept writes yet
+	Moved
+	Astray // mirroring has stopped, but the topic is not on its way to the present target
+)
+
+// Topic is the facts of one topic.
+type Topic struct {
+	Name   string
+	Place  Place
+	Mirror Mirror
+	// Error is the code of an error about this topic, if there is one.
+	Error         string
+	InTransaction bool
+	// OfRegistry says that a schema registry keeps its schemas in it.
+	OfRegistry bool
+}
+
+// Mirror is what the last answers of the source say about a mirror topic.
+type Mirror struct {
+	// At is the time of the oldest of those answers, or zero if a partition has had none. Overdue says that a newer one is late, and Failing that
+	// a partition gets errors instead.
+	At               time.Time
+	Overdue, Failing bool
+	// Lag is how many offsets it lacked then, and Fetched the sum of its log ends.
+	Lag, Fetched int64
+	// QuietFor is for how long the topic had got no record then.
+	QuietFor time.Duration
+	// RPO is the time since it last had all records. It is nil during the first copy.
+	RPO *time.Duration
+	// Left estimates the time until it has caught up, or is nil.
+	Left *time.Duration
+}
+
+// Board is the rows of a link.
+type Board struct {
+	Topics []api.TopicRow // in the order of Facts.Topics
+	Groups []api.GroupRow // by name
+	// Target adds up the topics that have not moved. It is nil for a link without a target.
+	Target *api.TargetFlow
+}
+
+// Make returns the rows, without their texts.
+func Make(f Facts) Board {
+	b := Board{Groups: f.groupRows()}
+	for _, t := range f.Topics {
+		b.Topics = append(b.Topics, f.topicRow(t))
+	}
+	b.Target = f.total(b.Topics)
+	return b
+}
+
+// shownAge returns the age of a fact in ms, or 0 if it is fresh.
+func (f Facts) shownAge(at time.Time) int64 {
+	if age := f.Now.Sub(at); age > Fresh && !at.IsZero() {
+		return age.Milliseconds()
+	}
+	return 0
+}
+
+func firstNames(names []string) []string {
+	return append([]string{}, names[:min(len(names), namesMax)]...)
+}

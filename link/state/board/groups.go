@@ -1,0 +1,85 @@
+package board
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/hawserio/hawser/link/state/offsetplan"
+	"github.com/hawserio/hawser/link/state/promoteplan"
+	"github.com/hawserio/hawser/rest/api"
+)
+
+// A check finds the groups topic by topic, but a group starts on all of its topics at once. So its row has the worst of what those topics say.
+
+// In these lists, a later value replaces an earlier one.
+var (
+	placeOrder  = []string{api.RunsNowhere, api.RunsNotOnSource, api.RunsOnTarget, api.RunsOnSource}
+	offsetOrder = []string{api.OffsetsOwn, api.OffsetsSame, api.OffsetsUnknown, api.OffsetsDifferent, api.OffsetsArriving, api.OffsetsFollow}
+)
+
+func later(order []string, a, b string) string {
+	return order[max(slices.Index(order, a), slices.Index(order, b))]
+}
+
+func (f Facts) groupRows() (rows []api.GroupRow) {
+	byName := map[string]api.GroupRow{}
+	for _, t := range f.Topics {
+		offsets := offsetsOf(t, f.Readers[t.Name])
+		for name, place := range f.placesOf(f.Readers[t.Name]) {
+			row := byName[name]
+			row.RunsOn = later(placeOrder, row.RunsOn, place)
+			row.Offsets = later(offsetOrder, row.Offsets, offsets[name])
+			if row.TopicCount < namesMax {
+				row.Topics = append(row.Topics, t.Name)
+			}
+			row.TopicCount++
+			byName[name] = row
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(byName)) {
+		row := byName[name]
+		row.Group = name
+		if f.SourceAnswers {
+			row.AgeMs = f.shownAge(f.ReadersAt)
+		} else {
+			row.RunsOn = api.RunsUnknown
+			row.Offsets = api.OffsetsUnknown
+		}
+		rows = append(rows, row)
+	}
+	return rows
+}
+
+// byGroup has a value for each group of one topic.
+type byGroup map[string]string
+
+func (b byGroup) set(value string, groups ...[]string) {
+	for _, name := range slices.Concat(groups...) {
+		b[name] = value
+	}
+}
+
+func (f Facts) placesOf(r promoteplan.Readers) byGroup {
+	places := byGroup{}
+	places.set(api.RunsNotOnSource, r.Idle, r.Continued)
+	if f.Target == nil || r.Target.KnowsMembers {
+		places.set(api.RunsNowhere, r.Idle)
+	}
+	places.set(api.RunsOnTarget, r.Target.Running)
+	places.set(api.RunsOnSource, r.Running)
+	return places
+}
+
+func offsetsOf(t Topic, r promoteplan.Readers) byGroup {
+	offsets, there := byGroup{}, r.Target
+	offsets.set(api.OffsetsOwn, r.Idle, r.Continued, there.Running)
+	if t.Place != Moved { // otherwise, its offsets came with it, perhaps after the check
+		offsets.set(api.OffsetsUnknown, r.Idle)
+		offsets.set(api.OffsetsSame, r.Arrived)
+		offsets.set(api.OffsetsDifferent, offsetplan.GroupsOf(slices.Concat(there.Own, there.Outlived, there.Stale)), there.Lost, there.Dated)
+		offsets.set(api.OffsetsArriving, r.Arriving)
+	}
+	offsets.set(api.OffsetsDifferent, offsetplan.GroupsOf(there.Late))
+	offsets.set(api.OffsetsFollow, r.Running)
+	return offsets
+}

@@ -1,0 +1,148 @@
+package board
+
+import (
+	"cmp"
+
+	"github.com/hawserio/hawser/link/state/moveplan"
+	"github.com/hawserio/hawser/rest/api"
+)
+
+func (f Facts) topicRow(t Topic) api.TopicRow {
+	row := f.figures(t)
+	row.State, row.WaitsFor = f.state(t, row)
+	readers := f.Readers[t.Name]
+	var groups []string
+	switch {
+	case row.State == api.TopicBlocked:
+		row.Code = cmp.Or(t.Error, f.Error)
+		return row
+	case row.State == api.TopicInUse:
+		groups = readers.Running
+	case row.State == api.TopicCopying && row.CaughtUp:
+		groups = readers.Arriving
+	case row.State != api.TopicCanMove:
+		return row
+	}
+	row.Groups = firstNames(groups)
+	row.GroupCount = len(groups)
+	row.AgeMs = max(f.shownAge(t.Mirror.At), f.shownAge(f.ReadersAt))
+	return row
+}
+
+// state is the one place that says whether a topic can move. It can if none of the earlier cases applies.
+func (f Facts) state(t Topic, row api.TopicRow) (state string, waitsFor []string) {
+	readers, isChecked := f.Readers[t.Name]
+	switch uses := f.uses(t); {
+	case t.Place == Moved:
+		return api.TopicMoved, nil
+	case t.Place != OnlyOnSource && t.Place != Astray && f.targetIsSilent(t):
+		return api.TopicUnknown, []string{api.WaitsForTarget}
+	case t.Error != "", t.Place == Astray:
+		return api.TopicBlocked, []string{api.WaitsForError}
+	case t.Place == OnlyOnSource:
+		return api.TopicNotMirrored, nil
+	case t.Place == Promoting, t.Place == Opening:
+		return api.TopicMoving, []string{api.WaitsForPromotion}
+	case !f.SourceAnswers, t.Mirror.Failing:
+		return api.TopicUnknown, []string{api.WaitsForSource}
+	case !row.CaughtUp && row.RPOMs == nil:
+		return api.TopicCopying, []string{api.WaitsForFirstCopy}
+	case !row.CaughtUp:
+		return api.TopicCopying, []string{api.WaitsForRecords}
+	case len(uses) > 0:
+		return api.TopicInUse, uses
+	case !isChecked:
+		return api.TopicUnknown, []string{api.WaitsForCheck}
+	case f.Error != "":
+		return api.TopicBlocked, []string{api.WaitsForError}
+	case f.Target != nil && len(readers.Arriving) > 0: // these groups start as soon as the topic has moved
+		return api.TopicCopying, []string{api.WaitsForOffsets}
+	case t.OfRegistry:
+		return api.TopicCanMove, []string{api.WaitsForRegistry}
+	}
+	return api.TopicCanMove, nil
+}
+
+// uses says who still needs a topic on the source.
+func (f Facts) uses(t Topic) (waitsFor []string) {
+	if len(f.Readers[t.Name].Running) > 0 {
+		waitsFor = append(waitsFor, api.WaitsForGroups)
+	}
+	if f.IsWritten(t) {
+		return append(waitsFor, api.WaitsForProducers)
+	}
+	if t.InTransaction {
+		return append(waitsFor, api.WaitsForTransaction)
+	}
+	return waitsFor
+}
+
+// IsWritten reports whether the producers of a topic may still run on the source. During the first copy, old records look like new ones.
+func (f Facts) IsWritten(t Topic) bool {
+	isObserved := f.SourceAnswers && t.isMirrored() && t.Mirror.RPO != nil
+	return isObserved && !f.Forwards && (t.Mirror.QuietFor < f.Quiet || t.Mirror.Lag > 0)
+}
+
+func (t Topic) isMirrored() bool { return t.Place == Mirrored || t.Place == Promoting }
+
+func (t Topic) isOnItsWay() bool { return t.isMirrored() || t.Place == Opening }
+
+func (f Facts) targetIsSilent(t Topic) bool {
+	if f.Target == nil {
+		return false
+	}
+	c := f.Target.Topics[t.Name]
+	return f.Target.Problem.Code != "" || c.Silent || c.Age > Fresh && c.Problem.Code == ""
+}
+
+// figures returns a row with the numbers for the whole way of a topic: to this cluster, and on to the target.
+func (f Facts) figures(t Topic) api.TopicRow {
+	row, m := api.TopicRow{Topic: t.Name}, t.Mirror
+	if !t.isOnItsWay() {
+		return row
+	}
+	if t.Place == Opening { // it gets nothing more from the source
+		row.Lag = new(int64)
+	} else if !m.Overdue && f.Now.Sub(m.At) <= Fresh {
+		row.Lag = new(min(m.Lag, lagMost))
+	}
+	if m.RPO != nil {
+		row.RPOMs = new(m.RPO.Milliseconds())
+		row.CaughtUp = *m.RPO <= Fresh || m.Lag == 0 && *m.RPO <= RPOMax
+	}
+	switch {
+	case f.Target == nil && m.Left != nil && !row.CaughtUp:
+		row.LeftMs = new(m.Left.Milliseconds())
+	case f.Target == nil:
+	case f.Target.Problem.Code != "":
+		return api.TopicRow{Topic: t.Name}
+	default:
+		return withTarget(row, f.Target.Topics[t.Name])
+	}
+	return row
+}
+
+// withTarget adds the second half of the way to the figures of a mirror topic.
+func withTarget(mirrored api.TopicRow, c moveplan.TargetCopy) api.TopicRow {
+	row := api.TopicRow{Topic: mirrored.Topic}
+	if c.Age > Fresh {
+		return row
+	}
+	row.CaughtUp = mirrored.CaughtUp && c.KeepsUp && c.Problem.Code == ""
+	if mirrored.Lag != nil && c.Lag != nil {
+		row.Lag = new(*mirrored.Lag + min(*c.Lag, lagMost))
+	}
+	if mirrored.RPOMs == nil { // the estimates count only the records that hawser has, which are not all yet
+		return row
+	}
+	if c.Behind != nil {
+		row.RPOMs = new(*mirrored.RPOMs + c.Behind.Milliseconds())
+	}
+	if c.Left != nil {
+		row.LeftMs = new(c.Left.Milliseconds())
+	}
+	if p := c.Progress; p != nil && p.Copied < p.Bytes && !row.CaughtUp {
+		row.Percent = new(int(100 * float64(p.Copied) / float64(p.Bytes)))
+	}
+	return row
+}

@@ -1,0 +1,58 @@
+package board
+
+import "github.com/hawserio/hawser/rest/api"
+
+// total adds up the rows for the metrics of a move. One unknown figure makes the total unknown. The exception is the lag of a topic whose copy has
+// stopped for the operator, which can last for days, and counts as failing instead.
+func (f Facts) total(rows []api.TopicRow) *api.TargetFlow {
+	if f.Target == nil {
+		return nil
+	}
+	flow := &api.TargetFlow{Lag: new(int64), RPOMs: new(int64), FirstCopyOffsets: f.firstCopies(rows)}
+	var counted, stopped int
+	for i, t := range f.Topics {
+		row, c := rows[i], f.Target.Topics[t.Name]
+		if !t.isOnItsWay() {
+			continue
+		}
+		if f.Target.Problem.Code != "" || c.Problem.Code != "" {
+			flow.TopicsFailing++
+		}
+		flow.RPOMs = combine(flow.RPOMs, row.RPOMs, func(a, b int64) int64 { return max(a, b) })
+		if c.Stopped && row.Lag == nil {
+			stopped++
+			continue
+		}
+		counted++
+		flow.Lag = combine(flow.Lag, row.Lag, func(a, b int64) int64 { return min(a+b, lagMost) })
+	}
+	if counted == 0 && stopped > 0 {
+		flow.Lag = nil
+	}
+	return flow
+}
+
+func combine(a, b *int64, by func(a, b int64) int64) *int64 {
+	if a == nil || b == nil {
+		return nil
+	}
+	return new(by(*a, *b))
+}
+
+// firstCopies returns a number that changes while first copies advance. A topic has no RPO before it has caught up once, and the alert for a move
+// accepts that as long as the number changes. It is 0 if another topic is behind, so that a long first copy does not hide that.
+func (f Facts) firstCopies(rows []api.TopicRow) (sum int64) {
+	for i, t := range f.Topics {
+		row, c := rows[i], f.Target.Topics[t.Name]
+		switch {
+		case !t.isOnItsWay(), row.RPOMs != nil && *row.RPOMs <= RPOMax.Milliseconds():
+		case row.RPOMs != nil, row.State != api.TopicCopying:
+			return 0
+		case t.Mirror.RPO == nil:
+			sum = min(sum+min(t.Mirror.Fetched, lagMost), lagMost)
+		default: // new records keep reaching the mirror topic while the target gets nothing
+			sum = min(sum+min(c.Done, lagMost), lagMost)
+		}
+	}
+	return sum
+}

@@ -1,0 +1,126 @@
+package switching
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/link/state/board"
+	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/promoteplan"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/rest/api"
+)
+
+// Package board decides the state of each topic and group of a migration. This file gives it the facts, with the errors that the status has found,
+// and takes the released lists of names from its rows.
+
+// migrationListMax limits each list of names in api.Migration.
+const migrationListMax = 200
+
+// boardFacts must run after the errors are collected. missing has the topics that only the source has.
+func (j *judging) boardFacts(missing []string) board.Facts {
+	set := j.link.Settings
+	f := board.Facts{Now: j.At, SourceAnswers: j.sourceAnswers(), Readers: j.Readers, ReadersAt: time.UnixMilli(j.CheckedMs), Target: j.Target,
+		Quiet: set.Quiet, Forwards: set.Forwards}
+	errorOf := map[string]string{}
+	for _, n := range j.Errors {
+		code := cmp.Or(n.Code, n.Kind.Label())
+		if !isAboutItsTopics(n) {
+			f.Error = cmp.Or(f.Error, code)
+			continue
+		}
+		for _, name := range n.Names {
+			errorOf[name] = cmp.Or(errorOf[name], code)
+		}
+	}
+	for _, found := range j.Findings {
+		if topic, _, _ := strings.Cut(found.Subject, "/"); found.Code == promoteplan.OffsetsLost {
+			errorOf[topic] = cmp.Or(errorOf[topic], found.Code)
+		}
+	}
+	for _, t := range j.topics {
+		seen := j.Seen[t.Name]
+		one := board.Topic{Name: t.Name, Place: j.place(t), Mirror: seen.Mirror, Error: errorOf[t.Name], InTransaction: seen.InTransaction,
+			OfRegistry: t.Rec.SourceTopic == config.SchemasTopic}
+		one.Mirror.Failing = one.Mirror.Failing || seen.Problem != "" || t.State != mirror.Active
+		f.Topics = append(f.Topics, one)
+	}
+	for _, name := range without(missing, names(j.topics, every)) {
+		f.Topics = append(f.Topics, board.Topic{Name: name, Place: board.OnlyOnSource, Error: errorOf[name]})
+	}
+	slices.SortFunc(f.Topics, func(a, b board.Topic) int { return cmp.Compare(a.Name, b.Name) })
+	return f
+}
+
+func (j *judging) place(t Topic) board.Place {
+	switch {
+	case j.hasMoved(t):
+		return board.Moved
+	case j.isOnlyHere(t), stored.MayOpenHere(j.link.Image, t.Rec):
+		return board.Astray
+	case !t.mirrors():
+		return board.Opening
+	case t.State == mirror.PendingStopped, t.State == mirror.Stopping:
+		return board.Promoting
+	}
+	return board.Mirrored
+}
+
+// migration returns the rows with their lists.
+func (j *judging) migration(f board.Facts, missing []string) *api.Migration {
+	var written []string
+	for _, t := range those(f.Topics, f.IsWritten) {
+		written = append(written, t.Name)
+	}
+	return &api.Migration{
+		Topics: len(j.rows.Topics), TopicsMoved: len(j.topicsIn(api.TopicMoved)), TopicRows: j.rows.Topics, GroupRows: j.rows.Groups,
+		CanMove:         limited(j.topicsIn(api.TopicCanMove)),
+		GroupsOnSource:  limited(j.groupsWith(api.OffsetsFollow)),
+		OffsetsArrived:  limited(j.groupsWith(api.OffsetsSame)),
+		OffsetsArriving: limited(j.groupsWith(api.OffsetsArriving)),
+		WrittenOnSource: limited(written),
+		NotMirrored:     limited(missing),
+		Incomplete:      limited(names(j.topics, j.awaitsTarget)),
+	}
+}
+
+func limited(list []string) []string {
+	return append([]string{}, list[:min(len(list), migrationListMax)]...)
+}
+
+func (j *judging) topicsIn(state string) (list []string) {
+	for _, row := range j.rows.Topics {
+		if row.State == state {
+			list = append(list, row.Topic)
+		}
+	}
+	return list
+}
+
+func (j *judging) groupsWith(offsets string) (list []string) {
+	for _, row := range j.rows.Groups {
+		if row.Offsets == offsets {
+			list = append(list, row.Group)
+		}
+	}
+	return list
+}
+
+// Wave returns the topics whose promotion the status advises, and the topic of a schema registry if that can move. Promoting that one takes the
+// registry down for all teams, and a registry is no group that hawser could see. So it joins the wave only when no other topic is left.
+func Wave(m *api.Migration) (topics, ofRegistry []string) {
+	for _, row := range m.TopicRows {
+		if slices.Contains(row.WaitsFor, api.WaitsForRegistry) {
+			ofRegistry = append(ofRegistry, row.Topic)
+		} else if row.State == api.TopicCanMove {
+			topics = append(topics, row.Topic)
+		}
+	}
+	if m.TopicsMoved+len(ofRegistry) == m.Topics {
+		return ofRegistry, ofRegistry
+	}
+	return topics, ofRegistry
+}

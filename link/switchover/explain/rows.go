@@ -1,0 +1,108 @@
+package explain
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/hawserio/hawser/internal/brief"
+	"github.com/hawserio/hawser/rest/api"
+)
+
+// The last column of both tables of a migration. The command line and the console show the same words.
+
+var waitWords = map[string]string{
+	api.WaitsForSource:      "an answer of the source",
+	api.WaitsForTarget:      "an answer of the target",
+	api.WaitsForCheck:       "the check, which finds its groups",
+	api.WaitsForProducers:   "its producers",
+	api.WaitsForTransaction: "an open transaction",
+	api.WaitsForRegistry:    "you: stop the schema registry first",
+	api.WaitsForPromotion:   "the end of its promotion",
+}
+
+var offsetWords = map[string]string{
+	api.OffsetsFollow:    "not final while it runs",
+	api.OffsetsArriving:  "not arrived yet",
+	api.OffsetsSame:      "the same as on the source",
+	api.OffsetsDifferent: "not those of the source",
+	api.OffsetsOwn:       "its own, since the move",
+	api.OffsetsUnknown:   "unknown",
+}
+
+// wordRows sets the text of each row.
+func wordRows(m *api.Migration) {
+	for i, row := range m.TopicRows {
+		var parts []string
+		for _, what := range row.WaitsFor {
+			parts = append(parts, waitText(row, what))
+		}
+		m.TopicRows[i].Text = withAge(strings.Join(parts, ", and "), row.AgeMs)
+	}
+	for i, row := range m.GroupRows {
+		m.GroupRows[i].Text = withAge(offsetWords[row.Offsets], row.AgeMs)
+	}
+}
+
+func waitText(row api.TopicRow, what string) string {
+	switch what {
+	case api.WaitsForError:
+		return strings.TrimSpace("you: see the error " + row.Code)
+	case api.WaitsForFirstCopy:
+		return "the first copy" + progressText(row)
+	case api.WaitsForRecords:
+		return "the newest records" + progressText(row)
+	case api.WaitsForGroups:
+		return groupsText(row)
+	case api.WaitsForOffsets:
+		return "the offsets of " + groupsText(row)
+	}
+	return waitWords[what]
+}
+
+func groupsText(row api.TopicRow) string {
+	switch {
+	case len(row.Groups) == 0: // the reader may not see them
+		return Count(row.GroupCount, "group")
+	case row.GroupCount == 1:
+		return "the group " + row.Groups[0]
+	}
+	return "the groups " + brief.Part(row.Groups, 3, row.GroupCount)
+}
+
+func progressText(row api.TopicRow) string {
+	var parts []string
+	if row.Percent != nil {
+		parts = append(parts, fmt.Sprintf("%d %%", *row.Percent))
+	}
+	if row.LeftMs != nil && *row.LeftMs >= 1000 {
+		parts = append(parts, "about "+millisText(*row.LeftMs)+" left")
+	}
+	if len(parts) == 0 {
+		return ""
+	}
+	return ": " + strings.Join(parts, ", ")
+}
+
+func withAge(text string, ageMs int64) string {
+	if ageMs == 0 {
+		return text
+	}
+	return strings.TrimSpace(text + " (as of " + millisText(ageMs) + " ago)")
+}
+
+func millisText(ms int64) string { return Duration(new(time.Duration(ms) * time.Millisecond)) }
+
+// restrictRows removes the rows and names that the reader may not see.
+func (r Reader) restrictRows(m *api.Migration) {
+	m.TopicRows = slices.DeleteFunc(m.TopicRows, func(row api.TopicRow) bool { return !r.Topic(row.Topic) })
+	m.GroupRows = slices.DeleteFunc(m.GroupRows, func(row api.GroupRow) bool { return !r.Group(row.Group) })
+	for i, row := range m.TopicRows {
+		m.TopicRows[i].Groups = keep(row.Groups, r.Group)
+	}
+	for i, row := range m.GroupRows {
+		m.GroupRows[i].Topics = keep(row.Topics, r.Topic)
+	}
+	wordRows(m)
+}

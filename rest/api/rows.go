@@ -1,0 +1,91 @@
+package api
+
+// The states of a topic in a move or migration.
+const (
+	TopicBlocked     = "BLOCKED" // an error of the status keeps it from moving
+	TopicUnknown     = "UNKNOWN"
+	TopicCanMove     = "CAN_MOVE"
+	TopicMoving      = "MOVING" // it was promoted, and does not accept writes yet
+	TopicCopying     = "COPYING"
+	TopicInUse       = "IN_USE" // on the source
+	TopicNotMirrored = "NOT_MIRRORED"
+	TopicMoved       = "MOVED"
+)
+
+// TopicStates lists them, beginning with those that need most attention.
+func TopicStates() []string {
+	return []string{TopicBlocked, TopicUnknown, TopicCanMove, TopicMoving, TopicCopying, TopicInUse, TopicNotMirrored, TopicMoved}
+}
+
+// What a topic can wait for.
+const (
+	WaitsForError       = "ERROR"
+	WaitsForSource      = "SOURCE" // an answer of it
+	WaitsForTarget      = "TARGET" // the same
+	WaitsForCheck       = "CHECK"  // which finds its groups
+	WaitsForFirstCopy   = "FIRST_COPY"
+	WaitsForRecords     = "RECORDS"
+	WaitsForGroups      = "GROUPS"
+	WaitsForProducers   = "PRODUCERS"
+	WaitsForTransaction = "TRANSACTION"
+	WaitsForOffsets     = "OFFSETS"
+	WaitsForRegistry    = "REGISTRY" // the operator must stop the schema registry, which hawser cannot see
+	WaitsForPromotion   = "PROMOTION"
+)
+
+// TopicRow says where one topic of a move or migration stands.
+type TopicRow struct {
+	Topic string `json:"topic"`
+	State string `json:"state"`
+	// WaitsFor is empty if it waits for nothing. Text says the same for people.
+	WaitsFor []string `json:"waits_for,omitempty"`
+	Text     string   `json:"text,omitempty"`
+	// Code is that of the error that blocks it.
+	Code string `json:"code,omitempty"`
+	// Groups has the first of the GroupCount groups that it waits for.
+	Groups     []string `json:"groups,omitempty"`
+	GroupCount int      `json:"group_count,omitempty"`
+	// Lag is how many offsets of the source its destination lacks, and RPOMs for how long that has lacked some. Both are nil if they are unknown,
+	// and after the topic has moved.
+	Lag      *int64 `json:"lag"`
+	RPOMs    *int64 `json:"rpo_ms"`
+	CaughtUp bool   `json:"caught_up"`
+	// Percent and LeftMs estimate the progress of its copy.
+	Percent *int   `json:"percent,omitempty"`
+	LeftMs  *int64 `json:"left_ms,omitempty"`
+	// AgeMs is set if the state comes from answers of the source that are older than usual.
+	AgeMs int64 `json:"age_ms,omitempty"`
+}
+
+// Where the members of a group are.
+const (
+	RunsOnSource    = "SOURCE"
+	RunsOnTarget    = "TARGET"
+	RunsNowhere     = "NOWHERE"
+	RunsNotOnSource = "NOT_ON_SOURCE" // its members at the destination are unknown
+	RunsUnknown     = "UNKNOWN"
+)
+
+// How the offsets of a group at the destination relate to those on the source.
+const (
+	OffsetsFollow    = "FOLLOWING" // the group still commits on the source
+	OffsetsArriving  = "ARRIVING"
+	OffsetsSame      = "SAME"
+	OffsetsDifferent = "DIFFERENT" // and hawser does not change that
+	OffsetsOwn       = "OWN"       // the group or all of its topics have moved
+	OffsetsUnknown   = "UNKNOWN"
+)
+
+// GroupRow says where one group of a move or migration stands.
+type GroupRow struct {
+	Group  string `json:"group"`
+	RunsOn string `json:"runs_on"`
+	// Topics has the first of the TopicCount topics of the link that it reads.
+	Topics     []string `json:"topics"`
+	TopicCount int      `json:"topic_count"`
+	// Offsets is about all of those topics. Text says the same for people.
+	Offsets string `json:"offsets"`
+	Text    string `json:"text"`
+	// AgeMs is as in TopicRow.
+	AgeMs int64 `json:"age_ms,omitempty"`
+}
