@@ -15,6 +15,7 @@ import (
 // Options are the options of the demo.
 type Options struct {
 	Once    bool      // end after the last step, with an error if a check failed. Otherwise, it continues until ctx ends
+	Move    bool      // show a move between two clusters in place of a standby
 	Step    bool      // wait for a line on In before each step
 	Dir     string    // the data directory of the clusters, or empty for a temporary one
 	Program string    // the hawser binary; empty: this program
@@ -56,6 +57,11 @@ func Run(ctx context.Context, o Options) error {
 	}
 	if !o.Once {
 		steps = append(steps[:6:6], step{"Keep traffic flowing", t.stay})
+	}
+	if o.Move {
+		m := &moveTour{tour: t}
+		defer m.close()
+		steps = m.steps()
 	}
 	lines := bufio.NewScanner(readerOr(o.In))
 	for i, s := range steps {

@@ -39,6 +39,16 @@ func TestDemo_OnceChecksWhatItClaims(t *testing.T) {
 	t.Logf("%s", out)
 }
 
+func TestDemo_MovesAWave(t *testing.T) {
+	t.Parallel()
+	out, err := exec.CommandContext(testContext(t), binary, "demo", "--move", "--once").CombinedOutput()
+	for _, want := range []string{"stand in for the Kafkas", "Next: hawser mirror promote orders", "1 of 2 topics has moved", "All steps were checked"} {
+		if err != nil || !strings.Contains(string(out), want) {
+			t.Fatalf("demo --move --once does not show %q: %v\n%s", want, err, out)
+		}
+	}
+}
+
 // guided is a tour that waits before each step, so that a test can spoil one.
 type guided struct {
 	t    *testing.T
