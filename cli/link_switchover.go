@@ -173,7 +173,8 @@ func (a *app) linkFailback() *cobra.Command {
 	cmd := &cobra.Command{Use: "failback <link>", Short: "Return all topics of a link to its source, and mirror them again",
 		Long: "Return everything to the source: old and new topics, group offsets, configs, ACLs and quotas.\n" +
 			"The command shows its plan with all obstacles, copies while applications work here, and then switches all topics or none.\n" +
-			"Repeat it to resume. Between two hawser clusters with a bidirectional link, run it on the old source.",
+			"Repeat it to resume. Between two hawser clusters with a bidirectional link, run it on the old source.\n" +
+			"In a move, it returns all moved topics from the target, with their records and group offsets.",
 		Example: "  hawser link failback prod\n  hawser link failback prod --prepare\n  hawser link failback prod --recreate _schemas --passwords-set --yes"}
 	flags := cmd.Flags()
 	flags.BoolVar(&rq.FalseAlarm, "false-alarm", false, "undo an emergency failover that no client has followed, and leave the source as it is")
@@ -214,6 +215,9 @@ func (r *switchRun) failBack(ctx context.Context, rq api.FailbackRequest) error 
 	}
 	if goOn, err := r.agree(ctx, p); !goOn {
 		return err
+	}
+	if p.Mode == api.FromTarget {
+		return r.returnMoved(ctx, p, send)
 	}
 	if !rq.Prepare && !rq.FalseAlarm && !r.yes && !r.noWait && len(p.Lines) > 0 { // a person chooses the moment of the switch, unless that has begun
 		rq.Prepare = true

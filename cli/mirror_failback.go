@@ -22,7 +22,8 @@ func (a *app) mirrorFailback() *cobra.Command {
 	cmd := &cobra.Command{Use: "failback <topic-1> [topic-2 …]", Short: "Return STOPPED topics to their source, and mirror them again",
 		Long: "Return topics that were failed over or promoted to their source, which can be Kafka 2.8 or later.\n" +
 			"Hawser locks the source's topic, copies the new records and group offsets there, compares them, and mirrors the topic again.\n" +
-			"The records keep their offsets. If they cannot, the command changes nothing, and says which flag to use.",
+			"The records keep their offsets. If they cannot, the command changes nothing, and says which flag to use.\n" +
+			"In a move, it returns moved topics from the target. Name all topics of their applications, because they switch together.",
 		Example: "  hawser mirror failback orders --dry-run\n  hawser mirror failback orders --config admin.properties --prepare --wait\n" +
 			"  hawser mirror failback orders --wait"}
 	r.bind(cmd, "wait until the topics are mirror topics again. With --prepare, wait until the copy has caught up.")

@@ -234,7 +234,7 @@ func servesOthers(img *meta.Image, link *meta.Link) bool {
 	for _, other := range append(slices.Collect(maps.Values(img.Links)), link) { // a dry run has not stored it
 		synced := configplan.Synced(settings.SyncedConfigs(other))
 		ownRetention := slices.ContainsFunc(config.DefaultSynced(), func(name string) bool { return !slices.Contains(synced, name) })
-		if canMirror(other) && (other.RemoteClusterID != link.RemoteClusterID || ownRetention) {
+		if canMirror(other) && !stored.IsHidden(other) && (other.RemoteClusterID != link.RemoteClusterID || ownRetention) {
 			return true
 		}
 	}

@@ -29,6 +29,9 @@ func (ls *Links) Delete(ctx context.Context, name string, force, validateOnly bo
 	if live := liveNames(img, rec.ID); len(live) > 0 && !force {
 		return inUse(rec, live)
 	}
+	if err := checkNoReturn(rec); err != nil && !force {
+		return err
+	}
 	if err := checkMoveEnds(img, rec, force); err != nil {
 		return err
 	}
@@ -55,6 +58,9 @@ func (ls *Links) Delete(ctx context.Context, name string, force, validateOnly bo
 	}
 	d := deletion{ls: ls, link: rec, keeps: ls.requireOutages(ctx) == nil}
 	if err := d.leaveTarget(ctx, force); err != nil {
+		return err
+	}
+	if err := d.deleteHidden(ctx); err != nil {
 		return err
 	}
 	if force {

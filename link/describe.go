@@ -31,7 +31,7 @@ func (ls *Links) ListOf(names []string) []Info {
 func sortedLinks(img *meta.Image, names []string) []*meta.Link {
 	list := make([]*meta.Link, 0, len(img.Links))
 	for _, rec := range img.Links {
-		if names == nil || slices.Contains(names, rec.Name) {
+		if names == nil && !stored.IsHidden(rec) || slices.Contains(names, rec.Name) {
 			list = append(list, rec)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/switchover/back"
 	"github.com/hawserio/hawser/link/switchover/explain"
 	"github.com/hawserio/hawser/link/switchover/fence"
 	"github.com/hawserio/hawser/meta"
@@ -27,7 +28,7 @@ func (ls *Links) Fence(ctx context.Context, link string, cmd fence.Command) ([]f
 	if err := ls.checkConfirmed(rec); err != nil && !cmd.Lift {
 		return nil, err
 	}
-	if err := ls.checkCredentials(rec, cmd.Configs); err != nil {
+	if err := cmp.Or(ls.checkCredentials(rec, cmd.Configs), checkNoReturn(rec, cmd.Topics...)); err != nil {
 		return nil, err
 	}
 	r := ls.runner(rec.ID)
@@ -70,9 +71,15 @@ func (ls *Links) Footprint(link string) (items []api.FootprintItem, _ error) {
 	if err != nil {
 		return nil, err
 	}
+	all := fence.Stored(img, rec.ID).List()
+	for _, hidden := range back.HiddenLinks(img, cmp.Or(stored.MoveOver(img, rec.ID), rec).ID) {
+		if hidden.RemoteClusterID == rec.RemoteClusterID {
+			all = append(all, fence.Stored(img, hidden.ID).List()...)
+		}
+	}
 	address := cmp.Or(settings.Value(rec.Configs, "bootstrap.servers"), "SOURCE")
 	gone := sync.OnceValue(func() func(acl string) bool { return ls.lackedACLs(rec) })
-	for _, one := range fence.Stored(img, rec.ID).List() {
+	for _, one := range all {
 		if one.Kind == footprint.OfLeft && gone()(one.What) {
 			continue
 		}
@@ -89,7 +96,7 @@ const FenceMissing = "MISSING"
 func (ls *Links) CountFences() map[string]map[string]int {
 	img, counts := ls.env.Metadata.Image(), map[string]map[string]int{}
 	for _, f := range img.Fences {
-		if link := img.Links[f.Link]; link != nil && f.Name != meta.AllTopics {
+		if link := img.Links[f.Link]; link != nil && f.Name != meta.AllTopics && !stored.IsHidden(link) {
 			if counts[link.Name] == nil {
 				counts[link.Name] = map[string]int{}
 			}

@@ -33,6 +33,11 @@ func heldTopics(img *meta.Image, link kafka.TopicID) []string {
 func (ls *Links) CheckDeletion(ctx context.Context, id kafka.TopicID) error {
 	img := ls.env.Metadata.Image()
 	rec, topic := img.Mirrors[id], img.Topics[id]
+	if topic != nil {
+		if isDecided, err := checkReturnDeletion(img, topic); isDecided {
+			return err
+		}
+	}
 	if rec != nil && topic != nil && stored.OnTarget(img, rec) {
 		return ls.checkLetGo(ctx, img, stored.NewMirror(rec, topic))
 	}

@@ -129,7 +129,7 @@ func (r *runner) leftOnSource(ctx context.Context, link *meta.Link, moved []stor
 
 // checkNothingLeft returns an error if the target of a move lacks something that only its link can find or deliver.
 func (ls *Links) checkNothingLeft(ctx context.Context, link *meta.Link, force bool) error {
-	if force || stored.TargetName(link) == "" {
+	if force || stored.TargetName(link) == "" || stored.IsHidden(link) {
 		return nil
 	}
 	r := ls.runner(link.ID)

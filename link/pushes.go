@@ -50,6 +50,9 @@ func (ls *Links) Push(ctx context.Context, link string, cmd push.Command) ([]pus
 	}
 	ctx, cancel := context.WithTimeout(ctx, pushCommandMax)
 	defer cancel()
+	if returnsMoved(img, rec, cmd) {
+		return r.returnTopics(ctx, cmd)
+	}
 	if !cmd.ValidateOnly {
 		if err := ls.requirePushes(ctx); err != nil {
 			return nil, err
@@ -146,8 +149,11 @@ func pushable(img *meta.Image, link *meta.Link, verb push.Verb) func(*regexp.Reg
 				names = append(names, topic.Name)
 			}
 		}
+		if verb.OfFailbacks() {
+			names = append(names, slices.DeleteFunc(returnable(img, link, verb), func(name string) bool { return !whole.MatchString(name) })...)
+		}
 		slices.Sort(names)
-		return names
+		return slices.Compact(names)
 	}
 }
 
@@ -202,6 +208,9 @@ func (ls *Links) PushesOf(links []string) []push.Info {
 			list = append(list, r.pushes.Infos(img, rec)...)
 		} else {
 			list = append(list, push.Stored(img, rec)...)
+		}
+		if r := ls.runner(rec.ID); r != nil {
+			list = append(list, r.returns.Infos(img)...)
 		}
 	}
 	for i, info := range list {

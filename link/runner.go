@@ -24,6 +24,7 @@ import (
 	"github.com/hawserio/hawser/link/schemas"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/switchover/back"
 	"github.com/hawserio/hawser/link/switchover/failover"
 	"github.com/hawserio/hawser/link/switchover/forward"
 	"github.com/hawserio/hawser/link/switchover/outage"
@@ -40,6 +41,8 @@ type runner struct {
 	ls   *Links
 	id   kafka.TopicID
 	name string
+	// isHidden says that the link only serves the returns of a move.
+	isHidden bool
 
 	// For each partition that this broker leads:
 	remote     *connection.Cluster  // the connection to the other cluster
@@ -56,6 +59,7 @@ type runner struct {
 	creation   *creation
 	roles      *rolechange.Runner // reversals and restores
 	pushes     *push.Runner       // pushes and failbacks
+	returns    *back.Runner       // the failbacks of moved topics
 	stranded   *stranded.Watcher
 	checker    *readiness.Checker
 	stops      failover.Stops
@@ -81,7 +85,7 @@ type runner struct {
 
 func newRunner(ls *Links, rec *meta.Link) *runner {
 	r := &runner{
-		ls: ls, id: rec.ID, name: rec.Name,
+		ls: ls, id: rec.ID, name: rec.Name, isHidden: stored.IsHidden(rec),
 		here: newLooks(), checks: make(chan struct{}, 1), copies: make(chan struct{}, 1),
 		duty: duty{looks: newLooks()}, notes: newNotes(),
 	}
@@ -97,7 +101,8 @@ func newRunner(ls *Links, rec *meta.Link) *runner {
 	r.pusher = &writer.Leader{Broker: ls.broker, Link: rec.ID, Connect: r.targets.Connect}
 	r.verifier.Pushed = r.pusher.Verify
 	r.pushes = push.NewRunner(r.pusher, pushingLink{procedures}, rec.Name)
-	r.tasks.Leftovers = r.pushes.Leftovers
+	r.returns = back.NewRunner(r.pusher, returningLink{pushingLink{procedures}}, rec.Name)
+	r.tasks.Leftovers = r.leftovers
 	r.pushes.Schemas = r.schemas
 	r.pushes.Blind = r.ls.arrivals.Blind
 	r.stranded = &stranded.Watcher{Broker: ls.broker, Link: rec.ID, Name: rec.Name, Source: r.readableSource, Back: r.sourceBack, Target: ls.clusterOf}
@@ -164,7 +169,10 @@ func (r *runner) coordinate() {
 	list := []func(context.Context){r.tasks.Run, r.promoteLoop, r.roles.Run, r.pushes.Run, r.stranded.Run, r.watchCommits, r.checker.Run}
 	list = append(list, r.moving.decide, r.moving.ids.Run, r.moving.census.Run, r.moving.census.WatchSource)
 	list = append(list, r.keepWindow, r.guard.Run, r.hidden.run, rehearsal.Leases{Broker: r.ls.broker, Link: r.id}.Run)
-	list = append(list, r.outages.Run, r.whole.Run, r.whole.RunChecks, r.pushes.RunMove)
+	list = append(list, r.outages.Run, r.whole.Run, r.whole.RunChecks, r.pushes.RunMove, r.pushes.RunReturns, r.returns.Run)
+	if r.isHidden { // nobody sees its checks, and it has no clients
+		list = []func(context.Context){r.tasks.Run, r.promoteLoop, r.pushes.Run, r.pushes.RunMove, r.pushes.RunReturns}
+	}
 	if !r.isAlone() {
 		list = append(list, func(ctx context.Context) {
 			r.deletions = recopy.NewDeletions(r.ls.broker, r.procedures(), r.name) // another broker may have coordinated the link meanwhile
@@ -222,6 +230,7 @@ func (r *runner) reconcile(ctx context.Context) {
 		r.stopMirrors(ctx, img, mirrors)
 	}
 	r.pusher.Forget(img)
+	r.returns.Wake()
 	if !canMirror(cmp.Or(img.Links[r.id], &meta.Link{})) {
 		r.pushes.WakeMove()
 	} else if target := r.targetRunner(img); target != nil {

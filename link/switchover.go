@@ -66,7 +66,7 @@ func (ls *Links) OwnStatuses(ctx context.Context) (list []api.LinkStatus) {
 	img := ls.env.Metadata.Image()
 	for id, rec := range img.Links {
 		isWatched := settings.PurposeOf(rec).Name == api.PurposeStandby || stored.StepOf(img, id).Open() || stored.TargetName(rec) != ""
-		if _, here := ls.coordinator(id); here && isWatched {
+		if _, here := ls.coordinator(id); here && isWatched && !stored.IsHidden(rec) {
 			whole, _, err := ls.whole(rec.Name)
 			if err != nil {
 				continue
@@ -98,6 +98,9 @@ func (ls *Links) Protect(ctx context.Context, name string, rq protect.Request) (
 // Switch fails a whole link over or back, or cancels that. It returns once the command is stored.
 func (ls *Links) Switch(ctx context.Context, name string, cmd protect.Command) (api.SwitchPlan, error) {
 	whole, rec, err := ls.whole(name)
+	if err == nil && stored.TargetName(rec) != "" && cmd.Failover == nil {
+		return ls.returnAll(ctx, rec, cmd)
+	}
 	if err == nil {
 		err = cmp.Or(refuseWhole(rec), ls.checkCredentials(rec, cmd.Admin))
 	}

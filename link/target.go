@@ -246,7 +246,7 @@ func refuseWhole(link *meta.Link) error {
 	all := func(verb string) string {
 		return "'hawser mirror " + verb + " --pattern " + shellword.Quote(".*") + " --link " + shellword.Quote(link.Name) + " --wait'"
 	}
-	return badRequest("Cluster link '%s' has a target, so its topics move one way, and never to this cluster. To move all of them, run %s. If the "+
+	return badRequest("Cluster link '%s' has a target, so its topics move there, and never to this cluster. To move all of them, run %s. If the "+
 		"source is lost, run %s.", link.Name, all("promote"), all("failover"))
 }
 

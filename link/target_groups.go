@@ -36,6 +36,9 @@ func (l pushingLink) Heard(ctx context.Context, topics []kafka.TopicID) (map[kaf
 	if r == nil || !here && node < 0 {
 		return nil, nil
 	}
+	if r.isHidden {
+		return r.heardOnTarget(ctx, topics)
+	}
 	ctx, cancel := context.WithTimeout(ctx, hearMax)
 	defer cancel()
 	found, err := heardCall.On(ctx, r, node, topics)

@@ -3077,7 +3077,7 @@ components:
       additionalProperties: false
       required: [done, summary, lines, warnings, obstacles]
       properties:
-        mode: {type: string, enum: [PLANNED, EMERGENCY, FALSE_ALARM]}
+        mode: {type: string, enum: [PLANNED, EMERGENCY, FALSE_ALARM, FROM_TARGET]}
         done: {type: boolean, description: The link is where the command would take it}
         summary: {type: string}
         lines: {type: array, items: {$ref: '#/components/schemas/PlanLine'}}

@@ -168,7 +168,9 @@ func (l *Links) List() []link.Info {
 func (l *Links) names() []string {
 	var names []string
 	for _, rec := range l.b.Metadata.Image().Links {
-		names = append(names, rec.Name)
+		if rec.ReturnOf.IsZero() {
+			names = append(names, rec.Name)
+		}
 	}
 	slices.Sort(names)
 	return names

@@ -38,3 +38,6 @@ type MovePlan struct {
 	// Warnings are about this cluster.
 	Warnings []string `json:"warnings,omitempty"`
 }
+
+// FromTarget is the mode of a SwitchPlan that returns the moved topics of a link from its target. The pushes of the link show its progress.
+const FromTarget = "FROM_TARGET"

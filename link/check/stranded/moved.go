@@ -9,6 +9,7 @@ import (
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/promoteplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -126,7 +127,7 @@ func (s *Search) findTorn(read batch.Batches, from kafka.Offset) {
 		if err != nil || b.BaseOffset() >= s.Next { // a response can end within a batch
 			return
 		}
-		if marker, _, is := b.Marker(); is && marker == batch.Commit && b.BaseOffset() >= from {
+		if marker, _, is := b.Marker(); is && marker == batch.Commit && b.BaseOffset() >= from && (s.unpushed || !pushplan.Pushed(b)) {
 			s.Next, s.Found, s.torn = b.BaseOffset(), true, true
 		}
 	}

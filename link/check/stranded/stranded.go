@@ -224,6 +224,9 @@ func searchedOf(img *meta.Image, rec *meta.Mirror) searched {
 	if p := img.FailbackOf(rec.Topic); p != nil {
 		key.failback = p.Run
 	}
+	if ret := stored.ReturnOfCopy(img, rec); ret != nil {
+		key.failback = ret.Wave
+	}
 	return key
 }
 
@@ -296,7 +299,8 @@ func (w *Watcher) look(ctx context.Context, src Source) {
 	var asked []kafka.TopicPartition
 	searches, counts := map[searched][]Search{}, map[stop]spans{}
 	for _, m := range stored.Mirrors(img, w.Link) {
-		if m.State.Live() || stored.Running(img.FailbackOf(m.Topic.ID)) { // a failback makes its own comparison
+		ret := stored.ReturnOfCopy(img, m.Rec)
+		if m.State.Live() || stored.Running(img.FailbackOf(m.Topic.ID)) || stored.ReturnRuns(ret) { // a failback makes its own comparison
 			continue
 		}
 		list := w.searches[searchedOf(img, m.Rec)]
@@ -304,6 +308,9 @@ func (w *Watcher) look(ctx context.Context, src Source) {
 			s, ok := NewSearch(img, kafka.PartitionID{Topic: m.Topic.ID, Partition: p})
 			if !ok {
 				break // it was added here after the stop
+			}
+			if ret != nil && int(p) < len(ret.Copied) { // a canceled return has compared these with the target
+				s.Next = max(s.Next, ret.Copied[p])
 			}
 			list = append(list, s)
 		}

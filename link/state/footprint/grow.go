@@ -1,6 +1,7 @@
 package footprint
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/hawserio/hawser/kafka"
@@ -15,7 +16,7 @@ import (
 
 // GrowFence returns the new ACLs of a fence that Closes, or why there are none.
 func (l Link) GrowFence(f *meta.Fence, existing []aclplan.ACL) (more []aclplan.ACL, whyNot string) {
-	if p := l.Image.FailbackOf(f.Topic); p != nil { // a canceled failback is about to remove its lock
+	if p := cmp.Or(stored.RelievingPush(l.Image, f), l.Image.FailbackOf(f.Topic)); p != nil { // a canceled failback is about to remove its lock
 		existing = aclplan.WithoutACLs(existing, aclplan.WithoutACLs(stored.PlanACLs(p.Target.Lock), stored.PlanACLs(f.ACLs)))
 	}
 	return aclplan.Fence(existing, f.Name, f.Reader)
@@ -23,7 +24,7 @@ func (l Link) GrowFence(f *meta.Fence, existing []aclplan.ACL) (more []aclplan.A
 
 // GrowPass returns the new ACLs of a fence that Passes. If the failback has no lock, the fence keeps the others out as far as it can.
 func GrowPass(f *meta.Fence, p *meta.Push, existing, patterns []aclplan.ACL) (more []aclplan.ACL) {
-	if pass, needed := passFor(f, p.Principal); needed {
+	if pass, needed := PassFor(f, p.Principal); needed {
 		more = append(more, pass)
 	}
 	if !Locks(p) && len(existing) > 0 {
@@ -35,12 +36,12 @@ func GrowPass(f *meta.Fence, p *meta.Push, existing, patterns []aclplan.ACL) (mo
 
 // Excludes reports whether a fence keeps a principal even from reading, until it Passes.
 func Excludes(f *meta.Fence, principal string) bool {
-	_, needed := passFor(f, principal)
+	_, needed := PassFor(f, principal)
 	return needed
 }
 
-// passFor returns the ACL that a principal needs because a fence has given an open topic its first ACL.
-func passFor(f *meta.Fence, principal string) (pass aclplan.ACL, needed bool) {
+// PassFor returns the ACL that a principal needs because a fence has given an open topic its first ACL.
+func PassFor(f *meta.Fence, principal string) (pass aclplan.ACL, needed bool) {
 	if f == nil || principal == "" || principal == f.Reader {
 		return pass, false
 	}

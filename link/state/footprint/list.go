@@ -25,7 +25,7 @@ type Thing struct {
 // List returns all things of the link, for its operator.
 func (l Link) List() (list []Thing) {
 	for _, e := range l.Want(Patterns(l.Image, l.ID)) {
-		if e.Need != Lift && e.Owner.Kind != OfCopy {
+		if e.Need != Lift && e.Owner.Kind != OfCopy && e.Owner.Kind != ofOtherLink {
 			why, until := l.explain(e)
 			list = append(list, aclThing(e.Owner, e.ACL, why, until))
 		}

@@ -35,6 +35,8 @@ const (
 	OfLeft     Kind = "LEFTOVER"
 	OfConfig   Kind = "CONFIG"
 	OfUndo     Kind = "UNDO"
+	// ofOtherLink only keeps an ACL, and is never shown.
+	ofOtherLink Kind = "OTHER_LINK"
 )
 
 // Owner is who has an ACL. Topic is the name on the other cluster, for a fence or a lock.
@@ -71,10 +73,37 @@ func (l Link) Want(patterns []aclplan.ACL) (wish []Entry) {
 	for _, p := range stored.PushesOver(l.Image, l.ID) {
 		add(Owner{OfLock, p.Target.Name}, stored.PlanACLs(p.Target.Lock), func(a aclplan.ACL) Need { return l.lockNeeds(p, a) })
 	}
+	add(Owner{Kind: ofOtherLink}, l.handedOver(), func(aclplan.ACL) Need { return Keep })
 	if l.Copies != nil || !plant.On("lock-deletes-copied-deny") {
 		add(Owner{Kind: OfCopy}, Copied(l.Image, l.ID), l.copyNeeds)
 	}
 	return wish
+}
+
+// handedOver returns the ACLs that another link has too. In the return of a moved topic, the lock of one link takes the place of the fence of
+// another. Both can need the same ALLOW, so the one that goes first must leave it.
+func (l Link) handedOver() (list []aclplan.ACL) {
+	add := func(f *meta.Fence, p *meta.Push) {
+		for _, a := range f.ACLs {
+			if slices.Contains(p.Target.Lock, a) {
+				list = append(list, stored.PlanACL(&a))
+			}
+		}
+	}
+	for _, f := range l.Fences() {
+		if p := stored.RelievingPush(l.Image, f); stored.Running(p) {
+			add(f, p)
+		}
+	}
+	for _, p := range l.Image.Pushes {
+		if p.Link != l.ID {
+			continue
+		}
+		if f := stored.RelievedFence(l.Image, p); f != nil && StateOf(f) != aclplan.FenceLifting {
+			add(f, p)
+		}
+	}
+	return list
 }
 
 // Entries returns the ACLs of a fence. If it was released singly, the marks of that go with it.

@@ -45,6 +45,9 @@ func OutlivesCopy(img *meta.Image, f *meta.Fence) bool {
 
 // HasLostMove reports whether the topic of a move's push is no longer meant for its target, so that the push is about to be canceled.
 func HasLostMove(img *meta.Image, p *meta.Push) bool {
+	if IsHidden(img.Links[p.Link]) && ReturnIn(ServedReturn(img, p), ReturnCanceling) {
+		return true
+	}
 	return OfMove(p) && !Moves(img, img.Mirrors[p.Topic], p.Link)
 }
 

@@ -168,6 +168,9 @@ func NoPushAfterStop(img *meta.Image, rec *meta.Mirror, partition int32) bool {
 	if topic == nil || link == nil || states == nil || states.List[partition].Stop == nil {
 		return false
 	}
+	if ReturnOfCopy(img, rec) != nil {
+		return false
+	}
 	stop := states.List[partition].Stop
 	last := cmp.Or(img.FailbackOf(rec.Topic), img.HistoryOf(topic, link.RemoteClusterID).Push)
 	if last == nil {

@@ -1,6 +1,7 @@
 package stored
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/hawserio/hawser/kafka"
@@ -82,8 +83,13 @@ func RefuseAutoCreate(img *meta.Image, topic string) error {
 	return nil
 }
 
-// UsesLogin reports whether a push or a fence of a link still needs the credentials with this name.
+// UsesLogin reports whether a return, a push or a fence of a link still needs the credentials with this name.
 func UsesLogin(img *meta.Image, link kafka.TopicID, name string) bool {
+	for _, ret := range cmp.Or(img.Links[link], &meta.Link{}).Returns {
+		if ReturnRuns(ret) && (ret.Login == name || ret.Fence != nil && ret.Fence.Login == name) {
+			return true
+		}
+	}
 	for _, p := range img.Pushes {
 		if p.Link == link && p.Login == name && !StageOf(p).Ended() {
 			return true

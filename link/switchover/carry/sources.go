@@ -24,6 +24,9 @@ var ErrOldCoordinator = errors.New("the coordinator of the link does not keep th
 // readSources fills in own, ownShares, sources and logs.
 func (r Groups) readSources(ctx context.Context, v *groupView, topics []*Topic) (err error) {
 	known, local := r.hear(ctx, topics)
+	if len(local) > 0 && stored.IsHidden(v.img.Links[r.ID]) { // see ReadPositions
+		return errors.New("the groups of the source cannot be read")
+	}
 	if v.ownShares, err = r.readOwnShares(ctx, local); err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package explain
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/hawserio/hawser/internal/shellword"
@@ -22,6 +23,18 @@ var topicRemedies = map[obstacle.Remedy]string{
 	obstacle.AdminLogin:       "Grant the permissions, or use other credentials with --config.",
 	obstacle.Prepare:          "To avoid that, begin with --prepare.",
 	obstacle.RunAgent:         "To remove that limit, run 'hawser agent --link LINK --allow-writes' beside the other cluster.",
+}
+
+// ForReturn is ForTopic for the failback of a moved topic, whose records come from the target.
+func ForReturn(link string, o obstacle.Obstacle) string {
+	switch {
+	case slices.Contains(o.Remedies, obstacle.Recreate):
+		return o.Reason + " To give the source the target's records at their offsets, use --recreate. It saves the records that only the source " +
+			"has in a quarantine topic, deletes its topic, and creates it again."
+	case slices.Contains(o.Remedies, obstacle.AdminLogin):
+		return o.Reason + " Grant the permissions, or use another login with --admin-config."
+	}
+	return ForTopic(link, o)
 }
 
 // ForTopic words an obstacle or a warning for 'mirror failback', 'push', 'link fence' and the trial of a failback.

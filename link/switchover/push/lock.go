@@ -153,6 +153,7 @@ func (r *tracker) StoreLocks(ctx context.Context, locks map[kafka.TopicID]footpr
 
 // reviewFence says what a new failback does to its fence. A permission to write that only the fence denies is not missing.
 func reviewFence(a *assessment, out *Outcome) {
+	a.overlookFence()
 	f := footprint.FenceOf(a.img, a.rec)
 	denies := aclplan.Covering(footprint.Patterns(a.img, a.rec.Link), a.rec.Target.Name)
 	if f != nil {

@@ -41,10 +41,14 @@ type refusal struct {
 	mirror.Problem
 	at              time.Time
 	invitesDeletion bool // see obstacle.Obstacle
+	repeats         int  // how many tries in a row have refused the topic of a return
 }
 
-// WakeMove makes RunMove look at what is stored.
-func (r *Runner) WakeMove() { wakeup.Send(r.moveWakes) }
+// WakeMove makes RunMove and RunReturns look at what is stored.
+func (r *Runner) WakeMove() {
+	wakeup.Send(r.moveWakes)
+	wakeup.Send(r.returnWakes)
+}
 
 // RunMove keeps the pushes of the link in step with the migration that names it, until ctx ends. An error waits for the next wake, which is at most
 // a second away.
@@ -141,6 +145,7 @@ func (r *Runner) unpushed(ctx context.Context, img *meta.Image, move *meta.Link)
 		justRefused := now.Sub(r.refusalOf(m.Topic.ID).at) < beginAgain
 		switch {
 		case isBusy, hasMoved, !stored.Moves(img, m.Rec, r.id): // it needs no new push
+		case belongsToReturn(img, m):
 		case justFailed, justRefused, m.State == mirror.Failed: // it must wait
 		case m.State == mirror.Stopped:
 			list = append(list, m)
@@ -215,6 +220,7 @@ func (e *execution) joinMove(img *meta.Image, rec *meta.Push) pushplan.Method {
 		return ""
 	}
 	rec.Merge.Move = m.Link
+	rec.Target.Name = m.SourceTopic // the mirror topic of a return has another name here
 	rec.Finish = m.State == mirror.Stopped.String()
 	if settings.Translates(img.Links[m.Link], rec.Target.Name) {
 		return pushplan.TranslateOffsets

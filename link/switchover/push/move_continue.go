@@ -162,6 +162,12 @@ func (e *execution) screen(t *foundTopic) {
 
 // waysOut does not advise a deletion, because only the status knows what that would lose.
 func (e *execution) waysOut(t *foundTopic) string {
+	if t.goesBack() { // the return adds its own
+		return ""
+	}
+	if stored.ServedReturn(t.img, t.rec) != nil { // only the status shows this refusal
+		return " Save the records that you need. " + copiesAgain
+	}
 	text := " Nothing was changed. If applications use the topic there, leave it out of the link. '" +
 		shellword.Command("hawser link status", t.img.Links[t.rec.Merge.Move].Name) + "' has the other ways"
 	if len(t.lock.Complete) == 0 {
@@ -203,7 +209,11 @@ func (e *execution) chooseOffsets(ctx context.Context, target source.Target, lis
 		for p, m := range t.matches {
 			starts[int32(p)] = m.Start
 		}
-		chosen := carry.ChooseSides(t.topic.Name, starts, onSource, onTarget)
+		if t.goesBack() { // its log starts late only on this cluster
+			clear(starts)
+		}
+		chosen := carry.ChooseSides(t.rec.Target.Name, starts, onSource, onTarget)
+		chosen.KeepResets(t.forwardPush(), onSource, onTarget)
 		if chosen.Refusal != "" {
 			t.refuse("%s", chosen.Refusal)
 		}

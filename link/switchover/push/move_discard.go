@@ -55,7 +55,7 @@ func (e *execution) spareMovedGroups(ctx context.Context, img *meta.Image, out *
 	}
 	var members map[string]offsetplan.TargetGroup
 	if err == nil {
-		members, err = membersOf(ctx, target, groups)
+		members, err = MembersOf(ctx, target, groups)
 	}
 	running := slices.DeleteFunc(slices.Clone(groups), func(group string) bool { return !members[group].Active })
 	switch givesBack := len(groups) > 0 && stored.MethodOf(next).KeepsOffsets() && e.groups.GivesBack(ctx); {

@@ -118,7 +118,7 @@ func (r *Runner) compareGroups(ctx context.Context, copying, moved []*job, reade
 			groups = append(groups, p.Group)
 		}
 	}
-	if members, err = membersOf(ctx, target, groups); err != nil || len(copying) == 0 {
+	if members, err = MembersOf(ctx, target, groups); err != nil || len(copying) == 0 {
 		return compared, members, cmp.Or(err, lateErr)
 	}
 	others, err := r.groups.Compare(ctx, target, r.carried(copying), readers, members)
@@ -126,8 +126,8 @@ func (r *Runner) compareGroups(ctx context.Context, copying, moved []*job, reade
 	return compared, members, cmp.Or(err, lateErr)
 }
 
-// membersOf describes groups of all kinds.
-func membersOf(ctx context.Context, target source.Target, groups []string) (map[string]offsetplan.TargetGroup, error) {
+// MembersOf describes groups of all kinds.
+func MembersOf(ctx context.Context, target source.Target, groups []string) (map[string]offsetplan.TargetGroup, error) {
 	if len(groups) == 0 {
 		return nil, nil
 	}

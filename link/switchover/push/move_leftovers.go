@@ -60,6 +60,9 @@ func (e *execution) readLocks(ctx context.Context, target source.Target, list []
 		t.fencedOnSource = own == nil && slices.Contains(onSource.Of(name), aclplan.DenyAll(name)) || stored.OutlivesCopy(t.img, own)
 		switch {
 		case e.cmd.ofMove:
+		case stored.ServedReturn(t.img, t.rec) != nil: // it knows its own locks and fences
+			t.lock = aclplan.FoundLock{}
+			t.fencedOnTarget = t.fencedOnTarget && stored.RelievedFence(t.img, t.rec) == nil
 		case lost != nil && !t.rec.Finish:
 			t.refuse("Hawser cannot read the ACLs of the source: %v. Try again.", lost)
 		case hidden:
@@ -95,6 +98,9 @@ func (e *execution) removals(img *meta.Image, list []aclplan.ACL) string {
 
 // nameLeft adds the leftovers to the outcome. defaults has those of the target, as far as they are known.
 func (e *execution) nameLeft(t *foundTopic, defaults map[string]string) {
+	if stored.ServedReturn(t.img, t.rec) != nil { // no hawser was lost
+		return
+	}
 	for _, a := range t.lock.Complete {
 		t.out.Changes = append(t.out.Changes, "Take over the ACL "+a.String()+" as the lock of an earlier move. It is gone after the promotion.")
 	}

@@ -109,7 +109,8 @@ func (e *execution) matchRound(ctx context.Context, list []*foundTopic) (more bo
 	for _, t := range list {
 		ranges = append(ranges, t.unmatched()...)
 		asked.Topics[t.topic.ID] = writer.Surveyed{Target: meta.PushTarget{Name: t.rec.Target.Name, ID: t.there.ID, Partitions: t.there.Partitions},
-			Compacted: configplan.Compacts(t.topic.Configs["cleanup.policy"]) || configplan.Compacts(t.there.Configs["cleanup.policy"])}
+			SkipsHistory: t.hasComparedHistory(),
+			Compacted:    configplan.Compacts(t.topic.Configs["cleanup.policy"]) || configplan.Compacts(t.there.Configs["cleanup.policy"])}
 	}
 	found, missing := writer.MatchQuery.Ask(ctx, e.leader, ranges, asked)
 	for _, t := range list {

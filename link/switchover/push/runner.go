@@ -86,9 +86,10 @@ type Runner struct {
 	trying    sync.Mutex         // held during a trial
 	interrupt context.CancelFunc // ends the current step; guarded by mu
 
-	stakes    map[kafka.TopicID]stakes  // of the topics of a move. RunMove replaces it, with mu
-	moveWakes chan struct{}             // room for one
-	refusals  map[kafka.TopicID]refusal // of the topics of a move; guarded by mu
+	stakes      map[kafka.TopicID]stakes  // of the topics of a move. RunMove replaces it, with mu
+	returnWakes chan struct{}             // room for one
+	moveWakes   chan struct{}             // room for one
+	refusals    map[kafka.TopicID]refusal // of the topics of a move; guarded by mu
 }
 
 // NewRunner makes the runner of a link. Run runs it.
@@ -98,6 +99,7 @@ func NewRunner(leader *writer.Leader, link Link, name string) *Runner {
 		fences: &fence.Keeper{Broker: leader.Broker, Link: leader.Link, Name: name, Connect: leader.Connect, Settings: link.Settings},
 		groups: carry.Groups(of), access: carry.Access(of), lives: map[kafka.TopicID]*live{}}
 	r := &Runner{tracker: t, wakes: make(chan struct{}, 1), moveWakes: make(chan struct{}, 1), refusals: map[kafka.TopicID]refusal{}}
+	r.returnWakes = make(chan struct{}, 1)
 	r.assessor = &assessor{tracker: t}
 	r.prober = &prober{tracker: t}
 	r.stager = &stager{tracker: t}
@@ -233,7 +235,7 @@ func (r *Runner) due(ctx context.Context, stage pushplan.Stage) map[string][]*jo
 		wouldWrite := j.method().Writes() && stored.Running(j.Push) && !stage.HoldsCommits()
 		if err := topicplan.MayChange(j.Target.Name); err != nil && wouldWrite {
 			r.end(ctx, pushplan.OnError, j, errcode.Problem(err)) // an earlier version has begun a push to an internal topic
-		} else if !r.postponed(j) && r.hasSchemas(ctx, j) {
+		} else if !r.postponed(j) && !awaitsFence(r.broker.Metadata.Image(), j.Push) && r.hasSchemas(ctx, j) {
 			byLogin[j.Login] = append(byLogin[j.Login], j)
 		}
 	}

@@ -153,7 +153,8 @@ func (l ledger) outageDebts(name string) (list []*debt) {
 	for _, u := range outages {
 		list = append(list, l.returnedDebt(name, u))
 	}
-	if rec.State == mirror.Stopped.String() && !stored.Recovered(rec) && !stored.Unfenced(rec) {
+	isReturning := stored.ReturnRuns(stored.ReturnOfCopy(l.img, rec)) // it began with nothing to repair
+	if rec.State == mirror.Stopped.String() && !stored.Recovered(rec) && !isReturning && !stored.Unfenced(rec) {
 		list = append(append(list, l.leftDebts(name, rec)...), l.stoppedDebt(name, rec))
 	}
 	return list

@@ -81,7 +81,7 @@ func (ms *matches) forget(now time.Time) {
 	maps.DeleteFunc(ms.parts, func(_ kafka.PartitionID, m *matching) bool { return now.Sub(m.askedAt) > matchKept })
 }
 
-// MatchQuery compares for one round. It uses Target and Compacted of each topic.
+// MatchQuery compares for one round. It uses Target, Compacted and SkipsHistory of each topic.
 var MatchQuery = leaders.Query[*Leader, SurveyAsked, Match]{Name: "push.match",
 	Here: func(ctx context.Context, l *Leader, led []leaders.Led, in SurveyAsked) ([]Match, error) {
 		now := l.Broker.Now()
@@ -148,6 +148,9 @@ func (r *matchRound) run(ctx context.Context, part leaders.Led, open dial, login
 
 func (r *matchRound) compare(ctx context.Context, own log, remote source.Partition) (err error) {
 	f, p, at := &r.found, &r.prefix, own.Offsets()
+	if r.SkipsHistory {
+		p.Next = max(p.Next, min(at.LogStart, f.Target.End))
+	}
 	if plant.On("continued-unread") {
 		p.Next = max(p.Next, f.Target.End-1)
 	}

@@ -33,6 +33,8 @@ type Surveyed struct {
 	Keyed     bool  // the keys of unmirrored records matter
 	ExpiredMs int64 // retention.ms lets records up to this timestamp be deleted
 	StoppedMs int64 // as in pushplan.PushFacts
+	// SkipsHistory lets MatchQuery begin at this cluster's log start, because a move has compared the older records (rule F31).
+	SkipsHistory bool `json:",omitempty"`
 	// Earlier has the partitions of an earlier push of the same kind, whose comparison need not be repeated.
 	Earlier []meta.PushPart
 }

@@ -1,0 +1,118 @@
+package stored
+
+import (
+	"slices"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/meta"
+)
+
+// A topic that has moved can return to its source. Two hidden links do that work as a second move, so for a while four links know the topic.
+// This file lets each of them find the return, and the records of the others. Package link/state/wayback explains the procedure.
+
+// The stages of a return. They are stored, so they never change.
+const (
+	ReturnSaving     = "SAVING"     // with --recreate: the records that only the source has go to a quarantine topic
+	ReturnRecreating = "RECREATING" // the source's topic is deleted, and created again
+	ReturnCopying    = "COPYING"    // the source gets the new records, while applications still write to the target
+	ReturnLocking    = "LOCKING"    // the target is closed, and its last records are read
+	ReturnOpening    = "OPENING"    // the source gets the group offsets, and loses its lock
+	ReturnReleasing  = "RELEASING"  // the source is open. This cluster replaces its copies by a new mirror topic
+	ReturnRejoining  = "REJOINING"  // the move compares the target, and locks it with a push of its own
+	ReturnComplete   = "COMPLETE"
+	ReturnCanceling  = "CANCELING"
+	ReturnCanceled   = "CANCELED"
+)
+
+// ReturnIn reports whether a return is in one of some stages. ret can be nil.
+func ReturnIn(ret *meta.TopicReturn, stages ...string) bool {
+	return ret != nil && slices.Contains(stages, ret.Stage)
+}
+
+// ReturnRuns reports whether a return has work left. ret can be nil.
+func ReturnRuns(ret *meta.TopicReturn) bool {
+	return ret != nil && !ReturnIn(ret, ReturnComplete, ReturnCanceled)
+}
+
+// HasReturned reports whether a return has opened the source. ret can be nil.
+func HasReturned(ret *meta.TopicReturn) bool {
+	return ReturnIn(ret, ReturnReleasing, ReturnRejoining, ReturnComplete)
+}
+
+// IsHidden reports whether a link only serves the returns of a move. link can be nil.
+func IsHidden(link *meta.Link) bool { return link != nil && !link.ReturnOf.IsZero() }
+
+// ReturnLinkName returns the name of the hidden link that mirrors the target of a move.
+func ReturnLinkName(move kafka.TopicID) string { return "hawser.back." + move.String() }
+
+// ReturnLink returns that link, or nil. Its own target is the source of the move.
+func ReturnLink(img *meta.Image, move kafka.TopicID) *meta.Link {
+	if link := img.Links[img.LinkIDs[ReturnLinkName(move)]]; IsHidden(link) {
+		return link
+	}
+	return nil
+}
+
+// ReturnOf returns the last return of a topic, or nil. link is the move or one of its hidden links, and topic is the name on both Kafkas.
+func ReturnOf(img *meta.Image, link kafka.TopicID, topic string) *meta.TopicReturn {
+	move := img.Links[link]
+	if IsHidden(move) {
+		move = img.Links[move.ReturnOf]
+	}
+	if move == nil {
+		return nil
+	}
+	return move.Returns[topic]
+}
+
+// ReturnOfCopy returns the return that has begun since a mirror topic has moved, or nil.
+func ReturnOfCopy(img *meta.Image, rec *meta.Mirror) *meta.TopicReturn {
+	if ret := ReturnOf(img, rec.Link, rec.SourceTopic); ret != nil && ret.Copy == rec.Topic {
+		return ret
+	}
+	return nil
+}
+
+// ServedReturn returns the running return that a push belongs to, or nil. That is the push to the source, or the next one to the target.
+func ServedReturn(img *meta.Image, p *meta.Push) *meta.TopicReturn {
+	if ret := ReturnOf(img, p.Merged().Move, p.Target.Name); ReturnRuns(ret) && ret.Copy != p.Topic {
+		return ret
+	}
+	return nil
+}
+
+// opposite returns the move that goes the other way: the hidden one for a move, and the move for the hidden one. It is zero if there is none.
+func opposite(img *meta.Image, move kafka.TopicID) (id kafka.TopicID) {
+	if link := img.Links[move]; IsHidden(link) {
+		return link.ReturnOf
+	}
+	if back := ReturnLink(img, move); back != nil {
+		return back.ID
+	}
+	return id
+}
+
+// RelievedFence returns the fence that the lock of a push takes the place of, or nil. A return closes each Kafka first by the fence of one link,
+// and then by the lock of another. The push cannot write until that fence is gone.
+func RelievedFence(img *meta.Image, p *meta.Push) *meta.Fence {
+	if ServedReturn(img, p) == nil {
+		return nil
+	}
+	return img.Fences[meta.FenceID(opposite(img, p.Merged().Move), p.Target.Name)]
+}
+
+// RelievingPush is the reverse of RelievedFence.
+func RelievingPush(img *meta.Image, f *meta.Fence) *meta.Push {
+	if !ReturnRuns(ReturnOf(img, f.Link, f.Name)) {
+		return nil
+	}
+	for _, p := range img.Pushes {
+		if p.Target.Name != f.Name || StageOf(p).Ended() {
+			continue
+		}
+		if relieved := RelievedFence(img, p); relieved != nil && relieved.Link == f.Link {
+			return p
+		}
+	}
+	return nil
+}

@@ -1,0 +1,123 @@
+package back
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/local/quarantine"
+	"github.com/hawserio/hawser/link/remote/errcode"
+	"github.com/hawserio/hawser/link/remote/logins"
+	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/pushplan"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/state/wayback"
+	"github.com/hawserio/hawser/link/switchover/writer"
+	"github.com/hawserio/hawser/meta"
+)
+
+// After a failover, the source has its unmirrored records at offsets where the target has others. Its topic cannot be continued, so --recreate
+// replaces it by an empty one with the same configs. Nothing is deleted until this cluster has the whole topic of the target, and has saved the
+// records that only the source has.
+
+func (w work) save(ctx context.Context, t wayback.Topic) error {
+	backs := w.backs(t)
+	if len(w.links.CaughtUpOnceOver(ctx, w.back.ID, backs)) == 0 {
+		return errcode.New(mirror.LagNotZero, "hawser reads the target's topic, before it deletes that of the source")
+	}
+	if t.Recreate.Quarantine != "" {
+		if done, err := w.fetchSaved(ctx, t, backs[0].Topic); !done {
+			return err
+		}
+	}
+	return w.advance(ctx, []wayback.Topic{t}, stored.ReturnRecreating, nil)
+}
+
+// fetchSaved works for one round, and reports whether all saved records are durable.
+func (w work) fetchSaved(ctx context.Context, t wayback.Topic, back *meta.Topic) (done bool, _ error) {
+	var starts []kafka.Offset
+	for _, one := range t.Recreate.Saved {
+		starts = append(starts, one.From)
+	}
+	into, err := quarantine.Open(ctx, w.broker, t.Recreate.Quarantine, back, starts)
+	if err != nil {
+		return false, err
+	}
+	asked := writer.FetchAsked{Login: logins.Login{Name: t.Login}, Target: meta.PushTarget{Name: t.Name, ID: t.SourceID}, Ranges: t.Recreate.Saved}
+	found, err := writer.FetchQuery.Await(ctx, w.leader, leaders.Whole(into), asked)
+	for _, one := range found[into.ID] {
+		if one.Problem.Code != "" {
+			return false, errcode.New(mirror.Reason(one.Problem.Code), one.Problem.Text)
+		}
+	}
+	return err == nil && found.Every(into, func(f writer.Fetched) bool { return f.Done }), err
+}
+
+// recreate deletes the topic by its ID, so a late request cannot hit the new one.
+func (w work) recreate(ctx context.Context, t wayback.Topic) error {
+	cluster, there, err := w.describeSource(ctx, t)
+	switch {
+	case err != nil:
+		return err
+	case !there.Exists:
+		partitions := w.img.Topics[t.Back.Topic].Partitions
+		return leaders.Change(ctx, w.broker, func() error {
+			return cluster.CreateTopic(ctx, t.Name, partitions, t.Recreate.Replicas, t.Recreate.Configs)
+		})
+	case there.ID != t.SourceID:
+		if err := w.restoreConfigs(ctx, cluster, t, there); err != nil {
+			return err
+		}
+		return w.advance(ctx, []wayback.Topic{t}, stored.ReturnCopying, nil)
+	}
+	now, err := boundsOf(ctx, cluster, t.Name, there)
+	if err != nil {
+		return err
+	}
+	if !slices.EqualFunc(now, t.Recreate.Saved, func(b pushplan.Bounds, saved meta.OffsetRange) bool { return b.End == saved.To }) {
+		return w.cancelWave(ctx, t, "The source's topic has changed since the plan, so it was not deleted. Stop its producers, and repeat the command.")
+	}
+	err = leaders.Change(ctx, w.broker, func() error { return cluster.DeleteTopic(ctx, t.Name, t.SourceID) })
+	if kafka.CodeOf(err) == kafka.TopicDeletionDisabled {
+		return w.cancelWave(ctx, t, "The source deletes no topics (delete.topic.enable=false).")
+	}
+	return err
+}
+
+// restoreConfigs is for a topic that a client has created with the defaults, in the moment after the deletion.
+func (w work) restoreConfigs(ctx context.Context, cluster source.Target, t wayback.Topic, there pushplan.Target) error {
+	missing := map[string]*string{}
+	for name, value := range t.Recreate.Configs {
+		if there.Set[name] != value {
+			missing[name] = &value
+		}
+	}
+	if len(missing) == 0 {
+		return nil
+	}
+	return leaders.Change(ctx, w.broker, func() error {
+		refused, err := cluster.Configure(ctx, map[string]map[string]*string{t.Name: missing})
+		return cmp.Or(err, refused[t.Name])
+	})
+}
+
+// dropFillers deletes the incomplete copy of a canceled return. Its push would wait for the owner to do that, because it has not created the topic.
+func (w work) dropFillers(ctx context.Context, t wayback.Topic) error {
+	cluster, there, err := w.describeSource(ctx, t)
+	if err != nil || !there.Exists || there.ID != t.ToSource.Target.ID {
+		return err
+	}
+	return leaders.Change(ctx, w.broker, func() error { return cluster.DeleteTopic(ctx, t.Name, there.ID) })
+}
+
+func (w work) describeSource(ctx context.Context, t wayback.Topic) (source.Target, pushplan.Target, error) {
+	cluster, err := w.leader.Connect(logins.Login{Name: t.Login})
+	if err != nil {
+		return nil, pushplan.Target{}, err
+	}
+	found, err := cluster.Describe(ctx, []string{t.Name})
+	return cluster, found[t.Name], err
+}
