@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/hawserio/hawser/internal/brief"
 )
 
 // ReleaseOptions is the command line of 'hawser link release'.
@@ -41,6 +43,9 @@ type Release struct {
 	MayEndWithFillers []string `json:"topics_that_may_end_with_fillers,omitempty"`
 	// Denying has the ACLs that still keep a writer out of the Topics afterwards.
 	Denying []string `json:"remaining_denies,omitempty"`
+	// Locked has the topics that look like the locked copies of a move. Temporary has their configs that the move may have set for the copy.
+	Locked    []string `json:"locked_topics,omitempty"`
+	Temporary []string `json:"configs_that_may_be_temporary,omitempty"`
 }
 
 func (a *app) linkRelease() *cobra.Command {
@@ -49,7 +54,8 @@ func (a *app) linkRelease() *cobra.Command {
 	run := &switchRun{app: a}
 	cmd := &cobra.Command{Use: "release <link>", Short: "Make the source live when hawser is lost", Args: exactArgs("<link>"),
 		Long: "Lift the fence or lock of the source. A prepared source also gets the configs, ACLs and quotas of the outage.\nThe command needs no hawser broker.\n" +
-			"The source lacks the last records of hawser, so use 'hawser link failback' while hawser works.",
+			"The source lacks the last records of hawser, so use 'hawser link failback' while hawser works.\n" +
+			"With the address of a move's target, it prints the commands that remove the locks there.",
 		Example: "  hawser link release prod --source-bootstrap-server broker-1.example:9092 --admin-config admin.properties"}
 	cmd.Flags().StringVar(&address, "source-bootstrap-server", "", "`addresses` of the source, as host:port")
 	cmd.Flags().StringSliceVar(&topics, "topics", nil, "lift the fences of these source `topics`, if they were fenced singly or by a bidirectional link")
@@ -100,7 +106,7 @@ func (r *switchRun) release(ctx context.Context, set map[string]string, topics [
 		case r.dryRun || r.yes:
 		case !isTerminal(r.in()):
 			return false, errors.New("nothing was changed. Confirm the plan with --yes")
-		case !r.ask(ctx, "To make the source live, type the name of the link: ", r.link):
+		case !r.ask(ctx, "To "+p.aim()+", type the name of the link: ", r.link):
 			return false, errors.New("nothing was changed")
 		}
 		return !r.dryRun, nil
@@ -112,6 +118,9 @@ func (r *switchRun) release(ctx context.Context, set map[string]string, topics [
 		return r.printData(plans)
 	case r.dryRun:
 		return r.say("Nothing was changed.")
+	case slices.ContainsFunc(plans, func(p Release) bool { return len(p.Locked) > 0 }):
+		return r.say("The release is marked, but the topics above are still locked. Review their commands, and run them. Then check the ACLs of your " +
+			"applications, because a move copies some of them only when their topic opens.")
 	case !slices.ContainsFunc(plans, func(p Release) bool { return p.Vouched || len(p.Locks) > 0 }):
 		return r.say("The release is marked. No ACL was deleted. Review the plan above, and check that the source accepts writes.")
 	case slices.ContainsFunc(plans, func(p Release) bool { return len(p.Commands) > 0 }):
@@ -122,11 +131,21 @@ func (r *switchRun) release(ctx context.Context, set map[string]string, topics [
 	return r.say("The source is live. Start the applications with its own address.")
 }
 
+func (p Release) aim() string {
+	if len(p.Locked) > 0 {
+		return "mark the release"
+	}
+	return "make the source live"
+}
+
 func (p Release) lines() []string {
 	lines := []string{"It is unknown whether the source has caught up. It may lack any records of the outage."}
 	if p.CompleteMs != nil {
 		lines[0] = fmt.Sprintf("The source has all records up to %s. Its groups continue from then, and can repeat later records.",
 			time.UnixMilli(*p.CompleteMs).UTC().Format(time.RFC3339))
+	}
+	if len(p.Locked) > 0 {
+		lines[0] = "These topics seem to have the lock of a move, and may lack its last records: " + clean(brief.Quoted(p.Locked)) + "."
 	}
 	for _, change := range p.Changes {
 		lines = append(lines, "  "+clean(change))
@@ -135,6 +154,9 @@ func (p Release) lines() []string {
 		lines = append(lines, "  Delete   "+clean(lock))
 	}
 	asks := "These ACLs can also keep writers out. Remove only those of hawser:"
+	if len(p.Locked) > 0 {
+		asks = "These commands remove the locks. Leave out any ACL that is your own:"
+	}
 	if p.Undo != "" {
 		asks = "The topic also asks for these changes. Save them, and run only those that you recognize:"
 		lines = append(lines, "  Replace  topic "+clean(p.Undo)+" and its ACLs by an empty topic and ACLs that mark the release")
@@ -155,6 +177,7 @@ func (p Release) lines() []string {
 		}
 	}
 	warn(p.WithFillers, "These incomplete copies have records without key and value, and stay locked. Save what you need, then delete them and hawser's ACLs")
+	warn(p.Temporary, "These configs may be temporary. Compare them with your definitions, and remember that a shorter retention deletes records")
 	warn(p.MayEndWithFillers, "These topics may end with records without key and value. If so, remove them with kafka-delete-records.sh")
 	warn(p.Contested, "Keys of these topics may have the values of unmirrored records")
 	warn(p.Users, "These users were changed on hawser. Change them on the source too")

@@ -56,6 +56,7 @@ func (ls *Links) Command(ctx context.Context, link string, cmd Command) ([]Outco
 		return nil, err
 	}
 	e.check(ctx, img, names)
+	e.warnOfLoss(ctx, img)
 	if cmd.Recovery != nil {
 		if err := e.recover(ctx, img, names); err != nil {
 			return nil, err
@@ -242,10 +243,11 @@ func (e *execution) already(m stored.Mirror) bool {
 // command is the command to one topic, with what was found out about the topic.
 func (e *execution) command(m stored.Mirror) stored.Command {
 	id, change := m.Topic.ID, m.Rec.RoleChange
+	gap, _ := e.gapOf(m)
 	return stored.Command{
 		Event: e.event, Name: e.cmd.Verb.name(), Link: e.link, TwoWay: settings.Bidirectional(e.link),
 		Paused: e.cmd.Verb == ReverseAndPause || e.cmd.Paused, TwoWriters: e.cmd.TwoWriters, Release: e.cmd.Release,
-		Proven: e.proven[id], Gap: e.gap, Refusal: e.refusals[id],
+		Proven: e.proven[id], Gap: gap, Refusal: e.refusals[id],
 		Ended: change != nil && change.ID == e.ended[id], // the topic may have been handed over again since (rule R2)
 	}
 }

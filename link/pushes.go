@@ -308,7 +308,7 @@ func (e *execution) chooseGap(ctx context.Context) error {
 	if e.gap == 0 || e.cmd.ValidateOnly {
 		return nil
 	}
-	err := e.ls.requirePushes(ctx)
+	err := e.requireGaps(ctx)
 	if err != nil && e.cmd.Gap == nil {
 		e.ls.env.Logger.Warn("the failover leaves no gap", "link", e.link.Name, "error", err)
 		e.gap, err = 0, nil

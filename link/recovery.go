@@ -199,7 +199,9 @@ func (e *execution) mayTear(m stored.Mirror, states leaders.Parts[leaders.State]
 		return nil
 	}
 	remedy := "Use --consistent to keep them whole."
-	if !settings.RecoveryOf(e.link).Transactions {
+	if stored.TargetName(e.link) != "" {
+		remedy = "If the source returns, a repair completes them."
+	} else if !settings.RecoveryOf(e.link).Transactions {
 		remedy = fmt.Sprintf("To keep them whole in later failovers, set %s=true and use --consistent.", settings.KeyTransactionSync)
 	}
 	return []Coded{{string(mirror.TransactionsMayTear), "The topic has transactions. The failover can leave the last ones committed in some " +

@@ -40,7 +40,7 @@ func GapRules(img *meta.Image) map[kafka.TopicID]partition.GapRule {
 		gaps := settings.GapsOf(img, link)
 		for id, rec := range img.Mirrors {
 			if rec.Link == link.ID {
-				rules[id] = partition.GapRule{Floor: gaps.Floor}
+				rules[id] = partition.GapRule{Floor: gaps.Floor, Marked: rec.Move != nil && rec.Gap > 0} // a push copies only up to the log end
 			}
 		}
 		for _, name := range gaps.Marked {

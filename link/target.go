@@ -176,9 +176,8 @@ func showMove(img *meta.Image, m stored.Mirror, info *MirrorInfo) {
 
 // checkMove refuses what a failover can do only on this cluster.
 func (e *execution) checkMove() error {
-	hasGap := e.cmd.Gap != nil && *e.cmd.Gap > 0
-	if stored.TargetName(e.link) != "" && (e.cmd.Recovery != nil || hasGap) {
-		return badRequest("Cluster link '%s' has a target, which can neither remove records nor fail back. Fail over without a gap or an earlier state.",
+	if stored.TargetName(e.link) != "" && e.cmd.Recovery != nil {
+		return badRequest("Cluster link '%s' has a target, which cannot remove records. Fail over without choosing a state.",
 			e.link.Name)
 	}
 	return nil
@@ -196,7 +195,7 @@ func (e *execution) showTarget(m stored.Mirror, out *Outcome, target *moveplan.T
 	if target != nil && m.State.Live() && e.cmd.ValidateOnly {
 		problem := target.Obstacle(m.Topic.Name)
 		isAccepted := problem.Code == string(mirror.DiffersFromSource) && e.event != mirror.PromoteAsked
-		if problem.Code != "" && !isAccepted {
+		if problem.Code != "" && !isAccepted && !e.opensDiverged(m) {
 			out.Waits = append(out.Waits, Coded{problem.Code, problem.Text})
 		}
 	}

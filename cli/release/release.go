@@ -70,7 +70,9 @@ func releaseBare(ctx context.Context, cluster *source.Cluster, hint string, o cl
 	if err != nil {
 		return err
 	}
-	if agreed, err := o.Confirm(cli.Release{Changes: []string{fmt.Sprintf(markLine, "link '"+o.Link+"'")}}); !agreed {
+	shown := cli.Release{Changes: []string{fmt.Sprintf(markLine, "link '"+o.Link+"'")}}
+	unread := addCopies(ctx, cluster, authority.ACLs, o.Source["bootstrap.servers"], &shown) // the mark matters more
+	if agreed, err := o.Confirm(shown); !agreed {
 		return err
 	}
 	if err := undo.MarkLink(ctx, cluster, o.Link); err != nil {
@@ -84,7 +86,7 @@ func releaseBare(ctx context.Context, cluster *source.Cluster, hint string, o cl
 		left = append(left, "These topics have a fence: "+brief.Quoted(topics)+". Name those of this link with --topics")
 	}
 	if len(left) == 0 {
-		return nil
+		return unread
 	}
 	return fmt.Errorf("the release is marked, but nothing was unlocked, because the source shows these credentials no topic %sID of the link. %s",
 		topicplan.UndoPrefix, strings.Join(left, ". "))

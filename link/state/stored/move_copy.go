@@ -60,10 +60,19 @@ func StopOf(img *meta.Image, topic kafka.TopicID, partition int32) kafka.Offset 
 	return states.List[partition].Stop.Offset
 }
 
-// LeftHere returns the mirrored offsets that no push and no repair has taken, if the topic was left to its target and has stopped (rule F26).
+// MayOpenDiverged reports whether the source of a move has lost records that the target has, and a failover can open that copy as it is. Fillers
+// would reach consumers, so a copy with those stays closed. p can be nil.
+func MayOpenDiverged(p *meta.Push) bool {
+	return Running(p) && p.Error == string(mirror.PushedRecordsTruncated) && !LockedOf(p).Unread
+}
+
+// EndedEarly reports whether the topic of a move has opened as the target had it. Only a repair adds the other records of this cluster.
+func EndedEarly(p *meta.Push) bool { return p.Merged().Left || p.Merged().Diverged }
+
+// LeftHere returns the mirrored offsets that no push and no repair has taken, if the push has EndedEarly, and the topic has stopped (rule F26).
 func LeftHere(img *meta.Image, p *meta.Push, partition int32) (_ meta.OffsetRange, is bool) {
 	from, stop := PartOf(p, partition).Local, StopOf(img, p.Topic, partition)
-	if !p.Merged().Left || stop == kafka.NoOffset {
+	if !EndedEarly(p) || stop == kafka.NoOffset {
 		return meta.OffsetRange{}, false
 	}
 	from = max(from, ReplayOf(img, p.Topic, partition, p.Topic, from).Done.Next)

@@ -42,7 +42,7 @@ func (j *judging) movedOn() {
 	pushed := j.link.Pushed()
 	j.Details = append(j.Details, j.link.pushedOver(LiveOnTarget, those(pushed, func(p *meta.Push) bool { return j.Target == nil || !stored.OfMove(p) }))...)
 	lacking := those(pushed, func(p *meta.Push) bool { return j.Unpushed[p.ID()] > 0 })
-	isLeft := func(p *meta.Push) bool { return j.Target != nil && p.Merged().Left }
+	isLeft := func(p *meta.Push) bool { return j.Target != nil && stored.EndedEarly(p) }
 	j.Errors = append(j.Errors, j.link.pushedOver(RecordsNotPushed, those(lacking, not(isLeft)))...)
 	left := those(lacking, func(p *meta.Push) bool { return isLeft(p) && !j.link.Settings.MayStrand(p.Target.Name) })
 	for _, n := range j.link.pushedOver(StrandedHere, left) {

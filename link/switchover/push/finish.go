@@ -61,6 +61,9 @@ func (r *finisher) handOver(ctx context.Context, target source.Target, jobs []*j
 	}
 	jobs = r.filter(ctx, r.withoutBlind(ctx, jobs), func(j *job) (bool, error) { return r.offsetsAreFinal(ctx, j) })
 	jobs = r.filter(ctx, jobs, func(j *job) (bool, error) { return true, r.saveDiscarded(ctx, j) })
+	jobs = r.filter(ctx, jobs, func(j *job) (bool, error) { return r.fillGap(ctx, target, j) })
+	unsynced, jobs := split(jobs, (*job).keepsGroups)
+	transitions = append(transitions, on(pushplan.OnDone, unsynced, nil)...)
 	handed, err := r.groups.Commit(ctx, target, r.carried(jobs))
 	if err != nil {
 		return transitions, err

@@ -261,7 +261,8 @@ func (r *Runner) runStage(ctx context.Context, stage pushplan.Stage, jobs []*job
 	if err := r.watchGroups(bounded, target, jobs); err != nil {
 		return err
 	}
-	jobs = slices.DeleteFunc(slices.Clone(jobs), (*job).isHalted)
+	r.openDiverged(bounded, jobs)
+	jobs = slices.DeleteFunc(inStage(jobs, stage), (*job).isHalted)
 	if len(jobs) == 0 {
 		return nil
 	}

@@ -196,7 +196,7 @@ func (r *repairRun) presentOutage(ctx context.Context) (*accident, error) {
 			tp := kafka.TopicPartition{Topic: m.Rec.SourceTopic, Partition: int32(p)}
 			asked = append(asked, tp)
 			stop := entry.Stop.Offset
-			if moved := stored.MovePush(r.img, m.Rec); moved != nil && moved.Merged().Left {
+			if moved := stored.MovePush(r.img, m.Rec); moved != nil && stored.EndedEarly(moved) {
 				stop = min(stop, stored.PartOf(moved, tp.Partition).Local)
 			}
 			stops = append(stops, stop)

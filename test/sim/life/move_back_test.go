@@ -17,17 +17,13 @@ import (
 	"github.com/hawserio/hawser/test/stubtest"
 )
 
-// twinsOfAWayBack is the part "back". It has twins of its own, because the operator of the others only goes forward.
-func twinsOfAWayBack(t *testing.T, seed uint64) {
+// twinsOfAWayBack runs the parts "back" and "return". They have twins of their own, because the operator of the others only goes forward.
+func twinsOfAWayBack(t *testing.T, seed uint64, story func(*detour)) {
 	var steps int
 	var moved, stayed map[string]string
 	simulate(t, seed, func(w *world) {
 		d := newDetour(w)
-		procedures := []func(){d.undo, d.bringBack, d.loseHawser, d.rollProducers}
-		procedures[seed%4]()
-		if seed%4 < 3 && d.chance(4) {
-			pick(w, procedures...)()
-		}
+		story(d)
 		d.finish()
 		steps, moved = d.wave.steps, d.wave.results(d.to.Cluster)
 	})
@@ -41,6 +37,15 @@ func twinsOfAWayBack(t *testing.T, seed uint64) {
 	})
 	if !t.Failed() && !maps.Equal(moved, stayed) {
 		t.Errorf("the wave has the results\n%v\nand on one Kafka\n%v", moved, stayed)
+	}
+}
+
+// followGuide is the part "back".
+func (d *detour) followGuide() {
+	procedures := []func(){d.undo, d.bringBack, d.loseHawser, d.rollProducers}
+	procedures[d.seed%4]()
+	if d.seed%4 < 3 && d.chance(4) {
+		pick(d.world, procedures...)()
 	}
 }
 

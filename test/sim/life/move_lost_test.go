@@ -33,4 +33,5 @@ func lostVerbs(w *world) {
 		w.hawser.start()
 	})
 	w.verbs["move-back"] = func(args []string) (string, error) { return w.command(strings.Fields(wayBackCommand + args[0])[1:]) }
+	returnVerbs(w)
 }

@@ -1,10 +1,19 @@
 package life
 
 import (
+	"context"
 	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
 	"time"
 
+	"github.com/hawserio/hawser/internal/backoff"
+	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/test/market"
+	"github.com/hawserio/hawser/test/stubtest"
 )
 
 func returnVerbs(w *world) {
@@ -16,4 +25,105 @@ func returnVerbs(w *world) {
 		}
 		return "", errors.New("the return has not reached that stage")
 	}
+}
+
+// neverOpenOnBoth fails the test if the applications can write to one of some topics on both Kafkas, until the returned function is called.
+func (d *detour) neverOpenOnBoth(topics string) (stop func()) {
+	ctx, cancel := context.WithCancel(d.t.Context())
+	var watch sync.WaitGroup
+	watch.Go(func() {
+		for backoff.Sleep(ctx, 20*time.Millisecond) {
+			for topic := range strings.FieldsSeq(topics) {
+				if d.kafka.Allows(app, "WRITE", "TOPIC", topic) && d.to.Allows(app, "WRITE", "TOPIC", topic) {
+					d.t.Errorf("both Kafkas accept writes to %s at %v", topic, time.Now())
+					return
+				}
+			}
+		}
+	})
+	return func() {
+		cancel()
+		watch.Wait()
+	}
+}
+
+// returnToSource is the part "return".
+func (d *detour) returnToSource() {
+	if d.seed%3 == 0 {
+		d.surviveDisaster()
+	} else {
+		d.failBack()
+	}
+}
+
+// failBack is bringBack with one command, which is sometimes prepared or canceled first.
+func (d *detour) failBack() {
+	const command = "hawser mirror failback " + waveTopics + " --link prod --wait"
+	d.promote(linkName)
+	if d.chance(2) {
+		d.persist("hawser link fence prod " + waveTopics + " --wait")
+		d.do("pass %v", lateMax) // a late request of the promotion would remove an equal lock
+		defer d.neverOpenOnBoth(waveTopics)()
+	}
+	d.work(d.to.Cluster)
+	if d.chance(2) {
+		d.persist(command + " --prepare")
+		d.expectClosed(d.kafka)
+		d.work(d.to.Cluster)
+		if d.chance(2) {
+			d.persist(command + " --cancel")
+			d.work(d.to.Cluster)
+			d.persist("hawser link repair prod --advised --yes")
+		}
+	}
+	d.do("crash in %d", 1+d.random.IntN(150))
+	d.persist(pick(d.world, command, "hawser link failback prod --yes"))
+	d.expectClosed(d.to.Cluster)
+	d.work(d.kafka)
+	d.awaitStatus(linkName, waveTopics+" --link")
+}
+
+// surviveDisaster loses the source while a topic lags. A reader that stores its own offsets must get each record, on whichever Kafka is live.
+func (d *detour) surviveDisaster() {
+	deals := kafka.TopicPartition{Topic: "deals"}
+	var sent []string
+	var next kafka.Offset
+	got := map[string]bool{}
+	work := func(k *stubtest.Cluster) {
+		for range 1 + d.random.IntN(5) {
+			r := stamped(market.Record{Key: fmt.Sprint("s", len(sent)), Value: "1"})
+			_, err := k.Write(app, deals, r)
+			d.must(err)
+			sent = append(sent, textOf(r))
+		}
+		for _, r := range read(there{k}, deals) {
+			if r.Offset >= next {
+				got[textOf(r)] = true
+				next = r.Offset + 1
+			}
+		}
+	}
+	d.do("kafka create deals 1")
+	work(d.kafka)
+	d.awaitStatus(linkName, "promote deals")
+	d.persist("hawser mirror pause deals")
+	d.do("pass 3s")
+	work(d.kafka)
+	d.script("kafka down", "pass 20s")
+	d.persist("hawser mirror failover deals --link prod --offset-gap 50 --wait")
+	work(d.to.Cluster)
+	d.script("kafka up", "pass "+lateMax.String())
+	d.persist("hawser link fence prod deals --wait")
+	defer d.neverOpenOnBoth("deals")()
+	d.awaitStatus(linkName, "hawser link repair")
+	d.persist("hawser link repair prod --advised --yes")
+	d.persist("hawser link repair prod --deliver-unread .* --yes", "held")
+	d.do("crash in %d", 1+d.random.IntN(150))
+	d.persist("hawser mirror failback deals --link prod --recreate --yes --wait")
+	work(d.kafka)
+	has := texts(read(there{d.kafka}, deals))
+	if !slices.Equal(slices.Sorted(slices.Values(has)), slices.Sorted(slices.Values(sent))) || len(got) != len(sent) {
+		d.fail("the source has the deals %v, and the reader has got %v, want %v", has, got, sent)
+	}
+	d.awaitStatus(linkName, "promote deals")
 }

@@ -28,7 +28,10 @@ func TestTwinsOfAMove(t *testing.T) {
 			t.Run("access", func(t *testing.T) { simulate(t, seed, runAccessTwin) })
 		}
 		if hasPart("back") {
-			t.Run("back", func(t *testing.T) { twinsOfAWayBack(t, seed) })
+			t.Run("back", func(t *testing.T) { twinsOfAWayBack(t, seed, (*detour).followGuide) })
+		}
+		if hasPart("return") {
+			t.Run("return", func(t *testing.T) { twinsOfAWayBack(t, seed, (*detour).returnToSource) })
 		}
 		if hasPart("brokers") {
 			t.Run("brokers", func(t *testing.T) { simulate(t, seed, moveWithSlowBrokers) })
