@@ -8,6 +8,7 @@ import (
 
 	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/recovery/aside"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/promoteplan"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -35,7 +36,22 @@ func (ls *Links) checkLetGo(ctx context.Context, img *meta.Image, m stored.Mirro
 		return kafka.Errorf(kafka.InvalidRequest, "Topic '%s' is not deleted, because no repair is possible afterwards. %s If the topic is live on the "+
 			"source again, acknowledge this: the source keeps all that it has.", name, strings.Join(left, " "))
 	}
-	return ls.forgetAcknowledged(ctx, link, name)
+	return ls.letGo(ctx, link, name)
+}
+
+// letGo comes before the deletion of a copy. The progress of repairs goes with that copy. So if a crash has kept a repair from settling held-back
+// records that it has delivered, they would look undelivered again.
+func (ls *Links) letGo(ctx context.Context, link *meta.Link, topic string) error {
+	img := ls.env.Metadata.Image()
+	for _, a := range stored.SetAside(img, link.ID) {
+		if a.Name != topic || a.Cause != meta.CauseHeld || a.Settled || a.Held(img) > 0 {
+			continue
+		}
+		if err := aside.Settle(ctx, ls.broker, link.ID, a.Topic); err != nil {
+			return err
+		}
+	}
+	return ls.forgetAcknowledged(ctx, link, topic)
 }
 
 // uncounted names what the look at the source does not find. Unlike the end of a link, letting go can wait for a source that is down.

@@ -118,12 +118,12 @@ func (l returningLink) Unrepaired(ctx context.Context, moved []stored.Mirror) (m
 	return all, nil
 }
 
-func (l returningLink) ForgetAcknowledged(ctx context.Context, topic string) error {
+func (l returningLink) LetGo(ctx context.Context, topic string) error {
 	_, link, err := l.runner.ls.named(l.runner.name)
 	if err != nil {
 		return err
 	}
-	return l.runner.ls.forgetAcknowledged(ctx, link, topic)
+	return l.runner.ls.letGo(ctx, link, topic)
 }
 
 func (l returningLink) DeleteLink(ctx context.Context, name string) error {

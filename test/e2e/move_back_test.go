@@ -28,7 +28,7 @@ import (
 // moveBulk is the large topic of the wave that returns.
 const moveBulk = "sums-bulk"
 
-// The wave of Streams moves, returns by docs/move-back.md, and moves again. Meanwhile, that of billing stays on the target, and those of shop and web on
+// The wave of Streams moves, returns by a failback, and moves again. Meanwhile, that of billing stays on the target, and those of shop and web on
 // the source. HAWSER_BACK_MB is the size of its large topic.
 func TestMove_Back(t *testing.T) {
 	tier.Nightly(t, "it takes minutes, and the twins have the same steps")
@@ -82,6 +82,7 @@ func TestMove_Back(t *testing.T) {
 func (m *realMove) admitWayBack() {
 	m.old.grant(m.t, "returner", kadm.NewACLs().Topics("sums-", "hawser.probe."), kadm.OpAll)
 	m.old.grant(m.t, "returner", kadm.NewACLs().Groups("sums"), kadm.OpRead)
+	m.old.grant(m.t, "returner", kadm.NewACLs().Topics(moveNumbers), kadm.OpRead)
 	allowOn(m.t, m.old.root, kadm.NewACLs().Topics("*").TransactionalIDs("*"), "returner", kadm.OpDescribe)
 	allowOn(m.t, m.old.root, kadm.NewACLs().TransactionalIDs("*"), "reader", kadm.OpDescribe)
 	allowOn(m.t, m.old.root, kadm.NewACLs().Clusters(), "returner", kadm.OpAlter, kadm.OpDescribe, kadm.OpDescribeConfigs)
@@ -90,44 +91,29 @@ func (m *realMove) admitWayBack() {
 	m.expected = append(m.expected, "No record of these partitions could be compared") // Streams purges a topic, and the tables have few keys
 }
 
-// bringBack has the steps of the guide for the wave of Streams, which must include the auditor.
+// bringBack returns the wave of Streams, which must include the auditor. Its input has never left the source.
 func (m *realMove) bringBack(apps ...*moveApp) {
 	names, original := m.topicsOf("sums"), m.old.setup(m.t)
 	topics, admin := strings.Join(names, " "), m.loginFile("returner", "")
 	m.must("hawser link fence move " + topics + " --wait --admin-config " + admin)
 
-	m.must("hawser link update move --auto-mirror '" + m.filter + ",!sums-*'")
-	m.must("hawser topic delete --force " + topics)
-	m.must(fmt.Sprintf("hawser link create back --source-bootstrap-server %s --config %s --target-bootstrap-server %s --target-config %s --auto-mirror 'sums-*' "+
-		"--config acl.sync.enable=false,quota.sync.enable=false,check.acknowledged=ACLS_NOT_SYNCED --yes%s", m.new.logins, m.loginFile("mover", ""),
-		m.old.logins, admin, m.size.flags))
-	m.awaitOffer("back", names)
-	m.must("hawser link unfence move " + topics + " --wait")
-	m.must("hawser push create " + topics + " --link back-target --wait")
+	failback := "hawser mirror failback " + topics + " --link move --wait"
+	m.must(failback + " --prepare --admin-config " + admin)
 	m.expectLocked(m.old, names)
-	m.try("hawser link check back --acknowledge " + strings.Join(m.accepted, ","))
 	m.awaitAudit(3)
 	paused := time.Now()
 	stopAll(apps)
-	m.followLink("back", "the wave can return", func(s api.LinkStatus) bool { return len(missingIn(s.Migration.CanMove, names)) == 0 })
-	m.must("hawser mirror promote " + topics + " --link back --wait")
-	m.returnOffsets("sums", moveNumbers)
+	m.must(failback)
+	m.expectLocked(m.new, names)
 	m.expectReturned(names, original)
 	startOn(m.old, apps)
 	m.note("the wave starts on the source, after a pause of %v", time.Since(paused).Round(time.Second))
 	m.awaitAudit(3)
-	m.followLink("back", "the link can be deleted", func(s api.LinkStatus) bool { return s.NextCommand == "hawser link delete back" })
-	m.must("hawser link delete back")
-	m.must("hawser topic delete --force " + topics)
-
 	m.expectUnchanged(m.old.setup(m.t), original)
 	m.follow("the other waves have no problem", m.keepsUp)
 }
 
 func (m *realMove) moveAgain(apps ...*moveApp) {
-	m.must("hawser link update move --auto-mirror '" + m.filter + "'")
-	m.awaitOffer("move", m.topicsOf("sums"))
-	m.must("hawser push create " + strings.Join(m.topicsOf("sums"), " ") + " --link move-target --wait")
 	m.wave([]string{"sums"}, nil, apps...)
 	m.awaitAudit(3)
 }
@@ -137,14 +123,6 @@ func (m *realMove) awaitOffer(link string, topics []string) {
 	m.followLink(link, "the status offers to continue", func(s api.LinkStatus) bool {
 		return len(missingIn(s.Migration.Incomplete, topics)) == 0 && strings.Contains(m.shown, "continues it")
 	})
-}
-
-// returnOffsets is the guide's step for an input that has never left the source.
-func (m *realMove) returnOffsets(group, topic string) {
-	m.installTool("kafka-consumer-groups.sh", "org.apache.kafka.tools.consumer.group.ConsumerGroupCommand")
-	reset := "kafka-consumer-groups.sh --reset-offsets --group " + group + " --bootstrap-server "
-	m.must(reset + m.new.Bootstrap() + " --topic " + topic + " --to-current --dry-run --export >offsets.csv")
-	m.must(reset + m.old.Bootstrap() + " --from-file offsets.csv --execute")
 }
 
 // installTool gives the operator a script of Kafka.

@@ -53,8 +53,8 @@ type Links interface {
 	Stop(ctx context.Context, link string, mirrors []stored.Mirror) error
 	// Unrepaired says which records of some moved topics the target lacks, unless the operator has given them up.
 	Unrepaired(ctx context.Context, moved []stored.Mirror) (map[string][]string, error)
-	// ForgetAcknowledged removes the acknowledgements that would hide the forgotten clients of a topic that moves again.
-	ForgetAcknowledged(ctx context.Context, topic string) error
+	// LetGo makes the move forget what would be wrong once a topic has a new mirror topic.
+	LetGo(ctx context.Context, topic string) error
 	// DeleteLink deletes a link that has no topics.
 	DeleteLink(ctx context.Context, name string) error
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/compare"
 	"github.com/hawserio/hawser/link/state/pushplan"
+	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/state/wayback"
 )
 
@@ -56,7 +57,7 @@ func (s *survey) lookAt(ctx context.Context, c *candidate, p int32) (found wayba
 	end := min(found.Source.Stable, found.Target.Stable)
 	if found.Stop != kafka.NoOffset {
 		end = min(end, found.Stop)
-		if found.HasOwn, err = hasOwn(onSource, max(found.Stop, found.Source.Start), found.Source.High); err != nil {
+		if found.HasOwn, err = hasOwn(onSource, max(found.Stop, c.copiedUntil(p)), found); err != nil {
 			return found, err
 		}
 	}
@@ -70,11 +71,24 @@ func (s *survey) lookAt(ctx context.Context, c *candidate, p int32) (found wayba
 	return found, err
 }
 
-func hasOwn(remote source.Partition, from, to kafka.Offset) (bool, error) {
-	if from >= to {
+// copiedUntil returns how far a canceled return has written a partition, or 0.
+func (c *candidate) copiedUntil(p int32) kafka.Offset {
+	if last := stored.ReturnOfCopy(c.img, c.moved); last != nil && int(p) < len(last.Copied) {
+		return last.Copied[p]
+	}
+	return 0
+}
+
+// hasOwn reports whether a client has used offsets of the source from an offset on.
+func hasOwn(remote source.Partition, from kafka.Offset, p wayback.Partition) (bool, error) {
+	if p.Source.Start > max(from, p.Target.Start) { // its records are deleted, but the target's could never get their offsets
+		return true, nil
+	}
+	from = max(from, p.Source.Start)
+	if from >= p.Source.High {
 		return false, nil
 	}
-	pushedFrom, err := stranded.PushedFrom(remote, from, to)
+	pushedFrom, err := stranded.PushedFrom(remote, from, p.Source.High)
 	return pushedFrom > from, err
 }
 

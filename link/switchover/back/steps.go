@@ -255,7 +255,7 @@ func (w work) handOver(ctx context.Context, wave []wayback.Topic) error {
 }
 
 func (w work) deleteCopies(ctx context.Context, t wayback.Topic) error {
-	if err := w.links.ForgetAcknowledged(ctx, t.Name); err != nil {
+	if err := w.links.LetGo(ctx, t.Name); err != nil {
 		return err
 	}
 	for _, m := range []*meta.Mirror{t.Moved, t.Back} {

@@ -274,7 +274,7 @@ func (c *candidate) planRecreation() {
 func (s *survey) checkRepairs(ctx context.Context) error {
 	var moved []stored.Mirror
 	for _, c := range s.accepted() {
-		if c.moved != nil && (c.conflict() != "" || !c.moved.Promoted) {
+		if c.moved != nil && (c.conflict() != "" || !c.moved.Promoted || c.ret.Recreate != nil) {
 			moved = append(moved, stored.NewMirror(c.moved, s.img.Topics[c.moved.Topic]))
 		}
 	}

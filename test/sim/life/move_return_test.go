@@ -117,7 +117,7 @@ func (d *detour) surviveDisaster() {
 	defer d.neverOpenOnBoth("deals")()
 	d.awaitStatus(linkName, "hawser link repair")
 	d.persist("hawser link repair prod --advised --yes")
-	d.persist("hawser link repair prod --deliver-unread .* --yes", "held")
+	d.persist("hawser link repair prod --deliver-unread .* --yes")
 	d.do("crash in %d", 1+d.random.IntN(150))
 	d.persist("hawser mirror failback deals --link prod --recreate --yes --wait")
 	work(d.kafka)
