@@ -6,6 +6,8 @@
 //
 // # Invariants
 //
+// They are rule F35.
+//
 //  1. At most one Kafka accepts writes. A fence goes only when a lock has taken its place, and a lock only when the other Kafka is closed.
 //  2. The target is closed before its last records are read.
 //  3. Both Kafkas are closed only for a limited time. After that, the return is canceled, unless the source may have opened.
@@ -25,6 +27,7 @@
 package wayback
 
 import (
+	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/pushplan"
@@ -161,7 +164,7 @@ func (t Topic) copying() Step {
 	switch {
 	case t.Back == nil:
 		return MirrorTarget
-	case hasLock(t.ToSource) && stands(t.SourceFence):
+	case (hasLock(t.ToSource) || plant.On("fence-lifted-before-lock")) && stands(t.SourceFence):
 		return LiftSourceFence
 	case t.Finish && stored.StageOf(t.ToSource) == pushplan.Copying:
 		return AwaitQuiet

@@ -17,7 +17,8 @@ import (
 
 // Suppose that the target has a topic up to offset 140. The source then loses the records from 125 on, takes ten new ones, and dies. The push has
 // halted, because hawser has other records than the target at 125 to 134. A new copy would delete the only copy of the lost records, and the
-// applications need a cluster now. So a failover opens the topic with what the target has. The push ends at 125: no group gets a later position
+// applications need a cluster now. So a failover opens the topic with what the target has (rule F36).
+// The push ends at 125: no group gets a later position
 // from the source (rule H3), and a repair offers hawser's records from there on.
 
 // opensDiverged reports whether a push has halted like that, and its topic was failed over.

@@ -17,6 +17,7 @@ import (
 )
 
 func returnVerbs(w *world) {
+	w.act("never-both", func(topics []string) { w.t.Cleanup(w.neverOpenOnBoth(strings.Join(topics, " "))) })
 	w.verbs["until-return"] = func(args []string) (string, error) { // TOPIC STAGE
 		for end := time.Now().Add(2 * time.Minute); time.Now().Before(end); time.Sleep(time.Millisecond) {
 			if img := w.image(); stored.ReturnIn(stored.ReturnOf(img, img.LinkIDs[linkName], args[0]), args[1]) {
@@ -28,14 +29,14 @@ func returnVerbs(w *world) {
 }
 
 // neverOpenOnBoth fails the test if the applications can write to one of some topics on both Kafkas, until the returned function is called.
-func (d *detour) neverOpenOnBoth(topics string) (stop func()) {
-	ctx, cancel := context.WithCancel(d.t.Context())
+func (w *world) neverOpenOnBoth(topics string) (stop func()) {
+	ctx, cancel := context.WithCancel(w.t.Context())
 	var watch sync.WaitGroup
 	watch.Go(func() {
 		for backoff.Sleep(ctx, 20*time.Millisecond) {
 			for topic := range strings.FieldsSeq(topics) {
-				if d.kafka.Allows(app, "WRITE", "TOPIC", topic) && d.to.Allows(app, "WRITE", "TOPIC", topic) {
-					d.t.Errorf("both Kafkas accept writes to %s at %v", topic, time.Now())
+				if w.kafka.Allows(app, "WRITE", "TOPIC", topic) && w.target.Load().Allows(app, "WRITE", "TOPIC", topic) {
+					w.t.Errorf("both Kafkas accept writes to %s at %v", topic, time.Now())
 					return
 				}
 			}
