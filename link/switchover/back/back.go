@@ -109,7 +109,8 @@ func (r *Runner) look(ctx context.Context) (isBusy bool) {
 	w := work{Runner: r, all: running, met: map[string]mirror.Problem{}}
 	w.failed(running, errors.Join(r.forgetObsolete(ctx, topics), r.keepLinks(ctx)))
 	w.img = r.broker.Metadata.Image()
-	if w.back = stored.ReturnLink(w.img, r.id); w.back != nil {
+	w.back = stored.ReturnLink(w.img, r.id)
+	if w.back != nil {
 		w.run(ctx)
 	}
 	r.mu.Lock()
