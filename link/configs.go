@@ -63,6 +63,10 @@ func (ls *Links) AlterConfigs(ctx context.Context, name string, changes []AlterC
 	if validateOnly || len(changes) == 0 {
 		return nil
 	}
+	var declared []string
+	if stored.TargetName(next) != stored.TargetName(rec) {
+		declared = ls.declaredTopics(ctx, img, next)
+	}
 	forgetsPreset := settings.HasPreset(rec) && !settings.HasPreset(next)
 	remember := forgetsPreset && (ls.env.Require == nil || ls.env.Require(ctx, meta.LastCopies) == nil) // during an upgrade, configs must still change
 	var warnings []string
@@ -83,6 +87,9 @@ func (ls *Links) AlterConfigs(ctx context.Context, name string, changes []AlterC
 		}
 		if !settings.StartsLatest(next) {
 			next.Earlier = nil
+		}
+		if stored.TargetName(next) != stored.TargetName(now) {
+			next.Declared = declared
 		}
 		next.Protected = next.Protected || remember
 		warnings = config.LinkWarnings(settings.All(next))

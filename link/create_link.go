@@ -51,6 +51,9 @@ func (ls *Links) Create(ctx context.Context, spec CreateSpec) (Info, error) {
 	if spec.ValidateOnly {
 		return ls.preview(ctx, img, spec, made)
 	}
+	if spec.Validate {
+		made.rec.Declared = ls.declaredTopics(ctx, img, made.rec)
+	}
 	if err := ls.storeNew(ctx, all); err != nil {
 		return Info{}, err
 	}

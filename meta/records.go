@@ -251,6 +251,8 @@ type Link struct {
 	PushedACLs []ACL `json:"pushed_acls,omitempty"`
 	// SharedACLs are ALLOWs that the target of a move has on its own, and that the source has had too. They need LongMoves.
 	SharedACLs []ACL `json:"shared_acls,omitempty"`
+	// Declared has the topics of a move that its target had when it was planned, sorted (rule F34). It needs DeclaredTopics.
+	Declared []string `json:"declared,omitempty"`
 	// PushedQuotas is the same for client quotas.
 	PushedQuotas []PushedQuota `json:"pushed_quotas,omitempty"`
 	// CreatedWith is the migration whose creation has created this link as its target. They are deleted together.

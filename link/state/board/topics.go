@@ -55,7 +55,7 @@ func (f Facts) state(t Topic, row api.TopicRow) (state string, waitsFor []string
 		return api.TopicUnknown, []string{api.WaitsForCheck}
 	case f.Error != "":
 		return api.TopicBlocked, []string{api.WaitsForError}
-	case f.Target != nil && len(readers.Arriving) > 0: // these groups start as soon as the topic has moved
+	case f.Target != nil && len(readers.Arriving) > 0 && !f.Target.Topics[t.Name].IsOpen: // these groups start as soon as the topic has moved
 		return api.TopicCopying, []string{api.WaitsForOffsets}
 	case t.OfRegistry:
 		return api.TopicCanMove, []string{api.WaitsForRegistry}

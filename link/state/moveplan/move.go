@@ -177,6 +177,8 @@ func MoveQuotas(here, there aclplan.Quotas, given GivenQuotas) (changes aclplan.
 type TargetCopy struct {
 	// KeepsUp says that it lacks at most the records of the last moment, and Complete that it belongs to the target.
 	KeepsUp, Complete bool `json:",omitempty"`
+	// IsOpen says that the source has no record, so that the topic is not locked. Its groups get their offsets with the promotion (rule F34).
+	IsOpen bool `json:",omitempty"`
 	// Problem says why the copy does not go on, and what to do.
 	Problem mirror.Problem `json:",omitzero"`
 	// Differences is what a failover would accept, and Stakes what a deletion of the target's topic would cost.

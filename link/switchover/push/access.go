@@ -105,6 +105,7 @@ func (g *granter) round(ctx context.Context, target source.Target) (shown, chang
 	set.ACLs.Enabled = set.ACLs.Enabled && !hasNone
 	facts := carry.ACLFacts(g.fences.View(g.broker.Metadata.Image()), set, seen)
 	maps.Copy(facts.Locks, g.fences.Doubted())
+	g.addNewTopics(&facts)
 	facts.Refused = g.refused
 	if facts.LacksNetworks, err = target.LacksNetworks(ctx, facts.Source); err != nil {
 		return false, false, err

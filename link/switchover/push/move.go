@@ -186,7 +186,7 @@ func (r *Runner) beginMove(ctx context.Context) {
 	if _, blocked := r.link.Blocked(); move == nil || blocked || r.link.Settings().Paused {
 		return
 	}
-	list := r.unpushed(ctx, img, move)
+	list := r.spareNewTopics(ctx, img, move, r.unpushed(ctx, img, move))
 	if len(list) == 0 {
 		return
 	}

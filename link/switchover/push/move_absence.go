@@ -120,7 +120,7 @@ func (r *Runner) look(ctx context.Context, target source.Target, jobs []*job) er
 		switch hidden := cmp.Or(checkVisible(j, t), unread[j]); {
 		case (t.Exists || hidden != nil) && len(footprint.Gone(j.Push, exists)) > 0:
 			signs[j] = "its lock there is gone"
-		case written[j] && !j.isHalted():
+		case written[j] && !j.isHalted() && !j.handsOverNewTopic():
 			signs[j] = "it has records there that hawser has not written"
 		case hidden != nil && stored.Running(j.Push):
 			r.failed(ctx, j, errcode.New(mirror.Reason(errcode.Of(hidden)), hidden.Error()))

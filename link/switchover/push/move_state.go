@@ -45,6 +45,11 @@ func (r *Runner) targetState(img *meta.Image) moveplan.TargetState {
 	r.granter.state().addTo(&s)
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	for id, t := range r.newTopics {
+		if topic := img.Topics[id]; topic != nil && hasNoCopy(img.Pushes[meta.PushID(r.id, id)]) {
+			s.Topics[topic.Name] = t.shown()
+		}
+	}
 	for id, why := range r.refusals { // a refused topic has no push that could show the reason
 		if topic := img.Topics[id]; topic != nil && !stored.Running(img.Pushes[meta.PushID(r.id, id)]) {
 			s.Topics[topic.Name] = moveplan.TargetCopy{Problem: why.Problem, Stopped: true, Complete: s.Topics[topic.Name].Complete}

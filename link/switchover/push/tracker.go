@@ -51,8 +51,9 @@ type tracker struct {
 	busy              bool      // there is more to do at once
 	movedAt, frozenAt time.Time // when a push last got to another stage, and a failback to one in which no cluster accepts writes
 
-	mu    sync.Mutex              // guards lives, and what Infos and Standby read
-	lives map[kafka.TopicID]*live // by run
+	mu        sync.Mutex                 // guards lives, and what Infos and Standby read
+	lives     map[kafka.TopicID]*live    // by run
+	newTopics map[kafka.TopicID]newTopic // RunMove replaces it, with mu
 }
 
 // live is what the runner knows of a push beside its record. The fields are grouped by the part of the runner that owns them.
