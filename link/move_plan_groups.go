@@ -25,7 +25,7 @@ func deniedGroups(ctx context.Context, from, to Source, set settings.Settings, t
 		return nil, err
 	}
 	there, err := to.DescribeGroups(ctx, groups)
-	groups = slices.DeleteFunc(groups, func(name string) bool { return !there[name].Denied && !there[name].Hidden })
+	groups = slices.DeleteFunc(groups, func(name string) bool { return !there[name].Denied })
 	if err != nil || len(groups) == 0 {
 		return nil, err
 	}

@@ -101,5 +101,6 @@ func (c *Cluster) MayDescribeTransaction(ctx context.Context, id string) (bool, 
 	if len(states) != 1 {
 		return false, errors.New("the response does not include the transactional ID")
 	}
-	return kafka.ErrorCode(states[0].ErrorCode) != kafka.TransactionalIDAuthorizationFailed, nil
+	code := kafka.ErrorCode(states[0].ErrorCode)
+	return code == kafka.None || code == kafka.TransactionalIDNotFound || code.Retriable(), nil
 }

@@ -143,6 +143,11 @@ func (c *Cluster) fetchOffsets(ctx context.Context, groups []string, wants func(
 			found[g.Group] = c.offsetsOf(g, wants)
 		}
 	}
+	for _, id := range groups {
+		if _, is := found[id]; !is {
+			found[id] = GroupOffsets{Err: c.errLacking("the offsets of group '%s'", id)}
+		}
+	}
 	return found, ctx.Err()
 }
 

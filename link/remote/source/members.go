@@ -1,28 +1,27 @@
 package source
 
 import (
-	"cmp"
 	"context"
-	"slices"
+	"maps"
 
-	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/offsetplan"
 )
 
 // Members describes groups of any kind, as the last listing has found them. Unlike DescribeGroups, it does not wait for coordinators.
 func (c *Cluster) Members(ctx context.Context, groups []string) (map[string]offsetplan.TargetGroup, error) {
-	describe := map[string]func(context.Context, string) (offsetplan.TargetGroup, error){ShareKind: c.shareGroup, StreamsKind: c.streamsGroup}
-	all, err := c.describeGroups(ctx, slices.DeleteFunc(slices.Clone(groups), func(name string) bool { return describe[c.KindOf(name)] != nil }))
+	others := map[string]offsetplan.TargetGroup{}
+	var consumers []string
+	for _, name := range groups {
+		if kind := c.KindOf(name); kind != ShareKind && kind != StreamsKind {
+			consumers = append(consumers, name)
+		} else if err := c.addOtherGroup(ctx, kind, name, others); err != nil {
+			return nil, err
+		}
+	}
+	all, err := c.describeGroups(ctx, consumers)
 	if err != nil {
 		return nil, err
 	}
-	for _, name := range groups {
-		if ask := describe[c.KindOf(name)]; ask != nil {
-			all[name], err = ask(ctx, name)
-			if code := cmp.Or(codeOf(err), kafka.CodeOf(err)); err != nil && code != kafka.GroupIDNotFound && code != kafka.GroupAuthorizationFailed {
-				return nil, err
-			}
-		}
-	}
+	maps.Copy(all, others)
 	return all, nil
 }

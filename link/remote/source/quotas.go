@@ -1,6 +1,7 @@
 package source
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -49,8 +50,8 @@ func quotaEntity(parts []kmsg.DescribeClientQuotasResponseEntryEntity) (entity a
 	return entity, len(parts) > 0
 }
 
-// AlterQuotas sets the limits of client quotas, and removes those that are 0.
-func (c *Cluster) AlterQuotas(ctx context.Context, limits aclplan.Quotas) error {
+// AlterQuotas sets the limits of client quotas, and removes those that are 0. One that is refused does not keep the others from being set.
+func (c *Cluster) AlterQuotas(ctx context.Context, limits aclplan.Quotas) (refused error) {
 	const entitiesAtOnce = 1000
 	for some := range slices.Chunk(limits.Entities(), entitiesAtOnce) {
 		rq := kmsg.NewPtrAlterClientQuotasRequest()
@@ -73,10 +74,11 @@ func (c *Cluster) AlterQuotas(ctx context.Context, limits aclplan.Quotas) error 
 			return err
 		}
 		for _, entry := range resp.Entries {
-			if err := refusal(entry.ErrorCode, entry.ErrorMessage, "change client quotas"); err != nil {
-				return err
-			}
+			refused = cmp.Or(refused, refusal(entry.ErrorCode, entry.ErrorMessage, "change client quotas"))
+		}
+		if len(resp.Entries) < len(some) {
+			refused = cmp.Or(refused, c.errLacking("all changed client quotas"))
 		}
 	}
-	return nil
+	return refused
 }

@@ -87,6 +87,7 @@ func (c *Cluster) shareStarts(ctx context.Context, groups, topics []string) (map
 		rq := kmsg.NewPtrDescribeShareGroupOffsetsRequest()
 		for _, name := range some {
 			rq.Groups = append(rq.Groups, kmsg.DescribeShareGroupOffsetsRequestGroup{GroupID: name})
+			all[name] = Shares{Err: c.errLacking("the start offsets of share group '%s'", name)}
 		}
 		shards, err := c.askCoordinators(ctx, rq)
 		if err != nil {
@@ -100,6 +101,7 @@ func (c *Cluster) shareStarts(ctx context.Context, groups, topics []string) (map
 				continue
 			}
 			for _, g := range shard.Resp.(*kmsg.DescribeShareGroupOffsetsResponse).Groups {
+				delete(all, g.GroupID)
 				if kafka.ErrorCode(g.ErrorCode) != kafka.GroupIDNotFound {
 					all[g.GroupID] = startsOf(g, wants)
 				}

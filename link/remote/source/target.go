@@ -309,12 +309,14 @@ func (c *Cluster) configureAll(ctx context.Context, kind kmsg.ConfigResourceType
 				resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Op: op, Value: value})
 			}
 			rq.Resources = append(rq.Resources, resource)
+			failed[topic] = c.errLacking("the changed configs of %s '%s'", resourceNoun(kind), topic)
 		}
 		resp, err := change[*kmsg.IncrementalAlterConfigsResponse](ctx, c, rq)
 		if err != nil {
 			return nil, err
 		}
 		for _, r := range resp.Resources {
+			delete(failed, r.ResourceName)
 			if err := refusal(r.ErrorCode, r.ErrorMessage, "change the configs of "+resourceNoun(kind)+" '"+r.ResourceName+"'"); err != nil {
 				failed[r.ResourceName] = err
 			}
@@ -349,7 +351,11 @@ func (c *Cluster) hasConfigs(ctx context.Context, broker int32, configs map[stri
 		if err != nil {
 			return false, err
 		}
-		for _, r := range resp.(*kmsg.DescribeConfigsResponse).Resources {
+		resources := resp.(*kmsg.DescribeConfigsResponse).Resources
+		if len(resources) < len(some) {
+			return false, c.errLacking("the configs of all topics")
+		}
+		for _, r := range resources {
 			read := readConfigs(r)
 			if read.Err != nil {
 				return false, read.Err

@@ -37,15 +37,19 @@ func (c *Cluster) describeGroups(ctx context.Context, groups []string) (map[stri
 		if err != nil {
 			return nil, err
 		}
+		for _, name := range some {
+			all[name] = unmentioned
+		}
 		var unknown []string
 		for _, g := range described {
 			switch code := kafka.ErrorCode(g.ErrorCode); {
-			case code == kafka.GroupAuthorizationFailed:
-				all[g.Group] = offsetplan.TargetGroup{Denied: true, Hidden: true}
 			case code == kafka.GroupIDNotFound, code == kafka.None && g.State == "Dead":
 				unknown = append(unknown, g.Group)
+				delete(all, g.Group)
 			case code != kafka.None:
-				return nil, answered(g.ErrorCode, "group %q", g.Group)
+				if all[g.Group], err = undescribed(g.Group, code); err != nil {
+					return nil, err
+				}
 			default:
 				all[g.Group] = classicGroup(g)
 			}
@@ -113,24 +117,37 @@ func (c *Cluster) describeConsumerGroups(ctx context.Context, groups []string, i
 	}) {
 		return nil
 	}
-	resp, err := change[*kmsg.ConsumerGroupDescribeResponse](ctx, c, &kmsg.ConsumerGroupDescribeRequest{Groups: groups})
+	resp, err := change[*kmsg.ConsumerGroupDescribeResponse](ctx, c, &kmsg.ConsumerGroupDescribeRequest{Groups: groups, IncludeAuthorizedOperations: true})
 	if err != nil {
 		return err
 	}
+	for _, name := range groups {
+		into[name] = unmentioned
+	}
 	for _, g := range resp.Groups {
-		if kafka.ErrorCode(g.ErrorCode).Retriable() {
-			return answered(g.ErrorCode, "group %q", g.Group)
-		}
-		found := offsetplan.TargetGroup{Active: len(g.Members) > 0}
-		for _, m := range g.Members {
-			found.Topics = append(found.Topics, m.SubscribedTopics...)
-			for _, t := range m.Assignment.TopicPartitions {
-				assign(&found, t.Topic, t.Partitions)
+		switch code := kafka.ErrorCode(g.ErrorCode); code {
+		case kafka.None:
+			into[g.Group] = consumerGroup(g)
+		case kafka.GroupIDNotFound, kafka.InvalidGroupID, kafka.UnsupportedVersion: // the last says that the cluster has turned such groups off
+			into[g.Group] = offsetplan.TargetGroup{}
+		default:
+			if into[g.Group], err = undescribed(g.Group, code); err != nil {
+				return err
 			}
 		}
-		into[g.Group] = found
 	}
 	return nil
+}
+
+func consumerGroup(g kmsg.ConsumerGroupDescribeResponseGroup) offsetplan.TargetGroup {
+	found := offsetplan.TargetGroup{Active: len(g.Members) > 0, Denied: slices.Contains(denied(g.AuthorizedOperations), string(Read))}
+	for _, m := range g.Members {
+		found.Topics = append(found.Topics, m.SubscribedTopics...)
+		for _, t := range m.Assignment.TopicPartitions {
+			assign(&found, t.Topic, t.Partitions)
+		}
+	}
+	return found
 }
 
 // Commit implements Target. The offsets get no leader epoch: with one of this cluster, a consumer would wait until the target reaches it.
@@ -151,6 +168,9 @@ func (c *Cluster) Commit(ctx context.Context, group string, offsets []offsetplan
 	resp, err := change[*kmsg.OffsetCommitResponse](ctx, c, rq)
 	if err != nil {
 		return err
+	}
+	if len(resp.Topics) < len(rq.Topics) {
+		return c.errLacking("all commits of group '%s'", group)
 	}
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {

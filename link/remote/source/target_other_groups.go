@@ -18,15 +18,9 @@ func (c *Cluster) OtherGroups(ctx context.Context) (map[string]offsetplan.Target
 		return nil, err
 	}
 	all := map[string]offsetplan.TargetGroup{}
-	for kind, describe := range map[string]func(context.Context, string) (offsetplan.TargetGroup, error){ShareKind: c.shareGroup, StreamsKind: c.streamsGroup} {
+	for _, kind := range []string{ShareKind, StreamsKind} {
 		for _, name := range byKind[kind] {
-			all[name], err = describe(ctx, name)
-			switch code := cmp.Or(codeOf(err), kafka.CodeOf(err)); {
-			case code == kafka.GroupAuthorizationFailed:
-				all[name] = offsetplan.TargetGroup{Share: kind == ShareKind, Streams: kind == StreamsKind, Denied: true, Hidden: true}
-			case code == kafka.GroupIDNotFound:
-				delete(all, name)
-			case err != nil:
+			if err := c.addOtherGroup(ctx, kind, name, all); err != nil {
 				return nil, err
 			}
 		}
@@ -34,25 +28,44 @@ func (c *Cluster) OtherGroups(ctx context.Context) (map[string]offsetplan.Target
 	return all, nil
 }
 
-func (c *Cluster) shareGroup(ctx context.Context, name string) (found offsetplan.TargetGroup, _ error) {
+// addOtherGroup describes a share or streams group, unless it no longer exists.
+func (c *Cluster) addOtherGroup(ctx context.Context, kind, name string, into map[string]offsetplan.TargetGroup) error {
+	describe := c.shareGroup
+	if kind == StreamsKind {
+		describe = c.streamsGroup
+	}
+	found, code, err := describe(ctx, name)
+	if cmp.Or(codeOf(err), kafka.CodeOf(err)) == kafka.GroupAuthorizationFailed { // in the search for its coordinator
+		code = kafka.GroupAuthorizationFailed
+	} else if err != nil {
+		return err
+	}
+	if code == kafka.GroupIDNotFound {
+		return nil
+	}
+	if code != kafka.None {
+		if found, err = undescribed(name, code); err != nil {
+			return err
+		}
+		found.Share = kind == ShareKind
+		found.Streams = kind == StreamsKind
+	}
+	into[name] = found
+	return nil
+}
+
+// shareGroup returns a group, or the error code that the response has for it.
+func (c *Cluster) shareGroup(ctx context.Context, name string) (found offsetplan.TargetGroup, _ kafka.ErrorCode, _ error) {
 	resp, err := change[*kmsg.ShareGroupDescribeResponse](ctx, c, &kmsg.ShareGroupDescribeRequest{GroupIDs: []string{name}, IncludeAuthorizedOperations: true})
-	if err != nil {
-		return found, err
+	if err != nil || len(resp.Groups) == 0 {
+		return found, kafka.UnknownServerError, err
 	}
-	what := "describe share group '" + name + "'"
-	for _, g := range resp.Groups {
-		if kafka.ErrorCode(g.ErrorCode) == kafka.TopicAuthorizationFailed { // its members have such topics
-			return offsetplan.TargetGroup{Share: true, Active: true, Hidden: true}, nil
-		}
-		if g.ErrorCode != 0 {
-			return found, refusal(g.ErrorCode, g.ErrorMessage, what)
-		}
-		found = offsetplan.TargetGroup{Share: true, Active: len(g.Members) > 0, Denied: slices.Contains(denied(g.AuthorizedOperations), string(Read))}
-		for _, m := range g.Members {
-			found.Topics = append(found.Topics, m.SubscribedTopicNames...)
-		}
+	g := resp.Groups[0]
+	found = offsetplan.TargetGroup{Share: true, Active: len(g.Members) > 0, Denied: slices.Contains(denied(g.AuthorizedOperations), string(Read))}
+	for _, m := range g.Members {
+		found.Topics = append(found.Topics, m.SubscribedTopicNames...)
 	}
-	return found, nil
+	return found, kafka.ErrorCode(g.ErrorCode), nil
 }
 
 // coordinatorOf is for the requests that the client library cannot route.
@@ -64,35 +77,43 @@ func (c *Cluster) coordinatorOf(ctx context.Context, kind int8, key, what string
 	return at.NodeID, refusal(at.ErrorCode, at.ErrorMessage, what)
 }
 
-func (c *Cluster) streamsGroup(ctx context.Context, name string) (found offsetplan.TargetGroup, _ error) {
-	what := "describe streams group '" + name + "'"
-	broker, err := c.coordinatorOf(ctx, 0, name, what)
+// streamsGroup is like shareGroup.
+func (c *Cluster) streamsGroup(ctx context.Context, name string) (none offsetplan.TargetGroup, _ kafka.ErrorCode, _ error) {
+	broker, err := c.coordinatorOf(ctx, 0, name, "describe streams group '"+name+"'")
 	if err != nil {
-		return found, err
+		return none, kafka.None, err
 	}
 	resp, err := c.askBroker(ctx, broker, &kmsg.StreamsGroupDescribeRequest{Groups: []string{name}, IncludeAuthorizedOperations: true})
 	if err != nil {
-		return found, err
+		return none, kafka.None, err
 	}
-	for _, g := range resp.(*kmsg.StreamsGroupDescribeResponse).Groups {
-		if kafka.ErrorCode(g.ErrorCode) == kafka.TopicAuthorizationFailed {
-			return offsetplan.TargetGroup{Streams: true, Hidden: true}, nil
-		}
-		err = refusal(g.ErrorCode, g.ErrorMessage, what)
-		members := slices.DeleteFunc(slices.Clone(g.Members), func(m kmsg.StreamsGroupDescribeResponseGroupMember) bool { return m.MemberID == creatorID })
-		found = offsetplan.TargetGroup{Streams: len(members) == len(g.Members), Active: len(members) > 0,
-			Denied: slices.Contains(denied(g.AuthorizedOperations), string(Read))}
-		if !found.Active || g.Topology == nil {
-			continue
-		}
-		for _, s := range g.Topology.Subtopologies {
-			found.Topics = append(found.Topics, s.SourceTopics...)
-			for _, t := range slices.Concat(s.RepartitionSourceTopics, s.StateChangelogTopics) {
-				found.Topics = append(found.Topics, t.Topic)
-			}
+	groups := resp.(*kmsg.StreamsGroupDescribeResponse).Groups
+	if len(groups) == 0 {
+		return none, kafka.UnknownServerError, nil
+	}
+	code := kafka.ErrorCode(groups[0].ErrorCode)
+	if code == kafka.TopicAuthorizationFailed { // Kafka looks at the topology, which outlasts the members
+		if isEmpty, err := c.isEmptyGroup(ctx, broker, name); isEmpty || err != nil {
+			return offsetplan.TargetGroup{Streams: true, Hidden: true}, kafka.None, err
 		}
 	}
-	return found, err
+	return describedStreams(groups[0]), code, nil
+}
+
+func describedStreams(g kmsg.StreamsGroupDescribeResponseGroup) offsetplan.TargetGroup {
+	members := slices.DeleteFunc(slices.Clone(g.Members), func(m kmsg.StreamsGroupDescribeResponseGroupMember) bool { return m.MemberID == creatorID })
+	found := offsetplan.TargetGroup{Streams: len(members) == len(g.Members), Active: len(members) > 0,
+		Denied: slices.Contains(denied(g.AuthorizedOperations), string(Read))}
+	if !found.Active || g.Topology == nil {
+		return found
+	}
+	for _, s := range g.Topology.Subtopologies {
+		found.Topics = append(found.Topics, s.SourceTopics...)
+		for _, t := range slices.Concat(s.RepartitionSourceTopics, s.StateChangelogTopics) {
+			found.Topics = append(found.Topics, t.Topic)
+		}
+	}
+	return found
 }
 
 // creatorID is the member that creates a streams group. It is always the same, so the next attempt removes the one that a crash has left.

@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/hawserio/hawser/kafka"
 )
 
 // ScramUsers returns the SCRAM mechanisms of each user that has any. It needs DESCRIBE on the cluster, and Kafka 2.7.
@@ -19,6 +21,9 @@ func (c *Cluster) ScramUsers(ctx context.Context) (map[string][]string, error) {
 	resp, users := answer.(*kmsg.DescribeUserSCRAMCredentialsResponse), map[string][]string{}
 	names := map[int8]string{1: "SCRAM-SHA-256", 2: "SCRAM-SHA-512"}
 	for _, result := range resp.Results {
+		if code := kafka.ErrorCode(result.ErrorCode); code != kafka.None && code != kafka.ResourceNotFound {
+			return nil, answered(result.ErrorCode, "the SCRAM user '%s'", result.User)
+		}
 		for _, info := range result.CredentialInfos {
 			if name := names[info.Mechanism]; name != "" && !slices.Contains(users[result.User], name) {
 				users[result.User] = append(users[result.User], name)

@@ -34,6 +34,16 @@ func (a ACL) known() bool {
 	})
 }
 
+// mayDenyAnything reports whether an entry is a DENY with a pattern that this version cannot match.
+func (a ACL) mayDenyAnything() bool {
+	return a.Denies() && a.PatternType != aclLiteral && a.PatternType != aclPrefixed
+}
+
+func (a ACL) mayBeLimitedBy(deny ACL) bool {
+	sameUser := a.Principal == deny.Principal || a.Principal == everybody || deny.Principal == everybody
+	return !a.Denies() && a.ResourceType == deny.ResourceType && sameUser
+}
+
 // Values in ACLs.
 const (
 	aclTopic    = "TOPIC"
@@ -73,7 +83,13 @@ type ACLChange struct {
 // the copied ALLOWs need it. Entries with unknown values are reported too.
 func SyncACLs(f ACLFacts) (changes []ACLChange, problems []mirror.Problem) {
 	want := map[ACL]bool{}
+	unclear := slices.DeleteFunc(slices.Clone(f.Source), func(a ACL) bool { return !a.mayDenyAnything() })
 	for _, a := range f.Selected() {
+		if i := slices.IndexFunc(unclear, a.mayBeLimitedBy); i >= 0 && a.known() {
+			problems = append(problems, mirror.Problem{Code: string(mirror.InvalidRequest), Text: fmt.Sprintf("not copied: %s. This version of hawser "+
+				"cannot tell whether %s limits it. Replace that by a LITERAL or PREFIXED entry", a, unclear[i])})
+			continue
+		}
 		if !a.known() {
 			problems = append(problems, mirror.Problem{Code: string(mirror.InvalidRequest),
 				Text: fmt.Sprintf("not copied, because this version of hawser does not support its values: %s", a)})

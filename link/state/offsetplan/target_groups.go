@@ -53,6 +53,8 @@ type TargetGroup struct {
 	Assigned []kafka.TopicPartition
 	Denied   bool // the push may not commit its offsets
 	Hidden   bool // the push may not describe it, so its members are unknown
+	// Unknown says why a hidden group counts as Active, and what would show its members.
+	Unknown string
 	// Share is set for a share group. It has start offsets instead of committed ones.
 	Share bool
 	// Streams is set for a streams group, unless its creation was interrupted.

@@ -86,6 +86,8 @@ func StillWritten(partitions []int32) mirror.Problem {
 // Readers are the groups of a source topic, sorted. Idle ones have only positions, as stopped applications and Flink have.
 type Readers struct {
 	Running, Idle []string
+	// Unknown has a sentence for each group that counts as running only because a cluster does not show its members.
+	Unknown []string
 	// Arrived and Arriving split the idle consumer groups of a mirror topic by whether their offsets are synced.
 	Arrived, Arriving []string
 	// Continued are idle on the source, and have read on in this cluster. Idle lacks them.
@@ -94,6 +96,12 @@ type Readers struct {
 	Positions []offsetplan.GroupPosition
 	Recreated bool
 	Target    offsetplan.TargetGroups
+}
+
+func (r *Readers) noteUnknown(name string, g offsetplan.TargetGroup, side string) {
+	if g.Unknown != "" {
+		r.Unknown = append(slices.Clip(r.Unknown), fmt.Sprintf("Group '%s' counts as running on the %s, because %s.", name, side, g.Unknown))
+	}
 }
 
 // FindReaders returns the readers of each topic. positions has an entry for each group.
@@ -110,6 +118,7 @@ func FindReaders(positions map[string][]offsetplan.Commit, members map[string]of
 		slices.Sort(topics)
 		for _, topic := range slices.Compact(topics) {
 			r := all[topic]
+			r.noteUnknown(name, g, "source")
 			if g.Active {
 				r.Running = append(r.Running, name)
 			} else {
@@ -129,6 +138,9 @@ func (r Readers) OnTarget(members map[string]offsetplan.TargetGroup, stopped, op
 	r.Idle, r.Arrived, r.Arriving = nil, nil, nil
 	for _, group := range idle {
 		runs := members[group].Active
+		if !opened {
+			r.noteUnknown(group, members[group], "target")
+		}
 		if runs {
 			r.Target.Running = append(r.Target.Running, group)
 		} else {

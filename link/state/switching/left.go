@@ -28,13 +28,19 @@ func (j *judging) outside() {
 // targetGroups names the groups that are elsewhere on the target than on the source. It returns those that have moved.
 func (j *judging) targetGroups() (moved []string) {
 	var own, stale, inUse []string
+	var unknown []string
 	for _, t := range j.topics {
+		unknown = union(unknown, j.Readers[t.Name].Unknown)
 		g := j.Readers[t.Name].Target
 		moved = append(append(moved, g.Running...), stored.MovedGroups(j.link.pushToTarget(t))...)
 		if t.mirrors() && j.Seen[t.Name].Problem == "" {
 			own, stale, inUse = append(own, offsetplan.GroupsOf(g.Own)...), append(stale, offsetplan.GroupsOf(g.Stale)...), append(inUse, g.InUse...)
 			own = append(own, offsetplan.GroupsOf(g.Outlived)...)
 		}
+	}
+	const unknownShown = 5
+	for _, text := range unknown[:min(len(unknown), unknownShown)] {
+		j.Warnings.add(Note{Kind: Quoted, Text: text})
 	}
 	j.Details.about(GroupsInUse, union(inUse, nil))
 	j.Details.about(GroupsKeepOwn, union(own, nil))

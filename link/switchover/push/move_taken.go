@@ -60,7 +60,7 @@ func groupsOn(ctx context.Context, target source.Target, topics []string) (users
 	users = map[string][]string{}
 	for _, groups := range []map[string]offsetplan.TargetGroup{described, others} {
 		for name, g := range groups {
-			if g.Hidden && g.Denied {
+			if g.Hidden && (g.Denied || g.Active) {
 				hidden = append(hidden, name)
 			}
 			for _, topic := range g.Topics {
@@ -147,7 +147,7 @@ func (m MoveTerms) whyTaken(a *assessment) (none obstacle.Obstacle) {
 			"them read all copied records instead, run " + m.create(name) + ".").InvitingDeletion()
 	case len(a.hiddenGroups) > 0:
 		return topicRefused(taken + "without records. Hawser may not see whether these groups use it: " + brief.Quoted(a.hiddenGroups) + ". Give its user " +
-			"DESCRIBE on them. If none does, you can also run " + m.create(name) + ".")
+			"DESCRIBE on them, and on the topics that they read. If none does, you can also run " + m.create(name) + ".")
 	case !a.rec.Merge.Declared:
 		return topicRefused(taken + "without records. Hawser copies into it when all its brokers are upgraded.")
 	}

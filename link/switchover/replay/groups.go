@@ -46,7 +46,7 @@ func readGroupsOf(ctx context.Context, src source.Target, cluster string, topics
 	if all.described, err = src.DescribeGroups(ctx, names); err != nil {
 		return all, fmt.Errorf("describe the groups of %s: %w", cluster, err)
 	}
-	names = slices.DeleteFunc(names, func(name string) bool { return all.described[name].Hidden })
+	names = slices.DeleteFunc(names, func(name string) bool { return all.described[name].Hidden && all.described[name].Denied })
 	found, err := src.GroupOffsets(ctx, names, slices.Collect(maps.Keys(topics)))
 	all.commits = map[kafka.TopicPartition]map[string]commit{}
 	for group, offsets := range found {
