@@ -54,7 +54,8 @@ func (r *runner) watchCommits(ctx context.Context) {
 		last, _ := r.checker.Last()
 		if slices.ContainsFunc(moved, func(m stored.Mirror) bool {
 			is, was := now[m.Topic.Name].Target, last.Readers[m.Topic.Name].Target
-			return is.SinceMove && !(was.SinceMove && slices.Equal(offsetplan.GroupsOf(is.Late), offsetplan.GroupsOf(was.Late)))
+			sameRepair := slices.Equal(now[m.Topic.Name].Repairable(), last.Readers[m.Topic.Name].Repairable())
+			return is.SinceMove && !(was.SinceMove && sameRepair && slices.Equal(offsetplan.GroupsOf(is.Late), offsetplan.GroupsOf(was.Late)))
 		}) {
 			r.checker.Check(ctx)
 		}

@@ -57,6 +57,7 @@ func New(env Env) *Links {
 	ls.replayer.Principal = ls.principalOf
 	ls.replayer.Footprint = ls.footprintOf
 	ls.replayer.MirrorAgain = ls.mirrorAgain
+	ls.replayer.Late = ls.lateCommits
 	ls.arrivals.Broker = ls.broker
 	ls.courses.Broker = ls.broker
 	ls.courses.Listeners = ls.env.Listeners

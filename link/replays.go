@@ -52,6 +52,9 @@ func (ls *Links) Repair(ctx context.Context, name string, cmd replay.Repair) (re
 	}
 	if r := ls.runner(rec.ID); r != nil && !cmd.ValidateOnly {
 		r.tasks.Poke()
+		if done.Commits > 0 { // the status must not advise this repair again
+			r.checker.Check(ctx)
+		}
 	}
 	return done, nil
 }

@@ -128,7 +128,8 @@ func positionsByTopic(answers Answers, states map[string]source.Shares) map[stri
 	for _, name := range slices.Sorted(maps.Keys(answers)) {
 		for _, c := range answers[name].List {
 			tp := c.TopicPartition
-			all[tp.Topic] = append(all[tp.Topic], offsetplan.GroupPosition{Group: name, Partition: tp.Partition, Commit: c.Offset, State: ranges.Snapshot{Start: c.Offset}})
+			all[tp.Topic] = append(all[tp.Topic], offsetplan.GroupPosition{Group: name, Partition: tp.Partition, Commit: c.Offset, State: ranges.Snapshot{Start: c.Offset},
+				Metadata: c.Metadata})
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(states)) {

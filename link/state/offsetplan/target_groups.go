@@ -12,6 +12,9 @@ type GroupOffset struct {
 	Partition int32
 	Offset    kafka.Offset
 	Share     bool
+	// Raises says of a late commit that it takes a consumer group forward on the target. It came with Metadata.
+	Raises   bool
+	Metadata string
 }
 
 // GroupsOf returns each group once, sorted.

@@ -2,6 +2,7 @@ package promoteplan
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -92,8 +93,21 @@ func (t MovingTopic) Uncompared(why string) string {
 func (t MovingTopic) Late(g offsetplan.TargetGroups) []Remark {
 	return t.each(g.Late, "Group '%s' has committed on the source since topic '%s' has moved. On the target, it would repeat or skip records.",
 		func(list []offsetplan.GroupOffset) string {
-			return "Stop the group, and " + t.reset(list) + ". To leave it as it is, run " + t.acknowledge(OffsetsStranded, t.subject(list[0].Group))
+			return "Stop the group, and " + t.catchUp(list) + ". To leave it as it is, run " + t.acknowledge(OffsetsStranded, t.subject(list[0].Group))
 		})
+}
+
+// catchUp says how the target gets the late commits of a group. A repair lowers no offset, so the others need Kafka's tool.
+func (t MovingTopic) catchUp(list []offsetplan.GroupOffset) string {
+	others := slices.DeleteFunc(slices.Clone(list), func(o offsetplan.GroupOffset) bool { return o.Raises })
+	repair := "run '" + shellword.Command("hawser link repair", t.Link, "--advised") + "'"
+	switch len(others) {
+	case 0:
+		return repair
+	case len(list):
+		return t.reset(others)
+	}
+	return repair + ". Then " + t.reset(others)
 }
 
 // Own words TargetGroups.Own and Outlived.

@@ -104,6 +104,11 @@ func (r *Readers) noteUnknown(name string, g offsetplan.TargetGroup, side string
 	}
 }
 
+// Repairable returns the late commits that a repair copies: those that take a group forward which runs on neither cluster (rule G10).
+func (r Readers) Repairable() []offsetplan.GroupOffset {
+	return slices.DeleteFunc(slices.Clone(r.Target.Late), func(o offsetplan.GroupOffset) bool { return !o.Raises || !slices.Contains(r.Idle, o.Group) })
+}
+
 // FindReaders returns the readers of each topic. positions has an entry for each group.
 func FindReaders(positions map[string][]offsetplan.Commit, members map[string]offsetplan.TargetGroup) map[string]Readers {
 	all := map[string]Readers{}

@@ -1,6 +1,9 @@
 package switching
 
 import (
+	"slices"
+	"strings"
+
 	"github.com/hawserio/hawser/link/state/offsetplan"
 	"github.com/hawserio/hawser/link/state/promoteplan"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -27,8 +30,7 @@ func (j *judging) outside() {
 
 // targetGroups names the groups that are elsewhere on the target than on the source. It returns those that have moved.
 func (j *judging) targetGroups() (moved []string) {
-	var own, stale, inUse []string
-	var unknown []string
+	var own, stale, inUse, unknown []string
 	for _, t := range j.topics {
 		unknown = union(unknown, j.Readers[t.Name].Unknown)
 		g := j.Readers[t.Name].Target
@@ -46,6 +48,14 @@ func (j *judging) targetGroups() (moved []string) {
 	j.Details.about(GroupsKeepOwn, union(own, nil))
 	j.Warnings.about(GroupsStale, union(stale, nil))
 	return union(moved, nil)
+}
+
+// hasRepairableCommits reports whether the advised repair would settle an error about late commits.
+func (j *judging) hasRepairableCommits() bool {
+	return slices.ContainsFunc(j.Findings, func(f Finding) bool {
+		topic, group, _ := strings.Cut(f.Subject, "/")
+		return f.Code == promoteplan.OffsetsStranded && slices.Contains(offsetplan.GroupsOf(j.Readers[topic].Repairable()), group)
+	})
 }
 
 // lacksLookAtCommits reports whether nobody has looked at the groups of a topic since it has moved to the target.

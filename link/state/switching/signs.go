@@ -102,6 +102,7 @@ var (
 	leftAfterMove = sign{"a moved topic has got records on the source, which the link can read", func(j *judging) bool {
 		return j.Errors.has(StrandedAfterMove) && j.sourceAnswers() || j.Errors.has(StrandedHere)
 	}}
+	leftCommits  = sign{"a stopped group has read on in a moved topic on the source", (*judging).hasRepairableCommits}
 	awaitsChoice = noted("held-back records wait for a choice", HeldBack)
 )
 

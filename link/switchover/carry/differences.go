@@ -163,7 +163,12 @@ func (v groupView) late(t *Topic, p *GroupPlan) (list []offsetplan.GroupOffset) 
 		case isPurged, isTranslated && configplan.Compacts(t.Local.Configs["cleanup.policy"]):
 			list = append(list, at.needs(kafka.NoOffset))
 		default:
-			list = append(list, at.needs(at.sides.Want.Start))
+			late := at.needs(at.sides.Want.Start)
+			late.Raises = !at.Share && late.Offset > at.sides.There.Start
+			if late.Offset == given.Commit { // metadata can describe its offset
+				late.Metadata = given.Metadata
+			}
+			list = append(list, late)
 		}
 	}
 	return list

@@ -160,6 +160,10 @@ func (r *repairRun) admin() (source.Target, error) { return r.Admin(r.link.ID, r
 
 // repairAll creates DENYs first and ALLOWs last, so that no application gets a topic that it must not read, or that is incomplete.
 func (r *repairRun) repairAll(ctx context.Context) error {
+	commits, err := r.planLateCommits(ctx)
+	if err != nil {
+		return err
+	}
 	debts, err := r.chooseDebts(ctx)
 	if err != nil {
 		return err
@@ -203,7 +207,7 @@ func (r *repairRun) repairAll(ctx context.Context) error {
 	if err := r.settleSinks(ctx, debts); err != nil {
 		return err
 	}
-	return cmp.Or(r.endMassDeletion(ctx), r.continueLater(ctx))
+	return cmp.Or(r.endMassDeletion(ctx), r.continueLater(ctx), r.copyLateCommits(ctx, commits))
 }
 
 func stopped(d *debt) bool { return d.kind == unmirrored && d.returnedMs == 0 }

@@ -95,6 +95,8 @@ type Replayer struct {
 	Footprint func(link kafka.TopicID) (*fence.Keeper, error)
 	// MirrorAgain creates the successor of a mirror topic that was set aside.
 	MirrorAgain func(ctx context.Context, name string, was *meta.Mirror)
+	// Late returns what stopped groups have committed on the source of a move, for some moved topics or for all. It can be nil.
+	Late func(ctx context.Context, link *meta.Link, topics []string) ([]LateCommits, error)
 
 	replayed  atomic.Int64
 	repairing sync.Mutex

@@ -22,6 +22,7 @@ type Repaired struct {
 	// Written, Held and Derived count records. Applications write the derived ones again from their input.
 	Written, Held, Derived int64
 	Kept                   int64 // were skipped, because every group has them
+	Commits                int   // offsets of groups
 	More                   bool  // the request has used up its time
 	Choices                []Choice
 	Quarantines            []string // of the choices that the request ends
