@@ -2,7 +2,11 @@ package pushplan
 
 import (
 	"cmp"
+	"maps"
 	"time"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/state/offsetplan"
 )
 
 // To join compressed batches, a writer must decompress and compress them, and the comparison decompresses both sides. To send them unchanged, it
@@ -61,4 +65,16 @@ func (c *JoinChoice) Note(round time.Time, waited, joining time.Duration) {
 	period := time.Second << c.failures
 	c.retryAt = round.Truncate(period).Add(period)
 	c.saved, c.failures = retryCredit-firstCredit, min(c.failures+1, retryDoublings)
+}
+
+// Unfinished returns the offsets from which batches must not be joined, by partition. It lowers the earlier result to the states of some share groups.
+// A group without a position may still begin at the log start.
+func Unfinished(earlier map[int32]kafka.Offset, states []offsetplan.Share) map[int32]kafka.Offset {
+	starts := maps.Collect(maps.All(earlier))
+	for _, s := range states {
+		if lowest, has := starts[s.Partition]; !has || s.Start < lowest {
+			starts[s.Partition] = max(s.Start, 0)
+		}
+	}
+	return starts
 }

@@ -2,6 +2,7 @@ package pushplan
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"strconv"
 	"time"
@@ -72,6 +73,17 @@ func rollsWithin(effective map[string]string, age time.Duration) bool {
 
 // RollsOften reports whether the history of a topic with these configs can take more segments than a broker bears.
 func RollsOften(effective map[string]string) bool { return rollsWithin(effective, tolerableSegmentAge) }
+
+// SegmentBytes limits the size of a batch too, because Kafka refuses one that does not fit into a segment.
+const SegmentBytes = "segment.bytes"
+
+// SegmentSize returns that config, or the highest possible value if the target does not show it.
+func SegmentSize(effective map[string]string) int {
+	if size, err := strconv.Atoi(effective[SegmentBytes]); err == nil && size > 0 {
+		return size
+	}
+	return math.MaxInt32
+}
 
 // SegmentFacts describes a copy.
 type SegmentFacts struct {

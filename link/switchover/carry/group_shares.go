@@ -72,6 +72,19 @@ func readShares(ctx context.Context, target source.Target, groups map[string]off
 	return found, err
 }
 
+// ReadShareStates returns the states of a cluster's share groups on some topics. With an error, it has those that could be read.
+func ReadShareStates(ctx context.Context, cluster source.Target, topics []string) (states []offsetplan.Share, _ error) {
+	groups, err := cluster.OtherGroups(ctx)
+	if err != nil {
+		return nil, err
+	}
+	found, err := readShares(ctx, cluster, groups, topics)
+	for _, g := range found {
+		states = append(states, g.List...)
+	}
+	return states, err
+}
+
 func startsOf(g source.Shares) (starts []offsetplan.Commit) {
 	for _, s := range g.List {
 		if s.Start != kafka.NoOffset {

@@ -47,6 +47,9 @@ func (j *job) copyConfigs(t pushplan.Target) map[string]string {
 		needed = moveplan.SettledConfigs(t.Configs, own, j.live.keepsUp)
 	}
 	j.addHolding(t, needed)
+	if largest := j.Merged().Largest; largest > pushplan.SegmentSize(t.Configs) {
+		needed[pushplan.SegmentBytes] = strconv.Itoa(largest)
+	}
 	if step := j.fillStep(); step.Open() && t.Configs != nil {
 		for name, value := range j.fillConfigs(t) {
 			needed[name] = value
@@ -61,6 +64,9 @@ func (j *job) copyConfigs(t pushplan.Target) map[string]string {
 // storeCopyConfigs stores the present values of the configs that must change, and returns the changes.
 func (r *shaper) storeCopyConfigs(ctx context.Context, target source.Target, jobs []*job,
 	found map[string]pushplan.Target) (map[string]map[string]*string, error) {
+	if err := r.storeOversized(ctx, jobs); err != nil {
+		return nil, err
+	}
 	changes, targets := map[string]map[string]*string{}, map[*job]meta.PushTarget{}
 	for _, j := range jobs {
 		for name, value := range j.copyConfigs(found[j.Target.Name]) {
@@ -76,7 +82,9 @@ func (r *shaper) storeCopyConfigs(ctx context.Context, target source.Target, job
 	var changed []*job
 	for _, j := range jobs {
 		t, next, fresh := found[j.Target.Name], j.Target, false
-		next.ID, next.Changed, next.BatchMax = t.ID, maps.Clone(next.Changed), max(configplan.BatchMax(t.Configs), configplan.BatchMax(j.topic.Configs))
+		next.ID = t.ID
+		next.Changed = maps.Clone(next.Changed)
+		next.BatchMax = min(max(configplan.BatchMax(t.Configs), configplan.BatchMax(j.topic.Configs)), pushplan.SegmentSize(t.Configs))
 		for name, value := range changes[next.Name] {
 			next.Changed = with(next.Changed, name, footprint.ConfigsOf(j.Push).Lasting(t, name))
 			isStored := j.Merge != nil && value != nil
@@ -409,7 +417,7 @@ func (r *shaper) addCarried(ctx context.Context, target source.Target, j *job, t
 	default:
 		carried := configplan.CarriedConfigs(t.Configs, j.topic.Configs, r.link.Settings().Configs.Include)
 		for name, value := range carried {
-			isHeld := name == pushplan.SegmentMs && j.holdsSegments(t)
+			isHeld := name == pushplan.SegmentMs && j.holdsSegments(t) || name == pushplan.SegmentBytes && j.Merged().Largest > 0
 			if !pushplan.ChangesCopy(name) && !isHeld && !(j.fillStep().Open() && pushplan.ChangesFill(name)) {
 				changes[j.Target.Name] = with(changes[j.Target.Name], name, &value)
 			}

@@ -146,6 +146,7 @@ func (r *copier) round(ctx context.Context, target source.Target, jobs []*job, t
 	}
 	byTopic, ranges := steps(jobs)
 	asked := writer.RoundAsked{Steps: byTopic, OldAfter: r.oldAfter, Time: writer.RoundTime, Passed: r.standby.passed}
+	asked.Unfinished = r.unfinished(ctx, jobs)
 	if jobs[0].stage() == pushplan.Copying {
 		asked.CatchUp = catchingUp(jobs)
 		asked.Time = r.copyTime(r.movedAt)

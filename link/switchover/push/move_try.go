@@ -182,7 +182,7 @@ func (v review) tryMoves(ctx context.Context, target source.Target, list []candi
 			c.out.refuse(changeRefused(c.rec, why.Error()))
 		}
 	}
-	return nil
+	return nameSizeLimits(ctx, ask, accepted(list), found)
 }
 
 func (c candidate) keepsConfigs() bool { return c.rec.Merge.Declared || c.rec.Merge.Continued }

@@ -81,6 +81,7 @@ type live struct {
 
 	// The configs and partitions of the target's topic (configs.go, configs_wait.go, move_configs.go).
 	shape        shapeThere
+	queues       queues
 	syncedAt     time.Time          // when they were last synced
 	syncProblem  mirror.Problem     // why they, or the groups, could not be synced
 	unwritable   error              // why no record may be written: the target would replace its timestamp

@@ -69,6 +69,9 @@ func (r *round) writeFilled(page compare.Page) error {
 			return r.flush(j)
 		}
 		add := r.join
+		if r.keepsBorders(b) {
+			add = r.joinAlone
+		}
 		if b.IsPlain() && len(b) >= keptBytes && len(b) <= r.rec.Target.BatchMax && b.BaseOffset() >= r.Pushed.Local && b.NextOffset() <= to {
 			add = r.keep
 		}
@@ -88,6 +91,14 @@ func (r *round) keep(j *joined, b batch.Batch, _ kafka.Offset) (done bool, _ err
 	r.noteTime(b.MaxTimestamp())
 	err := r.append(b)
 	return err == nil, err
+}
+
+// joinAlone is join for a batch whose records must not share one with others.
+func (r *round) joinAlone(j *joined, b batch.Batch, below kafka.Offset) (done bool, _ error) {
+	if err := r.flush(j); err != nil {
+		return false, err
+	}
+	return r.join(j, b, below)
 }
 
 // join adds the records of a batch below an offset, and sends what does not fit.
@@ -147,6 +158,9 @@ func (r *round) flush(j *joined) error {
 	b, err := batch.Filled(r.Pushed.Local, j.records, j.codec)
 	if err != nil {
 		return errcode.Local(err)
+	}
+	if err := r.checkSizes(b); err != nil {
+		return err
 	}
 	r.noteTime(j.records[len(j.records)-1].Timestamp)
 	j.records, j.bytes = j.records[:0], 0

@@ -27,10 +27,16 @@ func (r *round) joinLimit(b batch.Batch, share int) int {
 		limit = min(limit, joinedBytes, share/8)
 	}
 	worthless := len(b) >= keptBytes && !r.isOld(b)
-	if worthless || b.BaseOffset() < r.Pushed.Local {
+	if worthless || r.keepsBorders(b) || b.BaseOffset() < r.Pushed.Local {
 		return 0
 	}
 	return limit >> (2 * r.tooLarge)
+}
+
+// keepsBorders reports whether a share group may still get records of a batch. Kafka hands those out by whole batches (rule F33).
+func (r *round) keepsBorders(b batch.Batch) bool {
+	start, isQueue := r.unfinished[r.partition]
+	return isQueue && b.NextOffset() > start
 }
 
 // nextRuns returns what to send for the first n batches of a list, from an offset on.
@@ -42,7 +48,7 @@ func (r *round) nextRuns(list []batch.Batch, from kafka.Offset, share int) (runs
 	if err != nil {
 		return nil, 0, errcode.Local(err)
 	}
-	return runs, n, nil
+	return runs, n, r.checkSizes(runs...)
 }
 
 // joinNeighbors returns the first n batches of a list as one.

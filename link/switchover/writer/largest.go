@@ -2,11 +2,13 @@ package writer
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/errcode"
+	"github.com/hawserio/hawser/link/state/mirror"
 )
 
 // Measured is how far a partition was searched for large records.
@@ -52,3 +54,16 @@ var LargestQuery = leaders.Query[*Leader, LargestAsked, Measured]{Name: "push.la
 		}
 		return list, nil
 	}}
+
+// checkSizes returns an error for a batch that the target would refuse. Kafka checks sizes only when it appends, so a topic keeps its large records
+// after its limit was lowered. The coordinator sees the size in the progress, and raises the limit for the copy.
+func (r *round) checkSizes(list ...batch.Batch) error {
+	for _, b := range list {
+		if len(b) > r.rec.Target.BatchMax {
+			r.Oversized = len(b)
+			return errcode.New(mirror.LagNotZero, fmt.Sprintf("the record at offset %d needs a max.message.bytes and segment.bytes of %d, which "+
+				"hawser sets for the copy. If this message stays, allow that on the other cluster", b.LastOffset(), len(b)))
+		}
+	}
+	return nil
+}

@@ -194,7 +194,7 @@ func (l *Leader) roundOf(part leaders.Led, in RoundAsked) (round, mirror.Problem
 		return round{}, errcode.Problem(errcode.Local(err))
 	}
 	return round{writer: l.writerOf(rec, p), leader: l, rec: rec, partition: p, log: log, oldAfter: in.OldAfter,
-		filled: stored.FillPart(rec, p), passed: in.Passed[topic][p], catchesUp: in.CatchUp[topic]}, mirror.Problem{}
+		filled: stored.FillPart(rec, p), passed: in.Passed[topic][p], catchesUp: in.CatchUp[topic], unfinished: in.Unfinished[topic]}, mirror.Problem{}
 }
 
 // begin makes the round a part of a trip, unless another round has the writer, or there is nothing to do. If it does, work must be called.

@@ -70,6 +70,8 @@ type Progress struct {
 	// is newer.
 	Current    bool       `json:",omitempty"`
 	Inspection Inspection `json:",omitzero"`
+	// Oversized is the size in bytes of the last batch that has waited for a higher limit on the target.
+	Oversized int `json:",omitempty"`
 	// AgentError is why the agent has failed, until it succeeds again.
 	AgentError string `json:",omitempty"`
 	// Underway says that a round which the coordinator has asked for goes on. The target may then have more than Pushed.
@@ -142,6 +144,8 @@ type round struct {
 	filled   pushplan.FillPart
 	// passed is the log start that this cluster had at the last point whose output a standby has.
 	passed kafka.Offset
+	// unfinished is RoundAsked.Unfinished for its topic.
+	unfinished map[int32]kafka.Offset
 	// repairs says that the round writes values into the gap, and no copies.
 	repairs bool
 	// catchesUp says that the mirror topic has not had all records of its source since the start. It may have returned from a copy of its disk.
