@@ -174,7 +174,7 @@ func (ls *Links) TryConfigs(ctx context.Context, name string, changes []AlterCon
 	case rec.RemoteClusterID != "" && answer.ClusterID != rec.RemoteClusterID:
 		return unreachable("change the link", connection.WrongCluster(rec.RemoteClusterID, answer.ClusterID))
 	}
-	_, err = checkBrokers(ctx, src, answer)
+	_, err = checkBrokers(ctx, src, answer, sideOf(after))
 	return err
 }
 

@@ -47,8 +47,11 @@ type introduction struct {
 	configs map[string]string
 }
 
-func (i *introduction) other() string {
-	if settings.ModeOf(i.configs) == config.ModePush {
+func (i *introduction) other() string { return sideOf(i.configs) }
+
+// sideOf says what the other cluster of a link with these configs is called.
+func sideOf(configs map[string]string) string {
+	if settings.ModeOf(configs) == config.ModePush {
 		return "target"
 	}
 	return "source"
@@ -130,7 +133,7 @@ func (i *introduction) connect(ctx context.Context, deal agreed) (agreed, error)
 	if !spec.Validate {
 		return deal, nil
 	}
-	if deal.warnings, err = checkBrokers(ctx, src, answer); err != nil {
+	if deal.warnings, err = checkBrokers(ctx, src, answer, i.other()); err != nil {
 		return deal, err
 	}
 	if found, err := src.Topics(ctx, []string{config.SchemasTopic}); err == nil && len(found) == 1 {
@@ -156,13 +159,16 @@ func (i *introduction) connect(ctx context.Context, deal agreed) (agreed, error)
 }
 
 // checkBrokers connects to every broker that the source advertises, because records are fetched from all of them. It also returns what they lack.
-func checkBrokers(ctx context.Context, src Source, answer source.Probe) (warnings []string, err error) {
+func checkBrokers(ctx context.Context, src Source, answer source.Probe, side string) (warnings []string, err error) {
 	for _, b := range src.ProbeBrokers(ctx, answer.Brokers) {
 		if b.Err != nil {
-			e := unreachable(fmt.Sprintf("reach broker %d of the source, which advertises %s", b.ID, b.Address), b.Err)
-			if e.Code != string(mirror.Authentication) && e.Code != string(mirror.Misconfiguration) {
-				e.Hint = "This cluster must reach every broker of the source. If the source advertises addresses that do not work from here, set " +
-					settings.KeyAddressMap + "."
+			e := unreachable(fmt.Sprintf("reach broker %d of the %s, which advertises %s", b.ID, side, b.Address), b.Err)
+			failure, isKnown := errors.AsType[*source.Error](b.Err)
+			isOtherCluster := isKnown && failure.Class == source.OtherCluster
+			isAboutLogin := e.Code == string(mirror.Authentication) || e.Code == string(mirror.Misconfiguration)
+			if isOtherCluster || !isAboutLogin {
+				e.Hint = "This cluster must reach every broker of the " + side + ". If an address does not lead there from here, as localhost in a " +
+					"container, correct advertised.listeners of that broker, or set " + settings.KeyAddressMap + "."
 			}
 			return nil, e
 		}

@@ -40,7 +40,9 @@ func checkTarget(img *meta.Image, link *meta.Link) error {
 	case other != nil && other.ID != link.ID:
 		return badRequest("Cluster link '%s' is the target of '%s' already. Create another link to the same cluster.", name, other.Name)
 	case target.RemoteClusterID != "" && target.RemoteClusterID == link.RemoteClusterID:
-		return badRequest("The source and the target are the same cluster, %s. Check both addresses.", link.RemoteClusterID)
+		return badRequest("The source and the target have the same cluster ID, %s. If both addresses lead to one Kafka, correct them. Two Kafkas share an "+
+			"ID if they come from one image or copied file, and hawser cannot tell them apart. If the target is still empty, format its storage again with "+
+			"an ID from 'kafka-storage.sh random-uuid'. In a container, set CLUSTER_ID.", link.RemoteClusterID)
 	case stored.StepOf(img, link.ID).Open():
 		return badRequest("Cluster link '%s' has failed over as a whole. To copy its topics to another Kafka, use 'hawser push create'.", link.Name)
 	}

@@ -109,6 +109,9 @@ func getMirror(c *call) error {
 	out := c.mirrorJSON(info)
 	if withErrors {
 		errs := codedJSON(info.TransitionErrors)
+		if info.OnTarget != nil || info.Target != "" {
+			c.restrictProblems(errs)
+		}
 		out.MirrorStateTransitionErrors = &errs
 	}
 	return c.json(http.StatusOK, out)
@@ -132,12 +135,34 @@ func (c *call) mirrorJSON(info link.MirrorInfo) api.Mirror {
 		MirrorTopicErrorMessage: info.ErrText,
 		StateTimeMs:             info.StateMs,
 		TargetLink:              info.Target,
-		Target:                  info.OnTarget,
+		Target:                  c.restrictCopy(info.OnTarget),
 		StrandedRecords:         info.Stranded,
 		GroupsGoneBack:          slices.DeleteFunc(info.GoneBack, func(group string) bool { return !c.allowed(Describe, groupResource(group)) }),
 		RecoveryWindow:          windowJSON(info.Window),
 		Recovered:               recoveredJSON(info.Recovered),
 	}
+}
+
+// restrictProblems hides the words of a move's problems from the callers from which the status hides them. They can name groups and principals.
+func (c *call) restrictProblems(list []api.CodedError) {
+	cluster := Resource{Type: "CLUSTER"}
+	if len(list) == 0 || c.allowed(Alter, cluster) || c.allowed(DescribeConfigs, cluster) && c.describesAll() {
+		return
+	}
+	for i := range list {
+		list[i].ErrorMessage = "To see the details, you need DESCRIBE_CONFIGS on the cluster, and DESCRIBE on all topics and groups."
+	}
+}
+
+func (c *call) restrictCopy(onTarget *api.TargetCopy) *api.TargetCopy {
+	if onTarget == nil || onTarget.Problem == nil {
+		return onTarget
+	}
+	problems := []api.CodedError{*onTarget.Problem}
+	c.restrictProblems(problems)
+	shown := *onTarget
+	shown.Problem = &problems[0]
+	return &shown
 }
 
 func lagsJSON(lags []link.Lag) []api.MirrorLag {

@@ -195,6 +195,9 @@ func (f *findings) targetUsers(here Here, source, target There) {
 		switch {
 		case len(missing) == 0:
 		case "User:"+name == here.Principal: // hawser has its own login for the target
+		case len(missing) == len(mechanisms) && len(target.Users[name]) > 0:
+			f.add(severity, codeNoCredentials, "User:"+name, "add that password on the target with kafka-configs.sh, or change sasl.mechanism of its clients",
+				"The user has a password for %s on the source, but only for %s on the target.", brief.List(missing, 2), brief.List(target.Users[name], 2))
 		case len(missing) == len(mechanisms):
 			f.add(severity, codeNoCredentials, "User:"+name, fix, "The user has a SCRAM password on the source, but none on the target.")
 		default:

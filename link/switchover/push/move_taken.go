@@ -114,7 +114,12 @@ func refusalFor(out Outcome, now time.Time) refusal {
 }
 
 func (a *assessment) isTranslatedCopy() bool {
-	return a.asked == pushplan.TranslateOffsets && a.plan.Obstacle.Blocks() && slices.ContainsFunc(a.facts.Parts, func(s pushplan.Survey) bool { return s.Copy })
+	return a.asked == pushplan.TranslateOffsets && a.plan.Obstacle.Blocks() && a.beginsAsCopy()
+}
+
+// beginsAsCopy reports whether the target's topic begins with records of the source, at any offsets.
+func (a *assessment) beginsAsCopy() bool {
+	return slices.ContainsFunc(a.facts.Parts, func(s pushplan.Survey) bool { return s.Copy })
 }
 
 // whyTaken is for the cases in which only the operator knows whose topic it is.
@@ -134,6 +139,9 @@ func (m MoveTerms) whyTaken(a *assessment) (none obstacle.Obstacle) {
 	case a.hasEarlierCopy() && a.plan.Obstacle.Blocks():
 		return topicRefused("Its earlier copy there cannot be continued. Delete that topic on the target, and hawser copies it again.").InvitingDeletion()
 	case !a.target.Exists, a.hasEarlierCopy():
+	case !a.isEmpty() && a.asked == "" && a.beginsAsCopy(): // to append would write those records twice, and is refused
+		return topicRefused(taken + "with records. " + m.continueOffer(name) + " That needs the same offsets, which MirrorMaker does not keep. If " +
+			"applications use it, leave the topic out of the link.").With(obstacle.DeleteOnTarget)
 	case !a.isEmpty():
 		return topicRefused(taken + "with records." + map[bool]string{true: " " + m.continueOffer(name)}[a.asked == ""] +
 			" If applications use it, leave the topic out of the link, or append to it with " +

@@ -1,0 +1,15 @@
+package readiness
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func TestAUserWithAnotherMechanismOnTheTarget(t *testing.T) {
+	var f findings
+	f.targetUsers(Here{}, There{Users: map[string][]string{"app": {"SCRAM-SHA-512"}}}, There{Users: map[string][]string{"app": {"SCRAM-SHA-256"}}})
+	if text := fmt.Sprint(f); !strings.Contains(text, "SCRAM-SHA-512 on the source, but only for SCRAM-SHA-256 on the target") {
+		t.Error(text)
+	}
+}
