@@ -42,14 +42,18 @@ func TestKafkaInMemoryKeepsTheContract(t *testing.T) {
 			memory := stubtest.NewKafka(t, ports.Listen, 1)
 			memory.Password("secret")
 			memory.Authorize()
+			if version == "4.1" {
+				memory.Before44()
+			}
 			if version == "3.9" {
 				memory.Before4()
 			}
 			c := contract{t, memory, newParty(t, memory.Bootstrap()[0]), newParty(t, NewKafka(t, options).Logins()), time.Now().UnixMilli()}
 			parts := []func(){c.topics, c.sequences, c.markers, c.deletion, c.compaction, c.groups, c.transactions, c.access}
 			if version == "4.4" { // for share groups, which are only a preview in 4.1
-				parts = []func(){c.topics, c.sequences, c.markers, c.shares}
+				parts = []func(){c.topics, c.sequences, c.markers, c.shares, c.hiddenTopics}
 			}
+			parts = append(parts, c.segments, c.sizes, c.networks)
 			for _, part := range parts {
 				part()
 			}

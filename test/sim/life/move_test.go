@@ -27,6 +27,9 @@ func TestTwinsOfAMove(t *testing.T) {
 		if hasPart("access") {
 			t.Run("access", func(t *testing.T) { simulate(t, seed, runAccessTwin) })
 		}
+		if hasPart("shapes") {
+			t.Run("shapes", func(t *testing.T) { simulate(t, seed, runShapesTwin) })
+		}
 		if hasPart("back") {
 			t.Run("back", func(t *testing.T) { twinsOfAWayBack(t, seed, (*detour).followGuide) })
 		}
