@@ -34,6 +34,7 @@ func (a *app) linkRepair() *cobra.Command {
 		Long: "Give the live cluster, on either side, what it lacks: unmirrored records, lost log ends, and the topics and ACLs of a mass deletion.\n" +
 			"The command shows its plan and asks first. You can repeat it, and it needs no failover.\n" +
 			"With --advised, it holds back each record that could harm a reader, and shows who lacks it and who would get it twice. You then choose.\n" +
+			"In a move, --advised also copies the offsets that a stopped group has committed on the source after its topic has moved.\n" +
 			"Without --advised, it also writes records that groups have read.",
 		Example: "  hawser link repair prod --advised\n  hawser link repair prod --advised --topics customers\n" +
 			"  hawser link repair prod --deliver-unread 'clicks-.*'"}

@@ -45,7 +45,7 @@ func TestAnswersThatAreNotUnderstood(t *testing.T) {
 		case *kmsg.DescribeGroupsResponse:
 			r.Groups = nil
 		case *kmsg.OffsetFetchResponse:
-			r.Groups = nil
+			r.Groups[0].Group = "other" // the library takes a response without any group for one of an old version
 		case *kmsg.OffsetCommitResponse:
 			r.Topics = nil
 		case *kmsg.DescribeShareGroupOffsetsResponse:
