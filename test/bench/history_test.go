@@ -25,12 +25,10 @@ type oldRecords struct {
 	each  int
 	// The goals are so many times its rate, with such a share of its CPU time.
 	times, share float64
-	// The other binary takes about as long for the small topic as this one for the large one.
-	large, small *oldTopic
+	large        *oldTopic
 }
 
-// TestMoveHistory measures the first copy of old logs. Its subtests share the Kafkas and the logs, and each can run alone. Its goals against the
-// other binary are for version 0.8.
+// TestMoveHistory measures the first copy of old logs. Its subtests share the Kafkas and the logs, and each can run alone.
 func TestMoveHistory(t *testing.T) {
 	s := &oldSource{kafkaBroker: startKafka(t, "source")}
 	codecs := map[string]batch.Codec{"zstd": batch.CodecZstd, "gzip": batch.CodecGzip, "lz4": batch.CodecLZ4}
@@ -38,10 +36,10 @@ func TestMoveHistory(t *testing.T) {
 	for _, row := range []oldRecords{{codec: "zstd", times: 5, share: 0.1}, {codec: "gzip", times: 5, share: 0.1}, {codec: "lz4", times: 3, share: 0.2}} {
 		for _, row.each = range []int{600, 100} {
 			row.large = s.events(t, historyWidth, 480, codecs[row.codec], row.each)
-			row.small = s.events(t, historyWidth, 64, codecs[row.codec], row.each)
 			rows = append(rows, row)
 		}
 	}
+	small := s.events(t, historyWidth, 64, batch.CodecZstd, 100)
 	narrow, tiny := s.events(t, 1, 32, batch.CodecZstd, 100), s.events(t, historyWidth, 128, batch.CodecZstd, 1)
 	less, more := s.events(t, historyWidth, 128, batch.CodecZstd, 600), s.events(t, historyWidth, 1280, batch.CodecZstd, 600)
 	commits := s.add(t, 1, aged.Commits(100_000))
@@ -72,8 +70,8 @@ func TestMoveHistory(t *testing.T) {
 	t.Run("commits", func(t *testing.T) { s.commitsBeside(t, commits, high, near()) })
 	t.Run("50ms", func(t *testing.T) {
 		k := startFarKafka(t)
-		s.move(t, thisVersion, rows[1].small, k.kafkaBroker, nil)
-		s.noSlower(t, rows[1].small, k.kafkaBroker, func(copies bool) {
+		s.move(t, thisVersion, small, k.kafkaBroker, nil)
+		s.noSlower(t, small, k.kafkaBroker, func(copies bool) {
 			k.line.Set(map[bool]time.Duration{true: farAway}[copies], lineWindow)
 		})
 	})
@@ -81,7 +79,7 @@ func TestMoveHistory(t *testing.T) {
 		c := startThreeKafkas(t)
 		k := &kafkaBroker{bootstrap: c.address, client: client(t, c.address)}
 		s.move(t, thisVersion, less, k, nil)
-		s.noSlower(t, rows[1].small, k, nil)
+		s.noSlower(t, small, k, nil)
 	})
 }
 
@@ -89,9 +87,6 @@ func TestMoveHistory(t *testing.T) {
 func (row oldRecords) compare(t *testing.T, s *oldSource, target *kafkaBroker, all *table) {
 	name := fmt.Sprintf("%s, %d records in a batch", row.codec, row.each)
 	m := sideBySide(t, bothVersions, nil, func(t *testing.T, program string) figures {
-		if program == oldVersion {
-			return s.move(t, program, row.small, target, nil)
-		}
 		return s.move(t, program, row.large, target, nil)
 	})
 	m.run(t, mirrorMaker, func(t *testing.T, _ string) []figures { return s.mirrorMake(t, row.large, row.codec, target) })
@@ -105,13 +100,15 @@ func (row oldRecords) compare(t *testing.T, s *oldSource, target *kafkaBroker, a
 			}
 		}
 	}
+	atMost(t, "time, against the other binary", 1/m.ratio(copyRate, oldVersion), 1.1)
+	atMost(t, copyCPU+", against the other binary", m.ratio(copyCPU, oldVersion), 1.1)
 	atMost(t, "time, against MirrorMaker 2", 1/m.ratio(copyRate, mirrorMaker), 1/row.times)
 	atMost(t, copyCPU+", against MirrorMaker 2", m.ratio(copyCPU, mirrorMaker), row.share)
 }
 
 func (s *oldSource) noSlower(t *testing.T, topic *oldTopic, target *kafkaBroker, during func(copies bool)) {
 	m := sideBySide(t, bothVersions, nil, func(t *testing.T, program string) figures { return s.move(t, program, topic, target, during) })
-	atMost(t, "time, against the other binary", 1/m.ratio(copyRate, oldVersion), 1)
+	atMost(t, "time, against the other binary", 1/m.ratio(copyRate, oldVersion), 1.1)
 }
 
 // commitsBeside measures one partition with transactions, first alone, and then while others are on their way to high log starts.

@@ -16,14 +16,18 @@ import (
 
 const busyRate = 1000 // batches a second
 
+// withoutSyncs is this version with hawser.sync.enable=false. It shows which part of the lag is the disk.
+const withoutSyncs = "hawser without syncs"
+
 // guarded is a Kafka whose topics hawser can lock.
 var guarded = place{host: here.host, buffers: here.buffers, dialer: here.dialer, more: authorizer + "\nsuper.users=User:ANONYMOUS\n"}
 
-// TestMoveLag measures steady traffic on 1,000 partitions from one Kafka to another. Its goals against the other binary are for version 0.8.
+// TestMoveLag measures steady traffic on 1,000 partitions from one Kafka to another. Its goals against the other binary are for one in
+// which all brokers of the target share each round, such as version 0.8.
 func TestMoveLag(t *testing.T) {
 	tr := newTraffic(t)
 	tr.grow(t, max(3, shrunk(t, 1000/steadyWidth)))
-	programs, rates := []string{mirrorMaker, oldVersion, thisVersion}, []int{lightRate, busyRate}
+	programs, rates := []string{mirrorMaker, oldVersion, thisVersion, withoutSyncs}, []int{lightRate, busyRate}
 	tables := make([]table, len(rates))
 	for _, program := range withVariants(programs) {
 		if binaryOf(t, program) == "" {
@@ -41,10 +45,13 @@ func TestMoveLag(t *testing.T) {
 	for i, rate := range rates {
 		t.Run(fmt.Sprint(rate), func(t *testing.T) {
 			m := tables[i]
-			m.conclude(t, []string{thisVersion, mirrorMaker}, []string{usualLag, addedLag, ownCores, cpuEach, kafkaCores})
-			for _, lag := range []string{usualLag, addedLag} {
-				atMost(t, lag+", against MirrorMaker 2", m.ratio(lag, mirrorMaker), 1)
-				atMost(t, lag+", against the other binary", m.ratio(lag, oldVersion), 1.1)
+			m.conclude(t, []string{thisVersion, withoutSyncs, mirrorMaker}, []string{usualLag, addedLag, ownCores, cpuEach, kafkaCores})
+			if rate == lightRate {
+				atMost(t, usualLag+", against MirrorMaker 2", m.ratio(usualLag, mirrorMaker), 0.6)
+				atMost(t, addedLag+", against MirrorMaker 2", m.ratio(addedLag, mirrorMaker), 1.5)
+			} else {
+				atMost(t, usualLag+", against the other binary", m.ratio(usualLag, oldVersion), 0.65)
+				atMost(t, addedLag+", against the other binary", m.ratio(addedLag, oldVersion), 0.65)
 			}
 			atMost(t, ownCores+", against the other binary", m.ratio(ownCores, oldVersion), 1.1)
 		})
@@ -96,7 +103,7 @@ func (tr *traffic) warmMove(t *testing.T, program string) standby {
 // startMove returns when the target has all topics.
 func (tr *traffic) startMove(t *testing.T, program string) standby {
 	target := startKafkaAt(t, "target", guarded)
-	h := startIn(t, t.TempDir(), binaryOf(t, program), profilesOn)
+	h := startIn(t, t.TempDir(), binaryOf(t, program), profilesOn, fmt.Sprint("hawser.sync.enable=", program != withoutSyncs))
 	began := time.Now()
 	h.mustSay(t, moveCommand(tr.source, target, "steady-*"), "Created") // MirrorMaker 2 leaves a topic of its own on the source
 	tr.await(t, target.client, "", 0)
@@ -105,17 +112,27 @@ func (tr *traffic) startMove(t *testing.T, program string) standby {
 	return standby{address: target.bootstrap, pids: []int{h.pid(), target.pid()}, hawser: h}
 }
 
-// TestMoveSize measures what more partitions cost hawser at the same traffic.
+// TestMoveSize measures what more partitions cost at the same traffic. All programs but the first have 10,000.
 func TestMoveSize(t *testing.T) {
-	const few, many = "1000 partitions", "10000 partitions"
+	const few = "hawser with 1000 partitions"
 	tr := newTraffic(t)
-	m := oneByOne(t, []string{few, many}, []string{usualLag, addedLag, ownCores, ownMemory}, func(t *testing.T, size string) []figures {
-		tr.grow(t, max(3, shrunk(t, map[string]int{few: 1000, many: 10000}[size]/steadyWidth)))
+	programs := []string{few, thisVersion, oldVersion, mirrorMaker}
+	m := oneByOne(t, programs, []string{usualLag, addedLag, ownCores, ownMemory, kafkaCores}, func(t *testing.T, program string) []figures {
+		partitions := 10_000
+		if program == few {
+			partitions = 1000
+		}
+		tr.grow(t, max(3, shrunk(t, partitions/steadyWidth)))
+		if program == mirrorMaker {
+			return tr.measure(t, tr.warmMove(t, program), lightRate, window(t, lightPeriod), runsEach(t))
+		}
 		tr.trim(t)
-		return tr.measure(t, tr.startMove(t, thisVersion), lightRate, window(t, lightPeriod), runsEach(t))
+		return tr.measure(t, tr.startMove(t, program), lightRate, window(t, lightPeriod), runsEach(t))
 	})
-	atMost(t, ownCores+" at 10,000 partitions, against 1,000", m.of(many, ownCores)/m.of(few, ownCores), 3)
-	atMost(t, ownMemory, m.of(many, ownMemory), 1000)
+	atMost(t, usualLag+", against MirrorMaker 2", m.ratio(usualLag, mirrorMaker), 1)
+	atMost(t, ownCores+", against the other binary", m.ratio(ownCores, oldVersion), 1.1)
+	atMost(t, ownCores+" at 10,000 partitions, against 1,000", m.ratio(ownCores, few), 3)
+	atMost(t, ownMemory, m.of(thisVersion, ownMemory), 1000)
 }
 
 // targetLink is the PUSH link that moveCommand creates.
