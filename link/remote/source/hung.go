@@ -15,7 +15,7 @@ import (
 )
 
 // A broker whose machine has frozen refuses nothing: each request to it waits for its timeout. Pushes list groups and read configs between their
-// rounds, so such a broker would stop the topics of all other brokers for minutes.
+// rounds, so such a broker would stop the topics of all other brokers for minutes (rule F38).
 //
 // So when a broker owes a response and sends nothing, it gets an ApiVersions request over a new connection. A broker that is only busy with a slow
 // request, or that throttles, answers that. If it does not, although another broker does, it hangs. Its connections are then closed, and new ones fail

@@ -62,3 +62,24 @@ func TestVisibleWantsDenseRecordsWithoutGaps(t *testing.T) {
 		t.Errorf("with a gap: %+v, %v", found, err)
 	}
 }
+
+func TestVisibleKeepsWhatItHasComparedBeforeAnError(t *testing.T) {
+	records := []batch.Record{{Offset: 0}, {Offset: 1}, {Offset: 2}}
+	for _, dense := range []bool{false, true} {
+		for failsAt := range kafka.Offset(3) {
+			whole := paged(t, 0, 3, records...)
+			failing := whole
+			failing.Read = func(at kafka.Offset) (Page, error) {
+				if at == failsAt {
+					return Page{}, kafka.NetworkException
+				}
+				return whole.Read(at)
+			}
+			for _, v := range []Visible{{Dense: dense, Ours: whole, Theirs: failing}, {Dense: dense, Ours: failing, Theirs: whole}} {
+				if found, err := v.Run(); err == nil || found.Done || found.Ours != failsAt || found.Theirs != failsAt {
+					t.Errorf("dense %t, with an error at offset %d: %+v, %v", dense, failsAt, found, err)
+				}
+			}
+		}
+	}
+}

@@ -13,7 +13,7 @@ import (
 )
 
 // The coordinator checks a push before it asks for a round. But a round can write much later, because an append has begun it, or because its broker
-// is slow. So each write needs a permit from a recent call of the coordinator.
+// is slow. So each write needs a permit from a recent call of the coordinator (rule F37).
 //
 // Most pushes can use a permit for 10 s. A failback can use it only until the call returns, because the coordinator then looks whether someone has
 // released the source (rule F15). If its broker is too slow for that, the round waits for the next call, and writes during that one.
