@@ -161,6 +161,7 @@ func (r *copier) round(ctx context.Context, target source.Target, jobs []*job, t
 		before, parts := j.live.parts, found[j.Topic]
 		r.mu.Lock()
 		j.live.parts = parts
+		j.live.lastRound = lastRound{now.Round(0), r.stepsEnded}
 		j.live.shown = reading{parts: parts, at: r.broker.Now()}
 		r.mu.Unlock()
 		all, err := found.Complete(j.topic), error(nil)

@@ -32,18 +32,19 @@ type reading struct {
 	fellBehind bool
 }
 
-// watchLag keeps live.shown fresh until ctx ends.
-func (r *Runner) watchLag(ctx context.Context) {
+// besideSteps looks after the pushes that have had no round for a while, until ctx ends.
+func (r *Runner) besideSteps(ctx context.Context) {
 	for backoff.Sleep(ctx, lagEvery) {
-		r.readLag(ctx)
+		now := r.broker.Now()
+		jobs := r.withOldLag(now)
+		bounded, cancel := context.WithTimeout(ctx, lagEvery)
+		r.readLag(bounded, jobs, now)
+		r.renewPermits(bounded, jobs)
+		cancel()
 	}
 }
 
-func (r *Runner) readLag(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, lagEvery)
-	defer cancel()
-	now := r.broker.Now()
-	jobs := r.withOldLag(now)
+func (r *Runner) readLag(ctx context.Context, jobs []*job, now time.Time) {
 	byTopic, ranges := steps(jobs)
 	found, _ := writer.ProgressQuery.Ask(ctx, r.leader, ranges, byTopic) // a partition without an answer has an unknown lag
 	r.mu.Lock()

@@ -136,9 +136,9 @@ func (r *Runner) hurry() {
 
 // Run carries out pushes until ctx ends.
 func (r *Runner) Run(ctx context.Context) {
-	var lag sync.WaitGroup
-	defer lag.Wait()
-	lag.Go(func() { r.watchLag(ctx) })
+	var beside sync.WaitGroup
+	defer beside.Wait()
+	beside.Go(func() { r.besideSteps(ctx) })
 	r.fences.Begin(ctx)
 	for ctx.Err() == nil {
 		step, cancel := context.WithCancel(ctx)
@@ -147,6 +147,9 @@ func (r *Runner) Run(ctx context.Context) {
 		r.mu.Unlock()
 		rest := time.NewTimer(r.Step(step))
 		cancel()
+		r.mu.Lock()
+		r.stepsEnded++
+		r.mu.Unlock()
 		select {
 		case <-ctx.Done():
 		case <-r.wakes:

@@ -51,9 +51,10 @@ type tracker struct {
 	busy              bool      // there is more to do at once
 	movedAt, frozenAt time.Time // when a push last got to another stage, and a failback to one in which no cluster accepts writes
 
-	mu        sync.Mutex                 // guards lives, and what Infos and Standby read
-	lives     map[kafka.TopicID]*live    // by run
-	newTopics map[kafka.TopicID]newTopic // RunMove replaces it, with mu
+	mu         sync.Mutex              // guards the fields below, and what Infos and Standby read
+	lives      map[kafka.TopicID]*live // by run
+	stepsEnded int64
+	newTopics  map[kafka.TopicID]newTopic // RunMove replaces it, with mu
 }
 
 // live is what the runner knows of a push beside its record. The fields are grouped by the part of the runner that owns them.
@@ -66,12 +67,13 @@ type live struct {
 	// The copy of the records (copy.go, first_copy.go).
 	parts     map[int32]writer.Progress // as the last round has left them
 	shown     reading                   // the same for the status, or newer (lag.go)
-	keepsUp   bool                      // the last round has pushed and compared all that was there one round before, and little has come since
-	currentAt time.Time                 // when keepsUp was last true
-	followed  bool                      // the leaders push new records without waiting for a round
-	storedAt  time.Time                 // when the compared offsets were last stored
-	writtenAt time.Time                 // when the topic was last seen to grow
-	lacks     string                    // what a pushed mirror topic lacks of its own source
+	lastRound lastRound
+	keepsUp   bool      // the last round has pushed and compared all that was there one round before, and little has come since
+	currentAt time.Time // when keepsUp was last true
+	followed  bool      // the leaders push new records without waiting for a round
+	storedAt  time.Time // when the compared offsets were last stored
+	writtenAt time.Time // when the topic was last seen to grow
+	lacks     string    // what a pushed mirror topic lacks of its own source
 	first     firstCopy
 
 	// The speed of the copy, and new commands (pace.go).

@@ -74,7 +74,7 @@ func (l *Leader) Site() (*local.Broker, kafka.TopicID) { return l.Broker, l.Link
 // Methods lists the calls of this package.
 func Methods() []leaders.Method[*Leader] {
 	return []leaders.Method[*Leader]{LiveWinsQuery, RepairQuery, BacklogQuery, LargestQuery,
-		RoundQuery, ProgressQuery, SurveyQuery, MatchQuery, translateQuery, FetchQuery, StageQuery, ReturnedQuery, RoleQuery, ReachQuery}
+		RoundQuery, ProgressQuery, RenewCall, SurveyQuery, MatchQuery, translateQuery, FetchQuery, StageQuery, ReturnedQuery, RoleQuery, ReachQuery}
 }
 
 // Step names the stored state of a push that a call was made for.

@@ -1,12 +1,14 @@
 package writer
 
 import (
+	"context"
 	"errors"
 	"sync/atomic"
 	"time"
 
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
@@ -48,6 +50,27 @@ func (l *Leader) allow(steps map[kafka.TopicID]Step, allowed *permit) {
 		}
 	}
 	l.permitsChange.send()
+}
+
+// RenewCall lets the permits of pushes last longer. It gives none to a push whose permit has ended, or was taken back.
+var RenewCall = leaders.Call[*Leader, map[kafka.TopicID]Step, leaders.None]{Name: "push.renew",
+	Here: func(_ context.Context, l *Leader, steps map[kafka.TopicID]Step) (leaders.None, error) {
+		for topic, step := range steps {
+			if rec, err := l.current(topic, step); err == nil {
+				l.runOf(rec).renewPermit(l.Broker.Now())
+			}
+		}
+		return leaders.None{}, nil
+	}}
+
+func (of *run) renewPermit(now time.Time) {
+	old := of.permit.Load()
+	if old == nil || now.After(old.until) || !old.returned.Load() {
+		return
+	}
+	renewed := &permit{asked: old.asked, until: now.Add(permitTime)}
+	renewed.returned.Store(true)
+	of.permit.CompareAndSwap(old, renewed)
 }
 
 // writesAlike reports whether a round that has begun with one record of a push would write the same with another (rule F12).

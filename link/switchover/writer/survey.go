@@ -72,7 +72,7 @@ var SurveyQuery = leaders.Query[*Leader, SurveyAsked, SurveyResult]{Name: "push.
 		results := inWaves(ctx, l, led, waves, survey)
 		var failed []int // a leader may have moved, and a command has no later round
 		for i, one := range results {
-			if one.Problem.Code != "" && !one.Spoiled {
+			if one.Problem.Code != "" && !one.Spoiled && ctx.Err() == nil { // without time for it, another try would only hide the cause
 				failed = append(failed, i)
 			}
 		}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"strings"
+	"testing"
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
@@ -168,4 +169,16 @@ func (s slowBrokersStory) delay(broker int) {
 	s.do("target delay %d %dms", broker, 50+s.random.IntN(450))
 	s.endure(broker, 20)
 	s.do("target delay %d 0s", broker)
+}
+
+func TestAThrottledAgentLeavesTheWaitingToHawser(t *testing.T) {
+	far(t, 4, func(w *world) {
+		w.script("agent", "kafka throttle <default> write 500")
+		w.commits("t", 100)
+		w.script("hawser mirror failback t", "until COPYING", "pass 10s")
+		if screen := w.do("hawser push list"); !strings.Contains(screen, "producer_byte_rate") || strings.Contains(screen, "ERROR") {
+			w.fail("the list shows:\n%s", screen)
+		}
+		w.script("until COMPLETE", "judge records")
+	})
 }
