@@ -89,6 +89,8 @@ func (p onePartition) Send(b batch.Batch) {
 
 func (p onePartition) Landed() (kafka.Offset, error) { return 0, p.w.response }
 
+func (onePartition) Guard(source.Guard) {}
+
 // store refuses what Kafka refuses: a known producer's batch with sequence number 0, unless it is a repetition.
 func (w *world) store(b batch.Batch) error {
 	for _, old := range w.batches {
