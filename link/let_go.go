@@ -79,7 +79,8 @@ func (r *runner) uncounted(ctx context.Context, img *meta.Image, link *meta.Link
 func (ls *Links) forgetAcknowledged(ctx context.Context, link *meta.Link, topic string) error {
 	all := settings.Acknowledged(link)
 	rest := slices.DeleteFunc(slices.Clone(all), func(entry string) bool {
-		return entry == promoteplan.RecordsStranded+":"+topic || strings.HasPrefix(entry, promoteplan.OffsetsStranded+":"+topic+"/")
+		ofFailover := entry == promoteplan.RecordsMayBeMissing || entry == promoteplan.RecordsMayBeMissing+":"+topic
+		return ofFailover || entry == promoteplan.RecordsStranded+":"+topic || strings.HasPrefix(entry, promoteplan.OffsetsStranded+":"+topic+"/")
 	})
 	if len(rest) == len(all) {
 		return nil

@@ -140,7 +140,15 @@ func (r *runner) targetState(ctx context.Context) *moveplan.TargetState {
 
 // TargetState implements protect.Mirrors.
 func (w linkMirrors) TargetState(ctx context.Context) *moveplan.TargetState {
-	return w.targetState(ctx)
+	state := w.targetState(ctx)
+	if state == nil {
+		return nil
+	}
+	state.Returns = map[string]moveplan.ReturnState{}
+	for _, info := range w.returns.Infos(w.ls.env.Metadata.Image()) {
+		state.Returns[info.Topic] = moveplan.ReturnState{KeepsUp: info.KeepsUp, Problem: info.Problem}
+	}
+	return state
 }
 
 // noteUnderway shows what the stopped topics of a move wait for.

@@ -1924,10 +1924,11 @@ components:
       required: [topic, state, lag, rpo_ms, caught_up]
       properties:
         topic: {type: string}
-        state: {type: string, enum: [BLOCKED, UNKNOWN, CAN_MOVE, MOVING, COPYING, IN_USE, NOT_MIRRORED, MOVED]}
+        state: {type: string, enum: [BLOCKED, UNKNOWN, CAN_MOVE, MOVING, RETURNING, COPYING, IN_USE, NOT_MIRRORED, MOVED]}
         waits_for:
           type: array
-          items: {type: string, enum: [ERROR, SOURCE, TARGET, CHECK, FIRST_COPY, RECORDS, GROUPS, PRODUCERS, TRANSACTION, OFFSETS, REGISTRY, PROMOTION]}
+          items: {type: string, enum: [ERROR, SOURCE, TARGET, CHECK, FIRST_COPY, RECORDS, GROUPS, PRODUCERS, TRANSACTION, OFFSETS, REGISTRY, PROMOTION,
+            COPY_BACK, COMMAND, FAILBACK, CANCELLATION]}
         text: {type: string, description: 'What it waits for, for people'}
         code: {type: string, description: Of the error that blocks it}
         groups: {type: array, items: {type: string}, description: The first 20 groups that it waits for}

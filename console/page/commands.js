@@ -8,7 +8,6 @@ import { state } from "./state.js";
 /** @param {import("./types.js").Mirror} m @param {boolean} bidirectional */
 export function commandsFor(m, bidirectional) {
   const status = m.mirror_status;
-  if (status === "STOPPED" && m.target_link) return [];
   if (status === "STOPPED") return bidirectional ? ["truncate-and-restore"] : m.failback ? ["failback", "cancel-failback"] : ["failback"];
   if (status === "PAUSED") return ["resume", "failover"];
   if (status === "FAILED") return ["resume", "failover"];

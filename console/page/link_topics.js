@@ -3,7 +3,7 @@ import { actionButton, guarded } from "./actions.js";
 import { lacks } from "./api.js";
 import { commandsFor, names } from "./commands.js";
 import { make, patch } from "./dom.js";
-import { cancelFailbacks, failBackTopics } from "./failback.js";
+import { cancelFailbacks, failBackTopics, returnTopics } from "./failback.js";
 import { age, bytes, count, lagOf, lagWords, live, seconds, several, since, totalLag } from "./figures.js";
 import { input, press, select, whyOff } from "./form.js";
 import { pageLink, pager } from "./list.js";
@@ -69,7 +69,8 @@ function drawCommands(page) {
   const verbs = new Set(picked.flatMap((m) => commandsFor(m, both)));
   const button = (/** @type {string} */ verb) => {
     const topics = picked.filter((m) => commandsFor(m, both).includes(verb)).map((m) => m.mirror_topic_name);
-    const run = () => verb === "failback" ? failBackTopics(page, topics, false) : verb === "cancel-failback" ? cancelFailbacks(page, topics) : commandTopics(page, verb, topics);
+    const failBack = () => picked.some((m) => m.target_link) ? returnTopics(page, topics) : failBackTopics(page, topics, false);
+    const run = () => verb === "failback" ? failBack() : verb === "cancel-failback" ? cancelFailbacks(page, topics) : commandTopics(page, verb, topics);
     // ALTER on the topics is enough for these four. Their dry run says if that is missing.
     return press(names[verb], verb, guarded(page, run), "small", ["promote", "failover", "pause", "resume"].includes(verb) ? "" : page.denied);
   };

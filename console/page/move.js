@@ -17,7 +17,7 @@ const timeLeft = (ms) => "about " + long(Math.max(ms, 1000)) + " left";
 
 // The broker makes a row for each topic and group of a move or migration. The pages only lay them out, in the order of 'hawser link status'.
 /** @type {Record<string, string>} */
-const rowMoods = { BLOCKED: "bad", UNKNOWN: "wait", CAN_MOVE: "good", MOVING: "", COPYING: "", IN_USE: "", NOT_MIRRORED: "", MOVED: "" };
+const rowMoods = { BLOCKED: "bad", UNKNOWN: "wait", CAN_MOVE: "good", MOVING: "", RETURNING: "", COPYING: "", IN_USE: "", NOT_MIRRORED: "", MOVED: "" };
 const groupOrder = ["DIFFERENT", "UNKNOWN", "FOLLOWING", "ARRIVING", "SAME", "OWN"];
 
 /** @param {string} code */

@@ -28,7 +28,7 @@ function plainWord(m) {
   if (m.target && (m.mirror_status === "ACTIVE" || m.target.problem)) return targetWords(m.target);
   if (m.mirror_status !== "STOPPED") return plainWords[m.mirror_status] || "";
   if (m.released) return "read-only";
-  if (m.target_link) return "writable on the target";
+  if (m.target_link) return m.failback ? "returning to the source" : "writable on the target";
   if (!m.failback) return "writable, no longer a mirror";
   return ["DRAINING", "HANDING_OVER", "OPENING", "FETCHING", "REPLACING"].includes(m.failback.state) ? "read-only, returning" : "writable, copying back";
 }

@@ -5,7 +5,8 @@ const (
 	TopicBlocked     = "BLOCKED" // an error of the status keeps it from moving
 	TopicUnknown     = "UNKNOWN"
 	TopicCanMove     = "CAN_MOVE"
-	TopicMoving      = "MOVING" // it was promoted, and does not accept writes yet
+	TopicMoving      = "MOVING"    // it was promoted, and does not accept writes yet
+	TopicReturning   = "RETURNING" // a failback takes it from the target to the source
 	TopicCopying     = "COPYING"
 	TopicInUse       = "IN_USE" // on the source
 	TopicNotMirrored = "NOT_MIRRORED"
@@ -14,7 +15,7 @@ const (
 
 // TopicStates lists them, beginning with those that need most attention.
 func TopicStates() []string {
-	return []string{TopicBlocked, TopicUnknown, TopicCanMove, TopicMoving, TopicCopying, TopicInUse, TopicNotMirrored, TopicMoved}
+	return []string{TopicBlocked, TopicUnknown, TopicCanMove, TopicMoving, TopicReturning, TopicCopying, TopicInUse, TopicNotMirrored, TopicMoved}
 }
 
 // What a topic can wait for.
@@ -31,6 +32,12 @@ const (
 	WaitsForOffsets     = "OFFSETS"
 	WaitsForRegistry    = "REGISTRY" // the operator must stop the schema registry, which hawser cannot see
 	WaitsForPromotion   = "PROMOTION"
+
+	// Of a returning topic:
+	WaitsForCopyBack     = "COPY_BACK"
+	WaitsForCommand      = "COMMAND" // its failback is only prepared
+	WaitsForFailback     = "FAILBACK"
+	WaitsForCancellation = "CANCELLATION"
 )
 
 // TopicRow says where one topic of a move or migration stands.

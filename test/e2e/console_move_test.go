@@ -7,7 +7,22 @@ import (
 	"testing"
 )
 
-// TestConsole_MoveToAnotherKafka takes two running applications from one Apache Kafka to another, in two waves.
+func (p *person) returnsAndMovesAgain(w wave, target string) {
+	w.stop["consumers"]()
+	w.stop["producers"]()
+	p.clicks("Select " + w.name)
+	p.clicks("Fail back")
+	p.checksUntil("Confirm: fail back 1 topic")
+	p.clicks("Confirm: fail back 1 topic")
+	p.sees("1 of 2 topics has")
+	p.follows("Promote " + w.name)
+	p.follows("Confirm: promote")
+	p.sees("2 of 2 topics have")
+	w.write(target)
+	w.read(target)
+}
+
+// TestConsole_MoveToAnotherKafka takes two running applications from one Apache Kafka to another, in two waves. One returns in between.
 func TestConsole_MoveToAnotherKafka(t *testing.T) {
 	t.Parallel()
 	from, to := NewKafka(t, KafkaOptions{Brokers: 1}), NewKafka(t, KafkaOptions{Brokers: 1})
@@ -48,6 +63,7 @@ func TestConsole_MoveToAnotherKafka(t *testing.T) {
 		w.write(to.Bootstrap())
 		w.read(to.Bootstrap())
 	}
+	p.returnsAndMovesAgain(waves[0], to.Bootstrap())
 	p.highlights("Delete the link")
 	p.seesGreen(true)
 	p.inspects("moved")

@@ -57,7 +57,8 @@ const (
 	Promoting          // it is still mirrored, until its promotion has the last records
 	Opening            // mirroring has stopped, and the target does not accept writes yet
 	Moved
-	Astray // mirroring has stopped, but the topic is not on its way to the present target
+	Returning // from the target to the source
+	Astray    // mirroring has stopped, but the topic is not on its way to the present target
 )
 
 // Topic is the facts of one topic.
@@ -70,6 +71,8 @@ type Topic struct {
 	InTransaction bool
 	// OfRegistry says that a schema registry keeps its schemas in it.
 	OfRegistry bool
+	// ReturnWaitsFor is one of the api.WaitsFor values, if it is returning.
+	ReturnWaitsFor string
 }
 
 // Mirror is what the last answers of the source say about a mirror topic.

@@ -35,6 +35,8 @@ func (f Facts) state(t Topic, row api.TopicRow) (state string, waitsFor []string
 	switch uses := f.uses(t); {
 	case t.Place == Moved:
 		return api.TopicMoved, nil
+	case t.Place == Returning:
+		return api.TopicReturning, []string{t.ReturnWaitsFor}
 	case t.Place != OnlyOnSource && t.Place != Astray && f.targetIsSilent(t):
 		return api.TopicUnknown, []string{api.WaitsForTarget}
 	case t.Error != "", t.Place == Astray:

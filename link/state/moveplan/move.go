@@ -208,6 +208,14 @@ type TargetState struct {
 	AccessWarnings []string             `json:",omitempty"`
 	// Topics lacks those whose push has not begun.
 	Topics map[string]TargetCopy
+	// Returns has the topics on their way back. The link of the source adds them.
+	Returns map[string]ReturnState `json:"-"`
+}
+
+// ReturnState is what the metadata does not say of a return.
+type ReturnState struct {
+	KeepsUp bool
+	Problem mirror.Problem
 }
 
 // Obstacle returns why a topic could not open on the target in a moment. It is empty if it could.

@@ -15,11 +15,12 @@ import (
 
 // This file words what a move leaves behind, for its status, its check, its promotions and its deletion. Each command acts on the target.
 
-// The codes that users acknowledge. The subject of the first is a topic, and that of the others TOPIC/GROUP.
+// The codes that users acknowledge. The subject of the first two is a topic, and that of the others TOPIC/GROUP.
 const (
-	RecordsStranded = "RECORDS_STRANDED"
-	OffsetsStranded = "OFFSETS_STRANDED"
-	OffsetsLost     = "OFFSETS_LOST"
+	RecordsStranded     = "RECORDS_STRANDED"
+	RecordsMayBeMissing = "RECORDS_MAY_BE_MISSING"
+	OffsetsStranded     = "OFFSETS_STRANDED"
+	OffsetsLost         = "OFFSETS_LOST"
 )
 
 // commandsShown is how many partitions of a group get their command.

@@ -55,7 +55,7 @@ var (
 	TargetFails = kind("TARGET_DOWN", "The link cannot use the target{{.TargetLabel}}: {{.Sentence}} {{if .Yes}}Topics that have stopped open when it can. If it is "+
 		"gone for good, run '{{.Run `update` `--remove` `target.link`}}', and fail them over to this cluster.{{else}}The move continues when it can.{{end}}")
 	StopsOnTarget = kind("TARGET_PROBLEM", "{{.Text}}")
-	StrandedHere  = kind("RECORDS_STRANDED", "The target may lack records that the source had when these topics were left to it: {{.List}}. These are "+
+	StrandedHere  = kind("RECORDS_STRANDED", "The target may lack records that the source had when these topics opened there: {{.List}}. These are "+
 		"up to {{.Number `record`}}. '{{.Run `repair` `--advised`}}' delivers those that no earlier repair has. If nobody needs them, acknowledge "+
 		"RECORDS_STRANDED for the topic.")
 	LeftOnTarget = kind("TARGET_INCOMPLETE", "The target keeps a locked copy of these failed topics: {{.List}}. To open one there as it is, run "+

@@ -32,11 +32,14 @@ func (j *judging) migrating() {
 	}
 	j.Errors.about(RefusesWrites, names(j.topics, j.refusesWrites)) // only now, because a promotion is its remedy
 
-	j.Says.add(Note{Kind: IsMigrating, N: int64(j.Migration.TopicsMoved), Names: union(names(j.topics, every), missing), OmitsDestination: len(j.onFormerTarget()) > 0})
+	all := union(names(j.topics, every), slices.Concat(missing, j.returning()))
+	j.Says.add(Note{Kind: IsMigrating, N: int64(j.Migration.TopicsMoved), Names: all, OmitsDestination: len(j.onFormerTarget()) > 0})
 	if j.Unselected > 0 {
 		j.Says.add(Note{Kind: LeavesUnselected, N: int64(j.Unselected)})
 	}
 	j.copyingToTarget()
+	j.disaster()
+	j.returns()
 	if len(j.topicsIn(api.TopicInUse)) > 0 {
 		j.Details.say(StopsApplications)
 	} else if j.allMoved() {
@@ -70,7 +73,7 @@ func isAboutItsTopics(n Note) bool {
 func (j *judging) toMirror() []string {
 	set := j.link.Settings
 	return those(union(j.LastMissing, j.LastTaken), func(name string) bool {
-		return set.Selects(strings.TrimPrefix(name, set.Prefix)) && !set.Unneeded(name)
+		return set.Selects(strings.TrimPrefix(name, set.Prefix)) && !set.Unneeded(name) && j.returnWaitsFor(name) == ""
 	})
 }
 
@@ -156,8 +159,7 @@ func (j *judging) afterMoving() {
 // isCompared reports whether the link has looked at the source of a topic since it has moved.
 func (j *judging) isCompared(t Topic) bool {
 	_, known := j.Readers[t.Name]
-	isCounted := j.Seen[t.Name].StrandedKnown || j.Target != nil && j.link.Settings.MayStrand(t.Name)
-	return known && isCounted && !j.lacksLookAtCommits(t)
+	return known && j.isCountedOrAccepted(t) && !j.lacksLookAtCommits(t)
 }
 
 // awaitsDecision reports whether the link has something that only a repair can bring back.

@@ -28,7 +28,7 @@ func TestAMigrationKeepsALinkThatSomebodyNeeds(t *testing.T) {
 	} {
 		never := func(string) bool { return false }
 		s := Read(Records{Image: &meta.Image{}, Link: &meta.Link{Name: "prod"},
-			Settings: Settings{Purpose: purpose.Of(api.PurposeMigration, false), SplitOff: never, MayStrand: never}}, time.Unix(1000, 0))
+			Settings: Settings{Purpose: purpose.Of(api.PurposeMigration, false), SplitOff: never, MayStrand: never, MayBeUncounted: never}}, time.Unix(1000, 0))
 		s.Topics = []Topic{{Name: "a", Side: apps.SideHere, Mirror: stored.Mirror{Rec: &meta.Mirror{Promoted: true}, Topic: &meta.Topic{Name: "a"},
 			State: mirror.Stopped}}}
 		f := NewFacts()

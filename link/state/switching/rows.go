@@ -48,8 +48,14 @@ func (j *judging) boardFacts(missing []string) board.Facts {
 		one.Mirror.Failing = one.Mirror.Failing || seen.Problem != "" || t.State != mirror.Active
 		f.Topics = append(f.Topics, one)
 	}
-	for _, name := range without(missing, names(j.topics, every)) {
+	for _, name := range without(union(missing, j.returning()), names(j.topics, every)) {
 		f.Topics = append(f.Topics, board.Topic{Name: name, Place: board.OnlyOnSource, Error: errorOf[name]})
+	}
+	for i, t := range f.Topics {
+		if what := j.returnWaitsFor(t.Name); what != "" {
+			f.Topics[i].Place = board.Returning
+			f.Topics[i].ReturnWaitsFor = what
+		}
 	}
 	slices.SortFunc(f.Topics, func(a, b board.Topic) int { return cmp.Compare(a.Name, b.Name) })
 	return f

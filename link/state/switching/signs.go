@@ -136,6 +136,7 @@ var (
 	}}
 	needsNames   = sign{"a filter would not work, or would take topics that are to stay", (*judging).needsNames}
 	lacksFilters = sign{"the link has no filters", func(j *judging) bool { return j.link.Settings.Manual }}
+	needsFence   = noted("the source of a move is back after a failover, with records that need a repair, and without a fence", FenceBeforeRepair)
 	onlyFenced   = noted("only a fence is left of a migration", FenceBeforeDeletion)
 	isDone       = noted("nobody needs the link of a migration any more", LinkIsDone)
 )

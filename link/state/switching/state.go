@@ -40,6 +40,8 @@ type Settings struct {
 
 	// MayStrand reports whether the operator has accepted that only the source has some records of a topic.
 	MayStrand func(topic string) bool
+	// MayBeUncounted reports whether the operator has accepted that their number is unknown. That does not cover records that are found later.
+	MayBeUncounted func(topic string) bool
 	// SplitOff reports whether the operator has accepted that a topic stays on this cluster for good.
 	SplitOff func(topic string) bool
 	// Selects reports whether the link would mirror a topic of the source with this name.

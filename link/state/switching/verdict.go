@@ -87,6 +87,7 @@ var verdicts = []verdict{
 	{when: all(isPaused), next: obstacle.ResumeLink},
 	{when: all(linkFails), next: obstacle.Describe},
 	{when: all(isMirroring, onlyPaused), next: obstacle.ListMirrors, button: obstacle.ResumeTopics},
+	{when: all(needsFence), next: obstacle.FenceTopics, details: (*judging).unfencedAfterFailover},
 	{when: all(leftCommits, answers), next: obstacle.Repair},
 	{when: all(hasTarget, someCanMove), unless: all(owesRepair, leftAfterMove), next: obstacle.Promote, details: (*judging).nextWave},
 	{when: all(isMirroring, topicsFail), next: obstacle.ListMirrors},

@@ -15,6 +15,11 @@ func (v view) All() string {
 	return strings.Join(v.Names[:last], ", ") + ", and " + v.Names[last]
 }
 
+// PlanFailoverToTarget is a dry run, whose plan says what the gap costs, and whether it is below the last known lag.
+func (v view) PlanFailoverToTarget() string {
+	return `hawser mirror failover --pattern ".*" --link=` + shellword.Quote(v.link) + " --offset-gap 10000 --dry-run"
+}
+
 // OnMirror and OnTarget are commands for the first topic of the note.
 func (v view) OnMirror(verb string) string {
 	return shellword.Command("hawser mirror "+verb, v.Name(), "--link", v.link, "--wait")

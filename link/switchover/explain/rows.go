@@ -20,6 +20,11 @@ var waitWords = map[string]string{
 	api.WaitsForTransaction: "an open transaction",
 	api.WaitsForRegistry:    "you: stop the schema registry first",
 	api.WaitsForPromotion:   "the end of its promotion",
+
+	api.WaitsForCopyBack:     "the copy to the source",
+	api.WaitsForCommand:      "you: finish or cancel its failback",
+	api.WaitsForFailback:     "the end of its failback",
+	api.WaitsForCancellation: "the cancellation of its failback",
 }
 
 var offsetWords = map[string]string{

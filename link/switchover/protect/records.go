@@ -9,6 +9,7 @@ import (
 	"github.com/hawserio/hawser/link/local/quarantine"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/promoteplan"
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/switching"
 	"github.com/hawserio/hawser/link/state/topicplan"
@@ -82,9 +83,10 @@ func SettingsOf(link *meta.Link, set settings.Settings) switching.Settings {
 		SyncsTransactions: settings.RecoveryOf(link).Transactions, Gap: settings.OffsetGap(link), Quiet: set.PromoteQuiet,
 		Hold: explain.HoldTime(holdMs), HoldBytes: holdBytes,
 		Purpose: settings.PurposeOf(link), Lacks: lacksOfStandby(link, set), Manual: !set.AutoCreate.Enabled || set.AutoCreate.Filters.Empty(),
-		MayStrand: func(topic string) bool { return accepted("RECORDS_STRANDED", topic) },
-		SplitOff:  func(topic string) bool { return readiness.SplitOff(set.Acknowledged, topic) },
-		MaySkip:   func(group string) bool { return accepted(string(mirror.UnreadNotMirrored), group) },
+		MayStrand:      func(topic string) bool { return accepted("RECORDS_STRANDED", topic) },
+		MayBeUncounted: func(topic string) bool { return accepted(promoteplan.RecordsMayBeMissing, topic) },
+		SplitOff:       func(topic string) bool { return readiness.SplitOff(set.Acknowledged, topic) },
+		MaySkip:        func(group string) bool { return accepted(string(mirror.UnreadNotMirrored), group) },
 		Selects: func(topic string) bool {
 			return !topicplan.ServiceTopic(topic) && (!set.AutoCreate.Enabled || set.AutoCreate.Filters.Match(topic))
 		},

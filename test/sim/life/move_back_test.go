@@ -133,7 +133,9 @@ func (d *detour) sourceConfigs() string {
 
 func (d *detour) work(k *stubtest.Cluster) {
 	for range 1 + d.random.IntN(2) {
+		before := k.Committed("service")
 		d.wave.work(k)
+		d.note("step %d has taken the service from %v to %v", d.wave.steps, before, k.Committed("service"))
 		d.do("pass 2s")
 	}
 }

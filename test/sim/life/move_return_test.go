@@ -113,6 +113,7 @@ func (d *detour) surviveDisaster() {
 	d.script("kafka down", "pass 20s")
 	d.persist("hawser mirror failover deals --link prod --offset-gap 50 --wait")
 	work(d.to.Cluster)
+	d.persist("hawser link status prod", "RECORDS_MAY_BE_MISSING")
 	d.script("kafka up", "pass "+lateMax.String())
 	d.persist("hawser link fence prod deals --wait")
 	defer d.neverOpenOnBoth("deals")()

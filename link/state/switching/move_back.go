@@ -1,0 +1,101 @@
+package switching
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/rest/api"
+)
+
+// A move has two ways besides the promotion. If its source dies, the status leads through these steps: a failover with a gap, a warning until the
+// source can be compared, the fence, the repair, and the offer of a failback. And while topics return to the source, it says what they wait for.
+
+// disaster must run after the errors are collected.
+func (j *judging) disaster() {
+	if j.Target == nil {
+		return
+	}
+	if j.awaitsSource() && j.count(Topic.mirrors) > 0 {
+		j.Details.say(MayFailOverToTarget)
+	}
+	failedOver := those(j.topics, j.hasFailedOver)
+	j.Warnings.about(MayLackRecords, names(failedOver, func(t Topic) bool { return !j.isCountedOrAccepted(t) }))
+
+	outage := j.link.Image.Outages[j.link.Link.ID]
+	sourceIsBack := outage != nil && outage.DownMs != 0 && j.sourceAnswers()
+	canFence := j.LastAuthorizer != nil && *j.LastAuthorizer
+	switch {
+	case !sourceIsBack:
+	case canFence && j.Errors.has(StrandedAfterMove) && slices.ContainsFunc(failedOver, j.awaitsRepair):
+		j.Details.about(FenceBeforeRepair, j.unfencedAfterFailover().Names)
+	case !leftAfterMove.holds(j) && !j.awaitsDecision() && !j.Warnings.has(MayLackRecords):
+		j.Details.about(MayReturn, names(failedOver, every))
+	}
+}
+
+// hasFailedOver reports whether a topic is live on the target without a promotion, which would have waited for its last records.
+func (j *judging) hasFailedOver(t Topic) bool {
+	return stored.OnTarget(j.link.Image, t.Rec) && !t.Rec.Promoted && !stored.ReturnRuns(j.link.Link.Returns[t.Name])
+}
+
+// isCountedOrAccepted reports whether it is known how many records only the source has, or the operator does not need to know.
+func (j *judging) isCountedOrAccepted(t Topic) bool {
+	set := j.link.Settings
+	return j.Seen[t.Name].StrandedKnown || j.Target != nil && (set.MayStrand(t.Name) || set.MayBeUncounted(t.Name))
+}
+
+func (j *judging) unfencedAfterFailover() Advice {
+	open := names(j.topics, func(t Topic) bool { return j.hasFailedOver(t) && t.Fence == nil })
+	return Advice{Names: open[:min(len(open), promotedMax)]}
+}
+
+// returning lists the topics that are on their way back. Hawser may have no copy of them.
+func (j *judging) returning() []string {
+	return those(slices.Sorted(maps.Keys(j.link.Link.Returns)), func(name string) bool { return j.returnWaitsFor(name) != "" })
+}
+
+// returnWaitsFor returns "" unless a topic is returning. With its new mirror topic, it is an ordinary topic of the move again.
+func (j *judging) returnWaitsFor(name string) string {
+	ret := j.link.Link.Returns[name]
+	switch {
+	case j.Target == nil, !stored.ReturnRuns(ret), ret.Stage == stored.ReturnRejoining:
+		return ""
+	case ret.Stage == stored.ReturnCanceling:
+		return api.WaitsForCancellation
+	case stored.ReturnIn(ret, stored.ReturnLocking, stored.ReturnOpening, stored.ReturnReleasing):
+		return api.WaitsForFailback
+	case !j.Target.Returns[name].KeepsUp:
+		return api.WaitsForCopyBack
+	case !ret.Finish:
+		return api.WaitsForCommand
+	}
+	return api.WaitsForFailback
+}
+
+// returns says what holds up the returns, and why hawser has canceled some.
+func (j *judging) returns() {
+	if j.Target == nil {
+		return
+	}
+	var prepared []string
+	var waits, problems, failures []TopicText
+	for _, name := range slices.Sorted(maps.Keys(j.link.Link.Returns)) {
+		problem := j.Target.Returns[name].Problem
+		switch ret := j.link.Link.Returns[name]; {
+		case ret.Error != "" && ret.Stage == stored.ReturnCanceled:
+			failures = append(failures, TopicText{name, ret.Error})
+		case problem.Code == string(mirror.LagNotZero):
+			waits = append(waits, TopicText{name, problem.Text})
+		case problem.Code != "":
+			problems = append(problems, TopicText{name, problem.Text})
+		case j.returnWaitsFor(name) == api.WaitsForCommand:
+			prepared = append(prepared, name)
+		}
+	}
+	j.Details.about(ReturnIsPrepared, prepared)
+	j.Details.each(ReturnWaits, waits)
+	j.Warnings.each(ReturnIsHeldUp, problems)
+	j.Warnings.each(ReturnHasFailed, failures)
+}
