@@ -99,7 +99,7 @@ func (r *Runner) findEmpty(ctx context.Context, img *meta.Image, move *meta.Link
 	var ranges []leaders.Range
 	var unplanned []stored.Mirror
 	for _, m := range list {
-		if _, isPlanned := slices.BinarySearch(move.Declared, m.Topic.Name); isPlanned || !move.ReturnOf.IsZero() || !hasNoCopy(img.Pushes[meta.PushID(r.id, m.Topic.ID)]) {
+		if _, isPlanned := slices.BinarySearch(move.Declared, m.Topic.Name); isPlanned || !hasNoCopy(img.Pushes[meta.PushID(r.id, m.Topic.ID)]) {
 			others = append(others, m)
 			continue
 		}

@@ -2,6 +2,8 @@ package push
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
@@ -66,21 +68,24 @@ func (r *copier) readQueues(ctx context.Context, jobs []*job) {
 		return stored.OfMove(j.Push) && !j.live.queues.isKnown && j.live.queues.tries < queueTries
 	}
 	states, errSource := r.sharesOnSource(ctx, where(jobs, asksSource))
-	for _, list := range here {
-		states = append(states, list...)
-	}
-	byTopic := map[string][]offsetplan.Share{}
-	for _, s := range states {
-		byTopic[s.Topic] = append(byTopic[s.Topic], s)
-	}
+	onSource := sharesByTopic(states)
+	local := sharesByTopic(slices.Concat(slices.Collect(maps.Values(here))...))
 	for _, j := range jobs {
 		q := &j.live.queues
 		lacksSource := errSource != nil && asksSource(j)
 		q.isKnown = q.isKnown || errHere == nil && !lacksSource
-		q.starts = pushplan.Unfinished(q.starts, byTopic[j.topic.Name])
+		q.starts = pushplan.Unfinished(q.starts, slices.Concat(local[j.topic.Name], onSource[j.Target.Name])) // the names differ in a return
 		q.readAt = r.broker.Now()
 		q.tries++
 	}
+}
+
+func sharesByTopic(states []offsetplan.Share) map[string][]offsetplan.Share {
+	byTopic := map[string][]offsetplan.Share{}
+	for _, s := range states {
+		byTopic[s.Topic] = append(byTopic[s.Topic], s)
+	}
+	return byTopic
 }
 
 // sharesOnSource is for the beginning of a move, when offset sync may not have run for its topics yet.
