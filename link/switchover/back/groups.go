@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/logins"
@@ -78,6 +79,12 @@ func (w work) commit(ctx context.Context, login logins.Login, groups wayback.Gro
 	if err != nil {
 		return err
 	}
+	unanswered := cluster.Unanswered()
+	defer func() {
+		if cluster.Unanswered() != unanswered { // that commit must arrive before its group starts
+			backoff.Sleep(ctx, carry.CommitQuiet)
+		}
+	}()
 	ids := map[string]kafka.TopicID{}
 	for _, m := range stored.Mirrors(w.img, w.id) {
 		ids[m.Topic.Name] = m.Rec.SourceTopicID

@@ -90,7 +90,7 @@ func (at *place) needs(offset kafka.Offset) offsetplan.GroupOffset {
 func (v groupView) isBehind(at *place, now *offsetplan.GroupPosition, runs bool) bool {
 	s := at.sides
 	switch {
-	case at.unread, at.Owed, v.since(at.UnansweredMs) < commitQuiet:
+	case at.unread, at.Owed, v.since(at.UnansweredMs) < CommitQuiet:
 		return true
 	case now == nil:
 		return false

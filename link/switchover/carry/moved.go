@@ -19,8 +19,8 @@ import (
 // Groups that have moved to the target of a push keep their positions there (rules G6 and G9). This file has the facts for offsetplan.CopiedOffset.
 
 const (
-	// commitQuiet is how long a group has not arrived after a commit without an answer, which could still overwrite a newer one.
-	commitQuiet = 10 * time.Second
+	// CommitQuiet is how long a group has not arrived after a commit without an answer, which could still overwrite a newer one.
+	CommitQuiet = 10 * time.Second
 	// commitDoubt is how long the sync corrects that. Later, a lower position counts as the group's own.
 	commitDoubt = time.Minute
 )

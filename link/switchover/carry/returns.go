@@ -5,6 +5,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/source"
@@ -56,6 +57,17 @@ func ReadPositions(ctx context.Context, from source.Target, topics []string, wan
 		}
 	}
 	return all, err
+}
+
+// MayCommitLate reports whether a commit of a push has had no answer, and could still overwrite a newer offset.
+func MayCommitLate(rec *meta.Push, now time.Time) bool {
+	isRecent := func(c meta.CopiedOffset) bool { return now.Sub(time.UnixMilli(c.UnansweredMs)) < CommitQuiet }
+	for _, offsets := range rec.Merged().Copied {
+		if slices.ContainsFunc(offsets, isRecent) {
+			return true
+		}
+	}
+	return false
 }
 
 // KeepResets is for a topic that returns from the cluster live to the cluster old. ChooseSides lets the higher offset win, because it does not know

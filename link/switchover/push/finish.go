@@ -64,6 +64,7 @@ func (r *finisher) handOver(ctx context.Context, target source.Target, jobs []*j
 	jobs = r.filter(ctx, jobs, func(j *job) (bool, error) { return r.fillGap(ctx, target, j) })
 	unsynced, jobs := split(jobs, (*job).keepsGroups)
 	transitions = append(transitions, on(pushplan.OnDone, unsynced, nil)...)
+	jobs = where(jobs, r.commitsHaveSettled)
 	handed, err := r.groups.Commit(ctx, target, r.carried(jobs))
 	if err != nil {
 		return transitions, err
@@ -83,7 +84,7 @@ func (r *finisher) handOver(ctx context.Context, target source.Target, jobs []*j
 			rec.Whole = &meta.PushWhole{Creates: policy.Creates, HandedMs: rec.StageMs}
 		}
 	}
-	opening, waiting := split(jobs, mayOpen)
+	opening, waiting := split(where(jobs, r.commitsHaveSettled), mayOpen)
 	return slices.Concat(transitions, on(pushplan.OnDone, opening, noteGroups), on(pushplan.OnAmended, waiting, noteWaiting)), nil
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/switchover/carry"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -133,6 +134,14 @@ func awaitsFence(img *meta.Image, rec *meta.Push) bool {
 		return stored.IsHidden(img.Links[rec.Link]) && ret.Fence != nil && !isFenced
 	}
 	return stored.StageOf(rec) == pushplan.Checking && fence != nil
+}
+
+// commitsHaveSettled is false while a late commit of a return could take a group back after it has started on the source. On the way to the
+// target, the status waits for that before it advises the promotion. A return has no such pause.
+func (r *finisher) commitsHaveSettled(j *job) bool {
+	img := r.broker.Metadata.Image()
+	rec := img.Pushes[j.ID()]
+	return rec == nil || !stored.IsHidden(img.Links[rec.Link]) || !carry.MayCommitLate(rec, r.broker.Now())
 }
 
 // overlookFence keeps a fence that will be lifted from counting as a missing permission.
