@@ -130,6 +130,14 @@ groups:
           description: 'To see how to get them, run `hawser link status {{ $labels.link }}`. The alert also ends when you delete the link.'
   - name: hawser-pushes
     rules:
+      - alert: HawserTargetBehind
+        # Each move has the first metric. It is well if its RPO is known and low, or while a first copy advances.
+        expr: max by (cluster, namespace, service, job, link) (hawser_link_target_failing_topics) unless max by (cluster, namespace, service, job, link) (hawser_link_target_rpo_seconds) <= 60 unless max by (cluster, namespace, service, job, link) (hawser_link_target_first_copy_offsets > 0 and changes(hawser_link_target_first_copy_offsets[5m]) > 0)
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: 'The target of link {{ $labels.link }} is more than a minute behind the source, or hawser does not know how far'
+          description: 'To see which topic waits for what, run `hawser link status {{ $labels.link }}`.'
       - alert: HawserPushFailed
         expr: hawser_push_state{state="FAILED"} == 1
         labels: {severity: critical}

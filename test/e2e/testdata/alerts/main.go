@@ -62,6 +62,11 @@ func check(file string, scrapes []string) error {
 			if fired, err := fires(engine, rule, append(one("up", always(1)), deletedTopic...)); err != nil || fired != (rule.Alert == "HawserDeletionWaits") {
 				return fmt.Errorf("%s: fired is %v for a deleted topic: %v", rule.Alert, fired, err)
 			}
+			for _, sets := range otherReasons[rule.Alert] {
+				if fired, err := fires(engine, rule, sets); !fired {
+					return fmt.Errorf("%s: it is silent over %v: %v", rule.Alert, sets, err)
+				}
+			}
 			if err := checkTwoClusters(engine, rule, c); err != nil {
 				return fmt.Errorf("%s: %w", rule.Alert, err)
 			}
@@ -190,7 +195,20 @@ func damage(values []float64, code, severity string) []series {
 // deletedTopic is what a protecting link shows after an unused topic was deleted on its source.
 var deletedTopic = slices.Concat(damage(always(1), "SOURCE_TOPIC_DELETED", "WARNING"), damage(always(1), "SOURCE_TOPIC_REPLACED", "WARNING"))
 
+// move has the metrics of a link with a target.
+func move(name string, rpo, firstCopy []float64) []series {
+	return slices.Concat(one("hawser_link_target_failing_topics", always(0), "link", name), one("hawser_link_target_rpo_seconds", rpo, "link", name),
+		one("hawser_link_target_first_copy_offsets", firstCopy, "link", name))
+}
+
+// otherReasons has more series for the rules that fire for several reasons.
+var otherReasons = map[string][][]series{
+	"HawserTargetBehind": {move("unknown", []float64{1, gone}, always(0)), move("stuck", always(gone), []float64{1, 2, 3})},
+}
+
 var cases = map[string]row{
+	"HawserTargetBehind": {move("behind", always(61), always(0)), append(move("well", brief(90), always(0)), move("new", always(gone), rising(1))...)},
+
 	"HawserClusterGone": {one("up", []float64{1, gone}), append(one("up", []float64{1, gone}, "pod", "old"), one("up", always(1), "pod", "new")...)},
 	"HawserDiskFilling": {append(one("hawser_disk_free_bytes", always(9)), one("hawser_disk_size_bytes", always(100))...),
 		append(one("hawser_disk_free_bytes", always(11)), one("hawser_disk_size_bytes", always(100))...)},
