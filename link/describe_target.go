@@ -51,7 +51,7 @@ func (ls *Links) targetCopies(img *meta.Image, link *meta.Link) func(stored.Mirr
 			topic.Place = board.Opening
 		}
 		row := board.Make(board.Facts{Now: now, Topics: []board.Topic{topic}, Target: state}).Topics[0]
-		out := &api.TargetCopy{CaughtUp: row.CaughtUp, Lag: row.Lag, RPOMs: row.RPOMs, LeftMs: row.LeftMs}
+		out := &api.TargetCopy{CaughtUp: row.CaughtUp && row.Lag != nil, Lag: row.Lag, RPOMs: row.RPOMs, LeftMs: row.LeftMs}
 		if problem := cmp.Or(state.Problem, state.Topics[topic.Name].Problem); problem.Code != "" {
 			out.Problem = &api.CodedError{ErrorCode: problem.Code, ErrorMessage: problem.Text}
 		}

@@ -41,6 +41,8 @@ type Report struct {
 	// ReadyFor is that of the link's purpose. Readers is Readers.Left, or nil if another process has read the source.
 	ReadyFor string                         `json:",omitempty"`
 	Readers  map[string]promoteplan.Readers `json:"-"`
+	// ReadersAt is when the check began that has found them. It can be later than Read.
+	ReadersAt time.Time `json:"-"`
 }
 
 // Open counts the findings of a severity that are not acknowledged.
@@ -79,10 +81,11 @@ type Checker struct {
 	reading chan struct{} // full during a check, and guards busiest. Waiting for a mutex would stop a simulated clock
 	busiest busiest
 
-	mu    sync.Mutex // guards the fields below
-	there There
-	read  time.Time
-	last  *Report
+	mu        sync.Mutex // guards the fields below
+	there     There
+	read      time.Time
+	readersAt time.Time
+	last      *Report
 }
 
 // Run checks regularly until ctx ends. The first check comes after one interval, when the link has had time to create its mirror topics.
@@ -137,6 +140,7 @@ func (c *Checker) Check(ctx context.Context) Report {
 		there.AdminProblem, err = c.adminProblem(ctx, src, here.Failback)
 	}
 	if err != nil {
+		c.keepReaders(there, here.Now)
 		return c.compare(c.Here(), err) // the attempt can take long, and the loss grows meanwhile
 	}
 	if way := here.Failback; c.Refusals != nil && way.Planned && way.HasAdmin && there.AdminProblem == "" && (!way.ByAgents || way.HasAgent) {
@@ -162,6 +166,7 @@ func (c *Checker) Check(ctx context.Context) Report {
 		there.Target = c.there.Target
 	}
 	c.there, c.read = there, here.Now
+	c.readersAt = here.Now
 	c.mu.Unlock()
 	report := c.compare(here, nil)
 	err = errors.Join(c.Saved.storeRefused(ctx, here.Protecting, there.Brokers.Configs), c.Saved.store(ctx, report))
@@ -169,6 +174,17 @@ func (c *Checker) Check(ctx context.Context) Report {
 		c.Logger.Warn("cannot store the result of the link's check", "link", here.Link, "error", err)
 	}
 	return report
+}
+
+// A slow source can use up the time of a check after it has listed its groups. keepReaders keeps those, so that the status still learns that a group
+// has stopped. It does that only after a whole check, whose errors could forbid a move.
+func (c *Checker) keepReaders(part There, at time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if part.Readers.Left != nil && part.Unread[partGroups] == "" && !c.read.IsZero() {
+		c.there.Readers.Left = part.Readers.Left
+		c.readersAt = at
+	}
 }
 
 // adminProblem returns an error if the whole source has failed meanwhile, which says nothing about the credentials.
@@ -199,7 +215,7 @@ func (c *Checker) Current() (Report, bool) {
 func (c *Checker) compare(here Here, unread error) Report {
 	_, acknowledged := c.Settings()
 	c.mu.Lock()
-	there, report := c.there, Report{Read: c.read, LastRehearsalMs: here.Recovery.LastRehearsalMs, Trial: here.Failback.Trials.Last}
+	there, report := c.there, Report{Read: c.read, ReadersAt: c.readersAt, LastRehearsalMs: here.Recovery.LastRehearsalMs, Trial: here.Failback.Trials.Last}
 	c.mu.Unlock()
 	report.Addresses = here.ClientAddresses()
 	if unread != nil {

@@ -13,6 +13,7 @@ package board
 import (
 	"time"
 
+	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/link/state/moveplan"
 	"github.com/hawserio/hawser/link/state/promoteplan"
 	"github.com/hawserio/hawser/rest/api"
@@ -101,6 +102,9 @@ type Board struct {
 
 // Make returns the rows, without their texts.
 func Make(f Facts) Board {
+	if plant.On("old-groups-look-fresh") {
+		f.ReadersAt = f.Now
+	}
 	b := Board{Groups: f.groupRows()}
 	for _, t := range f.Topics {
 		b.Topics = append(b.Topics, f.topicRow(t))

@@ -3,6 +3,7 @@ package board
 import (
 	"cmp"
 
+	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/link/state/moveplan"
 	"github.com/hawserio/hawser/rest/api"
 )
@@ -43,6 +44,8 @@ func (f Facts) state(t Topic, row api.TopicRow) (state string, waitsFor []string
 		return api.TopicBlocked, []string{api.WaitsForError}
 	case t.Place == OnlyOnSource:
 		return api.TopicNotMirrored, nil
+	case f.Target != nil && f.Target.Problem.Code != "":
+		return api.TopicBlocked, []string{api.WaitsForError}
 	case t.Place == Promoting, t.Place == Opening:
 		return api.TopicMoving, []string{api.WaitsForPromotion}
 	case !f.SourceAnswers, t.Mirror.Failing:
@@ -82,7 +85,11 @@ func (f Facts) uses(t Topic) (waitsFor []string) {
 // IsWritten reports whether the producers of a topic may still run on the source. During the first copy, old records look like new ones.
 func (f Facts) IsWritten(t Topic) bool {
 	isObserved := f.SourceAnswers && t.isMirrored() && t.Mirror.RPO != nil
-	return isObserved && !f.Forwards && (t.Mirror.QuietFor < f.Quiet || t.Mirror.Lag > 0)
+	quiet := f.Quiet
+	if _, isChecked := f.Readers[t.Name]; isChecked { // a group may have started since the check, so the producers must have stopped before it
+		quiet = max(quiet, t.Mirror.At.Sub(f.ReadersAt))
+	}
+	return isObserved && !f.Forwards && (t.Mirror.QuietFor < quiet || t.Mirror.Lag > 0)
 }
 
 func (t Topic) isMirrored() bool { return t.Place == Mirrored || t.Place == Promoting }
@@ -94,7 +101,7 @@ func (f Facts) targetIsSilent(t Topic) bool {
 		return false
 	}
 	c := f.Target.Topics[t.Name]
-	return f.Target.Problem.Code != "" || c.Silent || c.Age > Fresh && c.Problem.Code == ""
+	return f.Target.IsDown() || c.Silent || c.Age > Fresh && c.Problem.Code == ""
 }
 
 // figures returns a row with the numbers for the whole way of a topic: to this cluster, and on to the target.
@@ -105,7 +112,7 @@ func (f Facts) figures(t Topic) api.TopicRow {
 	}
 	if t.Place == Opening { // it gets nothing more from the source
 		row.Lag = new(int64)
-	} else if !m.Overdue && f.Now.Sub(m.At) <= Fresh {
+	} else if !m.Overdue && f.Now.Sub(m.At) <= Fresh || plant.On("lag-freezes") {
 		row.Lag = new(min(m.Lag, lagMost))
 	}
 	if m.RPO != nil {
@@ -116,7 +123,7 @@ func (f Facts) figures(t Topic) api.TopicRow {
 	case f.Target == nil && m.Left != nil && !row.CaughtUp:
 		row.LeftMs = new(m.Left.Milliseconds())
 	case f.Target == nil:
-	case f.Target.Problem.Code != "":
+	case f.Target.IsDown():
 		return api.TopicRow{Topic: t.Name}
 	default:
 		return withTarget(row, f.Target.Topics[t.Name])

@@ -1,6 +1,10 @@
 package board
 
-import "github.com/hawserio/hawser/rest/api"
+import (
+	"slices"
+
+	"github.com/hawserio/hawser/rest/api"
+)
 
 // total adds up the rows for the metrics of a move. One unknown figure makes the total unknown. The exception is the lag of a topic whose copy has
 // stopped for the operator, which can last for days, and counts as failing instead.
@@ -9,6 +13,9 @@ func (f Facts) total(rows []api.TopicRow) *api.TargetFlow {
 		return nil
 	}
 	flow := &api.TargetFlow{Lag: new(int64), RPOMs: new(int64), FirstCopyOffsets: f.firstCopies(rows)}
+	if f.mirrorsNothingYet() {
+		return &api.TargetFlow{}
+	}
 	var counted, stopped int
 	for i, t := range f.Topics {
 		row, c := rows[i], f.Target.Topics[t.Name]
@@ -30,6 +37,12 @@ func (f Facts) total(rows []api.TopicRow) *api.TargetFlow {
 		flow.Lag = nil
 	}
 	return flow
+}
+
+// mirrorsNothingYet is true for a new link, whose target lacks everything. It is false for a link that has let go of all its topics.
+func (f Facts) mirrorsNothingYet() bool {
+	hasMirrors := slices.ContainsFunc(f.Topics, func(t Topic) bool { return t.Place != OnlyOnSource })
+	return !hasMirrors && (len(f.Topics) > 0 || f.ReadersAt.IsZero())
 }
 
 func combine(a, b *int64, by func(a, b int64) int64) *int64 {

@@ -203,6 +203,8 @@ type TargetCopy struct {
 type TargetState struct {
 	// Problem keeps all topics from moving. QuotaProblem does not.
 	Problem, QuotaProblem mirror.Problem `json:",omitzero"`
+	// OnlyACLsFail says that Problem is one of the sync of ACLs, so records are still copied.
+	OnlyACLsFail bool `json:",omitempty"`
 	// Access says how its ACLs and quotas differ from those of the source. AccessWarnings has what the status says of that.
 	Access         []aclplan.AccessNote `json:",omitempty"`
 	AccessWarnings []string             `json:",omitempty"`
@@ -217,6 +219,9 @@ type ReturnState struct {
 	KeepsUp bool
 	Problem mirror.Problem
 }
+
+// IsDown reports whether the link cannot use the target at all.
+func (s TargetState) IsDown() bool { return s.Problem.Code != "" && !s.OnlyACLsFail }
 
 // Obstacle returns why a topic could not open on the target in a moment. It is empty if it could.
 func (s TargetState) Obstacle(topic string) mirror.Problem {

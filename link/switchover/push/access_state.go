@@ -86,6 +86,7 @@ func (g *granter) report(ctx context.Context, copies access.Copies, set settings
 }
 
 func (a accessState) addTo(s *moveplan.TargetState) {
+	s.OnlyACLsFail = s.Problem.Code == "" && a.aclsError.Code != ""
 	s.Problem, s.QuotaProblem = cmp.Or(s.Problem, a.aclsError), a.quotasError
 	s.Access, s.AccessWarnings = slices.Concat(a.acls, a.quotas), a.warnings
 }

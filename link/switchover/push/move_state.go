@@ -2,6 +2,7 @@ package push
 
 import (
 	"cmp"
+	"time"
 
 	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/link/state/moveplan"
@@ -28,7 +29,11 @@ func (r *Runner) targetState(img *meta.Image) moveplan.TargetState {
 			c.Behind = info.Behind
 		}
 		c.Stopped = info.Error.Code != ""
+		if info.MeasuredMs != 0 {
+			c.Age = r.broker.Now().Sub(time.UnixMilli(info.MeasuredMs))
+		}
 		for _, part := range info.Partitions {
+			c.Silent = c.Silent || part.Silent
 			c.Done += 2*int64(part.Compared) + max(part.Unchecked, 0)
 		}
 		c.Progress = info.Progress

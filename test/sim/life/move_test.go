@@ -39,6 +39,9 @@ func TestTwinsOfAMove(t *testing.T) {
 		if hasPart("brokers") {
 			t.Run("brokers", func(t *testing.T) { simulate(t, seed, moveWithSlowBrokers) })
 		}
+		if hasPart("screens") {
+			t.Run("screens", func(t *testing.T) { simulate(t, seed, moveWithScreens) })
+		}
 		if hasPart("weeks") {
 			t.Run("weeks", func(t *testing.T) { simulate(t, seed, func(w *world) { t.Log(moveForWeeks(w)) }) })
 		}

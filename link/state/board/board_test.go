@@ -1,0 +1,78 @@
+package board
+
+import (
+	"testing"
+	"time"
+
+	"github.com/hawserio/hawser/link/state/moveplan"
+	"github.com/hawserio/hawser/link/state/offsetplan"
+	"github.com/hawserio/hawser/link/state/promoteplan"
+	"github.com/hawserio/hawser/rest/api"
+)
+
+// readyToMove has the topics a and b, which the stopped group g has read.
+func readyToMove() Facts {
+	now := time.Unix(10_000, 0)
+	f := Facts{Now: now, ReadersAt: now, SourceAnswers: true, Quiet: 5 * time.Second, Readers: map[string]promoteplan.Readers{},
+		Target: &moveplan.TargetState{Topics: map[string]moveplan.TargetCopy{}}}
+	for _, name := range []string{"a", "b"} {
+		f.Topics = append(f.Topics, Topic{Name: name, Mirror: Mirror{At: now, QuietFor: time.Hour, RPO: new(time.Second)}})
+		f.Readers[name] = promoteplan.Readers{Idle: []string{"g"}, Arrived: []string{"g"}}
+		f.Target.Topics[name] = moveplan.TargetCopy{KeepsUp: true, Lag: new(int64), Behind: new(time.Duration)}
+	}
+	return f
+}
+
+func TestOldFactsAreUnknownOrShowTheirAge(t *testing.T) {
+	for name, c := range map[string]struct {
+		change   func(*Facts)
+		state    string
+		knowsLag bool
+		ageMs    int64
+	}{
+		"all are new":           {func(*Facts) {}, api.TopicCanMove, true, 0},
+		"the source is slow":    {func(f *Facts) { f.Topics[0].Mirror.At = f.Now.Add(-20 * time.Second) }, api.TopicCanMove, false, 20_000},
+		"the groups are old":    {func(f *Facts) { f.ReadersAt = f.Now.Add(-time.Minute) }, api.TopicCanMove, true, 60_000},
+		"records came later":    {func(f *Facts) { f.ReadersAt = f.Now.Add(-2 * time.Hour) }, api.TopicInUse, true, 7_200_000},
+		"the groups are unread": {func(f *Facts) { f.Readers = nil }, api.TopicUnknown, true, 0},
+		"the copy is unmeasured": {func(f *Facts) {
+			f.Target.Topics["a"] = moveplan.TargetCopy{KeepsUp: true, Lag: new(int64(4)), Age: time.Minute}
+		},
+			api.TopicUnknown, false, 0},
+	} {
+		f := readyToMove()
+		c.change(&f)
+		b := Make(f)
+		if row := b.Topics[0]; row.State != c.state || row.AgeMs != c.ageMs || (row.Lag != nil) != c.knowsLag || (b.Target.Lag != nil) != c.knowsLag {
+			t.Errorf("%s: got %+v and %+v", name, row, b.Target)
+		}
+	}
+}
+
+func TestAGroupHasItsOffsetsOnlyIfEachTopicHas(t *testing.T) {
+	g := []string{"g"}
+	for want, onB := range map[string]promoteplan.Readers{
+		api.OffsetsSame:      {Idle: g, Arrived: g},
+		api.OffsetsArriving:  {Idle: g, Arriving: g},
+		api.OffsetsUnknown:   {Idle: g},
+		api.OffsetsDifferent: {Idle: g, Arrived: g, Target: offsetplan.TargetGroups{Own: []offsetplan.GroupOffset{{Group: "g", Offset: 294}}}},
+	} {
+		f := readyToMove()
+		f.Readers["b"] = onB
+		if rows := Make(f).Groups; len(rows) != 1 || rows[0].Offsets != want {
+			t.Errorf("got %+v, want %s", rows, want)
+		}
+	}
+}
+
+func TestAFirstCopyHidesNoTopicThatIsBehind(t *testing.T) {
+	f := readyToMove()
+	f.Target.Topics["a"] = moveplan.TargetCopy{Done: 7}
+	if total := Make(f).Target; total.RPOMs != nil || total.FirstCopyOffsets != 7 {
+		t.Errorf("during a first copy, got %+v", total)
+	}
+	f.Topics[1].Mirror.RPO = new(time.Hour)
+	if total := Make(f).Target; total.FirstCopyOffsets != 0 {
+		t.Errorf("beside a topic that is behind, got %+v", total)
+	}
+}

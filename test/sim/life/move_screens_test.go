@@ -1,0 +1,246 @@
+package life
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/kafka/batch"
+	"github.com/hawserio/hawser/rest/api"
+)
+
+// screensStory is a move whose applications stop and start at random, while Kafkas and single brokers hang, throttle or die. Each second, it gives
+// the truth to the judge of the screens. The applications go on writing to a broker that hangs, as if only hawser had lost the way to it.
+type screensStory struct {
+	*screensJudge
+	to     *target
+	topics []*shownTopic
+	groups []*shownGroup
+}
+
+type shownTopic struct {
+	name    string
+	writes  bool
+	written [][]time.Time // by partition and offset
+}
+
+type shownGroup struct {
+	name   string
+	reads  []*shownTopic
+	runsOn string
+}
+
+func (t *shownTopic) partitions() (list []kafka.TopicPartition) {
+	for p := range t.written {
+		list = append(list, kafka.TopicPartition{Topic: t.name, Partition: int32(p)})
+	}
+	return list
+}
+
+func moveWithScreens(w *world) {
+	s := &screensStory{screensJudge: &screensJudge{world: w}, to: w.startTarget()}
+	for i, name := range []string{"orders", "payments", "clicks"} {
+		t := &shownTopic{name: name, writes: true, written: make([][]time.Time, 1+i%2)}
+		w.do("kafka create %s %d max.message.bytes=5000", name, len(t.written)) // a joined batch must fit into the small quotas
+		s.topics = append(s.topics, t)
+	}
+	s.groups = []*shownGroup{{name: "billing", reads: s.topics[:2]}, {name: "audit", reads: s.topics[1:2]}}
+	for _, g := range s.groups {
+		s.run(g, api.RunsOnSource)
+	}
+	s.second()
+	w.do("move --auto-mirror * --yes")
+	s.live(10, true)
+	for range 2 {
+		s.accident()
+		s.live(36, true)
+	}
+	s.moveAll()
+}
+
+func (s *screensStory) accident() {
+	side, k, user := "kafka", s.kafka, "hawser"
+	if s.chance(2) {
+		side, k, user = "target", s.to.Cluster, "carrier"
+	}
+	brokers := pick(s.world, []int32{1}, []int32{2}, []int32{1, 2})
+	each := func(format string) {
+		for _, id := range brokers {
+			s.do(side+format, id)
+		}
+	}
+	seconds := pick(s.world, 8, 25, 45)
+	s.to.KeepProducers(2 * time.Minute) // as for other late requests
+	switch s.random.IntN(7) {
+	case 0, 1:
+		each(" hang %d")
+		s.live(seconds, false)
+		each(" resume %d")
+	case 2:
+		s.note("the brokers %v of %s die", brokers, side)
+		for _, id := range brokers {
+			k.Broker(id).Down()
+		}
+		s.live(seconds, false)
+		for _, id := range brokers {
+			k.Broker(id).Up()
+		}
+	case 3:
+		way := pick(s.world, "read", "write")
+		s.do("%s throttle %s %s 600", side, user, way)
+		s.live(seconds, true)
+		s.do("%s throttle %s %s 0", side, user, way)
+	case 4:
+		each(fmt.Sprint(" delay %d ", 100+s.random.IntN(700), "ms"))
+		s.live(seconds, true)
+		each(" delay %d 0s")
+	case 5:
+		s.do("crash")
+		s.excuse()
+	default: // nobody looks, so no status begins a check
+		for range seconds {
+			s.shuffle()
+			s.second()
+		}
+		s.excuse()
+	}
+}
+
+// live lets the applications come and go, and has the screens judged every other second.
+func (s *screensStory) live(seconds int, bothAnswer bool) {
+	for i := range seconds {
+		if !bothAnswer {
+			s.excuse()
+		}
+		if i%2 == 0 {
+			s.judgeAll()
+		}
+		s.shuffle()
+		s.second()
+	}
+}
+
+func (s *screensStory) second() {
+	s.work()
+	s.remember()
+	s.do("pass 1s")
+	s.remember()
+}
+
+func (s *screensStory) shuffle() {
+	for _, t := range s.topics {
+		if s.chance(25) {
+			t.writes = !t.writes
+			s.note("the producer of %s runs: %v", t.name, t.writes)
+		}
+	}
+	for _, g := range s.groups {
+		if s.chance(12) {
+			s.run(g, pick(s.world, api.RunsOnSource, api.RunsNowhere))
+		}
+	}
+}
+
+func (s *screensStory) run(g *shownGroup, on string) {
+	var topics []string
+	for _, t := range g.reads {
+		topics = append(topics, t.name)
+	}
+	s.note("%s runs on: %s", g.name, on)
+	g.runsOn = on
+	switch on {
+	case api.RunsOnSource:
+		s.kafka.Join(g.name, true, topics...)
+	case api.RunsOnTarget:
+		s.to.Join(g.name, true, topics...)
+	default:
+		s.kafka.Leave(g.name)
+	}
+}
+
+func (s *screensStory) work() {
+	for _, t := range s.topics {
+		for p, tp := range t.partitions() {
+			if !t.writes {
+				continue
+			}
+			if _, err := s.kafka.Write(app, tp, batch.Record{Timestamp: time.Now().UnixMilli(), Value: make([]byte, 300)}); err == nil {
+				t.written[p] = append(t.written[p], time.Now())
+			}
+		}
+	}
+	for _, g := range s.groups {
+		for _, t := range g.reads {
+			for p, tp := range t.partitions() {
+				if g.runsOn == api.RunsOnSource {
+					s.kafka.Commit(app, g.name, tp, kafka.Offset(len(t.written[p]))) // a Kafka that is down refuses it
+				}
+			}
+		}
+	}
+}
+
+// remember gives the judge the present truth.
+func (s *screensStory) remember() {
+	now := moment{at: time.Now(), topics: map[string]topicTruth{}, groups: map[string]groupTruth{}}
+	for _, t := range s.topics {
+		truth := topicTruth{inUse: t.writes, offsets: true, open: s.to.Allows(app, "WRITE", "TOPIC", t.name)}
+		for p, tp := range t.partitions() {
+			lacking := t.written[p]
+			if slices.Contains(s.to.Topics(), t.name) {
+				lacking = lacking[s.to.Partition(tp).Bounds().End:]
+			}
+			truth.lag += int64(len(lacking))
+			if len(lacking) > 0 {
+				truth.rpo = max(truth.rpo, time.Since(lacking[0]))
+			}
+		}
+		now.topics[t.name] = truth
+	}
+	for _, g := range s.groups {
+		here, there := s.kafka.Committed(g.name), s.to.Committed(g.name)
+		hasAll := true
+		for _, t := range g.reads {
+			has := !slices.ContainsFunc(t.partitions(), func(tp kafka.TopicPartition) bool { return here[tp] != there[tp] })
+			truth := now.topics[t.name]
+			truth.inUse = truth.inUse || g.runsOn == api.RunsOnSource
+			truth.offsets = truth.offsets && has
+			now.topics[t.name] = truth
+			hasAll = hasAll && has
+		}
+		now.groups[g.name] = groupTruth{runsOn: g.runsOn, offsets: hasAll}
+	}
+	s.moments = append(s.moments, now)
+}
+
+// moveAll shows that the screens lead to the end. Rows that never let a topic move would satisfy the judge too.
+func (s *screensStory) moveAll() {
+	for _, t := range s.topics {
+		t.writes = false
+	}
+	for _, g := range s.groups {
+		s.run(g, api.RunsNowhere)
+	}
+	s.await("all topics can move", func(m *api.Migration) bool { return len(m.CanMove) == len(s.topics) })
+	s.do("hawser mirror promote --pattern .* --link prod --wait")
+	for _, g := range s.groups {
+		s.run(g, api.RunsOnTarget)
+	}
+	s.await("all has moved", func(m *api.Migration) bool {
+		return m.TopicsMoved == len(s.topics) && !slices.ContainsFunc(m.GroupRows, func(g api.GroupRow) bool { return g.RunsOn != api.RunsOnTarget })
+	})
+}
+
+func (s *screensStory) await(what string, is func(*api.Migration) bool) {
+	var last api.LinkStatus
+	for range 60 {
+		s.second()
+		s.second()
+		last = s.judgeAll()
+		if is(last.Migration) {
+			return
+		}
+	}
+	s.t.Fatalf("the screens never say that %s: %+v %+v", what, last.Migration, last.Causes)
+}
