@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/hawserio/hawser/internal/brief"
+	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/rest/api"
 	"github.com/hawserio/hawser/rest/client"
 )
@@ -62,6 +63,7 @@ func (a *app) linkCheck() *cobra.Command {
 		report, err := c.Readiness(cmd.Context(), args[0], true)
 		if err == nil {
 			err = a.printReadiness(report, all)
+			a.mentionStatus(cmd.Context(), c, args[0], report)
 		}
 		switch {
 		case err != nil || report.Ready:
@@ -74,6 +76,25 @@ func (a *app) linkCheck() *cobra.Command {
 		return fmt.Errorf("link %q is not ready for %s. Fix the errors above, or accept one with --acknowledge CODE:SUBJECT", args[0], readyFor(report))
 	}
 	return cmd
+}
+
+// The check compares what applications need on both clusters, so it can be ready while a copy has stopped. mentionStatus says so.
+func (a *app) mentionStatus(ctx context.Context, c *client.Client, link string, report api.Readiness) {
+	status, err := c.LinkStatus(ctx, link, false)
+	if err != nil || !report.Ready && status.Migration == nil { // the result of the check stands without it
+		return
+	}
+	var codes []string
+	for _, cause := range status.Causes {
+		isFinding := slices.ContainsFunc(report.Findings, func(f api.Finding) bool { return f.Code == cause.Code })
+		if cause.Severity == api.SeverityError && cause.Code != api.CheckRunning && !isFinding && !slices.Contains(codes, cause.Code) {
+			codes = append(codes, cause.Code)
+		}
+	}
+	if len(codes) > 0 && a.format == "human" {
+		fmt.Fprintf(a.out, "The status of the link has errors that this check does not cover: %s. To see them, run\n  %s\n",
+			clean(strings.Join(codes, ", ")), shellword.Command("hawser link status", link))
+	}
 }
 
 // nextEntry matches a comma before the code of another finding.

@@ -116,7 +116,7 @@ func writeDetails(out io.Writer, details []string) {
 func writeCauses(out io.Writer, causes []api.Cause) {
 	for _, cause := range causes {
 		if cause.Code != api.CheckRunning || len(causes) == 1 {
-			fmt.Fprintln(out, causeLine(cause))
+			fmt.Fprintln(out, causeText(cause))
 		}
 	}
 }
@@ -130,13 +130,6 @@ func backlogLine(b api.Backlog) string {
 		return line + ". That is not faster than the source grows."
 	}
 	return fmt.Sprintf("%s, for about %v.", line, max(time.Duration(*b.LeftMs)*time.Millisecond, time.Second).Round(time.Second))
-}
-
-func causeLine(cause api.Cause) string {
-	if cause.Severity == api.SeverityError {
-		return "  Error: " + clean(cause.Message)
-	}
-	return "  Warning: " + clean(cause.Message)
 }
 
 // leftText says how much a failback still has to copy.

@@ -149,6 +149,7 @@ func (w linkMirrors) Seen() map[string]switching.Seen {
 	if link == nil {
 		return seen
 	}
+	source := protect.PeerOf(link)
 	h := hearOf(w.ls, img, []string{w.name})
 	for _, m := range mirrors {
 		info := w.ls.mirrorInfo(img, link, m, h)
@@ -171,7 +172,7 @@ func (w linkMirrors) Seen() map[string]switching.Seen {
 		case m.State == mirror.Paused:
 			t.Problem, t.Paused = switching.PausedProblem, true
 		case info.Err != string(mirror.NoError) && (m.State.Live() || info.Err == string(mirror.StorageError)):
-			t.Problem = info.Err + ": " + info.ErrText
+			t.Problem = info.Err + ": " + source.Problem(mirror.Problem{Code: info.Err, Text: info.ErrText}).Text
 		}
 		seen[info.Topic] = t
 	}

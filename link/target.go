@@ -19,6 +19,7 @@ import (
 	"github.com/hawserio/hawser/link/state/moveplan"
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/switchover/protect"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -130,9 +131,18 @@ func (r *runner) targetState(ctx context.Context) *moveplan.TargetState {
 	if err != nil {
 		return &moveplan.TargetState{Problem: errcode.Problem(errcode.Local(err))}
 	}
-	state.Problem.Text, state.QuotaProblem.Text = phrase.AboutTarget(state.Problem.Text), phrase.AboutTarget(state.QuotaProblem.Text)
+	peer := protect.PeerOf(stored.TargetOf(img, r.id))
+	named := func(p mirror.Problem) mirror.Problem {
+		return peer.Problem(mirror.Problem{Code: p.Code, Text: phrase.AboutTarget(p.Text)})
+	}
+	state.Problem = named(state.Problem)
+	state.QuotaProblem = named(state.QuotaProblem)
 	for name, c := range state.Topics {
-		c.Problem.Text = phrase.AboutTarget(c.Problem.Text)
+		c.Problem = named(c.Problem)
+		c.Warnings = slices.Clone(c.Warnings) // they can belong to a stored record
+		for i, text := range c.Warnings {
+			c.Warnings[i] = peer.Text(text)
+		}
 		state.Topics[name] = c
 	}
 	return &state

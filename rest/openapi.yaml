@@ -2922,6 +2922,7 @@ components:
               code: {type: string}
               severity: {type: string, enum: [ERROR, WARNING]}
               message: {type: string}
+              commands: {type: array, items: {type: string}, description: 'Those that the message quotes, for the layout. Only the message says whether to run one'}
         next_action: {type: string, enum: [PROTECT, FAILOVER, PREPARE, FAILBACK, REPAIR, OTHER]}
         next_command: {type: string}
         topics_here: {type: integer}

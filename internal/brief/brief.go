@@ -37,6 +37,9 @@ func Quoted(names []string) string {
 	names = slices.Compact(slices.Sorted(slices.Values(names)))
 	for i, name := range names {
 		names[i] = "'" + name + "'"
+		if strings.Contains(name, " ") { // messages have their commands in single quotes, and a group can be named like one
+			names[i] = `"` + strings.ReplaceAll(name, "'", "’") + `"`
+		}
 	}
 	return List(names, quotedMax)
 }

@@ -126,6 +126,8 @@ type Cause struct {
 	Code     string `json:"code"`
 	Severity string `json:"severity"` // ERROR or WARNING
 	Message  string `json:"message"`
+	// Commands has those that Message quotes, in its order, for the layout. Only the message says whether one should be run.
+	Commands []string `json:"commands,omitempty"`
 }
 
 // DeletionWarnings names the records that the live cluster lacks, and that no repair can deliver after the link is deleted.

@@ -171,7 +171,8 @@ type Observed struct {
 	// HiddenLogs has the internal topics that the source uses, but does not show.
 	HiddenLogs []string
 	// Readers has the groups that the last check has found on the source, for the topics of a migration that it knows.
-	Readers map[string]promoteplan.Readers
+	Readers   map[string]promoteplan.Readers
+	ReadersAt time.Time
 	// Unpushed has how many offsets topics have got since their push was complete, by the ID of the push.
 	Unpushed map[kafka.TopicID]int64
 	// Target is nil for a link without one.

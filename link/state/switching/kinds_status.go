@@ -28,7 +28,7 @@ var (
 		"broker started.")
 	Down           = kind("SOURCE_DOWN", "{{.Silence}}.")
 	DownInFailover = kind("SOURCE_DOWN", "{{.Silence}}, so a switch without loss cannot finish. {{.Why}}")
-	DownInOutage   = kind("SOURCE_DOWN", "{{.Silence}}. When it is back, '{{.Run `status`}}' names the next step.")
+	DownInOutage   = kind("SOURCE_DOWN", "{{.Silence}}. When it is back, the status names the next step.")
 	DownInCopy     = kind("SOURCE_DOWN", "{{.Silence}}. The copy continues when it answers.")
 	LostInOpening  = kind("SOURCE_LOST_RECORDS", "The failback cannot end, because only this cluster still has all records of {{.List}}.")
 	DownInOpening  = kind("SOURCE_DOWN", "{{.Silence}}, so no cluster accepts writes. The failback continues when it answers.")

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/link/state/board"
@@ -23,11 +22,14 @@ const migrationListMax = 200
 // boardFacts must run after the errors are collected. missing has the topics that only the source has.
 func (j *judging) boardFacts(missing []string) board.Facts {
 	set := j.link.Settings
-	f := board.Facts{Now: j.At, SourceAnswers: j.sourceAnswers(), Readers: j.Readers, ReadersAt: time.UnixMilli(j.CheckedMs), Target: j.Target,
+	f := board.Facts{Now: j.At, SourceAnswers: j.sourceAnswers(), Readers: j.Readers, ReadersAt: j.ReadersAt, Target: j.Target,
 		Quiet: set.Quiet, Forwards: set.Forwards}
 	errorOf := map[string]string{}
 	for _, n := range j.Errors {
 		code := cmp.Or(n.Code, n.Kind.Label())
+		if code == "SOURCE_NOT_READ" { // the source is too slow for a whole check, so the rows show the age of what is known
+			continue
+		}
 		if !isAboutItsTopics(n) {
 			f.Error = cmp.Or(f.Error, code)
 			continue

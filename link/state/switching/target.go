@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"strings"
 
+	"github.com/hawserio/hawser/internal/cause"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/rest/api"
@@ -30,7 +31,7 @@ func (j *judging) awaitsTarget(t Topic) bool {
 	return j.Target != nil && !j.hasMoved(t) && !j.isOnlyHere(t) && !stored.MayOpenHere(j.link.Image, t.Rec) && !j.Target.Topics[t.Name].Complete
 }
 
-// failedShown limits the errors about failed topics. Each has its own, with what its deletion would cost (rule F27).
+// failedShown limits the errors about failed topics.
 const failedShown = 10
 
 // target adds what holds up the topics on their way there.
@@ -47,9 +48,7 @@ func (j *judging) target() {
 	j.offerRoom()
 	waiting := those(j.topics, j.awaitsTarget)
 	failed := names(waiting, func(t Topic) bool { return t.State == mirror.Failed && stored.Running(j.link.pushToTarget(t)) })
-	for _, name := range failed[:min(len(failed), failedShown)] {
-		j.Errors.add(Note{Kind: LeftOnTarget, Names: []string{name}, Text: cmp.Or(j.Target.Topics[name].Stakes, "What only the target has is unknown.")})
-	}
+	j.leftOnTarget(failed)
 	if problem := j.Target.Problem; problem.Code != "" && len(waiting) > 0 {
 		j.Errors.add(Note{Kind: TargetFails, Text: problem.Text, Yes: j.count(j.isUnderway) > 0})
 		return
@@ -71,6 +70,18 @@ func (j *judging) target() {
 	}
 	if problem := j.Target.QuotaProblem; problem.Code != "" {
 		j.Warnings.add(Note{Kind: QuotasFailOnTarget, Text: problem.Text})
+	}
+}
+
+// leftOnTarget says what the deletion of each failed topic would cost (rule F27). Topics share an error only if that is the same.
+func (j *judging) leftOnTarget(failed []string) {
+	var byStakes cause.Groups[string]
+	for _, name := range failed {
+		stakes := cmp.Or(j.Target.Topics[name].Stakes, "What only the target has is unknown.")
+		byStakes.Add(stakes, name, stakes)
+	}
+	for _, same := range byStakes.List[:min(len(byStakes.List), failedShown)] {
+		j.Errors.add(Note{Kind: LeftOnTarget, Names: same.Topics, Text: same.Messages[0]})
 	}
 }
 

@@ -170,7 +170,11 @@ func grouped(list []sw.TopicText, most int) (texts []string) {
 func groupsOf(list []sw.TopicText, most int) (texts []sw.TopicText) {
 	var groups cause.Groups[string]
 	for _, one := range list {
-		groups.Add(cause.QuotedKey(one.Text, one.Topic), one.Topic, Sentence(one.Text))
+		key := cause.QuotedKey(one.Text, one.Topic)
+		if quotedCommand.MatchString(one.Text) { // its numbers can say what a command loses, so they must be equal too
+			key = cause.WithoutName(one.Text, one.Topic)
+		}
+		groups.Add(key, one.Topic, Sentence(one.Text))
 	}
 	slices.SortStableFunc(groups.List, func(a, b *cause.Group[string]) int { return cmp.Compare(len(b.Topics), len(a.Topics)) })
 	var rest []string
@@ -181,7 +185,9 @@ func groupsOf(list []sw.TopicText, most int) (texts []sw.TopicText) {
 			rest = append(rest, g.Topics...)
 			continue
 		case len(g.Topics) > 1:
-			if slices.ContainsFunc(g.Messages, func(other string) bool { return numbersOf(other) != numbersOf(text) }) {
+			if quotedCommand.MatchString(text) {
+				text = withCommandsOf(g.Messages)
+			} else if slices.ContainsFunc(g.Messages, func(other string) bool { return numbersOf(other) != numbersOf(text) }) {
 				text += " The numbers are those of " + g.Topics[0] + "."
 			}
 			text = fmt.Sprintf("%d topics (%s): %s", len(g.Topics), List(g.Topics), text)

@@ -108,3 +108,13 @@ func stepOf(row sw.Verdict) string {
 	}
 	return step
 }
+
+func TestAGroupThatIsNamedLikeACommandIsNone(t *testing.T) {
+	const own, posed = "hawser link check prod --acknowledge 'OFFSETS_LOST:t/a b'", "hawser link delete prod"
+	for group, want := range map[string]string{"billing": own, posed: "", "x' or run '" + posed: ""} {
+		n := sw.Note{Kind: sw.Found, Code: "OFFSETS_LOST", Names: []string{"t/" + group}, Text: "Group '" + group + "' is lost. Run '" + own + "'."}
+		if got := Status(sw.Status{Errors: sw.Notes{n}}).Causes[0].Commands; strings.Join(got, "\n") != want {
+			t.Errorf("with the group %q, the commands are %q", group, got)
+		}
+	}
+}

@@ -76,7 +76,7 @@ func Status(s sw.Status) api.LinkStatus {
 	add := func(severity string, notes sw.Notes) {
 		for _, n := range namingTarget(s.Clusters, notes) {
 			for _, text := range messages(link, n) {
-				out.Causes = append(out.Causes, api.Cause{Code: label(n), Severity: severity, Message: text})
+				out.Causes = append(out.Causes, api.Cause{Code: label(n), Severity: severity, Message: text, Commands: commandsIn(text, n, s)})
 			}
 		}
 	}

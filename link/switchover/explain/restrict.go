@@ -21,6 +21,7 @@ func Restrict(s *api.LinkStatus, r Reader) {
 	hidden := ". The details need " + r.Lacks + "."
 	for i := range s.Causes {
 		s.Causes[i].Message = s.Causes[i].Code + hidden
+		s.Causes[i].Commands = nil
 	}
 	if s.NextAction == api.ActionOther {
 		s.NextAction, s.NextCommand = "", ""

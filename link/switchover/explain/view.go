@@ -60,8 +60,8 @@ var shortWords = map[sw.Kind]struct {
 	sw.FenceLeft:     {does: obstacle.Unfence},
 
 	sw.StrandedAfterMove: {does: obstacle.Repair},
-	sw.LeftOnTarget: {"The target keeps a locked copy of these failed topics: {{.List}}. To open one there as it is, select it, and fail it over. " +
-		"To delete it there, run '{{.OnTarget `delete`}}', and then delete the mirror topic. {{.Text}}", obstacle.ListMirrors},
+	sw.LeftOnTarget: {"The target keeps a locked copy of these failed topics: {{.List}}. {{.Text}} To open one there as it is, select it, and fail it over. " +
+		"To delete it there, run '{{.OnTarget `delete`}}', and then delete the mirror topic.", obstacle.ListMirrors},
 	sw.OpensNowhere: {"These topics have stopped for a target that the link no longer has: {{.List}}. To open one on this cluster, select it, and " +
 		"fail it over. Otherwise, set target.link again.", obstacle.ListMirrors},
 }

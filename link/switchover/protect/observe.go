@@ -6,10 +6,12 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/check/readiness"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/mirroring/task"
+	"github.com/hawserio/hawser/link/remote/protocol"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/schemas/merge"
 	"github.com/hawserio/hawser/link/state/mirror"
@@ -24,6 +26,7 @@ import (
 	"github.com/hawserio/hawser/link/switchover/explain"
 	"github.com/hawserio/hawser/link/switchover/outage"
 	"github.com/hawserio/hawser/link/switchover/push"
+	"github.com/hawserio/hawser/meta"
 )
 
 // observe collects what the parts of the link know. It does not ask the source.
@@ -51,6 +54,11 @@ func (r *Runner) observe(ctx context.Context, job Job) error {
 	o.Unpushed = r.unpushed(ctx, s)
 	o.Target = r.Mirrors.TargetState(ctx)
 	r.addCheck(o, s.Settings.Purpose.Moves)
+	source := PeerOf(s.Link)
+	o.Problem = source.Problem(o.Problem)
+	for i, f := range o.Findings {
+		o.Findings[i].Text = source.Text(f.Text)
+	}
 	r.addApplications(o)
 	if s.Settings.Purpose.Moves {
 		r.addWrites(ctx, s, o.Seen)
@@ -91,6 +99,7 @@ func (r *Runner) addWrites(ctx context.Context, s switching.State, all map[strin
 func (r *Runner) seen(s switching.State) map[string]switching.Seen {
 	all := r.Mirrors.Seen()
 	img := s.Image
+	source := explain.Peer{Role: "source", Cluster: s.Clusters.Source} // a failback can have a login of its own
 	for _, info := range r.Pushes.Infos(img, s.Link) {
 		id := img.TopicIDs[info.Topic]
 		running := stored.Running(img.FailbackOf(id))
@@ -113,6 +122,7 @@ func (r *Runner) seen(s switching.State) map[string]switching.Seen {
 		if !running {
 			t.Problem = cmp.Or(info.Error.Text, t.Problem)
 		}
+		t.Problem = source.Text(t.Problem)
 		all[info.Topic] = t
 	}
 	return all
@@ -129,6 +139,7 @@ func (r *Runner) addCheck(o *switching.Observed, moves bool) {
 	}
 	o.LastAuthorizer = r.Checker.SourceHasAuthorizer()
 	o.Readers = last.Readers
+	o.ReadersAt = last.ReadersAt
 	set := r.Remote.Settings()
 	l := r.lastLacks(last.Findings)
 	o.LastMissing = l.missing
@@ -213,4 +224,17 @@ func (r *Runner) keepOther(other otherCluster) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.other = other
+}
+
+// PeerOf returns the other cluster of a link, as errors name it.
+func PeerOf(link *meta.Link) explain.Peer {
+	p := explain.Peer{Role: "source", Cluster: settings.SourceOf(link)}
+	switch settings.ModeOf(link.Configs) {
+	case config.ModePush:
+		p.Role = "target"
+	case protocol.Bidirectional:
+		p.Role = "other cluster"
+	}
+	p.User, _ = settings.Principal(link, nil)
+	return p
 }

@@ -42,6 +42,7 @@ type refusal struct {
 	at              time.Time
 	invitesDeletion bool // see obstacle.Obstacle
 	repeats         int  // how many tries in a row have refused the topic of a return
+	offersDeletion  bool // the status advises that, once it has counted the stakes
 }
 
 // WakeMove makes RunMove and RunReturns look at what is stored.

@@ -60,7 +60,10 @@ func (s stakes) String() string {
 	if len(s.groups) > 0 && !s.isCopy {
 		groups = "These groups have offsets there, and may have moved: " + brief.Quoted(s.groups) + "."
 	}
-	return fmt.Sprintf("Records that only the target has: %s%d. %s", map[bool]string{true: "up to "}[all.UpTo], all.N, groups)
+	if all.UpTo { // the bound is usually all of its records, which would read as a count
+		return "Hawser does not know how many records only the target has, so deleting the topic there can lose data. " + groups
+	}
+	return fmt.Sprintf("Records that only the target has: %d. %s", all.N, groups)
 }
 
 // ownedFrom returns where the pushed records of a partition begin, and up to where they were compared.
@@ -182,7 +185,7 @@ func (r *Runner) mayBeDeleted(img *meta.Image, topic kafka.TopicID, problem mirr
 	if why, isRefused := r.refusals[topic]; isRefused {
 		return why.invitesDeletion
 	}
-	return storedErrorInvitesDeletion(problem.Text)
+	return problem.Code != "" // a push has ended with an error, and left its copy there
 }
 
 // isUntroubled spares weighMove the state of all partitions. It runs after each change of the metadata, and most moves have nothing to weigh.
@@ -241,6 +244,9 @@ func (r *Runner) TargetState(img *meta.Image) moveplan.TargetState {
 	for name, c := range state.Topics {
 		if id := img.TopicIDs[name]; r.mayBeDeleted(img, id, c.Problem) {
 			c.Stakes, c.Problem.Text = r.stakes[id].String(), r.advised(img.Pushes[meta.PushID(r.id, id)], c.Problem, r.stakes[id])
+			if r.refusals[id].offersDeletion && r.stakes[id].known {
+				c.Problem.Text += " If nobody needs the target's topic, delete it there, and hawser copies the topic."
+			}
 			state.Topics[name] = c
 		}
 	}

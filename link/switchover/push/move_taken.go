@@ -107,7 +107,7 @@ func refusalFor(out Outcome, now time.Time) refusal {
 	why := out.Obstacle
 	r := refusal{Problem: mirror.Problem{Code: string(mirror.InvalidRequest), Text: out.Text}, at: now, invitesDeletion: why.InvitesDeletion}
 	if why.Offers(obstacle.DeleteOnTarget) {
-		r.Text += " Otherwise, delete it there, and hawser copies the topic."
+		r.offersDeletion = true
 		r.invitesDeletion = true
 	}
 	return r

@@ -4,11 +4,6 @@ import "strings"
 
 // The record of a push has its error and its warnings only as sentences, which an earlier version may have written. Only this file reads them.
 
-// storedErrorInvitesDeletion reports whether the error with which a push has ended speaks of a deletion.
-func storedErrorInvitesDeletion(text string) bool {
-	return strings.Contains(strings.ToLower(text), "delete ")
-}
-
 // withoutStoredAdvice removes the advice that version 0.8 has stored with an error. The status adds its own, which depends on what is at stake.
 func withoutStoredAdvice(text string) string {
 	text = strings.TrimSuffix(text, " If you delete the topic on the target, hawser copies it again.")

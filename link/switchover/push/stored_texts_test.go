@@ -12,9 +12,6 @@ func TestStoredTextsOfReleasedVersions(t *testing.T) {
 		if got := withoutStoredAdvice(cause + advice); got != cause {
 			t.Errorf("without the advice %q, the error is %q", advice, got)
 		}
-		if got := storedErrorInvitesDeletion(cause + advice); got != (advice != "") {
-			t.Errorf("the advice %q invites a deletion: %v", advice, got)
-		}
 	}
 	if !isAboutDefinition("The topic keeps its definition on the target. It has 1 replica.") || isAboutDefinition(cause) {
 		t.Error("the warning about a definition is not told from others")

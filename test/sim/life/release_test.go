@@ -162,7 +162,7 @@ func TestACopyOfTheDiskFromADrillKeepsKafkaOpen(t *testing.T) {
 				w.watch(func() { w.unlocked = true })
 				w.promised = false // the copy opens a topic that lacks the later records
 				w.script("start", "pass 2m")
-				w.shows("hawser link status prod", "run 'hawser link release prod'")
+				w.shows("hawser link status prod", "\n      hawser link release prod\n")
 				w.script("release", "pass 20s", "obey")
 				end()
 				w.fencesAgain(n%2 == 1)
