@@ -18,15 +18,15 @@ import (
 func mirrorFacts(info MirrorInfo, rec *meta.Mirror, now time.Time) board.Mirror {
 	m := board.Mirror{At: now, QuietFor: math.MaxInt64, RPO: highestRPO(info, rec, now)}
 	for _, l := range info.Lags {
-		if l.LastContact.Before(m.At) {
-			m.At = l.LastContact
+		if l.EndAsOf.Before(m.At) {
+			m.At = l.EndAsOf
 		}
 		m.Overdue = m.Overdue || l.Records == LagUnknown
 		m.Failing = m.Failing || l.Err != ""
 		m.Lag += min(l.AtLeast, lagMost)
 		m.Fetched += min(int64(l.LastSourceFetch), lagMost) + 1
 		if l.SourceEnd != 0 { // otherwise, it has never got a record, however new it is
-			m.QuietFor = min(m.QuietFor, max(l.LastContact.Sub(l.Written), 0)) // a broker that hangs sends no records either
+			m.QuietFor = min(m.QuietFor, max(l.EndAsOf.Sub(l.Written), 0)) // a broker that hangs sends no records either
 		}
 	}
 	return m

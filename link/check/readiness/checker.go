@@ -135,12 +135,14 @@ func (c *Checker) Check(ctx context.Context) Report {
 	if err != nil {
 		return c.compare(here, err)
 	}
-	there, err := c.readSource(bounded, src, here)
+	early := earlyReaders{checker: c, here: here}
+	defer early.cancel()
+	there, err := c.readSource(bounded, src, here, early.found)
 	if err == nil {
 		there.AdminProblem, err = c.adminProblem(ctx, src, here.Failback)
 	}
 	if err != nil {
-		c.keepReaders(there, here.Now)
+		early.keep()
 		return c.compare(c.Here(), err) // the attempt can take long, and the loss grows meanwhile
 	}
 	if way := here.Failback; c.Refusals != nil && way.Planned && way.HasAdmin && there.AdminProblem == "" && (!way.ByAgents || way.HasAgent) {
@@ -174,17 +176,6 @@ func (c *Checker) Check(ctx context.Context) Report {
 		c.Logger.Warn("cannot store the result of the link's check", "link", here.Link, "error", err)
 	}
 	return report
-}
-
-// A slow source can use up the time of a check after it has listed its groups. keepReaders keeps those, so that the status still learns that a group
-// has stopped. It does that only after a whole check, whose errors could forbid a move.
-func (c *Checker) keepReaders(part There, at time.Time) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if part.Readers.Left != nil && part.Unread[partGroups] == "" && !c.read.IsZero() {
-		c.there.Readers.Left = part.Readers.Left
-		c.readersAt = at
-	}
 }
 
 // adminProblem returns an error if the whole source has failed meanwhile, which says nothing about the credentials.

@@ -28,7 +28,7 @@ const (
 // names learns that it does not exist.
 const probeName = "hawser.probe.none"
 
-func (c *Checker) readSource(ctx context.Context, src Source, here Here) (There, error) {
+func (c *Checker) readSource(ctx context.Context, src Source, here Here, foundReaders func(Readers)) (There, error) {
 	there := There{Groups: map[string][]string{}, Unread: map[string]string{}}
 	topics, err := c.Topics(ctx, src)
 	if err != nil {
@@ -48,6 +48,9 @@ func (c *Checker) readSource(ctx context.Context, src Source, here Here) (There,
 	}
 	note("locks", readUndos(ctx, src, topics, &there))
 	there.Readers, err = c.Readers(ctx)
+	if err == nil {
+		foundReaders(there.Readers)
+	}
 	note(partGroups, err)
 	note(partGroups, readGroups(ctx, src, &there))
 	note("group configs", readGroupConfigs(ctx, src, here, &there))

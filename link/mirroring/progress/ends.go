@@ -78,6 +78,10 @@ func (k known) complete(s *fetcher.Status, at partitionEnds, now time.Time) {
 				s.LastContact = k.heard
 			}
 		}
+		if k.heard.After(s.EndAsOf) { // also while a quota empties the responses of the fetcher
+			s.SourceEnd = max(s.SourceEnd, k.end)
+			s.EndAsOf = k.heard
+		}
 	}
 	if s.Fault != fetchplan.NoFault && !k.heard.After(s.Since) {
 		s.Silent = true // its end is from before the fault

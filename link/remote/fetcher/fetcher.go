@@ -178,6 +178,8 @@ type Status struct {
 	// CaughtUp is the last time at which the mirror had all records of the source, synced; zero for unknown (rule X3). Behind is when the oldest
 	// missing record was first seen on the source; zero for none.
 	CaughtUp, Behind time.Time
+	// EndAsOf is when the source is last known to have ended at SourceEnd. That is before LastContact if a response was late or throttled.
+	EndAsOf time.Time `json:",omitzero"`
 	// Written is when the last record of a producer was fetched, or when fetching began. Markers and records of a push do not count.
 	Written time.Time
 	// Unmirrored is how many forwarded records the mirror lacks at most, although they were acknowledged. Package progress sets it.

@@ -44,6 +44,7 @@ func (r *report) read(patience time.Duration, mirror Target) Status {
 	r.mu.Lock()
 	s := r.status
 	s.LastContact = r.lastHeard()
+	s.EndAsOf = r.knownUntil()
 	s.Traffic, s.OffsetRate = r.meter.until(s.LastContact), r.meter.offsetRate(s.LastContact)
 	r.mu.Unlock()
 	heard := s.LastContact
@@ -70,7 +71,7 @@ func (r *report) endHeard() time.Time {
 	if r.status.SourceEnd < 0 {
 		return time.Time{}
 	}
-	return r.lastHeard()
+	return r.knownUntil()
 }
 
 // lastHeard returns the time of the last response that showed the end of the source. It needs mu.

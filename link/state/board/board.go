@@ -22,6 +22,8 @@ import (
 const (
 	// Fresh is the age up to which a fact counts as the present state. Hawser promises 15 s, of which the rest is for the way to the screen.
 	Fresh = 13 * time.Second
+	// caughtUpMax is the RPO up to which a topic has caught up, although it lacks the newest records.
+	caughtUpMax = 10 * time.Second
 	// RPOMax is the RPO from which a topic counts as behind, as in the alert rules.
 	RPOMax = time.Minute
 	// namesMax limits the names in one row.

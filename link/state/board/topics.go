@@ -117,7 +117,7 @@ func (f Facts) figures(t Topic) api.TopicRow {
 	}
 	if m.RPO != nil {
 		row.RPOMs = new(m.RPO.Milliseconds())
-		row.CaughtUp = *m.RPO <= Fresh || m.Lag == 0 && *m.RPO <= RPOMax
+		row.CaughtUp = *m.RPO <= caughtUpMax || m.Lag == 0 && *m.RPO <= RPOMax
 	}
 	switch {
 	case f.Target == nil && m.Left != nil && !row.CaughtUp:
@@ -146,6 +146,7 @@ func withTarget(mirrored api.TopicRow, c moveplan.TargetCopy) api.TopicRow {
 	}
 	if c.Behind != nil {
 		row.RPOMs = new(*mirrored.RPOMs + c.Behind.Milliseconds())
+		row.CaughtUp = row.CaughtUp && (*c.Behind == 0 || *row.RPOMs <= caughtUpMax.Milliseconds())
 	}
 	if c.Left != nil {
 		row.LeftMs = new(c.Left.Milliseconds())

@@ -162,7 +162,7 @@ func (r *copier) round(ctx context.Context, target source.Target, jobs []*job, t
 		r.mu.Lock()
 		j.live.parts = parts
 		j.live.lastRound = lastRound{now.Round(0), r.stepsEnded}
-		j.live.shown = reading{parts: parts, at: r.broker.Now()}
+		j.live.shown = j.live.shown.next(parts, r.broker.Now())
 		r.mu.Unlock()
 		all, err := found.Complete(j.topic), error(nil)
 		for p := range j.topic.Partitions {

@@ -124,9 +124,9 @@ func (r *Runner) Infos(img *meta.Image, link *meta.Link) []Info {
 			info.Warnings = append(slices.Clip(info.Warnings), info.Throttle+".")
 		}
 		if info.KeepsUp && info.Problem.Code == "" {
-			info.Behind = new(time.Duration)
+			info.Behind = new(l.shown.behind())
 		} else if !l.currentAt.IsZero() {
-			info.Behind = new(r.broker.Now().Sub(l.currentAt))
+			info.Behind = new(max(r.broker.Now().Sub(l.currentAt), l.shown.behind()))
 		}
 		if f := l.pace.Forecast(); info.Stage == pushplan.Draining && info.Problem.Code == "" {
 			info.TimeLeft = f.Drain

@@ -30,6 +30,7 @@ type reading struct {
 	at    time.Time
 	// fellBehind says that a partition has stopped keeping up since the last round.
 	fellBehind bool
+	pursuit    pursuit
 }
 
 // besideSteps looks after the pushes that have had no round for a while, until ctx ends.
@@ -54,7 +55,7 @@ func (r *Runner) readLag(ctx context.Context, jobs []*job, now time.Time) {
 		if !before.at.Before(now) { // a round has ended meanwhile
 			continue
 		}
-		j.live.shown = reading{parts: found[j.Topic], at: now}
+		j.live.shown = before.next(found[j.Topic], now)
 		for p := range j.topic.Partitions {
 			if !isCaughtUp(found[j.Topic][p], before.parts[p]) {
 				j.live.shown.fellBehind = true

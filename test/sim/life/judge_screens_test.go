@@ -169,8 +169,8 @@ func (j *screensJudge) judgeMirror(m api.Mirror) {
 	}
 	name := m.MirrorTopicName
 	j.judgeFigures(name+" in the list", []string{name}, m.Target.Lag, m.Target.RPOMs)
-	if m.Target.CaughtUp {
-		j.wants(0, name+" in the list", "caught up", func(m moment) bool { return m.topics[name].rpo <= 2*time.Second })
+	if truth := j.moments[len(j.moments)-1].topics[name]; m.Target.CaughtUp && truth.rpo > trueWithin {
+		j.fail("the list says that %s has caught up, and the truth is %+v", name, truth)
 	}
 }
 

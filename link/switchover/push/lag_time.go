@@ -1,0 +1,47 @@
+package push
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/hawserio/hawser/link/switchover/writer"
+)
+
+// A push keeps up if each round copies what was there one round before. With a far target, those rounds take seconds, so keeping up does not mean
+// an RPO of 0. A pursuit measures it: it remembers the log ends of one moment, and waits until the target has them.
+type pursuit struct {
+	// reachedAt is the latest moment of which the target is known to have all records, or zero.
+	reachedAt time.Time
+	goal      map[int32]writer.Progress
+	goalAt    time.Time
+}
+
+// next returns the reading that follows this one.
+func (rd reading) next(parts map[int32]writer.Progress, at time.Time) reading {
+	p := rd.pursuit
+	switch {
+	case len(parts) > 0 && hasReached(parts, parts):
+		p = pursuit{reachedAt: at}
+	case len(p.goal) == 0:
+		p = pursuit{reachedAt: p.reachedAt, goal: parts, goalAt: at}
+	case hasReached(parts, p.goal):
+		p = pursuit{reachedAt: p.goalAt, goal: parts, goalAt: at}
+	}
+	return reading{parts: parts, at: at, pursuit: p}
+}
+
+func hasReached(parts, goal map[int32]writer.Progress) bool {
+	for partition, then := range goal {
+		now := parts[partition]
+		confirmed, known := now.ConfirmedEnd()
+		if !known || confirmed < min(then.Stable, now.Stable) {
+			return false
+		}
+	}
+	return true
+}
+
+// behind returns for how long the target had lacked a record at the time of the reading, at most.
+func (rd reading) behind() time.Duration {
+	return rd.at.Sub(cmp.Or(rd.pursuit.reachedAt, rd.pursuit.goalAt, rd.at))
+}
