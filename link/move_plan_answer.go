@@ -53,7 +53,11 @@ func (c moveCosts) notices(p *api.MovePlan) (list []string) {
 	if c.LeftOut > 0 {
 		list = append(list, "The target does not get the oldest records, because "+settings.KeyStartSpec+" leaves out "+explain.Count(int(c.LeftOut), "offset")+".")
 	}
-	if _, omitted := c.copied(); len(omitted) > 0 {
+	_, omitted := c.copied()
+	if c.Unlocked { // without an authorizer on the target, no application misses an ACL
+		omitted = slices.DeleteFunc(omitted, func(what string) bool { return what == "ACLs" })
+	}
+	if len(omitted) > 0 {
 		list = append(list, "The link does not copy "+strings.Join(omitted, " or ")+".")
 	}
 	if c.Unsampled > 0 {
