@@ -39,7 +39,7 @@ var (
 
 const (
 	// The command that deletes the last copy comes last.
-	undoDeletion = "{{if not .Time.IsZero}} To undo a deletion, {{.Use `REPAIR_TOPICS` .OnlyTopic}}. If it was meant, " +
-		"{{.Do `FOLLOW_TOPICS` .OnlyTopic}} deletes the copy now.{{end}}"
+	undoDeletion = "{{if not .Time.IsZero}} To undo a deletion, {{.Use `REPAIR_TOPICS` .OnlyTopic}}. If it was meant, and you want to delete " +
+		"the copy now, {{.Use `FOLLOW_TOPICS` .OnlyTopic}}.{{end}}"
 	keptTopics = "This cluster keeps {{.Records}} in {{.Some .Damage.Quarantines}} {{.Kept}}" + undoDeletion
 )
