@@ -67,7 +67,7 @@ function summary(d, topics, warnings, move) {
   const cluster = (/** @type {Record<string, string>} */ set) => [set["remote.cluster.name"], set["bootstrap.servers"], set["security.protocol"]].filter(Boolean).join(" · ");
   const rows = [["Link", d.name], ["Purpose", purposes[purpose]], ["Source", cluster(c)], ...d.target ? [["Target", cluster(d.target.configs)]] : [],
     ["Topics", topics], ["Also synced", synced[purpose] || ["Topic configs", ...also].join(", ")], ["Changes on the source", "None. The link only reads."]];
-  return [make("dl", "plan", ...rows.flatMap(([term, text]) => [make("dt", "", term), make("dd", "", text)])), ...move ? drawMove(move) : [], ...notices("wait", warnings),
+  return [...move ? drawMove(move) : [], make("dl", "plan", ...rows.flatMap(([term, text]) => [make("dt", "", term), make("dd", "", text)])), ...notices("wait", warnings),
     make("div", "fields", code("The same as a command", commands(d)), code("The same as YAML, for hawser apply", yaml(d))),
     d.secrets.length ? make("p", "quiet", "Secrets are not shown. Put " + d.secrets.join(", ") + " into the file secrets.properties.") : "",
     d.target?.secrets.length ? make("p", "quiet", "Put the target's " + d.target.secrets.join(", ") + " into the file target-secrets.properties.") : ""];
