@@ -43,18 +43,19 @@ const (
 
 // Call is what one partition asks in a wave.
 type Call struct {
-	Partition kafka.TopicPartition
-	Batches   []batch.Batch
-	Step      Step
-	Producer  kafka.ProducerID
-	Markers   []pushplan.Marker
-	Offset    kafka.Offset
-	Isolation kafka.Isolation
-	MaxBytes  int
-	Appends   []Append
-	Time      time.Duration // in which they may begin
-	guard     Guard
-	contact   *Contact // the same for all calls of a wave
+	Partition    kafka.TopicPartition
+	Batches      []batch.Batch
+	Step         Step
+	Producer     kafka.ProducerID
+	Markers      []pushplan.Marker
+	Offset       kafka.Offset
+	Isolation    kafka.Isolation
+	MaxBytes     int
+	Appends      []Append
+	Time         time.Duration // in which they may begin
+	guard        Guard
+	contact      *Contact  // the same for all calls of a wave
+	patientUntil time.Time // the same too; see Waves
 
 	// The results. Landings has an entry for each batch, and Err belongs to the step.
 	Landings []Landing

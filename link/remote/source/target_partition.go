@@ -244,8 +244,8 @@ func (s *seat) Fetch(from kafka.Offset, isolation kafka.Isolation) (batch.Batche
 		size := min(share, cmp.Or(s.most, fetchBytes))
 		switch c := s.ask(Call{Step: FetchRecords, Offset: from, Isolation: isolation, MaxBytes: size}); {
 		case c.Throttled:
-			if err := s.lane.checkPatience(time.Since(began)); err != nil {
-				return nil, nil, err
+			if time.Since(began) >= starvedAfter {
+				return nil, nil, s.lane.errStarved()
 			}
 		case c.Crowded:
 			began = time.Now() // the quota has served another partition

@@ -50,7 +50,7 @@ type Throttle struct {
 func (t Throttle) Recent(now time.Time) bool { return now.Sub(t.Until) < throttleKept }
 
 func errThrottled(broker int32, quota Quota) error {
-	return kafka.Errorf(kafka.ThrottlingQuotaExceeded, "the quota %s on broker %d of the other cluster is too low. Raise it for the user of the link",
+	return kafka.Errorf(kafka.ThrottlingQuotaExceeded, "the quota %s on broker %d of the other cluster makes hawser wait. To go faster, raise it for hawser's user",
 		quota, broker)
 }
 
@@ -182,10 +182,13 @@ func (l *leader) awaitQuota(calls []*Call) error {
 		t = shared.Throttle
 	}
 	wait := time.Until(t.Until)
-	if wait <= 0 {
+	if wait <= 0 || len(calls) == 0 {
 		return nil
 	}
 	l.contact.noteThrottle(t)
+	if limit := calls[0].patientUntil; !limit.IsZero() && t.Until.After(limit) {
+		return errThrottled(l.id, t.Quota)
+	}
 	if !backoff.Sleep(l.ctx, wait) {
 		return &interruptedWait{errThrottled(l.id, t.Quota), l.ctx.Err()}
 	}
@@ -220,15 +223,8 @@ func (l *leader) admit(calls []*Call) []*Call {
 	})
 }
 
-// checkPatience returns an error if a fetch that was throttled for some time should not be repeated.
-func (l *lane) checkPatience(waited time.Duration) error {
+func (l *lane) errStarved() error {
 	_, last := l.contact.Last()
-	switch {
-	case waited >= starvedAfter:
-		return kafka.Errorf(kafka.ThrottlingQuotaExceeded, "%s. It has let no batch pass for %v, and must allow the largest one in 10 s",
-			*kafka.MessageOf(errThrottled(l.contact.Broker, last.Quota)), starvedAfter)
-	case l.impatient != nil && l.impatient():
-		return errThrottled(l.contact.Broker, last.Quota)
-	}
-	return nil
+	return kafka.Errorf(kafka.ThrottlingQuotaExceeded, "the quota %s on broker %d of the other cluster is too low: it has let no batch of the "+
+		"partition pass for %v. Raise it for hawser's user, so that it allows at least the largest batch in 10 s", last.Quota, l.contact.Broker, starvedAfter)
 }

@@ -44,8 +44,8 @@ type Waves struct {
 	OtherBrokers int
 	// Seated may be nil. It tells which connection a partition gets, before that is opened.
 	Seated func(i int, c *Contact)
-	// Impatient reports whether a throttled fetch should fail, instead of waiting. nil: only if it cannot succeed.
-	Impatient func() bool
+	// PatientUntil is for a caller that others wait for. A request fails if a quota would delay it beyond this time. Zero: it waits.
+	PatientUntil time.Time
 	// Over reports whether partitions that still wait for memory should give up. nil: never.
 	Over func() bool
 	// FetchMax is how many bytes all connections fetch at a time, unless single batches are larger; no limit if 0. Fetched may be nil. It gets the
@@ -174,7 +174,7 @@ func (w Waves) lanes(ctx context.Context, seats []*seat) (all []*lane) {
 		}
 		for first := range n {
 			to := leaders[led[0]]
-			l := &lane{to: to, contact: &Contact{Broker: to.id}, over: w.Over, impatient: w.Impatient}
+			l := &lane{to: to, contact: &Contact{Broker: to.id}, over: w.Over, patientUntil: w.PatientUntil}
 			for i := first; i < len(led); i += n {
 				led[i].lane, l.seats = l, append(l.seats, led[i])
 			}
@@ -193,14 +193,14 @@ func (w Waves) lanes(ctx context.Context, seats []*seat) (all []*lane) {
 
 // lane is a connection to a broker, and the partitions that use it. Lanes do not wait for each other.
 type lane struct {
-	to        brokerOf
-	broker    Exchanger
-	seats     []*seat // that have not ended. It changes only while they wait
-	contact   *Contact
-	over      func() bool
-	impatient func() bool
-	budget    int          // in bytes
-	used      atomic.Int64 // of the budget
+	to           brokerOf
+	broker       Exchanger
+	seats        []*seat // that have not ended. It changes only while they wait
+	contact      *Contact
+	over         func() bool
+	patientUntil time.Time
+	budget       int          // in bytes
+	used         atomic.Int64 // of the budget
 
 	fetchMax int           // in bytes, for one wave; 0 for no limit
 	others   int           // lanes of its run, and of those for other brokers
@@ -242,6 +242,7 @@ func (l *lane) wave() (fetched int) {
 		if s.call.Step != NoStep || len(s.call.Batches) > 0 {
 			s.call.Partition, s.call.Landings = s.tp, make([]Landing, len(s.call.Batches))
 			s.call.guard = s.guard
+			s.call.patientUntil = l.patientUntil
 			s.call.contact = l.contact
 			calls = append(calls, &s.call)
 		}

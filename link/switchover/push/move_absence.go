@@ -163,7 +163,8 @@ func (r *Runner) hold(ctx context.Context, jobs []*job, signs map[*job]string, e
 	return nil
 }
 
-// foreignWrites finds the topics with a partition that ends in a new batch of someone else.
+// foreignWrites finds the topics with a partition that ends in a new batch of someone else. All pushes wait for it, so it does not wait long
+// for a quota. The next look at a topic continues with the partitions that are left.
 func foreignWrites(ctx context.Context, target source.Target, jobs []*job, found map[string]pushplan.Target) (map[*job]bool, map[*job]error) {
 	var owners []*job
 	var partitions []int32
@@ -176,23 +177,39 @@ func foreignWrites(ctx context.Context, target source.Target, jobs []*job, found
 		}
 	}
 	foreign, errs := make([]bool, len(owners)), make([]error, len(owners))
-	source.Waves{}.Run(ctx, len(owners), func(i int, open source.Open) {
+	pushedEnds := make([]kafka.Offset, len(owners))
+	source.Waves{PatientUntil: time.Now().Add(writer.RoundTime)}.Run(ctx, len(owners), func(i int, open source.Open) {
 		j, t := owners[i], found[owners[i].Target.Name]
 		var b pushplan.Bounds
 		remote, err := open(target, kafka.TopicPartition{Topic: j.Target.Name, Partition: partitions[i]}, t.ID, true)
 		if err == nil {
 			b, err = remote.Bounds()
 		}
-		if _, compared := ownedFrom(j.Push, t, partitions[i], b); err == nil && compared < b.High {
+		wasRead := j.live.pushedEnds[partitions[i]] == b.High
+		if _, compared := ownedFrom(j.Push, t, partitions[i], b); err == nil && compared < b.High && !wasRead {
 			var end kafka.Offset
 			end, err = writer.PushedEnd(remote, b.High-1, b.High)
 			foreign[i] = err == nil && end < b.High
+			if err == nil && !foreign[i] {
+				pushedEnds[i] = end
+			}
 		}
 		errs[i] = err
 	})
 	written, unread := map[*job]bool{}, map[*job]error{}
 	for i, j := range owners {
 		written[j], unread[j] = written[j] || foreign[i], cmp.Or(unread[j], errs[i])
+	}
+	for i, j := range owners {
+		switch {
+		case kafka.CodeOf(unread[j]) != kafka.ThrottlingQuotaExceeded:
+			j.live.pushedEnds = nil
+		case pushedEnds[i] == 0:
+		case j.live.pushedEnds == nil:
+			j.live.pushedEnds = map[int32]kafka.Offset{partitions[i]: pushedEnds[i]}
+		default:
+			j.live.pushedEnds[partitions[i]] = pushedEnds[i]
+		}
 	}
 	return written, unread
 }

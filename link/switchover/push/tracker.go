@@ -106,10 +106,11 @@ type live struct {
 	reconsideredAt time.Time
 	missingSince   time.Time // since when the target's topic is missing
 	topicLost      bool
-	spoiled        error     // ends the push, unless the push can yield to a writer on the source
-	written        bool      // the push cannot yield, because the topic has got records here
-	watchedAt      time.Time // when this broker was last there to see such a change
-	awaits         bool      // the broker was away, and has asked the user for a command
+	spoiled        error                  // ends the push, unless the push can yield to a writer on the source
+	written        bool                   // the push cannot yield, because the topic has got records here
+	pushedEnds     map[int32]kafka.Offset // ends on the target before which an unfinished look has found a pushed batch
+	watchedAt      time.Time              // when this broker was last there to see such a change
+	awaits         bool                   // the broker was away, and has asked the user for a command
 
 	// The lock on the target's topic (lock.go).
 	lockedAt  time.Time // when the lock was last checked

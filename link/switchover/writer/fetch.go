@@ -57,7 +57,9 @@ type waiter interface {
 
 func (l *Leader) fetchAll(ctx context.Context, led []leaders.Led, limit time.Duration, rate int64, asked func(leaders.Led) FetchAsked) []Fetched {
 	until := l.Broker.Now().Add(limit)
-	results := inWaves(ctx, l, led, l.roundWaves(ctx, until, rate), func(part leaders.Led, open dial) Fetched {
+	waves := l.roundWaves(ctx, until, rate)
+	waves.PatientUntil = time.Now().Add(limit + RoundTime) // all pushes wait for this call, and the next one continues after what it has stored
+	results := inWaves(ctx, l, led, waves, func(part leaders.Led, open dial) Fetched {
 		done, err := l.fetch(ctx, part, open, asked(part), until)
 		if err != nil && !errors.Is(err, source.ErrNoTurn) {
 			return Fetched{Problem: errcode.Problem(err)}

@@ -33,6 +33,7 @@ type permit struct {
 // These errors end a round, but are no problem of its partition.
 var (
 	errNoPermit  = errors.New("the coordinator has not asked for a round")
+	errOldAnswer = errors.New("the round has waited too long since the last answer of the target")
 	errWithdrawn = errors.New("the push has changed during the round")
 )
 
@@ -123,6 +124,9 @@ func (r *round) awaitPermit() {
 
 // maySend is the last check before a wave leaves. After one refusal, it refuses all, or later batches could overtake those that were not sent.
 func (r *round) maySend() error {
+	if answered, throttle := r.report.running().lane.Last(); throttle.Until.Sub(answered) > permitTime {
+		r.refused = errOldAnswer // someone else may have written during the throttle, so the next round asks again
+	}
 	if r.refused == nil {
 		r.refused = r.checkPermit()
 	}
@@ -134,7 +138,7 @@ func (r *round) maySend() error {
 
 // isCalledOff reports whether a round has failed only because it was not allowed to go on.
 func (r *round) isCalledOff(err error) bool {
-	if r.ctx.Err() != nil || errors.Is(err, errNoPermit) || errors.Is(err, errWithdrawn) {
+	if r.ctx.Err() != nil || errors.Is(err, errNoPermit) || errors.Is(err, errWithdrawn) || errors.Is(err, errOldAnswer) {
 		return true
 	}
 	return kafka.CodeOf(err) == kafka.FencedStateEpoch && errors.Is(r.checkPermit(), errWithdrawn)

@@ -68,7 +68,10 @@ var SurveyQuery = leaders.Query[*Leader, SurveyAsked, SurveyResult]{Name: "push.
 			}
 			return SurveyResult{Survey: s.found}
 		}
-		waves := source.Waves{Impatient: func() bool { return in.Patience > 0 && l.Broker.Now().Sub(began) >= in.Patience }}
+		var waves source.Waves
+		if in.Patience > 0 {
+			waves.PatientUntil = time.Now().Add(in.Patience)
+		}
 		results := inWaves(ctx, l, led, waves, survey)
 		var failed []int // a leader may have moved, and a command has no later round
 		for i, one := range results {
