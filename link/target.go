@@ -93,6 +93,14 @@ func (l pushingLink) Settings() settings.Settings {
 	return set.AsTargetOf(move, its)
 }
 
+// LaggingOver implements push.Link.
+func (l pushingLink) LaggingOver(ctx context.Context, link kafka.TopicID, mirrors []stored.Mirror) []stored.Mirror {
+	if r := l.runner.ls.runner(link); r != nil {
+		return r.partitions.Lagging(ctx, mirrors)
+	}
+	return mirrors
+}
+
 // CaughtUpOnceOver implements push.Link.
 func (l pushingLink) CaughtUpOnceOver(ctx context.Context, link kafka.TopicID, mirrors []stored.Mirror) []stored.Mirror {
 	if r := l.runner.ls.runner(link); r != nil {

@@ -253,6 +253,8 @@ type Link struct {
 	SharedACLs []ACL `json:"shared_acls,omitempty"`
 	// Declared has the topics of a move that its target had when it was planned, sorted (rule F34). It needs DeclaredTopics.
 	Declared []string `json:"declared,omitempty"`
+	// SeenEmpty has the mirror topics that were seen without records on both Kafkas of a move (rule F34). It needs DeclaredTopics.
+	SeenEmpty []kafka.TopicID `json:"seen_empty,omitempty"`
 	// PushedQuotas is the same for client quotas.
 	PushedQuotas []PushedQuota `json:"pushed_quotas,omitempty"`
 	// CreatedWith is the migration whose creation has created this link as its target. They are deleted together.

@@ -35,6 +35,7 @@ type progress struct {
 	Fetched      bool          `json:",omitempty"` // the source has answered since fetching began
 	CaughtUpOnce bool          `json:",omitempty"`
 	CaughtUp     bool          `json:",omitempty"` // at the last response
+	Behind       time.Duration `json:",omitempty"` // since it last had all records, if CaughtUpOnce
 	Silence      time.Duration `json:",omitempty"` // since the last response. It is not a time, because the clocks of brokers differ
 }
 
@@ -49,6 +50,9 @@ var progressQuery = leaders.Query[*Partitions, leaders.None, progress]{Name: "fe
 			}
 			s := pool.Status(kafka.TopicPartition{Topic: topic.Name, Partition: l.ID.Partition})
 			p.CaughtUpOnce = !s.CaughtUp.IsZero()
+			if p.CaughtUpOnce {
+				p.Behind = now.Sub(s.CaughtUp)
+			}
 			p.Fetched = !s.LastContact.IsZero()
 			if p.Fetched {
 				p.Silence = now.Sub(s.LastContact)
@@ -80,6 +84,14 @@ func (f *Partitions) CaughtUpOnce(ctx context.Context, mirrors []stored.Mirror) 
 	all := f.progress(ctx, mirrors...)
 	return slices.DeleteFunc(slices.Clone(mirrors), func(m stored.Mirror) bool {
 		return !all.Every(m.Topic, func(p progress) bool { return p.CaughtUpOnce })
+	})
+}
+
+// Lagging returns the mirror topics of which some partition is not known to have had all records of its source in the last minute.
+func (f *Partitions) Lagging(ctx context.Context, mirrors []stored.Mirror) []stored.Mirror {
+	all := f.progress(ctx, mirrors...)
+	return slices.DeleteFunc(slices.Clone(mirrors), func(m stored.Mirror) bool {
+		return all.Every(m.Topic, func(p progress) bool { return p.CaughtUpOnce && p.Behind <= time.Minute })
 	})
 }
 

@@ -108,6 +108,13 @@ func (t *Tasks) Readers(ctx context.Context, mirrors []stored.Mirror) (map[strin
 		return nil, err
 	}
 	bySource := promoteplan.FindReaders(positions, members)
+	untraced := promoteplan.Untraced(positions, members)
+	for _, m := range mirrors {
+		if r := bySource[m.Rec.SourceTopic]; untraced != "" && m.State.Live() {
+			r.Unknown = append(r.Unknown, untraced)
+			bySource[m.Rec.SourceTopic] = r
+		}
+	}
 	if t.hasTarget() {
 		return forTarget(ctx, src, mirrors, bySource, positionsByTopic(answers, states))
 	}

@@ -32,6 +32,23 @@ func NeedsNetworks(list []aclplan.ACL) func(aclplan.ACL) bool {
 	}
 }
 
+// WithoutWidening corrects the changes of a failback that leaves out some entries of this cluster for their networks. Those may replace what it
+// removes. So a DENY stays while it limits an ALLOW that needs networks, and the entries get their closers before anything is removed.
+func WithoutWidening(changes []aclplan.ACLChange, leftOut, here []aclplan.ACL) []aclplan.ACLChange {
+	needsNetworks := NeedsNetworks(here)
+	changes = slices.DeleteFunc(slices.Clone(changes), func(c aclplan.ACLChange) bool {
+		return c.Remove && slices.ContainsFunc(here, func(a aclplan.ACL) bool { return !a.HasNetwork() && limitsAllow(c.ACL, a) && needsNetworks(a) })
+	})
+	if !aclplan.Removes(changes) {
+		return changes
+	}
+	var first []aclplan.ACLChange
+	for _, a := range closers(leftOut) {
+		first = append(first, aclplan.ACLChange{ACL: a})
+	}
+	return append(first, changes...)
+}
+
 // NetworkNotes is the part of Notes that is about networks. A push by hand has it too.
 func (c Copies) NetworkNotes() []aclplan.AccessNote {
 	return c.d.notesFor(lacksNetworks, c.d.source.list())

@@ -65,6 +65,7 @@ func (f Facts) placesOf(r promoteplan.Readers) byGroup {
 	if f.Target == nil || r.Target.KnowsMembers {
 		places.set(api.RunsNowhere, r.Idle)
 	}
+	places.set(api.RunsNotOnSource, r.Target.Hidden)
 	places.set(api.RunsOnTarget, r.Target.Running)
 	places.set(api.RunsOnSource, r.Running)
 	return places

@@ -35,6 +35,8 @@ type TargetGroups struct {
 	// Running have members on the target, and none on the source. KnowsMembers is false if the target has not said that.
 	Running      []string
 	KnowsMembers bool
+	// Hidden are the groups whose members the target does not show.
+	Hidden []string
 	// Lost have moved, and nobody knows their position in a new copy. Dated have got one there that may be old.
 	Lost, Dated []string
 	// Own have no members on the target, and keep a position of their own there. Stale have a copied one that the source no longer has.

@@ -135,6 +135,17 @@ func FindReaders(positions map[string][]offsetplan.Commit, members map[string]of
 	return all
 }
 
+// Untraced returns a sentence about the groups that may run, and of which neither topics nor offsets are known, or "". They stop no topic, because
+// every running group of a hidden topic looks like that.
+func Untraced(positions map[string][]offsetplan.Commit, members map[string]offsetplan.TargetGroup) string {
+	names := slices.DeleteFunc(slices.Sorted(maps.Keys(members)), func(name string) bool { return members[name].Unknown == "" || len(positions[name]) > 0 })
+	if len(names) == 0 {
+		return ""
+	}
+	return "The source does not show which topics these groups read: " + brief.List(names, 5) + ". Make sure that they read none that you promote, or " +
+		"give hawser's user DESCRIBE on all their topics."
+}
+
 // OnTarget sorts the idle groups by what Target says, and by their members there. Nobody has to start a group that runs, but one whose offsets are
 // still due stays in Arriving. stopped says that the topic has left its source, and opened that it has opened on the target.
 func (r Readers) OnTarget(members map[string]offsetplan.TargetGroup, stopped, opened bool) Readers {
@@ -143,6 +154,9 @@ func (r Readers) OnTarget(members map[string]offsetplan.TargetGroup, stopped, op
 	r.Idle, r.Arrived, r.Arriving = nil, nil, nil
 	for _, group := range idle {
 		runs := members[group].Active
+		if members[group].Hidden {
+			r.Target.Hidden = append(r.Target.Hidden, group)
+		}
 		if !opened {
 			r.noteUnknown(group, members[group], "target")
 		}

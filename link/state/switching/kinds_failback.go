@@ -49,7 +49,7 @@ var (
 	ACLsStay         = kind("", "{{.Counted `ACL was` `ACLs were`}} created or deleted here, but {{.Text}}: {{.First 3}}.")
 	ACLsLost         = kind("", "{{.Counted `ACL was` `ACLs were`}} deleted only on the source, and will be deleted here too: {{.First 3}}.")
 	ACLsNeedNetworks = kind("", "The source does not get these ACLs, because they or a DENY that limits them have a network as their host, which needs "+
-		"Kafka 4.4: {{.First 3}}.")
+		"Kafka 4.4: {{.First 3}}. A DENY that they replace stays there.")
 	ACLsKept         = kind("", "These ACLs were deleted here, but stay on the source, because hawser uses them there: {{.First 3}}.")
 	AccessUnrecorded = kind("", "The failover has not recorded the ACLs and users. If you have deleted ACLs or changed users here since, do the same on "+
 		"the source.")

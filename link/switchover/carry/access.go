@@ -156,7 +156,7 @@ func withoutNetworks(ctx context.Context, a Admin, states aclplan.ACLStates, car
 			changes = append(changes, c)
 		}
 	}
-	carried.Changes = changes
+	carried.Changes = access.WithoutWidening(changes, carried.NeedNetworks, here)
 	carried.Own = aclplan.WithoutACLs(carried.Own, carried.NeedNetworks)
 	return nil
 }

@@ -328,6 +328,7 @@ func (r *shaper) syncShape(ctx context.Context, target source.Target, jobs []*jo
 	if len(jobs) == 0 {
 		return
 	}
+	r.noteLaggingMirrors(ctx, jobs)
 	found, err := target.Describe(ctx, targetNames(jobs))
 	failures := map[*job]error{}
 	if err == nil {

@@ -114,18 +114,11 @@ func (e *execution) spareReaders(ctx context.Context, target source.Target, list
 
 // noteMirrored finds out which topics have had all records of their sources since this broker began to coordinate them.
 func (r *tracker) noteMirrored(ctx context.Context, jobs []*job) {
-	img, byLink := r.broker.Metadata.Image(), map[kafka.TopicID][]stored.Mirror{}
 	behind := map[kafka.TopicID]bool{}
-	for _, j := range jobs {
-		rec := img.Mirrors[j.Topic]
-		if j.live.first.mirrored || rec == nil {
-			continue
+	for link, mirrors := range r.mirrorsByLink(where(jobs, func(j *job) bool { return !j.live.first.mirrored })) {
+		for _, m := range mirrors {
+			behind[m.Topic.ID] = true
 		}
-		if m := stored.NewMirror(rec, j.topic); m.State == mirror.Active || m.State.Live() && stored.OfMove(j.Push) {
-			byLink[rec.Link], behind[j.Topic] = append(byLink[rec.Link], m), true
-		}
-	}
-	for link, mirrors := range byLink {
 		for _, m := range r.link.CaughtUpOnceOver(ctx, link, mirrors) {
 			delete(behind, m.Topic.ID)
 		}
@@ -133,6 +126,21 @@ func (r *tracker) noteMirrored(ctx context.Context, jobs []*job) {
 	for _, j := range jobs {
 		j.live.first.mirrored = !behind[j.Topic]
 	}
+}
+
+// mirrorsByLink returns the topics of some jobs that still get records from a source.
+func (r *tracker) mirrorsByLink(jobs []*job) map[kafka.TopicID][]stored.Mirror {
+	img, byLink := r.broker.Metadata.Image(), map[kafka.TopicID][]stored.Mirror{}
+	for _, j := range jobs {
+		rec := img.Mirrors[j.Topic]
+		if rec == nil {
+			continue
+		}
+		if m := stored.NewMirror(rec, j.topic); m.State == mirror.Active || m.State.Live() && stored.OfMove(j.Push) {
+			byLink[rec.Link] = append(byLink[rec.Link], m)
+		}
+	}
+	return byLink
 }
 
 // hasReachedSource reports whether the last round has compared all that the source had at some moment, and has left no filler under way.

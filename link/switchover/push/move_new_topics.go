@@ -156,6 +156,9 @@ func (r *Runner) lookAtNewTopics(ctx context.Context, empty []stored.Mirror, kno
 }
 
 func (r *Runner) lookAtNewTopic(ctx context.Context, target source.Target, m stored.Mirror, there pushplan.Target, t newTopic) (newTopic, error) {
+	link := r.broker.Metadata.Image().Links[r.id]
+	isStored := link != nil && slices.Contains(link.SeenEmpty, m.Topic.ID)
+	t.wasEmpty = t.wasEmpty || isStored
 	if !t.wasEmpty {
 		bounds, err := r.allBounds(ctx, target, m.Topic.Name, there.ID, 0, int(there.Partitions))
 		if err != nil {
@@ -169,7 +172,31 @@ func (r *Runner) lookAtNewTopic(ctx context.Context, target source.Target, m sto
 	if hasCaughtUp {
 		t.at = r.broker.Now()
 	}
+	if t.wasEmpty && !isStored {
+		return t, r.storeSeenEmpty(ctx, m.Topic.ID)
+	}
 	return t, nil
+}
+
+// storeSeenEmpty lets the ACLs of a topic that is in use follow the source after a restart too.
+func (r *Runner) storeSeenEmpty(ctx context.Context, topic kafka.TopicID) error {
+	if hasFeature := r.broker.Require == nil || r.broker.Require(ctx, meta.DeclaredTopics) == nil; !hasFeature {
+		return nil
+	}
+	err := r.broker.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
+		if img.Links[r.id] == nil {
+			return nil, nil
+		}
+		next := *img.Links[r.id]
+		next.SeenEmpty = slices.DeleteFunc(append(slices.Clone(next.SeenEmpty), topic), func(id kafka.TopicID) bool {
+			return img.Topics[id] == nil || !hasNoCopy(img.Pushes[meta.PushID(r.id, id)])
+		})
+		return []meta.Change{meta.PutLink(&next)}, nil
+	})
+	if err != nil {
+		return errcode.Local(err)
+	}
+	return nil
 }
 
 // handOverNewTopic stores a push that begins after the copy, and has no lock.

@@ -48,6 +48,8 @@ type Link interface {
 	Settings() settings.Settings
 	// Blocked says why nothing can be asked of the other cluster now, if that is so.
 	Blocked() (mirror.Problem, bool)
+	// LaggingOver returns those mirror topics of another link that have not had all records of their sources lately.
+	LaggingOver(ctx context.Context, link kafka.TopicID, mirrors []stored.Mirror) []stored.Mirror
 	// CaughtUpOnceOver returns those mirror topics of another link that have had all records of their sources.
 	CaughtUpOnceOver(ctx context.Context, link kafka.TopicID, mirrors []stored.Mirror) []stored.Mirror
 	// Heard is that of carry.Link.

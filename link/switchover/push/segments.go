@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/footprint"
 	"github.com/hawserio/hawser/link/state/moveplan"
@@ -22,12 +23,36 @@ import (
 type currency struct {
 	at     time.Time     // zero if this broker has not seen that
 	behind time.Duration // since then, or else since the push has begun
+	// mirrorLags says that a backlog may wait on the source, although the target has all that is here. mirrorBackAt is when that has last ended.
+	mirrorLags   bool
+	mirrorBackAt time.Time
+}
+
+// backlogShows is the time after which the rounds have seen a backlog that has reached the mirror topic.
+const backlogShows = 5 * time.Second
+
+// noteLaggingMirrors finds the copies whose source is away, or whose mirror topic is paused.
+func (r *shaper) noteLaggingMirrors(ctx context.Context, jobs []*job) {
+	lags := map[kafka.TopicID]bool{}
+	for link, mirrors := range r.mirrorsByLink(where(jobs, func(j *job) bool { return j.live.first.mirrored })) {
+		for _, m := range r.link.LaggingOver(ctx, link, mirrors) {
+			lags[m.Topic.ID] = true
+		}
+	}
+	for _, j := range jobs {
+		c := &j.live.shape.currency
+		if c.mirrorLags && !lags[j.Topic] {
+			c.mirrorBackAt = r.broker.Now()
+		}
+		c.mirrorLags = lags[j.Topic]
+	}
 }
 
 // noteCurrency has the configs synced at once if a copy that held its segments has just caught up.
 func (j *job) noteCurrency(now time.Time) {
 	c := &j.live.shape.currency
-	if j.live.keepsUp && j.live.first.mirrored {
+	hasBacklog := c.mirrorLags || j.live.currentAt.Sub(c.mirrorBackAt) < backlogShows
+	if j.live.keepsUp && j.live.first.mirrored && !hasBacklog {
 		if _, isHeld := j.Target.Changed[pushplan.SegmentMs]; isHeld && c.at.IsZero() {
 			j.live.syncedAt = time.Time{}
 		}
