@@ -204,7 +204,7 @@ func (m *realMove) ask(line string, answer any) error {
 // createLink returns the plan.
 func (m *realMove) createLink() string {
 	plan := m.must(fmt.Sprintf("hawser link create move --source-bootstrap-server %s --config %s --target-bootstrap-server %s --target-config %s "+
-		"--auto-mirror '%s' --config target.translated.topics=%s --yes%s", m.old.logins, m.loginFile("reader", ""), m.new.logins, m.loginFile("mover", ""),
+		"--auto-mirror '%s' --config target.translated.topics=%s --steps --yes%s", m.old.logins, m.loginFile("reader", ""), m.new.logins, m.loginFile("mover", ""),
 		m.filter, moveClicks, m.size.flags))
 	m.try("hawser link check move --acknowledge " + strings.Join(m.accepted, ","))
 	return plan
