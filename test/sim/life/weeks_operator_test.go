@@ -86,6 +86,9 @@ func (k *weeks) isCalm(s api.LinkStatus) bool {
 
 // remedy reports whether it has done something.
 func (k *weeks) remedy(s api.LinkStatus) (acted bool) {
+	if strings.Contains(s.NextCommand, "link fence") { // the producers have stopped, so the operator takes the other way that the status names
+		s.NextCommand = "hawser link repair prod --advised"
+	}
 	for _, c := range s.Causes {
 		for _, t := range k.topics {
 			if regexp.MustCompile(`(^|[ ('])` + t.name + `[:,)'.]`).MatchString(c.Message) {
