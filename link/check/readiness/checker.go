@@ -167,8 +167,12 @@ func (c *Checker) Check(ctx context.Context) Report {
 	if there.Target != nil && there.Target.Brokers.Count == 0 && c.there.Target != nil { // the same
 		there.Target = c.there.Target
 	}
+	if here.Purpose.Moves && there.Readers.Left == nil && there.Unread[partGroups] != "" { // the status shows the last ones, with their age
+		there.Readers.Left = c.there.Readers.Left
+	} else {
+		c.readersAt = here.Now
+	}
 	c.there, c.read = there, here.Now
-	c.readersAt = here.Now
 	c.mu.Unlock()
 	report := c.compare(here, nil)
 	err = errors.Join(c.Saved.storeRefused(ctx, here.Protecting, there.Brokers.Configs), c.Saved.store(ctx, report))

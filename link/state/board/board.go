@@ -72,6 +72,8 @@ type Topic struct {
 	// Error is the code of an error about this topic, if there is one.
 	Error         string
 	InTransaction bool
+	// WasCopied says that its first copy to the target has ended. After a restart, its RPO is unknown all the same.
+	WasCopied bool
 	// OfRegistry says that a schema registry keeps its schemas in it.
 	OfRegistry bool
 	// ReturnWaitsFor is one of the api.WaitsFor values, if it is returning.
@@ -104,7 +106,7 @@ type Board struct {
 
 // Make returns the rows, without their texts.
 func Make(f Facts) Board {
-	if plant.On("old-groups-look-fresh") {
+	if plant.On("old-groups-look-fresh") && len(f.Readers) > 0 {
 		f.ReadersAt = f.Now
 	}
 	b := Board{Groups: f.groupRows()}

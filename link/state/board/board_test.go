@@ -71,6 +71,11 @@ func TestAFirstCopyHidesNoTopicThatIsBehind(t *testing.T) {
 	if total := Make(f).Target; total.RPOMs != nil || total.FirstCopyOffsets != 7 {
 		t.Errorf("during a first copy, got %+v", total)
 	}
+	f.Topics[0].WasCopied = true
+	if total := Make(f).Target; total.FirstCopyOffsets != 0 {
+		t.Errorf("after a restart, got %+v", total)
+	}
+	f.Topics[0].WasCopied = false
 	f.Topics[1].Mirror.RPO = new(time.Hour)
 	if total := Make(f).Target; total.FirstCopyOffsets != 0 {
 		t.Errorf("beside a topic that is behind, got %+v", total)

@@ -50,7 +50,7 @@ func (f Facts) state(t Topic, row api.TopicRow) (state string, waitsFor []string
 		return api.TopicMoving, []string{api.WaitsForPromotion}
 	case !f.SourceAnswers, t.Mirror.Failing:
 		return api.TopicUnknown, []string{api.WaitsForSource}
-	case !row.CaughtUp && row.RPOMs == nil:
+	case !row.CaughtUp && row.RPOMs == nil && !t.WasCopied:
 		return api.TopicCopying, []string{api.WaitsForFirstCopy}
 	case !row.CaughtUp:
 		return api.TopicCopying, []string{api.WaitsForRecords}

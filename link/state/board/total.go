@@ -59,7 +59,7 @@ func (f Facts) firstCopies(rows []api.TopicRow) (sum int64) {
 		row, c := rows[i], f.Target.Topics[t.Name]
 		switch {
 		case !t.isOnItsWay(), row.RPOMs != nil && *row.RPOMs <= RPOMax.Milliseconds():
-		case row.RPOMs != nil, row.State != api.TopicCopying:
+		case row.RPOMs != nil, t.WasCopied, row.State != api.TopicCopying:
 			return 0
 		case t.Mirror.RPO == nil:
 			sum = min(sum+min(t.Mirror.Fetched, lagMost), lagMost)

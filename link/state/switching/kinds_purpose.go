@@ -27,6 +27,7 @@ var (
 		"promotion, start them with {{.HereAddress}}.")
 	StopsApplications = kind("", "To move a topic that is in use, stop its groups and then its producers. A service that reads and writes moves together "+
 		"with the topics that it writes.")
+	HasOldFacts   = kind("", "What hawser knows of the source is up to {{.Millis}} old. An application may have run there since.")
 	StopsRegistry = kind("", "Stop the schema registry before you promote {{.List}}, because schemas that it registers later stay on the source. Then "+
 		"start it with {{.HereAddress}}.")
 	GroupsOnSource = kind("", "Groups that still read on the source: {{.List}}. Their topics have moved, so they get no new records there.")

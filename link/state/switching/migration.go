@@ -38,6 +38,7 @@ func (j *judging) migrating() {
 		j.Says.add(Note{Kind: LeavesUnselected, N: int64(j.Unselected)})
 	}
 	j.copyingToTarget()
+	j.oldFacts()
 	j.disaster()
 	j.returns()
 	if len(j.topicsIn(api.TopicInUse)) > 0 {

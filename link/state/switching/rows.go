@@ -47,6 +47,9 @@ func (j *judging) boardFacts(missing []string) board.Facts {
 		seen := j.Seen[t.Name]
 		one := board.Topic{Name: t.Name, Place: j.place(t), Mirror: seen.Mirror, Error: errorOf[t.Name], InTransaction: seen.InTransaction,
 			OfRegistry: t.Rec.SourceTopic == config.SchemasTopic}
+		if p := j.link.pushToTarget(t); p != nil {
+			one.WasCopied = p.Merged().Settled
+		}
 		one.Mirror.Failing = one.Mirror.Failing || seen.Problem != "" || t.State != mirror.Active
 		f.Topics = append(f.Topics, one)
 	}
@@ -131,4 +134,18 @@ func Wave(m *api.Migration) (topics, ofRegistry []string) {
 		return ofRegistry, ofRegistry
 	}
 	return topics, ofRegistry
+}
+
+// oldFacts puts the age of the oldest row above the advice, because a long table hides most rows.
+func (j *judging) oldFacts() {
+	var ageMs int64
+	for _, row := range j.rows.Topics {
+		ageMs = max(ageMs, row.AgeMs)
+	}
+	for _, row := range j.rows.Groups {
+		ageMs = max(ageMs, row.AgeMs)
+	}
+	if ageMs > 0 {
+		j.Details.add(Note{Kind: HasOldFacts, N: ageMs})
+	}
 }

@@ -39,7 +39,7 @@ func commandsIn(message string, n sw.Note, s sw.Status) (commands []string) {
 }
 
 // commandsMax is for how many topics a problem repeats each of its commands.
-const commandsMax = 5
+const commandsMax = 25
 
 // withCommandsOf returns the first of some texts that differ only in their topic. Each of its commands is followed by those of the other texts.
 func withCommandsOf(texts []string) string {

@@ -61,6 +61,9 @@ func (r Reader) migration(s *api.LinkStatus) []string {
 	m.OffsetsArriving, m.OffsetsArrived = keep(m.OffsetsArriving, r.Group), keep(m.OffsetsArrived, r.Group)
 	r.restrictRows(m)
 	wave, ofRegistry := sw.Wave(m)
+	if len(m.TopicRows) == 0 { // an older broker has answered
+		wave = m.CanMove
+	}
 	notes := sw.Notes{{Kind: sw.OffsetsArrived, Names: m.OffsetsArrived}, {Kind: sw.NotMirroredYet, Names: m.NotMirrored},
 		{Kind: sw.StopsRegistry, Names: ofRegistry}, {Kind: sw.CanMove, Names: wave}}
 	return messages(s.LinkName, naming(s.Clusters, slices.DeleteFunc(notes, func(n sw.Note) bool { return len(n.Names) == 0 }))...)

@@ -90,7 +90,11 @@ func (r *Runner) CompareGroups(ctx context.Context, mirrors []stored.Mirror, rea
 		if m.State == mirror.Failed { // the source may have deleted the topic, and its offsets with it
 			found.Target.Stale, found.Target.Outlived = nil, nil
 		}
-		readers[m.Topic.Name] = found.OnTarget(members, m.Rec.Move != nil, stored.Pushed(img.Pushes[meta.PushID(r.id, m.Topic.ID)]))
+		found = found.OnTarget(members, m.Rec.Move != nil, stored.Pushed(img.Pushes[meta.PushID(r.id, m.Topic.ID)]))
+		if slices.ContainsFunc(found.Idle, func(group string) bool { return members[group].Hidden }) {
+			found.Target.KnowsMembers = false
+		}
+		readers[m.Topic.Name] = found
 	}
 	return err
 }

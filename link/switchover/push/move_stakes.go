@@ -49,6 +49,9 @@ type stakes struct {
 	blurred []int32
 }
 
+// isCounted is false for a mere bound.
+func (s stakes) isCounted() bool { return s.known && !s.foreign.UpTo && !s.dropped.UpTo }
+
 func (s stakes) String() string {
 	if !s.known {
 		return notCounted
@@ -244,7 +247,7 @@ func (r *Runner) TargetState(img *meta.Image) moveplan.TargetState {
 	for name, c := range state.Topics {
 		if id := img.TopicIDs[name]; r.mayBeDeleted(img, id, c.Problem) {
 			c.Stakes, c.Problem.Text = r.stakes[id].String(), r.advised(img.Pushes[meta.PushID(r.id, id)], c.Problem, r.stakes[id])
-			if r.refusals[id].offersDeletion && r.stakes[id].known {
+			if r.refusals[id].offersDeletion && r.stakes[id].isCounted() {
 				c.Problem.Text += " If nobody needs the target's topic, delete it there, and hawser copies the topic."
 			}
 			state.Topics[name] = c
