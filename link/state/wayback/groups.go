@@ -36,6 +36,16 @@ type Groups struct {
 	left map[string][]string
 }
 
+const hasMembers = "the group has members"
+
+// HeldByMembers names the positions that would return if their groups had no members. It is empty if there are none.
+func (g Groups) HeldByMembers() string {
+	if len(g.left[hasMembers]) == 0 {
+		return ""
+	}
+	return listed(g.left[hasMembers])
+}
+
 // PlanGroups chooses the positions on the other topics of the move.
 func PlanGroups(f GroupFacts) Groups {
 	g := Groups{GroupFacts: f, Carried: map[string][]offsetplan.GroupPosition{}, left: map[string][]string{}}
@@ -74,7 +84,7 @@ func (f GroupFacts) judge(topic string, p offsetplan.GroupPosition) (carries boo
 	case !hasMoved(push, p, sides):
 		return false, ""
 	case slices.Contains(f.RunOnSource, p.Group), slices.Contains(f.RunOnTarget, p.Group):
-		return false, "the group has members"
+		return false, hasMembers
 	}
 	return true, ""
 }

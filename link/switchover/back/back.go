@@ -69,6 +69,8 @@ type Runner struct {
 
 	wakes   chan struct{} // room for one
 	begunAt time.Time     // of Run
+	// quietSince says since when each wave could switch. Only Run uses it.
+	quietSince map[kafka.TopicID]time.Time
 
 	mu    sync.Mutex                // guards waits
 	waits map[string]mirror.Problem // what the last step of each topic has met
@@ -76,7 +78,8 @@ type Runner struct {
 
 // NewRunner makes the runner of a link. Run runs it.
 func NewRunner(leader *writer.Leader, links Links, name string) *Runner {
-	return &Runner{broker: leader.Broker, leader: leader, links: links, id: leader.Link, name: name, wakes: make(chan struct{}, 1)}
+	return &Runner{quietSince: map[kafka.TopicID]time.Time{},
+		broker: leader.Broker, leader: leader, links: links, id: leader.Link, name: name, wakes: make(chan struct{}, 1)}
 }
 
 // Wake makes Run look at what is stored.

@@ -5,12 +5,14 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/offsetplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/state/wayback"
@@ -54,6 +56,41 @@ func (r *Runner) planGroups(ctx context.Context, topics []string) (none wayback.
 	}
 	f.RunOnSource, err = running(ctx, origin, groups)
 	return wayback.PlanGroups(f), err
+}
+
+func (w work) groupsOfWave(ctx context.Context, wave []wayback.Topic) (wayback.Groups, error) {
+	var names []string
+	for _, t := range wave {
+		names = append(names, t.Name)
+	}
+	return w.planGroups(ctx, names)
+}
+
+// membersMax is above Kafka's default session timeout of 45 s. A group that has members for longer is meant to stay.
+const membersMax = time.Minute
+
+// awaitsMembers holds back a quiet wave while members keep offsets from returning. Kafka Streams does not leave its group when it stops, so it
+// has members until their sessions end. Without its offsets, it would process its input twice. The target stays open meanwhile.
+func (w work) awaitsMembers(ctx context.Context, wave []wayback.Topic) (bool, error) {
+	groups, err := w.groupsOfWave(ctx, wave)
+	if err != nil {
+		return false, err
+	}
+	running := byWave(w.all)
+	maps.DeleteFunc(w.quietSince, func(id kafka.TopicID, _ time.Time) bool { return running[id] == nil })
+	id := wave[0].Wave
+	if w.quietSince[id].IsZero() {
+		w.quietSince[id] = w.broker.Now()
+	}
+	held := groups.HeldByMembers()
+	if held == "" || w.broker.Now().Sub(w.quietSince[id]) >= membersMax {
+		return false, nil
+	}
+	for _, t := range wave {
+		w.met[t.Name] = mirror.Problem{Code: string(mirror.ConsumerGroupInUse),
+			Text: "these offsets can return only when their groups have no members: " + held + ". After a minute, the failback goes on without them"}
+	}
+	return true, nil
 }
 
 // groupsOf lists the groups with a position on some topics, sorted.

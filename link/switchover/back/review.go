@@ -217,6 +217,9 @@ func (s *survey) checkGroups(ctx context.Context) error {
 	}
 	if !s.cmd.Prepare { // until the switch, the groups are meant to run
 		s.plan.Warnings = groups.Warnings()
+		if groups.HeldByMembers() != "" {
+			s.plan.Warnings = append(s.plan.Warnings, "The failback waits up to a minute for those members. If they leave, their offsets do return.")
+		}
 		s.plan.Changes = append(groups.Changes(), "When the producers have stopped, close the topics on the target, and open them on the source. "+
 			"Then copy them to the target again.")
 	}

@@ -230,18 +230,21 @@ func (w work) advanceIfEqual(ctx context.Context, wave []wayback.Topic, stage st
 		}
 	}
 	if !isEqual {
+		delete(w.quietSince, wave[0].Wave)
 		return nil
+	}
+	if stage == stored.ReturnLocking {
+		waits, err := w.awaitsMembers(ctx, wave)
+		if waits || err != nil {
+			return err
+		}
 	}
 	return w.advance(ctx, wave, stage, nil)
 }
 
 // handOver commits the offsets on other topics first, because applications may start as soon as their topics open.
 func (w work) handOver(ctx context.Context, wave []wayback.Topic) error {
-	var names []string
-	for _, t := range wave {
-		names = append(names, t.Name)
-	}
-	groups, err := w.planGroups(ctx, names)
+	groups, err := w.groupsOfWave(ctx, wave)
 	if err == nil {
 		err = w.commit(ctx, logins.Login{Name: wave[0].Login}, groups)
 	}
