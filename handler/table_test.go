@@ -121,7 +121,7 @@ func protocolDocument(compatibility string) string {
 		fmt.Fprintf(&doc, "| %d | %s | %s | %s |\n", row.key, row.name, versions, row.note)
 	}
 	doc.WriteString(compatibilityBegins + compatibility + privateBegins)
-	doc.WriteString("\nTwo hawser clusters use these keys over a link, with the user of the link. Other clients ignore keys that they do not know. The user needs the permissions in the columns \"cluster\" and \"topics\" on the cluster that responds: on the cluster, and on each topic in the request.\n\n")
+	doc.WriteString("\nTwo hawser clusters use these keys over a link, with the user of the link. Other clients ignore keys that they do not know. The cluster that responds checks that user's ACLs. The column \"cluster\" has the permission that the user needs on the cluster resource, and the column \"topics\" the permission for each topic in the request.\n\n")
 	doc.WriteString("| key | API | versions | cluster | topics | what |\n|---|---|---|---|---|---|\n")
 	for _, row := range protocol.Rows() {
 		cluster, topics := "-", "-"
