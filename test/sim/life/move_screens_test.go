@@ -227,7 +227,10 @@ func (s *screensStory) moveAll() {
 	for _, g := range s.groups {
 		s.run(g, api.RunsNowhere)
 	}
-	s.await("all topics can move", func(m *api.Migration) bool { return len(m.CanMove) == len(s.topics) })
+	allCanMove := func(m *api.Migration) bool { return len(m.CanMove) == len(s.topics) }
+	s.await("all topics can move", allCanMove)
+	s.startUnwatched(s.groups[0])
+	s.await("all topics can move again", allCanMove)
 	s.do("hawser mirror promote --pattern .* --link prod --wait")
 	for _, g := range s.groups {
 		s.run(g, api.RunsOnTarget)
@@ -235,6 +238,17 @@ func (s *screensStory) moveAll() {
 	s.await("all has moved", func(m *api.Migration) bool {
 		return m.TopicsMoved == len(s.topics) && !slices.ContainsFunc(m.GroupRows, func(g api.GroupRow) bool { return g.RunsOn != api.RunsOnTarget })
 	})
+}
+
+// startUnwatched runs a stopped group again while nobody looks. The next status still has the list of groups from before.
+func (s *screensStory) startUnwatched(g *shownGroup) {
+	s.second()
+	s.run(g, api.RunsOnSource)
+	for range 17 {
+		s.second()
+	}
+	s.judgeAll()
+	s.run(g, api.RunsNowhere)
 }
 
 func (s *screensStory) await(what string, is func(*api.Migration) bool) {
