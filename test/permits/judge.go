@@ -8,7 +8,7 @@
 //  3. Hawser keeps its access, and the target keeps its own ACLs.
 //  4. At rest, applications may do what the source allows, except write to a locked topic.
 //
-// Two things differ on purpose. A target that matches no networks may refuse a user for whom the source has an ACL with a network. And an ALLOW for
+// Two things differ on purpose. A target that matches no networks may refuse an ALLOW that has a network, or that such a DENY limits. And an ALLOW for
 // transactional IDs may outlast its revocation if hawser cannot list those IDs on the target.
 //
 // For example, if web may read * on the source, it may read the link's topic orders on the target, but not that cluster's topic salaries.
@@ -73,12 +73,17 @@ type Rules struct {
 // All clients are in ownNetwork.
 const ownNetwork, otherNetwork = "127.0.0.0/8", "192.0.2.0/24"
 
-// hasNetwork reports whether an entry with a network may decide a question for some client.
-func (r Rules) hasNetwork(q Question) bool {
-	return !r.Old && slices.ContainsFunc(r.ACLs, func(a aclplan.ACL) bool {
-		listed, _, _ := Rules{ACLs: []aclplan.ACL{a}}.match(q)
-		limitsUser := a.Denies() && slices.ContainsFunc(r.ACLs, func(other aclplan.ACL) bool { return other.Principal == "User:*" })
-		return listed && a.Host != "*" && (a.Principal == "User:"+q.User || a.Principal == "User:*" || limitsUser)
+// needsNetworks reports whether each ALLOW for a question has a network, or is limited by a DENY with one.
+func (r Rules) needsNetworks(q Question) bool {
+	listed, _, _ := r.match(q)
+	return !r.Old && listed && !slices.ContainsFunc(r.ACLs, func(a aclplan.ACL) bool {
+		_, allows, _ := Rules{ACLs: []aclplan.ACL{a}, Old: true}.match(q)
+		return allows && !slices.ContainsFunc(r.ACLs, func(d aclplan.ACL) bool {
+			applies, _, _ := Rules{ACLs: []aclplan.ACL{d}}.match(q)
+			sharesUser := d.Principal == a.Principal || d.Principal == "User:*" || a.Principal == "User:*"
+			sharesOperation := a.Operation == "ALL" || slices.Contains([]string{a.Operation, "ALL", "DESCRIBE"}, d.Operation)
+			return d.Denies() && d.Host != "*" && applies && sharesUser && sharesOperation
+		})
 	})
 }
 
@@ -123,6 +128,7 @@ func (j *Judge) Begin(source, target Rules, own, brought []Resource) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.target, j.sources, j.brought, j.fixed, j.locked = target, []Rules{source}, slices.Clone(brought), map[Resource]Rules{}, map[string]bool{}
+	j.withheld = Rules{Old: source.Old || target.Old}
 	for _, r := range own {
 		j.fixed[r] = target
 	}
@@ -185,8 +191,9 @@ func (j *Judge) atRest(allows func(Question) bool, locked []string) error {
 			must := works && !deniedThere && (listed || isOpen)
 			may := source.Allows(q) || allowedThere || isOpen && (!listed || r.Kind != Topic)
 			staysListed, staysAllowed, _ := j.withheld.match(q)
-			may = may || staysAllowed
-			if staysListed && !listed || j.target.Old && source.hasNetwork(q) {
+			_, _, deniedOnSource := source.match(q)
+			may = may || staysAllowed && !deniedOnSource
+			if staysListed && !listed || j.target.Old && source.needsNetworks(q) {
 				must = false
 			}
 			if isLocked {
