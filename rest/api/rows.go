@@ -2,7 +2,7 @@ package api
 
 // The states of a topic in a move or migration.
 const (
-	TopicBlocked     = "BLOCKED" // an error of the status keeps it from moving
+	TopicBlocked     = "BLOCKED" // a problem that the status names keeps it from moving
 	TopicUnknown     = "UNKNOWN"
 	TopicCanMove     = "CAN_MOVE"
 	TopicMoving      = "MOVING"    // it was promoted, and does not accept writes yet
@@ -31,6 +31,7 @@ const (
 	WaitsForTransaction = "TRANSACTION"
 	WaitsForOffsets     = "OFFSETS"
 	WaitsForRegistry    = "REGISTRY" // the operator must stop the schema registry, which hawser cannot see
+	WaitsForDecision    = "DECISION" // whether the target's topic with its name is the same topic
 	WaitsForPromotion   = "PROMOTION"
 
 	// Of a returning topic:

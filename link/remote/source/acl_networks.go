@@ -19,7 +19,10 @@ const networksLevel = 32
 
 // networkSupport says what a cluster does with networks. The authorizer of a broker matches them as soon as it runs Kafka 4.4. The controller
 // accepts new ones only after the upgrade was finalized, which shows that all brokers match them.
-type networkSupport struct{ matches, accepts bool }
+type networkSupport struct{ matches, accepts, isHidden bool }
+
+// applies reports whether the network of an entry counts as matching. If the cluster hides its version, the doubt must let nobody in.
+func (s networkSupport) applies(a aclplan.ACL) bool { return s.matches || s.isHidden && a.Denies() }
 
 func (c *Cluster) networkSupport(ctx context.Context) (s networkSupport, _ error) {
 	const feature = "metadata.version"
@@ -35,6 +38,12 @@ func (c *Cluster) networkSupport(ctx context.Context) (s networkSupport, _ error
 	s.matches = s.accepts || slices.ContainsFunc(answer.SupportedFeatures, func(f kmsg.ApiVersionsResponseSupportedFeature) bool {
 		return f.Name == feature && f.MaxVersion >= networksLevel
 	})
+	showsVersion := slices.ContainsFunc(answer.SupportedFeatures, func(f kmsg.ApiVersionsResponseSupportedFeature) bool { return f.Name == feature }) ||
+		slices.ContainsFunc(answer.FinalizedFeatures, func(f kmsg.ApiVersionsResponseFinalizedFeature) bool { return f.Name == feature })
+	usesZooKeeper := slices.ContainsFunc(answer.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { // so it is older than Kafka 4
+		return k.ApiKey == kmsg.LeaderAndISR.Int16() && k.MaxVersion > 0
+	})
+	s.isHidden = !showsVersion && !usesZooKeeper
 	return s, nil
 }
 
@@ -57,7 +66,9 @@ func (c *Cluster) markUnmatched(ctx context.Context, list []aclplan.ACL) error {
 		return err
 	}
 	for i := range list {
-		list[i].Host = aclhost.Unmatched(list[i].Host)
+		if !support.applies(list[i]) {
+			list[i].Host = aclhost.Unmatched(list[i].Host)
+		}
 	}
 	return nil
 }
@@ -78,5 +89,5 @@ func (c *Cluster) withStoredForms(ctx context.Context, list []aclplan.ACL) ([]ac
 	if err != nil || support.matches {
 		return list, err
 	}
-	return slices.Concat(list, originals), nil
+	return slices.Concat(list, slices.DeleteFunc(originals, support.applies)), nil
 }

@@ -139,8 +139,13 @@ func (c *Cluster) fetchOffsets(ctx context.Context, groups []string, wants func(
 			}
 			continue
 		}
-		for _, g := range shard.Resp.(*kmsg.OffsetFetchResponse).Groups {
-			found[g.Group] = c.offsetsOf(g, wants)
+		resp := shard.Resp.(*kmsg.OffsetFetchResponse)
+		for _, g := range resp.Groups {
+			offsets := c.offsetsOf(g, wants)
+			if mayLackGroup(resp) {
+				offsets.Err = c.checkMentioned(ctx, shard.Meta.NodeID, g.Group)
+			}
+			found[g.Group] = offsets
 		}
 	}
 	for _, id := range groups {

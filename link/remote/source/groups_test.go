@@ -200,3 +200,32 @@ func TestGroupsAreFollowedAwayFromABrokerThatIsAway(t *testing.T) {
 		})
 	}
 }
+
+// Kafka refuses to describe such a group even after its last member has left.
+func TestAStreamsGroupWithAHiddenTopicRunsUntilItIsListedAsEmpty(t *testing.T) {
+	t.Parallel()
+	for state, runs := range map[string]bool{"Stable": true, "": true, "Empty": false} {
+		address := accepting(t, func(conn net.Conn) {
+			port := int32(conn.LocalAddr().(*net.TCPAddr).Port)
+			go respond(conn, func(req kmsg.Request) kmsg.Response {
+				switch req.(type) {
+				case *kmsg.MetadataRequest:
+					return &kmsg.MetadataResponse{Brokers: []kmsg.MetadataResponseBroker{{NodeID: 1, Host: "127.0.0.1", Port: port}}}
+				case *kmsg.FindCoordinatorRequest:
+					return &kmsg.FindCoordinatorResponse{NodeID: 1, Host: "127.0.0.1", Port: port}
+				case *kmsg.ListGroupsRequest:
+					return &kmsg.ListGroupsResponse{Groups: []kmsg.ListGroupsResponseGroup{{Group: "g", ProtocolType: source.StreamsKind, GroupState: state}}}
+				case *kmsg.StreamsGroupDescribeRequest:
+					return &kmsg.StreamsGroupDescribeResponse{
+						Groups: []kmsg.StreamsGroupDescribeResponseGroup{{Group: "g", ErrorCode: int16(kafka.TopicAuthorizationFailed)}}}
+				}
+				return &kmsg.ApiVersionsResponse{ApiKeys: []kmsg.ApiVersionsResponseApiKey{{ApiKey: 0, MaxVersion: 9}, {ApiKey: 3, MaxVersion: 9},
+					{ApiKey: 10, MaxVersion: 3}, {ApiKey: 16, MaxVersion: 5}, {ApiKey: 18, MaxVersion: 4}, {ApiKey: kmsg.StreamsGroupDescribe.Int16()}}}
+			})
+		})
+		all, err := dial(t, source.Config{Bootstrap: []string{address}}).OtherGroups(t.Context())
+		if g := all["g"]; err != nil || !g.Streams || !g.Hidden || g.Active != runs || (g.Unknown != "") != runs {
+			t.Errorf("in the state %q: %+v, %v", state, all, err)
+		}
+	}
+}

@@ -122,6 +122,7 @@ func denied(authorized int32) (names []string) {
 // Describe implements Target.
 func (c *Cluster) Describe(ctx context.Context, topics []string) (map[string]pushplan.Target, error) {
 	all := make(map[string]pushplan.Target, len(topics))
+	var unread error
 	for some := range slices.Chunk(topics, configsAsked) {
 		resp, err := c.askAny(ctx, func() kmsg.Request { return metadataWithOperations(some) })
 		if err != nil {
@@ -154,11 +155,15 @@ func (c *Cluster) Describe(ctx context.Context, topics []string) (map[string]pus
 		for _, name := range readable {
 			t, read := all[name], configs[name]
 			if read.Err != nil && !slices.Contains(t.Denied, string(DescribeConfigs)) {
-				return nil, read.Err
+				t.Unread = read.Err
+				unread = cmp.Or(unread, read.Err)
 			}
 			t.Configs, t.Set = read.Values, read.Set
 			all[name] = t
 		}
+	}
+	if unread != nil {
+		return nil, &unreadConfigsError{error: unread, found: all}
 	}
 	return all, nil
 }

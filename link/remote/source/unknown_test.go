@@ -2,6 +2,7 @@ package source
 
 import (
 	"errors"
+	"slices"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -41,11 +42,20 @@ func TestAnswersThatAreNotUnderstood(t *testing.T) {
 	}
 
 	k.Lie(func(resp kmsg.Response) {
+		if r, is := resp.(*kmsg.DescribeGroupsResponse); is {
+			r.Groups[0].ErrorCode = int16(kafka.CoordinatorLoadInProgress)
+		}
+	})
+	if found, err := c.Members(ctx, []string{"classic"}); err == nil {
+		t.Errorf("a group that can concern any topic stops none: %+v", found)
+	}
+
+	k.Lie(func(resp kmsg.Response) {
 		switch r := resp.(type) {
 		case *kmsg.DescribeGroupsResponse:
 			r.Groups = nil
 		case *kmsg.OffsetFetchResponse:
-			r.Groups[0].Group = "other" // the library takes a response without any group for one of an old version
+			r.Groups = nil
 		case *kmsg.OffsetCommitResponse:
 			r.Topics = nil
 		case *kmsg.DescribeShareGroupOffsetsResponse:
@@ -80,6 +90,36 @@ func TestAnswersThatAreNotUnderstood(t *testing.T) {
 	} {
 		if err == nil {
 			t.Errorf("%s: an answer without a result counts as a success", what)
+		}
+	}
+}
+
+func TestNetworksOfAClusterWithoutAVersion(t *testing.T) {
+	k := stubtest.NewCluster(t, 1)
+	k.Authorize()
+	k.IgnoreACLs()
+	deny := aclplan.DenyAll("t")
+	deny.Host = "192.0.2.0/24"
+	allow := deny
+	allow.Permission = "ALLOW"
+	k.Grant(allow, deny)
+	c, err := Dial(Config{Bootstrap: k.Bootstrap()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	for _, usesZooKeeper := range []bool{false, true} {
+		k.Lie(func(resp kmsg.Response) {
+			if r, is := resp.(*kmsg.ApiVersionsResponse); is && len(r.FinalizedFeatures) > 0 {
+				r.FinalizedFeatures = nil
+				if usesZooKeeper {
+					r.ApiKeys[kmsg.LeaderAndISR].MaxVersion = 5
+				}
+			}
+		})
+		list, err := c.ACLs(t.Context())
+		if err != nil || len(list) != 2 || slices.Contains(list, allow) || slices.Contains(list, deny) == usesZooKeeper {
+			t.Errorf("with ZooKeeper %v: %v, %v", usesZooKeeper, list, err)
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hawserio/hawser/internal/aclhost"
 	"github.com/hawserio/hawser/link/state/agreement"
 )
 
@@ -61,7 +62,7 @@ func (f ACLFacts) AgreedACLs(first agreement.Answer[[]ACL], all []agreement.Answ
 	copied := ACLSet(f.Copied, true)
 	for _, entry := range listed {
 		revoked := askedTwice && !ofFirst[entry] && listers.byEntry[entry]&listers.bits[first.Broker] != 0
-		isCertain := votes[entry] == len(answers) || entry.Denies()
+		isCertain := votes[entry] == len(answers) || entry.Denies() || aclhost.IsUnmatched(entry.Host) // that one only keeps its resource closed
 		if isCertain || f.hasCopy(copied, entry) && !revoked {
 			agreed = append(agreed, entry)
 		}

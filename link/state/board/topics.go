@@ -62,6 +62,8 @@ func (f Facts) state(t Topic, row api.TopicRow) (state string, waitsFor []string
 		return api.TopicBlocked, []string{api.WaitsForError}
 	case f.Target != nil && len(readers.Arriving) > 0 && !f.Target.Topics[t.Name].IsOpen: // these groups start as soon as the topic has moved
 		return api.TopicCopying, []string{api.WaitsForOffsets}
+	case f.Target != nil && f.Target.Topics[t.Name].MayBeUnrelated: // its promotion would show those records to the readers of the source
+		return api.TopicBlocked, []string{api.WaitsForDecision}
 	case t.OfRegistry:
 		return api.TopicCanMove, []string{api.WaitsForRegistry}
 	}

@@ -13,11 +13,12 @@ import (
 // values in this order, and no retention applies to a table in between.
 func (o OriginalConfigs) Leftovers(there pushplan.Target) (names []string) {
 	ofCopies := []map[string]string{pushplan.CopyConfigs(o.Values, o.Values, true), pushplan.CopyConfigs(o.Values, o.Values, false), pushplan.FillConfigs(pushplan.Cleaning, nil),
-		pushplan.HoldingConfigs(nil)}
+		pushplan.HoldingConfigs(o.Values)}
 	for _, temporary := range ofCopies {
 		for name, value := range temporary {
 			now, isSet := there.Set[name]
-			isSubstitute := (isRetention(name) || name == pushplan.SegmentMs) && (now == configplan.NearlyEndlessMs || now == configplan.NearlyEndlessBytes)
+			hasSubstitute := isRetention(name) || pushplan.IsHolding(name, &value)
+			isSubstitute := hasSubstitute && (now == configplan.NearlyEndlessMs || now == configplan.NearlyEndlessBytes)
 			isTemporary := configplan.SameValue(now, value) || isSubstitute
 			copyChangesIt := name != configplan.CleanupPolicy || configplan.Compacts(o.Values[name])
 			isSetByCopy := isSet && isTemporary && copyChangesIt

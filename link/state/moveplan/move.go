@@ -179,6 +179,8 @@ type TargetCopy struct {
 	KeepsUp, Complete bool `json:",omitempty"`
 	// IsOpen says that the source has no record, so that the topic is not locked. Its groups get their offsets with the promotion (rule F34).
 	IsOpen bool `json:",omitempty"`
+	// MayBeUnrelated says that such a topic was only seen with records on the target, so the two may share nothing but their name.
+	MayBeUnrelated bool `json:",omitempty"`
 	// Problem says why the copy does not go on, and what to do.
 	Problem mirror.Problem `json:",omitzero"`
 	// Differences is what a failover would accept, and Stakes what a deletion of the target's topic would cost.

@@ -21,6 +21,8 @@ type Target struct {
 	Denied     []string          // operations on it that the push may not perform, as far as the cluster tells
 	// DeniedIfCreated is Denied for a topic that does not exist.
 	DeniedIfCreated []string
+	// Unread says why its configs are unknown. Only source.DescribeEach returns such a topic.
+	Unread error `json:"-"`
 }
 
 // CopyConfigs returns the configs that the target's topic needs while records are copied, where they differ from the effective ones. With them,

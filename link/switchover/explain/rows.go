@@ -19,6 +19,7 @@ var waitWords = map[string]string{
 	api.WaitsForProducers:   "its producers",
 	api.WaitsForTransaction: "an open transaction",
 	api.WaitsForRegistry:    "you: stop the schema registry first",
+	api.WaitsForDecision:    "you: see the warning about it",
 	api.WaitsForPromotion:   "the end of its promotion",
 
 	api.WaitsForCopyBack:     "the copy to the source",

@@ -60,7 +60,7 @@ func (r *assessor) assess(ctx context.Context, target source.Target, login login
 	for i, a := range list {
 		names[i] = a.rec.Target.Name
 	}
-	found, err := target.Describe(ctx, names)
+	found, err := source.DescribeEach(ctx, target, names)
 	if err != nil {
 		return err
 	}
@@ -108,7 +108,7 @@ func (r *assessor) assess(ctx context.Context, target source.Target, login login
 
 func (a *assessment) checkReadable() error {
 	if len(a.denied(string(source.Read), string(source.DescribeConfigs))) == 0 {
-		return nil
+		return a.target.Unread
 	}
 	return errcode.Final(mirror.Authorization, fmt.Sprintf("The principal needs READ and DESCRIBE_CONFIGS on topic '%s' of the other "+
 		"cluster. If it may write there, the lock has shut it out, because hawser has the wrong name for it.", a.rec.Target.Name))

@@ -329,7 +329,7 @@ func (r *shaper) syncShape(ctx context.Context, target source.Target, jobs []*jo
 		return
 	}
 	r.noteLaggingMirrors(ctx, jobs)
-	found, err := target.Describe(ctx, targetNames(jobs))
+	found, err := source.DescribeEach(ctx, target, targetNames(jobs))
 	failures := map[*job]error{}
 	if err == nil {
 		failures = r.syncConfigs(ctx, target, jobs, found)
@@ -341,7 +341,7 @@ func (r *shaper) syncShape(ctx context.Context, target source.Target, jobs []*jo
 		if failure != nil {
 			j.live.syncProblem = errcode.Problem(failure)
 		}
-		if t := found[j.Target.Name]; err == nil {
+		if t := found[j.Target.Name]; err == nil && t.Unread == nil {
 			j.live.unwritable = nil
 			if t.Configs[configplan.TimestampType] == "LogAppendTime" {
 				j.live.unwritable = cmp.Or(failure, errRestamps)
@@ -455,7 +455,7 @@ func (r *shaper) shape(ctx context.Context, target source.Target, j *job, t push
 // checkVisible returns an error if the target hides a topic or its configs, which must not be taken for a deletion.
 func checkVisible(j *job, t pushplan.Target) error {
 	if t.Configs != nil || !slices.Contains(t.Denied, string(source.DescribeConfigs)) {
-		return nil
+		return t.Unread
 	}
 	return kafka.Errorf(kafka.TopicAuthorizationFailed, "the principal may not describe topic '%s' and its configs on the other cluster. Grant that, "+
 		"or use other credentials", j.Target.Name)

@@ -184,7 +184,7 @@ func (r *filler) configureStep(ctx context.Context, target source.Target, jobs [
 	if len(jobs) == 0 {
 		return nil, nil
 	}
-	found, err := target.Describe(ctx, targetNames(jobs))
+	found, err := source.DescribeEach(ctx, target, targetNames(jobs))
 	if err != nil {
 		return nil, err
 	}

@@ -157,7 +157,7 @@ func (r *finisher) restore(ctx context.Context, target source.Target, jobs []*jo
 		getsConfigs := carry && j.method().Writes()
 		return len(j.Target.Changed) > 0 || getsConfigs
 	})
-	found, err := target.Describe(ctx, targetNames(touched))
+	found, err := source.DescribeEach(ctx, target, targetNames(touched))
 	if err != nil {
 		return nil, err
 	}

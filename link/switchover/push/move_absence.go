@@ -105,7 +105,7 @@ func (r *Runner) look(ctx context.Context, target source.Target, jobs []*job) er
 	if len(jobs) == 0 {
 		return nil
 	}
-	found, err := target.Describe(ctx, targetNames(jobs))
+	found, err := source.DescribeEach(ctx, target, targetNames(jobs))
 	var acls []aclplan.ACL
 	if err == nil && slices.ContainsFunc(jobs, func(j *job) bool { return len(j.Target.Lock) > 0 }) {
 		acls, err = target.ACLs(ctx)

@@ -38,8 +38,9 @@ type newTopic struct {
 func (t newTopic) shown() moveplan.TargetCopy {
 	c := moveplan.TargetCopy{IsOpen: true, KeepsUp: t.isConfirmed, Lag: new(int64(0)), Behind: new(time.Duration(0)), Left: new(time.Duration(0))}
 	if !t.wasEmpty {
+		c.MayBeUnrelated = true
 		c.Warnings = []string{"Only the target has records of this topic, so it stays writable there, and gets new ACLs of the source only with its " +
-			"promotion. If it is another topic with the same name, leave it out of the link."}
+			"promotion. If it is another topic with the same name, leave it out of the link. Otherwise, promote it by its name."}
 	}
 	return c
 }
@@ -132,7 +133,7 @@ func (r *Runner) lookAtNewTopics(ctx context.Context, empty []stored.Mirror, kno
 	var found map[string]pushplan.Target
 	target, lost := r.leader.Connect(logins.Login{})
 	if lost == nil {
-		found, lost = target.Describe(ctx, names)
+		found, lost = source.DescribeEach(ctx, target, names)
 	}
 	errs = map[kafka.TopicID]error{}
 	for _, m := range empty {

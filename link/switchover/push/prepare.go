@@ -178,7 +178,7 @@ func (r *preparer) prepare(ctx context.Context, target source.Target, jobs []*jo
 			return nil, err
 		}
 	}
-	found, err := target.Describe(ctx, targetNames(jobs))
+	found, err := source.DescribeEach(ctx, target, targetNames(jobs))
 	if err != nil {
 		return nil, err
 	}

@@ -20,8 +20,9 @@ import (
 const (
 	// queuesEvery is how often the share groups are read.
 	queuesEvery = 10 * time.Second
-	// queueTries is how often the source of a move is asked. By then, offset sync has brought its share groups to this cluster.
+	// queueTries is how often in a row the source of a move is asked. A silent one delays the copy, so it is then asked once in queueRest reads.
 	queueTries = 3
+	queueRest  = 12
 )
 
 // queues is what a push knows of the share groups on its topic.
@@ -65,14 +66,16 @@ func (r *copier) readQueues(ctx context.Context, jobs []*job) {
 	}
 	here, errHere := leaders.Shares(ctx, r.broker, names...)
 	asksSource := func(j *job) bool {
-		return stored.OfMove(j.Push) && !j.live.queues.isKnown && j.live.queues.tries < queueTries
+		q := j.live.queues
+		isDue := q.tries < queueTries || q.tries%queueRest == 0 && !j.Finish
+		return stored.OfMove(j.Push) && !q.isKnown && isDue
 	}
 	states, errSource := r.sharesOnSource(ctx, where(jobs, asksSource))
 	onSource := sharesByTopic(states)
 	local := sharesByTopic(slices.Concat(slices.Collect(maps.Values(here))...))
 	for _, j := range jobs {
 		q := &j.live.queues
-		lacksSource := errSource != nil && asksSource(j)
+		lacksSource := stored.OfMove(j.Push) && (errSource != nil || !asksSource(j))
 		q.isKnown = q.isKnown || errHere == nil && !lacksSource
 		q.starts = pushplan.Unfinished(q.starts, slices.Concat(local[j.topic.Name], onSource[j.Target.Name])) // the names differ in a return
 		q.readAt = r.broker.Now()

@@ -56,7 +56,7 @@ func (r *Runner) findLostTopics(ctx context.Context, target source.Target, jobs 
 	if len(jobs) == 0 {
 		return nil
 	}
-	found, err := target.Describe(ctx, targetNames(jobs))
+	found, err := source.DescribeEach(ctx, target, targetNames(jobs))
 	if err != nil {
 		return err
 	}

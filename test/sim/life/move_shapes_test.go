@@ -44,7 +44,12 @@ func runShapesTwin(w *world) {
 		if s.copying != nil {
 			s.copying()
 		}
-		m.awaitMigration(topic+" cannot move", func(now *api.Migration) bool { return slices.Contains(now.CanMove, topic) })
+		m.awaitMigration(topic+" cannot move", func(now *api.Migration) bool {
+			isLeftToOperator := topic == "returns" && slices.ContainsFunc(now.TopicRows, func(row api.TopicRow) bool { // if it was never seen empty
+				return row.Topic == topic && slices.Contains(row.WaitsFor, api.WaitsForDecision)
+			})
+			return isLeftToOperator || slices.Contains(now.CanMove, topic)
+		})
 		m.Promote(topic)
 		if from, to := m.kafka.Topic(topic).Set, m.to.Topic(topic).Set; !maps.Equal(from, to) {
 			m.fail("%s has %v on the target, and %v on the source", topic, to, from)
