@@ -341,7 +341,8 @@ func (d deletion) leaveTarget(ctx context.Context, force bool) error {
 	if len(filled) > 0 {
 		return &Error{Kind: InUse, Text: fmt.Sprintf("Cluster link '%s' has given up its move, but these topics have fillers on the target, and stay "+
 			"locked: %s.", d.link.Name, some(filled)),
-			Hint: "Hawser does not delete topics that it has not created. Delete them there, create them again, and repeat this command."}
+			Hint: "Hawser does not delete topics that it has not created, and has not counted what only the target has in them. " +
+				"Delete them there, create them again, and repeat this command."}
 	}
 	return &Error{Kind: InUse, Text: fmt.Sprintf("Cluster link '%s' has given up its move, but is not deleted yet, because the target still has locks or "+
 		"temporary configs.", d.link.Name),

@@ -32,7 +32,7 @@ const (
 	stakesMax               = 20 * time.Second
 
 	copiesAgain = "If you delete the topic on the target, hawser copies it again."
-	notCounted  = "Hawser has not counted yet what only the target has."
+	notCounted  = "Hawser has not counted yet what only the target has, so deleting the topic there can lose data."
 )
 
 // stakes is what the deletion of a target's topic would cost.

@@ -137,7 +137,7 @@ func (m MoveTerms) whyTaken(a *assessment) (none obstacle.Obstacle) {
 	case !a.target.Exists && a.old != nil && a.old.Merged().Declared:
 		return topicRefused("The topic was deleted on the target. Create it there again from its definition. To have hawser create it, run " + m.create(name) + ".")
 	case a.hasEarlierCopy() && a.plan.Obstacle.Blocks():
-		return topicRefused("Its earlier copy there cannot be continued. Delete that topic on the target, and hawser copies it again.").InvitingDeletion()
+		return topicRefused("Its earlier copy there cannot be continued. No new copy can begin while the target has that topic.").InvitingDeletion()
 	case !a.target.Exists, a.hasEarlierCopy():
 	case !a.isEmpty() && a.asked == "" && a.beginsAsCopy(): // to append would write those records twice, and is refused
 		return topicRefused(taken + "with records. " + m.continueOffer(name) + " That needs the same offsets, which MirrorMaker does not keep. If " +
