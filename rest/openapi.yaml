@@ -1946,7 +1946,7 @@ components:
       required: [group, runs_on, topics, topic_count, offsets, text]
       properties:
         group: {type: string}
-        runs_on: {type: string, enum: [SOURCE, TARGET, NOWHERE, NOT_ON_SOURCE, UNKNOWN]}
+        runs_on: {type: string, enum: [SOURCE, TARGET, BOTH, NOWHERE, NOT_ON_SOURCE, UNKNOWN]}
         topics: {type: array, items: {type: string}, description: The first 20 topics of the link that it reads}
         topic_count: {type: integer}
         offsets: {type: string, enum: [FOLLOWING, ARRIVING, SAME, DIFFERENT, OWN, UNKNOWN], description: 'At the destination, compared with the source'}

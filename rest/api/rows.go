@@ -69,6 +69,7 @@ type TopicRow struct {
 const (
 	RunsOnSource    = "SOURCE"
 	RunsOnTarget    = "TARGET"
+	RunsOnBoth      = "BOTH" // so it can process records twice
 	RunsNowhere     = "NOWHERE"
 	RunsNotOnSource = "NOT_ON_SOURCE" // its members at the destination are unknown
 	RunsUnknown     = "UNKNOWN"

@@ -81,3 +81,12 @@ func TestAFirstCopyHidesNoTopicThatIsBehind(t *testing.T) {
 		t.Errorf("beside a topic that is behind, got %+v", total)
 	}
 }
+
+func TestAGroupRunsOnBothAlsoWithDifferentTopics(t *testing.T) {
+	f := readyToMove()
+	f.Readers["a"] = promoteplan.Readers{Running: []string{"g"}}
+	f.Readers["b"] = promoteplan.Readers{Target: offsetplan.TargetGroups{Running: []string{"g"}}}
+	if rows := Make(f).Groups; len(rows) != 1 || rows[0].RunsOn != api.RunsOnBoth {
+		t.Errorf("got %+v", rows)
+	}
+}

@@ -13,12 +13,21 @@ import (
 
 // In these lists, a later value replaces an earlier one.
 var (
-	placeOrder  = []string{api.RunsNowhere, api.RunsNotOnSource, api.RunsOnTarget, api.RunsOnSource}
+	placeOrder  = []string{api.RunsNowhere, api.RunsNotOnSource, api.RunsOnTarget, api.RunsOnSource, api.RunsOnBoth}
 	offsetOrder = []string{api.OffsetsOwn, api.OffsetsSame, api.OffsetsUnknown, api.OffsetsDifferent, api.OffsetsArriving, api.OffsetsFollow}
 )
 
 func later(order []string, a, b string) string {
 	return order[max(slices.Index(order, a), slices.Index(order, b))]
+}
+
+// joinPlaces says where a group runs that was found in two places.
+func joinPlaces(a, b string) string {
+	found := []string{a, b}
+	if slices.Contains(found, api.RunsOnSource) && slices.Contains(found, api.RunsOnTarget) {
+		return api.RunsOnBoth
+	}
+	return later(placeOrder, a, b)
 }
 
 func (f Facts) groupRows() (rows []api.GroupRow) {
@@ -27,7 +36,7 @@ func (f Facts) groupRows() (rows []api.GroupRow) {
 		offsets := offsetsOf(t, f.Readers[t.Name])
 		for name, place := range f.placesOf(f.Readers[t.Name]) {
 			row := byName[name]
-			row.RunsOn = later(placeOrder, row.RunsOn, place)
+			row.RunsOn = joinPlaces(row.RunsOn, place)
 			row.Offsets = later(offsetOrder, row.Offsets, offsets[name])
 			if row.TopicCount < namesMax {
 				row.Topics = append(row.Topics, t.Name)
@@ -68,6 +77,7 @@ func (f Facts) placesOf(r promoteplan.Readers) byGroup {
 	places.set(api.RunsNotOnSource, r.Target.Hidden)
 	places.set(api.RunsOnTarget, r.Target.Running)
 	places.set(api.RunsOnSource, r.Running)
+	places.set(api.RunsOnBoth, r.Target.OnBoth)
 	return places
 }
 

@@ -35,6 +35,8 @@ type TargetGroups struct {
 	// Running have members on the target, and none on the source. KnowsMembers is false if the target has not said that.
 	Running      []string
 	KnowsMembers bool
+	// OnBoth have members on the target and on the source.
+	OnBoth []string
 	// Hidden are the groups whose members the target does not show.
 	Hidden []string
 	// Lost have moved, and nobody knows their position in a new copy. Dated have got one there that may be old.

@@ -150,6 +150,11 @@ func Untraced(positions map[string][]offsetplan.Commit, members map[string]offse
 // still due stays in Arriving. stopped says that the topic has left its source, and opened that it has opened on the target.
 func (r Readers) OnTarget(members map[string]offsetplan.TargetGroup, stopped, opened bool) Readers {
 	r.Target.KnowsMembers = members != nil
+	for _, group := range r.Running {
+		if there := members[group]; there.Active && there.Unknown == "" {
+			r.Target.OnBoth = append(r.Target.OnBoth, group)
+		}
+	}
 	idle := r.Idle
 	r.Idle, r.Arrived, r.Arriving = nil, nil, nil
 	for _, group := range idle {
