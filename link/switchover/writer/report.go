@@ -103,6 +103,13 @@ func (rp *report) noteSeated(lane *source.Contact) {
 	rp.contact.Broker = lane.Broker
 }
 
+// noteConfirmed shows what a round has found on the target, before it writes. That can wait long for a quota.
+func (rp *report) noteConfirmed(end kafka.Offset) {
+	rp.mu.Lock()
+	defer rp.mu.Unlock()
+	rp.last.Confirmed = end
+}
+
 // noteWritten shows what a round has written, before its comparison. That can wait long for a quota.
 func (rp *report) noteWritten(p Progress) {
 	rp.mu.Lock()

@@ -84,13 +84,14 @@ type Progress struct {
 }
 
 // ConfirmedEnd returns the offset of this cluster below which the target has confirmed all records. After a failed write, the target may have more.
-// The next round usually finds out at once, but not while the broker is silent or throttles. The last confirmed end counts then.
+// The next round usually finds out at once, but not while the broker is silent or throttles. The last confirmed end counts then. A quota can also hold up
+// the first round after a restart for minutes, so the stored end of the comparison counts until that round knows more.
 func (p Progress) ConfirmedEnd() (_ kafka.Offset, known bool) {
 	if p.Known {
 		return p.Pushed.Local, true
 	}
-	isDelayed := p.Contact.Silent || p.Contact.Quota != ""
-	return max(p.Confirmed, p.Compared.Local), p.WasKnown && isDelayed
+	isThrottled := p.Contact.Quota != ""
+	return max(p.Confirmed, p.Compared.Local), isThrottled || p.WasKnown && p.Contact.Silent
 }
 
 // writer pushes one partition. It works in rounds, and each begins by asking the target where it stands. What it remembers only saves work.
@@ -216,6 +217,7 @@ func (r *round) run() error {
 		}
 		r.Known = true
 		r.Pushed = r.Compared
+		r.report.noteConfirmed(r.Pushed.Local)
 	}
 	// Records that arrive meanwhile wait for the next round. Otherwise, a steady producer would leave no time to compare.
 	before := r.Pushed
