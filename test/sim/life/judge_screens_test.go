@@ -24,6 +24,8 @@ type moment struct {
 	at     time.Time
 	topics map[string]topicTruth
 	groups map[string]groupTruth
+	// disturbed says that a broker hangs, is dead, slow or throttles, or that hawser has just started.
+	disturbed bool
 }
 
 type topicTruth struct {
@@ -90,6 +92,7 @@ func (j *screensJudge) judgeAll() api.LinkStatus {
 		j.judgeMirror(m)
 	}
 	j.judgeMetrics()
+	j.judgeVerdict(status)
 	before := j.unknownSince
 	j.unknownSince = map[string]time.Time{}
 	for _, what := range j.unknownNow {
@@ -126,7 +129,7 @@ func (j *screensJudge) judgeFigures(of string, topics []string, lag, rpoMs *int6
 
 func (j *screensJudge) judgeTopic(row api.TopicRow, status api.LinkStatus) {
 	name := row.Topic
-	j.unknownIf(row.State == api.TopicUnknown, "the state of "+name)
+	j.unknownIf(row.State == api.TopicUnknown || row.AgeMs > unknownMax.Milliseconds(), "the state of "+name)
 	if row.AgeMs > 0 && !strings.Contains(row.Text, " ago") {
 		j.fail("the row hides its age: %+v", row)
 	}
@@ -141,17 +144,50 @@ func (j *screensJudge) judgeTopic(row api.TopicRow, status api.LinkStatus) {
 		j.wants(row.AgeMs, "the records of "+name, row, func(m moment) bool { return m.topics[name].lag == 0 })
 		j.wants(row.AgeMs, "the offsets on "+name, row, func(m moment) bool { return m.topics[name].offsets })
 	}
-	if slices.Contains(row.WaitsFor, api.WaitsForGroups) {
+	j.judgeWait(row, status)
+}
+
+// judgeWait demands a true reason for holding a topic back. During an accident, hawser may be unable to confirm what the target has.
+func (j *screensJudge) judgeWait(row api.TopicRow, status api.LinkStatus) {
+	name := row.Topic
+	hasError := slices.ContainsFunc(status.Causes, func(c api.Cause) bool { return c.Code == row.Code })
+	if row.State == api.TopicBlocked && !hasError {
+		j.fail("the row %+v names none of the errors %+v", row, status.Causes)
+	}
+	switch {
+	case row.State == api.TopicBlocked:
+		j.wants(0, "the error of "+name, status.Causes, func(m moment) bool { return m.disturbed })
+	case slices.Contains(row.WaitsFor, api.WaitsForOffsets):
+		j.wants(row.AgeMs, "the missing offsets on "+name, row, func(m moment) bool { return m.disturbed || !m.topics[name].offsets })
+	case row.State == api.TopicCopying:
+		j.wants(0, "the copy of "+name, row, func(m moment) bool { return m.disturbed || m.topics[name].lag > 0 })
+	case slices.Contains(row.WaitsFor, api.WaitsForGroups):
 		for _, group := range row.Groups {
 			j.wants(row.AgeMs, name, row, func(m moment) bool { return m.groups[group].runsOn == api.RunsOnSource })
 		}
 	}
 }
 
+// judgeVerdict judges the first line of the status.
+func (j *screensJudge) judgeVerdict(status api.LinkStatus) {
+	if status.State == api.SourceDown {
+		j.wants(0, "the source", status.State, func(m moment) bool { return m.disturbed })
+	}
+	j.wants(0, "the number of moved topics", status.Migration.TopicsMoved, func(m moment) bool {
+		open := 0
+		for _, t := range m.topics {
+			if t.open {
+				open++
+			}
+		}
+		return open == status.Migration.TopicsMoved
+	})
+}
+
 func (j *screensJudge) judgeGroup(row api.GroupRow, lists *api.Migration) {
 	name := row.Group
 	isVague := row.RunsOn == api.RunsUnknown || row.RunsOn == api.RunsNotOnSource
-	j.unknownIf(isVague || row.Offsets == api.OffsetsUnknown, "the group "+name)
+	j.unknownIf(isVague || row.Offsets == api.OffsetsUnknown || row.AgeMs > unknownMax.Milliseconds(), "the group "+name)
 	if !isVague {
 		j.wants(row.AgeMs, "the members of "+name, row, func(m moment) bool { return m.groups[name].runsOn == row.RunsOn })
 	}
@@ -188,6 +224,9 @@ func (j *screensJudge) judgeMetrics() {
 		number, err := strconv.ParseFloat(strings.Fields(rest)[0], 64)
 		j.must(err)
 		return new(int64(number * factor))
+	}
+	if failing := value("failing_topics", 1); failing != nil && *failing > 0 {
+		j.wants(0, "the failing topics", *failing, func(m moment) bool { return m.disturbed })
 	}
 	j.judgeFigures("the metrics", slices.Collect(maps.Keys(j.moments[0].topics)), value("lag_offsets", 1), value("rpo_seconds", 1000))
 }

@@ -22,6 +22,8 @@ type screensStory struct {
 	to     *target
 	topics []*shownTopic
 	groups []*shownGroup
+	// disturbed is as in moment.
+	disturbed bool
 }
 
 type shownTopic struct {
@@ -77,6 +79,7 @@ func (s *screensStory) accident() {
 	}
 	seconds := pick(s.world, 8, 25, 45)
 	s.to.KeepProducers(2 * time.Minute) // as for other late requests
+	s.disturbed = true
 	switch s.random.IntN(7) {
 	case 0, 1:
 		each(" hang %d")
@@ -104,12 +107,15 @@ func (s *screensStory) accident() {
 		s.do("crash")
 		s.excuse()
 	default: // nobody looks, so no status begins a check
+		s.disturbed = false
 		for range seconds {
 			s.shuffle()
 			s.second()
 		}
 		s.excuse()
 	}
+	s.remember()
+	s.disturbed = false
 }
 
 // live lets the applications come and go, and has the screens judged every other second.
@@ -188,7 +194,7 @@ func (s *screensStory) work() {
 
 // remember gives the judge the present truth.
 func (s *screensStory) remember() {
-	now := moment{at: time.Now(), topics: map[string]topicTruth{}, groups: map[string]groupTruth{}}
+	now := moment{at: time.Now(), disturbed: s.disturbed, topics: map[string]topicTruth{}, groups: map[string]groupTruth{}}
 	for _, t := range s.topics {
 		truth := topicTruth{inUse: t.writes, offsets: true, open: s.to.Allows(app, "WRITE", "TOPIC", t.name)}
 		for p, tp := range t.partitions() {
