@@ -42,8 +42,7 @@ func (f *linkCreateFlags) newTarget(warnings io.Writer) (*api.NewTarget, error) 
 	hasConfigs := len(f.move.files)+len(f.move.configs) > 0
 	switch {
 	case f.target.used() && f.protect.on:
-		return nil, errors.New("--protect cannot be used with a target, because a target is no standby. It cannot take over without hawser, and nothing " +
-			"leads back from it")
+		return nil, errors.New("--protect cannot be used with a target, because a target is no standby. It cannot take over without hawser")
 	case !f.moves() && hasConfigs:
 		return nil, errors.New("--target-config needs both --source-bootstrap-server and --target-bootstrap-server. With only a target, use --config")
 	case !f.moves():

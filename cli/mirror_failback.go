@@ -35,7 +35,7 @@ func (a *app) mirrorFailback() *cobra.Command {
 		"the offsets of this cluster")
 	flags.BoolVar(&discard, "discard-writes", false, "move the records that were written here to a quarantine topic, and mirror again")
 	flags.BoolVar(&r.request.AcceptDifference, "accept-difference", false, "fail back although that undoes a recovery, keeps or tears a transaction that "+
-		"only the source has, or adds partitions with --discard-writes")
+		"only the source has, or adds partitions with --discard-writes. With --cancel in a move, give up a source that is lost")
 	flags.BoolVar(&r.request.LiveWins, "live-wins", false, "in compacted topics, give the keys of the source's unmirrored records the values of this cluster")
 	flags.BoolVar(&cancel, "cancel", false, "cancel the failback, and undo its changes of configs and ACLs. Records that were copied stay.")
 	flags.BoolVar(&force, "force", false, "with --recreate, do not ask for confirmation")

@@ -141,7 +141,15 @@ func matched(img *meta.Image, link *meta.Link, event mirror.Event) func(*regexp.
 				names = append(names, m.Topic.Name)
 			}
 		}
-		return names
+		isFailover := event == mirror.FailoverAsked || event == mirror.FailoverForced
+		for name, ret := range link.Returns { // such a topic may have no mirror topic, and must not stay closed unnoticed
+			isClosed := stored.ReturnIn(ret, stored.ReturnLocking, stored.ReturnOpening, stored.ReturnReleasing)
+			if isFailover && isClosed && whole.MatchString(name) {
+				names = append(names, name)
+			}
+		}
+		slices.Sort(names)
+		return slices.Compact(names)
 	}
 }
 
@@ -190,9 +198,14 @@ func (e *execution) check(ctx context.Context, img *meta.Image, names []string) 
 	readers := e.askReaders(ctx, img, names)
 	h := hear(e.ls, ReportAsked{Links: []kafka.TopicID{e.link.ID}})
 	target := e.askTarget(ctx)
+	returning := e.heldByReturns(ctx, img)
 	for _, name := range names {
 		out := &Outcome{Topic: name}
 		e.outcomes[name] = out
+		if why := returning[name]; why != "" {
+			out.Code, out.Text = 400, why
+			continue
+		}
 		m, err := e.find(img, name)
 		if err != nil {
 			out.Code, out.Text = 404, err.Error()

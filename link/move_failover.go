@@ -3,6 +3,7 @@ package link
 import (
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -101,8 +102,9 @@ func (e *execution) warnOfLoss(ctx context.Context, img *meta.Image) {
 
 func gapCost(markers int64) string {
 	wait := max(pushplan.PushPlan{Markers: markers}.FillTime(), time.Second).Round(time.Second)
+	megabytes := math.Ceil(float64(markers*pushplan.MarkerBytes)/1e5) / 10
 	return fmt.Sprintf("The gaps of all topics need %d transaction markers on the target. They take %.1f MB for each replica, and the topics open at "+
-		"least %v later. Some clients, such as segmentio/kafka-go, deliver markers as records.", markers, float64(markers*pushplan.MarkerBytes)/1e6, wait)
+		"least %v later. Some clients, such as segmentio/kafka-go, deliver markers as records.", markers, megabytes, wait)
 }
 
 // passedInput names the groups whose offsets can be newer than their output. Hawser does not know which topics a group writes, so the topic that

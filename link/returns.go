@@ -118,6 +118,21 @@ func (l returningLink) Unrepaired(ctx context.Context, moved []stored.Mirror) (m
 	return all, nil
 }
 
+func (l returningLink) LateGroups(ctx context.Context, topics []string) (map[string][]string, error) {
+	_, link, err := l.runner.ls.named(l.runner.name)
+	if err != nil {
+		return nil, err
+	}
+	list, err := l.runner.ls.lateCommits(ctx, link, topics)
+	groups := map[string][]string{}
+	for _, late := range list {
+		groups[late.Push.Target.Name] = append(groups[late.Push.Target.Name], late.Group)
+	}
+	return groups, err
+}
+
+func (l returningLink) SourceAnswers() bool { return l.runner.remote.Reachable() }
+
 func (l returningLink) LetGo(ctx context.Context, topic string) error {
 	_, link, err := l.runner.ls.named(l.runner.name)
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 )
 
 // NoStandby is why a link with a target cannot protect its source.
-const NoStandby = "the target of a link is no standby: it cannot take over without hawser, and nothing leads back from it"
+const NoStandby = "the target of a link is no standby: it cannot take over without hawser"
 
 // Translates reports whether the operator has listed a topic of a move for translated offsets.
 func Translates(link *meta.Link, topic string) bool {
@@ -38,7 +38,7 @@ func checkTarget(link *meta.Link) error {
 	var why string
 	switch {
 	case Protecting(link) || Window(link) > 0 || OffsetGapMax(link) > 0:
-		why = NoStandby + ". Leave out --protect, the recovery window and the offset gap"
+		why = NoStandby + ". Leave out --protect, the recovery window and the offset gap. The failover of a move takes --offset-gap"
 	case strings.TrimSpace(set[config.LinkPurpose]) != api.PurposeMigration:
 		why = "only a migration has a target. Set " + config.LinkPurpose + "=" + api.PurposeMigration
 	case ModeOf(set) != protocol.Destination:

@@ -17,7 +17,7 @@ func MayBeTemporary(t Target) (names []string) {
 			if value == "CreateTime" || value == "producer" {
 				names = append(names, name)
 			}
-		case "retention.ms", "retention.bytes", "min.compaction.lag.ms", "max.compaction.lag.ms",
+		case "retention.ms", "retention.bytes", "min.compaction.lag.ms", "max.compaction.lag.ms", SegmentMs,
 			"message.timestamp.before.max.ms", "message.timestamp.after.max.ms", "message.timestamp.difference.max.ms":
 			if isEndless(value) {
 				names = append(names, name)

@@ -21,6 +21,7 @@ const (
 	ReturnRejoining  = "REJOINING"  // the move compares the target, and locks it with a push of its own
 	ReturnComplete   = "COMPLETE"
 	ReturnCanceling  = "CANCELING"
+	ReturnAbandoning = "ABANDONING" // the operator has canceled it although the source may have opened
 	ReturnCanceled   = "CANCELED"
 )
 

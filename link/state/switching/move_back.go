@@ -62,7 +62,7 @@ func (j *judging) returnWaitsFor(name string) string {
 	switch {
 	case j.Target == nil, !stored.ReturnRuns(ret), ret.Stage == stored.ReturnRejoining:
 		return ""
-	case ret.Stage == stored.ReturnCanceling:
+	case stored.ReturnIn(ret, stored.ReturnCanceling, stored.ReturnAbandoning):
 		return api.WaitsForCancellation
 	case stored.ReturnIn(ret, stored.ReturnLocking, stored.ReturnOpening, stored.ReturnReleasing):
 		return api.WaitsForFailback

@@ -11,6 +11,7 @@
 //  1. At most one Kafka accepts writes. A fence goes only when a lock has taken its place, and a lock only when the other Kafka is closed.
 //  2. The target is closed before its last records are read.
 //  3. Both Kafkas are closed only for a limited time. After that, the return is canceled, unless the source may have opened.
+//     Then only the operator can abandon it, which gives up the first invariant, as a failover does.
 //  4. The push to the source decides between opening and canceling, because its one record cannot reach both stages.
 //  5. The move's own copy of the topic stays until the source is open. So a cancellation has nothing to rebuild but the fence.
 //
@@ -106,13 +107,16 @@ func Next(t Topic) Step {
 		return t.rejoining()
 	case stored.ReturnCanceling:
 		return t.canceling()
+	case stored.ReturnAbandoning:
+		return t.abandoning()
 	}
 	return Wait
 }
 
 // MayHaveOpened reports whether applications may be writing to the source.
 func (t Topic) MayHaveOpened() bool {
-	return stored.HasReturned(t.TopicReturn) || t.Back != nil && t.Back.Move != nil && t.Back.Move.Opened
+	isUnlocking := t.Back != nil && t.Back.Move != nil && t.Back.Move.Opened
+	return isUnlocking || stored.HasReturned(t.TopicReturn) || t.Stage == stored.ReturnAbandoning
 }
 
 // ClosesTarget reports whether the return has begun its switch, and has not opened the source yet.
@@ -204,10 +208,8 @@ func (t Topic) releasing() Step {
 
 func (t Topic) rejoining() Step {
 	hasLeftMove := t.Again == nil || !t.HasTarget
-	// The source was lost before hawser could compare it, so the target is all that the applications have.
-	needsTarget := t.Again != nil && t.Again.Move != nil && t.Overdue
 	switch {
-	case !hasLock(t.ToTarget) && !stored.Pushed(t.ToTarget) && !hasLeftMove && !needsTarget:
+	case !hasLock(t.ToTarget) && !stored.Pushed(t.ToTarget) && !hasLeftMove:
 		return Wait
 	case stands(t.TargetFence):
 		return LiftTargetFence

@@ -53,6 +53,10 @@ type Links interface {
 	Stop(ctx context.Context, link string, mirrors []stored.Mirror) error
 	// Unrepaired says which records of some moved topics the target lacks, unless the operator has given them up.
 	Unrepaired(ctx context.Context, moved []stored.Mirror) (map[string][]string, error)
+	// LateGroups lists, by topic, the groups whose newer offsets on the source a repair would copy, unless the operator has given them up.
+	LateGroups(ctx context.Context, topics []string) (map[string][]string, error)
+	// SourceAnswers reports whether the move reaches its source.
+	SourceAnswers() bool
 	// LetGo makes the move forget what would be wrong once a topic has a new mirror topic.
 	LetGo(ctx context.Context, topic string) error
 	// DeleteLink deletes a link that has no topics.

@@ -2,7 +2,6 @@ package back
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -13,7 +12,6 @@ import (
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/state/topicplan"
-	"github.com/hawserio/hawser/link/state/wayback"
 	"github.com/hawserio/hawser/link/switchover/push"
 	"github.com/hawserio/hawser/meta"
 )
@@ -85,6 +83,9 @@ func (r *Runner) Command(ctx context.Context, cmd Command) (Plan, error) {
 	for i := range p.Topics {
 		s.admit(&p.Topics[i])
 	}
+	if cmd.Prepare {
+		s.keepWavesWhole()
+	}
 	if err := s.run(ctx); err != nil || cmd.ValidateOnly || p.IsRefused() {
 		return p, err
 	}
@@ -111,7 +112,7 @@ func (s *survey) admit(out *push.Outcome) {
 	m := s.img.Mirrors[s.img.TopicIDs[out.Topic]]
 	hasMovedAgain := stored.ReturnIn(ret, stored.ReturnComplete) && (m == nil || m.Move != nil)
 	switch {
-	case stored.ReturnIn(ret, stored.ReturnCanceling):
+	case stored.ReturnIn(ret, stored.ReturnCanceling, stored.ReturnAbandoning):
 		refuse(out, obstacle.New(obstacle.TopicRefused, "The last failback of the topic is still undoing its changes.").With(obstacle.Wait))
 	case stored.HasReturned(ret) && !hasMovedAgain:
 	case stored.ReturnRuns(ret):
@@ -168,42 +169,4 @@ func (s *survey) shareLogin(all map[string]*meta.TopicReturn) {
 			all[name] = &ret
 		}
 	}
-}
-
-// cancel needs neither Kafka.
-func (s *survey) cancel(ctx context.Context) error {
-	known := map[string]wayback.Topic{}
-	for _, t := range wayback.Topics(s.img, s.id) {
-		known[t.Name] = t
-	}
-	for i := range s.plan.Topics {
-		out := &s.plan.Topics[i]
-		switch t, has := known[out.Topic]; {
-		case !has:
-			refuse(out, obstacle.New(obstacle.TopicRefused, "Topic '%s' has no failback over cluster link '%s'.", out.Topic, s.name))
-		case t.MayHaveOpened():
-			refuse(out, obstacle.New(obstacle.TopicRefused, "The failback of topic '%s' can no longer be canceled, because the source may accept "+
-				"writes already. To use the target again, promote the topic.", out.Topic))
-		case t.Recreate != nil && t.Stage != stored.ReturnSaving:
-			out.Warnings = append(out.Warnings, "The source's old topic may have been deleted. Only the target is sure to have all records.")
-		}
-	}
-	if s.cmd.ValidateOnly || s.plan.IsRefused() {
-		return nil
-	}
-	return s.store(ctx, s.login, func(_ *meta.Image, all map[string]*meta.TopicReturn) error {
-		for _, name := range s.cmd.Topics {
-			switch ret := all[name]; {
-			case stored.HasReturned(ret):
-				return errors.New("topic '" + name + "' has just returned")
-			case stored.ReturnRuns(ret):
-				all[name] = s.inStage(ret, stored.ReturnCanceling)
-			case ret != nil: // the operator has seen why hawser has canceled it
-				all[name] = new(*ret)
-				all[name].Error = ""
-			}
-		}
-		s.shareLogin(all)
-		return nil
-	})
 }

@@ -22,7 +22,7 @@ var shownStages = map[string]pushplan.Stage{
 	stored.ReturnSaving: pushplan.Saving, stored.ReturnRecreating: pushplan.Deleting, stored.ReturnCopying: pushplan.Copying,
 	stored.ReturnLocking: pushplan.Draining, stored.ReturnOpening: pushplan.Opening,
 	stored.ReturnReleasing: pushplan.Complete, stored.ReturnRejoining: pushplan.Complete, stored.ReturnComplete: pushplan.Complete,
-	stored.ReturnCanceling: pushplan.Canceling, stored.ReturnCanceled: pushplan.Canceled,
+	stored.ReturnCanceling: pushplan.Canceling, stored.ReturnAbandoning: pushplan.Canceling, stored.ReturnCanceled: pushplan.Canceled,
 }
 
 // Infos describes the returns, by topic. Only the broker that coordinates the move knows their lag, and what they wait for.

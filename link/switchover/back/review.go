@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/hawserio/hawser/internal/brief"
+	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/source"
@@ -17,6 +18,8 @@ import (
 	"github.com/hawserio/hawser/link/state/footprint"
 	"github.com/hawserio/hawser/link/state/moveplan"
 	"github.com/hawserio/hawser/link/state/obstacle"
+	"github.com/hawserio/hawser/link/state/offsetplan"
+	"github.com/hawserio/hawser/link/state/promoteplan"
 	"github.com/hawserio/hawser/link/switchover/carry"
 	"github.com/hawserio/hawser/link/switchover/push"
 )
@@ -130,6 +133,10 @@ func (s *survey) checkDeletions(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	late, err := s.links.LateGroups(ctx, namesOf(list))
+	if err != nil {
+		return err
+	}
 	members, err := push.MembersOf(ctx, reader, groupsOf(onSource, namesOf(list)))
 	for _, c := range list {
 		groups, returning := groupsOf(onSource, []string{c.name}), groupsOf(onTarget, []string{c.name})
@@ -141,11 +148,51 @@ func (s *survey) checkDeletions(ctx context.Context) error {
 		case len(active) > 0:
 			refuse(c.out, obstacle.New(obstacle.GroupsInUse, "These groups run on the source, and would lose their offsets with its topic: %s. Stop them.",
 				brief.Quoted(active)).With(obstacle.Wait))
+		case len(late[c.name]) > 0:
+			accept := promoteplan.OffsetsStranded + ":" + c.name + "/" + late[c.name][0]
+			refuse(c.out, obstacle.New(obstacle.TopicRefused, "These groups have newer offsets on the source, and would lose them with its topic: %s. "+
+				"'%s' copies them. To give up those of a group, run '%s'.", brief.Quoted(late[c.name]),
+				shellword.Command("hawser link repair", s.name, "--advised"), shellword.Command("hawser link check", s.name, "--acknowledge", accept)))
 		case len(lost) > 0:
 			c.out.Warnings = append(c.out.Warnings, "These groups lose their offsets with the source's topic, and get none from the target: "+brief.Quoted(lost)+".")
 		}
+		c.warnOfRewinds(onSource[c.name], onTarget[c.name])
 	}
 	return err
+}
+
+// warnOfRewinds is for a topic whose groups get the target's offsets even where the source has higher ones.
+func (c *candidate) warnOfRewinds(onSource, onTarget []offsetplan.GroupPosition) {
+	type place struct {
+		group     string
+		partition int32
+	}
+	before := map[place]kafka.Offset{}
+	for _, p := range onSource {
+		before[place{p.Group, p.Partition}] = p.Commit
+	}
+	groups := map[string]bool{}
+	for _, p := range onTarget {
+		if p.Commit < before[place{p.Group, p.Partition}] {
+			groups[p.Group] = true
+		}
+	}
+	if len(groups) > 0 {
+		c.out.Warnings = append(c.out.Warnings, "These groups get the target's offsets in place of higher ones on the source, and can read records "+
+			"again: "+brief.Quoted(slices.Sorted(maps.Keys(groups)))+".")
+	}
+}
+
+// warnOfExpired names the records that the target's retention has deleted before they could return.
+func (c *candidate) warnOfExpired() {
+	var expired kafka.Offset
+	for _, p := range c.parts {
+		expired += max(p.Target.Start-p.Source.End, 0)
+	}
+	if expired > 0 {
+		c.out.Warnings = append(c.out.Warnings, fmt.Sprintf("The target has already deleted records that the source never had (up to %d). Their "+
+			"offsets stay unused on the source, so its readers do not get them.", expired))
+	}
 }
 
 // checkConfigs names the configs that differ, because the source keeps its own.
@@ -186,7 +233,7 @@ func (c *candidate) describeChanges() {
 	}
 	switch {
 	case c.ret.Recreate != nil:
-		say("Save the %d offsets that only the source may have in a quarantine topic on this cluster. Then delete the topic, and create it again.", saved)
+		say("Save the records that only the source may have (up to %d) in a quarantine topic on this cluster. Then delete the topic, and create it again.", saved)
 	case !c.source.Exists:
 		say("Create the topic as the target has it.")
 	case c.ret.Starts == nil:
@@ -214,6 +261,11 @@ func (s *survey) checkGroups(ctx context.Context) error {
 	groups, err := s.planGroups(ctx, topics)
 	if err != nil {
 		return err
+	}
+	for _, c := range s.accepted() {
+		if c.ret.Copied != nil && c.ret.Recreate == nil { // see carry.Chosen.KeepResets
+			c.warnOfRewinds(groups.OnSource[c.name], groups.OnTarget[c.name])
+		}
 	}
 	if !s.cmd.Prepare { // until the switch, the groups are meant to run
 		s.plan.Warnings = groups.Warnings()

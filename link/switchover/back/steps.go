@@ -15,6 +15,7 @@ import (
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/state/wayback"
+	"github.com/hawserio/hawser/link/switchover/carry"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -274,7 +275,9 @@ func (w work) deleteCopies(ctx context.Context, t wayback.Topic) error {
 
 // deleteBacks first notes how far the canceled pushes have got, because their records go with their topics.
 func (w work) deleteBacks(ctx context.Context, wave []wayback.Topic) error {
-	err := w.advance(ctx, wave, stored.ReturnCanceling, func(t wayback.Topic, ret *meta.TopicReturn) {
+	stage := wave[0].Stage // if some are canceled and some abandoned, the next look takes the others
+	wave = slices.DeleteFunc(slices.Clone(wave), func(t wayback.Topic) bool { return t.Stage != stage })
+	err := w.advance(ctx, wave, stage, func(t wayback.Topic, ret *meta.TopicReturn) {
 		if t.ToSource != nil && len(t.ToSource.Parts) > 0 {
 			ret.Copied = nil
 			for _, part := range t.ToSource.Parts {
@@ -283,7 +286,21 @@ func (w work) deleteBacks(ctx context.Context, wave []wayback.Topic) error {
 		}
 	})
 	if err == nil {
-		w.each(ctx, wave, func(ctx context.Context, t wayback.Topic) error { return w.broker.DeleteTopic(ctx, t.Back.Topic) })
+		w.each(ctx, wave, w.deleteBack)
 	}
 	return err
+}
+
+func (w work) deleteBack(ctx context.Context, t wayback.Topic) error {
+	err := w.broker.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
+		forward := stored.MovePush(img, img.Mirrors[t.Copy])
+		if forward == nil || t.ToSource == nil {
+			return nil, nil
+		}
+		return []meta.Change{meta.PutPush(carry.SettleCanceled(forward, t.ToSource))}, nil
+	})
+	if err != nil {
+		return err
+	}
+	return w.broker.DeleteTopic(ctx, t.Back.Topic)
 }

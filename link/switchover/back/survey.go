@@ -111,6 +111,7 @@ func (s *survey) run(ctx context.Context) (err error) {
 	for _, c := range s.accepted() {
 		s.checkConfigs(c)
 		c.describeChanges()
+		c.warnOfExpired()
 	}
 	if err := s.checkGroups(ctx); err != nil {
 		return err
@@ -247,12 +248,31 @@ func (s *survey) draft(c *candidate) {
 		}
 	}
 	c.ret.Starts = wayback.Starts(c.parts, c.isTable())
-	// Without starts, only the whole comparison would tell. An earlier return may have failed at that.
-	isSure := c.conflict() == "" && c.ret.Starts != nil && (last == nil || last.Error == "")
+	if c.moved == nil && c.ret.Fence == nil {
+		s.checkUnrecorded(c)
+	}
+	// Without stops, only the whole comparison would tell. An earlier return may have failed at that.
+	isSure := c.conflict() == "" && !slices.Contains(c.ret.Stops, kafka.NoOffset) && (last == nil || last.Error == "")
 	if c.source.Exists && !isSure && slices.Contains(s.cmd.Recreate, c.name) {
 		c.planRecreation()
 	}
 	c.out.Method = methodOf(c.ret)
+}
+
+// checkUnrecorded is for a topic of which the move has neither a copy nor a fence. The move may have let go of it. But the two Kafkas may also have
+// unrelated topics with that name, and either can be live. Only a common record tells.
+func (s *survey) checkUnrecorded(c *candidate) {
+	const unknown = "Hawser has no record that topic '%s' has moved"
+	hasCommon := slices.ContainsFunc(c.parts, func(p wayback.Partition) bool { return p.Last != kafka.NoOffset })
+	switch {
+	case c.conflict() != "":
+		refuse(c.out, obstacle.New(obstacle.TopicRefused, unknown+", and %s. It may be live on the source, so hawser does not replace it.", c.name, c.conflict()))
+	case slices.Contains(s.cmd.Recreate, c.name):
+		refuse(c.out, obstacle.New(obstacle.TopicRefused, unknown+", so it does not delete it on the source. Leave out --recreate.", c.name))
+	case !hasCommon && !s.cmd.AcceptDifference:
+		refuse(c.out, obstacle.New(obstacle.TopicRefused, unknown+", and the two Kafkas have no record of it in common. A failback would block its "+
+			"producers on the target. If you mean that, add --accept-difference.", c.name))
+	}
 }
 
 func (c *candidate) planRecreation() {

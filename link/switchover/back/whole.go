@@ -108,7 +108,7 @@ func (r *Runner) GiveUp(ctx context.Context, patience time.Duration) error {
 	}
 	err := r.store(ctx, logins.Login{}, func(_ *meta.Image, all map[string]*meta.TopicReturn) error {
 		for name, ret := range all {
-			if stored.ReturnRuns(ret) && !stored.HasReturned(ret) {
+			if stored.ReturnRuns(ret) && !stored.HasReturned(ret) && ret.Stage != stored.ReturnAbandoning {
 				all[name] = r.inStage(ret, stored.ReturnCanceling)
 			}
 		}

@@ -70,16 +70,45 @@ func MayCommitLate(rec *meta.Push, now time.Time) bool {
 	return false
 }
 
+// SettleCanceled returns a copy of forward, the push that had moved a topic, which knows the offsets that a canceled return has committed on the
+// source. They would look like late commits of their groups (rule G10), and a repair would undo a later reset on the target.
+func SettleCanceled(forward, canceled *meta.Push) *meta.Push {
+	all := map[string][]meta.CopiedOffset{}
+	maps.Copy(all, forward.Merged().Copied)
+	for group, offsets := range canceled.Merged().Copied {
+		for _, sent := range offsets {
+			isWritten := !sent.Moved && !sent.Due && sent.Offset != kafka.NoOffset
+			if !isWritten || sent.Share { // a repair copies nothing of a share group
+				continue
+			}
+			list := slices.Clone(all[group])
+			i := slices.IndexFunc(list, func(c meta.CopiedOffset) bool { return c.Partition == sent.Partition })
+			if i < 0 {
+				i = len(list)
+				list = append(list, meta.CopiedOffset(offsetplan.NeverCopied(sent.Partition)))
+			}
+			list[i].Source = new(sent.Offset)
+			list[i].Due = false
+			all[group] = list
+		}
+	}
+	rec := *forward
+	rec.ChangeMerge(func(m *meta.PushDetails) { m.Copied = all })
+	return &rec
+}
+
 // KeepResets is for a topic that returns from the cluster live to the cluster old. ChooseSides lets the higher offset win, because it does not know
 // which is newer. But forward, the push that had moved the topic, does: a group that has left its copied offset for a lower one was reset.
-func (c *Chosen) KeepResets(forward *meta.Push, live, old Sides) {
-	if forward == nil || c.Refusal != "" {
+//
+// After a canceled return, the higher offset on old may be one that hawser has committed. Then live always wins, so that no group skips records.
+func (c *Chosen) KeepResets(topic string, forward *meta.Push, wasCanceled bool, live, old Sides) {
+	if forward == nil && !wasCanceled || c.Refusal != "" {
 		return
 	}
-	for key, now := range live[forward.Target.Name] {
-		before, hasBoth := old[forward.Target.Name][key]
+	for key, now := range live[topic] {
+		before, hasBoth := old[topic][key]
 		isOfPartition := func(one meta.CopiedOffset) bool { return one.Partition == key.partition }
-		isCopy := slices.ContainsFunc(forward.Merged().Copied[key.group], func(one meta.CopiedOffset) bool {
+		isCopy := !wasCanceled && slices.ContainsFunc(forward.Merged().Copied[key.group], func(one meta.CopiedOffset) bool {
 			return isOfPartition(one) && !one.Moved && one.Offset == now.State.Start
 		})
 		if !hasBoth || isCopy || before.Group.Active || now.State.Progress() >= before.State.Progress() {

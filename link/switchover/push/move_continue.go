@@ -15,6 +15,7 @@ import (
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/state/wayback"
 	"github.com/hawserio/hawser/link/switchover/carry"
 	"github.com/hawserio/hawser/link/switchover/writer"
 	"github.com/hawserio/hawser/meta"
@@ -165,6 +166,9 @@ func (e *execution) waysOut(t *foundTopic) string {
 	if t.goesBack() { // the return adds its own
 		return ""
 	}
+	if stored.ServedReturn(t.img, t.rec) != nil && t.rec.Finish { // after a failover, the target may have the last copy
+		return " " + wayback.IfSourceIsLost(t.img.Links[t.rec.Merge.Move].Name, t.rec.Target.Name)
+	}
 	if stored.ServedReturn(t.img, t.rec) != nil { // only the status shows this refusal
 		return " Save the records that you need. " + copiesAgain
 	}
@@ -213,7 +217,7 @@ func (e *execution) chooseOffsets(ctx context.Context, target source.Target, lis
 			clear(starts)
 		}
 		chosen := carry.ChooseSides(t.rec.Target.Name, starts, onSource, onTarget)
-		chosen.KeepResets(t.forwardPush(), onSource, onTarget)
+		chosen.KeepResets(t.rec.Target.Name, t.forwardPush(), t.followsCanceledReturn(), onSource, onTarget)
 		if chosen.Refusal != "" {
 			t.refuse("%s", chosen.Refusal)
 		}

@@ -105,7 +105,7 @@ func (r *Runner) continueWave(ctx context.Context, img *meta.Image, list []store
 			why.Problem = mirror.Problem{Code: string(mirror.BrokerUnavailable), Text: out.Text}
 		default:
 			why.Problem = mirror.Problem{Code: string(mirror.InvalidRequest), Text: out.Text}
-			why.invitesDeletion = !stored.IsHidden(img.Links[r.id])
+			why.invitesDeletion = !stored.IsHidden(img.Links[r.id]) && m.Rec.Move == nil
 			why.repeats = r.refusals[m.Topic.ID].repeats + 1
 		}
 		r.refusals[m.Topic.ID] = why
@@ -160,6 +160,12 @@ func (a *assessment) goesBack() bool { return stored.IsHidden(a.img.Links[a.rec.
 func (t *foundTopic) hasComparedHistory() bool {
 	ret := stored.ServedReturn(t.img, t.rec)
 	return t.goesBack() && ret != nil && ret.Starts != nil && ret.SourceID == t.there.ID
+}
+
+// followsCanceledReturn reports whether an earlier return has written to the source since the topic has moved.
+func (a *assessment) followsCanceledReturn() bool {
+	ret := stored.ServedReturn(a.img, a.rec)
+	return a.goesBack() && ret != nil && ret.Copied != nil
 }
 
 // forwardPush returns the push that had moved a returning topic, or nil.

@@ -18,9 +18,13 @@ import (
 
 func returnVerbs(w *world) {
 	w.act("never-both", func(topics []string) { w.t.Cleanup(w.neverOpenOnBoth(strings.Join(topics, " "))) })
-	w.verbs["until-return"] = func(args []string) (string, error) { // TOPIC STAGE
+	w.verbs["until-return"] = func(args []string) (string, error) { // TOPIC STAGE [LINK]
+		link := linkName
+		if len(args) > 2 {
+			link = args[2]
+		}
 		for end := time.Now().Add(2 * time.Minute); time.Now().Before(end); time.Sleep(time.Millisecond) {
-			if img := w.image(); stored.ReturnIn(stored.ReturnOf(img, img.LinkIDs[linkName], args[0]), args[1]) {
+			if img := w.image(); stored.ReturnIn(stored.ReturnOf(img, img.LinkIDs[link], args[0]), args[1]) {
 				return "", nil
 			}
 		}

@@ -1,0 +1,36 @@
+package wayback
+
+import (
+	"github.com/hawserio/hawser/internal/shellword"
+	"github.com/hawserio/hawser/link/state/stored"
+)
+
+// The source can die after it may have opened, and before the move has a push to the target again. Then no Kafka accepts writes. Hawser cannot
+// tell a dead source from one that only it cannot reach, so the operator decides to abandon the return. The target then opens as it is.
+
+// MayAbandon reports whether a return is between those two moments.
+func (t Topic) MayAbandon() bool {
+	hasPushAgain := stored.Running(t.ToTarget) || stored.Pushed(t.ToTarget)
+	return stored.ReturnRuns(t.TopicReturn) && t.MayHaveOpened() && !hasPushAgain
+}
+
+// IfSourceIsLost tells the operator how to abandon a return.
+func IfSourceIsLost(link, topic string) string {
+	command := shellword.Command("hawser mirror failback", topic, "--link", link, "--cancel", "--accept-difference")
+	return "If the source is lost, '" + command + "' makes the target writable, without a gap, and without the records that the source has got since."
+}
+
+// abandoning differs from canceling in that the push to the source cannot be undone. It completes if the source comes back.
+func (t Topic) abandoning() Step {
+	switch {
+	case stands(t.TargetFence):
+		return LiftTargetFence
+	case t.Fence != nil && !stands(t.SourceFence):
+		return FenceSource
+	case stored.Running(t.ToSource), t.TargetFence != nil:
+		return Wait
+	case t.Back != nil:
+		return DeleteBack
+	}
+	return EndCancel
+}
