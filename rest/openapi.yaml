@@ -2350,6 +2350,8 @@ components:
         link_error: {$ref: '#/components/schemas/Reason'}
         link_error_message: {type: string, nullable: true}
         link_state: {$ref: '#/components/schemas/LinkState'}
+        remote_link_state: {type: string, description: 'The state of the link on the other cluster, or the error code if that state is unknown.'}
+        remote_link_error_message: {type: string, description: 'The message of that error.'}
         outage: {$ref: '#/components/schemas/Outage'}
         client_target: {type: string, enum: [SOURCE, HERE], description: 'The cluster that the bootstrap address and the redirections of the link lead to. Absent if it has none.'}
         tasks: {type: array, items: {$ref: '#/components/schemas/Task'}}
