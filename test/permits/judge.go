@@ -8,8 +8,10 @@
 //  3. Hawser keeps its access, and the target keeps its own ACLs.
 //  4. At rest, applications may do what the source allows, except write to a locked topic.
 //
-// Two things differ on purpose. A target that matches no networks may refuse an ALLOW that has a network, or that such a DENY limits. And an ALLOW for
-// transactional IDs may outlast its revocation if hawser cannot list those IDs on the target.
+// Three things differ on purpose:
+//   - A target that matches no networks may refuse an ALLOW that has a network, or that such a DENY limits.
+//   - No target gets a DENY for everybody in a network, because hawser may be in it. So an ALLOW for everybody that it limits stays behind too.
+//   - An ALLOW for transactional IDs may outlast its revocation if hawser cannot list those IDs on the target.
 //
 // For example, if web may read * on the source, it may read the link's topic orders on the target, but not that cluster's topic salaries.
 package permits
@@ -73,16 +75,18 @@ type Rules struct {
 // All clients are in ownNetwork.
 const ownNetwork, otherNetwork = "127.0.0.0/8", "192.0.2.0/24"
 
-// needsNetworks reports whether each ALLOW for a question has a network, or is limited by a DENY with one.
-func (r Rules) needsNetworks(q Question) bool {
+// needsNetworks reports whether each ALLOW for a question depends on an entry with a network that the target cannot get.
+func (r Rules) needsNetworks(q Question, target Rules) bool {
 	listed, _, _ := r.match(q)
 	return !r.Old && listed && !slices.ContainsFunc(r.ACLs, func(a aclplan.ACL) bool {
-		_, allows, _ := Rules{ACLs: []aclplan.ACL{a}, Old: true}.match(q)
+		_, allows, _ := Rules{ACLs: []aclplan.ACL{a}, Old: target.Old}.match(q)
 		return allows && !slices.ContainsFunc(r.ACLs, func(d aclplan.ACL) bool {
 			applies, _, _ := Rules{ACLs: []aclplan.ACL{d}}.match(q)
 			sharesUser := d.Principal == a.Principal || d.Principal == "User:*" || a.Principal == "User:*"
 			sharesOperation := a.Operation == "ALL" || slices.Contains([]string{a.Operation, "ALL", "DESCRIBE"}, d.Operation)
-			return d.Denies() && d.Host != "*" && applies && sharesUser && sharesOperation
+			wouldDenyHawser := d.Principal == "User:*" && a.Principal == "User:*"
+			staysBehind := d.Host != "*" && (target.Old || wouldDenyHawser)
+			return d.Denies() && staysBehind && applies && sharesUser && sharesOperation
 		})
 	})
 }
@@ -193,7 +197,7 @@ func (j *Judge) atRest(allows func(Question) bool, locked []string) error {
 			staysListed, staysAllowed, _ := j.withheld.match(q)
 			_, _, deniedOnSource := source.match(q)
 			may = may || staysAllowed && !deniedOnSource
-			if staysListed && !listed || j.target.Old && source.needsNetworks(q) {
+			if staysListed && !listed || source.needsNetworks(q, j.target) {
 				must = false
 			}
 			if isLocked {
