@@ -68,7 +68,7 @@ func parses(t *testing.T, command string) {
 func takeOffer(t *testing.T, steps []*step, said string, found []string) {
 	var last string
 	for _, s := range steps {
-		if strings.HasPrefix(s.line, "hawser link fail") {
+		if strings.HasPrefix(s.line, "hawser link fail") || strings.HasPrefix(s.line, "hawser mirror failback") {
 			last = strings.Replace(s.line, " --dry-run", "", 1)
 		}
 	}
@@ -76,7 +76,7 @@ func takeOffer(t *testing.T, steps []*step, said string, found []string) {
 	if add := found[1]; add != "" {
 		command = last + " " + strings.Replace(add, "FILE", "testdata/admin.properties", 1)
 	} else if drop := found[2]; drop != "" {
-		command = regexp.MustCompile(drop+`=\S+`).ReplaceAllString(last, "")
+		command = regexp.MustCompile(drop+`(=\S+)?`).ReplaceAllString(last, "")
 	}
 	parses(t, command)
 	if onlyShows.MatchString(command) {
