@@ -111,7 +111,7 @@ const (
 func protocolDocument(compatibility string) string {
 	var doc strings.Builder
 	doc.WriteString("# Kafka protocol\n\nThe Kafka APIs that hawser serves, and how it differs from Apache Kafka. The tables of API keys are generated from `handler/table.go` and `link/remote/protocol/peer.go`.\n\n")
-	doc.WriteString("## API versions\n\nHawser closes the connection after a request with another key or version, as Apache Kafka does. Only ApiVersions responds to an unknown version, with version 0.\n\n")
+	doc.WriteString("## API versions\n\nHawser closes the connection after a request whose API key or version is not in the table, as Apache Kafka does. Only ApiVersions responds to an unknown version, with version 0.\n\n")
 	doc.WriteString("| key | API | versions | notes |\n|---|---|---|---|\n")
 	for _, row := range apis {
 		versions := fmt.Sprintf("%d-%d", row.min, row.max)
