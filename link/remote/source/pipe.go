@@ -311,7 +311,7 @@ func (p *pipe) read(resp kmsg.Response, correlation int32) error {
 		return err
 	}
 	if t, has := throttleIn(resp); has {
-		p.muted.Store(new(t))
+		p.muted.Store(&t)
 		_ = p.conn.SetWriteDeadline(p.deadline()) // for a write that is under way, which reports a closed connection itself
 	}
 	return nil

@@ -223,7 +223,8 @@ func (j *screensJudge) judgeMetrics() {
 		}
 		number, err := strconv.ParseFloat(strings.Fields(rest)[0], 64)
 		j.must(err)
-		return new(int64(number * factor))
+		scaled := int64(number * factor)
+		return &scaled
 	}
 	if failing := value("failing_topics", 1); failing != nil && *failing > 0 {
 		j.wants(0, "the failing topics", *failing, func(m moment) bool { return m.disturbed })

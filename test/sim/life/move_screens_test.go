@@ -100,7 +100,7 @@ func (s *screensStory) accident() {
 		s.live(seconds, true)
 		s.do("%s throttle %s %s 0", side, user, way)
 	case 4:
-		each(fmt.Sprint(" delay %d ", 100+s.random.IntN(700), "ms"))
+		each(fmt.Sprintf(" delay %%d %dms", 100+s.random.IntN(700)))
 		s.live(seconds, true)
 		each(" delay %d 0s")
 	case 5:
