@@ -15,8 +15,8 @@ import (
 	"github.com/hawserio/hawser/internal/tier"
 )
 
-// moveRelease is version 0.8, which has feature level 7.
-const moveRelease = "d95f3d65"
+// moveReleases are the versions 0.8 and 0.9, which have the feature levels 7 and 8.
+var moveReleases = []string{"d95f3d65", "b403ad2a"}
 
 // halfMove is a move to an Apache Kafka, with a topic in each state:
 //
@@ -39,7 +39,11 @@ const halfMovePurged = 3
 func TestLives_UpgradeDuringAMove(t *testing.T) {
 	tier.Nightly(t, "builds a released version")
 	t.Parallel()
-	upgradeFrom(t, moveRelease, func(t *testing.T, old string, h *Hawser) upgraded { return leaveHalfMoved(t, old, h) })
+	for _, release := range moveReleases {
+		t.Run(release, func(t *testing.T) {
+			upgradeFrom(t, release, func(t *testing.T, old string, h *Hawser) upgraded { return leaveHalfMoved(t, old, h) })
+		})
+	}
 }
 
 func leaveHalfMoved(t *testing.T, old string, h *Hawser) *halfMove {
