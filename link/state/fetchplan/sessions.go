@@ -15,10 +15,9 @@ const (
 	QuietSessionsMost = 32
 	// A small session has about SmallSession partitions, and a large one largeSession.
 	SmallSession, largeSession = 96, 1536
-	// fetchVisits is what a fetch costs apart from its partitions, in visits of a partition.
-	fetchVisits = 30
-	// quietVisitsMost is how many visits a second small sessions may cost. Above that, few large ones that pause cost less.
-	quietVisitsMost = 30_000
+	// In small sessions, each batch gets a fetch of its own. Above quietRateMost batches a second, few large sessions that pause cost less. The
+	// number of partitions does not matter here, because large sessions visit all of them after each pause, and so grow costly just as fast.
+	quietRateMost = 240
 	// surveysAgree is how many surveys in a row must ask for the other size, because the change moves most partitions.
 	surveysAgree = 3
 
@@ -50,7 +49,7 @@ func (s Sessions) Next(partitions int, quietRate float64, most int) Sessions {
 	next := s
 	next.Partitions = partitions
 	want := min((partitions+SmallSession-1)/SmallSession, most)
-	load := quietRate * float64(partitions/want+fetchVisits) / quietVisitsMost
+	load := quietRate / quietRateMost
 	next.against++
 	if s.Crowded && load > 0.7 || !s.Crowded && load <= 1 {
 		next.against = 0
