@@ -133,8 +133,21 @@ func (p *pipe) release() {
 		return
 	}
 	p.contact = nil
-	p.fetched, p.out, p.used = nil, nil, time.Now()
+	p.fetched = keptIfSmall(p.fetched)
+	p.out = keptIfSmall(p.out)
+	p.used = time.Now()
 	c.pipes[p.address] = append(c.pipes[p.address], p)
+}
+
+// Under steady traffic, a connection is taken and released for every few batches, and growing its buffers again each time would be most of a
+// move's garbage. So an unused connection keeps buffers up to bufferKept bytes. The large ones of a first copy are freed.
+const bufferKept = 256 << 10
+
+func keptIfSmall(buffer []byte) []byte {
+	if cap(buffer) > bufferKept {
+		return nil
+	}
+	return buffer[:0]
 }
 
 // exchange sends requests in the versions that they have, and gives take the response to each, or the error of the connection. It reads while it
