@@ -38,6 +38,8 @@ type TopicReturn struct {
 	Fence    *Fence      `json:"fence,omitempty"`
 	Recreate *Recreation `json:"recreate,omitempty"`
 
+	// Replacement is the topic that this return, or a canceled one, has created on the source in place of the one that has moved.
+	Replacement kafka.TopicID `json:"replacement,omitzero"`
 	// Copied has the offsets up to which a canceled return has left records of the target on the source.
 	Copied   []kafka.Offset `json:"copied,omitempty"`
 	Error    string         `json:"error,omitempty"` // why hawser has canceled the return

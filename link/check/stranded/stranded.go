@@ -74,7 +74,13 @@ func NewSearch(img *meta.Image, id kafka.PartitionID) (_ Search, ok bool) {
 	}
 	if entry := states.List[id.Partition]; entry.Role == meta.RoleOpen && entry.Stop != nil {
 		rec := img.Mirrors[id.Topic]
-		return Search{Next: entry.Stop.Offset, unpushed: rec != nil && stored.NoPushAfterStop(img, rec, id.Partition)}, true
+		if rec == nil {
+			return Search{Next: entry.Stop.Offset}, true
+		}
+		if from, isReplaced := stored.ReplacedFrom(img, rec, id.Partition); isReplaced {
+			return Search{Next: from}, true
+		}
+		return Search{Next: entry.Stop.Offset, unpushed: stored.NoPushAfterStop(img, rec, id.Partition)}, true
 	}
 	return Search{}, false
 }
@@ -88,7 +94,7 @@ func (s *Search) SkipReplayed(img *meta.Image, rec *meta.Mirror, partition int32
 	if w := rec.Rewind; w != nil && (!w.Consistent || w.AsOfMs != 0) && int(partition) < len(w.Parts) {
 		start.Next = max(start.Next, w.Parts[partition].End) // a replay leaves out what a recovery has removed
 	}
-	id := (&meta.Replay{Topic: rec.Topic, Partition: partition, Origin: rec.SourceTopicID, From: start.Next}).ID()
+	id := (&meta.Replay{Topic: rec.Topic, Partition: partition, Origin: stored.WithPresentSource(img, rec).SourceTopicID, From: start.Next}).ID()
 	if replay := img.Replays[id]; replay != nil && replay.Done.Next > s.Next {
 		*s = Search{Next: replay.Done.Next, unpushed: s.unpushed}
 	}
@@ -326,16 +332,17 @@ func (w *Watcher) look(ctx context.Context, src Source) {
 	for _, m := range stopped {
 		list := searches[searchedOf(img, m.Rec)]
 		before, known := w.counts[stopOf(m.Rec)] // only a look changes the map
-		found, err := count(ctx, src, m.Rec, list, ends[:len(list)])
-		if err == nil && w.passReturned(ctx, src, img, m.Rec, list) {
-			found, err = count(ctx, src, m.Rec, list, ends[:len(list)])
+		present := stored.WithPresentSource(img, m.Rec)
+		found, err := count(ctx, src, present, list, ends[:len(list)])
+		if err == nil && w.passReturned(ctx, src, img, present, list) {
+			found, err = count(ctx, src, present, list, ends[:len(list)])
 		}
 		n := found.left(img, m.Rec)
 		reused[stopOf(m.Rec)] = w.findReused(ctx, src, img, m, ends[:len(list)])
 		fenced[stopOf(m.Rec)] = w.behindFence(img, m.Rec, ends[:len(list)], n > 0)
 		if m.Rec.Move != nil {
 			failed := cmp.Or(err, unread(list, ends[:len(list)]))
-			beside[stopOf(m.Rec)] = w.outside[stopOf(m.Rec)].look(ctx, src, *m.Rec, moved[m.Rec.SourceTopic], int32(len(list)), failed)
+			beside[stopOf(m.Rec)] = w.outside[stopOf(m.Rec)].look(ctx, src, *present, moved[m.Rec.SourceTopic], int32(len(list)), failed)
 		}
 		ends = ends[len(list):]
 		switch {

@@ -74,6 +74,30 @@ func ReturnOfCopy(img *meta.Image, rec *meta.Mirror) *meta.TopicReturn {
 	return nil
 }
 
+// WithPresentSource is for a return with --recreate that was canceled after it had replaced the source's topic. A forgotten producer then writes to
+// the new topic, after the copies that the return has left there. It returns the record of a moved topic with the ID of that topic, or rec itself.
+func WithPresentSource(img *meta.Image, rec *meta.Mirror) *meta.Mirror {
+	ret := ReturnOfCopy(img, rec)
+	if ret == nil || ret.Replacement.IsZero() {
+		return rec
+	}
+	present := *rec
+	present.SourceTopicID = ret.Replacement
+	return &present
+}
+
+// ReplacedFrom returns the offset from which a partition of such a topic can have records of producers. It takes the place of the stop.
+func ReplacedFrom(img *meta.Image, rec *meta.Mirror, partition int32) (_ kafka.Offset, isReplaced bool) {
+	ret := ReturnOfCopy(img, rec)
+	if ret == nil || ret.Replacement.IsZero() {
+		return 0, false
+	}
+	if int(partition) >= len(ret.Copied) {
+		return 0, true
+	}
+	return ret.Copied[partition], true
+}
+
 // ServedReturn returns the running return that a push belongs to, or nil. That is the push to the source, or the next one to the target.
 func ServedReturn(img *meta.Image, p *meta.Push) *meta.TopicReturn {
 	if ret := ReturnOf(img, p.Merged().Move, p.Target.Name); ReturnRuns(ret) && ret.Copy != p.Topic {

@@ -71,7 +71,10 @@ func (w work) recreate(ctx context.Context, t wayback.Topic) error {
 		if err := w.restoreConfigs(ctx, cluster, t, there); err != nil {
 			return err
 		}
-		return w.advance(ctx, []wayback.Topic{t}, stored.ReturnCopying, nil)
+		return w.advance(ctx, []wayback.Topic{t}, stored.ReturnCopying, func(_ wayback.Topic, ret *meta.TopicReturn) {
+			ret.Replacement = there.ID
+			ret.Copied = nil // they were in the old topic
+		})
 	}
 	now, err := boundsOf(ctx, cluster, t.Name, there)
 	if err != nil {

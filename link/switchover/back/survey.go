@@ -239,6 +239,7 @@ func (s *survey) draft(c *candidate) {
 	last := stored.ReturnOf(s.img, s.id, c.name)
 	if last != nil && last.Copy == c.ret.Copy {
 		c.ret.Copied = last.Copied
+		c.ret.Replacement = last.Replacement
 	}
 	for p, part := range c.parts {
 		c.ret.Stops = append(c.ret.Stops, part.Stop)

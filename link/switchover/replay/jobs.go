@@ -173,10 +173,16 @@ func (j *job) checkState(img *meta.Image, cmd Command) error {
 }
 
 func (j *job) planStopped(img *meta.Image) {
+	j.mirror = stored.WithPresentSource(img, j.mirror)
 	j.origin = j.mirror.SourceTopicID
 	pushing := stored.Running(img.FailbackOf(j.topic.ID))
 	for p, entry := range img.Partitions[j.topic.ID].List {
-		if stop := entry.Stop; entry.Role == meta.RoleOpen && stop != nil {
+		from, isReplaced := stored.ReplacedFrom(img, j.mirror, int32(p))
+		switch stop := entry.Stop; {
+		case entry.Role != meta.RoleOpen || stop == nil:
+		case isReplaced:
+			j.spans = append(j.spans, span{partition: int32(p), from: from, to: noEnd, mirrored: from})
+		default:
 			j.spans = append(j.spans, span{partition: int32(p), from: stop.Offset, to: noEnd, shared: stop.Offset, mirrored: stop.Offset,
 				aborted: true, untilPush: pushing && stop.Returned == 0, unpushed: stored.NoPushAfterStop(img, j.mirror, int32(p))})
 		}
