@@ -8,11 +8,16 @@ var (
 		"{{.List}}. Hawser counts them when it can read the source. If that is gone for good, {{.Use `ACKNOWLEDGE` `RECORDS_MAY_BE_MISSING`}}.")
 	FenceBeforeRepair = kind("", "The source is back, and accepts writes to topics that have failed over: {{.List}}. Fence them before the repair. If hawser "+
 		"may not change ACLs there, stop their producers yourself, and {{.Use `REPAIR`}}.")
-	MayReturn = kind("", "These topics have failed over, and can stay on the target: {{.List}}. To return all moved topics to the source instead, keep any "+
-		"fence, and see the plan with '{{.Run `failback` `--dry-run`}}'.")
+	MayReturn = kind("", "These topics have failed over, and can stay on the target: {{.List}}. To return all moved topics to the source instead, see the "+
+		"plan with '{{.Run `failback` `--dry-run`}}'.")
 
 	ReturnIsPrepared = kind("", "Prepared to return to the source: {{.List}}. Stop their applications on the target, and repeat the failback without "+
 		"--prepare. To keep them on the target, use --cancel.")
+	ReturnIsStranded = kind("RETURN_PROBLEM", "The source may have opened in a failback, so the target refuses writes to these topics: {{.List}}. Hawser "+
+		"continues when it can. If the source is lost, make the target writable with '{{.AbandonReturns}}'. The target then lacks what the source has "+
+		"got since the failback, and gets no gap. So a reader that stores its own offsets, such as Flink or Spark, can skip new records.")
+	ReturnIsAbandoned = kind("RETURN_PROBLEM", "You have given up the source during the failback of these topics, so they stay on the target: {{.List}}. "+
+		"The target can lack records that the source has got since. Keep producers away from the source, which may accept writes when it is back.")
 	ReturnWaits     = kind("", "The failback waits. {{.Text}}")
 	ReturnIsHeldUp  = kind("RETURN_PROBLEM", "The failback is held up. {{.Text}}")
 	ReturnHasFailed = kind("RETURN_PROBLEM", "Hawser has canceled a failback, and its topics stay on the target. Repeat it, or add --cancel to end this "+

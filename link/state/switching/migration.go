@@ -147,7 +147,7 @@ func (j *judging) afterMoving() {
 	case s.Settings.TwoWay && (j.MirroredThere == nil || len(j.MirroredThere) > 0), j.count(func(t Topic) bool { return t.Rec.Hold != nil }) > 0:
 		j.Details.say(OtherNeedsLink)
 	case len(s.Fences) > 0:
-		j.Details.say(FenceBeforeDeletion)
+		j.Details.add(Note{Kind: FenceBeforeDeletion, Yes: j.Details.has(MayReturn)})
 	case stored.LinkFence(s.Image, s.Link.ID) == nil && stored.CheckNoPushes(s.Image, s.Link) == nil && j.Registry.Unfinished == "":
 		var idle []string
 		for _, t := range j.topics {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/state/wayback"
 	"github.com/hawserio/hawser/rest/api"
 )
 
@@ -79,11 +80,13 @@ func (j *judging) returns() {
 	if j.Target == nil {
 		return
 	}
-	var prepared []string
+	var prepared, abandoned []string
 	var waits, problems, failures []TopicText
 	for _, name := range slices.Sorted(maps.Keys(j.link.Link.Returns)) {
 		problem := j.Target.Returns[name].Problem
 		switch ret := j.link.Link.Returns[name]; {
+		case ret.Stage == stored.ReturnAbandoning:
+			abandoned = append(abandoned, name)
 		case ret.Error != "" && ret.Stage == stored.ReturnCanceled:
 			failures = append(failures, TopicText{name, ret.Error})
 		case problem.Code == string(mirror.LagNotZero):
@@ -94,8 +97,22 @@ func (j *judging) returns() {
 			prepared = append(prepared, name)
 		}
 	}
+	j.Errors.about(ReturnIsStranded, j.strandedReturns())
+	j.Warnings.about(ReturnIsAbandoned, abandoned)
 	j.Details.about(ReturnIsPrepared, prepared)
 	j.Details.each(ReturnWaits, waits)
 	j.Warnings.each(ReturnIsHeldUp, problems)
 	j.Warnings.each(ReturnHasFailed, failures)
+}
+
+// strandedReturns lists the topics that no Kafka may accept writes to until the operator abandons their returns. A topic that has an RPO was
+// mirrored again, and can fail over instead.
+func (j *judging) strandedReturns() (list []string) {
+	for _, t := range wayback.Topics(j.link.Image, j.link.Link.ID) {
+		canFailOver := t.Again != nil && (t.Again.Move != nil || j.Seen[t.Name].RPO != nil)
+		if t.MayAbandon() && t.Stage != stored.ReturnAbandoning && !canFailOver && t.SeemsLost(!j.sourceIsDown(), j.link.Now) {
+			list = append(list, t.Name)
+		}
+	}
+	return list
 }

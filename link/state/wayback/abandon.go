@@ -1,6 +1,8 @@
 package wayback
 
 import (
+	"time"
+
 	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/link/state/stored"
 )
@@ -14,9 +16,20 @@ func (t Topic) MayAbandon() bool {
 	return stored.ReturnRuns(t.TopicReturn) && t.MayHaveOpened() && !hasPushAgain
 }
 
+// SeemsLost reports whether hawser has reason to believe an operator who gives the source up. A source without a controller still answers, but can
+// never remove its lock. Nor can a topic open that was failed over before the move could continue its copy.
+func (t Topic) SeemsLost(sourceAnswers bool, now time.Time) bool {
+	cannotOpen := t.Stage == stored.ReturnOpening && now.Sub(time.UnixMilli(t.StageMs)) >= ClosedMax
+	hasFailedOver := t.Again != nil && t.Again.Move != nil
+	return !sourceAnswers || cannotOpen || hasFailedOver
+}
+
+// AbandonFlags are those of 'hawser mirror failback' that abandon a return.
+const AbandonFlags = "--cancel --accept-difference"
+
 // IfSourceIsLost tells the operator how to abandon a return.
 func IfSourceIsLost(link, topic string) string {
-	command := shellword.Command("hawser mirror failback", topic, "--link", link, "--cancel", "--accept-difference")
+	command := shellword.Command("hawser mirror failback", topic, "--link", link) + " " + AbandonFlags
 	return "If the source is lost, '" + command + "' makes the target writable, without a gap, and without the records that the source has got since."
 }
 

@@ -28,6 +28,8 @@
 package wayback
 
 import (
+	"time"
+
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/mirror"
@@ -35,6 +37,9 @@ import (
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
+
+// ClosedMax limits each of the two stages in which neither Kafka accepts writes.
+const ClosedMax = time.Minute
 
 // Topic is a return, with the records that belong to it. Each of those is nil if it does not exist.
 type Topic struct {
@@ -51,7 +56,7 @@ type Topic struct {
 
 	// HasTarget is false if the operator has taken the target from the move.
 	HasTarget bool
-	// Overdue says that the topic has been in its stage for longer than both Kafkas may be closed.
+	// Overdue says that the topic has been in its stage for ClosedMax.
 	Overdue bool
 	// Refusal is why the topic's push cannot begin, if that has lasted for some time.
 	Refusal string

@@ -57,9 +57,12 @@ func (s *survey) cancel(ctx context.Context) error {
 // checkAbandon is for a return whose source may accept writes. The operator must say that the source is lost, and hawser must not know better.
 func (s *survey) checkAbandon(t wayback.Topic, out *push.Outcome) {
 	const tooLate = "The failback of topic '%s' can no longer be canceled, because the source may accept writes already. %s"
-	hasFailedOver := t.Again != nil && t.Again.Move != nil
+	seemsLost := t.SeemsLost(s.links.SourceAnswers(), s.broker.Now())
 	switch {
-	case !t.MayAbandon(), s.links.SourceAnswers() && !hasFailedOver:
+	case t.Stage == stored.ReturnOpening && !seemsLost:
+		refuse(out, obstacle.New(obstacle.TopicRefused, tooLate, t.Name, "If it has not ended in a minute, repeat this command."))
+		return
+	case !t.MayAbandon(), !seemsLost:
 		refuse(out, obstacle.New(obstacle.TopicRefused, tooLate, t.Name, "To use the target again, promote the topic once it can move, or fail it over."))
 		return
 	case !s.cmd.AcceptDifference:

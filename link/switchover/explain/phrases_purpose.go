@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/hawserio/hawser/internal/shellword"
+	"github.com/hawserio/hawser/link/state/wayback"
 )
 
 // All names a few things in a sentence.
@@ -18,6 +19,11 @@ func (v view) All() string {
 // PlanFailoverToTarget is a dry run, whose plan says what the gap costs, and whether it is below the last known lag.
 func (v view) PlanFailoverToTarget() string {
 	return `hawser mirror failover --pattern ".*" --link=` + shellword.Quote(v.link) + " --offset-gap 10000 --dry-run"
+}
+
+// AbandonReturns is the command that gives the topics of the note back to the target.
+func (v view) AbandonReturns() string {
+	return Line("hawser mirror failback", v.Names, "--link="+shellword.Quote(v.link), wayback.AbandonFlags)
 }
 
 // OnMirror and OnTarget are commands for the first topic of the note.

@@ -122,16 +122,18 @@ func (r *Runner) LastingRefusal(topic kafka.TopicID) string {
 }
 
 // awaitsFence reports whether a push must wait for the fence that it relieves. After LOCKING, that fence would refuse its records. And a canceled
-// push keeps its lock until the fence stands again.
+// or abandoned push keeps its lock until the fence stands again.
 func awaitsFence(img *meta.Image, rec *meta.Push) bool {
 	ret := stored.ServedReturn(img, rec)
 	if ret == nil {
 		return false
 	}
 	fence := stored.RelievedFence(img, rec)
-	if stored.StageOf(rec) == pushplan.Canceling {
+	goesBack := stored.IsHidden(img.Links[rec.Link])
+	isAbandoned := goesBack && ret.Stage == stored.ReturnAbandoning
+	if stored.StageOf(rec) == pushplan.Canceling || isAbandoned {
 		isFenced := fence != nil && fence.State == string(aclplan.Fenced)
-		return stored.IsHidden(img.Links[rec.Link]) && ret.Fence != nil && !isFenced
+		return goesBack && ret.Fence != nil && !isFenced
 	}
 	return stored.StageOf(rec) == pushplan.Checking && fence != nil
 }
