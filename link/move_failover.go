@@ -89,16 +89,22 @@ func (e *execution) warnOfLoss(ctx context.Context, img *meta.Image) {
 	}
 	if mayLose := MaxLag(lags) != 0; mayLose && e.cmd.ValidateOnly {
 		if e.gap == 0 {
-			texts = append(texts, "The target gives new records the offsets of those that only the source has. So a reader that stores its own "+
-				"offsets, such as Flink or Spark, can skip new records. To prevent that, add --offset-gap with more offsets than a partition can lack.")
+			texts = append(texts, readersCanSkip+" To prevent that, add --offset-gap with more offsets than a partition can lack.")
 		}
 		texts = append(texts, e.passedInput(ctx, list, lags)...)
+	}
+	if e.gap == 0 && !e.cmd.ValidateOnly { // only a dry run asks the source, so a lag of 0 can be old here
+		texts = append(texts, "The failover leaves no gap. "+readersCanSkip+" If such a reader has passed the target's end offsets, reset it to them "+
+			"before you start any producer.")
 	}
 	first := e.outcomes[list[0].Topic.Name]
 	for _, text := range texts {
 		first.Warnings = append(first.Warnings, Coded{string(mirror.DiffersFromSource), text})
 	}
 }
+
+const readersCanSkip = "The target gives new records the offsets of those that only the source has. So a reader that stores its own offsets, such as " +
+	"Flink or Spark, can skip new records."
 
 func gapCost(markers int64) string {
 	wait := max(pushplan.PushPlan{Markers: markers}.FillTime(), time.Second).Round(time.Second)

@@ -148,7 +148,7 @@ func (r *copier) round(ctx context.Context, target source.Target, jobs []*job, t
 	asked := writer.RoundAsked{Steps: byTopic, OldAfter: r.oldAfter, Time: writer.RoundTime, Passed: r.standby.passed}
 	asked.Unfinished = r.unfinished(ctx, jobs)
 	if jobs[0].stage() == pushplan.Copying {
-		asked.CatchUp = catchingUp(jobs)
+		asked.CatchUp = catchingUp(where(jobs, func(j *job) bool { return !j.isHalted() })) // a halted one has failed over
 		asked.Time = r.copyTime(r.movedAt)
 		if jobs[0].Failback {
 			asked.Rate = r.fetchRate()
@@ -168,6 +168,8 @@ func (r *copier) round(ctx context.Context, target source.Target, jobs []*job, t
 		for p := range j.topic.Partitions {
 			one, known := parts[p]
 			switch {
+			case one.Spoiled && j.isHalted(): // see copyIntact
+				continue
 			case one.Spoiled:
 				return false, errcode.Final(mirror.Reason(one.Problem.Code), r.spoiledText(j, p, one.Problem))
 			case !known:

@@ -17,9 +17,9 @@ import (
 
 // Suppose that the target has a topic up to offset 140. The source then loses the records from 125 on, takes ten new ones, and dies. The push has
 // halted, because hawser has other records than the target at 125 to 134. A new copy would delete the only copy of the lost records, and the
-// applications need a cluster now. So a failover opens the topic with what the target has (rule F36).
-// The push ends at 125: no group gets a later position
-// from the source (rule H3), and a repair offers hawser's records from there on.
+// applications need a cluster now. So a failover opens the topic with what the target has (rule F36). The push of that partition ends
+// at 125: no group gets a later position from the source (rule H3), and a repair offers hawser's records from there on. The other partitions have
+// halted with it, and first get the records that they lack.
 
 // opensDiverged reports whether a push has halted like that, and its topic was failed over.
 func (j *job) opensDiverged(img *meta.Image) bool {
@@ -29,12 +29,34 @@ func (j *job) opensDiverged(img *meta.Image) bool {
 }
 
 // openDiverged takes those pushes to the stage HANDING_OVER.
-func (r *Runner) openDiverged(ctx context.Context, jobs []*job) {
+func (r *Runner) openDiverged(ctx context.Context, target source.Target, jobs []*job) error {
+	img := r.broker.Metadata.Image()
+	jobs, err := r.copier.copyIntact(ctx, target, where(jobs, func(j *job) bool { return j.opensDiverged(img) }))
 	for _, j := range jobs {
-		if j.opensDiverged(r.broker.Metadata.Image()) {
-			r.failed(ctx, j, r.endAtCut(ctx, j))
-		}
+		r.failed(ctx, j, r.endAtCut(ctx, j))
 	}
+	return err
+}
+
+// copyIntact gives the partitions that can go on one round, and returns the jobs that have nothing left to write.
+func (r *copier) copyIntact(ctx context.Context, target source.Target, jobs []*job) ([]*job, error) {
+	copying, done := split(jobs, func(j *job) bool { return j.stage() == pushplan.Copying || j.stage() == pushplan.Draining })
+	if len(copying) == 0 {
+		return done, nil
+	}
+	r.shaper.syncShape(ctx, target, copying)
+	// The target would replace the timestamps of these. The applications must not wait for its owner, so their records are left to the repair.
+	unwritable, copying := split(copying, func(j *job) bool { return j.live.unwritable != nil })
+	copied, err := r.round(ctx, target, copying, func(p, _ writer.Progress) bool {
+		return p.Known && !p.Underway && p.Compared == p.Pushed && p.Compared.Local >= p.Stable
+	})
+	if err == nil {
+		err = r.amend(ctx, copied, storeProgress) // endAtCut must know which truncations were harmless
+	}
+	if err != nil {
+		return nil, err
+	}
+	return slices.Concat(done, unwritable, copied), nil
 }
 
 func (r *Runner) endAtCut(ctx context.Context, j *job) error {

@@ -77,6 +77,7 @@ type Runner struct {
 
 	*tracker
 	assessor *assessor
+	copier   *copier
 	granter  *granter
 	locker   *locker
 	prober   *prober
@@ -111,12 +112,12 @@ func NewRunner(leader *writer.Leader, link Link, name string) *Runner {
 	shapes := &shaper{tracker: t}
 	fills := &filler{tracker: t, locker: r.locker, shaper: shapes}
 	prepares := &preparer{tracker: t, assessor: r.assessor, filler: fills, prober: r.prober, shaper: shapes, stager: r.stager}
-	copies := &copier{tracker: t, assessor: r.assessor, filler: fills, shaper: shapes, stager: r.stager, standby: r.standby}
+	r.copier = &copier{tracker: t, assessor: r.assessor, filler: fills, shaper: shapes, stager: r.stager, standby: r.standby}
 	finishes := &finisher{tracker: t, granter: r.granter, filler: fills, prober: r.prober, shaper: shapes, standby: r.standby}
 	t.fences.Pushes = r.standby
 	r.work = map[pushplan.Stage]work{pushplan.Locking: r.locker.lock, pushplan.Checking: prepares.check, pushplan.Saving: prepares.save,
 		pushplan.Deleting: prepares.deleteTargets, pushplan.Preparing: r.locker.granted(prepares.prepare),
-		pushplan.Copying: copies.copy, pushplan.Draining: copies.drain,
+		pushplan.Copying: r.copier.copy, pushplan.Draining: r.copier.drain,
 		pushplan.HandingOver: finishes.handOver, pushplan.Opening: finishes.open, pushplan.Fetching: r.stager.fetch, pushplan.Canceling: finishes.undo}
 	return r
 }
@@ -266,7 +267,9 @@ func (r *Runner) runStage(ctx context.Context, stage pushplan.Stage, jobs []*job
 	if err := r.watchGroups(bounded, target, jobs); err != nil {
 		return err
 	}
-	r.openDiverged(bounded, jobs)
+	if err := r.openDiverged(bounded, target, jobs); err != nil {
+		return err
+	}
 	jobs = slices.DeleteFunc(inStage(jobs, stage), (*job).isHalted)
 	if len(jobs) == 0 {
 		return nil
