@@ -71,15 +71,42 @@ func (l returningLink) Mirror(ctx context.Context, link kafka.TopicID, name, sou
 		return err
 	}
 	defer r.Wake()
+	// The push begins when config sync has described the topic, which must not wait for its next period.
+	defer r.tasks.Poke()
 	return leaders.Begin(ctx, ls.broker, made.topic.ID, made.starts) // after an error, the link mirrors the whole log
 }
 
-func (l returningLink) Examine(ctx context.Context, link kafka.TopicID, mirrors []stored.Mirror) ([]*failover.Promotion, error) {
+func (l returningLink) Examine(ctx context.Context, link kafka.TopicID, mirrors []stored.Mirror,
+	oldEnds map[kafka.TopicID][]kafka.Offset) ([]*failover.Promotion, error) {
 	r := l.runner.ls.runner(link)
 	if r == nil {
 		return nil, errLinkStarts
 	}
-	return r.promotions.Examine(ctx, mirrors), nil
+	checks := r.promotions
+	checks.Link = quietLink{r.procedures(), oldEnds}
+	return checks.Examine(ctx, mirrors), nil
+}
+
+// quietLink knows where some partitions of its source ended promote.quiet.ms ago, although it has fetched their records later.
+type quietLink struct {
+	procedureLink
+	oldEnds map[kafka.TopicID][]kafka.Offset
+}
+
+// CheckRecords implements failover.PromoteLink.
+func (l quietLink) CheckRecords(ctx context.Context, list []*failover.Promotion) {
+	l.procedureLink.CheckRecords(ctx, list)
+	if len(l.oldEnds) == 0 {
+		return
+	}
+	states, _ := leaders.States(ctx, l.runner.ls.broker, leaders.Of(failover.Mirrors(list)...)) // a partition without an answer stays written
+	for _, one := range list {
+		ends := l.oldEnds[one.Mirror.Topic.ID]
+		one.Facts.Written = slices.DeleteFunc(one.Facts.Written, func(p int32) bool {
+			here, isKnown := states[one.Mirror.Topic.ID][p]
+			return one.Facts.CaughtUp && isKnown && here.Offline == "" && int(p) < len(ends) && here.End == ends[p]
+		})
+	}
 }
 
 func (l returningLink) Stop(ctx context.Context, link string, mirrors []stored.Mirror) error {

@@ -35,8 +35,6 @@ const (
 	lookEvery = 250 * time.Millisecond
 	// stepMax limits one step, so that a Kafka that hangs cannot keep another wave from being canceled.
 	stepMax = 30 * time.Second
-	// closedMax limits each of the two stages in which neither Kafka accepts writes.
-	closedMax = time.Minute
 )
 
 // Links is what returns need of the move, and of the other links of this broker.
@@ -48,8 +46,9 @@ type Links interface {
 	Mirror(ctx context.Context, link kafka.TopicID, name, source string, starts []kafka.Offset) error
 	// CaughtUpOnceOver is that of push.Link.
 	CaughtUpOnceOver(ctx context.Context, link kafka.TopicID, mirrors []stored.Mirror) []stored.Mirror
-	// Examine makes the checks of a promotion, and changes no state. Stop ends the mirroring without them.
-	Examine(ctx context.Context, link kafka.TopicID, mirrors []stored.Mirror) ([]*failover.Promotion, error)
+	// Examine makes the checks of a promotion, and changes no state. A partition that still ends where oldEnds says has had its quiet time.
+	Examine(ctx context.Context, link kafka.TopicID, mirrors []stored.Mirror, oldEnds map[kafka.TopicID][]kafka.Offset) ([]*failover.Promotion, error)
+	// Stop ends the mirroring without those checks.
 	Stop(ctx context.Context, link string, mirrors []stored.Mirror) error
 	// Unrepaired says which records of some moved topics the target lacks, unless the operator has given them up.
 	Unrepaired(ctx context.Context, moved []stored.Mirror) (map[string][]string, error)
@@ -76,13 +75,14 @@ type Runner struct {
 	// quietSince says since when each wave could switch. Only Run uses it.
 	quietSince map[kafka.TopicID]time.Time
 
-	mu    sync.Mutex                // guards waits
-	waits map[string]mirror.Problem // what the last step of each topic has met
+	mu        sync.Mutex                // guards the fields below
+	waits     map[string]mirror.Problem // what the last step of each topic has met
+	sightings map[string]sighting
 }
 
 // NewRunner makes the runner of a link. Run runs it.
 func NewRunner(leader *writer.Leader, links Links, name string) *Runner {
-	return &Runner{quietSince: map[kafka.TopicID]time.Time{},
+	return &Runner{quietSince: map[kafka.TopicID]time.Time{}, sightings: map[string]sighting{},
 		broker: leader.Broker, leader: leader, links: links, id: leader.Link, name: name, wakes: make(chan struct{}, 1)}
 }
 
@@ -92,15 +92,31 @@ func (r *Runner) Wake() { wakeup.Send(r.wakes) }
 // Run takes the steps of all returns until ctx ends.
 func (r *Runner) Run(ctx context.Context) {
 	r.begunAt = r.broker.Now()
+	var watch sync.WaitGroup
+	defer watch.Wait()
+	watch.Go(func() { r.broker.Metadata.Watch(ctx, func(_, img *meta.Image) { r.wakeIfClosed(img) }) })
 	for ctx.Err() == nil {
 		var again <-chan time.Time
+		began := r.broker.Now()
 		if r.look(ctx) {
-			again = time.After(lookEvery)
+			again = time.After(r.rest(began))
 		}
 		select {
 		case <-ctx.Done():
 		case <-r.wakes:
 		case <-again:
+		}
+	}
+}
+
+// While neither Kafka accepts writes, a return only waits for records that its hidden links store. So wakeIfClosed lets it look after each change.
+func (r *Runner) wakeIfClosed(img *meta.Image) {
+	if move := img.Links[r.id]; move != nil {
+		for _, ret := range move.Returns {
+			if stored.ReturnIn(ret, stored.ReturnLocking, stored.ReturnOpening) {
+				r.Wake()
+				return
+			}
 		}
 	}
 }

@@ -33,7 +33,7 @@ func (w work) run(ctx context.Context) {
 	for i, t := range w.all {
 		// The time in which hawser was down does not count, because the return may need only another second.
 		since := time.UnixMilli(max(t.StageMs, w.begunAt.UnixMilli()))
-		w.all[i].Overdue = w.broker.Now().Sub(since) >= closedMax
+		w.all[i].Overdue = w.broker.Now().Sub(since) >= wayback.ClosedMax
 		if t.Back != nil && toSource != nil {
 			w.all[i].Refusal = toSource.LastingRefusal(t.Back.Topic)
 		}
@@ -219,7 +219,7 @@ func (w work) backs(wave ...wayback.Topic) (list []stored.Mirror) {
 
 // advanceIfEqual takes a wave to its next stage if its producers have stopped, and this cluster has all records of the target.
 func (w work) advanceIfEqual(ctx context.Context, wave []wayback.Topic, stage string) error {
-	found, err := w.links.Examine(ctx, w.back.ID, w.backs(wave...))
+	found, err := w.links.Examine(ctx, w.back.ID, w.backs(wave...), w.oldEnds(wave))
 	if err != nil || len(found) != len(wave) {
 		return err
 	}

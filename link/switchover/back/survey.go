@@ -207,6 +207,7 @@ func (s *survey) compare(ctx context.Context) error {
 	if err := cmp.Or(errs...); err != nil {
 		return fmt.Errorf("compare the source with the target: %w", err)
 	}
+	s.noteEnds(s.accepted())
 	for _, c := range s.accepted() {
 		s.draft(c)
 	}
