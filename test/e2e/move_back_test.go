@@ -44,7 +44,7 @@ func TestMove_Back(t *testing.T) {
 	m.createFed("sums-rows", map[string]string{"cleanup.policy": "compact", "segment.ms": "10000"})
 	CreateTopic(t, m.old.root, moveBulk, 1, 1, nil)
 	m.size.topics++ // these two, without the late one
-	megabytes, bulk := tier.Size("HAWSER_BACK_MB", 20, 1000), &bulkTopic{m: m}
+	megabytes, bulk := tier.Size("HAWSER_BACK_MB", 20, 1000), &bulkTopic{m: m, name: moveBulk}
 	bulk.write(m.old, megabytes-megabytes/10)
 
 	before := m.new.setup(t)
@@ -174,9 +174,10 @@ func (m *realMove) awaitAudit(more int) {
 
 const bulkPerMB = 100
 
-// bulkTopic is the ledger of moveBulk, whose records do not fit into memory.
+// bulkTopic is the ledger of a topic whose records do not fit into memory.
 type bulkTopic struct {
 	m       *realMove
+	name    string
 	records int64
 	sum     uint32 // of all values
 }
@@ -187,7 +188,7 @@ func (b *bulkTopic) write(k moveKafka, megabytes int) {
 	for range megabytes {
 		records := make([]*kgo.Record, bulkPerMB)
 		for i := range records {
-			records[i] = &kgo.Record{Topic: moveBulk, Value: make([]byte, 1e6/bulkPerMB)}
+			records[i] = &kgo.Record{Topic: b.name, Value: make([]byte, 1e6/bulkPerMB)}
 			_, _ = random.Read(records[i].Value) // it never fails
 			b.records, b.sum = b.records+1, crc32.Update(b.sum, crc32.IEEETable, records[i].Value)
 		}
@@ -196,10 +197,10 @@ func (b *bulkTopic) write(k moveKafka, megabytes int) {
 }
 
 func (b *bulkTopic) expect(k moveKafka) {
-	t, client := b.m.t, b.m.client(k.logins, "sums", kgo.ConsumeTopics(moveBulk))
+	t, client := b.m.t, b.m.client(k.logins, "sums", kgo.ConsumeTopics(b.name))
 	defer client.Close()
-	if start, end := Ends(t, k.root, moveBulk, 0); start != 0 || end != b.records {
-		t.Fatalf("%s has the offsets from %d to %d, want %d records", moveBulk, start, end, b.records)
+	if start, end := Ends(t, k.root, b.name, 0); start != 0 || end != b.records {
+		t.Fatalf("%s has the offsets from %d to %d, want %d records", b.name, start, end, b.records)
 	}
 	ctx, cancel := context.WithTimeout(testContext(t), b.m.patience())
 	defer cancel()
@@ -212,7 +213,7 @@ func (b *bulkTopic) expect(k moveKafka) {
 		}
 	}
 	if sum != b.sum {
-		t.Errorf("%s has the checksum %x, want %x", moveBulk, sum, b.sum)
+		t.Errorf("%s has the checksum %x, want %x", b.name, sum, b.sum)
 	}
-	b.m.note("%s has its %d MB", moveBulk, b.records/bulkPerMB)
+	b.m.note("%s has its %d MB", b.name, b.records/bulkPerMB)
 }
