@@ -39,8 +39,9 @@ func (a *app) linkCheck() *cobra.Command {
 	loginFlags(cmd, &configs, &files, "for --try-failback")
 	cmd.Flags().StringVar(&trial.Principal, "principal", "", "`name` of those credentials on the source, such as User:hawser, if hawser cannot tell it")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		hasTrialFlags := dryRun || trial.Principal != "" || len(configs)+len(files) > 0
 		switch {
-		case !try && (dryRun || trial.Principal != "" || len(configs)+len(files) > 0):
+		case hasTrialFlags && !try:
 			return errors.New("--dry-run, --config and --principal are for the trial. Add --try-failback")
 		case dryRun && len(acknowledge) > 0:
 			return errors.New("--acknowledge changes the link, so it cannot be used with --dry-run")
@@ -81,17 +82,22 @@ func (a *app) linkCheck() *cobra.Command {
 // The check compares what applications need on both clusters, so it can be ready while a copy has stopped. mentionStatus says so.
 func (a *app) mentionStatus(ctx context.Context, c *client.Client, link string, report api.Readiness) {
 	status, err := c.LinkStatus(ctx, link, false)
-	if err != nil || !report.Ready && status.Migration == nil { // the result of the check stands without it
+	if err != nil { // the result of the check stands without it
+		return
+	}
+	mayMislead := report.Ready || status.Migration != nil
+	if !mayMislead || a.format != "human" {
 		return
 	}
 	var codes []string
 	for _, cause := range status.Causes {
 		isFinding := slices.ContainsFunc(report.Findings, func(f api.Finding) bool { return f.Code == cause.Code })
-		if cause.Severity == api.SeverityError && cause.Code != api.CheckRunning && !isFinding && !slices.Contains(codes, cause.Code) {
+		isFault := cause.Severity == api.SeverityError && cause.Code != api.CheckRunning
+		if isFault && !isFinding && !slices.Contains(codes, cause.Code) {
 			codes = append(codes, cause.Code)
 		}
 	}
-	if len(codes) > 0 && a.format == "human" {
+	if len(codes) > 0 {
 		fmt.Fprintf(a.out, "The status of the link has errors that this check does not cover: %s. To see them, run\n  %s\n",
 			clean(strings.Join(codes, ", ")), shellword.Command("hawser link status", link))
 	}

@@ -52,14 +52,21 @@ func (r *runner) watchCommits(ctx context.Context) {
 		}
 		now, _ := r.comparedReaders(ctx, moved) // the check and the deletion say what cannot be read
 		last, _ := r.checker.Last()
-		if slices.ContainsFunc(moved, func(m stored.Mirror) bool {
-			is, was := now[m.Topic.Name].Target, last.Readers[m.Topic.Name].Target
-			sameRepair := slices.Equal(now[m.Topic.Name].Repairable(), last.Readers[m.Topic.Name].Repairable())
-			return is.SinceMove && !(was.SinceMove && sameRepair && slices.Equal(offsetplan.GroupsOf(is.Late), offsetplan.GroupsOf(was.Late)))
-		}) {
+		hasNews := func(m stored.Mirror) bool { return lateCommitsChanged(last.Readers[m.Topic.Name], now[m.Topic.Name]) }
+		if slices.ContainsFunc(moved, hasNews) {
 			r.checker.Check(ctx)
 		}
 	}
+}
+
+// lateCommitsChanged reports whether a new comparison of the groups of a moved topic says something that the last check does not.
+func lateCommitsChanged(checked, now promoteplan.Readers) bool {
+	if !now.Target.SinceMove { // the comparison has failed
+		return false
+	}
+	sameGroups := slices.Equal(offsetplan.GroupsOf(now.Target.Late), offsetplan.GroupsOf(checked.Target.Late))
+	sameRepair := slices.Equal(now.Repairable(), checked.Repairable())
+	return !checked.Target.SinceMove || !sameGroups || !sameRepair
 }
 
 func (r *runner) comparedReaders(ctx context.Context, mirrors []stored.Mirror) (map[string]promoteplan.Readers, error) {
@@ -130,7 +137,8 @@ func (r *runner) leftOnSource(ctx context.Context, link *meta.Link, moved []stor
 
 // checkNothingLeft returns an error if the target of a move lacks something that only its link can find or deliver.
 func (ls *Links) checkNothingLeft(ctx context.Context, link *meta.Link, force bool) error {
-	if force || stored.TargetName(link) == "" || stored.IsHidden(link) {
+	isUsersMove := stored.TargetName(link) != "" && !stored.IsHidden(link)
+	if force || !isUsersMove {
 		return nil
 	}
 	r := ls.runner(link.ID)
@@ -141,7 +149,8 @@ func (ls *Links) checkNothingLeft(ctx context.Context, link *meta.Link, force bo
 	status, err := r.whole.Status(ctx, protect.Passive)
 	status.Causes = slices.DeleteFunc(status.Causes, func(c api.Cause) bool {
 		isAccepted := c.Code == promoteplan.RecordsStranded && c.Severity != api.SeverityError
-		return isAccepted || c.Code == promoteplan.OffsetsStranded || c.Code == "SOURCE_DOWN"
+		isJudgedAbove := c.Code == promoteplan.OffsetsStranded || c.Code == "SOURCE_DOWN"
+		return isAccepted || isJudgedAbove
 	})
 	left = append(left, status.DeletionWarnings()...)
 	if len(left) == 0 {
