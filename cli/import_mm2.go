@@ -141,7 +141,7 @@ func (m *mm2) connection() {
 
 // topics converts which topics are copied, and returns their filters.
 func (m *mm2) topics(never []string) []nameFilter {
-	m.link.note("topics", "", "topics that MirrorMaker created are regular topics here. Delete such a topic before you create a mirror topic with the "+
+	m.link.note("topics", "", "topics that MirrorMaker created are regular topics on this cluster. Delete such a topic before you create a mirror topic with the "+
 		"same name")
 	filters := m.filters("topics", topicsExclude)
 	for _, expression := range never {

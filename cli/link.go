@@ -298,7 +298,7 @@ func (a *app) linkUpdate(use, short string) *cobra.Command {
 
 func (a *app) noteAdminAddress(ctx context.Context, c *client.Client, link string) {
 	if status, err := c.LinkStatus(ctx, link, false); err == nil && status.HasAdmin {
-		fmt.Fprintf(a.err, "Note: A stored admin password does not follow a new address. To use it there, run: %s --admin-config FILE\n",
+		fmt.Fprintf(a.err, "Note: Hawser does not send a stored admin password to a new address. To use it there, run: %s --admin-config FILE\n",
 			shellword.Command("hawser link update", link))
 	}
 }

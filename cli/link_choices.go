@@ -37,7 +37,7 @@ func writeChoice(out io.Writer, c api.RepairChoice) {
 	fmt.Fprintf(out, "\nChoose for %s: %s held back, %d unread.\n", clean(c.TopicName), numbered(c.Records, "record"), c.Unread)
 	writeOutcomes(out, c)
 	if len(c.AtOldOffsets) > 0 {
-		fmt.Fprintf(out, "  %-24s %s. They get the records at their old offsets after the failback, unless they run here first, and again if they are written\n", "Idle groups:",
+		fmt.Fprintf(out, "  %-24s %s. They get the records at their old offsets after the failback, unless they run on this cluster first, and again if they are written\n", "Idle groups:",
 			clean(brief.List(slices.Sorted(maps.Keys(c.AtOldOffsets)), choicesShown)))
 	}
 	if c.UnknownReaders {

@@ -19,7 +19,7 @@ func (a *app) linkFollow() *cobra.Command {
 		Long: "Delete the records, topics and ACLs that a protecting link keeps although its source has lost or deleted them.\n" +
 			"This can delete their last copy. The command shows its plan and asks first. To keep them, run 'hawser link repair' instead.",
 		Example: "  hawser link follow prod --dry-run\n  hawser link follow prod --topics customers --yes"}
-	cmd.Flags().StringSliceVar(&rq.Topics, "topics", nil, "follow only for these `topics`, and skip their recovery window too (default: all that the link keeps)")
+	cmd.Flags().StringSliceVar(&rq.Topics, "topics", nil, "give up the data of only these `topics`, and skip their recovery window too (default: all that the link keeps)")
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show the plan, and change nothing")
 	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

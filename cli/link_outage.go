@@ -12,10 +12,10 @@ import (
 
 func (a *app) linkResumeSync() *cobra.Command {
 	var dryRun bool
-	cmd := &cobra.Command{Use: "resume-sync <link>", Short: "Follow the ACLs and topics of the source again after a failover", Args: exactArgs("<link>"),
-		Long: "Follow the ACLs and topics of the source again after a failover.\n" +
+	cmd := &cobra.Command{Use: "resume-sync <link>", Short: "Sync the ACLs and topics of the source again after a failover", Args: exactArgs("<link>"),
+		Long: "Sync the ACLs and topics of the source again after a failover.\n" +
 			"After 'hawser link failover', or a failover of all topics from a silent source, ACL sync and auto-mirroring wait for the failback.\n" +
-			"This command ends that wait. Synced ACLs that the source lacks are then deleted here, so run it with --dry-run first.",
+			"This command ends that wait. Synced ACLs that the source lacks are then deleted on this cluster, so run it with --dry-run first.",
 		Example: "  hawser link resume-sync prod --dry-run"}
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show which ACLs of this cluster would change")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -47,7 +47,7 @@ func outageText(o *api.Outage) string {
 	if o == nil {
 		return ""
 	}
-	text := fmt.Sprintf("%d of %d topics accept writes here, the first since %s", o.TopicsHere, o.TopicsHere+o.TopicsOnSource,
+	text := fmt.Sprintf("%d of %d topics accept writes on this cluster, the first since %s", o.TopicsHere, o.TopicsHere+o.TopicsOnSource,
 		time.UnixMilli(o.SinceMs).UTC().Format(time.RFC3339))
 	if o.SyncWaits {
 		text += ". ACL sync and auto-mirroring wait for the failback, or for 'hawser link resume-sync'"

@@ -120,7 +120,7 @@ func (r *switchRun) release(ctx context.Context, set map[string]string, topics [
 		return r.say("Nothing was changed.")
 	case slices.ContainsFunc(plans, func(p Release) bool { return len(p.Locked) > 0 }):
 		return r.say("The release is marked, but the topics above are still locked. Review their commands, and run them. Then check the ACLs of your " +
-			"applications, because a move copies some of them only when their topic opens.")
+			"applications, because a move copies some of them only when their topic becomes writable.")
 	case !slices.ContainsFunc(plans, func(p Release) bool { return p.Vouched || len(p.Locks) > 0 }):
 		return r.say("The release is marked. No ACL was deleted. Review the plan above, and check that the source accepts writes.")
 	case slices.ContainsFunc(plans, func(p Release) bool { return len(p.Commands) > 0 }):

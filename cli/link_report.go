@@ -147,7 +147,7 @@ func outageSections(r api.OutageReport) []reportSection {
 		for _, side := range []struct {
 			text   string
 			topics []string
-		}{{"Live on this cluster", live.Here}, {"Live on the other cluster", live.There}, {"Forced open on both clusters", live.Both},
+		}{{"Live on this cluster", live.Here}, {"Live on the other cluster", live.There}, {"Forced to accept writes on both clusters", live.Both},
 			{"The live cluster is unknown for", live.Unknown}} {
 			if len(side.topics) > 0 {
 				result = append(result, side.text+": "+brief.List(side.topics, topicsShown))

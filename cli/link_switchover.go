@@ -110,7 +110,7 @@ func (a *app) linkFailover() *cobra.Command {
 	flags.BoolVar(&rq.KeepTorn, "keep-torn", false, "keep every mirrored record, also parts of transactions")
 	flags.BoolVar(&rq.NoFence, "no-fence", false, "create no ACLs on the source")
 	flags.StringSliceVar(&rq.Leave, "leave", nil, "leave these `topics` on the source. They stay mirror topics, and are not fenced.")
-	flags.DurationVar(&maxPause, "max-pause", 0, "lift the fence if the topics cannot open within this `time`. The default is 1m.")
+	flags.DurationVar(&maxPause, "max-pause", 0, "lift the fence if the topics cannot become writable within this `time`. The default is 1m.")
 	flags.StringVar(&recovery.asOf, "as-of", "", "return all topics and groups to this `time`, such as 2026-12-26T14:05:00Z or 15m. Later records go to "+
 		"quarantine topics.")
 	flags.StringVar(&rq.SourcePrincipal, "principal", "", "`principal` of the link's user on the source, such as User:hawser, if the plan asks for it")
@@ -172,17 +172,17 @@ func (a *app) linkFailback() *cobra.Command {
 	var rq api.FailbackRequest
 	cmd := &cobra.Command{Use: "failback <link>", Short: "Return all topics of a link to its source, and mirror them again",
 		Long: "Return everything to the source: old and new topics, group offsets, configs, ACLs and quotas.\n" +
-			"The command shows its plan with all obstacles, copies while applications work here, and then switches all topics or none.\n" +
+			"The command shows its plan with all obstacles, copies while applications work on this cluster, and then switches all topics or none.\n" +
 			"Repeat it to resume. Between two hawser clusters with a bidirectional link, run it on the old source.\n" +
 			"In a move, it returns all moved topics from the target, with their records and group offsets.",
 		Example: "  hawser link failback prod\n  hawser link failback prod --prepare\n  hawser link failback prod --recreate _schemas --passwords-set --yes"}
 	flags := cmd.Flags()
-	flags.BoolVar(&rq.FalseAlarm, "false-alarm", false, "undo an emergency failover that no client has followed, and leave the source as it is")
+	flags.BoolVar(&rq.FalseAlarm, "false-alarm", false, "undo an emergency failover after which no client has used this cluster, and leave the source as it is")
 	flags.BoolVar(&rq.Prepare, "prepare", false, "copy and keep copying, but do not switch. The source is the standby meanwhile.")
 	flags.StringSliceVar(&rq.Recreate, "recreate", nil, "delete these `topics` on the source and create them again. Their unmirrored records go to "+
 		"quarantine topics.")
 	flags.StringSliceVar(&rq.TranslateOffsets, "translate-offsets", nil, "append the records of these `topics` after those of the source, at other offsets")
-	flags.StringSliceVar(&rq.Delete, "delete", nil, "delete these `topics` on the source, with all records. You have deleted them here.")
+	flags.StringSliceVar(&rq.Delete, "delete", nil, "delete these `topics` on the source, with all records. You have deleted them on this cluster.")
 	flags.StringSliceVar(&rq.Leave, "leave", nil, "leave these `topics` on this cluster")
 	flags.BoolVar(&rq.PasswordsSet, "passwords-set", false, "confirm that the source has the users and passwords that the plan names")
 	flags.BoolVar(&rq.NewSinkUIDs, "new-sink-uids", false, "confirm that the Flink jobs that the plan names will start with a new uid for their sinks")

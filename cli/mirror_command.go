@@ -411,7 +411,7 @@ func stoppedTotals(v verb, mirrors []api.Mirror) string {
 		}
 		lags = append(lags, m.MirrorLags...)
 	}
-	accept := " They accept writes here."
+	accept := " They accept writes on this cluster."
 	if slices.ContainsFunc(mirrors, func(m api.Mirror) bool { return m.TargetLink != "" }) {
 		accept = " They accept writes on the target."
 	}

@@ -33,7 +33,7 @@ func (a *app) mirrorFailback() *cobra.Command {
 	flags.BoolVar(&translate, "translate-offsets", false, "append the records after the source's own, and translate the offsets of groups")
 	flags.BoolVar(&recreate, "recreate", false, "save the source's own records in a quarantine topic, delete its topic, and create it again with "+
 		"the offsets of this cluster")
-	flags.BoolVar(&discard, "discard-writes", false, "move the records that were written here to a quarantine topic, and mirror again")
+	flags.BoolVar(&discard, "discard-writes", false, "move the records that were written on this cluster to a quarantine topic, and mirror again")
 	flags.BoolVar(&r.request.AcceptDifference, "accept-difference", false, "fail back although that undoes a recovery, keeps or tears a transaction that "+
 		"only the source has, or adds partitions with --discard-writes. With --cancel in a move, give up a source that is lost")
 	flags.BoolVar(&r.request.LiveWins, "live-wins", false, "in compacted topics, give the keys of the source's unmirrored records the values of this cluster")

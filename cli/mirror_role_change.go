@@ -42,7 +42,7 @@ func (a *app) confirmTruncation(ctx context.Context, c *client.Client, link stri
 			fmt.Fprintln(a.err, "Warning:", clean(topic.Warnings[n-1].ErrorMessage))
 		}
 	}
-	question := fmt.Sprintf("To remove %s from %s here, type that number of records: ", numbered(total, "record"), numbered(len(planned), "topic"))
+	question := fmt.Sprintf("To remove %s from %s on this cluster, type that number of records: ", numbered(total, "record"), numbered(len(planned), "topic"))
 	if !a.ask(ctx, question, strconv.FormatInt(total, 10)) {
 		return nil, errors.New("nothing was changed")
 	}

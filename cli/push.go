@@ -15,7 +15,7 @@ import (
 
 func (a *app) push() *cobra.Command {
 	return a.group("push", "Copy topics into another Kafka at the same offsets", a.pushCreate(), a.pushList(),
-		a.pushEnd("complete", "Push the remaining records and offsets, compare, and open the target's topics", client.CompletePush),
+		a.pushEnd("complete", "Push the remaining records and offsets, compare, and make the target's topics writable", client.CompletePush),
 		a.pushEnd("delete", "Stop pushing, and restore the configs and ACLs of the target's topics", client.DeletePush))
 }
 

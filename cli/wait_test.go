@@ -143,7 +143,7 @@ func TestWaitUntilManyAreStopped(t *testing.T) {
 	defer cancel()
 	code := cli.Main(ctx, []string{"mirror", "promote", "--pattern", "t-.*", "--link", "my-link", "--wait", "--url", url}, &out, stderr, cli.Hooks{})
 	want := "30 mirror topics: 1 PENDING_STOPPED, 29 STOPPED\n30 mirror topics: 30 STOPPED\n"
-	if code != 0 || stderr.String() != want || !strings.HasSuffix(out.String(), "\n30 mirror topics: 30 STOPPED. They accept writes here.\n") {
+	if code != 0 || stderr.String() != want || !strings.HasSuffix(out.String(), "\n30 mirror topics: 30 STOPPED. They accept writes on this cluster.\n") {
 		t.Errorf("exit %d\n%swant\n%s%s", code, stderr.String(), want, out.String())
 	}
 }

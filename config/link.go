@@ -113,7 +113,7 @@ func linkIdentityKeys() []Key {
 			Doc: "Time in ms to wait for a reverse connection, if the other cluster opens the connections."},
 		{Name: TargetLink, Type: String, Unset: true,
 			Doc: "Name of a link with the mode PUSH. This migration then writes each mirror topic to the other cluster of that link, with its " +
-				"groups, ACLs and quotas. A promotion or failover opens the topic there, and not on this cluster."},
+				"groups, ACLs and quotas. A promotion or failover makes the topic writable on the target, and not on this cluster."},
 		{Name: TranslatedTopics, Type: List, Unset: true,
 			Doc: "Topics that get other offsets on the target of target.link, without gaps. Their groups are translated. An entry can end " +
 				"with *. It counts when the copy of a topic begins."},

@@ -29,7 +29,7 @@ type DeletionFollowed struct {
 }
 
 func (e DeletionFollowed) String() string {
-	return fmt.Sprintf("Mirror topic %s follows its source, and gives up %d records.", e.Topic, e.Records)
+	return fmt.Sprintf("Mirror topic %s repeats the deletions of its source, and gives up %d records.", e.Topic, e.Records)
 }
 
 func (e DeletionFollowed) Line() Line {

@@ -16,14 +16,14 @@ var (
 		"HANDED_OVER": "has handed over to the other cluster", "PENDING_SETUP_FOR_RESTORE": "is compared with its source for a restore",
 		"PENDING_RESTORE": "is being restored", "REOPENING": "is about to accept writes again"}
 
-	fenceTexts = map[string]string{"PENDING": "is pending: not set yet, or open for a failback", "FENCED": "is set, and denies writes there", "LIFTING": "is being lifted",
+	fenceTexts = map[string]string{"PENDING": "is pending: not set yet, or lifted for a failback", "FENCED": "is set, and denies writes there", "LIFTING": "is being lifted",
 		FenceLifted: "is lifted"}
 
 	pushTexts = map[string]string{"LOCKING": "locks the topic on the other cluster", "CHECKING": "compares both clusters",
 		"SAVING": "saves the records of the other cluster", "DELETING": "deletes the topic on the other cluster",
 		"FETCHING": "reads the copied records back", "REPLACING": "makes the topic a mirror topic again", "CANCELING": "is being canceled",
 		"PREPARING": "prepares the other cluster", "COPYING": "copies records", "DRAINING": "copies the last records",
-		"HANDING_OVER": "hands the topic over", "OPENING": "opens the topic on the other cluster", "COMPLETE": "is complete", "CANCELED": "was canceled",
+		"HANDING_OVER": "hands the topic over", "OPENING": "makes the topic writable on the other cluster", "COMPLETE": "is complete", "CANCELED": "was canceled",
 		"FAILED": "has failed"}
 )
 

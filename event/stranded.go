@@ -15,7 +15,7 @@ type RecordsStranded struct {
 
 func (e RecordsStranded) String() string {
 	return fmt.Sprintf("The source of topic %s on link %s has up to %d records that were not mirrored. Check that no producer still writes there. "+
-		"A repair of the link brings them to the live topic.",
+		"A repair of the link appends them to the live topic.",
 		e.Topic, e.Link, e.Records)
 }
 

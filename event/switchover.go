@@ -11,12 +11,12 @@ type LinkSwitched struct{ Link, From, To string }
 // stepTexts has the steps of link/state/pushplan in words.
 var stepTexts = map[string]string{
 	"FENCING":   "is failing over, and waits for the last records of its source",
-	"PROMOTING": "is failing over, and opens its topics",
-	"STOPPING":  "is failing over, and opens its topics with the records that it has",
+	"PROMOTING": "is failing over, and makes its topics writable",
+	"STOPPING":  "is failing over, and makes its topics writable with the records that it has",
 	"HERE":      "has failed over. This cluster is live",
 	"COPYING":   "copies its topics to the source for a failback. This cluster is live",
 	"SWITCHING": "is failing back. Its topics are read-only",
-	"OPENING":   "is failing back, and opens the source",
+	"OPENING":   "is failing back, and makes the source writable",
 	"RESTORING": "is failing back, and restores its topics from the other cluster",
 	"REVERSING": "is failing back, and takes its topics from the other cluster",
 	"ENDED":     "has ended its failover or failback",

@@ -76,7 +76,7 @@ func (e *execution) warnOfLoss(ctx context.Context, img *meta.Image) {
 			out.Warnings = append(out.Warnings, Coded{string(mirror.DiffersFromSource), "The gap is smaller than the last known lag of the topic."})
 		}
 		if e.opensDiverged(m) {
-			out.Warnings = append(out.Warnings, Coded{string(mirror.DiffersFromSource), "The source has lost records of the topic, so it opens with the " +
+			out.Warnings = append(out.Warnings, Coded{string(mirror.DiffersFromSource), "The source has lost records of the topic, so it becomes writable with the " +
 				"records that the target has. A repair delivers those that only hawser has."})
 		}
 		markers += gap * int64(m.Topic.Partitions)
@@ -109,7 +109,7 @@ const readersCanSkip = "The target gives new records the offsets of those that o
 func gapCost(markers int64) string {
 	wait := max(pushplan.PushPlan{Markers: markers}.FillTime(), time.Second).Round(time.Second)
 	megabytes := math.Ceil(float64(markers*pushplan.MarkerBytes)/1e5) / 10
-	return fmt.Sprintf("The gaps of all topics need %d transaction markers on the target. They take %.1f MB for each replica, and the topics open at "+
+	return fmt.Sprintf("The gaps of all topics need %d transaction markers on the target. They take %.1f MB for each replica, and the topics become writable at "+
 		"least %v later. Some clients, such as segmentio/kafka-go, deliver markers as records.", markers, megabytes, wait)
 }
 

@@ -164,9 +164,9 @@ func (c moveCosts) starts() api.PlanLine {
 }
 
 func (c moveCosts) holes() api.PlanLine {
-	holes := line("Holes", "A sample has found no offsets without a record.")
+	holes := line("Unused", "A sample has found no offsets without a record.")
 	if n := c.sum.Fillers + c.sum.Markers; n > 0 {
-		holes = line("Holes", "By a sample, transactions and compaction have left %s without a record.", explain.Count(int(n), "offset"))
+		holes = line("Unused", "By a sample, transactions and compaction have left %s without a record.", explain.Count(int(n), "offset"))
 	}
 	if filled := c.filled(); len(filled) > 0 {
 		holes.Text += " Nobody can read " + explain.List(filled) + " on the target until its cleaner has removed the fillers."

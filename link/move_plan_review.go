@@ -54,8 +54,8 @@ func withPlaceholder(text, topic string) string {
 func (w moveWords) steps(translated []string) []api.PlanLine {
 	copied, _ := w.copied()
 	steps := []api.PlanLine{
-		line("Create", "each missing topic with the source's configs, and a scratch topic for a moment. Safer defaults for replication stay."),
-		line("Copy", "%s. What the target has already stays.", some(copied)),
+		line("Create", "each missing topic with the source's configs, and a scratch topic for a moment. Where the target's defaults for replication are safer, they apply."),
+		line("Copy", "%s. What the target already has is not changed.", some(copied)),
 		line("Set", "temporary topic configs that keep timestamps and compression. Retention, compaction and segment.ms wait for the first comparison."),
 	}
 	if len(w.Declared) > 0 {

@@ -319,7 +319,7 @@ func (ls *Links) OwnClients() (list []ClientStatus) {
 func (e *execution) staying(img *meta.Image, names []string) []Coded {
 	set := settings.ClientsOf(e.link.Configs)
 	if e.stops() && set.Moves() && img.Restore.Waits(e.link.ID) {
-		return []Coded{{string(mirror.ClientsStay), "Clients are not sent here: " + meta.RestoreWaits + "."}}
+		return []Coded{{string(mirror.ClientsStay), "Clients are not sent to this cluster: " + meta.RestoreWaits + "."}}
 	}
 	if !e.stops() || !set.Moves() || clients.SideOf(e.link) != apps.SideSource {
 		return nil
@@ -339,7 +339,7 @@ func (e *execution) staying(img *meta.Image, names []string) []Coded {
 		return nil
 	}
 	return []Coded{{string(mirror.ClientsStay), fmt.Sprintf("Clients are sent to the source until the other %d mirror topics have moved too, such "+
-		"as '%s'. To send them here before that, run 'hawser link switch %s --to here'.", len(left), left[0].Topic.Name, e.link.Name)}}
+		"as '%s'. To send them to this cluster before that, run 'hawser link switch %s --to here'.", len(left), left[0].Topic.Name, e.link.Name)}}
 }
 
 // checkedClients returns what a check of readiness needs to know about clients.

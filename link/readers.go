@@ -46,7 +46,7 @@ func (w readerWarnings) aboutGaps(code mirror.Reason, gaps []offsetplan.GroupGap
 // aboutDifferences says what applications would not find as it is on the source.
 func (w readerWarnings) aboutDifferences(d promoteplan.Differences) {
 	w.aboutGaps(mirror.UnreadNotMirrored, d.Unread, "These groups have not read records from before the start of the mirror topic, and would skip "+
-		"them here: %s. Let them catch up on the source first.")
+		"them on this cluster: %s. Let them catch up on the source first.")
 	gone, configs := map[string][]string{}, map[string][]string{}
 	for _, group := range slices.Sorted(maps.Keys(d.Gone)) {
 		for _, c := range d.Gone[group] {
@@ -65,11 +65,11 @@ func (w readerWarnings) aboutDifferences(d promoteplan.Differences) {
 			"They continue at the end, and skip any newer ones: %s.")
 	}
 	for topic, groups := range gone {
-		w.about(topic, mirror.DiffersFromSource, groups, "The source no longer has the offsets of these groups, so the promotion deletes them here too: %s.")
+		w.about(topic, mirror.DiffersFromSource, groups, "The source no longer has the offsets of these groups, so the promotion deletes them on this cluster too: %s.")
 	}
 	for topic, stay := range stayByTopic(d.Stay) {
 		w.about(topic, mirror.DiffersFromSource, promoteplan.Differences{Stay: stay}.Removals(), "The source lacks the offsets of some groups, and may have "+
-			"lost them, so they stay here. If a group was deleted in order to start again, run its command: %s.")
+			"lost them, so this cluster keeps them. If a group was deleted in order to start again, run its command: %s.")
 	}
 	for topic, texts := range configs {
 		w.about(topic, mirror.DiffersFromSource, texts, "The topic keeps configs that the link does not sync: %s.")
@@ -131,7 +131,7 @@ func (e *execution) askReaders(ctx context.Context, img *meta.Image, names []str
 	defer cancel()
 	w := readerWarnings{}
 	ahead, err := r.tasks.Ahead(ctx)
-	w.aboutGaps(mirror.GroupAhead, ahead, "These groups have read further here than on the source, and keep that position: %s. If that was only a "+
+	w.aboutGaps(mirror.GroupAhead, ahead, "These groups have read further on this cluster than on the source, and keep that position: %s. If that was only a "+
 		"test, first delete them on this cluster.")
 	w.aboutOldShares(ctx, r, list)
 	if !promotes {
@@ -173,7 +173,7 @@ func (e *execution) warnOfPromotion(ctx context.Context, r *runner, list []store
 	for _, m := range list {
 		if link := e.ls.env.Metadata.Image().Links[m.Rec.Link]; link != nil && link.HoldsRecords && m.Rec.Spared != nil && m.Rec.Spared.Records > 0 {
 			w.about(m.Topic.Name, mirror.DiffersFromSource, []string{strconv.FormatInt(m.Rec.Spared.Records, 10)}, "Applications do not get the records "+
-				"that the source has deleted early: about %s. 'hawser link repair --topics' can bring them back, until the hold ends or the link is deleted.")
+				"that the source has deleted early: about %s. 'hawser link repair --topics' can restore them, until the hold ends or the link is deleted.")
 		}
 	}
 	if hasTarget {
@@ -188,8 +188,8 @@ func (e *execution) warnOfPromotion(ctx context.Context, r *runner, list []store
 			texts = append(texts, a.String())
 		}
 		slices.Sort(texts)
-		w.about(topic, mirror.ACLsShared, texts, "These ACLs still follow the source, because they also apply to what stays there: %s. To keep one, "+
-			"create it here with 'hawser acl create'.")
+		w.about(topic, mirror.ACLsShared, texts, "These ACLs are still synced from the source, because they also apply to topics or groups that have not moved: %s. To keep one, "+
+			"create it on this cluster with 'hawser acl create'.")
 	}
 	return cmp.Or(err, unreadErr, sharedErr)
 }

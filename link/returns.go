@@ -205,7 +205,7 @@ func (r *runner) commandReturns(ctx context.Context, cmd back.Command) (none bac
 	img := r.ls.env.Metadata.Image()
 	for _, link := range []*meta.Link{img.Links[r.id], stored.TargetOf(img, r.id)} {
 		if link != nil && settings.ConnectionOf(link.Configs) == protocol.Inbound {
-			return none, badRequest("Cluster link '%s' gets its connections from an agent, which serves only that link. To bring its topics back, "+
+			return none, badRequest("Cluster link '%s' gets its connections from an agent, which serves only that link. To return its topics to the source, "+
 				"let go of them, and create a second move from the target to the source.", link.Name)
 		}
 	}

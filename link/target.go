@@ -178,7 +178,7 @@ func (r *runner) noteUnderway(ctx context.Context) {
 	}
 	state := cmp.Or(r.targetState(ctx), &moveplan.TargetState{})
 	for _, m := range underway {
-		problem := mirror.Problem{Code: string(mirror.LagNotZero), Text: "the topic is opening on the target"}
+		problem := mirror.Problem{Code: string(mirror.LagNotZero), Text: "the topic is becoming writable on the target"}
 		if stored.MayOpenHere(img, m.Rec) {
 			problem = mirror.Problem{Code: string(mirror.InvalidRequest), Text: stored.WhereMoved(img, m.Rec)}
 		} else if cmp.Or(state.Problem, state.Topics[m.Topic.Name].Problem).Code != "" {
@@ -254,7 +254,7 @@ func (e *execution) openHere(ctx context.Context) error {
 			return changes, nil
 		})
 		if err != nil {
-			return internal("open the topics on this cluster", err)
+			return internal("make the topics writable on this cluster", err)
 		}
 	}
 	if r := e.ls.runner(e.link.ID); r != nil {
@@ -292,7 +292,7 @@ func checkMoveEnds(img *meta.Image, link *meta.Link, force bool) error {
 	if len(underway) == 0 || force {
 		return nil
 	}
-	return &Error{Kind: InUse, Text: fmt.Sprintf("Cluster link '%s' cannot be deleted: these topics have not opened on its target: %s.", link.Name,
+	return &Error{Kind: InUse, Text: fmt.Sprintf("Cluster link '%s' cannot be deleted: these topics are not writable on its target yet: %s.", link.Name,
 		some(underway)), Hint: "To see why, run '" + shellword.Command("hawser link status", link.Name) + "'. To leave them incomplete there, use " +
 		"'hawser link delete --with-live-mirrors' or force=true in REST."}
 }

@@ -41,7 +41,7 @@ func (e *execution) acceptedDifferences(m stored.Mirror, target *moveplan.Target
 		return nil
 	}
 	for _, text := range target.Topics[m.Topic.Name].Differences {
-		list = append(list, Coded{string(mirror.DiffersFromSource), "The topic opens although " + text + "."})
+		list = append(list, Coded{string(mirror.DiffersFromSource), "The topic becomes writable although " + text + "."})
 	}
 	return list
 }

@@ -120,7 +120,7 @@ func failoverStep(want Link) []Step {
 }
 
 func failbackStep(want Link) []Step {
-	return liveStep(FailbackIt, want, Here, "all changes are written to the source, and the topics become read-only here")
+	return liveStep(FailbackIt, want, Here, "all changes are written to the source, and the topics become read-only on this cluster")
 }
 
 const nothingMoves = "no topic is changed"

@@ -140,7 +140,7 @@ func planRun(want Mirror, have *MirrorState) ([]Step, error) {
 		return []Step{step}, nil
 	case have.Status == statusStopped && want.StartWith == Failback:
 		step := command(FailbackIt, want)
-		step.Note = "new records and group offsets are written to the source, and the topic becomes read-only here"
+		step.Note = "new records and group offsets are written to the source, and the topic becomes read-only on this cluster"
 		return []Step{step}, nil
 	case have.Status == statusStopped && want.StartWith == Follow:
 		return wait(want, "the other cluster has to reverse its mirror topic"), nil

@@ -215,7 +215,7 @@ func (r *reader) addPassword(origin, user, password string) error {
 	case strings.Contains(user, "${"):
 		return errors.New("the name of a user is a placeholder. Use the file of the running broker")
 	case twice && other != password:
-		return fmt.Errorf("user %q has two different passwords, but can have only one here. Remove one from a copy of the file", user)
+		return fmt.Errorf("user %q has two different passwords, but can have only one on this cluster. Remove one from a copy of the file", user)
 	}
 	r.passwords[origin][user] = password
 	r.added++

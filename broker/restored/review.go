@@ -100,7 +100,7 @@ func actionsOf(img *meta.Image, l *meta.Link) actions {
 			all.add(api.WaitsRoleChange, "continue the promotion", m.Topic.Name)
 		}
 		if settings.Forwards(l) && !m.State.Live() && m.Rec.StateMs <= img.Restore.AtMs {
-			all.add(api.WaitsForwarding, "store writes here, without forwarding (stop the producers first if the topic has failed back since)", m.Topic.Name)
+			all.add(api.WaitsForwarding, "store writes on this cluster, without forwarding (stop the producers first if the topic has failed back since)", m.Topic.Name)
 		}
 	}
 	if settings.Forwards(l) {

@@ -64,7 +64,7 @@ func (t *Topics) RefuseCommit(tp kafka.TopicPartition, transactional bool) error
 	case state == mirror.HandedOver:
 		return kafka.Errorf(kafka.CoordinatorLoadInProgress, "Topic '%s' is being reversed: the other cluster becomes its source.", tp.Topic)
 	case transactional && state != mirror.Stopped && stored.ReturnedEarly(t.env.Metadata.Image(), id):
-		return kafka.Errorf(kafka.CoordinatorLoadInProgress, "Topic '%s' has returned to its source, and other topics are following it.", tp.Topic)
+		return kafka.Errorf(kafka.CoordinatorLoadInProgress, "Topic '%s' has returned to its source, and other topics are still returning.", tp.Topic)
 	}
 	return nil
 }

@@ -84,7 +84,7 @@ async function mirrorByFilters(page, chosen) {
     return "The link now creates these mirror topics, and finds new ones by itself." + (excluded.length ? " Its filters still exclude " + some(excluded).join(", ") + "." : "");
   };
   return narrows.length === 0 ? run() : { go: [{ title: "Confirm: exclude", classes: "main grave", run }],
-    nodes: notices("bad", ["An exception applies to all filters of the link. It will no longer mirror new topics that start with " + narrows.join(", ") + ", and they will have no copy here."]) };
+    nodes: notices("bad", ["An exception applies to all filters of the link. It will no longer mirror new topics that start with " + narrows.join(", ") + ", and they will have no copy on this cluster."]) };
 }
 
 /** @param {LinkPage} page */

@@ -50,8 +50,8 @@ export function leftLines(would) {
 /** @param {import("./types.js").Outcome} would */
 export function cutLines(would) {
   const cut = would.messages_truncated || 0, parts = would.partition_level_truncation_data;
-  const lines = [cut === 0 ? "No records are removed here. The other cluster has them all." :
-    records(cut, "that only this cluster has is", "that only this cluster has are") + " removed here, and kept in the topic hawser.cut." + would.mirror_topic_name + ".<time>."];
+  const lines = [cut === 0 ? "No records are removed from this cluster. The other cluster has them all." :
+    records(cut, "that only this cluster has is", "that only this cluster has are") + " removed from it, and kept in the topic hawser.cut." + would.mirror_topic_name + ".<time>."];
   if (cut > 0) lines.push(...some(parts.filter((p) => p.messages_truncated > 0).map((p) => "Partition " + p.partition_id + ": " + count(p.messages_truncated) + ", from offset " + count(p.offset_truncated_to) + " on.")));
   lines.push(...some(parts.filter((p) => p.full_copy).map((p) => "Partition " + p.partition_id + " is copied from its beginning" + (p.full_copy_reason ? ": " + p.full_copy_reason : "") + ".")));
   return lines;

@@ -15,13 +15,13 @@ const methods = [
   ["", "Keep the offsets"],
   ["TRANSLATE_OFFSETS", "Append to the records of the source, and translate group offsets"],
   ["RECREATE", "Delete the source topic and create it again, to keep the offsets"],
-  ["DISCARD_WRITES", "Move the records that were written here to a quarantine topic"],
+  ["DISCARD_WRITES", "Move the records that were written on this cluster to a quarantine topic"],
 ];
 
 /** @type {Record<string, string>} */
 const warnings = {
-  RECREATE: "The topics are deleted on the source. Records that only the source has are saved in quarantine topics here first.",
-  DISCARD_WRITES: "The records that were written here since the failover move to quarantine topics.",
+  RECREATE: "The topics are deleted on the source. Records that only the source has are saved in quarantine topics on this cluster first.",
+  DISCARD_WRITES: "The records that were written on this cluster since the failover move to quarantine topics.",
 };
 
 /** @param {Planned[]} list */
@@ -71,9 +71,9 @@ export async function failBackTopics(page, names, again) {
     splitRow.hidden = !partial;
     if (can.length === 0) return { nodes: [make("p", "", "No topic can fail back now."), ...notices("bad", refusals(would))] };
     const nodes = [...drawPlan(can, "Changes on the source"),
-      make("p", "quiet", "Prepare copies the records while the topics accept writes. Fail back makes them read-only here: stop your clients first."),
+      make("p", "quiet", "Prepare copies the records while the topics accept writes. Fail back makes them read-only on this cluster: stop your clients first."),
       ...notices("wait", warnings[method.value] ? [warnings[method.value]] : []),
-      ...notices("bad", !partial ? [] : ["Only " + count(can.length) + " of " + count(would.length) + " topics can fail back. They would become read-only here while clients stay on this cluster for the others. " +
+      ...notices("bad", !partial ? [] : ["Only " + count(can.length) + " of " + count(would.length) + " topics can fail back. They would become read-only on this cluster, while clients still use it for the others. " +
         "The failback of the whole link moves all topics or none.", ...refusals(would)])];
     const run = (/** @type {boolean} */ prepare) => async () => {
       const refused = refusals(await post(page, { ...options, prepare, topic_names: can.map((one) => one.topic_name) }, false));

@@ -119,7 +119,7 @@ export function topicsCard(page) {
     const fits = all.filter((m) => (!status.value || hasState(m)) && m.mirror_topic_name.toLowerCase().includes(wanted))
       .map((m) => ({ m, weight: weights[sorting](m, moving.get(m.mirror_topic_name)) })).sort((a, b) => b.weight - a.weight).map((one) => one.m);
     if (first >= fits.length) first = 0;
-    const counted = all.every(live) && !bothWays(page.link) ? count(all.length) : several(all.length, "topic") + " from the link. Those that were created here are not listed.";
+    const counted = all.every(live) && !bothWays(page.link) ? count(all.length) : several(all.length, "topic") + " from the link. Those that were created on this cluster are not listed.";
     title.tabIndex = -1;
     title.dataset.id = "topics";
     patch(head, title, make("span", "quiet", counted), make("div", "buttons end",

@@ -117,7 +117,7 @@ export function newLinkPage(box, wanted) {
     askTopics({ ...link, target: { name, configs, secrets: (await preview(name, { configs: asList(configs) })).secret_configs } }, found);
   }, askConnection);
   /** @param {Connected} link @param {Found} found @returns {void} */
-  const askTopics = (link, found) => show("Topics", moves() ? "Which topics move?" : "Which topics do you want here?",
+  const askTopics = (link, found) => show("Topics", moves() ? "Which topics move?" : "Which topics do you want on this cluster?",
     [make("p", "quiet", "The connection works. All source brokers can be reached."), choice.node, moves() ? target.translated : ""], "Next: summary", async () => {
       const chosen = choice.read(), configs = { ...link.configs, ...chosen.configs, ...moves() ? target.translation() : {} };
       const draft = { name: link.name, configs, secrets: found.secret_configs, topics: chosen.topics, admin: Boolean(link.admin), target: link.target };

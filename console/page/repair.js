@@ -51,7 +51,7 @@ const drawWays = (choose, scope) => make("div", "ways", ...ways.map(([field, tit
 
 /** @param {Choice} c @param {boolean} reads @param {(field: string, title: string) => unknown} choose */
 async function drawChoice(c, reads, choose) {
-  const idle = c.at_old_offsets && Object.keys(c.at_old_offsets).join(", ") + ". They get the records at their old offsets after the failback, unless they run here first, and again if they are written";
+  const idle = c.at_old_offsets && Object.keys(c.at_old_offsets).join(", ") + ". They get the records at their old offsets after the failback, unless they run on this cluster first, and again if they are written";
   const facts = [["Held back", several(c.records, "record") + ", of which " + count(c.unread) + " may be unread"], ["Idle groups", idle],
     ["Other readers", c.unknown_readers && "unknown: hawser sees only readers that commit offsets in a group"],
     ["Keys that would get an older value", c.older_keys === undefined ? "unknown" : count(c.older_keys)]];

@@ -53,7 +53,7 @@ export function returnOptions() {
   const principal = principalOption();
   gone.autocomplete = "off";
   return {
-    nodes: [field("Topics to delete on the source (--delete)", gone, "Names of topics that were deleted here, separated by commas. Others stay on the source."), principal.node, ...rows(noLock, differs)],
+    nodes: [field("Topics to delete on the source (--delete)", gone, "Names of topics that were deleted on this cluster, separated by commas. Others stay on the source."), principal.node, ...rows(noLock, differs)],
     read: () => ({ delete: namesIn(gone.value), no_lock: noLock.box.checked, accept_difference: differs.box.checked, source_principal: principal.read() }),
   };
 }

@@ -16,7 +16,7 @@ const truncated = (list) => list.reduce((n, one) => n + (one.messages_truncated 
 /** losses says what the command can lose in all topics together. @param {string} verb @param {Outcome[]} list */
 function losses(verb, list) {
   if (verb === "truncate-and-restore") {
-    return list.some((one) => one.messages_truncated === null) ? "An unknown number of records is removed here." : truncated(list) ? several(truncated(list), "record") + " removed here, and kept in quarantine topics." : "";
+    return list.some((one) => one.messages_truncated === null) ? "An unknown number of records is removed from this cluster." : truncated(list) ? several(truncated(list), "record") + " removed from this cluster, and kept in quarantine topics." : "";
   }
   if (verb !== "failover") return "";
   const lag = addLags(list.map((one) => one.mirror_lags.length ? totalLag(one) : { records: 0, unknown: true }));
@@ -57,7 +57,7 @@ async function drawPlan(page, verb, can, cell) {
   const duties = opens ? [verb === "failover" ? "Keep producers away from the source topics. This command sets no fence." : "Stop the producers and consumers of these topics on the source.",
     "Confirm below. When the topics are writable (STOPPED), start their applications with the address of " + where + (address ? " (bootstrap.servers=" + address + ")." : "."),
     await groupsLine(page).catch((e) => "The state of the offset sync is unknown: " + e.message)] : [];
-  const there = clusters?.target_link && opens ? " The topics open on the target. Their copies on this cluster stay read-only." : "";
+  const there = clusters?.target_link && opens ? " The topics become writable on the target. Their copies on this cluster stay read-only." : "";
   return [make("p", "", consequences[verb] + there), !grave(verb) ? null : make("div", "parts-of-plan",
     make("div", "part-of-plan" + (lost || effects.length ? " loses" : ""), make("h3", "", "What you can lose"), make("p", "", lost || (verb === "promote" ? "Only records that producers write to the source afterwards. They stay there." : effects.length ? "" : "Nothing.")),
       ...effects.map((text) => make("p", "", text))),

@@ -21,12 +21,12 @@ export function drawGroups(all, topics, onSource, own) {
   const rows = groups.slice(0, rowsMax).map(({ name, lags }) => {
     const link = lags.find((t) => t.synced_by_link)?.synced_by_link, open = pageLink("groups", name);
     open.dataset.id = "group " + name;
-    const where = [lags.some((t) => t.has_members) && "Reads here", onSource.includes(name) && "Reads on the source"].filter(Boolean).join(", ") || "No members here";
+    const where = [lags.some((t) => t.has_members) && "Reads on this cluster", onSource.includes(name) && "Reads on the source"].filter(Boolean).join(", ") || "No members on this cluster";
     return [open, lags.slice(0, 3).map((t) => t.topic_name).join(", ") + (lags.length > 3 ? " and " + count(lags.length - 3) + " more" : ""), where,
-      link ? "Synced by link " + link : lags.every((t) => t.has_members || own.has(t.topic_name)) ? "Committed here" : "Not being synced",
+      link ? "Synced by link " + link : lags.every((t) => t.has_members || own.has(t.topic_name)) ? "Committed on this cluster" : "Not being synced",
       number(lags.some((t) => t.lag < 0) ? null : lags.reduce((n, t) => n + t.lag, 0))];
   });
   return make("div", "", all.metadata.missing ? make("p", "message bad", "Groups can be missing. " + all.metadata.missing) : null,
-    rows.length ? table("Consumer groups", ["Group", "Topics", "Members", "Offsets", "#Lag"], rows) : make("p", "quiet", "No group has committed offsets here."),
+    rows.length ? table("Consumer groups", ["Group", "Topics", "Members", "Offsets", "#Lag"], rows) : make("p", "quiet", "No group has committed offsets on this cluster."),
     groups.length > rowsMax ? make("p", "quiet", "and " + count(groups.length - rowsMax) + " more: ", pageLink("groups", "", "all groups")) : null);
 }

@@ -287,7 +287,7 @@ func (s *Syncer) unfinished(img *meta.Image, now situation) string {
 	case len(subjects) > 0:
 		return "These subjects may still be in the mode IMPORT, which refuses producers: " + brief.Quoted(subjects) + "."
 	case now.set.Enabled && now.state.Phase == merge.Closing:
-		return "The target registry does not follow the source registry again yet."
+		return "The target registry is not synced from the source registry again yet."
 	}
 	return ""
 }

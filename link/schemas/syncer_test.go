@@ -243,7 +243,7 @@ func TestTwoOutages(t *testing.T) {
 	w.equal(w.register(w.target, "late", "five"), 200_004)
 	w.topics(mirror.Active, mirror.Active)
 	w.step(pushplan.StepEnded)
-	w.equal(w.Unfinished(), "The target registry does not follow the source registry again yet.")
+	w.equal(w.Unfinished(), "The target registry is not synced from the source registry again yet.")
 	w.sync()
 	w.equal(content(w.source), "foreign/1=400001 late/1=200004 -old/1=2 old/2=200003 orders/1=1 orders/2=3 orders/3=200001 refunds/1=200002")
 	w.equal(w.source.Levels(), "map[:BACKWARD refunds:FULL]")

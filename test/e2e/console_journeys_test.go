@@ -150,7 +150,7 @@ func shareInConsole(t *testing.T, k *Kafka, open journeyer) {
 	p.inspects("new-summary")
 	p.createsLink(h, "prices")
 	prices.read(h.Kafka)
-	p.sees("mirrors 1 topic", "B/s", "ACTIVE mirroring", "Reads here")
+	p.sees("mirrors 1 topic", "B/s", "ACTIVE mirroring", "Reads on this cluster")
 	p.seesLive("east")
 	p.seesGreen(true)
 	p.inspects("sharing")
@@ -218,7 +218,7 @@ func surviveInConsole(t *testing.T, k *Kafka, open journeyer) {
 	p.follows("Confirm: fail over")
 	p.seesLive("west")
 	runOn(h.Kafka)
-	p.sees("Reads here", "Move the applications to west")
+	p.sees("Reads on this cluster", "Move the applications to west")
 	p.seesGreen(false)
 	p.inspects("failed-over")
 

@@ -151,7 +151,7 @@ func TestConsole_TwoHawsersMarkTheSameLiveCluster(t *testing.T) {
 	west.inspects("two-live")
 
 	east.clicks("Restore topics")
-	east.sees("6 records removed here", "3 records that only this cluster has are removed here, and kept in the topic hawser.cut.orders.<time>.",
+	east.sees("6 records removed from this cluster", "3 records that only this cluster has are removed from it, and kept in the topic hawser.cut.orders.<time>.",
 		"Partition 0: 3, from offset 5 on.", "becomes a read-only mirror topic")
 	east.follows("Confirm: restore")
 	for _, topic := range topics {

@@ -170,7 +170,7 @@ func migrateInWaves(t *testing.T, k *Kafka, whileDown func()) {
 	for i, w := range waves {
 		j.await("move", "the group "+w.name+", and its producers")
 		w.stop["consumers"]()
-		j.await("move", "Stopped groups whose offsets have arrived: "+w.name, "bootstrap.servers="+j.Kafka)
+		j.await("move", "Stopped groups whose offsets are copied: "+w.name, "bootstrap.servers="+j.Kafka)
 		w.stop["producers"]()
 		if i == len(waves)-1 {
 			j.isQuiet("move")

@@ -283,7 +283,7 @@ func (l *life) checkKafkaIsClean() {
 	}
 	// A shorter retention may be what a recovery undoes, so the longer one wins.
 	set := l.configs[l.debits]["retention.ms"]
-	conflict := regexp.MustCompile(`Conflict: retention.ms is (\d{9}) here, and ` + set + ` on the source`).FindStringSubmatch(l.trip.told)
+	conflict := regexp.MustCompile(`Conflict: retention.ms is (\d{9}) on this cluster, and ` + set + ` on the source`).FindStringSubmatch(l.trip.told)
 	if l.trip.recovered && conflict != nil {
 		l.configs[l.debits]["retention.ms"] = max(set, conflict[1]) // configureKafka gives all values 9 digits
 	}

@@ -37,7 +37,7 @@ type lifeTrip struct {
 // warnedOfPassing reports whether a command has said that groups do not read the unmirrored records.
 func (t lifeTrip) warnedOfPassing() bool {
 	return strings.Contains(t.told, "do not read them") || strings.Contains(t.told, "do not read those") ||
-		strings.Contains(t.told, "gone on here skip them")
+		strings.Contains(t.told, "read further on this cluster skip them")
 }
 
 func (l *life) roundTrip() {

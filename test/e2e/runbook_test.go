@@ -29,11 +29,11 @@ var runbookBold = regexp.MustCompile(`^\d+\. \*\*(.+)\.\*\*$`)
 
 const migrationGuide = "migrate.md"
 
-const offsetsArriveStep = "Wait until the status says that its offsets have arrived"
+const offsetsArriveStep = "Wait until the status says that its offsets are copied"
 
 func (h *Hawser) awaitOffsets(group string) {
 	h.t.Helper()
-	arrived := regexp.MustCompile(`offsets have arrived: [^.]*\b` + group + `\b`)
+	arrived := regexp.MustCompile(`offsets are copied: [^.]*\b` + group + `\b`)
 	eventually.Within(h.t, 3*time.Minute, "the offsets of "+group+" have arrived", func() (bool, string) {
 		out, _ := h.CLI("link", "status", "prod")
 		return arrived.MatchString(out), out

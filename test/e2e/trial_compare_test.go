@@ -263,7 +263,7 @@ func (r *trial) compareReturn(live, returned clusterState, report api.OutageRepo
 		r.t.Errorf("the failback has left differences:\n%s", strings.Join(d.others[:min(len(d.others), 40)], "\n"))
 	}
 	for _, topic := range d.topics {
-		if !strings.Contains(r.printed, "that you deleted here: "+topic+".") {
+		if !strings.Contains(r.printed, "that you deleted on this cluster: "+topic+".") {
 			r.t.Errorf("only Kafka has topic %s, and no command has said so", topic)
 		}
 	}

@@ -73,7 +73,7 @@ func falseAlarm(t *testing.T, k *Kafka) {
 	produce(t, p.there, append(texts(p.orders, "meanwhile", 0, 1500), p.price("tea", "2"), p.price("cake", "3"))...)
 	commit(t, p.there, p.orders, p.orders, 1400)
 	p.says(0, "link failback east --dry-run --accept-difference", "Repair   2 keys", p.orders+": Only the source has got records")
-	p.follow(p.says(1, "link failback east --yes", "No record was written here", "Next: hawser link failback east --false-alarm"), " --yes")
+	p.follow(p.says(1, "link failback east --yes", "No record was written on this cluster", "Next: hawser link failback east --false-alarm"), " --yes")
 	p.waitSays("link status east", "mirrors 2 topics, with an RPO")
 	WaitCaughtUp(t, p.there, p.here, p.orders, 1, time.Minute)
 	sameText(t, "map[cake:3 tea:2]", fmt.Sprint(lastValues(visible(t, p.source, p.prices, 0))))

@@ -65,7 +65,7 @@ func (f *findings) acls(here Here, there There) {
 			"The source has %d ACLs. This cluster has no authorizer, so every client could do everything.", len(there.ACLs))
 	}
 	for principal, n := range missing {
-		f.advise(Error, "ACLS_NOT_SYNCED", principal, typed(here.update("--sync-acls")), "%d of its ACLs on the source are missing here.", n)
+		f.advise(Error, "ACLS_NOT_SYNCED", principal, typed(here.update("--sync-acls")), "%d of its ACLs on the source are missing on this cluster.", n)
 	}
 	if !there.Open || !here.Authorizer || here.AllowsUnlisted || here.AnonymousIsSuper && loginsOf(here.Listeners).open {
 		return
@@ -74,7 +74,7 @@ func (f *findings) acls(here Here, there There) {
 	for _, m := range here.Mirrors {
 		if !m.OtherLink && !allowed(m.Topic) {
 			f.add(Error, "NO_ACLS", m.Topic, "create ACLs for your applications with hawser acl create, or set allow.everyone.if.no.acl.found=true",
-				"The source has no authorizer, so all clients may use the topic. Here, no ACL allows that.")
+				"The source has no authorizer, so all clients may use the topic. On this cluster, no ACL allows that.")
 		}
 	}
 }
@@ -118,7 +118,7 @@ func (f *findings) listeners(here Here, there There) {
 	}
 	// The link may use a listener for brokers, so its own protocol proves nothing about applications.
 	if there.Open && len(there.Users) == 0 && !hasLogin(link.Listener) && !loginsOf(here.Listeners).open {
-		f.add(Error, "LOGIN_REQUIRED", "", "add a listener without a login, or give your applications users here and acknowledge this",
+		f.add(Error, "LOGIN_REQUIRED", "", "add a listener without a login, or give your applications users on this cluster, and acknowledge this",
 			"The source accepts clients without a login. All listeners of this cluster require one.")
 		return
 	}
@@ -127,7 +127,7 @@ func (f *findings) listeners(here Here, there There) {
 	}
 	if len(here.Mirrors) > 0 && !slices.ContainsFunc(here.Listeners, alike) {
 		f.add(Warning, "NO_LIKE_LISTENER", "", "add such a listener: see docs/security.md", "The link connects to the source with %s, which no "+
-			"listener here accepts. Applications that do the same would need other configs.",
+			"listener of this cluster accepts. Applications that do the same would need other configs.",
 			strings.Join(append([]string{link.Protocol}, link.Mechanisms...), " and "))
 	}
 }

@@ -48,8 +48,8 @@ func readUnlisted(ctx context.Context, src Source, here Here, there There) *bool
 
 func (f *findings) authorizer(here Here, there There) {
 	if there.Open && here.Authorizer && here.Protecting {
-		f.add(Warning, codeConfigDiffers, keyAuthorizer, "acknowledge this if you want ACLs here, or remove it from the config of each hawser broker",
-			"Only this cluster has an authorizer. The source refuses to list or create ACLs. Here, they restrict clients, and a failback does not return them.")
+		f.add(Warning, codeConfigDiffers, keyAuthorizer, "acknowledge this if you want ACLs on this cluster, or remove it from the config of each hawser broker",
+			"Only this cluster has an authorizer. The source refuses to list or create ACLs. So ACLs restrict clients only on this cluster, and a failback does not return them.")
 	}
 	if there.Open || there.Brokers.Count == 0 || here.Configs == nil {
 		return
@@ -70,10 +70,10 @@ func (f *findings) authorizer(here Here, there There) {
 	case theirs != nil:
 	case own.Own(keyUnlisted):
 		f.add(Warning, codeConfigHidden, keyUnlisted, "compare it with the config of the source, and acknowledge this",
-			"The source does not show its value of %s. It is %s here.", keyUnlisted, ours)
+			"The source does not show its value of %s. It is %s on this cluster.", keyUnlisted, ours)
 	case described[keyUnlisted].Hidden:
 		f.add(here.severe(true), codeConfigHidden, keyUnlisted, addLine+line(keyUnlisted, "VALUE")+", with the value of the source",
-			"The source sets %s, but hides its value. If it is true, as on Amazon MSK, applications without ACLs would be denied here.", keyUnlisted)
+			"The source sets %s, but hides its value. If it is true, as on Amazon MSK, applications without ACLs would be denied on this cluster.", keyUnlisted)
 	}
 	foreign := !slices.Contains(aclAuthorizers, described[keyAuthorizer].Value)
 	if foreign {
@@ -85,7 +85,7 @@ func (f *findings) authorizer(here Here, there There) {
 	if withoutACLs || there.Brokers.AllowsUnlisted == nil {
 		for _, topic := range closed {
 			f.add(here.severe(withoutACLs), "NO_ACLS", topic, "create ACLs for your applications with hawser acl create",
-				"No ACL allows the topic, so only super users could use it here. The source may let others in without ACLs.")
+				"No ACL allows the topic, so only super users could use it on this cluster. The source may let others in without ACLs.")
 		}
 	}
 	f.superUsers(own.Values().Text(keySuperUsers), described[keySuperUsers], closed)
@@ -104,7 +104,7 @@ func (f *findings) idleProducers(here Here, acls []aclplan.ACL) {
 	onAllTopics := slices.ContainsFunc(acls, func(a aclplan.ACL) bool { return a.ResourceType == "TOPIC" && a.Resource == "*" })
 	if here.AllowsUnlisted && onCluster && onAllTopics {
 		f.add(Warning, "PRODUCER_ID_REFUSED", "", "acknowledge this, or give such users IDEMPOTENT_WRITE on the cluster",
-			"A user that may write to no topic can start an idempotent producer on the source, but not here. Users that may write are not affected.")
+			"A user that may write to no topic can start an idempotent producer on the source, but not on this cluster. Users that may write are not affected.")
 	}
 }
 
@@ -124,7 +124,7 @@ func (f *findings) deletesUnseen(acls []aclplan.ACL) {
 	for principal := range denied {
 		if deletes[principal] || deletes["User:*"] || principal == "User:*" && len(deletes) > 0 {
 			f.add(Warning, "DELETION_REFUSED", principal, "remove that DENY from the topics that it must delete, or acknowledge this",
-				"It has a DENY of DESCRIBE on topics. On the source, DELETE still lets it delete them. Here, it does not.")
+				"It has a DENY of DESCRIBE on topics. On the source, DELETE still lets it delete them. On this cluster, it does not.")
 		}
 	}
 }
@@ -153,7 +153,7 @@ func (f *findings) deletesByCluster(here Here, there There) {
 		isDenied := denied[principal] || denied["User:*"] || principal == "User:*" && len(denied) > 0
 		if may && (!byTopics[principal] || isDenied) {
 			f.add(Warning, "DELETION_REFUSED", principal, "give it DELETE on the topics that it must delete, and acknowledge this",
-				"On the source, its permissions on the cluster let it delete any topic. Here, it needs DELETE on the topic.")
+				"On the source, its permissions on the cluster let it delete any topic. On this cluster, it needs DELETE on the topic.")
 		}
 	}
 }
@@ -179,7 +179,7 @@ func closedTopics(here Here, there There) (closed []string) {
 
 func (f *findings) superUsers(ours string, theirs config.Shown, closed []string) {
 	const fix = "give ACLs to the applications among them, and acknowledge this"
-	effect := "Here, they have only their ACLs."
+	effect := "On this cluster, they have only their ACLs."
 	if len(closed) > 0 {
 		effect += " No ACL allows " + brief.Quoted(closed) + "."
 	}

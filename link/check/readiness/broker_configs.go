@@ -225,14 +225,14 @@ func (f *findings) configDiffers(severity, name, setAs, ours string, theirs conf
 	switch {
 	case theirs.Hidden:
 		f.add(Warning, codeConfigHidden, name, "compare it with the config of the source, and acknowledge this",
-			"The source sets %s, but hides its value. It is %q here.", name, ours)
+			"The source sets %s, but hides its value. It is %q on this cluster.", name, ours)
 	case theirs.Value == "" && name != "log.cleanup.policy":
 		f.add(severity, codeConfigDiffers, name, "remove "+name+" from the config of each hawser broker, and restart it",
-			"%s is not set on the source, and %q here.", name, ours)
+			"%s is not set on the source, and %q on this cluster.", name, ours)
 	case config.Broker.CheckOne(name, theirs.Value) != nil:
 		f.configMissing(severity, name, theirs)
 	default:
-		f.add(severity, codeConfigDiffers, name, addLine+line(setAs, theirs.Value), "%s is %q on the source, and %q here.", name, theirs.Value, ours)
+		f.add(severity, codeConfigDiffers, name, addLine+line(setAs, theirs.Value), "%s is %q on the source, and %q on this cluster.", name, theirs.Value, ours)
 	}
 }
 
@@ -245,12 +245,12 @@ func (f *findings) configMissing(severity, name string, theirs config.Shown) {
 func (f *findings) requests(there There) {
 	if there.Brokers.OldFormats {
 		f.add(Warning, "OLD_CLIENTS", "", "upgrade such clients, or acknowledge this if you have none",
-			"The source serves clients that use the protocol of Kafka 0.10 or older (Produce 0 to 2, Fetch 0 to 3). They could not write or read here.")
+			"The source serves clients that use the protocol of Kafka 0.10 or older (Produce 0 to 2, Fetch 0 to 3). They could not write or read on this cluster.")
 	}
 	if there.Brokers.OldCommits {
 		f.add(Warning, "OLD_LAG_MONITORS", "", "upgrade such monitors to a version for Kafka 4.1, or acknowledge this if you have none",
 			"The source is older than Kafka 4.1, and hawser stores commits as 4.1 does. Older monitors that read __consumer_offsets, such as Burrow, "+
-				"would see no groups here.")
+				"would see no groups on this cluster.")
 	}
 	if names := there.Brokers.ForeignTopicConfigs; len(names) > 0 {
 		f.add(Warning, "TOPIC_CONFIG_UNSUPPORTED", "", "acknowledge this if no application sets them",

@@ -75,10 +75,10 @@ func (f *findings) nameTaken(here Here, topic string) {
 		f.add(Error, codeNotMirrored, topic, withPrefix, "Link %q mirrors another topic under its name. To have both, use a link with a prefix.",
 			here.MirroredBy(here.Prefix+topic))
 	case here.Purpose.Name == api.PurposeSharing:
-		f.add(Error, codeNotMirrored, topic, withPrefix, "Another topic has its name here. To have both, use a link with a prefix.")
+		f.add(Error, codeNotMirrored, topic, withPrefix, "Another topic has its name on this cluster. To have both, use a link with a prefix.")
 	default:
 		f.add(Error, codeNotMirrored, topic, "if nobody uses the topic of this cluster, delete it. If both topics are in use, acknowledge this",
-			"Another topic has its name here. Applications that come from the source would find that one.")
+			"Another topic has its name on this cluster. Applications that come from the source would find that one.")
 	}
 }
 
@@ -121,8 +121,8 @@ func (f *findings) readers(here Here, r Readers) {
 			"The group has not read records from before the start of the mirror topic. It would skip %s.", what)
 	}
 	for group, what := range gapsByGroup(r.Ahead) {
-		f.add(Warning, "GROUP_AHEAD", group, "nothing, if the group has moved here. If that was a test: "+shellword.Command("hawser group delete", group),
-			"The group has read further here than on the source. Consumers that come from there would skip %s.", what)
+		f.add(Warning, "GROUP_AHEAD", group, "nothing, if the group has moved to this cluster. If that was a test: "+shellword.Command("hawser group delete", group),
+			"The group has read further on this cluster than on the source. Consumers that come from there would skip %s.", what)
 	}
 	left := map[string][]string{}
 	for _, s := range here.Stopped {
@@ -163,7 +163,7 @@ func (f *findings) movedACLs(here Here, there There) {
 		}
 	}
 	for principal, n := range missing {
-		f.add(Warning, "MOVED_ACLS_DIFFER", principal, "create them here with hawser acl create, or delete them on the source",
-			"%d of its ACLs on the source are missing here. They are not synced, because their topics or groups have moved here.", n)
+		f.add(Warning, "MOVED_ACLS_DIFFER", principal, "create them on this cluster with hawser acl create, or delete them on the source",
+			"%d of its ACLs on the source are missing on this cluster. They are not synced, because their topics or groups have moved.", n)
 	}
 }

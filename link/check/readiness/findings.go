@@ -371,7 +371,7 @@ func (f *findings) quotas(here Here, there There) {
 		if maps.Equal(own.Values, want) {
 			continue
 		}
-		f.add(Warning, "QUOTA_DIFFERS", entity.String(), "remove the quota that was set here, so that quota sync can copy it",
+		f.add(Warning, "QUOTA_DIFFERS", entity.String(), "remove the quota that was set on this cluster, so that quota sync can copy it",
 			"By the source, it should have %v. This cluster has %v.", want, own.Values)
 		if !foreign {
 			f.fixWith(here.set("quota.sync.enable", "true"))

@@ -126,7 +126,7 @@ func (f *findings) shareLimits(here Here, group string, g ShareGroup, set map[st
 		if err != nil || values.Int(key) >= want {
 			continue
 		}
-		lower = append(lower, fmt.Sprintf("%s is %d here, and %d on the source", key, values.Int(key), want))
+		lower = append(lower, fmt.Sprintf("%s is %d on this cluster, and %d on the source", key, values.Int(key), want))
 		wanted := map[string]string{key: g.Values[key]}
 		if here.GroupValues(wanted).Int(key) < want {
 			fixes = append(fixes, fmt.Sprintf("group.share.max.%s=%d for the brokers", name, want))
@@ -150,7 +150,7 @@ func (f *findings) groupConfigs(here Here, there There) {
 		g.Here = offsetplan.SyncGroupConfigs(g, false).Here // the next sync may be due
 		if names := g.Differing(); len(names) > 0 {
 			f.add(Warning, "GROUP_CONFIG_DIFFERS", group, "remove the values that were set on this cluster, so that the link can copy them",
-				"The group has another value here than on the source, or hawser does not accept that value: %s.", strings.Join(names, ", "))
+				"The group has another value on this cluster than on the source, or hawser does not accept that value: %s.", strings.Join(names, ", "))
 		}
 		if topic := g.There[deadLetters]; topic != "" {
 			f.add(Error, "DEAD_LETTER_TOPIC", group, "let the application write its failed records to that topic, or acknowledge this",
@@ -174,8 +174,8 @@ func (f *findings) sharedGroups(here Here, there There) {
 	}
 	for link, groups := range byLink {
 		f.add(Warning, "GROUP_FILTERS_OVERLAP", link, "narrow --sync-groups on one of the links, give one a prefix with consumer.group.prefix.enable=true, "+
-			"or acknowledge this", "The group filters of that link also match %s. If both links sync a group, it is one group here. While it has "+
-			"members here, neither link syncs its offsets.", brief.Quoted(groups))
+			"or acknowledge this", "The group filters of that link also match %s. If both links sync a group, it is one group on this cluster. While it has "+
+			"members on this cluster, neither link syncs its offsets.", brief.Quoted(groups))
 	}
 }
 

@@ -12,7 +12,7 @@ func (f *findings) limits(l Limits) {
 			"An emergency failover may not keep transactions whole. %s", l.Unplanned)
 	}
 	for _, topic := range l.Crowded {
-		f.add(Warning, "OFFSETS_OVER_LIMIT", topic, "exclude unused groups with consumer.offset.group.filters, and delete them here",
+		f.add(Warning, "OFFSETS_OVER_LIMIT", topic, "exclude unused groups with consumer.offset.group.filters, and delete them on this cluster",
 			"A failover cannot record all group offsets of the topic. A failback can then set groups back that have continued on the source.")
 	}
 }

@@ -85,7 +85,7 @@ func (f *findings) producers(here Here, there There) {
 		} else if !here.waitsForFlush(worst.BatchBytes) && !here.FastBucket {
 			fix += ", or set hawser.store.fast.acks.url"
 		}
-		f.add(Warning, "PRODUCERS_SLOWED", topic, fix, "A partition gets %.2f MB/s in batches of %d bytes. Here, a single producer would wait for "+
+		f.add(Warning, "PRODUCERS_SLOWED", topic, fix, "A partition gets %.2f MB/s in batches of %d bytes. On this cluster, a single producer would wait for "+
 			"the bucket, and reach about %.2f MB/s.", float64(worst.BytesPerSecond)/1e6, worst.BatchBytes, here.bucketRate(worst.BatchBytes)/1e6)
 	}
 }

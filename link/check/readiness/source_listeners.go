@@ -81,10 +81,10 @@ func (f *findings) plainUsers(here Here, there There) {
 	switch unlisted := there.Brokers.AllowsUnlisted; {
 	case there.Open || unlisted == nil || *unlisted || allowsNameless(there.ACLs):
 		f.add(Warning, codeConfigHidden, subject, "run hawser user import JAAS_FILE, and acknowledge this",
-			"The source hides its users of PLAIN, and they need no ACLs of their own. So the check cannot tell whether all of them could log in here.")
+			"The source hides its users of PLAIN, and they need no ACLs of their own. So the check cannot tell whether all of them could log in on this cluster.")
 	case here.Protecting && !imported:
 		f.add(Warning, codeConfigHidden, subject, importJAAS+", or acknowledge this if hawser's config has them",
-			"The source hides its users of PLAIN. Those without ACLs, such as health checks and super users, may be unable to log in here.")
+			"The source hides its users of PLAIN. Those without ACLs, such as health checks and super users, may be unable to log in on this cluster.")
 	}
 }
 
@@ -101,7 +101,7 @@ func (f *findings) withoutLogin(here Here, there There, values config.Values) {
 	if here.Authorizer {
 		getsAccess = here.AllowsUnlisted || here.AnonymousIsSuper || allowsNameless(there.ACLs)
 	}
-	const code, text = "LOGIN_NOT_REQUIRED", "Clients of the source must log in. Here, they get in without a login, as User:ANONYMOUS."
+	const code, text = "LOGIN_NOT_REQUIRED", "Clients of the source must log in. On this cluster, they get in without a login, as User:ANONYMOUS."
 	for _, l := range here.Listeners {
 		if !hasLogin(l.Listener) {
 			f.add(here.severe(getsAccess), code, l.Name, "remove the listener, or require a login on it: see docs/security.md", text)
@@ -121,7 +121,7 @@ func (f *findings) missingListener(here Here, l Listener, alike []Listener) {
 	})
 	if len(alike) == 0 && !ofLink || len(alike) > 0 && len(lacking) > 0 {
 		f.add(Warning, "NO_LIKE_LISTENER", l.Name, "add such a listener: see docs/security.md", "This listener of the source accepts %s, which no "+
-			"listener here does. Its clients would need other configs.", strings.Join(append([]string{l.Protocol}, lacking...), " and "))
+			"listener of this cluster does. Its clients would need other configs.", strings.Join(append([]string{l.Protocol}, lacking...), " and "))
 	}
 }
 

@@ -39,20 +39,20 @@ func (f *findings) users(here Here, there There) {
 		switch {
 		case slices.ContainsFunc(missing, isDisabled):
 			f.add(severity[guarded], codeNoCredentials, "User:"+name, "import a new copy of the users, with --overwrite",
-				"The source has deleted the user and created it again. Its old password stays disabled here.")
+				"The source has deleted the user and created it again. Its old password stays disabled on this cluster.")
 		case len(missing) == len(mechanisms) && here.Reserved[name]:
 			// Without ACLs, it is an administrator of the source, or can do nothing.
 			f.add(severity[guarded && withACLs[name]], codeReserved, "User:"+name,
 				"rename hawser's user and import again, or import with --allow-reserved "+shellword.Quote(asItem(name)),
-				"The user of the source cannot log in here. An import leaves it out, because hawser's super.users or sasl.jaas.config has its name.")
+				"The user of the source cannot log in on this cluster. An import leaves it out, because hawser's super.users or sasl.jaas.config has its name.")
 		case len(missing) == len(mechanisms) && "User:"+name == here.Principal: // only the operator knows whether applications share it
 			acknowledge := shellword.Command("hawser link check", here.Link, "--acknowledge", api.Acknowledgement(codeNoCredentials, here.Principal))
 			f.add(severity[guarded], codeNoCredentials, here.Principal, "if no application uses it: "+acknowledge+". Otherwise, import it",
-				"The link's own user has no password here. If no application logs in with it, acknowledge this.")
+				"The link's own user has no password on this cluster. If no application logs in with it, acknowledge this.")
 		case len(missing) == len(mechanisms):
-			f.add(severity[guarded], codeNoCredentials, "User:"+name, importKRaft, "The user has a SCRAM password on the source, but none here.")
+			f.add(severity[guarded], codeNoCredentials, "User:"+name, importKRaft, "The user has a SCRAM password on the source, but none on this cluster.")
 		case len(missing) > 0:
-			f.add(Warning, codeNoCredentials, "User:"+name, importKRaft, "The user has a password for %s on the source, but not here.", missing[0])
+			f.add(Warning, codeNoCredentials, "User:"+name, importKRaft, "The user has a password for %s on the source, but not on this cluster.", missing[0])
 		}
 		if !slices.ContainsFunc(mechanisms, func(m string) bool { return accepted.mechanisms[m] }) {
 			refused[name] = true
@@ -60,14 +60,14 @@ func (f *findings) users(here Here, there There) {
 	}
 	if len(refused) > 0 && len(here.Listeners) > 0 {
 		f.add(severity[guarded], "SCRAM_NOT_ENABLED", "", "add a SASL listener, and the mechanisms to sasl.enabled.mechanisms: see docs/security.md",
-			"No listener here accepts the SCRAM mechanisms of these users of the source: %s.", brief.Quoted(slices.Collect(maps.Keys(refused))))
+			"No listener of this cluster accepts the SCRAM mechanisms of these users of the source: %s.", brief.Quoted(slices.Collect(maps.Keys(refused))))
 	}
 	// On a source with SCRAM, the other principals are often left over, and no import would bring them.
 	certain := guarded && len(there.Users) == 0 && !accepted.unnamed
 	for name := range withACLs {
 		if len(there.Users[name]) == 0 && len(here.Users[name]) == 0 && !accepted.plainUsers[name] {
 			f.advise(severity[certain], codeNoCredentials, "User:"+name, typed(shellword.Command("hawser user create", name)),
-				"It has ACLs on the source, but no password here. If it logs in another way, or no longer exists, acknowledge this.")
+				"It has ACLs on the source, but no password on this cluster. If it logs in another way, or no longer exists, acknowledge this.")
 			f.forAll(fmt.Sprintf("%s, or hawser user create for each", importJAAS))
 		}
 	}
@@ -100,13 +100,13 @@ func (f *findings) importedUsers(here Here, there There) {
 		switch {
 		case ofOtherLink:
 		case listed && usesSCRAM && len(there.Users[name]) == 0 && there.Readers.Moved.User(name):
-			f.add(Warning, "USER_NOT_ON_SOURCE", "User:"+name, "acknowledge this if it works here. Otherwise: "+remove,
-				"The source has deleted the user. It can still log in here, because it has access to topics or groups that have moved.")
+			f.add(Warning, "USER_NOT_ON_SOURCE", "User:"+name, "acknowledge this if it works on this cluster. Otherwise: "+remove,
+				"The source has deleted the user. It can still log in on this cluster, because it has access to topics or groups that have moved.")
 		case listed && s.Origin == auth.OriginReturned && !s.Plain && len(there.Users[name]) == 0: // no import prunes it
 			f.add(Warning, "USER_NOT_ON_SOURCE", "User:"+name, remove+", or acknowledge this if it uses PLAIN there",
-				"The user got its password here during an outage. The source has no SCRAM password for it.")
+				"The user got its password on this cluster during an outage. The source has no SCRAM password for it.")
 		case listed && usesSCRAM && len(there.Users[name]) == 0:
-			f.add(Warning, "USER_NOT_ON_SOURCE", "User:"+name, remove, "The source does not have this imported user, but it can log in here.")
+			f.add(Warning, "USER_NOT_ON_SOURCE", "User:"+name, remove, "The source does not have this imported user, but it can log in on this cluster.")
 			f.forAll("import the users again, with --prune")
 		case s.Origin != auth.OriginReturned && here.Now.Sub(time.UnixMilli(s.ImportedMs)) > importAgeMax:
 			old = append(old, name)
@@ -119,7 +119,7 @@ func (f *findings) importedUsers(here Here, there There) {
 	if len(old) > 0 {
 		slices.Sort(old)
 		f.add(Warning, "USER_IMPORT_OLD", "", "import the users again, with --prune", "No import of the last %.0f days is known for these "+
-			"users: %s. If a password has changed on the source, only the old one works here.", importAgeMax.Hours()/24, brief.Quoted(old))
+			"users: %s. If a password has changed on the source, only the old one works on this cluster.", importAgeMax.Hours()/24, brief.Quoted(old))
 	}
 }
 

@@ -48,7 +48,7 @@ func States() []StateExplained {
 		{StateInError, "The last run was only partly successful. The errors of the task show what failed.",
 			"Follow the remedies of the errors. The next run tries again."},
 		{StateFailedOver, "All topics of the link were failed over while the source did not answer. Its ACLs, quotas and topics no longer change this cluster.",
-			"Fail the topics back. To follow the source before that, run 'hawser link resume-sync'."},
+			"Fail the topics back. To sync from the source before that, run 'hawser link resume-sync'."},
 		{StateNotConfigured, "The feature is off, or its filters match nothing.", "Turn the feature on and set its filters in the link " +
 			"configs."},
 		{StateLinkPaused, "The link is paused, so the task does not run.", "Set cluster.link.paused=false."},

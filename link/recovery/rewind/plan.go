@@ -182,7 +182,7 @@ func (rq Request) check(link *meta.Link, mirrors []stored.Mirror, now time.Time)
 	case rq.AsOfMs != 0 && set.Window == 0:
 		return refuse("Cluster link '%s' has no %s, so it does not know earlier states. Use --at-offset instead.", link.Name, settings.KeyWindow)
 	case rq.AsOfMs > now.UnixMilli():
-		return refuse("The time %s is in the future. It is %s here.", timeText(rq.AsOfMs), timeText(now.UnixMilli()))
+		return refuse("The time %s is in the future. It is %s on this cluster.", timeText(rq.AsOfMs), timeText(now.UnixMilli()))
 	}
 	for _, m := range mirrors {
 		switch w := m.Rec.Window; {

@@ -262,7 +262,7 @@ func (b *backlog) append(x *stretch) error {
 	joint := b.joint
 	b.joint = x.joint
 	if end := q.Target.Offsets().LogEnd; x.from > end && (joint == 0 || x.begin() != joint) {
-		return fmt.Errorf("source partition %s has a hole below offset %d", q.Source, x.from)
+		return fmt.Errorf("source partition %s lacks records below offset %d", q.Source, x.from)
 	}
 	for i := range x.answers {
 		f := &x.answers[i]

@@ -84,7 +84,7 @@ func (d *decision) notesFor(why reason, source []aclplan.ACL) (notes []aclplan.A
 				Text: fmt.Sprintf("These ACLs are %s, because %s: %s.", what, words[why].because, listed(list))})
 		}
 	}
-	add(CodeNarrowed, "narrowed to what the link brings", true)
+	add(CodeNarrowed, "narrowed to the names that the link copies", true)
 	add(CodeLeftOut, "not copied", false)
 	return notes
 }

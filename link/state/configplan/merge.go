@@ -46,12 +46,12 @@ func MergeConfigs(s ConfigStates) (carry map[string]string, notes []string) {
 			if !winsConflict(name, here, there, s.Own) {
 				delete(carry, name)
 			}
-			notes = append(notes, fmt.Sprintf("Conflict: %s is %s here, and %s on the source. It will be %s. For another value, set it on both "+
+			notes = append(notes, fmt.Sprintf("Conflict: %s is %s on this cluster, and %s on the source. It will be %s. For another value, set it on both "+
 				"clusters.", name, here, there, cmp.Or(carry[name], there)))
 		}
 	}
 	if left := s.leftBehind(); len(left) > 0 {
-		notes = append(notes, "These configs were removed here, or changed but are not synced, so the source keeps its values: "+
+		notes = append(notes, "These configs were removed on this cluster, or changed but are not synced, so the source keeps its values: "+
 			strings.Join(left, ", ")+".")
 	}
 	return carry, notes

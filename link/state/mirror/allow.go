@@ -90,7 +90,7 @@ type explanation struct {
 
 const (
 	awaitFailback = "Wait until it is complete, or cancel it with 'hawser mirror failback TOPIC --cancel'."
-	endsFailback  = "The failover ends the topic's failback. If that has opened the source already, stop the producers there."
+	endsFailback  = "The failover ends the topic's failback. If that has made the source writable already, stop the producers there."
 )
 
 var explanations = [numActivities]explanation{
@@ -108,7 +108,7 @@ var explanations = [numActivities]explanation{
 	Rewinding: {is: "is in a failover that removes records", remedy: "Wait until it is STOPPED."},
 	Changing:  {is: "is being stopped, reversed or restored", remedy: "Leave it out, or wait until that has ended."},
 	Mirroring: {is: "is a mirror topic that is not STOPPED", remedy: "Promote it or fail it over first."},
-	Moved:     {is: "has stopped for the target of its link, and is read-only here", remedy: "Use the topic on the target."},
+	Moved:     {is: "has stopped for the target of its link, and is read-only on this cluster", remedy: "Use the topic on the target."},
 	Pushed: {is: "is being pushed over cluster link DETAIL", remedy: "Complete or delete the push first.",
 		warning: "If the command removes records that were pushed, the push fails for good, and its target keeps them."},
 	SourceFenced: {is: "has a fence on its source", warning: "The fence is lifted when the topic mirrors its source again."},

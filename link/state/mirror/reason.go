@@ -123,7 +123,7 @@ var reasons = []Explained{
 	{SourceUnreachable, "The leader of the partition on the source cluster does not respond.",
 		"Mirroring continues automatically when this broker responds or another broker becomes the leader."},
 	{BrokerUnavailable, "A broker of this cluster does not respond, or a partition is moving to another broker.",
-		"The link continues automatically when another broker has taken over. If the error stays, run hawser broker list."},
+		"The link continues automatically when another broker has taken over. If the error persists, run hawser broker list."},
 	{NoProgress, "The source has records that are not mirrored, but no records have arrived for 45 s.",
 		"Check the load of the source, the network and the log of this broker. Mirroring continues automatically when records arrive."},
 	{CorruptBatch, "The source sent a batch with a wrong checksum. The batch was not stored.",
@@ -136,7 +136,7 @@ var reasons = []Explained{
 	{NoRoom, "The volume of the data directory is full. The remaining space is reserved for metadata. No records were stored.",
 		"Free or add disk space. Mirroring then continues automatically."},
 	{DeletionsMissed, "This mirror of a compacted topic was behind its source for longer than delete.retention.ms. The source may have removed " +
-		"tombstones and transaction markers that were not mirrored. Deleted keys may still be here. If you stop the mirror now, a committed " +
+		"tombstones and transaction markers that were not mirrored. Deleted keys may still be on this cluster. If you stop the mirror now, a committed " +
 		"transaction may count as aborted, or an aborted one as committed.",
 		"If the message says that the topic is being copied again, wait: this error then clears automatically. If the message says that there is no " +
 			"room, add disk space. If mirror.recopy.enable is false, set it to true, or check the copy with hawser mirror verify. The error stays " +
@@ -144,7 +144,7 @@ var reasons = []Explained{
 	{LagNotZero, "The source has records that are not mirrored yet, or an open transaction. A promotion also waits until the source has " +
 		"had no new record for 5 s (promote.quiet.ms).",
 		"Stop the producers and end the transactions on the source cluster. To stop mirroring without waiting, use failover."},
-	{ConsumerGroupInUse, "The group has members here, but still runs or was reset on the source. In a failback, it has members on the source.",
+	{ConsumerGroupInUse, "The group has members on this cluster, but still runs or was reset on the source. In a failback, it has members on the source.",
 		"Stop those consumers, or exclude the group in consumer.offset.group.filters."},
 	{PolicyViolation, "This cluster does not accept a config value of the source topic.",
 		"Change the value on the source, or leave the config out of topic.config.sync.include."},
@@ -163,7 +163,7 @@ var reasons = []Explained{
 	{InUseByRestore, "The other cluster is restoring its topic from this topic. Until that is complete, this topic accepts writes, but you cannot restore, " +
 		"reverse or delete it.", "Wait until the restore is complete, or fail over the topic on the other cluster. If " +
 		"that cluster is gone for good, run hawser mirror failover --release-from-restore on this cluster."},
-	{ReleasedFromRestore, "An operator of the other cluster ended this restore because this cluster seemed to be gone. No records were removed here.", "Fail over this topic. It is then writable again, with the same records as before. " +
+	{ReleasedFromRestore, "An operator of the other cluster ended this restore because this cluster seemed to be gone. This cluster has removed no records.", "Fail over this topic. It is then writable again, with the same records as before. " +
 		"You can restore it again if the topic on the other cluster is still STOPPED."},
 	{TargetDiffers, "The topic that a push or a failback writes to has other records than it should. Someone else has written to it, or it has " +
 		"lost records. Kafka cannot truncate, so its offsets cannot be corrected.",
@@ -172,7 +172,7 @@ var reasons = []Explained{
 	{TargetMayBeLive, "Hawser was away, and the topic of a move has lost its lock on the target, or has records of others there.",
 		"Run 'hawser push create' to go on with its move, or 'hawser push complete' to leave it to the target."},
 	{TargetUnreachable, "A leader, a coordinator or too many replicas on the target of a move are not available, as during a restart.",
-		"The move continues automatically when they are. If the error stays, check the brokers of the target."},
+		"The move continues automatically when they are. If the error persists, check the brokers of the target."},
 	{PushedRecordsTruncated, "A pushed topic was truncated below the records that the target has already.",
 		"Delete the target's topic, and create the push again."},
 	{ClientsStay, "A command warns that the link keeps sending clients to the source.",
@@ -191,7 +191,7 @@ var reasons = []Explained{
 		"Sync them before the promotion, or set their offsets on this cluster."},
 	{DiffersFromSource, "A promotion names configs that differ, a compacted topic without its beginning, or offsets that it deletes.",
 		"If applications need the state of the source, correct it before they move."},
-	{ACLsShared, "A promotion names ACLs that also apply to mirror topics, and so still follow the source.",
+	{ACLsShared, "A promotion names ACLs that also apply to mirror topics, and so are still synced from the source.",
 		"Create them on this cluster before you delete them on the source."},
 	{SavingRecords, "A failover copies the records that it removes to a quarantine topic.", "Wait, or repeat the command with `--discard-tail`."},
 	{TransactionsMayTear, "A failover warns that transactions can end up committed in only some of their partitions.",
@@ -205,7 +205,7 @@ var reasons = []Explained{
 		"Delete one of the two schemas permanently. Its records can then no longer be decoded."},
 	{Suppressed, "There are more errors than the list can show.", "Correct the listed errors first."},
 	{InternalError, "An internal error occurred.", "Report this error with the broker log."},
-	{Unknown, "The cause is unknown.", "Look for the cause in the error message and in the broker log. If the error stays, report it with both."},
+	{Unknown, "The cause is unknown.", "Look for the cause in the error message and in the broker log. If the error persists, report it with both."},
 }
 
 // Reasons returns all error codes.

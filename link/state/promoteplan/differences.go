@@ -51,7 +51,7 @@ type ConfigDifference struct {
 
 // String returns the difference without its topic.
 func (d ConfigDifference) String() string {
-	return d.Name + " is " + cmp.Or(d.Here, "empty") + " here, and " + cmp.Or(d.There, "empty") + " on the source"
+	return d.Name + " is " + cmp.Or(d.Here, "empty") + " on this cluster, and " + cmp.Or(d.There, "empty") + " on the source"
 }
 
 // Differences is what applications would find on this cluster, but not on the source. All lists are sorted.

@@ -20,17 +20,17 @@ func TestDiffer(t *testing.T) {
 		"an unsynced config": {func(_ *SwitchFacts, _, there *TopicValues) {
 			there.Configs["segment.ms"], there.Set["segment.ms"] = "1", "1"
 		},
-			"{[segment.ms is 7 here, and 1 on the source] [] [] [] [] map[] map[]}"},
+			"{[segment.ms is 7 on this cluster, and 1 on the source] [] [] [] [] map[] map[]}"},
 		"an added config": {func(f *SwitchFacts, _, there *TopicValues) {
 			f.Include, there.Configs["segment.ms"], there.Set["segment.ms"] = []string{"*"}, "1", "1"
 		}, equal},
 		"an override": {func(f *SwitchFacts, here, _ *TopicValues) {
 			f.Include, here.Configs["segment.ms"], here.Set["segment.ms"] = []string{"*"}, "1", "1"
-		}, "{[segment.ms is 1 here, and 7 on the source] [] [] [] [] map[] map[]}"},
+		}, "{[segment.ms is 1 on this cluster, and 7 on the source] [] [] [] [] map[] map[]}"},
 		"a default of the brokers": {func(_ *SwitchFacts, _, there *TopicValues) { there.Configs["segment.ms"] = "1" }, equal},
 		"its own retention": {func(f *SwitchFacts, _, there *TopicValues) {
 			f.Include, there.Configs["retention.ms"] = []string{"cleanup.policy"}, "1"
-		}, "{[retention.ms is 7 here, and 1 on the source] [] [] [] [] map[] map[]}"},
+		}, "{[retention.ms is 7 on this cluster, and 1 on the source] [] [] [] [] map[] map[]}"},
 		"a later start":          {func(_ *SwitchFacts, here, _ *TopicValues) { here.Starts[0] = 3 }, equal},
 		"a start beyond a group": {func(_ *SwitchFacts, here, _ *TopicValues) { here.Starts[0] = 8 }, "{[] [] [{g t 3}] [] [] map[] map[]}"},
 		"half a table": {func(_ *SwitchFacts, here, _ *TopicValues) {

@@ -224,8 +224,8 @@ func (f PushFacts) refusal(method Method) obstacle.Obstacle {
 	case f.undoesRecovery().Blocks():
 		return f.undoesRecovery()
 	case method == DiscardWrites && f.Widens && !f.AcceptDifference:
-		return obstacle.New(obstacle.MorePartitions, "Topic '%s' has more partitions here than on the source. To leave the source as it is, delete the "+
-			"topic here, and mirror it again. Adding them there would change the partition of each key.", f.Topic).With(obstacle.AcceptDifference)
+		return obstacle.New(obstacle.MorePartitions, "Topic '%s' has more partitions on this cluster than on the source. To leave the source as it is, delete the "+
+			"topic on this cluster, and mirror it again. Adding them there would change the partition of each key.", f.Topic).With(obstacle.AcceptDifference)
 	case method == DiscardWrites:
 		return obstacle.Obstacle{}
 	case f.twoHistories(method).Blocks():
@@ -235,7 +235,7 @@ func (f PushFacts) refusal(method Method) obstacle.Obstacle {
 			With(obstacle.TranslateOffsets, obstacle.Recreate)
 	case method == SameOffsets && f.MayLackTombstones():
 		return obstacle.New(obstacle.TombstonesExpired, "Topic '%s' is compacted, and was failed over longer ago than delete.retention.ms. Tombstones "+
-			"that were written here may be gone. Their keys stay on the source, unless its topic is created again.", f.Topic).
+			"that were written on this cluster may be gone. Their keys stay on the source, unless its topic is created again.", f.Topic).
 			With(obstacle.TranslateOffsets, obstacle.Recreate)
 	}
 	for n, s := range f.Parts {

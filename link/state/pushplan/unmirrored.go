@@ -80,7 +80,7 @@ func (f PushFacts) twoHistories(method Method) (o obstacle.Obstacle) {
 		o = obstacle.New(obstacle.WouldDuplicate, "Topic '%s' on the other cluster has records of this topic already, so they would be there twice.", f.Topic)
 	case method.Writes() && len(u.Schemas) > 0:
 		return obstacle.New(obstacle.SchemaIDsDiffer, "The schema registry of the source has assigned IDs that were not mirrored, such as %d in topic "+
-			"'%s'. A registry here gives the same IDs to other schemas, so only those of one cluster can stay.", slices.Min(u.Schemas), f.Topic).
+			"'%s'. A registry on this cluster gives the same IDs to other schemas, so only those of one cluster can stay.", slices.Min(u.Schemas), f.Topic).
 			With(obstacle.Recreate, obstacle.DiscardWrites)
 	case f.LiveWins && u.Keys > 0 && u.Partial:
 		o = obstacle.New(obstacle.TooManyKeys, "Topic '%s' has too many unmirrored records on the source to give their keys the values of this cluster.", f.Topic)

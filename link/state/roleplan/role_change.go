@@ -178,12 +178,12 @@ func Hear(state mirror.State, w Word, ends bool) (e mirror.Event, is bool, probl
 		case state != mirror.HandedOver:
 			return 0, false,
 				mirror.Problem{Code: string(mirror.IllegalState),
-					Text: "the mirror topic reports a completed reversal, but this topic was not handed over. To write here, fail " +
+					Text: "the mirror topic reports a completed reversal, but this topic was not handed over. To write to this cluster, fail " +
 						"over this topic. To mirror the other topic, restore this one"}
 		case !ends:
 			return 0, false,
 				mirror.Problem{Code: string(mirror.IllegalState),
-					Text: "the mirror topic stopped at other offsets than this topic. To write here, fail over this topic. To " +
+					Text: "the mirror topic stopped at other offsets than this topic. To write to this cluster, fail over this topic. To " +
 						"mirror the other topic, restore this one"}
 		case w == CompletedPaused:
 			return mirror.PeerCompletedPaused, true, mirror.Problem{}
@@ -359,7 +359,7 @@ func Drained(ends, synced []kafka.Offset) (done, beyond bool, text string) {
 	var missing int64
 	for p, end := range ends {
 		if synced[p] > end {
-			return false, true, fmt.Sprintf("partition %d ends at offset %d here, but at %d on the source", p, synced[p], end)
+			return false, true, fmt.Sprintf("partition %d ends at offset %d on this cluster, but at %d on the source", p, synced[p], end)
 		}
 		missing += int64(end - synced[p])
 	}

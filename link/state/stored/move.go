@@ -137,10 +137,10 @@ func WhereMoved(img *meta.Image, rec *meta.Mirror) string {
 	case rec.Move.Opened || link == nil:
 		return fmt.Sprintf("Topic '%s' has moved to %s. Its copy on this cluster is read-only.", topic, target)
 	case MayOpenHere(img, rec):
-		return fmt.Sprintf("Topic '%s' has stopped for %s, which its link no longer names. To open it on this cluster, run '%s'.", topic, target,
+		return fmt.Sprintf("Topic '%s' has stopped for %s, which its link no longer names. To make it writable on this cluster, run '%s'.", topic, target,
 			shellword.Command("hawser mirror failover", topic, "--link", link.Name))
 	}
-	return fmt.Sprintf("Topic '%s' is opening on %s. Its copy on this cluster is read-only.", topic, target)
+	return fmt.Sprintf("Topic '%s' is becoming writable on %s. Its copy on this cluster is read-only.", topic, target)
 }
 
 // OriginalOf returns the configs of a mirror topic's source. rec can be nil. If they were never read, those of the mirror topic count as set.

@@ -11,7 +11,7 @@ var (
 
 	PositionsChange     = kind("", "Stop the consumers without a group that read {{.List}}. Their positions are wrong on the source.")
 	ApplicationsUnknown = kind("", "This cluster does not know all of its clients now, so more of them may need a restart.")
-	ClientsPinned       = kind("", "Clients do not follow, because the link config client.target is not auto.")
+	ClientsPinned       = kind("", "Clients are not sent to the live cluster, because the link config client.target is not auto.")
 	StreamsLoseState    = kind("", "After an outage this long, exactly-once Kafka Streams 4.1 can continue with empty or old state. Stop such applications "+
 		"before the failover, delete their local state, and start them afterwards. These have state: {{.First 20}}.")
 
@@ -24,7 +24,7 @@ var (
 	CommitsUnproven = kind("COMMITS_UNPROVEN", "The last transaction of {{.First 50}} may be lost: the mirrored logs end with a commit, but the source "+
 		"can have more."+afterLostCommits)
 	CommitsRepaired = kind("COMMITS_REPAIRED", "Hawser could not confirm the last transaction of {{.First 50}}. A repair has looked for its records since.")
-	CommitsOwed     = kind("", "{{.UseFirst `REPAIR`}} first. After the failback, it cannot bring the records of these lost commits if the source has "+
+	CommitsOwed     = kind("", "{{.UseFirst `REPAIR`}} first. After the failback, it cannot deliver the records of these lost commits if the source has "+
 		"aborted them: {{.First 50}}.")
 	SinksPending = kind("FLINK_TRANSACTIONS", "These Flink sinks would restart without end on the source, because their last checkpoint has a transaction "+
 		"of this cluster: {{.First 50}}. Stop the input of each job, wait for a checkpoint, stop it with a savepoint, and repeat this command.")
@@ -33,4 +33,4 @@ var (
 )
 
 const afterLostCommits = "{{if .N}} Hawser has stored only the first {{.Number `ID`}}.{{end}} {{if .Yes}}Flink does not write such records again. Once the " +
-	"source is back, {{.Do `REPAIR`}} brings them.{{else}}Each producer has got an error for its commit.{{end}}"
+	"source is back, {{.Do `REPAIR`}} delivers them.{{else}}Each producer has got an error for its commit.{{end}}"

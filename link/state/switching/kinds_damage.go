@@ -9,9 +9,9 @@ var (
 	LostRecords = kind(string(loss.RecordsLost), "The source has lost {{.Records}} of {{.List}}. They stay in {{.Some .Damage.Quarantines}} until "+
 		"{{.Do `REPAIR`}} gives them to the live cluster, or you give them up.")
 	DeletedMost = kind(string(loss.MassDeletion), "The source has deleted most of its topics, records or ACLs at once. Nothing expires meanwhile. "+
-		"{{.Do `FAIL_OVER`}} would continue with them here.")
+		"{{.Do `FAIL_OVER`}} would continue with them on this cluster.")
 	LostOffsets = kind(string(loss.OffsetsLost), "The source has lost offsets of groups, so their consumers there start as auto.offset.reset says. "+
-		"Stop them, because their next commits replace the offsets that this cluster keeps. {{.Do `FAIL_OVER`}} would continue with those here.")
+		"Stop them, because their next commits replace the offsets that this cluster keeps. {{.Do `FAIL_OVER`}} would continue with the kept offsets.")
 	HaltedPartitions = kind(string(loss.PartitionHalted), "The source has lost {{.Records}} of {{.List}}, too many for a second copy. Mirroring of "+
 		"{{.Partitions}} continues when the topic was compared with the source and set aside.")
 	ReplacedTopics = kind(string(loss.TopicReplaced), "The source has deleted {{.List}}, and created it again. "+keptTopics)
@@ -19,7 +19,7 @@ var (
 	DeletedRecords = kind(string(loss.RecordsDeleted), "The source {{if .Damage.Records}}has deleted {{.Records}}{{else}}removes records{{end}} of "+
 		"{{.List}} before their time{{with .Configs}}, by {{.}}{{end}}. Within their old retention, this cluster keeps them {{.Kept}}"+undoDeletion)
 	RemovedACLs   = kind(string(loss.ACLsRemoved), "The source has removed {{.ACLs}}. {{.Do `PLAN_FOLLOW`}} lists them {{.Kept}}")
-	ACLSyncWaits  = kind(string(loss.SyncWaits), "ACL sync waits until the loss is repaired or given up. The source lacks {{.ACLs}}, still in effect here.")
+	ACLSyncWaits  = kind(string(loss.SyncWaits), "ACL sync waits until the loss is repaired or given up. The source lacks {{.ACLs}}, still in effect on this cluster.")
 	LacksLeaders  = kind(string(loss.NoLeader), "The source has no leader for {{.Partitions}} of {{.List}}.")
 	LacksReplicas = kind(string(loss.UnderMinISR), "The source has fewer replicas than min.insync.replicas for {{.Partitions}} of {{.List}}. It refuses "+
 		"acks=all there, and may hide other records from the link.")
@@ -27,8 +27,8 @@ var (
 
 	KeepsDeleted = kind("Keep", "{{if .Damage.Records}}{{.Records}}{{else}}the records{{end}} that the source deletes early in {{.List}}"+
 		"{{with .Configs}}, and the configs from before {{.}}{{end}}")
-	HidesDeleted = kind("Hide", "{{.Records}} that the source has deleted early in {{.List}}. {{.Do `REPAIR_TOPICS` .OnlyTopic}} can bring "+
-		"them back")
+	HidesDeleted = kind("Hide", "{{.Records}} that the source has deleted early in {{.List}}. {{.Do `REPAIR_TOPICS` .OnlyTopic}} can "+
+		"restore them")
 	BringsBack          = kind("Restore", "{{.Count `topic`}} from quarantine, with configs and group offsets: {{.List}}")
 	SetsSuccessorsAside = kind("Keep", "the newer topics with these names in quarantine: {{.List}}")
 	RewindsReturning    = kind("Rewind", "the restored topics to {{.Date}}. Their later records go to quarantine topics")

@@ -3,7 +3,7 @@ package switching
 // What applications find on one cluster, but not on the other.
 var (
 	DropsGroups = kind("Delete", "the offsets of {{.Count `group`}} that the source no longer has: {{.First 20}}")
-	GroupsStay  = kind("", "The source lacks the offsets of some groups, and may have lost them, so they stay here. If a group was deleted in order "+
+	GroupsStay  = kind("", "The source lacks the offsets of some groups, and may have lost them, so this cluster keeps them. If a group was deleted in order "+
 		"to start again, run its command: {{.First 20}}.")
 	GroupsGoBack   = kind("", "These groups continue where the source has lost records, so they can get some twice: {{.First 20}}.")
 	GroupsDoubtful = kind("", "These groups keep commits with an old leader epoch. Some clients always commit one. Otherwise, "+

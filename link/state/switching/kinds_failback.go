@@ -14,10 +14,10 @@ var (
 	ChangesTopics     = kind("Change", "the configs or partitions of {{.Count `topic`}}: {{.List}}")
 	KeepsUnrelated    = kind("Keep", "up to {{.Number `record`}} that the source has in other topics of the same name: {{.List}}. Groups of this "+
 		"cluster can skip them, and no repair offers them")
-	KeepsUnmirrored = kind("Keep", "up to {{.Number `unmirrored record`}} in {{.Count `topic`}}: {{.List}}. Consumer groups that have gone on here skip "+
-		"them. Other readers get them, and also what was written again here")
+	KeepsUnmirrored = kind("Keep", "up to {{.Number `unmirrored record`}} in {{.Count `topic`}}: {{.List}}. Consumer groups that have read further on this cluster skip "+
+		"them. Other readers get them, and also what was written again on this cluster")
 	KeepsRepaired = kind("Keep", "up to {{.Number `unmirrored record`}} in {{.Count `topic`}}: {{.List}}. The repair has dealt with them. A new reader of a "+
-		"whole topic gets them, and also what was written again here, by a repair or by an application")
+		"whole topic gets them, and also what was written again on this cluster, by a repair or by an application")
 	Repairs = kind("Repair", "{{.Number `key`}} of those in {{.Count `topic`}}, to the values of this cluster: {{.List}}. That undoes what "+
 		"producers have written there since. Quarantine topics keep it for a repair")
 	AppendsLost       = kind("Restore", "up to {{.Number `mirrored record`}} that the source has lost in {{.Count `topic`}}: {{.List}}")
@@ -25,7 +25,7 @@ var (
 		"If applications have repeated them, a reader of the whole history sees duplicates")
 	RemovesMembers = kind("Remove", "the old members of {{.Count `group`}} on the source: {{.List}}. If they join again, the failback waits until they stop")
 	Fills          = kind("Fill", "up to {{.Number `unused offset`}}, such as those of the gap, with transaction markers. That takes about {{.Duration}}")
-	Cleans         = kind("Clean", "{{.Count `topic`}} of the fillers that use up their holes: {{.List}}. For that, hawser turns on compaction and new "+
+	Cleans         = kind("Clean", "{{.Count `topic`}} of the fillers that use up offsets without a record: {{.List}}. For that, hawser turns on compaction and new "+
 		"segments, and keeps consumers out if it can lock")
 	Commits        = kind("Commit", "the offsets of {{.Count `group`}}: {{.List}}")
 	CreatesStreams = kind("Create", "{{.Count `streams group`}} that the source lacks: {{.List}}")
@@ -35,7 +35,7 @@ var (
 	Leaves         = kind("Leave", "{{.Count `topic`}} on this cluster: {{.List}}")
 	LeavesOwn      = kind("Leave", "{{.Count `topic`}} that only this cluster had before the outage: {{.List}}. 'hawser push create' copies a topic")
 	Deletes        = kind("Delete", "{{.Count `topic`}} on the source, with all records: {{.List}}")
-	MirrorsDeleted = kind("Mirror", "{{.Count `topic`}} again that you deleted here: {{.List}}. --delete NAME deletes one on the source instead")
+	MirrorsDeleted = kind("Mirror", "{{.Count `topic`}} again that you deleted on this cluster: {{.List}}. --delete NAME deletes one on the source instead")
 	Grants         = kind("Grant", "{{.Number `ACL`}} of {{.List}}")
 	Revokes        = kind("Revoke", "{{.Number `ACL`}} of {{.List}}")
 	SetsQuotas     = kind("Set", "{{.Count `client quota`}}: {{.List}}")
@@ -45,15 +45,15 @@ var (
 	QuotedLine = kind("", "{{.Text}}")
 	CannotLock = kind("", "Keep producers away from the source until the switch. Without an authorizer, it cannot be locked, and one foreign "+
 		"record ends the copy of its topic.")
-	ClientsStay      = kind("", "Clients of the bootstrap address stay here while topics do. To move them, run 'hawser link switch --to source' afterwards.")
-	ACLsStay         = kind("", "{{.Counted `ACL was` `ACLs were`}} created or deleted here, but {{.Text}}: {{.First 3}}.")
-	ACLsLost         = kind("", "{{.Counted `ACL was` `ACLs were`}} deleted only on the source, and will be deleted here too: {{.First 3}}.")
+	ClientsStay      = kind("", "Clients of the bootstrap address stay on this cluster while topics do. To move them, run 'hawser link switch --to source' afterwards.")
+	ACLsStay         = kind("", "{{.Counted `ACL was` `ACLs were`}} created or deleted on this cluster, but {{.Text}}: {{.First 3}}.")
+	ACLsLost         = kind("", "{{.Counted `ACL was` `ACLs were`}} deleted only on the source, and will be deleted on this cluster too: {{.First 3}}.")
 	ACLsNeedNetworks = kind("", "The source does not get these ACLs, because they or a DENY that limits them have a network as their host, which needs "+
 		"Kafka 4.4: {{.First 3}}. A DENY that they replace stays there.")
-	ACLsKept         = kind("", "These ACLs were deleted here, but stay on the source, because hawser uses them there: {{.First 3}}.")
-	AccessUnrecorded = kind("", "The failover has not recorded the ACLs and users. If you have deleted ACLs or changed users here since, do the same on "+
+	ACLsKept         = kind("", "These ACLs were deleted on this cluster, but stay on the source, because hawser uses them there: {{.First 3}}.")
+	AccessUnrecorded = kind("", "The failover has not recorded the ACLs and users. If you have deleted ACLs or changed users on this cluster since, do the same on "+
 		"the source.")
-	QuotasStay         = kind("", "Client quotas were changed here, but {{.Text}}: {{.List}}.")
+	QuotasStay         = kind("", "Client quotas were changed on this cluster, but {{.Text}}: {{.List}}.")
 	UsersUnknown       = kind("", "The users of the source cannot be read, so check that your applications can log in there: {{.Sentence}}")
 	UsersLacking       = kind("", "The source still has no SCRAM credentials for {{.List}}. Unless they log in there in another way, they are locked out.")
 	Accepted           = kind("", "The link has accepted cluster {{.List}} as its source.")

@@ -2,9 +2,9 @@ package switching
 
 // A move whose source has died, or whose topics return.
 var (
-	MayFailOverToTarget = kind("", "If the applications cannot wait for the source, a failover opens the topics on the target, without the records that "+
+	MayFailOverToTarget = kind("", "If the applications cannot wait for the source, a failover makes the topics writable on the target, without the records that "+
 		"only the source has. Its gap must be more offsets than a partition can lack. See the plan with '{{.PlanFailoverToTarget}}'.")
-	MayLackRecords = kind("RECORDS_MAY_BE_MISSING", "The target can lack the last records of these topics, because they have opened without a promotion: "+
+	MayLackRecords = kind("RECORDS_MAY_BE_MISSING", "The target can lack the last records of these topics, because they became writable without a promotion: "+
 		"{{.List}}. Hawser counts them when it can read the source. If that is gone for good, {{.Use `ACKNOWLEDGE` `RECORDS_MAY_BE_MISSING`}}.")
 	FenceBeforeRepair = kind("", "The source is back, and accepts writes to topics that have failed over: {{.List}}. Fence them before the repair. If hawser "+
 		"may not change ACLs there, stop their producers yourself, and {{.Use `REPAIR`}}.")
@@ -13,7 +13,7 @@ var (
 
 	ReturnIsPrepared = kind("", "Prepared to return to the source: {{.List}}. Stop their applications on the target, and repeat the failback without "+
 		"--prepare. To keep them on the target, use --cancel.")
-	ReturnIsStranded = kind("RETURN_PROBLEM", "The source may have opened in a failback, so the target refuses writes to these topics: {{.List}}. Hawser "+
+	ReturnIsStranded = kind("RETURN_PROBLEM", "The source may have become writable in a failback, so the target refuses writes to these topics: {{.List}}. Hawser "+
 		"continues when it can. If the source is lost, make the target writable with '{{.AbandonReturns}}'. The target then lacks what the source has "+
 		"got since the failback, and gets no gap. So a reader that stores its own offsets, such as Flink or Spark, can skip new records.")
 	ReturnIsAbandoned = kind("RETURN_PROBLEM", "You have given up the source during the failback of these topics, so they stay on the target: {{.List}}. "+

@@ -6,19 +6,19 @@ var (
 	RewindsLive    = kind("", "This cluster is live already, and --as-of can take only mirror topics back in time.")
 	LeavesAll      = kind("", "No topic would fail over, because --leave names all of them.")
 	NamesUnknown   = kind("", "Topic '{{.Name}}' was neither failed over nor created during the outage.")
-	DeletesUnknown = kind("", "Topic '{{.Name}}' of --delete was not deleted here during the outage.")
+	DeletesUnknown = kind("", "Topic '{{.Name}}' of --delete was not deleted on this cluster during the outage.")
 	NamesTwice     = kind("", "A topic can be in only one of --recreate, --translate-offsets and --leave.")
-	LeavesCopied   = kind("", "Topic '{{.Name}}' is being copied to the source. To leave it here, first run '{{.OnTopic `failback` `--cancel`}}'.")
+	LeavesCopied   = kind("", "Topic '{{.Name}}' is being copied to the source. To leave it on this cluster, first run '{{.OnTopic `failback` `--cancel`}}'.")
 	OptionsOfTwo   = kind("", "A bidirectional link restores and reverses its topics, so it takes only --prepare and --leave.")
 	PlanChanged    = kind("PLAN_CHANGED", "This plan loses or destroys more than the plan that you have confirmed. Read it, and repeat the command.")
 	ModeChanged    = kind("PLAN_CHANGED", "The source {{if .Yes}}answers again{{else}}does not answer any more{{end}}, so this is not the plan that you have "+
 		"confirmed. Read it, and repeat the command.")
 	NoTopics          = kind("NO_TOPICS", "The link has no mirror topics.")
-	NoTopicsOfTwo     = kind("NO_TOPICS", "The link has no mirror topics here. Run the command on the cluster that is to become live.")
+	NoTopicsOfTwo     = kind("NO_TOPICS", "This cluster has no mirror topics of the link. Run the command on the cluster that is to become live.")
 	NoPlannedFailover = kind("SOURCE_DOWN", "The source does not answer, so a switch without loss is not possible: {{.Sentence}}")
 	NotWithoutLoss    = kind("TOPIC_REFUSED", "The source may not give the last records of {{.List}}, so a switch without loss is not possible.")
 	NamesInUse        = kind("TOPIC_NOT_MIRRORED", "These topics are no copies of the source's topics with their names, so applications would miss their "+
-		"records: {{.List}}. If nobody uses them here, delete them. If they are meant to differ, "+
+		"records: {{.List}}. If nobody uses them on this cluster, delete them. If they are meant to differ, "+
 		"{{.Use `ACKNOWLEDGE` (print `TOPIC_NOT_MIRRORED:` .Name)}}.")
 	SkipsUnread = kind("UNREAD_NOT_MIRRORED", "These groups would skip {{.Number `offset`}} from before the start of the mirror topics: {{.List}}. "+
 		"Let them catch up on the source.")
@@ -46,9 +46,9 @@ var (
 		"{{.List}}. Fail the link over first.")
 	OtherCluster  = kind("NEEDS_CLUSTER_ID", "Cluster {{.List}} answers at the address of the source, which was cluster {{.Text}}.")
 	NeedsMethod   = kind("NEEDS_METHOD", "{{.Sentence}}")
-	CreatedOnBoth = kind("NEEDS_METHOD", "These topics were created here during the outage, and the source has others with their names: {{.List}}.")
+	CreatedOnBoth = kind("NEEDS_METHOD", "These topics were created on this cluster during the outage, and the source has others with their names: {{.List}}.")
 	NamesTaken    = kind("NEEDS_METHOD", "The new cluster has other topics with these names: {{.List}}.")
-	FalseAlarm    = kind("FALSE_ALARM", "No record was written here since the failover, but the source has new ones in {{.Count `topic`}}: {{.List}}. A "+
+	FalseAlarm    = kind("FALSE_ALARM", "No record was written on this cluster since the failover, but the source has new ones in {{.Count `topic`}}: {{.List}}. A "+
 		"failback would give the source the older state of this cluster.")
 	LoginRefused     = kind("NEEDS_CREDENTIALS", "The source refuses the credentials: {{.Sentence}}")
 	LacksPermissions = kind("NEEDS_CREDENTIALS", "The credentials lack permissions on the source: {{.Text}}.")

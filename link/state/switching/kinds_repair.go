@@ -9,10 +9,10 @@ var (
 	HeldBack = kind("RECORDS_HELD_BACK", "A repair has held back {{.Number `record`}} of {{.List}}, which could help one reader and harm another. "+
 		"They wait for your choice in {{.Some .Damage.Quarantines}}.")
 
-	LooksLikeFalseAlarm = kind("FALSE_ALARM", "No client has written or committed here since the failover, and the source is in use. The next "+
-		"command undoes the failover. If your applications are about to move here, move them instead.")
-	UndoesFailover = kind("", "This undoes the failover of {{.Count `topic`}}. No client has used them here.")
-	ChecksUseAgain = kind("Close", "the topics, and open them again if a client has written or committed meanwhile")
+	LooksLikeFalseAlarm = kind("FALSE_ALARM", "No client has written or committed on this cluster since the failover, and the source is in use. The next "+
+		"command undoes the failover. If your applications are about to move to this cluster, move them instead.")
+	UndoesFailover = kind("", "This undoes the failover of {{.Count `topic`}}. No client has used them on this cluster.")
+	ChecksUseAgain = kind("Close", "the topics, and make them writable again if a client has written or committed meanwhile")
 	MirrorsAsItIs  = kind("Mirror", "{{.Count `topic`}} again as the source has them, and lift any fence there: {{.List}}")
 	NoEmergency    = kind("NO_FALSE_ALARM", "Only an emergency failover from Kafka can be undone, before a failback has begun. To return the topics, "+
 		"{{.Use `FAIL_BACK`}}.")
@@ -22,9 +22,9 @@ var (
 		"'{{.Run `status`}}' shows the way back.")
 	AlarmMovedOn = kind("CLIENTS_ARRIVED", "The push of some topics is complete, so clients may use them on its target. The failover is not undone. "+
 		"'{{.Run `status`}}' names them.")
-	ClientsWrote = kind("CLIENTS_ARRIVED", "Clients have written to, created or deleted {{.Count `topic`}} here since the failover: {{.List}}. So it "+
+	ClientsWrote = kind("CLIENTS_ARRIVED", "Clients have written to, created or deleted {{.Count `topic`}} on this cluster since the failover: {{.List}}. So it "+
 		"is not undone. '{{.Run `status`}}' shows the way back.")
-	ClientsCommitted = kind("CLIENTS_ARRIVED", "Groups of the source have committed here since the failover: {{.List}}. So it is not undone. '{{.Run `status`}}' "+
+	ClientsCommitted = kind("CLIENTS_ARRIVED", "Groups of the source have committed on this cluster since the failover: {{.List}}. So it is not undone. '{{.Run `status`}}' "+
 		"shows the way back.")
 	UseUnknown   = kind("CANNOT_COMPARE", "Hawser cannot tell whether clients have used this cluster: {{.Sentence}}")
 	StillUndoing = kind("STILL_UNDOING", "The failover is being undone. To end that, {{.Use `CANCEL`}}.")

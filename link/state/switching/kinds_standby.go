@@ -2,12 +2,12 @@ package switching
 
 // A source that stands by.
 var (
-	PurgesThere = kind("Purge", "the records of {{.Count `topic`}} on the source that are deleted here: {{.List}}. Quarantine topics keep unmirrored ones")
+	PurgesThere = kind("Purge", "the records of {{.Count `topic`}} on the source that are deleted on this cluster: {{.List}}. Quarantine topics keep unmirrored ones")
 	IsReleased  = kind("", "The source{{.SourceLabel}} was released, and is live. This cluster{{.HereLabel}} refuses writes, and does not mirror it.")
 	WasReleased = kind("SOURCE_RELEASED", "'hawser link release' has made the source live. Move all applications there. When this cluster mirrors it "+
 		"again, {{.Do `REPAIR`}} gives it the records that it lacks.")
 	TopicsReleased = kind("SOURCE_RELEASED", "'hawser link release' has made the source of {{.List}} live. Move their applications there. The status "+
-		"has the command that mirrors them again. To make one writable here instead, {{.Use `FENCE_TOPICS` .Name}}.")
+		"has the command that mirrors them again. To make one writable on this cluster instead, {{.Use `FENCE_TOPICS` .Name}}.")
 	StaleSinceRelease = kind("", "This cluster lacks all records that the source has got since the release of {{.List}}. It can lack "+
 		"the last records of other topics.")
 	MayHaveMoved = kind("SOURCE_RELEASED", "These were promoted before the outage, and refuse writes since the release: {{.List}}. If one has moved for good, "+

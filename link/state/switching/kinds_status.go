@@ -4,22 +4,22 @@ package switching
 var (
 	LeavesUnselected = kind("", "Its filters leave out {{.Number `topic`}}.")
 	IsProtected      = kind("", "The source{{.SourceLabel}} is live. This cluster{{.HereLabel}} mirrors {{.Number `topic`}}, with an RPO of {{.Duration}}.")
-	IsNotProtected   = kind("", "The source{{.SourceLabel}} is live, but applications could not continue here. This cluster{{.HereLabel}} mirrors "+
+	IsNotProtected   = kind("", "The source{{.SourceLabel}} is live, but applications could not continue on this cluster{{.HereLabel}}, which mirrors "+
 		"{{.Number `topic`}}.")
 	IsDown = kind("", "The source{{.SourceLabel}} has not answered{{if .Span}} for {{.Duration}}{{end}}. Hawser cannot tell a dead source from a cut line. "+
 		"If your applications cannot reach it either, fail over to this cluster{{.HereLabel}}.")
-	IsFailingOver  = kind("", "{{.N}} of {{.Count `topic`}} accept writes here{{.HereLabel}}.")
+	IsFailingOver  = kind("", "{{.N}} of {{.Count `topic`}} accept writes on this cluster{{.HereLabel}}.")
 	IsFailedOver   = kind("", "This cluster{{.HereLabel}} is live, with {{.Number `topic`}} and no standby.")
 	IsFenced       = kind("", "The source is fenced{{if .Yes}} for {{.N}} of them{{end}}.")
 	CompactionHeld = kind("", "Compaction waits until {{.Date}}, or until a partition has grown by {{.Size}}.")
 	ComparesSource = kind("", "The source answers again. Hawser compares the two clusters, and names the next step in a few seconds.")
-	IsSplit        = kind("", "{{.N}} of {{.Count `topic`}} accept writes here{{.HereLabel}}, and the others on the source{{.SourceLabel}}.")
+	IsSplit        = kind("", "{{.N}} of {{.Count `topic`}} accept writes on this cluster{{.HereLabel}}, and the others on the source{{.SourceLabel}}.")
 	IsCopying      = kind("", "This cluster{{.HereLabel}} is live. The source{{.SourceLabel}} has caught up with {{.N}} of {{.Count `topic`}}.")
 	IsPrepared     = kind("", "This cluster{{.HereLabel}} is live. The source{{.SourceLabel}} keeps up with its {{.Number `topic`}}.")
 	IsSwitching    = kind("", "The topics are read-only. Complete on the source{{.SourceLabel}}: {{.N}} of {{len .Names}}.")
 	IsOpening      = kind("", "The source{{.SourceLabel}} is live again. Topics that mirror it: {{.N}} of {{len .Names}}.")
-	IsRestoring    = kind("", "The other cluster{{.SourceLabel}} is live. {{.N}} of {{.Count `topic`}} follow it.")
-	IsReversing    = kind("", "{{.N}} of {{.Count `topic`}} accept writes here{{.HereLabel}} again.")
+	IsRestoring    = kind("", "The other cluster{{.SourceLabel}} is live. {{.N}} of {{.Count `topic`}} mirror it.")
+	IsReversing    = kind("", "{{.N}} of {{.Count `topic`}} accept writes on this cluster{{.HereLabel}} again.")
 	IsAloneOfTwo   = kind("", "This cluster{{.HereLabel}} is live, with {{.Number `topic`}} and no complete standby.")
 	IsLiveOfTwo    = kind("", "This cluster{{.HereLabel}} is live. The other cluster{{.SourceLabel}} mirrors its {{.Number `topic`}}.")
 	IsDeserted     = kind("", "The other cluster{{.SourceLabel}} mirrors no topic of this one{{.HereLabel}}.")
@@ -48,15 +48,15 @@ var (
 	OnlyOnSource  = kind("TOPIC_NOT_MIRRORED", "Only the source has {{.Count `topic`}}: {{.List}}.")
 	OtherLacks    = kind("TOPIC_NOT_MIRRORED", "The other cluster does not mirror {{.List}}.{{if .Yes}} To return, "+
 		"{{.FailBackThere}}.{{end}}")
-	OtherMayBeLive  = kind("TOPIC_NOT_MIRRORED", "If it has failed over, stop the applications here, and take the topics back with the next command.")
+	OtherMayBeLive  = kind("TOPIC_NOT_MIRRORED", "If it has failed over, stop the applications on this cluster, and take the topics back with the next command.")
 	OtherNotChecked = kind("NOT_CHECKED", "Only the other cluster knows its lag and its logins. Run this command there too.")
 	ReturnOnOther   = kind("FAILED_OVER", "To return, {{.FailBackThere}}.")
-	StillMirrored   = kind("LEFT_OUT", "The failover has left {{.Count `topic`}} on the source: {{.List}}. 'hawser mirror failover' opens a single topic.")
-	SplitTopics     = kind("SPLIT", "These accept writes here, and have no standby: {{.List}}. If they have moved for good, "+
+	StillMirrored   = kind("LEFT_OUT", "The failover has left {{.Count `topic`}} on the source: {{.List}}. 'hawser mirror failover' makes a single topic writable.")
+	SplitTopics     = kind("SPLIT", "These accept writes on this cluster, and have no standby: {{.List}}. If they have moved for good, "+
 		"{{.Use `ACKNOWLEDGE` (print `SPLIT:` .Name)}}.")
 	Waiting         = kind("WAITING", "{{.Why}}")
 	Blocked         = kind("BLOCKED", "{{.Why}}")
-	SwitchUndone    = kind("SWITCH_UNDONE", "The last switch was given up, and the topics accept writes here again: {{.Text}}")
+	SwitchUndone    = kind("SWITCH_UNDONE", "The last switch was given up, and the topics accept writes on this cluster again: {{.Text}}")
 	FailoverGivenUp = kind("SWITCH_UNDONE", "The last failover was given up, and the source stays live. {{.Text}}")
 	FenceLeft       = kind("FENCE_LEFT", "A fence still denies writes to {{.List}} on the source. {{.Sentence}}")
 	NotFenced       = kind("NOT_FENCED", "The source is not fenced, so keep producers away from it. {{.Text}}")

@@ -45,13 +45,13 @@ var (
 	isSharing     = inPhase("the link shares", sharing)
 	isFailingOver = inPhase("a failover runs", failingOver)
 	isFailedOver  = inPhase("the link has failed over", failedOver)
-	isSplit       = inPhase("some topics accept writes here, and others on the source", split)
+	isSplit       = inPhase("some topics accept writes on this cluster, and others on the source", split)
 	isCopying     = inPhase("a failback copies", copying)
 	isPrepared    = inPhase("the copy of a failback keeps up, and waits for the switch", prepared)
 	isTakingBack  = inPhase("this cluster takes its topics back from another hawser", restoring, reversing)
 	isReturning   = sign{"a failback has begun", func(j *judging) bool { return j.phase.returns() }}
 	isReleased    = inPhase("the link was released", released)
-	allReleased   = inPhase("the link, or each topic that was live here, was released", released, topicsReleased)
+	allReleased   = inPhase("the link, or each topic that was live on this cluster, was released", released, topicsReleased)
 	isLiveOfTwo   = inPhase("this cluster is the live one of two hawsers", liveOfTwo)
 )
 

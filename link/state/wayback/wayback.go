@@ -144,7 +144,7 @@ func (t Topic) Failure() string {
 	case t.Refusal != "":
 		return t.Refusal
 	case t.Overdue && t.ClosesTarget():
-		return "The source could not open in time."
+		return "The source could not become writable in time."
 	}
 	return ""
 }

@@ -123,7 +123,7 @@ func (s *survey) admit(out *push.Outcome) {
 	case m != nil && (m.Move == nil || !stored.Moves(s.img, m, m.Move.Target)):
 		refuse(out, obstacle.New(obstacle.TopicRefused, "Topic '%s' has not moved to the target, so there is nothing to return.", out.Topic))
 	case m != nil && !stored.OnTarget(s.img, m):
-		refuse(out, obstacle.New(obstacle.TopicRefused, "Topic '%s' is still opening on the target.", out.Topic).With(obstacle.Wait))
+		refuse(out, obstacle.New(obstacle.TopicRefused, "Topic '%s' is still becoming writable on the target.", out.Topic).With(obstacle.Wait))
 	case topicplan.MayChange(out.Topic) != nil:
 		refuse(out, obstacle.New(obstacle.TopicRefused, "%v", topicplan.MayChange(out.Topic)))
 	default:

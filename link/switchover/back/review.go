@@ -272,7 +272,7 @@ func (s *survey) checkGroups(ctx context.Context) error {
 		if groups.HeldByMembers() != "" {
 			s.plan.Warnings = append(s.plan.Warnings, "The failback waits up to a minute for those members. If they leave, their offsets do return.")
 		}
-		s.plan.Changes = append(groups.Changes(), "When the producers have stopped, close the topics on the target, and open them on the source. "+
+		s.plan.Changes = append(groups.Changes(), "When the producers have stopped, lock the topics on the target, and make them writable on the source. "+
 			"Then copy them to the target again.")
 	}
 	first := &s.plan.Topics[slices.Index(s.cmd.Topics, topics[0])]

@@ -119,7 +119,7 @@ func (v groupView) planKinds(t *Topic, p *GroupPlan) {
 				p.configs[group] = changes
 			}
 			for _, key := range conflicts {
-				p.notes = append(p.notes, fmt.Sprintf("Conflict: %s of group '%s' is %s here, and %s on the other cluster, which keeps its value.",
+				p.notes = append(p.notes, fmt.Sprintf("Conflict: %s of group '%s' is %s on this cluster, and %s on the other cluster, which keeps its value.",
 					key, group, shownValue(g.Here[key]), shownValue(g.There[key])))
 			}
 		}

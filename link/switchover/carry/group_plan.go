@@ -435,17 +435,17 @@ func (p *GroupPlan) Warnings() (list []string) {
 		"where they stopped there.")
 	say(p.passed, "The groups %s continue after the unmirrored records, which they get only from a repair. An earlier repair may have delivered them.")
 	say(p.doubled, "The groups %s are still before unmirrored records of the source. They read those, and again what applications or a repair "+
-		"have repeated. To avoid that, let them catch up here first.")
-	say(p.expired, "The groups %s have not read records that the source has deleted. To have those, let them catch up here before the failback "+
+		"have repeated. To avoid that, let them catch up on this cluster first.")
+	say(p.expired, "The groups %s have not read records that the source has deleted. To have those, let them catch up on this cluster before the failback "+
 		"finishes, or have it create the source's topic again.")
 	say(p.inUse, "The offsets of the groups %s were not committed on the other cluster, because they have members there, or the principal may not "+
 		"commit them.")
 	say(p.unplaced, "The share groups %s have no position on some partitions, and get all records there, also old ones. To avoid that, set their "+
 		"offsets on the source first.")
-	say(p.unseen, "The share groups %s may have passed jobs here that still wait for them on the source. They get those there, also if they have "+
-		"finished them here.")
-	say(p.noShares, "The other cluster has no share groups, so the state of %s stays here. Enable them there (share.version=1).")
-	say(p.otherKind, "The state of the share groups %s stays here, because groups of another kind have these names on the other cluster. Delete "+
+	say(p.unseen, "The share groups %s may have passed jobs on this cluster that still wait for them on the source. They get those there, also if they have "+
+		"finished them on this cluster.")
+	say(p.noShares, "The other cluster has no share groups, so the state of %s stays on this cluster. Enable them there (share.version=1).")
+	say(p.otherKind, "The state of the share groups %s stays on this cluster, because groups of another kind have these names on the other cluster. Delete "+
 		"those first.")
 	say(p.classic, "The streams groups %s get their offsets, but cannot be created as streams groups on the other cluster. Restart their "+
 		"applications there. If it has no streams groups, set group.protocol=classic.")

@@ -83,7 +83,7 @@ func (v view) Silence() string {
 
 func (v view) Address() string {
 	if v.Yes {
-		return "the link's bootstrap address, which then leads here, or " + v.HereAddress()
+		return "the link's bootstrap address, which then leads to this cluster, or " + v.HereAddress()
 	}
 	return v.HereAddress()
 }

@@ -23,9 +23,9 @@ func (r Restore) String() string {
 	case roleplan.TakenHere:
 		text = fmt.Sprintf("This cluster is the live one for topic '%s': it took the topic over last. A restore belongs on the other cluster.", r.Topic)
 	case roleplan.TakenByBoth:
-		text = fmt.Sprintf("Both clusters were forced open for topic '%s'.", r.Topic)
+		text = fmt.Sprintf("Both clusters were forced to accept writes for topic '%s'.", r.Topic)
 	}
-	return text + fmt.Sprintf(" Here%s, a restore removes %s, and makes the topic read-only. The other cluster%s has up to %s that this one lacks. "+
-		"To restore here anyway, stop the producers, and use 'hawser mirror truncate-and-restore' with --confirm-truncated=%d (confirm_truncated in REST).",
+	return text + fmt.Sprintf(" On this cluster%s, a restore removes %s, and makes the topic read-only. The other cluster%s has up to %s that this one lacks. "+
+		"To restore this cluster anyway, stop the producers, and use 'hawser mirror truncate-and-restore' with --confirm-truncated=%d (confirm_truncated in REST).",
 		here, Count(int(r.Here), "record"), there, Count(int(r.There), "record"), r.Total)
 }

@@ -30,7 +30,7 @@ var waitWords = map[string]string{
 
 var offsetWords = map[string]string{
 	api.OffsetsFollow:    "not final while it runs",
-	api.OffsetsArriving:  "not arrived yet",
+	api.OffsetsArriving:  "not copied yet",
 	api.OffsetsSame:      "the same as on the source",
 	api.OffsetsDifferent: "not those of the source",
 	api.OffsetsOwn:       "its own, since the move",

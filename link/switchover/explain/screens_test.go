@@ -49,7 +49,7 @@ func TestScreensThatNoScenarioHas(t *testing.T) {
 	}
 	shows(fmt.Sprint(Status(sw.Judge(in(mirror.Active), sw.Wait{}, f))), api.NotProtected, "follow the source yet. No answer.", "hawser link task list prod")
 	shows(planned(mirror.Active, sw.Command{Failover: &api.FailoverRequest{Mode: api.Emergency, Leave: []string{"b"}}}),
-		"with the link's bootstrap address, which then leads here", "these topics stay read-only: b. Give their clients the addresses of the source.")
+		"with the link's bootstrap address, which then leads to this cluster", "these topics stay read-only: b. Give their clients the addresses of the source.")
 	shows(planned(mirror.Stopped, sw.Command{Failback: &api.FailbackRequest{}}), "--principal=User:NAME. To continue without a lock",
 		"registry does not answer. To fail back without them, run 'hawser link update prod --config schema.sync.enable=false'.")
 }

@@ -40,13 +40,13 @@ var shortWords = map[sw.Kind]struct {
 	sw.HasNoPurpose:    {"The link has no purpose, and is no standby. It lacks {{.All}}. For another purpose, change its settings.", obstacle.Protect},
 	sw.HeldBack: {"{{.Number `record`}} of {{.List}} {{if eq .N 1}}waits{{else}}wait{{end}} for your choice. Delivering them could help one " +
 		"reader and harm another.", obstacle.Choose},
-	sw.LooksLikeFalseAlarm: {"This looks like a false alarm. No client has written or committed here, and the source is in use. If your " +
-		"applications are about to move here, move them instead.", obstacle.UndoFailover},
-	sw.OtherMayBeLive:  {text: "If the other cluster has failed over, stop the applications here, and fail back."},
+	sw.LooksLikeFalseAlarm: {"This looks like a false alarm. No client has written or committed on this cluster, and the source is in use. If your " +
+		"applications are about to move to this cluster, move them instead.", obstacle.UndoFailover},
+	sw.OtherMayBeLive:  {text: "If the other cluster has failed over, stop the applications on this cluster, and fail back."},
 	sw.OtherNotChecked: {text: "Only the other cluster knows its lag and its logins. Open its console too."},
 	sw.ChooseTopics:    {text: "{{if .Yes}}No topic is mirrored yet{{else}}The link mirrors each topic that matches its filters, when it finds one{{end}}."},
 	sw.NotMirroredYet:  {"Only on the source: {{.List}}.", obstacle.MirrorAll},
-	sw.Overtaken: {"The other cluster{{.SourceLabel}} took over {{.List}} last, but producers can still write here. Stop the applications here " +
+	sw.Overtaken: {"The other cluster{{.SourceLabel}} took over {{.List}} last, but producers can still write to this cluster. Stop the applications that use it " +
 		"first. A failback then copies the records of the other cluster, and makes this one live again.", obstacle.FailBack},
 	sw.StillMirrored: {"The failover has left {{.Count `topic`}} on the source: {{.List}}. You can fail over single topics.", obstacle.ListMirrors},
 	sw.NoTopics:      {does: obstacle.MirrorAll},
@@ -60,9 +60,9 @@ var shortWords = map[sw.Kind]struct {
 	sw.FenceLeft:     {does: obstacle.Unfence},
 
 	sw.StrandedAfterMove: {does: obstacle.Repair},
-	sw.LeftOnTarget: {"The target keeps a locked copy of these failed topics: {{.List}}. {{.Text}} To open one there as it is, select it, and fail it over. " +
+	sw.LeftOnTarget: {"The target keeps a locked copy of these failed topics: {{.List}}. {{.Text}} To make one writable there as it is, select it, and fail it over. " +
 		"To delete it there, run '{{.OnTarget `delete`}}', and then delete the mirror topic.", obstacle.ListMirrors},
-	sw.OpensNowhere: {"These topics have stopped for a target that the link no longer has: {{.List}}. To open one on this cluster, select it, and " +
+	sw.OpensNowhere: {"These topics have stopped for a target that the link no longer has: {{.List}}. To make one writable on this cluster, select it, and " +
 		"fail it over. Otherwise, set target.link again.", obstacle.ListMirrors},
 }
 

@@ -143,17 +143,17 @@ func (l Left) Warnings() (list []string) {
 		}
 	}
 	if len(l.Stopped) > 0 {
-		list = append(list, "The link is split: the topics "+brief.Quoted(l.Stopped)+" still accept writes here. Fail them back too, "+
+		list = append(list, "The link is split: the topics "+brief.Quoted(l.Stopped)+" still accept writes on this cluster. Fail them back too, "+
 			"unless they have moved for good.")
 	}
-	say(l.Created, "These topics were created here during the outage, and do not return: %s. Copy them with 'hawser push create'.")
-	say(l.Deleted, "These topics were deleted here during the outage, but stay on the source: %s. Delete them there if they are obsolete.")
-	say(l.Granted, "These ACLs were created here, and do not return: %s. Create them on the source.")
-	say(l.Revoked, "These ACLs were deleted here, but stay on the source: %s. Delete them there.")
-	say(l.Lost, "The source no longer has these ACLs: %s. Create those that applications need there. ACL sync removes the others here.")
-	say(l.Users, "These users were created or deleted here, or have another password: %s. Change them on the source too.")
+	say(l.Created, "These topics were created on this cluster during the outage, and do not return: %s. Copy them with 'hawser push create'.")
+	say(l.Deleted, "These topics were deleted on this cluster during the outage, but stay on the source: %s. Delete them there if they are obsolete.")
+	say(l.Granted, "These ACLs were created on this cluster, and do not return: %s. Create them on the source.")
+	say(l.Revoked, "These ACLs were deleted on this cluster, but stay on the source: %s. Delete them there.")
+	say(l.Lost, "The source no longer has these ACLs: %s. Create those that applications need there. ACL sync removes the others on this cluster.")
+	say(l.Users, "These users were created or deleted on this cluster, or have another password: %s. Change them on the source too.")
 	if l.Unrecorded {
-		list = append(list, "The failover has not recorded the ACLs and users. If you have deleted ACLs or changed users here since, do the same "+
+		list = append(list, "The failover has not recorded the ACLs and users. If you have deleted ACLs or changed users on this cluster since, do the same "+
 			"on the source.")
 	}
 	return list

@@ -22,7 +22,7 @@ func RefuseReleased(img *meta.Image, id kafka.TopicID, code kafka.ErrorCode) err
 	if !released {
 		return nil
 	}
-	return kafka.Errorf(code, "Topic '%s' is read-only here, because 'hawser link release' has made its source live.", img.Topics[id].Name)
+	return kafka.Errorf(code, "Topic '%s' is read-only on this cluster, because 'hawser link release' has made its source live.", img.Topics[id].Name)
 }
 
 // belongs reports whether a failback of the whole link would take a topic.

@@ -21,7 +21,7 @@ func (r *Runner) replaceSource(ctx context.Context, job Job) error {
 			}
 			for _, p := range stored.PushesOver(img, r.ID) {
 				if stored.StageOf(p) == pushplan.Replacing { // only its staging topic has all records now
-					return nil, refuse("A failback is replacing the records of topic '%s' here. Repeat the command when 'hawser push list' shows its end.", p.Target.Name)
+					return nil, refuse("A failback is replacing the records of topic '%s' on this cluster. Repeat the command when 'hawser push list' shows its end.", p.Target.Name)
 				}
 			}
 			changes := r.forgetting(img, link, cluster)

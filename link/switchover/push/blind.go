@@ -28,7 +28,7 @@ func (r *tracker) blindReaders(ctx context.Context, jobs []*job) (map[kafka.Topi
 		return nil, errcode.Local(fmt.Errorf("ask all brokers for their consumers: %w", err))
 	}
 	for _, j := range where(jobs, func(j *job) bool { return found[j.Topic] != "" }) {
-		found[j.Topic] = fmt.Sprintf("Consumer %s reads topic '%s' here without leader epochs. The failback gives its offsets to other records, which "+
+		found[j.Topic] = fmt.Sprintf("Consumer %s reads topic '%s' on this cluster without leader epochs. The failback gives its offsets to other records, which "+
 			"it would skip without an error. Stop the consumers of the topic, and start them again afterwards.", found[j.Topic], j.topic.Name)
 	}
 	return found, nil
@@ -47,7 +47,7 @@ func (e *execution) refuseBlind(ctx context.Context, list []candidate) error {
 		if why, hidden := found[c.topic.ID]; why != "" && !e.cmd.Prepare {
 			c.out.refuse(obstacle.New(obstacle.GroupsInUse, "%s", why))
 		} else if hidden {
-			c.out.warn("Hawser cannot see a consumer without a group that is disconnected now. If one has read the topic here, reset its position " +
+			c.out.warn("Hawser cannot see a consumer without a group that is disconnected now. If one has read the topic on this cluster, reset its position " +
 				"afterwards, or it skips records without an error.")
 		}
 	}

@@ -34,7 +34,7 @@ const fillersShow = "Without a lock, a consumer that reads the topic on the othe
 	"Start consumers there only when the copy has caught up."
 
 func withoutFillers(why string) string {
-	return "The holes of this compacted topic get markers, which are much slower than fillers: " + why + "."
+	return "The offsets that compaction has left without a record get markers, which are much slower than fillers: " + why + "."
 }
 
 // applyFill puts the offsets of the fillers into the record, or removes them if the push no longer creates the topic.

@@ -153,7 +153,7 @@ func (r *tracker) tooManyMarkers(rec *meta.Push, excess int64, noFillers string)
 	if excess == 0 || move == nil || topicplan.Acknowledges(settings.Acknowledged(move), pushplan.ManyMarkers, rec.Target.Name) {
 		return ""
 	}
-	text := fmt.Sprintf("Its holes need about %s of transaction markers on each replica, more than ten times its size.", explain.Size(excess))
+	text := fmt.Sprintf("Its offsets without a record need about %s of transaction markers on each replica, more than ten times its size.", explain.Size(excess))
 	if noFillers != "" {
 		text += " Fillers cannot replace them: " + noFillers + "."
 	}

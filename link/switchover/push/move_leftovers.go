@@ -109,7 +109,7 @@ func (e *execution) nameLeft(t *foundTopic, defaults map[string]string) {
 			"created. To keep one, first create it on the source too.")
 	}
 	for _, a := range t.lock.Others {
-		t.out.warn(phrase.LeftByAMove + "the ACL " + a.String() + ". It is no complete lock, so it stays. To remove it after the " +
+		t.out.warn(phrase.LeftByAMove + "the ACL " + a.String() + ". It is no complete lock, so hawser leaves it. To remove it after the " +
 			"promotion, run: " + e.removals(t.img, []aclplan.ACL{a}))
 	}
 	original := e.originalOf(t.topic)
@@ -123,7 +123,7 @@ func (e *execution) nameLeft(t *foundTopic, defaults map[string]string) {
 		commands = append(commands, e.typed(t.img, footprint.ConfigCommand([]string{"--entity-type", "topics", "--entity-name", t.topic.Name}, name, value)))
 	}
 	if len(left) > 0 {
-		t.out.warn(phrase.LeftByAMove + "the configs " + strings.Join(left, ", ") + ". They stay. To give the topic the values of the source " +
+		t.out.warn(phrase.LeftByAMove + "the configs " + strings.Join(left, ", ") + ". Hawser leaves them. To give the topic the values of the source " +
 			"after the promotion, run: " + strings.Join(commands, " && "))
 	}
 	for _, name := range original.Unequal(t.there) {

@@ -203,7 +203,7 @@ func (r *Runner) storeSeenEmpty(ctx context.Context, topic kafka.TopicID) error 
 // handOverNewTopic stores a push that begins after the copy, and has no lock.
 func (r *Runner) handOverNewTopic(ctx context.Context, m stored.Mirror, there pushplan.Target) error {
 	if !r.knowsLongMoves(ctx) {
-		return errcode.New(mirror.InvalidRequest, "The topic opens when all brokers of hawser are upgraded.")
+		return errcode.New(mirror.InvalidRequest, "The topic becomes writable when all brokers of hawser are upgraded.")
 	}
 	now := r.broker.Now().UnixMilli()
 	rec := &meta.Push{Link: r.id, Topic: m.Topic.ID, Run: r.broker.NewID(), Stage: string(pushplan.HandingOver), StageMs: now, SinceMs: now,

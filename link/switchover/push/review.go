@@ -156,7 +156,7 @@ func (v review) describe(a *assessment, out *Outcome) {
 // describeUndo warns of what a failback that writes nothing leaves as it is. changed says that configs were changed here.
 func (v review) describeUndo(a *assessment, out *Outcome, changed bool) {
 	if differing := configplan.CarriedConfigs(a.target.Configs, a.topic.Configs, v.include); len(differing) > 0 {
-		text := "The source's configs replace those that differ here" + listed(": ", differing) + "."
+		text := "The source's configs replace those that differ on this cluster" + listed(": ", differing) + "."
 		if changed && a.plan.Method == pushplan.MirrorAgain && !a.facts.Whole {
 			out.warn(text, obstacle.Prepare)
 		} else {
@@ -197,7 +197,7 @@ func (v review) describeWrites(a *assessment, out *Outcome, carried map[string]s
 		offsets += max(s.End-max(a.plan.Parts[p].Local, s.Start, s.Own), 0)
 		if tail := a.plan.Parts[p].Tail; tail != kafka.NoOffset && !stored.PolicyOf(a.rec).Together { // that plan has their sum
 			out.warn(fmt.Sprintf("Partition %d has records of its own on the other cluster, from offset %d on. "+
-				"Consumer groups that have read later records here do not read them.", p, tail))
+				"Consumer groups that have read later records on this cluster do not read them.", p, tail))
 		}
 	}
 	out.Changes = append(out.Changes, fmt.Sprintf("Append the records of about %d offsets, and commit the offsets of their groups.", offsets))
@@ -206,7 +206,7 @@ func (v review) describeWrites(a *assessment, out *Outcome, carried map[string]s
 		out.lacks("ALTER", "CLUSTER", "kafka-cluster")
 	}
 	if a.plan.Method == pushplan.TranslateOffsets && a.facts.MayLackTombstones() {
-		out.warn("Compaction may have removed tombstones that were written here. Their keys then stay on the source.")
+		out.warn("Compaction may have removed tombstones that were written on this cluster. Their keys then stay on the source.")
 	}
 }
 

@@ -229,5 +229,5 @@ func describeKeys(a *assessment, out *Outcome) {
 		return
 	}
 	out.warn("Unmirrored records of the source set or delete "+keys+". They replace the values of this cluster, unless "+
-		"the key was written here since.", obstacle.LiveWins)
+		"the key was written on this cluster since.", obstacle.LiveWins)
 }

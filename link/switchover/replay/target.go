@@ -20,7 +20,7 @@ func (j *job) findTarget(img *meta.Image) error {
 		return nil
 	}
 	if stored.Underway(img, j.mirror) {
-		return errors.New("the topic has not opened on the target yet. Run the command when it has")
+		return errors.New("the topic is not writable on the target yet. Run the command when it is")
 	}
 	j.moved = stored.MovePush(img, j.mirror)
 	if j.moved == nil {

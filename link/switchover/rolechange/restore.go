@@ -114,7 +114,7 @@ func (r *Runner) findTruncations(ctx context.Context, m stored.Mirror, held prot
 	ends []kafka.Offset) (cuts []fetchplan.Cut, theirs []fetchplan.LogFacts, err error) {
 	if held.Partitions < m.Topic.Partitions {
 		return nil, nil, kafka.Errorf(kafka.InvalidRequest,
-			"The topic has %d partitions here and %d on the other cluster, and partitions cannot be removed.", m.Topic.Partitions,
+			"The topic has %d partitions on this cluster and %d on the other cluster, and partitions cannot be removed.", m.Topic.Partitions,
 			held.Partitions)
 	}
 	n := int(m.Topic.Partitions)

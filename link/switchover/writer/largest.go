@@ -62,7 +62,7 @@ func (r *round) checkSizes(list ...batch.Batch) error {
 		if len(b) > r.rec.Target.BatchMax {
 			r.Oversized = len(b)
 			return errcode.New(mirror.LagNotZero, fmt.Sprintf("the record at offset %d needs a max.message.bytes and segment.bytes of %d, which "+
-				"hawser sets for the copy. If this message stays, allow that on the other cluster", b.LastOffset(), len(b)))
+				"hawser sets for the copy. If this message persists, allow that on the other cluster", b.LastOffset(), len(b)))
 		}
 	}
 	return nil

@@ -299,7 +299,7 @@ func (d *detour) rollProducers() {
 		send(d.kafka)
 	}
 	d.must(d.kafka.Commit(app, "mail", events, 1))
-	d.awaitStatus(linkName, "offsets have arrived: mail")
+	d.awaitStatus(linkName, "offsets are copied: mail")
 	d.script("target join mail events", "target commit events mail 2")
 	send(d.kafka)
 	d.persist("hawser mirror failover events --link prod --wait")

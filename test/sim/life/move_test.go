@@ -240,7 +240,7 @@ func (m *moveTwin) Status() (s api.LinkStatus, screen string) {
 		return s, ""
 	}
 	screen, _ = m.try("hawser link status prod")
-	if !strings.Contains(screen, "groups whose offsets have arrived") {
+	if !strings.Contains(screen, "groups whose offsets are copied") {
 		s.Migration = nil
 	}
 	return s, screen

@@ -175,7 +175,7 @@ func TestANewSourceWaitsUntilTheRecordsAreReplaced(t *testing.T) {
 	simulate(t, 0, func(w *world) {
 		w.fillDiskAtReplacing()
 		w.script("outage a=1", "here write t a=2", "hawser mirror failback t", "until REPLACING", "kafka rebuild new")
-		w.shows("hawser link failback prod --new-cluster-id=new --yes", "is replacing the records of topic 't' here")
+		w.shows("hawser link failback prod --new-cluster-id=new --yes", "is replacing the records of topic 't' on this cluster")
 		w.script("disk free", "until COMPLETE")
 		w.shows("here read t", "[a=1 a=2]")
 	})
