@@ -76,6 +76,16 @@ func kafkaVerbs(w *world) {
 		}
 		return "", err
 	}
+	w.act("kafka create-many", func(args []string) { // PREFIX N [GROUP]: each topic gets a record, and the group runs on all of them
+		var names []string
+		for i := range w.number(args, 1) {
+			names = append(names, fmt.Sprintf("%s-%03d", args[0], i))
+			w.script("kafka create "+names[i]+" 1", "kafka write "+names[i]+" a=#")
+		}
+		if len(args) > 2 {
+			k.Join(args[2], true, names...)
+		}
+	})
 	w.verbs["kafka widen"] = func(args []string) (string, error) { return "", k.Widen(args[0], int32(w.number(args, 1))) }
 	w.verbs["kafka set"] = func(args []string) (string, error) {
 		name, value, _ := strings.Cut(args[1], "=")
