@@ -3,7 +3,7 @@ import { ask } from "./api.js";
 import { alsoLines, consequences, cutLines, grave, leftLines, names, sendCommand, some, trying } from "./commands.js";
 import { make } from "./dom.js";
 import { addLags, count, lagWords, several, totalLag } from "./figures.js";
-import { checkbox, more, notices, table } from "./form.js";
+import { checkbox, field, input, Mistake, more, notices, table } from "./form.js";
 import { recoveryOptions } from "./recovery.js";
 
 /** @typedef {import("./types.js").Outcome} Outcome @typedef {import("./types.js").LinkPage} LinkPage */
@@ -67,14 +67,29 @@ async function drawPlan(page, verb, can, cell) {
   can.length > rowsMax ? make("p", "quiet", "and " + count(can.length - rowsMax) + " more") : null];
 }
 
+// gapOption asks how many offsets the failover of a move leaves unused. read returns the query parameter, or "".
+function gapOption() {
+  const gap = input("number");
+  gap.min = "0";
+  const read = () => {
+    if (!gap.validity.valid) throw new Mistake(gap, "Enter the offsets as a whole number.");
+    return gap.value ? "offset_gap=" + Number(gap.value) : "";
+  };
+  return { read, node: field("Offsets to leave unused (--offset-gap)", gap, "More than a partition can lack, such as 10000. Without a gap, a reader that stores its own offsets can skip new records. Compacted topics get the gap too, and some of their readers then wait for a new record.") };
+}
+
+/** @param {...string} parts */
+const queryOf = (...parts) => parts.filter(Boolean).map((part, i) => (i ? "&" : "?") + part.replace(/^\?/, "")).join("");
+
 /** @param {LinkPage} page @param {string} verb @param {string[]} topics none for all that the command fits. The person then picks among them */
 export function commandTopics(page, verb, topics) {
   const earlier = verb === "failover" && !page.status?.clusters?.target_link ? recoveryOptions() : null;
+  const gapField = verb === "failover" && page.status?.clusters?.target_link ? gapOption() : null;
   const whole = verb === "failover" && page.status?.protects ? ["This link is a standby. To move the whole cluster with a fence, close this plan, and fail over the link at the top of the page."] : [];
-  return page.panel.open({ title: names[verb] + " " + (topics.length === 1 ? topics[0] : topics.length ? several(topics.length, "topic") : "topics"), form: [earlier && more([earlier.node])], check: async () => {
-    const recovery = earlier?.read() || undefined, left = new Set();
+  return page.panel.open({ title: names[verb] + " " + (topics.length === 1 ? topics[0] : topics.length ? several(topics.length, "topic") : "topics"), form: [earlier && more([earlier.node]), gapField?.node], check: async () => {
+    const recovery = earlier?.read() || undefined, gap = gapField?.read() || "", left = new Set();
     /** @type {Outcome[]} */
-    const would = await sendCommand(verb, page.name, topics.length ? { mirror_topic_names: topics, recovery } : { mirror_topic_name_pattern: ".*" }, trying);
+    const would = await sendCommand(verb, page.name, topics.length ? { mirror_topic_names: topics, recovery } : { mirror_topic_name_pattern: ".*" }, queryOf(trying, gap));
     const can = would.filter((one) => !one.error_message).sort((a, b) => urgency(b) - urgency(a)), refused = notices("bad", some(would.filter((one) => one.error_message).map((one) => one.error_message)));
     if (can.length === 0) return { nodes: [make("p", "", "No topic can take this command now."), ...refused] };
     const live = can.filter((one) => one.needs_confirmation).map((one) => one.mirror_topic_name);
@@ -88,7 +103,7 @@ export function commandTopics(page, verb, topics) {
       const picked = can.filter((one) => !left.has(one.mirror_topic_name)), unsure = picked.filter((one) => one.needs_confirmation);
       if (picked.length === 0) throw new Error("Select at least one topic.");
       /** @type {Outcome[]} */
-      const done = await sendCommand(verb, page.name, { mirror_topic_names: picked.map((one) => one.mirror_topic_name), recovery }, unsure.length ? "?confirm_truncated=" + truncated(unsure) : "")
+      const done = await sendCommand(verb, page.name, { mirror_topic_names: picked.map((one) => one.mirror_topic_name), recovery }, queryOf(unsure.length ? "confirm_truncated=" + truncated(unsure) : "", gap))
         .catch((e) => Promise.reject(e.answered ? e : new Error(e.message + ". The command may have reached some topics. Check again before you repeat it.")));
       const failed = done.filter((one) => one.error_message), says = "“" + names[verb] + "” was accepted for " + several(done.length - failed.length, "topic") + ".";
       page.selected.clear();

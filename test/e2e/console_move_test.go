@@ -22,6 +22,16 @@ func (p *person) returnsAndMovesAgain(w wave, target string) {
 	w.read(target)
 }
 
+// plansAGap only reads the plan of a failover, for a topic with two partitions.
+func (p *person) plansAGap(topic string) {
+	p.clicks("Select " + topic)
+	p.clicks("Fail over")
+	p.fills("Offsets to leave unused (--offset-gap)", "50")
+	p.checksUntil("100 transaction markers")
+	p.clicks("Close")
+	p.clicks("Select " + topic)
+}
+
 // TestConsole_MoveToAnotherKafka takes two running applications from one Apache Kafka to another, in two waves. One returns in between.
 func TestConsole_MoveToAnotherKafka(t *testing.T) {
 	t.Parallel()
@@ -50,6 +60,7 @@ func TestConsole_MoveToAnotherKafka(t *testing.T) {
 		"the group payments, and its producers", "not final while it runs")
 	p.seesLive("east")
 	p.inspects("move-begun")
+	p.plansAGap("orders")
 	p.looksAtMap("move-map", "east")
 	for i, w := range waves {
 		w.stop["consumers"]()
