@@ -13,9 +13,9 @@ var (
 
 	ReturnIsPrepared = kind("", "Prepared to return to the source: {{.List}}. Stop their applications on the target, and repeat the failback without "+
 		"--prepare. To keep them on the target, use --cancel.")
-	ReturnIsStranded = kind("RETURN_PROBLEM", "The source may have become writable in a failback, so the target refuses writes to these topics: {{.List}}. Hawser "+
-		"continues when it can. If the source is lost, make the target writable with '{{.AbandonReturns}}'. The target then lacks what the source has "+
-		"got since the failback, and gets no gap. So a reader that stores its own offsets, such as Flink or Spark, can skip new records.")
+	ReturnIsStranded = kind("RETURN_PROBLEM", "The source may have become writable in a failback, so the target refuses writes to these topics: "+
+		"{{.List}}. Hawser continues when it can. If the source is lost, make the target writable with '{{.AbandonReturns}}'. The target then lacks "+
+		"what the source has got since the failback, and gets no gap. So a reader that stores its own offsets, such as Flink or Spark, can skip new records.")
 	ReturnIsAbandoned = kind("RETURN_PROBLEM", "You have given up the source during the failback of these topics, so they stay on the target: {{.List}}. "+
 		"The target can lack records that the source has got since. Keep producers away from the source, which may accept writes when it is back.")
 	ReturnWaits     = kind("", "The failback waits. {{.Text}}")
