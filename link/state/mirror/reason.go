@@ -167,8 +167,8 @@ var reasons = []Explained{
 		"You can restore it again if the topic on the other cluster is still STOPPED."},
 	{TargetDiffers, "The topic that a push or a failback writes to has other records than it should. Someone else has written to it, or it has " +
 		"lost records. Kafka cannot truncate, so its offsets cannot be corrected.",
-		"Stop the other writers. Run a failback again with --translate-offsets or --recreate. For a push, delete the target's topic and create " +
-			"the push again."},
+		"Stop the other writers. Run a failback again with --translate-offsets or --recreate. For a push or a move, first save the records that " +
+			"only the target has, and then delete its topic. A move then copies the topic again by itself. Create any other push again."},
 	{TargetMayBeLive, "Hawser was away, and the topic of a move has lost its lock on the target, or has records of others there.",
 		"Run 'hawser push create' to go on with its move, or 'hawser push complete' to leave it to the target."},
 	{TargetUnreachable, "A leader, a coordinator or too many replicas on the target of a move are not available, as during a restart.",
