@@ -64,7 +64,7 @@ func TestAFailbackOfManyTopicsPrintsTotalsAndEachCauseOnce(t *testing.T) {
 	got := humanOutput(t, func(a *app) error { return (&pushRun{app: a, dryRun: true}).printOutcomes(done) })
 	if got != `[DRY RUN] Nothing was changed. 5 topics: 1 refused, 4 with method SAME_OFFSETS.
 e: refused: No gap.
-On the other cluster, hawser would:
+On the cluster that gets the records, hawser would:
   - 4 topics (a, b, c and 1 more): Deny all writes to TOPIC.
 Warning: e: Late.
 ` {

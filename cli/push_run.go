@@ -167,7 +167,7 @@ func outcomeCauses(done []api.PushOutcome, dryRun bool) (lines []string) {
 	}
 	lines = obstacles.lines()
 	if list := changes.lines(); len(list) > 0 {
-		lines = append(append(lines, fmt.Sprintf("On the other cluster, hawser %s:", would(dryRun, "will", "would"))), list...)
+		lines = append(append(lines, fmt.Sprintf("On the cluster that gets the records, hawser %s:", would(dryRun, "will", "would"))), list...)
 	}
 	return append(lines, warnings.lines()...)
 }
@@ -192,7 +192,7 @@ func outcomeLines(one api.PushOutcome, dryRun bool) (lines []string) {
 		lines = append(lines, fmt.Sprintf("%s: refused: %s", one.TopicName, one.ErrorMessage))
 	}
 	if len(one.Changes) > 0 && (one.ErrorCode == 0 || dryRun) {
-		lines = append(lines, fmt.Sprintf("%s: method %s. On the other cluster, hawser %s:", one.TopicName, one.Method, would(dryRun, "will", "would")))
+		lines = append(lines, fmt.Sprintf("%s: method %s. On the cluster that gets the records, hawser %s:", one.TopicName, one.Method, would(dryRun, "will", "would")))
 	} else if one.ErrorCode == 0 && dryRun && one.Method != "" {
 		lines = append(lines, fmt.Sprintf("%s: method %s.", one.TopicName, one.Method))
 	}
@@ -323,7 +323,7 @@ func endLine(p api.Push) string {
 	case p.Error != nil:
 		return fmt.Sprintf("The %s of \"%s\" is %s: %s", kind, p.TopicName, p.State, pushError(p))
 	case p.State == api.PushComplete && p.Type == api.TypeFailback:
-		return fmt.Sprintf("Topic \"%s\" is a mirror topic again. Its source accepts writes: move the clients there.", p.TopicName)
+		return fmt.Sprintf("Topic \"%s\" accepts writes on the source: move the clients there. On hawser, it is a mirror topic again.", p.TopicName)
 	case p.State == api.PushComplete:
 		return fmt.Sprintf("The push of \"%s\" is complete. The target's topic accepts writes: move the clients there.", p.TopicName)
 	case p.KeepsUp && !p.Finishing && p.Type == api.TypeFailback:

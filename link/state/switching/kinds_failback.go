@@ -18,8 +18,8 @@ var (
 		"them. Other readers get them, and also what was written again on this cluster")
 	KeepsRepaired = kind("Keep", "up to {{.Number `unmirrored record`}} in {{.Count `topic`}}: {{.List}}. The repair has dealt with them. A new reader of a "+
 		"whole topic gets them, and also what was written again on this cluster, by a repair or by an application")
-	Repairs = kind("Repair", "{{.Number `key`}} of those in {{.Count `topic`}}, to the values of this cluster: {{.List}}. That undoes what "+
-		"producers have written there since. Quarantine topics keep it for a repair")
+	Repairs = kind("Repair", "{{.Number `key`}} in {{.Count `topic`}}: {{.List}}. The values of this cluster replace their unmirrored values "+
+		"on the source, also those written after the failover. Quarantine topics keep the replaced records for a repair")
 	AppendsLost       = kind("Restore", "up to {{.Number `mirrored record`}} that the source has lost in {{.Count `topic`}}: {{.List}}")
 	KeepsTransactions = kind("Keep", "about {{.Number `record`}} of transactions that only the source has committed, in {{.Count `topic`}}: {{.List}}. "+
 		"If applications have repeated them, a reader of the whole history sees duplicates")

@@ -433,7 +433,7 @@ func (p *GroupPlan) Warnings() (list []string) {
 		"belong to other applications. If they do not, reset their offsets there.")
 	say(p.shareNames, "The offsets of the groups %s are not committed, because share groups have these names on the other cluster. Those continue "+
 		"where they stopped there.")
-	say(p.passed, "The groups %s continue after the unmirrored records, which they get only from a repair. An earlier repair may have delivered them.")
+	say(p.passed, "The groups %s continue after the unmirrored records. Run a repair to deliver those, unless you have done that already.")
 	say(p.doubled, "The groups %s are still before unmirrored records of the source. They read those, and again what applications or a repair "+
 		"have repeated. To avoid that, let them catch up on this cluster first.")
 	say(p.expired, "The groups %s have not read records that the source has deleted. To have those, let them catch up on this cluster before the failback "+

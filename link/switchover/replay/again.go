@@ -66,6 +66,6 @@ func (r *repairRun) tellHeldOutput(debts []*debt) {
 		}
 	}
 	if len(topics) > 0 {
-		r.warn("Flink does not write output again whose input was mirrored. If it writes to %s, use --deliver-all.", brief.Quoted(topics))
+		r.warn("If a Flink job writes to %s, use --deliver-all, because Flink does not write output again whose input was mirrored.", brief.Quoted(topics))
 	}
 }
