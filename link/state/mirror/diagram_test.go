@@ -12,10 +12,6 @@ var usualPaths = []struct {
 	event Event
 	label string
 }{
-	{Active, PauseAsked, "pause"},
-	{Paused, ResumeAsked, "resume"},
-	{Active, SourceFailed, "error"},
-	{Failed, ResumeProven, "resume"},
 	{Active, FailoverAsked, "failover, promote"},
 	{Stopping, Opened, "partitions are writable"},
 	{Stopped, FailedBack, "failback"},
@@ -26,6 +22,10 @@ var usualPaths = []struct {
 	{Stopped, RestoreAsked, "truncate-and-restore"},
 	{PendingSetup, CutsStored, "logs are compared"},
 	{PendingRestore, Restored, "truncated and fetched"},
+	{Active, PauseAsked, "pause"},
+	{Paused, ResumeAsked, "resume"},
+	{Active, SourceFailed, "error"},
+	{Failed, ResumeProven, "resume"},
 }
 
 // diagram draws the statuses that users see.
