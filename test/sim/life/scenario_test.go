@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/rest/resttest"
 )
 
@@ -63,7 +64,17 @@ func readScenarios(t *testing.T, file string) (all []*step, list []scenario) {
 
 func TestScenarios(t *testing.T) {
 	t.Parallel()
-	files, _ := filepath.Glob("testdata/*.txt")
+	playFiles(t, "testdata/*.txt")
+}
+
+func TestLargeScenarios(t *testing.T) {
+	tier.Nightly(t, "a thousand topics take minutes")
+	t.Parallel()
+	playFiles(t, "testdata/large/*.txt")
+}
+
+func playFiles(t *testing.T, pattern string) {
+	files, _ := filepath.Glob(pattern)
 	for _, file := range files {
 		t.Run(strings.TrimSuffix(filepath.Base(file), ".txt"), func(t *testing.T) {
 			t.Parallel()
