@@ -80,8 +80,9 @@ function onward(j) {
   line.setAttribute("aria-label", done ? "No direction" : "From " + j.here.name + " to " + to.name);
   const going = [flow?.bytes_per_second && rate(flow.bytes_per_second), flow?.topics_failing && several(flow.topics_failing, "topic") + " stopped"].filter(Boolean);
   const above = done ? "Nothing is copied" : cut ? "Interrupted" : going.join(" · ") || "Copying";
-  const below = done ? "" : "From end to end: lag " + (lag === null ? "unknown" : several(lag, "record")) + " · RPO " + seconds(flow?.rpo_ms ?? null);
-  return [make("div", "arrow", make("div", "above", make("b", "", above)), line, make("div", "below", below)), box(to, "Target cluster", [[j.view.target, j.link.link_name]])];
+  const below = done ? [] : ["From end to end:", "lag " + (lag === null ? "unknown" : several(lag, "record")), "RPO " + seconds(flow?.rpo_ms ?? null)];
+  return [make("div", "arrow", make("div", "above", make("b", "", above)), line, make("div", "below", ...below.map((text) => make("div", "", text)))),
+    box(to, "Target cluster", [[j.view.target, j.link.link_name]])];
 }
 
 /** pair draws one link, and its target if it has one. @param {Joined} j @param {boolean} named */

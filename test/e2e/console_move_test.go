@@ -56,7 +56,7 @@ func TestConsole_MoveToAnotherKafka(t *testing.T) {
 		"target.link: move-target")
 	p.inspects("move-summary")
 	p.createsLink(h, "move")
-	p.sees("0 of 2 topics have moved", "the group orders, and its producers", "From end to end: lag",
+	p.sees("0 of 2 topics have moved", "the group orders, and its producers", "From end to end:",
 		"the group payments, and its producers", "not final while it runs")
 	p.seesLive("east")
 	p.inspects("move-begun")
