@@ -21,6 +21,9 @@ func mirrorFacts(info MirrorInfo, rec *meta.Mirror, now time.Time) board.Mirror 
 		if l.EndAsOf.Before(m.At) {
 			m.At = l.EndAsOf
 		}
+		if l.GrewAfter.After(m.GrewAfter) {
+			m.GrewAfter = l.GrewAfter
+		}
 		m.Overdue = m.Overdue || l.Records == LagUnknown
 		m.Failing = m.Failing || l.Err != ""
 		m.Lag += min(l.AtLeast, lagMost)

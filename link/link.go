@@ -185,6 +185,7 @@ type Lag struct {
 	Traffic          fetcher.Traffic `json:"-"` // only for the check and the status of the link
 	Backlog          fetcher.Backlog `json:"-"` // only for its status
 	Written, EndAsOf time.Time       `json:"-"` // as in fetcher.Status; only for its status
+	GrewAfter        time.Time       `json:"-"` // the same
 	LastContact      time.Time       // last answer of the source without error; zero for never
 	// CaughtUp is the last time for which all records of the source are on this disk, or zero if unknown. Its age is the RPO. Behind is
 	// when the oldest missing record was first seen at the source, or zero if none is missing.

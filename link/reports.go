@@ -108,7 +108,8 @@ func hear(ls *Links, about ReportAsked) *heard {
 	for _, report := range reports {
 		ahead := asked.Sub(report.At) // the clocks of brokers differ. The time on the way makes a partition a little older, never newer
 		for _, one := range report.Parts {
-			for _, at := range []*time.Time{&one.Status.LastContact, &one.Status.Since, &one.Status.CaughtUp, &one.Status.Behind} {
+			s := &one.Status
+			for _, at := range []*time.Time{&s.LastContact, &s.Since, &s.CaughtUp, &s.Behind, &s.Written, &s.GrewAfter, &s.EndAsOf} {
 				if !at.IsZero() {
 					*at = at.Add(ahead)
 				}

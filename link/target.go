@@ -109,6 +109,14 @@ func (l pushingLink) CaughtUpOnceOver(ctx context.Context, link kafka.TopicID, m
 	return nil
 }
 
+// CompleteAtOver implements push.Link.
+func (l pushingLink) CompleteAtOver(ctx context.Context, link kafka.TopicID, mirrors []stored.Mirror) map[kafka.TopicID]time.Time {
+	if r := l.runner.ls.runner(link); r != nil {
+		return r.partitions.CompleteAt(ctx, mirrors)
+	}
+	return nil
+}
+
 // Site implements leaders.Site.
 func (r *runner) Site() (*local.Broker, kafka.TopicID) { return r.ls.broker, r.id }
 

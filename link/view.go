@@ -156,6 +156,7 @@ func (one partView) fill(l *Lag, now time.Time) {
 	l.CaughtUp, l.Behind, l.Traffic = s.CaughtUp, s.Behind, s.Traffic
 	l.Backlog = s.Backlog
 	l.Written = s.Written
+	l.GrewAfter = s.GrewAfter
 	l.EndAsOf = cmp.Or(s.EndAsOf, s.LastContact) // an older broker does not report it
 	l.AtLeast, l.Unmirrored = max(s.LagRecords, 0), s.Unmirrored
 	if s.SourceEnd >= 0 && !s.Silent && s.LagRecords >= 0 {

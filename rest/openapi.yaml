@@ -1928,7 +1928,7 @@ components:
         waits_for:
           type: array
           items: {type: string, enum: [ERROR, SOURCE, TARGET, CHECK, FIRST_COPY, RECORDS, GROUPS, PRODUCERS, TRANSACTION, OFFSETS, REGISTRY, PROMOTION,
-            DECISION, COPY_BACK, COMMAND, FAILBACK, CANCELLATION]}
+            QUIET_TIME, DECISION, COPY_BACK, COMMAND, FAILBACK, CANCELLATION]}
         text: {type: string, description: 'What it waits for, for people'}
         code: {type: string, description: Of the error that blocks it}
         groups: {type: array, items: {type: string}, description: The first 20 groups that it waits for}

@@ -28,6 +28,7 @@ const (
 	WaitsForRecords     = "RECORDS"
 	WaitsForGroups      = "GROUPS"
 	WaitsForProducers   = "PRODUCERS"
+	WaitsForQuiet       = "QUIET_TIME" // hawser has not watched it long enough to know whether producers run
 	WaitsForTransaction = "TRANSACTION"
 	WaitsForOffsets     = "OFFSETS"
 	WaitsForRegistry    = "REGISTRY" // the operator must stop the schema registry, which hawser cannot see

@@ -95,6 +95,22 @@ func (f *Partitions) Lagging(ctx context.Context, mirrors []stored.Mirror) []sto
 	})
 }
 
+// CompleteAt returns when each mirror topic has last had all records of its source. It lacks the topics that never have.
+func (f *Partitions) CompleteAt(ctx context.Context, mirrors []stored.Mirror) map[kafka.TopicID]time.Time {
+	now, times := f.broker.Now(), map[kafka.TopicID]time.Time{}
+	all := f.progress(ctx, mirrors...)
+	for _, m := range mirrors {
+		var longest time.Duration
+		for _, p := range all[m.Topic.ID] {
+			longest = max(longest, p.Behind)
+		}
+		if all.Every(m.Topic, func(p progress) bool { return p.CaughtUpOnce }) {
+			times[m.Topic.ID] = now.Add(-longest)
+		}
+	}
+	return times
+}
+
 // CaughtUpAt returns the mirror topics that have all records that the source had at its last response. The time is that of the partition
 // whose response is oldest.
 func (f *Partitions) CaughtUpAt(ctx context.Context, mirrors []stored.Mirror) map[kafka.TopicID]time.Time {

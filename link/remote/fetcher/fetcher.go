@@ -182,6 +182,8 @@ type Status struct {
 	EndAsOf time.Time `json:",omitzero"`
 	// Written is when the last record of a producer was fetched, or when fetching began. Markers and records of a push do not count.
 	Written time.Time
+	// GrewAfter is the last time after which the source is known to have got a record or marker. It is zero if this broker has not seen it grow.
+	GrewAfter time.Time `json:",omitzero"`
 	// Unmirrored is how many forwarded records the mirror lacks at most, although they were acknowledged. Package progress sets it.
 	Unmirrored int64
 }

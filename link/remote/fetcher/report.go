@@ -108,6 +108,9 @@ func (r *report) noteResponse(f *Fetched) {
 	defer r.mu.Unlock()
 	now := time.Now()
 	if f.HighWatermark >= 0 {
+		if r.status.SourceEnd >= 0 && f.HighWatermark > r.status.SourceEnd {
+			r.status.GrewAfter = r.knownUntil()
+		}
 		r.status.SourceEnd = f.HighWatermark
 		r.fresh.saw(f.HighWatermark, r.knownUntil(), f.asOf, now)
 		r.asOf = f.asOf

@@ -54,6 +54,7 @@ type Call struct {
 	Appends      []Append
 	Time         time.Duration // in which they may begin
 	guard        Guard
+	onLanded     func(end kafka.Offset)
 	contact      *Contact  // the same for all calls of a wave
 	patientUntil time.Time // the same too; see Waves
 
@@ -311,6 +312,9 @@ func (l *leader) produceOne(calls []*Call, n int) {
 					// For a duplicate, Kafka puts the timestamp of the batch there.
 					if p.ErrorCode == 0 && p.LogAppendTime > 0 && p.LogAppendTime != c.Batches[n].MaxTimestamp() {
 						c.Landings[n].Err = ErrRestamped
+					}
+					if landed := c.Landings[n]; landed.Err == nil && c.onLanded != nil {
+						c.onLanded(landed.Base + kafka.Offset(c.Batches[n].Count()))
 					}
 				}
 			}

@@ -125,6 +125,8 @@ type seat struct {
 	next  func() bool
 	close func()
 	guard Guard
+	// onLanded is Waves.Landed for this partition, or nil.
+	onLanded func(end kafka.Offset)
 
 	call    Call // for the next wave. It has the results after that
 	landed  []Landing

@@ -42,6 +42,8 @@ type Waves struct {
 	Beside int
 	// OtherBrokers is for a caller that gives each broker runs of its own. It is for how many other brokers they are under way, with the same sharing.
 	OtherBrokers int
+	// Landed may be nil. It tells the end of each batch as soon as the broker has confirmed it, because a quota can stretch a wave over minutes.
+	Landed func(i int, end kafka.Offset)
 	// Seated may be nil. It tells which connection a partition gets, before that is opened.
 	Seated func(i int, c *Contact)
 	// PatientUntil is for a caller that others wait for. A request fails if a quota would delay it beyond this time. Zero: it waits.
@@ -62,6 +64,9 @@ func (w Waves) Run(ctx context.Context, n int, do func(i int, open Open)) {
 	seats := make([]*seat, n)
 	for i := range seats {
 		seats[i] = newSeat(func(open Open) { do(i, open) })
+		if w.Landed != nil {
+			seats[i].onLanded = func(end kafka.Offset) { w.Landed(i, end) }
+		}
 	}
 	opened := w.advance(seats)
 	lanes := w.lanes(ctx, opened)
@@ -242,6 +247,7 @@ func (l *lane) wave() (fetched int) {
 		if s.call.Step != NoStep || len(s.call.Batches) > 0 {
 			s.call.Partition, s.call.Landings = s.tp, make([]Landing, len(s.call.Batches))
 			s.call.guard = s.guard
+			s.call.onLanded = s.onLanded
 			s.call.patientUntil = l.patientUntil
 			s.call.contact = l.contact
 			calls = append(calls, &s.call)

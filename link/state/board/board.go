@@ -26,6 +26,8 @@ const (
 	caughtUpMax = 10 * time.Second
 	// RPOMax is the RPO from which a topic counts as behind, as in the alert rules.
 	RPOMax = time.Minute
+	// lateSlack is by how much TargetCopy.Late can be too high, because it is measured only every few seconds.
+	lateSlack = 5 * time.Second
 	// namesMax limits the names in one row.
 	namesMax = 20
 	// lagMost keeps a sum of lags in range, because the end of a source comes from outside.
@@ -72,7 +74,7 @@ type Topic struct {
 	// Error is the code of an error about this topic, if there is one.
 	Error         string
 	InTransaction bool
-	// WasCopied says that its first copy to the target has ended. After a restart, its RPO is unknown all the same.
+	// WasCopied says that its first copy to the target has ended. For a moment after a restart, its RPO is unknown all the same.
 	WasCopied bool
 	// OfRegistry says that a schema registry keeps its schemas in it.
 	OfRegistry bool
@@ -88,8 +90,10 @@ type Mirror struct {
 	Overdue, Failing bool
 	// Lag is how many offsets it lacked then, and Fetched the sum of its log ends.
 	Lag, Fetched int64
-	// QuietFor is for how long the topic had got no record then.
-	QuietFor time.Duration
+	// QuietFor is for how long the topic had got no record then, as far as hawser has watched it. GrewAfter is the last time after which the
+	// source is known to have got one, or zero.
+	QuietFor  time.Duration
+	GrewAfter time.Time
 	// RPO is the time since it last had all records. It is nil during the first copy.
 	RPO *time.Duration
 	// Left estimates the time until it has caught up, or is nil.

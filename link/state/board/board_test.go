@@ -16,7 +16,7 @@ func readyToMove() Facts {
 	f := Facts{Now: now, ReadersAt: now, SourceAnswers: true, Quiet: 5 * time.Second, Readers: map[string]promoteplan.Readers{},
 		Target: &moveplan.TargetState{Topics: map[string]moveplan.TargetCopy{}}}
 	for _, name := range []string{"a", "b"} {
-		f.Topics = append(f.Topics, Topic{Name: name, Mirror: Mirror{At: now, QuietFor: time.Hour, RPO: new(time.Second)}})
+		f.Topics = append(f.Topics, Topic{Name: name, Mirror: Mirror{At: now, QuietFor: time.Hour, GrewAfter: now.Add(-time.Hour), RPO: new(time.Second)}})
 		f.Readers[name] = promoteplan.Readers{Idle: []string{"g"}, Arrived: []string{"g"}}
 		f.Target.Topics[name] = moveplan.TargetCopy{KeepsUp: true, Lag: new(int64), Behind: new(time.Duration)}
 	}
@@ -34,6 +34,7 @@ func TestOldFactsAreUnknownOrShowTheirAge(t *testing.T) {
 		"the source is slow":    {func(f *Facts) { f.Topics[0].Mirror.At = f.Now.Add(-20 * time.Second) }, api.TopicCanMove, false, 20_000},
 		"the groups are old":    {func(f *Facts) { f.ReadersAt = f.Now.Add(-time.Minute) }, api.TopicCanMove, true, 60_000},
 		"records came later":    {func(f *Facts) { f.ReadersAt = f.Now.Add(-2 * time.Hour) }, api.TopicInUse, true, 7_200_000},
+		"hawser has restarted":  {func(f *Facts) { f.Topics[0].Mirror.QuietFor = time.Second }, api.TopicUnknown, true, 0},
 		"the groups are unread": {func(f *Facts) { f.Readers = nil }, api.TopicUnknown, true, 0},
 		"the copy is unmeasured": {func(f *Facts) {
 			f.Target.Topics["a"] = moveplan.TargetCopy{KeepsUp: true, Lag: new(int64(4)), Age: time.Minute}
@@ -79,6 +80,24 @@ func TestAFirstCopyHidesNoTopicThatIsBehind(t *testing.T) {
 	f.Topics[1].Mirror.RPO = new(time.Hour)
 	if total := Make(f).Target; total.FirstCopyOffsets != 0 {
 		t.Errorf("beside a topic that is behind, got %+v", total)
+	}
+}
+
+func TestTheRPOCountsFromTheSource(t *testing.T) {
+	for name, c := range map[string]struct {
+		behind, late *time.Duration
+		wantMs       int64
+	}{
+		"records flow":             {new(time.Second), new(4 * time.Second), 2000},
+		"the records came late":    {new(time.Second), new(time.Minute), 60_000},
+		"hawser has restarted":     {nil, new(time.Minute), 60_000},
+		"only the mirror has lags": {nil, new(time.Duration), 1000},
+	} {
+		f := readyToMove()
+		f.Target.Topics["a"] = moveplan.TargetCopy{Lag: new(int64(5)), Behind: c.behind, Late: c.late}
+		if rpo := Make(f).Topics[0].RPOMs; rpo == nil || *rpo != c.wantMs {
+			t.Errorf("%s: got %v, want %d ms", name, rpo, c.wantMs)
+		}
 	}
 }
 

@@ -2,6 +2,7 @@ package board
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/link/state/moveplan"
@@ -54,6 +55,8 @@ func (f Facts) state(t Topic, row api.TopicRow) (state string, waitsFor []string
 		return api.TopicCopying, []string{api.WaitsForFirstCopy}
 	case !row.CaughtUp:
 		return api.TopicCopying, []string{api.WaitsForRecords}
+	case slices.Equal(uses, []string{api.WaitsForQuiet}):
+		return api.TopicUnknown, uses
 	case len(uses) > 0:
 		return api.TopicInUse, uses
 	case !isChecked:
@@ -75,13 +78,23 @@ func (f Facts) uses(t Topic) (waitsFor []string) {
 	if len(f.Readers[t.Name].Running) > 0 {
 		waitsFor = append(waitsFor, api.WaitsForGroups)
 	}
-	if f.IsWritten(t) {
+	isWritten := f.IsWritten(t)
+	switch {
+	case isWritten && f.hasGrownLately(t):
 		return append(waitsFor, api.WaitsForProducers)
-	}
-	if t.InTransaction {
+	case t.InTransaction:
 		return append(waitsFor, api.WaitsForTransaction)
+	case isWritten:
+		return append(waitsFor, api.WaitsForQuiet)
 	}
 	return waitsFor
+}
+
+// hasGrownLately reports whether a producer has certainly written to a topic a moment before the facts of its row. That is not so if hawser has only
+// just begun to watch the topic, as after a restart, or has fetched old records late.
+func (f Facts) hasGrownLately(t Topic) bool {
+	ageMs := max(Fresh.Milliseconds(), f.shownAge(t.Mirror.At), f.shownAge(f.ReadersAt))
+	return (f.Now.Sub(t.Mirror.GrewAfter) - f.Quiet).Milliseconds() <= ageMs
 }
 
 // IsWritten reports whether the producers of a topic may still run on the source. During the first copy, old records look like new ones.
@@ -146,9 +159,10 @@ func withTarget(mirrored api.TopicRow, c moveplan.TargetCopy) api.TopicRow {
 	if mirrored.RPOMs == nil { // the estimates count only the records that hawser has, which are not all yet
 		return row
 	}
-	if c.Behind != nil {
-		row.RPOMs = new(*mirrored.RPOMs + c.Behind.Milliseconds())
-		row.CaughtUp = row.CaughtUp && (*c.Behind == 0 || *row.RPOMs <= caughtUpMax.Milliseconds())
+	row.RPOMs = wholeRPO(*mirrored.RPOMs, c)
+	if row.RPOMs != nil {
+		addsNothing := *row.RPOMs == *mirrored.RPOMs
+		row.CaughtUp = row.CaughtUp && (addsNothing || *row.RPOMs <= caughtUpMax.Milliseconds())
 	}
 	if c.Left != nil {
 		row.LeftMs = new(c.Left.Milliseconds())
@@ -157,4 +171,20 @@ func withTarget(mirrored api.TopicRow, c moveplan.TargetCopy) api.TopicRow {
 		row.Percent = new(int(100 * float64(p.Copied) / float64(p.Bytes)))
 	}
 	return row
+}
+
+// wholeRPO returns how far the target is behind the source in ms, or nil. The sum of both halves of the way is the exact figure while records flow.
+// But it is unknown after a restart, and too low if the records that the target lacks have reached this cluster late.
+func wholeRPO(mirroredMs int64, c moveplan.TargetCopy) *int64 {
+	var sum *int64
+	if c.Behind != nil {
+		sum = new(mirroredMs + c.Behind.Milliseconds())
+	}
+	if c.Late == nil {
+		return sum
+	}
+	if sum != nil && (*c.Late-lateSlack).Milliseconds() <= *sum {
+		return sum
+	}
+	return new(max(mirroredMs, c.Late.Milliseconds()))
 }

@@ -191,6 +191,8 @@ type TargetCopy struct {
 	Lag          *int64                 `json:",omitempty"`
 	Behind, Left *time.Duration         `json:",omitempty"`
 	Progress     *pushplan.CopyProgress `json:",omitempty"` // nil if it is unknown
+	// Late is the age of the oldest record that it lacks, counted from when the source got it, at most. Unlike Behind, it is known after a restart.
+	Late *time.Duration `json:",omitempty"`
 	// Age is how old those figures are. Silent says that a broker of the target owes an answer for one of its partitions.
 	Age    time.Duration `json:",omitempty"`
 	Silent bool          `json:",omitempty"`

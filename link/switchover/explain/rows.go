@@ -17,6 +17,7 @@ var waitWords = map[string]string{
 	api.WaitsForTarget:      "an answer of the target",
 	api.WaitsForCheck:       "the check, which finds its groups",
 	api.WaitsForProducers:   "its producers",
+	api.WaitsForQuiet:       "a few seconds without a new record",
 	api.WaitsForTransaction: "an open transaction",
 	api.WaitsForRegistry:    "you: stop the schema registry first",
 	api.WaitsForDecision:    "you: see the warning about it",

@@ -33,6 +33,8 @@ type Info struct {
 	LosesGround bool
 	// Behind is for how long it has lacked records. It is nil if it has not kept up since this broker began to coordinate it.
 	Behind *time.Duration `json:",omitempty"`
+	// Late is the same for a move, but since the source has got those records. It is known after a restart too, and nil during the first copy.
+	Late *time.Duration `json:",omitempty"`
 	// Fill is the way to the log start of the topic. It is nil unless the copy is known to be on that way.
 	Fill       *FillInfo              `json:",omitempty"`
 	Progress   *pushplan.CopyProgress `json:",omitempty"` // nil before its first round
@@ -127,6 +129,9 @@ func (r *Runner) Infos(img *meta.Image, link *meta.Link) []Info {
 			info.Behind = new(l.shown.behind())
 		} else if !l.currentAt.IsZero() {
 			info.Behind = new(max(r.broker.Now().Sub(l.currentAt), l.shown.behind()))
+		}
+		if stored.OfMove(rec) && (rec.Merged().Settled || info.Behind != nil) {
+			info.Late = l.shown.late()
 		}
 		if f := l.pace.Forecast(); info.Stage == pushplan.Draining && info.Problem.Code == "" {
 			info.TimeLeft = f.Drain

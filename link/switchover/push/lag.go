@@ -31,6 +31,9 @@ type reading struct {
 	// fellBehind says that a partition has stopped keeping up since the last round.
 	fellBehind bool
 	pursuit    pursuit
+	// The mirror topic of a move has all records that the source had at mirroredAt. oldestAt is the timestamp of the oldest one that the target
+	// lacks, and is read only after a restart (lag_source.go).
+	mirroredAt, oldestAt time.Time
 }
 
 // besideSteps looks after the pushes that have had no round for a while, until ctx ends.
@@ -41,6 +44,7 @@ func (r *Runner) besideSteps(ctx context.Context) {
 		bounded, cancel := context.WithTimeout(ctx, lagEvery)
 		r.readLag(bounded, jobs, now)
 		r.renewPermits(bounded, jobs)
+		r.readSourceTimes(bounded)
 		cancel()
 	}
 }

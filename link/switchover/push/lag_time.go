@@ -14,6 +14,8 @@ type pursuit struct {
 	reachedAt time.Time
 	goal      map[int32]writer.Progress
 	goalAt    time.Time
+	// The mirror topic of a move can itself be late. covers and goalCovers are the times of the source that belong to reachedAt and goalAt, or zero.
+	covers, goalCovers time.Time
 }
 
 // next returns the reading that follows this one.
@@ -21,13 +23,13 @@ func (rd reading) next(parts map[int32]writer.Progress, at time.Time) reading {
 	p := rd.pursuit
 	switch {
 	case len(parts) > 0 && hasReached(parts, parts):
-		p = pursuit{reachedAt: at}
+		p = pursuit{reachedAt: at, covers: rd.mirroredAt}
 	case len(p.goal) == 0:
-		p = pursuit{reachedAt: p.reachedAt, goal: parts, goalAt: at}
+		p = pursuit{reachedAt: p.reachedAt, covers: p.covers, goal: parts, goalAt: at, goalCovers: rd.mirroredAt}
 	case hasReached(parts, p.goal):
-		p = pursuit{reachedAt: p.goalAt, goal: parts, goalAt: at}
+		p = pursuit{reachedAt: p.goalAt, covers: p.goalCovers, goal: parts, goalAt: at, goalCovers: rd.mirroredAt}
 	}
-	return reading{parts: parts, at: at, pursuit: p}
+	return reading{parts: parts, at: at, pursuit: p, mirroredAt: rd.mirroredAt, oldestAt: rd.oldestAt}
 }
 
 func hasReached(parts, goal map[int32]writer.Progress) bool {

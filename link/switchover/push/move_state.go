@@ -27,6 +27,7 @@ func (r *Runner) targetState(img *meta.Image) moveplan.TargetState {
 		if lag := info.Lag(); lag != LagUnknown {
 			c.Lag = &lag
 			c.Behind = info.Behind
+			c.Late = info.Late
 		}
 		c.Stopped = info.Error.Code != ""
 		if info.MeasuredMs != 0 {

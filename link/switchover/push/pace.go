@@ -105,6 +105,7 @@ func (l *live) progress() *pushplan.CopyProgress {
 	}
 	sum := pushplan.CopyProgress{}
 	for _, p := range l.parts {
+		p.Pushed.Local = max(p.Pushed.Local, p.Landed)
 		sum.Bytes, sum.Copied = sum.Bytes+p.Bytes, sum.Copied+pushedBytes(p)
 	}
 	if f := l.pace.Forecast(); l.problem.Code == "" || f.LosesGround {

@@ -52,6 +52,8 @@ type Link interface {
 	LaggingOver(ctx context.Context, link kafka.TopicID, mirrors []stored.Mirror) []stored.Mirror
 	// CaughtUpOnceOver returns those mirror topics of another link that have had all records of their sources.
 	CaughtUpOnceOver(ctx context.Context, link kafka.TopicID, mirrors []stored.Mirror) []stored.Mirror
+	// CompleteAtOver returns when the mirror topics of another link have last had all records of their sources. It lacks those that never have.
+	CompleteAtOver(ctx context.Context, link kafka.TopicID, mirrors []stored.Mirror) map[kafka.TopicID]time.Time
 	// Heard is that of carry.Link.
 	Heard(ctx context.Context, topics []kafka.TopicID) (map[kafka.TopicID][]offsetplan.GroupPosition, error)
 	// Loop says how a topic would become a mirror of itself if it mirrored a source topic with these configs. It is empty if it would not.

@@ -110,6 +110,13 @@ func (rp *report) noteConfirmed(end kafka.Offset) {
 	rp.last.Confirmed = end
 }
 
+// noteLandedTo shows up to which offset the target has confirmed the batches of a round that still writes.
+func (rp *report) noteLandedTo(end kafka.Offset) {
+	rp.mu.Lock()
+	defer rp.mu.Unlock()
+	rp.last.Landed = max(rp.last.Landed, end)
+}
+
 // noteWritten shows what a round has written, before its comparison. That can wait long for a quota.
 func (rp *report) noteWritten(p Progress) {
 	rp.mu.Lock()

@@ -10,6 +10,7 @@ import (
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/quota"
 )
@@ -36,6 +37,11 @@ func inWaves[P, V any](ctx context.Context, l *Leader, parts []P, waves source.W
 // workInWaves runs rounds that have begun.
 func (l *Leader) workInWaves(ctx context.Context, rounds []*round, waves source.Waves) {
 	waves.Seated = func(i int, lane *source.Contact) { rounds[i].report.noteSeated(lane) }
+	waves.Landed = func(i int, end kafka.Offset) {
+		if stored.MethodOf(rounds[i].rec).KeepsOffsets() { // otherwise, the offset says nothing about this cluster's log
+			rounds[i].report.noteLandedTo(end)
+		}
+	}
 	inWaves(ctx, l, rounds, waves, func(r *round, open dial) struct{} {
 		r.work(open)
 		return struct{}{}

@@ -81,6 +81,8 @@ type Progress struct {
 	// Confirmed is Pushed.Local as it was when Known was last true. WasKnown says that there was such a time.
 	Confirmed kafka.Offset `json:",omitempty"`
 	WasKnown  bool         `json:",omitempty"`
+	// Landed is the end of the batches that the target has confirmed in a round that is under way, or 0. Only the status uses it.
+	Landed kafka.Offset `json:",omitempty"`
 }
 
 // ConfirmedEnd returns the offset of this cluster below which the target has confirmed all records. After a failed write, the target may have more.
@@ -88,10 +90,10 @@ type Progress struct {
 // the first round after a restart for minutes, so the stored end of the comparison counts until that round knows more.
 func (p Progress) ConfirmedEnd() (_ kafka.Offset, known bool) {
 	if p.Known {
-		return p.Pushed.Local, true
+		return max(p.Pushed.Local, p.Landed), true
 	}
 	isThrottled := p.Contact.Quota != ""
-	return max(p.Confirmed, p.Compared.Local), isThrottled || p.WasKnown && p.Contact.Silent
+	return max(p.Confirmed, p.Compared.Local, p.Landed), isThrottled || p.WasKnown && p.Contact.Silent
 }
 
 // writer pushes one partition. It works in rounds, and each begins by asking the target where it stands. What it remembers only saves work.
