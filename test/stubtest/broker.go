@@ -31,6 +31,7 @@ type Broker struct {
 	behind     *snapshot // what it answers about configs, ACLs and quotas; nil for the present state
 	forgotten  int       // how often the sessions were forgotten
 	rates      map[rateKey]*quota.Rate
+	exempt     bool          // from quotas
 	resumed    chan struct{} // nil unless it hangs
 }
 

@@ -20,8 +20,14 @@ var quotaWindows = quota.Windows{Count: 11, Size: time.Second}
 
 type rateKey struct{ user, quota string }
 
+// Exempt turns the quotas off on one broker, or on again. It stands for a broker whose share of the traffic stays below them.
+func (b *Broker) Exempt(is bool) { b.cluster.change(func() { b.exempt = is }) }
+
 // limit returns the quota of the connection's user in bytes per second, or 0.
 func (c *connection) limit(name string) float64 {
+	if c.broker.exempt {
+		return 0
+	}
 	return cmp.Or(c.quotas[aclplan.QuotaEntity{User: c.user}][name], c.quotas[aclplan.QuotaEntity{User: quota.Default}][name])
 }
 

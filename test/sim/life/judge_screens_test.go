@@ -1,6 +1,8 @@
 package life
 
 import (
+	"cmp"
+	"encoding/json"
 	"maps"
 	"slices"
 	"strconv"
@@ -17,6 +19,10 @@ const (
 	trueWithin = 15 * time.Second
 	// unknownMax is how long something may stay unknown while both Kafkas answer.
 	unknownMax = 30 * time.Second
+	// quietTime is for how long after its last record a producer counts as running. It is the default of promote.quiet.ms.
+	quietTime = 5 * time.Second
+	// alertRPO is the RPO above which the alert of a move must fire.
+	alertRPO = time.Minute
 )
 
 // moment is the truth at one time.
@@ -26,6 +32,8 @@ type moment struct {
 	groups map[string]groupTruth
 	// disturbed says that a broker hangs, is dead, slow or throttles, or that hawser has just started.
 	disturbed bool
+	// targetIsGone says that none of its brokers answers.
+	targetIsGone bool
 }
 
 type topicTruth struct {
@@ -34,6 +42,10 @@ type topicTruth struct {
 	inUse   bool          // on the source
 	offsets bool          // the target has those of all its groups
 	open    bool          // for producers on the target
+	// quietFor is the time since its last record. wasCopied says that the target has had all of its records once.
+	quietFor  time.Duration
+	wasCopied bool
+	copied    int // the number of records on the target
 }
 
 type groupTruth struct {
@@ -47,6 +59,11 @@ type screensJudge struct {
 	// unknownSince has what the last look has shown as unknown, with the time since which that has no excuse.
 	unknownSince map[string]time.Time
 	unknownNow   []string
+	// hadRPO has the topics that have shown an RPO, which ends their first copy for good.
+	hadRPO map[string]bool
+	// firstCopyOffsets is that metric at the last look, and advanced the truth when it has last changed.
+	firstCopyOffsets int64
+	advanced         moment
 }
 
 // wants fails unless a test has passed lately.
@@ -60,7 +77,13 @@ func (j *screensJudge) wants(ageMs int64, what string, shown any, test func(mome
 			return
 		}
 	}
-	j.fail("the screen is wrong about %s: it shows %+v, and the truth is %+v", what, shown, j.moments[len(j.moments)-1])
+	j.fail("the screen is wrong about %s: it shows %s, and the truth is %+v", what, asJSON(shown), j.moments[len(j.moments)-1])
+}
+
+// asJSON shows the numbers behind pointers.
+func asJSON(shown any) []byte {
+	text, _ := json.Marshal(shown)
+	return text
 }
 
 func (j *screensJudge) unknownIf(is bool, what string) {
@@ -91,7 +114,7 @@ func (j *screensJudge) judgeAll() api.LinkStatus {
 	for _, m := range mirrors {
 		j.judgeMirror(m)
 	}
-	j.judgeMetrics()
+	j.judgeMetrics(status.Migration.TopicRows)
 	j.judgeVerdict(status)
 	before := j.unknownSince
 	j.unknownSince = map[string]time.Time{}
@@ -102,7 +125,7 @@ func (j *screensJudge) judgeAll() api.LinkStatus {
 		}
 		j.unknownSince[what] = since
 		if time.Since(since) >= unknownMax {
-			j.fail("%s stays unknown, although both Kafkas answer: %+v %+v", what, status.Migration, status.Causes)
+			j.fail("%s stays unknown, although both Kafkas answer: %s %+v. The truth is %+v", what, asJSON(status.Migration), status.Causes, now)
 		}
 	}
 	return status
@@ -119,7 +142,8 @@ func (j *screensJudge) judgeFigures(of string, topics []string, lag, rpoMs *int6
 			return sum <= *lag
 		})
 	}
-	j.unknownIf(rpoMs == nil, "the RPO of "+of)
+	isFirstCopy := slices.ContainsFunc(topics, func(name string) bool { return !j.hadRPO[name] }) // judgeFirstCopies demands that it advances
+	j.unknownIf(rpoMs == nil && !isFirstCopy, "the RPO of "+of)
 	for _, name := range topics {
 		if rpoMs != nil {
 			j.wants(0, "the RPO of "+of, *rpoMs, func(m moment) bool { return m.topics[name].rpo.Milliseconds() <= *rpoMs })
@@ -137,7 +161,9 @@ func (j *screensJudge) judgeTopic(row api.TopicRow, status api.LinkStatus) {
 		j.wants(0, name, row, func(m moment) bool { return m.topics[name].open && m.topics[name].lag == 0 })
 		return
 	}
+	j.hadRPO[name] = j.hadRPO[name] || row.RPOMs != nil
 	j.judgeFigures(name, []string{name}, row.Lag, row.RPOMs)
+	j.judgeProducers(row, status.Migration)
 	isAdvised := strings.HasPrefix(status.NextCommand, "hawser mirror promote") && slices.Contains(strings.Fields(status.NextCommand), name)
 	if row.State == api.TopicCanMove || isAdvised || slices.Contains(status.Migration.CanMove, name) {
 		j.wants(row.AgeMs, "the applications of "+name, row, func(m moment) bool { return !m.topics[name].inUse })
@@ -145,6 +171,22 @@ func (j *screensJudge) judgeTopic(row api.TopicRow, status api.LinkStatus) {
 		j.wants(row.AgeMs, "the offsets on "+name, row, func(m moment) bool { return m.topics[name].offsets })
 	}
 	j.judgeWait(row, status)
+}
+
+// judgeProducers demands that a row names the producers of its topic if they run, and only then.
+func (j *screensJudge) judgeProducers(row api.TopicRow, lists *api.Migration) {
+	name := row.Topic
+	switch {
+	case slices.Contains(row.WaitsFor, api.WaitsForProducers):
+		j.wants(row.AgeMs, "the producers of "+name, row, func(m moment) bool { return m.topics[name].quietFor <= quietTime })
+		if !slices.Contains(lists.WrittenOnSource, name) {
+			j.fail("the row %+v waits for producers, but the list of written topics is %v", row, lists.WrittenOnSource)
+		}
+	case slices.Contains(row.WaitsFor, api.WaitsForQuiet):
+		j.unknownIf(true, "the producers of "+name)
+	case row.State == api.TopicInUse, row.State == api.TopicCanMove:
+		j.wants(row.AgeMs, "the stopped producers of "+name, row, func(m moment) bool { return m.topics[name].quietFor > time.Second })
+	}
 }
 
 // judgeWait demands a true reason for holding a topic back. During an accident, hawser may be unable to confirm what the target has.
@@ -159,6 +201,8 @@ func (j *screensJudge) judgeWait(row api.TopicRow, status api.LinkStatus) {
 		j.wants(0, "the error of "+name, status.Causes, func(m moment) bool { return m.disturbed })
 	case slices.Contains(row.WaitsFor, api.WaitsForOffsets):
 		j.wants(row.AgeMs, "the missing offsets on "+name, row, func(m moment) bool { return m.disturbed || !m.topics[name].offsets })
+	case slices.Contains(row.WaitsFor, api.WaitsForFirstCopy) && j.hadRPO[name]:
+		j.fail("the row %+v has begun its first copy again", row)
 	case row.State == api.TopicCopying:
 		j.wants(0, "the copy of "+name, row, func(m moment) bool { return m.disturbed || m.topics[name].lag > 0 })
 	case slices.Contains(row.WaitsFor, api.WaitsForGroups):
@@ -210,7 +254,7 @@ func (j *screensJudge) judgeMirror(m api.Mirror) {
 	}
 }
 
-func (j *screensJudge) judgeMetrics() {
+func (j *screensJudge) judgeMetrics(rows []api.TopicRow) {
 	began := time.Now()
 	samples := j.metric("hawser_link_target_")
 	if time.Since(began) > 0 { // each request to a Kafka takes some simulated time
@@ -230,4 +274,41 @@ func (j *screensJudge) judgeMetrics() {
 		j.wants(0, "the failing topics", *failing, func(m moment) bool { return m.disturbed })
 	}
 	j.judgeFigures("the metrics", slices.Collect(maps.Keys(j.moments[0].topics)), value("lag_offsets", 1), value("rpo_seconds", 1000))
+	j.judgeFirstCopies(*cmp.Or(value("first_copy_offsets", 1), new(int64)), rows)
+}
+
+// judgeFirstCopies judges the metric that keeps the alert of a move quiet while it changes. It must change while the target gets a first copy,
+// and at no other time.
+func (j *screensJudge) judgeFirstCopies(offsets int64, rows []api.TopicRow) {
+	advances := offsets > 0 && offsets != j.firstCopyOffsets
+	j.firstCopyOffsets = offsets
+	now := j.moments[len(j.moments)-1]
+	if advances {
+		j.advanced = now
+	}
+	var copying []string
+	var isAlarming bool
+	for _, row := range rows {
+		if row.State != api.TopicMoved && !j.hadRPO[row.Topic] {
+			copying = append(copying, row.Topic)
+		}
+		isAlarming = isAlarming || row.RPOMs != nil && *row.RPOMs > alertRPO.Milliseconds()
+	}
+	hasNewRecords := slices.ContainsFunc(copying, func(name string) bool { return now.topics[name].copied > j.advanced.topics[name].copied })
+	j.unknownIf(hasNewRecords && !isAlarming, "the progress of the first copies")
+	if offsets == 0 {
+		return
+	}
+	if len(copying) == 0 {
+		j.fail("the metric of first copies is %d, although all have ended: %+v", offsets, rows)
+	}
+	j.wants(0, "the first copies", offsets, func(m moment) bool {
+		return m.disturbed || slices.ContainsFunc(copying, func(name string) bool { return !m.topics[name].wasCopied })
+	})
+	for name, had := range j.hadRPO {
+		j.wants(0, "the first copies, which hide "+name, offsets, func(m moment) bool { return !had || m.topics[name].rpo <= alertRPO })
+	}
+	if advances {
+		j.wants(0, "the progress of the first copies", offsets, func(m moment) bool { return !m.targetIsGone })
+	}
 }

@@ -13,23 +13,28 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/rest/api"
+	"github.com/hawserio/hawser/test/stubtest"
 )
 
-// screensStory is a move whose applications stop and start at random, while Kafkas and single brokers hang, throttle or die. Each second, it gives
-// the truth to the judge of the screens. The applications go on writing to a broker that hangs, as if only hawser had lost the way to it.
+// screensStory is a move whose applications stop and start at random, while Kafkas and single brokers hang, throttle or die, also at once.
+// Each second, it gives the truth to the judge of the screens. The applications go on writing to a broker that hangs, as if only hawser had lost
+// the way to it.
 type screensStory struct {
 	*screensJudge
 	to     *target
 	topics []*shownTopic
 	groups []*shownGroup
-	// disturbed is as in moment.
-	disturbed bool
+	// lasting has the accidents that have not ended.
+	lasting []*accident
 }
 
 type shownTopic struct {
 	name    string
 	writes  bool
 	written [][]time.Time // by partition and offset
+	// lastWritten is the time of its newest record. wasCopied says that the target has had all of its records once.
+	lastWritten time.Time
+	wasCopied   bool
 }
 
 type shownGroup struct {
@@ -46,7 +51,7 @@ func (t *shownTopic) partitions() (list []kafka.TopicPartition) {
 }
 
 func moveWithScreens(w *world) {
-	s := &screensStory{screensJudge: &screensJudge{world: w}, to: w.startTarget()}
+	s := &screensStory{screensJudge: &screensJudge{world: w, hadRPO: map[string]bool{}}, to: w.startTarget()}
 	for i, name := range []string{"orders", "payments", "clicks"} {
 		t := &shownTopic{name: name, writes: true, written: make([][]time.Time, 1+i%2)}
 		w.do("kafka create %s %d max.message.bytes=5000", name, len(t.written)) // a joined batch must fit into the small quotas
@@ -57,71 +62,153 @@ func moveWithScreens(w *world) {
 		s.run(g, api.RunsOnSource)
 	}
 	s.second()
-	w.do("move --auto-mirror * --yes")
-	s.live(10, true)
+	if w.chance(3) {
+		s.longFirstCopy()
+	} else {
+		w.do("move --auto-mirror * --yes")
+		s.live(10)
+	}
 	for range 2 {
-		s.accident()
-		s.live(36, true)
+		s.accidents()
+		s.live(36)
 	}
 	s.moveAll()
 }
 
-func (s *screensStory) accident() {
-	side, k, user := "kafka", s.kafka, "hawser"
-	if s.chance(2) {
-		side, k, user = "target", s.to.Cluster, "carrier"
+// longFirstCopy gives one topic a history, which takes about a minute at the target's quota. Other accidents happen meanwhile.
+func (s *screensStory) longFirstCopy() {
+	t := pick(s.world, s.topics...)
+	for range 300 {
+		s.write(t, 0)
 	}
+	s.do("move --auto-mirror * --yes")
+	quota := s.throttle(s.sides()[1], []int32{1, 2}, "write", 2500)
+	s.begin(quota)
+	s.live(pick(s.world, 4, 40))
+	s.accidents()
+	s.end(quota)
+	s.live(36)
+}
+
+// accident is something that goes wrong for a while.
+type accident struct {
+	kind       string // two of a kind do not overlap, because the end of one would end the other
+	begin, end func()
+	// silences has the brokers that do not answer meanwhile, which belong to the target if ofTarget is set.
+	silences []int32
+	ofTarget bool
+}
+
+// accidents lets up to three overlap. Each begins while the earlier ones last, and they end in any order.
+func (s *screensStory) accidents() {
+	if len(s.lasting) == 0 && s.chance(7) {
+		s.lookAway(pick(s.world, 8, 25, 45))
+		return
+	}
+	s.to.KeepProducers(4 * time.Minute) // as for other late requests
+	var begun []*accident
+	for range pick(s.world, 1, 2, 2, 3) {
+		a := s.drawAccident()
+		if !slices.ContainsFunc(s.lasting, func(other *accident) bool { return other.kind == a.kind }) {
+			s.begin(a)
+			begun = append(begun, a)
+			s.live(pick(s.world, 8, 25, 45))
+		}
+	}
+	s.random.Shuffle(len(begun), func(i, j int) { begun[i], begun[j] = begun[j], begun[i] })
+	for i, a := range begun {
+		if i > 0 {
+			s.live(pick(s.world, 4, 20, 36))
+		}
+		s.end(a)
+	}
+}
+
+func (s *screensStory) begin(a *accident) {
+	s.lasting = append(s.lasting, a)
+	a.begin()
+}
+
+func (s *screensStory) end(a *accident) {
+	a.end()
+	s.remember()
+	s.lasting = slices.DeleteFunc(s.lasting, func(other *accident) bool { return other == a })
+}
+
+// kafkaSide is one of the two Kafkas, with hawser's user there.
+type kafkaSide struct {
+	*stubtest.Cluster
+	name, user string
+}
+
+func (s *screensStory) sides() []kafkaSide {
+	return []kafkaSide{{s.kafka, "kafka", "hawser"}, {s.to.Cluster, "target", "carrier"}}
+}
+
+func (s *screensStory) drawAccident() *accident {
+	side := pick(s.world, s.sides()...)
 	brokers := pick(s.world, []int32{1}, []int32{2}, []int32{1, 2})
-	each := func(format string) {
-		for _, id := range brokers {
-			s.do(side+format, id)
+	each := func(format string) func() {
+		return func() {
+			for _, id := range brokers {
+				s.do(side.name+format, id)
+			}
 		}
 	}
-	seconds := pick(s.world, 8, 25, 45)
-	s.to.KeepProducers(2 * time.Minute) // as for other late requests
-	s.disturbed = true
-	switch s.random.IntN(7) {
+	switch s.random.IntN(8) {
 	case 0, 1:
-		each(" hang %d")
-		s.live(seconds, false)
-		each(" resume %d")
+		return &accident{side.name + " is silent", each(" hang %d"), each(" resume %d"), brokers, side.name == "target"}
 	case 2:
-		s.note("the brokers %v of %s die", brokers, side)
-		for _, id := range brokers {
-			k.Broker(id).Down()
-		}
-		s.live(seconds, false)
-		for _, id := range brokers {
-			k.Broker(id).Up()
-		}
-	case 3:
-		way := pick(s.world, "read", "write")
-		s.do("%s throttle %s %s 600", side, user, way)
-		s.live(seconds, true)
-		s.do("%s throttle %s %s 0", side, user, way)
-	case 4:
-		each(fmt.Sprintf(" delay %%d %dms", 100+s.random.IntN(700)))
-		s.live(seconds, true)
-		each(" delay %d 0s")
+		return s.death(side, brokers)
+	case 3, 4:
+		return s.throttle(side, brokers, pick(s.world, "read", "write"), 600)
 	case 5:
+		return &accident{kind: side.name + " is far", begin: each(fmt.Sprintf(" delay %%d %dms", 100+s.random.IntN(700))), end: each(" delay %d 0s")}
+	}
+	crash := func() {
 		s.do("crash")
 		s.excuse()
-	default: // nobody looks, so no status begins a check
-		s.disturbed = false
-		for range seconds {
-			s.shuffle()
-			s.second()
-		}
-		s.excuse()
 	}
-	s.remember()
-	s.disturbed = false
+	return &accident{kind: "crash", begin: crash, end: func() {}}
+}
+
+func (s *screensStory) death(side kafkaSide, brokers []int32) *accident {
+	each := func(what string, do func(*stubtest.Broker)) func() {
+		return func() {
+			s.note("the brokers %v of %s %s", brokers, side.name, what)
+			for _, id := range brokers {
+				do(side.Broker(id))
+			}
+		}
+	}
+	return &accident{side.name + " is silent", each("die", (*stubtest.Broker).Down), each("return", (*stubtest.Broker).Up), brokers, side.name == "target"}
+}
+
+// throttle limits the bytes per second that hawser may read or write on some brokers.
+func (s *screensStory) throttle(side kafkaSide, brokers []int32, way string, rate int) *accident {
+	begin := func() {
+		s.note("the quota applies on the brokers %v", brokers)
+		for id := int32(1); id <= 2; id++ {
+			side.Broker(id).Exempt(!slices.Contains(brokers, id))
+		}
+		s.do("%s throttle %s %s %d", side.name, side.user, way, rate)
+	}
+	return &accident{kind: side.name + " throttles", begin: begin, end: func() { s.do("%s throttle %s %s 0", side.name, side.user, way) }}
+}
+
+// lookAway lets time pass in which no status begins a check.
+func (s *screensStory) lookAway(seconds int) {
+	for range seconds {
+		s.shuffle()
+		s.second()
+	}
+	s.excuse()
 }
 
 // live lets the applications come and go, and has the screens judged every other second.
-func (s *screensStory) live(seconds int, bothAnswer bool) {
+func (s *screensStory) live(seconds int) {
 	for i := range seconds {
-		if !bothAnswer {
+		if slices.ContainsFunc(s.lasting, func(a *accident) bool { return len(a.silences) > 0 }) {
 			s.excuse()
 		}
 		if i%2 == 0 {
@@ -170,14 +257,18 @@ func (s *screensStory) run(g *shownGroup, on string) {
 	}
 }
 
+func (s *screensStory) write(t *shownTopic, partition int) {
+	if _, err := s.kafka.Write(app, t.partitions()[partition], batch.Record{Timestamp: time.Now().UnixMilli(), Value: make([]byte, 300)}); err == nil {
+		t.written[partition] = append(t.written[partition], time.Now())
+		t.lastWritten = time.Now()
+	}
+}
+
 func (s *screensStory) work() {
 	for _, t := range s.topics {
-		for p, tp := range t.partitions() {
-			if !t.writes {
-				continue
-			}
-			if _, err := s.kafka.Write(app, tp, batch.Record{Timestamp: time.Now().UnixMilli(), Value: make([]byte, 300)}); err == nil {
-				t.written[p] = append(t.written[p], time.Now())
+		for p := range t.written {
+			if t.writes {
+				s.write(t, p)
 			}
 		}
 	}
@@ -194,19 +285,23 @@ func (s *screensStory) work() {
 
 // remember gives the judge the present truth.
 func (s *screensStory) remember() {
-	now := moment{at: time.Now(), disturbed: s.disturbed, topics: map[string]topicTruth{}, groups: map[string]groupTruth{}}
+	now := moment{at: time.Now(), disturbed: len(s.lasting) > 0, topics: map[string]topicTruth{}, groups: map[string]groupTruth{}}
+	now.targetIsGone = slices.ContainsFunc(s.lasting, func(a *accident) bool { return a.ofTarget && len(a.silences) == 2 })
 	for _, t := range s.topics {
-		truth := topicTruth{inUse: t.writes, offsets: true, open: s.to.Allows(app, "WRITE", "TOPIC", t.name)}
+		truth := topicTruth{inUse: t.writes, offsets: true, open: s.to.Allows(app, "WRITE", "TOPIC", t.name), quietFor: time.Since(t.lastWritten)}
 		for p, tp := range t.partitions() {
 			lacking := t.written[p]
 			if slices.Contains(s.to.Topics(), t.name) {
 				lacking = lacking[s.to.Partition(tp).Bounds().End:]
 			}
+			truth.copied += len(t.written[p]) - len(lacking)
 			truth.lag += int64(len(lacking))
 			if len(lacking) > 0 {
 				truth.rpo = max(truth.rpo, time.Since(lacking[0]))
 			}
 		}
+		t.wasCopied = t.wasCopied || truth.lag == 0
+		truth.wasCopied = t.wasCopied
 		now.topics[t.name] = truth
 	}
 	for _, g := range s.groups {
