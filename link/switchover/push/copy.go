@@ -168,7 +168,7 @@ func (r *copier) round(ctx context.Context, target source.Target, jobs []*job, t
 		for p := range j.topic.Partitions {
 			one, known := parts[p]
 			switch {
-			case one.Spoiled && j.isHalted(): // see copyIntact
+			case j.isHalted() && (one.Spoiled || j.cannotFit(one)): // see copyIntact
 				continue
 			case one.Spoiled:
 				return false, errcode.Final(mirror.Reason(one.Problem.Code), r.spoiledText(j, p, one.Problem))

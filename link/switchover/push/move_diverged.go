@@ -59,6 +59,12 @@ func (r *copier) copyIntact(ctx context.Context, target source.Target, jobs []*j
 	return slices.Concat(done, unwritable, copied), nil
 }
 
+// cannotFit reports whether a partition waits for a higher size limit, which hawser has failed to set. Its other records are left to the repair too.
+func (j *job) cannotFit(p writer.Progress) bool {
+	isTooLarge := p.RefusedSize || p.Oversized > j.Target.BatchMax
+	return isTooLarge && !p.Underway && j.live.syncProblem.Code != ""
+}
+
 func (r *Runner) endAtCut(ctx context.Context, j *job) error {
 	if r.broker.Require != nil {
 		if err := r.broker.Require(ctx, meta.MoveFailovers); err != nil {

@@ -291,7 +291,9 @@ func (w *writer) note(err error) {
 	if kafka.CodeOf(err) == kafka.InconsistentTopicID {
 		err = errcode.Differs("the topic was deleted and created again on the target")
 	}
-	if code := kafka.CodeOf(err); code == kafka.MessageTooLarge || code == kafka.RecordListTooLarge {
+	code := kafka.CodeOf(err)
+	w.RefusedSize = code == kafka.MessageTooLarge || code == kafka.RecordListTooLarge
+	if w.RefusedSize {
 		w.tooLarge++
 	}
 	w.Problem = mirror.Problem{}

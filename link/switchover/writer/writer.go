@@ -72,6 +72,8 @@ type Progress struct {
 	Inspection Inspection `json:",omitzero"`
 	// Oversized is the size in bytes of the last batch that has waited for a higher limit on the target.
 	Oversized int `json:",omitempty"`
+	// RefusedSize says that the problem is a batch which the target has refused as too large.
+	RefusedSize bool `json:",omitempty"`
 	// AgentError is why the agent has failed, until it succeeds again.
 	AgentError string `json:",omitempty"`
 	// Underway says that a round which the coordinator has asked for goes on. The target may then have more than Pushed.
