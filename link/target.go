@@ -172,7 +172,7 @@ func (w linkMirrors) TargetState(ctx context.Context) *moveplan.TargetState {
 	}
 	state.Returns = map[string]moveplan.ReturnState{}
 	for _, info := range w.returns.Infos(w.ls.env.Metadata.Image()) {
-		state.Returns[info.Topic] = moveplan.ReturnState{KeepsUp: info.KeepsUp, Problem: info.Problem}
+		state.Returns[info.Topic] = moveplan.ReturnState{KeepsUp: info.KeepsUp, Overdue: w.returns.IsOverdue(info.StageMs), Problem: info.Problem}
 	}
 	return state
 }

@@ -221,6 +221,7 @@ type TargetState struct {
 // ReturnState is what the metadata does not say of a return.
 type ReturnState struct {
 	KeepsUp bool
+	Overdue bool // as in wayback.Topic
 	Problem mirror.Problem
 }
 

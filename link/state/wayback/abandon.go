@@ -1,8 +1,6 @@
 package wayback
 
 import (
-	"time"
-
 	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/link/state/stored"
 )
@@ -18,8 +16,8 @@ func (t Topic) MayAbandon() bool {
 
 // SeemsLost reports whether hawser has reason to believe an operator who gives the source up. A source without a controller still answers, but can
 // never remove its lock. Nor can a topic open that was failed over before the move could continue its copy.
-func (t Topic) SeemsLost(sourceAnswers bool, now time.Time) bool {
-	cannotOpen := t.Stage == stored.ReturnOpening && now.Sub(time.UnixMilli(t.StageMs)) >= ClosedMax
+func (t Topic) SeemsLost(sourceAnswers bool) bool {
+	cannotOpen := t.Stage == stored.ReturnOpening && t.Overdue
 	hasFailedOver := t.Again != nil && t.Again.Move != nil
 	return !sourceAnswers || cannotOpen || hasFailedOver
 }

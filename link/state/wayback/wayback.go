@@ -56,7 +56,7 @@ type Topic struct {
 
 	// HasTarget is false if the operator has taken the target from the move.
 	HasTarget bool
-	// Overdue says that the topic has been in its stage for ClosedMax.
+	// Overdue says that the topic has been in its stage for ClosedMax, while hawser was running.
 	Overdue bool
 	// Refusal is why the topic's push cannot begin, if that has lasted for some time.
 	Refusal string

@@ -70,28 +70,39 @@ type Runner struct {
 	id     kafka.TopicID
 	name   string
 
-	wakes   chan struct{} // room for one
-	begunAt time.Time     // of Run
+	wakes chan struct{} // room for one
 	// quietSince says since when each wave could switch. Only Run uses it.
 	quietSince map[kafka.TopicID]time.Time
 
 	mu        sync.Mutex                // guards the fields below
 	waits     map[string]mirror.Problem // what the last step of each topic has met
 	sightings map[string]sighting
+	begunAt   time.Time // when this broker began to coordinate the move
 }
 
 // NewRunner makes the runner of a link. Run runs it.
 func NewRunner(leader *writer.Leader, links Links, name string) *Runner {
-	return &Runner{quietSince: map[kafka.TopicID]time.Time{}, sightings: map[string]sighting{},
+	return &Runner{quietSince: map[kafka.TopicID]time.Time{}, sightings: map[string]sighting{}, begunAt: leader.Broker.Now(),
 		broker: leader.Broker, leader: leader, links: links, id: leader.Link, name: name, wakes: make(chan struct{}, 1)}
 }
 
 // Wake makes Run look at what is stored.
 func (r *Runner) Wake() { wakeup.Send(r.wakes) }
 
+// IsOverdue returns wayback.Topic.Overdue for a stage that has begun at stageMs. The time in which hawser was down does not count, because the
+// return may need only another second.
+func (r *Runner) IsOverdue(stageMs int64) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	since := time.UnixMilli(max(stageMs, r.begunAt.UnixMilli()))
+	return r.broker.Now().Sub(since) >= wayback.ClosedMax
+}
+
 // Run takes the steps of all returns until ctx ends.
 func (r *Runner) Run(ctx context.Context) {
+	r.mu.Lock()
 	r.begunAt = r.broker.Now()
+	r.mu.Unlock()
 	var watch sync.WaitGroup
 	defer watch.Wait()
 	watch.Go(func() { r.broker.Metadata.Watch(ctx, func(_, img *meta.Image) { r.wakeIfClosed(img) }) })

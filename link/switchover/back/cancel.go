@@ -57,7 +57,8 @@ func (s *survey) cancel(ctx context.Context) error {
 // checkAbandon is for a return whose source may accept writes. The operator must say that the source is lost, and hawser must not know better.
 func (s *survey) checkAbandon(t wayback.Topic, out *push.Outcome) {
 	const tooLate = "The failback of topic '%s' can no longer be canceled, because the source may accept writes already. %s"
-	seemsLost := t.SeemsLost(s.links.SourceAnswers(), s.broker.Now())
+	t.Overdue = s.IsOverdue(t.StageMs)
+	seemsLost := t.SeemsLost(s.links.SourceAnswers())
 	switch {
 	case t.Stage == stored.ReturnOpening && !seemsLost:
 		refuse(out, obstacle.New(obstacle.TopicRefused, tooLate, t.Name, "If it has not ended in a minute, repeat this command."))

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/quarantine"
@@ -31,9 +30,7 @@ type work struct {
 func (w work) run(ctx context.Context) {
 	toSource := w.pushesOfTarget(w.img, w.back.ID)
 	for i, t := range w.all {
-		// The time in which hawser was down does not count, because the return may need only another second.
-		since := time.UnixMilli(max(t.StageMs, w.begunAt.UnixMilli()))
-		w.all[i].Overdue = w.broker.Now().Sub(since) >= wayback.ClosedMax
+		w.all[i].Overdue = w.IsOverdue(t.StageMs)
 		if t.Back != nil && toSource != nil {
 			w.all[i].Refusal = toSource.LastingRefusal(t.Back.Topic)
 		}
