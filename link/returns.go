@@ -256,7 +256,9 @@ func (ls *Links) returnAll(ctx context.Context, link *meta.Link, whole protect.C
 func returnable(img *meta.Image, link *meta.Link, verb push.Verb) (names []string) {
 	for name, ret := range link.Returns {
 		hasFailed := verb == push.CancelFailback && ret.Error != ""
-		if hasFailed || stored.ReturnRuns(ret) && !stored.HasReturned(ret) {
+		// The status still shows such a topic as returning. If its source is lost, the answer must say how to make the target writable.
+		isReleasing := verb == push.CancelFailback && ret.Stage == stored.ReturnReleasing
+		if hasFailed || isReleasing || stored.ReturnRuns(ret) && !stored.HasReturned(ret) {
 			names = append(names, name)
 		}
 	}
@@ -274,6 +276,11 @@ func checkNoReturn(link *meta.Link, topics ...string) error {
 	for _, name := range slices.Sorted(maps.Keys(link.Returns)) {
 		ret := link.Returns[name]
 		isMeant := len(topics) == 0 || slices.Contains(topics, name)
+		if isMeant && ret.Stage == stored.ReturnAbandoning {
+			return &Error{Kind: InUse, Text: fmt.Sprintf("The canceled failback of topic '%s' has not undone its changes yet, so nothing was changed.", name),
+				Hint: "That needs the source. If it is gone for good, move the remaining topics, and then run '" +
+					shellword.Command("hawser link delete", link.Name, "--with-live-mirrors") + "'."}
+		}
 		if isMeant && stored.ReturnRuns(ret) && !stored.HasReturned(ret) {
 			return &Error{Kind: InUse, Text: fmt.Sprintf("Topic '%s' is returning to the source, so nothing was changed.", name),
 				Hint: "Wait until its failback has ended, or run '" + shellword.Command("hawser mirror failback", name, "--link", link.Name, "--cancel") + "'."}
