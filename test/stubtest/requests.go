@@ -35,7 +35,7 @@ var handlers = map[kmsg.Key]handler{
 	kmsg.ListConfigResources:          on(1, 1, (*connection).listConfigResources),
 	kmsg.DescribeClientQuotas:         on(0, 1, (*connection).describeQuotas),
 	kmsg.AlterClientQuotas:            on(0, 1, (*connection).alterQuotas),
-	kmsg.Produce:                      on(3, 11, (*connection).produceWithQuota),
+	kmsg.Produce:                      on(3, 11, (*connection).produce),
 	kmsg.Fetch:                        on(4, 17, (*connection).fetchWithQuota),
 	kmsg.ListOffsets:                  on(1, 8, (*connection).listOffsets),
 	kmsg.OffsetForLeaderEpoch:         on(2, 4, (*connection).epochEnds),
@@ -73,6 +73,9 @@ func (c *connection) answer(req kmsg.Request) kmsg.Response {
 		return nil
 	default:
 		h.answer(c, req, resp)
+	}
+	if c.authed || c.password == "" {
+		c.throttle(req, resp)
 	}
 	return resp
 }
