@@ -1,9 +1,11 @@
 package board
 
 import (
+	"slices"
 	"testing"
 	"time"
 
+	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/moveplan"
 	"github.com/hawserio/hawser/link/state/offsetplan"
 	"github.com/hawserio/hawser/link/state/promoteplan"
@@ -62,6 +64,30 @@ func TestAGroupHasItsOffsetsOnlyIfEachTopicHas(t *testing.T) {
 		f.Readers["b"] = onB
 		if rows := Make(f).Groups; len(rows) != 1 || rows[0].Offsets != want {
 			t.Errorf("got %+v, want %s", rows, want)
+		}
+	}
+}
+
+func TestABrokerThatHangsBlocksNoTopicOfAnother(t *testing.T) {
+	hangs := mirror.Problem{Code: string(mirror.Timeout)}
+	for name, c := range map[string]struct {
+		change          func(*Facts)
+		state, waitsFor string
+	}{
+		"it could move":    {func(*Facts) {}, api.TopicCopying, api.WaitsForTarget},
+		"it has producers": {func(f *Facts) { f.Topics[0].Mirror.QuietFor = 0 }, api.TopicInUse, api.WaitsForProducers},
+		"its groups lack that broker": {func(f *Facts) {
+			f.Target.Problem, f.Error, f.Topics[0].Error = mirror.Problem{}, "", problemOnTarget
+			f.Target.Topics["a"] = moveplan.TargetCopy{KeepsUp: true, Lag: new(int64), Behind: new(time.Duration), Problem: hangs}
+		}, api.TopicCopying, api.WaitsForTarget},
+		"it has another error": {func(f *Facts) { f.Topics[0].Error = "OFFSETS_LOST" }, api.TopicBlocked, api.WaitsForError},
+		"the ACLs are refused": {func(f *Facts) { f.Target.Problem.Code = string(mirror.Authorization) }, api.TopicBlocked, api.WaitsForError},
+	} {
+		f := readyToMove()
+		f.Target.Problem, f.Target.OnlyACLsFail, f.Error = hangs, true, "TARGET_DOWN"
+		c.change(&f)
+		if row := Make(f).Topics[0]; row.State != c.state || !slices.Equal(row.WaitsFor, []string{c.waitsFor}) || !row.CaughtUp {
+			t.Errorf("%s: got %+v", name, row)
 		}
 	}
 }

@@ -9,6 +9,9 @@ import (
 	"github.com/hawserio/hawser/rest/api"
 )
 
+// problemOnTarget is the code of the error that shows moveplan.TargetCopy.Problem.
+const problemOnTarget = "TARGET_PROBLEM"
+
 func (f Facts) topicRow(t Topic) api.TopicRow {
 	row := f.figures(t)
 	row.State, row.WaitsFor = f.state(t, row)
@@ -34,6 +37,7 @@ func (f Facts) topicRow(t Topic) api.TopicRow {
 // state is the one place that says whether a topic can move. It can if none of the earlier cases applies.
 func (f Facts) state(t Topic, row api.TopicRow) (state string, waitsFor []string) {
 	readers, isChecked := f.Readers[t.Name]
+	awaitsBroker := f.Target != nil && f.Target.AwaitsBroker(t.Name)
 	switch uses := f.uses(t); {
 	case t.Place == Moved:
 		return api.TopicMoved, nil
@@ -41,11 +45,11 @@ func (f Facts) state(t Topic, row api.TopicRow) (state string, waitsFor []string
 		return api.TopicReturning, []string{t.ReturnWaitsFor}
 	case t.Place != OnlyOnSource && t.Place != Astray && f.targetIsSilent(t):
 		return api.TopicUnknown, []string{api.WaitsForTarget}
-	case t.Error != "", t.Place == Astray:
+	case t.Error != "" && !(awaitsBroker && t.Error == problemOnTarget), t.Place == Astray:
 		return api.TopicBlocked, []string{api.WaitsForError}
 	case t.Place == OnlyOnSource:
 		return api.TopicNotMirrored, nil
-	case f.Target != nil && f.Target.Problem.Code != "":
+	case f.Target != nil && f.Target.Problem.Code != "" && !awaitsBroker:
 		return api.TopicBlocked, []string{api.WaitsForError}
 	case t.Place == Promoting, t.Place == Opening:
 		return api.TopicMoving, []string{api.WaitsForPromotion}
@@ -59,6 +63,8 @@ func (f Facts) state(t Topic, row api.TopicRow) (state string, waitsFor []string
 		return api.TopicUnknown, uses
 	case len(uses) > 0:
 		return api.TopicInUse, uses
+	case awaitsBroker:
+		return api.TopicCopying, []string{api.WaitsForTarget}
 	case !isChecked:
 		return api.TopicUnknown, []string{api.WaitsForCheck}
 	case f.Error != "":
@@ -141,18 +147,18 @@ func (f Facts) figures(t Topic) api.TopicRow {
 	case f.Target.IsDown():
 		return api.TopicRow{Topic: t.Name}
 	default:
-		return withTarget(row, f.Target.Topics[t.Name])
+		return withTarget(row, f.Target.Topics[t.Name], f.Target.AwaitsBroker(t.Name))
 	}
 	return row
 }
 
 // withTarget adds the second half of the way to the figures of a mirror topic.
-func withTarget(mirrored api.TopicRow, c moveplan.TargetCopy) api.TopicRow {
+func withTarget(mirrored api.TopicRow, c moveplan.TargetCopy, awaitsBroker bool) api.TopicRow {
 	row := api.TopicRow{Topic: mirrored.Topic}
 	if c.Age > Fresh {
 		return row
 	}
-	row.CaughtUp = mirrored.CaughtUp && c.KeepsUp && c.Problem.Code == ""
+	row.CaughtUp = mirrored.CaughtUp && c.KeepsUp && (c.Problem.Code == "" || awaitsBroker && !c.Silent)
 	if mirrored.Lag != nil && c.Lag != nil {
 		row.Lag = new(*mirrored.Lag + min(*c.Lag, lagMost))
 	}

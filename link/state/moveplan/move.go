@@ -1,6 +1,7 @@
 package moveplan
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -227,6 +228,17 @@ type ReturnState struct {
 
 // IsDown reports whether the link cannot use the target at all.
 func (s TargetState) IsDown() bool { return s.Problem.Code != "" && !s.OnlyACLsFail }
+
+// AwaitsBroker reports whether all that a topic lacks is a broker of the target which does not respond. The partitions on other brokers still get their
+// records, but the syncs of groups and ACLs need all brokers, and so does a promotion.
+func (s TargetState) AwaitsBroker(topic string) bool {
+	c := s.Topics[topic]
+	isUnanswered := func(p mirror.Problem) bool {
+		return p.Code == string(mirror.Timeout) || p.Code == string(mirror.TargetUnreachable)
+	}
+	hasOtherProblem := c.Stopped || s.IsDown() || s.Problem.Code != "" && !isUnanswered(s.Problem)
+	return !hasOtherProblem && isUnanswered(cmp.Or(c.Problem, s.Problem))
+}
 
 // Obstacle returns why a topic could not open on the target in a moment. It is empty if it could.
 func (s TargetState) Obstacle(topic string) mirror.Problem {
