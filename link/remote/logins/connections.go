@@ -16,6 +16,10 @@ import (
 // unusedMax is how long a connection stays open after it was last asked for. It is longer than any step of a push.
 const unusedMax = 11 * time.Minute
 
+// metadataGrace keeps a write from waiting for a Metadata request, which can go to a slow broker. It covers the 30 s between the rounds of a partition
+// without new records.
+const metadataGrace = 30 * time.Second
+
 // Connections has a link's connections for pushes, one for each set of credentials. They are not those that fetch, so a change of credentials or
 // a slow target does not disturb mirroring.
 type Connections struct {
@@ -62,6 +66,7 @@ func (c *Connections) Connect(login Login) (source.Target, error) {
 	}
 	set.Source.Logger, set.Source.ClusterID = c.Broker.Logger, link.RemoteClusterID
 	set.Source.SkipsHung = true
+	set.Source.MetadataGrace = metadataGrace
 	cluster, err := c.Dial(set)
 	if err != nil {
 		return nil, err

@@ -21,11 +21,12 @@ import (
 // Dedicated is an authenticated connection to one broker. After some requests, the caller can take over the network connection. It does
 // not reconnect.
 type Dedicated struct {
-	cluster *Cluster
-	client  *kgo.Client
-	address string
-	dialled atomic.Bool
-	conn    dedicatedConn
+	cluster  *Cluster
+	client   *kgo.Client
+	address  string
+	dialled  atomic.Bool
+	conn     dedicatedConn
+	versions kmsg.Response // to its first request
 }
 
 // Dedicate connects to the broker that advertises the address, or to any broker with "", and authenticates.
@@ -40,6 +41,11 @@ func (c *Cluster) Dedicate(ctx context.Context, address string) (*Dedicated, err
 	if address, err = pick(probe, address); err != nil {
 		return nil, err
 	}
+	return c.dedicate(ctx, address)
+}
+
+// dedicate is Dedicate for an address from the metadata. It uses no shared connection, where it could wait behind a slow request.
+func (c *Cluster) dedicate(ctx context.Context, address string) (_ *Dedicated, err error) {
 	d := &Dedicated{cluster: c, address: address}
 	// Wait as long as the client library allows, because a dedicated connection can be idle until it is used.
 	d.client, err = c.newClient([]string{address}, kgo.Dialer(d.dial), kgo.ConnIdleTimeout(15*time.Minute))
@@ -48,7 +54,7 @@ func (c *Cluster) Dedicate(ctx context.Context, address string) (*Dedicated, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.cfg.RequestTimeout)
 	defer cancel()
-	if _, err := d.ask(ctx, kmsg.NewPtrApiVersionsRequest()); err != nil {
+	if d.versions, err = d.ask(ctx, versionsRequest()); err != nil {
 		d.Close()
 		return nil, err
 	}

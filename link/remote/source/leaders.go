@@ -22,9 +22,10 @@ const (
 )
 
 type cachedTopic struct {
-	leaders fetcher.Leaders
-	err     error // an error of the protocol
-	at      time.Time
+	leaders   fetcher.Leaders
+	err       error // an error of the protocol
+	at        time.Time
+	renewedAt time.Time // when a lookup was begun that nobody waits for
 }
 
 // lookup is a metadata request that several callers share.
@@ -73,12 +74,25 @@ func (c *Cluster) AllLeaders(ctx context.Context, topics []string, refresh bool)
 
 // lookUpLocked returns what is known of a topic, or the request that it has joined.
 func (c *Cluster) lookUpLocked(topic string, refresh bool) (cachedTopic, *lookup) {
-	if known, ok := c.topics[topic]; ok && !refresh && time.Since(known.at) < c.cfg.MetadataAge {
+	known, isCached := c.topics[topic]
+	overdue := time.Since(known.at) - c.cfg.MetadataAge
+	switch mayUse := isCached && !refresh; {
+	case mayUse && overdue < 0:
 		return known, nil
-	}
-	if c.closed {
+	case c.closed:
 		return cachedTopic{err: errClosed}, nil
+	case !mayUse || overdue >= c.cfg.MetadataGrace:
+		return cachedTopic{}, c.joinLookupLocked(topic)
 	}
+	if time.Since(known.renewedAt) >= c.cfg.MetadataAge {
+		known.renewedAt = time.Now()
+		c.topics[topic] = known
+		c.joinLookupLocked(topic)
+	}
+	return known, nil
+}
+
+func (c *Cluster) joinLookupLocked(topic string) *lookup {
 	l := c.lookup
 	if l == nil || len(l.topics) >= topicsAsked {
 		l = &lookup{topics: make(map[string]bool), done: make(chan struct{})}
@@ -86,7 +100,7 @@ func (c *Cluster) lookUpLocked(topic string, refresh bool) (cachedTopic, *lookup
 		c.wg.Go(func() { c.resolve(l) })
 	}
 	l.topics[topic] = true
-	return cachedTopic{}, l
+	return l
 }
 
 func (l *lookup) await(ctx context.Context, topic string) cachedTopic {

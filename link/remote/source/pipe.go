@@ -67,12 +67,16 @@ func (c *Cluster) pipe(ctx context.Context, broker int32) (*pipe, error) {
 	if p := c.openPipe(address); p != nil {
 		return p, nil
 	}
-	offered, err := offeredIn(c.ask(ctx, address, versionsRequest()))
+	if err := c.gate(); err != nil {
+		return nil, err
+	}
+	dedicated, err := c.dedicate(ctx, address)
 	if err != nil {
 		return nil, err
 	}
-	dedicated, err := c.Dedicate(ctx, address)
+	offered, err := offeredIn(dedicated.versions, nil)
 	if err != nil {
+		dedicated.Close()
 		return nil, err
 	}
 	conn, err := dedicated.Take()

@@ -45,10 +45,12 @@ type Config struct {
 	ReceiveBuffer  int   // replica.socket.receive.buffer.bytes; -1: default of the system
 	MaxReadBytes   int32 // largest accepted response in bytes, from 50 MiB to 1 GiB
 	MetadataAge    time.Duration
-	Logger         *slog.Logger
-	Dial           func(ctx context.Context, network, address string) (net.Conn, error) // nil: net.Dialer
-	Agents         Agents                                                               // for a cluster that is reached directly; nil: none
-	Book           AddressBook                                                          // nil: none
+	// MetadataGrace is for how much longer the leaders of a topic are used while they are asked for again.
+	MetadataGrace time.Duration
+	Logger        *slog.Logger
+	Dial          func(ctx context.Context, network, address string) (net.Conn, error) // nil: net.Dialer
+	Agents        Agents                                                               // for a cluster that is reached directly; nil: none
+	Book          AddressBook                                                          // nil: none
 }
 
 // Defaults and limits of Config.
