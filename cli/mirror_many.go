@@ -155,10 +155,11 @@ func (a *app) verifyMirrors(ctx context.Context, c *client.Client, link string, 
 		}
 	}
 	results := make([]api.Verification, len(topics))
+	throttled := a.quotaNotice(sides)
 	errs := forTopics(topics, verifiesAtOnce, func(i int) error {
 		v, err := c.StartVerification(ctx, link, topics[i])
 		if err == nil {
-			v, err = awaitVerified(ctx, c, link, v, func(string) {})
+			v, err = awaitVerified(ctx, c, link, v, func(string) {}, throttled)
 		}
 		if err != nil {
 			return err

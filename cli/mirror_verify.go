@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/spf13/cobra"
 
@@ -75,7 +76,7 @@ func (a *app) mirrorVerify() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if v, err = awaitVerified(cmd.Context(), c, link, v, func(line string) { fmt.Fprintln(a.err, clean(line)) }); err != nil {
+		if v, err = awaitVerified(cmd.Context(), c, link, v, func(line string) { fmt.Fprintln(a.err, clean(line)) }, a.quotaNotice(sides)); err != nil {
 			return err
 		}
 		if report != "" {
@@ -147,13 +148,30 @@ func coversAPart(v api.Verification) bool {
 	})
 }
 
-// awaitVerified waits for the end of a verification, and shows each change.
-func awaitVerified(ctx context.Context, c *client.Client, link string, v api.Verification, show func(line string)) (api.Verification, error) {
+// quotaNotice returns a function that names each quota once. Several goroutines may call it.
+func (a *app) quotaNotice(sides verifiedSides) func(quota string) {
+	var mu sync.Mutex
+	named := map[string]bool{}
+	return func(quota string) {
+		mu.Lock()
+		defer mu.Unlock()
+		if !named[quota] {
+			named[quota] = true
+			fmt.Fprintf(a.err, "A quota of the %s slows the verification down: %s. To go faster, raise it for hawser's user.\n", sides.other, clean(quota))
+		}
+	}
+}
+
+// awaitVerified waits for the end of a verification. It shows each change, and gives throttled the quotas that slow it down.
+func awaitVerified(ctx context.Context, c *client.Client, link string, v api.Verification, show, throttled func(string)) (api.Verification, error) {
 	last := ""
 	for v.Finished == nil {
 		var done, all, bytes int64
 		for _, p := range v.Partitions {
 			done, all, bytes = done+p.At-p.From, all+p.To-p.From, bytes+p.IdenticalBytes
+			if p.Quota != "" {
+				throttled(p.Quota)
+			}
 		}
 		line := fmt.Sprintf("%s: %d of %d offsets compared, %.1f MB the same", v.MirrorName, done, all, float64(bytes)/1e6)
 		if line != last && all > 0 {

@@ -2463,6 +2463,7 @@ components:
         uncompared: {type: array, items: {$ref: '#/components/schemas/VerificationRange'}, description: 'Offsets that only one side has. The verdict says nothing about them'}
         first_differences: {type: array, items: {$ref: '#/components/schemas/VerificationDifference'}}
         error_message: {type: string}
+        quota: {type: string, description: 'Names a quota of the other cluster, while it slows the comparison down'}
     VerificationRange:
       type: object
       additionalProperties: false

@@ -46,7 +46,7 @@ func (c *call) verificationJSON(v verify.Verification) api.Verification {
 			PartitionID: p.Partition, From: int64(p.From), To: int64(p.To), At: int64(p.At), Verdict: string(p.Verdict),
 			MirrorStart: &start, IdenticalBatches: p.Batches, IdenticalBytes: p.Bytes, SHA256: p.SHA256,
 			RecordsCompared: p.Records, RecordsExplained: p.Explained,
-			Differences: p.Differences, FirstDifferences: []api.VerificationDifference{}, ErrorMessage: p.Error,
+			Differences: p.Differences, FirstDifferences: []api.VerificationDifference{}, ErrorMessage: p.Error, Quota: p.Quota,
 		}
 		for _, r := range p.Uncompared {
 			part.Uncompared = append(part.Uncompared, api.VerificationRange{Side: r.Side, From: int64(r.From), To: int64(r.To)})

@@ -58,6 +58,7 @@ type VerificationPartition struct {
 	FirstDifferences []VerificationDifference `json:"first_differences"`
 	ErrorMessage     string                   `json:"error_message"`
 	Uncompared       []VerificationRange      `json:"uncompared,omitempty"`
+	Quota            string                   `json:"quota,omitempty"` // of the other cluster, while it slows the comparison down
 }
 
 // VerificationRange is a range of offsets that was not compared, because only one side has it.

@@ -2,12 +2,15 @@ package verify
 
 import (
 	"context"
+	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -44,6 +47,8 @@ type job struct {
 	abandoned *time.Timer
 	done      chan struct{}
 	progress  progress
+	pushed    bool
+	target    atomic.Pointer[source.Contact] // nil until the comparison of a pushed partition has connected
 }
 
 type progress struct {
@@ -73,12 +78,26 @@ var pollCall = leaders.Call[*Leader, jobID, progress]{Name: "verify.poll", Here:
 	l.mu.Unlock()
 	if now.Done {
 		l.forget(id)
+	} else {
+		now.Part.Quota = l.quotaOf(j)
 	}
 	if now.Part.Error != "" && l.Broker.Cluster != nil && l.Broker.Partitions.Mirror(id.Partition) == nil {
 		return now, kafka.Errorf(kafka.NotLeaderForPartition, "The partition has moved to another broker.")
 	}
 	return now, nil
 }}
+
+// quotaOf names the quota that slows a comparison down, or returns "".
+func (l *Leader) quotaOf(j *job) string {
+	if j.pushed {
+		return j.target.Load().RecentQuota()
+	}
+	src, err := l.Source()
+	if err != nil || !(source.Throttle{Until: src.Heard().Throttled}).Recent(time.Now()) {
+		return ""
+	}
+	return fmt.Sprintf("%s or %s", source.ReadQuota, source.RequestQuota) // Kafka does not say which
+}
 
 // job finds a comparison, or begins it.
 func (l *Leader) job(id jobID) (*job, error) {
@@ -96,7 +115,7 @@ func (l *Leader) job(id jobID) (*job, error) {
 		return nil, kafka.Errorf(kafka.UnknownTopicOrPartition, "The mirror topic or its link was deleted, or the broker is stopping.")
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	j := &job{cancel: cancel, done: make(chan struct{}), abandoned: time.AfterFunc(leaderTime, func() { l.forget(id) }),
+	j := &job{cancel: cancel, pushed: pushed, done: make(chan struct{}), abandoned: time.AfterFunc(leaderTime, func() { l.forget(id) }),
 		progress: progress{Part: newPart(id.Partition.Partition)}}
 	if l.jobs == nil {
 		l.jobs = map[jobID]*job{}
@@ -111,7 +130,7 @@ func (l *Leader) job(id jobID) (*job, error) {
 	l.running.Go(func() {
 		defer close(j.done)
 		if pushed {
-			work.tell(progress{l.Pushed.run(ctx, id.Partition), true})
+			work.tell(progress{l.Pushed.run(ctx, id.Partition, j.target.Store), true})
 			return
 		}
 		work.m = stored.NewMirror(rec, topic)

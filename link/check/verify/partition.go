@@ -306,7 +306,7 @@ func (j *verifying) patiently(ctx context.Context, do func(source.Client) error)
 			err = do(src)
 		}
 		switch kafka.CodeOf(err) {
-		case kafka.OffsetOutOfRange, kafka.InconsistentTopicID, kafka.TopicAuthorizationFailed:
+		case kafka.OffsetOutOfRange, kafka.InconsistentTopicID, kafka.TopicAuthorizationFailed, kafka.ThrottlingQuotaExceeded:
 			return err
 		}
 		if err == nil || try == verifyTries {

@@ -4,17 +4,18 @@ import (
 	"context"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/compare"
 	"github.com/hawserio/hawser/meta"
 )
 
-// Pushed compares the records of a pushed partition with the target's.
-type Pushed func(ctx context.Context, id kafka.PartitionID) (compare.Verified, error)
+// Pushed compares the records of a pushed partition with the target's. connected gets its connection to the target.
+type Pushed func(ctx context.Context, id kafka.PartitionID, connected func(*source.Contact)) (compare.Verified, error)
 
 // run returns the result for a partition. A pushed copy never has the same bytes, so it is EQUIVALENT at best.
-func (compareRecords Pushed) run(ctx context.Context, id kafka.PartitionID) Part {
+func (compareRecords Pushed) run(ctx context.Context, id kafka.PartitionID, connected func(*source.Contact)) Part {
 	out := newPart(id.Partition)
-	found, err := compareRecords(ctx, id)
+	found, err := compareRecords(ctx, id, connected)
 	if err != nil {
 		out.Error = err.Error()
 		return out

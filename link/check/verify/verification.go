@@ -61,6 +61,8 @@ type Part struct {
 	// Uncompared has the offsets that only one side had when the comparison began. The verdict says nothing about them.
 	Uncompared []Uncompared `json:"uncompared,omitempty"`
 	Error      string       `json:"error"` // why it is incomplete
+	// Quota of the other cluster slows the comparison down. It is empty once that has ended.
+	Quota string `json:"quota,omitempty"`
 }
 
 // Uncompared is a range of offsets that only one side has. To is exclusive.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/internal/wakeup"
+	"github.com/hawserio/hawser/kafka"
 )
 
 // brokerTime is how long a broker is expected to need before it begins a response.
@@ -136,10 +137,14 @@ func (l *lanes) finish(x *stretch, again bool, err error) {
 	l.grow()
 }
 
+// starvedAfter is for how long a fetch is repeated that a quota empties.
+const starvedAfter = 2 * time.Minute
+
 // fill reads a stretch. If one response is not enough, it continues exactly where that one ended. again reports whether another try may help. If the
 // stretch has reached its maximum size or the link has no more memory, another stretch gets the rest.
 func (l *lanes) fill(conn *lane, x *stretch) (again bool, err error) {
 	s, need, early := x.stream, x.size+x.margin, 0
+	served := time.Now()
 	for x.end < x.until && x.joint == 0 && x.bytes < stretchHeld*x.size {
 		if x.bytes > 0 && !l.reserve(x, max(need, x.largest)) {
 			break
@@ -154,17 +159,24 @@ func (l *lanes) fill(conn *lane, x *stretch) (again bool, err error) {
 			x.memory = l.takeMemory(x)
 			ask.Memory = x.memory
 		}
-		answers, _, err := fetchDated(s.ctx, conn.session, []Want{want}, ask)
+		answers, asOf, err := fetchDated(s.ctx, conn.session, []Want{want}, ask)
 		l.paid(answers, reserved)
 		if err != nil {
 			return true, err
 		}
-		switch {
+		switch isWithheld := asOf.IsZero() && l.awaitsQuota; {
+		case isWithheld && time.Since(served) < starvedAfter:
+			need = max(need/2, paceLeast) // Kafka serves a fetch only if all of it fits into the quota
+			continue
+		case isWithheld:
+			return false, kafka.Errorf(kafka.ThrottlingQuotaExceeded, "a quota of the source has let no batch of partition %s pass for %v. Raise "+
+				"consumer_byte_rate or request_percentage for hawser's user", want.TopicPartition, starvedAfter)
 		case len(answers) == 1 && answers[0].Err != nil:
 			return false, fmt.Errorf("fetch source partition %s at offset %d: %w", want.TopicPartition, x.end, answers[0].Err)
 		case len(answers) != 1 || answers[0].Diverging:
 			return false, fmt.Errorf("source partition %s sent no data for offset %d", want.TopicPartition, x.end)
 		}
+		served = time.Now()
 		f := answers[0]
 		c := f.parse()
 		switch {

@@ -40,8 +40,10 @@ type lanes struct {
 	paid   func([]Fetched, int)                    // counts what was read, including the reserved bytes
 	paced  func(bytes int) int                     // limits a size to what the link may read in a second; nil for no limit
 	fresh  bool                                    // the caller keeps the responses, so their memory is not reused
-	turns  *semaphore.Weighted                     // see allTurns
-	wg     sync.WaitGroup
+	// awaitsQuota repeats a fetch that a quota has emptied. A mirror returns to its single connection instead.
+	awaitsQuota bool
+	turns       *semaphore.Weighted // see allTurns
+	wg          sync.WaitGroup
 	// arrived counts the bytes that all connections have read, including running responses.
 	arrived atomic.Int64
 

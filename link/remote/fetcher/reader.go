@@ -26,6 +26,7 @@ type Reader struct {
 func NewReader(ctx context.Context, src Source, broker int32, want Want, to kafka.Offset, memory int64) *Reader {
 	r := &Reader{left: memory, at: want.Offset, lanes: newLanes(src, broker, 0, stretchMost, func() int64 { return memory })}
 	r.lanes.fresh = true
+	r.lanes.awaitsQuota = true
 	r.lanes.share = r.share
 	r.lanes.pace = func(context.Context, int) (int, error) { return 0, nil }
 	r.lanes.paid = func([]Fetched, int) {}

@@ -219,7 +219,11 @@ func (s *session) pipelined(ctx context.Context, client *kgo.Client, wanted []fe
 	if answer.ErrorCode != 0 {
 		return nil, answered(answer.ErrorCode, "a fetch from broker %d", s.broker)
 	}
-	return single.read(answer), nil
+	list := single.read(answer)
+	if ask.Withheld != nil {
+		*ask.Withheld = answer.ThrottleMillis > 0 && len(list) == 0
+	}
+	return list, nil
 }
 
 // explain returns a better error for a fetch without a response, if the broker has answered shorter requests on this connection.

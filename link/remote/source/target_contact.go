@@ -1,6 +1,7 @@
 package source
 
 import (
+	"fmt"
 	"sync"
 	"time"
 )
@@ -21,6 +22,17 @@ func (c *Contact) Last() (answered time.Time, _ Throttle) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.answered, c.throttle
+}
+
+// RecentQuota names the quota that has throttled the connection in the last seconds, as in "consumer_byte_rate on broker 1". It is empty for none.
+func (c *Contact) RecentQuota() string {
+	if c == nil {
+		return ""
+	}
+	if _, t := c.Last(); t.Quota != "" && t.Recent(time.Now()) {
+		return fmt.Sprintf("%s on broker %d", t.Quota, c.Broker)
+	}
+	return ""
 }
 
 // Owed returns for how long the broker has owed a response. The time of a throttle does not count.

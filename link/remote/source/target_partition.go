@@ -43,6 +43,9 @@ type Partition interface {
 	Hold(bytes int)
 	// Guard sets what decides about all later changes.
 	Guard(Guard)
+	// PatientUntil replaces Waves.PatientUntil for the partition. A wave waits as long as its most patient partition.
+	PatientUntil(time.Time)
+	Contact() *Contact
 	Close()
 }
 
@@ -127,6 +130,8 @@ type seat struct {
 	guard Guard
 	// onLanded is Waves.Landed for this partition, or nil.
 	onLanded func(end kafka.Offset)
+	// patientUntil is zero for that of its lane.
+	patientUntil time.Time
 
 	call    Call // for the next wave. It has the results after that
 	landed  []Landing
@@ -146,6 +151,10 @@ func (s *seat) Close() {
 }
 
 func (s *seat) Guard(g Guard) { s.guard = g }
+
+func (s *seat) PatientUntil(t time.Time) { s.patientUntil = t }
+
+func (s *seat) Contact() *Contact { return s.lane.contact }
 
 // ask takes part in the next wave.
 func (s *seat) ask(c Call) Call {

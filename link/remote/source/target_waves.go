@@ -243,12 +243,18 @@ func (w Waves) serve(ctx context.Context, l *lane) {
 // wave returns how many bytes of records it has fetched.
 func (l *lane) wave() (fetched int) {
 	var calls []*Call
+	patientUntil := l.patientUntil
+	for _, s := range l.seats {
+		if s.patientUntil.After(patientUntil) {
+			patientUntil = s.patientUntil
+		}
+	}
 	for _, s := range l.seats {
 		if s.call.Step != NoStep || len(s.call.Batches) > 0 {
 			s.call.Partition, s.call.Landings = s.tp, make([]Landing, len(s.call.Batches))
 			s.call.guard = s.guard
 			s.call.onLanded = s.onLanded
-			s.call.patientUntil = l.patientUntil
+			s.call.patientUntil = patientUntil
 			s.call.contact = l.contact
 			calls = append(calls, &s.call)
 		}

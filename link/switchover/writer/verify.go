@@ -7,6 +7,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/logins"
+	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/compare"
 	"github.com/hawserio/hawser/link/state/configplan"
 	"github.com/hawserio/hawser/link/state/pushplan"
@@ -15,8 +16,8 @@ import (
 )
 
 // Verify compares all records of a partition that were pushed, and that both clusters still have. Compaction
-// explains a record that only one side has, if its key has a later one.
-func (l *Leader) Verify(ctx context.Context, id kafka.PartitionID) (found compare.Verified, err error) {
+// explains a record that only one side has, if its key has a later one. connected gets the connection to the target.
+func (l *Leader) Verify(ctx context.Context, id kafka.PartitionID, connected func(*source.Contact)) (found compare.Verified, err error) {
 	img := l.Broker.Metadata.Image()
 	rec, topic, part := img.Pushes[meta.PushID(l.Link, id.Topic)], img.Topics[id.Topic], l.Broker.Partitions.Mirror(id)
 	if rec == nil || topic == nil || part == nil {
@@ -31,6 +32,7 @@ func (l *Leader) Verify(ctx context.Context, id kafka.PartitionID) (found compar
 		return found, err
 	}
 	defer remote.Close()
+	connected(remote.Contact())
 	bounds, err := remote.Bounds()
 	if err != nil {
 		return found, err
