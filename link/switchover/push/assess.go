@@ -8,9 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
-	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/settings"
@@ -41,7 +40,9 @@ type assessment struct {
 	plan    pushplan.PushPlan
 	carried map[string]string // the configs of a topic that is created from this cluster's
 	err     error             // why there is no plan
-	input   bool              // as in pushplan.Returning
+	survey  *survey
+	goesOn  bool // err only says that a quota holds the survey up
+	input   bool // as in pushplan.Returning
 
 	// Of a move:
 	original moveplan.OriginalConfigs
@@ -53,9 +54,19 @@ type assessment struct {
 }
 
 // assessor finds out what a push would do, and what the target would refuse. It changes nothing there.
-type assessor struct{ *tracker }
+type assessor struct {
+	*tracker
+	surveys map[surveyKey]*survey // guarded by mu
+}
 
-func (r *assessor) assess(ctx context.Context, target source.Target, login logins.Login, list []*assessment) error {
+// assessStored is assess for the runner, which has other pushes to look after. A later step continues the surveys that a quota holds up.
+func (r *assessor) assessStored(ctx context.Context, target source.Target, list []*assessment) error {
+	defer r.keepSurveys(list, func(a *assessment) bool { return a.goesOn })
+	return r.assess(ctx, target, logins.Login{Name: list[0].rec.Login}, list, writer.RoundTime)
+}
+
+// assess gives each assessment a plan or an error. patience is that of writer.SurveyAsked.
+func (r *assessor) assess(ctx context.Context, target source.Target, login logins.Login, list []*assessment, patience time.Duration) error {
 	names := make([]string, len(list))
 	for i, a := range list {
 		names[i] = a.rec.Target.Name
@@ -64,8 +75,7 @@ func (r *assessor) assess(ctx context.Context, target source.Target, login login
 	if err != nil {
 		return err
 	}
-	asked := writer.SurveyAsked{Login: login, Topics: map[kafka.TopicID]writer.Surveyed{}}
-	var ranges []leaders.Range
+	var readable []*assessment
 	for _, a := range list {
 		a.target, a.carried = found[a.rec.Target.Name], configplan.CarriedConfigs(nil, a.topic.Configs, r.link.Settings().Configs.Include)
 		if stored.OfMove(a.rec) {
@@ -76,26 +86,13 @@ func (r *assessor) assess(ctx context.Context, target source.Target, login login
 		if a.err != nil {
 			continue
 		}
-		if a.rec.Failback && stored.StageOf(a.rec) == pushplan.Draining {
-			asked.Patience = readOnlyMax
-		}
 		a.createsLost()
-		asked.Topics[a.topic.ID], ranges = a.question(a.img, r.broker.Now().UnixMilli()), append(ranges, leaders.Whole(a.topic)...)
+		a.survey = r.surveyOf(a, a.question(a.img, r.broker.Now().UnixMilli()))
+		readable = append(readable, a)
 	}
-	surveys, missing := writer.SurveyQuery.Await(ctx, r.leader, ranges, asked)
-	for _, a := range list {
-		for p := int32(0); p < a.topic.Partitions && a.err == nil; p++ {
-			switch one, known := surveys[a.topic.ID][p]; {
-			case !known:
-				a.err = missing
-			case one.Spoiled:
-				a.err = errcode.Final(mirror.Reason(one.Problem.Code), fmt.Sprintf("In partition %d, %s.", p, one.Problem.Text))
-			case one.Problem.Code != "":
-				a.err = partitionError(p, one.Problem)
-			default:
-				a.facts.Parts = append(a.facts.Parts, one.Survey)
-			}
-		}
+	missing := r.askLeaders(ctx, readable, login, patience)
+	for _, a := range readable {
+		a.err = a.readSurvey(missing)
 		if a.err == nil {
 			a.plan = pushplan.PlanPush(a.facts)
 			if why := cmp.Or(r.refuseMirror(ctx, a), a.refuseFound(), a.refuseChangedOwner()); why != "" {
@@ -297,11 +294,12 @@ func (r *assessor) reassess(ctx context.Context, target source.Target, jobs []*j
 			list[i].asked = ""
 		}
 	}
-	if err := r.assess(ctx, target, logins.Login{Name: jobs[0].Login}, list); err != nil {
+	if err := r.assessStored(ctx, target, list); err != nil {
 		return nil, err
 	}
 	found := map[*job]*assessment{}
 	for i, j := range jobs {
+		j.live.isSurveyed = list[i].goesOn
 		switch a := list[i]; {
 		case a.err != nil:
 			r.failed(ctx, j, a.err)

@@ -30,20 +30,29 @@ import (
 // of them.
 
 // begin checks new pushes. For each push that can begin, it adds a record to e.changes, which the caller stores. outcomes[i] belongs to list[i].
-func (e *execution) begin(ctx context.Context, list []*assessment, outcomes []*Outcome) error {
+// It returns the progress if the request must be repeated, and otherwise "".
+func (e *execution) begin(ctx context.Context, list []*assessment, outcomes []*Outcome) (progress string, _ error) {
 	if len(list) == 0 {
-		return nil
+		return "", nil
 	}
 	target, err := e.leader.Connect(logins.Login{Configs: e.login.Configs})
 	if err != nil {
-		return err
+		return "", err
 	}
 	if list, outcomes, err = e.skipComplete(ctx, target, list, outcomes); err != nil || len(list) == 0 {
-		return err
+		return "", err
 	}
 	if err := e.assessNew(ctx, target, list); err != nil {
-		return err
+		return "", err
 	}
+	if progress := e.keepSlowSurveys(list); progress != "" {
+		return progress, nil
+	}
+	return "", e.checkAssessed(ctx, target, list, outcomes)
+}
+
+// checkAssessed runs the checks that follow the comparison.
+func (e *execution) checkAssessed(ctx context.Context, target source.Target, list []*assessment, outcomes []*Outcome) error {
 	checks, err := e.startReview(ctx, target, list)
 	if err != nil {
 		return err
@@ -153,6 +162,7 @@ func accepted(list []candidate) []candidate {
 // assessNew compares each topic with the other cluster. A fence can close a topic there to everybody but the link's own user, so such a topic is
 // read with the link's login, and not with the command's.
 func (e *execution) assessNew(ctx context.Context, target source.Target, list []*assessment) error {
+	began := e.broker.Now()
 	var open, closed []*assessment
 	for _, a := range list {
 		a.rec.Principal = e.principal
@@ -162,14 +172,14 @@ func (e *execution) assessNew(ctx context.Context, target source.Target, list []
 			open = append(open, a)
 		}
 	}
-	if err := e.assessor.assess(ctx, target, logins.Login{Configs: e.login.Configs}, open); err != nil || len(closed) == 0 {
+	if err := e.assessor.assess(ctx, target, logins.Login{Configs: e.login.Configs}, open, e.surveyPatience(began)); err != nil || len(closed) == 0 {
 		return err
 	}
 	reader, err := e.leader.Connect(logins.Login{})
 	if err != nil {
 		return err
 	}
-	return e.assessor.assess(ctx, reader, logins.Login{}, closed)
+	return e.assessor.assess(ctx, reader, logins.Login{}, closed, e.surveyPatience(began))
 }
 
 // refusalOf says why the push of a topic cannot begin. The obstacle is zero if the push can.

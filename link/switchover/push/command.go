@@ -130,8 +130,11 @@ func (r *Runner) Command(ctx context.Context, cmd Command) ([]Outcome, error) {
 	if err != nil || progress != "" {
 		return putOff(outcomes, progress), err
 	}
-	if err := e.begin(ctx, begun, theirs); err != nil {
+	if progress, err = e.begin(ctx, begun, theirs); err != nil {
 		return outcomes, err
+	}
+	if progress != "" {
+		return putOff(outcomes, progress), nil
 	}
 	switch {
 	case cmd.Whole != nil && !e.decideWhole(begun, theirs, outcomes):

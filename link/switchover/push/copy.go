@@ -125,16 +125,14 @@ func (r *copier) watchUnwritten(ctx context.Context, target source.Target, jobs 
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, j := range jobs {
-		j.live.keepsUp = found[j] != nil
+		j.live.keepsUp = found[j] != nil || j.live.keepsUp && j.live.isSurveyed
 	}
 	return err
 }
 
 // round has the leaders work for a moment. It returns the jobs in which each partition passes a test, which also gets its progress a round ago.
 func (r *copier) round(ctx context.Context, target source.Target, jobs []*job, test func(now, before writer.Progress) bool) ([]*job, error) {
-	if held, ranges := steps(where(jobs, func(j *job) bool { return j.live.unwritable != nil })); len(held) > 0 {
-		_, _ = writer.RoundQuery.Ask(ctx, r.leader, ranges, writer.RoundAsked{Held: held}) // after an error, the next step asks again
-	}
+	r.holdUnwritable(ctx, jobs)
 	jobs = r.filter(ctx, jobs, func(j *job) (bool, error) { return true, j.live.unwritable })
 	if len(jobs) == 0 {
 		return nil, nil
@@ -147,7 +145,14 @@ func (r *copier) round(ctx context.Context, target source.Target, jobs []*job, t
 	byTopic, ranges := steps(jobs)
 	asked := writer.RoundAsked{Steps: byTopic, OldAfter: r.oldAfter, Time: writer.RoundTime, Passed: r.standby.passed}
 	asked.Unfinished = r.unfinished(ctx, jobs)
-	if jobs[0].stage() == pushplan.Copying {
+	extraAfter := lateAfter
+	isCopying := jobs[0].stage() == pushplan.Copying
+	if isCopying {
+		if err := r.awaitTurn(ctx); err != nil {
+			return nil, err
+		}
+		defer func() { r.endTurn(extraAfter) }()
+		now = r.broker.Now()
 		asked.CatchUp = catchingUp(where(jobs, func(j *job) bool { return !j.isHalted() })) // a halted one has failed over
 		asked.Time = r.copyTime(r.movedAt)
 		if jobs[0].Failback {
@@ -161,7 +166,6 @@ func (r *copier) round(ctx context.Context, target source.Target, jobs []*job, t
 		before, parts := j.live.parts, found[j.Topic]
 		r.mu.Lock()
 		j.live.parts = parts
-		j.live.lastRound = lastRound{now.Round(0), r.stepsEnded}
 		j.live.shown = j.live.shown.next(parts, r.broker.Now())
 		r.mu.Unlock()
 		all, err := found.Complete(j.topic), error(nil)
@@ -198,11 +202,31 @@ func (r *copier) round(ctx context.Context, target source.Target, jobs []*job, t
 	tookLong := r.broker.Now().Sub(now) >= retryAfter
 	for j := range advancing {
 		r.busy = true
+		extraAfter = writer.RoundTime
 		if tookLong { // the round was pause enough after the problem of one partition, and the others must go on
 			j.live.notBefore = time.Time{}
 		}
 	}
+	if isCopying {
+		r.allowExtraRounds(jobs, passed, &asked)
+	}
 	return passed, r.amend(ctx, due, storeProgress)
+}
+
+// holdUnwritable takes the permits from the pushes whose records the target would change.
+func (r *copier) holdUnwritable(ctx context.Context, jobs []*job) {
+	jobs = where(jobs, func(j *job) bool { return j.live.unwritable != nil })
+	if len(jobs) == 0 || r.awaitTurn(ctx) != nil {
+		return
+	}
+	defer r.endTurn(lateAfter)
+	r.mu.Lock()
+	for _, j := range jobs {
+		j.live.lastRound = lastRound{}
+	}
+	r.mu.Unlock()
+	held, ranges := steps(jobs)
+	_, _ = writer.RoundQuery.Ask(ctx, r.leader, ranges, writer.RoundAsked{Held: held}) // after an error, the next step asks again
 }
 
 // advances reports whether a partition needs the next round at once.

@@ -56,9 +56,7 @@ func (r *filler) isClean(ctx context.Context, target source.Target, j *job) (boo
 	}
 	all := replicasOf(target, copies, len(bounds), func(p int32) bool { return stored.FillPart(j.Push, p).Filled > bounds[p].Start })
 	for _, some := range [][]replica{slices.DeleteFunc(slices.Clone(all), func(one replica) bool { return one.partition != j.live.unclean }), all} {
-		dirty, err := j.failing(ctx, some, func(remote source.Partition, p int32) (bool, error) {
-			return writer.LacksRecord(remote, stored.FillPart(j.Push, p).Filled-1)
-		})
+		dirty, err := j.failing(ctx, some, writer.LacksRecord, func(p int32) kafka.Offset { return stored.FillPart(j.Push, p).Filled - 1 })
 		if err != nil {
 			return false, fmt.Errorf("look for fillers on all replicas: %w", err)
 		}
@@ -66,6 +64,7 @@ func (r *filler) isClean(ctx context.Context, target source.Target, j *job) (boo
 			return false, r.awaitCleaner(j, dirty)
 		}
 	}
+	j.live.passed = nil
 	return true, nil
 }
 
@@ -102,20 +101,48 @@ func replicasOf(target source.Target, copies []fetcher.Leaders, partitions int, 
 	return all
 }
 
-// failing returns the replicas that do not pass a test for fillers.
-func (j *job) failing(ctx context.Context, list []replica, isClean func(source.Partition, int32) (bool, error)) (dirty []replica, _ error) {
+// replicaTest is the test of one replica at an offset.
+type replicaTest struct {
+	broker, partition int32
+	offset            kafka.Offset
+}
+
+// failing returns the replicas that do not pass a test for fillers, or could not be tested. All pushes wait for it, so it does not wait long for a
+// quota. The next call leaves out the replicas that have passed, unless one has failed. The caller clears live.passed after its last test.
+func (j *job) failing(ctx context.Context, list []replica, isClean func(source.Partition, kafka.Offset) (bool, error),
+	offsetOf func(partition int32) kafka.Offset) (dirty []replica, failure error) {
+	testOf := func(one replica) replicaTest {
+		return replicaTest{one.on.brokers.List[one.partition].Broker, one.partition, offsetOf(one.partition)}
+	}
+	list = slices.DeleteFunc(slices.Clone(list), func(one replica) bool { return j.live.passed[testOf(one)] })
 	clean, errs := make([]bool, len(list)), make([]error, len(list))
-	source.Waves{}.Run(ctx, len(list), func(i int, open source.Open) {
+	source.Waves{PatientUntil: time.Now().Add(writer.RoundTime)}.Run(ctx, len(list), func(i int, open source.Open) {
 		remote, err := open(list[i].on, kafka.TopicPartition{Topic: j.Target.Name, Partition: list[i].partition}, j.Target.ID, true)
 		if err == nil {
-			clean[i], err = isClean(remote, list[i].partition)
+			clean[i], err = isClean(remote, offsetOf(list[i].partition))
 		}
 		errs[i] = err
 	})
+	if j.live.passed == nil {
+		j.live.passed = map[replicaTest]bool{}
+	}
+	var throttled []replica
+	var throttle error
 	for i, one := range list {
-		if !clean[i] {
+		switch {
+		case kafka.CodeOf(errs[i]) == kafka.ThrottlingQuotaExceeded:
+			throttled = append(throttled, one)
+			throttle = cmp.Or(throttle, errs[i])
+		case errs[i] != nil || !clean[i]:
 			dirty = append(dirty, one)
+			failure = cmp.Or(failure, errs[i])
+		default:
+			j.live.passed[testOf(one)] = true
 		}
 	}
-	return dirty, cmp.Or(errs...)
+	if len(dirty) > 0 { // a replica that has passed could lose its disk, and copy the fillers of this one
+		j.live.passed = nil
+		return dirty, failure
+	}
+	return throttled, throttle
 }

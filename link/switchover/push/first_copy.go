@@ -202,8 +202,9 @@ func (r *filler) checkStarts(ctx context.Context, target source.Target, j *job) 
 		return err
 	}
 	followers := replicasOf(target, copies[1:], len(bounds), func(p int32) bool { return bounds[p].Start > 0 })
-	dirty, err := j.failing(ctx, followers, func(remote source.Partition, p int32) (bool, error) { return writer.BeginsAt(remote, bounds[p].Start) })
+	dirty, err := j.failing(ctx, followers, writer.BeginsAt, func(p int32) kafka.Offset { return bounds[p].Start })
 	if len(dirty) == 0 {
+		j.live.passed = nil
 		return nil
 	}
 	one := dirty[0]

@@ -36,14 +36,13 @@ type reading struct {
 	mirroredAt, oldestAt time.Time
 }
 
-// besideSteps looks after the pushes that have had no round for a while, until ctx ends.
+// besideSteps reads the lag of the pushes that have had no round for a while, until ctx ends.
 func (r *Runner) besideSteps(ctx context.Context) {
 	for backoff.Sleep(ctx, lagEvery) {
 		now := r.broker.Now()
 		jobs := r.withOldLag(now)
 		bounded, cancel := context.WithTimeout(ctx, lagEvery)
 		r.readLag(bounded, jobs, now)
-		r.renewPermits(bounded, jobs)
 		r.readSourceTimes(bounded)
 		cancel()
 	}
@@ -55,15 +54,19 @@ func (r *Runner) readLag(ctx context.Context, jobs []*job, now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, j := range jobs {
-		before := j.live.shown
-		if !before.at.Before(now) { // a round has ended meanwhile
-			continue
+		if j.live.shown.at.Before(now) { // otherwise, a round has ended meanwhile
+			j.showProgress(found[j.Topic], now)
 		}
-		j.live.shown = before.next(found[j.Topic], now)
-		for p := range j.topic.Partitions {
-			if !isCaughtUp(found[j.Topic][p], before.parts[p]) {
-				j.live.shown.fellBehind = true
-			}
+	}
+}
+
+// showProgress takes a reading between the rounds of the steps. It needs tracker.mu.
+func (j *job) showProgress(parts map[int32]writer.Progress, at time.Time) {
+	before := j.live.shown
+	j.live.shown = before.next(parts, at)
+	for p := range j.topic.Partitions {
+		if !isCaughtUp(parts[p], before.parts[p]) {
+			j.live.shown.fellBehind = true
 		}
 	}
 }

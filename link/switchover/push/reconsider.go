@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/link/remote/errcode"
-	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/pushplan"
@@ -119,7 +118,7 @@ func (r *Runner) yieldToWriters(ctx context.Context, target source.Target, jobs 
 	for i, j := range jobs {
 		list[i] = &assessment{rec: j.Push, topic: j.topic, prepare: true, earlier: j.Parts, img: r.broker.Metadata.Image()}
 	}
-	if err := r.assessor.assess(ctx, target, logins.Login{Name: jobs[0].Login}, list); err != nil {
+	if err := r.assessor.assessStored(ctx, target, list); err != nil {
 		return err
 	}
 	for i, j := range jobs {

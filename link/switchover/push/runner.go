@@ -103,9 +103,11 @@ func NewRunner(leader *writer.Leader, link Link, name string) *Runner {
 	t := &tracker{broker: leader.Broker, leader: leader, link: link, id: leader.Link, name: name,
 		fences: &fence.Keeper{Broker: leader.Broker, Link: leader.Link, Name: name, Connect: leader.Connect, Settings: link.Settings},
 		groups: carry.Groups(of), access: carry.Access(of), lives: map[kafka.TopicID]*live{}}
+	t.turn = make(chan struct{}, 1)
+	t.late = time.NewTimer(lateAfter)
 	r := &Runner{tracker: t, wakes: make(chan struct{}, 1), moveWakes: make(chan struct{}, 1), refusals: map[kafka.TopicID]refusal{}}
 	r.returnWakes = make(chan struct{}, 1)
-	r.assessor = &assessor{tracker: t}
+	r.assessor = &assessor{tracker: t, surveys: map[surveyKey]*survey{}}
 	r.prober = &prober{tracker: t}
 	r.stager = &stager{tracker: t}
 	r.standby = &standby{tracker: t}
@@ -144,16 +146,18 @@ func (r *Runner) Run(ctx context.Context) {
 	var beside sync.WaitGroup
 	defer beside.Wait()
 	beside.Go(func() { r.besideSteps(ctx) })
+	beside.Go(func() { r.extraRounds(ctx) })
 	r.fences.Begin(ctx)
 	for ctx.Err() == nil {
 		step, cancel := context.WithCancel(ctx)
 		r.mu.Lock()
 		r.interrupt = cancel
 		r.mu.Unlock()
+		began := r.broker.Now()
 		rest := time.NewTimer(r.Step(step))
 		cancel()
 		r.mu.Lock()
-		r.stepsEnded++
+		r.endedStepBegan = began
 		r.mu.Unlock()
 		select {
 		case <-ctx.Done():

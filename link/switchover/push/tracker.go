@@ -51,10 +51,13 @@ type tracker struct {
 	busy              bool      // there is more to do at once
 	movedAt, frozenAt time.Time // when a push last got to another stage, and a failback to one in which no cluster accepts writes
 
-	mu         sync.Mutex              // guards the fields below, and what Infos and Standby read
-	lives      map[kafka.TopicID]*live // by run
-	stepsEnded int64
-	newTopics  map[kafka.TopicID]newTopic // RunMove replaces it, with mu
+	turn chan struct{} // has a value during a round of the stage COPYING
+	late *time.Timer   // fires when a step is late for that round
+
+	mu             sync.Mutex                 // guards the fields below, and what Infos and Standby read
+	lives          map[kafka.TopicID]*live    // by run
+	endedStepBegan time.Time                  // the start of the last step that has ended
+	newTopics      map[kafka.TopicID]newTopic // RunMove replaces it, with mu
 }
 
 // live is what the runner knows of a push beside its record. The fields are grouped by the part of the runner that owns them.
@@ -64,7 +67,7 @@ type live struct {
 	notBefore    time.Time      // the push takes no step before this time
 	failingSince time.Time      // since when errors or quotas have kept the topic of a failback read-only
 
-	// The copy of the records (copy.go, first_copy.go).
+	// The copy of the records (copy.go, first_copy.go, late_rounds.go).
 	parts     map[int32]writer.Progress // as the last round has left them
 	shown     reading                   // the same for the status, or newer (lag.go)
 	lastRound lastRound
@@ -75,6 +78,8 @@ type live struct {
 	writtenAt time.Time // when the topic was last seen to grow
 	lacks     string    // what a pushed mirror topic lacks of its own source
 	first     firstCopy
+
+	isSurveyed bool // assess.go: a quota holds its survey up
 
 	// The speed of the copy, and new commands (pace.go).
 	pace     pushplan.Pace
@@ -117,8 +122,9 @@ type live struct {
 	lockedFor string    // the principal of the link at that time
 
 	// Fillers (fill_clean.go, fill_roll.go).
-	unclean int32 // a partition that was last seen with fillers
-	rolls   int   // how often segment.ms was lost while the fillers needed it
+	unclean int32                // a partition that was last seen with fillers
+	passed  map[replicaTest]bool // the replicas without fillers, while a quota holds up the test of the others
+	rolls   int                  // how often segment.ms was lost while the fillers needed it
 
 	placedAt time.Time                 // stage_early.go: when the staging topic was last placed
 	noRoom   bool                      // standby.go: the gap is too small to repair its keys

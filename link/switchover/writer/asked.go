@@ -33,6 +33,8 @@ type RoundAsked struct {
 	CatchUp map[kafka.TopicID]bool `json:",omitempty"`
 	// Held has the pushes that must not write, also between rounds.
 	Held map[kafka.TopicID]Step `json:",omitempty"`
+	// Extra says that the coordinator does not act on the results, because its step is busy. A partition with a problem keeps waiting for that step.
+	Extra bool `json:",omitempty"`
 }
 
 // RoundQuery pushes and compares for one round.
@@ -82,7 +84,7 @@ func (c *call) findWork(led []leaders.Led) {
 		if r.mu.TryLock() {
 			if p, needless := r.endIfNeedless(recheckLead(i)); needless {
 				c.values[i] = p
-				r.report.noteSeen(p.Problem)
+				c.noteSeen(&r.report, p)
 				continue
 			}
 			r.mu.Unlock() // its broker may have no trip for it yet
@@ -167,8 +169,14 @@ func (c *call) collect() []Progress {
 				p = new(part.report.progress(part.Offsets(), c.leader.Broker.Now()))
 			}
 			c.values[part.index] = *p
-			part.report.noteSeen(p.Problem)
+			c.noteSeen(part.report, *p)
 		}
 	}
 	return c.values
+}
+
+func (c *call) noteSeen(of *report, p Progress) {
+	if !c.asked.Extra {
+		of.noteSeen(p.Problem)
+	}
 }

@@ -107,6 +107,10 @@ func (l *Leader) originalOf(in FetchAsked, partition int32) (*original, error) {
 	return l.originalIn(rec, partition, log), nil
 }
 
+// checkedPatience is how long a fetch waits for a quota after the check for lost records. Each call repeats that check, which could otherwise use up
+// a small quota every time.
+const checkedPatience = 30 * time.Second
+
 func (l *Leader) fetchTo(ctx context.Context, part leaders.Led, open dial, in FetchAsked, end kafka.Offset, until time.Time) (done bool, _ error) {
 	own, err := l.originalOf(in, part.ID.Partition)
 	if err != nil {
@@ -130,6 +134,7 @@ func (l *Leader) fetchTo(ctx context.Context, part leaders.Led, open dial, in Fe
 		if lost, err := own.lostMirrored(ctx, remote, bounds); lost || err != nil {
 			return false, cmp.Or(err, errcode.Differs("the source has lost mirrored records. %s", FailBackAgain))
 		}
+		remote.PatientUntil(time.Now().Add(checkedPatience))
 	}
 	return stage(ctx, part, remote, own, bounds.Start, min(end, bounds.End), func() bool { return l.Broker.Now().After(until) })
 }

@@ -29,7 +29,7 @@ type follower struct {
 	due map[kafka.PartitionID]bool // they have changed before their alarm was set
 }
 
-// Follow pushes new records between the rounds of the coordinator. When ctx ends, it ends all rounds of the leader.
+// Follow pushes new records between the rounds of the coordinator. When ctx ends, it ends all rounds and surveys of the leader.
 func (l *Leader) Follow(ctx context.Context) {
 	f := &follower{alarm: partition.NewAlarm(), queued: map[int32]map[kafka.PartitionID]bool{}, due: map[kafka.PartitionID]bool{}}
 	l.follower.Store(f)
@@ -37,6 +37,7 @@ func (l *Leader) Follow(ctx context.Context) {
 	var watch sync.WaitGroup
 	defer watch.Wait()
 	defer l.trips.stop()
+	defer l.surveys.stop()
 	watch.Go(func() { l.Broker.Metadata.Watch(ctx, func(_, img *meta.Image) { l.trips.interrupt(img, l.Link) }) })
 	for {
 		select {
@@ -53,7 +54,7 @@ func (l *Leader) queueChanged(f *follower) {
 	img := l.Broker.Metadata.Image()
 	for id := range f.changed() {
 		rec := img.Pushes[meta.PushID(l.Link, id.Topic)]
-		if rec == nil || !follows(rec) {
+		if rec == nil || !Follows(rec) {
 			continue
 		}
 		broker := l.writerOf(rec, id.Partition).report.broker()
@@ -94,7 +95,7 @@ func (l *Leader) follow(t *trip, changed map[kafka.PartitionID]bool, otherBroker
 	var rounds []*round
 	for id := range changed {
 		rec, part := img.Pushes[meta.PushID(l.Link, id.Topic)], l.Broker.Partitions.Mirror(id)
-		if rec == nil || part == nil || !follows(rec) {
+		if rec == nil || part == nil || !Follows(rec) {
 			continue
 		}
 		allowed := l.runOf(rec).permit.Load()

@@ -47,6 +47,7 @@ type Leader struct {
 	follower atomic.Pointer[follower] // nil unless Follow runs
 	fillers  fillerCache
 	matches  matches
+	surveys  surveys
 	trips    trips
 
 	permitsChange signal
@@ -74,7 +75,7 @@ func (l *Leader) Site() (*local.Broker, kafka.TopicID) { return l.Broker, l.Link
 // Methods lists the calls of this package.
 func Methods() []leaders.Method[*Leader] {
 	return []leaders.Method[*Leader]{LiveWinsQuery, RepairQuery, BacklogQuery, LargestQuery, TimestampQuery,
-		RoundQuery, ProgressQuery, RenewCall, SurveyQuery, MatchQuery, translateQuery, FetchQuery, StageQuery, ReturnedQuery, RoleQuery, ReachQuery}
+		RoundQuery, ProgressQuery, SurveyQuery, MatchQuery, translateQuery, FetchQuery, StageQuery, ReturnedQuery, RoleQuery, ReachQuery}
 }
 
 // Step names the stored state of a push that a call was made for.
@@ -265,7 +266,7 @@ func (r *round) end(log log, current bool, err error) Progress {
 		r.WasKnown = true
 	}
 	current = current && !r.Inspection.Due
-	r.Followed = current && hasAlarms && f != nil && follows(r.rec)
+	r.Followed = current && hasAlarms && f != nil && Follows(r.rec)
 	p := r.report.noteEnded(r.Progress, current, err, r.leader.Broker.Now())
 	if r.result != nil {
 		r.result.Store(new(p))

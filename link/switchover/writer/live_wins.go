@@ -39,9 +39,12 @@ type liveValues struct {
 	last map[string]kafka.Offset // of the keys that are not written yet; NoOffset for a key without a record here
 	// searched and written are the next offsets of the two readings. seen is that of the source's records after the pushed ones.
 	searched, written, seen kafka.Offset
-	done                    bool
-	restamp                 bool   // the source refuses old timestamps
-	repair                  Repair // the result of RepairQuery
+	// own has the source's own records below ownRead, while a quota holds their reading up.
+	own     *unmirrored
+	ownRead kafka.Offset
+	done    bool
+	restamp bool   // the source refuses old timestamps
+	repair  Repair // the result of RepairQuery
 	// searchEnd keeps the keys of a repair the same in each try. If a retry left a batch out, the first one could still land, after newer values.
 	searchEnd kafka.Offset
 }
@@ -92,6 +95,7 @@ func (l *Leader) withValues(ctx context.Context, led leaders.Led, want Step, unt
 		return false, err
 	}
 	defer r.remote.Close()
+	r.remote.PatientUntil(until) // all pushes wait for this call
 	r.remote.Guard(source.Guard{Check: func() error { return l.mayWrite(ctx, rec) }})
 	if err := r.resume(); err != nil {
 		return false, err
@@ -113,14 +117,8 @@ func (r *round) writeFound(v *liveValues, part pushplan.PushPart) (done bool, _ 
 // findContested notes the keys of the source's own records, without those that an earlier round has written.
 func (r *round) findContested(v *liveValues, part pushplan.PushPart) error {
 	if v.last == nil {
-		u, stop := newUnmirrored(true), r.log.Entry().Stop
-		mixed := r.dense() || stop != nil && stop.Returned > stop.Offset // the source has accepted writes between pushed records
-		if err := u.read(theirs(r.remote, r.bounds.Start, part.Tail, part.Base), func(kafka.Offset) bool { return mixed }); err != nil {
+		if err := r.readOwn(v, part); err != nil {
 			return err
-		}
-		v.last = make(map[string]kafka.Offset, len(u.keys))
-		for key := range u.keys {
-			v.last[key] = kafka.NoOffset
 		}
 	}
 	later := theirs(r.remote, r.bounds.Start, v.seen, r.bounds.End)
@@ -128,15 +126,45 @@ func (r *round) findContested(v *liveValues, part pushplan.PushPart) error {
 		later.To = min(later.To, r.gapEnd())
 	}
 	err := later.Batches(func(b batch.Batch) (bool, error) {
-		if r.repairs && b.ProducerID() != pushplan.RepairProducer {
-			return true, nil
+		if !r.repairs || b.ProducerID() == pushplan.RepairProducer {
+			if err := later.Records(b, func(record batch.Record) { delete(v.last, string(record.Key)) }); err != nil {
+				return false, err
+			}
 		}
-		return true, later.Records(b, func(record batch.Record) { delete(v.last, string(record.Key)) })
+		v.seen = min(b.NextOffset(), later.To)
+		return true, nil
 	})
 	if err == nil {
 		v.seen = max(v.seen, later.To)
 	}
 	return err
+}
+
+// readOwn sets v.last to the keys of the source's own records. After a throttle, the next round continues where it was.
+func (r *round) readOwn(v *liveValues, part pushplan.PushPart) error {
+	u, next := v.own, v.ownRead
+	if u == nil {
+		u, next = newUnmirrored(true), part.Tail
+	}
+	v.own = nil
+	stop := r.log.Entry().Stop
+	mixed := r.dense() || stop != nil && stop.Returned > stop.Offset // the source has accepted writes between pushed records
+	err := u.read(theirs(r.remote, r.bounds.Start, next, part.Base), func(pushed kafka.Offset) bool {
+		next = max(next, pushed)
+		return mixed
+	})
+	if kafka.CodeOf(err) == kafka.ThrottlingQuotaExceeded {
+		v.own = u
+		v.ownRead = max(next, u.End)
+	}
+	if err != nil {
+		return err
+	}
+	v.last = make(map[string]kafka.Offset, len(u.keys))
+	for key := range u.keys {
+		v.last[key] = kafka.NoOffset
+	}
+	return nil
 }
 
 // findValues searches for the last offset of each key.

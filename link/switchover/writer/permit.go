@@ -1,14 +1,12 @@
 package writer
 
 import (
-	"context"
 	"errors"
 	"sync/atomic"
 	"time"
 
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
@@ -20,7 +18,7 @@ import (
 // Most pushes can use a permit for 10 s. A failback can use it only until the call returns, because the coordinator then looks whether someone has
 // released the source (rule F15). If its broker is too slow for that, the round waits for the next call, and writes during that one.
 
-// permitTime is how long a permit lasts, unless the next call holds the push. Between its calls, the coordinator can need seconds to sync groups.
+// permitTime is how long a permit lasts, unless the next call holds the push. A coordinator that works calls every few seconds.
 const permitTime = 10 * time.Second
 
 // permit is the last round that the coordinator has asked for.
@@ -37,9 +35,9 @@ var (
 	errWithdrawn = errors.New("the push has changed during the round")
 )
 
-// follows reports whether a push may write between the calls of the coordinator. A failback may not. No filler may be under way when readers are
+// Follows reports whether a push may write between the calls of the coordinator. A failback may not. No filler may be under way when readers are
 // let in. A move that an error has halted stays in its stage.
-func follows(rec *meta.Push) bool {
+func Follows(rec *meta.Push) bool {
 	return !rec.Failback && rec.Error == "" && stored.StageOf(rec) == pushplan.Copying && !stored.LockedOf(rec).Unread
 }
 
@@ -51,27 +49,6 @@ func (l *Leader) allow(steps map[kafka.TopicID]Step, allowed *permit) {
 		}
 	}
 	l.permitsChange.send()
-}
-
-// RenewCall lets the permits of pushes last longer. It gives none to a push whose permit has ended, or was taken back.
-var RenewCall = leaders.Call[*Leader, map[kafka.TopicID]Step, leaders.None]{Name: "push.renew",
-	Here: func(_ context.Context, l *Leader, steps map[kafka.TopicID]Step) (leaders.None, error) {
-		for topic, step := range steps {
-			if rec, err := l.current(topic, step); err == nil {
-				l.runOf(rec).renewPermit(l.Broker.Now())
-			}
-		}
-		return leaders.None{}, nil
-	}}
-
-func (of *run) renewPermit(now time.Time) {
-	old := of.permit.Load()
-	if old == nil || now.After(old.until) || !old.returned.Load() {
-		return
-	}
-	renewed := &permit{asked: old.asked, until: now.Add(permitTime)}
-	renewed.returned.Store(true)
-	of.permit.CompareAndSwap(old, renewed)
 }
 
 // writesAlike reports whether a round that has begun with one record of a push would write the same with another (rule F12).
@@ -95,7 +72,7 @@ func (r *round) checkPermit() error {
 		return errNoPermit
 	case !allowed.returned.Load(), plant.On("write-between-checks"):
 		return nil
-	case link.PausedMs != 0, !follows(rec):
+	case link.PausedMs != 0, !Follows(rec):
 		return errNoPermit
 	}
 	return nil

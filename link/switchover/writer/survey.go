@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
@@ -37,12 +38,14 @@ type Surveyed struct {
 	SkipsHistory bool `json:",omitempty"`
 	// Earlier has the partitions of an earlier push of the same kind, whose comparison need not be repeated.
 	Earlier []meta.PushPart
+	// Attempt is a random number that names the survey, so that a later call can wait for it. Replaces is that of one which is no longer needed.
+	Attempt, Replaces uint64 `json:",omitempty"`
 }
 
 type SurveyAsked struct {
 	Login  logins.Login
 	Topics map[kafka.TopicID]Surveyed
-	// Patience is the time after which a survey no longer waits for a quota; 0 for no limit.
+	// Patience is the time after which the call no longer waits for partitions that a quota throttles; 0 for no limit.
 	Patience time.Duration `json:",omitempty"`
 }
 
@@ -50,40 +53,43 @@ type SurveyResult struct {
 	Survey  pushplan.Survey
 	Problem mirror.Problem
 	Spoiled bool
+	// Throttle names a quota if the survey has not ended yet. The other fields are empty then.
+	Throttle string `json:",omitempty"`
 }
 
 // SurveyQuery compares both logs before anything is written.
 var SurveyQuery = leaders.Query[*Leader, SurveyAsked, SurveyResult]{Name: "push.survey",
 	Here: func(ctx context.Context, l *Leader, led []leaders.Led, in SurveyAsked) ([]SurveyResult, error) {
-		began := l.Broker.Now()
-		enough := func() bool { return l.Broker.Now().Sub(began) > searchTime }
-		survey := func(part leaders.Led, open dial) SurveyResult {
-			s := &surveyor{ctx: ctx, Surveyed: in.Topics[part.ID.Topic], partition: part.ID.Partition}
-			err := s.run(part, open, in.Login)
+		list := l.surveys.join(ctx, led, in, func(ctx context.Context, begun []*partSurvey) { l.survey(ctx, begun, in) })
+		failure := l.surveys.await(ctx, list, in.Patience)
+		return l.surveys.take(list, failure), nil
+	}}
+
+// survey gives each partition its result. It tries twice, because a leader may have moved, and a command has no later round.
+func (l *Leader) survey(ctx context.Context, list []*partSurvey, in SurveyAsked) {
+	began := l.Broker.Now()
+	enough := func() bool { return l.Broker.Now().Sub(began) > searchTime }
+	for _, isLastTry := range []bool{false, true} {
+		waves := source.Waves{Seated: func(i int, lane *source.Contact) { l.surveys.noteSeated(list[i], lane) }}
+		failed := inWaves(ctx, l, list, waves, func(part *partSurvey, open dial) *partSurvey {
+			s := &surveyor{ctx: part.ctx, Surveyed: in.Topics[part.ID.Topic], partition: part.ID.Partition}
+			err := s.run(part.Led, open, in.Login)
 			if err == nil && !s.Translate {
 				err = s.countHoles(func() pushplan.FillLimits { return l.fillLimits(ctx, part.ID.Topic) }, enough)
 			}
-			if err != nil {
-				return SurveyResult{Problem: errcode.Problem(err), Spoiled: errcode.IsFinal(err)}
+			switch {
+			case err == nil:
+				l.surveys.noteEnded(part, SurveyResult{Survey: s.found})
+			case isLastTry, errcode.IsFinal(err), part.ctx.Err() != nil:
+				l.surveys.noteEnded(part, SurveyResult{Problem: errcode.Problem(err), Spoiled: errcode.IsFinal(err)})
+			default:
+				return part
 			}
-			return SurveyResult{Survey: s.found}
-		}
-		var waves source.Waves
-		if in.Patience > 0 {
-			waves.PatientUntil = time.Now().Add(in.Patience)
-		}
-		results := inWaves(ctx, l, led, waves, survey)
-		var failed []int // a leader may have moved, and a command has no later round
-		for i, one := range results {
-			if one.Problem.Code != "" && !one.Spoiled && ctx.Err() == nil { // without time for it, another try would only hide the cause
-				failed = append(failed, i)
-			}
-		}
-		for i, one := range inWaves(ctx, l, failed, waves, func(i int, open dial) SurveyResult { return survey(led[i], open) }) {
-			results[failed[i]] = one
-		}
-		return results, nil
-	}}
+			return nil
+		})
+		list = slices.DeleteFunc(failed, func(part *partSurvey) bool { return part == nil })
+	}
+}
 
 type surveyor struct {
 	Surveyed
@@ -117,6 +123,7 @@ func (s *surveyor) run(part leaders.Led, open dial, login logins.Login) (err err
 	if s.remote, err = open(login, s.Target, s.partition, true); err != nil {
 		return err
 	}
+	s.remote = cancelable{s.remote, s.ctx}
 	s.log = rationed{s.log, s.remote}
 	if s.found.Target, err = s.bounds(); err != nil {
 		return err
@@ -138,6 +145,19 @@ func (s *surveyor) run(part leaders.Led, open dial, login logins.Login) (err err
 		s.remote = &keeping{Partition: s.remote}
 	}
 	return cmp.Or(s.readUnmirrored(), s.findQuiet())
+}
+
+// cancelable lets a survey that was dropped leave the quota to the others on its connection.
+type cancelable struct {
+	source.Partition
+	ctx context.Context
+}
+
+func (c cancelable) Fetch(from kafka.Offset, isolation kafka.Isolation) (batch.Batches, []kafka.Aborted, error) {
+	if err := c.ctx.Err(); err != nil {
+		return nil, nil, err
+	}
+	return c.Partition.Fetch(from, isolation)
 }
 
 // keeping counts all fetched bytes as memory in use, because their keys are kept.

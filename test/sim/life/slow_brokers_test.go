@@ -12,7 +12,7 @@ import (
 	"github.com/hawserio/hawser/test/stubtest"
 )
 
-var quotaNames = map[string]string{"read": "consumer_byte_rate", "write": "producer_byte_rate"}
+var quotaNames = map[string]string{"read": "consumer_byte_rate", "write": "producer_byte_rate", "request": "request_percentage"}
 
 // slowBrokerVerbs let single brokers of either Kafka hang, be far away, or throttle.
 func slowBrokerVerbs(w *world) {
@@ -25,7 +25,7 @@ func slowBrokerVerbs(w *world) {
 		w.act(side+" hang", func(args []string) { broker(args).Hang() })
 		w.act(side+" resume", func(args []string) { broker(args).Resume() })
 		w.act(side+" delay", func(args []string) { broker(args).Delay(w.duration(args[1])) })
-		w.act(side+" throttle", func(args []string) { // USER read|write RATE
+		w.act(side+" throttle", func(args []string) { // USER read|write|request RATE
 			cluster().SetQuota(aclplan.QuotaEntity{User: args[0]}, quotaNames[args[1]], float64(w.number(args, 2)))
 		})
 	}
@@ -62,6 +62,15 @@ type slowBrokersStory struct {
 }
 
 func moveWithSlowBrokers(w *world) {
+	s := beginSlowBrokers(w)
+	for range 3 {
+		pick(w, s.hang, s.hang, s.throttle, s.throttle, s.delay, s.crawl)(1 + w.random.IntN(2))
+		s.recover()
+	}
+	s.finish()
+}
+
+func beginSlowBrokers(w *world) slowBrokersStory {
 	s := slowBrokersStory{w, map[int][]string{1: {"one/0", "both/0"}, 2: {"two/0", "both/1"}}}
 	w.do("target start")
 	for _, topic := range []string{"one 1", "two 1", "both 2"} {
@@ -75,13 +84,13 @@ func moveWithSlowBrokers(w *world) {
 		}
 	}
 	s.recover()
-	for range 3 {
-		pick(w, s.hang, s.hang, s.throttle, s.throttle, s.delay)(1 + w.random.IntN(2))
-		s.recover()
-	}
-	w.script("pass 10s", "hawser mirror promote one two both --link prod --wait")
+	return s
+}
+
+func (s slowBrokersStory) finish() {
+	s.script("pass 10s", "hawser mirror promote one two both --link prod --wait")
 	for _, p := range append(s.led[1], s.led[2]...) {
-		w.do("target equals %s", p)
+		s.do("target equals %s", p)
 	}
 }
 
@@ -169,6 +178,24 @@ func (s slowBrokersStory) delay(broker int) {
 	s.do("target delay %d %dms", broker, 50+s.random.IntN(450))
 	s.endure(broker, 20)
 	s.do("target delay %d 0s", broker)
+}
+
+// crawl makes a broker so slow that one step of the runner takes longer than a permit lasts.
+func (s slowBrokersStory) crawl(broker int) {
+	s.do("target delay %d %dms", broker, pick(s.world, 1000, 2000, 2500))
+	s.endure(broker, 100)
+	s.do("target delay %d 0s", broker)
+}
+
+func TestRecordsPassABrokerThatNeedsSecondsForEachResponse(t *testing.T) {
+	simulate(t, 1, func(w *world) {
+		s := beginSlowBrokers(w)
+		s.do("target delay 2 2s")
+		s.endure(2, 200)
+		s.do("target delay 2 0s")
+		s.recover()
+		s.finish()
+	})
 }
 
 func TestAThrottledAgentLeavesTheWaitingToHawser(t *testing.T) {
