@@ -25,6 +25,17 @@ func readyToMove() Facts {
 	return f
 }
 
+// The source had 300 offsets 5 s ago, when the target had 100. That the target has 120 now says nothing about the lag, because the source may have grown.
+func TestTheLagTakesBothClustersFromOneTime(t *testing.T) {
+	f := readyToMove()
+	f.Topics[0].Mirror = Mirror{At: f.Now.Add(-5 * time.Second), Lag: 180, Fetched: 120}
+	f.Target.Topics["a"] = moveplan.TargetCopy{Lag: new(int64), History: []moveplan.Confirmed{
+		{Age: 9 * time.Second, Offsets: 80}, {Age: 6 * time.Second, Offsets: 100}, {Age: 4 * time.Second, Offsets: 120}}}
+	if row := Make(f).Topics[0]; row.Lag == nil || *row.Lag != 200 {
+		t.Errorf("got %+v", row)
+	}
+}
+
 func TestOldFactsAreUnknownOrShowTheirAge(t *testing.T) {
 	for name, c := range map[string]struct {
 		change   func(*Facts)

@@ -147,9 +147,22 @@ func (f Facts) figures(t Topic) api.TopicRow {
 	case f.Target.IsDown():
 		return api.TopicRow{Topic: t.Name}
 	default:
-		return withTarget(row, f.Target.Topics[t.Name], f.Target.AwaitsBroker(t.Name))
+		row = withTarget(row, f.Target.Topics[t.Name], f.Target.AwaitsBroker(t.Name))
+		if row.Lag != nil && !row.CaughtUp && t.isMirrored() {
+			row.Lag = new(max(*row.Lag, f.lagAtOneTime(t)))
+		}
 	}
 	return row
+}
+
+// lagAtOneTime returns the lag as it was when the source last stated its end. The two halves of the way are measured at different times, so their
+// sum misses records if the source has grown since, or if the mirror topic has grown since the target's figures.
+func (f Facts) lagAtOneTime(t Topic) int64 {
+	confirmed, known := f.Target.Topics[t.Name].ConfirmedAgo(f.Now.Sub(t.Mirror.At))
+	if !known {
+		return 0
+	}
+	return min(t.Mirror.Lag, lagMost) + min(t.Mirror.Fetched-confirmed, lagMost)
 }
 
 // withTarget adds the second half of the way to the figures of a mirror topic.

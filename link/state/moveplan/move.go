@@ -194,6 +194,8 @@ type TargetCopy struct {
 	Progress     *pushplan.CopyProgress `json:",omitempty"` // nil if it is unknown
 	// Late is the age of the oldest record that it lacks, counted from when the source got it, at most. Unlike Behind, it is known after a restart.
 	Late *time.Duration `json:",omitempty"`
+	// History says how far it has been in the last seconds. The oldest entry comes first.
+	History []Confirmed `json:",omitempty"`
 	// Age is how old those figures are. Silent says that a broker of the target owes an answer for one of its partitions.
 	Age    time.Duration `json:",omitempty"`
 	Silent bool          `json:",omitempty"`
@@ -252,4 +254,20 @@ func (s TargetState) Obstacle(topic string) mirror.Problem {
 		return mirror.Problem{Code: string(mirror.LagNotZero), Text: "the target has not caught up"}
 	}
 	return mirror.Problem{}
+}
+
+// Confirmed is the sum of the offsets below which a target had confirmed all records of a topic, some time ago.
+type Confirmed struct {
+	Age     time.Duration
+	Offsets int64
+}
+
+// ConfirmedAgo returns that sum as it was some time ago, or earlier. If the history is too short, its oldest entry counts.
+func (c TargetCopy) ConfirmedAgo(age time.Duration) (offsets int64, known bool) {
+	for i, entry := range c.History {
+		if i == 0 || entry.Age >= age {
+			offsets = entry.Offsets
+		}
+	}
+	return offsets, len(c.History) > 0
 }

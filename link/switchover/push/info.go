@@ -34,7 +34,8 @@ type Info struct {
 	// Behind is for how long it has lacked records. It is nil if it has not kept up since this broker began to coordinate it.
 	Behind *time.Duration `json:",omitempty"`
 	// Late is the same for a move, but since the source has got those records. It is known after a restart too, and nil during the first copy.
-	Late *time.Duration `json:",omitempty"`
+	Late    *time.Duration `json:",omitempty"`
+	history history        // only for the status of a move
 	// Fill is the way to the log start of the topic. It is nil unless the copy is known to be on that way.
 	Fill       *FillInfo              `json:",omitempty"`
 	Progress   *pushplan.CopyProgress `json:",omitempty"` // nil before its first round

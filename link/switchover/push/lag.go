@@ -31,6 +31,7 @@ type reading struct {
 	// fellBehind says that a partition has stopped keeping up since the last round.
 	fellBehind bool
 	pursuit    pursuit
+	history    history
 	// The mirror topic of a move has all records that the source had at mirroredAt. oldestAt is the timestamp of the oldest one that the target
 	// lacks, and is read only after a restart (lag_source.go).
 	mirroredAt, oldestAt time.Time
@@ -91,6 +92,7 @@ func (rd reading) addTo(info *Info) {
 		return
 	}
 	info.MeasuredMs = rd.at.UnixMilli()
+	info.history = rd.history
 	info.Throttle = throttleText(rd.parts, info.Failback)
 	info.KeepsUp = info.KeepsUp && !rd.fellBehind
 	for i := range info.Partitions {

@@ -28,6 +28,7 @@ func (r *Runner) targetState(img *meta.Image) moveplan.TargetState {
 			c.Lag = &lag
 			c.Behind = info.Behind
 			c.Late = info.Late
+			c.History = info.history.aged(r.broker.Now())
 		}
 		c.Stopped = info.Error.Code != ""
 		if info.MeasuredMs != 0 {
