@@ -14,9 +14,12 @@ import (
 )
 
 func (a *app) push() *cobra.Command {
+	remove := a.pushEnd("delete", "Stop pushing, and restore the configs and ACLs of the target's topics", client.DeletePush)
+	remove.Long = remove.Short + ".\n" +
+		"In a move, it can also DELETE a failed copy that hawser has created on the target. --dry-run says whether it would."
 	return a.group("push", "Copy topics into another Kafka at the same offsets", a.pushCreate(), a.pushList(),
 		a.pushEnd("complete", "Push the remaining records and offsets, compare, and make the target's topics writable", client.CompletePush),
-		a.pushEnd("delete", "Stop pushing, and restore the configs and ACLs of the target's topics", client.DeletePush))
+		remove)
 }
 
 func (a *app) pushCreate() *cobra.Command {

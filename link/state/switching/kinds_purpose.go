@@ -60,7 +60,8 @@ var (
 		"up to {{.Number `record`}}. '{{.Run `repair` `--advised`}}' delivers those that no earlier repair has. If nobody needs them, acknowledge "+
 		"RECORDS_STRANDED for the topic.")
 	LeftOnTarget = kind("TARGET_INCOMPLETE", "The target keeps a locked copy of these failed topics: {{.List}}. {{.Text}} To make one writable there as it is, run "+
-		"'{{.OnMirror `failover`}}'. To delete it there, run '{{.OnTarget `delete`}}', and then delete the mirror topic.")
+		"'{{.OnMirror `failover`}}'. To delete it there, run '{{.OnTarget `delete`}}', and then delete the mirror topic. If you have created "+
+		"the topic on the target, you must delete it there yourself.")
 	DiffersOnTarget    = kind("TARGET_WARNING", "{{.Text}}")
 	QuotasFailOnTarget = kind("TARGET_WARNING", "The client quotas cannot be copied to the target: {{.Sentence}}")
 	CopiesToTarget     = kind("", "The target has not caught up yet with {{.Count `topic`}}.{{if gt .N 0}} It lacks {{.Number `offset`}}.{{end}}"+
