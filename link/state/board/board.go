@@ -26,6 +26,8 @@ const (
 	caughtUpMax = 10 * time.Second
 	// RPOMax is the RPO from which a topic counts as behind, as in the alert rules.
 	RPOMax = time.Minute
+	// PromptMax is how old the stated end of a source gets while its fetches return without a delay.
+	PromptMax = 2 * time.Second
 	// lateSlack is by how much TargetCopy.Late can be too high, because it is measured only every few seconds.
 	lateSlack = 5 * time.Second
 	// namesMax limits the names in one row.
@@ -94,6 +96,8 @@ type Mirror struct {
 	// source is known to have got one, or zero.
 	QuietFor  time.Duration
 	GrewAfter time.Time
+	// FetchedLate says that it has just got records that may have waited on the source. The figures of the target may not count them yet.
+	FetchedLate bool
 	// RPO is the time since it last had all records. It is nil during the first copy.
 	RPO *time.Duration
 	// Left estimates the time until it has caught up, or is nil.

@@ -36,6 +36,19 @@ func TestTheLagTakesBothClustersFromOneTime(t *testing.T) {
 	}
 }
 
+// Topic a was complete 5 s ago, and b is now. But 5 s ago, b lacked records, and a may lack some now.
+func TestTheTotalTakesAllTopicsFromOneTime(t *testing.T) {
+	f := readyToMove()
+	f.Topics[0].Mirror.At = f.Now.Add(-5 * time.Second)
+	f.Topics[1].Mirror.Fetched = 7
+	b := f.Target.Topics["b"]
+	b.History = []moveplan.Confirmed{{Age: 6 * time.Second, Offsets: 4}, {Age: time.Second, Offsets: 7}}
+	f.Target.Topics["b"] = b
+	if got := Make(f); *got.Topics[1].Lag != 0 || *got.Target.Lag != 3 {
+		t.Errorf("b lacks %d, and all topics %d", *got.Topics[1].Lag, *got.Target.Lag)
+	}
+}
+
 func TestOldFactsAreUnknownOrShowTheirAge(t *testing.T) {
 	for name, c := range map[string]struct {
 		change   func(*Facts)

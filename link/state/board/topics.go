@@ -3,6 +3,7 @@ package board
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/link/state/moveplan"
@@ -148,21 +149,25 @@ func (f Facts) figures(t Topic) api.TopicRow {
 		return api.TopicRow{Topic: t.Name}
 	default:
 		row = withTarget(row, f.Target.Topics[t.Name], f.Target.AwaitsBroker(t.Name))
-		if row.Lag != nil && !row.CaughtUp && t.isMirrored() {
-			row.Lag = new(max(*row.Lag, f.lagAtOneTime(t)))
+		timesMatter := !row.CaughtUp || f.isLate(m.At) || m.FetchedLate
+		if row.Lag != nil && timesMatter {
+			row.Lag = new(max(*row.Lag, f.lagAt(t, m.At)))
 		}
 	}
 	return row
 }
 
-// lagAtOneTime returns the lag as it was when the source last stated its end. The two halves of the way are measured at different times, so their
-// sum misses records if the source has grown since, or if the mirror topic has grown since the target's figures.
-func (f Facts) lagAtOneTime(t Topic) int64 {
-	confirmed, known := f.Target.Topics[t.Name].ConfirmedAgo(f.Now.Sub(t.Mirror.At))
-	if !known {
+// isLate reports whether the source has last stated an end longer ago than it does when it answers at once.
+func (f Facts) isLate(at time.Time) bool { return f.Now.Sub(at) > PromptMax }
+
+// lagAt returns the lag of a topic at a time, or a little more. The source must have stated its end since. The two halves of the way are measured
+// at different times, so their sum misses records if the source has grown since, or if the mirror topic has grown since the target's figures.
+func (f Facts) lagAt(t Topic, at time.Time) int64 {
+	confirmed, known := f.Target.Topics[t.Name].ConfirmedAgo(f.Now.Sub(at))
+	if !known || !t.isMirrored() {
 		return 0
 	}
-	return min(t.Mirror.Lag, lagMost) + min(t.Mirror.Fetched-confirmed, lagMost)
+	return min(t.Mirror.Lag, lagMost) + min(max(t.Mirror.Fetched-confirmed, 0), lagMost)
 }
 
 // withTarget adds the second half of the way to the figures of a mirror topic.

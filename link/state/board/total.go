@@ -36,7 +36,27 @@ func (f Facts) total(rows []api.TopicRow) *api.TargetFlow {
 	if counted == 0 && stopped > 0 {
 		flow.Lag = nil
 	}
+	if flow.Lag != nil {
+		flow.Lag = new(max(*flow.Lag, f.lagOfOneTime(rows)))
+	}
 	return flow
+}
+
+// lagOfOneTime is for a source whose brokers answer late. Each row is then true for another moment, and their sum may never have been. So it adds
+// up the lags at the oldest of those moments. It returns 0 if no broker is late.
+func (f Facts) lagOfOneTime(rows []api.TopicRow) (sum int64) {
+	oldest := f.Now
+	for i, t := range f.Topics {
+		if rows[i].Lag != nil && t.isMirrored() && t.Mirror.At.Before(oldest) {
+			oldest = t.Mirror.At
+		}
+	}
+	for i, t := range f.Topics {
+		if rows[i].Lag != nil && f.isLate(oldest) {
+			sum = min(sum+f.lagAt(t, oldest), lagMost)
+		}
+	}
+	return sum
 }
 
 // mirrorsNothingYet is true for a new link, whose target lacks everything. It is false for a link that has let go of all its topics.
