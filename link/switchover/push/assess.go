@@ -88,6 +88,7 @@ func (r *assessor) assess(ctx context.Context, target source.Target, login login
 		}
 		a.createsLost()
 		a.survey = r.surveyOf(a, a.question(a.img, r.broker.Now().UnixMilli()))
+		r.dropOutdated(ctx, target, a)
 		readable = append(readable, a)
 	}
 	missing := r.askLeaders(ctx, readable, login, patience)

@@ -13,6 +13,7 @@ import (
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/logins"
+	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/switchover/writer"
 )
@@ -73,6 +74,18 @@ func (r *assessor) surveyOf(a *assessment, question writer.Surveyed) *survey {
 	}
 	s.question.Replaces = kept.question.Attempt
 	return s
+}
+
+// dropOutdated has those partitions of a finished survey read again whose end on the target has moved. A plan would not show their new records.
+func (r *assessor) dropOutdated(ctx context.Context, target source.Target, a *assessment) {
+	isFinished := len(a.survey.parts) == int(a.topic.Partitions)
+	if !isFinished || !a.target.Exists {
+		return
+	}
+	bounds, err := r.allBounds(ctx, target, a.rec.Target.Name, a.target.ID, 0, int(min(a.topic.Partitions, a.target.Partitions)))
+	maps.DeleteFunc(a.survey.parts, func(p int32, one writer.SurveyResult) bool {
+		return err != nil || int(p) < len(bounds) && bounds[p].End != one.Survey.Target.End
+	})
 }
 
 func (r *assessor) isFresh(s *survey) bool { return r.broker.Now().Sub(s.at) < writer.SurveyKept }

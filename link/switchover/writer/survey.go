@@ -72,6 +72,7 @@ func (l *Leader) survey(ctx context.Context, list []*partSurvey, in SurveyAsked)
 	for _, isLastTry := range []bool{false, true} {
 		waves := source.Waves{Seated: func(i int, lane *source.Contact) { l.surveys.noteSeated(list[i], lane) }}
 		failed := inWaves(ctx, l, list, waves, func(part *partSurvey, open dial) *partSurvey {
+			l.surveys.noteAwaitsRetry(part, false)
 			s := &surveyor{ctx: part.ctx, Surveyed: in.Topics[part.ID.Topic], partition: part.ID.Partition}
 			err := s.run(part.Led, open, in.Login)
 			if err == nil && !s.Translate {
@@ -83,6 +84,7 @@ func (l *Leader) survey(ctx context.Context, list []*partSurvey, in SurveyAsked)
 			case isLastTry, errcode.IsFinal(err), part.ctx.Err() != nil:
 				l.surveys.noteEnded(part, SurveyResult{Problem: errcode.Problem(err), Spoiled: errcode.IsFinal(err)})
 			default:
+				l.surveys.noteAwaitsRetry(part, true)
 				return part
 			}
 			return nil

@@ -42,6 +42,9 @@ type partSurvey struct {
 	result    *SurveyResult   // nil until it has ended
 	throttle  string          // the last quota that a call has found
 	abandoned *time.Timer     // nil while a call waits for it
+	// awaitsRetry says that its first try has failed. The second begins when all that have begun with it have had theirs, so it waits for their quota.
+	awaitsRetry bool
+	sharedQuota *string // the last quota that has throttled any of those
 }
 
 // surveys has those of a leader whose results nobody has taken yet.
@@ -57,6 +60,7 @@ type surveys struct {
 // join returns the survey of each partition. It calls run in a new goroutine for those that have not begun yet.
 func (ss *surveys) join(ctx context.Context, led []leaders.Led, in SurveyAsked, run func(context.Context, []*partSurvey)) (all []*partSurvey) {
 	var begun []*partSurvey
+	sharedQuota := new(string)
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
 	if ss.parts == nil {
@@ -68,7 +72,7 @@ func (ss *surveys) join(ctx context.Context, led []leaders.Led, in SurveyAsked, 
 		id := surveyID{part.ID, cmp.Or(topic.Attempt, rand.Uint64())}
 		s := ss.parts[id]
 		if s == nil {
-			s = &partSurvey{Led: part, id: id}
+			s = &partSurvey{Led: part, id: id, sharedQuota: sharedQuota}
 			s.ctx, s.cancel = context.WithCancel(context.WithoutCancel(ctx))
 			ss.parts[id] = s
 			begun = append(begun, s)
@@ -109,6 +113,12 @@ func (ss *surveys) noteSeated(s *partSurvey, lane *source.Contact) {
 	s.lane = lane
 }
 
+func (ss *surveys) noteAwaitsRetry(s *partSurvey, awaits bool) {
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	s.awaitsRetry = awaits
+}
+
 func (ss *surveys) noteEnded(s *partSurvey, result SurveyResult) {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
@@ -145,8 +155,14 @@ func (ss *surveys) await(ctx context.Context, list []*partSurvey, patience time.
 func (ss *surveys) awaited(list []*partSurvey, isPatient bool) []*partSurvey {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
-	first := slices.IndexFunc(list, func(s *partSurvey) bool {
+	for _, s := range list {
 		s.throttle = cmp.Or(s.lane.RecentQuota(), s.throttle)
+		*s.sharedQuota = cmp.Or(s.throttle, *s.sharedQuota)
+	}
+	first := slices.IndexFunc(list, func(s *partSurvey) bool {
+		if s.awaitsRetry {
+			s.throttle = *s.sharedQuota
+		}
 		return s.result == nil && (isPatient || s.throttle == "")
 	})
 	if first < 0 {
