@@ -24,8 +24,7 @@ func mirrorFacts(info MirrorInfo, rec *meta.Mirror, now time.Time) board.Mirror 
 		if l.GrewAfter.After(m.GrewAfter) {
 			m.GrewAfter = l.GrewAfter
 		}
-		haveWaited := !l.GrewAfter.IsZero() && l.Written.Sub(l.GrewAfter) > board.PromptMax
-		m.FetchedLate = m.FetchedLate || haveWaited && now.Sub(l.Written) <= board.Fresh
+		m.Late = m.Late.With(l.GrewAfter, l.Written, now)
 		m.Overdue = m.Overdue || l.Records == LagUnknown
 		m.Failing = m.Failing || l.Err != ""
 		m.Lag += min(l.AtLeast, lagMost)

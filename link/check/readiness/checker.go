@@ -219,6 +219,9 @@ func (c *Checker) compare(here Here, unread error) Report {
 	}
 	if saved := c.Saved.load(); saved.Read.After(report.Read) {
 		report.Read, report.Findings, report.WayBack = saved.Read, Recall(here, saved.Findings, acknowledged), saved.WayBack
+		if report.ReadersAt.After(saved.Read) { // a slow check has found them since
+			report.Readers = there.Readers.Left
+		}
 	} else {
 		report.Findings, report.WayBack = Evaluate(here, there, acknowledged), wayBack(here, there)
 		report.Readers = there.Readers.Left

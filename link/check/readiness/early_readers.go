@@ -39,12 +39,14 @@ func (e *earlyReaders) cancel() {
 	}
 }
 
-// keep adds the groups to what the last whole check has read. Without one, they must wait, because its errors could forbid a move.
+// keep adds the groups to what the last whole check has found, which may have run before a restart. Without one, they must wait, because its errors could forbid a move.
 func (e *earlyReaders) keep() (isNew bool) {
 	c := e.checker
+	hasSaved := !c.Saved.load().Read.IsZero()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	isNew = e.readers != nil && !c.read.IsZero() && c.readersAt.Before(e.here.Now)
+	hasWholeCheck := hasSaved || !c.read.IsZero()
+	isNew = e.readers != nil && hasWholeCheck && c.readersAt.Before(e.here.Now)
 	if isNew {
 		c.there.Readers.Left = e.readers
 		c.readersAt = e.here.Now

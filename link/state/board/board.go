@@ -26,8 +26,12 @@ const (
 	caughtUpMax = 10 * time.Second
 	// RPOMax is the RPO from which a topic counts as behind, as in the alert rules.
 	RPOMax = time.Minute
-	// PromptMax is how old the stated end of a source gets while its fetches return without a delay.
-	PromptMax = 2 * time.Second
+	// promptMax is how old the stated end of a source gets while its fetches return without a delay.
+	promptMax = 2 * time.Second
+	// recordsApart is for how long after a record its producer still counts as running at the time of a check.
+	recordsApart = time.Second
+	// syncMax is how long after their fetch records can still be missing from the figures of the target.
+	syncMax = time.Second
 	// lateSlack is by how much TargetCopy.Late can be too high, because it is measured only every few seconds.
 	lateSlack = 5 * time.Second
 	// namesMax limits the names in one row.
@@ -84,6 +88,27 @@ type Topic struct {
 	ReturnWaitsFor string
 }
 
+// LateRecords are those that a mirror topic has got in the last seconds, and that may have waited on the source. It is zero if there are none.
+type LateRecords struct {
+	Since     time.Time // the source has got them after this time
+	FetchedAt time.Time
+}
+
+// With adds the last records of a partition, if they may have waited. The source has got them after grewAfter, which is zero if that is unknown.
+func (l LateRecords) With(grewAfter, fetchedAt, now time.Time) LateRecords {
+	mayHaveWaited := !grewAfter.IsZero() && fetchedAt.Sub(grewAfter) > promptMax
+	if !mayHaveWaited || now.Sub(fetchedAt) > Fresh {
+		return l
+	}
+	if l.Since.IsZero() || grewAfter.Before(l.Since) {
+		l.Since = grewAfter
+	}
+	if fetchedAt.After(l.FetchedAt) {
+		l.FetchedAt = fetchedAt
+	}
+	return l
+}
+
 // Mirror is what the last answers of the source say about a mirror topic.
 type Mirror struct {
 	// At is the time of the oldest of those answers, or zero if a partition has had none. Overdue says that a newer one is late, and Failing that
@@ -96,8 +121,7 @@ type Mirror struct {
 	// source is known to have got one, or zero.
 	QuietFor  time.Duration
 	GrewAfter time.Time
-	// FetchedLate says that it has just got records that may have waited on the source. The figures of the target may not count them yet.
-	FetchedLate bool
+	Late      LateRecords
 	// RPO is the time since it last had all records. It is nil during the first copy.
 	RPO *time.Duration
 	// Left estimates the time until it has caught up, or is nil.

@@ -49,6 +49,22 @@ func TestTheTotalTakesAllTopicsFromOneTime(t *testing.T) {
 	}
 }
 
+func TestLateRecordsCountUntilTheTargetHasSeenThem(t *testing.T) {
+	for age, wantsLag := range map[time.Duration]int64{2 * time.Second: 7, 0: 0} {
+		f := readyToMove()
+		m := &f.Topics[0].Mirror
+		m.Fetched = 7
+		m.Late = m.Late.With(f.Now.Add(-16*time.Second), f.Now.Add(-1500*time.Millisecond), f.Now)
+		c := f.Target.Topics["a"]
+		c.Age = age
+		c.History = []moveplan.Confirmed{{Age: time.Minute}}
+		f.Target.Topics["a"] = c
+		if row := Make(f).Topics[0]; *row.Lag != wantsLag || row.CaughtUp != (wantsLag == 0) {
+			t.Errorf("with figures of the target that are %v old: %d offsets and %d ms behind", age, *row.Lag, *row.RPOMs)
+		}
+	}
+}
+
 func TestOldFactsAreUnknownOrShowTheirAge(t *testing.T) {
 	for name, c := range map[string]struct {
 		change   func(*Facts)
@@ -99,7 +115,7 @@ func TestABrokerThatHangsBlocksNoTopicOfAnother(t *testing.T) {
 		state, waitsFor string
 	}{
 		"it could move":    {func(*Facts) {}, api.TopicCopying, api.WaitsForTarget},
-		"it has producers": {func(f *Facts) { f.Topics[0].Mirror.QuietFor = 0 }, api.TopicInUse, api.WaitsForProducers},
+		"it has producers": {func(f *Facts) { f.Topics[0].Mirror.QuietFor, f.Topics[0].Mirror.GrewAfter = 0, f.Now }, api.TopicInUse, api.WaitsForProducers},
 		"its groups lack that broker": {func(f *Facts) {
 			f.Target.Problem, f.Error, f.Topics[0].Error = mirror.Problem{}, "", problemOnTarget
 			f.Target.Topics["a"] = moveplan.TargetCopy{KeepsUp: true, Lag: new(int64), Behind: new(time.Duration), Problem: hangs}

@@ -109,7 +109,7 @@ func (f Facts) IsWritten(t Topic) bool {
 	isObserved := f.SourceAnswers && t.isMirrored() && t.Mirror.RPO != nil
 	quiet := f.Quiet
 	if _, isChecked := f.Readers[t.Name]; isChecked { // a group may have started since the check, so the producers must have stopped before it
-		quiet = max(quiet, t.Mirror.At.Sub(f.ReadersAt))
+		quiet = max(quiet, t.Mirror.At.Sub(f.ReadersAt)+recordsApart)
 	}
 	return isObserved && !f.Forwards && (t.Mirror.QuietFor < quiet || t.Mirror.Lag > 0)
 }
@@ -148,26 +148,61 @@ func (f Facts) figures(t Topic) api.TopicRow {
 	case f.Target.IsDown():
 		return api.TopicRow{Topic: t.Name}
 	default:
-		row = withTarget(row, f.Target.Topics[t.Name], f.Target.AwaitsBroker(t.Name))
-		timesMatter := !row.CaughtUp || f.isLate(m.At) || m.FetchedLate
-		if row.Lag != nil && timesMatter {
-			row.Lag = new(max(*row.Lag, f.lagAt(t, m.At)))
+		c := f.Target.Topics[t.Name]
+		if c.IsEmpty && c.Lag == nil {
+			c.Lag = &m.Fetched
 		}
+		return f.atOneTime(t, withTarget(row, c, f.Target.AwaitsBroker(t.Name)))
+	}
+	return row
+}
+
+// atOneTime corrects the figures of a row for records that neither half of the way counts, because the halves were measured at different times.
+// While a topic has caught up with a prompt source, those are only the records of the last moment, and the row stays as it is.
+func (f Facts) atOneTime(t Topic, row api.TopicRow) api.TopicRow {
+	m, c := t.Mirror, f.Target.Topics[t.Name]
+	if row.Lag == nil {
+		return row
+	}
+	lag, isKnown := f.lagAt(t, m.At)
+	targetHasNotSeen := f.Now.Sub(m.Late.FetchedAt) <= c.Age+syncMax
+	hidesLateRecords := targetHasNotSeen && lag > 0
+	if hidesLateRecords && row.RPOMs != nil {
+		row.RPOMs = new(max(*row.RPOMs, f.Now.Sub(m.Late.Since).Milliseconds()))
+		row.CaughtUp = row.CaughtUp && *row.RPOMs <= caughtUpMax.Milliseconds()
+	}
+	timesMatter := hidesLateRecords || !row.CaughtUp || f.isLate(m.At)
+	if timesMatter {
+		row.Lag = atLeast(*row.Lag, lag, isKnown)
 	}
 	return row
 }
 
 // isLate reports whether the source has last stated an end longer ago than it does when it answers at once.
-func (f Facts) isLate(at time.Time) bool { return f.Now.Sub(at) > PromptMax }
+func (f Facts) isLate(at time.Time) bool { return f.Now.Sub(at) > promptMax }
 
 // lagAt returns the lag of a topic at a time, or a little more. The source must have stated its end since. The two halves of the way are measured
 // at different times, so their sum misses records if the source has grown since, or if the mirror topic has grown since the target's figures.
-func (f Facts) lagAt(t Topic, at time.Time) int64 {
-	confirmed, known := f.Target.Topics[t.Name].ConfirmedAgo(f.Now.Sub(at))
-	if !known || !t.isMirrored() {
-		return 0
+//
+// The lag is unknown for a time before the target's first figures.
+func (f Facts) lagAt(t Topic, at time.Time) (lag int64, isKnown bool) {
+	c := f.Target.Topics[t.Name]
+	if len(c.History) == 0 || !t.isMirrored() { // its copy is not running, so there is nothing to correct
+		return 0, true
 	}
-	return min(t.Mirror.Lag, lagMost) + min(max(t.Mirror.Fetched-confirmed, 0), lagMost)
+	confirmed, isKnown := c.ConfirmedAgo(f.Now.Sub(at))
+	if !isKnown {
+		return 0, false
+	}
+	return min(t.Mirror.Lag, lagMost) + min(max(t.Mirror.Fetched-confirmed, 0), lagMost), true
+}
+
+// atLeast returns the higher of two lags, or nil if the second one is unknown.
+func atLeast(lag, least int64, isKnown bool) *int64 {
+	if !isKnown {
+		return nil
+	}
+	return new(max(lag, least))
 }
 
 // withTarget adds the second half of the way to the figures of a mirror topic.

@@ -37,14 +37,15 @@ func (f Facts) total(rows []api.TopicRow) *api.TargetFlow {
 		flow.Lag = nil
 	}
 	if flow.Lag != nil {
-		flow.Lag = new(max(*flow.Lag, f.lagOfOneTime(rows)))
+		least, isKnown := f.lagOfOneTime(rows)
+		flow.Lag = atLeast(*flow.Lag, least, isKnown)
 	}
 	return flow
 }
 
 // lagOfOneTime is for a source whose brokers answer late. Each row is then true for another moment, and their sum may never have been. So it adds
 // up the lags at the oldest of those moments. It returns 0 if no broker is late.
-func (f Facts) lagOfOneTime(rows []api.TopicRow) (sum int64) {
+func (f Facts) lagOfOneTime(rows []api.TopicRow) (sum int64, isKnown bool) {
 	oldest := f.Now
 	for i, t := range f.Topics {
 		if rows[i].Lag != nil && t.isMirrored() && t.Mirror.At.Before(oldest) {
@@ -52,11 +53,16 @@ func (f Facts) lagOfOneTime(rows []api.TopicRow) (sum int64) {
 		}
 	}
 	for i, t := range f.Topics {
-		if rows[i].Lag != nil && f.isLate(oldest) {
-			sum = min(sum+f.lagAt(t, oldest), lagMost)
+		if rows[i].Lag == nil || !f.isLate(oldest) {
+			continue
 		}
+		lag, isKnown := f.lagAt(t, oldest)
+		if !isKnown {
+			return 0, false
+		}
+		sum = min(sum+lag, lagMost)
 	}
-	return sum
+	return sum, true
 }
 
 // mirrorsNothingYet is true for a new link, whose target lacks everything. It is false for a link that has let go of all its topics.

@@ -194,6 +194,8 @@ type TargetCopy struct {
 	Progress     *pushplan.CopyProgress `json:",omitempty"` // nil if it is unknown
 	// Late is the age of the oldest record that it lacks, counted from when the source got it, at most. Unlike Behind, it is known after a restart.
 	Late *time.Duration `json:",omitempty"`
+	// IsEmpty says that hawser is still creating the topic. It then lacks all records, although nothing was measured yet.
+	IsEmpty bool `json:",omitempty"`
 	// History says how far it has been in the last seconds. The oldest entry comes first.
 	History []Confirmed `json:",omitempty"`
 	// Age is how old those figures are. Silent says that a broker of the target owes an answer for one of its partitions.
@@ -262,12 +264,12 @@ type Confirmed struct {
 	Offsets int64
 }
 
-// ConfirmedAgo returns that sum as it was some time ago, or earlier. If the history is too short, its oldest entry counts.
+// ConfirmedAgo returns that sum as it was some time ago, or earlier. It is unknown if the history begins later.
 func (c TargetCopy) ConfirmedAgo(age time.Duration) (offsets int64, known bool) {
-	for i, entry := range c.History {
-		if i == 0 || entry.Age >= age {
-			offsets = entry.Offsets
+	for _, entry := range c.History {
+		if entry.Age >= age {
+			offsets, known = entry.Offsets, true
 		}
 	}
-	return offsets, len(c.History) > 0
+	return offsets, known
 }

@@ -34,8 +34,10 @@ type Info struct {
 	// Behind is for how long it has lacked records. It is nil if it has not kept up since this broker began to coordinate it.
 	Behind *time.Duration `json:",omitempty"`
 	// Late is the same for a move, but since the source has got those records. It is known after a restart too, and nil during the first copy.
-	Late    *time.Duration `json:",omitempty"`
-	history history        // only for the status of a move
+	Late *time.Duration `json:",omitempty"`
+	// history and isEmpty are only for the status of a move. See moveplan.TargetCopy.
+	history history
+	isEmpty bool
 	// Fill is the way to the log start of the topic. It is nil unless the copy is known to be on that way.
 	Fill       *FillInfo              `json:",omitempty"`
 	Progress   *pushplan.CopyProgress `json:",omitempty"` // nil before its first round
@@ -172,6 +174,9 @@ func infos(img *meta.Image, link *meta.Link, add func(*meta.Push, *Info)) (list 
 		if footprint.Locks(rec) && stored.Running(rec) && !stage.Opened() && stored.LinkFence(img, link.ID) != nil {
 			info.Locked = info.Locked || stage != pushplan.Locking // patterns may be all of its lock
 		}
+		hasNotBegun := stage == pushplan.Locking || stage == pushplan.Checking || stage == pushplan.Preparing
+		wasMissing := rec.Target.ID == kafka.TopicID{} && rec.Target.Replicas != 0 // only then has its command chosen the replicas
+		info.isEmpty = (rec.Target.Created || wasMissing) && hasNotBegun && info.Method != pushplan.TranslateOffsets
 		if !stage.HoldsCommits() && stage != pushplan.Complete {
 			info.TimeLeft = pushplan.TimeUnknown
 		}

@@ -30,6 +30,7 @@ func (r *Runner) targetState(img *meta.Image) moveplan.TargetState {
 			c.Late = info.Late
 			c.History = info.history.aged(r.broker.Now())
 		}
+		c.IsEmpty = info.isEmpty
 		c.Stopped = info.Error.Code != ""
 		if info.MeasuredMs != 0 {
 			c.Age = r.broker.Now().Sub(time.UnixMilli(info.MeasuredMs))
