@@ -135,13 +135,14 @@ func (c *Checker) Check(ctx context.Context) Report {
 	if err != nil {
 		return c.compare(here, err)
 	}
-	early := earlyReaders{checker: c, here: here}
-	defer early.cancel()
+	early := newEarlyReaders(ctx, c, here)
+	defer early.stop()
 	there, err := c.readSource(bounded, src, here, early.found)
 	if err == nil {
 		there.AdminProblem, err = c.adminProblem(ctx, src, here.Failback)
 	}
 	if err != nil {
+		early.stop()
 		early.keep()
 		return c.compare(c.Here(), err) // the attempt can take long, and the loss grows meanwhile
 	}
@@ -160,6 +161,10 @@ func (c *Checker) Check(ctx context.Context) Report {
 	}
 	there.Traffic = c.busiest.with(here)
 	c.keepNotCopied(here, &there)
+	early.stop()
+	if early.readers != nil {
+		there.Readers.Left = early.readers
+	}
 	c.mu.Lock()
 	if there.Brokers.Configs == nil && c.there.Brokers.Configs != nil { // a failed request must not end the errors about them
 		there.Brokers = c.there.Brokers
@@ -170,7 +175,7 @@ func (c *Checker) Check(ctx context.Context) Report {
 	if here.Purpose.Moves && there.Readers.Left == nil && there.Unread[partGroups] != "" { // the status shows the last ones, with their age
 		there.Readers.Left = c.there.Readers.Left
 	} else {
-		c.readersAt = here.Now
+		c.readersAt = early.at
 	}
 	c.there, c.read = there, here.Now
 	c.mu.Unlock()
