@@ -72,12 +72,13 @@ func TestOldFactsAreUnknownOrShowTheirAge(t *testing.T) {
 		knowsLag bool
 		ageMs    int64
 	}{
-		"all are new":           {func(*Facts) {}, api.TopicCanMove, true, 0},
-		"the source is slow":    {func(f *Facts) { f.Topics[0].Mirror.At = f.Now.Add(-20 * time.Second) }, api.TopicCanMove, false, 20_000},
-		"the groups are old":    {func(f *Facts) { f.ReadersAt = f.Now.Add(-time.Minute) }, api.TopicCanMove, true, 60_000},
-		"records came later":    {func(f *Facts) { f.ReadersAt = f.Now.Add(-2 * time.Hour) }, api.TopicInUse, true, 7_200_000},
-		"hawser has restarted":  {func(f *Facts) { f.Topics[0].Mirror.QuietFor = time.Second }, api.TopicUnknown, true, 0},
-		"the groups are unread": {func(f *Facts) { f.Readers = nil }, api.TopicUnknown, true, 0},
+		"all are new":                       {func(*Facts) {}, api.TopicCanMove, true, 0},
+		"the source is slow":                {func(f *Facts) { f.Topics[0].Mirror.At = f.Now.Add(-20 * time.Second) }, api.TopicCanMove, false, 20_000},
+		"the groups are old":                {func(f *Facts) { f.ReadersAt = f.Now.Add(-time.Minute) }, api.TopicCanMove, true, 60_000},
+		"records came later":                {func(f *Facts) { f.ReadersAt = f.Now.Add(-2 * time.Hour) }, api.TopicInUse, true, 7_200_000},
+		"hawser has restarted":              {func(f *Facts) { f.Topics[0].Mirror.QuietFor = time.Second }, api.TopicUnknown, true, 0},
+		"the last records are on their way": {func(f *Facts) { *f.Target.Topics["a"].Lag = 2 }, api.TopicCopying, true, 0},
+		"the groups are unread":             {func(f *Facts) { f.Readers = nil }, api.TopicUnknown, true, 0},
 		"the copy is unmeasured": {func(f *Facts) {
 			f.Target.Topics["a"] = moveplan.TargetCopy{KeepsUp: true, Lag: new(int64(4)), Age: time.Minute}
 		},

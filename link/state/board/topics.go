@@ -66,6 +66,8 @@ func (f Facts) state(t Topic, row api.TopicRow) (state string, waitsFor []string
 		return api.TopicInUse, uses
 	case awaitsBroker:
 		return api.TopicCopying, []string{api.WaitsForTarget}
+	case f.Target != nil && row.Lag != nil && *row.Lag > 0: // its producers have stopped, but their last records are still on their way
+		return api.TopicCopying, []string{api.WaitsForRecords}
 	case !isChecked:
 		return api.TopicUnknown, []string{api.WaitsForCheck}
 	case f.Error != "":
