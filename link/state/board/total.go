@@ -43,19 +43,25 @@ func (f Facts) total(rows []api.TopicRow) *api.TargetFlow {
 	return flow
 }
 
-// lagOfOneTime is for a source whose brokers answer late. Each row is then true for another moment, and their sum may never have been. So it adds
-// up the lags at the oldest of those moments. It returns 0 if no broker is late.
+// lagOfOneTime is for a source whose brokers answer late, or a target that is behind. Each row is then true for another moment, and their sum may
+// never have been. So it adds up the lags at the oldest of those moments. Otherwise, it returns 0.
 func (f Facts) lagOfOneTime(rows []api.TopicRow) (sum int64, isKnown bool) {
-	oldest := f.Now
+	var counted []Topic
+	oldest, allCaughtUp := f.Now, true
 	for i, t := range f.Topics {
-		if rows[i].Lag != nil && t.isMirrored() && t.Mirror.At.Before(oldest) {
+		if rows[i].Lag == nil || !t.isMirrored() {
+			continue
+		}
+		counted = append(counted, t)
+		allCaughtUp = allCaughtUp && rows[i].CaughtUp
+		if t.Mirror.At.Before(oldest) {
 			oldest = t.Mirror.At
 		}
 	}
-	for i, t := range f.Topics {
-		if rows[i].Lag == nil || !f.isLate(oldest) {
-			continue
-		}
+	if allCaughtUp && !f.isLate(oldest) {
+		return 0, true
+	}
+	for _, t := range counted {
 		lag, isKnown := f.lagAt(t, oldest)
 		if !isKnown {
 			return 0, false
