@@ -47,6 +47,13 @@ type partSurvey struct {
 	sharedQuota *string // the last quota that has throttled any of those
 }
 
+// newPartSurvey returns a survey that outlives ctx.
+func newPartSurvey(ctx context.Context, part leaders.Led, id surveyID, sharedQuota *string) *partSurvey {
+	s := &partSurvey{Led: part, id: id, sharedQuota: sharedQuota}
+	s.ctx, s.cancel = context.WithCancel(context.WithoutCancel(ctx))
+	return s
+}
+
 // surveys has those of a leader whose results nobody has taken yet.
 type surveys struct {
 	running sync.WaitGroup
@@ -72,8 +79,7 @@ func (ss *surveys) join(ctx context.Context, led []leaders.Led, in SurveyAsked, 
 		id := surveyID{part.ID, cmp.Or(topic.Attempt, rand.Uint64())}
 		s := ss.parts[id]
 		if s == nil {
-			s = &partSurvey{Led: part, id: id, sharedQuota: sharedQuota}
-			s.ctx, s.cancel = context.WithCancel(context.WithoutCancel(ctx))
+			s = newPartSurvey(ctx, part, id, sharedQuota)
 			ss.parts[id] = s
 			begun = append(begun, s)
 		} else if s.abandoned != nil {
