@@ -60,9 +60,22 @@ func (e *earlyReaders) refresh() {
 		if err != nil || e.ctx.Err() != nil { // the next check reports an error
 			return
 		}
-		e.readers = r.Left
-		e.at = at
+		if !e.knowsMoreThan(r) {
+			e.readers = r.Left
+			e.at = at
+		}
 	}
+}
+
+// knowsMoreThan reports whether a newer reading could not compare groups with the target, which the last one could. Whatever slows the check down can
+// cause that. The status then keeps the older facts, and shows their age.
+func (e *earlyReaders) knowsMoreThan(newer Readers) bool {
+	for topic, found := range newer.Left {
+		if e.readers[topic].Target.Compared && !found.Target.Compared {
+			return true
+		}
+	}
+	return false
 }
 
 // now returns the time on the clock of the check.
