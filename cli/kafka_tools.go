@@ -312,6 +312,9 @@ func (a *app) toolCommand(cmd *cobra.Command, c *client.Client, v verb, f *mirro
 				return err
 			}
 		}
+		if len(f.topics) == 0 { // a topic that has stopped since the listing is left out, like those that had stopped before it
+			done = slices.DeleteFunc(done, stoppedBefore)
+		}
 		some, err := a.toolOutcomes(v, done, f.partitions)
 		bad = bad || some
 		if err != nil {

@@ -2,10 +2,12 @@ package cli_test
 
 import (
 	"bytes"
+	"context"
 	"strings"
 	"testing"
 
 	"github.com/hawserio/hawser/cli"
+	"github.com/hawserio/hawser/link"
 	"github.com/hawserio/hawser/rest"
 	"github.com/hawserio/hawser/rest/resttest"
 )
@@ -44,6 +46,29 @@ func TestKafkaMirrorsStopsOnlyWhatIsNamed(t *testing.T) {
 		if active := ok(t, url, "mirror", "list", "--mirror-status", "active"); r.code != 1 || !strings.Contains(active, "clicks") {
 			t.Errorf("%s: %+v, active: %s", flag, r, active)
 		}
+	}
+}
+
+// stoppingLinks finishes the promotion of "clicks" just before a command arrives.
+type stoppingLinks struct{ *resttest.Links }
+
+func (ls stoppingLinks) Command(ctx context.Context, name string, cmd link.Command) ([]link.Outcome, error) {
+	ls.PutMirror(link.MirrorInfo{Link: name, Topic: "clicks", SourceTopic: "clicks", Status: "STOPPED"})
+	return ls.Links.Command(ctx, name, cmd)
+}
+
+func TestKafkaMirrorsLeavesOutATopicThatStopsMeanwhile(t *testing.T) {
+	url := resttest.New(t, func(d *rest.Deps) { d.Links = stoppingLinks{d.Links.(*resttest.Links)} }).Serve(t)
+	ok(t, url, "link", "create", "my-link", "--source-cluster", "src-1", "--source-bootstrap-server", "a:9092")
+	for _, topic := range []string{"orders", "clicks"} {
+		ok(t, url, "mirror", "create", topic, "--link", "my-link")
+	}
+	const want = "Request for stopping topic orders's mirror was successfully scheduled.\n"
+	if got := ok(t, url, "kafka-mirrors", "--failover", "--link", "my-link"); got != want {
+		t.Errorf("got %q", got)
+	}
+	if r := hawser(t, url, "kafka-mirrors", "--failover", "--topics", "clicks"); r.code != 1 {
+		t.Errorf("a topic that is named: %+v", r)
 	}
 }
 
