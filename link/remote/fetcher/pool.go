@@ -81,6 +81,7 @@ func New(src Source, cfg Config, events func(Event)) *Pool {
 		loops:  make(map[slot]*loop),
 		lanes:  make(map[slot]*lanes),
 		room:   room{growing: map[int32]bool{}, ready: map[slot]*greeted{}},
+		survey: survey{at: time.Now()}, // a count in the middle of the first lookup would find only some partitions
 	}
 	cfg = cfg.withDefaults()
 	p.cfg.Store(&cfg)
