@@ -128,7 +128,7 @@ func TestProtect_HawserIsDestroyedWhilePrepared(t *testing.T) {
 	h.says(1, "link failover prod --yes", "--accept-loss")
 	h.waitSays("link status prod", "Next: hawser mirror failback")
 	h.says(0, "mirror failback --pattern .* --link=prod --discard-writes --accept-difference --wait")
-	h.waitSays("link status prod", "This cluster mirrors 4 topics")
+	h.waitSays("link status prod", "mirrors 4 topics") // it is not protected once a check has seen that Kafka's users have no password here
 	produce(t, shop, texts("in", "last", 0, 1)...)
 	WaitCaughtUp(t, there, here, "in", 1, time.Minute)
 	sameText(t, released, state())
