@@ -39,6 +39,8 @@ type survey struct {
 	throttle string                        // the quota that holds the others up
 	wasSlow  bool
 	at       time.Time // when the leaders were last asked
+	// hasServed says that all surveys of its command had ended, so that a plan was made from it.
+	hasServed bool
 }
 
 type surveyKey struct {
@@ -76,10 +78,11 @@ func (r *assessor) surveyOf(a *assessment, question writer.Surveyed) *survey {
 	return s
 }
 
-// dropOutdated has those partitions of a finished survey read again whose end on the target has moved. A plan would not show their new records.
+// dropOutdated has those partitions read again whose end on the target has moved since the last plan, which could not show their new records.
+// A survey that only waits for those of other topics stays as it is, because two growing topics would otherwise be read in turn for ever.
 func (r *assessor) dropOutdated(ctx context.Context, target source.Target, a *assessment) {
 	isFinished := len(a.survey.parts) == int(a.topic.Partitions)
-	if !isFinished || !a.target.Exists {
+	if !isFinished || !a.survey.hasServed || !a.target.Exists {
 		return
 	}
 	bounds, err := r.allBounds(ctx, target, a.rec.Target.Name, a.target.ID, 0, int(min(a.topic.Partitions, a.target.Partitions)))
@@ -90,16 +93,24 @@ func (r *assessor) dropOutdated(ctx context.Context, target source.Target, a *as
 
 func (r *assessor) isFresh(s *survey) bool { return r.broker.Now().Sub(s.at) < writer.SurveyKept }
 
-// keepSurveys lets later assessments use the surveys of those that pass a test.
+// keepSurveys lets later assessments use the surveys of those that pass a test. Any other loses its results, but is remembered while a quota holds
+// some of its partitions up. The next try then joins those, instead of reading them a second time beside them.
 func (r *assessor) keepSurveys(list []*assessment, test func(*assessment) bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	maps.DeleteFunc(r.surveys, func(_ surveyKey, s *survey) bool { return !r.isFresh(s) })
 	for _, a := range list {
-		if a.survey != nil && test(a) {
-			r.surveys[a.survey.key] = a.survey
-			a.survey = nil
+		if a.survey == nil {
+			continue
 		}
+		if !test(a) {
+			if a.survey.throttle == "" {
+				continue
+			}
+			clear(a.survey.parts)
+		}
+		r.surveys[a.survey.key] = a.survey
+		a.survey = nil
 	}
 }
 
@@ -198,7 +209,11 @@ func (e *execution) keepSlowSurveys(list []*assessment) (progress string) {
 		}
 	}
 	for _, a := range list {
-		if a.survey != nil && unfinished != nil { // otherwise, the results of two slow topics could expire in turn
+		if a.survey == nil {
+			continue
+		}
+		a.survey.hasServed = unfinished == nil
+		if unfinished != nil { // otherwise, the results of two slow topics could expire in turn
 			a.survey.at = e.broker.Now()
 		}
 	}
@@ -210,7 +225,8 @@ func (e *execution) keepSlowSurveys(list []*assessment) (progress string) {
 	// checked again before anything is changed. A topic with an obstacle is surveyed anew, because the operator may have removed that.
 	keepsResults := e.cmd.Whole != nil && wasSlow && e.cmd.ValidateOnly
 	e.assessor.keepSurveys(list, func(a *assessment) bool {
-		return a.goesOn || isRepeated || keepsResults && a.err == nil && !a.plan.Obstacle.Blocks()
+		isWorthKeeping := keepsResults && a.err == nil && !a.plan.Obstacle.Blocks()
+		return a.goesOn || isRepeated || isWorthKeeping
 	})
 	return progress
 }
