@@ -143,7 +143,8 @@ func (r *Runner) Infos(img *meta.Image, link *meta.Link) []Info {
 		} else if stored.FillStep(rec) == pushplan.Filling && stored.OfMove(rec) && info.Problem.Code == "" {
 			info.TimeLeft = f.TimeToFill()
 		}
-		if info.LosesGround && info.Problem.Code == string(mirror.LagNotZero) && info.Method.KeepsOffsets() && !hasAgent && info.Throttle == "" {
+		isTooSlowByItself := info.LosesGround && info.Problem.Code == string(mirror.LagNotZero) && info.Throttle == ""
+		if isTooSlowByItself && info.Method.KeepsOffsets() && !hasAgent {
 			info.Remedies = []obstacle.Remedy{obstacle.RunAgent}
 		}
 		info.Fill, info.Progress = fillOf(rec, l, info), l.progress()
@@ -176,7 +177,9 @@ func infos(img *meta.Image, link *meta.Link, add func(*meta.Push, *Info)) (list 
 		}
 		hasNotBegun := stage == pushplan.Locking || stage == pushplan.Checking || stage == pushplan.Preparing
 		wasMissing := rec.Target.ID == kafka.TopicID{} && rec.Target.Replicas != 0 // only then has its command chosen the replicas
-		info.isEmpty = (rec.Target.Created || wasMissing) && hasNotBegun && info.Method != pushplan.TranslateOffsets
+		hasEarlierRecords := slices.ContainsFunc(slices.Concat(rec.Earlier, rec.Parts), func(p meta.PushPart) bool { return p.Target > 0 })
+		isUnwritten := hasNotBegun && !hasEarlierRecords
+		info.isEmpty = (rec.Target.Created || wasMissing) && isUnwritten && info.Method != pushplan.TranslateOffsets
 		if !stage.HoldsCommits() && stage != pushplan.Complete {
 			info.TimeLeft = pushplan.TimeUnknown
 		}
