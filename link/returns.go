@@ -104,7 +104,9 @@ func (l quietLink) CheckRecords(ctx context.Context, list []*failover.Promotion)
 		ends := l.oldEnds[one.Mirror.Topic.ID]
 		one.Facts.Written = slices.DeleteFunc(one.Facts.Written, func(p int32) bool {
 			here, isKnown := states[one.Mirror.Topic.ID][p]
-			return one.Facts.CaughtUp && isKnown && here.Offline == "" && int(p) < len(ends) && here.End == ends[p]
+			hasAnswered := isKnown && here.Offline == ""
+			isAtOldEnd := int(p) < len(ends) && here.End == ends[p]
+			return one.Facts.CaughtUp && hasAnswered && isAtOldEnd
 		})
 	}
 }
@@ -258,7 +260,8 @@ func returnable(img *meta.Image, link *meta.Link, verb push.Verb) (names []strin
 		hasFailed := verb == push.CancelFailback && ret.Error != ""
 		// The status still shows such a topic as returning. If its source is lost, the answer must say how to make the target writable.
 		isReleasing := verb == push.CancelFailback && ret.Stage == stored.ReturnReleasing
-		if hasFailed || isReleasing || stored.ReturnRuns(ret) && !stored.HasReturned(ret) {
+		isUnderway := stored.ReturnRuns(ret) && !stored.HasReturned(ret)
+		if hasFailed || isReleasing || isUnderway {
 			names = append(names, name)
 		}
 	}

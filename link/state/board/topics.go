@@ -213,7 +213,8 @@ func withTarget(mirrored api.TopicRow, c moveplan.TargetCopy, awaitsBroker bool)
 	if c.Age > Fresh {
 		return row
 	}
-	row.CaughtUp = mirrored.CaughtUp && c.KeepsUp && (c.Problem.Code == "" || awaitsBroker && !c.Silent)
+	awaitsOtherBroker := awaitsBroker && !c.Silent
+	row.CaughtUp = mirrored.CaughtUp && c.KeepsUp && (c.Problem.Code == "" || awaitsOtherBroker)
 	if mirrored.Lag != nil && c.Lag != nil {
 		row.Lag = new(*mirrored.Lag + min(*c.Lag, lagMost))
 	}

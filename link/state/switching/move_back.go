@@ -111,7 +111,8 @@ func (j *judging) strandedReturns() (list []string) {
 	for _, t := range wayback.Topics(j.link.Image, j.link.Link.ID) {
 		t.Overdue = j.Target.Returns[t.Name].Overdue
 		canFailOver := t.Again != nil && (t.Again.Move != nil || j.Seen[t.Name].RPO != nil)
-		if t.MayAbandon() && t.Stage != stored.ReturnAbandoning && !canFailOver && t.SeemsLost(!j.sourceIsDown()) {
+		awaitsAbandoning := t.MayAbandon() && t.Stage != stored.ReturnAbandoning
+		if awaitsAbandoning && !canFailOver && t.SeemsLost(!j.sourceIsDown()) {
 			list = append(list, t.Name)
 		}
 	}

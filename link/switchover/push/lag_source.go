@@ -53,7 +53,8 @@ func (r *Runner) copyingMoves(img *meta.Image) (jobs []*job) {
 	defer r.mu.Unlock()
 	for _, rec := range img.Pushes {
 		l, topic := r.lives[rec.Run], img.Topics[rec.Topic]
-		if l != nil && topic != nil && stored.OfMove(rec) && stored.StageOf(rec).Writes() {
+		copiesToTarget := stored.OfMove(rec) && stored.StageOf(rec).Writes()
+		if l != nil && topic != nil && copiesToTarget {
 			jobs = append(jobs, &job{Push: rec, topic: topic, live: l})
 		}
 	}

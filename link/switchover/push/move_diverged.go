@@ -48,7 +48,8 @@ func (r *copier) copyIntact(ctx context.Context, target source.Target, jobs []*j
 	// The target would replace the timestamps of these. The applications must not wait for its owner, so their records are left to the repair.
 	unwritable, copying := split(copying, func(j *job) bool { return j.live.unwritable != nil })
 	copied, err := r.round(ctx, target, copying, func(p, _ writer.Progress) bool {
-		return p.Known && !p.Underway && p.Compared == p.Pushed && p.Compared.Local >= p.Stable
+		isAllCompared := p.Known && !p.Underway && p.Compared == p.Pushed
+		return isAllCompared && p.Compared.Local >= p.Stable
 	})
 	if err == nil {
 		err = r.amend(ctx, copied, storeProgress) // endAtCut must know which truncations were harmless
