@@ -59,6 +59,11 @@ func (r *round) joinNeighbors(list []batch.Batch, share int) (b batch.Batch, n i
 		return b, 1, nil
 	}
 	if b.Codec() != batch.CodecNone && b.IsPlain() && !r.joins.Joins(r.until) {
+		// A trip that an append begins often has one partition, which pays for the round trip of each old batch alone. That would speak for joining,
+		// although a partition that falls behind goes on in the coordinator's rounds, where all share their round trips. So it does not count.
+		if r.byAppend && r.isOld(b) {
+			return b, 1, nil
+		}
 		if r.costs == nil {
 			r.costs = &r.leader.runOf(r.rec).costs
 		}
