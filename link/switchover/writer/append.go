@@ -72,7 +72,7 @@ func (r *round) appendPage(page compare.Page) error {
 
 // append sends a batch for the offset Pushed.Local. Its bytes must be in room, or never be used again.
 func (r *round) append(b batch.Batch) error {
-	if err := r.leader.mayWrite(r.ctx, r.rec); err != nil {
+	if err := r.mayWrite(); err != nil {
 		return err
 	}
 	old := r.isOld(b) || r.repairs // a late second batch of a repair could follow the first one of another writer
@@ -198,7 +198,7 @@ func (r *round) mark(n int64, idRange int) error {
 	if err := r.chooseAttempt(); err != nil {
 		return err
 	}
-	if err := r.leader.mayWrite(r.ctx, r.rec); err != nil {
+	if err := r.mayWrite(); err != nil {
 		return err
 	}
 	at := r.Pushed.Target

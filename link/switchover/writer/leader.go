@@ -89,7 +89,19 @@ func StepOf(rec *meta.Push) Step { return Step{rec.Run, stored.StageOf(rec)} }
 
 // current returns the record of a topic's push, or an error if the call arrives after the push has moved on.
 func (l *Leader) current(topic kafka.TopicID, want Step) (*meta.Push, error) {
-	rec := l.Broker.Metadata.Image().Pushes[meta.PushID(l.Link, topic)]
+	return l.currentByID(meta.PushID(l.Link, topic), want)
+}
+
+// current is that of the leader for the round's own push. It is asked several times for each batch, so the round keeps the ID, which is a hash.
+func (r *round) current() (*meta.Push, error) {
+	if r.pushID.IsZero() {
+		r.pushID = meta.PushID(r.leader.Link, r.rec.Topic)
+	}
+	return r.leader.currentByID(r.pushID, StepOf(r.rec))
+}
+
+func (l *Leader) currentByID(id kafka.TopicID, want Step) (*meta.Push, error) {
+	rec := l.Broker.Metadata.Image().Pushes[id]
 	if rec == nil || rec.Run != want.Run || stored.StageOf(rec) != want.Stage {
 		return nil, kafka.Errorf(kafka.FencedStateEpoch, "The push has changed its stage meanwhile.")
 	}
@@ -97,12 +109,13 @@ func (l *Leader) current(topic kafka.TopicID, want Step) (*meta.Push, error) {
 }
 
 // mayWrite is called before each request that changes the target. A broker that was paused stops here, unless the pause came just after.
-func (l *Leader) mayWrite(ctx context.Context, rec *meta.Push) error {
-	return leaders.Change(ctx, l.Broker, func() error {
-		if stored.HasLostMove(l.Broker.Metadata.Image(), rec) { // the topic can open on this cluster before the push is canceled
+func (r *round) mayWrite() error {
+	b := r.leader.Broker
+	return leaders.Change(r.ctx, b, func() error {
+		if stored.HasLostMove(b.Metadata.Image(), r.rec) { // the topic can open on this cluster before the push is canceled
 			return kafka.Errorf(kafka.FencedStateEpoch, "The topic no longer moves to this target.")
 		}
-		_, err := l.current(rec.Topic, StepOf(rec))
+		_, err := r.current()
 		return err
 	})
 }

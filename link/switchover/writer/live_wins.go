@@ -96,7 +96,7 @@ func (l *Leader) withValues(ctx context.Context, led leaders.Led, want Step, unt
 	}
 	defer r.remote.Close()
 	r.remote.PatientUntil(until) // all pushes wait for this call
-	r.remote.Guard(source.Guard{Check: func() error { return l.mayWrite(ctx, rec) }})
+	r.remote.Guard(source.Guard{Check: r.mayWrite})
 	if err := r.resume(); err != nil {
 		return false, err
 	}

@@ -59,7 +59,7 @@ func writesAlike(a, b *meta.Push) bool {
 // checkPermit returns an error unless the coordinator allows the round to write now.
 func (r *round) checkPermit() error {
 	b := r.leader.Broker
-	rec, err := r.leader.current(r.rec.Topic, StepOf(r.rec))
+	rec, err := r.current()
 	if err != nil || !writesAlike(r.rec, rec) {
 		return errWithdrawn
 	}
@@ -108,7 +108,7 @@ func (r *round) maySend() error {
 		r.refused = r.checkPermit()
 	}
 	if r.refused == nil {
-		r.refused = r.leader.mayWrite(r.ctx, r.rec)
+		r.refused = r.mayWrite()
 	}
 	return r.refused
 }

@@ -77,7 +77,7 @@ func (r *round) relay(page compare.Page) error {
 	if err != nil {
 		return err
 	}
-	if err := r.leader.mayWrite(r.ctx, r.rec); err != nil {
+	if err := r.mayWrite(); err != nil {
 		return err
 	}
 	r.markersInDoubt, r.Marked = true, true

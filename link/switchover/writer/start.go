@@ -109,7 +109,7 @@ func (r *round) noteSkipped(start kafka.Offset) error {
 
 func (r *round) deleteBefore(to kafka.Offset) error {
 	if to > max(r.bounds.Start, r.start) {
-		if err := cmp.Or(r.drain(0), r.leader.mayWrite(r.ctx, r.rec)); err != nil {
+		if err := cmp.Or(r.drain(0), r.mayWrite()); err != nil {
 			return err
 		}
 		if err := r.remote.DeleteBefore(to); err != nil {

@@ -140,6 +140,7 @@ type round struct {
 	ctx       context.Context
 	leader    *Leader
 	rec       *meta.Push
+	pushID    kafka.TopicID // of rec; zero until it is needed
 	partition int32
 	log       log
 	until     time.Time
