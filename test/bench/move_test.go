@@ -91,7 +91,7 @@ func TestMoveTail(t *testing.T) {
 func (tr *traffic) warmMove(t *testing.T, program string) standby {
 	tr.trim(t)
 	if program == mirrorMaker {
-		s := tr.warmMirrorMaker(t)
+		s := tr.warmMirrorMaker(t, usualRate)
 		s.signal(t, unix.SIGCONT)
 		return s
 	}
@@ -123,10 +123,12 @@ func TestMoveSize(t *testing.T) {
 			partitions = 1000
 		}
 		tr.grow(t, max(3, shrunk(t, partitions/steadyWidth)))
-		if program == mirrorMaker {
-			return tr.measure(t, tr.warmMove(t, program), lightRate, window(t, lightPeriod), runsEach(t))
-		}
 		tr.trim(t)
+		if program == mirrorMaker {
+			s := tr.warmMirrorMaker(t, lightRate) // with so many partitions, it cannot keep up with the usual rate on two CPUs
+			s.signal(t, unix.SIGCONT)
+			return tr.measure(t, s, lightRate, window(t, lightPeriod), runsEach(t))
+		}
 		return tr.measure(t, tr.startMove(t, program), lightRate, window(t, lightPeriod), runsEach(t))
 	})
 	atMost(t, usualLag+", against MirrorMaker 2", m.ratio(usualLag, mirrorMaker), 1)

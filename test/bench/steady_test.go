@@ -106,7 +106,7 @@ func TestSteadyLink(t *testing.T) {
 
 // besideMirrorMaker has the rows of the manual. Its goals against the other binary are for the release c77f4e6d.
 func (tr *traffic) besideMirrorMaker(t *testing.T) {
-	tr.maker = sync.OnceValue(func() standby { return tr.warmMirrorMaker(t) })
+	tr.maker = sync.OnceValue(func() standby { return tr.warmMirrorMaker(t, usualRate) })
 	all, lags := []string{thisVersion, oldVersion, mirrorMaker}, []string{usualLag, addedLag}
 	shown := []string{usualLag, addedLag, cpuEach, kafkaCores}
 
@@ -179,14 +179,14 @@ type standby struct {
 }
 
 // warmMirrorMaker leaves it suspended. Its session outlasts that, so it keeps its tasks and its compiled code for all runs.
-func (tr *traffic) warmMirrorMaker(t *testing.T) standby {
+func (tr *traffic) warmMirrorMaker(t *testing.T, rate int) standby {
 	target := startKafka(t, "target")
 	tr.createTopics(t, target.client, "src.", 0)
 	// With batches of 1 MiB, its memory would hold only 128 partitions.
 	mm := startMirrorMaker(t, "src", tr.source, target, "steady-.*", "5", "dst.producer.batch.size=32768", "producer.override.batch.size=32768",
 		"dst.session.timeout.ms=1800000", "dst.rebalance.timeout.ms=1800000")
 	s := standby{address: target.bootstrap, prefix: "src.", skipped: tr.records.Load(), pids: []int{mm.pid(), target.pid()}}
-	tr.measure(t, s, usualRate, window(t, warmUp), 1)
+	tr.measure(t, s, rate, window(t, warmUp), 1)
 	s.signal(t, unix.SIGSTOP)
 	return s
 }
