@@ -69,6 +69,7 @@ type duePart struct {
 	leaders.Led
 	index  int // in call.values
 	report *report
+	load   load
 	result atomic.Pointer[Progress] // nil unless this call has given it a round, and that has ended
 }
 
@@ -81,16 +82,18 @@ func (c *call) findWork(led []leaders.Led) {
 			c.values[i].Problem = problem
 			continue
 		}
+		due := &duePart{Led: part, index: i, report: &r.report, load: r.report.running().load}
 		if r.mu.TryLock() {
 			if p, needless := r.endIfNeedless(recheckLead(i)); needless {
 				c.values[i] = p
 				c.noteSeen(&r.report, p)
 				continue
 			}
+			due.load = r.load()
 			r.mu.Unlock() // its broker may have no trip for it yet
 		}
 		broker := r.report.broker()
-		c.due[broker] = append(c.due[broker], &duePart{Led: part, index: i, report: &r.report})
+		c.due[broker] = append(c.due[broker], due)
 	}
 }
 
@@ -101,11 +104,11 @@ func (c *call) serve(ctx context.Context, broker int32) {
 	var begun []*trip
 	for waiting := c.due[broker]; ctx.Err() == nil; {
 		nextEnd := trips.askedEnds.next()
-		if free, inRound := splitByRound(waiting); len(free) > 0 {
+		if free, held := splitByRound(waiting); len(free) > 0 {
 			if t := trips.open(ctx, tripKind{broker: broker}); t != nil {
 				go c.travel(t, free)
 				begun = append(begun, t)
-				waiting = inRound
+				waiting = held
 			}
 		}
 		if len(waiting) == 0 || !c.await(ctx, nextEnd, c.until) {
@@ -120,16 +123,21 @@ func (c *call) serve(ctx context.Context, broker int32) {
 	}
 }
 
-// splitByRound sets the partitions apart that are still in a round of an earlier call.
-func splitByRound(parts []*duePart) (free, inRound []*duePart) {
+// splitByRound sets the partitions apart that must wait for a round of an earlier call. That is their own, or any other if both write fillers.
+// One trip with fillers keeps a broker busy, so a second would only make each round trip of the other partitions longer.
+func splitByRound(parts []*duePart) (free, held []*duePart) {
+	isFilling := slices.ContainsFunc(parts, func(part *duePart) bool {
+		round := part.report.running()
+		return round.asked && round.load == fillerLoad
+	})
 	for _, part := range parts {
-		if part.report.running().asked {
-			inRound = append(inRound, part)
+		if part.report.running().asked || isFilling && part.load == fillerLoad {
+			held = append(held, part)
 		} else {
 			free = append(free, part)
 		}
 	}
-	return free, inRound
+	return free, held
 }
 
 func (c *call) await(ctx context.Context, event <-chan struct{}, until time.Time) (inTime bool) {

@@ -225,7 +225,7 @@ func (r *round) begin(t *trip, until time.Time, lead time.Duration) bool {
 	r.until = until
 	r.staging = r.leader.stagingOf(r.rec, r.partition)
 	r.leader.trips.count(t, r.rec, 1)
-	r.report.noteBegun(r.Progress, &underway{since: r.leader.Broker.Now(), lastTook: r.took, asked: !r.byAppend})
+	r.report.noteBegun(r.Progress, &underway{since: r.leader.Broker.Now(), lastTook: r.took, asked: !r.byAppend, load: r.load()})
 	return true
 }
 

@@ -38,8 +38,9 @@ type Contact struct {
 // underway is a round that has a writer.
 type underway struct {
 	since    time.Time
-	lastTook time.Duration   // the time of the round before
-	asked    bool            // the coordinator has begun it, and not an append
+	lastTook time.Duration // the time of the round before
+	asked    bool          // the coordinator has begun it, and not an append
+	load     load
 	lane     *source.Contact // nil until the partition has a connection
 }
 
