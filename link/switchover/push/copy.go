@@ -159,6 +159,9 @@ func (r *copier) round(ctx context.Context, target source.Target, jobs []*job, t
 			asked.Rate = r.fetchRate()
 		}
 	}
+	if jobs[0].isHalted() { // only copyIntact passes such jobs
+		asked.Time = haltedRound
+	}
 	found, missing := writer.RoundQuery.Ask(ctx, r.leader, ranges, asked)
 	var due []*job
 	advancing := map[*job]bool{}
@@ -171,9 +174,8 @@ func (r *copier) round(ctx context.Context, target source.Target, jobs []*job, t
 		all, err := found.Complete(j.topic), error(nil)
 		for p := range j.topic.Partitions {
 			one, known := parts[p]
-			staysTooLarge := j.cannotFit(one) && j.cannotFit(before[p]) // between two rounds, hawser has tried to raise the limit
 			switch {
-			case j.isHalted() && (one.Spoiled || staysTooLarge): // see copyIntact
+			case j.isHalted() && (one.Spoiled || j.cannotFit(one, before[p])): // see copyIntact
 				continue
 			case one.Spoiled:
 				return false, errcode.Final(mirror.Reason(one.Problem.Code), r.spoiledText(j, p, one.Problem))

@@ -21,6 +21,10 @@ import (
 // at 125: no group gets a later position from the source (rule H3), and a repair offers hawser's records from there on. The other partitions have
 // halted with it, and first get the records that they lack.
 
+// haltedRound is the time for a round of such a push, which can write only while the runner waits for it. Its steps are far apart if the target
+// is far away, so one round must suffice to connect, ask for the log end, and write. The permits of the other pushes must outlast it.
+const haltedRound = 5 * time.Second
+
 // opensDiverged reports whether a push has halted like that, and its topic was failed over.
 func (j *job) opensDiverged(img *meta.Image) bool {
 	m := img.Mirrors[j.Topic]
@@ -61,9 +65,10 @@ func (r *copier) copyIntact(ctx context.Context, target source.Target, jobs []*j
 }
 
 // cannotFit reports whether a partition waits for a higher size limit, which hawser has failed to set. Its other records are left to the repair too.
-func (j *job) cannotFit(p writer.Progress) bool {
-	isTooLarge := p.RefusedSize || p.Oversized > j.Target.BatchMax
-	return isTooLarge && !p.Underway && j.live.syncProblem.Code != ""
+// Hawser tries to raise the limit between two rounds, so the partition must have waited a round ago already.
+func (j *job) cannotFit(now, before writer.Progress) bool {
+	isTooLarge := func(p writer.Progress) bool { return p.RefusedSize || p.Oversized > j.Target.BatchMax }
+	return isTooLarge(before) && isTooLarge(now) && !now.Underway && j.live.syncProblem.Code != ""
 }
 
 func (r *Runner) endAtCut(ctx context.Context, j *job) error {
