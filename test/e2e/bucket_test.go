@@ -15,6 +15,7 @@ import (
 
 	"github.com/hawserio/hawser/internal/eventually"
 	"github.com/hawserio/hawser/internal/servers"
+	"github.com/hawserio/hawser/internal/tier"
 )
 
 // cachedTool is a program that scripts/tools installs.
@@ -168,6 +169,6 @@ func (h *Hawser) onSmallDisk(mebibytes int) {
 	mount := fmt.Sprintf(`mount -t tmpfs -o size=%dm tmpfs "$0" && exec "$@"`, mebibytes)
 	h.wrap = []string{"unshare", "--map-root-user", "--mount", "sh", "-c", mount, h.data()}
 	if out, err := exec.Command(h.wrap[0], append(h.wrap[1:], "true")...).CombinedOutput(); err != nil {
-		h.t.Skipf("this machine does not let us mount a small disk: %v %s", err, out)
+		tier.CannotRun(h.t, fmt.Sprintf("this machine does not let us mount a small disk: %v %s", err, out))
 	}
 }

@@ -106,7 +106,7 @@ func hangCases(t *testing.T, lasts time.Duration, long bool) (cases []*hangCase)
 	etcd := startEtcd(t)
 	add("etcd", broker(bucketArgs(etcd, startS3(t))...), pausing(t, etcd.process))
 	if dir, err := freezableVolume(t); err != nil {
-		t.Run("disk", func(t *testing.T) { t.Skipf("this machine does not let us mount a disk: %v", err) })
+		t.Run("disk", func(t *testing.T) { tier.CannotRun(t, "this machine does not let us mount a disk: "+err.Error()) })
 	} else {
 		h := broker()
 		fatal(t, os.Symlink(dir, h.data()))
