@@ -39,7 +39,7 @@ func GuardedKafka(t *testing.T) *Kafka {
 			return
 		}
 		guarded.kafka, guarded.err = startKafka(dir, KafkaOptions{Brokers: 1, Properties: []string{"quota.window.num=3", neverFenced},
-			Guarded: []plainUser{{"plain-link", "plain-secret"}}})
+			Guarded: []plainUser{{"plain-link", "plain-secret"}, {"plain-probe", "semi;colon"}}})
 	})
 	if guarded.err != nil {
 		t.Fatalf("start the guarded Kafka: %v", guarded.err)

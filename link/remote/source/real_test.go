@@ -316,10 +316,10 @@ func TestRealKafkaACLs(t *testing.T) {
 func TestRealKafkaLogins(t *testing.T) {
 	address := os.Getenv("HAWSER_TEST_KAFKA_SASL")
 	if address == "" {
-		t.Skip("set HAWSER_TEST_KAFKA_SASL=host:port of a SASL_PLAINTEXT listener with users alice and bob")
+		t.Skip("set HAWSER_TEST_KAFKA_SASL=host:port of a SASL_PLAINTEXT listener with users plain-probe and scram-probe")
 	}
-	plain := `org.apache.kafka.common.security.plain.PlainLoginModule required username="alice" password="ali;cex";`
-	scram := `org.apache.kafka.common.security.scram.ScramLoginModule required username="bob" password="bobpw";`
+	plain := `org.apache.kafka.common.security.plain.PlainLoginModule required username="plain-probe" password="semi;colon";`
+	scram := `org.apache.kafka.common.security.scram.ScramLoginModule required username="scram-probe" password="scram-secret";`
 	for mechanism, jaas := range map[string]string{"PLAIN": plain, "SCRAM-SHA-256": scram, "SCRAM-SHA-512": scram} {
 		for _, wrong := range []string{"", "x"} {
 			c, err := source.Dial(source.Config{Bootstrap: []string{address}, Security: source.Security{
