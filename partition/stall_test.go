@@ -21,6 +21,8 @@ func hangingBed(t *testing.T, partitions int, kind string) (b *bed, end func()) 
 	for n := range int32(partitions) {
 		b.produce(n, made{})
 	}
+	// A syncer takes the partition's lock once more after its acknowledgement. If a write hung with that lock by then, the fake clock would stop.
+	synctest.Wait()
 	ended := make(chan struct{})
 	st.Hook(func(op storetest.Op) error {
 		if op.Kind == kind {
