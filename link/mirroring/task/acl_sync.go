@@ -15,6 +15,9 @@ import (
 // aclsMax is the maximum number of ACLs that one link copies.
 const aclsMax = 50_000
 
+// lastACLTries is how often the sync before a promotion can run.
+const lastACLTries = 4
+
 // ACLs implements the task AclSync. It copies the ACLs of the source that match the filters, and deletes copies whose original was deleted.
 type ACLs struct {
 	Source func() (Source, error)
@@ -41,6 +44,7 @@ type aclReading struct {
 	facts    aclplan.ACLFacts
 	all      []agreement.Answer[[]aclplan.ACL] // of each broker, if they were asked
 	isWhole  bool                              // all of them have answered
+	isStale  bool                              // none of them has repeated the first answer
 	changes  []aclplan.ACLChange
 	problems []mirror.Problem
 }
@@ -49,6 +53,20 @@ type aclReading struct {
 func (a *ACLs) Run(ctx context.Context) Result {
 	res, _ := a.run(ctx, false)
 	return res
+}
+
+// runLast syncs before a promotion, after which no pattern reaches the topic. It runs again if a broker has caught up between two requests: its
+// first answer has kept an ACL from being copied, although the brokers now agree. With needsAll, it also runs again if a broker has not answered,
+// because the others may lag.
+func (a *ACLs) runLast(ctx context.Context, needsAll bool) (read aclReading) {
+	for range lastACLTries {
+		_, read = a.run(ctx, true)
+		lacksAnswers := needsAll && !read.isWhole
+		if !read.isStale && !lacksAnswers {
+			break
+		}
+	}
+	return read
 }
 
 func (a *ACLs) run(ctx context.Context, eachBroker bool) (Result, aclReading) {
@@ -101,9 +119,12 @@ func (a *ACLs) read(ctx context.Context, listers *aclplan.Listers, eachBroker bo
 			return r, fmt.Errorf("confirm the ACLs of the source cluster: %w", err)
 		}
 		r.isWhole = len(r.all) >= len(src.BrokerIDs())
+		r.isStale = true
 		for _, answer := range r.all {
 			listers.Note(answer)
-			if !slices.Equal(answer.Value, first.Value) {
+			if slices.Equal(answer.Value, first.Value) {
+				r.isStale = false
+			} else {
 				listed = slices.Concat(listed, answer.Value)
 			}
 		}

@@ -142,3 +142,29 @@ func TestDisputedACLsGrantNoAccess(t *testing.T) {
 		runs(2*bothAnswer, stays, granted, denied, revoked)
 	})
 }
+
+func TestTheLastSyncCopiesAnACLOfABrokerThatCatchesUpMeanwhile(t *testing.T) {
+	granted := aclplan.ACL{ResourceType: "TOPIC", PatternType: "LITERAL", Resource: "*", Principal: "User:late", Host: "*", Operation: "WRITE", Permission: "ALLOW"}
+	for turn := range bothAnswer {
+		bubble.Alone(t, func(t *testing.T) {
+			h, s := &fakeHere{}, newSource(t)
+			none := func() string { return "" }
+			all := func() func(aclplan.ACL) bool { return func(aclplan.ACL) bool { return true } }
+			acls := &ACLs{Source: s.get, Here: h, Match: all, TopicPrefix: none, GroupPrefix: none}
+			s.Authorize("ANONYMOUS")
+			for range turn {
+				acls.Run(t.Context())
+			}
+			s.Broker(2).Lag()
+			s.Grant(granted)
+			acls.Match = func() func(aclplan.ACL) bool { // a run calls it after its first answer
+				s.Broker(2).CatchUp()
+				return all()
+			}
+			acls.runLast(t.Context(), true)
+			if !slices.Contains(h.copied, granted) {
+				t.Errorf("turn %d: has only %v", turn, h.copied)
+			}
+		})
+	}
+}

@@ -23,10 +23,6 @@ import (
 // must stay far below this one, or its topics would never open.
 const checkMax = 3 * time.Minute
 
-// lastACLTries is how often the promotion of a move asks for the answers of all brokers. The one that has answered may lag, and no later pattern
-// reaches a topic that has moved.
-const lastACLTries = 4
-
 // yieldMax is how long periodic syncs make room for the last one. A drain that takes longer may end in an emergency, which needs their results.
 const yieldMax = 15 * time.Second
 
@@ -122,13 +118,9 @@ func (t *Tasks) checkACLs(ctx context.Context, list []*failover.Promotion) map[s
 		return nil
 	}
 	var read aclReading
-	for range lastACLTries {
-		if t.runners.acls.Exclusive(ctx, func(ctx context.Context) { _, read = t.acls.run(ctx, true) }) != nil {
-			return nil
-		}
-		if read.isWhole || stored.TargetOf(t.broker.Metadata.Image(), t.id) == nil {
-			break
-		}
+	hasTarget := stored.TargetOf(t.broker.Metadata.Image(), t.id) != nil
+	if t.runners.acls.Exclusive(ctx, func(ctx context.Context) { read = t.acls.runLast(ctx, hasTarget) }) != nil {
+		return nil
 	}
 	disputed, texts := read.facts.DisputedACLs(read.all), map[int]string{}
 	found := map[string][]mirror.Problem{}
