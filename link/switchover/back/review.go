@@ -255,6 +255,12 @@ func (c *candidate) describeChanges() {
 // checkGroups adds the groups of the whole wave to the plan.
 func (s *survey) checkGroups(ctx context.Context) error {
 	topics := append(namesOf(s.accepted()), s.continued...)
+	// A refused topic returns with the others once its obstacle is gone, so the plan must not say that its offsets stay on the target.
+	for _, c := range s.begun {
+		if wasRead := c.parts != nil; wasRead && c.out.Code != 0 {
+			topics = append(topics, c.name)
+		}
+	}
 	if len(topics) == 0 {
 		return nil
 	}
