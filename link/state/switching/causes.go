@@ -280,6 +280,9 @@ func (j *judging) stranded() {
 	case n.N == 0:
 	case j.phase == migrating && slices.ContainsFunc(n.Names, not(j.link.Settings.MayStrand)):
 		n.Kind = StrandedAfterMove
+		// After a promotion, only a forgotten producer explains them. A failover also leaves behind what was not yet copied.
+		wasPromoted := func(t Topic) bool { return slices.Contains(n.Names, t.Name) && !j.hasFailedOver(t) }
+		n.Yes = !slices.ContainsFunc(j.topics, wasPromoted)
 		j.Errors.add(n)
 	default:
 		j.Warnings.add(n)

@@ -6,8 +6,9 @@ var (
 		"only the source has. Its gap must be more offsets than a partition can lack. See the plan with '{{.PlanFailoverToTarget}}'.")
 	MayLackRecords = kind("RECORDS_MAY_BE_MISSING", "The target can lack the last records of these topics, because they became writable without a promotion: "+
 		"{{.List}}. Hawser counts them when it can read the source. If that is gone for good, {{.Use `ACKNOWLEDGE` `RECORDS_MAY_BE_MISSING`}}.")
-	FenceBeforeRepair = kind("", "The source is back, and accepts writes to topics that have failed over: {{.List}}. Fence them before the repair. If hawser "+
-		"may not change ACLs there, stop their producers yourself, and {{.Use `REPAIR`}}.")
+	FenceBeforeRepair = kind("", "The source is back, and accepts writes to topics that have failed over: {{.List}}. Fence them before the repair. "+
+		"That needs a login that may change ACLs there. If the link has none, add --admin-config FILE to the fence command. If you have none either, "+
+		"stop their producers yourself, and {{.Use `REPAIR`}}.")
 	MayReturn = kind("", "These topics have failed over, and can stay on the target: {{.List}}. To return all moved topics to the source instead, see the "+
 		"plan with '{{.Run `failback` `--dry-run`}}'.")
 

@@ -45,7 +45,8 @@ var (
 	TopicsNotPushed = kind("TOPICS_NOT_PUSHED", "Other topics have moved on to the target of link '{{.Text}}', but these have no complete push: "+
 		"{{.List}}. Run '{{.OnPush `create`}}', and complete that push. If you keep them on this cluster, delete the complete pushes.")
 	StrandedAfterMove = kind("RECORDS_STRANDED", "Only the source has up to {{.Number `record`}} of {{.List}}, which moved "+
-		"{{if .HasTarget}}to the target{{else}}to this cluster{{end}}. Move those producers too. A repair then appends the records to the moved topic.")
+		"{{if .HasTarget}}to the target{{else}}to this cluster{{end}}. "+
+		"{{if .Yes}}If producers still write there, move them.{{else}}Move those producers too.{{end}} A repair then appends the records to the moved topic.")
 	StrandedOutside = kind("RECORDS_STRANDED", "{{.Text}}")
 	GroupsInUse     = kind("", "The names of these groups are in use on the target, so they get no offsets there: {{.List}}. Stop their members there. If "+
 		"another application or kind of group has the name, rename one of them.")
