@@ -256,9 +256,9 @@ func (c *candidate) describeChanges() {
 func (s *survey) checkGroups(ctx context.Context) error {
 	topics := append(namesOf(s.accepted()), s.continued...)
 	// A refused topic returns with the others once its obstacle is gone, so the plan must not say that its offsets stay on the target.
-	for _, c := range s.begun {
-		if wasRead := c.parts != nil; wasRead && c.out.Code != 0 {
-			topics = append(topics, c.name)
+	for _, out := range s.plan.Topics {
+		if out.Code != 0 {
+			topics = append(topics, out.Topic)
 		}
 	}
 	if len(topics) == 0 {

@@ -113,7 +113,7 @@ func (s *survey) run(ctx context.Context) (err error) {
 		c.describeChanges()
 		c.warnOfExpired()
 	}
-	if err := s.checkGroups(ctx); err != nil {
+	if err := s.checkGroups(ctx); err != nil && !s.plan.IsRefused() { // a refusal changes nothing, and says more than the error
 		return err
 	}
 	s.refuseMissing()
