@@ -26,8 +26,11 @@ const (
 	caughtUpMax = 10 * time.Second
 	// RPOMax is the RPO from which a topic counts as behind, as in the alert rules.
 	RPOMax = time.Minute
-	// promptMax is how old the stated end of a source gets while its fetches return without a delay.
-	promptMax = 2 * time.Second
+	// promptMax is how old the stated end of a source gets while its fetches return without a delay: it dates from the beginning of one fetch, and
+	// holds until the end of the next. Each waits 500 ms by default.
+	promptMax = time.Second
+	// wayMax is how long records can need from a source that does not hold them back, even if it is far away.
+	wayMax = 2 * time.Second
 	// recordsApart is for how long after a record its producer still counts as running at the time of a check.
 	recordsApart = time.Second
 	// syncMax is how long after their fetch records can still be missing from the figures of the target.
@@ -96,7 +99,7 @@ type LateRecords struct {
 
 // With adds the last records of a partition, if they may have waited. The source has got them after grewAfter, which is zero if that is unknown.
 func (l LateRecords) With(grewAfter, fetchedAt, now time.Time) LateRecords {
-	mayHaveWaited := !grewAfter.IsZero() && fetchedAt.Sub(grewAfter) > promptMax
+	mayHaveWaited := !grewAfter.IsZero() && fetchedAt.Sub(grewAfter) > wayMax
 	if !mayHaveWaited || now.Sub(fetchedAt) > Fresh {
 		return l
 	}

@@ -36,6 +36,18 @@ func TestTheLagTakesBothClustersFromOneTime(t *testing.T) {
 	}
 }
 
+// The source had 46 offsets 1.5 s ago, when the target had 38. The target has caught up with those, but a quota may be holding back newer ones.
+func TestALeapOfTheTargetDoesNotLowerTheLag(t *testing.T) {
+	f := readyToMove()
+	f.Topics[0].Mirror = Mirror{At: f.Now.Add(-1500 * time.Millisecond), Fetched: 46, RPO: new(1500 * time.Millisecond)}
+	c := f.Target.Topics["a"]
+	c.History = []moveplan.Confirmed{{Age: 6 * time.Second, Offsets: 38}, {Age: 250 * time.Millisecond, Offsets: 46}}
+	f.Target.Topics["a"] = c
+	if got := Make(f); *got.Topics[0].Lag != 8 || *got.Target.Lag != 8 {
+		t.Errorf("a lacks %d, and all topics %d", *got.Topics[0].Lag, *got.Target.Lag)
+	}
+}
+
 // Topic a was complete 5 s ago, and b is now. But 5 s ago, b lacked records, and a may lack some now.
 func TestTheTotalTakesAllTopicsFromOneTime(t *testing.T) {
 	f := readyToMove()
