@@ -165,7 +165,10 @@ func ends(ctx context.Context, client *kgo.Client, topic string, partition int32
 	}
 	s, ok1 := starts.Lookup(topic, partition)
 	e, ok2 := finals.Lookup(topic, partition)
-	if !ok1 || !ok2 || s.Err != nil || e.Err != nil {
+	if !ok1 || !ok2 {
+		return 0, 0, fmt.Errorf("partition %d of %s: %w", partition, topic, kerr.UnknownTopicOrPartition)
+	}
+	if s.Err != nil || e.Err != nil {
 		return 0, 0, fmt.Errorf("start %v, end %v", s.Err, e.Err)
 	}
 	return s.Offset, e.Offset, nil
