@@ -302,6 +302,9 @@ func (l *damagedLife) repair() {
 	if l.damage().name == "older snapshot" && strings.Contains(out, "name it with --topics") { // too few were deleted for a loss
 		out += l.insist("link repair dr --yes --topics %s", names)
 	}
+	if l.damage().cure == byRecreate { // a failover hides purged records until a repair names their topic (rule K8)
+		out += l.insist("link repair dr --yes --topics %s", l.plain)
+	}
 	if l.newer && strings.Contains(out, "Hold back") {
 		l.insist("link repair dr --yes --include-held %s", names)
 	}
