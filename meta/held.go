@@ -100,3 +100,15 @@ type Replaced struct {
 
 // KeptStates is needed for Spared.CompactedMs and RewindPart.Start.
 var KeptStates = Feature{7, "repairing a mistaken compaction, and the log starts of an earlier time"}
+
+// DatedCommits is needed for Mirror.DatedCommits.
+var DatedCommits = Feature{9, "remembering when a group has committed records that its source has lost"}
+
+// DatedCommit says that a group of the source had a commit by a Unix time in ms.
+type DatedCommit struct {
+	Group     string            `json:"group"`
+	Partition int32             `json:"partition"`
+	Offset    kafka.Offset      `json:"offset"`
+	Epoch     kafka.LeaderEpoch `json:"epoch"`
+	ByMs      int64             `json:"by_ms"`
+}

@@ -115,7 +115,7 @@ func (o *Offsets) sync(ctx context.Context, mirrors []Mirror, kept Answers) ([]G
 	}
 	problems = append(problems, found...)
 	if o.judge != nil && err == nil && len(problems) == 0 {
-		o.judge.listed(round)
+		o.judge.listed(ctx, round)
 	}
 	if o.heard() != nil && err == nil && len(problems) == 0 {
 		err = o.dropUnheard(ctx, round)

@@ -20,8 +20,8 @@ const (
 	noticeMs = 10_000
 )
 
-// judge collects the evidence by which package position decides about the commits of the source. Only syncs use it, one at a time. It stores
-// nothing: after a restart, the synced positions stand for its earlier judgements.
+// judge collects the evidence by which package position decides about the commits of the source. Only syncs use it, one at a time. After a
+// restart, the synced positions stand for its earlier judgements, with the few dates of kept_dates.go.
 type judge struct {
 	tasks    *Tasks
 	parts    map[kafka.PartitionID]*watchedPart
@@ -70,7 +70,9 @@ type hearing struct {
 
 // locate returns the answers with the offsets at which their groups must continue (rule H3).
 func (j *judge) locate(ctx context.Context, src Source, r *round, answers Answers) Answers {
-	hearings := j.observe(r, answers)
+	img, edits := j.tasks.broker.Metadata.Image(), dateEdits{}
+	defer j.tasks.storeDates(ctx, edits)
+	hearings := j.observe(r, answers, edits)
 	if len(hearings) == 0 {
 		return answers
 	}
@@ -89,6 +91,7 @@ func (j *judge) locate(ctx context.Context, src Source, r *round, answers Answer
 	for _, h := range hearings {
 		h.decide(j.parts[h.id].outdated)
 		h.judgedMs = r.begunMs
+		edits.keep(img, h)
 		j.verdicts.set(verdictKey{h.id, j.tasks.groupName(h.group)}, verdict{h.read.Sure < h.Offset, h.read.Proven < h.Synced})
 		if h.read.Sure == h.Offset {
 			continue
@@ -118,11 +121,11 @@ func (h *hearing) decide(lacksEpochs bool) {
 }
 
 // observe notes the commits that need a judgement now. It also notes those beyond the mirror, whose records may never come.
-func (j *judge) observe(r *round, answers Answers) (hearings []*hearing) {
+func (j *judge) observe(r *round, answers Answers, edits dateEdits) (hearings []*hearing) {
 	if j.parts == nil || j.watched > watchedMax {
 		j.parts, j.watched = map[kafka.PartitionID]*watchedPart{}, 0
 	}
-	nowMs := time.Now().UnixMilli()
+	img, nowMs := j.tasks.broker.Metadata.Image(), time.Now().UnixMilli()
 	for group, answer := range answers {
 		for _, c := range answer.List {
 			b, is := r.boundOf(c.TopicPartition)
@@ -131,6 +134,7 @@ func (j *judge) observe(r *round, answers Answers) (hearings []*hearing) {
 			}
 			id, epoch := r.idOf(b.Mirror), max(answer.EpochOf(c.TopicPartition), kafka.NoEpoch)
 			part := j.part(id, b, r.begunMs)
+			keptMs := edits.recall(img, id, group, c.Offset, epoch)
 			w, known := part.groups[group]
 			if !mayBeLost(b, epoch) && (epoch == kafka.NoEpoch || c.Offset <= b.End) {
 				j.forget(id, group)
@@ -147,7 +151,7 @@ func (j *judge) observe(r *round, answers Answers) (hearings []*hearing) {
 			}
 			w.Commit = w.Then(c.Offset, epoch, w.judgedMs, nowMs)
 			if !known {
-				w.AfterMs = part.listedMs
+				w.Dates = w.With(position.Dates{AfterMs: part.listedMs, ByMs: keptMs})
 			}
 			if mayBeLost(b, epoch) {
 				hearings = append(hearings, &hearing{watchedCommit: w, group: group, source: c.TopicPartition, id: id, bound: b})
@@ -243,10 +247,11 @@ func (p *watchedPart) setEpochs(epochs []position.Epoch) {
 }
 
 // listed ends a sync that has read all groups without an error.
-func (j *judge) listed(r *round) {
+func (j *judge) listed(ctx context.Context, r *round) {
 	if j.parts == nil {
 		j.parts = map[kafka.PartitionID]*watchedPart{}
 	}
+	img, edits := j.tasks.broker.Metadata.Image(), dateEdits{}
 	for tp, b := range r.bounds {
 		p := j.part(r.idOf(tp), b, r.begunMs)
 		for group, w := range p.groups {
@@ -254,10 +259,12 @@ func (j *judge) listed(r *round) {
 				j.forget(r.idOf(tp), group)
 			}
 		}
+		edits.removeUnwatched(img, r.idOf(tp), p)
 		if len(b.Losses) > 0 {
 			p.listedMs = r.begunMs
 		}
 	}
+	j.tasks.storeDates(ctx, edits)
 }
 
 // forgetGone drops the topics that are no longer mirrored.

@@ -1,0 +1,118 @@
+package task
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/state/position"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
+)
+
+// Suppose that the source loses the offsets 6 to 9, which were never mirrored, and that a group has committed 10. The only evidence is that syncs
+// saw that commit before the new record at offset 6 was written. If the source hides its offsets log, a restart would lose that evidence, and the
+// group would skip the new records. So the mirror record keeps the date of each commit that is set back for its date (rule H3).
+
+const (
+	// keptDatesMax limits those of one topic. After a restart, further groups count as doubtful.
+	keptDatesMax = 500
+	// storeDatesMax is how long a sync waits until they are stored. A promotion may be waiting for that sync.
+	storeDatesMax = 5 * time.Second
+)
+
+// dateEdits has new dates by mirror topic. One without a time only removes the kept date of its group and partition.
+type dateEdits map[kafka.TopicID][]meta.DatedCommit
+
+func keptDates(img *meta.Image, topic kafka.TopicID) []meta.DatedCommit {
+	if rec := img.Mirrors[topic]; rec != nil {
+		return rec.DatedCommits
+	}
+	return nil
+}
+
+func samePlace(group string, partition int32) func(meta.DatedCommit) bool {
+	return func(c meta.DatedCommit) bool { return c.Group == group && c.Partition == partition }
+}
+
+// recall returns the kept date of a commit, or 0. If the group has moved since, it removes that date.
+func (e dateEdits) recall(img *meta.Image, id kafka.PartitionID, group string, offset kafka.Offset, epoch kafka.LeaderEpoch) (byMs int64) {
+	kept := keptDates(img, id.Topic)
+	switch i := slices.IndexFunc(kept, samePlace(group, id.Partition)); {
+	case i < 0:
+	case kept[i].Offset == offset && kept[i].Epoch == epoch:
+		return kept[i].ByMs
+	default:
+		e.remove(id, group)
+	}
+	return 0
+}
+
+func (e dateEdits) remove(id kafka.PartitionID, group string) {
+	e[id.Topic] = append(e[id.Topic], meta.DatedCommit{Group: group, Partition: id.Partition})
+}
+
+// removeUnwatched removes the dates of groups that were deleted, also while this broker was down. A new group with such a name can reach the
+// same offset by reading.
+func (e dateEdits) removeUnwatched(img *meta.Image, id kafka.PartitionID, p *watchedPart) {
+	for _, kept := range keptDates(img, id.Topic) {
+		if kept.Partition == id.Partition && p.groups[kept.Group] == nil {
+			e.remove(id, kept.Group)
+		}
+	}
+}
+
+// keep adds the date of a judged commit if the group would get a higher offset without it.
+func (e dateEdits) keep(img *meta.Image, h *hearing) {
+	undated := h.Commit
+	undated.Dates = position.Dates{}
+	restsOnDate := position.Log{Epochs: h.log.Epochs}.Locate(h.Commit).Sure < h.log.Locate(undated).Sure
+	kept := keptDates(img, h.id.Topic)
+	if restsOnDate && len(kept) < keptDatesMax && !slices.ContainsFunc(kept, samePlace(h.group, h.id.Partition)) {
+		e[h.id.Topic] = append(e[h.id.Topic], meta.DatedCommit{Group: h.group, Partition: h.id.Partition, Offset: h.Offset, Epoch: h.Epoch, ByMs: h.ByMs})
+	}
+}
+
+func withDates(list, edits []meta.DatedCommit) []meta.DatedCommit {
+	list = slices.Clone(list)
+	for _, edit := range edits {
+		list = slices.DeleteFunc(list, samePlace(edit.Group, edit.Partition))
+		if edit.ByMs != 0 && len(list) < keptDatesMax {
+			list = append(list, edit)
+		}
+	}
+	return list
+}
+
+// storeDates does not stop the sync if it fails, because the groups must go back all the same. The next sync tries again.
+func (t *Tasks) storeDates(ctx context.Context, edits dateEdits) {
+	if len(edits) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, storeDatesMax)
+	defer cancel()
+	if t.broker.Require != nil && t.broker.Require(ctx, meta.DatedCommits) != nil {
+		return
+	}
+	for topics := range slices.Chunk(slices.Collect(maps.Keys(edits)), stored.BatchMax) {
+		err := t.broker.Metadata.Update(ctx, func(img *meta.Image) (changes []meta.Change, _ error) {
+			for _, topic := range topics {
+				rec := img.Mirrors[topic]
+				if rec == nil {
+					continue
+				}
+				next := *rec
+				next.DatedCommits = withDates(rec.DatedCommits, edits[topic])
+				if !slices.Equal(next.DatedCommits, rec.DatedCommits) {
+					changes = append(changes, meta.PutMirror(&next))
+				}
+			}
+			return changes, nil
+		})
+		if err != nil {
+			t.broker.Logger.Debug("cannot store the dates of commits that were set back", "error", err)
+		}
+	}
+}
