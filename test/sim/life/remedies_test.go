@@ -73,7 +73,9 @@ func takeOffer(t *testing.T, steps []*step, said string, found []string) {
 		}
 	}
 	command := found[3] + found[4]
-	if add := found[1]; add != "" {
+	if strings.Contains(said, found[0]+" FILE to the fence command") {
+		command = "hawser link fence " + linkName + " " + found[1] + " testdata/admin.properties"
+	} else if add := found[1]; add != "" {
 		command = last + " " + strings.Replace(add, "FILE", "testdata/admin.properties", 1)
 	} else if drop := found[2]; drop != "" {
 		command = regexp.MustCompile(drop+`(=\S+)?`).ReplaceAllString(last, "")
