@@ -339,6 +339,9 @@ func (e *execution) store(ctx context.Context) error {
 		}
 		out := e.outcomes[topic.Name]
 		m := stored.NewMirror(rec, topic)
+		if e.awaitsTarget(img, m) { // an earlier command has stopped it during the checks of this one
+			return false
+		}
 		if err := e.command(m).Check(img, m); err != nil {
 			out.Code, out.Text, out.Already = 400, err.Error(), e.already(m)
 			return false
