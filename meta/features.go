@@ -14,7 +14,7 @@ import (
 )
 
 // Level is the feature level of this version: it supports all features up to this one. A broker that announces none has level 0.
-const Level = 9
+const Level = 10
 
 // Feature is something that brokers with a lower level must not meet, such as a new field of a record.
 type Feature struct {
