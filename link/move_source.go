@@ -1,10 +1,14 @@
 package link
 
 import (
+	"context"
 	"errors"
+	"time"
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/access"
+	"github.com/hawserio/hawser/link/switchover/carry"
 )
 
 // SourceOf implements push.Link.
@@ -19,4 +23,23 @@ func (ls *Links) clusterOf(link kafka.TopicID) (source.Target, error) {
 		return nil, errors.New("that cluster does not answer")
 	}
 	return r.remote.Source()
+}
+
+// namesMax limits the time for which the pushes of a move wait for its source.
+const namesMax = 5 * time.Second
+
+// SourceNames implements push.Link.
+func (l pushingLink) SourceNames(ctx context.Context) access.Names {
+	r := l.runner.ls.runner(l.Settings().Push.Move)
+	if r == nil {
+		return nil
+	}
+	from, err := r.remote.Source()
+	if _, blocked := r.remote.Blocked(); blocked || err != nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, namesMax)
+	defer cancel()
+	names, _ := carry.ReadNames(ctx, from, r.remote.Settings()) // the link's own tasks show such errors
+	return names
 }

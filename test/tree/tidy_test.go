@@ -53,7 +53,7 @@ var layers = [][]string{
 	{"link/recovery/guard", "link/switchover/outage"},
 	{"link/switchover/writer", "link/switchover/fence", "link/switchover/carry"},
 	{"link/schemas", "link/recovery/rewind", "link/switchover/clients", "link/switchover/forward", "link/switchover/push", "link/switchover/replay", "link/switchover/failover", "link/mirroring/recopy", "link/remote/reverseconn", "link/switchover/rolechange", "link/check/verify"},
-	{"link/remote/agent", "link/recovery/rehearsal", "link/mirroring/connection", "link/mirroring/progress", "link/mirroring/task"},
+	{"link/switchover/preview", "link/remote/agent", "link/recovery/rehearsal", "link/mirroring/connection", "link/mirroring/progress", "link/mirroring/task"},
 	{"link/switchover/protect", "link/switchover/back"},
 	{"link"},
 	{"handler", "rest", "console", "cli"},

@@ -1,13 +1,13 @@
-package link
+package preview
 
 import (
 	"context"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/access"
 	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -17,30 +17,11 @@ import (
 	"github.com/hawserio/hawser/rest/api"
 )
 
-// namesMax limits the time for which the pushes of a move wait for its source.
-const namesMax = 5 * time.Second
-
-// SourceNames implements push.Link.
-func (l pushingLink) SourceNames(ctx context.Context) access.Names {
-	r := l.runner.ls.runner(l.Settings().Push.Move)
-	if r == nil {
-		return nil
-	}
-	from, err := r.remote.Source()
-	if _, blocked := r.remote.Blocked(); blocked || err != nil {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, namesMax)
-	defer cancel()
-	names, _ := carry.ReadNames(ctx, from, r.remote.Settings()) // the link's own tasks show such errors
-	return names
-}
-
 // accessPlan asks the decisions of the sync what a move would do with ACLs and quotas.
 type accessPlan struct {
 	img           *meta.Image
 	move, target  *meta.Link
-	from, to      Source
+	from, to      source.Client
 	set, setThere settings.Settings
 	principal     string
 	topics        []string // that would move
@@ -103,7 +84,7 @@ func (a accessPlan) withoutWriters(facts access.Facts) []string {
 }
 
 // readableACLs returns false for a cluster that has no authorizer or does not show its ACLs. Other lines of the plan, or the check, say that.
-func readableACLs(ctx context.Context, from Source) ([]aclplan.ACL, bool, error) {
+func readableACLs(ctx context.Context, from source.Client) ([]aclplan.ACL, bool, error) {
 	list, err := from.ACLs(ctx)
 	if code := kafka.CodeOf(err); code == kafka.SecurityDisabled || code == kafka.ClusterAuthorizationFailed {
 		return nil, false, nil

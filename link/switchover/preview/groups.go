@@ -1,17 +1,18 @@
-package link
+package preview
 
 import (
 	"context"
 	"slices"
 
 	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/link/switchover/explain"
 	"github.com/hawserio/hawser/rest/api"
 )
 
 // deniedGroups names the groups of moving topics whose offsets the target would refuse. Kafka cannot validate a commit, but lists permissions.
-func deniedGroups(ctx context.Context, from, to Source, set settings.Settings, topics []string) ([]api.PlanLine, error) {
+func deniedGroups(ctx context.Context, from, to source.Client, set settings.Settings, topics []string) ([]api.PlanLine, error) {
 	if !set.Offsets.Wanted() || len(topics) == 0 {
 		return nil, nil
 	}

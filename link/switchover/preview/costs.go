@@ -1,4 +1,4 @@
-package link
+package preview
 
 import (
 	"cmp"
@@ -11,6 +11,7 @@ import (
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/moveplan"
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/switchover/explain"
@@ -22,7 +23,7 @@ import (
 const costlyFrom, costlyShown = time.Minute, 5
 
 // mirrorStarts implements push.MoveAsked.Start.
-func mirrorStarts(img *meta.Image, from Source, move *meta.Link, text string) func(context.Context, kafka.TopicPartition, pushplan.Bounds) (kafka.Offset, error) {
+func mirrorStarts(img *meta.Image, from source.Client, move *meta.Link, text string) func(context.Context, kafka.TopicPartition, pushplan.Bounds) (kafka.Offset, error) {
 	return func(ctx context.Context, tp kafka.TopicPartition, at pushplan.Bounds) (kafka.Offset, error) {
 		spec, err := settings.ParseStart(text)
 		if m := img.Mirrors[img.TopicIDs[tp.Topic]]; m != nil {
