@@ -393,7 +393,15 @@ func (c *creation) store(ctx context.Context, made *newMirror) error {
 		if !clients.MayShow(img, made.topic.ShownID) {
 			made.topic.ShownID = kafka.TopicID{}
 		}
-		return []meta.Change{meta.PutTopic(made.topic), meta.PutPartitions(states), meta.PutMirror(made.mirror), meta.KeepLink(c.id)}, nil
+		changes := []meta.Change{meta.PutTopic(made.topic), meta.PutPartitions(states), meta.PutMirror(made.mirror), meta.KeepLink(c.id)}
+		if link := img.Links[c.id]; stored.IsHidden(link) {
+			// A write that lands after the return was canceled would leave a topic that nothing deletes.
+			if !stored.ReturnIn(stored.ReturnOf(img, c.id, made.mirror.SourceTopic), stored.ReturnSaving, stored.ReturnCopying) {
+				return nil, errors.New("its failback has ended")
+			}
+			changes = append(changes, meta.KeepLink(link.ReturnOf))
+		}
+		return changes, nil
 	})
 	if err != nil {
 		return internal("store the mirror topic", err)
@@ -529,6 +537,13 @@ func (c *creation) setUp(ctx context.Context, id kafka.TopicID) error {
 	starts, err := startsOf(ctx, src, rec.SourceTopic, len(states.List), isFrozen, spec)
 	if err != nil {
 		return fmt.Errorf("read the start offsets: %w", err)
+	}
+	if ret := stored.ReturnOf(img, c.id, rec.SourceTopic); c.isHidden && ret != nil {
+		for p := range min(len(ret.Starts), len(starts)) {
+			if isFrozen(p) {
+				starts[p] = max(starts[p], ret.Starts[p])
+			}
+		}
 	}
 	if err := leaders.Begin(ctx, c.ls.broker, id, starts); err != nil {
 		return err

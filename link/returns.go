@@ -73,7 +73,7 @@ func (l returningLink) Mirror(ctx context.Context, link kafka.TopicID, name, sou
 	defer r.Wake()
 	// The push begins when config sync has described the topic, which must not wait for its next period.
 	defer r.tasks.Poke()
-	return leaders.Begin(ctx, ls.broker, made.topic.ID, made.starts) // after an error, the link mirrors the whole log
+	return leaders.Begin(ctx, ls.broker, made.topic.ID, made.starts) // after an error, creation.finish does that
 }
 
 func (l returningLink) Examine(ctx context.Context, link kafka.TopicID, mirrors []stored.Mirror,

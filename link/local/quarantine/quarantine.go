@@ -22,16 +22,20 @@ const prefix = stored.QuarantinePrefix
 // Is reports whether a topic is a quarantine topic.
 func Is(topic string) bool { return strings.HasPrefix(topic, prefix) }
 
-// Name is hawser.cut.<topic>.<time>. If that is too long, the topic's id stands for its name. A clock can show a time twice,
-// so the name of an existing topic is skipped: the records in it would count as already copied.
+// NameAt is hawser.cut.<topic>.<time>. If that is too long, the topic's id stands for its name.
+func NameAt(topic *meta.Topic, atMs int64) string {
+	at := time.UnixMilli(atMs).UTC().Format(meta.QuarantineTime)
+	if name := prefix + topic.Name + at; kafka.CheckTopicName(name) == nil {
+		return name
+	}
+	return prefix + topic.ID.String() + at
+}
+
+// Name is NameAt for a new topic. A clock can show a time twice, so the name of an existing topic is skipped: the records in it would count as
+// already copied.
 func Name(img *meta.Image, topic *meta.Topic, atMs int64) string {
 	for ; ; atMs++ {
-		at := time.UnixMilli(atMs).UTC().Format(meta.QuarantineTime)
-		name := prefix + topic.Name + at
-		if kafka.CheckTopicName(name) != nil {
-			name = prefix + topic.ID.String() + at
-		}
-		if stored.Taken(img, name) == "" {
+		if name := NameAt(topic, atMs); stored.Taken(img, name) == "" {
 			return name
 		}
 	}

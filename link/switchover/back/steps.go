@@ -1,14 +1,12 @@
 package back
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"slices"
 	"strings"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/local/quarantine"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/state/mirror"
@@ -74,7 +72,7 @@ func (w work) take(ctx context.Context, step wayback.Step, wave []wayback.Topic)
 	case wayback.Cancel:
 		return w.cancelWave(ctx, wave[0], w.explainFailure(wave[0]))
 	case wayback.MirrorTarget:
-		w.each(ctx, wave, w.mirrorTarget)
+		w.mirrorTarget(ctx, wave)
 	case wayback.FenceSource:
 		return w.fenceSource(ctx, wave)
 	case wayback.Save:
@@ -189,16 +187,6 @@ func (w work) cancelWave(ctx context.Context, failed wayback.Topic, why string) 
 			ret.Error = "Topic '" + failed.Name + "' of the same command could not return."
 		}
 	})
-}
-
-// mirrorTarget gives the mirror topic the name of a quarantine topic, because the move's own copy has the real name. Such a topic has the ACLs of
-// its original, and matches no subscription of a consumer.
-func (w work) mirrorTarget(ctx context.Context, t wayback.Topic) error {
-	name := quarantine.Name(w.broker.Metadata.Image(), &meta.Topic{ID: cmp.Or(t.Copy, t.TargetID), Name: t.Name}, t.SinceMs)
-	if err := w.links.Mirror(ctx, w.back.ID, name, t.Name, t.Starts); err != nil {
-		w.met[t.Name] = mirror.Problem{Code: errcode.Of(err), Text: fromHidden(t, err.Error())}
-	}
-	return ctx.Err()
 }
 
 func (w work) mirrorSource(ctx context.Context, t wayback.Topic) error {

@@ -83,7 +83,7 @@ func (r *stager) saveUnstaged(ctx context.Context, j *job) error {
 		return nil
 	}
 	// The record has no room for another name. This one is the same in each attempt, and no earlier stage has used its time.
-	name := quarantine.Name(&meta.Image{}, j.topic, max(j.StageMs, j.SinceMs)+1000)
+	name := quarantine.NameAt(j.topic, max(j.StageMs, j.SinceMs)+1000)
 	into, err := quarantine.Open(ctx, r.broker, name, j.topic, starts)
 	if err == nil {
 		err = leaders.CopyTails(ctx, r.broker, j.topic, into.ID, tails(ranges))

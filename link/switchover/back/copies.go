@@ -1,0 +1,48 @@
+package back
+
+import (
+	"cmp"
+	"context"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/hawserio/hawser/link/local/quarantine"
+	"github.com/hawserio/hawser/link/remote/errcode"
+	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/wayback"
+	"github.com/hawserio/hawser/meta"
+)
+
+// copiesAtOnce is how many mirror topics a return creates at the same time, unless the storage asks for more. Each of them waits for several
+// answers of the target and of the metadata, so a large wave would otherwise need many steps.
+const copiesAtOnce = 16
+
+// mirrorTarget creates the mirror topics through which a wave reads the target.
+func (w work) mirrorTarget(ctx context.Context, wave []wayback.Topic) {
+	errs := make([]error, len(wave))
+	var g errgroup.Group
+	g.SetLimit(max(copiesAtOnce, w.broker.CreatesAtOnce))
+	for i, t := range wave {
+		g.Go(func() error {
+			if ctx.Err() == nil {
+				errs[i] = w.links.Mirror(ctx, w.back.ID, copyName(t), t.Name, t.Starts)
+			}
+			return nil
+		})
+	}
+	_ = g.Wait() // each error is in the list
+	for i, t := range wave {
+		if errs[i] != nil {
+			w.met[t.Name] = mirror.Problem{Code: errcode.Of(errs[i]), Text: fromHidden(t, errs[i].Error())}
+		}
+	}
+}
+
+// copyName returns the name of such a mirror topic. The move's own copy has the real name, so this one is named like a quarantine topic, which
+// the other procedures leave alone.
+//
+// The name depends only on the record of the return. A creation that has timed out can still be stored later. The second try then fails, because
+// its name is taken. With another name, the topic would get two pushes to the source.
+func copyName(t wayback.Topic) string {
+	return quarantine.NameAt(&meta.Topic{ID: cmp.Or(t.Copy, t.TargetID), Name: t.Name}, t.SinceMs)
+}
