@@ -248,13 +248,13 @@ func (f *frameworks) compare() {
 		"| Flink 1.20.2, source and exactly-once sink | " + f.tally(f.sent["in"], f.again["in"], valuesOf(f.output)) + " |\n" +
 		"| Spark 3.5.1, Structured Streaming | " + f.tally(slices.Concat(f.sent["clicks"], f.sent["quiet"]), f.again["clicks"], f.spark.said("value ")) + " |\n" +
 		fmt.Sprintf("| Kafka Connect %s, source of keyed changes | all %d rows have their last value | none |\n", kafkaVersion(f.t), len(f.table))
-	page, err := os.ReadFile(runningPage)
+	page, err := os.ReadFile(clientsPage)
 	fatal(f.t, err)
 	before, rest, _ := strings.Cut(string(page), begins)
 	old, after, found := strings.Cut(rest, runningEnds)
 	if found && os.Getenv("HAWSER_UPDATE") != "" {
-		fatal(f.t, os.WriteFile(runningPage, []byte(before+begins+table+runningEnds+after), 0o644))
+		fatal(f.t, os.WriteFile(clientsPage, []byte(before+begins+table+runningEnds+after), 0o644))
 	} else if old != table {
-		f.t.Errorf("%s lacks this table, which HAWSER_UPDATE=1 writes:\n%s", runningPage, table)
+		f.t.Errorf("%s lacks this table, which HAWSER_UPDATE=1 writes:\n%s", clientsPage, table)
 	}
 }

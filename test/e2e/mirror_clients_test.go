@@ -25,7 +25,7 @@ type mirrorClient struct {
 
 // Each client writes to a stock Kafka, and reads the mirror topic in a group. After a failover with a gap, it writes to hawser and the group
 // continues, also through the failback. A second group stops before the gap, and continues on Kafka.
-// The results must match the table in docs/switch-clients.md. HAWSER_UPDATE=1 writes that table.
+// The results must match the table in CLIENTS.md. HAWSER_UPDATE=1 writes that table.
 func TestMirrorClients_FailOverAndGoOn(t *testing.T) {
 	t.Parallel()
 	k := SharedKafka(t)
@@ -252,7 +252,7 @@ func kafkaVersion(t *testing.T) string {
 }
 
 const (
-	clientsPage = "../../docs/switch-clients.md"
+	clientsPage = "CLIENTS.md"
 	tableBegins = "<!-- clients: made by TestMirrorClients_FailOverAndGoOn -->\n"
 	tableEnds   = "<!-- clients end -->\n"
 )

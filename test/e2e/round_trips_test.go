@@ -297,12 +297,12 @@ func (r *trips) run(disasters int) {
 
 // writeTable replaces the rows of the applications that have run.
 func (r *trips) writeTable() {
-	text, err := os.ReadFile(runningPage)
+	text, err := os.ReadFile(clientsPage)
 	fatal(r.t, err)
 	before, rest, _ := strings.Cut(string(text), tripsBegin)
 	old, after, found := strings.Cut(rest, runningEnds)
 	if !found {
-		r.t.Fatalf("%s has no place for the table", runningPage)
+		r.t.Fatalf("%s has no place for the table", clientsPage)
 	}
 	table := "| Client | Roles that keep running | Read again in the failovers | In the failbacks |\n|---|---|---|---|\n"
 	for _, kind := range allTravelers(r.t) {
@@ -316,7 +316,7 @@ func (r *trips) writeTable() {
 			}
 		}
 	}
-	fatal(r.t, os.WriteFile(runningPage, []byte(before+tripsBegin+table+runningEnds+after), 0o644))
+	fatal(r.t, os.WriteFile(clientsPage, []byte(before+tripsBegin+table+runningEnds+after), 0o644))
 }
 
 func TestRunningClients_ThereAndBack(t *testing.T) {
