@@ -194,7 +194,7 @@ func TestRunbook_RecoverFromAMistake(t *testing.T) {
 		"Stop the applications on Kafka": func() {},
 		"Find a time before the mistake": func() {
 			fatal(t, os.WriteFile(file, []byte("TIME="+b.checkpointed("prod")), 0o600))
-			walkPage(t, "readiness.md", "Rehearse a failover", []string{"B=" + b.Kafka, "CLONE=127.0.0.1:0", "LENGTH=1ms"}, nil)
+			walkPage(t, "protect.md", "Rehearse a failover", []string{"B=" + b.Kafka, "CLONE=127.0.0.1:0", "LENGTH=1ms"}, nil)
 			produce(t, source, texts("orders", "bad", 0, 5)...)
 			WaitCaughtUp(t, source, Client(t, b.Kafka), "orders", 1, time.Minute)
 		},
