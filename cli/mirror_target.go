@@ -29,6 +29,8 @@ func (a *app) printMirrors(rows []mirrorRow, mirrors []api.Mirror) error {
 // onTarget is empty unless the topic belongs to a move.
 func onTarget(m api.Mirror) string {
 	switch c := m.Target; {
+	case m.CopyOn == api.OnSource:
+		return "returning"
 	case c == nil && m.TargetLink != "" && m.MirrorStatus == "STOPPED":
 		return "moved"
 	case c == nil:
@@ -52,6 +54,10 @@ func targetLines(m api.Mirror) []string {
 	switch {
 	case onTarget(m) == "":
 		return nil
+	case m.CopyOn == api.OnSource && m.LiveOn == api.OnTarget:
+		return []string{"The topic accepts writes on the target, and is copied back to the source."}
+	case m.CopyOn == api.OnSource:
+		return []string{"The topic is becoming writable on the source again."}
 	case m.Target == nil:
 		return []string{"The topic has moved, and accepts writes on the target."}
 	case m.Target.Problem != nil:

@@ -146,6 +146,10 @@ func storedMirror(link *meta.Link, m stored.Mirror) MirrorInfo {
 
 func (ls *Links) mirrorInfo(img *meta.Image, link *meta.Link, m stored.Mirror, h *heard) MirrorInfo {
 	info := storedMirror(link, m)
+	if stored.Destination(link) == stored.Target {
+		place := stored.PlaceOf(img, link.ID, m.Topic.Name)
+		info.LiveOn, info.CopyOn = place.Live.String(), place.Copy.String()
+	}
 	if !m.State.Live() {
 		info.GoneBack = slices.Clone(stored.GoneBack(img, m.Rec))
 	}

@@ -44,17 +44,16 @@ func (ls *Links) targetCopies(img *meta.Image, link *meta.Link) func(stored.Mirr
 		return cmp.Or(r.targetState(context.Background()), &moveplan.TargetState{})
 	})
 	return func(m stored.Mirror, info MirrorInfo) *api.TargetCopy {
-		isOnItsWay := target != nil && stored.Moves(img, m.Rec, target.ID) && !stored.OnTarget(img, m.Rec)
+		place := stored.PlaceOf(img, link.ID, m.Topic.Name)
+		stage := board.StageOf(place, m.State, stored.Target)
+		isOnItsWay := target != nil && place.Copy == stored.Target && stage != board.Astray
 		if r == nil || !isOnItsWay {
 			return nil
 		}
 		state := ask()
 		now := ls.env.Now()
-		topic := board.Topic{Name: m.Topic.Name, Mirror: mirrorFacts(info, m.Rec, now)}
-		if !m.State.Live() {
-			topic.Place = board.Opening
-		}
-		row := board.Make(board.Facts{Now: now, Topics: []board.Topic{topic}, Target: state}).Topics[0]
+		topic := board.Topic{Name: m.Topic.Name, Place: place, Stage: stage, Mirror: mirrorFacts(info, m.Rec, now)}
+		row := board.Figures(board.Facts{Now: now, Topics: []board.Topic{topic}, Target: state}).Topics[topic.Name]
 		out := &api.TargetCopy{CaughtUp: row.CaughtUp && row.Lag != nil, Lag: row.Lag, RPOMs: row.RPOMs, LeftMs: row.LeftMs}
 		if problem := cmp.Or(state.Problem, state.Topics[topic.Name].Problem); problem.Code != "" {
 			out.Problem = &api.CodedError{ErrorCode: problem.Code, ErrorMessage: problem.Text}

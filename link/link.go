@@ -151,6 +151,9 @@ type MirrorInfo struct {
 	Target string `json:",omitempty"`
 	// OnTarget is set until the topic has opened on the target of its link.
 	OnTarget *api.TargetCopy `json:",omitempty"`
+	// LiveOn, CopyOn and Missing are as in api.TopicRow.
+	LiveOn, CopyOn string       `json:",omitempty"`
+	Missing        *api.Missing `json:",omitempty"`
 
 	storing bool // all partitions accept writes, and that is being stored
 }

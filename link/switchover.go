@@ -154,7 +154,7 @@ func (w linkMirrors) Seen() map[string]switching.Seen {
 	for _, m := range mirrors {
 		info := w.ls.mirrorInfo(img, link, m, h)
 		facts := mirrorFacts(info, m.Rec, w.ls.env.Now())
-		t := switching.Seen{Mirror: facts, RPO: facts.RPO, Stranded: *cmp.Or(info.Stranded, new(int64))}
+		t := switching.Seen{Mirror: facts, Stranded: *cmp.Or(info.Stranded, new(int64))}
 		t.StrandedKnown, t.Comparing = info.Stranded != nil, w.stranded.Comparing(m.Rec)
 		t.Reused, t.Outside = w.stranded.Reused(m.Rec), w.stranded.Outside(m.Rec)
 		t.PassesFence = w.stranded.PassesFence(m.Rec)
@@ -166,7 +166,7 @@ func (w linkMirrors) Seen() map[string]switching.Seen {
 			t.Mirror.Left = new(time.Duration(*backlog.LeftMs) * time.Millisecond)
 		}
 		switch {
-		case m.State.Live() && isLeaving(link, info, t.RPO):
+		case m.State.Live() && isLeaving(link, info, facts.RPO):
 		case len(info.TransitionErrors) > 0 && (m.State.Live() || m.Rec.Hold != nil):
 			t.Problem = info.TransitionErrors[0].Text
 		case m.State == mirror.Paused:

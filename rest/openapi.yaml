@@ -1917,6 +1917,18 @@ components:
           properties:
             cluster_id: {type: string}
             configs: {type: array, items: {$ref: '#/components/schemas/ConfigData'}}
+    ClusterOfLink:
+      type: string
+      description: hawser only, and only for a link with a target. live_on is where the producers of a topic belong, and copy_on gets a copy
+      enum: [SOURCE, HERE, TARGET, NOWHERE]
+    Missing:
+      type: object
+      description: hawser only. What the target is known to lack, from the last contact with the source until a repair or an acknowledgement
+      additionalProperties: false
+      required: [offsets, counted]
+      properties:
+        offsets: {type: integer, format: int64, description: 'At least so many offsets. If counted is true, at most so many records'}
+        counted: {type: boolean, description: Hawser has read the source since the failover}
     TopicRow:
       type: object
       description: Where a topic of a move or migration stands. Without age_ms, that was true within the last 15 s
@@ -1925,6 +1937,10 @@ components:
       properties:
         topic: {type: string}
         state: {type: string, enum: [BLOCKED, UNKNOWN, CAN_MOVE, MOVING, RETURNING, COPYING, IN_USE, NOT_MIRRORED, MOVED]}
+        live_on: {$ref: '#/components/schemas/ClusterOfLink'}
+        copy_on: {$ref: '#/components/schemas/ClusterOfLink'}
+        missing: {$ref: '#/components/schemas/Missing'}
+        returned: {type: boolean, description: 'It has failed back, and hawser has seen no producer on the source since'}
         waits_for:
           type: array
           items: {type: string, enum: [ERROR, SOURCE, TARGET, CHECK, FIRST_COPY, RECORDS, GROUPS, PRODUCERS, TRANSACTION, OFFSETS, REGISTRY, PROMOTION,
@@ -1946,7 +1962,7 @@ components:
       required: [group, runs_on, topics, topic_count, offsets, text]
       properties:
         group: {type: string}
-        runs_on: {type: string, enum: [SOURCE, TARGET, BOTH, NOWHERE, NOT_ON_SOURCE, UNKNOWN]}
+        runs_on: {type: string, enum: [SOURCE, TARGET, BOTH, NOWHERE, NOT_ON_SOURCE, NOT_ON_TARGET, UNKNOWN]}
         topics: {type: array, items: {type: string}, description: The first 20 topics of the link that it reads}
         topic_count: {type: integer}
         offsets: {type: string, enum: [FOLLOWING, ARRIVING, SAME, DIFFERENT, OWN, UNKNOWN], description: 'At the destination, compared with the source'}
@@ -2643,6 +2659,9 @@ components:
         mirror_topic_error_message: {type: string}
         recovery_window: {$ref: '#/components/schemas/RecoveryWindow'}
         recovered: {$ref: '#/components/schemas/Recovered'}
+        live_on: {$ref: '#/components/schemas/ClusterOfLink'}
+        copy_on: {$ref: '#/components/schemas/ClusterOfLink'}
+        missing: {$ref: '#/components/schemas/Missing'}
         target_link: {type: string, description: "hawser only. The link that leads to the cluster on which a stopped topic opens. Absent if that is this cluster"}
         target:
           type: object
@@ -2903,6 +2922,7 @@ components:
               required: [lag, rpo_ms, topics_failing]
               properties:
                 lag: {type: integer, format: int64, nullable: true, description: In offsets. Null if unknown}
+                missing: {$ref: '#/components/schemas/Missing'}
                 first_copy_offsets: {type: integer, format: int64, description: Changes while first copies advance. Set only while they are why rpo_ms is null}
                 rpo_ms: {type: integer, format: int64, nullable: true}
                 topics_failing: {type: integer}
@@ -2911,7 +2931,8 @@ components:
                 bytes_per_second: {type: integer, format: int64, nullable: true, description: The rate of the copy in the last 20 s}
                 left_ms: {type: integer, format: int64, nullable: true, description: The time until the target has caught up}
         view: {$ref: '#/components/schemas/LinkView'}
-        live: {type: string, enum: [SOURCE, HERE, BOTH]}
+        live: {type: string, enum: [SOURCE, HERE, BOTH], description: 'For a link with a target, HERE means that the topics have left the source'}
+        live_on: {type: string, enum: [SOURCE, HERE, TARGET, NOWHERE, SEVERAL], description: The live cluster of a link with a target}
         clusters: {$ref: '#/components/schemas/LinkClusters'}
         has_standby: {type: boolean, description: The live cluster has a usable standby}
         summary: {type: string}

@@ -42,7 +42,7 @@ export function figures({ status: s, view }) {
   if (!view.direction) return { rate: s?.view ? "Nothing is copied" : "", lag: "" };
   if (view.direction === "SOURCE") {
     const left = s?.progress?.lag ?? null;
-    return { rate: view.interrupted ? "Interrupted" : s?.progress ? "Copying back" : "Copying", lag: left === null ? "" : several(left, "offset") + " to copy back" };
+    return { rate: view.interrupted ? "Interrupted" : s?.progress || view.target ? "Copying back" : "Copying", lag: left === null ? "" : several(left, "offset") + " to copy back" };
   }
   if (s.topics_on_source === 0) return { rate: view.interrupted ? "Interrupted" : s.topics_here > 0 ? "Mirroring the other topics" : "No topics yet", lag: "" };
   const bytes = s.backlog?.bytes_per_second || (s.flow?.bytes_per_second ?? null), lag = s.flow?.lag ?? null;
@@ -72,13 +72,24 @@ const otherKind = (j) => j.link.source_cluster_id ? "Source cluster" : "Other cl
 /** targetOf is the cluster that a move leads to. @param {Joined} j */
 export const targetOf = (j) => cluster(j.status?.clusters?.target, "");
 
+/** backward draws the first half of a return. @param {Joined} j @param {number} topics */
+function backward(j, topics) {
+  const cut = Boolean(j.view.target.down), line = make("div", "shaft to-source" + (cut ? " cut" : ""));
+  line.setAttribute("role", "img");
+  line.setAttribute("aria-label", "From " + targetOf(j).name + " to " + j.here.name);
+  return make("div", "arrow", make("div", "above", make("b", "", cut ? "Interrupted" : "Copying back")), line, make("div", "below", several(topics, "topic")));
+}
+
 /** onward draws the second half of a move, with the lag from the source to the target. @param {Joined} j */
 function onward(j) {
   const to = targetOf(j), flow = j.status.flow?.target, done = !j.status.migration?.incomplete?.length, cut = !done && Boolean(j.view.target.down);
+  const returning = (j.status.migration?.topic_rows || []).filter((row) => row.copy_on === "SOURCE").length;
+  if (done && returning) return [backward(j, returning), box(to, "Target cluster", [[j.view.target, j.link.link_name]])];
   const line = make("div", "shaft" + (done ? " idle" : " to-here") + (cut ? " cut" : "")), lag = flow?.lag ?? null;
   line.setAttribute("role", "img");
   line.setAttribute("aria-label", done ? "No direction" : "From " + j.here.name + " to " + to.name);
-  const going = [flow?.bytes_per_second && rate(flow.bytes_per_second), flow?.topics_failing && several(flow.topics_failing, "topic") + " stopped"].filter(Boolean);
+  const going = [flow?.bytes_per_second && rate(flow.bytes_per_second), flow?.topics_failing && several(flow.topics_failing, "topic") + " stopped",
+    returning && several(returning, "topic") + " returning"].filter(Boolean);
   const above = done ? "Nothing is copied" : cut ? "Interrupted" : going.join(" · ") || "Copying";
   const below = done ? [] : ["From end to end:", "lag " + (lag === null ? "unknown" : several(lag, "record")), "RPO " + seconds(flow?.rpo_ms ?? null)];
   return [make("div", "arrow", make("div", "above", make("b", "", above)), line, make("div", "below", ...below.map((text) => make("div", "", text)))),

@@ -24,7 +24,8 @@
  *   missing_acls?: {operation: string, source_topic_name: string, need: string}[], would_wait_for?: CodedError[], warnings?: CodedError[],
  *   offline_partitions?: {partition_id: number, error_message: string}[], source_error?: CodedError, already_stopped?: boolean, recovered?: Recovered}} Outcome
  * @typedef {{as_of_ms?: number, removed: {from_offset: number, to_offset: number}[], group_offsets?: {group_id: string}[]}} Recovered
- * @typedef {{topic: string, state: string, waits_for?: string[], text?: string, lag: number | null, rpo_ms: number | null}} TopicRow
+ * @typedef {{topic: string, state: string, waits_for?: string[], text?: string, lag: number | null, rpo_ms: number | null, copy_on?: string, missing?: Missing}} TopicRow
+ * @typedef {{offsets: number, counted: boolean}} Missing
  * @typedef {{group: string, runs_on: string, topics: string[], topic_count: number, offsets: string, text: string}} GroupRow
  * @typedef {{bytes: number, bytes_per_second: number, left_ms: number | null}} Backlog
  * @typedef {{step: string, topics: number, topics_done: number, lag: number | null, left_ms: number | null}} SwitchProgress
@@ -38,7 +39,7 @@
  *   protects?: boolean, has_admin?: boolean, switching?: boolean, progress?: SwitchProgress, backlog?: Backlog, has_report?: boolean, applications?: Applications,
  *   purpose?: string, not_a_standby?: boolean, rpo_ms?: number | null, steps?: {title: string, current?: boolean}[], flow?: {bytes_per_second: number | null, lag: number | null, target?: TargetFlow},
  *   migration?: {groups_on_source: string[], incomplete?: string[], topic_rows?: TopicRow[], group_rows?: GroupRow[]}}} LinkStatus
- * @typedef {{lag: number | null, rpo_ms: number | null, topics_failing: number, bytes?: number, bytes_copied?: number, bytes_per_second?: number, left_ms?: number}} TargetFlow
+ * @typedef {{lag: number | null, rpo_ms: number | null, topics_failing: number, bytes?: number, bytes_copied?: number, bytes_per_second?: number, left_ms?: number, missing?: Missing}} TargetFlow
  * @typedef {{summary: string, overview?: PlanLine[], notices?: string[], costs: PlanLine[], refusals: PlanLine[], steps: PlanLine[], acknowledgements?: string[], warnings?: string[]}} MovePlan
  * @typedef {{code: string, message: string, names?: string[], passing?: boolean, view_text?: string, actions?: Action[]}} Obstacle
  * @typedef {{verb: string, text: string, view_text?: string}} PlanLine

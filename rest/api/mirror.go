@@ -41,6 +41,10 @@ type Mirror struct {
 	TargetLink string `json:"target_link,omitempty"`
 	// Target is set until the topic has opened on the target of its link.
 	Target *TargetCopy `json:"target,omitempty"`
+	// LiveOn, CopyOn and Missing are as in TopicRow.
+	LiveOn  string   `json:"live_on,omitempty"`
+	CopyOn  string   `json:"copy_on,omitempty"`
+	Missing *Missing `json:"missing,omitempty"`
 	// StrandedRecords is how many records the source of a STOPPED topic has that were not mirrored, at most. It is nil if that is unknown.
 	StrandedRecords *int64 `json:"stranded_records,omitempty"`
 	// GroupsGoneBack continued a STOPPED topic where its source had lost records, so they could get some twice.

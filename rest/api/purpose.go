@@ -60,6 +60,8 @@ type TargetFlow struct {
 	Lag           *int64 `json:"lag"`    // in offsets; nil if unknown
 	RPOMs         *int64 `json:"rpo_ms"` // nil if unknown
 	TopicsFailing int    `json:"topics_failing"`
+	// Missing adds up that of all topics, also of those that have moved.
+	Missing *Missing `json:"missing,omitempty"`
 	// The target has BytesCopied of Bytes, and needs LeftMs for the rest. All are estimates, and nil if unknown.
 	BytesCopied    *int64 `json:"bytes_copied"`
 	Bytes          *int64 `json:"bytes"`

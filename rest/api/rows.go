@@ -1,5 +1,7 @@
 package api
 
+import "fmt"
+
 // The states of a topic in a move or migration.
 const (
 	TopicBlocked     = "BLOCKED" // a problem that the status names keeps it from moving
@@ -42,10 +44,46 @@ const (
 	WaitsForCancellation = "CANCELLATION"
 )
 
+// The clusters on which a topic can be live, or have a copy.
+const (
+	OnSource      = "SOURCE"
+	OnThisCluster = "HERE"
+	OnTarget      = "TARGET"
+	OnNoCluster   = "NOWHERE"
+	OnSeveral     = "SEVERAL" // only of a whole link, whose topics are live on different clusters
+)
+
+// Missing is what the target of a link is known to lack, and does not get while the source is silent, or without a repair.
+type Missing struct {
+	// Offsets is a lower bound, from the last contact with the source. If Counted is set, hawser has read the source since, and it is how many
+	// records are missing at most.
+	Offsets int64 `json:"offsets"`
+	Counted bool  `json:"counted"`
+}
+
+// Text says how much that is.
+func (m Missing) Text() string {
+	bound, unit := "at least", "offset"
+	if m.Counted {
+		bound, unit = "up to", "record"
+	}
+	if m.Offsets != 1 {
+		unit += "s"
+	}
+	return fmt.Sprintf("%s %d %s", bound, m.Offsets, unit)
+}
+
 // TopicRow says where one topic of a move or migration stands.
 type TopicRow struct {
 	Topic string `json:"topic"`
 	State string `json:"state"`
+	// LiveOn is the cluster on which its producers belong, and CopyOn the one that gets a copy. Only a link with a target has them.
+	LiveOn string `json:"live_on,omitempty"`
+	CopyOn string `json:"copy_on,omitempty"`
+	// Returned says that a failback has brought it back to the source, and that hawser has seen no producer there since.
+	Returned bool `json:"returned,omitempty"`
+	// Missing is nil if the target is not known to lack anything for good.
+	Missing *Missing `json:"missing,omitempty"`
 	// WaitsFor is empty if it waits for nothing. Text says the same for people.
 	WaitsFor []string `json:"waits_for,omitempty"`
 	Text     string   `json:"text,omitempty"`
@@ -73,6 +111,7 @@ const (
 	RunsOnBoth      = "BOTH" // so it can process records twice
 	RunsNowhere     = "NOWHERE"
 	RunsNotOnSource = "NOT_ON_SOURCE" // its members at the destination are unknown
+	RunsNotOnTarget = "NOT_ON_TARGET" // the source does not answer
 	RunsUnknown     = "UNKNOWN"
 )
 

@@ -97,6 +97,8 @@ type LinkStatus struct {
 	Migration *Migration    `json:"migration,omitempty"`
 	Flow      *Flow         `json:"flow,omitempty"`
 	View      *LinkView     `json:"view,omitempty"`
+	// LiveOn names the live cluster of a link with a target. For such a link, LiveHere in Live only says that the topics have left the source.
+	LiveOn string `json:"live_on,omitempty"`
 }
 
 // LiveTopics lists the topics of a bidirectional link by the cluster that took them over last. The other cluster has the same lists, with Here
@@ -148,7 +150,9 @@ func (s LinkStatus) DeletionWarnings() (list []string) {
 		case "OFFSETS_STRANDED":
 			list = append(list, c.Message)
 		case "SOURCE_DOWN":
-			if s.Clusters.TargetLink != "" {
+			if s.Flow != nil && s.Flow.Target != nil && s.Flow.Target.Missing != nil {
+				list = append(list, "The target lacks "+s.Flow.Target.Missing.Text()+". Without the link, no repair can deliver them when the source is back.")
+			} else if s.Clusters.TargetLink != "" {
 				list = append(list, "The source does not answer, so it is unknown whether it has records or offsets that the target lacks.")
 			}
 		}

@@ -1,5 +1,6 @@
 // Package board makes one row for each topic of a move or migration, and one for each group. The status, 'hawser mirror list', the console and the
-// metrics all show these rows, so they cannot disagree. It has no clock and no I/O.
+// metrics all show these rows, so they cannot disagree. Figures has only their numbers, which the status of every link takes. It has no clock and
+// no I/O.
 //
 // Invariants:
 //   - Each fact carries its time. A lag from facts older than Fresh is unknown, and never the last known number.
@@ -14,8 +15,10 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/internal/plant"
+	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/moveplan"
 	"github.com/hawserio/hawser/link/state/promoteplan"
+	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/rest/api"
 )
 
@@ -61,12 +64,12 @@ type Facts struct {
 	Error string
 }
 
-// Place says how far the commands of the operator have taken a topic.
-type Place int
+// Stage says how far the commands of the operator have taken a topic.
+type Stage int
 
-// The places.
+// The stages.
 const (
-	Mirrored     Place = iota
+	Mirrored     Stage = iota
 	OnlyOnSource       // it has no mirror topic
 	Promoting          // it is still mirrored, until its promotion has the last records
 	Opening            // mirroring has stopped, and the target does not accept writes yet
@@ -75,10 +78,26 @@ const (
 	Astray    // mirroring has stopped, but the topic is not on its way to the present target
 )
 
+// StageOf returns the stage of a mirror topic that is not returning. destination is that of its link.
+func StageOf(place stored.Place, state mirror.State, destination stored.Cluster) Stage {
+	switch {
+	case state == mirror.PendingStopped, state == mirror.Stopping:
+		return Promoting
+	case state.Live():
+		return Mirrored
+	case place.Switches(stored.Target):
+		return Opening
+	case place.Switches(stored.Nowhere), destination == stored.Target && place.Live != stored.Target:
+		return Astray
+	}
+	return Moved
+}
+
 // Topic is the facts of one topic.
 type Topic struct {
 	Name   string
-	Place  Place
+	Place  stored.Place
+	Stage  Stage
 	Mirror Mirror
 	// Error is the code of an error about this topic, if there is one.
 	Error         string
@@ -144,11 +163,14 @@ func Make(f Facts) Board {
 	if plant.On("old-groups-look-fresh") && len(f.Readers) > 0 {
 		f.ReadersAt = f.Now
 	}
-	b := Board{Groups: f.groupRows()}
+	figures := Figures(f)
+	b := Board{Groups: f.groupRows(), Target: figures.Target}
 	for _, t := range f.Topics {
-		b.Topics = append(b.Topics, f.topicRow(t))
+		b.Topics = append(b.Topics, f.withState(t, figures.Topics[t.Name].TopicRow))
 	}
-	b.Target = f.total(b.Topics)
+	if b.Target != nil {
+		b.Target.FirstCopyOffsets = f.firstCopies(b.Topics)
+	}
 	return b
 }
 

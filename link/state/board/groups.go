@@ -84,7 +84,7 @@ func (f Facts) placesOf(r promoteplan.Readers) byGroup {
 func offsetsOf(t Topic, r promoteplan.Readers) byGroup {
 	offsets, there := byGroup{}, r.Target
 	offsets.set(api.OffsetsOwn, r.Idle, r.Continued, there.Running)
-	if t.Place != Moved && t.Place != Returning { // otherwise, its offsets came with it, perhaps after the check
+	if t.Stage != Moved && t.Stage != Returning { // otherwise, its offsets came with it, perhaps after the check
 		offsets.set(api.OffsetsUnknown, r.Idle)
 		offsets.set(api.OffsetsSame, r.Arrived)
 		offsets.set(api.OffsetsDifferent, offsetplan.GroupsOf(slices.Concat(there.Own, there.Outlived, there.Stale)), there.Lost, there.Dated)

@@ -13,8 +13,7 @@ import (
 // problemOnTarget is the code of the error that shows moveplan.TargetCopy.Problem.
 const problemOnTarget = "TARGET_PROBLEM"
 
-func (f Facts) topicRow(t Topic) api.TopicRow {
-	row := f.figures(t)
+func (f Facts) withState(t Topic, row api.TopicRow) api.TopicRow {
 	row.State, row.WaitsFor = f.state(t, row)
 	readers := f.Readers[t.Name]
 	var groups []string
@@ -40,19 +39,19 @@ func (f Facts) state(t Topic, row api.TopicRow) (state string, waitsFor []string
 	readers, isChecked := f.Readers[t.Name]
 	awaitsBroker := f.Target != nil && f.Target.AwaitsBroker(t.Name)
 	switch uses := f.uses(t); {
-	case t.Place == Moved:
+	case t.Stage == Moved:
 		return api.TopicMoved, nil
-	case t.Place == Returning:
+	case t.Stage == Returning:
 		return api.TopicReturning, []string{t.ReturnWaitsFor}
-	case t.Place != OnlyOnSource && t.Place != Astray && f.targetIsSilent(t):
+	case t.Stage != OnlyOnSource && t.Stage != Astray && f.targetIsSilent(t):
 		return api.TopicUnknown, []string{api.WaitsForTarget}
-	case t.Error != "" && !(awaitsBroker && t.Error == problemOnTarget), t.Place == Astray:
+	case t.Error != "" && !(awaitsBroker && t.Error == problemOnTarget), t.Stage == Astray:
 		return api.TopicBlocked, []string{api.WaitsForError}
-	case t.Place == OnlyOnSource:
+	case t.Stage == OnlyOnSource:
 		return api.TopicNotMirrored, nil
 	case f.Target != nil && f.Target.Problem.Code != "" && !awaitsBroker:
 		return api.TopicBlocked, []string{api.WaitsForError}
-	case t.Place == Promoting, t.Place == Opening:
+	case t.Stage == Promoting, t.Stage == Opening:
 		return api.TopicMoving, []string{api.WaitsForPromotion}
 	case !f.SourceAnswers, t.Mirror.Failing:
 		return api.TopicUnknown, []string{api.WaitsForSource}
@@ -116,9 +115,9 @@ func (f Facts) IsWritten(t Topic) bool {
 	return isObserved && !f.Forwards && (t.Mirror.QuietFor < quiet || t.Mirror.Lag > 0)
 }
 
-func (t Topic) isMirrored() bool { return t.Place == Mirrored || t.Place == Promoting }
+func (t Topic) isMirrored() bool { return t.Stage == Mirrored || t.Stage == Promoting }
 
-func (t Topic) isOnItsWay() bool { return t.isMirrored() || t.Place == Opening }
+func (t Topic) isOnItsWay() bool { return t.isMirrored() || t.Stage == Opening }
 
 func (f Facts) targetIsSilent(t Topic) bool {
 	if f.Target == nil {
@@ -134,7 +133,7 @@ func (f Facts) figures(t Topic) api.TopicRow {
 	if !t.isOnItsWay() {
 		return row
 	}
-	if t.Place == Opening { // it gets nothing more from the source
+	if t.Stage == Opening { // it gets nothing more from the source
 		row.Lag = new(int64)
 	} else if !m.Overdue && f.Now.Sub(m.At) <= Fresh || plant.On("lag-freezes") {
 		row.Lag = new(min(m.Lag, lagMost))

@@ -12,7 +12,7 @@ func (f Facts) total(rows []api.TopicRow) *api.TargetFlow {
 	if f.Target == nil {
 		return nil
 	}
-	flow := &api.TargetFlow{Lag: new(int64), RPOMs: new(int64), FirstCopyOffsets: f.firstCopies(rows)}
+	flow := &api.TargetFlow{Lag: new(int64), RPOMs: new(int64)}
 	if f.mirrorsNothingYet() {
 		return &api.TargetFlow{}
 	}
@@ -73,7 +73,7 @@ func (f Facts) lagOfOneTime(rows []api.TopicRow) (sum int64, isKnown bool) {
 
 // mirrorsNothingYet is true for a new link, whose target lacks everything. It is false for a link that has let go of all its topics.
 func (f Facts) mirrorsNothingYet() bool {
-	hasMirrors := slices.ContainsFunc(f.Topics, func(t Topic) bool { return t.Place != OnlyOnSource })
+	hasMirrors := slices.ContainsFunc(f.Topics, func(t Topic) bool { return t.Stage != OnlyOnSource })
 	return !hasMirrors && (len(f.Topics) > 0 || f.ReadersAt.IsZero())
 }
 

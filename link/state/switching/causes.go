@@ -45,7 +45,7 @@ func (j *judging) mirrorTopics() {
 	undamaged := j.undamaged()
 	j.problems(&j.Errors, undamaged)
 	j.Errors.about(Behind, names(j.topics, func(t Topic) bool {
-		return undamaged(t) && j.Seen[t.Name].Problem == "" && j.Seen[t.Name].behind(RPOMax)
+		return undamaged(t) && j.Seen[t.Name].Problem == "" && j.figures.Topics[t.Name].IsBehind
 	}))
 }
 

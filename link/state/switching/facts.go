@@ -204,7 +204,7 @@ func (o Observed) sourceAnswers() bool { return o.Health == mirror.LinkActive &&
 // rpo returns the highest RPO of the topics that mirror the source. It is nil if one is unknown, or if there are none.
 func (o Observed) rpo(topics []Topic) (most *time.Duration) {
 	for _, t := range those(topics, Topic.mirrors) {
-		switch one := o.Seen[t.Name].RPO; {
+		switch one := o.Seen[t.Name].Mirror.RPO; {
 		case one == nil:
 			return nil
 		case most == nil || *one > *most:
@@ -219,9 +219,8 @@ const Unknown = -1
 
 // Seen is what the running link knows of a topic.
 type Seen struct {
-	Problem  string // why it does not follow its source, or does not reach its next state
-	Paused   bool   // that is its problem
-	RPO      *time.Duration
+	Problem  string              // why it does not follow its source, or does not reach its next state
+	Paused   bool                // that is its problem
 	Stranded int64               // records that only the source has; 0 also if that is unknown
 	Outside  promoteplan.Outside // a part of those
 	Reused   []apps.Reused
@@ -249,7 +248,7 @@ type Seen struct {
 	Left    *time.Duration
 }
 
-func (s Seen) behind(most time.Duration) bool { return s.RPO == nil || *s.RPO > most }
+func (s Seen) behind(most time.Duration) bool { return s.Mirror.RPO == nil || *s.Mirror.RPO > most }
 
 // Finding is an error of the link's check that was not acknowledged.
 type Finding struct {

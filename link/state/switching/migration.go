@@ -24,7 +24,7 @@ func (j *judging) migrating() {
 	j.outside()
 	set := j.link.Settings
 	missing := j.toMirror()
-	facts := j.boardFacts(missing)
+	facts := j.boardFacts()
 	j.rows = board.Make(facts)
 	j.Migration = j.migration(facts, missing)
 	if j.allMoved() {
@@ -96,7 +96,7 @@ func (j *judging) stepOfMigration() string {
 		return purpose.StepDelete
 	case j.Details.has(CopiesToTarget): // small topics can move long before the others are copied
 		return purpose.StepMirror
-	case j.allMoved(), j.Details.has(CanMove), j.count(j.isUnderway) > 0:
+	case j.allMoved(), j.Details.has(CanMove), j.count(Topic.isUnderway) > 0:
 		return purpose.StepMove
 	case following && len(j.Errors) > 0:
 		return purpose.StepPrepare

@@ -29,8 +29,8 @@ func TestAMigrationKeepsALinkThatSomebodyNeeds(t *testing.T) {
 		never := func(string) bool { return false }
 		s := Read(Records{Image: &meta.Image{}, Link: &meta.Link{Name: "prod"},
 			Settings: Settings{Purpose: purpose.Of(api.PurposeMigration, false), SplitOff: never, MayStrand: never, MayBeUncounted: never}}, time.Unix(1000, 0))
-		s.Topics = []Topic{{Name: "a", Side: apps.SideHere, Mirror: stored.Mirror{Rec: &meta.Mirror{Promoted: true}, Topic: &meta.Topic{Name: "a"},
-			State: mirror.Stopped}}}
+		s.Topics = []Topic{{Name: "a", Side: apps.SideHere, Place: stored.Place{Live: stored.Here},
+			Mirror: stored.Mirror{Rec: &meta.Mirror{Promoted: true}, Topic: &meta.Topic{Name: "a"}, State: mirror.Stopped}}}
 		f := NewFacts()
 		f.Observed = Observed{Health: mirror.LinkActive, CheckedMs: 1, Seen: map[string]Seen{"a": {StrandedKnown: true}}, Readers: map[string]promoteplan.Readers{"a": {}}}
 		c.change(&s, f)

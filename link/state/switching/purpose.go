@@ -122,7 +122,7 @@ func (j *judging) followers() {
 	behind := func(copying bool) []string {
 		return names(j.topics, func(t Topic) bool {
 			seen := j.Seen[t.Name]
-			return undamaged(t) && t.mirrors() && seen.Problem == "" && seen.behind(RPOMax) && (seen.RPO == nil) == copying
+			return undamaged(t) && t.mirrors() && seen.Problem == "" && seen.behind(RPOMax) && (seen.Mirror.RPO == nil) == copying
 		})
 	}
 	j.Errors.about(Behind, behind(false))
@@ -177,7 +177,7 @@ func (j *judging) sharing() {
 // mirroring is for a link without a purpose.
 func (j *judging) mirroring() {
 	j.troubles()
-	j.Says.add(Note{Kind: IsMirroring, Names: names(j.topics, Topic.mirrors), Span: j.rpo(j.topics)})
+	j.Says.add(Note{Kind: IsMirroring, Names: names(j.topics, Topic.mirrors), Span: j.figures.RPO})
 	j.Details.about(HaveStopped, names(j.topics, not(Topic.mirrors)))
 	if len(j.topics) == 0 {
 		j.Warnings.say(NoTopics)

@@ -20,13 +20,16 @@ const (
 	RoleLeft           // it was live, and may still accept the writes of a producer that has stayed
 	RoleHandsOver      // in a running switch
 	RoleTakesOver
+	RoleCarries // no application uses it, because the records go on to another cluster
 )
 
 // Roles says where writes go, and which way they are copied.
 type Roles struct {
 	Here, Source Role
-	// TopicsHere and TopicsThere are set if each cluster is live for some topics.
-	TopicsHere, TopicsThere int
+	// Target is nil for a link without one.
+	Target *Role
+	// TopicsHere, TopicsThere and TopicsOnTarget are set if several clusters are live, each for some topics.
+	TopicsHere, TopicsThere, TopicsOnTarget int
 	// Direction and Interrupted are those of api.LinkView.
 	Direction   string
 	Interrupted bool
@@ -36,13 +39,16 @@ type Roles struct {
 	CopiesBack bool
 }
 
-// Roles returns the roles of both clusters. Two hawsers that reach each other name the same live one.
+// Roles returns the roles of the clusters. Two hawsers that reach each other name the same live one.
 func (s Status) Roles() Roles {
 	r := s.rolesIfAnswering()
 	notes := slices.Concat(s.Says, s.Errors, s.Warnings)
 	if notes.hasAny(silences) {
-		r.WasLive = r.Source == RoleLive && r.Here != RoleLive
+		r.WasLive = r.Source == RoleLive && r.Here != RoleLive && s.LiveOn != api.OnSeveral
 		r.Source = RoleSilent
+	}
+	if r.Target != nil && notes.has(TargetFails) {
+		r.Target = new(RoleSilent)
 	}
 	r.Interrupted = r.Direction != "" && (r.Source == RoleSilent || notes.has(LinkPaused) || notes.has(LinkFails) || notes.has(WasUnlocked))
 	return r
@@ -55,6 +61,14 @@ func (s Status) rolesIfAnswering() Roles {
 		follower = RoleStandby
 	}
 	switch {
+	case s.Places != nil:
+		r := s.rolesByPlace()
+		for _, role := range []*Role{&r.Source, r.Target} {
+			if *role == RoleCopy {
+				*role = follower
+			}
+		}
+		return r
 	case s.Says.has(IsFailingOver), s.Says.has(IsReversing):
 		return Roles{Here: RoleTakesOver, Source: RoleHandsOver, Direction: api.LiveHere}
 	case s.Says.has(IsSwitching):

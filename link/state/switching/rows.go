@@ -19,11 +19,45 @@ import (
 // migrationListMax limits each list of names in api.Migration.
 const migrationListMax = 200
 
-// boardFacts must run after the errors are collected. missing has the topics that only the source has.
-func (j *judging) boardFacts(missing []string) board.Facts {
-	set := j.link.Settings
-	f := board.Facts{Now: j.At, SourceAnswers: j.sourceAnswers(), Readers: j.Readers, ReadersAt: j.ReadersAt, Target: j.Target,
-		Quiet: set.Quiet, Forwards: set.Forwards}
+// wholeWay returns the facts for the figures of a link with any purpose. With a target, they include the topics of which this cluster has no copy.
+func (j *judging) wholeWay() board.Facts {
+	f := board.Facts{Now: j.At, SourceAnswers: j.sourceAnswers(), ReadersAt: j.ReadersAt, Target: j.Target}
+	img, link := j.link.Image, j.link.Link
+	for _, t := range j.topics {
+		seen := j.Seen[t.Name]
+		one := board.Topic{Name: t.Name, Place: t.Place, Stage: j.stageOf(t), Mirror: seen.Mirror, InTransaction: seen.InTransaction,
+			OfRegistry: t.Rec.SourceTopic == config.SchemasTopic}
+		if p := j.link.pushToTarget(t); p != nil {
+			one.WasCopied = p.Merged().Settled
+		}
+		one.Mirror.Failing = one.Mirror.Failing || seen.Problem != "" || t.State != mirror.Active
+		f.Topics = append(f.Topics, one)
+	}
+	var others []string
+	if j.Target != nil || j.phase == migrating {
+		others = without(union(j.toMirror(), j.returning()), names(j.topics, every))
+	}
+	for _, name := range others {
+		f.Topics = append(f.Topics, board.Topic{Name: name, Place: stored.PlaceOf(img, link.ID, name), Stage: board.OnlyOnSource})
+	}
+	for i, t := range f.Topics {
+		if what := j.returnWaitsFor(t.Name); what != "" {
+			f.Topics[i].Stage = board.Returning
+			f.Topics[i].ReturnWaitsFor = what
+		}
+	}
+	slices.SortFunc(f.Topics, func(a, b board.Topic) int { return cmp.Compare(a.Name, b.Name) })
+	return f
+}
+
+func (j *judging) stageOf(t Topic) board.Stage {
+	return board.StageOf(t.Place, t.State, stored.Destination(j.link.Link))
+}
+
+// boardFacts adds what says whether a topic can move. It must run after the errors are collected.
+func (j *judging) boardFacts() board.Facts {
+	f := j.wholeWay()
+	f.Readers, f.Quiet, f.Forwards = j.Readers, j.link.Settings.Quiet, j.link.Settings.Forwards
 	errorOf := map[string]string{}
 	for _, n := range j.Errors {
 		code := cmp.Or(n.Code, n.Kind.Label())
@@ -43,41 +77,10 @@ func (j *judging) boardFacts(missing []string) board.Facts {
 			errorOf[topic] = cmp.Or(errorOf[topic], found.Code)
 		}
 	}
-	for _, t := range j.topics {
-		seen := j.Seen[t.Name]
-		one := board.Topic{Name: t.Name, Place: j.place(t), Mirror: seen.Mirror, Error: errorOf[t.Name], InTransaction: seen.InTransaction,
-			OfRegistry: t.Rec.SourceTopic == config.SchemasTopic}
-		if p := j.link.pushToTarget(t); p != nil {
-			one.WasCopied = p.Merged().Settled
-		}
-		one.Mirror.Failing = one.Mirror.Failing || seen.Problem != "" || t.State != mirror.Active
-		f.Topics = append(f.Topics, one)
-	}
-	for _, name := range without(union(missing, j.returning()), names(j.topics, every)) {
-		f.Topics = append(f.Topics, board.Topic{Name: name, Place: board.OnlyOnSource, Error: errorOf[name]})
-	}
 	for i, t := range f.Topics {
-		if what := j.returnWaitsFor(t.Name); what != "" {
-			f.Topics[i].Place = board.Returning
-			f.Topics[i].ReturnWaitsFor = what
-		}
+		f.Topics[i].Error = errorOf[t.Name]
 	}
-	slices.SortFunc(f.Topics, func(a, b board.Topic) int { return cmp.Compare(a.Name, b.Name) })
 	return f
-}
-
-func (j *judging) place(t Topic) board.Place {
-	switch {
-	case j.hasMoved(t):
-		return board.Moved
-	case j.isOnlyHere(t), stored.MayOpenHere(j.link.Image, t.Rec):
-		return board.Astray
-	case !t.mirrors():
-		return board.Opening
-	case t.State == mirror.PendingStopped, t.State == mirror.Stopping:
-		return board.Promoting
-	}
-	return board.Mirrored
 }
 
 // migration returns the rows with their lists.

@@ -73,7 +73,8 @@ type Records struct {
 type Topic struct {
 	stored.Mirror
 	Name     string
-	Side     apps.Side   // where it accepts writes
+	Side     apps.Side // whether it has left the source. Place says where to
+	Place    stored.Place
 	Failback *meta.Push  // the last one, or nil
 	Fence    *meta.Fence // or nil
 }
@@ -105,8 +106,8 @@ func Read(r Records, now time.Time) State {
 		s.Record = *rec
 	}
 	for _, m := range stored.Mirrors(img, id) {
-		t := Topic{Mirror: m, Name: m.Topic.Name, Side: stored.SideOf(img, m.Rec), Failback: img.FailbackOf(m.Topic.ID),
-			Fence: img.Fences[meta.FenceID(id, m.Rec.SourceTopic)]}
+		t := Topic{Mirror: m, Name: m.Topic.Name, Side: stored.SideOf(img, m.Rec), Place: stored.PlaceOf(img, id, m.Topic.Name),
+			Failback: img.FailbackOf(m.Topic.ID), Fence: img.Fences[meta.FenceID(id, m.Rec.SourceTopic)]}
 		switch {
 		case !t.mirrors() && r.Settings.SplitOff(t.Name):
 			s.SplitOff = append(s.SplitOff, t)

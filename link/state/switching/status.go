@@ -32,6 +32,8 @@ type Status struct {
 	Details                Notes
 	// Next is what the operator does next. Button replaces it on a screen, where a person can make a choice that no script may make.
 	Next, Button Advice
+	// Places is nil for a link without a target.
+	Places *Places
 }
 
 type judging struct {
@@ -41,7 +43,9 @@ type judging struct {
 	topics []Topic
 	wait   Wait
 	phase  phase
-	rows   board.Board // of a migration
+	// figures are those of the whole way to the destination. Only a migration has rows.
+	figures board.Measures
+	rows    board.Board
 }
 
 // StatusNeeds returns the questions whose facts Judge needs.
@@ -65,6 +69,7 @@ func Judge(s State, w Wait, f *Facts) Status {
 	}
 	j.phase = own
 	j.topics = slices.Concat(s.Topics, s.LeftOut, s.SplitOff)
+	j.figures = board.Figures(j.wholeWay())
 	status := j.judge()
 	// These fields are older than purposes, and scripts read them.
 	status.HasStandby = asStandby.HasStandby
@@ -83,8 +88,9 @@ func measure(s State, w Wait, f *Facts) judging {
 	if options := s.Record.Return; options != nil && s.Step.Open() {
 		j.topics = those(s.Topics, func(t Topic) bool { return !slices.Contains(options.Leave, t.Name) })
 	}
+	j.figures = board.Figures(j.wholeWay())
 	j.LinkStatus = api.LinkStatus{Kind: api.KindLinkStatus, LinkName: s.Link.Name, Protects: s.Settings.Protects, HasAdmin: s.Settings.HasAdmin,
-		Clusters: s.Clusters, HasReport: s.Record.Report != nil, RPOMs: millis(f.rpo(j.topics)), TopicsHere: j.count(Topic.isHere),
+		Clusters: s.Clusters, HasReport: s.Record.Report != nil, RPOMs: millis(j.figures.RPO), TopicsHere: j.count(Topic.isHere),
 		TopicsOnSource: j.count(onSource), LiveTopics: f.LiveTopics(), Purpose: s.Settings.Purpose.Name}
 	j.phase = j.phaseOfLink()
 	j.Progress = j.progress()
@@ -93,6 +99,8 @@ func measure(s State, w Wait, f *Facts) judging {
 		j.phase = topicsReleased
 	}
 	j.Live = j.live()
+	j.Places = j.places()
+	j.LiveOn = j.Places.name()
 	if j.Live != api.LiveSource {
 		j.describeFailover()
 	}
@@ -121,7 +129,7 @@ func (j *judging) count(test func(Topic) bool) int { return len(names(j.topics, 
 
 // aboutTopics returns a note about n of the link's topics.
 func (j *judging) aboutTopics(k Kind, n int) Note {
-	return Note{Kind: k, N: int64(n), Names: names(j.topics, every), Span: j.rpo(j.topics)}
+	return Note{Kind: k, N: int64(n), Names: names(j.topics, every), Span: j.figures.RPO}
 }
 
 // says begins the summary with such a note.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/link/state/apps"
+	"github.com/hawserio/hawser/link/state/board"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/pushplan"
@@ -56,7 +57,7 @@ func TestJudge(t *testing.T) {
 		next      obstacle.Remedy
 		switching bool
 	}{
-		"one RPO is unknown":             {judged("", mirror.Active, false, Seen{RPO: new(time.Second)}, Seen{}), api.NotProtected, obstacle.ListMirrors, false},
+		"one RPO is unknown":             {judged("", mirror.Active, false, Seen{Mirror: board.Mirror{RPO: new(time.Second)}}, Seen{}), api.NotProtected, obstacle.ListMirrors, false},
 		"single topics have all stopped": {judged("", mirror.Stopped, false, Seen{}), api.FailedOver, obstacle.Prepare, false},
 		"one topic does not keep up":     {copying(false, Seen{Stage: pushplan.Copying}), api.Returning, "", true},
 		"a new topic has no copy":        {copying(false, Seen{}), api.Returning, "", true},
@@ -72,7 +73,7 @@ func TestJudge(t *testing.T) {
 }
 
 func TestUnknownIsNotZero(t *testing.T) {
-	if s := judged("", mirror.Active, true, Seen{RPO: new(time.Second)}, Seen{}); s.RPOMs != nil || !s.Errors.has(RiskUnknown) {
+	if s := judged("", mirror.Active, true, Seen{Mirror: board.Mirror{RPO: new(time.Second)}}, Seen{}); s.RPOMs != nil || !s.Errors.has(RiskUnknown) {
 		t.Errorf("with one unknown RPO, got %+v", s)
 	}
 	behind := Seen{Stage: pushplan.Copying, Lag: 5}

@@ -12,14 +12,8 @@ import (
 
 // The topics of a migration with a target have moved when they have opened there.
 
-func (j *judging) isUnderway(t Topic) bool { return stored.Underway(j.link.Image, t.Rec) }
-
-func (j *judging) hasMoved(t Topic) bool { return !t.mirrors() && !j.isUnderway(t) && !j.isOnlyHere(t) }
-
-// isOnlyHere reports whether a topic had opened on this cluster before the link got its target.
-func (j *judging) isOnlyHere(t Topic) bool {
-	return j.Target != nil && !t.mirrors() && t.Rec.Move == nil && !stored.Pushed(j.link.pushToTarget(t))
-}
+// isUnderway reports whether a topic has left its source, and has not opened on its target yet.
+func (t Topic) isUnderway() bool { return t.Place.Switches(stored.Target) }
 
 // onFormerTarget lists the topics that have opened on a target which the link no longer has.
 func (j *judging) onFormerTarget() []string {
@@ -28,7 +22,8 @@ func (j *judging) onFormerTarget() []string {
 
 // awaitsTarget reports whether the target must still get a topic, or open it.
 func (j *judging) awaitsTarget(t Topic) bool {
-	return j.Target != nil && !j.hasMoved(t) && !j.isOnlyHere(t) && !stored.MayOpenHere(j.link.Image, t.Rec) && !j.Target.Topics[t.Name].Complete
+	isOnItsWay := t.Place.Copy == stored.Target && t.Place.Live != stored.Here
+	return j.Target != nil && isOnItsWay && !j.Target.Topics[t.Name].Complete
 }
 
 // failedShown limits the errors about failed topics.
@@ -44,13 +39,13 @@ func (j *judging) target() {
 	if j.Target == nil {
 		return
 	}
-	j.Errors.about(OpenedBeforeTarget, names(j.topics, j.isOnlyHere))
+	j.Errors.about(OpenedBeforeTarget, names(j.topics, func(t Topic) bool { return t.Place.Live == stored.Here }))
 	j.offerRoom()
 	waiting := those(j.topics, j.awaitsTarget)
 	failed := names(waiting, func(t Topic) bool { return t.State == mirror.Failed && stored.Running(j.link.pushToTarget(t)) })
 	j.leftOnTarget(failed)
 	if problem := j.Target.Problem; problem.Code != "" && len(waiting) > 0 {
-		j.Errors.add(Note{Kind: TargetFails, Text: problem.Text, Yes: j.count(j.isUnderway) > 0})
+		j.Errors.add(Note{Kind: TargetFails, Text: problem.Text, Yes: j.count(Topic.isUnderway) > 0})
 		return
 	}
 	var stopped, noted []TopicText
@@ -110,10 +105,11 @@ func (j *judging) copyingToTarget() {
 
 // flowToTarget returns the totals of the rows, with an estimate of the rest. It is nil for a link without a target.
 func (j *judging) flowToTarget() *api.TargetFlow {
-	if j.rows.Target != nil && j.Target.Problem.Code == "" {
-		j.addProgress(j.rows.Target, those(j.topics, j.awaitsTarget))
+	flow := cmp.Or(j.rows.Target, j.figures.Target)
+	if flow != nil && j.Target.Problem.Code == "" {
+		j.addProgress(flow, those(j.topics, j.awaitsTarget))
 	}
-	return j.rows.Target
+	return flow
 }
 
 // offerRoom names the copies that only serve the watch for forgotten producers, when other topics need their disk.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/link/state/apps"
+	"github.com/hawserio/hawser/link/state/board"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/pushplan"
@@ -19,7 +20,7 @@ import (
 // The scenarios of test/sim/life have the other screens. They lack a schema registry, a bootstrap address, and a login without a name.
 func TestScreensThatNoScenarioHas(t *testing.T) {
 	f := sw.NewFacts()
-	f.Observed = sw.Observed{Health: mirror.LinkActive, CheckedMs: 1, Seen: map[string]sw.Seen{"a": {RPO: new(time.Second)}, "b": {RPO: new(time.Second)}}}
+	f.Observed = sw.Observed{Health: mirror.LinkActive, CheckedMs: 1, Seen: map[string]sw.Seen{"a": {Mirror: board.Mirror{RPO: new(time.Second)}}, "b": {Mirror: board.Mirror{RPO: new(time.Second)}}}}
 	f.Registry = sw.Registry{Unfinished: "The registry does not follow the source yet.", Problem: "no answer"}
 	f.Results[sw.PlanSchemas] = sw.Result{Problem: mirror.Problem{Code: "TIMEOUT", Text: "the registry does not answer"}}
 	f.Assessed = []sw.Assessment{{Topic: "a", Method: pushplan.SameOffsets, Found: pushplan.Found{Assessed: true}, Shown: api.PushOutcome{ErrorCode: 400},

@@ -22,6 +22,7 @@ var roleWords = map[sw.Role]api.ViewSide{
 	sw.RoleLeft:      {Unguarded: true, Role: "May still accept writes", Detail: "no longer live: keep producers away"},
 	sw.RoleHandsOver: {Role: "Handing over", Detail: "writes end here"},
 	sw.RoleTakesOver: {Role: "Taking over", Detail: "writes go here next"},
+	sw.RoleCarries:   {Role: "Carries the records", Detail: "read-only"},
 }
 
 // stillAccepts replaces the role of a cluster that was left, where the other hawser knows that it does.
@@ -86,17 +87,15 @@ func View(s sw.Status) *api.LinkView {
 	switch {
 	case roles.WasLive:
 		out.Source.Detail = "took writes until now"
-	case roles.CopiesBack && roles.Source == sw.RoleCopy:
-		out.Source = api.ViewSide{Role: "Gets a copy", Detail: "keep producers away"}
-	case roles.CopiesBack && roles.Source == sw.RoleStandby:
-		out.Source.Detail = "keep producers away"
+	case roles.CopiesBack && (roles.Source == sw.RoleCopy || roles.Source == sw.RoleStandby):
+		out.Source = kafkaSide(roles.Source, 0)
 	case roles.Here == sw.RoleLeft:
 		out.Here.Role = stillAccepts
 	case roles.Source == sw.RoleLeft && v.has(sw.Overtakes):
 		out.Source.Role = stillAccepts
 	}
-	if s.Clusters.TargetLink != "" && s.Migration != nil {
-		v.showTarget(out)
+	if roles.Target != nil {
+		out.Target = new(kafkaSide(*roles.Target, roles.TopicsOnTarget))
 	}
 	var summary []string
 	for _, line := range v.lines("", s.Says) {
@@ -142,18 +141,6 @@ func View(s sw.Status) *api.LinkView {
 	return out
 }
 
-// showTarget gives the target the role that this cluster has in other migrations.
-func (v viewing) showTarget(out *api.LinkView) {
-	out.Target = new(out.Here)
-	out.Here = api.ViewSide{Role: "Carries the records", Detail: "read-only"}
-	if !out.Target.TakesWrites {
-		out.Target = &api.ViewSide{Role: "Gets a copy", Detail: "keep producers away"}
-	}
-	if v.has(sw.TargetFails) {
-		out.Target = new(roleWords[sw.RoleSilent])
-	}
-}
-
 func (v viewing) has(kinds ...sw.Kind) bool {
 	return slices.ContainsFunc(slices.Concat(v.Errors, v.Warnings), func(n sw.Note) bool { return slices.Contains(kinds, n.Kind) })
 }
@@ -196,6 +183,18 @@ func side(role sw.Role, topics int) api.ViewSide {
 	words := roleWords[role]
 	if role == sw.RoleLive && topics > 0 {
 		words.Detail = "for " + Count(topics, "topic")
+	}
+	return words
+}
+
+// kafkaSide is side for a Kafka that hawser writes to. It cannot be made read-only, because only ACLs keep producers from it.
+func kafkaSide(role sw.Role, topics int) api.ViewSide {
+	words := side(role, topics)
+	if role == sw.RoleCopy {
+		words.Role = "Gets a copy"
+	}
+	if role == sw.RoleCopy || role == sw.RoleStandby {
+		words.Detail = "keep producers away"
 	}
 	return words
 }
