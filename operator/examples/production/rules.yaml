@@ -27,7 +27,7 @@ spec:
           labels: {severity: critical}
           annotations:
             summary: 'The live cluster of link {{ $labels.link }} has no usable standby'
-            description: 'To see why, and the next command, run `hawser link status {{ $labels.link }}`.'
+            description: 'The source is down, or applications could not continue on the standby. To see why, and the next command, run `hawser link status {{ $labels.link }}`.'
         - alert: HawserStandbyRemoved
           expr: max by (cluster, namespace, service, job, link) (max_over_time(hawser_link_protected[1d])) unless on (cluster, namespace, service, job, link) hawser_link_protected
           for: 5m
@@ -53,14 +53,14 @@ spec:
           labels: {severity: critical}
           annotations:
             summary: 'The source of link {{ $labels.link }} has partitions that refuse writes, or no controller'
-            description: 'To see which, run `hawser link status {{ $labels.link }}`.'
+            description: 'Repair its brokers, or fail over. To see the partitions, run `hawser link status {{ $labels.link }}`.'
         - alert: HawserDeletionWaits
           expr: sum by (cluster, namespace, service, job, link) (hawser_link_source_damage{severity="WARNING", code=~"SOURCE_TOPIC_DELETED|SOURCE_TOPIC_REPLACED|SOURCE_DELETED_RECORDS|SOURCE_LOST_ACLS"}) > 0
           for: 5m
           labels: {severity: warning}
           annotations:
             summary: 'Link {{ $labels.link }} keeps something that its source has deleted'
-            description: 'It expires by itself. To see what and when, run `hawser link status {{ $labels.link }}`.'
+            description: 'If the deletion was intended, do nothing, because the copy expires by itself. To see what is kept, and until when, run `hawser link status {{ $labels.link }}`.'
         - alert: HawserDeletionLacksSpace
           expr: hawser_link_hold_shortened_topics > 0
           labels: {severity: warning}
@@ -94,13 +94,14 @@ spec:
           labels: {severity: critical}
           annotations:
             summary: 'Mirror topic {{ $labels.topic }} can lack the records of the last {{ $value | humanizeDuration }}'
-            description: The mirror topic is behind its source, or the source of link {{ $labels.link }} does not respond.
+            description: The mirror topic is behind its source, as it is during its first copy, or the source does not respond. To see which, run `hawser link describe {{ $labels.link }}`.
         - alert: HawserMirrorLagging
           expr: max by (cluster, namespace, service, job, link, topic) (hawser_mirror_lag_seconds) > 30
           for: 5m
           labels: {severity: warning}
           annotations:
             summary: 'Mirror topic {{ $labels.topic }} of link {{ $labels.link }} is {{ $value | humanizeDuration }} behind its source'
+            description: Check the rate limits of the link, the network, and hawser's disk.
         - alert: HawserMirrorLostRecords
           expr: sum by (cluster, namespace, service, job, link, topic) (increase(hawser_mirror_lost_records_total[10m])) > 0
           labels: {severity: warning}
@@ -119,7 +120,7 @@ spec:
           labels: {severity: critical}
           annotations:
             summary: 'A producer still writes to the source of {{ $labels.topic }}, which was failed over or promoted'
-            description: Consumers that have moved do not get those records. Move the producer to the live cluster, which in a move is the target.
+            description: Consumers that have moved do not get those records. Move the producer to the live cluster, which in a move is the target. Then copy its records with `hawser link repair {{ $labels.link }} --advised`.
         - alert: HawserFenceMissing
           expr: max by (cluster, namespace, service, job, link) (hawser_link_fences{state="MISSING"}) > 0
           labels: {severity: critical}
@@ -161,7 +162,7 @@ spec:
           labels: {severity: warning}
           annotations:
             summary: 'The push or failback of {{ $labels.topic }} is {{ $value }} offsets behind, and its lag grows'
-            description: Records arrive faster than they are written to the other cluster. Retention can remove them before they are pushed.
+            description: Records arrive faster than they are written to the other cluster. Retention can remove them before they are pushed. If that cluster is far away, speed the copy up with an agent, as docs/distance.md describes.
     - name: hawser-cluster
       rules:
         - alert: HawserPartitionsWithoutLeader
@@ -207,7 +208,7 @@ spec:
           labels: {severity: warning}
           annotations:
             summary: 'Only {{ $value | humanizePercentage }} of the disk of {{ $labels.instance }} is free'
-            description: When it is full, producers and mirror topics stop. Enlarge the disk, or lower the retention of large topics.
+            description: When it is full, producers and mirror topics stop. Enlarge the disk, or lower the retention of large topics. In a move, you can also delete hawser's copies of moved topics.
         - alert: HawserPartitionOutOfService
           expr: hawser_partitions{state="out of service"} > 0
           labels: {severity: critical}
@@ -238,6 +239,7 @@ spec:
           labels: {severity: warning}
           annotations:
             summary: '{{ $labels.instance }} was restarted {{ $value }} times within 15 minutes'
+            description: The broker's log says why it has stopped.
         - alert: HawserRecordsLost
           expr: hawser_store_damaged_objects > 0
           labels: {severity: critical}
