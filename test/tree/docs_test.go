@@ -80,7 +80,7 @@ func TestLinksBetweenPagesAreAlive(t *testing.T) {
 }
 
 // movedPages only point to their successors. They exist because texts of released versions name them.
-var movedPages = []string{"findings.md", "readiness.md", "reasons.md"}
+var movedPages = []string{"agent.md", "console.md", "findings.md", "out-of-service.md", "readiness.md", "reasons.md"}
 
 // TestEveryPageIsInAnIndex checks that docs/README.md links to the pages for users, and docs/internals.md to those for contributors.
 func TestEveryPageIsInAnIndex(t *testing.T) {
@@ -106,7 +106,8 @@ var releasedPages = []string{"cluster-recovery.md#passwords", "cluster-recovery.
 	"cluster.md#choose-the-storage", "cluster.md#fast-acknowledgements", "config.md", "distance.md#services",
 	"distance.md#speed-up-a-failback-or-push", "failover.md#state-outside-of-kafka", "findings.md", "kubernetes.md", "logins.md#services",
 	"logins.md#google-managed-service-for-apache-kafka", "metrics.md", "offline.md#a-partition-is-offline",
-	"offline.md#a-coordinator-partition-is-damaged", "reasons.md", "schemas.md#which-registries-work", "security.md", "terraform.md"}
+	"offline.md#a-coordinator-partition-is-damaged", "reasons.md", "schemas.md#which-registries-work", "security.md", "terraform.md",
+	"agent.md", "codes.md", "failback.md", "move-costs.md", "out-of-service.md", "readiness.md", "states.md", "switch-clients.md"}
 
 // TestPagesThatMessagesNameStay: a released broker keeps printing these names after the manual has changed.
 func TestPagesThatMessagesNameStay(t *testing.T) {
