@@ -80,7 +80,7 @@ func TestLinksBetweenPagesAreAlive(t *testing.T) {
 }
 
 // movedPages only point to their successors. They exist because texts of released versions name them.
-var movedPages = []string{"agent.md", "console.md", "findings.md", "out-of-service.md", "readiness.md", "reasons.md"}
+var movedPages = []string{"agent.md", "findings.md", "out-of-service.md", "readiness.md", "reasons.md"}
 
 // TestEveryPageIsInAnIndex checks that docs/README.md links to the pages for users, and docs/internals.md to those for contributors.
 func TestEveryPageIsInAnIndex(t *testing.T) {
