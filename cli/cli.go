@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -38,6 +39,8 @@ type Hooks struct {
 	Recover func(ctx context.Context, opts RecoverOptions) (Recovered, error)
 	// Backups makes and restores the backups of a cluster.
 	Backups Backups
+	// Pages is the manual, which `hawser explain` prints.
+	Pages fs.FS
 	// Version is what `hawser version` prints, as "0.1.0 (abcdef0)".
 	Version string
 	// Program is the name that the process was started with. As kafka-mirrors or kafka-cluster-links, it behaves like these tools.
@@ -102,7 +105,7 @@ func (a *app) root(withAliases bool) *cobra.Command {
 	section("Use topics", a.topic(), a.produce("produce"), a.consume("consume"), a.consumerGroup())
 	section("Operate", a.cluster(), a.broker(), a.config(), a.acl(), a.user(), a.backup(), a.recoverEtcd(), a.scrub(), a.migrate())
 	section("Automate", a.apply(), a.export(), a.kafkaMirrors(), a.kafkaClusterLinks())
-	section("Get help", a.version())
+	section("Get help", a.explainCommand(), a.version())
 	root.SetHelpCommandGroupID("Get help")
 	root.SetCompletionCommandGroupID("Get help")
 	if withAliases {
@@ -112,8 +115,7 @@ func (a *app) root(withAliases bool) *cobra.Command {
 		root.AddCommand(spelled)
 	}
 	root.SilenceErrors, root.SilenceUsage = true, true
-	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), "Flags.FlagUsages ",
-		fmt.Sprintf("Flags.FlagUsagesWrapped %d ", a.helpWidth())))
+	root.SetUsageFunc(a.usage)
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		return fmt.Errorf("%w. To list the flags, run '%s --help'", err, cmd.CommandPath())
 	})
@@ -133,26 +135,6 @@ func (a *app) root(withAliases bool) *cobra.Command {
 	flags.StringVarP(&a.format, "output", "o", "human", "output format: human, json or yaml")
 	root.PersistentPreRunE = func(*cobra.Command, []string) error { return a.checkFormat() }
 	return root
-}
-
-// sectionsOf returns a function that adds commands under a title in the help.
-func sectionsOf(parent *cobra.Command) func(title string, commands ...*cobra.Command) {
-	return func(title string, commands ...*cobra.Command) {
-		parent.AddGroup(&cobra.Group{ID: title, Title: title + ":"})
-		for _, cmd := range commands {
-			cmd.GroupID = title
-		}
-		parent.AddCommand(commands...)
-	}
-}
-
-// helpWidth returns the width of help texts: the width of the terminal, up to a limit that is easy to read.
-func (a *app) helpWidth() int {
-	const most, usual = 120, 100
-	if width := a.width(); width > 0 {
-		return min(width, most)
-	}
-	return usual
 }
 
 // Command returns the complete command line, to generate manual pages and shell completion.

@@ -629,7 +629,7 @@ func TestHelpFitsATerminal(t *testing.T) {
 	for _, args := range []string{"link create", "link update", "mirror failover", "mirror list", "serve", "kafka-mirrors"} {
 		help := ok(t, "http://127.0.0.1:1", append(strings.Fields(args), "--help")...)
 		_, flags, _ := strings.Cut(help, "\nFlags:\n")
-		if !strings.Contains(flags, "--url URL") {
+		if !strings.Contains(flags, "--output") {
 			t.Errorf("hawser %s --help lists no flags:\n%s", args, help)
 		}
 		for line := range strings.Lines(flags) {

@@ -17,11 +17,13 @@ import (
 func (a *app) link() *cobra.Command {
 	link := a.group("link", "Manage cluster links")
 	section := sectionsOf(link)
-	section("Protect", a.linkCreate(), a.linkStatus(), a.linkCheck())
-	section("In a disaster", a.linkFailover(), a.linkFailback(), a.linkRelease(), a.linkReport())
-	section("Repair or give up what the source has lost", a.linkRepair(), a.linkFollow())
-	section("Single steps of a switch", a.linkSwitch(), a.linkFence(), a.linkUnfence(), a.linkFences(), a.linkResumeSync())
-	section("Manage", a.linkList(), a.linkDescribe(), a.linkPause(true), a.linkPause(false), a.linkDelete(), a.linkImport(),
+	fence, repair, failback, remove := a.linkFence(), a.linkRepair(), a.linkFailback(), a.linkDelete()
+	section("Set up and watch a link", a.linkCreate(), a.linkImport(), a.linkCheck(), a.linkStatus())
+	section("Move to another Kafka, after 'hawser mirror promote'", fence, repair, failback, remove)
+	section("Switch to a standby, and back", a.linkFailover(), repair, failback, a.linkRelease(), a.linkReport())
+	section("Repair or give up what the source has lost", repair, a.linkFollow())
+	section("Single steps of a switch", a.linkSwitch(), fence, a.linkUnfence(), a.linkFences(), a.linkResumeSync())
+	section("Manage", a.linkList(), a.linkDescribe(), a.linkPause(true), a.linkPause(false), remove,
 		a.linkUpdate("update", "Change configs of a link"),
 		a.group("configuration", "Manage the configs of a link", a.linkConfigList(), a.linkUpdate("update", "Change configs of a link")),
 		a.group("task", "Show the tasks of a link", a.linkTaskList()))

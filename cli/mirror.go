@@ -14,12 +14,18 @@ import (
 )
 
 func (a *app) mirror() *cobra.Command {
-	cmd := a.group("mirror", "Manage mirror topics",
-		a.mirrorCreate(), a.mirrorList(), a.mirrorDescribe(), a.mirrorUpdate(), a.mirrorTop(), a.mirrorVerify(), a.checkReport(), a.mirrorFailback(),
-		a.mirrorReplay(), a.group("state-transition-error", "Show why a mirror topic has not reached the requested state", a.transitionErrors()))
+	cmd := a.group("mirror", "Manage mirror topics")
+	byVerb := map[string]*cobra.Command{}
 	for _, v := range verbs {
-		cmd.AddCommand(a.mirrorCommand(v))
+		byVerb[v.use] = a.mirrorCommand(v)
 	}
+	section := sectionsOf(cmd)
+	section("Create and watch", a.mirrorCreate(), a.mirrorList(), a.mirrorDescribe(), a.mirrorTop(),
+		a.group("state-transition-error", "Show why a mirror topic has not reached the requested state", a.transitionErrors()))
+	section("Move topics", byVerb["promote"], byVerb["failover"], a.mirrorFailback())
+	section("Check and repair", a.mirrorVerify(), a.checkReport(), a.mirrorReplay())
+	section("Manage", byVerb["pause"], byVerb["resume"], a.mirrorUpdate())
+	section("Between two hawser clusters", byVerb["reverse-and-start"], byVerb["reverse-and-pause"], byVerb["truncate-and-restore"])
 	return cmd
 }
 

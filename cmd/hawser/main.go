@@ -14,6 +14,7 @@ import (
 	"github.com/hawserio/hawser/cli/release"
 	"github.com/hawserio/hawser/cluster/recovery"
 	"github.com/hawserio/hawser/demo"
+	"github.com/hawserio/hawser/docs"
 	"github.com/hawserio/hawser/link/remote/agent"
 )
 
@@ -24,7 +25,7 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	code := cli.Main(ctx, os.Args[1:], os.Stdout, os.Stderr, cli.Hooks{
 		Serve: serve, Agent: runAgent, Release: release.Hook(nil), Demo: tour, Rehearse: rehearse, Migrate: migrate, Recover: recoverEtcd, Backups: backups{},
-		Version: programVersion(), Program: os.Args[0],
+		Version: programVersion(), Program: os.Args[0], Pages: docs.Pages,
 	})
 	stop()
 	os.Exit(code)

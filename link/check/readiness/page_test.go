@@ -10,7 +10,8 @@ import (
 	"github.com/hawserio/hawser/link/state/purpose"
 )
 
-func TestEveryCodeIsOnThePageAndHasPurposes(t *testing.T) {
+// A finding that has purposes also needs an entry, which package explain checks.
+func TestEveryFindingHasPurposes(t *testing.T) {
 	read := func(path string) string {
 		text, err := os.ReadFile(path)
 		if err != nil {
@@ -18,8 +19,6 @@ func TestEveryCodeIsOnThePageAndHasPurposes(t *testing.T) {
 		}
 		return string(text)
 	}
-	_, page, _ := strings.Cut(read("../../../docs/codes.md"), "\n## Findings\n")
-	page, _, _ = strings.Cut(page, "\n## ")
 	code := regexp.MustCompile(`(?:f\.(?:add|advise)\([^"\n]*|\b[cC]ode\w*(?:, text)? *[:=]=? )"([A-Z]+(?:_[A-Z]+)+)"`)
 	files, _ := filepath.Glob("*.go")
 	n := 0
@@ -29,9 +28,6 @@ func TestEveryCodeIsOnThePageAndHasPurposes(t *testing.T) {
 		}
 		for _, found := range code.FindAllStringSubmatch(read(file), -1) {
 			n++
-			if !strings.Contains(page, "`"+found[1]+"`") {
-				t.Errorf("docs/codes.md lacks %s of %s", found[1], file)
-			}
 			if purpose.Concerned(found[1]) == nil {
 				t.Errorf("%s of %s is in no list of link/state/purpose/findings.go", found[1], file)
 			}

@@ -38,26 +38,6 @@ const (
 	StateFailedOver      = "FAILED_OVER"
 )
 
-// StateExplained is a state of a task with its meaning and remedy.
-type StateExplained struct{ State, Meaning, Remedy string }
-
-// States returns all states of tasks.
-func States() []StateExplained {
-	return []StateExplained{
-		{StateActive, "The last run was successful.", "Nothing to do."},
-		{StateInError, "The last run was only partly successful. The errors of the task show what failed.",
-			"Follow the remedies of the errors. The next run tries again."},
-		{StateFailedOver, "All topics of the link were failed over while the source did not answer. Its ACLs, quotas and topics no longer change this cluster.",
-			"Fail the topics back. To sync from the source before that, run 'hawser link resume-sync'."},
-		{StateNotConfigured, "The feature is off, or its filters match nothing.", "Turn the feature on and set its filters in the link " +
-			"configs."},
-		{StateLinkPaused, "The link is paused, so the task does not run.", "Set cluster.link.paused=false."},
-		{StateLinkUnavailable, "The source cluster is not reachable.", "The link reconnects automatically. link_error shows the last attempt."},
-		{StateLinkFailed, "The credentials, TLS settings or other configs of the link do not work.", "Correct the error in link_error."},
-		{StateUnknown, "The task has not run yet.", "Wait for its first run."},
-	}
-}
-
 // Source is the source cluster. Errors of a single topic or group are in the result, and all other errors are returned.
 type Source = source.Client
 

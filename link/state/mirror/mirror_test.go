@@ -272,33 +272,11 @@ func TestStatesPageIsFresh(t *testing.T) {
 	}
 }
 
-// statusHelp has the meaning and the next step of each status, as two cells of a table.
-var statusHelp = map[string]string{
-	"ACTIVE":                    "The topic mirrors its source. | Nothing to do.",
-	"PAUSED":                    "Mirroring of this topic is paused. | Run `hawser mirror resume`.",
-	"PENDING_STOPPED":           "A promotion, failover or reversal is making the topic writable. | Wait.",
-	"STOPPED":                   "Mirroring has ended. The topic accepts writes. | Switch the clients to this cluster.",
-	"PENDING_SYNCHRONIZE":       "A reversal is copying the remaining records. | Wait.",
-	"PENDING_MIRROR":            "A reversal or failback is making this topic a mirror topic. | Wait.",
-	"PENDING_SETUP_FOR_RESTORE": "A restore is comparing and truncating the topic. | Wait.",
-	"PENDING_RESTORE":           "A restore is starting to mirror the other cluster. | Wait.",
-	"FAILED":                    "Mirroring cannot continue. The topic stays readable. | Look up its error in [Errors](codes.md#errors).",
-	StatusLinkPaused:            "The whole link is paused. | Set `cluster.link.paused=false` on the link.",
-	StatusLinkFailed:            "The credentials or other configs of the link do not work. | Correct the error that `hawser link describe` shows.",
-	StatusSourceUnavailable:     "The source does not respond. Mirroring continues when it is back. | If it is lost, [fail over](failover.md).",
-}
-
 func docs(t *testing.T) string {
 	var b strings.Builder
 	b.WriteString("# States of a mirror topic\n\n")
 	b.WriteString("Generated from the table of package link/state/mirror by `go test ./link/state/mirror -run StatesPage -rewrite`. Do not edit.\n\n")
-	b.WriteString("| Status | Meaning | Next step |\n|---|---|---|\n")
-	for _, status := range Statuses() {
-		if statusHelp[status] == "" {
-			t.Errorf("statusHelp does not explain %s", status)
-		}
-		fmt.Fprintf(&b, "| `%s` | %s |\n", status, statusHelp[status])
-	}
+	b.WriteString("[Codes](codes.md#states-of-a-mirror-topic) and `hawser explain` say what each status means, and what to do.\n")
 	b.WriteString("\nIf a topic stays in a `PENDING_` status, `hawser mirror state-transition-error list` shows why.\n\n")
 	b.WriteString(diagram(t))
 	b.WriteString(allowed())

@@ -2,10 +2,7 @@ package purpose
 
 import (
 	"maps"
-	"os"
-	"regexp"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/hawserio/hawser/config"
@@ -50,26 +47,12 @@ func TestDefaultsLeaveTheGivenConfigsAlone(t *testing.T) {
 	}
 }
 
-func TestEachFindingSaysForWhichPurposesItCounts(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/codes.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, findings, _ := strings.Cut(string(page), "\n## Findings\n")
-	findings, _, _ = strings.Cut(findings, "\n## ")
-	var shown []string
-	for _, row := range regexp.MustCompile("(?m)^[|] (`[A-Z_`, ]+`) [|].*[|] (.*) [|]$").FindAllStringSubmatch(findings, -1) {
-		for code := range strings.SplitSeq(strings.ReplaceAll(row[1], "`", ""), ", ") {
-			shown = append(shown, code)
-			if want := strings.Replace(strings.Join(Concerned(code), ", "), "standby, migration, sharing", "all", 1); row[2] != want {
-				t.Errorf("docs/codes.md gives %s the purposes %q, and findings.go %q", code, row[2], want)
-			}
+func TestEachFindingIsInOneList(t *testing.T) {
+	seen := map[string]bool{}
+	for _, code := range slices.Concat(ofDisasters, ofApplications, ofAccess, ofMirroring) {
+		if seen[code] {
+			t.Errorf("%s is twice in findings.go", code)
 		}
-	}
-	listed := slices.Concat(ofDisasters, ofApplications, ofAccess, ofMirroring)
-	slices.Sort(listed)
-	slices.Sort(shown)
-	if !slices.Equal(listed, shown) {
-		t.Errorf("each code must be once in findings.go, and once in docs/codes.md:\n%v\n%v", listed, shown)
+		seen[code] = true
 	}
 }
