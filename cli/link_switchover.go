@@ -98,10 +98,11 @@ func (a *app) linkFailover() *cobra.Command {
 	var acceptLoss bool
 	var maxRPO, maxPause time.Duration
 	var recovery recoveryFlags
-	cmd := &cobra.Command{Use: "failover <link>", Short: "Make this cluster the live one for all topics of a link",
+	cmd := &cobra.Command{Use: "failover <link>", Short: "Make this cluster, or the target of a move, the live one for all topics of a link",
 		Long: "Make this cluster the live one for all topics of a link. The command shows its plan, asks, and waits.\n" +
 			"If the source answers, hawser fences it and copies its last records. The plan names the topics for which it cannot.\n" +
-			"If not, hawser keeps transactions whole where it can, and fences the source when that returns.",
+			"If not, hawser keeps transactions whole where it can, and fences the source when that returns.\n" +
+			"In a move whose source is lost, the command makes the remaining topics writable on the target, after a short gap. It sets no fence.",
 		Example: "  hawser link failover prod\n  hawser link failover prod --dry-run\n  hawser link failover prod --yes --max-rpo 5m"}
 	flags := cmd.Flags()
 	flags.BoolVar(&acceptLoss, "accept-loss", false, "fail over at once, also if the source answers. Its unmirrored records stay there.")
@@ -160,11 +161,33 @@ func (r *switchRun) failOver(ctx context.Context, rq api.FailoverRequest) error 
 	if err != nil {
 		return err
 	}
+	if status.Migration != nil && status.Clusters.TargetLink != "" {
+		return r.endOnTarget(ctx, status, rq.Leave)
+	}
 	if status.Live == api.LiveHere {
 		mirrors, _ := r.c.Mirrors(ctx, r.link, "") // the failover has succeeded also without this list
 		writeRepeats(r.people(), mirrors)
 	}
 	return r.end(status, status.Live == api.LiveHere)
+}
+
+// endOnTarget ends the failover of a move, which has failed if a topic is still closed that the operator has not left out.
+func (r *switchRun) endOnTarget(ctx context.Context, status api.LinkStatus, leave []string) error {
+	mirrors, err := r.c.Mirrors(ctx, r.link, "")
+	if err != nil {
+		return fmt.Errorf("the failover is stored, but its result could not be read: %w", err)
+	}
+	var closed []string
+	for _, m := range mirrors {
+		if m.MirrorStatus != "STOPPED" && !slices.Contains(leave, m.MirrorTopicName) {
+			closed = append(closed, m.MirrorTopicName)
+		}
+	}
+	writeRepeats(r.people(), mirrors)
+	if err := r.end(status, true); err != nil || len(closed) == 0 {
+		return err
+	}
+	return fmt.Errorf("these topics are not writable on the target yet: %s", someOf(closed))
 }
 
 func (a *app) linkFailback() *cobra.Command {
@@ -322,6 +345,8 @@ func (r *switchRun) cancelSwitch(ctx context.Context, verb string) error {
 	switch failingOver := status.State == api.FailingOver; {
 	case verb == "failback" && failingOver:
 		return fmt.Errorf("the link is failing over, and not back. Nothing was changed. To cancel the failover, run: %s", command("failover", "--cancel"))
+	case verb == "failover" && status.Migration != nil && status.Clusters.TargetLink != "":
+		return fmt.Errorf("the failover of a move cannot be canceled. Nothing was changed. To see the way back, run: %s", command("failback", "--dry-run"))
 	case verb == "failback" || failingOver:
 	case status.State == api.Returning || status.State == api.Prepared:
 		return fmt.Errorf("the link is failing back, and not over. Nothing was changed. To cancel the failback, run: %s", command("failback", "--cancel"))

@@ -92,6 +92,7 @@ func (a *app) mirrorCommand(v verb) *cobra.Command {
 	if v.name == "failover" {
 		failoverFlags(cmd, &command, &gap)
 		recovery.bindFailover(cmd)
+		cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask if the gap takes over a minute. Without a terminal, the command never asks.")
 	}
 	if v.name == "promote" {
 		cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask if groups would miss records. Without a terminal, the command never asks.")
@@ -115,6 +116,12 @@ func (a *app) mirrorCommand(v verb) *cobra.Command {
 		topics := api.AlterMirrorsRequest{MirrorTopicNames: args, MirrorTopicNamePattern: pattern}
 		if v.name == "promote" && !dryRun && !yes && isTerminal(a.in()) {
 			if err := a.confirmPromotion(cmd.Context(), c, link, topics); err != nil {
+				return err
+			}
+		}
+		if v.name == "failover" && !dryRun && !yes && isTerminal(a.in()) && writesGap(cmd, c, link, gap) {
+			planned, err := recovery.send(cmd, c, link, command, gap, topics, mode(true))
+			if err = cmp.Or(err, a.confirmGap(cmd.Context(), planned)); err != nil {
 				return err
 			}
 		}
@@ -289,7 +296,11 @@ func noteResult(notes *causes, v verb, topic api.AlteredMirror, dryRun bool) {
 		note("%s would wait: %s.", v.use, strings.TrimSuffix(w.ErrorMessage, "."))
 	}
 	for _, w := range topic.Warnings {
-		notes.add("Warning: ", name, w.ErrorMessage)
+		if w.AboutLink {
+			notes.addLine("Warning: ", name, w.ErrorMessage, "Warning: "+w.ErrorMessage)
+		} else {
+			notes.add("Warning: ", name, w.ErrorMessage)
+		}
 	}
 	for _, one := range topic.OfflinePartitions {
 		note("partition %d is offline and %s accept records: %s.", one.PartitionID, would(dryRun, "does not", "would not"),

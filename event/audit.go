@@ -29,6 +29,8 @@ type AuditEntry struct {
 	DryRun    bool      `json:"dry_run,omitempty"`
 	Forced    bool      `json:"forced,omitempty"` // a failover that may leave two writable topics, or end a restore
 	Err       string    `json:"error,omitempty"`
+	// Gap is the most offsets that a failover leaves unused in a partition, as far as its command knows that.
+	Gap int64 `json:"offset_gap,omitempty"`
 	// Stopped is what a mirror topic was missing when a command stopped it. It belongs to the verb mirror-stopped.
 	Stopped []StoppedPartition `json:"stopped,omitempty"`
 }

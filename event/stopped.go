@@ -16,10 +16,11 @@ type MirrorStopped struct {
 // StoppedPartition is a partition of a stopped mirror topic. Unknown values are -1.
 type StoppedPartition struct {
 	Partition int32 `json:"partition"`
-	SourceEnd int64 `json:"source_end_offset"` // the last known high watermark of the source, exclusive
-	MirrorEnd int64 `json:"mirror_end_offset"` // exclusive
-	Lag       int64 `json:"lag"`               // the number of records that only the source had
-	RPOMs     int64 `json:"rpo_ms"`            // how long the source may have had records that the mirror topic was missing
+	SourceEnd int64 `json:"source_end_offset"`    // the last known high watermark of the source, exclusive
+	MirrorEnd int64 `json:"mirror_end_offset"`    // exclusive
+	Lag       int64 `json:"lag"`                  // the number of records that only the source had
+	RPOMs     int64 `json:"rpo_ms"`               // how long the source may have had records that the mirror topic was missing
+	Gap       int64 `json:"offset_gap,omitempty"` // the offsets after MirrorEnd that stay unused
 }
 
 // stoppedShown limits the partitions in a log line. REST and the audit log have all of them.

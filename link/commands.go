@@ -16,7 +16,9 @@ import (
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/fetchplan"
+	"github.com/hawserio/hawser/link/state/gapplan"
 	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/moveplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/failover"
 	"github.com/hawserio/hawser/link/switchover/rolechange"
@@ -55,8 +57,11 @@ func (ls *Links) Command(ctx context.Context, link string, cmd Command) ([]Outco
 	if err := cmp.Or(e.checkMove(), e.chooseGap(ctx)); err != nil {
 		return nil, err
 	}
-	e.check(ctx, img, names)
-	e.warnOfLoss(ctx, img)
+	target := e.askTarget(ctx)
+	e.check(ctx, img, names, target)
+	if err := e.planLoss(ctx, img, target); err != nil {
+		return nil, err
+	}
 	if cmd.Recovery != nil {
 		if err := e.recover(ctx, img, names); err != nil {
 			return nil, err
@@ -161,10 +166,11 @@ type execution struct {
 	event     mirror.Event
 	begun     time.Time
 	outcomes  map[string]*Outcome
-	ids       []kafka.TopicID // of the topics that accept the command
-	failbacks []string        // topics whose failback a failover ends
-	stranded  []stored.Mirror // topics that a failover opens here in place of a target
-	gap       int64           // offsets that a failover leaves unused
+	ids       []kafka.TopicID        // of the topics that accept the command
+	failbacks []string               // topics whose failback a failover ends
+	stranded  []stored.Mirror        // topics that a failover opens here in place of a target
+	gap       int64                  // offsets that a failover leaves unused
+	gaps      map[string]gapplan.Gap // replace gap if the link has a target
 
 	// Results of the checks before the command is stored:
 	proven    map[kafka.TopicID]bool   // FAILED, but the source is still the one that was mirrored
@@ -182,11 +188,12 @@ func newExecution(ls *Links, link *meta.Link, cmd Command, event mirror.Event) *
 		ls: ls, link: link, cmd: cmd, event: event, begun: ls.env.Now(), outcomes: map[string]*Outcome{}, proven: map[kafka.TopicID]bool{},
 		ended: map[kafka.TopicID]string{}, restores: map[kafka.TopicID]*rolechange.PlannedRestore{}, unrelated: map[string]bool{},
 		refusals: map[kafka.TopicID]error{}, released: map[kafka.TopicID]*ReleasedTopic{}, doubts: map[kafka.TopicID]string{},
+		gaps: map[string]gapplan.Gap{},
 	}
 }
 
 // check checks the command for each topic, and changes nothing. A dry run ends here.
-func (e *execution) check(ctx context.Context, img *meta.Image, names []string) {
+func (e *execution) check(ctx context.Context, img *meta.Image, names []string, target *moveplan.TargetState) {
 	e.prove(ctx, img, names)
 	states := e.failoverStates(ctx, img)
 	open := e.openTransactions(img, names, states)
@@ -197,7 +204,6 @@ func (e *execution) check(ctx context.Context, img *meta.Image, names []string) 
 	unheard := e.askEnds(ctx, img, names)
 	readers := e.askReaders(ctx, img, names)
 	h := hear(e.ls, ReportAsked{Links: []kafka.TopicID{e.link.ID}})
-	target := e.askTarget(ctx)
 	returning := e.heldByReturns(ctx, img)
 	for _, name := range names {
 		out := &Outcome{Topic: name}
@@ -220,9 +226,12 @@ func (e *execution) check(ctx context.Context, img *meta.Image, names []string) 
 		out.Missing, out.Warnings = missing[m.Topic.ID], slices.Concat(e.warnings(m), e.mayTear(m, states), e.disturbs(img, m), readers[name])
 		out.Warnings = slices.Concat(out.Warnings, e.losesForwarded(out.Lags), e.acceptedDifferences(m, target))
 		if name == names[0] { // it is about the link
-			out.Warnings = append(out.Warnings, e.notReady()...)
-			out.Warnings = append(out.Warnings, e.staying(img, names)...)
-			out.Warnings = append(out.Warnings, e.unfenced(img)...)
+			aboutLink := slices.Concat(e.notReady(), e.staying(img, names), e.unfenced(img))
+			if target != nil {
+				out.LinkWarnings = aboutLink
+			} else {
+				out.Warnings = append(out.Warnings, aboutLink...)
+			}
 		}
 		out.Offline = failover.OfflineOf(m, states)
 		e.showRestore(m.Topic.ID, out)
@@ -242,6 +251,7 @@ func (e *execution) check(ctx context.Context, img *meta.Image, names []string) 
 			continue
 		}
 		e.ids = append(e.ids, m.Topic.ID)
+		out.Gap, _ = e.gapOf(m)
 	}
 }
 
@@ -256,11 +266,11 @@ func (e *execution) already(m stored.Mirror) bool {
 // command is the command to one topic, with what was found out about the topic.
 func (e *execution) command(m stored.Mirror) stored.Command {
 	id, change := m.Topic.ID, m.Rec.RoleChange
-	gap, _ := e.gapOf(m)
+	gap, gaps := e.gapOf(m)
 	return stored.Command{
 		Event: e.event, Name: e.cmd.Verb.name(), Link: e.link, TwoWay: settings.Bidirectional(e.link),
 		Paused: e.cmd.Verb == ReverseAndPause || e.cmd.Paused, TwoWriters: e.cmd.TwoWriters, Release: e.cmd.Release,
-		Proven: e.proven[id], Gap: gap, Refusal: e.refusals[id],
+		Proven: e.proven[id], Gap: gap, Gaps: gaps, Refusal: e.refusals[id],
 		Ended: change != nil && change.ID == e.ended[id], // the topic may have been handed over again since (rule R2)
 	}
 }

@@ -155,7 +155,7 @@ func (ls *Links) mirrorInfo(img *meta.Image, link *meta.Link, m stored.Mirror, h
 	}
 	r := ls.runner(link.ID)
 	if r == nil {
-		info.Lags = lags(m, view{}, ls.env.Now())
+		info.Lags = lags(img, m, view{}, ls.env.Now())
 		showMove(img, m, &info)
 		return info
 	}
@@ -163,7 +163,7 @@ func (ls *Links) mirrorInfo(img *meta.Image, link *meta.Link, m stored.Mirror, h
 	info.Status = v.status(m.State)
 	info.StateMs = v.sinceMs(info.Status, m.Rec.StateMs)
 	info.storing = v.writing
-	info.Lags = lags(m, v, ls.env.Now())
+	info.Lags = lags(img, m, v, ls.env.Now())
 	v.showRecopy(m, &info)
 	switch {
 	case info.Err != string(mirror.NoError) || !m.State.Live():

@@ -251,7 +251,7 @@ func TestFailoverRecordsWhatWasLost(t *testing.T) {
 // A mirror that an older version stopped has no such record: then nothing is known, and nothing is shown as 0.
 func TestWhatAnOlderVersionStoppedIsUnknown(t *testing.T) {
 	m := stored.Mirror{State: mirror.Stopped, Topic: &meta.Topic{Partitions: 1}, Rec: &meta.Mirror{LastSourceFetchOffset: []kafka.Offset{9}}}
-	if l := lags(m, view{}, time.Now())[0]; l.Records != LagUnknown || l.RPO != nil || l.SourceEnd != kafka.NoOffset || l.LastSourceFetch != 9 {
+	if l := lags(&meta.Image{}, m, view{}, time.Now())[0]; l.Records != LagUnknown || l.RPO != nil || l.SourceEnd != kafka.NoOffset || l.LastSourceFetch != 9 {
 		t.Errorf("%+v", l)
 	}
 }

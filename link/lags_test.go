@@ -23,7 +23,7 @@ func TestLagIsNotZeroWhileTheSourceIsSilent(t *testing.T) {
 		{"never heard", fetcher.Status{SourceEnd: -1, LagRecords: -1}, LagUnknown},
 	} {
 		m := stored.Mirror{State: mirror.Active, Rec: &meta.Mirror{}, Topic: &meta.Topic{Partitions: 1}}
-		if got := lags(m, view{parts: []partView{{status: c.status}}}, time.Now())[0].Records; got != c.want {
+		if got := lags(&meta.Image{}, m, view{parts: []partView{{status: c.status}}}, time.Now())[0].Records; got != c.want {
 			t.Errorf("%s: lag %d, want %d", c.name, got, c.want)
 		}
 	}

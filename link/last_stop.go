@@ -9,8 +9,8 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-// lastStop fills in the lag and RPO that were stored for a partition when mirroring stopped.
-func lastStop(l *Lag, rec *meta.Mirror) {
+// lastStop fills in the lag and RPO that were stored for a partition when mirroring stopped. end is where its log ended then, or NoOffset.
+func lastStop(l *Lag, rec *meta.Mirror, end kafka.Offset) {
 	p := int(l.Partition)
 	if p < len(rec.LastSourceFetchOffset) {
 		l.LastSourceFetch = rec.LastSourceFetchOffset[p]
@@ -21,7 +21,8 @@ func lastStop(l *Lag, rec *meta.Mirror) {
 		return // an older version stopped it, or the topic has grown since
 	}
 	l.Records, l.SourceEnd = stop.Lags[p], stop.SourceEnds[p]
-	l.AtLeast = max(l.Records, int64(l.SourceEnd-l.LastSourceFetch)-1, 0)
+	// A log whose records have all expired has no last fetched offset, although it lacks nothing.
+	l.AtLeast = max(l.Records, int64(l.SourceEnd-max(end, l.LastSourceFetch+1)), 0)
 	if stop.RPOMs[p] >= 0 {
 		rpo := time.Duration(stop.RPOMs[p]) * time.Millisecond
 		l.RPO = &rpo
@@ -40,9 +41,14 @@ func (r *runner) reportStops(stopped []stored.Mirror, stops map[kafka.TopicID]*m
 		e := event.MirrorStopped{Link: r.name, Topic: m.Topic.Name}
 		for p := range stop.SourceEnds {
 			l := Lag{Partition: int32(p)}
-			lastStop(&l, rec)
+			end := stored.StopOf(img, rec.Topic, l.Partition)
+			lastStop(&l, rec, end)
+			var gap int64
+			if end != kafka.NoOffset {
+				gap = int64(max(img.Partitions[rec.Topic].List[p].GapEnd()-end, 0))
+			}
 			e.Partitions = append(e.Partitions, event.StoppedPartition{Partition: l.Partition, SourceEnd: int64(l.SourceEnd),
-				MirrorEnd: int64(l.LastSourceFetch) + 1, Lag: l.Records, RPOMs: stop.RPOMs[p]})
+				MirrorEnd: int64(max(end, l.LastSourceFetch+1)), Lag: l.Records, RPOMs: stop.RPOMs[p], Gap: gap})
 		}
 		r.ls.env.Events.Emit(e)
 		all = append(all, event.AuditEntry{Verb: event.VerbStopped, Link: e.Link, Topics: []string{e.Topic}, Stopped: e.Partitions})

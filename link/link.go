@@ -256,6 +256,8 @@ type Command struct {
 	Force bool
 	// Gap is for a failover. It is how many offsets stay unused for records that only the source has. nil: failover.offset.gap.
 	Gap *int64 `json:",omitempty"`
+	// OfWholeLink says that the command is a step of a switch of the whole link, whose failover to a target sizes its own gap.
+	OfWholeLink bool `json:"-"`
 	// Recovery is for a failover. It chooses the state that the topics have afterwards. nil: all that was mirrored.
 	Recovery *rewind.Request `json:",omitempty"`
 	// Paused is for a restore. The restored mirror topic begins paused.
@@ -298,6 +300,10 @@ type Outcome struct {
 	Unheard   *Coded            // of a dry run: why the source's end offsets are unknown; nil if they are known
 	Recovered *Recovered        // of a failover that chooses its state
 	Already   bool              // refused only because the mirror topic is STOPPED already
+	// LinkWarnings are about all topics of a command together. Only one outcome has them.
+	LinkWarnings []Coded `json:",omitempty"`
+	// Gap is how many offsets a failover leaves unused in a partition, at most. Markers is how many a target gets for the whole topic.
+	Gap, Markers int64 `json:",omitempty"`
 	// NeedsConfirmation is for the dry run of a restore. Truncated counts toward Command.ConfirmTruncated.
 	NeedsConfirmation bool `json:",omitempty"`
 }

@@ -100,7 +100,7 @@ func (r *runner) planRehearsal(ctx context.Context, link *meta.Link, mirrors []s
 		for _, part := range p.Topics[m.Topic.ID].Parts {
 			planned.Partitions, planned.OffsetsRemoved = planned.Partitions+1, planned.OffsetsRemoved+int64(part.End-part.To)
 		}
-		for _, lag := range lags(m, r.view(img, m, h), r.ls.env.Now()) {
+		for _, lag := range lags(img, m, r.view(img, m, h), r.ls.env.Now()) {
 			addLoss(&planned, lag)
 		}
 	}

@@ -40,11 +40,13 @@ func GapRules(img *meta.Image) map[kafka.TopicID]partition.GapRule {
 		gaps := settings.GapsOf(img, link)
 		for id, rec := range img.Mirrors {
 			if rec.Link == link.ID {
-				rules[id] = partition.GapRule{Floor: gaps.Floor, Marked: rec.Move != nil && rec.Gap > 0} // a push copies only up to the log end
+				isPushed := rec.Move != nil && rec.Gap > 0 // a push copies only up to the log end
+				rules[id] = partition.GapRule{Floor: gaps.Floor, Marked: isPushed, Sizes: rec.Gaps}
 			}
 		}
 		for _, name := range gaps.Marked {
-			rules[img.TopicIDs[name]] = partition.GapRule{Floor: gaps.MarkedFloor, Marked: true}
+			id := img.TopicIDs[name]
+			rules[id] = partition.GapRule{Floor: gaps.MarkedFloor, Marked: true, Sizes: rules[id].Sizes}
 		}
 	}
 	return rules

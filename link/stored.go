@@ -28,7 +28,7 @@ func (ls *Links) StoredMirrors(link, why string) []MirrorInfo {
 	var list []MirrorInfo
 	for _, m := range stored.Mirrors(img, rec.ID) {
 		info := storedMirror(rec, m)
-		info.Lags = lags(m, view{}, ls.env.Now())
+		info.Lags = lags(img, m, view{}, ls.env.Now())
 		if info.Err == string(mirror.NoError) {
 			info.Err, info.ErrText = string(mirror.Unknown), why
 		}

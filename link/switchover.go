@@ -102,7 +102,7 @@ func (ls *Links) Switch(ctx context.Context, name string, cmd protect.Command) (
 		return ls.returnAll(ctx, rec, cmd)
 	}
 	if err == nil {
-		err = cmp.Or(refuseWhole(rec), ls.checkCredentials(rec, cmd.Admin))
+		err = ls.checkCredentials(rec, cmd.Admin)
 	}
 	if err != nil {
 		return api.SwitchPlan{}, err
@@ -184,7 +184,7 @@ var switchVerbs = map[switching.Verb]Verb{switching.StopDrained: Failover, switc
 	switching.RestoreTopics: TruncateAndRestore}
 
 func (w linkMirrors) ChangeStates(ctx context.Context, job protect.Job) error {
-	cmd := Command{Verb: switchVerbs[job.Verb], Topics: job.Topics}
+	cmd := Command{Verb: switchVerbs[job.Verb], Topics: job.Topics, OfWholeLink: true}
 	switch job.Verb {
 	case switching.StopDrained:
 		cmd.Gap = new(int64)

@@ -273,18 +273,6 @@ func (e *execution) openHere(ctx context.Context) error {
 	return nil
 }
 
-// refuseWhole returns an error for a command that would make this cluster the standby or the live cluster of a link with a target.
-func refuseWhole(link *meta.Link) error {
-	if stored.TargetName(link) == "" {
-		return nil
-	}
-	all := func(verb string) string {
-		return "'hawser mirror " + verb + " --pattern " + shellword.Quote(".*") + " --link " + shellword.Quote(link.Name) + " --wait'"
-	}
-	return badRequest("Cluster link '%s' has a target, so its topics move there, and never to this cluster. To move all of them, run %s. If the "+
-		"source is lost, run %s.", link.Name, all("promote"), all("failover"))
-}
-
 // checkMoveEnds returns an error if the deletion of a link would leave a move unfinished.
 func checkMoveEnds(img *meta.Image, link *meta.Link, force bool) error {
 	if move := stored.MoveOver(img, link.ID); move != nil {

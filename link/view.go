@@ -127,7 +127,7 @@ func (v view) faultSince() time.Time {
 }
 
 // lags lists the lag of every partition. A stopped mirror shows what it lacked when it stopped.
-func lags(m stored.Mirror, v view, now time.Time) []Lag {
+func lags(img *meta.Image, m stored.Mirror, v view, now time.Time) []Lag {
 	list := make([]Lag, m.Topic.Partitions)
 	for p := range list {
 		l := &list[p]
@@ -139,7 +139,7 @@ func lags(m stored.Mirror, v view, now time.Time) []Lag {
 			v.parts[p].fill(l, now)
 		}
 		if !m.State.Live() {
-			lastStop(l, m.Rec)
+			lastStop(l, m.Rec, stored.StopOf(img, m.Topic.ID, l.Partition))
 		}
 	}
 	return list

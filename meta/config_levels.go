@@ -29,6 +29,9 @@ func ConfigsFeature(img *Image, changes ...Change) (needed Feature) {
 			before := cmp.Or(img.Links[next.ID], &Link{})
 			add(config.Link, before.Configs, next.Configs)
 			add(config.Link, secretNames(before), secretNames(next))
+			if hasTargetAndGap(next) && !hasTargetAndGap(before) && needed.Level < ShortGaps.Level {
+				needed = ShortGaps
+			}
 		case *Topic:
 			add(config.Topic, cmp.Or(img.Topics[next.ID], &Topic{}).Configs, next.Configs)
 		case map[string]string:
@@ -43,6 +46,12 @@ func ConfigsFeature(img *Image, changes ...Change) (needed Feature) {
 		}
 	}
 	return needed
+}
+
+// hasTargetAndGap is for two configs that older brokers know, but refuse together.
+func hasTargetAndGap(l *Link) bool {
+	gap := strings.TrimSpace(l.Configs["failover.offset.gap"])
+	return strings.TrimSpace(l.Configs[config.TargetLink]) != "" && gap != "" && gap != "0"
 }
 
 func secretNames(l *Link) map[string]string {

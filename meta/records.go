@@ -335,6 +335,8 @@ type Mirror struct {
 	UnfencedMs int64 `json:"unfenced_ms,omitempty"`
 	// Gap is how many offsets the last failover leaves unused in each partition.
 	Gap int64 `json:"gap,omitempty"`
+	// Gaps has that number by partition, if they differ. Gap is then the largest. It needs ShortGaps.
+	Gaps []int64 `json:"gaps,omitempty"`
 	// HeldMs is the Unix time in ms since which a promotion holds the writes that the topic would forward, or 0 (rule W1).
 	HeldMs int64 `json:"held_ms,omitempty"`
 	// Window is set while the topic has checkpoints. Rewind is what its last failover removes, or has removed.

@@ -19,6 +19,8 @@ type GapRule struct {
 	Floor int64
 	// Marked moves the end offset past the gap at once. Spark cannot continue once it has seen an end below its position.
 	Marked bool
+	// Sizes has the gap of each partition, if the failover has decided them already.
+	Sizes []int64
 }
 
 func (o *Owner) gapRules() map[kafka.TopicID]GapRule {
@@ -45,7 +47,10 @@ func (p *Partition) gapLimits() (least, most int64) {
 }
 
 // gapSize returns how many offsets the partition leaves unused when it stops. away is its RPO, or 0 if that is unknown.
-func (p *Partition) gapSize(away time.Duration, floor int64) int64 {
+func (p *Partition) gapSize(away time.Duration, rule GapRule) int64 {
+	if int(p.id.Partition) < len(rule.Sizes) {
+		return rule.Sizes[p.id.Partition]
+	}
 	least, most := p.gapLimits()
 	if least == most {
 		return least
@@ -57,49 +62,66 @@ func (p *Partition) gapSize(away time.Duration, floor int64) int64 {
 	}
 	// The offsets that the source is known to have used need no estimate. They include those that a consistent failover has just removed.
 	lag := min(int64(max(sourceEnd-p.log.EndOffset(), 0)), most)
-	return min(lag+max(least, floor, p.gapByRate(float64(rate), most, away)), most)
+	return min(lag+max(least, rule.Floor, p.gapByRate(float64(rate), most, away)), most)
 }
 
-// gapByRate returns the gap for the measured rate, or for that of the timestamps in the log if it is higher. If neither tells the rate or the RPO,
-// it returns most. measured is 0 if it is unknown.
+// gapByRate returns the gap for the peak rate. If the rate or the RPO is unknown, it returns most.
 func (p *Partition) gapByRate(measured float64, most int64, away time.Duration) int64 {
+	rate, away, isKnown := p.peakRate(measured, away)
+	if !isKnown {
+		return most
+	}
+	return gapFor(rate, away, most)
+}
+
+// PeakRate returns the most offsets per second that the source is known to have used shortly before the mirror last had all of its records.
+func (p *Partition) PeakRate() float64 {
+	var measured float32
+	if source := p.owner.cfg.Source; source != nil {
+		_, measured = source(p.id)
+	}
+	rate, _, _ := p.peakRate(float64(measured), p.away())
+	return rate
+}
+
+// peakRate returns the measured rate, or that of the timestamps in the log if it is higher. measured and away are 0 if they are unknown. In
+// that case, the age of the last record stands in for the RPO.
+func (p *Partition) peakRate(measured float64, away time.Duration) (rate float64, rpo time.Duration, isKnown bool) {
 	end := p.log.EndOffset()
 	last, err := p.LastBatch()
 	switch {
 	case err != nil:
-		return most
+		return measured, away, false
 	case last == nil:
-		return gapFor(measured, away, most)
-	case last.MaxTimestamp() < 0 && (measured == 0 || away == 0):
-		return most
+		return measured, away, true
 	case last.MaxTimestamp() < 0:
-		return gapFor(measured, away, most)
+		return measured, away, measured != 0 && away != 0
 	}
 	newest := time.UnixMilli(last.MaxTimestamp())
 	if away == 0 {
 		away = max(p.now().Sub(newest), 0)
 	}
-	size := gapFor(measured, away, most)
 	caughtUp := p.now().Add(-away)
 	if measured == 0 && newest.Before(caughtUp) {
 		caughtUp = newest // old timestamps do not show that the partition was quiet: they can be those of events
 	}
 	behind := min(max(newest.Sub(caughtUp), 0), away) // a mirror that lags has got records since
+	rate = measured
 	for _, window := range rateWindows {
 		first, err := p.log.OffsetForTime(caughtUp.Add(-window).UnixMilli(), end)
 		if err != nil {
-			return most
+			return rate, away, false
 		}
 		if first.Offset == kafka.NoOffset {
 			break
 		}
 		used := float64(end - first.Offset)
-		size = max(size, gapFor(used/(window+behind).Seconds(), away, most))
-		if gapFor(used/(rateWindows[len(rateWindows)-1]+behind).Seconds(), away, most) <= size {
+		rate = max(rate, used/(window+behind).Seconds())
+		if used/(rateWindows[len(rateWindows)-1]+behind).Seconds() <= rate {
 			break // no shorter window can give more, and each search may read from a bucket
 		}
 	}
-	return size
+	return rate, away, true
 }
 
 // gapFor returns the gap for a partition that uses some offsets per second.

@@ -118,7 +118,7 @@ func (p *Partition) stopTransition(link string, fingerprints int, rule GapRule) 
 // stopPoint describes where mirroring stops. Appends must have stopped, and everything must be synced.
 func (p *Partition) stopPoint(link string, fingerprints int, rule GapRule) (meta.StopPoint, error) {
 	away := p.away()
-	gap := p.gapSize(away, rule.Floor)
+	gap := p.gapSize(away, rule)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	stop := meta.StopPoint{Offset: p.end(), Epoch: p.log.LastEpoch(), Link: link, AwayMs: away.Milliseconds(), Marked: rule.Marked}

@@ -102,7 +102,7 @@ func (c *call) audit(rt route, failed error) {
 	o := event.AuditEntry{
 		At: time.Now(), Principal: principal, Client: c.r.RemoteAddr, Interface: "rest", Verb: auditName(rt.method, rt.path),
 		Link: c.r.PathValue("link_name"), Topics: c.audited.topics, Configs: c.audited.configs, Users: c.audited.users,
-		ACLs: c.audited.acls, DryRun: c.audited.dryRun, Forced: c.audited.forced, Err: c.audited.failed,
+		ACLs: c.audited.acls, DryRun: c.audited.dryRun, Forced: c.audited.forced, Err: c.audited.failed, Gap: c.audited.gap,
 	}
 	if c.r.Header.Get(consoleHeader) != "" {
 		o.Interface = "console"
@@ -150,6 +150,7 @@ type audited struct {
 	users, acls     []string
 	dryRun, forced  bool
 	link, failed    string
+	gap             int64
 }
 
 // auditedMax limits the names in one entry, because a command can have a hundred thousand topics.

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/link"
+	"github.com/hawserio/hawser/link/state/gapplan"
 	"github.com/hawserio/hawser/rest/api"
 )
 
@@ -25,6 +26,7 @@ func alterMirrorTopics(c *call, verb link.Verb) error {
 		return err
 	}
 	c.audited.forced = cmd.Force || cmd.TwoWriters || cmd.Release || cmd.ConfirmTruncated != nil
+	c.audited.gap = *cmp.Or(cmd.Gap, new(int64))
 	rq, err := c.readSelection(&cmd)
 	if err != nil {
 		return err
@@ -58,6 +60,7 @@ func alterMirrorTopics(c *call, verb link.Verb) error {
 			outcome.Parts = nil
 		}
 		out = append(out, c.outcomeJSON(outcome))
+		c.audited.gap = max(c.audited.gap, outcome.Gap)
 	}
 	c.audited.noteFailures(out)
 	return list(c, api.KindAlterMirrorsList, c.self("links", escape(c.linkName()), "mirrors"), out)
@@ -189,6 +192,8 @@ func (c *call) outcomeJSON(outcome link.Outcome) api.AlteredMirror {
 		PartitionLevelTruncationData: []api.Truncation{},
 		AlreadyStopped:               outcome.Already,
 		Recovered:                    recoveredJSON(outcome.Recovered),
+		OffsetGap:                    outcome.Gap,
+		GapMs:                        gapplan.Time(outcome.Markers).Milliseconds(),
 	}
 	if outcome.Code != 0 {
 		// Clients treat any text here as a failure, so a success has none.
@@ -217,6 +222,9 @@ func (c *call) outcomeJSON(outcome link.Outcome) api.AlteredMirror {
 	}
 	for _, w := range outcome.Warnings {
 		out.Warnings = append(out.Warnings, api.CodedError{ErrorCode: w.Code, ErrorMessage: w.Text})
+	}
+	for _, w := range outcome.LinkWarnings {
+		out.Warnings = append(out.Warnings, api.CodedError{ErrorCode: w.Code, ErrorMessage: w.Text, AboutLink: true})
 	}
 	for _, one := range outcome.Offline {
 		out.OfflinePartitions = append(out.OfflinePartitions, api.OfflinePartition{PartitionID: one.Partition, ErrorMessage: one.Text})

@@ -2334,6 +2334,7 @@ components:
       properties:
         error_code: {$ref: '#/components/schemas/Reason'}
         error_message: {type: string}
+        about_link: {type: boolean, description: 'hawser only. A warning of a command that is about all of its topics together'}
     Task:
       type: object
       additionalProperties: false
@@ -2759,6 +2760,8 @@ components:
         pledge_withdrawn: {$ref: '#/components/schemas/WithdrawnPledge'}
         recovered: {$ref: '#/components/schemas/Recovered'}
         needs_confirmation: {type: boolean, description: 'hawser only. In the dry run of a restore: this cluster is or may be the live one, so the command needs confirm_truncated'}
+        offset_gap: {type: integer, format: int64, description: 'hawser only, for a failover. The offsets that it leaves unused in each partition'}
+        gap_ms: {type: integer, format: int64, description: 'hawser only, for a failover to a target. The least time that the markers of that gap take'}
         already_stopped: {type: boolean, description: 'hawser only. The topic is already STOPPED, so promote or failover had nothing to do. The error says only that'}
     OfflinePartition:
       type: object
@@ -3140,6 +3143,7 @@ components:
               view_text: {type: string, description: 'Replaces the message on a screen with buttons, if it quotes a command'}
               actions: {type: array, items: {$ref: '#/components/schemas/Action'}}
         next_command: {type: string}
+        offset_gap: {type: integer, format: int64, description: The most offsets that a failover to a target leaves unused in a partition}
         needs_choice: {type: boolean, description: A person must decide whether the options of next_command are right}
         topics: {type: array, items: {$ref: '#/components/schemas/PushOutcome'}}
         acls: {type: array, items: {$ref: '#/components/schemas/PlanLine'}}

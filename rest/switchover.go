@@ -148,6 +148,7 @@ func (c *call) switchLink(cmd protect.Command) (err error) {
 	if err != nil {
 		return err
 	}
+	c.audited.gap = p.OffsetGap
 	if len(p.Obstacles) > 0 {
 		c.audited.failed = fmt.Sprintf("%d obstacles: %s", len(p.Obstacles), p.Obstacles[0].Message)
 	}

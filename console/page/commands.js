@@ -64,7 +64,7 @@ export function alsoLines(would) {
   lines.push(...recoveredLines(would.recovered));
   if (would.open_transactions) lines.push(count(would.open_transactions.length) + (would.open_transactions.length === 1 ? " open transaction" : " open transactions") + " will be aborted.");
   for (const w of would.would_wait_for || []) lines.push("It would wait: " + w.error_message.replace(/\.$/, "") + ".");
-  for (const w of would.warnings || []) lines.push("Warning: " + w.error_message);
+  for (const w of would.warnings || []) if (!w.about_link) lines.push("Warning: " + w.error_message);
   for (const m of would.missing_acls || []) lines.push("The link's user has no " + m.operation + " permission on the source topic " + m.source_topic_name + ": " + m.need + ".");
   return lines;
 }

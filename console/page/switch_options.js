@@ -31,6 +31,13 @@ export function protectOptions() {
   return { nodes: rows(only), read: () => ({ only_admin: only.box.checked }) };
 }
 
+export function moveFailoverOptions() {
+  const loss = checkbox("Fail over although the source answers. Records that are not copied stay there (--accept-loss)"), left = input("text");
+  left.autocomplete = "off";
+  return { read: () => ({ mode: loss.box.checked ? "EMERGENCY" : undefined, leave: namesIn(left.value) }),
+    nodes: [...rows(loss), field("Topics to leave on the source (--leave)", left, "Names separated by commas.")] };
+}
+
 export function failoverOptions() {
   const loss = checkbox("Do not wait for the source. Records that are not mirrored are lost (--accept-loss)"), torn = checkbox("Keep every mirrored record, also parts of transactions (--keep-torn)");
   const open = checkbox("Do not fence the source. Its producers can still write there (--no-fence)");

@@ -3,7 +3,7 @@ import { send } from "./api.js";
 import { adminFields } from "./connection_form.js";
 import { make } from "./dom.js";
 import { more, notices } from "./form.js";
-import { decisions, failoverOptions, protectOptions, returnOptions } from "./switch_options.js";
+import { decisions, failoverOptions, moveFailoverOptions, protectOptions, returnOptions } from "./switch_options.js";
 
 /** @typedef {import("./types.js").SwitchPlan} SwitchPlan @typedef {import("./types.js").PlanLine} PlanLine @typedef {import("./types.js").LinkPage} LinkPage */
 
@@ -61,7 +61,8 @@ const credentials = (page, stores) => adminFields(page.at, page.status?.has_admi
 /** @param {LinkPage} page @param {import("./types.js").Action} action @param {(other: import("./types.js").Action) => any} offer makes the button of another action */
 export async function switchLink(page, action, offer) {
   const of = switches[action.name], returns = action.name === "PREPARE" || action.name === "FAILBACK", decided = decisions();
-  const options = of.path === "failover" ? failoverOptions() : returns ? returnOptions() : null, admin = of.path === "cancel" ? null : await credentials(page, false);
+  const ofMove = of.path === "failover" && Boolean(page.status?.migration && page.status.clusters?.target_link); // it sets no fence, so it needs no login
+  const options = ofMove ? moveFailoverOptions() : of.path === "failover" ? failoverOptions() : returns ? returnOptions() : null, admin = of.path === "cancel" || ofMove ? null : await credentials(page, false);
   /** @param {object} request @param {boolean} dry @returns {Promise<SwitchPlan>} */
   const post = (request, dry) => send("POST", page.at + "/switchover:" + of.path + "?validate_only=" + dry, of.path === "cancel" ? undefined : request, 180000);
   /** @param {SwitchPlan} plan */

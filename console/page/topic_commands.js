@@ -75,7 +75,7 @@ function gapOption() {
     if (!gap.validity.valid) throw new Mistake(gap, "Enter the offsets as a whole number.");
     return gap.value ? "offset_gap=" + Number(gap.value) : "";
   };
-  return { read, node: field("Offsets to leave unused (--offset-gap)", gap, "More than a partition can lack, such as 10000. Without a gap, a reader that stores its own offsets can skip new records. Compacted topics get the gap too, and some of their readers then wait for a new record.") };
+  return { read, node: field("Offsets to leave unused (--offset-gap)", gap, "More than a partition can lack. A failover of the whole link chooses the gap by itself. Without a gap, a reader that stores its own offsets can skip new records. Compacted topics get the gap too, and some of their readers then wait for a new record.") };
 }
 
 /** @param {...string} parts */
@@ -109,7 +109,8 @@ export function commandTopics(page, verb, topics) {
       page.selected.clear();
       return failed.length ? { nodes: [make("p", "", says), ...notices("bad", some(failed.map((one) => one.error_message)))] } : says;
     };
-    return { nodes: [...notices("wait", whole), ...notices("bad", live.length ? ["This cluster is or may be the live one for " + some(live).join(", ") + ". A restore belongs on the other cluster." + (topics.length ? "" : " So they are not selected.")] : []),
+    const aboutLink = would.flatMap((one) => one.warnings || []).filter((w) => w.about_link).map((w) => w.error_message);
+    return { nodes: [...notices("wait", [...whole, ...aboutLink]), ...notices("bad", live.length ? ["This cluster is or may be the live one for " + some(live).join(", ") + ". A restore belongs on the other cluster." + (topics.length ? "" : " So they are not selected.")] : []),
       ...await drawPlan(page, verb, can, topics.length ? (topic) => topic : pick), ...refused],
     go: [{ title: "Confirm: " + names[verb].toLowerCase(), classes: verb === "failover" || verb === "truncate-and-restore" ? "main grave" : "main", run }] };
   } });

@@ -11,7 +11,7 @@
  * @typedef {{state: string, lag: number, error?: CodedError, waiting_for?: CodedError, quarantine_topic_name?: string, warnings?: string[]}} Failback
  * @typedef {{arrived: number, left_behind: number, refused: number, missing: number, source_known: boolean, incomplete?: boolean,
  *   data: {kind: string, name: string, place: string, detail?: string}[]}} Applications
- * @typedef {{error_code: string, error_message: string}} CodedError
+ * @typedef {{error_code: string, error_message: string, about_link?: boolean}} CodedError
  * @typedef {{task_name: string, state: string, errors: CodedError[]}} Task
  * @typedef {{link_name: string, link_state: string, link_error: string, link_error_message?: string, source_cluster_id: string | null,
  *   destination_cluster_id: string | null, remote_cluster_id: string | null, remote_link_state?: string, tasks?: Task[]}} Link

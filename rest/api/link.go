@@ -57,6 +57,8 @@ type Task struct {
 type CodedError struct {
 	ErrorCode    string `json:"error_code"`
 	ErrorMessage string `json:"error_message"`
+	// AboutLink marks a warning of a command that is about all of its topics together.
+	AboutLink bool `json:"about_link,omitempty"`
 }
 
 // CategoryCount is the number of mirror partitions in a state category.

@@ -126,6 +126,9 @@ type AlteredMirror struct {
 	NeedsConfirmation bool `json:"needs_confirmation,omitempty"`
 	// for a failover that chooses its state
 	Recovered *Recovered `json:"recovered,omitempty"`
+	// for a failover: the offsets that it leaves unused in each partition, and how long a target needs at least for the markers of the topic
+	OffsetGap int64 `json:"offset_gap,omitempty"`
+	GapMs     int64 `json:"gap_ms,omitempty"`
 }
 
 // WithdrawnPledge is a restore on another cluster from which a forced failover releases a topic.

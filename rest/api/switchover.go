@@ -270,6 +270,8 @@ type SwitchPlan struct {
 	Parts *PlanParts `json:"parts,omitempty"`
 	// Risks goes into Confirmed, to make the plan binding. It is nil only from a broker that does not know that field.
 	Risks []Risk `json:"risks,omitzero"`
+	// OffsetGap is the most offsets that a failover to a target leaves unused in a partition.
+	OffsetGap int64 `json:"offset_gap,omitempty"`
 	// NextCommand is the command with the options that the obstacles need. With NeedsChoice, a person must decide whether these are right.
 	NextCommand string `json:"next_command,omitempty"`
 	NeedsChoice bool   `json:"needs_choice,omitempty"`

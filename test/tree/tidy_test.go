@@ -31,7 +31,7 @@ var layers = [][]string{
 	{"link/schemas/merge", "link/state/position", "link/state/mirror", "link/state/purpose", "link/remote/protocol", "group/rebalance", "share/ranges", "commitlog/retain", "quota", "cluster/placement"},
 	{"link/state/topicplan", "link/state/configplan", "link/state/offsetplan", "link/state/fetchplan"},
 	{"link/state/agreement", "link/state/pushplan", "link/state/roleplan"},
-	{"link/state/aclplan", "link/state/promoteplan"},
+	{"link/state/aclplan", "link/state/gapplan", "link/state/promoteplan"},
 	{"link/state/moveplan", "link/state/apps", "link/state/delivery", "link/state/compare", "link/recovery/cut", "store/object/layout"},
 	{"link/state/access", "link/state/loss", "event", "trend", "rest/client", "auth/krb5conf", "auth/stores", "auth/userfiles", "schema"},
 	{"store"},
@@ -74,7 +74,7 @@ var extra = map[string][]string{
 }
 
 // pure packages decide; time, randomness and the world come in as arguments.
-var pure = []string{"link/state/wayback", "link/state/access", "link/state/board", "link/switchover/explain", "link/state/purpose", "link/state/obstacle", "link/schemas/merge", "kafka/batch", "rest/api", "link/state/mirror", "link/remote/protocol", "link/state/topicplan", "link/state/configplan", "link/state/offsetplan", "link/state/fetchplan", "link/state/agreement", "link/state/pushplan", "link/state/roleplan", "link/state/aclplan", "link/state/promoteplan", "link/state/moveplan", "link/state/switching", "link/state/footprint", "link/state/apps", "link/state/delivery", "link/state/position", "link/state/loss", "link/state/compare", "link/recovery/cut", "group/rebalance", "share/ranges", "commitlog/retain", "quota", "store/object/layout", "manifest", "cluster/placement"}
+var pure = []string{"link/state/gapplan", "link/state/wayback", "link/state/access", "link/state/board", "link/switchover/explain", "link/state/purpose", "link/state/obstacle", "link/schemas/merge", "kafka/batch", "rest/api", "link/state/mirror", "link/remote/protocol", "link/state/topicplan", "link/state/configplan", "link/state/offsetplan", "link/state/fetchplan", "link/state/agreement", "link/state/pushplan", "link/state/roleplan", "link/state/aclplan", "link/state/promoteplan", "link/state/moveplan", "link/state/switching", "link/state/footprint", "link/state/apps", "link/state/delivery", "link/state/position", "link/state/loss", "link/state/compare", "link/recovery/cut", "group/rebalance", "share/ranges", "commitlog/retain", "quota", "store/object/layout", "manifest", "cluster/placement"}
 
 var impure = []string{"os", "net", "net/http", "sync", "context", "log", "log/slog", "math/rand", "math/rand/v2", "os/exec", "syscall"}
 

@@ -151,7 +151,7 @@ func Methods() []Method[*local.Broker] {
 	return []Method[*local.Broker]{statesQuery, epochsQuery, datedEpochsQuery, historyQuery, tailQuery, copyTailQuery, openCall, beginQuery, roleQuery, dropCopyCall,
 		informCall, clampCall, clampManyCall, committedCall, committedByCall, undecidedCall, commitCall, transactionsCall, abortCall,
 		positionsCall, setPositionsCall, rewindQuery, sharesCall, syncSharesCall, clampSharesCall, setSharesCall, topologiesCall,
-		passedGapQuery, dismissCall, inUseCall, usesCall, shareUsesCall, rebaseSharesCall}
+		passedGapQuery, peakRateQuery, dismissCall, inUseCall, usesCall, shareUsesCall, rebaseSharesCall}
 }
 
 const (

@@ -22,6 +22,23 @@ var passedGapQuery = Query[*local.Broker, None, meta.OffsetRange]{"partitions.pa
 		}), nil
 	}}
 
+type paced interface{ PeakRate() float64 }
+
+var peakRateQuery = Query[*local.Broker, None, float64]{"partitions.peak-rate",
+	func(_ context.Context, _ *local.Broker, led []Led, _ None) ([]float64, error) {
+		return Each(led, func(l Led) (rate float64) {
+			if p, is := l.MirrorPartition.(paced); is {
+				rate = p.PeakRate()
+			}
+			return rate
+		}), nil
+	}}
+
+// PeakRates returns the offsets per second of mirror partitions, from which a failover sizes their gaps.
+func PeakRates(ctx context.Context, b *local.Broker, ranges []Range) (Parts[float64], error) {
+	return peakRateQuery.Ask(ctx, b, ranges, None{})
+}
+
 // GroupOffset is an offset of a group that SkipGaps can change.
 type GroupOffset struct {
 	Partition kafka.TopicPartition

@@ -221,6 +221,9 @@ func OffsetGap(link *meta.Link) int64 {
 	return reader{v: config.Link.Values(link.Configs)}.number(KeyOffsetGap, 0)
 }
 
+// HasOffsetGap reports whether the operator has set failover.offset.gap, also to 0.
+func HasOffsetGap(link *meta.Link) bool { return strings.TrimSpace(link.Configs[KeyOffsetGap]) != "" }
+
 // OffsetsOf returns which groups a link syncs, without the period. It opens no file.
 func OffsetsOf(link *meta.Link) Offsets {
 	r := reader{v: config.Link.Values(link.Configs)}
@@ -347,7 +350,8 @@ func ParseStart(spec string) (int64, error) {
 
 // Protects reports whether a link has the configs of a standby for its whole source. Other links share or migrate data, and raise no alarm.
 func Protects(link *meta.Link) bool {
-	return IsTrue(link.Configs[KeyAutoCreate]) && IsTrue(link.Configs[KeyOffsetSync]) && OffsetGap(link) > 0
+	isMove := strings.TrimSpace(link.Configs[config.TargetLink]) != "" // it can have a gap too
+	return IsTrue(link.Configs[KeyAutoCreate]) && IsTrue(link.Configs[KeyOffsetSync]) && OffsetGap(link) > 0 && !isMove
 }
 
 // GroupPrefixOf returns what begins the names of a link's groups on this cluster.

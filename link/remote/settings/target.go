@@ -37,8 +37,8 @@ func checkTarget(link *meta.Link) error {
 	synced := configplan.Synced(SyncedConfigs(link))
 	var why string
 	switch {
-	case Protecting(link) || Window(link) > 0 || OffsetGapMax(link) > 0:
-		why = NoStandby + ". Leave out --protect, the recovery window and the offset gap. The failover of a move takes --offset-gap"
+	case Protecting(link) || Window(link) > 0 || OffsetGapMax(link) > OffsetGap(link):
+		why = NoStandby + ". Leave out --protect, the recovery window and failover.offset.gap.max"
 	case strings.TrimSpace(set[config.LinkPurpose]) != api.PurposeMigration:
 		why = "only a migration has a target. Set " + config.LinkPurpose + "=" + api.PurposeMigration
 	case ModeOf(set) != protocol.Destination:

@@ -23,8 +23,9 @@ type Command struct {
 	Ended  bool       // the other cluster has ended the reversal of a topic that was handed over
 	// TwoWriters forces the failover of a topic that was handed over, and Release that of a regular topic that a restore uses.
 	TwoWriters, Release bool
-	// Gap is how many offsets a failover leaves unused.
-	Gap int64
+	// Gap is how many offsets a failover leaves unused. Gaps replaces it by partition, unless it is nil.
+	Gap  int64
+	Gaps []int64
 	// Refusal is the reason why the other cluster, or its state, does not allow the command.
 	Refusal error
 }
@@ -96,7 +97,7 @@ func (c Command) Apply(rec *meta.Mirror, state mirror.State, nowMs int64) bool {
 		rec.Paused = e == mirror.PauseAsked
 	}
 	if rec.State != state.String() {
-		rec.Gap = c.Gap
+		rec.Gap, rec.Gaps = c.Gap, c.Gaps
 	}
 	if e == mirror.ReverseAsked {
 		rec.RoleChange = NewRoleChange(rec, nowMs)

@@ -55,6 +55,7 @@ type Plan struct {
 	// Before and After are what the operator must do around the restarts in Lines.
 	Before, After Notes
 	ChangesSource bool
+	Gap           int64 // the largest that a partition gets on a target
 	Clusters      api.LinkClusters
 	Risks         []api.Risk
 	Report        Reported

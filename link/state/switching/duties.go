@@ -9,7 +9,7 @@ import (
 func (d *deciding) planDuties() {
 	lines := &d.Lines
 	switch {
-	case lines.has(Opens) && d.Report.Moving > 0, d.Summary.has(TakesOverAgain):
+	case lines.has(Opens) && d.Report.Moving > 0, lines.has(OpensOnTarget), d.Summary.has(TakesOverAgain):
 		d.Before.add(Note{Kind: StopsSourceProducers, Yes: lines.has(FencesLater)})
 		if !d.Settings.TwoWay {
 			d.After.say(RepairsLater)

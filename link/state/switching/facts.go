@@ -35,6 +35,7 @@ const (
 	AskEnds       Verb = "ask-ends"       // Ends
 	AwaitQuiet    Verb = "await-quiet"    // none: it ends when its topics have had their quiet time
 	PlanCut       Verb = "plan-cut"       // Cut
+	PlanOpening   Verb = "plan-opening"   // Opening, and in Refused the topics that a failback keeps closed
 	AskReturning  Verb = "ask-returning"  // Returning
 	AskOther      Verb = "ask-other"      // MirroredThere, Pairs
 	PlanRestore   Verb = "plan-restore"   // Restores
@@ -125,6 +126,7 @@ type Facts struct {
 	Fencing         Fencing
 	ActiveGroups    []string // on the source
 	Cut             Cut
+	Opening         Opening
 	Returning       []string // topics that a failover brings back, sorted
 
 	MirroredThere map[string]bool          // topics that another hawser mirrors from this one; nil if unknown

@@ -46,6 +46,8 @@ func (d *deciding) failOver(rq api.FailoverRequest) {
 	switch {
 	case len(unknown) > 0:
 		d.Mistake = Note{Kind: LeavesUnknown, Names: unknown}
+	case d.isMove():
+		f.failOverMove()
 	case rq.AsOfMs != 0 && !repeats && d.Step.Open() && !slices.ContainsFunc(f.moving, Topic.mirrors):
 		d.Mistake = Note{Kind: RewindsLive}
 	case d.Step == pushplan.StepSwitching, d.Step == pushplan.StepCopying && d.Record.Return.Finish && len(f.moving) == 0:
@@ -83,6 +85,10 @@ func (f *failover) begin(inOutage bool) {
 		*rec = f.Record
 		rec.Fence = rec.Fence && !f.rq.NoFence
 	}
+	if f.isMove() { // its status asks for the fence when the source is back
+		rec.Fence = false
+		rec.FailoverMs = f.nowMs()
+	}
 	if f.rq.NoFence {
 		f.next.Unfenced = &Note{Kind: FenceDeclined}
 	}
@@ -97,6 +103,10 @@ func (f *failover) begin(inOutage bool) {
 		f.emergency()
 	case f.needs(f.probe()):
 		return
+	case !f.failed(Probe) && f.isMove():
+		f.Mode = api.Planned
+		f.block(Note{Kind: ShouldPromote}, obstacle.AcceptLoss)
+		return
 	case !f.failed(Probe):
 		f.planned()
 	case f.rq.Mode == api.Planned:
@@ -110,7 +120,9 @@ func (f *failover) begin(inOutage bool) {
 	if f.Settings.HasAddress && !f.Settings.PinsClients {
 		f.Warnings.about(LeftClientsMove, f.agreed.Leave)
 	}
-	f.planKept()
+	if !f.isMove() { // it keeps nothing that the source has deleted
+		f.planKept()
+	}
 	f.planAhead()
 	f.planRegistry()
 	f.planFindings()
@@ -316,6 +328,10 @@ func (f *failover) planObstacles() {
 
 // emergency plans a failover that does not need the source.
 func (f *failover) emergency() {
+	if f.hasTarget() {
+		f.emergencyToTarget()
+		return
+	}
 	if f.needsReturning() {
 		return
 	}
@@ -325,14 +341,7 @@ func (f *failover) emergency() {
 	if len(f.agreed.Leave) > 0 || f.agreed.AsOfMs != 0 || f.agreed.Principal != "" {
 		f.next.Record.Terms = &f.agreed
 	}
-	switch down := f.Results[Probe]; {
-	case !f.failed(Probe):
-	case down.Code == string(mirror.Authentication) || down.Code == string(mirror.Misconfiguration) || f.Health == mirror.LinkFailed:
-		f.Summary.say(SourceUnusable)
-		f.Warnings.add(Note{Kind: SourceMayLive, Text: down.Text})
-	default:
-		f.Summary.say(SourceSilent)
-	}
+	f.saySourceFails()
 	rpo := f.rpo(f.moving)
 	switch {
 	case len(f.unfenced()) > 0:
@@ -356,6 +365,28 @@ func (f *failover) emergency() {
 	f.planGap(opening)
 	f.planCut()
 	f.Warnings.each(CannotWrite, f.unwritable(f.moving))
+	f.planLaterFence()
+	f.planArrivals()
+	f.Warnings.about(NamesInUse, those(f.LastTaken, not(f.Settings.Unneeded)))
+	f.planMissing(f.LastMissing)
+}
+
+// saySourceFails begins the summary with the reason for an emergency, unless the operator has asked for one.
+func (f *failover) saySourceFails() {
+	switch down := f.Results[Probe]; {
+	case !f.failed(Probe):
+	case down.Code == string(mirror.Authentication) || down.Code == string(mirror.Misconfiguration) || f.Health == mirror.LinkFailed:
+		f.Summary.say(SourceUnusable)
+		f.Warnings.add(Note{Kind: SourceMayLive, Text: down.Text})
+	case f.hasTarget() && !f.LastContact.IsZero():
+		f.Summary.add(Note{Kind: SilentSince, Time: f.lastAnswer()})
+	default:
+		f.Summary.say(SourceSilent)
+	}
+}
+
+// planLaterFence says whether an emergency failover fences the source once that answers.
+func (f *failover) planLaterFence() {
 	switch {
 	case !f.next.Record.Fence:
 		f.riskAll(api.RiskNoFence)
@@ -366,9 +397,6 @@ func (f *failover) emergency() {
 		f.Lines.add(Note{Kind: FencesLater, Yes: f.LastAuthorizer != nil})
 		f.planUndo(StoresUndoLater)
 	}
-	f.planArrivals()
-	f.Warnings.about(NamesInUse, those(f.LastTaken, not(f.Settings.Unneeded)))
-	f.planMissing(f.LastMissing)
 }
 
 func (o Observed) atRisk(rpo *time.Duration) Note {

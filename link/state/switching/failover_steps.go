@@ -85,7 +85,7 @@ func (d *stepping) stop() {
 		if t.returns() {
 			return !t.Failback.Stop
 		}
-		return t.mirrors() && t.State != mirror.Stopping && !(rewinding && cuttable(t, d.terms().AsOfMs))
+		return t.mirrors() && t.State != mirror.Stopping && !d.hasReturnedSince(t) && !(rewinding && cuttable(t, d.terms().AsOfMs))
 	})) {
 		return
 	}
@@ -118,6 +118,10 @@ func cuttable(t Topic, asOfMs int64) bool {
 
 // arrive ends a failover once all topics accept writes.
 func (d *stepping) arrive() {
+	if d.stopsForTarget() {
+		d.arriveOnTarget()
+		return
+	}
 	if !slices.ContainsFunc(d.Topics, func(t Topic) bool { return t.mirrors() || stored.FailingBack(d.Image, t.Topic.ID) }) && !d.awaitsACLs() {
 		d.store(Opened)
 	}

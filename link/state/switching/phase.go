@@ -103,6 +103,8 @@ func (j *judging) isSwitch() bool {
 	// The failback of one team's topics must not hide those of the others.
 	onlyTopicsReturn := j.phase == copying && !s.Step.Open() && s.Settings.Purpose.Explicit
 	switch {
+	case j.phase == failingOver && s.isMove(): // its rows say what each topic waits for
+		return false
 	case j.phase.returns() && !onlyTopicsReturn, j.phase.in(released, failingOver, prepared), len(s.unfenced()) > 0:
 		return true
 	case len(without(j.contest().all(), s.promoted())) > 0: // a promotion leaves a topic open on both of two hawsers on purpose
@@ -198,7 +200,7 @@ func (j *judging) progress() *api.SwitchProgress {
 	var done func(Topic) bool
 	switch j.phase {
 	case failingOver, reversing:
-		done = Topic.isHere
+		done = func(t Topic) bool { return t.isHere() && !stored.Underway(j.link.Image, t.Rec) }
 	case restoring:
 		done = in(mirror.Active)
 	case copying, prepared:

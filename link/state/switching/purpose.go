@@ -97,7 +97,7 @@ func (j *judging) troubles() {
 		j.registries()
 		j.weighFindings()
 	}
-	if j.link.Step.Open() {
+	if j.link.Step.Open() && !j.link.isMove() {
 		j.oldSource(IsFenced)
 	} else {
 		j.stranded()

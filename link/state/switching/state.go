@@ -29,6 +29,7 @@ type Settings struct {
 	PinsClients              bool // to one cluster, wherever the topics are
 	SyncsTransactions        bool
 	Gap                      int64
+	HasGap                   bool          // the operator has set it, perhaps to 0
 	Quiet                    time.Duration // promote.quiet.ms
 	Hold                     time.Duration // of compaction after a failover
 	HoldBytes                int64

@@ -20,6 +20,7 @@ const (
 	Withdrawn      Event = "the command is canceled or given up"
 	StaysHere      Event = "the command ends, and topics stay on hawser"
 	Opened         Event = "all topics accept writes"
+	Moved          Event = "all topics of a move accept writes on its target"
 	SourceReplaced Event = "another cluster replaces the source"
 	FailbackAsked  Event = "a failback is confirmed"
 	TakeBackAsked  Event = "a failback between two hawser clusters is confirmed"
@@ -46,7 +47,8 @@ func Table() []Row {
 		{fencing, "catch up, fence the source, and copy its last records and group offsets", to{PlannedAsked: fencing, EmergencyAsked: stopping,
 			Drained: pushplan.StepPromoting, DrainedInPart: stopping, Withdrawn: ended, StaysHere: here}, (*stepping).fence},
 		{pushplan.StepPromoting, "make all topics writable, or reverse them", to{EmergencyAsked: stopping, Opened: here}, (*stepping).promote},
-		{stopping, "make all topics writable with a gap, and keep transactions whole", to{EmergencyAsked: stopping, Opened: here}, (*stepping).stop},
+		{stopping, "make all topics writable with a gap, and keep transactions whole", to{EmergencyAsked: stopping, Opened: here, Moved: ended},
+			(*stepping).stop},
 		{here, "keep the source fenced", to{PlannedAsked: fencing, EmergencyAsked: stopping, FailbackAsked: copying, SourceReplaced: here,
 			TakeBackAsked: pushplan.StepRestoring, StaysHere: here, Finished: ended}, (*stepping).stayHere},
 		{copying, "copy all topics to the source, also new ones", to{PlannedAsked: fencing, EmergencyAsked: stopping, FailbackAsked: copying,

@@ -94,7 +94,11 @@ func Action(clusters api.LinkClusters, a sw.Advice) *api.Action {
 	if c.named {
 		action.Names = a.Names
 	}
-	action.Title = strings.NewReplacer("HERE", called(clusters.Here, "this cluster"), "SOURCE", called(clusters.Source, "the source"),
+	destination := called(clusters.Here, "this cluster")
+	if clusters.TargetLink != "" {
+		destination = called(clusters.Target, "the target")
+	}
+	action.Title = strings.NewReplacer("HERE", destination, "SOURCE", called(clusters.Source, "the source"),
 		"TOPICS", topicsOf(a.Names)).Replace(c.title)
 	if len(a.Configs) > 0 && a.Configs[0].Value == nil {
 		action.Title = "Remove the config"

@@ -14,7 +14,8 @@ var losses = []sw.Kind{sw.AtRisk, sw.RiskUnknown, sw.AtRiskSinceOpening, sw.Stal
 	sw.OpensUnstoppable, sw.OpensDamaged, sw.Rewinds, sw.RewindsReturning, sw.Misses, sw.SetsSuccessorsAside, sw.KeepsLost, sw.MayTear, sw.Unproven,
 	sw.GroupsAhead, sw.Recreates, sw.Appends, sw.KeepsUnrelated, sw.KeepsTransactions, sw.Repairs, sw.Deletes, sw.Revokes,
 	sw.PurgesThere, sw.Saves, sw.ACLsLost, sw.DeletesCopies, sw.IncompleteCopies, sw.DropsGroups, sw.HidesDeleted, sw.TablesIncomplete,
-	sw.GroupsUnsynced, sw.GroupsStay, sw.GroupsGoBack, sw.GroupsDoubtful, sw.GroupsBeyond}
+	sw.GroupsUnsynced, sw.GroupsStay, sw.GroupsGoBack, sw.GroupsDoubtful, sw.GroupsBeyond, sw.TargetLacks,
+	sw.TargetLacksTopics, sw.MayTearOnTarget, sw.PassedInput, sw.GapBelowLag, sw.OpensAsOnTarget}
 
 // earlyDuties are warnings that the operator must act on before the switch.
 var earlyDuties = []sw.Kind{sw.CannotFence, sw.CannotLock, sw.PositionsChange, sw.StreamsLoseState, sw.CommitsOwed}
@@ -31,7 +32,9 @@ var briefly = map[sw.Kind]string{
 	sw.RestoresTopics: "restore {{.Count `topic`}} from the other cluster", sw.ReversesLater: "reverse {{.Number `topic`}}",
 	sw.UndoesConfigs:  "undo its configs and ACLs on {{.Count `topic`}}",
 	sw.RemovesMembers: "remove the old members of {{.Count `group`}}", sw.ChangesGroups: "change the configs of {{.Count `group`}}",
-	sw.LeavesGap: "", sw.MarksGap: "", sw.StoresUndo: "", sw.StoresUndoLater: "", sw.Fills: "", sw.Cleans: "", sw.CreatesLog: "", sw.CreatesStreams: "",
+	sw.OpensOnTarget: "open {{.Count `topic`}} on the target", sw.LeavesNoGap: "",
+	sw.LeavesGapOnTarget: "leave a gap of {{.Number `offset`}}, {{.Why}}, which takes at least {{.Duration}}",
+	sw.LeavesGap:         "", sw.MarksGap: "", sw.StoresUndo: "", sw.StoresUndoLater: "", sw.Fills: "", sw.Cleans: "", sw.CreatesLog: "", sw.CreatesStreams: "",
 	sw.Trusts: "", sw.KeepsUnmirrored: "", sw.KeepsRepaired: "",
 }
 
@@ -50,6 +53,8 @@ func title(cmd sw.Command, p sw.Plan) string {
 		return ""
 	case cmd.Failback != nil && cmd.Failback.FalseAlarm:
 		return "Undo the failover from " + source + " to " + here + "."
+	case cmd.Failover != nil && p.Clusters.TargetLink != "":
+		return "Failover from " + source + " to the target" + apposed(p.Clusters.Target) + "."
 	case cmd.Failover != nil:
 		return "Failover from " + source + " to " + here + "."
 	case slices.ContainsFunc(p.Summary, func(n sw.Note) bool { return n.Kind == sw.TakesBack }):

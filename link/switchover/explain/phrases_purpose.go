@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/hawserio/hawser/internal/shellword"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/wayback"
 )
 
@@ -20,6 +21,14 @@ func (v view) All() string {
 func (v view) PlanFailoverToTarget() string {
 	return `hawser mirror failover --pattern ".*" --link=` + shellword.Quote(v.link) + " --offset-gap 10000 --dry-run"
 }
+
+// PromoteAll is the command that moves the remaining topics without a loss.
+func (v view) PromoteAll() string {
+	return `hawser mirror promote --pattern ".*" --link=` + shellword.Quote(v.link) + " --wait"
+}
+
+// MarkerSize is the space for as many transaction markers as the note counts.
+func (v view) MarkerSize() string { return Size(v.N * pushplan.MarkerBytes) }
 
 // AbandonReturns is the command that gives the topics of the note back to the target.
 func (v view) AbandonReturns() string {

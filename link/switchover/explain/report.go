@@ -88,7 +88,7 @@ func Record(s sw.State, c sw.Change, p sw.Plan, principal string) meta.Switchove
 		r.failover(p, principal)
 	case c.Event == sw.FailbackAsked || c.Event == sw.TakeBackAsked:
 		r.failback(p, principal)
-	case c.Event == sw.Opened && r.Failover != nil:
+	case (c.Event == sw.Opened || c.Event == sw.Moved) && r.Failover != nil:
 		r.stops()
 		r.Failover.Writable = now
 	case c.Event == sw.HandedOver && r.Failback != nil:

@@ -8,12 +8,14 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/group"
 	"github.com/hawserio/hawser/internal/wakeup"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
+	"github.com/hawserio/hawser/rest/api"
 )
 
 // snapshot is this cluster before some topics opened. It can be stored later, because nothing in it changes.
@@ -211,6 +213,14 @@ func (s *snapshot) outage(img *meta.Image, link kafka.TopicID) meta.Outage {
 		o = *before
 	}
 	o.UncheckedMs = cmp.Or(o.UncheckedMs, atMs)
+	if rec := img.Links[link]; stored.TargetName(rec) != "" && rec.Configs[config.LinkPurpose] == api.PurposeMigration {
+		// The topics that the failover of a move leaves out go on moving when the source is back, so they need its ACLs.
+		allStopped := !slices.ContainsFunc(stored.Mirrors(img, link), func(m stored.Mirror) bool {
+			return !hasStopped(m) && !stored.StaysOnSource(img, link, m.Rec.SourceTopic)
+		})
+		o.Whole = o.Whole && o.DownMs != 0 || allStopped
+		return o
+	}
 	o.Whole = SyncWaits(img, link) || !mirrorsAny(img, link)
 	return o
 }

@@ -221,7 +221,11 @@ func (l *Loop) store(ctx context.Context, s switching.State, c switching.Change,
 	c.Record = explain.Record(s, c, p, cmd.Principal)
 	rec, err := c.Apply(l.Broker.Now().UnixMilli())
 	if err == nil && l.Broker.Require != nil {
-		err = l.Broker.Require(ctx, rec.Feature())
+		feature := rec.Feature()
+		if stored.TargetName(s.Link) != "" { // an older coordinator would take this cluster for the live one
+			feature = meta.ShortGaps
+		}
+		err = l.Broker.Require(ctx, feature)
 	}
 	if err != nil {
 		return err

@@ -47,6 +47,8 @@ type Mirrors interface {
 	Takeovers(ctx context.Context) (map[string]roleplan.Pair, error)
 	// TargetState is nil for a link without a target.
 	TargetState(ctx context.Context) *moveplan.TargetState
+	// PlanOpening carries out that action, for a link with a target.
+	PlanOpening(ctx context.Context, job Job) error
 	CreateMirror(ctx context.Context, source string) error
 	AlterConfigs(ctx context.Context, changes []settings.Change, validateOnly bool) error
 }
@@ -199,6 +201,7 @@ var actions = map[switching.Verb]func(*Runner, context.Context, Job) error{
 	switching.SyncBefore:       (*Runner).syncBefore,
 	switching.SyncLast:         (*Runner).syncLast,
 	switching.PlanCut:          (*Runner).planCut,
+	switching.PlanOpening:      func(r *Runner, ctx context.Context, job Job) error { return r.Mirrors.PlanOpening(ctx, job) },
 	switching.AskReturning:     (*Runner).askReturning,
 	switching.FollowSource:     (*Runner).followSource,
 	switching.BringBack:        func(r *Runner, ctx context.Context, job Job) error { return r.Guard.BringBack(ctx, job.AsOfMs) },

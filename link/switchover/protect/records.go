@@ -80,7 +80,7 @@ func SettingsOf(link *meta.Link, set settings.Settings) switching.Settings {
 	return switching.Settings{Prefix: set.Prefix, Paused: set.Paused, TwoWay: settings.Bidirectional(link), Forwards: settings.Forwards(link),
 		Protects: settings.Protects(link), HasAdmin: settings.Admin(link) != nil, HasAddress: clients.Address() != "", MovesClients: clients.Moves(),
 		PinsClients:       clients.Target() != config.TargetAuto,
-		SyncsTransactions: settings.RecoveryOf(link).Transactions, Gap: settings.OffsetGap(link), Quiet: set.PromoteQuiet,
+		SyncsTransactions: settings.RecoveryOf(link).Transactions, Gap: settings.OffsetGap(link), HasGap: settings.HasOffsetGap(link), Quiet: set.PromoteQuiet,
 		Hold: explain.HoldTime(holdMs), HoldBytes: holdBytes,
 		Purpose: settings.PurposeOf(link), Lacks: lacksOfStandby(link, set), Manual: !set.AutoCreate.Enabled || set.AutoCreate.Filters.Empty(),
 		MayStrand:      func(topic string) bool { return accepted("RECORDS_STRANDED", topic) },

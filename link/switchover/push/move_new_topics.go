@@ -111,13 +111,23 @@ func (r *Runner) findEmpty(ctx context.Context, img *meta.Image, move *meta.Link
 	for _, m := range unplanned {
 		switch {
 		case !states.Complete(m.Topic):
-		case states.Every(m.Topic, func(s leaders.State) bool { return s.End == 0 && s.Offline == "" }):
+		case hasStoppedEmpty(img, m), states.Every(m.Topic, func(s leaders.State) bool { return s.End == 0 && s.Offline == "" }):
 			empty = append(empty, m)
 		default:
 			others = append(others, m)
 		}
 	}
 	return empty, others
+}
+
+// hasStoppedEmpty reports whether a topic had no record when it stopped. Its end offsets cannot tell, because the gap of a failover raises them.
+func hasStoppedEmpty(img *meta.Image, m stored.Mirror) bool {
+	for p := range m.Topic.Partitions {
+		if stored.StopOf(img, m.Topic.ID, p) != 0 {
+			return false
+		}
+	}
+	return m.State == mirror.Stopped
 }
 
 // lookAtNewTopics notes in known which of some empty topics the target has, and hands over those that have stopped. It returns the others.

@@ -1,0 +1,131 @@
+package link
+
+import (
+	"cmp"
+	"context"
+	"strconv"
+	"strings"
+
+	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/state/configplan"
+	"github.com/hawserio/hawser/link/state/gapplan"
+	"github.com/hawserio/hawser/link/state/moveplan"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
+)
+
+// When the source of a move dies, a failover opens its topics on the target with the records that hawser has. The source had more, and the target
+// would give their offsets to new records. A gap prevents that. Package gapplan decides its size, and this file collects the facts for that.
+
+func (e *execution) failsOverToTarget() bool {
+	return e.cmd.Verb == Failover && stored.TargetName(e.link) != ""
+}
+
+// gapRule returns what the operator wants. Only the failover of a whole link sizes the gap if neither the command nor the link has one.
+func (e *execution) gapRule(ctx context.Context) gapplan.Rule {
+	if !e.cmd.OfWholeLink || e.cmd.Gap != nil || settings.HasOffsetGap(e.link) {
+		return gapplan.Rule{Size: &e.gap, IsTyped: e.cmd.Gap != nil}
+	}
+	if e.cmd.ValidateOnly || e.ls.env.Require == nil || e.ls.env.Require(ctx, meta.ShortGaps) == nil {
+		return gapplan.Rule{}
+	}
+	if err := e.requireGaps(ctx); err != nil {
+		e.ls.env.Logger.Warn("the failover leaves no gap", "link", e.link.Name, "error", err)
+		return gapplan.Rule{Size: new(int64)}
+	}
+	return gapplan.Rule{IsEven: true}
+}
+
+// requireGaps returns an error while a broker would not leave the gap.
+func (e *execution) requireGaps(ctx context.Context) error {
+	if !e.failsOverToTarget() || e.ls.env.Require == nil {
+		return e.ls.requirePushes(ctx)
+	}
+	if err := e.ls.env.Require(ctx, meta.MoveFailovers); err != nil {
+		return refused(err)
+	}
+	return nil
+}
+
+// planGaps returns the gaps of some topics, whose outcomes have their lags. target can be nil.
+func (e *execution) planGaps(ctx context.Context, list []stored.Mirror, target *moveplan.TargetState) (gapplan.Gaps, error) {
+	rule := e.gapRule(ctx)
+	var peaks leaders.Parts[float64]
+	if rule.Size == nil {
+		ctx, cancel := context.WithTimeout(ctx, dryAskMax)
+		defer cancel()
+		peaks, _ = leaders.PeakRates(ctx, e.ls.broker, leaders.Of(list...)) // a partition without an answer gets its average rate
+	}
+	lastContact := e.begun
+	if r := e.ls.runner(e.link.ID); r != nil {
+		lastContact = cmp.Or(r.remote.LastContact(), r.partitions.LastCaughtUp(), e.begun)
+	}
+	topics := make([]gapplan.Topic, len(list))
+	for i, m := range list {
+		topics[i] = gapplan.Topic{Name: m.Topic.Name, Exemption: e.exemptionOf(m, target), RetentionBytes: retentionBytes(m)}
+		for _, l := range e.outcomes[m.Topic.Name].Lags {
+			p := gapplan.Partition{Lag: l.AtLeast, PeakRate: max(peaks[m.Topic.ID][l.Partition], float64(l.Traffic.OffsetsPerSecond))}
+			if l.SourceEnd < 0 {
+				p.Lag = gapplan.Unknown
+			}
+			if !l.CaughtUp.IsZero() {
+				p.Behind = max(lastContact.Sub(l.CaughtUp), 0)
+			}
+			topics[i].Partitions = append(topics[i].Partitions, p)
+		}
+	}
+	gaps, err := gapplan.Plan(rule, topics)
+	if err != nil {
+		return nil, badRequest("%v", err)
+	}
+	return gaps, nil
+}
+
+func (e *execution) exemptionOf(m stored.Mirror, target *moveplan.TargetState) gapplan.Exemption {
+	translates := settings.Translates(e.link, m.Topic.Name)
+	if p := e.pushOf(m); stored.Running(p) {
+		translates = !stored.MethodOf(p).KeepsOffsets()
+	}
+	isNamed := e.cmd.Pattern == "" && !e.cmd.OfWholeLink
+	switch {
+	case m.Rec.SourceTopic == config.SchemasTopic:
+		return gapplan.Registry
+	case translates:
+		return gapplan.Translated
+	case target != nil && target.Topics[m.Topic.Name].IsOpen: // rule F34
+		return gapplan.Unused
+	case configplan.Compacts(m.Topic.Configs["cleanup.policy"]) && !isNamed:
+		return gapplan.Table
+	}
+	return ""
+}
+
+// retentionBytes returns the size limit of a topic's source, which its target gets too, or -1.
+func retentionBytes(m stored.Mirror) int64 {
+	configs := stored.OriginalOf(m.Topic, m.Rec).Values
+	limit, err := strconv.ParseInt(configs["retention.bytes"], 10, 64)
+	if deletes := strings.Contains(cmp.Or(configs["cleanup.policy"], "delete"), "delete"); err != nil || !deletes {
+		return -1
+	}
+	return limit
+}
+
+// gapOf returns the gap that a topic stores. byPartition is nil if all of its partitions get the largest one.
+func (e *execution) gapOf(m stored.Mirror) (largest int64, byPartition []int64) {
+	if !e.failsOverToTarget() {
+		return e.gap, nil
+	}
+	g := e.gaps[m.Topic.Name]
+	if g.IsEven() {
+		return g.Largest(), nil
+	}
+	return g.Largest(), g.Sizes
+}
+
+// pushOf returns the push of a topic to the target, or nil.
+func (e *execution) pushOf(m stored.Mirror) *meta.Push {
+	img := e.ls.env.Metadata.Image()
+	return img.Pushes[meta.PushID(img.LinkIDs[stored.TargetName(e.link)], m.Topic.ID)]
+}
