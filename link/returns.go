@@ -138,13 +138,21 @@ func (l returningLink) Unrepaired(ctx context.Context, moved []stored.Mirror) (m
 	for _, m := range moved {
 		name := m.Topic.Name
 		n, _ := r.stranded.Count(m.Rec)
-		n -= r.stranded.Outside(m.Rec).Records // no repair delivers these
+		n -= r.stranded.Outside(m.Rec).Records // no repair delivers these, so they only block a deletion
 		if n > 0 && !topicplan.Acknowledges(settings.Acknowledged(link), promoteplan.RecordsStranded, name) {
 			all[name] = []string{promoteplan.MovingTopic{Link: link.Name, Name: name}.Stranded(n)}
 		}
 		all[name] = slices.Concat(all[name], r.uncounted(ctx, img, link, m), keptAside(img, link, m))
 	}
 	return all, nil
+}
+
+func (l returningLink) Unreachable(moved *meta.Mirror) []string {
+	link := l.runner.ls.env.Metadata.Image().Links[l.runner.id]
+	if link == nil || topicplan.Acknowledges(settings.Acknowledged(link), promoteplan.RecordsStranded, moved.SourceTopic) {
+		return nil
+	}
+	return promoteplan.MovingTopic{Link: link.Name, Name: moved.SourceTopic}.Outside(l.runner.stranded.Outside(moved))
 }
 
 func (l returningLink) LateGroups(ctx context.Context, topics []string) (map[string][]string, error) {

@@ -251,6 +251,8 @@ type Link struct {
 	PushedACLs []ACL `json:"pushed_acls,omitempty"`
 	// SharedACLs are ALLOWs that the target of a move has on its own, and that the source has had too. They need LongMoves.
 	SharedACLs []ACL `json:"shared_acls,omitempty"`
+	// RevokedACLs are ALLOWs of a move's source that its target had lost when their topic or group returned (rule G17). They need Revocations.
+	RevokedACLs []ACL `json:"revoked_acls,omitempty"`
 	// Declared has the topics of a move that its target had when it was planned, sorted (rule F34). It needs DeclaredTopics.
 	Declared []string `json:"declared,omitempty"`
 	// SeenEmpty has the mirror topics that were seen without records on both Kafkas of a move (rule F34). It needs DeclaredTopics.

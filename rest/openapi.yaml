@@ -3753,6 +3753,7 @@ components:
               at_old_offsets: {type: object, additionalProperties: {type: integer, format: int64}, description: Those that an idle group gets at their old offsets after the failback}
               maybe_twice: {type: object, additionalProperties: {type: integer, format: int64}, description: Those for which hawser cannot tell}
               unknown_readers: {type: boolean, description: There may be readers whose positions are unknown}
+              source_replaced: {type: boolean, description: "A failback would replace the topic on the source of the move, so records that are not delivered are then on neither Kafka"}
               older_keys: {type: integer, format: int64, description: Keys that would get an older value. Absent if unknown}
     ReplayRequest:
       type: object

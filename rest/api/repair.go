@@ -59,6 +59,8 @@ type RepairChoice struct {
 	AtOldOffsets map[string]int64 `json:"at_old_offsets,omitempty"`
 	// UnknownReaders says that there may be more readers, whose positions hawser does not know.
 	UnknownReaders bool `json:"unknown_readers,omitempty"`
+	// SourceReplaced says that a failback would replace the topic on the source of a move. Records that are not delivered are then on neither Kafka.
+	SourceReplaced bool `json:"source_replaced,omitempty"`
 	// OlderKeys counts the keys that would get an older value. It is nil if that is unknown.
 	OlderKeys *int64 `json:"older_keys,omitempty"`
 }

@@ -24,6 +24,8 @@ type Facts struct {
 	// Readable has the locked topics of a move that are ready for consumers. Open has those that open now, and for a push by hand, the complete ones.
 	Readable, Open []string
 	Move           *Move // nil for a push by hand
+	// Revoked has the ALLOWs that the target had lost when their topics or groups returned. It does not get them again.
+	Revoked []aclplan.ACL
 	// LacksNetworks says that the target is not known to match a network as the host of an entry.
 	LacksNetworks bool
 }
@@ -45,6 +47,8 @@ type decision struct {
 	denies               map[string][]aclplan.ACL
 	locked               map[scope]aclplan.Locked
 	lockedNames          scopes
+	revoked              index
+	revokedNames         scopes
 	anchors              scopes // on which the target gets entries as the source has them
 
 	wanted  entries
@@ -123,6 +127,8 @@ func newDecision(f Facts) *decision {
 		d.locked[named(Topic, l.Topic)] = l
 	}
 	d.lockedNames = sorted(slices.Collect(maps.Keys(d.locked)))
+	d.revoked = indexOf(f.Revoked)
+	d.revokedNames = sorted(slices.Collect(maps.Keys(d.revoked)))
 	d.live = d.lockedNames
 	if f.Move != nil {
 		d.findOwners()

@@ -34,6 +34,8 @@ var words = []struct{ subject, because, fix string }{
 	ofCluster:   {"cluster", "the target has topics of its own, or does not show all to hawser", byHand},
 	shutsHawser: {"hawser", "they would stop hawser too", "create them on the target after the move, and acknowledge this"},
 	stopsUsedID: {"transactions", "they would stop transactional IDs that are in use on the target", byHand},
+	revokedThere: {"revoked", "the target had revoked them when their topics or groups returned",
+		"revoke them on the source too, or create them on the target, or acknowledge this"},
 	lacksNetworks: {SubjectNetworks, "they or a DENY that limits them have a network as their host, and the target is not known to match networks",
 		"upgrade the target to Kafka 4.4 with its metadata.version. Otherwise, " + byHand},
 	lacksDeny: {"deny", "the target does not get a DENY that limits them", byHand},

@@ -58,6 +58,7 @@ const (
 	ofCluster
 	shutsHawser
 	stopsUsedID
+	revokedThere
 	lacksNetworks
 	lacksDeny
 )
@@ -148,6 +149,8 @@ func (d *decision) obstacle(a aclplan.ACL) reason {
 		return shutsHawser
 	case d.stopsUsedID(a):
 		return stopsUsedID
+	case d.undoesRevocation(a):
+		return revokedThere
 	case d.live.has(s), mayBeOpen && plant.On("copies-close-target"):
 		return fits
 	case !a.Denies() && plant.On("copies-open-own-topics"):

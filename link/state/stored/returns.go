@@ -40,6 +40,12 @@ func HasReturned(ret *meta.TopicReturn) bool {
 	return ReturnIn(ret, ReturnReleasing, ReturnRejoining, ReturnComplete)
 }
 
+// LivesOnTarget reports whether a return that has not completed is about a topic that has begun on the target. The source has at most the return's
+// own copy of it, which the move must not mirror. ret can be nil.
+func LivesOnTarget(ret *meta.TopicReturn) bool {
+	return ret != nil && ret.Stage != ReturnComplete && ret.Copy.IsZero() && (ret.SourceID.IsZero() || !ret.Replacement.IsZero())
+}
+
 // IsHidden reports whether a link only serves the returns of a move. link can be nil.
 func IsHidden(link *meta.Link) bool { return link != nil && !link.ReturnOf.IsZero() }
 

@@ -52,6 +52,8 @@ type Links interface {
 	Stop(ctx context.Context, link string, mirrors []stored.Mirror) error
 	// Unrepaired says which records of some moved topics the target lacks, unless the operator has given them up.
 	Unrepaired(ctx context.Context, moved []stored.Mirror) (map[string][]string, error)
+	// Unreachable is the same for the records that no repair can deliver, as the last look at the source has found them.
+	Unreachable(moved *meta.Mirror) []string
 	// LateGroups lists, by topic, the groups whose newer offsets on the source a repair would copy, unless the operator has given them up.
 	LateGroups(ctx context.Context, topics []string) (map[string][]string, error)
 	// SourceAnswers reports whether the move reaches its source.

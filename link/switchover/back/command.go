@@ -32,18 +32,29 @@ type Command struct {
 // Plan is what a command does, or would do. The topics of a wave belong together, so it changes all of them or none.
 type Plan struct {
 	Topics []push.Outcome
-	// Changes and Warnings are about the whole wave.
+	// Changes, Warnings and Obstacles are about the whole wave. Each obstacle names at least one topic.
 	Changes, Warnings []string
+	Obstacles         []obstacle.Obstacle
+	// OnNeither counts the records, at most, that will be on neither Kafka once a topic is replaced on the source.
+	OnNeither map[string]int64
 }
 
 // IsRefused reports whether the command changes nothing, because a topic has an obstacle.
 func (p Plan) IsRefused() bool {
-	return slices.ContainsFunc(p.Topics, func(out push.Outcome) bool { return out.Code != 0 })
+	return len(p.Obstacles) > 0 || slices.ContainsFunc(p.Topics, func(out push.Outcome) bool { return out.Code != 0 })
 }
 
 // Outcomes returns the plan as the answer to a command for single topics.
 func (p Plan) Outcomes() []push.Outcome {
 	list := slices.Clone(p.Topics)
+	for _, why := range p.Obstacles { // each can be long, so only one topic has it
+		isFree := func(out push.Outcome) bool { return out.Code == 0 && slices.Contains(why.Topics, out.Topic) }
+		if i := slices.IndexFunc(list, isFree); i >= 0 {
+			refuse(&list[i], why)
+		} else {
+			list[0].Warnings = append(slices.Clip(list[0].Warnings), why.Reason)
+		}
+	}
 	if p.IsRefused() {
 		for i := range list {
 			refuse(&list[i], obstacle.New(obstacle.AwaitsTopic, "The topics of one command return together, and another one is refused."))
@@ -68,7 +79,7 @@ func refuse(out *push.Outcome, why obstacle.Obstacle) {
 
 // Command returns once the command is stored: Run does the work. An error means that a Kafka cannot be read.
 func (r *Runner) Command(ctx context.Context, cmd Command) (Plan, error) {
-	p := Plan{Topics: make([]push.Outcome, len(cmd.Topics))}
+	p := Plan{Topics: make([]push.Outcome, len(cmd.Topics)), OnNeither: map[string]int64{}}
 	for i, name := range cmd.Topics {
 		p.Topics[i].Topic = name
 	}

@@ -1,7 +1,6 @@
 package back
 
 import (
-	"cmp"
 	"context"
 	"slices"
 
@@ -15,13 +14,14 @@ import (
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/state/wayback"
+	"github.com/hawserio/hawser/link/switchover/push"
 	"github.com/hawserio/hawser/link/switchover/writer"
 	"github.com/hawserio/hawser/meta"
 )
 
 // After a failover, the source has its unmirrored records at offsets where the target has others. Its topic cannot be continued, so --recreate
 // replaces it by an empty one with the same configs. Nothing is deleted until this cluster has the whole topic of the target, and has saved the
-// records that only the source has.
+// records that only the source has. The return only deletes the old topic. Its push then creates the new one, as for any move.
 
 func (w work) save(ctx context.Context, t wayback.Topic) error {
 	backs := w.backs(t)
@@ -62,19 +62,21 @@ func (w work) recreate(ctx context.Context, t wayback.Topic) error {
 	switch {
 	case err != nil:
 		return err
-	case !there.Exists:
-		partitions := w.img.Topics[t.Back.Topic].Partitions
-		return leaders.Change(ctx, w.broker, func() error {
-			return cluster.CreateTopic(ctx, t.Name, partitions, t.Recreate.Replicas, t.Recreate.Configs)
-		})
-	case there.ID != t.SourceID:
-		if err := w.restoreConfigs(ctx, cluster, t, there); err != nil {
-			return err
-		}
+	case there.Configs == nil && len(there.Denied) > 0: // a hidden topic looks like a deleted one
+		return w.cancelWave(ctx, t, "The user of the failback may no longer describe the source's topic.")
+	case there.ID != t.SourceID: // the push takes care of a topic that a client has created since the deletion
 		return w.advance(ctx, []wayback.Topic{t}, stored.ReturnCopying, func(_ wayback.Topic, ret *meta.TopicReturn) {
-			ret.Replacement = there.ID
+			ret.Replacement = kafka.TopicID{}
 			ret.Copied = nil // they were in the old topic
 		})
+	}
+	// Saving can take hours, in which the source may have got other rules.
+	trials, err := push.TryReplacing(ctx, cluster, map[string]push.Replacement{t.Name: {Old: there, Live: w.img.Topics[t.Back.Topic]}})
+	if err != nil {
+		return err
+	}
+	if trial := trials[t.Name]; trial != (push.ReplacementTrial{}) {
+		return w.cancelWave(ctx, t, notReplaceable(trial))
 	}
 	now, err := boundsOf(ctx, cluster, t.Name, there)
 	if err != nil {
@@ -83,31 +85,32 @@ func (w work) recreate(ctx context.Context, t wayback.Topic) error {
 	if !slices.EqualFunc(now, t.Recreate.Saved, func(b pushplan.Bounds, saved meta.OffsetRange) bool { return b.End == saved.To }) {
 		return w.cancelWave(ctx, t, "The source's topic has changed since the plan, so it was not deleted. Stop its producers, and repeat the command.")
 	}
-	err = leaders.Change(ctx, w.broker, func() error { return cluster.DeleteTopic(ctx, t.Name, t.SourceID) })
-	if kafka.CodeOf(err) == kafka.TopicDeletionDisabled {
-		return w.cancelWave(ctx, t, "The source deletes no topics (delete.topic.enable=false).")
-	}
-	return err
+	return leaders.Change(ctx, w.broker, func() error { return cluster.DeleteTopic(ctx, t.Name, t.SourceID) })
 }
 
-// restoreConfigs is for a topic that a client has created with the defaults, in the moment after the deletion.
-func (w work) restoreConfigs(ctx context.Context, cluster source.Target, t wayback.Topic, there pushplan.Target) error {
-	missing := map[string]*string{}
-	for name, value := range t.Recreate.Configs {
-		if there.Set[name] != value {
-			missing[name] = &value
-		}
-	}
-	if len(missing) == 0 {
+// noteReplacements stores the IDs of the topics that pushes have created on the source. After a cancellation, the move watches those topics, and
+// the record of the push is gone by then.
+func (w work) noteReplacements(ctx context.Context) error {
+	created := slices.DeleteFunc(slices.Clone(w.all), func(t wayback.Topic) bool {
+		createsTopic := t.Recreate != nil || t.SourceID.IsZero()
+		return !createsTopic || t.ToSource == nil || t.ToSource.Target.ID.IsZero() || t.ToSource.Target.ID == t.Replacement
+	})
+	if len(created) == 0 {
 		return nil
 	}
-	return leaders.Change(ctx, w.broker, func() error {
-		refused, err := cluster.Configure(ctx, map[string]map[string]*string{t.Name: missing})
-		return cmp.Or(err, refused[t.Name])
+	return w.store(ctx, logins.Login{}, func(_ *meta.Image, all map[string]*meta.TopicReturn) error {
+		for _, t := range created {
+			if old := all[t.Name]; stored.ReturnRuns(old) && old.SinceMs == t.SinceMs {
+				ret := *old
+				ret.Replacement = t.ToSource.Target.ID
+				all[t.Name] = &ret
+			}
+		}
+		return nil
 	})
 }
 
-// dropFillers deletes the incomplete copy of a canceled return. Its push would wait for the owner to do that, because it has not created the topic.
+// dropFillers deletes the incomplete copy of a canceled return. Its push would wait for the owner to do that, because the topic has the owner's definition.
 func (w work) dropFillers(ctx context.Context, t wayback.Topic) error {
 	cluster, there, err := w.describeSource(ctx, t)
 	if err != nil || !there.Exists || there.ID != t.ToSource.Target.ID {

@@ -13,6 +13,7 @@ import (
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/state/wayback"
 	"github.com/hawserio/hawser/link/switchover/carry"
+	"github.com/hawserio/hawser/link/switchover/outage"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -32,6 +33,10 @@ func (w work) run(ctx context.Context) {
 		if t.Back != nil && toSource != nil {
 			w.all[i].Refusal = toSource.LastingRefusal(t.Back.Topic)
 		}
+	}
+	if err := w.noteReplacements(ctx); err != nil {
+		w.failed(w.all, err)
+		return
 	}
 	w.failed(w.all, w.admitWriter(ctx))
 	steps := wayback.Steps(w.all)
@@ -90,6 +95,10 @@ func (w work) take(ctx context.Context, step wayback.Step, wave []wayback.Topic)
 	case wayback.HandOver:
 		return w.handOver(ctx, wave)
 	case wayback.Open:
+		// The operator trusts the source again. The sync spares the topics that are still on the target (rule G7).
+		if err := outage.Resume(ctx, w.broker.Metadata, w.id); err != nil {
+			return err
+		}
 		return w.advance(ctx, wave, stored.ReturnReleasing, nil)
 	case wayback.DeleteCopies:
 		w.each(ctx, wave, w.deleteCopies)
@@ -231,6 +240,9 @@ func (w work) advanceIfEqual(ctx context.Context, wave []wayback.Topic, stage st
 // handOver commits the offsets on other topics first, because applications may start as soon as their topics open.
 func (w work) handOver(ctx context.Context, wave []wayback.Topic) error {
 	groups, err := w.groupsOfWave(ctx, wave)
+	if err == nil {
+		err = w.keepRevocations(ctx, wave, groups)
+	}
 	if err == nil {
 		err = w.commit(ctx, logins.Login{Name: wave[0].Login}, groups)
 	}

@@ -35,9 +35,10 @@ type survey struct {
 	login     logins.Login // for the source
 	principal string
 
-	source, target source.Target
-	begun          []*candidate
-	continued      []string // the topics whose returns run already
+	source, target     source.Target
+	onSource, onTarget authorizer
+	begun              []*candidate
+	continued          []string // the topics whose returns run already
 }
 
 // candidate is a topic whose return may begin.
@@ -76,8 +77,9 @@ func (c *candidate) stopOf(p int32) kafka.Offset {
 	return min(stop, stored.PartOf(c.forward, p).Local)
 }
 
+// accepted leaves out the topics that are refused, or that will be because the principal may not read them on the source.
 func (s *survey) accepted() []*candidate {
-	return slices.DeleteFunc(slices.Clone(s.begun), func(c *candidate) bool { return c.out.Code != 0 })
+	return slices.DeleteFunc(slices.Clone(s.begun), func(c *candidate) bool { return c.out.Code != 0 || isHidden(c.source) })
 }
 
 func namesOf(list []*candidate) (names []string) {
@@ -89,6 +91,7 @@ func namesOf(list []*candidate) (names []string) {
 
 func (s *survey) run(ctx context.Context) (err error) {
 	if len(s.begun)+len(s.continued) == 0 {
+		s.nameLeftBehind(ctx)
 		return nil
 	}
 	if s.source, err = s.leader.Connect(logins.Login{Configs: s.login.Configs}); err != nil {
@@ -100,7 +103,10 @@ func (s *survey) run(ctx context.Context) (err error) {
 	if s.principal == "" {
 		s.principal = s.leader.Connect.Principal(ctx, s.img.Links[s.id], s.login.Configs)
 	}
-	for _, check := range []func(context.Context) error{s.describe, s.compare, s.checkRepairs, s.checkAccess, s.checkDeletions} {
+	if err := s.readAuthorizers(ctx); err != nil {
+		return err
+	}
+	for _, check := range []func(context.Context) error{s.describe, s.compare, s.checkRepairs, s.checkLocks} {
 		if len(s.accepted()) == 0 {
 			break
 		}
@@ -108,16 +114,26 @@ func (s *survey) run(ctx context.Context) (err error) {
 			return err
 		}
 	}
+	s.findMissingRights()
+	for _, check := range []func(context.Context) error{s.tryReplacements, s.checkDeletions} {
+		if err := check(ctx); err != nil {
+			return err
+		}
+	}
 	for _, c := range s.accepted() {
 		s.checkConfigs(c)
 		c.describeChanges()
+		if c.ret.Recreate != nil {
+			s.plan.OnNeither[c.name] = c.neither()
+		}
 		c.warnOfExpired()
 	}
-	if err := s.checkGroups(ctx); err != nil && !s.plan.IsRefused() { // a refusal changes nothing, and says more than the error
-		return err
-	}
+	err = cmp.Or(s.checkGroups(ctx), s.compareTopics(ctx), s.compareQuotas(ctx))
 	s.refuseMissing()
-	return nil
+	if s.plan.IsRefused() { // a refusal changes nothing, and says more than the error
+		return nil
+	}
+	return err
 }
 
 func (s *survey) describe(ctx context.Context) error {
@@ -145,28 +161,23 @@ func (s *survey) describe(ctx context.Context) error {
 		for _, c := range list {
 			c.source = onSource[c.name]
 			c.target = onTarget[c.name]
-			c.checkVisible(s.principal)
+			c.checkVisible()
 		}
 	}
 	s.checkSize()
 	return nil
 }
 
-func (c *candidate) checkVisible(principal string) {
-	isHidden := func(t pushplan.Target) bool {
-		return slices.Contains(t.Denied, string(source.Read)) || slices.Contains(t.Denied, string(source.DescribeConfigs))
-	}
+func isHidden(t pushplan.Target) bool {
+	return slices.Contains(t.Denied, string(source.Read)) || slices.Contains(t.Denied, string(source.DescribeConfigs))
+}
+
+func (c *candidate) checkVisible() {
 	switch {
 	case isHidden(c.target):
 		refuse(c.out, obstacle.New(obstacle.LacksPermissions, "The user of the link needs READ and DESCRIBE_CONFIGS on topic '%s' of the target.", c.name))
 	case !c.target.Exists:
 		refuse(c.out, obstacle.New(obstacle.TopicRefused, "The target has no topic '%s'.", c.name))
-	case isHidden(c.source):
-		refuse(c.out, obstacle.New(obstacle.LacksPermissions, "%s needs READ and DESCRIBE_CONFIGS on topic '%s' of the source.",
-			cmp.Or(principal, "The user"), c.name).With(obstacle.AdminLogin))
-	case !c.source.Exists && c.moved == nil:
-		refuse(c.out, obstacle.New(obstacle.TopicRefused, "Neither the link nor the source knows topic '%s'. To copy it from the target all the same, "+
-			"create it on the source first.", c.name))
 	}
 }
 
@@ -250,7 +261,7 @@ func (s *survey) draft(c *candidate) {
 		}
 	}
 	c.ret.Starts = wayback.Starts(c.parts, c.isTable())
-	if c.moved == nil && c.ret.Fence == nil {
+	if c.moved == nil && c.ret.Fence == nil && !stored.LivesOnTarget(c.ret) {
 		s.checkUnrecorded(c)
 	}
 	// Without stops, only the whole comparison would tell. An earlier return may have failed at that.
@@ -302,8 +313,14 @@ func (s *survey) checkRepairs(ctx context.Context) error {
 	}
 	unrepaired, err := s.links.Unrepaired(ctx, moved)
 	for _, c := range s.accepted() {
+		var unreachable []string
+		if c.moved != nil && s.mayReplace(c) {
+			unreachable = s.links.Unreachable(c.moved)
+		}
 		if texts := unrepaired[c.name]; len(texts) > 0 {
 			refuse(c.out, obstacle.New(obstacle.TopicRefused, "No repair is possible after the failback. %s", strings.Join(texts, " ")))
+		} else if len(unreachable) > 0 {
+			refuse(c.out, obstacle.New(obstacle.TopicRefused, "The failback must delete the topic on the source. %s", strings.Join(unreachable, " ")))
 		} else if why := c.conflict(); why != "" && c.ret.Recreate == nil {
 			refuse(c.out, obstacle.New(obstacle.OffsetsDiffer, "Topic '%s' cannot return at the same offsets: %s.", c.name, why).With(obstacle.Recreate))
 		}

@@ -2,6 +2,7 @@ package back
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -39,8 +40,11 @@ func (p Plan) OfLink(link string, cmd Command, rq api.FailbackRequest) api.Switc
 		if slices.Contains(one.Obstacle.Remedies, obstacle.Recreate) {
 			unfit = append(unfit, one.Topic)
 		} else if one.Code != 0 {
-			out.Obstacles = append(out.Obstacles, obstacleOf(one.Obstacle, one.Text, one.Topic))
+			out.Obstacles = withObstacle(out.Obstacles, obstacleOf(one.Obstacle, one.Text, one.Topic))
 		}
+	}
+	for _, why := range p.Obstacles {
+		out.Obstacles = append(out.Obstacles, obstacleOf(why, explain.ForReturn(link, why), why.Topics...))
 	}
 	if len(unfit) > 0 {
 		why := obstacle.New(obstacle.OffsetsDiffer, "The source has other records than the target at some offsets of %s.", brief.Quoted(unfit)).With(obstacle.Recreate)
@@ -49,8 +53,7 @@ func (p Plan) OfLink(link string, cmd Command, rq api.FailbackRequest) api.Switc
 		out.NeedsChoice = true
 	}
 	if len(recreated) > 0 {
-		out.Lines = append(out.Lines, api.PlanLine{Verb: "Delete", Text: "these topics on the source, after saving the records that only it has, and " +
-			"create them again: " + brief.Quoted(recreated)})
+		out.Lines = append(out.Lines, p.deletion(recreated))
 	}
 	if cmd.Verb == push.Failback && !out.Done {
 		out.Lines = append(out.Lines, api.PlanLine{Verb: "Copy", Text: "the records and group offsets that the source lacks, at the same offsets"})
@@ -63,6 +66,33 @@ func (p Plan) OfLink(link string, cmd Command, rq api.FailbackRequest) api.Switc
 	}
 	out.Warnings = append(out.Warnings, p.Warnings...)
 	return out
+}
+
+// withObstacle adds the obstacle of one topic. Topics with the same message share it.
+func withObstacle(list []api.Obstacle, one api.Obstacle) []api.Obstacle {
+	i := slices.IndexFunc(list, func(other api.Obstacle) bool { return other.Message == one.Message })
+	if i < 0 {
+		return append(list, one)
+	}
+	list[i].Names = append(list[i].Names, one.Names...)
+	return list
+}
+
+func (p Plan) deletion(topics []string) api.PlanLine {
+	var total int64
+	var counts []string
+	for _, name := range topics {
+		if n := p.OnNeither[name]; n > 0 {
+			total += n
+			counts = append(counts, fmt.Sprint(name, " ", n))
+		}
+	}
+	text := "these topics on the source, and create them again: " + brief.Quoted(topics)
+	if total > 0 {
+		text += ". Up to " + explain.Count(int(total), "record") + " will then be on neither Kafka, and only in quarantine topics on hawser: " +
+			brief.List(counts, namesShown)
+	}
+	return api.PlanLine{Verb: "Delete", Text: text}
 }
 
 func summaryOf(cmd Command) string {

@@ -65,6 +65,7 @@ func ACLFacts(l footprint.Link, set settings.Push, seen []aclplan.ACL) access.Fa
 	f.Ignores = func(a aclplan.ACL) bool {
 		return a.Resource != access.TrialName && (!set.ACLs.Enabled || unselected(a))
 	}
+	f.Revoked = revokedOf(img, set.Move)
 	addMove(l, set.Move, &f)
 	return f
 }

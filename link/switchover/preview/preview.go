@@ -89,13 +89,10 @@ func Topics(ctx context.Context, img *meta.Image, from source.Client, move *meta
 	if err != nil {
 		return nil, nil, err
 	}
-	selection := topicplan.Selection{Manual: !set.AutoCreate.Enabled, Filters: set.AutoCreate.Filters,
-		Taken: func(string, string) (free topicplan.Taken) { return free }, Collides: func(string) string { return "" }}
 	taken = map[string]string{}
 	for _, t := range listed {
 		m := img.Mirrors[img.TopicIDs[t.Name]]
-		coverage := selection.Cover(topicplan.SourceTopic{Name: t.Name, ID: t.ID, Internal: t.Internal}).Coverage
-		isSelected := coverage == topicplan.Coming || selection.Manual && coverage.Gap()
+		isSelected := Selects(set, t)
 		isMirrored := m != nil && m.Link == move.ID && stored.NewMirror(m, nil).State.Live()
 		switch {
 		case kafka.IsInternal(t.Name):
@@ -107,6 +104,14 @@ func Topics(ctx context.Context, img *meta.Image, from source.Client, move *meta
 	}
 	slices.Sort(topics)
 	return topics, taken, nil
+}
+
+// Selects reports whether a topic is within the filters of a link. Without auto-mirroring, all topics of applications are.
+func Selects(set settings.Settings, t source.Topic) bool {
+	selection := topicplan.Selection{Manual: !set.AutoCreate.Enabled, Filters: set.AutoCreate.Filters,
+		Taken: func(string, string) (free topicplan.Taken) { return free }, Collides: func(string) string { return "" }}
+	coverage := selection.Cover(topicplan.SourceTopic{Name: t.Name, ID: t.ID, Internal: t.Internal}).Coverage
+	return coverage == topicplan.Coming || selection.Manual && coverage.Gap()
 }
 
 // moveWords turns a survey into a plan.

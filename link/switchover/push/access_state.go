@@ -13,6 +13,7 @@ import (
 	"github.com/hawserio/hawser/link/state/moveplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/state/topicplan"
+	"github.com/hawserio/hawser/link/switchover/carry"
 )
 
 // warningsMax is how many ACLs the status names. The check has the others.
@@ -48,6 +49,9 @@ func (g *granter) report(ctx context.Context, copies access.Copies, set settings
 		}
 		var revoked []aclplan.ACL
 		revoked, err = g.access.StoreShared(ctx, copies)
+		if err == nil {
+			err = carry.StoreRevocations(ctx, g.broker, move.ID, nil, copies.Settled())
+		}
 		withheld := copies.Withheld()
 		for _, a := range revoked {
 			withheld = append(withheld, access.Revoked(a))

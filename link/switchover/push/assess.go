@@ -82,6 +82,7 @@ func (r *assessor) assess(ctx context.Context, target source.Target, login login
 			a.original = r.originalOf(a.topic)
 			a.carried = a.original.AtCreation()
 		}
+		a.overlookStray()
 		a.err = a.checkReadable()
 		if a.err != nil {
 			continue

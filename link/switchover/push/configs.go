@@ -441,6 +441,10 @@ func (r *shaper) shape(ctx context.Context, target source.Target, j *job, t push
 		return false, kafka.Errorf(kafka.UnknownTopicOrPartition, "topic '%s' does not exist on the other cluster", j.Target.Name)
 	case !j.Target.ID.IsZero() && t.ID != j.Target.ID:
 		return false, errcode.Differs("topic '%s' was deleted and created again on the other cluster", j.Target.Name)
+	case r.createsAgain(j):
+		if isUsable, err := r.replaceStray(ctx, target, j, t); !isUsable {
+			return false, err
+		}
 	case j.Target.ID.IsZero() && j.Target.Created:
 		if err := r.checkNew(ctx, target, j, t); err != nil {
 			return false, err

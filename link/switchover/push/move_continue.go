@@ -56,7 +56,7 @@ func (e *execution) takeFound(ctx context.Context, list []*assessment, outcomes 
 	var found []*foundTopic
 	for i, a := range list {
 		mayMeanToContinue := !e.cmd.ofMove && e.cmd.Method == ""
-		if stored.OfMove(a.rec) && (a.asked == "" || mayMeanToContinue) && !stored.HasOpened(a.old) {
+		if stored.OfMove(a.rec) && (a.asked == "" || mayMeanToContinue) && !stored.HasOpened(a.old) && recreationOf(a.img, a.rec) == nil {
 			found = append(found, &foundTopic{candidate: candidate{a, outcomes[i]}, matches: make([]writer.Match, a.topic.Partitions)})
 		}
 	}

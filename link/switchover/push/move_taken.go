@@ -30,6 +30,9 @@ func (m MoveTerms) findOwners(ctx context.Context, target source.Target, list []
 	var empty []string
 	for _, a := range list {
 		switch {
+		case recreationOf(a.img, a.rec) != nil: // the new topic keeps the definition of the old one
+			a.rec.Merge.Declared = true
+			continue
 		case !stored.OfMove(a.rec) || !a.target.Exists || a.err != nil, a.rec.Merge.Continued:
 			continue
 		case a.hasEarlierCopy() && !stored.HasOpened(a.old): // after that, its configs are those of the target's owner
@@ -89,7 +92,7 @@ func (m MoveTerms) refuseTaken(a *assessment) (none obstacle.Obstacle) {
 	if why := m.whyTaken(a); why.Blocks() {
 		return why
 	}
-	if !a.rec.Merge.Declared && !a.rec.Merge.Continued {
+	if !a.rec.Merge.Declared && !a.rec.Merge.Continued || !a.target.Exists {
 		return none
 	}
 	if why := m.refuseDefinition(a.topic.Name, a.original.Needs(a.target.Configs)); why != "" {
@@ -166,7 +169,7 @@ func (m MoveTerms) whyTaken(a *assessment) (none obstacle.Obstacle) {
 func (a *assessment) refuseChangedOwner() string {
 	wasMissing := a.rec.Target.Configs != nil || a.rec.Target.Replicas != 0
 	hasAppeared := a.target.Exists && wasMissing && !a.rec.Merged().Declared && !a.facts.Known
-	hasVanished := !a.target.Exists && a.rec.Merged().Declared
+	hasVanished := !a.target.Exists && a.rec.Merged().Declared && recreationOf(a.img, a.rec) == nil
 	if stored.OfMove(a.rec) && a.rec.Stage != "" && (hasAppeared || hasVanished) {
 		return ownerHasChanged
 	}

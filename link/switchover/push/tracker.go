@@ -67,6 +67,8 @@ type live struct {
 	notBefore    time.Time      // the push takes no step before this time
 	failingSince time.Time      // since when errors or quotas have kept the topic of a failback read-only
 
+	strays []kafka.TopicID // the topics that clients have created in the place of a deleted one (move_replace.go)
+
 	// The copy of the records (copy.go, first_copy.go, late_rounds.go).
 	parts     map[int32]writer.Progress // as the last round has left them
 	shown     reading                   // the same for the status, or newer (lag.go)

@@ -137,6 +137,9 @@ func (c candidate) design(original pushplan.Target, safe int16) (t configplan.Ne
 	if c.rec.Failback && (c.target.Exists || c.rec.Target.Configs != nil) {
 		return t
 	}
+	if old := recreationOf(c.img, c.rec); old != nil {
+		return configplan.NewTopic{Partitions: c.topic.Partitions, Replicas: old.Replicas, Configs: old.Configs}
+	}
 	warn := func(format string, args ...any) {
 		c.out.warn(fmt.Sprintf(format, args...))
 	}

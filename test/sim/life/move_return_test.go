@@ -12,44 +12,82 @@ import (
 	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/test/market"
 	"github.com/hawserio/hawser/test/stubtest"
 )
 
 func returnVerbs(w *world) {
 	w.act("never-both", func(topics []string) { w.t.Cleanup(w.neverOpenOnBoth(strings.Join(topics, " "))) })
+	w.act("kafka asked-for", func(args []string) { // TOPIC PARTITIONS PERIOD
+		period, err := time.ParseDuration(args[2])
+		w.must(err)
+		w.t.Cleanup(w.askFor(args[0], int32(w.number(args, 1)), period))
+	})
+	w.act("never-allowed", func(args []string) { // USER OPERATION TYPE NAME
+		w.t.Cleanup(w.repeat(20*time.Millisecond, func() {
+			if w.target.Load().Allows(args[0], args[1], args[2], args[3]) && !w.t.Failed() {
+				w.t.Errorf("the target allows %v at %v", args, time.Now())
+			}
+		}))
+	})
+	w.verbs["kafka partitions"] = func(args []string) (string, error) { return fmt.Sprint(w.kafka.Topic(args[0]).Partitions), nil }
 	w.verbs["until-return"] = func(args []string) (string, error) { // TOPIC STAGE [LINK]
 		link := linkName
 		if len(args) > 2 {
 			link = args[2]
 		}
-		for end := time.Now().Add(2 * time.Minute); time.Now().Before(end); time.Sleep(time.Millisecond) {
-			if img := w.image(); stored.ReturnIn(stored.ReturnOf(img, img.LinkIDs[link], args[0]), args[1]) {
-				return "", nil
-			}
+		return "", w.awaitReturn(link, args[0], func(ret *meta.TopicReturn) bool { return ret.Stage == args[1] })
+	}
+	w.verbs["until-replaced"] = func(args []string) (string, error) { // TOPIC
+		return "", w.awaitReturn(linkName, args[0], func(ret *meta.TopicReturn) bool { return !ret.Replacement.IsZero() })
+	}
+}
+
+func (w *world) awaitReturn(link, topic string, isThere func(*meta.TopicReturn) bool) error {
+	for end := time.Now().Add(2 * time.Minute); time.Now().Before(end); time.Sleep(time.Millisecond) {
+		img := w.image()
+		if ret := stored.ReturnOf(img, img.LinkIDs[link], topic); ret != nil && isThere(ret) {
+			return nil
 		}
-		return "", errors.New("the return has not reached that stage")
+	}
+	return errors.New("the return has not got that far")
+}
+
+// repeat calls a function in the background, until the returned function is called.
+func (w *world) repeat(period time.Duration, do func()) (stop func()) {
+	ctx, cancel := context.WithCancel(w.t.Context())
+	var loop sync.WaitGroup
+	loop.Go(func() {
+		for backoff.Sleep(ctx, period) {
+			do()
+		}
+	})
+	return func() {
+		cancel()
+		loop.Wait()
 	}
 }
 
 // neverOpenOnBoth fails the test if the applications can write to one of some topics on both Kafkas, until the returned function is called.
 func (w *world) neverOpenOnBoth(topics string) (stop func()) {
-	ctx, cancel := context.WithCancel(w.t.Context())
-	var watch sync.WaitGroup
-	watch.Go(func() {
-		for backoff.Sleep(ctx, 20*time.Millisecond) {
-			for topic := range strings.FieldsSeq(topics) {
-				if w.kafka.Allows(app, "WRITE", "TOPIC", topic) && w.target.Load().Allows(app, "WRITE", "TOPIC", topic) {
-					w.t.Errorf("both Kafkas accept writes to %s at %v", topic, time.Now())
-					return
-				}
+	return w.repeat(20*time.Millisecond, func() {
+		for topic := range strings.FieldsSeq(topics) {
+			if w.kafka.Allows(app, "WRITE", "TOPIC", topic) && w.target.Load().Allows(app, "WRITE", "TOPIC", topic) && !w.t.Failed() {
+				w.t.Errorf("both Kafkas accept writes to %s at %v", topic, time.Now())
 			}
 		}
 	})
-	return func() {
-		cancel()
-		watch.Wait()
-	}
+}
+
+// askFor is a client that keeps asking the source for a topic, until the returned function is called. With auto.create.topics.enable, Kafka then
+// creates the topic with its defaults whenever it is missing.
+func (w *world) askFor(topic string, partitions int32, period time.Duration) (stop func()) {
+	return w.repeat(period, func() {
+		if !w.kafka.Topic(topic).Exists && w.kafka.CreateTopic(topic, partitions, nil) == nil {
+			w.note("a client has created %s", topic)
+		}
+	})
 }
 
 // returnToSource is the part "return".
