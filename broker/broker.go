@@ -140,7 +140,7 @@ func Start(ctx context.Context, cfg Config) (_ *Broker, err error) {
 	}
 	b := &Broker{cfg: cfg, values: config.Broker.Values(cfg.Settings), log: cfg.Logger, started: time.Now(),
 		failed: make(chan error, 5), timeline: event.NewRing(timelineLength, nil)}
-	b.events = event.All(event.Log(b.log), b.timeline)
+	b.events = event.All(event.Log(b.log), visibleEvents{b})
 	b.showFlags()
 	defer func() {
 		if err != nil {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/hawserio/hawser/auth"
+	"github.com/hawserio/hawser/broker/topics"
 	"github.com/hawserio/hawser/handler"
 )
 
@@ -29,7 +30,7 @@ func (b *Broker) openKafka(context.Context) error {
 		Rack:          b.values.Text("broker.rack"),
 		Settings:      kafkaSettings((&configs{b}).values()),
 		TopicSettings: func() *handler.Settings { return &b.static().kafka },
-		Topics:        b.topics,
+		Topics:        topics.Visible{Topics: b.topics},
 		Partition:     find,
 		Cluster:       b.view,
 		Coordinators:  b.topics,

@@ -11,7 +11,7 @@ import (
 // that cannot be read, are left out. Their state shows the error.
 func (ls *Links) Certificates() map[string]time.Time {
 	ends := map[string]time.Time{}
-	for _, rec := range ls.env.Metadata.Image().Links {
+	for _, rec := range sortedLinks(ls.env.Metadata.Image(), nil) {
 		set := settings.All(rec)
 		if set["ssl.keystore.location"] == "" && set["ssl.keystore.certificate.chain"] == "" && set["ssl.keystore.key"] == "" {
 			continue

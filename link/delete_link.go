@@ -93,7 +93,9 @@ func (ls *Links) Delete(ctx context.Context, name string, force, validateOnly bo
 	if address := settings.ClientsOf(rec.Configs).Address(); address != "" {
 		ls.env.Logger.Warn("the bootstrap address of a deleted link closes. Applications that use it cannot start", "link", name, "address", address)
 	}
-	ls.env.Events.Emit(event.LinkDeleted{Link: name, Forced: force})
+	if !stored.IsHidden(rec) {
+		ls.env.Events.Emit(event.LinkDeleted{Link: name, Forced: force})
+	}
 	ls.follow(ls.env.Metadata.Image())
 	window.Sweep(ctx, ls.broker)
 	return d.deleteTarget(ctx)

@@ -53,7 +53,7 @@ func (ls *Links) OwnDamage() map[string]Damage {
 	all := map[string]Damage{}
 	for id, rec := range ls.env.Metadata.Image().Links {
 		r := ls.runner(id)
-		if r == nil {
+		if r == nil || r.isHidden {
 			continue
 		}
 		_, here := ls.coordinator(id)

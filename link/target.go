@@ -32,7 +32,7 @@ func checkTarget(img *meta.Image, link *meta.Link) error {
 		return nil
 	}
 	target := img.Links[img.LinkIDs[name]]
-	if target == nil {
+	if target == nil || stored.IsHidden(target) && !stored.IsHidden(link) {
 		return badRequest("%s names the link '%s', which does not exist. Create it first, with --target-bootstrap-server.", config.TargetLink, name)
 	}
 	switch other := stored.MoveOver(img, target.ID); {

@@ -37,8 +37,10 @@ func listEvents(c *call) error {
 		if missing, err = incomplete(err); err != nil {
 			return err
 		}
+		reader := c.readerOfMoves()
 		for _, e := range events {
-			if link == "" || e.Link == link {
+			e, isShown := reader.event(e)
+			if isShown && (link == "" || e.Link == link) {
 				out = append(out, eventJSON(e))
 			}
 		}

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/link"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/switchover/push"
@@ -108,14 +110,34 @@ func (c *call) permitPush(cmd *push.Command) (denied []push.Outcome, err error) 
 	if cmd.Verb.OfFailbacks() {
 		needs = append(needs, Alter)
 	}
-	cmd.Pattern, cmd.Topics = "", slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(cmd.Topics))), func(name string) bool {
+	asked := slices.Compact(slices.Sorted(slices.Values(cmd.Topics)))
+	cmd.Pattern, cmd.Topics = "", slices.DeleteFunc(slices.Clone(asked), func(name string) bool {
 		missing := slices.IndexFunc(needs, func(op Operation) bool { return !c.allowed(op, topicResource(name)) })
 		if missing >= 0 && (!byPattern || c.allowed(Describe, topicResource(name))) {
 			denied = append(denied, push.Outcome{Topic: name, Code: 403, Text: forbidden(c.principal, needs[missing], topicResource(name)).Error()})
 		}
 		return missing >= 0
 	})
+	if len(cmd.Topics) < len(asked) && cmd.Verb.OfFailbacks() && c.hasTarget(c.linkName()) {
+		return nil, partOfWave(denied)
+	}
 	return denied, nil
+}
+
+// partOfWave refuses a whole failback of moved topics, because their applications need them on one Kafka. denied lacks the topics that a pattern
+// has matched, and that the caller may not describe.
+func partOfWave(denied []push.Outcome) error {
+	text := "The pattern also matches topics that you may not describe. Name the topics, or get READ and ALTER on all of them."
+	if len(denied) > 0 {
+		text = denied[0].Text
+	}
+	return &link.Error{Kind: link.Forbidden, Text: text, Hint: "The topics of one command return together, so nothing was changed."}
+}
+
+// hasTarget reports whether a link is a move.
+func (c *call) hasTarget(name string) bool {
+	configs, _ := c.Links.Configs(name) // a link that is missing has none
+	return slices.ContainsFunc(configs, func(e link.ConfigEntry) bool { return e.Name == config.TargetLink && e.Value != nil && *e.Value != "" })
 }
 
 func listPushes(c *call) error {
@@ -128,8 +150,14 @@ func listPushes(c *call) error {
 		return err
 	}
 	var out []api.Push
+	reader := c.readerOfMoves()
 	for _, info := range infos {
-		if info.Failback || c.allowed(Describe, topicResource(info.Topic)) { // the list of mirror topics has the others too
+		switch {
+		case info.Failback && reader.restricts(info.Link):
+			if reader.Topic(info.Topic) {
+				out = append(out, c.pushJSON(reader.withoutDetails(info)))
+			}
+		case info.Failback, c.allowed(Describe, topicResource(info.Topic)): // the list of mirror topics has the others too
 			out = append(out, c.pushJSON(info))
 		}
 	}

@@ -103,6 +103,9 @@ func replayRecords(c *call) (err error) {
 	case rq.Limit < 0 || rq.Limit > api.ReplayListMax:
 		return badRequest("The field 'limit' is %d. Use 0 to %d.", rq.Limit, api.ReplayListMax)
 	}
+	if err := c.Links.RefuseHidden(rq.LinkName, rq.TopicNames...); err != nil {
+		return err
+	}
 	if cmd.Configs, err = credentialsOf(rq.Configs); err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -31,7 +32,7 @@ func (c *call) checkPath() error {
 		return notFound("Cluster %s cannot be found. The id of this cluster is %s. Use this id, or the address of the other cluster.", id, c.Cluster.ID())
 	}
 	if name, ok := c.pathHas("link_name"); ok && !(name == anyLink && c.listsOfAnyLink()) {
-		if err := checkLinkName(name); err != nil {
+		if err := cmp.Or(checkLinkName(name), c.Links.RefuseHidden(name)); err != nil {
 			return err
 		}
 	}

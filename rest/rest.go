@@ -82,6 +82,8 @@ type Links interface {
 	Outages
 	Replays
 	Switchovers
+	// RefuseHidden returns the error for a link or a topic that does not exist, if only a procedure of hawser may use it.
+	RefuseHidden(link string, topics ...string) error
 	Readiness(ctx context.Context, name string, refresh bool) (readiness.Report, error)
 	TryFailback(ctx context.Context, name string, cmd push.TrialCommand) (push.TrialOutcome, error)
 	Create(ctx context.Context, spec link.CreateSpec) (link.Info, error)

@@ -8,8 +8,15 @@ import (
 // unnamed is a topic and a group that no ACL names. Only a user that may describe any name may describe this one.
 const unnamed = "hawser.probe.none"
 
-// restrictStatus leaves a user the names that it may describe. With ALTER on the cluster, it could grant itself all of them.
+// restrictStatus leaves a user the names that it may describe.
 func (c *call) restrictStatus(status *api.LinkStatus) {
+	if reader, isRestricted := c.restrictedReader(); isRestricted {
+		explain.Restrict(status, reader)
+	}
+}
+
+// restrictedReader says which names the caller may see, unless it may see all. With ALTER on the cluster, it could grant itself all of them.
+func (c *call) restrictedReader() (_ explain.Reader, isRestricted bool) {
 	cluster := Resource{Type: "CLUSTER"}
 	describes := func(kind string) func(string) bool {
 		return func(name string) bool { return c.allowed(Describe, Resource{Type: kind, Name: name}) }
@@ -17,13 +24,13 @@ func (c *call) restrictStatus(status *api.LinkStatus) {
 	reader := explain.Reader{Topic: describes("TOPIC"), Group: describes("GROUP"), Lacks: "DESCRIBE on all topics and groups"}
 	switch {
 	case c.allowed(Alter, cluster):
-		return
+		return reader, false
 	case !c.allowed(DescribeConfigs, cluster): // the causes name principals and quotas of the source, as the link's check does
 		reader.Lacks = "DESCRIBE_CONFIGS on the cluster, and " + reader.Lacks
 	case c.describesAll():
-		return
+		return reader, false
 	}
-	explain.Restrict(status, reader)
+	return reader, true
 }
 
 // describesAll reports whether the caller may describe any topic and group, also one that only the source has. Only an ACL can make an exception.

@@ -31,7 +31,7 @@ type Env struct {
 	Values     config.Values // the broker configs at the start
 	Router     *routing.Router
 	Metadata   *meta.Meta
-	Topics     *topics.Topics
+	Topics     topics.Visible
 	Partitions *partition.Owner
 	Groups     *group.Coordinator
 	Shares     *share.States
@@ -117,7 +117,7 @@ func (b *Backend) Serve(deps rest.Deps) rest.Deps {
 	deps.Cluster = &restCluster{b}
 	deps.Links = b.AllLinks
 	deps.Topics = &restTopics{b}
-	deps.DeletedTopics = restDeleted{b.Topics}
+	deps.DeletedTopics = restDeleted{b.Topics.Topics}
 	deps.Records = newRestRecords(b)
 	deps.Groups = &restGroups{b}
 	deps.Configs = &restConfigs{b}

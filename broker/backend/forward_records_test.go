@@ -38,10 +38,11 @@ func withCompactedTopic(t *testing.T) *Backend {
 	t.Cleanup(func() { _ = files.Close() })
 	owner := partition.NewOwner(partition.Config{}, files, metadata)
 	t.Cleanup(func() { _ = owner.Close() })
-	b := New(Env{Router: &routing.Router{Self: 1, Metadata: metadata}, Metadata: metadata, Partitions: owner, Topics: topics.New(topics.Env{
+	all := topics.New(topics.Env{
 		Configs:  func() (_, _, _ map[string]string) { return nil, nil, nil },
 		Metadata: metadata, Update: metadata.Update, Store: files, Partitions: owner, Events: event.Log(log), Logger: log,
-	})})
+	})
+	b := New(Env{Router: &routing.Router{Self: 1, Metadata: metadata}, Metadata: metadata, Partitions: owner, Topics: topics.Visible{Topics: all}})
 	spec := handler.NewTopic{Name: "t", Partitions: 1, ReplicationFactor: 1, Configs: map[string]string{"cleanup.policy": "compact"}}
 	if _, err := b.Topics.Create(t.Context(), spec); err != nil {
 		t.Fatal(err)

@@ -46,6 +46,19 @@ type linkAsked struct {
 	Request      *protocol.Request  `json:",omitempty"`
 }
 
+// topics lists the topics of this cluster that a call names.
+func (a linkAsked) topics() []string {
+	switch {
+	case a.Command != nil:
+		return a.Command.Topics
+	case a.Push != nil:
+		return a.Push.Topics
+	case a.Repair != nil:
+		return a.Repair.Topics
+	}
+	return []string{a.Topic}
+}
+
 // linkCall is a question or a command that the broker answers which coordinates the link.
 type linkCall[T any] struct {
 	b       *Backend
@@ -80,11 +93,13 @@ func (c linkCall[T]) answer(ctx context.Context, asked linkAsked) (answer linkAn
 	return answer, err
 }
 
-// ask has the coordinator of the link answer. For a link that does not exist, this broker says so.
-func (c linkCall[T]) ask(ctx context.Context, asked linkAsked) (T, error) {
+// ask has the coordinator of the link answer a user. For a link that does not exist or is hidden, this broker says so.
+func (c linkCall[T]) ask(ctx context.Context, asked linkAsked) (none T, _ error) {
+	if err := c.b.Links.RefuseHidden(asked.Link, asked.topics()...); err != nil {
+		return none, err
+	}
 	if id, is := c.b.Metadata.Image().LinkIDs[asked.Link]; is && c.b.Router.View != nil {
 		if err := checkCoordinator(c.b.Metadata.Members(), c.b.Router.CoordinatorOf(id.String()), c.name, asked.Link); err != nil {
-			var none T
 			return none, err
 		}
 		return c.askFor(ctx, id, asked)

@@ -13,6 +13,7 @@ import (
 	"github.com/hawserio/hawser/link/check/readiness"
 	"github.com/hawserio/hawser/link/check/verify"
 	"github.com/hawserio/hawser/link/remote/protocol"
+	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/fence"
 	"github.com/hawserio/hawser/link/switchover/push"
 	"github.com/hawserio/hawser/meta"
@@ -168,7 +169,7 @@ func (l *Links) List() []link.Info {
 func (l *Links) names() []string {
 	var names []string
 	for _, rec := range l.b.Metadata.Image().Links {
-		if rec.ReturnOf.IsZero() {
+		if !stored.IsHidden(rec) {
 			names = append(names, rec.Name)
 		}
 	}
@@ -269,7 +270,10 @@ func (l *Links) Verification(name, topic string) (verify.Verification, error) {
 func (l *Links) CheckDeletion(ctx context.Context, id kafka.TopicID) error {
 	img := l.b.Metadata.Image()
 	rec, topic := img.Mirrors[id], img.Topics[id]
-	isWatched := rec != nil && (rec.Hold != nil || rec.Move != nil)
+	if rec == nil { // the metadata tells whether a return still saves records in it
+		return l.Links.CheckDeletion(ctx, id)
+	}
+	isWatched := rec.Hold != nil || rec.Move != nil
 	if !isWatched || topic == nil || img.Links[rec.Link] == nil {
 		return nil
 	}
@@ -279,6 +283,9 @@ func (l *Links) CheckDeletion(ctx context.Context, id kafka.TopicID) error {
 
 // Answer implements handler.Peers. The other cluster of a link may ask any broker.
 func (l *Links) Answer(ctx context.Context, principal string, rq *protocol.Request) ([]byte, error) {
+	if err := l.RefuseHidden("", rq.Topics...); err != nil {
+		return nil, kafka.Errorf(kafka.UnknownTopicOrPartition, "%v", err)
+	}
 	if l.b.Metadata.Image().Links[rq.Link] == nil {
 		return l.Links.Answer(ctx, principal, rq) // it is not about a link of this cluster, or about one that does not exist
 	}

@@ -34,7 +34,7 @@ type Env struct {
 	Started    time.Time
 	Metadata   *meta.Meta
 	Router     *routing.Router
-	Topics     *topics.Topics
+	Topics     topics.Visible
 	Cleaner    *topics.Cleaner
 	Partitions *partition.Owner
 	Store      store.Store
@@ -176,10 +176,9 @@ func (c *collector) collectKafka(gauge, counter emit) {
 type emit func(d *prometheus.Desc, value float64, labels ...string)
 
 func (c *collector) collectTopics(gauge emit) {
-	topics := c.env.Topics.All()
-	gauge(metricTopics, float64(len(topics)))
+	gauge(metricTopics, float64(len(c.env.Topics.All())))
 	working, broken := 0, 0
-	for _, topic := range topics {
+	for _, topic := range c.env.Metadata.Image().Topics { // a disk that fails under a hidden topic must page too
 		for n := range topic.Partitions {
 			id := kafka.PartitionID{Topic: topic.ID, Partition: n}
 			p := c.env.Partitions.Get(id)

@@ -134,20 +134,22 @@ func (c Cluster) Confirm(ctx context.Context, rq api.ConfirmRestoreRequest) (api
 	}
 	return done, c.change(ctx, func(img *meta.Image, r *meta.Restore) {
 		r.Confirmed = r.Confirmed || rq.LinkName == ""
-		r.Links = slices.DeleteFunc(r.Links, func(id kafka.TopicID) bool { return r.Confirmed || id == img.LinkIDs[rq.LinkName] })
+		r.Links = slices.DeleteFunc(r.Links, func(id kafka.TopicID) bool {
+			return r.Confirmed || stored.ShownLink(img, id) == img.LinkIDs[rq.LinkName]
+		})
 	})
 }
 
 // planConfirmation says what a confirmation does. If the old decisions are wrong, it refuses to follow those that it cannot discard.
 func planConfirmation(img *meta.Image, rq api.ConfirmRestoreRequest) (api.ConfirmedRestore, error) {
 	done := api.ConfirmedRestore{Continued: []api.RestoreItem{}, Discarded: []api.RestoreItem{}}
-	if rq.LinkName != "" && img.LinkByName(rq.LinkName) == nil {
+	if l := img.LinkByName(rq.LinkName); rq.LinkName != "" && (l == nil || stored.IsHidden(l)) {
 		return done, kafka.Errorf(kafka.InvalidRequest, "Cluster link '%s' does not exist. See 'hawser link list'.", rq.LinkName)
 	}
 	for _, item := range Waiting(img) {
 		switch l := img.LinkByName(item.LinkName); {
 		case rq.LinkName != "" && item.LinkName != rq.LinkName:
-		case item.Kind == api.WaitsPush && isMove(img, l.ID):
+		case item.Kind == api.WaitsPush && (isMove(img, l.ID) || stored.TargetName(l) != ""):
 			done.Continued = append(done.Continued, item)
 		case rq.Discard && slices.Contains([]string{api.WaitsFence, api.WaitsFailback, api.WaitsPush}, item.Kind):
 			done.Discarded = append(done.Discarded, item)
@@ -168,7 +170,10 @@ func planConfirmation(img *meta.Image, rq api.ConfirmRestoreRequest) (api.Confir
 // discarding returns the changes that end the waiting fences and pushes of a link, or of all for "". A push keeps its record, so that its runner
 // opens the topic and removes the staged records.
 func discarding(img *meta.Image, link string, now time.Time) (changes []meta.Change) {
-	meant := func(id kafka.TopicID) bool { return img.Restore.Waits(id) && (link == "" || img.LinkIDs[link] == id) }
+	meant := func(id kafka.TopicID) bool {
+		// A return continues, and needs the fences of its hidden links.
+		return img.Restore.Waits(id) && !stored.IsHidden(img.Links[id]) && (link == "" || img.LinkIDs[link] == id)
+	}
 	for _, f := range img.Fences {
 		if meant(f.Link) {
 			changes = append(changes, meta.DeleteFence(f))

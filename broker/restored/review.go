@@ -61,7 +61,7 @@ func Waiting(img *meta.Image) []api.RestoreItem {
 		return list
 	}
 	for _, name := range slices.Sorted(maps.Keys(img.LinkIDs)) {
-		if l := img.LinkByName(name); img.Restore.Waits(l.ID) {
+		if l := img.LinkByName(name); img.Restore.Waits(l.ID) && !stored.IsHidden(l) {
 			list = append(list, actionsOf(img, l).items(name)...)
 		}
 	}
@@ -87,6 +87,11 @@ func actionsOf(img *meta.Image, l *meta.Link) actions {
 			all.add(api.WaitsFailback, "continue the failback, from stage "+p.Stage, p.Target.Name)
 		default:
 			all.add(api.WaitsPush, "continue the push, from stage "+p.Stage, p.Target.Name)
+		}
+	}
+	for name, ret := range l.Returns { // they stand for their hidden links
+		if stored.ReturnRuns(ret) {
+			all.add(api.WaitsPush, "continue the failback from the target", name)
 		}
 	}
 	if s := img.Switchovers[l.ID]; s != nil && goesOn(s) {
@@ -139,7 +144,7 @@ func Expiring(img *meta.Image, defaults map[string]string, now time.Time) []api.
 	}
 	ageMs := max(now.UnixMilli(), r.KeepUntilMs) + soon.Milliseconds() - cmp.Or(r.TakenMs, r.AtMs)
 	for id, topic := range img.Topics {
-		if kafka.IsInternal(topic.Name) {
+		if kafka.IsInternal(topic.Name) || stored.IsHiddenTopic(img, id) {
 			continue
 		}
 		v, rec := config.Topic.Values(topic.Configs, defaults), img.Mirrors[id]

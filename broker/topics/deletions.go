@@ -23,6 +23,7 @@ func (t *Topics) Delete(ctx context.Context, id kafka.TopicID) error {
 	if err != nil {
 		return err
 	}
+	isHidden := stored.IsHiddenTopic(t.env.Metadata.Image(), id) // afterwards, nothing says so
 	var deletions []*meta.Deletion
 	err = t.env.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
 		topic, rec := img.Topics[id], img.Mirrors[id]
@@ -36,7 +37,7 @@ func (t *Topics) Delete(ctx context.Context, id kafka.TopicID) error {
 		if rec != nil {
 			changes = append(changes, meta.DeleteMirror(id))
 		}
-		if keep && (rec == nil || rec.Recopy == nil) { // a topic that is copied again has a source with its records
+		if keep && !isHidden && (rec == nil || rec.Recopy == nil) { // a topic that is copied again has a source with its records
 			deletions = []*meta.Deletion{{Topic: id, Name: topic.Name, Partitions: topic.Partitions, DeletedMs: time.Now().UnixMilli(),
 				Kept: &meta.KeptTopic{Topic: topic, Mirror: rec}}}
 			return append(changes, meta.PutDeletion(deletions[0])), nil
@@ -48,7 +49,9 @@ func (t *Topics) Delete(ctx context.Context, id kafka.TopicID) error {
 	if err != nil {
 		return err
 	}
-	t.env.Events.Emit(event.TopicDeleted{Topic: deletions[0].Name, ID: id.String()})
+	if !isHidden {
+		t.env.Events.Emit(event.TopicDeleted{Topic: deletions[0].Name, ID: id.String()})
+	}
 	t.env.Deleted(ctx, deletions[0].Name)
 	switch {
 	case deletions[0].Kept != nil && t.env.Shared:

@@ -565,3 +565,6 @@ func (ls *Links) Readiness(_ context.Context, name string, _ bool) (readiness.Re
 	return readiness.Report{Findings: []readiness.Finding{{Code: "NO_OFFSET_GAP", Severity: readiness.Warning, Text: "No gap.", Fix: "Set one."}},
 		WayBack: &api.WayBack{Method: "SAME_OFFSETS", Needs: []string{"--no-lock"}, RoundTripMs: 50}}, err
 }
+
+// RefuseHidden implements rest.Links. Nothing is hidden here.
+func (ls *Links) RefuseHidden(string, ...string) error { return nil }

@@ -6,6 +6,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/link/local/quarantine"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/state/mirror"
@@ -25,7 +26,7 @@ func (w work) mirrorTarget(ctx context.Context, wave []wayback.Topic) {
 	for i, t := range wave {
 		g.Go(func() error {
 			if ctx.Err() == nil {
-				errs[i] = w.links.Mirror(ctx, w.back.ID, copyName(t), t.Name, t.Starts)
+				errs[i] = w.links.Mirror(ctx, w.back.ID, w.copyName(t), t.Name, t.Starts)
 			}
 			return nil
 		})
@@ -43,6 +44,10 @@ func (w work) mirrorTarget(ctx context.Context, wave []wayback.Topic) {
 //
 // The name depends only on the record of the return. A creation that has timed out can still be stored later. The second try then fails, because
 // its name is taken. With another name, the topic would get two pushes to the source.
-func copyName(t wayback.Topic) string {
-	return quarantine.NameAt(&meta.Topic{ID: cmp.Or(t.Copy, t.TargetID), Name: t.Name}, t.SinceMs)
+func (w work) copyName(t wayback.Topic) string {
+	original := &meta.Topic{ID: cmp.Or(t.Copy, t.TargetID), Name: t.Name}
+	if plant.On("late-copy-gets-another-name") {
+		return quarantine.Name(w.broker.Metadata.Image(), original, t.SinceMs)
+	}
+	return quarantine.NameAt(original, t.SinceMs)
 }

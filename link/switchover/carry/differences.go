@@ -10,6 +10,7 @@ import (
 	"github.com/hawserio/hawser/link/state/offsetplan"
 	"github.com/hawserio/hawser/link/state/promoteplan"
 	"github.com/hawserio/hawser/link/state/pushplan"
+	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -106,17 +107,19 @@ func (v groupView) isBehind(at *place, now *offsetplan.GroupPosition, runs bool)
 // Late finds the commits that the source has got on topics which have moved (rule G10). It stores those that the target has too, so that they stay
 // settled when the group reads on there.
 func (r Groups) Late(ctx context.Context, target source.Target, topics []*Topic, readers map[string]promoteplan.Readers) (map[string]offsetplan.TargetGroups, error) {
-	v := groupView{set: r.Settings()}
+	v, img := groupView{set: r.Settings()}, r.Broker.Metadata.Image()
 	all := map[string]offsetplan.TargetGroups{}
 	for _, t := range topics {
 		found, there := offsetplan.TargetGroups{SinceMove: true}, readers[t.Local.Name]
+		// A return commits the target's offsets on the source. Those are no late commits, and the return itself settles any other.
+		isReturning := stored.ReturnRuns(stored.ReturnOf(img, t.Merged().Move, t.Target.Name))
 		for _, p := range there.Positions {
 			isKnown := func(c meta.CopiedOffset) bool {
 				isSame := c.Source != nil && *c.Source == p.Commit
 				return c.Partition == p.Partition && isSame && !c.Due
 			}
 			switch {
-			case !v.syncs(p.Group), p.State.Start == kafka.NoOffset:
+			case isReturning, !v.syncs(p.Group), p.State.Start == kafka.NoOffset:
 			case there.Recreated || int(p.Partition) >= len(t.Compared):
 				found.Late = append(found.Late, offsetplan.GroupOffset{Group: p.Group, Partition: p.Partition, Offset: kafka.NoOffset, Share: p.Share})
 			case !slices.ContainsFunc(t.Merged().Copied[p.Group], isKnown):

@@ -12,6 +12,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"syscall"
+	"time"
 
 	"github.com/hawserio/hawser/broker"
 	"github.com/hawserio/hawser/config"
@@ -35,8 +36,10 @@ type machine struct {
 	oldLevel atomic.Int64 // the feature level of another broker, or 0
 	// otherWriter runs once, before the next write of metadata. See world.watch.
 	otherWriter func()
-	staysDown   bool // after a crash
-	*process         // nil while hawser is stopped
+	// landsLate says how long after its failure the next write of metadata is stored. It is nil or returns 0 for a normal write. See world.watch.
+	landsLate func() time.Duration
+	staysDown bool // after a crash
+	*process       // nil while hawser is stopped
 }
 
 // process is hawser from a start to a crash.
@@ -208,14 +211,27 @@ func (p *process) commit(store func() error) error {
 		p.m.otherWriter()
 		p.m.otherWriter = nil
 	}
+	if p.m.landsLate != nil && isWriteOfLink() {
+		if delay := p.m.landsLate(); delay > 0 {
+			return p.storeLate(store, delay)
+		}
+	}
+	if err := w.store(store); err != nil {
+		return err
+	}
+	return p.write()
+}
+
+// store runs a transaction, and shows its changes to the judges. The caller holds watching.
+func (w *world) store(transaction func() error) error {
 	before := w.image()
-	if err := store(); err != nil {
+	if err := transaction(); err != nil {
 		return err
 	}
 	for _, see := range w.onStored {
 		see(before, w.image())
 	}
-	return p.write()
+	return nil
 }
 
 // linkConn leads to Kafka, until its process crashes.

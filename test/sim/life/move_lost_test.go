@@ -34,4 +34,6 @@ func lostVerbs(w *world) {
 	})
 	w.verbs["move-back"] = func(args []string) (string, error) { return w.command(strings.Fields(wayBackCommand + args[0])[1:]) }
 	returnVerbs(w)
+	lateMetadataVerbs(w)
+	restVerbs(w)
 }

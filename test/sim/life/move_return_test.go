@@ -92,6 +92,9 @@ func (w *world) askFor(topic string, partitions int32, period time.Duration) (st
 
 // returnToSource is the part "return".
 func (d *detour) returnToSource() {
+	if d.chance(2) {
+		d.do("metadata late %d %v", pick(d.world, 10, 40), lateMax)
+	}
 	if d.seed%3 == 0 {
 		d.surviveDisaster()
 	} else {

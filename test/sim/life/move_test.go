@@ -317,7 +317,7 @@ func (m *moveTwin) accidents() int64 {
 
 func (m *moveTwin) calm() {
 	m.calmAt.Store(0)
-	m.script("network faults 0", "crash in 0")
+	m.script("network faults 0", "crash in 0", "metadata late 0")
 }
 
 func (m *moveTwin) storms() bool { return time.Now().UnixMilli() < m.calmAt.Load() }
