@@ -140,6 +140,10 @@ func (a *app) mirrorCommand(v verb) *cobra.Command {
 			return fmt.Errorf("no mirror topic of link %q matches the pattern %q. The pattern must match the full name. Nothing was changed. To list "+
 				"the names, run 'hawser mirror list --link %s'", link, pattern, link)
 		}
+		personPromotes := v.name == "promote" && !dryRun && a.format == "human" && isTerminal(a.out)
+		if personPromotes && len(done) <= statesMost && movesToTarget(cmd.Context(), c, link) {
+			return a.tellPromotion(cmd.Context(), c, link, v, done, wait)
+		}
 		if err := a.printResult(v, done, withPartitions, dryRun); err != nil {
 			return err
 		}
@@ -397,8 +401,8 @@ func (a *app) printStates(ctx context.Context, c *client.Client, link string, v 
 	}
 	for _, m := range mirrors {
 		line := fmt.Sprintf("Mirror topic \"%s\" is %s now.", m.MirrorTopicName, m.MirrorStatus)
-		if m.MirrorStatus == "STOPPED" && m.TargetLink != "" {
-			line = fmt.Sprintf("Topic \"%s\" has moved. Start its producers on the target.", m.MirrorTopicName)
+		if m.MirrorStatus == "STOPPED" {
+			line = stoppedLine(m)
 		}
 		if v.name == "resume" && strings.HasPrefix(m.MirrorStatus, "LINK_") || v.name == "resume" && m.MirrorStatus == "SOURCE_UNAVAILABLE" {
 			line += fmt.Sprintf(" To see why, run 'hawser link describe %s'.", link)

@@ -189,6 +189,24 @@ func TestTeams_APromotionAsksOnATerminal(t *testing.T) {
 	}
 }
 
+func TestTeams_APromotionInAMovePrintsALineForEachTopic(t *testing.T) {
+	t.Parallel()
+	from, to, h := StartHawser(t), StartHawser(t), StartHawser(t)
+	for _, topic := range []string{"orders", "clicks", "views"} {
+		from.says(0, "topic create "+topic+" --partitions 2")
+	}
+	h.says(0, "link create move --yes --auto-mirror * --config promote.quiet.ms=0 --source-bootstrap-server "+from.Kafka+" --target-bootstrap-server "+to.Kafka)
+	h.says(0, "mirror promote views --link move --wait", "Last Source Fetch Offset") // scripts keep the table
+	cmd := exec.CommandContext(testContext(t), "script", "-qec", "hawser mirror promote orders clicks gone --link move --wait --yes --bootstrap-server "+h.Kafka, "/dev/null")
+	cmd.Env = newShell(t).env
+	out, err := cmd.CombinedOutput()
+	if err == nil || strings.Contains(string(out), "Partitions") || strings.Count(string(out), `Topic "`) != 3 {
+		t.Errorf("want three lines without a table, and a failure, got %v:\n%s", err, out)
+	}
+	wantText(t, string(out), `Topic "orders" has moved`, `Topic "clicks" has moved`, `Topic "gone" was refused: `)
+	t.Log(string(out))
+}
+
 func TestTeams_AMovedShareGroupKeepsItsState(t *testing.T) {
 	t.Parallel()
 	q := newQueue(t, "moved", StartHawser(t, "--set", "share.coordinator.state.topic.num.partitions=1").Kafka)
