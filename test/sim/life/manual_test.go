@@ -262,7 +262,7 @@ func (f *follower) run(host string, args []string) (string, error) {
 	ctx, cancel := context.WithTimeout(f.t.Context(), commandMax)
 	defer cancel()
 	var out strings.Builder
-	if cli.Main(ctx, args, &out, &out, cli.Hooks{In: strings.NewReader(""), HTTP: s.http}) != 0 {
+	if cli.Main(ctx, args, &out, &out, cli.Hooks{In: strings.NewReader(""), HTTP: s.http, Pages: os.DirFS("../../../docs")}) != 0 {
 		return out.String(), errExit
 	}
 	return out.String(), nil

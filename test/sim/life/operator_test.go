@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -127,7 +128,8 @@ func (w *world) command(args []string) (string, error) {
 	if !w.folds && len(args) > 1 && args[0] == "link" && (strings.HasPrefix(args[1], "fail") || slices.Contains(args, "--target-bootstrap-server")) {
 		args = append(args, "--steps")
 	}
-	hooks := cli.Hooks{In: strings.NewReader(password + "\n"), HTTP: &http.Transport{DialContext: w.network.Dial}, Release: release.Hook(w.network.Dial)}
+	hooks := cli.Hooks{In: strings.NewReader(password + "\n"), HTTP: &http.Transport{DialContext: w.network.Dial}, Release: release.Hook(w.network.Dial),
+		Pages: os.DirFS("../../../docs")}
 	if p := w.hawser.process; p != nil {
 		hooks.HTTP = p
 		login := []string{"--url", "http://" + p.broker.HTTPAddress(), "--password", password}
