@@ -47,7 +47,9 @@ func (a *app) linkStatus() *cobra.Command {
 			return err
 		}
 		if a.format == "human" {
-			writeStatus(a.out, status, all)
+			writeState(a.out, status, all)
+			offerExplanation(a.out, status.Causes)
+			writeNext(a.out, status)
 		} else if err := a.printData(status); err != nil {
 			return err
 		}
@@ -88,7 +90,13 @@ func headline(status api.LinkStatus) string {
 	return clean(strings.ReplaceAll(cmp.Or(status.Headline, status.State), "_", " ") + ". " + status.Summary)
 }
 
+// writeStatus ends another command with the status of its link.
 func writeStatus(out io.Writer, status api.LinkStatus, allRows bool) {
+	writeState(out, status, allRows)
+	writeNext(out, status)
+}
+
+func writeState(out io.Writer, status api.LinkStatus, allRows bool) {
 	fmt.Fprintln(out, headline(status)+leftText(status.Progress))
 	if m := status.Migration; m != nil && len(m.TopicRows)+len(m.GroupRows) > 0 {
 		writeStatusTables(out, status, allRows)
@@ -102,6 +110,17 @@ func writeStatus(out io.Writer, status api.LinkStatus, allRows bool) {
 	if status.Backlog != nil {
 		fmt.Fprintln(out, backlogLine(*status.Backlog))
 	}
+}
+
+// offerExplanation names 'hawser explain' once, with the first code as its example.
+func offerExplanation(out io.Writer, causes []api.Cause) {
+	isWorthExplaining := func(c api.Cause) bool { return c.Code != "" && c.Code != api.CheckRunning }
+	if i := slices.IndexFunc(causes, isWorthExplaining); i >= 0 {
+		fmt.Fprintln(out, "  To look up a code: hawser explain", clean(causes[i].Code))
+	}
+}
+
+func writeNext(out io.Writer, status api.LinkStatus) {
 	if status.NextCommand != "" {
 		fmt.Fprintln(out, "Next:", clean(status.NextCommand))
 	}
