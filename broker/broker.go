@@ -5,6 +5,7 @@ package broker
 import (
 	"context"
 	"errors"
+	"io/fs"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -58,6 +59,8 @@ type Config struct {
 	LogLevel *slog.LevelVar
 	Version  string
 	Machine  Machine
+	// Pages is the manual, from which the console explains codes. It can be nil.
+	Pages fs.FS
 
 	beforeLinks func()        // frees the ports that links need. It can be nil
 	clone       *cloning      // nil except in a rehearsal

@@ -91,7 +91,7 @@ func (b *Broker) openHTTP(context.Context) error {
 	routes := rest.Handler(b.backend.Serve(rest.Deps{
 		Access: b.restAccess(b.listening), KnownHost: b.knownHost(),
 		Metrics: metrics.Handler(b.metricsEnv()), MetricsAccess: b.metricsAccess(),
-		Console: console.Handler(), Profiles: b.values.Bool("hawser.http.profiles.enable"),
+		Console: console.Handler(b.cfg.Pages), Profiles: b.values.Bool("hawser.http.profiles.enable"),
 		Audit: b.recordCommand, Rehearsals: b.rehearsals(),
 		Ready: func() error {
 			if !b.Ready() {

@@ -4,9 +4,12 @@ package console
 
 import (
 	"embed"
+	"io/fs"
 	"net/http"
 	"path"
 	"strings"
+
+	"github.com/hawserio/hawser/internal/manual"
 )
 
 //go:embed page
@@ -18,8 +21,8 @@ var types = map[string]string{".html": "text/html", ".css": "text/css", ".js": "
 // policy allows only the page's own scripts and server, so that a name that was not escaped cannot run code.
 const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 
-// Handler serves / and the files below /console/.
-func Handler() http.Handler {
+// Handler serves / and the files below /console/. Those include the page of codes from the manual, unless pages is nil.
+func Handler(pages fs.FS) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		name, ok := strings.CutPrefix(r.URL.Path, "/console/")
 		if r.URL.Path == "/" {
@@ -27,6 +30,10 @@ func Handler() http.Handler {
 		}
 		contentType := types[path.Ext(name)]
 		raw, err := page.ReadFile("page/" + name)
+		if name == manual.CodesPage && pages != nil {
+			contentType = "text/markdown"
+			raw, err = fs.ReadFile(pages, name)
+		}
 		if !ok || err != nil || contentType == "" {
 			http.NotFound(w, r)
 			return

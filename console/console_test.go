@@ -3,6 +3,7 @@ package console_test
 import (
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -14,7 +15,7 @@ import (
 func get(t *testing.T, path string) *httptest.ResponseRecorder {
 	t.Helper()
 	w := httptest.NewRecorder()
-	console.Handler().ServeHTTP(w, httptest.NewRequest(http.MethodGet, path, nil))
+	console.Handler(os.DirFS("../docs")).ServeHTTP(w, httptest.NewRequest(http.MethodGet, path, nil))
 	return w
 }
 
@@ -65,9 +66,15 @@ func TestNothingFromTheServerBecomesMarkup(t *testing.T) {
 }
 
 func TestUnknownFileIsNotFound(t *testing.T) {
-	for _, path := range []string{"/console/", "/console/page/console.js", "/console/..%2fconsole.go"} {
+	for _, path := range []string{"/console/", "/console/README.md", "/console/page/console.js", "/console/..%2fconsole.go"} {
 		if w := get(t, path); w.Code != 404 {
 			t.Errorf("%s: got %d", path, w.Code)
 		}
+	}
+}
+
+func TestTheEntriesOfCodesAreServed(t *testing.T) {
+	if w := get(t, "/console/codes.md"); w.Code != 200 || !strings.Contains(w.Body.String(), "\n### SOURCE_DOWN\n") {
+		t.Errorf("got %d %s", w.Code, w.Header())
 	}
 }

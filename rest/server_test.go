@@ -81,7 +81,7 @@ func TestOurFaultIsLoggedTheirsIsNot(t *testing.T) {
 func TestBesideTheAPI(t *testing.T) {
 	var notReady error
 	c := resttest.New(t, func(d *rest.Deps) {
-		d.Console = console.Handler()
+		d.Console = console.Handler(nil)
 		d.Metrics = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "up 1\n") })
 		d.Ready = func() error { return notReady }
 	})

@@ -34,7 +34,7 @@ func main() {
 func serve(ctx context.Context, o cli.ServeOptions) error {
 	return broker.Run(ctx, broker.Config{
 		Dir: o.DataDir, Kafka: o.Kafka, Advertise: o.Advertise, HTTP: o.HTTP,
-		ClusterID: o.ClusterID, NodeID: o.NodeID, Settings: o.Settings, Version: programVersion(),
+		ClusterID: o.ClusterID, NodeID: o.NodeID, Settings: o.Settings, Version: programVersion(), Pages: docs.Pages,
 		FromCopy: o.FromCopy, StartEmpty: o.StartEmpty, NewIdentity: o.NewIdentity, ForgetSecrets: o.ForgetSecrets,
 	}, os.Stderr)
 }

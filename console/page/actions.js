@@ -3,6 +3,7 @@ import { ask, call, lacks, look, send } from "./api.js";
 import { some } from "./commands.js";
 import { adminFields } from "./connection_form.js";
 import { make } from "./dom.js";
+import { explanation } from "./explain.js";
 import { failBackTopics } from "./failback.js";
 import { count, lagWords, live, several, totalLag } from "./figures.js";
 import { checkbox, more, notices, press, table, whyOff } from "./form.js";
@@ -45,7 +46,7 @@ const check = (page) => page.panel.open({ title: "Check of link " + page.name, c
   const row = (/** @type {any} */ f) => {
     const accept = { name: "ACKNOWLEDGE", title: "Accept", names: [f.acknowledgement], denied }, fix = f.action && f.action.name !== "CHECK" && { ...f.action, denied };
     return [make("span", "badge " + (f.severity === "ERROR" ? "bad" : "wait"), f.severity.toLowerCase()),
-      make("span", "", f.subject ? make("b", "", f.subject + ": ") : null, f.message, fix ? null : make("span", "line quiet", f.fix)),
+      make("span", "", f.subject ? make("b", "", f.subject + ": ") : null, f.message, fix ? null : make("span", "line quiet", f.fix), ...explanation(f.code, f.subject)),
       make("div", "buttons", ...[fix, accept].filter(Boolean).map((one) => actionButton(page, one, "small")))];
   };
   return { nodes: [make("p", "", "The link is " + (report.ready ? "" : "not ") + "ready for " + (report.ready_for || "a failover") + "." + (open.length > findingsMax ? " These are the first " + findingsMax + " of " + count(open.length) + " findings." : "")),

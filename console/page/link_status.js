@@ -3,6 +3,7 @@ import { actionButton, guarded } from "./actions.js";
 import { ask } from "./api.js";
 import { drawApplications } from "./applications.js";
 import { make, save } from "./dom.js";
+import { explanation } from "./explain.js";
 import { bytes, count, long, rate, several } from "./figures.js";
 import { press, stepList, whyOff } from "./form.js";
 import { joined, pair } from "./map.js";
@@ -51,7 +52,9 @@ const keyOf = (a) => JSON.stringify([a.name, a.title, a.names, a.configs]);
 function drawLine(page, line, n, shown) {
   const [mood, word] = severities[line.severity] || severities.INFO, end = line.text.search(/\. [A-Z“]/) + 1 || line.text.length;
   const actions = page.panel.isOpen() ? [] : (line.actions || []).filter((a) => !shown.has(keyOf(a)) && shown.add(keyOf(a))).map((a) => actionButton(page, a, "small", (line.code || n) + " "));
-  return make("li", "", make("span", "badge " + mood, word), make("span", "text", line.text.slice(0, end), make("span", "rest", line.text.slice(end) + (line.code && line.severity !== "INFO" ? " (" + line.code + ")" : ""))), make("span", "buttons", ...actions));
+  const code = line.severity === "INFO" ? "" : line.code;
+  return make("li", "", make("span", "badge " + mood, word), make("span", "text", line.text.slice(0, end), make("span", "rest", line.text.slice(end) + (code ? " (" + code + ")" : "")), ...explanation(code, String(n))),
+    make("span", "buttons", ...actions));
 }
 
 /** @param {LinkPage} page */

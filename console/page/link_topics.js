@@ -7,15 +7,14 @@ import { cancelFailbacks, failBackTopics, returnTopics } from "./failback.js";
 import { age, bytes, count, lagOf, lagWords, live, seconds, several, since, totalLag } from "./figures.js";
 import { input, press, select, whyOff } from "./form.js";
 import { pageLink, pager } from "./list.js";
-import { rowFigures, rowState, rowWeight } from "./move.js";
+import { rowFigures, rowState, rowStates, rowWeight } from "./move.js";
 import { utc } from "./recovery.js";
-import { bothWays, plainWords, topicMood, topicState } from "./status.js";
+import { badgeWord, bothWays, plainWords, topicMood, topicState } from "./status.js";
 import { nextStep } from "./steps.js";
 import { commandTopics } from "./topic_commands.js";
 
 /** @typedef {import("./types.js").Mirror} Mirror @typedef {import("./types.js").LinkPage} LinkPage */
 
-const canMove = "CAN_MOVE"; // in the filter, beside the states
 const pageRows = 25; // groups, events and settings should not be a thousand rows down
 const partitionsMax = 200; // of an opened topic
 
@@ -79,7 +78,7 @@ function drawCommands(page) {
 
 /** @param {LinkPage} page */
 export function topicsCard(page) {
-  const filter = input("search"), status = select([["", "All states"], [canMove, "Can move now"], ...Object.keys(plainWords).map((s) => /** @type {[string, string]} */ ([s, s + " (" + plainWords[s] + ")"]))]);
+  const filter = input("search"), status = select([["", "All states"]]);
   const head = make("div", "head"), plots = make("div"), tools = make("div", "tools", filter, status), rows = make("div"), opened = new Set();
   /** @type {Map<string, import("./types.js").TopicRow>} */
   let moving = new Map();
@@ -98,12 +97,24 @@ export function topicsCard(page) {
     if (sorting === name) cell.setAttribute("aria-sort", name === "Topic" ? "ascending" : "descending");
     return cell;
   };
+  /** rowInMove is the topic's row in the status, until it has moved. @param {Mirror} m */
+  const rowInMove = (m) => moving.get(m.mirror_topic_name)?.state === "MOVED" ? undefined : moving.get(m.mirror_topic_name);
+  /** shownState is the word in the topic's badge. @param {Mirror} m */
+  const shownState = (m) => rowInMove(m)?.state || badgeWord(m);
+  /** offerStates lets the filter offer the states in the table. The chosen one stays when its last topic leaves it. */
+  const offerStates = () => {
+    const chosen = status.value, states = [...new Set([...page.mirrors.map(shownState), chosen])].filter(Boolean).sort();
+    const label = (/** @type {string} */ s) => rowStates.includes(s) || !plainWords[s] ? s.replaceAll("_", " ") : s + " (" + plainWords[s] + ")";
+    if (states.join() === [...status.options].slice(1).map((one) => one.value).join()) return;
+    status.replaceChildren(status.options[0], ...states.map((s) => new Option(label(s), s)));
+    status.value = chosen;
+  };
   /** @param {Mirror} m */
   const row = (m) => {
     const name = m.mirror_topic_name, toggle = press(name, "topic " + name, then(() => opened.delete(name) || opened.add(name)), "toggle");
     toggle.setAttribute("aria-expanded", String(opened.has(name)));
     const lag = live(m) ? lagWords(totalLag(m)) : !m.failback ? "–" : m.failback.lag < 0 ? "unknown" : count(m.failback.lag) + " to copy back";
-    const inMove = moving.get(name)?.state === "MOVED" ? null : moving.get(name);
+    const inMove = rowInMove(m);
     const figures = inMove || m.target ? rowFigures(inMove || m.target) : [lag, live(m) ? seconds(age(m)) : "–"];
     return [make("tr", page.selected.has(name) ? "selected" : "", make("td", "pick", tick("Select " + name, page.selected.has(name), then(() => page.selected.delete(name) || page.selected.add(name)))),
       make("td", "name", toggle, m.source_topic_name === name ? null : make("span", "line quiet", "from " + m.source_topic_name)), make("td", "", inMove ? rowState(inMove) : topicState(m),
@@ -114,9 +125,8 @@ export function topicsCard(page) {
   const draw = () => {
     const wanted = filter.value.trim().toLowerCase(), all = page.mirrors, adding = page.denied || lacks("ALTER_CONFIGS"), title = make("h2", "", "Topics");
     moving = new Map((page.status?.migration?.topic_rows || []).map((one) => [one.topic, one]));
-    const hasState = (/** @type {Mirror} */ m) => status.value === canMove ? moving.get(m.mirror_topic_name)?.state === canMove : m.mirror_status === status.value;
-    status.options[1].hidden = !page.status?.migration;
-    const fits = all.filter((m) => (!status.value || hasState(m)) && m.mirror_topic_name.toLowerCase().includes(wanted))
+    offerStates();
+    const fits = all.filter((m) => (!status.value || shownState(m) === status.value) && m.mirror_topic_name.toLowerCase().includes(wanted))
       .map((m) => ({ m, weight: weights[sorting](m, moving.get(m.mirror_topic_name)) })).sort((a, b) => b.weight - a.weight).map((one) => one.m);
     if (first >= fits.length) first = 0;
     const counted = all.every(live) && !bothWays(page.link) ? count(all.length) : several(all.length, "topic") + " from the link. Those that were created on this cluster are not listed.";

@@ -23,8 +23,10 @@ const groupOrder = ["DIFFERENT", "UNKNOWN", "FOLLOWING", "ARRIVING", "SAME", "OW
 /** @param {string} code */
 const inWords = (code) => code.replaceAll("_", " ").toLowerCase();
 
+export const rowStates = Object.keys(rowMoods);
+
 /** @param {TopicRow} row */
-export const rowWeight = (row) => -Object.keys(rowMoods).indexOf(row.state);
+export const rowWeight = (row) => -rowStates.indexOf(row.state);
 
 /** @param {TopicRow} row */
 export const rowState = (row) => make("span", "state", make("span", "badge " + (rowMoods[row.state] || ""), row.state.replaceAll("_", " ")), " ",

@@ -4,6 +4,7 @@ import { $, announce } from "./dom.js";
 import { long } from "./figures.js";
 import { showPage } from "./pages.js";
 import { state } from "./state.js";
+import { loadEntries } from "./explain.js";
 import { loadSteps } from "./steps.js";
 
 const every = 2000; // ms between two looks
@@ -13,6 +14,7 @@ export async function once() {
     const first = state.seen === null;
     state.seen = await look();
     if (first) loadSteps(state.seen.cluster);
+    if (first) loadEntries();
     await (first ? showPage() : state.follow?.());
     state.answered = Date.now();
     $("pulse").className = "pulse";

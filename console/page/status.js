@@ -42,7 +42,7 @@ export function topicMood(m) {
 
 // badgeWord is the status as REST and the command line name it. In a move, ACTIVE and STOPPED can read as the opposite of what the target does.
 /** @param {import("./types.js").Mirror} m */
-function badgeWord(m) {
+export function badgeWord(m) {
   if (m.mirror_status === "ACTIVE" && m.target?.problem) return "PROBLEM";
   return m.mirror_status === "STOPPED" && m.target_link && !m.target ? "MOVED" : m.mirror_status;
 }

@@ -1,6 +1,7 @@
 // What to do about the errors of links, mirror topics and tasks.
 import { ask } from "./api.js";
 import { make } from "./dom.js";
+import { explanation } from "./explain.js";
 
 /** @type {Map<string, string>} */
 const steps = new Map(); // by error code
@@ -11,8 +12,9 @@ export async function loadSteps(cluster) {
   for (const one of codes) steps.set(one.error_code, one.next_step);
 }
 
-/** nextStep is a line with the next step, or nothing if the message has it. @param {string} code @param {string} [message] */
+/** nextStep is a line with the next step, unless the message has it, and the entry of the code. @param {string} code @param {string} [message] */
 export function nextStep(code, message) {
   const step = steps.get(code);
-  return step && code !== "NO_ERROR" && !(message || "").includes(step) ? [make("span", "step", "Next step: " + step)] : [];
+  const isNews = step && code !== "NO_ERROR" && !(message || "").includes(step);
+  return [...isNews ? [make("span", "step", "Next step: " + step)] : [], ...explanation(code)];
 }

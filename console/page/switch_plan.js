@@ -2,6 +2,7 @@
 import { send } from "./api.js";
 import { adminFields } from "./connection_form.js";
 import { make } from "./dom.js";
+import { explanation } from "./explain.js";
 import { more, notices } from "./form.js";
 import { decisions, failoverOptions, moveFailoverOptions, protectOptions, returnOptions } from "./switch_options.js";
 
@@ -49,7 +50,8 @@ function drawParts(plan, go) {
 /** @param {SwitchPlan} plan @param {string} go */
 function drawPlan(plan, go) {
   const blocked = plan.obstacles.length === 0 ? [] : [make("h3", "blocked", "Blocked. Nothing was changed"),
-    ...notices("bad", plan.obstacles.map((o) => (o.view_text || o.message) + (o.passing ? " This usually ends by itself." : "")))];
+    ...notices("bad", plan.obstacles.map((o) => (o.view_text || o.message) + (o.passing ? " This usually ends by itself." : ""))),
+    ...[...new Set(plan.obstacles.map((o) => o.code))].flatMap((code) => explanation(code, "plan"))];
   const rest = plan.parts ? drawParts(plan, blocked.length || plan.done ? "" : go) : [make("p", "", plan.summary), drawLines("ul", plan.lines), ...notices("wait", plan.warnings)];
   return blocked.length ? [...blocked, plan.parts ? make("details", "", make("summary", "", "The rest of the plan"), ...rest) : make("div", "", ...rest)] : rest;
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -22,7 +23,7 @@ func downBroker(t *testing.T, answers map[string]func(*http.Request) string) str
 		Direction: api.LiveHere, Interrupted: true, Lines: []api.ViewLine{}, Offers: []api.Action{}}})
 	fatal(t, err)
 	mux := http.NewServeMux()
-	mux.Handle("/", page.Handler())
+	mux.Handle("/", page.Handler(os.DirFS("../../docs")))
 	for path, body := range map[string]string{"": `{"data":[{"cluster_id":"c"}]}`, "/c/links": `{"data":[` + link + `]}`, "/c/links/east": link,
 		"/c/links/east/status": string(status)} {
 		mux.HandleFunc("/kafka/v3/clusters"+path, func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, body) })
@@ -70,6 +71,22 @@ func TestConsole_ShowsUnknownNumbersAsUnknown(t *testing.T) {
 		"at least 12\tunknown", "p0: lag at least 7", "STOPPED writable", "p0: lag 112 when it was stopped", "RPO when mirroring stopped: 35 s")
 	p.seesNot("lag 0")
 	p.seesNot("0 B/s")
+}
+
+func TestConsole_TheFilterOffersTheStatesOfTheTable(t *testing.T) {
+	t.Parallel()
+	moved := strings.Replace(mirrorEntry("invoices", "STOPPED", 0, ""), "{", `{"target_link":"east-target",`, 1)
+	p := atPage(t, downBroker(t, map[string]func(*http.Request) string{
+		"/links/east/mirrors": dataOf(mirrorEntry("orders", "PAUSED", 0, ""), moved)}))
+	p.sees("orders", "invoices")
+	const filter = `document.querySelector(".tools select")`
+	if got := evaluate[string](p, "[..."+filter+".options].map((one) => one.value).join()"); got != ",MOVED,PAUSED" {
+		t.Errorf("the filter offers %s", got)
+	}
+	evaluate[any](p, filter+`.value = "MOVED", `+filter+`.dispatchEvent(new Event("input"))`)
+	p.refreshes()
+	p.sees("invoices")
+	p.seesNot("orders")
 }
 
 // TestConsole_OpenedDuringAnOutage shows the stored history of a link, and one line for the events that have the same cause.
