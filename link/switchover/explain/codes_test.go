@@ -41,6 +41,7 @@ func TestCodesPageIsFresh(t *testing.T) {
 		{"States of a mirror topic", "'hawser mirror list' shows these states. [States](states.md) says which commands each of them allows.", nil},
 		{"States of a task", "Besides mirroring records, a link runs periodic *tasks*: 'TopicConfigsSync', 'ConsumerOffsetSync', 'AutoCreateMirror', " +
 			"'AclSync', 'QuotaSync' and 'SchemaSync'. 'hawser link task list' shows the state of each.", nil},
+		{"Results of a verification", "'hawser mirror verify' compares a copy with its source, and ends with one of these results.", nil},
 		{"Steps", "A link goes through these steps in 'hawser link failover' and 'hawser link failback'.",
 			append([]string{"| Step | Work | Next step |\n|---|---|---|\n"}, stepRows()...)},
 		{"Stages", "Each topic that hawser copies into a Kafka goes through these stages, which 'hawser push list' shows. The event *discard* means " +

@@ -62,6 +62,7 @@ func families(t *testing.T) []family {
 		{"States of a mirror topic", "the status of a mirror topic", "link/state/mirror", mirror.Statuses()},
 		{"States of a link", "the state of a link's connection", "link/state/mirror", health},
 		{"States of a task", "the state of a task", "link/mirroring/task", declared(t, "link/mirroring/task/task.go", `\bState\w+ += "(\w+)"`)},
+		{"Results of a verification", "the result of a verification", "link/check/verify", declared(t, "link/check/verify/verification.go", `\bVerdict += "(\w+)"`)},
 		{"Stages", "a stage of a push or failback", "link/state/pushplan", stages},
 		{"Steps", "a step of a link", "link/state/pushplan", steps},
 		{"States of a topic in a move", "the state of a topic in a move", "link/state/switching", api.TopicStates()},
