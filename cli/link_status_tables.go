@@ -33,23 +33,30 @@ func writeStatusTables(out io.Writer, status api.LinkStatus, all bool) {
 	if status.Clusters.TargetLink != "" {
 		offsets = "OFFSETS ON THE TARGET"
 	}
-	writeStatusTable(out, "topic", []string{"TOPIC", "STATE", "BEHIND", "WAITS FOR"}, topicStatusRows(m.TopicRows), all)
+	isMoveWithoutSource := status.Clusters.TargetLink != "" && status.State == api.SourceDown
+	writeStatusTable(out, "topic", []string{"TOPIC", "STATE", "BEHIND", "WAITS FOR"}, topicStatusRows(m.TopicRows, isMoveWithoutSource), all)
 	writeStatusTable(out, "group", []string{"GROUP", "RUNS ON", "READS", offsets}, groupStatusRows(m.GroupRows), all)
 	fmt.Fprintln(out)
 }
 
 func inWords(code string) string { return strings.ToLower(strings.ReplaceAll(clean(code), "_", " ")) }
 
-func topicStatusRows(topics []api.TopicRow) (rows []statusRow) {
+func topicStatusRows(topics []api.TopicRow, isMoveWithoutSource bool) (rows []statusRow) {
 	for _, t := range topics {
 		lag := "?"
-		if t.Lag != nil {
+		if t.Missing != nil {
+			lag = t.Missing.Text()
+		} else if t.Lag != nil {
 			lag = fmt.Sprint(*t.Lag)
 		} else if t.State == api.TopicMoved || t.State == api.TopicNotMirrored {
 			lag = ""
 		}
-		rows = append(rows, statusRow{rank: slices.Index(api.TopicStates(), t.State), kind: inWords(t.State), done: t.State == api.TopicMoved,
-			cells: []string{clean(t.Topic), inWords(t.State), lag, clean(t.Text)}})
+		state := inWords(t.State)
+		if isMoveWithoutSource && slices.Contains(t.WaitsFor, api.WaitsForSource) {
+			state = "source down"
+		}
+		rows = append(rows, statusRow{rank: slices.Index(api.TopicStates(), t.State), kind: state, done: t.State == api.TopicMoved && t.Missing == nil,
+			cells: []string{clean(t.Topic), state, lag, clean(t.Text)}})
 	}
 	return rows
 }

@@ -31,6 +31,8 @@ func onTarget(m api.Mirror) string {
 	switch c := m.Target; {
 	case m.CopyOn == api.OnSource:
 		return "returning"
+	case c == nil && m.Missing != nil:
+		return "moved, lacks " + m.Missing.Text()
 	case c == nil && m.TargetLink != "" && m.MirrorStatus == "STOPPED":
 		return "moved"
 	case c == nil:
@@ -39,6 +41,8 @@ func onTarget(m api.Mirror) string {
 		return "PROBLEM"
 	case m.TargetLink != "":
 		return "opening"
+	case m.Missing != nil:
+		return "lacks " + m.Missing.Text()
 	case c.Lag == nil:
 		return "lag unknown"
 	case c.CaughtUp:
@@ -58,6 +62,8 @@ func targetLines(m api.Mirror) []string {
 		return []string{"The topic accepts writes on the target, and is copied back to the source."}
 	case m.CopyOn == api.OnSource:
 		return []string{"The topic is becoming writable on the source again."}
+	case m.Target == nil && m.Missing != nil:
+		return []string{"The topic accepts writes on the target, which lacks " + m.Missing.Text() + "."}
 	case m.Target == nil:
 		return []string{"The topic has moved, and accepts writes on the target."}
 	case m.Target.Problem != nil:

@@ -45,10 +45,10 @@ func (ls *Links) mirrors(links []string, status string) ([]MirrorInfo, error) {
 	h := hearOf(ls, img, links)
 	list := []MirrorInfo{}
 	for _, rec := range sortedLinks(img, links) {
-		onTarget := ls.targetCopies(img, rec)
+		addTarget := ls.targetFigures(img, rec)
 		for _, m := range stored.Mirrors(img, rec.ID) {
 			info := ls.mirrorInfo(img, rec, m, h)
-			info.OnTarget = onTarget(m, info)
+			addTarget(m, &info)
 			if status == "" || info.Status == status {
 				list = append(list, info)
 			}
@@ -69,7 +69,7 @@ func (ls *Links) Mirror(link, topic string) (MirrorInfo, error) {
 	}
 	info := ls.mirrorInfo(img, rec, m, hear(ls, ReportAsked{Links: []kafka.TopicID{rec.ID}, Topic: m.Topic.ID}))
 	if !info.storing {
-		info.OnTarget = ls.targetCopies(img, rec)(m, info)
+		ls.targetFigures(img, rec)(m, &info)
 		return info, nil
 	}
 	awaitStored(ls.env.Metadata, []MirrorInfo{info})

@@ -7,9 +7,13 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/board"
+	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/moveplan"
+	"github.com/hawserio/hawser/link/state/promoteplan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest/api"
 )
@@ -36,28 +40,43 @@ func mirrorFacts(info MirrorInfo, rec *meta.Mirror, now time.Time) board.Mirror 
 	return m
 }
 
-// targetCopies returns what describes a mirror topic on the target of its link, with the figures of its row in the status. It asks the target's
+// targetFigures returns what adds to a mirror topic the figures of its row in the status, if its link has a target. It asks the target's
 // coordinator once at most.
-func (ls *Links) targetCopies(img *meta.Image, link *meta.Link) func(stored.Mirror, MirrorInfo) *api.TargetCopy {
-	r, target := ls.runner(link.ID), stored.TargetOf(img, link.ID)
+func (ls *Links) targetFigures(img *meta.Image, link *meta.Link) func(stored.Mirror, *MirrorInfo) {
+	r := ls.runner(link.ID)
+	if r == nil || stored.TargetOf(img, link.ID) == nil {
+		return func(stored.Mirror, *MirrorInfo) {}
+	}
 	ask := sync.OnceValue(func() *moveplan.TargetState {
 		return cmp.Or(r.targetState(context.Background()), &moveplan.TargetState{})
 	})
-	return func(m stored.Mirror, info MirrorInfo) *api.TargetCopy {
+	acknowledged := settings.Acknowledged(link)
+	accepts := func(code string) func(string) bool {
+		return func(topic string) bool { return topicplan.Acknowledges(acknowledged, code, topic) }
+	}
+	losses := board.NewLosses(img, link.ID, accepts(promoteplan.RecordsStranded), accepts(promoteplan.RecordsMayBeMissing))
+	return func(m stored.Mirror, info *MirrorInfo) {
 		place := stored.PlaceOf(img, link.ID, m.Topic.Name)
-		stage := board.StageOf(place, m.State, stored.Target)
-		isOnItsWay := target != nil && place.Copy == stored.Target && stage != board.Astray
-		if r == nil || !isOnItsWay {
-			return nil
+		topic := board.Topic{Name: m.Topic.Name, Place: place, Stage: board.StageOf(place, m.State, stored.Target)}
+		if place.Copy == stored.Source {
+			topic.Stage = board.Returning
 		}
-		state := ask()
-		now := ls.env.Now()
-		topic := board.Topic{Name: m.Topic.Name, Place: place, Stage: stage, Mirror: mirrorFacts(info, m.Rec, now)}
-		row := board.Figures(board.Facts{Now: now, Topics: []board.Topic{topic}, Target: state}).Topics[topic.Name]
-		out := &api.TargetCopy{CaughtUp: row.CaughtUp && row.Lag != nil, Lag: row.Lag, RPOMs: row.RPOMs, LeftMs: row.LeftMs}
+		isOnItsWay := place.Copy == stored.Target && topic.Stage != board.Astray
+		state := &moveplan.TargetState{}
+		if isOnItsWay {
+			state = ask()
+		}
+		now, health := ls.env.Now(), r.remote.Health()
+		topic.Mirror, topic.Loss = mirrorFacts(*info, m.Rec, now), losses.Of(m, info.Stranded)
+		sourceAnswers := health.State == mirror.LinkActive && health.Problem.Code == ""
+		row := board.Figures(board.Facts{Now: now, Topics: []board.Topic{topic}, SourceAnswers: sourceAnswers, Target: state}).Topics[topic.Name]
+		info.Missing = row.Missing
+		if !isOnItsWay {
+			return
+		}
+		info.OnTarget = &api.TargetCopy{CaughtUp: row.CaughtUp && row.Lag != nil, Lag: row.Lag, RPOMs: row.RPOMs, LeftMs: row.LeftMs}
 		if problem := cmp.Or(state.Problem, state.Topics[topic.Name].Problem); problem.Code != "" {
-			out.Problem = &api.CodedError{ErrorCode: problem.Code, ErrorMessage: problem.Text}
+			info.OnTarget.Problem = &api.CodedError{ErrorCode: problem.Code, ErrorMessage: problem.Text}
 		}
-		return out
 	}
 }

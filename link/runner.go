@@ -23,6 +23,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/schemas"
 	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/moveplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/back"
 	"github.com/hawserio/hawser/link/switchover/failover"
@@ -81,6 +82,8 @@ type runner struct {
 	// storing counts the commands that are being stored, in several transactions. No stop begins meanwhile. So a command stops fetching on all its
 	// topics before it decides about any of them (rule P5). Reversals are not woken either, because each must see the others (rule R10).
 	storing atomic.Int32
+	// targetMembers is nil unless the link has a target, and cannot read its source.
+	targetMembers atomic.Pointer[moveplan.Members]
 }
 
 func newRunner(ls *Links, rec *meta.Link) *runner {
@@ -166,7 +169,7 @@ func (r *runner) start(ctx context.Context, coordinates bool) {
 
 // coordinate starts the work of the link's coordinator. duty.leave ends it.
 func (r *runner) coordinate() {
-	list := []func(context.Context){r.tasks.Run, r.promoteLoop, r.roles.Run, r.pushes.Run, r.stranded.Run, r.watchCommits, r.checker.Run}
+	list := []func(context.Context){r.tasks.Run, r.promoteLoop, r.roles.Run, r.pushes.Run, r.stranded.Run, r.watchCommits, r.watchTargetMembers, r.checker.Run}
 	list = append(list, r.moving.decide, r.moving.ids.Run, r.moving.census.Run, r.moving.census.WatchSource)
 	list = append(list, r.keepWindow, r.guard.Run, r.hidden.run, rehearsal.Leases{Broker: r.ls.broker, Link: r.id}.Run)
 	list = append(list, r.outages.Run, r.whole.Run, r.whole.RunChecks, r.pushes.RunMove, r.pushes.RunReturns, r.returns.Run)

@@ -1,6 +1,7 @@
 package metrics
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"strconv"
@@ -32,6 +33,8 @@ var (
 	metricReplayed  = desc("hawser_replayed_records_total", "Records that this broker has replayed or repaired into live topics since its start.")
 	metricTargetLag = desc("hawser_link_target_lag_offsets", "Offsets of the source that the target of a move lacks, in the topics that have not "+
 		"moved. Absent if unknown.", "link")
+	metricTargetMissing = desc("hawser_link_target_missing_offsets", "Offsets that hawser knows the target of a move to lack, from the last "+
+		"contact with the source until a repair or an acknowledgement. More can be missing while the source does not answer.", "link")
 	metricTargetRPO = desc("hawser_link_target_rpo_seconds", "How far the target of a move is behind the source, at most. Absent if unknown.",
 		"link")
 	metricFirstCopy = desc("hawser_link_target_first_copy_offsets", "Changes while the first copies of a move advance. It is 0 unless they are "+
@@ -81,7 +84,8 @@ type linkCollector struct{ links *link.Links }
 func (c linkCollector) Describe(out chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{metricLinks, metricTasks, metricTaskError, metricFetches, metricLent, metricFindings, metricRehearsed,
 		metricSchemasMissing, metricSchemasSynced, metricReplayed, metricDamage, metricOnlyHere, metricHoldEnd, metricCrowded,
-		metricTruncated, metricHeldBack, metricLostCommits, metricProtected, metricApplications, metricTargetLag, metricTargetRPO, metricTargetFailing, metricFirstCopy} {
+		metricTruncated, metricHeldBack, metricLostCommits, metricProtected, metricApplications, metricTargetLag, metricTargetRPO, metricTargetFailing, metricFirstCopy,
+		metricTargetMissing} {
 		out <- d
 	}
 }
@@ -92,6 +96,7 @@ func collectTarget(out chan<- prometheus.Metric, link string, flow api.TargetFlo
 	if flow.Lag != nil {
 		gauge(metricTargetLag, float64(*flow.Lag), link)
 	}
+	gauge(metricTargetMissing, float64(cmp.Or(flow.Missing, &api.Missing{}).Offsets), link)
 	gauge(metricFirstCopy, float64(flow.FirstCopyOffsets), link)
 	if flow.RPOMs != nil {
 		gauge(metricTargetRPO, float64(*flow.RPOMs)/1000, link)

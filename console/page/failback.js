@@ -49,7 +49,7 @@ export async function returnTopics(page, names) {
       const refused = refusals(await post(page, { ...request, prepare }, false));
       if (refused.length) return { nodes: notices("bad", refused) };
       return prepare ? "The records of " + words + " are copied until you fail back or cancel." :
-        "The failback of " + words + " has begun. Start the applications on the source when the topics are neither RETURNING nor MOVED.";
+        "Hawser has accepted the failback of " + words + ". The status says when they are back on the source, so that you can start their applications there.";
     };
     return {
       nodes: [...drawPlan(would, "Changes"), ...notices("wait", warnings[method.value] ? [warnings[method.value]] : []),

@@ -7,7 +7,7 @@ import { cancelFailbacks, failBackTopics, returnTopics } from "./failback.js";
 import { age, bytes, count, lagOf, lagWords, live, seconds, several, since, totalLag } from "./figures.js";
 import { input, press, select, whyOff } from "./form.js";
 import { pageLink, pager } from "./list.js";
-import { rowFigures, rowState, rowStates, rowWeight } from "./move.js";
+import { missingWords, rowFigures, rowState, rowStates, rowWeight } from "./move.js";
 import { utc } from "./recovery.js";
 import { badgeWord, bothWays, plainWords, topicMood, topicState } from "./status.js";
 import { nextStep } from "./steps.js";
@@ -115,7 +115,7 @@ export function topicsCard(page) {
     toggle.setAttribute("aria-expanded", String(opened.has(name)));
     const lag = live(m) ? lagWords(totalLag(m)) : !m.failback ? "–" : m.failback.lag < 0 ? "unknown" : count(m.failback.lag) + " to copy back";
     const inMove = rowInMove(m);
-    const figures = inMove || m.target ? rowFigures(inMove || m.target) : [lag, live(m) ? seconds(age(m)) : "–"];
+    const figures = inMove || m.target ? rowFigures(inMove || m.target) : [m.missing ? missingWords(m.missing) : lag, live(m) ? seconds(age(m)) : "–"];
     return [make("tr", page.selected.has(name) ? "selected" : "", make("td", "pick", tick("Select " + name, page.selected.has(name), then(() => page.selected.delete(name) || page.selected.add(name)))),
       make("td", "name", toggle, m.source_topic_name === name ? null : make("span", "line quiet", "from " + m.source_topic_name)), make("td", "", inMove ? rowState(inMove) : topicState(m),
         inMove && m.mirror_status !== "ACTIVE" ? make("span", "line quiet", m.mirror_status) : null, ...notes(page, m)),

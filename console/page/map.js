@@ -2,6 +2,7 @@
 import { make } from "./dom.js";
 import { rate, seconds, several } from "./figures.js";
 import { pageLink } from "./list.js";
+import { missingWords } from "./move.js";
 import { state } from "./state.js";
 import { moods, viewOf } from "./status.js";
 
@@ -92,6 +93,7 @@ function onward(j) {
     returning && several(returning, "topic") + " returning"].filter(Boolean);
   const above = done ? "Nothing is copied" : cut ? "Interrupted" : going.join(" · ") || "Copying";
   const below = done ? [] : ["From end to end:", "lag " + (lag === null ? "unknown" : several(lag, "record")), "RPO " + seconds(flow?.rpo_ms ?? null)];
+  if (flow?.missing) below.push("lacks " + missingWords(flow.missing));
   return [make("div", "arrow", make("div", "above", make("b", "", above)), line, make("div", "below", ...below.map((text) => make("div", "", text)))),
     box(to, "Target cluster", [[j.view.target, j.link.link_name]])];
 }

@@ -1,7 +1,7 @@
 // What the pages say about a move. Its applications never use this cluster, so rows and figures are those of the target.
 import { statusOf } from "./api.js";
 import { make } from "./dom.js";
-import { bytes, count, long, rate, seconds } from "./figures.js";
+import { bytes, count, long, rate, seconds, several } from "./figures.js";
 import { table } from "./form.js";
 import { number, pageLink } from "./list.js";
 import { state } from "./state.js";
@@ -32,8 +32,11 @@ export const rowWeight = (row) => -rowStates.indexOf(row.state);
 export const rowState = (row) => make("span", "state", make("span", "badge " + (rowMoods[row.state] || ""), row.state.replaceAll("_", " ")), " ",
   (row.waits_for ? "waits for " : "") + (row.text || ""));
 
-/** rowFigures has the cells for lag and RPO. @param {{lag: number | null, rpo_ms: number | null}} row */
-export const rowFigures = (row) => [row.lag === null ? "unknown" : count(row.lag), seconds(row.rpo_ms)];
+/** missingWords says what the target is known to lack. @param {import("./types.js").Missing} m */
+export const missingWords = (m) => m.counted ? "up to " + several(m.offsets, "record") : "at least " + several(m.offsets, "offset");
+
+/** rowFigures has the cells for lag and RPO. @param {{lag: number | null, rpo_ms: number | null, missing?: import("./types.js").Missing}} row */
+export const rowFigures = (row) => [row.missing ? missingWords(row.missing) : row.lag === null ? "unknown" : count(row.lag), seconds(row.rpo_ms)];
 
 /** @param {TargetCopy} c */
 export function targetWords(c) {

@@ -6,7 +6,7 @@
  * @typedef {{link_name: string, mirror_topic_name: string, source_topic_name: string, num_partitions: number, mirror_lags: PartitionLag[],
  *   recovery_window?: {earliest_ms: number, bytes?: number},
  *   mirror_status: string, mirror_topic_error: string, mirror_topic_error_message?: string, state_time_ms: number, failback?: Failback, released?: boolean,
- *   target_link?: string, target?: TargetCopy}} Mirror
+ *   target_link?: string, target?: TargetCopy, missing?: Missing}} Mirror
  * @typedef {{caught_up: boolean, lag: number | null, rpo_ms: number | null, left_ms: number | null, problem?: {error_message: string}}} TargetCopy
  * @typedef {{state: string, lag: number, error?: CodedError, waiting_for?: CodedError, quarantine_topic_name?: string, warnings?: string[]}} Failback
  * @typedef {{arrived: number, left_behind: number, refused: number, missing: number, source_known: boolean, incomplete?: boolean,

@@ -9,7 +9,7 @@ const (
 	SourceDown    = "SOURCE_DOWN"
 	SourceDamaged = "SOURCE_DAMAGED" // it answers, but has lost something, or works only in part
 	FailingOver   = "FAILING_OVER"
-	FailedOver    = "FAILED_OVER" // this cluster is live, and has no standby
+	FailedOver    = "FAILED_OVER" // this cluster is live, and has no standby. In a move, the target is live, and may lack records
 	Prepared      = "PREPARED"    // this cluster is live, and the former source keeps up with it
 	Returning     = "RETURNING"
 	Split         = "SPLIT" // some topics accept writes here, and others on the source

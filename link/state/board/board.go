@@ -5,10 +5,11 @@
 // Invariants:
 //   - Each fact carries its time. A lag from facts older than Fresh is unknown, and never the last known number.
 //   - A state from older answers of the source has their age beside it, so that the topics of a slow source can still move.
+//   - A fact is unknown only if the cluster that it comes from is silent. What the target is known to lack stays until it is settled.
 //   - The rows only inform. A promotion asks both clusters for itself.
 //
 // For example, orders has caught up, and the check has found 3 s ago that the group billing reads it on the source. Its row is IN_USE, and names
-// billing. If the source then stops answering, both rows become UNKNOWN.
+// billing. If the source then stops answering, the row of orders becomes UNKNOWN, and that of billing has only what the target says.
 package board
 
 import (
@@ -108,6 +109,9 @@ type Topic struct {
 	OfRegistry bool
 	// ReturnWaitsFor is one of the api.WaitsFor values, if it is returning.
 	ReturnWaitsFor string
+	// ReturnedAt is when the failback began that has brought it back to the source. It is zero if none has.
+	ReturnedAt time.Time
+	Loss       Loss
 }
 
 // LateRecords are those that a mirror topic has got in the last seconds, and that may have waited on the source. It is zero if there are none.

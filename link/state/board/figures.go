@@ -32,6 +32,7 @@ func Figures(f Facts) Measures {
 		row := f.figures(t)
 		if f.Target != nil {
 			row.LiveOn, row.CopyOn = t.Place.Live.String(), t.Place.Copy.String()
+			row.Missing = f.missing(t)
 		}
 		all.Topics[t.Name] = Measure{TopicRow: row, IsBehind: row.RPOMs == nil || *row.RPOMs > RPOMax.Milliseconds()}
 		rows = append(rows, row)

@@ -13,7 +13,7 @@ import (
 
 // In these lists, a later value replaces an earlier one.
 var (
-	placeOrder  = []string{api.RunsNowhere, api.RunsNotOnSource, api.RunsOnTarget, api.RunsOnSource, api.RunsOnBoth}
+	placeOrder  = []string{api.RunsNowhere, api.RunsNotOnSource, api.RunsNotOnTarget, api.RunsUnknown, api.RunsOnTarget, api.RunsOnSource, api.RunsOnBoth}
 	offsetOrder = []string{api.OffsetsOwn, api.OffsetsSame, api.OffsetsUnknown, api.OffsetsDifferent, api.OffsetsArriving, api.OffsetsFollow}
 )
 
@@ -33,8 +33,8 @@ func joinPlaces(a, b string) string {
 func (f Facts) groupRows() (rows []api.GroupRow) {
 	byName := map[string]api.GroupRow{}
 	for _, t := range f.Topics {
-		offsets := offsetsOf(t, f.Readers[t.Name])
-		for name, place := range f.placesOf(f.Readers[t.Name]) {
+		places, offsets := f.groupsOf(t)
+		for name, place := range places {
 			row := byName[name]
 			row.RunsOn = joinPlaces(row.RunsOn, place)
 			row.Offsets = later(offsetOrder, row.Offsets, offsets[name])
@@ -50,13 +50,44 @@ func (f Facts) groupRows() (rows []api.GroupRow) {
 		row.Group = name
 		if f.SourceAnswers {
 			row.AgeMs = f.shownAge(f.ReadersAt)
-		} else {
-			row.RunsOn = api.RunsUnknown
-			row.Offsets = api.OffsetsUnknown
 		}
 		rows = append(rows, row)
 	}
 	return rows
+}
+
+// groupsOf says where the groups of a topic run, and how their offsets are at its destination.
+func (f Facts) groupsOf(t Topic) (places, offsets byGroup) {
+	places = f.placesOf(f.Readers[t.Name])
+	if f.SourceAnswers {
+		return places, f.offsetsOf(t, f.Readers[t.Name])
+	}
+	if f.Target != nil && f.Target.Members != nil {
+		places.set(api.RunsUnknown, f.Target.Members.Readers[t.Name])
+	}
+	offsets = byGroup{}
+	for name := range places {
+		places[name] = f.placeWithoutSource(name)
+		offsets[name] = api.OffsetsUnknown
+		if f.Target != nil && (t.Stage == Moved || t.Stage == Returning) {
+			offsets[name] = api.OffsetsOwn
+		}
+	}
+	return places, offsets
+}
+
+// placeWithoutSource returns what the target alone says about the members of a group.
+func (f Facts) placeWithoutSource(group string) string {
+	if f.Target == nil || f.Target.Members == nil || f.Now.Sub(f.Target.Members.At) > Fresh {
+		return api.RunsUnknown
+	}
+	switch there := f.Target.Members.Groups[group]; {
+	case there.Hidden:
+		return api.RunsUnknown
+	case there.Active:
+		return api.RunsOnTarget
+	}
+	return api.RunsNotOnTarget
 }
 
 // byGroup has a value for each group of one topic.
@@ -81,14 +112,16 @@ func (f Facts) placesOf(r promoteplan.Readers) byGroup {
 	return places
 }
 
-func offsetsOf(t Topic, r promoteplan.Readers) byGroup {
+func (f Facts) offsetsOf(t Topic, r promoteplan.Readers) byGroup {
 	offsets, there := byGroup{}, r.Target
 	offsets.set(api.OffsetsOwn, r.Idle, r.Continued, there.Running)
 	if t.Stage != Moved && t.Stage != Returning { // otherwise, its offsets came with it, perhaps after the check
 		offsets.set(api.OffsetsUnknown, r.Idle)
 		offsets.set(api.OffsetsSame, r.Arrived)
 		offsets.set(api.OffsetsDifferent, offsetplan.GroupsOf(slices.Concat(there.Own, there.Outlived, there.Stale)), there.Lost, there.Dated)
-		offsets.set(api.OffsetsArriving, r.Arriving)
+		if there.Compared || !f.targetIsSilent(t) { // otherwise, the check has listed them because it could not compare them
+			offsets.set(api.OffsetsArriving, r.Arriving)
+		}
 	}
 	offsets.set(api.OffsetsDifferent, offsetplan.GroupsOf(there.Late))
 	offsets.set(api.OffsetsFollow, r.Running)

@@ -15,6 +15,8 @@ const problemOnTarget = "TARGET_PROBLEM"
 
 func (f Facts) withState(t Topic, row api.TopicRow) api.TopicRow {
 	row.State, row.WaitsFor = f.state(t, row)
+	awaitsProducers := !t.ReturnedAt.IsZero() && t.Mirror.GrewAfter.Before(t.ReturnedAt)
+	row.Returned = awaitsProducers && t.Stage == Mirrored
 	readers := f.Readers[t.Name]
 	var groups []string
 	switch {

@@ -12,9 +12,12 @@ func (f Facts) total(rows []api.TopicRow) *api.TargetFlow {
 	if f.Target == nil {
 		return nil
 	}
-	flow := &api.TargetFlow{Lag: new(int64), RPOMs: new(int64)}
+	flow := &api.TargetFlow{Lag: new(int64), RPOMs: new(int64), Missing: totalMissing(rows)}
 	if f.mirrorsNothingYet() {
 		return &api.TargetFlow{}
+	}
+	if !slices.ContainsFunc(f.Topics, Topic.isOnItsWay) && slices.ContainsFunc(f.Topics, Topic.IsUnsettled) { // 0 would say that nothing is missing
+		return &api.TargetFlow{Missing: flow.Missing}
 	}
 	var counted, stopped int
 	for i, t := range f.Topics {

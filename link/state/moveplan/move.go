@@ -9,6 +9,7 @@ import (
 	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/configplan"
 	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/offsetplan"
 	"github.com/hawserio/hawser/link/state/pushplan"
 )
 
@@ -221,6 +222,17 @@ type TargetState struct {
 	Topics map[string]TargetCopy
 	// Returns has the topics on their way back. The link of the source adds them.
 	Returns map[string]ReturnState `json:"-"`
+	// The link of the source adds these too. Members is set while the source cannot be read. IsSilent says that no broker of the target answers.
+	Members  *Members `json:"-"`
+	IsSilent bool     `json:"-"`
+}
+
+// Members is what the target alone has said of the groups of a move.
+type Members struct {
+	At time.Time
+	// Readers has the names of the groups that are known to read each topic.
+	Readers map[string][]string
+	Groups  map[string]offsetplan.TargetGroup
 }
 
 // ReturnState is what the metadata does not say of a return.

@@ -250,6 +250,14 @@ type Seen struct {
 	Left    *time.Duration
 }
 
+// counted returns Stranded, or nil if that is unknown.
+func (s Seen) counted() *int64 {
+	if !s.StrandedKnown {
+		return nil
+	}
+	return &s.Stranded
+}
+
 func (s Seen) behind(most time.Duration) bool { return s.Mirror.RPO == nil || *s.Mirror.RPO > most }
 
 // Finding is an error of the link's check that was not acknowledged.

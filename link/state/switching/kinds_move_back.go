@@ -2,15 +2,22 @@ package switching
 
 // A move whose source has died, or whose topics return.
 var (
-	MayFailOverToTarget = kind("", "If the applications cannot wait for the source, a failover makes the topics writable on the target, without the records that "+
-		"only the source has. Its gap must be more offsets than a partition can lack. See the plan with '{{.PlanFailoverToTarget}}'.")
+	DownInMove = kind("SOURCE_DOWN", "{{.Silence}}. If the applications can wait, the move continues when it answers. Otherwise, make the topics "+
+		"writable on the target, without the records that only the source has: {{.Use `FAIL_OVER`}}.")
+	HasFailedOverToTarget = kind("", "{{.N}} of {{.Count `topic`}} {{if or (eq .N 1) (eq (len .Names) 1)}}is{{else}}are{{end}} live on {{.Destination}}.")
+	LacksOffsets          = kind("", "The target lacks {{.Text}}.")
+	StartsOnTarget        = kind("", "Start the applications on the target, and keep this link.")
+	TargetIsSilent        = kind("TARGET_DOWN", "The target{{.TargetLabel}} does not answer, and these topics are live there: {{.List}}. A failback needs "+
+		"the target. If that is lost for good, the source can take the topics as it has them, without the records that they have got on the target. "+
+		"{{if .Yes}}For that, {{.Use `CANCEL`}}. Then{{else}}For that,{{end}} lift any fence of the source: {{.Use `UNFENCE`}}.")
 	MayLackRecords = kind("RECORDS_MAY_BE_MISSING", "The target can lack the last records of these topics, because they became writable without a promotion: "+
 		"{{.List}}. Hawser counts them when it can read the source. If that is gone for good, {{.Use `ACKNOWLEDGE` `RECORDS_MAY_BE_MISSING`}}.")
 	FenceBeforeRepair = kind("", "The source is back, and accepts writes to topics that have failed over: {{.List}}. Fence them before the repair. "+
-		"That needs a login that may change ACLs there. If the link has none, add --admin-config FILE to the fence command. If you have none either, "+
-		"stop their producers yourself, and {{.Use `REPAIR`}}.")
-	MayReturn = kind("", "These topics have failed over, and can stay on the target: {{.List}}. To return all moved topics to the source instead, see the "+
-		"plan with '{{.Run `failback` `--dry-run`}}'.")
+		"That needs a login that may change ACLs there. If you have none, stop their producers yourself, and {{.Use `REPAIR`}}.")
+	MayReturn = kind("", "These topics have failed over: {{.List}}. They can stay on the target, or return. To return all moved topics to the source, "+
+		"see the plan with '{{if .Yes}}{{.Run `failback` `--dry-run`}}{{else}}{{.Run `failback` `--admin-config` `FILE` `--dry-run`}}{{end}}'.")
+	HaveReturned = kind("", "Back on the source: {{.List}}. Start their applications with {{.SourceAddress}}. To move them to the target again "+
+		"instead, {{.UsePromotion}}.")
 
 	ReturnIsPrepared = kind("", "Prepared to return to the source: {{.List}}. Stop their applications on the target, and repeat the failback without "+
 		"--prepare. To keep them on the target, use --cancel.")

@@ -82,9 +82,10 @@ var (
 		"delete the link. That needs --with-live-mirrors if it has fences. Otherwise, a repair delivers such records when the source answers.")
 	ComparesAfterMove   = kind("", "The link is checking that nothing is left on the source.")
 	OtherNeedsLink      = kind("", "Keep the link while the other cluster mirrors topics of this one.")
-	FenceBeforeDeletion = kind("", "A fence keeps producers away from the source. {{if .Yes}}Lift it only if the applications stay on the target{{else}}When all "+
-		"have moved, lift it{{end}}, so that the link can be deleted.{{if .Yes}} A failback lifts the fence by itself.{{end}}")
+	FenceBeforeDeletion = kind("", "A fence keeps producers away from the source. {{if .Yes}}To stay on the target, {{.Use `UNFENCE`}}, and then delete "+
+		"the link. A failback lifts the fence by itself.{{else}}When all have moved, lift it, so that the link can be deleted.{{end}}")
 	LinkIsDone = kind("", "Nothing is left to move, and the source keeps its data. The topics, groups and ACLs stay {{.Where}} when you delete the link."+
+		"{{if .Yes}} To stay on the target, {{.Use `DELETE_LINK`}}.{{end}}"+
 		"{{if .Names}} Groups with offsets but no members on the source: {{.List}}. A reader that assigns its own partitions is no member, so "+
 		"make sure that they have moved.{{end}}")
 )

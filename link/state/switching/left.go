@@ -7,6 +7,7 @@ import (
 	"github.com/hawserio/hawser/link/state/offsetplan"
 	"github.com/hawserio/hawser/link/state/promoteplan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/rest/api"
 )
 
 // What a move to a target would leave behind (rules G9 and G10). The findings of the check have the errors about groups.
@@ -40,6 +41,7 @@ func (j *judging) targetGroups() (moved []string) {
 			own = append(own, offsetplan.GroupsOf(g.Outlived)...)
 		}
 	}
+	moved = append(moved, j.groupsOnTarget()...)
 	const unknownShown = 5
 	for _, text := range unknown[:min(len(unknown), unknownShown)] {
 		j.Warnings.add(Note{Kind: Quoted, Text: text})
@@ -48,6 +50,16 @@ func (j *judging) targetGroups() (moved []string) {
 	j.Details.about(GroupsKeepOwn, union(own, nil))
 	j.Warnings.about(GroupsStale, union(stale, nil))
 	return union(moved, nil)
+}
+
+// groupsOnTarget lists the groups whose rows say that they run there. Those are known without the source too.
+func (j *judging) groupsOnTarget() (list []string) {
+	for _, row := range j.rows.Groups {
+		if row.RunsOn == api.RunsOnTarget {
+			list = append(list, row.Group)
+		}
+	}
+	return list
 }
 
 // hasRepairableCommits reports whether the advised repair would settle an error about late commits.

@@ -33,7 +33,7 @@ func (j *judging) migrating() {
 	j.Errors.about(RefusesWrites, names(j.topics, j.refusesWrites)) // only now, because a promotion is its remedy
 
 	all := union(names(j.topics, every), slices.Concat(missing, j.returning()))
-	j.Says.add(Note{Kind: IsMigrating, N: int64(j.Migration.TopicsMoved), Names: all, OmitsDestination: len(j.onFormerTarget()) > 0})
+	j.sumUpMove(facts, Note{Kind: IsMigrating, N: int64(j.Migration.TopicsMoved), Names: all, OmitsDestination: len(j.onFormerTarget()) > 0})
 	if j.Unselected > 0 {
 		j.Says.add(Note{Kind: LeavesUnselected, N: int64(j.Unselected)})
 	}
@@ -47,12 +47,13 @@ func (j *judging) migrating() {
 		j.Details.about(GroupsOnSource, j.groupsWith(api.OffsetsFollow))
 	}
 	if !plant.On("advice-forgets-writers") {
-		j.Details.about(OffsetsArrived, j.groupsWith(api.OffsetsSame))
+		j.Details.about(OffsetsArrived, ReadyGroups(j.Migration))
 	}
 	j.Migration.GroupsOnTarget = limited(without(j.targetGroups(), j.groupsWith(api.OffsetsFollow)))
 	if len(missing) > 0 {
 		j.Details.add(Note{Kind: NotMirroredYet, Names: missing, Yes: set.Manual || j.autoMirroringWaits(), Text: set.Prefix})
 	}
+	j.Details.about(HaveReturned, Returned(j.Migration))
 	wave, ofRegistry := Wave(j.Migration)
 	j.Details.about(StopsRegistry, ofRegistry)
 	j.Details.about(CanMove, wave)
@@ -140,6 +141,7 @@ func (j *judging) afterMoving() {
 		j.Details.say(KeepsForRepair)
 	case s.Settings.HasAddress:
 		j.Details.say(AddressInUse)
+	case !j.sourceAnswers() && j.Says.has(HasFailedOverToTarget): // another warning says that, and the link is still needed
 	case !j.sourceAnswers():
 		j.Warnings.add(j.silent(DownAfterMove))
 	case !j.checked() || j.count(j.isCompared) < len(j.topics):
@@ -153,7 +155,7 @@ func (j *judging) afterMoving() {
 		for _, t := range j.topics {
 			idle = append(idle, j.Readers[t.Name].Idle...)
 		}
-		j.Details.add(Note{Kind: LinkIsDone, Names: union(idle, nil)})
+		j.Details.add(Note{Kind: LinkIsDone, Names: union(idle, nil), Yes: j.Details.has(MayReturn)})
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/hawserio/hawser/link/state/board"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/state/wayback"
@@ -13,16 +14,36 @@ import (
 // A move has two ways besides the promotion. If its source dies, the status leads through these steps: a failover with a gap, a warning until the
 // source can be compared, the fence, the repair, and the offer of a failback. And while topics return to the source, it says what they wait for.
 
+// sumUpMove begins the summary with progress, unless a failover has ended the move, and its loss is still open.
+func (j *judging) sumUpMove(f board.Facts, progress Note) {
+	failedOver := names(j.topics, j.hasFailedOver)
+	isOpen := func(t board.Topic) bool { return t.IsUnsettled() && has(failedOver, t.Name) }
+	isAtEnd := j.Target != nil && j.Places.CopiedTo(stored.Target)+j.Places.CopiedTo(stored.Source) == 0
+	hasFailedOver := isAtEnd && slices.ContainsFunc(f.Topics, isOpen)
+	if hasFailedOver {
+		progress.Kind = HasFailedOverToTarget
+	}
+	j.Says.add(progress)
+	if flow := j.rows.Target; flow != nil && flow.Missing != nil {
+		j.Says.add(Note{Kind: LacksOffsets, Text: flow.Missing.Text()})
+	}
+	if hasFailedOver {
+		j.Says.say(StartsOnTarget)
+	}
+}
+
 // disaster must run after the errors are collected.
 func (j *judging) disaster() {
 	if j.Target == nil {
 		return
 	}
-	if j.awaitsSource() && j.count(Topic.mirrors) > 0 {
-		j.Details.say(MayFailOverToTarget)
-	}
+	j.targetIsLost()
 	failedOver := those(j.topics, j.hasFailedOver)
 	j.Warnings.about(MayLackRecords, names(failedOver, func(t Topic) bool { return !j.isCountedOrAccepted(t) }))
+
+	if j.Says.has(HasFailedOverToTarget) && j.sourceIsDown() {
+		j.Warnings.add(j.silent(DownInOutage))
+	}
 
 	outage := j.link.Image.Outages[j.link.Link.ID]
 	sourceIsBack := outage != nil && outage.DownMs != 0 && j.sourceAnswers()
@@ -32,7 +53,26 @@ func (j *judging) disaster() {
 	case canFence && j.Errors.has(StrandedAfterMove) && slices.ContainsFunc(failedOver, j.awaitsRepair):
 		j.Details.about(FenceBeforeRepair, j.unfencedAfterFailover().Names)
 	case !leftAfterMove.holds(j) && !j.awaitsDecision() && !j.Warnings.has(MayLackRecords):
-		j.Details.about(MayReturn, names(failedOver, every))
+		if len(failedOver) > 0 {
+			j.Details.add(Note{Kind: MayReturn, Names: names(failedOver, every), Yes: j.HasAdmin})
+		}
+	}
+}
+
+// targetIsLost says how to go on without a target that has topics.
+func (j *judging) targetIsLost() {
+	if !j.Target.IsSilent {
+		return
+	}
+	n := Note{Kind: TargetIsSilent}
+	for _, row := range j.rows.Topics {
+		if row.LiveOn == api.OnTarget {
+			n.Names = append(n.Names, row.Topic)
+			n.Yes = n.Yes || row.CopyOn == api.OnSource
+		}
+	}
+	if len(n.Names) > 0 {
+		j.Warnings.add(n)
 	}
 }
 
@@ -49,7 +89,7 @@ func (j *judging) isCountedOrAccepted(t Topic) bool {
 
 func (j *judging) unfencedAfterFailover() Advice {
 	open := names(j.topics, func(t Topic) bool { return j.hasFailedOver(t) && t.Fence == nil })
-	return Advice{Names: open[:min(len(open), promotedMax)]}
+	return Advice{Names: open[:min(len(open), promotedMax)], NeedsLogin: !j.HasAdmin}
 }
 
 // returning lists the topics that are on their way back. Hawser may have no copy of them.
@@ -93,7 +133,7 @@ func (j *judging) returns() {
 			waits = append(waits, TopicText{name, problem.Text})
 		case problem.Code != "":
 			problems = append(problems, TopicText{name, problem.Text})
-		case j.returnWaitsFor(name) == api.WaitsForCommand:
+		case j.returnWaitsFor(name) == api.WaitsForCommand && !j.Target.IsSilent:
 			prepared = append(prepared, name)
 		}
 	}

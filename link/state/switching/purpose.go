@@ -42,6 +42,9 @@ func (j *judging) lacksProtection() {
 
 // steps returns those of the purpose, and marks the present one.
 func (j *judging) steps() []api.PurposeStep {
+	if j.Says.has(HasFailedOverToTarget) { // they are those of a planned move, whose last one deletes the link
+		return nil
+	}
 	steps, present := slices.Clone(j.link.Settings.Purpose.Steps), j.step()
 	for i := range steps {
 		steps[i].Current = steps[i].Name == present
@@ -87,7 +90,9 @@ func (j *judging) awaitsSource() bool {
 
 // troubles adds what is wrong with a link that is no standby, and with its mirror topics.
 func (j *judging) troubles() {
-	if j.awaitsSource() {
+	if j.awaitsSource() && j.Target != nil && len(j.topics) > 0 {
+		j.Errors.add(j.silent(DownInMove))
+	} else if j.awaitsSource() {
 		j.Errors.add(j.silent(DownWhileMirroring))
 	} else if !j.sourceIsDown() {
 		if j.connects() {

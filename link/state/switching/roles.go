@@ -47,7 +47,7 @@ func (s Status) Roles() Roles {
 		r.WasLive = r.Source == RoleLive && r.Here != RoleLive && s.LiveOn != api.OnSeveral
 		r.Source = RoleSilent
 	}
-	if r.Target != nil && notes.has(TargetFails) {
+	if r.Target != nil && (notes.has(TargetFails) || notes.has(TargetIsSilent)) {
 		r.Target = new(RoleSilent)
 	}
 	r.Interrupted = r.Direction != "" && (r.Source == RoleSilent || notes.has(LinkPaused) || notes.has(LinkFails) || notes.has(WasUnlocked))

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/link/state/board"
@@ -23,6 +24,7 @@ const migrationListMax = 200
 func (j *judging) wholeWay() board.Facts {
 	f := board.Facts{Now: j.At, SourceAnswers: j.sourceAnswers(), ReadersAt: j.ReadersAt, Target: j.Target}
 	img, link := j.link.Image, j.link.Link
+	losses := board.NewLosses(img, link.ID, j.link.Settings.MayStrand, j.link.Settings.MayBeUncounted)
 	for _, t := range j.topics {
 		seen := j.Seen[t.Name]
 		one := board.Topic{Name: t.Name, Place: t.Place, Stage: j.stageOf(t), Mirror: seen.Mirror, InTransaction: seen.InTransaction,
@@ -30,6 +32,10 @@ func (j *judging) wholeWay() board.Facts {
 		if p := j.link.pushToTarget(t); p != nil {
 			one.WasCopied = p.Merged().Settled
 		}
+		if ret := link.Returns[t.Name]; j.Target != nil && stored.HasReturned(ret) {
+			one.ReturnedAt = time.UnixMilli(ret.SinceMs)
+		}
+		one.Loss = losses.Of(t.Mirror, seen.counted())
 		one.Mirror.Failing = one.Mirror.Failing || seen.Problem != "" || t.State != mirror.Active
 		f.Topics = append(f.Topics, one)
 	}
@@ -125,8 +131,12 @@ func (j *judging) groupsWith(offsets string) (list []string) {
 
 // Wave returns the topics whose promotion the status advises, and the topic of a schema registry if that can move. Promoting that one takes the
 // registry down for all teams, and a registry is no group that hawser could see. So it joins the wave only when no other topic is left.
+// A topic that has just returned looks unused, because its applications are still to be started. To promote it would undo the failback.
 func Wave(m *api.Migration) (topics, ofRegistry []string) {
 	for _, row := range m.TopicRows {
+		if row.Returned {
+			continue
+		}
 		if slices.Contains(row.WaitsFor, api.WaitsForRegistry) {
 			ofRegistry = append(ofRegistry, row.Topic)
 		} else if row.State == api.TopicCanMove {
@@ -137,6 +147,28 @@ func Wave(m *api.Migration) (topics, ofRegistry []string) {
 		return ofRegistry, ofRegistry
 	}
 	return topics, ofRegistry
+}
+
+// Returned lists the topics that are back on the source, and whose applications do not run there yet.
+func Returned(m *api.Migration) (topics []string) {
+	for _, row := range m.TopicRows {
+		if row.Returned && row.State != api.TopicInUse {
+			topics = append(topics, row.Topic)
+		}
+	}
+	return topics
+}
+
+// ReadyGroups lists the stopped groups that the status advises to start at the destination.
+func ReadyGroups(m *api.Migration) (groups []string) {
+	returned := Returned(m)
+	for _, row := range m.GroupRows {
+		readsReturned := slices.ContainsFunc(row.Topics, func(topic string) bool { return has(returned, topic) })
+		if row.Offsets == api.OffsetsSame && !readsReturned {
+			groups = append(groups, row.Group)
+		}
+	}
+	return groups
 }
 
 // oldFacts puts the age of the oldest row above the advice, because a long table hides most rows.

@@ -65,6 +65,7 @@ var (
 
 	standbyIsAlone  = inPhase("the link would stand by and has topics, but the source does not answer", sourceDown)
 	mirrorsAreAlone = blamed("the link is no standby, not all of its topics have moved, and the source does not answer", DownWhileMirroring)
+	moveIsAlone     = blamed("the link has a target, not all of its topics have moved, and the source does not answer", DownInMove)
 
 	refusesWrites = severe("partitions there lack a leader or replicas", loss.NoLeader, loss.UnderMinISR)
 	worksInPart   = severe("it lacks leaders, replicas or a controller", loss.NoLeader, loss.UnderMinISR, loss.NoController)
@@ -73,7 +74,7 @@ var (
 )
 
 // silences are the notes about a source that does not answer.
-var silences = []Kind{IsDown, Down, DownInFailover, DownInOutage, DownInCopy, DownInOpening, DownWhileMirroring, DownAfterMove, OtherUnknown}
+var silences = []Kind{IsDown, Down, DownInFailover, DownInOutage, DownInCopy, DownInOpening, DownWhileMirroring, DownInMove, DownAfterMove, OtherUnknown}
 
 // Switches.
 var (
@@ -134,11 +135,14 @@ var (
 	someLeft    = sign{"a migration has topics that only the source has", func(j *judging) bool {
 		return j.phase == migrating && len(j.unmirrored()) > 0
 	}}
-	needsNames   = sign{"a filter would not work, or would take topics that are to stay", (*judging).needsNames}
-	lacksFilters = sign{"the link has no filters", func(j *judging) bool { return j.link.Settings.Manual }}
-	needsFence   = noted("the source of a move is back after a failover, with records that need a repair, and without a fence", FenceBeforeRepair)
-	onlyFenced   = noted("only a fence is left of a migration", FenceBeforeDeletion)
-	isDone       = noted("nobody needs the link of a migration any more", LinkIsDone)
+	needsNames     = sign{"a filter would not work, or would take topics that are to stay", (*judging).needsNames}
+	lacksFilters   = sign{"the link has no filters", func(j *judging) bool { return j.link.Settings.Manual }}
+	needsFence     = noted("the source of a move is back after a failover, with records that need a repair, and without a fence", FenceBeforeRepair)
+	lossIsOpen     = noted("a move has failed over, and the target lacks records, or they were not counted yet", HasFailedOverToTarget)
+	mayReturn      = noted("the topics of a move have failed over, and can stay or return", MayReturn)
+	targetIsSilent = noted("topics are live on a target that does not answer", TargetIsSilent)
+	onlyFenced     = noted("only a fence is left of a migration", FenceBeforeDeletion)
+	isDone         = noted("nobody needs the link of a migration any more", LinkIsDone)
 )
 
 // fixOfFindings returns the advice that all errors of the check share, if they do.

@@ -23,6 +23,8 @@ type Advice struct {
 	Configs []api.ConfigData `json:",omitempty"`
 	// Typed is the command of a finding, as its check has printed it. Without a remedy, it has no button.
 	Typed string `json:",omitempty"`
+	// NeedsLogin says that the command changes ACLs on the source, and that the link has stored no admin login for that.
+	NeedsLogin bool `json:",omitempty"`
 }
 
 // Status is where a link stands.

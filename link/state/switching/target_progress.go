@@ -17,7 +17,13 @@ func (j *judging) progressOf(topics []Topic) *pushplan.CopyProgress {
 			sum = one.Plus(sum)
 		}
 	}
-	if backlog := j.backlogOf(topics); sum != nil && backlog != nil {
+	var lacking Backlog
+	for _, t := range topics {
+		if t.mirrors() && !j.figures.Topics[t.Name].CaughtUp {
+			lacking.join(j.Seen[t.Name].Backlog)
+		}
+	}
+	if backlog := lacking.Estimate(); sum != nil && backlog != nil {
 		sum.Bytes += backlog.Bytes
 	}
 	return sum
@@ -68,6 +74,9 @@ func (j *judging) isBulkUnmeasured(topics []Topic) bool {
 }
 
 func (j *judging) addProgress(flow *api.TargetFlow, topics []Topic) {
+	if j.count(func(t Topic) bool { return t.mirrors() && j.figures.Topics[t.Name].Missing != nil }) > 0 {
+		return // the rest is on a source that does not answer, and the bytes that hawser has would fill the bar
+	}
 	flow.LeftMs = millis(j.leftToTarget())
 	if sum := j.progressOf(topics); sum != nil {
 		flow.Bytes, flow.BytesCopied, flow.BytesPerSecond = &sum.Bytes, &sum.Copied, &sum.Rate

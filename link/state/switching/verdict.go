@@ -71,6 +71,7 @@ var verdicts = []verdict{
 
 	// The source is live, and in trouble. A failover is advised only where it refuses writes, or where only that saves its groups.
 	{when: all(standbyIsAlone), state: api.SourceDown, next: obstacle.FailOver},
+	{when: all(moveIsAlone), state: api.SourceDown, next: noStep},
 	{when: all(mirrorsAreAlone, someFollow), next: obstacle.FailOver},
 	{when: all(mirrorsAreAlone), state: api.SourceDown, next: obstacle.Describe},
 	{when: all(isDamaged, refusesWrites), next: obstacle.FailOver},
@@ -102,8 +103,9 @@ var verdicts = []verdict{
 	{when: all(someCanMove), next: obstacle.Promote, details: (*judging).nextWave},
 	{when: all(someLeft, needsNames, answers), unless: all(someFollow, hasErrors), next: obstacle.MirrorTopic, details: (*judging).firstUnmirrored},
 	{when: all(someLeft, lacksFilters, answers), unless: all(someFollow, hasErrors), next: obstacle.MirrorAll},
-	{when: all(onlyFenced), next: obstacle.Unfence},
-	{when: all(isDone), next: obstacle.DeleteLink},
+	{when: all(onlyFenced), unless: all(mayReturn, targetIsSilent), next: obstacle.Unfence},
+	{when: all(isDone), unless: all(mayReturn, targetIsSilent), next: obstacle.DeleteLink},
+	{when: all(lossIsOpen), state: api.FailedOver},
 	{when: all(isMigration, allMoved), state: api.Migrated},
 	{when: all(isMigration), state: api.Migrating},
 

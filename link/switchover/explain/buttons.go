@@ -64,6 +64,9 @@ func (v view) UseFirst(r obstacle.Remedy) string {
 	return v.offer(sw.Advice{Remedy: r}, "Run ", "Use ")
 }
 
+// UsePromotion is Use for the promotion of the topics of the note.
+func (v view) UsePromotion() string { return v.Use(obstacle.Promote, slices.Clone(v.Names)...) }
+
 // Remove is Use for the removal of a config of the link.
 func (v view) Remove(name string) string {
 	return v.offer(sw.Advice{Remedy: obstacle.Configure, Configs: []api.ConfigData{{Name: name}}}, "run ", "use ")

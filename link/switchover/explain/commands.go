@@ -94,11 +94,7 @@ func Action(clusters api.LinkClusters, a sw.Advice) *api.Action {
 	if c.named {
 		action.Names = a.Names
 	}
-	destination := called(clusters.Here, "this cluster")
-	if clusters.TargetLink != "" {
-		destination = called(clusters.Target, "the target")
-	}
-	action.Title = strings.NewReplacer("HERE", destination, "SOURCE", called(clusters.Source, "the source"),
+	action.Title = strings.NewReplacer("HERE", destination(clusters), "SOURCE", called(clusters.Source, "the source"),
 		"TOPICS", topicsOf(a.Names)).Replace(c.title)
 	if len(a.Configs) > 0 && a.Configs[0].Value == nil {
 		action.Title = "Remove the config"
@@ -144,7 +140,11 @@ func withTopics(verb string, flags ...string) func(string, sw.Advice) string {
 }
 
 func fenceTopics(link string, a sw.Advice) string {
-	return Line("hawser link fence", append([]string{link}, orPlaceholder(a.Names, "TOPIC")...))
+	var flags []string
+	if a.NeedsLogin {
+		flags = []string{"--admin-config", "FILE"}
+	}
+	return Line("hawser link fence", append([]string{link}, orPlaceholder(a.Names, "TOPIC")...), flags...)
 }
 
 func acknowledge(link string, a sw.Advice) string {

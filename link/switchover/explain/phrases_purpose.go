@@ -17,11 +17,6 @@ func (v view) All() string {
 	return strings.Join(v.Names[:last], ", ") + ", and " + v.Names[last]
 }
 
-// PlanFailoverToTarget is a dry run, whose plan says what the gap costs, and whether it is below the last known lag.
-func (v view) PlanFailoverToTarget() string {
-	return `hawser mirror failover --pattern ".*" --link=` + shellword.Quote(v.link) + " --offset-gap 10000 --dry-run"
-}
-
 // PromoteAll is the command that moves the remaining topics without a loss.
 func (v view) PromoteAll() string {
 	return `hawser mirror promote --pattern ".*" --link=` + shellword.Quote(v.link) + " --wait"

@@ -61,11 +61,12 @@ func (r Reader) migration(s *api.LinkStatus) []string {
 	m.OffsetsArriving, m.OffsetsArrived = keep(m.OffsetsArriving, r.Group), keep(m.OffsetsArrived, r.Group)
 	r.restrictRows(m)
 	wave, ofRegistry := sw.Wave(m)
-	if len(m.TopicRows) == 0 { // an older broker has answered
-		wave = m.CanMove
+	ready := sw.ReadyGroups(m)
+	if len(m.TopicRows)+len(m.GroupRows) == 0 { // an older broker has answered
+		wave, ready = m.CanMove, m.OffsetsArrived
 	}
-	notes := sw.Notes{{Kind: sw.OffsetsArrived, Names: m.OffsetsArrived}, {Kind: sw.NotMirroredYet, Names: m.NotMirrored},
-		{Kind: sw.StopsRegistry, Names: ofRegistry}, {Kind: sw.CanMove, Names: wave}}
+	notes := sw.Notes{{Kind: sw.OffsetsArrived, Names: ready}, {Kind: sw.NotMirroredYet, Names: m.NotMirrored},
+		{Kind: sw.HaveReturned, Names: sw.Returned(m)}, {Kind: sw.StopsRegistry, Names: ofRegistry}, {Kind: sw.CanMove, Names: wave}}
 	return messages(s.LinkName, naming(s.Clusters, slices.DeleteFunc(notes, func(n sw.Note) bool { return len(n.Names) == 0 }))...)
 }
 

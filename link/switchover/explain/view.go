@@ -120,6 +120,9 @@ func View(s sw.Status) *api.LinkView {
 	case roles.Here == sw.RoleLeft:
 		out.Title = "The other cluster has taken over"
 	}
+	if s.NotAStandby && state == api.FailedOver { // a move is not meant to have a standby
+		out.Title = "Failed over"
+	}
 	if s.NotAStandby && titles[state] == "" {
 		out.Title += v.caveat()
 	}
@@ -163,8 +166,12 @@ func (v viewing) advice(roles sw.Roles) string {
 	switch {
 	case v.Mood() == api.MoodBusy:
 		return "Wait. This goes on by itself."
+	case v.has(sw.DownInMove):
+		return "Wait for " + called(v.Clusters.Source, "the source") + ", or fail over."
+	case slices.ContainsFunc(v.Details, func(n sw.Note) bool { return n.Kind == sw.HaveReturned }):
+		return "Start the applications of the returned topics on " + called(v.Clusters.Source, "the source") + "."
 	case v.State == api.FailedOver && roles.Source == sw.RoleSilent:
-		return "Move the applications to " + called(v.Clusters.Here, "this cluster") + ", and bring " + called(v.Clusters.Source, "the source") + " back."
+		return "Move the applications to " + destination(v.Clusters) + ", and bring " + called(v.Clusters.Source, "the source") + " back."
 	case roles.Source == sw.RoleLeft && v.has(sw.Overtakes):
 		return "Keep producers away from " + called(v.Clusters.Source, "the other cluster") + ". To fail back, open its console."
 	case v.Migration != nil && len(v.Migration.GroupsOnSource)+len(v.Migration.WrittenOnSource) > 0:
@@ -177,6 +184,14 @@ func (v viewing) advice(roles sw.Roles) string {
 		return "Nothing to do."
 	}
 	return ""
+}
+
+// destination is the cluster on which a failover opens the topics.
+func destination(c api.LinkClusters) string {
+	if c.TargetLink != "" {
+		return called(c.Target, "the target")
+	}
+	return called(c.Here, "this cluster")
 }
 
 func side(role sw.Role, topics int) api.ViewSide {

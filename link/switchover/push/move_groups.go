@@ -3,6 +3,7 @@ package push
 import (
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"time"
@@ -128,6 +129,18 @@ func (r *Runner) compareGroups(ctx context.Context, copying, moved []*job, reade
 	others, err := r.groups.Compare(ctx, target, r.carried(copying), readers, members)
 	maps.Copy(compared, others)
 	return compared, members, cmp.Or(err, lateErr)
+}
+
+// Members describes groups on the target of a move, without asking the source. Any broker can ask.
+func (r *Runner) Members(ctx context.Context, groups []string) (map[string]offsetplan.TargetGroup, error) {
+	if problem, blocked := r.link.Blocked(); blocked {
+		return nil, errors.New(problem.Text)
+	}
+	target, err := r.leader.Connect(logins.Login{})
+	if err != nil {
+		return nil, err
+	}
+	return MembersOf(ctx, target, groups)
 }
 
 // MembersOf describes groups of all kinds.

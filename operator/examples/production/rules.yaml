@@ -143,6 +143,13 @@ spec:
           annotations:
             summary: 'The target of link {{ $labels.link }} is more than a minute behind the source, or hawser does not know how far'
             description: 'To see which topic waits for what, run `hawser link status {{ $labels.link }}`.'
+        - alert: HawserTargetLacksRecords
+          expr: max by (cluster, namespace, service, job, link) (hawser_link_target_missing_offsets) > 0
+          for: 5m
+          labels: {severity: warning}
+          annotations:
+            summary: 'The target of link {{ $labels.link }} lacks {{ $value }} offsets of the source'
+            description: 'Keep the link until a repair has delivered them. To see the topics and the next step, run `hawser link status {{ $labels.link }}`.'
         - alert: HawserPushFailed
           expr: hawser_push_state{state="FAILED"} == 1
           labels: {severity: critical}

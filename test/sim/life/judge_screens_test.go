@@ -34,6 +34,8 @@ type moment struct {
 	disturbed bool
 	// targetIsGone says that none of its brokers answers.
 	targetIsGone bool
+	// switches says that the operator has begun a switch, in which neither Kafka may be live.
+	switches bool
 }
 
 type topicTruth struct {
@@ -42,6 +44,8 @@ type topicTruth struct {
 	inUse   bool          // on the source
 	offsets bool          // the target has those of all its groups
 	open    bool          // for producers on the target
+	// openOnSource stays true after a move, unless the source gets a fence.
+	openOnSource bool
 	// quietFor is the time since its last record. wasCopied says that the target has had all of its records once.
 	quietFor  time.Duration
 	wasCopied bool
@@ -64,6 +68,8 @@ type screensJudge struct {
 	// firstCopyOffsets is that metric at the last look, and advanced the truth when it has last changed.
 	firstCopyOffsets int64
 	advanced         moment
+	// mustShow has how many offsets of each topic the screens must call missing at least, as long as the target lacks them.
+	mustShow map[string]int64
 }
 
 // wants fails unless a test has passed lately.
@@ -95,13 +101,20 @@ func (j *screensJudge) unknownIf(is bool, what string) {
 // excuse is called while a broker does not answer, or nobody watches.
 func (j *screensJudge) excuse() { j.unknownSince = nil }
 
-// judgeAll reads the screens as the console and Prometheus do: it waits for no check.
-func (j *screensJudge) judgeAll() api.LinkStatus {
+// screens reads them as the console and Prometheus do: it waits for no check.
+func (j *screensJudge) screens() (api.LinkStatus, []api.Mirror) {
 	client := j.restClient()
 	status, err := client.LinkStatus(j.t.Context(), linkName, false)
 	j.must(err)
 	mirrors, err := client.Mirrors(j.t.Context(), linkName, "")
 	j.must(err)
+	return status, mirrors
+}
+
+func (j *screensJudge) judgeAll() api.LinkStatus {
+	status, mirrors := j.screens()
+	j.judgePlaces(status, mirrors)
+	j.judgeMissing(status, mirrors)
 	j.unknownNow = nil
 	for _, row := range status.Migration.TopicRows {
 		j.judgeTopic(row, status)
@@ -230,13 +243,16 @@ func (j *screensJudge) judgeVerdict(status api.LinkStatus) {
 
 func (j *screensJudge) judgeGroup(row api.GroupRow, lists *api.Migration) {
 	name := row.Group
-	isVague := row.RunsOn == api.RunsUnknown || row.RunsOn == api.RunsNotOnSource
+	isVague := row.RunsOn == api.RunsUnknown || row.RunsOn == api.RunsNotOnSource || row.RunsOn == api.RunsNotOnTarget
 	j.unknownIf(isVague || row.Offsets == api.OffsetsUnknown || row.AgeMs > unknownMax.Milliseconds(), "the group "+name)
 	if !isVague {
 		j.wants(row.AgeMs, "the members of "+name, row, func(m moment) bool { return m.groups[name].runsOn == row.RunsOn })
 	}
 	if row.RunsOn == api.RunsNotOnSource || slices.Contains(lists.OffsetsArriving, name) {
 		j.wants(row.AgeMs, "the members of "+name, row, func(m moment) bool { return m.groups[name].runsOn != api.RunsOnSource })
+	}
+	if row.RunsOn == api.RunsNotOnTarget {
+		j.wants(0, "the members of "+name, row, func(m moment) bool { return m.groups[name].runsOn != api.RunsOnTarget })
 	}
 	if row.Offsets == api.OffsetsSame || slices.Contains(lists.OffsetsArrived, name) {
 		j.wants(row.AgeMs, "the offsets of "+name, row, func(m moment) bool { return m.groups[name].offsets && m.groups[name].runsOn != api.RunsOnSource })

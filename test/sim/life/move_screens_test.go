@@ -26,6 +26,8 @@ type screensStory struct {
 	groups []*shownGroup
 	// lasting has the accidents that have not ended.
 	lasting []*accident
+	// switches is as in moment. hasGap says that a failover has left one, so that offsets no longer count the records of the target.
+	switches, hasGap bool
 }
 
 type shownTopic struct {
@@ -72,7 +74,12 @@ func moveWithScreens(w *world) {
 		s.accidents()
 		s.live(36)
 	}
+	if w.seed%2 == 0 {
+		s.loseSource()
+		return
+	}
 	s.moveAll()
+	s.returnAll()
 }
 
 // longFirstCopy gives one topic a history, which takes about a minute at the target's quota. Other accidents happen meanwhile.
@@ -285,13 +292,16 @@ func (s *screensStory) work() {
 
 // remember gives the judge the present truth.
 func (s *screensStory) remember() {
-	now := moment{at: time.Now(), disturbed: len(s.lasting) > 0, topics: map[string]topicTruth{}, groups: map[string]groupTruth{}}
+	now := moment{at: time.Now(), disturbed: len(s.lasting) > 0, switches: s.switches, topics: map[string]topicTruth{}, groups: map[string]groupTruth{}}
 	now.targetIsGone = slices.ContainsFunc(s.lasting, func(a *accident) bool { return a.ofTarget && len(a.silences) == 2 })
 	for _, t := range s.topics {
 		truth := topicTruth{inUse: t.writes, offsets: true, open: s.to.Allows(app, "WRITE", "TOPIC", t.name), quietFor: time.Since(t.lastWritten)}
+		truth.openOnSource = s.kafka.Allows(app, "WRITE", "TOPIC", t.name)
 		for p, tp := range t.partitions() {
 			lacking := t.written[p]
-			if slices.Contains(s.to.Topics(), t.name) {
+			if s.hasGap {
+				lacking = lacking[len(read(there{s.to.Cluster}, tp)):]
+			} else if slices.Contains(s.to.Topics(), t.name) {
 				lacking = lacking[s.to.Partition(tp).Bounds().End:]
 			}
 			truth.copied += len(t.written[p]) - len(lacking)

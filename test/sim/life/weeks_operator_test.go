@@ -23,6 +23,9 @@ const (
 	missedGap     = "before they were copied"
 )
 
+// deleteTheLink ends a move. After a failover, the status names it as one of two ways.
+const deleteTheLink = "hawser link delete prod"
+
 // looksMax bounds the looks until the status is calm.
 const looksMax = 100
 
@@ -81,7 +84,7 @@ func (k *weeks) isCalm(s api.LinkStatus) bool {
 	if !s.Healthy || isChecking || !isReady {
 		return false
 	}
-	return left > 0 || strings.HasPrefix(s.NextCommand, "hawser link delete")
+	return left > 0 || strings.HasPrefix(s.NextCommand, deleteTheLink) || strings.Contains(fmt.Sprint(s.Details), "To stay on the target, run '"+deleteTheLink)
 }
 
 // remedy reports whether it has done something.

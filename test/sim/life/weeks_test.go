@@ -281,7 +281,8 @@ func (k *weeks) finish() {
 	if k.oneIn(2) {
 		k.passDays()
 	}
-	k.deleteLinks(k.settle().NextCommand)
+	k.settle()
+	k.deleteLinks(deleteTheLink)
 	k.script("stop", "pass "+lateMax.String(), "kafka down")
 	k.produce()
 	k.watch(k.follow)

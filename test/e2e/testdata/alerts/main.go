@@ -207,7 +207,8 @@ var otherReasons = map[string][][]series{
 }
 
 var cases = map[string]row{
-	"HawserTargetBehind": {move("behind", always(61), always(0)), append(move("well", brief(90), always(0)), move("new", always(gone), rising(1))...)},
+	"HawserTargetBehind":       {move("behind", always(61), always(0)), append(move("well", brief(90), always(0)), move("new", always(gone), rising(1))...)},
+	"HawserTargetLacksRecords": {one("hawser_link_target_missing_offsets", always(9003), link...), one("hawser_link_target_missing_offsets", brief(7), link...)},
 
 	"HawserClusterGone": {one("up", []float64{1, gone}), append(one("up", []float64{1, gone}, "pod", "old"), one("up", always(1), "pod", "new")...)},
 	"HawserDiskFilling": {append(one("hawser_disk_free_bytes", always(9)), one("hawser_disk_size_bytes", always(100))...),
