@@ -30,6 +30,7 @@ func (b *Broker) openPartitions(ctx context.Context) error {
 		Hold:           func(topic kafka.TopicID) retain.Hold { return link.CompactionHold(b.meta.Image(), topic) },
 		Unpushed:       func(id kafka.PartitionID) kafka.Offset { return stored.Unpushed(b.meta.Image(), id) },
 		SourceRetains:  func(topic kafka.TopicID) bool { return link.SourceRetains(b.meta.Image(), topic) },
+		BeginsLate:     func(topic kafka.TopicID) bool { return stored.BeginsAtSeam(b.meta.Image().Mirrors[topic]) },
 		Kept:           b.kept,
 		Purged:         b.purged,
 		Spared:         b.spared,

@@ -224,7 +224,7 @@ func (e *execution) check(ctx context.Context, img *meta.Image, names []string, 
 		}
 		out.Open, out.Released = open[m.Topic.ID], e.released[m.Topic.ID]
 		out.Missing, out.Warnings = missing[m.Topic.ID], slices.Concat(e.warnings(m), e.mayTear(m, states), e.disturbs(img, m), readers[name])
-		out.Warnings = slices.Concat(out.Warnings, e.losesForwarded(out.Lags), e.acceptedDifferences(m, target))
+		out.Warnings = slices.Concat(out.Warnings, e.losesForwarded(out.Lags), e.acceptedDifferences(m, target), e.lackedRecords(img, m))
 		if name == names[0] { // it is about the link
 			aboutLink := slices.Concat(e.notReady(), e.staying(img, names), e.unfenced(img))
 			if target != nil {

@@ -230,7 +230,15 @@ func (c *creation) readSource(ctx context.Context, set settings.Settings, spec M
 	if link := c.ls.env.Metadata.Image().Links[c.id]; spec.Auto && link != nil && link.Earlier != nil && topicplan.IsNew(link.Earlier.Digests, topic.Name, topic.ID) {
 		set.StartSpec = "earliest"
 	}
-	starts, err := askStarts(ctx, src, topic, set.StartSpec)
+	beginning := stored.BeginningOf(c.ls.env.Metadata.Image(), c.id, topic.Name, topic.ID)
+	if beginning.Continues && beginning.Seam == nil {
+		set.StartSpec = "earliest"
+	}
+	from := set.StartSpec
+	if beginning.Seam != nil { // the spec still says which history the target was meant to have
+		from = "earliest"
+	}
+	starts, err := askStarts(ctx, src, topic, from)
 	if err != nil {
 		return nil, err
 	}
@@ -249,6 +257,7 @@ func (c *creation) readSource(ctx context.Context, set settings.Settings, spec M
 	if configplan.Compacts(made.topic.Configs["cleanup.policy"]) {
 		made.mirror.CaughtUpMs = now // the mirror topic misses later deletions if it does not fetch for too long (rule T3)
 	}
+	made.beginAt(beginning)
 	return made, nil
 }
 
@@ -530,7 +539,7 @@ func (c *creation) setUp(ctx context.Context, id kafka.TopicID) error {
 	if err != nil {
 		return err
 	}
-	if slices.ContainsFunc(states.List, func(s meta.Partition) bool { return s.Role == meta.RoleMirror }) {
+	if rec.Seam != nil || slices.ContainsFunc(states.List, func(s meta.Partition) bool { return s.Role == meta.RoleMirror }) {
 		spec = settings.StartEarliest
 	}
 	isFrozen := func(p int) bool { return states.List[p].Role == meta.RoleFrozen }
@@ -545,6 +554,7 @@ func (c *creation) setUp(ctx context.Context, id kafka.TopicID) error {
 			}
 		}
 	}
+	raiseToSeam(starts, rec.Seam)
 	if err := leaders.Begin(ctx, c.ls.broker, id, starts); err != nil {
 		return err
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/hawserio/hawser/link/state/offsetplan"
 	"github.com/hawserio/hawser/link/state/promoteplan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/state/switching"
 	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/link/switchover/protect"
 	"github.com/hawserio/hawser/meta"
@@ -148,7 +149,7 @@ func (ls *Links) checkNothingLeft(ctx context.Context, link *meta.Link, force bo
 	left := r.leftOnSource(ctx, link, r.movedTopics(ls.env.Metadata.Image()))
 	status, err := r.whole.Status(ctx, protect.Passive)
 	status.Causes = slices.DeleteFunc(status.Causes, func(c api.Cause) bool {
-		isAccepted := c.Code == promoteplan.RecordsStranded && c.Severity != api.SeverityError
+		isAccepted := c.Code == promoteplan.RecordsStranded && c.Severity != api.SeverityError || c.Code == switching.KeptOnSource.Label()
 		isJudgedAbove := c.Code == promoteplan.OffsetsStranded || c.Code == "SOURCE_DOWN"
 		return isAccepted || isJudgedAbove
 	})

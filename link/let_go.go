@@ -10,6 +10,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/recovery/aside"
 	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/promoteplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/state/topicplan"
@@ -80,7 +81,8 @@ func (ls *Links) forgetAcknowledged(ctx context.Context, link *meta.Link, topic 
 	all := settings.Acknowledged(link)
 	rest := slices.DeleteFunc(slices.Clone(all), func(entry string) bool {
 		ofFailover := entry == promoteplan.RecordsMayBeMissing || entry == promoteplan.RecordsMayBeMissing+":"+topic
-		return ofFailover || entry == promoteplan.RecordsStranded+":"+topic || strings.HasPrefix(entry, promoteplan.OffsetsStranded+":"+topic+"/")
+		ofKept := entry == string(mirror.UnreadNotMirrored)+":"+topic
+		return ofFailover || ofKept || entry == promoteplan.RecordsStranded+":"+topic || strings.HasPrefix(entry, promoteplan.OffsetsStranded+":"+topic+"/")
 	})
 	if len(rest) == len(all) {
 		return nil

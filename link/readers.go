@@ -225,7 +225,7 @@ func (r *runner) checkedReaders(ctx context.Context) (found readiness.Readers, _
 		mirrors = slices.DeleteFunc(mirrors, func(m stored.Mirror) bool { return m.State.Live() })
 	} else {
 		live := slices.DeleteFunc(slices.Clone(mirrors), func(m stored.Mirror) bool { return !m.State.Follows() })
-		found.NotCopied, errs[4] = r.tasks.NotCopied(ctx, live, r.partitions.LaterStarts(ctx, live))
+		found.NotCopied, errs[4] = r.tasks.NotCopied(ctx, live, r.laterStarts(ctx, live))
 	}
 	found.Left, errs[3] = r.tasks.Readers(ctx, mirrors)
 	if target := stored.TargetOf(img, r.id); target != nil {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/state/wayback"
+	"github.com/hawserio/hawser/link/switchover/push"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -31,12 +32,12 @@ func (e *execution) heldByReturns(ctx context.Context, img *meta.Image) map[stri
 	return held
 }
 
-// wasMirrored reports whether a mirror topic has had all records of its source once, or has passed that check when it stopped.
+// wasMirrored reports whether a mirror topic reaches the end of the target's log, or has passed that check when it stopped.
 func (e *execution) wasMirrored(ctx context.Context, img *meta.Image, rec *meta.Mirror) bool {
 	if rec.Move != nil {
 		return true
 	}
 	r := e.ls.runner(e.link.ID)
 	asked := []stored.Mirror{stored.NewMirror(rec, img.Topics[rec.Topic])}
-	return r != nil && len(r.partitions.CaughtUpOnce(ctx, asked)) > 0
+	return len(push.ReachedSeams(ctx, e.ls.broker, asked)) > 0 || r != nil && len(r.partitions.CaughtUpOnce(ctx, asked)) > 0
 }

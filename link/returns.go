@@ -50,6 +50,7 @@ func (l returningLink) Pushes(link kafka.TopicID) *push.Runner {
 func (l returningLink) Mirror(ctx context.Context, link kafka.TopicID, name, sourceTopic string, starts []kafka.Offset) error {
 	ls := l.runner.ls
 	if link == l.runner.id {
+		defer l.runner.tasks.Poke() // see below
 		_, err := ls.CreateMirror(ctx, l.runner.name, MirrorSpec{SourceTopic: sourceTopic, MirrorTopic: name})
 		return err
 	}

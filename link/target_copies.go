@@ -51,12 +51,16 @@ func (r *runner) checkHistory(ctx context.Context, list []*failover.Promotion) {
 	mirrors := slices.DeleteFunc(failover.Mirrors(list), func(m stored.Mirror) bool {
 		return topicplan.Acknowledges(r.remote.Settings().Acknowledged, moveplan.RecordsNotCopied, m.Topic.Name)
 	})
-	later := r.partitions.LaterStarts(ctx, mirrors)
+	later := r.laterStarts(ctx, mirrors)
 	lacking, err := r.tasks.NotCopied(ctx, mirrors, later)
 	for _, p := range list {
 		_, isLater := later[p.Mirror.Topic.ID]
-		if _, lacks := lacking[p.Mirror.Topic.Name]; lacks {
-			p.Facts.Target = mirror.Problem{Code: string(mirror.DiffersFromSource), Text: "the mirror topic lacks records that the source keeps. '" +
+		if start, lacks := lacking[p.Mirror.Topic.Name]; lacks {
+			copied := "the mirror topic"
+			if start.OnTarget {
+				copied = "the target"
+			}
+			p.Facts.Target = mirror.Problem{Code: string(mirror.DiffersFromSource), Text: copied + " lacks records that the source keeps. '" +
 				shellword.Command("hawser link check", r.name) + "' has the remedies"}
 		} else if isLater && err != nil {
 			p.Facts.Target = errcode.Problem(err)

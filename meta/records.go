@@ -354,6 +354,12 @@ type Mirror struct {
 	Replaced []Replaced `json:"replaced,omitempty"`
 	// Unmirrored has earlier outages whose records were neither repaired nor given up when the last failback ended, oldest first.
 	Unmirrored []Unmirrored `json:"unmirrored,omitempty"`
+	// Seam is set if the topic begins in the middle of its source, because the target of its link has the older records. It needs Seams.
+	Seam *Seam `json:"seam,omitempty"`
+	// OnlyOnSource and OnlyOnTarget have the records that one Kafka of a link with a target has kept after a failover, and where the other one has
+	// only markers. They are sorted by partition and offset, and need Seams.
+	OnlyOnSource []KeptRange `json:"only_on_source,omitempty"`
+	OnlyOnTarget []KeptRange `json:"only_on_target,omitempty"`
 	// Lost counts records that the source removed before they were mirrored, by partition.
 	Lost []int64 `json:"lost,omitempty"`
 	// Lowered has, by partition, the value of Partition.Truncations up to which committed offsets were lowered.

@@ -41,6 +41,14 @@ type TopicReturn struct {
 	Fence    *Fence      `json:"fence,omitempty"`
 	Recreate *Recreation `json:"recreate,omitempty"`
 
+	// Kept has the records that stay on the source although the target lacks them. Producers have committed transactions that only the source
+	// has, also if the topic is replaced. TargetLeads says that groups get the target's offsets even where the source has higher ones (rule F13).
+	Kept        []KeptRange        `json:"kept,omitempty"`
+	Producers   []kafka.ProducerID `json:"producers,omitempty"`
+	TargetLeads bool               `json:"target_leads,omitempty"`
+	// Seam is where the source has opened. It waits here until the new mirror topic has it. It needs Seams, as do the three fields above.
+	Seam *Seam `json:"seam,omitempty"`
+
 	// Replacement is the topic that this return, or a canceled one, has created on the source in place of the one that has moved.
 	Replacement kafka.TopicID `json:"replacement,omitzero"`
 	// Copied has the offsets up to which a canceled return has left records of the target on the source.

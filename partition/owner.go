@@ -69,6 +69,9 @@ type Config struct {
 	// SourceRetains reports whether a mirror topic keeps all records that its source keeps. Its own retention configs then have no
 	// effect until it is stopped. nil: no topic does.
 	SourceRetains func(topic kafka.TopicID) bool
+	// BeginsLate reports whether a mirror topic has left out the older records of its source. A new copy then keeps its own, earlier log start.
+	// nil: no topic has.
+	BeginsLate func(topic kafka.TopicID) bool
 	// CaughtUp returns when a mirror partition last had all records of its source, or the zero time if unknown. It is called when
 	// mirroring stops. nil: always unknown.
 	CaughtUp func(id kafka.PartitionID) time.Time

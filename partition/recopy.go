@@ -246,7 +246,8 @@ func (p *Partition) switchLog(entry meta.Partition) error {
 	if end < p.end() {
 		return p.storageError("take over the copy", fmt.Errorf("it ends at offset %d, the mirror at %d", end, p.end()))
 	}
-	if start := p.log.StartOffset(); in.log.StartOffset() < start {
+	bringsHistory := p.owner.cfg.BeginsLate != nil && p.owner.cfg.BeginsLate(p.id.Topic)
+	if start := p.log.StartOffset(); in.log.StartOffset() < start && !bringsHistory {
 		if err := in.log.SetStart(min(start, in.log.EndOffset())); err != nil {
 			return p.storageError("move the copy's log start", err)
 		}

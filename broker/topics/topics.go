@@ -243,8 +243,8 @@ func (t *Topics) IDOf(name string) (kafka.TopicID, bool) {
 	return id, ok
 }
 
-// Bounds returns the log start offset and the high watermark of a partition. The end is NoOffset if the partition is not open on
-// this broker. ok is false if it does not exist.
+// Bounds returns the offsets between which a synced group can be: the log start that counts for groups, and the high watermark. The end is
+// NoOffset if the partition is not open on this broker. ok is false if it does not exist.
 func (t *Topics) Bounds(tp kafka.TopicPartition) (start, end kafka.Offset, ok bool) {
 	p, err := t.Partition(tp)
 	switch {
@@ -254,7 +254,9 @@ func (t *Topics) Bounds(tp kafka.TopicPartition) (start, end kafka.Offset, ok bo
 		return 0, kafka.NoOffset, true
 	}
 	now, _ := p.Shown()
-	return now.LogStart, now.HighWatermark, true
+	img := t.env.Metadata.Image()
+	id := kafka.PartitionID{Topic: img.TopicIDs[tp.Topic], Partition: tp.Partition}
+	return stored.StartForGroups(img, id, now.LogStart), now.HighWatermark, true
 }
 
 // Mirrored reports whether the topic is an active mirror topic.

@@ -147,7 +147,7 @@ func (s LinkStatus) DeletionWarnings() (list []string) {
 		case "RECORDS_STRANDED", "RECORDS_HELD_BACK", "NAME_HAS_NEW_READERS", "SOURCE_LOST_RECORDS", "SOURCE_MASS_DELETION", "SOURCE_TOPIC_DELETED",
 			"SOURCE_TOPIC_REPLACED", "SOURCE_DELETED_RECORDS":
 			list = append(list, "Without the link, no repair can deliver these records. "+c.Message)
-		case "OFFSETS_STRANDED":
+		case "OFFSETS_STRANDED", "RECORDS_KEPT":
 			list = append(list, c.Message)
 		case "SOURCE_DOWN":
 			if s.Flow != nil && s.Flow.Target != nil && s.Flow.Target.Missing != nil {

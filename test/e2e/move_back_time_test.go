@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/hawserio/hawser/internal/eventually"
 	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/rest/api"
 )
@@ -41,11 +42,20 @@ func TestMove_TimeOfAReturn(t *testing.T) {
 	m.must("hawser mirror promote " + all + " --link move --wait")
 	m.must("hawser link fence move " + all + " --wait --admin-config " + admin)
 
-	byHand := manual.timeReturn(func() { manual.returnByHand(admin) })
+	byHand := manual.timeReturn(func() { manual.returnByHand(admin) }, func() {})
 	m.must("hawser link delete back")
+	var untilCopied time.Duration
+	var opened time.Time
 	byCommand := automatic.timeReturn(func() {
 		m.must("hawser mirror failback " + automatic.topics() + " --link move --wait --admin-config " + admin)
+		opened = time.Now()
+	}, func() {
+		untilCopied = automatic.timeNewRecord(opened)
 	})
+	t.Logf("RESULT: the target has a new record of the large topic %.1f s after the source has opened", untilCopied.Seconds())
+	if untilCopied > 10*time.Second {
+		tier.TooSlow(t, "the target has got a new record after %v, want at most 10 s", untilCopied)
+	}
 	percent := 100 * byCommand.Seconds() / byHand.Seconds()
 	t.Logf("RESULT: with %d MB of history, the source opens after %.1f s by the command, and after %.1f s by hand: %.0f %%", megabytes,
 		byCommand.Seconds(), byHand.Seconds(), percent)
@@ -84,7 +94,8 @@ func (w timedWave) expectEqualSmall() {
 	w.m.same(w.small, recordLines(w.m.old.records(w.m.t, w.small), true), recordLines(w.m.new.records(w.m.t, w.small), true))
 }
 
-func (w timedWave) timeReturn(procedure func()) time.Duration {
+// timeReturn calls whenOpen before its own checks, which read the whole history.
+func (w timedWave) timeReturn(procedure, whenOpen func()) time.Duration {
 	m := w.m
 	const newRecords = 1000
 	onSource := m.client(m.old.logins, "sums")
@@ -98,6 +109,7 @@ func (w timedWave) timeReturn(procedure func()) time.Duration {
 	procedure()
 	w.writeSmall(onSource, "returned")
 	took := time.Since(began)
+	whenOpen()
 
 	w.large.expect(m.old)
 	waitCommitted(m.t, m.old.root, "sums", w.large.name, position)
@@ -105,6 +117,18 @@ func (w timedWave) timeReturn(procedure func()) time.Duration {
 		m.t.Errorf("%s has %d records on the source, want %d", w.small, got, 3*movePartitions)
 	}
 	return took
+}
+
+// timeNewRecord writes to the large topic on the source, and returns when the target has those records.
+func (w timedWave) timeNewRecord(since time.Time) time.Duration {
+	m := w.m
+	w.large.write(m.old, 1)
+	eventually.True(m.t, "the target has the new records", func() bool {
+		ends, err := kadm.NewClient(m.new.root).ListEndOffsets(testContext(m.t), w.large.name)
+		end, _ := ends.Lookup(w.large.name, 0)
+		return err == nil && end.Offset >= w.large.records
+	})
+	return time.Since(since)
 }
 
 // returnByHand has steps 1 to 6 of "Return without the failback command" in docs/move-back.md, without any time for the operator to read or type.

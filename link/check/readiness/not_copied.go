@@ -16,6 +16,18 @@ func (f *findings) notCopied(here Here, topics map[string]promoteplan.LaterStart
 				"The topic has moved without its oldest records, which only the source has.")
 			continue
 		}
+		if start.OnTarget {
+			f.add(Error, codeNotCopied, topic, "check what deletes them there. To copy them again, delete the topic on the target. If nobody needs "+
+				"these records, acknowledge this", "The target has deleted records that the source keeps, such as the offsets %d to %d of partition %d.",
+				start.There, start.Here-1, start.Partition)
+			continue
+		}
+		if start.AtSeam {
+			f.add(Error, codeNotCopied, topic, "delete the mirror topic, and mirror it again. If nobody needs these records, acknowledge this",
+				"Hawser has mirrored the topic only since its failback. It lacks older records, such as the offsets %d to %d of partition %d.",
+				start.There, start.Here-1, start.Partition)
+			continue
+		}
 		f.add(Error, codeNotCopied, topic, "set topic.config.sync.include=* on the link, delete the mirror topic, and mirror it again. If nobody "+
 			"needs these records, acknowledge this", "A shorter retention on this cluster has deleted records that the source keeps, such as the "+
 			"offsets %d to %d of partition %d.", start.There, start.Here-1, start.Partition)

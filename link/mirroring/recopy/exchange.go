@@ -12,6 +12,7 @@ import (
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/recovery/window"
 	"github.com/hawserio/hawser/link/state/compare"
+	"github.com/hawserio/hawser/link/state/configplan"
 	"github.com/hawserio/hawser/link/state/fetchplan"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -166,6 +167,7 @@ func (c *Runner) finish(ctx context.Context, m stored.Mirror) {
 	}
 	id, begun := m.Rec.Recopy.ID, time.UnixMilli(m.Rec.Recopy.SinceMs)
 	problem, missed := fetchplan.Recopied(begun, c.broker.Now(), keptAtLeast(m.Topic.Configs, true))
+	missed = missed && (m.Rec.Seam == nil || configplan.Compacts(m.Topic.Configs["cleanup.policy"]))
 	err := c.broker.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
 		old := img.Mirrors[m.Topic.ID]
 		if old == nil || old.Recopy == nil || old.Recopy.ID != id {
@@ -173,6 +175,7 @@ func (c *Runner) finish(ctx context.Context, m stored.Mirror) {
 		}
 		rec := *old
 		rec.Recopy, rec.Missed = nil, ""
+		rec.Seam = nil
 		switch {
 		case missed:
 			rec.Error, rec.ErrorText = problem.Code, problem.Text

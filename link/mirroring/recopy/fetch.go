@@ -61,7 +61,7 @@ func (c *Runner) goOn(ctx context.Context, m stored.Mirror, want map[kafka.Topic
 	return n
 }
 
-// open opens a copy. A new one starts at the first offset that both the source and the mirror have.
+// open opens a copy. A new one starts at the first offset that both the source and the mirror have, or with the history that a seam has left out.
 func (c *Runner) open(ctx context.Context, m stored.Mirror, one *pair) error {
 	parts := c.broker.Partitions
 	entries := c.broker.Metadata.Image().Partitions[one.copied.Topic]
@@ -87,7 +87,9 @@ func (c *Runner) open(ctx context.Context, m stored.Mirror, one *pair) error {
 				return err
 			}
 		}
-		start = max(start, one.mirror.Offsets().LogStart)
+		if m.Rec.Seam == nil || m.Rec.Recopy.Damaged {
+			start = max(start, one.mirror.Offsets().LogStart)
+		}
 		if start > 0 {
 			if err := made.BecomeMirror(ctx, start); err != nil {
 				return err

@@ -99,8 +99,9 @@ func (c *Runner) Look(ctx context.Context) (busy bool) {
 	want := map[kafka.TopicPartition]target{}
 	var going []stored.Mirror
 	for _, m := range stored.Mirrors(c.broker.Metadata.Image(), c.id) {
-		f := fetchplan.RecopyFacts{State: m.State, Paused: !fetches || m.Rec.Paused, Warned: stored.MayLackDeletions(m.Rec),
-			Begun: m.Rec.Recopy != nil, Allowed: allowed, Damaged: c.damaged(m), Repairs: m.Rec.Recopy != nil && m.Rec.Recopy.Damaged}
+		f := fetchplan.RecopyFacts{State: m.State, Paused: !fetches || m.Rec.Paused, Warned: needsCopy(m.Rec),
+			Begun: m.Rec.Recopy != nil, Allowed: allowed || stored.NeedsHistory(m.Rec), Damaged: c.damaged(m),
+			Repairs: m.Rec.Recopy != nil && m.Rec.Recopy.Damaged}
 		f.Paused = f.Paused || !f.Damaged && !f.Repairs && c.broker.Metadata.Image().Restore.Keeps(c.broker.Now)
 		switch fetchplan.Recopy(f) {
 		case fetchplan.RecopyBegin:
@@ -133,6 +134,11 @@ func (c *Runner) Look(ctx context.Context) (busy bool) {
 		busy = c.takePlaces(ctx, m) || busy
 	}
 	return busy
+}
+
+// needsCopy also counts a topic that begins at a seam, and whose target has lost the older records (rule F31).
+func needsCopy(rec *meta.Mirror) bool {
+	return stored.MayLackDeletions(rec) || stored.NeedsHistory(rec)
 }
 
 func (c *Runner) forget(img *meta.Image) {
@@ -178,7 +184,7 @@ func (c *Runner) begin(ctx context.Context, m stored.Mirror, damaged bool) {
 	err := c.broker.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
 		old, states := img.Mirrors[m.Topic.ID], img.Partitions[m.Topic.ID]
 		if old == nil || states == nil || img.Links[c.id] == nil || old.Recopy != nil || old.State != m.Rec.State ||
-			!damaged && !stored.MayLackDeletions(old) {
+			!damaged && !needsCopy(old) {
 			return nil, nil
 		}
 		rec := *old
@@ -201,6 +207,8 @@ func (c *Runner) begin(ctx context.Context, m stored.Mirror, damaged bool) {
 	why := "deletions may be missing"
 	if damaged {
 		why = "partitions are damaged"
+	} else if stored.NeedsHistory(m.Rec) {
+		why = "the target needs its older records"
 	}
 	c.broker.Logger.Warn("a mirror is copied from its source again", "link", c.name, "topic", m.Topic.Name, "why", why, "copy", id.String())
 }

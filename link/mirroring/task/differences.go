@@ -157,7 +157,7 @@ func (c *comparison) readSynced(ctx context.Context) error {
 // records that are due there too.
 func mayBeginLater(m stored.Mirror, include []string) bool {
 	start, err := settings.ParseStart(m.Rec.StartSpec)
-	return err == nil && start != settings.StartEarliest || !configplan.FollowsLogStart(include)
+	return err == nil && start != settings.StartEarliest || m.Rec.Seam != nil || !configplan.FollowsLogStart(include)
 }
 
 // readStarts asks the source only about partitions in which a later start can matter.

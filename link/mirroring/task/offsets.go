@@ -39,8 +39,9 @@ func (l thisCluster) bounds(ctx context.Context, mirrors []Mirror, role meta.Rol
 			}
 			if s.Offline == "" && s.Role == role { // an offline partition would say that it is empty
 				tp := kafka.TopicPartition{Topic: img.Topics[topic].Name, Partition: p}
-				bounds[tp] = offsetplan.Bound{Mirror: tp, Start: s.Start, End: s.Synced, Generation: s.Generation, LastEpoch: s.LastEpoch,
-					Losses: losses.Of(kafka.PartitionID{Topic: topic, Partition: p})}
+				id := kafka.PartitionID{Topic: topic, Partition: p}
+				bounds[tp] = offsetplan.Bound{Mirror: tp, Start: stored.StartForGroups(img, id, s.Start), End: s.Synced, Generation: s.Generation,
+					LastEpoch: s.LastEpoch, Losses: losses.Of(id)}
 			}
 		}
 	}

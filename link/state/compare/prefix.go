@@ -24,6 +24,8 @@ type Logs struct {
 	// IsFiller reports whether a record of theirs has the form of a filler.
 	IsFiller func(batch.Batch, batch.Record) bool
 	Enough   func() bool
+	// IsKept reports whether one side may have a record where the other one has a marker. It can be nil, and does not count in a table.
+	IsKept func(kind Mismatch, at kafka.Offset) bool
 }
 
 // Prefix finds out, in any number of calls, whether another cluster has the records of this one at the same offsets, and no others (rule F31).
@@ -92,7 +94,7 @@ func (p *Prefix) isOfOtherShare(_ batch.Batch, r batch.Record) bool {
 
 func (p *Prefix) compare(l Logs) (done bool, _ error) {
 	from := max(p.Next, l.Theirs.From)
-	v := Visible{Ours: l.Ours, Theirs: l.Theirs, Enough: func() bool { return p.Flaw != 0 || p.isFull() || l.Enough() }}
+	v := Visible{Ours: l.Ours, Theirs: l.Theirs, Accept: l.IsKept, Enough: func() bool { return p.Flaw != 0 || p.isFull() || l.Enough() }}
 	v.Ours.From, v.Ours.To, v.Theirs.From, v.Ours.Filler = from, l.Theirs.To, from, p.isOfOtherShare
 	mayLackTombstones := p.Table && l.Theirs.To < l.Ours.From
 	fillers := map[kafka.Offset]bool{} // of the last decoded batch. A real record can look like one

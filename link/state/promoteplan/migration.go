@@ -11,6 +11,8 @@ import (
 type LaterStart struct {
 	Partition   int32        `json:",omitempty"`
 	There, Here kafka.Offset `json:",omitempty"`
+	// OnTarget says that Here is the log start of the link's target, and AtSeam that this cluster has begun to mirror there.
+	OnTarget, AtSeam bool `json:",omitempty"`
 }
 
 // Inherited returns the synced configs that are not set on a source topic, with their values here.

@@ -106,6 +106,9 @@ func Unpushed(img *meta.Image, id kafka.PartitionID) kafka.Offset {
 			lowest = from
 		}
 	}
+	if rec := img.Mirrors[id.Topic]; lowest == kafka.NoOffset && awaitsSeamPush(img, rec) {
+		return SeamEnd(rec.Seam, id.Partition)
+	}
 	return lowest
 }
 

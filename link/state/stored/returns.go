@@ -147,3 +147,26 @@ func RelievingPush(img *meta.Image, f *meta.Fence) *meta.Push {
 	}
 	return nil
 }
+
+// Beginning is what a new mirror topic knows about the target of its link, because an earlier procedure has compared both Kafkas.
+type Beginning struct {
+	// Continues says that the target has the topic already. So the mirror topic must skip nothing, whatever mirror.start.offset.spec says.
+	Continues bool
+	// These are the fields of meta.Mirror.
+	Seam                       *meta.Seam
+	OnlyOnSource, OnlyOnTarget []meta.KeptRange
+}
+
+// BeginningOf returns that for a topic of a link's source. Whoever creates the mirror topic gets it, also auto-mirroring.
+func BeginningOf(img *meta.Image, link kafka.TopicID, topic string, id kafka.TopicID) Beginning {
+	ret := ReturnOf(img, link, topic)
+	switch {
+	case ReturnRuns(ret) && IsHidden(img.Links[link]):
+		return Beginning{OnlyOnTarget: ret.Kept}
+	case !ReturnIn(ret, ReturnReleasing):
+		return Beginning{}
+	case ret.Seam == nil || ret.Seam.SourceID != id:
+		return Beginning{Continues: true}
+	}
+	return Beginning{Continues: true, Seam: ret.Seam, OnlyOnSource: ret.Kept}
+}

@@ -41,6 +41,7 @@ func (j *judging) migrating() {
 	j.oldFacts()
 	j.disaster()
 	j.returns()
+	j.keptOnSource()
 	if len(j.topicsIn(api.TopicInUse)) > 0 {
 		j.Details.say(StopsApplications)
 	} else if j.allMoved() {

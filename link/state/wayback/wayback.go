@@ -23,14 +23,16 @@
 //	COPYING     fence, then lock   open               mirrors the target from offset 99, and pushes 100 to 139
 //	LOCKING     lock               fence              finds that the target still ends at 140
 //	OPENING     lock, then open    fence              commits the group offsets on the source
-//	RELEASING   open               fence              deletes both copies, and mirrors the source again
-//	REJOINING   open               fence, then lock   compares both logs, and continues the target's
+//	RELEASING   open               fence              deletes both copies, and mirrors the source from offset 139
+//	REJOINING   open               fence, then lock   compares that record, and continues the target's log
 package wayback
 
 import (
+	"slices"
 	"time"
 
 	"github.com/hawserio/hawser/internal/plant"
+	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/pushplan"
@@ -124,6 +126,21 @@ func (t Topic) MayHaveOpened() bool {
 	return isUnlocking || stored.HasReturned(t.TopicReturn) || t.Stage == stored.ReturnAbandoning
 }
 
+// OpenedAt returns where both logs ended when the source opened. It is nil if they were empty, or if that is not certain.
+func (t Topic) OpenedAt() *meta.Seam {
+	if !stored.Pushed(t.ToSource) || stored.EndedEarly(t.ToSource) || t.ToSource.Target.ID.IsZero() {
+		return nil
+	}
+	seam := &meta.Seam{SourceID: t.ToSource.Target.ID, TargetID: t.TargetID, AtMs: t.StageMs}
+	for _, part := range t.ToSource.Parts {
+		seam.Ends = append(seam.Ends, part.Target)
+	}
+	if !slices.ContainsFunc(seam.Ends, func(end kafka.Offset) bool { return end > 0 }) {
+		return nil
+	}
+	return seam
+}
+
 // ClosesTarget reports whether the return has begun its switch, and has not opened the source yet.
 func (t Topic) ClosesTarget() bool {
 	return stored.ReturnIn(t.TopicReturn, stored.ReturnLocking, stored.ReturnOpening)
@@ -143,6 +160,8 @@ func (t Topic) Failure() string {
 		return "The link has no target any more."
 	case t.Refusal != "":
 		return t.Refusal
+	case t.Overdue && t.Stage == stored.ReturnLocking:
+		return "The target could not be closed and read to its end in time."
 	case t.Overdue && t.ClosesTarget():
 		return "The source could not become writable in time."
 	}

@@ -1,6 +1,7 @@
 package wayback
 
 import (
+	"maps"
 	"slices"
 	"testing"
 
@@ -70,9 +71,61 @@ func TestOnlyAComparedHistoryIsLeftOut(t *testing.T) {
 	if Starts([]Partition{known}, true) != nil || Starts([]Partition{known, unknown}, false) != nil {
 		t.Error("a table or an unknown log is not read whole")
 	}
-	for p, from := range map[Partition]kafka.Offset{known: 100, unknown: 0, trimmed: 0} {
+	torn := known
+	torn.Kept = []meta.KeptRange{{From: 90, To: 120}}
+	for p, from := range map[*Partition]kafka.Offset{&known: 100, &unknown: 0, &trimmed: 0, &torn: 90} {
 		if got := p.OnlyOnSource(); got != (meta.OffsetRange{From: from, To: 120}) {
 			t.Errorf("%+v saves %v", p, got)
 		}
+	}
+}
+
+func TestPasses(t *testing.T) {
+	kept := meta.KeptRange{From: 100, To: 150}
+	for name, c := range map[string]struct {
+		repaired        kafka.Offset
+		hasTransactions bool
+		group, want     kafka.Offset
+	}{
+		"without a repair, the group reads the records in place": {0, false, 99, 99},
+		"it passes what a repair has decided":                    {150, false, 99, 150},
+		"but not what a repair has not reached":                  {120, false, 100, 120},
+		"it passes transactions in any case":                     {0, true, 99, 150},
+		"a group that is further behind skips nothing":           {150, true, 98, 98},
+		"a group beyond the gap stays":                           {150, true, 1200, 1200},
+	} {
+		kept.Passes = Passes(kept, 99, c.repaired, c.hasTransactions)
+		if got := stored.PassKept([]meta.KeptRange{kept}, c.group); got != c.want {
+			t.Errorf("%s: offset %d, want %d", name, got, c.want)
+		}
+	}
+}
+
+func TestKeptRangesAreLimited(t *testing.T) {
+	var all []meta.KeptRange
+	for n := range kafka.Offset(2 * keptMax) {
+		all = WithKept(all, meta.KeptRange{From: 100 * n, To: 100*n + 1})
+	}
+	for n := range kafka.Offset(2 * keptMax) {
+		if len(all) != keptMax || !stored.IsKept(all, 100*n) {
+			t.Fatalf("offset %d is not in %v, or those are not %d ranges", 100*n, all, keptMax)
+		}
+	}
+}
+
+func TestTorn(t *testing.T) {
+	topics := []Transactions{{"stock", []kafka.ProducerID{1}, false}, {"orders", []kafka.ProducerID{1, 2}, true},
+		{"mails", []kafka.ProducerID{2}, true}, {"clicks", []kafka.ProducerID{3}, true}}
+	want := map[string]Tear{"orders": {"orders", "stock"}, "mails": {"mails", "stock"}}
+	if got := Torn(topics, nil); !maps.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+	earlier := map[string]*meta.TopicReturn{"orders": {Stage: stored.ReturnComplete, Producers: []kafka.ProducerID{1}}}
+	if got := Torn(topics[:1], earlier); got["stock"] != (Tear{"orders", "stock"}) {
+		t.Errorf("after orders has returned, got %v", got)
+	}
+	earlier["orders"].Stage = stored.ReturnCanceled
+	if got := Torn(topics[:1], earlier); len(got) > 0 {
+		t.Errorf("after a cancellation, got %v", got)
 	}
 }

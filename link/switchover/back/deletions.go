@@ -162,7 +162,7 @@ func (c *candidate) warnOfRewinds(onSource, onTarget []offsetplan.GroupPosition)
 	}
 	groups := map[string]bool{}
 	for _, p := range onTarget {
-		if p.Commit < before[place{p.Group, p.Partition}] {
+		if stored.PassKept(stored.KeptIn(c.ret.Kept, p.Partition), p.Commit) < before[place{p.Group, p.Partition}] {
 			groups[p.Group] = true
 		}
 	}

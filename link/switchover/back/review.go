@@ -105,7 +105,7 @@ func (s *survey) checkGroups(ctx context.Context) error {
 		return err
 	}
 	for _, c := range s.accepted() {
-		if c.ret.Copied != nil && c.ret.Recreate == nil { // see carry.Chosen.KeepResets
+		if (c.ret.Copied != nil || c.ret.TargetLeads) && c.ret.Recreate == nil { // see carry.Chosen.KeepResets
 			c.warnOfRewinds(groups.OnSource[c.name], groups.OnTarget[c.name])
 		}
 	}
@@ -117,6 +117,7 @@ func (s *survey) checkGroups(ctx context.Context) error {
 		s.plan.Changes = append(groups.Changes(), "When the producers have stopped, lock the topics on the target, and make them writable on the source. "+
 			"Then copy them to the target again.")
 	}
+	s.describeKept(groups)
 	first := &s.plan.Topics[slices.Index(s.cmd.Topics, topics[0])]
 	synced := slices.DeleteFunc(groupsOf(groups.OnTarget, topics), func(group string) bool { return slices.Contains(groups.Unsynced, group) })
 	described, err := push.MembersOf(ctx, s.source, synced)

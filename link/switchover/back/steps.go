@@ -9,6 +9,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/logins"
+	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/state/wayback"
@@ -99,7 +100,7 @@ func (w work) take(ctx context.Context, step wayback.Step, wave []wayback.Topic)
 		if err := outage.Resume(ctx, w.broker.Metadata, w.id); err != nil {
 			return err
 		}
-		return w.advance(ctx, wave, stored.ReturnReleasing, nil)
+		return w.noteOpened(ctx, wave)
 	case wayback.DeleteCopies:
 		w.each(ctx, wave, w.deleteCopies)
 	case wayback.MirrorSource:
@@ -164,6 +165,8 @@ func (r *Runner) inStage(old *meta.TopicReturn, stage string) *meta.TopicReturn 
 func dropDetails(_ wayback.Topic, ret *meta.TopicReturn) {
 	ret.Stops = nil
 	ret.Starts = nil
+	ret.Kept = nil
+	ret.Seam = nil
 	ret.Fence = nil
 	if ret.Recreate != nil {
 		ret.Recreate = &meta.Recreation{Quarantine: ret.Recreate.Quarantine}
@@ -194,6 +197,22 @@ func (w work) cancelWave(ctx context.Context, failed wayback.Topic, why string) 
 			ret.Error = strings.TrimSpace(why)
 		} else if t.Stage != stored.ReturnCanceling {
 			ret.Error = "Topic '" + failed.Name + "' of the same command could not return."
+		}
+	})
+}
+
+// noteOpened stores where the source has opened. Its push has just compared both logs up to there, so the move can continue the target at that seam.
+func (w work) noteOpened(ctx context.Context, wave []wayback.Topic) error {
+	var tooOld error // then the move mirrors and compares the whole topic
+	if w.broker.Require != nil {
+		tooOld = w.broker.Require(ctx, meta.Seams)
+	}
+	if tooOld != nil && kafka.CodeOf(tooOld) != kafka.InvalidRequest {
+		return errcode.Local(tooOld)
+	}
+	return w.advance(ctx, wave, stored.ReturnReleasing, func(t wayback.Topic, ret *meta.TopicReturn) {
+		if tooOld == nil && !settings.Translates(w.img.Links[w.id], t.Name) {
+			ret.Seam = t.OpenedAt()
 		}
 	})
 }

@@ -222,7 +222,7 @@ func (s *survey) compare(ctx context.Context) error {
 	for _, c := range s.accepted() {
 		s.draft(c)
 	}
-	return nil
+	return s.keepOwn(ctx)
 }
 
 // conflict says why the source's topic cannot be continued, or is empty.

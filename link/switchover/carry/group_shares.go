@@ -264,6 +264,9 @@ func (v groupView) shareReturn(t *Topic, partition int32) (r offsetplan.ShareRet
 		if part.Tail != kafka.NoOffset {
 			r.Tail, r.TailEnd = part.Tail, min(part.Base, cmp.Or(gapEnd, part.Base)) // an earlier run has pushed those after the gap
 		}
+		if kept := v.keptThere(t, partition); len(kept) > 0 { // the source has finished markers there, which says nothing about these jobs
+			r.Tail, r.TailEnd = kept[len(kept)-1].From, kept[len(kept)-1].To
+		}
 	}
 	return r
 }

@@ -100,15 +100,16 @@ func SettleCanceled(forward, canceled *meta.Push) *meta.Push {
 // KeepResets is for a topic that returns from the cluster live to the cluster old. ChooseSides lets the higher offset win, because it does not know
 // which is newer. But forward, the push that had moved the topic, does: a group that has left its copied offset for a lower one was reset.
 //
-// After a canceled return, the higher offset on old may be one that hawser has committed. Then live always wins, so that no group skips records.
-func (c *Chosen) KeepResets(topic string, forward *meta.Push, wasCanceled bool, live, old Sides) {
-	if forward == nil && !wasCanceled || c.Refusal != "" {
+// With liveLeads, live always wins, so that no group skips records. The higher offset on old may be one that a canceled return has committed, or
+// may be about records that live never had.
+func (c *Chosen) KeepResets(topic string, forward *meta.Push, liveLeads bool, live, old Sides) {
+	if forward == nil && !liveLeads || c.Refusal != "" {
 		return
 	}
 	for key, now := range live[topic] {
 		before, hasBoth := old[topic][key]
 		isOfPartition := func(one meta.CopiedOffset) bool { return one.Partition == key.partition }
-		isCopy := !wasCanceled && slices.ContainsFunc(forward.Merged().Copied[key.group], func(one meta.CopiedOffset) bool {
+		isCopy := !liveLeads && slices.ContainsFunc(forward.Merged().Copied[key.group], func(one meta.CopiedOffset) bool {
 			return isOfPartition(one) && !one.Moved && one.Offset == now.State.Start
 		})
 		if !hasBoth || isCopy || before.Group.Active || now.State.Progress() >= before.State.Progress() {

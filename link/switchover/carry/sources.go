@@ -99,7 +99,7 @@ func (v groupView) needsLog(t *Topic) bool {
 	return len(v.own[t]) > 0 && v.img.Mirrors[t.Topic] != nil || v.mayOwe(t)
 }
 
-// readLogs returns the partitions of some topics.
+// readLogs returns the partitions of some topics, with the log starts that count for groups.
 func (r Groups) readLogs(ctx context.Context, topics []*Topic) (leaders.Parts[leaders.State], error) {
 	var asked []leaders.Range
 	for _, t := range topics {
@@ -108,7 +108,15 @@ func (r Groups) readLogs(ctx context.Context, topics []*Topic) (leaders.Parts[le
 	if len(asked) == 0 {
 		return nil, nil
 	}
-	return leaders.AwaitStates(ctx, r.Broker, asked)
+	logs, err := leaders.AwaitStates(ctx, r.Broker, asked)
+	img := r.Broker.Metadata.Image()
+	for topic, parts := range logs {
+		for p, s := range parts {
+			s.Start = stored.StartForGroups(img, kafka.PartitionID{Topic: topic, Partition: p}, s.Start)
+			parts[p] = s
+		}
+	}
+	return logs, err
 }
 
 // localPositions returns those of this cluster. Offset sync raises them to the log start, and so does retention with those of share groups.
@@ -156,6 +164,14 @@ func (v groupView) syncs(group string) bool {
 	return set.Wanted() && set.Filters.Match(group) && !topicplan.ServiceGroup(group)
 }
 
+// keptThere returns the records of a partition that only the target has. A group passes those that it has got in another way (rule F13).
+func (v groupView) keptThere(t *Topic, partition int32) []meta.KeptRange {
+	if m := v.img.Mirrors[t.Topic]; m != nil {
+		return stored.KeptIn(m.OnlyOnTarget, partition)
+	}
+	return nil
+}
+
 func (v groupView) takeSources(t *Topic, list []offsetplan.GroupPosition) {
 	list = slices.DeleteFunc(slices.Clone(list), func(p offsetplan.GroupPosition) bool { return !v.syncs(p.Group) || p.Partition >= t.Local.Partitions })
 	slices.SortFunc(list, func(a, b offsetplan.GroupPosition) int {
@@ -163,6 +179,11 @@ func (v groupView) takeSources(t *Topic, list []offsetplan.GroupPosition) {
 	})
 	v.own[t], v.sources[t] = nil, map[groupPartition]*offsetplan.GroupPosition{}
 	shares := map[string][]offsetplan.Share{}
+	for i := range list {
+		if p := &list[i]; !p.Share {
+			p.State.Start = stored.PassKept(v.keptThere(t, p.Partition), p.State.Start)
+		}
+	}
 	for i, p := range list {
 		v.sources[t][groupPartition{v.nameThere(p.Group), p.Partition}] = &list[i]
 		if p.Share {

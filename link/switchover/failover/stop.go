@@ -78,7 +78,7 @@ func (s *Stops) Finish(ctx context.Context, stopping []stored.Mirror) {
 		rec.RoleChangesStopped = rec.RoleChanges
 		rec.LastSourceFetchOffset, rec.LastStop = lasts[rec.Topic], stops[rec.Topic]
 		switch {
-		case rec.Recopy != nil && !rec.Recopy.Damaged: // it is not finished, so deletions may still be missing
+		case rec.Recopy != nil && !rec.Recopy.Damaged && (!stored.NeedsHistory(rec) || stored.MayLackDeletions(rec)): // it is not finished, so deletions may still be missing
 			rec.Error, rec.ErrorText = string(mirror.DeletionsMissed),
 				"the mirror was stopped while it was being copied again, so it may have missed deletions"
 		default:

@@ -164,10 +164,12 @@ func (a *assessment) question(img *meta.Image, nowMs int64) writer.Surveyed {
 	for _, part := range translated {
 		a.facts.Earlier = append(a.facts.Earlier, pushplan.PushPart(part))
 	}
+	kept := cmp.Or(img.Mirrors[a.topic.ID], &meta.Mirror{})
 	return writer.Surveyed{Target: meta.PushTarget{Name: rec.Target.Name, ID: t.ID, Partitions: t.Partitions}, Failback: rec.Failback, Known: known,
 		Translate: a.asked == pushplan.TranslateOffsets, Compacted: compacted || compactedThere, Earlier: a.earlier, StoppedMs: a.facts.StoppedMs,
 		StoodBy: (stored.PolicyOf(rec).Standby || rec.Merged().Settled) && a.asked != pushplan.TranslateOffsets,
-		Keyed:   compacted || compactedThere || rec.Target.Name == "_schemas", ExpiredMs: expiredMs, Continued: rec.Merged().Continued}
+		Keyed:   compacted || compactedThere || rec.Target.Name == "_schemas", ExpiredMs: expiredMs, Continued: rec.Merged().Continued,
+		OnlyOnSource: kept.OnlyOnSource, OnlyOnTarget: kept.OnlyOnTarget}
 }
 
 // denied returns those of the operations on the target's topic that the principal may not perform.

@@ -53,6 +53,10 @@ func (m MoveTerms) continueOffer(topic string) string {
 
 // takeFound prepares the pushes of such topics, and returns the pushes that are left to assess. If progress is set, the command has to be repeated.
 func (e *execution) takeFound(ctx context.Context, list []*assessment, outcomes []*Outcome) (_ []*assessment, _ []*Outcome, progress string, _ error) {
+	list, outcomes, err := e.checkSeams(ctx, list, outcomes)
+	if err != nil {
+		return list, outcomes, "", err
+	}
 	var found []*foundTopic
 	for i, a := range list {
 		mayMeanToContinue := !e.cmd.ofMove && e.cmd.Method == ""
@@ -211,13 +215,13 @@ func (e *execution) chooseOffsets(ctx context.Context, target source.Target, lis
 	for _, t := range list {
 		starts := map[int32]kafka.Offset{}
 		for p, m := range t.matches {
-			starts[int32(p)] = m.Start
+			starts[int32(p)] = stored.StartForGroups(t.img, kafka.PartitionID{Topic: t.topic.ID, Partition: int32(p)}, m.Start)
 		}
 		if t.goesBack() { // its log starts late only on this cluster
 			clear(starts)
 		}
 		chosen := carry.ChooseSides(t.rec.Target.Name, starts, onSource, onTarget)
-		chosen.KeepResets(t.rec.Target.Name, t.forwardPush(), t.followsCanceledReturn(), onSource, onTarget)
+		chosen.KeepResets(t.rec.Target.Name, t.forwardPush(), t.sourceLeads(), onSource, onTarget)
 		if chosen.Refusal != "" {
 			t.refuse("%s", chosen.Refusal)
 		}

@@ -162,11 +162,26 @@ func (r *Runner) addFindings(img *meta.Image, topic string, c *moveplan.TargetCo
 	for _, d := range j.differences() {
 		c.Differences = append(c.Differences, d.text)
 	}
-	c.Problem, c.KeepsUp = cmp.Or(c.Problem, j.blocker(img)), c.KeepsUp && j.isInspected(m)
+	c.Problem, c.KeepsUp = cmp.Or(c.Problem, j.blocker(img), unreadKept(img, m, rec)), c.KeepsUp && j.isInspected(m)
 	if stored.MayLackDeletions(m) {
 		c.Problem = cmp.Or(c.Problem, mirror.Problem{Code: string(mirror.DeletionsMissed), Text: "It may have missed tombstones, so it cannot move " +
 			"before hawser has mirrored it again. To move it as it is, fail it over."})
 	}
+}
+
+// unreadKept is the problem of a topic whose groups would miss the records that only the source has.
+func unreadKept(img *meta.Image, m *meta.Mirror, rec *meta.Push) (none mirror.Problem) {
+	const code = string(mirror.UnreadNotMirrored)
+	if m.OnlyOnSource == nil || writer.Acknowledged(img, rec, code) {
+		return none
+	}
+	groups := stored.BeforeKept(m, rec)
+	if len(groups) == 0 {
+		return none
+	}
+	return mirror.Problem{Code: code, Text: fmt.Sprintf("It cannot move: these groups have not passed the records that only the source has (up to %d): %s. "+
+		"Let them catch up on the source. If they do not need those records, run %s.", stored.KeptRecords(m.OnlyOnSource), brief.Quoted(groups),
+		writer.Acknowledge(img, rec, code))}
 }
 
 // missedText names the records that the source has deleted before they were copied.

@@ -54,7 +54,11 @@ func (e *execution) match(ctx context.Context, list []*foundTopic) (progress str
 		return fmt.Sprintf("Comparing the records with those of the target: %.0f of %.0f offsets.", compared, all)
 	}
 	for _, t := range list {
-		e.judgeMatch(t)
+		if t.endsBeforeSeam() && !t.rec.Finish {
+			_ = e.awaitHistory(ctx, t.candidate, t.there.ID) // the topic is refused in any case, so the next try stores it
+		} else {
+			e.judgeMatch(t)
+		}
 	}
 	return ""
 }
@@ -71,7 +75,7 @@ func (e *execution) unmirrored(ctx context.Context, list []*foundTopic) (names [
 		return nil
 	}
 	caughtUp := map[kafka.TopicID]bool{}
-	for _, m := range e.link.CaughtUpOnceOver(ctx, active[0].Rec.Link, active) {
+	for _, m := range slices.Concat(e.link.CaughtUpOnceOver(ctx, active[0].Rec.Link, active), ReachedSeams(ctx, e.broker, active)) {
 		caughtUp[m.Topic.ID] = true
 	}
 	for _, m := range active {
@@ -108,9 +112,11 @@ func (e *execution) matchRound(ctx context.Context, list []*foundTopic) (more bo
 	var ranges []leaders.Range
 	for _, t := range list {
 		ranges = append(ranges, t.unmatched()...)
+		m := t.img.Mirrors[t.topic.ID]
 		asked.Topics[t.topic.ID] = writer.Surveyed{Target: meta.PushTarget{Name: t.rec.Target.Name, ID: t.there.ID, Partitions: t.there.Partitions},
-			SkipsHistory: t.hasComparedHistory(),
-			Compacted:    configplan.Compacts(t.topic.Configs["cleanup.policy"]) || configplan.Compacts(t.there.Configs["cleanup.policy"])}
+			SkipsHistory: t.hasComparedHistory() || m.Seam != nil && m.Seam.TargetID == t.there.ID,
+			OnlyOnSource: m.OnlyOnSource, OnlyOnTarget: m.OnlyOnTarget,
+			Compacted: configplan.Compacts(t.topic.Configs["cleanup.policy"]) || configplan.Compacts(t.there.Configs["cleanup.policy"])}
 	}
 	found, missing := writer.MatchQuery.Ask(ctx, e.leader, ranges, asked)
 	for _, t := range list {
@@ -144,6 +150,7 @@ func (e *execution) judgeMatch(t *foundTopic) {
 	switch err := t.failure(); {
 	case err != nil:
 		t.out.refuse(obstacle.New(obstacle.NotCompared, "Cannot compare topic '%s' with the other cluster: %v", t.topic.Name, err))
+	case t.seam() != nil && t.seam().TargetID == t.there.ID: // they were compared before
 	case len(unproven) > 0 && !isProven && e.cmd.Matched:
 		e.skip(t, "none of its records could be compared")
 	case len(unproven) > 0:

@@ -164,10 +164,11 @@ func (t *foundTopic) hasComparedHistory() bool {
 	return t.goesBack() && ret != nil && ret.Starts != nil && ret.SourceID == t.there.ID
 }
 
-// followsCanceledReturn reports whether an earlier return has written to the source since the topic has moved.
-func (a *assessment) followsCanceledReturn() bool {
+// sourceLeads reports whether the groups get the offsets of the Kafka that is live, even where the other one has higher ones. Those may be from a
+// return that was canceled, or about records that the live Kafka never had (rule F13).
+func (a *assessment) sourceLeads() bool {
 	ret := stored.ServedReturn(a.img, a.rec)
-	return a.goesBack() && ret != nil && ret.Copied != nil
+	return a.goesBack() && ret != nil && (ret.Copied != nil || ret.TargetLeads)
 }
 
 // forwardPush returns the push that had moved a returning topic, or nil.

@@ -11,6 +11,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/state/compare"
 	"github.com/hawserio/hawser/link/state/configplan"
+	"github.com/hawserio/hawser/link/state/stored"
 )
 
 // deletedKeys is the state of checkDeletedKeys between rounds.
@@ -69,8 +70,9 @@ func (r *round) checkDeletedKeys() (stale staleKeys, done bool, err error) {
 // findDeletedKeys goes on with that comparison, up to the pushed records.
 func (r *round) findDeletedKeys(d *deletedKeys) (stale staleKeys, done bool, _ error) {
 	kept, end := r.bounds.Start, r.Pushed.Target
-	if r.retention().Deletes() {
-		kept = max(kept, r.log.Offsets().LogStart)
+	start := r.log.Offsets().LogStart
+	if r.retention().Deletes() || stored.IsSeamStart(r.leader.Broker.Metadata.Image().Mirrors[r.rec.Topic], r.partition, start) {
+		kept = max(kept, start)
 	}
 	from := min(max(d.next, kept), end)
 	found, err := compare.Visible{Ours: ours(r.ctx, r.log, from, end), Theirs: theirs(r.remote, r.bounds.Start, from, end), Keys: &d.keys,

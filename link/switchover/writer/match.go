@@ -81,7 +81,7 @@ func (ms *matches) forget(now time.Time) {
 	maps.DeleteFunc(ms.parts, func(_ kafka.PartitionID, m *matching) bool { return now.Sub(m.askedAt) > matchKept })
 }
 
-// MatchQuery compares for one round. It uses Target, Compacted and SkipsHistory of each topic.
+// MatchQuery compares for one round. It uses Target, Compacted, SkipsHistory and the kept records of each topic.
 var MatchQuery = leaders.Query[*Leader, SurveyAsked, Match]{Name: "push.match",
 	Here: func(ctx context.Context, l *Leader, led []leaders.Led, in SurveyAsked) ([]Match, error) {
 		now := l.Broker.Now()
@@ -94,6 +94,7 @@ var MatchQuery = leaders.Query[*Leader, SurveyAsked, Match]{Name: "push.match",
 			}
 			defer m.mu.Unlock()
 			r := matchRound{matching: m, Surveyed: in.Topics[part.ID.Topic], enough: waves.Over}
+			r.kept = keptIn(r.OnlyOnSource, r.OnlyOnTarget, part.ID.Partition)
 			if err := r.run(ctx, part, open, in.Login); err != nil && !errors.Is(err, source.ErrNoTurn) {
 				return Match{Problem: errcode.Problem(err)}
 			}
@@ -105,6 +106,7 @@ type matchRound struct {
 	*matching
 	Surveyed
 	enough func() bool
+	kept   keptRecords
 	found  Match
 }
 
@@ -156,7 +158,7 @@ func (r *matchRound) compare(ctx context.Context, own log, remote source.Partiti
 	}
 	if !r.isDone {
 		r.isDone, err = p.Continue(compare.Logs{Ours: ours(ctx, own, at.LogStart, at.LastStable), IsFiller: looksLikeFiller, Enough: r.enough,
-			Theirs: theirs(remote, f.Target.Start, f.Target.Start, f.Target.End)})
+			Theirs: theirs(remote, f.Target.Start, f.Target.Start, f.Target.End), IsKept: r.kept.explains})
 	}
 	isOvertaken := p.Flaw != 0 && p.At >= at.LogStart && p.At < own.Offsets().LogStart
 	f.Done, f.Next, f.Equal, f.Some = r.isDone && !isOvertaken, max(p.Next, f.Target.Start), p.Records > 0, p.Some
@@ -196,7 +198,10 @@ func (s *surveyor) checkMatched() error {
 		return nil
 	}
 	v := s.both(min(max(matched.Local-checkedBelow, f.Start, f.Target.Start), f.Target.Stable), f.Target.Stable)
-	v.Accept = func(_ compare.Mismatch, at kafka.Offset) bool { return s.Compacted || at < s.log.Offsets().LogStart }
+	kept := keptIn(s.OnlyOnSource, s.OnlyOnTarget, s.partition)
+	v.Accept = func(kind compare.Mismatch, at kafka.Offset) bool {
+		return s.Compacted || at < s.log.Offsets().LogStart || kept.explains(kind, at)
+	}
 	found, err := v.Run()
 	if d := found.Difference("target"); found.Mismatch != 0 {
 		f.Conflict = fmt.Sprintf("%s at offset %d", d.Why, d.Offset)

@@ -36,6 +36,8 @@ type Surveyed struct {
 	StoppedMs int64 // as in pushplan.PushFacts
 	// SkipsHistory lets MatchQuery begin at this cluster's log start, because a move has compared the older records (rule F31).
 	SkipsHistory bool `json:",omitempty"`
+	// OnlyOnSource and OnlyOnTarget are those of meta.Mirror.
+	OnlyOnSource, OnlyOnTarget []meta.KeptRange `json:",omitempty"`
 	// Earlier has the partitions of an earlier push of the same kind, whose comparison need not be repeated.
 	Earlier []meta.PushPart
 	// Attempt is a random number that names the survey, so that a later call can wait for it. Replaces is that of one which is no longer needed.

@@ -71,6 +71,9 @@ func (l *Leader) Verify(ctx context.Context, id kafka.PartitionID, connected fun
 	found.HereRead, found.ThereRead = compare.Range{From: from, To: to}, compare.Range{From: from, To: to}
 	v := compare.Visible{Ours: ours(ctx, log, from, to), Theirs: theirs(remote, bounds.Start, from, to)}
 	passFillers(&v, stored.FillPart(rec, id.Partition).To, func(kafka.Offset) {})
+	if m := img.Mirrors[id.Topic]; m != nil {
+		v.Accept = keptIn(m.OnlyOnSource, m.OnlyOnTarget, id.Partition).explains
+	}
 	if compacted {
 		v.Keys = &compare.Keys{}
 	}

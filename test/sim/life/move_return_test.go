@@ -105,6 +105,7 @@ func (d *detour) returnToSource() {
 // failBack is bringBack with one command, which is sometimes prepared or canceled first.
 func (d *detour) failBack() {
 	const command = "hawser mirror failback " + waveTopics + " --link prod --wait"
+	expectSlow := d.leaveBehind(kafka.TopicPartition{Topic: "in"})
 	d.promote(linkName)
 	if d.chance(2) {
 		d.persist("hawser link fence prod " + waveTopics + " --wait")
@@ -127,9 +128,23 @@ func (d *detour) failBack() {
 	d.expectClosed(d.to.Cluster)
 	d.work(d.kafka)
 	d.awaitStatus(linkName, waveTopics+" --link")
+	expectSlow()
+}
+
+// leaveBehind gives the source a group that stays at the beginning of a partition. The returned function expects it there on both Kafkas.
+func (d *detour) leaveBehind(tp kafka.TopicPartition) (expect func()) {
+	d.must(d.kafka.Commit(app, "slow", tp, 0))
+	return func() {
+		for name, k := range map[string]*stubtest.Cluster{"source": d.kafka, "target": d.to.Cluster} {
+			if offset, has := k.Committed("slow")[tp]; !has || offset != 0 {
+				d.fail("the slow group has the offsets %v on the %s, want 0 for %v", k.Committed("slow"), name, tp)
+			}
+		}
+	}
 }
 
 // surviveDisaster loses the source while a topic lags. A reader that stores its own offsets must get each record, on whichever Kafka is live.
+// The source must keep each of its records where it is, unless the topic is a table.
 func (d *detour) surviveDisaster() {
 	deals := kafka.TopicPartition{Topic: "deals"}
 	var sent []string
@@ -149,28 +164,52 @@ func (d *detour) surviveDisaster() {
 			}
 		}
 	}
-	d.do("kafka create deals 1")
+	isTable := d.chance(3)
+	d.do("kafka create deals 1 cleanup.policy=%s", map[bool]string{false: "delete", true: "compact"}[isTable])
 	work(d.kafka)
+	expectSlow := d.leaveBehind(deals)
 	d.awaitStatus(linkName, "promote deals")
 	d.persist("hawser mirror pause deals")
 	d.do("pass 3s")
 	work(d.kafka)
+	acknowledged := read(there{d.kafka}, deals)
 	d.script("kafka down", "pass 20s")
 	d.persist("hawser mirror failover deals --link prod --offset-gap 50 --wait")
 	work(d.to.Cluster)
 	d.persist("hawser link status prod", "RECORDS_MAY_BE_MISSING")
 	d.script("kafka up", "pass "+lateMax.String())
 	d.persist("hawser link fence prod deals --wait")
-	defer d.neverOpenOnBoth("deals")()
+	stopWatching := d.neverOpenOnBoth("deals")
+	defer stopWatching()
 	d.awaitStatus(linkName, "hawser link repair")
 	d.persist("hawser link repair prod --advised --yes")
 	d.persist("hawser link repair prod --deliver-unread .* --yes")
 	d.do("crash in %d", 1+d.random.IntN(150))
 	d.persist("hawser mirror failback deals --link prod --recreate --yes --wait")
 	work(d.kafka)
-	has := texts(read(there{d.kafka}, deals))
-	if !slices.Equal(slices.Sorted(slices.Values(has)), slices.Sorted(slices.Values(sent))) || len(got) != len(sent) {
+	now := read(there{d.kafka}, deals)
+	has := slices.Sorted(slices.Values(texts(now)))
+	if !isTable { // the repair has delivered the kept records once more
+		has = slices.Compact(has)
+	}
+	if !slices.Equal(has, slices.Sorted(slices.Values(sent))) || len(got) != len(sent) {
 		d.fail("the source has the deals %v, and the reader has got %v, want %v", has, got, sent)
 	}
+	for i, r := range acknowledged {
+		if !isTable && (i >= len(now) || now[i].Offset != r.Offset || textOf(now[i]) != textOf(r)) {
+			d.fail("the source has not kept %s at offset %d: it has %v", textOf(r), r.Offset, texts(now))
+		}
+	}
+	d.awaitStatus(linkName, map[bool]string{false: "have not passed the records", true: "promote deals"}[isTable])
+	expectSlow()
+	if d.chance(2) { // the next disaster finds only what hawser has stored
+		stopWatching() // a failover cannot fence a source that is down
+		d.script("kafka down", "crash", "pass 20s")
+		d.persist("hawser mirror failover deals --link prod --offset-gap 50 --wait")
+		d.script("kafka up", "pass "+lateMax.String())
+		expectSlow()
+		return
+	}
+	d.must(d.kafka.Commit(app, "slow", deals, next))
 	d.awaitStatus(linkName, "promote deals")
 }
