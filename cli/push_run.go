@@ -326,6 +326,7 @@ func endLine(p api.Push) string {
 		return fmt.Sprintf("Topic \"%s\" accepts writes on the source: move the clients there. On hawser, it is a mirror topic again.", p.TopicName)
 	case p.State == api.PushComplete:
 		return fmt.Sprintf("The push of \"%s\" is complete. The target's topic accepts writes: move the clients there.", p.TopicName)
+	case p.State == "CANCELING": // it can still have kept up until now
 	case p.KeepsUp && !p.Finishing && p.Type == api.TypeFailback:
 		return fmt.Sprintf("The failback of \"%s\" is prepared, and keeps copying. To finish it, run the command without --prepare.", p.TopicName)
 	case p.KeepsUp && !p.Finishing:

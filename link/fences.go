@@ -21,14 +21,21 @@ import (
 
 // Fence denies writes on the source of topics that have left it, or allows them again. It returns once the command is stored.
 func (ls *Links) Fence(ctx context.Context, link string, cmd fence.Command) ([]fence.Info, error) {
-	_, rec, err := ls.named(link)
+	if cmd.Lift {
+		ls.awaitCancellations(ctx, link, cmd.Topics)
+	}
+	img, rec, err := ls.named(link)
 	if err != nil {
 		return nil, err
 	}
 	if err := ls.checkConfirmed(rec); err != nil && !cmd.Lift {
 		return nil, err
 	}
-	if err := cmp.Or(ls.checkCredentials(rec, cmd.Configs), checkNoReturn(rec, cmd.Topics...)); err != nil {
+	blocking, stuck := rec, []string(nil)
+	if cmd.Lift {
+		blocking, stuck = withoutStuckReturns(img, rec, cmd.Topics)
+	}
+	if err := cmp.Or(ls.checkCredentials(rec, cmd.Configs), checkNoReturn(blocking, cmd.Topics...)); err != nil {
 		return nil, err
 	}
 	r := ls.runner(rec.ID)
@@ -38,6 +45,11 @@ func (ls *Links) Fence(ctx context.Context, link string, cmd fence.Command) ([]f
 	if ls.env.Require != nil && !cmd.ValidateOnly && !cmd.Lift {
 		if err := ls.env.Require(ctx, meta.Fences); err != nil {
 			return nil, refused(err)
+		}
+	}
+	if len(stuck) > 0 && !cmd.ValidateOnly {
+		if err := r.returns.ForgetFences(ctx, stuck); err != nil {
+			return nil, internal("carry out the command", err)
 		}
 	}
 	list, err := r.pushes.Fence(ctx, cmd)

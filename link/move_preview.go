@@ -63,6 +63,9 @@ func (ls *Links) planMove(ctx context.Context, img *meta.Image, move, target *me
 		return none, unreachable("plan the move", err)
 	}
 	defer from.Close()
+	if err := checkNotOpposite(ctx, img, preview.Side{Link: move, Settings: set, Client: from}); err != nil {
+		return none, err
+	}
 	to, setThere, err := ls.dial(target)
 	if err != nil {
 		return none, unreachable("plan the move", err)

@@ -51,6 +51,9 @@ func (ls *Links) Push(ctx context.Context, link string, cmd push.Command) ([]pus
 	ctx, cancel := context.WithTimeout(ctx, pushCommandMax)
 	defer cancel()
 	if returnsMoved(img, rec, cmd) {
+		if err := ls.checkSourceIsSame(ctx, rec); err != nil && cmd.Verb == push.Failback {
+			return nil, err
+		}
 		return r.returnTopics(ctx, cmd)
 	}
 	if !cmd.ValidateOnly {

@@ -71,6 +71,11 @@ func (j *judging) targetIsLost() {
 			n.Yes = n.Yes || row.CopyOn == api.OnSource
 		}
 	}
+	for _, t := range wayback.Topics(j.link.Image, j.link.Link.ID) {
+		if t.AwaitsOnlyTarget() && !has(n.Names, t.Name) { // its return had closed it there
+			n.Names = append(n.Names, t.Name)
+		}
+	}
 	if len(n.Names) > 0 {
 		j.Warnings.add(n)
 	}

@@ -41,6 +41,7 @@ func (j *judging) target() {
 	}
 	j.Errors.about(OpenedBeforeTarget, names(j.topics, func(t Topic) bool { return t.Place.Live == stored.Here }))
 	j.offerRoom()
+	j.replacedSource()
 	waiting := those(j.topics, j.awaitsTarget)
 	failed := names(waiting, func(t Topic) bool { return t.State == mirror.Failed && stored.Running(j.link.pushToTarget(t)) })
 	j.leftOnTarget(failed)

@@ -81,6 +81,10 @@ func (r *Runner) Waits(img *meta.Image) map[string]mirror.Problem {
 	if toSource := r.pushesOfTarget(img, back.ID); toSource != nil {
 		state = toSource.TargetState(img)
 	}
+	var ofTarget mirror.Problem
+	if toTarget := r.pushesOfTarget(img, r.id); toTarget != nil {
+		ofTarget = toTarget.TargetState(img).Problem
+	}
 	onSource, onTarget := fenceProblems(r.links.Pushes(r.id)), fenceProblems(r.links.Pushes(back.ID))
 	for _, t := range wayback.Topics(img, r.id) {
 		hidden := onTarget[t.Name]
@@ -90,6 +94,9 @@ func (r *Runner) Waits(img *meta.Image) map[string]mirror.Problem {
 		}
 		hidden.Text = fromHidden(t, hidden.Text)
 		waits[t.Name] = cmp.Or(waits[t.Name], onSource[t.Name], hidden)
+		if t.ClosesTarget() && !t.MayHaveOpened() && ofTarget.Code != "" { // the other problems follow from that, and do not name the cluster
+			waits[t.Name] = mirror.Problem{Code: ofTarget.Code, Text: "Hawser cannot use the target: " + ofTarget.Text}
+		}
 		if !stored.ReturnRuns(t.TopicReturn) {
 			delete(waits, t.Name)
 		}

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/internal/brief"
+	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/settings"
@@ -98,6 +99,10 @@ func Topics(ctx context.Context, img *meta.Image, from source.Client, move *meta
 		case kafka.IsInternal(t.Name):
 		case isMirrored, isSelected && stored.Taken(img, t.Name) == "":
 			topics = append(topics, t.Name)
+		case isSelected && m != nil && m.Link != move.ID && stored.OnTarget(img, m) && img.Links[m.Link] != nil:
+			other := img.Links[m.Link].Name
+			taken[t.Name] = "Hawser still has its copy from link '" + other + "'. To return the topic to the source of that link, use '" +
+				shellword.Command("hawser link failback", other) + "'."
 		case isSelected && (m == nil || m.Link != move.ID):
 			taken[t.Name] = "This cluster has a topic with this name already."
 		}
