@@ -1,6 +1,7 @@
 package broker_test
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -21,6 +22,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/hawserio/hawser/broker"
+	"github.com/hawserio/hawser/rest/api"
+	rest "github.com/hawserio/hawser/rest/client"
 )
 
 // limit is a row of docs/limits.md.
@@ -128,6 +131,33 @@ func restLimits(t *testing.T, b *broker.Broker) []limit {
 	}
 }
 
+func TestLimitsOfStrings(t *testing.T) {
+	b := start(t, t.TempDir(), nil)
+	create(t, client(t, b), "t", 1)
+	c, err := rest.New(b.HTTPAddress(), rest.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	checkLimits(t, []limit{
+		{"bytes of a group ID", 32767, func(size int) error {
+			compact := func(text string) []byte { return append(binary.AppendUvarint(nil, uint64(len(text)+1)), text...) }
+			frame := kmsg.NewRequestFormatter().AppendRequest(nil, &kmsg.OffsetCommitRequest{Version: 8, Group: "GROUP", Generation: -1}, 1)
+			frame = bytes.Replace(frame, compact("GROUP"), compact(strings.Repeat("g", size)), 1) // an encoder may refuse such a string
+			binary.BigEndian.PutUint32(frame, uint32(len(frame)-4))
+			return exchangeFrame(t, b.KafkaAddress(), frame)
+		}, "EOF"},
+		{"bytes of a name in a path", 32767, func(size int) error {
+			_, err := c.ResetOffsets(within(t), strings.Repeat("g", size), api.ResetOffsetsRequest{To: api.ToEarliest, Topics: []api.TopicPartitions{{TopicName: "t"}}})
+			return err
+		}, "consumer_group_id has 32768 bytes"},
+		{"bytes of a config value in a body", 32767, func(size int) error {
+			policy := "delete," + strings.Repeat(" ", size-len("delete,compact")) + "compact"
+			_, err := c.CreateTopic(within(t), api.CreateTopicRequest{TopicName: "n", ValidateOnly: true, Configs: []api.ConfigData{{Name: "cleanup.policy", Value: &policy}}})
+			return err
+		}, "'configs[0].value' has 32768 bytes"},
+	})
+}
+
 // TestLimitsOfCoordinators are those of groups, transactions and credentials.
 func TestLimitsOfCoordinators(t *testing.T) {
 	b := start(t, t.TempDir(), nil)
@@ -135,11 +165,6 @@ func TestLimitsOfCoordinators(t *testing.T) {
 	create(t, c, "t", 1)
 	coded := func(code int16, err error) error { return errors.Join(err, kerr.ErrorForCode(code)) }
 	checkLimits(t, []limit{
-		{"bytes of a group ID", 32767, func(size int) error {
-			offsets := kadm.Offsets{}
-			offsets.Add(kadm.Offset{Topic: "t", LeaderEpoch: -1})
-			return kadm.NewClient(c).CommitAllOffsets(within(t), strings.Repeat("g", size), offsets)
-		}, "INVALID_GROUP_ID"},
 		{"bytes of an offset's metadata", 4096, func(size int) error {
 			offsets := kadm.Offsets{}
 			offsets.Add(kadm.Offset{Topic: "t", LeaderEpoch: -1, Metadata: strings.Repeat("x", size)})
@@ -228,6 +253,11 @@ func padded(t *testing.T, address string, rq kmsg.Request) func(size int) error 
 // exchange sends one request over a connection of its own, and waits for the response.
 func exchange(t *testing.T, address string, rq kmsg.Request) error {
 	t.Helper()
+	return exchangeFrame(t, address, kmsg.NewRequestFormatter().AppendRequest(nil, rq, 1))
+}
+
+func exchangeFrame(t *testing.T, address string, frame []byte) error {
+	t.Helper()
 	conn, err := (&net.Dialer{}).DialContext(within(t), "tcp", address)
 	if err != nil {
 		t.Fatal(err)
@@ -236,7 +266,7 @@ func exchange(t *testing.T, address string, rq kmsg.Request) error {
 	if err := conn.SetDeadline(time.Now().Add(20 * time.Second)); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := conn.Write(kmsg.NewRequestFormatter().AppendRequest(nil, rq, 1)); err != nil {
+	if _, err := conn.Write(frame); err != nil {
 		return io.EOF // closed before it was sent
 	}
 	var length [4]byte

@@ -98,13 +98,13 @@ func joinOf(ticket rebalance.Ticket, from Client, rq *kmsg.JoinGroupRequest) reb
 	if j.MemberID == "" {
 		j.NewID = from.ID[:min(len(from.ID), memberIDMax)] + "-" + uuid()
 		if j.InstanceID != nil {
-			j.NewID = *j.InstanceID + "-" + uuid()
+			j.NewID = (*j.InstanceID)[:min(len(*j.InstanceID), memberIDMax)] + "-" + uuid()
 		}
 	}
 	return j
 }
 
-// memberIDMax limits the part of the client id in a member id, in bytes.
+// memberIDMax limits the part of the client id or instance id in a member id, in bytes.
 const memberIDMax = 1024
 
 // uuid returns a random version 4 UUID in its usual text form.

@@ -82,6 +82,9 @@ func (s *server) dispatch(c *call, methods map[string]route) {
 		err = cmp.Or(c.checkPath(), c.checkQuery())
 	}
 	if err == nil {
+		err = c.checkStrings(rt)
+	}
+	if err == nil {
 		err = c.checkDryRun(rt)
 	}
 	if err == nil {

@@ -45,8 +45,8 @@ func ParseHeader(frame []byte) (h Header, rest []byte, err error) {
 }
 
 // Decode parses the tagged fields of the header and the body into rq, whose version must be set. Byte fields of rq point into rest,
-// strings are copied. The caller must have checked that the key and version are supported. All errors wrap ErrMalformed. It does not
-// panic.
+// strings are copied. The caller must have checked that the key and version are supported. It refuses a string above StringMax.
+// All errors wrap ErrMalformed. It does not panic.
 func Decode(rq kmsg.Request, rest []byte) (err error) {
 	defer func() {
 		if r := recover(); r != nil {
@@ -63,6 +63,9 @@ func Decode(rq kmsg.Request, rest []byte) (err error) {
 	}
 	if err := rq.ReadFrom(rest); err != nil {
 		return fmt.Errorf("%w: %s version %d: %w", ErrMalformed, kmsg.NameForKey(rq.Key()), rq.GetVersion(), err)
+	}
+	if len(rest) > StringMax {
+		return checkStrings(rq)
 	}
 	return nil
 }
@@ -100,7 +103,7 @@ func (r *tagReader) Span(n int) []byte {
 func AppendResponse(dst []byte, correlationID int32, resp kmsg.Response) []byte {
 	start := len(dst)
 	dst = AppendResponseHeader(dst, correlationID, resp.Key(), resp.IsFlexible())
-	dst = resp.AppendTo(dst)
+	dst = appendReadable(dst, resp)
 	SetSize(dst[start:], 0)
 	return dst
 }
