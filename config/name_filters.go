@@ -139,7 +139,7 @@ func (f Filters) Useless() []string {
 		bad := strings.IndexFunc(one.Name, func(c rune) bool {
 			return !(c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || c == '.' || c == '_' || c == '-')
 		})
-		if one.PatternType == patternRegex || one.Name == "*" && one.PatternType == patternLiteral || bad < 0 {
+		if one.PatternType == patternRegex || one.isAll() || bad < 0 {
 			continue
 		}
 		text := fmt.Sprintf("The filter %q (%s) matches no topic, because topic names cannot contain %q", one.Name, one.PatternType, one.Name[bad:bad+1])
@@ -184,7 +184,7 @@ func (f Filter) prefix() (begin string, wide bool) {
 			begin, _ = bare.LiteralPrefix()
 		}
 		return begin, f.Name == regexp.QuoteMeta(begin)+".*"
-	case f.PatternType == patternLiteral && f.Name == "*":
+	case f.isAll():
 		return "", true
 	}
 	return f.Name, f.PatternType == patternPrefixed
@@ -220,7 +220,7 @@ func (f Filters) match(name string, of func(Filter) bool) bool {
 
 func (f Filter) matches(name string) bool {
 	switch {
-	case f.Name == "*" && f.PatternType == patternLiteral:
+	case f.isAll():
 		return true
 	case f.PatternType == patternPrefixed:
 		return strings.HasPrefix(name, f.Name)

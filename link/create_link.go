@@ -133,6 +133,9 @@ func (ls *Links) draft(ctx context.Context, spec CreateSpec) (*newLink, error) {
 		return nil, err
 	}
 	deal.warnings = append(config.LinkWarnings(set), deal.warnings...)
+	if stored.TargetName(rec) == "" || !spec.PlanMove && spec.ValidateOnly { // a move has them in its plan
+		deal.warnings = append(deal.warnings, deal.unmatched...)
+	}
 	if does, seems := config.MirrorsSchemas(set); !does && canMirror(rec) && !settings.SchemasOf(rec).Enabled &&
 		(deal.hasSchemas || seems && !deal.asked) {
 		deal.warnings = append(deal.warnings, schemasWarning(rec))
@@ -154,6 +157,7 @@ func (ls *Links) preview(ctx context.Context, img *meta.Image, spec CreateSpec, 
 	info.Warnings, info.SourceTopics = append(made.warnings, ls.takeOver(ctx, made.rec, made.brokers, true)...), made.topics
 	if name := stored.TargetName(made.rec); name != "" && spec.PlanMove {
 		p, err := ls.planMove(ctx, img, made.rec, img.Links[img.LinkIDs[name]])
+		p.Warnings = append(made.unmatched, p.Warnings...)
 		info.Move = &p
 		return info, err
 	}

@@ -36,6 +36,8 @@ type agreed struct {
 	can config.Protectable
 	// brokers has the configs of the source's brokers if the purpose takes them over, and they could be read.
 	brokers config.Described
+	// unmatched are the warnings about filters that do not fit the names on the source.
+	unmatched []string
 	// topics is set if the command asks for them.
 	topics []SourceTopic
 }
@@ -145,6 +147,9 @@ func (i *introduction) connect(ctx context.Context, deal agreed) (agreed, error)
 	}
 	if purpose.Of(i.configs[config.LinkPurpose], false).TakesOver && i.configs[config.TargetLink] == "" {
 		deal.brokers, _ = src.BrokerConfigs(ctx, answer.Brokers) // the check names what is not taken over
+	}
+	if i.other() == "source" && settings.ModeOf(i.configs) != protocol.Source {
+		deal.unmatched = filterWarnings(ctx, src, i.configs)
 	}
 	if spec.ListTopics {
 		list, err := src.Topics(ctx, nil)
