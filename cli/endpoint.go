@@ -77,6 +77,7 @@ func (a *app) client(ctx context.Context) (*client.Client, error) {
 	if a.hooks.HTTP != nil {
 		http.Transport = a.hooks.HTTP
 	}
+	http.Transport = withStorePaths(http.Transport)
 	var once sync.Once
 	stalled := func(why string) {
 		once.Do(func() { fmt.Fprintf(a.err, "Warning: the answer may be outdated. %s\n", clean(why)) })

@@ -3,6 +3,8 @@ package settings
 import (
 	"errors"
 	"fmt"
+	"io/fs"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -102,15 +104,30 @@ func readSecurity(r reader) (source.Security, error) {
 	}
 	if s.KeyStore.Given() {
 		if _, err := s.KeyStore.KeyPair(); err != nil {
-			return s, fmt.Errorf("read ssl.keystore: %w. Set the key and its certificates as PEM text, or a PEM, JKS or PKCS12 file and its password", err)
+			return s, storeError("ssl.keystore", "the key and its certificates", err)
 		}
 	}
 	if s.TrustStore.Given() {
 		if _, err := s.TrustStore.Roots(); err != nil {
-			return s, fmt.Errorf("read ssl.truststore: %w. Set the trusted CA certificates as PEM text, or a PEM, JKS or PKCS12 file and its password", err)
+			return s, storeError("ssl.truststore", "the trusted CA certificates", err)
 		}
 	}
 	return s, nil
+}
+
+// storeError explains why a store cannot be read. A user expects that the command opens its file, so the error says who does, and where. The
+// command line recognizes the words "cannot open the file PATH (", and then tries a relative path in its own folder.
+func storeError(store, content string, err error) error {
+	unopened, is := errors.AsType[*fs.PathError](err)
+	if !is || unopened.Op != "open" {
+		return fmt.Errorf("read %s: %w. Set %s as PEM text, or a PEM, JKS or PKCS12 file and its password", store, err, content)
+	}
+	where := ""
+	if full, err := filepath.Abs(unopened.Path); err == nil && !filepath.IsAbs(unopened.Path) {
+		where = ". It has looked for " + full
+	}
+	return fmt.Errorf("read %s: the broker cannot open the file %s (%w)%s. Each broker opens this file on its own machine, so put it there and "+
+		"give its full path, or set %s as PEM text", store, unopened.Path, unopened.Err, where, content)
 }
 
 func readStores(r reader) (keys, trusted stores.Store) {
