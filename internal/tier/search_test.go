@@ -1,7 +1,10 @@
 package tier
 
 import (
+	"os"
+	"os/exec"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -71,5 +74,27 @@ func TestASearchRunsEachSeedOnce(t *testing.T) {
 	Search(t, slices.Values([]uint64{1, 10, 100, 1000}), func(_ *testing.T, seed uint64) { sum.Add(seed) })
 	if sum.Load() != 1111 {
 		t.Errorf("the seeds add up to %d", sum.Load())
+	}
+}
+
+// The search runs in a process of its own, because it has to fail.
+func TestAFailedSeedSaysHowOftenItFails(t *testing.T) {
+	if os.Getenv("HAWSER_EXAMPLE") == "fails" {
+		var runs atomic.Int64
+		Search(t, slices.Values([]uint64{6, 7, 8}), func(t *testing.T, seed uint64) {
+			if seed == 8 || seed == 7 && runs.Add(1)%4 == 1 {
+				t.Errorf("seed %d fails, as a repeat: %t", seed, IsRepeat(t))
+			}
+		})
+		return
+	}
+	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$")
+	cmd.Env = append(os.Environ(), "HAWSER_EXAMPLE=fails")
+	out, err := cmd.CombinedOutput()
+	for text, want := range map[string]int{"Seed 7 has failed in 5 of 20 repeats": 1, "-count=16.": 1, "seed 7 fails, as a repeat: true": 5,
+		"seed 7 fails, as a repeat: false": 1, "seed 8 fails": 1} {
+		if got := strings.Count(string(out), text); err == nil || got != want {
+			t.Errorf("%v: %q appears %d times in\n%s", err, text, got, out)
+		}
 	}
 }

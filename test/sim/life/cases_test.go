@@ -44,7 +44,7 @@ func TestALateBatchDuringASurveyIsNotPushedAgain(t *testing.T) {
 }
 
 func TestRecordsStayThatTheSourceDeletesWhileTheyAreStaged(t *testing.T) {
-	for seed := range tier.Seeds(t, "HAWSER_REPLACE_RUNS", 3, 600) {
+	tier.Search(t, tier.Seeds(t, "HAWSER_REPLACE_RUNS", 3, 600), func(t *testing.T, seed uint64) {
 		simulate(t, seed, func(w *world) {
 			method := []string{"", "--recreate", "--translate-offsets"}[w.seed%3]
 			tp := w.partition("t")
@@ -63,7 +63,7 @@ func TestRecordsStayThatTheSourceDeletesWhileTheyAreStaged(t *testing.T) {
 				w.fail("a consumer at offset %d is sent to offset %d", before.end, end)
 			}
 		})
-	}
+	})
 }
 
 func TestShareGroupsKeepTheirPositionsAndNames(t *testing.T) {
@@ -221,7 +221,7 @@ func TestACommandSurvivesALateChangeOfTheRecord(t *testing.T) {
 }
 
 func TestDamageInAPlannedFailover(t *testing.T) {
-	for seed := range tier.Seeds(t, "HAWSER_DAMAGE_ROUNDS", 4, 300) {
+	tier.Search(t, tier.Seeds(t, "HAWSER_DAMAGE_ROUNDS", 4, 300), func(t *testing.T, seed uint64) {
 		simulate(t, seed, func(w *world) {
 			all := w.populate("orders", "payments")
 			w.endTransactions()
@@ -230,5 +230,5 @@ func TestDamageInAPlannedFailover(t *testing.T) {
 			w.storm(all, 2, func() { w.harm(pick(w, all...)) })
 			w.script("pass 15s", "judge copies")
 		})
-	}
+	})
 }

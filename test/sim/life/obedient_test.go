@@ -1,7 +1,6 @@
 package life
 
 import (
-	"fmt"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -140,22 +139,20 @@ var accidents = []func(*world){
 
 // TestTheObedientOperator types only Next: lines after random accidents.
 func TestTheObedientOperator(t *testing.T) {
-	for seed := range tier.Seeds(t, "HAWSER_OBEDIENT_SEEDS", 16, 2000) {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			simulate(t, seed, func(w *world) {
-				w.do("shop open cleanup.policy=%s", pick(w, "compact", "delete"))
-				if w.chance(4) {
-					w.do("shop hide-commits")
-				}
-				w.script("protect --config failover.offset.gap=100", "pass 5s")
-				for _, accident := range []func(*world){accidents[seed%uint64(len(accidents))], pick(w, accidents...)} {
-					w.do("shop work")
-					accident(w)
-					w.script("shop obey", "shop judge", "pass 10s")
-				}
-			})
+	tier.Search(t, tier.Seeds(t, "HAWSER_OBEDIENT_SEEDS", 16, 2000), func(t *testing.T, seed uint64) {
+		simulate(t, seed, func(w *world) {
+			w.do("shop open cleanup.policy=%s", pick(w, "compact", "delete"))
+			if w.chance(4) {
+				w.do("shop hide-commits")
+			}
+			w.script("protect --config failover.offset.gap=100", "pass 5s")
+			for _, accident := range []func(*world){accidents[seed%uint64(len(accidents))], pick(w, accidents...)} {
+				w.do("shop work")
+				accident(w)
+				w.script("shop obey", "shop judge", "pass 10s")
+			}
 		})
-	}
+	})
 }
 
 // lostTable leaves a table whose Kafka has lost changes of all keys, in several batches of a repair. b and d have changed again.

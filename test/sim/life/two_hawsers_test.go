@@ -246,27 +246,23 @@ func (p *twoSites) compare() {
 // TestTwoHawsersNameTheSameLiveCluster checks rule T11.
 func TestTwoHawsersNameTheSameLiveCluster(t *testing.T) {
 	t.Parallel()
-	first := tier.Seed(t)
-	for round := range tier.Rounds(t, "HAWSER_SIM_PAIRS", 4, 300) {
-		n := uint64(round)
-		t.Run(fmt.Sprint(first+n), func(t *testing.T) {
-			t.Logf("HAWSER_SEED=%d HAWSER_SIM_PAIRS=1 go test ./test/sim/life -run TestTwoHawsers", first+n)
-			simulate(t, first+n, func(w *world) {
-				p := newTwoSites(w)
-				defer p.east.stop()
-				defer p.west.stop()
-				p.link()
-				for range 14 {
-					if topic := pick(w, p.names(nil)...); p.roles[topic].contested {
-						p.reunite(topic)
-					} else {
-						p.takeOver(topic)
-					}
-					p.compare()
+	tier.Search(t, tier.Seeds(t, "HAWSER_SIM_PAIRS", 4, 300), func(t *testing.T, seed uint64) {
+		t.Logf("HAWSER_SEED=%d HAWSER_SIM_PAIRS=1 go test ./test/sim/life -run TestTwoHawsers", seed)
+		simulate(t, seed, func(w *world) {
+			p := newTwoSites(w)
+			defer p.east.stop()
+			defer p.west.stop()
+			p.link()
+			for range 14 {
+				if topic := pick(w, p.names(nil)...); p.roles[topic].contested {
+					p.reunite(topic)
+				} else {
+					p.takeOver(topic)
 				}
-			})
+				p.compare()
+			}
 		})
-	}
+	})
 }
 
 // The other cluster never had this offset, so its absence there is no deletion (rule G8).

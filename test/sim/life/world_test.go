@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/hawserio/hawser/internal/bubble"
+	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/meta"
@@ -118,7 +119,7 @@ func (w *world) printEvents(to io.Writer) {
 }
 
 func (w *world) end() {
-	if w.t.Failed() || os.Getenv("HAWSER_TRACE") != "" {
+	if w.t.Failed() && !tier.IsRepeat(w.t) || os.Getenv("HAWSER_TRACE") != "" {
 		w.printEvents(w.t.Output())
 	}
 	w.hawser.stop()
