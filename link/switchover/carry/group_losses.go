@@ -15,7 +15,7 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-// A failback that writes keeps no commit of the source on records that the source has lost (rule H3).
+// A failback keeps no commit of the source on records that the source has lost (rule H3).
 
 // strangers returns the other groups of the source, if a failback appends records that one of them could skip. known must be sorted.
 func (v groupView) strangers(ctx context.Context, target source.Target, topics []*Topic, known []string) (_ map[string]bool, err error) {
@@ -48,12 +48,55 @@ func (r Groups) recreatedEpochs(ctx context.Context, topics []*Topic) leaders.Pa
 
 // mayBeLost reports whether the source must not keep a commit, because the records below it may be others than its group has read.
 func (v groupView) mayBeLost(t *Topic, key groupPartition, s offsetplan.OffsetStates) bool {
-	if v.img.Mirrors[t.Topic] == nil || !t.method().Writes() || s.There <= s.Here {
+	if v.img.Mirrors[t.Topic] == nil || s.There <= s.Here {
 		return false
+	}
+	if isSetBack := v.wasSetBack(t, key, s.Here, s.There); isSetBack || !t.method().Writes() {
+		return isSetBack
 	}
 	c := position.Commit{Offset: s.There, Epoch: v.epochThere(t, key), Synced: s.Here}
 	beyondEnd := t.appends(key.partition) && s.There > v.endThere(t, key.partition)
 	return beyondEnd || v.needsEpoch(t, key.partition, s) || v.sure(t, key.partition, c) < s.There
+}
+
+// wasSetBack reports whether offset sync has given a group the offset here, in place of a commit on lost records that the source still has. Only
+// that moves a group back in a failback without records. The source may have stayed live, so a commit that is merely newer is no reason.
+func (v groupView) wasSetBack(t *Topic, key groupPartition, here, there kafka.Offset) bool {
+	m := v.img.Mirrors[t.Topic]
+	isDated := slices.ContainsFunc(m.DatedCommits, func(c meta.DatedCommit) bool {
+		return c.Group == key.group && c.Partition == key.partition && c.Offset == there && c.Epoch >= v.epochThere(t, key)
+	})
+	return isDated || v.sure(t, key.partition, position.Commit{Offset: there, Epoch: v.epochThere(t, key), Synced: here}) == here
+}
+
+// beforeDiscarded returns the offsets that the groups had at the failover, under their names here, if a failback discards all that came later and
+// the source has lost records of the topic.
+func (v groupView) beforeDiscarded(t *Topic) map[string]map[int32]kafka.Offset {
+	m := v.img.Mirrors[t.Topic]
+	if m == nil || t.method() != pushplan.DiscardWrites {
+		return nil
+	}
+	hasLoss := len(m.DatedCommits) > 0
+	for p := range t.Local.Partitions {
+		hasLoss = hasLoss || len(v.losses.Until(kafka.PartitionID{Topic: t.Topic, Partition: p}, m.StateMs)) > 0
+	}
+	if stop := stored.AtStop(v.img, m); hasLoss && stop != nil {
+		return stop.Groups
+	}
+	return nil
+}
+
+// planDiscarded sets the groups of the source back that wasSetBack finds, although no other offset of this cluster returns.
+func (v groupView) planDiscarded(t *Topic, p *GroupPlan, theirs []meta.PushCommit) {
+	before := v.beforeDiscarded(t)
+	for _, c := range theirs {
+		nameHere := v.set.Offsets.GroupPrefix + c.Group
+		then := offsetIn(before[nameHere], c.Partition)
+		if then != kafka.NoOffset && then < c.Offset && !v.separate(t, nameHere) && v.wasSetBack(t, groupPartition{c.Group, c.Partition}, then, c.Offset) {
+			c.Offset = then
+			p.kept, p.back = append(p.kept, c), append(p.back, c.Group)
+		}
+	}
 }
 
 // needsEpoch reports whether a commit loses the epoch with which its consumer could find a loss that this cluster has not seen. Such a loss has

@@ -83,6 +83,9 @@ func (r Groups) viewGroups(ctx context.Context, img *meta.Image, target source.T
 		for _, c := range v.own[t] {
 			names = append(names, v.nameThere(c.Group))
 		}
+		for name := range v.beforeDiscarded(t) {
+			names = append(names, v.nameThere(name))
+		}
 		for _, c := range t.Target.Groups {
 			names = append(names, c.Group)
 		}
@@ -231,6 +234,7 @@ func (v groupView) plan(t *Topic) *GroupPlan {
 	}
 	v.planOwnOffsets(t, p, own, there)
 	v.planTheirOffsets(t, p, own, theirs, there)
+	v.planDiscarded(t, p, theirs)
 	v.chooseShares(t, p)
 	v.planKinds(t, p)
 	return p
