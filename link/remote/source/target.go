@@ -226,13 +226,20 @@ func (c *Cluster) CreateTopic(ctx context.Context, name string, partitions int32
 
 func (c *Cluster) createTopics(ctx context.Context, topics map[string]configplan.NewTopic, validateOnly bool) (map[string]error, error) {
 	answers, err := c.askToCreate(ctx, topics, validateOnly)
+	return refusedTopics(answers), err
+}
+
+func refusedTopics(answers []kmsg.CreateTopicsResponseTopic) map[string]error {
 	failed := map[string]error{}
 	for _, t := range answers {
+		if kafka.ErrorCode(t.ErrorCode) == kafka.ThrottlingQuotaExceeded {
+			t.ErrorMessage = kmsg.StringPtr("the quota controller_mutation_rate is used up for now. Wait, or raise it for hawser's user")
+		}
 		if err := refusal(t.ErrorCode, t.ErrorMessage, "create topic '"+t.Topic+"'", kafka.TopicAlreadyExists); err != nil {
 			failed[t.Topic] = err
 		}
 	}
-	return failed, err
+	return failed
 }
 
 func (c *Cluster) askToCreate(ctx context.Context, topics map[string]configplan.NewTopic, validateOnly bool) (answers []kmsg.CreateTopicsResponseTopic, _ error) {

@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/configplan"
@@ -27,7 +29,12 @@ func (c *Cluster) TopicDefaults(ctx context.Context) (_ map[string]string, err e
 
 // PreviewTopics implements Target. The controller answers with the defaults of its own properties file, so those of a broker count first.
 func (c *Cluster) PreviewTopics(ctx context.Context, topics map[string]configplan.NewTopic) (map[string]pushplan.Target, error) {
-	answers, err := c.askToCreate(ctx, topics, true)
+	var answers []kmsg.CreateTopicsResponseTopic
+	_, err := TopicTrial(func(ctx context.Context, some map[string]configplan.NewTopic) (map[string]error, error) {
+		more, err := c.askToCreate(ctx, some, true)
+		answers = append(answers, more...)
+		return refusedTopics(more), err
+	}).ForConfigs(ctx, topics)
 	if err != nil || len(answers) == 0 {
 		return nil, err
 	}

@@ -49,7 +49,7 @@ func (c moveCosts) notices(p *api.MovePlan) (list []string) {
 	add(p.Translated, "The records get other offsets. Hawser translates the offsets of groups, but not those that an application stores elsewhere. "+
 		"Retention and compaction stay off until the promotion.")
 	add(c.Declared, "The topic exists on the target without records, and keeps its replicas and configs there.")
-	add(c.Unknown, "The target does not say which configs the topic would get.")
+	add(c.Unknown, "The target does not say which configs the topic would get. It says that only to a user with DESCRIBE_CONFIGS, within its controller_mutation_rate.")
 	if c.LeftOut > 0 {
 		list = append(list, "The target does not get the oldest records, because "+settings.KeyStartSpec+" leaves out "+explain.Count(int(c.LeftOut), "offset")+".")
 	}

@@ -116,7 +116,7 @@ func asIfCreated(target source.Target, designs map[string]configplan.NewTopic) c
 		if err != nil {
 			return nil, err
 		}
-		more, err := target.TryTopics(ctx, created)
+		more, err := source.TopicTrial(target.TryTopics).ForConfigs(ctx, created)
 		maps.Copy(failed, more)
 		return failed, err
 	}
