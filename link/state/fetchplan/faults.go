@@ -2,6 +2,7 @@ package fetchplan
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
@@ -133,6 +134,9 @@ func JudgeFault(f PartitionFault, now time.Time, lim Limits) Judged {
 	text := f.Text
 	if text == "" {
 		text = string(f.Fault)
+	}
+	if f.Fault == TopicMissing && !lim.Protects { // a standby sets such a topic aside by itself
+		text = strings.TrimSuffix(text, ".") + ". If the topic was deleted on purpose, delete its mirror topic too, or fail that over to keep its records"
 	}
 	j := Judged{Judgement: Wait, Partition: f.Partition, Problem: mirror.Problem{Code: rule.code, Text: fmt.Sprintf("partition %d: %s", f.Partition, text)}}
 	switch rule.patience {
