@@ -207,12 +207,13 @@ func (m *mm2) topicsOfVersions(filters []nameFilter) {
 
 func (m *mm2) groups() {
 	if m.alone && !m.has("sync.group.offsets.enabled") {
+		m.ignoreGroups()
 		m.link.note("sync.group.offsets.enabled", "", "consumer offsets are not synced, because the file has no %s. To sync them, import both "+
 			"connectors in one file, or set --config consumer.offset.sync.enable=true and filters", checkpointConnector)
 		return
 	}
 	if !m.is("sync.group.offsets.enabled", false) {
-		m.get("groups", "")
+		m.ignoreGroups()
 		m.link.note("sync.group.offsets.enabled", "false", "consumer offsets are not synced, as set in the file or by MirrorMaker's default. To sync "+
 			"them, set --config consumer.offset.sync.enable=true and filters. They need no translation, because offsets are the same on both clusters")
 		return
@@ -225,11 +226,19 @@ func (m *mm2) groups() {
 	}
 }
 
+// ignoreGroups marks the settings of an offset sync that is off as read, because the note about the sync covers them.
+func (m *mm2) ignoreGroups() {
+	for _, name := range []string{"groups", "groups.exclude", "groups.blacklist", "sync.group.offsets.interval.seconds"} {
+		m.get(name, "")
+	}
+}
+
 // acls syncs what MirrorMaker copies: the literal ACLs of its topics, without permissions to write. The link adds the DENYs for patterns that limit them.
 // It leaves out ALTER and DELETE, because ALTER on a mirror topic would allow its failover.
 func (m *mm2) acls(topics []nameFilter) {
 	const key = "sync.topic.acls.enabled"
 	if !m.is(key, true) || len(topics) == 0 {
+		m.get("sync.topic.acls.interval.seconds", "")
 		return
 	}
 	if protocol := m.link.Configs["security.protocol"]; !m.has(key) && (protocol == "" || strings.EqualFold(protocol, "PLAINTEXT")) {

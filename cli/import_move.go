@@ -16,6 +16,7 @@ type importedMove struct {
 	TargetAddress string `json:"target_bootstrap_servers"`
 	Command       string `json:"command"`
 	targetLogsIn  bool
+	withoutACLs   bool // the file turns their sync off. A move copies them by default
 }
 
 // The command names these files in place of the logins, so that it has no password.
@@ -28,6 +29,7 @@ var keptByMove = []string{"auto.create.mirror.topics.enable", "auto.create.mirro
 func (m *mm2) target() {
 	own := m.flow.target + "."
 	move := &importedMove{TargetAddress: strings.TrimSpace(m.set[own+"bootstrap.servers"])}
+	move.withoutACLs = !m.is("sync.topic.acls.enabled", true)
 	for key, value := range m.set {
 		name, isOwn := strings.CutPrefix(key, own)
 		if isOwn {
@@ -58,6 +60,9 @@ func (l imported) moveCommand() string {
 		if value, isSet := l.Configs[key]; isSet {
 			flags = append(flags, "--config", key+"="+value)
 		}
+	}
+	if l.Move.withoutACLs {
+		flags = append(flags, "--config", "acl.sync.enable=false")
 	}
 	return shellword.Command("hawser link create", l.Name, flags...)
 }

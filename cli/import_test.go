@@ -226,3 +226,20 @@ func TestLinkImportKeepsTheRecordsOfMirrorMakersCopy(t *testing.T) {
 		}
 	}
 }
+
+func TestLinkImportFollowsWhatTheFileTurnsOff(t *testing.T) {
+	url := resttest.New(t).Serve(t)
+	for _, acls := range []string{"true", "false"} {
+		file := filepath.Join(t.TempDir(), "mm2.properties")
+		text := "clusters=a,b\na.bootstrap.servers=a:9092\nb.bootstrap.servers=b:9092\na->b.enabled=true\ngroups.exclude=test-.*\nsync.topic.acls.enabled=" + acls
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		got := ok(t, url, "link", "import", file)
+		_, move, _ := strings.Cut(got, "--target-bootstrap-server")
+		move, _, _ = strings.Cut(move, "\n")
+		if strings.Contains(move, "acl.sync.enable=false") != (acls == "false") || strings.Contains(got, "no such config") {
+			t.Errorf("with sync.topic.acls.enabled=%s:\n%s", acls, got)
+		}
+	}
+}
