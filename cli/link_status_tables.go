@@ -6,7 +6,6 @@ import (
 	"io"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/rest/api"
@@ -104,11 +103,11 @@ func writeStatusTable(out io.Writer, noun string, titles []string, rows []status
 
 // writeColumns indents each line, so that no name can pose as the line with the next command.
 func writeColumns(out io.Writer, lines [][]string) {
-	widths := columnWidths(lines)
+	widths := paddedWidths(lines)
 	for _, cells := range lines {
 		var line strings.Builder
 		for i, text := range cells {
-			line.WriteString("  " + text + strings.Repeat(" ", widths[i]-utf8.RuneCountInString(text)))
+			line.WriteString("  " + padded(text, widths[i]))
 		}
 		fmt.Fprintln(out, strings.TrimRight(line.String(), " "))
 	}

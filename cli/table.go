@@ -10,7 +10,7 @@ import (
 
 // writeTable aligns the columns and rules the titles off.
 func writeTable(w io.Writer, lines [][]string) error {
-	widths := columnWidths(lines)
+	widths := paddedWidths(lines)
 	var b strings.Builder
 	for n, line := range lines {
 		var row strings.Builder
@@ -18,7 +18,7 @@ func writeTable(w io.Writer, lines [][]string) error {
 			if i > 0 {
 				row.WriteString(" | ")
 			}
-			row.WriteString(text + strings.Repeat(" ", widths[i]-utf8.RuneCountInString(text)))
+			row.WriteString(padded(text, widths[i]))
 		}
 		b.WriteString(strings.TrimRight(row.String(), " ") + "\n")
 		if n == 0 {
@@ -114,6 +114,26 @@ func columnWidths(lines [][]string) []int {
 		}
 	}
 	return widths
+}
+
+// paddedMax is the length of the longest cell that widens its column, in characters. A group's name can have 32,767 bytes, and such a cell
+// only shifts the rest of its own row.
+const paddedMax = 500
+
+func paddedWidths(lines [][]string) []int {
+	widths := make([]int, len(lines[0]))
+	for _, line := range lines {
+		for i, text := range line {
+			if n := utf8.RuneCountInString(text); n <= paddedMax {
+				widths[i] = max(widths[i], n)
+			}
+		}
+	}
+	return widths
+}
+
+func padded(text string, width int) string {
+	return text + strings.Repeat(" ", max(width-utf8.RuneCountInString(text), 0))
 }
 
 func tableWidth(lines [][]string) int {
