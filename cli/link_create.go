@@ -90,9 +90,17 @@ func (a *app) linkCreate() *cobra.Command {
 		for _, one := range body.Configs {
 			given[one.Name] = text(one.Value)
 		}
-		standby := standbyLater(&body, given)
-		f.protect.on = f.protect.on || standby
 		if body.Target, err = f.newTarget(a.err); err != nil {
+			return err
+		}
+		standby := false
+		if body.Target != nil || given[config.TargetLink] != "" {
+			err = f.protect.asPurpose(&body, given)
+		} else {
+			standby = standbyLater(&body, given)
+			f.protect.on = f.protect.on || standby
+		}
+		if err != nil {
 			return err
 		}
 		if body.Target != nil {

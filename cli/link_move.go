@@ -41,8 +41,8 @@ func (f *linkCreateFlags) moves() bool { return f.source.used() && f.target.used
 func (f *linkCreateFlags) newTarget(warnings io.Writer) (*api.NewTarget, error) {
 	hasConfigs := len(f.move.files)+len(f.move.configs) > 0
 	switch {
-	case f.target.used() && f.protect.on:
-		return nil, errors.New("--protect cannot be used with a target, because a target is no standby. It cannot take over without hawser")
+	case !f.moves() && f.target.used() && f.protect.on:
+		return nil, errors.New("--protect needs the Kafka to protect. Add --source-bootstrap-server")
 	case !f.moves() && hasConfigs:
 		return nil, errors.New("--target-config needs both --source-bootstrap-server and --target-bootstrap-server. With only a target, use --config")
 	case !f.moves():

@@ -70,6 +70,21 @@ func (f *protectFlags) used() bool {
 	return f.on || f.removeAdmin || f.brokerConfigs || len(f.admin.values) > 0
 }
 
+// asPurpose turns --protect into the purpose of a link with a target. Such a link is a standby from its first moment, because its pushes must not
+// begin as those of a move.
+func (f *protectFlags) asPurpose(body *api.CreateLinkRequest, given map[string]string) error {
+	if !f.on {
+		return nil
+	}
+	if other := given[config.LinkPurpose]; other != "" && other != api.PurposeStandby {
+		return fmt.Errorf("--protect makes the link a standby, so it cannot have the purpose %s. Leave one of them out", other)
+	}
+	given[config.LinkPurpose] = api.PurposeStandby
+	body.Configs = configData(given)
+	f.on = false
+	return nil
+}
+
 // request returns what the flags ask for. The configs that the same command sets stay.
 func (f *protectFlags) request(a *app, given map[string]string) (rq api.ProtectRequest, err error) {
 	rq = api.ProtectRequest{OnlyAdmin: !f.on, BrokerConfigs: f.brokerConfigs, RemoveAdmin: f.removeAdmin, Keep: slices.Sorted(maps.Keys(given))}

@@ -62,11 +62,13 @@ func Protection(set map[string]string, keep []string, can Protectable) map[strin
 	atMost("auto.create.mirror.topics.interval.ms", 5000)
 	atMost("consumer.offset.sync.ms", 5000)
 	atMost("check.interval.ms", 60_000)
-	atLeast("failover.offset.gap", 1000)
-	if !slices.Contains(keep, "failover.offset.gap") { // a gap that the operator names is meant for every partition
-		atLeast("failover.offset.gap.max", 1_000_000)
+	if strings.TrimSpace(set[TargetLink]) == "" { // on a target, each offset of a gap costs a marker, so the failover computes a short one
+		atLeast("failover.offset.gap", 1000)
+		if !slices.Contains(keep, "failover.offset.gap") { // a gap that the operator names is meant for every partition
+			atLeast("failover.offset.gap.max", 1_000_000)
+		}
+		atLeast("failover.compaction.hold.ms", 7*86_400_000)
 	}
-	atLeast("failover.compaction.hold.ms", 7*86_400_000)
 	if can.ACLs {
 		enable("acl.sync.enable", "acl.filters", EveryACL)
 	}

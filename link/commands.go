@@ -54,7 +54,7 @@ func (ls *Links) Command(ctx context.Context, link string, cmd Command) ([]Outco
 		img = r.roles.CheckHolds(ctx, ls.roles.AwaitStops(ctx, rec.ID, names), names)
 	}
 	e := newExecution(ls, rec, cmd, event)
-	if err := cmp.Or(e.checkMove(), e.chooseGap(ctx)); err != nil {
+	if err := cmp.Or(e.checkMove(), e.checkPair(stored.StepOf(img, e.link.ID)), e.chooseGap(ctx)); err != nil {
 		return nil, err
 	}
 	target := e.askTarget(ctx)
@@ -170,6 +170,7 @@ type execution struct {
 	failbacks []string               // topics whose failback a failover ends
 	stranded  []stored.Mirror        // topics that a failover opens here in place of a target
 	gap       int64                  // offsets that a failover leaves unused
+	removed   map[string][]int64     // offsets that the last cut of a pair removes, by topic and partition
 	gaps      map[string]gapplan.Gap // replace gap if the link has a target
 
 	// Results of the checks before the command is stored:

@@ -2,6 +2,7 @@ package link
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -186,6 +187,9 @@ func (ls *Links) checkFiles(configs map[string]string) error {
 	return nil
 }
 
+var errChangesKind = errors.New("a link cannot become the standby on a target, or turn from that into a move. Delete the link, and create it " +
+	"again. The new link continues the topics that the target has")
+
 // altered returns a copy of the record with the changes, or every error in them.
 func (ls *Links) altered(rec *meta.Link, changes []AlterConfig) (*meta.Link, error) {
 	set := map[string]string{}
@@ -198,6 +202,9 @@ func (ls *Links) altered(rec *meta.Link, changes []AlterConfig) (*meta.Link, err
 		return nil, err
 	}
 	next, err := settings.Alter(rec, changes)
+	if err == nil && stored.TargetName(next) != "" && stored.IsPair(next) != stored.IsPair(rec) {
+		err = errChangesKind
+	}
 	if err != nil {
 		return nil, &Error{Kind: BadRequest, Code: string(mirror.InvalidRequest), Text: err.Error()}
 	}

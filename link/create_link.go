@@ -51,6 +51,11 @@ func (ls *Links) Create(ctx context.Context, spec CreateSpec) (Info, error) {
 	if spec.ValidateOnly {
 		return ls.preview(ctx, img, spec, made)
 	}
+	if stored.IsPair(made.rec) && ls.env.Require != nil {
+		if err := ls.env.Require(ctx, meta.Pairs); err != nil {
+			return Info{}, badRequest("%s", *kafka.MessageOf(err))
+		}
+	}
 	if spec.Validate {
 		made.rec.Declared = ls.declaredTopics(ctx, img, made.rec)
 	}
@@ -67,7 +72,7 @@ func (ls *Links) Create(ctx context.Context, spec CreateSpec) (Info, error) {
 	return info, nil
 }
 
-// naming completes a command with a target: that gets a name and its mode, and the link is a migration.
+// naming completes a command with a target: that gets a name and its mode, and the link is a migration, unless the command names its purpose.
 func (s CreateSpec) naming() CreateSpec {
 	if s.Target == nil {
 		return s

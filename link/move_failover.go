@@ -28,6 +28,7 @@ func (w linkMirrors) PlanOpening(ctx context.Context, job protect.Job) (err erro
 	if err := e.chooseGap(ctx); err != nil {
 		return err
 	}
+	e.removed = job.Facts.Cut.Removed
 	held := e.heldByReturns(ctx, img)
 	for _, name := range slices.Sorted(maps.Keys(held)) {
 		job.Refuse(name, held[name])

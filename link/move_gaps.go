@@ -70,6 +70,9 @@ func (e *execution) planGaps(ctx context.Context, list []stored.Mirror, target *
 			if l.SourceEnd < 0 {
 				p.Lag = gapplan.Unknown
 			}
+			if removed := e.removed[m.Topic.Name]; int(l.Partition) < len(removed) {
+				p.Removed = removed[l.Partition]
+			}
 			if !l.CaughtUp.IsZero() {
 				p.Behind = max(lastContact.Sub(l.CaughtUp), 0)
 			}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/recovery/rewind"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/access"
 	"github.com/hawserio/hawser/link/switchover/carry"
@@ -14,6 +15,14 @@ import (
 // SourceOf implements push.Link.
 func (l pushingLink) SourceOf(link kafka.TopicID) (source.Target, error) {
 	return l.runner.ls.clusterOf(link)
+}
+
+// RewinderOf implements push.Link.
+func (l pushingLink) RewinderOf(link kafka.TopicID) *rewind.Rewinder {
+	if r := l.runner.ls.runner(link); r != nil {
+		return r.rewinder
+	}
+	return nil
 }
 
 // clusterOf returns the other cluster of a link, for reading.

@@ -53,7 +53,11 @@ func (r *runner) newRewinder() *rewind.Rewinder {
 			}
 			return r.ls.env.Require(ctx, meta.Windows)
 		}}
-	return &rewind.Rewinder{Keeper: keeper, Note: r.notes.Note, Wake: r.Wake, Offsets: func() settings.Offsets { return r.remote.Settings().Offsets }}
+	return &rewind.Rewinder{Keeper: keeper, Note: r.notes.Note, Wake: r.Wake, Offsets: func() settings.Offsets { return r.remote.Settings().Offsets },
+		Selects: func(topic string) bool {
+			auto := r.remote.Settings().AutoCreate
+			return auto.Enabled && auto.Filters.Match(topic)
+		}}
 }
 
 func (r *runner) keepWindow(ctx context.Context) {
@@ -101,7 +105,11 @@ func (e *execution) recover(ctx context.Context, img *meta.Image, names []string
 		return recoveryError("plan the failover", err)
 	}
 	e.showPlan(p, live)
-	p.Gap = e.gap
+	if !e.failsOverToTarget() {
+		p.Gap = e.gap
+	} else if err := e.addGaps(ctx, p, live); err != nil {
+		return err
+	}
 	if e.cmd.ValidateOnly {
 		return nil
 	}

@@ -233,6 +233,7 @@ func (r *runner) reconcile(ctx context.Context) {
 		r.stopMirrors(ctx, img, mirrors)
 	}
 	r.pusher.Forget(img)
+	r.rewinder.NoteArrivals(img)
 	r.returns.Wake()
 	if !canMirror(cmp.Or(img.Links[r.id], &meta.Link{})) {
 		r.pushes.WakeMove()

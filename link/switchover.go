@@ -85,7 +85,7 @@ func (ls *Links) Protect(ctx context.Context, name string, rq protect.Request) (
 	if err == nil {
 		err = ls.checkCredentials(rec, rq.Admin)
 	}
-	if err == nil && !rq.OnlyAdmin && stored.TargetName(rec) != "" {
+	if err == nil && !rq.OnlyAdmin && stored.TargetName(rec) != "" && !stored.IsPair(rec) {
 		err = badRequest("Cluster link '%s' cannot protect its source: %s.", name, settings.NoStandby)
 	}
 	if err != nil {
@@ -98,7 +98,11 @@ func (ls *Links) Protect(ctx context.Context, name string, rq protect.Request) (
 // Switch fails a whole link over or back, or cancels that. It returns once the command is stored.
 func (ls *Links) Switch(ctx context.Context, name string, cmd protect.Command) (api.SwitchPlan, error) {
 	whole, rec, err := ls.whole(name)
-	if err == nil && stored.TargetName(rec) != "" && cmd.Failover == nil {
+	if err == nil && stored.IsPair(rec) && cmd.Failback != nil {
+		return api.SwitchPlan{}, badRequest("The target of cluster link '%s' is a standby, and hawser cannot return from it. Delete the link, and "+
+			"create one in the other direction.", name)
+	}
+	if err == nil && stored.TargetName(rec) != "" && !stored.IsPair(rec) && cmd.Failover == nil {
 		return ls.returnAll(ctx, rec, cmd)
 	}
 	if err == nil {

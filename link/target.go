@@ -213,7 +213,7 @@ func showMove(img *meta.Image, m stored.Mirror, info *MirrorInfo) {
 
 // checkMove refuses what a failover can do only on this cluster.
 func (e *execution) checkMove() error {
-	if stored.TargetName(e.link) != "" && e.cmd.Recovery != nil {
+	if stored.TargetName(e.link) != "" && e.cmd.Recovery != nil && e.cmd.Recovery.Standby == nil {
 		return badRequest("Cluster link '%s' has a target, which cannot remove records. Fail over without choosing a state.",
 			e.link.Name)
 	}

@@ -60,7 +60,7 @@ type Push struct {
 
 	// Merge is nil if a broker of feature level 2 began the push. Such a broker may still read the record.
 	Merge *PushDetails `json:"merge,omitempty"`
-	// Whole is set if the failback belongs to the switchover of its link.
+	// Whole is set if the failback belongs to the switchover of its link, or the push leads to the standby of a pair.
 	Whole *PushWhole `json:"whole,omitempty"`
 	// Standby is set if it has begun as such a failback, with feature level 4.
 	Standby PushStandby `json:"standby,omitzero"`

@@ -119,7 +119,10 @@ type Return struct {
 	Principal string `json:"principal,omitempty"`
 }
 
-// PushWhole marks a failback that switches together with all topics of its link.
+// Pairs is needed for a link whose target is the standby of its source. An older broker would take it for a move.
+var Pairs = Feature{10, "a standby on another Kafka"}
+
+// PushWhole marks a failback, or a push to a standby, that switches together with all topics of its link.
 type PushWhole struct {
 	// Creates says that the source lacked the topic. If it has one after all, nobody has allowed its deletion.
 	Creates bool `json:"creates,omitempty"`

@@ -39,6 +39,8 @@ type Log struct {
 	Whole, Lost bool
 	// AheadMs is the time up to which the partition was mirrored, if that went on for more than HealthyMs after the slowest one. Otherwise it is 0.
 	AheadMs int64 `json:"-"`
+	// Pushed is the offset below which a standby has the records, and cannot take them back.
+	Pushed kafka.Offset `json:"-"`
 }
 
 // State is a record of the source's transaction log.
@@ -73,6 +75,10 @@ type Part struct {
 	Commits []kafka.ProducerID
 	// Torn has the first offsets of the runs that stay, although their transactions are not whole.
 	Torn map[kafka.Offset]bool
+	// DroppedMs is when the first dropped transaction was prepared, and WaitsFor the partition whose missing records keep it from staying. Both
+	// are empty if none is dropped.
+	DroppedMs int64
+	WaitsFor  kafka.TopicPartition
 }
 
 // Cut is a decision.
@@ -82,7 +88,7 @@ type Cut struct {
 	Dropped int
 	// Unproven has the transactional IDs whose transactions may still be torn, sorted.
 	Unproven []string
-	// Torn has the transactions that stay for SpareHealthy, by ID. Spared counts the offsets that their removal would have taken.
+	// Torn has the transactions that stay for SpareHealthy or Log.Pushed, by ID. Spared counts the offsets that their removal would have taken.
 	Torn   []Torn
 	Spared int64
 }
@@ -105,8 +111,10 @@ type transaction struct {
 	runs       map[kafka.TopicPartition]*Run
 	settled    bool // the logs have all its markers, but some may be before their runs
 	dropped    bool
-	torn       bool // it cannot be whole, whatever is removed for others
-	excused    bool // it stays although it is torn
+	torn       bool                 // it cannot be whole, whatever is removed for others
+	excused    bool                 // it stays although it is torn
+	kept       bool                 // it stays in any case, because a standby has it
+	cause      kafka.TopicPartition // of a dropped one, as in Part.WaitsFor
 }
 
 // deciding is a decision that is being made.
@@ -117,7 +125,8 @@ type deciding struct {
 	unproven  map[string]bool
 	// to is the cut so far. undone is the first record of a dropped transaction, and open that of one without a marker.
 	to, undone, open map[kafka.TopicPartition]kafka.Offset
-	undoneMs         map[kafka.TopicPartition]int64 // when the first dropped transaction was prepared
+	undoneMs         map[kafka.TopicPartition]int64                // when the first dropped transaction was prepared
+	causes           map[kafka.TopicPartition]kafka.TopicPartition // of that transaction
 }
 
 // Decide returns the highest cut that tears no transaction, except for those in Cut.Torn.
@@ -135,6 +144,7 @@ func Decide(f Facts) Cut {
 		d.match(tp, log)
 	}
 	d.order()
+	d.keepPushed()
 	c := Cut{Parts: make(map[kafka.TopicPartition]Part, len(f.Logs))}
 	unproven := maps.Clone(d.unproven)
 	d.reset()
@@ -148,6 +158,9 @@ func Decide(f Facts) Cut {
 		d.reset()
 		c.Dropped = d.dropAll()
 		c.Spared = removed - d.removed()
+		c.Torn = d.keptTorn()
+	}
+	if d.excuseKept() {
 		c.Torn = d.keptTorn()
 	}
 	for tp, log := range f.Logs {
@@ -170,6 +183,7 @@ func (d *deciding) transactions(yield func(*transaction) bool) {
 // reset begins with a cut that removes nothing.
 func (d *deciding) reset() {
 	d.undoneMs = make(map[kafka.TopicPartition]int64, len(d.Logs))
+	d.causes = map[kafka.TopicPartition]kafka.TopicPartition{}
 	for tp, log := range d.Logs {
 		d.to[tp] = log.End
 		d.undone[tp] = log.End
@@ -194,8 +208,13 @@ func (d *deciding) dropAll() (dropped int) {
 func (d *deciding) dropSome() (dropped int) {
 	for _, list := range d.byID {
 		after := false // later transactions build on a dropped one
-		for _, t := range list {
-			if !t.dropped && (after || !d.canStay(t)) {
+		for i, t := range list {
+			if !t.dropped && !t.kept && (after || !d.canStay(t)) {
+				if after {
+					t.cause = list[i-1].cause
+				} else {
+					t.cause = d.causeOf(t)
+				}
 				d.drop(t)
 				dropped++
 			}
@@ -259,6 +278,9 @@ func (d *deciding) drop(t *transaction) {
 	}
 	for tp, r := range t.runs {
 		if r.First < r.Next {
+			if r.First < d.undone[tp] {
+				d.causes[tp] = t.cause
+			}
 			d.to[tp], d.undone[tp] = min(d.to[tp], r.Marker), min(d.undone[tp], r.First)
 			d.undoneMs[tp] = min(d.undoneMs[tp], t.preparedMs)
 		}
@@ -266,7 +288,10 @@ func (d *deciding) drop(t *transaction) {
 }
 
 func (d *deciding) part(tp kafka.TopicPartition, log Log) Part {
-	p := Part{To: d.to[tp], Open: d.to[tp]}
+	p := Part{To: d.to[tp], Open: d.to[tp], WaitsFor: d.causes[tp]}
+	if ms := d.undoneMs[tp]; ms != math.MaxInt64 {
+		p.DroppedMs = ms
+	}
 	for i := range log.Runs {
 		r := &log.Runs[i]
 		if who := d.producers[r.Producer]; who != nil && who.of[r] != nil && who.of[r].excused {

@@ -19,6 +19,7 @@ import (
 	"github.com/hawserio/hawser/link/state/offsetplan"
 	"github.com/hawserio/hawser/link/state/position"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
 )
 
 const (
@@ -34,12 +35,16 @@ const (
 // consistent makes a plan keep whole transactions.
 type consistent struct {
 	*Rewinder
+	rq      Request
 	plan    *Plan
 	mirrors []stored.Mirror
 	hidden  map[string]stored.Mirror // by kind
 	// synced has group offsets that the source had committed before any transaction that is dropped. The logs are read from begin on, which
 	// is before the commits that it lacks. Both are empty for a young link.
 	synced, begin window.Checkpoint
+	lags          lags
+	plain         *plainLimit     // nil if all plain commits count
+	sources       map[string]bool // the topics, by their names on the source
 	facts         cut.Facts
 	commits       map[int32]commitsLog // by partition of the offsets topic
 	uncaught      []string             // topics that were never caught up
@@ -47,7 +52,7 @@ type consistent struct {
 
 func (r *Rewinder) makeConsistent(ctx context.Context, p *Plan, mirrors []stored.Mirror, target window.Checkpoint, rq Request) error {
 	img := r.Broker.Metadata.Image()
-	c := &consistent{Rewinder: r, plan: p, mirrors: mirrors, hidden: map[string]stored.Mirror{},
+	c := &consistent{Rewinder: r, rq: rq, sources: map[string]bool{}, plan: p, mirrors: mirrors, hidden: map[string]stored.Mirror{},
 		facts: cut.Facts{Logs: map[kafka.TopicPartition]cut.Log{}, SpareHealthy: rq.SpareHealthy}}
 	if link := img.Links[r.Link]; link != nil {
 		c.facts.SkewMs = settings.RecoveryOf(link).ClockSkew.Milliseconds()
@@ -57,9 +62,12 @@ func (r *Rewinder) makeConsistent(ctx context.Context, p *Plan, mirrors []stored
 			c.hidden[kind] = m
 		}
 	}
+	c.findLags(target)
+	p.CompleteMs, p.LeftOut, p.Behind = c.lags.completeMs, sorted(c.lags.leftOut), sorted(c.lags.behind)
 	if err := c.findBegin(ctx, target); err != nil {
 		return err
 	}
+	c.limitPlain(ctx, target)
 	if err := c.read(ctx); err != nil {
 		return fmt.Errorf("read the recent transactions: %w", err)
 	}
@@ -73,22 +81,37 @@ func (r *Rewinder) makeConsistent(ctx context.Context, p *Plan, mirrors []stored
 		return img.Topics[id] == nil || kafka.IsInternal(img.Topics[id].Name)
 	})
 	if lacking := c.lackingLog(); lacking != "" && !plant.On("cut-without-logs") {
+		p.AwaitsLog = settings.RecoveryOf(cmp.Or(img.Links[r.Link], &meta.Link{})).Transactions
 		c.cutNothing(lacking)
+		if rq.Standby != nil {
+			c.setEarlierGroups()
+		}
 		return nil
 	}
 	p.Torn = decided.Torn
 	p.Spared = decided.Spared
 	if len(p.Torn) > 0 {
-		p.Unproven = append(p.Unproven, tornText(decided))
+		p.Unproven = append(p.Unproven, c.tornText(decided))
 	}
 	for _, m := range mirrors {
 		t := p.Topics[m.Topic.ID]
 		for n := range t.Parts {
 			part := decided.Parts[kafka.TopicPartition{Topic: m.Rec.SourceTopic, Partition: int32(n)}]
 			t.Parts[n].To, t.Parts[n].Commits, t.Stable[n] = part.To, part.Commits, min(t.Stable[n], part.Open)
+			t.WaitsFor = cmp.Or(t.WaitsFor, part.WaitsFor)
+			if part.DroppedMs != 0 {
+				p.DroppedMs = min(cmp.Or(p.DroppedMs, part.DroppedMs), part.DroppedMs)
+			}
 		}
 	}
+	if err := c.dropLaterCommits(ctx, decided); err != nil {
+		return fmt.Errorf("read the recent commits: %w", err)
+	}
 	c.setGroups(ctx, decided)
+	c.setShares()
+	if !rq.isStanding() {
+		c.nameLeftOut(ctx)
+	}
 	return nil
 }
 
@@ -104,10 +127,14 @@ func (c *consistent) cutNothing(lacking string) {
 	}
 }
 
-func tornText(decided cut.Cut) string {
+func (c *consistent) tornText(decided cut.Cut) string {
 	var names []string
 	for _, t := range decided.Torn {
 		names = append(names, fmt.Sprintf("%s (%d in %s)", t.ID, t.Transactions, some(t.Topics)))
+	}
+	if c.rq.Standby != nil {
+		return fmt.Sprintf("The standby has got a part of the last transactions of these IDs while a partition was far behind, and cannot take it "+
+			"back: %s. Applications can process their input twice, or not at all.", some(names))
 	}
 	return fmt.Sprintf("The last transactions of these IDs stay as they were mirrored, and can be incomplete: %s. Removing them would take %d "+
 		"offsets from partitions that have kept working. Applications can process their input twice, or not at all.", some(names), decided.Spared)
@@ -147,25 +174,41 @@ func (c *consistent) findBegin(ctx context.Context, target window.Checkpoint) (e
 		}
 		complete = min(complete, at)
 	}
+	if c.rq.Standby != nil {
+		complete = c.lags.completeMs
+	}
 	c.facts.SettledMs = complete - clocksApart.Milliseconds()
 	if c.synced, err = c.At(ctx, complete); err != nil || c.synced.AtMs == 0 {
 		return err
 	}
 	// An idle link writes no checkpoints, so an old one can stand for a later time. Reading more does no harm.
-	if before := c.caughtUpMs(c.synced); before != window.Never {
+	before := c.caughtUpMs(c.synced)
+	if c.rq.Standby != nil { // a new topic, or one that is left out, must not make each cut read whole logs
+		before = max(before, c.synced.AtMs-LeftOutAfter.Milliseconds())
+	}
+	if before != window.Never {
 		c.begin, err = c.At(ctx, before-(readBefore+c.Offsets().Period).Milliseconds())
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return c.readStuck(ctx)
 }
 
-func (c *consistent) ask(mirrors ...stored.Mirror) scanAsked {
+func (c *consistent) ask(mirrors ...stored.Mirror) scanAsked { return c.askFrom(c.begin, mirrors...) }
+
+// askFrom asks for the records that have arrived since a checkpoint.
+func (c *consistent) askFrom(begin window.Checkpoint, mirrors ...stored.Mirror) scanAsked {
 	in := scanAsked{Spans: map[kafka.TopicID][]span{}}
 	for _, m := range mirrors {
-		old := c.begin.Topics[m.Topic.ID].Parts
+		old := begin.Topics[m.Topic.ID].Parts
 		for n, part := range c.plan.Topics[m.Topic.ID].Parts {
 			s, now := span{To: part.To}, c.plan.Now.Live[m.Topic.ID][int32(n)]
 			if n < len(old) && old[n].Truncations == now.Truncations {
 				s.From = old[n].Stable
+			}
+			if c.isLeftOut(kafka.TopicPartition{Topic: m.Rec.SourceTopic, Partition: int32(n)}) && !kafka.IsInternal(m.Topic.Name) {
+				s.From = max(s.From, now.Stable) // its backlog can have more transactions than a cut may read, and all of them are old
 			}
 			in.Spans[m.Topic.ID] = append(in.Spans[m.Topic.ID], s)
 		}
@@ -174,7 +217,6 @@ func (c *consistent) ask(mirrors ...stored.Mirror) scanAsked {
 }
 
 func (c *consistent) read(ctx context.Context) error {
-	sources := map[string]bool{}
 	for rest := c.mirrors; len(rest) > 0; {
 		n := 1
 		for count := rest[0].Topic.Partitions; n < len(rest) && count < partitionsPerScan; n++ {
@@ -185,9 +227,12 @@ func (c *consistent) read(ctx context.Context) error {
 			return err
 		}
 		for _, m := range rest[:n] {
-			sources[m.Rec.SourceTopic] = true
+			c.sources[m.Rec.SourceTopic] = true
 			for p, log := range logs[m.Topic.ID] {
 				log.AheadMs = c.aheadMs(m.Topic.ID, p)
+				if pushed := cmp.Or(c.rq.Standby, &Standby{}).Pushed[m.Topic.ID]; int(p) < len(pushed) && !plant.On("cut-below-standby") {
+					log.Pushed = pushed[p]
+				}
 				c.facts.Logs[kafka.TopicPartition{Topic: m.Rec.SourceTopic, Partition: p}] = log
 			}
 		}
@@ -195,22 +240,21 @@ func (c *consistent) read(ctx context.Context) error {
 	}
 	if m, is := c.hidden[stored.Transactions]; is {
 		in := c.ask(m)
-		in.Topics = sources
+		in.Topics, in.AllTopics = c.sources, c.rq.Standby != nil
 		states, err := statesQuery.Await(ctx, c.Broker, leaders.Of(m), in)
 		if err != nil {
 			return err
 		}
 		c.facts.States = slices.Concat(slices.Collect(maps.Values(states[m.Topic.ID]))...)
 	}
+	if c.rq.Standby != nil {
+		c.awaitNew()
+	}
 	m, is := c.hidden[stored.Offsets]
 	if !is {
 		return nil
 	}
-	in := c.ask(m)
-	in.Topics = sources
-	in.Fold = true
-	commits, err := commitsQuery.Await(ctx, c.Broker, leaders.Of(m), in)
-	c.commits = commits[m.Topic.ID]
+	err := c.readCommits(ctx, m)
 	for p, one := range c.commits {
 		for _, l := range one.Commits {
 			if l.Run >= 0 {
@@ -266,6 +310,9 @@ func (c *consistent) doubts(decided cut.Cut) (list []string) {
 func (c *consistent) setGroups(ctx context.Context, decided cut.Cut) {
 	set := c.Offsets()
 	m, has := c.hidden[stored.Offsets]
+	if !has && c.rq.Standby != nil {
+		c.setEarlierGroups()
+	}
 	if !set.Enabled || !has {
 		return
 	}
@@ -322,6 +369,17 @@ func (c *consistent) setGroups(ctx context.Context, decided cut.Cut) {
 			}
 		}
 	}
+	// A new group may have no commit that counts. Without an offset, auto.offset.reset would decide, and its default skips all input.
+	starts := c.logStarts()
+	for _, one := range c.commits {
+		for _, l := range one.Late {
+			first := window.Commit{Group: offsetplan.GroupName(set.GroupPrefix, l.Group), Partition: l.Partition,
+				Offset: min(starts[kafka.TopicPartition{Topic: l.Topic, Partition: l.Partition}], l.Offset)}
+			if earlier, has := bySource[l.Topic][key{first.Group, l.Partition}]; (!has || earlier.Offset < 0) && syncs(first) {
+				bySource[l.Topic][key{first.Group, l.Partition}] = first
+			}
+		}
+	}
 	for _, m := range c.mirrors {
 		t := c.plan.Topics[m.Topic.ID]
 		t.Groups = slices.DeleteFunc(slices.Collect(maps.Values(bySource[m.Rec.SourceTopic])), func(commit window.Commit) bool { return commit.Offset < 0 })
@@ -364,7 +422,7 @@ func (c *consistent) readLogs(ctx context.Context) map[kafka.TopicPartition]posi
 }
 
 // staying returns the commits that count after a cut. The input of a transaction that is dropped or torn must be read again, so a plain commit
-// cannot pass it. The plain commits of other groups only share the partition of the offsets topic, and stay.
+// cannot pass it. The plain commits that were read are those within the plainLimit, and stay.
 func (c commitsLog) staying(part cut.Part) (list []logged) {
 	undone := map[commitKey]bool{}
 	for _, l := range c.Commits {

@@ -192,6 +192,7 @@ func TestAHealthyTopicKeepsItsRecordsAndItsGroups(t *testing.T) {
 			w.write(stored.OwnTopic(stored.Offsets, w.link), 0, (&kmsg.OffsetCommitKey{Version: 1, Group: "other", Topic: "t02"}).AppendTo(nil),
 				(&kmsg.OffsetCommitValue{Version: 3, Offset: offset}).AppendTo(nil))
 		}
+		w.rewinder.NoteArrivals(w.Image())
 		p, err := w.rewinder.Plan(t.Context(), w.mirrors(), Request{Consistent: true, SpareHealthy: spare})
 		must(t, err)
 		named := strings.Contains(strings.Join(p.Unproven, " "), "bank (1 in t00, t01")

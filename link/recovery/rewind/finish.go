@@ -116,7 +116,7 @@ func (r *Rewinder) stop(ctx context.Context, p *Plan, at kafka.Offset) error {
 		if !p.awaits(rec) || !stored.Step(rec, stored.NewMirror(rec, nil).State, mirror.FailoverAsked, p.SinceMs) {
 			return false
 		}
-		rec.Gap = p.Gap
+		rec.Gap, rec.Gaps = cmp.Or(p.Gap, p.Topics[rec.Topic].Gap), p.Topics[rec.Topic].Gaps
 		rec.Rewind = &meta.Rewind{SinceMs: p.SinceMs, AsOfMs: p.AsOfMs, Consistent: p.Consistent, Plan: at, Parts: p.Topics[rec.Topic].Parts,
 			Discard: p.Discard}
 		return true

@@ -31,6 +31,22 @@ type Request struct {
 	DiscardTail   bool                   `json:",omitempty"` // the removed records are not saved
 	// SpareHealthy lets Consistent leave transactions torn if their removal would take many later records from healthy partitions.
 	SpareHealthy bool `json:",omitempty"`
+	// Standby is set if Consistent is for a Kafka that stands by (rule B1).
+	Standby *Standby `json:"-"`
+}
+
+// Standby is what a cut must know if its state is for a Kafka that stands by.
+type Standby struct {
+	// Pushed has the offsets below which that Kafka has the records already, by partition. The cut keeps those.
+	Pushed map[kafka.TopicID][]kafka.Offset
+	// Standing says that the plan will not be carried out. It then leaves out the topics that are unusable now, and does not list its doubts.
+	Standing bool
+	// MayLeaveOut reports whether a standing plan may go on without a partition that is far behind.
+	MayLeaveOut func(kafka.TopicPartition) bool
+	// ReadFromMs makes the cut read the transactions since that time, unless it is 0.
+	ReadFromMs int64
+	// isThorough makes the last cut wait for partitions, and look for transactions, that are further back.
+	isThorough bool
 }
 
 // PlanMax is how long the failover of a link waits for a plan that keeps transactions whole.
@@ -75,6 +91,19 @@ type Plan struct {
 	// Torn has the transactions that stay for SpareHealthy, and Spared the offsets that this keeps. Unproven has a sentence about them.
 	Torn   []cut.Torn `json:"-"`
 	Spared int64      `json:"-"`
+
+	// The other fields are for a consistent plan. CompleteMs is when all partitions had caught up, apart from those in LeftOut.
+	// Behind has all partitions that lag, and DroppedMs is when the first dropped transaction was prepared, or 0.
+	Behind    []Lag `json:"-"`
+	DroppedMs int64 `json:"-"`
+	// GroupsInDoubt says which groups may have passed output of the partitions in LeftOut. It is empty if none may.
+	GroupsInDoubt string `json:"-"`
+	CompleteMs    int64  `json:"-"`
+	LeftOut       []Lag  `json:"-"`
+	// Unusable has the topics that a standing plan lacks.
+	Unusable []string `json:"-"`
+	// AwaitsLog says that the link syncs transactions, but lacks the copy of an internal topic that it needs for them.
+	AwaitsLog bool `json:"-"`
 }
 
 // Topic is the part of a plan for one topic.
@@ -84,16 +113,48 @@ type Topic struct {
 	Shares []window.Share    `json:"shares,omitempty"` // the same for share groups
 	// Stable are the last stable offsets of what stays, by partition, before open transactions are ended.
 	Stable []kafka.Offset `json:"stable,omitempty"`
+	// Gap and Gaps replace the gap of the plan, if the topic opens on a target.
+	Gap  int64   `json:"gap,omitempty"`
+	Gaps []int64 `json:"gaps,omitempty"`
+	// WaitsFor is a partition whose missing records make a consistent plan drop a transaction of this topic. It is empty if none is dropped.
+	WaitsFor kafka.TopicPartition `json:"-"`
 }
 
 // setsGroups reports whether the offsets of groups are replaced. Otherwise, they are only lowered, as in any failover.
 func (p *Plan) setsGroups() bool { return p.AsOfMs != 0 || p.Consistent }
+
+// Removed returns how many offsets the plan removes, by topic and partition.
+func (p *Plan) Removed(mirrors []stored.Mirror) map[string][]int64 {
+	removed := map[string][]int64{}
+	for _, m := range mirrors {
+		for _, part := range p.Topics[m.Topic.ID].Parts {
+			removed[m.Topic.Name] = append(removed[m.Topic.Name], int64(max(part.End-part.To, 0)))
+		}
+	}
+	return removed
+}
+
+// SetsBack reports whether the plan gives a group a lower offset than a plain failover would.
+func (p *Plan) SetsBack() bool {
+	for id, t := range p.Topics {
+		now := p.Now.Topics[id].Groups
+		for _, c := range t.Groups {
+			i, has := slices.BinarySearchFunc(now, c, window.CompareCommits)
+			if has && c.Offset < min(now[i].Offset, t.Parts[c.Partition].End) {
+				return true
+			}
+		}
+	}
+	return false
+}
 
 // Rewinder plans and carries out the failovers of one link.
 type Rewinder struct {
 	*window.Keeper
 	// Offsets returns which groups the link syncs.
 	Offsets func() settings.Offsets
+	// Selects reports whether the link mirrors a new topic of the source with this name.
+	Selects func(topic string) bool
 	// Note replaces the problems that are shown for a topic.
 	Note func(topic kafka.TopicID, problems []mirror.Problem)
 	// Wake makes the link call Finish again soon.
@@ -103,6 +164,21 @@ type Rewinder struct {
 // Plan decides where each partition ends, and what its groups have committed there. It changes nothing. It refuses all topics if one of them
 // cannot have the state. The plan stays valid while mirroring continues: later records are removed too.
 func (r *Rewinder) Plan(ctx context.Context, mirrors []stored.Mirror, rq Request) (*Plan, error) {
+	if rq.Standby != nil && !rq.isStanding() {
+		thorough := rq
+		thorough.Standby = &Standby{Pushed: rq.Standby.Pushed, isThorough: true}
+		bounded, cancel := context.WithTimeout(ctx, thoroughMax)
+		defer cancel()
+		if p, err := r.plan(bounded, mirrors, thorough); err == nil {
+			return p, nil
+		}
+	}
+	return r.plan(ctx, mirrors, rq) // it reads less, and so has more doubts
+}
+
+func (rq Request) isStanding() bool { return rq.Standby != nil && rq.Standby.Standing }
+
+func (r *Rewinder) plan(ctx context.Context, mirrors []stored.Mirror, rq Request) (*Plan, error) {
 	img := r.Broker.Metadata.Image()
 	link := img.Links[r.Link]
 	if link == nil {
@@ -121,6 +197,15 @@ func (r *Rewinder) Plan(ctx context.Context, mirrors []stored.Mirror, rq Request
 	}
 	target := now.Checkpoint
 	p := &Plan{SinceMs: now.AtMs, Consistent: rq.Consistent, Discard: rq.DiscardTail, Topics: map[kafka.TopicID]*Topic{}, Now: now}
+	if rq.isStanding() {
+		isUnusable := func(m stored.Mirror) bool { return checkUsable(m, now) != nil }
+		for _, m := range read {
+			if isUnusable(m) {
+				p.Unusable = append(p.Unusable, m.Rec.SourceTopic)
+			}
+		}
+		read, mirrors = slices.DeleteFunc(slices.Clone(read), isUnusable), slices.DeleteFunc(slices.Clone(mirrors), isUnusable)
+	}
 	if rq.AsOfMs != 0 {
 		if target, err = r.At(ctx, rq.AsOfMs); err != nil {
 			return nil, err
@@ -153,6 +238,13 @@ func (r *Rewinder) Plan(ctx context.Context, mirrors []stored.Mirror, rq Request
 	return p, err
 }
 
+// InCuts reports whether the cuts for a standby include a topic. One that has failed gets no more records, and a new one has none yet.
+func InCuts(img *meta.Image, m stored.Mirror) bool {
+	states := img.Partitions[m.Topic.ID]
+	isCreated := states != nil && slices.ContainsFunc(states.List, func(p meta.Partition) bool { return p.Role == meta.RoleMirror })
+	return m.State.Steady() && m.State != mirror.Failed && isCreated
+}
+
 // returnStarts keeps the records hidden that the source had deleted before a checkpoint (rule K8). Beside an older broker, clients get them.
 func (r *Rewinder) returnStarts(ctx context.Context, p *Plan, then window.Checkpoint) {
 	if r.Broker.Require != nil && r.Broker.Require(ctx, meta.KeptStates) != nil || plant.On("as-of-revives-purges") {
@@ -176,7 +268,7 @@ func (rq Request) check(link *meta.Link, mirrors []stored.Mirror, now time.Time)
 		return refuse("--at-offset is for one topic, but the command has %d.", len(mirrors))
 	case rq.AllowUnproven && !rq.Consistent:
 		return refuse("--allow-unproven needs --consistent.")
-	case rq.Consistent && !set.Transactions:
+	case rq.Consistent && !set.Transactions && rq.Standby == nil:
 		return advise(refuse("Cluster link '%s' does not have %s=true, so it does not know the transactions of its source.", link.Name,
 			settings.KeyTransactionSync), "Fail over without --consistent.")
 	case rq.AsOfMs != 0 && set.Window == 0:

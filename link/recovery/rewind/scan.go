@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"sync/atomic"
 
@@ -39,6 +40,10 @@ type scanAsked struct {
 	Topics map[string]bool          `json:",omitempty"` // of the source: only their partitions and commits are returned
 	// Fold asks for only the last of the plain commits that follow each other. Callers before feature level 4 need all of them.
 	Fold bool `json:",omitempty"`
+	// Plain leaves out the plain commits beyond it, unless it is nil.
+	Plain *plainLimit `json:",omitempty"`
+	// AllTopics asks for the states with all their partitions.
+	AllTopics bool `json:",omitempty"`
 }
 
 // scanQuery makes a query that reads a span of each partition. count adds to the entries, and fails if they are too many.
@@ -162,7 +167,7 @@ var statesQuery = scanQuery("rewind.states", func(ctx context.Context, p *partit
 			if r.Value == nil || b.IsControl() {
 				continue
 			}
-			state, err := readState(r, in.Topics)
+			state, err := readState(r, in)
 			if err = cmp.Or(err, count()); err != nil {
 				return err
 			}
@@ -174,7 +179,7 @@ var statesQuery = scanQuery("rewind.states", func(ctx context.Context, p *partit
 	return list, err
 })
 
-func readState(r batch.Record, topics map[string]bool) (cut.State, error) {
+func readState(r batch.Record, in scanAsked) (cut.State, error) {
 	var key kmsg.TxnMetadataKey
 	var value kmsg.TxnMetadataValue
 	if err := cmp.Or(key.ReadFrom(r.Key), value.ReadFrom(r.Value)); err != nil {
@@ -191,7 +196,7 @@ func readState(r batch.Record, topics map[string]bool) (cut.State, error) {
 	s.Prepares, s.OwnEpoch = true, value.Version > 0 && value.ClientTransactionVersion >= 2
 	for _, t := range value.Topics {
 		for _, p := range t.Partitions {
-			if topics[t.Topic] || t.Topic == kafka.ConsumerOffsetsTopic {
+			if in.AllTopics || in.Topics[t.Topic] || t.Topic == kafka.ConsumerOffsetsTopic {
 				s.Partitions = append(s.Partitions, kafka.TopicPartition{Topic: t.Topic, Partition: p})
 			}
 		}
@@ -208,6 +213,7 @@ type logged struct {
 	// NextEpoch is 1 more than the committed leader epoch, so that 0 means none, as from older brokers.
 	NextEpoch kafka.LeaderEpoch `json:"e,omitempty"`
 	Dates     position.Dates    `json:"d,omitzero"`
+	Ms        int64             `json:"ms,omitempty"` // the timestamp of the record
 }
 
 func (l logged) position() position.Commit {
@@ -217,6 +223,8 @@ func (l logged) position() position.Commit {
 type commitsLog struct {
 	Log     cut.Log
 	Commits []logged
+	// Late has the first plain commit of each group and partition that is beyond the plainLimit.
+	Late []logged `json:",omitempty"`
 }
 
 type commitKey struct {
@@ -259,6 +267,7 @@ var commitsQuery = scanQuery("rewind.commits", func(ctx context.Context, p *part
 	count func() error) (commitsLog, error) {
 	found := newRuns(p, s)
 	commits := folding{last: map[commitKey]int{}}
+	late := map[commitKey]logged{}
 	next := s.From
 	err := eachBatch(ctx, p, s, func(b batch.Batch) error {
 		if b.BaseOffset() > next {
@@ -281,7 +290,13 @@ var commitsQuery = scanQuery("rewind.commits", func(ctx context.Context, p *part
 				continue
 			}
 			c := logged{Commit: window.Commit{Group: one.Group, Partition: one.Partition, Offset: one.Offset, Metadata: one.Metadata}, Topic: one.Topic,
-				At: r.Offset, Run: run, NextEpoch: one.Epoch + 1}
+				At: r.Offset, Run: run, NextEpoch: one.Epoch + 1, Ms: r.Timestamp}
+			if run < 0 && !in.Plain.counts(p.ID().Partition, r.Offset, r.Timestamp) {
+				if _, has := late[c.key()]; !has && c.Offset >= 0 {
+					late[c.key()] = c
+				}
+				continue
+			}
 			c.Dates = one.After(commits.before(c.key())).Dates
 			if err := commits.add(c, in.Fold, count); err != nil {
 				return err
@@ -289,5 +304,5 @@ var commitsQuery = scanQuery("rewind.commits", func(ctx context.Context, p *part
 		}
 		return nil
 	})
-	return commitsLog{found.Log, commits.list}, err
+	return commitsLog{found.Log, commits.list, slices.Collect(maps.Values(late))}, err
 })

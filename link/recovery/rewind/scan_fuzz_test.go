@@ -15,7 +15,7 @@ func FuzzRecordsOfCoordinators(f *testing.F) {
 	f.Add((&kmsg.OffsetCommitKey{Version: 1, Group: "g", Topic: "orders"}).AppendTo(nil), (&kmsg.OffsetCommitValue{Version: 4}).AppendTo(nil))
 	f.Fuzz(func(t *testing.T, key, value []byte) {
 		r := batch.Record{Key: key, Value: value}
-		if s, err := readState(r, map[string]bool{"orders": true}); err == nil && 4*len(s.Partitions) > len(value) {
+		if s, err := readState(r, scanAsked{Topics: map[string]bool{"orders": true}}); err == nil && 4*len(s.Partitions) > len(value) {
 			t.Errorf("%d partitions from %d bytes", len(s.Partitions), len(value))
 		}
 		if c, err := position.Decode(r); err == nil && len(c.Group)+len(c.Topic) > len(key) {

@@ -77,10 +77,11 @@ func AddShares(byGroup map[string][]offsetplan.Share, topic string, list []Share
 }
 
 // SortCommits sorts by group and partition.
-func SortCommits(list []Commit) {
-	slices.SortFunc(list, func(a, b Commit) int {
-		return cmp.Or(cmp.Compare(a.Group, b.Group), cmp.Compare(a.Partition, b.Partition))
-	})
+func SortCommits(list []Commit) { slices.SortFunc(list, CompareCommits) }
+
+// CompareCommits orders by group and partition.
+func CompareCommits(a, b Commit) int {
+	return cmp.Or(cmp.Compare(a.Group, b.Group), cmp.Compare(a.Partition, b.Partition))
 }
 
 // CaughtUpMs returns a time up to which a topic has all records of its source, in Unix ms, or Never.
@@ -192,5 +193,5 @@ func (k *Keeper) Look(ctx context.Context, mirrors []stored.Mirror) (Now, error)
 
 // Methods lists the calls of this package.
 func Methods() []leaders.Method[*Keeper] {
-	return []leaders.Method[*Keeper]{liveQuery, appendQuery, atQuery, planQuery, trimQuery}
+	return []leaders.Method[*Keeper]{liveQuery, arrivedQuery, appendQuery, atQuery, planQuery, trimQuery}
 }

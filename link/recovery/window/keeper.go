@@ -46,6 +46,8 @@ type Keeper struct {
 	sinceFull int        // checkpoints since the last full one; 0 if the next one must be full
 	expired   time.Time
 
+	arrivals arrivals
+
 	mu      sync.Mutex // guards the fields below
 	bytes   map[kafka.TopicID]int64
 	problem error

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -17,6 +18,9 @@ const (
 // Protecting reports whether a link is meant to be the standby of its source, also if it has lost the configs for that. Protects reports whether
 // it has them.
 func Protecting(link *meta.Link) bool {
+	if stored.IsPair(link) {
+		return true
+	}
 	if text, set := link.Configs[KeyProtection]; set {
 		return IsTrue(text)
 	}

@@ -8,12 +8,13 @@ import (
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/link/remote/protocol"
 	"github.com/hawserio/hawser/link/state/configplan"
+	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest/api"
 )
 
-// NoStandby is why a link with a target cannot protect its source.
-const NoStandby = "the target of a link is no standby: it cannot take over without hawser"
+// NoStandby is why a move cannot protect its source.
+const NoStandby = "the target of a move is no standby. A link to a standby gets --protect when it is created"
 
 // Translates reports whether the operator has listed a topic of a move for translated offsets.
 func Translates(link *meta.Link, topic string) bool {
@@ -35,12 +36,19 @@ func checkTarget(link *meta.Link) error {
 		return nil
 	}
 	synced := configplan.Synced(SyncedConfigs(link))
+	isPair := stored.IsPair(link)
 	var why string
 	switch {
-	case Protecting(link) || Window(link) > 0 || OffsetGapMax(link) > OffsetGap(link):
-		why = NoStandby + ". Leave out --protect, the recovery window and failover.offset.gap.max"
-	case strings.TrimSpace(set[config.LinkPurpose]) != api.PurposeMigration:
-		why = "only a migration has a target. Set " + config.LinkPurpose + "=" + api.PurposeMigration
+	case isPair && set[KeyProtection] != "" && !IsTrue(set[KeyProtection]):
+		why = "a standby on a target always keeps what its source loses. Remove " + KeyProtection
+	case isPair && strings.TrimSpace(set[config.TranslatedTopics]) != "":
+		why = "a standby has the offsets of its source. Remove " + config.TranslatedTopics
+	case OffsetGapMax(link) > OffsetGap(link):
+		why = "on a target, each offset of a gap costs a marker. Leave out failover.offset.gap.max"
+	case !isPair && (Protecting(link) || Window(link) > 0):
+		why = NoStandby + ". Leave out the recovery window and " + KeyProtection
+	case !isPair && strings.TrimSpace(set[config.LinkPurpose]) != api.PurposeMigration:
+		why = "only a migration or a standby has a target. Set " + config.LinkPurpose + " to " + api.PurposeMigration + " or " + api.PurposeStandby
 	case ModeOf(set) != protocol.Destination:
 		why = "only a link with the mode DESTINATION has a target"
 	case PrefixOf(set) != "":

@@ -38,6 +38,8 @@ type Partition struct {
 	// Lag is how many offsets only the source had, or Unknown. In that case, Behind is for how long the copy had not caught up.
 	Lag    int64
 	Behind time.Duration
+	// Removed is how many mirrored offsets the failover removes, to keep transactions whole. The source has those too.
+	Removed int64
 	// PeakRate is in offsets per second. It is 0 if it is unknown.
 	PeakRate float64
 }
@@ -48,6 +50,7 @@ func Short(p Partition) int64 {
 	if p.Lag == Unknown {
 		lacked = p.PeakRate * p.Behind.Seconds()
 	}
+	lacked += float64(p.Removed)
 	room := max(margin*p.PeakRate*lead.Seconds(), least)
 	return int64(min(lacked+room, config.OffsetGapMax))
 }
@@ -167,7 +170,7 @@ func Plan(rule Rule, topics []Topic) (Gaps, error) {
 	for i, t := range topics {
 		gaps[i].shorten(limit)
 		for p, part := range t.Partitions {
-			gaps[i].IsBelowLag = gaps[i].IsBelowLag || gaps[i].Sizes[p] < part.Lag
+			gaps[i].IsBelowLag = gaps[i].IsBelowLag || gaps[i].Sizes[p] < max(part.Lag, 0)+part.Removed
 		}
 	}
 	return gaps, nil

@@ -2,7 +2,8 @@
 // commands of its status. It has no clock and no I/O.
 //
 // Two invariants hold. Nothing that mirrors, syncs or protects reads a purpose: the defaults are stored as configs when the link is created, so a
-// later change of the purpose changes only how the link is judged, and which configs a promoted topic inherits. And no status advises a command that works against its purpose.
+// later change of the purpose changes only how the link is judged, and which configs a promoted topic inherits. The exception is a link with
+// a target, whose purpose cannot change (stored.IsPair). And no status advises a command that works against its purpose.
 //
 //	row := purpose.Of(link.Configs[config.LinkPurpose], protecting)
 //	if row.Advises(obstacle.FailBack) { … }

@@ -41,7 +41,7 @@ func LeftOut(img *meta.Image, rec *meta.Mirror) bool {
 	return is
 }
 
-// Policy is how the failback of a whole link differs from that of a single topic, and from a push.
+// Policy is how the failback of a whole link, and the push to the standby of a pair, differ from other failbacks and pushes.
 type Policy struct {
 	Together   bool // the link decides when it finishes, opens the source, or ends (rule F11)
 	Standby    bool // it keeps the source ready to take over (rule F16)
@@ -49,12 +49,16 @@ type Policy struct {
 	Leads      bool // groups and state follow this cluster, unless only the source has a writer (rules F13 and L4)
 	Rebuilds   bool // the source gets back the topics and DENYs that it has lost (rule L3)
 	Creates    bool // as in meta.PushWhole
+	Final      bool // it writes only what no failover could remove (rule B1)
 }
 
 // PolicyOf returns the policy of a push. A topic that the operator lets return by itself stays in the undo of its link.
 func PolicyOf(p *meta.Push) Policy {
 	if p.Whole == nil {
 		return Policy{Releasable: p.Standby.Undo != ""}
+	}
+	if !p.Failback {
+		return Policy{Together: true, Standby: true, Releasable: true, Final: true}
 	}
 	return Policy{Together: true, Standby: true, Releasable: true, Leads: true, Rebuilds: true, Creates: p.Whole.Creates}
 }
@@ -67,9 +71,13 @@ func Handed(p *meta.Push) bool {
 	return StageOf(p).HoldsCommits() || StageOf(p) == pushplan.Complete
 }
 
-// MayOpen reports whether a failback may open its source. Those of a whole link wait for the decision about all of them.
+// MayOpen reports whether a push may open its target. Those of a whole link wait for the decision about all of them.
 func MayOpen(img *meta.Image, p *meta.Push) bool {
-	return !PolicyOf(p).Together || StepOf(img, p.Link) == pushplan.StepOpening
+	decided := pushplan.StepOpening
+	if PolicyOf(p).Final {
+		decided = pushplan.StepHere // the end of the failover
+	}
+	return !PolicyOf(p).Together || StepOf(img, Owner(p)) == decided
 }
 
 // RefuseAutoCreate returns an error if a client must not create a topic by using it. An empty topic would hide that its records are missing.

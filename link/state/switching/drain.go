@@ -110,7 +110,7 @@ func (d *stepping) prepare(terms meta.Terms) bool {
 		d.wait(Note{Kind: CatchingUp, Names: behind})
 		return false
 	}
-	if d.awaitsStorage() {
+	if d.awaitsNearStandby(those(d.Topics, sound)) || d.awaitsStorage() {
 		return false
 	}
 	if d.stopsProducers() || terms.Damaged {
@@ -195,6 +195,9 @@ func (d *stepping) drain(terms meta.Terms) {
 			}
 			return
 		}
+	}
+	if !terms.Damaged && d.awaitsStandbyRecords(complete) { // transactions can wait for a damaged partition, so its last cut decides
+		return
 	}
 	last := Action{Verb: SyncLast, Topics: complete, Incomplete: incomplete}
 	if terms.Damaged { // a dead coordinator must not use up the whole limit

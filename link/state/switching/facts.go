@@ -35,6 +35,7 @@ const (
 	AskEnds       Verb = "ask-ends"       // Ends
 	AwaitQuiet    Verb = "await-quiet"    // none: it ends when its topics have had their quiet time
 	PlanCut       Verb = "plan-cut"       // Cut
+	AskStandby    Verb = "ask-standby"    // Pushed, Lacking
 	PlanOpening   Verb = "plan-opening"   // Opening, and in Refused the topics that a failback keeps closed
 	AskReturning  Verb = "ask-returning"  // Returning
 	AskOther      Verb = "ask-other"      // MirroredThere, Pairs
@@ -93,6 +94,8 @@ type Action struct {
 	Patient bool
 	// Cached lets AskOther and AskUse return their last answers.
 	Cached bool
+	// Last makes AskStandby wait until the standby gets no more records.
+	Last bool
 	// AsOfMs and Consistent choose the state of PlanCut and StopAtCut.
 	AsOfMs     int64
 	Consistent bool
@@ -127,7 +130,10 @@ type Facts struct {
 	ActiveGroups    []string // on the source
 	Cut             Cut
 	Opening         Opening
-	Returning       []string // topics that a failover brings back, sorted
+	// Pushed has the log ends on the standby of a pair. Lacking has the topics of which this cluster has more.
+	Pushed    map[kafka.TopicID][]kafka.Offset
+	Lacking   []string
+	Returning []string // topics that a failover brings back, sorted
 
 	MirroredThere map[string]bool          // topics that another hawser mirrors from this one; nil if unknown
 	Pairs         map[string]roleplan.Pair // topics that one of two hawsers has mirrored from the other; nil if unknown
@@ -310,6 +316,10 @@ type Cut struct {
 	Unproven []string // why transactions may still be torn
 	Torn     bool     // some stay torn, to spare healthy topics
 	NoLog    bool     // the link lacks a copy of an internal topic of the source, so no transaction is removed
+	// Removed has Offsets by topic and partition. GroupsInDoubt names the groups that may have passed output of partitions that are far behind.
+	Removed       map[string][]int64
+	GroupsInDoubt string
+	SetsBack      bool // a group goes back, because its output may be missing
 }
 
 // Assessment is what a failback would do to one topic.

@@ -48,6 +48,8 @@ func (d *deciding) failOver(rq api.FailoverRequest) {
 		d.Mistake = Note{Kind: LeavesUnknown, Names: unknown}
 	case d.isMove():
 		f.failOverMove()
+	case d.isPair():
+		f.failOverPair(inOutage)
 	case rq.AsOfMs != 0 && !repeats && d.Step.Open() && !slices.ContainsFunc(f.moving, Topic.mirrors):
 		d.Mistake = Note{Kind: RewindsLive}
 	case d.Step == pushplan.StepSwitching, d.Step == pushplan.StepCopying && d.Record.Return.Finish && len(f.moving) == 0:
@@ -164,6 +166,7 @@ func (f *failover) planned() {
 	f.planCoverage()
 	f.planLosses()
 	f.planObstacles()
+	f.planStandby()
 	f.Lines.about(MirrorsFirst, f.Coming)
 	f.planMissing(f.staysMissing())
 	restart := Note{Kind: RestartsOfTwo, Yes: f.Settings.HasAddress}
@@ -258,8 +261,12 @@ func (f *failover) planLosses() {
 	f.Lines.about(OpensUnstoppable, unstoppable)
 	if f.agreed.Damaged {
 		f.Lines.add(Note{Kind: OpensDamaged, Names: damaged, N: partitions})
-		f.planGap(damaged)
-		f.planCut()
+		if f.isPair() {
+			f.planCutAndGaps()
+		} else {
+			f.planGap(damaged)
+			f.planCut()
+		}
 		rpo := f.rpo(those(f.moving, func(t Topic) bool { return has(damaged, t.Name) }))
 		if slices.ContainsFunc(damaged, func(name string) bool { return len(f.Ends[name].Hidden) > 0 }) {
 			rpo = nil // it is measured at the high watermark
@@ -427,7 +434,8 @@ func (f *failover) planCut() {
 	asOfMs := f.agreed.AsOfMs
 	topics := those(f.moving, func(t Topic) bool { return cuttable(t, asOfMs) })
 	with := names(topics, func(t Topic) bool { return f.Here[t.Name].Transactional || !f.Here[t.Name].Known })
-	cut := Action{Verb: PlanCut, Topics: names(topics, every), AsOfMs: asOfMs, Consistent: len(with) > 0 && !f.rq.KeepTorn && f.Settings.SyncsTransactions}
+	cut := Action{Verb: PlanCut, Topics: names(topics, every), AsOfMs: asOfMs, Consistent: !f.rq.KeepTorn && f.Settings.SyncsTransactions}
+	cut.Consistent = cut.Consistent && len(topics) > 0 && (len(with) > 0 || asOfMs == 0) // without transactions, it still sets groups back (rule B2)
 	if asOfMs != 0 && len(topics) == 0 {
 		f.planOnlyReturning()
 		return
@@ -446,7 +454,10 @@ func (f *failover) planCut() {
 		f.Warnings.about(StaysPresent, present)
 		f.risk(api.RiskPresentState, present)
 	}
-	f.next.Record.Consistent = cut.Consistent && why == "" && !f.Cut.NoLog
+	f.next.Record.Consistent = cut.Consistent && why == "" && !f.Cut.NoLog && (len(with) > 0 || f.Cut.SetsBack)
+	if f.Cut.GroupsInDoubt != "" {
+		f.Warnings.add(Note{Kind: Quoted, Text: f.Cut.GroupsInDoubt})
+	}
 	f.Report.Transactions = api.TransactionsMayTear
 	torn := Note{Kind: MayTear, Names: with, Cause: &Note{Kind: Quoted, Text: why}}
 	switch {

@@ -59,7 +59,7 @@ func (d *stepping) stop() {
 		return
 	}
 	if cut := d.cut(); len(cut.Topics) > 0 {
-		if d.rests() || d.needs(cut) {
+		if d.rests() || d.awaitsLastWrites(cut) || d.needs(cut) {
 			return
 		}
 		switch why := d.Results[StopAtCut].Text; {
@@ -118,6 +118,10 @@ func cuttable(t Topic, asOfMs int64) bool {
 
 // arrive ends a failover once all topics accept writes.
 func (d *stepping) arrive() {
+	if d.isPair() {
+		d.arriveOnStandby()
+		return
+	}
 	if d.stopsForTarget() {
 		d.arriveOnTarget()
 		return

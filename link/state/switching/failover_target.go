@@ -93,7 +93,13 @@ func (f *failover) leaveClosed() bool {
 	for _, t := range f.moving {
 		if why := f.refusedByTarget(t); why != "" {
 			closed = append(closed, TopicText{t.Name, why})
+		} else if f.isInFirstCopy(t) {
+			closed = append(closed, TopicText{t.Name, firstCopyUnfinished})
 		}
+	}
+	if f.isPair() { // the gap must also cover what the cut removes
+		f.agreed.Leave = union(f.agreed.Leave, aboutEach(None, closed).Names)
+		f.planLastCut(those(f.moving, func(t Topic) bool { return !has(f.agreed.Leave, t.Name) }))
 	}
 	if f.needs(Action{Verb: PlanOpening, Topics: without(names(f.moving, every), aboutEach(None, closed).Names)}) {
 		return false
@@ -180,7 +186,7 @@ func (f *failover) planLackOnTarget() {
 	f.Report.RPOMs = millis(rpo)
 	f.Summary.about(TargetLacksTopics, those(f.LastMissing, not(f.Settings.Unneeded)))
 	f.Warnings.about(OpensAsOnTarget, names(f.moving, func(t Topic) bool { return stored.MayOpenDiverged(f.pushToTarget(t)) }))
-	if f.needs(Action{Verb: AskHere}) {
+	if f.isPair() || f.needs(Action{Verb: AskHere}) { // the last cut of a pair keeps transactions and groups whole
 		return
 	}
 	f.Report.Transactions = api.TransactionsNone

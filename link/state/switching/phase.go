@@ -56,7 +56,7 @@ func (j *judging) phaseOfLink() phase {
 		return released
 	case s.Step.Returns() && j.Standby.Unlocked:
 		return unlocked
-	case s.Step.Fences():
+	case s.Step.Fences(), s.opensOnStandby():
 		return failingOver
 	case s.Step == pushplan.StepRestoring:
 		return restoring

@@ -23,16 +23,21 @@ func (r Groups) Positions(ctx context.Context, topics []stored.Mirror) (*Positio
 	if err != nil {
 		return nil, err
 	}
-	p := &Positions{commits: map[string]map[string][]group.Synced{}}
-	for _, m := range topics {
-		p.commits[m.Topic.Name] = map[string][]group.Synced{}
+	shares, err := leaders.SharesOn(ctx, r.Broker, topics)
+	return PositionsOf(list, shares), err
+}
+
+// PositionsOf returns the groups of a cut. shares has the states of share groups by their names.
+func PositionsOf(commits []group.Position, shares map[string][]offsetplan.Share) *Positions {
+	p := &Positions{commits: map[string]map[string][]group.Synced{}, shares: shares}
+	for _, one := range commits {
+		topic := one.TopicPartition.Topic
+		if p.commits[topic] == nil {
+			p.commits[topic] = map[string][]group.Synced{}
+		}
+		p.commits[topic][one.Group] = append(p.commits[topic][one.Group], one.Synced)
 	}
-	for _, one := range list {
-		groups := p.commits[one.TopicPartition.Topic]
-		groups[one.Group] = append(groups[one.Group], one.Synced)
-	}
-	p.shares, err = leaders.SharesOn(ctx, r.Broker, topics)
-	return p, err
+	return p
 }
 
 func (r Groups) commitsOn(ctx context.Context, t *Topic) (map[string][]group.Synced, error) {

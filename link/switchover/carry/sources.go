@@ -58,12 +58,15 @@ func (r Groups) readSources(ctx context.Context, v *groupView, topics []*Topic) 
 
 func (t *Topic) moves() bool { return stored.OfMove(t.Push) }
 
+// getsNewest reports whether the target gets the source's newest commits. A standby does not, because those can pass output that it lacks (rule B2).
+func (t *Topic) getsNewest() bool { return t.moves() && !stored.PolicyOf(t.Push).Final }
+
 // hear returns the positions that are known of the source, and the topics that get those of this cluster. A topic of a move gets them only if it
 // must open without its source.
 func (r Groups) hear(ctx context.Context, topics []*Topic) (known map[*Topic][]offsetplan.GroupPosition, local []*Topic) {
 	var asked []kafka.TopicID
 	for _, t := range topics {
-		if t.moves() && t.given == nil {
+		if t.getsNewest() && t.given == nil {
 			asked = append(asked, t.Topic)
 		}
 	}
@@ -79,7 +82,7 @@ func (r Groups) hear(ctx context.Context, topics []*Topic) (known map[*Topic][]o
 			known[t] = t.given
 		case is:
 			known[t] = list
-		case !t.moves(), t.stage() != pushplan.Copying, errors.Is(err, ErrOldCoordinator):
+		case !t.getsNewest(), t.stage() != pushplan.Copying, errors.Is(err, ErrOldCoordinator):
 			local = append(local, t)
 		}
 	}

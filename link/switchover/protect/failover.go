@@ -86,6 +86,9 @@ func (r *Runner) syncLast(ctx context.Context, job Job) error {
 
 // Recovery returns the state that the action chooses. The plan has said if it is unproven.
 func (j Job) Recovery() rewind.Request {
+	if stored.IsPair(j.State.Link) {
+		return rewind.Request{Consistent: true, AllowUnproven: true, Standby: &rewind.Standby{Pushed: j.Facts.Pushed}}
+	}
 	return rewind.Request{AsOfMs: j.AsOfMs, Consistent: j.Consistent, AllowUnproven: j.Consistent, SpareHealthy: j.Consistent}
 }
 
@@ -100,12 +103,20 @@ func (r *Runner) planCut(ctx context.Context, job Job) error {
 		return errors.New(rewind.Reason(err))
 	}
 	job.Facts.Cut = switching.Cut{AsOfMs: p.AsOfMs, Unproven: p.Unproven, Torn: len(p.Torn) > 0, NoLog: job.Consistent && !p.Consistent}
-	for _, t := range p.Topics {
-		for _, part := range t.Parts {
-			job.Facts.Cut.Offsets += int64(max(part.End-part.To, 0))
+	cut := &job.Facts.Cut
+	cut.Removed, cut.GroupsInDoubt, cut.SetsBack = p.Removed(job.mirrors()), p.GroupsInDoubt, p.SetsBack()
+	for _, parts := range cut.Removed {
+		for _, offsets := range parts {
+			cut.Offsets += offsets
 		}
 	}
 	return nil
+}
+
+func (r *Runner) askStandby(ctx context.Context, job Job) error {
+	ctx, cancel := context.WithTimeout(ctx, askMax)
+	defer cancel()
+	return r.Mirrors.AskStandby(ctx, job)
 }
 
 func (r *Runner) changeStates(ctx context.Context, job Job) error {

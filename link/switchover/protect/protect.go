@@ -49,6 +49,8 @@ type Mirrors interface {
 	TargetState(ctx context.Context) *moveplan.TargetState
 	// PlanOpening carries out that action, for a link with a target.
 	PlanOpening(ctx context.Context, job Job) error
+	// AskStandby does the same for a pair.
+	AskStandby(ctx context.Context, job Job) error
 	CreateMirror(ctx context.Context, source string) error
 	AlterConfigs(ctx context.Context, changes []settings.Change, validateOnly bool) error
 }
@@ -201,6 +203,7 @@ var actions = map[switching.Verb]func(*Runner, context.Context, Job) error{
 	switching.SyncBefore:       (*Runner).syncBefore,
 	switching.SyncLast:         (*Runner).syncLast,
 	switching.PlanCut:          (*Runner).planCut,
+	switching.AskStandby:       (*Runner).askStandby,
 	switching.PlanOpening:      func(r *Runner, ctx context.Context, job Job) error { return r.Mirrors.PlanOpening(ctx, job) },
 	switching.AskReturning:     (*Runner).askReturning,
 	switching.FollowSource:     (*Runner).followSource,

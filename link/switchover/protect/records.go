@@ -11,6 +11,7 @@ import (
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/promoteplan"
 	"github.com/hawserio/hawser/link/state/pushplan"
+	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/state/switching"
 	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/link/switchover/explain"
@@ -62,7 +63,7 @@ func lacksOfStandby(link *meta.Link, set settings.Settings) (list []switching.La
 		has  bool
 		lack switching.Lack
 	}{{settings.Protecting(link), switching.LacksLastCopies}, {set.AutoCreate.Enabled, switching.LacksNewTopics},
-		{set.Offsets.Enabled, switching.LacksOffsetSync}, {settings.OffsetGap(link) > 0, switching.LacksGap}} {
+		{set.Offsets.Enabled, switching.LacksOffsetSync}, {settings.OffsetGap(link) > 0 || stored.IsPair(link), switching.LacksGap}} {
 		if !part.has {
 			list = append(list, part.lack)
 		}

@@ -103,8 +103,8 @@ func (r *copier) copy(ctx context.Context, target source.Target, jobs []*job) ([
 
 // Under load, a partition never has lag 0. So isCaughtUp also accepts one whose target has all that was here one round ago.
 func isCaughtUp(p, before writer.Progress) bool {
-	hasAll := p.Current || p.Compared.Local >= p.Stable
-	hasLastRound := before.Known && p.Compared.Local >= before.Stable
+	hasAll := p.Current || p.Compared.Local >= p.Due()
+	hasLastRound := before.Known && p.Compared.Local >= before.Due()
 	return p.Known && (hasAll || hasLastRound)
 }
 
@@ -145,6 +145,7 @@ func (r *copier) round(ctx context.Context, target source.Target, jobs []*job, t
 	byTopic, ranges := steps(jobs)
 	asked := writer.RoundAsked{Steps: byTopic, OldAfter: r.oldAfter, Time: writer.RoundTime, Passed: r.standby.passed}
 	asked.Unfinished = r.unfinished(ctx, jobs)
+	asked.Final = r.finals(jobs)
 	extraAfter := lateAfter
 	isCopying := jobs[0].stage() == pushplan.Copying
 	if isCopying {
@@ -237,7 +238,7 @@ func advances(now, before writer.Progress) bool {
 	if now.Followed {
 		return false
 	}
-	behind := now.Pushed.Local < now.Stable || now.Compared != now.Pushed || !now.Known
+	behind := now.Pushed.Local < now.Due() || now.Compared != now.Pushed || !now.Known
 	before.Contact = now.Contact // an answer alone is no progress
 	return now.Underway || behind && now != before
 }

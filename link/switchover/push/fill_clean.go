@@ -78,7 +78,7 @@ func (r *filler) awaitCleaner(j *job, dirty []replica) error {
 		return nil
 	}
 	end := "run 'hawser push delete " + j.topic.Name + "'"
-	if j.policy().Together {
+	if j.policy().Together && j.Failback {
 		end = "cancel its failback"
 	} else if j.Failback { // it cannot be canceled once the source's topic is deleted
 		end = "run 'hawser mirror failover " + j.topic.Name + "'"

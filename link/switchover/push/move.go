@@ -221,6 +221,9 @@ func (e *execution) joinMove(img *meta.Image, rec *meta.Push) pushplan.Method {
 		return ""
 	}
 	rec.Merge.Move = m.Link
+	if stored.IsPair(img.Links[m.Link]) {
+		rec.Whole = &meta.PushWhole{}
+	}
 	rec.Target.Name = m.SourceTopic // the mirror topic of a return has another name here
 	rec.Finish = m.State == mirror.Stopped.String()
 	if settings.Translates(img.Links[m.Link], rec.Target.Name) {

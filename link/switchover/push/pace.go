@@ -65,7 +65,7 @@ func (r *copier) measurePace(j *job, began time.Time, current bool) mirror.Probl
 		s.Compared, s.Pushed = s.Compared+int64(p.Compared.Local), s.Pushed+int64(p.Pushed.Local)
 		s.Took = max(s.Took, p.LastTook) // a slow round spans several calls
 		s.Bytes += pushedBytes(p)
-		s.Stable += int64(max(p.Stable, p.Pushed.Local)) // a quiet partition can end below its pushed gap
+		s.Stable += int64(max(p.Due(), p.Pushed.Local)) // a quiet partition can end below its pushed gap
 	}
 	r.mu.Lock()
 	if j.waits() { // that says nothing about its rate

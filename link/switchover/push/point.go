@@ -10,7 +10,9 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/local/quarantine"
+	"github.com/hawserio/hawser/link/recovery/rewind"
 	"github.com/hawserio/hawser/link/remote/errcode"
+	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -38,14 +40,24 @@ type point struct {
 func (r *standby) syncPoint(ctx context.Context, target source.Target) {
 	img, s := r.broker.Metadata.Image(), &r.standbyState
 	jobs := where(r.locking(img), func(j *job) bool { return j.topic != nil && j.policy().Standby })
+	isPair := len(jobs) > 0 && jobs[0].policy().Final
+	if isPair { // the status names the topics that have stopped, or have no copy. A failover leaves them closed
+		jobs = where(jobs, func(j *job) bool {
+			return j.stage() == pushplan.Copying && !j.isHalted() && rewind.InCuts(img, stored.NewMirror(img.Mirrors[j.Topic], j.topic))
+		})
+	}
 	if len(jobs) == 0 || r.lacksTopics(img) || slices.ContainsFunc(jobs, func(j *job) bool { return j.stage() != pushplan.Copying || j.Finish }) {
 		s.next = nil
 		return
 	}
 	var err error
-	if s.next == nil && r.broker.Now().Sub(s.takenAt) >= min(r.link.Settings().Offsets.Period, pointEvery) {
+	if s.next == nil && r.broker.Now().Sub(s.takenAt) >= min(r.pointedGroups().Period, pointEvery) {
 		s.takenAt = r.broker.Now()
-		s.next, err = r.takePoint(ctx, img, jobs)
+		if isPair {
+			s.next = r.pointOfCut(jobs)
+		} else {
+			s.next, err = r.takePoint(ctx, img, jobs)
+		}
 	}
 	switch p := s.next; {
 	case p == nil:
@@ -63,6 +75,15 @@ func (r *standby) syncPoint(ctx context.Context, target source.Target) {
 	for i := 0; i < len(jobs) && err != nil; i++ {
 		jobs[i].live.syncProblem = errcode.Problem(fmt.Errorf("sync group offsets: %w", err))
 	}
+}
+
+// pointedGroups returns which groups a point has: those that the link syncs, or those of the pair whose standby it leads to.
+func (r *standby) pointedGroups() settings.Offsets {
+	set := r.link.Settings()
+	if set.Push.Move.IsZero() {
+		return set.Offsets
+	}
+	return set.Push.Offsets
 }
 
 // lacksTopics reports whether applications may write to a topic that belongs on the source, and is not being copied.
@@ -155,7 +176,7 @@ func (s *standbyState) passWaiting(jobs []*job, p *point) {
 }
 
 func (r *standby) commitPoint(ctx context.Context, target source.Target, jobs []*job, p *point) error {
-	if r.link.Settings().Offsets.Wanted() {
+	if r.pointedGroups().Wanted() {
 		topics := r.carried(jobs)
 		for _, t := range topics {
 			t.Earlier = p.groups

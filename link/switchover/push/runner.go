@@ -9,6 +9,8 @@ import (
 
 	"github.com/hawserio/hawser/internal/wakeup"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/recovery/rewind"
+	"github.com/hawserio/hawser/link/recovery/standing"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/settings"
@@ -60,6 +62,8 @@ type Link interface {
 	Loop(ctx context.Context, topic, source string, configs map[string]string) string
 	// SourceOf returns the source of another link, which must only be read.
 	SourceOf(link kafka.TopicID) (source.Target, error)
+	// RewinderOf returns what plans the failovers of another link, or nil while that link is starting.
+	RewinderOf(link kafka.TopicID) *rewind.Rewinder
 	// HasAgent reports whether an agent can write the copies now.
 	HasAgent() bool
 	// Wake makes the link read what is stored.
@@ -107,6 +111,7 @@ func NewRunner(leader *writer.Leader, link Link, name string) *Runner {
 	t.late = time.NewTimer(lateAfter)
 	r := &Runner{tracker: t, wakes: make(chan struct{}, 1), moveWakes: make(chan struct{}, 1), refusals: map[kafka.TopicID]refusal{}}
 	r.returnWakes = make(chan struct{}, 1)
+	t.cuts = &standing.Cutter{Broker: leader.Broker, Target: leader.Link, Rewinder: link.RewinderOf, Wake: r.Wake}
 	r.assessor = &assessor{tracker: t, surveys: map[surveyKey]*survey{}}
 	r.prober = &prober{tracker: t}
 	r.stager = &stager{tracker: t}
@@ -147,6 +152,7 @@ func (r *Runner) Run(ctx context.Context) {
 	defer beside.Wait()
 	beside.Go(func() { r.besideSteps(ctx) })
 	beside.Go(func() { r.extraRounds(ctx) })
+	beside.Go(func() { r.cuts.Run(ctx) })
 	r.fences.Begin(ctx)
 	for ctx.Err() == nil {
 		step, cancel := context.WithCancel(ctx)

@@ -70,7 +70,7 @@ func (r *tracker) undoName(img *meta.Image) string { return r.fences.View(img).U
 
 // chooseStandby makes new failbacks of the whole link those of a standby, unless the cluster has older brokers.
 func (e *execution) chooseStandby(ctx context.Context, list []candidate) error {
-	if len(list) == 0 || !stored.PolicyOf(list[0].rec).Standby {
+	if len(list) == 0 || !stored.PolicyOf(list[0].rec).Leads {
 		return nil
 	}
 	if e.broker.Require != nil && !e.cmd.ValidateOnly {

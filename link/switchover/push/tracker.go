@@ -14,6 +14,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/recovery/standing"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/state/configplan"
 	"github.com/hawserio/hawser/link/state/mirror"
@@ -40,6 +41,7 @@ type tracker struct {
 
 	broker *local.Broker
 	leader *writer.Leader
+	cuts   *standing.Cutter
 	fences *fence.Keeper
 	groups carry.Groups
 	access carry.Access

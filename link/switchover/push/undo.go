@@ -23,6 +23,9 @@ const undoEvery = 2 * pointEvery
 // storeUndo updates the undo, also with the ACLs and quotas of the outage. at is the last point that the source has reached.
 func (r *standby) storeUndo(ctx context.Context, target source.Target, at time.Time) {
 	r.storedAt = r.broker.Now()
+	if !r.link.Settings().Push.Move.IsZero() {
+		return
+	}
 	r.fences.StoreOutage(ctx, at, func() (map[string]any, error) {
 		s := r.broker.Metadata.Image().Switchovers[r.id]
 		found, err := r.wholeAccess().Compare(ctx, target, s != nil && s.Rebuilt, nil)

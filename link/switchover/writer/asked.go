@@ -27,6 +27,8 @@ type RoundAsked struct {
 	Rate     int64         `json:",omitempty"` // of fetches, in bytes per second; no limit if 0 or less
 	// Passed has the log starts of standbys, by topic and partition.
 	Passed map[kafka.TopicID]map[int32]kafka.Offset `json:",omitempty"`
+	// Final has the last cut for the standby of a pair, by topic and partition.
+	Final map[kafka.TopicID][]Final `json:",omitempty"`
 	// Unfinished has the offsets from which share groups still need records, by topic and partition.
 	Unfinished map[kafka.TopicID]map[int32]kafka.Offset `json:",omitempty"`
 	// CatchUp has the topics for round.catchesUp.

@@ -20,6 +20,9 @@ const keptBytes = 16 << 10
 // goal returns the offset up to which the round writes.
 func (r *round) goal() kafka.Offset {
 	stable := r.log.Offsets().LastStable
+	if at, isHeld := r.heldAt(); isHeld { // after the offset, so that a failover which has not begun yet has all records below it
+		stable = min(stable, at)
+	}
 	if step := stored.FillStep(r.rec); step.Open() {
 		return min(stable, r.filled.Limit(step))
 	}

@@ -75,7 +75,7 @@ func (l *Leader) Site() (*local.Broker, kafka.TopicID) { return l.Broker, l.Link
 // Methods lists the calls of this package.
 func Methods() []leaders.Method[*Leader] {
 	return []leaders.Method[*Leader]{LiveWinsQuery, RepairQuery, BacklogQuery, LargestQuery, TimestampQuery, AbortedQuery,
-		RoundQuery, ProgressQuery, SurveyQuery, MatchQuery, translateQuery, FetchQuery, StageQuery, ReturnedQuery, RoleQuery, ReachQuery}
+		RoundQuery, ProgressQuery, SurveyQuery, MatchQuery, translateQuery, FetchQuery, StageQuery, ReturnedQuery, RoleQuery, ReachQuery, RestsQuery}
 }
 
 // Step names the stored state of a push that a call was made for.
@@ -208,7 +208,8 @@ func (l *Leader) roundOf(part leaders.Led, in RoundAsked) (round, mirror.Problem
 		return round{}, errcode.Problem(errcode.Local(err))
 	}
 	return round{writer: l.writerOf(rec, p), leader: l, rec: rec, partition: p, log: log, oldAfter: in.OldAfter,
-		filled: stored.FillPart(rec, p), passed: in.Passed[topic][p], catchesUp: in.CatchUp[topic], unfinished: in.Unfinished[topic]}, mirror.Problem{}
+		filled: stored.FillPart(rec, p), passed: in.Passed[topic][p], catchesUp: in.CatchUp[topic], unfinished: in.Unfinished[topic],
+		final: finalOf(in.Final[topic], p)}, mirror.Problem{}
 }
 
 // begin makes the round a part of a trip, unless another round has the writer, or there is nothing to do. If it does, work must be called.
@@ -272,6 +273,7 @@ func (r *round) end(log log, current bool, err error) Progress {
 	f := r.leader.follower.Load()
 	own, hasAlarms := log.(*partition.Partition)
 	r.noteOffsets(at)
+	r.HeldAt, r.Held = r.heldAt()
 	r.CleanedTo = log.CleanedTo()
 	r.Sealed = r.Sealed && r.Pushed.Local >= r.End
 	if r.Known {
@@ -285,7 +287,8 @@ func (r *round) end(log log, current bool, err error) Progress {
 		r.result.Store(new(p))
 	}
 	r.mu.Unlock()
-	if p.Followed { // only now, or the follower could find the writer in use, and forget it
+	// This comes only now, or the follower could find the writer in use, and forget it. Records that wait for a cut get the coordinator's next round.
+	if p.Followed && !p.Held {
 		f.await(own, at, p.Pushed.Local)
 	}
 	return p

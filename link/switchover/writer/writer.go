@@ -85,6 +85,9 @@ type Progress struct {
 	WasKnown  bool         `json:",omitempty"`
 	// Landed is the end of the batches that the target has confirmed in a round that is under way, or 0. Only the status uses it.
 	Landed kafka.Offset `json:",omitempty"`
+	// Held says that the records from HeldAt on wait for a cut.
+	Held   bool         `json:",omitempty"`
+	HeldAt kafka.Offset `json:",omitempty"`
 }
 
 // ConfirmedEnd returns the offset of this cluster below which the target has confirmed all records. After a failed write, the target may have more.
@@ -115,6 +118,7 @@ type writer struct {
 	attempt        int64
 	markersInDoubt bool
 
+	hold     hold
 	agent    agentUse
 	lastMs   *int64 // the timestamp for fillers: that of a record before them
 	tooLarge int    // how often the target has refused the size of a batch, as it does with a small segment.bytes
@@ -150,6 +154,7 @@ type round struct {
 	filled   pushplan.FillPart
 	// passed is the log start that this cluster had at the last point whose output a standby has.
 	passed kafka.Offset
+	final  Final
 	// unfinished is RoundAsked.Unfinished for its topic.
 	unfinished map[int32]kafka.Offset
 	// repairs says that the round writes values into the gap, and no copies.
@@ -230,7 +235,7 @@ func (r *round) run() error {
 	if err := r.write(goal); err != nil {
 		return err
 	}
-	if r.Pushed.Local < goal || r.Waits {
+	if r.Pushed.Local < min(goal, r.goal()) || r.Waits {
 		return nil // writing comes first
 	}
 	r.report.noteWritten(r.Progress)
@@ -371,6 +376,9 @@ func (r *round) write(goal kafka.Offset) error {
 	err := r.followStart()
 	for more := true; err == nil && more && !r.Waits && r.Pushed.Local < goal; more = !r.enough() {
 		err = r.writePage()
+		if at, isHeld := r.heldAt(); isHeld {
+			goal = min(goal, at)
+		}
 	}
 	r.waited = errors.Is(err, source.ErrNoTurn)
 	if err != nil && !r.waited {
@@ -400,6 +408,10 @@ func (r *round) writePage() error {
 	}
 	if page.Next == r.Pushed.Local || r.log.Entry().Truncations != r.Truncations {
 		return errMoving
+	}
+	page = r.withoutUndecided(page)
+	if page.Next == r.Pushed.Local {
+		return nil
 	}
 	if r.fills() {
 		return r.writeFilled(page)

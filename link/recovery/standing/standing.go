@@ -1,0 +1,173 @@
+// Package standing makes the cuts of a pair, whose standby is a Kafka. About once a second, it plans a failover with whole transactions, and does
+// not carry it out. The plan says which records and group offsets no later failover would take back, so the standby may get those.
+//
+// Three invariants hold:
+//
+//   - A cut changes nothing, and nothing of it is stored. After a restart, transactions wait for the first new cut.
+//   - More records never make a later cut drop what an earlier one has kept. The exception is a partition that was left out because it was far
+//     behind. The failover then keeps what the standby has, and names the torn transactions (rule B1).
+//   - The group offsets of a cut pass no output that the cut lacks, unless it has left out a partition (rule B2).
+//
+// Suppose that a payment has written offset 50 of debits and offset 20 of credits, and hawser has not mirrored the credit yet. The cut then says
+// that debits is final below offset 50, and waits for credits. When the credit and its marker have arrived, the next cut passes both.
+package standing
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hawserio/hawser/internal/backoff"
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/local"
+	"github.com/hawserio/hawser/link/recovery/rewind"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
+)
+
+const (
+	// every is the shortest time between the beginnings of two cuts. After a slow cut, the link rests restFactor times as long as that took.
+	every      = time.Second
+	restFactor = 9
+	// logWait is how long transactions wait for the copy of an internal topic. A source creates those when they are first used, so a missing one
+	// means only after some time that the source hides it.
+	logWait = 10 * time.Second
+	// staysBehind is how long the cuts wait for a partition that lags. It lags only some seconds after it has stopped.
+	staysBehind = rewind.LeftOutAfter - 10*time.Second
+)
+
+// Cut is a plan that was not carried out.
+type Cut struct {
+	*rewind.Plan
+	Took time.Duration
+}
+
+// Cutter makes the cuts for the link to a standby, on the broker that coordinates that link.
+type Cutter struct {
+	Broker *local.Broker
+	Target kafka.TopicID
+	// Rewinder returns that of the link which mirrors the live Kafka, or nil while that link is starting.
+	Rewinder func(link kafka.TopicID) *rewind.Rewinder
+	// Wake is called after each cut.
+	Wake func()
+
+	// Only Run uses these. They say since when the cuts have lacked a topic of this cluster, and an internal topic of the source.
+	unusableSince, noLogSince time.Time
+	// behindSince says the same of the partitions that lag. After an outage, all busy partitions are far behind, and soon catch up. So the cuts
+	// leave out only one that has stayed behind.
+	behindSince map[kafka.TopicPartition]time.Time
+
+	mu      sync.Mutex // guards the fields below
+	last    *Cut
+	problem error
+}
+
+// Last returns the newest cut, or nil. The error says why there is no newer one.
+func (c *Cutter) Last() (*Cut, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.last, c.problem
+}
+
+// Run makes cuts until ctx ends. It only waits while the link does not lead to a standby.
+func (c *Cutter) Run(ctx context.Context) {
+	defer c.keep(nil, nil)
+	for ctx.Err() == nil {
+		c.awaitPair(ctx)
+		began := c.Broker.Now()
+		bounded, cancel := context.WithTimeout(ctx, rewind.PlanMax)
+		p, err := c.plan(bounded)
+		cancel()
+		took := c.Broker.Now().Sub(began)
+		if last, _ := c.Last(); err != nil {
+			c.keep(last, err)
+		} else if p == nil {
+			c.keep(nil, nil)
+		} else {
+			c.keep(&Cut{p, took}, nil)
+			c.Wake()
+		}
+		backoff.Sleep(ctx, max(every-took, min(restFactor*took, rewind.PlanMax)))
+	}
+}
+
+// awaitPair returns when a pair names the link as its target, or when ctx ends.
+func (c *Cutter) awaitPair(ctx context.Context) {
+	isPair := func(img *meta.Image) bool { return stored.IsPair(stored.MoveOver(img, c.Target)) }
+	if isPair(c.Broker.Metadata.Image()) {
+		return
+	}
+	watch, cancel := context.WithCancel(ctx)
+	defer cancel()
+	c.Broker.Metadata.Watch(watch, func(_, img *meta.Image) {
+		if isPair(img) {
+			cancel()
+		}
+	})
+}
+
+func (c *Cutter) keep(last *Cut, problem error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.last, c.problem = last, problem
+}
+
+var (
+	errStarting = errors.New("the link is starting")
+	errUnusable = errors.New("a partition on hawser has no leader, or is being truncated")
+	errNoLog    = errors.New("the source has begun to use transactions, and its internal topics are not mirrored yet")
+)
+
+// plan returns nil if there is nothing to cut.
+func (c *Cutter) plan(ctx context.Context) (*rewind.Plan, error) {
+	img := c.Broker.Metadata.Image()
+	link := stored.MoveOver(img, c.Target)
+	if !stored.IsPair(link) || ctx.Err() != nil {
+		return nil, ctx.Err()
+	}
+	mirrors := slices.DeleteFunc(stored.Mirrors(img, link.ID), func(m stored.Mirror) bool { return !rewind.InCuts(img, m) })
+	if len(mirrors) == 0 {
+		return nil, nil
+	}
+	r := c.Rewinder(link.ID)
+	if r == nil {
+		return nil, errStarting
+	}
+	now := c.Broker.Now()
+	terms := &rewind.Standby{Standing: true, MayLeaveOut: func(tp kafka.TopicPartition) bool {
+		since, isBehind := c.behindSince[tp]
+		return isBehind && now.Sub(since) >= staysBehind
+	}}
+	if last, _ := c.Last(); last != nil { // a transaction whose last marker does not come must not slip out of what the cuts read
+		terms.ReadFromMs = last.DroppedMs
+	}
+	p, err := r.Plan(ctx, mirrors, rewind.Request{Consistent: true, AllowUnproven: true, Standby: terms})
+	if err != nil {
+		return nil, err
+	}
+	behind := make(map[kafka.TopicPartition]time.Time, len(p.Behind))
+	for _, one := range p.Behind {
+		behind[one.TopicPartition] = cmp.Or(c.behindSince[one.TopicPartition], now)
+	}
+	c.behindSince = behind
+	switch {
+	case lastsLessThan(rewind.LeftOutAfter, &c.unusableSince, len(p.Unusable) > 0, now):
+		return nil, errUnusable
+	case lastsLessThan(logWait, &c.noLogSince, p.AwaitsLog, now):
+		return nil, errNoLog
+	}
+	return p, nil
+}
+
+// lastsLessThan reports whether something holds, and has not held for long. since is when it began to.
+func lastsLessThan(most time.Duration, since *time.Time, holds bool, now time.Time) bool {
+	if !holds {
+		*since = time.Time{}
+	} else if since.IsZero() {
+		*since = now
+	}
+	return holds && now.Sub(*since) < most
+}

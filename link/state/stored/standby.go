@@ -1,0 +1,39 @@
+package stored
+
+import (
+	"cmp"
+	"strings"
+
+	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/pushplan"
+	"github.com/hawserio/hawser/meta"
+	"github.com/hawserio/hawser/rest/api"
+)
+
+// A link with a target is either a move or a pair. A pair is two Kafkas of which one stands by for the other, with hawser between them. Its
+// pushes are those of a move, with the policy of a standby.
+
+// IsPair reports whether the target of a link is the standby of its source. That cannot change while the link has its target. link can be nil.
+func IsPair(link *meta.Link) bool {
+	return TargetName(link) != "" && strings.TrimSpace(link.Configs[config.LinkPurpose]) == api.PurposeStandby
+}
+
+// Owner returns the link to which the operator gives the commands for a push.
+func Owner(p *meta.Push) kafka.TopicID { return cmp.Or(p.Merged().Move, p.Link) }
+
+// AwaitsCuts reports whether a failover could still remove records that a push has not written yet (rule B1).
+func AwaitsCuts(img *meta.Image, p *meta.Push) bool {
+	if !PolicyOf(p).Final {
+		return false
+	}
+	rec := img.Mirrors[p.Topic]
+	return rec == nil || rec.State != mirror.Stopped.String()
+}
+
+// AwaitsLastCut reports whether a failover is choosing which records of a push stay. The push must write nothing meanwhile, because the records
+// that arrive after that choice are removed (rule B1).
+func AwaitsLastCut(img *meta.Image, p *meta.Push) bool {
+	return AwaitsCuts(img, p) && StepOf(img, Owner(p)) == pushplan.StepStopping
+}

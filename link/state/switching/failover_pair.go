@@ -1,0 +1,182 @@
+package switching
+
+import (
+	"slices"
+	"time"
+
+	"github.com/hawserio/hawser/link/state/obstacle"
+	"github.com/hawserio/hawser/link/state/pushplan"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
+	"github.com/hawserio/hawser/rest/api"
+)
+
+// The switch of a pair has the steps of any protecting link, and this file has what differs. The topics open on the target, which cannot take
+// a record back:
+//
+//   - A planned switch ends the step FENCING only when the standby has every record. Until then, giving up costs nothing.
+//   - An emergency asks the standby what it has, and its last cut keeps that (rule B1).
+//   - Each topic waits on the standby after its hand-over. The record that ends the failover lets all of them open (rule F11).
+
+func (s State) isPair() bool { return stored.IsPair(s.Link) }
+
+func (f *failover) failOverPair(inOutage bool) {
+	switch {
+	case f.rq.AsOfMs != 0:
+		f.Mistake = Note{Kind: ChoosesNoState}
+	case f.rq.KeepTorn:
+		f.Mistake = Note{Kind: PairKeepsWhole}
+	case len(f.Topics) == 0 && len(f.returnable(0)) == 0:
+		f.block(Note{Kind: NoTopics})
+	case len(f.Topics) > 0 && len(without(names(f.Topics, every), f.agreed.Leave)) == 0:
+		f.Mistake = Note{Kind: LeavesAll}
+	case len(f.moving) == 0 && inOutage:
+		f.finished(StandbyIsLive)
+	default:
+		f.begin(inOutage)
+	}
+}
+
+// isInFirstCopy reports whether the standby has never had all records of a topic. It would open with half of its history, or after hours.
+func (s State) isInFirstCopy(t Topic) bool {
+	p := s.pushToTarget(t)
+	return s.isPair() && t.mirrors() && t.Topic.CreatedMs < s.nowMs()-newTopicFor.Milliseconds() && (!stored.Running(p) || stored.InFirstCopy(p))
+}
+
+// newTopicFor is how long a topic counts as new. Its first copy takes only a moment then, so a failover waits for it.
+const newTopicFor = time.Minute
+
+// planStandby blocks a planned switch that the standby could not finish.
+func (f *failover) planStandby() {
+	if !f.isPair() || f.Target == nil {
+		return
+	}
+	if f.Target.Problem.Code != "" {
+		f.block(Note{Kind: TargetIsDown, Text: f.Target.Problem.Text}, obstacle.Wait)
+		return
+	}
+	var closed []TopicText
+	for _, t := range f.moving {
+		if why := f.refusedByTarget(t); why != "" {
+			closed = append(closed, TopicText{t.Name, why})
+		}
+	}
+	if len(closed) > 0 {
+		f.block(aboutEach(StandbyRefuses, closed), obstacle.Wait, obstacle.Leave)
+	}
+}
+
+// awaitsNearStandby reports whether the standby is too far behind for a planned switch to take the live Kafka from its producers.
+func (d *stepping) awaitsNearStandby(topics []Topic) bool {
+	if !d.isPair() || d.Target == nil {
+		return false
+	}
+	if d.Target.Problem.Code != "" {
+		d.wait(Note{Kind: TargetIsDown, Text: d.Target.Problem.Text})
+		return true
+	}
+	behind := names(topics, func(t Topic) bool {
+		c := d.Target.Topics[t.Name]
+		return !c.IsOpen && (!c.KeepsUp || c.Late == nil || *c.Late > nearRPO)
+	})
+	if len(behind) > 0 {
+		d.wait(Note{Kind: StandbyCatchingUp, Names: behind})
+	}
+	return len(behind) > 0
+}
+
+// awaitsStandbyRecords reports whether the standby lacks records of topics that are drained.
+func (d *stepping) awaitsStandbyRecords(topics []string) bool {
+	if !d.isPair() || len(topics) == 0 {
+		return false
+	}
+	if d.awaits(Action{Verb: AskStandby, Topics: topics}) {
+		d.Idle = false // producers are waiting
+		return true
+	}
+	if len(d.Lacking) > 0 {
+		d.wait(Note{Kind: StandbyLacksRecords, Names: d.Lacking})
+	}
+	return len(d.Lacking) > 0
+}
+
+// planCutAndGaps is for a planned switch from a damaged source. It ends as an emergency does.
+func (f *failover) planCutAndGaps() {
+	f.planLastCut(f.moving)
+	if !f.needs(Action{Verb: PlanOpening, Topics: names(f.moving, every)}) {
+		f.planGapsOnTarget()
+	}
+}
+
+// planLastCut decides which records an emergency removes from hawser's copy before the standby gets the rest.
+func (f *failover) planLastCut(topics []Topic) {
+	cutting := names(topics, func(t Topic) bool { return cuttable(t, 0) })
+	f.next.Record.Consistent = true
+	if len(cutting) == 0 || f.needs(Action{Verb: AskHere}) || f.needs(Action{Verb: AskStandby, Topics: cutting}) {
+		return
+	}
+	if f.needs(Action{Verb: PlanCut, Topics: cutting, Consistent: true}) {
+		return
+	}
+	hasTransactions := func(t Topic) bool { return f.Here[t.Name].Transactional || !f.Here[t.Name].Known }
+	with := names(topics, hasTransactions)
+	closed := names(f.Topics, func(t Topic) bool { return has(f.agreed.Leave, t.Name) && hasTransactions(t) })
+	if f.Cut.GroupsInDoubt != "" {
+		f.Warnings.add(Note{Kind: Quoted, Text: f.Cut.GroupsInDoubt})
+	}
+	f.Warnings.about(OutputStaysClosed, f.agreed.Leave)
+	f.Report.Transactions = api.TransactionsMayTear
+	switch why := f.Results[PlanCut].Text; {
+	case len(with) == 0:
+		f.Report.Transactions = api.TransactionsNone
+		return
+	case why != "":
+		f.Warnings.add(Note{Kind: MayTear, Names: with, Cause: &Note{Kind: Quoted, Text: why}})
+	case f.Cut.NoLog:
+		f.Warnings.add(Note{Kind: MayTear, Names: with, Cause: &Note{Kind: NoTransactionLog}})
+	case len(closed) > 0:
+		f.Warnings.about(TearsWithClosed, closed)
+		fallthrough
+	default:
+		f.keepWhole()
+		if len(closed) == 0 && len(f.Cut.Unproven) == 0 {
+			return
+		}
+	}
+	f.riskAll(api.RiskTorn)
+}
+
+// awaitsLastWrites reports whether the last cut cannot be made yet, because it is unknown what the standby has.
+func (d *stepping) awaitsLastWrites(cut Action) bool {
+	return d.isPair() && d.awaits(Action{Verb: AskStandby, Topics: cut.Topics, Last: true})
+}
+
+// opensOnStandby reports whether the standby is decided to be live, and some of its topics have not opened yet.
+func (s State) opensOnStandby() bool {
+	opens := func(t Topic) bool {
+		p := s.pushToTarget(t)
+		return t.Place.Switches(stored.Target) && stored.Running(p) && p.Error == ""
+	}
+	return s.isPair() && s.Step == pushplan.StepHere && slices.ContainsFunc(s.Topics, opens)
+}
+
+// arriveOnStandby decides that the standby is live, once each topic has all that it needs there. It does not wait for a topic that needs a
+// command: the status names that.
+func (d *stepping) arriveOnStandby() {
+	if slices.ContainsFunc(d.Topics, Topic.mirrors) {
+		return
+	}
+	isReady := func(p *meta.Push) bool {
+		return p != nil && (stored.Handed(p) || stored.StageOf(p) == pushplan.Opening)
+	}
+	underway := those(d.Topics, func(t Topic) bool { return stored.Underway(d.Image, t.Rec) && !isReady(d.pushToTarget(t)) })
+	if len(underway) > 0 && d.needs(Action{Verb: Observe}) {
+		return
+	}
+	if waiting := names(underway, func(t Topic) bool { return d.refusedByTarget(t) == "" }); len(waiting) > 0 {
+		d.wait(Note{Kind: StandbyLacksRecords, Names: waiting})
+		d.Idle = d.since(d.Record.StepMs) > lateFence // a large gap takes minutes
+		return
+	}
+	d.store(Opened)
+}

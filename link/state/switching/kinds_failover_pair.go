@@ -1,0 +1,15 @@
+package switching
+
+// The switch of a pair.
+var (
+	StandbyIsLive     = kind("", "The target is live already.")
+	PairKeepsWhole    = kind("", "The standby is a Kafka, and gets only whole transactions. Fail over without --keep-torn.")
+	StandbyRefuses    = kind("TOPIC_REFUSED", "The topic cannot become writable on the target. {{.Sentence}}")
+	TearsWithClosed   = kind("", "Transactions that have also written to a topic that stays closed are incomplete until it opens: {{.List}}.")
+	OutputStaysClosed = kind("", "A group that writes to a topic that stays closed can have passed input whose output the target lacks: {{.List}}.")
+
+	StandbyCatchingUp   = kind("", "The target is catching up with {{.Count `topic`}}: {{.List}}.")
+	StandbyLacksRecords = kind("", "Hawser gives the target the last records and group offsets of {{.List}}.")
+)
+
+const firstCopyUnfinished = "its first copy is not finished. To open it as it is, give it 'hawser mirror failover' afterwards"

@@ -1,0 +1,59 @@
+package push
+
+import (
+	"slices"
+	"time"
+
+	"github.com/hawserio/hawser/group"
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/recovery/rewind"
+	"github.com/hawserio/hawser/link/recovery/window"
+	"github.com/hawserio/hawser/link/state/offsetplan"
+	"github.com/hawserio/hawser/link/switchover/carry"
+	"github.com/hawserio/hawser/link/switchover/writer"
+)
+
+// The standby of a pair gets only what is final. Package standing makes the cuts that say what that is, and this file passes them on: the records
+// of the last cut to the writers (rule B1), and its group offsets to the next point (rule B2).
+
+// finals returns the offsets below which the writers may send transactions.
+func (r *tracker) finals(jobs []*job) map[kafka.TopicID][]writer.Final {
+	last, _ := r.cuts.Last()
+	if last == nil {
+		return nil
+	}
+	finals := map[kafka.TopicID][]writer.Final{}
+	for _, j := range jobs {
+		t := last.Topics[j.Topic]
+		if t == nil {
+			continue
+		}
+		for p, below := range t.Stable {
+			finals[j.Topic] = append(finals[j.Topic], writer.Final{Below: below, Truncations: last.Now.Live[j.Topic][int32(p)].Truncations})
+		}
+	}
+	return finals
+}
+
+// pointOfCut returns the last cut as a point, or nil if its groups may have passed output that it lacks.
+func (r *standby) pointOfCut(jobs []*job) *point {
+	last, _ := r.cuts.Last()
+	if last == nil || len(last.LeftOut) > 0 || len(last.Unusable) > 0 || slices.ContainsFunc(jobs, func(j *job) bool { return last.Topics[j.Topic] == nil }) {
+		return nil
+	}
+	p := &point{at: time.UnixMilli(last.CompleteMs), logs: leaders.Parts[leaders.State]{}}
+	var commits []group.Position
+	shares := map[string][]offsetplan.Share{}
+	for _, j := range jobs {
+		t := last.Topics[j.Topic]
+		commits = append(commits, rewind.Positions(j.topic.Name, t.Groups)...)
+		window.AddShares(shares, j.topic.Name, t.Shares)
+		p.logs[j.Topic] = map[int32]leaders.State{}
+		for n, part := range t.Parts {
+			p.logs[j.Topic][int32(n)] = leaders.State{Start: last.Now.Live[j.Topic][int32(n)].LogStart, End: min(part.To, part.End)}
+		}
+	}
+	p.groups = carry.PositionsOf(commits, shares)
+	return p
+}
