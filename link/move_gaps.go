@@ -9,6 +9,7 @@ import (
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/configplan"
 	"github.com/hawserio/hawser/link/state/gapplan"
 	"github.com/hawserio/hawser/link/state/moveplan"
@@ -62,9 +63,13 @@ func (e *execution) planGaps(ctx context.Context, list []stored.Mirror, target *
 	if r := e.ls.runner(e.link.ID); r != nil {
 		lastContact = cmp.Or(r.remote.LastContact(), r.partitions.LastCaughtUp(), e.begun)
 	}
+	var declared map[string]source.TopicConfigs
+	if rule.Size == nil || *rule.Size > 0 {
+		declared = e.declaredLimits(ctx, list)
+	}
 	topics := make([]gapplan.Topic, len(list))
 	for i, m := range list {
-		topics[i] = gapplan.Topic{Name: m.Topic.Name, Exemption: e.exemptionOf(m, target), RetentionBytes: retentionBytes(m)}
+		topics[i] = gapplan.Topic{Name: m.Topic.Name, Exemption: e.exemptionOf(m, target), RetentionBytes: e.retentionBytes(m, declared)}
 		for _, l := range e.outcomes[m.Topic.Name].Lags {
 			p := gapplan.Partition{Lag: l.AtLeast, PeakRate: max(peaks[m.Topic.ID][l.Partition], float64(l.Traffic.OffsetsPerSecond))}
 			if l.SourceEnd < 0 {
@@ -105,9 +110,38 @@ func (e *execution) exemptionOf(m stored.Mirror, target *moveplan.TargetState) g
 	return ""
 }
 
-// retentionBytes returns the size limit of a topic's source, which its target gets too, or -1.
-func retentionBytes(m stored.Mirror) int64 {
+// declaredLimits asks the target for the size limits of the topics that its owner has created. It lacks those without an answer.
+func (e *execution) declaredLimits(ctx context.Context, list []stored.Mirror) map[string]source.TopicConfigs {
+	var names []string
+	for _, m := range list {
+		if p := e.pushOf(m); stored.Running(p) && p.Merged().Declared {
+			names = append(names, m.Topic.Name)
+		}
+	}
+	r := e.ls.runner(e.ls.env.Metadata.Image().LinkIDs[stored.TargetName(e.link)])
+	if r == nil || len(names) == 0 {
+		return nil
+	}
+	target, err := r.remote.Source()
+	if err != nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, dryAskMax)
+	defer cancel()
+	found, _ := target.TopicConfigs(ctx, names)
+	return found
+}
+
+// retentionBytes returns the size limit of a topic on the target, or -1. That is the limit of the source, unless the target's owner has another.
+func (e *execution) retentionBytes(m stored.Mirror, declared map[string]source.TopicConfigs) int64 {
 	configs := stored.OriginalOf(m.Topic, m.Rec).Values
+	if p, own := e.pushOf(m), declared[m.Topic.Name].Values["retention.bytes"]; p != nil && own != "" {
+		if before, isLifted := p.Target.Changed["retention.bytes"]; !isLifted {
+			configs["retention.bytes"] = own
+		} else if before.Set { // the first copy has no limit
+			configs["retention.bytes"] = before.Value
+		}
+	}
 	limit, err := strconv.ParseInt(configs["retention.bytes"], 10, 64)
 	if deletes := strings.Contains(cmp.Or(configs["cleanup.policy"], "delete"), "delete"); err != nil || !deletes {
 		return -1

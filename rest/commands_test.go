@@ -94,6 +94,14 @@ func TestAuditHasTheBrokerOfACommand(t *testing.T) {
 	}
 }
 
+func TestAuditHasTheGapOfAFailover(t *testing.T) {
+	c, last := withAudit(t)
+	mustDo(t, c, 200, "POST", base+"/links/l/mirrors:failover?offset_gap=500", `{"mirror_topic_names":["m"]}`)
+	if last.Gap != 500 {
+		t.Errorf("got %+v", last)
+	}
+}
+
 func TestAuditHasTheNamesOfACommand(t *testing.T) {
 	c, last := withAudit(t)
 	mustDo(t, c, 201, "POST", base+"/users", `{"user_name":"eve","password":"p","configs":{}}`)

@@ -14,8 +14,8 @@ func (p *person) returnsAndMovesAgain(w wave, target string) {
 	p.clicks("Fail back")
 	p.checksUntil("Confirm: fail back 1 topic")
 	p.clicks("Confirm: fail back 1 topic")
-	p.sees("1 of 2 topics has")
-	p.follows("Promote " + w.name)
+	p.sees("1 of 2 topics has", "Back on the source: "+w.name, "Start the applications of the returned topics")
+	p.clicks("Promote " + w.name) // it is offered, but it is not the next step
 	p.follows("Confirm: promote")
 	p.sees("2 of 2 topics have")
 	w.write(target)
@@ -33,6 +33,7 @@ func (p *person) plansAGap(topic string) {
 }
 
 // TestConsole_MoveToAnotherKafka takes two running applications from one Apache Kafka to another, in two waves. One returns in between.
+// The source then dies during a second move.
 func TestConsole_MoveToAnotherKafka(t *testing.T) {
 	t.Parallel()
 	from, to := NewKafka(t, KafkaOptions{Brokers: 1}), NewKafka(t, KafkaOptions{Brokers: 1})
@@ -90,4 +91,5 @@ func TestConsole_MoveToAnotherKafka(t *testing.T) {
 		w.stop["producers"]()
 		w.settle(1)
 	}
+	p.losesTheSource(h, from, to)
 }
