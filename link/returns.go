@@ -241,6 +241,9 @@ func (ls *Links) returnAll(ctx context.Context, link *meta.Link, whole protect.C
 	if r == nil {
 		return none, notRunning(link.Name)
 	}
+	if err := ls.checkSourceIsSame(ctx, link); err != nil && !whole.Cancel {
+		return none, err
+	}
 	if rq.FalseAlarm || rq.NewClusterID != "" || len(rq.TranslateOffsets)+len(rq.Delete) > 0 {
 		return none, errReturnOption
 	}

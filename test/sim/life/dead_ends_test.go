@@ -29,6 +29,10 @@ func TestTheStatusFillsARebuiltSource(t *testing.T) {
 		w.script(first[0]+" --yes", "pass 15s", "target write late b=2")
 
 		commands := w.commandsOf("NEEDS_CLUSTER_ID")
+		if len(commands) != 3 {
+			t.Fatalf("the status advises %q", commands)
+		}
+		w.shows("hawser link failback prod --new-cluster-id new --yes", commands...)
 		w.shows("hawser mirror failback t-000 --link prod", commands...)
 		for _, command := range commands {
 			if strings.HasPrefix(command, "hawser link create") {
