@@ -36,6 +36,10 @@ func topicsOrPatterns(values []string) (list []string) {
 func writeChoice(out io.Writer, c api.RepairChoice) {
 	fmt.Fprintf(out, "\nChoose for %s: %s held back, %d unread.\n", clean(c.TopicName), numbered(c.Records, "record"), c.Unread)
 	writeOutcomes(out, c)
+	if c.SourceReplaced {
+		fmt.Fprintf(out, "  %-24s %s with --deliver-unread, none with --deliver-all, %d with --discard, once a failback has replaced the source's topic\n",
+			"On neither Kafka:", between(c.Records-c.Unread, c.Records-c.Unread), c.Records)
+	}
 	if len(c.AtOldOffsets) > 0 {
 		fmt.Fprintf(out, "  %-24s %s. They get the records at their old offsets after the failback, unless they run on this cluster first, and again if they are written\n", "Idle groups:",
 			clean(brief.List(slices.Sorted(maps.Keys(c.AtOldOffsets)), choicesShown)))

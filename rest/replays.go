@@ -67,7 +67,7 @@ func repairJSON(done replay.Repaired) api.Repair {
 	out.Choices = []api.RepairChoice{}
 	for _, c := range done.Choices {
 		one := api.RepairChoice{TopicName: c.Topic, QuarantineTopicNames: c.Quarantines, Records: c.Records, Unread: c.Unread, Lack: c.Lack, Twice: c.Twice,
-			MaybeTwice: c.Unsure, UnknownReaders: c.Unseen, TwiceIfUnread: map[string]int64{}, AtOldOffsets: c.InPlace}
+			MaybeTwice: c.Unsure, UnknownReaders: c.Unseen, TwiceIfUnread: map[string]int64{}, AtOldOffsets: c.InPlace, SourceReplaced: c.SourceReplaced}
 		maps.Copy(one.TwiceIfUnread, c.TwiceUnread)
 		if !c.Uncounted {
 			one.OlderKeys = new(c.OlderKeys)

@@ -10,7 +10,7 @@ import { repairOptions } from "./switch_options.js";
 import { drawLines } from "./switch_plan.js";
 
 /** @typedef {{lines: import("./types.js").PlanLine[], warnings: string[], errors: string[], written: number, held: number, more?: boolean, plan_id?: string, choices?: Choice[]}} Repair */
-/** @typedef {{topic_name: string, quarantine_topic_names?: string[], records: number, unread: number, lack?: Counts, twice?: Counts, maybe_twice?: Counts, twice_if_unread?: Counts, at_old_offsets?: Counts, unknown_readers?: boolean, older_keys?: number}} Choice */
+/** @typedef {{topic_name: string, quarantine_topic_names?: string[], records: number, unread: number, lack?: Counts, twice?: Counts, maybe_twice?: Counts, twice_if_unread?: Counts, at_old_offsets?: Counts, unknown_readers?: boolean, source_replaced?: boolean, older_keys?: number}} Choice */
 /** @typedef {Record<string, number>} Counts @typedef {import("./panel.js").Plan} Plan @typedef {import("./panel.js").Go} Go */
 
 const recordsMax = 5; // of a choice. The page of its quarantine topic has all
@@ -53,6 +53,7 @@ const drawWays = (choose, scope) => make("div", "ways", ...ways.map(([field, tit
 async function drawChoice(c, reads, choose) {
   const idle = c.at_old_offsets && Object.keys(c.at_old_offsets).join(", ") + ". They get the records at their old offsets after the failback, unless they run on this cluster first, and again if they are written";
   const facts = [["Held back", several(c.records, "record") + ", of which " + count(c.unread) + " may be unread"], ["Idle groups", idle],
+    ["On neither Kafka after a failback", c.source_replaced && count(c.records - c.unread) + " if the unread ones are delivered, none if all are, and " + count(c.records) + " if none is"],
     ["Other readers", c.unknown_readers && "unknown: hawser sees only readers that commit offsets in a group"],
     ["Keys that would get an older value", c.older_keys === undefined ? "unknown" : count(c.older_keys)]];
   const node = make("section", "choose", make("h3", "", (c.quarantine_topic_names ? "Choose for " : "You will choose afterwards for ") + c.topic_name),

@@ -12,6 +12,7 @@ import (
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/recovery/aside"
+	"github.com/hawserio/hawser/link/state/configplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/explain"
 )
@@ -29,6 +30,8 @@ type Choice struct {
 	// TwiceUnread is the part of Twice that is in Unread. InPlace has the records that a group gets at their old offsets.
 	TwiceUnread, InPlace map[string]int64
 	Unseen               bool // there may be readers without a group
+	// SourceReplaced says that a failback would delete the records on the source of a move. Otherwise, they stay there also if they are not delivered.
+	SourceReplaced bool
 	// OlderKeys counts the keys that would get an older value. It is unknown if Uncounted is set.
 	OlderKeys int64
 	Uncounted bool
@@ -101,8 +104,38 @@ func (r *repairRun) listChoices(ctx context.Context) {
 	}
 	leaders.AtOnce(r.Broker, len(steps), repairsAtOnce, func(i int) { r.weigh(ctx, steps[i].debt, steps[i].owed) })
 	for _, name := range slices.Sorted(maps.Keys(r.choices)) {
+		r.choices[name].SourceReplaced = r.wouldReplace(name)
 		r.out.Choices = append(r.out.Choices, *r.choices[name])
 	}
+}
+
+// wouldReplace reports whether a moved topic can return only as a new copy. The source keeps its own records only in a topic that is not compacted,
+// and only where the target has markers.
+func (r *repairRun) wouldReplace(name string) bool {
+	topic := r.img.TopicByName(name)
+	if topic == nil || !stored.Pushed(stored.MovePush(r.img, r.img.Mirrors[topic.ID])) {
+		return false
+	}
+	m := r.img.Mirrors[topic.ID]
+	for p := range topic.Partitions {
+		stop := stored.StopOf(r.img, topic.ID, p)
+		end := max(r.readTo[kafka.PartitionID{Topic: topic.ID, Partition: p}], stored.ReplayOf(r.img, topic.ID, p, m.SourceTopicID, stop).Done.Next)
+		if end > max(stop, 0) && (end > stored.MarkersEnd(r.img, m, p) || configplan.Compacts(topic.Configs[cleanupPolicy])) {
+			return true
+		}
+	}
+	return false
+}
+
+// noteRead keeps how far the source has records, which a dry run does not store.
+func (p *pieceRun) noteRead(end kafka.Offset) {
+	if p.job.moved == nil || p.job.quarantine != nil {
+		return
+	}
+	r, id := p.repair, kafka.PartitionID{Topic: p.job.topic.ID, Partition: p.partition}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.readTo[id] = max(r.readTo[id], end)
 }
 
 // weigh adds one partition of a quarantine topic to its choice. Records that it cannot read count as those of unknown readers.

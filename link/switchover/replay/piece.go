@@ -236,6 +236,7 @@ func (p *pieceRun) flushChunk() error {
 	if err := p.catchUp(p.sieve); err != nil {
 		return err
 	}
+	p.noteRead(p.chunk[len(p.chunk)-1].Offset + 1)
 	var write, hold []batch.Record
 	var notes []note
 	counts, choice := p.counts, p.mark().Choice

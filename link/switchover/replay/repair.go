@@ -76,7 +76,8 @@ type repairRun struct {
 	lostSchemas schemaIDs
 	// storesNotes says that all brokers understand what the advised repair notes of its choices.
 	storesNotes bool
-	choices     map[string]*Choice // guarded by the mutex
+	choices     map[string]*Choice                 // guarded by the mutex
+	readTo      map[kafka.PartitionID]kafka.Offset // on the source of a move; exclusive
 	decided     map[string]decision
 }
 
@@ -93,7 +94,8 @@ func (r *Replayer) Repair(ctx context.Context, link *meta.Link, cmd Repair) (Rep
 	}
 	one := &repairRun{cmd: cmd, ledger: newLedger(r.Broker.Metadata.Image(), link), groupPrefix: settings.GroupPrefixOf(link),
 		run: &run{Replayer: r, Command: Command{Configs: cmd.Configs, ValidateOnly: cmd.ValidateOnly}, repairs: true}, holding: make(chan struct{}, 1),
-		surveying: make(chan struct{}, 1), choices: map[string]*Choice{}, readAgain: map[string]bool{}, out: Repaired{PlanID: planPrefix}}
+		surveying: make(chan struct{}, 1), choices: map[string]*Choice{}, readTo: map[kafka.PartitionID]kafka.Offset{},
+		readAgain: map[string]bool{}, out: Repaired{PlanID: planPrefix}}
 	if err := one.check(ctx); err != nil {
 		return Repaired{}, err
 	}
