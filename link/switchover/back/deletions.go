@@ -28,9 +28,9 @@ func (s *survey) replaced() []*candidate {
 }
 
 // tryReplacements leaves out a topic whose fence shuts the principal out until the return has begun. The return tries each topic again before it
-// deletes it.
+// deletes it. It also leaves out a topic that an earlier return has deleted already.
 func (s *survey) tryReplacements(ctx context.Context) error {
-	list := slices.DeleteFunc(s.replaced(), func(c *candidate) bool { return c.reader != s.source })
+	list := slices.DeleteFunc(s.replaced(), func(c *candidate) bool { return c.reader != s.source || c.isResumed() })
 	if len(list) == 0 {
 		return nil
 	}

@@ -88,6 +88,31 @@ func (w work) recreate(ctx context.Context, t wayback.Topic) error {
 	return leaders.Change(ctx, w.broker, func() error { return cluster.DeleteTopic(ctx, t.Name, t.SourceID) })
 }
 
+// resumeRecreation is for a topic that a canceled return has deleted, and has not created again. The new topic still gets the old configs and
+// replicas, and not those of a topic that a client has created since. It reports whether that is the case.
+func (c *candidate) resumeRecreation(last *meta.TopicReturn, mayDelete bool) bool {
+	if last == nil || last.Copy != c.ret.Copy || !isUnreplaced(last) || c.source.ID == last.SourceID {
+		return false
+	}
+	isUsed := slices.ContainsFunc(c.parts, func(p wayback.Partition) bool { return p.Source.End > 0 })
+	if c.source.Exists && (isUsed || !mayDelete) {
+		return false
+	}
+	c.ret.Recreate = &meta.Recreation{Replicas: last.Recreate.Replicas, Configs: last.Recreate.Configs, Quarantine: last.Recreate.Quarantine}
+	c.ret.SourceID = last.SourceID
+	c.ret.Starts = nil
+	return true
+}
+
+func (c *candidate) isResumed() bool {
+	return c.ret.Recreate != nil && c.ret.Stage != stored.ReturnSaving
+}
+
+// isUnreplaced reports whether a return has the definition of a topic that it has not created yet.
+func isUnreplaced(ret *meta.TopicReturn) bool {
+	return ret.Recreate != nil && ret.Recreate.Replicas != 0 && ret.Replacement.IsZero()
+}
+
 // noteReplacements stores the IDs of the topics that pushes have created on the source. After a cancellation, the move watches those topics, and
 // the record of the push is gone by then.
 func (w work) noteReplacements(ctx context.Context) error {

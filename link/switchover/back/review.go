@@ -31,7 +31,7 @@ func (c *candidate) warnOfExpired() {
 
 // checkConfigs names the configs that differ, because the source keeps its own.
 func (s *survey) checkConfigs(c *candidate) {
-	if !c.source.Exists {
+	if !c.source.Exists || c.isResumed() {
 		return
 	}
 	var differing, losing []string
@@ -65,6 +65,8 @@ func (c *candidate) describeChanges() {
 		}
 	}
 	switch {
+	case c.ret.Recreate != nil && !c.source.Exists:
+		say("Create the topic with the configs and replicas that it had.")
 	case c.ret.Recreate != nil:
 		say("Delete the topic, and create it again with its configs and replicas. %s", onNeither(c.neither()))
 	case !c.source.Exists:

@@ -168,8 +168,12 @@ func dropDetails(_ wayback.Topic, ret *meta.TopicReturn) {
 	ret.Kept = nil
 	ret.Seam = nil
 	ret.Fence = nil
-	if ret.Recreate != nil {
-		ret.Recreate = &meta.Recreation{Quarantine: ret.Recreate.Quarantine}
+	if old := ret.Recreate; old != nil {
+		kept := &meta.Recreation{Quarantine: old.Quarantine}
+		if isUnreplaced(ret) { // the next return may have to create the topic
+			kept.Replicas, kept.Configs = old.Replicas, old.Configs
+		}
+		ret.Recreate = kept
 	}
 }
 

@@ -266,7 +266,8 @@ func (s *survey) draft(c *candidate) {
 	}
 	// Without stops, only the whole comparison would tell. An earlier return may have failed at that.
 	isSure := c.conflict() == "" && !slices.Contains(c.ret.Stops, kafka.NoOffset) && (last == nil || last.Error == "")
-	if c.source.Exists && !isSure && slices.Contains(s.cmd.Recreate, c.name) {
+	mayDelete := slices.Contains(s.cmd.Recreate, c.name)
+	if !c.resumeRecreation(last, mayDelete) && c.source.Exists && !isSure && mayDelete {
 		c.planRecreation()
 	}
 	c.out.Method = methodOf(c.ret)
