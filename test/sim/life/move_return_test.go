@@ -93,6 +93,8 @@ func (w *world) askFor(topic string, partitions int32, period time.Duration) (st
 // returnToSource is the part "return".
 func (d *detour) returnToSource() {
 	if d.chance(2) {
+		// A coordinator holds a mutex while it creates __consumer_offsets, and the simulated clock stands still while another goroutine waits for that.
+		d.awaitStatus(linkName, "offsets are copied: service")
 		d.do("metadata late %d %v", pick(d.world, 10, 40), lateMax)
 	}
 	if d.seed%3 == 0 {
@@ -100,12 +102,15 @@ func (d *detour) returnToSource() {
 	} else {
 		d.failBack()
 	}
+	if d.chance(3) {
+		d.replaceUnderClients()
+	}
 }
 
 // failBack is bringBack with one command, which is sometimes prepared or canceled first.
 func (d *detour) failBack() {
-	const command = "hawser mirror failback " + waveTopics + " --link prod --wait"
 	expectSlow := d.leaveBehind(kafka.TopicPartition{Topic: "in"})
+	changes := d.grantBeforeMove()
 	d.promote(linkName)
 	if d.chance(2) {
 		d.persist("hawser link fence prod " + waveTopics + " --wait")
@@ -113,6 +118,9 @@ func (d *detour) failBack() {
 		defer d.neverOpenOnBoth(waveTopics)()
 	}
 	d.work(d.to.Cluster)
+	changes.change()
+	changes.answerPlan()
+	command := "hawser mirror failback " + waveTopics + " --link prod --wait" + changes.flags
 	if d.chance(2) {
 		d.persist(command + " --prepare")
 		d.expectClosed(d.kafka)
@@ -124,11 +132,14 @@ func (d *detour) failBack() {
 		}
 	}
 	d.do("crash in %d", 1+d.random.IntN(150))
-	d.persist(pick(d.world, command, "hawser link failback prod --yes"))
+	d.persist(pick(d.world, command, "hawser link failback prod --yes"+changes.flags))
 	d.expectClosed(d.to.Cluster)
 	d.work(d.kafka)
+	changes.afterReturn()
+	d.work(d.kafka) // the status advises no promotion until it has seen the applications write on the source
 	d.awaitStatus(linkName, waveTopics+" --link")
 	expectSlow()
+	changes.undo()
 }
 
 // leaveBehind gives the source a group that stays at the beginning of a partition. The returned function expects it there on both Kafkas.
