@@ -170,7 +170,7 @@ func (w linkMirrors) TargetState(ctx context.Context) *moveplan.TargetState {
 	if state == nil {
 		return nil
 	}
-	state.Members, state.IsSilent = w.targetMembers.Load(), w.targetIsSilent()
+	state.Members, state.IsSilent = w.membersOnTarget(ctx), w.targetIsSilent()
 	state.Returns = map[string]moveplan.ReturnState{}
 	for _, info := range w.returns.Infos(w.ls.env.Metadata.Image()) {
 		state.Returns[info.Topic] = moveplan.ReturnState{KeepsUp: info.KeepsUp, Overdue: w.returns.IsOverdue(info.StageMs), Problem: info.Problem}

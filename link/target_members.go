@@ -18,24 +18,40 @@ import (
 
 const membersEvery = 5 * time.Second
 
+// firstMembersMax is how long a target that hangs can delay one status.
+const firstMembersMax = 2 * time.Second
+
 func (r *runner) watchTargetMembers(ctx context.Context) {
 	defer r.targetMembers.Store(nil)
 	for backoff.Sleep(ctx, membersEvery) {
-		img := r.ls.env.Metadata.Image()
-		target := r.targetRunner(img)
-		if target == nil || r.readableSource() != nil {
-			r.targetMembers.Store(nil)
-			continue
-		}
-		found := &moveplan.Members{At: r.ls.env.Now(), Readers: r.knownReaders(img, target)}
-		bounded, cancel := context.WithTimeout(ctx, lastLookMax)
-		groups, err := target.pushes.Members(bounded, slices.Concat(slices.Collect(maps.Values(found.Readers))...))
-		cancel()
-		if err == nil { // otherwise, the last answer grows old, and the groups become unknown
-			found.Groups = groups
-			r.targetMembers.Store(found)
-		}
+		r.askTargetMembers(ctx, lastLookMax)
 	}
+}
+
+// membersOnTarget returns the last answer. The first status after a restart, or after the source has died, does not wait for the next round.
+func (r *runner) membersOnTarget(ctx context.Context) *moveplan.Members {
+	if r.targetMembers.Load() == nil {
+		r.askTargetMembers(ctx, firstMembersMax)
+	}
+	return r.targetMembers.Load()
+}
+
+func (r *runner) askTargetMembers(ctx context.Context, patience time.Duration) {
+	img := r.ls.env.Metadata.Image()
+	target := r.targetRunner(img)
+	if target == nil || r.readableSource() != nil {
+		r.targetMembers.Store(nil)
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	at, readers := r.ls.env.Now(), r.knownReaders(img, target)
+	groups, err := target.pushes.Members(ctx, slices.Concat(slices.Collect(maps.Values(readers))...))
+	if err != nil { // an earlier answer grows old. Without one, the groups are unknown at once
+		r.targetMembers.CompareAndSwap(nil, &moveplan.Members{Readers: readers})
+		return
+	}
+	r.targetMembers.Store(&moveplan.Members{At: at, Readers: readers, Groups: groups})
 }
 
 func (r *runner) targetIsSilent() bool {

@@ -54,12 +54,25 @@ func (k known) refine(s *fetcher.Status, synced kafka.Offset) {
 	}
 }
 
+// latestEnd returns the end that the source has stated last, to the fetcher or to the link. While a quota empties the responses of the fetcher,
+// only the link learns that the source grows.
+func (k known) latestEnd(s fetcher.Status) kafka.Offset {
+	switch {
+	case s.SourceEnd < 0, k.heard.After(s.LastContact):
+		return k.end
+	case k.heard.After(s.EndAsOf):
+		return max(s.SourceEnd, k.end)
+	}
+	return s.SourceEnd
+}
+
 // merge returns k, updated with the status of a fetcher.
 func (k known) merge(s fetcher.Status, synced kafka.Offset) known {
 	k.refine(&s, synced)
 	k.caughtUp, k.behind, k.rate = s.CaughtUp, s.Behind, cmp.Or(s.OffsetRate, k.rate)
-	if !k.heard.After(s.LastContact) {
-		k.end, k.heard = s.SourceEnd, s.LastContact
+	k.end = k.latestEnd(s)
+	if s.LastContact.After(k.heard) {
+		k.heard = s.LastContact
 	}
 	return k
 }
@@ -72,14 +85,15 @@ func (k known) complete(s *fetcher.Status, at partitionEnds, now time.Time) {
 	}
 	if !k.topic.IsZero() {
 		k.refine(s, at.synced)
+		end := k.latestEnd(*s)
 		if s.SourceEnd < 0 || k.heard.After(s.LastContact) {
-			s.SourceEnd, s.Silent = k.end, now.Sub(k.heard) > heardFor
+			s.Silent = now.Sub(k.heard) > heardFor
 			if k.heard.After(s.LastContact) {
 				s.LastContact = k.heard
 			}
 		}
-		if k.heard.After(s.EndAsOf) { // also while a quota empties the responses of the fetcher
-			s.SourceEnd = max(s.SourceEnd, k.end)
+		s.SourceEnd = end
+		if k.heard.After(s.EndAsOf) {
 			s.EndAsOf = k.heard
 		}
 	}

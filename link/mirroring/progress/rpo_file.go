@@ -111,13 +111,14 @@ func (f *Partitions) changed(written map[kafka.PartitionID]rpo.Entry, idle time.
 // entryOf describes a partition that is fetched. If the source was not heard since the start, the RPO file has all that is known.
 func (f *Partitions) entryOf(pool Pool, id kafka.PartitionID, tp kafka.TopicPartition, a assignment) (e rpo.Entry, heard bool) {
 	s := pool.Status(tp)
-	if s.SourceEnd < 0 || id.Topic.IsZero() {
+	k, isKnown := f.ends.of(id.Topic, tp)
+	if s.SourceEnd < 0 && k.heard.IsZero() || id.Topic.IsZero() {
 		return e, false
 	}
 	synced := a.target.Offsets().HighWatermark
-	if k, is := f.ends.of(id.Topic, tp); is {
+	if isKnown {
 		k.refine(&s, synced)
-		s.SourceEnd = k.acked.sourceEnd(s.SourceEnd, s.CaughtUp)
+		s.SourceEnd = k.acked.sourceEnd(k.latestEnd(s), s.CaughtUp)
 		s.OffsetRate = cmp.Or(s.OffsetRate, k.rate)
 	}
 	return rpo.Entry{
