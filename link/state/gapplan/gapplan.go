@@ -159,7 +159,7 @@ func Plan(rule Rule, topics []Topic) (Gaps, error) {
 		}
 	}
 	for i, t := range topics {
-		share := t.markersWithin(t.RetentionBytes / retentionShares)
+		share := t.share()
 		if rule.IsTyped {
 			gaps[i].Crowds = gaps[i].Largest() > share
 		} else {
@@ -202,6 +202,9 @@ func (g *Gap) shorten(limit int64) {
 	}
 }
 
+// share returns the largest gap that hawser would choose by itself.
+func (t Topic) share() int64 { return t.markersWithin(t.RetentionBytes / retentionShares) }
+
 // markersWithin returns how many markers fit into a part of the topic's size limit.
 func (t Topic) markersWithin(bytes int64) int64 {
 	if t.RetentionBytes < 0 {
@@ -229,5 +232,19 @@ func checkTyped(gaps Gaps, topics []Topic) error {
 	if typed <= fits {
 		return nil
 	}
-	return fmt.Errorf("A gap of %d offsets %s. The largest gap that fits is %d. Nothing was changed.", typed, why, fits)
+	return fmt.Errorf("A gap of %d offsets %s. The largest gap that fits is %d.%s Nothing was changed.", typed, why, fits, crowding(gaps, topics, fits))
+}
+
+// crowding keeps a refusal from advising a gap that leaves room for only the newest records of a topic.
+func crowding(gaps Gaps, topics []Topic, fits int64) string {
+	harmless := fits
+	for i, t := range topics {
+		if gaps[i].Largest() > 0 {
+			harmless = min(harmless, t.share())
+		}
+	}
+	if harmless == fits {
+		return ""
+	}
+	return fmt.Sprintf(" One above %d takes more than a tenth of retention.bytes, so the target may delete older records early.", harmless)
 }
