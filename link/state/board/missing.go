@@ -1,6 +1,7 @@
 package board
 
 import (
+	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
@@ -78,6 +79,7 @@ func (f Facts) missing(t Topic) *api.Missing {
 	case f.Target == nil, t.Stage == Returning:
 	case t.isMirrored() && !f.SourceAnswers:
 		m.Offsets = lastLag
+	case t.Loss.Uncounted && plant.On("failover-forgets-the-loss"):
 	case t.Loss.Uncounted:
 		m.Offsets = lastLag + t.Loss.Records
 	default:

@@ -1,6 +1,7 @@
 package switching
 
 import (
+	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
@@ -110,6 +111,9 @@ func (s Status) rolesByPlace() Roles {
 		r.Here = RoleLive
 	}
 	r.CopiesBack = p.CopiedTo(stored.Source) > 0
+	if r.CopiesBack && plant.On("return-shows-the-source-live") {
+		r.Source, r.Target = RoleLive, new(RoleCopy)
+	}
 	switch {
 	case p.CopiedTo(stored.Target) > 0, s.LiveOn == api.OnSource:
 		r.Direction = api.LiveHere
