@@ -185,7 +185,11 @@ func (d *detour) surviveDisaster() {
 	work(d.kafka)
 	acknowledged := read(there{d.kafka}, deals)
 	d.script("kafka down", "pass 20s")
-	d.persist("hawser mirror failover deals --link prod --offset-gap 50 --wait")
+	if !isTable && d.chance(2) { // it sizes the gap by itself, and gives a table none
+		d.failOverLink()
+	} else {
+		d.persist("hawser mirror failover deals --link prod --offset-gap 50 --wait")
+	}
 	work(d.to.Cluster)
 	d.persist("hawser link status prod", "RECORDS_MAY_BE_MISSING")
 	d.script("kafka up", "pass "+lateMax.String())
@@ -223,4 +227,10 @@ func (d *detour) surviveDisaster() {
 	}
 	d.must(d.kafka.Commit(app, "slow", deals, next))
 	d.awaitStatus(linkName, "promote deals")
+}
+
+// failOverLink takes deals to the target with the command for a whole link. The wave stays on the source, where its story goes on.
+func (d *detour) failOverLink() {
+	d.persist("hawser link failover prod --leave in,out,rows,events --yes", "--leave names all of them")
+	d.persist("hawser mirror failover deals --link prod --wait") // a crash may have ended the wait of the first command
 }
