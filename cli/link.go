@@ -189,10 +189,11 @@ func (a *app) linkDelete() *cobra.Command {
 func (a *app) deleteLink(ctx context.Context, c *client.Client, name string, opts client.DeleteOptions) error {
 	configs, _ := c.LinkConfigs(ctx, name) // the deletion reports a link that is missing
 	status, _ := c.LinkStatus(ctx, name, false)
+	warnings := append(status.DeletionWarnings(), leftByStandby(ctx, c, name, configs, status)...)
 	if err := c.DeleteLink(ctx, name, opts); err != nil {
 		return err
 	}
-	for _, warning := range status.DeletionWarnings() {
+	for _, warning := range warnings {
 		fmt.Fprintln(a.err, "Warning:", clean(warning))
 	}
 	for _, one := range configs {

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/rest/api"
 	"github.com/hawserio/hawser/rest/client"
 )
@@ -53,7 +54,8 @@ func (a *app) linkCreate() *cobra.Command {
 			"--remote-bootstrap-server       two hawser clusters mirror, reverse and restore in both directions. Run the command on both.\n" +
 			"--target-bootstrap-server       this cluster pushes topics into the other one, which can be Kafka 2.8 or later\n" +
 			"--destination-bootstrap-server  the other hawser mirrors topics of this cluster, but cannot open connections to it\n" +
-			"With both a source and a target, the link moves topics from one Kafka to the other. It shows what that costs, and asks.",
+			"With both a source and a target, the link moves topics from one Kafka to the other. With --protect, the other Kafka becomes\n" +
+			"the standby instead. Both show what that costs, and ask.",
 		Example: "  hawser link create prod --source-bootstrap-server broker-1.example:9092 --protect --admin-config admin.properties\n" +
 			"  hawser link create move --source-bootstrap-server old:9092 --target-bootstrap-server new:9092 --auto-mirror '*'\n" +
 			"  hawser link create move --source-bootstrap-server broker-1.example:9092 --purpose migration --auto-mirror '*'\n" +
@@ -115,7 +117,9 @@ func (a *app) linkCreate() *cobra.Command {
 			return err
 		}
 		request := client.NewLink{Name: args[0], Body: body, SkipValidate: f.noValidate, ValidateOnly: f.dryRun}
-		if body.Target != nil || given[config.TargetLink] != "" {
+		hasTarget := body.Target != nil || given[config.TargetLink] != ""
+		f.move.ofStandby = hasTarget && given[config.LinkPurpose] == api.PurposeStandby
+		if hasTarget {
 			if agreed, err := a.agreeToNewMove(cmd.Context(), c, &request, f.move.planFlags); !agreed {
 				return err
 			}
@@ -132,6 +136,11 @@ func (a *app) linkCreate() *cobra.Command {
 		switch {
 		case f.protect.used() && f.dryRun:
 			return a.say("%sCreated cluster link \"%s\"%s", dryRunMark(true), args[0], allConfigs(protectedConfigs(given, protection)))
+		case f.protect.used() && f.move.ofStandby:
+			if err := a.protectNew(cmd.Context(), c, args[0], protection, false); err != nil {
+				return err
+			}
+			return a.say("Next: %s", shellword.Command("hawser link status", args[0]))
 		case f.protect.used():
 			return a.protectNew(cmd.Context(), c, args[0], protection, standby)
 		case given[config.LinkPurpose] != "":

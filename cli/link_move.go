@@ -20,7 +20,10 @@ type moveFlags struct {
 }
 
 // planFlags say how the plan of a move is shown and confirmed.
-type planFlags struct{ yes, steps bool }
+type planFlags struct {
+	yes, steps bool
+	ofStandby  bool // the link has that purpose, so it is no move
+}
 
 func (f *moveFlags) bind(cmd *cobra.Command) {
 	cmd.Flags().StringArrayVar(&f.configs, "target-config", nil, "like --config, for the target of a link that also has a source: `key=value` or a "+
@@ -113,12 +116,16 @@ func (a *app) agreeToMove(ctx context.Context, p api.MovePlan, dryRun bool, f pl
 	}
 	fmt.Fprintln(out, dryRunMark(dryRun)+clean(p.Summary))
 	writeMovePlan(out, p, f.steps || len(p.Overview) == 0) // an older broker has only the long form
+	question := "To begin the move, type yes: "
+	if f.ofStandby {
+		question = "To create the standby, type yes: "
+	}
 	switch {
 	case dryRun || f.yes:
 		return !dryRun, nil
 	case !isTerminal(a.in()):
 		return false, errors.New("nothing was changed. To confirm this plan, add --yes")
-	case !a.ask(ctx, "To begin the move, type yes: ", "yes"):
+	case !a.ask(ctx, question, "yes"):
 		return false, errors.New("nothing was changed")
 	}
 	return true, nil

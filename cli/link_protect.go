@@ -61,7 +61,7 @@ type protectFlags struct {
 }
 
 func (f *protectFlags) bind(cmd *cobra.Command) {
-	cmd.Flags().BoolVar(&f.on, "protect", false, "make this cluster the standby of the whole source: mirror all topics, sync groups, ACLs and quotas, "+
+	cmd.Flags().BoolVar(&f.on, "protect", false, "make this cluster, or the target, the standby of the whole source: mirror all topics, sync groups, ACLs and quotas, "+
 		"leave an offset gap, and keep transactions whole")
 	f.admin.bind(cmd, "Hawser tests and stores them, for the fence and the failback.")
 }
@@ -73,13 +73,16 @@ func (f *protectFlags) used() bool {
 // asPurpose turns --protect into the purpose of a link with a target. Such a link is a standby from its first moment, because its pushes must not
 // begin as those of a move.
 func (f *protectFlags) asPurpose(body *api.CreateLinkRequest, given map[string]string) error {
-	if !f.on {
+	if !f.on && given[config.LinkPurpose] != api.PurposeStandby {
 		return nil
 	}
 	if other := given[config.LinkPurpose]; other != "" && other != api.PurposeStandby {
 		return fmt.Errorf("--protect makes the link a standby, so it cannot have the purpose %s. Leave one of them out", other)
 	}
 	given[config.LinkPurpose] = api.PurposeStandby
+	if filters, changes := config.Protection(given, keptConfigs(given), config.Protectable{})[topicFiltersKey]; changes && given[topicFiltersKey] != "" {
+		given[topicFiltersKey] = filters
+	}
 	body.Configs = configData(given)
 	f.on = false
 	return nil
@@ -87,13 +90,21 @@ func (f *protectFlags) asPurpose(body *api.CreateLinkRequest, given map[string]s
 
 // request returns what the flags ask for. The configs that the same command sets stay.
 func (f *protectFlags) request(a *app, given map[string]string) (rq api.ProtectRequest, err error) {
-	rq = api.ProtectRequest{OnlyAdmin: !f.on, BrokerConfigs: f.brokerConfigs, RemoveAdmin: f.removeAdmin, Keep: slices.Sorted(maps.Keys(given))}
-	// A registry's topic belongs to '*' here, although auto-mirroring alone leaves it out.
-	if filters, _ := config.ParseTopicFilters(given["auto.create.mirror.topics.filters"]); filters.Match("*") {
-		rq.Keep = slices.DeleteFunc(rq.Keep, func(name string) bool { return name == "auto.create.mirror.topics.filters" })
-	}
+	rq = api.ProtectRequest{OnlyAdmin: !f.on, BrokerConfigs: f.brokerConfigs, RemoveAdmin: f.removeAdmin, Keep: keptConfigs(given)}
 	rq.AdminConfigs, err = f.admin.read(a)
 	return rq, err
+}
+
+const topicFiltersKey = "auto.create.mirror.topics.filters"
+
+// keptConfigs names those of a command that --protect leaves as they are. A registry's topic belongs to '*' here, although auto-mirroring alone
+// leaves it out.
+func keptConfigs(given map[string]string) []string {
+	names := slices.Sorted(maps.Keys(given))
+	if filters, _ := config.ParseTopicFilters(given[topicFiltersKey]); filters.Match("*") {
+		return slices.DeleteFunc(names, func(name string) bool { return name == topicFiltersKey })
+	}
+	return names
 }
 
 // protect sends the request, and says what the link does now and where it stands.

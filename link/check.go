@@ -193,6 +193,7 @@ func (r *runner) checkedTarget(img *meta.Image) *readiness.Target {
 	}}
 	t.Topics = func() []readiness.MovingTopic { return readiness.MovingTopics(img, r.id) }
 	t.Move, t.Logins = r.id, loginsOf(img.Links[r.id], stored.TargetOf(img, r.id))
+	t.Standby = r.checkedStandby(img)
 	t.Access = func(ctx context.Context) []aclplan.AccessNote {
 		return cmp.Or(r.targetState(ctx), &moveplan.TargetState{}).Access
 	}

@@ -187,8 +187,7 @@ func (ls *Links) checkFiles(configs map[string]string) error {
 	return nil
 }
 
-var errChangesKind = errors.New("a link cannot become the standby on a target, or turn from that into a move. Delete the link, and create it " +
-	"again. The new link continues the topics that the target has")
+var errChangesKind = errors.New("a link cannot become the standby on a target, or turn from that into a move. Delete the link, and create it again")
 
 // altered returns a copy of the record with the changes, or every error in them.
 func (ls *Links) altered(rec *meta.Link, changes []AlterConfig) (*meta.Link, error) {

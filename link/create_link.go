@@ -48,6 +48,11 @@ func (ls *Links) Create(ctx context.Context, spec CreateSpec) (Info, error) {
 	if err := checkTarget(img, made.rec); err != nil {
 		return Info{}, err
 	}
+	if stored.IsPair(made.rec) && (spec.Validate || spec.PlanMove) {
+		if err := ls.refuseOwnTopics(ctx, img, made.rec); err != nil {
+			return Info{}, err
+		}
+	}
 	if spec.ValidateOnly {
 		return ls.preview(ctx, img, spec, made)
 	}
@@ -152,8 +157,13 @@ func schemasWarning(link *meta.Link) string {
 	if stored.TargetName(link) == "" {
 		return config.SchemasWarning
 	}
-	return "The topic _schemas does not move, because no pattern includes it. A schema registry on the target would start empty, and give the IDs " +
-		"in your records to other schemas. To move it, run '" + shellword.Command("hawser mirror create", config.SchemasTopic, "--link", link.Name) + "'."
+	const risk = "A schema registry on the target would start empty, and give the IDs in your records to other schemas."
+	command := shellword.Command("hawser mirror create", config.SchemasTopic, "--link", link.Name)
+	if stored.IsPair(link) {
+		return "The standby does not get the topic _schemas, because no pattern includes it. " + risk + " To copy it, run '" + command + "'. If the " +
+			"standby has a registry of its own, sync the schemas instead: see docs/schemas.md."
+	}
+	return "The topic _schemas does not move, because no pattern includes it. " + risk + " To move it, run '" + command + "'."
 }
 
 // preview describes a link that is not stored. img has its target.

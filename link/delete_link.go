@@ -26,6 +26,9 @@ func (ls *Links) Delete(ctx context.Context, name string, force, validateOnly bo
 	if err != nil {
 		return err
 	}
+	if err := checkPairEnds(img, rec); err != nil {
+		return err
+	}
 	if live := liveNames(img, rec.ID); len(live) > 0 && !force {
 		return inUse(rec, live)
 	}
@@ -51,6 +54,9 @@ func (ls *Links) Delete(ctx context.Context, name string, force, validateOnly bo
 			"delete --with-live-mirrors' or force=true in REST. Their ACLs and configs then stay on that cluster."}
 	}
 	if err := checkNoFences(img, rec); err != nil && !force {
+		if stored.IsPair(rec) {
+			return fencesOldKafka(rec)
+		}
 		return err
 	}
 	if validateOnly {
@@ -215,6 +221,9 @@ const namesShown = 20
 func some(names []string) string { return brief.List(names, namesShown) }
 
 func inUse(link *meta.Link, live []string) error {
+	if stored.IsPair(link) {
+		return standsBy(link, live)
+	}
 	forced := "fail them over"
 	if stored.TargetName(link) != "" {
 		forced = "give up their move, leave them incomplete on the target,"

@@ -58,9 +58,13 @@ func (borrowed) Close() {}
 func (ls *Links) planMove(ctx context.Context, img *meta.Image, move, target *meta.Link) (none api.MovePlan, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, movePlanMax)
 	defer cancel()
+	doing := "plan the move"
+	if stored.IsPair(move) {
+		doing = "plan the standby"
+	}
 	from, set, err := ls.dial(move)
 	if err != nil {
-		return none, unreachable("plan the move", err)
+		return none, unreachable(doing, err)
 	}
 	defer from.Close()
 	if err := checkNotOpposite(ctx, img, preview.Side{Link: move, Settings: set, Client: from}); err != nil {
@@ -68,15 +72,15 @@ func (ls *Links) planMove(ctx context.Context, img *meta.Image, move, target *me
 	}
 	to, setThere, err := ls.dial(target)
 	if err != nil {
-		return none, unreachable("plan the move", err)
+		return none, unreachable(doing, err)
 	}
 	defer to.Close()
 	p, err := preview.Move{Image: img, Now: ls.env.Now, Room: ls.broker.Partitions.Room,
 		From: preview.Side{Link: move, Settings: set, Client: from}, To: preview.Side{Link: target, Settings: setThere, Client: to}}.Plan(ctx)
 	if err != nil {
-		return none, unreachable("plan the move", err)
+		return none, unreachable(doing, err)
 	}
-	for _, open := range ls.env.Broker.WaysIn(loginsOf(move, target)) {
+	for _, open := range ls.env.Broker.WaysIn(loginsOf(move, target), stored.IsPair(move)) {
 		p.Warnings = append(p.Warnings, open.Text+" To prevent that, "+open.Fix+".")
 	}
 	return p, nil
@@ -92,7 +96,7 @@ const (
 // gets its lock later, when the source has a record of it (rule F34). So an error does not keep the move from beginning.
 func (ls *Links) declaredTopics(ctx context.Context, img *meta.Image, move *meta.Link) []string {
 	target := img.Links[img.LinkIDs[stored.TargetName(move)]]
-	if target == nil {
+	if target == nil || stored.IsPair(move) { // a standby locks every topic at once
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, declaredTime)

@@ -324,6 +324,9 @@ paths:
     delete:
       operationId: deleteLink
       summary: Delete a cluster link. It fails with 409 if the link has mirror topics that are not STOPPED
+      description: >-
+        Afterwards, the link's topics on this cluster accept writes, also if the link had a target. A target loses hawser's locks. With force, the
+        fence of a failover stays on the source.
       parameters:
         - $ref: '#/components/parameters/force'
         - $ref: '#/components/parameters/validate_only'

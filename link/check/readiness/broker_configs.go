@@ -127,6 +127,9 @@ func (c *Checker) takeover(here Here, unasked bool) Takeover {
 
 // TakeOver is the Takeover that a command asks for.
 func (c *Checker) TakeOver(ctx context.Context, src Source, validateOnly bool) (string, error) {
+	if c.Here().hasStandby() { // no application comes to this cluster
+		return "", nil
+	}
 	described, err := ReadBrokerConfigs(ctx, src)
 	if err != nil {
 		return "", err
@@ -136,7 +139,7 @@ func (c *Checker) TakeOver(ctx context.Context, src Source, validateOnly bool) (
 
 // followLimits raises the limits that the source has raised since --protect. It also serves links that a file or an older version has created.
 func (c *Checker) followLimits(ctx context.Context, here Here, there There) {
-	if !here.Protecting || here.Configs == nil {
+	if !here.Protecting || here.Configs == nil || here.hasStandby() {
 		return
 	}
 	if _, err := c.takeover(here, true).Run(ctx, there.Brokers.Configs, false); err != nil && ctx.Err() == nil {

@@ -153,7 +153,7 @@ func (c *Checker) Check(ctx context.Context) Report {
 		there.Schemas = c.Schemas(ctx)
 	}
 	if here.Target != nil {
-		there.Target = readTarget(bounded, here)
+		there.Target = readTarget(bounded, here, there)
 	}
 	c.followLimits(ctx, here, there)
 	if c.Limits != nil {
@@ -232,7 +232,7 @@ func (c *Checker) compare(here Here, unread error) Report {
 		report.Readers = there.Readers.Left
 	}
 	report.ReadyFor = here.Purpose.ReadyFor
-	if here.Purpose.NoWayBack {
+	if here.Purpose.NoWayBack || here.hasStandby() {
 		report.WayBack = nil
 	}
 	if unread != nil {

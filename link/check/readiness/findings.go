@@ -186,6 +186,10 @@ type There struct {
 	AdminProblem string                     // why the stored admin credentials do not work
 	Moved        map[string]pushplan.Target // of a target: the topics that have opened there
 	Target       *There                     // what the target of the link has; nil if it has none
+
+	// These are only for a target that stands by. LacksToWrite is about its source.
+	OwnTopics                 []string
+	LacksToRead, LacksToWrite []string
 }
 
 func (f Finding) equal(other Finding) bool { return reflect.DeepEqual(f, other) }

@@ -26,7 +26,7 @@ const (
 	onTarget = "acknowledge this if your applications work with it. Otherwise, set on the target's brokers: "
 )
 
-// Target is the link that a migration names.
+// Target is the link that a migration or a standby names.
 type Target struct {
 	Connect func() (Source, error)
 	// Topics returns those that the migration creates there.
@@ -40,10 +40,12 @@ type Target struct {
 	// Move is the ID of the migration. Logins are how the two links log in.
 	Move   kafka.TopicID
 	Logins []apps.Listener
+	// Standby is nil for a migration.
+	Standby *Standby
 }
 
 // readTarget reads the target as a check reads a source. A part that cannot be read is in Unread.
-func readTarget(ctx context.Context, here Here) *There {
+func readTarget(ctx context.Context, here Here, from There) *There {
 	there := &There{Unread: map[string]string{}}
 	note := func(part string, err error) {
 		if err != nil && kafka.CodeOf(err) != kafka.SecurityDisabled {
@@ -73,6 +75,9 @@ func readTarget(ctx context.Context, here Here) *There {
 		err = errors.New("it shows only some of them")
 	}
 	note(partBrokerConfigs, err)
+	if here.hasStandby() {
+		readStandby(ctx, target, here, from, there, note)
+	}
 	return there
 }
 
@@ -80,7 +85,8 @@ func readTarget(ctx context.Context, here Here) *There {
 func (f findings) forTarget(here Here, there There) findings {
 	f = slices.DeleteFunc(f, func(one Finding) bool {
 		ofBrokers := one.Code == "NOT_CHECKED" && one.Subject == partBrokerConfigs && there.Unread[partBrokerConfigs] == ""
-		return ofBrokers || !purpose.ConcernsTarget(one.Code)
+		matters := purpose.ConcernsTarget(one.Code) || here.hasStandby() && purpose.ConcernsPair(one.Code)
+		return ofBrokers || !matters
 	})
 	f.wayIn(here, there)
 	target := there.Target
@@ -94,15 +100,18 @@ func (f findings) forTarget(here Here, there There) findings {
 	for _, n := range target.Access {
 		f.add(map[bool]string{true: Error, false: Warning}[n.IsError], n.Code, n.Subject, n.Fix, "%s", n.Text)
 	}
-	f.targetMarkers(here.Target)
+	f.targetMarkers(here)
 	if target.Brokers.Count == 0 {
 		return f
 	}
-	f.targetConfigs(there.Brokers, target.Brokers)
+	f.targetConfigs(here, there.Brokers, target.Brokers)
 	f.targetDefaults(here.Target.Topics(), *target)
 	f.targetAuthorizer(here, there, *target)
 	f.targetUsers(here, there, *target)
 	f.targetQuotas(here, there, *target)
+	if here.hasStandby() {
+		f.standby(here, there, *target)
+	}
 	return f
 }
 
@@ -111,7 +120,7 @@ func isTopicDefault(name string) bool {
 	return strings.HasPrefix(name, "log.") && name != "log.cleaner.enable" || name == "message.max.bytes" || name == "compression.type"
 }
 
-func (f *findings) targetConfigs(source, target Brokers) {
+func (f *findings) targetConfigs(here Here, source, target Brokers) {
 	treatments := []config.Treatment{config.Take, config.TakeMaximum, config.TakeMinimum, config.TakeIfHigher, config.Compare, config.CompareMaximum}
 	for _, c := range config.KafkaConfigs(treatments...) {
 		from, known := source.Configs[c.Name]
@@ -123,6 +132,9 @@ func (f *findings) targetConfigs(source, target Brokers) {
 		}
 		refusesMore := c.Widens(to.Value, from.Value) > 0 && c.Name != "connections.max.idle.ms" && !isCapacity(c, from)
 		switch fix := onTarget + line(c.Name, from.Value); {
+		case isTopicDefault(c.Name) && here.hasStandby():
+			f.add(Warning, codeConfigDiffers, c.Name, fix, "%s is %q on the source, and %q on the target. Topics that are created after a failover "+
+				"get that of the target.", c.Name, from.Value, to.Value)
 		case isTopicDefault(c.Name):
 			f.add(Warning, codeConfigDiffers, c.Name, fix, "%s is %q on the source, and %q on the target. New topics get that of the target, and so "+
 				"does a moved one if a tool removes its config.", c.Name, from.Value, to.Value)
@@ -186,7 +198,7 @@ func (f *findings) targetUsers(here Here, source, target There) {
 		return
 	}
 	severity := Error
-	if target.Open && len(target.Users) == 0 { // it may need no login
+	if target.Open && len(target.Users) == 0 && !here.hasStandby() { // it may need no login
 		severity = Warning
 	}
 	for name, mechanisms := range source.Users {
@@ -194,7 +206,7 @@ func (f *findings) targetUsers(here Here, source, target There) {
 		const fix = "create the user on the target with kafka-configs.sh, or acknowledge this if it logs in another way there"
 		switch {
 		case len(missing) == 0:
-		case "User:"+name == here.Principal: // hawser has its own login for the target
+		case here.isOwnUser(name):
 		case len(missing) == len(mechanisms) && len(target.Users[name]) > 0:
 			f.add(severity, codeNoCredentials, "User:"+name, "add that password on the target with kafka-configs.sh, or change sasl.mechanism of its clients",
 				"The user has a password for %s on the source, but only for %s on the target.", brief.List(missing, 2), brief.List(target.Users[name], 2))

@@ -6,10 +6,13 @@ import (
 )
 
 // targetMarkers names each topic that has got markers. The plan knew only those of its sample.
-func (f *findings) targetMarkers(target *Target) {
-	for _, topic := range target.Marked {
-		f.add(Warning, "MARKERS_ON_TARGET", topic, "acknowledge this if your applications work with it. A copy with translated offsets ("+
-			config.TranslatedTopics+") has no markers: see docs/move-costs.md", "The target has transaction markers in place of the offsets without a "+
-			"record. %s", pushplan.MarkerEffects)
+func (f *findings) targetMarkers(here Here) {
+	fix := "acknowledge this if your applications work with it"
+	if !here.hasStandby() {
+		fix += ". A copy with translated offsets (" + config.TranslatedTopics + ") has no markers: see docs/move-costs.md"
+	}
+	for _, topic := range here.Target.Marked {
+		f.add(Warning, "MARKERS_ON_TARGET", topic, fix, "The target has transaction markers in place of the offsets without a record. %s",
+			pushplan.MarkerEffects)
 	}
 }

@@ -13,3 +13,12 @@ func TestAUserWithAnotherMechanismOnTheTarget(t *testing.T) {
 		t.Error(text)
 	}
 }
+
+func TestAStandbyMustHaveEachSCRAMUser(t *testing.T) {
+	here := Here{Target: &Target{Standby: &Standby{OwnUsers: []string{"User:admin"}}}}
+	var f findings
+	f.targetUsers(here, There{Users: map[string][]string{"app": {"SCRAM-SHA-512"}, "admin": {"SCRAM-SHA-512"}}}, There{Open: true})
+	if len(f) != 1 || f[0].Severity != Error || f[0].Subject != "User:app" {
+		t.Error(f)
+	}
+}

@@ -14,22 +14,26 @@ import (
 type Port struct{ Name, Address string }
 
 // WaysIn finds the ports through which others could get around the logins of a move.
-func (b Broker) WaysIn(logins []apps.Listener) []Finding {
+func (b Broker) WaysIn(logins []apps.Listener, isStandby bool) []Finding {
 	if b.OpenPorts == nil || !slices.ContainsFunc(logins, hasLogin) {
 		return nil
+	}
+	what := "move"
+	if isStandby {
+		what = "link"
 	}
 	var list []Finding
 	for _, p := range b.OpenPorts() {
 		list = append(list, Finding{Severity: Error, Code: "LOGIN_NOT_REQUIRED", Subject: p.Name,
-			Text: fmt.Sprintf("A Kafka of this move needs a login, but hawser needs none at %s. Whoever reaches that address can try to read the "+
-				"copied records, and to disturb the move.", p.Address),
+			Text: fmt.Sprintf("A Kafka of this %s needs a login, but hawser needs none at %s. Whoever reaches that address can try to read the "+
+				"copied records, and to disturb the %[1]s.", what, p.Address),
 			Fix: "let hawser listen on 127.0.0.1, because no application connects to it. Or require a login: see docs/security.md"})
 	}
 	return list
 }
 
 func (f *findings) wayIn(here Here, source There) {
-	*f = append(*f, here.WaysIn(here.Target.Logins)...)
+	*f = append(*f, here.WaysIn(here.Target.Logins, here.hasStandby())...)
 	if here.QuotaFactor == 0 || source.Target == nil {
 		return
 	}

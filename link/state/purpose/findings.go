@@ -26,7 +26,7 @@ func (r Row) Blames(f Finding) bool { return r.blames == nil || r.blames(f) }
 var ofDisasters = []string{"NO_RECOVERY_WINDOW", "NOT_REHEARSED", "TRANSACTIONS_MAY_TEAR", "TRANSACTIONS_OVER_LIMIT", "OFFSETS_OVER_LIMIT", "NO_OFFSET_GAP",
 	"OFFSET_GAP_TOO_SMALL", "NO_FAILBACK", "FAILBACK_CHANGES_OFFSETS", "NO_FAILBACK_PERMISSION", "NO_FAILBACK_LOCK", "FAILBACK_TOO_SLOW",
 	"FAILBACK_TRIAL_FAILED", "TRANSACTION_LOG_HIDDEN", "PRINCIPAL_UNKNOWN", "NO_UNDO_TOPIC", "NO_ACL_CHANGES", "ACLS_MAY_NOT_BIND",
-	"REPAIR_CANNOT_CREATE"}
+	"REPAIR_CANNOT_CREATE", "LOGIN_NOT_CONFIRMED", "ONE_WAY_PERMISSIONS", "PRODUCERS_NOT_KEPT_OUT", "STANDBY_OWN_TOPIC"}
 
 // ofApplications has the findings that matter whenever applications continue on this cluster.
 var ofApplications = []string{"ACLS_NOT_SYNCED", "ADDRESS_NOT_REACHABLE", "BOOTSTRAP_CERTIFICATE", "CONFIG_DIFFERS", "DEAD_LETTER_TOPIC",
@@ -39,7 +39,7 @@ var ofApplications = []string{"ACLS_NOT_SYNCED", "ADDRESS_NOT_REACHABLE", "BOOTS
 	"TWO_PHASE_COMMIT", "DELEGATION_TOKENS", "USER_IMPORT_OLD", "USER_NOT_ON_SOURCE", "OFFSETS_LOST", "OFFSETS_STRANDED", "REPLICATION_WEAKENED",
 	"MARKERS_ON_TARGET"}
 
-// ofAccess has the findings about the ACLs and quotas that the target of a move gets.
+// ofAccess has the findings about the ACLs and quotas that a target gets.
 var ofAccess = []string{"ACLS_NARROWED", "ACLS_LEFT_OUT", "ACL_REFUSED", "ACL_REVOKED_ON_SOURCE", "TRANSACTIONAL_IDS_UNKNOWN",
 	"LOCK_MAY_NOT_BIND", "QUOTA_LEFT_OUT", "QUOTA_LIMITS_HAWSER"}
 
@@ -48,10 +48,8 @@ func Concerned(code string) []string {
 	switch {
 	case slices.Contains(ofDisasters, code):
 		return []string{api.PurposeStandby}
-	case slices.Contains(ofApplications, code):
+	case slices.Contains(ofApplications, code), slices.Contains(ofAccess, code):
 		return []string{api.PurposeStandby, api.PurposeMigration}
-	case slices.Contains(ofAccess, code):
-		return []string{api.PurposeMigration}
 	case slices.Contains(ofMirroring, code):
 		return []string{api.PurposeStandby, api.PurposeMigration, api.PurposeSharing}
 	}
@@ -67,6 +65,13 @@ var ofTheWay = []string{"ACLS_NOT_SYNCED", "DEAD_LETTER_TOPIC", "GROUP_AHEAD", "
 func ConcernsTarget(code string) bool {
 	return slices.Contains(ofTheWay, code) || slices.Contains(ofMirroring, code) && code != "ONE_DISK"
 }
+
+// ofPairs has those of ofDisasters that do not depend on this cluster being the standby.
+var ofPairs = []string{"TRANSACTIONS_MAY_TEAR", "TRANSACTIONS_OVER_LIMIT", "TRANSACTION_LOG_HIDDEN", "PRINCIPAL_UNKNOWN", "NO_UNDO_TOPIC", "NO_ACL_CHANGES",
+	"ACLS_MAY_NOT_BIND", "REPAIR_CANNOT_CREATE", "NO_FAILBACK"}
+
+// ConcernsPair reports whether a finding that does not concern the target of a move matters if that target stands by.
+func ConcernsPair(code string) bool { return slices.Contains(ofPairs, code) }
 
 // hindersMoving leaves out the topics that nobody has chosen yet. The status counts them as the work that is left. A code that only a newer broker
 // knows counts.

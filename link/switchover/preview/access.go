@@ -30,7 +30,7 @@ type accessPlan struct {
 var accessVerbs = map[string]string{access.CodeNarrowed: "Narrow", access.CodeLeftOut: "Omit", access.CodeQuotaLeft: "Omit",
 	access.CodeQuotaLimits: "Limit"}
 
-func (a accessPlan) addTo(ctx context.Context, p *api.MovePlan) error {
+func (a accessPlan) addTo(ctx context.Context, w moveWords, p *api.MovePlan) error {
 	a.topics = slices.DeleteFunc(slices.Clone(a.topics), func(name string) bool { return slices.Contains(p.Refused, name) })
 	facts, hasACLs, err := a.read(ctx)
 	if err != nil {
@@ -56,7 +56,7 @@ func (a accessPlan) addTo(ctx context.Context, p *api.MovePlan) error {
 	}
 	if closed := a.withoutWriters(facts); hasACLs && len(closed) > 0 {
 		p.Warnings = append(p.Warnings, "Hawser has no ACLs to copy for "+some(closed)+", so the target may refuse their applications. "+
-			"Create their ACLs there before they move.")
+			"Create their ACLs there before "+w.ifStandby("a failover.", "they move."))
 	}
 	if hasACLs && facts.Move.Unbound {
 		p.Refusals = append(p.Refusals, line("No lock", "%s", access.Unbound.Text))
@@ -65,7 +65,8 @@ func (a accessPlan) addTo(ctx context.Context, p *api.MovePlan) error {
 		p.Steps = append(p.Steps, line("Try", "a DENY for hawser's user on an unused name for a moment, to see whether the target is open without ACLs."))
 	}
 	if copies.MayBeOpen() && len(copies.Wanted) > 0 {
-		p.Steps = append(p.Steps, line("Allow", "hawser's user the topics and groups that get their first ACL. Delete those entries after the move."))
+		p.Steps = append(p.Steps, line("Allow", "hawser's user the topics and groups that get their first ACL. Delete those entries after %s.",
+			w.ifStandby("you have deleted the link", "the move")))
 		p.Overview = append(p.Overview, line("Afterwards", "delete the ACLs that hawser gives its own user on the target."))
 	}
 	return nil

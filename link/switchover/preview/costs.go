@@ -139,8 +139,9 @@ func (c moveCosts) diskCaveats() (text string) {
 		text += " Kafka does not tell what tiered storage has of " + explain.List(tiered) + ", so only a sample counts that."
 	}
 	if !c.fits {
-		text += " Hawser's disk has less room. To move more than one disk holds, start hawser with a bucket (hawser.store.url). Or move fewer topics " +
-			"at a time, and delete hawser's copies of those that have moved."
+		text += " Hawser's disk has less room. " + c.ifStandby("Give it a larger one, or start hawser with a bucket (hawser.store.url).",
+			"To move more than one disk holds, start hawser with a bucket (hawser.store.url). Or move fewer topics at a time, and delete hawser's "+
+				"copies of those that have moved.")
 	}
 	return text
 }
@@ -188,8 +189,9 @@ func (c moveCosts) markers(marked []string) []api.PlanLine {
 			reasons[t.Name] = "Fillers cannot replace the markers: " + t.NoFillers + "."
 		}
 	}
-	return append([]api.PlanLine{line("Markers", "The target gets %s of transaction markers in %s. %s A topic in %s gets none, but other offsets.",
-		explain.Size(c.sum.Markers*pushplan.MarkerBytes), strings.Join(marked, ", "), pushplan.MarkerEffects, config.TranslatedTopics)},
+	return append([]api.PlanLine{line("Markers", "The target gets %s of transaction markers in %s. %s%s",
+		explain.Size(c.sum.Markers*pushplan.MarkerBytes), strings.Join(marked, ", "), pushplan.MarkerEffects,
+		c.ifStandby("", " A topic in "+config.TranslatedTopics+" gets none, but other offsets."))},
 		byReason("Markers", reasons)...)
 }
 
@@ -205,5 +207,6 @@ func (c moveCosts) slowest() []api.PlanLine {
 	if len(costly) == 0 {
 		return nil
 	}
-	return []api.PlanLine{line("Slowest", "%s. If no application stores the offsets of such a topic, list it in %s.", some(costly), config.TranslatedTopics)}
+	return []api.PlanLine{line("Slowest", "%s.%s", some(costly),
+		c.ifStandby("", " If no application stores the offsets of such a topic, list it in "+config.TranslatedTopics+"."))}
 }

@@ -28,13 +28,14 @@ func (c moveCosts) overview() []api.PlanLine {
 	copied, _ := c.copied()
 	target := line("The target", "gets the %s.", some(copied))
 	if !c.Unlocked {
-		target.Text += " Producers cannot write to a topic there until you promote it."
+		target.Text += " Producers cannot write to a topic there until " + c.ifStandby("a failover.", "you promote it.")
 	}
+	source := line("The source", "%s", c.ifStandby("is only read, until a failover.", "is only read."))
 	first := line("First copy", "%s.", about(c.sum.Time(c.in)))
 	if limited := c.sum.LimitTime(c.in); limited >= costlyFrom && limited > c.sum.Time(c.in)/2 {
 		first.Text += " To make it faster, raise " + c.limit + "."
 	}
-	return slices.Concat([]api.PlanLine{first}, c.slowest(), []api.PlanLine{disk, line("The source", "is only read."), target})
+	return slices.Concat([]api.PlanLine{first}, c.slowest(), []api.PlanLine{disk, source, target})
 }
 
 // notices says what applications can find different on the target. It names every topic.
@@ -49,6 +50,7 @@ func (c moveCosts) notices(p *api.MovePlan) (list []string) {
 	add(p.Translated, "The records get other offsets. Hawser translates the offsets of groups, but not those that an application stores elsewhere. "+
 		"Retention and compaction stay off until the promotion.")
 	add(c.Declared, "The topic exists on the target without records, and keeps its replicas and configs there.")
+	add(c.Adopted, "The topic exists on the standby without records. It keeps its replicas, and gets the configs of the source.")
 	add(c.Unknown, "The target does not say which configs the topic would get. It says that only to a user with DESCRIBE_CONFIGS, within its controller_mutation_rate.")
 	if c.LeftOut > 0 {
 		list = append(list, "The target does not get the oldest records, because "+settings.KeyStartSpec+" leaves out "+explain.Count(int(c.LeftOut), "offset")+".")

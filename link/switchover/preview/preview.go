@@ -56,6 +56,7 @@ func (m Move) Plan(ctx context.Context) (none api.MovePlan, _ error) {
 	asked.Image, asked.MoveID, asked.TargetID = img, move.ID, target.ID
 	// Asking would raise the feature level. During an upgrade, a topic that needs it only waits.
 	asked.MoveTerms = push.MoveTerms{Link: move.Name, TargetLink: target.Name, Acknowledged: set.Acknowledged, IsUpgraded: func() bool { return true }}
+	asked.IsPair = stored.IsPair(move)
 	asked.Start = mirrorStarts(img, from, move, set.StartSpec)
 	topics, taken, err := Topics(ctx, img, from, move, set)
 	if err != nil {
@@ -72,13 +73,17 @@ func (m Move) Plan(ctx context.Context) (none api.MovePlan, _ error) {
 	}
 	maps.Copy(survey.Refused, taken)
 	w := moveWords{MoveSurvey: survey, set: set, from: settings.SourceOf(move), to: settings.SourceOf(target)}
+	w.isStandby = asked.IsPair
 	w.brokers = len(to.BrokerIDs())
 	w.fits = survey.Bytes == nil || m.Room(*survey.Bytes) == nil
 	p := w.plan()
+	if w.isStandby {
+		m.addStandby(ctx, w, &p)
+	}
 	denied, _ := deniedGroups(ctx, from, to, set, asked.Topics) // the plan says that it tries no writes, and the status names such a group later
 	p.Refusals = append(p.Refusals, denied...)
 	acls := accessPlan{img: img, move: move, target: target, from: from, to: to, set: set, setThere: setThere, principal: asked.Principal, topics: asked.Topics}
-	if err := acls.addTo(ctx, &p); err != nil {
+	if err := acls.addTo(ctx, w, &p); err != nil {
 		return none, err
 	}
 	return p, nil
@@ -126,6 +131,8 @@ type moveWords struct {
 	from, to api.LinkCluster
 	fits     bool // on the disk
 	brokers  int  // of the target
+
+	isStandby bool
 }
 
 // namesShown limits the names in a line that is not meant to be complete.

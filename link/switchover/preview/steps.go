@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/link/switchover/explain"
 	"github.com/hawserio/hawser/rest/api"
 )
@@ -13,12 +14,13 @@ import (
 func (w moveWords) refusals() []api.PlanLine {
 	lines := slices.Concat([]api.PlanLine{}, byReason("Stops", w.Refused), byReason("Differs", w.Changed))
 	if w.NoScratch != "" {
-		lines = append(lines, line("No probe", "The move goes on without its scratch topic, and compares each record as always: %s.", strings.TrimSuffix(w.NoScratch, ".")))
+		lines = append(lines, line("No probe", "The %s goes on without its scratch topic, and compares each record as always: %s.", w.ifStandby("copy", "move"),
+			strings.TrimSuffix(w.NoScratch, ".")))
 	}
 	if w.NoQuotas && w.set.Quotas.Enabled {
 		lines = append(lines, line("Quotas", "Client quotas are not copied. Grant ALTER_CONFIGS on the target cluster."))
 	}
-	if w.Unlocked {
+	if w.Unlocked && !w.isStandby { // that has a warning in its overview
 		lines = append(lines, line("No lock", "The target has no authorizer. Keep applications away from a topic there until it has moved."))
 	}
 	return lines
@@ -55,14 +57,18 @@ func (w moveWords) steps(translated []string) []api.PlanLine {
 	copied, _ := w.copied()
 	steps := []api.PlanLine{
 		line("Create", "each missing topic with the source's configs, and a scratch topic for a moment. Where the target's defaults for replication are safer, they apply."),
-		line("Copy", "%s. What the target already has is not changed.", some(copied)),
+		line("Copy", "%s.%s", some(copied), w.ifStandby("", " What the target already has is not changed.")),
 		line("Set", "temporary topic configs that keep timestamps and compression. Retention, compaction and segment.ms wait for the first comparison."),
 	}
 	if len(w.Declared) > 0 {
 		steps = slices.Insert(steps, 1, line("Use", "%s: Each exists without records, and keeps its replicas and configs.", strings.Join(w.Declared, ", ")))
 	}
 	if !w.Unlocked {
-		steps = append(steps, line("Lock", "each topic against other writers with ACLs, until you promote it."))
+		steps = append(steps, line("Lock", "each topic against other writers with ACLs, until %s.", w.ifStandby("a failover", "you promote it")))
+	}
+	if w.isStandby {
+		steps = append(steps, line("Store", "these changes in a topic %sID, with ACLs that protect it. 'hawser link release' needs that if hawser is lost.",
+			topicplan.UndoPrefix))
 	}
 	if len(translated) > 0 {
 		steps = append(steps, line("Shift", "the offsets of %s, and of their groups. Retention and compaction stay off there until you promote them.",

@@ -43,6 +43,11 @@ func (r *Runner) AskRefusals(ctx context.Context, there readiness.There) (found 
 	return found
 }
 
+// AsAdmin calls do with a connection to the source that has the stored admin credentials, or else those of the link.
+func (r *Runner) AsAdmin(ctx context.Context, do func(context.Context, source.Target) error) error {
+	return r.withAdmin(ctx, nil, do)
+}
+
 // refusesTopic implements Refusals.Topic for the first mirror topic. It changes the name, because Kafka asks no policy about one that exists.
 func (r *Runner) refusesTopic(ctx context.Context, a admin) string {
 	img := r.image()

@@ -184,8 +184,10 @@ func (a *assessment) denied(operations ...string) []string {
 // creates reports whether the push creates the target's topic.
 func (a *assessment) creates() bool { return a.plan.Method == pushplan.Recreate || !a.target.Exists }
 
-// isNew also counts a declared topic that never had a record.
-func (a *assessment) isNew() bool { return a.creates() || a.rec.Merged().Declared && a.isEmpty() }
+// isNew also counts a topic that never had a record, if it is declared or on a standby.
+func (a *assessment) isNew() bool {
+	return a.creates() || (a.rec.Merged().Declared || a.ofPair() && !a.rec.Merged().Continued) && a.isEmpty()
+}
 
 func (a *assessment) isEmpty() bool {
 	return !slices.ContainsFunc(a.facts.Parts, func(s pushplan.Survey) bool { return s.Target.End > 0 })

@@ -32,6 +32,7 @@ type MoveAsked struct {
 	Start func(context.Context, kafka.TopicPartition, pushplan.Bounds) (kafka.Offset, error)
 	// Begun has the topics whose copy on the target is hawser's own.
 	Begun     map[string]bool
+	IsPair    bool
 	Fills     bool   // push.fillers.enable
 	Principal string // on the target; empty if unknown
 	Now       func() time.Time

@@ -68,6 +68,9 @@ func hasNoCopy(rec *meta.Push) bool {
 
 // spareNewTopics returns those of some mirror topics that need a push. One of which that is unknown waits for the next call.
 func (r *Runner) spareNewTopics(ctx context.Context, img *meta.Image, move *meta.Link, list []stored.Mirror) []stored.Mirror {
+	if stored.IsPair(move) { // nobody may use a topic on a standby
+		return list
+	}
 	ctx, cancel := context.WithTimeout(ctx, beginMax)
 	defer cancel()
 	empty, others := r.findEmpty(ctx, img, move, list)

@@ -28,9 +28,10 @@ type MoveReview struct {
 	Refused, Changed map[string]string
 	// Declared has the topics that the target has already, and Unknown those of which it does not say which configs they would get.
 	Declared, Unknown []string
-	Continuable       int    // how many of Refused have records on the target, and can perhaps be continued
-	NoScratch         string // why the target refuses the scratch topic
-	NoQuotas          bool   // the principal may not change them
+	Adopted           []string // replaces Declared for a standby, on which such a topic gets the configs of the source
+	Continuable       int      // how many of Refused have records on the target, and can perhaps be continued
+	NoScratch         string   // why the target refuses the scratch topic
+	NoQuotas          bool     // the principal may not change them
 }
 
 // readTarget takes each topic through the review with which its push will begin (rule F29).
@@ -86,6 +87,8 @@ func (s *MoveSurvey) note(c candidate) {
 		return
 	case c.rec.Merge.Declared:
 		s.Declared = append(s.Declared, name)
+	case c.target.Exists && c.ofPair():
+		s.Adopted = append(s.Adopted, name)
 	case c.untried:
 		s.Unknown = append(s.Unknown, name)
 	}
@@ -123,6 +126,9 @@ func (asked MoveAsked) draft(t moveplan.MoveTopic, from, there pushplan.Target) 
 	mirrored, _ := configplan.Reconfigure(configplan.ConfigFacts{Source: from.Configs, Check: func(string, string) error { return nil }})
 	a := &assessment{img: asked.Image, target: there, topic: &meta.Topic{Name: t.Name, Partitions: from.Partitions, Configs: mirrored}}
 	a.rec = &meta.Push{Link: asked.TargetID, Principal: asked.Principal, Target: meta.PushTarget{Name: t.Name}, Merge: &meta.PushDetails{Move: asked.MoveID}}
+	if asked.IsPair {
+		a.rec.Whole = &meta.PushWhole{}
+	}
 	a.original = moveplan.OriginalOf(from.Set, moveplan.InheritedConfigs(from.Configs, from.Set), mirrored)
 	a.carried, a.err = a.original.AtCreation(), a.checkReadable()
 	if t.Translated {

@@ -19,7 +19,10 @@ import (
 	"github.com/hawserio/hawser/link/switchover/carry"
 )
 
-// The target of a move can have a topic already. One that nobody has used is a declared topic, and needs no command (rule F28).
+// The target of a move can have a topic already. One that nobody has used is a declared topic, and needs no command (rule F28). On a standby,
+// it belongs to the link instead, and gets the configs of the source.
+
+func (a *assessment) ofPair() bool { return stored.PolicyOf(a.rec).Final }
 
 func (a *assessment) hasEarlierCopy() bool {
 	return a.target.Exists && a.old != nil && a.target.ID == a.old.Target.ID
@@ -35,6 +38,7 @@ func (m MoveTerms) findOwners(ctx context.Context, target source.Target, list []
 			continue
 		case !stored.OfMove(a.rec) || !a.target.Exists || a.err != nil, a.rec.Merge.Continued:
 			continue
+		case a.ofPair():
 		case a.hasEarlierCopy() && !stored.HasOpened(a.old): // after that, its configs are those of the target's owner
 			a.rec.Merge.Declared = a.old.Merged().Declared
 		default:
@@ -142,6 +146,9 @@ func (m MoveTerms) whyTaken(a *assessment) (none obstacle.Obstacle) {
 	case a.hasEarlierCopy() && a.plan.Obstacle.Blocks():
 		return topicRefused("Its earlier copy there cannot be continued. No new copy can begin while the target has that topic.").InvitingDeletion()
 	case !a.target.Exists, a.hasEarlierCopy():
+	case !a.isEmpty() && a.ofPair():
+		return topicRefused("The standby has a topic of its own with this name, with records. If the standby needs it, leave the topic out of the link.").
+			With(obstacle.DeleteOnTarget)
 	case !a.isEmpty() && a.asked == "" && a.beginsAsCopy(): // to append would write those records twice, and is refused
 		return topicRefused(taken + "with records. " + m.continueOffer(name) + " That needs the same offsets, which MirrorMaker does not keep. If " +
 			"applications use it, leave the topic out of the link.").With(obstacle.DeleteOnTarget)
@@ -150,7 +157,7 @@ func (m MoveTerms) whyTaken(a *assessment) (none obstacle.Obstacle) {
 			" If applications use it, leave the topic out of the link, or append to it with " +
 			m.create(name, "--translate-offsets") + ".").
 			With(obstacle.DeleteOnTarget)
-	case a.target.Partitions != a.topic.Partitions:
+	case a.target.Partitions > a.topic.Partitions, a.target.Partitions < a.topic.Partitions && !a.ofPair():
 		return topicRefused(fmt.Sprintf(taken+"and its number of partitions is %d. Its definition needs %d, as on the source, or keys would get to other partitions.",
 			a.target.Partitions, a.topic.Partitions))
 	case len(a.usedBy) > 0:
@@ -159,7 +166,7 @@ func (m MoveTerms) whyTaken(a *assessment) (none obstacle.Obstacle) {
 	case len(a.hiddenGroups) > 0:
 		return topicRefused(taken + "without records. Hawser may not see whether these groups use it: " + brief.Quoted(a.hiddenGroups) + ". Give its user " +
 			"DESCRIBE on them, and on the topics that they read. If none does, you can also run " + m.create(name) + ".")
-	case !a.rec.Merge.Declared:
+	case !a.rec.Merge.Declared && !a.ofPair():
 		return topicRefused(taken + "without records. Hawser copies into it when all its brokers are upgraded.")
 	}
 	return none
@@ -187,7 +194,7 @@ func (j *job) hasOwnDefinition(t pushplan.Target) bool {
 
 // replacesDefinition reports whether a push would change configs of the target's owner, because an older broker keeps it from storing Declared.
 func (a *assessment) replacesDefinition() bool {
-	if a.rec.Merge.Declared || a.rec.Merge.Continued || a.hasEarlierCopy() {
+	if a.rec.Merge.Declared || a.rec.Merge.Continued || a.hasEarlierCopy() || a.ofPair() {
 		return false
 	}
 	for name := range a.original.Changes(a.target, nil) {

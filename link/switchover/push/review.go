@@ -226,7 +226,7 @@ func (v review) describeLock(a *assessment, out *Outcome) {
 		if !slices.ContainsFunc(v.acls.Of(a.rec.Target.Name), func(entry aclplan.ACL) bool {
 			return entry.LetsWrite(a.rec.Target.Name) && entry.Principal != a.rec.Principal
 		}) &&
-			a.target.Exists && !a.rec.Merge.Declared {
+			a.target.Exists && !a.rec.Merge.Declared && !a.ofPair() {
 			out.warn("No ACL lets another principal write to the topic. If its producers are super users, or have roles " +
 				"or IAM identities, the lock does not stop them. Stop them yourself.")
 		}

@@ -1,0 +1,183 @@
+package readiness
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/hawserio/hawser/internal/brief"
+	"github.com/hawserio/hawser/internal/shellword"
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/topicplan"
+	"github.com/hawserio/hawser/link/switchover/undo"
+)
+
+// A target that stands by is checked as that of a move is. This file has what only a standby needs: either Kafka can be the live one some day, so
+// hawser must be able to read, write and close both.
+
+// CodeNoLock is the finding for a standby or its source without an authorizer. Whoever confirms the plan of the link acknowledges it.
+const CodeNoLock = "PRODUCERS_NOT_KEPT_OUT"
+
+// Standby is what a check knows of a target that stands by.
+type Standby struct {
+	// IsSwitching says that a failover has begun. The source is fenced from then on, and the standby gets topics of its own.
+	IsSwitching bool
+	// OwnUsers are the principals of hawser's logins on both Kafkas.
+	OwnUsers []string
+	// OwnTopics returns the topics of the standby that the link would select, and that are no copies.
+	OwnTopics func(ctx context.Context, standby Source) ([]string, error)
+	// AsAdmin connects to the source with the login that writes to it.
+	AsAdmin func(context.Context, func(context.Context, source.Target) error) error
+}
+
+func (h Here) hasStandby() bool { return h.Target != nil && h.Target.Standby != nil }
+
+// rights are the operations that hawser needs on a Kafka in order to mirror it or to copy into it. Both need ALTER on the cluster, for ACLs.
+type rights struct {
+	onTopics, onCluster []string
+	commits             bool
+}
+
+var (
+	forReading = rights{onTopics: []string{"READ", "DESCRIBE_CONFIGS"}, onCluster: []string{"DESCRIBE", "DESCRIBE_CONFIGS", "ALTER"}}
+	forWriting = rights{onTopics: []string{"READ", "WRITE", "DELETE", "ALTER", "DESCRIBE_CONFIGS", "ALTER_CONFIGS"},
+		onCluster: []string{"DESCRIBE", "ALTER", "ALTER_CONFIGS"}, commits: true}
+)
+
+// lacking lists the rights that a login does not have. Kafka tells them for a topic only if it has that topic, or hides it.
+func (r rights) lacking(ctx context.Context, c source.Target, topics, groups []string) (list []string, _ error) {
+	onCluster, err := c.Denied(ctx)
+	if err != nil {
+		return nil, err
+	}
+	found, err := c.Describe(ctx, topics)
+	if err != nil {
+		return nil, err
+	}
+	if r.commits && slices.Contains(onCluster, "CREATE") { // the permission on the topics suffices too
+		r.onTopics = append(slices.Clone(r.onTopics), "CREATE")
+	}
+	denied := func(needed, denied []string) string {
+		return strings.Join(slices.DeleteFunc(slices.Clone(needed), func(op string) bool { return !slices.Contains(denied, op) }), ", ")
+	}
+	if ops := denied(r.onCluster, onCluster); ops != "" {
+		list = append(list, ops+" on the cluster")
+	}
+	byOps := map[string][]string{}
+	for _, name := range topics {
+		needed := r.onTopics
+		if kafka.IsInternal(name) {
+			needed = []string{"READ"}
+		}
+		if ops := denied(needed, slices.Concat(found[name].Denied, found[name].DeniedIfCreated)); ops != "" {
+			byOps[ops] = append(byOps[ops], name)
+		}
+	}
+	for _, ops := range slices.Sorted(maps.Keys(byOps)) {
+		list = append(list, ops+" on "+brief.Quoted(byOps[ops]))
+	}
+	if !r.commits || len(groups) == 0 {
+		return list, nil
+	}
+	described, err := c.DescribeGroups(ctx, groups)
+	if closed := slices.DeleteFunc(slices.Clone(groups), func(name string) bool { return !described[name].Denied }); len(closed) > 0 {
+		list = append(list, "READ on the groups "+brief.Quoted(closed))
+	}
+	return list, err
+}
+
+// readStandby tries the direction that the link does not use yet. The copy itself proves the other one.
+func readStandby(ctx context.Context, standby Source, here Here, from There, there *There, note func(part string, err error)) {
+	s := here.Target.Standby
+	if s.IsSwitching {
+		return
+	}
+	var err error
+	there.OwnTopics, err = s.OwnTopics(ctx, standby)
+	note(partTopics, err)
+	if err := undo.Try(ctx, standby); err != nil {
+		there.Refusals.Undo = *kafka.MessageOf(err)
+	}
+	topics := slices.DeleteFunc(slices.Sorted(slices.Values(from.Topics)), func(name string) bool { return !here.serves(name) })
+	if !there.Open {
+		logs := []string{kafka.ConsumerOffsetsTopic, kafka.TransactionStateTopic}
+		there.LacksToRead, err = forReading.lacking(ctx, standby, slices.Concat(topics, logs), nil)
+		note("permissions", err)
+	}
+	if from.Open || from.AdminProblem != "" {
+		return
+	}
+	groups := slices.DeleteFunc(slices.Sorted(maps.Keys(from.Groups)), func(name string) bool { return !here.SyncsGroup(name) })
+	err = s.AsAdmin(ctx, func(ctx context.Context, admin source.Target) (err error) {
+		there.LacksToWrite, err = forWriting.lacking(ctx, admin, topics, groups)
+		return err
+	})
+	if err != nil {
+		there.Unread["way back"] = fmt.Sprintf("Hawser's permissions on the source cannot be read: %v", err)
+	}
+}
+
+func (f *findings) standby(here Here, live, standby There) {
+	if text := NoLock(live.Open, standby.Open); text != "" {
+		f.add(Error, CodeNoLock, "", "set authorizer.class.name on the brokers, or run "+
+			shellword.Command("hawser link check", here.Link, "--acknowledge", CodeNoLock), "%s", text)
+	}
+	if len(standby.LacksToWrite) > 0 {
+		f.add(Warning, "ONE_WAY_PERMISSIONS", "source", "grant them, or store a login that has them: "+here.update("--admin-config", "FILE"),
+			"Hawser must fence the source in a failover, and write to it afterwards. Its login there lacks %s.", strings.Join(standby.LacksToWrite, "; "))
+	}
+	if len(standby.LacksToRead) > 0 {
+		f.add(Warning, "ONE_WAY_PERMISSIONS", "standby", "grant them on the standby",
+			"Hawser must read the standby when that is live. Its login there lacks %s.", strings.Join(standby.LacksToRead, "; "))
+	}
+	if why := standby.Refusals.Undo; why != "" {
+		f.add(Warning, "NO_UNDO_TOPIC", "standby", "allow compacted topics that begin with '"+topicplan.UndoPrefix+"' on the standby", "%s", NoUndo(why))
+	}
+	for _, topic := range standby.OwnTopics {
+		f.add(Warning, "STANDBY_OWN_TOPIC", topic, "exclude it in --auto-mirror and its groups in --sync-groups, or delete it on the standby",
+			"Only the standby has this topic, and the link's filters select it. If the live Kafka gets a topic with its name, the two conflict.")
+	}
+	f.unconfirmedLogins(here, live, standby)
+}
+
+// NoUndo says what follows if the standby refuses the topic that lists hawser's changes.
+func NoUndo(why string) string {
+	return "The standby refuses the topic that says how to unlock it: " + strings.TrimSuffix(why, ".") + ". Without that topic, 'hawser link " +
+		"release' cannot open the standby if hawser is lost."
+}
+
+// NoLock says what follows from a Kafka without an authorizer. It is empty if both have one.
+func NoLock(liveIsOpen, standbyIsOpen bool) string {
+	const (
+		ofStandby = "One record of a producer on the standby stops the copy of its topic."
+		ofLive    = "A planned switch waits until you have stopped the producers of the live Kafka, and they can write there again afterwards."
+	)
+	switch {
+	case liveIsOpen && standbyIsOpen:
+		return "Neither Kafka has an authorizer, so nothing keeps a producer out. " + ofStandby + " " + ofLive
+	case standbyIsOpen:
+		return "The standby has no authorizer, so nothing keeps a producer out. " + ofStandby
+	case liveIsOpen:
+		return "The live Kafka has no authorizer, so nothing keeps a producer out. " + ofLive
+	}
+	return ""
+}
+
+// unconfirmedLogins names the users with ACLs that log in with PLAIN, a certificate or a token. Kafka lists only those of SCRAM.
+func (f *findings) unconfirmedLogins(here Here, live, standby There) {
+	for name := range usersWithACLs(live.ACLs) {
+		isListed := len(live.Users[name]) > 0 || len(standby.Users[name]) > 0
+		if !isListed && !here.isOwnUser(name) {
+			f.add(Warning, "LOGIN_NOT_CONFIRMED", "User:"+name, "try the login on the standby, and acknowledge this",
+				"The user has ACLs, and no SCRAM password. Kafka lists no other logins, so hawser cannot tell whether it could log in on the standby.")
+		}
+	}
+}
+
+// isOwnUser reports whether a user is one of hawser's logins. It has one for each Kafka.
+func (h Here) isOwnUser(name string) bool {
+	return "User:"+name == h.Principal || h.hasStandby() && slices.Contains(h.Target.Standby.OwnUsers, "User:"+name)
+}

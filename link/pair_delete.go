@@ -1,0 +1,45 @@
+package link
+
+import (
+	"fmt"
+
+	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/internal/shellword"
+	"github.com/hawserio/hawser/link/state/pushplan"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
+)
+
+// The deletion of a pair removes the locks from the standby, as that of a move does. It may leave a fence only on a Kafka that the standby has
+// replaced, and only by force. Any other fence would leave the applications without a Kafka.
+
+// checkPairEnds also applies to a forced deletion.
+func checkPairEnds(img *meta.Image, link *meta.Link) error {
+	step := stored.StepOf(img, link.ID)
+	if !stored.IsPair(link) || step == pushplan.StepHere {
+		return nil
+	}
+	const ifLost = " If a Kafka is gone for good, first run '%s'."
+	withoutTarget := shellword.Command("hawser link update", link.Name, "--remove", config.TargetLink)
+	if step.Open() {
+		return &Error{Kind: InUse, Text: fmt.Sprintf("Cluster link '%s' cannot be deleted during its failover, because both Kafkas could stay closed.", link.Name),
+			Hint: fmt.Sprintf("Follow '%s'."+ifLost, shellword.Command("hawser link status", link.Name), withoutTarget)}
+	}
+	if checkNoFences(img, link) != nil {
+		return &Error{Kind: InUse, Text: fmt.Sprintf("Cluster link '%s' cannot be deleted, because the live Kafka would keep its fence.", link.Name),
+			Hint: fmt.Sprintf("Lift that with '%s', and try again."+ifLost, shellword.Command("hawser link unfence", link.Name), withoutTarget)}
+	}
+	return nil
+}
+
+func standsBy(link *meta.Link, live []string) error {
+	return &Error{Kind: InUse, Text: fmt.Sprintf("Cluster link '%s' cannot be deleted: it still copies these topics to its standby: %s.", link.Name, some(live)),
+		Hint: "To give up the standby, use 'hawser link delete --with-live-mirrors' or force=true in REST. The standby then loses its locks, and keeps " +
+			"its incomplete topics. Hawser's own copies then accept writes too."}
+}
+
+func fencesOldKafka(link *meta.Link) error {
+	return &Error{Kind: InUse, Text: fmt.Sprintf("Cluster link '%s' cannot be deleted: its fence keeps producers out of the Kafka that was live before.", link.Name),
+		Hint: "To let both Kafkas accept writes, run '" + shellword.Command("hawser link unfence", link.Name) + "', and try again. To keep the fence, use " +
+			"'hawser link delete --with-live-mirrors' or force=true in REST. In both cases, hawser's own copies then accept writes."}
+}

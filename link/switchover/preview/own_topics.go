@@ -1,0 +1,115 @@
+package preview
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/state/topicplan"
+)
+
+// A standby can have topics of its own, such as those of its Kafka Connect, or MirrorMaker's copies. A switch would take them for topics of the
+// link, so they must be outside its filters. An empty topic that the live Kafka has too is not one of them: it belongs to the link.
+
+// OwnTopics is what a standby has of its own within the filters of its link. Both lists are sorted.
+type OwnTopics struct {
+	Topics []string
+	Groups []string // that have offsets for them
+}
+
+// OnlyOnStandby returns the selected topics of the standby that the live Kafka lacks, and those that both have. It leaves out hawser's copies, also
+// those of topics that the live Kafka has deleted.
+func (m Move) OnlyOnStandby(ctx context.Context) (only, ofBoth []string, _ error) {
+	there, err := m.To.Client.Topics(ctx, nil) // first, so that a new topic of both Kafkas is in the second list too
+	if err != nil {
+		return nil, nil, err
+	}
+	live, err := m.From.Client.Topics(ctx, nil)
+	if err != nil {
+		return nil, nil, fmt.Errorf("the source: %w", err)
+	}
+	isLive, isCopy := map[string]bool{}, map[string]bool{}
+	for _, t := range live {
+		isLive[t.Name] = true
+	}
+	for _, p := range stored.PushesOver(m.Image, m.To.Link.ID) {
+		isCopy[p.Target.Name] = true
+	}
+	for _, a := range stored.SetAside(m.Image, m.From.Link.ID) {
+		isCopy[a.Name] = true
+	}
+	for _, t := range there {
+		isSelected := m.From.Settings.AutoCreate.Enabled && Selects(m.From.Settings, t)
+		switch {
+		case !isSelected, isCopy[t.Name], kafka.IsInternal(t.Name), topicplan.Temporary(t.Name):
+		case isLive[t.Name]:
+			ofBoth = append(ofBoth, t.Name)
+		default:
+			only = append(only, t.Name)
+		}
+	}
+	slices.Sort(only)
+	return only, ofBoth, nil
+}
+
+// OwnTopics reads both Kafkas.
+func (m Move) OwnTopics(ctx context.Context) (own OwnTopics, _ error) {
+	only, ofBoth, err := m.OnlyOnStandby(ctx)
+	if err != nil {
+		return own, err
+	}
+	written, err := everWritten(ctx, m.To.Client, ofBoth)
+	if err != nil {
+		return own, err
+	}
+	own.Topics = slices.Sorted(slices.Values(slices.Concat(only, written)))
+	if len(own.Topics) == 0 {
+		return own, nil
+	}
+	groups, _ := m.To.Client.Groups(ctx) // they only complete the advice
+	groups = slices.DeleteFunc(groups, func(name string) bool {
+		return topicplan.ServiceGroup(name) || !m.From.Settings.Offsets.Filters.MatchLocal(name)
+	})
+	if len(groups) > 0 {
+		offsets, _ := m.To.Client.GroupOffsets(ctx, groups, own.Topics)
+		own.Groups = slices.DeleteFunc(groups, func(name string) bool { return len(offsets[name].List) == 0 })
+		slices.Sort(own.Groups)
+	}
+	return own, nil
+}
+
+// everWritten leaves out the topics that hawser may not read, because the plan refuses those with their own reason.
+func everWritten(ctx context.Context, c source.Client, topics []string) (written []string, _ error) {
+	found, err := c.Describe(ctx, topics)
+	if err != nil {
+		return nil, err
+	}
+	var all []kafka.TopicPartition
+	for _, name := range topics {
+		for p := range found[name].Partitions {
+			if !slices.Contains(found[name].Denied, string(source.Read)) {
+				all = append(all, kafka.TopicPartition{Topic: name, Partition: p})
+			}
+		}
+	}
+	hasRecords, errs := make([]bool, len(all)), make([]error, len(all))
+	source.Waves{}.Run(ctx, len(all), func(i int, open source.Open) {
+		remote, err := open(c, all[i], found[all[i].Topic].ID, true)
+		if err != nil {
+			errs[i] = err
+			return
+		}
+		bounds, err := remote.Bounds()
+		hasRecords[i], errs[i] = bounds.End > 0, err
+	})
+	for i, tp := range all {
+		if hasRecords[i] {
+			written = append(written, tp.Topic)
+		}
+	}
+	return slices.Compact(written), cmp.Or(errs...)
+}

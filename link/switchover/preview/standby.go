@@ -1,0 +1,64 @@
+package preview
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/check/readiness"
+	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/switchover/explain"
+	"github.com/hawserio/hawser/link/switchover/undo"
+	"github.com/hawserio/hawser/rest/api"
+)
+
+// A standby gets its first copy as the target of a move does, so it has the same plan. This file adds what only a standby has.
+
+// addStandby says what a failover would cost, and what hawser cannot prevent on the standby.
+func (m Move) addStandby(ctx context.Context, w moveWords, p *api.MovePlan) {
+	link := m.From.Link
+	p.Summary = fmt.Sprintf("Make %s the standby of %s, for %s with %s.", cmp.Or(w.to.Label(), "the target"), cmp.Or(w.from.Label(), "the source"),
+		explain.Count(p.Topics, "topic"), explain.Count(p.Partitions, "partition"))
+	if !w.set.AutoCreate.Enabled {
+		p.Summary += " That is all that the source has. Only the topics that you mirror are protected."
+	}
+	const key = settings.KeyOffsetGap
+	switch gap := settings.OffsetGap(link); {
+	case settings.HasOffsetGap(link) && gap == 0:
+		p.Overview = append(p.Overview, line("Emergency", "A failover leaves no gap, because %s is 0. So new records get the offsets of those that "+
+			"only the source has, and a reader that stores its own offsets can skip some.", key))
+	case settings.HasOffsetGap(link):
+		p.Overview = append(p.Overview, line("Emergency", "A failover skips %s in each partition, except in compacted topics.",
+			explain.Count(int(gap), "offset")))
+	default:
+		p.Overview = append(p.Overview, line("Emergency", "A failover skips the offsets that only the source may have used: at least 100 in each "+
+			"partition, and none in compacted topics."))
+	}
+	if !settings.HasOffsetGap(link) || settings.OffsetGap(link) > 0 {
+		p.Notices = append(p.Notices, "An emergency failover fills its gap with transaction markers. Some clients, such as segmentio/kafka-go, deliver "+
+			"markers as records. If you use such a client, add --config "+key+"=0.")
+	}
+	if !settings.RecoveryOf(link).Transactions {
+		p.Notices = append(p.Notices, "An emergency failover can tear transactions, because transaction.sync.enable is off. It needs READ on "+
+			kafka.TransactionStateTopic+" and "+kafka.ConsumerOffsetsTopic+" of the source.")
+	}
+	p.Overview = append(p.Overview, line("Deletions", "on the source reach the standby after %s. Hawser cannot delay what a tool, such as a topic "+
+		"operator, deletes on the standby itself.", explain.Duration(new(settings.KeepsDeleted(link)))))
+	if err := undo.Try(ctx, m.To.Client); err != nil {
+		p.Refusals = append(p.Refusals, line("No undo", "%s", readiness.NoUndo(*kafka.MessageOf(err))))
+	}
+	_, err := m.From.Client.ACLs(ctx) // the check reports any other error
+	if text := readiness.NoLock(kafka.CodeOf(err) == kafka.SecurityDisabled, w.Unlocked); text != "" {
+		p.Acknowledgements = append(p.Acknowledgements, readiness.CodeNoLock)
+		p.Overview = append(p.Overview, line("Warning", "%s Confirming this plan acknowledges that (%s).", text, readiness.CodeNoLock))
+	}
+}
+
+// ifStandby chooses the words for a standby or for a move.
+func (w moveWords) ifStandby(standby, move string) string {
+	if w.isStandby {
+		return standby
+	}
+	return move
+}
