@@ -149,7 +149,8 @@ func (t *Tasks) SettleConfigs(ctx context.Context, stopping []stored.Mirror) ([]
 }
 
 func (t *Tasks) settle(img *meta.Image, m stored.Mirror) {
-	if m.State != mirror.Stopping {
+	opensElsewhere := stored.IsPair(img.Links[t.id]) // the standby opens with the configs that the guard holds (rule B3)
+	if m.State != mirror.Stopping || opensElsewhere {
 		return
 	}
 	c := stored.ConfigsOf(m)

@@ -74,7 +74,8 @@ func EndMassDeletion(ctx context.Context, b *local.Broker, link kafka.TopicID) e
 	})
 }
 
-// Erase deletes a quarantine topic for good. Only a topic with a record skips the time in which it can be undeleted.
+// Erase deletes a quarantine topic for good, also on a standby (rule B3). Only a topic with a record skips the time in which it can be
+// undeleted.
 func Erase(ctx context.Context, b *local.Broker, a stored.Aside) error {
 	if a.Topic.Aside == nil {
 		if err := Update(ctx, b, a.Link, a.Topic.ID, func(*meta.Image, *stored.Aside) {}); err != nil {
@@ -83,6 +84,13 @@ func Erase(ctx context.Context, b *local.Broker, a stored.Aside) error {
 	}
 	if _, is := stored.AsideOf(b.Metadata.Image(), a.Link, a.Topic.ID); !is {
 		return nil
+	}
+	// The push comes first. Otherwise, nothing would say after a crash that the standby must delete its copy too.
+	if a.WaitingPush(b.Metadata.Image()) != nil {
+		err := b.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) { return a.EndOfWait(img, b.Now().UnixMilli()) })
+		if err != nil {
+			return err
+		}
 	}
 	if err := b.DeleteTopic(ctx, a.Topic.ID); err != nil {
 		return err

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/hawserio/hawser/event"
@@ -116,7 +117,8 @@ func (f *following) choose(ctx context.Context, topics []string) (err error) {
 		return f.named && !original && !itself
 	})
 	f.chosen = slices.DeleteFunc(f.mirrors(img), func(m stored.Mirror) bool {
-		return !named(m.Topic.Name) && (f.named || m.Rec.Spared == nil && stored.Unmirrored(img, m.Rec) == nil)
+		keeps := m.Rec.Spared != nil || stored.Unmirrored(img, m.Rec) != nil || len(f.waitingConfigs(m)) > 0 && stored.IsPair(img.Links[f.ID])
+		return !named(m.Topic.Name) && (f.named || !keeps)
 	})
 	for _, r := range img.RemovedACLs {
 		if f.wasForDeletedTopic(img, r.ACL) && named(r.ACL.Resource) {
@@ -143,6 +145,19 @@ func (f *following) choose(ctx context.Context, topics []string) (err error) {
 	}
 	f.found, err = surveyQuery.Await(ctx, f.Guard, leaders.Of(f.chosen...), nil)
 	return err
+}
+
+// waitingConfigs returns the configs of the source that the command applies. A switch would leave a standby with all old values for good, so a
+// pair also gets those that wait only for the recovery window.
+func (f *following) waitingConfigs(m stored.Mirror) map[string]string {
+	configs := map[string]string{}
+	if stored.IsPair(f.Broker.Metadata.Image().Links[f.ID]) {
+		for name := range stored.ConfigsOf(m).Held() {
+			configs[name] = m.Topic.Configs[name]
+		}
+	}
+	maps.Copy(configs, f.changed(m))
+	return configs
 }
 
 func (f *following) acceptsOffsets() bool {
@@ -210,13 +225,20 @@ func (f *following) plan() api.FollowPlan {
 			last[a.Topic.Name] = ", with the last copy of " + loss.Records(n) + " that a repair has held back for your choice"
 		}
 		add("Delete", "quarantine topic %s%s", a.Topic.Name, last[a.Topic.Name])
+		if stored.MayDeleteOnStandby(a.WaitingPush(f.Broker.Metadata.Image())) {
+			add("Delete", "topic %s on the standby, with the offsets of its groups", a.Name)
+		}
 	}
 	id := fmt.Sprint(p.Lines) // without the counts of deleted records, which grow while a wrong retention is in effect
+	var where string
+	if stored.IsPair(f.Broker.Metadata.Image().Links[f.ID]) {
+		where = " on the standby"
+	}
 	for _, m := range f.chosen {
 		id += fmt.Sprintln(m.Topic.Name, m.Rec.Spared.Lost())
 		p.Topics = append(p.Topics, m.Topic.Name)
 		if n := f.deleted(m); n > 0 {
-			add("Delete", "%s of %s, which the source has deleted", loss.Records(n), m.Topic.Name)
+			add("Delete", "%s of %s%s, which the source has deleted", loss.Records(n), m.Topic.Name, where)
 		}
 		if s := m.Rec.Spared; s != nil && s.CompactedMs != 0 {
 			add("Forget", "the records of %s that the source has compacted, so that no repair delivers them", m.Topic.Name)
@@ -224,7 +246,7 @@ func (f *following) plan() api.FollowPlan {
 		if stored.Unmirrored(f.Broker.Metadata.Image(), m.Rec) != nil {
 			add("Forget", "the unmirrored records of %s, so that no repair delivers them", m.Topic.Name)
 		}
-		if configs := f.changed(m); len(configs) > 0 {
+		if configs := f.waitingConfigs(m); len(configs) > 0 {
 			add("Apply", "%s on %s", loss.Configs(configs), m.Topic.Name)
 		}
 		if f.named && m.Rec.Window != nil {
@@ -253,7 +275,7 @@ func (f *following) followTopic(ctx context.Context, m stored.Mirror) error {
 		return refuse("it was failed over or deleted meanwhile")
 	}
 	parts := f.found[m.Topic.ID]
-	err := f.release(ctx, m, released{starts: starts(m, parts), configs: f.changed(m)}, func(rec *meta.Mirror) {
+	err := f.release(ctx, m, released{starts: starts(m, parts), configs: f.waitingConfigs(m)}, func(rec *meta.Mirror) {
 		rec.Unmirrored = nil
 		if f.named && rec.Window != nil {
 			rec.Window = &meta.Window{SinceMs: f.Broker.Now().UnixMilli()}

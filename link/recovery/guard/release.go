@@ -34,8 +34,12 @@ func (g *Guard) keepsAll(img *meta.Image) bool {
 	return g.Link.Watched() == nil || g.switching(img) || stored.HasLoss(img, g.ID) || img.Restore.Keeps(g.Broker.Now)
 }
 
-// crowded returns the topics that must give up their records early, so that the others have space.
+// crowded returns the topics that must give up their records early, so that the others have space. A pair has none, because its standby would
+// lose them too (rule B3).
 func (g *Guard) crowded(img *meta.Image, hold settings.Hold) map[kafka.TopicID]bool {
+	if stored.IsPair(img.Links[g.ID]) {
+		return nil
+	}
 	sizes := map[string]int64{}
 	var sum int64
 	for _, m := range g.spared() {

@@ -43,6 +43,8 @@ func checkTarget(link *meta.Link) error {
 		why = "a standby on a target always keeps what its source loses. Remove " + KeyProtection
 	case isPair && strings.TrimSpace(set[config.TranslatedTopics]) != "":
 		why = "a standby has the offsets of its source. Remove " + config.TranslatedTopics
+	case isPair && HoldOf(link).Bytes >= 0:
+		why = "a standby keeps what its source deletes, however little space hawser has. Remove " + KeyHoldBytes
 	case OffsetGapMax(link) > OffsetGap(link):
 		why = "on a target, each offset of a gap costs a marker. Leave out failover.offset.gap.max"
 	case !isPair && (Protecting(link) || Window(link) > 0):

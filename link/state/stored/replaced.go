@@ -141,8 +141,11 @@ func AsOfMs(rec *meta.Mirror) int64 {
 }
 
 // Recovers reports whether the failover of a topic brings back all records that its source has deleted. It does so after a mass deletion, unless
-// it returns to a time before that.
+// it returns to a time before that. A pair always does, because Kafka cannot hide records.
 func Recovers(img *meta.Image, rec *meta.Mirror) bool {
+	if IsPair(img.Links[rec.Link]) {
+		return true
+	}
 	if asOfMs := AsOfMs(rec); asOfMs != 0 {
 		return rec.Spared.Lost() && rec.Spared.EmptiedMs <= asOfMs
 	}

@@ -1,6 +1,7 @@
 package switching
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -33,6 +34,11 @@ func (j *judging) addDamage(test func(loss.Kind) bool) {
 	for _, kind := range those(loss.Kinds(), test) {
 		errors.total(damageKinds[kind], loss.Sum(j.Damage, kind, true))
 		warnings.total(damageKinds[kind], loss.Sum(j.Damage, kind, false))
+	}
+	for _, notes := range []Notes{errors, warnings} {
+		for i := range notes {
+			notes[i].Yes = j.link.isPair()
+		}
 	}
 	j.Errors = append(errors, j.Errors...)
 	j.Warnings = append(warnings, j.Warnings...)
@@ -94,6 +100,10 @@ func (f *failover) planKept() {
 
 // planPurged says what becomes of the records that the source has deleted early. Only a recovery gives them to applications (rule K8).
 func (f *failover) planPurged() {
+	if f.isPair() {
+		f.planWaiting()
+		return
+	}
 	var returning, others []loss.Finding
 	for _, one := range those(f.Damage, func(one loss.Finding) bool { return one.Kind == loss.RecordsDeleted }) {
 		asOfMs := f.agreed.AsOfMs
@@ -115,6 +125,37 @@ func (f *failover) planPurged() {
 		others = nil
 	}
 	f.Lines.total(KeepsDeleted, loss.SumAll(append(returning, others...)))
+}
+
+// planWaiting names the deletions that have not reached the standby of a pair (rule B3). Kafka cannot hide records, so applications get them back.
+func (f *failover) planWaiting() {
+	purged := those(f.Damage, func(one loss.Finding) bool { return one.Kind == loss.RecordsDeleted && one.Records != 0 })
+	f.Lines.total(RevivesPurged, loss.SumAll(purged))
+	var held []loss.Finding
+	for _, t := range f.moving {
+		if c := stored.ConfigsOf(t.Mirror); len(c.Replaced) > 0 {
+			differing := c.OnStandby(false)
+			maps.DeleteFunc(differing, func(name, value string) bool { return c.Set[name] == value })
+			held = append(held, loss.Finding{Topic: t.Name, Configs: differing})
+		}
+	}
+	f.Lines.total(KeepsOldConfigs, loss.SumAll(held))
+	var locked []string
+	for _, a := range stored.WaitingOnStandby(f.Image, f.Link.ID) {
+		if !has(f.Returning, a.Name) && f.Image.TopicByName(a.Name) == nil {
+			locked = append(locked, a.Name)
+		}
+	}
+	f.Lines.about(KeepsLocked, union(locked, nil))
+	if revived := union(loss.SumAll(purged).Topics, loss.SumAll(held).Topics); len(revived) > 0 && f.Mode != api.Emergency {
+		f.Warnings.add(Note{Kind: FollowFirst, Names: revived})
+	}
+}
+
+// yieldsToOlder reports whether the standby has an older topic with the name of a mirror topic, which a failover may bring back in its place.
+func (s State) yieldsToOlder(t Topic) bool {
+	return s.isPair() && s.pushToTarget(t) == nil &&
+		slices.ContainsFunc(s.returnable(0), func(a stored.Aside) bool { return a.Name == t.Name && a.WaitingPush(s.Image) != nil })
 }
 
 // unrepaired adds the losses that stay in quarantine while this cluster is live.

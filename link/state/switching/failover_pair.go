@@ -57,7 +57,7 @@ func (f *failover) planStandby() {
 	}
 	var closed []TopicText
 	for _, t := range f.moving {
-		if why := f.refusedByTarget(t); why != "" {
+		if why := f.refusedByTarget(t); why != "" && !has(f.Returning, t.Name) {
 			closed = append(closed, TopicText{t.Name, why})
 		}
 	}
@@ -77,7 +77,7 @@ func (d *stepping) awaitsNearStandby(topics []Topic) bool {
 	}
 	behind := names(topics, func(t Topic) bool {
 		c := d.Target.Topics[t.Name]
-		return !c.IsOpen && (!c.KeepsUp || c.Late == nil || *c.Late > nearRPO)
+		return !c.IsOpen && !d.yieldsToOlder(t) && (!c.KeepsUp || c.Late == nil || *c.Late > nearRPO)
 	})
 	if len(behind) > 0 {
 		d.wait(Note{Kind: StandbyCatchingUp, Names: behind})

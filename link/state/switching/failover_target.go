@@ -91,6 +91,9 @@ func (a *asking) refusedByTarget(t Topic) string {
 func (f *failover) leaveClosed() bool {
 	var closed []TopicText
 	for _, t := range f.moving {
+		if has(f.Returning, t.Name) { // an older topic takes its place
+			continue
+		}
 		if why := f.refusedByTarget(t); why != "" {
 			closed = append(closed, TopicText{t.Name, why})
 		} else if f.isInFirstCopy(t) {
@@ -107,7 +110,7 @@ func (f *failover) leaveClosed() bool {
 	closed = append(closed, f.Refused[PlanOpening]...)
 	left := aboutEach(None, closed).Names
 	f.moving = those(f.moving, func(t Topic) bool { return !has(left, t.Name) })
-	if len(f.moving) == 0 {
+	if len(f.moving)+len(f.Returning) == 0 {
 		f.block(aboutEach(NoneCanOpen, closed))
 		return false
 	}
@@ -122,7 +125,7 @@ func (f *failover) emergencyToTarget() {
 	f.Mode = api.Emergency
 	f.next.Event = EmergencyAsked
 	f.next.Record.Terms = nil
-	if !f.leaveClosed() {
+	if f.isPair() && f.needsReturning() || !f.leaveClosed() {
 		return
 	}
 	if len(f.agreed.Leave) > 0 || f.agreed.Principal != "" {
@@ -138,7 +141,7 @@ func (f *failover) emergencyToTarget() {
 	}
 	f.saySourceFails()
 	f.planLackOnTarget()
-	f.Lines.about(OpensOnTarget, names(f.moving, every))
+	f.Lines.about(OpensOnTarget, union(names(f.moving, every), f.Returning))
 	f.planGapsOnTarget()
 	f.planLaterFence()
 	f.Lines.add(Note{Kind: RestartsAll, Names: f.LastGroups})

@@ -2,24 +2,27 @@ package switching
 
 import "github.com/hawserio/hawser/link/state/loss"
 
-// A source that answers, but is damaged.
+// A source that answers, but is damaged. In the notes about single kinds of damage, Yes says that the link has a Kafka as its standby.
 var (
 	IsDamaged = kind("", "The source{{.SourceLabel}} answers, but {{if .Yes}}lacks what only this cluster{{.HereLabel}} has now{{else}}does not work "+
 		"completely. Correct that there, or fail over{{end}}.")
 	LostRecords = kind(string(loss.RecordsLost), "The source has lost {{.Records}} of {{.List}}. They stay in {{.Some .Damage.Quarantines}} until "+
 		"{{.Do `REPAIR`}} gives them to the live cluster, or you give them up.")
 	DeletedMost = kind(string(loss.MassDeletion), "The source has deleted most of its topics, records or ACLs at once. Nothing expires meanwhile. "+
-		"{{.Do `FAIL_OVER`}} would continue with them on this cluster.")
+		"{{.Do `FAIL_OVER`}} would continue with them on {{if .Yes}}the standby{{else}}this cluster{{end}}.")
 	LostOffsets = kind(string(loss.OffsetsLost), "The source has lost offsets of groups, so their consumers there start as auto.offset.reset says. "+
 		"Stop them, because their next commits replace the offsets that this cluster keeps. {{.Do `FAIL_OVER`}} would continue with the kept offsets.")
 	HaltedPartitions = kind(string(loss.PartitionHalted), "The source has lost {{.Records}} of {{.List}}, too many for a second copy. Mirroring of "+
 		"{{.Partitions}} continues when the topic was compared with the source and set aside.")
 	ReplacedTopics = kind(string(loss.TopicReplaced), "The source has deleted {{.List}}, and created it again. "+keptTopics)
-	DeletedTopics  = kind(string(loss.TopicDeleted), "The source has deleted {{.Count `topic`}}: {{.List}}. "+keptTopics)
+	DeletedTopics  = kind(string(loss.TopicDeleted), "The source has deleted {{.Count `topic`}}: {{.List}}. "+
+		"{{if .Yes}}The standby keeps {{if .OnlyTopic}}it{{else}}them{{end}} locked. {{end}}"+keptTopics)
 	DeletedRecords = kind(string(loss.RecordsDeleted), "The source {{if .Damage.Records}}has deleted {{.Records}}{{else}}removes records{{end}} of "+
-		"{{.List}} before their time{{with .Configs}}, by {{.}}{{end}}. Within their old retention, this cluster keeps them {{.Kept}}"+undoDeletion)
-	RemovedACLs   = kind(string(loss.ACLsRemoved), "The source has removed {{.ACLs}}. {{.Do `PLAN_FOLLOW`}} lists them {{.Kept}}")
-	ACLSyncWaits  = kind(string(loss.SyncWaits), "ACL sync waits until the loss is repaired or given up. The source lacks {{.ACLs}}, still in effect on this cluster.")
+		"{{.List}} before their time{{with .Configs}}, by {{.}}{{end}}. Within their old retention, "+
+		"{{if .Yes}}the standby{{else}}this cluster{{end}} keeps them {{.Kept}}"+undoDeletion)
+	RemovedACLs  = kind(string(loss.ACLsRemoved), "The source has removed {{.ACLs}}. {{.Do `PLAN_FOLLOW`}} lists them {{.Kept}}")
+	ACLSyncWaits = kind(string(loss.SyncWaits), "ACL sync waits until the loss is repaired or given up. The source lacks {{.ACLs}}, still in effect on "+
+		"{{if .Yes}}the standby{{else}}this cluster{{end}}.")
 	LacksLeaders  = kind(string(loss.NoLeader), "The source has no leader for {{.Partitions}} of {{.List}}.")
 	LacksReplicas = kind(string(loss.UnderMinISR), "The source has fewer replicas than min.insync.replicas for {{.Partitions}} of {{.List}}. It refuses "+
 		"acks=all there, and may hide other records from the link.")
@@ -35,6 +38,15 @@ var (
 	KeepsLost           = kind("Keep", "{{.Records}} that the source has lost in {{.List}}, instead of its newer ones")
 	KeepsACLs           = kind("Keep", "{{.ACLs}}, which the source lacks")
 	RestoresACLs        = kind("Restore", "{{.ACLs}}, which the source has removed: {{.SomeACLs}}")
+)
+
+// The deletions that have not reached the standby of a pair.
+var (
+	RevivesPurged   = kind("Restore", "{{.Records}} that the source has deleted early in {{.List}}. Consumers can read them again")
+	KeepsOldConfigs = kind("Keep", "{{.Configs}} in {{.List}}, because the present configs of the source remove more records")
+	KeepsLocked     = kind("Keep", "{{.Count `topic`}} locked that the source has deleted: {{.List}}")
+	FollowFirst     = kind("", "The switch undoes the waiting deletions of {{.List}}. If they were meant, first "+
+		"{{if .OnlyTopic}}{{.Use `FOLLOW_TOPICS` .OnlyTopic}}{{else}}{{.Use `FOLLOW`}}{{end}}.")
 )
 
 const (

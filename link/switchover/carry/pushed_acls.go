@@ -96,6 +96,13 @@ func addMove(l footprint.Link, move kafka.TopicID, f *access.Facts) {
 			f.Locked = append(f.Locked, aclplan.Locked{Topic: name})
 		}
 	}
+	// The standby keeps these for a failover, so they and their groups keep their ACLs (rule B3).
+	for _, a := range stored.WaitingOnStandby(img, move) {
+		m.Brought[access.Topic], m.Unfinished = append(m.Brought[access.Topic], a.Name), true
+		for _, o := range img.GroupOffsets(a.Whole) {
+			m.Brought[access.Group] = append(m.Brought[access.Group], o.Group)
+		}
+	}
 }
 
 // AddGroups adds the groups that a move brings, and says which of them have moved.

@@ -1,6 +1,7 @@
 package push
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -8,6 +9,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/recovery/rewind"
+	"github.com/hawserio/hawser/link/recovery/standing"
 	"github.com/hawserio/hawser/link/recovery/window"
 	"github.com/hawserio/hawser/link/state/offsetplan"
 	"github.com/hawserio/hawser/link/switchover/carry"
@@ -55,5 +57,32 @@ func (r *standby) pointOfCut(jobs []*job) *point {
 		}
 	}
 	p.groups = carry.PositionsOf(commits, shares)
+	p.deletable = r.starts.passedBy(last, r.broker.Now())
 	return p
+}
+
+// cutStarts delays log starts until the groups have passed them. Kafka Streams deletes the records that it has committed, but a cut can have
+// older commits than that, because one of its partitions lags (rules B2 and F16).
+type cutStarts struct {
+	seen   leaders.Parts[leaders.State] // nil if none wait
+	seenAt time.Time
+	passed leaders.Parts[leaders.State]
+}
+
+// passedBy returns the log starts of a time whose commits all count in a cut.
+func (s *cutStarts) passedBy(cut *standing.Cut, now time.Time) leaders.Parts[leaders.State] {
+	countedMs := min(cut.CompleteMs, cmp.Or(cut.DroppedMs, cut.CompleteMs))
+	if s.seen != nil && countedMs > s.seenAt.UnixMilli() {
+		s.passed, s.seen = s.seen, nil
+	}
+	if s.seen == nil {
+		s.seen, s.seenAt = leaders.Parts[leaders.State]{}, now
+		for id, parts := range cut.Now.Live {
+			s.seen[id] = map[int32]leaders.State{}
+			for n, part := range parts {
+				s.seen[id][n] = leaders.State{Start: part.LogStart}
+			}
+		}
+	}
+	return s.passed
 }

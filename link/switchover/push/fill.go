@@ -224,7 +224,8 @@ func (r *filler) dropFilled(ctx context.Context, target source.Target, jobs []*j
 		if !slices.Contains(filled, j) || !t.Exists || t.ID != j.Target.ID {
 			return true, checkVisible(j, t)
 		}
-		if j.Merged().Declared {
+		repeatsDeletion := j.policy().Final && j.Merged().Discards // a topic of a standby follows the live Kafka, whoever has created it
+		if j.Merged().Declared && !repeatsDeletion {
 			return false, errDeclaredFillers
 		}
 		var err error

@@ -164,7 +164,7 @@ func (r *Runner) Problem(rec *meta.Push) mirror.Problem {
 func infos(img *meta.Image, link *meta.Link, add func(*meta.Push, *Info)) (list []Info) {
 	for _, rec := range img.Pushes {
 		topic := img.Topics[rec.Topic]
-		if rec.Link != link.ID || topic == nil {
+		if rec.Link != link.ID || topic == nil || stored.IsOfQuarantine(img, rec) { // the guard reports those
 			continue
 		}
 		stage := stored.StageOf(rec)

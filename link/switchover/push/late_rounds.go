@@ -127,7 +127,7 @@ func (r *Runner) awaitingRound(now time.Time) (jobs []*job, asked writer.RoundAs
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, rec := range img.Pushes {
-		l, topic := r.lives[rec.Run], img.Topics[rec.Topic]
+		l, topic := r.lives[rec.Run], stored.PushedTopic(img, rec)
 		if l == nil || topic == nil || !l.lastRound.mayRepeat(rec, now, r.endedStepBegan) {
 			continue
 		}

@@ -53,7 +53,9 @@ func (r *locker) withoutRefused(ctx context.Context, jobs []*job, err error) []*
 	refused := source.RefusedACLs(err)
 	return r.filter(ctx, jobs, func(j *job) (bool, error) {
 		for _, a := range stored.PlanACLs(j.Target.Lock) {
-			if why := refused[a]; why != "" && !j.Failback {
+			if why := refused[a]; why != "" && j.topic == nil { // it was set aside, so no command can name it
+				return false, err
+			} else if why != "" && !j.Failback {
 				return false, errcode.New(mirror.InvalidRequest, fmt.Sprintf("The target refuses the ACL %s of its lock: %s. To go on without a "+
 					"lock, keep other writers away, and run %s.", a, strings.TrimSuffix(why, "."), r.command("create", j.topic.Name, "--no-lock")))
 			}

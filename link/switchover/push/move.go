@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/internal/wakeup"
 	"github.com/hawserio/hawser/kafka"
@@ -66,6 +67,9 @@ func (r *Runner) RunMove(ctx context.Context) {
 		if err := r.followMove(ctx); err != nil && ctx.Err() == nil {
 			r.broker.Logger.Warn("cannot store that the pushes of a move finish or end", "link", r.name, "error", err)
 		}
+		if err := r.freeNames(ctx); err != nil && ctx.Err() == nil {
+			r.broker.Logger.Warn("cannot store that a topic of the standby is replaced", "link", r.name, "error", err)
+		}
 		r.beginMove(ctx)
 		r.weighMove(ctx)
 	}
@@ -79,6 +83,8 @@ func (r *Runner) followed(img *meta.Image, old *meta.Push) *meta.Push {
 	rec := *old
 	m := img.Mirrors[old.Topic]
 	switch {
+	case stored.AwaitsDeletion(img, old) && !plant.On("standby-unlocked-by-deletion"):
+		return nil
 	case stored.HasLostMove(img, old):
 		rec.Error, rec.ErrorText = "", ""
 		if stored.Apply(&rec, pushplan.OnCanceled, r.broker.Now().UnixMilli()) != nil {
@@ -136,7 +142,7 @@ func (r *Runner) followMove(ctx context.Context) error {
 
 // unpushed lists the mirror topics whose push can begin now.
 func (r *Runner) unpushed(ctx context.Context, img *meta.Image, move *meta.Link) (list []stored.Mirror) {
-	now := r.broker.Now()
+	now, inUse := r.broker.Now(), r.namesInUse(img)
 	var tables []stored.Mirror
 	for _, m := range stored.Mirrors(img, move.ID) {
 		old := img.Pushes[meta.PushID(r.id, m.Topic.ID)]
@@ -147,7 +153,7 @@ func (r *Runner) unpushed(ctx context.Context, img *meta.Image, move *meta.Link)
 		switch {
 		case isBusy, hasMoved, !stored.Moves(img, m.Rec, r.id): // it needs no new push
 		case belongsToReturn(img, m):
-		case justFailed, justRefused, m.State == mirror.Failed: // it must wait
+		case justFailed, justRefused, inUse[m.Topic.Name], m.State == mirror.Failed: // it must wait
 		case m.State == mirror.Stopped:
 			list = append(list, m)
 		case m.Rec.Shape == nil, isStarting(img, m): // too little is known to create it on the target

@@ -51,6 +51,7 @@ func (r *Runner) targetState(img *meta.Image) moveplan.TargetState {
 		s.Problem.Text = "its link is paused. Run '" + shellword.Command("hawser link resume", link.Name) + "'"
 	}
 	r.granter.state().addTo(&s)
+	r.addSuccessors(img, &s)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for id, t := range r.newTopics {

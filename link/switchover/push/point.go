@@ -34,6 +34,8 @@ type point struct {
 	at     time.Time
 	groups *carry.Positions
 	logs   leaders.Parts[leaders.State]
+	// deletable has the log starts that the target may get once it has these groups.
+	deletable leaders.Parts[leaders.State]
 }
 
 // syncPoint commits the offsets of a point that the copy has reached, and takes the next one.
@@ -125,6 +127,7 @@ func (r *standby) takePoint(ctx context.Context, img *meta.Image, jobs []*job) (
 			parts[n] = state
 		}
 	}
+	p.deletable = p.logs
 	return p, nil
 }
 
@@ -188,7 +191,7 @@ func (r *standby) commitPoint(ctx context.Context, target source.Target, jobs []
 	r.passed = map[kafka.TopicID]map[int32]kafka.Offset{}
 	for _, j := range where(jobs, func(j *job) bool { return j.Standby.Purges || j.Target.Created }) {
 		r.passed[j.Topic] = map[int32]kafka.Offset{}
-		for n, then := range p.logs[j.Topic] {
+		for n, then := range p.deletable[j.Topic] {
 			r.passed[j.Topic][n] = then.Start
 		}
 	}

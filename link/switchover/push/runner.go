@@ -210,6 +210,7 @@ func (r *Runner) Step(ctx context.Context) (rest time.Duration) {
 			}
 		}
 	}
+	r.keepWaitingLocked(ctx)
 	r.granter.syncInTime(ctx)
 	rest = r.fences.Step(ctx)
 	switch {

@@ -32,6 +32,7 @@ type standbyState struct {
 	next    *point // nil if none waits for the copy
 	takenAt time.Time
 	passed  map[kafka.TopicID]map[int32]kafka.Offset // the log starts of the last point that was reached
+	starts  cutStarts
 
 	storedAt time.Time // of the undo
 

@@ -138,7 +138,7 @@ type live struct {
 // job is a push in a step.
 type job struct {
 	*meta.Push
-	topic *meta.Topic // nil if it was deleted
+	topic *meta.Topic // nil if it was deleted, or set aside
 	live  *live
 }
 
@@ -158,7 +158,7 @@ func (r *tracker) jobOf(img *meta.Image, rec *meta.Push) *job {
 // topicOf returns the topic of a push, or nil. A promotion has turned the configs that equal this cluster's defaults into inherited ones. The target
 // has other defaults, so they count as set here.
 func (r *tracker) topicOf(img *meta.Image, rec *meta.Push) *meta.Topic {
-	topic, m := img.Topics[rec.Topic], img.Mirrors[rec.Topic]
+	topic, m := stored.PushedTopic(img, rec), img.Mirrors[rec.Topic]
 	if topic == nil || rec.Failback || m == nil || !m.Promoted || m.Move != nil || r.broker.TopicConfigs == nil {
 		return topic
 	}

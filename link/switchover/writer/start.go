@@ -30,7 +30,7 @@ func (r *round) settledPolicy() string {
 	if !r.rec.Merged().Settled {
 		return ""
 	}
-	return cmp.Or(r.leader.Broker.Metadata.Image().Topics[r.rec.Topic], &meta.Topic{}).Configs["cleanup.policy"]
+	return cmp.Or(stored.PushedTopic(r.leader.Broker.Metadata.Image(), r.rec), &meta.Topic{}).Configs["cleanup.policy"]
 }
 
 func (r *round) stopOffset() kafka.Offset {
@@ -56,7 +56,8 @@ func (r *round) keepsInput() bool {
 }
 
 func (r *round) standsBy() bool {
-	return stored.StandsBy(r.rec) && stored.StageOf(r.rec) == pushplan.Copying && !stored.FillStep(r.rec).Open()
+	isReadyPair := stored.PolicyOf(r.rec).Final && !r.fillsStart() // the fillers of its first copy must go at once
+	return (stored.StandsBy(r.rec) || isReadyPair) && stored.StageOf(r.rec) == pushplan.Copying && !stored.FillStep(r.rec).Open()
 }
 
 // followStart passes the offsets below the log start, and has the target delete them if the push has created its topic.
@@ -107,7 +108,21 @@ func (r *round) noteSkipped(start kafka.Offset) error {
 	return r.storeMissed(start)
 }
 
+// deletable limits a log start for the standby of a pair. After its stop, hawser's copy removes records by its own retention, and earlier if it
+// lacks space. So only what the guard has let go counts from then on (rule B3). Fillers must go all the same.
+func (r *round) deletable(to kafka.Offset) kafka.Offset {
+	if !stored.PolicyOf(r.rec).Final || r.log.Entry().Stop == nil || r.fillsStart() {
+		return to
+	}
+	m := cmp.Or(r.leader.Broker.Metadata.Image().Mirrors[r.rec.Topic], &meta.Mirror{})
+	if int(r.partition) >= len(m.Released) {
+		return 0
+	}
+	return min(to, m.Released[r.partition].Offset) // it also holds if the last cut has truncated the log's end since
+}
+
 func (r *round) deleteBefore(to kafka.Offset) error {
+	to = r.deletable(to)
 	if to > max(r.bounds.Start, r.start) {
 		if err := cmp.Or(r.drain(0), r.mayWrite()); err != nil {
 			return err

@@ -1,0 +1,99 @@
+package stored
+
+import (
+	"slices"
+
+	"github.com/hawserio/hawser/internal/plant"
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/state/configplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
+	"github.com/hawserio/hawser/meta"
+)
+
+// The standby of a pair gets a deletion only when the guard lets go (rule B3). Until then, the guard keeps the records in hawser's own copy, and
+// this file says what follows from that for the pushes.
+
+// AwaitsDeletion reports whether the guard has set the topic of a push aside. The push then copies nothing, and keeps its lock. It goes on if the
+// topic gets its name back. p can be nil.
+func AwaitsDeletion(img *meta.Image, p *meta.Push) bool {
+	return Running(p) && IsOfQuarantine(img, p) && !StageOf(p).Opened()
+}
+
+// IsOfQuarantine reports whether a push to a standby belongs to a topic that is in quarantine now.
+func IsOfQuarantine(img *meta.Image, p *meta.Push) bool {
+	topic := img.Topics[p.Topic]
+	if !PolicyOf(p).Final || topic == nil || topic.Aside == nil || img.Mirrors[p.Topic] != nil {
+		return false
+	}
+	target := TargetOf(img, topic.Aside.Link)
+	return target != nil && target.ID == p.Link
+}
+
+// WaitingPush returns the push of a quarantine topic that the standby still has under its old name, or nil.
+func (a Aside) WaitingPush(img *meta.Image) *meta.Push {
+	target := TargetOf(img, a.Link)
+	if target == nil {
+		return nil
+	}
+	if p := img.Pushes[meta.PushID(target.ID, a.Topic.ID)]; AwaitsDeletion(img, p) {
+		return p
+	}
+	return nil
+}
+
+// WaitingOnStandby lists the quarantine topics of a link that have such a push.
+func WaitingOnStandby(img *meta.Image, link kafka.TopicID) []Aside {
+	if !IsPair(img.Links[link]) {
+		return nil
+	}
+	return slices.DeleteFunc(SetAside(img, link), func(a Aside) bool { return a.WaitingPush(img) == nil })
+}
+
+// MayDeleteOnStandby reports whether only hawser has written the topic of a waiting push. Otherwise, it is left to the owner of the standby.
+func MayDeleteOnStandby(p *meta.Push) bool {
+	return p != nil && !AwaitsCommand(p) && !HasOpened(p) && !p.Merged().Left
+}
+
+// EndOfWait returns the change that has the standby delete its copy of a quarantine topic, if it has one.
+func (a Aside) EndOfWait(img *meta.Image, nowMs int64) ([]meta.Change, error) {
+	p := a.WaitingPush(img)
+	if p == nil {
+		return nil, nil
+	}
+	next := *p
+	next.Error, next.ErrorText, next.Forget = "", "", true
+	next.ChangeMerge(func(m *meta.PushDetails) { m.Discards = MayDeleteOnStandby(p) })
+	if err := Apply(&next, pushplan.OnCanceled, nowMs); err != nil {
+		return nil, err
+	}
+	return []meta.Change{meta.PutPush(&next)}, nil
+}
+
+// PushedTopic returns the topic of a push with the configs that its target may have, or nil if nothing is copied of it any more. A mirror topic
+// gets each config of its source at once, because hawser can keep records in spite of it. Kafka cannot, so a standby gets the older values.
+func PushedTopic(img *meta.Image, p *meta.Push) *meta.Topic {
+	topic, rec := img.Topics[p.Topic], img.Mirrors[p.Topic]
+	switch {
+	case IsOfQuarantine(img, p):
+		return nil
+	case !PolicyOf(p).Final, topic == nil, rec == nil, len(rec.Replaced) == 0, plant.On("standby-gets-new-configs"):
+		return topic
+	}
+	held := *topic
+	held.Configs = ConfigsOf(NewMirror(rec, topic)).OnStandby(StageOf(p).Writes())
+	return &held
+}
+
+// OnStandby returns the configs with which a Kafka removes nothing that the old or the new ones keep. isWritten says that it still gets the
+// records of the source.
+func (c Configs) OnStandby(isWritten bool) map[string]string {
+	configs := overlaid(c.Set, c.Held())
+	before, after := configs[configplan.CleanupPolicy], c.Set[configplan.CleanupPolicy]
+	expiresKeys := configplan.DeletesMore(configplan.CleanupPolicy, after, before) && !configplan.Compacts(before) // the source is a table now
+	refusesRecords := isWritten && configplan.Compacts(before) && !configplan.Compacts(after)                      // those without a key
+	if expiresKeys || refusesRecords {
+		configs[configplan.CleanupPolicy] = "delete"
+		configs[configplan.RetentionMs], configs[configplan.RetentionBytes] = "-1", "-1"
+	}
+	return configs
+}
