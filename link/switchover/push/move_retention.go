@@ -51,6 +51,9 @@ func (r *shaper) withholdUnconfirmed(ctx context.Context, jobs []*job, found map
 
 // spareRecords leaves out the last changes of configs that rest on old knowledge: after a failover, and for a topic that is left to the target.
 func (r *shaper) spareRecords(j *job, t pushplan.Target, final map[string]*string) {
+	if j.policy().Final && j.Merged().Settled && j.stage() != pushplan.Opening {
+		keepRetention(j, t, final)
+	}
 	m := r.broker.Metadata.Image().Mirrors[j.Topic]
 	if m == nil || j.stage() != pushplan.Opening {
 		return
@@ -68,4 +71,13 @@ func (r *shaper) spareRecords(j *job, t pushplan.Target, final map[string]*strin
 				"yourself if it is still right.", name, now, mirrored)})
 		}
 	}
+}
+
+// keepRetention is for a standby whose push ends without a failover. Its topic has the retention of the source. The one from before the push can
+// be much shorter, because it is old, or because the topic was there before the link.
+func keepRetention(j *job, t pushplan.Target, final map[string]*string) {
+	maps.DeleteFunc(final, func(name string, _ *string) bool {
+		was, isChanged := j.Target.Changed[name]
+		return isChanged && moveplan.RemovesMore(name, t.Configs[name], was.Value)
+	})
 }
