@@ -151,7 +151,7 @@ func (a *app) linkDescribe() *cobra.Command {
 		}
 		return printOne(a, linkDetail{r.Name, r.ID, r.Source, r.Destination, r.Remote, storedConfig(cmd.Context(), c, args[0], "bootstrap.servers"),
 			r.State, r.Error, r.ErrorMessage,
-			strings.Join(counts, ", "), l.RemoteLinkState, l.RemoteLinkMessage, l.ClientTarget, outageText(l.Outage)})
+			strings.Join(counts, ", "), l.RemoteLinkState, l.RemoteLinkMessage, l.ClientTarget, outageText(l.Outage, hasStandbyTarget(cmd.Context(), c, l))})
 	}
 	return cmd
 }

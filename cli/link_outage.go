@@ -2,12 +2,15 @@ package cli
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/rest/api"
+	"github.com/hawserio/hawser/rest/client"
 )
 
 func (a *app) linkResumeSync() *cobra.Command {
@@ -43,9 +46,21 @@ func (a *app) linkResumeSync() *cobra.Command {
 	return cmd
 }
 
-func outageText(o *api.Outage) string {
+// hasStandbyTarget reports whether the topics of a link's outage have failed over to a Kafka that was their standby.
+func hasStandbyTarget(ctx context.Context, c *client.Client, l api.Link) bool {
+	if l.Outage == nil || storedConfig(ctx, c, l.LinkName, config.TargetLink) == "" {
+		return false
+	}
+	return storedConfig(ctx, c, l.LinkName, config.LinkPurpose) == api.PurposeStandby
+}
+
+func outageText(o *api.Outage, onStandby bool) string {
 	if o == nil {
 		return ""
+	}
+	if onStandby {
+		return fmt.Sprintf("%d of %d topics have failed over to the target, the first at %s", o.TopicsHere, o.TopicsHere+o.TopicsOnSource,
+			time.UnixMilli(o.SinceMs).UTC().Format(time.RFC3339))
 	}
 	text := fmt.Sprintf("%d of %d topics accept writes on this cluster, the first since %s", o.TopicsHere, o.TopicsHere+o.TopicsOnSource,
 		time.UnixMilli(o.SinceMs).UTC().Format(time.RFC3339))

@@ -32,7 +32,7 @@ func (a *app) linkStatus() *cobra.Command {
 			"With the purpose migration or sharing, the exit code is 0 if there is no error. For other links, it is 0 only if the live cluster has a\n" +
 			"usable standby: in the states PROTECTED and PREPARED."}
 	var all bool
-	cmd.Flags().BoolVar(&all, "all", false, "list all topics and groups of a move or migration, however many there are")
+	cmd.Flags().BoolVar(&all, "all", false, "list all rows of the tables of topics and groups, however many there are")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		c, err := a.client(cmd.Context())
 		if err != nil {
@@ -79,7 +79,7 @@ func settledStatus(ctx context.Context, c *client.Client, link string, patience 
 	for end := time.Now().Add(patience); ; {
 		status, err := checkedStatus(ctx, c, link)
 		passing := hasCause(status, "NO_TOPICS", "TOPIC_NOT_MIRRORED", "SCHEMAS_NOT_MIRRORED", "ACLS_NOT_SYNCED", "GROUP_NOT_SYNCED", "TOPIC_PROBLEM",
-			"TRANSACTIONS_NOT_SYNCED", "FENCE_LEFT", api.MirrorBehind)
+			"TRANSACTIONS_NOT_SYNCED", "FENCE_LEFT", api.MirrorBehind, api.StandbyBehind)
 		if err != nil || status.Succeeds() || !passing || time.Now().After(end) || !backoff.Sleep(ctx, 2*statusPoll) {
 			return status, err
 		}
@@ -103,6 +103,7 @@ func writeState(out io.Writer, status api.LinkStatus, allRows bool) {
 		writeCauses(out, status.Causes)
 		writeDetails(out, status.Details) // they lead to the next command
 	} else {
+		writeStandbyTable(out, status.Standby, allRows)
 		writeDetails(out, status.Details)
 		writeCauses(out, status.Causes)
 	}

@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"math"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/rest/api"
@@ -35,6 +37,27 @@ func writeStatusTables(out io.Writer, status api.LinkStatus, all bool) {
 	isMoveWithoutSource := status.Clusters.TargetLink != "" && status.State == api.SourceDown
 	writeStatusTable(out, "topic", []string{"TOPIC", "STATE", "BEHIND", "WAITS FOR"}, topicStatusRows(m.TopicRows, isMoveWithoutSource), all)
 	writeStatusTable(out, "group", []string{"GROUP", "RUNS ON", "READS", offsets}, groupStatusRows(m.GroupRows), all)
+	fmt.Fprintln(out)
+}
+
+// writeStandbyTable lists the topics that a standby is behind with, beginning with the worst. s can be nil.
+func writeStandbyTable(out io.Writer, s *api.Standby, all bool) {
+	if s == nil || len(s.Behind) == 0 {
+		return
+	}
+	var rows []statusRow
+	for _, t := range s.Behind {
+		behind, seconds := "?", int64(math.MaxInt32)
+		if t.Missing != nil {
+			behind = t.Missing.Text()
+		} else if t.RPOMs != nil {
+			age := time.Duration(max(*t.RPOMs, t.OpenMs)) * time.Millisecond
+			behind, seconds = rpoText("", &age), int64(age.Seconds())
+		}
+		rows = append(rows, statusRow{rank: -int(seconds), kind: "waiting for " + inWords(strings.Join(t.WaitsFor, ", ")),
+			cells: []string{clean(t.Topic), behind, clean(t.Text)}})
+	}
+	writeStatusTable(out, "topic", []string{"TOPIC", "BEHIND", "WAITS FOR"}, rows, all)
 	fmt.Fprintln(out)
 }
 

@@ -161,7 +161,8 @@ func (r *switchRun) failOver(ctx context.Context, rq api.FailoverRequest) error 
 	if err != nil {
 		return err
 	}
-	if status.Migration != nil && status.Clusters.TargetLink != "" {
+	standbyIsLive := status.Standby != nil && status.Live == api.LiveHere
+	if status.Migration != nil && status.Clusters.TargetLink != "" || standbyIsLive {
 		return r.endOnTarget(ctx, status, rq.Leave)
 	}
 	if status.Live == api.LiveHere {
@@ -171,7 +172,7 @@ func (r *switchRun) failOver(ctx context.Context, rq api.FailoverRequest) error 
 	return r.end(status, status.Live == api.LiveHere)
 }
 
-// endOnTarget ends the failover of a move, which has failed if a topic is still closed that the operator has not left out.
+// endOnTarget ends the failover to a target, which has failed if a topic is still closed that the operator has not left out.
 func (r *switchRun) endOnTarget(ctx context.Context, status api.LinkStatus, leave []string) error {
 	mirrors, err := r.c.Mirrors(ctx, r.link, "")
 	if err != nil {
@@ -350,6 +351,8 @@ func (r *switchRun) cancelSwitch(ctx context.Context, verb string) error {
 	case verb == "failback" || failingOver:
 	case status.State == api.Returning || status.State == api.Prepared:
 		return fmt.Errorf("the link is failing back, and not over. Nothing was changed. To cancel the failback, run: %s", command("failback", "--cancel"))
+	case status.State == api.FailedOver && status.Standby != nil:
+		return fmt.Errorf("it is too late to cancel, because the failover is complete. To see the next step, run: %s", command("status"))
 	case status.State == api.FailedOver || status.FailoverMode != "":
 		return fmt.Errorf("it is too late to cancel, because the failover is complete. To see the way back, run: %s", command("failback", "--dry-run"))
 	}

@@ -83,7 +83,7 @@ type mirrorRow struct {
 func (a *app) mirrorList() *cobra.Command {
 	var link, status string
 	cmd := &cobra.Command{Use: "list", Short: "List the mirror topics", Args: noArgs,
-		Long: "List the mirror topics. In a move, the last column describes the target, and the others hawser's own copy."}
+		Long: "List the mirror topics. If the link has a target, the last column describes that, and the others hawser's own copy."}
 	cmd.Flags().StringVar(&link, "link", "", "show only mirror topics of this `link`")
 	cmd.Flags().StringVar(&status, "mirror-status", "", "show only mirror topics with this `status`: "+strings.ToLower(strings.Join(api.MirrorStatuses, ", ")))
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {

@@ -26,15 +26,19 @@ func (a *app) printMirrors(rows []mirrorRow, mirrors []api.Mirror) error {
 	return printRows(a, wider)
 }
 
-// onTarget is empty unless the topic belongs to a move.
+// onTarget is empty unless the topic belongs to a link with a target.
 func onTarget(m api.Mirror) string {
+	opened := "moved"
+	if m.TargetIsStandby {
+		opened = "live"
+	}
 	switch c := m.Target; {
 	case m.CopyOn == api.OnSource:
 		return "returning"
 	case c == nil && m.Missing != nil:
-		return "moved, lacks " + m.Missing.Text()
+		return opened + ", lacks " + m.Missing.Text()
 	case c == nil && m.TargetLink != "" && m.MirrorStatus == "STOPPED":
-		return "moved"
+		return opened
 	case c == nil:
 		return ""
 	case c.Problem != nil:
@@ -45,6 +49,8 @@ func onTarget(m api.Mirror) string {
 		return "lacks " + m.Missing.Text()
 	case c.Lag == nil:
 		return "lag unknown"
+	case m.TargetIsStandby && c.RPOMs != nil:
+		return fmt.Sprintf("stands by, lag %d, RPO %s", *c.Lag, rpoText("", new(time.Duration(*c.RPOMs)*time.Millisecond)))
 	case c.CaughtUp:
 		return fmt.Sprintf("caught up, lag %d", *c.Lag)
 	case c.LeftMs != nil && *c.LeftMs >= 1000:
@@ -64,6 +70,8 @@ func targetLines(m api.Mirror) []string {
 		return []string{"The topic is becoming writable on the source again."}
 	case m.Target == nil && m.Missing != nil:
 		return []string{"The topic accepts writes on the target, which lacks " + m.Missing.Text() + "."}
+	case m.Target == nil && m.TargetIsStandby:
+		return []string{"The topic has failed over, and accepts writes on the target."}
 	case m.Target == nil:
 		return []string{"The topic has moved, and accepts writes on the target."}
 	case m.Target.Problem != nil:

@@ -149,6 +149,7 @@ func (ls *Links) mirrorInfo(img *meta.Image, link *meta.Link, m stored.Mirror, h
 	if stored.Destination(link) == stored.Target {
 		place := stored.PlaceOf(img, link.ID, m.Topic.Name)
 		info.LiveOn, info.CopyOn = place.Live.String(), place.Copy.String()
+		info.OfPair = stored.IsPair(link)
 	}
 	if !m.State.Live() {
 		info.GoneBack = slices.Clone(stored.GoneBack(img, m.Rec))

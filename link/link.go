@@ -151,6 +151,7 @@ type MirrorInfo struct {
 	Target string `json:",omitempty"`
 	// OnTarget is set until the topic has opened on the target of its link.
 	OnTarget *api.TargetCopy `json:",omitempty"`
+	OfPair   bool            `json:",omitempty"`
 	// LiveOn, CopyOn and Missing are as in api.TopicRow.
 	LiveOn, CopyOn string       `json:",omitempty"`
 	Missing        *api.Missing `json:",omitempty"`

@@ -135,6 +135,7 @@ func (c *call) mirrorJSON(info link.MirrorInfo) api.Mirror {
 		MirrorTopicErrorMessage: info.ErrText,
 		StateTimeMs:             info.StateMs,
 		TargetLink:              info.Target,
+		TargetIsStandby:         info.OfPair,
 		LiveOn:                  info.LiveOn,
 		CopyOn:                  info.CopyOn,
 		Missing:                 info.Missing,

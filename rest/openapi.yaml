@@ -1947,7 +1947,10 @@ components:
         waits_for:
           type: array
           items: {type: string, enum: [ERROR, SOURCE, TARGET, CHECK, FIRST_COPY, RECORDS, GROUPS, PRODUCERS, TRANSACTION, OFFSETS, REGISTRY, PROMOTION,
-            QUIET_TIME, DECISION, COPY_BACK, COMMAND, FAILBACK, CANCELLATION]}
+            QUIET_TIME, DECISION, COPY_BACK, COMMAND, FAILBACK, CANCELLATION, LEADER, OTHER_TOPIC, COMMITS, REPAIR]}
+        partition: {type: integer, description: The partition of the topic that a standby waits for}
+        other_topic: {type: string, description: The topic that has the rest of its transactions}
+        open_ms: {type: integer, format: int64, description: For how long an open transaction has held back its records. rpo_ms does not count those}
         text: {type: string, description: 'What it waits for, for people'}
         code: {type: string, description: Of the error that blocks it}
         groups: {type: array, items: {type: string}, description: The first 20 groups that it waits for}
@@ -2666,6 +2669,7 @@ components:
         live_on: {$ref: '#/components/schemas/ClusterOfLink'}
         copy_on: {$ref: '#/components/schemas/ClusterOfLink'}
         missing: {$ref: '#/components/schemas/Missing'}
+        target_is_standby: {type: boolean, description: 'hawser only. The target is the standby of the source, or was until a failover'}
         target_link: {type: string, description: "hawser only. The link that leads to the cluster on which a stopped topic opens. Absent if that is this cluster"}
         target:
           type: object
@@ -2939,6 +2943,15 @@ components:
         view: {$ref: '#/components/schemas/LinkView'}
         live: {type: string, enum: [SOURCE, HERE, BOTH], description: 'For a link with a target, HERE means that the topics have left the source'}
         live_on: {type: string, enum: [SOURCE, HERE, TARGET, NOWHERE, SEVERAL], description: The live cluster of a link with a target}
+        standby:
+          type: object
+          description: Present if the target of the link is the standby of its source, or was until a failover
+          additionalProperties: false
+          properties:
+            behind:
+              type: array
+              description: The topics with which it is more than 10 s behind, or of which it is known to lack records
+              items: {$ref: '#/components/schemas/TopicRow'}
         clusters: {$ref: '#/components/schemas/LinkClusters'}
         has_standby: {type: boolean, description: The live cluster has a usable standby}
         summary: {type: string}

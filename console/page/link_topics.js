@@ -64,8 +64,10 @@ function tick(label, on, act) {
 /** drawCommands has the commands that fit some of the selected topics. The broker still checks each. @param {LinkPage} page */
 function drawCommands(page) {
   const picked = page.mirrors.filter((m) => page.selected.has(m.mirror_topic_name)), both = bothWays(page.link);
-  if (picked.length === 0) return [make("span", "quiet", "Select topics to promote, fail over, pause or resume them.")];
-  const verbs = new Set(picked.flatMap((m) => commandsFor(m, both)));
+  if (picked.length === 0) return [make("span", "quiet", "Select topics to " + (page.status?.standby ? "" : "promote, fail over, ") + "pause or resume them.")];
+  // A standby becomes live with all topics at once. Only a topic that has stayed closed can follow by itself.
+  const refused = !page.status?.standby ? [] : ["promote", "failback", ...page.status.live === "HERE" ? [] : ["failover"]];
+  const verbs = new Set(picked.flatMap((m) => commandsFor(m, both)).filter((verb) => !refused.includes(verb)));
   const button = (/** @type {string} */ verb) => {
     const topics = picked.filter((m) => commandsFor(m, both).includes(verb)).map((m) => m.mirror_topic_name);
     const failBack = () => picked.some((m) => m.target_link) ? returnTopics(page, topics) : failBackTopics(page, topics, false);
@@ -124,7 +126,7 @@ export function topicsCard(page) {
   /** @returns {void} */
   const draw = () => {
     const wanted = filter.value.trim().toLowerCase(), all = page.mirrors, adding = page.denied || lacks("ALTER_CONFIGS"), title = make("h2", "", "Topics");
-    moving = new Map((page.status?.migration?.topic_rows || []).map((one) => [one.topic, one]));
+    moving = new Map((page.status?.migration?.topic_rows || page.status?.standby?.behind || []).map((one) => [one.topic, one]));
     offerStates();
     const fits = all.filter((m) => (!status.value || shownState(m) === status.value) && m.mirror_topic_name.toLowerCase().includes(wanted))
       .map((m) => ({ m, weight: weights[sorting](m, moving.get(m.mirror_topic_name)) })).sort((a, b) => b.weight - a.weight).map((one) => one.m);

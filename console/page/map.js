@@ -83,7 +83,8 @@ function backward(j, topics) {
 
 /** onward draws the second half of a move, with the lag from the source to the target. @param {Joined} j */
 function onward(j) {
-  const to = targetOf(j), flow = j.status.flow?.target, done = !j.status.migration?.incomplete?.length, cut = !done && Boolean(j.view.target.down);
+  const to = targetOf(j), flow = j.status.flow?.target, done = j.status.standby ? j.status.live === "HERE" : !j.status.migration?.incomplete?.length;
+  const cut = !done && Boolean(j.view.target.down);
   const returning = (j.status.migration?.topic_rows || []).filter((row) => row.copy_on === "SOURCE").length;
   if (done && returning) return [backward(j, returning), box(to, "Target cluster", [[j.view.target, j.link.link_name]])];
   const line = make("div", "shaft" + (done ? " idle" : " to-here") + (cut ? " cut" : "")), lag = flow?.lag ?? null;

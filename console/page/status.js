@@ -44,7 +44,7 @@ export function topicMood(m) {
 /** @param {import("./types.js").Mirror} m */
 export function badgeWord(m) {
   if (m.mirror_status === "ACTIVE" && m.target?.problem) return "PROBLEM";
-  return m.mirror_status === "STOPPED" && m.target_link && !m.target ? "MOVED" : m.mirror_status;
+  return m.mirror_status === "STOPPED" && m.target_link && !m.target && !m.target_is_standby ? "MOVED" : m.mirror_status;
 }
 
 // topicState has the status of a mirror topic, and what that means.

@@ -6,7 +6,7 @@
  * @typedef {{link_name: string, mirror_topic_name: string, source_topic_name: string, num_partitions: number, mirror_lags: PartitionLag[],
  *   recovery_window?: {earliest_ms: number, bytes?: number},
  *   mirror_status: string, mirror_topic_error: string, mirror_topic_error_message?: string, state_time_ms: number, failback?: Failback, released?: boolean,
- *   target_link?: string, target?: TargetCopy, missing?: Missing}} Mirror
+ *   target_link?: string, target_is_standby?: boolean, target?: TargetCopy, missing?: Missing}} Mirror
  * @typedef {{caught_up: boolean, lag: number | null, rpo_ms: number | null, left_ms: number | null, problem?: {error_message: string}}} TargetCopy
  * @typedef {{state: string, lag: number, error?: CodedError, waiting_for?: CodedError, quarantine_topic_name?: string, warnings?: string[]}} Failback
  * @typedef {{arrived: number, left_behind: number, refused: number, missing: number, source_known: boolean, incomplete?: boolean,
@@ -38,6 +38,7 @@
  *   topics_here?: number, topics_on_source?: number,
  *   protects?: boolean, has_admin?: boolean, switching?: boolean, progress?: SwitchProgress, backlog?: Backlog, has_report?: boolean, applications?: Applications,
  *   purpose?: string, not_a_standby?: boolean, rpo_ms?: number | null, steps?: {title: string, current?: boolean}[], flow?: {bytes_per_second: number | null, lag: number | null, target?: TargetFlow},
+ *   standby?: {behind?: TopicRow[]},
  *   migration?: {groups_on_source: string[], incomplete?: string[], topic_rows?: TopicRow[], group_rows?: GroupRow[]}}} LinkStatus
  * @typedef {{lag: number | null, rpo_ms: number | null, topics_failing: number, bytes?: number, bytes_copied?: number, bytes_per_second?: number, left_ms?: number, missing?: Missing}} TargetFlow
  * @typedef {{summary: string, overview?: PlanLine[], notices?: string[], costs: PlanLine[], refusals: PlanLine[], steps: PlanLine[], acknowledgements?: string[], warnings?: string[]}} MovePlan

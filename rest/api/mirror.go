@@ -41,6 +41,8 @@ type Mirror struct {
 	TargetLink string `json:"target_link,omitempty"`
 	// Target is set until the topic has opened on the target of its link.
 	Target *TargetCopy `json:"target,omitempty"`
+	// TargetIsStandby says that the target is the standby of the source, or was until a failover.
+	TargetIsStandby bool `json:"target_is_standby,omitempty"`
 	// LiveOn, CopyOn and Missing are as in TopicRow.
 	LiveOn  string   `json:"live_on,omitempty"`
 	CopyOn  string   `json:"copy_on,omitempty"`

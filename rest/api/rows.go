@@ -37,6 +37,12 @@ const (
 	WaitsForDecision    = "DECISION" // whether the target's topic with its name is the same topic
 	WaitsForPromotion   = "PROMOTION"
 
+	// Of a topic whose standby is a Kafka:
+	WaitsForLeader     = "LEADER"      // of a partition on the source
+	WaitsForOtherTopic = "OTHER_TOPIC" // which has the rest of its transactions
+	WaitsForCommits    = "COMMITS"     // it gets more than hawser can copy
+	WaitsForRepair     = "REPAIR"
+
 	// Of a returning topic:
 	WaitsForCopyBack     = "COPY_BACK"
 	WaitsForCommand      = "COMMAND" // its failback is only prepared
@@ -102,6 +108,17 @@ type TopicRow struct {
 	LeftMs  *int64 `json:"left_ms,omitempty"`
 	// AgeMs is set if the state comes from answers of the source that are older than usual.
 	AgeMs int64 `json:"age_ms,omitempty"`
+	// Only the rows of Standby have these. Partition is one of its own that it waits for, and OtherTopic the topic of WaitsForOtherTopic. OpenMs
+	// is for how long an open transaction has held back its records, at least. RPOMs does not count those.
+	Partition  *int32 `json:"partition,omitempty"`
+	OtherTopic string `json:"other_topic,omitempty"`
+	OpenMs     int64  `json:"open_ms,omitempty"`
+}
+
+// Standby describes a target that is the standby of the source, or was until a failover.
+type Standby struct {
+	// Behind has the topics with which it is more than 10 s behind, or of which it is known to lack records, by name.
+	Behind []TopicRow `json:"behind,omitempty"`
 }
 
 // Where the members of a group are.

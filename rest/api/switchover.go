@@ -99,6 +99,8 @@ type LinkStatus struct {
 	View      *LinkView     `json:"view,omitempty"`
 	// LiveOn names the live cluster of a link with a target. For such a link, LiveHere in Live only says that the topics have left the source.
 	LiveOn string `json:"live_on,omitempty"`
+	// Standby is set for a protecting link with a target.
+	Standby *Standby `json:"standby,omitempty"`
 }
 
 // LiveTopics lists the topics of a bidirectional link by the cluster that took them over last. The other cluster has the same lists, with Here
@@ -118,9 +120,10 @@ const (
 
 // Codes of causes that a client can wait out, or must not miss.
 const (
-	CheckRunning = "CHECK_RUNNING"
-	MirrorBehind = "MIRROR_BEHIND"
-	SwitchUndone = "SWITCH_UNDONE"
+	CheckRunning  = "CHECK_RUNNING"
+	StandbyBehind = "STANDBY_BEHIND"
+	MirrorBehind  = "MIRROR_BEHIND"
+	SwitchUndone  = "SWITCH_UNDONE"
 )
 
 // Cause is one reason for the state of a link, for all topics that share it.

@@ -103,6 +103,8 @@ type Topic struct {
 	// Error is the code of an error about this topic, if there is one.
 	Error         string
 	InTransaction bool
+	// LacksLeader says that a partition has no leader on the source. Only the rows of a pair need it.
+	LacksLeader bool
 	// WasCopied says that its first copy to the target has ended. For a moment after a restart, its RPO is unknown all the same.
 	WasCopied bool
 	// OfRegistry says that a schema registry keeps its schemas in it.

@@ -155,7 +155,11 @@ func (f Facts) figures(t Topic) api.TopicRow {
 		if c.IsEmpty && c.Lag == nil {
 			c.Lag = &m.Fetched
 		}
-		return f.atOneTime(t, withTarget(row, c, f.Target.AwaitsBroker(t.Name)))
+		row = withTarget(row, c, f.Target.AwaitsBroker(t.Name))
+		if f.Target.Standing != nil {
+			row = withoutOverlap(row, m.RPO, c)
+		}
+		return f.atOneTime(t, row)
 	}
 	return row
 }

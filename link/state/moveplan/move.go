@@ -220,6 +220,8 @@ type TargetState struct {
 	AccessWarnings []string             `json:",omitempty"`
 	// Topics lacks those whose push has not begun.
 	Topics map[string]TargetCopy
+	// Standing is set if the target is the standby of a pair.
+	Standing *Standing `json:",omitempty"`
 	// Returns has the topics on their way back. The link of the source adds them.
 	Returns map[string]ReturnState `json:"-"`
 	// The link of the source adds these too. Members is set while the source cannot be read. IsSilent says that no broker of the target answers.

@@ -234,7 +234,7 @@ func (j *judging) fence() Note {
 	rec := j.link.Record
 	written := names(j.topics, func(t Topic) bool { return j.Seen[t.Name].PassesFence })
 	switch fenced, pending, _, problem := j.fences(); {
-	case j.Standby.Unfenced:
+	case j.Observed.Standby.Unfenced:
 		return Note{Kind: WasUnfenced}
 	case pending > 0 || fenced > 0 && j.link.restoreWaits() || rec.Fence && j.link.Step == pushplan.StepHere:
 		n := Note{Kind: NotFencedYet, Text: problem, Yes: j.sourceIsDown()}
@@ -244,7 +244,7 @@ func (j *judging) fence() Note {
 		return n
 	case fenced > 0 && len(written) > 0:
 		return Note{Kind: FencePassed, Names: written}
-	case fenced > 0 && j.Standby.Ineffective:
+	case fenced > 0 && j.Observed.Standby.Ineffective:
 		return Note{Kind: FenceIneffective}
 	case fenced > 0:
 		return Note{Kind: IsFenced, N: int64(fenced), Yes: fenced < j.TopicsHere}

@@ -16,6 +16,10 @@ var notesOf = map[phase]func(*judging){
 
 // collect adds all notes, in the order in which they are shown.
 func (j *judging) collect() {
+	if j.isPair() {
+		j.collectOfPair()
+		return
+	}
 	notesOf[j.phase](j)
 	if j.phase.isOfPurpose() {
 		return
@@ -42,6 +46,11 @@ func (j *judging) standingBy() {
 	if j.connects() {
 		j.mirrorTopics()
 	}
+	j.readiness()
+}
+
+// readiness adds what any standby needs beside the records of its topics.
+func (j *judging) readiness() {
 	if len(j.topics) == 0 && !j.damaged() {
 		j.Errors.say(NoTopics)
 	}
@@ -51,7 +60,11 @@ func (j *judging) standingBy() {
 		j.registries()
 	}
 	j.findings(&j.Errors, j.Findings)
-	j.Warnings.about(LogsHidden, j.HiddenLogs)
+	if j.isPair() {
+		j.Warnings.about(StandbyMayTear, j.HiddenLogs)
+	} else {
+		j.Warnings.about(LogsHidden, j.HiddenLogs)
+	}
 	switch {
 	case j.damaged(): // a client would wait for the check
 	case !j.checked() && len(j.Errors) == 0:
@@ -70,6 +83,10 @@ func (j *judging) sourceDown() {
 
 func (j *judging) failingOver() {
 	j.says(IsFailingOver, j.TopicsHere)
+	j.failoverWaits()
+}
+
+func (j *judging) failoverWaits() {
 	j.waits()
 	j.problems(&j.Warnings, not(Topic.isHere))
 	if j.failoverLacksSource() {
@@ -90,12 +107,21 @@ func (j *judging) failedOver() {
 	j.oldSource()
 	j.outlook()
 	j.missing()
-	j.Warnings.about(StillMirrored, those(names(j.link.LeftOut, every), func(name string) bool { return has(j.link.terms().Leave, name) }))
+	j.stillMirrored()
 	j.problems(&j.Errors, every)
 	if j.wait.Kind == CannotWrite {
 		j.Errors.add(j.wait.Note)
 	}
 	j.undone()
+	j.oldSourceAnswers()
+}
+
+func (j *judging) stillMirrored() {
+	j.Warnings.about(StillMirrored, those(names(j.link.LeftOut, every), func(name string) bool { return has(j.link.terms().Leave, name) }))
+}
+
+// oldSourceAnswers says why the next step after a failover is not known yet.
+func (j *judging) oldSourceAnswers() {
 	switch {
 	case j.sourceIsDown():
 		j.Warnings.add(j.silent(DownInOutage))

@@ -49,12 +49,15 @@ func (p phase) returns() bool {
 
 // phaseOfLink returns the phase that the link has as a standby.
 func (j *judging) phaseOfLink() phase {
+	if j.isPair() {
+		return j.phaseOfPair()
+	}
 	s := j.link
 	topicsReturn := j.count(j.failsBack) > 0
 	switch {
 	case s.released() && j.TopicsHere > 0:
 		return released
-	case s.Step.Returns() && j.Standby.Unlocked:
+	case s.Step.Returns() && j.Observed.Standby.Unlocked:
 		return unlocked
 	case s.Step.Fences(), s.opensOnStandby():
 		return failingOver
@@ -122,6 +125,8 @@ func (j *judging) isSwitch() bool {
 // live returns the cluster that producers belong to.
 func (j *judging) live() string {
 	switch {
+	case j.isPair():
+		return j.liveOfPair()
 	case j.phase.in(split, reversing), j.phase == failingOver && j.TopicsHere > 0:
 		return api.LiveBoth
 	case j.phase.in(failedOver, copying, prepared, unlocked, switchingBack, liveOfTwo):

@@ -79,6 +79,8 @@ func (j *judging) stepOfStandby() string {
 		return purpose.StepFailOver
 	case j.Warnings.has(HeldBack): // the repair is not over before the choice
 		return purpose.StepRepair
+	case j.isPair():
+		return purpose.StepFailOver
 	}
 	return purpose.StepFailBack
 }

@@ -47,7 +47,7 @@ func (s Status) Roles() Roles {
 		r.WasLive = r.Source == RoleLive && r.Here != RoleLive && s.LiveOn != api.OnSeveral
 		r.Source = RoleSilent
 	}
-	if r.Target != nil && (notes.has(TargetFails) || notes.has(TargetIsSilent)) {
+	if r.Target != nil && notes.hasAny([]Kind{TargetFails, TargetIsSilent, StandbyFails, LiveKafkaIsSilent}) {
 		r.Target = new(RoleSilent)
 	}
 	r.Interrupted = r.Direction != "" && (r.Source == RoleSilent || notes.has(LinkPaused) || notes.has(LinkFails) || notes.has(WasUnlocked))
@@ -61,6 +61,8 @@ func (s Status) rolesIfAnswering() Roles {
 		follower = RoleStandby
 	}
 	switch {
+	case s.Says.has(PairHasEnded):
+		return Roles{Here: RoleCarries, Source: RoleLive, Target: new(RoleLive)}
 	case s.Places != nil:
 		r := s.rolesByPlace()
 		for _, role := range []*Role{&r.Source, r.Target} {
@@ -157,10 +159,11 @@ func (s Status) Offers() (offers []obstacle.Remedy) {
 	case s.State == api.Returning, s.State == api.Prepared:
 		return []obstacle.Remedy{obstacle.Cancel}
 	}
-	if s.TopicsOnSource > 0 {
+	if s.TopicsOnSource > 0 && !s.Errors.hasAny([]Kind{StandbyFails, StandbyMayBeLive}) {
 		offers = append(offers, obstacle.FailOver)
 	}
-	if s.TopicsHere > 0 && s.Roles().Source != RoleSilent && s.LiveTopics == nil || s.Says.has(IsOvertaken) {
+	isPair := s.Standby != nil
+	if s.TopicsHere > 0 && s.Roles().Source != RoleSilent && s.LiveTopics == nil && !isPair || s.Says.has(IsOvertaken) {
 		offers = append(offers, obstacle.FailBack)
 	}
 	return offers

@@ -40,7 +40,8 @@ func (j *judging) wholeWay() board.Facts {
 		f.Topics = append(f.Topics, one)
 	}
 	var others []string
-	if j.Target != nil || j.phase == migrating {
+	hasLeftSource := j.isPair() && j.link.Step.Open() && !j.link.Step.Fences() // no topic of a pair stays live there
+	if j.Target != nil && !hasLeftSource || j.phase == migrating {
 		others = without(union(j.toMirror(), j.returning()), names(j.topics, every))
 	}
 	for _, name := range others {

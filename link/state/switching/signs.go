@@ -74,7 +74,7 @@ var (
 )
 
 // silences are the notes about a source that does not answer.
-var silences = []Kind{IsDown, Down, DownInFailover, DownInOutage, DownInCopy, DownInOpening, DownWhileMirroring, DownInMove, DownAfterMove, OtherUnknown}
+var silences = []Kind{IsDown, PairIsDown, Down, DownInFailover, DownInOutage, DownInCopy, DownInOpening, DownWhileMirroring, DownInMove, DownAfterMove, OtherUnknown}
 
 // Switches.
 var (
@@ -94,6 +94,14 @@ var (
 	otherMirrors  = noted("the other one mirrors all topics", IsLiveOfTwo)
 	otherTookOver = blamed("the other hawser has taken topics over, or mirrors none", Overtaken, OtherMayBeLive)
 	liveIsUnclear = blamed("it is unclear for a topic which cluster is live", BothForced, TakeoverUnknown)
+)
+
+// A Kafka as the standby.
+var (
+	standbyIsKafka = sign{"the standby is a Kafka", (*judging).isPair}
+	pairHasEnded   = sign{"that Kafka was released, or another hawser has taken it over", (*judging).pairHasEnded}
+	standbyFails   = blamed("hawser cannot use the Kafka that is the standby, or has become live", StandbyFails, LiveKafkaIsSilent)
+	awaitsFence    = sign{"the source has an authorizer and no fence, and hawser sets none by itself", (*judging).awaitsFence}
 )
 
 // Repairs.

@@ -96,7 +96,7 @@ func (j *judging) unlocked() {
 
 // standbyLag returns a note without a kind if the groups of a source that has caught up are recent enough.
 func (j *judging) standbyLag() Note {
-	s := j.Standby
+	s := j.Observed.Standby
 	switch age := j.link.Now.Sub(s.At); {
 	case s.Pending:
 		return Note{Kind: StandbyBehind}
@@ -108,7 +108,7 @@ func (j *judging) standbyLag() Note {
 
 // describeStandby says what a prepared source would lack if it became live now.
 func (j *judging) describeStandby() {
-	if at := j.Standby.At; !at.IsZero() {
+	if at := j.Observed.Standby.At; !at.IsZero() {
 		age := max(j.link.Now.Sub(at), 0)
 		j.Says.add(Note{Kind: StandbyAge, Span: &age})
 		j.RPOMs = millis(&age)
@@ -135,8 +135,8 @@ func (j *judging) describeStandby() {
 }
 
 func (j *judging) undo() {
-	if j.Standby.NoUndo != "" {
-		j.Warnings.add(Note{Kind: NoUndo, Text: j.Standby.NoUndo})
+	if j.Observed.Standby.NoUndo != "" {
+		j.Warnings.add(Note{Kind: NoUndo, Text: j.Observed.Standby.NoUndo})
 	}
 }
 

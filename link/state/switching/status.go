@@ -45,7 +45,7 @@ type judging struct {
 	topics []Topic
 	wait   Wait
 	phase  phase
-	// figures are those of the whole way to the destination. Only a migration has rows.
+	// figures are those of the whole way to the destination. Only a migration and a pair have rows.
 	figures board.Measures
 	rows    board.Board
 }
@@ -106,7 +106,7 @@ func measure(s State, w Wait, f *Facts) judging {
 	if j.Live != api.LiveSource {
 		j.describeFailover()
 	}
-	if f.Census != nil {
+	if f.Census != nil && !j.isPair() { // the census knows only the clients of this cluster
 		j.Applications = apps.Locate(*f.Census)
 	}
 	return j
@@ -140,18 +140,20 @@ func (j *judging) says(k Kind, n int) { j.Says.add(j.aboutTopics(k, n)) }
 // summary returns the first sentences of a standby whose source is live. They follow from its state. The other phases have their own.
 func (j *judging) summary() (notes Notes) {
 	switch {
-	case j.phase != standingBy:
+	case j.phase != standingBy, j.pairHasEnded():
+	case j.isPair():
+		notes = j.summaryOfPair()
 	case j.State == api.SourceDamaged:
 		return j.damageSummary()
 	case j.State == api.Protected:
 		notes.add(j.aboutTopics(IsProtected, j.TopicsOnSource))
-		if j.Unselected > 0 {
-			notes.add(Note{Kind: LeavesUnselected, N: int64(j.Unselected)})
-		}
 	case j.Errors.only(LacksProtection):
 		notes.add(j.aboutTopics(IsPartlyProtected, j.TopicsOnSource))
 	default:
 		notes.add(j.aboutTopics(IsNotProtected, j.TopicsOnSource))
+	}
+	if j.phase == standingBy && j.State == api.Protected && j.Unselected > 0 {
+		notes.add(Note{Kind: LeavesUnselected, N: int64(j.Unselected)})
 	}
 	return notes
 }

@@ -49,10 +49,15 @@ func (j *judging) target() {
 		j.Errors.add(Note{Kind: TargetFails, Text: problem.Text, Yes: j.count(Topic.isUnderway) > 0})
 		return
 	}
+	j.copiesOnTarget(func(Topic) bool { return false })
+}
+
+// copiesOnTarget adds the problems of single copies, apart from those that another note explains, and all warnings of the target.
+func (j *judging) copiesOnTarget(isExplained func(Topic) bool) {
 	var stopped, noted []TopicText
 	for _, t := range j.topics {
 		c := j.Target.Topics[t.Name]
-		if c.Problem.Code != "" && j.awaitsTarget(t) {
+		if c.Problem.Code != "" && j.awaitsTarget(t) && !isExplained(t) {
 			stopped = append(stopped, TopicText{t.Name, c.Problem.Text})
 		}
 		for _, text := range c.Warnings {

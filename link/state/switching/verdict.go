@@ -36,6 +36,7 @@ var verdicts = []verdict{
 	{when: all(someReleased), next: noStep},
 	{when: all(isReleased), unless: all(mayHaveMoved, goesOn), next: obstacle.MirrorAgain},
 	{when: all(allReleased), state: api.Split},
+	{when: all(standbyIsKafka, pairHasEnded), state: api.NotProtected, next: noStep},
 
 	// A switch runs.
 	{when: all(isFailingOver, awaitsSource), next: obstacle.AcceptLoss},
@@ -46,6 +47,18 @@ var verdicts = []verdict{
 	{when: all(isCopying), unless: all(isSilent, goesOn), next: obstacle.FailBack},
 	{when: all(isTakingBack), unless: all(goesOn), next: obstacle.FailBack},
 	{when: all(isReturning), state: api.Returning},
+
+	// The standby is a Kafka. No command helps while hawser cannot use it. After a failover, the fence comes before the repair, which
+	// would miss the later records of the source.
+	{when: all(standbyFails), unless: all(owesRepair, hasDeleted, isPaused), next: noStep},
+	{when: all(standbyIsKafka, isFailedOver, isSilent), next: noStep},
+	{when: all(standbyIsKafka, isFailedOver, isPaused), next: obstacle.ResumeLink},
+	{when: all(standbyIsKafka, isFailedOver, linkFails), next: obstacle.Describe},
+	{when: all(standbyIsKafka, isFailedOver, awaitsFence), next: obstacle.Fence},
+	{when: all(standbyIsKafka, isFailedOver, owesRepair), next: obstacle.Repair},
+	{when: all(standbyIsKafka, isFailedOver, lacksRecords), unless: all(isComparing), next: obstacle.Repair},
+	{when: all(standbyIsKafka, isFailedOver, awaitsChoice), next: noStep, button: obstacle.Choose},
+	{when: all(standbyIsKafka, isFailedOver), state: api.FailedOver, next: noStep},
 
 	// This cluster is live. An undo comes before the repair, which would give the source its own records again.
 	{when: all(isSplit, isSilent), next: obstacle.FailOver},

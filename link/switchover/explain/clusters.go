@@ -1,8 +1,10 @@
 package explain
 
 import (
+	"cmp"
 	"slices"
 
+	"github.com/hawserio/hawser/link/state/obstacle"
 	sw "github.com/hawserio/hawser/link/state/switching"
 	"github.com/hawserio/hawser/rest/api"
 )
@@ -11,6 +13,15 @@ import (
 func (v view) HereLabel() string   { return apposed(v.Clusters.Here) }
 func (v view) SourceLabel() string { return apposed(v.Clusters.Source) }
 func (v view) TargetLabel() string { return apposed(v.Clusters.Target) }
+
+// SourceName and TargetName stand by themselves in the summary of a pair.
+func (v view) SourceName() string { return cmp.Or(v.Clusters.Source.Label(), "the source") }
+func (v view) TargetName() string { return cmp.Or(v.Clusters.Target.Label(), "the target") }
+
+// AgentForTarget is the command of an agent that runs beside the target.
+func (v view) AgentForTarget() string {
+	return Command(v.Clusters.TargetLink, sw.Advice{Remedy: obstacle.RunAgent})
+}
 
 // HasTarget needs the clusters too.
 func (v view) HasTarget() bool { return v.Clusters.TargetLink != "" }

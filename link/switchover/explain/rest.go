@@ -72,6 +72,9 @@ func Status(s sw.Status) api.LinkStatus {
 	if out.Migration != nil {
 		wordRows(out.Migration)
 	}
+	if out.Standby != nil {
+		wordTopicRows(out.Standby.Behind)
+	}
 	out.Causes = []api.Cause{}
 	add := func(severity string, notes sw.Notes) {
 		for _, n := range namingTarget(s.Clusters, notes) {

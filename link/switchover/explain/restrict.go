@@ -29,6 +29,9 @@ func Restrict(s *api.LinkStatus, r Reader) {
 	if t := s.LiveTopics; t != nil {
 		t.Here, t.There, t.Both, t.Unknown = keep(t.Here, r.Topic), keep(t.There, r.Topic), keep(t.Both, r.Topic), keep(t.Unknown, r.Topic)
 	}
+	if s.Standby != nil {
+		r.restrictStandby(s.Standby)
+	}
 	if s.Applications != nil {
 		// A client is no resource, and its detail names what it has used.
 		s.Applications.Data = slices.DeleteFunc(s.Applications.Data, func(a api.Application) bool {

@@ -1,12 +1,14 @@
 package explain
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/hawserio/hawser/internal/brief"
+	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/rest/api"
 )
 
@@ -22,6 +24,9 @@ var waitWords = map[string]string{
 	api.WaitsForRegistry:    "you: stop the schema registry first",
 	api.WaitsForDecision:    "you: see the warning about it",
 	api.WaitsForPromotion:   "the end of its promotion",
+
+	api.WaitsForCommits: "its commits, which come faster than hawser can copy them",
+	api.WaitsForRepair:  "a repair",
 
 	api.WaitsForCopyBack:     "the copy to the source",
 	api.WaitsForCommand:      "you: finish or cancel its failback",
@@ -40,15 +45,19 @@ var offsetWords = map[string]string{
 
 // wordRows sets the text of each row.
 func wordRows(m *api.Migration) {
-	for i, row := range m.TopicRows {
+	wordTopicRows(m.TopicRows)
+	for i, row := range m.GroupRows {
+		m.GroupRows[i].Text = withAge(offsetWords[row.Offsets], row.AgeMs)
+	}
+}
+
+func wordTopicRows(rows []api.TopicRow) {
+	for i, row := range rows {
 		var parts []string
 		for _, what := range row.WaitsFor {
 			parts = append(parts, waitText(row, what))
 		}
-		m.TopicRows[i].Text = withAge(strings.Join(parts, ", and "), row.AgeMs)
-	}
-	for i, row := range m.GroupRows {
-		m.GroupRows[i].Text = withAge(offsetWords[row.Offsets], row.AgeMs)
+		rows[i].Text = withAge(strings.Join(parts, ", and "), row.AgeMs)
 	}
 }
 
@@ -59,7 +68,20 @@ func waitText(row api.TopicRow, what string) string {
 	case api.WaitsForFirstCopy:
 		return "the first copy" + progressText(row)
 	case api.WaitsForRecords:
+		if row.Partition != nil {
+			return fmt.Sprintf("the newest records of its partition %d", *row.Partition) + progressText(row)
+		}
 		return "the newest records" + progressText(row)
+	case api.WaitsForLeader:
+		if row.Partition != nil {
+			return fmt.Sprintf("its partition %d, which has no leader on the live Kafka", *row.Partition)
+		}
+		return "a partition that has no leader on the live Kafka"
+	case api.WaitsForOtherTopic:
+		if kafka.IsInternal(row.OtherTopic) {
+			return row.OtherTopic + ", which says whether its transactions are whole"
+		}
+		return cmp.Or(row.OtherTopic, "another topic") + ", because transactions write to both"
 	case api.WaitsForGroups:
 		return groupsText(row)
 	case api.WaitsForOffsets:
@@ -112,4 +134,15 @@ func (r Reader) restrictRows(m *api.Migration) {
 		m.GroupRows[i].Topics = keep(row.Topics, r.Topic)
 	}
 	wordRows(m)
+}
+
+// restrictStandby does the same for the rows of a pair.
+func (r Reader) restrictStandby(s *api.Standby) {
+	s.Behind = slices.DeleteFunc(s.Behind, func(row api.TopicRow) bool { return !r.Topic(row.Topic) })
+	for i, row := range s.Behind {
+		if row.OtherTopic != "" && !r.Topic(row.OtherTopic) {
+			s.Behind[i].OtherTopic = ""
+		}
+	}
+	wordTopicRows(s.Behind)
 }

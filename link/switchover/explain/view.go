@@ -230,6 +230,9 @@ func (v viewing) lines(severity string, notes sw.Notes) (list []api.ViewLine) {
 
 func (v viewing) line(n sw.Note) api.ViewLine {
 	short, on := shortWords[n.Kind], v.screen
+	if n.Kind == sw.DownInOutage && v.Standby != nil { // its short words offer a failback
+		short.text = ""
+	}
 	line := api.ViewLine{Code: label(n)}
 	if words := (view{n, v.LinkName, &on}); short.text == "" {
 		line.Text = words.String()

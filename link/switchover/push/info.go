@@ -143,8 +143,7 @@ func (r *Runner) Infos(img *meta.Image, link *meta.Link) []Info {
 		} else if stored.FillStep(rec) == pushplan.Filling && stored.OfMove(rec) && info.Problem.Code == "" {
 			info.TimeLeft = f.TimeToFill()
 		}
-		isTooSlowByItself := info.LosesGround && info.Problem.Code == string(mirror.LagNotZero) && info.Throttle == ""
-		if isTooSlowByItself && info.Method.KeepsOffsets() && !hasAgent {
+		if info.isTooSlowByItself() && info.Method.KeepsOffsets() && !hasAgent {
 			info.Remedies = []obstacle.Remedy{obstacle.RunAgent}
 		}
 		info.Fill, info.Progress = fillOf(rec, l, info), l.progress()

@@ -35,6 +35,8 @@ type reading struct {
 	// The mirror topic of a move has all records that the source had at mirroredAt. oldestAt is the timestamp of the oldest one that the target
 	// lacks, and is read only after a restart (lag_source.go).
 	mirroredAt, oldestAt time.Time
+	// openSince has the partitions with an open transaction (pair_state.go).
+	openSince map[int32]time.Time
 }
 
 // besideSteps reads the lag of the pushes that have had no round for a while, until ctx ends.
@@ -46,6 +48,7 @@ func (r *Runner) besideSteps(ctx context.Context) {
 		r.readLag(bounded, jobs, now)
 		r.readSourceTimes(bounded)
 		cancel()
+		r.watchMembers(ctx)
 	}
 }
 

@@ -29,7 +29,8 @@ func (rd reading) next(parts map[int32]writer.Progress, at time.Time) reading {
 	case hasReached(parts, p.goal):
 		p = pursuit{reachedAt: p.goalAt, covers: p.goalCovers, goal: parts, goalAt: at, goalCovers: rd.mirroredAt}
 	}
-	return reading{parts: parts, at: at, pursuit: p, history: rd.history.with(parts, at), mirroredAt: rd.mirroredAt, oldestAt: rd.oldestAt}
+	return reading{parts: parts, at: at, pursuit: p, history: rd.history.with(parts, at), mirroredAt: rd.mirroredAt, oldestAt: rd.oldestAt,
+		openSince: rd.nextOpenSince(parts, at)}
 }
 
 func hasReached(parts, goal map[int32]writer.Progress) bool {

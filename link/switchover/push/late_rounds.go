@@ -98,6 +98,7 @@ func (r *Runner) extraRound(ctx context.Context) {
 	}
 	byTopic, ranges := steps(jobs)
 	asked.Steps = byTopic
+	asked.Final = r.finals(jobs)
 	bounded, cancel := context.WithTimeout(ctx, pauseMax)
 	defer cancel()
 	found, _ := writer.RoundQuery.Ask(bounded, r.leader, ranges, asked) // the next round of a step finds the same error

@@ -22,7 +22,9 @@ func (r *Runner) targetState(img *meta.Image) moveplan.TargetState {
 	if link == nil {
 		return s
 	}
-	for _, info := range r.Infos(img, link) {
+	infos := r.Infos(img, link)
+	s.Standing = r.standingOf(img, infos)
+	for _, info := range infos {
 		c := moveplan.TargetCopy{KeepsUp: info.KeepsUp, Complete: info.Stage == pushplan.Complete, Problem: cmp.Or(info.Error, info.Problem), Warnings: info.Warnings}
 		if lag := info.Lag(); lag != LagUnknown {
 			c.Lag = &lag

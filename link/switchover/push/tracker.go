@@ -42,6 +42,7 @@ type tracker struct {
 	broker *local.Broker
 	leader *writer.Leader
 	cuts   *standing.Cutter
+	pair   pairWatch
 	fences *fence.Keeper
 	groups carry.Groups
 	access carry.Access
