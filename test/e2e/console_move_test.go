@@ -12,6 +12,12 @@ func (p *person) returnsAndMovesAgain(w wave, target string) {
 	w.stop["producers"]()
 	p.clicks("Select " + w.name)
 	p.clicks("Fail back")
+	p.checksUntil("Confirm: prepare 1 topic")
+	p.clicks("Confirm: prepare 1 topic")
+	p.sees("finish or cancel its failback")
+	p.seesLive("north")
+	p.inspects("move-prepared-return")
+	p.clicks("Fail back") // the topic is still selected
 	p.checksUntil("Confirm: fail back 1 topic")
 	p.clicks("Confirm: fail back 1 topic")
 	p.sees("1 of 2 topics has", "Back on the source: "+w.name, "Start the applications of the returned topics")

@@ -68,6 +68,10 @@ func (p *person) losesTheSource(h *Hawser, from, to *Kafka) {
 		t.Errorf("the audit log lacks the gap:\n%s", log)
 	}
 	h.awaitsSaying("link status move", "FAILED OVER")
+	p.sees("Failed over", fmt.Sprint("at least ", clicks-len(copied), " offsets"), "not on target")
+	p.seesNot("Move applications")
+	p.seesGreen(false)
+	p.inspects("move-failed-over")
 }
 
 // awaitsSaying repeats a command until it prints a text, and logs that output.
