@@ -46,6 +46,11 @@ type Release struct {
 	// Locked has the topics that look like the locked copies of a move. Temporary has their configs that the move may have set for the copy.
 	Locked    []string `json:"locked_topics,omitempty"`
 	Temporary []string `json:"configs_that_may_be_temporary,omitempty"`
+	// Standby says that the cluster is the standby of another Kafka. Incomplete has its topics whose copy has never caught up, or has stopped.
+	Standby    bool     `json:"standby,omitempty"`
+	Incomplete []string `json:"incomplete_topics,omitempty"`
+	// Repeated says that such a standby was released before.
+	Repeated bool `json:"repeated,omitempty"`
 }
 
 func (a *app) linkRelease() *cobra.Command {
@@ -55,6 +60,7 @@ func (a *app) linkRelease() *cobra.Command {
 	cmd := &cobra.Command{Use: "release <link>", Short: "Make the source live when hawser is lost", Args: exactArgs("<link>"),
 		Long: "Lift the fence or lock of the source. A prepared source also gets the configs, ACLs and quotas of the outage.\nThe command needs no hawser broker.\n" +
 			"The source lacks the last records of hawser, so use 'hawser link failback' while hawser works.\n" +
+			"With the address of a Kafka that stands by for another, it makes that standby live. Its last transactions can be torn.\n" +
 			"With the address of a move's target, it prints the commands that remove the locks there.",
 		Example: "  hawser link release prod --source-bootstrap-server broker-1.example:9092 --admin-config admin.properties"}
 	cmd.Flags().StringVar(&address, "source-bootstrap-server", "", "`addresses` of the source, as host:port")
@@ -123,26 +129,42 @@ func (r *switchRun) release(ctx context.Context, set map[string]string, topics [
 			"applications, because a move copies some of them only when their topic becomes writable.")
 	case !slices.ContainsFunc(plans, func(p Release) bool { return p.Vouched || len(p.Locks) > 0 }):
 		return r.say("The release is marked. No ACL was deleted. Review the plan above, and check that the source accepts writes.")
-	case slices.ContainsFunc(plans, func(p Release) bool { return len(p.Commands) > 0 }):
-		return r.say("The source is released. Review the commands above, then start the applications with its own address.")
-	case slices.ContainsFunc(plans, func(p Release) bool { return len(p.Denying) > 0 }):
-		return r.say("The source is released. Check that those ACLs are your own, then start the applications with its own address.")
 	}
-	return r.say("The source is live. Start the applications with its own address.")
+	subject := "The " + plans[0].role()
+	switch {
+	case slices.ContainsFunc(plans, func(p Release) bool { return len(p.Commands) > 0 }):
+		return r.say(subject + " is released. Review the commands above, then start the applications with its own address.")
+	case slices.ContainsFunc(plans, func(p Release) bool { return len(p.Denying) > 0 }):
+		return r.say(subject + " is released. Check that those ACLs are your own, then start the applications with its own address.")
+	}
+	return r.say(subject + " is live. Start the applications with its own address.")
+}
+
+func (p Release) role() string {
+	if p.Standby {
+		return "standby"
+	}
+	return "source"
 }
 
 func (p Release) aim() string {
 	if len(p.Locked) > 0 {
 		return "mark the release"
 	}
-	return "make the source live"
+	return "make the " + p.role() + " live"
 }
 
 func (p Release) lines() []string {
 	lines := []string{"It is unknown whether the source has caught up. It may lack any records of the outage."}
+	if p.Standby {
+		lines[0] = "It is unknown how far the standby has caught up."
+	}
 	if p.CompleteMs != nil {
-		lines[0] = fmt.Sprintf("The source has all records up to %s. Its groups continue from then, and can repeat later records.",
-			time.UnixMilli(*p.CompleteMs).UTC().Format(time.RFC3339))
+		lines[0] = fmt.Sprintf("The %s has all records up to %s. Its groups continue from then, and can repeat later records.",
+			p.role(), time.UnixMilli(*p.CompleteMs).UTC().Format(time.RFC3339))
+	}
+	if p.Repeated {
+		lines[0] = "The standby was released before, so nothing is left to unlock."
 	}
 	if len(p.Locked) > 0 {
 		lines[0] = "These topics seem to have the lock of a move, and may lack its last records: " + clean(brief.Quoted(p.Locked)) + "."
@@ -159,7 +181,17 @@ func (p Release) lines() []string {
 	}
 	if p.Undo != "" {
 		asks = "The topic also asks for these changes. Save them, and run only those that you recognize:"
-		lines = append(lines, "  Replace  topic "+clean(p.Undo)+" and its ACLs by an empty topic and ACLs that mark the release")
+		change := "  Replace  topic " + clean(p.Undo) + " and its ACLs by an empty topic and ACLs that mark the release"
+		if p.Standby && p.Vouched {
+			change = "  Mark     the release in topic " + clean(p.Undo) + ", with an empty topic and with ACLs, so that a returning hawser changes nothing here"
+		}
+		lines = append(lines, change)
+	}
+	if p.Standby {
+		lines = append(lines, "Warning: The last transactions can be torn, because the standby may have got only a part of each.",
+			"Warning: There is no gap, so new records get offsets that the other Kafka may have used. Restart all clients, and check those that "+
+				"store their own offsets.",
+			"Warning: Nothing fences the other Kafka. Keep the applications away from it if it comes back.")
 	}
 	if p.Undo != "" && !p.Vouched {
 		lines = append(lines, "Warning: No ACL vouches for that topic, so an earlier version of hawser or any application may have written it. "+
@@ -177,6 +209,7 @@ func (p Release) lines() []string {
 		}
 	}
 	warn(p.WithFillers, "These incomplete copies have records without key and value, and stay locked. Save what you need, then delete them and hawser's ACLs")
+	warn(p.Incomplete, "The copies of these topics are not complete, so they can also lack older records and group offsets")
 	warn(p.Temporary, "These configs may be temporary. Compare them with your definitions, and remember that a shorter retention deletes records")
 	warn(p.MayEndWithFillers, "These topics may end with records without key and value. If so, remove them with kafka-delete-records.sh")
 	warn(p.Contested, "Keys of these topics may have the values of unmirrored records")

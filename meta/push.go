@@ -62,7 +62,7 @@ type Push struct {
 	Merge *PushDetails `json:"merge,omitempty"`
 	// Whole is set if the failback belongs to the switchover of its link, or the push leads to the standby of a pair.
 	Whole *PushWhole `json:"whole,omitempty"`
-	// Standby is set if it has begun as such a failback, with feature level 4.
+	// Standby is set if it has begun as such a failback or push, with feature level 4.
 	Standby PushStandby `json:"standby,omitzero"`
 
 	Error     string   `json:"error,omitempty"` // why the push has failed: an error code

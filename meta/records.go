@@ -263,6 +263,8 @@ type Link struct {
 	CreatedWith kafka.TopicID `json:"created_with,omitzero"`
 	// Returns has the last failback of each moved topic, by name. Replace the map to change it.
 	Returns map[string]*TopicReturn `json:"returns,omitempty"`
+	// Pair is set from the first push on, if the target is the standby of the source. It needs Pairs.
+	Pair *Pair `json:"pair,omitempty"`
 	// ReturnOf is set in the two hidden links that carry out the Returns of a move.
 	ReturnOf kafka.TopicID `json:"return_of,omitzero"`
 	// Clients is the link/state/apps.Side that clients were last sent to. It is empty if the link has never moved clients.

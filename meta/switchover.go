@@ -122,6 +122,18 @@ type Return struct {
 // Pairs is needed for a link whose target is the standby of its source. An older broker would take it for a move.
 var Pairs = Feature{10, "a standby on another Kafka"}
 
+// Pair says with which right this cluster changes the standby of a link. The undo on the standby has the same ID and Count (rule B6).
+type Pair struct {
+	ID   kafka.TopicID `json:"id"`
+	Undo string        `json:"undo"` // the topic on the standby
+	// Count rises with each switch and release. Switched says that it includes the link's failover.
+	Count    int64 `json:"count,omitempty"`
+	Switched bool  `json:"switched,omitempty"`
+	// EndedMs is when this cluster found that it must leave the standby alone, in Unix ms, or 0. Released says that 'hawser link release' is why.
+	EndedMs  int64 `json:"ended_ms,omitempty"`
+	Released bool  `json:"released,omitempty"`
+}
+
 // PushWhole marks a failback, or a push to a standby, that switches together with all topics of its link.
 type PushWhole struct {
 	// Creates says that the source lacked the topic. If it has one after all, nobody has allowed its deletion.

@@ -16,6 +16,8 @@ import (
 func describeRelease(r undo.Release, address string) cli.Release {
 	p := cli.Release{Undo: r.Topic, Vouched: r.Vouched, Users: r.Users, Topics: r.Where(func(t undo.Topic) bool { return !t.Fillers }),
 		WithFillers: r.Where(func(t undo.Topic) bool { return t.Fillers }), Contested: r.Where(func(t undo.Topic) bool { return t.Contested })}
+	p.Standby = r.Pair != nil
+	p.Incomplete = r.Where(func(t undo.Topic) bool { return t.Incomplete && !t.Fillers })
 	if r.AtMs > 0 {
 		p.CompleteMs = &r.AtMs
 	}

@@ -44,14 +44,19 @@ func release(ctx context.Context, dial Dial, o cli.ReleaseOptions) error {
 		return err
 	}
 	defer cluster.Close()
-	list, hint, err := undosOf(ctx, cluster, o.Link)
+	found, err := findUndos(ctx, cluster)
+	var list []undo.Undo
+	var hint string
+	if err == nil {
+		list, hint, err = undosOf(found, o.Link)
+	}
 	switch {
 	case len(o.Topics) > 0:
 		return releaseTopics(ctx, cluster, list, o)
 	case err != nil:
 		return err
 	case len(list) == 0:
-		return releaseBare(ctx, cluster, hint, o)
+		return releaseBare(ctx, cluster, hint, slices.Contains(found.Released, o.Link), o)
 	}
 	for _, u := range list {
 		if err := releaseOne(ctx, cluster, u, o); err != nil {
@@ -64,14 +69,18 @@ func release(ctx context.Context, dial Dial, o cli.ReleaseOptions) error {
 const markLine = "Create   a mark of the release of %s, so that a returning hawser sets no fence, and refuses writes"
 
 // releaseBare marks the release of a link without an undo. It fails afterwards if something may still keep producers out: only a person knows
-// whose fences those are. hint says why the undo may have been missed, and can be empty.
-func releaseBare(ctx context.Context, cluster *source.Cluster, hint string, o cli.ReleaseOptions) error {
+// whose fences those are. hint says why the undo may have been missed, and can be empty. isRepeated says that the cluster is a standby which
+// was released before, so that a DENY which looks like a lock belongs to the applications.
+func releaseBare(ctx context.Context, cluster *source.Cluster, hint string, isRepeated bool, o cli.ReleaseOptions) error {
 	authority, err := undo.ReadAuthority(ctx, cluster)
 	if err != nil {
 		return err
 	}
-	shown := cli.Release{Changes: []string{fmt.Sprintf(markLine, "link '"+o.Link+"'")}}
-	unread := addCopies(ctx, cluster, authority.ACLs, o.Source["bootstrap.servers"], &shown) // the mark matters more
+	shown := cli.Release{Repeated: isRepeated, Changes: []string{fmt.Sprintf(markLine, "link '"+o.Link+"'")}}
+	var unread error // the mark matters more
+	if !isRepeated {
+		unread = addCopies(ctx, cluster, authority.ACLs, o.Source["bootstrap.servers"], &shown)
+	}
 	if agreed, err := o.Confirm(shown); !agreed {
 		return err
 	}
@@ -157,16 +166,16 @@ func releaseOne(ctx context.Context, cluster *source.Cluster, u undo.Undo, o cli
 	return showDenying(ctx, cluster, describeRelease(final, address), o)
 }
 
-// undosOf returns the undos of a link. If there is none, hint can say why that may be a mistake.
-func undosOf(ctx context.Context, cluster *source.Cluster, link string) (own []undo.Undo, hint string, _ error) {
+func findUndos(ctx context.Context, cluster *source.Cluster) (undo.Found, error) {
 	topics, err := cluster.Topics(ctx, nil)
 	if err != nil {
-		return nil, "", fmt.Errorf("list the topics of the source: %w", err)
+		return undo.Found{}, fmt.Errorf("list the topics of the source: %w", err)
 	}
-	found, err := undo.Find(ctx, cluster, topics, len(topics))
-	if err != nil {
-		return nil, "", err
-	}
+	return undo.Find(ctx, cluster, topics, len(topics))
+}
+
+// undosOf returns the undos of a link. If there is none, hint can say why that may be a mistake.
+func undosOf(found undo.Found, link string) (own []undo.Undo, hint string, _ error) {
 	var others []string
 	for _, u := range found.Undos {
 		if u.Name == link {

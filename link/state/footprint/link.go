@@ -97,7 +97,7 @@ func (l Link) Fences() (list []*meta.Fence) {
 	return list
 }
 
-// Locking lists the failbacks of the whole link that have not opened or restored their source. They share its undo.
+// Locking lists the failbacks of the whole link, or the pushes of a pair, that have not opened or restored their topics. They share its undo.
 func (l Link) Locking() []*meta.Push {
 	return slices.DeleteFunc(stored.PushesOver(l.Image, l.ID), func(p *meta.Push) bool {
 		stage := stored.StageOf(p)

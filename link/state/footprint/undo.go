@@ -4,6 +4,9 @@ import (
 	"maps"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/configplan"
+	"github.com/hawserio/hawser/link/state/moveplan"
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
@@ -18,6 +21,40 @@ type Undo struct {
 	// Principals has those of the failbacks with a lock, by login. Like is a topic whose number of replicas the undo gets.
 	Principals map[string]string
 	Like       string
+	// Pair is nil unless the cluster is the standby of a pair. Name is then that of the link which the operator commands.
+	Pair *UndoPair
+	Name string
+}
+
+// UndoPair says which hawser is in charge of a pair, and which Kafka is live (rule B6). It is stored as JSON.
+type UndoPair struct {
+	ID    kafka.TopicID `json:"id"`
+	Live  string        `json:"live"`  // the ID of the live Kafka
+	Own   string        `json:"own"`   // the ID of the Kafka that has this undo
+	Count int64         `json:"count"` // as in meta.Pair
+}
+
+// Released returns the pair after a release.
+func (p *UndoPair) Released() *UndoPair {
+	return &UndoPair{ID: p.ID, Live: p.Own, Own: p.Own, Count: p.Count + 1}
+}
+
+// Overrules reports whether a hawser that has stored own must change nothing. Another ID with a lower count is that of its predecessor.
+func (p *UndoPair) Overrules(own *UndoPair) bool {
+	return p != nil && own != nil && (p.Count > own.Count || p.Count == own.Count && p.ID != own.ID)
+}
+
+// Pair returns what the undo must say if the link leads to the standby of a pair, and otherwise nil.
+func (l Link) Pair() *UndoPair {
+	owner, target := stored.PairOver(l.Image, l.ID), l.Image.Links[l.ID]
+	if owner == nil || owner.Pair == nil || target == nil {
+		return nil
+	}
+	p := &UndoPair{ID: owner.Pair.ID, Live: owner.RemoteClusterID, Own: target.RemoteClusterID, Count: owner.Pair.Count}
+	if owner.Pair.Switched {
+		p.Live = p.Own
+	}
+	return p
 }
 
 // UndoTopic is what must be undone for one topic. It is stored as JSON.
@@ -33,6 +70,10 @@ type UndoTopic struct {
 	Purged  bool `json:"purged,omitempty"`
 	// Contested says that keys may have the values of unmirrored records.
 	Contested bool `json:"contested,omitempty"`
+	// Only the topics of a pair have these. Incomplete says that the copy has never caught up, or has stopped. Settled says that the topic has the
+	// retention that the guard of its link allows.
+	Incomplete bool `json:"incomplete,omitempty"`
+	Settled    bool `json:"settled,omitempty"`
 }
 
 // Final returns the changes that a release makes to the configs of the topic.
@@ -42,7 +83,22 @@ func (u UndoTopic) Final(t pushplan.Target) map[string]*string {
 	for name, value := range u.Carried {
 		final[name] = &value
 	}
+	if u.Settled {
+		maps.DeleteFunc(final, func(name string, want *string) bool { return Has(t, name, want) || u.shortens(t, name, want) })
+	}
 	return final
+}
+
+// shortens reports whether a change would let the topic remove records sooner. A shorter retention may be an accident that the guard still holds
+// back, and the undo may be seconds older than a longer one.
+func (u UndoTopic) shortens(t pushplan.Target, name string, want *string) bool {
+	value := u.Changed[name].Value
+	if want != nil {
+		value = *want
+	}
+	// A table can still have the policy of its first copy.
+	becomesTable := name == configplan.CleanupPolicy && u.Changed[name].Value == value && configplan.Compacts(value)
+	return !becomesTable && moveplan.RemovesMore(name, t.Configs[name], value)
 }
 
 // UndoName returns the topic of the link's undo, or "".
@@ -73,11 +129,19 @@ func (l Link) Undo(carried func(*meta.Push) map[string]string) Undo {
 			u.Like = f.Name
 		}
 	}
+	u.Pair = l.Pair()
+	if u.Pair != nil {
+		u.Name = stored.PairOver(l.Image, l.ID).Name
+	}
+	copied := aclplan.IndexACLs(Copied(l.Image, l.ID))
 	for _, p := range l.Locking() {
-		name, merged, step := p.Target.Name, p.Merged(), stored.FillStep(p)
+		name, merged := p.Target.Name, p.Merged()
 		u.Topics[name] = UndoTopic{ID: p.Target.ID, ACLs: With(u.Topics[name].ACLs, stored.PlanACLs(p.Target.Lock)...), Changed: p.Target.Changed,
-			Temporary: merged.Temporary, Carried: carried(p), Fillers: step.MayShow() || step.Open() && stored.StageOf(p) == pushplan.Preparing,
+			Temporary: merged.Temporary, Carried: carried(p), Fillers: StaysLocked(p),
 			Purged: MayEndWithFillers(p), Contested: merged.LiveWins && merged.Contested && !p.Standby.Repaired}
+		if stored.PolicyOf(p).Final {
+			u.Topics[name] = ofPair(u.Topics[name], p, copied.Of(name))
+		}
 		if Locks(p) {
 			put(&u.Principals, p.Login, p.Principal)
 		}
@@ -86,6 +150,20 @@ func (l Link) Undo(carried func(*meta.Push) map[string]string) Undo {
 		}
 	}
 	return u
+}
+
+// ofPair completes the topic of a pair. A copied ACL that equals one of the lock belongs to the applications, so a release must leave it.
+func ofPair(t UndoTopic, p *meta.Push, copied []aclplan.ACL) UndoTopic {
+	t.ACLs = With(nil, aclplan.WithoutACLs(stored.PlanACLs(t.ACLs), copied)...)
+	t.Incomplete = stored.InFirstCopy(p) || p.Error != ""
+	t.Settled = p.Merged().Settled
+	return t
+}
+
+// StaysLocked reports whether a release must leave the topic of a push closed, because its consumers could get fillers (rule F12).
+func StaysLocked(p *meta.Push) bool {
+	step := stored.FillStep(p)
+	return step.MayShow() || step.Open() && stored.StageOf(p) == pushplan.Preparing || !p.Failback && p.Merged().HidesStart
 }
 
 // MayEndWithFillers reports whether a failback writes fillers for deleted records, which it then deletes.

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/pushplan"
@@ -36,4 +37,32 @@ func AwaitsCuts(img *meta.Image, p *meta.Push) bool {
 // that arrive after that choice are removed (rule B1).
 func AwaitsLastCut(img *meta.Image, p *meta.Push) bool {
 	return AwaitsCuts(img, p) && StepOf(img, Owner(p)) == pushplan.StepStopping
+}
+
+// PairOver returns the pair whose pushes go over a link, or nil. A pair that is being deleted has lost its target, and only its pushes name it.
+func PairOver(img *meta.Image, target kafka.TopicID) *meta.Link {
+	if link := MoveOver(img, target); IsPair(link) {
+		return link
+	} else if link != nil {
+		return nil
+	}
+	for _, p := range img.Pushes {
+		if p.Link == target && PolicyOf(p).Final {
+			return img.Links[Owner(p)]
+		}
+	}
+	return nil
+}
+
+// PairEnd says why this cluster changes nothing on the standby of a pair any more (rule B6). It is empty if it still does. link can be nil.
+func PairEnd(link *meta.Link) string {
+	if link == nil || link.Pair == nil || link.Pair.EndedMs == 0 {
+		return ""
+	}
+	cause := "The undo on the standby shows that another hawser is in charge of it, or that it has become live since the backup of this hawser."
+	if link.Pair.Released {
+		cause = "The standby was made live with 'hawser link release'."
+	}
+	return cause + " This hawser changes nothing there, and has not fenced the source for that, so keep applications on only one Kafka. " +
+		"Save the records that you need from the mirror topics, and then run '" + shellword.Command("hawser link delete", link.Name, "--with-live-mirrors") + "'."
 }

@@ -125,8 +125,10 @@ func Released(img *meta.Image, link kafka.TopicID) bool {
 }
 
 // StandsBy reports whether the source of a failback can delete and compact records while it is written to. Translated offsets are found by
-// counting records, so they need all.
-func StandsBy(p *meta.Push) bool { return p.Standby.Undo != "" && MethodOf(p).KeepsOffsets() }
+// counting records, so they need all. The standby of a pair has an undo too, but it removes records as the target of a move does.
+func StandsBy(p *meta.Push) bool {
+	return p.Failback && p.Standby.Undo != "" && MethodOf(p).KeepsOffsets()
+}
 
 // LinkFence returns the fence of a whole link, or nil.
 func LinkFence(img *meta.Image, link kafka.TopicID) *meta.Fence {

@@ -22,6 +22,8 @@ func (s State) isPair() bool { return stored.IsPair(s.Link) }
 
 func (f *failover) failOverPair(inOutage bool) {
 	switch {
+	case stored.PairEnd(f.Link) != "":
+		f.Mistake = Note{Kind: Quoted, Text: stored.PairEnd(f.Link)}
 	case f.rq.AsOfMs != 0:
 		f.Mistake = Note{Kind: ChoosesNoState}
 	case f.rq.KeepTorn:

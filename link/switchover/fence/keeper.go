@@ -43,6 +43,8 @@ type Pushes interface {
 	Heed(ctx context.Context, target source.Target, seen undo.Authority, gone bool) error
 	// Release stores the release of the whole link, or ends the failbacks of some released topics. No undo has served it.
 	Release(ctx context.Context, whole bool, topics []kafka.TopicID) error
+	// EndPair stores that this cluster must leave the standby of a pair alone. released says that it was made live by a release.
+	EndPair(ctx context.Context, released bool) error
 	// Carried returns the configs that a failback sets at its end, and Point the time up to which the source has all records.
 	Carried(*meta.Push) map[string]string
 	Point() time.Time

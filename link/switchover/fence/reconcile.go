@@ -261,6 +261,9 @@ func (p *pass) apply(ctx context.Context) error {
 	if p.needsUndo(len(add.Create) > 0) && !p.StoreUndo(ctx) {
 		return errUndoWaits
 	}
+	if stored.PairEnd(stored.PairOver(p.Broker.Metadata.Image(), p.Link)) != "" { // the undo has just shown that
+		return errOverruled
+	}
 	if newPatterns && p.undo.failed {
 		p.plainer.plain = true
 		return errNoPattern

@@ -22,6 +22,8 @@ const undoWait = 10 * time.Second
 
 var errNoUndo = errors.New("the failback has begun beside an older version of hawser, so the source also has no retention. Cancel it, and prepare it again")
 
+var errOverruled = errors.New("another hawser is in charge of it")
+
 type undoState struct {
 	journal                undo.Journal
 	undeleted              string // the last one whose deletion has failed, and may still take effect
@@ -36,9 +38,13 @@ func (k *Keeper) StoreUndo(ctx context.Context) bool {
 	return k.noteUndo(k.Broker.Now(), k.writeUndo(ctx, k.Pushes.Point(), nil))
 }
 
-// StoreOutage also stores the records of access, which has the ACLs and quotas of the outage. at is the last point that the source has reached.
-func (k *Keeper) StoreOutage(ctx context.Context, at time.Time, access func() (map[string]any, error)) {
-	k.noteUndo(k.Broker.Now(), k.writeUndo(ctx, at, access))
+// StoreOutage also stores the records of access, which has the ACLs and quotas that a release applies. It can be nil. at is the last point that
+// the source has reached. It reports whether all was stored.
+func (k *Keeper) StoreOutage(ctx context.Context, at time.Time, access func() (map[string]any, error)) bool {
+	began := k.Broker.Now()
+	err := k.writeUndo(ctx, at, access)
+	k.noteUndo(began, err)
+	return err == nil
 }
 
 // noteUndo takes the result of a try that began at a time.
@@ -98,6 +104,9 @@ func (k *Keeper) writeUndo(ctx context.Context, at time.Time, access func() (map
 			if err := s.journal.Open(ctx, c.Target, cmp.Or(content.Like, name), principal, stored.PlanACLs(content.Patterns)...); err != nil {
 				return err
 			}
+			if s.journal.Pair().Overrules(content.Pair) {
+				return cmp.Or(k.Pushes.EndPair(ctx, false), errOverruled)
+			}
 			return s.journal.Set(ctx, c.Target, k.Broker.Now(), replaced, undo.Records(link, content))
 		})
 		if err != nil || access == nil {
@@ -138,6 +147,9 @@ func (k *Keeper) EndUndo(ctx context.Context, ending []*meta.Push) (ends bool, a
 		return false, ""
 	}
 	k.noteUndo(k.Broker.Now(), nil) // the next undo gets its own time
+	if err != nil && !ending[0].Failback {
+		return true, fmt.Sprintf("Delete topic '%s' on the target. Hawser could not: %v", name, err)
+	}
 	if err != nil {
 		return true, fmt.Sprintf("Delete topic '%s' on the source. Hawser could not: %v", name, err)
 	}

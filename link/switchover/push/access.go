@@ -42,6 +42,8 @@ type granter struct {
 	last     *access.Copies // nil before the first decision
 	spared   []aclplan.ACL  // see access.Move
 	sparedAt time.Time
+	decided  access.Facts // of the last decision
+	changes  int          // counts the decisions that have changed the target
 
 	shown accessState // guarded by mu
 }
@@ -114,7 +116,7 @@ func (g *granter) round(ctx context.Context, target source.Target) (shown, chang
 	if err != nil {
 		return false, false, err
 	}
-	g.last = &copies
+	g.last, g.decided = &copies, facts
 	if hasNone {
 		return true, false, nil
 	}
@@ -131,7 +133,11 @@ func (g *granter) round(ctx context.Context, target source.Target) (shown, chang
 	if shown, err = g.fences.Copy(ctx, target, seen, wanted, g.target.Principal); err == nil {
 		err = g.report(ctx, copies, set)
 	}
-	return shown, differs(facts, copies), err
+	changed = differs(facts, copies)
+	if changed {
+		g.changes++
+	}
+	return shown, changed, err
 }
 
 // differs reports whether a decision changes the target or the record.

@@ -412,6 +412,7 @@ func (r *shaper) addCarried(ctx context.Context, target source.Target, j *job, t
 		if err != nil {
 			return err
 		}
+		r.noteFinalConfigs(j, t)
 		for name, value := range moved {
 			changes[j.Target.Name] = with(changes[j.Target.Name], name, value)
 		}

@@ -116,6 +116,7 @@ func (r *locker) applyLocks(ctx context.Context, jobs []*job) (done bool, err er
 		if done || err != nil {
 			j.live.lockedFor, j.live.lockedAt = j.Principal, r.broker.Now()
 		}
+		j.live.lockLost = j.live.lockLost && !done
 		// The keeper may have added to the lock, or ended the push.
 		if now := img.Pushes[j.ID()]; now != nil && now.Run == j.Run && (now.Stage != j.Stage || !slices.Equal(now.Target.Lock, j.Target.Lock)) {
 			j.Push = now

@@ -190,7 +190,7 @@ func (r *Runner) beginMove(ctx context.Context) {
 	r.mu.Lock()
 	stored.ForgetGone(img, r.refusals)
 	r.mu.Unlock()
-	if _, blocked := r.link.Blocked(); move == nil || blocked || r.link.Settings().Paused {
+	if _, blocked := r.link.Blocked(); move == nil || blocked || r.link.Settings().Paused || stored.PairEnd(move) != "" {
 		return
 	}
 	list := r.spareNewTopics(ctx, img, move, r.unpushed(ctx, img, move))

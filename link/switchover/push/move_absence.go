@@ -24,7 +24,8 @@ import (
 )
 
 // While this cluster was away, or after the moment of its backup, a topic may have opened on the target. Then only the operator knows whose it is
-// (rule F26).
+// (rule F26). The standby of a pair is different as long as its undo says that it stands by. A missing lock is then the work of a tool, and hawser
+// sets it again, unless another producer has written to the topic (rule B6).
 
 // storeConfirmed remembers the locks that all brokers have just shown. One that was only stored may never have been created.
 func (r *locker) storeConfirmed(ctx context.Context, jobs []*job) error {
@@ -114,18 +115,28 @@ func (r *Runner) look(ctx context.Context, target source.Target, jobs []*job) er
 		return err
 	}
 	exists, signs := aclplan.ACLSet(acls, true), map[*job]string{}
+	isGone := func(j *job) bool { return len(footprint.Gone(j.Push, exists)) > 0 }
+	standsBy, err := r.standby.stillStandBy(ctx, target, where(jobs, isGone))
+	if err != nil {
+		return err
+	}
 	written, unread := foreignWrites(ctx, target, jobs, found)
 	for _, j := range jobs {
 		t := found[j.Target.Name]
 		switch hidden := cmp.Or(checkVisible(j, t), unread[j]); {
-		case (t.Exists || hidden != nil) && len(footprint.Gone(j.Push, exists)) > 0:
-			signs[j] = "its lock there is gone"
+		case standsBy[j] && written[j]:
+			signs[j] = "its lock there is gone, and it has records that hawser has not written"
+		case (t.Exists || hidden != nil) && isGone(j) && !standsBy[j]:
+			signs[j] = "hawser was away, and its lock there is gone"
 		case written[j] && !j.isHalted() && !j.handsOverNewTopic():
-			signs[j] = "it has records there that hawser has not written"
+			signs[j] = "hawser was away, and it has records there that hawser has not written"
 		case hidden != nil && stored.Running(j.Push):
 			r.failed(ctx, j, errcode.New(mirror.Reason(errcode.Of(hidden)), hidden.Error()))
 		default:
 			j.live.watchedAt = r.broker.Now()
+			if standsBy[j] {
+				j.live.lockLost, j.live.lockedAt = true, time.Time{}
+			}
 			r.show(j, mirror.Problem{})
 		}
 	}
@@ -142,7 +153,7 @@ func (r *Runner) hold(ctx context.Context, jobs []*job, signs map[*job]string, e
 			return
 		}
 		rec.Error = stored.MayBeLive
-		rec.ErrorText = fmt.Sprintf("The topic may be live on the target: hawser was away, and %s. Hawser changes nothing of it. If it has moved, run "+
+		rec.ErrorText = fmt.Sprintf("The topic may be live on the target: %s. Hawser changes nothing of it. If it has moved, run "+
 			"%s. To lock it and go on with its move, run %s. Both commands take several topics, or --pattern.", signs[j],
 			r.command("complete", j.Target.Name), r.command("create", j.Target.Name))
 		if slices.ContainsFunc(footprint.Gone(rec, exists), aclplan.ACL.IsReadLock) { // readers may have started
@@ -153,7 +164,7 @@ func (r *Runner) hold(ctx context.Context, jobs []*job, signs map[*job]string, e
 		return err
 	}
 	for _, j := range jobs {
-		j.live.awaits, j.live.watchedAt = false, r.broker.Now()
+		j.live.awaits, j.live.watchedAt, j.live.lockLost = false, r.broker.Now(), false
 		if stored.Running(j.Push) {
 			j.live.awaits, j.live.watchedAt = true, time.Time{}
 			r.show(j, mirror.Problem{})

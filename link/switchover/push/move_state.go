@@ -54,6 +54,7 @@ func (r *Runner) targetState(img *meta.Image) moveplan.TargetState {
 	}
 	r.granter.state().addTo(&s)
 	r.addSuccessors(img, &s)
+	r.addPairState(img, &s)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for id, t := range r.newTopics {

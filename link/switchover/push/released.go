@@ -36,11 +36,15 @@ func (r *standby) maySteer(ctx context.Context) bool {
 	jobs := where(r.locking(img), func(j *job) bool { return j.stage().After(pushplan.OnReleased) != "" })
 	var err error
 	switch {
+	case r.pairHasEnded():
+		return false
 	case len(r.locking(img)) == 0:
 		r.mu.Lock()
 		*s = standbyState{}
 		r.mu.Unlock()
 	case len(jobs) == 0 || stored.StepOf(img, r.id) == pushplan.StepOpening || plant.On("release-unseen"):
+	case jobs[0].policy().Final:
+		err = r.watchPair(ctx, img, jobs)
 	case stored.Released(img, r.id):
 		err = r.endReleased(ctx, jobs)
 	case r.broker.Now().Sub(s.watchedAt) >= undo.WatchEvery:
@@ -93,6 +97,9 @@ func (r *standby) watch(ctx context.Context, img *meta.Image, jobs []*job) error
 // Heed implements fence.Pushes (rule F19). Failbacks end when watch finds them unlocked.
 func (r *standby) Heed(ctx context.Context, target source.Target, seen undo.Authority, gone bool) error {
 	img := r.broker.Metadata.Image()
+	if r.pair() != nil {
+		return r.heedPair(ctx, img, seen)
+	}
 	step, name := stored.StepOf(img, r.id), r.undoName(img)
 	switch marked, copies := seen.Releases(name, false), len(r.locking(img)) > 0; {
 	case !step.Open() || step == pushplan.StepOpening || stored.Released(img, r.id) || plant.On("release-unseen"):

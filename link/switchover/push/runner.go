@@ -115,8 +115,8 @@ func NewRunner(leader *writer.Leader, link Link, name string) *Runner {
 	r.assessor = &assessor{tracker: t, surveys: map[surveyKey]*survey{}}
 	r.prober = &prober{tracker: t}
 	r.stager = &stager{tracker: t}
-	r.standby = &standby{tracker: t}
 	r.granter = &granter{tracker: t}
+	r.standby = &standby{tracker: t, granter: r.granter}
 	r.locker = &locker{tracker: t, granter: r.granter}
 	shapes := &shaper{tracker: t}
 	fills := &filler{tracker: t, locker: r.locker, shaper: shapes}
@@ -184,6 +184,9 @@ func (r *Runner) Step(ctx context.Context) (rest time.Duration) {
 	if r.broker.Metadata.Image().Restore.Waits(r.id) {
 		return r.awaitRestore(ctx)
 	}
+	if r.standby.pairHasEnded() {
+		return r.leaveStandby(ctx)
+	}
 	if !r.tidy(ctx) {
 		r.fences.Look(ctx)
 		return r.fences.Step(ctx)
@@ -211,7 +214,11 @@ func (r *Runner) Step(ctx context.Context) (rest time.Duration) {
 		}
 	}
 	r.keepWaitingLocked(ctx)
+	if r.standby.pairHasEnded() {
+		return 0
+	}
 	r.granter.syncInTime(ctx)
+	r.standby.storePairUndo(ctx, r.standby.shown.At)
 	rest = r.fences.Step(ctx)
 	switch {
 	case r.busy:
@@ -277,6 +284,9 @@ func (r *Runner) runStage(ctx context.Context, stage pushplan.Stage, jobs []*job
 		return err
 	}
 	r.locker.keepLocks(bounded, jobs)
+	if r.standby.pairHasEnded() { // the look at the locks has found that
+		return nil
+	}
 	if err := r.watchGroups(bounded, target, jobs); err != nil {
 		return err
 	}

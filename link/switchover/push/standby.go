@@ -17,11 +17,12 @@ import (
 )
 
 // The failback of a whole link makes its source a standby. This file begins that. point.go syncs its groups, undo.go stores how to unlock it, and
-// released.go notices that someone has done so.
+// released.go notices that someone has done so. For the standby of a pair, pair_undo.go and pair_watch.go add to those two.
 
 // standby owns the groups of that source, and watches it for a release.
 type standby struct {
 	*tracker
+	granter *granter
 	standbyState
 }
 
@@ -35,6 +36,7 @@ type standbyState struct {
 	starts  cutStarts
 
 	storedAt time.Time // of the undo
+	pairUndo pairUndo
 
 	// watchedAt is when the source was last seen to be still locked, and heldAt when it was first seen not to be. tracker.mu guards both.
 	watchedAt, heldAt time.Time
@@ -71,6 +73,9 @@ func (r *tracker) undoName(img *meta.Image) string { return r.fences.View(img).U
 
 // chooseStandby makes new failbacks of the whole link those of a standby, unless the cluster has older brokers.
 func (e *execution) chooseStandby(ctx context.Context, list []candidate) error {
+	if slices.ContainsFunc(list, func(c candidate) bool { return stored.PolicyOf(c.rec).Final }) {
+		return e.joinPair(ctx, list)
+	}
 	if len(list) == 0 || !stored.PolicyOf(list[0].rec).Leads {
 		return nil
 	}

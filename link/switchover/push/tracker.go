@@ -125,6 +125,7 @@ type live struct {
 	// The lock on the target's topic (lock.go).
 	lockedAt  time.Time // when the lock was last checked
 	lockedFor string    // the principal of the link at that time
+	lockLost  bool      // the standby of a pair has lost it while this broker was watching
 
 	// Fillers (fill_clean.go, fill_roll.go).
 	unclean int32                // a partition that was last seen with fillers

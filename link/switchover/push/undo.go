@@ -22,10 +22,11 @@ const undoEvery = 2 * pointEvery
 
 // storeUndo updates the undo, also with the ACLs and quotas of the outage. at is the last point that the source has reached.
 func (r *standby) storeUndo(ctx context.Context, target source.Target, at time.Time) {
-	r.storedAt = r.broker.Now()
-	if !r.link.Settings().Push.Move.IsZero() {
+	if r.pair() != nil {
+		r.storePairUndo(ctx, at)
 		return
 	}
+	r.storedAt = r.broker.Now()
 	r.fences.StoreOutage(ctx, at, func() (map[string]any, error) {
 		s := r.broker.Metadata.Image().Switchovers[r.id]
 		found, err := r.wholeAccess().Compare(ctx, target, s != nil && s.Rebuilt, nil)
@@ -44,7 +45,11 @@ func (r *standby) storeUndo(ctx context.Context, target source.Target, at time.T
 
 // Carried implements fence.Pushes.
 func (r *standby) Carried(rec *meta.Push) map[string]string {
-	return r.jobOf(r.broker.Metadata.Image(), rec).live.carried
+	j := r.jobOf(r.broker.Metadata.Image(), rec)
+	if j.policy().Final {
+		return r.configsAtRelease(j)
+	}
+	return j.live.carried
 }
 
 // Point implements fence.Pushes.

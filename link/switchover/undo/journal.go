@@ -18,6 +18,7 @@ import (
 	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/compare"
 	"github.com/hawserio/hawser/link/state/configplan"
+	"github.com/hawserio/hawser/link/state/footprint"
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/topicplan"
 )
@@ -122,10 +123,9 @@ func (j *Journal) Open(ctx context.Context, target source.Target, like, principa
 		}
 	}
 	if principal != "" {
-		existing := authority.ACLs
-		lock, _ := aclplan.Lock(existing, j.Topic, principal)                                                         // where nothing can be locked, the operator has accepted that
-		own := slices.DeleteFunc(denials(existing, j.Topic), func(a aclplan.ACL) bool { return !a.Shuts(principal) }) // the credentials have changed
-		if err := cmp.Or(authority.Refusal, target.CreateACLs(ctx, denials(aclplan.Beyond(patterns, lock, j.Topic), j.Topic)), target.DeleteACLs(ctx, own)); err != nil {
+		missing := missingLock(authority, j.Topic, principal, patterns)
+		own := slices.DeleteFunc(denials(slices.Clone(authority.ACLs), j.Topic), func(a aclplan.ACL) bool { return !a.Shuts(principal) }) // the credentials have changed
+		if err := cmp.Or(authority.Refusal, target.CreateACLs(ctx, missing), target.DeleteACLs(ctx, own)); err != nil {
 			return err
 		}
 	}
@@ -135,6 +135,21 @@ func (j *Journal) Open(ctx context.Context, target source.Target, like, principa
 		return err
 	}
 	return kafka.Errorf(kafka.LeaderNotAvailable, "topic '%s' is being created", j.Topic)
+}
+
+// missingLock returns the DENYs without which others can write to an undo. Where nothing can be locked, the operator has accepted that.
+func missingLock(authority Authority, topic, principal string, patterns []aclplan.ACL) []aclplan.ACL {
+	lock, _ := aclplan.Lock(authority.ACLs, topic, principal)
+	return denials(aclplan.Beyond(patterns, lock, topic), topic)
+}
+
+// Pair returns what an administrator has written about a pair, or nil. The journal must be open.
+func (j *Journal) Pair() *footprint.UndoPair {
+	var link Link
+	if !j.own || json.Unmarshal(j.values[KeyLink], &link) != nil {
+		return nil
+	}
+	return link.Pair
 }
 
 func denials(list []aclplan.ACL, topic string) []aclplan.ACL {
@@ -195,6 +210,9 @@ func (j *Journal) Set(ctx context.Context, target source.Target, now time.Time, 
 	authority, err := ReadAuthority(ctx, target)
 	if err == nil && !authority.Open {
 		err = state(ctx, target, entries)
+	}
+	if err == nil && j.Pair() != nil { // a standby gets the ACLs of writers after its undo, and a tool may remove the lock at any time
+		err = target.CreateACLs(ctx, missingLock(authority, j.Topic, j.principal, j.patterns))
 	}
 	if Refused(err) { // a release can still print the values
 		return cmp.Or(j.write(ctx, target, now, next), fmt.Errorf("create the ACL that vouches for topic '%s': %w", j.Topic, err))

@@ -1,4 +1,5 @@
-// Package undo keeps, in a compacted topic of the source, what makes that cluster live again if hawser is lost after a failover (rule F15).
+// Package undo keeps, in a compacted topic of the source, what makes that cluster live again if hawser is lost after a failover (rule F15). The
+// standby of a pair has one too, for the day on which hawser and the live Kafka are both lost (rule B6).
 // Package fence writes it, and 'hawser link release' applies it without a broker. docs/format/undo.md has the format.
 package undo
 
@@ -29,8 +30,8 @@ const (
 	KeyAccess   = "access/"
 )
 
-// Version is that of the format. Version 1 lacks KeyPatterns.
-const Version = 2
+// Version is that of the format. Version 1 lacks KeyPatterns, and version 2 lacks Link.Pair. An undo has the lowest one that can hold it.
+const Version = 3
 
 // Link is the record about the whole failback.
 type Link struct {
@@ -39,6 +40,8 @@ type Link struct {
 	// AtMs is the Unix time in ms up to which the source has all records and group offsets; 0 if it has not caught up.
 	AtMs  int64    `json:"at_ms,omitempty"`
 	Users []string `json:"users,omitempty"` // whose passwords have changed during the outage
+	// Pair is set if the cluster is the standby of another Kafka.
+	Pair *footprint.UndoPair `json:"pair,omitempty"`
 }
 
 // Topic is what must be undone for one topic.
@@ -49,7 +52,10 @@ func Records(link Link, content footprint.Undo) map[string]any {
 	records := map[string]any{}
 	link.Version = 1
 	if content.Whole {
-		link.Version, records[KeyPatterns] = Version, content.Patterns
+		link.Version, records[KeyPatterns] = 2, content.Patterns
+	}
+	if content.Pair != nil {
+		link.Version, link.Name, link.Pair = Version, content.Name, content.Pair
 	}
 	records[KeyLink] = link
 	for name, t := range content.Topics {

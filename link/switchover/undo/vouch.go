@@ -28,6 +28,9 @@ func voucher(topic string, values map[string][]byte) []aclplan.ACL {
 		var link Link
 		if key == KeyLink && json.Unmarshal(value, &link) == nil {
 			value = fmt.Appendf(nil, "%d %q %q", link.Version, link.Name, link.Users)
+			if p := link.Pair; p != nil {
+				value = fmt.Appendf(value, " %s %q %q %d", p.ID, p.Live, p.Own, p.Count)
+			}
 		}
 		sum.Write(fmt.Appendf(nil, "%d %d %s%s", len(key), len(value), key, value))
 	}
