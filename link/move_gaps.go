@@ -80,6 +80,7 @@ func (e *execution) planGaps(ctx context.Context, list []stored.Mirror, target *
 			}
 			if !l.CaughtUp.IsZero() {
 				p.Behind = max(lastContact.Sub(l.CaughtUp), 0)
+				p.Unheard = min(lastContact.Sub(l.LastContact), p.Behind)
 			}
 			topics[i].Partitions = append(topics[i].Partitions, p)
 		}

@@ -38,6 +38,8 @@ type Partition struct {
 	// Lag is how many offsets only the source had, or Unknown. In that case, Behind is for how long the copy had not caught up.
 	Lag    int64
 	Behind time.Duration
+	// Unheard is for how long the source had been answering without news of this partition. Lag is from before that.
+	Unheard time.Duration
 	// Removed is how many mirrored offsets the failover removes, to keep transactions whole. The source has those too.
 	Removed int64
 	// PeakRate is in offsets per second. It is 0 if it is unknown.
@@ -49,6 +51,8 @@ func Short(p Partition) int64 {
 	lacked := float64(p.Lag)
 	if p.Lag == Unknown {
 		lacked = p.PeakRate * p.Behind.Seconds()
+	} else if p.Unheard > lead { // the room covers a shorter time
+		lacked += p.PeakRate * p.Unheard.Seconds()
 	}
 	lacked += float64(p.Removed)
 	room := max(margin*p.PeakRate*lead.Seconds(), least)

@@ -18,6 +18,8 @@ func TestShort(t *testing.T) {
 		"a busy one":                   {Partition{PeakRate: 17_000}, 680_000},
 		"a measured lag":               {Partition{Lag: 8802, Behind: time.Hour, PeakRate: 50}, 10_802},
 		"an estimated lag":             {Partition{Lag: Unknown, Behind: time.Minute, PeakRate: 50}, 5000},
+		"a lag from a minute ago":      {Partition{Lag: 7, Unheard: time.Minute, PeakRate: 50}, 5007},
+		"a lag from a moment ago":      {Partition{Lag: 7, Unheard: time.Second, PeakRate: 50}, 2007},
 		"nothing is known":             {Partition{Lag: Unknown}, 100},
 		"a source with an absurd end":  {Partition{Lag: 1<<63 - 1}, 100_000_000},
 		"a source with an absurd rate": {Partition{PeakRate: 1e30}, 100_000_000},
