@@ -54,6 +54,8 @@ func (ls *Links) Fence(ctx context.Context, link string, cmd fence.Command) ([]f
 	}
 	list, err := r.pushes.Fence(ctx, cmd)
 	switch {
+	case err == nil && cmd.Lift:
+		return warnOfTwoLive(img, rec, list), nil
 	case err == nil:
 		return list, nil
 	case obstacle.Of(err).Blocks():

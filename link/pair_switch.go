@@ -3,6 +3,7 @@ package link
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/kafka"
@@ -10,7 +11,9 @@ import (
 	"github.com/hawserio/hawser/link/recovery/rewind"
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/switchover/fence"
 	"github.com/hawserio/hawser/link/switchover/protect"
+	"github.com/hawserio/hawser/meta"
 )
 
 // The switch of a pair is the failover of a protecting link whose topics open on the target. This file connects it with the pushes to that target.
@@ -65,6 +68,23 @@ func (e *execution) checkPair(step pushplan.Step) error {
 	}
 	return badRequest("The target of cluster link '%s' is a standby, which becomes live with all topics at once. To do that, run '%s'.", e.link.Name,
 		shellword.Command("hawser link failover", e.link.Name))
+}
+
+func refuseReturn(pair *meta.Link) error {
+	return badRequest("The target of cluster link '%s' is a standby, and hawser cannot return from it. Delete the link, and create one in the "+
+		"other direction.", pair.Name)
+}
+
+// warnOfTwoLive adds a warning to the fences that a command lifts after the standby of a pair has become live.
+func warnOfTwoLive(img *meta.Image, link *meta.Link, lifted []fence.Info) []fence.Info {
+	if step := stored.StepOf(img, link.ID); !stored.IsPair(link) || !step.Open() || step == pushplan.StepFencing {
+		return lifted
+	}
+	for i := range lifted {
+		lifted[i].Warnings = append(lifted[i].Warnings, fmt.Sprintf("The target is live, so both Kafkas accept writes without this fence. Hawser "+
+			"copies nothing between them. To fence the source again, run '%s'.", shellword.Command("hawser link fence", link.Name)))
+	}
+	return lifted
 }
 
 // addGaps gives each topic of the last cut of a pair its own gap.

@@ -37,6 +37,9 @@ func (ls *Links) Push(ctx context.Context, link string, cmd push.Command) ([]pus
 	if err := ls.checkPush(rec, cmd); err != nil {
 		return nil, err
 	}
+	if stored.IsPair(rec) && cmd.Verb == push.Failback {
+		return nil, refuseReturn(rec)
+	}
 	if err := ls.checkConfirmed(rec); err != nil && cmd.Verb != push.CancelFailback && cmd.Verb != push.Delete {
 		return nil, err
 	}

@@ -99,8 +99,7 @@ func (ls *Links) Protect(ctx context.Context, name string, rq protect.Request) (
 func (ls *Links) Switch(ctx context.Context, name string, cmd protect.Command) (api.SwitchPlan, error) {
 	whole, rec, err := ls.whole(name)
 	if err == nil && stored.IsPair(rec) && cmd.Failback != nil {
-		return api.SwitchPlan{}, badRequest("The target of cluster link '%s' is a standby, and hawser cannot return from it. Delete the link, and "+
-			"create one in the other direction.", name)
+		return api.SwitchPlan{}, refuseReturn(rec)
 	}
 	if err == nil && stored.TargetName(rec) != "" && !stored.IsPair(rec) && cmd.Failover == nil {
 		return ls.returnAll(ctx, rec, cmd)

@@ -177,9 +177,10 @@ func (c *connection) describeUsers(_ *kmsg.DescribeUserSCRAMCredentialsRequest, 
 	resp.ErrorCode = int16(c.onCluster("DESCRIBE"))
 }
 
-func (c *connection) listTransactions(_ *kmsg.ListTransactionsRequest, resp *kmsg.ListTransactionsResponse) {
+func (c *connection) listTransactions(req *kmsg.ListTransactionsRequest, resp *kmsg.ListTransactionsResponse) {
 	for id, t := range c.transactions {
-		if cmp.Or(c.may("DESCRIBE", "TRANSACTIONAL_ID", id), c.coordinates(kafka.TransactionStateTopic, id)) == kafka.None {
+		isWanted := len(req.StateFilters) == 0 || slices.Contains(req.StateFilters, t.State.String())
+		if isWanted && cmp.Or(c.may("DESCRIBE", "TRANSACTIONAL_ID", id), c.coordinates(kafka.TransactionStateTopic, id)) == kafka.None {
 			resp.TransactionStates = append(resp.TransactionStates, kmsg.ListTransactionsResponseTransactionState{TransactionalID: id,
 				ProducerID: t.ProducerID, TransactionState: t.State.String()})
 		}

@@ -90,6 +90,15 @@ func (p *Producer) Write(tp kafka.TopicPartition, records ...batch.Record) (kafk
 	return p.c.write(tp, pack(spec, records...))
 }
 
+// Enlist adds a partition to the transaction, as a client does before it sends a batch. The partition gets a marker even if none follows.
+func (p *Producer) Enlist(tp kafka.TopicPartition) error {
+	defer p.c.lock()()
+	if code := p.c.check(p.user, "WRITE", "TOPIC", tp.Topic); code != kafka.None {
+		return code
+	}
+	return failure(p.enlist(tp))
+}
+
 // Commit adds the offset of a group to the transaction.
 func (p *Producer) Commit(group string, tp kafka.TopicPartition, offset kafka.Offset) error {
 	defer p.c.lock()()
@@ -224,9 +233,27 @@ func (c *connection) describeTransactions(req *kmsg.DescribeTransactionsRequest,
 	for _, id := range req.TransactionalIDs {
 		t, known := c.transactions[id]
 		code := cmp.Or(c.may("DESCRIBE", "TRANSACTIONAL_ID", id), c.coordinates(kafka.TransactionStateTopic, id), when(!known, kafka.TransactionalIDNotFound))
-		resp.TransactionStates = append(resp.TransactionStates, kmsg.DescribeTransactionsResponseTransactionState{TransactionalID: id,
-			ErrorCode: int16(code), State: t.State.String(), ProducerID: t.ProducerID, ProducerEpoch: t.ProducerEpoch})
+		row := kmsg.DescribeTransactionsResponseTransactionState{TransactionalID: id, ErrorCode: int16(code)}
+		if code == kafka.None {
+			row.State, row.ProducerID, row.ProducerEpoch = t.State.String(), t.ProducerID, t.ProducerEpoch
+			row.TimeoutMillis, row.StartTimestamp, row.Topics = t.TimeoutMillis, t.StartTimestamp, c.describableTopics(t)
+		}
+		resp.TransactionStates = append(resp.TransactionStates, row)
 	}
+}
+
+// describableTopics returns the partitions of a transaction, without the topics that the user may not describe.
+func (c *connection) describableTopics(t kmsg.TxnMetadataValue) (list []kmsg.DescribeTransactionsResponseTransactionStateTopic) {
+	partitions := map[string][]int32{}
+	for _, topic := range t.Topics {
+		if c.may("DESCRIBE", "TOPIC", topic.Topic) == kafka.None {
+			partitions[topic.Topic] = append(partitions[topic.Topic], topic.Partitions...)
+		}
+	}
+	for _, name := range sorted(partitions) {
+		list = append(list, kmsg.DescribeTransactionsResponseTransactionStateTopic{Topic: name, Partitions: partitions[name]})
+	}
+	return list
 }
 
 // Deliver appends a batch as if its request arrived now.

@@ -23,6 +23,7 @@ var (
 		kmsg.OffsetFetch, kmsg.ListGroups, kmsg.DescribeGroups, kmsg.ConsumerGroupDescribe, kmsg.DescribeConfigs, kmsg.DescribeACLs,
 		kmsg.DescribeClientQuotas, kmsg.DescribeUserSCRAMCredentials, kmsg.DescribeLogDirs, kmsg.DescribeCluster, kmsg.DescribeProducers,
 		kmsg.ShareGroupDescribe, kmsg.DescribeShareGroupOffsets, kmsg.StreamsGroupDescribe, kmsg.ListConfigResources, kmsg.DescribeQuorum,
+		kmsg.ListTransactions, kmsg.DescribeTransactions,
 		kmsg.Key(protocol.Hello), kmsg.Key(protocol.DescribeMirrors), kmsg.Key(protocol.Chain), kmsg.Key(protocol.DescribeACLs),
 		kmsg.Key(protocol.DescribeAncestors)}
 	// writes are those of failbacks, fences and forwarding.

@@ -159,7 +159,7 @@ func (d *stepping) drain(terms meta.Terms) {
 	if d.awaitsQuiet() || d.awaitsTopics() || d.fencesFirst() && d.awaitsFences(terms) {
 		return
 	}
-	if d.awaits(Action{Verb: AskEnds, Topics: names(d.Topics, follows)}) || d.awaitsStorage() {
+	if d.awaitsCoordinators(terms) || d.awaits(Action{Verb: AskEnds, Topics: names(d.Topics, follows)}) || d.awaitsStorage() {
 		return
 	}
 	gone := names(d.Topics, func(t Topic) bool {
@@ -189,7 +189,11 @@ func (d *stepping) drain(terms meta.Terms) {
 	}
 	for _, kind := range []Kind{TopicGone, EndsUnknown, StillWritten, RecordsLeft, TransactionOpen} {
 		if list := lacking[kind]; len(list) > 0 {
-			d.waitInDrain(Note{Kind: kind, Names: list, Text: d.Ends[list[0]].Why})
+			n := Note{Kind: kind, Names: list, Text: d.Ends[list[0]].Why}
+			if ids := d.Unended[list[0]]; kind == TransactionOpen && len(ids) > 0 {
+				n.Cause = &Note{Kind: OfTransactionalIDs, Names: ids}
+			}
+			d.waitInDrain(n)
 			if kind == StillWritten {
 				d.Memory.Written = those(list, func(name string) bool { return !terms.MayLoseAll(name) })
 			}
@@ -217,6 +221,13 @@ func (d *stepping) drain(terms meta.Terms) {
 	default:
 		d.awaits(last)
 	}
+}
+
+// awaitsCoordinators asks the live Kafka of a pair for its open transactions. One without a record shows in no log, but still ends with a marker,
+// which would take an offset that the standby gives to a new record. The log ends must be asked for afterwards, so that they include the markers
+// of the transactions that have ended. A switch from a damaged source leaves a gap instead.
+func (d *stepping) awaitsCoordinators(terms meta.Terms) bool {
+	return d.isPair() && !terms.Damaged && d.awaits(Action{Verb: AskTransactions, Topics: names(d.Topics, follows)})
 }
 
 // awaitsQuiet lets the look begin at the moment when the quiet time ends. It decides nothing, because all questions follow.
@@ -252,7 +263,7 @@ func (d *stepping) lacks(t Topic, terms meta.Terms) (_ Kind, allowed bool) {
 		return RecordsLeft, terms.MayLose(t.Name, slices.Concat(broken, e.Behind)) && d.since(terms.DrainMs) > terms.Pause()/2
 	case len(broken) > 0:
 		return EndsUnknown, terms.MayLose(t.Name, broken) || plant.On("loss-not-confirmed")
-	case d.Here[t.Name].OpenTransaction:
+	case d.Here[t.Name].OpenTransaction || len(d.Unended[t.Name]) > 0:
 		return TransactionOpen, terms.Damaged || terms.MayLoseAll(t.Name)
 	}
 	return None, false

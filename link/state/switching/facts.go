@@ -52,6 +52,7 @@ const (
 	AskSinks         Verb = "ask-sinks"          // Sinks
 	AskConnectors    Verb = "ask-connectors"     // Connectors
 	AskDeletedGroups Verb = "ask-deleted-groups" // DeletedGroups
+	AskTransactions  Verb = "ask-transactions"   // Unended
 )
 
 // These actions change one of the clusters. Each can be repeated, and lists the topics that refuse it in Facts.Refused.
@@ -134,6 +135,8 @@ type Facts struct {
 	Pushed    map[kafka.TopicID][]kafka.Offset
 	Lacking   []string
 	Returning []string // topics that a failover brings back, sorted
+	// Unended has the transactional IDs for which the source will still write a marker, by topic.
+	Unended map[string][]string
 
 	MirroredThere map[string]bool          // topics that another hawser mirrors from this one; nil if unknown
 	Pairs         map[string]roleplan.Pair // topics that one of two hawsers has mirrored from the other; nil if unknown

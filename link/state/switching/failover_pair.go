@@ -66,12 +66,24 @@ func (f *failover) planStandby() {
 	if len(closed) > 0 {
 		f.block(aboutEach(StandbyRefuses, closed), obstacle.Wait, obstacle.Leave)
 	}
+	if list := those(f.diverged(f.moving), not(f.agreed.MayLoseAny)); len(list) > 0 {
+		f.block(Note{Kind: StandbyDiverged, Names: list}, obstacle.AcceptLoss, obstacle.Leave)
+	}
+}
+
+// diverged lists the topics of which the standby has records that the live Kafka has lost. Their copies never catch up.
+func (s State) diverged(topics []Topic) []string {
+	return names(topics, func(t Topic) bool { return stored.MayOpenDiverged(s.pushToTarget(t)) })
 }
 
 // awaitsNearStandby reports whether the standby is too far behind for a planned switch to take the live Kafka from its producers.
 func (d *stepping) awaitsNearStandby(topics []Topic) bool {
 	if !d.isPair() || d.Target == nil {
 		return false
+	}
+	if list := d.diverged(topics); len(list) > 0 {
+		d.giveUp(Note{Kind: StandbyDiverged, Names: list, Remedies: []obstacle.Remedy{obstacle.AcceptLoss}}, d.terms())
+		return true
 	}
 	if d.Target.Problem.Code != "" {
 		d.wait(Note{Kind: TargetIsDown, Text: d.Target.Problem.Text})

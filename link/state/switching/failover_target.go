@@ -188,7 +188,7 @@ func (f *failover) planLackOnTarget() {
 	f.checkRPO(rpo)
 	f.Report.RPOMs = millis(rpo)
 	f.Summary.about(TargetLacksTopics, those(f.LastMissing, not(f.Settings.Unneeded)))
-	f.Warnings.about(OpensAsOnTarget, names(f.moving, func(t Topic) bool { return stored.MayOpenDiverged(f.pushToTarget(t)) }))
+	f.Warnings.about(OpensAsOnTarget, f.diverged(f.moving))
 	if f.isPair() || f.needs(Action{Verb: AskHere}) { // the last cut of a pair keeps transactions and groups whole
 		return
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -72,6 +73,24 @@ func (r *Runner) askEnds(ctx context.Context, job Job) error {
 		job.Facts.Ends[c.mirror.Topic.Name] = e
 	}
 	return ctx.Err()
+}
+
+func (r *Runner) askTransactions(ctx context.Context, job Job) error {
+	src, err := r.Remote.Source()
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, endsMax)
+	defer cancel()
+	open, err := src.OpenTransactions(ctx)
+	if err != nil {
+		return fmt.Errorf("ask the source for its open transactions: %w", err)
+	}
+	job.Facts.Unended = map[string][]string{}
+	for _, m := range job.mirrors() {
+		job.Facts.Unended[m.Topic.Name] = slices.Sorted(slices.Values(open[m.Rec.SourceTopic]))
+	}
+	return nil
 }
 
 // awaitQuiet uses the quiet time for work that would otherwise delay the last checks. A comparison opens their connections. The fence and

@@ -231,6 +231,7 @@ var actions = map[switching.Verb]func(*Runner, context.Context, Job) error{
 	switching.CleanUp:          asAdmin((*Runner).cleanUp),
 
 	switching.AskApplications: (*Runner).askApplications,
+	switching.AskTransactions: (*Runner).askTransactions,
 	switching.AskUse:          (*Runner).askUse,
 	switching.AskSinks:        (*Runner).askSinks,
 	switching.ReleaseMembers:  (*Runner).releaseMembers,

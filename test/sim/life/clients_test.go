@@ -16,6 +16,7 @@ import (
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
+	"github.com/hawserio/hawser/test/stubtest"
 )
 
 // side is a cluster as its clients see it.
@@ -138,6 +139,7 @@ func clientVerbs(w *world) {
 		"write":   w.write,
 		"commit":  w.commit,
 		"consume": w.consume,
+		"enlist":  w.enlist,
 		"read":    func(rq request) (any, error) { return texts(read(rq, rq.tp)), nil },
 		"table":   func(rq request) (any, error) { return slices.Sorted(maps.Values(table(read(rq, rq.tp)))), nil },
 		"offset": func(rq request) (any, error) {
@@ -255,6 +257,11 @@ func (w *world) send(rq request, records []batch.Record) (err error) {
 		w.acknowledge(rq, t, base, records)
 	}
 	return err
+}
+
+// enlist adds a partition of Kafka to a transaction, and writes nothing.
+func (w *world) enlist(rq request) (any, error) {
+	return "", w.transactionOf(rq).producer.(*stubtest.Producer).Enlist(rq.tp)
 }
 
 func (w *world) commit(rq request) (any, error) {
