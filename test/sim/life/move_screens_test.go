@@ -1,7 +1,6 @@
 package life
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -13,7 +12,6 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/rest/api"
-	"github.com/hawserio/hawser/test/stubtest"
 )
 
 // screensStory is a move whose applications stop and start at random, while Kafkas and single brokers hang, throttle or die, also at once.
@@ -97,15 +95,6 @@ func (s *screensStory) longFirstCopy() {
 	s.live(36)
 }
 
-// accident is something that goes wrong for a while.
-type accident struct {
-	kind       string // two of a kind do not overlap, because the end of one would end the other
-	begin, end func()
-	// silences has the brokers that do not answer meanwhile, which belong to the target if ofTarget is set.
-	silences []int32
-	ofTarget bool
-}
-
 // accidents lets up to three overlap. Each begins while the earlier ones last, and they end in any order.
 func (s *screensStory) accidents() {
 	if len(s.lasting) == 0 && s.chance(7) {
@@ -115,7 +104,7 @@ func (s *screensStory) accidents() {
 	s.to.KeepProducers(4 * time.Minute) // as for other late requests
 	var begun []*accident
 	for range pick(s.world, 1, 2, 2, 3) {
-		a := s.drawAccident()
+		a := s.drawAccident(s.excuse)
 		if !slices.ContainsFunc(s.lasting, func(other *accident) bool { return other.kind == a.kind }) {
 			s.begin(a)
 			begun = append(begun, a)
@@ -140,67 +129,6 @@ func (s *screensStory) end(a *accident) {
 	a.end()
 	s.remember()
 	s.lasting = slices.DeleteFunc(s.lasting, func(other *accident) bool { return other == a })
-}
-
-// kafkaSide is one of the two Kafkas, with hawser's user there.
-type kafkaSide struct {
-	*stubtest.Cluster
-	name, user string
-}
-
-func (s *screensStory) sides() []kafkaSide {
-	return []kafkaSide{{s.kafka, "kafka", "hawser"}, {s.to.Cluster, "target", "carrier"}}
-}
-
-func (s *screensStory) drawAccident() *accident {
-	side := pick(s.world, s.sides()...)
-	brokers := pick(s.world, []int32{1}, []int32{2}, []int32{1, 2})
-	each := func(format string) func() {
-		return func() {
-			for _, id := range brokers {
-				s.do(side.name+format, id)
-			}
-		}
-	}
-	switch s.random.IntN(8) {
-	case 0, 1:
-		return &accident{side.name + " is silent", each(" hang %d"), each(" resume %d"), brokers, side.name == "target"}
-	case 2:
-		return s.death(side, brokers)
-	case 3, 4:
-		return s.throttle(side, brokers, pick(s.world, "read", "write"), 600)
-	case 5:
-		return &accident{kind: side.name + " is far", begin: each(fmt.Sprintf(" delay %%d %dms", 100+s.random.IntN(700))), end: each(" delay %d 0s")}
-	}
-	crash := func() {
-		s.do("crash")
-		s.excuse()
-	}
-	return &accident{kind: "crash", begin: crash, end: func() {}}
-}
-
-func (s *screensStory) death(side kafkaSide, brokers []int32) *accident {
-	each := func(what string, do func(*stubtest.Broker)) func() {
-		return func() {
-			s.note("the brokers %v of %s %s", brokers, side.name, what)
-			for _, id := range brokers {
-				do(side.Broker(id))
-			}
-		}
-	}
-	return &accident{side.name + " is silent", each("die", (*stubtest.Broker).Down), each("return", (*stubtest.Broker).Up), brokers, side.name == "target"}
-}
-
-// throttle limits the bytes per second that hawser may read or write on some brokers.
-func (s *screensStory) throttle(side kafkaSide, brokers []int32, way string, rate int) *accident {
-	begin := func() {
-		s.note("the quota applies on the brokers %v", brokers)
-		for id := int32(1); id <= 2; id++ {
-			side.Broker(id).Exempt(!slices.Contains(brokers, id))
-		}
-		s.do("%s throttle %s %s %d", side.name, side.user, way, rate)
-	}
-	return &accident{kind: side.name + " throttles", begin: begin, end: func() { s.do("%s throttle %s %s 0", side.name, side.user, way) }}
 }
 
 // lookAway lets time pass in which no status begins a check.
