@@ -31,8 +31,8 @@ type pairUndo struct {
 	changes  int // granter.changes at the last update
 }
 
-// pair returns the link that the operator commands, if this one leads to its standby, and otherwise nil.
-func (r *tracker) pair() *meta.Link { return stored.PairOver(r.broker.Metadata.Image(), r.id) }
+// pairLink returns the link that the operator commands, if this one leads to its standby, and otherwise nil.
+func (r *tracker) pairLink() *meta.Link { return stored.PairOver(r.broker.Metadata.Image(), r.id) }
 
 // changePair stores a change of the record of the pair. change gets the zero value if there is none yet.
 func (r *tracker) changePair(ctx context.Context, change func(*meta.Pair)) error {
@@ -57,7 +57,7 @@ func (r *tracker) changePair(ctx context.Context, change func(*meta.Pair)) error
 
 // joinPair gives new pushes the undo of their pair. The first ones choose it.
 func (e *execution) joinPair(ctx context.Context, list []candidate) error {
-	link := e.pair()
+	link := e.pairLink()
 	if why := stored.PairEnd(link); why != "" {
 		return errcode.Invalid(why)
 	}
@@ -71,7 +71,7 @@ func (e *execution) joinPair(ctx context.Context, list []candidate) error {
 				*p = first
 			}
 		})
-		link = e.pair()
+		link = e.pairLink()
 		if err != nil || link == nil {
 			return err
 		}
@@ -87,7 +87,7 @@ func (e *execution) joinPair(ctx context.Context, list []candidate) error {
 // countSwitch tells the undo that the standby is live, before the first lock goes. Topics that stay closed keep the undo, and a hawser from an
 // older backup must not lock the others again.
 func (r *standby) countSwitch(ctx context.Context) error {
-	link := r.pair()
+	link := r.pairLink()
 	if link == nil || link.Pair == nil || link.Pair.Switched || stored.StepOf(r.broker.Metadata.Image(), link.ID) != pushplan.StepHere {
 		return nil
 	}
@@ -109,7 +109,7 @@ func (r *standby) storePairUndo(ctx context.Context, at time.Time) {
 	s, img := &r.pairUndo, r.broker.Metadata.Image()
 	isOutdated := s.changes != r.granter.changes || s.hasPoint == at.IsZero()
 	isDue := !r.broker.Now().Before(s.dueAt) || isOutdated && !s.failed
-	if !isDue || r.pair() == nil || r.pairHasEnded() {
+	if !isDue || r.pairLink() == nil || r.pairHasEnded() {
 		return
 	}
 	// The last pushes remove the undo before they end, and it must not come back.

@@ -27,7 +27,7 @@ import (
 
 var errLockLost = errcode.New(mirror.BrokerUnavailable, "a lock on the standby is gone, so hawser first looks for other producers")
 
-func (r *standby) pairHasEnded() bool { return stored.PairEnd(r.pair()) != "" }
+func (r *standby) pairHasEnded() bool { return stored.PairEnd(r.pairLink()) != "" }
 
 // watchPair returns an error unless this cluster is still in charge of the standby. The jobs have not opened their topics.
 func (r *standby) watchPair(ctx context.Context, img *meta.Image, jobs []*job) error {
@@ -123,7 +123,7 @@ func (r *standby) EndPair(ctx context.Context, released bool) error {
 		return err
 	}
 	r.broker.Logger.Warn("the standby was released or taken over, so this cluster changes nothing there", "link", r.name, "released", released)
-	if link := r.pair(); link != nil && released && r.broker.Audit != nil {
+	if link := r.pairLink(); link != nil && released && r.broker.Audit != nil {
 		r.broker.Audit(event.AuditEntry{Verb: "source-released", Link: link.Name})
 	}
 	return r.discardPushes(ctx) // at once, because the leaders go on writing until then

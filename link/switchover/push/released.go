@@ -97,7 +97,7 @@ func (r *standby) watch(ctx context.Context, img *meta.Image, jobs []*job) error
 // Heed implements fence.Pushes (rule F19). Failbacks end when watch finds them unlocked.
 func (r *standby) Heed(ctx context.Context, target source.Target, seen undo.Authority, gone bool) error {
 	img := r.broker.Metadata.Image()
-	if r.pair() != nil {
+	if r.pairLink() != nil {
 		return r.heedPair(ctx, img, seen)
 	}
 	step, name := stored.StepOf(img, r.id), r.undoName(img)

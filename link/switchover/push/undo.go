@@ -22,7 +22,7 @@ const undoEvery = 2 * pointEvery
 
 // storeUndo updates the undo, also with the ACLs and quotas of the outage. at is the last point that the source has reached.
 func (r *standby) storeUndo(ctx context.Context, target source.Target, at time.Time) {
-	if r.pair() != nil {
+	if r.pairLink() != nil {
 		r.storePairUndo(ctx, at)
 		return
 	}
