@@ -108,16 +108,18 @@ func (w *world) expectReturned(topics []string) {
 	w.shows("kafka offset t-000 billing", "2")
 }
 
-// The step that creates the hidden copies times out, and they are stored while the next step works through its older list of topics.
+// The step that creates the hidden copies times out, and they are stored while the next step works through its older list of topics. That
+// step begins many copies at once, so more than those must still be on their way.
 func TestLateCopiesDoNotDoubleAReturn(t *testing.T) {
 	t.Parallel()
 	simulate(t, 0, func(w *world) {
 		topics := w.moveMany(40)
-		w.script("target delay 1 200ms", "target delay 2 200ms", "hawser link failback prod --prepare --yes --no-wait")
+		w.script("target delay 1 20ms", "target delay 2 20ms", "hawser link failback prod --prepare --yes --no-wait")
 		for stored.ReturnLink(w.image(), w.image().LinkIDs[linkName]) == nil {
 			w.do("pass 10ms")
 		}
-		w.script("metadata late 1 4s", "pass 15s", "metadata late 0", "target delay 1 0s", "target delay 2 0s", "hawser link failback prod --yes")
+		w.script("metadata late 1 16s", "pass 20s", "metadata late 0", "pass 16s")
+		w.script("target delay 1 0s", "target delay 2 0s", "hawser link failback prod --yes")
 		w.expectReturned(topics)
 	})
 }
