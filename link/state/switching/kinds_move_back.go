@@ -16,14 +16,15 @@ var (
 		"That needs a login that may change ACLs there. If you have none, stop their producers yourself, and {{.Use `REPAIR`}}.")
 	MayReturn = kind("", "These topics have failed over: {{.List}}. They can stay on the target, or return. To return all moved topics to the source, "+
 		"see the plan with '{{if .Yes}}{{.Run `failback` `--dry-run`}}{{else}}{{.Run `failback` `--admin-config` `FILE` `--dry-run`}}{{end}}'.")
-	HaveReturned = kind("", "Back on the source: {{.List}}. Start their applications with {{.SourceAddress}}. To move them to the target again "+
-		"instead, {{.UsePromotion}}.")
+	HaveReturned = kind("", "Back on the source: {{.List}}. Start their applications with {{.SourceAddress}}.{{if not .Yes}} To move them to the "+
+		"target again instead, {{.UsePromotion}}.{{end}}")
 
 	ReturnIsPrepared = kind("", "Prepared to return to the source: {{.List}}. Stop their applications on the target, and repeat the failback without "+
 		"--prepare. To keep them on the target, use --cancel.")
 	ReturnIsStranded = kind("RETURN_PROBLEM", "The source may have become writable in a failback, so the target refuses writes to these topics: "+
-		"{{.List}}. Hawser continues when it can. If the source is lost, make the target writable with '{{.AbandonReturns}}'. The target then lacks "+
-		"what the source has got since the failback, and gets no gap. So a reader that stores its own offsets, such as Flink or Spark, can skip new records.")
+		"{{.List}}. Hawser continues when it can, and cannot fail them over until then. If the source is lost, make the target writable with "+
+		"'{{.AbandonReturns}}'. The target then lacks what the source has got since the failback, and gets no gap. So a reader that stores its own "+
+		"offsets, such as Flink or Spark, can skip new records.")
 	ReturnIsAbandoned = kind("RETURN_PROBLEM", "You have given up the source during the failback of these topics, so they stay on the target: {{.List}}. "+
 		"The target can lack records that the source has got since. Keep producers away from the source, which may accept writes when it is back.")
 	ReturnWaits     = kind("", "The failback waits. {{.Text}}")

@@ -54,7 +54,9 @@ func (j *judging) migrating() {
 	if len(missing) > 0 {
 		j.Details.add(Note{Kind: NotMirroredYet, Names: missing, Yes: set.Manual || j.autoMirroringWaits(), Text: set.Prefix})
 	}
-	j.Details.about(HaveReturned, Returned(j.Migration))
+	if note := NoteOfReturned(j.Migration); len(note.Names) > 0 {
+		j.Details.add(note)
+	}
 	wave, ofRegistry := Wave(j.Migration)
 	j.Details.about(StopsRegistry, ofRegistry)
 	j.Details.about(CanMove, wave)

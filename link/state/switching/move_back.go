@@ -97,6 +97,14 @@ func (j *judging) unfencedAfterFailover() Advice {
 	return Advice{Names: open[:min(len(open), promotedMax)], NeedsLogin: !j.HasAdmin}
 }
 
+// NoteOfReturned is about the topics of Returned. It offers no promotion that an error or a silent source would hold up.
+func NoteOfReturned(m *api.Migration) Note {
+	cannotMove := func(row api.TopicRow) bool {
+		return row.Returned && (row.State == api.TopicBlocked || slices.Contains(row.WaitsFor, api.WaitsForSource))
+	}
+	return Note{Kind: HaveReturned, Names: Returned(m), Yes: slices.ContainsFunc(m.TopicRows, cannotMove)}
+}
+
 // returning lists the topics that are on their way back. Hawser may have no copy of them.
 func (j *judging) returning() []string {
 	return those(slices.Sorted(maps.Keys(j.link.Link.Returns)), func(name string) bool { return j.returnWaitsFor(name) != "" })
