@@ -27,6 +27,16 @@ func (s *survey) replaced() []*candidate {
 	return slices.DeleteFunc(s.accepted(), func(c *candidate) bool { return c.ret.Recreate == nil || len(c.out.Missing) > 0 })
 }
 
+// nameSpared says which topics stay as they are, although the operator has allowed their deletion.
+func (s *survey) nameSpared() {
+	spared := slices.DeleteFunc(s.accepted(), func(c *candidate) bool {
+		return c.ret.Recreate != nil || !c.source.Exists || !slices.Contains(s.cmd.Recreate, c.name)
+	})
+	if len(spared) > 0 {
+		s.warn("Hawser can continue these topics on the source, so it does not delete them in spite of --recreate: %s.", brief.Quoted(namesOf(spared)))
+	}
+}
+
 // tryReplacements leaves out a topic whose fence shuts the principal out until the return has begun. The return tries each topic again before it
 // deletes it. It also leaves out a topic that an earlier return has deleted already.
 func (s *survey) tryReplacements(ctx context.Context) error {

@@ -26,7 +26,7 @@ func (s *survey) keepOwn(ctx context.Context) error {
 	}
 	if s.broker.Require != nil && !s.cmd.ValidateOnly {
 		if err := s.broker.Require(ctx, meta.Seams); kafka.CodeOf(err) == kafka.InvalidRequest {
-			s.keepNothing(list, *kafka.MessageOf(err))
+			keepNothing(list, *kafka.MessageOf(err))
 			return nil
 		} else if err != nil {
 			return err
@@ -71,14 +71,11 @@ func (c *candidate) replace() {
 	c.out.Method = methodOf(c.ret)
 }
 
-// keepNothing is for a cluster with older brokers, which would take the kept records for a difference.
-func (s *survey) keepNothing(list []*candidate, why string) {
+// keepNothing is for a cluster with older brokers, which would take the kept records for a difference. It does not replace such a topic instead:
+// a dry run cannot know of those brokers, so its plan has said that the source keeps the records.
+func keepNothing(list []*candidate, why string) {
 	for _, c := range list {
-		switch {
-		case !c.keeps():
-		case slices.Contains(s.cmd.Recreate, c.name):
-			c.replace()
-		default:
+		if c.keeps() {
 			refuse(c.out, obstacle.New(obstacle.TopicRefused, "The source has records of '%s' that the target lacks. %s", c.name, why))
 		}
 	}
@@ -112,9 +109,17 @@ func (s *survey) keepTransactionsWhole(list []*candidate) {
 func (s *survey) describeKept(groups wayback.Groups) {
 	keeping := slices.DeleteFunc(s.accepted(), func(c *candidate) bool { return len(c.ret.Kept) == 0 })
 	var records int64
+	var repaired []string
 	for _, c := range keeping {
 		records += stored.KeptRecords(c.ret.Kept)
 		c.warnOfSlowGroups(groups)
+		if slices.ContainsFunc(slices.Collect(maps.Values(c.delivered())), func(n int64) bool { return n > 0 }) {
+			repaired = append(repaired, c.name)
+		}
+	}
+	if len(repaired) > 0 {
+		s.warn("The source gets the copies that a repair has delivered, and keeps their originals: %s. A reader that starts before the failover, "+
+			"such as a new group, gets both.", brief.Quoted(repaired))
 	}
 	if len(keeping) > 0 {
 		s.plan.Changes = slices.Insert(s.plan.Changes, 0, fmt.Sprintf("Keep the records that only the source has (up to %d), because the target has "+

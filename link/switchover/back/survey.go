@@ -128,6 +128,7 @@ func (s *survey) run(ctx context.Context) (err error) {
 		}
 		c.warnOfExpired()
 	}
+	s.nameSpared()
 	err = cmp.Or(s.checkGroups(ctx), s.compareTopics(ctx), s.compareQuotas(ctx))
 	s.refuseMissing()
 	if s.plan.IsRefused() { // a refusal changes nothing, and says more than the error
