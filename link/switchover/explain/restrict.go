@@ -69,7 +69,7 @@ func (r Reader) migration(s *api.LinkStatus) []string {
 		wave, ready = m.CanMove, m.OffsetsArrived
 	}
 	notes := sw.Notes{{Kind: sw.OffsetsArrived, Names: ready}, {Kind: sw.NotMirroredYet, Names: m.NotMirrored},
-		{Kind: sw.HaveReturned, Names: sw.Returned(m)}, {Kind: sw.StopsRegistry, Names: ofRegistry}, {Kind: sw.CanMove, Names: wave}}
+		sw.NoteOfReturned(m), {Kind: sw.StopsRegistry, Names: ofRegistry}, {Kind: sw.CanMove, Names: wave}}
 	return messages(s.LinkName, naming(s.Clusters, slices.DeleteFunc(notes, func(n sw.Note) bool { return len(n.Names) == 0 }))...)
 }
 
