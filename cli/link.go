@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -275,8 +276,12 @@ func (a *app) linkUpdate(use, short string) *cobra.Command {
 		if err := a.agreeToTarget(cmd.Context(), c, args[0], set, alterations(set, remove), dryRun, movePlan); err != nil {
 			return err
 		}
+		givenUp := lossGivenUp(cmd.Context(), c, args[0], set, remove)
 		if err := alterLink(cmd.Context(), c, args[0], alterations(set, remove), mode(dryRun), noValidate); err != nil {
 			return err
+		}
+		if givenUp != "" {
+			fmt.Fprintln(a.err, "Warning:", givenUp)
 		}
 		if set["bootstrap.servers"]+set["bootstrap.address.map"] != "" && len(protection.AdminConfigs) == 0 && !protection.RemoveAdmin {
 			a.noteAdminAddress(cmd.Context(), c, args[0])
@@ -297,6 +302,24 @@ func (a *app) linkUpdate(use, short string) *cobra.Command {
 		return a.protect(cmd.Context(), c, args[0], protection, dryRun)
 	}
 	return cmd
+}
+
+// lossGivenUp says what the target lacks, if an update removes it from its link. No screen can show that afterwards.
+func lossGivenUp(ctx context.Context, c *client.Client, link string, set map[string]string, remove []string) string {
+	target, isSet := set[config.TargetLink]
+	removesTarget := isSet && target == "" || slices.Contains(remove, config.TargetLink)
+	if !removesTarget {
+		return ""
+	}
+	const givesUp = " Removing the target gives that up: the status no longer shows it, and no repair can deliver it to the target."
+	status, _ := c.LinkStatus(ctx, link, false) // the update reports a link that is missing
+	if missing := missingOnTarget(status); missing != nil {
+		return "The target lacks " + missing.Text() + "." + givesUp
+	}
+	if hasCause(status, recordsMayBeMissing) {
+		return "The target can lack the last records of the source." + givesUp
+	}
+	return ""
 }
 
 func (a *app) noteAdminAddress(ctx context.Context, c *client.Client, link string) {

@@ -63,27 +63,35 @@ func (a *app) linkCheck() *cobra.Command {
 		}
 		report, err := c.Readiness(cmd.Context(), args[0], true)
 		if err == nil {
+			status, _ := c.LinkStatus(cmd.Context(), args[0], false) // the result of the check stands without it
+			if a.format == "human" && report.Loss != nil && missingOnTarget(status) != nil {
+				report.Loss.RecordsAtLeast = 0 // that is the lag of hawser's copy, and applications get the target's
+			}
 			err = a.printReadiness(report, all)
-			a.mentionStatus(cmd.Context(), c, args[0], report)
+			a.mentionStatus(args[0], report, status)
+		}
+		var stored string
+		if len(acknowledge) > 0 {
+			stored = "the acknowledgement is stored. The check is incomplete, because "
 		}
 		switch {
 		case err != nil || report.Ready:
 			return err
 		case report.Loss != nil && report.Loss.Topics > 0:
-			return fmt.Errorf("the source of link %q cannot be read. No finding prevents a failover", args[0])
+			return fmt.Errorf("%sthe source of link %q cannot be read. No finding prevents a failover", stored, args[0])
 		case report.Loss != nil:
-			return fmt.Errorf("the source of link %q cannot be read", args[0])
+			return fmt.Errorf("%sthe source of link %q cannot be read", stored, args[0])
 		}
 		return fmt.Errorf("link %q is not ready for %s. Fix the errors above, or accept one with --acknowledge CODE:SUBJECT", args[0], readyFor(report))
 	}
 	return cmd
 }
 
-// The check compares what applications need on both clusters, so it can be ready while a copy has stopped. mentionStatus says so.
-func (a *app) mentionStatus(ctx context.Context, c *client.Client, link string, report api.Readiness) {
-	status, err := c.LinkStatus(ctx, link, false)
-	if err != nil { // the result of the check stands without it
-		return
+// The check compares what applications need on both clusters, so it can be ready while a copy has stopped. mentionStatus says so,
+// and what a target is known to lack.
+func (a *app) mentionStatus(link string, report api.Readiness, status api.LinkStatus) {
+	if missing := missingOnTarget(status); missing != nil && a.format == "human" {
+		fmt.Fprintf(a.out, "The target lacks %s.\n", missing.Text())
 	}
 	mayMislead := report.Ready || status.Migration != nil
 	if !mayMislead || a.format != "human" {

@@ -30,6 +30,9 @@ const (
 	progressEvery = 5 * time.Second
 )
 
+// recordsMayBeMissing is the warning about topics that have failed over to a target, until hawser has compared them with the source.
+const recordsMayBeMissing = "RECORDS_MAY_BE_MISSING"
+
 // switchRun is one run of link failover or link failback.
 type switchRun struct {
 	*app
@@ -485,6 +488,9 @@ func (r *switchRun) follow(ctx context.Context, enough func(api.LinkStatus) bool
 				step, line, shown = p.Step, now, time.Now()
 			}
 			for _, cause := range status.Causes {
+				if cause.Code == recordsMayBeMissing { // its list grows with each topic that opens, and the status at the end has them all
+					continue
+				}
 				// Without the topics and numbers, which change.
 				reason := strings.Join(strings.FieldsFunc(cause.Message[strings.LastIndex(cause.Message, ": ")+1:], unicode.IsDigit), "")
 				if !said[reason] && len(said) < 20 && time.Since(shown) >= progressEvery/2 {

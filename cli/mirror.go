@@ -236,8 +236,8 @@ func (a *app) remarks(m api.Mirror) error {
 			lines = append(lines, fmt.Sprintf("Partition %d: %s", lag.Partition, clean(why)))
 		}
 		if lag.LagAtLeast > 0 && m.MirrorStatus != "STOPPED" {
-			lines = append(lines, fmt.Sprintf("Partition %d: the source had at least %d more records when it last responded.", lag.Partition,
-				lag.LagAtLeast))
+			lines = append(lines, fmt.Sprintf("Partition %d: the source had at least %d more %s when it last responded.", lag.Partition,
+				lag.LagAtLeast, lagUnit(m)))
 		}
 		if lag.ForwardedNotMirrored > 0 {
 			lines = append(lines, fmt.Sprintf("Partition %d: up to %d forwarded records are acknowledged, but not mirrored. A failover would lose them.",
@@ -260,7 +260,7 @@ func (a *app) remarks(m api.Mirror) error {
 
 // lacked describes what a stopped mirror topic was missing when it was stopped.
 func lacked(m api.Mirror) string {
-	line := "When it was stopped, it lacked " + sumLag(m.MirrorLags).String() + " records of the source"
+	line := "When it was stopped, it lacked " + sumLag(m.MirrorLags).String() + " " + lagUnit(m) + " of the source"
 	if sum := sumLag(m.MirrorLags); sum.unknown && sum.records == 0 {
 		line = "It is unknown how many source records were missing when the mirror topic was stopped"
 	} else if sum.records == 0 { // a source can get records after its last response

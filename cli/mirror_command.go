@@ -426,9 +426,9 @@ func stoppedTotals(v verb, mirrors []api.Mirror) string {
 		}
 		lags = append(lags, m.MirrorLags...)
 	}
-	accept := " They accept writes on this cluster."
+	accept, unit := " They accept writes on this cluster.", "Records"
 	if slices.ContainsFunc(mirrors, func(m api.Mirror) bool { return m.TargetLink != "" }) {
-		accept = " They accept writes on the target."
+		accept, unit = " They accept writes on the target.", "Offsets"
 	}
 	switch v.name {
 	case "promote":
@@ -437,7 +437,7 @@ func stoppedTotals(v verb, mirrors []api.Mirror) string {
 	default:
 		return ""
 	}
-	line := fmt.Sprintf("%s Records of the source that they are known to lack: %s.", accept, sumLag(lags))
+	line := fmt.Sprintf("%s %s of the source that they are known to lack: %s.", accept, unit, sumLag(lags))
 	if rpo := rpoOf(lags, time.Now()); rpo != nil {
 		line += fmt.Sprintf(" Highest RPO: %s.", rpoText("STOPPED", rpo))
 	}

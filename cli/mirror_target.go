@@ -60,6 +60,22 @@ func onTarget(m api.Mirror) string {
 	}
 }
 
+// lagUnit names what a lag counts. A link with a target says "records" only for those that hawser has counted.
+func lagUnit(m api.Mirror) string {
+	if m.LiveOn != "" {
+		return "offsets"
+	}
+	return "records"
+}
+
+// missingOnTarget is nil unless the link has a target that is known to lack something.
+func missingOnTarget(status api.LinkStatus) *api.Missing {
+	if status.Flow == nil || status.Flow.Target == nil {
+		return nil
+	}
+	return status.Flow.Target.Missing
+}
+
 func targetLines(m api.Mirror) []string {
 	switch {
 	case onTarget(m) == "":

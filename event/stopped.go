@@ -11,6 +11,8 @@ import (
 type MirrorStopped struct {
 	Link, Topic string
 	Partitions  []StoppedPartition
+	// TargetLacks is a lower bound in offsets, from the last contact with the source. It is 0 for a link without a target.
+	TargetLacks int64
 }
 
 // StoppedPartition is a partition of a stopped mirror topic. Unknown values are -1.
@@ -47,6 +49,8 @@ func (e MirrorStopped) String() string {
 	lag, unknown, rpoMs := e.sum()
 	lacked := fmt.Sprintf("%d records of the source are missing", lag)
 	switch {
+	case e.TargetLacks > 0:
+		lacked = fmt.Sprintf("At least %d offsets of the source are missing", e.TargetLacks)
 	case unknown == len(e.Partitions):
 		lacked = "It is unknown how many source records are missing"
 	case unknown > 0:

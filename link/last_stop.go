@@ -43,6 +43,9 @@ func (r *runner) reportStops(stopped []stored.Mirror, stops map[kafka.TopicID]*m
 			l := Lag{Partition: int32(p)}
 			end := stored.StopOf(img, rec.Topic, l.Partition)
 			lastStop(&l, rec, end)
+			if stored.TargetOf(img, r.id) != nil {
+				e.TargetLacks += min(l.AtLeast, lagMost)
+			}
 			var gap int64
 			if end != kafka.NoOffset {
 				gap = int64(max(img.Partitions[rec.Topic].List[p].GapEnd()-end, 0))

@@ -150,7 +150,7 @@ func (ls *Links) checkNothingLeft(ctx context.Context, link *meta.Link, force bo
 	status, err := r.whole.Status(ctx, protect.Passive)
 	status.Causes = slices.DeleteFunc(status.Causes, func(c api.Cause) bool {
 		isAccepted := c.Code == promoteplan.RecordsStranded && c.Severity != api.SeverityError || c.Code == switching.KeptOnSource.Label()
-		isJudgedAbove := c.Code == promoteplan.OffsetsStranded || c.Code == "SOURCE_DOWN"
+		isJudgedAbove := c.Code == promoteplan.OffsetsStranded || c.Code == api.SourceDown || c.Code == "LINK_PAUSED"
 		return isAccepted || isJudgedAbove
 	})
 	left = append(left, status.DeletionWarnings()...)

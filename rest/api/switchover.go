@@ -152,10 +152,10 @@ func (s LinkStatus) DeletionWarnings() (list []string) {
 			list = append(list, "Without the link, no repair can deliver these records. "+c.Message)
 		case "OFFSETS_STRANDED", "RECORDS_KEPT":
 			list = append(list, c.Message)
-		case "SOURCE_DOWN":
+		case "SOURCE_DOWN", "LINK_PAUSED":
 			if s.Flow != nil && s.Flow.Target != nil && s.Flow.Target.Missing != nil {
 				list = append(list, "The target lacks "+s.Flow.Target.Missing.Text()+". Without the link, no repair can deliver them when the source is back.")
-			} else if s.Clusters.TargetLink != "" {
+			} else if s.Clusters.TargetLink != "" && c.Code == SourceDown {
 				list = append(list, "The source does not answer, so it is unknown whether it has records or offsets that the target lacks.")
 			}
 		}

@@ -61,13 +61,15 @@ func (f *failover) failOverMove() {
 	case f.Step == pushplan.StepStopping:
 		f.Mode = api.Emergency
 		f.Summary.say(OpeningAlready)
-	case len(f.rq.Leave) > 0:
+	case len(f.rq.Leave) > 0 && len(without(names(f.Topics, every), f.rq.Leave)) == 0:
 		f.Mistake = Note{Kind: LeavesAll}
 	case f.needs(Action{Verb: PlanOpening}):
 	case len(f.Refused[PlanOpening]) > 0:
 		f.block(aboutEach(NoneCanOpen, f.Refused[PlanOpening]))
 	case len(f.Topics) == 0:
 		f.block(Note{Kind: NoTopics})
+	case len(f.rq.Leave) > 0:
+		f.finished(OthersHaveLeft)
 	default:
 		f.finished(AllHaveLeft)
 	}

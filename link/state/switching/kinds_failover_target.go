@@ -4,6 +4,7 @@ package switching
 var (
 	SilentSince       = kind("", "The source has not answered since {{.Date}}.")
 	AllHaveLeft       = kind("", "No topic is live on the source any more.")
+	OthersHaveLeft    = kind("", "Nothing is left to fail over. Only the topics of --leave are still live on the source.")
 	TargetLacks       = kind("", "The target lacks at least {{.Number `offset`}}: {{.First 3}}.")
 	TargetLacksTopics = kind("", "The target lacks {{.Count `topic`}} that only the source has: {{.List}}.")
 	MayTearOnTarget   = kind("", "Transactions can be incomplete in {{.List}}.")
