@@ -71,8 +71,8 @@ func (e *execution) checkPair(step pushplan.Step) error {
 }
 
 func refuseReturn(pair *meta.Link) error {
-	return badRequest("The target of cluster link '%s' is a standby, and hawser cannot return from it. Delete the link, and create one in the "+
-		"other direction.", pair.Name)
+	return badRequest("The standby of cluster link '%s' is a Kafka, and hawser cannot return from it. Move the topics back instead, as "+
+		"docs/standby.md describes.", pair.Name)
 }
 
 // warnOfTwoLive adds a warning to the fences that a command lifts after the standby of a pair has become live.

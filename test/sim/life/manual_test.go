@@ -21,7 +21,7 @@ import (
 const root = "../../../"
 
 // followedPages are the README, the guides and the pages for an outage.
-var followedPages = []string{"README", "move", "move-problems", "move-back", "migrate", "sharing", "protect", "confluent", "failover", "failback", "damage", "repair",
+var followedPages = []string{"README", "move", "move-problems", "move-back", "migrate", "sharing", "protect", "standby", "confluent", "failover", "failback", "damage", "repair",
 	"recovery", "release", "two-clusters", "troubleshooting", "mirrormaker"}
 
 // TestManual follows each page with its script in testdata/manual. It fails if the script leaves out a command of the page.
