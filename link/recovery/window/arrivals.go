@@ -16,9 +16,10 @@ import (
 // seconds. So the leader of each partition of the copied offsets log also notes in memory when it has seen that partition grow.
 
 const (
-	// arrivalsEvery is the shortest time between two notes of a partition, and arrivalsMax how many of them it keeps.
+	// arrivalsEvery is the shortest time between two notes of a partition. It keeps those of arrivalsFor before its newest one, because
+	// checkpoints are exact enough for a partition that lags by more.
 	arrivalsEvery = 250 * time.Millisecond
-	arrivalsMax   = 512
+	arrivalsFor   = 15 * time.Second
 )
 
 // arrival says that a partition had all offsets below end at a time.
@@ -70,7 +71,8 @@ func withArrival(list []arrival, now arrival) []arrival {
 	case last.end == now.end, now.atMs-last.atMs < arrivalsEvery.Milliseconds():
 		return list
 	}
-	return append(list[max(len(list)+1-arrivalsMax, 0):], now)
+	isOld := func(one arrival) bool { return now.atMs-one.atMs > arrivalsFor.Milliseconds() }
+	return append(slices.DeleteFunc(list, isOld), now)
 }
 
 var arrivedQuery = leaders.Query[*Keeper, int64, kafka.Offset]{Name: "window.arrived",
