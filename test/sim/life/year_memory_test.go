@@ -18,6 +18,7 @@ var limited = regexp.MustCompile(strings.Join([]string{
 	`readiness.(There.Traffic|busiest.traffic)`, // the topics of one moment
 	`rpo.File.last`,            // until the file is rotated
 	`task.firstSyncs.caughtUp`, // twice the mirror topics, and 100
+	`window.arrivals.parts`,    // those of 15 s
 }, "|"))
 
 // TestARunningLinkForgets lets topics, groups, producers and users come and go beside a hawser that never restarts.
