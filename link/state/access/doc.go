@@ -9,7 +9,8 @@
 //  3. Hawser keeps its own access. It gets no DENY, and an ALLOW wherever a copy could close something that was open.
 //  4. A copy goes only if the source no longer grants or denies that, or if a wider entry has replaced it. An ALLOW that a transactional ID
 //     may need on the target stays even then (rule G15).
-//  5. An ALLOW that the target had lost when its topic or group returned is not copied again (rule G17).
+//  5. An ALLOW that the target had lost when its topic or group returned is not copied again (rule G17). Until then, no ALLOW gives
+//     a user more access to a group that has moved.
 //
 // # Example
 //

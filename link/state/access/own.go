@@ -39,6 +39,8 @@ type Move struct {
 type estate struct {
 	// live has the names that follow the source. Access to own and moved must not change.
 	live, own, moved scopes
+	// movedGroups has the groups of the target that read only moved topics. No copy gives anybody more access to them.
+	movedGroups scopes
 	// ids has the transactional IDs that the target lists, whether or not the source does too.
 	ids scopes
 	// unseen has the scopes of the target's own ACLs that hawser cannot look into.
@@ -87,6 +89,7 @@ func (d *decision) findOwners() {
 	})
 	awaited := slices.DeleteFunc(Names{Topic: m.Awaited}.scopes(), func(s scope) bool { return there.has(s) || !d.sees(s) })
 	d.live, d.moved = sorted(brought, used, awaited), Names{Topic: m.MovedTopics}.scopes()
+	d.movedGroups = slices.DeleteFunc(slices.Clone(there.within(every(Group))), func(s scope) bool { return !m.Moved.Group(s.name) })
 	d.own = slices.DeleteFunc(there, func(s scope) bool { return d.live.has(s) || d.moved.has(s) })
 	d.findUnseen()
 	d.hasTopics = !d.sees(every(Topic))
@@ -151,7 +154,7 @@ func (d *decision) obstacle(a aclplan.ACL) reason {
 		return stopsUsedID
 	case d.undoesRevocation(a):
 		return revokedThere
-	case d.live.has(s), mayBeOpen && plant.On("copies-close-target"):
+	case d.live.has(s) && !d.opensMovedGroup(a), mayBeOpen && plant.On("copies-close-target"):
 		return fits
 	case !a.Denies() && plant.On("copies-open-own-topics"):
 		return fits
@@ -163,10 +166,22 @@ func (d *decision) obstacle(a aclplan.ACL) reason {
 		return coversOwn
 	case d.coversUnseen(a):
 		return coversUnseen
-	case len(d.changed(a, d.moved)) > 0:
+	case len(d.changed(a, d.moved)) > 0, d.opensMovedGroup(a):
 		return coversMoved
 	}
 	return fits
+}
+
+// opensMovedGroup reports whether an ALLOW would give a user more access to a group that has moved. The target's owner may have revoked that
+// very entry, for example one for all groups, which the groups that are still on the source go on needing (rule G17).
+func (d *decision) opensMovedGroup(a aclplan.ACL) bool {
+	if a.Denies() || a.Principal == d.Move.Principal {
+		return false
+	}
+	return slices.ContainsFunc(d.changed(a, d.movedGroups), func(group scope) bool {
+		isOpen := d.Move.Default == Open && len(d.there.on(group)) == 0
+		return !isOpen
+	})
 }
 
 // changed returns those of some scopes for which an entry would be news.
