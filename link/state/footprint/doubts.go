@@ -90,11 +90,13 @@ func (d *Doubts) Sent(c Change, copies int, now time.Time) {
 	}
 }
 
-// SentConfigs is Sent for the configs of a topic. Only temporary values can do harm later.
+// SentConfigs is Sent for the configs of a topic. A temporary value can do harm later. So can the value from before the push: suppose
+// that the request which restores segment.ms is late, and that the topic ends with another value, which its source has got meanwhile.
 func (d *Doubts) SentConfigs(c Configs, values map[string]*string, copies int, now time.Time) {
 	d.Expect(c.Topic, now)
 	for name, value := range values {
-		if value != nil && slices.Contains(c.Temporary[name], *value) {
+		_, isChanged := c.Changed[name]
+		if value != nil && (isChanged || slices.Contains(c.Temporary[name], *value)) {
 			d.addConfig(c.Topic, config{c.ID, name, *value}, unanswered(copies, now))
 		}
 	}
