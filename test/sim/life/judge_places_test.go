@@ -66,14 +66,13 @@ func (j *screensJudge) judgeMissing(status api.LinkStatus, mirrors []api.Mirror)
 			return isBound && missing.Offsets >= min(j.mustShow[topic], lacking)
 		})
 	}
-	var sum int64
 	for _, row := range status.Migration.TopicRows {
 		judge(row.Topic, row.Missing)
-		sum += cmp.Or(row.Missing, &api.Missing{}).Offsets
 	}
 	for _, m := range mirrors {
 		judge(m.MirrorTopicName, m.Missing)
 	}
+	sum := missingIn(status)
 	if sum == 0 {
 		return
 	}
@@ -81,11 +80,31 @@ func (j *screensJudge) judgeMissing(status api.LinkStatus, mirrors []api.Mirror)
 	switch {
 	case !strings.Contains(status.Summary, figure+" "), !strings.Contains(status.View.Summary, figure+" "):
 		j.fail("the rows lack %d offsets, but the summary is %q", sum, status.Summary)
-	case !strings.HasSuffix(j.metric("hawser_link_target_missing_offsets"), figure+"\n"):
+	case !j.metricHasMissing(sum):
 		j.fail("the rows lack %d offsets, but the metrics are %s", sum, j.metric("hawser_link_target_"))
 	case flow.Bytes != nil, flow.Lag != nil && *flow.Lag == 0:
 		j.fail("the rows lack %d offsets, but the progress is %s", sum, asJSON(flow))
 	case status.State == api.Migrated, strings.Contains(status.NextCommand, "link delete"):
 		j.fail("the rows lack %d offsets, but the status is %s, and advises %q", sum, status.State, status.NextCommand)
 	}
+}
+
+func missingIn(status api.LinkStatus) (sum int64) {
+	for _, row := range status.Migration.TopicRows {
+		sum += cmp.Or(row.Missing, &api.Missing{}).Offsets
+	}
+	return sum
+}
+
+// metricHasMissing demands the figure of the status before the scrape, or of the one right after it. The source can begin to answer between two
+// screens, and what was missing is then only a lag.
+func (j *screensJudge) metricHasMissing(before int64) bool {
+	sample := j.metric("hawser_link_target_missing_offsets")
+	has := func(sum int64) bool { return strings.HasSuffix(sample, " "+strconv.FormatInt(sum, 10)+"\n") }
+	if has(before) {
+		return true
+	}
+	after, err := j.restClient().LinkStatus(j.t.Context(), linkName, false)
+	j.must(err)
+	return has(missingIn(after))
 }
