@@ -25,6 +25,8 @@ type Sides struct {
 	Returning, New Names
 	// OwnUsers are hawser's. No application depends on their ACLs.
 	OwnUsers []string
+	// TargetIsClosed says that the target is known to refuse a resource without ACLs.
+	TargetIsClosed bool
 }
 
 // Differences says how the access to what returns would change.
@@ -42,7 +44,7 @@ func (s Sides) Revoked() []aclplan.ACL {
 	revoked := entries{}
 	for _, name := range s.Returning.scopes() {
 		// A target that is in use gets no entry for all names. It gets one for each name that the source has, unless that is an open group.
-		neverGotWildcard := isNew.has(name) || name.kind == Group && len(target.on(name)) == 0
+		neverGotWildcard := isNew.has(name) || name.kind == Group && !s.TargetIsClosed && len(target.on(name)) == 0
 		for _, a := range followed.on(name) {
 			if a.Denies() || scopeOf(a).isEvery() && neverGotWildcard {
 				continue
@@ -58,6 +60,13 @@ func (s Sides) Revoked() []aclplan.ACL {
 		}
 	}
 	return revoked.list()
+}
+
+// DependsOnDefault reports whether TargetIsClosed makes a difference.
+func (s Sides) DependsOnDefault() bool {
+	other := s
+	other.TargetIsClosed = !s.TargetIsClosed
+	return !slices.Equal(s.Revoked(), other.Revoked())
 }
 
 // Compare compares the ACLs for what returns.

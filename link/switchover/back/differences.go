@@ -193,6 +193,12 @@ func (s *survey) compareACLs(ctx context.Context, groups wayback.Groups) error {
 	}
 	sides := s.sides(img, withoutLocks(s.img, stored.TargetOf(s.img, s.id).ID, s.onTarget.list), returns, groups, s.principal)
 	sides.Source = withoutLocks(img, s.id, withoutLocks(s.img, s.id, s.onSource.list))
+	if sides.DependsOnDefault() {
+		var err error
+		if sides.TargetIsClosed, err = carry.IsClosed(ctx, s.target, s.onTarget.list); err != nil {
+			return err
+		}
+	}
 	d := sides.Compare()
 	if len(d.OnlyOnTarget) > 0 {
 		s.warn("Only the target has these ACLs, and a failback does not copy them: %s.", listed(d.OnlyOnTarget))
@@ -255,7 +261,13 @@ func (w work) keepRevocations(ctx context.Context, wave []wayback.Topic, groups 
 	for _, t := range wave {
 		returns[t.Name] = t.TopicReturn
 	}
-	return carry.StoreRevocations(ctx, w.broker, w.id, w.sides(w.img, list, returns, groups, wave[0].Principal).Revoked(), nil)
+	sides := w.sides(w.img, list, returns, groups, wave[0].Principal)
+	if sides.DependsOnDefault() {
+		if sides.TargetIsClosed, err = carry.IsClosed(ctx, target, list); err != nil {
+			return err
+		}
+	}
+	return carry.StoreRevocations(ctx, w.broker, w.id, sides.Revoked(), nil)
 }
 
 // compareQuotas names the quotas that differ. A quota belongs to no topic, so it cannot tell which ones concern the return.

@@ -10,6 +10,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/access"
+	"github.com/hawserio/hawser/link/state/aclplan"
 )
 
 // The plan of a move and its sync read both clusters in the same way. Nothing here changes them.
@@ -36,6 +37,15 @@ func ReadTarget(ctx context.Context, target source.Target, set settings.Settings
 	}
 	t.Authorizer = probes.Authorizer()
 	return t, nil
+}
+
+// IsClosed reports whether a target with these ACLs is known to refuse a resource that has none.
+func IsClosed(ctx context.Context, target source.Target, acls []aclplan.ACL) (bool, error) {
+	probes := access.Probes{ACLs: acls, Describes: map[string]bool{}}
+	if err := probe(ctx, target, &probes); err != nil {
+		return false, fmt.Errorf("read the permissions on the target: %w", err)
+	}
+	return probes.Authorizer().Default == access.Closed, nil
 }
 
 // readIDs notes in describes whether hawser may see any ID, if the cluster lists them at all.

@@ -21,6 +21,7 @@ func accessVerbs(w *world) {
 	w.act("target refuse-acls", func(args []string) { w.target.Load().RefuseACLs(args[0]) })
 	w.act("target account", func(args []string) { w.target.Load().Account(args[0], args[1]) })
 	w.act("target unbound", func([]string) { w.target.Load().IgnoreACLs() })
+	w.act("target super-users", func(args []string) { w.target.Load().Authorize(args...) })
 	for side, of := range map[string]func() *stubtest.Cluster{"kafka": func() *stubtest.Cluster { return w.kafka },
 		"target": func() *stubtest.Cluster { return w.target.Load().Cluster }} {
 		w.act(side+" unlisted", func([]string) { // open without ACLs, of which it has none
