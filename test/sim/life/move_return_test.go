@@ -93,6 +93,9 @@ func (w *world) askFor(topic string, partitions int32, period time.Duration) (st
 // returnToSource is the part "return".
 func (d *detour) returnToSource() {
 	if d.chance(2) {
+		if len(d.kafka.Committed("service")) == 0 { // it lags by up to one record in each partition, and the first step may write no more than that
+			d.work(d.kafka)
+		}
 		// A coordinator holds a mutex while it creates __consumer_offsets, and the simulated clock stands still while another goroutine waits for that.
 		d.awaitStatus(linkName, "offsets are copied: service")
 		d.do("metadata late %d %v", pick(d.world, 10, 40), lateMax)
