@@ -161,12 +161,16 @@ func (d *detour) persist(command string, enough ...string) string {
 }
 
 func (d *detour) awaitStatus(link, text string) {
-	for tries := 1; !strings.Contains(d.persist("hawser link status "+link, "MIGRAT"), text); tries++ {
+	d.awaitStatusMatch(link, regexp.MustCompile(regexp.QuoteMeta(text)))
+}
+
+func (d *detour) awaitStatusMatch(link string, pattern *regexp.Regexp) {
+	for tries := 1; !pattern.MatchString(d.persist("hawser link status "+link, "MIGRAT")); tries++ {
 		switch tries {
 		case 12:
 			d.calm()
 		case 60:
-			d.t.Fatalf("the status of %s does not say %q", link, text)
+			d.t.Fatalf("the status of %s does not say %q", link, pattern)
 		}
 		d.do("pass 5s")
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -221,6 +222,8 @@ func (d *detour) surviveDisaster() {
 	d.awaitStatus(linkName, map[bool]string{false: "have not passed the records", true: "promote deals"}[isTable])
 	expectSlow()
 	if d.chance(2) { // the next disaster finds only what hawser has stored
+		// Until its first fetch from the reopened source, hawser has no copy with which to fail over (ADR 88). A known lag shows that it has one.
+		d.awaitStatusMatch(linkName, regexp.MustCompile(`(?m)^ *deals +[a-z ]+ \d`))
 		stopWatching() // a failover cannot fence a source that is down
 		d.script("kafka down", "crash", "pass 20s")
 		d.persist("hawser mirror failover deals --link prod --offset-gap 50 --wait")
