@@ -42,11 +42,15 @@ func (c *consistent) limitPlain(ctx context.Context, target window.Checkpoint) {
 	if !hasLog || plant.On("commit-passes-output") {
 		return
 	}
-	c.plain = &plainLimit{CaughtUpMs: math.MaxInt64, DroppedMs: math.MaxInt64}
-	if c.plan.AsOfMs != 0 && !c.lags.waits() { // the operator has chosen the offsets of that time
+	// If hawser is the standby, running clients can follow a failover, and expect their last commits. They keep those unless a partition lags.
+	isOwnStandby := c.rq.Standby == nil
+	if isOwnStandby && !c.lags.waits() {
 		return
 	}
-	c.plain.CaughtUpMs = c.lags.completeMs - clocksApart.Milliseconds()
+	c.plain = &plainLimit{CaughtUpMs: c.lags.completeMs - clocksApart.Milliseconds(), DroppedMs: math.MaxInt64}
+	if link := c.Broker.Metadata.Image().Links[c.Link]; link != nil && isOwnStandby { // the commits from before a young link have arrived late
+		c.plain.CaughtUpMs = max(c.plain.CaughtUpMs, link.CreatedMs)
+	}
 	c.plain.Arrived = c.Arrived(ctx, log, c.lags.completeMs)
 	now := target.Topics[log.Topic.ID].Parts
 	for n, then := range c.synced.Topics[log.Topic.ID].Parts { // the leaders have no notes from before their start
