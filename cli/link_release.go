@@ -133,11 +133,11 @@ func (r *switchRun) release(ctx context.Context, set map[string]string, topics [
 	subject := "The " + plans[0].role()
 	switch {
 	case slices.ContainsFunc(plans, func(p Release) bool { return len(p.Commands) > 0 }):
-		return r.say(subject + " is released. Review the commands above, then start the applications with its own address.")
+		return r.say("%s is released. Review the commands above, then start the applications with its own address.", subject)
 	case slices.ContainsFunc(plans, func(p Release) bool { return len(p.Denying) > 0 }):
-		return r.say(subject + " is released. Check that those ACLs are your own, then start the applications with its own address.")
+		return r.say("%s is released. Check that those ACLs are your own, then start the applications with its own address.", subject)
 	}
-	return r.say(subject + " is live. Start the applications with its own address.")
+	return r.say("%s is live. Start the applications with its own address.", subject)
 }
 
 func (p Release) role() string {
