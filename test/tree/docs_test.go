@@ -82,20 +82,20 @@ func TestLinksBetweenPagesAreAlive(t *testing.T) {
 // movedPages only point to their successors. They exist because texts of released versions name them.
 var movedPages = []string{"agent.md", "findings.md", "out-of-service.md", "readiness.md", "reasons.md"}
 
-// TestEveryPageIsInAnIndex checks that docs/README.md links to the pages for users, and docs/internals.md to those for contributors.
+// TestEveryPageIsInAnIndex checks that docs/README.md links to the pages for users, and docs/internals/README.md to the others.
 func TestEveryPageIsInAnIndex(t *testing.T) {
 	t.Chdir(root)
 	all := pages(t)
 	for path := range all {
 		below, is := strings.CutPrefix(path, "docs/")
-		if !is || below == "README.md" || slices.Contains(movedPages, below) {
+		if !is || filepath.Base(below) == "README.md" || slices.Contains(movedPages, below) {
 			continue
 		}
 		index := "docs/README.md"
-		if strings.Contains(below, "/") || below == "rules.md" || below == "terms.md" {
-			index = "docs/internals.md"
+		if strings.Contains(below, "/") {
+			index = "docs/internals/README.md"
 		}
-		if !strings.Contains(all[index], "]("+below+")") {
+		if link, err := filepath.Rel(filepath.Dir(index), path); err != nil || !strings.Contains(all[index], "]("+link+")") {
 			t.Errorf("%s does not link to %s", index, path)
 		}
 	}

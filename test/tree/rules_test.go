@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-const rulesPage = "docs/rules.md"
+const rulesPage = "docs/internals/rules.md"
 
 var (
 	// ruleCited finds "rule E6", "rules E2 and T9" and "Rules T2, T3, T4 and T5" in comments and pages.
@@ -17,7 +17,7 @@ var (
 	ruleRow   = regexp.MustCompile(`(?m)^\| ([A-Z][0-9]+) \| ([^|]+) \| ([^|]+) \| ([^|]+) \|$`)
 )
 
-// TestEveryCitedRuleIsDefined compares the rules that code, tests and pages cite with docs/rules.md, in both directions.
+// TestEveryCitedRuleIsDefined compares the rules that code, tests and pages cite with docs/internals/rules.md, in both directions.
 func TestEveryCitedRuleIsDefined(t *testing.T) {
 	t.Chdir(root)
 	page, err := os.ReadFile(rulesPage)

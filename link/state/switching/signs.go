@@ -8,7 +8,7 @@ import (
 	"github.com/hawserio/hawser/link/state/purpose"
 )
 
-// sign is a condition in the table of verdicts. docs/status.md shows its text.
+// sign is a condition in the table of verdicts. docs/internals/status.md shows its text.
 type sign struct {
 	text  string
 	holds func(*judging) bool

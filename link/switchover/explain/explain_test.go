@@ -17,7 +17,7 @@ import (
 	"github.com/hawserio/hawser/rest/api"
 )
 
-var rewrite = flag.Bool("rewrite", false, "write docs/codes.md and docs/status.md")
+var rewrite = flag.Bool("rewrite", false, "write docs/codes.md and docs/internals/status.md")
 
 func example(k sw.Kind) sw.Note {
 	return sw.Note{Kind: k, Names: []string{"NAME"}, N: 5000, Text: "REASON", Span: new(time.Minute), Time: time.Date(2026, 12, 26, 14, 5, 0, 0, time.UTC),
@@ -83,7 +83,7 @@ func TestEachRemedyOfASentenceIsACommand(t *testing.T) {
 }
 
 func TestStatusPageIsFresh(t *testing.T) {
-	const page, begin = "../../../docs/status.md", "| Row | If | Unless | State | Next step |\n|---|---|---|---|---|\n"
+	const page, begin = "../../../docs/internals/status.md", "| Row | If | Unless | State | Next step |\n|---|---|---|---|---|\n"
 	text, _ := os.ReadFile(page)
 	before, _, _ := strings.Cut(string(text), begin)
 	fresh := before + begin
@@ -94,7 +94,7 @@ func TestStatusPageIsFresh(t *testing.T) {
 	if *rewrite {
 		os.WriteFile(page, []byte(fresh), 0o644)
 	} else if string(text) != fresh {
-		t.Error("docs/status.md is outdated. Run go test ./link/switchover/explain -run StatusPage -rewrite")
+		t.Error("docs/internals/status.md is outdated. Run go test ./link/switchover/explain -run StatusPage -rewrite")
 	}
 }
 
