@@ -362,6 +362,8 @@ type Mirror struct {
 	// only markers. They are sorted by partition and offset, and need Seams.
 	OnlyOnSource []KeptRange `json:"only_on_source,omitempty"`
 	OnlyOnTarget []KeptRange `json:"only_on_target,omitempty"`
+	// Overlap is set while the standby of a pair has a topic of this name that cannot be continued.
+	Overlap *Overlap `json:"overlap,omitempty"`
 	// Lost counts records that the source removed before they were mirrored, by partition.
 	Lost []int64 `json:"lost,omitempty"`
 	// Lowered has, by partition, the value of Partition.Truncations up to which committed offsets were lowered.

@@ -132,6 +132,8 @@ type Pair struct {
 	// EndedMs is when this cluster found that it must leave the standby alone, in Unix ms, or 0. Released says that 'hawser link release' is why.
 	EndedMs  int64 `json:"ended_ms,omitempty"`
 	Released bool  `json:"released,omitempty"`
+	// Copies has the topics of the standby that wait for a push to continue them, by name.
+	Copies map[string]*StandbyCopy `json:"copies,omitempty"`
 }
 
 // PushWhole marks a failback, or a push to a standby, that switches together with all topics of its link.

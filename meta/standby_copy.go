@@ -1,0 +1,31 @@
+package meta
+
+import "github.com/hawserio/hawser/kafka"
+
+// StandbyCopy is a topic that the standby of a pair had before its link began. A reversal or the undo of an earlier hawser says that it is a copy
+// of the live Kafka's topic, so the link continues it. The entry goes when a push has taken the topic over. It needs Pairs.
+type StandbyCopy struct {
+	// Seam.Ends has the offsets below which both logs were known to be equal. The standby can end later. Without Ends, both logs are compared
+	// whole. Seam.SourceID is zero if nobody knows which topic of the live Kafka was copied.
+	Seam Seam `json:"seam"`
+	// Repaired has, by partition, the offset below which a repair has decided about the standby's own records (rule F13).
+	Repaired []kafka.Offset `json:"repaired,omitempty"`
+	// These become the fields of Mirror.
+	OnlyOnSource []KeptRange `json:"only_on_source,omitempty"`
+	OnlyOnTarget []KeptRange `json:"only_on_target,omitempty"`
+	Overlap      *Overlap    `json:"overlap,omitempty"`
+	// These are what an earlier hawser had to undo on the topic, as in PushTarget and PushDetails.
+	Lock      []ACL                    `json:"lock,omitempty"`
+	Changed   map[string]ChangedConfig `json:"changed,omitempty"`
+	Temporary map[string][]string      `json:"temporary,omitempty"`
+}
+
+// Overlap says that the standby's topic cannot be continued, mostly because it has used an offset that the live Kafka has given to another record.
+// The topic stays locked, and gets nothing until it is copied anew. It needs Pairs.
+type Overlap struct {
+	TargetID kafka.TopicID `json:"target_id"` // of the standby's topic
+	// From has, by partition, the offset from which the standby may have records of its own. A partition without an entry can have them anywhere.
+	From    []kafka.Offset `json:"from,omitempty"`
+	Why     string         `json:"why"` // a clause, such as "in partition 2, the target has a record of its own at offset 17"
+	FoundMs int64          `json:"found_ms"`
+}
