@@ -72,7 +72,7 @@ func (l *imported) finish(extra map[string]string) error {
 		l.note(config.SchemasTopic, "", "%s", strings.TrimRight(config.SchemasWarning, "."))
 	}
 	if l.Move != nil {
-		l.Move.Command = l.moveCommand()
+		l.Move.Command, l.Move.StandbyCommand = l.commandWithTarget(), l.commandWithTarget("--protect")
 	}
 	return nil
 }
@@ -90,7 +90,8 @@ func (a *app) linkImport() *cobra.Command {
 		Use: "import <file>", Short: "Create links from a MirrorMaker 2 or cluster link configuration file", Args: exactArgs("<file>"),
 		Long: "Read a MirrorMaker 2 properties file, the JSON of its connectors, their Kubernetes resources, or a cluster link configuration file.\n" +
 			"Print the equivalent links and the settings that have no equivalent. The links are created only with --apply.\n" +
-			"They copy into hawser. For a MirrorMaker file, the output also has the command for a move to its second Kafka.",
+			"They copy into hawser. For a MirrorMaker file, the output also has the commands that make its second Kafka a standby,\n" +
+			"or move the topics there.",
 		Example: "  hawser link import mm2.properties\n  hawser link import mm2.properties --target dr --apply\n" +
 			"  hawser link import link.config --link from-west --apply",
 	}

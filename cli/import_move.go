@@ -9,20 +9,21 @@ import (
 )
 
 // MirrorMaker copies from one Kafka to a second one, but an imported link copies into hawser. So the import says that the second Kafka gets nothing,
-// and prints the command of a move for those who want the records there.
+// and prints the commands of a standby and of a move for those who want the records there.
 
-// importedMove is the move between the two Kafkas of a MirrorMaker file.
+// importedMove has the links between the two Kafkas of a MirrorMaker file. Command creates a move, and StandbyCommand a standby.
 type importedMove struct {
-	TargetAddress string `json:"target_bootstrap_servers"`
-	Command       string `json:"command"`
-	targetLogsIn  bool
-	withoutACLs   bool // the file turns their sync off. A move copies them by default
+	TargetAddress  string `json:"target_bootstrap_servers"`
+	Command        string `json:"command"`
+	StandbyCommand string `json:"standby_command"`
+	targetLogsIn   bool
+	withoutACLs    bool // the file turns their sync off. A move and a standby copy them by default
 }
 
 // The command names these files in place of the logins, so that it has no password.
 const sourceLoginFile, targetLoginFile = "source.properties", "target.properties"
 
-// keptByMove has the configs that choose what is copied. For all else, the defaults of a move fit better than those of MirrorMaker.
+// keptByMove has the configs that choose what is copied. For all else, the defaults of a move or a standby fit better than those of MirrorMaker.
 var keptByMove = []string{"auto.create.mirror.topics.enable", "auto.create.mirror.topics.filters", "consumer.offset.group.filters", "mirror.start.offset.spec"}
 
 // target reads what the file says about the Kafka that MirrorMaker writes to. A connector's file may lack its address, because the worker has that.
@@ -48,8 +49,8 @@ func (l imported) sourceLogsIn() bool {
 	return slices.ContainsFunc(slices.Collect(maps.Keys(l.Configs)), func(key string) bool { return needsLogin(key, l.Configs[key]) })
 }
 
-func (l imported) moveCommand() string {
-	flags := []string{"--source-bootstrap-server", l.Configs["bootstrap.servers"], "--target-bootstrap-server", orElse(l.Move.TargetAddress, "HOST:PORT")}
+func (l imported) commandWithTarget(flags ...string) string {
+	flags = append(flags, "--source-bootstrap-server", l.Configs["bootstrap.servers"], "--target-bootstrap-server", orElse(l.Move.TargetAddress, "HOST:PORT"))
 	if l.sourceLogsIn() {
 		flags = append(flags, "--config-file", sourceLoginFile)
 	}
@@ -77,7 +78,8 @@ func (l imported) moveLines() []string {
 		second = "The Kafka at " + l.Move.TargetAddress
 	}
 	lines := []string{second + " gets no records from this link, because hawser takes its place.",
-		"To move the topics to that Kafka, create this link instead of the imported one:", "  " + l.Move.Command}
+		"To keep that Kafka ready to take over, create this standby instead of the imported link:", "  " + l.Move.StandbyCommand,
+		"To move the topics to that Kafka for good, create this link instead:", "  " + l.Move.Command}
 	if l.Move.TargetAddress == "" {
 		lines = append(lines, "Replace HOST:PORT with its address, which the file does not have.")
 	}
@@ -88,7 +90,7 @@ func (l imported) moveLines() []string {
 		lines = append(lines, "Put the login of the target into the client properties file "+targetLoginFile+".")
 	}
 	if prefix := l.Configs["cluster.link.prefix"]; prefix != "" {
-		lines = append(lines, "A move keeps the names of the topics. It cannot add the prefix \""+prefix+"\".")
+		lines = append(lines, "A standby and a move keep the names of the topics. They cannot add the prefix \""+prefix+"\".")
 	}
-	return append(lines, "A move is no standby: the target refuses producers until you promote a topic, so it cannot take over without hawser.")
+	return append(lines, "Neither can continue a copy that MirrorMaker has made. To make room for hawser's copies, see docs/mirrormaker.md.")
 }
