@@ -44,7 +44,7 @@ func (a *app) confirmGap(ctx context.Context, planned []api.AlteredMirror) error
 		gap = max(gap, topic.OffsetGap)
 		wait += time.Duration(topic.GapMs) * time.Millisecond
 	}
-	question := fmt.Sprintf("A gap of %d offsets keeps the topics closed for at least %v, and cannot be shortened later.\nTo fail over anyway, type yes: ",
+	question := fmt.Sprintf("A gap of %d offsets keeps the topics closed for about %v, and cannot be shortened later.\nTo fail over anyway, type yes: ",
 		gap, wait.Round(time.Second))
 	if wait > gapPatience && !a.ask(ctx, question, "yes") {
 		return errors.New("nothing was changed")

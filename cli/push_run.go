@@ -181,7 +181,7 @@ func changesOf(one api.PushOutcome, dryRun bool) (list []string) {
 		list = slices.Clone(one.Changes)
 	}
 	if one.OffsetsToFill > 0 {
-		list = append(list, fmt.Sprintf("Use up %d offsets before the first record. That takes about %v of CPU time there.", one.OffsetsToFill,
+		list = append(list, fmt.Sprintf("Use up %d offsets before the first record. That takes about %v.", one.OffsetsToFill,
 			max(time.Duration(one.FillMs)*time.Millisecond, time.Second).Round(time.Second)))
 	}
 	return list

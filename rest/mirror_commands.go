@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/link"
-	"github.com/hawserio/hawser/link/state/gapplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/rest/api"
 )
 
@@ -193,7 +193,7 @@ func (c *call) outcomeJSON(outcome link.Outcome) api.AlteredMirror {
 		AlreadyStopped:               outcome.Already,
 		Recovered:                    recoveredJSON(outcome.Recovered),
 		OffsetGap:                    outcome.Gap,
-		GapMs:                        gapplan.Time(outcome.Markers).Milliseconds(),
+		GapMs:                        pushplan.MarkerTime(outcome.Markers).Milliseconds(),
 	}
 	if outcome.Code != 0 {
 		// Clients treat any text here as a failure, so a success has none.

@@ -100,7 +100,7 @@ func (h *Hawser) declinesALongGap() {
 	cmd.Env = newShell(h.t).env
 	cmd.Stdin = strings.NewReader("no\n")
 	out, err := cmd.CombinedOutput()
-	if !strings.Contains(string(out), "closed for at least 7m30s") || strings.Contains(h.Mirror("move", "clicks").Status, "STOPPED") {
+	if !strings.Contains(string(out), "closed for about 23m20s") || strings.Contains(h.Mirror("move", "clicks").Status, "STOPPED") {
 		h.t.Fatalf("the command has not asked, or has ignored the answer: %v\n%s", err, out)
 	}
 }

@@ -148,9 +148,6 @@ func (gaps Gaps) Topics(test func(Gap) bool) (names []string) {
 	return names
 }
 
-// Time returns how long a target needs at least for some markers.
-func Time(markers int64) time.Duration { return pushplan.PushPlan{Markers: markers}.FillTime() }
-
 // Plan returns a gap for each topic, in the same order. Its error is the refusal of a typed gap.
 func Plan(rule Rule, topics []Topic) (Gaps, error) {
 	gaps := make(Gaps, len(topics))

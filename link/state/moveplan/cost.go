@@ -58,25 +58,6 @@ func (t MoveTopic) Surveys() []pushplan.Survey {
 	return list
 }
 
-// work is CPU time in ns.
-type work struct{ here, there float64 }
-
-func (w work) plus(n float64, each work) work {
-	return work{w.here + n*each.here, w.there + n*each.there}
-}
-
-// What hawser and the leader on the target spend on one of each, as measured with Kafka 4.1.
-var (
-	plainByteWork  = work{3, 3}
-	packedByteWork = work{4, 12} // Kafka decompresses it
-	joinedByteWork = work{here: 100}
-	batchWork      = work{30e3, 60e3}
-	startWork      = work{10, 150}
-	fillerWork     = work{270, 750}
-	markerWork     = work{6e3, 22e3}
-	runWork        = work{110e3, 190e3} // of markers, with the batch before it
-)
-
 const (
 	// replicationTime is what an append waits for followers.
 	replicationTime = 2 * time.Millisecond
@@ -121,27 +102,27 @@ type MoveCost struct {
 
 // effort is the work for some partitions, and the time that the slowest needs even if it is alone.
 type effort struct {
-	work
+	pushplan.Work
 	slowest  float64 // in ns
 	heaviest float64 // the most work for the leader of one partition, in ns
 }
 
 // effortOf returns that of one partition, which also waits for some ns. Each follower has about as much to do as the leader: it fetches each append,
 // and cleans its own log. Only the leader's check of the fillers below a log start is not repeated.
-func (t MoveTopic) effortOf(w work, belowStart int64, waits float64) effort {
-	followers := work{there: w.there}
-	w = w.plus(float64(belowStart), startWork)
-	return effort{w.plus(float64(max(t.Replicas-1, 0)), followers), w.here + w.there + waits, w.there}
+func (t MoveTopic) effortOf(w pushplan.Work, belowStart int64, waits float64) effort {
+	followers := pushplan.Work{There: w.There}
+	w = w.Plus(float64(belowStart), pushplan.StartWork)
+	return effort{w.Plus(float64(max(t.Replicas-1, 0)), followers), w.Here + w.There + waits, w.There}
 }
 
 func (e effort) and(other effort) effort {
-	return effort{e.plus(1, other.work), max(e.slowest, other.slowest), max(e.heaviest, other.heaviest)}
+	return effort{e.Plus(1, other.Work), max(e.slowest, other.slowest), max(e.heaviest, other.heaviest)}
 }
 
 // time assumes one core for hawser, and one on each broker of the target. The broker with the heaviest partition has its share of the others too.
 func (e effort) time(in MoveSetting) time.Duration {
-	busiest := e.heaviest + (e.there-e.heaviest)/float64(max(in.Brokers, 1))
-	return time.Duration(min(max(e.here+busiest, e.slowest), float64(100*pushplan.ForecastMax)))
+	busiest := e.heaviest + (e.There-e.heaviest)/float64(max(in.Brokers, 1))
+	return pushplan.Work{Here: e.Here, There: max(busiest, e.slowest-e.Here)}.Time()
 }
 
 // Cost estimates one topic.
@@ -170,7 +151,8 @@ func (t MoveTopic) offsetCost(s pushplan.Survey, fills bool, trip float64) MoveC
 	markers := s.Markers(fills)
 	c := MoveCost{BelowStart: min(max(int64(s.Start), 0), pushplan.CostMax), Fillers: max(s.Empty-markers.Empty, 0), Markers: markers.Empty}
 	c.FillerBytes = int64(min(float64(c.BelowStart)*ownFillerBytes, segmentBytes) + float64(c.Fillers)*t.Sample.fillerBytes())
-	w := work{}.plus(float64(c.Fillers), fillerWork).plus(float64(c.Markers), markerWork).plus(float64(markers.Runs), runWork)
+	w := pushplan.Work{}.Plus(float64(c.Fillers), pushplan.FillerWork).Plus(float64(c.Markers), pushplan.MarkerWork)
+	w = w.Plus(float64(markers.Runs), pushplan.RunWork)
 	trips := 2*markers.Runs + c.Markers/pushplan.MarkersAtOnce + (c.BelowStart+c.Fillers)/pushplan.FillersAtOnce
 	c.offsets = t.effortOf(w, c.BelowStart, float64(trips)*trip)
 	return c
@@ -179,17 +161,17 @@ func (t MoveTopic) offsetCost(s pushplan.Survey, fills bool, trip float64) MoveC
 // recordEffort takes all batches for old ones, which are sent one at a time. Like JoinChoice, it joins compressed ones only if that is faster.
 func (t MoveTopic) recordEffort(bytes, trip float64, partitions int) effort {
 	const joinedBytes = 512 << 10
-	w, batches := work{}.plus(bytes, plainByteWork), bytes/joinedBytes
+	w, batches := pushplan.Work{}.Plus(bytes, pushplan.PlainByteWork), bytes/joinedBytes
 	if s := t.Sample; s.Codec != batch.CodecNone && s.Bytes > 0 {
-		w = work{}.plus(bytes, packedByteWork)
-		size, waited := s.Bytes/s.Batches, batchWork.there+trip/float64(max(partitions, 1))
-		if waited > size*joinedByteWork.here {
-			w = w.plus(bytes, joinedByteWork)
+		w = pushplan.Work{}.Plus(bytes, pushplan.PackedByteWork)
+		size, waited := s.Bytes/s.Batches, pushplan.BatchWork.There+trip/float64(max(partitions, 1))
+		if waited > size*pushplan.JoinedByteWork.Here {
+			w = w.Plus(bytes, pushplan.JoinedByteWork)
 		} else {
 			batches = bytes / size
 		}
 	}
-	return t.effortOf(w.plus(batches, batchWork), 0, batches*trip)
+	return t.effortOf(w.Plus(batches, pushplan.BatchWork), 0, batches*trip)
 }
 
 // Plus adds two costs.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
@@ -98,11 +97,6 @@ type PushPlan struct {
 	Markers, Fillers int64
 	// Trips estimates the round trips that markers cost the slowest partition. Partitions share them.
 	Trips int64
-}
-
-// FillTime estimates the broker CPU time for using up those offsets. The rates are in docs/switching.md.
-func (p PushPlan) FillTime() time.Duration {
-	return time.Duration(p.Markers)*9*time.Microsecond + time.Duration(p.Fillers)*90*time.Nanosecond
 }
 
 // UseFillers changes the estimates for a topic whose holes get fillers.

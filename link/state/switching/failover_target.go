@@ -43,7 +43,7 @@ func (g ReadingGroups) PassedInput(since time.Time) Notes {
 
 // AboutMarkers returns a note about the number and the time of all markers.
 func AboutMarkers(k Kind, gaps gapplan.Gaps) Note {
-	wait := max(gapplan.Time(gaps.Markers()), time.Second).Round(time.Second)
+	wait := max(pushplan.MarkerTime(gaps.Markers()), time.Second).Round(time.Second)
 	return Note{Kind: k, N: gaps.Markers(), Span: &wait, Cause: &Note{Kind: LargestGap, N: gaps.Largest()}}
 }
 

@@ -15,7 +15,7 @@ var (
 		"A repair delivers those that only hawser has.")
 	StaysClosed       = kind("", "Cannot become writable on the target: {{.Sentence}}")
 	LeavesGapOnTarget = kind("Leave", "a gap of {{.Number `offset`}}, {{.Why}}, so that jobs with their own offsets skip no new record. Its markers take "+
-		"{{.MarkerSize}} for each replica, and at least {{.Duration}}")
+		"{{.MarkerSize}} for each replica, and about {{.Duration}}")
 	LargestGap   = kind("", "at most {{.N}} in a partition")
 	LeavesNoGap  = kind("Leave", "no gap in {{.Count `topic`}}, because it could harm readers: {{.List}}")
 	GapMayHarm   = kind("", "The gap is too short if the source has gone on accepting records. "+markersHarm+" For no gap, set failover.offset.gap=0.")
@@ -23,7 +23,7 @@ var (
 	GapShortened = kind("", "The gap of these topics is shortened, because more markers would not fit into the target: {{.First 20}}.")
 	GapDeclined  = kind("", "The link has failover.offset.gap=0, so a job that stores its own offsets can skip new records.")
 	GapCosts     = kind("", "The gaps of all topics need {{.Number `transaction marker`}} on the target. They take {{.MarkerSize}} for each replica, and "+
-		"the topics become writable at least {{.Duration}} later. "+markersHarm)
+		"the topics become writable about {{.Duration}} later. "+markersHarm)
 
 	ChoosesNoState = kind("", "The link has a target, which cannot remove records. Fail over without --as-of.")
 	ShouldPromote  = kind("SOURCE_ANSWERS", "The source answers, so you need not lose any record. Stop its producers, and run '{{.PromoteAll}}'.")
