@@ -16,7 +16,7 @@ func (ls *Links) clusters(link *meta.Link) api.LinkClusters {
 	if ls.env.Name != nil {
 		here.Name = ls.env.Name()
 	}
-	clusters := api.LinkClusters{Here: here, Source: settings.SourceOf(link)}
+	clusters := api.LinkClusters{Here: here, Source: settings.SourceOf(link), Reversed: link.Swapped}
 	if target := stored.TargetOf(ls.env.Metadata.Image(), link.ID); target != nil {
 		clusters.Target = settings.SourceOf(target)
 		clusters.TargetLink = target.Name

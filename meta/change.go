@@ -10,7 +10,7 @@ import (
 type Change struct {
 	key    recordKey
 	name   recordKey // the unique name that belongs to the record, for topics and links
-	former recordKey // the name that a renamed topic gives up
+	former recordKey // the name that a renamed topic or link gives up
 	owner  kafka.TopicID
 	value  any  // nil to delete the record
 	keep   bool // only check that the record exists and has not changed

@@ -265,6 +265,12 @@ type Link struct {
 	Returns map[string]*TopicReturn `json:"returns,omitempty"`
 	// Pair is set from the first push on, if the target is the standby of the source. It needs Pairs.
 	Pair *Pair `json:"pair,omitempty"`
+	// Swapped says that the target which the user has typed for a pair is live. The two links then have each other's connections in their Configs
+	// and Secrets. It needs Pairs, as do the next two.
+	Swapped bool `json:"swapped,omitempty"`
+	// Reversal is set while the links that this one and its target have replaced still exist. Each of those names its successor in ReplacedBy.
+	Reversal   *Reversal     `json:"reversal,omitempty"`
+	ReplacedBy kafka.TopicID `json:"replaced_by,omitzero"`
 	// ReturnOf is set in the two hidden links that carry out the Returns of a move.
 	ReturnOf kafka.TopicID `json:"return_of,omitzero"`
 	// Clients is the link/state/apps.Side that clients were last sent to. It is empty if the link has never moved clients.

@@ -2390,6 +2390,7 @@ components:
         source: {$ref: '#/components/schemas/LinkCluster'}
         target: {$ref: '#/components/schemas/LinkCluster'}
         target_link: {type: string, description: The link that leads to the target of a migration}
+        reversed: {type: boolean, description: 'The link mirrors the Kafka that was typed as its standby. That Kafka is then in source, and the typed source in target'}
     LinkCluster:
       type: object
       additionalProperties: false
@@ -2941,7 +2942,7 @@ components:
                 bytes_per_second: {type: integer, format: int64, nullable: true, description: The rate of the copy in the last 20 s}
                 left_ms: {type: integer, format: int64, nullable: true, description: The time until the target has caught up}
         view: {$ref: '#/components/schemas/LinkView'}
-        live: {type: string, enum: [SOURCE, HERE, BOTH], description: 'For a link with a target, HERE means that the topics have left the source'}
+        live: {type: string, enum: [SOURCE, HERE, TARGET, BOTH], description: 'For a move, HERE means that the topics have left the source. With a Kafka as the standby, SOURCE and TARGET are the Kafkas as they were typed, also in live_on and live_from'}
         live_on: {type: string, enum: [SOURCE, HERE, TARGET, NOWHERE, SEVERAL], description: The live cluster of a link with a target}
         standby:
           type: object
@@ -3081,6 +3082,11 @@ components:
         passwords_set: {type: boolean}
         new_sink_uids: {type: boolean, description: 'Accepts the obstacle FLINK_TRANSACTIONS'}
         new_cluster_id: {type: string}
+        mode: {type: string, enum: [PLANNED, EMERGENCY], description: 'Only with a Kafka as the standby, as are the next four. They mean the same as for a failover'}
+        confirmed_mode: {type: string, enum: [PLANNED, EMERGENCY]}
+        max_rpo_ms: {type: integer, format: int64}
+        max_pause_ms: {type: integer, format: int64}
+        no_fence: {type: boolean}
         no_lock: {type: boolean}
         accept_difference: {type: boolean}
         admin_configs: {$ref: '#/components/schemas/AdminConfigs'}

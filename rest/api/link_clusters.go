@@ -12,6 +12,8 @@ type LinkClusters struct {
 	// Target is where a migration moves its topics, and TargetLink the link that leads there. Both are empty if that is this cluster.
 	Target     LinkCluster `json:"target,omitzero"`
 	TargetLink string      `json:"target_link,omitempty"`
+	// Reversed says that the link mirrors the Kafka that the user has typed as its standby. Source is then that Kafka, and Target the typed source.
+	Reversed bool `json:"reversed,omitempty"`
 }
 
 // LinkCluster is a cluster as people know it. A field is empty if it is not set, or unknown.

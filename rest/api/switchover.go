@@ -25,6 +25,9 @@ const (
 	LiveSource = "SOURCE"
 	LiveHere   = "HERE"
 	LiveBoth   = "BOTH"
+	// LiveTarget is only for a link whose target is a standby. For such a link, the source and the target in Live and LiveFrom are those that
+	// the user has typed, also while LinkClusters.Reversed is set.
+	LiveTarget = "TARGET"
 )
 
 // The next actions of an operator.
@@ -238,6 +241,13 @@ type FailbackRequest struct {
 	SourcePrincipal string `json:"source_principal,omitempty"`
 	// Confirmed has the risks of the plan that was agreed to. A plan with more is refused. nil accepts any plan.
 	Confirmed []Risk `json:"confirmed,omitzero"`
+
+	// These are as in FailoverRequest. Only a link whose target is a standby takes them, because its failback is the same switch as its failover.
+	Mode          string `json:"mode,omitempty"`
+	ConfirmedMode string `json:"confirmed_mode,omitempty"`
+	MaxRPOMs      *int64 `json:"max_rpo_ms,omitempty"`
+	MaxPauseMs    int64  `json:"max_pause_ms,omitempty"`
+	NoFence       bool   `json:"no_fence,omitempty"`
 }
 
 // The codes of risks.

@@ -46,9 +46,6 @@ func LivesOnTarget(ret *meta.TopicReturn) bool {
 	return ret != nil && ret.Stage != ReturnComplete && ret.Copy.IsZero() && (ret.SourceID.IsZero() || !ret.Replacement.IsZero())
 }
 
-// IsHidden reports whether a link only serves the returns of a move. link can be nil.
-func IsHidden(link *meta.Link) bool { return link != nil && !link.ReturnOf.IsZero() }
-
 // ReturnLinkName returns the name of the hidden link that mirrors the target of a move.
 func ReturnLinkName(move kafka.TopicID) string { return "hawser.back." + move.String() }
 
@@ -63,7 +60,7 @@ func ReturnLink(img *meta.Image, move kafka.TopicID) *meta.Link {
 // ReturnOf returns the last return of a topic, or nil. link is the move or one of its hidden links, and topic is the name on both Kafkas.
 func ReturnOf(img *meta.Image, link kafka.TopicID, topic string) *meta.TopicReturn {
 	move := img.Links[link]
-	if IsHidden(move) {
+	if move != nil && !move.ReturnOf.IsZero() {
 		move = img.Links[move.ReturnOf]
 	}
 	if move == nil {
@@ -123,17 +120,20 @@ func opposite(img *meta.Image, move kafka.TopicID) (id kafka.TopicID) {
 	return id
 }
 
-// RelievedFence returns the fence that the lock of a push takes the place of, or nil. A return closes each Kafka first by the fence of one link,
-// and then by the lock of another. The push cannot write until that fence is gone.
+// RelievedFence returns the fence that the lock of a push takes the place of, or nil. A return or a reversal closes a Kafka first by the fence
+// of one link, and then by the lock of another. The push cannot write until that fence is gone.
 func RelievedFence(img *meta.Image, p *meta.Push) *meta.Fence {
 	if ServedReturn(img, p) == nil {
-		return nil
+		return inheritedFence(img, p)
 	}
 	return img.Fences[meta.FenceID(opposite(img, p.Merged().Move), p.Target.Name)]
 }
 
 // RelievingPush is the reverse of RelievedFence.
 func RelievingPush(img *meta.Image, f *meta.Fence) *meta.Push {
+	if IsReplaced(img.Links[f.Link]) {
+		return inheritingPush(img, f)
+	}
 	if !ReturnRuns(ReturnOf(img, f.Link, f.Name)) {
 		return nil
 	}

@@ -223,8 +223,12 @@ func (p *pass) storeLocks(ctx context.Context) error {
 		}
 		name := rec.Target.Name
 		around := footprint.TopicACLs{Existing: index.Of(name), Patterns: p.patterns, Copied: copied.Of(name), Coming: coming.Of(name), Open: p.OpenWithoutACLs}
-		if f := stored.RelievedFence(l.Image, rec); f != nil { // the lock must hold without that fence
-			around.Existing = aclplan.WithoutACLs(around.Existing, aclplan.WithoutACLs(stored.PlanACLs(f.ACLs), stored.PlanACLs(rec.Target.Lock)))
+		going := stored.InheritedPatterns(l.Image, rec)
+		if f := stored.RelievedFence(l.Image, rec); f != nil {
+			going = append(going, f.ACLs...)
+		}
+		if len(going) > 0 { // the lock must hold without that fence
+			around.Existing = aclplan.WithoutACLs(around.Existing, aclplan.WithoutACLs(stored.PlanACLs(going), stored.PlanACLs(rec.Target.Lock)))
 		}
 		p.listed[name] = around.Listed(rec)
 		lock := footprint.GrowLock(rec, around)

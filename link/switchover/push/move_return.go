@@ -125,10 +125,10 @@ func (r *Runner) LastingRefusal(topic kafka.TopicID) string {
 // or abandoned push keeps its lock until the fence stands again.
 func awaitsFence(img *meta.Image, rec *meta.Push) bool {
 	ret := stored.ServedReturn(img, rec)
-	if ret == nil {
-		return false
-	}
 	fence := stored.RelievedFence(img, rec)
+	if ret == nil {
+		return stored.StageOf(rec) == pushplan.Checking && fence != nil
+	}
 	goesBack := stored.IsHidden(img.Links[rec.Link])
 	isAbandoned := goesBack && ret.Stage == stored.ReturnAbandoning
 	if stored.StageOf(rec) == pushplan.Canceling || isAbandoned {
