@@ -15,6 +15,8 @@ const (
 	CauseLostEnd  Cause = "lost-end" // it has the topic, but not the Tails
 	CauseSwitch   Cause = "switch"   // a failover or a failback has removed them
 	CauseHeld     Cause = "held"     // a repair has left them out
+	CauseOverlap  Cause = "overlap"  // only the standby of a pair had the Tails, in a topic that is copied anew
+	CauseHistory  Cause = "history"  // they are the older records of the quarantine topic Original, which only the standby had
 )
 
 // Aside describes a quarantine topic that a protecting link keeps. Times are Unix ms.

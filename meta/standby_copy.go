@@ -28,4 +28,17 @@ type Overlap struct {
 	From    []kafka.Offset `json:"from,omitempty"`
 	Why     string         `json:"why"` // a clause, such as "in partition 2, the target has a record of its own at offset 17"
 	FoundMs int64          `json:"found_ms"`
+	// Repaired has, by partition, the offset below which an earlier repair has decided about those records.
+	Repaired []kafka.Offset `json:"repaired,omitempty"`
+	// Ends has the log ends of the standby's topic up to which hawser has looked for its own records. It is nil before that look.
+	Ends []kafka.Offset `json:"ends,omitempty"`
+	// Quarantine is the topic that gets those records, or zero if there are none. Saved says that it has them all.
+	Quarantine kafka.TopicID `json:"quarantine,omitzero"`
+	Saved      bool          `json:"saved,omitempty"`
+	// Confirmed says that the operator has confirmed a plan that replaces the topic. It ends when the topic gets another record.
+	Confirmed bool `json:"confirmed,omitempty"`
+	// Whole says that the mirror topic has had all records of the live Kafka, from their beginning.
+	Whole bool `json:"whole,omitempty"`
+	// Problem says why the last try of the next step has failed.
+	Problem string `json:"problem,omitempty"`
 }

@@ -132,6 +132,10 @@ type Pair struct {
 	// EndedMs is when this cluster found that it must leave the standby alone, in Unix ms, or 0. Released says that 'hawser link release' is why.
 	EndedMs  int64 `json:"ended_ms,omitempty"`
 	Released bool  `json:"released,omitempty"`
+	// RepairedMs is when a repair has last finished with the old Kafka after a failover, in Unix ms. Overlaps has the topics that its plan has
+	// shown as replaced there, by name. The link in the other direction gets them.
+	RepairedMs int64               `json:"repaired_ms,omitempty"`
+	Overlaps   map[string]*Overlap `json:"overlaps,omitempty"`
 	// Copies has the topics of the standby that wait for a push to continue them, by name.
 	Copies map[string]*StandbyCopy `json:"copies,omitempty"`
 }

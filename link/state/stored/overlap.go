@@ -1,0 +1,123 @@
+package stored
+
+import (
+	"slices"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/pushplan"
+	"github.com/hawserio/hawser/meta"
+)
+
+// In an overlap, the standby of a pair has used an offset that the live Kafka has given to another record. Kafka cannot truncate a log, so the topic
+// needs a new copy (rule B4). This file derives from the stored records how far that is, and package overlap does the work.
+
+// OverlapStep is what an overlap needs next.
+type OverlapStep int
+
+// The steps, in their order.
+const (
+	NoOverlap        OverlapStep = iota
+	OverlapSaving                // hawser saves the records that only the standby has
+	OverlapRepairing             // the operator must confirm the plan of a repair
+	OverlapChoosing              // the operator must choose about held-back records
+	OverlapMirroring             // hawser mirrors the topic from its beginning
+	OverlapReplacing             // hawser deletes the standby's topic, after which an ordinary copy begins
+)
+
+// OverlapStepOf returns that step for a mirror topic. asides has the quarantine topics of its link.
+func OverlapStepOf(img *meta.Image, rec *meta.Mirror, asides []Aside) OverlapStep {
+	o := rec.Overlap
+	hasAny := func(test func(Aside) bool) bool {
+		return slices.ContainsFunc(asides, func(a Aside) bool { return a.Original == rec.Topic && test(a) })
+	}
+	switch {
+	case o == nil:
+		return NoOverlap
+	case !o.Saved:
+		return OverlapSaving
+	case !o.Confirmed, hasAny(func(a Aside) bool { return a.Owed(img) }):
+		return OverlapRepairing
+	case hasAny(func(a Aside) bool { return a.Held(img) > 0 }):
+		return OverlapChoosing
+	case !o.Whole:
+		return OverlapMirroring
+	}
+	return OverlapReplacing
+}
+
+// Overlapping lists the mirror topics of a link that have an overlap.
+func Overlapping(img *meta.Image, link kafka.TopicID) []Mirror {
+	if !IsPair(img.Links[link]) {
+		return nil
+	}
+	return slices.DeleteFunc(Mirrors(img, link), func(m Mirror) bool { return m.Rec.Overlap == nil })
+}
+
+// AwaitsRepair reports whether the old Kafka of a pair may have records that the live one lacks, and no repair has finished with it since the
+// failover. Only a planned switch that has drained every topic needs none.
+func AwaitsRepair(img *meta.Image, link kafka.TopicID) bool {
+	pair, s := img.Links[link], img.Switchovers[link]
+	if !IsPair(pair) || StepOf(img, link) != pushplan.StepHere || pair.Pair != nil && pair.Pair.RepairedMs >= s.FailoverMs {
+		return false
+	}
+	if !s.Planned || s.Terms != nil && (s.Terms.Damaged || len(s.Terms.Lossy) > 0) {
+		return true
+	}
+	return slices.ContainsFunc(Mirrors(img, link), func(m Mirror) bool {
+		p := MovePush(img, m.Rec)
+		return m.Rec.Gap > 0 || p != nil && EndedEarly(p)
+	})
+}
+
+// IsRepaired reports whether nothing of a repair keeps the old Kafka of a pair from becoming the standby. The reversal deletes hawser's copies,
+// and with them the progress of each repair. So it also waits for the choices about held-back records.
+func IsRepaired(img *meta.Image, link kafka.TopicID) bool {
+	isHeld := func(a Aside) bool { return a.Held(img) > 0 }
+	return !AwaitsRepair(img, link) && !slices.ContainsFunc(SetAside(img, link), isHeld)
+}
+
+// AddPlannedOverlaps adds the overlaps that the operator has confirmed to the copies with which the successor of a pair begins.
+func AddPlannedOverlaps(copies map[string]*meta.StandbyCopy, old *meta.Pair) {
+	if old == nil {
+		return
+	}
+	for name, o := range old.Overlaps {
+		next := meta.StandbyCopy{Seam: meta.Seam{TargetID: o.TargetID}}
+		if c := copies[name]; c != nil && c.Seam.TargetID == o.TargetID {
+			next = *c
+		}
+		next.Overlap = o
+		copies[name] = &next
+	}
+}
+
+// HaltsForGood reports whether the push to a standby has stopped in a way that only a new copy can end. p can be nil.
+func HaltsForGood(p *meta.Push) bool {
+	return Running(p) && (p.Error == string(mirror.PushedRecordsTruncated) || p.Error == string(mirror.TargetDiffers))
+}
+
+// HistoryOf returns the quarantine topic that has the older records of a deleted topic, or is getting them.
+func (a Aside) HistoryOf(img *meta.Image) (_ Aside, exists bool) {
+	for _, other := range SetAside(img, a.Link) {
+		if other.Cause == meta.CauseHistory && other.Original == a.Topic.ID {
+			return other, true
+		}
+	}
+	return Aside{}, false
+}
+
+// IsSaved reports whether a quarantine topic has all records of its tails.
+func (a Aside) IsSaved() bool {
+	return !slices.ContainsFunc(a.Tails, func(t meta.Tail) bool { return !t.Saved })
+}
+
+// LacksHistory reports whether hawser's copy of a deleted topic begins at a seam, and no quarantine topic has the older records. Only the standby
+// may have them then, so its topic must stay (rule B3).
+func (a Aside) LacksHistory(img *meta.Image) bool {
+	if a.Whole == nil || a.Whole.Mirror.Seam == nil {
+		return false
+	}
+	history, exists := a.HistoryOf(img)
+	return !exists || !history.IsSaved()
+}
