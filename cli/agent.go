@@ -30,6 +30,7 @@ func (a *app) agent() *cobra.Command {
 			"Create the link on hawser with connection.mode=INBOUND. Run two agents, so that one can fail.\n" +
 			"With --allow-writes, it also writes the failbacks and pushes of a link that connects directly. Transactions then need not cross\n" +
 			"the distance one by one. Give it the login of the failback. For a push, the source of the agent is the target of the link.\n" +
+			"If a Kafka is the standby of another, run an agent beside each one that is far from hawser. It needs no restart after a switch.\n" +
 			"With --bootstrap-listener, it offers a second bootstrap address, so that applications can start while hawser is down.",
 		Example: "  hawser agent --link prod --source-bootstrap-server broker-1:9092 --source-config kafka.properties \\\n" +
 			"    --destination-bootstrap-server hawser.example:9093 --destination-config hawser.properties"}

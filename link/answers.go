@@ -101,7 +101,8 @@ func (ls *Links) Connect(ctx context.Context, _ string, rq *protocol.Request) ([
 	return r.remote.Accepted().Answer(ctx, m)
 }
 
-// IsAgent reports whether a request finds or serves a link whose agent.principals has this principal.
+// IsAgent reports whether a request finds or serves a link whose agent.principals has this principal. The two links of a pair share their
+// agents, because a reversal gives each link the Kafka of the other.
 func (ls *Links) IsAgent(principal string, rq *protocol.Request) bool {
 	img := ls.env.Metadata.Image()
 	link := img.Links[rq.Link]
@@ -109,8 +110,11 @@ func (ls *Links) IsAgent(principal string, rq *protocol.Request) bool {
 	if m, err := protocol.DecodeHelloRequest(rq.Body); link == nil && byName && err == nil {
 		link = img.LinkByName(m.Link.Name)
 	}
-	return link != nil && (byName || rq.Ask.Key == protocol.Connect) &&
-		slices.ContainsFunc(strings.Split(link.Configs[settings.KeyAgents], ";"), func(listed string) bool { return strings.TrimSpace(listed) == principal })
+	lists := func(link *meta.Link) bool {
+		return link != nil &&
+			slices.ContainsFunc(strings.Split(link.Configs[settings.KeyAgents], ";"), func(listed string) bool { return strings.TrimSpace(listed) == principal })
+	}
+	return (byName || rq.Ask.Key == protocol.Connect) && (lists(link) || lists(stored.OtherOfPair(img, link)))
 }
 
 // roleChange answers a request of a reversal or a restore.
@@ -130,7 +134,8 @@ func (q question) copies(context.Context) ([]byte, error) {
 	return rolechange.AnswerCopies(q.img, q.link, q.Body)
 }
 
-// hello returns who this cluster is, and its link with the given id or name.
+// hello returns who this cluster is, and its link with the given id or name. An agent can name either link of a pair, and gets the one that leads
+// to its Kafka now.
 func (q question) hello(context.Context) ([]byte, error) {
 	m, err := protocol.DecodeHelloRequest(q.Body)
 	if err != nil {
@@ -138,7 +143,7 @@ func (q question) hello(context.Context) ([]byte, error) {
 	}
 	rec := q.link
 	if rec == nil {
-		rec = q.img.Links[q.img.LinkIDs[m.Link.Name]]
+		rec = stored.SideOfPair(q.img, q.img.LinkByName(m.Link.Name), q.Caller)
 	}
 	if rec != nil && rec.RemoteClusterID != "" && rec.RemoteClusterID != q.Caller {
 		rec = nil // a link of that name with another cluster

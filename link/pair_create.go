@@ -70,8 +70,9 @@ func (r *runner) checkedStandby(img *meta.Image) *readiness.Standby {
 		return nil
 	}
 	admin, _ := settings.Principal(link, settings.Admin(link))
+	pushing := r.targetRunner(img)
 	return &readiness.Standby{IsSwitching: stored.StepOf(img, r.id).Open(), OwnUsers: append(settings.OwnUsers(link, target), admin),
-		AsAdmin: r.whole.AsAdmin,
+		AsAdmin: r.whole.AsAdmin, HasAgent: pushing != nil && pushing.remote.HasAgent(),
 		OwnTopics: func(ctx context.Context, standby readiness.Source) ([]string, error) {
 			live, err := r.remote.Source()
 			if err != nil {

@@ -259,6 +259,8 @@ type Link struct {
 	SeenEmpty []kafka.TopicID `json:"seen_empty,omitempty"`
 	// PushedQuotas is the same for client quotas.
 	PushedQuotas []PushedQuota `json:"pushed_quotas,omitempty"`
+	// Owners is set in the link to the standby of a pair.
+	Owners *Owners `json:"owners,omitempty"`
 	// CreatedWith is the migration whose creation has created this link as its target. They are deleted together.
 	CreatedWith kafka.TopicID `json:"created_with,omitzero"`
 	// Returns has the last failback of each moved topic, by name. Replace the map to change it.

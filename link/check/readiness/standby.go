@@ -25,6 +25,8 @@ const CodeNoLock = "PRODUCERS_NOT_KEPT_OUT"
 type Standby struct {
 	// IsSwitching says that a failover has begun. The source is fenced from then on, and the standby gets topics of its own.
 	IsSwitching bool
+	// HasAgent says that an agent beside the standby allows writes.
+	HasAgent bool
 	// OwnUsers are the principals of hawser's logins on both Kafkas.
 	OwnUsers []string
 	// OwnTopics returns the topics of the standby that the link would select, and that are no copies.
@@ -95,6 +97,7 @@ func readStandby(ctx context.Context, standby Source, here Here, from There, the
 	if s.IsSwitching {
 		return
 	}
+	note("round trip", readWayBack(ctx, standby, there))
 	var err error
 	there.OwnTopics, err = s.OwnTopics(ctx, standby)
 	note(partTopics, err)
@@ -140,6 +143,11 @@ func (f *findings) standby(here Here, live, standby There) {
 		f.add(Warning, "STANDBY_OWN_TOPIC", topic, "exclude it in --auto-mirror and its groups in --sync-groups, or delete it on the standby",
 			"Only the standby has this topic, and the link's filters select it. If the live Kafka gets a topic with its name, the two conflict.")
 	}
+	if w := live.Writes; w != nil && w.NoRecords == "" && w.NoMarkers != "" {
+		f.add(Warning, "NO_FAILBACK", "", "upgrade the source, or acknowledge this",
+			"After a switch, the source could not stand by, because it cannot take records at their offsets: %s.", w.NoMarkers)
+	}
+	f.agents(here, live, standby)
 	f.unconfirmedLogins(here, live, standby)
 }
 

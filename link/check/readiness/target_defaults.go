@@ -55,7 +55,7 @@ func (f *findings) targetDefaults(topics []MovingTopic, target There) {
 		if weak := strings.Join(t.Original.Weakened(target.Moved[t.Name], defaults), ","); weak != "" {
 			const fix = "on the target, run kafka-configs.sh --bootstrap-server %s --alter --topic %s --delete-config %s"
 			f.add(Warning, "REPLICATION_WEAKENED", t.Name, fmt.Sprintf(fix, target.Brokers.Addresses[0], t.Name, weak),
-				"The moved topic overrides %s with the source's default, which is less safe than the target's.", weak)
+				"The copy overrides %s with the source's default, which is less safe than the target's.", weak)
 			f.forAll(fmt.Sprintf(fix, target.Brokers.Addresses[0], "TOPIC", weak))
 		}
 	}

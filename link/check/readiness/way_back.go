@@ -107,18 +107,10 @@ func wayBack(here Here, there There) *api.WayBack {
 
 // tooSlow returns the commits per second of the busiest partition, for the topics that a copy could hardly follow.
 func tooSlow(here Here, there There) map[string]float64 {
-	slow := map[string]float64{}
 	if there.Writes == nil || methodOf(*there.Writes) != string(pushplan.SameOffsets) || here.Failback.HasAgent || here.Failback.ByAgents {
-		return slow
+		return nil
 	}
-	for topic, partitions := range there.Traffic {
-		for _, p := range partitions {
-			if 2*p.CommitsPerSecond*there.Writes.RoundTrip.Seconds() >= busyMost {
-				slow[topic] = max(slow[topic], p.CommitsPerSecond)
-			}
-		}
-	}
-	return slow
+	return busyTopics(there.Traffic, there.Writes.RoundTrip)
 }
 
 func (f *findings) failback(here Here, there There) {

@@ -22,8 +22,9 @@ import (
 )
 
 const (
-	// checkEvery is how often the agent asks whether its link still exists, and retryEvery how often while something is wrong.
-	checkEvery = 10 * time.Second
+	// checkEvery is how often the agent asks whether its link still exists, and retryEvery how often while something is wrong. The reversal of a
+	// pair replaces the link, and hawser writes without the agent until that has found the new one.
+	checkEvery = 3 * time.Second
 	retryEvery = time.Second
 	askMax     = 15 * time.Second
 )
@@ -190,7 +191,7 @@ func (a *agent) findLink(ctx context.Context) (spec reverseconn.Spec, _ error) {
 		if !a.AllowWrites {
 			return spec, errDirect
 		}
-	case answer.Link.Mode != protocol.Destination:
+	case answer.Link.Mode != protocol.Destination && answer.Link.Mode != config.ModePush:
 		return spec, fmt.Errorf("the link on the destination cannot use an agent. Create one with %s", create)
 	}
 	return reverseconn.Spec{Link: a.Link, LinkID: answer.Link.ID, Own: own.ClusterID, RemoteID: other.ClusterID, Remote: a.there, Brokers: 1,

@@ -32,7 +32,7 @@ var words = []struct{ subject, because, fix string }{
 		"give hawser's user DESCRIBE on the topics and transactional IDs that are closed to it on the target, or acknowledge this"},
 	closes:      {"open", "they could close what is open to everybody on the target", byHand},
 	ofCluster:   {"cluster", "the target has topics of its own, or does not show all to hawser", byHand},
-	shutsHawser: {"hawser", "they would stop hawser too", "create them on the target after the move, and acknowledge this"},
+	shutsHawser: {"hawser", "they would stop hawser too", "create them on the target when it is live, and acknowledge this"},
 	stopsUsedID: {"transactions", "they would stop transactional IDs that are in use on the target", byHand},
 	revokedThere: {"revoked", "the target had revoked them when their topics or groups returned",
 		"revoke them on the source too, or create them on the target, or acknowledge this"},
@@ -124,4 +124,4 @@ func revocation(a aclplan.ACL, because string) aclplan.AccessNote {
 // Unbound is the note about Authorizer.Unbound.
 var Unbound = aclplan.AccessNote{Code: CodeUnbound,
 	Text: "The ACLs of the target do not bind hawser's user. If producers log in the same way, the lock does not stop them.",
-	Fix:  "if hawser's user is a super user, acknowledge this. Otherwise, keep producers away from a topic there until it has moved"}
+	Fix:  "if hawser's user is a super user, acknowledge this. Otherwise, keep producers away from a topic there until it has opened"}

@@ -195,6 +195,9 @@ func Locks(img *meta.Image, link kafka.TopicID) map[aclplan.ACL]bool {
 		add(f.Link, f.ACLs)
 		add(f.Link, f.Patterns)
 	}
+	for _, w := range WaitingOn(img, link) {
+		add(link, w.Lock)
+	}
 	for _, t := range img.Topics {
 		if a := t.Aside; a != nil && a.Temporary != nil && a.Temporary.Lock != nil {
 			add(a.Link, []meta.ACL{*a.Temporary.Lock})

@@ -47,12 +47,12 @@ func distanceVerbs(w *world) {
 		return map[string]string{"bootstrap.servers": servers, "security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN",
 			"sasl.jaas.config": fmt.Sprintf("org.apache.kafka.common.security.plain.PlainLoginModule required username=%q password=%q;", user, password)}
 	}
-	w.act("agent", func([]string) {
+	start := func(user string, servers []string) {
 		w.do("hawser link update prod --config agent.principals=User:other")
 		address := w.hawser.broker.KafkaAddress()
 		w.hawser.settings["listeners"] = "SASL_PLAINTEXT://" + address // also after a restart
 		cfg := agent.Config{Link: linkName, AllowWrites: true, Logger: slog.New(slog.DiscardHandler),
-			Source: login("hawser", strings.Join(w.kafka.Bootstrap(), ",")), Destination: login("other", address)}
+			Source: login(user, strings.Join(servers, ",")), Destination: login("other", address)}
 		cfg.Dial = func(ctx context.Context, network, to string) (net.Conn, error) {
 			conn, err := w.network.Dial(ctx, network, to)
 			if err == nil && to == address {
@@ -62,7 +62,9 @@ func distanceVerbs(w *world) {
 		}
 		go agent.Run(w.t.Context(), cfg)
 		w.do("pass 2s")
-	})
+	}
+	w.act("agent", func([]string) { start("hawser", w.kafka.Bootstrap()) })
+	w.act("target agent", func([]string) { start("carrier", w.target.Load().Bootstrap()) })
 }
 
 // far fails the topics t and u over, and then puts a round trip of 50 ms between the clusters.

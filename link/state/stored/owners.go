@@ -1,0 +1,88 @@
+package stored
+
+import (
+	"slices"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/meta"
+)
+
+// A reversal replaces both links of a pair, and with them all pushes. What must outlive it names its Kafka by the cluster ID, and is in meta.Owners.
+
+// OwnersOf returns the record of a pair, by the ID of its protecting link. It is empty if there is none. Do not change its slices.
+func OwnersOf(img *meta.Image, link kafka.TopicID) meta.Owners {
+	if target := TargetOf(img, link); target != nil && target.Owners != nil {
+		return *target.Owners
+	}
+	return meta.Owners{}
+}
+
+// PutOwners returns the change that stores that record, or none if the link has lost its target.
+func PutOwners(img *meta.Image, link kafka.TopicID, owners meta.Owners) []meta.Change {
+	target := TargetOf(img, link)
+	if target == nil {
+		return nil
+	}
+	next := *target
+	next.Owners = &owners
+	return []meta.Change{meta.PutLink(&next)}
+}
+
+// CarryOwners returns the record that the new link to the standby gets when a reversal replaces the links of a pair. It takes over the deletions
+// that wait in pushes, with their locks, so the reversal deletes those pushes without canceling them.
+func CarryOwners(img *meta.Image, old *meta.Link) *meta.Owners {
+	owners := OwnersOf(img, old.ID)
+	owners.Former = append(slices.Clip(owners.Former), old.ID)
+	for _, a := range WaitingOnStandby(img, old.ID) {
+		p := a.WaitingPush(img)
+		owners.Waiting = append(slices.Clip(owners.Waiting), meta.WaitingTopic{Kafka: img.Links[p.Link].RemoteClusterID, ID: p.Target.ID,
+			Name: p.Target.Name, Quarantine: a.Topic.ID, SinceMs: a.AtMs, Foreign: !MayDeleteOnStandby(p), Lock: p.Target.Lock,
+			Changed: p.Target.Changed, Temporary: p.Merged().Temporary})
+	}
+	return &owners
+}
+
+// WaitingOn lists the deleted topics that still exist on the other cluster of a link, and that no push keeps. The link can be either one of a
+// pair, or one that a reversal has replaced.
+func WaitingOn(img *meta.Image, link kafka.TopicID) (list []meta.WaitingTopic) {
+	own := img.Links[link]
+	for _, l := range img.Links {
+		if own == nil || l.Owners == nil || MoveOver(img, l.ID) == nil || IsHidden(l) {
+			continue
+		}
+		for _, w := range l.Owners.Waiting {
+			if w.Kafka == own.RemoteClusterID {
+				list = append(list, w)
+			}
+		}
+	}
+	return list
+}
+
+// IsLockedWaiting reports whether such a topic has a lock of its own, so that it needs no fence.
+func IsLockedWaiting(img *meta.Image, link kafka.TopicID, name string) bool {
+	return slices.ContainsFunc(WaitingOn(img, link), func(w meta.WaitingTopic) bool { return w.Name == name && w.Locked })
+}
+
+// SideOfPair returns the link of a pair that leads to a Kafka. named can be either link. It is returned if it belongs to no pair, or if neither
+// link leads there.
+func SideOfPair(img *meta.Image, named *meta.Link, clusterID string) *meta.Link {
+	if other := OtherOfPair(img, named); other != nil && other.RemoteClusterID == clusterID {
+		return other
+	}
+	return named
+}
+
+// OtherOfPair returns the other link of a pair, or nil. link can be nil.
+func OtherOfPair(img *meta.Image, link *meta.Link) *meta.Link {
+	if link == nil {
+		return nil
+	}
+	if IsPair(link) {
+		return TargetOf(img, link.ID)
+	}
+	if owner := MoveOver(img, link.ID); IsPair(owner) {
+		return owner
+	}
+	return nil
+}
