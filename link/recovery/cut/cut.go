@@ -84,8 +84,9 @@ type Part struct {
 // Cut is a decision.
 type Cut struct {
 	Parts map[kafka.TopicPartition]Part
-	// Dropped counts the transactions that the source has committed, and that are removed.
-	Dropped int
+	// Dropped counts the transactions that the source has committed, and that are removed. DroppedIDs has their transactional IDs, sorted.
+	Dropped    int
+	DroppedIDs []string
 	// Unproven has the transactional IDs whose transactions may still be torn, sorted.
 	Unproven []string
 	// Torn has the transactions that stay for SpareHealthy or Log.Pushed, by ID. Spared counts the offsets that their removal would have taken.
@@ -166,6 +167,7 @@ func Decide(f Facts) Cut {
 	for tp, log := range f.Logs {
 		c.Parts[tp] = d.part(tp, log)
 	}
+	c.DroppedIDs = d.droppedIDs()
 	c.Unproven = slices.Sorted(maps.Keys(d.unproven))
 	return c
 }

@@ -32,6 +32,17 @@ func (d *deciding) excuseKept() (some bool) {
 	return some
 }
 
+// droppedIDs lists the transactional IDs that lose a transaction. No other ID could be torn, however many records a standby had.
+func (d *deciding) droppedIDs() (ids []string) {
+	for id, list := range d.byID {
+		if slices.ContainsFunc(list, func(t *transaction) bool { return t.dropped }) {
+			ids = append(ids, id)
+		}
+	}
+	slices.Sort(ids)
+	return ids
+}
+
 // causeOf returns the partition that keeps a transaction from staying. That is the transaction log if it lacks the PrepareCommit.
 func (d *deciding) causeOf(t *transaction) kafka.TopicPartition {
 	if t.unknown {

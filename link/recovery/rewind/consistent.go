@@ -111,6 +111,7 @@ func (r *Rewinder) makeConsistent(ctx context.Context, p *Plan, mirrors []stored
 	c.setShares()
 	if !rq.isStanding() {
 		c.nameLeftOut(ctx)
+		c.nameUnsure(decided)
 	}
 	return nil
 }

@@ -40,6 +40,8 @@ type lags struct {
 	completeMs, newestMs int64
 	// behind has the partitions that lag, and leftOut a part of them.
 	behind, leftOut map[kafka.TopicPartition]int64
+	// most is how far the slowest partition is behind the newest one.
+	most time.Duration
 }
 
 // waits reports whether the cut waits for a partition that lags.
@@ -63,6 +65,7 @@ func (c *consistent) findLags(target window.Checkpoint) {
 	}
 	for _, one := range list {
 		behind := time.Duration(l.newestMs-one.CaughtUpMs) * time.Millisecond
+		l.most = max(l.most, behind)
 		if behind > lagsAfter {
 			l.behind[one.TopicPartition] = one.CaughtUpMs
 		}
@@ -185,6 +188,33 @@ func (c *consistent) nameLeftOut(ctx context.Context) {
 	}
 	c.plan.Unproven = append(c.plan.Unproven, fmt.Sprintf("The standby has gone on without these partitions, which lack records since %s: %s. So "+
 		"transactions of %s can be incomplete.", timeText(sinceMs), some(names), ids))
+}
+
+// nameUnsure names the transactions that a preview drops, although the standby can have a part of them by the time of the last cut. That needs a
+// transaction that is old enough for a cut to have taken it for settled. A standby that has told its ends can get such a transaction only while a
+// partition is far behind.
+func (c *consistent) nameUnsure(decided cut.Cut) {
+	s := c.rq.Standby
+	if s == nil || !s.Preview {
+		return
+	}
+	dropsOld := c.plan.DroppedMs != 0 && c.plan.DroppedMs < c.lags.newestMs-clocksApart.Milliseconds()+c.facts.SkewMs
+	ids := slices.DeleteFunc(slices.Clone(decided.DroppedIDs), func(id string) bool {
+		return slices.ContainsFunc(decided.Torn, func(t cut.Torn) bool { return t.ID == id })
+	})
+	var why string
+	switch {
+	case !dropsOld || len(ids) == 0:
+		return
+	case s.Unread:
+		why = "The standby does not say which records it has."
+	case c.lags.most > LeftOutAfter:
+		why = "The standby is still getting records."
+	default:
+		return
+	}
+	c.plan.Unproven = append(c.plan.Unproven, fmt.Sprintf("%s If it has got a part of the last transactions of these IDs while a partition was far "+
+		"behind, it cannot take it back: %s. Applications can then process their input twice, or not at all.", why, some(ids)))
 }
 
 // idsOfLeftOut lists the transactional IDs that have written to a partition that is left out, since a time. That is unknown if the copy of the

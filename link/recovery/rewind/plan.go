@@ -39,6 +39,9 @@ type Request struct {
 type Standby struct {
 	// Pushed has the offsets below which that Kafka has the records already, by partition. The cut keeps those.
 	Pushed map[kafka.TopicID][]kafka.Offset
+	// Preview says that the plan is only shown, so that Kafka can get more records before the last cut. Unread says that it has not even told
+	// its present ends.
+	Preview, Unread bool
 	// Standing says that the plan will not be carried out. It then leaves out the topics that are unusable now, and does not list its doubts.
 	Standing bool
 	// MayLeaveOut reports whether a standing plan may go on without a partition that is far behind.
@@ -166,7 +169,8 @@ type Rewinder struct {
 func (r *Rewinder) Plan(ctx context.Context, mirrors []stored.Mirror, rq Request) (*Plan, error) {
 	if rq.Standby != nil && !rq.isStanding() {
 		thorough := rq
-		thorough.Standby = &Standby{Pushed: rq.Standby.Pushed, isThorough: true}
+		thorough.Standby = new(*rq.Standby)
+		thorough.Standby.isThorough = true
 		bounded, cancel := context.WithTimeout(ctx, thoroughMax)
 		defer cancel()
 		if p, err := r.plan(bounded, mirrors, thorough); err == nil {

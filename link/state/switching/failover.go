@@ -494,9 +494,10 @@ func (f *failover) planOnlyReturning() {
 	f.risk(api.RiskPresentState, present)
 }
 
-func (f *failover) keepWhole() {
+// keepWhole promises whole transactions, except in the topics that a warning names.
+func (f *failover) keepWhole(except ...string) {
 	f.Report.Transactions = api.TransactionsWhole
-	f.Lines.add(Note{Kind: KeepsWhole, Names: f.Cut.Unproven, N: f.Cut.Offsets, Yes: f.agreed.AsOfMs == 0 && f.Cut.Offsets > 0})
+	f.Lines.add(Note{Kind: KeepsWhole, Names: union(f.Cut.Unproven, except), N: f.Cut.Offsets, Yes: f.agreed.AsOfMs == 0 && f.Cut.Offsets > 0})
 	if f.Cut.Torn {
 		f.riskAll(api.RiskTorn)
 	}

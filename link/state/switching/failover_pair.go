@@ -36,6 +36,9 @@ func (f *failover) failOverPair(inOutage bool) {
 		f.finished(StandbyIsLive)
 	default:
 		f.begin(inOutage)
+		if f.failed(PlanOpening) {
+			f.Warnings.add(Note{Kind: GapUnknown, Text: f.Results[PlanOpening].Text})
+		}
 	}
 }
 
@@ -122,10 +125,13 @@ func (f *failover) planCutAndGaps() {
 	}
 }
 
-// planLastCut decides which records an emergency removes from hawser's copy before the standby gets the rest.
+// planLastCut decides which records an emergency removes from hawser's copy before the standby gets the rest. If the standby does not
+// say what it has, the cut names each transaction that it may have in part.
 func (f *failover) planLastCut(topics []Topic) {
 	cutting := names(topics, func(t Topic) bool { return cuttable(t, 0) })
 	f.next.Record.Consistent = true
+	diverged := f.diverged(topics)
+	f.Warnings.about(TearsWithDiverged, diverged)
 	if len(cutting) == 0 || f.needs(Action{Verb: AskHere}) || f.needs(Action{Verb: AskStandby, Topics: cutting}) {
 		return
 	}
@@ -148,12 +154,13 @@ func (f *failover) planLastCut(topics []Topic) {
 		f.Warnings.add(Note{Kind: MayTear, Names: with, Cause: &Note{Kind: Quoted, Text: why}})
 	case f.Cut.NoLog:
 		f.Warnings.add(Note{Kind: MayTear, Names: with, Cause: &Note{Kind: NoTransactionLog}})
-	case len(closed) > 0:
+	case len(closed)+len(diverged) > 0:
 		f.Warnings.about(TearsWithClosed, closed)
-		fallthrough
+		f.keepWhole(union(closed, diverged)...)
+		f.Report.Transactions = api.TransactionsMayTear
 	default:
 		f.keepWhole()
-		if len(closed) == 0 && len(f.Cut.Unproven) == 0 {
+		if len(f.Cut.Unproven) == 0 {
 			return
 		}
 	}

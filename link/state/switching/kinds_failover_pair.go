@@ -8,6 +8,9 @@ var (
 	StandbyDiverged = kind("TOPIC_REFUSED", "The standby has records that the source has lost, and lacks all later ones, so a switch without loss "+
 		"is not possible: {{.List}}.")
 	TearsWithClosed   = kind("", "Transactions that have also written to a topic that stays closed are incomplete until it opens: {{.List}}.")
+	TearsWithDiverged = kind("", "The standby has got no records of some topics since the source has lost their ends. So a transaction that has used "+
+		"one of them can be incomplete, and a group can have passed input whose output is missing there: {{.List}}.")
+	GapUnknown        = kind("", "Hawser cannot calculate the gap now, and tries again before the topics open. {{.Sentence}}")
 	OutputStaysClosed = kind("", "A group that writes to a topic that stays closed can have passed input whose output the target lacks: {{.List}}.")
 
 	StandbyCatchingUp   = kind("", "The target is catching up with {{.Count `topic`}}: {{.List}}.")

@@ -87,7 +87,8 @@ func (r *Runner) syncLast(ctx context.Context, job Job) error {
 // Recovery returns the state that the action chooses. The plan has said if it is unproven.
 func (j Job) Recovery() rewind.Request {
 	if stored.IsPair(j.State.Link) {
-		return rewind.Request{Consistent: true, AllowUnproven: true, Standby: &rewind.Standby{Pushed: j.Facts.Pushed}}
+		standby := &rewind.Standby{Pushed: j.Facts.Pushed, Preview: j.Verb == switching.PlanCut, Unread: j.Facts.Results[switching.AskStandby].Text != ""}
+		return rewind.Request{Consistent: true, AllowUnproven: true, Standby: standby}
 	}
 	return rewind.Request{AsOfMs: j.AsOfMs, Consistent: j.Consistent, AllowUnproven: j.Consistent, SpareHealthy: j.Consistent}
 }
