@@ -20,6 +20,7 @@ func (ls *Links) clusters(link *meta.Link) api.LinkClusters {
 	if target := stored.TargetOf(ls.env.Metadata.Image(), link.ID); target != nil {
 		clusters.Target = settings.SourceOf(target)
 		clusters.TargetLink = target.Name
+		clusters.TargetIsStandby = stored.IsPair(link)
 	}
 	return clusters
 }

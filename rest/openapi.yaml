@@ -2390,6 +2390,7 @@ components:
         source: {$ref: '#/components/schemas/LinkCluster'}
         target: {$ref: '#/components/schemas/LinkCluster'}
         target_link: {type: string, description: The link that leads to the target of a migration}
+        target_is_standby: {type: boolean, description: The link keeps its target as the standby of its source}
         reversed: {type: boolean, description: 'The link mirrors the Kafka that was typed as its standby. That Kafka is then in source, and the typed source in target'}
     LinkCluster:
       type: object

@@ -8,6 +8,7 @@ import { failBackTopics } from "./failback.js";
 import { count, lagWords, live, several, totalLag } from "./figures.js";
 import { checkbox, more, notices, press, table, whyOff } from "./form.js";
 import { repair } from "./repair.js";
+import { isPair, sourceName, targetName } from "./standby.js";
 import { state } from "./state.js";
 import { principalOption } from "./switch_options.js";
 import { drawLines, isSwitch, protect, switchLink } from "./switch_plan.js";
@@ -118,6 +119,13 @@ async function bonds(page, mirrors) {
     ...about("The other cluster is still restoring its topic from ", mirrors.filter((m) => m.mirror_state_transition_errors?.some((/** @type {any} */ e) => e.error_code === "PLEDGED_TO_RESTORE")).map((m) => m.mirror_topic_name))];
 }
 
+/** @param {import("./types.js").LinkStatus} s @param {boolean} copies the standby still gets records @param {string[]} warnings @param {() => Promise<string>} run */
+function deletionOfPair(s, copies, warnings, run) {
+  const losesStandby = sourceName(s) + " has no standby afterwards. " + targetName(s) + " gets no more records, and loses its locks, so producers can write to both Kafkas.";
+  return { nodes: [make("p", "", "The link and its credentials are deleted. All topics stay, with their records. The copies on this cluster then accept writes too."),
+    ...notices("wait", warnings), ...notices("bad", copies ? [losesStandby] : [])], go: [{ title: copies ? "Confirm: give up the standby" : "Confirm: delete", classes: "main grave", run }] };
+}
+
 /** @param {LinkPage} page @param {boolean} force */
 async function planDeletion(page, force) {
   /** @type {import("./types.js").Mirror[]} */
@@ -136,6 +144,7 @@ async function planDeletion(page, force) {
     location.hash = "";
     return "";
   };
+  if (isPair(page.status)) return deletionOfPair(page.status, active.length > 0, [...bound, ...owed], run);
   const incomplete = page.status?.migration?.incomplete || [];
   if (incomplete.length > 0) owed.push("These topics have not moved: " + some(incomplete).join(", ") + ". Hawser's copies of them stay incomplete on the target, and lose their locks. Do not delete a topic that the target had before.");
   return { nodes: [make("p", "", "The link and its credentials are deleted. All topics stay, with their records."), ...notices("wait", [...bound, ...owed]), ...notices("bad", active.length === 0 || incomplete.length > 0 ? [] :

@@ -98,18 +98,29 @@ export function stepList(steps) {
   }));
 }
 
-/** radios has one box for each option. @param {string} label @param {[string, string, string][]} options value, title and text @param {string} first @param {(value: string) => void} changed */
-export function radios(label, options, first, changed) {
+/** radioGroup makes the boxes of one choice. @param {string} label @param {string} first @param {(value: string) => void} changed */
+export function radioGroup(label, first, changed) {
   const name = "radios-" + ++last;
   let chosen = first;
-  const node = make("div", "choices", ...options.map(([value, title, text]) => {
+  /** @param {string} value @param {string} title @param {string} text */
+  const option = (value, title, text) => {
     const radio = Object.assign(input("radio", value), { name, checked: value === first });
     radio.addEventListener("change", () => changed(chosen = value));
     return make("label", "choice", radio, make("span", "", make("b", "", title), " ", make("span", "quiet", text)));
-  }));
-  node.setAttribute("role", "radiogroup");
-  node.setAttribute("aria-label", label);
-  return { node, read: () => chosen };
+  };
+  /** @param {any} node it has all options */
+  const around = (node) => {
+    node.setAttribute("role", "radiogroup");
+    node.setAttribute("aria-label", label);
+    return { node, read: () => chosen };
+  };
+  return { option, around };
+}
+
+/** radios has one box for each option. @param {string} label @param {[string, string, string][]} options value, title and text @param {string} first @param {(value: string) => void} changed */
+export function radios(label, options, first, changed) {
+  const group = radioGroup(label, first, changed);
+  return group.around(make("div", "choices", ...options.map((one) => group.option(...one))));
 }
 
 // message is a line that screen readers announce when it changes.

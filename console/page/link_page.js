@@ -11,9 +11,10 @@ import { topicsCard } from "./link_topics.js";
 import { back, follow } from "./list.js";
 import { drawMovingGroups } from "./move.js";
 import { panel } from "./panel.js";
+import { isPair, sourceName } from "./standby.js";
 import { state } from "./state.js";
 import { purposes, viewOf } from "./status.js";
-import { drawGroups, groupLags } from "./topic_groups.js";
+import { drawGroups, drawGroupsOfPair, groupLags } from "./topic_groups.js";
 
 /** @typedef {import("./types.js").Mirror} Mirror */
 
@@ -38,12 +39,13 @@ function drawPushes(pushes) {
     .map((p) => [p.topic_name, p.state, problem(p), p.state === "COMPLETE" ? "–" : p.lag < 0 ? "unknown" : count(p.lag)]);
   return [rows.length ? table("Pushes", ["Topic", "State", "Problem", "#Lag"], rows) : null,
     make("p", "quiet", (pushes.length > pushesMax ? "These are " + pushesMax + " of " + count(pushes.length) + " pushes. " : "") +
-      "If a move has this link as its target, the page of that move has the actions. Other pushes need the command line.")];
+      "If this link leads to the target of a move or standby, the page of that link has the actions. Other pushes need the command line.")];
 }
 
 /** @param {any} box @param {string} name */
 export async function linkPage(box, name) {
-  const title = make("div", "title"), top = make("div"), groups = make("div"), events = make("div"), plots = history(name);
+  const title = make("div", "title"), top = make("div"), groups = make("div"), events = make("div");
+  let plots = history(name);
   /** @type {import("./types.js").LinkPage} */
   const page = { name, at: linkPath(name), link: null, status: undefined, mirrors: [], selected: new Set(), denied: "",
     panel: panel(() => {
@@ -69,8 +71,12 @@ export async function linkPage(box, name) {
   /** @type {import("./types.js").GroupLags | null} */
   let lags = null;
   const namesOf = (/** @type {Mirror[]} */ list) => new Set(list.map((m) => m.mirror_topic_name));
-  const showGroups = () => page.status?.migration?.topic_rows ? patch(groups, drawMovingGroups(page.status, lags)) :
-    lags && patch(groups, drawGroups(lags, namesOf(page.mirrors), page.status?.migration?.groups_on_source || [], namesOf(page.mirrors.filter((m) => !live(m)))));
+  const showGroups = () => {
+    const s = page.status, mirrored = namesOf(page.mirrors);
+    if (s?.migration?.topic_rows) patch(groups, drawMovingGroups(s, lags));
+    else if (lags && isPair(s)) patch(groups, drawGroupsOfPair(lags, mirrored, sourceName(s)));
+    else if (lags) patch(groups, drawGroups(lags, mirrored, s?.migration?.groups_on_source || [], namesOf(page.mirrors.filter((m) => !live(m)))));
+  };
   // Groups and events come when they are ready. The state does not wait for them.
   const loadRest = () => {
     if (page.status?.pushes) ask(page.at + "/pushes").then((list) => patch(pushes, ...drawPushes(list.data || [])), (e) => patch(pushes, make("p", "quiet", e.message)));
@@ -96,6 +102,7 @@ export async function linkPage(box, name) {
     if (!current()) return;
     const released = viewOf(link, status).lines.some((line) => line.code === "SOURCE_RELEASED") && !status.view.here.takes_writes;
     const before = page.status, moved = before && status && (before.state !== status.state || before.view?.source.down !== status.view?.source.down);
+    if (before?.clusters?.reversed !== status?.clusters?.reversed) plots = history(name); // the old curves are of the other direction
     if (moved) page.panel.outdate();
     Object.assign(page, { link, status, mirrors: released ? mirrors.map((m) => ({ ...m, released })) : mirrors, denied: lacks("ALTER") });
     topics.node.hidden = Boolean(link.destination_cluster_id);

@@ -5,6 +5,8 @@ import { configsCard } from "./configs.js";
 import { asList, connectionFields } from "./connection_form.js";
 import { make, patch, refocus } from "./dom.js";
 import { attempt, checkbox, message, press, whyOff } from "./form.js";
+import { pageLink } from "./list.js";
+import { hasSwitched, isPair } from "./standby.js";
 import { badge, purposes } from "./status.js";
 import { nextStep } from "./steps.js";
 
@@ -13,7 +15,7 @@ import { nextStep } from "./steps.js";
 /** @param {LinkPage} page */
 function drawTasks({ link, status }) {
   // After a failover, the advice of a task is wrong: it would delete a live topic to mirror the old one.
-  const failedOver = status?.live === "HERE" && status.topics_here > 0, tasks = link.tasks || [], off = tasks.filter((one) => one.state === "NOT_CONFIGURED");
+  const failedOver = hasSwitched(status) || status?.live === "HERE" && status.topics_here > 0, tasks = link.tasks || [], off = tasks.filter((one) => one.state === "NOT_CONFIGURED");
   const item = (/** @type {import("./types.js").Task} */ task) => make("li", "", task.task_name + " ", badge(task.state), ...task.state.startsWith("LINK_") || failedOver ? [] :
     task.errors.slice(0, 5).flatMap((e) => [make("span", "why", e.error_code + ": " + e.error_message), ...nextStep(e.error_code, e.error_message)]));
   return make("ul", "tasks", make("li", "", "Connection ", badge(link.link_state), ...link.link_error_message ? [make("span", "why", link.link_error_message), ...nextStep(link.link_error, link.link_error_message)] : []),
@@ -22,7 +24,7 @@ function drawTasks({ link, status }) {
 
 /** @param {LinkPage} page */
 function drawChanges(page) {
-  const denied = page.denied, other = Object.keys(purposes).filter((one) => one !== page.status?.purpose && one !== "standby");
+  const denied = page.denied, other = Object.keys(purposes).filter((one) => one !== page.status?.purpose && one !== "standby" && !isPair(page.status));
   const actions = page.link.destination_cluster_id ? [] : [{ name: "PROTECT", title: page.status?.protects ? "Change the protection" : "Make it a standby", denied },
     ...other.map((one) => ({ name: "CONFIGURE", title: "Use it for " + one, configs: [{ name: "link.purpose", value: one }], denied }))];
   return make("div", "buttons", ...actions.map((a) => actionButton(page, a, "", "settings " + a.title)), actionButton(page, { name: "DELETE_LINK", title: "Delete this link", denied }, "grave", "settings "), whyOff(denied));
@@ -40,8 +42,10 @@ function connectionForm(page, now, said, saved) {
     if (!only) await saved();
     said.say(only ? "The connection works. Nothing was saved." : "The connection is saved.", "good");
   });
+  const target = page.status?.clusters?.target_link;
   const how = now["connection.mode"] === "INBOUND" ? "The other cluster opens the connections." : "Connects to " + now["bootstrap.servers"] + " with " + now["security.protocol"] + ".";
-  return [make("h3", "", "Connection"), make("p", "quiet", how + " Passwords, keys and certificates are never shown. Leave their fields empty to keep them."), ...fields.nodes, make("div", "field", blind.node), fields.more,
+  return [make("h3", "", "Connection"), make("p", "quiet", how + " Passwords, keys and certificates are never shown. Leave their fields empty to keep them."),
+    target ? make("p", "quiet", "The connection to the other Kafka is in the settings of ", pageLink("link", target), ".") : "", ...fields.nodes, make("div", "field", blind.node), fields.more,
     make("div", "buttons last", press("Save connection", "save connection", request(false), "", page.denied), press("Test connection", "test connection", request(true), "", page.denied))];
 }
 

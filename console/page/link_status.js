@@ -6,7 +6,7 @@ import { make, save } from "./dom.js";
 import { explanation } from "./explain.js";
 import { bytes, count, long, rate, several } from "./figures.js";
 import { press, stepList, whyOff } from "./form.js";
-import { joined, pair } from "./map.js";
+import { joined, pair, targetOf } from "./map.js";
 import { drawCopy } from "./move.js";
 import { bothWays, moods } from "./status.js";
 
@@ -77,6 +77,6 @@ export function drawStatus(page) {
     drawCopy(page), make("div", "canvas", pair(j, false)),
     make("div", "padded", s?.steps && !planning ? stepList(s.steps) : null, s?.progress && s.switching ? drawProgress(s.progress) : null),
     make("ul", "findings", ...lines.map((line, n) => drawLine(page, line, n, shown))),
-    make("div", "padded", s?.applications && !planning ? drawApplications(page.name, s.applications, (view.here.takes_writes ? j.here : j.other).name, page.draw) : null),
+    make("div", "padded", s?.applications && !planning ? drawApplications(page.name, s.applications, (view.here.takes_writes ? j.here : view.target?.takes_writes ? targetOf(j) : j.other).name, page.draw) : null),
     make("div", "foot", ...others.length ? [make("span", "quiet", "Other actions"), ...others] : [], whyOff(denied)));
 }

@@ -9,6 +9,7 @@ import { input, press, select, whyOff } from "./form.js";
 import { pageLink, pager } from "./list.js";
 import { missingWords, rowFigures, rowState, rowStates, rowWeight } from "./move.js";
 import { utc } from "./recovery.js";
+import { hasSwitched, isPair, targetName } from "./standby.js";
 import { badgeWord, bothWays, plainWords, topicMood, topicState } from "./status.js";
 import { nextStep } from "./steps.js";
 import { commandTopics } from "./topic_commands.js";
@@ -64,9 +65,9 @@ function tick(label, on, act) {
 /** drawCommands has the commands that fit some of the selected topics. The broker still checks each. @param {LinkPage} page */
 function drawCommands(page) {
   const picked = page.mirrors.filter((m) => page.selected.has(m.mirror_topic_name)), both = bothWays(page.link);
-  if (picked.length === 0) return [make("span", "quiet", "Select topics to " + (page.status?.standby ? "" : "promote, fail over, ") + "pause or resume them.")];
+  if (picked.length === 0) return [make("span", "quiet", "Select topics to " + (isPair(page.status) ? "" : "promote, fail over, ") + "pause or resume them.")];
   // A standby becomes live with all topics at once. Only a topic that has stayed closed can follow by itself.
-  const refused = !page.status?.standby ? [] : ["promote", "failback", ...page.status.live === "HERE" ? [] : ["failover"]];
+  const refused = !isPair(page.status) ? [] : ["promote", "failback", ...hasSwitched(page.status) ? [] : ["failover"]];
   const verbs = new Set(picked.flatMap((m) => commandsFor(m, both)).filter((verb) => !refused.includes(verb)));
   const button = (/** @type {string} */ verb) => {
     const topics = picked.filter((m) => commandsFor(m, both).includes(verb)).map((m) => m.mirror_topic_name);
@@ -95,7 +96,7 @@ export function topicsCard(page) {
   };
   /** @param {string} name @param {string} classes */
   const column = (name, classes) => {
-    const cell = make("th", classes + (sorting === name ? " by" : ""), press(name === "Lag" && page.status?.view?.target ? "Lag on the target" : name, "sort " + name, then(() => sorting = name), "sort"));
+    const cell = make("th", classes + (sorting === name ? " by" : ""), press(name === "Lag" && page.status?.view?.target ? "Lag on " + targetName(page.status) : name, "sort " + name, then(() => sorting = name), "sort"));
     if (sorting === name) cell.setAttribute("aria-sort", name === "Topic" ? "ascending" : "descending");
     return cell;
   };
@@ -119,7 +120,7 @@ export function topicsCard(page) {
     const inMove = rowInMove(m);
     const figures = inMove || m.target ? rowFigures(inMove || m.target) : [m.missing ? missingWords(m.missing) : lag, live(m) ? seconds(age(m)) : "–"];
     return [make("tr", page.selected.has(name) ? "selected" : "", make("td", "pick", tick("Select " + name, page.selected.has(name), then(() => page.selected.delete(name) || page.selected.add(name)))),
-      make("td", "name", toggle, m.source_topic_name === name ? null : make("span", "line quiet", "from " + m.source_topic_name)), make("td", "", inMove ? rowState(inMove) : topicState(m),
+      make("td", "name", toggle, m.source_topic_name === name ? null : make("span", "line quiet", "from " + m.source_topic_name)), make("td", "", inMove ? rowState(inMove) : topicState(m, targetName(page.status)),
         inMove && m.mirror_status !== "ACTIVE" ? make("span", "line quiet", m.mirror_status) : null, ...notes(page, m)),
       make("td", "n wide", count(m.num_partitions)), make("td", "n", figures[0]), make("td", "n wide", figures[1])), ...opened.has(name) ? [drawDetails(m)] : []];
   };
@@ -131,7 +132,7 @@ export function topicsCard(page) {
     const fits = all.filter((m) => (!status.value || shownState(m) === status.value) && m.mirror_topic_name.toLowerCase().includes(wanted))
       .map((m) => ({ m, weight: weights[sorting](m, moving.get(m.mirror_topic_name)) })).sort((a, b) => b.weight - a.weight).map((one) => one.m);
     if (first >= fits.length) first = 0;
-    const counted = all.every(live) && !bothWays(page.link) ? count(all.length) : several(all.length, "topic") + " from the link. Those that were created on this cluster are not listed.";
+    const counted = isPair(page.status) || all.every(live) && !bothWays(page.link) ? count(all.length) : several(all.length, "topic") + " from the link. Those that were created on this cluster are not listed.";
     title.tabIndex = -1;
     title.dataset.id = "topics";
     patch(head, title, make("span", "quiet", counted), make("div", "buttons end",

@@ -3,6 +3,7 @@ import { make } from "./dom.js";
 import { rate, seconds, several } from "./figures.js";
 import { pageLink } from "./list.js";
 import { missingWords } from "./move.js";
+import { hasSwitched, isPair } from "./standby.js";
 import { state } from "./state.js";
 import { moods, viewOf } from "./status.js";
 
@@ -48,7 +49,7 @@ export function figures({ status: s, view }) {
   if (s.topics_on_source === 0) return { rate: view.interrupted ? "Interrupted" : s.topics_here > 0 ? "Mirroring the other topics" : "No topics yet", lag: "" };
   const bytes = s.backlog?.bytes_per_second || (s.flow?.bytes_per_second ?? null), lag = s.flow?.lag ?? null;
   return { rate: view.interrupted ? "Interrupted" : bytes === null ? "No traffic seen" : rate(bytes),
-    lag: "lag " + (lag === null ? "unknown" : several(lag, "record")) + (s.not_a_standby ? "" : " · RPO " + seconds(s.rpo_ms ?? null)) };
+    lag: "lag " + (lag === null ? "unknown" : several(lag, "record")) + (s.not_a_standby || view.target ? "" : " · RPO " + seconds(s.rpo_ms ?? null)) };
 }
 
 /** @param {import("./types.js").View} view */
@@ -67,8 +68,11 @@ function arrow(j, named) {
     make("div", "below", make("b", "", now.rate), now.lag ? " · " + now.lag : "", next ? make("p", "next", next) : null));
 }
 
+/** kindOf says that the Kafkas of a reversed standby have swapped the names that all messages use. @param {Joined} j @param {string} word */
+const kindOf = (j, word) => word + (j.status?.clusters?.reversed ? " at present" : " cluster");
+
 /** @param {Joined} j */
-const otherKind = (j) => j.link.source_cluster_id ? "Source cluster" : "Other cluster";
+const otherKind = (j) => j.link.source_cluster_id ? kindOf(j, "Source") : "Other cluster";
 
 /** targetOf is the cluster that a move leads to. @param {Joined} j */
 export const targetOf = (j) => cluster(j.status?.clusters?.target, "");
@@ -83,7 +87,7 @@ function backward(j, topics) {
 
 /** onward draws the second half of a move, with the lag from the source to the target. @param {Joined} j */
 function onward(j) {
-  const to = targetOf(j), flow = j.status.flow?.target, done = j.status.standby ? j.status.live === "HERE" : !j.status.migration?.incomplete?.length;
+  const to = targetOf(j), flow = j.status.flow?.target, done = isPair(j.status) ? hasSwitched(j.status) : !j.status.migration?.incomplete?.length;
   const cut = !done && Boolean(j.view.target.down);
   const returning = (j.status.migration?.topic_rows || []).filter((row) => row.copy_on === "SOURCE").length;
   if (done && returning) return [backward(j, returning), box(to, "Target cluster", [[j.view.target, j.link.link_name]])];
@@ -96,12 +100,16 @@ function onward(j) {
   const below = done ? [] : ["From end to end:", "lag " + (lag === null ? "unknown" : several(lag, "record")), "RPO " + seconds(flow?.rpo_ms ?? null)];
   if (flow?.missing) below.push("lacks " + missingWords(flow.missing));
   return [make("div", "arrow", make("div", "above", make("b", "", above)), line, make("div", "below", ...below.map((text) => make("div", "", text)))),
-    box(to, "Target cluster", [[j.view.target, j.link.link_name]])];
+    box(to, kindOf(j, "Target"), [[j.view.target, j.link.link_name]])];
 }
 
-/** pair draws one link, and its target if it has one. @param {Joined} j @param {boolean} named */
-export const pair = (j, named) => make("div", "map pair" + (j.view.target ? " trio" : ""), box(j.other, otherKind(j), [[j.view.source, j.link.link_name]]), arrow(j, named),
-  box(j.here, "This cluster", [[j.view.here, j.link.link_name]]), ...j.view.target ? onward(j) : []);
+/** pair draws one link, and its target if it has one. When a standby is reversed, its Kafkas keep their places, and the arrows turn. @param {Joined} j @param {boolean} named */
+export function pair(j, named) {
+  const parts = [box(j.other, otherKind(j), [[j.view.source, j.link.link_name]]), arrow(j, named),
+    box(j.here, "This cluster", [[j.view.here, j.link.link_name]]), ...j.view.target ? onward(j) : []];
+  const reversed = Boolean(j.status?.clusters?.reversed);
+  return make("div", "map pair" + (j.view.target ? " trio" : "") + (reversed ? " reversed" : ""), ...reversed ? parts.reverse() : parts);
+}
 
 /** map draws a move in a row of its own, which includes the link to its target. @param {Joined[]} all */
 export function map(all) {

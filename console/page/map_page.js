@@ -6,6 +6,7 @@ import { count } from "./figures.js";
 import { card, input, press, table, whyOff } from "./form.js";
 import { follow, pageLink, pager } from "./list.js";
 import { figures, joined, map, targetOf, verdict } from "./map.js";
+import { drawStarts, whereTheyRun } from "./starts.js";
 import { state } from "./state.js";
 import { mood } from "./status.js";
 
@@ -14,21 +15,14 @@ import { mood } from "./status.js";
 const mapMax = 10; // links
 const pageRows = 50; // links in the table. Each takes a request in every refresh
 
-export const starts = [
-  { purpose: "move", title: "Move to a new Kafka", text: "Replace one Kafka with another, a few topics at a time. This cluster only carries the records." },
-  { purpose: "migration", title: "Migrate", text: "Move topics and their applications from another cluster to this one, a few at a time." },
-  { purpose: "sharing", title: "Share topics", text: "Keep read-only copies of some topics of another cluster, for the consumers of this one." },
-  { purpose: "standby", title: "Protect a cluster", text: "Make this cluster the standby of another one, to fail over in a disaster and back afterwards." },
-];
-
 /** @param {string} title @param {string} purpose @param {string} classes */
 function start(title, purpose, classes) {
   return press(title, "new " + purpose, () => location.hash = "#new" + (purpose ? "/" + purpose : ""), classes, lacks("ALTER"));
 }
 
 const empty = () => make("section", "card welcome", make("h2", "", "No cluster links yet"),
-  make("p", "quiet", "A link copies topics of another Kafka cluster to this one, with the same offsets. What do you want to do?"),
-  make("div", "starts", ...starts.map((s) => make("div", "start", start(s.title, s.purpose, "large"), make("p", "", s.text)))), whyOff(lacks("ALTER")));
+  make("p", "quiet", "A link copies the topics of your Kafka, with the same offsets. " + whereTheyRun),
+  drawStarts((s) => make("div", "start", start(s.title, s.name, "large"), make("p", "", s.text))), whyOff(lacks("ALTER")));
 
 /** @param {Joined} j */
 function row(j) {

@@ -4,6 +4,7 @@ import { make } from "./dom.js";
 import { bytes, count, long, rate, seconds, several } from "./figures.js";
 import { table } from "./form.js";
 import { number, pageLink } from "./list.js";
+import { targetName } from "./standby.js";
 import { state } from "./state.js";
 
 /** @typedef {import("./types.js").LinkStatus} LinkStatus @typedef {import("./types.js").TargetCopy} TargetCopy */
@@ -38,18 +39,18 @@ export const missingWords = (m) => m.counted ? "up to " + several(m.offsets, "re
 /** rowFigures has the cells for lag and RPO. @param {{lag: number | null, rpo_ms: number | null, missing?: import("./types.js").Missing}} row */
 export const rowFigures = (row) => [row.missing ? missingWords(row.missing) : row.lag === null ? "unknown" : count(row.lag), seconds(row.rpo_ms)];
 
-/** @param {TargetCopy} c */
-export function targetWords(c) {
-  if (c.problem) return "problem on the target";
-  if (c.caught_up) return "the target has caught up";
-  return "copying to the target" + (c.left_ms ? ", " + timeLeft(c.left_ms) : "");
+/** @param {TargetCopy} c @param {string} target its name */
+export function targetWords(c, target) {
+  if (c.problem) return "problem on " + target;
+  if (c.caught_up) return target + " has caught up";
+  return "copying to " + target + (c.left_ms ? ", " + timeLeft(c.left_ms) : "");
 }
 
 /** drawCopy shows the progress while the target catches up with some topics. @param {import("./types.js").LinkPage} page */
 export function drawCopy({ status, mirrors }) {
   const flow = status?.flow?.target, total = flow?.bytes ?? null, copied = flow?.bytes_copied ?? null;
   if (!total || copied === null || !mirrors.some((m) => m.target && !m.target.caught_up && !m.target.problem && !m.target_link)) return null;
-  const bar = make("progress"), words = [bytes(copied) + " of about " + bytes(total) + " are on the target"];
+  const bar = make("progress"), words = [bytes(copied) + " of about " + bytes(total) + " are on " + targetName(status)];
   Object.assign(bar, { max: total, value: copied });
   bar.setAttribute("aria-label", "Bytes on the target");
   if (flow.bytes_per_second) words.push(rate(flow.bytes_per_second));

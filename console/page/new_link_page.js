@@ -1,13 +1,14 @@
-// Creates a link in steps: purpose, connection, the target of a move, topics and summary. Nothing is created before the last one.
+// Creates a link in steps: purpose, connection, the target of a move or standby, topics and summary. Nothing is created before the last one.
 import { lacks, linkPath, look, send } from "./api.js";
 import { some } from "./commands.js";
 import { asList, connectionFields, otherUser } from "./connection_form.js";
 import { make } from "./dom.js";
-import { attempt, button, checkbox, field, focusTitle, input, message, Mistake, notices, press, radios, select, stepList, whyOff } from "./form.js";
+import { attempt, button, checkbox, field, focusTitle, input, message, Mistake, notices, press, radioGroup, select, stepList, whyOff } from "./form.js";
 import { back } from "./list.js";
-import { starts } from "./map_page.js";
 import { acknowledge, drawMove, targetStep } from "./new_move.js";
+import { ownThings } from "./new_standby.js";
 import { commands, yaml } from "./recipe.js";
+import { drawStarts, startNamed, whereTheyRun } from "./starts.js";
 import { state } from "./state.js";
 import { purposes } from "./status.js";
 import { createMirrors, topicChoice } from "./topic_choice.js";
@@ -17,8 +18,16 @@ const allGroups = { "consumer.offset.sync.enable": "true", "consumer.offset.grou
 const allACLs = { "acl.sync.enable": "true",
   "acl.filters": JSON.stringify({ aclFilters: [{ resourceFilter: { resourceType: "any", patternType: "any" }, accessFilter: { operation: "any", permissionType: "any" } }] }) };
 
-/** @param {string} purpose */
-const titlesOf = (purpose) => ["Purpose", "Connection", ...purpose === "move" ? ["Target"] : [], "Topics", "Summary"];
+/** @typedef {import("./starts.js").Start} Start */
+
+/** @param {Start | undefined} start */
+const titlesOf = (start) => ["Purpose", "Connection", ...start?.hasTarget ? ["Target"] : [], "Topics", "Summary"];
+
+const usualQuestions = { source: "Connect to the source cluster", target: "Connect to the target cluster", topics: "Which topics do you want on this cluster?" };
+
+/** @type {Record<string, typeof usualQuestions>} */
+const questions = { move: { ...usualQuestions, topics: "Which topics move?" },
+  pair: { source: "Connect to the source: the Kafka that is live", target: "Connect to the target: the Kafka that stands by", topics: "Which topics does the standby get?" } };
 
 /** @type {Record<string, string>} */
 const synced = { standby: "Group offsets, topic configs, and the ACLs and quotas that the link may read", migration: "Group offsets, topic configs, and the ACLs and quotas that the link may read" };
@@ -33,22 +42,24 @@ function connectionStep() {
   name.autocomplete = called.autocomplete = prefix.autocomplete = "off";
   const options = make("details", "", make("summary", "", "More options"), make("div", "fields", field("Prefix for mirror topics", prefix, "With eu. the topic orders becomes eu.orders."),
     field("Direction", direction, "For both directions, the other cluster must be hawser too.")), forSharing);
-  const node = make("div", "", make("div", "fields", field("Link name", name), field("Name of the source cluster", called, "Optional. The console shows it instead of the address.")), ...connection.nodes, connection.more, admin.node, options);
-  /** @param {string} purpose */
-  const read = (purpose) => {
+  const forPair = make("p", "quiet", "After a failover, this Kafka becomes the standby, and hawser creates topics and ACLs there. Give it a user that no application has.");
+  const node = make("div", "", forPair, make("div", "fields", field("Link name", name), field("Name of the source cluster", called, "Optional. The console shows it instead of the address.")), ...connection.nodes, connection.more, admin.node, options);
+  /** @param {Start} start */
+  const read = ({ purpose, hasTarget }) => {
     if (!name.value.trim()) throw new Mistake(name, "Enter a name for the link.");
     const chosen = { ...direction.value ? { "link.mode": "BIDIRECTIONAL" } : {}, ...prefix.value.trim() ? { "cluster.link.prefix": prefix.value.trim() } : {} };
     /** @type {Record<string, string>} */
-    const configs = { ...purpose === "move" ? { "link.purpose": "migration" } : { "link.purpose": purpose, ...chosen },
+    const configs = { "link.purpose": purpose, ...hasTarget ? {} : chosen,
       ...called.value.trim() ? { "remote.cluster.name": called.value.trim() } : {}, ...purpose === "sharing" && groups.box.checked ? allGroups : {},
       ...purpose === "sharing" && acls.box.checked ? allACLs : {}, ...connection.read() };
     return { name: String(name.value.trim()), configs, admin: purpose === "standby" ? admin.read(configs["security.protocol"]) : undefined };
   };
-  /** @param {string} purpose */
-  const fit = (purpose) => {
+  /** @param {Start} start */
+  const fit = ({ name, purpose, hasTarget }) => {
+    forPair.hidden = name !== "pair";
     forSharing.hidden = purpose !== "sharing";
     admin.node.hidden = purpose !== "standby";
-    options.hidden = purpose === "move";
+    options.hidden = Boolean(hasTarget);
     return node;
   };
   return { fit, read };
@@ -66,23 +77,25 @@ function summary(d, topics, warnings, move) {
   const c = d.configs, purpose = c["link.purpose"], also = [c["consumer.offset.sync.enable"] === "true" && "group offsets", c["acl.sync.enable"] === "true" && "ACLs"].filter(Boolean);
   const cluster = (/** @type {Record<string, string>} */ set) => [set["remote.cluster.name"], set["bootstrap.servers"], set["security.protocol"]].filter(Boolean).join(" · ");
   const rows = [["Link", d.name], ["Purpose", purposes[purpose]], ["Source", cluster(c)], ...d.target ? [["Target", cluster(d.target.configs)]] : [],
-    ["Topics", topics], ["Also synced", synced[purpose] || ["Topic configs", ...also].join(", ")], ["Changes on the source", "None. The link only reads."]];
+    ["Topics", topics], ["Also synced", synced[purpose] || ["Topic configs", ...also].join(", ")],
+    ["Changes on the source", purpose === "standby" && d.target ? "None until a failover, which denies writes there, and makes it the standby." : "None. The link only reads."]];
   return [...move ? drawMove(move) : [], make("dl", "plan", ...rows.flatMap(([term, text]) => [make("dt", "", term), make("dd", "", text)])), ...notices("wait", warnings),
     make("div", "fields", code("The same as a command", commands(d)), code("The same as YAML, for hawser apply", yaml(d))),
     d.secrets.length ? make("p", "quiet", "Secrets are not shown. Put " + d.secrets.join(", ") + " into the file secrets.properties.") : "",
     d.target?.secrets.length ? make("p", "quiet", "Put the target's " + d.target.secrets.join(", ") + " into the file target-secrets.properties.") : ""];
 }
 
-/** @param {any} box @param {string} wanted the purpose */
+/** @param {any} box @param {string} wanted the name of a start */
 export function newLinkPage(box, wanted) {
-  const known = starts.some((s) => s.purpose === wanted), connection = connectionStep(), target = targetStep(), said = message(), denied = lacks("ALTER");
-  const purpose = radios("Purpose", starts.map((s) => [s.purpose, s.title, s.text]), known ? wanted : "", () => said.say(""));
+  const known = Boolean(startNamed(wanted)), connection = connectionStep(), target = targetStep(), own = ownThings(), said = message(), denied = lacks("ALTER");
+  const starts = radioGroup("Purpose", known ? wanted : "", () => said.say("")), purpose = starts.around(drawStarts((s) => starts.option(s.name, s.title, s.text)));
+  const start = () => startNamed(purpose.read()), question = () => questions[purpose.read()] || usualQuestions;
   /** @type {ReturnType<typeof topicChoice>} */
   let choice, chosenFor = "";
-  /** @param {string} step @param {string} question @param {any[]} nodes @param {string} go @param {() => Promise<void>} next @param {() => void} [previous] */
-  const show = (step, question, nodes, go, next, previous) => {
+  /** @param {string} step @param {string} asks @param {any[]} nodes @param {string} go @param {() => Promise<void>} next @param {() => void} [previous] */
+  const show = (step, asks, nodes, go, next, previous) => {
     const run = button(go, () => attempt(said, next), "main");
-    const form = make("form", "card padded", stepList(titlesOf(purpose.read()).map((title) => ({ title, current: title === step }))), make("h2", "", question), ...nodes,
+    const form = make("form", "card padded", stepList(titlesOf(start()).map((title) => ({ title, current: title === step }))), make("h2", "", asks), ...nodes,
       make("div", "buttons last", denied ? press(go, "go", next, "", denied) : run, previous ? button("Back", previous) : null), whyOff(denied), said.node);
     form.addEventListener("submit", (/** @type {Event} */ e) => e.preventDefault());
     form.addEventListener("keydown", (/** @type {any} */ e) => e.key === "Enter" && e.target.matches("input:not([type=search])") && !denied && run.click());
@@ -90,42 +103,42 @@ export function newLinkPage(box, wanted) {
     box.replaceChildren(back("", "All links"), make("div", "title", make("h2", "", "New link")), form);
     focusTitle(form);
   };
-  const askPurpose = () => show("Purpose", "What is the link for?", [purpose.node], "Next: connection", async () => {
+  const askPurpose = () => show("Purpose", whereTheyRun, [purpose.node], "Next: connection", async () => {
     if (!purpose.read()) throw new Error("Choose what the link is for.");
     askConnection();
   });
-  const moves = () => purpose.read() === "move";
+  const moves = () => purpose.read() === "move", isPair = () => purpose.read() === "pair", hasTarget = () => start().hasTarget;
   /** @param {string} name @param {object} body */
   const preview = (name, body) => send("POST", state.seen.root + "?validate_only=true&preview=true&link_name=" + encodeURIComponent(name), body, 120000);
   /** @param {import("./recipe.js").Draft} d */
   const request = (d) => ({ configs: asList(d.configs), target: d.target && { configs: asList(d.target.configs) } });
   /** @typedef {ReturnType<typeof connection.read> & {target?: import("./recipe.js").Target}} Connected @typedef {{secret_configs: string[], warnings: string[]}} Found */
   /** @returns {void} */
-  const askConnection = () => show("Connection", "Connect to the source cluster", [connection.fit(purpose.read())], moves() ? "Next: target" : "Next: topics", async () => {
-    const link = connection.read(purpose.read());
+  const askConnection = () => show("Connection", question().source, [connection.fit(start())], hasTarget() ? "Next: target" : "Next: topics", async () => {
+    const link = connection.read(start());
     said.say("Connecting to every source broker …");
     const found = await preview(link.name, { configs: asList(link.configs) });
     const asked = JSON.stringify([purpose.read(), found.source_topics]);
     if (asked !== chosenFor) choice = topicChoice(found.source_topics, purpose.read(), purpose.read() === "sharing" ? "hand" : "all", new Set());
     chosenFor = asked;
-    (moves() ? askTarget : askTopics)(link, found);
+    (hasTarget() ? askTarget : askTopics)(link, found);
   }, askPurpose);
   /** @param {Connected} link @param {Found} found @returns {void} */
-  const askTarget = (link, found) => show("Target", "Connect to the target cluster", [target.node], "Next: topics", async () => {
+  const askTarget = (link, found) => show("Target", question().target, [target.node], "Next: topics", async () => {
     const name = link.name + "-target", configs = target.read();
     said.say("Connecting to every target broker …");
     askTopics({ ...link, target: { name, configs, secrets: (await preview(name, { configs: asList(configs) })).secret_configs } }, found);
   }, askConnection);
   /** @param {Connected} link @param {Found} found @returns {void} */
-  const askTopics = (link, found) => show("Topics", moves() ? "Which topics move?" : "Which topics do you want on this cluster?",
-    [make("p", "quiet", "The connection works. All source brokers can be reached."), choice.node, moves() ? target.translated : ""], "Next: summary", async () => {
-      const chosen = choice.read(), configs = { ...link.configs, ...chosen.configs, ...moves() ? target.translation() : {} };
+  const askTopics = (link, found) => show("Topics", question().topics,
+    [make("p", "quiet", "The connection works. All source brokers can be reached."), choice.node, moves() ? target.translated : "", isPair() ? own.node : ""], "Next: summary", async () => {
+      const chosen = isPair() ? own.leaveOut(choice.read()) : choice.read(), configs = { ...link.configs, ...chosen.configs, ...moves() ? target.translation() : {} };
       const draft = { name: link.name, configs, secrets: found.secret_configs, topics: chosen.topics, admin: Boolean(link.admin), target: link.target };
-      said.say(moves() ? "Reading both clusters. Nothing is changed …" : "");
-      const planned = moves() ? await preview(link.name, request(draft)) : found;
+      said.say(hasTarget() ? "Reading both clusters. Nothing is changed …" : "");
+      const planned = hasTarget() ? await preview(link.name, request(draft)) : found;
       acknowledge(draft.configs, planned.move);
       show("Summary", "Check, and create the link", summary(draft, chosen.words, planned.warnings || [], planned.move), "Create link", () => create(draft, link.admin), () => askTopics(link, found));
-    }, moves() ? () => askTarget(link, found) : askConnection);
+    }, hasTarget() ? () => askTarget(link, found) : askConnection);
   /** @param {import("./recipe.js").Draft} d @param {object[] | undefined} admin */
   const create = async (d, admin) => {
     said.say("Creating the link …");

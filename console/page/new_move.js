@@ -1,4 +1,4 @@
-// What a new link needs if it moves topics to another Kafka: the target, and the plan with the cost.
+// What a new link needs if it copies topics to another Kafka, for a move or a standby: the target, and the plan with the cost.
 import { connectionFields } from "./connection_form.js";
 import { make } from "./dom.js";
 import { field, input } from "./form.js";

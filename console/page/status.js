@@ -22,13 +22,13 @@ export const plainWords = { ACTIVE: "mirroring", PAUSED: "not mirroring", LINK_P
 /** @param {import("./types.js").Mirror} m */
 const falters = (m) => m.mirror_status === "ACTIVE" && Boolean(m.mirror_topic_error_message);
 
-/** @param {import("./types.js").Mirror} m */
-function plainWord(m) {
+/** @param {import("./types.js").Mirror} m @param {string} target its name */
+function plainWord(m, target) {
   if (falters(m)) return m.mirror_topic_error === "SOURCE_UNREACHABLE" ? plainWords.SOURCE_UNAVAILABLE : "mirroring, with an error";
-  if (m.target && (m.mirror_status === "ACTIVE" || m.target.problem)) return targetWords(m.target);
+  if (m.target && (m.mirror_status === "ACTIVE" || m.target.problem)) return targetWords(m.target, target);
   if (m.mirror_status !== "STOPPED") return plainWords[m.mirror_status] || "";
   if (m.released) return "read-only";
-  if (m.target_link) return m.failback ? "returning to the source" : "writable on the target";
+  if (m.target_link) return m.failback ? "returning to the source" : "writable on " + target;
   if (!m.failback) return "writable, no longer a mirror";
   return ["DRAINING", "HANDING_OVER", "OPENING", "FETCHING", "REPLACING"].includes(m.failback.state) ? "read-only, returning" : "writable, copying back";
 }
@@ -48,9 +48,9 @@ export function badgeWord(m) {
 }
 
 // topicState has the status of a mirror topic, and what that means.
-/** @param {import("./types.js").Mirror} m */
-export const topicState = (m) => make("span", "state", make("span", "badge " + topicMood(m), badgeWord(m)), " ",
-  make(m.mirror_status === "STOPPED" ? "b" : "span", "", plainWord(m))); // alone, STOPPED reads as an outage
+/** @param {import("./types.js").Mirror} m @param {string} [target] its name */
+export const topicState = (m, target = "the target") => make("span", "state", make("span", "badge " + topicMood(m), badgeWord(m)), " ",
+  make(m.mirror_status === "STOPPED" ? "b" : "span", "", plainWord(m, target))); // alone, STOPPED reads as an outage
 
 // bothWays reports whether a link is bidirectional, so that its topics can be reversed and restored.
 /** @param {import("./types.js").Link | undefined} l */

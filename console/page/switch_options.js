@@ -38,21 +38,40 @@ export function moveFailoverOptions() {
     nodes: [...rows(loss), field("Topics to leave on the source (--leave)", left, "Names separated by commas.")] };
 }
 
+/** pauseOption asks for how long a planned switch may refuse producers. read returns ms. */
+function pauseOption() {
+  const pause = Object.assign(input("number"), { min: "1" });
+  const read = () => {
+    if (!pause.validity.valid) throw new Mistake(pause, "Enter the seconds as a whole number above 0.");
+    return pause.value ? pause.value * 1000 : undefined;
+  };
+  return { read, node: field("Longest pause of writes, in seconds (--max-pause)", pause, "For a planned switch. Empty means the default.") };
+}
+
+/** pairOptions are the same in both directions of a standby between two Kafkas. @param {string} source the name of the Kafka that is live */
+export function pairOptions(source) {
+  const loss = checkbox("Do not wait for " + source + ". Records that are not copied stay there until a repair (--accept-loss)");
+  const open = checkbox("Do not fence " + source + ". Its producers can still write there (--no-fence)"), left = input("text"), pause = pauseOption(), principal = principalOption();
+  left.autocomplete = "off";
+  return {
+    read: () => ({ mode: loss.box.checked ? "EMERGENCY" : undefined, no_fence: open.box.checked, leave: namesIn(left.value), source_principal: principal.read(), max_pause_ms: pause.read() }),
+    nodes: [...rows(loss, open), make("div", "fields", field("Topics to leave on " + source + " (--leave)", left, "Names separated by commas."), pause.node, principal.node)],
+  };
+}
+
 export function failoverOptions() {
   const loss = checkbox("Do not wait for the source. Records that are not mirrored are lost (--accept-loss)"), torn = checkbox("Keep every mirrored record, also parts of transactions (--keep-torn)");
   const open = checkbox("Do not fence the source. Its producers can still write there (--no-fence)");
-  const left = input("text"), pause = input("number"), time = Object.assign(input("datetime-local"), { step: "1" }), principal = principalOption();
+  const left = input("text"), pause = pauseOption(), time = Object.assign(input("datetime-local"), { step: "1" }), principal = principalOption();
   left.autocomplete = "off";
-  pause.min = "1";
   const read = () => {
-    if (!pause.validity.valid) throw new Mistake(pause, "Enter the seconds as a whole number above 0.");
     if (time.validity.badInput) throw new Mistake(time, "The time is not complete.");
     return { mode: loss.box.checked ? "EMERGENCY" : undefined, keep_torn: torn.box.checked, no_fence: open.box.checked, leave: namesIn(left.value), source_principal: principal.read(),
-      max_pause_ms: pause.value ? pause.value * 1000 : undefined, as_of_ms: time.value ? Date.parse(time.value + "Z") : undefined };
+      max_pause_ms: pause.read(), as_of_ms: time.value ? Date.parse(time.value + "Z") : undefined };
   };
   return { read, nodes: [...rows(loss, torn, open), make("div", "fields", field("Topics to leave on the source (--leave)", left, "Names separated by commas. These topics are not fenced."),
     field("Return to a time, in UTC (--as-of)", time, "Leave it empty to keep the newest records.")),
-  make("div", "fields", field("Longest pause of writes, in seconds (--max-pause)", pause, "For a planned failover. Empty means the default."), principal.node)] };
+  make("div", "fields", pause.node, principal.node)] };
 }
 
 export function returnOptions() {

@@ -4,7 +4,8 @@ import { adminFields } from "./connection_form.js";
 import { make } from "./dom.js";
 import { explanation } from "./explain.js";
 import { more, notices } from "./form.js";
-import { decisions, failoverOptions, moveFailoverOptions, protectOptions, returnOptions } from "./switch_options.js";
+import { isPair, sourceName } from "./standby.js";
+import { decisions, failoverOptions, moveFailoverOptions, pairOptions, protectOptions, returnOptions } from "./switch_options.js";
 
 /** @typedef {import("./types.js").SwitchPlan} SwitchPlan @typedef {import("./types.js").PlanLine} PlanLine @typedef {import("./types.js").LinkPage} LinkPage */
 
@@ -60,11 +61,20 @@ function drawPlan(plan, go) {
 const credentials = (page, stores) => adminFields(page.at, page.status?.has_admin ? "The link has stored credentials. Enter others only to replace them." :
   "A fence and a failback need a user that may change ACLs and write on the source." + (stores ? " The link stores these credentials." : " Without one, the link's user is tried."));
 
+/** optionsOf is null for a command without options. @param {LinkPage} page @param {string} action @param {boolean} ofMove */
+function optionsOf({ status }, action, ofMove) {
+  if (action === "CANCEL" || action === "UNDO_FAILOVER") return null;
+  if (isPair(status)) return pairOptions(sourceName(status));
+  if (switches[action].path === "failback") return returnOptions();
+  return ofMove ? moveFailoverOptions() : failoverOptions();
+}
+
 /** @param {LinkPage} page @param {import("./types.js").Action} action @param {(other: import("./types.js").Action) => any} offer makes the button of another action */
 export async function switchLink(page, action, offer) {
   const of = switches[action.name], returns = action.name === "PREPARE" || action.name === "FAILBACK", decided = decisions();
   const ofMove = of.path === "failover" && Boolean(page.status?.migration && page.status.clusters?.target_link); // it sets no fence, so it needs no login
-  const options = ofMove ? moveFailoverOptions() : of.path === "failover" ? failoverOptions() : returns ? returnOptions() : null, admin = of.path === "cancel" || ofMove ? null : await credentials(page, false);
+  const options = optionsOf(page, action.name, ofMove), admin = of.path === "cancel" || ofMove ? null : await credentials(page, false);
+  const hasModes = of.path === "failover" || isPair(page.status) && Boolean(options); // between two Kafkas, a failback is the same switch
   /** @param {object} request @param {boolean} dry @returns {Promise<SwitchPlan>} */
   const post = (request, dry) => send("POST", page.at + "/switchover:" + of.path + "?validate_only=" + dry, of.path === "cancel" ? undefined : request, 180000);
   /** @param {SwitchPlan} plan */
@@ -82,7 +92,7 @@ export async function switchLink(page, action, offer) {
     if (deleted.length > 0) nodes.push(...notices("bad", ["These topics are deleted on the source: " + deleted.join(", ") + "."]));
     const run = async () => {
       // With the mode and the risks that were shown, a failover is refused if the source has gone or returned meanwhile.
-      const mode = of.path === "failover" ? { confirmed_mode: plan.mode, ...plan.mode === "PLANNED" ? { mode: plan.mode } : {} } : {};
+      const mode = hasModes ? { confirmed_mode: plan.mode, ...plan.mode === "PLANNED" ? { mode: plan.mode } : {} } : {};
       const result = await post({ ...request, ...mode, confirmed: plan.risks }, false), [first, ...others] = result.obstacles;
       if (first?.code === "PLAN_CHANGED") return offered(request, { ...result, obstacles: others }, ["Nothing was changed, because the plan is another one now. Read it again."]);
       return first ? { nodes: shown(result), blocked: true } : "";
@@ -91,7 +101,7 @@ export async function switchLink(page, action, offer) {
     return { nodes, go: [{ title: of.go, classes: loses || deleted.length > 0 ? "main grave" : "main", run }] };
   };
   await page.panel.open({ title: action.title, form: [decided.node, admin?.node, options && more(options.nodes)], followsState: true, check: async () => {
-    const request = { ...options?.read(), ...returns ? decided.read() : {}, ...of.asks, admin_configs: admin?.read() };
+    const request = { ...returns ? decided.read() : {}, ...options?.read(), ...of.asks, admin_configs: admin?.read() };
     return offered(request, await post(request, true), []);
   } });
 }

@@ -22,6 +22,9 @@ function automatic(include, exclude) {
 
 /** @typedef {{name: string, patternType: string, filterType: string}} Filter */
 
+// everyTopic is what a standby selects if it has no filters of its own.
+export const everyTopic = ["*", schemasTopic].map((name) => ({ name, patternType: "LITERAL", filterType: "INCLUDE" }));
+
 /**
  * addFilters returns configs that add the chosen filters to those of a link, and the exclusions that are new or stay.
  * @param {Record<string, string>} chosen @param {string} now the link's filters @param {boolean} enabled otherwise its inclusions select nothing, and must not begin to
@@ -94,11 +97,11 @@ function byHand(topics, mirrored) {
   return { read, node: make("div", "", make("div", "buttons", filter, all, none), list, make("p", "", total)) };
 }
 
-/** @param {SourceTopic[]} all @param {string} purpose @param {string} first the way that is chosen at first @param {Set<string>} mirrored names of source topics */
+/** @param {SourceTopic[]} all @param {string} purpose the name of a start @param {string} first the way that is chosen at first @param {Set<string>} mirrored names of source topics */
 export function topicChoice(all, purpose, first, mirrored) {
   const isRegistry = (/** @type {SourceTopic} */ t) => purpose === "move" && t.source_topic_name === schemasTopic;
   const registry = all.some(isRegistry) ? checkbox("Also move " + schemasTopic + ", the topic of the schema registry. If it stays, the check asks you to acknowledge that", false) : null;
-  const topics = all.filter((t) => !t.is_internal && !isRegistry(t)), standby = purpose === "standby";
+  const topics = all.filter((t) => !t.is_internal && !isRegistry(t)), standby = purpose === "standby" || purpose === "pair";
   // The purpose standby has filters of its own, which include the topic of a schema registry.
   const every = { node: make("div"), read: () => /** @type {Chosen} */ ({ configs: standby ? {} : automatic("*", ""), topics: [], words: "All " + (purpose === "move" ? "topics" : several(topics.length, "topic")) + ", and new ones." }) };
   /** @type {Record<string, typeof every>} */

@@ -34,7 +34,7 @@
  * @typedef {{role: string, takes_writes?: boolean, unguarded?: boolean, down?: boolean, detail?: string}} Side
  * @typedef {{severity: string, text: string, code?: string, actions?: Action[]}} Line
  * @typedef {{mood: string, title: string, summary: string, here: Side, source: Side, target?: Side, direction?: string, interrupted?: boolean, lines: Line[], next?: Action, advice?: string, offers: Action[]}} View
- * @typedef {{state: string, summary: string, view?: View, live?: string, clusters?: {here?: LinkCluster, source: LinkCluster, target?: LinkCluster, target_link?: string}, pushes?: boolean,
+ * @typedef {{state: string, summary: string, view?: View, live?: string, clusters?: {here?: LinkCluster, source: LinkCluster, target?: LinkCluster, target_link?: string, reversed?: boolean}, pushes?: boolean,
  *   topics_here?: number, topics_on_source?: number,
  *   protects?: boolean, has_admin?: boolean, switching?: boolean, progress?: SwitchProgress, backlog?: Backlog, has_report?: boolean, applications?: Applications,
  *   purpose?: string, not_a_standby?: boolean, rpo_ms?: number | null, steps?: {title: string, current?: boolean}[], flow?: {bytes_per_second: number | null, lag: number | null, target?: TargetFlow},

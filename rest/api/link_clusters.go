@@ -12,6 +12,8 @@ type LinkClusters struct {
 	// Target is where a migration moves its topics, and TargetLink the link that leads there. Both are empty if that is this cluster.
 	Target     LinkCluster `json:"target,omitzero"`
 	TargetLink string      `json:"target_link,omitempty"`
+	// TargetIsStandby says that the link keeps its target as the standby of its source.
+	TargetIsStandby bool `json:"target_is_standby,omitempty"`
 	// Reversed says that the link mirrors the Kafka that the user has typed as its standby. Source is then that Kafka, and Target the typed source.
 	Reversed bool `json:"reversed,omitempty"`
 }

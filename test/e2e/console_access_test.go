@@ -41,7 +41,7 @@ func TestConsole_IsAccessible(t *testing.T) {
 		fatal(t, person.page.Resize(screen.width, 900))
 		fatal(t, person.page.Prefer(screen.scheme))
 		for _, at := range []struct{ hash, shows string }{
-			{"", "1 link"}, {"link/east", "Not being synced"}, {"new", "What is the link for?"}, {"new/standby", "Source brokers"}, {"trends", "Time"}, {"topics", "Create a topic"}, {"topics/orders", "Show records"},
+			{"", "1 link"}, {"link/east", "Not being synced"}, {"new", "Where will the applications run?"}, {"new/standby", "Source brokers"}, {"trends", "Time"}, {"topics", "Create a topic"}, {"topics/orders", "Show records"},
 			{"groups", "billing"}, {"groups/billing", "Preview the reset"}, {"permissions", "Save user"}, {"brokers", "Rack"}, {"brokers/1", "Configs of broker 1"},
 		} {
 			fatal(t, person.page.Run(fmt.Sprintf("location.hash = %q", at.hash)))

@@ -97,7 +97,7 @@ func migrateInConsole(t *testing.T, k *Kafka, open journeyer) {
 	}
 	h, p := open(t)
 	p.inspects("empty")
-	p.clicks("Migrate")
+	p.clicks("Move to hawser")
 	p.connects("move", k.Bootstrap())
 	p.inspects("new-connection")
 	p.clicks("Next: topics")
@@ -183,7 +183,7 @@ func surviveInConsole(t *testing.T, k *Kafka, open journeyer) {
 	}
 	runOn(k.Bootstrap())
 	h, p := open(t)
-	p.clicks("Protect a cluster")
+	p.clicks("Make hawser the standby")
 	p.connects("prod", k.Bootstrap())
 	p.clicks("Next: topics")
 	p.clicks("Next: summary")

@@ -53,7 +53,7 @@ func TestConsole_WizardWithLoginsAndACLs(t *testing.T) {
 	from, to := kafkaWithLogin(t), kafkaWithLogin(t)
 	CreateTopics(t, Client(t, from.Bootstrap()), "orders")
 	const move, share = "Move to a new Kafka", "Share topics"
-	for _, purpose := range []string{"Migrate", share, "Protect a cluster", move} {
+	for _, purpose := range []string{"Move to hawser", share, "Make hawser the standby", move} {
 		t.Run(purpose, func(t *testing.T) {
 			h, p := journeyWith(false, 1240)(t)
 			p.clicks(purpose)

@@ -125,6 +125,7 @@ func walkPage(t *testing.T, page, title string, variables []string, byHand map[s
 // shop is the load during a procedure: producers of the topic orders, and the group billing.
 type shop struct {
 	t       *testing.T
+	login   []kgo.Opt  // of its clients, if the Kafka needs one
 	mu      sync.Mutex // guards what follows
 	written map[string]bool
 	read    map[string]int
@@ -146,11 +147,16 @@ func (s *shop) run(name string, work func(context.Context)) {
 	s.t.Cleanup(s.stop[name])
 }
 
+func (s *shop) client(bootstrap string, options ...kgo.Opt) *kgo.Client {
+	s.t.Helper()
+	return Client(s.t, bootstrap, append(options, s.login...)...)
+}
+
 // produce writes to orders, and retries refused records as an application must.
 func (s *shop) produce(bootstrap string) {
 	s.t.Helper()
 	// Without the second option a record whose answer got lost with its broker is waited for without end.
-	client := Client(s.t, bootstrap, kgo.RecordDeliveryTimeout(3*time.Second), kgo.AllowIdempotentProduceCancellation())
+	client := s.client(bootstrap, kgo.RecordDeliveryTimeout(3*time.Second), kgo.AllowIdempotentProduceCancellation())
 	s.run("producers", func(ctx context.Context) {
 		for ctx.Err() == nil {
 			s.mu.Lock()
@@ -172,7 +178,7 @@ func (s *shop) produce(bootstrap string) {
 // consume reads orders in the group, commits, and leaves the group.
 func (s *shop) consume(bootstrap string) {
 	s.t.Helper()
-	s.consumeWith(Client(s.t, bootstrap, kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit(),
+	s.consumeWith(s.client(bootstrap, kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit(),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart())))
 }
 

@@ -16,7 +16,7 @@ import (
 
 type command struct {
 	line func(link string, a sw.Advice) string
-	// action is empty if the command has no button. In title, HERE and SOURCE stand for the names of the clusters, and TOPICS for the topics.
+	// action is empty if the command has no button. In title, HERE, SOURCE and HOME stand for clusters, and TOPICS for the topics.
 	action, title string
 	// named says that the command needs names. Without them, it has a placeholder, and no button.
 	named bool
@@ -25,8 +25,8 @@ type command struct {
 var commands = map[obstacle.Remedy]command{
 	obstacle.FailOver:     {line: ofLink("failover"), action: api.ActionFailover, title: "Fail over to HERE"},
 	obstacle.AcceptLoss:   {line: ofLink("failover", "--accept-loss"), action: api.ActionEmergency, title: "Fail over at once"},
-	obstacle.FailBack:     {line: ofLink("failback"), action: api.ActionFailback, title: "Fail back to SOURCE"},
-	obstacle.PlanFailback: {line: ofLink("failback", "--dry-run"), action: api.ActionFailback, title: "Fail back to SOURCE"},
+	obstacle.FailBack:     {line: ofLink("failback"), action: api.ActionFailback, title: "Fail back to HOME"},
+	obstacle.PlanFailback: {line: ofLink("failback", "--dry-run"), action: api.ActionFailback, title: "Fail back to HOME"},
 	obstacle.Prepare:      {line: ofLink("failback", "--prepare"), action: api.ActionPrepare, title: "Prepare the failback"},
 	obstacle.UndoFailover: {line: ofLink("failback", "--false-alarm"), action: api.ActionUndoFailover, title: "Undo the failover"},
 	obstacle.Cancel:       {line: ofLink("failback", "--cancel"), action: api.ActionCancel, title: "Cancel the switch"},
@@ -94,7 +94,7 @@ func Action(clusters api.LinkClusters, a sw.Advice) *api.Action {
 	if c.named {
 		action.Names = a.Names
 	}
-	action.Title = strings.NewReplacer("HERE", destination(clusters), "SOURCE", called(clusters.Source, "the source"),
+	action.Title = strings.NewReplacer("HERE", destination(clusters), "SOURCE", origin(clusters), "HOME", home(clusters),
 		"TOPICS", topicsOf(a.Names)).Replace(c.title)
 	if len(a.Configs) > 0 && a.Configs[0].Value == nil {
 		action.Title = "Remove the config"
@@ -192,6 +192,35 @@ func orPlaceholder(names []string, placeholder string) []string {
 
 // called is a cluster in the title of a button. An address would be too long there.
 func called(c api.LinkCluster, otherwise string) string { return cmp.Or(c.Name, otherwise) }
+
+// The Kafkas of a pair take turns as the source and the target, so those words would not tell where a button leads. Their addresses do.
+
+// origin is the cluster that the link mirrors.
+func origin(c api.LinkClusters) string {
+	if c.TargetIsStandby {
+		return cmp.Or(c.Source.Label(), "the source")
+	}
+	return called(c.Source, "the source")
+}
+
+// destination is the cluster on which a failover opens the topics.
+func destination(c api.LinkClusters) string {
+	switch {
+	case c.TargetIsStandby:
+		return cmp.Or(c.Target.Label(), "the target")
+	case c.TargetLink != "":
+		return called(c.Target, "the target")
+	}
+	return called(c.Here, "this cluster")
+}
+
+// home is the cluster that a failback leads to.
+func home(c api.LinkClusters) string {
+	if c.Reversed {
+		return destination(c)
+	}
+	return origin(c)
+}
 
 func topicsOf(names []string) string {
 	if len(names) == 1 && len(names[0]) <= 30 {

@@ -51,6 +51,8 @@ func title(cmd sw.Command, p sw.Plan) string {
 	switch {
 	case cmd.Cancel:
 		return ""
+	case p.Clusters.TargetIsStandby:
+		return titleOfPair(cmd, p.Clusters)
 	case cmd.Failback != nil && cmd.Failback.FalseAlarm:
 		return "Undo the failover from " + source + " to " + here + "."
 	case cmd.Failover != nil && p.Clusters.TargetLink != "":

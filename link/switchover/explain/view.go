@@ -28,6 +28,8 @@ var roleWords = map[sw.Role]api.ViewSide{
 // stillAccepts replaces the role of a cluster that was left, where the other hawser knows that it does.
 const stillAccepts = "Still accepts writes"
 
+const keepProducersAway = "keep producers away"
+
 // shortWords has the text of a note that has buttons beside it, where replacing its commands would not read well. does is the first button.
 var shortWords = map[sw.Kind]struct {
 	text string
@@ -126,6 +128,9 @@ func View(s sw.Status) *api.LinkView {
 	if s.NotAStandby && titles[state] == "" {
 		out.Title += v.caveat()
 	}
+	if s.Standby != nil {
+		v.wordPair(out)
+	}
 	if out.Lines == nil {
 		out.Lines = []api.ViewLine{}
 	}
@@ -166,6 +171,8 @@ func (v viewing) advice(roles sw.Roles) string {
 	switch {
 	case v.Mood() == api.MoodBusy:
 		return "Wait. This goes on by itself."
+	case v.Standby != nil:
+		return v.adviceOfPair(roles)
 	case v.has(sw.DownInMove):
 		return "Wait for " + called(v.Clusters.Source, "the source") + ", or fail over."
 	case slices.ContainsFunc(v.Details, func(n sw.Note) bool { return n.Kind == sw.HaveReturned }):
@@ -186,14 +193,6 @@ func (v viewing) advice(roles sw.Roles) string {
 	return ""
 }
 
-// destination is the cluster on which a failover opens the topics.
-func destination(c api.LinkClusters) string {
-	if c.TargetLink != "" {
-		return called(c.Target, "the target")
-	}
-	return called(c.Here, "this cluster")
-}
-
 func side(role sw.Role, topics int) api.ViewSide {
 	words := roleWords[role]
 	if role == sw.RoleLive && topics > 0 {
@@ -209,7 +208,7 @@ func kafkaSide(role sw.Role, topics int) api.ViewSide {
 		words.Role = "Gets a copy"
 	}
 	if role == sw.RoleCopy || role == sw.RoleStandby {
-		words.Detail = "keep producers away"
+		words.Detail = keepProducersAway
 	}
 	return words
 }

@@ -1,0 +1,32 @@
+// What a new link needs if another Kafka is its standby: leaving out the topics and groups which that Kafka has of its own.
+import { make } from "./dom.js";
+import { field, input } from "./form.js";
+import { everyTopic } from "./topic_choice.js";
+
+const topicsKey = "auto.create.mirror.topics.filters";
+
+/** @param {string} list @returns {import("./topic_choice.js").Filter[]} */
+const exclusions = (list) => list.split(",").map((name) => name.trim().replace(/^!/, "")).filter(Boolean)
+  .map((name) => ({ name: name.replace(/\*$/, ""), patternType: name.endsWith("*") ? "PREFIXED" : "LITERAL", filterType: "EXCLUDE" }));
+
+export function ownThings() {
+  const topics = input("text"), groups = input("text"), hint = "Names, separated by commas. One can end with *.";
+  topics.autocomplete = groups.autocomplete = "off";
+  const node = make("details", "", make("summary", "", "Leave out topics and groups that the standby has of its own"),
+    make("p", "quiet", "Examples are the topics of its own Kafka Connect or schema registry. A switch would take them for topics of the live Kafka."),
+    make("div", "fields", field("Topics to leave out (--auto-mirror)", topics, hint), field("Groups to leave out (--sync-groups)", groups, hint)));
+  /** @param {import("./topic_choice.js").Chosen} chosen @returns {import("./topic_choice.js").Chosen} */
+  const leaveOut = (chosen) => {
+    const configs = { ...chosen.configs }, words = [chosen.words], noTopics = exclusions(topics.value), noGroups = exclusions(groups.value);
+    if (noTopics.length) {
+      configs[topicsKey] = JSON.stringify({ topicFilters: [...configs[topicsKey] ? JSON.parse(configs[topicsKey]).topicFilters : everyTopic, ...noTopics] });
+      words.push("Not the topics " + topics.value.trim() + ".");
+    }
+    if (noGroups.length) {
+      configs["consumer.offset.group.filters"] = JSON.stringify({ groupFilters: [{ name: "*", patternType: "LITERAL", filterType: "INCLUDE" }, ...noGroups] });
+      words.push("Not the groups " + groups.value.trim() + ".");
+    }
+    return { ...chosen, configs, words: words.join(" ") };
+  };
+  return { node, leaveOut };
+}

@@ -1,0 +1,18 @@
+// A link whose standby is another Kafka. After a switch, it mirrors that Kafka, which is then its source. So the pages name the Kafkas.
+
+/** @typedef {import("./types.js").LinkStatus} LinkStatus */
+
+/** @param {LinkStatus | undefined} s */
+export const isPair = (s) => Boolean(s?.standby);
+
+/** @param {import("./types.js").LinkCluster | undefined} c @param {string} otherwise */
+const label = (c, otherwise) => c?.name || (c?.address || "").split(",")[0] || otherwise;
+
+/** sourceName and targetName are words for a sentence. @param {LinkStatus | undefined} s */
+export const sourceName = (s) => isPair(s) ? label(s.clusters?.source, "the source") : "the source";
+
+/** @param {LinkStatus | undefined} s */
+export const targetName = (s) => isPair(s) ? label(s.clusters?.target, "the target") : "the target";
+
+/** hasSwitched says that the standby has become live, and that the link does not mirror it yet. @param {LinkStatus | undefined} s */
+export const hasSwitched = (s) => isPair(s) && s.state === "FAILED_OVER";
