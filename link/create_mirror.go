@@ -231,6 +231,9 @@ func (c *creation) readSource(ctx context.Context, set settings.Settings, spec M
 		set.StartSpec = "earliest"
 	}
 	beginning := stored.BeginningOf(c.ls.env.Metadata.Image(), c.id, topic.Name, topic.ID)
+	if err := c.checkSeam(ctx, src, topic, configs, &beginning); err != nil {
+		return nil, err
+	}
 	if beginning.Continues && beginning.Seam == nil {
 		set.StartSpec = "earliest"
 	}
@@ -474,6 +477,7 @@ func (c *creation) finish(ctx context.Context) {
 	if _, is := c.remote.Blocked(); is {
 		return
 	}
+	c.mirrorCopies(ctx)
 	img := c.ls.env.Metadata.Image()
 	for _, m := range stored.Mirrors(img, c.id) {
 		if !c.unfinished(img, m) {

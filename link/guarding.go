@@ -8,6 +8,7 @@ import (
 	"github.com/hawserio/hawser/link/recovery/guard"
 	"github.com/hawserio/hawser/link/remote/fetcher"
 	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/loss"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
@@ -82,6 +83,17 @@ func (l guardedLink) Watched() guard.Source {
 	src, err := l.remote.KnownSource()
 	if err == nil && l.remote.Reachable() && !l.Settings().Paused {
 		return src
+	}
+	return nil
+}
+
+func (l guardedLink) Standby() source.Client {
+	target := l.targetRunner(l.ls.env.Metadata.Image())
+	if target == nil || !target.remote.Reachable() {
+		return nil
+	}
+	if standby, err := target.remote.Source(); err == nil {
+		return standby
 	}
 	return nil
 }

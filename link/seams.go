@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/promoteplan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/switchover/preview"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -28,10 +30,58 @@ func (made *newMirror) beginAt(b stored.Beginning) {
 	made.mirror.Seam = b.Seam
 	made.mirror.OnlyOnSource = b.OnlyOnSource
 	made.mirror.OnlyOnTarget = b.OnlyOnTarget
+	made.mirror.Overlap = b.Overlap
 	if b.Seam != nil && made.mirror.CaughtUpMs != 0 {
 		made.mirror.CaughtUpMs = b.Seam.AtMs // the source may have removed tombstones since (rule T3)
 	}
 	raiseToSeam(made.starts, b.Seam)
+}
+
+// checkSeam drops the seam of a standby's topic that must be compared whole. That is a table which may have missed a tombstone, and a topic whose
+// live Kafka has lost records from before the seam (rule B7).
+func (c *creation) checkSeam(ctx context.Context, src Source, topic source.Topic, configs map[string]string, b *stored.Beginning) error {
+	if b.Seam == nil || !stored.IsPair(c.ls.env.Metadata.Image().Links[c.id]) {
+		return nil
+	}
+	if stored.MayLackTombstones(b.Seam, configs, c.ls.env.Now()) {
+		b.Seam = nil
+		return nil
+	}
+	ends, err := startsOf(ctx, src, topic.Name, int(topic.Partitions), func(int) bool { return true }, settings.StartLatest)
+	if err != nil {
+		return topicError(topic.Name, "READ and DESCRIBE it", err)
+	}
+	for p, end := range ends {
+		if end < stored.SeamEnd(b.Seam, int32(p)) {
+			b.Seam = nil
+		}
+	}
+	return nil
+}
+
+// mirrorCopies creates the mirror topics for those copies on a standby that auto-mirroring does not select. An operator had added them by hand.
+func (c *creation) mirrorCopies(ctx context.Context) {
+	img, set := c.ls.env.Metadata.Image(), c.remote.Settings()
+	link := img.Links[c.id]
+	if link == nil || link.Pair == nil || set.Paused || stored.PairEnd(link) != "" {
+		return
+	}
+	names := slices.DeleteFunc(slices.Sorted(maps.Keys(link.Pair.Copies)), func(name string) bool {
+		return img.TopicByName(name) != nil || set.AutoCreate.Enabled && preview.Selects(set, source.Topic{Name: name})
+	})
+	src, err := c.remote.Source()
+	if len(names) == 0 || err != nil || stored.StepOf(img, c.id).Open() {
+		return
+	}
+	topics, _ := src.Topics(ctx, names) // the next look asks again
+	for _, t := range topics {
+		if t.Err != nil {
+			continue
+		}
+		if _, err := c.ls.CreateMirror(ctx, c.name, MirrorSpec{SourceTopic: t.Name}); err != nil && ctx.Err() == nil {
+			c.ls.env.Logger.Warn("a topic of the standby is not mirrored yet", "link", c.name, "topic", t.Name, "error", err)
+		}
+	}
 }
 
 // raiseToSeam changes the log starts of a source into those of its mirror topic. It leaves NoOffset as it is. seam can be nil.

@@ -48,6 +48,8 @@ type Link interface {
 	Settings() settings.Settings
 	// Watched returns the source, or nil while it does not respond.
 	Watched() Source
+	// Standby returns the target of a pair, or nil while it does not respond.
+	Standby() source.Client
 	// Status describes a partition of this broker.
 	Status(m stored.Mirror, partition int32) fetcher.Status
 	// Waiting returns the configs of a source topic that delete more, and that its mirror topic may not have yet.
@@ -77,6 +79,7 @@ type Guard struct {
 	mu       sync.Mutex                          // guards the fields below
 	harmless map[kafka.TopicID]map[string]string // waiting configs that remove nothing yet
 	searches map[kafka.PartitionID]search
+	judged   map[kafka.PartitionID]kafka.Offset // the source's log starts that a sweep has found harmless for a standby
 	seen     seen
 	access   accessState
 	failing  map[string]bool // by the message that was logged
@@ -86,7 +89,7 @@ type Guard struct {
 func New(broker *local.Broker, link Link, id kafka.TopicID, name string) *Guard {
 	return &Guard{Broker: broker, ID: id, Name: name, Link: link, looking: semaphore.NewWeighted(1),
 		deciding: semaphore.NewWeighted(1), surveyed: map[kafka.TopicID]time.Time{}, failing: map[string]bool{},
-		searches: map[kafka.PartitionID]search{}}
+		searches: map[kafka.PartitionID]search{}, judged: map[kafka.PartitionID]kafka.Offset{}}
 }
 
 // Site implements leaders.Site.

@@ -60,7 +60,11 @@ var sweepCall = leaders.Call[*Guard, map[kafka.TopicID]bool, []kafka.TopicID]{Na
 		for _, m := range g.mirrors(g.Broker.Metadata.Image()) {
 			for n := int32(0); n < m.Topic.Partitions && !skipped[m.Topic.ID]; n++ {
 				p, is := g.Broker.Partitions.Mirror(kafka.PartitionID{Topic: m.Topic.ID, Partition: n}).(*partition.Partition)
-				if !is || p.SourceStart() <= p.Released() {
+				if !is {
+					continue
+				}
+				start, isOnStandby := g.awaitsJudgment(m, n, p)
+				if p.SourceStart() <= p.Released() && !isOnStandby {
 					continue
 				}
 				all.Go(func() error {
@@ -68,6 +72,8 @@ var sweepCall = leaders.Call[*Guard, map[kafka.TopicID]bool, []kafka.TopicID]{Na
 						mu.Lock()
 						defer mu.Unlock()
 						early[m.Topic.ID] = true
+					} else if s.Usable && isOnStandby {
+						g.noteJudged(kafka.PartitionID{Topic: m.Topic.ID, Partition: n}, start)
 					}
 					return nil
 				})
@@ -154,8 +160,13 @@ func (g *Guard) survey(ctx context.Context, m stored.Mirror, n int32, p *partiti
 	if spared := m.Rec.Spared; spared != nil { // after a restart, the partition does not know it yet
 		log.Deleted = max(log.Deleted, meta.MarkedOffset(spared.Starts, n, entry.Truncations))
 	}
+	older, err := g.olderOnStandby(ctx, m, n, p)
+	if err != nil {
+		return surveyed{}
+	}
+	log = older.before(log, status.SourceStart)
 	now, next := g.retention(m, nil), g.retention(m, changed)
-	young, err := firstYoung(p, at, now, g.Broker.Now().Add(loss.Skew))
+	young, err := older.firstYoung(p, at, now, g.Broker.Now().Add(loss.Skew))
 	if err != nil {
 		return surveyed{}
 	}
@@ -164,7 +175,10 @@ func (g *Guard) survey(ctx context.Context, m stored.Mirror, n int32, p *partiti
 	if next == now || plant.On("cleaner-is-guessed") { // otherwise, the new configs may have caused an earlier deletion, whose records the recovery window still has
 		free = max(free, p.Released())
 	}
-	if deleted := min(log.Deleted, at.LastStable); now.Compacts && free < deleted {
+	if older.exist() && !now.Deletes && !suspect { // only the cleaner can move the log start of such a table
+		free = max(free, min(log.Deleted, at.LogStart))
+	}
+	if deleted := min(log.Deleted, at.LastStable); now.Compacts && free < deleted && free >= at.LogStart {
 		free, err = g.cleanedTo(ctx, kafka.PartitionID{Topic: m.Topic.ID, Partition: n}, p, free, deleted, status.SourceEnd)
 	}
 	guesses := plant.On("cleaner-is-guessed") || plant.On("failback-forgets-hold") && m.Rec.LastStop != nil
@@ -182,12 +196,12 @@ func (g *Guard) survey(ctx context.Context, m stored.Mirror, n int32, p *partiti
 	s.Deleted = min(max(log.Deleted, s.From), log.End)
 	s.Due = s.Deleted
 	s.Bytes = p.BytesBetween(s.From, s.Deleted)
-	s.Kept = max(int64(min(log.Deleted, log.End)-p.Offsets().LogStart), 0)
+	s.Kept = max(int64(min(log.Deleted, log.End)-p.Offsets().LogStart), int64(s.Deleted-s.From))
 	if s.Recent, err = firstYoung(p, at, loss.Retention{Deletes: true, Ms: loss.Together.Milliseconds()}, g.Broker.Now()); err != nil {
 		return surveyed{}
 	}
 	if next != now {
-		if young, err = firstYoung(p, at, next, g.Broker.Now()); err != nil {
+		if young, err = older.firstYoung(p, at, next, g.Broker.Now()); err != nil {
 			return surveyed{}
 		}
 		s.Due = min(max(next.Expired(log, young), s.Deleted), log.End)

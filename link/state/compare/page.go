@@ -126,6 +126,24 @@ func (r Range) Batches(found func(batch.Batch) (more bool, _ error)) error {
 	return nil
 }
 
+// LastBatch returns the offsets of the last batch with visible records, or kafka.NoOffset in From and To. It leaves out the offsets that skips
+// accepts, which can be nil. A log can end in many markers and aborted records, and can only be read forward. So it searches ever longer pieces,
+// from the end on.
+func (r Range) LastBatch(skips func(kafka.Offset) bool) (last Range, err error) {
+	last, piece := Range{From: kafka.NoOffset, To: kafka.NoOffset}, r
+	for length := kafka.Offset(2); piece.To > r.From && last.From == kafka.NoOffset && err == nil; length = 8 * min(length, 1<<40) {
+		piece.From = max(piece.To-length, r.From)
+		err = piece.Batches(func(b batch.Batch) (bool, error) {
+			if first := max(b.BaseOffset(), r.From); skips == nil || !skips(first) {
+				last = Range{From: first, To: min(b.NextOffset(), piece.To)}
+			}
+			return true, nil
+		})
+		piece.To = piece.From
+	}
+	return last, err
+}
+
 // Records calls found with those records of a batch that are in the range.
 func (r Range) Records(b batch.Batch, found func(batch.Record)) error {
 	for record, err := range b.Records(recordsMax) {

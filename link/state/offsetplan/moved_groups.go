@@ -76,6 +76,8 @@ type GroupSides struct {
 	Doubted bool
 	// Unwatched says that the last look is long ago. Final says that the topic opens now.
 	Unwatched, Final bool
+	// SourceLeads says that the target is a standby, and that the group has no members there. Its own position then counts for nothing (rule B7).
+	SourceLeads bool
 }
 
 func (s GroupSides) isPlaced() bool { return s.There.Start != kafka.NoOffset }
@@ -85,6 +87,14 @@ func (c *CopiedOffset) Progress() kafka.Offset { return c.Offset + kafka.Offset(
 
 // Observe notes what the group has done on both clusters since the last look.
 func (c *CopiedOffset) Observe(s GroupSides) {
+	c.observe(s)
+	if s.SourceLeads && (c.Moved || c.Owed) {
+		c.Moved, c.Unordered, c.Owed, c.Dated, c.Own = false, false, false, false, nil
+		c.Due = s.Source != nil
+	}
+}
+
+func (c *CopiedOffset) observe(s GroupSides) {
 	keepsOwn := c.Own != nil && (!s.isPlaced() || c.isAtOwn(s))
 	c.Dated = c.Dated && keepsOwn
 	hasLeftCopy := !c.Moved && !c.isCopy(s)

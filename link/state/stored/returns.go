@@ -155,10 +155,14 @@ type Beginning struct {
 	// These are the fields of meta.Mirror.
 	Seam                       *meta.Seam
 	OnlyOnSource, OnlyOnTarget []meta.KeptRange
+	Overlap                    *meta.Overlap
 }
 
 // BeginningOf returns that for a topic of a link's source. Whoever creates the mirror topic gets it, also auto-mirroring.
 func BeginningOf(img *meta.Image, link kafka.TopicID, topic string, id kafka.TopicID) Beginning {
+	if c := CopyOn(img.Links[link], topic); c != nil {
+		return beginningOfCopy(c, id)
+	}
 	ret := ReturnOf(img, link, topic)
 	switch {
 	case ReturnRuns(ret) && IsHidden(img.Links[link]):

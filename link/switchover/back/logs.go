@@ -67,7 +67,7 @@ func (s *survey) lookAt(ctx context.Context, c *candidate, p int32) (found wayba
 		}
 	}
 	isAlone := func(at kafka.Offset) bool { return found.HasOwn && at >= own.aborted || stored.IsKept(found.Kept, at) }
-	last, err := lastBatch(onSource, max(found.Source.Start, found.Target.Start), end, isAlone)
+	last, err := stranded.Committed(onSource, max(found.Source.Start, found.Target.Start), end).LastBatch(isAlone)
 	if err != nil {
 		return found, err
 	}
@@ -135,7 +135,7 @@ const (
 // readOwn adds the range of the source's own committed records, and their producers.
 func (c *candidate) readOwn(p int32, onSource, onTarget source.Partition, own ownEnd, found *wayback.Partition) error {
 	from := max(own.from, found.Source.Start)
-	last, err := lastBatch(onSource, from, own.to, nil)
+	last, err := stranded.Committed(onSource, from, own.to).LastBatch(nil)
 	if err != nil || last.From == kafka.NoOffset {
 		return err
 	}
@@ -153,7 +153,7 @@ func (c *candidate) readOwn(p int32, onSource, onTarget source.Partition, own ow
 		return err
 	}
 	start := min(found.Target.Start, found.Stop)
-	common, err := lastBatch(onTarget, start, min(found.Stop, found.Target.Stable), nil)
+	common, err := stranded.Committed(onTarget, start, min(found.Stop, found.Target.Stable)).LastBatch(nil)
 	repair := stored.ReplayOf(c.img, c.moved.Topic, p, c.moved.SourceTopicID, stored.StopOf(c.img, c.moved.Topic, p))
 	kept.Passes = wayback.Passes(kept, max(common.To, start), repair.Done.Next, len(found.Producers) > 0)
 	found.Kept = wayback.WithKept(found.Kept, kept)
@@ -166,21 +166,4 @@ func (c *candidate) copiedUntil(p int32) kafka.Offset {
 		return last.Copied[p]
 	}
 	return 0
-}
-
-// lastBatch returns the offsets of the last batch of committed records in a range, or kafka.NoOffset. It leaves out the offsets that skips accepts,
-// which can be nil. A log can end in many markers and aborted records, and can only be read forward. So it searches ever longer pieces, from the end on.
-func lastBatch(remote source.Partition, start, end kafka.Offset, skips func(kafka.Offset) bool) (last meta.OffsetRange, err error) {
-	last = meta.OffsetRange{From: kafka.NoOffset, To: kafka.NoOffset}
-	for length := kafka.Offset(2); end > start && last.From == kafka.NoOffset && err == nil; length = 8 * min(length, 1<<40) {
-		from := max(end-length, start)
-		err = stranded.Committed(remote, from, end).Batches(func(b batch.Batch) (bool, error) {
-			if first := max(b.BaseOffset(), start); skips == nil || !skips(first) {
-				last = meta.OffsetRange{From: first, To: min(b.NextOffset(), end)}
-			}
-			return true, nil
-		})
-		end = from
-	}
-	return last, err
 }

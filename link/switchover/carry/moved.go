@@ -114,6 +114,7 @@ func (v groupView) complete(t *Topic, at *place) {
 	s.Start, s.End, s.Truncations = v.logs[t.Topic][at.Partition].Start, part.Target, part.Truncations
 	s.Short = s.Source != nil && offsetplan.Settled(s.Source.State).End() > part.Local
 	s.Doubted, s.Unwatched, s.Final = at.UnansweredMs != 0, t.Unwatched, t.stage() == pushplan.HandingOver
+	s.SourceLeads = stored.PolicyOf(t.Push).Final && !v.described[at.group].Active
 	at.unread = v.present[at.group].Err != nil || v.described[at.group].Hidden && v.described[at.group].Denied
 }
 

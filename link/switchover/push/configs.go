@@ -43,7 +43,7 @@ func (j *job) copyConfigs(t pushplan.Target) map[string]string {
 		own = with(maps.Clone(own), configplan.MaxMessageBytes, strconv.Itoa(largest))
 	}
 	needed := configsFor(j.Push)(t.Configs, own, j.Target.Created)
-	if j.Merged().Settled && j.live != nil && !j.Merged().Continued {
+	if j.Merged().Settled && j.live != nil && (!j.Merged().Continued || j.policy().Final) {
 		needed = moveplan.SettledConfigs(t.Configs, own, j.live.keepsUp)
 	}
 	j.addHolding(t, needed)

@@ -193,7 +193,9 @@ func (r *Runner) beginMove(ctx context.Context) {
 	if _, blocked := r.link.Blocked(); move == nil || blocked || r.link.Settings().Paused || stored.PairEnd(move) != "" {
 		return
 	}
-	list := r.spareNewTopics(ctx, img, move, r.unpushed(ctx, img, move))
+	continued := r.continueStandby(ctx, move)
+	list := slices.DeleteFunc(r.unpushed(ctx, img, move), func(m stored.Mirror) bool { return continued[m.Topic.ID] })
+	list = r.spareNewTopics(ctx, img, move, list)
 	if len(list) == 0 {
 		return
 	}

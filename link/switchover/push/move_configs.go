@@ -38,7 +38,7 @@ func (j *job) lasting(t pushplan.Target) pushplan.Target {
 
 // movedConfigs returns the changes that the lasting configs of a move's topic need, without those that the target has refused.
 func (r *shaper) movedConfigs(j *job, t pushplan.Target) map[string]*string {
-	if j.Merged().Continued || j.Merged().Declared {
+	if stored.KeepsConfigs(j.Push) {
 		return nil
 	}
 	lasting := j.lasting(t)

@@ -54,7 +54,7 @@ func (e *execution) match(ctx context.Context, list []*foundTopic) (progress str
 		return fmt.Sprintf("Comparing the records with those of the target: %.0f of %.0f offsets.", compared, all)
 	}
 	for _, t := range list {
-		if t.endsBeforeSeam() && !t.rec.Finish {
+		if endsBeforeSeam(t.img.Mirrors[t.topic.ID], t.matches) && !t.rec.Finish {
 			_ = e.awaitHistory(ctx, t.candidate, t.there.ID) // the topic is refused in any case, so the next try stores it
 		} else {
 			e.judgeMatch(t)

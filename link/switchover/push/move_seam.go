@@ -10,6 +10,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/switchover/writer"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -70,7 +71,11 @@ func (e *execution) awaitHistory(ctx context.Context, c candidate, there kafka.T
 	if e.cmd.ValidateOnly {
 		return nil
 	}
-	return e.broker.UpdateMirrors(ctx, []kafka.TopicID{c.topic.ID}, func(_ *meta.Image, rec *meta.Mirror) bool {
+	return e.breakSeam(ctx, c.topic.ID, there)
+}
+
+func (r *tracker) breakSeam(ctx context.Context, topic, there kafka.TopicID) error {
+	return r.broker.UpdateMirrors(ctx, []kafka.TopicID{topic}, func(_ *meta.Image, rec *meta.Mirror) bool {
 		if rec.Seam == nil || rec.Seam.Broken {
 			return false
 		}
@@ -84,9 +89,9 @@ func (e *execution) awaitHistory(ctx context.Context, c candidate, there kafka.T
 }
 
 // endsBeforeSeam reports whether the target has lost records that the mirror topic does not have either.
-func (t *foundTopic) endsBeforeSeam() bool {
-	for p, m := range t.matches {
-		if m.Done && m.Target.End < m.Start && stored.IsSeamStart(t.img.Mirrors[t.topic.ID], int32(p), m.Start) {
+func endsBeforeSeam(rec *meta.Mirror, matches []writer.Match) bool {
+	for p, m := range matches {
+		if m.Done && m.Target.End < m.Start && stored.IsSeamStart(rec, int32(p), m.Start) {
 			return true
 		}
 	}

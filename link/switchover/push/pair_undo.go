@@ -80,6 +80,9 @@ func (e *execution) joinPair(ctx context.Context, list []candidate) error {
 		if stored.PolicyOf(c.rec).Final {
 			c.rec.Standby = meta.PushStandby{Undo: link.Pair.Undo}
 		}
+		if gone := stored.CopyOn(link, c.rec.Target.Name); gone != nil { // the lock of an earlier copy outlasts its topic
+			c.rec.Target.Lock = footprint.With(c.rec.Target.Lock, stored.PlanACLs(gone.Lock)...)
+		}
 	}
 	return nil
 }
@@ -179,7 +182,7 @@ func (r *shaper) noteFinalConfigs(j *job, t pushplan.Target) {
 // configsAtRelease returns the configs that a release sets, beside those that get their old values back. The old value can be a default of the
 // standby that deletes records, so the configs that the push has changed do not depend on anything that a restart forgets.
 func (r *standby) configsAtRelease(j *job) map[string]string {
-	if j.topic == nil || j.Merged().Continued || j.Merged().Declared {
+	if j.topic == nil || stored.KeepsConfigs(j.Push) {
 		return nil
 	}
 	final, before := maps.Clone(j.live.carried), pushplan.Target{}

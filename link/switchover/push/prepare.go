@@ -53,6 +53,10 @@ func blocked(o obstacle.Obstacle) error {
 
 // check compares both logs again. The command has done so, but the target could still change then.
 func (r *preparer) check(ctx context.Context, target source.Target, jobs []*job) ([]transition, error) {
+	jobs, err := r.matchStandby(ctx, target, jobs)
+	if err != nil {
+		return nil, err
+	}
 	found, err := r.assessor.reassess(ctx, target, jobs)
 	if err != nil {
 		return nil, err

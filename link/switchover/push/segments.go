@@ -121,7 +121,7 @@ func (r *shaper) fitHolding(ctx context.Context, target source.Target, jobs []*j
 // heldConfigs returns the lasting values of the configs that a push has changed only to hold its segments.
 func (j *job) heldConfigs(t pushplan.Target) map[string]*string {
 	_, delaysCleaner := j.Target.Changed["min.compaction.lag.ms"]
-	followsOriginal := j.Merged().Settled && !j.Merged().Continued
+	followsOriginal := j.Merged().Settled && (!j.Merged().Continued || j.policy().Final)
 	lasting := footprint.ConfigsOf(j.Push).Restored(t)
 	maps.DeleteFunc(lasting, func(name string, _ *string) bool {
 		isHeldLag := name == pushplan.MaxCompactionLag && !delaysCleaner && !followsOriginal

@@ -84,6 +84,8 @@ type live struct {
 	lacks     string    // what a pushed mirror topic lacks of its own source
 	first     firstCopy
 
+	matches []writer.Match // pair_match.go: how far the comparison of a continued topic is, by partition
+
 	isSurveyed bool // assess.go: a quota holds its survey up
 
 	// The speed of the copy, and new commands (pace.go).
@@ -211,7 +213,7 @@ func (r *tracker) failed(ctx context.Context, j *job, err error) {
 		r.busy = true
 	case errcode.IsFinal(err) && j.halts():
 		r.halt(ctx, j, errcode.Problem(err))
-	case errcode.IsFinal(err) && j.stage().After(pushplan.OnError) != "":
+	case errcode.IsFinal(err) && j.stage().After(pushplan.OnError) != "" && !stored.ContinuesStandby(j.Push): // that one keeps its lock
 		r.end(ctx, pushplan.OnError, j, errcode.Problem(err))
 	default:
 		j.live.notBefore = r.broker.Now().Add(retryAfter)

@@ -25,6 +25,7 @@ type Position struct{ Local, Target kafka.Offset }
 type log interface {
 	local.MirrorPartition
 	Entry() meta.Partition
+	Released() kafka.Offset
 	HeaderAt(at kafka.Offset) (batch.Batch, error)
 	SearchBelow(ms int64, below kafka.Offset) (commitlog.TimedOffset, error)
 	Committed(from kafka.Offset, maxBytes int, room []byte) (batch.Batches, []kafka.Aborted, error)

@@ -38,6 +38,9 @@ type Match struct {
 	Refusal string
 	Passes  bool
 	Problem mirror.Problem
+	// OwnFrom is the offset from which a refused partition can have records of its own. Own has those that a standby may keep.
+	OwnFrom kafka.Offset `json:",omitempty"`
+	Own     OwnRecords   `json:",omitzero"`
 }
 
 // matching is the comparison of one partition between rounds.
@@ -46,6 +49,7 @@ type matching struct {
 	prefix  compare.Prefix
 	of      matchedLogs
 	isDone  bool
+	own     OwnRecords
 	askedAt time.Time // guarded by matches.mu
 }
 
@@ -55,6 +59,7 @@ type matchedLogs struct {
 	end          kafka.Offset
 	truncations  int64
 	table        bool
+	isAhead      bool // the target ends after this cluster
 }
 
 type matches struct {
@@ -128,14 +133,17 @@ func (r *matchRound) run(ctx context.Context, part leaders.Led, open dial, login
 	if f.Target, err = (&surveyor{remote: remote}).bounds(); err != nil {
 		return err
 	}
-	logs := matchedLogs{r.Target.ID, entry.Home, f.Target.End, entry.Truncations, r.Compacted}
+	end := own.Offsets().LastStable
+	logs := matchedLogs{r.Target.ID, entry.Home, f.Target.End, entry.Truncations, r.Compacted, f.Target.End > end}
 	isGrowing := !r.isDone && r.prefix.Next > 0 && r.of.target == logs.target && r.of.end < logs.end
 	if r.of != logs {
-		r.of, r.prefix, r.isDone = logs, compare.Prefix{Table: r.Compacted}, false
+		r.of, r.prefix, r.isDone, r.own = logs, compare.Prefix{Table: r.Compacted}, false, OwnRecords{}
 	}
-	switch end := own.Offsets().LastStable; {
-	case f.Target.End > end:
-		f.Refusal = fmt.Sprintf("the target ends at offset %d, and the source at %d", f.Target.End, end)
+	switch {
+	case logs.isAhead && !r.OfStandby:
+		f.Refusal = fmt.Sprintf(endsLater, f.Target.End, end)
+	case logs.isAhead && !r.HasCaughtUp:
+		return nil
 	case f.Target.Stable < f.Target.High:
 		f.Refusal, f.Passes = fmt.Sprintf("the target has an open transaction from offset %d on. Stop its producer, and wait until it has ended. %s",
 			f.Target.Stable, pushplan.IfHanging(r.Target.Name, part.ID.Partition, f.Target.Stable)), true
@@ -157,22 +165,43 @@ func (r *matchRound) compare(ctx context.Context, own log, remote source.Partiti
 		p.Next = max(p.Next, f.Target.End-1)
 	}
 	if !r.isDone {
+		var unread error
+		end := max(min(f.Target.End, at.LastStable), f.Target.Start)
 		r.isDone, err = p.Continue(compare.Logs{Ours: ours(ctx, own, at.LogStart, at.LastStable), IsFiller: looksLikeFiller, Enough: r.enough,
-			Theirs: theirs(remote, f.Target.Start, f.Target.Start, f.Target.End), IsKept: r.kept.explains})
+			Theirs: theirs(remote, f.Target.Start, f.Target.Start, end), IsKept: r.isKept(own, &unread)})
+		if r.isDone && p.Flaw == 0 && r.own.To > 0 {
+			unread = r.describeOwn(ctx, own, remote)
+		}
+		if unread != nil {
+			*p, r.isDone, r.own = compare.Prefix{Table: p.Table}, false, OwnRecords{}
+			return unread
+		}
 	}
+	f.Own = r.own
 	isOvertaken := p.Flaw != 0 && p.At >= at.LogStart && p.At < own.Offsets().LogStart
 	f.Done, f.Next, f.Equal, f.Some = r.isDone && !isOvertaken, max(p.Next, f.Target.Start), p.Records > 0, p.Some
 	switch {
 	case p.Flaw != 0:
 		if f.Done {
-			f.Refusal = fmt.Sprintf(flawTexts[p.Flaw], p.At)
+			f.Refusal, f.OwnFrom = fmt.Sprintf(flawTexts[p.Flaw], p.At), p.At
+		}
+		if p.Table { // its flaws are not found in the order of their offsets
+			f.OwnFrom = f.Target.Start
+			if r.SkipsHistory {
+				f.OwnFrom = min(p.At, at.LogStart+1)
+			}
 		}
 		*p, r.isDone = compare.Prefix{Table: p.Table}, false // retention, the cleaner or a new record can remove the flaw
+	case r.isDone && r.of.isAhead:
+		f.Refusal, f.OwnFrom = fmt.Sprintf(endsLater, f.Target.End, at.LastStable), max(f.Target.Start, min(at.LastStable, p.Next))
+		*p, r.isDone = compare.Prefix{Table: p.Table}, false
 	case r.isDone:
 		*p = compare.Prefix{Next: p.Next, Records: p.Records, Some: p.Some} // without its keys
 	}
 	return err
 }
+
+const endsLater = "the target ends at offset %d, and the source at %d"
 
 var flawTexts = map[compare.Flaw]string{
 	compare.OwnRecord:     "the target has a record of its own at offset %d",

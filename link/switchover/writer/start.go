@@ -109,16 +109,22 @@ func (r *round) noteSkipped(start kafka.Offset) error {
 }
 
 // deletable limits a log start for the standby of a pair. After its stop, hawser's copy removes records by its own retention, and earlier if it
-// lacks space. So only what the guard has let go counts from then on (rule B3). Fillers must go all the same.
+// lacks space. And the copy of a continued topic has begun in the middle (rule B7). In both cases, only what the guard has let go counts (rule B3).
+// Fillers must go all the same.
 func (r *round) deletable(to kafka.Offset) kafka.Offset {
-	if !stored.PolicyOf(r.rec).Final || r.log.Entry().Stop == nil || r.fillsStart() {
+	hasStopped := r.log.Entry().Stop != nil
+	isBuffer := r.rec.Merged().Continued && !plant.On("standby-follows-buffer")
+	if !stored.PolicyOf(r.rec).Final || !hasStopped && !isBuffer || r.fillsStart() {
 		return to
 	}
-	m := cmp.Or(r.leader.Broker.Metadata.Image().Mirrors[r.rec.Topic], &meta.Mirror{})
-	if int(r.partition) >= len(m.Released) {
-		return 0
+	var released kafka.Offset
+	if !hasStopped {
+		released = r.log.Released()
 	}
-	return min(to, m.Released[r.partition].Offset) // it also holds if the last cut has truncated the log's end since
+	if m := r.leader.Broker.Metadata.Image().Mirrors[r.rec.Topic]; m != nil && int(r.partition) < len(m.Released) {
+		released = max(released, m.Released[r.partition].Offset) // it also holds if the last cut has truncated the log's end since
+	}
+	return min(to, released)
 }
 
 func (r *round) deleteBefore(to kafka.Offset) error {

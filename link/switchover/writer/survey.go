@@ -36,6 +36,9 @@ type Surveyed struct {
 	StoppedMs int64 // as in pushplan.PushFacts
 	// SkipsHistory lets MatchQuery begin at this cluster's log start, because a move has compared the older records (rule F31).
 	SkipsHistory bool `json:",omitempty"`
+	// OfStandby lets MatchQuery accept the records that a standby keeps (rule B7). It then waits for a mirror topic that ends before its standby,
+	// unless that HasCaughtUp.
+	OfStandby, HasCaughtUp bool `json:",omitempty"`
 	// OnlyOnSource and OnlyOnTarget are those of meta.Mirror.
 	OnlyOnSource, OnlyOnTarget []meta.KeptRange `json:",omitempty"`
 	// Earlier has the partitions of an earlier push of the same kind, whose comparison need not be repeated.
