@@ -2,6 +2,7 @@ package local
 
 import (
 	"context"
+	"errors"
 
 	"github.com/hawserio/hawser/kafka"
 )
@@ -39,4 +40,20 @@ func (b *Broker) Others() []int32 {
 		return nil
 	}
 	return b.Cluster.Others()
+}
+
+// IDBeside returns an ID with which a new link always has the same coordinator as another one. The hash of the ID chooses that.
+func (b *Broker) IDBeside(link kafka.TopicID) (kafka.TopicID, error) {
+	const tries = 1 << 20
+	if b.Cluster == nil {
+		return b.NewID(), nil
+	}
+	want, _ := b.Cluster.Coordinator(link.String())
+	for range tries {
+		id := b.NewID()
+		if partition, _ := b.Cluster.Coordinator(id.String()); partition == want {
+			return id, nil
+		}
+	}
+	return kafka.TopicID{}, errors.New("no ID was found for a new link")
 }

@@ -58,7 +58,7 @@ func (r *Runner) linkChanges(img *meta.Image) (changes []meta.Change, _ error) {
 		link := meta.Link{Name: want.name, RemoteClusterID: want.cluster, ReturnOf: r.id, CreatedMs: r.broker.Now().UnixMilli()}
 		switch old := img.Links[img.LinkIDs[want.name]]; {
 		case old == nil:
-			if link.ID, err = r.idBesideMove(); err != nil {
+			if link.ID, err = r.broker.IDBeside(r.id); err != nil {
 				return nil, err
 			}
 		case !stored.IsHidden(old):
@@ -79,22 +79,6 @@ func (r *Runner) linkChanges(img *meta.Image) (changes []meta.Change, _ error) {
 
 // WriterName returns the name of the hidden link that writes to the source of a move.
 func WriterName(move kafka.TopicID) string { return stored.ReturnLinkName(move) + "-target" }
-
-// idBesideMove returns an ID with which a link always has the same coordinator as the move. The hash of the ID chooses that.
-func (r *Runner) idBesideMove() (kafka.TopicID, error) {
-	const tries = 1 << 20
-	if r.broker.Cluster == nil {
-		return r.broker.NewID(), nil
-	}
-	want, _ := r.broker.Cluster.Coordinator(r.id.String())
-	for range tries {
-		id := r.broker.NewID()
-		if partition, _ := r.broker.Cluster.Coordinator(id.String()); partition == want {
-			return id, nil
-		}
-	}
-	return kafka.TopicID{}, errors.New("no ID was found for the links of the failback")
-}
 
 // deleteLinks waits while a request without an answer can still arrive, because only the link that has sent it would undo it.
 func (r *Runner) deleteLinks(ctx context.Context, img *meta.Image) error {
