@@ -108,10 +108,18 @@ func (e MirrorCreated) Line() Line {
 }
 
 // MirrorStateChanged means that the state of a mirror topic has changed.
-type MirrorStateChanged struct{ Link, Topic, From, To, Code, Text string }
+type MirrorStateChanged struct {
+	Link, Topic, From, To, Code, Text string
+	// OfPair says that the standby of the link is another Kafka, so the topic never accepts writes on this cluster.
+	OfPair bool
+}
 
 func (e MirrorStateChanged) String() string {
-	return fmt.Sprintf("Topic %s of link %s %s%s.", e.Topic, e.Link, now(mirrorTexts, e.To), because(e.Text))
+	text := now(mirrorTexts, e.To)
+	if e.OfPair && e.To == "STOPPED" {
+		text = "is no longer mirrored, and opens on the standby"
+	}
+	return fmt.Sprintf("Topic %s of link %s %s%s.", e.Topic, e.Link, text, because(e.Text))
 }
 
 func (e MirrorStateChanged) Line() Line {

@@ -6,7 +6,11 @@ import (
 )
 
 // LinkSwitched means that the failover or failback of a whole link has reached another step.
-type LinkSwitched struct{ Link, From, To string }
+type LinkSwitched struct {
+	Link, From, To string
+	// Standby names the Kafka that becomes live. It is empty if this cluster is the standby.
+	Standby string
+}
 
 // stepTexts has the steps of link/state/pushplan in words.
 var stepTexts = map[string]string{
@@ -22,7 +26,18 @@ var stepTexts = map[string]string{
 	"ENDED":     "has ended its failover or failback",
 }
 
+// stepTextsOfPair are the same in both directions.
+var stepTextsOfPair = map[string]string{
+	"FENCING":   "is switching to %s, and waits for the last records of the live Kafka",
+	"PROMOTING": "is switching to %s, and makes the topics writable there",
+	"STOPPING":  "is switching to %s, and makes the topics writable there with the records that it has",
+	"HERE":      "has switched. %s is live",
+}
+
 func (e LinkSwitched) String() string {
+	if text, known := stepTextsOfPair[e.To]; known && e.Standby != "" {
+		return fmt.Sprintf("Link %s "+text+".", e.Link, e.Standby)
+	}
 	if text, known := stepTexts[e.To]; known {
 		return fmt.Sprintf("Link %s %s.", e.Link, text)
 	}

@@ -160,7 +160,7 @@ func ClearError(rec *meta.Mirror) {
 func StateChanged(img *meta.Image, from, to *meta.Mirror) event.MirrorStateChanged {
 	e := event.MirrorStateChanged{From: from.State, To: to.State, Code: to.Error, Text: to.ErrorText}
 	if link := img.Links[to.Link]; link != nil {
-		e.Link = link.Name
+		e.Link, e.OfPair = link.Name, IsPair(link)
 	}
 	if topic := img.Topics[to.Topic]; topic != nil {
 		e.Topic = topic.Name

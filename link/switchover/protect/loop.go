@@ -256,7 +256,11 @@ func (l *Loop) store(ctx context.Context, s switching.State, c switching.Change,
 		l.Broker.Logger.Warn("the switch of a link was given up", "link", s.Link.Name, "step", string(s.Step), "text", rec.Undone)
 	}
 	if step != s.Step {
-		l.Broker.Events.Emit(event.LinkSwitched{Link: s.Link.Name, From: string(s.Step), To: rec.Step})
+		switched := event.LinkSwitched{Link: s.Link.Name, From: string(s.Step), To: rec.Step}
+		if standby := stored.TargetOf(s.Image, s.Link.ID); standby != nil && stored.IsPair(s.Link) {
+			switched.Standby = settings.SourceOf(standby).Label()
+		}
+		l.Broker.Events.Emit(switched)
 		l.runner.entered(step)
 	}
 	return nil
