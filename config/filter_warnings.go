@@ -19,6 +19,12 @@ func (f Filters) Selects() bool {
 	return slices.ContainsFunc(f.list, func(one Filter) bool { return !one.isAll() })
 }
 
+// OfLiveKafka leaves out the filters that need not match anything if the standby is another Kafka. An exclusion can be meant for a name that
+// only the standby has, and the topic of a schema registry is included by default.
+func (f Filters) OfLiveKafka() Filters {
+	return Filters{slices.DeleteFunc(slices.Clone(f.list), func(one Filter) bool { return one.FilterType == filterExclude || one.Name == SchemasTopic })}
+}
+
 // TopicWarnings names each filter that matches none of the source's topics, and topics that the filters leave out. It does not repeat Useless.
 func (f Filters) TopicWarnings(topics []string) []string {
 	return f.warnings("topic", topics, func(one Filter) bool { return len(Filters{[]Filter{one}}.Useless()) > 0 })

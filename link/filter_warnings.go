@@ -7,6 +7,8 @@ import (
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
 )
 
 // filterWarnings compares the filters in the configs of a new link with the names on its source. A list that cannot be read gives no warning,
@@ -14,6 +16,9 @@ import (
 func filterWarnings(ctx context.Context, src Source, configs map[string]string) (warnings []string) {
 	topics, _ := config.ParseTopicFilters(configs["auto.create.mirror.topics.filters"]) // checkSpec has accepted both
 	groups, _ := config.ParseGroupFilters(configs["consumer.offset.group.filters"])
+	if stored.IsPair(&meta.Link{Configs: configs}) {
+		topics, groups = topics.OfLiveKafka(), groups.OfLiveKafka()
+	}
 	if topics.Selects() {
 		if listed, err := src.Topics(ctx, nil); err == nil {
 			warnings = topics.TopicWarnings(ownTopics(listed))
