@@ -4,7 +4,7 @@ import { make } from "./dom.js";
 import { long, rate, seconds } from "./figures.js";
 import { graph } from "./graph.js";
 import { number, root } from "./list.js";
-import { targetName } from "./standby.js";
+import { targetRole } from "./standby.js";
 import { state } from "./state.js";
 
 const minute = 60000; // ms
@@ -38,7 +38,7 @@ export function history(link) {
       const points = looks.slice(Math.max(0, looks.findIndex((l) => l[of] !== null))).map((l) => ({ at: l.at, value: l[of] }));
       return graph({ title, words, least, points, from: points[0].at, span: long(Date.now() - points[0].at) });
     };
-    return make("div", "plots", plot(target ? "Throughput to " + targetName(s) : "Throughput", "rate", (n) => n === null ? "none seen" : rate(n), 1000), plot("Lag in records", "lag", number, 10),
+    return make("div", "plots", plot(target ? "Throughput to " + targetRole(s) : "Throughput", "rate", (n) => n === null ? "none seen" : rate(n), 1000), plot("Lag in records", "lag", number, 10),
       plot(s.not_a_standby ? "Time behind the source (RPO)" : "RPO: what a failover could lose", "age", seconds, 1000));
   };
 }

@@ -9,7 +9,7 @@ import { input, press, select, whyOff } from "./form.js";
 import { pageLink, pager } from "./list.js";
 import { missingWords, rowFigures, rowState, rowStates, rowWeight } from "./move.js";
 import { utc } from "./recovery.js";
-import { hasSwitched, isPair, targetName } from "./standby.js";
+import { hasSwitched, isPair, targetName, targetRole } from "./standby.js";
 import { badgeWord, bothWays, plainWords, topicMood, topicState } from "./status.js";
 import { nextStep } from "./steps.js";
 import { commandTopics } from "./topic_commands.js";
@@ -96,7 +96,7 @@ export function topicsCard(page) {
   };
   /** @param {string} name @param {string} classes */
   const column = (name, classes) => {
-    const cell = make("th", classes + (sorting === name ? " by" : ""), press(name === "Lag" && page.status?.view?.target ? "Lag on " + targetName(page.status) : name, "sort " + name, then(() => sorting = name), "sort"));
+    const cell = make("th", classes + (sorting === name ? " by" : ""), press(name === "Lag" && page.status?.view?.target ? "Lag on " + targetRole(page.status) : name, "sort " + name, then(() => sorting = name), "sort"));
     if (sorting === name) cell.setAttribute("aria-sort", name === "Topic" ? "ascending" : "descending");
     return cell;
   };
@@ -120,7 +120,7 @@ export function topicsCard(page) {
     const inMove = rowInMove(m);
     const figures = inMove || m.target ? rowFigures(inMove || m.target) : [m.missing ? missingWords(m.missing) : lag, live(m) ? seconds(age(m)) : "–"];
     return [make("tr", page.selected.has(name) ? "selected" : "", make("td", "pick", tick("Select " + name, page.selected.has(name), then(() => page.selected.delete(name) || page.selected.add(name)))),
-      make("td", "name", toggle, m.source_topic_name === name ? null : make("span", "line quiet", "from " + m.source_topic_name)), make("td", "", inMove ? rowState(inMove) : topicState(m, targetName(page.status)),
+      make("td", "name", toggle, m.source_topic_name === name ? null : make("span", "line quiet", "from " + m.source_topic_name)), make("td", "", inMove ? rowState(inMove) : topicState(m, hasSwitched(page.status) ? targetName(page.status) : targetRole(page.status)),
         inMove && m.mirror_status !== "ACTIVE" ? make("span", "line quiet", m.mirror_status) : null, ...notes(page, m)),
       make("td", "n wide", count(m.num_partitions)), make("td", "n", figures[0]), make("td", "n wide", figures[1])), ...opened.has(name) ? [drawDetails(m)] : []];
   };

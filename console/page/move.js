@@ -4,7 +4,7 @@ import { make } from "./dom.js";
 import { bytes, count, long, rate, seconds, several } from "./figures.js";
 import { table } from "./form.js";
 import { number, pageLink } from "./list.js";
-import { targetName } from "./standby.js";
+import { targetRole } from "./standby.js";
 import { state } from "./state.js";
 
 /** @typedef {import("./types.js").LinkStatus} LinkStatus @typedef {import("./types.js").TargetCopy} TargetCopy */
@@ -50,7 +50,7 @@ export function targetWords(c, target) {
 export function drawCopy({ status, mirrors }) {
   const flow = status?.flow?.target, total = flow?.bytes ?? null, copied = flow?.bytes_copied ?? null;
   if (!total || copied === null || !mirrors.some((m) => m.target && !m.target.caught_up && !m.target.problem && !m.target_link)) return null;
-  const bar = make("progress"), words = [bytes(copied) + " of about " + bytes(total) + " are on " + targetName(status)];
+  const bar = make("progress"), words = [bytes(copied) + " of about " + bytes(total) + " are on " + targetRole(status)];
   Object.assign(bar, { max: total, value: copied });
   bar.setAttribute("aria-label", "Bytes on the target");
   if (flow.bytes_per_second) words.push(rate(flow.bytes_per_second));

@@ -5,8 +5,8 @@ import { everyTopic } from "./topic_choice.js";
 
 const topicsKey = "auto.create.mirror.topics.filters";
 
-/** @param {string} list @returns {import("./topic_choice.js").Filter[]} */
-const exclusions = (list) => list.split(",").map((name) => name.trim().replace(/^!/, "")).filter(Boolean)
+/** exclusions also reads the value of a flag that the broker has advised, such as *,!connect-offsets. @param {string} list @returns {import("./topic_choice.js").Filter[]} */
+const exclusions = (list) => list.replaceAll("'", "").split(",").map((name) => name.trim().replace(/^!/, "")).filter((name) => name && name !== "*")
   .map((name) => ({ name: name.replace(/\*$/, ""), patternType: name.endsWith("*") ? "PREFIXED" : "LITERAL", filterType: "EXCLUDE" }));
 
 export function ownThings() {

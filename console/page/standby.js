@@ -14,5 +14,8 @@ export const sourceName = (s) => isPair(s) ? label(s.clusters?.source, "the sour
 /** @param {LinkStatus | undefined} s */
 export const targetName = (s) => isPair(s) ? label(s.clusters?.target, "the target") : "the target";
 
+/** targetRole is for places that have no room for an address. @param {LinkStatus | undefined} s */
+export const targetRole = (s) => isPair(s) && !hasSwitched(s) ? "the standby" : "the target";
+
 /** hasSwitched says that the standby has become live, and that the link does not mirror it yet. @param {LinkStatus | undefined} s */
 export const hasSwitched = (s) => isPair(s) && s.state === "FAILED_OVER";

@@ -15,6 +15,7 @@ const switches = {
   EMERGENCY_FAILOVER: { path: "failover", go: "Confirm: fail over", grave: true, asks: { mode: "EMERGENCY" } },
   PREPARE: { path: "failback", go: "Confirm: prepare", asks: { prepare: true } },
   FAILBACK: { path: "failback", go: "Confirm: fail back", grave: true },
+  EMERGENCY_FAILBACK: { path: "failback", go: "Confirm: fail back", grave: true, asks: { mode: "EMERGENCY" } },
   UNDO_FAILOVER: { path: "failback", go: "Confirm: undo", grave: true, asks: { false_alarm: true } },
   CANCEL: { path: "cancel", go: "Confirm: cancel" },
 };

@@ -48,6 +48,9 @@ func (j *judging) steps() []api.PurposeStep {
 	steps, present := slices.Clone(j.link.Settings.Purpose.Steps), j.step()
 	for i := range steps {
 		steps[i].Current = steps[i].Name == present
+		if steps[i].Name == purpose.StepRepair && j.isPair() { // a drill passes this step without doing it
+			steps[i].Title += ", if needed"
+		}
 	}
 	return steps
 }
@@ -71,6 +74,8 @@ func (j *judging) stepOfStandby() string {
 	switch {
 	case next == obstacle.Repair && j.Next.Typed == "", j.State == api.SourceDamaged && next != obstacle.FailOver:
 		return purpose.StepRepair
+	case j.Clusters.Reversed && !j.Warnings.has(HeldBack):
+		return purpose.StepFailBack
 	case j.State == api.Protected:
 		return purpose.StepStandBy
 	case j.State == api.NotProtected:
