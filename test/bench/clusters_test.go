@@ -32,6 +32,7 @@ type kafkaBroker struct {
 	*process
 	bootstrap string
 	client    *kgo.Client
+	logins    string // the address for asApplication, if its place has one
 }
 
 // place is where a broker runs.
@@ -42,6 +43,7 @@ type place struct {
 	dialer  func(ctx context.Context, network, address string) (net.Conn, error)
 	line    *distance.Line // through which clients reach it; nil for none
 	tap     *tap           // a second way to it; nil for none
+	logins  bool           // it has a second listener, on which applications log in. That excludes a tap
 	more    string         // further lines of its properties
 }
 
@@ -89,6 +91,11 @@ socket.receive.buffer.bytes=%[5]d
 	if at.tap != nil {
 		text += at.tap.serve(t, advertised, ports[1], ports[2])
 	}
+	k := &kafkaBroker{bootstrap: advertised}
+	if at.logins {
+		k.logins = fmt.Sprint("127.0.0.1:", ports[2])
+		text += loginListener(advertised, ports[1], k.logins)
+	}
 	properties := filepath.Join(dir, "server.properties")
 	if err := os.WriteFile(properties, []byte(text), 0o644); err != nil {
 		t.Fatal(err)
@@ -97,7 +104,6 @@ socket.receive.buffer.bytes=%[5]d
 	if out, err := format.CombinedOutput(); err != nil {
 		t.Fatalf("format %s: %v\n%s", name, err, out)
 	}
-	k := &kafkaBroker{bootstrap: advertised}
 	command := append(append(append(at.within, "java"), jvm...), "-Xms1G", "-Xmx1G", "-cp", libs(t), "kafka.Kafka", properties)
 	k.process = startProcess(t, filepath.Join(dir, "log"), command[0], command[1:]...)
 	k.client = client(t, k.bootstrap, kgo.Dialer(at.dialer))

@@ -5,6 +5,7 @@ package bench
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -88,24 +89,24 @@ func TestMoveTail(t *testing.T) {
 }
 
 // warmMove returns a running copy from the source to a new Kafka.
-func (tr *traffic) warmMove(t *testing.T, program string) standby {
+func (tr *traffic) warmMove(t *testing.T, program string, flags ...string) standby {
 	tr.trim(t)
 	if program == mirrorMaker {
 		s := tr.warmMirrorMaker(t, usualRate)
 		s.signal(t, unix.SIGCONT)
 		return s
 	}
-	s := tr.startMove(t, program)
+	s := tr.startMove(t, program, flags...)
 	tr.measure(t, s, busyRate, window(t, warmUp), 1)
 	return s
 }
 
 // startMove returns when the target has all topics.
-func (tr *traffic) startMove(t *testing.T, program string) standby {
+func (tr *traffic) startMove(t *testing.T, program string, flags ...string) standby {
 	target := startKafkaAt(t, "target", guarded)
 	h := startIn(t, t.TempDir(), binaryOf(t, program), profilesOn, fmt.Sprint("hawser.sync.enable=", program != withoutSyncs))
 	began := time.Now()
-	h.mustSay(t, moveCommand(tr.source, target, "steady-*"), "Created") // MirrorMaker 2 leaves a topic of its own on the source
+	h.mustSay(t, moveCommand(tr.source, target, "steady-*")+" "+strings.Join(flags, " "), "Created") // MirrorMaker 2 leaves a topic of its own on the source
 	tr.await(t, target.client, "", 0)
 	h.awaitPushes(t, targetLink, len(tr.topics), func(p api.Push) bool { return p.KeepsUp })
 	fmt.Println("the target keeps up after", time.Since(began).Round(time.Second))

@@ -89,6 +89,7 @@ func (c *Cutter) Run(ctx context.Context) {
 		} else {
 			c.keep(&Cut{p, took}, nil)
 			c.Wake()
+			c.Broker.Logger.Debug("made a cut for a standby", "link_id", c.Target.String(), "took", took)
 		}
 		backoff.Sleep(ctx, max(every-took, min(restFactor*took, rewind.PlanMax)))
 	}
