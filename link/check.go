@@ -289,7 +289,12 @@ func (r *runner) checkedMirror(info MirrorInfo, topic *meta.Topic) readiness.Mir
 		m.BytesMax = each * int64(topic.Partitions)
 	}
 	for p := range topic.Partitions {
-		m.Bytes += r.ls.broker.Partitions.Tail(kafka.PartitionID{Topic: topic.ID, Partition: p}, 0)
+		id := kafka.PartitionID{Topic: topic.ID, Partition: p}
+		m.Bytes += r.ls.broker.Partitions.Tail(id, 0)
+		if part := r.ls.broker.Partitions.Mirror(id); part != nil {
+			at := part.Offsets()
+			m.Offsets += int64(at.LogEnd - at.LogStart)
+		}
 	}
 	for _, lag := range info.Lags {
 		m.Lacks += max(lag.AtLeast, 0)

@@ -92,6 +92,7 @@ type Mirror struct {
 	Replicas             int16
 	OtherLink            bool
 	Bytes                int64             // on the disk here
+	Offsets              int64             // that those bytes cover
 	BytesMax             int64             // what retention.bytes allows for all partitions; 0 for no limit
 	Traffic              []fetcher.Traffic // of the partitions that have some
 }

@@ -80,7 +80,7 @@ func (c *Checker) readSource(ctx context.Context, src Source, here Here, foundRe
 		note(partCertificates, err)
 	}
 	if here.OneDisk {
-		there.Bytes, err = src.TopicBytes(ctx)
+		there.Bytes, err = readSizes(ctx, src, here.Mirrors)
 		note("topic sizes", err)
 	}
 	if here.Failback.Planned {
