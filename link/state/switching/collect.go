@@ -61,7 +61,7 @@ func (j *judging) readiness() {
 	}
 	j.findings(&j.Errors, j.Findings)
 	if j.isPair() {
-		j.Warnings.about(StandbyMayTear, j.HiddenLogs)
+		j.standbyMayTear()
 	} else {
 		j.Warnings.about(LogsHidden, j.HiddenLogs)
 	}

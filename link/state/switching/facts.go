@@ -181,6 +181,8 @@ type Observed struct {
 	Findings  []Finding
 	// HiddenLogs has the internal topics that the source uses, but does not show.
 	HiddenLogs []string
+	// MayTear has the topics with transactions, if the link is set not to copy those internal topics.
+	MayTear []string
 	// Readers has the groups that the last check has found on the source, for the topics of a migration that it knows.
 	Readers   map[string]promoteplan.Readers
 	ReadersAt time.Time

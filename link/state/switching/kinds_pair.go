@@ -22,7 +22,7 @@ var (
 	StandbyMayBeLive  = kind("", "{{.Sentence}}")
 	LiveKafkaIsSilent = kind("TARGET_DOWN", "The live Kafka{{.TargetLabel}} does not answer, and it has no standby.")
 	StandbyLacksACLs  = kind("TARGET_PROBLEM", "The ACLs cannot be copied to the standby, so applications could be refused there: {{.Sentence}}")
-	StandbyIsUnlocked = kind("STANDBY_UNLOCKED", "The standby has lost its lock, so producers can write to it, and hawser has stopped copying.")
+	StandbyIsUnlocked = kind("STANDBY_UNLOCKED", "Hawser cannot lock a topic on the standby, so producers may be able to write to it. {{.Sentence}}")
 	StandbyInUse      = kind("STANDBY_IN_USE", "These groups have members on the standby: {{.List}}. Those get each record a second time, and keep the "+
 		"group's offsets from being copied. Stop them, or give them the address of the live Kafka.")
 
@@ -41,4 +41,6 @@ var (
 		"Hawser counts them when it can read the source. If that is gone for good, {{.Use `ACKNOWLEDGE` `RECORDS_MAY_BE_MISSING`}}.")
 	StandbyMayTear = kind("TRANSACTION_LOG_HIDDEN", "The live Kafka does not show {{.List}}. So the standby gets each partition's committed records "+
 		"by themselves, and transactions can be torn after an emergency failover.")
+	TransactionSyncIsOff = kind("TRANSACTIONS_MAY_TEAR", "An emergency failover can tear the transactions of {{.List}}. To keep them whole, set "+
+		"transaction.sync.enable=true.")
 )

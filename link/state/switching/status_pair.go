@@ -105,7 +105,7 @@ func (j *judging) pairIsDown() {
 		j.standbyCopies()
 		j.standbyLock()
 	}
-	j.Warnings.about(StandbyMayTear, j.HiddenLogs)
+	j.standbyMayTear()
 	j.missing()
 	j.findings(&j.Warnings, j.Findings, append([]string{"SCHEMAS_NOT_MIRRORED"}, outdatedByOutage...)...)
 }
@@ -151,6 +151,12 @@ func (j *judging) pairFailedOver() {
 	j.oldSourceAnswers()
 }
 
+// standbyMayTear warns if the cuts lack the transaction log of the live Kafka.
+func (j *judging) standbyMayTear() {
+	j.Warnings.about(StandbyMayTear, j.HiddenLogs)
+	j.Warnings.about(TransactionSyncIsOff, j.MayTear)
+}
+
 func (j *judging) sayMissing() {
 	if flow := j.figures.Target; flow != nil && flow.Missing != nil {
 		j.Says.add(Note{Kind: PairLacks, Text: flow.Missing.Text()})
@@ -183,16 +189,20 @@ func (j *judging) standbyCopies() {
 		j.Errors.add(tooBusy)
 	}
 	j.copiesOnTarget(func(t Topic) bool {
-		return waits[t.Name].TooManyCommits || j.standing().Unlocked || j.Target.Topics[t.Name].Problem == j.Target.Problem
+		return waits[t.Name].TooManyCommits || j.standing().Unlocked[t.Name] != "" || j.Target.Topics[t.Name].Problem == j.Target.Problem
 	})
 }
 
 // standbyLock says who else uses the standby, or could.
 func (j *judging) standbyLock() {
 	s := j.standing()
-	if s.Unlocked {
-		j.Errors.say(StandbyIsUnlocked)
+	var unlocked []TopicText
+	for _, t := range j.topics {
+		if why := s.Unlocked[t.Name]; why != "" {
+			unlocked = append(unlocked, TopicText{t.Name, why})
+		}
 	}
+	j.Errors.each(StandbyIsUnlocked, unlocked)
 	j.Errors.about(StandbyInUse, s.GroupsInUse)
 }
 
@@ -214,10 +224,14 @@ func (j *judging) standbyKeepsUp() {
 		j.Errors.add(first)
 	}
 	j.Errors.about(TopicsBehindOnStandby, names(those(j.topics, works), func(t Topic) bool { return !isFirstCopy(t) && j.figures.Topics[t.Name].IsBehind }))
+	if len(first.Names) == 0 && j.count(works) > 0 { // the cuts leave out a long first copy, and the groups wait for it
+		j.standbyCuts(j.standing())
+	}
+}
 
-	s := j.standing()
+// standbyCuts says if the standby gets no transactions or group offsets, or gets them without some partitions.
+func (j *judging) standbyCuts(s *moveplan.Standing) {
 	switch age := s.CutAge; {
-	case len(first.Names) > 0, j.count(works) == 0: // the cuts leave out a long first copy, and the groups wait for it
 	case age == nil, *age > cutMayFail && s.CutProblem != "":
 		j.Errors.add(Note{Kind: CutsFail, Text: s.CutProblem})
 	case *age > cutAgeMax:

@@ -169,6 +169,9 @@ func (r *Runner) addCheck(o *switching.Observed, moves bool) {
 		if f.Code == readiness.CodeLogHidden && !f.AcknowledgedBy(set.Acknowledged) {
 			o.HiddenLogs = append(o.HiddenLogs, f.Subject)
 		}
+		if f.Code == string(mirror.TransactionsMayTear) && !f.AcknowledgedBy(set.Acknowledged) {
+			o.MayTear = append(o.MayTear, f.Subject)
+		}
 		if f.Severity == readiness.Error && !f.AcknowledgedBy(set.Acknowledged) {
 			o.Findings = append(o.Findings, switching.Finding{Code: f.Code, Subject: f.Subject, Text: f.Text, Advice: f.Advice, Coming: coming})
 		}

@@ -117,6 +117,7 @@ func (r *locker) applyLocks(ctx context.Context, jobs []*job) (done bool, err er
 			j.live.lockedFor, j.live.lockedAt = j.Principal, r.broker.Now()
 		}
 		j.live.lockLost = j.live.lockLost && !done
+		r.noteLock(j, done, err)
 		// The keeper may have added to the lock, or ended the push.
 		if now := img.Pushes[j.ID()]; now != nil && now.Run == j.Run && (now.Stage != j.Stage || !slices.Equal(now.Target.Lock, j.Target.Lock)) {
 			j.Push = now
@@ -126,6 +127,18 @@ func (r *locker) applyLocks(ctx context.Context, jobs []*job) (done bool, err er
 		err = r.storeConfirmed(ctx, jobs)
 	}
 	return done && err == nil, err
+}
+
+// noteLock keeps the reason why a lock is incomplete until the lock is whole again. The problem of a push does not suffice for that, because each
+// round of its copy clears it.
+func (r *locker) noteLock(j *job, done bool, err error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if done {
+		j.live.notLocked = ""
+	} else if err != nil && j.policy().Final && (j.live.lockLost || len(source.RefusedACLs(err)) > 0) {
+		j.live.notLocked = errcode.OnTarget(errcode.Problem(err)).Text
+	}
 }
 
 const lockRemoved = "Someone has removed the lock on the other cluster, and hawser has set it again. If a tool such as Strimzi or Terraform " +

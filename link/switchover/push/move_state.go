@@ -22,7 +22,7 @@ func (r *Runner) targetState(img *meta.Image) moveplan.TargetState {
 	if link == nil {
 		return s
 	}
-	infos := r.Infos(img, link)
+	infos, access := r.Infos(img, link), r.granter.state()
 	s.Standing = r.standingOf(img, infos)
 	for _, info := range infos {
 		c := moveplan.TargetCopy{KeepsUp: info.KeepsUp, Complete: info.Stage == pushplan.Complete, Problem: cmp.Or(info.Error, info.Problem), Warnings: info.Warnings}
@@ -33,7 +33,8 @@ func (r *Runner) targetState(img *meta.Image) moveplan.TargetState {
 			c.History = info.history.aged(r.broker.Now())
 		}
 		c.IsEmpty = info.isEmpty
-		c.Stopped = info.Error.Code != ""
+		// A pair opens all topics together, so its switch must know beforehand which of them a refused ACL would keep closed.
+		c.Stopped = info.Error.Code != "" || s.Standing != nil && access.stops[info.Topic] != ""
 		if info.MeasuredMs != 0 {
 			c.Age = r.broker.Now().Sub(time.UnixMilli(info.MeasuredMs))
 		}
@@ -52,7 +53,7 @@ func (r *Runner) targetState(img *meta.Image) moveplan.TargetState {
 	if link.PausedMs != 0 {
 		s.Problem.Text = "its link is paused. Run '" + shellword.Command("hawser link resume", link.Name) + "'"
 	}
-	r.granter.state().addTo(&s)
+	access.addTo(&s)
 	r.addSuccessors(img, &s)
 	r.addPairState(img, &s)
 	r.mu.Lock()

@@ -78,7 +78,7 @@ func (r *Runner) standingOf(img *meta.Image, infos []Info) *moveplan.Standing {
 		return nil
 	}
 	now, standby := r.broker.Now(), r.Standby()
-	s := &moveplan.Standing{Unlocked: standby.Unlocked, Waits: map[string]moveplan.StandbyWait{}}
+	s := &moveplan.Standing{Unlocked: map[string]string{}, Waits: map[string]moveplan.StandbyWait{}}
 	last, err := r.cuts.Last()
 	if err != nil {
 		s.CutProblem = err.Error()
@@ -110,6 +110,9 @@ func (r *Runner) standingOf(img *meta.Image, infos []Info) *moveplan.Standing {
 		}
 		if rec := img.Pushes[meta.PushID(r.id, id)]; rec != nil && r.lives[rec.Run] != nil && info.Stage.Writes() {
 			l := r.lives[rec.Run]
+			if l.notLocked != "" && !stored.AwaitsCommand(rec) {
+				s.Unlocked[info.Topic] = l.notLocked
+			}
 			wait.OpenFor = l.shown.openFor()
 			wait.TooManyCommits = info.isTooSlowByItself() && l.shown.hasMarkers()
 			wait.AgentHelps = wait.TooManyCommits && len(info.Remedies) > 0

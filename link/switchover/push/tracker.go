@@ -128,6 +128,7 @@ type live struct {
 	lockedAt  time.Time // when the lock was last checked
 	lockedFor string    // the principal of the link at that time
 	lockLost  bool      // the standby of a pair has lost it while this broker was watching
+	notLocked string    // why hawser cannot set it again there, or add to it. tracker.mu guards it
 
 	// Fillers (fill_clean.go, fill_roll.go).
 	unclean int32                // a partition that was last seen with fillers
