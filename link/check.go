@@ -141,7 +141,10 @@ func (r *runner) knownHere() readiness.Here {
 	}
 	registries := settings.SchemasOf(link)
 	here.Registries = readiness.Registries{Syncs: registries.Enabled, HasTarget: registries.Target.URL != "",
-		Spared: stored.StaysOnSource(img, r.id, config.SchemasTopic), Differences: r.schemas.Differences()}
+		Differences: r.schemas.Differences()}
+	if link.Schemas != nil {
+		here.Registries.Spared = link.Schemas.Topics
+	}
 	here.MirroredBy = func(topic string) string { return mirroredBy(img, topic) }
 	here.AlsoSynced = alsoSynced(img, link, set.Offsets.GroupPrefix)
 	here.Clients = r.checkedClients(img, link)

@@ -135,6 +135,11 @@ func (s *Syncer) look(img *meta.Image) situation {
 		topics.Here, topics.Following = topics.Here || here, topics.Following || !here
 		topics.FailingBack = topics.FailingBack || NeedsSchemas(img.FailbackOf(m.Topic.ID))
 	}
+	// The registries keep their roles when a pair is reversed. So while its typed target is live, they work as in a failback that has been
+	// prepared: both accept schemas, and each gets those of the other. The next reversal ends that, as the end of a failback does.
+	if link.Swapped {
+		topics = merge.Topics{Here: true, FailingBack: true}
+	}
 	now.state = merge.Next(now.state, topics)
 	return now
 }

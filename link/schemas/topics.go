@@ -71,7 +71,11 @@ func (s *Syncer) registryTopics(ctx context.Context, mirrors []stored.Mirror) ma
 
 // noteTopics stores which mirror topics are the storage of the source registry. One that cannot be read now stays as it was.
 func (r *run) noteTopics(ctx context.Context, source merge.Catalog) error {
-	mirrors := stored.Mirrors(r.Broker.Metadata.Image(), r.Link)
+	img := r.Broker.Metadata.Image()
+	if link := img.Links[r.Link]; link != nil && link.Swapped { // it mirrors the Kafka of the other registry
+		return nil
+	}
+	mirrors := stored.Mirrors(img, r.Link)
 	logs := r.registryTopics(ctx, mirrors)
 	before := r.stored().Topics
 	var names []string

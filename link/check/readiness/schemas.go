@@ -12,8 +12,8 @@ import (
 // Registries says which schema registries a link knows.
 type Registries struct {
 	Syncs, HasTarget bool
-	// Spared says that the topic _schemas is known to be the source registry's, so that it does not switch.
-	Spared      bool
+	// Spared has the topics that are known to be the source registry's, so that they do not switch.
+	Spared      []string
 	Differences []SchemaDifference
 }
 
@@ -51,9 +51,14 @@ func (f *findings) schemas(here Here, there There) {
 	if here.Registries.Syncs {
 		f.schemaCopies(here)
 	}
-	if m, is := here.Mirrors[config.SchemasTopic]; is && !m.OtherLink && here.Registries.Syncs && !here.Registries.Spared {
-		f.add(Error, "SCHEMAS_COPIED_TWICE", m.Topic, "exclude it from --auto-mirror, and run "+shellword.Command("hawser topic delete", m.Topic),
-			"The link syncs schemas, and also mirrors their topic. A failback would lock it, so the source registry could not take new schemas.")
+	for name, m := range here.Mirrors {
+		isSpared := slices.Contains(here.Registries.Spared, name)
+		// A standby on a target has no topic that stays behind, because a reversal turns all of them around.
+		wouldBeLocked := name == config.SchemasTopic && !isSpared || isSpared && here.hasStandby()
+		if wouldBeLocked && !m.OtherLink && here.Registries.Syncs {
+			f.add(Error, "SCHEMAS_COPIED_TWICE", m.Topic, "exclude it from --auto-mirror, and run "+shellword.Command("hawser topic delete", m.Topic),
+				"The link syncs schemas, and also mirrors their topic. A failback would lock it, so the source registry could not take new schemas.")
+		}
 	}
 	if there.Schemas.Unread != "" {
 		f.add(Warning, "NOT_CHECKED", "schemas", "start the target registry, or correct schema.sync.target.*", "%s", there.Schemas.Unread)
