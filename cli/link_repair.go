@@ -124,7 +124,11 @@ func (r *repairRun) run(ctx context.Context) (none api.Repair, _ error) {
 // writeRepair leaves out the warnings and errors that were shown already.
 func writeRepair(out io.Writer, p, shown api.Repair) {
 	for _, line := range p.Lines {
-		fmt.Fprintf(out, "  %-9s %s\n", clean(line.Verb), clean(line.Text))
+		width := 9
+		if line.Verb == "Then" { // it begins a sentence, and no row
+			width = 0
+		}
+		fmt.Fprintf(out, "  %-*s %s\n", width, clean(line.Verb), clean(line.Text))
 	}
 	for _, text := range p.Warnings {
 		if !slices.Contains(shown.Warnings, text) {

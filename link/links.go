@@ -58,6 +58,7 @@ func New(env Env) *Links {
 	ls.replayer.Footprint = ls.footprintOf
 	ls.replayer.MirrorAgain = ls.mirrorAgain
 	ls.replayer.Late = ls.lateCommits
+	ls.replayer.Pairs = pairTopics{ls}
 	ls.arrivals.Broker = ls.broker
 	ls.courses.Broker = ls.broker
 	ls.courses.Listeners = ls.env.Listeners

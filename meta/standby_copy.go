@@ -37,7 +37,7 @@ type Overlap struct {
 	// Quarantine is the topic that gets those records, or zero if there are none. Saved says that it has them all.
 	Quarantine kafka.TopicID `json:"quarantine,omitzero"`
 	Saved      bool          `json:"saved,omitempty"`
-	// Confirmed says that the operator has confirmed a plan that replaces the topic. It ends when the topic gets another record.
+	// Confirmed says that the operator has confirmed a plan that replaces the topic. Records that it gets later need another repair first.
 	Confirmed bool `json:"confirmed,omitempty"`
 	// Whole says that the mirror topic has had all records of the live Kafka, from their beginning.
 	Whole bool `json:"whole,omitempty"`

@@ -54,7 +54,7 @@ var layers = [][]string{
 	{"link/switchover/writer", "link/switchover/fence", "link/switchover/carry"},
 	{"link/schemas", "link/switchover/clients", "link/switchover/forward", "link/switchover/push", "link/switchover/replay", "link/switchover/failover", "link/mirroring/recopy", "link/remote/reverseconn", "link/switchover/rolechange", "link/check/verify"},
 	{"link/switchover/preview", "link/remote/agent", "link/recovery/rehearsal", "link/mirroring/connection", "link/mirroring/progress", "link/mirroring/task"},
-	{"link/switchover/protect", "link/switchover/back"},
+	{"link/switchover/protect", "link/switchover/back", "link/switchover/overlap"},
 	{"link"},
 	{"handler", "rest", "console", "cli"},
 	{"broker/clone", "broker/restored", "broker/routing", "broker/topics", "broker/damage"},

@@ -225,7 +225,9 @@ func (c *Runner) waitsForWindow(m stored.Mirror, now time.Time) bool {
 			"'hawser link follow "+c.name+" --topics "+m.Topic.Name+"'")
 		return true
 	}
-	if now.Sub(c.warned[m.Topic.ID]) >= settings.Window(link) && !stored.Rehearsing(link, now.UnixMilli()) {
+	hasPassed := now.Sub(c.warned[m.Topic.ID]) >= settings.Window(link)
+	cannotRewind := stored.IsPair(link) && stored.NeedsHistory(m.Rec) // a Kafka as the standby cannot return to an earlier time
+	if (hasPassed || cannotRewind) && !stored.Rehearsing(link, now.UnixMilli()) {
 		return false
 	}
 	c.link.Explain(m.Topic.ID, "it is copied again when the recovery window has passed, and no rehearsal runs")

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/state/configplan"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/meta"
@@ -25,9 +26,31 @@ const (
 	OverlapReplacing             // hawser deletes the standby's topic, after which an ordinary copy begins
 )
 
+// OverlapOf returns the overlap of a mirror topic, or nil. A push that has halted for good has one before that is stored.
+func OverlapOf(img *meta.Image, rec *meta.Mirror) *meta.Overlap {
+	p := PushToStandby(img, rec)
+	if rec.Overlap != nil || !HaltsForGood(p) || p.Target.ID.IsZero() || !NewMirror(rec, nil).State.Steady() {
+		return rec.Overlap
+	}
+	why := "it has records that hawser has not written, or has lost some"
+	if p.Error == string(mirror.PushedRecordsTruncated) {
+		why = "it has records that the live Kafka has lost"
+	}
+	return &meta.Overlap{TargetID: p.Target.ID, Why: why}
+}
+
+// PushToStandby returns the push of a mirror topic of a pair, or nil.
+func PushToStandby(img *meta.Image, rec *meta.Mirror) *meta.Push {
+	target := TargetOf(img, rec.Link)
+	if target == nil || !IsPair(img.Links[rec.Link]) {
+		return nil
+	}
+	return img.Pushes[meta.PushID(target.ID, rec.Topic)]
+}
+
 // OverlapStepOf returns that step for a mirror topic. asides has the quarantine topics of its link.
 func OverlapStepOf(img *meta.Image, rec *meta.Mirror, asides []Aside) OverlapStep {
-	o := rec.Overlap
+	o := OverlapOf(img, rec)
 	hasAny := func(test func(Aside) bool) bool {
 		return slices.ContainsFunc(asides, func(a Aside) bool { return a.Original == rec.Topic && test(a) })
 	}
@@ -51,14 +74,14 @@ func Overlapping(img *meta.Image, link kafka.TopicID) []Mirror {
 	if !IsPair(img.Links[link]) {
 		return nil
 	}
-	return slices.DeleteFunc(Mirrors(img, link), func(m Mirror) bool { return m.Rec.Overlap == nil })
+	return slices.DeleteFunc(Mirrors(img, link), func(m Mirror) bool { return OverlapOf(img, m.Rec) == nil })
 }
 
 // AwaitsRepair reports whether the old Kafka of a pair may have records that the live one lacks, and no repair has finished with it since the
 // failover. Only a planned switch that has drained every topic needs none.
 func AwaitsRepair(img *meta.Image, link kafka.TopicID) bool {
 	pair, s := img.Links[link], img.Switchovers[link]
-	if !IsPair(pair) || StepOf(img, link) != pushplan.StepHere || pair.Pair != nil && pair.Pair.RepairedMs >= s.FailoverMs {
+	if !IsPair(pair) || StepOf(img, link) != pushplan.StepHere || hasRepairedOutage(img, link) {
 		return false
 	}
 	if !s.Planned || s.Terms != nil && (s.Terms.Damaged || len(s.Terms.Lossy) > 0) {
@@ -74,7 +97,12 @@ func AwaitsRepair(img *meta.Image, link kafka.TopicID) bool {
 // and with them the progress of each repair. So it also waits for the choices about held-back records.
 func IsRepaired(img *meta.Image, link kafka.TopicID) bool {
 	isHeld := func(a Aside) bool { return a.Held(img) > 0 }
-	return !AwaitsRepair(img, link) && !slices.ContainsFunc(SetAside(img, link), isHeld)
+	return !AwaitsRepair(img, link) && !(hasRepairedOutage(img, link) && slices.ContainsFunc(SetAside(img, link), isHeld))
+}
+
+func hasRepairedOutage(img *meta.Image, link kafka.TopicID) bool {
+	pair, s := img.Links[link], img.Switchovers[link]
+	return pair != nil && pair.Pair != nil && s != nil && pair.Pair.RepairedMs != 0 && pair.Pair.RepairedMs >= s.FailoverMs
 }
 
 // AddPlannedOverlaps adds the overlaps that the operator has confirmed to the copies with which the successor of a pair begins.
@@ -87,9 +115,31 @@ func AddPlannedOverlaps(copies map[string]*meta.StandbyCopy, old *meta.Pair) {
 		if c := copies[name]; c != nil && c.Seam.TargetID == o.TargetID {
 			next = *c
 		}
-		next.Overlap = o
+		next.Overlap = new(*o)
+		if o.From == nil && o.Repaired != nil {
+			next.Overlap.From = next.Seam.Ends
+		}
 		copies[name] = &next
 	}
+}
+
+// CommonEnd returns the offset up to which the Kafka that a failover has opened has got the log of the old one. It is NoOffset for a partition
+// that has not stopped.
+func CommonEnd(img *meta.Image, rec *meta.Mirror, partition int32) kafka.Offset {
+	stop := StopOf(img, rec.Topic, partition)
+	if p := MovePush(img, rec); p != nil && EndedEarly(p) {
+		return min(stop, PartOf(p, partition).Local)
+	}
+	return stop
+}
+
+// OutgrowsGap reports whether a partition of the old Kafka, which has this end, cannot be continued after a failover. A log keeps its own records
+// where the live Kafka has only markers. A table cannot, because it would keep values that the live Kafka never had.
+func OutgrowsGap(img *meta.Image, m Mirror, partition int32, end kafka.Offset) bool {
+	if end <= max(CommonEnd(img, m.Rec, partition), 0) {
+		return false
+	}
+	return configplan.Compacts(m.Topic.Configs[configplan.CleanupPolicy]) || end > MarkersEnd(img, m.Rec, partition)
 }
 
 // HaltsForGood reports whether the push to a standby has stopped in a way that only a new copy can end. p can be nil.

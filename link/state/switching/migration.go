@@ -71,7 +71,7 @@ func isAboutItsTopics(n Note) bool {
 	ofGroups := n.Code == promoteplan.OffsetsStranded || n.Code == promoteplan.OffsetsLost
 	return ofAutoMirroring || ofGroups || slices.Contains([]Kind{TopicProblem, Behind, NotMirrored, StrandedAfterMove, RecordsNotPushed, LostRecords, HaltedPartitions, ReplacedTopics,
 		DeletedTopics, DeletedRecords, LacksLeaders, LacksReplicas, StopsOnTarget, LeftOnTarget, OpensNowhere,
-		StrandedOutside, StrandedHere, OpenedBeforeTarget}, n.Kind)
+		StrandedOutside, StrandedHere, OpenedBeforeTarget, OverlapNeedsRepair, OverlapNeedsChoice, OverlapIsSaved, OverlapIsCopied}, n.Kind)
 }
 
 // toMirror lists the topics that must move, and have no mirror topic.

@@ -75,6 +75,7 @@ func (j *judging) collectOfPair() {
 	j.damages()
 	j.registries()
 	j.repairs()
+	j.keptOnOneKafka()
 	j.movedOn()
 	j.givenUp()
 	j.lacksProtection()
@@ -188,8 +189,9 @@ func (j *judging) standbyCopies() {
 	if len(tooBusy.Names) > 0 {
 		j.Errors.add(tooBusy)
 	}
+	j.overlaps()
 	j.copiesOnTarget(func(t Topic) bool {
-		return waits[t.Name].TooManyCommits || j.standing().Unlocked[t.Name] != "" || j.Target.Topics[t.Name].Problem == j.Target.Problem
+		return j.hasOverlap(t) || waits[t.Name].TooManyCommits || j.standing().Unlocked[t.Name] != "" || j.Target.Topics[t.Name].Problem == j.Target.Problem
 	})
 }
 
@@ -210,7 +212,7 @@ func (j *judging) standbyLock() {
 func (j *judging) standbyKeepsUp() {
 	works := func(t Topic) bool {
 		c := j.Target.Topics[t.Name]
-		return t.mirrors() && j.Seen[t.Name].Problem == "" && c.Problem.Code == "" && !c.IsOpen
+		return t.mirrors() && j.Seen[t.Name].Problem == "" && c.Problem.Code == "" && !c.IsOpen && !j.hasOverlap(t)
 	}
 	isFirstCopy := func(t Topic) bool {
 		p := j.link.pushToTarget(t)

@@ -58,7 +58,7 @@ func (r *Runner) freeNames(ctx context.Context) error {
 	}
 	for _, a := range stored.WaitingOnStandby(img, move.ID) {
 		successor, exists := r.successorOf(img, a)
-		if !exists || !stored.MayDeleteOnStandby(a.WaitingPush(img)) || !r.keepsName(ctx, img, a, successor) {
+		if !exists || !stored.MayDeleteOnStandby(a.WaitingPush(img)) || a.LacksHistory(img) || !r.keepsName(ctx, img, a, successor) {
 			continue
 		}
 		var changes []meta.Change

@@ -179,7 +179,7 @@ func needsNewCopy(rec *meta.Push, problem mirror.Problem) bool {
 // mayBeDeleted reports whether the status speaks of deleting a topic on the target. A caller other than RunMove must hold r.mu.
 func (r *Runner) mayBeDeleted(img *meta.Image, topic kafka.TopicID, problem mirror.Problem) bool {
 	rec, m := img.Pushes[meta.PushID(r.id, topic)], img.Mirrors[topic]
-	if !stored.Moves(img, m, r.id) {
+	if !stored.Moves(img, m, r.id) || stored.OverlapOf(img, m) != nil { // a repair counts the records of an overlap
 		return false
 	}
 	if stored.Running(rec) {

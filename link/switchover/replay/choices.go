@@ -113,6 +113,9 @@ func (r *repairRun) listChoices(ctx context.Context) {
 // and only where the target has markers.
 func (r *repairRun) wouldReplace(name string) bool {
 	topic := r.img.TopicByName(name)
+	if topic != nil && r.img.Mirrors[topic.ID] != nil && stored.OverlapOf(r.img, r.img.Mirrors[topic.ID]) != nil || r.isReplaced(name) {
+		return true
+	}
 	if topic == nil || !stored.Pushed(stored.MovePush(r.img, r.img.Mirrors[topic.ID])) {
 		return false
 	}

@@ -25,6 +25,7 @@ const (
 	lostEnd
 	deletedTopic
 	heldBack
+	ofStandby
 )
 
 // debt is the records of one origin that a live topic lacks.
@@ -122,6 +123,8 @@ func (l ledger) debtsOf(name string, wanted kafka.TopicID) (list []*debt) {
 		case a.Cause == meta.CauseLostEnd && (a.Owed(l.img) || l.wasSkipped(a, into)):
 			deletedHere := l.lacksHere(name) && l.img.Topics[a.Original] == nil
 			list = append(list, l.lostDebt(a, into, obsolete || deletedHere))
+		case a.Cause == meta.CauseOverlap && a.Owed(l.img):
+			list = append(list, l.overlapDebt(a))
 		}
 	}
 	slices.Reverse(list)

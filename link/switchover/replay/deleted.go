@@ -229,7 +229,7 @@ func (r *repairRun) restoreTopic(ctx context.Context, d *debt) error {
 			d.warn("The topic has got records with fewer partitions, so each key can have a newer one. Only the records without keys are written.")
 		}
 		d.parts = nil
-		d.counts[delivery.Lacking] = max(d.aside.Whole.Records, 0)
+		d.counts[delivery.Lacking] = max(d.aside.Whole.Records, 0) + olderOffsets(d.aside)
 	}
 	return err
 }

@@ -59,6 +59,8 @@ type span struct {
 	untilPush, needsPush bool
 	// unpushed says that no batch is from a failback, whatever its producer ID.
 	unpushed bool
+	// ofStandby says that the origin has the standby's own records of an overlap. displaced says that none of those is from a push.
+	ofStandby, displaced bool
 }
 
 // fail ends a job before it begins. err can be nil.

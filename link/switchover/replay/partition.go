@@ -100,7 +100,9 @@ func (p *partitionRun) openOwn() (err error) {
 func (p *partitionRun) openOrigin() (err error) {
 	switch {
 	case p.job.quarantine != nil:
-		p.origin, err = p.local(p.job.quarantine.ID)
+		if p.origin, err = p.local(p.job.quarantine.ID); err == nil && p.repairs {
+			p.origin, err = p.withHistory(p.origin)
+		}
 	case p.job.inTopic:
 		p.origin, err = p.local(p.job.topic.ID)
 	default:
@@ -217,6 +219,9 @@ func (p *partitionRun) takeBatch(b batch.Batch, from kafka.Offset) error {
 func (p *partitionRun) lacking(b batch.Batch, from kafka.Offset, take func(batch.Record) error) error {
 	if pushplan.Pushed(b) && !p.rescued && (!p.unpushed || b.BaseOffset() < p.mirrored) {
 		// A failback has copied it from the topic, which has it until the source loses it.
+		return nil
+	}
+	if pushplan.Pushed(b) && p.displaced {
 		return nil
 	}
 	records, err := recordsOf(b)

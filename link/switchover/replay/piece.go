@@ -125,7 +125,7 @@ func (p *pieceRun) begin() (next kafka.Offset, _ error) {
 		p.owed.since = p.to
 		p.owed.processed = p.readInPlace()
 	}
-	if err := cmp.Or(p.findOpen(), p.openLive()); err != nil {
+	if err := cmp.Or(p.findOpen(), p.findDisplaced(), p.openLive()); err != nil {
 		return 0, err
 	}
 	for _, r := range p.job.earlier[p.partition] {

@@ -32,6 +32,9 @@ func (p *pieceRun) findReaders() (err error) {
 		}
 		return nil
 	}
+	if p.debt.kind == ofStandby && p.job.mirror != nil && f.Advised {
+		return p.readersOnStandby()
+	}
 	if a == nil || p.job.mirror == nil {
 		f.Unseen = true
 		return nil
@@ -57,7 +60,8 @@ func (p *pieceRun) findReaders() (err error) {
 	}
 	shares, failed := leaders.Shares(p.ctx, p.Broker, p.job.Topic)
 	f.Unseen = len(f.Groups) == 0 || len(shares) > 0 || settings.ListedForGap(p.repair.link, p.job.Topic)
-	f.Kept = p.debt.kind == unmirrored && p.job.quarantine == nil && settings.Protecting(p.repair.link) && p.repair.link.HoldsRecords
+	f.Kept = p.debt.kind == unmirrored && p.job.quarantine == nil && settings.Protecting(p.repair.link) && p.repair.link.HoldsRecords &&
+		!p.repair.isReplaced(p.job.Topic)
 	if !f.Kept || !slices.ContainsFunc(f.Groups, func(g delivery.Group) bool { return !g.InPlace }) { // all applications may still be starting
 		for i := range f.Groups {
 			f.Groups[i].InPlace = false

@@ -79,6 +79,10 @@ type repairRun struct {
 	choices     map[string]*Choice                 // guarded by the mutex
 	readTo      map[kafka.PartitionID]kafka.Offset // on the source of a move; exclusive
 	decided     map[string]decision
+
+	// next is set if the link is a pair whose old Kafka is to become the standby. standbyGroups is read only for overlaps.
+	next          *succession
+	standbyGroups sourceGroups
 }
 
 // Repair works for about 30 s. A broker runs one at a time, which bounds its memory.
@@ -166,6 +170,9 @@ func (r *repairRun) repairAll(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := cmp.Or(r.planSuccession(ctx), r.coverOverlaps()); err != nil {
+		return err
+	}
 	debts, err := r.chooseDebts(ctx)
 	if err != nil {
 		return err
@@ -193,7 +200,7 @@ func (r *repairRun) repairAll(ctx context.Context) error {
 		return err
 	}
 	r.restoreTopics(ctx, debts)
-	if err := cmp.Or(r.findLostSchemas(ctx, debts), r.readLimits(ctx, debts)); err != nil {
+	if err := cmp.Or(r.findLostSchemas(ctx, debts), r.readLimits(ctx, debts), r.readStandbyGroups(ctx, debts)); err != nil {
 		return err
 	}
 	r.pay(ctx, debts)
@@ -209,7 +216,11 @@ func (r *repairRun) repairAll(ctx context.Context) error {
 	if err := r.settleSinks(ctx, debts); err != nil {
 		return err
 	}
-	return cmp.Or(r.endMassDeletion(ctx), r.continueLater(ctx), r.copyLateCommits(ctx, commits))
+	if err := cmp.Or(r.endMassDeletion(ctx), r.continueLater(ctx), r.copyLateCommits(ctx, commits)); err != nil {
+		return err
+	}
+	r.bringLate(ctx)
+	return cmp.Or(r.confirmOverlaps(ctx, debts), r.confirmSuccession(ctx, debts))
 }
 
 func stopped(d *debt) bool { return d.kind == unmirrored && d.returnedMs == 0 }

@@ -97,6 +97,8 @@ type Replayer struct {
 	MirrorAgain func(ctx context.Context, name string, was *meta.Mirror)
 	// Late returns what stopped groups have committed on the source of a move, for some moved topics or for all. It can be nil.
 	Late func(ctx context.Context, link *meta.Link, topics []string) ([]LateCommits, error)
+	// Pairs brings over the topics that the old Kafka of a pair has created just before a failover.
+	Pairs PairTopics
 
 	replayed  atomic.Int64
 	repairing sync.Mutex

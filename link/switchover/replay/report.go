@@ -34,7 +34,8 @@ type Line struct{ Verb, Text string }
 // errorsMax keeps the errors of a source that fails for all topics on a screen.
 const errorsMax = 20
 
-var debtWords = map[debtKind]string{unmirrored: "unmirrored record", lostEnd: "lost record", deletedTopic: "deleted record", heldBack: "held-back record"}
+var debtWords = map[debtKind]string{unmirrored: "unmirrored record", lostEnd: "lost record", deletedTopic: "deleted record", heldBack: "held-back record",
+	ofStandby: "standby record"}
 
 var reasonWords = [delivery.Reasons]string{
 	delivery.Derived:   "their application writes them again from its input",

@@ -1,0 +1,80 @@
+package link
+
+import (
+	"context"
+	"errors"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/state/topicplan"
+	"github.com/hawserio/hawser/link/switchover/overlap"
+	"github.com/hawserio/hawser/link/switchover/writer"
+)
+
+// This file connects the two links of a pair with the procedure that ends overlaps, and with the repair after an emergency.
+
+func (r *runner) endOverlaps(ctx context.Context) {
+	(&overlap.Runner{Broker: r.ls.broker, Link: overlappingLink{guardedLink{r}}, ID: r.id, Name: r.name}).Run(ctx)
+}
+
+// overlappingLink implements overlap.Link.
+type overlappingLink struct{ guardedLink }
+
+func (l overlappingLink) KnownSource() (source.Client, error) { return l.remote.KnownSource() }
+
+func (l overlappingLink) Standby() *writer.Leader {
+	if target := l.targetRunner(l.ls.env.Metadata.Image()); target != nil {
+		return target.pusher
+	}
+	return nil
+}
+
+func (l overlappingLink) CheckInCharge(ctx context.Context) error {
+	target := l.targetRunner(l.ls.env.Metadata.Image())
+	if target == nil {
+		return errTargetStarts
+	}
+	return target.pushes.CheckInCharge(ctx)
+}
+
+// pairTopics implements replay.PairTopics.
+type pairTopics struct{ ls *Links }
+
+func (t pairTopics) Unmirrored(ctx context.Context, link kafka.TopicID) (names []string, _ error) {
+	src, err := t.ls.replaySource(link)
+	r := t.ls.runner(link)
+	if err != nil || r == nil {
+		return nil, errors.Join(err, errLinkStarts)
+	}
+	topics, err := r.tasks.ListTopics(ctx, src)
+	for _, c := range r.tasks.Selection().CoverAll(topics) {
+		if c.Coverage == topicplan.Coming {
+			names = append(names, c.Name)
+		}
+	}
+	return names, err
+}
+
+func (t pairTopics) Mirror(ctx context.Context, link kafka.TopicID, topic string) error {
+	r := t.ls.runner(link)
+	if r == nil {
+		return errLinkStarts
+	}
+	return r.creation.CreateMirror(ctx, topic)
+}
+
+func (t pairTopics) Open(ctx context.Context, link kafka.TopicID, m stored.Mirror) error {
+	r := t.ls.runner(link)
+	if r == nil {
+		return errLinkStarts
+	}
+	if m.Rec.Shape == nil || !(guardedLink{r}).HasCaughtUp(ctx, m) || !stored.Running(stored.PushToStandby(t.ls.env.Metadata.Image(), m.Rec)) {
+		return nil
+	}
+	outcomes, err := t.ls.Command(ctx, r.name, Command{Verb: Failover, Topics: []string{m.Topic.Name}, Gap: new(int64)})
+	if err == nil && outcomes[0].Code != 0 && !outcomes[0].Already {
+		return errors.New(outcomes[0].Text)
+	}
+	return err
+}

@@ -1,0 +1,80 @@
+package switching
+
+import (
+	"slices"
+
+	"github.com/hawserio/hawser/link/state/stored"
+)
+
+// The status of a pair whose standby has a topic that cannot be continued, or records of its own inside a gap (rule B4).
+var (
+	OverlapNeedsRepair = kind("STANDBY_OVERLAP", "The standby needs a new copy of {{.List}}, because {{.Text}}. It gets no records of such a topic until "+
+		"then. The next repair delivers the records that only the standby has, and shows the new copy in its plan.")
+	OverlapNeedsChoice = kind("STANDBY_OVERLAP", "The standby gets its new copy of {{.List}} when you have chosen about the held-back records.")
+	OverlapIsSaved     = kind("STANDBY_OVERLAP", "The standby needs a new copy of {{.List}}. Hawser first saves the records that only the standby has."+
+		"{{if .Text}} That fails for now: {{.Sentence}}{{end}}")
+	OverlapIsCopied = kind("STANDBY_OVERLAP", "Hawser mirrors {{.List}} from the beginning, and then replaces the standby's copy."+
+		"{{if .Text}} That waits: {{.Sentence}}{{end}}")
+	KeptOnOneKafka = kind("RECORDS_KEPT", "Since an emergency, only {{if .Yes}}the live Kafka{{else}}the standby{{end}} has up to {{.Number `record`}} of "+
+		"{{.List}} at their offsets. The other Kafka has the copies that a repair has delivered. This warning ends when retention has deleted the records.")
+)
+
+func (j *judging) hasOverlap(t Topic) bool {
+	return t.mirrors() && stored.OverlapOf(j.link.Image, t.Rec) != nil
+}
+
+// overlaps says what each of those topics waits for.
+func (j *judging) overlaps() {
+	img := j.link.Image
+	overlapping := those(j.topics, j.hasOverlap)
+	if len(overlapping) == 0 {
+		return
+	}
+	asides := stored.SetAside(img, j.link.Link.ID)
+	var notes Notes
+	for _, t := range overlapping {
+		o := stored.OverlapOf(img, t.Rec)
+		k, text := OverlapIsCopied, o.Problem
+		switch step := stored.OverlapStepOf(img, t.Rec, asides); {
+		case step == stored.OverlapSaving:
+			k = OverlapIsSaved
+		case step == stored.OverlapRepairing:
+			k, text = OverlapNeedsRepair, o.Why
+		case step == stored.OverlapChoosing:
+			k, text = OverlapNeedsChoice, ""
+		case t.Rec.Seam != nil && t.Rec.Spared != nil:
+			text = "hawser keeps records of the topic that the live Kafka has purged. 'hawser link follow' gives them up"
+		}
+		if i := slices.IndexFunc(notes, func(n Note) bool { return n.Kind == k && (n.Text == text || len(notes) >= failedShown) }); i >= 0 {
+			notes[i].Names = append(notes[i].Names, t.Name)
+		} else {
+			notes.add(Note{Kind: k, Names: []string{t.Name}, Text: text})
+		}
+	}
+	j.Errors = append(j.Errors, notes...)
+}
+
+// keptOnOneKafka warns of the last records that a Kafka had in an emergency, and has kept where the other one has markers.
+func (j *judging) keptOnOneKafka() {
+	for _, isLive := range []bool{true, false} {
+		note := Note{Kind: KeptOnOneKafka, Yes: isLive}
+		for _, t := range j.topics {
+			kept := t.Rec.OnlyOnTarget
+			if isLive {
+				kept = t.Rec.OnlyOnSource
+			}
+			if n := stored.KeptRecords(kept); n > 0 {
+				note.N += n
+				note.Names = append(note.Names, t.Name)
+			}
+		}
+		if note.N > 0 {
+			j.Warnings.add(note)
+		}
+	}
+}
+
+// pairAwaitsRepair reports whether a repair must confirm a new copy, or the reversal.
+func (j *judging) pairAwaitsRepair() bool {
+	return j.Errors.has(OverlapNeedsRepair) || stored.AwaitsRepair(j.link.Image, j.link.Link.ID) && j.sourceAnswers()
+}

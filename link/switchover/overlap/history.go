@@ -1,0 +1,72 @@
+package overlap
+
+import (
+	"context"
+
+	"github.com/hawserio/hawser/link/local/quarantine"
+	"github.com/hawserio/hawser/link/recovery/aside"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
+)
+
+// After a reversal, hawser's copy of a topic begins at a seam. If the live Kafka deletes that topic and creates it again, the standby must give up
+// the name, although only it has the older records. So they first get a quarantine topic of their own, which lasts as long as hawser's copy.
+
+// needsHistory reports whether a successor waits for that.
+func needsHistory(img *meta.Image, a stored.Aside) bool {
+	return a.LacksHistory(img) && a.WaitingPush(img) != nil && img.Mirrors[img.TopicIDs[a.Name]] != nil
+}
+
+func (w work) saveHistory(ctx context.Context, img *meta.Image, deleted stored.Aside) error {
+	there := deleted.WaitingPush(img).Target
+	t, err := w.describe(ctx, there.Name, there.ID)
+	if err != nil {
+		return err
+	}
+	history, exists := deleted.HistoryOf(img)
+	if !exists {
+		return w.outlineHistory(ctx, deleted, t)
+	}
+	if t.Exists { // otherwise, someone has deleted it there, and no more can be saved
+		if err := w.fetch(ctx, history, t); err != nil {
+			return err
+		}
+	}
+	return aside.Update(ctx, w.Broker, w.ID, history.Topic.ID, func(_ *meta.Image, a *stored.Aside) { a.Tails = asSaved(a.Tails) })
+}
+
+func (w work) outlineHistory(ctx context.Context, deleted stored.Aside, t standbyTopic) error {
+	nowMs := w.Broker.Now().UnixMilli()
+	a := stored.Aside{Aside: meta.Aside{Link: w.ID, Name: deleted.Name, Original: deleted.Topic.ID, Cause: meta.CauseHistory, AtMs: nowMs,
+		ACLs: deleted.ACLs}}
+	for p := range min(t.Partitions, deleted.Topic.Partitions) {
+		if at, end := t.bounds[p], stored.SeamStart(deleted.Whole.Mirror.Seam, p); at.Start < min(end, at.High) {
+			end = min(end, at.High)
+			a.Tails = append(a.Tails, meta.Tail{Partition: p, AtMs: nowMs, From: at.Start, Cut: end, End: end})
+		}
+	}
+	return w.Broker.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
+		if _, exists := deleted.HistoryOf(img); exists {
+			return nil, nil
+		}
+		of := *deleted.Topic
+		of.Name = deleted.Name
+		topic, states := quarantine.New(w.Broker, quarantine.Name(img, &of, nowMs), &of, of.Partitions)
+		topic.Aside = &a.Aside
+		return []meta.Change{meta.PutTopic(topic), meta.PutPartitions(states), meta.KeepLink(w.ID)}, nil
+	})
+}
+
+// isUnusedHistory reports whether the deleted topic of a history has expired, or has its name again.
+func isUnusedHistory(img *meta.Image, a stored.Aside) bool {
+	return a.Cause == meta.CauseHistory && a.SinceMs == 0 && (img.Topics[a.Original] == nil || img.Mirrors[a.Original] != nil)
+}
+
+// dropHistory deletes the records together with those of their topic. If that has returned without them, they get the usual time of a quarantine.
+func (w work) dropHistory(ctx context.Context, img *meta.Image, history stored.Aside) error {
+	if img.Topics[history.Original] == nil {
+		return aside.Erase(ctx, w.Broker, history)
+	}
+	nowMs := w.Broker.Now().UnixMilli()
+	return aside.Update(ctx, w.Broker, w.ID, history.Topic.ID, func(_ *meta.Image, a *stored.Aside) { a.SinceMs = nowMs })
+}
