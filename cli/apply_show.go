@@ -98,7 +98,7 @@ func (a *app) showStep(step manifest.Step) {
 			fmt.Fprintf(a.out, "    %s: %s -> %s\n", clean(c.Name), orElse(from, "(not set)"), to)
 		}
 	}
-	for _, line := range append(live.PlanLines(step.Shown), live.MoveLines(step.Move)...) {
+	for _, line := range append(live.PlanLines(step.Shown), live.MoveLines(step)...) {
 		fmt.Fprintf(a.out, "    %s\n", clean(line))
 	}
 }

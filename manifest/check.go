@@ -30,7 +30,7 @@ func (m Manifest) check() error {
 		if l.Name == "" {
 			faults.add("link %d has no name. Add name", i+1)
 		}
-		oneOf(&faults, fmt.Sprintf("link %q", l.Name), "live", l.Live, Source, Here)
+		oneOf(&faults, fmt.Sprintf("link %q", l.Name), "live", l.Live, Sides()...)
 		faults.err(l.checkMark())
 		faults.err(l.CheckPurpose())
 		unique(links, "links", l.Name)

@@ -44,8 +44,11 @@ func movesFirst(links map[string]LinkState) []string {
 	return inTwo(sorted(links), func(name string) bool { return links[name].target() != "" })
 }
 
-// CheckMoveEnds refuses to end a move whose topics would open on the target while their source is live. status can be nil.
+// CheckMoveEnds refuses to end a move whose topics would open on the target while their source is live, and to end a pair. status can be nil.
 func CheckMoveEnds(name string, status *api.LinkStatus) error {
+	if status != nil && status.Standby != nil {
+		return checkPairEnds(name)
+	}
 	if status == nil || status.Migration == nil || len(status.Migration.Incomplete) == 0 {
 		return nil
 	}

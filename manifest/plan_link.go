@@ -22,7 +22,7 @@ func PlanLink(want Link, have *LinkState) ([]Step, error) {
 			return nil, refuse("link %q has the config %s, which follows its field live. Remove the config", want.Name, name)
 		}
 	}
-	if err := cmp.Or(want.checkMark(), want.CheckPurpose()); err != nil {
+	if err := cmp.Or(want.checkMark(), want.CheckPurpose(), checkSide(want, have)); err != nil {
 		return nil, err
 	}
 	want.Configs = want.AllConfigs()
@@ -39,6 +39,7 @@ func PlanLink(want Link, have *LinkState) ([]Step, error) {
 	}
 	for i := range moves {
 		moves[i].AfterConfigs = len(steps) > 0
+		moves[i].OfPair = have != nil && have.IsPair()
 	}
 	return append(steps, moves...), nil
 }
@@ -105,7 +106,7 @@ func (l Link) hides(name string) bool { return l.hidden[name] || isSecret(name, 
 
 // CheckLinkDeletion refuses to delete a standby or a move with mirror topics. They would accept writes while their source does too.
 func CheckLinkDeletion(name string, have LinkState) error {
-	if have.Status == nil || !have.Status.Protects || have.Status.TopicsOnSource == 0 {
+	if have.Status == nil || have.IsPair() || !have.Status.Protects || have.Status.TopicsOnSource == 0 {
 		return CheckMoveEnds(name, have.Status)
 	}
 	return refuse("link %q protects its source, so it is not deleted: both clusters would accept writes. Keep it, or first run 'hawser link "+

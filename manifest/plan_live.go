@@ -20,11 +20,23 @@ type Side string
 const (
 	Source Side = "source"
 	Here   Side = "here"
+	Target Side = "target" // takes the place of Here if the standby is another Kafka
 )
+
+// Sides lists them.
+func Sides() []Side { return []Side{Source, Here, Target} }
 
 // AppliedConfig is the link config that is set from the apply of Here to the apply of Source. It has the time of the failover, so a value
 // that nobody has removed does not allow the failback of a later one.
 const AppliedConfig = "live.applied.ms"
+
+// AppliedValue returns the value of AppliedConfig for the present failover. A reversal ends the failover of a pair, so its mark gives the time.
+func AppliedValue(s api.LinkStatus) string {
+	if _, ms, isMark := strings.Cut(s.LiveFrom, "-"); isMark && s.Standby != nil {
+		return ms
+	}
+	return strconv.FormatInt(s.FailoverMs, 10)
+}
 
 // Switching says that a link fails over or back, and cannot be compared until that has ended.
 type Switching string
@@ -54,16 +66,20 @@ func (s LinkState) appliedHere() bool { return s.Configs[AppliedConfig].Value !=
 
 // knowsFailover reports whether Here was applied during the present failover.
 func (s LinkState) knowsFailover() bool {
-	return s.appliedHere() && s.Configs[AppliedConfig].Value == strconv.FormatInt(s.Status.FailoverMs, 10)
+	return s.appliedHere() && s.Configs[AppliedConfig].Value == AppliedValue(*s.Status)
 }
 
 // Applied returns the side that was last applied to a link. A mark needs no such memory, so it is the live side then.
 func (s LinkState) Applied() Side {
 	if s.Marked() && s.Status != nil && !s.bidirectional() {
-		return Side(strings.ToLower(s.Status.Live))
+		return s.liveSide()
 	}
-	if s.appliedHere() && (s.Status == nil || s.Status.Live != api.LiveHere || s.knowsFailover()) {
-		return Here
+	standby := Here
+	if s.IsPair() {
+		standby = Target
+	}
+	if s.appliedHere() && (s.Status == nil || s.liveSide() != standby || s.knowsFailover()) {
+		return standby
 	}
 	return Source
 }
@@ -101,6 +117,9 @@ func (s LinkState) HasOnlyCopies() bool {
 
 // FailedOver reports whether a link has left its source as a whole. Its mirror topics then follow the link, and not their own entries.
 func (s LinkState) FailedOver() bool {
+	if s.IsPair() {
+		return s.Status != nil && awaitsReversal(*s.Status)
+	}
 	return s.Status != nil && (Moves(*s.Status) || s.Status.Live != api.LiveSource && (s.Status.FailoverMode != "" || s.appliedHere()))
 }
 
@@ -130,12 +149,18 @@ func planLive(want Link, have *LinkState) ([]Step, error) {
 	switch {
 	case want.Live == "", want.held, have == nil && want.Live == Source:
 		return nil, nil
+	case have == nil && want.IsPair():
+		return liveStep(RecordIt, want, "", "a new link switches nothing. The target is live only if an earlier link has made it so"), nil
 	case have == nil && bidirectional(want.Configs["link.mode"]):
 		return liveStep(RecordIt, want, "", nothingMoves), nil
 	case have == nil:
 		return nil, refuse("link %q does not exist, so it cannot fail over. Create it with live set to source first", want.Name)
 	case have.Status == nil:
 		return nil, refuse("the cluster does not say which side of link %q is live. Upgrade its brokers, or remove live", want.Name)
+	case have.IsPair():
+		return planPair(want, *have)
+	case want.Live == Target:
+		return nil, refuse("link %q has no target yet. Apply the file with live set to source first", want.Name)
 	case want.LiveFrom != "" || have.Marked():
 		return planMarked(want, *have)
 	case want.Live == Here:
@@ -201,8 +226,12 @@ func switching(s api.LinkStatus) error {
 	if !s.Switching {
 		return refuse("link %q cannot finish its switch. %s", s.LinkName, StatusText(s))
 	}
-	return Switching(fmt.Sprintf("link %q is %s, and continues by itself. To see the progress, run 'hawser link status %s'", s.LinkName,
-		map[string]string{api.FailingOver: "failing over", api.Returning: "failing back"}[s.State], shellword.Quote(s.LinkName)))
+	doing := map[string]string{api.FailingOver: "failing over", api.Returning: "failing back"}[s.State]
+	if s.Standby != nil {
+		doing = "switching between its Kafkas"
+	}
+	return Switching(fmt.Sprintf("link %q is %s, and continues by itself. To see the progress, run 'hawser link status %s'", s.LinkName, doing,
+		shellword.Quote(s.LinkName)))
 }
 
 // failedOverLinks returns the links that have left their source as a whole, or that the manifest takes away from it.
@@ -214,7 +243,9 @@ func failedOverLinks(want Manifest, have Cluster) map[string]bool {
 		}
 	}
 	for _, l := range want.Links {
-		if l.Live == Here && !l.held {
+		now := have.Links[l.Name]
+		switchesPair := now.IsPair() && now.Status != nil && l.Live != "" && l.Live != now.liveSide()
+		if (l.Live == Here || switchesPair) && !l.held {
 			links[l.Name] = true
 		}
 	}

@@ -16,7 +16,7 @@ const MarkedConfig = "live.from.required"
 // OwnConfig reports whether a link config follows the field live, so that it is never exported, imported or pruned.
 func OwnConfig(name string) bool { return name == AppliedConfig || name == MarkedConfig }
 
-var markForm = regexp.MustCompile(`^(source|here|both)-[0-9]+$`)
+var markForm = regexp.MustCompile(`^(source|here|target|both)-[0-9]+$`)
 
 func (l Link) checkMark() error {
 	if l.LiveFrom != "" && !markForm.MatchString(l.LiveFrom) {
@@ -55,6 +55,10 @@ func planMarked(want Link, have LinkState) ([]Step, error) {
 	return failbackStep(want), nil
 }
 
+// howToStay has the change of a manifest that agrees with each live side.
+var howToStay = map[string]string{api.LiveSource: "Set live to source", api.LiveHere: "Set live to here", api.LiveTarget: "Set live to target",
+	api.LiveBoth: "Remove live"}
+
 // Outdated says that a manifest lacks the present mark of a link.
 func Outdated(want Link, s api.LinkStatus) error {
 	if s.LiveFrom == "" {
@@ -64,7 +68,6 @@ func Outdated(want Link, s api.LinkStatus) error {
 	if want.LiveFrom == "" {
 		why = "live_from is missing, so this may be an old file"
 	}
-	stay := map[string]string{api.LiveSource: "Set live to source", api.LiveHere: "Set live to here", api.LiveBoth: "Remove live"}[s.Live]
 	return refuse("link %q is not moved to %s: %s. %s to leave it where it is. To move it now, set live_from to %s", want.Name, want.Live, why,
-		stay, s.LiveFrom)
+		howToStay[s.Live], s.LiveFrom)
 }

@@ -56,6 +56,8 @@ type Step struct {
 
 	// AfterConfigs says that earlier steps change the configs of the link, so a dry run of this step could be wrong.
 	AfterConfigs bool
+	// OfPair says that the step switches between two Kafkas, so that a failback has the same risks as a failover.
+	OfPair bool
 	// Optional says that the step is left out if the cluster refuses it.
 	Optional bool
 	// Shown is what the cluster plans for a failover or failback, if it was asked. The step accepts no other risks.

@@ -16,7 +16,8 @@ import (
 func Export(have Cluster) Manifest {
 	m := Manifest{Topics: []Topic{}, Links: []Link{}, Mirrors: []Mirror{}, ACLs: exportACLs(have), Quotas: have.Quotas}
 	for _, name := range sorted(have.Topics) {
-		if t := have.Topics[name]; !t.Internal {
+		// The stopped copy of a pair is no regular topic for long, because the reversal deletes it.
+		if t := have.Topics[name]; !t.Internal && !have.Links[have.Mirrors[name].Link].IsPair() {
 			m.Topics = append(m.Topics, Topic{Name: name, Partitions: t.Partitions, ReplicationFactor: t.ReplicationFactor, Configs: exportConfigs(t.Configs)})
 		}
 	}
@@ -54,9 +55,11 @@ func Export(have Cluster) Manifest {
 func exportLive(l LinkState) Side {
 	switch {
 	case l.Status == nil || leaves(*l.Status):
+	case l.Status.Live == api.LiveTarget:
+		return Target
 	case l.Status.Live == api.LiveHere && l.FailedOver():
 		return Here
-	case l.Status.Live == api.LiveSource && (l.Status.Protects || l.Marked()):
+	case l.Status.Live == api.LiveSource && (l.Status.Protects || l.Marked() || l.IsPair()):
 		return Source
 	}
 	return ""

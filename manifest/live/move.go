@@ -3,6 +3,7 @@ package live
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/hawserio/hawser/manifest"
@@ -43,14 +44,22 @@ func checkKeepsMove(ctx context.Context, c *client.Client, step manifest.Step) e
 	return cmp.Or(err, manifest.CheckMoveEnds(step.Name, status))
 }
 
-// MoveLines is the plan of a move as text. plan can be nil.
-func MoveLines(plan *api.MovePlan) (lines []string) {
+// MoveLines is the plan of a step that gives a link its target, as text. Other steps have no lines.
+func MoveLines(step manifest.Step) (lines []string) {
+	plan := step.Move
 	if plan == nil {
 		return nil
 	}
 	lines = append(lines, plan.Summary)
-	for _, line := range plan.Costs {
-		lines = append(lines, line.Text)
+	if step.Link.IsPair() { // only the overview says what an emergency and a deletion do
+		for _, line := range plan.Overview {
+			lines = append(lines, line.Verb+" "+line.Text)
+		}
+		lines = slices.Concat(lines, plan.Notices, plan.Warnings)
+	} else {
+		for _, line := range plan.Costs {
+			lines = append(lines, line.Text)
+		}
 	}
 	for _, line := range plan.Refusals {
 		lines = append(lines, line.Verb+": "+line.Text)

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -68,7 +67,11 @@ func send(ctx context.Context, c *client.Client, step manifest.Step, mode client
 	if step.Action == manifest.FailoverIt {
 		plan, err = c.FailOverLink(ctx, step.Name, api.FailoverRequest{Mode: api.Planned, Confirmed: confirmed}, mode)
 	} else {
-		plan, err = c.FailBackLink(ctx, step.Name, api.FailbackRequest{Confirmed: confirmed}, mode)
+		rq := api.FailbackRequest{Confirmed: confirmed}
+		if step.OfPair { // without a mode, it would be an emergency if the live Kafka is down
+			rq.Mode = api.Planned
+		}
+		plan, err = c.FailBackLink(ctx, step.Name, rq, mode)
 	}
 	if err == nil && len(plan.Obstacles) > 0 {
 		err = &Blocked{plan}
@@ -83,11 +86,11 @@ func Preview(ctx context.Context, c *client.Client, step manifest.Step) (manifes
 		return step, err
 	}
 	step.Shown = &plan
-	if step.Action != manifest.FailoverIt {
+	if step.Action != manifest.FailoverIt && !step.OfPair {
 		return step, nil
 	}
 	for _, risk := range plan.Risks {
-		why, err := forbids(ctx, c, step.Link, risk)
+		why, err := forbids(ctx, c, step, risk)
 		if err != nil {
 			return step, err
 		}
@@ -100,9 +103,11 @@ func Preview(ctx context.Context, c *client.Client, step manifest.Step) (manifes
 }
 
 // forbids returns why a manifest does not accept a risk of a failover, or "". Nobody may be there to read its plan.
-func forbids(ctx context.Context, c *client.Client, want manifest.Link, risk api.Risk) (string, error) {
-	link := shellword.Quote(want.Name)
+func forbids(ctx context.Context, c *client.Client, step manifest.Step, risk api.Risk) (string, error) {
+	want, link := step.Link, shellword.Quote(step.Name)
 	switch {
+	case risk.Code == api.RiskNoFence && step.OfPair && !want.AllowUnfenced:
+		return "Without a fence, both Kafkas would accept writes. Stop the producers of the live Kafka, and set allow_unfenced to true.", nil
 	case risk.Code == api.RiskNoFence && want.LiveFrom != "" && !want.AllowUnfenced: // older manifests cannot allow it, and keep working
 		return "Without a fence, both clusters would accept writes. If it needs credentials, run 'hawser link update " + link +
 			" --admin-config FILE'. Or stop the producers of the source, and set allow_unfenced to true.", nil
@@ -113,8 +118,8 @@ func forbids(ctx context.Context, c *client.Client, want manifest.Link, risk api
 		if len(losing) == 0 && len(risk.Names) > 0 {
 			return "", err
 		}
-		return "The failover could lose records of " + cmp.Or(brief.Quoted(losing), "all topics") + ". Only a command accepts that: run " +
-			"'hawser link failover " + link + "'.", err
+		return fmt.Sprintf("The %s could lose records of %s. Only a command accepts that: run 'hawser link %[1]s %[3]s'.", step.Action,
+			cmp.Or(brief.Quoted(losing), "all topics"), link), err
 	}
 	return "", nil
 }
@@ -180,12 +185,12 @@ func RequireMark(ctx context.Context, c *client.Client, want manifest.Link, have
 
 func record(ctx context.Context, c *client.Client, want manifest.Link) error {
 	change := manifest.Change{Name: manifest.AppliedConfig, Reset: true}
-	if want.Live == manifest.Here {
+	if want.Live != manifest.Source {
 		s, err := c.LinkStatus(ctx, want.Name, false)
 		if err != nil {
 			return err
 		}
-		change.Reset, change.To = false, strconv.FormatInt(s.FailoverMs, 10)
+		change.Reset, change.To = false, manifest.AppliedValue(s)
 	}
 	return c.AlterLinkConfigs(ctx, want.Name, manifest.Alterations([]manifest.Change{change}), client.Do)
 }
@@ -204,12 +209,12 @@ func Complete(ctx context.Context, c *client.Client, step manifest.Step) error {
 		case s.Switching:
 		case manifest.Moves(s):
 			return fmt.Errorf("the %s cannot finish. %s", step.Action, manifest.StatusText(s))
-		case s.Live == api.LiveHere && step.Link.Live == manifest.Here:
-			return record(ctx, c, step.Link) // the time of the failover is final now
-		case s.Live == api.LiveSource && step.Link.Live == manifest.Source:
+		case !strings.EqualFold(s.Live, string(step.Link.Live)):
+			return fmt.Errorf("the %s was canceled or given up. %s", step.Action, manifest.StatusText(s))
+		case step.Link.Live == manifest.Source:
 			return nil
 		default:
-			return fmt.Errorf("the %s was canceled or given up. %s", step.Action, manifest.StatusText(s))
+			return record(ctx, c, step.Link) // the time of the failover is final now
 		}
 		select {
 		case <-ctx.Done():

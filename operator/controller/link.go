@@ -16,6 +16,7 @@ import (
 	"github.com/hawserio/hawser/manifest"
 	"github.com/hawserio/hawser/manifest/live"
 	"github.com/hawserio/hawser/operator/api/v1alpha1"
+	"github.com/hawserio/hawser/rest/api"
 	rest "github.com/hawserio/hawser/rest/client"
 )
 
@@ -92,6 +93,9 @@ func (r *linkReconciler) wanted(ctx context.Context, l *v1alpha1.ClusterLink) (m
 		want.Configs[name] = value
 	}
 	want.Purpose = strings.ToLower(l.Spec.Purpose)
+	if l.Spec.Protect && want.Target() != "" && want.Configs[manifest.PurposeConfig] == "" {
+		want.Purpose = cmp.Or(want.Purpose, api.PurposeStandby) // a link with a target needs its purpose from the first moment
+	}
 	want.Configs = want.AllConfigs()
 	return want, nil
 }
@@ -151,7 +155,9 @@ func (r *linkReconciler) follow(ctx context.Context, l *v1alpha1.ClusterLink) (w
 		working = "the cluster is working on: " + steps[i].String()
 		held = r.move(ctx, c, l, steps[i])
 	}
-	err = r.see(ctx, c, l)
+	// After a failover, the link is as the resource wants it although the old live cluster is down.
+	mayBeDown := want.Live == manifest.Here || want.Live != "" && have != nil && have.IsPair() && have.FailedOver()
+	err = r.see(ctx, c, l, mayBeDown)
 	switch {
 	case errors.As(held, new(manifest.Switching)):
 		return held.Error(), nil
@@ -187,8 +193,8 @@ func (r *linkReconciler) move(ctx context.Context, c *rest.Client, l *v1alpha1.C
 	return nil
 }
 
-// see reads the state of the link.
-func (r *linkReconciler) see(ctx context.Context, c *rest.Client, l *v1alpha1.ClusterLink) error {
+// see reads the state of the link. A link that does not work is an error, unless it mayBeDown.
+func (r *linkReconciler) see(ctx context.Context, c *rest.Client, l *v1alpha1.ClusterLink, mayBeDown bool) error {
 	now, err := c.Link(ctx, linkName(l))
 	if err != nil {
 		return err
@@ -203,8 +209,7 @@ func (r *linkReconciler) see(ctx context.Context, c *rest.Client, l *v1alpha1.Cl
 			l.Status.MirrorTopics++
 		}
 	}
-	// After a failover, the link is as the resource wants it although its source is down.
-	if err == nil && now.LinkState != "ACTIVE" && now.LinkState != "PAUSED" && l.Spec.Live != "Here" {
+	if err == nil && now.LinkState != "ACTIVE" && now.LinkState != "PAUSED" && !mayBeDown {
 		text := "the link is " + now.LinkState
 		if now.LinkErrorMessage != nil && *now.LinkErrorMessage != "" {
 			text += ": " + *now.LinkErrorMessage

@@ -110,11 +110,13 @@ spec:
                   rule: self == oldSelf
               live:
                 description: |-
-                  Live is the cluster that applications use. A change to Here is a planned failover without loss, and a change back is the failback.
+                  Live is the cluster that applications use: Source, Here for the Hawser, or Target for a standby with target.link.
+                  A change from Source is a planned failover without loss, and a change back is the failback.
                   If a command has moved the link, the resource is not ready until this says the same.
                 enum:
                 - Source
                 - Here
+                - Target
                 type: string
               liveFrom:
                 description: |-
@@ -138,8 +140,8 @@ spec:
                 type: string
               protect:
                 description: |-
-                  Protect makes the Hawser the standby of the whole source, as --protect does. Config wins over the configs that it sets. They stay if you
-                  remove this field.
+                  Protect makes the Hawser, or the target, the standby of the whole source, as --protect does. Config wins over the configs that it sets.
+                  They stay if you remove this field.
                 type: boolean
             required:
             - hawser

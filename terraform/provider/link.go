@@ -59,13 +59,14 @@ func (r *linkResource) Schema(_ context.Context, _ resource.SchemaRequest, resp 
 				MarkdownDescription: "What the link is for: `standby`, `migration` or `sharing`. It chooses the defaults of a new link, and how its " +
 					"status and alerts judge it. A later change sets no other config."},
 			"live": schema.StringAttribute{Optional: true,
-				MarkdownDescription: "The cluster that applications use: `source` or `here`. A change to `here` is a planned failover without loss, and " +
-					"a change back is the failback. If a command has moved the link, an apply fails for this resource until this says the same."},
+				MarkdownDescription: "The cluster that applications use: `source`, `here` for hawser, or `target` for a standby with `target.link`. A change " +
+					"from `source` is a planned failover without loss, and a change back is the failback. " +
+					"If a command has moved the link, an apply fails for this resource until this says the same."},
 			"live_from": schema.StringAttribute{Optional: true,
 				MarkdownDescription: "The mark that `hawser export` shows for the link when you change `live`. Each switch changes the mark, so an " +
 					"older configuration cannot move the link. Once it was applied, the link moves only with it."},
 			"allow_unfenced": schema.BoolAttribute{Optional: true,
-				MarkdownDescription: "With `live_from`: fail over also if the source cannot be fenced. Both clusters then accept writes."},
+				MarkdownDescription: "With `live_from`: fail over also if the live cluster cannot be fenced. Both clusters then accept writes."},
 			"configs": schema.MapAttribute{Optional: true, ElementType: types.StringType,
 				MarkdownDescription: "Configs of the link, such as `bootstrap.servers`. Other configs of the link are left alone. Put secrets into `secrets`."},
 			"secrets": schema.MapAttribute{Optional: true, Sensitive: true, WriteOnly: true, ElementType: types.StringType,
@@ -88,8 +89,8 @@ func (r *linkResource) ValidateConfig(ctx context.Context, req resource.Validate
 		resp.Diagnostics.AddAttributeError(path.Root("purpose"), "purpose cannot be "+purpose.String(), "Use standby, migration or sharing.")
 	}
 	resp.Diagnostics.Append(req.Config.GetAttribute(ctx, path.Root("live"), &side)...)
-	if text := manifest.Side(side.ValueString()); !side.IsNull() && !side.IsUnknown() && text != manifest.Source && text != manifest.Here {
-		resp.Diagnostics.AddAttributeError(path.Root("live"), fmt.Sprintf("live cannot be %q", text), "Use source, here.")
+	if text := manifest.Side(side.ValueString()); !side.IsNull() && !side.IsUnknown() && !slices.Contains(manifest.Sides(), text) {
+		resp.Diagnostics.AddAttributeError(path.Root("live"), fmt.Sprintf("live cannot be %q", text), "Use source, here, target.")
 	}
 }
 
@@ -346,6 +347,14 @@ func (r *linkResource) Delete(ctx context.Context, req resource.DeleteRequest, r
 		return
 	}
 	name := state.Name.ValueString()
+	have, err := live.Link(ctx, r.c, manifest.Link{Name: name})
+	if err == nil && have != nil && have.IsPair() { // its topics cannot fail over one by one
+		err = manifest.CheckLinkDeletion(name, *have)
+	}
+	if err != nil {
+		failed(&resp.Diagnostics, "delete the link "+name, err)
+		return
+	}
 	if !state.FailoverOnDestroy.ValueBool() {
 		if active := r.active(ctx, name, &resp.Diagnostics); len(active) > 0 {
 			resp.Diagnostics.AddError("The link "+name+" still has active mirror topics",

@@ -38,7 +38,7 @@ resource "hawser_mirror_topic" "orders" {
 			t.Fatalf("with live %s: code %d, want %q in: %s", side, code, says, out)
 		}
 	}
-	refused("kafka", "Use source, here.")
+	refused("kafka", "Use source, here, target.")
 	w.apply(config("source"))
 
 	source.Kill()

@@ -38,9 +38,10 @@ type ClusterLinkSpec struct {
 	// +kubebuilder:validation:Enum=Standby;Migration;Sharing
 	// +optional
 	Purpose string `json:"purpose,omitempty"`
-	// Live is the cluster that applications use. A change to Here is a planned failover without loss, and a change back is the failback.
+	// Live is the cluster that applications use: Source, Here for the Hawser, or Target for a standby with target.link.
+	// A change from Source is a planned failover without loss, and a change back is the failback.
 	// If a command has moved the link, the resource is not ready until this says the same.
-	// +kubebuilder:validation:Enum=Source;Here
+	// +kubebuilder:validation:Enum=Source;Here;Target
 	// +optional
 	Live string `json:"live,omitempty"`
 	// LiveFrom is the value of status.liveFrom when you change live. Each switch changes that, so an older resource cannot move the link.
@@ -59,8 +60,8 @@ type ClusterLinkSpec struct {
 	// +kubebuilder:validation:Maximum=65535
 	// +optional
 	BootstrapNodePort int32 `json:"bootstrapNodePort,omitempty"`
-	// Protect makes the Hawser the standby of the whole source, as --protect does. Config wins over the configs that it sets. They stay if you
-	// remove this field.
+	// Protect makes the Hawser, or the target, the standby of the whole source, as --protect does. Config wins over the configs that it sets.
+	// They stay if you remove this field.
 	// +optional
 	Protect bool `json:"protect,omitempty"`
 	// AdminSecret names a Secret whose keys are the credentials for fences and failbacks, such as sasl.jaas.config.
