@@ -20,7 +20,8 @@ func (a *app) linkReport() *cobra.Command {
 	var file, page string
 	cmd := &cobra.Command{Use: "report <link>", Short: "Show the signed report of the last outage", Args: exactArgs("<link>"),
 		Long: "Show when a link was failed over and back, by whom, what was lost, what returned, and what was verified.\n" +
-			"The next failover replaces the report, so save it. Check a saved one with 'hawser mirror check-report'.",
+			"The next failover replaces the report, as does a failback from one Kafka to another, so save it.\n" +
+			"Check a saved one with 'hawser mirror check-report'.",
 		Example: "  hawser link report prod --report outage.jws --page outage.html"}
 	cmd.Flags().StringVar(&file, "report", "", "write the signed report to this `file`")
 	cmd.Flags().StringVar(&page, "page", "", "write the report as an HTML page to this `file`")
@@ -38,9 +39,9 @@ func (a *app) linkReport() *cobra.Command {
 		if err != nil {
 			return err
 		}
+		source, standby := clustersOfOutage(report)
 		shown := shownReport{Title: "Outage of link " + report.LinkName, Sections: outageSections(report), Key: key, Signed: signed,
-			Lead: fmt.Sprintf("Cluster %s was the standby of cluster %s.", namedCluster(report.Clusters.Here, report.ClusterID),
-				namedCluster(report.Clusters.Source, report.SourceClusterID))}
+			Lead: fmt.Sprintf("Cluster %s was the standby of cluster %s.", standby, source)}
 		if err := shown.save(file, page); err != nil {
 			return err
 		}
@@ -50,6 +51,18 @@ func (a *app) linkReport() *cobra.Command {
 		return a.say("%s", shown.text())
 	}
 	return cmd
+}
+
+// clustersOfOutage names the cluster that was live before an outage, and its standby. Two Kafkas may have swapped their roles since then.
+func clustersOfOutage(r api.OutageReport) (source, standby string) {
+	now := r.Clusters
+	if r.StandbyClusterID == "" {
+		return namedCluster(now.Source, r.SourceClusterID), namedCluster(now.Here, r.ClusterID)
+	}
+	if now.Source.ID == r.StandbyClusterID {
+		now.Source, now.Target = now.Target, now.Source
+	}
+	return namedCluster(now.Source, r.SourceClusterID), namedCluster(now.Target, r.StandbyClusterID)
 }
 
 // namedCluster adds its present name to the ID of a cluster, unless another one has replaced it.
@@ -102,8 +115,8 @@ func planLines(lines []api.PlanLine, warnings []string) (texts []string) {
 
 func outageSections(r api.OutageReport) []reportSection {
 	const topicsShown = 10
-	sections := []reportSection{{"Clusters", []string{"Source: " + namedCluster(r.Clusters.Source, r.SourceClusterID),
-		"Standby: " + namedCluster(r.Clusters.Here, r.ClusterID)}}}
+	source, standby := clustersOfOutage(r)
+	sections := []reportSection{{"Clusters", []string{"Source: " + source, "Standby: " + standby}}}
 	var loss, lacking, quarantine []string
 	if f := r.Failover; f != nil {
 		lines := []string{fmt.Sprintf("%s by %s, mode %s.", f.At, cmp.Or(f.Principal, "commands for single topics"), cmp.Or(f.Mode, "unknown"))}
@@ -128,7 +141,9 @@ func outageSections(r api.OutageReport) []reportSection {
 	if len(lacking) > 0 {
 		unmirrored += " (" + brief.List(lacking, topicsShown) + ")"
 	}
-	loss = append(loss, unmirrored)
+	if r.StandbyClusterID == "" { // only a failback counts them. Between two Kafkas, the repair counts their records
+		loss = append(loss, unmirrored)
+	}
 	if len(quarantine) > 0 {
 		loss = append(loss, "Quarantine topics: "+brief.List(quarantine, topicsShown))
 	}
@@ -142,6 +157,9 @@ func outageSections(r api.OutageReport) []reportSection {
 	result := []string{"The outage has not ended."}
 	if r.Ended != "" {
 		result[0] = "The outage ended at " + r.Ended + "."
+	}
+	if r.Ended != "" && r.StandbyClusterID != "" {
+		result = append(result, fmt.Sprintf("Now %s is live, and %s is its standby.", r.Clusters.Source.Label(), r.Clusters.Target.Label()))
 	}
 	if live := r.LiveTopics; live != nil {
 		for _, side := range []struct {

@@ -343,6 +343,9 @@ type OutageReport struct {
 	Ended           string            `json:"ended,omitempty"` // empty while the outage lasts
 	Failover        *ReportedFailover `json:"failover,omitempty"`
 	Failback        *ReportedFailback `json:"failback,omitempty"`
+	// StandbyClusterID is set if the standby was another Kafka. Failover is then the last switch in either direction, from SourceClusterID to
+	// that Kafka, and the outage has ended when the link has a standby again.
+	StandbyClusterID string `json:"standby_cluster_id,omitempty"`
 	// Repairs has at most 1,000 topics.
 	Repairs []ReportedRepair `json:"repairs,omitempty"`
 	// LiveTopics is set during an outage between two hawser clusters that reach each other.

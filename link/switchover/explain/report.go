@@ -162,6 +162,9 @@ func (r *reporting) failover(p sw.Plan, principal string) {
 		return
 	}
 	r.SourceClusterID = link.RemoteClusterID
+	if stored.IsPair(link) {
+		r.StandbyClusterID = r.state.Clusters.Target.ID
+	}
 	r.Failover = &api.ReportedFailover{At: timeText(r.rec.FailoverMs), Principal: principal, Mode: p.Mode, Topics: p.Report.Topics, RPOMs: p.Report.RPOMs,
 		Transactions: p.Report.Transactions, Lines: lines(link.Name, naming(p.Clusters, p.Lines)), Warnings: warnings}
 }
