@@ -284,7 +284,7 @@ func metricsOfAMove(t *testing.T) map[string]family {
 	}
 	found := map[string]family{}
 	for _, name := range []string{"hawser_link_target_lag_offsets", "hawser_link_target_rpo_seconds", "hawser_link_target_failing_topics",
-		"hawser_link_target_first_copy_offsets", "hawser_link_target_missing_offsets"} {
+		"hawser_link_target_first_copy_offsets", "hawser_link_target_missing_offsets", "hawser_link_live"} {
 		eventually.Within(t, time.Minute, name, func() (bool, any) {
 			found[name] = scrape(t, b)[name]
 			return len(found[name].samples) == 1, found[name]

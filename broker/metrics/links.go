@@ -31,15 +31,17 @@ var (
 	metricSchemasSynced = desc("hawser_link_schema_sync_timestamp_seconds", "When the target registry last had all schemas of the source registry. "+
 		"Absent until this broker has seen that.", "link")
 	metricReplayed  = desc("hawser_replayed_records_total", "Records that this broker has replayed or repaired into live topics since its start.")
-	metricTargetLag = desc("hawser_link_target_lag_offsets", "Offsets of the source that the target of a move lacks, in the topics that have not "+
+	metricTargetLag = desc("hawser_link_target_lag_offsets", "Offsets of the source that the target of a link lacks, in the topics that have not "+
 		"moved. Absent if unknown.", "link")
-	metricTargetMissing = desc("hawser_link_target_missing_offsets", "Offsets that hawser knows the target of a move to lack, from the last "+
+	metricTargetMissing = desc("hawser_link_target_missing_offsets", "Offsets that hawser knows the target of a link to lack, from the last "+
 		"contact with the source until a repair or an acknowledgement. More can be missing while the source does not answer.", "link")
-	metricTargetRPO = desc("hawser_link_target_rpo_seconds", "How far the target of a move is behind the source, at most. Absent if unknown.",
+	metricTargetRPO = desc("hawser_link_target_rpo_seconds", "How far the target of a link is behind the source, at most. Absent if unknown.",
 		"link")
-	metricFirstCopy = desc("hawser_link_target_first_copy_offsets", "Changes while the first copies of a move advance. It is 0 unless they are "+
+	metricFirstCopy = desc("hawser_link_target_first_copy_offsets", "Changes while the first copies to a target advance. It is 0 unless they are "+
 		"the one reason why the RPO of the target is unknown.", "link")
-	metricTargetFailing = desc("hawser_link_target_failing_topics", "Topics of a move whose copy to the target has a problem.", "link")
+	metricLive = desc("hawser_link_live", "1 for the live cluster of a link with a target: SOURCE, TARGET, HERE or SEVERAL. The source and the target "+
+		"are those with which the link was created, also after a failover.", "link", "side")
+	metricTargetFailing = desc("hawser_link_target_failing_topics", "Topics of a link whose copy to the target has a problem.", "link")
 	metricProtected     = desc("hawser_link_protected", "1 if the live cluster of a link has a usable standby, else 0. The state is that of 'hawser link "+
 		"status'. Only for standbys, and for links without a purpose in an outage.", "link", "state")
 	metricApplications = desc("hawser_link_applications", "Groups and producers by where they are, during an outage and shortly after it.", "link", "place")
@@ -85,7 +87,7 @@ func (c linkCollector) Describe(out chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{metricLinks, metricTasks, metricTaskError, metricFetches, metricLent, metricFindings, metricRehearsed,
 		metricSchemasMissing, metricSchemasSynced, metricReplayed, metricDamage, metricOnlyHere, metricHoldEnd, metricCrowded,
 		metricTruncated, metricHeldBack, metricLostCommits, metricProtected, metricApplications, metricTargetLag, metricTargetRPO, metricTargetFailing, metricFirstCopy,
-		metricTargetMissing} {
+		metricTargetMissing, metricLive} {
 		out <- d
 	}
 }
@@ -123,6 +125,9 @@ func (c linkCollector) Collect(out chan<- prometheus.Metric) {
 	for _, status := range c.links.OwnStatuses(context.Background()) {
 		if !purpose.Of(status.Purpose, false).NoWayBack {
 			gauge(metricProtected, map[bool]float64{true: 1}[status.HasStandby], status.LinkName, status.State)
+		}
+		if status.LiveOn != "" {
+			gauge(metricLive, 1, status.LinkName, status.LiveOn)
 		}
 		if status.Flow != nil && status.Flow.Target != nil {
 			collectTarget(out, status.LinkName, *status.Flow.Target)

@@ -67,7 +67,7 @@ func (j *journey) isQuiet(links ...string) {
 		}
 	}
 	j.scrape()
-	if firing := firingAlerts(j.t, j.scrapes); firing != "" {
+	if firing := firingAlerts(j.t, j.scrapes, scrapeInterval); firing != "" {
 		j.t.Errorf("a healthy link fires %s", firing)
 	}
 }
@@ -79,7 +79,7 @@ func (j *journey) alerts(link string) {
 	if out := j.says(1, "link status "+link, "SOURCE DOWN"); strings.Contains(out, "link fail") {
 		j.t.Error("the status advises a switch")
 	}
-	if firing := firingAlerts(j.t, append(j.scrapes, scrapeAll([]string{j.HTTP + "/metrics"}))); !strings.Contains(firing, "critical HawserLinkNotActive") {
+	if firing := firingAlerts(j.t, append(j.scrapes, scrapeAll([]string{j.HTTP + "/metrics"})), scrapeInterval); !strings.Contains(firing, "critical HawserLinkNotActive") {
 		j.t.Errorf("a broken link fires only %q", firing)
 	}
 }

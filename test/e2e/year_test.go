@@ -4,21 +4,13 @@ package e2e
 
 import (
 	"cmp"
-	"context"
-	"encoding/json"
 	"fmt"
-	"io"
 	"maps"
 	"math/rand/v2"
-	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -36,9 +28,9 @@ func TestYear(t *testing.T) {
 	tier.Nightly(t, "takes 40 minutes")
 	t.Parallel()
 	y := newKafkaYear(t)
-	var recordings []func() string
+	var recordings []*metricsRecording
 	for _, h := range y.standbys {
-		recordings = append(recordings, y.recordAlerts(h))
+		recordings = append(recordings, recordMetrics(t, h, scrapeInterval))
 	}
 	y.doChores(time.Duration(tier.Size("HAWSER_YEAR_MINUTES", 0, 30)) * time.Minute)
 	for _, h := range y.standbys {
@@ -51,8 +43,9 @@ func TestYear(t *testing.T) {
 	y.drop("team-1")
 	y.settles()
 	backoff.Sleep(t.Context(), deletionAlertAfter)
-	for _, firing := range recordings {
-		if alerts := firing(); strings.Contains(alerts, "critical") || !strings.Contains(alerts, "warning HawserDeletionWaits") {
+	for _, recording := range recordings {
+		recording.stop()
+		if alerts := recording.alerts(); strings.Contains(alerts, "critical") || !strings.Contains(alerts, "warning HawserDeletionWaits") {
 			t.Errorf("these alerts have fired:\n%s", alerts)
 		}
 	}
@@ -398,59 +391,4 @@ func (y *kafkaYear) describe(address string, withConfigs bool) string {
 	}
 	slices.Sort(lines)
 	return strings.Join(lines, "")
-}
-
-// recordAlerts scrapes the brokers as Prometheus does. The returned function ends that, and lists the alerts that have fired.
-func (y *kafkaYear) recordAlerts(h *Hawser) (firing func() string) {
-	var urls []string
-	for _, b := range h.brokers() {
-		urls = append(urls, b.HTTP+"/metrics")
-	}
-	ctx, cancel := context.WithCancel(y.t.Context())
-	var scrapes []map[string]float64
-	var scraping sync.WaitGroup
-	scraping.Go(func() {
-		for backoff.Sleep(ctx, 15*time.Second) {
-			scrapes = append(scrapes, scrapeAll(urls))
-		}
-	})
-	return func() string {
-		cancel()
-		scraping.Wait()
-		return firingAlerts(y.t, append(scrapes, scrapeAll(urls)))
-	}
-}
-
-// firingAlerts lists the shipped alerts that fire over scrapes, if the last state lasts.
-func firingAlerts(t *testing.T, scrapes []map[string]float64) string {
-	text, err := json.Marshal(scrapes)
-	fatal(t, err)
-	cmd := exec.CommandContext(t.Context(), "go", "run", ".", "../../../../deploy/prometheus/alerts.yml", saved(t, t.TempDir(), "scrapes", string(text)))
-	cmd.Dir = "testdata/alerts"
-	out, err := cmd.CombinedOutput()
-	t.Logf("over %d scrapes, these alerts fire:\n%s", len(scrapes), out)
-	fatal(t, err)
-	return string(out)
-}
-
-var scrapedSample = regexp.MustCompile(`(?m)^((?:hawser|process)_\w+)(?:\{(.*)\})? (-?\d\S*)$`)
-
-func scrapeAll(urls []string) map[string]float64 {
-	values := map[string]float64{}
-	client := http.Client{Timeout: 10 * time.Second}
-	for n, url := range urls {
-		up := fmt.Sprintf(`up{target="%d"}`, n)
-		values[up] = 0
-		rs, err := client.Get(url)
-		if err != nil {
-			continue
-		}
-		text, _ := io.ReadAll(rs.Body)
-		rs.Body.Close()
-		values[up] = 1
-		for _, found := range scrapedSample.FindAllStringSubmatch(string(text), -1) {
-			values[fmt.Sprintf(`%s{target="%d",%s}`, found[1], n, found[2])], _ = strconv.ParseFloat(found[3], 64)
-		}
-	}
-	return values
 }

@@ -18,13 +18,17 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 )
 
-const step = 15 * time.Second // between two scrapes, and two evaluations
+// The written cases last half an hour. Recorded scrapes have their own step, and last longer.
+var (
+	step  = 15 * time.Second // between two scrapes, and two evaluations
+	steps = 120
+)
 
-var steps = 120 // half an hour, unless more were recorded
+var start = time.Unix(1_000_000, 0) // of all series
 
 func main() {
-	if len(os.Args) < 2 {
-		fmt.Fprintln(os.Stderr, "usage: alerts FILE [SCRAPES]")
+	if len(os.Args) != 2 && len(os.Args) != 4 {
+		fmt.Fprintln(os.Stderr, "usage: alerts FILE [SCRAPES INTERVAL]")
 		os.Exit(2)
 	}
 	if err := check(os.Args[1], os.Args[2:]); err != nil {
@@ -38,9 +42,9 @@ func check(file string, scrapes []string) error {
 	if len(errs) > 0 {
 		return fmt.Errorf("parse %s: %v", file, errs)
 	}
-	engine := promql.NewEngine(promql.EngineOpts{MaxSamples: 1e6, Timeout: time.Minute, EnableAtModifier: true, Parser: parser.NewParser(parser.Options{})})
+	engine := promql.NewEngine(promql.EngineOpts{MaxSamples: 1e7, Timeout: time.Minute, EnableAtModifier: true, Parser: parser.NewParser(parser.Options{})})
 	if len(scrapes) > 0 {
-		return printFiring(engine, groups, scrapes[0])
+		return printFiring(engine, groups, scrapes[0], scrapes[1])
 	}
 	n := 0
 	for _, group := range groups.Groups {
@@ -107,7 +111,6 @@ func fires(engine *promql.Engine, rule rulefmt.Rule, sets []series) (bool, error
 
 // firing evaluates a rule at every step, and returns the elements that are there without a gap for as long as the rule says.
 func firing(engine *promql.Engine, rule rulefmt.Rule, sets []series) (alerts []labels.Labels, _ error) {
-	start := time.Unix(1_000_000, 0)
 	ctx := context.Background()
 	query, err := engine.NewRangeQuery(ctx, held{sets, start}, nil, rule.Expr, start, start.Add(time.Duration(steps-1)*step), step)
 	if err != nil {
