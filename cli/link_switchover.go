@@ -95,26 +95,47 @@ func (r *switchRun) people() io.Writer {
 	return r.out
 }
 
+// switchFlags are those that a failover shares with the failback of a standby that is a Kafka.
+type switchFlags struct {
+	acceptLoss       bool
+	maxRPO, maxPause time.Duration
+}
+
+// read sets the fields of a request.
+func (f switchFlags) read(cmd *cobra.Command, mode *string, maxRPOMs **int64, maxPauseMs *int64) error {
+	if cmd.Flags().Changed("max-pause") && f.maxPause < time.Second {
+		return errors.New("--max-pause must be at least 1s")
+	}
+	*maxPauseMs = f.maxPause.Milliseconds()
+	if f.acceptLoss {
+		*mode = api.Emergency
+	}
+	if cmd.Flags().Changed("max-rpo") {
+		*maxRPOMs = new(f.maxRPO.Milliseconds())
+	}
+	return nil
+}
+
 func (a *app) linkFailover() *cobra.Command {
 	r := &switchRun{app: a}
 	var rq api.FailoverRequest
-	var acceptLoss bool
-	var maxRPO, maxPause time.Duration
+	var limits switchFlags
 	var recovery recoveryFlags
 	cmd := &cobra.Command{Use: "failover <link>", Short: "Make this cluster, or the target of a move, the live one for all topics of a link",
 		Long: "Make this cluster the live one for all topics of a link. The command shows its plan, asks, and waits.\n" +
 			"If the source answers, hawser fences it and copies its last records. The plan names the topics for which it cannot.\n" +
 			"If not, hawser keeps transactions whole where it can, and fences the source when that returns.\n" +
-			"In a move whose source is lost, the command makes the remaining topics writable on the target, after a short gap. It sets no fence.",
+			"In a move whose source is lost, the command makes the remaining topics writable on the target, after a short gap. It sets no fence.\n" +
+			"With a Kafka as the standby, the command makes that Kafka live, and the old one then becomes its standby.",
 		Example: "  hawser link failover prod\n  hawser link failover prod --dry-run\n  hawser link failover prod --yes --max-rpo 5m"}
 	flags := cmd.Flags()
-	flags.BoolVar(&acceptLoss, "accept-loss", false, "fail over at once, also if the source answers. Its unmirrored records stay there.")
-	flags.DurationVar(&maxRPO, "max-rpo", 0, "refuse if the records of more than this `time` may be lost, or if that is unknown. It includes the "+
+	flags.BoolVar(&limits.acceptLoss, "accept-loss", false, "fail over at once, also if the source answers. Its unmirrored records stay there.")
+	flags.DurationVar(&limits.maxRPO, "max-rpo", 0, "refuse if the records of more than this `time` may be lost, or if that is unknown. It includes the "+
 		"time since the source last answered.")
 	flags.BoolVar(&rq.KeepTorn, "keep-torn", false, "keep every mirrored record, also parts of transactions")
 	flags.BoolVar(&rq.NoFence, "no-fence", false, "create no ACLs on the source")
 	flags.StringSliceVar(&rq.Leave, "leave", nil, "leave these `topics` on the source. They stay mirror topics, and are not fenced.")
-	flags.DurationVar(&maxPause, "max-pause", 0, "lift the fence if the topics cannot become writable within this `time`. The default is 1m.")
+	flags.DurationVar(&limits.maxPause, "max-pause", 0, "lift the fence if the topics cannot become writable within this `time`. The default is 1m.")
 	flags.StringVar(&recovery.asOf, "as-of", "", "return all topics and groups to this `time`, such as 2026-12-26T14:05:00Z or 15m. Later records go to "+
 		"quarantine topics.")
 	flags.StringVar(&rq.SourcePrincipal, "principal", "", "`principal` of the link's user on the source, such as User:hawser, if the plan asks for it")
@@ -124,16 +145,9 @@ func (a *app) linkFailover() *cobra.Command {
 		if err = cmp.Or(err, checkNotEmpty(cmd, "leave")); err != nil {
 			return err
 		}
-		if flags.Changed("max-pause") && maxPause < time.Second {
-			return errors.New("--max-pause must be at least 1s")
-		}
 		rq.AsOfMs = state.AsOfMs
-		rq.MaxPauseMs = maxPause.Milliseconds()
-		if acceptLoss {
-			rq.Mode = api.Emergency
-		}
-		if flags.Changed("max-rpo") {
-			rq.MaxRPOMs = new(maxRPO.Milliseconds())
+		if err := limits.read(cmd, &rq.Mode, &rq.MaxRPOMs, &rq.MaxPauseMs); err != nil {
+			return err
 		}
 		return r.failOver(ctx, rq)
 	})
@@ -164,8 +178,10 @@ func (r *switchRun) failOver(ctx context.Context, rq api.FailoverRequest) error 
 	if err != nil {
 		return err
 	}
-	standbyIsLive := status.Standby != nil && status.Live == api.LiveHere
-	if status.Migration != nil && status.Clusters.TargetLink != "" || standbyIsLive {
+	if status.Standby != nil {
+		return r.endOfPair(ctx, status, api.LiveTarget, rq.Leave)
+	}
+	if status.Migration != nil && status.Clusters.TargetLink != "" {
 		return r.endOnTarget(ctx, status, rq.Leave)
 	}
 	if status.Live == api.LiveHere {
@@ -173,6 +189,14 @@ func (r *switchRun) failOver(ctx context.Context, rq api.FailoverRequest) error 
 		writeRepeats(r.people(), mirrors)
 	}
 	return r.end(status, status.Live == api.LiveHere)
+}
+
+// endOfPair ends a switch between two Kafkas, after which one of them should be live.
+func (r *switchRun) endOfPair(ctx context.Context, status api.LinkStatus, live string, leave []string) error {
+	if status.Live == live && status.State == api.FailedOver {
+		return r.endOnTarget(ctx, status, leave)
+	}
+	return r.end(status, status.Live == live && !hasCause(status, "FENCE_LEFT"))
 }
 
 // endOnTarget ends the failover to a target, which has failed if a topic is still closed that the operator has not left out.
@@ -197,11 +221,13 @@ func (r *switchRun) endOnTarget(ctx context.Context, status api.LinkStatus, leav
 func (a *app) linkFailback() *cobra.Command {
 	r := &switchRun{app: a}
 	var rq api.FailbackRequest
+	var limits switchFlags
 	cmd := &cobra.Command{Use: "failback <link>", Short: "Return all topics of a link to its source, and mirror them again",
 		Long: "Return everything to the source: old and new topics, group offsets, configs, ACLs and quotas.\n" +
 			"The command shows its plan with all obstacles, copies while applications work on this cluster, and then switches all topics or none.\n" +
 			"Repeat it to resume. Between two hawser clusters with a bidirectional link, run it on the old source.\n" +
-			"In a move, it returns all moved topics from the target, with their records and group offsets.",
+			"In a move, it returns all moved topics from the target, with their records and group offsets.\n" +
+			"With a Kafka as the standby, it is the switch of a failover in the other direction: planned if the live Kafka answers, else an emergency.",
 		Example: "  hawser link failback prod\n  hawser link failback prod --prepare\n  hawser link failback prod --recreate _schemas --passwords-set --yes"}
 	flags := cmd.Flags()
 	flags.BoolVar(&rq.FalseAlarm, "false-alarm", false, "undo an emergency failover after which no client has used this cluster, and leave the source as it is")
@@ -217,12 +243,20 @@ func (a *app) linkFailback() *cobra.Command {
 	flags.BoolVar(&rq.NoLock, "no-lock", false, "do not lock the source's topics with ACLs during the copy")
 	flags.BoolVar(&rq.AcceptDifference, "accept-difference", false, "fail back although that undoes a recovery, or tears a transaction that only the source has")
 	flags.StringVar(&rq.SourcePrincipal, "principal", "", "`principal` of the credentials on the source, such as User:hawser, if the plan asks for it")
+	const ofPair = "with a Kafka as the standby, "
+	flags.BoolVar(&limits.acceptLoss, "accept-loss", false, ofPair+"switch at once, also if the live Kafka answers. Its unmirrored records stay there.")
+	flags.DurationVar(&limits.maxRPO, "max-rpo", 0, ofPair+"refuse if the records of more than this `time` may be lost, or if that is unknown")
+	flags.DurationVar(&limits.maxPause, "max-pause", 0, ofPair+"lift the fence if the topics cannot become writable within this `time`. The default is 1m.")
+	flags.BoolVar(&rq.NoFence, "no-fence", false, ofPair+"do not fence the Kafka that is live now")
 	flags.BoolVar(&r.verbose, "verbose", false, "show each change of each topic, and each ACL")
 	r.bind(cmd, "cancel the failback, and undo its configs and locks on the source", func(ctx context.Context, admin []api.ConfigData) error {
 		if err := checkNotEmpty(cmd, "recreate", "translate-offsets", "delete", "leave"); err != nil {
 			return err
 		}
 		rq.AdminConfigs = admin
+		if err := limits.read(cmd, &rq.Mode, &rq.MaxRPOMs, &rq.MaxPauseMs); err != nil {
+			return err
+		}
 		return r.failBack(ctx, rq)
 	})
 	return cmd
@@ -231,6 +265,12 @@ func (a *app) linkFailback() *cobra.Command {
 func (r *switchRun) failBack(ctx context.Context, rq api.FailbackRequest) error {
 	send := func(mode client.Mode) (api.SwitchPlan, error) {
 		rq.Confirmed = r.confirmed
+		if isSwitchOfPair(r.confirmedMode) {
+			rq.ConfirmedMode = r.confirmedMode
+		}
+		if r.confirmedMode == api.Planned { // as in a failover
+			rq.Mode = api.Planned
+		}
 		return r.c.FailBackLink(ctx, r.link, rq, mode)
 	}
 	p, err := r.outwait(ctx, send)
@@ -245,6 +285,9 @@ func (r *switchRun) failBack(ctx context.Context, rq api.FailbackRequest) error 
 	}
 	if p.Mode == api.FromTarget {
 		return r.returnMoved(ctx, p, send)
+	}
+	if isSwitchOfPair(p.Mode) {
+		return r.switchBack(ctx, send, rq.Leave)
 	}
 	if !rq.Prepare && !rq.FalseAlarm && !r.yes && !r.noWait && len(p.Lines) > 0 { // a person chooses the moment of the switch, unless that has begun
 		rq.Prepare = true
@@ -284,6 +327,20 @@ func (r *switchRun) failBack(ctx context.Context, rq api.FailbackRequest) error 
 		return err
 	}
 	return r.end(status, true)
+}
+
+// isSwitchOfPair reports whether the plan of a failback has a mode that only a link with a Kafka as its standby gives it.
+func isSwitchOfPair(mode string) bool { return mode == api.Planned || mode == api.Emergency }
+
+func (r *switchRun) switchBack(ctx context.Context, send func(client.Mode) (api.SwitchPlan, error), leave []string) error {
+	if err := r.start(ctx, send); err != nil || r.noWait {
+		return err
+	}
+	status, err := r.follow(ctx, nil)
+	if err != nil {
+		return err
+	}
+	return r.endOfPair(ctx, status, api.LiveSource, leave)
 }
 
 // writeReturn says what was verified, and gives the warnings that the plan did not have.
@@ -347,6 +404,9 @@ func (r *switchRun) cancelSwitch(ctx context.Context, verb string) error {
 		return shellword.Command("hawser link "+verb, r.link, flags...)
 	}
 	switch failingOver := status.State == api.FailingOver; {
+	case status.Clusters.Reversed && failingOver && verb == "failover":
+		return fmt.Errorf("the link is failing back, and not over. Nothing was changed. To cancel the failback, run: %s", command("failback", "--cancel"))
+	case status.Clusters.Reversed && failingOver:
 	case verb == "failback" && failingOver:
 		return fmt.Errorf("the link is failing over, and not back. Nothing was changed. To cancel the failover, run: %s", command("failover", "--cancel"))
 	case verb == "failover" && status.Migration != nil && status.Clusters.TargetLink != "":

@@ -18,9 +18,18 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
+// namedAsTyped is named for the configs, which stay as the user has typed them while a pair is swapped.
+func (ls *Links) namedAsTyped(name string) (*meta.Image, *meta.Link, error) {
+	img, rec, err := ls.named(name)
+	if err != nil {
+		return img, nil, err
+	}
+	return img, settings.AsTyped(img, rec), nil
+}
+
 // Configs lists all of a link's configs, by name. Sensitive values are left out.
 func (ls *Links) Configs(name string) ([]ConfigEntry, error) {
-	_, rec, err := ls.named(name)
+	_, rec, err := ls.namedAsTyped(name)
 	if err != nil {
 		return nil, err
 	}
@@ -47,7 +56,7 @@ func (ls *Links) Configs(name string) ([]ConfigEntry, error) {
 
 // AlterConfigs changes all the given configs of a link, or none. The running link applies them at once.
 func (ls *Links) AlterConfigs(ctx context.Context, name string, changes []AlterConfig, validateOnly bool) error {
-	img, rec, err := ls.named(name)
+	img, rec, err := ls.namedAsTyped(name)
 	if err != nil {
 		return err
 	}
@@ -72,10 +81,11 @@ func (ls *Links) AlterConfigs(ctx context.Context, name string, changes []AlterC
 	remember := forgetsPreset && (ls.env.Require == nil || ls.env.Require(ctx, meta.LastCopies) == nil) // during an upgrade, configs must still change
 	var warnings []string
 	err = ls.env.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
-		now := img.Links[rec.ID]
+		now := img.LinkByName(name) // a reversal may have replaced it
 		if now == nil {
 			return nil, noLink(name)
 		}
+		now = settings.AsTyped(img, now)
 		next, err := ls.altered(now, changes)
 		if err != nil {
 			return nil, err
@@ -94,7 +104,7 @@ func (ls *Links) AlterConfigs(ctx context.Context, name string, changes []AlterC
 		}
 		next.Protected = next.Protected || remember
 		warnings = config.LinkWarnings(settings.All(next))
-		return withTarget(img, next, meta.PutLink(next))
+		return withTarget(img, next, settings.PutTyped(img, next)...)
 	})
 	if err != nil {
 		return internal("store the link's configs", err)
@@ -119,7 +129,7 @@ func (ls *Links) AlterConfigs(ctx context.Context, name string, changes []AlterC
 
 // CompareConfigs names the configs that the changes would give another value, sorted. Secrets are compared, and never shown.
 func (ls *Links) CompareConfigs(name string, changes []AlterConfig) ([]string, error) {
-	_, rec, err := ls.named(name)
+	_, rec, err := ls.namedAsTyped(name)
 	if err != nil {
 		return nil, err
 	}
@@ -141,7 +151,7 @@ func (ls *Links) CompareConfigs(name string, changes []AlterConfig) ([]string, e
 // TryConfigs connects to the other cluster with changes to the link's configs, and changes nothing. Otherwise a mistake in an address or password
 // would stop a working link. It tries only changes of the connection, and only for a link that opens connections.
 func (ls *Links) TryConfigs(ctx context.Context, name string, changes []AlterConfig) error {
-	_, rec, err := ls.named(name)
+	img, rec, err := ls.namedAsTyped(name)
 	if err != nil {
 		return err
 	}
@@ -158,7 +168,7 @@ func (ls *Links) TryConfigs(ctx context.Context, name string, changes []AlterCon
 		return badRequest("%v.", err)
 	}
 	set.Source.Logger = ls.env.Logger
-	set.Source.Book = &connection.AddressBook{Broker: ls.broker, Link: rec.ID}
+	set.Source.Book = &connection.AddressBook{Broker: ls.broker, Link: settings.Connecting(img, img.Links[rec.ID]).ID}
 	src, err := ls.env.Dial(set.Source)
 	if err != nil {
 		return unreachable("use the link's configs", err)

@@ -26,7 +26,7 @@ func (ls *Links) Delete(ctx context.Context, name string, force, validateOnly bo
 	if err != nil {
 		return err
 	}
-	if err := checkPairEnds(img, rec); err != nil {
+	if err := checkPairEnds(img, rec, force); err != nil {
 		return err
 	}
 	if live := liveNames(img, rec.ID); len(live) > 0 && !force {

@@ -50,7 +50,7 @@ func (ls *Links) Describe(name string) (Info, error) {
 
 func storedInfo(img *meta.Image, rec *meta.Link) Info {
 	info := Info{
-		Name: rec.Name, ID: rec.ID.String(), RemoteClusterID: rec.RemoteClusterID, RehearsedMs: rec.RehearsedMs,
+		Name: rec.Name, ID: rec.ID.String(), RemoteClusterID: settings.Connecting(img, rec).RemoteClusterID, RehearsedMs: rec.RehearsedMs,
 		Mode: settings.ModeOf(rec.Configs), Topics: []string{},
 		Connection: settings.ConnectionOf(rec.Configs), Clients: string(clients.SideOf(rec)),
 		State: mirror.LinkUnknown.String(), Err: string(mirror.NoError), Categories: map[string]int32{},

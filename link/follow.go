@@ -6,6 +6,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/mirroring/recopy"
+	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -33,7 +34,10 @@ func (ls *Links) follow(img *meta.Image) {
 	before := maps.Clone(ls.running)
 	for id, rec := range img.Links {
 		if ls.running[id] == nil {
-			ls.running[id] = newRunner(ls, rec)
+			ls.running[id] = newRunner(ls, img, rec)
+		}
+		if stored.IsReplaced(rec) {
+			ls.running[id].retire()
 		}
 	}
 	ls.memory.Store(max(ls.env.MemoryMax/int64(max(len(ls.running), 1)), linkMemoryLeast))

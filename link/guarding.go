@@ -54,7 +54,7 @@ func (ls *Links) OwnDamage() map[string]Damage {
 	all := map[string]Damage{}
 	for id, rec := range ls.env.Metadata.Image().Links {
 		r := ls.runner(id)
-		if r == nil || r.isHidden {
+		if r == nil || r.isHidden || r.inCharge.Err() != nil {
 			continue
 		}
 		_, here := ls.coordinator(id)

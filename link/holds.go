@@ -33,6 +33,9 @@ func heldTopics(img *meta.Image, link kafka.TopicID) []string {
 func (ls *Links) CheckDeletion(ctx context.Context, id kafka.TopicID) error {
 	img := ls.env.Metadata.Image()
 	rec, topic := img.Mirrors[id], img.Topics[id]
+	if rec != nil && stored.IsReplaced(img.Links[rec.Link]) { // only its reversal knows the topic
+		return nil
+	}
 	if topic != nil {
 		if isDecided, err := checkReturnDeletion(img, topic); isDecided {
 			return err

@@ -6,6 +6,7 @@ import (
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/link/state/pushplan"
+	"github.com/hawserio/hawser/link/state/reversal"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -14,13 +15,17 @@ import (
 // replaced, and only by force. Any other fence would leave the applications without a Kafka.
 
 // checkPairEnds also applies to a forced deletion.
-func checkPairEnds(img *meta.Image, link *meta.Link) error {
+func checkPairEnds(img *meta.Image, link *meta.Link, force bool) error {
 	step := stored.StepOf(img, link.ID)
+	const ifLost = " If a Kafka is gone for good, first run '%s'."
+	withoutTarget := shellword.Command("hawser link update", link.Name, "--remove", config.TargetLink)
+	if !force && len(stored.Predecessors(img, link.ID)) > 0 || stored.IsPair(link) && reversal.Opens(img, link, link.RemoteClusterID) {
+		return &Error{Kind: InUse, Text: fmt.Sprintf("Cluster link '%s' cannot be deleted yet, because hawser is still reversing it.", link.Name),
+			Hint: fmt.Sprintf("Follow '%s'."+ifLost+" Then use --with-live-mirrors.", shellword.Command("hawser link status", link.Name), withoutTarget)}
+	}
 	if !stored.IsPair(link) || step == pushplan.StepHere {
 		return nil
 	}
-	const ifLost = " If a Kafka is gone for good, first run '%s'."
-	withoutTarget := shellword.Command("hawser link update", link.Name, "--remove", config.TargetLink)
 	if step.Open() {
 		return &Error{Kind: InUse, Text: fmt.Sprintf("Cluster link '%s' cannot be deleted during its failover, because both Kafkas could stay closed.", link.Name),
 			Hint: fmt.Sprintf("Follow '%s'."+ifLost, shellword.Command("hawser link status", link.Name), withoutTarget)}

@@ -4,19 +4,23 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 
 	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/recovery/rewind"
+	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/fence"
 	"github.com/hawserio/hawser/link/switchover/protect"
 	"github.com/hawserio/hawser/meta"
+	"github.com/hawserio/hawser/rest/api"
 )
 
-// The switch of a pair is the failover of a protecting link whose topics open on the target. This file connects it with the pushes to that target.
+// The switch of a pair is the failover of a protecting link whose topics open on the target. This file connects it with the pushes to that
+// target, and with the reversal that follows.
 
 var errTargetStarts = errors.New("the link to the target is starting")
 
@@ -67,12 +71,130 @@ func (e *execution) checkPair(step pushplan.Step) error {
 		return nil
 	}
 	return badRequest("The target of cluster link '%s' is a standby, which becomes live with all topics at once. To do that, run '%s'.", e.link.Name,
-		shellword.Command("hawser link failover", e.link.Name))
+		shellword.Command("hawser link "+map[bool]string{false: "failover", true: "failback"}[e.link.Swapped], e.link.Name))
 }
 
+// refuseReturn is for the failback of single topics.
 func refuseReturn(pair *meta.Link) error {
-	return badRequest("The standby of cluster link '%s' is a Kafka, and hawser cannot return from it. Move the topics back instead, as "+
-		"docs/standby.md describes.", pair.Name)
+	return badRequest("The standby of cluster link '%s' is a Kafka, and all topics return together. To do that, run '%s'.", pair.Name,
+		shellword.Command("hawser link failback", pair.Name))
+}
+
+// checkFailbackOptions refuses the options that only the failback of a pair has. rq can be nil.
+func checkFailbackOptions(link *meta.Link, rq *api.FailbackRequest) error {
+	if rq == nil || stored.IsPair(link) || rq.Mode != api.Emergency && rq.MaxRPOMs == nil && rq.MaxPauseMs == 0 && !rq.NoFence {
+		return nil
+	}
+	return badRequest("Cluster link '%s' has no Kafka as its standby, so its failback copies first, and loses nothing. Leave out --accept-loss, "+
+		"--max-rpo, --max-pause and --no-fence.", link.Name)
+}
+
+// onPresentLink repeats a request if a reversal has replaced its link meanwhile. The old link has then stored nothing.
+func onPresentLink[T any](ctx context.Context, ls *Links, name string, request func() (T, error)) (answer T, err error) {
+	const tries = 3
+	for range tries {
+		ls.AwaitStart(ctx, name)
+		before := ls.env.Metadata.Image().LinkIDs[name]
+		answer, err = request()
+		now, exists := ls.env.Metadata.Image().LinkIDs[name]
+		if err == nil || !exists || now == before {
+			break
+		}
+	}
+	return answer, switchError(err)
+}
+
+// The credentials of --admin-config are always for the Kafka that was typed as the source. In a swapped pair, the other link leads there.
+
+func (ls *Links) protectSwapped(ctx context.Context, link *meta.Link, rq protect.Request) (api.Protection, error) {
+	standby := settings.Connecting(ls.env.Metadata.Image(), link)
+	r := ls.runner(standby.ID)
+	if r == nil || standby == link {
+		return api.Protection{}, notRunning(link.Name)
+	}
+	if err := ls.checkCredentials(standby, rq.Admin); err != nil {
+		return api.Protection{}, err
+	}
+	onlyAdmin := protect.Request{ProtectRequest: api.ProtectRequest{OnlyAdmin: true, RemoveAdmin: rq.RemoveAdmin}, Admin: rq.Admin, ValidateOnly: rq.ValidateOnly}
+	admin, err := r.whole.Protect(ctx, onlyAdmin)
+	if err != nil {
+		return admin, switchError(err)
+	}
+	rq.Admin, rq.RemoveAdmin = nil, false
+	done, err := ls.Protect(ctx, link.Name, rq)
+	done.Set, done.Warnings = append(done.Set, admin.Set...), append(done.Warnings, admin.Warnings...)
+	return done, err
+}
+
+// storeAdminOfStandby keeps the credentials of a switch until the typed source is live again, unless some were stored before.
+func (ls *Links) storeAdminOfStandby(ctx context.Context, link *meta.Link, cmd protect.Command) error {
+	if err := ls.checkCredentials(settings.Connecting(ls.env.Metadata.Image(), link), cmd.Admin); err != nil || cmd.ValidateOnly {
+		return err
+	}
+	return ls.env.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
+		standby := stored.TargetOf(img, link.ID)
+		if standby == nil || stored.IsHidden(standby) {
+			return nil, protect.ErrReplaced
+		}
+		next, err := settings.WithAdmin(standby, cmd.Admin)
+		changes := []meta.Change{meta.PutLink(next)}
+		if old := img.Switchovers[link.ID]; old != nil && settings.Admin(standby) == nil {
+			s := *old
+			s.ForgetAdmin = true
+			changes = append(changes, meta.PutSwitchover(s))
+		}
+		return changes, err
+	})
+}
+
+// ProbeTarget implements protect.Mirrors.
+func (w linkMirrors) ProbeTarget(ctx context.Context) error {
+	target := w.targetRunner(w.ls.env.Metadata.Image())
+	if target == nil {
+		return errTargetStarts
+	}
+	return target.whole.Probe(ctx)
+}
+
+// reversingLink is a link as its reversal uses it.
+type reversingLink struct{ *runner }
+
+func (l reversingLink) Follow()         { l.ls.follow(l.ls.env.Metadata.Image()) }
+func (l reversingLink) NewUndo() string { return l.pushes.Footprint().NewUndo() }
+func (l reversingLink) Check()          { l.checker.Hurry() }
+
+func (l reversingLink) WakeFences(link kafka.TopicID) {
+	if r := l.ls.runner(link); r != nil {
+		r.pushes.CheckFences()
+	}
+}
+
+// whileInCharge returns one piece of work for some that only the present links of a pair may do. A new link rests until the old one has given up its
+// topics, and a replaced one stops.
+func (r *runner) whileInCharge(list []func(context.Context)) func(context.Context) {
+	return func(ctx context.Context) {
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		defer context.AfterFunc(r.inCharge, cancel)()
+		if stored.Clears(r.ls.env.Metadata.Image(), r.id) {
+			watch, done := context.WithCancel(ctx)
+			r.ls.env.Metadata.Watch(watch, func(_, img *meta.Image) {
+				if !stored.Clears(img, r.id) {
+					done()
+				}
+			})
+			done()
+			r.hurry()
+		}
+		if ctx.Err() != nil || r.inCharge.Err() != nil {
+			return
+		}
+		var all sync.WaitGroup
+		for _, run := range list {
+			all.Go(func() { run(ctx) })
+		}
+		all.Wait()
+	}
 }
 
 // warnOfTwoLive adds a warning to the fences that a command lifts after the standby of a pair has become live.

@@ -328,6 +328,9 @@ func (d deletion) deleteHidden(ctx context.Context) error {
 	if r == nil || stored.IsHidden(d.link) {
 		return nil
 	}
+	if err := r.reversal.GiveUp(ctx, unlockMax); err != nil {
+		return internal("end the reversal of the link", err)
+	}
 	if err := r.returns.GiveUp(ctx, unlockMax); err != nil {
 		return internal("end the failbacks of the link", err)
 	}

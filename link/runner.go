@@ -31,6 +31,7 @@ import (
 	"github.com/hawserio/hawser/link/switchover/outage"
 	"github.com/hawserio/hawser/link/switchover/protect"
 	"github.com/hawserio/hawser/link/switchover/push"
+	"github.com/hawserio/hawser/link/switchover/reverse"
 	"github.com/hawserio/hawser/link/switchover/rolechange"
 	"github.com/hawserio/hawser/link/switchover/writer"
 	"github.com/hawserio/hawser/meta"
@@ -44,6 +45,10 @@ type runner struct {
 	name string
 	// isHidden says that the link only serves the returns of a move.
 	isHidden bool
+	// inCharge ends when a reversal has replaced the link. It then only keeps its fence. Its name stays the one that users know.
+	inCharge context.Context
+	retire   context.CancelFunc
+	mirrors  bool // its mode lets it have mirror topics
 
 	// For each partition that this broker leads:
 	remote     *connection.Cluster  // the connection to the other cluster
@@ -60,6 +65,7 @@ type runner struct {
 	creation   *creation
 	roles      *rolechange.Runner // reversals and restores
 	pushes     *push.Runner       // pushes and failbacks
+	reversal   *reverse.Runner    // makes the old Kafka of a pair the standby
 	returns    *back.Runner       // the failbacks of moved topics
 	stranded   *stranded.Watcher
 	checker    *readiness.Checker
@@ -86,12 +92,17 @@ type runner struct {
 	targetMembers atomic.Pointer[moveplan.Members]
 }
 
-func newRunner(ls *Links, rec *meta.Link) *runner {
+func newRunner(ls *Links, img *meta.Image, rec *meta.Link) *runner {
+	if successor := img.Links[rec.ReplacedBy]; successor != nil {
+		rec = new(*rec)
+		rec.Name = successor.Name
+	}
 	r := &runner{
-		ls: ls, id: rec.ID, name: rec.Name, isHidden: stored.IsHidden(rec),
+		ls: ls, id: rec.ID, name: rec.Name, isHidden: !rec.ReturnOf.IsZero(), mirrors: canMirror(rec),
 		here: newLooks(), checks: make(chan struct{}, 1), copies: make(chan struct{}, 1),
 		duty: duty{looks: newLooks()}, notes: newNotes(),
 	}
+	r.inCharge, r.retire = context.WithCancel(context.Background())
 	r.remote = connection.New(ls.local, rec, r)
 	r.partitions = progress.New(ls.broker, fetchLink{r.remote, r}, rec.ID, rec.Name, ls.env.NewPool, ls.env.RPOFile)
 	r.verifier = &verify.Leader{Broker: ls.broker, Link: rec.ID, Source: r.remote.Source}
@@ -105,6 +116,7 @@ func newRunner(ls *Links, rec *meta.Link) *runner {
 	r.verifier.Pushed = r.pusher.Verify
 	r.pushes = push.NewRunner(r.pusher, pushingLink{procedures}, rec.Name)
 	r.returns = back.NewRunner(r.pusher, returningLink{pushingLink{procedures}}, rec.Name)
+	r.reversal = reverse.NewRunner(r.pusher, reversingLink{r}, rec.Name)
 	r.tasks.Leftovers = r.leftovers
 	r.pushes.Schemas = r.schemas
 	r.pushes.Blind = r.ls.arrivals.Blind
@@ -169,12 +181,12 @@ func (r *runner) start(ctx context.Context, coordinates bool) {
 
 // coordinate starts the work of the link's coordinator. duty.leave ends it.
 func (r *runner) coordinate() {
-	list := []func(context.Context){r.tasks.Run, r.promoteLoop, r.roles.Run, r.pushes.Run, r.stranded.Run, r.watchCommits, r.watchTargetMembers, r.checker.Run}
+	list := []func(context.Context){r.tasks.Run, r.promoteLoop, r.roles.Run, r.stranded.Run, r.watchCommits, r.watchTargetMembers, r.checker.Run}
 	list = append(list, r.moving.decide, r.moving.ids.Run, r.moving.census.Run, r.moving.census.WatchSource)
 	list = append(list, r.keepWindow, r.guard.Run, r.hidden.run, rehearsal.Leases{Broker: r.ls.broker, Link: r.id}.Run)
 	list = append(list, r.outages.Run, r.whole.Run, r.whole.RunChecks, r.pushes.RunMove, r.pushes.RunReturns, r.returns.Run, r.expireKept, r.endOverlaps)
 	if r.isHidden { // nobody sees its checks, and it has no clients
-		list = []func(context.Context){r.tasks.Run, r.promoteLoop, r.pushes.Run, r.pushes.RunMove, r.pushes.RunReturns}
+		list = []func(context.Context){r.tasks.Run, r.promoteLoop, r.pushes.RunMove, r.pushes.RunReturns}
 	}
 	if !r.isAlone() {
 		list = append(list, func(ctx context.Context) {
@@ -182,7 +194,13 @@ func (r *runner) coordinate() {
 			r.duty.looks.run(ctx, r.lookAfterLink)
 		})
 	}
-	r.duty.take(list)
+	var always []func(context.Context)
+	if r.mirrors { // its pushes have its fences
+		always = append(always, r.pushes.Run)
+	} else {
+		list = append(list, r.pushes.Run)
+	}
+	r.duty.take(append(always, r.reversal.Run, r.whileInCharge(list)))
 }
 
 // isAlone reports whether no other broker shares the work for the link.
@@ -191,6 +209,7 @@ func (r *runner) isAlone() bool { return r.ls.env.Cluster == nil }
 // close ends everything of the link and waits.
 func (r *runner) close() {
 	r.cancel()
+	r.retire()
 	r.duty.end()
 	r.wait.Wait()
 	r.forwarder.Close()
@@ -228,6 +247,11 @@ func (r *runner) reconcile(ctx context.Context) {
 	r.remote.OpenConnections(ctx)
 	img := r.ls.env.Metadata.Image()
 	mirrors := stored.Mirrors(img, r.id)
+	if r.inCharge.Err() != nil { // its topics are about to be deleted
+		r.partitions.Assign(img, nil)
+		r.pusher.Forget(img)
+		return
+	}
 	r.partitions.Assign(img, stored.WithHidden(img, r.id, mirrors))
 	if r.isAlone() {
 		r.stopMirrors(ctx, img, mirrors)

@@ -23,7 +23,8 @@ import (
 func (r *runner) newSwitchover() *protect.Runner {
 	return (&protect.Runner{Broker: r.ls.broker, ID: r.id, Name: r.name, Remote: r.remote, Mirrors: linkMirrors{r}, Partitions: r.partitions,
 		Promotions: &failover.Promotions{Broker: r.ls.broker, Link: r.procedures(), Name: r.name}, Pushes: r.pushes, Tasks: r.tasks,
-		Schemas: r.schemas, Checker: r.checker, Census: r.moving.census, Rewinder: r.rewinder, Guard: r.guard, Sign: r.ls.env.Sign}).Init()
+		Schemas: r.schemas, Checker: r.checker, Census: r.moving.census, Rewinder: r.rewinder, Guard: r.guard, Reversal: r.reversal,
+		Sign: r.ls.env.Sign}).Init()
 }
 
 // whole returns the part of a link that treats it as a whole.
@@ -48,16 +49,17 @@ func (ls *Links) whole(name string) (*protect.Runner, *meta.Link, error) {
 
 // Status says which cluster of a link is live, and whether it has a standby.
 func (ls *Links) Status(ctx context.Context, name string, refresh bool) (api.LinkStatus, error) {
-	whole, _, err := ls.whole(name)
-	if err != nil {
-		return api.LinkStatus{}, err
-	}
 	look := protect.Usual
 	if refresh {
 		look = protect.Fresh
 	}
-	status, err := whole.Status(ctx, look)
-	return status, switchError(err)
+	return onPresentLink(ctx, ls, name, func() (api.LinkStatus, error) {
+		whole, _, err := ls.whole(name)
+		if err != nil {
+			return api.LinkStatus{}, err
+		}
+		return whole.Status(ctx, look)
+	})
 }
 
 // OwnStatuses returns the statuses of the links that this broker coordinates, and that are meant to have a standby, have failed over, or
@@ -82,6 +84,9 @@ func (ls *Links) OwnStatuses(ctx context.Context) (list []api.LinkStatus) {
 // Protect makes a link the standby of its whole source.
 func (ls *Links) Protect(ctx context.Context, name string, rq protect.Request) (api.Protection, error) {
 	whole, rec, err := ls.whole(name)
+	if err == nil && rec.Swapped && (len(rq.Admin) > 0 || rq.RemoveAdmin) {
+		return ls.protectSwapped(ctx, rec, rq)
+	}
 	if err == nil {
 		err = ls.checkCredentials(rec, rq.Admin)
 	}
@@ -97,12 +102,20 @@ func (ls *Links) Protect(ctx context.Context, name string, rq protect.Request) (
 
 // Switch fails a whole link over or back, or cancels that. It returns once the command is stored.
 func (ls *Links) Switch(ctx context.Context, name string, cmd protect.Command) (api.SwitchPlan, error) {
+	return onPresentLink(ctx, ls, name, func() (api.SwitchPlan, error) { return ls.switchOnce(ctx, name, cmd) })
+}
+
+func (ls *Links) switchOnce(ctx context.Context, name string, cmd protect.Command) (api.SwitchPlan, error) {
 	whole, rec, err := ls.whole(name)
-	if err == nil && stored.IsPair(rec) && cmd.Failback != nil {
-		return api.SwitchPlan{}, refuseReturn(rec)
+	if err == nil {
+		err = checkFailbackOptions(rec, cmd.Failback)
 	}
 	if err == nil && stored.TargetName(rec) != "" && !stored.IsPair(rec) && cmd.Failover == nil {
 		return ls.returnAll(ctx, rec, cmd)
+	}
+	if err == nil && rec.Swapped && len(cmd.Admin) > 0 {
+		err = ls.storeAdminOfStandby(ctx, rec, cmd)
+		cmd.Admin = nil
 	}
 	if err == nil {
 		err = ls.checkCredentials(rec, cmd.Admin)
@@ -110,8 +123,7 @@ func (ls *Links) Switch(ctx context.Context, name string, cmd protect.Command) (
 	if err != nil {
 		return api.SwitchPlan{}, err
 	}
-	p, err := whole.Command(ctx, cmd)
-	return p, switchError(err)
+	return whole.Command(ctx, cmd)
 }
 
 func switchError(err error) error {

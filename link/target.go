@@ -166,6 +166,9 @@ func (r *runner) targetState(ctx context.Context) *moveplan.TargetState {
 
 // TargetState implements protect.Mirrors.
 func (w linkMirrors) TargetState(ctx context.Context) *moveplan.TargetState {
+	if stored.Clears(w.ls.env.Metadata.Image(), w.id) { // its link has not begun to work
+		return &moveplan.TargetState{}
+	}
 	state := w.targetState(ctx)
 	if state == nil {
 		return nil

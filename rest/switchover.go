@@ -35,7 +35,7 @@ func getLinkStatus(c *call) error {
 	if status.View != nil { // a broker of an older version may have answered
 		c.markDenied(status.View)
 	}
-	if status.NextAction == api.ActionFailover && !c.allowed(Alter, Resource{Type: "CLUSTER"}) { // permissions on the topics are enough for this one
+	if status.NextAction == api.ActionFailover && status.Standby == nil && !c.allowed(Alter, Resource{Type: "CLUSTER"}) { // permissions on the topics are enough for this one
 		status.NextAction, status.NextCommand = api.ActionOther, "hawser mirror failover --pattern '.*' --wait --link "+shellword.Quote(c.linkName())
 	}
 	return c.json(http.StatusOK, status)
@@ -89,6 +89,18 @@ func failOverLink(c *call) (err error) {
 	if err := c.body(rq, bodyRequired); err != nil {
 		return err
 	}
+	if err := checkSwitchOptions(*rq); err != nil {
+		return err
+	}
+	c.audited.topics = rq.Leave[:min(len(rq.Leave), auditedMax)]
+	c.audited.forced = rq.Mode == api.Emergency || rq.ConfirmedMode == api.Emergency || rq.AsOfMs != 0
+	if cmd.Admin, err = c.adminOf(&rq.AdminConfigs); err != nil {
+		return err
+	}
+	return c.switchLink(cmd)
+}
+
+func checkSwitchOptions(rq api.FailoverRequest) error {
 	switch {
 	case !slices.Contains([]string{"", api.Planned, api.Emergency}, rq.Mode):
 		return badRequest("The field 'mode' is '%s'. Use %s or %s, or leave it out.", rq.Mode, api.Planned, api.Emergency)
@@ -101,15 +113,7 @@ func failOverLink(c *call) (err error) {
 	case rq.AsOfMs < 0 || rq.AsOfMs > 0 && rq.Mode == api.Planned:
 		return badRequest("The field 'as_of_ms' must be a Unix time in ms, and cannot be used with the mode %s.", api.Planned)
 	}
-	if err := checkSourcePrincipal(rq.SourcePrincipal); err != nil {
-		return err
-	}
-	c.audited.topics = rq.Leave[:min(len(rq.Leave), auditedMax)]
-	c.audited.forced = rq.Mode == api.Emergency || rq.ConfirmedMode == api.Emergency || rq.AsOfMs != 0
-	if cmd.Admin, err = c.adminOf(&rq.AdminConfigs); err != nil {
-		return err
-	}
-	return c.switchLink(cmd)
+	return checkSourcePrincipal(rq.SourcePrincipal)
 }
 
 func failBackLink(c *call) (err error) {
@@ -118,7 +122,7 @@ func failBackLink(c *call) (err error) {
 	if err := c.body(rq, bodyRequired); err != nil {
 		return err
 	}
-	if err := checkSourcePrincipal(rq.SourcePrincipal); err != nil {
+	if err := checkSwitchOptions(cmd.SwitchRequest()); err != nil {
 		return err
 	}
 	named := slices.Concat(rq.Recreate, rq.TranslateOffsets, rq.Delete)
@@ -126,7 +130,8 @@ func failBackLink(c *call) (err error) {
 		return badRequest("A false alarm leaves the source as it is, so it takes no options for single topics, and cannot be prepared. Leave those out.")
 	}
 	c.audited.topics = named[:min(len(named), auditedMax)]
-	c.audited.forced = len(named) > 0 || rq.NoLock || rq.AcceptDifference || rq.NewClusterID != ""
+	c.audited.forced = len(named) > 0 || rq.NoLock || rq.AcceptDifference || rq.NewClusterID != "" || rq.Mode == api.Emergency ||
+		rq.ConfirmedMode == api.Emergency
 	if cmd.Admin, err = c.adminOf(&rq.AdminConfigs); err != nil {
 		return err
 	}

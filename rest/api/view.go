@@ -105,3 +105,6 @@ type TopicLag struct {
 	HasMembers   bool   `json:"has_members"`
 	SyncedByLink string `json:"synced_by_link,omitempty"`
 }
+
+// ActionEmergencyFailback is ActionEmergency for a standby that is a Kafka, while the link is reversed.
+const ActionEmergencyFailback = "EMERGENCY_FAILBACK"

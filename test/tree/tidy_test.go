@@ -44,7 +44,7 @@ var layers = [][]string{
 	{"txn", "share"},
 	{"link/remote/fetcher"},
 	{"link/remote/source", "link/mirroring/rpo", "link/state/stored"},
-	{"link/state/wayback", "link/state/board"},
+	{"link/state/wayback", "link/state/reversal", "link/state/board"},
 	{"link/local", "link/remote/errcode", "link/state/switching", "link/state/footprint", "link/remote/settings"},
 	{"link/local/leaders", "link/switchover/undo", "link/switchover/explain", "link/remote/logins"},
 	{"link/recovery/window", "link/local/quarantine", "link/check/readiness", "link/check/stranded"},
@@ -53,7 +53,7 @@ var layers = [][]string{
 	{"link/recovery/guard", "link/switchover/outage"},
 	{"link/switchover/writer", "link/switchover/fence", "link/switchover/carry"},
 	{"link/schemas", "link/switchover/clients", "link/switchover/forward", "link/switchover/push", "link/switchover/replay", "link/switchover/failover", "link/mirroring/recopy", "link/remote/reverseconn", "link/switchover/rolechange", "link/check/verify"},
-	{"link/switchover/preview", "link/remote/agent", "link/recovery/rehearsal", "link/mirroring/connection", "link/mirroring/progress", "link/mirroring/task"},
+	{"link/switchover/preview", "link/switchover/reverse", "link/remote/agent", "link/recovery/rehearsal", "link/mirroring/connection", "link/mirroring/progress", "link/mirroring/task"},
 	{"link/switchover/protect", "link/switchover/back", "link/switchover/overlap"},
 	{"link"},
 	{"handler", "rest", "console", "cli"},
@@ -74,7 +74,7 @@ var extra = map[string][]string{
 }
 
 // pure packages decide; time, randomness and the world come in as arguments.
-var pure = []string{"link/state/gapplan", "link/state/wayback", "link/state/access", "link/state/board", "link/switchover/explain", "link/state/purpose", "link/state/obstacle", "link/schemas/merge", "kafka/batch", "rest/api", "link/state/mirror", "link/remote/protocol", "link/state/topicplan", "link/state/configplan", "link/state/offsetplan", "link/state/fetchplan", "link/state/agreement", "link/state/pushplan", "link/state/roleplan", "link/state/aclplan", "link/state/promoteplan", "link/state/moveplan", "link/state/switching", "link/state/footprint", "link/state/apps", "link/state/delivery", "link/state/position", "link/state/loss", "link/state/compare", "link/recovery/cut", "group/rebalance", "share/ranges", "commitlog/retain", "quota", "store/object/layout", "manifest", "cluster/placement"}
+var pure = []string{"link/state/gapplan", "link/state/wayback", "link/state/reversal", "link/state/access", "link/state/board", "link/switchover/explain", "link/state/purpose", "link/state/obstacle", "link/schemas/merge", "kafka/batch", "rest/api", "link/state/mirror", "link/remote/protocol", "link/state/topicplan", "link/state/configplan", "link/state/offsetplan", "link/state/fetchplan", "link/state/agreement", "link/state/pushplan", "link/state/roleplan", "link/state/aclplan", "link/state/promoteplan", "link/state/moveplan", "link/state/switching", "link/state/footprint", "link/state/apps", "link/state/delivery", "link/state/position", "link/state/loss", "link/state/compare", "link/recovery/cut", "group/rebalance", "share/ranges", "commitlog/retain", "quota", "store/object/layout", "manifest", "cluster/placement"}
 
 var impure = []string{"os", "net", "net/http", "sync", "context", "log", "log/slog", "math/rand", "math/rand/v2", "os/exec", "syscall"}
 

@@ -94,6 +94,9 @@ func (l Link) Needed(c Closing) bool {
 // Cover returns the patterns that the link should have. topics has those of the source, and whether the link selects each. They stay open unless
 // they have a fence, or have appeared behind a pattern and belong to the link. c needs its Selects, Admin and Reader.
 func (l Link) Cover(c Closing, topics map[string]bool, existing []aclplan.ACL) []aclplan.ACL {
+	if stored.IsReplaced(l.Image.Links[l.ID]) { // its topics open one by one, and it no longer has their records
+		return nil
+	}
 	covered := aclplan.IndexACLs(Patterns(l.Image, l.ID))
 	c.Open = slices.Clone(c.Open)
 	for name, selected := range topics {

@@ -3,6 +3,7 @@ package obstacle
 // The remedies that are options of the commands for a whole link.
 const (
 	AcceptLoss   Remedy = "ACCEPT_LOSS"
+	SwitchAtOnce Remedy = "SWITCH_AT_ONCE" // to a Kafka that is no standby yet
 	NoFence      Remedy = "NO_FENCE"
 	Leave        Remedy = "LEAVE"
 	LongerPause  Remedy = "LONGER_PAUSE"
@@ -42,6 +43,7 @@ const (
 	Acknowledge       Remedy = "ACKNOWLEDGE" // findings
 	Cancel            Remedy = "CANCEL"      // the running switch
 	Configure         Remedy = "CONFIGURE"
+	FailBackAtOnce    Remedy = "FAIL_BACK_AT_ONCE"
 	FenceTopics       Remedy = "FENCE_TOPICS"
 	FixFinding        Remedy = "FIX_FINDING" // with the command that the finding has
 	FollowTopics      Remedy = "FOLLOW_TOPICS"

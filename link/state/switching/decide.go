@@ -21,18 +21,11 @@ type Command struct {
 }
 
 // confirmed returns the risks that the operator has agreed to. It is nil if the command accepts any plan.
-func (c Command) confirmed() []api.Risk {
-	switch {
-	case c.Failover != nil:
-		return c.Failover.Confirmed
-	case c.Failback != nil:
-		return c.Failback.Confirmed
-	}
-	return nil
-}
+func (c Command) confirmed() []api.Risk { return c.SwitchRequest().Confirmed }
 
 func (c Command) confirmsOtherMode(mode string) bool {
-	return c.Failover != nil && c.Failover.ConfirmedMode != "" && mode != "" && mode != c.Failover.ConfirmedMode
+	confirmed := c.SwitchRequest().ConfirmedMode
+	return confirmed != "" && mode != "" && mode != confirmed
 }
 
 // HasTerms reports whether the command has an option that feature level 3 lacks.
@@ -60,9 +53,10 @@ type Plan struct {
 	Risks         []api.Risk
 	Report        Reported
 
-	// Change is nil for a dry run, and if there are obstacles. Then follows it.
-	Change *Change
-	Then   *Action
+	// Change and Replacement are nil for a dry run, and if there are obstacles. Then follows the change.
+	Change      *Change
+	Then        *Action
+	Replacement *Replacement
 }
 
 // Reported is what the report of the outage takes from a plan, beside its texts.
@@ -84,9 +78,11 @@ type deciding struct {
 
 // Decide plans a command.
 func Decide(s State, cmd Command, f *Facts) Plan {
-	d := &deciding{asking: asking{State: s, Facts: f}, cmd: cmd}
+	d := &deciding{asking: asking{State: s, Facts: f}, Plan: Plan{Clusters: s.Clusters}, cmd: cmd}
 	switch {
 	case d.needs(Action{Verb: Observe}):
+	case s.isPair() && !cmd.Cancel:
+		d.switchPair()
 	case s.released() && cmd.Failback != nil && len(s.promoted()) > 0:
 		d.block(Note{Kind: MayHaveMoved, Names: s.promoted()})
 	case s.released() && cmd.Failback != nil:
@@ -109,7 +105,6 @@ func Decide(s State, cmd Command, f *Facts) Plan {
 	if d.action != nil {
 		return Plan{Action: d.action}
 	}
-	d.Plan.Clusters = s.Clusters
 	d.planDuties()
 	if cmd.confirmsOtherMode(d.Mode) {
 		d.Obstacles = slices.Insert(d.Obstacles, 0, Note{Kind: ModeChanged, Yes: d.Mode == api.Planned})
@@ -119,6 +114,7 @@ func Decide(s State, cmd Command, f *Facts) Plan {
 	if cmd.ValidateOnly || len(d.Obstacles) > 0 {
 		d.Change = nil
 		d.Then = nil
+		d.Replacement = nil
 	}
 	return d.Plan
 }

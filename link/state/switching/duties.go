@@ -27,6 +27,6 @@ func (d *deciding) planDuties() {
 	if len(spark) > 0 && slices.ContainsFunc(d.Lines, func(n Note) bool { return n.Kind == LeavesGap && n.Yes }) {
 		d.Before = slices.Insert(d.Before, 0, Note{Kind: MarksForSpark, Names: spark})
 	}
-	changes := []Kind{Fences, FencesLater, StoresUndo, Reverses, ReversesLater, UndoesConfigs}
+	changes := []Kind{LiftsOldFence, Fences, FencesLater, StoresUndo, Reverses, ReversesLater, UndoesConfigs}
 	d.ChangesSource = slices.ContainsFunc(changes, lines.has) || d.Summary.has(Returns) || d.Summary.has(UndoesFailover) || d.Summary.has(FailoverCanceled)
 }

@@ -27,6 +27,7 @@ const (
 	Observe       Verb = "observe"        // Observed, without the source
 	AskHere       Verb = "ask-here"       // Here
 	Probe         Verb = "probe"          // fails if the source does not answer
+	ProbeTarget   Verb = "probe-target"   // the same for the target
 	ListSource    Verb = "list-source"    // Missing, Coming, Taken
 	AskAhead      Verb = "ask-ahead"      // Ahead, Doubts
 	Compare       Verb = "compare"        // Differences
@@ -190,6 +191,8 @@ type Observed struct {
 	Unpushed map[kafka.TopicID]int64
 	// Target is nil for a link without one.
 	Target *moveplan.TargetState
+	// ReversalProblem says why the last step of a reversal has failed.
+	ReversalProblem string
 	// LastMissing is what the link has last known of the topics that only the source has.
 	LastMissing    []string
 	LastTaken      []string

@@ -6,6 +6,7 @@ import (
 
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/pushplan"
+	"github.com/hawserio/hawser/link/state/reversal"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest/api"
@@ -22,8 +23,6 @@ func (s State) isPair() bool { return stored.IsPair(s.Link) }
 
 func (f *failover) failOverPair(inOutage bool) {
 	switch {
-	case stored.PairEnd(f.Link) != "":
-		f.Mistake = Note{Kind: Quoted, Text: stored.PairEnd(f.Link)}
 	case f.rq.AsOfMs != 0:
 		f.Mistake = Note{Kind: ChoosesNoState}
 	case f.rq.KeepTorn:
@@ -33,9 +32,11 @@ func (f *failover) failOverPair(inOutage bool) {
 	case len(f.Topics) > 0 && len(without(names(f.Topics, every), f.agreed.Leave)) == 0:
 		f.Mistake = Note{Kind: LeavesAll}
 	case len(f.moving) == 0 && inOutage:
-		f.finished(StandbyIsLive)
+		f.Done = true
+		f.Summary.add(Note{Kind: IsLiveAlready, Clusters: turned(f.Clusters)})
 	default:
 		f.begin(inOutage)
+		f.planUnfinishedReversal()
 		if f.failed(PlanOpening) {
 			f.Warnings.add(Note{Kind: GapUnknown, Text: f.Results[PlanOpening].Text})
 		}
@@ -178,7 +179,10 @@ func (s State) opensOnStandby() bool {
 		p := s.pushToTarget(t)
 		return t.Place.Switches(stored.Target) && stored.Running(p) && p.Error == ""
 	}
-	return s.isPair() && s.Step == pushplan.StepHere && slices.ContainsFunc(s.Topics, opens)
+	if !s.isPair() || s.Step != pushplan.StepHere {
+		return false
+	}
+	return slices.ContainsFunc(s.Topics, opens) || reversal.Opens(s.Image, s.Link, s.Clusters.Target.ID)
 }
 
 // arriveOnStandby decides that the standby is live, once each topic has all that it needs there. It does not wait for a topic that needs a

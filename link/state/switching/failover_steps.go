@@ -166,8 +166,9 @@ func (d *stepping) stayHere() {
 			d.store(Amended)
 		}
 	case d.Settings.TwoWay && d.awaitsUnfencing():
-	default:
-		d.forgetsFences()
+	case d.forgetsFences():
+	case d.isPair():
+		d.reversePair()
 	}
 }
 

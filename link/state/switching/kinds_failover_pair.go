@@ -2,7 +2,6 @@ package switching
 
 // The switch of a pair.
 var (
-	StandbyIsLive   = kind("", "The target is live already.")
 	PairKeepsWhole  = kind("", "The standby is a Kafka, and gets only whole transactions. Fail over without --keep-torn.")
 	StandbyRefuses  = kind("TOPIC_REFUSED", "The topic cannot become writable on the target. {{.Sentence}}")
 	StandbyDiverged = kind("TOPIC_REFUSED", "The standby has records that the source has lost, and lacks all later ones, so a switch without loss "+

@@ -155,16 +155,16 @@ func (s Status) Offers() (offers []obstacle.Remedy) {
 	case s.NotAStandby, s.Says.has(IsOpening):
 		return nil
 	case s.State == api.FailingOver: // a planned failover can become an emergency
-		return []obstacle.Remedy{obstacle.AcceptLoss, obstacle.Cancel}
+		return []obstacle.Remedy{TowardTyped(s.Clusters, obstacle.AcceptLoss), obstacle.Cancel}
 	case s.State == api.Returning, s.State == api.Prepared:
 		return []obstacle.Remedy{obstacle.Cancel}
 	}
 	if s.TopicsOnSource > 0 && !s.Errors.hasAny([]Kind{StandbyFails, StandbyMayBeLive}) {
-		offers = append(offers, obstacle.FailOver)
+		offers = append(offers, TowardTyped(s.Clusters, obstacle.FailOver))
 	}
-	isPair := s.Standby != nil
-	if s.TopicsHere > 0 && s.Roles().Source != RoleSilent && s.LiveTopics == nil && !isPair || s.Says.has(IsOvertaken) {
-		offers = append(offers, obstacle.FailBack)
+	hasWayBack := s.Standby == nil || !s.Switching && !s.Errors.has(StandbyMayBeLive)
+	if s.TopicsHere > 0 && s.Roles().Source != RoleSilent && s.LiveTopics == nil && hasWayBack || s.Says.has(IsOvertaken) {
+		offers = append(offers, TowardTyped(s.Clusters, obstacle.FailBack))
 	}
 	return offers
 }

@@ -101,6 +101,8 @@ var (
 	standbyIsKafka = sign{"the standby is a Kafka", (*judging).isPair}
 	pairHasEnded   = sign{"that Kafka was released, or another hawser has taken it over", (*judging).pairHasEnded}
 	standbyFails   = blamed("hawser cannot use the Kafka that is the standby, or has become live", StandbyFails, LiveKafkaIsSilent)
+	liveIsSilent   = blamed("that Kafka has become live, and does not answer", LiveKafkaIsSilent)
+	isReversing    = sign{"hawser is making the old Kafka the standby", (*judging).isReversing}
 	awaitsFence    = sign{"the source has an authorizer and no fence, and hawser sets none by itself", (*judging).awaitsFence}
 )
 

@@ -36,7 +36,7 @@ func (j *judging) phaseOfPair() phase {
 		return failingOver
 	case s.Step.Open(), j.TopicsHere > 0:
 		return failedOver
-	case j.sourceIsDown() && len(j.topics)+len(s.returnable(0)) > 0:
+	case j.sourceIsDown() && (len(j.topics)+len(s.returnable(0)) > 0 || s.Link.Reversal != nil):
 		return sourceDown
 	}
 	return standingBy
@@ -70,7 +70,7 @@ func (j *judging) collectOfPair() {
 	case sourceDown:
 		j.pairIsDown()
 	default:
-		j.pairStandsBy()
+		j.pairContinues()
 	}
 	j.damages()
 	j.registries()
@@ -150,6 +150,7 @@ func (j *judging) pairFailedOver() {
 		j.Errors.say(LinkPaused)
 	}
 	j.oldSourceAnswers()
+	j.awaitedReversal()
 }
 
 // standbyMayTear warns if the cuts lack the transaction log of the live Kafka.
@@ -261,6 +262,10 @@ func (j *judging) rowsBehind() []api.TopicRow {
 // summaryOfPair is for a pair whose source is live.
 func (j *judging) summaryOfPair() Notes {
 	switch {
+	case j.Errors.has(FenceStays):
+		return Notes{{Kind: PairReopens}}
+	case j.isReversing():
+		return Notes{{Kind: PairReverses}}
 	case j.State == api.SourceDamaged:
 		notes := j.damageSummary()
 		notes[0].Kind = PairIsDamaged

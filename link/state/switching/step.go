@@ -35,6 +35,8 @@ type Move struct {
 	Change *Change
 	Memory Memory
 	Idle   bool // nobody waits for the next look
+
+	Replacement *Replacement
 }
 
 type stepping struct {

@@ -40,6 +40,7 @@ var verdicts = []verdict{
 
 	// A switch runs.
 	{when: all(isFailingOver, awaitsSource), next: obstacle.AcceptLoss},
+	{when: all(isReversing), state: api.NotProtected, next: noStep},
 	{when: all(isFailingOver), state: api.FailingOver},
 	{when: all(isReturning, hasMovedOn), next: noStep},
 	{when: all(isPrepared), state: api.Prepared, next: obstacle.FailBack},
@@ -50,6 +51,7 @@ var verdicts = []verdict{
 
 	// The standby is a Kafka. No command helps while hawser cannot use it. After a failover, the fence comes before the repair, which
 	// would miss the later records of the source.
+	{when: all(liveIsSilent, answers), next: obstacle.FailBack},
 	{when: all(standbyFails), unless: all(owesRepair, hasDeleted, isPaused), next: noStep},
 	{when: all(standbyIsKafka, isFailedOver, isSilent), next: noStep},
 	{when: all(standbyIsKafka, isFailedOver, isPaused), next: obstacle.ResumeLink},
@@ -151,6 +153,7 @@ func (j *judging) verdict() {
 	judgedByErrors := j.NotAStandby || row.Explicit && row.Headline != ""
 	j.Healthy = j.HasStandby || judgedByErrors && len(j.Errors) == 0
 	j.Next, j.Button = step.advice(j)
+	j.Next.Remedy = TowardTyped(j.Clusters, j.Next.Remedy)
 }
 
 func (v verdict) advice(j *judging) (next, button Advice) {

@@ -38,6 +38,9 @@ func (v view) titleOf(a sw.Advice) string {
 }
 
 func (v view) offer(a sw.Advice, run, use string) string {
+	if v.Clusters.Reversed || v.screen != nil && v.screen.clusters.Reversed {
+		a.Remedy = sw.TowardTyped(api.LinkClusters{Reversed: true}, a.Remedy)
+	}
 	if title := v.titleOf(a); title != "" {
 		return use + title
 	}

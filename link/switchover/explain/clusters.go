@@ -52,12 +52,14 @@ func apposed(c api.LinkCluster) string {
 func naming(clusters api.LinkClusters, notes sw.Notes) sw.Notes {
 	notes = slices.Clone(notes)
 	for i := range notes {
-		notes[i].Clusters = clusters
+		if notes[i].Clusters == (api.LinkClusters{}) { // a plan that turns a pair has named them in its own order
+			notes[i].Clusters = clusters
+		}
 	}
 	return notes
 }
 
 // namingTarget is naming for the causes of a status, which name no other cluster.
 func namingTarget(clusters api.LinkClusters, notes sw.Notes) sw.Notes {
-	return naming(api.LinkClusters{Target: clusters.Target, TargetLink: clusters.TargetLink}, notes)
+	return naming(api.LinkClusters{Target: clusters.Target, TargetLink: clusters.TargetLink, Reversed: clusters.Reversed}, notes)
 }

@@ -50,6 +50,8 @@ var commands = map[obstacle.Remedy]command{
 	obstacle.ListTasks:    {line: ofLink("task list"), action: api.ActionShowSettings, title: "Show the tasks"},
 	obstacle.DeleteLink:   {line: ofLink("delete"), action: api.ActionDeleteLink, title: "Delete the link"},
 
+	obstacle.FailBackAtOnce: {line: ofLink("failback", "--accept-loss"), action: api.ActionEmergencyFailback, title: "Fail back at once"},
+
 	obstacle.RunAgent:     {line: around("hawser agent --link LINK --allow-writes")},
 	obstacle.ListMirrors:  {line: around("hawser mirror list --link LINK"), action: api.ActionShowTopics, title: "Show the topics"},
 	obstacle.MirrorTopic:  {line: createMirror, action: api.ActionAddTopics, title: "Add topics"},

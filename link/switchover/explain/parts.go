@@ -15,7 +15,8 @@ var losses = []sw.Kind{sw.AtRisk, sw.RiskUnknown, sw.AtRiskSinceOpening, sw.Stal
 	sw.GroupsAhead, sw.Recreates, sw.Appends, sw.KeepsUnrelated, sw.KeepsTransactions, sw.Repairs, sw.Deletes, sw.Revokes,
 	sw.PurgesThere, sw.Saves, sw.ACLsLost, sw.DeletesCopies, sw.IncompleteCopies, sw.DropsGroups, sw.HidesDeleted, sw.TablesIncomplete,
 	sw.GroupsUnsynced, sw.GroupsStay, sw.GroupsGoBack, sw.GroupsDoubtful, sw.GroupsBeyond, sw.TargetLacks,
-	sw.TargetLacksTopics, sw.MayTearOnTarget, sw.PassedInput, sw.GapBelowLag, sw.OpensAsOnTarget, sw.TearsWithDiverged}
+	sw.TargetLacksTopics, sw.MayTearOnTarget, sw.PassedInput, sw.GapBelowLag, sw.OpensAsOnTarget,
+	sw.LacksSinceSwitch, sw.ReusesOffsets, sw.TearsWithDiverged}
 
 // earlyDuties are warnings that the operator must act on before the switch.
 var earlyDuties = []sw.Kind{sw.CannotFence, sw.CannotLock, sw.PositionsChange, sw.StreamsLoseState, sw.CommitsOwed}

@@ -22,6 +22,7 @@ var linkRemedies = map[obstacle.Remedy]remedy{
 	obstacle.AnyRPO:           {"", "To accept that, leave out --max-rpo."},
 	obstacle.PresentState:     {"", "To keep all mirrored records instead, repeat the command without --as-of."},
 	obstacle.AcceptLoss:       {"--accept-loss", "To fail over at once, and leave unmirrored records on the source, add %."},
+	obstacle.SwitchAtOnce:     {"--accept-loss", "To switch at once, and do without those records until a repair, add %."},
 	obstacle.NoFence:          {"--no-fence", "To fail over without a fence, stop the producers, and add %."},
 	obstacle.Leave:            {"--leave=NAMES", "To switch only the other topics, add %."},
 	obstacle.LongerPause:      {"--max-pause=TWICE", "To allow more time, add %."},

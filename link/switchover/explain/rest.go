@@ -59,7 +59,7 @@ func lines(link string, notes sw.Notes) []api.PlanLine {
 // nextActions has the remedies that next_action names.
 var nextActions = map[obstacle.Remedy]string{obstacle.Protect: api.ActionProtect, obstacle.FailOver: api.ActionFailover,
 	obstacle.AcceptLoss: api.ActionFailover, obstacle.Prepare: api.ActionPrepare, obstacle.FailBack: api.ActionFailback,
-	obstacle.PlanFailback: api.ActionFailback, obstacle.Repair: api.ActionRepair}
+	obstacle.PlanFailback: api.ActionFailback, obstacle.FailBackAtOnce: api.ActionFailback, obstacle.Repair: api.ActionRepair}
 
 // Status returns the status of a link as the REST API shows it.
 func Status(s sw.Status) api.LinkStatus {
@@ -93,5 +93,6 @@ func Status(s sw.Status) api.LinkStatus {
 		out.NextAction = api.ActionOther
 	}
 	out.View = View(s)
+	sw.AsTyped(&out)
 	return out
 }

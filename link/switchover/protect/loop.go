@@ -58,6 +58,8 @@ func refuse(format string, args ...any) error {
 
 var (
 	errDeleted = refuse("The link was deleted.")
+	// ErrReplaced says that a reversal has given the name of the link to a new one, which must get the request.
+	ErrReplaced = refuse("The link has just been reversed. Repeat the command.")
 	// errOvertaken keeps a broker that has lost the link without noticing from storing an old decision.
 	errOvertaken = refuse("Another broker has changed the link meanwhile. Repeat the command.")
 )
@@ -108,9 +110,11 @@ func (l *Loop) Look(ctx context.Context) (rest time.Duration) {
 	s, move, err := l.step(ctx, nil)
 	if err == nil && move.Change != nil {
 		err = l.store(ctx, s, *move.Change, switching.Plan{}, Command{})
+	} else if err == nil && move.Replacement != nil {
+		err = l.replace(ctx, s, *move.Replacement, switching.Plan{}, Command{})
 	}
 	switch {
-	case ctx.Err() != nil || errors.Is(err, errOvertaken) || errors.Is(err, errDeleted):
+	case ctx.Err() != nil || errors.Is(err, errOvertaken) || errors.Is(err, errDeleted) || errors.Is(err, ErrReplaced):
 		return restBusy
 	case err != nil:
 		move.Memory.Wait = switching.Wait{Step: s.Step, Note: switching.Note{Kind: switching.Quoted, Text: err.Error()}}
@@ -179,6 +183,8 @@ func (l *Loop) command(ctx context.Context, cmd Command) (s switching.State, p s
 	switch {
 	case err == nil && p.Mistake.Kind != switching.None:
 		return s, p, refuse("%s Nothing was changed.", explain.Note(s.Link.Name, p.Mistake))
+	case err == nil && p.Replacement != nil:
+		return s, p, l.replace(ctx, s, *p.Replacement, p, cmd)
 	case err != nil || p.Change == nil:
 		return s, p, err
 	}
@@ -237,6 +243,8 @@ func (l *Loop) store(ctx context.Context, s switching.State, c switching.Change,
 		switch {
 		case link == nil:
 			return nil, errDeleted
+		case stored.IsReplaced(link):
+			return nil, ErrReplaced
 		case !sameDecision(*old, s.Record):
 			return nil, errOvertaken
 		}

@@ -53,6 +53,7 @@ func (r *Runner) observe(ctx context.Context, job Job) error {
 	}
 	o.Unpushed = r.unpushed(ctx, s)
 	o.Target = r.Mirrors.TargetState(ctx)
+	o.ReversalProblem = r.Reversal.Problem()
 	r.addCheck(o, s.Settings.Purpose.Moves)
 	source := PeerOf(s.Link)
 	o.Problem = source.Problem(o.Problem)

@@ -28,6 +28,7 @@ import (
 	"github.com/hawserio/hawser/link/switchover/clients"
 	"github.com/hawserio/hawser/link/switchover/failover"
 	"github.com/hawserio/hawser/link/switchover/push"
+	"github.com/hawserio/hawser/link/switchover/reverse"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest/api"
 )
@@ -51,6 +52,8 @@ type Mirrors interface {
 	PlanOpening(ctx context.Context, job Job) error
 	// AskStandby does the same for a pair.
 	AskStandby(ctx context.Context, job Job) error
+	// ProbeTarget returns an error unless the target answers.
+	ProbeTarget(ctx context.Context) error
 	CreateMirror(ctx context.Context, source string) error
 	AlterConfigs(ctx context.Context, changes []settings.Change, validateOnly bool) error
 }
@@ -71,6 +74,7 @@ type Runner struct {
 	Census     *clients.Census
 	Guard      *guard.Guard
 	Rewinder   *rewind.Rewinder
+	Reversal   *reverse.Runner
 	Sign       func(text []byte) (string, error) // nil: reports are not signed
 
 	loop          *Loop
@@ -102,7 +106,7 @@ func (r *Runner) Command(ctx context.Context, cmd Command) (api.SwitchPlan, erro
 	if cmd.ValidateOnly {
 		return r.loop.Command(ctx, cmd)
 	}
-	ctx, done, err := r.take(ctx, false, cmd.Failback == nil)
+	ctx, done, err := r.take(ctx, false, cmd.Failback == nil || stored.IsPair(r.image().Links[r.ID]))
 	if err != nil {
 		return api.SwitchPlan{}, err
 	}
@@ -185,6 +189,7 @@ var actions = map[switching.Verb]func(*Runner, context.Context, Job) error{
 	switching.Observe:          (*Runner).observe,
 	switching.AskOther:         (*Runner).askOther,
 	switching.Probe:            (*Runner).probe,
+	switching.ProbeTarget:      func(r *Runner, ctx context.Context, _ Job) error { return r.Mirrors.ProbeTarget(ctx) },
 	switching.ListSource:       (*Runner).listSource,
 	switching.AskAhead:         (*Runner).askAhead,
 	switching.Compare:          (*Runner).compare,

@@ -26,6 +26,9 @@ func (l *Loop) read(unstored *meta.Switchover) (s switching.State, err error) {
 	if link == nil {
 		return s, errDeleted
 	}
+	if stored.IsReplaced(link) {
+		return s, ErrReplaced
+	}
 	if unstored != nil {
 		if img, err = img.With([]meta.Change{meta.PutSwitchover(*unstored)}); err != nil {
 			return s, err
@@ -33,6 +36,7 @@ func (l *Loop) read(unstored *meta.Switchover) (s switching.State, err error) {
 	}
 	r := switching.Records{Image: img, Link: link, Settings: l.runner.settings(link), Clusters: l.Broker.ClustersOf(link),
 		Began: func(stoppedMs int64) int64 { return outage.Began(img, l.ID, stoppedMs) }}
+	r.Settings.HasAdmin = settings.Admin(settings.Connecting(img, link)) != nil
 	gaps := settings.GapsOf(img, link)
 	r.GapFloor = gaps.Floor
 	r.MarkedFloor = gaps.MarkedFloor

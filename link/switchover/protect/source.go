@@ -73,7 +73,10 @@ func asAdmin(do func(*Runner, context.Context, Job, admin) error) func(*Runner, 
 }
 
 // probe returns why the source does not answer now. The state of the link would say so only after several checks.
-func (r *Runner) probe(ctx context.Context, _ Job) error {
+func (r *Runner) probe(ctx context.Context, _ Job) error { return r.Probe(ctx) }
+
+// Probe returns an error unless the other cluster of the link answers before ctx ends.
+func (r *Runner) Probe(ctx context.Context) error {
 	src, err := r.Remote.KnownSource()
 	if err != nil {
 		return err

@@ -77,7 +77,7 @@ func (r *Runner) RunMove(ctx context.Context) {
 
 // followed returns the record of a running push as the state of its mirror topic requires it, or nil if the record needs no change.
 func (r *Runner) followed(img *meta.Image, old *meta.Push) *meta.Push {
-	if !stored.Running(old) || old.Merge == nil || old.Failback || stored.StageOf(old).Opened() {
+	if !stored.Running(old) || stored.IsReplaced(img.Links[old.Link]) || old.Merge == nil || old.Failback || stored.StageOf(old).Opened() {
 		return nil
 	}
 	rec := *old

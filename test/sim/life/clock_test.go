@@ -56,10 +56,17 @@ func clockVerbs(w *world) {
 	})
 }
 
-// states has link:STEP, and TOPIC:STATE for each mirror state, stage and step of fillers.
+// states has link:STEP, also for the stage of a reversal, and TOPIC:STATE for each mirror state, stage and step of fillers.
 func states(img *meta.Image) (list []string) {
-	for _, s := range img.Switchovers {
-		list = append(list, "link:"+s.Step)
+	for id, s := range img.Switchovers {
+		if !stored.IsReplaced(img.Links[id]) {
+			list = append(list, "link:"+s.Step)
+		}
+	}
+	for _, l := range img.Links {
+		if l.Reversal != nil {
+			list = append(list, "link:"+l.Reversal.Stage)
+		}
 	}
 	for id, m := range img.Mirrors {
 		if t := img.Topics[id]; t != nil && !strings.HasPrefix(t.Name, "__hawser") {

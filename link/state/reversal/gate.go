@@ -1,0 +1,72 @@
+package reversal
+
+import (
+	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
+)
+
+// The new links compare both logs from where the old ones have stopped. So the old Kafka must get no more records, and nobody may still need
+// hawser's old copies.
+
+// Wait is why a pair that has failed over is not reversed yet.
+type Wait int
+
+// The reasons, with the one that the operator must end first at the beginning.
+const (
+	Nothing  Wait = iota
+	InCharge      // a release, another hawser or a restored backup has taken the decision from this cluster
+	Opening       // topics are opening on the live Kafka
+	Closed        // topics stay closed there until a command
+	Fence
+	Repair
+)
+
+// Awaits returns what the stored records say about that, with the topics that it is about. Both Kafkas must also answer, and the old one must
+// have no open transaction.
+func Awaits(img *meta.Image, link *meta.Link) (_ Wait, topics []string) {
+	s, target := img.Switchovers[link.ID], stored.TargetOf(img, link.ID)
+	if target == nil || stored.StepOf(img, link.ID) != pushplan.StepHere || stored.PairEnd(link) != "" || stored.Released(img, link.ID) ||
+		img.Restore.Waits(link.ID) {
+		return InCharge, nil
+	}
+	var opening, closed, unfenced []string
+	for _, m := range stored.Mirrors(img, link.ID) {
+		p, f := img.Pushes[meta.PushID(target.ID, m.Topic.ID)], img.Fences[meta.FenceID(link.ID, m.Rec.SourceTopic)]
+		isFenced := f != nil && aclplan.FenceState(f.State) == aclplan.Fenced
+		cannotBeFenced := f == nil && s.Unfenced != ""
+		switch {
+		case stored.Unfenced(m.Rec):
+			return InCharge, nil
+		case stored.StaysOnSource(img, link.ID, m.Rec.SourceTopic):
+		case stored.Underway(img, m.Rec) && stored.Running(p) && p.Error == "":
+			opening = append(opening, m.Topic.Name)
+		case m.Rec.Move == nil || !stored.OnTarget(img, m.Rec):
+			closed = append(closed, m.Topic.Name)
+		case !isFenced && !cannotBeFenced:
+			unfenced = append(unfenced, m.Topic.Name)
+		}
+	}
+	switch {
+	case len(closed) > 0:
+		return Closed, closed
+	case len(opening) > 0 || hasWork(img, target) || Opens(img, link, target.RemoteClusterID):
+		return Opening, opening
+	case s.Fence || len(unfenced) > 0:
+		return Fence, unfenced
+	case !stored.IsRepaired(img, link.ID):
+		return Repair, nil
+	}
+	return Nothing, nil
+}
+
+// hasWork reports whether a push still changes the live Kafka. The new links take over only those whose deletion waits.
+func hasWork(img *meta.Image, target *meta.Link) bool {
+	for _, p := range img.Pushes {
+		if p.Link == target.ID && !stored.StageOf(p).Ended() && !stored.AwaitsDeletion(img, p) {
+			return true
+		}
+	}
+	return false
+}
