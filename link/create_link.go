@@ -49,6 +49,9 @@ func (ls *Links) Create(ctx context.Context, spec CreateSpec) (Info, error) {
 		return Info{}, err
 	}
 	if stored.IsPair(made.rec) && (spec.Validate || spec.PlanMove) {
+		if img, err = ls.succeed(ctx, img, all); err != nil {
+			return Info{}, err
+		}
 		if err := ls.refuseOwnTopics(ctx, img, made.rec); err != nil {
 			return Info{}, err
 		}

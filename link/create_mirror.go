@@ -477,7 +477,6 @@ func (c *creation) finish(ctx context.Context) {
 	if _, is := c.remote.Blocked(); is {
 		return
 	}
-	c.mirrorCopies(ctx)
 	img := c.ls.env.Metadata.Image()
 	for _, m := range stored.Mirrors(img, c.id) {
 		if !c.unfinished(img, m) {

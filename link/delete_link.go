@@ -66,6 +66,7 @@ func (ls *Links) Delete(ctx context.Context, name string, force, validateOnly bo
 	if err := d.leaveTarget(ctx, force); err != nil {
 		return err
 	}
+	d.dropUndos(ctx, img)
 	if err := d.deleteHidden(ctx); err != nil {
 		return err
 	}

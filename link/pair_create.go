@@ -11,30 +11,85 @@ import (
 	"github.com/hawserio/hawser/link/check/readiness"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/switchover/fence"
 	"github.com/hawserio/hawser/link/switchover/preview"
 	"github.com/hawserio/hawser/meta"
 )
 
 // A link whose target stands by must not select topics that the standby has of its own. Its creation refuses them, and its check names later ones.
+// The copies of an earlier hawser are not among them, because the new link takes those over.
 
-func (ls *Links) refuseOwnTopics(ctx context.Context, img *meta.Image, link *meta.Link) error {
+// withBothKafkas connects to the two Kafkas of a link that need not be stored.
+func (ls *Links) withBothKafkas(ctx context.Context, img *meta.Image, link, target *meta.Link, do func(context.Context, preview.Move) error) error {
 	ctx, cancel := context.WithTimeout(ctx, movePlanMax)
 	defer cancel()
-	const doing = "read the topics of the standby"
-	target := img.Links[img.LinkIDs[stored.TargetName(link)]]
 	from, set, err := ls.dial(link)
 	if err != nil {
-		return unreachable(doing, err)
+		return err
 	}
 	defer from.Close()
 	to, _, err := ls.dial(target)
 	if err != nil {
-		return unreachable(doing, err)
+		return err
 	}
 	defer to.Close()
-	own, err := preview.Move{Image: img, From: preview.Side{Link: link, Settings: set, Client: from}, To: preview.Side{Link: target, Client: to}}.OwnTopics(ctx)
+	return do(ctx, preview.Move{Image: img, From: preview.Side{Link: link, Settings: set, Client: from}, To: preview.Side{Link: target, Client: to}})
+}
+
+// succeed lets the two new links of a pair take over from an earlier hawser, if the Kafkas have its undo (rule B6). It changes their records,
+// and returns the image with the new target.
+func (ls *Links) succeed(ctx context.Context, img *meta.Image, all []*newLink) (*meta.Image, error) {
+	made := all[0]
+	target := new(*img.Links[img.LinkIDs[stored.TargetName(made.rec)]])
+	var refusal error
+	err := ls.withBothKafkas(ctx, img, made.rec, target, func(ctx context.Context, both preview.Move) error {
+		earlier, err := both.Predecessor(ctx)
+		if earlier == nil {
+			return err
+		}
+		if len(all) == 1 {
+			refusal = badRequest("The link was not created, because the Kafkas have the undo of an earlier link with this name. To take over from it, "+
+				"delete the link '%s', and give its connection to this command with --target-bootstrap-server.", target.Name)
+			return nil
+		}
+		if earlier.TargetIsLive {
+			*made.rec, *target = *settings.WithConnectionOf(made.rec, target), *settings.WithConnectionOf(target, made.rec)
+			made.rec.Swapped = true
+			both.From.Client, both.To.Client = both.To.Client, both.From.Client
+		}
+		live := settings.SourceOf(made.rec).Label()
+		release := shellword.Command("hawser link release", made.rec.Name, "--source-bootstrap-server", made.rec.Configs[settings.KeyBootstrap])
+		if earlier.Fence != "" {
+			refusal = &Error{Kind: BadRequest, Text: fmt.Sprintf("The link was not created, because an earlier hawser has fenced %s for a switch that "+
+				"it has not finished. That Kafka is still the live one.", live), Hint: "Open it, and then repeat this command:\n  " + release}
+			return nil
+		}
+		if len(earlier.Locked) > 0 {
+			made.warnings = append(made.warnings, fmt.Sprintf("The last switch has left these topics locked on %s: %s. To open them, run '%s'.", live,
+				some(earlier.Locked), release))
+		}
+		target.Owners = earlier.Owners
+		made.rec.Pair, err = both.Succeed(ctx, earlier, ls.broker.NewID(), fence.UndoName(ls.broker.NewID()))
+		return err
+	})
 	if err != nil {
-		return unreachable(doing, err)
+		return nil, unreachable("read what an earlier hawser may have left", err)
+	}
+	if refusal != nil || len(all) == 1 {
+		return img, refusal
+	}
+	all[1].rec = target
+	return img.With([]meta.Change{meta.PutLink(target)})
+}
+
+func (ls *Links) refuseOwnTopics(ctx context.Context, img *meta.Image, link *meta.Link) error {
+	var own preview.OwnTopics
+	err := ls.withBothKafkas(ctx, img, link, img.Links[img.LinkIDs[stored.TargetName(link)]], func(ctx context.Context, both preview.Move) (err error) {
+		own, err = both.OwnTopics(ctx)
+		return err
+	})
+	if err != nil {
+		return unreachable("read the topics of the standby", err)
 	}
 	if len(own.Topics) == 0 {
 		return nil

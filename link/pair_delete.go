@@ -1,6 +1,7 @@
 package link
 
 import (
+	"context"
 	"fmt"
 
 	"github.com/hawserio/hawser/config"
@@ -47,4 +48,21 @@ func fencesOldKafka(link *meta.Link) error {
 	return &Error{Kind: InUse, Text: fmt.Sprintf("Cluster link '%s' cannot be deleted: its fence keeps producers out of the Kafka that was live before.", link.Name),
 		Hint: "To let both Kafkas accept writes, run '" + shellword.Command("hawser link unfence", link.Name) + "', and try again. To keep the fence, use " +
 			"'hawser link delete --with-live-mirrors' or force=true in REST. In both cases, hawser's own copies then accept writes."}
+}
+
+// dropUndos removes the undos that only say which Kafka is live. Otherwise, a later link with the same name would take them for true. img is from
+// before the deletion. A Kafka that does not answer keeps its undo, and so does each one of a pair that another hawser has taken over.
+func (d deletion) dropUndos(ctx context.Context, img *meta.Image) {
+	pair := d.link.Pair
+	if pair == nil || pair.Count == 0 || stored.PairEnd(d.link) != "" || stored.IsHidden(d.link) {
+		return
+	}
+	for _, link := range []*meta.Link{d.link, stored.TargetOf(img, d.link.ID)} {
+		if link == nil || d.ls.runner(link.ID) == nil {
+			continue
+		}
+		if err := d.ls.runner(link.ID).pushes.DropLiveUndo(ctx, pair); err != nil {
+			d.ls.env.Logger.Warn("cannot delete the undo of a deleted link. Delete that topic yourself", "link", link.Name, "topic", pair.Undo, "error", err)
+		}
+	}
 }

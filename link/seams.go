@@ -59,8 +59,17 @@ func (c *creation) checkSeam(ctx context.Context, src Source, topic source.Topic
 	return nil
 }
 
-// mirrorCopies creates the mirror topics for those copies on a standby that auto-mirroring does not select. An operator had added them by hand.
+// mirrorCopies creates the mirror topics for those copies on a standby that auto-mirroring does not select, until ctx ends. An operator had added
+// them by hand.
 func (c *creation) mirrorCopies(ctx context.Context) {
+	for pause := time.Second; backoff.Sleep(ctx, pause); pause = min(2*pause, expireEvery) {
+		if _, isCutOff := c.remote.Blocked(); !isCutOff {
+			c.mirrorUnselected(ctx)
+		}
+	}
+}
+
+func (c *creation) mirrorUnselected(ctx context.Context) {
 	img, set := c.ls.env.Metadata.Image(), c.remote.Settings()
 	link := img.Links[c.id]
 	if link == nil || link.Pair == nil || set.Paused || stored.PairEnd(link) != "" {
@@ -73,7 +82,9 @@ func (c *creation) mirrorCopies(ctx context.Context) {
 	if len(names) == 0 || err != nil || stored.StepOf(img, c.id).Open() {
 		return
 	}
-	topics, _ := src.Topics(ctx, names) // the next look asks again
+	listing, cancel := context.WithTimeout(ctx, checkMax)
+	defer cancel()
+	topics, _ := src.Topics(listing, names) // the next look asks again
 	for _, t := range topics {
 		if t.Err != nil {
 			continue

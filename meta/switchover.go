@@ -138,6 +138,9 @@ type Pair struct {
 	Overlaps   map[string]*Overlap `json:"overlaps,omitempty"`
 	// Copies has the topics of the standby that wait for a push to continue them, by name.
 	Copies map[string]*StandbyCopy `json:"copies,omitempty"`
+	// OldUndos and OldACLs are the fence that an earlier hawser has left on the standby. They go once the Copies are locked.
+	OldUndos []string `json:"old_undos,omitempty"`
+	OldACLs  []ACL    `json:"old_acls,omitempty"`
 }
 
 // PushWhole marks a failback, or a push to a standby, that switches together with all topics of its link.

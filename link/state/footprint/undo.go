@@ -74,6 +74,34 @@ type UndoTopic struct {
 	// retention that the guard of its link allows.
 	Incomplete bool `json:"incomplete,omitempty"`
 	Settled    bool `json:"settled,omitempty"`
+	// A later hawser needs these to continue the topic (rule B7). SourceID is that of the live Kafka's topic, and Differs says that both must be
+	// compared whole. Seam and Repaired are those of a meta.StandbyCopy that was not compared yet. The ranges are those of meta.Mirror.
+	SourceID     kafka.TopicID    `json:"source_id,omitzero"`
+	Differs      bool             `json:"differs,omitempty"`
+	Seam         *meta.Seam       `json:"seam,omitempty"`
+	Repaired     []kafka.Offset   `json:"repaired,omitempty"`
+	OnlyOnSource []meta.KeptRange `json:"only_on_source,omitempty"`
+	OnlyOnTarget []meta.KeptRange `json:"only_on_target,omitempty"`
+}
+
+// Copy returns what a later hawser stores of the topic. The standby had all records up to atMs, except in incomplete topics.
+func (u UndoTopic) Copy(atMs int64) *meta.StandbyCopy {
+	c := &meta.StandbyCopy{Repaired: u.Repaired, OnlyOnSource: u.OnlyOnSource, OnlyOnTarget: u.OnlyOnTarget, Lock: u.ACLs, Changed: u.Changed,
+		Temporary: u.Temporary, Unsettled: !u.Settled}
+	if u.Seam != nil && !u.Differs {
+		c.Seam = *u.Seam
+	} else if !u.Incomplete {
+		c.Seam.AtMs = atMs
+	}
+	c.Seam.SourceID, c.Seam.TargetID = u.SourceID, u.ID
+	return c
+}
+
+// uncompared returns the topic of an undo for a copy that no push has compared yet.
+func uncompared(c *meta.StandbyCopy) UndoTopic {
+	return UndoTopic{ID: c.Seam.TargetID, ACLs: c.Lock, Changed: c.Changed, Temporary: c.Temporary, Incomplete: true, Settled: !c.Unsettled,
+		SourceID: c.Seam.SourceID, Differs: c.Overlap != nil || c.Seam.Ends == nil, Seam: &c.Seam, Repaired: c.Repaired,
+		OnlyOnSource: c.OnlyOnSource, OnlyOnTarget: c.OnlyOnTarget}
 }
 
 // Final returns the changes that a release makes to the configs of the topic.
@@ -131,16 +159,23 @@ func (l Link) Undo(carried func(*meta.Push) map[string]string) Undo {
 	}
 	u.Pair = l.Pair()
 	if u.Pair != nil {
-		u.Name = stored.PairOver(l.Image, l.ID).Name
+		owner := stored.PairOver(l.Image, l.ID)
+		u.Name = owner.Name
+		for name, c := range owner.Pair.Copies {
+			if !owner.Pair.Switched {
+				u.Topics[name] = uncompared(c)
+			}
+		}
 	}
 	copied := aclplan.IndexACLs(Copied(l.Image, l.ID))
 	for _, p := range l.Locking() {
 		name, merged := p.Target.Name, p.Merged()
+		entry := u.Topics[name]
 		u.Topics[name] = UndoTopic{ID: p.Target.ID, ACLs: With(u.Topics[name].ACLs, stored.PlanACLs(p.Target.Lock)...), Changed: p.Target.Changed,
 			Temporary: merged.Temporary, Carried: carried(p), Fillers: StaysLocked(p),
 			Purged: MayEndWithFillers(p), Contested: merged.LiveWins && merged.Contested && !p.Standby.Repaired}
 		if stored.PolicyOf(p).Final {
-			u.Topics[name] = ofPair(u.Topics[name], p, copied.Of(name))
+			u.Topics[name] = ofPair(u.Topics[name], p, copied.Of(name)).continuing(entry, l.Image.Mirrors[p.Topic])
 		}
 		if Locks(p) {
 			put(&u.Principals, p.Login, p.Principal)
@@ -155,9 +190,20 @@ func (l Link) Undo(carried func(*meta.Push) map[string]string) Undo {
 // ofPair completes the topic of a pair. A copied ACL that equals one of the lock belongs to the applications, so a release must leave it.
 func ofPair(t UndoTopic, p *meta.Push, copied []aclplan.ACL) UndoTopic {
 	t.ACLs = With(nil, aclplan.WithoutACLs(stored.PlanACLs(t.ACLs), copied)...)
-	t.Incomplete = stored.InFirstCopy(p) || p.Error != ""
+	t.Incomplete = stored.InFirstCopy(p) || p.Error != "" || len(p.Parts) == 0
 	t.Settled = p.Merged().Settled
 	return t
+}
+
+// continuing adds what a later hawser needs. entry is zero unless the copy waits for its comparison. m is nil for a topic whose deletion waits.
+func (u UndoTopic) continuing(entry UndoTopic, m *meta.Mirror) UndoTopic {
+	if entry.ID == u.ID {
+		u.Seam, u.Repaired, u.Differs = entry.Seam, entry.Repaired, entry.Differs
+	}
+	if m != nil {
+		u.SourceID, u.OnlyOnSource, u.OnlyOnTarget, u.Differs = m.SourceTopicID, m.OnlyOnSource, m.OnlyOnTarget, u.Differs || m.Overlap != nil
+	}
+	return u
 }
 
 // StaysLocked reports whether a release must leave the topic of a push closed, because its consumers could get fillers (rule F12).

@@ -64,5 +64,6 @@ func PairEnd(link *meta.Link) string {
 		cause = "The standby was made live with 'hawser link release'."
 	}
 	return cause + " This hawser changes nothing there, and has not fenced the source for that, so keep applications on only one Kafka. " +
-		"Save the records that you need from the mirror topics, and then run '" + shellword.Command("hawser link delete", link.Name, "--with-live-mirrors") + "'."
+		"Save the records that you need from the mirror topics, and then run '" + shellword.Command("hawser link delete", link.Name, "--with-live-mirrors") +
+		"'. If no other hawser is in charge, create the link again on a hawser without these topics. It finds out which Kafka is live."
 }

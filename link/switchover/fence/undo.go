@@ -133,6 +133,7 @@ func (k *Keeper) deleteUndo(ctx context.Context, c connection, name string) erro
 }
 
 // EndUndo removes the undo when the last failbacks have restored their source. It reports whether they may end, and what their operator must do.
+// The undo of a Kafka that a switch has made live stays without its topics, so that a later hawser knows of that switch (rule B6).
 func (k *Keeper) EndUndo(ctx context.Context, ending []*meta.Push) (ends bool, advice string) {
 	l, name := k.view(), footprint.UndoOf(ending)
 	users := func(list []*meta.Push) int {
@@ -142,11 +143,22 @@ func (k *Keeper) EndUndo(ctx context.Context, ending []*meta.Push) (ends bool, a
 	if name == "" || stored.LinkFence(l.Image, k.Link) != nil || stored.Released(l.Image, k.Link) || users(l.Locking()) > users(ending) {
 		return true, ""
 	}
-	err := k.withLogins([]string{ending[0].Login}, func(c connection) error { return k.deleteUndo(ctx, c, name) })
+	pair := l.Pair()
+	hasBecomeLive := pair != nil && pair.Live == pair.Own && stored.StageOf(ending[0]).Opened()
+	err := k.withLogins([]string{ending[0].Login}, func(c connection) error {
+		if !hasBecomeLive {
+			return k.deleteUndo(ctx, c, name)
+		}
+		k.undo.journal = undo.Journal{}
+		return undo.LeaveLive(ctx, c.Target, name, undo.Link{Name: stored.PairOver(l.Image, k.Link).Name, Pair: pair}, k.Broker.Now())
+	})
 	if !k.noteUndo(k.Broker.Now(), err) {
 		return false, ""
 	}
 	k.noteUndo(k.Broker.Now(), nil) // the next undo gets its own time
+	if err != nil && hasBecomeLive {
+		return true, fmt.Sprintf("The undo '%s' on the target still lists the locks of the standby. Hawser could not change it: %v", name, err)
+	}
 	if err != nil && !ending[0].Failback {
 		return true, fmt.Sprintf("Delete topic '%s' on the target. Hawser could not: %v", name, err)
 	}

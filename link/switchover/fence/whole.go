@@ -66,10 +66,10 @@ func (k *Keeper) seesMarker(ctx context.Context, l footprint.Link, c footprint.C
 }
 
 // NewUndo returns a name that no application can foresee, and that no old release has marked.
-func (k *Keeper) NewUndo() string {
-	id := k.Broker.NewID()
-	return fmt.Sprintf("%s%x", topicplan.UndoPrefix, id[:8])
-}
+func (k *Keeper) NewUndo() string { return UndoName(k.Broker.NewID()) }
+
+// UndoName makes such a name of a random ID.
+func UndoName(id kafka.TopicID) string { return fmt.Sprintf("%s%x", topicplan.UndoPrefix, id[:8]) }
 
 // storeWhole gives the link its fence. Beside older brokers, or without the ACLs of the source, only its topics have theirs.
 func (p *pass) storeWhole(ctx context.Context) (err error) {

@@ -10,6 +10,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/state/topicplan"
+	"github.com/hawserio/hawser/meta"
 )
 
 // A standby can have topics of its own, such as those of its Kafka Connect, or MirrorMaker's copies. A switch would take them for topics of the
@@ -45,7 +46,7 @@ func (m Move) OnlyOnStandby(ctx context.Context) (only, ofBoth []string, _ error
 	for _, t := range there {
 		isSelected := m.From.Settings.AutoCreate.Enabled && Selects(m.From.Settings, t)
 		switch {
-		case !isSelected, isCopy[t.Name], kafka.IsInternal(t.Name), topicplan.Temporary(t.Name):
+		case !isSelected, isCopy[t.Name], isListed(m.From.Link, t), kafka.IsInternal(t.Name), topicplan.Temporary(t.Name):
 		case isLive[t.Name]:
 			ofBoth = append(ofBoth, t.Name)
 		default:
@@ -112,4 +113,10 @@ func everWritten(ctx context.Context, c source.Client, topics []string) (written
 		}
 	}
 	return slices.Compact(written), cmp.Or(errs...)
+}
+
+// isListed reports whether a topic of the standby is a copy that the link has taken over, and has no push for yet.
+func isListed(link *meta.Link, t source.Topic) bool {
+	c := stored.CopyOn(link, t.Name)
+	return c != nil && c.Seam.TargetID == t.ID
 }

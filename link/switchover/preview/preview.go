@@ -58,6 +58,9 @@ func (m Move) Plan(ctx context.Context) (none api.MovePlan, _ error) {
 	asked.MoveTerms = push.MoveTerms{Link: move.Name, TargetLink: target.Name, Acknowledged: set.Acknowledged, IsUpgraded: func() bool { return true }}
 	asked.IsPair = stored.IsPair(move)
 	asked.Start = mirrorStarts(img, from, move, set.StartSpec)
+	if move.Pair != nil {
+		m.continueCopies(&asked)
+	}
 	topics, taken, err := Topics(ctx, img, from, move, set)
 	if err != nil {
 		return none, fmt.Errorf("list the topics of the source cluster: %w", err)

@@ -4,11 +4,15 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/check/readiness"
 	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/state/pushplan"
+	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/explain"
+	"github.com/hawserio/hawser/link/switchover/push"
 	"github.com/hawserio/hawser/link/switchover/undo"
 	"github.com/hawserio/hawser/rest/api"
 )
@@ -22,6 +26,11 @@ func (m Move) addStandby(ctx context.Context, w moveWords, p *api.MovePlan) {
 		explain.Count(p.Topics, "topic"), explain.Count(p.Partitions, "partition"))
 	if !w.set.AutoCreate.Enabled {
 		p.Summary += " That is all that the source has. Only the topics that you mirror are protected."
+	}
+	if link.Pair != nil && m.Image.Links[link.ID] == nil {
+		p.Overview = slices.Insert(p.Overview, 0, line("Take over", "from an earlier hawser, which changes nothing from then on. Its undo says that %s "+
+			"is live. Hawser continues the copies on %s at their ends, with their locks: %s.", cmp.Or(w.from.Label(), "the source"),
+			cmp.Or(w.to.Label(), "the target"), explain.Count(len(link.Pair.Copies), "topic")))
 	}
 	const key = settings.KeyOffsetGap
 	switch gap := settings.OffsetGap(link); {
@@ -61,4 +70,18 @@ func (w moveWords) ifStandby(standby, move string) string {
 		return standby
 	}
 	return move
+}
+
+// continueCopies keeps the topics that the standby has already out of the review, and their history out of the costs.
+func (m Move) continueCopies(asked *push.MoveAsked) {
+	copies, startOfNew := m.From.Link.Pair.Copies, asked.Start
+	for name := range copies {
+		asked.Begun[name] = true
+	}
+	asked.Start = func(ctx context.Context, tp kafka.TopicPartition, b pushplan.Bounds) (kafka.Offset, error) {
+		if c := copies[tp.Topic]; c != nil {
+			return max(min(stored.SeamStart(&c.Seam, tp.Partition), b.Stable), b.Start), nil
+		}
+		return startOfNew(ctx, tp, b)
+	}
 }

@@ -23,6 +23,9 @@ func (r *Runner) EndsOnTarget(ctx context.Context, mirrors []stored.Mirror) (map
 	if problem, blocked := r.link.Blocked(); blocked {
 		return nil, errors.New(problem.Text)
 	}
+	if err := r.lookBeforeSwitch(ctx); err != nil {
+		return nil, err
+	}
 	target, err := r.leader.Connect(logins.Login{})
 	if err != nil {
 		return nil, err
@@ -33,7 +36,10 @@ func (r *Runner) EndsOnTarget(ctx context.Context, mirrors []stored.Mirror) (map
 	}
 	var parts []part
 	ends := map[kafka.TopicID][]kafka.Offset{}
-	for _, j := range r.writingTo(mirrors) {
+	hasCopy := func(p *meta.Push) bool {
+		return mayHaveWritten(p) || stored.Running(p) && stored.ContinuesStandby(p) && !stored.StageOf(p).HoldsCommits()
+	}
+	for _, j := range r.pushesOf(mirrors, hasCopy) {
 		ends[j.Topic] = make([]kafka.Offset, j.topic.Partitions)
 		for p := range j.topic.Partitions {
 			parts = append(parts, part{j, p})
@@ -57,7 +63,7 @@ func (r *Runner) EndsOnTarget(ctx context.Context, mirrors []stored.Mirror) (map
 
 // AwaitLastWrites returns nil if no writer of some topics can send anything until the last cut of a failover has stopped its topic (rule B1).
 func (r *Runner) AwaitLastWrites(ctx context.Context, mirrors []stored.Mirror) error {
-	jobs := r.writingTo(mirrors)
+	jobs := r.pushesOf(mirrors, mayHaveWritten)
 	_, ranges := steps(jobs)
 	found, err := writer.RestsQuery.Await(ctx, r.leader, ranges, leaders.None{})
 	for _, j := range jobs {
@@ -68,11 +74,13 @@ func (r *Runner) AwaitLastWrites(ctx context.Context, mirrors []stored.Mirror) e
 	return err
 }
 
-// writingTo returns the pushes of some topics that may have written records. The jobs have only their stored state.
-func (r *Runner) writingTo(mirrors []stored.Mirror) (jobs []*job) {
+func mayHaveWritten(p *meta.Push) bool { return stored.StageOf(p).Writes() }
+
+// pushesOf returns the pushes of some topics that pass a test, which can get nil. The jobs have only their stored state.
+func (r *Runner) pushesOf(mirrors []stored.Mirror, test func(*meta.Push) bool) (jobs []*job) {
 	img := r.broker.Metadata.Image()
 	for _, m := range mirrors {
-		if rec := img.Pushes[meta.PushID(r.id, m.Topic.ID)]; stored.StageOf(rec).Writes() {
+		if rec := img.Pushes[meta.PushID(r.id, m.Topic.ID)]; test(rec) {
 			jobs = append(jobs, &job{Push: rec, topic: m.Topic})
 		}
 	}

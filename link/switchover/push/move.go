@@ -64,6 +64,9 @@ func (r *Runner) RunMove(ctx context.Context) {
 		if r.broker.Metadata.Image().Restore.Waits(r.id) {
 			continue
 		}
+		if err := r.keepCopies(ctx); err != nil && ctx.Err() == nil {
+			r.broker.Logger.Warn("cannot store that a topic of the standby waits for its next mirror topic", "link", r.name, "error", err)
+		}
 		if err := r.followMove(ctx); err != nil && ctx.Err() == nil {
 			r.broker.Logger.Warn("cannot store that the pushes of a move finish or end", "link", r.name, "error", err)
 		}
@@ -84,6 +87,8 @@ func (r *Runner) followed(img *meta.Image, old *meta.Push) *meta.Push {
 	m := img.Mirrors[old.Topic]
 	switch {
 	case stored.AwaitsDeletion(img, old) && !plant.On("standby-unlocked-by-deletion"):
+		return nil
+	case r.outlivesMirror(img, old):
 		return nil
 	case stored.HasLostMove(img, old):
 		rec.Error, rec.ErrorText = "", ""

@@ -136,12 +136,12 @@ func (s *MoveSurvey) readSource(ctx context.Context, from source.Client, asked M
 			return nil
 		}))
 	}
-	s.readSizes(ctx, from, whole)
+	s.readSizes(ctx, from, asked, whole)
 	return cmp.Or(err, ctx.Err())
 }
 
 // readSizes sets the bytes that the mirrors would copy. whole has how many offsets each topic has on the source.
-func (s *MoveSurvey) readSizes(ctx context.Context, from source.Client, whole []float64) {
+func (s *MoveSurvey) readSizes(ctx context.Context, from source.Client, asked MoveAsked, whole []float64) {
 	const most = 1 << 60 // the sizes come from outside
 	sizes, unknown := from.TopicBytes(ctx)
 	var sum int64
@@ -149,7 +149,10 @@ func (s *MoveSurvey) readSizes(ctx context.Context, from source.Client, whole []
 		t := &s.Topics[i]
 		bytes := float64(max(sizes[t.Name], 0))
 		if left := whole[i] - t.Offsets(); left > 0 {
-			bytes, s.LeftOut = bytes*t.Offsets()/whole[i], min(s.LeftOut+int64(min(left, most)), most)
+			bytes = bytes * t.Offsets() / whole[i]
+			if !asked.IsPair || !asked.Begun[t.Name] { // a standby has the older records already
+				s.LeftOut = min(s.LeftOut+int64(min(left, most)), most)
+			}
 		}
 		if unknown != nil || t.Tiered {
 			bytes = max(bytes, t.Sample.Bytes*t.Offsets()/float64(max(t.Sample.Offsets, 1)))

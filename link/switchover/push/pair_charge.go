@@ -1,40 +1,183 @@
 package push
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"time"
 
+	"github.com/hawserio/hawser/internal/backoff"
+	"github.com/hawserio/hawser/internal/plant"
+	"github.com/hawserio/hawser/internal/shellword"
+	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/logins"
+	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/footprint"
+	"github.com/hawserio/hawser/link/state/pushplan"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/switchover/fence"
 	"github.com/hawserio/hawser/link/switchover/undo"
+	"github.com/hawserio/hawser/meta"
 )
 
-// CheckInCharge reads the undo on the standby before a deletion. It returns an error if that Kafka was released, or if another hawser has taken
-// it over (rule B6). Any goroutine may call it. The runner's own watch then ends the pair.
+// A successor uses the same ACLs as its predecessor, so locks cannot say which hawser is in charge of a pair. The undos do (rule B6). This file has
+// the looks at them that do not belong to a step, and what a successor does about the fence of its predecessor.
+
+// CheckInCharge returns nil if neither the undo nor a release shows that this cluster must leave the standby alone. Otherwise, it ends the pair.
+// Any goroutine can call it, and must do so before it deletes a topic there.
 func (r *Runner) CheckInCharge(ctx context.Context) error {
 	img := r.broker.Metadata.Image()
-	link := r.pairLink()
-	if link == nil || link.Pair == nil {
-		return errors.New("the link has no undo on a standby")
+	own, link := r.fences.View(img).Pair(), r.pairLink()
+	if why := stored.PairEnd(link); why != "" {
+		return errcode.Invalid(why)
+	}
+	if own == nil || link == nil || link.Pair == nil {
+		return nil
 	}
 	target, err := r.leader.Connect(logins.Login{})
 	if err != nil {
 		return err
 	}
-	name := link.Pair.Undo
-	found, errMarker := target.Describe(ctx, []string{undo.Marker(name)})
-	authority, errAuthority := undo.ReadAuthority(ctx, target)
-	u, errUndo := undo.Read(ctx, target, name)
-	if undo.Refused(errUndo) { // a standby that gives hawser no undo has none of another hawser either
-		errUndo = nil
+	isReleased, err := undo.IsBeingReleased(ctx, target, link.Pair.Undo)
+	isReleased = isReleased && !plant.On("release-unseen")
+	if err == nil && !isReleased {
+		var other *footprint.UndoPair
+		if other, err = r.overruling(ctx, target, link.Pair.Undo); other == nil {
+			return err
+		}
 	}
-	if err := errors.Join(errMarker, errAuthority, errUndo); err != nil {
-		return fmt.Errorf("read who is in charge of the standby: %w", err)
+	if err == nil {
+		err = r.storeEnd(ctx, isReleased)
+		r.hurry() // the next step ends the pushes
 	}
-	isReleased := authority.Releases(name, found[undo.Marker(name)].Exists)
-	if isReleased || u.Vouched && u.Pair.Overrules(footprint.Link{Image: img, ID: r.id}.Pair()) {
-		return errors.New("the standby was released, or another hawser is in charge of it")
+	return cmp.Or(err, errcode.Invalid(stored.PairEnd(r.pairLink())))
+}
+
+// overruling returns what the standby's undo says if that overrules this cluster, and otherwise nil.
+func (r *tracker) overruling(ctx context.Context, target source.Target, name string) (*footprint.UndoPair, error) {
+	return r.undoWatch.Pair(ctx, target, name, func(p *footprint.UndoPair) bool {
+		return p.Overrules(r.fences.View(r.broker.Metadata.Image()).Pair()) // a switch may have raised the count meanwhile
+	})
+}
+
+// watchCharge runs until ctx ends. A step that waits for a slow broker looks at nothing, while the leaders go on writing. And a successor that
+// appears while this hawser runs causes no error that would make a step look.
+func (r *Runner) watchCharge(ctx context.Context) {
+	var lookedAt time.Time
+	for backoff.Sleep(ctx, undo.WatchEvery/2) {
+		img, now := r.broker.Metadata.Image(), r.broker.Now()
+		r.mu.Lock()
+		isStepLate := now.Sub(r.standby.watchedAt) >= undo.WatchEvery+restFollowed
+		r.mu.Unlock()
+		isDue := now.Sub(lookedAt) >= undoEvery || isStepLate && now.Sub(lookedAt) >= undo.WatchEvery
+		if _, isCutOff := r.link.Blocked(); !isDue || isCutOff || r.pairLink() == nil || img.Restore.Waits(r.id) {
+			continue
+		}
+		lookedAt = now
+		if slices.ContainsFunc(r.fences.View(img).Locking(), func(p *meta.Push) bool { return !stored.StageOf(p).Opened() }) {
+			bounded, cancel := context.WithTimeout(ctx, undo.WatchEvery)
+			_ = r.CheckInCharge(bounded) // the steps show the problems of the standby
+			cancel()
+		}
+	}
+}
+
+// lookBeforeSwitch returns an error only if the pair has ended. An undo that has no leader must not stop a failover.
+func (r *Runner) lookBeforeSwitch(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, undo.WatchEvery)
+	defer cancel()
+	if err := r.CheckInCharge(ctx); r.standby.pairHasEnded() {
+		return err
 	}
 	return nil
+}
+
+// heedSource is for the link that mirrors the live Kafka of a pair, before it changes its fence there. A hawser from a backup may have missed the
+// reversal, and even the switch back. Its fence would then close a standby that is not its own, or the live Kafka.
+func (r *standby) heedSource(ctx context.Context, target source.Target, link *meta.Link) error {
+	pair := link.Pair
+	if pair == nil || !stored.IsPair(link) || stored.IsReplaced(link) || !stored.StepOf(r.broker.Metadata.Image(), r.id).Open() {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, undo.WatchEvery)
+	defer cancel()
+	own := &footprint.UndoPair{ID: pair.ID, Count: pair.Count}
+	other, _ := r.undoWatch.Pair(ctx, target, pair.Undo, func(p *footprint.UndoPair) bool { // an undo without a leader must not keep the source open
+		wasReversed := pair.Switched && p.Count == pair.Count && p.Live != p.Own
+		return p.Overrules(own) || wasReversed
+	})
+	if other == nil {
+		return nil
+	}
+	return cmp.Or(r.storeEnd(ctx, false), errUnlocked)
+}
+
+// refuseOtherPair keeps a link that was created without a look at the Kafkas from beginning a second pair with the same name.
+func (e *execution) refuseOtherPair(ctx context.Context, link *meta.Link) error {
+	target, err := e.leader.Connect(logins.Login{})
+	if err != nil {
+		return err
+	}
+	list, err := undo.OfLink(ctx, target, link.Name)
+	clusters := []string{link.RemoteClusterID, e.broker.Metadata.Image().Links[e.id].RemoteClusterID}
+	if slices.ContainsFunc(list, func(u undo.Undo) bool { return u.Pair != nil && slices.Contains(clusters, u.Pair.Live) }) {
+		return errcode.Invalid(fmt.Sprintf("The target has the undo of an earlier link '%s', and may be live. To take over from that link, run '%s', "+
+			"delete hawser's copies of the topics, and create the link again while both Kafkas answer.", link.Name,
+			shellword.Command("hawser link delete", link.Name, "--with-live-mirrors")))
+	}
+	return err
+}
+
+// liftOldFence removes the fence that a predecessor had set on the standby, once each copy has a lock. It reports whether none is left.
+func (r *preparer) liftOldFence(ctx context.Context, target source.Target) (isGone bool, _ error) {
+	link := r.pairLink()
+	if link == nil || link.Pair == nil || len(link.Pair.OldUndos) == 0 {
+		return true, nil
+	}
+	img, locked := r.broker.Metadata.Image(), 0
+	for _, p := range stored.PushesOver(img, r.id) {
+		if stored.Running(p) && stored.StageOf(p) != pushplan.Locking && stored.CopyOn(link, p.Target.Name) != nil {
+			locked++
+		}
+	}
+	// A topic that cannot be mirrored must not keep all others unprotected. It keeps its own entries of the fence.
+	if locked < len(link.Pair.Copies) && r.broker.Now().Sub(time.UnixMilli(link.CreatedMs)) < fence.AwayAfter {
+		return false, nil
+	}
+	own := stored.Locks(img, r.id)
+	err := target.DeleteACLs(ctx, slices.DeleteFunc(stored.PlanACLs(link.Pair.OldACLs), func(a aclplan.ACL) bool { return own[a] }))
+	for _, name := range link.Pair.OldUndos {
+		if err == nil {
+			err = undo.Drop(ctx, target, name, r.broker.Now())
+		}
+	}
+	if err != nil {
+		return false, fmt.Errorf("lift the fence of the earlier hawser: %w", err)
+	}
+	for _, j := range r.locking(img) { // a lock may have relied on it
+		j.live.lockedAt = time.Time{}
+	}
+	return false, r.changePair(ctx, func(p *meta.Pair) { p.OldUndos, p.OldACLs = nil, nil })
+}
+
+// DropLiveUndo deletes the undo of a pair on the other cluster of this link, if it has nothing to undo, and is not a successor's.
+func (r *Runner) DropLiveUndo(ctx context.Context, pair *meta.Pair) error {
+	if problem, isCutOff := r.link.Blocked(); isCutOff {
+		return errors.New(problem.Text)
+	}
+	ctx, cancel := context.WithTimeout(ctx, pairUndoMax)
+	defer cancel()
+	target, err := r.leader.Connect(logins.Login{Configs: settings.Admin(r.broker.Metadata.Image().Links[r.id])})
+	if err != nil {
+		return err
+	}
+	u, err := undo.Read(ctx, target, pair.Undo)
+	if err != nil || u.Pair == nil || len(u.Topics) > 0 || u.Pair.Overrules(&footprint.UndoPair{ID: pair.ID, Count: pair.Count}) {
+		return err
+	}
+	return undo.Drop(ctx, target, pair.Undo, r.broker.Now())
 }

@@ -10,7 +10,9 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/logins"
+	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/footprint"
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
@@ -198,4 +200,42 @@ func (r *Runner) forgetCopies(ctx context.Context) error {
 		p.Copies = maps.Clone(p.Copies)
 		maps.DeleteFunc(p.Copies, func(name string, _ *meta.StandbyCopy) bool { return done[name] })
 	})
+}
+
+// outlivesMirror reports whether an operator has deleted only hawser's copy of a topic, so that auto-mirroring creates it again. The standby's
+// topic then stays a copy, and keeps its lock.
+func (r *Runner) outlivesMirror(img *meta.Image, p *meta.Push) bool {
+	if !stored.PolicyOf(p).Final || img.Topics[p.Topic] != nil || !stored.Running(p) || stored.StageOf(p).HoldsCommits() {
+		return false
+	}
+	pair := stored.MoveOver(img, r.id)
+	if pair == nil || pair.Pair == nil || p.Target.ID.IsZero() || footprint.StaysLocked(p) || stored.AwaitsCommand(p) || stored.StepOf(img, pair.ID).Open() {
+		return false
+	}
+	set, err := settings.Read(pair.Name, settings.All(pair))
+	return err == nil && set.AutoCreate.Enabled && set.AutoCreate.Filters.Match(p.Target.Name)
+}
+
+// keepCopies turns the pushes of such topics into entries of meta.Pair.Copies.
+func (r *Runner) keepCopies(ctx context.Context) error {
+	for _, rec := range stored.PushesOver(r.broker.Metadata.Image(), r.id) {
+		if !r.outlivesMirror(r.broker.Metadata.Image(), rec) {
+			continue
+		}
+		err := r.broker.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
+			p := img.Pushes[rec.ID()]
+			if p == nil || !r.outlivesMirror(img, p) {
+				return nil, nil
+			}
+			link := *stored.MoveOver(img, r.id)
+			link.Pair = new(*link.Pair)
+			link.Pair.Copies = with(maps.Clone(link.Pair.Copies), p.Target.Name, &meta.StandbyCopy{Seam: meta.Seam{TargetID: p.Target.ID},
+				Lock: p.Target.Lock, Changed: p.Target.Changed, Temporary: p.Merged().Temporary, Unsettled: !p.Merged().Settled})
+			return []meta.Change{meta.PutLink(&link), meta.DeletePush(p)}, nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -34,6 +34,9 @@ import (
 // matchStandby returns the jobs that can go on with their check. Those that continue a topic have passed their comparison, and know its end.
 func (r *preparer) matchStandby(ctx context.Context, target source.Target, jobs []*job) ([]*job, error) {
 	continuing, ready := split(jobs, func(j *job) bool { return stored.ContinuesStandby(j.Push) })
+	if isGone, err := r.liftOldFence(ctx, target); !isGone {
+		return nil, err
+	}
 	if len(continuing) == 0 {
 		return ready, nil
 	}

@@ -34,10 +34,18 @@ type pairUndo struct {
 // pairLink returns the link that the operator commands, if this one leads to its standby, and otherwise nil.
 func (r *tracker) pairLink() *meta.Link { return stored.PairOver(r.broker.Metadata.Image(), r.id) }
 
+// ownerOfPair is pairLink that also works for the link which the operator commands.
+func (r *tracker) ownerOfPair(img *meta.Image) *meta.Link {
+	if link := img.Links[r.id]; stored.IsPair(link) {
+		return link
+	}
+	return stored.PairOver(img, r.id)
+}
+
 // changePair stores a change of the record of the pair. change gets the zero value if there is none yet.
 func (r *tracker) changePair(ctx context.Context, change func(*meta.Pair)) error {
 	err := r.broker.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
-		link := stored.PairOver(img, r.id)
+		link := r.ownerOfPair(img)
 		if link == nil {
 			return nil, fmt.Errorf("link '%s' leads to no standby any more", r.name)
 		}
@@ -65,6 +73,9 @@ func (e *execution) joinPair(ctx context.Context, list []candidate) error {
 		return nil
 	}
 	if link.Pair == nil {
+		if err := e.refuseOtherPair(ctx, link); err != nil {
+			return err
+		}
 		first := meta.Pair{ID: e.broker.NewID(), Undo: e.fences.NewUndo()}
 		err := e.changePair(ctx, func(p *meta.Pair) {
 			if p.Undo == "" { // another command may have been faster

@@ -33,7 +33,8 @@ func (r *standby) pairHasEnded() bool { return stored.PairEnd(r.pairLink()) != "
 func (r *standby) watchPair(ctx context.Context, img *meta.Image, jobs []*job) error {
 	now, name := r.broker.Now().Round(0), r.undoName(img) // the monotonic clock stops with a suspended machine
 	onlyOpens := !slices.ContainsFunc(recordsOf(jobs), func(p *meta.Push) bool { return !stored.Handed(p) || !stored.MayOpen(img, p) })
-	if name == "" || onlyOpens || now.Sub(r.watchedAt) < undo.WatchEvery {
+	discards := slices.ContainsFunc(jobs, func(j *job) bool { return j.stage() == pushplan.Canceling && j.Merged().Discards })
+	if name == "" || onlyOpens || now.Sub(r.watchedAt) < undo.WatchEvery && !discards {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, watchMax)
@@ -57,7 +58,8 @@ func (r *standby) watchPair(ctx context.Context, img *meta.Image, jobs []*job) e
 			return cmp.Or(r.EndPair(ctx, true), errUnlocked)
 		}
 	}
-	if wasAway && r.isOverruled(ctx, target, img) {
+	deletes := slices.ContainsFunc(jobs, func(j *job) bool { return j.stage() == pushplan.Canceling })
+	if (wasAway || deletes) && r.isOverruled(ctx, target, img) {
 		return cmp.Or(r.EndPair(ctx, marker), errUnlocked)
 	}
 	r.mu.Lock()
@@ -71,8 +73,8 @@ func (r *standby) watchPair(ctx context.Context, img *meta.Image, jobs []*job) e
 func (r *standby) isOverruled(ctx context.Context, target source.Target, img *meta.Image) bool {
 	ctx, cancel := context.WithTimeout(ctx, pairUndoMax)
 	defer cancel()
-	u, err := undo.Read(ctx, target, r.undoName(img))
-	return err == nil && u.Vouched && u.Pair.Overrules(r.fences.View(img).Pair())
+	other, _ := r.overruling(ctx, target, r.undoName(img))
+	return other != nil
 }
 
 // heedPair gets the ACLs from which the keeper is about to repair the locks. A topic whose lock has just gone gets the same look as after an
@@ -119,6 +121,16 @@ func (r *standby) EndPair(ctx context.Context, released bool) error {
 	if r.pairHasEnded() {
 		return nil
 	}
+	if err := r.storeEnd(ctx, released); err != nil {
+		return err
+	}
+	return r.discardPushes(ctx) // at once, because the leaders go on writing until then
+}
+
+func (r *tracker) storeEnd(ctx context.Context, released bool) error {
+	if img := r.broker.Metadata.Image(); stored.PairEnd(r.ownerOfPair(img)) != "" {
+		return nil
+	}
 	if err := r.changePair(ctx, func(p *meta.Pair) { p.EndedMs, p.Released = r.broker.Now().UnixMilli(), released }); err != nil {
 		return err
 	}
@@ -126,7 +138,7 @@ func (r *standby) EndPair(ctx context.Context, released bool) error {
 	if link := r.pairLink(); link != nil && released && r.broker.Audit != nil {
 		r.broker.Audit(event.AuditEntry{Verb: "source-released", Link: link.Name})
 	}
-	return r.discardPushes(ctx) // at once, because the leaders go on writing until then
+	return nil
 }
 
 // discardPushes ends the pushes of a pair that has ended. What they have left on the standby is no longer theirs to remove.

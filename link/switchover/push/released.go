@@ -100,6 +100,11 @@ func (r *standby) Heed(ctx context.Context, target source.Target, seen undo.Auth
 	if r.pairLink() != nil {
 		return r.heedPair(ctx, img, seen)
 	}
+	if link := img.Links[r.id]; link != nil {
+		if err := r.heedSource(ctx, target, link); err != nil {
+			return err
+		}
+	}
 	step, name := stored.StepOf(img, r.id), r.undoName(img)
 	switch marked, copies := seen.Releases(name, false), len(r.locking(img)) > 0; {
 	case !step.Open() || step == pushplan.StepOpening || stored.Released(img, r.id) || plant.On("release-unseen"):

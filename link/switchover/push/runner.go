@@ -153,6 +153,7 @@ func (r *Runner) Run(ctx context.Context) {
 	beside.Go(func() { r.besideSteps(ctx) })
 	beside.Go(func() { r.extraRounds(ctx) })
 	beside.Go(func() { r.cuts.Run(ctx) })
+	beside.Go(func() { r.watchCharge(ctx) })
 	r.fences.Begin(ctx)
 	for ctx.Err() == nil {
 		step, cancel := context.WithCancel(ctx)

@@ -23,6 +23,7 @@ import (
 	"github.com/hawserio/hawser/link/switchover/carry"
 	"github.com/hawserio/hawser/link/switchover/fence"
 	"github.com/hawserio/hawser/link/switchover/outage"
+	"github.com/hawserio/hawser/link/switchover/undo"
 	"github.com/hawserio/hawser/link/switchover/writer"
 	"github.com/hawserio/hawser/meta"
 )
@@ -39,16 +40,17 @@ type tracker struct {
 	// Blind is clients.Arrivals.Blind, or nil.
 	Blind func(context.Context, []kafka.TopicID) (map[kafka.TopicID]string, error)
 
-	broker *local.Broker
-	leader *writer.Leader
-	cuts   *standing.Cutter
-	pair   pairWatch
-	fences *fence.Keeper
-	groups carry.Groups
-	access carry.Access
-	link   Link
-	id     kafka.TopicID // the link's
-	name   string        // the link's
+	broker    *local.Broker
+	leader    *writer.Leader
+	cuts      *standing.Cutter
+	pair      pairWatch
+	undoWatch undo.Watch
+	fences    *fence.Keeper
+	groups    carry.Groups
+	access    carry.Access
+	link      Link
+	id        kafka.TopicID // the link's
+	name      string        // the link's
 
 	// Used by Step alone:
 	busy              bool      // there is more to do at once

@@ -35,8 +35,9 @@ type Cluster interface {
 // Found is what a source has of undos.
 type Found struct {
 	Undos []Undo // that have something to undo
-	// Released has the names of the links for which the cluster was a standby until a release.
+	// Released has the names of the links for which the cluster was a standby until a release or a switch. Live has their undos.
 	Released []string
+	Live     []Undo
 	// Unread names the first topic that cannot be read although an ACL names it, and Doubt another one. Any application may have created that.
 	Unread, Doubt error
 }
@@ -66,7 +67,7 @@ func Find(ctx context.Context, target source.Target, topics []source.Topic, stra
 		} else if len(u.Topics) > 0 {
 			found.Undos = append(found.Undos, u)
 		} else if u.Vouched && u.Pair != nil {
-			found.Released = append(found.Released, u.Name)
+			found.Released, found.Live = append(found.Released, u.Name), append(found.Live, u)
 		}
 	}
 	return found, nil
@@ -158,27 +159,11 @@ func (u Release) Finish(ctx context.Context, c Cluster) error {
 	if incomplete != nil {
 		return fmt.Errorf("the topics are unlocked, but some changes have failed: %w", incomplete)
 	}
-	if u.Pair != nil && u.countRelease(ctx, c) == nil { // otherwise, the marks suffice
+	// The undo of a pair stays, and says with a higher count that this Kafka is live (rule B6). If that fails, the marks suffice.
+	if u.Pair != nil && LeaveLive(ctx, c, u.Topic, Link{Name: u.Name, Pair: u.Pair.Released()}, time.Now()) == nil {
 		return nil
 	}
 	return Drop(ctx, c, u.Topic, time.Now())
-}
-
-// countRelease leaves only the record in the undo of a pair which says that this Kafka is live, with a higher count (rule B6).
-func (u Undo) countRelease(ctx context.Context, c Cluster) error {
-	authority, err := ReadAuthority(ctx, c)
-	if err == nil {
-		err = c.DeleteACLs(ctx, denials(authority.ACLs, u.Topic))
-	}
-	if err != nil {
-		return err
-	}
-	link := Link{Version: Version, Name: u.Name, Pair: u.Pair.Released()}
-	j := &Journal{Topic: u.Topic}
-	if exists, err := j.load(ctx, c); !exists {
-		return err
-	}
-	return j.Set(ctx, c, time.Now(), "", map[string]any{KeyLink: link})
 }
 
 // restoreTopics removes fillers, and sets the final configs. It returns those that were accepted.

@@ -1,0 +1,180 @@
+package preview
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/check/stranded"
+	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/footprint"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/switchover/undo"
+	"github.com/hawserio/hawser/meta"
+)
+
+// Hawser can be lost with its disk. The same 'link create' then finds the undos of its predecessor on both Kafkas. The one with the highest count
+// says which Kafka is live, and that of the standby lists its copies, with their locks and temporary configs (rule B6). This file reads them.
+
+// Predecessor is what an earlier hawser has left of a link.
+type Predecessor struct {
+	// TargetIsLive says that the two links must swap their connections.
+	TargetIsLive bool
+	// Fence is the undo of a fence on the live Kafka, or "". Locked has the topics that a switch has not opened there.
+	Fence  string
+	Locked []string
+	Owners *meta.Owners
+
+	newest            undo.Undo
+	onLive, onStandby []undo.Undo
+}
+
+// Predecessor returns nil if no undo is about these two Kafkas. The typed source is live then.
+func (m Move) Predecessor(ctx context.Context) (*Predecessor, error) {
+	name, clusters := m.From.Link.Name, []string{m.From.Link.RemoteClusterID, m.To.Link.RemoteClusterID}
+	p := &Predecessor{}
+	var err error
+	if p.onStandby, err = undo.OfLink(ctx, m.To.Client, name); err != nil {
+		return nil, fmt.Errorf("the target: %w", err)
+	}
+	if p.onLive, err = undo.OfLink(ctx, m.From.Client, name); err != nil {
+		return nil, fmt.Errorf("the source: %w", err)
+	}
+	pairs := slices.DeleteFunc(slices.Concat(p.onStandby, p.onLive), func(u undo.Undo) bool {
+		return u.Pair == nil || !slices.Contains(clusters, u.Pair.Live) || !slices.Contains(clusters, u.Pair.Own)
+	})
+	if len(pairs) == 0 {
+		return nil, nil
+	}
+	slices.SortStableFunc(pairs, func(a, b undo.Undo) int { // with the same count, the standby's undo is the newer one
+		return cmp.Or(cmp.Compare(b.Pair.Count, a.Pair.Count), cmp.Compare(rank(b), rank(a)))
+	})
+	p.newest, p.TargetIsLive = pairs[0], pairs[0].Pair.Live == m.To.Link.RemoteClusterID
+	for _, u := range pairs {
+		_ = u //OWNERS
+	}
+	if p.TargetIsLive {
+		p.onLive, p.onStandby = p.onStandby, p.onLive
+	}
+	for _, u := range p.onLive {
+		if u.Pair == nil {
+			p.Fence = u.Topic
+		} else {
+			p.Locked = append(p.Locked, slices.Sorted(maps.Keys(u.Topics))...)
+		}
+	}
+	return p, nil
+}
+
+func rank(u undo.Undo) int {
+	if u.Pair.Live == u.Pair.Own {
+		return 0
+	}
+	return 1
+}
+
+// Succeed returns the record with which a new link takes over. From is the live Kafka by now. id is new, and so is the name of an undo, which
+// counts only if the old one cannot be used again.
+func (m Move) Succeed(ctx context.Context, p *Predecessor, id kafka.TopicID, newUndo string) (*meta.Pair, error) {
+	pair := &meta.Pair{ID: id, Undo: p.newest.Topic, Count: p.newest.Pair.Count + 1}
+	for _, side := range []Side{m.From, m.To} {
+		wasReleased, err := undo.WasReleased(ctx, side.Client, pair.Undo)
+		if err != nil {
+			return nil, err
+		}
+		if wasReleased || len(p.Locked) > 0 { // a release may yet open those
+			pair.Undo = newUndo
+		}
+	}
+	var err error
+	if p.newest.Pair.Live == p.newest.Pair.Own {
+		pair.Copies, err = m.formerOriginals(ctx)
+	} else {
+		pair.Copies, err = m.listedCopies(ctx, p.newest)
+	}
+	for _, u := range p.onStandby {
+		if u.Topic != pair.Undo {
+			inherit(pair, u)
+		}
+	}
+	return pair, err
+}
+
+// inherit gives the pair another undo of its standby. That is mostly the one of the fence from the last switch.
+func inherit(pair *meta.Pair, u undo.Undo) {
+	rest := u.Locks
+	for name, t := range u.Topics {
+		if c := pair.Copies[name]; c != nil {
+			own := slices.DeleteFunc(stored.PlanACLs(t.ACLs), func(a aclplan.ACL) bool { return !slices.Contains(u.Locks, a) })
+			c.Lock, rest = footprint.With(c.Lock, own...), aclplan.WithoutACLs(rest, own)
+		}
+	}
+	pair.OldUndos, pair.OldACLs = append(pair.OldUndos, u.Topic), footprint.With(pair.OldACLs, rest...)
+}
+
+// formerOriginals is for a standby that was live until the last switch or release, and has not been continued since. Nothing says where that
+// switch has stopped, so its topics are compared whole.
+func (m Move) formerOriginals(ctx context.Context) (map[string]*meta.StandbyCopy, error) {
+	_, ofBoth, err := m.OnlyOnStandby(ctx)
+	if err != nil {
+		return nil, err
+	}
+	found, err := m.To.Client.Describe(ctx, ofBoth)
+	copies := map[string]*meta.StandbyCopy{}
+	for name, t := range found {
+		copies[name] = &meta.StandbyCopy{Seam: meta.Seam{TargetID: t.ID}}
+	}
+	return copies, err
+}
+
+// listedCopies returns the topics of the standby's undo.
+func (m Move) listedCopies(ctx context.Context, u undo.Undo) (map[string]*meta.StandbyCopy, error) {
+	found, err := m.To.Client.Describe(ctx, slices.Sorted(maps.Keys(u.Topics)))
+	if err != nil {
+		return nil, err
+	}
+	copies := map[string]*meta.StandbyCopy{}
+	var unread []kafka.TopicPartition
+	for name, t := range u.Topics {
+		c, there := t.Copy(u.AtMs), found[name]
+		copies[name] = c
+		if t.ID.IsZero() { // the predecessor was about to create it
+			c.Seam.TargetID = there.ID
+		}
+		isReadable := there.Exists && there.ID == t.ID && !slices.Contains(there.Denied, string(source.Read))
+		if !isReadable || c.Seam.Ends != nil || t.Differs || t.Fillers {
+			continue
+		}
+		c.Seam.Ends = make([]kafka.Offset, there.Partitions)
+		for p := range there.Partitions {
+			unread = append(unread, kafka.TopicPartition{Topic: name, Partition: p})
+		}
+	}
+	errs := make([]error, len(unread))
+	source.Waves{}.Run(ctx, len(unread), func(i int, open source.Open) {
+		tp, seam := unread[i], &copies[unread[i].Topic].Seam
+		remote, err := open(m.To.Client, tp, seam.TargetID, true)
+		if err == nil {
+			seam.Ends[tp.Partition], err = seamOf(remote)
+		}
+		errs[i] = err
+	})
+	return copies, cmp.Or(errs...)
+}
+
+// seamOf returns the seam at which a mirror topic begins with the last batch of records that the standby has.
+func seamOf(remote source.Partition) (kafka.Offset, error) {
+	bounds, err := remote.Bounds()
+	if err != nil {
+		return 0, err
+	}
+	last, err := stranded.Committed(remote, bounds.Start, bounds.Stable).LastBatch(nil)
+	if last.From == kafka.NoOffset {
+		return bounds.Start, err
+	}
+	return last.From + 1, err
+}

@@ -1,0 +1,157 @@
+package undo
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/kafka/batch"
+	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/footprint"
+)
+
+// Both Kafkas of a pair have an undo with the same name. That of the standby lists its copies and locks, and that of the live Kafka only says since
+// which switch it is live. A hawser reads them to learn whether it is still in charge, and a new one to take over (rule B6).
+
+// pairStrangersMax limits the undos that OfLink reads although no ACL names them. A Kafka without an authorizer has only such ones.
+const pairStrangersMax = 32
+
+// OfLink returns the undos of a link that an administrator of a Kafka has written, also those with nothing to undo.
+func OfLink(ctx context.Context, target source.Target, link string) ([]Undo, error) {
+	topics, err := target.Topics(ctx, nil)
+	if err != nil {
+		return nil, err
+	}
+	found, err := Find(ctx, target, topics, pairStrangersMax)
+	if err == nil {
+		err = found.Unread
+	}
+	return slices.DeleteFunc(append(found.Undos, found.Live...), func(u Undo) bool { return !u.Vouched || u.Name != link }), err
+}
+
+// WasReleased reports whether an undo has the marks of a release. They stay, so no later standby can use its name.
+func WasReleased(ctx context.Context, target source.Target, topic string) (bool, error) {
+	_, hasMarker, err := lookUp(ctx, target, Marker(topic))
+	if err != nil {
+		return false, err
+	}
+	authority, err := ReadAuthority(ctx, target)
+	return authority.Releases(topic, hasMarker), err
+}
+
+// IsBeingReleased is WasReleased for frequent looks. It reads the ACLs only if the marker topic exists.
+func IsBeingReleased(ctx context.Context, target source.Target, topic string) (bool, error) {
+	if _, hasMarker, err := lookUp(ctx, target, Marker(topic)); !hasMarker {
+		return false, err
+	}
+	return WasReleased(ctx, target, topic)
+}
+
+// lookUp needs one request, which any broker answers at once. A topic that the credentials may not see counts as missing.
+func lookUp(ctx context.Context, target source.Target, topic string) (id kafka.TopicID, exists bool, _ error) {
+	list, err := target.Topics(ctx, []string{topic})
+	if err != nil || len(list) == 0 {
+		return id, false, err
+	}
+	if err := list[0].Err; err != nil && kafka.CodeOf(err) != kafka.UnknownTopicOrPartition && !Refused(err) {
+		return id, false, err
+	}
+	return list[0].ID, list[0].Err == nil, nil
+}
+
+// LeaveLive removes all that a release would apply from the undo of a Kafka that has become live. A successor needs the rest.
+func LeaveLive(ctx context.Context, target source.Target, topic string, link Link, now time.Time) error {
+	authority, err := ReadAuthority(ctx, target)
+	if err == nil {
+		err = target.DeleteACLs(ctx, denials(slices.Clone(authority.ACLs), topic))
+	}
+	if err != nil {
+		return err
+	}
+	j := &Journal{Topic: topic}
+	if exists, err := j.load(ctx, target); !exists {
+		return err
+	}
+	link.Version = Version
+	records := map[string]any{KeyLink: link}
+	for key, value := range j.values {
+		if strings.HasPrefix(key, KeyAccess+"owners/") && authority.vouches(topic, j.values) {
+			records[key] = json.RawMessage(value)
+		}
+	}
+	return j.Set(ctx, target, now, "", records)
+}
+
+// Watch follows what an undo says about its pair. After its first look, it reads only the new records. It is safe for concurrent use.
+type Watch struct {
+	mu   sync.Mutex // guards last
+	last watched
+}
+
+// watched is what the records of a topic below some offset have said.
+type watched struct {
+	id   kafka.TopicID
+	next kafka.Offset
+	pair *footprint.UndoPair
+}
+
+// Pair returns what an administrator has written, or nil. Only a record that passes a test is checked for its voucher, and others count as nil.
+func (w *Watch) Pair(ctx context.Context, target source.Target, topic string, matters func(*footprint.UndoPair) bool) (*footprint.UndoPair, error) {
+	w.mu.Lock()
+	last := w.last
+	w.mu.Unlock()
+	err := last.readOn(ctx, target, topic)
+	w.mu.Lock()
+	w.last = last
+	w.mu.Unlock()
+	if Refused(err) { // a Kafka that gives hawser no undo has none of another hawser either
+		return nil, nil
+	}
+	if err != nil || last.pair == nil || !matters(last.pair) {
+		return nil, err
+	}
+	u, err := Read(ctx, target, topic)
+	if err != nil || !u.Vouched || u.Pair == nil || !matters(u.Pair) {
+		return nil, err
+	}
+	return u.Pair, nil
+}
+
+func (w *watched) readOn(ctx context.Context, target source.Target, topic string) error {
+	id, exists, err := lookUp(ctx, target, topic)
+	if err != nil {
+		return err
+	}
+	if id != w.id {
+		*w = watched{id: id}
+	}
+	if !exists {
+		return nil
+	}
+	remote, err := target.Partition(ctx, kafka.TopicPartition{Topic: topic}, w.id, false)
+	if err != nil {
+		return err
+	}
+	defer remote.Close()
+	bounds, err := remote.Bounds()
+	if err != nil {
+		return err
+	}
+	rest := rangeOf(remote, max(min(w.next, bounds.Stable), bounds.Start), bounds.Stable)
+	return rest.Batches(func(b batch.Batch) (bool, error) {
+		err := rest.Records(b, func(r batch.Record) {
+			var link Link
+			if string(r.Key) == KeyLink && json.Unmarshal(r.Value, &link) == nil {
+				w.pair = link.Pair
+			}
+		})
+		if err == nil {
+			w.next = b.NextOffset()
+		}
+		return err == nil, err
+	})
+}
