@@ -114,7 +114,7 @@ func (r *runner) knownHere() readiness.Here {
 		SyncsGroup: func(group string) bool { return set.Offsets.Enabled && set.Offsets.Filters.MatchLocal(group) },
 		SyncsACL:   func(a aclplan.ACL) bool { return set.ACLs.Enabled && set.ACLs.Match(a) }}
 	if set.Quotas.Enabled {
-		here.QuotaFactor = set.Quotas.Factor
+		here.QuotaFactor = set.Quotas.FactorOf(img.Links[r.id])
 	}
 	for _, a := range img.ACLs {
 		here.ACLs[stored.PlanACL(a)] = true

@@ -63,6 +63,9 @@ func (ls *Links) Delete(ctx context.Context, name string, force, validateOnly bo
 		return nil
 	}
 	d := deletion{ls: ls, link: rec, keeps: ls.requireOutages(ctx) == nil}
+	if err := d.openWaiting(ctx, force); err != nil {
+		return err
+	}
 	if err := d.leaveTarget(ctx, force); err != nil {
 		return err
 	}

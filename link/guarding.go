@@ -6,6 +6,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/recovery/guard"
+	"github.com/hawserio/hawser/link/recovery/waiting"
 	"github.com/hawserio/hawser/link/remote/fetcher"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
@@ -72,6 +73,28 @@ func (ls *Links) OwnDamage() map[string]Damage {
 		all[rec.Name] = d
 	}
 	return all
+}
+
+// keepWaiting looks after the deleted topics that the link's Kafka still has from before a reversal, until ctx ends.
+func (r *runner) keepWaiting(ctx context.Context) {
+	k := &waiting.Keeper{Broker: r.ls.broker, Link: r.id, Sender: r.pushes.Footprint(), Connect: r.targets.Connect,
+		Principal: func(ctx context.Context) string { return r.pushes.Principal(ctx, nil) },
+		Live: func(ctx context.Context, pair kafka.TopicID, names []string) ([]source.Topic, error) {
+			live, err := r.ls.clusterOf(pair)
+			if err != nil {
+				return nil, err
+			}
+			return live.Topics(ctx, names)
+		},
+		InCharge: func(ctx context.Context, pair kafka.TopicID) error {
+			if owner := r.ls.runner(pair); owner != nil {
+				if target := owner.targetRunner(r.ls.env.Metadata.Image()); target != nil {
+					return target.pushes.CheckInCharge(ctx)
+				}
+			}
+			return errTargetStarts
+		}}
+	k.Run(ctx)
 }
 
 // guardedLink implements guard.Link.

@@ -124,9 +124,8 @@ func (r *runner) checkedStandby(img *meta.Image) *readiness.Standby {
 	if !stored.IsPair(link) {
 		return nil
 	}
-	admin, _ := settings.Principal(link, settings.Admin(link))
 	pushing := r.targetRunner(img)
-	return &readiness.Standby{IsSwitching: stored.StepOf(img, r.id).Open(), OwnUsers: append(settings.OwnUsers(link, target), admin),
+	return &readiness.Standby{IsSwitching: stored.StepOf(img, r.id).Open(), IsSwapped: link.Swapped, OwnUsers: settings.PairUsers(link, target),
 		AsAdmin: r.whole.AsAdmin, HasAgent: pushing != nil && pushing.remote.HasAgent(),
 		OwnTopics: func(ctx context.Context, standby readiness.Source) ([]string, error) {
 			live, err := r.remote.Source()

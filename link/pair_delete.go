@@ -1,11 +1,14 @@
 package link
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/internal/shellword"
+	"github.com/hawserio/hawser/link/recovery/waiting"
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/reversal"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -36,6 +39,27 @@ func checkPairEnds(img *meta.Image, link *meta.Link, force bool) error {
 			Hint: fmt.Sprintf("Lift that with '%s', and try again."+ifLost, shellword.Command("hawser link unfence", link.Name), withoutTarget)}
 	}
 	return nil
+}
+
+// openWaiting removes the locks of the deleted topics that the Kafkas of a pair still have, as the end of its pushes does for the others.
+func (d deletion) openWaiting(ctx context.Context, force bool) error {
+	img := d.ls.env.Metadata.Image()
+	keepsTopics := slices.ContainsFunc(stored.Mirrors(img, d.link.ID), func(m stored.Mirror) bool { return m.State.Live() })
+	if len(stored.OwnersOf(img, d.link.ID).Waiting) == 0 || stored.PairEnd(d.link) != "" || keepsTopics && !force {
+		return nil
+	}
+	err := d.ls.env.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
+		return stored.ChangeWaiting(img, d.link.ID, func(w *meta.WaitingTopic) { w.End = cmp.Or(w.End, meta.WaitOpens) }), nil
+	})
+	if err != nil {
+		return internal("unlock the deleted topics", err)
+	}
+	if waiting.AwaitEnds(ctx, d.ls.broker, d.link.ID) {
+		return nil
+	}
+	return &Error{Kind: InUse, Text: fmt.Sprintf("Cluster link '%s' is not deleted yet, because a Kafka still has the locks of deleted topics.", d.link.Name),
+		Hint: "Hawser goes on removing them, so try again. If that Kafka is gone for good, first run '" +
+			shellword.Command("hawser link update", d.link.Name, "--remove", config.TargetLink) + "'."}
 }
 
 func standsBy(link *meta.Link, live []string) error {

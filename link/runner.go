@@ -183,6 +183,7 @@ func (r *runner) start(ctx context.Context, coordinates bool) {
 func (r *runner) coordinate() {
 	list := []func(context.Context){r.tasks.Run, r.promoteLoop, r.roles.Run, r.stranded.Run, r.watchCommits, r.watchTargetMembers, r.checker.Run}
 	list = append(list, r.creation.mirrorCopies, r.moving.decide, r.moving.ids.Run, r.moving.census.Run, r.moving.census.WatchSource)
+	list = append(list, r.keepWaiting)
 	list = append(list, r.keepWindow, r.guard.Run, r.hidden.run, rehearsal.Leases{Broker: r.ls.broker, Link: r.id}.Run)
 	list = append(list, r.outages.Run, r.whole.Run, r.whole.RunChecks, r.pushes.RunMove, r.pushes.RunReturns, r.returns.Run, r.expireKept, r.endOverlaps)
 	if r.isHidden { // nobody sees its checks, and it has no clients

@@ -38,9 +38,8 @@ type WaitingTopic struct {
 	Kafka string        `json:"kafka"` // the cluster ID of the Kafka that has it
 	ID    kafka.TopicID `json:"id"`    // on that Kafka
 	Name  string        `json:"name"`
-	// Quarantine is hawser's copy, if it has one. The wait then ends with that copy. Otherwise, it ends protection.hold.ms after SinceMs.
+	// Quarantine is hawser's copy, with which the wait ends. It is zero until a link has created one.
 	Quarantine kafka.TopicID `json:"quarantine,omitzero"`
-	SinceMs    int64         `json:"since_ms"`
 	// Loss says that it belongs to a mass deletion, so that it waits for a command.
 	Loss bool `json:"loss,omitempty"`
 	// Foreign says that others than hawser may have written to it while it stood by, so that hawser never deletes it.
@@ -51,8 +50,6 @@ type WaitingTopic struct {
 	// Changed and Temporary are the configs that its last push has changed, as in PushTarget and PushDetails.
 	Changed   map[string]ChangedConfig `json:"changed,omitempty"`
 	Temporary map[string][]string      `json:"temporary,omitempty"`
-	// Saving is the quarantine topic that gets its records, because a new topic needs its name.
-	Saving string `json:"saving,omitempty"`
 	// End is set once the wait is over.
 	End WaitEnd `json:"end,omitempty"`
 }
@@ -60,8 +57,9 @@ type WaitingTopic struct {
 // WaitEnd says what becomes of a WaitingTopic.
 type WaitEnd string
 
-// The ends. With both, the topic loses its lock.
+// The ends. With each, the topic loses its lock.
 const (
 	WaitDeletes WaitEnd = "DELETE"
-	WaitOpens   WaitEnd = "OPEN"
+	WaitOpens   WaitEnd = "OPEN"   // it is left to the owner of its Kafka
+	WaitReturns WaitEnd = "RETURN" // the deletion is undone, so it also gets its ACLs back
 )

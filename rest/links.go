@@ -10,6 +10,7 @@ import (
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link"
+	"github.com/hawserio/hawser/link/switchover/explain"
 	"github.com/hawserio/hawser/rest/api"
 )
 
@@ -122,10 +123,20 @@ func deleteLink(c *call) error {
 	}
 	configs, _ := c.Links.Configs(c.linkName()) // Delete reports a link that is missing
 	status, _ := c.Links.Status(c.r.Context(), c.linkName(), false)
+	set := map[string]string{}
+	for _, one := range configs {
+		if one.Value != nil {
+			set[one.Name] = *one.Value
+		}
+	}
+	left := explain.LeftByStandby(c.linkName(), set, status, func() bool {
+		fences, _ := c.Links.Fences(c.linkName())
+		return len(fences) > 0
+	})
 	if err := c.Links.Delete(c.r.Context(), c.linkName(), force, validateOnly); err != nil {
 		return err
 	}
-	for _, text := range status.DeletionWarnings() {
+	for _, text := range append(status.DeletionWarnings(), left...) {
 		c.warn(text)
 	}
 	for _, one := range configs {

@@ -332,7 +332,7 @@ paths:
         - $ref: '#/components/parameters/validate_only'
       responses:
         '204':
-          description: Done
+          description: Done. Each warning about what the link leaves behind is in a header Warning
         default: {$ref: '#/components/responses/Failure'}
   /clusters/{cluster_id}/links/{link_name}/configs:
     parameters:

@@ -49,7 +49,7 @@ var layers = [][]string{
 	{"link/local/leaders", "link/switchover/undo", "link/switchover/explain", "link/remote/logins"},
 	{"link/recovery/window", "link/local/quarantine", "link/check/readiness", "link/check/stranded"},
 	{"link/recovery/aside", "link/recovery/rewind"},
-	{"link/recovery/rescue", "link/recovery/standing"},
+	{"link/recovery/rescue", "link/recovery/waiting", "link/recovery/standing"},
 	{"link/recovery/guard", "link/switchover/outage"},
 	{"link/switchover/writer", "link/switchover/fence", "link/switchover/carry"},
 	{"link/schemas", "link/switchover/clients", "link/switchover/forward", "link/switchover/push", "link/switchover/replay", "link/switchover/failover", "link/mirroring/recopy", "link/remote/reverseconn", "link/switchover/rolechange", "link/check/verify"},

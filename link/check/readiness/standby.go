@@ -11,6 +11,7 @@ import (
 	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/link/switchover/undo"
 )
@@ -25,6 +26,8 @@ const CodeNoLock = "PRODUCERS_NOT_KEPT_OUT"
 type Standby struct {
 	// IsSwitching says that a failover has begun. The source is fenced from then on, and the standby gets topics of its own.
 	IsSwitching bool
+	// IsSwapped says that the live Kafka is the one that was typed as the target.
+	IsSwapped bool
 	// HasAgent says that an agent beside the standby allows writes.
 	HasAgent bool
 	// OwnUsers are the principals of hawser's logins on both Kafkas.
@@ -146,6 +149,12 @@ func (f *findings) standby(here Here, live, standby There) {
 	if w := live.Writes; w != nil && w.NoRecords == "" && w.NoMarkers != "" {
 		f.add(Warning, "NO_FAILBACK", "", "upgrade the source, or acknowledge this",
 			"After a switch, the source could not stand by, because it cannot take records at their offsets: %s.", w.NoMarkers)
+	}
+	for subject, acls := range map[string][]aclplan.ACL{"source": live.ACLs, "standby": standby.ACLs} {
+		if topics, why := unlockable(here, There{ACLs: acls, Topics: live.Topics}); len(topics) > 0 {
+			f.add(Warning, "ACL_PREVENTS_LOCK", subject, "allow each writer by its name",
+				"Hawser cannot keep producers out of %s while that Kafka stands by, because %s.", brief.Quoted(topics), why)
+		}
 	}
 	f.agents(here, live, standby)
 	f.unconfirmedLogins(here, live, standby)

@@ -232,6 +232,9 @@ func (f *findings) targetQuotas(here Here, source, target There) {
 				want, has)
 		}
 	}
+	if here.hasStandby() && here.Target.Standby.IsSwapped { // the factor is typed for the other direction, in which it was judged
+		return
+	}
 	if needed := float64(source.Brokers.Count) / float64(target.Brokers.Count); here.QuotaFactor < needed {
 		f.advise(Warning, "QUOTAS_SHRINK", "", here.set("quota.sync.factor", fmt.Sprintf("%g", math.Ceil(needed*100)/100)),
 			"A quota counts for each broker. The source has %d, and the target has %d. So a client can be left with %.0f%% of its rate.",

@@ -95,7 +95,7 @@ func (t *Tasks) compareQuotas(ctx context.Context, ask func(context.Context) ([]
 			others[aclplan.QuotaEntity(entity)] = q.Values
 		}
 	}
-	changes := aclplan.SyncQuotas(there, copied, others, t.link.Settings().Quotas.Factor)
+	changes := aclplan.SyncQuotas(there, copied, others, t.link.Settings().Quotas.FactorOf(img.Links[t.id]))
 	maps.DeleteFunc(changes, func(entity aclplan.QuotaEntity, _ map[string]float64) bool {
 		return slices.ContainsFunc(answers, func(a agreement.Answer[aclplan.Quotas]) bool {
 			return !maps.Equal(a.Value[entity], answers[0].Value[entity])

@@ -123,7 +123,7 @@ type names struct {
 
 func (n names) Taken(name, source string) topicplan.Taken {
 	switch {
-	case n.copies(name, source), stored.LivesOnTarget(stored.ReturnOf(n.img, n.link, source)):
+	case n.copies(name, source), stored.LivesOnTarget(stored.ReturnOf(n.img, n.link, source)), stored.WaitsOnSource(n.img, n.link, source):
 		return topicplan.Ours
 	case n.img.TopicByName(name) != nil:
 		return topicplan.Foreign

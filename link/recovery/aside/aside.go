@@ -85,8 +85,8 @@ func Erase(ctx context.Context, b *local.Broker, a stored.Aside) error {
 	if _, is := stored.AsideOf(b.Metadata.Image(), a.Link, a.Topic.ID); !is {
 		return nil
 	}
-	// The push comes first. Otherwise, nothing would say after a crash that the standby must delete its copy too.
-	if a.WaitingPush(b.Metadata.Image()) != nil {
+	// The end of the wait comes first. Otherwise, nothing would say after a crash that the standby must delete its copy too.
+	if stored.IsPair(b.Metadata.Image().Links[a.Link]) {
 		err := b.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) { return a.EndOfWait(img, b.Now().UnixMilli()) })
 		if err != nil {
 			return err

@@ -225,8 +225,9 @@ func (f *following) plan() api.FollowPlan {
 			last[a.Topic.Name] = ", with the last copy of " + loss.Records(n) + " that a repair has held back for your choice"
 		}
 		add("Delete", "quarantine topic %s%s", a.Topic.Name, last[a.Topic.Name])
-		if stored.MayDeleteOnStandby(a.WaitingPush(f.Broker.Metadata.Image())) {
-			add("Delete", "topic %s on the standby, with the offsets of its groups", a.Name)
+		if img := f.Broker.Metadata.Image(); a.MayDeleteOnKafka(img) {
+			where := map[bool]string{true: "the live Kafka, where it is locked", false: "the standby"}[a.WaitsOnLive(img)]
+			add("Delete", "topic %s on %s, with the offsets of its groups", a.Name, where)
 		}
 	}
 	id := fmt.Sprint(p.Lines) // without the counts of deleted records, which grow while a wrong retention is in effect

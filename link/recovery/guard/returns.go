@@ -103,7 +103,8 @@ func (g *Guard) resumeFound(ctx context.Context) error {
 	}
 	all, err := g.withSuccessors(ctx, img, slices.DeleteFunc(stored.SetAside(img, g.ID), func(a stored.Aside) bool {
 		rec := img.Mirrors[img.TopicIDs[a.Name]]
-		return !isDeletion(a) || a.Whole.Emptied != nil ||
+		_, hasRecord := a.WaitingTopic(img)
+		return !isDeletion(a) || a.Whole.Emptied != nil || hasRecord ||
 			rec == nil || rec.SourceTopicID.IsZero() || rec.SourceTopicID != a.Whole.Mirror.SourceTopicID
 	}))
 	return cmp.Or(err, g.rename(ctx, all), aside.Finish(ctx, g.Broker, g.ID, func(rec *meta.Mirror) {

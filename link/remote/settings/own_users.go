@@ -11,3 +11,17 @@ func OwnUsers(links ...*meta.Link) (users []string) {
 	}
 	return users
 }
+
+// PairUsers is OwnUsers for the links of a pair, with the users of their admin credentials. A link can be nil.
+func PairUsers(links ...*meta.Link) (users []string) {
+	for _, link := range links {
+		if link == nil {
+			continue
+		}
+		users = append(users, OwnUsers(link)...)
+		if name, _ := Principal(link, Admin(link)); name != "" && name != "User:ANONYMOUS" {
+			users = append(users, name)
+		}
+	}
+	return users
+}

@@ -235,6 +235,15 @@ func OffsetsOf(link *meta.Link) Offsets {
 	return o
 }
 
+// FactorOf returns the factor by which a link multiplies quotas. The config is typed for one direction of a pair, so the other one divides by it.
+// Otherwise, each drill would multiply the quotas again. link can be nil.
+func (q Quotas) FactorOf(link *meta.Link) float64 {
+	if link != nil && link.Swapped && q.Factor > 0 {
+		return 1 / q.Factor
+	}
+	return q.Factor
+}
+
 // Read reads configs that have passed the table's check. The error says which of them cannot be used.
 func Read(name string, set map[string]string) (Settings, error) {
 	r := reader{v: config.Link.Values(set)}

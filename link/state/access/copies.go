@@ -24,6 +24,7 @@ type Facts struct {
 	// Readable has the locked topics of a move that are ready for consumers. Open has those that open now, and for a push by hand, the complete ones.
 	Readable, Open []string
 	Move           *Move // nil for a push by hand
+	Pair           *Pair // nil unless the target is a standby, which also has Move
 	// Revoked has the ALLOWs that the target had lost when their topics or groups returned. It does not get them again.
 	Revoked []aclplan.ACL
 	// LacksNetworks says that the target is not known to match a network as the host of an entry.
@@ -57,6 +58,10 @@ type decision struct {
 	partial entries // those with a reason of which the target gets a part
 
 	withheld []aclplan.AccessNote // see withholdRevocations
+
+	// Only a pair has these: all entries of the live Kafka, and the second result of offered.
+	onLive    entries
+	unguarded []aclplan.ACL
 }
 
 // Decide returns what the target should have now. Hawser's own ALLOWs must arrive first, then the DENYs, and then the other ALLOWs. Entries go
@@ -85,6 +90,7 @@ func Decide(f Facts) Copies {
 	d.keepCopies(false)
 	d.addPasses()
 	d.keepCopies(true)
+	d.spareRevoked()
 	wanted := slices.DeleteFunc(d.wanted.list(), func(a aclplan.ACL) bool { return d.has[a] && !d.copied[a] })
 	return Copies{wanted, d}
 }
@@ -106,11 +112,18 @@ func newDecision(f Facts) *decision {
 		f.Move = new(*f.Move)
 		f.Move.Default = Closed
 	}
+	var onLive entries
+	var unguarded []aclplan.ACL
+	if f.Pair != nil {
+		onLive = setOf(f.Source)
+		f.Source, unguarded = f.offered()
+	}
 	if f.LacksNetworks && f.mayBeOpen() {
 		f.Source = slices.Concat(f.Source, closers(f.Source))
 	}
 	d := &decision{Facts: f, source: setOf(f.Source), seen: setOf(f.Seen), copied: setOf(f.Copied), has: entries{}, there: indexOf(f.Seen),
-		denies: map[string][]aclplan.ACL{}, locked: map[scope]aclplan.Locked{}, wanted: entries{}, reasons: map[aclplan.ACL]reason{}, partial: entries{}}
+		denies: map[string][]aclplan.ACL{}, locked: map[scope]aclplan.Locked{}, wanted: entries{}, reasons: map[aclplan.ACL]reason{}, partial: entries{},
+		onLive: onLive, unguarded: unguarded}
 	for _, a := range f.Seen {
 		d.has[a] = d.copied[a] || !f.Locks[a]
 		if d.has[a] && !d.copied[a] {

@@ -15,6 +15,7 @@ const (
 	CodeLeftOut     = "ACLS_LEFT_OUT"
 	CodeRefused     = "ACL_REFUSED"
 	CodeRevoked     = "ACL_REVOKED_ON_SOURCE"
+	CodeDiffers     = "ACLS_DIFFER"
 	CodeUnknownIDs  = "TRANSACTIONAL_IDS_UNKNOWN"
 	CodeUnbound     = "LOCK_MAY_NOT_BIND"
 	CodeQuotaLeft   = "QUOTA_LEFT_OUT"

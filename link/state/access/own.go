@@ -75,7 +75,7 @@ func isService(s scope) bool {
 
 func (d *decision) findOwners() {
 	m := d.Move
-	there := m.Has.scopes()
+	there := slices.DeleteFunc(m.Has.scopes(), d.isLeftByApplications)
 	d.ids = slices.Clone(there.within(every(Transactional)))
 	// A client of hawser can commit for any group, so the source must know it too.
 	onSource := m.OnSource.scopes()

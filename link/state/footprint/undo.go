@@ -167,6 +167,11 @@ func (l Link) Undo(carried func(*meta.Push) map[string]string) Undo {
 			}
 		}
 	}
+	for _, w := range stored.WaitingOn(l.Image, l.ID) {
+		if u.Pair != nil && stored.MoveOver(l.Image, l.ID) != nil { // a release of the standby opens them, as it does those that pushes keep
+			u.Topics[w.Name] = UndoTopic{ID: w.ID, ACLs: w.Lock, Changed: w.Changed, Temporary: w.Temporary, Settled: true}
+		}
+	}
 	copied := aclplan.IndexACLs(Copied(l.Image, l.ID))
 	for _, p := range l.Locking() {
 		name, merged := p.Target.Name, p.Merged()

@@ -81,8 +81,11 @@ func (l Link) Want(patterns []aclplan.ACL) (wish []Entry) {
 }
 
 // handedOver returns the ACLs that another link has too. In the return of a moved topic, the lock of one link takes the place of the fence of
-// another. Both can need the same ALLOW, so the one that goes first must leave it.
+// another. Both can need the same ALLOW, so the one that goes first must leave it. The same holds for the lock of a deleted topic that waits.
 func (l Link) handedOver() (list []aclplan.ACL) {
+	for _, w := range stored.WaitingOn(l.Image, l.ID) {
+		list = append(list, stored.PlanACLs(w.Lock)...)
+	}
 	add := func(f *meta.Fence, p *meta.Push) {
 		for _, a := range f.ACLs {
 			if slices.Contains(p.Target.Lock, a) {

@@ -26,7 +26,8 @@ func (r Row) Blames(f Finding) bool { return r.blames == nil || r.blames(f) }
 var ofDisasters = []string{"NO_RECOVERY_WINDOW", "NOT_REHEARSED", "TRANSACTIONS_MAY_TEAR", "TRANSACTIONS_OVER_LIMIT", "OFFSETS_OVER_LIMIT", "NO_OFFSET_GAP",
 	"OFFSET_GAP_TOO_SMALL", "NO_FAILBACK", "FAILBACK_CHANGES_OFFSETS", "NO_FAILBACK_PERMISSION", "NO_FAILBACK_LOCK", "FAILBACK_TOO_SLOW",
 	"FAILBACK_TRIAL_FAILED", "TRANSACTION_LOG_HIDDEN", "PRINCIPAL_UNKNOWN", "NO_UNDO_TOPIC", "NO_ACL_CHANGES", "ACLS_MAY_NOT_BIND",
-	"REPAIR_CANNOT_CREATE", "LOGIN_NOT_CONFIRMED", "ONE_WAY_PERMISSIONS", "PRODUCERS_NOT_KEPT_OUT", "STANDBY_OWN_TOPIC", "AGENT_NEEDED"}
+	"REPAIR_CANNOT_CREATE", "LOGIN_NOT_CONFIRMED", "ONE_WAY_PERMISSIONS", "PRODUCERS_NOT_KEPT_OUT", "STANDBY_OWN_TOPIC", "AGENT_NEEDED",
+	"ACL_PREVENTS_LOCK"}
 
 // ofApplications has the findings that matter whenever applications continue on this cluster.
 var ofApplications = []string{"ACLS_NOT_SYNCED", "ADDRESS_NOT_REACHABLE", "BOOTSTRAP_CERTIFICATE", "CONFIG_DIFFERS", "DEAD_LETTER_TOPIC",
@@ -41,7 +42,7 @@ var ofApplications = []string{"ACLS_NOT_SYNCED", "ADDRESS_NOT_REACHABLE", "BOOTS
 
 // ofAccess has the findings about the ACLs and quotas that a target gets.
 var ofAccess = []string{"ACLS_NARROWED", "ACLS_LEFT_OUT", "ACL_REFUSED", "ACL_REVOKED_ON_SOURCE", "TRANSACTIONAL_IDS_UNKNOWN",
-	"LOCK_MAY_NOT_BIND", "QUOTA_LEFT_OUT", "QUOTA_LIMITS_HAWSER"}
+	"LOCK_MAY_NOT_BIND", "QUOTA_LEFT_OUT", "QUOTA_LIMITS_HAWSER", "ACLS_DIFFER"}
 
 // Concerned returns the purposes for which a finding counts. It is nil for a code that is in none of the lists, which a test forbids.
 func Concerned(code string) []string {

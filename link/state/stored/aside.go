@@ -177,7 +177,8 @@ func Returnable(img *meta.Image, link kafka.TopicID, asOfMs int64) (list []Aside
 	taken := map[string]bool{}
 	for _, a := range SetAside(img, link) {
 		wanted := a.ExistedAt(asOfMs) || (a.Owed(img) || len(a.Awaited) > 0) && (asOfMs == 0 || a.AtMs <= asOfMs)
-		if a.Whole != nil && a.Cause != meta.CauseSwitch && wanted && !taken[a.Name] {
+		_, hasRecord := a.WaitingTopic(img) // a Kafka has the topic, and it opens there without hawser's copy
+		if a.Whole != nil && a.Cause != meta.CauseSwitch && wanted && !hasRecord && !taken[a.Name] {
 			taken[a.Name] = true
 			list = append(list, a)
 		}

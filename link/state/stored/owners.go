@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -35,33 +36,15 @@ func CarryOwners(img *meta.Image, old *meta.Link) *meta.Owners {
 	owners.Former = append(slices.Clip(owners.Former), old.ID)
 	for _, a := range WaitingOnStandby(img, old.ID) {
 		p := a.WaitingPush(img)
-		owners.Waiting = append(slices.Clip(owners.Waiting), meta.WaitingTopic{Kafka: img.Links[p.Link].RemoteClusterID, ID: p.Target.ID,
-			Name: p.Target.Name, Quarantine: a.Topic.ID, SinceMs: a.AtMs, Foreign: !MayDeleteOnStandby(p), Lock: p.Target.Lock,
-			Changed: p.Target.Changed, Temporary: p.Merged().Temporary})
-	}
-	return &owners
-}
-
-// WaitingOn lists the deleted topics that still exist on the other cluster of a link, and that no push keeps. The link can be either one of a
-// pair, or one that a reversal has replaced.
-func WaitingOn(img *meta.Image, link kafka.TopicID) (list []meta.WaitingTopic) {
-	own := img.Links[link]
-	for _, l := range img.Links {
-		if own == nil || l.Owners == nil || MoveOver(img, l.ID) == nil || IsHidden(l) {
+		if p == nil || p.Target.ID.IsZero() {
 			continue
 		}
-		for _, w := range l.Owners.Waiting {
-			if w.Kafka == own.RemoteClusterID {
-				list = append(list, w)
-			}
-		}
+		target := img.Links[p.Link]
+		lock := aclplan.WithoutACLs(PlanACLs(p.Target.Lock), PlanACLs(target.PushedACLs)) // an equal copy belongs to the applications
+		owners.Waiting = append(slices.Clip(owners.Waiting), meta.WaitingTopic{Kafka: target.RemoteClusterID, ID: p.Target.ID, Name: p.Target.Name,
+			Quarantine: a.Topic.ID, Loss: a.Loss, Foreign: !mayDelete(p), Lock: MetaACLs(lock), Changed: p.Target.Changed, Temporary: p.Merged().Temporary})
 	}
-	return list
-}
-
-// IsLockedWaiting reports whether such a topic has a lock of its own, so that it needs no fence.
-func IsLockedWaiting(img *meta.Image, link kafka.TopicID, name string) bool {
-	return slices.ContainsFunc(WaitingOn(img, link), func(w meta.WaitingTopic) bool { return w.Name == name && w.Locked })
+	return &owners
 }
 
 // SideOfPair returns the link of a pair that leads to a Kafka. named can be either link. It is returned if it belongs to no pair, or if neither

@@ -41,28 +41,56 @@ func (a Aside) WaitingPush(img *meta.Image) *meta.Push {
 	return nil
 }
 
-// WaitingOnStandby lists the quarantine topics of a link that have such a push.
+// OnStandby returns the topic that the standby still has of a quarantine topic. A push keeps it until the next reversal, and then a record does.
+func (a Aside) OnStandby(img *meta.Image) (_ meta.PushTarget, exists bool) {
+	if p := a.WaitingPush(img); p != nil {
+		return p.Target, true
+	}
+	if w, is := a.WaitingTopic(img); is && w.Kafka == TargetOf(img, a.Link).RemoteClusterID {
+		return meta.PushTarget{Name: w.Name, ID: w.ID}, true
+	}
+	return meta.PushTarget{}, false
+}
+
+// WaitsOnLive reports whether the Kafka that applications use still has the topic, locked by a record.
+func (a Aside) WaitsOnLive(img *meta.Image) bool {
+	w, is := a.WaitingTopic(img)
+	return is && (w.Kafka == img.Links[a.Link].RemoteClusterID) != (StepOf(img, a.Link) == pushplan.StepHere)
+}
+
+// WaitingOnStandby lists the quarantine topics of a link that the standby still has.
 func WaitingOnStandby(img *meta.Image, link kafka.TopicID) []Aside {
 	if !IsPair(img.Links[link]) {
 		return nil
 	}
-	return slices.DeleteFunc(SetAside(img, link), func(a Aside) bool { return a.WaitingPush(img) == nil })
+	return slices.DeleteFunc(SetAside(img, link), func(a Aside) bool {
+		_, exists := a.OnStandby(img)
+		return !exists
+	})
 }
 
-// MayDeleteOnStandby reports whether only hawser has written the topic of a waiting push. Otherwise, it is left to the owner of the standby.
-func MayDeleteOnStandby(p *meta.Push) bool {
+// MayDeleteOnKafka reports whether a Kafka still has the topic, and only hawser has written to it since that Kafka began to stand by. Otherwise,
+// it is left to the owner of that Kafka.
+func (a Aside) MayDeleteOnKafka(img *meta.Image) bool {
+	w, is := a.WaitingTopic(img)
+	return is && !w.Foreign || mayDelete(a.WaitingPush(img))
+}
+
+func mayDelete(p *meta.Push) bool {
 	return p != nil && !AwaitsCommand(p) && !HasOpened(p) && !p.Merged().Left
 }
 
-// EndOfWait returns the change that has the standby delete its copy of a quarantine topic, if it has one.
+// EndOfWait returns the change that has a Kafka delete what it still has of a quarantine topic, or none.
 func (a Aside) EndOfWait(img *meta.Image, nowMs int64) ([]meta.Change, error) {
 	p := a.WaitingPush(img)
-	if p == nil {
-		return nil, nil
+	if p == nil && a.MayDeleteOnKafka(img) {
+		return a.EndWaiting(img, meta.WaitDeletes), nil
+	} else if p == nil {
+		return a.EndWaiting(img, meta.WaitOpens), nil
 	}
 	next := *p
 	next.Error, next.ErrorText, next.Forget = "", "", true
-	next.ChangeMerge(func(m *meta.PushDetails) { m.Discards = MayDeleteOnStandby(p) })
+	next.ChangeMerge(func(m *meta.PushDetails) { m.Discards = mayDelete(p) })
 	if err := Apply(&next, pushplan.OnCanceled, nowMs); err != nil {
 		return nil, err
 	}

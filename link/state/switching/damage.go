@@ -140,12 +140,16 @@ func (f *failover) planWaiting() {
 		}
 	}
 	f.Lines.total(KeepsOldConfigs, loss.SumAll(held))
-	var locked []string
+	var locked, opened []string
 	for _, a := range stored.WaitingOnStandby(f.Image, f.Link.ID) {
-		if !has(f.Returning, a.Name) && f.Image.TopicByName(a.Name) == nil {
+		switch _, hasRecord := a.WaitingTopic(f.Image); {
+		case hasRecord && a.Loss:
+			opened = append(opened, a.Name)
+		case !has(f.Returning, a.Name) && f.Image.TopicByName(a.Name) == nil:
 			locked = append(locked, a.Name)
 		}
 	}
+	f.Lines.about(OpensDeleted, union(opened, nil))
 	f.Lines.about(KeepsLocked, union(locked, nil))
 	if revived := union(loss.SumAll(purged).Topics, loss.SumAll(held).Topics); len(revived) > 0 && f.Mode != api.Emergency {
 		f.Warnings.add(Note{Kind: FollowFirst, Names: revived})

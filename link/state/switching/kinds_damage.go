@@ -45,6 +45,7 @@ var (
 	RevivesPurged   = kind("Restore", "{{.Records}} that the source has deleted early in {{.List}}. Consumers can read them again")
 	KeepsOldConfigs = kind("Keep", "{{.Configs}} in {{.List}}, because the present configs of the source remove more records")
 	KeepsLocked     = kind("Keep", "{{.Count `topic`}} locked that the source has deleted: {{.List}}")
+	OpensDeleted    = kind("Restore", "{{.Count `topic`}} that the source has lost in a mass deletion: {{.List}}")
 	FollowFirst     = kind("", "The switch undoes the waiting deletions of {{.List}}. If they were meant, first "+
 		"{{if .OnlyTopic}}{{.Use `FOLLOW_TOPICS` .OnlyTopic}}{{else}}{{.Use `FOLLOW`}}{{end}}.")
 )

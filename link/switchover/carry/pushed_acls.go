@@ -65,7 +65,7 @@ func ACLFacts(l footprint.Link, set settings.Push, seen []aclplan.ACL) access.Fa
 	f.Ignores = func(a aclplan.ACL) bool {
 		return a.Resource != access.TrialName && (!set.ACLs.Enabled || unselected(a))
 	}
-	f.Revoked = revokedOf(img, set.Move)
+	f.Revoked, f.Pair = revokedOf(img, set.Move), pairOf(img, l.ID, set)
 	addMove(l, set.Move, &f)
 	return f
 }

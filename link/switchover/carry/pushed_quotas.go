@@ -10,6 +10,7 @@ import (
 	"github.com/hawserio/hawser/link/state/access"
 	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/moveplan"
+	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -26,12 +27,24 @@ func (c Access) SyncQuotas(ctx context.Context, target source.Target, principal 
 			here[aclplan.QuotaEntity(entity)] = q.Values
 		}
 	}
-	if len(here)+len(given) == 0 {
+	pair := pairOf(img, c.ID, set)
+	if len(here)+len(given) == 0 && pair == nil {
 		return nil, nil
 	}
 	there, err := target.Quotas(ctx)
 	if err != nil {
 		return nil, err
+	}
+	if pair != nil {
+		if stored.OwnersOf(img, set.Move).Link != set.Move { // see Inherit
+			return nil, nil
+		}
+		q := pairQuotas(img, set.Move, pair)
+		q.Source, q.There, q.Given = here, there, given
+		if err := c.storeQuotaOwners(ctx, q.Next()); err != nil {
+			return nil, err
+		}
+		here, given = q.Followed()
 	}
 	here, notes := access.Quotas{Source: here, There: there, Given: given, HasOwnTopics: hasOwnTopics, Principal: principal,
 		ClientID: c.Settings().Source.ClientID}.Select()

@@ -54,6 +54,11 @@ func (k *Keeper) overtakes(c footprint.Change, wanted []aclplan.ACL) bool {
 	return k.anyRecent(c.Delete)
 }
 
+// Claim makes some entries of the target copies of the link, so that Copy can remove them.
+func (k *Keeper) Claim(ctx context.Context, claimed []aclplan.ACL) error {
+	return k.storeCopies(ctx, slices.Concat(footprint.Copied(k.Broker.Metadata.Image(), k.Link), claimed))
+}
+
 // Leave gives some copies to the target for good.
 func (k *Keeper) Leave(ctx context.Context, left []aclplan.ACL) error {
 	k.doubt(func(d *footprint.Doubts) { d.Forget(left) })

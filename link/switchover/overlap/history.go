@@ -14,11 +14,12 @@ import (
 
 // needsHistory reports whether a successor waits for that.
 func needsHistory(img *meta.Image, a stored.Aside) bool {
-	return a.LacksHistory(img) && a.WaitingPush(img) != nil && img.Mirrors[img.TopicIDs[a.Name]] != nil
+	_, isOnStandby := a.OnStandby(img)
+	return a.LacksHistory(img) && isOnStandby && img.Mirrors[img.TopicIDs[a.Name]] != nil
 }
 
 func (w work) saveHistory(ctx context.Context, img *meta.Image, deleted stored.Aside) error {
-	there := deleted.WaitingPush(img).Target
+	there, _ := deleted.OnStandby(img)
 	t, err := w.describe(ctx, there.Name, there.ID)
 	if err != nil {
 		return err

@@ -55,7 +55,7 @@ func (m Move) Predecessor(ctx context.Context) (*Predecessor, error) {
 	})
 	p.newest, p.TargetIsLive = pairs[0], pairs[0].Pair.Live == m.To.Link.RemoteClusterID
 	for _, u := range pairs {
-		_ = u //OWNERS
+		p.Owners = cmp.Or(p.Owners, u.Owners)
 	}
 	if p.TargetIsLive {
 		p.onLive, p.onStandby = p.onStandby, p.onLive

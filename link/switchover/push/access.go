@@ -12,6 +12,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/logins"
+	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/access"
 	"github.com/hawserio/hawser/link/state/aclplan"
@@ -105,8 +106,10 @@ func (g *granter) round(ctx context.Context, target source.Target) (shown, chang
 		return false, false, err
 	}
 	set.ACLs.Enabled = set.ACLs.Enabled && !hasNone
-	facts := carry.ACLFacts(g.fences.View(g.broker.Metadata.Image()), set, seen)
-	maps.Copy(facts.Locks, g.fences.Doubted())
+	facts, err := g.gather(ctx, target, set, seen)
+	if err != nil {
+		return false, false, err
+	}
 	g.addNewTopics(&facts)
 	facts.Refused = g.refused
 	if facts.LacksNetworks, err = target.LacksNetworks(ctx, facts.Source); err != nil {
@@ -138,6 +141,27 @@ func (g *granter) round(ctx context.Context, target source.Target) (shown, chang
 		g.changes++
 	}
 	return shown, changed, err
+}
+
+// gather returns the facts that are stored. The link to a standby first takes over what it must remove there, or what its predecessors have left.
+func (g *granter) gather(ctx context.Context, target source.Target, set settings.Push, seen []aclplan.ACL) (access.Facts, error) {
+	read := func() access.Facts {
+		facts := carry.ACLFacts(g.fences.View(g.broker.Metadata.Image()), set, seen)
+		maps.Copy(facts.Locks, g.fences.Doubted())
+		return facts
+	}
+	facts := read()
+	if inherited, err := g.access.Inherit(ctx, target, facts); err != nil {
+		return facts, err
+	} else if inherited {
+		facts = read()
+	}
+	if facts.Pair == nil || !set.ACLs.Enabled {
+		return facts, nil
+	}
+	claimed := facts.Claims()
+	facts.Copied = append(facts.Copied, claimed...)
+	return facts, g.fences.Claim(ctx, claimed)
 }
 
 // differs reports whether a decision changes the target or the record.

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/internal/shellword"
+	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/access"
 	"github.com/hawserio/hawser/link/state/aclplan"
@@ -47,14 +48,12 @@ func (g *granter) report(ctx context.Context, copies access.Copies, set settings
 		if g.target.Unbound {
 			notes = append(notes, access.Unbound)
 		}
-		var revoked []aclplan.ACL
-		revoked, err = g.access.StoreShared(ctx, copies)
-		if err == nil {
-			err = carry.StoreRevocations(ctx, g.broker, move.ID, nil, copies.Settled())
-		}
-		withheld := copies.Withheld()
-		for _, a := range revoked {
-			withheld = append(withheld, access.Revoked(a))
+		var withheld []aclplan.AccessNote
+		if g.decided.Pair != nil {
+			notes, withheld = append(notes, copies.Differences()...), append(copies.Withheld(), copies.Unrevoked()...)
+			err = g.rememberOwners(ctx, copies, set)
+		} else {
+			withheld, err = g.rememberShared(ctx, copies, move.ID)
 		}
 		for _, n := range withheld {
 			notes = append(notes, n)
@@ -86,6 +85,31 @@ func (g *granter) report(ctx context.Context, copies access.Copies, set settings
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.shown.acls, g.shown.stops, g.shown.warnings = notes, stops, warnings[:min(len(warnings), warningsMax)]
+	return err
+}
+
+// rememberShared returns the notes about the revocations that the target of a move does not get.
+func (g *granter) rememberShared(ctx context.Context, copies access.Copies, move kafka.TopicID) (withheld []aclplan.AccessNote, _ error) {
+	revoked, err := g.access.StoreShared(ctx, copies)
+	if err == nil {
+		err = carry.StoreRevocations(ctx, g.broker, move, nil, copies.Settled())
+	}
+	withheld = copies.Withheld()
+	for _, a := range revoked {
+		withheld = append(withheld, access.Revoked(a))
+	}
+	return withheld, err
+}
+
+// rememberOwners also makes the undo of a pair due, which has a copy of them.
+func (g *granter) rememberOwners(ctx context.Context, copies access.Copies, set settings.Push) error {
+	if !set.ACLs.Enabled {
+		return nil
+	}
+	changed, err := g.access.StoreOwners(ctx, copies)
+	if changed {
+		g.changes++
+	}
 	return err
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/hawserio/hawser/link/recovery/rewind"
 	"github.com/hawserio/hawser/link/recovery/standing"
 	"github.com/hawserio/hawser/link/recovery/window"
+	"github.com/hawserio/hawser/link/state/loss"
 	"github.com/hawserio/hawser/link/state/offsetplan"
 	"github.com/hawserio/hawser/link/switchover/carry"
 	"github.com/hawserio/hawser/link/switchover/writer"
@@ -46,9 +47,10 @@ func (r *standby) pointOfCut(jobs []*job) *point {
 	}
 	p := &point{at: time.UnixMilli(last.CompleteMs), logs: leaders.Parts[leaders.State]{}}
 	var commits []group.Position
-	shares := map[string][]offsetplan.Share{}
+	shares, purged := map[string][]offsetplan.Share{}, map[kafka.TopicID]bool{}
 	for _, j := range jobs {
 		t := last.Topics[j.Topic]
+		purged[j.Topic] = loss.Purges(j.Target.Name)
 		commits = append(commits, rewind.Positions(j.topic.Name, t.Groups)...)
 		window.AddShares(shares, j.topic.Name, t.Shares)
 		p.logs[j.Topic] = map[int32]leaders.State{}
@@ -57,7 +59,7 @@ func (r *standby) pointOfCut(jobs []*job) *point {
 		}
 	}
 	p.groups = carry.PositionsOf(commits, shares)
-	p.deletable = r.starts.passedBy(last, r.broker.Now())
+	p.deletable = r.starts.passedBy(last, purged, r.broker.Now())
 	return p
 }
 
@@ -69,8 +71,9 @@ type cutStarts struct {
 	passed leaders.Parts[leaders.State]
 }
 
-// passedBy returns the log starts of a time whose commits all count in a cut.
-func (s *cutStarts) passedBy(cut *standing.Cut, now time.Time) leaders.Parts[leaders.State] {
+// passedBy returns the log starts of a time whose commits all count in a cut. Hawser's own log starts also wait for the recovery window,
+// which the purged topics of Kafka Streams need not do on the standby, so those get the log starts of the source.
+func (s *cutStarts) passedBy(cut *standing.Cut, purged map[kafka.TopicID]bool, now time.Time) leaders.Parts[leaders.State] {
 	countedMs := min(cut.CompleteMs, cmp.Or(cut.DroppedMs, cut.CompleteMs))
 	if s.seen != nil && countedMs > s.seenAt.UnixMilli() {
 		s.passed, s.seen = s.seen, nil
@@ -80,7 +83,11 @@ func (s *cutStarts) passedBy(cut *standing.Cut, now time.Time) leaders.Parts[lea
 		for id, parts := range cut.Now.Live {
 			s.seen[id] = map[int32]leaders.State{}
 			for n, part := range parts {
-				s.seen[id][n] = leaders.State{Start: part.LogStart}
+				start := part.LogStart
+				if purged[id] {
+					start = max(start, part.Start)
+				}
+				s.seen[id][n] = leaders.State{Start: start}
 			}
 		}
 	}

@@ -22,6 +22,8 @@ import (
 //   - The guard lets go. It cancels the push, which then deletes the topic on the standby by its ID.
 //   - The live Kafka gets a new topic orders, which needs the name on the standby. This file cancels the old push in the same way. The old
 //     records stay in the quarantine topic.
+//
+// After a reversal, a record takes the place of that push, and package waiting keeps the topic. This file ends such a wait too.
 
 // keepWaitingLocked does for the waiting topics what runStage does for the others. A new ALLOW can need a DENY in their locks.
 func (r *Runner) keepWaitingLocked(ctx context.Context) {
@@ -58,7 +60,7 @@ func (r *Runner) freeNames(ctx context.Context) error {
 	}
 	for _, a := range stored.WaitingOnStandby(img, move.ID) {
 		successor, exists := r.successorOf(img, a)
-		if !exists || !stored.MayDeleteOnStandby(a.WaitingPush(img)) || a.LacksHistory(img) || !r.keepsName(ctx, img, a, successor) {
+		if !exists || !a.MayDeleteOnKafka(img) || a.LacksHistory(img) || !r.keepsName(ctx, img, a, successor) {
 			continue
 		}
 		var changes []meta.Change
@@ -98,13 +100,16 @@ func (r *Runner) keepsName(ctx context.Context, img *meta.Image, a stored.Aside,
 	return len(r.link.CaughtUpOnceOver(ctx, a.Link, []stored.Mirror{successor})) > 0
 }
 
-// namesInUse returns the topics of a standby that belong to a push whose topic is no mirror topic any more. No other push can begin there.
+// namesInUse returns the topics of a standby whose deletion waits, or is being carried out. No other push can begin there.
 func (r *Runner) namesInUse(img *meta.Image) map[string]bool {
 	names := map[string]bool{}
 	for _, rec := range stored.PushesOver(img, r.id) {
 		if stored.PolicyOf(rec).Final && img.Mirrors[rec.Topic] == nil && !stored.StageOf(rec).Ended() {
 			names[rec.Target.Name] = true
 		}
+	}
+	for _, w := range stored.WaitingOn(img, r.id) {
+		names[w.Name] = true
 	}
 	return names
 }

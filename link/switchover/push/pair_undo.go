@@ -135,7 +135,9 @@ func (r *standby) storePairUndo(ctx context.Context, at time.Time) {
 	}
 	var grants func() (map[string]any, error)
 	if r.granter.last != nil { // otherwise, those from before a restart stay
-		grants = func() (map[string]any, error) { return undo.AccessRecords(r.granter.atRelease(img), nil), nil }
+		grants = func() (map[string]any, error) {
+			return undo.WithOwners(undo.AccessRecords(r.granter.atRelease(img), nil), stored.OwnersOf(img, r.link.Settings().Push.Move)), nil
+		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, pairUndoMax)
 	defer cancel()

@@ -67,15 +67,15 @@ func (p *partitionRun) openHistory(deleted stored.Aside) (*reader, error) {
 	if history, exists := deleted.HistoryOf(img); exists && history.IsSaved() {
 		return p.local(history.Topic.ID)
 	}
-	push := deleted.WaitingPush(img)
-	if push == nil {
+	there, isOnStandby := deleted.OnStandby(img)
+	if !isOnStandby {
 		return nil, errNoHistory
 	}
-	standby, err := p.Admin(push.Link, nil)
+	standby, err := p.Admin(stored.TargetOf(img, deleted.Link).ID, nil)
 	if err != nil {
 		return nil, err
 	}
-	part, err := standby.Partition(p.ctx, kafka.TopicPartition{Topic: push.Target.Name, Partition: p.partition}, push.Target.ID, true)
+	part, err := standby.Partition(p.ctx, kafka.TopicPartition{Topic: there.Name, Partition: p.partition}, there.ID, true)
 	if err != nil {
 		return nil, err
 	}

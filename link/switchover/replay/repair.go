@@ -174,6 +174,9 @@ func (r *repairRun) repairAll(ctx context.Context) error {
 		return err
 	}
 	debts, err := r.chooseDebts(ctx)
+	if err == nil {
+		debts, err = r.unlockWaiting(ctx, debts)
+	}
 	if err != nil {
 		return err
 	}

@@ -79,7 +79,7 @@ func LeaveLive(ctx context.Context, target source.Target, topic string, link Lin
 	link.Version = Version
 	records := map[string]any{KeyLink: link}
 	for key, value := range j.values {
-		if strings.HasPrefix(key, KeyAccess+"owners/") && authority.vouches(topic, j.values) {
+		if strings.HasPrefix(key, KeyOwners) && authority.vouches(topic, j.values) {
 			records[key] = json.RawMessage(value)
 		}
 	}

@@ -91,6 +91,8 @@ type Undo struct {
 	Topics map[string]Topic
 	ACLs   []aclplan.ACLChange
 	Quotas aclplan.Quotas
+	// Owners is nil unless the undo of a pair has some.
+	Owners *meta.Owners
 	// Vouched says that an administrator of the source has written it. Otherwise, an earlier version or any application may have.
 	Vouched bool
 	// Locks has the ACLs that a release deletes. Doubted has those that it leaves, although they exist and the undo names them.
@@ -149,6 +151,8 @@ func (u *Undo) add(key string, value []byte) (err error) {
 		if err = cmp.Or(err, kafka.CheckTopicName(name)); err == nil {
 			u.Topics[name] = t
 		}
+	case strings.HasPrefix(key, KeyOwners):
+		err = u.addOwner(value)
 	case strings.HasPrefix(key, KeyAccess):
 		var a Access
 		err = json.Unmarshal(value, &a)

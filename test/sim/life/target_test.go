@@ -89,6 +89,7 @@ func targetVerbs(w *world) {
 	does("refuse", func(k *target, refused []string) { k.Policy(refusing(refused)) })
 	does("quota", func(k *target, args []string) { setQuota(w, k.Cluster, args) })
 	w.act("kafka quota", func(args []string) { setQuota(w, w.kafka, args) })
+	w.verbs["kafka quotas"] = func([]string) (string, error) { return fmt.Sprint(w.kafka.Quotas()), nil }
 	shows("create", func(k *target, args []string) (any, error) {
 		return "", k.CreateTopic(args[0], int32(w.number(args, 1)), pairs(args[2:]))
 	})

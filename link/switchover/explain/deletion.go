@@ -1,0 +1,26 @@
+package explain
+
+import (
+	"cmp"
+
+	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/internal/shellword"
+	"github.com/hawserio/hawser/rest/api"
+)
+
+// LeftByStandby says what the deletion of a link leaves on each cluster, if its target stands by. The arguments are from before the deletion.
+// hasFences is called only for such a link.
+func LeftByStandby(link string, configs map[string]string, status api.LinkStatus, hasFences func() bool) (warnings []string) {
+	if configs[config.TargetLink] == "" || configs[config.LinkPurpose] != api.PurposeStandby {
+		return nil
+	}
+	if hasFences() { // only a forced deletion passes them, and its hint has said so
+		release := shellword.Command("hawser link release", link, "--source-bootstrap-server", cmp.Or(status.Clusters.Source.Address, "HOST:PORT"),
+			"--admin-config", "FILE")
+		warnings = append(warnings, "The Kafka that was live before stays fenced. To let producers write there again, run: "+release)
+	} else if status.State != api.FailedOver {
+		warnings = append(warnings, "Without the link, the standby gets no more records, and has no locks. Keep applications away from its topics.")
+	}
+	return append(warnings, "Without the link, hawser's own copies of the topics accept writes. No application should use them, so delete them "+
+		"with 'hawser topic delete'.")
+}
