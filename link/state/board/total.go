@@ -29,7 +29,8 @@ func (f Facts) total(rows []api.TopicRow) *api.TargetFlow {
 			flow.TopicsFailing++
 		}
 		flow.RPOMs = combine(flow.RPOMs, row.RPOMs, func(a, b int64) int64 { return max(a, b) })
-		if c.Stopped && row.Lag == nil {
+		// The other topics of a move can go on without one whose copy has stopped. A standby needs all of them.
+		if c.Stopped && row.Lag == nil && f.Target.Standing == nil {
 			stopped++
 			continue
 		}

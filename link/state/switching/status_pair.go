@@ -83,13 +83,14 @@ func (j *judging) collectOfPair() {
 }
 
 func (j *judging) pairStandsBy() {
-	if j.connects() {
+	connects := j.connects() // also right after a start, while the source has not answered yet
+	if connects {
 		j.problems(&j.Errors, j.undamaged())
 	}
 	if j.standbyAnswers() {
 		j.standbyCopies()
 		j.standbyLock()
-		if j.sourceAnswers() {
+		if connects {
 			j.standbyKeepsUp()
 		}
 	}
