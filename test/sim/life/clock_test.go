@@ -32,6 +32,7 @@ type clock struct {
 func clockVerbs(w *world) {
 	c := &clock{world: w, each: map[string][]string{}}
 	w.act("pass", func(args []string) { c.pass(w.duration(args[0]), func() bool { return false }) })
+	w.passUntil = c.pass
 	w.act("skip", func(args []string) {
 		w.hawser.stop()
 		time.Sleep(w.duration(args[0]))

@@ -129,6 +129,12 @@ func (j *screensJudge) judgeAll() api.LinkStatus {
 	}
 	j.judgeMetrics(status.Migration.TopicRows)
 	j.judgeVerdict(status)
+	j.judgeUnknown(status)
+	return status
+}
+
+// judgeUnknown ends a look at the screens.
+func (j *screensJudge) judgeUnknown(status api.LinkStatus) {
 	before := j.unknownSince
 	j.unknownSince = map[string]time.Time{}
 	for _, what := range j.unknownNow {
@@ -138,10 +144,10 @@ func (j *screensJudge) judgeAll() api.LinkStatus {
 		}
 		j.unknownSince[what] = since
 		if time.Since(since) >= unknownMax {
-			j.fail("%s stays unknown, although both Kafkas answer: %s %+v. The truth is %+v", what, asJSON(status.Migration), status.Causes, now)
+			j.fail("%s stays unknown, although both Kafkas answer: %s %+v. The truth is %+v", what, asJSON(status.Migration), status.Causes,
+				j.moments[len(j.moments)-1])
 		}
 	}
-	return status
 }
 
 func (j *screensJudge) judgeFigures(of string, topics []string, lag, rpoMs *int64) {
@@ -270,22 +276,24 @@ func (j *screensJudge) judgeMirror(m api.Mirror) {
 	}
 }
 
+// sample returns a metric of the link, multiplied by a factor, or nil.
+func (j *screensJudge) sample(samples, name string, factor float64) *int64 {
+	_, rest, found := strings.Cut(samples, name+`{link="prod"} `)
+	if !found {
+		return nil
+	}
+	number, err := strconv.ParseFloat(strings.Fields(rest)[0], 64)
+	j.must(err)
+	return new(int64(number * factor))
+}
+
 func (j *screensJudge) judgeMetrics(rows []api.TopicRow) {
 	began := time.Now()
 	samples := j.metric("hawser_link_target_")
 	if time.Since(began) > 0 { // each request to a Kafka takes some simulated time
 		j.fail("a scrape has waited for %v", time.Since(began))
 	}
-	value := func(name string, factor float64) *int64 {
-		_, rest, found := strings.Cut(samples, name+`{link="prod"} `)
-		if !found {
-			return nil
-		}
-		number, err := strconv.ParseFloat(strings.Fields(rest)[0], 64)
-		j.must(err)
-		scaled := int64(number * factor)
-		return &scaled
-	}
+	value := func(name string, factor float64) *int64 { return j.sample(samples, name, factor) }
 	if failing := value("failing_topics", 1); failing != nil && *failing > 0 {
 		j.wants(0, "the failing topics", *failing, func(m moment) bool { return m.disturbed })
 	}

@@ -19,20 +19,25 @@ const (
 	billerID         = "id-biller"
 )
 
+// stock is a table, whose keys begin with stockKey.
+const stock, stockKey = "stock", "sku"
+
 var (
 	pairTopics = []string{"credits", "debits", "invoices", "mails", "orders"}
 	payerIDs   = []string{"id-alice", "id-bob"}
 )
 
-// pairApps are the applications of TestTwinsOfAPair. They also work while a command runs, so they have dice of their own. Each record has a kind as
+// pairApps are the applications of a pair. They also work while a command runs, so they have dice of their own. Each record has a kind as
 // its key, and says in its value what it belongs to:
 //
 //   - A payer writes a debit and a credit in one transaction.
 //   - The shop writes plain orders.
 //   - The service billing writes an invoice for each order, exactly once.
 //   - The service mailing writes a mail for each order, and commits afterwards.
+//   - The warehouse overwrites a few keys of the table stock, if there is one.
 type pairApps struct {
-	mailsTo string // a topic, which can also have transactions
+	mailsTo  string // a topic, which can also have transactions
+	hasTable bool
 
 	mu     sync.Mutex // guards the fields below
 	on     *stubtest.Cluster
@@ -40,7 +45,13 @@ type pairApps struct {
 	serial int
 	payers []*payer
 	biller *stubtest.Producer
-	orders map[kafka.TopicPartition][]batch.Record
+	orders map[kafka.TopicPartition]*orderBook
+}
+
+// orderBook has the orders of a partition below an offset, so that the services need not read the whole log at each step.
+type orderBook struct {
+	list []batch.Record
+	next kafka.Offset
 }
 
 type payer struct {
@@ -57,10 +68,21 @@ func (a *pairApps) startOn(k *stubtest.Cluster) {
 	for _, id := range payerIDs {
 		a.payers = append(a.payers, &payer{Producer: k.Producer(app, id), id: id})
 	}
-	a.orders = map[kafka.TopicPartition][]batch.Record{}
+	a.orders = map[kafka.TopicPartition]*orderBook{}
 	for _, tp := range partitionsOf(k, "orders") {
-		a.orders[tp] = read(there{k}, tp)
+		a.orders[tp] = &orderBook{}
 	}
+}
+
+// ordersIn reads the log again if somebody else has written to it, as a repair does.
+func (a *pairApps) ordersIn(tp kafka.TopicPartition) []batch.Record {
+	book := a.orders[tp]
+	if a.on.Partition(tp).Bounds().Stable != book.next {
+		l, _ := there{a.on}.log(tp)
+		book.list = slices.DeleteFunc(l.records(kafka.ReadCommitted), func(r batch.Record) bool { return r.Offset >= l.stable })
+		book.next = l.stable
+	}
+	return book.list
 }
 
 // step lets each application do a little, or nothing. Like real ones, they try again later what Kafka refuses.
@@ -74,14 +96,34 @@ func (a *pairApps) step() {
 	}
 	tp := a.somePartition("orders")
 	[]func(kafka.TopicPartition){a.order, a.bill, a.mail}[a.dice.IntN(3)](tp)
+	if a.hasTable && a.dice.IntN(4) == 0 {
+		a.serial++
+		a.on.Write(app, first(stock), about(fmt.Sprint(stockKey, a.dice.IntN(4)), fmt.Sprint(a.serial)))
+	}
 }
 
-// finish lets the services work off all orders.
+// rush lets the shop write many orders at once.
+func (a *pairApps) rush(orders int) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for range orders {
+		a.order(first("orders"))
+	}
+}
+
+// finish ends the open payments, and lets the services work off all orders.
 func (a *pairApps) finish() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	for _, p := range a.payers {
+		if p.payment != "" {
+			a.pay(p)
+		}
+	}
 	for _, tp := range partitionsOf(a.on, "orders") {
-		a.bill(tp)
+		if unbilled, _ := a.results("invoice", billing, tp); len(unbilled) > 0 { // even an empty transaction writes a marker
+			a.bill(tp)
+		}
 		a.mail(tp)
 	}
 }
@@ -114,15 +156,16 @@ func (a *pairApps) order(tp kafka.TopicPartition) {
 	a.serial++
 	r := about("order", fmt.Sprint(a.serial))
 	var err error
-	if r.Offset, err = a.on.Write(app, tp, r); err == nil {
-		a.orders[tp] = append(a.orders[tp], r)
+	if r.Offset, err = a.on.Write(app, tp, r); err == nil && r.Offset == a.orders[tp].next {
+		a.orders[tp] = &orderBook{append(a.orders[tp].list, r), r.Offset + 1}
 	}
 }
 
 // results returns a record for each order that a group has not committed, and the offset after those.
 func (a *pairApps) results(kind, group string, tp kafka.TopicPartition) (list []batch.Record, next kafka.Offset) {
-	from, _ := slices.BinarySearchFunc(a.orders[tp], a.on.Committed(group)[tp], func(r batch.Record, at kafka.Offset) int { return cmp.Compare(r.Offset, at) })
-	for _, r := range a.orders[tp][from:] {
+	orders := a.ordersIn(tp)
+	from, _ := slices.BinarySearchFunc(orders, a.on.Committed(group)[tp], func(r batch.Record, at kafka.Offset) int { return cmp.Compare(r.Offset, at) })
+	for _, r := range orders[from:] {
 		list, next = append(list, about(kind, string(r.Value))), r.Offset+1
 	}
 	return list, next

@@ -6,76 +6,130 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/state/pushplan"
+	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/rest/api"
 	"github.com/hawserio/hawser/test/permits"
 	"github.com/hawserio/hawser/test/stubtest"
 )
 
-// pairJudge judges the standby of a pair by what applications find there. A plan excuses only the harm that it names, and only if the story has
-// given a reason for that harm.
+// pairKafka is one of the two Kafkas of a pair.
+type pairKafka struct {
+	kafkaSide
+	// command makes it live, place is its name in the status, and login the file with hawser's user.
+	command, place, login string
+	// silentSince is zero while hawser can reach it.
+	silentSince time.Time
+
+	// own has the ACLs that only this Kafka is to have. mayOpen says that it is live, is to become live, or is not fenced yet. See world.watch.
+	own     []aclplan.ACL
+	mayOpen bool
+	access  permits.Judge
+}
+
+func (k *pairKafka) isSilent() bool { return !k.silentSince.IsZero() }
+func (k *pairKafka) silence()       { k.silentSince = time.Now() }
+func (k *pairKafka) answer()        { k.silentSince = time.Time{} }
+
+// pairJudge judges a pair by what applications find on its Kafkas. A plan excuses only the harm that it names, and only if the story has given
+// a reason for that harm.
 type pairJudge struct {
 	*world
-	to     *target
-	apps   *pairApps
-	access permits.Judge
-	rules  permits.Rules // of the live Kafka, without a fence
+	apps *pairApps
+	// active is the Kafka that the applications use. asked is the one that the operator is making live, or nil. See world.watch.
+	active, standby, asked *pairKafka
+	// inUse has the topics that the live Kafka is to have. See world.watch.
+	inUse map[string]bool
+	quota float64 // of the user web
+
+	reasons
+	// told is the plan of the present switch. screensShown has all that commands have shown since the Kafkas were last equal. Both are in one line.
+	told, screensShown string
 
 	// seen is what a job with its own offsets has read on the live Kafka.
 	seen map[kafka.TopicPartition]map[kafka.Offset]string
-	// lost is a topic of which the live Kafka has lost a log end. mayLeaveOut says that a partition can have been a minute behind at the switch.
-	lost        string
-	mayLeaveOut bool
-	// told is the screen of the failover that was carried out, in one line.
-	told string
+	// unsure has the payments and orders that a disaster has hit, which their applications must sort out.
+	unsure map[string]bool
+	// apart has the records that only one Kafka may have. owed has those that a repair must bring to the live Kafka, with their topics.
+	apart map[placedRecord]bool
+	owed  map[string]string
+	// stranded is what only the old Kafka had at the present switch.
+	stranded []placedRecord
+
+	pairAccess
+	pairDeletions
+	screens *pairScreens
 }
 
-func newPairJudge(w *world, to *target, apps *pairApps) *pairJudge {
-	j := &pairJudge{world: w, to: to, apps: apps, rules: permits.Rules{ACLs: w.kafka.ACLs()}, seen: map[kafka.TopicPartition]map[kafka.Offset]string{}}
-	j.access.Begin(j.rules, permits.Rules{ACLs: to.ACLs()}, nil, pairResources())
+// reasons are what the story has done since the Kafkas were last equal.
+type reasons struct {
+	// lost is a partition whose records the live Kafka has lost, from the offset lostFrom on.
+	lost     kafka.TopicPartition
+	lostFrom kafka.Offset
+	// mayLeaveOut says that a partition can have been a minute behind at the switch, and wentOn that the old Kafka has accepted records after it
+	// fell silent. isReleased says that the standby was opened without hawser.
+	mayLeaveOut, wentOn, isReleased bool
+	// mayCopyAnew says that the standby has lost a topic, so that it is not usable until it has its new copy.
+	mayCopyAnew bool
+}
+
+type placedRecord struct {
+	tp     kafka.TopicPartition
+	offset kafka.Offset
+	text   string
+}
+
+func newPairJudge(w *world, apps *pairApps) *pairJudge {
+	sides := w.sides()
+	j := &pairJudge{world: w, apps: apps, inUse: map[string]bool{}, seen: map[kafka.TopicPartition]map[kafka.Offset]string{}, unsure: map[string]bool{},
+		apart: map[placedRecord]bool{}, owed: map[string]string{},
+		active:  &pairKafka{kafkaSide: sides[0], command: "hawser link failback prod", place: api.OnSource, login: "testdata/admin.properties", mayOpen: true},
+		standby: &pairKafka{kafkaSide: sides[1], command: "hawser link failover prod", place: api.OnTarget, login: "testdata/target.properties"}}
+	for _, name := range w.kafka.Topics() {
+		j.inUse[name] = true
+	}
+	j.shortened = map[string]bool{}
+	j.beginAccess()
+	j.screens = newPairScreens(j)
+	for _, k := range j.kafkas() {
+		k.Intercept(func(r stubtest.Request) stubtest.Fate {
+			j.watch(func() { j.seeRequest(k, r.Request) })
+			return w.fateOf(r)
+		})
+	}
 	check := func(r stubtest.Request, _ kmsg.Response) {
 		if key := kmsg.Key(r.Key()); key == kmsg.CreateACLs || key == kmsg.DeleteACLs || key == kmsg.CreateTopics {
 			j.judgeLocks()
+			w.interrupt()
 		}
 	}
 	w.watch(func() { w.onResponse = append(w.onResponse, check) })
-	to.Observe(check)
+	j.standby.Observe(func(r stubtest.Request, resp kmsg.Response) { w.watch(func() { check(r, resp) }) })
 	return j
 }
 
-func pairResources() []permits.Resource {
-	list := []permits.Resource{{Kind: permits.Group, Name: billing}, {Kind: permits.Group, Name: mailing}, {Kind: permits.ID, Name: billerID}}
-	for _, name := range pairTopics {
-		list = append(list, permits.Resource{Kind: permits.Topic, Name: name})
+func (j *pairJudge) kafkas() []*pairKafka { return []*pairKafka{j.active, j.standby} }
+
+func (j *pairJudge) otherThan(k *pairKafka) *pairKafka {
+	if k == j.active {
+		return j.standby
 	}
-	return list
+	return j.active
 }
 
-func (j *pairJudge) allows(q permits.Question) bool {
-	return j.to.Allows(q.User, q.Operation, q.Kind, q.Name)
-}
-
-// judgeLocks runs after each request that changes who may write to either Kafka.
-func (j *pairJudge) judgeLocks() {
-	if err := j.access.Check(j.to.ACLs(), j.allows); err != nil {
-		j.fail("%v", err)
+// judgeNow runs every few seconds. No group on the standby may have passed an order whose result is not there, so that it is usable without hawser.
+func (j *pairJudge) judgeNow(isDisturbed bool) {
+	j.judgeBoth()
+	j.judgeHolds()
+	j.judgeDeletions()
+	if j.asked == nil && !j.mayCopyAnew {
+		j.judgeGroups(j.standby)
 	}
-	img := j.image()
-	rec := img.Switchovers[img.LinkIDs[linkName]]
-	for _, name := range pairTopics {
-		for _, user := range permits.Users {
-			switch {
-			case !j.to.Topic(name).Exists || !j.to.Allows(user, "WRITE", "TOPIC", name):
-			case rec == nil || pushplan.Step(rec.Step) != pushplan.StepHere:
-				j.fail("%s can write to %s on the standby before the switch", user, name)
-			case rec.Planned && j.kafka.Allows(user, "WRITE", "TOPIC", name):
-				j.fail("in a planned switch, %s can write to %s on both Kafkas", user, name)
-			}
-		}
-	}
+	j.screens.judge(isDisturbed)
 }
 
 // offsetsOf returns the log ends and the offsets of the groups.
@@ -103,21 +157,19 @@ func countsOf(k *stubtest.Cluster, topics ...string) map[string]int {
 	return counts
 }
 
-// judgeStandby wants no group on the standby to have passed an order whose result is not there, so that it is usable without hawser.
-func (j *pairJudge) judgeStandby() {
-	if j.lost == "" && j.told == "" {
-		j.judgeGroups()
-	}
-}
-
-func (j *pairJudge) judgeGroups() {
+func (j *pairJudge) judgeGroups(k *pairKafka) {
 	for _, service := range []struct{ group, kind, output string }{{billing, "invoice", "invoices"}, {mailing, "mail", j.apps.mailsTo}} {
-		committed := j.to.Committed(service.group)
-		has := countsOf(j.to.Cluster, service.output)
+		isDamaged := j.lost.Topic == "orders" || j.lost.Topic == service.output
+		if isDamaged && j.asked == nil { // the status has an error, and the plan of a switch must name the topic
+			continue
+		}
+		committed := k.Committed(service.group)
+		has := countsOf(k.Cluster, service.output)
 		for tp, next := range committed {
-			for _, r := range read(there{j.to.Cluster}, tp) {
-				if r.Offset < next && has[service.kind+"="+string(r.Value)] == 0 && !j.excusesGroup(service.group, service.output) {
-					j.fail("on the standby, %s has passed %s at offset %d of %s, whose %s is missing", service.group, textOf(r), r.Offset, tp, service.kind)
+			for _, r := range read(there{k.Cluster}, tp) {
+				order := string(r.Value)
+				if r.Offset < next && has[service.kind+"="+order] == 0 && !j.unsure[order] && !j.excusesGroup(service.group, service.output) {
+					j.fail("on %s, %s has passed %s at offset %d of %s, whose %s is missing", k.name, service.group, textOf(r), r.Offset, tp, service.kind)
 					return
 				}
 			}
@@ -130,88 +182,134 @@ func (j *pairJudge) names(phrase, name string) bool {
 	return regexp.MustCompile(`(` + phrase + `)[^.]*\b` + name + `\b`).MatchString(j.told)
 }
 
-// namesLoss reports whether the live Kafka has lost records of one of some topics, and the plan has named it.
-func (j *pairJudge) namesLoss(topics ...string) bool {
-	return slices.Contains(topics, j.lost) && j.names("source has lost records of these topics|source cannot give all records|Cannot become writable", j.lost)
+// namesLost reports whether the live Kafka has lost records of one of some topics, and the plan has named it after a phrase.
+func (j *pairJudge) namesLost(phrase string, topics ...string) bool {
+	return slices.Contains(topics, j.lost.Topic) && j.names(phrase, j.lost.Topic)
+}
+
+// excusesLost is for a record of the standby in the range that the live Kafka has lost.
+func (j *pairJudge) excusesLost(tp kafka.TopicPartition, offset kafka.Offset) bool {
+	return tp == j.lost && offset >= j.lostFrom && j.namesLost("source has lost records of these topics|Cannot become writable", tp.Topic)
 }
 
 func (j *pairJudge) excusesGroup(group, output string) bool {
-	return j.namesLoss("orders", output) || j.mayLeaveOut && j.names("whose output is missing", group) || group == billing && j.excusesTear(billerID)
+	return j.namesLost("can have passed input whose output", "orders", output) || j.mayLeaveOut && j.names("whose output is missing", group) ||
+		group == billing && j.mayLeaveOut && j.namesTorn(billerID)
+}
+
+func (j *pairJudge) namesTorn(id string) bool {
+	return j.names("cannot take it back|So transactions of", "("+id+"|any transactional ID)")
 }
 
 func (j *pairJudge) excusesTear(id string, topics ...string) bool {
-	return j.namesLoss(topics...) || j.mayLeaveOut && j.names("cannot take it back|So transactions of", "("+id+"|any transactional ID)")
+	return j.namesLost("has used one of them can be incomplete|stays closed are incomplete", topics...) || j.mayLeaveOut && j.namesTorn(id) ||
+		j.isReleased && strings.Contains(j.told, "last transactions can be torn")
 }
 
-// readAll lets the job read the live Kafka to its end.
-func (j *pairJudge) readAll() {
-	for _, tp := range partitionsOf(j.kafka, pairTopics...) {
+// excusesMeaning is for an offset at which the new live Kafka has a record that a job has passed on the old one.
+func (j *pairJudge) excusesMeaning(tp kafka.TopicPartition, offset kafka.Offset) bool {
+	return j.excusesLost(tp, offset) || j.wentOn && strings.Contains(j.told, "gap is too short if the source has gone on") ||
+		j.isReleased && strings.Contains(j.told, "There is no gap")
+}
+
+// readAll lets the job read a Kafka to its end.
+func (j *pairJudge) readAll(k *pairKafka) {
+	for _, tp := range partitionsOf(k.Cluster, pairTopics...) {
 		if j.seen[tp] == nil {
 			j.seen[tp] = map[kafka.Offset]string{}
 		}
-		for _, r := range read(j.there(), tp) {
+		for _, r := range read(there{k.Cluster}, tp) {
 			j.seen[tp][r.Offset] = textOf(r)
 		}
 	}
 }
 
-func (j *pairJudge) staysClosed(topic string) bool {
-	return topic == j.lost && j.names("Cannot become writable", topic)
-}
-
-// closedTopic says which access the standby lacks although it is live, or returns "".
-func (j *pairJudge) closedTopic() string {
-	for _, r := range pairResources() {
-		for _, q := range []permits.Question{{User: app, Operation: "READ", Resource: r}, {User: app, Operation: "WRITE", Resource: r},
-			{User: "web", Operation: "READ", Resource: r}, {User: "web", Operation: "WRITE", Resource: r}} {
-			if j.rules.Allows(q) && !j.allows(q) && !j.staysClosed(r.Name) {
-				return fmt.Sprintf("after the switch, the standby does not allow %v", q)
-			}
+// judgeCut runs after an emergency, while hawser still has its copy. That copy can begin in the middle.
+func (j *pairJudge) judgeCut() {
+	for _, tp := range partitionsOf(j.standby.Cluster, pairTopics...) {
+		l, err := j.here().log(tp)
+		if err != nil || len(l.batches) == 0 {
+			continue
 		}
-	}
-	return ""
-}
-
-// judgeSwitch runs when the standby is live, before applications use it.
-func (j *pairJudge) judgeSwitch() {
-	j.readAll()
-	j.judgeGroups()
-	for _, tp := range partitionsOf(j.to.Cluster, pairTopics...) {
-		kept := texts(read(j.here(), tp))
-		for _, r := range read(there{j.to.Cluster}, tp) {
-			if !slices.Contains(kept, textOf(r)) && !j.namesLoss(tp.Topic) {
+		kept := texts(l.records(kafka.ReadCommitted))
+		for _, r := range recordsFrom(there{j.standby.Cluster}, tp, l.batches[0].BaseOffset()) {
+			if !slices.Contains(kept, textOf(r)) && !j.apart[placedRecord{tp, r.Offset, textOf(r)}] && !j.excusesLost(tp, r.Offset) {
 				j.fail("the cut has removed %s at offset %d of %s, which the standby has", textOf(r), r.Offset, tp)
 			}
 		}
 	}
-	if !strings.Contains(j.told, "no record is lost") {
+}
+
+// beginSwitch is called before each command that makes a Kafka live.
+func (j *pairJudge) beginSwitch(k *pairKafka) {
+	j.watch(func() { j.asked, k.mayOpen = k, true })
+}
+
+// judgeSwitch runs when the standby is open, before applications use it. The Kafkas change their roles.
+func (j *pairJudge) judgeSwitch() {
+	j.readAll(j.active)
+	j.judgeGroups(j.standby)
+	isPlanned := strings.Contains(j.told, "no record is lost")
+	if isPlanned {
+		if differs := j.recordsDiffer(); differs != "" {
+			j.fail("after a planned switch, %s", differs)
+		}
+	} else {
+		j.judgeLack()
+	}
+	j.endHolds(isPlanned)
+	j.watch(func() { j.active, j.standby = j.standby, j.active })
+	j.screens.turn()
+	j.stranded = j.onlyOn(j.standby)
+}
+
+var atRiskSince = regexp.MustCompile(`since (\S+ \S+) UTC[^.]* lost`)
+
+// judgeLack wants the plan of an emergency to say since when orders can be missing. No transaction holds those back.
+func (j *pairJudge) judgeLack() {
+	if j.isReleased || strings.Contains(j.told, "unknown which records would be lost") {
 		return
 	}
-	if was, is := offsetsOf(j.kafka), offsetsOf(j.to.Cluster); !maps.Equal(was, is) {
-		j.fail("after a planned switch, the standby has the offsets %v, and the old Kafka %v", is, was)
+	since := time.Now()
+	if found := atRiskSince.FindStringSubmatch(j.told); found != nil {
+		var err error
+		since, err = time.Parse(time.DateTime, found[1])
+		j.must(err)
 	}
-	if was, is := countsOf(j.kafka, pairTopics...), countsOf(j.to.Cluster, pairTopics...); !maps.Equal(was, is) {
-		j.fail("after a planned switch, the standby has the records %v, and the old Kafka %v", is, was)
+	has := countsOf(j.standby.Cluster, "orders")
+	for _, tp := range partitionsOf(j.active.Cluster, "orders") {
+		for _, r := range read(there{j.active.Cluster}, tp) {
+			isNamed := r.Timestamp >= since.UnixMilli() || j.namesLost("source has lost records of these topics|Cannot become writable", tp.Topic)
+			if has[textOf(r)] == 0 && !isNamed && !j.unsure[string(r.Value)] {
+				j.fail("%s lacks %s of %v, but the plan says: %s", j.standby.name, textOf(r), time.UnixMilli(r.Timestamp).UTC(), j.told)
+			}
+		}
 	}
 }
 
-// judgeResults runs when the applications have worked on the standby.
+// judgeResults runs when the applications have finished their work on the live Kafka. A harm that a plan has named stays for good.
 func (j *pairJudge) judgeResults() {
-	has := countsOf(j.to.Cluster, pairTopics...)
+	has := countsOf(j.active.Cluster, pairTopics...)
 	for _, text := range slices.Sorted(maps.Keys(has)) {
 		kind, subject, _ := strings.Cut(text, "=")
+		harm := func(isExcused bool, format string, args ...any) {
+			if !isExcused && !j.unsure[subject] {
+				j.fail(format, args...)
+			}
+			j.unsure[subject] = true
+		}
 		switch kind {
 		case "debit", "credit":
 			id, _, _ := strings.Cut(subject, "/")
-			if debits, credits := has["debit="+subject], has["credit="+subject]; (debits != 1 || credits != 1) && !j.excusesTear(id, "debits", "credits") {
-				j.fail("the payment %s has %d debits and %d credits", subject, debits, credits)
+			if debits, credits := has["debit="+subject], has["credit="+subject]; debits != 1 || credits != 1 {
+				harm(j.excusesTear(id, "debits", "credits"), "the payment %s has %d debits and %d credits", subject, debits, credits)
 			}
 		case "order", "invoice":
-			if orders, invoices := has["order="+subject], has["invoice="+subject]; orders != invoices && !j.excusesTear(billerID, "orders", "invoices") {
-				j.fail("the standby has the order %s %d times, and %d invoices for it", subject, orders, invoices)
+			if orders, invoices := has["order="+subject], has["invoice="+subject]; orders != invoices {
+				harm(j.excusesTear(billerID, "orders", "invoices"), "%s has the order %s %d times, and %d invoices for it", j.active.name, subject, orders, invoices)
 			}
-			if kind == "order" && has["mail="+subject] == 0 && !j.excusesGroup(mailing, j.apps.mailsTo) {
-				j.fail("the order %s has no mail", subject)
+			if kind == "order" && has["mail="+subject] == 0 {
+				harm(j.excusesGroup(mailing, j.apps.mailsTo), "the order %s has no mail", subject)
 			}
 		}
 	}
@@ -222,10 +320,24 @@ func (j *pairJudge) judgeResults() {
 func (j *pairJudge) judgeMeanings() {
 	for tp, seen := range j.seen {
 		next := slices.Max(slices.AppendSeq([]kafka.Offset{-1}, maps.Keys(seen))) + 1
-		for _, r := range read(there{j.to.Cluster}, tp) {
-			if r.Offset < next && seen[r.Offset] != textOf(r) && !j.namesLoss(tp.Topic) {
-				j.fail("offset %d of %s has %s on the standby, and %q on the old Kafka", r.Offset, tp, textOf(r), seen[r.Offset])
+		for _, r := range read(there{j.active.Cluster}, tp) {
+			isKnown := seen[r.Offset] == textOf(r) || j.apart[placedRecord{tp, r.Offset, textOf(r)}]
+			if r.Offset < next && !isKnown && !j.excusesMeaning(tp, r.Offset) {
+				j.fail("offset %d of %s has %s on the live Kafka, and %q on the old one", r.Offset, tp, textOf(r), seen[r.Offset])
 			}
 		}
 	}
+}
+
+// endSwitch is called when the applications run on the Kafka that the operator has asked for.
+func (j *pairJudge) endSwitch() {
+	for _, r := range j.stranded {
+		j.noteStranded(r)
+	}
+	j.stranded, j.told = nil, ""
+	clear(j.seen)
+	j.watch(func() {
+		j.asked = nil
+		j.standby.mayOpen = j.standby.mayOpen && j.mayBothOpen
+	})
 }

@@ -3,6 +3,7 @@ package life
 import (
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -10,10 +11,9 @@ import (
 
 	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/state/pushplan"
-	"github.com/hawserio/hawser/link/state/stored"
 )
 
+// TestTwinsOfAPair ends when the standby is live, and the old Kafka is fenced.
 func TestTwinsOfAPair(t *testing.T) {
 	t.Parallel()
 	tier.Search(t, tier.Seeds(t, "HAWSER_PAIRS", 12, 2000), func(t *testing.T, seed uint64) {
@@ -22,51 +22,147 @@ func TestTwinsOfAPair(t *testing.T) {
 	})
 }
 
+// TestTwinsOfReversals switches many times. Each episode ends with a protected link and equal Kafkas.
+func TestTwinsOfReversals(t *testing.T) {
+	t.Parallel()
+	chosen := os.Getenv("HAWSER_PAIR_EVENTS")
+	events, err := pairEvents(chosen)
+	if err != nil {
+		t.Fatal(err)
+	}
+	tier.Search(t, tier.Seeds(t, "HAWSER_REVERSALS", 4, 2000), func(t *testing.T, seed uint64) {
+		t.Logf("HAWSER_SEED=%d HAWSER_REVERSALS=1 HAWSER_PAIR_EVENTS=%s go test ./test/sim/life -run TestTwinsOfReversals", seed, chosen)
+		simulate(t, seed, func(w *world) { switchManyTimes(w, events) })
+	})
+}
+
 const (
 	// appsStep is the time between two steps of the applications. It is no divisor of a second, so they meet each moment of a cut.
 	appsStep = 370 * time.Millisecond
 	// leftOutAfter is a little less than the time after which the standby goes on without a partition that lags.
 	leftOutAfter = 55 * time.Second
+	// patience is how long a story waits for something that must happen.
+	patience = 3 * time.Minute
 )
 
-// pairStory is the life of a Kafka that stands by for another, up to the switch.
+// episode begins with a protected link and equal Kafkas. The operator brings that state back afterwards.
+type episode struct {
+	name string
+	run  func(*pairStory)
+}
+
+var episodes = []episode{
+	{"drill", (*pairStory).drillWithChores},
+	{"disaster", (*pairStory).outage},
+	{"relapse", (*pairStory).relapse},
+	{"replace", (*pairStory).replace},
+	{"snapshot", (*pairStory).returnFromSnapshot},
+	{"long-tail", (*pairStory).longTail},
+	{"false-alarm", (*pairStory).falseAlarm},
+	{"release", (*pairStory).release},
+	{"intruder", (*pairStory).intrude},
+	{"lost-end", (*pairStory).liveWithLostEnd},
+	{"rebuild", (*pairStory).rebuild},
+}
+
+// sideEvents can happen in any episode. A table gets no gap, so its tail is an overlap after each disaster.
+var sideEvents = []string{"accidents", "crashes", "chores", "deletions", "acls", "table"}
+
+// pairEvents reads a list of episodes and side events, such as drill,crashes. A list such as -rebuild,-table has all others, and so has an empty one.
+func pairEvents(list string) (map[string]bool, error) {
+	events := map[string]bool{}
+	isAll := list == "" || strings.HasPrefix(list, "-")
+	for _, e := range episodes {
+		events[e.name] = isAll
+	}
+	for _, name := range sideEvents {
+		events[name] = isAll
+	}
+	for _, word := range strings.FieldsFunc(list, func(r rune) bool { return r == ',' }) {
+		name, isLeftOut := strings.CutPrefix(word, "-")
+		if _, is := events[name]; !is {
+			return nil, fmt.Errorf("%s is none of the events %v", name, events)
+		}
+		events[name] = !isLeftOut
+	}
+	return events, nil
+}
+
+// pairStory is the life of two Kafkas, of which one stands by for the other.
 type pairStory struct {
 	*pairJudge
+	events   map[string]bool
 	stopApps func()
 	lasting  []*accident
+	// hasFaults says that requests get lost. crashesLeft is after how many further steps of a procedure hawser may crash.
+	hasFaults   bool
+	crashesLeft int
+	// steps counts those of hawser's procedures. See world.watch.
+	steps int
+	// needsCommands says that something has happened which hawser cannot end by itself.
+	needsCommands bool
+	// givesNoCommand says that the operator only switches, and does not even confirm deletions.
+	givesNoCommand bool
+	glances        int // of the operator at the status
 }
 
 func standByAndSwitch(w *world) {
-	s := beginPair(w)
-	defer func() { s.stopApps() }()
-	w.do("network faults %d", pick(w, 0, 0, 8, 20))
+	s := beginPair(w, map[string]bool{"accidents": true, "crashes": true, "deletions": true, "acls": true})
+	defer s.stop()
+	s.storm()
 	s.accidents(pick(w, 3, 8, 20))
 	s.calm()
 	s.awaitStandby()
 	if w.seed%6 >= 4 {
 		s.loseLogEnd()
+	} else {
+		s.toggleGrant()
+		s.deletionChores()[w.seed/2%4]()
+		s.live(20)
 	}
+	old := s.active
+	s.storm()
 	if w.seed%2 == 0 {
 		s.disaster()
 	} else {
 		s.drill()
 	}
-	s.stopApps()
-	s.judgeSwitch()
-
-	s.apps.startOn(s.to.Cluster)
-	for range 20 {
-		s.apps.step()
-	}
-	s.apps.finish()
-	s.judgeResults()
-	s.judgeOldKafka()
+	s.calm()
+	s.revive(old)
+	s.eventually(s.openOnBoth)
+	s.live(8)
 }
 
-func beginPair(w *world) *pairStory {
-	to := w.startTarget()
+func switchManyTimes(w *world, events map[string]bool) {
+	s := beginPair(w, events)
+	defer s.stop()
+	chosen := slices.DeleteFunc(slices.Clone(episodes), func(e episode) bool { return !events[e.name] })
+	next := chosen[w.seed%uint64(len(chosen))] // so that a few seeds have all of them
+	for n := range 3 {
+		s.undergo(next)
+		if n == 2 || w.chance(2) {
+			s.undergo(episodes[0])
+		}
+		next = pick(w, chosen...)
+	}
+	s.follow()
+	s.recover()
+}
+
+func (s *pairStory) undergo(e episode) {
+	s.note("EPISODE %s, while %s is live", e.name, s.active.name)
+	e.run(s)
+	s.recover()
+}
+
+func beginPair(w *world, events map[string]bool) *pairStory {
+	w.startTarget()
+	apps := &pairApps{mailsTo: pick(w, "mails", "mails", "credits"), hasTable: events["table"] && w.chance(2), dice: rand.New(rand.NewPCG(w.seed, 1))}
 	for _, name := range pairTopics {
-		w.do("kafka create %s %d max.message.bytes=5000", name, pick(w, 1, 2)) // a joined batch must fit into the small quotas
+		w.do("kafka create %s %d max.message.bytes=5000 retention.ms=-1", name, pick(w, 1, 2)) // a joined batch must fit into the small quotas
+	}
+	if apps.hasTable {
+		w.do("kafka create %s 1 max.message.bytes=5000 cleanup.policy=compact", stock)
 	}
 	for _, line := range []string{"kafka grant web WRITE TOPIC deb*", "kafka grant web ALL TOPIC orders", "kafka deny web WRITE TOPIC debits",
 		"kafka grant * READ TOPIC mails", "kafka grant * WRITE TOPIC in*", "kafka grant web READ GROUP billing"} {
@@ -74,40 +170,76 @@ func beginPair(w *world) *pairStory {
 			w.do("%s", line)
 		}
 	}
-	w.kafka.SetBrokerConfig("transaction.version", pick(w, "0", "2"))
-	apps := &pairApps{mailsTo: pick(w, "mails", "mails", "credits"), dice: rand.New(rand.NewPCG(w.seed, 1))}
-	apps.startOn(w.kafka)
-	s := &pairStory{pairJudge: newPairJudge(w, to, apps), stopApps: w.repeat(appsStep, apps.step)}
-	w.t.Cleanup(s.stopApps)
+	for _, k := range w.sides() {
+		k.SetBrokerConfig("transaction.version", pick(w, "0", "2"))
+	}
+	s := &pairStory{pairJudge: newPairJudge(w, apps), events: events, stopApps: func() {}}
+	s.watchSteps()
+	for range 3 {
+		s.createNotes()
+	}
+	if events["acls"] && w.chance(2) {
+		s.grantOwn()
+	}
+	s.startApps()
+	w.t.Cleanup(s.stop)
 	w.script("pass 3s", "move --protect --yes")
 	s.awaitStandby()
+	s.recover()
 	return s
 }
 
-// live lets time pass, and has the standby judged.
+// startApps starts the applications anew on the live Kafka.
+func (s *pairStory) startApps() {
+	s.stopApps()
+	s.apps.startOn(s.active.Cluster)
+	s.stopApps = s.repeat(appsStep, s.apps.step)
+}
+
+func (s *pairStory) stop() { s.stopApps() }
+
+// live lets time pass, and has the Kafkas and the screens judged.
 func (s *pairStory) live(seconds int) {
 	for ; seconds > 0; seconds -= 4 {
-		s.to.KeepProducers(4 * time.Minute) // an old batch that arrives after Kafka has forgotten its producer stops its topic
-		s.do("pass %ds", min(seconds, 4))
-		s.judgeStandby()
+		s.liveUntil(time.Duration(min(seconds, 4))*time.Second, func() bool { return false })
 	}
+}
+
+// liveUntil ends early, also in the middle of a second, at the step of hawser or the change of ACLs after which a test passes.
+func (s *pairStory) liveUntil(most time.Duration, done func() bool) {
+	for _, k := range s.kafkas() {
+		k.KeepProducers(4 * time.Minute) // an old batch that arrives after Kafka has forgotten its producer stops its topic
+	}
+	s.record(fmt.Sprint("pass ", most))
+	s.passUntil(most, done)
+	s.judgeNow(len(s.lasting) > 0 || s.hasFaults || s.needsCommands)
+	s.look()
 }
 
 // eventually fails unless a test returns "" within a few minutes.
 func (s *pairStory) eventually(lacks func() string) {
-	for end := time.Now().Add(3 * time.Minute); lacks() != ""; s.live(2) {
+	for end := time.Now().Add(patience); ; s.live(2) {
+		what := lacks()
+		if what == "" {
+			return
+		}
 		if time.Now().After(end) {
-			screen, _ := s.try("hawser link status prod")
-			s.t.Fatalf("%s:\n%s", lacks(), screen)
+			s.giveUp(what)
 		}
 	}
 }
 
+func (s *pairStory) giveUp(what string) {
+	screen, _ := s.try("hawser link status prod")
+	s.try("hawser push list")
+	s.t.Fatalf("%s:\n%s", what, screen)
+}
+
 // awaitStandby waits until the standby has the records and group offsets that the live Kafka has now.
 func (s *pairStory) awaitStandby() {
-	want := offsetsOf(s.kafka)
+	want := offsetsOf(s.active.Cluster)
 	s.eventually(func() string {
-		has := offsetsOf(s.to.Cluster)
+		has := offsetsOf(s.standby.Cluster)
 		for what, offset := range want {
 			if has[what] < offset {
 				return fmt.Sprintf("the standby does not reach offset %d of %s", offset, what)
@@ -117,142 +249,19 @@ func (s *pairStory) awaitStandby() {
 	})
 }
 
-// accidents begins up to three, each some seconds after the other. They go on.
-func (s *pairStory) accidents(seconds int) {
-	for range pick(s.world, 1, 2, 3) {
-		if s.chance(3) {
-			s.do("crash in %d", 1+s.random.IntN(200))
-		}
-		s.begin(s.drawAccident(func() {}))
-		s.live(seconds)
-	}
-}
-
-func (s *pairStory) begin(a *accident) {
-	if !slices.ContainsFunc(s.lasting, func(other *accident) bool { return other.kind == a.kind }) {
-		s.lasting = append(s.lasting, a)
-		a.begin()
-	}
-}
-
-func (s *pairStory) calm() {
-	for _, a := range s.lasting {
-		a.end()
-	}
-	s.lasting = nil
-}
-
-// lag keeps hawser from reading one partition of the live Kafka. Applications still reach it.
-func (s *pairStory) lag() *accident {
-	tp := pick(s.world, partitionsOf(s.kafka, pick(s.world, "credits", "debits", "invoices", "orders", s.apps.mailsTo, s.apps.mailsTo,
-		kafka.ConsumerOffsetsTopic, kafka.TransactionStateTopic))...)
-	deny := func(code kafka.ErrorCode) func() {
-		return func() {
-			s.note("the leader of %s answers hawser with %v", tp, code)
-			s.kafka.Partition(tp).Deny(code)
-		}
-	}
-	return &accident{kind: "lag", begin: deny(kafka.NotLeaderForPartition), end: deny(kafka.None)}
-}
-
 // loseLogEnd takes records from the live Kafka that hawser has mirrored.
 func (s *pairStory) loseLogEnd() {
 	s.stopApps()
 	s.awaitStandby()
-	s.readAll()
-	tp := pick(s.world, partitionsOf(s.kafka, "credits", "debits", "invoices", "orders")...)
-	if end := s.kafka.Partition(tp).Bounds().End; end > 0 {
-		s.do("kafka lose %s %d", placeOf(tp), max(int(end)-1-s.random.IntN(6), 0))
-		s.lost, s.mayLeaveOut = tp.Topic, true
+	s.readAll(s.active)
+	tp := pick(s.world, partitionsOf(s.active.Cluster, "credits", "debits", "invoices", "orders")...)
+	if p := s.active.Partition(tp); p.Bounds().End > 0 {
+		p.Lose(max(p.Bounds().End-1-kafka.Offset(s.random.IntN(6)), 0))
+		s.hangUp()
+		s.lost, s.lostFrom = tp, p.Bounds().Stable
+		s.mayLeaveOut, s.needsCommands = true, true
+		s.note("%s loses %s from offset %d on", s.active.name, tp, p.Bounds().End)
 	}
-	s.apps.startOn(s.kafka)
-	s.stopApps = s.repeat(appsStep, s.apps.step)
+	s.startApps()
 	s.live(pick(s.world, 20, 30, 80))
-}
-
-// disaster lets the live Kafka die, usually after a part of it has had trouble.
-func (s *pairStory) disaster() {
-	began := time.Now()
-	if !s.chance(5) {
-		s.begin(s.lag())
-		s.live(pick(s.world, 4, 12, 30, 75, 75))
-	}
-	if s.chance(2) {
-		s.accidents(pick(s.world, 2, 6))
-	}
-	s.do("pass %dms", s.random.IntN(1000))
-	s.do("kafka down")
-	s.stopApps()
-	s.mayLeaveOut = s.mayLeaveOut || time.Since(began) > leftOutAfter
-	s.lasting = slices.DeleteFunc(s.lasting, func(a *accident) bool { // the end of one must not bring a broker back
-		isOfLive := len(a.silences) > 0 && !a.ofTarget
-		if isOfLive {
-			a.end()
-			s.kafka.Down()
-		}
-		return isOfLive
-	})
-	s.live(pick(s.world, 1, 10, 20))
-	s.failOver()
-}
-
-// drill switches while the applications work. The live Kafka answers, but anything else can go wrong.
-func (s *pairStory) drill() {
-	if a := s.drawAccident(func() {}); a.ofTarget || len(a.silences) == 0 {
-		s.begin(a)
-	}
-	if s.chance(4) {
-		s.begin(s.lag())
-		s.live(pick(s.world, 1, 12))
-	}
-	s.live(pick(s.world, 1, 5))
-	s.failOver()
-}
-
-// failOver repeats the command until the standby is live. The accidents end meanwhile.
-func (s *pairStory) failOver() {
-	step := func() pushplan.Step { return stored.StepOf(s.image(), s.image().LinkIDs[linkName]) }
-	calmAt := time.Now().Add(time.Duration(s.random.IntN(30)) * time.Second)
-	s.eventually(func() string {
-		if time.Now().After(calmAt) {
-			s.calm()
-		} else if s.chance(2) {
-			s.do("crash in %d", 1+s.random.IntN(1<<(1+s.random.IntN(7))))
-		}
-		if step() == pushplan.StepHere {
-			return ""
-		}
-		if !step().Fences() {
-			s.typeFailover()
-		}
-		return "the failover does not end"
-	})
-	s.calm()
-	s.script("crash in 0", "network faults 0")
-	s.eventually(s.closedTopic)
-}
-
-// typeFailover accepts a loss only if the live Kafka has lost records, and a refusal offers that.
-func (s *pairStory) typeFailover() {
-	const command = "hawser link failover prod --yes --no-wait"
-	shown, ok := s.try(command)
-	if !ok && s.lost != "" && strings.Contains(shown, "--accept-loss") {
-		shown, ok = s.try(command + " --accept-loss")
-	}
-	if ok || stored.StepOf(s.image(), s.image().LinkIDs[linkName]).Fences() { // a crash can have taken the response
-		s.told = strings.Join(strings.Fields(shown), " ")
-	}
-}
-
-// judgeOldKafka wants it fenced as soon as it answers.
-func (s *pairStory) judgeOldKafka() {
-	s.do("kafka up")
-	s.eventually(func() string {
-		for _, name := range pairTopics {
-			if s.kafka.Allows(app, "WRITE", "TOPIC", name) && s.to.Allows(app, "WRITE", "TOPIC", name) {
-				return "both Kafkas accept writes to " + name
-			}
-		}
-		return ""
-	})
 }

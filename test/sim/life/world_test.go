@@ -61,6 +61,8 @@ type world struct {
 	openAPI *resttest.Checker // judges the responses in scenarios. Searches have none, to save time
 
 	verbs map[string]verb // by their one or two words
+	// passUntil lets at most some time pass. It asks done each second, and after each call of interrupt.
+	passUntil func(most time.Duration, done func() bool)
 	// judges run at the line "judge". afterLine runs after each line, and each second while time passes.
 	judges, afterLine []func()
 	// onStored sees each change of the metadata, onResponse each request that Kafka has served, and onLog each line of hawser's log. They run in

@@ -1,0 +1,154 @@
+package life
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/hawserio/hawser/link/state/aclplan"
+)
+
+// The administrators of a pair work on the live Kafka. They change only topics with notes, which no application needs.
+
+const (
+	notesPrefix = "notes-"
+	// notesKept is the shortest retention of notes, unless an administrator wants to get rid of them.
+	notesKept = 20 * day
+)
+
+var webQuota = aclplan.QuotaEntity{User: "web"}
+
+// chores does a few of those that the events allow. More than one deletion could count as a mass deletion.
+func (s *pairStory) chores() {
+	if s.events["chores"] {
+		pick(s.world, s.createNotes, s.writeNotes, s.keepLonger, s.widenNotes, s.setQuota)()
+	}
+	if s.events["acls"] {
+		pick(s.world, s.toggleGrant, s.toggleGrant, s.grantOwn)()
+	}
+	if s.events["deletions"] && len(s.notes()) > 1 {
+		pick(s.world, append(s.deletionChores(), func() {})...)()
+	}
+}
+
+func (s *pairStory) deletionChores() []func() {
+	return []func(){s.deleteNotes, s.shortenRetention, s.purgeNotes, s.recreateNotes}
+}
+
+// notes returns the topics that administrators can change, sorted.
+func (s *pairStory) notes() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.inUse)), func(name string) bool {
+		return !strings.HasPrefix(name, notesPrefix) || s.shortened[name] || !s.active.Topic(name).Exists
+	})
+}
+
+func (s *pairStory) someNotes(what string) string {
+	name := pick(s.world, s.notes()...)
+	s.note("an administrator of %s %s %s", s.active.name, what, name)
+	return name
+}
+
+func (s *pairStory) createNotes() {
+	s.serial++
+	s.createTopic(fmt.Sprint(notesPrefix, s.serial))
+}
+
+func (s *pairStory) createTopic(name string) {
+	s.note("an administrator of %s creates %s", s.active.name, name)
+	s.must(s.active.CreateTopic(name, 1, map[string]string{"max.message.bytes": "5000", "retention.ms": fmt.Sprint(notesKept.Milliseconds())}))
+	s.watch(func() { s.inUse[name] = true })
+	s.writeTo(name)
+}
+
+func (s *pairStory) writeNotes() { s.writeTo(s.someNotes("writes to")) }
+
+func (s *pairStory) writeTo(name string) {
+	for _, tp := range partitionsOf(s.active.Cluster, name) {
+		for range 3 {
+			s.serial++
+			s.active.Write(app, tp, about("note", fmt.Sprint("n", s.serial))) // a broker may be down
+		}
+	}
+}
+
+func (s *pairStory) keepLonger() {
+	name := s.someNotes("lengthens the retention of")
+	s.serial++
+	s.must(s.active.SetConfig(name, "retention.ms", fmt.Sprint((notesKept + time.Duration(s.serial)*time.Minute).Milliseconds())))
+}
+
+func (s *pairStory) widenNotes() {
+	name := s.someNotes("adds a partition to")
+	s.must(s.active.Widen(name, s.active.Topic(name).Partitions+1))
+	s.writeTo(name)
+}
+
+func (s *pairStory) setQuota() {
+	s.serial++
+	s.quota = float64(1_000_000 + s.serial)
+	s.note("an administrator of %s sets the quota of web to %v", s.active.name, s.quota)
+	s.active.SetQuota(webQuota, "producer_byte_rate", s.quota)
+}
+
+// toggleGrant grants or revokes an ACL that both Kafkas are to have.
+func (s *pairStory) toggleGrant() {
+	list := acls("ALLOW", strings.Fields(pick(s.world, "web READ TOPIC credits", "web WRITE TOPIC notes*", "web WRITE TOPIC mails", "boss READ TOPIC *",
+		"boss READ GROUP mailing")))
+	if slices.Contains(s.shared, list[0]) {
+		s.note("an administrator of %s revokes %v", s.active.name, list)
+		s.active.Revoke(list...)
+		s.shared = aclplan.WithoutACLs(s.shared, list)
+		return
+	}
+	s.note("an administrator of %s grants %v", s.active.name, list)
+	s.shared = append(s.shared, list...)
+	s.widenAccess(list)
+	s.active.Grant(list...)
+}
+
+// grantOwn gives the standby an ACL that the live Kafka must never get. Each Kafka has other ones, because what both have had is shared.
+func (s *pairStory) grantOwn() {
+	k := s.standby
+	resources := map[string][]string{"kafka": {"TOPIC orders", "GROUP billing"}, "target": {"TOPIC deb*", "GROUP mailing"}}[k.name]
+	list := acls("ALLOW", strings.Fields("local READ "+pick(s.world, resources...)))
+	s.note("an administrator of %s grants %v", k.name, list)
+	s.watch(func() {
+		k.Grant(list...)
+		k.own = append(aclplan.WithoutACLs(k.own, list), list...)
+	})
+	s.widenAccess(nil)
+}
+
+func (s *pairStory) deleteNotes() { s.deleteTopic(s.someNotes("deletes")) }
+
+func (s *pairStory) deleteTopic(name string) {
+	s.hold(name, deleted)
+	s.watch(func() { delete(s.inUse, name) })
+	s.active.Delete(name)
+}
+
+func (s *pairStory) recreateNotes() {
+	name := s.someNotes("recreates")
+	s.hold(name, recreated)
+	s.active.Delete(name)
+	s.createTopic(name)
+}
+
+// purgeNotes leaves a topic alone whose last records may not be mirrored yet. Those would be a loss.
+func (s *pairStory) purgeNotes() {
+	if name := s.someNotes("purges"); s.differenceIn(name) == "" {
+		s.hold(name, purged)
+		p := s.active.Partition(first(name))
+		p.Trim(max(p.Bounds().End-1, p.Bounds().Start))
+	}
+}
+
+func (s *pairStory) shortenRetention() {
+	if name := s.someNotes("shortens the retention of"); s.differenceIn(name) == "" {
+		s.hold(name, purged)
+		s.shortened[name] = true
+		s.must(s.active.SetConfig(name, "retention.ms", "1000"))
+	}
+}

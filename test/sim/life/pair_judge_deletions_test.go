@@ -1,0 +1,215 @@
+package life
+
+import (
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/hawserio/hawser/kafka"
+)
+
+// This part of the judge of a pair wants deletions to wait. Hawser may delete a topic only if the guard has let go of it, if the live Kafka has
+// another one with its name, or if a plan has shown it. In the last two cases, the records that only this topic has must be saved.
+
+// saveMax is how long after a crash hawser may take to serve what it has saved.
+const saveMax = 10 * time.Second
+
+type holdKind int
+
+const (
+	deleted holdKind = iota
+	recreated
+	purged
+)
+
+// hold is something that an administrator has deleted on the live Kafka, and that the other Kafka must keep.
+type hold struct {
+	kind    holdKind
+	keeper  *pairKafka
+	topic   string
+	id      kafka.TopicID // on the keeper
+	records map[placedRecord]bool
+	since   time.Time
+	// mayGo says that the guard may have let go, and mustGo that it has.
+	mayGo, mustGo bool
+}
+
+// deletion is a request of hawser to delete a topic.
+type deletion struct {
+	of      *pairKafka
+	topic   string
+	id      kafka.TopicID
+	records map[placedRecord]bool
+	at      time.Time
+}
+
+type pairDeletions struct {
+	holds []*hold
+	// shortened has the topics whose retention an administrator has made too short for any record.
+	shortened map[string]bool
+	// deletions are not judged yet. isOutdated says that the running hawser is not in charge. See world.watch.
+	deletions  []deletion
+	isOutdated bool
+}
+
+// hold is called before an administrator deletes a topic or its records.
+func (j *pairJudge) hold(topic string, kind holdKind) {
+	maps.DeleteFunc(j.owed, func(_, of string) bool { return of == topic })
+	h := &hold{kind: kind, keeper: j.standby, topic: topic, id: j.standby.Topic(topic).ID, records: placedIn(j.standby, topic), since: time.Now()}
+	j.holds = append(j.holds, h)
+	if kind == purged {
+		maps.Copy(j.apart, h.records)
+	}
+}
+
+func (j *pairJudge) isHeld(r placedRecord) bool {
+	return slices.ContainsFunc(j.holds, func(h *hold) bool { return h.records[r] })
+}
+
+// isOf reports whether a hold is about a topic of a Kafka. The copy of a young topic can appear only after its deletion.
+func (h *hold) isOf(k *pairKafka, topic string, id kafka.TopicID) bool {
+	return h.keeper == k && h.topic == topic && (h.id == id || h.id == kafka.TopicID{})
+}
+
+// waiting returns the deletion that a topic of a Kafka waits for, or nil.
+func (j *pairJudge) waiting(k *pairKafka, topic string) *hold {
+	for _, h := range slices.Backward(j.holds) {
+		if h.kind != purged && h.isOf(k, topic, k.Topic(topic).ID) {
+			return h
+		}
+	}
+	return nil
+}
+
+// noteFollowed is called when the operator has given up all that waits. Purged records stay only on a Kafka that has become live with them.
+func (j *pairJudge) noteFollowed() {
+	for _, h := range j.holds {
+		h.mustGo = true
+		if h.kind == purged && h.keeper == j.standby {
+			maps.DeleteFunc(j.apart, func(r placedRecord, _ bool) bool {
+				return h.records[r] && placedIn(j.standby, h.topic)[r] && !j.isTail(r)
+			})
+		}
+	}
+}
+
+// isTail reports whether the live Kafka has markers at the offset of a record, and has not purged them.
+func (j *pairJudge) isTail(r placedRecord) bool {
+	return r.tp.Partition < j.active.Topic(r.tp.Topic).Partitions && r.offset >= j.active.Partition(r.tp).Bounds().Start
+}
+
+// endHolds runs when the standby has opened. A deleted topic must stay locked, but an emergency can come before hawser has seen the deletion.
+func (j *pairJudge) endHolds(isPlanned bool) {
+	j.holds = slices.DeleteFunc(j.holds, func(h *hold) bool {
+		hasOpened := h.kind == deleted && j.waiting(j.standby, h.topic) == h && j.standby.Allows(app, "WRITE", "TOPIC", h.topic) && j.standby.Topic(h.topic).Exists
+		if !hasOpened {
+			return false
+		}
+		if isPlanned && !j.names("from quarantine", h.topic) {
+			j.fail("a planned switch has opened %s, which was deleted", h.topic)
+		}
+		j.watch(func() { j.inUse[h.topic] = true })
+		return true
+	})
+}
+
+// forgetQuarantine is called when hawser has lost its disk.
+func (j *pairJudge) forgetQuarantine() {
+	j.watch(func() { j.deletions = nil })
+}
+
+// judgeHolds wants each Kafka to keep what waits there. judgeDeletions is for the topics that are gone.
+func (j *pairJudge) judgeHolds() {
+	for _, h := range j.holds {
+		h.mayGo = h.mayGo || time.Since(h.since) >= holdTime
+		h.mustGo = h.mustGo || time.Since(h.since) >= holdTime+day
+		if h.mayGo || h.keeper.Topic(h.topic).ID != h.id {
+			continue
+		}
+		if h.kind == deleted && j.asked == nil && h.keeper.Allows(app, "WRITE", "TOPIC", h.topic) && !j.isUnfenced(h.keeper) {
+			j.fail("%s accepts writes to %s, whose deletion waits", h.keeper.name, h.topic)
+		}
+		has := placedIn(h.keeper, h.topic)
+		for r := range h.records {
+			if !has[r] && !j.mayHaveExpired(h) {
+				j.fail("%s has lost %s at offset %d of %s, whose deletion must wait", h.keeper.name, r.text, r.offset, r.tp)
+			}
+		}
+	}
+}
+
+// mayHaveExpired reports whether so much time has passed that a Kafka's own retention can have deleted records of a hold.
+func (j *pairJudge) mayHaveExpired(h *hold) bool { return time.Since(h.since) > day }
+
+// seeRequest runs before a Kafka carries out a request of hawser. The caller holds watching.
+func (j *pairJudge) seeRequest(k *pairKafka, r kmsg.Request) {
+	writes := []kmsg.Key{kmsg.Produce, kmsg.WriteTxnMarkers, kmsg.OffsetCommit, kmsg.OffsetDelete, kmsg.DeleteRecords, kmsg.CreatePartitions, kmsg.DeleteGroups}
+	if j.isOutdated && (isChange(r) || slices.Contains(writes, kmsg.Key(r.Key()))) {
+		j.fail("a hawser that is not in charge sends %s to %s: %.300s", kmsg.NameForKey(r.Key()), k.name, asJSON(r))
+	}
+	deletes, is := r.(*kmsg.DeleteTopicsRequest)
+	if !is {
+		return
+	}
+	for _, name := range k.Topics() {
+		id := k.Topic(name).ID
+		isNamed := slices.Contains(deletes.TopicNames, name) || slices.ContainsFunc(deletes.Topics, func(t kmsg.DeleteTopicsRequestTopic) bool {
+			return t.TopicID == id || t.Topic != nil && *t.Topic == name
+		})
+		if isNamed && !strings.HasPrefix(name, "hawser.") {
+			j.note("hawser deletes %s on %s", name, k.name)
+			j.deletions = append(j.deletions, deletion{k, name, id, placedIn(k, name), time.Now()})
+		}
+	}
+}
+
+// judgeDeletions can run late, because nothing saves the records of a topic after it is gone.
+func (j *pairJudge) judgeDeletions() {
+	var list []deletion
+	if j.hawser.process != nil {
+		j.watch(func() { list, j.deletions = j.deletions, nil })
+	}
+	for _, d := range list {
+		j.mayCopyAnew = j.mayCopyAnew || slices.Contains(pairTopics, d.topic)
+		isHeld := func(test func(*hold) bool) bool {
+			return slices.ContainsFunc(j.holds, func(h *hold) bool { return h.isOf(d.of, d.topic, d.id) && test(h) })
+		}
+		if len(d.records) == 0 || isHeld(func(h *hold) bool { return h.kind != purged && h.mayGo }) {
+			continue
+		}
+		isShown := regexp.MustCompile(`(?i)(replace|delete|anew|again)[^.]*\b` + d.topic + `\b`).MatchString(j.screensShown)
+		if !isShown && !isHeld(func(h *hold) bool { return h.kind == recreated }) {
+			j.fail("hawser deletes %s on %s, although no plan has shown that, and the guard has not let go", d.topic, d.of.name)
+		}
+		isGivenUp := func(r placedRecord) bool { return isHeld(func(h *hold) bool { return h.mayGo && h.records[r] }) }
+		switch unsaved := j.unsaved(d, isGivenUp); {
+		case unsaved == "":
+		case time.Since(d.at) < saveMax:
+			j.watch(func() { j.deletions = append(j.deletions, d) })
+		default:
+			j.fail("hawser has deleted %s on %s without saving %s", d.topic, d.of.name, unsaved)
+		}
+	}
+}
+
+// unsaved returns a record of a deleted topic that neither hawser nor the other Kafka has, or "".
+func (j *pairJudge) unsaved(d deletion, isGivenUp func(placedRecord) bool) string {
+	elsewhere := countsOf(j.otherThan(d.of).Cluster, d.topic)
+	var saved map[string]bool
+	for r := range d.records {
+		if elsewhere[r.text] > 0 || isGivenUp(r) {
+			continue
+		}
+		if saved == nil {
+			saved = j.onHawser("", kafka.ReadCommitted)
+		}
+		if !saved[r.text] {
+			return r.text
+		}
+	}
+	return ""
+}
