@@ -162,7 +162,7 @@ func (j *pairJudge) accessDiffers() string {
 				return fmt.Sprintf("on %s, it is %v that %s accepts writes", k.name, is, name)
 			}
 		}
-		if copied := slices.DeleteFunc(slices.Clone(j.otherThan(k).own), func(a aclplan.ACL) bool { return a.Principal != "User:local" || !slices.Contains(k.ACLs(), a) }); len(copied) > 0 {
+		if copied := slices.DeleteFunc(slices.Clone(j.otherThan(k).own), func(a aclplan.ACL) bool { return !slices.Contains(k.ACLs(), a) }); len(copied) > 0 {
 			return fmt.Sprintf("%s has got %v, which belong to the other Kafka", k.name, copied)
 		}
 	}
