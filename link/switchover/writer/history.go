@@ -7,8 +7,10 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/state/configplan"
+	"github.com/hawserio/hawser/link/state/loss"
 	"github.com/hawserio/hawser/link/state/moveplan"
 	"github.com/hawserio/hawser/link/state/pushplan"
+	"github.com/hawserio/hawser/link/state/stored"
 )
 
 // The mirror topic of a move deletes only what its source has deleted. So the target lacks history if its log begins later, unless the source's
@@ -36,6 +38,10 @@ type lacking struct {
 
 // findLacking is not done if the round's time ends first.
 func (r *round) findLacking() (none lacking, done bool, _ error) {
+	// A standby follows the purges of Kafka Streams at once, while the mirror topic keeps those records for the recovery window.
+	if stored.PolicyOf(r.rec).Final && loss.Purges(r.rec.Target.Name) {
+		return none, true, nil
+	}
 	shared, done, err := r.sharedStart()
 	at, keeps, h := r.log.Offsets(), r.retention(), &r.history
 	if !done || shared.Local <= at.LogStart || plant.On("missing-history-unseen") {
