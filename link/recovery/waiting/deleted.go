@@ -92,7 +92,22 @@ func (v visit) setAside(ctx context.Context, w meta.WaitingTopic, there pushplan
 	}
 	v.Broker.Events.Emit(event.TopicSetAside{Link: v.pair.Name, Topic: w.Name, Quarantine: topic.Name, Cause: string(meta.CauseDeleted)})
 	v.audit("sync-set-aside", w.Name)
-	return leaders.Begin(ctx, v.Broker, topic.ID, whole.Mirror.Seam.Ends)
+	return v.begin(ctx, topic.ID)
+}
+
+// begin gives the partitions of such a quarantine topic their first offsets, unless they have them. A crash can have come first.
+func (v visit) begin(ctx context.Context, id kafka.TopicID) error {
+	img := v.Broker.Metadata.Image()
+	a, exists := stored.AsideOf(img, v.pair.ID, id)
+	if !exists || a.Whole == nil || a.Whole.Mirror.Seam == nil || img.Partitions[id] == nil ||
+		!slices.ContainsFunc(img.Partitions[id].List, func(p meta.Partition) bool { return p.Role == meta.RoleFrozen }) {
+		return nil
+	}
+	starts := make([]kafka.Offset, a.Topic.Partitions)
+	for p := range a.Topic.Partitions {
+		starts[p] = stored.SeamStart(a.Whole.Mirror.Seam, p)
+	}
+	return leaders.Begin(ctx, v.Broker, id, starts)
 }
 
 // describe reads what a repair needs in order to create the topic again.
@@ -116,7 +131,7 @@ func (v visit) describe(ctx context.Context, w meta.WaitingTopic, there pushplan
 		if err != nil {
 			return nil, err
 		}
-		seam.Ends, whole.Records = append(seam.Ends, bounds.End), whole.Records+int64(bounds.End-bounds.Start)
+		seam.Ends = append(seam.Ends, bounds.End+1) // a copy begins one offset below its seam, and this one lacks even the last record
 	}
 	groups, err := v.target.Groups(ctx)
 	if err != nil {

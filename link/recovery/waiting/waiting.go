@@ -40,6 +40,8 @@ const (
 	lookEvery, askEvery = time.Second, 5 * time.Second
 	// lookMax limits one look, and endMax the wait of a command.
 	lookMax, endMax = time.Minute, 20 * time.Second
+	// warnAfter is the number of failed looks that is logged. The first ones of a new link can fail because it is still connecting.
+	warnAfter = 5
 	// missingFor is how long a Kafka must lack a topic before that counts as deleted. A broker that has just started can lack any topic.
 	missingFor = 4 * time.Second
 )
@@ -64,9 +66,9 @@ type Keeper struct {
 	// InCharge returns an error unless this hawser may still change the pair (rule B6).
 	InCharge func(ctx context.Context, pair kafka.TopicID) error
 
-	askedAt time.Time
-	missing map[string]time.Time // since when the live Kafka lacks a copy's original, or this Kafka a waiting topic
-	failing bool
+	askedAt  time.Time
+	missing  map[string]time.Time // since when the live Kafka lacks a copy's original, or this Kafka a waiting topic
+	failures int                  // of the last looks in a row
 }
 
 // Run looks after the topics until ctx ends.
@@ -76,14 +78,15 @@ func (k *Keeper) Run(ctx context.Context) {
 		bounded, cancel := context.WithTimeout(ctx, lookMax)
 		err := k.look(bounded)
 		cancel()
-		if err != nil && !k.failing && ctx.Err() == nil {
+		if k.failures++; err == nil {
+			k.failures = 0
+		} else if k.failures == warnAfter && ctx.Err() == nil {
 			k.Broker.Logger.Warn("cannot look after the deleted topics that a Kafka of the pair still has", "link", k.Link, "error", err)
 		}
-		k.failing = err != nil
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(lookEvery):
+		case <-time.After(min(lookEvery*time.Duration(1+k.failures), askEvery)):
 		}
 	}
 }
@@ -121,7 +124,7 @@ func (v visit) keepAll(ctx context.Context) (err error) {
 	hasWork := slices.ContainsFunc(list, func(w meta.WaitingTopic) bool {
 		return !w.Locked || w.Quarantine.IsZero() || stored.EndOf(img, w, v.isLive) != ""
 	})
-	if len(list) == 0 || (!hasWork || v.failing) && v.Broker.Now().Sub(v.askedAt) < askEvery {
+	if len(list) == 0 || !hasWork && v.failures == 0 && v.Broker.Now().Sub(v.askedAt) < askEvery {
 		return nil
 	}
 	v.askedAt = v.Broker.Now()
@@ -171,7 +174,7 @@ func (v visit) keep(ctx context.Context, w meta.WaitingTopic, there pushplan.Tar
 	case w.Quarantine.IsZero():
 		return true, v.setAside(ctx, w, there)
 	}
-	return true, nil
+	return true, v.begin(ctx, w.Quarantine)
 }
 
 // hasLacked notes whether something is missing, and reports whether it has been for long enough.

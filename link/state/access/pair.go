@@ -62,6 +62,9 @@ func (p *Pair) staysOnLive(a aclplan.ACL) bool {
 	return o.Kafka == p.Live && (o.Kind == Own || o.Kind == Made) && !plant.On("own-acls-are-copied")
 }
 
+// IsNeverCopied reports whether an entry of the live Kafka belongs to hawser's users, or stays there.
+func (p *Pair) IsNeverCopied(a aclplan.ACL) bool { return p.isHawsers(a) || p.staysOnLive(a) }
+
 // lasting returns the entries of the standby that outlast hawser's locks.
 func (f Facts) lasting() entries {
 	copied := setOf(f.Copied)

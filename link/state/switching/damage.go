@@ -35,9 +35,13 @@ func (j *judging) addDamage(test func(loss.Kind) bool) {
 		errors.total(damageKinds[kind], loss.Sum(j.Damage, kind, true))
 		warnings.total(damageKinds[kind], loss.Sum(j.Damage, kind, false))
 	}
+	waitsOnLive := func(topic string) bool { return stored.WaitsOnSource(j.link.Image, j.link.Link.ID, topic) }
 	for _, notes := range []Notes{errors, warnings} {
 		for i := range notes {
 			notes[i].Yes = j.link.isPair()
+			if notes[i].Kind == DeletedTopics && slices.ContainsFunc(notes[i].Names, waitsOnLive) {
+				notes[i].Kind = DeletedOnStandby
+			}
 		}
 	}
 	j.Errors = append(errors, j.Errors...)

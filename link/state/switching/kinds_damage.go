@@ -17,6 +17,9 @@ var (
 	ReplacedTopics = kind(string(loss.TopicReplaced), "The source has deleted {{.List}}, and created it again. "+keptTopics)
 	DeletedTopics  = kind(string(loss.TopicDeleted), "The source has deleted {{.Count `topic`}}: {{.List}}. "+
 		"{{if .Yes}}The standby keeps {{if .OnlyTopic}}it{{else}}them{{end}} locked. {{end}}"+keptTopics)
+	// After a reversal, the Kafka that has deleted them can be the standby.
+	DeletedOnStandby = kind(string(loss.TopicDeleted), "One Kafka has deleted {{.Count `topic`}} while it was live: {{.List}}. The other Kafka keeps "+
+		"{{if .OnlyTopic}}it{{else}}them{{end}} locked. "+keptTopics)
 	DeletedRecords = kind(string(loss.RecordsDeleted), "The source {{if .Damage.Records}}has deleted {{.Records}}{{else}}removes records{{end}} of "+
 		"{{.List}} before their time{{with .Configs}}, by {{.}}{{end}}. Within their old retention, "+
 		"{{if .Yes}}the standby{{else}}this cluster{{end}} keeps them {{.Kept}}"+undoDeletion)

@@ -140,7 +140,12 @@ func NamesClients(a aclplan.ACL) bool {
 
 // Coming returns the ACLs that the target is to get, so that locks can be ready for them.
 func (c Access) Coming() aclplan.ACLIndex {
-	return aclplan.IndexACLs(ownACLs(c.Broker.Metadata.Image(), c.Settings().Push).Selected())
+	img, set := c.Broker.Metadata.Image(), c.Settings().Push
+	list := ownACLs(img, set).Selected()
+	if pair := pairOf(img, c.ID, set); pair != nil {
+		list = slices.DeleteFunc(list, pair.IsNeverCopied)
+	}
+	return aclplan.IndexACLs(list)
 }
 
 // Released returns the copies that the applications of completed pushes may need. Their originals are about to be cleaned up. Literal entries
