@@ -66,8 +66,11 @@ func (a *app) linkRepair() *cobra.Command {
 			return r.viewChoices(cmd.Context())
 		}
 		done, err := r.run(cmd.Context())
-		if r.format != "human" || len(done.Choices) == 0 {
+		switch {
+		case r.format != "human", err != nil && len(done.Choices) == 0:
 			return err
+		case len(done.Choices) == 0:
+			return r.showStandby(cmd.Context(), done)
 		}
 		return errors.Join(err, r.offerChoices(cmd.Context(), done.Choices))
 	}

@@ -230,7 +230,8 @@ func (a *app) linkFailback() *cobra.Command {
 			"With a Kafka as the standby, it is the switch of a failover in the other direction: planned if the live Kafka answers, else an emergency.",
 		Example: "  hawser link failback prod\n  hawser link failback prod --prepare\n  hawser link failback prod --recreate _schemas --passwords-set --yes"}
 	flags := cmd.Flags()
-	flags.BoolVar(&rq.FalseAlarm, "false-alarm", false, "undo an emergency failover after which no client has used this cluster, and leave the source as it is")
+	flags.BoolVar(&rq.FalseAlarm, "false-alarm", false, "undo an emergency failover that no client has followed, and leave the source as it is. With a Kafka as the standby, "+
+		"it undoes the last emergency switch in either direction.")
 	flags.BoolVar(&rq.Prepare, "prepare", false, "copy and keep copying, but do not switch. The source is the standby meanwhile.")
 	flags.StringSliceVar(&rq.Recreate, "recreate", nil, "delete these `topics` on the source and create them again. Their unmirrored records go to "+
 		"quarantine topics.")
@@ -239,7 +240,8 @@ func (a *app) linkFailback() *cobra.Command {
 	flags.StringSliceVar(&rq.Leave, "leave", nil, "leave these `topics` on this cluster")
 	flags.BoolVar(&rq.PasswordsSet, "passwords-set", false, "confirm that the source has the users and passwords that the plan names")
 	flags.BoolVar(&rq.NewSinkUIDs, "new-sink-uids", false, "confirm that the Flink jobs that the plan names will start with a new uid for their sinks")
-	flags.StringVar(&rq.NewClusterID, "new-cluster-id", "", "accept a source that was built again with this `id`")
+	flags.StringVar(&rq.NewClusterID, "new-cluster-id", "", "accept a source that was built again with this `id`. With a Kafka as the standby, "+
+		"the rebuilt Kafka becomes the standby, and nothing switches.")
 	flags.BoolVar(&rq.NoLock, "no-lock", false, "do not lock the source's topics with ACLs during the copy")
 	flags.BoolVar(&rq.AcceptDifference, "accept-difference", false, "fail back although that undoes a recovery, or tears a transaction that only the source has")
 	flags.StringVar(&rq.SourcePrincipal, "principal", "", "`principal` of the credentials on the source, such as User:hawser, if the plan asks for it")
@@ -285,6 +287,9 @@ func (r *switchRun) failBack(ctx context.Context, rq api.FailbackRequest) error 
 	}
 	if p.Mode == api.FromTarget {
 		return r.returnMoved(ctx, p, send)
+	}
+	if (rq.FalseAlarm || rq.NewClusterID != "") && hasKafkaStandby(ctx, r.c, r.link) {
+		return r.keepLive(ctx, send)
 	}
 	if isSwitchOfPair(p.Mode) {
 		return r.switchBack(ctx, send, rq.Leave)

@@ -78,3 +78,21 @@ func (t pairTopics) Open(ctx context.Context, link kafka.TopicID, m stored.Mirro
 	}
 	return err
 }
+
+// Target implements protect.Mirrors.
+func (w linkMirrors) Target() (source.Client, error) {
+	target := w.targetRunner(w.ls.env.Metadata.Image())
+	if target == nil {
+		return nil, errTargetStarts
+	}
+	return target.remote.KnownSource()
+}
+
+// IdentifyTarget implements protect.Mirrors.
+func (w linkMirrors) IdentifyTarget(ctx context.Context) (string, error) {
+	target := w.targetRunner(w.ls.env.Metadata.Image())
+	if target == nil {
+		return "", errTargetStarts
+	}
+	return target.whole.ClusterAtAddress(ctx)
+}

@@ -40,8 +40,9 @@ const (
 
 // The commands that only a status or a sentence advises. No obstacle offers them.
 const (
-	Acknowledge       Remedy = "ACKNOWLEDGE" // findings
-	Cancel            Remedy = "CANCEL"      // the running switch
+	AcceptCluster     Remedy = "ACCEPT_CLUSTER" // whose ID is its name
+	Acknowledge       Remedy = "ACKNOWLEDGE"    // findings
+	Cancel            Remedy = "CANCEL"         // the running switch
 	Configure         Remedy = "CONFIGURE"
 	FailBackAtOnce    Remedy = "FAIL_BACK_AT_ONCE"
 	FenceTopics       Remedy = "FENCE_TOPICS"

@@ -42,7 +42,9 @@ func Copies(img *meta.Image, old *meta.Link, turns bool, aborted Aborted) map[st
 		}
 		copies[m.Topic.Name] = &c
 	}
-	stored.AddPlannedOverlaps(copies, old.Pair)
+	if turns && old.Pair != nil { // the repair has planned them for the Kafka that becomes the standby
+		stored.AddOverlaps(copies, old.Pair.Overlaps)
+	}
 	return copies
 }
 

@@ -99,7 +99,7 @@ func clearing(img *meta.Image, old []*meta.Link) Work {
 		for _, m := range stored.WithHidden(img, l.ID, stored.Mirrors(img, l.ID)) {
 			copies = append(copies, m.Topic.ID)
 		}
-		hasRecords = hasRecords || img.Outages[l.ID] != nil || len(stored.PushesOver(img, l.ID)) > 0
+		hasRecords = hasRecords || img.Outages[l.ID] != nil || len(LostFences(img, l)) > 0 || len(stored.PushesOver(img, l.ID)) > 0
 	}
 	switch {
 	case len(asides) > 0:
@@ -115,7 +115,21 @@ func clearing(img *meta.Image, old []*meta.Link) Work {
 // mustUndo reports whether an old link still has a fence, or has sent an ACL that can still arrive. Only that link would remove it.
 func mustUndo(img *meta.Image, old *meta.Link) bool {
 	wasSource := stored.TargetName(old) != ""
-	return wasSource && (old.Unanswered != nil || len(FencesOf(img, old)) > 0)
+	return wasSource && !hasLostKafka(img, old) && (old.Unanswered != nil || len(FencesOf(img, old)) > 0)
+}
+
+// hasLostKafka reports whether a rebuilt cluster has taken the place of the one that an old link leads to.
+func hasLostKafka(img *meta.Image, old *meta.Link) bool {
+	link, target := img.Links[old.ReplacedBy], stored.TargetOf(img, old.ReplacedBy)
+	return link != nil && target != nil && old.RemoteClusterID != link.RemoteClusterID && old.RemoteClusterID != target.RemoteClusterID
+}
+
+// LostFences lists the fences of such a link. They have gone with their cluster.
+func LostFences(img *meta.Image, old *meta.Link) []*meta.Fence {
+	if !hasLostKafka(img, old) {
+		return nil
+	}
+	return FencesOf(img, old)
 }
 
 // FencesOf lists the fences of some links, also those of a whole link.

@@ -105,12 +105,9 @@ func hasRepairedOutage(img *meta.Image, link kafka.TopicID) bool {
 	return pair != nil && pair.Pair != nil && s != nil && pair.Pair.RepairedMs != 0 && pair.Pair.RepairedMs >= s.FailoverMs
 }
 
-// AddPlannedOverlaps adds the overlaps that the operator has confirmed to the copies with which the successor of a pair begins.
-func AddPlannedOverlaps(copies map[string]*meta.StandbyCopy, old *meta.Pair) {
-	if old == nil {
-		return
-	}
-	for name, o := range old.Overlaps {
+// AddOverlaps adds the overlaps that the operator has confirmed to the copies with which the successor of a pair begins.
+func AddOverlaps(copies map[string]*meta.StandbyCopy, overlaps map[string]*meta.Overlap) {
+	for name, o := range overlaps {
 		next := meta.StandbyCopy{Seam: meta.Seam{TargetID: o.TargetID}}
 		if c := copies[name]; c != nil && c.Seam.TargetID == o.TargetID {
 			next = *c

@@ -54,6 +54,8 @@ const (
 	AskConnectors    Verb = "ask-connectors"     // Connectors
 	AskDeletedGroups Verb = "ask-deleted-groups" // DeletedGroups
 	AskTransactions  Verb = "ask-transactions"   // Unended
+	AskTargetUse     Verb = "ask-target-use"     // Use, Pushed
+	IdentifyTarget   Verb = "identify-target"    // TargetCluster
 )
 
 // These actions change one of the clusters. Each can be repeated, and lists the topics that refuse it in Facts.Refused.
@@ -144,6 +146,7 @@ type Facts struct {
 	Restores      map[string]int64         // topics that can be restored from it, with the records that only this cluster has
 
 	Cluster       string // that answers at the address of the source
+	TargetCluster string // the same for the target
 	NoAuthorizer  bool
 	There         map[string]pushplan.Target // by their names here
 	Assessed      []Assessment

@@ -36,8 +36,7 @@ func optionsOfCopy(rq *api.FailbackRequest) []string {
 		return nil
 	}
 	given := map[string]bool{"--prepare": rq.Prepare, "--recreate": len(rq.Recreate) > 0, "--translate-offsets": len(rq.TranslateOffsets) > 0,
-		"--delete": len(rq.Delete) > 0, "--no-lock": rq.NoLock, "--accept-difference": rq.AcceptDifference, "--false-alarm": rq.FalseAlarm,
-		"--new-cluster-id": rq.NewClusterID != ""}
+		"--delete": len(rq.Delete) > 0, "--no-lock": rq.NoLock, "--accept-difference": rq.AcceptDifference}
 	return those(slices.Sorted(maps.Keys(given)), func(flag string) bool { return given[flag] })
 }
 
@@ -49,6 +48,10 @@ func (d *deciding) switchPair() {
 		d.Mistake = Note{Kind: NoPairOption, Names: optionsOfCopy(d.cmd.Failback)}
 	case stored.PairEnd(d.Link) != "":
 		d.Mistake = Note{Kind: Quoted, Text: stored.PairEnd(d.Link)}
+	case d.cmd.Failback != nil && d.cmd.Failback.FalseAlarm:
+		d.undoPairSwitch()
+	case d.cmd.Failback != nil && d.cmd.Failback.NewClusterID != "":
+		d.acceptRebuilt(d.cmd.Failback.NewClusterID)
 	case !toStandby:
 		d.keepSource(rq)
 	case hasOnlyCopies:

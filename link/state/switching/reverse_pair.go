@@ -8,6 +8,7 @@ import (
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/reversal"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
 )
 
 // A pair has no steps for its way back. Its switch ends when new links replace it, and package reversal has what follows. This file decides when a
@@ -21,6 +22,10 @@ type Replacement struct {
 	Urgent bool
 	// Undone says why the switch is given up, if no command has asked for that.
 	Undone *Note
+	// Overlaps has the topics of the standby whose new copies the operator has confirmed with this decision.
+	Overlaps map[string]*meta.Overlap
+	// Rebuilt is the ID of the cluster that takes the place of the standby, or "".
+	Rebuilt string
 }
 
 // answerMax is how long a Kafka has for a probe before the links are replaced.

@@ -100,6 +100,8 @@ var (
 var (
 	standbyIsKafka = sign{"the standby is a Kafka", (*judging).isPair}
 	pairHasEnded   = sign{"that Kafka was released, or another hawser has taken it over", (*judging).pairHasEnded}
+	liveIsRebuilt  = blamed("another cluster answers at the address of the live Kafka", LiveWasRebuilt)
+	otherIsRebuilt = blamed("another cluster answers at the address of the other Kafka", RebuiltAnswers)
 	standbyFails   = blamed("hawser cannot use the Kafka that is the standby, or has become live", StandbyFails, LiveKafkaIsSilent)
 	liveIsSilent   = blamed("that Kafka has become live, and does not answer", LiveKafkaIsSilent)
 	isReversing    = sign{"hawser is making the old Kafka the standby", (*judging).isReversing}

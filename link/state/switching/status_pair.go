@@ -76,6 +76,8 @@ func (j *judging) collectOfPair() {
 	j.registries()
 	j.repairs()
 	j.keptOnOneKafka()
+	j.oldKafkaIsBack()
+	j.rebuiltKafka()
 	j.movedOn()
 	j.givenUp()
 	j.lacksProtection()

@@ -52,12 +52,13 @@ var commands = map[obstacle.Remedy]command{
 
 	obstacle.FailBackAtOnce: {line: ofLink("failback", "--accept-loss"), action: api.ActionEmergencyFailback, title: "Fail back at once"},
 
-	obstacle.RunAgent:     {line: around("hawser agent --link LINK --allow-writes")},
-	obstacle.ListMirrors:  {line: around("hawser mirror list --link LINK"), action: api.ActionShowTopics, title: "Show the topics"},
-	obstacle.MirrorTopic:  {line: createMirror, action: api.ActionAddTopics, title: "Add topics"},
-	obstacle.Promote:      {line: ofTopics("promote", "--link=LINK --wait"), action: api.ActionPromote, title: "Promote TOPICS", named: true},
-	obstacle.ResumeTopics: {line: ofTopics("resume", ""), action: api.ActionResume, title: "Resume TOPICS", named: true},
-	obstacle.ReturnTopics: {line: ofTopics("failback", "--discard-writes"), action: api.ActionMirrorAgain, title: "Mirror SOURCE again", named: true},
+	obstacle.AcceptCluster: {line: acceptCluster, named: true},
+	obstacle.RunAgent:      {line: around("hawser agent --link LINK --allow-writes")},
+	obstacle.ListMirrors:   {line: around("hawser mirror list --link LINK"), action: api.ActionShowTopics, title: "Show the topics"},
+	obstacle.MirrorTopic:   {line: createMirror, action: api.ActionAddTopics, title: "Add topics"},
+	obstacle.Promote:       {line: ofTopics("promote", "--link=LINK --wait"), action: api.ActionPromote, title: "Promote TOPICS", named: true},
+	obstacle.ResumeTopics:  {line: ofTopics("resume", ""), action: api.ActionResume, title: "Resume TOPICS", named: true},
+	obstacle.ReturnTopics:  {line: ofTopics("failback", "--discard-writes"), action: api.ActionMirrorAgain, title: "Mirror SOURCE again", named: true},
 	// Their --accept-difference is for the parts of transactions that the failover has removed, and for deletions that the window has delayed.
 	obstacle.MirrorAgain: {line: around("hawser mirror failback --pattern '.*' --link=LINK --discard-writes --accept-difference --wait"),
 		action: api.ActionMirrorAgain, title: "Mirror SOURCE again"},
@@ -178,6 +179,10 @@ func quotePairs(pairs string) string {
 		return pairs
 	}
 	return shellword.Quote(pairs)
+}
+
+func acceptCluster(link string, a sw.Advice) string {
+	return Line("hawser link failback", []string{link}, "--new-cluster-id="+shellword.Quote(orPlaceholder(a.Names, "ID")[0]))
 }
 
 func createMirror(link string, a sw.Advice) string {

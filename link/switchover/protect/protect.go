@@ -19,6 +19,7 @@ import (
 	"github.com/hawserio/hawser/link/recovery/guard"
 	"github.com/hawserio/hawser/link/recovery/rewind"
 	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/schemas"
 	"github.com/hawserio/hawser/link/state/moveplan"
 	"github.com/hawserio/hawser/link/state/pushplan"
@@ -54,6 +55,9 @@ type Mirrors interface {
 	AskStandby(ctx context.Context, job Job) error
 	// ProbeTarget returns an error unless the target answers.
 	ProbeTarget(ctx context.Context) error
+	// Target returns the other cluster of the link to the target. IdentifyTarget returns the ID of whichever cluster answers at its address.
+	Target() (source.Client, error)
+	IdentifyTarget(ctx context.Context) (string, error)
 	CreateMirror(ctx context.Context, source string) error
 	AlterConfigs(ctx context.Context, changes []settings.Change, validateOnly bool) error
 }
@@ -189,6 +193,8 @@ var actions = map[switching.Verb]func(*Runner, context.Context, Job) error{
 	switching.Observe:          (*Runner).observe,
 	switching.AskOther:         (*Runner).askOther,
 	switching.Probe:            (*Runner).probe,
+	switching.AskTargetUse:     (*Runner).askTargetUse,
+	switching.IdentifyTarget:   (*Runner).identifyTarget,
 	switching.ProbeTarget:      func(r *Runner, ctx context.Context, _ Job) error { return r.Mirrors.ProbeTarget(ctx) },
 	switching.ListSource:       (*Runner).listSource,
 	switching.AskAhead:         (*Runner).askAhead,

@@ -24,7 +24,8 @@ func (l *Loop) replace(ctx context.Context, s switching.State, how switching.Rep
 		}
 		return nil
 	}
-	err := l.runner.Reversal.Replace(ctx, reverse.Replacement{Turns: how.Turns, Urgent: how.Urgent, Last: lastRecord(s, how, p, cmd), Holds: holds})
+	err := l.runner.Reversal.Replace(ctx, reverse.Replacement{Turns: how.Turns, Urgent: how.Urgent, Last: lastRecord(s, how, p, cmd), Holds: holds,
+		Overlaps: how.Overlaps, Rebuilt: how.Rebuilt})
 	if err != nil {
 		return fmt.Errorf("store the new direction of the link: %w", err)
 	}
@@ -39,6 +40,9 @@ func lastRecord(s switching.State, how switching.Replacement, p switching.Plan, 
 	rec := s.Record
 	rec.Undone = ""
 	switch {
+	case how.Rebuilt != "" && !how.Turns: // nothing switches
+		return rec
+	case how.Rebuilt != "":
 	case p.Replacement != nil && how.Turns: // the link has not failed over, so the command is a switch of its own
 		rec.Report, rec.FailoverMs = nil, s.Now.UnixMilli()
 		rec = explain.Record(s, switching.Change{Event: switching.EmergencyAsked, Record: rec}, p, cmd.Principal)

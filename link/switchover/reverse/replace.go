@@ -28,6 +28,9 @@ type Replacement struct {
 	Urgent bool
 	// Last is the switchover with which the new link begins. It has the report of the last switch.
 	Last meta.Switchover
+	// Overlaps and Rebuilt are as in switching.Replacement.
+	Overlaps map[string]*meta.Overlap
+	Rebuilt  string
 	// Holds returns an error if the records have changed since the decision.
 	Holds func(*meta.Image) error
 }
@@ -99,7 +102,11 @@ func (r *Runner) replacing(img *meta.Image, how Replacement, ids newIDs, aborted
 	link, target := successors(old, oldTarget, how.Turns, ids, r.broker.Now().UnixMilli())
 	link.Pair = nextPair(old.Pair, how, ids, r.links.NewUndo())
 	link.Pair.Copies = reversal.Copies(img, old, how.Turns, aborted)
+	stored.AddOverlaps(link.Pair.Copies, how.Overlaps)
 	target.Owners = stored.CarryOwners(img, old)
+	if how.Rebuilt != "" {
+		acceptRebuilt(link, target, how.Rebuilt)
+	}
 	last := meta.Switchover{Link: link.ID, Step: string(pushplan.StepEnded), StepMs: link.CreatedMs, Report: how.Last.Report, Undone: how.Last.Undone}
 	changes := []meta.Change{meta.PutLink(link), meta.PutLink(target)}
 	if s := img.Switchovers[r.id]; s != nil { // written again, so that no step of the old link can be stored beside this transaction

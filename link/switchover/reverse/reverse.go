@@ -223,6 +223,9 @@ func dropRecords(img *meta.Image, work reversal.Work) (changes []meta.Change) {
 		if img.Outages[old.ID] != nil {
 			changes = append(changes, meta.DeleteOutage(old.ID))
 		}
+		for _, f := range reversal.LostFences(img, old) {
+			changes = append(changes, meta.DeleteFence(f))
+		}
 		for _, p := range stored.PushesOver(img, old.ID) {
 			changes = append(changes, meta.DeletePush(p))
 		}

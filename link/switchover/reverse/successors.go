@@ -1,6 +1,8 @@
 package reverse
 
 import (
+	"slices"
+
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -50,4 +52,12 @@ func nextPair(old *meta.Pair, how Replacement, ids newIDs, newUndo string) *meta
 		next.Count++
 	}
 	return next
+}
+
+// acceptRebuilt gives the new links an empty standby. Nothing that hawser knew of the cluster before it holds for that one.
+func acceptRebuilt(link, target *meta.Link, cluster string) {
+	gone := target.RemoteClusterID
+	target.RemoteClusterID, target.Brokers, target.SeenReleases = cluster, nil, nil
+	link.Pair.Copies = nil
+	target.Owners.Waiting = slices.DeleteFunc(slices.Clone(target.Owners.Waiting), func(w meta.WaitingTopic) bool { return w.Kafka == gone })
 }

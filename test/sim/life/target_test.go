@@ -77,6 +77,10 @@ func targetVerbs(w *world) {
 	}
 	does("down", func(k *target, _ []string) { k.Down() })
 	does("up", func(k *target, _ []string) { k.Up() })
+	does("rebuild", func(k *target, args []string) { // empty, with another cluster ID and the ACLs of its owner
+		k.Rebuild(args[0])
+		k.Grant(k.own...)
+	})
 	does("open", func(k *target, _ []string) { k.Open() })
 	does("delete", func(k *target, args []string) { k.Delete(args[0]) })
 	does("elect", func(k *target, args []string) { k.Partition(w.partition(args[0])).Elect(int32(w.number(args, 1))) })

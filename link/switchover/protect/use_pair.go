@@ -1,0 +1,89 @@
+package protect
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/state/switching"
+	"github.com/hawserio/hawser/link/state/topicplan"
+	"github.com/hawserio/hawser/meta"
+)
+
+// After the switch of a pair, hawser no longer sees the clients of the live Kafka. But it knows where its own markers end there, so each later
+// offset is the work of an application.
+
+// askTargetUse finds the topics that applications have changed on the target, and those of which the source has lost mirrored records.
+func (r *Runner) askTargetUse(ctx context.Context, job Job) error {
+	ctx, cancel := context.WithTimeout(ctx, adminMax)
+	defer cancel()
+	target, err := r.Mirrors.Target()
+	if err != nil {
+		return err
+	}
+	img := job.State.Image
+	opened := slices.DeleteFunc(job.mirrors(), func(m stored.Mirror) bool { return m.Rec == nil || !stored.Pushed(stored.MovePush(img, m.Rec)) })
+	use := switching.Use{Known: true}
+	if job.Facts.Pushed, use.Topics, err = writtenOnTarget(ctx, target, img, opened); err != nil {
+		return err
+	}
+	all, err := target.Topics(ctx, nil)
+	if err != nil {
+		return err
+	}
+	selection := r.Tasks.Selection()
+	for _, t := range all {
+		isWaiting := slices.ContainsFunc(stored.WaitingOnStandby(img, r.ID), func(a stored.Aside) bool { return a.Name == t.Name })
+		if !isWaiting && selection.Cover(topicplan.SourceTopic{Name: t.Name}).Coverage == topicplan.Coming {
+			use.Topics = append(use.Topics, t.Name)
+		}
+	}
+	use.Topics = slices.Compact(slices.Sorted(slices.Values(use.Topics)))
+	err = r.askSource(ctx, job.State, opened, &use)
+	job.Facts.Use = use
+	return err
+}
+
+// writtenOnTarget returns the log ends of some topics there, and the topics that have got offsets, or were deleted, since they opened.
+func writtenOnTarget(ctx context.Context, target source.Client, img *meta.Image, opened []stored.Mirror) (map[kafka.TopicID][]kafka.Offset, []string, error) {
+	var asked []kafka.TopicPartition
+	var of []stored.Mirror
+	for _, m := range opened {
+		for p := range m.Topic.Partitions {
+			asked, of = append(asked, kafka.TopicPartition{Topic: m.Rec.SourceTopic, Partition: p}), append(of, m)
+		}
+	}
+	ends := map[kafka.TopicID][]kafka.Offset{}
+	var written []string
+	for i, end := range target.Ends(ctx, asked) {
+		m, p := of[i], asked[i].Partition
+		push := stored.MovePush(img, m.Rec)
+		if end.Err != nil && kafka.CodeOf(end.Err) != kafka.UnknownTopicOrPartition {
+			return nil, nil, fmt.Errorf("read the end of %s on the target: %w", asked[i], end.Err)
+		}
+		own := max(stored.PartOf(push, p).Target, img.Partitions[m.Topic.ID].List[p].GapEnd())
+		if end.Err != nil || end.TopicID != push.Target.ID || end.Offset > own {
+			written = append(written, m.Topic.Name)
+		}
+		ends[m.Topic.ID] = append(ends[m.Topic.ID], end.Offset)
+	}
+	return ends, written, nil
+}
+
+// ClusterAtAddress returns the ID of the cluster that answers at the address of the link, also if it is another one than the link knows.
+func (r *Runner) ClusterAtAddress(ctx context.Context) (string, error) {
+	job := Job{State: switching.State{}, Facts: switching.NewFacts()}
+	if job.State.Link = r.image().Links[r.ID]; job.State.Link == nil {
+		return "", errDeleted
+	}
+	err := r.identify(ctx, job)
+	return job.Facts.Cluster, err
+}
+
+func (r *Runner) identifyTarget(ctx context.Context, job Job) (err error) {
+	job.Facts.TargetCluster, err = r.Mirrors.IdentifyTarget(ctx)
+	return err
+}
