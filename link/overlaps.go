@@ -8,6 +8,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/state/topicplan"
+	"github.com/hawserio/hawser/link/switchover/fence"
 	"github.com/hawserio/hawser/link/switchover/overlap"
 	"github.com/hawserio/hawser/link/switchover/writer"
 )
@@ -76,6 +77,15 @@ func (t pairTopics) Open(ctx context.Context, link kafka.TopicID, m stored.Mirro
 	if err == nil && outcomes[0].Code != 0 && !outcomes[0].Already {
 		return errors.New(outcomes[0].Text)
 	}
+	return err
+}
+
+func (t pairTopics) Fence(ctx context.Context, link kafka.TopicID, topic string) error {
+	r := t.ls.runner(link)
+	if r == nil {
+		return errLinkStarts
+	}
+	_, err := r.pushes.Fence(ctx, fence.Command{Topics: []string{topic}, OfFailover: true})
 	return err
 }
 

@@ -42,7 +42,12 @@ func (s State) whyNoFalseAlarm() Note {
 	if s.Settings.TwoWay || s.Step != pushplan.StepHere && !s.undoesAlarm() || s.Record.Planned || s.Record.FailoverMs == 0 || s.released() {
 		return Note{Kind: NoEmergency}
 	}
-	lost := names(s.Topics, func(t Topic) bool { return stored.Recovers(s.Image, t.Rec) })
+	lost := names(s.Topics, func(t Topic) bool {
+		if s.isPair() { // its failover always brings purged records back
+			return t.Rec.Spared.Lost() || stored.MassDeletion(s.Image, s.Link.ID) != nil
+		}
+		return stored.Recovers(s.Image, t.Rec)
+	})
 	for _, a := range stored.SetAside(s.Image, s.Link.ID) {
 		repairedHere := a.Settled && a.SinceMs >= s.Record.FailoverMs && a.Cause != meta.CauseHeld && a.Cause != meta.CauseSwitch
 		if a.Owed(s.Image) || repairedHere {

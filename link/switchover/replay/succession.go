@@ -34,6 +34,8 @@ type PairTopics interface {
 	Mirror(ctx context.Context, link kafka.TopicID, topic string) error
 	// Open fails that copy over without a gap, if it has all records. Otherwise, it does nothing.
 	Open(ctx context.Context, link kafka.TopicID, m stored.Mirror) error
+	// Fence gives the topic its own fence on the source, as the failover has done for the others.
+	Fence(ctx context.Context, link kafka.TopicID, topic string) error
 }
 
 // succession is what the old Kafka needs to become the standby.
@@ -157,7 +159,7 @@ func (r *repairRun) isReplaced(topic string) bool {
 // have used its offsets. The next link then saves the old Kafka's records, as in any overlap.
 func (r *repairRun) findLate(ctx context.Context) error {
 	for _, m := range stored.Mirrors(r.img, r.link.ID) { // an earlier request has begun these
-		if m.Topic.CreatedMs > r.img.Switchovers[r.link.ID].StepMs && !stored.OnTarget(r.img, m.Rec) && m.State != mirror.Failed {
+		if m.Topic.CreatedMs > r.img.Switchovers[r.link.ID].StepMs && !hasArrived(r.img, m.Rec) && m.State != mirror.Failed {
 			r.next.late = append(r.next.late, m.Topic.Name)
 		}
 	}
@@ -226,14 +228,23 @@ func (r *repairRun) bringLate(ctx context.Context) {
 	}
 }
 
+// hasArrived reports whether a topic is writable on the live Kafka, and fenced on the old one if that is possible.
+func hasArrived(img *meta.Image, rec *meta.Mirror) bool {
+	f := img.Fences[meta.FenceID(rec.Link, rec.SourceTopic)]
+	isFenced := f != nil && aclplan.FenceState(f.State) == aclplan.Fenced
+	return stored.OnTarget(img, rec) && (isFenced || f == nil && img.Switchovers[rec.Link].Unfenced != "")
+}
+
 func (r *repairRun) openLate(ctx context.Context, name string) error {
 	img := r.Broker.Metadata.Image()
 	rec := img.Mirrors[img.TopicIDs[name]]
 	switch {
-	case rec == nil:
+	case rec == nil || img.Switchovers[rec.Link] == nil:
 		return errors.New("its mirror topic is gone")
-	case stored.OnTarget(img, rec):
+	case hasArrived(img, rec):
 		return nil
+	case rec.State == mirror.Stopped.String() && img.Fences[meta.FenceID(rec.Link, rec.SourceTopic)] == nil && img.Switchovers[rec.Link].Unfenced == "":
+		return cmp.Or(r.Pairs.Fence(ctx, r.link.ID, name), errNotOpen)
 	case rec.State == mirror.Active.String():
 		return cmp.Or(r.Pairs.Open(ctx, r.link.ID, stored.NewMirror(rec, img.Topics[rec.Topic])), errNotOpen)
 	}
