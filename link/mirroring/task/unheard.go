@@ -2,7 +2,9 @@ package task
 
 import (
 	"context"
+	"slices"
 
+	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/state/offsetplan"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -40,5 +42,43 @@ func (t *Tasks) dropUnheard(ctx context.Context, r *round) error {
 			delete(gone, group)
 		}
 	}
+	if t.protecting() {
+		if err := t.spareDeleted(ctx, r, gone); err != nil {
+			return err
+		}
+	}
 	return t.deleteOffsets(ctx, r, gone)
+}
+
+// spareDeleted keeps the offsets on topics that the source has deleted. Kafka deletes offsets with their topic, and the guard may not have
+// set that topic aside yet. A repair needs them to give the groups their positions back.
+func (t *Tasks) spareDeleted(ctx context.Context, r *round, gone map[string][]offsetplan.Commit) error {
+	var names []string
+	for _, commits := range gone {
+		for _, c := range commits {
+			names = append(names, r.topics[c.TopicPartition.Topic].Source)
+		}
+	}
+	src, err := t.link.Source()
+	if err != nil || len(names) == 0 {
+		return err
+	}
+	topics, err := src.Topics(ctx, slices.Compact(slices.Sorted(slices.Values(names))))
+	present := map[string]kafka.TopicID{}
+	for _, one := range topics {
+		if one.Err == nil {
+			present[one.Name] = one.ID
+		}
+	}
+	for group, commits := range gone {
+		gone[group] = slices.DeleteFunc(commits, func(c offsetplan.Commit) bool {
+			m := r.topics[c.TopicPartition.Topic]
+			id, exists := present[m.Source]
+			return !exists || !m.SourceID.IsZero() && id != m.SourceID
+		})
+		if len(gone[group]) == 0 {
+			delete(gone, group)
+		}
+	}
+	return err
 }

@@ -112,12 +112,14 @@ func (p *Plan) awaits(rec *meta.Mirror) bool {
 
 func (r *Rewinder) stop(ctx context.Context, p *Plan, at kafka.Offset) error {
 	ids := slices.SortedFunc(maps.Keys(p.Topics), func(a, b kafka.TopicID) int { return slices.Compare(a[:], b[:]) })
-	return r.Broker.UpdateMirrors(ctx, ids, func(_ *meta.Image, rec *meta.Mirror) bool {
+	return r.Broker.UpdateMirrors(ctx, ids, func(img *meta.Image, rec *meta.Mirror) bool {
 		if !p.awaits(rec) || !stored.Step(rec, stored.NewMirror(rec, nil).State, mirror.FailoverAsked, p.SinceMs) {
 			return false
 		}
 		rec.Gap, rec.Gaps = cmp.Or(p.Gap, p.Topics[rec.Topic].Gap), p.Topics[rec.Topic].Gaps
-		rec.Rewind = &meta.Rewind{SinceMs: p.SinceMs, AsOfMs: p.AsOfMs, Consistent: p.Consistent, Plan: at, Parts: p.Topics[rec.Topic].Parts,
+		// A pair never returns to an earlier state. So its cut must not look like a recovery, even if it has had no transaction log to go by.
+		isCut := p.Consistent || stored.IsPair(img.Links[rec.Link])
+		rec.Rewind = &meta.Rewind{SinceMs: p.SinceMs, AsOfMs: p.AsOfMs, Consistent: isCut, Plan: at, Parts: p.Topics[rec.Topic].Parts,
 			Discard: p.Discard}
 		return true
 	})

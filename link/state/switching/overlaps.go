@@ -54,13 +54,23 @@ func (j *judging) overlaps() {
 	j.Errors = append(j.Errors, notes...)
 }
 
+// overlapEndsAlone reports whether a note is about a new copy that needs no command, and that nothing holds up.
+func overlapEndsAlone(n Note) bool {
+	return (n.Kind == OverlapIsSaved || n.Kind == OverlapIsCopied) && n.Text == ""
+}
+
+// getsNewCopy reports whether the errors have such a note about a topic.
+func (j *judging) getsNewCopy(topic string) bool {
+	return slices.ContainsFunc(j.Errors, func(n Note) bool { return overlapEndsAlone(n) && slices.Contains(n.Names, topic) })
+}
+
 // keptOnOneKafka warns of the last records that a Kafka had in an emergency, and has kept where the other one has markers.
 func (j *judging) keptOnOneKafka() {
 	for _, isLive := range []bool{true, false} {
 		note := Note{Kind: KeptOnOneKafka, Yes: isLive}
 		for _, t := range j.topics {
 			kept := t.Rec.OnlyOnTarget
-			if isLive {
+			if isLive != (j.phase == failedOver) {
 				kept = t.Rec.OnlyOnSource
 			}
 			if n := stored.KeptRecords(kept); n > 0 {

@@ -258,6 +258,9 @@ func (j *judging) rowsBehind() []api.TopicRow {
 	leaderless := j.damage(loss.NoLeader).Topics
 	for i, t := range f.Topics {
 		f.Topics[i].LacksLeader = has(leaderless, t.Name)
+		if j.getsNewCopy(t.Name) {
+			f.Topics[i].Error, f.Topics[i].WasCopied = "", false
+		}
 	}
 	return board.Behind(f, j.figures)
 }

@@ -52,7 +52,7 @@ func (j *judging) pairContinues() {
 	}
 	isLasting := func(n Note) bool {
 		isOfFirstCheck := (n.Kind == Found || n.Kind == FoundMore) && slices.Contains(outdatedByOutage, n.Code)
-		return !slices.Contains(startingKinds, n.Kind) && !isOfFirstCheck
+		return !slices.Contains(startingKinds, n.Kind) && !overlapEndsAlone(n) && !isOfFirstCheck
 	}
 	isRecent := j.link.since(link.Reversal.SinceMs) < reversal.SettleFor || link.Reversal.Stage == stored.ReversalClearing
 	j.Switching = isRecent && (reopens || len(j.Errors) > 0 && !slices.ContainsFunc(j.Errors, isLasting))

@@ -216,7 +216,8 @@ func (r *reporting) failback(p sw.Plan, principal string) {
 	lasting := func(notes sw.Notes) sw.Notes {
 		return slices.DeleteFunc(slices.Clone(notes), func(n sw.Note) bool { return n.Kind == sw.Continues || n.Kind == sw.NeedsPasswords })
 	}
-	back := cmp.Or(r.Failback, &api.ReportedFailback{At: timeText(r.rec.Return.AtMs)})
+	asked := cmp.Or(r.rec.Return, &meta.Return{AtMs: r.state.Now.UnixMilli()}) // a pair stores none
+	back := cmp.Or(r.Failback, &api.ReportedFailback{At: timeText(asked.AtMs)})
 	back.Principal = principal
 	back.Topics = p.Report.Topics
 	back.Lines = with(back.Lines, lines(link.Name, naming(p.Clusters, lasting(p.Lines))))
