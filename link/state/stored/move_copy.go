@@ -61,9 +61,13 @@ func StopOf(img *meta.Image, topic kafka.TopicID, partition int32) kafka.Offset 
 }
 
 // MayOpenDiverged reports whether the source of a move has lost records that the target has, and a failover can open that copy as it is. Fillers
-// would reach consumers, so a copy with those stays closed. p can be nil.
+// would reach consumers, so a copy with those stays closed. The standby of a pair also opens with records of another producer. p can be nil.
 func MayOpenDiverged(p *meta.Push) bool {
-	return Running(p) && p.Error == string(mirror.PushedRecordsTruncated) && !LockedOf(p).Unread
+	if !Running(p) || LockedOf(p).Unread {
+		return false
+	}
+	hasOverlap := PolicyOf(p).Final && StageOf(p).Writes() && (HaltsForGood(p) || AwaitsCommand(p))
+	return p.Error == string(mirror.PushedRecordsTruncated) || hasOverlap
 }
 
 // EndedEarly reports whether the topic of a move has opened as the target had it. Only a repair adds the other records of this cluster.

@@ -136,12 +136,21 @@ func OutgrowsGap(img *meta.Image, m Mirror, partition int32, end kafka.Offset) b
 	if end <= max(CommonEnd(img, m.Rec, partition), 0) {
 		return false
 	}
+	if p := MovePush(img, m.Rec); p != nil && EndedEarly(p) { // the live Kafka may have records of its own from there on
+		return true
+	}
 	return configplan.Compacts(m.Topic.Configs[configplan.CleanupPolicy]) || end > MarkersEnd(img, m.Rec, partition)
 }
 
 // HaltsForGood reports whether the push to a standby has stopped in a way that only a new copy can end. p can be nil.
 func HaltsForGood(p *meta.Push) bool {
 	return Running(p) && (p.Error == string(mirror.PushedRecordsTruncated) || p.Error == string(mirror.TargetDiffers))
+}
+
+// LockAgain changes a copy of a push that AwaitsCommand. It stays halted, and a halted push keeps its topic locked.
+func LockAgain(p *meta.Push) {
+	p.Error, p.ErrorText = string(mirror.TargetDiffers), "the standby's topic was unlocked, and may have records that hawser has not written"
+	p.ChangeMerge(func(m *meta.PushDetails) { m.Confirmed = nil })
 }
 
 // HistoryOf returns the quarantine topic that has the older records of a deleted topic, or is getting them.

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/reversal"
@@ -96,17 +97,16 @@ func (d *deciding) planPairUndo() {
 // gapOverlap returns the overlap of a topic in which hawser has used offsets of the standby beyond the common records, or nil.
 func (d *deciding) gapOverlap(t Topic) *meta.Overlap {
 	p, ends := stored.MovePush(d.Image, t.Rec), d.Facts.Pushed[t.Topic.ID]
+	var common []kafka.Offset
+	hasGap := false
 	for n, end := range ends {
-		if p == nil || end <= stored.CommonEnd(d.Image, t.Rec, int32(n)) {
-			continue
-		}
-		o := &meta.Overlap{TargetID: p.Target.ID, Why: "a switch that was undone has left its gap there", FoundMs: d.nowMs(), Confirmed: true}
-		if !stored.EndedEarly(p) { // all records up to these ends are copies
-			o.From = ends
-		}
-		return o
+		common = append(common, max(stored.CommonEnd(d.Image, t.Rec, int32(n)), 0))
+		hasGap = hasGap || end > common[n]
 	}
-	return nil
+	if p == nil || !hasGap {
+		return nil
+	}
+	return &meta.Overlap{TargetID: p.Target.ID, From: common, Why: "a switch that was undone has left its gap there", FoundMs: d.nowMs(), Confirmed: true}
 }
 
 // oldKafkaIsBack explains why the status advises a repair, even if no record is missing.

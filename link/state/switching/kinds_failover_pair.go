@@ -4,10 +4,10 @@ package switching
 var (
 	PairKeepsWhole  = kind("", "The standby is a Kafka, and gets only whole transactions. Fail over without --keep-torn.")
 	StandbyRefuses  = kind("TOPIC_REFUSED", "The topic cannot become writable on the target. {{.Sentence}}")
-	StandbyDiverged = kind("TOPIC_REFUSED", "The standby has records that the source has lost, and lacks all later ones, so a switch without loss "+
+	StandbyDiverged = kind("TOPIC_REFUSED", "The standby has records that the source has lost or never had, and lacks all later ones, so a switch without loss "+
 		"is not possible: {{.List}}.")
 	TearsWithClosed   = kind("", "Transactions that have also written to a topic that stays closed are incomplete until it opens: {{.List}}.")
-	TearsWithDiverged = kind("", "The standby has got no records of some topics since the source has lost their ends. So a transaction that has used "+
+	TearsWithDiverged = kind("", "The standby has got no records of some topics since they began to differ from the source. So a transaction that has used "+
 		"one of them can be incomplete, and a group can have passed input whose output is missing there: {{.List}}.")
 	GapUnknown        = kind("", "Hawser cannot calculate the gap now, and tries again before the topics open. {{.Sentence}}")
 	OutputStaysClosed = kind("", "A group that writes to a topic that stays closed can have passed input whose output the target lacks: {{.List}}.")

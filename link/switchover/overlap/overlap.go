@@ -24,7 +24,6 @@ import (
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/writer"
@@ -134,7 +133,7 @@ func (w work) advance(ctx context.Context, img *meta.Image, m stored.Mirror, asi
 		return w.forgetOpened(ctx, m)
 	case push != nil && !push.Target.ID.IsZero() && push.Target.ID != o.TargetID && stored.Running(push): // its owner has deleted the topic
 		return w.finish(ctx, m)
-	case m.State == mirror.Stopped && (step != stored.OverlapReplacing || stored.MayOpenDiverged(push)): // it can only open as it is
+	case !m.State.Steady(): // a failover opens the topic as it is
 		return nil
 	case step == stored.OverlapSaving:
 		return w.save(ctx, img, m, asides)

@@ -14,7 +14,6 @@ import (
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/footprint"
-	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	pushing "github.com/hawserio/hawser/link/switchover/push"
@@ -34,7 +33,7 @@ func (w work) mirrorWhole(ctx context.Context, m stored.Mirror) error {
 			}
 			return nil, nil
 		})
-	case seam != nil, m.Rec.Recopy != nil, !m.State.Steady(), !w.Link.HasCaughtUp(ctx, m):
+	case seam != nil, m.Rec.Recopy != nil, !w.Link.HasCaughtUp(ctx, m):
 		return nil
 	}
 	return w.change(ctx, m, func(_ *meta.Image, rec *meta.Mirror) ([]meta.Change, error) {
@@ -114,16 +113,15 @@ func (w work) checkLocked(ctx context.Context, push *meta.Push, t standbyTopic) 
 	return err
 }
 
-// lockAgain ends the wait of a push whose lock someone has removed. It stays halted, and a halted push keeps its topic locked.
+// lockAgain is for a topic whose lock someone has removed. The operator has confirmed by now that it is not live there.
 func (w work) lockAgain(ctx context.Context, m stored.Mirror, push *meta.Push) error {
-	return w.change(ctx, m, func(img *meta.Image, rec *meta.Mirror) ([]meta.Change, error) {
+	return w.change(ctx, m, func(img *meta.Image, _ *meta.Mirror) ([]meta.Change, error) {
 		old := img.Pushes[push.ID()]
 		if !stored.AwaitsCommand(old) {
 			return nil, nil
 		}
 		next := *old
-		next.Error, next.ErrorText = string(mirror.TargetDiffers), "the standby's topic cannot be continued, because "+rec.Overlap.Why
-		next.ChangeMerge(func(details *meta.PushDetails) { details.Confirmed = nil })
+		stored.LockAgain(&next)
 		return []meta.Change{meta.PutPush(&next)}, nil
 	})
 }
@@ -132,7 +130,7 @@ func (w work) lockAgain(ctx context.Context, m stored.Mirror, push *meta.Push) e
 func (w work) saveAgain(ctx context.Context, m stored.Mirror) error {
 	return w.change(ctx, m, func(_ *meta.Image, rec *meta.Mirror) ([]meta.Change, error) {
 		o := rec.Overlap
-		o.From, o.Repaired, o.Quarantine, o.Saved = o.Ends, nil, kafka.TopicID{}, false
+		o.Repaired, o.Ends, o.Quarantine, o.Saved = o.Ends, nil, kafka.TopicID{}, false
 		return nil, nil
 	})
 }

@@ -99,11 +99,11 @@ func (w work) tailOf(ctx context.Context, m stored.Mirror, t standbyTopic, p int
 	}
 	from := offsetOf(o.From, p)
 	own, err := w.findOwn(ctx, s, t, m.Rec, m.Topic.Partitions, p, from)
-	if s.repaired > from { // a failover has aborted transactions from there on, between whose records both Kafkas can have others
+	if o.From != nil && s.repaired > from { // a failover has aborted transactions from there on, between whose records both Kafkas can have others
 		own.first = from
 	}
 	for _, kept := range stored.KeptIn(m.Rec.OnlyOnTarget, p) { // earlier failovers have left these
-		if kept.To > at.Start && o.Ends == nil {
+		if kept.To > at.Start {
 			own.first = min(own.first, kept.From)
 		}
 	}

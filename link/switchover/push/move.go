@@ -101,6 +101,9 @@ func (r *Runner) followed(img *meta.Image, old *meta.Push) *meta.Push {
 		rec.ChangeMerge(func(merge *meta.PushDetails) { merge.Move = m.Link })
 	case stored.OfMove(old) && !old.Finish && m.State == mirror.Stopped.String():
 		rec.Finish = true
+		if stored.AwaitsCommand(old) && stored.PolicyOf(old).Final { // the failover is that command
+			stored.LockAgain(&rec)
+		}
 	default:
 		return nil
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/internal/shellword"
+	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/moveplan"
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -47,6 +48,7 @@ func (r *Runner) targetState(img *meta.Image) moveplan.TargetState {
 			c.Left = &info.TimeLeft
 		}
 		r.addFindings(img, info.Topic, &c)
+		nameOverlap(img, info, &c)
 		s.Topics[info.Topic] = c
 	}
 	s.Problem, _ = r.link.Blocked()
@@ -69,4 +71,17 @@ func (r *Runner) targetState(img *meta.Image) moveplan.TargetState {
 		}
 	}
 	return s
+}
+
+// nameOverlap replaces the advice of a move for a topic of a standby that needs a new copy. After its deletion, the old push has no problem left.
+func nameOverlap(img *meta.Image, info Info, c *moveplan.TargetCopy) {
+	m := img.Mirrors[img.TopicIDs[info.Topic]]
+	if m == nil || stored.PushToStandby(img, m) == nil {
+		return
+	}
+	if o := stored.OverlapOf(img, m); o != nil && c.Problem.Code != "" {
+		c.Problem.Text = "the standby needs a new copy, because " + o.Why + ". Run '" + shellword.Command("hawser link repair", img.Links[m.Link].Name, "--advised") + "'"
+	} else if !stored.Running(stored.PushToStandby(img, m)) && info.Problem.Code == string(mirror.TargetDiffers) {
+		c.Problem = info.Error
+	}
 }
