@@ -29,7 +29,7 @@ var (
 	PairWasRepaired = kind("NO_FALSE_ALARM", "A repair has begun to make {{.SourceName}} the standby, so the switch is not undone. "+
 		"'{{.Run `status`}}' shows the way back.")
 	OldKafkaIsBack = kind("NO_STANDBY", "{{.SourceName}} answers again, and becomes the standby after a repair. If your applications have stayed there, "+
-		"and none has written to {{.TargetName}}, {{.Use `UNDO_FAILOVER`}} instead.")
+		"and none has written to {{.TargetName}}, skip the repair, and {{.Use `UNDO_FAILOVER`}}.")
 )
 
 func (d *deciding) undoPairSwitch() {
