@@ -47,6 +47,10 @@ func (ls *Links) succeed(ctx context.Context, img *meta.Image, all []*newLink) (
 		if earlier == nil {
 			return err
 		}
+		if earlier.Orphan != nil {
+			refusal = standsByForAnother(made.rec.Name, earlier.Orphan)
+			return nil
+		}
 		if len(all) == 1 {
 			refusal = badRequest("The link was not created, because the Kafkas have the undo of an earlier link with this name. To take over from it, "+
 				"delete the link '%s', and give its connection to this command with --target-bootstrap-server.", target.Name)
@@ -58,7 +62,7 @@ func (ls *Links) succeed(ctx context.Context, img *meta.Image, all []*newLink) (
 			both.From.Client, both.To.Client = both.To.Client, both.From.Client
 		}
 		live := settings.SourceOf(made.rec).Label()
-		release := shellword.Command("hawser link release", made.rec.Name, "--source-bootstrap-server", made.rec.Configs[settings.KeyBootstrap])
+		release := releaseCommand(made.rec.Name, made.rec)
 		if earlier.Fence != "" {
 			refusal = &Error{Kind: BadRequest, Text: fmt.Sprintf("The link was not created, because an earlier hawser has fenced %s for a switch that "+
 				"it has not finished. That Kafka is still the live one.", live), Hint: "Open it, and then repeat this command:\n  " + release}
@@ -80,6 +84,16 @@ func (ls *Links) succeed(ctx context.Context, img *meta.Image, all []*newLink) (
 	}
 	all[1].rec = target
 	return img.With([]meta.Change{meta.PutLink(target)})
+}
+
+func releaseCommand(name string, of *meta.Link) string {
+	return shellword.Command("hawser link release", name, "--source-bootstrap-server", of.Configs[settings.KeyBootstrap])
+}
+
+func standsByForAnother(name string, standby *meta.Link) error {
+	return &Error{Kind: BadRequest, Text: fmt.Sprintf("The link was not created, because %s is the standby of a third Kafka, over an earlier link '%s'.",
+		settings.SourceOf(standby).Label(), name), Hint: "If that link is still in use, choose another name. If its live Kafka was lost or rebuilt, " +
+		"the standby has the last copy. Make it live, and then repeat this command:\n  " + releaseCommand(name, standby)}
 }
 
 func (ls *Links) refuseOwnTopics(ctx context.Context, img *meta.Image, link *meta.Link) error {

@@ -27,7 +27,8 @@ func checkPairEnds(img *meta.Image, link *meta.Link, force bool) error {
 		return &Error{Kind: InUse, Text: fmt.Sprintf("Cluster link '%s' cannot be deleted yet, because hawser is still reversing it.", link.Name),
 			Hint: fmt.Sprintf("Follow '%s'."+ifLost+" Then use --with-live-mirrors.", shellword.Command("hawser link status", link.Name), withoutTarget)}
 	}
-	if !stored.IsPair(link) || step == pushplan.StepHere {
+	hasReleasedStandby := step.Open() && link.Pair != nil && link.Pair.Released
+	if !stored.IsPair(link) || step == pushplan.StepHere || hasReleasedStandby {
 		return nil
 	}
 	if step.Open() {

@@ -8,6 +8,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/fence"
 	"github.com/hawserio/hawser/link/switchover/replay"
 	"github.com/hawserio/hawser/meta"
@@ -43,6 +44,9 @@ func (ls *Links) Repair(ctx context.Context, name string, cmd replay.Repair) (re
 	if err := ls.checkCredentials(rec, cmd.Configs); err != nil {
 		return replay.Repaired{}, err
 	}
+	if err := ls.refuseOverruled(ctx, rec); err != nil {
+		return replay.Repaired{}, err
+	}
 	done, err := ls.replayer.Repair(ctx, rec, cmd)
 	switch {
 	case errors.As(err, new(replay.Refusal)):
@@ -57,6 +61,19 @@ func (ls *Links) Repair(ctx context.Context, name string, cmd replay.Repair) (re
 		}
 	}
 	return done, nil
+}
+
+// refuseOverruled keeps a hawser that was replaced, or has missed a switch, from writing to the Kafka that it takes for live (rule B6).
+func (ls *Links) refuseOverruled(ctx context.Context, link *meta.Link) error {
+	if target := stored.TargetOf(ls.env.Metadata.Image(), link.ID); target != nil && link.Pair != nil {
+		if r := ls.runner(target.ID); r != nil {
+			_ = r.pushes.LookInTime(ctx) // it stores what it finds
+		}
+	}
+	if now := ls.env.Metadata.Image().Links[link.ID]; stored.PairEnd(now) != "" && !now.Pair.Released {
+		return badRequest("Nothing is repaired. %s", stored.PairEnd(now))
+	}
+	return nil
 }
 
 // Replayed counts the records that this broker has replayed since its start.

@@ -205,3 +205,17 @@ func (d *stepping) arriveOnStandby() {
 	}
 	d.store(Opened)
 }
+
+func (s State) hasLeftStandby() bool { return stored.PairEnd(s.Link) != "" }
+
+// endWithPair is the step FENCING of a pair whose standby was released or taken over, and so cannot be switched to any more. A release has made the
+// standby live, so a fence that is there must stay.
+func (d *stepping) endWithPair() {
+	why := stored.PairEnd(d.Link)
+	if d.Link.Pair.Released && len(d.Fences) > 0 {
+		d.stuck(Note{Kind: Quoted, Text: why})
+		return
+	}
+	d.Change = withdrawal(d.State)
+	d.Change.Undone = &Note{Kind: Quoted, Text: why}
+}

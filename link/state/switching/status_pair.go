@@ -26,7 +26,8 @@ func (j *judging) isPair() bool { return j.link.isPair() && j.Target != nil }
 
 // pairHasEnded reports whether the standby was released, or taken by another hawser. Either Kafka may then be live.
 func (j *judging) pairHasEnded() bool {
-	return j.isPair() && j.phase != failedOver && j.Target.Problem.Code == stored.MayBeLive
+	wasOverruled := j.link.hasLeftStandby() && !j.link.Link.Pair.Released // a release after a failover only opens the last topics
+	return j.isPair() && (j.phase != failedOver || wasOverruled) && j.Target.Problem.Code == stored.MayBeLive
 }
 
 // phaseOfPair has no phase between the two Kafkas, because all topics open together.

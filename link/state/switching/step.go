@@ -63,6 +63,8 @@ func Step(s State, m Memory, f *Facts) Move {
 	} else if s.released() && s.Step == pushplan.StepFencing {
 		d.Change = withdrawal(s)
 		d.Change.Undone = &Note{Kind: ReleasedInDrain}
+	} else if s.hasLeftStandby() && s.Step == pushplan.StepFencing {
+		d.endWithPair()
 	} else {
 		rowOf(s.Step).work(d)
 	}

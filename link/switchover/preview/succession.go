@@ -22,6 +22,8 @@ import (
 
 // Predecessor is what an earlier hawser has left of a link.
 type Predecessor struct {
+	// Orphan is the link to a Kafka that stands by for a third one, such as a live Kafka that was rebuilt since. The other fields are empty then.
+	Orphan *meta.Link
 	// TargetIsLive says that the two links must swap their connections.
 	TargetIsLive bool
 	// Fence is the undo of a fence on the live Kafka, or "". Locked has the topics that a switch has not opened there.
@@ -44,8 +46,13 @@ func (m Move) Predecessor(ctx context.Context) (*Predecessor, error) {
 	if p.onLive, err = undo.OfLink(ctx, m.From.Client, name); err != nil {
 		return nil, fmt.Errorf("the source: %w", err)
 	}
+	for i, list := range [][]undo.Undo{p.onLive, p.onStandby} {
+		if slices.ContainsFunc(list, func(u undo.Undo) bool { return u.Pair != nil && !slices.Contains(clusters, u.Pair.Live) }) {
+			return &Predecessor{Orphan: []Side{m.From, m.To}[i].Link}, nil
+		}
+	}
 	pairs := slices.DeleteFunc(slices.Concat(p.onStandby, p.onLive), func(u undo.Undo) bool {
-		return u.Pair == nil || !slices.Contains(clusters, u.Pair.Live) || !slices.Contains(clusters, u.Pair.Own)
+		return u.Pair == nil || !slices.Contains(clusters, u.Pair.Own)
 	})
 	if len(pairs) == 0 {
 		return nil, nil

@@ -23,7 +23,7 @@ func (r *Runner) EndsOnTarget(ctx context.Context, mirrors []stored.Mirror) (map
 	if problem, blocked := r.link.Blocked(); blocked {
 		return nil, errors.New(problem.Text)
 	}
-	if err := r.lookBeforeSwitch(ctx); err != nil {
+	if err := r.LookInTime(ctx); err != nil {
 		return nil, err
 	}
 	target, err := r.leader.Connect(logins.Login{})

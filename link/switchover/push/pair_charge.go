@@ -71,23 +71,19 @@ func (r *Runner) watchCharge(ctx context.Context) {
 	for backoff.Sleep(ctx, undo.WatchEvery/2) {
 		img, now := r.broker.Metadata.Image(), r.broker.Now()
 		r.mu.Lock()
-		isStepLate := now.Sub(r.standby.watchedAt) >= undo.WatchEvery+restFollowed
+		watchedAt := r.standby.watchedAt // zero without pushes
 		r.mu.Unlock()
+		isStepLate := !watchedAt.IsZero() && now.Sub(watchedAt) >= undo.WatchEvery+restFollowed
 		isDue := now.Sub(lookedAt) >= undoEvery || isStepLate && now.Sub(lookedAt) >= undo.WatchEvery
-		if _, isCutOff := r.link.Blocked(); !isDue || isCutOff || r.pairLink() == nil || img.Restore.Waits(r.id) {
-			continue
-		}
-		lookedAt = now
-		if slices.ContainsFunc(r.fences.View(img).Locking(), func(p *meta.Push) bool { return !stored.StageOf(p).Opened() }) {
-			bounded, cancel := context.WithTimeout(ctx, undo.WatchEvery)
-			_ = r.CheckInCharge(bounded) // the steps show the problems of the standby
-			cancel()
+		if _, isCutOff := r.link.Blocked(); isDue && !isCutOff && r.pairLink() != nil && !img.Restore.Waits(r.id) {
+			lookedAt = now
+			_ = r.LookInTime(ctx) // the status shows the end
 		}
 	}
 }
 
-// lookBeforeSwitch returns an error only if the pair has ended. An undo that has no leader must not stop a failover.
-func (r *Runner) lookBeforeSwitch(ctx context.Context) error {
+// LookInTime is CheckInCharge that returns an error only if the pair has ended. An undo without a leader must not stop a failover or a repair.
+func (r *Runner) LookInTime(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, undo.WatchEvery)
 	defer cancel()
 	if err := r.CheckInCharge(ctx); r.standby.pairHasEnded() {

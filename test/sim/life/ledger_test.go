@@ -230,6 +230,9 @@ func (w *world) typed(args []string, shown string, ok bool) {
 	if has("failover") {
 		w.promised = ok && losesNothing(w.plan)
 	}
+	if has("delete") && has("--with-live-mirrors") { // it opens hawser's copies without a plan
+		w.promised = false
+	}
 }
 
 // losesNothing reports whether the plan of a failover promises all records.
