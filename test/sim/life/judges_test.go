@@ -161,11 +161,21 @@ func (w *world) pauseLimit() time.Duration {
 			return switching.ReadOnlyMax
 		case step == pushplan.StepPromoting, step == pushplan.StepStopping:
 			return time.Minute
+		case w.hasReleasedStandby(s.Link):
 		case step == pushplan.StepFencing && s.Terms != nil && len(w.addedACLs()) > 0:
 			return s.Terms.Pause()
 		}
 	}
 	return 0
+}
+
+// hasReleasedStandby reports whether a release has made the standby of a link live, and it really accepts the writes to all topics.
+func (w *world) hasReleasedStandby(link kafka.TopicID) bool {
+	rec := w.image().Links[link]
+	isClosed := func(m stored.Mirror) bool {
+		return !kafka.IsInternal(m.Topic.Name) && !w.target.Load().Allows(app, "WRITE", "TOPIC", m.Topic.Name)
+	}
+	return rec != nil && rec.Pair != nil && rec.Pair.Released && !slices.ContainsFunc(stored.Mirrors(w.image(), link), isClosed)
 }
 
 // judgeRestored wants nothing temporary to be left on Kafka, and the configs that changed on either side to be there.
