@@ -77,17 +77,29 @@ func (r *Runner) watchCharge(ctx context.Context) {
 		isDue := now.Sub(lookedAt) >= undoEvery || isStepLate && now.Sub(lookedAt) >= undo.WatchEvery
 		if _, isCutOff := r.link.Blocked(); isDue && !isCutOff && r.pairLink() != nil && !img.Restore.Waits(r.id) {
 			lookedAt = now
-			_ = r.LookInTime(ctx) // the status shows the end
+			bounded, cancel := context.WithTimeout(ctx, watchMax)
+			_ = r.CheckInCharge(bounded) // the status shows the end, and the steps show the problems of the standby
+			cancel()
 		}
 	}
 }
 
-// LookInTime is CheckInCharge that returns an error only if the pair has ended. An undo without a leader must not stop a failover or a repair.
+// LookInTime waits only a moment for CheckInCharge, and returns an error only if the pair has ended. An undo without a leader must not stop a
+// failover or a repair. A slow look goes on by itself, because canceling a request would close the connection that it shares with the steps.
 func (r *Runner) LookInTime(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, undo.WatchEvery)
-	defer cancel()
-	if err := r.CheckInCharge(ctx); r.standby.pairHasEnded() {
-		return err
+	if r.isLooking.CompareAndSwap(false, true) {
+		waiting, done := context.WithTimeout(ctx, undo.WatchEvery)
+		go func() {
+			defer done()
+			defer r.isLooking.Store(false)
+			bounded, cancel := context.WithTimeout(context.WithoutCancel(ctx), watchMax)
+			defer cancel()
+			_ = r.CheckInCharge(bounded) // it stores the end
+		}()
+		<-waiting.Done()
+	}
+	if why := stored.PairEnd(r.pairLink()); why != "" {
+		return errcode.Invalid(why)
 	}
 	return nil
 }
@@ -99,7 +111,7 @@ func (r *standby) heedSource(ctx context.Context, target source.Target, link *me
 	if pair == nil || !stored.IsPair(link) || stored.IsReplaced(link) || !stored.StepOf(r.broker.Metadata.Image(), r.id).Open() {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, undo.WatchEvery)
+	ctx, cancel := context.WithTimeout(ctx, pairUndoMax)
 	defer cancel()
 	own := &footprint.UndoPair{ID: pair.ID, Count: pair.Count}
 	other, _ := r.undoWatch.Pair(ctx, target, pair.Undo, func(p *footprint.UndoPair) bool { // an undo without a leader must not keep the source open

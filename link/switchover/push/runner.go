@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hawserio/hawser/internal/wakeup"
@@ -92,6 +93,7 @@ type Runner struct {
 	work     map[pushplan.Stage]work
 
 	wakes     chan struct{}      // room for one
+	isLooking atomic.Bool        // during LookInTime
 	trying    sync.Mutex         // held during a trial
 	interrupt context.CancelFunc // ends the current step; guarded by mu
 
