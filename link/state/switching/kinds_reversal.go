@@ -30,7 +30,7 @@ var (
 	AwaitsOpening = kind("", "Hawser is finishing that switch.")
 	AwaitsClosed  = kind("TOPIC_CLOSED", "The old Kafka becomes the standby only after all topics have opened on the live one, and these are closed: {{.List}}. "+
 		"To open one as it is, run '{{.OnTopic `failover`}}'.")
-	AwaitsFence  = kind("", "The old Kafka becomes the standby only after it is fenced.")
+	AwaitsFence  = kind("NOT_FENCED", "The old Kafka becomes the standby only after it is fenced{{if .Names}} for {{.List}}{{end}}.")
 	AwaitsRepair = kind("", "The old Kafka becomes the standby only after a repair, and after your choice about held-back records. "+
 		"{{.UseFirst `REPAIR`}}.")
 	AwaitsResume  = kind("", "The old Kafka becomes the standby only after the link is resumed.")

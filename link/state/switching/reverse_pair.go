@@ -44,6 +44,14 @@ func (s State) reversalWaits() (reversal.Wait, Note) {
 
 // reversePair makes the old Kafka the standby as soon as it can get no more records.
 func (d *stepping) reversePair() {
+	// A topic that has stayed closed opens by a command of its own, which sets no fence. Later, only the operator can have lifted one.
+	hasJustJoined := func(t Topic) bool {
+		return !t.mirrors() && t.Fence == nil && t.Rec.StateMs > d.Record.StepMs && d.since(t.Rec.StateMs) < lateFence
+	}
+	if joined := names(d.Topics, hasJustJoined); len(joined) > 0 && len(d.Fences) > 0 {
+		d.awaits(Action{Verb: FenceTopics, Topics: joined, Principal: d.terms().Principal})
+		return
+	}
 	if wait, _ := d.reversalWaits(); wait != reversal.Nothing {
 		d.Idle = wait != reversal.Opening || d.since(d.Record.StepMs) > lateFence
 		return

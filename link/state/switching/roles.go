@@ -162,9 +162,9 @@ func (s Status) Offers() (offers []obstacle.Remedy) {
 	if s.TopicsOnSource > 0 && !s.Errors.hasAny([]Kind{StandbyFails, StandbyMayBeLive}) {
 		offers = append(offers, TowardTyped(s.Clusters, obstacle.FailOver))
 	}
-	hasWayBack := s.Standby == nil || !s.Switching && !s.Errors.has(StandbyMayBeLive)
-	if s.TopicsHere > 0 && s.Roles().Source != RoleSilent && s.LiveTopics == nil && hasWayBack || s.Says.has(IsOvertaken) {
-		offers = append(offers, TowardTyped(s.Clusters, obstacle.FailBack))
+	isPair := s.Standby != nil
+	if s.TopicsHere > 0 && s.Roles().Source != RoleSilent && s.LiveTopics == nil && !isPair || s.Says.has(IsOvertaken) {
+		offers = append(offers, obstacle.FailBack)
 	}
 	return offers
 }

@@ -290,5 +290,5 @@ func (j *judging) summaryOfPair() Notes {
 // awaitsFence reports whether a command could fence the old Kafka, and hawser will not do it by itself.
 func (j *judging) awaitsFence() bool {
 	canFence := j.Health == mirror.LinkActive && j.LastAuthorizer != nil && *j.LastAuthorizer
-	return canFence && (j.Warnings.has(NotFenced) || j.Errors.has(WasUnfenced))
+	return canFence && (j.Warnings.has(NotFenced) || j.Warnings.has(AwaitsFence) || j.Errors.has(WasUnfenced))
 }

@@ -17,7 +17,7 @@ func (j *judging) awaitedReversal() {
 	wait, why := j.link.reversalWaits()
 	bothAnswer := j.sourceAnswers() && !j.Target.IsSilent
 	switch {
-	case wait == reversal.Closed:
+	case wait == reversal.Closed, wait == reversal.Fence && j.Says.has(PairIsFenced):
 		j.Warnings.add(why)
 	case !bothAnswer, wait != reversal.Nothing && wait != reversal.Opening:
 	case j.wait.Stuck || j.wait.Kind == Quoted:

@@ -47,6 +47,7 @@ func lastRecord(s switching.State, how switching.Replacement, p switching.Plan, 
 		rec.Report, rec.FailoverMs = nil, s.Now.UnixMilli()
 		rec = explain.Record(s, switching.Change{Event: switching.EmergencyAsked, Record: rec}, p, cmd.Principal)
 	case p.Replacement != nil:
+		rec.Return = &meta.Return{AtMs: s.Now.UnixMilli()}
 		rec = explain.Record(s, switching.Change{Event: switching.FailbackAsked, Record: rec}, p, cmd.Principal)
 	}
 	return explain.Record(s, switching.Change{Event: switching.Finished, Record: rec, Undone: how.Undone}, p, cmd.Principal)

@@ -23,7 +23,7 @@ func restVerbs(w *world) {
 	w.verbs["get"] = func(args []string) (string, error) { return w.restAs(args[0], "GET", args[1], ""), nil } // USER PATH
 }
 
-var hiddenName = regexp.MustCompile(`hawser\.(back|cut)\.[\w.-]+`)
+var hiddenName = regexp.MustCompile(`hawser\.(back|cut|old)\.[\w.-]+`)
 
 // Even a super user gets the same answers about the links and topics of a return as about names that nothing has.
 func TestHiddenLinksAndTopicsDoNotExist(t *testing.T) {
