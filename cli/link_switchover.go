@@ -556,6 +556,9 @@ func (r *switchRun) follow(ctx context.Context, enough func(api.LinkStatus) bool
 				if cause.Code == recordsMayBeMissing { // its list grows with each topic that opens, and the status at the end has them all
 					continue
 				}
+				if status.Standby != nil && cause.Severity != api.SeverityError && cause.Code != "WAITING" { // the status at the end has it too
+					continue
+				}
 				// Without the topics and numbers, which change.
 				reason := strings.Join(strings.FieldsFunc(cause.Message[strings.LastIndex(cause.Message, ": ")+1:], unicode.IsDigit), "")
 				if !said[reason] && len(said) < 20 && time.Since(shown) >= progressEvery/2 {

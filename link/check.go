@@ -61,7 +61,7 @@ func (ls *Links) Readiness(ctx context.Context, name string, refresh bool) (read
 func (ls *Links) OwnReadiness() map[string]readiness.Report {
 	all := map[string]readiness.Report{}
 	for id, rec := range ls.env.Metadata.Image().Links {
-		if _, here := ls.coordinator(id); here {
+		if _, here := ls.coordinator(id); here && !stored.IsHidden(rec) {
 			if r := ls.runner(id); r != nil {
 				if last, is := r.checker.Last(); is {
 					all[rec.Name] = last
@@ -346,7 +346,7 @@ func alsoSynced(img *meta.Image, link *meta.Link, prefix string) func(group stri
 	others := sync.OnceValue(func() map[string]settings.Offsets {
 		all := map[string]settings.Offsets{}
 		for _, other := range img.Links {
-			if other.ID != link.ID && canMirror(other) {
+			if other.ID != link.ID && canMirror(other) && !stored.IsHidden(other) {
 				all[other.Name] = settings.OffsetsOf(other)
 			}
 		}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/link/schemas"
+	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -17,7 +18,7 @@ func (r *runner) newSchemas() *schemas.Syncer {
 func (ls *Links) OwnSchemaSyncs() map[string]schemas.Info {
 	all := map[string]schemas.Info{}
 	for id, rec := range ls.env.Metadata.Image().Links {
-		if _, here := ls.coordinator(id); here {
+		if _, here := ls.coordinator(id); here && !stored.IsHidden(rec) {
 			if r := ls.runner(id); r != nil && r.schemas.Wanted() {
 				all[rec.Name] = r.schemas.Info()
 			}

@@ -279,7 +279,7 @@ func (c *consistent) hasTransactions() bool {
 
 // lackingLog names an internal topic of the source that a cut needs, and that the link has no copy of. It is empty if there is none.
 func (c *consistent) lackingLog() string {
-	if _, is := c.hidden[stored.Transactions]; !is && c.hasTransactions() {
+	if _, is := c.hidden[stored.Transactions]; !is && c.hasTransactionalRecords() {
 		return kafka.TransactionStateTopic
 	}
 	commitsOffsets := slices.ContainsFunc(c.facts.States, func(s cut.State) bool {
@@ -289,6 +289,17 @@ func (c *consistent) lackingLog() string {
 		return kafka.ConsumerOffsetsTopic
 	}
 	return ""
+}
+
+// hasTransactionalRecords leaves out markers without records. A Kafka that was a standby has hawser's markers, although it may never have had a
+// transaction, and so no transaction log.
+func (c *consistent) hasTransactionalRecords() bool {
+	for _, l := range c.facts.Logs {
+		if slices.ContainsFunc(l.Runs, func(r cut.Run) bool { return r.Next > r.First }) {
+			return true
+		}
+	}
+	return false
 }
 
 // doubts says why transactions may be torn after a cut.

@@ -80,6 +80,9 @@ func ForLogin(link *meta.Link, name string, configs map[string]string) (map[stri
 			return nil, fmt.Errorf("the credentials of the command are lost. Run it again with them")
 		}
 	}
+	if configs == nil && ModeOf(link.Configs) == config.ModePush { // after a reversal, it writes to a Kafka whose own login may only read
+		configs = Admin(link)
+	}
 	set := All(link)
 	if slices.ContainsFunc(slices.Collect(maps.Keys(configs)), isCredential) {
 		delete(set, config.LoginPrincipal)

@@ -14,8 +14,9 @@ import (
 const outagesMax = 32
 
 // Recovered reports whether an operator has returned a topic to an earlier state. The source's later records are often as bad as those removed.
+// Nobody can do that on a target, although its last cut is not consistent if an internal topic was missing.
 func Recovered(rec *meta.Mirror) bool {
-	return rec.Rewind != nil && (!rec.Rewind.Consistent || rec.Rewind.AsOfMs != 0)
+	return rec.Rewind != nil && rec.Move == nil && (!rec.Rewind.Consistent || rec.Rewind.AsOfMs != 0)
 }
 
 // Torn reports whether the last failover of a topic may have left groups beyond the input of unmirrored transactions.

@@ -252,9 +252,12 @@ func (f *failover) planLosses() {
 	f.agreed.Lossy = lossy
 	f.agreed.Damaged = len(damaged) > 0
 	sound := names(f.moving, func(t Topic) bool { return !f.agreed.MayLoseAny(t.Name) })
-	if f.Settings.TwoWay {
+	switch {
+	case f.Settings.TwoWay:
 		f.Lines.about(Reverses, sound)
-	} else {
+	case f.isPair():
+		f.Lines.about(OpensOnStandby, sound)
+	default:
 		f.Lines.about(Promotes, sound)
 	}
 	f.Lines.about(OpensFailed, failed)

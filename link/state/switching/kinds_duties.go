@@ -2,8 +2,9 @@ package switching
 
 // What the operator must do around a switch, and what it can lose.
 var (
-	StopsSourceProducers = kind("Stop", "the producers of the source{{.SourceLabel}}. {{if .Yes}}Until it is fenced{{else}}It is not fenced, so "+
-		"whenever it runs{{end}}, it accepts records that {{if .HasTarget}}the target{{else}}this cluster{{end}} does not get")
+	StopsSourceProducers = kind("Stop", "the producers of {{if .Clusters.TargetIsStandby}}{{.SourceName}}{{else}}the source{{.SourceLabel}}{{end}}. "+
+		"{{if .Yes}}Until it is fenced{{else}}It is not fenced, so "+
+		"whenever it runs{{end}}, it accepts records that {{if .HasTarget}}{{.TheTarget}}{{else}}this cluster{{end}} does not get")
 	StopsHere = kind("Stop", "{{if .Yes}}all consumers and then all producers{{else}}the applications that you must restart{{end}} on this "+
 		"cluster{{.HereLabel}} before the switch. Afterwards, it refuses their writes")
 	StopsStale        = kind("Stop", "the applications that still use this cluster{{.HereLabel}}, before you confirm")

@@ -10,7 +10,7 @@ var (
 	MayTearOnTarget   = kind("", "Transactions can be incomplete in {{.List}}.")
 	PassedInput       = kind("", "These groups may have passed input whose output the target lacks: {{if .Yes}}hawser cannot list them now{{else}}{{.List}}{{end}}. "+
 		"If no repair delivers it, reset them, so that they repeat what they have read{{if not .Time.IsZero}} since {{.Date}}{{end}}.")
-	OpensOnTarget   = kind("Open", "{{.Count `topic`}} for writes on the target")
+	OpensOnTarget   = kind("Open", "{{.Count `topic`}} for writes on {{.TheTarget}}")
 	OpensAsOnTarget = kind("", "The source has lost records of these topics, so they become writable with the records that the target has: {{.List}}. "+
 		"A repair delivers those that only hawser has.")
 	StaysClosed       = kind("", "Cannot become writable on the target: {{.Sentence}}")

@@ -20,7 +20,7 @@ var (
 	LocksLater    = kind("Lock", "{{.TargetName}} as the standby when it answers. A topic in which it has used offsets of its own needs "+
 		"{{.Do `REPAIR`}}, which saves its records and copies it again")
 	StopsOtherProducers = kind("Stop", "the producers of {{.TargetName}}. Until it is locked, it accepts records that {{.SourceName}} does not get")
-	RestartsOnOld       = kind("Restart", "all producers and consumers with the address of {{.SourceName}}")
+	RestartsOnOld       = kind("Restart", "all producers and consumers with bootstrap.servers={{.Clusters.Source.Address}}")
 
 	StandbyTooSlow = kind("", "The standby could not be opened within {{.Duration}}.{{if .Cause}} {{.Why}}{{end}}")
 )
@@ -39,6 +39,6 @@ var (
 
 	PairReverses = kind("", "{{.SourceName}} is live. Hawser is making {{.TargetName}} its standby.")
 	PairReopens  = kind("", "{{.SourceName}} becomes live again. Hawser is lifting its fence.")
-	NoStandbyYet = kind("STANDBY_STARTING", "The standby is not ready until hawser has continued its topics.")
+	NoStandbyYet = kind("STANDBY_STARTING", "{{.TargetName}} becomes the standby.")
 	FenceStays   = kind("FENCE_LEFT", "The source refuses writes until hawser has lifted its fence.")
 )

@@ -252,7 +252,7 @@ func (j *judging) standbyCuts(s *moveplan.Standing) {
 
 // rowsBehind must run after the errors are collected. During a failover, the notes say what it waits for.
 func (j *judging) rowsBehind() []api.TopicRow {
-	if j.phase == failingOver {
+	if j.phase == failingOver || j.isReversing() {
 		return nil
 	}
 	f := j.boardFacts()

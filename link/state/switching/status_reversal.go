@@ -28,9 +28,6 @@ func (j *judging) awaitedReversal() {
 	}
 }
 
-// startingKinds are the errors of a pair that has only just got its topics.
-var startingKinds = []Kind{NoStandbyYet, FenceStays, NoTopics, NotChecked, NotMirrored, FirstCopyToStandby, TopicsBehindOnStandby, CutsFail}
-
 // pairContinues is pairStandsBy, with what is left of a reversal.
 func (j *judging) pairContinues() {
 	img, link := j.link.Image, j.link.Link
@@ -45,17 +42,27 @@ func (j *judging) pairContinues() {
 	if j.ReversalProblem != "" {
 		j.Errors.add(Note{Kind: ReversalFails, Text: j.ReversalProblem})
 	}
-	if link.Reversal.Stage == stored.ReversalClearing {
+	isClearing := link.Reversal.Stage == stored.ReversalClearing
+	isRecent := isClearing || j.link.since(link.Reversal.SinceMs) < reversal.SettleFor
+	usual := *j
+	if !isClearing {
+		usual.pairStandsBy()
+	}
+	isStarting := isClearing || len(usual.Errors) > 0 && !slices.ContainsFunc(usual.Errors, isLasting)
+	if isRecent && isStarting && j.ReversalProblem == "" {
 		j.Errors.say(NoStandbyYet)
-	} else {
-		j.pairStandsBy()
+		j.Switching = true
+		return
 	}
-	isLasting := func(n Note) bool {
-		isOfFirstCheck := (n.Kind == Found || n.Kind == FoundMore) && slices.Contains(outdatedByOutage, n.Code)
-		return !slices.Contains(startingKinds, n.Kind) && !overlapEndsAlone(n) && !isOfFirstCheck
-	}
-	isRecent := j.link.since(link.Reversal.SinceMs) < reversal.SettleFor || link.Reversal.Stage == stored.ReversalClearing
-	j.Switching = isRecent && (reopens || len(j.Errors) > 0 && !slices.ContainsFunc(j.Errors, isLasting))
+	*j = usual
+	j.Switching = isRecent && reopens
+}
+
+// isLasting is false for the errors of a pair that has only just got its topics.
+func isLasting(n Note) bool {
+	isOfFirstCheck := (n.Kind == Found || n.Kind == FoundMore) && slices.Contains(outdatedByOutage, n.Code)
+	starting := []Kind{FenceStays, NoTopics, NotChecked, NotMirrored, FirstCopyToStandby, TopicsBehindOnStandby, CutsFail}
+	return !isOfFirstCheck && !slices.Contains(starting, n.Kind) && !overlapEndsAlone(n)
 }
 
 // isReversing reports whether the errors of a pair that stands by will end by themselves in a moment.

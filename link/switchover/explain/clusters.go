@@ -18,6 +18,21 @@ func (v view) TargetLabel() string { return apposed(v.Clusters.Target) }
 func (v view) SourceName() string { return cmp.Or(v.Clusters.Source.Label(), "the source") }
 func (v view) TargetName() string { return cmp.Or(v.Clusters.Target.Label(), "the target") }
 
+// TheSource and TheTarget name the Kafkas in the plan of a pair, whose user may have typed them the other way round.
+func (v view) TheSource() string {
+	if v.Clusters.TargetIsStandby {
+		return v.SourceName()
+	}
+	return "the source"
+}
+
+func (v view) TheTarget() string {
+	if v.Clusters.TargetIsStandby {
+		return v.TargetName()
+	}
+	return "the target"
+}
+
 // AgentForTarget is the command of an agent that runs beside the target.
 func (v view) AgentForTarget() string {
 	return Command(v.Clusters.TargetLink, sw.Advice{Remedy: obstacle.RunAgent})

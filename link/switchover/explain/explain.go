@@ -90,6 +90,9 @@ func (v view) Address() string {
 
 // HereAddress is where applications go. For a link with a target, that is not this cluster.
 func (v view) HereAddress() string {
+	if v.Clusters.TargetIsStandby && v.Clusters.Target.Address != "" {
+		return "bootstrap.servers=" + v.Clusters.Target.Address
+	}
 	if v.HasTarget() {
 		return "the address of the target" + servers(v.Clusters.Target)
 	}

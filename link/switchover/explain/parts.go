@@ -24,7 +24,7 @@ var earlyDuties = []sw.Kind{sw.CannotFence, sw.CannotLock, sw.PositionsChange, s
 // briefly has hawser's own steps as they are shown in one line. An empty text leaves a step out of it. Other kinds are shown in full.
 var briefly = map[sw.Kind]string{
 	sw.Opens: "open {{.Count `topic`}} for writes", sw.Promotes: "promote {{.Count `topic`}}", sw.Reverses: "reverse {{.Count `topic`}}",
-	sw.Fences: "fence the source with ACLs", sw.FencesLater: "fence the source with ACLs when it answers",
+	sw.Fences: "fence {{.TheSource}} with ACLs", sw.FencesLater: "fence {{.TheSource}} with ACLs when it answers",
 	sw.Pauses: "pause writes for at most {{.Duration}}", sw.KeepsWhole: "keep transactions whole",
 	sw.KeepsOffsets: "return {{.Count `topic`}} at the same offsets", sw.Continues: "continue the copy of {{.Count `topic`}}",
 	sw.Creates: "create {{.Count `topic`}}", sw.ChangesTopics: "change the configs or partitions of {{.Count `topic`}}",
@@ -33,7 +33,8 @@ var briefly = map[sw.Kind]string{
 	sw.RestoresTopics: "restore {{.Count `topic`}} from the other cluster", sw.ReversesLater: "reverse {{.Number `topic`}}",
 	sw.UndoesConfigs:  "undo its configs and ACLs on {{.Count `topic`}}",
 	sw.RemovesMembers: "remove the old members of {{.Count `group`}}", sw.ChangesGroups: "change the configs of {{.Count `group`}}",
-	sw.OpensOnTarget: "open {{.Count `topic`}} on the target", sw.LeavesNoGap: "",
+	sw.OpensOnTarget: "open {{.Count `topic`}} on {{.TheTarget}}", sw.OpensOnStandby: "open {{.Count `topic`}} on {{.TargetName}}",
+	sw.LiftsOldFence: "lift the fence of {{.SourceName}}", sw.LeavesNoGap: "",
 	sw.LeavesGapOnTarget: "leave a gap of {{.Number `offset`}}, {{.Why}}, which takes at least {{.Duration}}",
 	sw.LeavesGap:         "", sw.MarksGap: "", sw.StoresUndo: "", sw.StoresUndoLater: "", sw.Fills: "", sw.Cleans: "", sw.CreatesLog: "", sw.CreatesStreams: "",
 	sw.Trusts: "", sw.KeepsUnmirrored: "", sw.KeepsRepaired: "",
@@ -110,6 +111,9 @@ func parts(link string, cmd sw.Command, p sw.Plan) *api.PlanParts {
 	out.Losses = items(link, p.Clusters, lost)
 	out.Duties = items(link, p.Clusters, naming(p.Clusters, slices.Concat(early, p.Before, late, p.After)))
 	out.DutiesBefore = len(early) + len(p.Before)
+	if p.Clusters.TargetIsStandby {
+		steps = naming(p.Clusters, steps)
+	}
 	out.Steps = lines(link, steps)
 	out.StepsSummary = inOneLine(link, steps)
 	out.Warnings = messages(link, warnings...)
