@@ -287,7 +287,10 @@ func (l logger) WithGroup(string) slog.Handler            { return l }
 
 func (l logger) Handle(_ context.Context, r slog.Record) error {
 	w := l.p.m.w
-	if r.Level >= slog.LevelWarn {
+	switch {
+	case r.Level >= slog.LevelError: // it can have the stack of a panic
+		w.note("%s %.4000s", r.Message, fmt.Sprint(slices.Collect(r.Attrs)))
+	case r.Level >= slog.LevelWarn:
 		w.note("%s %.500s", r.Message, fmt.Sprint(slices.Collect(r.Attrs)))
 	}
 	w.watch(func() {

@@ -1,14 +1,12 @@
 package life
 
 import (
-	"maps"
 	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/rest/api"
 )
 
@@ -168,23 +166,13 @@ func (s *pairScreens) judgeDistance(status api.LinkStatus, mirrors []api.Mirror)
 	}
 }
 
-var linkLabel = regexp.MustCompile(`\blink="([^"]*)"`)
-
 // judgeNames wants nobody to see the hidden parts of a reversal.
 func (s *pairScreens) judgeNames() {
 	s.withoutCrash(func() {
-		names := map[string]bool{}
-		for _, found := range linkLabel.FindAllStringSubmatch(s.metric("hawser_"), -1) {
-			names[found[1]] = true
-		}
-		for _, link := range s.image().Links {
-			if stored.IsHidden(link) && strings.Contains(s.do("hawser link list"), link.Name) {
-				names[link.Name] = true
+		for line := range strings.Lines(s.metric("hawser_") + s.do("hawser link list")) {
+			if strings.Contains(line, "hawser.old.") {
+				s.fail("a screen shows a hidden link: %s", line)
 			}
-		}
-		delete(names, linkName+"-target")
-		if got := slices.Collect(maps.Keys(names)); !slices.Equal(got, []string{linkName}) {
-			s.fail("the screens show the links %v", got)
 		}
 	})
 }

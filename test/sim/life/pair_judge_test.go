@@ -73,7 +73,9 @@ type reasons struct {
 	// mayLeaveOut says that a partition can have been a minute behind at the switch, and wentOn that the old Kafka has accepted records after it
 	// fell silent. isReleased says that the standby was opened without hawser.
 	mayLeaveOut, wentOn, isReleased bool
-	// mayCopyAnew says that the standby has lost a topic, so that it is not usable until it has its new copy.
+	// wasNoStandby says that the Kafka which becomes live may not have been the standby yet.
+	wasNoStandby bool
+	// mayCopyAnew says that the standby is not usable, for example until it has the new copy of a topic.
 	mayCopyAnew bool
 }
 
@@ -209,7 +211,8 @@ func (j *pairJudge) excusesTear(id string, topics ...string) bool {
 // excusesMeaning is for an offset at which the new live Kafka has a record that a job has passed on the old one.
 func (j *pairJudge) excusesMeaning(tp kafka.TopicPartition, offset kafka.Offset) bool {
 	return j.excusesLost(tp, offset) || j.wentOn && strings.Contains(j.told, "gap is too short if the source has gone on") ||
-		j.isReleased && strings.Contains(j.told, "There is no gap")
+		j.isReleased && strings.Contains(j.told, "There is no gap") ||
+		j.wasNoStandby && (strings.Contains(j.told, "leaves no gap, so") || j.names("leaves no gap in", tp.Topic))
 }
 
 // readAll lets the job read a Kafka to its end.
@@ -263,7 +266,7 @@ func (j *pairJudge) judgeSwitch() {
 	j.stranded = j.onlyOn(j.standby)
 }
 
-var atRiskSince = regexp.MustCompile(`since (\S+ \S+) UTC[^.]* lost`)
+var atRiskSince = regexp.MustCompile(`has accepted since (\S+ \S+) UTC`)
 
 // judgeLack wants the plan of an emergency to say since when orders can be missing. No transaction holds those back.
 func (j *pairJudge) judgeLack() {
@@ -279,7 +282,8 @@ func (j *pairJudge) judgeLack() {
 	has := countsOf(j.standby.Cluster, "orders")
 	for _, tp := range partitionsOf(j.active.Cluster, "orders") {
 		for _, r := range read(there{j.active.Cluster}, tp) {
-			isNamed := r.Timestamp >= since.UnixMilli() || j.namesLost("source has lost records of these topics|Cannot become writable", tp.Topic)
+			isNamed := r.Timestamp >= since.UnixMilli() || j.names("can lose records", tp.Topic) ||
+				j.namesLost("source has lost records of these topics|Cannot become writable", tp.Topic)
 			if has[textOf(r)] == 0 && !isNamed && !j.unsure[string(r.Value)] {
 				j.fail("%s lacks %s of %v, but the plan says: %s", j.standby.name, textOf(r), time.UnixMilli(r.Timestamp).UTC(), j.told)
 			}

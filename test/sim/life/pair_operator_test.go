@@ -20,7 +20,8 @@ const noticeMax = 20 * time.Second
 var (
 	// plainSwitch is advice that depends on what only the operator knows: whether the applications have lost their Kafka too.
 	plainSwitch = regexp.MustCompile(`^hawser link fail(over|back) prod$`)
-	mayLose     = regexp.MustCompile(`(may|would) be lost`)
+	// unfenced matches the plan of an emergency.
+	unfenced = regexp.MustCompile(`Until it is (fenced|locked), it accepts records`)
 )
 
 func oneLine(screen string) string { return strings.Join(strings.Fields(screen), " ") }
@@ -71,8 +72,8 @@ func (s *pairStory) typeSwitch(k *pairKafka) bool {
 	}
 	if strings.Contains(shown, "What hawser does") && (ok || hasCrashed) { // a crash can have taken the response
 		s.told = oneLine(shown)
-		if mayLose.MatchString(s.told) {
-			s.needsCommands = true
+		s.needsCommands = s.needsCommands || !strings.Contains(s.told, "no record is lost")
+		if unfenced.MatchString(s.told) {
 			s.allowBoth()
 		}
 	}

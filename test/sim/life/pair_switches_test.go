@@ -89,6 +89,7 @@ func (s *pairStory) relapse() {
 		dead, survivor = survivor, dead
 	}
 	s.kill(dead)
+	s.wasNoStandby = true
 	s.live(pick(s.world, 1, 10, 20, 20))
 	s.switchTo(survivor)
 	s.live(pick(s.world, 1, 8))

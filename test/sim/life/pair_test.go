@@ -68,6 +68,9 @@ var episodes = []episode{
 // sideEvents can happen in any episode. A table gets no gap, so its tail is an overlap after each disaster.
 var sideEvents = []string{"accidents", "crashes", "chores", "deletions", "acls", "table"}
 
+// openToAll lets everybody write to a topic. The standby gets that ACL only with the switch. But the old Kafka cannot be locked, and stays fenced.
+const openToAll = "open-to-all"
+
 // pairEvents reads a list of episodes and side events, such as drill,crashes. A list such as -rebuild,-table has all others, and so has an empty one.
 func pairEvents(list string) (map[string]bool, error) {
 	events := map[string]bool{}
@@ -107,7 +110,7 @@ type pairStory struct {
 }
 
 func standByAndSwitch(w *world) {
-	s := beginPair(w, map[string]bool{"accidents": true, "crashes": true, "deletions": true, "acls": true})
+	s := beginPair(w, map[string]bool{"accidents": true, "crashes": true, "deletions": true, "acls": true, openToAll: true})
 	defer s.stop()
 	s.storm()
 	s.accidents(pick(w, 3, 8, 20))
@@ -128,6 +131,7 @@ func standByAndSwitch(w *world) {
 		s.drill()
 	}
 	s.calm()
+	s.mayCopyAnew = true // the old Kafka need not become usable
 	s.revive(old)
 	s.eventually(s.openOnBoth)
 	s.live(8)
@@ -165,10 +169,13 @@ func beginPair(w *world, events map[string]bool) *pairStory {
 		w.do("kafka create %s 1 max.message.bytes=5000 cleanup.policy=compact", stock)
 	}
 	for _, line := range []string{"kafka grant web WRITE TOPIC deb*", "kafka grant web ALL TOPIC orders", "kafka deny web WRITE TOPIC debits",
-		"kafka grant * READ TOPIC mails", "kafka grant * WRITE TOPIC in*", "kafka grant web READ GROUP billing"} {
+		"kafka grant * READ TOPIC mails", "kafka grant web READ GROUP billing"} {
 		if w.chance(3) {
 			w.do("%s", line)
 		}
+	}
+	if events[openToAll] && w.chance(3) {
+		w.do("kafka grant * WRITE TOPIC in*")
 	}
 	for _, k := range w.sides() {
 		k.SetBrokerConfig("transaction.version", pick(w, "0", "2"))
