@@ -121,10 +121,12 @@ func (a *pairApps) finish() {
 		}
 	}
 	for _, tp := range partitionsOf(a.on, "orders") {
-		if unbilled, _ := a.results("invoice", billing, tp); len(unbilled) > 0 { // even an empty transaction writes a marker
-			a.bill(tp)
+		for range 1 + len(a.ordersIn(tp))/resultsMax {
+			if unbilled, _ := a.results("invoice", billing, tp); len(unbilled) > 0 { // even an empty transaction writes a marker
+				a.bill(tp)
+			}
+			a.mail(tp)
 		}
-		a.mail(tp)
 	}
 }
 
@@ -161,11 +163,14 @@ func (a *pairApps) order(tp kafka.TopicPartition) {
 	}
 }
 
-// results returns a record for each order that a group has not committed, and the offset after those.
+// resultsMax is how many results fit into a batch.
+const resultsMax = 50
+
+// results returns a record for each of the next orders that a group has not committed, and the offset after those.
 func (a *pairApps) results(kind, group string, tp kafka.TopicPartition) (list []batch.Record, next kafka.Offset) {
 	orders := a.ordersIn(tp)
 	from, _ := slices.BinarySearchFunc(orders, a.on.Committed(group)[tp], func(r batch.Record, at kafka.Offset) int { return cmp.Compare(r.Offset, at) })
-	for _, r := range orders[from:] {
+	for _, r := range orders[from:min(from+resultsMax, len(orders))] {
 		list, next = append(list, about(kind, string(r.Value))), r.Offset+1
 	}
 	return list, next

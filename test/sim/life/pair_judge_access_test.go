@@ -89,7 +89,7 @@ func (j *pairJudge) judgeLocks() {
 	}
 	isStandbyOpen := false
 	for name := range j.inUse {
-		if !j.standby.isOpen(name) || !j.active.Topic(name).Exists {
+		if !j.standby.isOpen(name) {
 			continue
 		}
 		isStandbyOpen = true

@@ -56,12 +56,19 @@ func (j *pairJudge) noteDifferences() {
 	for _, r := range j.onlyOn(j.standby) {
 		j.noteStranded(r)
 	}
-	for r := range placedIn(j.active, j.lost.Topic) {
-		if _, subject, _ := strings.Cut(r.text, "="); r.tp == j.lost && r.offset >= j.lostFrom {
-			j.unsure[subject] = true
+	j.doubtLostRange()
+	clear(j.seen)
+}
+
+// doubtLostRange allows for a repair that delivers the records from a lost log end on, even one whose marker alone was lost.
+func (j *pairJudge) doubtLostRange() {
+	for _, k := range j.kafkas() {
+		for r := range placedIn(k, j.lost.Topic) {
+			if _, subject, _ := strings.Cut(r.text, "="); r.tp == j.lost && r.offset >= j.lostFrom {
+				j.unsure[subject] = true
+			}
 		}
 	}
-	clear(j.seen)
 }
 
 // differenceIn says how the records of a topic differ, or returns "".

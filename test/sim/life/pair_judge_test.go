@@ -231,11 +231,12 @@ func (j *pairJudge) readAll(k *pairKafka) {
 func (j *pairJudge) judgeCut() {
 	for _, tp := range partitionsOf(j.standby.Cluster, pairTopics...) {
 		l, err := j.here().log(tp)
-		if err != nil || len(l.batches) == 0 {
+		mirrored := l.records(kafka.ReadUncommitted)
+		if err != nil || len(mirrored) == 0 {
 			continue
 		}
 		kept := texts(l.records(kafka.ReadCommitted))
-		for _, r := range recordsFrom(there{j.standby.Cluster}, tp, l.batches[0].BaseOffset()) {
+		for _, r := range recordsFrom(there{j.standby.Cluster}, tp, mirrored[0].Offset) {
 			if !slices.Contains(kept, textOf(r)) && !j.apart[placedRecord{tp, r.Offset, textOf(r)}] && !j.excusesLost(tp, r.Offset) {
 				j.fail("the cut has removed %s at offset %d of %s, which the standby has", textOf(r), r.Offset, tp)
 			}
@@ -338,6 +339,7 @@ func (j *pairJudge) endSwitch() {
 	for _, r := range j.stranded {
 		j.noteStranded(r)
 	}
+	j.doubtLostRange()
 	j.stranded, j.told = nil, ""
 	clear(j.seen)
 	j.watch(func() {
