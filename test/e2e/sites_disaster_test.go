@@ -35,12 +35,13 @@ func TestSites_BrokersDieOneAfterTheOther(t *testing.T) {
 			backoff.Sleep(t.Context(), time.Until(restDies)-20*time.Second)
 			s.awaitCopies(s.b)
 			backoff.Sleep(t.Context(), time.Until(restDies))
+			s.a.lines[0].Close()
 			s.loseA()
 		})
 	}
 }
 
-// Hawser has nothing but a bucket, and loses its disk before the disaster.
+// Hawser has nothing but a bucket, and loses its disk before the disaster. When A is back, the status leads home.
 func TestSites_DisasterWithHawserOnABucket(t *testing.T) {
 	tier.Nightly(t, "TestSites_ThroughTwoBrokers has a bucket too")
 	s := startSites(t, KafkaOptions{}).withApplications()
@@ -50,13 +51,41 @@ func TestSites_DisasterWithHawserOnABucket(t *testing.T) {
 	s.h.LoseDisk()
 	s.awaitState(api.Protected)
 	s.awaitCopies(s.b)
+	s.a.setRoundTrip(20 * time.Second)
 	s.loseA()
+
+	s.a.setRoundTrip(0)
+	s.a.revive(t)
+	s.obeyUntilProtected()
+	s.expectClosed(s.a)
+	s.startOn(s.b)
+	s.awaitCopies(s.a)
+	s.switchTo(s.a, "failback")
+	s.finishOn(s.a)
+	s.awaitProtected(s.a)
+	s.expectOneMeaning(s.b)
 }
 
-// loseA kills A just after hawser has lost its line to one broker. So hawser has parts of transactions, and commits without their output.
+// obeyUntilProtected types what the status advises, which must be a repair and at most one choice about held-back records.
+func (s *sites) obeyUntilProtected() {
+	s.t.Helper()
+	for typed := 0; ; typed++ {
+		status := s.follow("the status advises a repair, or the link is protected", func(status api.LinkStatus) bool {
+			return status.State == api.Protected || strings.HasPrefix(status.NextCommand, "hawser link repair")
+		})
+		if status.State == api.Protected {
+			return
+		} else if typed == 2 {
+			s.t.Fatalf("after %d commands, the status is %s", typed, s.shown)
+		}
+		s.must(strings.TrimPrefix(status.NextCommand, "hawser ") + " --yes")
+	}
+}
+
+// loseA kills A some seconds after hawser has begun to lag. If only some partitions lag, hawser then has parts of transactions, and commits without
+// their output.
 func (a *sitesApps) loseA() {
 	a.t.Helper()
-	a.a.lines[0].Close()
 	backoff.Sleep(a.t.Context(), 5*time.Second)
 	a.expectRunning()
 	a.note("A dies")

@@ -132,6 +132,13 @@ func (k *kafkaSite) createUsers(t *testing.T) {
 // asApplication is the login of a client for the address logins.
 var asApplication = kgo.SASL(scram.Auth{User: sitesAppUser, Pass: "secret"}.AsSha512Mechanism())
 
+// setRoundTrip moves a Kafka away from hawser.
+func (k *kafkaSite) setRoundTrip(d time.Duration) {
+	for _, line := range k.lines {
+		line.Set(d, farWindow)
+	}
+}
+
 // revive starts all brokers of a Kafka that was killed.
 func (k *kafkaSite) revive(t *testing.T) {
 	t.Helper()
@@ -162,9 +169,28 @@ func (s *sites) must(line string) string {
 // protect creates the link with more flags, and waits until a failover would work.
 func (s *sites) protect(flags ...string) {
 	s.t.Helper()
+	s.create(flags...)
+	s.awaitState(api.Protected)
+}
+
+func (s *sites) create(flags ...string) {
+	s.t.Helper()
 	s.must(fmt.Sprintf("link create prod --protect --yes --source-bootstrap-server %s --config %s --target-bootstrap-server %s --target-config %s %s",
 		s.a.logins, s.a.viaLines, s.b.logins, s.b.viaLines, strings.Join(flags, " ")))
-	s.awaitState(api.Protected)
+}
+
+// awaitProtected returns when one Kafka is live, and the other one could take over.
+func (s *sites) awaitProtected(live *kafkaSite) {
+	s.t.Helper()
+	typedAs := map[*kafkaSite]string{s.a: api.OnSource, s.b: api.OnTarget}[live]
+	s.follow(live.name+" is live and protected", func(status api.LinkStatus) bool { return status.State == api.Protected && status.LiveOn == typedAs })
+}
+
+func (s *sites) otherThan(k *kafkaSite) *kafkaSite {
+	if k == s.a {
+		return s.b
+	}
+	return s.a
 }
 
 func (s *sites) awaitState(state string) api.LinkStatus {

@@ -68,7 +68,7 @@ public class Shop {
         try (var p = producer()) {
             for (long n = first; !stopping; n++) {
                 wrote(p.send(new ProducerRecord<>("orders", "k" + n % 7, "" + n)).get(), "" + n);
-                Thread.sleep(200);
+                Thread.sleep(Long.parseLong(common.getProperty("shop.order.ms", "200")));
             }
         }
     }
