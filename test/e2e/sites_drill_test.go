@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -17,22 +18,46 @@ import (
 	"github.com/hawserio/hawser/internal/ports"
 	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/rest/api"
+	"github.com/hawserio/hawser/schema/schematest"
 )
 
-// Two brokers of hawser share the partitions in a bucket. One of them is killed and restarted while B stands by, and then follows a drill.
+// Two brokers of hawser share the partitions in a bucket. One of them is killed and restarted while B stands by, and then follows a drill. Each
+// Kafka has its own schema registry.
 func TestSites_ThroughTwoBrokers(t *testing.T) {
 	t.Parallel()
 	s := startSites(t, KafkaOptions{}).withApplications()
 	brokers := startCluster(t, 2).brokers
 	s.h = brokers[0]
 	s.startOn(s.a)
-	s.protect()
+	r := startRegistries(t)
+	s.protect(strings.Replace(r.flags(), "schema.sync.ms=200", "schema.sync.ms=2000", 1))
 	s.expectClosed(s.b)
 	brokers[1].Kill()
 	brokers[1].Start()
 	s.awaitCopies(s.b)
 	s.awaitProtected(s.a)
-	s.drill(s.awaitCopies)
+	registryOf := map[*kafkaSite]*schematest.Server{s.a: r.source, s.b: r.target}
+	s.drill(func(standby *kafkaSite) {
+		s.expectNewSchemaToArrive(registryOf[s.otherThan(standby)], registryOf[standby], "for-"+standby.name)
+		s.awaitCopies(standby)
+	})
+	r.waitModes(r.target, "map[:IMPORT]")
+}
+
+// expectNewSchemaToArrive registers a schema as a producer does.
+func (s *sites) expectNewSchemaToArrive(live, standby *schematest.Server, subject string) {
+	s.t.Helper()
+	code, answer := live.Call("POST", "/subjects/"+subject+"/versions", fmt.Sprintf(`{"schema":%q}`, subject))
+	var id int
+	if _, err := fmt.Sscanf(answer, `{"id":%d}`, &id); err != nil {
+		s.t.Fatalf("the live registry answers %d: %s", code, answer)
+	}
+	s.until("the other registry has the schema", func() error {
+		if _, answer := standby.Call("GET", fmt.Sprint("/schemas/ids/", id), ""); !strings.Contains(answer, subject) {
+			return errors.New(answer)
+		}
+		return nil
+	})
 }
 
 // Hawser is 50 ms from both Kafkas, so by itself it copies fewer than 10 commits a second into a partition. Kafka Streams makes more. An agent runs
