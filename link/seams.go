@@ -12,6 +12,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/loss"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/promoteplan"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -148,8 +149,12 @@ func (r *runner) laterStarts(ctx context.Context, mirrors []stored.Mirror) map[k
 		return found
 	}
 	onTarget, onSource := starts(target), starts(r)
+	isPair := stored.IsPair(r.ls.env.Metadata.Image().Links[r.id])
 	for _, m := range continued {
 		delete(later, m.Topic.ID)
+		if isPair && loss.Purges(m.Rec.SourceTopic) { // Kafka Streams has purged it on the old Kafka after the other one last followed
+			continue
+		}
 		for p := range m.Topic.Partitions {
 			tp := kafka.TopicPartition{Topic: m.Rec.SourceTopic, Partition: p}
 			there, isKnown := onSource[tp]

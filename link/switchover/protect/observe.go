@@ -40,6 +40,9 @@ func (r *Runner) observe(ctx context.Context, job Job) error {
 	o.Throttled = health.Throttled
 	o.Registry = switching.Registry{URL: registries.Target.URL, Synced: registries.Enabled, Unfinished: r.Schemas.Unfinished(), Problem: r.Schemas.Problem(),
 		Closed: s.Link.Schemas != nil && merge.Phase(s.Link.Schemas.Phase) != merge.Open}
+	if s.Link.Swapped { // the registries keep their roles, so the next switch leads to that of the typed source
+		o.Registry.URL = registries.Source.URL
+	}
 	for _, f := range r.Pushes.Fences() {
 		o.FenceProblems[f.SourceTopic] = f.Problem.Text
 	}
