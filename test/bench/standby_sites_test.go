@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"strings"
 	"sync"
 	"testing"
@@ -37,6 +38,7 @@ type sites struct {
 	*traffic // its source is A
 	a, b     *kafkaBroker
 	hawser   *hawser
+	owner    *testing.T // whose end ends the processes
 }
 
 // startSites returns when the link is protected. Each partition outside of the first topic has a record.
@@ -44,7 +46,7 @@ func startSites(t *testing.T, partitions int, settings ...string) *sites {
 	at := guarded
 	at.logins = true
 	at.more += "log.index.size.max.bytes=100000\nbroker.session.timeout.ms=120000\n"
-	s := &sites{a: startKafkaAt(t, "a", at), b: startKafkaAt(t, "b", at)}
+	s := &sites{a: startKafkaAt(t, "a", at), b: startKafkaAt(t, "b", at), owner: t}
 	s.traffic = &traffic{source: s.a}
 	allowed := kadm.NewACLs().Allow("User:app").Topics("*").Operations(kadm.OpWrite).ResourcePatternType(kadm.ACLPatternLiteral)
 	if results, err := kadm.NewClient(s.a.client).CreateACLs(t.Context(), allowed); err != nil || results[0].Err != nil {
@@ -56,6 +58,15 @@ func startSites(t *testing.T, partitions int, settings ...string) *sites {
 		"--config link.backlog.max.bytes.per.second=-1", s.a.bootstrap, s.b.bootstrap), "Created")
 	s.awaitStandby(t)
 	return s
+}
+
+func (s *sites) restartHawser(t *testing.T) {
+	if err := s.hawser.cmd.Process.Signal(os.Interrupt); err != nil {
+		t.Fatal(err)
+	}
+	<-s.hawser.done
+	s.hawser = startIn(s.owner, s.hawser.dir, hawserBinary(t), profilesOn)
+	s.awaitProtected(t, s.a)
 }
 
 // widen adds topics on A until there are this many partitions, and gives each topic two groups.

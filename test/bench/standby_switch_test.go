@@ -70,11 +70,13 @@ func (s *sites) addHistory(t *testing.T, bytes int) {
 	})
 }
 
-// drills begins when hawser has compared all records, because that is traffic too.
+// drills begins when hawser has compared all records, because that is traffic too. It restarts hawser, which would otherwise still have the memory
+// of that copy.
 func (s *sites) drills(t *testing.T) (runs []figures) {
 	s.awaitStandby(t)
 	s.hawser.awaitPushes(t, "prod-target", len(s.topics), api.Push.CaughtUp)
 	syncDisk(t)
+	s.restartHawser(t)
 	for range runsEach(t) {
 		var f figures
 		if err := os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", s.hawser.pid()), []byte("5"), 0); err != nil { // that resets the peak
