@@ -105,7 +105,9 @@ func (a *sitesApps) drill(watch func(standby *kafkaSite)) {
 	a.expectNoLoss(a.a)
 	a.expectExactTotals(a.a)
 	after := topicIDs(a.t, a.a.root)
-	maps.DeleteFunc(before, func(name string, id kadm.TopicID) bool { return after[name] == id || strings.HasPrefix(name, "hawser.") })
+	maps.DeleteFunc(before, func(name string, id kadm.TopicID) bool {
+		return after[name] == id || strings.HasPrefix(name, "hawser.")
+	})
 	if len(before) > 0 {
 		a.t.Errorf("the drill has deleted these topics of A: %v", before)
 	}
