@@ -62,8 +62,13 @@ func (c Cluster) Start(ctx context.Context) error {
 		}
 		r.Started, r.KeepUntilMs = true, c.Now().Add(keepFirst).UnixMilli()
 		for id, l := range img.Links {
-			if len(actionsOf(img, l)) > 0 {
-				r.Links = append(r.Links, id)
+			if len(actionsOf(img, l)) == 0 {
+				continue
+			}
+			for _, waiting := range []kafka.TopicID{id, stored.ShownLink(img, id)} { // the operator can confirm only a link that is shown
+				if !slices.Contains(r.Links, waiting) {
+					r.Links = append(r.Links, waiting)
+				}
 			}
 		}
 	})

@@ -1,5 +1,5 @@
-// Package reversal decides how the old Kafka of a pair becomes the standby after a switch. It has no clock and no I/O. Package switching asks it
-// when to begin, and package reverse takes the steps.
+// Package reversal decides how the old Kafka of a pair becomes the standby after a switch (rule B8). It has no clock and no I/O. Package
+// switching asks it when to begin, and package reverse takes the steps.
 //
 // A link record never gets another cluster. So one transaction hides both links of the pair, and gives their names to two new ones. That is the
 // decision. Each later step follows from the records that exist, so it can be repeated after a crash.
@@ -25,6 +25,7 @@
 package reversal
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -139,36 +140,49 @@ func FencesOf(img *meta.Image, links ...*meta.Link) (list []*meta.Fence) {
 			list = append(list, f)
 		}
 	}
-	slices.SortFunc(list, func(a, b *meta.Fence) int {
-		x, y := a.ID(), b.ID()
-		return slices.Compare(x[:], y[:])
-	})
+	slices.SortFunc(list, func(a, b *meta.Fence) int { return cmp.Or(cmp.Compare(a.Name, b.Name), slices.Compare(a.Link[:], b.Link[:])) })
 	return list
 }
 
 // relieved lists the fences of the old links that nobody needs any more, and that are not going yet.
 func relieved(img *meta.Image, link *meta.Link) []*meta.Fence {
-	target := stored.TargetOf(img, link.ID)
-	return slices.DeleteFunc(FencesOf(img, stored.Predecessors(img, link.ID)...), func(f *meta.Fence) bool {
+	fences, target := FencesOf(img, stored.Predecessors(img, link.ID)...), stored.TargetOf(img, link.ID)
+	if len(fences) == 0 {
+		return nil
+	}
+	unneeded := needNoFence(img, link, target)
+	return slices.DeleteFunc(fences, func(f *meta.Fence) bool {
 		if f.Name == meta.AllTopics || isLifting(f) { // the first one goes after all others
 			return true
 		}
 		isOnStandby := target != nil && img.Links[f.Link].RemoteClusterID == target.RemoteClusterID
-		return isOnStandby && standbyNeeds(img, link, target, f) && !plant.On("fence-lifted-before-lock")
+		return isOnStandby && !unneeded[f.Name] && !plant.On("fence-lifted-before-lock")
 	})
 }
 
 func isLifting(f *meta.Fence) bool { return aclplan.FenceState(f.State) == aclplan.FenceLifting }
 
-// standbyNeeds reports whether only an old fence keeps producers out of a topic of the standby.
-func standbyNeeds(img *meta.Image, link, target *meta.Link, f *meta.Fence) bool {
-	p := stored.RelievingPush(img, f)
-	if stored.Running(p) && stored.StageOf(p) != pushplan.Locking || stored.IsLockedWaiting(img, target.ID, f.Name) {
-		return false
+// needNoFence returns the topics of the standby that a lock closes, or that are meant to be open. target can be nil.
+func needNoFence(img *meta.Image, link, target *meta.Link) map[string]bool {
+	topics := map[string]bool{}
+	if target == nil {
+		return topics
+	}
+	for _, p := range img.Pushes {
+		if p.Link == target.ID && stored.Running(p) && stored.StageOf(p) != pushplan.Locking {
+			topics[p.Target.Name] = true
+		}
+	}
+	for _, w := range stored.WaitingOn(img, target.ID) {
+		topics[w.Name] = topics[w.Name] || w.Locked
 	}
 	// An emergency can overtake the reversal. It opens the topics that hawser has not mirrored yet as they are.
-	opensAsItIs := stored.StepOf(img, link.ID) == pushplan.StepHere && slices.Contains(Unmirrored(img, link), f.Name)
-	return !opensAsItIs
+	if stored.StepOf(img, link.ID) == pushplan.StepHere {
+		for _, name := range Unmirrored(img, link) {
+			topics[name] = true
+		}
+	}
+	return topics
 }
 
 // Unmirrored lists the topics that both Kafkas of a pair have, and that its link does not mirror yet, sorted.
@@ -184,8 +198,11 @@ func Unmirrored(img *meta.Image, link *meta.Link) []string {
 
 // Opens reports whether an old link still has ACLs on a Kafka that are about to go. Applications cannot use that Kafka until then.
 func Opens(img *meta.Image, link *meta.Link, cluster string) bool {
-	due := relieved(img, link)
-	return slices.ContainsFunc(FencesOf(img, stored.FencersOf(img, link.ID, cluster)...), func(f *meta.Fence) bool {
-		return len(f.ACLs) > 0 && (f.Name == meta.AllTopics || isLifting(f) || slices.Contains(due, f))
-	})
+	fences := FencesOf(img, stored.FencersOf(img, link.ID, cluster)...)
+	if len(fences) == 0 {
+		return false
+	}
+	isDue := func(f *meta.Fence) bool { return len(f.ACLs) > 0 && img.Links[f.Link].RemoteClusterID == cluster }
+	isGoing := func(f *meta.Fence) bool { return len(f.ACLs) > 0 && (f.Name == meta.AllTopics || isLifting(f)) }
+	return slices.ContainsFunc(fences, isGoing) || slices.ContainsFunc(relieved(img, link), isDue)
 }

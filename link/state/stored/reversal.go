@@ -92,10 +92,5 @@ func inheritingPush(img *meta.Image, f *meta.Fence) *meta.Push {
 	if p := img.Pushes[meta.PushID(target.ID, img.TopicIDs[f.Name])]; p != nil && !StageOf(p).Ended() {
 		return p
 	}
-	for _, p := range img.Pushes { // the topic of a waiting deletion has another name here
-		if p.Link == target.ID && p.Target.Name == f.Name && !StageOf(p).Ended() {
-			return p
-		}
-	}
 	return nil
 }
