@@ -86,7 +86,8 @@ func (ls *Links) Footprint(link string) (items []api.FootprintItem, _ error) {
 		return nil, err
 	}
 	all := fence.Stored(img, rec.ID).List()
-	for _, hidden := range back.HiddenLinks(img, cmp.Or(stored.MoveOver(img, rec.ID), rec).ID) {
+	owner := cmp.Or(stored.MoveOver(img, rec.ID), rec).ID
+	for _, hidden := range append(back.HiddenLinks(img, owner), stored.Predecessors(img, owner)...) {
 		if hidden.RemoteClusterID == rec.RemoteClusterID {
 			all = append(all, fence.Stored(img, hidden.ID).List()...)
 		}

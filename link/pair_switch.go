@@ -156,6 +156,24 @@ func (w linkMirrors) ProbeTarget(ctx context.Context) error {
 	return target.whole.Probe(ctx)
 }
 
+// CountStranded implements protect.Mirrors.
+func (w linkMirrors) CountStranded(ctx context.Context, job protect.Job) error {
+	if err := w.stranded.Look(ctx); err != nil {
+		return err
+	}
+	for _, t := range job.State.Topics {
+		n, isKnown := w.stranded.Count(t.Rec)
+		outside := w.stranded.Outside(t.Rec)
+		switch {
+		case n > 0:
+			job.Refuse(t.Name, "the source has later records")
+		case !isKnown || outside.Unknown != "" || outside.Uncounted:
+			return fmt.Errorf("it is unknown whether it has later records of topic '%s'", t.Name)
+		}
+	}
+	return nil
+}
+
 // reversingLink is a link as its reversal uses it.
 type reversingLink struct{ *runner }
 

@@ -21,6 +21,7 @@ const (
 	Closed        // topics stay closed there until a command
 	Fence
 	Repair
+	Count // a planned switch had no fence, so the old Kafka needs a repair if it has got later records
 )
 
 // Awaits returns what the stored records say about that, with the topics that it is about. Both Kafkas must also answer, and the old one must
@@ -55,6 +56,8 @@ func Awaits(img *meta.Image, link *meta.Link) (_ Wait, topics []string) {
 		return Opening, opening
 	case s.Fence || len(unfenced) > 0:
 		return Fence, unfenced
+	case stored.AwaitsRepair(img, link.ID) && stored.WasDrained(img, link.ID):
+		return Count, nil
 	case !stored.IsRepaired(img, link.ID):
 		return Repair, nil
 	}

@@ -140,7 +140,9 @@ func FencesOf(img *meta.Image, links ...*meta.Link) (list []*meta.Fence) {
 			list = append(list, f)
 		}
 	}
-	slices.SortFunc(list, func(a, b *meta.Fence) int { return cmp.Or(cmp.Compare(a.Name, b.Name), slices.Compare(a.Link[:], b.Link[:])) })
+	slices.SortFunc(list, func(a, b *meta.Fence) int {
+		return cmp.Or(cmp.Compare(a.Name, b.Name), slices.Compare(a.Link[:], b.Link[:]))
+	})
 	return list
 }
 

@@ -80,16 +80,23 @@ func Overlapping(img *meta.Image, link kafka.TopicID) []Mirror {
 // AwaitsRepair reports whether the old Kafka of a pair may have records that the live one lacks, and no repair has finished with it since the
 // failover. Only a planned switch that has drained every topic needs none.
 func AwaitsRepair(img *meta.Image, link kafka.TopicID) bool {
-	pair, s := img.Links[link], img.Switchovers[link]
-	if !IsPair(pair) || StepOf(img, link) != pushplan.StepHere || hasRepairedOutage(img, link) {
+	if !IsPair(img.Links[link]) || StepOf(img, link) != pushplan.StepHere || hasRepairedOutage(img, link) {
 		return false
 	}
-	if !s.Planned || s.Terms != nil && (s.Terms.Damaged || len(s.Terms.Lossy) > 0) {
-		return true
+	return !WasDrained(img, link) || slices.ContainsFunc(Mirrors(img, link), func(m Mirror) bool { return m.Rec.Gap > 0 })
+}
+
+// WasDrained reports whether the switch of a pair has given the standby all records that the old Kafka had then. Without a fence, that Kafka can
+// have got more since, so the switch has still left a gap.
+func WasDrained(img *meta.Image, link kafka.TopicID) bool {
+	s := img.Switchovers[link]
+	if s == nil || !s.Planned || s.Terms != nil && (s.Terms.Damaged || len(s.Terms.Lossy) > 0) {
+		return false
 	}
-	return slices.ContainsFunc(Mirrors(img, link), func(m Mirror) bool {
+	return !slices.ContainsFunc(Mirrors(img, link), func(m Mirror) bool {
 		p := MovePush(img, m.Rec)
-		return m.Rec.Gap > 0 || p != nil && EndedEarly(p)
+		hasJoinedLater := m.Rec.Gap > 0 && m.Rec.StateMs > s.StepMs
+		return hasJoinedLater || p != nil && EndedEarly(p)
 	})
 }
 

@@ -29,11 +29,6 @@ func WaitingOn(img *meta.Image, link kafka.TopicID) (list []meta.WaitingTopic) {
 	return list
 }
 
-// IsLockedWaiting reports whether such a topic has a lock of its own, so that it needs no fence.
-func IsLockedWaiting(img *meta.Image, link kafka.TopicID, name string) bool {
-	return slices.ContainsFunc(WaitingOn(img, link), func(w meta.WaitingTopic) bool { return w.Name == name && w.Locked })
-}
-
 // WaitsOnSource reports whether a topic of the Kafka that a pair mirrors was deleted on the other Kafka. It is not mirrored back.
 func WaitsOnSource(img *meta.Image, link kafka.TopicID, name string) bool {
 	own := img.Links[link]

@@ -53,6 +53,7 @@ const (
 	AskSinks         Verb = "ask-sinks"          // Sinks
 	AskConnectors    Verb = "ask-connectors"     // Connectors
 	AskDeletedGroups Verb = "ask-deleted-groups" // DeletedGroups
+	CountStranded    Verb = "count-stranded"     // Refused has the topics that have got records on the source since their stop
 	AskTransactions  Verb = "ask-transactions"   // Unended
 	AskTargetUse     Verb = "ask-target-use"     // Use, Pushed
 	IdentifyTarget   Verb = "identify-target"    // TargetCluster

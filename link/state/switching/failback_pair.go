@@ -153,7 +153,7 @@ func (d *deciding) isEmergency(rq api.FailoverRequest, probe Action, clusters ap
 func (d *deciding) awaitReversal() {
 	wait, why := d.reversalWaits()
 	n := Note{Kind: NotStandingYet, Cause: &why, Clusters: d.Clusters}
-	if wait == reversal.Nothing || wait == reversal.Opening {
+	if d.reversesAlone(wait) {
 		n.Cause = &Note{Kind: AwaitsOpening}
 		d.block(n, obstacle.Wait, obstacle.SwitchAtOnce)
 		return

@@ -86,5 +86,5 @@ func (j *judging) keptOnOneKafka() {
 
 // pairAwaitsRepair reports whether a repair must confirm a new copy, or the reversal.
 func (j *judging) pairAwaitsRepair() bool {
-	return j.Errors.has(OverlapNeedsRepair) || stored.AwaitsRepair(j.link.Image, j.link.Link.ID) && j.sourceAnswers()
+	return j.Errors.has(OverlapNeedsRepair) || stored.AwaitsRepair(j.link.Image, j.link.Link.ID) && j.sourceAnswers() && !j.Switching
 }

@@ -34,11 +34,11 @@ const answerMax = 10 * time.Second
 // reversalWaits returns what the stored records keep the reversal waiting for. The note is empty if that is nothing.
 func (s State) reversalWaits() (reversal.Wait, Note) {
 	wait, topics := reversal.Awaits(s.Image, s.Link)
-	if s.Settings.Paused && wait == reversal.Nothing {
+	if s.Settings.Paused && (wait == reversal.Nothing || wait == reversal.Count) {
 		return reversal.InCharge, Note{Kind: AwaitsResume}
 	}
 	kinds := map[reversal.Wait]Kind{reversal.InCharge: AwaitsCharge, reversal.Opening: AwaitsOpening, reversal.Closed: AwaitsClosed,
-		reversal.Fence: AwaitsFence, reversal.Repair: AwaitsRepair}
+		reversal.Fence: AwaitsFence, reversal.Repair: AwaitsRepair, reversal.Count: AwaitsRepair}
 	return wait, Note{Kind: kinds[wait], Names: topics}
 }
 
@@ -52,12 +52,16 @@ func (d *stepping) reversePair() {
 		d.awaits(Action{Verb: FenceTopics, Topics: joined, Principal: d.terms().Principal})
 		return
 	}
-	if wait, _ := d.reversalWaits(); wait != reversal.Nothing {
+	// The end of an open transaction would take another offset on the old Kafka.
+	questions := []Action{{Verb: ProbeTarget, Within: answerMax}, {Verb: AskTransactions, Topics: names(d.Topics, every)}}
+	switch wait, _ := d.reversalWaits(); {
+	case wait == reversal.Count && !d.needs(Action{Verb: Observe}) && d.reversesAlone(wait):
+		questions = append(questions, Action{Verb: CountStranded, Topics: names(d.Topics, every)})
+	case wait != reversal.Nothing:
 		d.Idle = wait != reversal.Opening || d.since(d.Record.StepMs) > lateFence
 		return
 	}
-	// The end of an open transaction would take another offset on the old Kafka.
-	for _, question := range []Action{{Verb: ProbeTarget, Within: answerMax}, {Verb: AskTransactions, Topics: names(d.Topics, every)}} {
+	for _, question := range questions {
 		if d.needs(question) {
 			return
 		}
@@ -72,7 +76,15 @@ func (d *stepping) reversePair() {
 		d.wait(Note{Kind: TransactionOpen, Names: open, Cause: &Note{Kind: OfTransactionalIDs, Names: d.Unended[open[0]]}})
 		return
 	}
-	d.Replacement = &Replacement{Turns: true}
+	if len(d.Refused[CountStranded]) == 0 {
+		d.Replacement = &Replacement{Turns: true}
+	}
+}
+
+// reversesAlone reports whether the reversal needs no command, as far as the link has seen.
+func (o Observed) reversesAlone(wait reversal.Wait) bool {
+	hasStranded := slices.ContainsFunc(slices.Collect(maps.Values(o.Seen)), func(t Seen) bool { return t.Stranded > 0 })
+	return wait == reversal.Nothing || wait == reversal.Opening || wait == reversal.Count && !hasStranded
 }
 
 // promoteInTime is the work of the step PROMOTING. The standby of a pair opens only after that step, so the source can still be opened again.

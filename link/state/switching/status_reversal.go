@@ -19,7 +19,7 @@ func (j *judging) awaitedReversal() {
 	switch {
 	case wait == reversal.Closed, wait == reversal.Fence && j.Says.has(PairIsFenced):
 		j.Warnings.add(why)
-	case !bothAnswer, wait != reversal.Nothing && wait != reversal.Opening:
+	case !bothAnswer, !j.reversesAlone(wait):
 	case j.wait.Stuck || j.wait.Kind == Quoted:
 		j.Errors.add(Note{Kind: ReversalFails, Text: j.wait.Text})
 	default:

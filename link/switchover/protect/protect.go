@@ -53,6 +53,8 @@ type Mirrors interface {
 	PlanOpening(ctx context.Context, job Job) error
 	// AskStandby does the same for a pair.
 	AskStandby(ctx context.Context, job Job) error
+	// CountStranded carries out that action.
+	CountStranded(ctx context.Context, job Job) error
 	// ProbeTarget returns an error unless the target answers.
 	ProbeTarget(ctx context.Context) error
 	// Target returns the other cluster of the link to the target. IdentifyTarget returns the ID of whichever cluster answers at its address.
@@ -242,6 +244,7 @@ var actions = map[switching.Verb]func(*Runner, context.Context, Job) error{
 	switching.CleanUp:          asAdmin((*Runner).cleanUp),
 
 	switching.AskApplications: (*Runner).askApplications,
+	switching.CountStranded:   func(r *Runner, ctx context.Context, job Job) error { return r.Mirrors.CountStranded(ctx, job) },
 	switching.AskTransactions: (*Runner).askTransactions,
 	switching.AskUse:          (*Runner).askUse,
 	switching.AskSinks:        (*Runner).askSinks,
