@@ -24,28 +24,32 @@ var (
 	tutorialFacts = regexp.MustCompile(`\b(PROTECTED|PAUSED|SOURCE DOWN|FAILED OVER|billing)\b|(?m)^Next: .+|\| 1 {20}`)
 	// tutorialPlan is a line that says what a command does. Warnings have a colon after their first word.
 	tutorialPlan  = regexp.MustCompile(`(?m)^  [A-Z][a-z]* .+`)
-	tutorialNoise = regexp.MustCompile(`SLF4J: .*\n`) // the tests run Kafka's tools without a logger
+	tutorialNoise = regexp.MustCompile(`SLF4J: .*\n`)                // the tests run Kafka's tools without a logger
+	tutorialAlarm = regexp.MustCompile(`^(SOURCE DOWN|FAILED OVER)`) // the status exits 1 in these states
 	tutorialLooks = regexp.MustCompile(`^hawser \w+ (list|describe|status)`)
 )
 
-// TestTutorial follows docs/tutorial.md with Apache Kafka. With HAWSER_UPDATE=1, it writes the outputs into the page.
+// TestTutorial follows docs/tutorial.md with two Apache Kafkas. With HAWSER_UPDATE=1, it writes the outputs into the page.
 func TestTutorial(t *testing.T) {
 	t.Parallel()
 	const path = "../../docs/tutorial.md"
 	page, err := os.ReadFile(path)
 	fatal(t, err)
-	// --protect would list the configs of the tests that the reader's Kafka does not have.
+	// The reader's Kafkas have the defaults of these configs, which the tests usually change.
 	defaults := []string{"auto.create.topics.enable=true", "group.initial.rebalance.delay.ms=3000", "message.max.bytes=1048588"}
-	k, h, s := NewKafka(t, KafkaOptions{Brokers: 1, Properties: defaults}), StartHawser(t), newShell(t)
+	options := KafkaOptions{Brokers: 1, Properties: defaults}
+	k, standby, h, s := NewKafka(t, options), NewKafka(t, options), StartHawser(t), newShell(t)
+	toTest := strings.NewReplacer("localhost:9092", k.Bootstrap(), "localhost:9192", standby.Bootstrap())
+	toPage := strings.NewReplacer(k.Bootstrap(), "localhost:9092", standby.Bootstrap(), "localhost:9192", h.Kafka, "localhost:9292")
 	s.addKafkaTool("kafka-topics.sh", "org.apache.kafka.tools.TopicCommand")
 	s.env = append(s.env, "HAWSER_REST_URL="+h.HTTP)
 	run := func(command string) (string, error) {
 		ctx, cancel := context.WithTimeout(testContext(t), 3*time.Minute)
 		defer cancel()
-		cmd := exec.CommandContext(ctx, "bash", "-o", "pipefail", "-c", strings.ReplaceAll(command, "localhost:9092", k.Bootstrap()))
+		cmd := exec.CommandContext(ctx, "bash", "-o", "pipefail", "-c", toTest.Replace(command))
 		cmd.Dir, cmd.Env = s.dir, s.env
 		out, err := cmd.CombinedOutput()
-		return strings.NewReplacer(k.Bootstrap(), "localhost:9092", h.Kafka, "localhost:9192").Replace(tutorialNoise.ReplaceAllString(string(out), "")), err
+		return toPage.Replace(tutorialNoise.ReplaceAllString(string(out), "")), err
 	}
 	update := os.Getenv("HAWSER_UPDATE") != ""
 	written := tutorialStep.ReplaceAllStringFunc(string(page), func(step string) string {
@@ -62,7 +66,7 @@ func TestTutorial(t *testing.T) {
 		eventually.Within(t, 2*time.Minute, command, func() (bool, string) {
 			got, err := run(command)
 			step = fmt.Sprintf("$ %s\n%s", command, got)
-			same := (err == nil || strings.HasPrefix(want, "SOURCE DOWN")) && (update || sameInTutorial(command, got, want))
+			same := (err == nil || tutorialAlarm.MatchString(want) && tutorialLooks.MatchString(command)) && (update || sameInTutorial(command, got, want))
 			for _, fact := range tutorialFacts.FindAllString(want, -1) {
 				same = same && strings.Contains(got, fact)
 			}

@@ -159,10 +159,11 @@ func (f *follower) startKafka(args []string) {
 	}
 }
 
-// startReplacement starts an empty Kafka at new-1, with the given cluster ID, and with the users and ACLs of the first Kafka.
+// startReplacement starts an empty Kafka at rebuilt-1, with the given cluster ID, and with the users and ACLs of the first Kafka.
 func (f *follower) startReplacement(args []string) {
 	k := f.startTarget()
 	k.Rebuild(args[0])
+	f.kafkas["rebuilt-1"] = k.Cluster
 	k.grant(f.acls)
 }
 
