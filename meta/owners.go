@@ -2,12 +2,14 @@ package meta
 
 import "github.com/hawserio/hawser/kafka"
 
-// Owners says to whom the ACLs, the quotas and the deleted topics on the two Kafkas of a pair belong (rules B3 and B6). The link to the standby has
+// Owners says to whom the ACLs, the quotas and the deleted topics on the two Kafkas of a pair belong (rules B9 and B10). The link to the standby has
 // it. It names each Kafka by its cluster ID, so a reversal passes it on as it is. Replace its slices to change them. It needs Pairs.
 type Owners struct {
 	ACLs    []OwnedACL     `json:"acls,omitempty"`
 	Quotas  []OwnedQuota   `json:"quotas,omitempty"`
 	Waiting []WaitingTopic `json:"waiting,omitempty"`
+	// Groups has the sorted names of the groups that the standby has, or is about to get, from the live Kafka.
+	Groups []string `json:"groups,omitempty"`
 	// Link is the protecting link whose ACLs and quotas on this cluster have been filled from these lists. Former has the links from before a
 	// reversal whose ACLs and quotas are still to be removed from this cluster.
 	Link   kafka.TopicID   `json:"link,omitzero"`

@@ -274,6 +274,25 @@ func (c *connection) commitOffsets(req *kmsg.OffsetCommitRequest, resp *kmsg.Off
 	}
 }
 
+func (c *connection) deleteGroupOffsets(req *kmsg.OffsetDeleteRequest, resp *kmsg.OffsetDeleteResponse) {
+	resp.ErrorCode = int16(cmp.Or(c.onGroup("DELETE", req.Group), when(!slices.Contains(c.groups(), req.Group), kafka.GroupIDNotFound)))
+	if resp.ErrorCode != 0 {
+		return
+	}
+	m := c.members[req.Group]
+	for _, t := range req.Topics {
+		row := kmsg.OffsetDeleteResponseTopic{Topic: t.Topic}
+		for _, p := range t.Partitions {
+			code := cmp.Or(c.may("READ", "TOPIC", t.Topic), when(m.active && slices.Contains(m.topics, t.Topic), kafka.GroupSubscribedToTopic))
+			if code == kafka.None {
+				code = c.commit(noProducer, req.Group, at(t.Topic, p.Partition), nil)
+			}
+			row.Partitions = append(row.Partitions, kmsg.OffsetDeleteResponseTopicPartition{Partition: p.Partition, ErrorCode: int16(code)})
+		}
+		resp.Topics = append(resp.Topics, row)
+	}
+}
+
 // fetchOffsets returns the offsets on all topics, which is what links ask for.
 func (c *connection) fetchOffsets(req *kmsg.OffsetFetchRequest, resp *kmsg.OffsetFetchResponse) {
 	for _, g := range req.Groups {

@@ -1,4 +1,4 @@
-// Package waiting keeps a topic that one Kafka of a pair has deleted on the other Kafka, when no push does that (rule B3). A push belongs to one
+// Package waiting keeps a topic that one Kafka of a pair has deleted on the other Kafka, when no push does that (rule B10). A push belongs to one
 // link, and a reversal replaces the links. So such a deletion gets a meta.WaitingTopic, which names one Kafka and one topic ID.
 //
 // # Invariants

@@ -81,6 +81,8 @@ type Target interface {
 	DescribeGroups(ctx context.Context, groups []string) (map[string]offsetplan.TargetGroup, error)
 	// Commit commits offsets for a group without members. ids has the IDs of their topics.
 	Commit(ctx context.Context, group string, offsets []offsetplan.Commit, ids map[string]kafka.TopicID) error
+	// DeleteOffsets deletes offsets of a group. Kafka refuses that for the topics that its members read.
+	DeleteOffsets(ctx context.Context, group string, partitions []kafka.TopicPartition) error
 	// RemoveMembers ends the sessions of the members of classic groups. Those that still run join again.
 	RemoveMembers(ctx context.Context, groups []string) error
 	// OtherGroups describes all share groups and streams groups.

@@ -180,6 +180,31 @@ func (c *Cluster) Commit(ctx context.Context, group string, offsets []offsetplan
 	return err
 }
 
+// DeleteOffsets implements Target.
+func (c *Cluster) DeleteOffsets(ctx context.Context, group string, partitions []kafka.TopicPartition) error {
+	rq := kmsg.NewPtrOffsetDeleteRequest()
+	rq.Group = group
+	for _, tp := range partitions {
+		if len(rq.Topics) == 0 || rq.Topics[len(rq.Topics)-1].Topic != tp.Topic {
+			rq.Topics = append(rq.Topics, kmsg.OffsetDeleteRequestTopic{Topic: tp.Topic})
+		}
+		last := &rq.Topics[len(rq.Topics)-1]
+		last.Partitions = append(last.Partitions, kmsg.OffsetDeleteRequestTopicPartition{Partition: tp.Partition})
+	}
+	resp, err := change[*kmsg.OffsetDeleteResponse](ctx, c, rq)
+	if err != nil || kafka.ErrorCode(resp.ErrorCode) == kafka.GroupIDNotFound {
+		return err
+	}
+	doing := "delete the offsets of group '" + group + "'"
+	err = refusal(resp.ErrorCode, nil, doing)
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			err = cmp.Or(err, refusal(p.ErrorCode, nil, doing))
+		}
+	}
+	return err
+}
+
 // RemoveMembers implements Target. Only in classic groups does the client choose its session timeout, which can be half an hour.
 func (c *Cluster) RemoveMembers(ctx context.Context, groups []string) error {
 	described, err := c.askGroups(ctx, groups)

@@ -10,7 +10,7 @@ import (
 )
 
 // The two Kafkas of a pair take turns in being live, so "what the link has copied" does not say whose an ACL is. Hawser remembers an owner for each
-// entry instead (rule B6). Suppose that A is live, and that B has a topic of its own:
+// entry instead (rule B9). Suppose that A is live, and that B has a topic of its own:
 //
 //	entry                         on      kind       while B is live
 //	ALLOW app WRITE on orders     A, B    Both       A loses it if B revokes it

@@ -198,6 +198,8 @@ type GroupPlan struct {
 	// Translated and Behind are those of meta.PushDetails, and Input is that of pushplan.Returning.
 	Translated, Behind []meta.PushCommit
 	Input              bool
+	// OnlyThere has the offsets of synced groups that the target has, and this cluster lacks.
+	OnlyThere []meta.PushCommit
 	// Err says why a group of this topic has not got its position.
 	Err error
 
@@ -304,6 +306,9 @@ func (v groupView) planTheirOffsets(t *Topic, p *GroupPlan, own map[string]bool,
 	rereads := v.rereads(t)
 	for _, c := range theirs {
 		_, stays := unreplaced[groupPartition{c.Group, c.Partition}]
+		if stays && v.syncs(c.Group) {
+			p.OnlyThere = append(p.OnlyThere, c)
+		}
 		// Above end, the group would skip appended records. It can be there if the source has lost its last records.
 		end := v.endThere(t, c.Partition)
 		part := stored.PartOf(t.Push, c.Partition)

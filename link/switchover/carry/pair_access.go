@@ -20,7 +20,7 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-// A pair remembers whose each ACL and each quota is, so that either Kafka can follow the other (rule B6). Package access decides that. This file
+// A pair remembers whose each ACL and each quota is, so that either Kafka can follow the other (rule B9). Package access decides that. This file
 // reads and stores it, and hands this cluster's copies of them from one link to the next.
 
 // pairOf returns nil unless a link leads to the standby of a pair.
@@ -83,6 +83,23 @@ func (c Access) StoreOwners(ctx context.Context, copies access.Copies) (changed 
 		return bytes.Compare(x[:], y[:])
 	})
 	return c.changeOwners(ctx, func(o *meta.Owners) { o.ACLs = list })
+}
+
+// StoreGroups remembers the groups that both Kafkas have had, until neither has them. A switch forgets none, because it deletes their offsets.
+func (c Access) StoreGroups(ctx context.Context, f access.Facts) error {
+	if f.Pair == nil || stored.StepOf(c.Broker.Metadata.Image(), c.Settings().Push.Move).Open() {
+		return nil
+	}
+	onStandby := distinct(f.Move.Has[access.Group])
+	_, err := c.changeOwners(ctx, func(o *meta.Owners) {
+		kept := slices.DeleteFunc(slices.Clone(o.Groups), func(group string) bool {
+			_, exists := slices.BinarySearch(onStandby, group)
+			return !exists
+		})
+		all := distinct(append(kept, f.Move.Brought[access.Group]...))
+		o.Groups = all[:min(len(all), access.OwnersMax)]
+	})
+	return err
 }
 
 func (c Access) storeQuotaOwners(ctx context.Context, owners map[access.OwnedQuota]map[string]float64) error {

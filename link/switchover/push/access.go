@@ -116,6 +116,9 @@ func (g *granter) round(ctx context.Context, target source.Target) (shown, chang
 		return false, false, err
 	}
 	copies, err := g.decide(ctx, target, facts)
+	if err == nil {
+		err = g.access.StoreGroups(ctx, facts)
+	}
 	if err != nil {
 		return false, false, err
 	}

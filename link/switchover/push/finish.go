@@ -69,10 +69,11 @@ func (r *finisher) handOver(ctx context.Context, target source.Target, jobs []*j
 	if err != nil {
 		return transitions, err
 	}
+	kept := r.dropDeletedGroups(ctx, target, jobs, handed)
 	noteGroups := func(j *job, rec *meta.Push) {
 		groups := handed[j.Topic]
 		rec.Ranges = nil
-		rec.Warnings = withNew(rec.Warnings, groups.Warnings())
+		rec.Warnings = withNew(rec.Warnings, append(groups.Warnings(), kept[j]...))
 		rec.ChangeMerge(func(m *meta.PushDetails) {
 			m.Translated = groups.Translated
 			m.Behind = groups.Behind

@@ -7,8 +7,8 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-// A hawser on an empty disk cannot tell a revoked ACL from one of the standby's own. So the undo of a pair also says whose each ACL, quota and
-// deleted topic is (rule B6). A release ignores these records.
+// A hawser on an empty disk cannot tell a revoked ACL from one of the standby's own. So the undo of a pair also says whose each ACL, quota, group and
+// deleted topic is (rule B9). A release ignores these records.
 
 // KeyOwners begins their keys. They are replaced together with the other records of KeyAccess.
 const KeyOwners = KeyAccess + "owners/"
@@ -18,6 +18,7 @@ type owned struct {
 	ACL     *meta.OwnedACL     `json:"owned_acl,omitempty"`
 	Quota   *meta.OwnedQuota   `json:"owned_quota,omitempty"`
 	Waiting *meta.WaitingTopic `json:"waiting,omitempty"`
+	Group   string             `json:"group,omitempty"`
 }
 
 // WithOwners adds them to the result of AccessRecords.
@@ -31,6 +32,9 @@ func WithOwners(records map[string]any, owners meta.Owners) map[string]any {
 	for _, w := range owners.Waiting {
 		w.Quarantine = kafka.TopicID{} // the successor does not have that topic
 		records[KeyOwners+"topic/"+w.Name+"/"+w.Kafka] = owned{Waiting: &w}
+	}
+	for _, group := range owners.Groups {
+		records[KeyOwners+"group/"+group] = owned{Group: group}
 	}
 	return records
 }
@@ -48,6 +52,8 @@ func (u *Undo) addOwner(value []byte) error {
 		o.ACLs = append(o.ACLs, *one.ACL)
 	case one.Quota != nil:
 		o.Quotas = append(o.Quotas, *one.Quota)
+	case one.Group != "": // the keys are read in their order
+		o.Groups = append(o.Groups, one.Group)
 	case one.Waiting != nil:
 		o.Waiting = append(o.Waiting, *one.Waiting)
 		return kafka.CheckTopicName(one.Waiting.Name)
