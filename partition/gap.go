@@ -116,6 +116,9 @@ func (p *Partition) peakRate(measured float64, away time.Duration) (rate float64
 			break
 		}
 		used := float64(end - first.Offset)
+		if start := p.log.StartOffset(); start > 0 && first.Offset <= start { // the log begins in the middle, and has only a part of the window
+			window = min(max(caughtUp.Sub(time.UnixMilli(first.Timestamp)), rateWindows[len(rateWindows)-1]), window)
+		}
 		rate = max(rate, used/(window+behind).Seconds())
 		if used/(rateWindows[len(rateWindows)-1]+behind).Seconds() <= rate {
 			break // no shorter window can give more, and each search may read from a bucket

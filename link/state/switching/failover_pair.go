@@ -34,6 +34,9 @@ func (f *failover) failOverPair(inOutage bool) {
 	case len(f.moving) == 0 && inOutage:
 		f.Done = true
 		f.Summary.add(Note{Kind: IsLiveAlready, Clusters: turned(f.Clusters)})
+	case len(f.moving) == 0 && f.Step == pushplan.StepStopping && len(f.returnable(0)) == 0: // the last cut is made
+		f.Mode = api.Emergency
+		f.Summary.say(OpeningAlready)
 	default:
 		f.begin(inOutage)
 		f.planUnfinishedReversal()

@@ -2,6 +2,7 @@ package life
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 
 	"github.com/hawserio/hawser/test/stubtest"
@@ -23,6 +24,8 @@ func (s *pairStory) longTail() {
 	end()
 }
 
+var falseAlarmCommand = regexp.MustCompile(`hawser link \w+ prod --false-alarm`)
+
 // falseAlarm fails over from a Kafka that only hawser has lost. The applications stay there.
 func (s *pairStory) falseAlarm() {
 	s.mayCrash()
@@ -35,10 +38,14 @@ func (s *pairStory) falseAlarm() {
 	s.beginSwitch(s.active)
 	s.allowBoth() // the standby is open until hawser has locked it again
 	s.eventually(func() string {
-		if _, ok := s.typeCommand(confirmed(s.active.command) + " --false-alarm"); ok || s.glance().LiveOn == s.active.place {
+		status := s.status()
+		if status.LiveOn == s.active.place {
 			return ""
 		}
-		return "hawser does not accept the false alarm"
+		if command := falseAlarmCommand.FindString(fmt.Sprint(status.Causes, status.Details)); command != "" {
+			s.typeCommand(confirmed(command))
+		}
+		return "the status does not lead out of the false alarm"
 	})
 	s.eventually(func() string { return s.closedOn(s.active) })
 	s.moveApps()

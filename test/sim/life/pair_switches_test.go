@@ -34,6 +34,7 @@ func (s *pairStory) drillWithChores() {
 
 // disaster lets the live Kafka die, usually after a part of it has had trouble.
 func (s *pairStory) disaster() {
+	s.live(10) // the gap is sized by the recent rate, and the applications may have rested
 	began := time.Now()
 	if !s.chance(5) {
 		s.begin(s.lag())

@@ -2,6 +2,7 @@ package life
 
 import (
 	"encoding/json"
+	"fmt"
 	"maps"
 	"reflect"
 	"slices"
@@ -27,6 +28,9 @@ func yearOfAPair(w *world) {
 	s.givesNoCommand = true
 	for _, k := range s.kafkas() { // the services commit only during the shifts
 		k.SetBrokerConfig("offsets.retention.minutes", "100000")
+	}
+	if s.apps.hasTable { // otherwise, hawser would copy it again after each rest
+		s.must(s.active.SetConfig(stock, "delete.retention.ms", fmt.Sprint((100 * day).Milliseconds())))
 	}
 	s.setQuota()
 	var second map[string]int
