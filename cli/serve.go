@@ -31,10 +31,11 @@ type ServeOptions struct {
 
 // DemoOptions is what `hawser demo` was told.
 type DemoOptions struct {
-	Once bool   // end when everything was shown, in place of running on
-	Move bool   // show a move in place of a standby
-	Step bool   // wait for Enter before each step
-	Dir  string // where the two brokers keep their data; empty: a temporary directory
+	Once    bool   // end when everything was shown, in place of running on
+	Move    bool   // show a move in place of a standby
+	Standby bool   // show a standby between two Kafkas
+	Step    bool   // wait for Enter before each step
+	Dir     string // where the two brokers keep their data; empty: a temporary directory
 }
 
 func (a *app) serve() *cobra.Command {
@@ -228,6 +229,9 @@ func (a *app) demo() *cobra.Command {
 	}
 	cmd.Flags().BoolVar(&opts.Once, "once", false, "exit after the last step, with code 1 if a check failed")
 	cmd.Flags().BoolVar(&opts.Move, "move", false, "show a move between two Kafkas instead. Hawser processes stand in for them.")
+	cmd.Flags().BoolVar(&opts.Standby, "standby", false, "show a standby between two Kafkas instead, with a disaster, its repair and the way home. "+
+		"Hawser processes stand in for them.")
+	cmd.MarkFlagsMutuallyExclusive("move", "standby")
 	cmd.Flags().BoolVar(&opts.Step, "step", false, "wait for Enter before each step")
 	cmd.Flags().StringVar(&opts.Dir, "dir", "", "data `directory` for the brokers (default: a temporary directory that is deleted at the end)")
 	return cmd

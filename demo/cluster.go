@@ -37,10 +37,11 @@ const anyPort = "127.0.0.1:0"
 // startTime limits the start of a broker. It allows for slow machines.
 const startTime = 20 * time.Second
 
-func startCluster(ctx context.Context, program, name, dir, kafka string) (*cluster, error) {
+func startCluster(ctx context.Context, program, name, dir, kafka string, flags ...string) (*cluster, error) {
 	c := &cluster{name: name, dir: filepath.Join(dir, name), done: make(chan struct{}), log: &tail{ready: make(chan struct{})}}
 	c.cmd = exec.Command(program, "serve", "--data", c.dir, "--kafka", kafka, "--http", anyPort,
 		"--set", "hawser.cluster.name="+name, "--set", "group.initial.rebalance.delay.ms=0", "--set", "num.partitions=3")
+	c.cmd.Args = append(c.cmd.Args, flags...)
 	c.cmd.Stderr = c.log
 	c.cmd.SysProcAttr = childAttributes()
 	if err := c.cmd.Start(); err != nil {

@@ -24,7 +24,7 @@ func (t *tour) hawser(ctx context.Context, args ...string) (typed, error) {
 	cmd.Env = slices.DeleteFunc(os.Environ(), func(entry string) bool { return strings.HasPrefix(entry, "HAWSER_") })
 	cmd.SysProcAttr = childAttributes()
 	out, err := cmd.CombinedOutput()
-	done := typed{line: "hawser", output: strings.TrimSpace(string(out))}
+	done := typed{line: "hawser", output: strings.TrimRight(string(out), " \n")}
 	for _, arg := range args {
 		done.line += " " + shellword.Quote(arg)
 	}
@@ -42,6 +42,14 @@ func (t *tour) show(done typed) {
 	}
 }
 
+func (t *tour) typeAndShow(ctx context.Context, args ...string) error {
+	done, err := t.hawser(ctx, args...)
+	if err == nil {
+		t.show(done)
+	}
+	return err
+}
+
 // protected waits until `hawser link status` says that east has a standby.
 func (t *tour) protected(ctx context.Context) error {
 	err := t.until(ctx, 30*time.Second, "the link to protect east", func(ctx context.Context) (bool, string, error) {
@@ -51,9 +59,5 @@ func (t *tour) protected(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	done, err := t.hawser(ctx, "link", "status", linkName)
-	if err == nil {
-		t.show(done)
-	}
-	return err
+	return t.typeAndShow(ctx, "link", "status", linkName)
 }

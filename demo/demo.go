@@ -16,6 +16,7 @@ import (
 type Options struct {
 	Once    bool      // end after the last step, with an error if a check failed. Otherwise, it continues until ctx ends
 	Move    bool      // show a move between two clusters in place of a standby
+	Standby bool      // show a standby between two Kafkas
 	Step    bool      // wait for a line on In before each step
 	Dir     string    // the data directory of the clusters, or empty for a temporary one
 	Program string    // the hawser binary; empty: this program
@@ -39,11 +40,7 @@ func Run(ctx context.Context, o Options) error {
 		return err
 	}
 	defer t.close()
-	if o.Once && !o.Step {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, tourTime)
-		defer cancel()
-	}
+	limit := tourTime
 	steps := []step{
 		{"Start two clusters", t.startClusters},
 		{"Produce orders on east", t.produceOrders},
@@ -62,6 +59,16 @@ func Run(ctx context.Context, o Options) error {
 		m := &moveTour{tour: t}
 		defer m.close()
 		steps = m.steps()
+	}
+	if o.Standby {
+		s := &standbyTour{tour: t}
+		defer s.close()
+		steps, limit = s.steps(), standbyTime
+	}
+	if o.Once && !o.Step {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, limit)
+		defer cancel()
 	}
 	lines := bufio.NewScanner(readerOr(o.In))
 	for i, s := range steps {

@@ -149,14 +149,6 @@ func (m *moveTour) stay(ctx context.Context) error {
 	}
 }
 
-func (m *moveTour) typeAndShow(ctx context.Context, args ...string) error {
-	done, err := m.hawser(ctx, args...)
-	if err == nil {
-		m.show(done)
-	}
-	return err
-}
-
 // showStatusWhen waits until the topics of the teams have these states.
 func (m *moveTour) showStatusWhen(ctx context.Context, states ...string) error {
 	err := m.until(ctx, moveWait, "the states "+strings.Join(states, " and "), func(ctx context.Context) (bool, string, error) {

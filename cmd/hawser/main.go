@@ -66,7 +66,7 @@ func recovered(r recovery.Report) cli.Recovered {
 }
 
 func tour(ctx context.Context, o cli.DemoOptions) error {
-	return demo.Run(ctx, demo.Options{Once: o.Once, Move: o.Move, Step: o.Step, Dir: o.Dir, In: os.Stdin, Out: os.Stdout})
+	return demo.Run(ctx, demo.Options{Once: o.Once, Move: o.Move, Standby: o.Standby, Step: o.Step, Dir: o.Dir, In: os.Stdin, Out: os.Stdout})
 }
 
 // programVersion is what the build knows of itself.

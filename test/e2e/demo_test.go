@@ -49,6 +49,17 @@ func TestDemo_MovesAWave(t *testing.T) {
 	}
 }
 
+func TestDemo_TakesAStandbyThroughADisaster(t *testing.T) {
+	t.Parallel()
+	out, err := exec.CommandContext(testContext(t), binary, "demo", "--standby", "--once").CombinedOutput()
+	for _, want := range []string{"Only east has the other 10", "north is live. east stands by", "both Kafkas have all 160 payments", "All steps were checked"} {
+		if err != nil || !strings.Contains(string(out), want) {
+			t.Fatalf("demo --standby --once does not show %q: %v\n%s", want, err, out)
+		}
+	}
+	t.Logf("%s", out)
+}
+
 // guided is a tour that waits before each step, so that a test can spoil one.
 type guided struct {
 	t    *testing.T
