@@ -4,7 +4,7 @@ import { adminFields } from "./connection_form.js";
 import { make } from "./dom.js";
 import { explanation } from "./explain.js";
 import { more, notices } from "./form.js";
-import { isPair, sourceName } from "./standby.js";
+import { isPair, sourceName, targetName } from "./standby.js";
 import { decisions, failoverOptions, moveFailoverOptions, pairOptions, protectOptions, returnOptions } from "./switch_options.js";
 
 /** @typedef {import("./types.js").SwitchPlan} SwitchPlan @typedef {import("./types.js").PlanLine} PlanLine @typedef {import("./types.js").LinkPage} LinkPage */
@@ -114,7 +114,8 @@ export async function protect(page, action) {
     const request = { ...options.read(), admin_configs: admin.read() }, plan = await send("POST", page.at + "/protection?validate_only=true", request, 180000);
     const lines = (/** @type {string} */ verb, /** @type {string[]} */ texts) => texts.map((text) => ({ verb, text }));
     const run = () => send("POST", page.at + "/protection", request, 180000).then(() => request.only_admin ? "The credentials are stored." : "The link has the configs of a standby.");
-    return { nodes: [make("p", "", request.only_admin ? "The configs of the link stay as they are." : "With these configs, this cluster is the standby of the whole source."),
+    return { nodes: [make("p", "", request.only_admin ? "The configs of the link stay as they are." :
+      "With these configs, " + (isPair(page.status) ? targetName(page.status) : "this cluster") + " is the standby of the whole source."),
       drawLines("ul", [...lines("", plan.set), ...lines("Not set:", plan.not_set)]), ...notices("wait", plan.warnings)], go: [{ title: "Confirm: apply", run }] };
   } });
 }

@@ -2,6 +2,7 @@ package explain
 
 import (
 	"cmp"
+	"slices"
 
 	sw "github.com/hawserio/hawser/link/state/switching"
 	"github.com/hawserio/hawser/rest/api"
@@ -19,6 +20,12 @@ func (v viewing) wordPair(out *api.LinkView) {
 	out.Title = cmp.Or(titlesOfPair[v.State], out.Title)
 	if v.Clusters.Reversed {
 		out.Title = cmp.Or(titlesOfReversed[v.State], out.Title)
+	}
+	if slices.ContainsFunc(v.Says, func(n sw.Note) bool { return n.Kind == sw.PairReverses }) {
+		out.Title = "Setting up the standby"
+	}
+	if slices.ContainsFunc(v.Says, func(n sw.Note) bool { return n.Kind == sw.PairReopens }) {
+		out.Title = "Lifting the fence"
 	}
 	if out.Target != nil && out.Target.Detail == keepProducersAway {
 		out.Target.Detail = "keep applications away" // a consumer there would get each record a second time
