@@ -3,7 +3,7 @@ package cli
 import (
 	"context"
 
-	"github.com/hawserio/hawser/link/switchover/explain"
+	"github.com/hawserio/hawser/link/state/purpose"
 	"github.com/hawserio/hawser/rest/api"
 	"github.com/hawserio/hawser/rest/client"
 )
@@ -14,7 +14,7 @@ func leftByStandby(ctx context.Context, c *client.Client, link string, configs [
 	for _, one := range configs {
 		set[one.Name] = text(one.Value)
 	}
-	return explain.LeftByStandby(link, set, status, func() bool {
+	return purpose.LeftByStandby(link, set, status, func() bool {
 		fences, _ := c.Fences(ctx, link)
 		return len(fences) > 0
 	})

@@ -10,7 +10,7 @@ import (
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link"
-	"github.com/hawserio/hawser/link/switchover/explain"
+	"github.com/hawserio/hawser/link/state/purpose"
 	"github.com/hawserio/hawser/rest/api"
 )
 
@@ -129,7 +129,7 @@ func deleteLink(c *call) error {
 			set[one.Name] = *one.Value
 		}
 	}
-	left := explain.LeftByStandby(c.linkName(), set, status, func() bool {
+	left := purpose.LeftByStandby(c.linkName(), set, status, func() bool {
 		fences, _ := c.Links.Fences(c.linkName())
 		return len(fences) > 0
 	})

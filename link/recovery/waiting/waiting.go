@@ -78,7 +78,8 @@ func (k *Keeper) Run(ctx context.Context) {
 		bounded, cancel := context.WithTimeout(ctx, lookMax)
 		err := k.look(bounded)
 		cancel()
-		if k.failures++; err == nil {
+		k.failures++
+		if err == nil {
 			k.failures = 0
 		} else if k.failures == warnAfter && ctx.Err() == nil {
 			k.Broker.Logger.Warn("cannot look after the deleted topics that a Kafka of the pair still has", "link", k.Link, "error", err)

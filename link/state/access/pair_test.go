@@ -71,7 +71,8 @@ func (k *twoKafkas) do(steps string) {
 			k.live, k.standby, k.copied = k.standby, k.live, nil
 			before := k.acls[k.standby]
 			k.source = k.facts(false).LastKnown()
-			if k.sync(false); len(aclplan.WithoutACLs(before, k.acls[k.standby])) > 0 {
+			k.sync(false)
+			if len(aclplan.WithoutACLs(before, k.acls[k.standby])) > 0 {
 				k.t.Errorf("%s has lost ACLs before hawser has read the live Kafka: %v", k.standby, k.acls[k.standby])
 			}
 			k.do("sync")
