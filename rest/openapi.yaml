@@ -2869,7 +2869,7 @@ components:
         name:
           type: string
           description: >-
-            PROTECT, FAILOVER, EMERGENCY_FAILOVER, EMERGENCY_FAILBACK, UNDO_FAILOVER, PREPARE, FAILBACK, CANCEL, REPAIR, CHOOSE, FOLLOW, FENCE, UNFENCE, MIRROR_AGAIN,
+            PROTECT, FAILOVER, EMERGENCY_FAILOVER, EMERGENCY_FAILBACK, UNDO_FAILOVER, ACCEPT_CLUSTER, PREPARE, FAILBACK, CANCEL, REPAIR, CHOOSE, FOLLOW, FENCE, UNFENCE, MIRROR_AGAIN,
             PROMOTE, RESUME, ADD_TOPICS, CONFIGURE, ACKNOWLEDGE, DELETE_LINK, CHECK, SHOW_TOPICS or SHOW_SETTINGS. Later versions can add names
         title: {type: string}
         names: {type: array, items: {type: string}, description: 'Topics, or findings for ACKNOWLEDGE. Without any, it is for the whole link'}

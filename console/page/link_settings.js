@@ -25,7 +25,7 @@ function drawTasks({ link, status }) {
 /** @param {LinkPage} page */
 function drawChanges(page) {
   const denied = page.denied, other = Object.keys(purposes).filter((one) => one !== page.status?.purpose && one !== "standby" && !isPair(page.status));
-  const actions = page.link.destination_cluster_id ? [] : [{ name: "PROTECT", title: page.status?.protects ? "Change the protection" : "Make it a standby", denied },
+  const actions = page.link.destination_cluster_id ? [] : [{ name: "PROTECT", title: page.status?.protects || isPair(page.status) ? "Change the protection" : "Make it a standby", denied },
     ...other.map((one) => ({ name: "CONFIGURE", title: "Use it for " + one, configs: [{ name: "link.purpose", value: one }], denied }))];
   return make("div", "buttons", ...actions.map((a) => actionButton(page, a, "", "settings " + a.title)), actionButton(page, { name: "DELETE_LINK", title: "Delete this link", denied }, "grave", "settings "), whyOff(denied));
 }

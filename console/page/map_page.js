@@ -2,7 +2,7 @@
 import { eventsOf, lacks, statusOf } from "./api.js";
 import { announce, make, patch } from "./dom.js";
 import { drawEvents } from "./events.js";
-import { count } from "./figures.js";
+import { count, several } from "./figures.js";
 import { card, input, press, table, whyOff } from "./form.js";
 import { follow, pageLink, pager } from "./list.js";
 import { figures, joined, map, targetOf, verdict } from "./map.js";
@@ -53,8 +53,9 @@ export async function mapPage(box) {
       return state.follow();
     };
     const links = !many ? map(shown) : make("div", "", table("Links", ["Link", "State", "Other cluster", "Takes writes", "#Throughput", "#Lag"], shown.map(row)), pager(first, pageRows, fits.length, turn));
+    const drawn = all.length - (many ? 0 : shown.filter((j) => j.view.target).length); // the map shows the link to a target as a part of its owner
     const says = bad > 0 ? make("span", "badge bad", count(bad) + (bad === 1 ? " link needs" : " links need") + " attention") : null;
-    patch(top, all.length === 0 ? null : make("div", "title", make("h2", "", all.length === 1 ? "1 link" : count(all.length) + " links"), says, start("New link", "", "end")), all.length ? whyOff(lacks("ALTER")) : null);
+    patch(top, all.length === 0 ? null : make("div", "title", make("h2", "", several(drawn, "link")), says, start("New link", "", "end")), all.length ? whyOff(lacks("ALTER")) : null);
     patch(rest, all.length === 0 ? empty() : make("section", many ? "links" : "card canvas", links), events.length > 0 ? card("Events", drawEvents(events)) : null);
     if (!top.isConnected) box.replaceChildren(top, filter, rest);
   };

@@ -49,6 +49,7 @@ export function targetWords(c, target) {
 /** drawCopy shows the progress while the target catches up with some topics. @param {import("./types.js").LinkPage} page */
 export function drawCopy({ status, mirrors }) {
   const flow = status?.flow?.target, total = flow?.bytes ?? null, copied = flow?.bytes_copied ?? null;
+  if (status?.standby && status.view.source.down) return null; // a full bar would say that the standby lacks nothing
   if (!total || copied === null || !mirrors.some((m) => m.target && !m.target.caught_up && !m.target.problem && !m.target_link)) return null;
   const bar = make("progress"), words = [bytes(copied) + " of about " + bytes(total) + " are on " + targetRole(status)];
   Object.assign(bar, { max: total, value: copied });

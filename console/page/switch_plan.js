@@ -17,6 +17,7 @@ const switches = {
   FAILBACK: { path: "failback", go: "Confirm: fail back", grave: true },
   EMERGENCY_FAILBACK: { path: "failback", go: "Confirm: fail back", grave: true, asks: { mode: "EMERGENCY" } },
   UNDO_FAILOVER: { path: "failback", go: "Confirm: undo", grave: true, asks: { false_alarm: true } },
+  ACCEPT_CLUSTER: { path: "failback", go: "Confirm: make it the standby" },
   CANCEL: { path: "cancel", go: "Confirm: cancel" },
 };
 
@@ -64,7 +65,7 @@ const credentials = (page, stores) => adminFields(page.at, page.status?.has_admi
 
 /** optionsOf is null for a command without options. @param {LinkPage} page @param {string} action @param {boolean} ofMove */
 function optionsOf({ status }, action, ofMove) {
-  if (action === "CANCEL" || action === "UNDO_FAILOVER") return null;
+  if (["CANCEL", "UNDO_FAILOVER", "ACCEPT_CLUSTER"].includes(action)) return null;
   if (isPair(status)) return pairOptions(sourceName(status));
   if (switches[action].path === "failback") return returnOptions();
   return ofMove ? moveFailoverOptions() : failoverOptions();
@@ -75,6 +76,7 @@ export async function switchLink(page, action, offer) {
   const of = switches[action.name], returns = action.name === "PREPARE" || action.name === "FAILBACK", decided = decisions();
   const ofMove = of.path === "failover" && Boolean(page.status?.migration && page.status.clusters?.target_link); // it sets no fence, so it needs no login
   const options = optionsOf(page, action.name, ofMove), admin = of.path === "cancel" || ofMove ? null : await credentials(page, false);
+  const accepted = action.name === "ACCEPT_CLUSTER" ? { new_cluster_id: action.names[0] } : {};
   const hasModes = of.path === "failover" || isPair(page.status) && Boolean(options); // between two Kafkas, a failback is the same switch
   /** @param {object} request @param {boolean} dry @returns {Promise<SwitchPlan>} */
   const post = (request, dry) => send("POST", page.at + "/switchover:" + of.path + "?validate_only=" + dry, of.path === "cancel" ? undefined : request, 180000);
@@ -102,7 +104,7 @@ export async function switchLink(page, action, offer) {
     return { nodes, go: [{ title: of.go, classes: loses || deleted.length > 0 ? "main grave" : "main", run }] };
   };
   await page.panel.open({ title: action.title, form: [decided.node, admin?.node, options && more(options.nodes)], followsState: true, check: async () => {
-    const request = { ...returns ? decided.read() : {}, ...options?.read(), ...of.asks, admin_configs: admin?.read() };
+    const request = { ...returns ? decided.read() : {}, ...options?.read(), ...of.asks, ...accepted, admin_configs: admin?.read() };
     return offered(request, await post(request, true), []);
   } });
 }

@@ -106,5 +106,8 @@ type TopicLag struct {
 	SyncedByLink string `json:"synced_by_link,omitempty"`
 }
 
+// ActionAcceptCluster makes a Kafka that was rebuilt the standby. Its one name is the new cluster ID.
+const ActionAcceptCluster = "ACCEPT_CLUSTER"
+
 // ActionEmergencyFailback is ActionEmergency for a standby that is a Kafka, while the link is reversed.
 const ActionEmergencyFailback = "EMERGENCY_FAILBACK"

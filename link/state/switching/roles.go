@@ -57,7 +57,7 @@ func (s Status) Roles() Roles {
 func (s Status) rolesIfAnswering() Roles {
 	here, there := s.liveCounts()
 	follower := RoleCopy
-	if s.HasStandby && !s.NotAStandby || s.State == api.SourceDown && s.Protects {
+	if s.HasStandby && !s.NotAStandby || s.State == api.SourceDown && (s.Protects || s.Standby != nil) {
 		follower = RoleStandby
 	}
 	switch {
@@ -143,7 +143,7 @@ func (s Status) Mood() string {
 		return api.MoodWarn
 	case s.Healthy:
 		return api.MoodGood
-	case s.Switching && len(s.Errors) == 0, len(s.Errors) > 0 && !slices.ContainsFunc(s.Errors, not(waiting)):
+	case s.Switching && (len(s.Errors) == 0 || s.Says.has(PairReverses)), len(s.Errors) > 0 && !slices.ContainsFunc(s.Errors, not(waiting)):
 		return api.MoodBusy
 	}
 	return api.MoodBad

@@ -52,7 +52,7 @@ var commands = map[obstacle.Remedy]command{
 
 	obstacle.FailBackAtOnce: {line: ofLink("failback", "--accept-loss"), action: api.ActionEmergencyFailback, title: "Fail back at once"},
 
-	obstacle.AcceptCluster: {line: acceptCluster, named: true},
+	obstacle.AcceptCluster: {line: acceptCluster, action: api.ActionAcceptCluster, title: "Accept the rebuilt Kafka", named: true},
 	obstacle.RunAgent:      {line: around("hawser agent --link LINK --allow-writes")},
 	obstacle.ListMirrors:   {line: around("hawser mirror list --link LINK"), action: api.ActionShowTopics, title: "Show the topics"},
 	obstacle.MirrorTopic:   {line: createMirror, action: api.ActionAddTopics, title: "Add topics"},

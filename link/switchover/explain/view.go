@@ -105,7 +105,7 @@ func View(s sw.Status) *api.LinkView {
 	}
 	afterEmergency := s.FailoverMode == api.Emergency && s.State == api.FailedOver
 	canRepair := s.Next.Remedy == obstacle.Repair && !out.Source.Down && len(s.Errors) == 0
-	if afterEmergency && canRepair {
+	if afterEmergency && canRepair && s.Standby == nil { // the notes of a pair say so
 		summary = append(summary, "The source answers again.")
 	}
 	out.Summary = strings.Join(summary, " ")
@@ -153,6 +153,10 @@ func (v viewing) has(kinds ...sw.Kind) bool {
 	return slices.ContainsFunc(slices.Concat(v.Errors, v.Warnings), func(n sw.Note) bool { return slices.Contains(kinds, n.Kind) })
 }
 
+func (v viewing) says(kind sw.Kind) bool {
+	return slices.ContainsFunc(v.Says, func(n sw.Note) bool { return n.Kind == kind })
+}
+
 // caveat follows a title that only says what the link is for.
 func (v viewing) caveat() string {
 	switch mood := v.Mood(); {
@@ -169,6 +173,8 @@ func (v viewing) caveat() string {
 // advice is for a status whose next step is no command.
 func (v viewing) advice(roles sw.Roles) string {
 	switch {
+	case v.says(sw.PairReverses):
+		return "Run the applications on " + origin(v.Clusters) + ". The rest goes on by itself."
 	case v.Mood() == api.MoodBusy:
 		return "Wait. This goes on by itself."
 	case v.Standby != nil:

@@ -21,10 +21,11 @@ func (v viewing) wordPair(out *api.LinkView) {
 	if v.Clusters.Reversed {
 		out.Title = cmp.Or(titlesOfReversed[v.State], out.Title)
 	}
-	if slices.ContainsFunc(v.Says, func(n sw.Note) bool { return n.Kind == sw.PairReverses }) {
+	switch {
+	case v.says(sw.PairReverses): // each switch ends like this, so its one cause is no problem
 		out.Title = "Setting up the standby"
-	}
-	if slices.ContainsFunc(v.Says, func(n sw.Note) bool { return n.Kind == sw.PairReopens }) {
+		out.Lines = slices.DeleteFunc(out.Lines, func(line api.ViewLine) bool { return line.Code == sw.NoStandbyYet.Label() })
+	case v.says(sw.PairReopens):
 		out.Title = "Lifting the fence"
 	}
 	if out.Target != nil && out.Target.Detail == keepProducersAway {
@@ -54,6 +55,8 @@ func titleOfPair(cmd sw.Command, c api.LinkClusters) string {
 	switch {
 	case cmd.Failback == nil:
 		return "Failover from " + first + " to " + second + "."
+	case cmd.Failback.NewClusterID != "": // the live Kafka stays live
+		return ""
 	case cmd.Failback.FalseAlarm:
 		return "Undo the switch from " + origin(c) + " to " + destination(c) + "."
 	}
