@@ -1,4 +1,4 @@
-// Command pictures makes docs/img: the console during a move, and the plot of lag and RPO while a source dies.
+// Command pictures makes docs/img: the console with a standby between two Kafkas, and the plot of lag and RPO while a source dies.
 // It runs bin/hawser and Debian's Chromium. With a URL it only takes a picture of that page.
 package main
 
@@ -40,7 +40,7 @@ func main() {
 	if *url != "" {
 		err = shoot(ctx, *url, *out, sight{*script, *wait, *width, *height, *dark})
 	} else {
-		err = photographMove(ctx, filepath.Join(*dir, "console.png"))
+		err = photographStandby(ctx, filepath.Join(*dir, "console.png"))
 	}
 	if err == nil && *url == "" && *withPlot {
 		err = plotLoss(ctx, *dir)
@@ -134,7 +134,8 @@ func plotLoss(ctx context.Context, dir string) error {
 }
 
 func serve(ctx context.Context, data, id, kafka, http string) (*exec.Cmd, error) {
-	cmd := exec.CommandContext(ctx, program, "serve", "--data", filepath.Join(data, id), "--kafka", kafka, "--http", http, "--cluster-id", id)
+	cmd := exec.CommandContext(ctx, program, "serve", "--data", filepath.Join(data, id), "--kafka", kafka, "--http", http, "--cluster-id", id,
+		"--set", "hawser.cluster.name="+id)
 	if err := cmd.Start(); err != nil {
 		return nil, fmt.Errorf("start a broker ('make build' makes it): %w", err)
 	}
