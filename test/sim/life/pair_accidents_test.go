@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -92,6 +93,12 @@ func (s *pairStory) calm() {
 		a.end()
 	}
 	s.lasting = nil
+	for _, k := range s.kafkas() { // the standby has a copy of each quota, and may have become live with it
+		for _, other := range s.kafkas() {
+			k.SetQuota(aclplan.QuotaEntity{User: other.user}, "consumer_byte_rate", 0)
+			k.SetQuota(aclplan.QuotaEntity{User: other.user}, "producer_byte_rate", 0)
+		}
+	}
 	if s.hasFaults {
 		s.hasFaults = false
 		s.do("network faults 0")

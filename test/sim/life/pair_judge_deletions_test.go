@@ -181,7 +181,8 @@ func (j *pairJudge) judgeDeletions() {
 		if len(d.records) == 0 || isHeld(func(h *hold) bool { return h.kind != purged && h.mayGo }) {
 			continue
 		}
-		isShown := regexp.MustCompile(`(?i)(replace|delete|anew|again)[^.]*\b` + d.topic + `\b`).MatchString(j.screensShown)
+		// An address has dots too, and a long list ends with the number of its other topics.
+		isShown := regexp.MustCompile(`(Replace|That replaces)([^.]|\.\d)*\b(` + d.topic + `|and \d+ more)\b`).MatchString(j.screensShown)
 		if !isShown && !isHeld(func(h *hold) bool { return h.kind == recreated }) {
 			j.fail("hawser deletes %s on %s, although no plan has shown that, and the guard has not let go", d.topic, d.of.name)
 		}

@@ -73,6 +73,9 @@ func (s *pairStory) typeSwitch(k *pairKafka) bool {
 	if strings.Contains(shown, "What hawser does") && (ok || hasCrashed) { // a crash can have taken the response
 		s.told = oneLine(shown)
 		s.needsCommands = s.needsCommands || !strings.Contains(s.told, "no record is lost")
+		if s.givesNoCommand && s.needsCommands {
+			s.fail("the drill can lose records: %s", s.told)
+		}
 		if unfenced.MatchString(s.told) {
 			s.allowBoth()
 		}
