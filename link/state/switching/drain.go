@@ -102,7 +102,7 @@ func follows(t Topic) bool { return t.State.Follows() }
 
 // prepare reports whether all is done that does not need the fence. The source accepts writes meanwhile, so this has no limit.
 func (d *stepping) prepare(terms meta.Terms) bool {
-	if d.rests() || d.Settings.Protects && d.needs(Action{Verb: FollowSource, Within: lookMax}) || d.awaitsTopics() || d.needs(Action{Verb: Observe}) {
+	if d.rests() || d.followsDeletions() && d.needs(Action{Verb: FollowSource, Within: lookMax}) || d.awaitsTopics() || d.needs(Action{Verb: Observe}) {
 		return false
 	}
 	sound := func(t Topic) bool { return follows(t) && !terms.MayLoseAny(t.Name) }

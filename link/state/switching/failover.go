@@ -156,7 +156,7 @@ func (f *failover) planned() {
 		f.agreed.DrainMs = f.terms().DrainMs
 		f.agreed.PauseMs = cmp.Or(f.rq.MaxPauseMs, f.terms().PauseMs)
 	}
-	if f.Settings.Protects && f.needs(Action{Verb: FollowSource, Within: lookMax}) {
+	if f.followsDeletions() && f.needs(Action{Verb: FollowSource, Within: lookMax}) {
 		return
 	}
 	if f.needsReturning() || f.needs(Action{Verb: AskHere}) || f.needs(Action{Verb: ListSource}) {
@@ -294,7 +294,7 @@ func (f *failover) planLosses() {
 
 // setsAside reports whether the source has deleted a topic just now. The drain lets the link set it aside, so it does not open.
 func (f *failover) setsAside(t Topic) bool {
-	can := f.Settings.Protects && f.Link.SetsAside && !f.failed(FollowSource)
+	can := f.followsDeletions() && f.Link.SetsAside && !f.failed(FollowSource)
 	return can && f.Ends[t.Name].Gone && t.State.Steady() && !topicplan.ServiceTopic(t.Rec.SourceTopic)
 }
 

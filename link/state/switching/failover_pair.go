@@ -21,6 +21,9 @@ import (
 
 func (s State) isPair() bool { return stored.IsPair(s.Link) }
 
+// followsDeletions reports whether a planned switch first lets the link set aside the topics that the source has just deleted or recreated.
+func (s State) followsDeletions() bool { return s.Settings.Protects || s.isPair() }
+
 func (f *failover) failOverPair(inOutage bool) {
 	switch {
 	case f.rq.AsOfMs != 0:

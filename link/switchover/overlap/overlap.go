@@ -78,16 +78,19 @@ func (r *Runner) Run(ctx context.Context) {
 	}
 }
 
-// mayWork is false during a switch, because its plan has counted on the topics that the standby has.
+// mayWork is false while the topics of a switch open.
 func (r *Runner) mayWork(img *meta.Image) bool {
 	link := img.Links[r.ID]
-	return stored.IsPair(link) && stored.PairEnd(link) == "" && !img.Restore.Waits(r.ID) && !stored.StepOf(img, r.ID).Fences()
+	step := stored.StepOf(img, r.ID)
+	return stored.IsPair(link) && stored.PairEnd(link) == "" && !img.Restore.Waits(r.ID) && (!step.Fences() || step == pushplan.StepFencing)
 }
 
 func (r *Runner) look(ctx context.Context, img *meta.Image) {
 	asides := stored.SetAside(img, r.ID)
+	// The plan of a switch has counted on the topics that the standby has. But it waits for a recreated topic, whose old records must be saved.
+	isSwitching := stored.StepOf(img, r.ID).Fences()
 	for _, m := range stored.Mirrors(img, r.ID) {
-		if stored.OverlapOf(img, m.Rec) == nil && !stored.AwaitsCommand(stored.PushToStandby(img, m.Rec)) {
+		if isSwitching || stored.OverlapOf(img, m.Rec) == nil && !stored.AwaitsCommand(stored.PushToStandby(img, m.Rec)) {
 			continue
 		}
 		r.try(ctx, m.Topic.ID, func(w work) error {
