@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/reversal"
@@ -78,6 +79,8 @@ func (d *deciding) keepSource(rq api.FailoverRequest) {
 		d.Mode = api.Planned
 		d.Summary.add(Note{Kind: SwitchIsGivenUp, Clusters: d.Clusters})
 		d.replace(false, d.Clusters)
+	case plant.On("emergency-awaits-reversal"):
+		d.awaitReversal()
 	case d.isEmergency(rq, Action{Verb: ProbeTarget, Within: silenceMax}, d.Clusters, d.awaitReversal):
 		d.loseSince(rq, time.UnixMilli(cmp.Or(d.Record.FailoverMs, d.Record.StepMs)), d.Clusters)
 		d.replace(false, d.Clusters)

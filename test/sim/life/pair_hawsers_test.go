@@ -1,6 +1,10 @@
 package life
 
 import (
+	"fmt"
+	"regexp"
+	"strings"
+
 	"github.com/hawserio/hawser/rest/api"
 )
 
@@ -22,15 +26,35 @@ func (s *pairStory) keepHawser() (back func()) {
 
 // createLinkAnew types the first command again, on a hawser with an empty disk.
 func (s *pairStory) createLinkAnew() {
-	s.do("new-hawser")
 	s.forgetQuarantine()
+	s.do("new-hawser")
 	s.screens.excuse()
 	s.eventually(func() string {
-		if _, ok := s.typeCommand("move --protect --yes"); !ok {
+		shown, ok := s.typeCommand("move --protect --yes")
+		if !ok {
+			s.deleteUnknown(shown)
 			return "the link cannot be created again"
+		}
+		if strings.Contains(shown, "To open them, run 'hawser link release") { // the predecessor was lost while the topics opened
+			s.do("%s", s.active.releaseCommand())
 		}
 		return ""
 	})
+}
+
+// deleteUnknown does what a refusal offers for a topic of the standby that no undo lists. Only one whose deletion has waited may be such a topic.
+func (s *pairStory) deleteUnknown(refusal string) {
+	for _, name := range s.standby.Topics() {
+		isNamed := regexp.MustCompile(`has topics of its own[^.]*\b` + name + `\b`).MatchString(refusal)
+		if h := s.waiting(s.standby, name); isNamed && h != nil {
+			h.mayGo = true
+			s.do("%s delete %s", s.standby.name, name)
+		}
+	}
+}
+
+func (k *pairKafka) releaseCommand() string {
+	return fmt.Sprintf("hawser link release prod --source-bootstrap-server %s --admin-config %s --yes", strings.ToUpper(k.name), k.login)
 }
 
 // replace loses hawser with its disk, also in the middle of a reversal. Sometimes the lost one turns up again.

@@ -45,6 +45,8 @@ type deletion struct {
 	id      kafka.TopicID
 	records map[placedRecord]bool
 	at      time.Time
+	// wasShown says that a plan has named it.
+	wasShown bool
 }
 
 type pairDeletions struct {
@@ -117,7 +119,7 @@ func (j *pairJudge) endHolds(isPlanned bool) {
 	})
 }
 
-// forgetQuarantine is called when hawser has lost its disk.
+// forgetQuarantine is called before hawser loses its disk, and with it what it has saved.
 func (j *pairJudge) forgetQuarantine() {
 	j.watch(func() { j.deletions = nil })
 }
@@ -127,7 +129,7 @@ func (j *pairJudge) judgeHolds() {
 	for _, h := range j.holds {
 		h.mayGo = h.mayGo || time.Since(h.since) >= holdTime
 		h.mustGo = h.mustGo || time.Since(h.since) >= holdTime+day
-		if h.mayGo || h.keeper.Topic(h.topic).ID != h.id {
+		if t := h.keeper.Topic(h.topic); h.mayGo || !t.Exists || t.ID != h.id {
 			continue
 		}
 		if h.kind == deleted && j.asked == nil && h.keeper.Allows(app, "WRITE", "TOPIC", h.topic) && !j.isUnfenced(h.keeper) {
@@ -162,7 +164,7 @@ func (j *pairJudge) seeRequest(k *pairKafka, r kmsg.Request) {
 		})
 		if isNamed && !strings.HasPrefix(name, "hawser.") {
 			j.note("hawser deletes %s on %s", name, k.name)
-			j.deletions = append(j.deletions, deletion{k, name, id, placedIn(k, name), time.Now()})
+			j.deletions = append(j.deletions, deletion{of: k, topic: name, id: id, records: placedIn(k, name), at: time.Now()})
 		}
 	}
 }
@@ -183,7 +185,8 @@ func (j *pairJudge) judgeDeletions() {
 		}
 		// An address has dots too, and a long list ends with the number of its other topics.
 		isShown := regexp.MustCompile(`(Replace|That replaces)([^.]|\.\d)*\b(` + d.topic + `|and \d+ more)\b`).MatchString(j.screensShown)
-		if !isShown && !isHeld(func(h *hold) bool { return h.kind == recreated }) {
+		d.wasShown = d.wasShown || isShown
+		if !d.wasShown && !isHeld(func(h *hold) bool { return h.kind == recreated }) {
 			j.fail("hawser deletes %s on %s, although no plan has shown that, and the guard has not let go", d.topic, d.of.name)
 		}
 		isGivenUp := func(r placedRecord) bool { return isHeld(func(h *hold) bool { return h.mayGo && h.records[r] }) }

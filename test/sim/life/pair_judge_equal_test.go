@@ -3,6 +3,7 @@ package life
 import (
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -132,14 +133,16 @@ func (j *pairJudge) settingsDiffer() string {
 	return ""
 }
 
-// unrepaired names a record that only the old Kafka had, and that the live one still lacks.
+// unrepaired names a record that only the old Kafka had, and that the live one still lacks. A repair may skip one that nobody needs any more,
+// if the standby keeps it.
 func (j *pairJudge) unrepaired() string {
 	has := map[string]map[string]int{}
 	for text, topic := range j.owed {
 		if has[topic] == nil {
 			has[topic] = countsOf(j.active.Cluster, topic)
 		}
-		if has[topic][text] == 0 {
+		isSkipped := regexp.MustCompile(`Skip \d+ \w+ records? of ` + topic + `, because every group has read them`).MatchString(j.screensShown)
+		if has[topic][text] == 0 && !(isSkipped && countsOf(j.standby.Cluster, topic)[text] > 0) {
 			return fmt.Sprintf("no repair has brought %s to %s on the live Kafka", text, topic)
 		}
 	}

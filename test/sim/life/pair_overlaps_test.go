@@ -3,7 +3,6 @@ package life
 import (
 	"fmt"
 	"regexp"
-	"strings"
 
 	"github.com/hawserio/hawser/test/stubtest"
 )
@@ -60,7 +59,7 @@ func (s *pairStory) release() {
 	k := s.standby
 	s.beginSwitch(k)
 	s.allowBoth()
-	s.told = oneLine(s.do("hawser link release prod --source-bootstrap-server %s --admin-config %s --yes", strings.ToUpper(k.name), k.login))
+	s.told = oneLine(s.do("%s", k.releaseCommand()))
 	s.isReleased = true
 	s.moveApps()
 	s.do("pass %ds", pick(s.world, 1, 8))
