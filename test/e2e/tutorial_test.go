@@ -23,10 +23,12 @@ var (
 	// because the gap begins at the last end of the source that hawser has seen.
 	tutorialFacts = regexp.MustCompile(`\b(PROTECTED|PAUSED|SOURCE DOWN|FAILED OVER|billing)\b|(?m)^Next: .+|\| 1 {20}`)
 	// tutorialPlan is a line that says what a command does. Warnings have a colon after their first word.
-	tutorialPlan  = regexp.MustCompile(`(?m)^  [A-Z][a-z]* .+`)
-	tutorialNoise = regexp.MustCompile(`SLF4J: .*\n`)                // the tests run Kafka's tools without a logger
-	tutorialAlarm = regexp.MustCompile(`^(SOURCE DOWN|FAILED OVER)`) // the status exits 1 in these states
-	tutorialLooks = regexp.MustCompile(`^hawser \w+ (list|describe|status)`)
+	tutorialPlan = regexp.MustCompile(`(?m)^  [A-Z][a-z]* .+`)
+	// tutorialMeasured are times, estimates, and the offsets after the gap, whose size depends on how fast the first records came.
+	tutorialMeasured = regexp.MustCompile(`[\d-]{10} [\d:]{8} UTC|about [\d.]+ s|\d+ KiB|(?m)^0:\d{3,}`)
+	tutorialNoise    = regexp.MustCompile(`SLF4J: .*\n`)                // the tests run Kafka's tools without a logger
+	tutorialAlarm    = regexp.MustCompile(`^(SOURCE DOWN|FAILED OVER)`) // the status exits 1 in these states
+	tutorialLooks    = regexp.MustCompile(`^hawser \w+ (list|describe|status)`)
 )
 
 // TestTutorial follows docs/tutorial.md with two Apache Kafkas. With HAWSER_UPDATE=1, it writes the outputs into the page.
@@ -85,6 +87,7 @@ func TestTutorial(t *testing.T) {
 
 // sameInTutorial compares records and plans in full, so that the page can neither lack a line nor keep an old one.
 func sameInTutorial(command, got, want string) bool {
+	got, want = tutorialMeasured.ReplaceAllString(got, "…"), tutorialMeasured.ReplaceAllString(want, "…")
 	if strings.HasPrefix(command, "hawser consume") {
 		return got == want
 	}
