@@ -3,6 +3,7 @@ package link
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/source"
@@ -11,12 +12,41 @@ import (
 	"github.com/hawserio/hawser/link/switchover/fence"
 	"github.com/hawserio/hawser/link/switchover/overlap"
 	"github.com/hawserio/hawser/link/switchover/writer"
+	"github.com/hawserio/hawser/meta"
 )
 
 // This file connects the two links of a pair with the procedure that ends overlaps, and with the repair after an emergency.
 
 func (r *runner) endOverlaps(ctx context.Context) {
 	(&overlap.Runner{Broker: r.ls.broker, Link: overlappingLink{guardedLink{r}}, ID: r.id, Name: r.name}).Run(ctx)
+}
+
+// expireKeptOnStandby forgets the records that only the standby has kept after an emergency, once its retention has deleted them.
+func (r *runner) expireKeptOnStandby(ctx context.Context) {
+	img := r.ls.env.Metadata.Image()
+	if !stored.IsPair(img.Links[r.id]) {
+		return
+	}
+	keeping := slices.DeleteFunc(stored.Mirrors(img, r.id), func(m stored.Mirror) bool { return m.Rec.OnlyOnTarget == nil })
+	standby, err := linkMirrors{runner: r}.Target()
+	if len(keeping) == 0 || err != nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, checkMax)
+	defer cancel()
+	starts, _ := logStarts(ctx, standby, keeping) // a partition without an answer keeps its records
+	var ids []kafka.TopicID
+	for _, m := range keeping {
+		ids = append(ids, m.Topic.ID)
+	}
+	err = r.ls.broker.UpdateMirrors(ctx, ids, func(_ *meta.Image, rec *meta.Mirror) bool {
+		before := rec.OnlyOnTarget
+		rec.OnlyOnTarget = stored.Unexpired(before, func(p int32) kafka.Offset { return starts[kafka.TopicPartition{Topic: rec.SourceTopic, Partition: p}] })
+		return !slices.Equal(before, rec.OnlyOnTarget)
+	})
+	if err != nil && ctx.Err() == nil {
+		r.ls.env.Logger.Warn("cannot store which kept records have expired", "link", r.name, "error", err)
+	}
 }
 
 // overlappingLink implements overlap.Link.

@@ -169,6 +169,7 @@ func (r *runner) laterStarts(ctx context.Context, mirrors []stored.Mirror) map[k
 // expireKept forgets the kept records that the source has deleted, until ctx ends.
 func (r *runner) expireKept(ctx context.Context) {
 	for backoff.Sleep(ctx, expireEvery) {
+		r.expireKeptOnStandby(ctx)
 		keeping := slices.DeleteFunc(stored.Mirrors(r.ls.env.Metadata.Image(), r.id), func(m stored.Mirror) bool { return m.Rec.OnlyOnSource == nil })
 		src, err := r.remote.Source()
 		if len(keeping) == 0 || err != nil || !r.remote.Reachable() {

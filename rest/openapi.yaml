@@ -3074,7 +3074,7 @@ components:
       type: object
       additionalProperties: false
       properties:
-        false_alarm: {type: boolean, description: 'Undo an emergency failover that no client has followed, and leave the source as it is'}
+        false_alarm: {type: boolean, description: 'Undo an emergency failover that no client has followed, and leave the source as it is. With a Kafka as the standby, it undoes the last emergency switch in either direction'}
         prepare: {type: boolean, description: 'Copy and keep copying, but do not switch'}
         recreate: {type: array, items: {type: string}}
         translate_offsets: {type: array, items: {type: string}}
@@ -3082,7 +3082,7 @@ components:
         leave: {type: array, items: {type: string}}
         passwords_set: {type: boolean}
         new_sink_uids: {type: boolean, description: 'Accepts the obstacle FLINK_TRANSACTIONS'}
-        new_cluster_id: {type: string}
+        new_cluster_id: {type: string, description: 'Accept a rebuilt Kafka with this ID. With a Kafka as the standby, it becomes the standby, and nothing switches'}
         mode: {type: string, enum: [PLANNED, EMERGENCY], description: 'Only with a Kafka as the standby, as are the next four. They mean the same as for a failover'}
         confirmed_mode: {type: string, enum: [PLANNED, EMERGENCY]}
         max_rpo_ms: {type: integer, format: int64}

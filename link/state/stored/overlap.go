@@ -80,7 +80,7 @@ func Overlapping(img *meta.Image, link kafka.TopicID) []Mirror {
 // AwaitsRepair reports whether the old Kafka of a pair may have records that the live one lacks, and no repair has finished with it since the
 // failover. Only a planned switch that has drained every topic needs none.
 func AwaitsRepair(img *meta.Image, link kafka.TopicID) bool {
-	if !IsPair(img.Links[link]) || StepOf(img, link) != pushplan.StepHere || hasRepairedOutage(img, link) {
+	if !IsPair(img.Links[link]) || StepOf(img, link) != pushplan.StepHere || HasRepairedOutage(img, link) {
 		return false
 	}
 	return !WasDrained(img, link) || slices.ContainsFunc(Mirrors(img, link), func(m Mirror) bool { return m.Rec.Gap > 0 })
@@ -104,10 +104,11 @@ func WasDrained(img *meta.Image, link kafka.TopicID) bool {
 // and with them the progress of each repair. So it also waits for the choices about held-back records.
 func IsRepaired(img *meta.Image, link kafka.TopicID) bool {
 	isHeld := func(a Aside) bool { return a.Held(img) > 0 }
-	return !AwaitsRepair(img, link) && !(hasRepairedOutage(img, link) && slices.ContainsFunc(SetAside(img, link), isHeld))
+	return !AwaitsRepair(img, link) && !(HasRepairedOutage(img, link) && slices.ContainsFunc(SetAside(img, link), isHeld))
 }
 
-func hasRepairedOutage(img *meta.Image, link kafka.TopicID) bool {
+// HasRepairedOutage reports whether a repair has finished with the old Kafka of a pair since its last failover.
+func HasRepairedOutage(img *meta.Image, link kafka.TopicID) bool {
 	pair, s := img.Links[link], img.Switchovers[link]
 	return pair != nil && pair.Pair != nil && s != nil && pair.Pair.RepairedMs != 0 && pair.Pair.RepairedMs >= s.FailoverMs
 }

@@ -74,6 +74,9 @@ func (d *deciding) keepSource(rq api.FailoverRequest) {
 	case d.Step == pushplan.StepFencing && !mayHaveOpened:
 		d.Mode = api.Planned
 		d.cancel()
+	case mayHaveOpened && otherCluster(d.Problem) != "":
+		d.block(Note{Kind: RebuiltAnswers, Names: []string{otherCluster(d.Problem)}, Text: d.Link.RemoteClusterID, Clusters: turned(d.Clusters)},
+			obstacle.NewClusterID)
 	case !d.mayReplace(Probe, d.Clusters):
 	case !mayHaveOpened:
 		d.Mode = api.Planned

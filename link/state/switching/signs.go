@@ -102,6 +102,7 @@ var (
 	pairHasEnded   = sign{"that Kafka was released, or another hawser has taken it over", (*judging).pairHasEnded}
 	liveIsRebuilt  = blamed("another cluster answers at the address of the live Kafka", LiveWasRebuilt)
 	otherIsRebuilt = blamed("another cluster answers at the address of the other Kafka", RebuiltAnswers)
+	fenceIsComing  = noted("hawser has yet to fence the source", NotFencedYet)
 	standbyFails   = blamed("hawser cannot use the Kafka that is the standby, or has become live", StandbyFails, LiveKafkaIsSilent)
 	liveIsSilent   = blamed("that Kafka has become live, and does not answer", LiveKafkaIsSilent)
 	isReversing    = sign{"hawser is making the old Kafka the standby", (*judging).isReversing}

@@ -142,7 +142,9 @@ func (j *judging) pairFailedOver() {
 	}
 	j.missing()
 	j.stillMirrored()
-	j.outside()
+	if !stored.HasRepairedOutage(j.link.Image, j.link.Link.ID) { // the next link compares both Kafkas, and this count can be older than the repair
+		j.outside()
+	}
 	j.undone()
 	j.checkpoints()
 	if !j.link.Record.Planned && !j.comparing() {

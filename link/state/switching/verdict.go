@@ -59,8 +59,10 @@ var verdicts = []verdict{
 	{when: all(standbyIsKafka, isFailedOver, isPaused), next: obstacle.ResumeLink},
 	{when: all(standbyIsKafka, isFailedOver, linkFails), next: obstacle.Describe},
 	{when: all(standbyIsKafka, isFailedOver, awaitsFence), next: obstacle.Fence},
+	{when: all(standbyIsKafka, isFailedOver, isComparing), next: noStep},
+	{when: all(standbyIsKafka, isFailedOver, fenceIsComing), next: noStep},
 	{when: all(standbyIsKafka, isFailedOver, owesRepair), next: obstacle.Repair},
-	{when: all(standbyIsKafka, isFailedOver, lacksRecords), unless: all(isComparing), next: obstacle.Repair},
+	{when: all(standbyIsKafka, isFailedOver, lacksRecords), next: obstacle.Repair},
 	{when: all(standbyIsKafka, isFailedOver, awaitsChoice), next: noStep, button: obstacle.Choose},
 	{when: all(standbyIsKafka, isFailedOver), state: api.FailedOver, next: noStep},
 

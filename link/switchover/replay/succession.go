@@ -57,14 +57,12 @@ func (r *repairRun) planSuccession(ctx context.Context) error {
 		return err
 	}
 	r.next = &succession{old: old, replaced: map[string]*meta.Overlap{}}
-	if r.awaitsFence() {
-		r.next.waits = "it is not fenced yet, and can get more records"
-	}
-	look := func() error { return r.findOutgrown(ctx) }
-	if err = look(); errors.Is(err, errUndecided) && !r.ValidateOnly { // Kafka aborts the transactions of dead producers soon after its start
+	look := func() error { return cmp.Or(r.checkFenced(), r.findOutgrown(ctx)) }
+	mayGrow := func(err error) bool { return errors.Is(err, errUnfenced) || errors.Is(err, errUndecided) }
+	if err = look(); mayGrow(err) && !r.ValidateOnly { // soon after its start, a Kafka gets its fence, and aborts the transactions of dead producers
 		err = await(ctx, look)
 	}
-	if errors.Is(err, errUndecided) {
+	if mayGrow(err) {
 		r.next.waits, err = err.Error(), nil
 	}
 	if err := cmp.Or(err, r.findLate(ctx)); err != nil {
@@ -83,16 +81,23 @@ func (r *repairRun) planSuccession(ctx context.Context) error {
 	return nil
 }
 
-func (r *repairRun) awaitsFence() bool {
-	for _, f := range r.img.Fences {
+var (
+	errUnfenced  = errors.New("it is not fenced yet, and can get more records")
+	errUndecided = errors.New("a transaction is open there, and may still add records")
+)
+
+func (r *repairRun) checkFenced() error {
+	img := r.Broker.Metadata.Image()
+	for _, f := range img.Fences {
 		if f.Link == r.link.ID && aclplan.FenceState(f.State) == aclplan.FencePending {
-			return true
+			return errUnfenced
 		}
 	}
-	return r.img.Switchovers[r.link.ID].Fence
+	if s := img.Switchovers[r.link.ID]; s != nil && s.Fence {
+		return errUnfenced
+	}
+	return nil
 }
-
-var errUndecided = errors.New("a transaction is open there, and may still add records")
 
 // findOutgrown finds the topics whose last records on the old Kafka do not lie inside the gap.
 func (r *repairRun) findOutgrown(ctx context.Context) error {
@@ -258,10 +263,11 @@ func (r *repairRun) confirmSuccession(ctx context.Context, debts []*debt) error 
 	}
 	old := cmp.Or(r.Broker.ClustersOf(r.link).Source.Label(), "the source")
 	if why := cmp.Or(r.next.waits, r.unrepaired(debts)); why != "" {
-		r.warn("%s cannot become the standby yet, because %s. Run the command again when that has ended.", old, why)
 		if !r.ValidateOnly {
+			r.warn("%s has not become the standby, because %s. Run the command again when that has ended.", old, why)
 			return nil
 		}
+		r.warn("%s cannot become the standby while %s. If that lasts until the end of this repair, it needs another one.", old, why)
 	}
 	names := slices.Sorted(maps.Keys(r.next.replaced))
 	var sizes topicSizes
