@@ -34,9 +34,9 @@ type Overlap struct {
 	Repaired []kafka.Offset `json:"repaired,omitempty"`
 	// Ends has the log ends of the standby's topic up to which hawser has looked for its own records. It is nil before that look.
 	Ends []kafka.Offset `json:"ends,omitempty"`
-	// Quarantine is the topic that gets those records, or zero if there are none. Saved says that it has them all.
-	Quarantine kafka.TopicID `json:"quarantine,omitzero"`
-	Saved      bool          `json:"saved,omitempty"`
+	// Quarantines are the topics that get those records: one for its last records, and one for its first. Saved says that they have them all.
+	Quarantines []kafka.TopicID `json:"quarantines,omitempty"`
+	Saved       bool            `json:"saved,omitempty"`
 	// Confirmed says that the operator has confirmed a plan that replaces the topic. Records that it gets later need another repair first.
 	Confirmed bool `json:"confirmed,omitempty"`
 	// Whole says that the mirror topic has had all records of the live Kafka, from their beginning.

@@ -10,7 +10,6 @@ import (
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/internal/plant"
-	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/footprint"
@@ -130,7 +129,7 @@ func (w work) lockAgain(ctx context.Context, m stored.Mirror, push *meta.Push) e
 func (w work) saveAgain(ctx context.Context, m stored.Mirror) error {
 	return w.change(ctx, m, func(_ *meta.Image, rec *meta.Mirror) ([]meta.Change, error) {
 		o := rec.Overlap
-		o.Repaired, o.Ends, o.Quarantine, o.Saved = o.Ends, nil, kafka.TopicID{}, false
+		o.Repaired, o.Ends, o.Quarantines, o.Saved = o.Ends, nil, nil, false
 		return nil, nil
 	})
 }
@@ -152,7 +151,8 @@ func (w work) finishIfGone(ctx context.Context, m stored.Mirror) error {
 func (w work) finish(ctx context.Context, m stored.Mirror) error {
 	nowMs := w.Broker.Now().UnixMilli()
 	return w.change(ctx, m, func(img *meta.Image, rec *meta.Mirror) (changes []meta.Change, _ error) {
-		if a, exists := stored.AsideOf(img, w.ID, rec.Overlap.Quarantine); exists {
+		saved, _ := w.quarantinesOf(img, rec.Overlap)
+		for _, a := range saved {
 			a.SinceMs = nowMs
 			changes = append(changes, a.Put(img))
 		}

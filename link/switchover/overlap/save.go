@@ -12,6 +12,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/local/quarantine"
+	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/writer"
 	"github.com/hawserio/hawser/meta"
@@ -29,23 +30,35 @@ func (w work) save(ctx context.Context, img *meta.Image, m stored.Mirror, asides
 	if !t.Exists {
 		return w.finishIfGone(ctx, m)
 	}
-	into, exists := stored.AsideOf(img, w.ID, o.Quarantine)
-	if !exists || o.Ends == nil { // an operator may have deleted it
+	list, isComplete := w.quarantinesOf(img, o)
+	if !isComplete || o.Ends == nil { // an operator may have deleted one
 		return w.outline(ctx, m, t, asides)
 	}
-	if err := w.fetch(ctx, into, t); err != nil {
-		return err
-	}
-	return w.change(ctx, m, func(img *meta.Image, rec *meta.Mirror) ([]meta.Change, error) {
-		a, exists := stored.AsideOf(img, w.ID, o.Quarantine)
-		if !exists {
-			return nil, nil
+	for _, into := range list {
+		if err := w.fetch(ctx, into, t); err != nil {
+			return err
 		}
-		rec.Overlap.Saved = true
-		a.Tails = asSaved(a.Tails)
-		a.Loss = slices.ContainsFunc(a.Tails, func(t meta.Tail) bool { return t.Records > 0 })
-		return []meta.Change{a.Put(img)}, nil
+	}
+	return w.change(ctx, m, func(img *meta.Image, rec *meta.Mirror) (changes []meta.Change, _ error) {
+		list, isComplete := w.quarantinesOf(img, o)
+		rec.Overlap.Saved = isComplete
+		for _, a := range list {
+			a.Tails = asSaved(a.Tails)
+			a.Loss = isComplete && slices.ContainsFunc(a.Tails, func(t meta.Tail) bool { return t.Records > 0 })
+			changes = append(changes, a.Put(img))
+		}
+		return changes, nil
 	})
+}
+
+// quarantinesOf returns those of an overlap that still exist, and reports whether that is all.
+func (w work) quarantinesOf(img *meta.Image, o *meta.Overlap) (list []stored.Aside, isComplete bool) {
+	for _, id := range o.Quarantines {
+		if a, exists := stored.AsideOf(img, w.ID, id); exists {
+			list = append(list, a)
+		}
+	}
+	return list, len(list) == len(o.Quarantines)
 }
 
 func asSaved(tails []meta.Tail) []meta.Tail {
@@ -73,19 +86,62 @@ func (w work) outline(ctx context.Context, m stored.Mirror, t standbyTopic, asid
 			tails = append(tails, tail)
 		}
 	}
-	return w.change(ctx, m, func(img *meta.Image, rec *meta.Mirror) ([]meta.Change, error) {
-		o := rec.Overlap
-		o.Ends, o.Quarantine, o.Saved = t.ends(), kafka.TopicID{}, len(tails) == 0
-		if o.Saved {
-			return nil, nil
+	purged, err := w.purgedOf(ctx, m, t, tails)
+	if err != nil {
+		return err
+	}
+	return w.change(ctx, m, func(img *meta.Image, rec *meta.Mirror) (changes []meta.Change, _ error) {
+		o, atMs := rec.Overlap, nowMs
+		o.Ends, o.Quarantines = t.ends(), nil
+		for _, some := range [][]meta.Tail{tails, purged} {
+			if len(some) == 0 {
+				continue
+			}
+			for stored.Taken(img, quarantine.NameAt(m.Topic, atMs)) != "" {
+				atMs++
+			}
+			a := stored.Aside{Aside: meta.Aside{Link: w.ID, Name: m.Topic.Name, Original: m.Topic.ID, Cause: meta.CauseOverlap, AtMs: nowMs,
+				SinceMs: nowMs, Tails: some}}
+			var states *meta.Partitions
+			a.Topic, states = quarantine.New(w.Broker, quarantine.NameAt(m.Topic, atMs), m.Topic, some[len(some)-1].Partition+1)
+			o.Quarantines = append(o.Quarantines, a.Topic.ID)
+			changes = append(changes, a.Put(img), meta.PutPartitions(states))
+			atMs++
 		}
-		a := stored.Aside{Aside: meta.Aside{Link: w.ID, Name: m.Topic.Name, Original: m.Topic.ID, Cause: meta.CauseOverlap, AtMs: nowMs,
-			SinceMs: nowMs, Tails: tails}}
-		var states *meta.Partitions
-		a.Topic, states = quarantine.New(w.Broker, quarantine.Name(img, m.Topic, nowMs), m.Topic, tails[len(tails)-1].Partition+1)
-		o.Quarantine = a.Topic.ID
-		return []meta.Change{a.Put(img), meta.PutPartitions(states)}, nil
+		o.Saved = len(changes) == 0
+		return changes, nil
 	})
+}
+
+// purgedOf returns the first records of the standby that the live Kafka has deleted, and that the guard has not let go (rule B3). They need no
+// repair. They get a quarantine topic of their own, because the common records between them and the tails can be many.
+func (w work) purgedOf(ctx context.Context, m stored.Mirror, t standbyTopic, tails []meta.Tail) (purged []meta.Tail, _ error) {
+	live, err := w.Link.KnownSource()
+	if err != nil {
+		return nil, err
+	}
+	var asked []kafka.TopicPartition
+	for p := range min(t.Partitions, m.Topic.Partitions) {
+		asked = append(asked, kafka.TopicPartition{Topic: m.Rec.SourceTopic, Partition: p})
+	}
+	ctx, cancel := context.WithTimeout(ctx, stepMax)
+	defer cancel()
+	for p, start := range live.ListOffsets(ctx, asked, settings.StartEarliest) {
+		if start.Err != nil {
+			return nil, fmt.Errorf("read where partition %d begins on the live Kafka: %w", p, start.Err)
+		}
+		from, to := t.bounds[p].Start, min(start.Offset, t.bounds[p].End)
+		if p < len(m.Rec.Released) {
+			from = max(from, m.Rec.Released[p].Offset)
+		}
+		if tail, is := stored.TailOf(tails, int32(p)); is {
+			to = min(to, tail.From)
+		}
+		if from < to {
+			purged = append(purged, meta.Tail{Partition: int32(p), AtMs: w.Broker.Now().UnixMilli(), From: from, Cut: to, End: to})
+		}
+	}
+	return purged, nil
 }
 
 // tailOf returns the offsets of one partition that must be saved.

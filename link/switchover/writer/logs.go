@@ -26,6 +26,7 @@ type log interface {
 	local.MirrorPartition
 	Entry() meta.Partition
 	Released() kafka.Offset
+	SourceStart() kafka.Offset
 	HeaderAt(at kafka.Offset) (batch.Batch, error)
 	SearchBelow(ms int64, below kafka.Offset) (commitlog.TimedOffset, error)
 	Committed(from kafka.Offset, maxBytes int, room []byte) (batch.Batches, []kafka.Aborted, error)

@@ -70,7 +70,8 @@ func (r *round) followStart() error {
 		return nil
 	}
 	if r.delaysStart() {
-		return r.deleteBefore(min(r.passed, r.Compared.Target))
+		// passed is from an earlier moment, at which a log that has got its history since has still begun at a seam.
+		return r.deleteBefore(min(r.passed, max(start, r.log.SourceStart()), r.Compared.Target))
 	}
 	r.Waits = r.keepsInput()
 	if r.Waits {
