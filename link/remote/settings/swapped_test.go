@@ -17,7 +17,7 @@ func TestASwappedPairKeepsItsConfigsAsTyped(t *testing.T) {
 		Configs: map[string]string{KeyBootstrap: "b:9092", "security.protocol": "SSL", KeyMode: config.ModePush}}
 	swapped := WithConnectionOf(link, target)
 	swapped.Swapped = true
-	img, err := (&meta.Image{}).With([]meta.Change{meta.PutLink(swapped), meta.PutLink(WithConnectionOf(target, link))})
+	img, err := (&meta.Image{Links: map[kafka.TopicID]*meta.Link{}}).With([]meta.Change{meta.PutLink(swapped), meta.PutLink(WithConnectionOf(target, link))})
 	if err != nil {
 		t.Fatal(err)
 	}
