@@ -33,7 +33,7 @@ func (r *Runner) targetState(img *meta.Image) moveplan.TargetState {
 			c.Late = info.Late
 			c.History = info.history.aged(r.broker.Now())
 		}
-		c.IsEmpty = info.isEmpty
+		c.IsEmpty = info.isEmpty && !stored.ContinuesStandby(img.Pushes[meta.PushID(r.id, img.TopicIDs[info.Topic])])
 		// A pair opens all topics together, so its switch must know beforehand which of them a refused ACL would keep closed.
 		c.Stopped = info.Error.Code != "" || s.Standing != nil && access.stops[info.Topic] != ""
 		if info.MeasuredMs != 0 {
