@@ -76,7 +76,8 @@ func TestSites_DrillBetweenRegions(t *testing.T) {
 		k.setRoundTrip(farRoundTrip)
 		usual, err := os.ReadFile(k.forApps)
 		fatal(t, err)
-		k.forApps = saved(t, t.TempDir(), "busy.properties", string(usual)+"shop.order.ms=10\ncommit.interval.ms=10\npoll.ms=10\nproducer.linger.ms=0\n")
+		k.forApps = saved(t, t.TempDir(), "busy.properties", string(usual)+
+			"shop.order.ms=10\ncommit.interval.ms=10\npoll.ms=10\nproducer.linger.ms=0\nrepartition.purge.interval.ms=30000\n")
 	}
 	s.create()
 	for _, k := range s.both() {
@@ -129,23 +130,24 @@ func (a *sitesApps) switchTo(live *kafkaSite, verb string) {
 }
 
 // expectToKeepUp watches a standby for half a minute. Its busiest partition must get more commits than two round trips for each would allow.
+//
+// With such short transactions, Kafka Streams can purge a marker before hawser has fetched it. The cuts then wait 10 s for that marker, so the
+// standby gets some time to be close again. One that is too slow would only fall further behind.
 func (a *sitesApps) expectToKeepUp(standby *kafkaSite) {
 	a.t.Helper()
 	const period, withoutAgent = 30 * time.Second, float64(time.Second / (2 * farRoundTrip))
 	a.awaitCopies(standby)
 	before, began := a.markersOfTotals(standby), time.Now()
 	backoff.Sleep(a.t.Context(), period)
+	status := a.follow(standby.name+" keeps up", func(status api.LinkStatus) bool {
+		a.expectRunning()
+		return status.State == api.Protected && status.RPOMs != nil && *status.RPOMs < 5000
+	})
 	var most int64
 	for p, n := range a.markersOfTotals(standby) {
 		most = max(most, n-before[p])
 	}
 	rate := float64(most) / time.Since(began).Seconds()
-	a.expectRunning()
-	status, err := a.status()
-	fatal(a.t, err)
-	if status.State != api.Protected || status.RPOMs == nil || *status.RPOMs > 10_000 {
-		a.t.Fatalf("%s has not kept up: %s", standby.name, a.shown)
-	}
 	a.note("%s has got %.1f commits a second in one partition, and is %d ms behind", standby.name, rate, *status.RPOMs)
 	if rate <= withoutAgent {
 		tier.TooSlow(a.t, "Kafka Streams has committed only %.1f times a second, which needs no agent", rate)
