@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -66,19 +67,27 @@ func TestSites_DisasterWithHawserOnABucket(t *testing.T) {
 	s.expectOneMeaning(s.b)
 }
 
-// obeyUntilProtected types what the status advises, which must be a repair and at most one choice about held-back records.
+// obeyUntilProtected types what the status advises, and discards the records that a repair holds back. A transaction that was open when A died
+// ends only with its timeout, and can need a second repair with a second choice.
 func (s *sites) obeyUntilProtected() {
 	s.t.Helper()
+	const typedMax = 4
 	for typed := 0; ; typed++ {
-		status := s.follow("the status advises a repair, or the link is protected", func(status api.LinkStatus) bool {
-			return status.State == api.Protected || strings.HasPrefix(status.NextCommand, "hawser link repair")
+		var line string
+		status := s.follow("the status asks for a command, or the link is protected", func(status api.LinkStatus) bool {
+			if strings.HasPrefix(status.NextCommand, "hawser link repair prod --advised") {
+				line = "link repair prod --advised --yes"
+			} else if slices.ContainsFunc(status.Causes, func(c api.Cause) bool { return c.Code == "RECORDS_HELD_BACK" }) {
+				line = "link repair prod --discard .* --yes"
+			}
+			return status.State == api.Protected || line != ""
 		})
 		if status.State == api.Protected {
 			return
-		} else if typed == 2 {
+		} else if typed == typedMax {
 			s.t.Fatalf("after %d commands, the status is %s", typed, s.shown)
 		}
-		s.must(strings.TrimPrefix(status.NextCommand, "hawser ") + " --yes")
+		s.must(line)
 	}
 }
 
