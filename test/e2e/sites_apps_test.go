@@ -27,6 +27,8 @@ type sitesApps struct {
 	runs       int
 	// acknowledged has the value of each record that an ended run has written.
 	acknowledged map[trialPlace]string
+	// discarded has the records of A that an emergency has left behind, if the operator has given them up. No application gets them any more.
+	discarded map[trialPlace]string
 }
 
 // withApplications creates their topics on A.

@@ -58,6 +58,10 @@ func TestSites_DisasterWithHawserOnABucket(t *testing.T) {
 	s.a.setRoundTrip(0)
 	s.a.revive(t)
 	s.obeyUntilProtected()
+	s.discarded = s.valuesByPlace(s.a)
+	for place := range s.valuesByPlace(s.b) {
+		delete(s.discarded, place)
+	}
 	s.expectClosed(s.a)
 	s.startOn(s.b)
 	s.awaitCopies(s.a)

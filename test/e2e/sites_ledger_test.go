@@ -91,7 +91,7 @@ func (a *sitesApps) expectMailsBelowTheGroup(k *kafkaSite) {
 	fatal(a.t, err)
 	mails, orders, passed := a.countValues(k, "mails"), a.committed(k, "orders"), 0
 	for _, order := range orders {
-		if at, has := offsets.Lookup("orders", order.Partition); has && order.Offset < at.At {
+		if at, has := offsets.Lookup("orders", order.Partition); has && order.Offset < at.At && a.discarded[placeOf(order)] == "" {
 			passed++
 			if mails[string(order.Value)] == 0 {
 				a.t.Errorf("on %s, the group is at %d, but the order at %v has no mail", k.name, at.At, placeOf(order))
