@@ -33,7 +33,11 @@ func (r *Runner) Report(ctx context.Context) (string, error) {
 	img := s.Image
 	explain.AddLostCommits(&report, img, s.Link)
 	explain.AddChoices(&report, img, s.Link)
-	explain.AddRepairs(&report, img, s.Link)
+	// A reversal stores the final counts, and then deletes the records of what was delivered.
+	wasReversed := report.StandbyClusterID != "" && report.Ended != ""
+	if !wasReversed {
+		explain.AddRepairs(&report, img, s.Link)
+	}
 	report.Report = "outage"
 	report.ClusterID = img.Cluster.ID
 	report.LinkName = r.Name
