@@ -116,7 +116,8 @@ spec:
             summary: 'Mirror topic {{ $labels.topic }} has not reached the requested state: {{ $labels.code }}'
             description: 'To see why, run `hawser mirror state-transition-error list {{ $labels.topic }}`. To stop mirroring immediately, run `hawser mirror failover {{ $labels.topic }}`.'
         - alert: HawserTwoWritableSides
-          expr: max by (cluster, namespace, service, job, link, topic) (delta(hawser_mirror_stranded_records[5m])) > 0
+          # Only a rise within one outage counts. delta() would also compare the first count of an outage with the last one of an earlier switch.
+          expr: max by (cluster, namespace, service, job, link, topic) (max_over_time((hawser_mirror_stranded_records - hawser_mirror_stranded_records offset 15s)[5m:10s])) > 0
           labels: {severity: critical}
           annotations:
             summary: 'A producer still writes to the source of {{ $labels.topic }}, which was failed over or promoted'
@@ -136,8 +137,9 @@ spec:
     - name: hawser-pushes
       rules:
         - alert: HawserTargetBehind
-          # Each move has the first metric. It is well if its RPO is known and low, or while a first copy advances.
-          expr: max by (cluster, namespace, service, job, link) (hawser_link_target_failing_topics) unless max by (cluster, namespace, service, job, link) (hawser_link_target_rpo_seconds) <= 60 unless max by (cluster, namespace, service, job, link) (hawser_link_target_first_copy_offsets > 0 and changes(hawser_link_target_first_copy_offsets[5m]) > 0)
+          # Each link with a target has the first metric. It is well if its RPO is known and low, or while a first copy advances.
+          # A standby that has taken over is no copy any more, and HawserNoStandby covers it.
+          expr: max by (cluster, namespace, service, job, link) (hawser_link_target_failing_topics) unless max by (cluster, namespace, service, job, link) (hawser_link_target_rpo_seconds) <= 60 unless max by (cluster, namespace, service, job, link) (hawser_link_target_first_copy_offsets > 0 and changes(hawser_link_target_first_copy_offsets[5m]) > 0) unless max by (cluster, namespace, service, job, link) (hawser_link_protected{state="FAILED_OVER"})
           for: 5m
           labels: {severity: critical}
           annotations:

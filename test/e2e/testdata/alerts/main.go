@@ -204,13 +204,17 @@ func move(name string, rpo, firstCopy []float64) []series {
 		one("hawser_link_target_first_copy_offsets", firstCopy, "link", name))
 }
 
+// tookOver is a standby with a target after an emergency.
+var tookOver = append(move("live", always(gone), always(0)), one("hawser_link_protected", always(0), "link", "live", "state", "FAILED_OVER")...)
+
 // otherReasons has more series for the rules that fire for several reasons.
 var otherReasons = map[string][][]series{
-	"HawserTargetBehind": {move("unknown", []float64{1, gone}, always(0)), move("stuck", always(gone), []float64{1, 2, 3})},
+	"HawserTwoWritableSides": {one("hawser_mirror_stranded_records", []float64{65, 65, 65, 66}, on("topic", "orders")...)},
+	"HawserTargetBehind":     {move("unknown", []float64{1, gone}, always(0)), move("stuck", always(gone), []float64{1, 2, 3})},
 }
 
 var cases = map[string]row{
-	"HawserTargetBehind":       {move("behind", always(61), always(0)), append(move("well", brief(90), always(0)), move("new", always(gone), rising(1))...)},
+	"HawserTargetBehind":       {move("behind", always(61), always(0)), slices.Concat(move("well", brief(90), always(0)), move("new", always(gone), rising(1)), tookOver)},
 	"HawserTargetLacksRecords": {one("hawser_link_target_missing_offsets", always(9003), link...), one("hawser_link_target_missing_offsets", brief(7), link...)},
 
 	"HawserClusterGone": {one("up", []float64{1, gone}), append(one("up", []float64{1, gone}, "pod", "old"), one("up", always(1), "pod", "new")...)},
@@ -239,7 +243,7 @@ var cases = map[string]row{
 	"HawserPushFailed":              {one("hawser_push_state", brief(1), on("topic", "orders", "state", "FAILED", "error", "TARGET_DIFFERS")...), one("hawser_push_state", always(1), on("topic", "orders", "state", "COMPLETE", "error", "NO_ERROR")...)},
 	"HawserPushWaiting":             {one("hawser_push_state", always(1), on("topic", "orders", "state", "COPYING", "error", "x")...), one("hawser_push_state", always(1), on("topic", "orders", "state", "COPYING", "error", "NO_ERROR")...)},
 	"HawserPushFallingBehind":       {one("hawser_push_lag_offsets", rising(1000), on("topic", "orders", "partition", "0")...), one("hawser_push_lag_offsets", always(50000), on("topic", "orders", "partition", "0")...)},
-	"HawserTwoWritableSides":        {one("hawser_mirror_stranded_records", rising(1), on("topic", "orders")...), one("hawser_mirror_stranded_records", always(65), on("topic", "orders")...)},
+	"HawserTwoWritableSides":        {one("hawser_mirror_stranded_records", rising(1), on("topic", "orders")...), one("hawser_mirror_stranded_records", []float64{0, 0, gone, gone, 65}, on("topic", "orders")...)},
 	"HawserFenceMissing":            {one("hawser_link_fences", always(1), on("state", "MISSING")...), one("hawser_link_fences", always(1), on("state", "FENCED")...)},
 	"HawserRecordsStranded":         {one("hawser_mirror_stranded_records", always(65), on("topic", "orders")...), one("hawser_mirror_stranded_records", always(0), on("topic", "orders")...)},
 	"HawserDown":                    {one("up", always(0), "job", "hawser"), one("up", always(1), "job", "hawser")},
