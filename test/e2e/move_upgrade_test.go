@@ -15,8 +15,8 @@ import (
 	"github.com/hawserio/hawser/internal/tier"
 )
 
-// moveReleases are the versions 0.8 and 0.9, which have the feature levels 7 and 8.
-var moveReleases = []string{"d95f3d65", "b403ad2a"}
+// moveReleases are the versions 0.8 to 0.10, which have the feature levels 7 to 9.
+var moveReleases = []string{"d95f3d65", "b403ad2a", returnRelease}
 
 // halfMove is a move to an Apache Kafka, with a topic in each state:
 //

@@ -42,13 +42,19 @@ type upgraded interface {
 }
 
 func upgradeFrom(t *testing.T, release string, begin func(t *testing.T, old string, h *Hawser) upgraded) {
-	old := releasedBinary(t, release)
+	upgradeBinary(t, releasedBinary(t, release), begin)
+}
+
+// runsInstead is the wrap of a broker that runs another binary.
+func runsInstead(binary string) []string { return []string{"sh", "-c", "exec '" + binary + `' "$@"`} }
+
+func upgradeBinary(t *testing.T, old string, begin func(t *testing.T, old string, h *Hawser) upgraded) {
 	wrap := func(brokers []*Hawser, line ...string) {
 		for _, b := range brokers {
 			b.wrap = line
 		}
 	}
-	released := []string{"sh", "-c", "exec '" + old + `' "$@"`}
+	released := runsInstead(old)
 	t.Run("one broker", func(t *testing.T) {
 		h := newHawser(t, nil)
 		wrap(h.brokers(), released...)
