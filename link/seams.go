@@ -155,11 +155,18 @@ func (r *runner) laterStarts(ctx context.Context, mirrors []stored.Mirror) map[k
 		if isPair && loss.Purges(m.Rec.SourceTopic) { // Kafka Streams has purged it on the old Kafka after the other one last followed
 			continue
 		}
+		push := r.ls.env.Metadata.Image().Pushes[meta.PushID(target.id, m.Topic.ID)]
+		if isPair && (push == nil || !stored.StageOf(push).Writes()) { // the topic is not continued yet
+			continue
+		}
 		for p := range m.Topic.Partitions {
 			tp := kafka.TopicPartition{Topic: m.Rec.SourceTopic, Partition: p}
 			there, isKnown := onSource[tp]
-			if most := later[m.Topic.ID]; isKnown && onTarget[tp]-there > most.Here-most.There {
-				later[m.Topic.ID] = promoteplan.LaterStart{Partition: p, There: there, Here: onTarget[tp], OnTarget: true}
+			one := promoteplan.LaterStart{Partition: p, There: there, Here: onTarget[tp], OnTarget: true, Before: stored.BeganAt(push, p, onTarget[tp])}
+			most, hasOne := later[m.Topic.ID]
+			isWorse := !hasOne || most.Before && !one.Before || most.Before == one.Before && one.Here-one.There > most.Here-most.There
+			if isKnown && one.Here > one.There && isWorse {
+				later[m.Topic.ID] = one
 			}
 		}
 	}

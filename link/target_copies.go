@@ -2,12 +2,15 @@ package link
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/hawserio/hawser/internal/shellword"
+	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/moveplan"
+	"github.com/hawserio/hawser/link/state/promoteplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/link/switchover/failover"
@@ -52,6 +55,7 @@ func (r *runner) checkHistory(ctx context.Context, list []*failover.Promotion) {
 		return topicplan.Acknowledges(r.remote.Settings().Acknowledged, moveplan.RecordsNotCopied, m.Topic.Name)
 	})
 	later := r.laterStarts(ctx, mirrors)
+	maps.DeleteFunc(later, func(_ kafka.TopicID, start promoteplan.LaterStart) bool { return start.Before })
 	lacking, err := r.tasks.NotCopied(ctx, mirrors, later)
 	for _, p := range list {
 		_, isLater := later[p.Mirror.Topic.ID]

@@ -85,6 +85,8 @@ type PushStandby struct {
 
 // PushDetails is what a push knows about the changes that both clusters have made since they were the same.
 type PushDetails struct {
+	// StartsThere has the log starts, by partition, that the standby of a pair had when the push continued its topic. It needs Pairs.
+	StartsThere []kafka.Offset `json:"starts_there,omitempty"`
 	// Appended has the partitions of an earlier run with translated offsets. Its records stay on the target, whichever run follows.
 	Appended []PushPart `json:"appended,omitempty"`
 	// Producers have committed transactions that only the source has. Topics with a producer in common keep or lose those together.

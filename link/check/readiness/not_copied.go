@@ -11,6 +11,12 @@ const codeNotCopied = "RECORDS_NOT_COPIED"
 // notCopied names the old records that would be gone with the source.
 func (f *findings) notCopied(here Here, topics map[string]promoteplan.LaterStart) {
 	for topic, start := range topics {
+		if start.Before {
+			f.add(Warning, codeNotCopied, topic, "nothing, if they may expire. Otherwise, delete them on the live Kafka too, or delete the topic on the "+
+				"standby, so that hawser copies it again", "Only the live Kafka has the offsets %d to %d of partition %d. The standby had deleted them "+
+				"before, as when a switch brings back purged records.", start.There, start.Here-1, start.Partition)
+			continue
+		}
 		if here.hasStopped(topic) {
 			f.add(Error, codeNotCopied, topic, "keep the source, or save these records. If nobody needs them, acknowledge this",
 				"The topic has moved without its oldest records, which only the source has.")
@@ -47,7 +53,7 @@ func (h Here) hasStopped(topic string) bool {
 func (c *Checker) keepNotCopied(here Here, there *There) {
 	last, _ := c.Last()
 	for _, f := range slices.Concat(last.Findings, c.Saved.load().Findings) {
-		if f.Code == codeNotCopied && here.hasStopped(f.Subject) {
+		if f.Code == codeNotCopied && f.Severity == Error && here.hasStopped(f.Subject) {
 			if there.Readers.NotCopied == nil {
 				there.Readers.NotCopied = map[string]promoteplan.LaterStart{}
 			}

@@ -13,6 +13,8 @@ type LaterStart struct {
 	There, Here kafka.Offset `json:",omitempty"`
 	// OnTarget says that Here is the log start of the link's target, and AtSeam that this cluster has begun to mirror there.
 	OnTarget, AtSeam bool `json:",omitempty"`
+	// Before says that the target is a standby, and had deleted those records before the link continued its topic.
+	Before bool `json:",omitempty"`
 }
 
 // Inherited returns the synced configs that are not set on a source topic, with their values here.

@@ -125,3 +125,13 @@ func (c Configs) OnStandby(isWritten bool) map[string]string {
 	}
 	return configs
 }
+
+// BeganAt reports whether a partition of the standby had a log start already when its push continued it. The live Kafka has older records then if
+// a switch has brought them back. They are on only one Kafka until they expire, and block nothing. p can be nil.
+func BeganAt(p *meta.Push, partition int32, start kafka.Offset) bool {
+	if p == nil || !PolicyOf(p).Final || !p.Merged().Continued {
+		return false
+	}
+	starts := p.Merged().StartsThere
+	return starts == nil || int(partition) < len(starts) && start <= starts[partition]
+}

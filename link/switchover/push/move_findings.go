@@ -45,6 +45,9 @@ func (j *job) differences() (list []difference) {
 	var keys, place string
 	for p := range j.topic.Partitions {
 		found := j.live.parts[p].Inspection
+		if stored.BeganAt(j.Push, p, found.Below) {
+			found.Lacking = 0
+		}
 		lacking += found.Lacking
 		if found.Lacking > 0 && place == "" {
 			place = fmt.Sprintf("offset %d of partition %d", found.Below, p)
@@ -161,6 +164,12 @@ func (r *Runner) addFindings(img *meta.Image, topic string, c *moveplan.TargetCo
 	defer r.mu.Unlock()
 	for _, d := range j.differences() {
 		c.Differences = append(c.Differences, d.text)
+	}
+	for p, part := range j.live.parts {
+		if found := part.Inspection; m.Seam == nil && found.Lacking > 0 && stored.BeganAt(rec, p, found.Below) { // with a seam, the check says so
+			c.Warnings = append(slices.Clip(c.Warnings), "Only the live Kafka has its oldest records, which the standby had deleted before.")
+			break
+		}
 	}
 	c.Problem, c.KeepsUp = cmp.Or(c.Problem, j.blocker(img), unreadKept(img, m, rec)), c.KeepsUp && j.isInspected(m)
 	if stored.MayLackDeletions(m) {

@@ -217,6 +217,7 @@ func (r *Runner) Step(ctx context.Context) (rest time.Duration) {
 		}
 	}
 	r.keepWaitingLocked(ctx)
+	r.storeStarts(ctx)
 	if r.standby.pairHasEnded() {
 		return 0
 	}

@@ -1,0 +1,38 @@
+package push
+
+import (
+	"context"
+	"time"
+
+	"github.com/hawserio/hawser/link/state/pushplan"
+	"github.com/hawserio/hawser/meta"
+)
+
+// Someone purges a topic on A, and a switch brings those records back on B (rule B3). A then stands by without them, and Kafka cannot take older
+// records. That is no fault of the standby, but a later loss of records is. So a continued push stores where the standby's logs have begun.
+
+// startsSettle is how long the standby may still delete by the shorter retention that it had while it was live.
+const startsSettle = time.Minute
+
+// storeStarts stores that once for each continued topic of a pair. After an error, the next step tries again.
+func (r *Runner) storeStarts(ctx context.Context) {
+	due := where(r.jobs(pushplan.Copying), func(j *job) bool {
+		if !j.policy().Final || !j.Merged().Continued || j.Merged().StartsThere != nil || j.topic == nil {
+			return false
+		}
+		for p := range j.topic.Partitions {
+			if found := j.live.parts[p].Inspection; found.Due || found.StateMs == 0 {
+				return false
+			}
+		}
+		return r.broker.Now().Sub(time.UnixMilli(j.StageMs)) >= startsSettle
+	})
+	_ = r.amend(ctx, due, func(j *job, rec *meta.Push) {
+		rec.ChangeMerge(func(m *meta.PushDetails) {
+			m.StartsThere = nil
+			for p := range j.topic.Partitions {
+				m.StartsThere = append(m.StartsThere, j.live.parts[p].Inspection.Below)
+			}
+		})
+	})
+}
