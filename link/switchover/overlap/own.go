@@ -119,7 +119,8 @@ func (s search) isCopy(r seen) bool {
 // findOwn completes a search with the logs of one partition, and runs it. from is where the standby's own records begin at the earliest.
 func (w work) findOwn(ctx context.Context, s search, t standbyTopic, of *meta.Mirror, livePartitions, p int32, from kafka.Offset) (ownRecords, error) {
 	at := t.bounds[p]
-	if from = max(from, at.Start); from >= at.End {
+	from = max(from, at.Start)
+	if from >= at.End {
 		return ownRecords{first: at.End, firstOwed: at.End}, nil
 	}
 	onStandby, err := w.standby.Partition(ctx, kafka.TopicPartition{Topic: t.name, Partition: p}, t.ID, true)

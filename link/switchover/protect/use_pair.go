@@ -75,8 +75,9 @@ func writtenOnTarget(ctx context.Context, target source.Client, img *meta.Image,
 
 // ClusterAtAddress returns the ID of the cluster that answers at the address of the link, also if it is another one than the link knows.
 func (r *Runner) ClusterAtAddress(ctx context.Context) (string, error) {
-	job := Job{State: switching.State{}, Facts: switching.NewFacts()}
-	if job.State.Link = r.image().Links[r.ID]; job.State.Link == nil {
+	job := Job{Facts: switching.NewFacts()}
+	job.State.Link = r.image().Links[r.ID]
+	if job.State.Link == nil {
 		return "", errDeleted
 	}
 	err := r.identify(ctx, job)
