@@ -62,6 +62,8 @@ func (s *pairStory) replace() {
 	if s.chance(2) {
 		s.switchTo(s.standby)
 		s.awaitSteps(s.random.IntN(16))
+		// The old Kafka has no undo with its copies yet. So the successor compares whole logs, and takes the tail of an emergency for an overlap.
+		s.needsCommands = s.needsCommands || len(s.apart) > 0
 	}
 	predecessor := s.keepHawser()
 	s.do("pass %ds", pick(s.world, 1, 20))
