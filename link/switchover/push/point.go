@@ -15,6 +15,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/pushplan"
+	"github.com/hawserio/hawser/link/state/reversal"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/carry"
 	"github.com/hawserio/hawser/meta"
@@ -48,7 +49,8 @@ func (r *standby) syncPoint(ctx context.Context, target source.Target) {
 			return j.stage() == pushplan.Copying && !j.isHalted() && rewind.InCuts(img, stored.NewMirror(img.Mirrors[j.Topic], j.topic))
 		})
 	}
-	if len(jobs) == 0 || r.lacksTopics(img) || slices.ContainsFunc(jobs, func(j *job) bool { return j.stage() != pushplan.Copying || j.Finish }) {
+	lacksTopics := r.lacksTopics(img) || isPair && r.awaitsCopies(img)
+	if len(jobs) == 0 || lacksTopics || slices.ContainsFunc(jobs, func(j *job) bool { return j.stage() != pushplan.Copying || j.Finish }) {
 		s.next = nil
 		return
 	}
@@ -77,6 +79,24 @@ func (r *standby) syncPoint(ctx context.Context, target source.Target) {
 	for i := 0; i < len(jobs) && err != nil; i++ {
 		jobs[i].live.syncProblem = errcode.Problem(fmt.Errorf("sync group offsets: %w", err))
 	}
+}
+
+// awaitsCopies reports whether the standby of a pair is about to get records of further topics, as after a reversal. Those can be the output of any
+// group (rule B2). A copy that has not begun after a minute has a problem, which the status names.
+func (r *standby) awaitsCopies(img *meta.Image) bool {
+	pair := stored.PairOver(img, r.id)
+	if pair == nil {
+		return false
+	}
+	isYoung := func(createdMs int64) bool { return r.broker.Now().Sub(time.UnixMilli(createdMs)) < rewind.LeftOutAfter }
+	if isYoung(pair.CreatedMs) && len(reversal.Unmirrored(img, pair)) > 0 {
+		return true
+	}
+	return slices.ContainsFunc(stored.Mirrors(img, pair.ID), func(m stored.Mirror) bool {
+		p := stored.PushToStandby(img, m.Rec)
+		isStarting := p == nil || stored.Running(p) && p.Error == "" && !stored.StageOf(p).Writes()
+		return isYoung(m.Topic.CreatedMs) && m.State.Follows() && isStarting
+	})
 }
 
 // pointedGroups returns which groups a point has: those that the link syncs, or those of the pair whose standby it leads to.

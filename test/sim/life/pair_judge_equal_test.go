@@ -47,7 +47,9 @@ func (j *pairJudge) noteStranded(r placedRecord) {
 	kind, subject, _ := strings.Cut(r.text, "=")
 	j.apart[r], j.unsure[subject] = true, true
 	isKept := !j.shortened[r.tp.Topic] && !j.isHeld(r)
-	if slices.Contains([]string{"order", "debit", "credit", "note"}, kind) && isKept {
+	// If the live Kafka has lost the marker that aborted a record, the next commit of its producer has made it visible there.
+	wasAborted := r.tp == j.lost && r.offset >= j.lostFrom && r.offset < j.keptTo
+	if slices.Contains([]string{"order", "debit", "credit", "note"}, kind) && isKept && !wasAborted {
 		j.owed[r.text] = r.tp.Topic
 	}
 }

@@ -67,9 +67,10 @@ type pairJudge struct {
 
 // reasons are what the story has done since the Kafkas were last equal.
 type reasons struct {
-	// lost is a partition whose records the live Kafka has lost, from the offset lostFrom on.
-	lost     kafka.TopicPartition
-	lostFrom kafka.Offset
+	// lost is a partition whose records the live Kafka has lost, from the offset keptTo on. The transactions from lostFrom on have lost
+	// their markers.
+	lost             kafka.TopicPartition
+	lostFrom, keptTo kafka.Offset
 	// mayLeaveOut says that a partition can have been a minute behind at the switch, and wentOn that the old Kafka has accepted records after it
 	// fell silent. isReleased says that the standby was opened without hawser.
 	mayLeaveOut, wentOn, isReleased bool

@@ -265,7 +265,7 @@ func (s *pairStory) loseLogEnd() {
 	if p := s.active.Partition(tp); p.Bounds().End > 0 {
 		p.Lose(max(p.Bounds().End-1-kafka.Offset(s.random.IntN(6)), 0))
 		s.hangUp()
-		s.lost, s.lostFrom = tp, p.Bounds().Stable
+		s.lost, s.lostFrom, s.keptTo = tp, p.Bounds().Stable, p.Bounds().End
 		s.mayLeaveOut, s.needsCommands = true, true
 		s.note("%s loses %s from offset %d on", s.active.name, tp, p.Bounds().End)
 	}
