@@ -119,7 +119,8 @@ func (s *pairScreens) judgeHeadline(status api.LinkStatus) {
 	active := s.pair.active
 	said := saidLive.FindStringSubmatch(status.Summary)
 	isRight := status.LiveOn == active.place && (said == nil || slices.Contains(active.Bootstrap(), said[1]))
-	s.wants(0, "the live Kafka", status, func(m moment) bool { return isRight || m.switches })
+	diedWhileOpening := status.LiveOn == api.OnNoCluster && active.isSilent()
+	s.wants(0, "the live Kafka", status, func(m moment) bool { return isRight || diedWhileOpening || m.switches })
 	if status.View.Here.TakesWrites {
 		s.fail("the view sends producers to hawser: %s", asJSON(status.View))
 	}
