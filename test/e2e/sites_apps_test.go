@@ -81,7 +81,7 @@ func (a *sitesApps) finishOn(k *kafkaSite) {
 	a.shop.stop()
 	a.book()
 	a.until("Kafka Streams has added up the orders", func() error {
-		if orders, totals := len(a.committed(k, "orders")), len(a.committed(k, "totals")); totals < orders {
+		if orders, totals := len(a.notDiscarded(k, "orders")), len(a.notDiscarded(k, "totals")); totals < orders {
 			return fmt.Errorf("%d orders have %d totals. Streams: %s", orders, totals, a.sums.lastLines())
 		}
 		return nil

@@ -61,6 +61,11 @@ func (s *sites) countValues(k *kafkaSite, topic string) map[string]int {
 	return counts
 }
 
+// notDiscarded leaves out the old tail of A, whose last orders had no results yet when A died.
+func (a *sitesApps) notDiscarded(k *kafkaSite, topic string) []*kgo.Record {
+	return slices.DeleteFunc(a.committed(k, topic), func(r *kgo.Record) bool { return a.discarded[placeOf(r)] != "" })
+}
+
 // judgeSwitch is for a Kafka that has just become live. No application has run there since.
 func (a *sitesApps) judgeSwitch(k *kafkaSite) {
 	a.t.Helper()
@@ -89,9 +94,9 @@ func (a *sitesApps) expectMailsBelowTheGroup(k *kafkaSite) {
 	a.t.Helper()
 	offsets, err := k.admin.FetchOffsets(testContext(a.t), "mail")
 	fatal(a.t, err)
-	mails, orders, passed := a.countValues(k, "mails"), a.committed(k, "orders"), 0
+	mails, orders, passed := a.countValues(k, "mails"), a.notDiscarded(k, "orders"), 0
 	for _, order := range orders {
-		if at, has := offsets.Lookup("orders", order.Partition); has && order.Offset < at.At && a.discarded[placeOf(order)] == "" {
+		if at, has := offsets.Lookup("orders", order.Partition); has && order.Offset < at.At {
 			passed++
 			if mails[string(order.Value)] == 0 {
 				a.t.Errorf("on %s, the group is at %d, but the order at %v has no mail", k.name, at.At, placeOf(order))

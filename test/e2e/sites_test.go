@@ -223,7 +223,8 @@ func (s *sites) status() (status api.LinkStatus, err error) {
 	for _, cause := range status.Causes {
 		text += "\n" + cause.Code + ": " + cause.Message
 	}
-	if text += "\nNext: " + status.NextCommand; text != s.shown {
+	text += "\nNext: " + status.NextCommand
+	if text != s.shown {
 		s.shown = text
 		s.note("%s", text)
 	}
