@@ -131,9 +131,11 @@ func (r *Runner) Infos(img *meta.Image, link *meta.Link) []Info {
 		if info.Throttle != "" {
 			info.Warnings = append(slices.Clip(info.Warnings), info.Throttle+".")
 		}
-		if info.KeepsUp && info.Problem.Code == "" {
+		switch {
+		case stored.ContinuesStandby(rec) && l.shown.pursuit.reachedAt.IsZero(): // it may have lacked records long before this push began
+		case info.KeepsUp && info.Problem.Code == "":
 			info.Behind = new(l.shown.behind())
-		} else if !l.currentAt.IsZero() {
+		case !l.currentAt.IsZero():
 			info.Behind = new(max(r.broker.Now().Sub(l.currentAt), l.shown.behind()))
 		}
 		if stored.OfMove(rec) && (rec.Merged().Settled || info.Behind != nil) {

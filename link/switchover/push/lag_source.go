@@ -88,8 +88,26 @@ func (r *Runner) noteOldest(jobs []*job, lacking leaders.Parts[kafka.Offset], ti
 		for partition := range lacking[j.Topic] {
 			found = append(found, timestamps[j.Topic][partition])
 		}
-		j.live.shown.oldestAt = pushplan.LacksSince(found, began, now)
+		j.live.shown.oldestAt = pushplan.LacksSince(found, r.earliestLack(j, found, began), now)
 	}
+}
+
+// earliestLack returns the time since which the target can have lacked records. That is when its link began, unless the link continues a standby,
+// which has got nothing since the seam. Without a seam, only the timestamps of the missing records tell.
+func (r *Runner) earliestLack(j *job, timestamps []int64, began time.Time) time.Time {
+	if !stored.ContinuesStandby(j.Push) {
+		return began
+	}
+	ms := began.UnixMilli()
+	if rec := r.broker.Metadata.Image().Mirrors[j.Topic]; rec != nil && rec.Seam != nil && rec.Seam.AtMs > 0 {
+		return time.UnixMilli(min(ms, rec.Seam.AtMs))
+	}
+	for _, one := range timestamps {
+		if one > 0 {
+			ms = min(ms, one)
+		}
+	}
+	return time.UnixMilli(ms)
 }
 
 // late returns how far the target was behind the source at the time of the reading, at most, or nil if that is unknown. If the target had all
