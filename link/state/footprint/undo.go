@@ -3,6 +3,7 @@ package footprint
 import (
 	"maps"
 
+	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/configplan"
@@ -41,6 +42,9 @@ func (p *UndoPair) Released() *UndoPair {
 
 // Overrules reports whether a hawser that has stored own must change nothing. Another ID with a lower count is that of its predecessor.
 func (p *UndoPair) Overrules(own *UndoPair) bool {
+	if plant.On("outdated-hawser-acts") {
+		return false
+	}
 	return p != nil && own != nil && (p.Count > own.Count || p.Count == own.Count && p.ID != own.ID)
 }
 

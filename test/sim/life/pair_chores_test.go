@@ -94,8 +94,11 @@ func (s *pairStory) setQuota() {
 
 // toggleGrant grants or revokes an ACL that both Kafkas are to have.
 func (s *pairStory) toggleGrant() {
-	list := acls("ALLOW", strings.Fields(pick(s.world, "web READ TOPIC credits", "web WRITE TOPIC notes*", "web WRITE TOPIC mails", "boss READ TOPIC *",
-		"boss READ GROUP mailing")))
+	s.toggle(pick(s.world, "web READ TOPIC credits", "web WRITE TOPIC notes*", "web WRITE TOPIC mails", "boss READ TOPIC *", "boss READ GROUP mailing"))
+}
+
+func (s *pairStory) toggle(grant string) {
+	list := acls("ALLOW", strings.Fields(grant))
 	if slices.Contains(s.shared, list[0]) {
 		s.note("an administrator of %s revokes %v", s.active.name, list)
 		s.active.Revoke(list...)

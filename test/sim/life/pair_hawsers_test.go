@@ -70,8 +70,12 @@ func (s *pairStory) replace() {
 	s.createLinkAnew()
 	s.storm()
 	if s.chance(2) {
-		return
+		s.meet(predecessor)
 	}
+}
+
+// meet lets a hawser that was replaced run for a while in place of its successor.
+func (s *pairStory) meet(predecessor func()) {
 	s.recover()
 	successor := s.keepHawser()
 	predecessor()
@@ -81,10 +85,11 @@ func (s *pairStory) replace() {
 }
 
 // returnFromSnapshot restores hawser from a backup. It goes on if no switch has happened since then. Otherwise, the link is created again.
-func (s *pairStory) returnFromSnapshot() {
+func (s *pairStory) returnFromSnapshot() { s.restoreAfter(pick(s.world, 0, 1, 1, 2)) }
+
+func (s *pairStory) restoreAfter(drills int) {
 	snapshot := s.keepHawser()
 	s.do("start")
-	drills := pick(s.world, 0, 1, 1, 2)
 	for range drills {
 		s.switchTo(s.standby)
 		s.recover()

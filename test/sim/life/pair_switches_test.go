@@ -85,14 +85,15 @@ func (s *pairStory) relapse() {
 	if s.closedOn(s.standby) == "" && s.asked == s.standby {
 		s.moveApps()
 	}
-	dead, survivor := s.active, s.standby
-	if s.chance(3) {
-		dead, survivor = survivor, dead
-	}
+	s.loseOne(pick(s.world, s.active, s.active, s.standby), pick(s.world, 1, 10, 20, 20))
+}
+
+// loseOne lets a Kafka die, makes the other one live after some seconds, and brings the dead one back.
+func (s *pairStory) loseOne(dead *pairKafka, seconds int) {
 	s.kill(dead)
 	s.wasNoStandby = true
-	s.live(pick(s.world, 1, 10, 20, 20))
-	s.switchTo(survivor)
+	s.live(seconds)
+	s.switchTo(s.otherThan(dead))
 	s.live(pick(s.world, 1, 8))
 	s.revive(dead)
 }

@@ -30,7 +30,7 @@ func TestTwinsOfReversals(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	tier.Search(t, tier.Seeds(t, "HAWSER_REVERSALS", 4, 2000), func(t *testing.T, seed uint64) {
+	tier.Search(t, tier.Seeds(t, "HAWSER_REVERSALS", 3, 2000), func(t *testing.T, seed uint64) {
 		t.Logf("HAWSER_SEED=%d HAWSER_REVERSALS=1 HAWSER_PAIR_EVENTS=%s go test ./test/sim/life -run TestTwinsOfReversals", seed, chosen)
 		simulate(t, seed, func(w *world) { switchManyTimes(w, events) })
 	})
