@@ -37,6 +37,8 @@ type Log struct {
 	Runs []Run        // those of each producer are in order
 	// Whole says that the runs are all that the partition ever had. Lost says that the source has deleted some before they were mirrored.
 	Whole, Lost bool
+	// AtSeam says that the runs begin where a standby ended. It has the earlier transactions, however recent they are.
+	AtSeam bool `json:"-"`
 	// AheadMs is the time up to which the partition was mirrored, if that went on for more than HealthyMs after the slowest one. Otherwise it is 0.
 	AheadMs int64 `json:"-"`
 	// Pushed is the offset below which a standby has the records, and cannot take them back.
@@ -145,6 +147,7 @@ func Decide(f Facts) Cut {
 		d.match(tp, log)
 	}
 	d.order()
+	d.passSeams()
 	d.keepPushed()
 	c := Cut{Parts: make(map[kafka.TopicPartition]Part, len(f.Logs))}
 	unproven := maps.Clone(d.unproven)

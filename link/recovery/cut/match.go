@@ -78,7 +78,7 @@ func (d *deciding) match(tp kafka.TopicPartition, log Log) {
 		}
 	}
 	for who, runs := range markers {
-		pairing{d, d.producers[who.producer], tp, commits[who], log.Whole}.pair(runs)
+		pairing{d, d.producers[who.producer], tp, commits[who], log.Whole && !log.AtSeam, false}.pair(runs)
 	}
 }
 
@@ -89,6 +89,8 @@ type pairing struct {
 	tp       kafka.TopicPartition
 	commits  []*transaction
 	whole    bool
+	// recentBefore says that the marker of any closed transaction can be before the runs, even if that is not settled.
+	recentBefore bool
 }
 
 func (p pairing) pair(all []*Run) {
@@ -103,6 +105,11 @@ func (p pairing) pair(all []*Run) {
 		runs, shifts = all, p.shifts(all)
 	}
 	if len(runs) == 0 {
+		return
+	}
+	if len(shifts) == 0 && p.Logs[p.tp].AtSeam && !p.recentBefore { // only a new hawser has a seam right after a transaction
+		p.recentBefore = true
+		p.pair(all)
 		return
 	}
 	if len(shifts) != 1 {
@@ -126,6 +133,14 @@ func (p pairing) pair(all []*Run) {
 	}
 }
 
+// mayBeBefore reports whether the marker of a transaction can be before the runs.
+func (p pairing) mayBeBefore(t *transaction) bool {
+	if p.recentBefore {
+		return t.closedMs != math.MaxInt64
+	}
+	return t.settled && !p.whole
+}
+
 func (p pairing) give(r *Run, t *transaction) { t.runs[p.tp], p.producer.of[r] = r, t }
 
 // giveUnknown notes a marker whose PrepareCommit is before the states, or after them.
@@ -139,7 +154,7 @@ func (p pairing) giveUnknown(r *Run, before bool) {
 func (p pairing) shifts(runs []*Run) (found []int) {
 	distance := map[int]int64{}
 	for shift := -len(runs); shift <= len(p.commits); shift++ {
-		if shift > 0 && (p.whole || !p.commits[shift-1].settled) {
+		if shift > 0 && !p.mayBeBefore(p.commits[shift-1]) {
 			break // the marker of that commit is not before the runs
 		}
 		if next := shift + len(runs); next < len(p.commits) && p.commits[next].settled {

@@ -223,7 +223,8 @@ func (c *consistent) read(ctx context.Context) error {
 		for count := rest[0].Topic.Partitions; n < len(rest) && count < partitionsPerScan; n++ {
 			count += rest[n].Topic.Partitions
 		}
-		logs, err := runsQuery.Await(ctx, c.Broker, leaders.Of(rest[:n]...), c.ask(rest[:n]...))
+		asked := c.ask(rest[:n]...)
+		logs, err := runsQuery.Await(ctx, c.Broker, leaders.Of(rest[:n]...), asked)
 		if err != nil {
 			return err
 		}
@@ -231,6 +232,7 @@ func (c *consistent) read(ctx context.Context) error {
 			c.sources[m.Rec.SourceTopic] = true
 			for p, log := range logs[m.Topic.ID] {
 				log.AheadMs = c.aheadMs(m.Topic.ID, p)
+				log.AtSeam = c.rq.Standby != nil && asked.Spans[m.Topic.ID][p].From < stored.SeamStart(m.Rec.Seam, p)
 				if pushed := cmp.Or(c.rq.Standby, &Standby{}).Pushed[m.Topic.ID]; int(p) < len(pushed) && !plant.On("cut-below-standby") {
 					log.Pushed = pushed[p]
 				}
