@@ -178,6 +178,9 @@ func (l ledger) newDebt(kind debtKind, name string, saved *meta.Topic, atMs int6
 		j.Err = errors.New("the topic does not exist, or is not mirrored again yet")
 	case j.mirror != nil && j.mirror.Link != l.link.ID:
 		j.Err = errors.New("the name belongs to another link now")
+	case saved != nil && saved.Partitions > j.topic.Partitions && stored.IsPair(l.link):
+		j.Err = fmt.Errorf("the topic had %d partitions, but has only %d now. Add the others on the live Kafka first, as with "+
+			"'kafka-topics.sh --alter --partitions %[1]d'", saved.Partitions, j.topic.Partitions)
 	case saved != nil && saved.Partitions > j.topic.Partitions:
 		j.Err = fmt.Errorf("the topic had %d partitions, but has only %d now. Add the others first", saved.Partitions, j.topic.Partitions)
 	case j.mirror != nil:

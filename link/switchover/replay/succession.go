@@ -132,10 +132,35 @@ func (r *repairRun) findOutgrown(ctx context.Context) error {
 			undecided = cmp.Or(undecided, r.checkDecided(ctx, asked[i], end.TopicID))
 		}
 	}
+	err := r.findWidened(ctx, ends)
 	for name, o := range r.next.replaced {
 		o.Repaired = ends[r.img.TopicIDs[name]]
 	}
-	return undecided
+	return cmp.Or(err, undecided)
+}
+
+// findWidened finds those of some topics that have got partitions on the old Kafka just before it died, and have fewer on the live one.
+func (r *repairRun) findWidened(ctx context.Context, topics map[kafka.TopicID][]kafka.Offset) error {
+	var names []string
+	for id := range topics {
+		names = append(names, r.img.Topics[id].Name)
+	}
+	onOld, err := r.next.old.Describe(ctx, names)
+	names = slices.DeleteFunc(names, func(name string) bool { return onOld[name].Partitions <= r.img.TopicByName(name).Partitions })
+	if err != nil || len(names) == 0 {
+		return err
+	}
+	live, err := r.standby()
+	if err != nil {
+		return err
+	}
+	onLive, err := live.Describe(ctx, names)
+	for _, name := range names {
+		if n := onOld[name].Partitions; onLive[name].Exists && n > onLive[name].Partitions {
+			r.next.replaced[name] = r.newOverlap(onOld[name].ID, fmt.Sprintf("it has %d partitions, and the live Kafka has fewer", n))
+		}
+	}
+	return err
 }
 
 func (r *repairRun) checkDecided(ctx context.Context, tp kafka.TopicPartition, id kafka.TopicID) error {
