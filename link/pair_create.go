@@ -108,11 +108,11 @@ func (ls *Links) refuseOwnTopics(ctx context.Context, img *meta.Image, link *met
 	if len(own.Topics) == 0 {
 		return nil
 	}
-	return &Error{Kind: BadRequest, Hint: waysAround(own), Text: fmt.Sprintf("The link was not created, because the standby has topics of its own "+
+	return &Error{Kind: BadRequest, Hint: waysAround(own, link.Pair != nil), Text: fmt.Sprintf("The link was not created, because the standby has topics of its own "+
 		"that the link would select: %s. A switch would take them for topics of the live Kafka.", some(own.Topics))}
 }
 
-func waysAround(own preview.OwnTopics) string {
+func waysAround(own preview.OwnTopics, takesOver bool) string {
 	without := func(flag string, names []string) string {
 		return flag + " " + shellword.Quote("*,!"+strings.Join(names[:min(len(names), namesShown)], ",!"))
 	}
@@ -123,6 +123,10 @@ func waysAround(own preview.OwnTopics) string {
 	ways := []string{"If the standby needs them, leave them and their groups out of the link, as in:", "  " + flags}
 	if max(len(own.Topics), len(own.Groups)) > namesShown {
 		ways = append(ways, "Those are only the first names. A name that ends with * excludes all that begin with it.")
+	}
+	if takesOver {
+		ways = append(ways, "If the standby was live until an emergency, it can have the only copy of its newest topics. To keep such a topic, create it "+
+			"on the live Kafka, and repeat the command. A repair then delivers its records.")
 	}
 	ways = append(ways, "Otherwise, delete them on the standby, and repeat the command.")
 	if slices.Contains(own.Topics, config.SchemasTopic) {

@@ -10,6 +10,8 @@ type StandbyCopy struct {
 	Seam Seam `json:"seam"`
 	// Repaired has, by partition, the offset below which a repair has decided about the standby's own records (rule F13).
 	Repaired []kafka.Offset `json:"repaired,omitempty"`
+	// Unrepaired says that an earlier hawser was lost before its reversal, so no repair may have seen those records.
+	Unrepaired bool `json:"unrepaired,omitempty"`
 	// These become the fields of Mirror.
 	OnlyOnSource []KeptRange `json:"only_on_source,omitempty"`
 	OnlyOnTarget []KeptRange `json:"only_on_target,omitempty"`

@@ -79,11 +79,12 @@ type UndoTopic struct {
 	Incomplete bool `json:"incomplete,omitempty"`
 	Settled    bool `json:"settled,omitempty"`
 	// A later hawser needs these to continue the topic (rule B7). SourceID is that of the live Kafka's topic, and Differs says that both must be
-	// compared whole. Seam and Repaired are those of a meta.StandbyCopy that was not compared yet. The ranges are those of meta.Mirror.
+	// compared whole. The next three are those of a meta.StandbyCopy that was not compared yet. The ranges are those of meta.Mirror.
 	SourceID     kafka.TopicID    `json:"source_id,omitzero"`
 	Differs      bool             `json:"differs,omitempty"`
 	Seam         *meta.Seam       `json:"seam,omitempty"`
 	Repaired     []kafka.Offset   `json:"repaired,omitempty"`
+	Unrepaired   bool             `json:"unrepaired,omitempty"`
 	OnlyOnSource []meta.KeptRange `json:"only_on_source,omitempty"`
 	OnlyOnTarget []meta.KeptRange `json:"only_on_target,omitempty"`
 }
@@ -91,7 +92,10 @@ type UndoTopic struct {
 // Copy returns what a later hawser stores of the topic. The standby had all records up to atMs, except in incomplete topics.
 func (u UndoTopic) Copy(atMs int64) *meta.StandbyCopy {
 	c := &meta.StandbyCopy{Repaired: u.Repaired, OnlyOnSource: u.OnlyOnSource, OnlyOnTarget: u.OnlyOnTarget, Lock: u.ACLs, Changed: u.Changed,
-		Temporary: u.Temporary, Unsettled: !u.Settled}
+		Temporary: u.Temporary, Unsettled: !u.Settled, Unrepaired: u.Unrepaired}
+	if u.Unrepaired { // the comparison must find those records again
+		c.OnlyOnTarget = nil
+	}
 	if u.Seam != nil && !u.Differs {
 		c.Seam = *u.Seam
 	} else if !u.Incomplete {
@@ -105,7 +109,7 @@ func (u UndoTopic) Copy(atMs int64) *meta.StandbyCopy {
 func uncompared(c *meta.StandbyCopy) UndoTopic {
 	return UndoTopic{ID: c.Seam.TargetID, ACLs: c.Lock, Changed: c.Changed, Temporary: c.Temporary, Incomplete: true, Settled: !c.Unsettled,
 		SourceID: c.Seam.SourceID, Differs: c.Overlap != nil || c.Seam.Ends == nil, Seam: &c.Seam, Repaired: c.Repaired,
-		OnlyOnSource: c.OnlyOnSource, OnlyOnTarget: c.OnlyOnTarget}
+		Unrepaired: c.Unrepaired, OnlyOnSource: c.OnlyOnSource, OnlyOnTarget: c.OnlyOnTarget}
 }
 
 // Final returns the changes that a release makes to the configs of the topic.
@@ -207,7 +211,7 @@ func ofPair(t UndoTopic, p *meta.Push, copied []aclplan.ACL) UndoTopic {
 // continuing adds what a later hawser needs. entry is zero unless the copy waits for its comparison. m is nil for a topic whose deletion waits.
 func (u UndoTopic) continuing(entry UndoTopic, m *meta.Mirror) UndoTopic {
 	if entry.ID == u.ID {
-		u.Seam, u.Repaired, u.Differs = entry.Seam, entry.Repaired, entry.Differs
+		u.Seam, u.Repaired, u.Unrepaired, u.Differs = entry.Seam, entry.Repaired, entry.Unrepaired, entry.Differs
 	}
 	if m != nil {
 		u.SourceID, u.OnlyOnSource, u.OnlyOnTarget, u.Differs = m.SourceTopicID, m.OnlyOnSource, m.OnlyOnTarget, u.Differs || m.Overlap != nil

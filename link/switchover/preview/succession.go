@@ -133,7 +133,7 @@ func (m Move) formerOriginals(ctx context.Context) (map[string]*meta.StandbyCopy
 	found, err := m.To.Client.Describe(ctx, ofBoth)
 	copies := map[string]*meta.StandbyCopy{}
 	for name, t := range found {
-		copies[name] = &meta.StandbyCopy{Seam: meta.Seam{TargetID: t.ID}}
+		copies[name] = &meta.StandbyCopy{Seam: meta.Seam{TargetID: t.ID}, Unrepaired: true}
 	}
 	return copies, err
 }

@@ -140,16 +140,17 @@ func (r *preparer) judgeCopy(ctx context.Context, target source.Target, j *job, 
 		return false, nil
 	}
 	j.live.matches = nil // a log can change before the check ends, and the leaders remember how far they were
-	overlap := overlapIn(matches, m.Seam, there)
+	entry := cmp.Or(stored.CopyOn(r.pairLink(), j.Target.Name), &meta.StandbyCopy{})
+	overlap := overlapIn(matches, m.Seam, there, entry.Unrepaired && !j.Finish)
 	switch {
 	case overlap != nil && j.mustOpen(m):
 		return false, r.openAsItIs(ctx, target, j, there, overlap.From)
 	case overlap != nil && !plant.On("overlap-continued"):
-		return false, r.storeOverlap(ctx, j, overlap)
+		return false, r.storeOverlap(ctx, j, overlap, matches)
 	case endsBeforeSeam(m, matches) && !j.Finish:
 		return false, r.breakSeam(ctx, j.Topic, there.ID)
 	}
-	if err := r.storeOwnRecords(ctx, j, matches); err != nil {
+	if err := r.storeOwnRecords(ctx, j, matches, entry.Repaired); err != nil {
 		return false, err
 	}
 	rec := *j.Push
@@ -161,8 +162,9 @@ func (r *preparer) judgeCopy(ctx context.Context, target source.Target, j *job, 
 	return true, nil
 }
 
-// overlapIn returns nil if the standby's topic can be continued. seam can be nil.
-func overlapIn(matches []writer.Match, seam *meta.Seam, there pushplan.Target) *meta.Overlap {
+// overlapIn returns nil if the standby's topic can be continued. seam can be nil. If its own records need a repair, they count as an
+// overlap even inside a gap, because only that procedure can offer them without the copies of the hawser that has failed over.
+func overlapIn(matches []writer.Match, seam *meta.Seam, there pushplan.Target, needsRepair bool) *meta.Overlap {
 	overlap := &meta.Overlap{TargetID: there.ID}
 	for p, one := range matches {
 		from := one.Target.End
@@ -176,6 +178,10 @@ func overlapIn(matches []writer.Match, seam *meta.Seam, there pushplan.Target) *
 		if one.Own.To > 0 {
 			from = min(from, one.Own.From)
 		}
+		if one.Own.To > 0 && needsRepair {
+			overlap.Why = cmp.Or(overlap.Why, fmt.Sprintf("in partition %d, it has unmirrored records from an emergency that an earlier hawser has "+
+				"not finished repairing", p))
+		}
 		overlap.From = append(overlap.From, from)
 	}
 	if int(there.Partitions) > len(matches) {
@@ -187,36 +193,43 @@ func overlapIn(matches []writer.Match, seam *meta.Seam, there pushplan.Target) *
 	return overlap
 }
 
-func (r *preparer) storeOverlap(ctx context.Context, j *job, overlap *meta.Overlap) error {
+// storeOverlap also stores the standby's own records inside gaps. Common records can follow them, so the search for its last ones would not save them.
+func (r *preparer) storeOverlap(ctx context.Context, j *job, overlap *meta.Overlap, matches []writer.Match) error {
 	overlap.FoundMs = r.broker.Now().UnixMilli()
 	r.busy = true
 	return r.broker.UpdateMirrors(ctx, []kafka.TopicID{j.Topic}, func(_ *meta.Image, rec *meta.Mirror) bool {
 		rec.Overlap = cmp.Or(rec.Overlap, overlap)
+		rec.OnlyOnTarget = withOwnRecords(rec.OnlyOnTarget, matches, func(meta.KeptRange, writer.OwnRecords) (none meta.OffsetRange) { return none })
 		return true
 	})
 }
 
-// storeOwnRecords adds the records that only the standby has to those of earlier switches.
-func (r *preparer) storeOwnRecords(ctx context.Context, j *job, matches []writer.Match) error {
+func (r *preparer) storeOwnRecords(ctx context.Context, j *job, matches []writer.Match, repaired []kafka.Offset) error {
 	if !slices.ContainsFunc(matches, func(one writer.Match) bool { return one.Own.To > 0 }) {
 		return nil
 	}
-	repaired := cmp.Or(stored.CopyOn(r.pairLink(), j.Target.Name), &meta.StandbyCopy{}).Repaired
 	repaired = slices.Concat(repaired, make([]kafka.Offset, len(matches)))
 	return r.broker.UpdateMirrors(ctx, []kafka.TopicID{j.Topic}, func(_ *meta.Image, rec *meta.Mirror) bool {
-		var all []meta.KeptRange
-		for p, one := range matches {
-			ranges, own := stored.KeptIn(rec.OnlyOnTarget, int32(p)), one.Own
-			if own.To > 0 && !stored.IsKept(ranges, own.To-1) {
-				kept := meta.KeptRange{Partition: int32(p), From: own.From, To: own.To}
-				kept.Passes = wayback.Passes(kept, own.Common, repaired[p], own.HasTransactions)
-				ranges = wayback.WithKept(ranges, kept)
-			}
-			all = append(all, ranges...)
-		}
-		rec.OnlyOnTarget = all
+		rec.OnlyOnTarget = withOwnRecords(rec.OnlyOnTarget, matches, func(kept meta.KeptRange, own writer.OwnRecords) meta.OffsetRange {
+			return wayback.Passes(kept, own.Common, repaired[kept.Partition], own.HasTransactions)
+		})
 		return true
 	})
+}
+
+// withOwnRecords adds the records that only the standby has to those of earlier switches. passes returns meta.KeptRange.Passes.
+func withOwnRecords(earlier []meta.KeptRange, matches []writer.Match, passes func(meta.KeptRange, writer.OwnRecords) meta.OffsetRange) []meta.KeptRange {
+	var all []meta.KeptRange
+	for p, one := range matches {
+		ranges, own := stored.KeptIn(earlier, int32(p)), one.Own
+		if own.To > 0 && !stored.IsKept(ranges, own.To-1) {
+			kept := meta.KeptRange{Partition: int32(p), From: own.From, To: own.To}
+			kept.Passes = passes(kept, own)
+			ranges = wayback.WithKept(ranges, kept)
+		}
+		all = append(all, ranges...)
+	}
+	return all
 }
 
 // openAsItIs takes a push to the stage HANDING_OVER without writing a record. Both logs are the same below some offsets, so no group gets a later
