@@ -108,8 +108,8 @@ func (ls *Links) refuseOwnTopics(ctx context.Context, img *meta.Image, link *met
 	if len(own.Topics) == 0 {
 		return nil
 	}
-	return &Error{Kind: BadRequest, Hint: waysAround(own, link.Pair != nil), Text: fmt.Sprintf("The link was not created, because the standby has topics of its own "+
-		"that the link would select: %s. A switch would take them for topics of the live Kafka.", some(own.Topics))}
+	return &Error{Kind: BadRequest, Hint: waysAround(own, link.Pair != nil), Text: fmt.Sprintf("The link was not created, because the standby has "+
+		"topics of its own that the link would select: %s. A switch would take them for topics of the live Kafka.", some(own.Topics))}
 }
 
 func waysAround(own preview.OwnTopics, takesOver bool) string {
