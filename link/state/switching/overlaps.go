@@ -16,7 +16,7 @@ var (
 	OverlapIsCopied = kind("STANDBY_OVERLAP", "Hawser mirrors {{.List}} from the beginning, and then replaces the standby's copy."+
 		"{{if .Text}} That waits: {{.Sentence}}{{end}}")
 	KeptOnOneKafka = kind("RECORDS_KEPT", "Since an emergency, only {{if .Yes}}the live Kafka{{else}}the standby{{end}} has up to {{.Number `record`}} of "+
-		"{{.List}} at their offsets. The other Kafka has the copies that a repair has delivered. This warning ends when retention has deleted the records.")
+		"{{.List}} at their offsets. The other Kafka has only those that a repair has delivered. This warning ends when retention has deleted the records.")
 )
 
 func (j *judging) hasOverlap(t Topic) bool {
