@@ -90,6 +90,20 @@ func between(least, most int64) string {
 	return fmt.Sprint(least, " to ", most)
 }
 
+// warnOfOlderKeys names the open topics for which the answer that suits a log of events does harm, because one command answers for all of them.
+func warnOfOlderKeys(choices []api.RepairChoice, open []string) string {
+	var names []string
+	for _, c := range choices {
+		if c.OlderKeys != nil && *c.OlderKeys > 0 && slices.Contains(open, c.TopicName) {
+			names = append(names, c.TopicName)
+		}
+	}
+	if len(names) == 0 {
+		return ""
+	}
+	return fmt.Sprintf(" In %s, delivering gives keys an older value.", clean(brief.List(names, choicesShown)))
+}
+
 // offerChoices asks in a terminal, and prints the commands otherwise.
 func (r *repairRun) offerChoices(ctx context.Context, choices []api.RepairChoice) error {
 	asks := !r.dryRun && !r.yes && isTerminal(r.in())
@@ -120,6 +134,7 @@ func (r *repairRun) offerChoices(ctx context.Context, choices []api.RepairChoice
 	topic, scope := open[0], ""
 	if len(open) > 1 {
 		topic, scope = ".*", fmt.Sprintf(" These commands answer for all %d topics. To answer for one, give its name instead.", len(open))
+		scope += warnOfOlderKeys(choices, open)
 	}
 	waiting := "The records wait until you choose."
 	if r.dryRun {
