@@ -104,6 +104,22 @@ func (r *Runner) LookInTime(ctx context.Context) error {
 	return nil
 }
 
+// mayFinishOpening is for a hawser that was away while the topics of a switch opened. A successor may have made that Kafka the standby again, and
+// its locks are the same ACLs that this one is about to remove.
+func (r *Runner) mayFinishOpening(ctx context.Context) bool {
+	img := r.broker.Metadata.Image()
+	r.mu.Lock()
+	wasAway := r.broker.Now().Round(0).Sub(r.standby.watchedAt) >= fence.AwayAfter
+	r.mu.Unlock()
+	opens := func(p *meta.Push) bool {
+		return stored.PolicyOf(p).Final && (stored.StageOf(p) == pushplan.Opening || stored.Handed(p) && stored.MayOpen(img, p))
+	}
+	if !wasAway || !slices.ContainsFunc(r.fences.View(img).Locking(), opens) {
+		return true
+	}
+	return r.LookInTime(ctx) == nil
+}
+
 // heedSource is for the link that mirrors the live Kafka of a pair, before it changes its fence there. A hawser from a backup may have missed the
 // reversal, and even the switch back. Its fence would then close a standby that is not its own, or the live Kafka.
 func (r *standby) heedSource(ctx context.Context, target source.Target, link *meta.Link) error {

@@ -198,7 +198,7 @@ func (r *Runner) Step(ctx context.Context) (rest time.Duration) {
 	r.thaw(ctx)
 	r.stager.replace(ctx, r.jobs(pushplan.Replacing))
 	r.fences.Look(ctx)
-	if !r.standby.maySteer(ctx) || !r.lookAfterAbsence(ctx) {
+	if !r.standby.maySteer(ctx) || !r.mayFinishOpening(ctx) || !r.lookAfterAbsence(ctx) {
 		return retryAfter
 	}
 	for _, row := range pushplan.StageTable() {
