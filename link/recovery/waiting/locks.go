@@ -41,6 +41,7 @@ func (v visit) lock(ctx context.Context, list []meta.WaitingTopic) error {
 	others := aclplan.IndexACLs(slices.DeleteFunc(slices.Clone(seen), func(a aclplan.ACL) bool { return locks[a] }))
 	needs, change, principal := map[string][]aclplan.ACL{}, footprint.Change{Confirm: map[aclplan.ACL]bool{}}, v.Principal(ctx)
 	var refusal error
+	var isLockGone bool
 	for _, w := range list {
 		lock, whyNot := aclplan.Fence(others.Of(w.Name), w.Name, principal)
 		isMissing := func(a aclplan.ACL) bool { return !exists[a] }
@@ -54,12 +55,17 @@ func (v visit) lock(ctx context.Context, list []meta.WaitingTopic) error {
 		if w.Locked && !slices.ContainsFunc(lock, isMissing) {
 			continue
 		}
-		needs[w.Name] = lock
+		needs[w.Name], isLockGone = lock, isLockGone || w.Locked
 		for _, a := range lock {
 			change.Confirm[a] = true
 			if isMissing(a) {
 				change.Create = append(change.Create, a)
 			}
+		}
+	}
+	if isLockGone { // a release may have removed it (rule B6)
+		if err := v.InCharge(ctx, v.pair.ID); err != nil {
+			return err
 		}
 	}
 	return cmp.Or(v.create(ctx, list[0].Kafka, needs, change), refusal)

@@ -74,7 +74,30 @@ func (m Move) Predecessor(ctx context.Context) (*Predecessor, error) {
 			p.Locked = append(p.Locked, slices.Sorted(maps.Keys(u.Topics))...)
 		}
 	}
-	return p, nil
+	live := m.From
+	if p.TargetIsLive {
+		live = m.To
+	}
+	return p, p.forgetOpened(ctx, live)
+}
+
+// forgetOpened ends the waiting deletions of the topics that a release has opened on the live Kafka, because applications may use those again.
+func (p *Predecessor) forgetOpened(ctx context.Context, live Side) error {
+	wasLocked := func(w meta.WaitingTopic) bool {
+		return w.Kafka == live.Link.RemoteClusterID && w.Locked && len(w.Lock) > 0
+	}
+	if p.Owners == nil || !slices.ContainsFunc(p.Owners.Waiting, wasLocked) {
+		return nil
+	}
+	seen, err := live.Client.ACLs(ctx)
+	if err != nil {
+		return fmt.Errorf("list the ACLs of the live Kafka: %w", err)
+	}
+	exists := aclplan.ACLSet(seen, true)
+	p.Owners.Waiting = slices.DeleteFunc(p.Owners.Waiting, func(w meta.WaitingTopic) bool {
+		return wasLocked(w) && !slices.ContainsFunc(stored.PlanACLs(w.Lock), func(a aclplan.ACL) bool { return exists[a] })
+	})
+	return nil
 }
 
 func rank(u undo.Undo) int {
