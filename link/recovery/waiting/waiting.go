@@ -17,6 +17,7 @@
 package waiting
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -166,8 +167,8 @@ func (v visit) keep(ctx context.Context, w meta.WaitingTopic, there pushplan.Tar
 		return false, v.forget(ctx, w)
 	case !there.Exists:
 		return false, nil
-	case end != w.End:
-		return true, v.change(ctx, w, func(next *meta.WaitingTopic) { next.End = end })
+	case end != w.End: // the guard may have stored another end since the record was read
+		return true, v.change(ctx, w, func(next *meta.WaitingTopic) { next.End = cmp.Or(next.End, end) })
 	case end == meta.WaitDeletes:
 		return true, v.delete(ctx, w)
 	case end != "":

@@ -35,6 +35,7 @@ const (
 type granter struct {
 	*tracker
 	dueAt, surveyedAt, refusedAt time.Time
+	stepMs                       int64 // when the last step of a pair's switch began that has made a sync due
 
 	target   access.Target
 	bound    *bool // the result of access.Trial
@@ -54,6 +55,12 @@ type granter struct {
 func (g *granter) syncInTime(ctx context.Context) {
 	now, set := g.broker.Now(), g.link.Settings()
 	pushes := set.Push.ACLs.Enabled && slices.ContainsFunc(stored.PushesOver(g.broker.Metadata.Image(), g.id), stored.Running)
+	// What only the standby of a pair has when it becomes live stays its own, so each step of a switch looks at its ACLs again.
+	if img := g.broker.Metadata.Image(); stored.IsPair(img.Links[set.Push.Move]) && stored.StepOf(img, set.Push.Move).Fences() {
+		if stepMs := img.Switchovers[set.Push.Move].StepMs; stepMs != g.stepMs {
+			g.stepMs, g.dueAt = stepMs, now
+		}
+	}
 	if set.Paused || now.Before(g.dueAt) || set.Push.Move.IsZero() && !pushes {
 		return
 	}
