@@ -161,7 +161,8 @@ func (s *pairScreens) judgeDistance(status api.LinkStatus, mirrors []api.Mirror)
 			s.fail("the row %+v does not say what it waits for", row)
 		}
 	}
-	if s.looks++; s.looks%4 == 0 { // a scrape costs more than all else
+	s.looks++
+	if s.looks%4 == 0 { // a scrape costs more than all else
 		samples := s.metric("hawser_link_target_")
 		s.judgeFigures("the metrics", pairTopics, s.sample(samples, "lag_offsets", 1), s.sample(samples, "rpo_seconds", 1000))
 	}

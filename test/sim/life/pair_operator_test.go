@@ -131,7 +131,8 @@ func hasCause(status api.LinkStatus, codes ...string) bool {
 // obeyOnce types what the status advises, and returns what is still wrong.
 func (s *pairStory) obeyOnce() string {
 	status := s.glance()
-	if s.glances++; s.glances%5 == 0 { // the command has the link checked first, which costs more
+	s.glances++
+	if s.glances%5 == 0 { // the command has the link checked first, which costs more
 		status = s.status()
 	}
 	awaitsRepair := hasCause(status, "RECORDS_STRANDED", "RECORDS_HELD_BACK")
