@@ -125,6 +125,9 @@ func (r *runner) knownHere() readiness.Here {
 	if f := stored.LinkFence(img, r.id); f != nil {
 		here.Undo = f.Undo
 	}
+	if pair := img.Links[r.id]; stored.IsPair(pair) && pair.Pair != nil {
+		here.PairID = pair.Pair.ID
+	}
 	r.addUsers(&here, img)
 	if here.ClientListeners != nil {
 		here.Listeners = here.ClientListeners()

@@ -147,6 +147,7 @@ type Here struct {
 	Locks      map[aclplan.ACL]bool
 	Left       map[aclplan.ACL]bool // by the fences of deleted links
 	Undo       string               // the topic on the source that lists them
+	PairID     kafka.TopicID        // zero unless the standby is a Kafka
 	Route      BootstrapRoute
 	Target     *Target // nil for none
 }

@@ -32,7 +32,9 @@ func (f *findings) leftLocked(here Here, there There) {
 			_, is := here.Mirrors[name]
 			return is
 		})
-		if !shared || !u.Credible() || u.Topic == here.Undo || slices.ContainsFunc(names, func(name string) bool { return here.Stopped[name].Topic != "" }) {
+		// The undo of a standby outlasts a switch if a deleted topic stays locked there. All other topics have opened before the reversal.
+		isOwn := u.Topic == here.Undo || u.Pair != nil && u.Pair.ID == here.PairID
+		if !shared || !u.Credible() || isOwn || slices.ContainsFunc(names, func(name string) bool { return here.Stopped[name].Topic != "" }) {
 			continue
 		}
 		f.add(Error, "SOURCE_LOCKED", u.Topic, "if that cluster is lost, run "+shellword.Command("hawser link release", u.Name)+" with the address of the source",

@@ -159,7 +159,11 @@ func (r *matchRound) run(ctx context.Context, part leaders.Led, open dial, login
 func (r *matchRound) compare(ctx context.Context, own log, remote source.Partition) (err error) {
 	f, p, at := &r.found, &r.prefix, own.Offsets()
 	if r.SkipsHistory {
-		p.Next = max(p.Next, min(at.LogStart, f.Target.End))
+		from := at.LogStart
+		if r.OfStandby && own.SourceStart() > from { // the source has deleted the one record before the seam, perhaps before it was mirrored
+			from++
+		}
+		p.Next = max(p.Next, min(from, f.Target.End))
 	}
 	if plant.On("continued-unread") {
 		p.Next = max(p.Next, f.Target.End-1)
