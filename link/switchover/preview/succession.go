@@ -83,19 +83,22 @@ func (m Move) Predecessor(ctx context.Context) (*Predecessor, error) {
 
 // forgetOpened ends the waiting deletions of the topics that a release has opened on the live Kafka, because applications may use those again.
 func (p *Predecessor) forgetOpened(ctx context.Context, live Side) error {
-	wasLocked := func(w meta.WaitingTopic) bool {
-		return w.Kafka == live.Link.RemoteClusterID && w.Locked && len(w.Lock) > 0
-	}
-	if p.Owners == nil || !slices.ContainsFunc(p.Owners.Waiting, wasLocked) {
+	isOnLive := func(w meta.WaitingTopic) bool { return w.Kafka == live.Link.RemoteClusterID }
+	if p.Owners == nil || !slices.ContainsFunc(p.Owners.Waiting, isOnLive) {
 		return nil
 	}
 	seen, err := live.Client.ACLs(ctx)
-	if err != nil {
+	if kafka.CodeOf(err) == kafka.SecurityDisabled {
+		return nil
+	} else if err != nil {
 		return fmt.Errorf("list the ACLs of the live Kafka: %w", err)
 	}
-	exists := aclplan.ACLSet(seen, true)
 	p.Owners.Waiting = slices.DeleteFunc(p.Owners.Waiting, func(w meta.WaitingTopic) bool {
-		return wasLocked(w) && !slices.ContainsFunc(stored.PlanACLs(w.Lock), func(a aclplan.ACL) bool { return exists[a] })
+		// The undo can have the record from before its lock was stored.
+		mayLock := func(a aclplan.ACL) bool {
+			return slices.Contains(stored.PlanACLs(w.Lock), a) || len(w.Lock) == 0 && a.Denies() && a.Resource == w.Name
+		}
+		return isOnLive(w) && !slices.ContainsFunc(seen, mayLock)
 	})
 	return nil
 }
