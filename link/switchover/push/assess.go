@@ -166,6 +166,7 @@ func (a *assessment) question(img *meta.Image, nowMs int64) writer.Surveyed {
 	}
 	kept := cmp.Or(img.Mirrors[a.topic.ID], &meta.Mirror{})
 	return writer.Surveyed{Target: meta.PushTarget{Name: rec.Target.Name, ID: t.ID, Partitions: t.Partitions}, Failback: rec.Failback, Known: known,
+		OfStandby: stored.PolicyOf(rec).Final,
 		Translate: a.asked == pushplan.TranslateOffsets, Compacted: compacted || compactedThere, Earlier: a.earlier, StoppedMs: a.facts.StoppedMs,
 		StoodBy: (stored.PolicyOf(rec).Standby || rec.Merged().Settled) && a.asked != pushplan.TranslateOffsets,
 		Keyed:   compacted || compactedThere || rec.Target.Name == "_schemas", ExpiredMs: expiredMs, Continued: rec.Merged().Continued,

@@ -233,7 +233,9 @@ func (s *surveyor) checkMatched() error {
 	v := s.both(min(max(matched.Local-checkedBelow, f.Start, f.Target.Start), f.Target.Stable), f.Target.Stable)
 	kept := keptIn(s.OnlyOnSource, s.OnlyOnTarget, s.partition)
 	v.Accept = func(kind compare.Mismatch, at kafka.Offset) bool {
-		return s.Compacted || at < s.log.Offsets().LogStart || kept.explains(kind, at)
+		start := s.log.Offsets().LogStart
+		wasPurged := s.OfStandby && at == start && at < s.log.SourceStart() // as in compare
+		return s.Compacted || at < start || wasPurged || kept.explains(kind, at)
 	}
 	found, err := v.Run()
 	if d := found.Difference("target"); found.Mismatch != 0 {
