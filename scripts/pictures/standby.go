@@ -87,7 +87,7 @@ func writeSteadily(ctx context.Context, topic string, perSecond int) {
 	lines, feed := io.Pipe()
 	var feeding sync.WaitGroup
 	feeding.Go(func() {
-		defer feed.Close()
+		defer func() { _ = feed.Close() }() // closing a pipe never fails
 		for backoff.Sleep(ctx, 100*time.Millisecond) {
 			var some strings.Builder
 			for range perSecond / 10 {

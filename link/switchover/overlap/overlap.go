@@ -191,7 +191,7 @@ func (w work) noteProblem(ctx context.Context, topic kafka.TopicID, failure erro
 	}
 	rec := w.Broker.Metadata.Image().Mirrors[topic]
 	if rec == nil || rec.Overlap == nil || rec.Overlap.Problem == text || ctx.Err() != nil {
-		return nil
+		return nil //nolint:nilerr // a failure that the end of the context has caused is no problem of the topic
 	}
 	return w.Broker.UpdateMirrors(ctx, []kafka.TopicID{topic}, func(_ *meta.Image, rec *meta.Mirror) bool {
 		if rec.Overlap == nil {

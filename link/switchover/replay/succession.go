@@ -50,7 +50,7 @@ type succession struct {
 // planSuccession sets r.next if the link is a pair that has failed over, and its old Kafka answers.
 func (r *repairRun) planSuccession(ctx context.Context) error {
 	if !stored.IsPair(r.link) || stored.StepOf(r.img, r.link.ID) != pushplan.StepHere || r.reachSource(ctx) != nil {
-		return nil // askStopped says that the source is down
+		return nil //nolint:nilerr // askStopped says that the source is down
 	}
 	old, err := r.Source(r.link.ID)
 	if err != nil {

@@ -284,7 +284,8 @@ func (j *screensJudge) sample(samples, name string, factor float64) *int64 {
 	}
 	number, err := strconv.ParseFloat(strings.Fields(rest)[0], 64)
 	j.must(err)
-	return new(int64(number * factor))
+	scaled := int64(number * factor)
+	return &scaled
 }
 
 func (j *screensJudge) judgeMetrics(rows []api.TopicRow) {
