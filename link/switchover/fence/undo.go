@@ -107,6 +107,12 @@ func (k *Keeper) writeUndo(ctx context.Context, at time.Time, access func() (map
 			if s.journal.Pair().Overrules(content.Pair) {
 				return cmp.Or(k.Pushes.EndPair(ctx, false), errOverruled)
 			}
+			// The last regular update may have failed, and a successor trusts the owners of the undo that names the switch (rule B9).
+			if content.Pair != nil && content.Pair.Live == content.Pair.Own {
+				if err := s.journal.Set(ctx, c.Target, k.Broker.Now(), undo.KeyOwners, undo.WithOwners(map[string]any{}, ownersOver(l))); err != nil {
+					return err
+				}
+			}
 			return s.journal.Set(ctx, c.Target, k.Broker.Now(), replaced, undo.Records(link, content))
 		})
 		if err != nil || access == nil {
@@ -118,6 +124,11 @@ func (k *Keeper) writeUndo(ctx context.Context, at time.Time, access func() (map
 		}
 		return k.changeUndo(ctx, c, name, func() error { return s.journal.Set(ctx, c.Target, k.Broker.Now(), undo.KeyAccess, records) })
 	})
+}
+
+// ownersOver takes the link to the standby of a pair.
+func ownersOver(l footprint.Link) meta.Owners {
+	return stored.OwnersOf(l.Image, stored.PairOver(l.Image, l.ID).ID)
 }
 
 func (k *Keeper) changeUndo(ctx context.Context, c connection, name string, do func() error) error {
@@ -150,7 +161,8 @@ func (k *Keeper) EndUndo(ctx context.Context, ending []*meta.Push) (ends bool, a
 			return k.deleteUndo(ctx, c, name)
 		}
 		k.undo.journal = undo.Journal{}
-		return undo.LeaveLive(ctx, c.Target, name, undo.Link{Name: stored.PairOver(l.Image, k.Link).Name, Pair: pair}, k.Broker.Now())
+		link := undo.Link{Name: stored.PairOver(l.Image, k.Link).Name, Pair: pair}
+		return undo.LeaveLive(ctx, c.Target, name, link, new(ownersOver(l)), k.Broker.Now())
 	})
 	if !k.noteUndo(k.Broker.Now(), err) {
 		return false, ""

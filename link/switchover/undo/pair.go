@@ -12,6 +12,7 @@ import (
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/footprint"
+	"github.com/hawserio/hawser/meta"
 )
 
 // Both Kafkas of a pair have an undo with the same name. That of the standby lists its copies and locks, and that of the live Kafka only says since
@@ -64,7 +65,8 @@ func lookUp(ctx context.Context, target source.Target, topic string) (id kafka.T
 }
 
 // LeaveLive removes all that a release would apply from the undo of a Kafka that has become live. A successor needs the rest.
-func LeaveLive(ctx context.Context, target source.Target, topic string, link Link, now time.Time) error {
+// owners replaces what the undo says about them. A release does not know them, and passes nil.
+func LeaveLive(ctx context.Context, target source.Target, topic string, link Link, owners *meta.Owners, now time.Time) error {
 	authority, err := ReadAuthority(ctx, target)
 	if err == nil {
 		err = target.DeleteACLs(ctx, denials(slices.Clone(authority.ACLs), topic))
@@ -78,6 +80,9 @@ func LeaveLive(ctx context.Context, target source.Target, topic string, link Lin
 	}
 	link.Version = Version
 	records := map[string]any{KeyLink: link}
+	if owners != nil {
+		return j.Set(ctx, target, now, "", WithOwners(records, *owners))
+	}
 	for key, value := range j.values {
 		if strings.HasPrefix(key, KeyOwners) && authority.vouches(topic, j.values) {
 			records[key] = json.RawMessage(value)

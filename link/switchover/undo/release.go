@@ -160,7 +160,7 @@ func (u Release) Finish(ctx context.Context, c Cluster) error {
 		return fmt.Errorf("the topics are unlocked, but some changes have failed: %w", incomplete)
 	}
 	// The undo of a pair stays, and says with a higher count that this Kafka is live (rule B6). If that fails, the marks suffice.
-	if u.Pair != nil && LeaveLive(ctx, c, u.Topic, Link{Name: u.Name, Pair: u.Pair.Released()}, time.Now()) == nil {
+	if u.Pair != nil && LeaveLive(ctx, c, u.Topic, Link{Name: u.Name, Pair: u.Pair.Released()}, nil, time.Now()) == nil {
 		return nil
 	}
 	return Drop(ctx, c, u.Topic, time.Now())
