@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -18,6 +19,7 @@ import (
 	"github.com/hawserio/hawser/link/state/compare"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/pushplan"
+	"github.com/hawserio/hawser/meta"
 )
 
 // Before a move continues a topic that no record knows, the leaders compare all of it (rule F31). They only read.
@@ -160,7 +162,7 @@ func (r *matchRound) compare(ctx context.Context, own log, remote source.Partiti
 	f, p, at := &r.found, &r.prefix, own.Offsets()
 	if r.SkipsHistory {
 		from := at.LogStart
-		if r.OfStandby && own.SourceStart() > from { // the source has deleted the one record before the seam, perhaps before it was mirrored
+		if r.OfStandby && wasPurged(own, from) { // the one record before the seam
 			from++
 		}
 		p.Next = max(p.Next, min(from, f.Target.End))
@@ -205,6 +207,12 @@ func (r *matchRound) compare(ctx context.Context, own log, remote source.Partiti
 	return err
 }
 
+// wasPurged reports whether the source has deleted an offset, perhaps before it was mirrored. A restart forgets the log start of the source, but
+// the gap that such a deletion has left here is stored.
+func wasPurged(own log, at kafka.Offset) bool {
+	return at < own.SourceStart() || slices.ContainsFunc(own.Entry().Jumps, func(j meta.Jump) bool { return j.From <= at && at < j.To })
+}
+
 const endsLater = "the target ends at offset %d, and the source at %d"
 
 var flawTexts = map[compare.Flaw]string{
@@ -234,8 +242,8 @@ func (s *surveyor) checkMatched() error {
 	kept := keptIn(s.OnlyOnSource, s.OnlyOnTarget, s.partition)
 	v.Accept = func(kind compare.Mismatch, at kafka.Offset) bool {
 		start := s.log.Offsets().LogStart
-		wasPurged := s.OfStandby && at == start && at < s.log.SourceStart() // as in compare
-		return s.Compacted || at < start || wasPurged || kept.explains(kind, at)
+		isSkipped := s.OfStandby && at == start && wasPurged(s.log, at) // as in compare
+		return s.Compacted || at < start || isSkipped || kept.explains(kind, at)
 	}
 	found, err := v.Run()
 	if d := found.Difference("target"); found.Mismatch != 0 {
