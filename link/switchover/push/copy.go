@@ -59,6 +59,7 @@ func (r *copier) copy(ctx context.Context, target source.Target, jobs []*job) ([
 	r.stager.stageEarly(ctx, writing)
 	inRound := where(writing, func(j *job) bool { return j.fillStep().Writes() })
 	r.noteMirrored(ctx, inRound)
+	r.notePartial(inRound)
 	caughtUp, err := r.round(ctx, target, inRound, isCaughtUp)
 	if err != nil {
 		return nil, err

@@ -35,6 +35,9 @@ type reading struct {
 	// The mirror topic of a move has all records that the source had at mirroredAt. oldestAt is the timestamp of the oldest one that the target
 	// lacks, and is read only after a restart (lag_source.go).
 	mirroredAt, oldestAt time.Time
+	// isPartial says that the push continues a standby, and that its mirror topic has never had all records of the source. The standby can then
+	// lack old records, although it has all of this cluster's.
+	isPartial bool
 	// openSince has the partitions with an open transaction (pair_state.go).
 	openSince map[int32]time.Time
 }
@@ -97,7 +100,7 @@ func (rd reading) addTo(info *Info) {
 	info.MeasuredMs = rd.at.UnixMilli()
 	info.history = rd.history
 	info.Throttle = throttleText(rd.parts, info.Failback)
-	info.KeepsUp = info.KeepsUp && !rd.fellBehind
+	info.KeepsUp = info.KeepsUp && !rd.fellBehind && !rd.isPartial
 	for i := range info.Partitions {
 		part := &info.Partitions[i]
 		now := rd.parts[part.Partition]

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/writer"
 )
 
@@ -22,6 +23,7 @@ type pursuit struct {
 func (rd reading) next(parts map[int32]writer.Progress, at time.Time) reading {
 	p := rd.pursuit
 	switch {
+	case rd.isPartial: // reaching these log ends says nothing about the source
 	case len(parts) > 0 && hasReached(parts, parts):
 		p = pursuit{reachedAt: at, covers: rd.mirroredAt}
 	case len(p.goal) == 0:
@@ -30,7 +32,16 @@ func (rd reading) next(parts map[int32]writer.Progress, at time.Time) reading {
 		p = pursuit{reachedAt: p.goalAt, covers: p.goalCovers, goal: parts, goalAt: at, goalCovers: rd.mirroredAt}
 	}
 	return reading{parts: parts, at: at, pursuit: p, history: rd.history.with(parts, at), mirroredAt: rd.mirroredAt, oldestAt: rd.oldestAt,
-		openSince: rd.nextOpenSince(parts, at)}
+		isPartial: rd.isPartial, openSince: rd.nextOpenSince(parts, at)}
+}
+
+// notePartial must follow noteMirrored, and come before the round that it is for.
+func (r *tracker) notePartial(jobs []*job) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, j := range jobs {
+		j.live.shown.isPartial = stored.ContinuesStandby(j.Push) && !j.live.first.mirrored
+	}
 }
 
 func hasReached(parts, goal map[int32]writer.Progress) bool {
