@@ -139,7 +139,7 @@ func TestFollowACommand(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, command := range []string{"move", "failover", "failback", "repair"} {
+	for _, command := range []string{"standby", "move", "failover", "failback", "repair"} {
 		_, section, _ := strings.Cut(string(page), "## Follow a "+command)
 		section, _, _ = strings.Cut(section, "\n## ")
 		t.Run(command, func(t *testing.T) { followWay(t, section) })
