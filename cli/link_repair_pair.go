@@ -20,7 +20,8 @@ func hasKafkaStandby(ctx context.Context, c *client.Client, link string) bool {
 // showStandby follows a repair that has confirmed the reversal, or has ended a choice for which that may wait.
 func (r *repairRun) showStandby(ctx context.Context, done api.Repair) error {
 	confirms := slices.ContainsFunc(done.Lines, func(line api.PlanLine) bool { return line.Verb == "Then" })
-	if r.dryRun || len(done.Lines) == 0 || !confirms && !r.decides() || !hasKafkaStandby(ctx, r.c, r.link) {
+	mayStartReversal := len(done.Lines) > 0 && (confirms || r.decides())
+	if r.dryRun || !mayStartReversal || !hasKafkaStandby(ctx, r.c, r.link) {
 		return nil
 	}
 	run := &switchRun{app: r.app, c: r.c, link: r.link}

@@ -23,7 +23,9 @@ func checkPairEnds(img *meta.Image, link *meta.Link, force bool) error {
 	step := stored.StepOf(img, link.ID)
 	const ifLost = " If a Kafka is gone for good, first run '%s'."
 	withoutTarget := shellword.Command("hawser link update", link.Name, "--remove", config.TargetLink)
-	if !force && len(stored.Predecessors(img, link.ID)) > 0 || stored.IsPair(link) && reversal.Opens(img, link, link.RemoteClusterID) {
+	hasOldLinks := len(stored.Predecessors(img, link.ID)) > 0
+	opensLiveKafka := stored.IsPair(link) && reversal.Opens(img, link, link.RemoteClusterID)
+	if hasOldLinks && !force || opensLiveKafka {
 		return &Error{Kind: InUse, Text: fmt.Sprintf("Cluster link '%s' cannot be deleted yet, because hawser is still reversing it.", link.Name),
 			Hint: fmt.Sprintf("Follow '%s'."+ifLost+" Then use --with-live-mirrors.", shellword.Command("hawser link status", link.Name), withoutTarget)}
 	}
@@ -46,7 +48,8 @@ func checkPairEnds(img *meta.Image, link *meta.Link, force bool) error {
 func (d deletion) openWaiting(ctx context.Context, force bool) error {
 	img := d.ls.env.Metadata.Image()
 	keepsTopics := slices.ContainsFunc(stored.Mirrors(img, d.link.ID), func(m stored.Mirror) bool { return m.State.Live() })
-	if len(stored.OwnersOf(img, d.link.ID).Waiting) == 0 || stored.PairEnd(d.link) != "" || keepsTopics && !force {
+	willBeRefused := keepsTopics && !force
+	if len(stored.OwnersOf(img, d.link.ID).Waiting) == 0 || stored.PairEnd(d.link) != "" || willBeRefused {
 		return nil
 	}
 	err := d.ls.env.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
@@ -79,7 +82,8 @@ func fencesOldKafka(link *meta.Link) error {
 // before the deletion. A Kafka that does not answer keeps its undo, and so does each one of a pair that another hawser has taken over.
 func (d deletion) dropUndos(ctx context.Context, img *meta.Image) {
 	pair := d.link.Pair
-	if pair == nil || pair.Count == 0 || stored.PairEnd(d.link) != "" || stored.IsHidden(d.link) {
+	hasSwitched := pair != nil && pair.Count != 0
+	if !hasSwitched || stored.PairEnd(d.link) != "" || stored.IsHidden(d.link) {
 		return
 	}
 	for _, link := range []*meta.Link{d.link, stored.TargetOf(img, d.link.ID)} {

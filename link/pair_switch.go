@@ -82,7 +82,11 @@ func refuseReturn(pair *meta.Link) error {
 
 // checkFailbackOptions refuses the options that only the failback of a pair has. rq can be nil.
 func checkFailbackOptions(link *meta.Link, rq *api.FailbackRequest) error {
-	if rq == nil || stored.IsPair(link) || rq.Mode != api.Emergency && rq.MaxRPOMs == nil && rq.MaxPauseMs == 0 && !rq.NoFence {
+	if rq == nil || stored.IsPair(link) {
+		return nil
+	}
+	hasOptionOfSwitch := rq.Mode == api.Emergency || rq.MaxRPOMs != nil || rq.MaxPauseMs != 0 || rq.NoFence
+	if !hasOptionOfSwitch {
 		return nil
 	}
 	return badRequest("Cluster link '%s' has no Kafka as its standby, so its failback copies first, and loses nothing. Leave out --accept-loss, "+
