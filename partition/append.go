@@ -186,7 +186,7 @@ func (p *Partition) nextEpoch(now meta.Partition) (meta.Partition, error) {
 }
 
 // guard belongs to an append whose transaction is being confirmed. A marker that arrives between the confirmation and the append
-// breaks the guard, because the confirmed transaction has ended.
+// breaks the guard, because the confirmed transaction may have ended.
 type guard struct {
 	holders int
 	broken  bool
@@ -257,7 +257,9 @@ func (p *Partition) appendOwn(b batch.Batch, g *guard) (Appended, error) {
 		return Appended{}, err
 	}
 	if b.IsTransactional() && (g == nil || g.broken) && !p.derived.hasOpen(b.ProducerID(), b.ProducerEpoch()) {
-		return Appended{}, kafka.Errorf(kafka.InvalidTxnState, "Partition %s: the transaction of producer %d has ended.",
+		// The marker may be that of the previous transaction, for example if the coordinator has moved. Only a new confirmation can tell, so
+		// the producer must retry.
+		return Appended{}, kafka.Errorf(kafka.NotEnoughReplicas, "Partition %s: a transaction of producer %d has just ended. Send the batch again.",
 			p.name, b.ProducerID())
 	}
 	end, entry := p.end(), p.Entry()

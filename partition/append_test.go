@@ -207,12 +207,12 @@ func TestTransactionalBatchNeedsConfirmation(t *testing.T) {
 	wantCode(t, err, kafka.InvalidTxnState)
 	_, err = p.Append(t.Context(), build(), func(kafka.ProducerID, int16) error { return kafka.InvalidProducerIDMapping })
 	wantCode(t, err, kafka.InvalidProducerIDMapping)
-	// The transaction ends after the coordinator has confirmed it and before the append.
+	// A marker arrives while the coordinator is asked. It may end this transaction or the previous one, so the error must allow a retry.
 	_, err = p.Append(t.Context(), build(), func(kafka.ProducerID, int16) error {
 		_, err := p.AppendMarker(t.Context(), id, 0, batch.Abort, 0)
 		return err
 	})
-	wantCode(t, err, kafka.InvalidTxnState)
+	wantCode(t, err, kafka.NotEnoughReplicas)
 	wantOffsets(t, p, 0, 0, 0, 0)
 	if len(p.guards) != 0 {
 		t.Errorf("%d guards are left", len(p.guards))

@@ -48,6 +48,9 @@ func TestCluster_RollingUpgrade(t *testing.T) {
 	watchers.stop()
 	sent := events.stop()
 	events.check(readCommitted(t, c.all.Kafka, "events", partitions))
+	if t.Failed() {
+		return // a transaction that has failed is still open, and a consumer would wait until it times out
+	}
 	checkPairs(t, readCommitted(t, c.all.Kafka, "pairs", 2), apps.pairs, nil)
 	t.Logf("%d records, longest wait %v; %d transactions; %d commits", sent, events.longest, len(apps.pairs), apps.commits.Load())
 }
