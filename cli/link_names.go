@@ -1,9 +1,11 @@
 package cli
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -55,16 +57,38 @@ func (f *nameFlags) into(set map[string]string) error {
 		if len(feature.names) == 0 {
 			continue
 		}
-		if set[feature.enable] != "" || set[feature.key] != "" {
-			return fmt.Errorf("%s sets %s and %s. Do not set them with --config as well", feature.flag, feature.enable, feature.key)
-		}
 		filters, err := nameFilters(feature.names)
 		if err != nil {
 			return fmt.Errorf("%s: %w", feature.flag, err)
 		}
+		if fewer := narrowFilters(set[feature.key], feature.list, filters); fewer != "" {
+			set[feature.key] = fewer
+			continue
+		}
+		if set[feature.enable] != "" || set[feature.key] != "" {
+			return fmt.Errorf("%s sets %s and %s. Do not set them with --config as well", feature.flag, feature.enable, feature.key)
+		}
 		maps.Copy(set, map[string]string{feature.enable: "true", feature.key: filterJSON(feature.list, filters)})
 	}
 	return nil
+}
+
+// narrowFilters is for a command that has its filters as JSON, as those of 'hawser link import' do, and gets a flag such as '*,!heartbeats' on the
+// advice of a refusal. It adds the exclusions to the given filters. It returns "" if the flag does anything else, or if there are no such filters.
+func narrowFilters(given, list string, flag []nameFilter) string {
+	exclusions := slices.DeleteFunc(slices.Clone(flag), func(f nameFilter) bool { return f == nameFilter{"*", "LITERAL", includes} })
+	onlyExcludes := len(exclusions) > 0 && !slices.ContainsFunc(exclusions, func(f nameFilter) bool { return f.kind == includes })
+	var lists map[string][]json.RawMessage
+	var more []json.RawMessage
+	if !onlyExcludes || json.Unmarshal([]byte(given), &lists) != nil || len(lists[list]) == 0 {
+		return ""
+	}
+	if json.Unmarshal([]byte(filterList(exclusions)), &more) != nil {
+		return ""
+	}
+	lists[list] = append(lists[list], more...)
+	text, _ := json.Marshal(lists) // each part has just been read as JSON
+	return string(text)
 }
 
 func nameFilters(names []string) ([]nameFilter, error) {
