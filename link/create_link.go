@@ -49,10 +49,7 @@ func (ls *Links) Create(ctx context.Context, spec CreateSpec) (Info, error) {
 		return Info{}, err
 	}
 	if stored.IsPair(made.rec) && (spec.Validate || spec.PlanMove) {
-		if img, err = ls.succeed(ctx, img, all); err != nil {
-			return Info{}, err
-		}
-		if err := ls.refuseOwnTopics(ctx, img, made.rec); err != nil {
+		if img, all, err = ls.preparePair(ctx, img, all); err != nil {
 			return Info{}, err
 		}
 	}
@@ -110,6 +107,8 @@ func ofTarget(err error) error {
 type newLink struct {
 	rec *meta.Link
 	agreed
+	// replaces is a stored link with the same name, or nil.
+	replaces *meta.Link
 }
 
 func (ls *Links) draft(ctx context.Context, spec CreateSpec) (*newLink, error) {
@@ -153,7 +152,7 @@ func (ls *Links) draft(ctx context.Context, spec CreateSpec) (*newLink, error) {
 		(deal.hasSchemas || seems && !deal.asked) {
 		deal.warnings = append(deal.warnings, schemasWarning(rec))
 	}
-	return &newLink{rec, deal}, nil
+	return &newLink{rec: rec, agreed: deal}, nil
 }
 
 func schemasWarning(link *meta.Link) string {
@@ -191,10 +190,11 @@ func (ls *Links) storeNew(ctx context.Context, all []*newLink) error {
 	}
 	err := ls.env.Metadata.Update(ctx, func(img *meta.Image) (changes []meta.Change, _ error) {
 		for _, one := range all {
-			if err := free(img, one.rec.Name, one.rec.ID, settings.PrefixOf(one.rec.Configs)); err != nil {
+			room, err := one.makeRoom(img)
+			if err != nil {
 				return nil, err
 			}
-			changes = append(changes, meta.PutLink(one.rec))
+			changes = append(append(changes, room...), meta.PutLink(one.rec))
 		}
 		if len(all) > 1 {
 			return changes, nil
@@ -206,7 +206,7 @@ func (ls *Links) storeNew(ctx context.Context, all []*newLink) error {
 	}
 	for _, one := range all {
 		ls.env.Events.Emit(event.LinkCreated{Link: one.rec.Name, ID: one.rec.ID.String(), Mode: settings.ModeOf(one.rec.Configs),
-			RemoteClusterID: one.remote})
+			RemoteClusterID: one.rec.RemoteClusterID})
 	}
 	return nil
 }

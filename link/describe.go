@@ -1,6 +1,7 @@
 package link
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -81,7 +82,7 @@ func (ls *Links) info(img *meta.Image, rec *meta.Link, h *heard) Info {
 	}
 	info.State = health.State.String()
 	if health.Problem.Code != "" && health.State != mirror.LinkActive {
-		info.Err, info.ErrText = health.Problem.Code, health.Problem.Text
+		info.Err, info.ErrText = health.Problem.Code, withSwapHint(health.Problem.Text, img, rec)
 	}
 	info.Waiting, info.Lent = r.remote.ReverseConnections()
 	tasks := r.tasks.Infos()
@@ -99,6 +100,16 @@ func (ls *Links) info(img *meta.Image, rec *meta.Link, h *heard) Info {
 		}
 	}
 	return info
+}
+
+// withSwapHint completes the error of a link whose pair is reversed. The user sees it beside the typed address, which is that of the other Kafka.
+func withSwapHint(text string, img *meta.Image, rec *meta.Link) string {
+	other := settings.Connecting(img, rec)
+	if other == rec {
+		return text
+	}
+	return fmt.Sprintf("%s. Since the failover, link '%s' uses the address and login of link '%s', so make any change to them there.",
+		strings.TrimSuffix(text, "."), rec.Name, other.Name)
 }
 
 func coded(problems []mirror.Problem) []Coded {

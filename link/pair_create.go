@@ -3,6 +3,7 @@ package link
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -36,10 +37,9 @@ func (ls *Links) withBothKafkas(ctx context.Context, img *meta.Image, link, targ
 	return do(ctx, preview.Move{Image: img, From: preview.Side{Link: link, Settings: set, Client: from}, To: preview.Side{Link: target, Client: to}})
 }
 
-// succeed lets the two new links of a pair take over from an earlier hawser, if the Kafkas have its undo (rule B6). It changes their records,
-// and returns the image with the new target.
-func (ls *Links) succeed(ctx context.Context, img *meta.Image, all []*newLink) (*meta.Image, error) {
-	made := all[0]
+// succeed lets a new pair take over from an earlier hawser, if the Kafkas have its undo (rule B6). It changes the record of the link, and returns
+// the record that its target must get. That is nil if there is nothing to take over.
+func (ls *Links) succeed(ctx context.Context, img *meta.Image, made *newLink) (successor *meta.Link, _ error) {
 	target := new(*img.Links[img.LinkIDs[stored.TargetName(made.rec)]])
 	var refusal error
 	err := ls.withBothKafkas(ctx, img, made.rec, target, func(ctx context.Context, both preview.Move) error {
@@ -51,9 +51,7 @@ func (ls *Links) succeed(ctx context.Context, img *meta.Image, all []*newLink) (
 			refusal = standsByForAnother(made.rec.Name, earlier.Orphan)
 			return nil
 		}
-		if len(all) == 1 {
-			refusal = badRequest("The link was not created, because the Kafkas have the undo of an earlier link with this name. To take over from it, "+
-				"delete the link '%s', and give its connection to this command with --target-bootstrap-server.", target.Name)
+		if refusal = checkUnused(img, target); refusal != nil {
 			return nil
 		}
 		if earlier.TargetIsLive {
@@ -72,18 +70,61 @@ func (ls *Links) succeed(ctx context.Context, img *meta.Image, all []*newLink) (
 			made.warnings = append(made.warnings, fmt.Sprintf("The last switch has left these topics locked on %s: %s. To open them, run '%s'.", live,
 				some(earlier.Locked), release))
 		}
-		target.Owners = earlier.Owners
+		target.Owners, successor = earlier.Owners, target
 		made.rec.Pair, err = both.Succeed(ctx, earlier, ls.broker.NewID(), fence.UndoName(ls.broker.NewID()))
 		return err
 	})
 	if err != nil {
 		return nil, unreachable("read what an earlier hawser may have left", err)
 	}
-	if refusal != nil || len(all) == 1 {
-		return img, refusal
+	return successor, refusal
+}
+
+// preparePair returns the links to store for a new pair, and an image that has its target.
+//
+// A YAML file, Terraform and the operator create the link to the target first. A takeover can give that link the connection to the other Kafka, but
+// a stored link never gets another cluster. So a new link with the same name takes its place.
+func (ls *Links) preparePair(ctx context.Context, img *meta.Image, all []*newLink) (*meta.Image, []*newLink, error) {
+	made := all[0]
+	target, err := ls.succeed(ctx, img, made)
+	if err != nil {
+		return nil, nil, err
 	}
-	all[1].rec = target
-	return img.With([]meta.Change{meta.PutLink(target)})
+	if target != nil {
+		if len(all) == 1 {
+			all = append(all, &newLink{replaces: img.Links[target.ID]})
+			target = &meta.Link{ID: ls.broker.NewID(), Name: target.Name, RemoteClusterID: target.RemoteClusterID, Configs: target.Configs,
+				Secrets: target.Secrets, CreatedMs: made.rec.CreatedMs, PausedMs: target.PausedMs, Owners: target.Owners}
+		}
+		all[1].rec = target
+		if img, err = img.With([]meta.Change{meta.PutLink(target)}); err != nil {
+			return nil, nil, internal("check the target", err)
+		}
+	}
+	return img, all, ls.refuseOwnTopics(ctx, img, made.rec)
+}
+
+// checkUnused refuses a takeover over a link that has written to its Kafka, because the new link would not know what that one has left there.
+func checkUnused(img *meta.Image, target *meta.Link) error {
+	hasWritten := len(stored.PushesOver(img, target.ID))+len(target.PushedACLs)+len(target.PushedQuotas) > 0
+	if !hasWritten && stored.MoveOver(img, target.ID) == nil {
+		return nil
+	}
+	return badRequest("The link was not created, because the Kafkas have the undo of an earlier link with this name. To take over from it, the link "+
+		"needs a target that has not been used. Delete the link '%s', create it again, and repeat this.", target.Name)
+}
+
+// makeRoom checks that the name of a new link is free, or returns the changes that delete the link which it replaces.
+func (l *newLink) makeRoom(img *meta.Image) ([]meta.Change, error) {
+	old := l.replaces
+	if old == nil {
+		return nil, free(img, l.rec.Name, l.rec.ID, settings.PrefixOf(l.rec.Configs))
+	}
+	now := img.Links[old.ID]
+	if now == nil || !maps.Equal(settings.All(now), settings.All(old)) {
+		return nil, badRequest("The link was not created, because the link '%s' was changed meanwhile. Try again.", old.Name)
+	}
+	return []meta.Change{readiness.Forget(old.ID), meta.DeleteLink(old.ID, old.Name)}, checkUnused(img, now)
 }
 
 func releaseCommand(name string, of *meta.Link) string {

@@ -13,6 +13,9 @@ import (
 
 // PreviewMove is the dry run of a step that begins a move.
 func PreviewMove(ctx context.Context, c *client.Client, step manifest.Step) (*api.MovePlan, error) {
+	if err := checkKeepsMove(ctx, c, step); err != nil {
+		return nil, err
+	}
 	switch {
 	case step.Action == manifest.CreateIt:
 		link := client.NewLink{Name: step.Name, Body: linkRequest(step.Link)}
@@ -27,9 +30,6 @@ func PreviewMove(ctx context.Context, c *client.Client, step manifest.Step) (*ap
 	case step.NewTarget != nil:
 		return nil, manifest.Impossible("its target does not exist yet, so the cost of the move is unknown. First apply a file that has the link " +
 			step.NewTarget.Name + ", but no target.link")
-	}
-	if err := checkKeepsMove(ctx, c, step); err != nil {
-		return nil, err
 	}
 	plan, err := c.PlanMove(ctx, step.Name, manifest.Alterations(withSecrets(step)))
 	return &plan, err

@@ -63,7 +63,11 @@ func PutTyped(img *meta.Image, typed *meta.Link) []meta.Change {
 	if other == own {
 		return []meta.Change{meta.PutLink(typed)}
 	}
-	next := WithConnectionOf(typed, own)
-	next.Swapped = next.Swapped && stored.TargetName(next) == stored.TargetName(own) // without that target, it simply mirrors the live Kafka
-	return []meta.Change{meta.PutLink(next), meta.PutLink(WithConnectionOf(other, typed))}
+	next, nextOther := WithConnectionOf(typed, own), WithConnectionOf(other, typed)
+	if next.Swapped && stored.TargetName(next) != stored.TargetName(own) {
+		// Without that target, the link simply mirrors the live Kafka. The other link keeps a connection that nobody has typed for it, so it must not
+		// outlive this one.
+		next.Swapped, nextOther.CreatedWith = false, next.ID
+	}
+	return []meta.Change{meta.PutLink(next), meta.PutLink(nextOther)}
 }
