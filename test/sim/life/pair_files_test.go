@@ -132,3 +132,25 @@ func TestAFileStartsNoEmergencyInEitherDirection(t *testing.T) {
 		}
 	})
 }
+
+// Hawser keeps copies of its own for a waiting deletion, an outage and an overlap. An export must neither differ from them, nor delete them.
+func TestAnExportOfAPairIsNoDriftInAnyState(t *testing.T) {
+	t.Parallel()
+	simulate(t, 0, func(w *world) {
+		p := declarePair(w)
+		w.script("kafka create drafts 1", "kafka create stock 1 cleanup.policy=compact", "kafka write drafts d=1", "kafka write stock s=1", "pass 40s")
+		for _, lines := range [][]string{
+			{"kafka delete drafts"},
+			{"hawser link failover prod --yes"},
+			{"stop", "target write stock s=2", "target down", "start"},
+			{"hawser link failback prod --yes", "kafka write stock s=3"},
+			{"target up"},
+			{"hawser link repair prod --advised --yes"},
+			{"hawser link repair prod --discard stock --yes", "pass 1m"},
+		} {
+			w.script(append(lines, "pass 30s")...)
+			p.expectNoDrift("testdata/pair.yaml", p.save(w.do("hawser export")))
+		}
+		p.expectLive(api.LiveSource)
+	})
+}
