@@ -29,9 +29,11 @@ import (
 )
 
 const (
-	// every is the shortest time between the beginnings of two cuts. After a slow cut, the link rests restFactor times as long as that took.
+	// every is the shortest time between the beginnings of two cuts. After slow cuts, the link rests restFactor times as long as the fastest of
+	// the last restCuts took. A single cut can be slow only because the broker was busy, and the standby must not wait nine times as long for that.
 	every      = time.Second
 	restFactor = 9
+	restCuts   = 3
 	// logWait is how long transactions wait for the copy of an internal topic. A source creates those when they are first used, so a missing one
 	// means only after some time that the source hides it.
 	logWait = 10 * time.Second
@@ -75,6 +77,7 @@ func (c *Cutter) Last() (*Cut, error) {
 // Run makes cuts until ctx ends. It only waits while the link does not lead to a standby.
 func (c *Cutter) Run(ctx context.Context) {
 	defer c.keep(nil, nil)
+	var recent pace
 	for ctx.Err() == nil {
 		c.awaitPair(ctx)
 		began := c.Broker.Now()
@@ -91,8 +94,16 @@ func (c *Cutter) Run(ctx context.Context) {
 			c.Wake()
 			c.Broker.Logger.Debug("made a cut for a standby", "link_id", c.Target.String(), "took", took)
 		}
-		backoff.Sleep(ctx, max(every-took, min(restFactor*took, rewind.PlanMax)))
+		backoff.Sleep(ctx, recent.restAfter(took))
 	}
+}
+
+// pace has the times of the last cuts, the oldest first.
+type pace []time.Duration
+
+func (p *pace) restAfter(took time.Duration) time.Duration {
+	*p = append((*p)[max(len(*p)+1-restCuts, 0):], took)
+	return max(every-took, min(restFactor*slices.Min(*p), rewind.PlanMax))
 }
 
 // awaitPair returns when a pair names the link as its target, or when ctx ends.
