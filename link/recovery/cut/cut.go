@@ -31,12 +31,17 @@ type Consumed struct {
 	Offset    kafka.Offset
 }
 
+// Gap is a range of offsets that the source has deleted before they were mirrored. To is exclusive.
+type Gap struct{ From, To kafka.Offset }
+
 // Log is the last part of a partition. Partitions have the names that they have on the source.
 type Log struct {
 	End  kafka.Offset // exclusive
 	Runs []Run        // those of each producer are in order
 	// Whole says that the runs are all that the partition ever had. Lost says that the source has deleted some before they were mirrored.
 	Whole, Lost bool
+	// Gaps has the offsets of those, in rising order. An older broker reports only Lost.
+	Gaps []Gap `json:",omitempty"`
 	// AtSeam says that the runs begin where a standby ended. It has the earlier transactions, however recent they are.
 	AtSeam bool `json:"-"`
 	// AheadMs is the time up to which the partition was mirrored, if that went on for more than HealthyMs after the slowest one. Otherwise it is 0.
@@ -56,6 +61,8 @@ type State struct {
 	OwnEpoch   bool                   `json:"v,omitempty"`
 	Partitions []kafka.TopicPartition `json:"l,omitempty"` // of a PrepareCommit
 	AfterGap   bool                   `json:"g,omitempty"` // compaction has removed the records before it
+	// Overtaken says that all logs have caught up with the source since this record was mirrored.
+	Overtaken bool `json:"o,omitempty"`
 }
 
 // Facts is what a cut is decided by. Times are in Unix ms, by the clocks of the source.
@@ -112,12 +119,15 @@ type transaction struct {
 	partitions []kafka.TopicPartition
 	unknown    bool
 	runs       map[kafka.TopicPartition]*Run
-	settled    bool // the logs have all its markers, but some may be before their runs
-	dropped    bool
-	torn       bool                 // it cannot be whole, whatever is removed for others
-	excused    bool                 // it stays although it is torn
-	kept       bool                 // it stays in any case, because a standby has it
-	cause      kafka.TopicPartition // of a dropped one, as in Part.WaitsFor
+	// purged has the partitions in which its marker is in a gap, with the end of that gap.
+	purged    map[kafka.TopicPartition]kafka.Offset
+	settled   bool // the logs have all its markers, but some may be before their runs
+	overtaken bool // no further marker of it can arrive, although it may be too recent to be settled
+	dropped   bool
+	torn      bool                 // it cannot be whole, whatever is removed for others
+	excused   bool                 // it stays although it is torn
+	kept      bool                 // it stays in any case, because a standby has it
+	cause     kafka.TopicPartition // of a dropped one, as in Part.WaitsFor
 }
 
 // deciding is a decision that is being made.
@@ -130,6 +140,8 @@ type deciding struct {
 	to, undone, open map[kafka.TopicPartition]kafka.Offset
 	undoneMs         map[kafka.TopicPartition]int64                // when the first dropped transaction was prepared
 	causes           map[kafka.TopicPartition]kafka.TopicPartition // of that transaction
+	// consumed has the highest offsets that the transactions which stay so far have committed, for the logs with gaps.
+	consumed map[kafka.TopicPartition]kafka.Offset
 }
 
 // Decide returns the highest cut that tears no transaction, except for those in Cut.Torn.
@@ -147,7 +159,7 @@ func Decide(f Facts) Cut {
 		d.match(tp, log)
 	}
 	d.order()
-	d.passSeams()
+	d.passMissing()
 	d.keepPushed()
 	c := Cut{Parts: make(map[kafka.TopicPartition]Part, len(f.Logs))}
 	unproven := maps.Clone(d.unproven)
@@ -197,11 +209,13 @@ func (d *deciding) reset() {
 	for t := range d.transactions {
 		t.dropped = false
 	}
+	d.findConsumed()
 }
 
 func (d *deciding) dropAll() (dropped int) {
 	for n := d.dropSome(); n > 0; n = d.dropSome() {
 		dropped += n
+		d.findConsumed()
 		if plant.On("cut-in-one-round") {
 			break
 		}
@@ -233,7 +247,7 @@ func (d *deciding) dropSome() (dropped int) {
 }
 
 func (d *deciding) canStay(t *transaction) bool {
-	unknown, lacksMarker := t.unknown, len(t.runs) < len(t.partitions)
+	unknown, lacksMarker := t.unknown, d.firstAwaited(t) >= 0
 	if plant.On("cut-keeps-unknown-transaction") {
 		unknown = false
 	}

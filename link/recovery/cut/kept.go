@@ -9,20 +9,6 @@ import (
 // A standby that is a Kafka cannot take a record back. Usually, it has only records that each later cut keeps. But while a partition was left
 // out of the cuts, the standby may have got one half of a transaction. Such a transaction stays, and the cut names it as torn (rule B1).
 
-// passSeams finds the markers that are before a seam, and so on the standby. A log that has the marker of a later transaction of their ID cannot
-// get them any more.
-func (d *deciding) passSeams() {
-	for _, list := range d.byID {
-		passed := map[kafka.TopicPartition]bool{}
-		for _, t := range slices.Backward(list) {
-			t.partitions = slices.DeleteFunc(t.partitions, func(tp kafka.TopicPartition) bool { return passed[tp] && t.runs[tp] == nil })
-			for tp := range t.runs {
-				passed[tp] = d.Logs[tp].AtSeam
-			}
-		}
-	}
-}
-
 // keepPushed marks the transactions of which the standby has a record, and the earlier ones of their IDs, on which those build.
 func (d *deciding) keepPushed() {
 	for _, list := range d.byID {
@@ -62,11 +48,14 @@ func (d *deciding) causeOf(t *transaction) kafka.TopicPartition {
 	if t.unknown {
 		return kafka.TopicPartition{Topic: kafka.TransactionStateTopic, Partition: -1}
 	}
-	if i := slices.IndexFunc(t.partitions, func(tp kafka.TopicPartition) bool { return t.runs[tp] == nil }); i >= 0 {
+	if i := d.firstAwaited(t); i >= 0 {
 		return t.partitions[i]
 	}
 	for _, tp := range t.partitions {
 		r := t.runs[tp]
+		if r == nil {
+			continue
+		}
 		if r.First < r.Next && r.Next > d.to[tp] {
 			return d.causes[tp]
 		}

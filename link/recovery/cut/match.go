@@ -36,7 +36,7 @@ func (d *deciding) readStates() {
 			d.unproven[s.ID] = true
 		}
 		if t := prepared[s.ID]; t != nil && (!s.Prepares || s.Producer != t.producer) {
-			t.closedMs, t.settled = s.AtMs, s.AtMs < d.SettledMs
+			t.closedMs, t.settled, t.overtaken = s.AtMs, s.AtMs < d.SettledMs, s.Overtaken
 			delete(prepared, s.ID)
 		}
 		p := d.producers[s.Producer]
@@ -78,7 +78,7 @@ func (d *deciding) match(tp kafka.TopicPartition, log Log) {
 		}
 	}
 	for who, runs := range markers {
-		pairing{d, d.producers[who.producer], tp, commits[who], log.Whole && !log.AtSeam, false}.pair(runs)
+		pairing{deciding: d, producer: d.producers[who.producer], tp: tp, commits: commits[who], whole: log.Whole && !log.AtSeam}.pairAll(runs)
 	}
 }
 
@@ -91,6 +91,35 @@ type pairing struct {
 	whole    bool
 	// recentBefore says that the marker of any closed transaction can be before the runs, even if that is not settled.
 	recentBefore bool
+	// gapAfter says that a gap follows the runs, so the marker of a settled transaction can be after them.
+	gapAfter bool
+}
+
+// pairAll pairs the runs between two gaps by themselves, because a gap can have any number of markers.
+func (p pairing) pairAll(runs []*Run) {
+	for _, gap := range p.Logs[p.tp].Gaps {
+		n, _ := slices.BinarySearchFunc(runs, gap.From, func(r *Run, at kafka.Offset) int { return cmp.Compare(r.Marker, at) })
+		if n > 0 {
+			before := p
+			before.gapAfter = true
+			before.pair(runs[:n])
+			runs, p.commits = runs[n:], p.unpaired()
+		}
+		p.recentBefore = true
+	}
+	if len(runs) > 0 {
+		p.pair(runs)
+	}
+}
+
+// unpaired returns the commits after the last one that has got a run.
+func (p pairing) unpaired() []*transaction {
+	for i, t := range slices.Backward(p.commits) {
+		if t.runs[p.tp] != nil {
+			return p.commits[i+1:]
+		}
+	}
+	return p.commits
 }
 
 func (p pairing) pair(all []*Run) {
@@ -157,7 +186,7 @@ func (p pairing) shifts(runs []*Run) (found []int) {
 		if shift > 0 && !p.mayBeBefore(p.commits[shift-1]) {
 			break // the marker of that commit is not before the runs
 		}
-		if next := shift + len(runs); next < len(p.commits) && p.commits[next].settled {
+		if next := shift + len(runs); next < len(p.commits) && p.commits[next].settled && !p.gapAfter {
 			continue // nor is the marker of this one after them
 		}
 		if sum, fits := p.fits(runs, shift); fits {

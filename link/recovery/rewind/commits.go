@@ -51,13 +51,19 @@ func (c *consistent) limitPlain(ctx context.Context, target window.Checkpoint) {
 	if link := c.Broker.Metadata.Image().Links[c.Link]; link != nil && isOwnStandby { // the commits from before a young link have arrived late
 		c.plain.CaughtUpMs = max(c.plain.CaughtUpMs, link.CreatedMs)
 	}
-	c.plain.Arrived = c.Arrived(ctx, log, c.lags.completeMs)
+	c.plain.Arrived = c.arrivedInTime(ctx, log, target)
+}
+
+// arrivedInTime returns, for each partition of an internal topic, an offset below which its records were here before all partitions caught up.
+func (c *consistent) arrivedInTime(ctx context.Context, log stored.Mirror, target window.Checkpoint) []kafka.Offset {
+	arrived := c.Arrived(ctx, log, c.lags.completeMs)
 	now := target.Topics[log.Topic.ID].Parts
 	for n, then := range c.synced.Topics[log.Topic.ID].Parts { // the leaders have no notes from before their start
-		if n < min(len(now), len(c.plain.Arrived)) && then.Truncations == now[n].Truncations {
-			c.plain.Arrived[n] = max(c.plain.Arrived[n], then.End)
+		if n < min(len(now), len(arrived)) && then.Truncations == now[n].Truncations {
+			arrived[n] = max(arrived[n], then.End)
 		}
 	}
+	return arrived
 }
 
 // readCommits reads the offsets log.

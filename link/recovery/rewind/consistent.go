@@ -244,6 +244,9 @@ func (c *consistent) read(ctx context.Context) error {
 	if m, is := c.hidden[stored.Transactions]; is {
 		in := c.ask(m)
 		in.Topics, in.AllTopics = c.sources, c.rq.Standby != nil
+		if c.asksForOvertaken() {
+			in.Overtaken = c.arrivedInTime(ctx, m, c.plan.Now.Checkpoint)
+		}
 		states, err := statesQuery.Await(ctx, c.Broker, leaders.Of(m), in)
 		if err != nil {
 			return err
@@ -268,6 +271,20 @@ func (c *consistent) read(ctx context.Context) error {
 		c.facts.Logs[kafka.TopicPartition{Topic: kafka.ConsumerOffsetsTopic, Partition: p}] = one.Log
 	}
 	return err
+}
+
+// asksForOvertaken reports whether a standby could wait for a marker that is before a seam or in a gap, and whether the time at which all
+// partitions have caught up can show that.
+func (c *consistent) asksForOvertaken() bool {
+	if c.rq.Standby == nil || len(c.uncaught) > 0 || len(c.lags.leftOut) > 0 {
+		return false
+	}
+	for _, log := range c.facts.Logs {
+		if log.AtSeam || log.Lost {
+			return true
+		}
+	}
+	return false
 }
 
 func (c *consistent) hasTransactions() bool {

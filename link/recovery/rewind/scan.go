@@ -18,7 +18,6 @@ import (
 	"github.com/hawserio/hawser/link/recovery/cut"
 	"github.com/hawserio/hawser/link/recovery/window"
 	"github.com/hawserio/hawser/link/state/position"
-	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
 )
 
@@ -44,6 +43,8 @@ type scanAsked struct {
 	Plain *plainLimit `json:",omitempty"`
 	// AllTopics asks for the states with all their partitions.
 	AllTopics bool `json:",omitempty"`
+	// Overtaken has the offsets below which the states are cut.State.Overtaken, by partition.
+	Overtaken []kafka.Offset `json:",omitempty"`
 }
 
 // scanQuery makes a query that reads a span of each partition. count adds to the entries, and fails if they are too many.
@@ -83,15 +84,41 @@ const scansAtOnce = 16
 type runs struct {
 	cut.Log
 	open map[kafka.ProducerID]int // index in Runs
+	// gapsAhead has the gaps that the batches have not reached yet.
+	gapsAhead []cut.Gap
 }
 
 func newRuns(p *partition.Partition, s span) *runs {
-	lost := slices.ContainsFunc(p.Entry().Jumps, func(j meta.Jump) bool { return j.From < s.To && j.To > s.From })
-	return &runs{cut.Log{End: s.To, Whole: s.From == 0 && !lost && !p.Compacts(), Lost: lost}, map[kafka.ProducerID]int{}}
+	var gaps []cut.Gap
+	for _, j := range p.Entry().Jumps {
+		if j.From < s.To && j.To > s.From {
+			gaps = append(gaps, cut.Gap{From: j.From, To: j.To})
+		}
+	}
+	lost := len(gaps) > 0
+	log := cut.Log{End: s.To, Whole: s.From == 0 && !lost && !p.Compacts(), Lost: lost, Gaps: gaps}
+	return &runs{Log: log, open: map[kafka.ProducerID]int{}, gapsAhead: gaps}
+}
+
+// passGaps ends the runs that were open at a gap, up to an offset. The partition has aborted those without a marker (rule D5).
+func (r *runs) passGaps(upTo kafka.Offset) {
+	for ; len(r.gapsAhead) > 0 && r.gapsAhead[0].From <= upTo; r.gapsAhead = r.gapsAhead[1:] {
+		for _, i := range r.open {
+			r.Runs[i].Marker = r.gapsAhead[0].From - 1
+		}
+		clear(r.open)
+	}
+}
+
+// finish returns the log after its last batch was added.
+func (r *runs) finish() cut.Log {
+	r.passGaps(r.End)
+	return r.Log
 }
 
 // add returns the index of the batch's run, or -1 if it belongs to none.
 func (r *runs) add(b batch.Batch, count func() error) (int, error) {
+	r.passGaps(b.LastOffset())
 	marker, _, ends := b.Marker()
 	if !b.IsTransactional() || b.IsControl() && !ends {
 		return -1, nil
@@ -125,7 +152,7 @@ var runsQuery = scanQuery("rewind.runs", func(ctx context.Context, p *partition.
 		_, err := found.add(b, count)
 		return cmp.Or(err, ctx.Err())
 	})
-	return found.Log, err
+	return found.finish(), err
 })
 
 // eachBatch passes the complete batches of a span to yield.
@@ -157,6 +184,10 @@ func eachBatch(ctx context.Context, p *partition.Partition, s span, yield func(b
 var statesQuery = scanQuery("rewind.states", func(ctx context.Context, p *partition.Partition, s span, in scanAsked,
 	count func() error) (list []cut.State, _ error) {
 	next := s.From
+	var overtakenBelow kafka.Offset
+	if n := int(p.ID().Partition); n < len(in.Overtaken) {
+		overtakenBelow = in.Overtaken[n]
+	}
 	err := eachBatch(ctx, p, s, func(b batch.Batch) error {
 		for r, err := range b.Records(plainMax) {
 			if err != nil {
@@ -171,7 +202,7 @@ var statesQuery = scanQuery("rewind.states", func(ctx context.Context, p *partit
 			if err = cmp.Or(err, count()); err != nil {
 				return err
 			}
-			state.AfterGap = gap
+			state.AfterGap, state.Overtaken = gap, r.Offset < overtakenBelow
 			list = append(list, state)
 		}
 		return nil
@@ -304,5 +335,5 @@ var commitsQuery = scanQuery("rewind.commits", func(ctx context.Context, p *part
 		}
 		return nil
 	})
-	return commitsLog{found.Log, commits.list, slices.Collect(maps.Values(late))}, err
+	return commitsLog{found.finish(), commits.list, slices.Collect(maps.Values(late))}, err
 })

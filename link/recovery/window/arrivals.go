@@ -12,8 +12,9 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-// A failover must know which commits the source had made by some time, by the clock of this cluster (rule B2). Checkpoints say that only every few
-// seconds. So the leader of each partition of the copied offsets log also notes in memory when it has seen that partition grow.
+// A failover must know which commits the source had made by some time, by the clock of this cluster (rule B2), and which transactions it had
+// ended. Checkpoints say that only every few seconds. So the leader of each partition of the copied internal topics also notes in memory when it
+// has seen that partition grow.
 
 const (
 	// arrivalsEvery is the shortest time between two notes of a partition. It keeps those of arrivalsFor before its newest one, because
@@ -31,34 +32,32 @@ type arrival struct {
 
 type arrivals struct {
 	mu    sync.Mutex
-	topic kafka.TopicID
-	parts map[int32][]arrival // oldest first
+	parts map[kafka.PartitionID][]arrival // oldest first
 }
 
-// NoteArrivals looks at the partitions of the copied offsets log that this broker leads. Each broker calls it about once a second.
+// NoteArrivals looks at the partitions of the copied internal topics that this broker leads. Each broker calls it about once a second.
 func (k *Keeper) NoteArrivals(img *meta.Image) {
-	m, exists := stored.Hidden(img, stored.Offsets, k.Link)
 	a := &k.arrivals
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if !exists {
-		a.parts = nil
-		return
-	}
-	if a.parts == nil || a.topic != m.Topic.ID {
-		a.topic, a.parts = m.Topic.ID, map[int32][]arrival{}
-	}
-	for n := range m.Topic.Partitions {
-		id := kafka.PartitionID{Topic: m.Topic.ID, Partition: n}
-		p, err := leaders.Led{ID: id, MirrorPartition: k.Broker.Partitions.Mirror(id)}.Log()
-		if err != nil {
-			delete(a.parts, n)
+	parts := make(map[kafka.PartitionID][]arrival, len(a.parts))
+	for _, kind := range []string{stored.Offsets, stored.Transactions} {
+		m, exists := stored.Hidden(img, kind, k.Link)
+		if !exists {
 			continue
 		}
-		now := arrival{truncations: p.Entry().Truncations, end: p.Offsets().HighWatermark}
-		now.atMs = k.Broker.Now().UnixMilli() // after the offset, so that the time is never too early
-		a.parts[n] = withArrival(a.parts[n], now)
+		for n := range m.Topic.Partitions {
+			id := kafka.PartitionID{Topic: m.Topic.ID, Partition: n}
+			p, err := leaders.Led{ID: id, MirrorPartition: k.Broker.Partitions.Mirror(id)}.Log()
+			if err != nil {
+				continue
+			}
+			now := arrival{truncations: p.Entry().Truncations, end: p.Offsets().HighWatermark}
+			now.atMs = k.Broker.Now().UnixMilli() // after the offset, so that the time is never too early
+			parts[id] = withArrival(a.parts[id], now)
+		}
 	}
+	a.parts = parts
 }
 
 func withArrival(list []arrival, now arrival) []arrival {
@@ -82,10 +81,10 @@ var arrivedQuery = leaders.Query[*Keeper, int64, kafka.Offset]{Name: "window.arr
 		defer a.mu.Unlock()
 		return leaders.Each(led, func(l leaders.Led) kafka.Offset {
 			p, err := l.Log()
-			if err != nil || l.ID.Topic != a.topic {
+			if err != nil {
 				return 0
 			}
-			for _, one := range slices.Backward(a.parts[l.ID.Partition]) {
+			for _, one := range slices.Backward(a.parts[l.ID]) {
 				if one.atMs <= byMs && one.truncations == p.Entry().Truncations {
 					return one.end
 				}
@@ -94,7 +93,7 @@ var arrivedQuery = leaders.Query[*Keeper, int64, kafka.Offset]{Name: "window.arr
 		}), nil
 	}}
 
-// Arrived returns, for each partition of the copied offsets log, an offset below which it had all records at a time. That is 0 where the leader does
+// Arrived returns, for each partition of a copied internal topic, an offset below which it had all records at a time. That is 0 where the leader does
 // not know.
 func (k *Keeper) Arrived(ctx context.Context, log stored.Mirror, byMs int64) []kafka.Offset {
 	found, _ := arrivedQuery.Ask(ctx, k, leaders.Of(log), byMs) // an older broker keeps no such notes

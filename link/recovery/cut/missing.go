@@ -1,0 +1,100 @@
+package cut
+
+import (
+	"math"
+	"slices"
+
+	"github.com/hawserio/hawser/kafka"
+)
+
+// A cut waits for each marker of a transaction until that is settled, which takes 10 s. All later transactions of the ID wait with it. But two
+// kinds of markers never arrive, and this file finds them sooner:
+//
+//   - One before a seam is on the standby, and so are its records.
+//   - One in a gap was deleted before it was mirrored. Kafka Streams purges a repartition topic as soon as it has committed its input, which can
+//     take less than a round trip between regions.
+//
+// The records in a gap are gone, so their transaction is whole only together with the one that has processed them. Suppose that the first has
+// written the offsets 100 to 104 and its marker, and that the second has read those, and committed offset 106. If the gap ends at 106, the first
+// transaction stays as long as the second one does.
+
+// passMissing finds the markers that are before a seam or in a gap. A marker cannot arrive any more if its log has that of a later transaction of
+// the same ID, or has caught up since the transaction ended.
+func (d *deciding) passMissing() {
+	for _, list := range d.byID {
+		laterMarkers := map[kafka.TopicPartition]kafka.Offset{}
+		for _, t := range slices.Backward(list) {
+			t.partitions = slices.DeleteFunc(t.partitions, func(tp kafka.TopicPartition) (isOnStandby bool) {
+				below, hasLater := laterMarkers[tp]
+				if t.runs[tp] != nil || !hasLater && !t.overtaken {
+					return false
+				}
+				if !hasLater {
+					below = math.MaxInt64
+				}
+				if gap, is := d.Logs[tp].lastGap(below); is && !t.settled {
+					t.notePurged(tp, gap)
+					return false
+				}
+				return d.Logs[tp].AtSeam
+			})
+			for tp, r := range t.runs {
+				laterMarkers[tp] = r.Marker
+			}
+		}
+	}
+}
+
+// lastGap returns the last gap before an offset.
+func (l Log) lastGap(before kafka.Offset) (_ Gap, is bool) {
+	for _, gap := range slices.Backward(l.Gaps) {
+		if gap.From <= before {
+			return gap, true
+		}
+	}
+	return Gap{}, false
+}
+
+func (t *transaction) notePurged(tp kafka.TopicPartition, gap Gap) {
+	if t.purged == nil {
+		t.purged = map[kafka.TopicPartition]kafka.Offset{}
+	}
+	t.purged[tp] = gap.To
+}
+
+// findConsumed must be called when transactions were dropped.
+func (d *deciding) findConsumed() {
+	d.consumed = map[kafka.TopicPartition]kafka.Offset{}
+	for tp, log := range d.Logs {
+		if len(log.Gaps) > 0 {
+			d.consumed[tp] = 0
+		}
+	}
+	if len(d.consumed) == 0 {
+		return
+	}
+	for t := range d.transactions {
+		if t.dropped {
+			continue
+		}
+		for _, r := range t.runs {
+			for _, c := range r.Consumed {
+				if highest, hasGaps := d.consumed[c.Partition]; hasGaps {
+					d.consumed[c.Partition] = max(highest, c.Offset)
+				}
+			}
+		}
+	}
+}
+
+// firstAwaited returns the index of the first partition in which a transaction waits for its marker, or for the reader of its purged records. It
+// is -1 if there is none.
+func (d *deciding) firstAwaited(t *transaction) int {
+	return slices.IndexFunc(t.partitions, func(tp kafka.TopicPartition) bool {
+		if t.runs[tp] != nil {
+			return false
+		}
+		gapEnd, isPurged := t.purged[tp]
+		return !isPurged || d.consumed[tp] < gapEnd
+	})
+}
