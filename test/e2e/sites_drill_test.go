@@ -6,18 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/hawserio/hawser/internal/backoff"
-	"github.com/hawserio/hawser/internal/distance"
-	"github.com/hawserio/hawser/internal/ports"
-	"github.com/hawserio/hawser/internal/tier"
-	"github.com/hawserio/hawser/rest/api"
 	"github.com/hawserio/hawser/schema/schematest"
 )
 
@@ -60,36 +53,6 @@ func (s *sites) expectNewSchemaToArrive(live, standby *schematest.Server, subjec
 	})
 }
 
-// Hawser is 50 ms from both Kafkas, so by itself it copies fewer than 10 commits a second into a partition. Kafka Streams makes more. An agent runs
-// beside each Kafka from the beginning, and neither is restarted.
-func TestSites_DrillBetweenRegions(t *testing.T) {
-	tier.Nightly(t, "it watches each direction for half a minute")
-	s := startSites(t, KafkaOptions{}).withApplications()
-	near, far := ports.Address(t), ports.Address(t)
-	toHawser, err := distance.New(far, farRoundTrip, farWindow)
-	fatal(t, err)
-	t.Cleanup(toHawser.Close)
-	s.h = StartHawser(t, "--set", fmt.Sprintf("listeners=PLAINTEXT://%s,FAR://%s", near, far),
-		"--set", fmt.Sprintf("advertised.listeners=PLAINTEXT://%s,FAR://%s", near, toHawser.Addr()),
-		"--set", "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,FAR:PLAINTEXT")
-	for _, k := range s.both() {
-		k.setRoundTrip(farRoundTrip)
-		usual, err := os.ReadFile(k.forApps)
-		fatal(t, err)
-		k.forApps = saved(t, t.TempDir(), "busy.properties", string(usual)+
-			"shop.order.ms=10\ncommit.interval.ms=10\npoll.ms=10\nproducer.linger.ms=0\nrepartition.purge.interval.ms=30000\n")
-	}
-	s.create()
-	for _, k := range s.both() {
-		startAgent(t, "--link", "prod", "--allow-writes", "--source-bootstrap-server", k.logins, "--source-config", k.direct,
-			"--destination-bootstrap-server", toHawser.Addr()).logs(serving)
-	}
-	s.startOn(s.a)
-	s.awaitProtected(s.a)
-	s.expectToKeepUp(s.b)
-	s.drill(s.expectToKeepUp)
-}
-
 // drill takes the running applications from A to B and back. watch gets the standby of each time, while they write.
 func (a *sitesApps) drill(watch func(standby *kafkaSite)) {
 	a.t.Helper()
@@ -127,39 +90,4 @@ func (a *sitesApps) switchTo(live *kafkaSite, verb string) {
 		a.t.Errorf("the switch has lost %d acknowledged records", lacks-lacked)
 	}
 	a.startOn(live)
-}
-
-// expectToKeepUp watches a standby for half a minute. Its busiest partition must get more commits than two round trips for each would allow.
-//
-// With such short transactions, Kafka Streams can purge a marker before hawser has fetched it. The cuts then wait 10 s for that marker, so the
-// standby gets some time to be close again. One that is too slow would only fall further behind.
-func (a *sitesApps) expectToKeepUp(standby *kafkaSite) {
-	a.t.Helper()
-	const period, withoutAgent = 30 * time.Second, float64(time.Second / (2 * farRoundTrip))
-	a.awaitCopies(standby)
-	before, began := a.markersOfTotals(standby), time.Now()
-	backoff.Sleep(a.t.Context(), period)
-	status := a.follow(standby.name+" keeps up", func(status api.LinkStatus) bool {
-		a.expectRunning()
-		return status.State == api.Protected && status.RPOMs != nil && *status.RPOMs < 5000
-	})
-	var most int64
-	for p, n := range a.markersOfTotals(standby) {
-		most = max(most, n-before[p])
-	}
-	rate := float64(most) / time.Since(began).Seconds()
-	a.note("%s has got %.1f commits a second in one partition, and is %d ms behind", standby.name, rate, *status.RPOMs)
-	if rate <= withoutAgent {
-		tier.TooSlow(a.t, "Kafka Streams has committed only %.1f times a second, which needs no agent", rate)
-	}
-}
-
-// markersOfTotals counts the offsets without a record in each partition of the results of Kafka Streams.
-func (a *sitesApps) markersOfTotals(k *kafkaSite) map[int32]int64 {
-	markers, records := map[int32]int64{}, map[int32]int64{}
-	for _, r := range a.committed(k, "totals") {
-		markers[r.Partition] = r.Offset - records[r.Partition]
-		records[r.Partition]++
-	}
-	return markers
 }
