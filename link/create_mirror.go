@@ -29,8 +29,10 @@ import (
 )
 
 const (
-	// createMax limits the time for creating one mirror topic.
-	createMax = 15 * time.Second
+	// createMax limits the time for creating one mirror topic while a user waits. autoCreateMax applies otherwise. A creation asks the source a
+	// dozen times in a row, and begins anew after a failure. So a slow source would never get a mirror topic within the shorter time.
+	createMax     = 15 * time.Second
+	autoCreateMax = time.Minute
 	// startTries and startPause give the leaders of a new source topic time to learn about it.
 	startTries = 50
 	startPause = 100 * time.Millisecond
@@ -54,7 +56,11 @@ func newCreation(r *runner) *creation {
 // CreateMirror creates a mirror topic. It reads the source topic, and stores topic, partitions and mirror in one transaction, with the source's
 // configs. Then the partitions open as mirrors, and fetching starts.
 func (ls *Links) CreateMirror(ctx context.Context, link string, spec MirrorSpec) (MirrorInfo, error) {
-	ctx, cancel := context.WithTimeout(ctx, createMax)
+	patience := createMax
+	if spec.Auto {
+		patience = autoCreateMax
+	}
+	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	r, made, err := ls.planMirror(ctx, link, spec)
 	if err != nil {

@@ -85,13 +85,15 @@ func TestAutoMirroringTriesAFailedTopicAgainBeforeItsNextPeriod(t *testing.T) {
 		var isSlow atomic.Bool
 		isSlow.Store(true)
 		r.source.Intercept(func(rq stubtest.Request) (fate stubtest.Fate) {
-			if rq.Key() == kmsg.ListOffsets.Int16() && isSlow.Swap(false) {
-				fate.Delay = createMax + time.Second
+			if rq.Key() == kmsg.ListOffsets.Int16() && isSlow.Load() {
+				fate.Delay = autoCreateMax + time.Second
 			}
 			return fate
 		})
 		r.link("l", settings.KeyAutoCreate, "true", settings.KeyTopicFilters, allTopics, settings.KeyAutoCreateMs, "3600000")
+		time.Sleep(autoCreateMax / 2)
 		r.eventually("the first try fails", func() bool { return r.taskState(task.AutoCreateMirror) == task.StateInError })
+		isSlow.Store(false)
 		r.eventually("the second one works", func() bool { return r.taskState(task.AutoCreateMirror) == task.StateActive })
 		r.eventually("both partitions are fetched", func() bool { return r.pool().fetches("t") == 2 })
 	})
