@@ -6,7 +6,7 @@ import { asList, connectionFields } from "./connection_form.js";
 import { make, patch, refocus } from "./dom.js";
 import { attempt, checkbox, message, press, whyOff } from "./form.js";
 import { pageLink } from "./list.js";
-import { hasSwitched, isPair } from "./standby.js";
+import { hasSwitched, isPair, sourceName, targetName } from "./standby.js";
 import { badge, purposes } from "./status.js";
 import { nextStep } from "./steps.js";
 
@@ -20,6 +20,13 @@ function drawTasks({ link, status }) {
     task.errors.slice(0, 5).flatMap((e) => [make("span", "why", e.error_code + ": " + e.error_message), ...nextStep(e.error_code, e.error_message)]));
   return make("ul", "tasks", make("li", "", "Connection ", badge(link.link_state), ...link.link_error_message ? [make("span", "why", link.link_error_message), ...nextStep(link.link_error, link.link_error_message)] : []),
     ...tasks.filter((one) => !off.includes(one)).map(item), off.length ? make("li", "quiet", "Not configured: " + off.map((one) => one.task_name).join(", ")) : null);
+}
+
+/** drawReversal says that the states belong to one Kafka, and the fields of the connection to the other. @param {LinkPage} page */
+function drawReversal({ status }) {
+  if (!status?.clusters?.reversed) return null;
+  return make("p", "", "These states are those of the connection to " + sourceName(status) + ". To change that connection, open the settings of ",
+    pageLink("link", status.clusters.target_link), ". The fields below are for " + targetName(status) + ".");
 }
 
 /** @param {LinkPage} page */
@@ -62,7 +69,7 @@ export function settingsCard(page) {
       refocus("save connection");
     }));
   };
-  const draw = () => node.open && patch(current, drawTasks(page), drawChanges(page));
+  const draw = () => node.open && patch(current, drawTasks(page), drawReversal(page), drawChanges(page));
   title.dataset.id = "settings";
   node.addEventListener("toggle", () => {
     draw();
