@@ -35,7 +35,7 @@ var briefly = map[sw.Kind]string{
 	sw.RemovesMembers: "remove the old members of {{.Count `group`}}", sw.ChangesGroups: "change the configs of {{.Count `group`}}",
 	sw.OpensOnTarget: "open {{.Count `topic`}} on {{.TheTarget}}", sw.OpensOnStandby: "open {{.Count `topic`}} on {{.TargetName}}",
 	sw.LiftsOldFence: "lift the fence of {{.SourceName}}", sw.LeavesNoGap: "",
-	sw.LeavesGapOnTarget: "leave a gap of {{.Number `offset`}}, {{.Why}}, which takes at least {{.Duration}}",
+	sw.LeavesGapOnTarget: "leave a gap of {{.Number `offset`}}, {{.Why}}, which takes about {{.Duration}}",
 	sw.LeavesGap:         "", sw.MarksGap: "", sw.StoresUndo: "", sw.StoresUndoLater: "", sw.Fills: "", sw.Cleans: "", sw.CreatesLog: "", sw.CreatesStreams: "",
 	sw.Trusts: "", sw.KeepsUnmirrored: "", sw.KeepsRepaired: "",
 }
