@@ -38,12 +38,11 @@ func TestSites_AlertsInADrillAndInDisasters(t *testing.T) {
 	s.must("link failover prod --yes")
 	s.awaitStandby(api.OnTarget)
 	s.write(s.b, 20)
+	s.expectNoAlert("while a drill lasts") // also those that need minutes to fire
 	s.must("link failback prod --yes")
 	s.awaitStandby(api.OnSource)
 	s.write(s.a, 20)
-	if alerts := s.metrics.alerts(); alerts != "" {
-		t.Errorf("in a healthy drill, these alerts fire:\n%s", alerts)
-	}
+	s.expectNoAlert("after a drill")
 
 	s.disaster(s.a, s.b, "failover", api.OnTarget)
 	s.disaster(s.b, s.a, "failback", api.OnSource)
@@ -108,6 +107,13 @@ func (s watchedSites) awaitStandby(liveOn string) {
 		}
 		return nil
 	})
+}
+
+func (s watchedSites) expectNoAlert(when string) {
+	s.t.Helper()
+	if alerts := s.metrics.alerts(); alerts != "" {
+		s.t.Errorf("%s, these alerts fire:\n%s", when, alerts)
+	}
 }
 
 // expectAlerts waits until exactly these alerts would go on firing if nothing changed any more. The check of the link runs only once a minute, so
