@@ -51,7 +51,8 @@ func (ls *Links) succeed(ctx context.Context, img *meta.Image, made *newLink) (s
 			refusal = standsByForAnother(made.rec.Name, earlier.Orphan)
 			return nil
 		}
-		if refusal = checkUnused(img, target); refusal != nil {
+		refusal = checkUnused(img, target)
+		if refusal != nil {
 			return nil
 		}
 		if earlier.TargetIsLive {
