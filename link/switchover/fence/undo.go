@@ -38,6 +38,23 @@ func (k *Keeper) StoreUndo(ctx context.Context) bool {
 	return k.noteUndo(k.Broker.Now(), k.writeUndo(ctx, k.Pushes.Point(), nil))
 }
 
+// StoreSwitch tells the standby of a pair that it is live. If its undo cannot be written, an ACL says so. No lock may go after an error.
+func (k *Keeper) StoreSwitch(ctx context.Context) error {
+	writing, cancel := context.WithTimeout(ctx, undoWait)
+	defer cancel()
+	began := k.Broker.Now()
+	err := k.writeUndo(writing, k.Pushes.Point(), nil)
+	k.noteUndo(began, err)
+	l := k.view()
+	name, pair := l.UndoName(), l.Pair()
+	if err == nil || errors.Is(err, errOverruled) || name == "" || pair == nil {
+		return nil
+	}
+	return k.withLogins(undoLogins(l), func(c connection) error {
+		return k.changeUndo(ctx, c, name, func() error { return undo.StateSwitch(ctx, c.Target, name, pair.Count) })
+	})
+}
+
 // StoreOutage also stores the records of access, which has the ACLs and quotas that a release applies. It can be nil. at is the last point that
 // the source has reached. It reports whether all was stored.
 func (k *Keeper) StoreOutage(ctx context.Context, at time.Time, access func() (map[string]any, error)) bool {

@@ -118,7 +118,7 @@ func (r *finisher) open(ctx context.Context, target source.Target, jobs []*job) 
 	if err := r.standby.spareReleasedKeys(ctx, target, jobs); err != nil {
 		return nil, err
 	}
-	if err := r.standby.countSwitch(ctx); err != nil {
+	if err := r.standby.countSwitch(ctx, target); err != nil {
 		return nil, err
 	}
 	jobs = r.filter(ctx, jobs, func(j *job) (bool, error) { return r.letLiveWin(ctx, j) })

@@ -3,7 +3,6 @@ package push
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -13,7 +12,6 @@ import (
 	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/logins"
-	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/footprint"
@@ -186,22 +184,4 @@ func (r *preparer) liftOldFence(ctx context.Context, target source.Target) (isGo
 		j.live.lockedAt = time.Time{}
 	}
 	return false, r.changePair(ctx, func(p *meta.Pair) { p.OldUndos, p.OldACLs = nil, nil })
-}
-
-// DropLiveUndo deletes the undo of a pair on the other cluster of this link, if it has nothing to undo, and is not a successor's.
-func (r *Runner) DropLiveUndo(ctx context.Context, pair *meta.Pair) error {
-	if problem, isCutOff := r.link.Blocked(); isCutOff {
-		return errors.New(problem.Text)
-	}
-	ctx, cancel := context.WithTimeout(ctx, pairUndoMax)
-	defer cancel()
-	target, err := r.leader.Connect(logins.Login{Configs: settings.Admin(r.broker.Metadata.Image().Links[r.id])})
-	if err != nil {
-		return err
-	}
-	u, err := undo.Read(ctx, target, pair.Undo)
-	if err != nil || u.Pair == nil || len(u.Topics) > 0 || u.Pair.Overrules(&footprint.UndoPair{ID: pair.ID, Count: pair.Count}) {
-		return err
-	}
-	return undo.Drop(ctx, target, pair.Undo, r.broker.Now())
 }

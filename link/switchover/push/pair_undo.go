@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/link/remote/errcode"
+	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/access"
 	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/footprint"
@@ -100,21 +101,36 @@ func (e *execution) joinPair(ctx context.Context, list []candidate) error {
 
 // countSwitch tells the undo that the standby is live, before the first lock goes. Topics that stay closed keep the undo, and a hawser from an
 // older backup must not lock the others again.
-func (r *standby) countSwitch(ctx context.Context) error {
+func (r *standby) countSwitch(ctx context.Context, target source.Target) error {
 	link := r.pairLink()
-	if link == nil || link.Pair == nil || link.Pair.Switched || stored.StepOf(r.broker.Metadata.Image(), link.ID) != pushplan.StepHere {
+	if link == nil || link.Pair == nil || r.hasStoredSwitch || stored.StepOf(r.broker.Metadata.Image(), link.ID) != pushplan.StepHere {
 		return nil
 	}
-	count := link.Pair.Count + 1
-	if err := r.changePair(ctx, func(p *meta.Pair) { p.Count, p.Switched = count, true }); err != nil {
-		return err
+	if !link.Pair.Switched {
+		count := link.Pair.Count + 1
+		if err := r.changePair(ctx, func(p *meta.Pair) { p.Count, p.Switched = count, true }); err != nil {
+			return err
+		}
+	} else if undoHasCount(ctx, target, link.Pair) { // otherwise, a crash has come between both writes
+		r.hasStoredSwitch = true
+		return nil
 	}
-	r.fences.StoreUndo(ctx) // applications are waiting, so the topics open also after a failure. storePairUndo tries again
-	r.pairUndo.dueAt = time.Time{}
+	if err := r.fences.StoreSwitch(ctx); err != nil {
+		return fmt.Errorf("store on the target that it is live: %w", err)
+	}
+	r.hasStoredSwitch, r.pairUndo.dueAt = true, time.Time{}
 	if r.pairHasEnded() {
 		return errUnlocked
 	}
 	return nil
+}
+
+// undoHasCount is false if the undo cannot be read.
+func undoHasCount(ctx context.Context, target source.Target, pair *meta.Pair) bool {
+	ctx, cancel := context.WithTimeout(ctx, pairUndoMax)
+	defer cancel()
+	u, err := undo.Read(ctx, target, pair.Undo)
+	return err == nil && u.Vouched && u.Pair != nil && u.Pair.Count >= pair.Count
 }
 
 // storePairUndo updates the undo if that is due. at is the last point that the standby has reached. Locks and temporary configs do not wait for

@@ -57,6 +57,9 @@ func (r *standby) watchPair(ctx context.Context, img *meta.Image, jobs []*job) e
 		if authority.Releases(name, marker) || marker && !slices.ContainsFunc(recordsOf(jobs), footprint.Locks) {
 			return cmp.Or(r.EndPair(ctx, true), errUnlocked)
 		}
+		if own := r.fences.View(img).Pair(); own != nil && authority.StatedCount(name) > own.Count {
+			return cmp.Or(r.EndPair(ctx, false), errUnlocked)
+		}
 	}
 	deletes := slices.ContainsFunc(jobs, func(j *job) bool { return j.stage() == pushplan.Canceling })
 	if (wasAway || deletes) && r.isOverruled(ctx, target, img) {
@@ -135,8 +138,12 @@ func (r *tracker) storeEnd(ctx context.Context, released bool) error {
 		return err
 	}
 	r.broker.Logger.Warn("the standby was released or taken over, so this cluster changes nothing there", "link", r.name, "released", released)
-	if link := r.pairLink(); link != nil && released && r.broker.Audit != nil {
-		r.broker.Audit(event.AuditEntry{Verb: "source-released", Link: link.Name})
+	verb := "standby-left"
+	if released {
+		verb = "source-released"
+	}
+	if link := r.ownerOfPair(r.broker.Metadata.Image()); link != nil && r.broker.Audit != nil {
+		r.broker.Audit(event.AuditEntry{Verb: verb, Link: link.Name})
 	}
 	return nil
 }

@@ -156,6 +156,7 @@ func (r *Runner) Run(ctx context.Context) {
 	beside.Go(func() { r.extraRounds(ctx) })
 	beside.Go(func() { r.cuts.Run(ctx) })
 	beside.Go(func() { r.watchCharge(ctx) })
+	beside.Go(func() { r.keepLiveUndo(ctx) })
 	r.fences.Begin(ctx)
 	for ctx.Err() == nil {
 		step, cancel := context.WithCancel(ctx)

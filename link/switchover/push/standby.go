@@ -37,6 +37,8 @@ type standbyState struct {
 
 	storedAt time.Time // of the undo
 	pairUndo pairUndo
+	// hasStoredSwitch says that the standby of a pair knows that it is live.
+	hasStoredSwitch bool
 
 	// watchedAt is when the source was last seen to be still locked, and heldAt when it was first seen not to be. tracker.mu guards both.
 	watchedAt, heldAt time.Time

@@ -291,7 +291,7 @@ var errChanged = kafka.Errorf(kafka.OffsetNotAvailable, "it has got other record
 func Drop(ctx context.Context, target source.Target, topic string, now time.Time) error {
 	authority, err := ReadAuthority(ctx, target)
 	if err == nil {
-		err = target.DeleteACLs(ctx, append(authority.vouchers(topic), denials(authority.ACLs, topic)...))
+		err = target.DeleteACLs(ctx, slices.Concat(authority.vouchers(topic), authority.switches(topic), denials(authority.ACLs, topic)))
 	}
 	if err != nil && !Refused(err) {
 		return err

@@ -81,14 +81,18 @@ func LeaveLive(ctx context.Context, target source.Target, topic string, link Lin
 	link.Version = Version
 	records := map[string]any{KeyLink: link}
 	if owners != nil {
-		return j.Set(ctx, target, now, "", WithOwners(records, *owners))
-	}
-	for key, value := range j.values {
-		if strings.HasPrefix(key, KeyOwners) && authority.vouches(topic, j.values) {
-			records[key] = json.RawMessage(value)
+		records = WithOwners(records, *owners)
+	} else if authority.vouches(topic, j.values) {
+		for key, value := range j.values {
+			if strings.HasPrefix(key, KeyOwners) {
+				records[key] = json.RawMessage(value)
+			}
 		}
 	}
-	return j.Set(ctx, target, now, "", records)
+	if err := j.Set(ctx, target, now, "", records); err != nil {
+		return err
+	}
+	return target.DeleteACLs(ctx, authority.switches(topic))
 }
 
 // Watch follows what an undo says about its pair. After its first look, it reads only the new records. It is safe for concurrent use.

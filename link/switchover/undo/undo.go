@@ -95,6 +95,8 @@ type Undo struct {
 	Owners *meta.Owners
 	// Vouched says that an administrator of the source has written it. Otherwise, an earlier version or any application may have.
 	Vouched bool
+	// MissesSwitch says that only an ACL shows that the Kafka has become live. Pair is corrected, but the records are those of a standby.
+	MissesSwitch bool
 	// Locks has the ACLs that a release deletes. Doubted has those that it leaves, although they exist and the undo names them.
 	Locks, Doubted []aclplan.ACL
 	patterns       []meta.ACL
@@ -133,6 +135,7 @@ func Read(ctx context.Context, target source.Target, topic string) (Undo, error)
 		return u, fmt.Errorf("a newer version of hawser has written topic '%s'. Use that version", topic)
 	}
 	u.sortLocks(authority)
+	u.heedSwitch(authority)
 	return u, err
 }
 

@@ -252,7 +252,9 @@ func (p *process) dial(ctx context.Context, network, address string) (net.Conn, 
 		return nil, &net.OpError{Op: "dial", Net: network, Err: syscall.ECONNREFUSED}
 	}
 	conn, err := p.m.w.network.Dial(ctx, network, address)
-	if err != nil {
+	if err != nil && p.m.w.weather.hasProxy.Load() {
+		conn = proxyWithoutBroker()
+	} else if err != nil {
 		return nil, err
 	}
 	p.mu.Lock()

@@ -15,6 +15,7 @@ import (
 // weather is what happens to requests on their way to Kafka.
 type weather struct {
 	cut       atomic.Bool
+	hasProxy  atomic.Bool  // it accepts the connections to a broker that is down
 	roundTrip atomic.Int64 // see farConn
 
 	mu       sync.Mutex // guards the fields below
