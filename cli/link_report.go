@@ -18,13 +18,15 @@ import (
 
 func (a *app) linkReport() *cobra.Command {
 	var file, page string
+	var earlier uint
 	cmd := &cobra.Command{Use: "report <link>", Short: "Show the signed report of the last outage", Args: exactArgs("<link>"),
 		Long: "Show when a link was failed over and back, by whom, what was lost, what returned, and what was verified.\n" +
-			"The next failover replaces the report, as does a failback from one Kafka to another, so save it.\n" +
+			"The next failover replaces the report, so save it. If the standby is a Kafka, later reports include its last five emergencies.\n" +
 			"Check a saved one with 'hawser mirror check-report'.",
 		Example: "  hawser link report prod --report outage.jws --page outage.html"}
 	cmd.Flags().StringVar(&file, "report", "", "write the signed report to this `file`")
 	cmd.Flags().StringVar(&page, "page", "", "write the report as an HTML page to this `file`")
+	cmd.Flags().UintVar(&earlier, "earlier", 0, "show the earlier emergency with this `number`, where 1 is the newest")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		c, err := a.client(cmd.Context())
 		if err != nil {
@@ -38,6 +40,11 @@ func (a *app) linkReport() *cobra.Command {
 		key, err := readReport(signed, &report)
 		if err != nil {
 			return err
+		}
+		if earlier > uint(len(report.Earlier)) {
+			return fmt.Errorf("the report has no earlier emergency with the number %d. Leave out --earlier to list those that it has", earlier)
+		} else if earlier > 0 {
+			report = report.Earlier[earlier-1]
 		}
 		source, standby := clustersOfOutage(report)
 		shown := shownReport{Title: "Outage of link " + report.LinkName, Sections: outageSections(report), Key: key, Signed: signed,
@@ -179,7 +186,21 @@ func outageSections(r api.OutageReport) []reportSection {
 	if back.ReadOnlyMs != nil {
 		result = append(result, fmt.Sprintf("The switch took %.1f s.", float64(*back.ReadOnlyMs)/1000))
 	}
-	return append(sections, reportSection{"Result", result})
+	return append(append(sections, reportSection{"Result", result}), earlierSections(r)...)
+}
+
+// earlierSections lists the emergencies before the switch of a report, if it has any.
+func earlierSections(r api.OutageReport) []reportSection {
+	var lines []string
+	for i, one := range r.Earlier {
+		live, standby := clustersOfOutage(one)
+		at := cmp.Or(one.Failover, &api.ReportedFailover{}).At
+		lines = append(lines, fmt.Sprintf("%s, from %s to %s. To see its report, add --earlier %d.", at, live, standby, i+1))
+	}
+	if lines == nil {
+		return nil
+	}
+	return []reportSection{{"Earlier emergencies", lines}}
 }
 
 // repairLines has a line for each thing that has happened to records.

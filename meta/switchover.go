@@ -46,6 +46,9 @@ type Switchover struct {
 	Undone string `json:"undone,omitempty"`
 	// Report is a rest/api.OutageReport.
 	Report json.RawMessage `json:"report,omitempty"`
+	// Emergencies has the reports of the last emergencies of a pair that have ended, the newest first. Its way home is a switch of its own, which
+	// replaces Report.
+	Emergencies []json.RawMessage `json:"emergencies,omitempty"`
 }
 
 // SwitchTerms is needed for Terms and Return.Principal. An older coordinator would not keep what the operator has confirmed.

@@ -352,6 +352,9 @@ type OutageReport struct {
 	LiveTopics *LiveTopics `json:"live_topics,omitempty"`
 	// Topics has at most 1,000 of them, first those that lacked records.
 	Topics []ReportedTopic `json:"topics"`
+	// Earlier has the reports of up to five emergencies before this switch, the newest first, if the standby is another Kafka. Each has at most
+	// 100 Topics.
+	Earlier []OutageReport `json:"earlier_emergencies,omitempty"`
 }
 
 // ReportedFailover is the first part of an OutageReport.

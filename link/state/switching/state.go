@@ -150,7 +150,7 @@ func (s State) restoreWaits() bool { return s.Image.Restore.Waits(s.Link.ID) }
 
 // successor returns an empty record that can replace the stored one.
 func (s State) successor() meta.Switchover {
-	return meta.Switchover{Link: s.Link.ID, Step: s.Record.Step, StepMs: s.Record.StepMs}
+	return meta.Switchover{Link: s.Link.ID, Step: s.Record.Step, StepMs: s.Record.StepMs, Emergencies: s.Record.Emergencies}
 }
 
 func (s State) failbackOf(topic string) *meta.Push {

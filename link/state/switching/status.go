@@ -92,8 +92,8 @@ func measure(s State, w Wait, f *Facts) judging {
 	}
 	j.figures = board.Figures(j.wholeWay())
 	j.LinkStatus = api.LinkStatus{Kind: api.KindLinkStatus, LinkName: s.Link.Name, Protects: s.Settings.Protects, HasAdmin: s.Settings.HasAdmin,
-		Clusters: s.Clusters, HasReport: s.Record.Report != nil, RPOMs: millis(j.figures.RPO), TopicsHere: j.count(Topic.isHere),
-		TopicsOnSource: j.count(onSource), LiveTopics: f.LiveTopics(), Purpose: s.Settings.Purpose.Name}
+		Clusters: s.Clusters, HasReport: s.Record.Report != nil || len(s.Record.Emergencies) > 0, RPOMs: millis(j.figures.RPO),
+		TopicsHere: j.count(Topic.isHere), TopicsOnSource: j.count(onSource), LiveTopics: f.LiveTopics(), Purpose: s.Settings.Purpose.Name}
 	j.phase = j.phaseOfLink()
 	j.Progress = j.progress()
 	j.Switching = j.goesOn()

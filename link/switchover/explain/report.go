@@ -30,7 +30,7 @@ func Report(rec meta.Switchover) api.OutageReport {
 // PresentReport returns the report of the present or last outage, if there is one. Commands for single topics store none, so theirs is made from
 // the records of the topics.
 func PresentReport(s sw.State, f *sw.Facts) (report api.OutageReport, has bool) {
-	report, has = Report(s.Record), s.Record.Report != nil
+	report, has = Report(s.Record), s.Record.Report != nil || len(s.Record.Emergencies) > 0
 	if singly := f.TakenSingly(s); len(singly) > 0 {
 		s.Topics = singly
 		r := &reporting{OutageReport: api.OutageReport{Topics: []api.ReportedTopic{}}, state: s, index: map[string]int{}}
@@ -40,6 +40,7 @@ func PresentReport(s sw.State, f *sw.Facts) (report api.OutageReport, has bool) 
 		r.shorten()
 		report, has = r.OutageReport, true
 	}
+	report = withEarlier(report, s.Record)
 	report.Clusters = s.Clusters
 	if report.Ended == "" {
 		report.LiveTopics = f.LiveTopics()

@@ -10,6 +10,7 @@ import (
 	"github.com/hawserio/hawser/link/switchover/explain"
 	"github.com/hawserio/hawser/link/switchover/reverse"
 	"github.com/hawserio/hawser/meta"
+	"github.com/hawserio/hawser/rest/api"
 )
 
 // The switch of a pair ends when new links replace it. That is stored in place of a step, and so only over the record that it was decided for.
@@ -50,5 +51,9 @@ func lastRecord(s switching.State, how switching.Replacement, p switching.Plan, 
 		rec.Return = &meta.Return{AtMs: s.Now.UnixMilli()}
 		rec = explain.Record(s, switching.Change{Event: switching.FailbackAsked, Record: rec}, p, cmd.Principal)
 	}
-	return explain.Record(s, switching.Change{Event: switching.Finished, Record: rec, Undone: how.Undone}, p, cmd.Principal)
+	rec = explain.Record(s, switching.Change{Event: switching.Finished, Record: rec, Undone: how.Undone}, p, cmd.Principal)
+	if !rec.Planned || p.Mode == api.Emergency {
+		rec.Emergencies = explain.WithEmergency(rec)
+	}
+	return rec
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hawserio/hawser/link/state/switching"
 	"github.com/hawserio/hawser/link/switchover/explain"
+	"github.com/hawserio/hawser/rest/api"
 )
 
 // ErrNoReport means that the link has had no outage.
@@ -38,9 +39,13 @@ func (r *Runner) Report(ctx context.Context) (string, error) {
 	if !wasReversed {
 		explain.AddRepairs(&report, img, s.Link)
 	}
-	report.Report = "outage"
-	report.ClusterID = img.Cluster.ID
-	report.LinkName = r.Name
+	name := func(one *api.OutageReport) {
+		one.Report, one.ClusterID, one.LinkName, one.Clusters = "outage", img.Cluster.ID, r.Name, s.Clusters
+	}
+	name(&report)
+	for i := range report.Earlier {
+		name(&report.Earlier[i])
+	}
 	report.SourceClusterID = cmp.Or(report.SourceClusterID, s.Link.RemoteClusterID)
 	text, err := json.Marshal(report)
 	if err != nil {

@@ -72,10 +72,20 @@ func (r *Runner) Replace(ctx context.Context, how Replacement) error {
 	}
 	r.links.Follow()
 	r.broker.Events.Emit(event.LinkSwitched{Link: r.name, From: string(from), To: string(pushplan.StepEnded)})
-	if r.broker.Audit != nil && how.Turns {
-		r.broker.Audit(event.AuditEntry{Verb: "link-reversed", Link: r.name})
+	if r.broker.Audit != nil {
+		r.broker.Audit(event.AuditEntry{Verb: how.auditVerb(), Link: r.name})
 	}
 	return nil
+}
+
+func (how Replacement) auditVerb() string {
+	switch {
+	case how.Turns:
+		return "link-reversed"
+	case how.Rebuilt != "":
+		return "standby-replaced"
+	}
+	return "switch-undone"
 }
 
 func (r *Runner) askAborted(ctx context.Context, urgent bool) (reversal.Aborted, error) {
@@ -107,7 +117,8 @@ func (r *Runner) replacing(img *meta.Image, how Replacement, ids newIDs, aborted
 	if how.Rebuilt != "" {
 		acceptRebuilt(link, target, how.Rebuilt)
 	}
-	last := meta.Switchover{Link: link.ID, Step: string(pushplan.StepEnded), StepMs: link.CreatedMs, Report: how.Last.Report, Undone: how.Last.Undone}
+	last := meta.Switchover{Link: link.ID, Step: string(pushplan.StepEnded), StepMs: link.CreatedMs, Report: how.Last.Report, Undone: how.Last.Undone,
+		Emergencies: how.Last.Emergencies}
 	changes := []meta.Change{meta.PutLink(link), meta.PutLink(target)}
 	if s := img.Switchovers[r.id]; s != nil { // written again, so that no step of the old link can be stored beside this transaction
 		last.ForgetAdmin = s.ForgetAdmin
