@@ -31,8 +31,8 @@ type Replay struct {
 	// KeysMoved says that the live topic had another number of partitions, so newer records of a key can be in any of them.
 	KeysMoved bool `json:"keys_moved,omitempty"`
 
-	// Forgotten belongs to a search, whose Origin is the topic on the target of a move. Below Done.Next, only these ranges have batches of repairs
-	// that this cluster does not know of.
+	// Forgotten belongs to a search, whose Origin is the topic on the target of a move, or the quarantine topic of an overlap. Below Done.Next,
+	// only these ranges have batches of repairs that this cluster does not know of.
 	Forgotten []OffsetRange `json:"forgotten,omitempty"`
 }
 

@@ -18,6 +18,9 @@ import (
 
 // A restored cluster has forgotten its later repairs, and only the target of a move shows them (rule F26). So each command first searches what is
 // new there. Its own batches count as searched, or it would take a record for an equal one that it has written before.
+//
+// The successor of a lost hawser knows no earlier repair either. It finds the unmirrored records of an emergency as the own records of the standby,
+// so it searches the live Kafka in the same way before it delivers those.
 
 const (
 	// forgottenMax limits the records of such repairs in one partition. They need about 100 MiB.
@@ -30,7 +33,7 @@ const (
 
 // earlierDeliveries has the records on the target that a repair wrote before hawser was restored, as far as one run has found them.
 type earlierDeliveries struct {
-	search meta.Replay // its origin is the target's topic
+	search meta.Replay // see searchBegin
 	// contents and keys count the records that the run has not met in its origin yet, by their hashes.
 	contents, keys map[uint64]copies
 	found, met     int
@@ -54,7 +57,7 @@ func (c copies) reach(r batch.Record) bool { return c.n > 0 && r.Timestamp <= c.
 // cluster, if that has failed over without its source.
 func (j *job) hasDelivered(b batch.Batch) bool {
 	if pushplan.Pushed(b) {
-		return !b.IsControl() && !stored.MethodOf(j.moved).KeepsOffsets()
+		return !b.IsControl() && j.moved != nil && !stored.MethodOf(j.moved).KeepsOffsets()
 	}
 	hasReplayProducer := b.ProducerID() >= firstProducer && b.ProducerID() < repairProducer
 	isReplayed := hasReplayProducer && b.BaseSequence() == 0 && !b.IsTransactional()
@@ -72,7 +75,7 @@ func identityOf(r batch.Record, ms int64) uint64 {
 
 // findForgotten must precede the search for pending batches, after which those are no longer known.
 func (p *partitionRun) findForgotten() error {
-	if p.job.moved == nil {
+	if p.job.moved == nil && !p.ofStandby {
 		return nil
 	}
 	if p.writes() && p.Broker.Require != nil {
@@ -93,16 +96,17 @@ func (p *partitionRun) findForgotten() error {
 	if len(search.Forgotten) > 0 {
 		from = min(from, search.Forgotten[0].From)
 	}
-	p.earlier.isPartial = from < p.live.Start || p.live.Start > 0 && p.job.moved.Merged().Uncounted
+	p.earlier.isPartial = from < p.live.Start || p.live.Start > 0 && p.job.moved != nil && p.job.moved.Merged().Uncounted
 	return p.earlier.read(p.job, p.live)
 }
 
 func (p *partitionRun) searchTarget() (search meta.Replay, from kafka.Offset, err error) {
 	img := p.Broker.Metadata.Image()
-	search = stored.ReplayOf(img, p.job.topic.ID, p.partition, p.job.moved.Target.ID, kafka.NoOffset)
+	origin, since := p.searchBegin()
+	search = stored.ReplayOf(img, p.job.topic.ID, p.partition, origin, kafka.NoOffset)
 	before, earlier := img.Replays[search.ID()], p.job.earlier[p.partition]
-	from = max(search.Done.Next, p.job.sinceOnTarget(p.partition))
-	if before == nil && p.wasRepaired(img) { // below feature level 8, which stores no search
+	from = max(search.Done.Next, since)
+	if before == nil && p.job.moved != nil && p.wasRepaired(img) { // below feature level 8, which stores no search
 		from = p.live.High
 	}
 	search.Forgotten = slices.Clone(search.Forgotten)
@@ -119,6 +123,20 @@ func (p *partitionRun) searchTarget() (search meta.Replay, from kafka.Offset, er
 		err = cmp.Or(p.store(before, search), err)
 	}
 	return search, from, err
+}
+
+// searchBegin returns the origin under which the search is stored, and the first offset of the live log that a repair can have written. The live
+// Kafka of a pair has got such records only after the last one that it shares with the standby.
+func (p *partitionRun) searchBegin() (origin kafka.TopicID, since kafka.Offset) {
+	if p.job.moved != nil {
+		return p.job.moved.Target.ID, p.job.sinceOnTarget(p.partition)
+	}
+	tail, _ := stored.TailOf(p.job.quarantine.Aside.Tails, p.partition)
+	since = tail.From
+	if o := p.job.mirror.Overlap; o != nil && int(p.partition) < len(o.From) {
+		since = min(since, o.From[p.partition])
+	}
+	return p.job.quarantine.ID, since
 }
 
 func (p *partitionRun) wasRepaired(img *meta.Image) bool {
@@ -218,11 +236,21 @@ func (f *earlierDeliveries) beside(done meta.ReplayMark) []meta.Change {
 }
 
 func (p *partitionRun) tellForgotten() {
-	if f := p.earlier; f != nil && f.met > 0 {
-		p.warn("the target has %s already, which hawser has forgotten in a restore.", explain.Count(f.met, "record"))
+	f := p.earlier
+	if f == nil {
+		return
 	}
-	if f := p.earlier; f != nil && f.isPartial && f.asked > f.met {
-		p.warn("the target has deleted its records below offset %d. If hawser was restored from a backup, it cannot tell which of those it had "+
-			"delivered, and delivers them again.", p.live.Start)
+	has := "the target has %s already, which hawser has forgotten in a restore."
+	mayRepeat := "the target has deleted its records below offset %d. If hawser was restored from a backup, it cannot tell which of those it had " +
+		"delivered, and delivers them again."
+	if p.job.moved == nil {
+		has = "the live Kafka has %s already, from an earlier repair."
+		mayRepeat = "the live Kafka has deleted its records below offset %d. If an earlier hawser has delivered some of those, they are delivered again."
+	}
+	if f.met > 0 {
+		p.warn(has, explain.Count(f.met, "record"))
+	}
+	if f.isPartial && f.asked > f.met {
+		p.warn(mayRepeat, p.live.Start)
 	}
 }

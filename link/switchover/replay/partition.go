@@ -23,7 +23,7 @@ type partitionRun struct {
 	origin, live *reader // live is opened when it is needed
 	own, moved   *twin   // the same
 	writer
-	earlier *earlierDeliveries // nil unless the live topic is on a target
+	earlier *earlierDeliveries // nil unless the live topic is on a target, or the records are a standby's own
 
 	open     compare.Open // at the offset mirrored, in a span that is undecided
 	note     note         // of the held-back record that lacking passes on
