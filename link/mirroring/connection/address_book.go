@@ -12,6 +12,7 @@ import (
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -26,7 +27,7 @@ const (
 	routesMax = 8
 )
 
-// AddressBook implements source.AddressBook with the record of a protecting link.
+// AddressBook implements source.AddressBook with the record of a protecting link, or of the link to its standby.
 type AddressBook struct {
 	Broker *local.Broker
 	Link   kafka.TopicID
@@ -37,7 +38,7 @@ type AddressBook struct {
 
 // Addresses implements source.AddressBook.
 func (b *AddressBook) Addresses(route string) []string {
-	if known := knownOn(b.Broker.Metadata.Image().Links[b.Link], route); b.age(known) < addressesLast {
+	if known := knownOn(b.keeper(b.Broker.Metadata.Image()), route); b.age(known) < addressesLast {
 		return known.Addresses
 	}
 	return nil
@@ -45,7 +46,15 @@ func (b *AddressBook) Addresses(route string) []string {
 
 // Retired implements source.AddressBook.
 func (b *AddressBook) Retired(route, address string) bool {
-	return retired(knownOn(b.Broker.Metadata.Image().Links[b.Link], route), address)
+	return retired(knownOn(b.keeper(b.Broker.Metadata.Image()), route), address)
+}
+
+// keeper returns the link, or nil if it remembers no brokers. Either Kafka of a pair can be the live one.
+func (b *AddressBook) keeper(img *meta.Image) *meta.Link {
+	if link := img.Links[b.Link]; link != nil && (settings.Protecting(link) || stored.IsPair(stored.MoveOver(img, b.Link))) {
+		return link
+	}
+	return nil
 }
 
 // retired counts only up to the last response of the cluster, so an outage retires nobody.
@@ -57,7 +66,7 @@ func retired(known meta.KnownBrokers, address string) bool {
 func knownOn(link *meta.Link, route string) meta.KnownBrokers {
 	if link != nil {
 		for _, known := range link.Brokers {
-			if known.Route == route && settings.Protecting(link) {
+			if known.Route == route {
 				return known
 			}
 		}
@@ -113,8 +122,8 @@ func (b *AddressBook) store(ctx context.Context) error {
 }
 
 func (b *AddressBook) changes(img *meta.Image, heard map[string]source.Advertised) []meta.Change {
-	link := img.Links[b.Link]
-	if link == nil || !settings.Protecting(link) {
+	link := b.keeper(img)
+	if link == nil {
 		return nil
 	}
 	kept, changed := slices.Clone(link.Brokers), false

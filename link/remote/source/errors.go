@@ -97,9 +97,9 @@ func (c *Cluster) classify(err error, address string) error {
 		return c.interrupted(address)
 	}
 	class, hint := classOf(err)
-	if c.greeted.Load() && hungUp(err) {
-		// A connection with these configs has worked before. So authentication is not the problem. A broker
-		// is stopping, or a load balancer without a broker accepts connections.
+	if hungUp(err) && (c.greeted.Load() || len(c.remembered()) > 0) {
+		// A connection with these addresses and this protocol has worked before, if only before a restart. So authentication is not the problem.
+		// A broker is stopping, or a load balancer without a broker accepts connections.
 		class, hint = Refused, "The broker closed the connection immediately, but it has responded before. "+hints[Refused]
 	}
 	if class == Other {
