@@ -55,6 +55,8 @@ func (d *deciding) switchPair() {
 		d.acceptRebuilt(d.cmd.Failback.NewClusterID)
 	case !toStandby:
 		d.keepSource(rq)
+	case d.rebuiltStandby() != "":
+		d.block(Note{Kind: RebuiltIsNoStandby, Names: []string{d.rebuiltStandby()}, Text: d.Clusters.Target.ID, Clusters: d.Clusters})
 	case hasOnlyCopies:
 		d.overtakeReversal(rq)
 	case d.released() && !slices.ContainsFunc(d.Topics, not(Topic.isHere)):
@@ -129,6 +131,8 @@ func (d *deciding) mayReplace(probe Verb, clusters api.LinkClusters) bool {
 	case d.restoreWaits():
 		d.block(Note{Kind: RestoreUnconfirmed, Text: meta.RestoreWaits})
 	case d.needs(Action{Verb: probe, Within: answerMax}):
+	case otherCluster(d.Results[probe].Problem) != "": // the link may not have noticed that yet
+		d.block(Note{Kind: RebuiltIsNoStandby, Names: []string{otherCluster(d.Results[probe].Problem)}, Text: clusters.Source.ID, Clusters: turned(clusters)})
 	case d.failed(probe):
 		d.block(Note{Kind: CannotBeLive, Text: d.Results[probe].Text, Clusters: clusters})
 	default:

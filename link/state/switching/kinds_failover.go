@@ -32,8 +32,9 @@ var (
 		"addresses of the source.")
 	KeepsMirroring = kind("Leave", "{{.Count `topic`}} on the source, without a fence: {{.List}}")
 	MirrorsFirst   = kind("Mirror", "{{.Count `topic`}} first: {{.List}}")
-	Misses         = kind("Miss", "{{.Count `topic`}} that only the source has: {{.List}}. Producers cannot create them on this cluster")
-	Restarts       = kind("Restart", "all producers{{if .Names}}, and the consumers of {{.Count `group`}} ({{.List}}),{{else}} and consumers{{end}} with "+
+	Misses         = kind("Miss", "{{.Count `topic`}} that only the source has: {{.List}}"+
+		"{{if not .Clusters.TargetIsStandby}}. Producers cannot create them on this cluster{{end}}")
+	Restarts = kind("Restart", "all producers{{if .Names}}, and the consumers of {{.Count `group`}} ({{.List}}),{{else}} and consumers{{end}} with "+
 		"{{.Address}}. Running clients do not leave a Kafka that is alive")
 	RestartsOfTwo = kind("Restart", "the clients of the other cluster with {{.Address}}, unless its link redirects them")
 	RestartsAll   = kind("Restart", "all producers and consumers with {{.HereAddress}}{{if .Names}}. These groups were active: {{.First 20}}{{end}}")

@@ -15,6 +15,7 @@ var (
 	PairLacks      = kind("", "{{.TargetName}} lacks {{.Text}}.")
 	PairIsFenced   = kind("", "{{.SourceName}} is fenced{{if .Yes}} for {{.Number `topic`}}{{end}}.")
 	PairWillFence  = kind("", "Hawser fences {{.SourceName}} when it answers{{if not .N}}, if it has an authorizer{{end}}.")
+	PairWayHome    = kind("", "To make {{.TargetName}} live again, stop the applications, and {{.Use `FAIL_OVER`}}.")
 	PairHasEnded   = kind("", "Hawser no longer keeps {{.TargetName}} as the standby of {{.SourceName}}.")
 
 	StandbyFails = kind("TARGET_DOWN", "The link cannot use the standby{{.TargetLabel}}: {{.Sentence}} No failover is possible until it can. "+

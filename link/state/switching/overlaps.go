@@ -4,12 +4,16 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
 )
 
 // The status of a pair whose standby has a topic that cannot be continued, or records of its own inside a gap (rule B4).
 var (
 	OverlapNeedsRepair = kind("STANDBY_OVERLAP", "The standby needs a new copy of {{.List}}, because {{.Text}}. It gets no records of such a topic until "+
 		"then. The next repair delivers the records that only the standby has, and shows the new copy in its plan.")
+	OverlapNeedsPartitions = kind("STANDBY_OVERLAP", "The standby has records of {{.Name}} in partitions that the live Kafka lacks, so no repair can "+
+		"deliver them, and the topic has no standby. Add those partitions on the live Kafka, as with 'kafka-topics.sh --alter --topic {{.Name}} "+
+		"--partitions {{.N}}', and then {{.Use `REPAIR`}}.")
 	OverlapNeedsChoice = kind("STANDBY_OVERLAP", "The standby gets its new copy of {{.List}} when you have chosen about the held-back records.")
 	OverlapIsSaved     = kind("STANDBY_OVERLAP", "The standby needs a new copy of {{.List}}. Hawser first saves the records that only the standby has."+
 		"{{if .Text}} That fails for now: {{.Sentence}}{{end}}")
@@ -34,6 +38,10 @@ func (j *judging) overlaps() {
 	var notes Notes
 	for _, t := range overlapping {
 		o := stored.OverlapOf(img, t.Rec)
+		if n := partitionsForRepair(img, t, asides); n > t.Topic.Partitions {
+			notes.add(Note{Kind: OverlapNeedsPartitions, Names: []string{t.Name}, N: int64(n)})
+			continue
+		}
 		k, text := OverlapIsCopied, o.Problem
 		switch step := stored.OverlapStepOf(img, t.Rec, asides); {
 		case step == stored.OverlapSaving:
@@ -52,6 +60,17 @@ func (j *judging) overlaps() {
 		}
 	}
 	j.Errors = append(j.Errors, notes...)
+}
+
+// partitionsForRepair returns how many partitions a topic needs for the records that were saved from the standby. That can be more than it has, if
+// partitions were added on the old Kafka just before it died.
+func partitionsForRepair(img *meta.Image, t Topic, asides []stored.Aside) (n int32) {
+	for _, a := range asides {
+		if a.Original == t.Topic.ID && a.Cause == meta.CauseOverlap && a.Owed(img) {
+			n = max(n, a.Topic.Partitions)
+		}
+	}
+	return n
 }
 
 // overlapEndsAlone reports whether a note is about a new copy that needs no command, and that nothing holds up.

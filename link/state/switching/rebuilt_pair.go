@@ -25,6 +25,8 @@ var (
 	NoNewCluster   = kind("", "No other cluster answers at the address of the standby, so leave out --new-cluster-id.")
 	RebuiltAnswers = kind("NEEDS_CLUSTER_ID", "Cluster {{.List}} answers at {{.TargetName}}, which was cluster {{.Text}}. If you have rebuilt that Kafka, "+
 		"the next command makes it the standby. Otherwise, check its address, DNS and load balancers.")
+	RebuiltIsNoStandby = kind("NEEDS_CLUSTER_ID", "Cluster {{.List}} answers at {{.TargetName}}, which was cluster {{.Text}}, so it cannot take over. If "+
+		"you have rebuilt that Kafka, first make it the standby: {{.Use `ACCEPT_CLUSTER` .Name}}. Otherwise, check its address, DNS and load balancers.")
 	LiveWasRebuilt = kind("NEEDS_CLUSTER_ID", "Cluster {{.List}} answers at {{.SourceName}}, which was the live cluster {{.Text}}. If you have rebuilt that "+
 		"Kafka, it lacks the records. So first make {{.TargetName}} live, and the status then says how the rebuilt Kafka becomes its standby.")
 	RepairBeforeRebuilt = kind("NO_STANDBY", "Hawser's copies of {{.List}} have records that the live Kafka lacks, and the new standby takes their place. "+
@@ -131,6 +133,14 @@ func otherCluster(p mirror.Problem) string {
 		return ""
 	}
 	return id
+}
+
+// rebuiltStandby returns the ID of another cluster that answers in the place of the standby, or "".
+func (d *deciding) rebuiltStandby() string {
+	if d.Target == nil || d.Step.Open() {
+		return ""
+	}
+	return otherCluster(d.Target.Problem)
 }
 
 // rebuiltKafka replaces the error of a link that has found another cluster by what the operator can do.

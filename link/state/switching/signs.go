@@ -107,6 +107,9 @@ var (
 	liveIsSilent   = blamed("that Kafka has become live, and does not answer", LiveKafkaIsSilent)
 	isReversing    = sign{"hawser is making the old Kafka the standby", (*judging).isReversing}
 	awaitsFence    = sign{"the source has an authorizer and no fence, and hawser sets none by itself", (*judging).awaitsFence}
+
+	lacksPartitions  = blamed("a repair needs partitions that only the standby has", OverlapNeedsPartitions)
+	copyAwaitsChoice = blamed("the new copy of a topic on the standby waits for a choice about held-back records", OverlapNeedsChoice)
 )
 
 // Repairs.

@@ -82,7 +82,15 @@ func (j *judging) collectOfPair() {
 	j.movedOn()
 	j.givenUp()
 	j.lacksProtection()
+	j.wayHome()
 	j.LinkStatus.Standby.Behind = j.rowsBehind()
+}
+
+// wayHome names the failback once that would work. It is no next step, because the applications can stay where they are.
+func (j *judging) wayHome() {
+	if j.Clusters.Reversed && j.phase == standingBy && len(j.Errors) == 0 {
+		j.Details.say(PairWayHome)
+	}
 }
 
 func (j *judging) pairStandsBy() {

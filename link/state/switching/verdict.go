@@ -63,7 +63,7 @@ var verdicts = []verdict{
 	{when: all(standbyIsKafka, isFailedOver, fenceIsComing), next: noStep},
 	{when: all(standbyIsKafka, isFailedOver, owesRepair), next: obstacle.Repair},
 	{when: all(standbyIsKafka, isFailedOver, lacksRecords), next: obstacle.Repair},
-	{when: all(standbyIsKafka, isFailedOver, awaitsChoice), next: noStep, button: obstacle.Choose},
+	{when: all(standbyIsKafka, isFailedOver, awaitsChoice), next: obstacle.Choose, button: obstacle.Choose},
 	{when: all(standbyIsKafka, isFailedOver), state: api.FailedOver, next: noStep},
 
 	// This cluster is live. An undo comes before the repair, which would give the source its own records again.
@@ -114,7 +114,9 @@ var verdicts = []verdict{
 	{when: all(fenceIsLeft), next: obstacle.Unfence},
 	{when: all(schemasFail), next: obstacle.ListTasks},
 	{when: all(oneFix), next: obstacle.FixFinding, details: (*judging).fixOfFindings},
+	{when: all(lacksPartitions), next: noStep},
 	{when: all(isMirroring, owesRepair, answers), next: obstacle.Repair},
+	{when: all(copyAwaitsChoice), next: obstacle.Choose, button: obstacle.Choose},
 	{when: all(checkFinds), next: obstacle.Check},
 
 	// The way of a migration.

@@ -69,8 +69,9 @@ var shortWords = map[sw.Kind]struct {
 		"fail it over. Otherwise, set target.link again.", obstacle.ListMirrors},
 }
 
-// unsaid are the notes that a view leaves out: a check comes and goes, which would move the page, and the status has its flow as figures.
-var unsaid = []sw.Kind{sw.CheckingAgain, sw.GetsBytes, sw.LagsBy}
+// unsaid are the notes that a view leaves out: a check comes and goes, which would move the page, the status has its flow as figures, and the
+// way home of a pair has a button.
+var unsaid = []sw.Kind{sw.CheckingAgain, sw.GetsBytes, sw.LagsBy, sw.PairWayHome}
 
 // viewing words one status.
 type viewing struct {

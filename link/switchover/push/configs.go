@@ -162,7 +162,7 @@ func (r *shaper) warnOfReset(ctx context.Context, j *job, t pushplan.Target) err
 		if !slices.Contains(j.Merged().Temporary[name], needed[name]) || mayBeReleased || j.Merged().Settled && moveplan.FollowsOriginal(name) {
 			continue
 		}
-		if text := resetWarning(name); !slices.Contains(j.Warnings, text) {
+		if text := resetWarning(j.Push, name); !slices.Contains(j.Warnings, text) {
 			texts = append(texts, text)
 		}
 	}
@@ -172,9 +172,8 @@ func (r *shaper) warnOfReset(ctx context.Context, j *job, t pushplan.Target) err
 	return r.amend(ctx, []*job{j}, func(_ *job, rec *meta.Push) { rec.Warnings = withNew(rec.Warnings, texts) })
 }
 
-func resetWarning(name string) string {
-	text := fmt.Sprintf("Someone has changed %s on the other cluster, and hawser sets it again for the copy. If a tool such as Strimzi or "+
-		"Terraform manages the topic, pause that tool.", name)
+func resetWarning(rec *meta.Push, name string) string {
+	text := fmt.Sprintf("Someone has changed %s on the other cluster, and hawser sets it again for the copy.", name) + aboutTools(rec, "the topic")
 	if name == configplan.TimestampType {
 		text += " Records that were copied in between have the time of the copy as their timestamp."
 	}

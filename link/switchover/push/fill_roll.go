@@ -63,7 +63,7 @@ func (r *filler) rollAgain(ctx context.Context, j *job) (noneLeft bool, _ error)
 	}
 	j.live.rolls, j.live.settledAt, r.busy = j.live.rolls+1, time.Time{}, true
 	err := r.amend(ctx, []*job{j}, func(j *job, rec *meta.Push) {
-		rec.Warnings = withNew(rec.Warnings, []string{resetWarning("segment.ms")})
+		rec.Warnings = withNew(rec.Warnings, []string{resetWarning(rec, "segment.ms")})
 		if len(spares) == 0 || stored.FillStep(rec) != pushplan.Rolling {
 			return
 		}

@@ -126,7 +126,7 @@ func (r *Runner) Infos(img *meta.Image, link *meta.Link) []Info {
 		info.Problem, info.KeepsUp = cmp.Or(l.problem, r.granter.shown.problemOf(info.Topic)), l.keepsUp && info.Stage == pushplan.Copying
 		l.shown.addTo(info)
 		if l.notLocked != "" { // the warning was stored before the attempt
-			info.Warnings = slices.DeleteFunc(slices.Clone(info.Warnings), func(text string) bool { return text == lockRemoved })
+			info.Warnings = slices.DeleteFunc(slices.Clone(info.Warnings), func(text string) bool { return text == lockWarning(rec) })
 		}
 		if info.Throttle != "" {
 			info.Warnings = append(slices.Clip(info.Warnings), info.Throttle+".")

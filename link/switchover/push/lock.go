@@ -141,8 +141,18 @@ func (r *locker) noteLock(j *job, done bool, err error) {
 	}
 }
 
-const lockRemoved = "Someone has removed the lock on the other cluster, and hawser has set it again. If a tool such as Strimzi or Terraform " +
-	"manages its ACLs, pause that tool."
+const lockRemoved = "Someone has removed the lock on the other cluster, and hawser has set it again."
+
+func lockWarning(rec *meta.Push) string { return lockRemoved + aboutTools(rec, "its ACLs") }
+
+// aboutTools says how to keep a tool from undoing hawser's changes. The copy to a standby never ends, so no pause would be long enough there.
+func aboutTools(rec *meta.Push, manages string) string {
+	advice := "pause that tool."
+	if stored.PolicyOf(rec).Final {
+		advice = "let that tool manage the copied topics only on the live Kafka."
+	}
+	return " If a tool such as Strimzi or Terraform manages " + manages + ", " + advice
+}
 
 // Coming implements fence.Pushes.
 func (r *tracker) Coming() aclplan.ACLIndex { return r.access.Coming() }
@@ -155,14 +165,14 @@ func (r *tracker) StoreLocks(ctx context.Context, locks map[kafka.TopicID]footpr
 		switch lock := locks[rec.Run]; {
 		case lock.None.Blocks():
 			r.failed(ctx, r.jobOf(img, rec), blocked(lock.None))
-		case len(lock.More)+len(lock.Gone) > 0, lock.Removed && !slices.Contains(rec.Warnings, lockRemoved):
+		case len(lock.More)+len(lock.Gone) > 0, lock.Removed && !slices.Contains(rec.Warnings, lockWarning(rec)):
 			changed = append(changed, r.jobOf(img, rec))
 		}
 	}
 	return r.amend(ctx, changed, func(j *job, rec *meta.Push) {
 		rec.Target.Lock = footprint.With(stored.MetaACLs(aclplan.WithoutACLs(stored.PlanACLs(rec.Target.Lock), locks[j.Run].Gone)), locks[j.Run].More...)
 		if locks[j.Run].Removed {
-			rec.Warnings = withNew(rec.Warnings, []string{lockRemoved})
+			rec.Warnings = withNew(rec.Warnings, []string{lockWarning(rec)})
 		}
 	})
 }

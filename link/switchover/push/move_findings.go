@@ -67,14 +67,22 @@ func (j *job) differences() (list []difference) {
 func (j *job) blocker(img *meta.Image) (none mirror.Problem) {
 	for _, d := range j.differences() {
 		if !d.ofHistory {
-			return mirror.Problem{Code: string(mirror.DiffersFromSource), Text: "It cannot move: " + d.text + "."}
+			return mirror.Problem{Code: string(mirror.DiffersFromSource), Text: cannotOpen(j.Push) + d.text + "."}
 		}
 		if !writer.Acknowledged(img, j.Push, moveplan.RecordsNotCopied) {
-			return mirror.Problem{Code: string(mirror.DiffersFromSource), Text: "It cannot move: " + d.text + ". Check what deletes them " +
+			return mirror.Problem{Code: string(mirror.DiffersFromSource), Text: cannotOpen(j.Push) + d.text + ". Check what deletes them " +
 				"there. If nobody needs them, run " + writer.Acknowledge(img, j.Push, moveplan.RecordsNotCopied) + "."}
 		}
 	}
 	return none
+}
+
+// cannotOpen begins the text of a problem that keeps a topic from opening on the target without loss.
+func cannotOpen(rec *meta.Push) string {
+	if stored.PolicyOf(rec).Final {
+		return "It is not ready for a switch: "
+	}
+	return "It cannot move: "
 }
 
 // isInspected reports whether the target was looked at since the mirror topic got its state.
@@ -173,8 +181,11 @@ func (r *Runner) addFindings(img *meta.Image, topic string, c *moveplan.TargetCo
 	}
 	c.Problem, c.KeepsUp = cmp.Or(c.Problem, j.blocker(img), unreadKept(img, m, rec)), c.KeepsUp && j.isInspected(m)
 	if stored.MayLackDeletions(m) {
-		c.Problem = cmp.Or(c.Problem, mirror.Problem{Code: string(mirror.DeletionsMissed), Text: "It may have missed tombstones, so it cannot move " +
-			"before hawser has mirrored it again. To move it as it is, fail it over."})
+		text := "It may have missed tombstones, so it cannot move before hawser has mirrored it again. To move it as it is, fail it over."
+		if stored.PolicyOf(rec).Final {
+			text = cannotOpen(rec) + "it may have missed tombstones, so hawser first mirrors it again."
+		}
+		c.Problem = cmp.Or(c.Problem, mirror.Problem{Code: string(mirror.DeletionsMissed), Text: text})
 	}
 }
 
@@ -188,8 +199,8 @@ func unreadKept(img *meta.Image, m *meta.Mirror, rec *meta.Push) (none mirror.Pr
 	if len(groups) == 0 {
 		return none
 	}
-	return mirror.Problem{Code: code, Text: fmt.Sprintf("It cannot move: these groups have not passed the records that only the source has (up to %d): %s. "+
-		"Let them catch up on the source. If they do not need those records, run %s.", stored.KeptRecords(m.OnlyOnSource), brief.Quoted(groups),
+	return mirror.Problem{Code: code, Text: fmt.Sprintf("%sthese groups have not passed the records that only the source has (up to %d): %s. "+
+		"Let them catch up on the source. If they do not need those records, run %s.", cannotOpen(rec), stored.KeptRecords(m.OnlyOnSource), brief.Quoted(groups),
 		writer.Acknowledge(img, rec, code))}
 }
 
