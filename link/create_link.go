@@ -207,6 +207,9 @@ func (ls *Links) storeNew(ctx context.Context, all []*newLink) error {
 	for _, one := range all {
 		ls.env.Events.Emit(event.LinkCreated{Link: one.rec.Name, ID: one.rec.ID.String(), Mode: settings.ModeOf(one.rec.Configs),
 			RemoteClusterID: one.rec.RemoteClusterID})
+		if one.rec.Pair != nil && ls.env.Audit != nil { // only a successor begins with that record
+			ls.env.Audit(event.AuditEntry{Verb: "standby-taken-over", Link: one.rec.Name})
+		}
 	}
 	return nil
 }
