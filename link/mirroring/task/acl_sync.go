@@ -45,6 +45,7 @@ type aclReading struct {
 	all      []agreement.Answer[[]aclplan.ACL] // of each broker, if they were asked
 	isWhole  bool                              // all of them have answered
 	isStale  bool                              // none of them has repeated the first answer
+	isHeld   bool                              // Review has dropped the removals
 	changes  []aclplan.ACLChange
 	problems []mirror.Problem
 }
@@ -132,7 +133,9 @@ func (a *ACLs) read(ctx context.Context, listers *aclplan.Listers, eachBroker bo
 	}
 	listers.Keep(listed)
 	if err == nil && a.Review != nil {
+		removes := aclplan.Removes(r.changes)
 		r.changes, err = a.Review(ctx, planned, r.changes)
+		r.isHeld = removes && !aclplan.Removes(r.changes)
 	}
 	return r, err
 }

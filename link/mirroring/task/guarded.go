@@ -20,6 +20,7 @@ type Guard interface {
 	Look(ctx context.Context) error
 	Orphans() []string
 	MayRemove(ctx context.Context, lacking []aclplan.ACL) (bool, error)
+	HasCompared(ctx context.Context) bool
 	NoteHeld(list []aclplan.ACL)
 	OffsetsIntact(ctx context.Context) bool
 }

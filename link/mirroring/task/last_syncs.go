@@ -77,7 +77,9 @@ func (t *Tasks) CheckConfigs(ctx context.Context, list []*failover.Promotion) {
 	var err error
 	var beside sync.WaitGroup
 	var ofACLs map[string][]mirror.Problem
+	var ofPair []mirror.Problem
 	beside.Go(func() { ofACLs = t.checkACLs(bounded, list) })
+	beside.Go(func() { ofPair = t.checkAccessOfPair(bounded) })
 	runErr := t.runners.configs.Exclusive(bounded, func(ctx context.Context) { found, err = t.configs.SyncLast(ctx, mirrors) })
 	beside.Wait()
 	if runErr != nil {
@@ -90,7 +92,7 @@ func (t *Tasks) CheckConfigs(ctx context.Context, list []*failover.Promotion) {
 		}
 		got := found[p.Mirror.Topic.Name]
 		p.Facts.ConfigProblems, p.Facts.ConfigsChanged, p.Facts.SourcePartitions = got.Problems, got.Changed, got.Partitions
-		p.Facts.ConfigProblems = append(p.Facts.ConfigProblems, ofACLs[p.Mirror.Topic.Name]...)
+		p.Facts.ConfigProblems = slices.Concat(p.Facts.ConfigProblems, ofACLs[p.Mirror.Topic.Name], ofPair)
 		if got.there != nil && t.migrates() && !plant.On("inherited-stays-override") {
 			p.Inherited = promoteplan.Inherited(t.include(), got.there.Set, p.Mirror.Topic.Configs)
 		}

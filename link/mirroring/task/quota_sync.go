@@ -23,17 +23,24 @@ const quotasMax = 10_000
 
 // syncQuotas implements the task QuotaSync. It writes nothing if there are no differences.
 func (t *Tasks) syncQuotas(ctx context.Context) Result {
-	changes, err := t.PendingQuotas(ctx)
-	if err == nil {
-		changes, err = t.reviewQuotas(ctx, changes)
-	}
-	if err == nil {
-		err = t.changeQuotas(ctx, changes)
-	}
+	changed, _, err := t.copyQuotas(ctx)
 	if err != nil {
 		return Result{Problems: []mirror.Problem{{Code: errcode.Of(err), Text: err.Error()}}, Err: err}
 	}
-	return Result{Changed: len(changes)}
+	return Result{Changed: changed}
+}
+
+// copyQuotas also reports whether the guard has held the changes back.
+func (t *Tasks) copyQuotas(ctx context.Context) (changed int, isHeld bool, _ error) {
+	pending, err := t.PendingQuotas(ctx)
+	if err != nil {
+		return 0, false, err
+	}
+	changes, err := t.reviewQuotas(ctx, pending)
+	if err != nil {
+		return 0, false, err
+	}
+	return len(changes), len(changes) < len(pending), t.changeQuotas(ctx, changes)
 }
 
 // PendingQuotas returns what quota sync would change if it ran now; see aclplan.SyncQuotas.

@@ -37,7 +37,7 @@ func (g *Guard) Orphans() (topics []string) {
 // MayRemove reports whether what the source lacks was removed there, and not lost (rule L3). lacking has its ACLs. Afterwards, Orphans is up to date.
 func (g *Guard) MayRemove(ctx context.Context, lacking []aclplan.ACL) (bool, error) {
 	protects := g.protecting(g.Broker.Metadata.Image()) != nil
-	sure := !protects || g.compared(ctx) // first, because a fetcher stores a loss before it goes on
+	sure := !protects || g.HasCompared(ctx) // first, because a fetcher stores a loss before it goes on
 	if err := g.Look(ctx); err != nil {
 		return false, fmt.Errorf("read which topics the source still has: %w", err)
 	}
@@ -59,8 +59,8 @@ func (g *Guard) MayRemove(ctx context.Context, lacking []aclplan.ACL) (bool, err
 	return sure && !restored && !loss.Most(len(unmoved), len(g.mirrors(img))) && !stored.HasLoss(img, g.ID), nil
 }
 
-// compared reports whether the fetchers have compared their partitions with the source, or have had the time for that.
-func (g *Guard) compared(ctx context.Context) bool {
+// HasCompared reports whether the fetchers have compared their partitions with the source, or have had the time for that.
+func (g *Guard) HasCompared(ctx context.Context) bool {
 	mirrors := slices.DeleteFunc(g.mirrors(g.Broker.Metadata.Image()), func(m stored.Mirror) bool { return !m.State.Fetches() })
 	found, _ := comparedQuery.Ask(ctx, g, leaders.Of(mirrors...), leaders.None{}) // a partition without an answer is not compared
 	unsure := slices.ContainsFunc(mirrors, func(m stored.Mirror) bool { return !found.Every(m.Topic, func(is bool) bool { return is }) })
