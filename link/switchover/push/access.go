@@ -44,8 +44,9 @@ type granter struct {
 	last     *access.Copies // nil before the first decision
 	spared   []aclplan.ACL  // see access.Move
 	sparedAt time.Time
-	decided  access.Facts // of the last decision
-	changes  int          // counts the decisions that have changed the target
+	decided  access.Facts        // of the last decision
+	changes  int                 // counts the decisions that have changed the target, or what the undo of a pair must have
+	waiting  []aclplan.ACLChange // the result of atRelease after the last decision
 
 	shown accessState // guarded by mu
 }
@@ -129,7 +130,7 @@ func (g *granter) round(ctx context.Context, target source.Target) (shown, chang
 	if err != nil {
 		return false, false, err
 	}
-	g.last, g.decided = &copies, facts
+	g.noteDecision(facts, copies)
 	if hasNone {
 		return true, false, nil
 	}

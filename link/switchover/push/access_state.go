@@ -34,6 +34,20 @@ func (g *granter) state() accessState {
 	return g.shown
 }
 
+// noteDecision makes the undo of a pair due if a release would now create other ACLs. An ALLOW that waits for its topic to open changes nothing
+// on the standby, so only the undo has it. After a restart, nothing says which of them the undo has.
+func (g *granter) noteDecision(facts access.Facts, copies access.Copies) {
+	isFirst := g.last == nil
+	g.last, g.decided = &copies, facts
+	if facts.Pair == nil {
+		return
+	}
+	if waiting := g.atRelease(g.broker.Metadata.Image()); isFirst || !slices.Equal(waiting, g.waiting) {
+		g.waiting = waiting
+		g.changes++
+	}
+}
+
 // report keeps what the operator must know of a decision.
 func (g *granter) report(ctx context.Context, copies access.Copies, set settings.Push) (err error) {
 	img := g.broker.Metadata.Image()
