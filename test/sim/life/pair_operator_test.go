@@ -63,7 +63,8 @@ func (s *pairStory) typeSwitch(k *pairKafka) bool {
 	before, other := s.hawser.process, s.otherThan(k)
 	isGone := other.isSilent() && time.Since(other.silentSince) >= noticeMax
 	shown, ok := s.typeCommand(confirmed(k.command))
-	if !ok && s.needsCommands && strings.Contains(shown, "--accept-loss") && (s.lost.Topic != "" || isGone) {
+	isRefused := !ok && s.hawser.process == before // after a crash, the plan on this screen may be in effect
+	if isRefused && s.needsCommands && strings.Contains(shown, "--accept-loss") && (s.lost.Topic != "" || isGone) {
 		shown, ok = s.typeCommand(confirmed(k.command) + " --accept-loss")
 	}
 	hasCrashed := s.hawser.process != before
