@@ -59,9 +59,10 @@ type decision struct {
 
 	withheld []aclplan.AccessNote // see withholdRevocations
 
-	// Only a pair has these: all entries of the live Kafka, and the second result of offered.
-	onLive    entries
-	unguarded []aclplan.ACL
+	// Only a pair has these: all entries of the live Kafka, the second result of offered, and the DENYs of addExceptions.
+	onLive     entries
+	unguarded  []aclplan.ACL
+	exceptions entries
 }
 
 // Decide returns what the target should have now. Hawser's own ALLOWs must arrive first, then the DENYs, and then the other ALLOWs. Entries go
@@ -86,6 +87,7 @@ func Decide(f Facts) Copies {
 		}
 	}
 	d.spareMovedGroups()
+	d.addExceptions()
 	d.withholdRevocations()
 	d.keepCopies(false)
 	d.addPasses()
@@ -123,7 +125,7 @@ func newDecision(f Facts) *decision {
 	}
 	d := &decision{Facts: f, source: setOf(f.Source), seen: setOf(f.Seen), copied: setOf(f.Copied), has: entries{}, there: indexOf(f.Seen),
 		denies: map[string][]aclplan.ACL{}, locked: map[scope]aclplan.Locked{}, wanted: entries{}, reasons: map[aclplan.ACL]reason{}, partial: entries{},
-		onLive: onLive, unguarded: unguarded}
+		onLive: onLive, unguarded: unguarded, exceptions: entries{}}
 	for _, a := range f.Seen {
 		d.has[a] = d.copied[a] || !f.Locks[a]
 		if d.has[a] && !d.copied[a] {

@@ -12,7 +12,8 @@
 //  5. An ALLOW that the target had lost when its topic or group returned is not copied again (rule G17). Until then, no ALLOW gives
 //     a user more access to a group that has moved.
 //  6. In a pair, an entry that both Kafkas have had follows the live one, whoever has created it. What only the standby had when it became live,
-//     what hawser has made of a pattern, and the entries of hawser's users are never copied (rule B9).
+//     what hawser has made of a pattern, and the entries of hawser's users are never copied. If the live Kafka revokes a part of a
+//     pattern of the standby, the standby gets a DENY for that part (rule B9).
 //
 // # Example
 //

@@ -23,10 +23,11 @@ type Kind string
 
 // The kinds.
 const (
-	Both     Kind = "BOTH"     // both Kafkas have had it, so it follows the live one
-	Own      Kind = "OWN"      // only a standby has it, or had it when it became live
-	Original Kind = "ORIGINAL" // a Kafka has had it while it was live, and the other one has not got it as it is
-	Made     Kind = "MADE"     // hawser has narrowed or expanded an entry of the other Kafka into it
+	Both      Kind = "BOTH"      // both Kafkas have had it, so it follows the live one
+	Own       Kind = "OWN"       // only a standby has it, or had it when it became live
+	Original  Kind = "ORIGINAL"  // a Kafka has had it while it was live, and the other one has not got it as it is
+	Made      Kind = "MADE"      // hawser has narrowed or expanded an entry of the other Kafka into it
+	Exception Kind = "EXCEPTION" // hawser has added this DENY to a pattern of the standby, because the live Kafka has revoked a part of that
 )
 
 // OwnersMax is the maximum number of ACLs whose owners a pair remembers, and also that of quotas. They are all in one record.
@@ -48,9 +49,22 @@ type Pair struct {
 	Select func([]aclplan.ACL) []aclplan.ACL
 	// Switched says that applications may be using the standby. It still gets the entries that have waited for that, but no entry a second time.
 	Switched bool
+	// Removed has the entries that ACL sync has seen disappear from the live Kafka.
+	Removed map[aclplan.ACL]bool
 }
 
 func (p *Pair) standsBy() bool { return p != nil && !p.Switched }
+
+// isUnused reports whether the target is the standby of a pair, and no topic has opened there. A switch must still bring it each revocation.
+func (f Facts) isUnused() bool {
+	return f.Pair != nil && (!f.Pair.Switched || len(f.Move.MovedTopics) == 0)
+}
+
+// isMadeOnStandby reports whether hawser has derived an entry of the standby from those of the live Kafka.
+func (p *Pair) isMadeOnStandby(a aclplan.ACL) bool {
+	o := p.Owners[a]
+	return o.Kafka == p.Standby && (o.Kind == Made || o.Kind == Exception)
+}
 
 func (p *Pair) isHawsers(a aclplan.ACL) bool {
 	return a.OfUndo() || slices.Contains(p.OwnUsers, a.Principal)
@@ -73,10 +87,12 @@ func (f Facts) lasting() entries {
 
 // LastKnown returns the ACLs that the live Kafka had when hawser last looked. A new link begins with them, so that it takes what is missing for
 // revoked, and judges that as it judges any revocation. An ALLOW that the standby has lost meanwhile is left out, because it would get that again.
+// So is one for which the standby has an exception.
 func (f Facts) LastKnown() []aclplan.ACL {
 	has, known := f.lasting(), entries{}
 	for a, o := range f.Pair.Owners {
-		if o.Kafka == f.Pair.Live || o.Kind == Both && (a.Denies() || has.includes(a)) {
+		wasOnLive := o.Kafka == f.Pair.Live || o.Kind == Both && (a.Denies() || has.includes(a))
+		if wasOnLive && !f.Pair.hasException(a) {
 			known[a] = true
 		}
 	}
@@ -90,7 +106,7 @@ func (f Facts) Claims() []aclplan.ACL {
 	return slices.DeleteFunc(f.lasting().list(), func(a aclplan.ACL) bool {
 		o := f.Pair.Owners[a]
 		isRevoked := o.Kind == Both && !live[a] && (f.Ignores == nil || !f.Ignores(a)) && !plant.On("revocation-stays-on-standby")
-		return copied[a] || !isRevoked && o != Owner{Made, f.Pair.Standby}
+		return copied[a] || !isRevoked && !f.Pair.isMadeOnStandby(a)
 	})
 }
 
@@ -124,14 +140,14 @@ func (f Facts) offered() (source, unguarded []aclplan.ACL) {
 func (d *decision) spareRevoked() {
 	if p := d.Pair; p != nil && p.Switched {
 		maps.DeleteFunc(d.wanted, func(a aclplan.ACL, _ bool) bool {
-			return !d.seen[a] && (p.Owners[a].Kind == Both || p.Owners[a] == Owner{Made, p.Standby})
+			return !d.seen[a] && (p.Owners[a].Kind == Both || p.isMadeOnStandby(a))
 		})
 	}
 }
 
 // isLeftByApplications reports whether the standby lists a transactional ID only because the applications of the pair have used it there before.
 func (d *decision) isLeftByApplications(id scope) (is bool) {
-	if id.kind != Transactional || !d.Pair.standsBy() {
+	if id.kind != Transactional || !d.isUnused() {
 		return false
 	}
 	for _, a := range d.there.on(id) {
@@ -152,7 +168,7 @@ func (c Copies) Owners() (owners map[aclplan.ACL]Owner, isComplete bool) {
 		owners = c.d.ownersOnStandby()
 	}
 	isComplete = len(owners) <= OwnersMax
-	for _, kind := range []Kind{Original, Both, Own, Made} { // a forgotten one of the first kinds does the least harm
+	for _, kind := range []Kind{Original, Both, Own, Made, Exception} { // a forgotten one of the first kinds does the least harm
 		if len(owners) <= OwnersMax {
 			break
 		}
@@ -166,6 +182,9 @@ func (c Copies) Owners() (owners map[aclplan.ACL]Owner, isComplete bool) {
 }
 
 func (d *decision) ownerOfCopy(a aclplan.ACL) Owner {
+	if exception := (Owner{Exception, d.Pair.Standby}); d.exceptions[a] || d.Pair.Owners[a] == exception && !d.onLive[a] {
+		return exception
+	}
 	if d.onLive[a] || d.Pair.Owners[a].Kind == Both {
 		return Owner{Kind: Both}
 	}
@@ -178,7 +197,7 @@ func (d *decision) ownersAfterSwitch() map[aclplan.ACL]Owner {
 	for a := range d.lasting() {
 		if d.copied[a] && d.wanted[a] {
 			owners[a] = d.ownerOfCopy(a)
-		} else if d.copied[a] && owners[a].Kind == Made {
+		} else if d.copied[a] && d.Pair.isMadeOnStandby(a) {
 			delete(owners, a)
 		}
 	}
@@ -219,34 +238,6 @@ func (d *decision) ownersOnStandby() map[aclplan.ACL]Owner {
 	return owners
 }
 
-// unrevoked returns the ALLOWs that the live Kafka has revoked, and that the standby still grants by the pattern from which they were cut.
-func (d *decision) unrevoked() []aclplan.ACL {
-	p, patterns, gone := d.Pair, entries{}, entries{}
-	for a := range d.lasting() {
-		if !d.copied[a] {
-			patterns[a] = true
-		}
-	}
-	for a, o := range p.Owners {
-		wasCut := o == Owner{Made, p.Live} || o.Kind == Both && !d.seen[a]
-		if wasCut && !a.Denies() && !d.onLive.includes(a) && patterns.includes(a) {
-			gone[a] = true
-		}
-	}
-	return gone.list()
-}
-
-// Unrevoked has a note for each of them.
-func (c Copies) Unrevoked() (notes []aclplan.AccessNote) {
-	if !c.d.Pair.standsBy() {
-		return nil
-	}
-	for _, a := range c.d.unrevoked() {
-		notes = append(notes, revocation(a, "it has a wider ACL of its own"))
-	}
-	return notes
-}
-
 // Differences names the entries that stay on one Kafka, and that give users other access to the link's topics and groups than the other Kafka does.
 func (c Copies) Differences() (notes []aclplan.AccessNote) {
 	d, p := c.d, c.d.Pair
@@ -274,6 +265,7 @@ func (c Copies) Differences() (notes []aclplan.AccessNote) {
 	}
 	add("source", "live Kafka", onLive)
 	add("standby", "standby", onStandby)
+	notes = append(notes, d.exceptionNotes()...)
 	if !isComplete {
 		notes = append(notes, aclplan.AccessNote{Code: CodeDiffers, Subject: "limit", Fix: "leave some out of acl.filters, or acknowledge this",
 			Text: fmt.Sprintf("The Kafkas have more than %d different ACLs, so hawser cannot remember which of them both have had. The standby can keep "+

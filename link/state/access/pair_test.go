@@ -27,13 +27,14 @@ type twoKafkas struct {
 	live, standby string
 	owners        map[aclplan.ACL]access.Owner
 	source        []aclplan.ACL // what hawser has of the live Kafka
+	removed       []aclplan.ACL // and what has disappeared from that
 	copied        []aclplan.ACL
 	last          access.Copies
 }
 
 func (k *twoKafkas) facts(switched bool) access.Facts {
 	pair := &access.Pair{Live: k.live, Standby: k.standby, Owners: k.owners, OwnUsers: []string{"User:hawserA", "User:hawserB"}, Switched: switched,
-		Select: slices.Clone[[]aclplan.ACL]}
+		Select: slices.Clone[[]aclplan.ACL], Removed: aclplan.ACLSet(k.removed, true)}
 	has := access.Names{access.Topic: {"orders"}, access.Transactional: {"pay"}}
 	if k.standby == "B" {
 		has[access.Topic] = append(has[access.Topic], "salaries")
@@ -57,18 +58,28 @@ func (k *twoKafkas) sync(switched bool) {
 	}
 }
 
-// do takes steps with semicolons between them: "A+ENTRY", "B-ENTRY", "sync", "switch" or "reverse".
+// do takes steps with semicolons between them: "A+ENTRY", "B-ENTRY", "sync", "switch", "reverse" or "takeover". After "read", hawser has read the
+// live Kafka, but has not changed the standby yet. "miss" is a sync that cannot copy any entry.
 func (k *twoKafkas) do(steps string) {
 	for step := range strings.SplitSeq(steps, "; ") {
 		switch kafka := step[:1]; {
-		case step == "sync":
+		case step == "read":
+			k.removed = append(k.removed, aclplan.WithoutACLs(k.source, k.acls[k.live])...)
 			k.source = slices.Clone(k.acls[k.live])
+		case step == "sync":
+			k.do("read")
+			k.sync(false)
+		case step == "miss":
+			k.source = nil
 			k.sync(false)
 		case step == "switch":
 			k.sync(true)
 		case step == "reverse":
 			k.sync(true)
-			k.live, k.standby, k.copied = k.standby, k.live, nil
+			k.live, k.standby = k.standby, k.live
+			k.do("takeover")
+		case step == "takeover":
+			k.copied, k.removed = nil, nil
 			before := k.acls[k.standby]
 			k.source = k.facts(false).LastKnown()
 			k.sync(false)
@@ -98,20 +109,32 @@ func (k *twoKafkas) shown(kafka string) string {
 func TestOwnersThroughDrills(t *testing.T) {
 	const app, web, narrowed, hr = "ALLOW app READ orders", "ALLOW web READ *", "ALLOW web READ orders", "ALLOW hr READ orders"
 	const pay, deny = "ALLOW app WRITE TRANSACTIONAL_ID:pay", "DENY app READ orders"
+	const revoked, exception = "A+" + web + "; sync; reverse; B-" + narrowed + "; sync", "DENY web READ orders"
+	const everybody = "ALLOW * READ orders"
 	for name, c := range map[string]struct{ steps, onA, onB, note string }{
-		"a copy follows either Kafka":           {"A+" + app + "; sync; reverse; B-" + app + "; sync", "", "", ""},
-		"so does what both had before":          {"A+" + app + "; B+" + app + "; sync; A-" + app + "; sync", "", "", ""},
-		"a revocation during an outage":         {"A+" + app + "; sync; switch; B-" + app + "; reverse", "", "", ""},
-		"a DENY that goes during an outage":     {"A+" + deny + "; sync; switch; B-" + deny + "; reverse", "", "", ""},
-		"a grant during an outage":              {"sync; switch; B+" + app + "; reverse", app, app, ""},
-		"an ID that the standby still lists":    {"A+" + pay + "; sync; reverse; B-" + pay + "; sync", "", "", ""},
-		"the standby's own stays its own":       {"B+" + hr + "; sync; reverse", "", hr, "Only the live Kafka has"},
-		"until the other one gets it too":       {"B+" + hr + "; sync; reverse; A+" + hr + "; sync; B-" + hr + "; sync", "", "", ""},
-		"or it is created anew":                 {"B+" + hr + "; sync; reverse; B-" + hr + "; sync; B+" + hr + "; sync", hr, hr, ""},
-		"what the old Kafka got while it died":  {"sync; A+" + hr + "; reverse", hr, "", "Only the standby has"},
-		"a narrowed entry is not copied":        {"A+" + web + "; sync; reverse", web, narrowed, ""},
-		"and still follows its pattern":         {"A+" + web + "; sync; reverse; reverse; A-" + web + "; sync", "", "", ""},
-		"its revocation is reported":            {"A+" + web + "; sync; switch; B-" + narrowed + "; reverse", web, "", "has a wider ACL"},
+		"a copy follows either Kafka":          {"A+" + app + "; sync; reverse; B-" + app + "; sync", "", "", ""},
+		"so does what both had before":         {"A+" + app + "; B+" + app + "; sync; A-" + app + "; sync", "", "", ""},
+		"a revocation during an outage":        {"A+" + app + "; sync; switch; B-" + app + "; reverse", "", "", ""},
+		"a DENY that goes during an outage":    {"A+" + deny + "; sync; switch; B-" + deny + "; reverse", "", "", ""},
+		"a grant during an outage":             {"sync; switch; B+" + app + "; reverse", app, app, ""},
+		"an ID that the standby still lists":   {"A+" + pay + "; sync; reverse; B-" + pay + "; sync", "", "", ""},
+		"the standby's own stays its own":      {"B+" + hr + "; sync; reverse", "", hr, "Only the live Kafka has"},
+		"until the other one gets it too":      {"B+" + hr + "; sync; reverse; A+" + hr + "; sync; B-" + hr + "; sync", "", "", ""},
+		"or it is created anew":                {"B+" + hr + "; sync; reverse; B-" + hr + "; sync; B+" + hr + "; sync", hr, hr, ""},
+		"what the old Kafka got while it died": {"sync; A+" + hr + "; reverse", hr, "", "Only the standby has"},
+		"a narrowed entry is not copied":       {"A+" + web + "; sync; reverse", web, narrowed, ""},
+		"and still follows its pattern":        {"A+" + web + "; sync; reverse; reverse; A-" + web + "; sync", "", "", ""},
+		"its revocation becomes a DENY":        {"A+" + web + "; sync; switch; B-" + narrowed + "; reverse", web + ", " + exception, "", "adds these ACLs"},
+		"which a successor keeps":              {revoked + "; takeover", web + ", " + exception, "", "adds these ACLs"},
+		"and removes after a new grant":        {revoked + "; takeover; B+" + narrowed + "; sync", web, narrowed, ""},
+		"both Kafkas have it after a switch":   {revoked + "; reverse", web + ", " + exception, narrowed + ", " + exception, ""},
+		"until the live one deletes it":        {revoked + "; reverse; A-" + exception + "; sync", web, narrowed, ""},
+		"it spares what is still allowed":      {revoked + "; B+" + everybody + "; sync", everybody + ", " + web, everybody, "has a wider ACL"},
+		"it needs a revocation that was seen":  {"A+" + web + "; sync; reverse; miss", web, narrowed, "has a wider ACL"},
+		"a part of ALL is revoked": {"A+ALLOW web ALL *; sync; reverse; B-ALLOW web ALL orders; B+" + narrowed + "; sync",
+			"ALLOW web ALL *, " + narrowed + ", DENY web ALTER orders, DENY web ALTER_CONFIGS orders, DENY web CREATE orders, " +
+				"DENY web DELETE orders, DENY web DESCRIBE_CONFIGS orders, DENY web WRITE orders", narrowed, "adds these ACLs"},
+		"a revocation right before a switch":    {"A+" + pay + "; sync; A-" + pay + "; read; reverse", "", "", ""},
 		"an ALLOW does not leave its DENY":      {"B+" + deny + "; sync; reverse; B+ALLOW app READ *; sync", "", "ALLOW app READ *, " + deny, "READ on LITERAL TOPIC *"},
 		"the users of hawser keep their places": {"A+ALLOW hawserB READ orders; sync; reverse", "ALLOW hawserB READ orders", "", ""},
 	} {

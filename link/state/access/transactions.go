@@ -28,7 +28,7 @@ func (d *decision) usedIDs(a aclplan.ACL) scopes {
 
 // stopsUsedID reports whether an entry is a DENY that would take the access of an ID which both clusters list.
 func (d *decision) stopsUsedID(a aclplan.ACL) bool {
-	if a.ResourceType != Transactional || !a.Denies() || d.Pair.standsBy() {
+	if a.ResourceType != Transactional || !a.Denies() || d.isUnused() {
 		return false
 	}
 	return slices.ContainsFunc(d.Copied, func(granted aclplan.ACL) bool {
@@ -62,7 +62,7 @@ func (d *decision) whyNeeded(a aclplan.ACL) string {
 
 // withholdRevocations keeps those ALLOWs, and the DENYs that limit only them.
 func (d *decision) withholdRevocations() {
-	if d.Move == nil || d.Pair.standsBy() { // no application of the pair works on its standby
+	if d.Move == nil || d.isUnused() { // no application of the pair works on its standby
 		return
 	}
 	var kept []aclplan.ACL

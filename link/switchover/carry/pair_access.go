@@ -31,11 +31,17 @@ func pairOf(img *meta.Image, target kafka.TopicID, set settings.Push) *access.Pa
 	}
 	p := &access.Pair{Live: link.RemoteClusterID, Standby: img.Links[target].RemoteClusterID, Owners: map[aclplan.ACL]access.Owner{},
 		OwnUsers: settings.PairUsers(link, img.Links[target]), Switched: stored.StepOf(img, link.ID) == pushplan.StepHere,
+		Removed: map[aclplan.ACL]bool{},
 		Select: func(list []aclplan.ACL) []aclplan.ACL {
 			return aclplan.ACLFacts{Source: list, Match: set.ACLs.Match, OfTopics: set.ACLs.OfTopics()}.Selected()
 		}}
 	for _, one := range stored.OwnersOf(img, link.ID).ACLs {
 		p.Owners[stored.PlanACL(&one.ACL)] = access.Owner{Kind: access.Kind(one.Kind), Kafka: one.Kafka}
+	}
+	for _, r := range img.RemovedACLs {
+		if r.ACL.Link == link.ID {
+			p.Removed[stored.PlanACL(&r.ACL)] = true
+		}
 	}
 	return p
 }
