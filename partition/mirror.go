@@ -18,6 +18,9 @@ type Mirrored struct {
 	Batches    batch.Batches // complete batches; the caller owns them again afterwards
 	Behind     int64         // estimated bytes that the source has after them
 	More       bool          // appends to other partitions follow at once, and can share its sync
+	// Unhurried says that no consumer waits for the batches, as in a link's copy of the source's commits. Only some syncs per second can skip the
+	// delay, so these batches leave them to others. They share the next sync of another partition, or wait for the delay.
+	Unhurried bool
 }
 
 // Errors of AppendMirrored. Fetchers distinguish them with errors.Is.
@@ -69,7 +72,7 @@ func (p *Partition) AppendMirrored(ctx context.Context, m Mirrored) error {
 		p.owner.syncer.release(int64(len(r.bytes)))
 		return err
 	}
-	p.owner.syncer.appended(p, len(r.bytes), p.visible.mirroredNeed(), m.More)
+	p.owner.syncer.appended(p, len(r.bytes), p.visible.mirroredNeed(), appendHint{more: m.More, unhurried: m.Unhurried})
 	return nil
 }
 

@@ -65,6 +65,37 @@ func TestAResponseIsSyncedOnceAndWithoutDelay(t *testing.T) {
 	})
 }
 
+// Records and commits each come as often as the delay allows a sync. Together, they would need twice as many.
+func TestUnhurriedAppendsDelayNoOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const rounds, delay = 5 * quietSyncs, 10 * time.Millisecond
+		b := newBedOver(t, meta.RoleMirror, 2, storetest.NewMemory())
+		b.Owner.syncer.delay = delay
+		records, commits := b.p(0), b.p(1)
+		mirror := func(p *Partition, then time.Duration) (synced kafka.Offset) {
+			at := p.Offsets()
+			b.must(p.AppendMirrored(t.Context(), Mirrored{Generation: at.Generation, FetchedAt: at.LogEnd, Batches: join(made{base: at.LogEnd}.build(t)),
+				Unhurried: p == commits}))
+			synctest.Wait()
+			synced = p.Offsets().HighWatermark
+			time.Sleep(then)
+			synctest.Wait()
+			return synced
+		}
+		for n := range kafka.Offset(rounds) {
+			mirror(commits, delay/2)
+			if mirror(records, delay/2) != n+1 || commits.Offsets().HighWatermark != n+1 {
+				t.Fatalf("record %d has waited, or has not shared its sync with the commit before it", n)
+			}
+		}
+		mirror(commits, delay)
+		if commits.Offsets().HighWatermark != rounds+1 {
+			t.Error("a commit without later records waits longer than the delay")
+		}
+		b.must(b.Owner.Close())
+	})
+}
+
 func TestAMirrorWithAWindowHasASnapshotNearItsEnd(t *testing.T) {
 	b := newBedOver(t, meta.RoleMirror, 1, storetest.NewMemory())
 	b.Config.Kept = func(kafka.PartitionID) (Kept, bool) { return Kept{}, true }

@@ -54,6 +54,8 @@ type syncer struct {
 	ready   []*Partition // partitions that no request waits for, and whose turn has come
 	lazy    []*Partition // partitions that wait for the delay
 	bursts  int          // how many of them had no more appends after theirs
+	// needsTurn says that one of them has records for consumers. Otherwise, their sync does not move paidUntil.
+	needsTurn bool
 	// paidUntil moves ahead by one delay whenever partitions become ready. On a disk, each time costs a write of the journal.
 	paidUntil   time.Time
 	timer       *time.Timer
@@ -69,9 +71,12 @@ type dirtiness struct {
 	need    need
 	running bool      // a worker syncs it; need then applies to the next sync
 	ended   time.Time // of its last sync
-	more    bool      // of its last append
+	last    appendHint
 	wait    clientWait
 }
+
+// appendHint has Mirrored.More and Mirrored.Unhurried of an append.
+type appendHint struct{ more, unhurried bool }
 
 // need says how soon a partition must be synced.
 type need int8
@@ -184,8 +189,8 @@ func (s *syncer) free(n int64) {
 	}
 }
 
-// appended notes that n reserved bytes are now in the log of p. more is Mirrored.More.
-func (s *syncer) appended(p *Partition, n int, how need, more bool) {
+// appended notes that n reserved bytes are now in the log of p.
+func (s *syncer) appended(p *Partition, n int, how need, hint appendHint) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.unsafeMode {
@@ -193,7 +198,7 @@ func (s *syncer) appended(p *Partition, n int, how need, more bool) {
 	}
 	s.reserved -= int64(n)
 	p.dirty.bytes += int64(n)
-	p.dirty.more = more
+	p.dirty.last = hint
 	s.raise(p, how)
 	if s.unsynced >= s.lazyBytes {
 		s.hurry()
@@ -226,7 +231,8 @@ func (s *syncer) enqueue(p *Partition) {
 		return
 	}
 	s.lazy = append(s.lazy, p)
-	if !p.dirty.more {
+	s.needsTurn = s.needsTurn || !p.dirty.last.unhurried
+	if s.needsTurn && !p.dirty.last.more {
 		s.bursts++
 	}
 	switch {
@@ -240,7 +246,7 @@ func (s *syncer) enqueue(p *Partition) {
 // isQuiet reports whether waiting would probably collect nothing more, in this partition or in others. If nobody waits for syncs, the
 // delay always applies.
 func (s *syncer) isQuiet(p *Partition) bool {
-	if s.unsafeMode || p.dirty.more || s.bursts > 1 {
+	if s.unsafeMode || !s.needsTurn || p.dirty.last.more || s.bursts > 1 {
 		return false
 	}
 	now := time.Now()
@@ -252,11 +258,14 @@ func (s *syncer) hurry() {
 	if len(s.lazy) == 0 {
 		return
 	}
-	now := time.Now()
-	s.paidUntil = now.Add(min(max(s.paidUntil.Sub(now), 0), (quietSyncs+1)*s.delay) + s.delay)
+	if s.needsTurn {
+		now := time.Now()
+		s.paidUntil = now.Add(min(max(s.paidUntil.Sub(now), 0), (quietSyncs+1)*s.delay) + s.delay)
+	}
 	s.ready = append(s.ready, s.lazy...)
 	s.lazy = nil
 	s.bursts = 0
+	s.needsTurn = false
 	s.work.Signal() // each worker that finds more wakes the next one
 }
 
@@ -368,7 +377,7 @@ func (p *Partition) syncForClient(n int) {
 	if !p.owner.cfg.Unsafe {
 		p.log.Expedite()
 	}
-	p.owner.syncer.appended(p, n, atOnce, false)
+	p.owner.syncer.appended(p, n, atOnce, appendHint{})
 }
 
 // syncLog makes appended batches durable. The mark is written now or soon.

@@ -49,7 +49,7 @@ func TestEachUploadMakesRoomWhileASyncStillWaits(t *testing.T) {
 			t.Fatal("reserved bytes must count before the store has them")
 		}
 		buffer.Add(100)
-		s.appended(&Partition{dirty: dirtiness{running: true}}, 100, soon, false)
+		s.appended(&Partition{dirty: dirtiness{running: true}}, 100, soon, appendHint{})
 		if fits(1) {
 			t.Fatal("there is room before an upload has ended")
 		}

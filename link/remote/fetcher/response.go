@@ -244,7 +244,7 @@ func (q *part) append(f *Fetched, c parsed) bool {
 	put := func(bs batch.Batches) error {
 		return q.target(func() error {
 			return q.Target.AppendMirrored(q.ctx, partition.Mirrored{Generation: q.asked.generation, FetchedAt: q.asked.offset, Batches: bs,
-				Behind: behind, More: f.more})
+				Behind: behind, More: f.more, Unhurried: kafka.IsInternal(q.Source.Topic)})
 		})
 	}
 	gaps := q.epochGaps(c.whole, c.last)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/fetcher"
 	"github.com/hawserio/hawser/link/state/fetchplan"
+	"github.com/hawserio/hawser/partition"
 	"github.com/hawserio/hawser/test/stubtest"
 )
 
@@ -220,4 +222,32 @@ func TestALinkWithARateLimitHasOneSession(t *testing.T) {
 			t.Errorf("the sessions have %v partitions, and each can fetch the bytes of a whole second", sizes)
 		}
 	})
+}
+
+// hinted notes whether the last append was unhurried.
+type hinted struct {
+	*stubtest.Target
+	unhurried atomic.Bool
+}
+
+func (h *hinted) AppendMirrored(ctx context.Context, m partition.Mirrored) error {
+	h.unhurried.Store(m.Unhurried)
+	return h.Target.AppendMirrored(ctx, m)
+}
+
+func TestOnlyCopiesOfInternalTopicsAreUnhurried(t *testing.T) {
+	for topic, want := range map[string]bool{"t": false, kafka.ConsumerOffsetsTopic: true, kafka.TransactionStateTopic: true} {
+		bubble.Alone(t, func(t *testing.T) {
+			b, tp, target := newBench(t, 1, nil), kafka.TopicPartition{Topic: topic}, &hinted{Target: stubtest.NewTarget(0)}
+			b.pool = fetcher.New(b.cluster, fetcher.Config{Backoff: 100 * time.Millisecond}, b.note)
+			b.Cleanup(b.pool.Close)
+			b.stub.Create(topic, topicID, 1)
+			b.stub.Partition(tp).Produce(1, "first")
+			b.pool.Assign([]fetcher.Assignment{{Source: tp, SourceID: topicID, Mirror: tp, Target: target}})
+			b.reach(target.Target, 1)
+			if got := target.unhurried.Load(); got != want {
+				t.Errorf("an append to %s is unhurried: %v", topic, got)
+			}
+		})
+	}
 }
