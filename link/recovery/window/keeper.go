@@ -47,6 +47,7 @@ type Keeper struct {
 	expired   time.Time
 
 	arrivals arrivals
+	recent   recentCheckpoints
 
 	mu      sync.Mutex // guards the fields below
 	bytes   map[kafka.TopicID]int64

@@ -39,8 +39,8 @@ type record struct {
 }
 
 // onLog makes a query that the leader of the checkpoint topic answers.
-func onLog[In, Out any](name string, here func(context.Context, *partition.Partition, In) (Out, error)) leaders.Query[*Keeper, In, Out] {
-	return leaders.Query[*Keeper, In, Out]{Name: name, Here: func(ctx context.Context, _ *Keeper, led []leaders.Led, in In) ([]Out, error) {
+func onLog[In, Out any](name string, here func(context.Context, *Keeper, *partition.Partition, In) (Out, error)) leaders.Query[*Keeper, In, Out] {
+	return leaders.Query[*Keeper, In, Out]{Name: name, Here: func(ctx context.Context, k *Keeper, led []leaders.Led, in In) ([]Out, error) {
 		if len(led) == 0 {
 			return nil, nil
 		}
@@ -48,7 +48,7 @@ func onLog[In, Out any](name string, here func(context.Context, *partition.Parti
 		if err != nil {
 			return nil, err
 		}
-		out, err := here(ctx, p, in)
+		out, err := here(ctx, k, p, in)
 		return []Out{out}, err
 	}}
 }
@@ -68,7 +68,7 @@ func ask[In, Out any](ctx context.Context, k *Keeper, q leaders.Query[*Keeper, I
 // appendTries is how often an append is repeated because another one was quicker.
 const appendTries = 4
 
-var appendQuery = onLog("window.append", func(ctx context.Context, p *partition.Partition, r record) (at kafka.Offset, err error) {
+var appendQuery = onLog("window.append", func(ctx context.Context, _ *Keeper, p *partition.Partition, r record) (at kafka.Offset, err error) {
 	if r.Kind == kindPlan {
 		ctx = partition.UseReserve(ctx)
 	}
@@ -137,27 +137,34 @@ func (f *found) addOlder(r record) error {
 	if err := json.Unmarshal(r.Value, &c); err != nil || r.Kind != kindFull && r.Kind != kindChanges {
 		return fmt.Errorf("the checkpoint at offset %d has the format %q, and cannot be read by this version", f.First, r.Kind)
 	}
-	for id, topic := range c.Topics {
+	f.addTopics(r.AtMs, c.Topics)
+	return nil
+}
+
+func (f *found) addTopics(atMs int64, older map[kafka.TopicID]Topic) {
+	for id, topic := range older {
 		if _, newer := f.Topics[id]; !newer {
 			f.Topics[id] = topic
 		}
 	}
-	f.AtMs = cmp.Or(f.AtMs, r.AtMs)
-	return nil
+	f.AtMs = cmp.Or(f.AtMs, atMs)
 }
 
-var atQuery = onLog("window.at", func(ctx context.Context, p *partition.Partition, ms int64) (f found, err error) {
-	at := p.Offsets()
-	before := sort.Search(int(at.HighWatermark-at.LogStart), func(i int) bool {
-		header, failed := p.HeaderAt(at.LogStart + kafka.Offset(i))
-		err = cmp.Or(err, failed)
-		return header == nil || header.MaxTimestamp() > ms
-	})
-	f.Topics = map[kafka.TopicID]Topic{}
-	for f.First = at.LogStart + kafka.Offset(before) - 1; f.First >= at.LogStart && err == nil; f.First-- {
-		r, err := readRecord(p, f.First)
-		if err != nil || ctx.Err() != nil {
-			return found{}, cmp.Or(err, ctx.Err())
+// readBack puts together the checkpoint of the record at last. It reads back to a full record, or to a checkpoint that is known already. The
+// result is empty if the log, which begins at start, no longer has that full record.
+func readBack(start, last kafka.Offset, known []knownCheckpoint, read func(kafka.Offset) (record, error)) (found, error) {
+	f := found{Topics: map[kafka.TopicID]Topic{}}
+	for f.First = last; f.First >= start; f.First-- {
+		for _, older := range known {
+			if older.last == f.First && older.First >= start {
+				f.addTopics(older.AtMs, older.Topics)
+				f.First = older.First
+				return f, nil
+			}
+		}
+		r, err := read(f.First)
+		if err != nil {
+			return found{}, err
 		}
 		if r.Kind == kindPlan {
 			continue
@@ -169,7 +176,28 @@ var atQuery = onLog("window.at", func(ctx context.Context, p *partition.Partitio
 			return f, nil
 		}
 	}
-	return found{}, err
+	return found{}, nil
+}
+
+var atQuery = onLog("window.at", func(ctx context.Context, k *Keeper, p *partition.Partition, ms int64) (_ found, err error) {
+	at := p.Offsets()
+	before := sort.Search(int(at.HighWatermark-at.LogStart), func(i int) bool {
+		header, failed := p.HeaderAt(at.LogStart + kafka.Offset(i))
+		err = cmp.Or(err, failed)
+		return header == nil || header.MaxTimestamp() > ms
+	})
+	if err != nil {
+		return found{}, err
+	}
+	last := at.LogStart + kafka.Offset(before) - 1
+	read := func(offset kafka.Offset) (record, error) {
+		r, err := readRecord(p, offset)
+		return r, cmp.Or(err, ctx.Err())
+	}
+	if link := k.Broker.Metadata.Image().Links[k.Link]; link == nil || !stored.IsPair(link) { // other links ask too seldom to spend memory on it
+		return readBack(at.LogStart, last, nil, read)
+	}
+	return k.recent.readBack(logVersion{p.ID().Topic, at.Generation}, at.LogStart, last, read)
 })
 
 // At returns the last checkpoint up to a time in Unix ms. It is empty if there is none.
@@ -181,11 +209,11 @@ func (k *Keeper) At(ctx context.Context, ms int64) (Checkpoint, error) {
 	return Checkpoint{f.AtMs, f.Topics}, err
 }
 
-var trimQuery = onLog("window.trim", func(ctx context.Context, p *partition.Partition, to kafka.Offset) (leaders.None, error) {
+var trimQuery = onLog("window.trim", func(ctx context.Context, _ *Keeper, p *partition.Partition, to kafka.Offset) (leaders.None, error) {
 	return leaders.None{}, p.FollowLogStart(ctx, p.Offsets().Generation, to)
 })
 
-var planQuery = onLog("window.plan", func(_ context.Context, p *partition.Partition, at kafka.Offset) (record, error) {
+var planQuery = onLog("window.plan", func(_ context.Context, _ *Keeper, p *partition.Partition, at kafka.Offset) (record, error) {
 	return readRecord(p, at)
 })
 
