@@ -35,10 +35,10 @@ func page(t *testing.T, name string) string {
 	return string(text)
 }
 
-// measured returns a median from the row "nearby" of a benchmark's table.
-func measured(t *testing.T, benchmark string, column int) float64 {
+// measured returns a median from a benchmark's table.
+func measured(t *testing.T, benchmark, name string, column int) float64 {
 	t.Helper()
-	row := regexp.MustCompile(fmt.Sprintf(`(?s)<!-- %s -->.*?\| nearby (?:\|[^|]*){%d}\| ([0-9.]+)`, benchmark, column))
+	row := regexp.MustCompile(fmt.Sprintf(`(?s)<!-- %s -->.*?\| %s (?:\|[^|]*){%d}\| ([0-9.]+)`, benchmark, name, column))
 	found := row.FindStringSubmatch(page(t, "benchmarks.md"))
 	if found == nil {
 		t.Fatalf("docs/benchmarks.md has no such figure of %s", benchmark)
@@ -57,12 +57,19 @@ func TestTheCostModelAgreesWithTheBenchmarks(t *testing.T) {
 		estimate time.Duration
 		seconds  float64
 	}{
-		"a gap of 400,000 offsets":         {pushplan.MarkerTime(400_000), measured(t, "TestReturn", 2)},
-		"a log start of 1,000,000 offsets": {pushplan.PushPlan{Fillers: 1_000_000}.FillTime(), 1 / measured(t, "TestMoveRates", 0)},
+		"a gap of 400,000 offsets":         {pushplan.MarkerTime(400_000), measured(t, "TestReturn", "nearby", 2)},
+		"a log start of 1,000,000 offsets": {pushplan.PushPlan{Fillers: 1_000_000}.FillTime(), 1 / measured(t, "TestMoveRates", "nearby", 0)},
+		"the gap of an emergency": {pushplan.MarkerTime(int64(measured(t, "TestStandbyEmergency", "hawser", 1))),
+			measured(t, "TestStandbyEmergency", "hawser", 0)},
 	} {
 		if ratio := c.estimate.Seconds() / (cores * c.seconds); ratio > tolerance || ratio < 1/tolerance {
 			t.Errorf("%s takes %.2f s on %d cores, but is estimated at %v on one. Correct pushplan/cost.go", name, c.seconds, cores, c.estimate)
 		}
+	}
+	// In one partition, a marker waits for the record before it, so the second core does not help.
+	commit, rate := pushplan.RunWork.Plus(1, pushplan.MarkerWork).Time(), measured(t, "TestStandbyCommits", "hawser", 0)
+	if ratio := commit.Seconds() * rate; ratio > tolerance || ratio < 1/tolerance {
+		t.Errorf("a partition takes %.0f commits a second, but one is estimated at %v. Correct pushplan/cost.go", rate, commit)
 	}
 }
 
