@@ -132,6 +132,8 @@ type Pair struct {
 	// Count rises with each switch and release. Switched says that it includes the link's failover.
 	Count    int64 `json:"count,omitempty"`
 	Switched bool  `json:"switched,omitempty"`
+	// Overtook says that the source became live while the undo of the other Kafka still called that one live. No push has stored Count then.
+	Overtook bool `json:"overtook,omitempty"`
 	// EndedMs is when this cluster found that it must leave the standby alone, in Unix ms, or 0. Released says that 'hawser link release' is why.
 	EndedMs  int64 `json:"ended_ms,omitempty"`
 	Released bool  `json:"released,omitempty"`

@@ -3,6 +3,8 @@ package push
 import (
 	"context"
 	"errors"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/hawserio/hawser/internal/backoff"
@@ -20,6 +22,9 @@ import (
 // The undo of the live Kafka of a pair only says since which switch that Kafka is live (rule B6). The last push of a switch removes the rest. But
 // that write can fail, and the push of a topic whose deletion waits never ends by itself. A successor would then take the listed topics for
 // locked ones, and a release would apply old configs and ACLs. So whichever link leads to the live Kafka looks at its undo, until that is right.
+//
+// An emergency can also give up a switch, or overtake a reversal, while the Kafka of that switch is down. Its undo then still calls it live. So
+// the Kafka that has become live gets the higher count, also if it has had no undo.
 
 // keepLiveUndo runs until ctx ends.
 func (r *Runner) keepLiveUndo(ctx context.Context) {
@@ -57,6 +62,10 @@ func (r *Runner) pairLiveThere(img *meta.Image) *meta.Link {
 
 // correctLiveUndo leaves an undo alone that a later switch or another hawser has written.
 func (r *Runner) correctLiveUndo(ctx context.Context, target source.Target, link *meta.Link, u undo.Undo) error {
+	lacksCount := u.Pair == nil || u.Pair.Count < link.Pair.Count
+	if link.Pair.Overtook && link.ID == r.id && lacksCount {
+		return r.storeOvertaking(ctx, target, link)
+	}
 	if !u.Vouched || u.Pair == nil {
 		return nil
 	}
@@ -67,9 +76,27 @@ func (r *Runner) correctLiveUndo(ctx context.Context, target source.Target, link
 	if !isOutdated || live.Overrules(&footprint.UndoPair{ID: link.Pair.ID, Count: link.Pair.Count}) {
 		return nil
 	}
+	return r.leaveLive(ctx, target, link, live)
+}
+
+// storeOvertaking tells the undo on the source of the link that this Kafka is live.
+func (r *Runner) storeOvertaking(ctx context.Context, target source.Target, link *meta.Link) error {
+	journal := undo.Journal{Topic: link.Pair.Undo}
+	like := journal.Topic // a new undo gets as many replicas as this topic
+	if names := slices.Sorted(maps.Keys(link.Pair.Copies)); len(names) > 0 {
+		like = names[0]
+	}
+	if err := leaders.Change(ctx, r.broker, func() error { return journal.Open(ctx, target, like, "") }); err != nil {
+		return err
+	}
+	own := link.RemoteClusterID
+	return r.leaveLive(ctx, target, link, &footprint.UndoPair{ID: link.Pair.ID, Live: own, Own: own, Count: link.Pair.Count})
+}
+
+func (r *Runner) leaveLive(ctx context.Context, target source.Target, link *meta.Link, live *footprint.UndoPair) error {
 	return leaders.Change(ctx, r.broker, func() error {
 		owners := stored.OwnersOf(r.broker.Metadata.Image(), link.ID)
-		return undo.LeaveLive(ctx, target, u.Topic, undo.Link{Name: link.Name, Pair: live}, &owners, r.broker.Now())
+		return undo.LeaveLive(ctx, target, link.Pair.Undo, undo.Link{Name: link.Name, Pair: live}, &owners, r.broker.Now())
 	})
 }
 
