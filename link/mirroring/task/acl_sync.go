@@ -56,18 +56,18 @@ func (a *ACLs) Run(ctx context.Context) Result {
 	return res
 }
 
-// runLast syncs before a promotion, after which no pattern reaches the topic. It runs again if a broker has caught up between two requests: its
-// first answer has kept an ACL from being copied, although the brokers now agree. With needsAll, it also runs again if a broker has not answered,
-// because the others may lag.
-func (a *ACLs) runLast(ctx context.Context, needsAll bool) (read aclReading) {
+// runLast syncs before a promotion or the switch of a pair, after which no later sync makes up for it. It runs again if a broker has caught up
+// between two requests: its first answer has kept an ACL from being copied or removed, although the brokers now agree. With needsAll, it also runs
+// again if a broker has not answered, because the others may lag.
+func (a *ACLs) runLast(ctx context.Context, needsAll bool) (res Result, read aclReading) {
 	for range lastACLTries {
-		_, read = a.run(ctx, true)
+		res, read = a.run(ctx, true)
 		lacksAnswers := needsAll && !read.isWhole
 		if !read.isStale && !lacksAnswers {
 			break
 		}
 	}
-	return read
+	return res, read
 }
 
 func (a *ACLs) run(ctx context.Context, eachBroker bool) (Result, aclReading) {

@@ -143,6 +143,33 @@ func TestDisputedACLsGrantNoAccess(t *testing.T) {
 	})
 }
 
+func TestASwitchGetsARevocationFromABrokerThatCatchesUpMeanwhile(t *testing.T) {
+	revoked := aclplan.ACL{ResourceType: "TOPIC", PatternType: "LITERAL", Resource: "t", Principal: "User:gone", Host: "*", Operation: "READ",
+		Permission: "ALLOW"}
+	for turn := range bothAnswer {
+		bubble.Alone(t, func(t *testing.T) {
+			h, s := &fakeHere{}, newSource(t)
+			none := func() string { return "" }
+			all := func() func(aclplan.ACL) bool { return func(aclplan.ACL) bool { return true } }
+			acls := &ACLs{Source: s.get, Here: h, Match: all, TopicPrefix: none, GroupPrefix: none}
+			s.Authorize("ANONYMOUS")
+			s.Grant(revoked)
+			for range 1 + turn {
+				acls.Run(t.Context())
+			}
+			s.Broker(2).Lag()
+			s.Revoke(revoked)
+			acls.Match = func() func(aclplan.ACL) bool { // a run calls it after its first answer
+				s.Broker(2).CatchUp()
+				return all()
+			}
+			if _, err := (&Tasks{acls: acls}).copyAgreedACLs(t.Context()); err != nil || len(h.copied) > 0 {
+				t.Errorf("turn %d: still has %v: %v", turn, h.copied, err)
+			}
+		})
+	}
+}
+
 func TestTheLastSyncCopiesAnACLOfABrokerThatCatchesUpMeanwhile(t *testing.T) {
 	granted := aclplan.ACL{ResourceType: "TOPIC", PatternType: "LITERAL", Resource: "*", Principal: "User:late", Host: "*", Operation: "WRITE", Permission: "ALLOW"}
 	for turn := range bothAnswer {

@@ -59,7 +59,7 @@ func (t *Tasks) checkAccessOfPair(ctx context.Context) []mirror.Problem {
 
 // copyAgreedACLs asks each broker, and fails while they disagree. It also reports whether the guard has held a removal back.
 func (t *Tasks) copyAgreedACLs(ctx context.Context) (isHeld bool, _ error) {
-	res, read := t.acls.run(ctx, true)
+	res, read := t.acls.runLast(ctx, true)
 	if disputed := read.facts.DisputedACLs(read.all); len(disputed) > 0 {
 		return false, errcode.New(mirror.LagNotZero, read.facts.ACLDissent(read.all, disputed[0]))
 	}

@@ -121,7 +121,7 @@ func (t *Tasks) checkACLs(ctx context.Context, list []*failover.Promotion) map[s
 	}
 	var read aclReading
 	hasTarget := stored.TargetOf(t.broker.Metadata.Image(), t.id) != nil
-	if t.runners.acls.Exclusive(ctx, func(ctx context.Context) { read = t.acls.runLast(ctx, hasTarget) }) != nil {
+	if t.runners.acls.Exclusive(ctx, func(ctx context.Context) { _, read = t.acls.runLast(ctx, hasTarget) }) != nil {
 		return nil
 	}
 	disputed, texts := read.facts.DisputedACLs(read.all), map[int]string{}
