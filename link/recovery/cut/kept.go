@@ -7,7 +7,8 @@ import (
 )
 
 // A standby that is a Kafka cannot take a record back. Usually, it has only records that each later cut keeps. But while a partition was left
-// out of the cuts, the standby may have got one half of a transaction. Such a transaction stays, and the cut names it as torn (rule B1).
+// out of the cuts, the standby may have got one half of a transaction. It can also have one whose missing marker a later cut waits for again (see
+// missing.go). Such a transaction stays, and the cut names it as torn (rule B1).
 
 // keepPushed marks the transactions of which the standby has a record, and the earlier ones of their IDs, on which those build.
 func (d *deciding) keepPushed() {

@@ -17,6 +17,10 @@ import (
 // The records in a gap are gone, so their transaction is whole only together with the one that has processed them. Suppose that the first has
 // written the offsets 100 to 104 and its marker, and that the second has read those, and committed offset 106. If the gap ends at 106, the first
 // transaction stays as long as the second one does.
+//
+// A later cut can know less than an earlier one, and then drops such a transaction again until it is settled. After a second purge, nothing says
+// which gap has the marker, so the transaction waits for the reader of the later gap. And State.Overtaken is unknown after a restart, or while a
+// partition is left out or has never caught up. A standby may have the transaction by then, so a failover relies on Log.Pushed (see kept.go).
 
 // passMissing finds the markers that are before a seam or in a gap. A marker cannot arrive any more if its log has that of a later transaction of
 // the same ID, or has caught up since the transaction ended.
@@ -26,7 +30,8 @@ func (d *deciding) passMissing() {
 		for _, t := range slices.Backward(list) {
 			t.partitions = slices.DeleteFunc(t.partitions, func(tp kafka.TopicPartition) (isOnStandby bool) {
 				below, hasLater := laterMarkers[tp]
-				if t.runs[tp] != nil || !hasLater && !t.overtaken {
+				canArrive := !hasLater && !t.overtaken
+				if t.runs[tp] != nil || canArrive {
 					return false
 				}
 				if !hasLater {
@@ -62,7 +67,8 @@ func (t *transaction) notePurged(tp kafka.TopicPartition, gap Gap) {
 	t.purged[tp] = gap.To
 }
 
-// findConsumed must be called when transactions were dropped.
+// findConsumed notes how far the transactions that stay have read each log with gaps. A dropped reader no longer counts, so it must run again
+// after each drop.
 func (d *deciding) findConsumed() {
 	d.consumed = map[kafka.TopicPartition]kafka.Offset{}
 	for tp, log := range d.Logs {

@@ -3,6 +3,8 @@ package cut
 import (
 	"slices"
 	"testing"
+
+	"github.com/hawserio/hawser/kafka"
 )
 
 func TestATransactionBeforeASeamDoesNotHoldBackTheNextOne(t *testing.T) {
@@ -79,6 +81,37 @@ func TestAPurgedTransactionStaysWithItsReader(t *testing.T) {
 			if got := Decide(s.Facts); got.Dropped != c.dropped {
 				t.Errorf("%s, with own epochs %v: the cut is %+v", name, ownEpochs, got)
 			}
+		}
+	}
+}
+
+// A cut has kept a purged transaction with its reader. Then the source purges the next records too, and their reader has not arrived.
+func TestASecondPurgeTakesNothingFromTheStandby(t *testing.T) {
+	t.Parallel()
+	repartition, totals := tp("repartition", 0), tp("totals", 0)
+	decide := func(pushed kafka.Offset, gaps ...Gap) Cut {
+		s := newScript()
+		s.SpareHealthy = false
+		s.commit("app", 95_000, nil, "totals", "repartition")
+		s.commit("app", 95_100, []Consumed{{repartition, 2}}, "totals")
+		s.Logs[repartition] = Log{End: gaps[len(gaps)-1].To, Lost: true, Gaps: gaps}
+		log := s.Logs[totals]
+		log.Pushed = pushed
+		s.Logs[totals] = log
+		s.setStates(true, true)
+		return Decide(s.Facts)
+	}
+	first, second := Gap{0, 2}, Gap{2, 4}
+	if got := decide(0, first); got.Parts[totals].Open != 4 {
+		t.Fatalf("after one purge, the cut is %+v", got)
+	}
+	// The second gap could have the marker, so a standby that has nothing waits.
+	if got := decide(0, first, second); got.Parts[totals].Open != 0 || !slices.Equal(got.Unproven, []string{"app"}) {
+		t.Errorf("after two purges, the cut is %+v", got)
+	}
+	for pushed := kafka.Offset(1); pushed <= 4; pushed++ {
+		if got := decide(pushed, first, second); got.Dropped > 0 || got.Parts[totals].To != 4 || len(got.Torn) != 1 {
+			t.Errorf("for a standby that ends at offset %d, the cut is %+v", pushed, got)
 		}
 	}
 }

@@ -4,8 +4,9 @@
 // Three invariants hold:
 //
 //   - A cut changes nothing, and nothing of it is stored. After a restart, transactions wait for the first new cut.
-//   - More records never make a later cut drop what an earlier one has kept. The exception is a partition that was left out because it was far
-//     behind. The failover then keeps what the standby has, and names the torn transactions (rule B1).
+//   - More records never make a later cut drop what an earlier one has kept, with two exceptions. One is a partition that was left out because
+//     it was far behind. The other is a transaction of the last 10 s whose marker was purged, or is before a seam: cut/missing.go says when a
+//     cut waits for it again. In both cases, the failover keeps what the standby has, and names the transactions that may be torn (rule B1).
 //   - The group offsets of a cut pass no output that the cut lacks, unless it has left out a partition (rule B2).
 //
 // Suppose that a payment has written offset 50 of debits and offset 20 of credits, and hawser has not mirrored the credit yet. The cut then says
