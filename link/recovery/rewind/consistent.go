@@ -273,8 +273,8 @@ func (c *consistent) read(ctx context.Context) error {
 	return err
 }
 
-// asksForOvertaken reports whether a standby could wait for a marker that is before a seam or in a gap, and whether the time at which all
-// partitions have caught up can show that.
+// asksForOvertaken reports whether the cut needs cut.State.Overtaken, because a standby could otherwise wait for a marker that is before a seam or
+// in a gap. That field means that all partitions have caught up, so it stays false while one is left out, or has never caught up.
 func (c *consistent) asksForOvertaken() bool {
 	if c.rq.Standby == nil || len(c.uncaught) > 0 || len(c.lags.leftOut) > 0 {
 		return false

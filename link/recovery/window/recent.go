@@ -32,7 +32,7 @@ type recentCheckpoints struct {
 	list []knownCheckpoint // the one that was asked for last is first
 }
 
-// readBack is the function of that name, for a log whose results it remembers. The caller may change the result.
+// readBack puts together the checkpoint of the record at last, with the help of the remembered ones. The caller may change the result.
 func (rc *recentCheckpoints) readBack(log logVersion, start, last kafka.Offset, read func(kafka.Offset) (record, error)) (found, error) {
 	f, err := readBack(start, last, rc.of(log), read)
 	if err != nil || f.Topics == nil {

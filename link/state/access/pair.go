@@ -87,7 +87,7 @@ func (f Facts) lasting() entries {
 
 // LastKnown returns the ACLs that the live Kafka had when hawser last looked. A new link begins with them, so that it takes what is missing for
 // revoked, and judges that as it judges any revocation. An ALLOW that the standby has lost meanwhile is left out, because it would get that again.
-// So is one for which the standby has an exception.
+// An ALLOW for which the standby has an exception is left out too, because the live Kafka has revoked it already.
 func (f Facts) LastKnown() []aclplan.ACL {
 	has, known := f.lasting(), entries{}
 	for a, o := range f.Pair.Owners {

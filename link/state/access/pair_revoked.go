@@ -35,12 +35,13 @@ func denialOf(a aclplan.ACL) aclplan.ACL {
 // denialsOf returns the DENYs that can be exceptions for an ALLOW.
 func denialsOf(a aclplan.ACL) []aclplan.ACL { return append(byOperation(denialOf(a)), denialOf(a)) }
 
-// hasException reports whether the standby has one for an ALLOW.
+// hasException reports whether hawser has given the standby a DENY for a revoked ALLOW.
 func (p *Pair) hasException(a aclplan.ACL) bool {
 	return !a.Denies() && slices.ContainsFunc(denialsOf(a), func(one aclplan.ACL) bool { return p.Owners[one] == Owner{Exception, p.Standby} })
 }
 
-// addExceptions makes a new one only for a revocation that hawser has seen. An entry can also be missing because ACL sync cannot copy it.
+// addExceptions asks for the DENYs that the standby must get or keep. It adds a new DENY only for a revocation that hawser has seen, because an
+// ALLOW can also be missing if ACL sync cannot copy it.
 func (d *decision) addExceptions() {
 	if d.Pair == nil {
 		return
@@ -48,8 +49,10 @@ func (d *decision) addExceptions() {
 	onLive := indexOf(d.onLive.list())
 	for _, gone := range d.unrevoked() {
 		isRevoked := d.Pair.Removed[gone] && d.live.has(scopeOf(gone))
+		isRemembered := d.Pair.standsBy() && d.Pair.hasException(gone) // after a switch, the new live Kafka may have deleted the DENY
 		for _, one := range d.exceptionsFor(gone, onLive) {
-			if !d.wanted[one] && (isRevoked || d.copied[one] || d.Pair.hasException(gone) && !d.Pair.Switched) {
+			isDue := isRevoked || isRemembered || d.copied[one]
+			if isDue && !d.wanted[one] {
 				d.wanted[one], d.exceptions[one] = true, true
 			}
 		}
