@@ -9,10 +9,12 @@ import (
 
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/internal/bubble"
+	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/failover"
 	"github.com/hawserio/hawser/meta"
+	"github.com/hawserio/hawser/meta/metatest"
 )
 
 // A topic whose caller comes during a request is part of the next request.
@@ -96,6 +98,7 @@ func TestRecordsAreComparedAfterBothSyncs(t *testing.T) {
 					}
 				}
 				tasks := &Tasks{
+					broker:  &local.Broker{Metadata: metatest.NewMemory(t)},
 					link:    linkWith{settings: settings.Settings{Offsets: settings.Offsets{Enabled: true, Filters: groups}}},
 					configs: &Configs{Source: held("configs")},
 					offsets: &Offsets{Source: held("offsets")},
