@@ -87,7 +87,10 @@ func narrowFilters(given, list string, flag []nameFilter) string {
 		return ""
 	}
 	lists[list] = append(lists[list], more...)
-	text, _ := json.Marshal(lists) // each part has just been read as JSON
+	text, err := json.Marshal(lists)
+	if err != nil {
+		return ""
+	}
 	return string(text)
 }
 

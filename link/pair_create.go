@@ -49,11 +49,11 @@ func (ls *Links) succeed(ctx context.Context, img *meta.Image, made *newLink) (s
 		}
 		if earlier.Orphan != nil {
 			refusal = standsByForAnother(made.rec.Name, earlier.Orphan)
-			return nil
+			return refusal
 		}
 		refusal = checkUnused(img, target)
 		if refusal != nil {
-			return nil
+			return refusal
 		}
 		if earlier.TargetIsLive {
 			*made.rec, *target = *settings.WithConnectionOf(made.rec, target), *settings.WithConnectionOf(target, made.rec)
@@ -65,7 +65,7 @@ func (ls *Links) succeed(ctx context.Context, img *meta.Image, made *newLink) (s
 		if earlier.Fence != "" {
 			refusal = &Error{Kind: BadRequest, Text: fmt.Sprintf("The link was not created, because an earlier hawser has fenced %s for a switch that "+
 				"it has not finished. That Kafka is still the live one.", live), Hint: "Open it, and then repeat this command:\n  " + release}
-			return nil
+			return refusal
 		}
 		if len(earlier.Locked) > 0 {
 			made.warnings = append(made.warnings, fmt.Sprintf("The last switch has left these topics locked on %s: %s. To open them, run '%s'.", live,
@@ -75,10 +75,13 @@ func (ls *Links) succeed(ctx context.Context, img *meta.Image, made *newLink) (s
 		made.rec.Pair, err = both.Succeed(ctx, earlier, ls.broker.NewID(), fence.UndoName(ls.broker.NewID()))
 		return err
 	})
+	if refusal != nil {
+		return nil, refusal
+	}
 	if err != nil {
 		return nil, unreachable("read what an earlier hawser may have left", err)
 	}
-	return successor, refusal
+	return successor, nil
 }
 
 // preparePair returns the links to store for a new pair, and an image that has its target.
