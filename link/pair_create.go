@@ -165,7 +165,8 @@ func waysAround(own preview.OwnTopics, takesOver bool) string {
 	if len(own.Groups) > 0 {
 		flags += " " + without("--sync-groups", own.Groups)
 	}
-	ways := []string{"If the standby needs them, leave them and their groups out of the link, as in:", "  " + flags}
+	ways := []string{"If the standby needs them, leave them and their groups out of the link, as in:", "  " + flags,
+		"If your command has such a flag already, keep its names, and add only those that begin with !."}
 	if max(len(own.Topics), len(own.Groups)) > namesShown {
 		ways = append(ways, "Those are only the first names. A name that ends with * excludes all that begin with it.")
 	}
