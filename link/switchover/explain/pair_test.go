@@ -56,6 +56,19 @@ func TestTheViewOfAPairNamesItsKafkasInBothDirections(t *testing.T) {
 	}
 }
 
+func TestThePlanOfAPairDoesNotSayThatHawserRefusesMissingTopics(t *testing.T) {
+	for isPair, want := range map[bool]string{
+		true:  "1 topic that only the source has: logs",
+		false: "1 topic that only the source has: logs. Producers cannot create them on this cluster",
+	} {
+		p := sw.Plan{Clusters: api.LinkClusters{TargetIsStandby: isPair}, Lines: sw.Notes{{Kind: sw.Misses, Names: []string{"logs"}}}}
+		losses := parts("prod", sw.Command{Failover: &api.FailoverRequest{}}, p).Losses
+		if len(losses) != 1 || losses[0].Text != want {
+			t.Errorf("got %+v, want %q", losses, want)
+		}
+	}
+}
+
 func TestAPairOffersNoSwitchThatCannotWork(t *testing.T) {
 	failedOver := sw.Status{LinkStatus: api.LinkStatus{State: api.FailedOver, Live: api.LiveHere, TopicsHere: 2, Standby: &api.Standby{}}}
 	standbyDown := sw.Status{LinkStatus: api.LinkStatus{State: api.NotProtected, TopicsOnSource: 2, Standby: &api.Standby{}},

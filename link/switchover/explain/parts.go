@@ -108,12 +108,12 @@ func parts(link string, cmd sw.Command, p sw.Plan) *api.PlanParts {
 		}
 	}
 	out.Summary = strings.Join(messages(link, summary...), " ")
+	if p.Clusters.TargetIsStandby {
+		lost, steps = naming(p.Clusters, lost), naming(p.Clusters, steps)
+	}
 	out.Losses = items(link, p.Clusters, lost)
 	out.Duties = items(link, p.Clusters, naming(p.Clusters, slices.Concat(early, p.Before, late, p.After)))
 	out.DutiesBefore = len(early) + len(p.Before)
-	if p.Clusters.TargetIsStandby {
-		steps = naming(p.Clusters, steps)
-	}
 	out.Steps = lines(link, steps)
 	out.StepsSummary = inOneLine(link, steps)
 	out.Warnings = messages(link, warnings...)
