@@ -40,7 +40,7 @@ var (
 	metricFirstCopy = desc("hawser_link_target_first_copy_offsets", "Changes while the first copies to a target advance. It is 0 unless they are "+
 		"the one reason why the RPO of the target is unknown.", "link")
 	metricLive = desc("hawser_link_live", "1 for the live cluster of a link with a target: SOURCE, TARGET, HERE or SEVERAL. The source and the target "+
-		"are those with which the link was created, also after a failover.", "link", "side")
+		"are those with which the link was created, also after a failover. Absent if none is live, or if that is unknown.", "link", "side")
 	metricTargetFailing = desc("hawser_link_target_failing_topics", "Topics of a link whose copy to the target has a problem.", "link")
 	metricProtected     = desc("hawser_link_protected", "1 if the live cluster of a link has a usable standby, else 0. The state is that of 'hawser link "+
 		"status'. Only for standbys, and for links without a purpose in an outage.", "link", "state")
@@ -105,6 +105,18 @@ func collectTarget(out chan<- prometheus.Metric, link string, flow api.TargetFlo
 	}
 }
 
+// namesLiveCluster reports whether the status has a value for the label of metricLive. The status of a pair also says SEVERAL when either Kafka may
+// be live, as after another hawser has taken over. That is no knowledge, and would contradict the metric of the other hawser.
+func namesLiveCluster(status api.LinkStatus) bool {
+	switch status.LiveOn {
+	case api.OnSource, api.OnTarget, api.OnThisCluster:
+		return true
+	case api.OnSeveral:
+		return status.Standby == nil || status.Live != api.LiveBoth
+	}
+	return false
+}
+
 // Collect implements prometheus.Collector.
 func (c linkCollector) Collect(out chan<- prometheus.Metric) {
 	gauge := emitter(out, prometheus.GaugeValue)
@@ -126,7 +138,7 @@ func (c linkCollector) Collect(out chan<- prometheus.Metric) {
 		if !purpose.Of(status.Purpose, false).NoWayBack {
 			gauge(metricProtected, map[bool]float64{true: 1}[status.HasStandby], status.LinkName, status.State)
 		}
-		if status.LiveOn != "" {
+		if namesLiveCluster(status) {
 			gauge(metricLive, 1, status.LinkName, status.LiveOn)
 		}
 		if status.Flow != nil && status.Flow.Target != nil {
