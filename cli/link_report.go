@@ -72,6 +72,19 @@ func clustersOfOutage(r api.OutageReport) (source, standby string) {
 	return namedCluster(now.Source, r.SourceClusterID), namedCluster(now.Target, r.StandbyClusterID)
 }
 
+// switchHeading names the switch that began an outage. Between two Kafkas, that is a failback if it led to the one that was typed as the source.
+// One of the two may have been rebuilt with another ID since then.
+func switchHeading(r api.OutageReport) string {
+	typedSource, typedTarget := r.Clusters.Source, r.Clusters.Target
+	if r.Clusters.Reversed {
+		typedSource, typedTarget = typedTarget, typedSource
+	}
+	if r.StandbyClusterID != "" && (r.StandbyClusterID == typedSource.ID || r.SourceClusterID == typedTarget.ID) {
+		return "Failback"
+	}
+	return "Failover"
+}
+
 // namedCluster adds its present name to the ID of a cluster, unless another one has replaced it.
 func namedCluster(c api.LinkCluster, id string) string {
 	if c.ID != id || c.Label() == id {
@@ -130,7 +143,7 @@ func outageSections(r api.OutageReport) []reportSection {
 		if f.Writable != "" {
 			lines = append(lines, fmt.Sprintf("%s accepted writes at %s.", numbered(f.Topics, "topic"), f.Writable))
 		}
-		sections = append(sections, reportSection{"Failover", append(lines, planLines(f.Lines, f.Warnings)...)})
+		sections = append(sections, reportSection{switchHeading(r), append(lines, planLines(f.Lines, f.Warnings)...)})
 		var rpo *time.Duration
 		if f.RPOMs != nil {
 			rpo = new(time.Duration(*f.RPOMs) * time.Millisecond)
