@@ -44,9 +44,7 @@ func (k *Keeper) findDeleted(ctx context.Context, img *meta.Image, pair *meta.Li
 	}
 	var deleted []string
 	for _, t := range topics {
-		was := pair.Pair.Copies[t.Name].Seam.SourceID
-		isReplaced := t.Err == nil && !was.IsZero() && !t.ID.IsZero() && t.ID != was
-		if k.hasLacked("live/"+t.Name, isReplaced || kafka.CodeOf(t.Err) == kafka.UnknownTopicOrPartition) {
+		if k.hasLacked("live/"+t.Name, stored.HasLostOriginal(pair.Pair.Copies[t.Name], t.ID, t.Err)) {
 			deleted = append(deleted, t.Name)
 		}
 	}

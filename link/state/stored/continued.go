@@ -25,6 +25,12 @@ func IsCopyOf(c *meta.StandbyCopy, id kafka.TopicID) bool {
 	return c.Seam.SourceID.IsZero() || c.Seam.SourceID == id
 }
 
+// HasLostOriginal reports whether the live Kafka has deleted or replaced the original of a copy. id and err are its answer about that topic.
+func HasLostOriginal(c *meta.StandbyCopy, id kafka.TopicID, err error) bool {
+	isReplaced := err == nil && !id.IsZero() && !IsCopyOf(c, id)
+	return isReplaced || kafka.CodeOf(err) == kafka.UnknownTopicOrPartition
+}
+
 func beginningOfCopy(c *meta.StandbyCopy, id kafka.TopicID) Beginning {
 	if !IsCopyOf(c, id) {
 		return Beginning{Continues: true}

@@ -65,7 +65,7 @@ func (m Move) Plan(ctx context.Context) (none api.MovePlan, _ error) {
 	if err != nil {
 		return none, fmt.Errorf("list the topics of the source cluster: %w", err)
 	}
-	asked.Topics = topics
+	asked.Topics = slices.DeleteFunc(topics, m.waitsOnLive)
 	for _, p := range stored.PushesOver(img, target.ID) {
 		asked.Begun[p.Target.Name] = true
 	}

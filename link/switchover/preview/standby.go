@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/hawserio/hawser/kafka"
@@ -14,6 +15,7 @@ import (
 	"github.com/hawserio/hawser/link/switchover/explain"
 	"github.com/hawserio/hawser/link/switchover/push"
 	"github.com/hawserio/hawser/link/switchover/undo"
+	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest/api"
 )
 
@@ -30,7 +32,7 @@ func (m Move) addStandby(ctx context.Context, w moveWords, p *api.MovePlan) {
 	if link.Pair != nil && m.Image.Links[link.ID] == nil {
 		p.Overview = slices.Insert(p.Overview, 0, line("Take over", "from an earlier hawser, which changes nothing from then on. Its undo says that %s "+
 			"is live. Hawser continues the copies on %s at their ends, with their locks: %s.", cmp.Or(w.from.Label(), "the source"),
-			cmp.Or(w.to.Label(), "the target"), explain.Count(len(link.Pair.Copies), "topic")))
+			cmp.Or(w.to.Label(), "the target"), explain.Count(m.countContinued(ctx), "topic")))
 	}
 	const key = settings.KeyOffsetGap
 	switch gap := settings.OffsetGap(link); {
@@ -62,6 +64,27 @@ func (m Move) addStandby(ctx context.Context, w moveWords, p *api.MovePlan) {
 		p.Acknowledgements = append(p.Acknowledgements, readiness.CodeNoLock)
 		p.Overview = append(p.Overview, line("Warning", "%s Confirming this plan acknowledges that (%s).", text, readiness.CodeNoLock))
 	}
+}
+
+// countContinued counts the copies on the standby whose originals the live Kafka still has. The deletions of the others wait.
+func (m Move) countContinued(ctx context.Context) int {
+	copies := m.From.Link.Pair.Copies
+	n := len(copies)
+	originals, _ := m.From.Client.Topics(ctx, slices.Sorted(maps.Keys(copies))) // without an answer, none counts as deleted
+	for _, t := range originals {
+		if c := copies[t.Name]; c != nil && stored.HasLostOriginal(c, t.ID, t.Err) {
+			n--
+		}
+	}
+	return n
+}
+
+// waitsOnLive reports whether a topic was deleted before the last switch, so that the live Kafka only keeps it locked. The link does not copy it.
+func (m Move) waitsOnLive(topic string) bool {
+	owners := m.To.Link.Owners
+	return owners != nil && slices.ContainsFunc(owners.Waiting, func(w meta.WaitingTopic) bool {
+		return w.Name == topic && w.Kafka == m.From.Link.RemoteClusterID
+	})
 }
 
 // ifStandby chooses the words for a standby or for a move.
