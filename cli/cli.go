@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -213,6 +214,11 @@ func (a *app) explain(err error) string {
 	if errors.As(err, &gone) {
 		if errors.Is(err, context.Canceled) {
 			return "interrupted."
+		}
+		var ofNetwork *net.OpError // a connection attempt can time out too
+		if errors.Is(err, context.DeadlineExceeded) && !errors.As(err, &ofNetwork) {
+			return fmt.Sprintf("the broker at %s has not answered in time.\nThe command may still have taken effect, so check that before you repeat "+
+				"it. If it fails again, and involves a Kafka that is far away, run the broker nearer to that Kafka.", gone.URL)
 		}
 		return fmt.Sprintf("cannot connect to %s: %v.\nIs a broker running there? Start one with 'hawser serve', or set the address with --url or %s. "+
 			"For the address of a Kafka listener, use --bootstrap-server.",
