@@ -77,7 +77,7 @@ func (ls *Links) OwnDamage() map[string]Damage {
 
 // keepWaiting looks after the deleted topics that the link's Kafka still has from before a reversal, until ctx ends.
 func (r *runner) keepWaiting(ctx context.Context) {
-	k := &waiting.Keeper{Broker: r.ls.broker, Link: r.id, Sender: r.pushes.Footprint(), Connect: r.targets.Connect,
+	k := &waiting.Keeper{Broker: r.ls.broker, Link: r.id, Sender: r.pushes.Footprint(), Connect: r.targets.Connect, AwaitUndo: r.pushes.AwaitUndo,
 		Principal: func(ctx context.Context) string { return r.pushes.Principal(ctx, nil) },
 		Live: func(ctx context.Context, pair kafka.TopicID, names []string) ([]source.Topic, error) {
 			live, err := r.ls.clusterOf(pair)

@@ -91,6 +91,7 @@ func (v visit) create(ctx context.Context, cluster string, needs map[string][]ac
 	if err := store(false); err != nil {
 		return err
 	}
+	v.AwaitUndo(ctx) // also if the ACL exists: it can be that of the old fence, whose undo goes once this lock counts
 	if shown, err := v.Sender.Send(ctx, v.target, v.login, change); !shown {
 		return err
 	}

@@ -6,7 +6,7 @@
 //  1. The topic is locked until its record has an end, and nothing mirrors it or copies into it. Its groups keep their offsets.
 //  2. It has a quarantine topic, which can be empty. So the guard reports the deletion, and ends it, as it does with any other.
 //  3. Hawser deletes it only by its ID, after the guard has let go, and while this hawser is in charge of the pair.
-//  4. A lock is stored before it is created, and forgotten when no broker shows it.
+//  4. A lock is stored before it is created, also in the undo of a standby. It is forgotten when no broker shows it.
 //
 // # Example
 //
@@ -64,6 +64,8 @@ type Keeper struct {
 	Principal func(context.Context) string
 	// Live lists some topics of the Kafka that the pair mirrors.
 	Live func(ctx context.Context, pair kafka.TopicID, names []string) ([]source.Topic, error)
+	// AwaitUndo waits until the undo on a standby lists the locks that are stored.
+	AwaitUndo func(context.Context)
 	// InCharge returns an error unless this hawser may still change the pair (rule B6).
 	InCharge func(ctx context.Context, pair kafka.TopicID) error
 

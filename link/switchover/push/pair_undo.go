@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync/atomic"
 	"time"
 
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/access"
@@ -21,15 +23,18 @@ import (
 // Hawser and the live Kafka of a pair can be lost together. So the standby has an undo, with which 'hawser link release' does what the stage
 // OPENING would: it sets the final configs, creates the ACLs that have waited, and removes the locks (rule B6). This file keeps that undo current.
 
-// pairUndoMax limits one update. The pushes wait for it, so the next one after a failure comes only after pairUndoRest.
+// pairUndoMax limits one update. The pushes wait for it, so a rest follows each failure. That rest grows with the time that the update has taken,
+// and with the failures in a row, up to pairUndoRest.
 const pairUndoMax, pairUndoRest = 10 * time.Second, 30 * time.Second
 
 // pairUndo says when the undo needs an update.
 type pairUndo struct {
 	dueAt    time.Time
-	failed   bool
+	failures int // in a row
 	hasPoint bool
 	changes  int // granter.changes at the last update
+	// asked counts the calls of AwaitUndo, and served those that an update has followed. Any goroutine may use both.
+	asked, served atomic.Int64
 }
 
 // pairLink returns the link that the operator commands, if this one leads to its standby, and otherwise nil.
@@ -136,9 +141,10 @@ func undoHasCount(ctx context.Context, target source.Target, pair *meta.Pair) bo
 // storePairUndo updates the undo if that is due. at is the last point that the standby has reached. Locks and temporary configs do not wait for
 // it, because each is stored before it is set.
 func (r *standby) storePairUndo(ctx context.Context, at time.Time) {
+	asked := r.pairUndo.asked.Load()
 	s, img := &r.pairUndo, r.broker.Metadata.Image()
-	isOutdated := s.changes != r.granter.changes || s.hasPoint == at.IsZero()
-	isDue := !r.broker.Now().Before(s.dueAt) || isOutdated && !s.failed
+	isOutdated := s.changes != r.granter.changes || s.hasPoint == at.IsZero() || asked != s.served.Load()
+	isDue := !r.broker.Now().Before(s.dueAt) || isOutdated && s.failures == 0
 	if !isDue || r.pairLink() == nil || r.pairHasEnded() {
 		return
 	}
@@ -147,6 +153,7 @@ func (r *standby) storePairUndo(ctx context.Context, at time.Time) {
 		return stored.Running(p) && !stored.StageOf(p).Opened() && !stored.AwaitsCommand(p)
 	}
 	if !slices.ContainsFunc(r.fences.View(img).Locking(), needsUndo) {
+		s.served.Store(asked)
 		return
 	}
 	var grants func() (map[string]any, error)
@@ -157,10 +164,34 @@ func (r *standby) storePairUndo(ctx context.Context, at time.Time) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, pairUndoMax)
 	defer cancel()
-	*s = pairUndo{failed: !r.fences.StoreOutage(ctx, at, grants), hasPoint: !at.IsZero(), changes: r.granter.changes}
-	s.dueAt = r.broker.Now().Add(undoEvery)
-	if s.failed {
-		s.dueAt = r.broker.Now().Add(pairUndoRest)
+	began := r.broker.Now()
+	isStored := r.fences.StoreOutage(ctx, at, grants)
+	now := r.broker.Now()
+	s.hasPoint, s.changes = !at.IsZero(), r.granter.changes
+	if isStored {
+		s.dueAt, s.failures = now.Add(undoEvery), 0
+		s.served.Store(asked)
+		return
+	}
+	s.dueAt = now.Add(max(3*now.Sub(began), backoff.Doubled(time.Second, pairUndoRest, s.failures)))
+	s.failures++
+}
+
+// AwaitUndo is for a lock on the standby of a pair that belongs to no push. It waits until the undo has what is stored now, so that a release
+// removes that lock too. A lock also works without the undo, so the wait is short.
+func (r *Runner) AwaitUndo(ctx context.Context) {
+	if r.pairLink() == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, pairUndoMax)
+	defer cancel()
+	s := &r.standby.pairUndo
+	asked := s.asked.Add(1)
+	r.Wake()
+	for s.served.Load() < asked {
+		if !backoff.Sleep(ctx, restIdle) {
+			return
+		}
 	}
 }
 
