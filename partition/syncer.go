@@ -246,7 +246,8 @@ func (s *syncer) enqueue(p *Partition) {
 // isQuiet reports whether waiting would probably collect nothing more, in this partition or in others. If nobody waits for syncs, the
 // delay always applies.
 func (s *syncer) isQuiet(p *Partition) bool {
-	if s.unsafeMode || !s.needsTurn || p.dirty.last.more || s.bursts > 1 {
+	expectsMore := p.dirty.last.more || s.bursts > 1
+	if s.unsafeMode || !s.needsTurn || expectsMore {
 		return false
 	}
 	now := time.Now()

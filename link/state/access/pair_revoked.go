@@ -20,7 +20,8 @@ func (d *decision) unrevoked() []aclplan.ACL {
 	}
 	for a, o := range p.Owners {
 		wasCut := o == Owner{Made, p.Live} || o.Kind == Both && !d.seen[a]
-		if wasCut && !a.Denies() && !d.onLive.includes(a) && patterns.includes(a) {
+		isRevoked := !a.Denies() && !d.onLive.includes(a)
+		if wasCut && isRevoked && patterns.includes(a) {
 			gone[a] = true
 		}
 	}
