@@ -133,6 +133,7 @@ func (r *Runner) Infos(img *meta.Image, link *meta.Link) []Info {
 		}
 		switch {
 		case stored.ContinuesStandby(rec) && l.shown.pursuit.reachedAt.IsZero(): // it may have lacked records long before this push began
+		case stored.OfMove(rec) && rec.Merged().Settled && l.shown.lacksUndated():
 		case info.KeepsUp && info.Problem.Code == "":
 			info.Behind = new(l.shown.behind())
 		case !l.currentAt.IsZero():

@@ -35,6 +35,8 @@ type reading struct {
 	// The mirror topic of a move has all records that the source had at mirroredAt. oldestAt is the timestamp of the oldest one that the target
 	// lacks, and is read only after a restart (lag_source.go).
 	mirroredAt, oldestAt time.Time
+	// isEarly says that the mirror topic has not caught up since this broker began to coordinate the push.
+	isEarly bool
 	// isPartial says that the push continues a standby, and that its mirror topic has never had all records of the source. The standby can then
 	// lack old records, although it has all of this cluster's.
 	isPartial bool

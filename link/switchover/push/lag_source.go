@@ -125,3 +125,7 @@ func (rd reading) late() *time.Duration {
 	}
 	return nil
 }
+
+// lacksUndated reports whether the target lacks records of unknown age. Suppose that hawser restarts while the source hangs. The target soon has
+// all that is here, and minutes later the records of the whole outage arrive. How long those have waited here then says nothing about the RPO.
+func (rd reading) lacksUndated() bool { return rd.pursuit.wasEarly && rd.late() == nil }

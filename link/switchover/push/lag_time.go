@@ -17,6 +17,8 @@ type pursuit struct {
 	goalAt    time.Time
 	// The mirror topic of a move can itself be late. covers and goalCovers are the times of the source that belong to reachedAt and goalAt, or zero.
 	covers, goalCovers time.Time
+	// wasEarly and goalIsEarly are reading.isEarly of those two moments.
+	wasEarly, goalIsEarly bool
 }
 
 // next returns the reading that follows this one.
@@ -25,14 +27,15 @@ func (rd reading) next(parts map[int32]writer.Progress, at time.Time) reading {
 	switch {
 	case rd.isPartial: // reaching these log ends says nothing about the source
 	case len(parts) > 0 && hasReached(parts, parts):
-		p = pursuit{reachedAt: at, covers: rd.mirroredAt}
+		p = pursuit{reachedAt: at, covers: rd.mirroredAt, wasEarly: rd.isEarly}
 	case len(p.goal) == 0:
-		p = pursuit{reachedAt: p.reachedAt, covers: p.covers, goal: parts, goalAt: at, goalCovers: rd.mirroredAt}
+		p.goal, p.goalAt, p.goalCovers, p.goalIsEarly = parts, at, rd.mirroredAt, rd.isEarly
 	case hasReached(parts, p.goal):
-		p = pursuit{reachedAt: p.goalAt, covers: p.goalCovers, goal: parts, goalAt: at, goalCovers: rd.mirroredAt}
+		p = pursuit{reachedAt: p.goalAt, covers: p.goalCovers, wasEarly: p.goalIsEarly}
+		p.goal, p.goalAt, p.goalCovers, p.goalIsEarly = parts, at, rd.mirroredAt, rd.isEarly
 	}
 	return reading{parts: parts, at: at, pursuit: p, history: rd.history.with(parts, at), mirroredAt: rd.mirroredAt, oldestAt: rd.oldestAt,
-		isPartial: rd.isPartial, openSince: rd.nextOpenSince(parts, at)}
+		isEarly: rd.isEarly, isPartial: rd.isPartial, openSince: rd.nextOpenSince(parts, at)}
 }
 
 // notePartial must follow noteMirrored, and come before the round that it is for.
@@ -40,7 +43,8 @@ func (r *tracker) notePartial(jobs []*job) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, j := range jobs {
-		j.live.shown.isPartial = stored.ContinuesStandby(j.Push) && !j.live.first.mirrored
+		j.live.shown.isEarly = !j.live.first.mirrored
+		j.live.shown.isPartial = stored.ContinuesStandby(j.Push) && j.live.shown.isEarly
 	}
 }
 
