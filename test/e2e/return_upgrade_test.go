@@ -145,6 +145,7 @@ func (m *heldMove) holdReturnIn(stage string) {
 	switch stage {
 	case "SAVING", "RECREATING":
 		produce(t, m.from.client, texts(m.topic, "forgotten", 0, 1)...)
+		m.giveUpStranded()
 		flags = " --recreate --force"
 		m.finishes = func() {
 			m.awaitReturned()
@@ -185,11 +186,18 @@ func (m *heldMove) holdReturnIn(stage string) {
 	}
 }
 
+// giveUpStranded does what the release demands before it replaces a topic with a record that only the source has.
+func (m *heldMove) giveUpStranded() {
+	finding := "RECORDS_STRANDED"
+	m.releasedSays("link check move", finding)
+	m.releasedSays("link check move --acknowledge "+finding+":"+m.topic, m.topic)
+}
+
 // awaitReturned wants the source to be live with all records and the group's offset, and the topic to be a part of the move again.
 func (m *heldMove) awaitReturned() {
 	t := m.t
 	m.awaitReturn(api.PushComplete)
-	m.h.waitSays("link status move", "Can move now: "+m.topic)
+	m.h.waitSays("link status move", "Back on the source: "+m.topic)
 	if !m.isWritable(m.from) || m.isWritable(m.to) {
 		t.Errorf("the source has the ACLs %v, and the target %v", topicACLs(t, m.from.client, m.topic), topicACLs(t, m.to.client, m.topic))
 	}
