@@ -24,6 +24,9 @@ import (
 // readersShown is how many groups or ACLs a warning names.
 const readersShown = 20
 
+const keepOldEpochs = "These groups keep commits with an old leader epoch. Some clients always commit one. Otherwise, " +
+	"the source has lost records, and they skip newer ones: %s."
+
 // readerWarnings has what a command means for the applications of each topic.
 type readerWarnings map[string][]Coded
 
@@ -64,6 +67,9 @@ func (w readerWarnings) aboutDifferences(d promoteplan.Differences) {
 		w.about(topic, mirror.DiffersFromSource, groups, "These groups have committed beyond the end of the source, so it may have lost records. "+
 			"They continue at the end, and skip any newer ones: %s.")
 	}
+	for topic, groups := range groupsByTopic(d.Doubtful) {
+		w.about(topic, mirror.DiffersFromSource, groups, keepOldEpochs)
+	}
 	for topic, groups := range gone {
 		w.about(topic, mirror.DiffersFromSource, groups, "The source no longer has the offsets of these groups, so the promotion deletes them on this cluster too: %s.")
 	}
@@ -88,8 +94,7 @@ func (w readerWarnings) aboutDoubts(ctx context.Context, tasks *task.Tasks) {
 		}
 	}
 	about(doubts.Back, "These groups continue where the source has lost records, so they can get some twice: %s.")
-	about(doubts.Doubtful, "These groups keep commits with an old leader epoch. Some clients always commit one. Otherwise, "+
-		"the source has lost records, and they skip newer ones: %s.")
+	about(doubts.Doubtful, keepOldEpochs)
 }
 
 func groupsByTopic(gaps []offsetplan.GroupGap) map[string][]string {

@@ -66,9 +66,9 @@ func (t *Tasks) Compare(ctx context.Context, mirrors []stored.Mirror, scope Scop
 	answers := Answers{}
 	maps.Copy(answers, c.answers)
 	positions, err := sourcePositions(ctx, c.src, c.mirrors, answers, nil)
-	var beyond []offsetplan.GroupGap
+	var beyond, doubtful []offsetplan.GroupGap
 	if scope.Gone && err == nil && c.offsetConditions().Runs() {
-		beyond = c.judgeNow(ctx, answers)
+		beyond, doubtful = c.judgeNow(ctx, answers)
 	}
 	errs[2] = err
 	for name, list := range positions {
@@ -79,7 +79,7 @@ func (t *Tasks) Compare(ctx context.Context, mirrors []stored.Mirror, scope Scop
 		errs[4] = c.readConfigs(ctx)
 	}
 	d := promoteplan.Differ(c.SwitchFacts)
-	d.Beyond = beyond
+	d.Beyond, d.Doubtful = beyond, doubtful
 	if len(d.Gone) > 0 && !c.wereDeleted(ctx) {
 		d.Gone, d.Stay = nil, d.Gone
 	}

@@ -88,9 +88,9 @@ func (t *Tasks) Doubts(ctx context.Context) (d offsetplan.Doubts, _ error) {
 	return d.Sorted(), err
 }
 
-// judgeNow syncs the groups whose commits need a judgement, so that Doubts is up to date. The periodic sync reports errors. It returns
-// promoteplan.Differences.Beyond.
-func (c *comparison) judgeNow(ctx context.Context, answers Answers) []offsetplan.GroupGap {
+// judgeNow syncs the groups whose commits need a judgement, so that Doubts is up to date. The periodic sync reports errors. Its results are
+// the fields of promoteplan.Differences with those names.
+func (c *comparison) judgeNow(ctx context.Context, answers Answers) (beyond, doubtful []offsetplan.GroupGap) {
 	mirrors := slices.DeleteFunc(thisCluster{c.Tasks}.Mirrors(), func(m Mirror) bool { return c.sides[m.Source] == nil })
 	r := c.offsets.newRound(ctx, mirrors)
 	var groups []string
@@ -110,7 +110,7 @@ func (c *comparison) judgeNow(ctx context.Context, answers Answers) []offsetplan
 		slices.Sort(groups)
 		_ = c.runners.offsets.Exclusive(ctx, func(ctx context.Context) { _, _, _ = c.offsets.SyncGroups(ctx, mirrors, groups) })
 	}
-	return c.beyondEnds(ctx, r, answers)
+	return c.beyondEnds(ctx, r, answers), c.beyondEpochs(ctx, r, answers)
 }
 
 // beyondEnds asks the source only about partitions with a commit beyond the mirror. One that does not answer names no group.

@@ -65,6 +65,8 @@ type Differences struct {
 	Unsynced []offsetplan.GroupGap
 	// Beyond has groups without leader epochs, by their names here, that have committed beyond the end of the source. Nothing else shows that loss.
 	Beyond []offsetplan.GroupGap
+	// Doubtful has groups that have committed beyond the end of their leader epoch on the source, where the mirror topic does not show that yet.
+	Doubtful []offsetplan.GroupGap
 	// Gone has the positions, by the names of their groups here, that only the sync has written and the source no longer has.
 	Gone map[string][]offsetplan.Commit
 	// Stay has those of which the source may have lost the log. A switch keeps them (rule G8).

@@ -38,6 +38,9 @@ func (f *failover) planDifferences() {
 	if len(d.Beyond) > 0 {
 		f.Warnings.add(aboutGaps(GroupsBeyond, d.Beyond))
 	}
+	if len(d.Doubtful) > 0 {
+		f.Warnings.add(aboutGaps(GroupsDoubtful, d.Doubtful))
+	}
 	f.Warnings.about(TablesIncomplete, d.Incomplete)
 	var configs []string
 	for _, c := range d.Configs {
