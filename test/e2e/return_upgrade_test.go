@@ -123,16 +123,25 @@ func (m *heldMove) cutIn(state string, kafkas ...heldKafka) {
 func TestLives_UpgradeInEachStageOfAReturn(t *testing.T) {
 	tier.Nightly(t, "builds a released version")
 	t.Parallel()
-	old, kafkas := releasedBinary(t, returnRelease), startTwoKafkas(t)
-	for _, stage := range strings.Fields("SAVING RECREATING COPYING LOCKING OPENING RELEASING REJOINING CANCELING ABANDONING") {
-		t.Run(stage, func(t *testing.T) {
-			upgradeBinary(t, old, func(t *testing.T, old string, h *Hawser) upgraded {
-				m := kafkas.beginMove(t, old, h)
-				m.holdReturnIn(stage)
-				return m
-			})
+	old := releasedBinary(t, returnRelease)
+	// Each case waits for about a minute, so two pairs of Kafkas share the stages.
+	for name, stages := range map[string]string{"early": "SAVING RECREATING COPYING LOCKING", "late": "OPENING RELEASING REJOINING CANCELING ABANDONING"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			kafkas := startTwoKafkas(t)
+			for _, stage := range strings.Fields(stages) {
+				t.Run(stage, func(t *testing.T) { kafkas.upgradeIn(t, old, stage) })
+			}
 		})
 	}
+}
+
+func (k *twoKafkas) upgradeIn(t *testing.T, release, stage string) {
+	upgradeBinary(t, release, func(t *testing.T, old string, h *Hawser) upgraded {
+		m := k.beginMove(t, old, h)
+		m.holdReturnIn(stage)
+		return m
+	})
 }
 
 func (m *heldMove) holdReturnIn(stage string) {
@@ -190,7 +199,7 @@ func (m *heldMove) holdReturnIn(stage string) {
 func (m *heldMove) giveUpStranded() {
 	finding := "RECORDS_STRANDED"
 	m.releasedSays("link check move", finding)
-	m.releasedSays("link check move --acknowledge "+finding+":"+m.topic, m.topic)
+	m.releasedSays("link check move --acknowledge "+finding+":"+m.topic, "Acknowledged findings: 1")
 }
 
 // awaitReturned wants the source to be live with all records and the group's offset, and the topic to be a part of the move again.
