@@ -211,7 +211,8 @@ func (m *heldMove) awaitReturned() {
 		t.Errorf("the source has the ACLs %v, and the target %v", topicACLs(t, m.from.client, m.topic), topicACLs(t, m.to.client, m.topic))
 	}
 	waitCommitted(t, m.from.client, m.topic, m.topic, 4)
-	produce(t, m.from.client, texts(m.topic, "home", 0, 1)...)
+	// The first client refuses a topic that was recreated, because it remembers the old ID.
+	produce(t, producerFor(t, m.from.Bootstrap()), texts(m.topic, "home", 0, 1)...)
 	m.h.says(0, "mirror promote "+m.topic+" --link move --wait")
 	onTarget := visible(t, m.to.Bootstrap(), m.topic, 0)
 	sameText(t, "[old-0 old-1 old-2 new-0 new-1 home-0]", fmt.Sprint(valuesOf(onTarget)))
