@@ -111,7 +111,9 @@ func (j *judging) findings(to *Notes, list []Finding, except ...string) {
 	var codes []string
 	byCode := map[string]*Note{}
 	for _, f := range list {
-		if !j.checked() || slices.Contains(except, f.Code) {
+		_, mirrored := j.Seen[j.link.Settings.Prefix+f.Subject]
+		arrived := f.Code == purpose.TopicNotMirrored && mirrored // since the check
+		if !j.checked() || arrived || slices.Contains(except, f.Code) {
 			continue
 		}
 		if byCode[f.Code] == nil {

@@ -150,10 +150,8 @@ func (j *judging) weighFindings() {
 	only := func(blamed bool) []Finding {
 		return those(j.Findings, func(f Finding) bool {
 			asked := purpose.Finding{Code: f.Code, Subject: f.Subject, Manual: set.Manual}
-			_, mirrored := j.Seen[set.Prefix+f.Subject]
-			arrived := f.Code == purpose.TopicNotMirrored && mirrored // since the check
 			saidElsewhere := f.Code == "RECORDS_STRANDED" || f.Coming && set.Purpose.Moves
-			return !arrived && !saidElsewhere && set.Purpose.Finds(asked) && (set.Purpose.Blames(asked) && !f.Coming) == blamed
+			return !saidElsewhere && set.Purpose.Finds(asked) && (set.Purpose.Blames(asked) && !f.Coming) == blamed
 		})
 	}
 	j.findings(&j.Errors, only(true))

@@ -9,6 +9,7 @@ import (
 	"github.com/hawserio/hawser/link/state/board"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/obstacle"
+	"github.com/hawserio/hawser/link/state/purpose"
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
@@ -104,5 +105,17 @@ func TestWentOnAlone(t *testing.T) {
 		if got := wentOnAlone([]Assessment{{Topic: "a", Found: c.a}, {Topic: "b", Found: c.b}}); !slices.Equal(got, c.want) {
 			t.Errorf("%s: got %v, want %v", name, got, c.want)
 		}
+	}
+}
+
+// A check can end after the link has created the mirror topics that it missed.
+func TestATopicIsNotMissedOnceItIsMirrored(t *testing.T) {
+	j := &judging{Facts: NewFacts()}
+	j.CheckedMs = 1
+	j.Seen = map[string]Seen{"orders": {}}
+	j.Findings = []Finding{{Code: purpose.TopicNotMirrored, Subject: "orders"}, {Code: purpose.TopicNotMirrored, Subject: "clicks"}}
+	j.findings(&j.Errors, j.Findings)
+	if len(j.Errors) != 1 || !slices.Equal(j.Errors[0].Names, []string{"clicks"}) {
+		t.Errorf("got %+v", j.Errors)
 	}
 }
