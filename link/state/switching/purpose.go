@@ -40,6 +40,11 @@ func (j *judging) lacksProtection() {
 	}
 }
 
+// hasConfigsOfProtect also covers a pair, for which Protects is false because hawser is not its standby.
+func (j *judging) hasConfigsOfProtect() bool {
+	return j.Protects || j.isPair() && len(j.link.Settings.Lacks) == 0
+}
+
 // steps returns those of the purpose, and marks the present one.
 func (j *judging) steps() []api.PurposeStep {
 	if j.Says.has(HasFailedOverToTarget) { // they are those of a planned move, whose last one deletes the link

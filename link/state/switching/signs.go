@@ -134,7 +134,7 @@ var (
 	schemasFail   = blamed("the schemas of a switch cannot be synced", SchemasPending)
 	checkFinds    = blamed("the check has errors, or a standby was not checked yet", Found, NotMirrored, NotChecked)
 	oneFix        = sign{"one command fixes all errors of the check", func(j *judging) bool { return j.fixOfFindings().Typed != "" }}
-	protects      = sign{"it has the configs of `--protect`", func(j *judging) bool { return j.Protects }}
+	protects      = sign{"it has the configs of `--protect`", (*judging).hasConfigsOfProtect}
 	lacksItsParts = blamed("a link with the purpose standby lacks a part of the protection", LacksProtection)
 	lacksCopies   = sign{"it has no topics, or the check misses topics, groups or ACLs", func(j *judging) bool {
 		return len(j.topics) == 0 || slices.ContainsFunc(j.Errors, func(n Note) bool {
