@@ -70,7 +70,8 @@ func firingAlerts(t *testing.T, scrapes []map[string]float64, every time.Duratio
 	cmd := exec.CommandContext(t.Context(), "go", "run", ".", "../../../../deploy/prometheus/alerts.yml", saved(t, t.TempDir(), "scrapes", string(text)),
 		every.String())
 	cmd.Dir = "testdata/alerts"
-	out, err := cmd.CombinedOutput()
+	cmd.Stderr = t.Output() // on a new machine, Go lists its downloads there
+	out, err := cmd.Output()
 	t.Logf("over %d scrapes, these alerts fire:\n%s", len(scrapes), out)
 	fatal(t, err)
 	return string(out)
