@@ -205,7 +205,7 @@ func (ls *Links) Pushes(link string) ([]push.Info, error) {
 // PushesOf lists the pushes of the links with these names, or of all, by link and topic. Only the coordinator of a link knows their lag.
 func (ls *Links) PushesOf(links []string) []push.Info {
 	img, list := ls.env.Metadata.Image(), []push.Info{}
-	if len(img.Pushes) == 0 {
+	if !stored.HasPushesOrReturns(img) {
 		return list
 	}
 	for _, rec := range sortedLinks(img, links) {

@@ -46,6 +46,17 @@ func LivesOnTarget(ret *meta.TopicReturn) bool {
 	return ret != nil && ret.Stage != ReturnComplete && ret.Copy.IsZero() && (ret.SourceID.IsZero() || !ret.Replacement.IsZero())
 }
 
+// HasPushesOrReturns reports whether a list of pushes and failbacks can have an entry. A return has no push while this cluster replaces its copies,
+// or after it was abandoned.
+func HasPushesOrReturns(img *meta.Image) bool {
+	for _, link := range img.Links {
+		if len(link.Returns) > 0 {
+			return true
+		}
+	}
+	return len(img.Pushes) > 0
+}
+
 // ReturnLinkName returns the name of the hidden link that mirrors the target of a move.
 func ReturnLinkName(move kafka.TopicID) string { return "hawser.back." + move.String() }
 
