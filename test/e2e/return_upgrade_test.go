@@ -183,11 +183,14 @@ func (m *heldMove) holdReturnIn(stage string) {
 			out, err := m.released(failback + " --cancel --accept-difference").CombinedOutput()
 			return err == nil, string(out)
 		})
-		shown[stage], m.finishes = "CANCELING", m.awaitCanceled
+		shown[stage], m.finishes = "CANCELING", m.awaitAbandoned
 	default:
 		m.cutIn(cmp.Or(shown[stage], stage), m.from, m.to)
 	}
-	if now := m.returnState(); now != cmp.Or(shown[stage], stage) {
+	now := m.returnState()
+	// The release lists no failback while it has no push.
+	isUnlisted := now == "" && slices.Contains([]string{"RELEASING", "REJOINING", "ABANDONING"}, stage)
+	if now != cmp.Or(shown[stage], stage) && !isUnlisted {
 		t.Fatalf("the return has gone on to %s", now)
 	}
 	if mirrors, _ := m.released("mirror list --link move").CombinedOutput(); stage == "RELEASING" && strings.Contains(string(mirrors), "ACTIVE") {
@@ -222,6 +225,16 @@ func (m *heldMove) awaitReturned() {
 // awaitCanceled wants the target to be live as before the return, and the source to have its fence again.
 func (m *heldMove) awaitCanceled() {
 	m.awaitReturn(api.PushCanceled)
+	m.awaitLiveTarget()
+}
+
+// awaitAbandoned cannot wait for the state CANCELED, because hawser forgets the return as soon as auto-mirroring takes the topic again.
+func (m *heldMove) awaitAbandoned() {
+	m.h.waitSays("link status move", "leave it out of the link")
+	m.awaitLiveTarget()
+}
+
+func (m *heldMove) awaitLiveTarget() {
 	eventually.Within(m.t, pushPatience, "only the target is writable", func() (bool, []string) {
 		return m.isWritable(m.to) && !m.isWritable(m.from), topicACLs(m.t, m.from.client, m.topic)
 	})
