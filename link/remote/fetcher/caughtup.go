@@ -217,7 +217,7 @@ type checks struct {
 
 // check is the session to one broker.
 type check struct {
-	mu      sync.Mutex // held while session is used
+	turn    chan struct{} // full while session is used. Unlike a wait for a mutex, a wait for it ends with its context
 	session Session
 	used    time.Time // guarded by checks.mu
 }
@@ -241,14 +241,18 @@ func (c *checks) fetch(ctx context.Context, src Source, broker int32, wants []Wa
 	}
 	one := c.list[broker]
 	if one == nil {
-		one = new(check)
+		one = &check{turn: make(chan struct{}, 1)}
 		c.list[broker] = one
 	}
 	one.used = time.Now() // so that tidy does not close it
 	c.mu.Unlock()
 
-	one.mu.Lock()
-	defer one.mu.Unlock()
+	select {
+	case one.turn <- struct{}{}:
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	defer func() { <-one.turn }()
 	if c.ended() {
 		return nil, context.Canceled
 	}
@@ -282,7 +286,9 @@ func (c *checks) tidy(since time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for broker, one := range c.list {
-		if !one.mu.TryLock() {
+		select {
+		case one.turn <- struct{}{}:
+		default:
 			continue
 		}
 		if one.used.Before(since) {
@@ -292,7 +298,7 @@ func (c *checks) tidy(since time.Time) {
 			one.session = nil
 			delete(c.list, broker)
 		}
-		one.mu.Unlock()
+		<-one.turn
 	}
 }
 
@@ -304,11 +310,11 @@ func (c *checks) close() {
 	c.list = nil
 	c.mu.Unlock()
 	for _, one := range list {
-		one.mu.Lock()
+		one.turn <- struct{}{}
 		if one.session != nil {
 			one.session.Close()
 		}
 		one.session = nil
-		one.mu.Unlock()
+		<-one.turn
 	}
 }

@@ -3,7 +3,9 @@ package fetcher_test
 import (
 	"context"
 	"errors"
+	"sync"
 	"testing"
+	"time"
 
 	"github.com/hawserio/hawser/internal/bubble"
 	"github.com/hawserio/hawser/link/remote/fetcher"
@@ -40,4 +42,33 @@ func (b *bench) verdict(partitions ...int32) (bool, string, error) {
 		return false, "", errors.New("a topic that is not fetched has caught up")
 	}
 	return all[1].CaughtUp(), all[1].Text, all[1].Err
+}
+
+// TestAWaitingCheckEndsWithItsContext has two checks, which share one session to a broker that hangs.
+func TestAWaitingCheckEndsWithItsContext(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		b := newBench(t, 1, nil)
+		b.stub.Create("t", topicID, 1)
+		b.stub.Partition(zero).Produce(10, "v")
+		b.hook(1<<20, func(ctx context.Context, wanted []fetcher.Want, ask fetcher.Ask) {
+			if len(wanted) > 0 && ask.MaxBytes == 1 {
+				<-ctx.Done()
+			}
+		})
+		b.reach(b.mirror(topicID, zero)[0], 10)
+		var checks sync.WaitGroup
+		for _, patience := range []time.Duration{5 * time.Second, time.Second} {
+			checks.Go(func() {
+				ctx, cancel := context.WithTimeout(b.ctx, patience)
+				defer cancel()
+				begun := time.Now()
+				verdict := b.pool.CaughtUp(ctx, []fetcher.Checked{{Topic: "t", Led: []int32{0}, Count: 1}})[0]
+				if took := time.Since(begun); verdict.CaughtUp() || took != patience {
+					t.Errorf("with a patience of %v, the check says %+v after %v", patience, verdict, took)
+				}
+			})
+			time.Sleep(time.Second)
+		}
+		checks.Wait()
+	})
 }
