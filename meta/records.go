@@ -376,7 +376,7 @@ type Mirror struct {
 	Lost []int64 `json:"lost,omitempty"`
 	// Lowered has, by partition, the value of Partition.Truncations up to which committed offsets were lowered.
 	Lowered map[int32]int64 `json:"lowered,omitempty"`
-	// DatedCommits has the commits of the source that only their date shows to be about lost records.
+	// DatedCommits has the commits of the source that offset sync has set back, because they can be about lost records.
 	DatedCommits []DatedCommit `json:"dated_commits,omitempty"`
 	// CaughtUpMs is the Unix time in ms at which a mirror of a compacted topic was last caught up, or 0.
 	CaughtUpMs int64 `json:"level_ms,omitempty"`

@@ -7,14 +7,14 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/state/position"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
 // Suppose that the source loses the offsets 6 to 9, which were never mirrored, and that a group has committed 10. The only evidence is that syncs
 // saw that commit before the new record at offset 6 was written. If the source hides its offsets log, a restart would lose that evidence, and the
-// group would skip the new records. So the mirror record keeps the date of each commit that is set back for its date (rule H3).
+// group would skip the new records. So the mirror record keeps each commit that is set back, with its date (rule H3). A failback also needs that
+// list, to tell a commit on lost records from one that the group has made since.
 
 const (
 	// keptDatesMax limits those of one topic. After a restart, further groups count as doubtful.
@@ -64,13 +64,13 @@ func (e dateEdits) removeUnwatched(img *meta.Image, id kafka.PartitionID, p *wat
 	}
 }
 
-// keep adds the date of a judged commit if the group would get a higher offset without it.
+// keep adds a judged commit if it is set back.
 func (e dateEdits) keep(img *meta.Image, h *hearing) {
-	undated := h.Commit
-	undated.Dates = position.Dates{}
-	restsOnDate := position.Log{Epochs: h.log.Epochs}.Locate(h.Commit).Sure < h.log.Locate(undated).Sure
 	kept := keptDates(img, h.id.Topic)
-	if restsOnDate && len(kept) < keptDatesMax && !slices.ContainsFunc(kept, samePlace(h.group, h.id.Partition)) {
+	isKept := slices.ContainsFunc(kept, func(c meta.DatedCommit) bool {
+		return samePlace(h.group, h.id.Partition)(c) && c.Offset == h.Offset && c.Epoch == h.Epoch
+	})
+	if h.log.Locate(h.Commit).Sure < h.Offset && !isKept && len(kept) < keptDatesMax {
 		e[h.id.Topic] = append(e[h.id.Topic], meta.DatedCommit{Group: h.group, Partition: h.id.Partition, Offset: h.Offset, Epoch: h.Epoch, ByMs: h.ByMs})
 	}
 }

@@ -152,12 +152,17 @@ func RefuseWrite(img *meta.Image, topic kafka.TopicID, code kafka.ErrorCode) err
 	return nil
 }
 
+// UndoesAlarm reports whether the failback of a link is that of a false alarm.
+func UndoesAlarm(img *meta.Image, link kafka.TopicID) bool {
+	s := img.Switchovers[link]
+	return s != nil && s.Return != nil && s.Return.FalseAlarm
+}
+
 // goesAside reports whether the switch of a false alarm runs, and has left out a topic of its failover because the source has deleted it (rule H8).
 func goesAside(img *meta.Image, rec *meta.Mirror) bool {
 	s, step := img.Switchovers[rec.Link], StepOf(img, rec.Link)
 	switches := step == pushplan.StepSwitching || step == pushplan.StepOpening
-	undoesAlarm := switches && s.Return != nil && s.Return.FalseAlarm
-	if !undoesAlarm || img.Topics[rec.Topic] == nil {
+	if !switches || !UndoesAlarm(img, rec.Link) || img.Topics[rec.Topic] == nil {
 		return false
 	}
 	return !rec.Promoted && rec.StateMs >= s.FailoverMs && slices.Contains(s.Return.Leave, img.Topics[rec.Topic].Name)

@@ -51,7 +51,7 @@ func (v groupView) mayBeLost(t *Topic, key groupPartition, s offsetplan.OffsetSt
 	if v.img.Mirrors[t.Topic] == nil || s.There <= s.Here {
 		return false
 	}
-	if isSetBack := v.wasSetBack(t, key, s.Here, s.There); isSetBack || !t.method().Writes() {
+	if isSetBack := v.wasSetBack(t, key, s.There); isSetBack || !t.method().Writes() {
 		return isSetBack
 	}
 	c := position.Commit{Offset: s.There, Epoch: v.epochThere(t, key), Synced: s.Here}
@@ -59,28 +59,26 @@ func (v groupView) mayBeLost(t *Topic, key groupPartition, s offsetplan.OffsetSt
 	return beyondEnd || v.needsEpoch(t, key.partition, s) || v.sure(t, key.partition, c) < s.There
 }
 
-// wasSetBack reports whether offset sync has given a group the offset here, in place of a commit on lost records that the source still has. Only
-// that moves a group back in a failback without records. The source may have stayed live, so a commit that is merely newer is no reason.
-func (v groupView) wasSetBack(t *Topic, key groupPartition, here, there kafka.Offset) bool {
+// wasSetBack reports whether the source still has the very commit that offset sync has found to be on lost records. Only that moves a group back
+// in a failback without records. The source may have stayed live, so a group that has committed there since keeps its offset.
+func (v groupView) wasSetBack(t *Topic, key groupPartition, there kafka.Offset) bool {
 	m := v.img.Mirrors[t.Topic]
-	isDated := slices.ContainsFunc(m.DatedCommits, func(c meta.DatedCommit) bool {
+	if stored.UndoesAlarm(v.img, m.Link) { // it leaves the source as it is, and a repair has handled the loss before it
+		return false
+	}
+	return slices.ContainsFunc(m.DatedCommits, func(c meta.DatedCommit) bool {
 		return c.Group == key.group && c.Partition == key.partition && c.Offset == there && c.Epoch >= v.epochThere(t, key)
 	})
-	return isDated || v.sure(t, key.partition, position.Commit{Offset: there, Epoch: v.epochThere(t, key), Synced: here}) == here
 }
 
 // beforeDiscarded returns the offsets that the groups had at the failover, under their names here, if a failback discards all that came later and
-// the source has lost records of the topic.
+// offset sync has set groups of the topic back.
 func (v groupView) beforeDiscarded(t *Topic) map[string]map[int32]kafka.Offset {
 	m := v.img.Mirrors[t.Topic]
 	if m == nil || t.method() != pushplan.DiscardWrites {
 		return nil
 	}
-	hasLoss := len(m.DatedCommits) > 0
-	for p := range t.Local.Partitions {
-		hasLoss = hasLoss || len(v.losses.Until(kafka.PartitionID{Topic: t.Topic, Partition: p}, m.StateMs)) > 0
-	}
-	if stop := stored.AtStop(v.img, m); hasLoss && stop != nil {
+	if stop := stored.AtStop(v.img, m); len(m.DatedCommits) > 0 && stop != nil {
 		return stop.Groups
 	}
 	return nil
@@ -92,7 +90,7 @@ func (v groupView) planDiscarded(t *Topic, p *GroupPlan, theirs []meta.PushCommi
 	for _, c := range theirs {
 		nameHere := v.set.Offsets.GroupPrefix + c.Group
 		then := offsetIn(before[nameHere], c.Partition)
-		if then != kafka.NoOffset && then < c.Offset && !v.separate(t, nameHere) && v.wasSetBack(t, groupPartition{c.Group, c.Partition}, then, c.Offset) {
+		if then != kafka.NoOffset && then < c.Offset && !v.separate(t, nameHere) && v.wasSetBack(t, groupPartition{c.Group, c.Partition}, c.Offset) {
 			c.Offset = then
 			p.kept, p.back = append(p.kept, c), append(p.back, c.Group)
 		}
