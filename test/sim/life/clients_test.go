@@ -291,6 +291,6 @@ func (w *world) consume(rq request) (any, error) {
 		return "", err
 	}
 	w.consumed(rq, got)
-	w.passedCompacted(rq, l, got[len(got)-1].Offset)
+	w.passedCompacted(rq, l, from, got[len(got)-1].Offset)
 	return texts(got), nil
 }

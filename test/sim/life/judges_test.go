@@ -272,3 +272,31 @@ func TestTheJudgesObject(t *testing.T) {
 		}
 	})
 }
+
+// The hold after a failover covers only new records. So hawser's cleaner can remove an old value that a group has yet to read, while Kafka's keeps it.
+func TestAGroupMayPassOnlyWhatWasCompactedBeforeItRead(t *testing.T) {
+	for name, c := range map[string]struct{ before, verdict string }{
+		"it reads on":       {"pass 0s", ""},
+		"it was moved past": {"here commit table g 2", "has skipped b=2"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, 0, func(w *world) {
+				w.shaker = newShaker(w, &positionCounts{})
+				w.shaker.left = 0
+				w.script("kafka create table 1 cleanup.policy=compact segment.ms=10000 min.cleanable.dirty.ratio=0",
+					"kafka write table a=1 b=2 b=3 --age=2h", "kafka consume table g 1", "protect", "pass 7s")
+				w.shake(w.partitions())
+				w.script("hawser link failover prod --yes", c.before, "pass 12s", "here write table c=4", "pass 20s")
+				w.shows("here consume table g 1", "[b=3]")
+				w.do("hawser link failback prod --yes")
+				w.shows("kafka read table", "b=2")
+				var verdicts strings.Builder
+				w.watch(func() { w.verdicts = &verdicts })
+				w.do("judge")
+				if got := verdicts.String(); !strings.Contains(got, c.verdict) || c.verdict == "" && got != "" {
+					w.t.Errorf("the judges say %q, and not %q", got, c.verdict)
+				}
+			})
+		})
+	}
+}

@@ -147,15 +147,20 @@ func (w *world) consumed(rq request, records []batch.Record) {
 }
 
 // passedCompacted notes the old values below an offset that hawser has compacted away. With a wrong clock, Kafka's cleaner can keep them longer.
-func (w *world) passedCompacted(rq request, l log, last kafka.Offset) {
+// Those from the group's position on are no longer on offer: the cleaner has taken them away, and not a switch that has moved the group.
+func (w *world) passedCompacted(rq request, l log, from, last kafka.Offset) {
 	if rq.side != w.here() || !w.topic(rq.tp.Topic).compacted() {
 		return
 	}
+	group, offered := rq.words[0], w.lostEndsOf(rq.tp).offered
 	records := l.records(kafka.ReadCommitted)
 	for _, e := range w.entries {
 		replaced := slices.ContainsFunc(records, func(r batch.Record) bool { return string(r.Key) == e.key && r.Offset > e.offset })
 		if e.tp == rq.tp && e.offset < last && replaced && !slices.Contains(texts(records), e.text) {
-			e.skippers[rq.words[0]] = true
+			e.skippers[group] = true
+			if e.offset >= from {
+				offered[group] = slices.DeleteFunc(offered[group], func(text string) bool { return text == e.text })
+			}
 		}
 	}
 }
