@@ -71,6 +71,18 @@ func (v groupView) wasSetBack(t *Topic, key groupPartition, there kafka.Offset) 
 	})
 }
 
+// outdatesEpoch reports whether a failback must replace the source's commit even with the same offset, because the group has got there on this
+// cluster. The commit's leader epoch can be that of lost records, and a consumer would then go back to the loss. A group that has not moved here
+// keeps its epoch, which can show it a loss that this cluster has not seen.
+func (v groupView) outdatesEpoch(t *Topic, key groupPartition, s offsetplan.OffsetStates) bool {
+	c := position.Commit{Offset: s.There, Epoch: v.epochThere(t, key)}
+	if s.Separate || s.Here == s.Then || c.Epoch == kafka.NoEpoch {
+		return false
+	}
+	// Without records, the source may have stayed live, so only a known loss is a reason.
+	return t.method().Writes() || v.wasSetBack(t, key, s.There) || v.sure(t, key.partition, c) < s.There
+}
+
 // beforeDiscarded returns the offsets that the groups had at the failover, under their names here, if a failback discards all that came later and
 // offset sync has set groups of the topic back.
 func (v groupView) beforeDiscarded(t *Topic) map[string]map[int32]kafka.Offset {

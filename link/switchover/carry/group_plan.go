@@ -203,6 +203,10 @@ type GroupPlan struct {
 	// Err says why a group of this topic has not got its position.
 	Err error
 
+	// Where the source has a failback's offset already, but with a leader epoch, it is either renewed or spared. See outdatesEpoch.
+	renewed map[groupPartition]bool
+	spared  []groupPartition
+
 	moves []string // one example for each group whose offset changes
 
 	// The groups of each warning. Warnings has the sentence that explains it.
@@ -221,7 +225,7 @@ type groupPartition struct {
 
 // plan decides what the groups of a topic get on the target.
 func (v groupView) plan(t *Topic) *GroupPlan {
-	p := &GroupPlan{}
+	p := &GroupPlan{renewed: map[groupPartition]bool{}}
 	theirs := v.there[t.Target.Name]
 	if t.method() == pushplan.Recreate && !t.willDelete() {
 		theirs = t.Target.Groups // Kafka has deleted them with the topic, but the push has saved them
@@ -275,6 +279,9 @@ func (v groupView) planOwnOffsets(t *Topic, p *GroupPlan, own map[string]bool, t
 			p.left = append(p.left, c.Group)
 		case verdict != offsetplan.Keep:
 			c.Group = key.group
+			if t.Failback && stop != nil && v.outdatesEpoch(t, key, s) {
+				p.renewed[key] = true
+			}
 			if shown := v.shown[t]; i < len(shown) && shown[i] > c.Offset && !s.Separate {
 				c.Offset, s.Here = shown[i], shown[i]
 			}

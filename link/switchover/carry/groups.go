@@ -156,8 +156,11 @@ func (r Groups) Sync(ctx context.Context, target source.Target, topics []*Topic)
 		byID[t.Topic] = p
 		for _, c := range slices.Concat(p.carried, p.kept) {
 			c.Offset = max(c.Offset, t.startThere(c.Partition))
-			if !slices.Contains(v.present[c.Group].List, t.commit(c)) {
+			key := groupPartition{c.Group, c.Partition}
+			if p.renewed[key] || !slices.Contains(v.present[c.Group].List, t.commit(c)) {
 				byGroup[c.Group] = append(byGroup[c.Group], t.commit(c))
+			} else if t.Failback && v.epochThere(t, key) != kafka.NoEpoch {
+				p.spared = append(p.spared, key)
 			}
 			if tail := stored.PartOf(t.Push, c.Partition).Tail; tail != kafka.NoOffset && c.Offset > tail {
 				p.passed = append(p.passed, c.Group)

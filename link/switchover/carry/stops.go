@@ -47,7 +47,8 @@ func (r Groups) forgetStops(ctx context.Context, plans map[*Topic]*GroupPlan) er
 }
 
 // forgotten returns the offsets of a stop without those of the groups that are carried. Share groups keep their partitions, with NoOffset: they
-// get a position on the source now, and must not be taken for groups that had one there which was not synced.
+// get a position on the source now, and must not be taken for groups that had one there which was not synced. A commit that is spared
+// keeps its entry, or the next round would renew it.
 func (p *GroupPlan) forgotten(atStop map[string]map[int32]kafka.Offset, prefix string) map[string]map[int32]kafka.Offset {
 	kept := map[string]map[int32]kafka.Offset{}
 	for group, offsets := range atStop {
@@ -55,12 +56,20 @@ func (p *GroupPlan) forgotten(atStop map[string]map[int32]kafka.Offset, prefix s
 			kept[group] = maps.Clone(offsets)
 		}
 	}
+	keep := func(group string, partition int32, offset kafka.Offset) {
+		if kept[group] == nil {
+			kept[group] = map[int32]kafka.Offset{}
+		}
+		kept[group][partition] = offset
+	}
+	for _, key := range p.spared {
+		if offset, is := atStop[prefix+key.group][key.partition]; is {
+			keep(prefix+key.group, key.partition, offset)
+		}
+	}
 	for _, s := range p.ownShares {
 		if s.unseen == 0 {
-			if kept[s.name] == nil {
-				kept[s.name] = map[int32]kafka.Offset{}
-			}
-			kept[s.name][s.partition] = kafka.NoOffset
+			keep(s.name, s.partition, kafka.NoOffset)
 		}
 	}
 	return kept
