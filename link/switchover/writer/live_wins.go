@@ -46,7 +46,7 @@ type liveValues struct {
 	restamp bool   // the source refuses old timestamps
 	repair  Repair // the result of RepairQuery
 	// searchEnd keeps the keys of a repair the same in each try. If a retry left a batch out, the first one could still land, after newer values.
-	searchEnd kafka.Offset
+	searchEnd *kafka.Offset
 }
 
 type valuesKey struct {

@@ -65,8 +65,8 @@ func (r *round) repair(v *liveValues, part pushplan.PushPart) (done bool, _ erro
 	if err := r.findContested(v, part); err != nil {
 		return false, err
 	}
-	v.searchEnd = cmp.Or(v.searchEnd, r.log.Offsets().LastStable)
-	part.Local = v.searchEnd
+	v.searchEnd = cmp.Or(v.searchEnd, new(r.log.Offsets().LastStable))
+	part.Local = *v.searchEnd
 	if err := r.findValues(v, part); err != nil || len(v.last) > 0 && v.searched < part.Local {
 		return false, err
 	}

@@ -39,6 +39,7 @@ func TestLivesThatHaveFailed(t *testing.T) {
 		"a cancel follows the deletion of a topic":   31120121,
 		"a topic with stranded records is recreated": 179620771,
 		"a record follows one whose marker is lost":  179619275,
+		"a tombstone of a repair arrives late":       401613833,
 	} {
 		t.Run(name, func(t *testing.T) { simulate(t, seed, live) })
 	}
