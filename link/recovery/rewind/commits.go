@@ -10,6 +10,7 @@ import (
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/recovery/cut"
 	"github.com/hawserio/hawser/link/recovery/window"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 )
 
@@ -101,6 +102,23 @@ func (c *consistent) dropLaterCommits(ctx context.Context, decided cut.Cut) erro
 		}
 	}
 	return nil
+}
+
+// returnsAfter returns when the failbacks have ended that the offsets log has not caught up with, by the source's name of the topic. Hawser does
+// not mirror that log during an outage. So just after a failback, its copy can end with commits that the failback has replaced.
+func (c *consistent) returnsAfter(log stored.Mirror) map[string]int64 {
+	caughtUpMs := c.plan.Now.CaughtUpMs(log.Topic.ID)
+	if c.plan.AsOfMs != 0 || caughtUpMs == window.Never {
+		return nil
+	}
+	img, endedMs := c.Broker.Metadata.Image(), map[string]int64{}
+	for _, m := range c.mirrors {
+		p := img.FailbackOf(m.Topic.ID)
+		if p != nil && stored.StageOf(p) == pushplan.Complete && caughtUpMs < p.StageMs {
+			endedMs[m.Rec.SourceTopic] = p.StageMs
+		}
+	}
+	return endedMs
 }
 
 // logStarts returns those of the source, by its names.

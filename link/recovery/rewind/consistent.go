@@ -368,9 +368,13 @@ func (c *consistent) setGroups(ctx context.Context, decided cut.Cut) {
 	bySource := map[string]map[key]window.Commit{}
 	logs := c.readLogs(ctx)
 	synced := map[string]map[key]kafka.Offset{}
+	returnedMs := c.returnsAfter(m)
 	for _, m := range c.mirrors {
+		hasJustReturned := returnedMs[m.Rec.SourceTopic] != 0 // the checkpoint is from before the outage too
+		isAllLogged := fromStart && !hasJustReturned
+		keepsPresent := hasJustReturned || trimmed && c.plan.AsOfMs != 0 && decided.Dropped == 0
 		now, before := c.plan.Topics[m.Topic.ID].Groups, c.plan.Topics[m.Topic.ID].Groups
-		if old, is := c.synced.Topics[m.Topic.ID]; is && !(trimmed && c.plan.AsOfMs != 0 && decided.Dropped == 0) {
+		if old, is := c.synced.Topics[m.Topic.ID]; is && !keepsPresent {
 			before = slices.Clone(old.Groups)
 			for i, commit := range before { // the source may have lost records since
 				before[i].Offset = logs[kafka.TopicPartition{Topic: m.Rec.SourceTopic, Partition: commit.Partition}].Settled(commit.Offset, c.synced.AtMs)
@@ -378,7 +382,7 @@ func (c *consistent) setGroups(ctx context.Context, decided cut.Cut) {
 		}
 		offsets := map[key]window.Commit{}
 		for _, commit := range slices.Concat(slices.DeleteFunc(slices.Clone(now), syncs),
-			slices.DeleteFunc(slices.Clone(before), func(commit window.Commit) bool { return fromStart || !syncs(commit) })) {
+			slices.DeleteFunc(slices.Clone(before), func(commit window.Commit) bool { return isAllLogged || !syncs(commit) })) {
 			offsets[key{commit.Group, commit.Partition}] = commit
 		}
 		bySource[m.Rec.SourceTopic] = offsets
@@ -395,7 +399,8 @@ func (c *consistent) setGroups(ctx context.Context, decided cut.Cut) {
 			l.Group = offsetplan.GroupName(set.GroupPrefix, l.Group)
 			commit.Synced = log.Settled(synced[l.Topic][key{l.Group, l.Partition}], atMs)
 			l.Offset = log.Locate(commit).Sure
-			if syncs(l.Commit) {
+			_, isHere := bySource[l.Topic][key{l.Group, l.Partition}]
+			if isReplaced := isHere && l.Ms < returnedMs[l.Topic]; syncs(l.Commit) && !isReplaced {
 				bySource[l.Topic][key{l.Group, l.Partition}] = l.Commit
 			}
 		}

@@ -40,6 +40,7 @@ func TestLivesThatHaveFailed(t *testing.T) {
 		"a topic with stranded records is recreated": 179620771,
 		"a record follows one whose marker is lost":  179619275,
 		"a tombstone of a repair arrives late":       401613833,
+		"a failover follows a failback at once":      401615300,
 	} {
 		t.Run(name, func(t *testing.T) { simulate(t, seed, live) })
 	}
