@@ -142,6 +142,7 @@ func (w *world) consumed(rq request, records []batch.Record) {
 	for _, r := range records {
 		if e := w.byText[textOf(r)]; e != nil {
 			e.readers[rq.words[0]] = rq.side
+			w.shaker.noteRead(e.text, rq.words[0], rq.side)
 		}
 	}
 }

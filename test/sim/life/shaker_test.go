@@ -15,6 +15,17 @@ type shaker struct {
 	// mirrored has the partitions that wait for their judgement, and synced what each group had read when hawser last caught up.
 	mirrored []kafka.TopicPartition
 	synced   map[string]map[string]side
+	// reread has the records of synced that a group has read on Kafka once more since then.
+	reread map[readBy]bool
+}
+
+type readBy struct{ text, group string }
+
+// noteRead accepts a life without a shaker.
+func (s *shaker) noteRead(text, group string, on side) {
+	if s != nil && s.synced[text][group] != nil && on == s.there() {
+		s.reread[readBy{text, group}] = true
+	}
 }
 
 func newShaker(w *world, n *positionCounts) *shaker {
@@ -46,7 +57,7 @@ func (s *shaker) lose(tp kafka.TopicPartition, losses int) {
 	l.produce(3)
 	l.live(8+s.random.IntN(8), losses)
 	s.do("pass 7s")
-	s.synced = map[string]map[string]side{}
+	s.synced, s.reread = map[string]map[string]side{}, map[readBy]bool{}
 	for _, e := range s.entries {
 		s.synced[e.text] = maps.Clone(e.readers)
 	}
@@ -75,8 +86,11 @@ func (s *shaker) judge(tp kafka.TopicPartition) bool {
 		}
 		r := s.newReading(group, tp, shared(s.there(), s.here(), group), shared(s.here(), s.there(), group))
 		r.mayLag = !s.promised
-		// A plan cannot know of later commits.
-		r.repeated = slices.DeleteFunc(r.repeated, func(text string) bool { return s.synced[text][group] == nil })
+		// A plan cannot know of later commits. A group that an earlier switch has set back reads its records again, and passes them only with such
+		// a commit. If Kafka fails before the next sync, hawser has never seen that one.
+		r.repeated = slices.DeleteFunc(r.repeated, func(text string) bool {
+			return s.synced[text][group] == nil || r.mayLag && s.reread[readBy{text, group}]
+		})
 		s.judgeReading(r, s.plans, s.counts)
 		s.lostEndsOf(tp).offered[group] = r.here
 		for _, text := range r.skipped {
