@@ -101,6 +101,8 @@ type reading struct {
 	there, here       []string
 	skipped, repeated []string
 	mayLag            bool // the switch could not wait for the last commits
+	// tooLate has the records that the group has committed on the fenced Kafka after the last sync. It may get them again.
+	tooLate []string
 	// result is what the switch has said at its end. It counts only if hawser has found the loss after the plan.
 	result string
 }
@@ -136,7 +138,8 @@ func (w *world) judgeReading(r reading, plan string, n *positionCounts) {
 	skips, repeats := len(r.skipped) > 0, len(r.repeated) > 0
 	unnamed := repeats && !names(plan, "can get some twice")
 	blind := l.unseen && (w.hidesLogs || l.wrongClock || l.sudden)
-	inexact := l.count == 0 && !r.mayLag && !slices.Equal(r.there, r.here)
+	due := slices.DeleteFunc(slices.Clone(r.here), func(text string) bool { return slices.Contains(r.tooLate, text) })
+	inexact := l.count == 0 && !r.mayLag && !slices.Equal(r.there, due)
 	switch {
 	case inexact, skips && !blind:
 		w.fail("group %s gets %v of %s on Kafka, and %v here", r.group, r.there, r.tp, r.here)

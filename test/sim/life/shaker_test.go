@@ -15,6 +15,7 @@ type shaker struct {
 	// mirrored has the partitions that wait for their judgement, and synced what each group had read when hawser last caught up.
 	mirrored []kafka.TopicPartition
 	synced   map[string]map[string]side
+	asked    map[string]offsetReads // by topic. world.watching guards it
 	// reread has the records of synced that a group has read on Kafka once more since then.
 	reread map[readBy]bool
 }
@@ -29,7 +30,8 @@ func (s *shaker) noteRead(text, group string, on side) {
 }
 
 func newShaker(w *world, n *positionCounts) *shaker {
-	s := &shaker{world: w, counts: n, left: pick(w, 0, 1, 1, 2)}
+	s := &shaker{world: w, counts: n, left: pick(w, 0, 1, 1, 2), asked: map[string]offsetReads{}}
+	w.watch(func() { w.onResponse = append(w.onResponse, s.noteOffsetRead) })
 	w.afterLine = append(w.afterLine, func() {
 		s.mirrored = slices.DeleteFunc(s.mirrored, s.judge)
 	})
@@ -47,6 +49,7 @@ func (w *world) shake(all []kafka.TopicPartition) {
 		s.left -= losses
 		s.lose(pick(w, all...), losses)
 	}
+	w.watch(func() { clear(s.asked) })
 	w.plans, s.mirrored = "", slices.Clone(all)
 }
 
@@ -85,7 +88,7 @@ func (s *shaker) judge(tp kafka.TopicPartition) bool {
 			continue
 		}
 		r := s.newReading(group, tp, shared(s.there(), s.here(), group), shared(s.here(), s.there(), group))
-		r.mayLag = !s.promised
+		r.mayLag, r.tooLate = !s.promised, s.committedTooLate(group, tp)
 		// A plan cannot know of later commits. A group that an earlier switch has set back reads its records again, and passes them only with such
 		// a commit. If Kafka fails before the next sync, hawser has never seen that one.
 		r.repeated = slices.DeleteFunc(r.repeated, func(text string) bool {
