@@ -61,7 +61,8 @@ func (s *shaker) noteOffsetRead(r stubtest.Request, _ kmsg.Response) {
 func (s *shaker) lastRead(group, topic string) (last offsetRead) {
 	s.watch(func() {
 		var known bool
-		if last, known = s.asked[topic].byGroup[group]; !known {
+		last, known = s.asked[topic].byGroup[group]
+		if !known {
 			last = s.asked[topic].absent
 		}
 	})
