@@ -79,10 +79,13 @@ func (s *sites) obeyUntilProtected() {
 	for typed := 0; ; typed++ {
 		var line string
 		status := s.follow("the status asks for a command, or the link is protected", func(status api.LinkStatus) bool {
-			if strings.HasPrefix(status.NextCommand, "hawser link repair prod --advised") {
-				line = "link repair prod --advised --yes"
-			} else if slices.ContainsFunc(status.Causes, func(c api.Cause) bool { return c.Code == "RECORDS_HELD_BACK" }) {
+			has := func(code string) bool {
+				return slices.ContainsFunc(status.Causes, func(c api.Cause) bool { return c.Code == code })
+			}
+			if has("RECORDS_HELD_BACK") && !has("RECORDS_STRANDED") { // the advised repair then only shows the choices
 				line = "link repair prod --discard .* --yes"
+			} else if strings.HasPrefix(status.NextCommand, "hawser link repair prod --advised") {
+				line = "link repair prod --advised --yes"
 			}
 			return status.State == api.Protected || line != ""
 		})
