@@ -180,6 +180,15 @@ func TestTheRPOCountsFromTheSource(t *testing.T) {
 	}
 }
 
+// A new hawser has continued a standby. Topic a has all that it may have, because its transactions wait for b, which is still being compared.
+func TestATopicWithAnUnknownRPOHasNotCaughtUp(t *testing.T) {
+	f := readyToMove()
+	f.Target.Topics["a"] = moveplan.TargetCopy{KeepsUp: true, Lag: new(int64(54))}
+	if row := Make(f).Topics[0]; row.RPOMs != nil || row.CaughtUp {
+		t.Errorf("got %+v", row)
+	}
+}
+
 func TestAGroupRunsOnBothAlsoWithDifferentTopics(t *testing.T) {
 	f := readyToMove()
 	f.Readers["a"] = promoteplan.Readers{Running: []string{"g"}}

@@ -227,7 +227,9 @@ func withTarget(mirrored api.TopicRow, c moveplan.TargetCopy, awaitsBroker bool)
 		return row
 	}
 	row.RPOMs = wholeRPO(*mirrored.RPOMs, c)
-	if row.RPOMs != nil {
+	if row.RPOMs == nil { // a standby also keeps up while it waits for another topic, and those records can be old
+		row.CaughtUp = false
+	} else {
 		addsNothing := *row.RPOMs == *mirrored.RPOMs
 		row.CaughtUp = row.CaughtUp && (addsNothing || *row.RPOMs <= caughtUpMax.Milliseconds())
 	}
