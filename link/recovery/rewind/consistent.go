@@ -372,7 +372,8 @@ func (c *consistent) setGroups(ctx context.Context, decided cut.Cut) {
 	for _, m := range c.mirrors {
 		hasJustReturned := returnedMs[m.Rec.SourceTopic] != 0 // the checkpoint is from before the outage too
 		isAllLogged := fromStart && !hasJustReturned
-		keepsPresent := hasJustReturned || trimmed && c.plan.AsOfMs != 0 && decided.Dropped == 0
+		dropsNothingAsOf := c.plan.AsOfMs != 0 && decided.Dropped == 0
+		keepsPresent := hasJustReturned || trimmed && dropsNothingAsOf
 		now, before := c.plan.Topics[m.Topic.ID].Groups, c.plan.Topics[m.Topic.ID].Groups
 		if old, is := c.synced.Topics[m.Topic.ID]; is && !keepsPresent {
 			before = slices.Clone(old.Groups)

@@ -102,7 +102,8 @@ func (v groupView) planDiscarded(t *Topic, p *GroupPlan, theirs []meta.PushCommi
 	for _, c := range theirs {
 		nameHere := v.set.Offsets.GroupPrefix + c.Group
 		then := offsetIn(before[nameHere], c.Partition)
-		if then != kafka.NoOffset && then < c.Offset && !v.separate(t, nameHere) && v.wasSetBack(t, groupPartition{c.Group, c.Partition}, c.Offset) {
+		wasFurtherBack := then != kafka.NoOffset && then < c.Offset
+		if wasFurtherBack && !v.separate(t, nameHere) && v.wasSetBack(t, groupPartition{c.Group, c.Partition}, c.Offset) {
 			c.Offset = then
 			p.kept, p.back = append(p.kept, c), append(p.back, c.Group)
 		}
