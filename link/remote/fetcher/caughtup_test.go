@@ -50,8 +50,11 @@ func TestAWaitingCheckEndsWithItsContext(t *testing.T) {
 		b := newBench(t, 1, nil)
 		b.stub.Create("t", topicID, 1)
 		b.stub.Partition(zero).Produce(10, "v")
+		asks := make(chan struct{})
+		noteAsk := sync.OnceFunc(func() { close(asks) })
 		b.hook(1<<20, func(ctx context.Context, wanted []fetcher.Want, ask fetcher.Ask) {
 			if len(wanted) > 0 && ask.MaxBytes == 1 {
+				noteAsk()
 				<-ctx.Done()
 			}
 		})
@@ -67,7 +70,7 @@ func TestAWaitingCheckEndsWithItsContext(t *testing.T) {
 					t.Errorf("with a patience of %v, the check says %+v after %v", patience, verdict, took)
 				}
 			})
-			time.Sleep(time.Second)
+			<-asks // the first check has the session
 		}
 		checks.Wait()
 	})
