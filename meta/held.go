@@ -104,6 +104,9 @@ var KeptStates = Feature{7, "repairing a mistaken compaction, and the log starts
 // DatedCommits is needed for Mirror.DatedCommits.
 var DatedCommits = Feature{9, "remembering when a group has committed records that its source has lost"}
 
+// DoubtfulGroups is needed for Mirror.DoubtfulGroups.
+var DoubtfulGroups = Feature{10, "remembering the groups whose commits can be about lost records"}
+
 // DatedCommit says that a group of the source had a commit by a Unix time in ms.
 type DatedCommit struct {
 	Group     string            `json:"group"`

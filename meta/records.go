@@ -378,6 +378,8 @@ type Mirror struct {
 	Lowered map[int32]int64 `json:"lowered,omitempty"`
 	// DatedCommits has the commits of the source that offset sync has set back, because they can be about lost records.
 	DatedCommits []DatedCommit `json:"dated_commits,omitempty"`
+	// DoubtfulGroups are groups of the source that keep their commits, although those can be about lost records. They are sorted.
+	DoubtfulGroups []string `json:"doubtful_groups,omitempty"`
 	// CaughtUpMs is the Unix time in ms at which a mirror of a compacted topic was last caught up, or 0.
 	CaughtUpMs int64 `json:"level_ms,omitempty"`
 	// Missed is the text of DELETIONS_MAY_BE_MISSING while another error is shown: the mirror lacks the deletions still.

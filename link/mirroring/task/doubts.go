@@ -11,6 +11,7 @@ import (
 	"github.com/hawserio/hawser/link/state/offsetplan"
 	"github.com/hawserio/hawser/link/state/position"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
 )
 
 // verdicts has the last judgement of each watched commit, for the plans of switches. Those must not wait for a sync.
@@ -49,6 +50,24 @@ func (v *verdicts) forget(key verdictKey) {
 	delete(v.last, key)
 }
 
+// groupOnTopic has the name of the group on this cluster.
+type groupOnTopic struct {
+	topic kafka.TopicID
+	group string
+}
+
+// byTopic adds up the verdicts of all partitions.
+func (v *verdicts) byTopic() map[groupOnTopic]verdict {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	all := map[groupOnTopic]verdict{}
+	for key, one := range v.last {
+		on := groupOnTopic{key.id.Topic, key.group}
+		all[on] = verdict{back: all[on].back || one.back, doubtful: all[on].doubtful || one.doubtful}
+	}
+	return all
+}
+
 func (t *Tasks) groupName(group string) string {
 	return offsetplan.GroupName(t.offsets.Prefix(), group)
 }
@@ -57,35 +76,45 @@ func (t *Tasks) groupName(group string) string {
 func (t *Tasks) Doubts(ctx context.Context) (d offsetplan.Doubts, _ error) {
 	img := t.broker.Metadata.Image()
 	losses := stored.LossesOf(img, t.id)
-	live, damaged := map[kafka.TopicID]string{}, []stored.Mirror(nil)
-	for _, m := range stored.Mirrors(img, t.id) {
-		if !m.State.Live() {
-			continue
-		}
-		live[m.Topic.ID] = m.Topic.Name
-		for p := range m.Topic.Partitions {
-			if len(losses.Of(kafka.PartitionID{Topic: m.Topic.ID, Partition: p})) > 0 {
-				damaged = append(damaged, m)
-				break
-			}
+	live := slices.DeleteFunc(stored.Mirrors(img, t.id), func(m stored.Mirror) bool { return !m.State.Live() })
+	damaged := slices.DeleteFunc(slices.Clone(live), func(m stored.Mirror) bool { return !hasLoss(m, losses) })
+	positions, err := leaders.Positions(ctx, t.broker, damaged)
+	verdicts := &t.offsets.judge.verdicts
+	judged, names := verdicts.byTopic(), map[kafka.TopicID]string{}
+	for _, m := range live {
+		names[m.Topic.ID] = m.Topic.Name
+		for _, group := range m.Rec.DoubtfulGroups { // from before a restart
+			name := t.groupName(group)
+			_, isJudged := judged[groupOnTopic{m.Topic.ID, name}]
+			d.Add(offsetplan.GroupGap{Group: name, Topic: m.Topic.Name}, false, !isJudged)
 		}
 	}
-	positions, err := leaders.Positions(ctx, t.broker, damaged)
-	v := &t.offsets.judge.verdicts
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	for key, one := range v.last {
-		if topic, is := live[key.id.Topic]; is {
-			d.Add(offsetplan.GroupGap{Group: key.group, Topic: topic}, one.back, one.doubtful)
+	for on, one := range judged {
+		if topic, isLive := names[on.topic]; isLive {
+			d.Add(offsetplan.GroupGap{Group: on.group, Topic: topic}, one.back, one.doubtful)
 		}
 	}
 	for _, p := range positions { // the source may have failed before a sync, or this broker has restarted since
 		id := kafka.PartitionID{Topic: img.TopicIDs[p.TopicPartition.Topic], Partition: p.TopicPartition.Partition}
-		_, judged := v.last[verdictKey{id, p.Group}]
 		atCut := slices.ContainsFunc(losses.Of(id), func(loss position.Loss) bool { return loss.Offset == p.Offset })
-		d.Add(offsetplan.GroupGap{Group: p.Group, Topic: p.TopicPartition.Topic}, atCut && !judged && t.SelectsGroup(p.Group), false)
+		wasSetBack := slices.ContainsFunc(keptDates(img, id.Topic), func(c meta.DatedCommit) bool {
+			return t.groupName(c.Group) == p.Group && c.Partition == id.Partition && c.Offset > p.Offset
+		})
+		if (atCut || wasSetBack) && !verdicts.has(verdictKey{id, p.Group}) {
+			d.Add(offsetplan.GroupGap{Group: p.Group, Topic: p.TopicPartition.Topic}, t.SelectsGroup(p.Group), false)
+		}
 	}
 	return d.Sorted(), err
+}
+
+// hasLoss reports whether the source of a mirror topic has lost records. If they were never mirrored, only the commits on them show that.
+func hasLoss(m stored.Mirror, losses stored.Losses) bool {
+	for p := range m.Topic.Partitions {
+		if len(losses.Of(kafka.PartitionID{Topic: m.Topic.ID, Partition: p})) > 0 {
+			return true
+		}
+	}
+	return len(m.Rec.DatedCommits) > 0
 }
 
 // judgeNow syncs the groups whose commits need a judgement, so that Doubts is up to date. The periodic sync reports errors. Its results are

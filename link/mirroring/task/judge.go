@@ -87,12 +87,17 @@ func (j *judge) locate(ctx context.Context, src Source, r *round, answers Answer
 	}
 	date(ctx, src, undated)
 	located := maps.Clone(answers)
-	copied := map[string]bool{}
+	copied, doubts := map[string]bool{}, doubtEdits{}
+	defer j.tasks.storeDoubts(ctx, doubts)
 	for _, h := range hearings {
 		h.decide(j.parts[h.id].outdated)
 		h.judgedMs = r.begunMs
 		edits.keep(img, h)
-		j.verdicts.set(verdictKey{h.id, j.tasks.groupName(h.group)}, verdict{h.read.Sure < h.Offset, h.read.Proven < h.Synced})
+		found := verdict{back: h.read.Sure < h.Offset, doubtful: h.read.Proven < h.Synced}
+		j.verdicts.set(verdictKey{h.id, j.tasks.groupName(h.group)}, found)
+		if found.doubtful {
+			doubts.keep(img, h)
+		}
 		if h.read.Sure == h.Offset {
 			continue
 		}
@@ -265,6 +270,7 @@ func (j *judge) listed(ctx context.Context, r *round) {
 		}
 	}
 	j.tasks.storeDates(ctx, edits)
+	j.tasks.storeDoubts(ctx, j.settledDoubts(img, r))
 }
 
 // forgetGone drops the topics that are no longer mirrored.

@@ -86,14 +86,23 @@ func withDates(list, edits []meta.DatedCommit) []meta.DatedCommit {
 	return list
 }
 
-// storeDates does not stop the sync if it fails, because the groups must go back all the same. The next sync tries again.
 func (t *Tasks) storeDates(ctx context.Context, edits dateEdits) {
+	storeJudgements(ctx, t, meta.DatedCommits, edits, func(rec *meta.Mirror, edits []meta.DatedCommit) (changed bool) {
+		before := rec.DatedCommits
+		rec.DatedCommits = withDates(before, edits)
+		return !slices.Equal(rec.DatedCommits, before)
+	})
+}
+
+// storeJudgements applies the edits of each topic to a copy of its mirror record. It does not stop the sync if it fails, because the groups must
+// get their offsets all the same. The next sync tries again.
+func storeJudgements[E any](ctx context.Context, t *Tasks, f meta.Feature, edits map[kafka.TopicID]E, apply func(*meta.Mirror, E) (changed bool)) {
 	if len(edits) == 0 {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, storeDatesMax)
 	defer cancel()
-	if t.broker.Require != nil && t.broker.Require(ctx, meta.DatedCommits) != nil {
+	if t.broker.Require != nil && t.broker.Require(ctx, f) != nil {
 		return
 	}
 	for topics := range slices.Chunk(slices.Collect(maps.Keys(edits)), stored.BatchMax) {
@@ -103,16 +112,14 @@ func (t *Tasks) storeDates(ctx context.Context, edits dateEdits) {
 				if rec == nil {
 					continue
 				}
-				next := *rec
-				next.DatedCommits = withDates(rec.DatedCommits, edits[topic])
-				if !slices.Equal(next.DatedCommits, rec.DatedCommits) {
+				if next := *rec; apply(&next, edits[topic]) {
 					changes = append(changes, meta.PutMirror(&next))
 				}
 			}
 			return changes, nil
 		})
 		if err != nil {
-			t.broker.Logger.Debug("cannot store the dates of commits that were set back", "error", err)
+			t.broker.Logger.Debug("cannot store what offset sync has found out about commits on lost records", "error", err)
 		}
 	}
 }
