@@ -107,6 +107,9 @@ var DatedCommits = Feature{9, "remembering when a group has committed records th
 // DoubtfulGroups is needed for Mirror.DoubtfulGroups.
 var DoubtfulGroups = Feature{10, "remembering the groups whose commits can be about lost records"}
 
+// DatedCommitsMax limits those of one topic.
+const DatedCommitsMax = 500
+
 // DatedCommit says that a group of the source had a commit by a Unix time in ms.
 type DatedCommit struct {
 	Group     string            `json:"group"`

@@ -16,12 +16,8 @@ import (
 // group would skip the new records. So the mirror record keeps each commit that is set back, with its date (rule H3). A failback also needs that
 // list, to tell a commit on lost records from one that the group has made since.
 
-const (
-	// keptDatesMax limits those of one topic. After a restart, further groups count as doubtful.
-	keptDatesMax = 500
-	// storeDatesMax is how long a sync waits until they are stored. A promotion may be waiting for that sync.
-	storeDatesMax = 5 * time.Second
-)
+// storeDatesMax is how long a sync waits until they are stored. A promotion may be waiting for that sync.
+const storeDatesMax = 5 * time.Second
 
 // dateEdits has new dates by mirror topic. One without a time only removes the kept date of its group and partition.
 type dateEdits map[kafka.TopicID][]meta.DatedCommit
@@ -70,7 +66,7 @@ func (e dateEdits) keep(img *meta.Image, h *hearing) {
 	isKept := slices.ContainsFunc(kept, func(c meta.DatedCommit) bool {
 		return samePlace(h.group, h.id.Partition)(c) && c.Offset == h.Offset && c.Epoch == h.Epoch
 	})
-	if h.log.Locate(h.Commit).Sure < h.Offset && !isKept && len(kept) < keptDatesMax {
+	if h.log.Locate(h.Commit).Sure < h.Offset && !isKept && len(kept) < meta.DatedCommitsMax {
 		e[h.id.Topic] = append(e[h.id.Topic], meta.DatedCommit{Group: h.group, Partition: h.id.Partition, Offset: h.Offset, Epoch: h.Epoch, ByMs: h.ByMs})
 	}
 }
@@ -79,7 +75,7 @@ func withDates(list, edits []meta.DatedCommit) []meta.DatedCommit {
 	list = slices.Clone(list)
 	for _, edit := range edits {
 		list = slices.DeleteFunc(list, samePlace(edit.Group, edit.Partition))
-		if edit.ByMs != 0 && len(list) < keptDatesMax {
+		if edit.ByMs != 0 && len(list) < meta.DatedCommitsMax {
 			list = append(list, edit)
 		}
 	}

@@ -51,7 +51,7 @@ func (v groupView) mayBeLost(t *Topic, key groupPartition, s offsetplan.OffsetSt
 	if v.img.Mirrors[t.Topic] == nil || s.There <= s.Here {
 		return false
 	}
-	if isSetBack := v.wasSetBack(t, key, s.There); isSetBack || !t.method().Writes() {
+	if isSetBack := v.wasSetBack(t, key, s.Here, s.There); isSetBack || !t.method().Writes() {
 		return isSetBack
 	}
 	c := position.Commit{Offset: s.There, Epoch: v.epochThere(t, key), Synced: s.Here}
@@ -61,14 +61,22 @@ func (v groupView) mayBeLost(t *Topic, key groupPartition, s offsetplan.OffsetSt
 
 // wasSetBack reports whether the source still has the very commit that offset sync has found to be on lost records. Only that moves a group back
 // in a failback without records. The source may have stayed live, so a group that has committed there since keeps its offset.
-func (v groupView) wasSetBack(t *Topic, key groupPartition, there kafka.Offset) bool {
+func (v groupView) wasSetBack(t *Topic, key groupPartition, here, there kafka.Offset) bool {
 	m := v.img.Mirrors[t.Topic]
 	if stored.UndoesAlarm(v.img, m.Link) { // it leaves the source as it is, and a repair has handled the loss before it
 		return false
 	}
-	return slices.ContainsFunc(m.DatedCommits, func(c meta.DatedCommit) bool {
-		return c.Group == key.group && c.Partition == key.partition && c.Offset == there && c.Epoch >= v.epochThere(t, key)
-	})
+	epoch, hasDates := v.epochThere(t, key), false
+	for _, c := range m.DatedCommits {
+		if c.Group == key.group && c.Partition == key.partition {
+			return c.Offset == there && c.Epoch >= epoch
+		}
+		hasDates = hasDates || c.Group == key.group
+	}
+	// The list can be full, and an older broker keeps fewer commits or none. The group must then repeat records, rather than skip some.
+	mayBeUnlisted := !hasDates || len(m.DatedCommits) >= meta.DatedCommitsMax
+	wentBack := slices.Contains(stored.GoneBack(v.img, m), v.set.Offsets.GroupPrefix+key.group)
+	return mayBeUnlisted && wentBack && v.sure(t, key.partition, position.Commit{Offset: there, Epoch: epoch, Synced: here}) == here
 }
 
 // outdatesEpoch reports whether a failback must replace the source's commit even with the same offset, because the group has got there on this
@@ -80,7 +88,7 @@ func (v groupView) outdatesEpoch(t *Topic, key groupPartition, s offsetplan.Offs
 		return false
 	}
 	// Without records, the source may have stayed live, so only a known loss is a reason.
-	return t.method().Writes() || v.wasSetBack(t, key, s.There) || v.sure(t, key.partition, c) < s.There
+	return t.method().Writes() || v.wasSetBack(t, key, s.Then, s.There) || v.sure(t, key.partition, c) < s.There
 }
 
 // beforeDiscarded returns the offsets that the groups had at the failover, under their names here, if a failback discards all that came later and
@@ -90,7 +98,7 @@ func (v groupView) beforeDiscarded(t *Topic) map[string]map[int32]kafka.Offset {
 	if m == nil || t.method() != pushplan.DiscardWrites {
 		return nil
 	}
-	if stop := stored.AtStop(v.img, m); len(m.DatedCommits) > 0 && stop != nil {
+	if stop := stored.AtStop(v.img, m); stop != nil && len(m.DatedCommits)+len(stop.Back) > 0 {
 		return stop.Groups
 	}
 	return nil
@@ -103,7 +111,7 @@ func (v groupView) planDiscarded(t *Topic, p *GroupPlan, theirs []meta.PushCommi
 		nameHere := v.set.Offsets.GroupPrefix + c.Group
 		then := offsetIn(before[nameHere], c.Partition)
 		wasFurtherBack := then != kafka.NoOffset && then < c.Offset
-		if wasFurtherBack && !v.separate(t, nameHere) && v.wasSetBack(t, groupPartition{c.Group, c.Partition}, c.Offset) {
+		if wasFurtherBack && !v.separate(t, nameHere) && v.wasSetBack(t, groupPartition{c.Group, c.Partition}, then, c.Offset) {
 			c.Offset = then
 			p.kept, p.back = append(p.kept, c), append(p.back, c.Group)
 		}
