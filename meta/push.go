@@ -68,6 +68,8 @@ type Push struct {
 	Error     string   `json:"error,omitempty"` // why the push has failed: an error code
 	ErrorText string   `json:"error_text,omitempty"`
 	Warnings  []string `json:"warnings,omitempty"`
+	// Positions is the offset in the link's checkpoint topic that has the positions of the groups at the end of a failback, or nil.
+	Positions *kafka.Offset `json:"positions,omitempty"`
 }
 
 // Standbys is needed for PushStandby and Switchover.ReleasedMs.
@@ -218,6 +220,9 @@ type ChangedConfig struct {
 	Value string `json:"value"`
 	Set   bool   `json:"set,omitempty"` // on the topic. Otherwise, Value was the broker's default
 }
+
+// ReturnedPositions is needed for Push.Positions.
+var ReturnedPositions = Feature{10, "remembering the offsets that a failback has left"}
 
 // PushCommit is a committed offset of a group.
 type PushCommit struct {

@@ -104,21 +104,50 @@ func (c *consistent) dropLaterCommits(ctx context.Context, decided cut.Cut) erro
 	return nil
 }
 
-// returnsAfter returns when the failbacks have ended that the offsets log has not caught up with, by the source's name of the topic. Hawser does
-// not mirror that log during an outage. So just after a failback, its copy can end with commits that the failback has replaced.
-func (c *consistent) returnsAfter(log stored.Mirror) map[string]int64 {
-	caughtUpMs := c.plan.Now.CaughtUpMs(log.Topic.ID)
-	if c.plan.AsOfMs != 0 || caughtUpMs == window.Never {
-		return nil
+// failback is what one has left on a topic.
+type failback struct {
+	window.Topic
+	endedMs int64
+	// isUnlogged says that the copy of the offsets log has not caught up since.
+	isUnlogged bool
+}
+
+// hasReplaced reports whether the failback has replaced a commit of the offsets log with one that this cluster may lack.
+func (f failback) hasReplaced(l logged) bool { return f.isUnlogged && l.Ms < f.endedMs }
+
+
+// findFailbacks finds those that are newer than the synced offsets, or than the copy of the offsets log. Hawser keeps neither during an outage.
+// So just after a failback, both can have commits that it has replaced.
+func (c *consistent) findFailbacks(ctx context.Context) {
+	log, hasLog := c.hidden[stored.Offsets]
+	if !hasLog || c.plan.AsOfMs != 0 {
+		return
 	}
-	img, endedMs := c.Broker.Metadata.Image(), map[string]int64{}
+	img, loaded := c.Broker.Metadata.Image(), map[kafka.Offset]map[kafka.TopicID]window.Topic{}
+	loggedMs := c.plan.Now.CaughtUpMs(log.Topic.ID)
+	c.failbacks = map[string]failback{}
 	for _, m := range c.mirrors {
 		p := img.FailbackOf(m.Topic.ID)
-		if p != nil && stored.StageOf(p) == pushplan.Complete && caughtUpMs < p.StageMs {
-			endedMs[m.Rec.SourceTopic] = p.StageMs
+		hasLeftPositions := p != nil && p.Positions != nil && stored.StageOf(p) == pushplan.Complete
+		if !hasLeftPositions || p.StageMs <= min(c.synced.AtMs, loggedMs) {
+			continue
+		}
+		if _, is := loaded[*p.Positions]; !is {
+			loaded[*p.Positions], _ = c.LoadReturned(ctx, *p.Positions) // without them, the older offsets count
+		}
+		if left, is := loaded[*p.Positions][m.Topic.ID]; is {
+			c.failbacks[m.Rec.SourceTopic] = failback{Topic: left, endedMs: p.StageMs, isUnlogged: loggedMs < p.StageMs}
 		}
 	}
-	return endedMs
+}
+
+// earlier returns the positions on a topic that pass no output which the cut lacks, and their time.
+func (c *consistent) earlier(m stored.Mirror) (then window.Topic, atMs int64, isKnown bool) {
+	if f, is := c.failbacks[m.Rec.SourceTopic]; is {
+		return f.Topic, f.endedMs, true
+	}
+	then, isKnown = c.synced.Topics[m.Topic.ID]
+	return then, c.synced.AtMs, isKnown
 }
 
 // logStarts returns those of the source, by its names.
@@ -149,7 +178,7 @@ func (c *consistent) setShares() {
 		return
 	}
 	for _, m := range c.mirrors {
-		then, wasKnown := c.synced.Topics[m.Topic.ID]
+		then, _, wasKnown := c.earlier(m)
 		if !wasKnown {
 			continue
 		}

@@ -47,6 +47,7 @@ type consistent struct {
 	sources       map[string]bool // the topics, by their names on the source
 	facts         cut.Facts
 	commits       map[int32]commitsLog // by partition of the offsets topic
+	failbacks     map[string]failback  // by the source's name of the topic
 	uncaught      []string             // topics that were never caught up
 }
 
@@ -107,6 +108,7 @@ func (r *Rewinder) makeConsistent(ctx context.Context, p *Plan, mirrors []stored
 	if err := c.dropLaterCommits(ctx, decided); err != nil {
 		return fmt.Errorf("read the recent commits: %w", err)
 	}
+	c.findFailbacks(ctx)
 	c.setGroups(ctx, decided)
 	c.setShares()
 	if !rq.isStanding() {
@@ -368,17 +370,15 @@ func (c *consistent) setGroups(ctx context.Context, decided cut.Cut) {
 	bySource := map[string]map[key]window.Commit{}
 	logs := c.readLogs(ctx)
 	synced := map[string]map[key]kafka.Offset{}
-	returnedMs := c.returnsAfter(m)
+	dropsNothingAsOf := c.plan.AsOfMs != 0 && decided.Dropped == 0
+	keepsPresent := trimmed && dropsNothingAsOf
 	for _, m := range c.mirrors {
-		hasJustReturned := returnedMs[m.Rec.SourceTopic] != 0 // the checkpoint is from before the outage too
-		isAllLogged := fromStart && !hasJustReturned
-		dropsNothingAsOf := c.plan.AsOfMs != 0 && decided.Dropped == 0
-		keepsPresent := hasJustReturned || trimmed && dropsNothingAsOf
+		isAllLogged := fromStart && !c.failbacks[m.Rec.SourceTopic].isUnlogged
 		now, before := c.plan.Topics[m.Topic.ID].Groups, c.plan.Topics[m.Topic.ID].Groups
-		if old, is := c.synced.Topics[m.Topic.ID]; is && !keepsPresent {
+		if old, oldMs, is := c.earlier(m); is && !keepsPresent {
 			before = slices.Clone(old.Groups)
 			for i, commit := range before { // the source may have lost records since
-				before[i].Offset = logs[kafka.TopicPartition{Topic: m.Rec.SourceTopic, Partition: commit.Partition}].Settled(commit.Offset, c.synced.AtMs)
+				before[i].Offset = logs[kafka.TopicPartition{Topic: m.Rec.SourceTopic, Partition: commit.Partition}].Settled(commit.Offset, oldMs)
 			}
 		}
 		offsets := map[key]window.Commit{}
@@ -401,7 +401,7 @@ func (c *consistent) setGroups(ctx context.Context, decided cut.Cut) {
 			commit.Synced = log.Settled(synced[l.Topic][key{l.Group, l.Partition}], atMs)
 			l.Offset = log.Locate(commit).Sure
 			_, isHere := bySource[l.Topic][key{l.Group, l.Partition}]
-			if isReplaced := isHere && l.Ms < returnedMs[l.Topic]; syncs(l.Commit) && !isReplaced {
+			if isReplaced := isHere && c.failbacks[l.Topic].hasReplaced(l); syncs(l.Commit) && !isReplaced {
 				bySource[l.Topic][key{l.Group, l.Partition}] = l.Commit
 			}
 		}

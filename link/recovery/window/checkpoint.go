@@ -143,16 +143,15 @@ func (k *Keeper) live(img *meta.Image, l leaders.Led) Live {
 	return one
 }
 
-// Look reads the present state of mirror topics. The checkpoint lacks those with a partition that is unusable or has no leader.
-func (k *Keeper) Look(ctx context.Context, mirrors []stored.Mirror) (Now, error) {
-	// Groups come first: an offset must not be ahead of what its consumer has written to other topics.
+// positions returns the groups and shares of each topic, and Now.Members.
+func (k *Keeper) positions(ctx context.Context, mirrors []stored.Mirror) (topics map[kafka.TopicID]Topic, members []string, _ error) {
 	positions, err := leaders.Positions(ctx, k.Broker, mirrors)
 	if err != nil {
-		return Now{}, fmt.Errorf("read the offsets of groups: %w", err)
+		return nil, nil, fmt.Errorf("read the offsets of groups: %w", err)
 	}
 	states, err := leaders.SharesOn(ctx, k.Broker, mirrors)
 	if err != nil {
-		return Now{}, fmt.Errorf("read the state of share groups: %w", err)
+		return nil, nil, fmt.Errorf("read the state of share groups: %w", err)
 	}
 	shares := map[string][]Share{}
 	for name, list := range states {
@@ -160,25 +159,40 @@ func (k *Keeper) Look(ctx context.Context, mirrors []stored.Mirror) (Now, error)
 			shares[s.Topic] = append(shares[s.Topic], Share{name, s.Partition, s.Snapshot})
 		}
 	}
-	var now Now
 	commits := map[string][]Commit{}
 	for _, p := range positions {
 		topic := p.TopicPartition.Topic
 		commits[topic] = append(commits[topic], Commit{p.Group, p.TopicPartition.Partition, p.Offset, p.Metadata})
 		if p.Members {
-			now.Members = append(now.Members, p.Group)
+			members = append(members, p.Group)
 		}
 	}
-	now.Members = slices.Compact(slices.Sorted(slices.Values(now.Members)))
+	topics = make(map[kafka.TopicID]Topic, len(mirrors))
+	for _, m := range mirrors {
+		t := Topic{Groups: commits[m.Topic.Name], Shares: shares[m.Topic.Name]}
+		slices.SortFunc(t.Shares, CompareShares)
+		SortCommits(t.Groups)
+		topics[m.Topic.ID] = t
+	}
+	return topics, slices.Compact(slices.Sorted(slices.Values(members))), nil
+}
+
+// Look reads the present state of mirror topics. The checkpoint lacks those with a partition that is unusable or has no leader.
+func (k *Keeper) Look(ctx context.Context, mirrors []stored.Mirror) (Now, error) {
+	// Groups come first: an offset must not be ahead of what its consumer has written to other topics.
+	topics, members, err := k.positions(ctx, mirrors)
+	if err != nil {
+		return Now{}, err
+	}
+	now := Now{Members: members}
 	now.Live, _ = liveQuery.Await(ctx, k, leaders.Of(mirrors...), leaders.None{}) // each topic is checked below
 	now.Checkpoint = Checkpoint{AtMs: k.Broker.Now().UnixMilli(), Topics: make(map[kafka.TopicID]Topic, len(mirrors))}
 	for _, m := range mirrors {
 		if !now.Live.Every(m.Topic, func(l Live) bool { return l.Unusable == "" }) {
 			continue
 		}
-		t := Topic{Groups: commits[m.Topic.Name], Shares: shares[m.Topic.Name], CaughtUpMs: now.AtMs}
-		slices.SortFunc(t.Shares, CompareShares)
-		SortCommits(t.Groups)
+		t := topics[m.Topic.ID]
+		t.CaughtUpMs = now.AtMs
 		for p := range m.Topic.Partitions {
 			one := now.Live[m.Topic.ID][p]
 			t.Parts, t.CaughtUpMs = append(t.Parts, one.Part), min(t.CaughtUpMs, one.CaughtUpMs)

@@ -3,6 +3,7 @@ package push
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
@@ -15,6 +16,8 @@ import (
 	"github.com/hawserio/hawser/link/switchover/writer"
 	"github.com/hawserio/hawser/meta"
 )
+
+const storePositionsMax = 5 * time.Second
 
 // replace gives the topics the staged bytes, and makes them mirror topics.
 func (r *stager) replace(ctx context.Context, jobs []*job) {
@@ -136,13 +139,39 @@ func (r *stager) mirrorAgain(ctx context.Context, jobs []*job) {
 		changes[rec.Topic] = change{from, to}
 		return append(withNewID(img, rec), meta.PutMirror(to))
 	}
-	r.conclude(ctx, pushplan.Replacing, []transition{{event: pushplan.OnDone, jobs: jobs, beside: mirrors}})
+	positions := r.storePositions(ctx, jobs)
+	notePositions := func(_ *job, rec *meta.Push) { rec.Positions = positions }
+	r.conclude(ctx, pushplan.Replacing, []transition{{event: pushplan.OnDone, jobs: jobs, more: notePositions, beside: mirrors}})
 	for _, j := range jobs {
 		if c, is := changes[j.Topic]; is && j.stage() == pushplan.Complete {
 			r.broker.Events.Emit(stored.StateChanged(r.broker.Metadata.Image(), c.from, c.to))
 			r.link.Wake()
 		}
 	}
+}
+
+// storePositions returns meta.Push.Positions. It must run before offset sync can change them. The topics have no standby until the failback ends,
+// so an error does not delay that. A failover that follows at once then takes its offsets from before the outage.
+func (r *stager) storePositions(ctx context.Context, jobs []*job) *kafka.Offset {
+	img, rewinder := r.broker.Metadata.Image(), r.link.RewinderOf(r.id)
+	if _, cutsOffsets := stored.Hidden(img, stored.Offsets, r.id); !cutsOffsets || rewinder == nil || len(jobs) == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, storePositionsMax)
+	defer cancel()
+	if r.broker.Require != nil && r.broker.Require(ctx, meta.ReturnedPositions) != nil {
+		return nil
+	}
+	mirrors := make([]stored.Mirror, len(jobs))
+	for i, j := range jobs {
+		mirrors[i] = stored.Mirror{Rec: img.Mirrors[j.Topic], Topic: j.topic}
+	}
+	at, err := rewinder.StoreReturned(ctx, mirrors)
+	if err != nil {
+		r.broker.Logger.Warn("cannot store the offsets that a failback has left", "link", r.name, "error", err)
+		return nil
+	}
+	return &at
 }
 
 // withNewID makes a topic show the ID of the source topic that its failback has created. franz-go cannot follow a change of the ID, so that must not
