@@ -34,13 +34,11 @@ func (r *Runner) askTargetUse(ctx context.Context, job Job) error {
 	if err != nil {
 		return err
 	}
-	selection := r.Tasks.Selection()
-	for _, t := range all {
-		isWaiting := slices.ContainsFunc(stored.WaitingOnStandby(img, r.ID), func(a stored.Aside) bool { return a.Name == t.Name })
-		if !isWaiting && selection.Cover(topicplan.SourceTopic{Name: t.Name}).Coverage == topicplan.Coming {
-			use.Topics = append(use.Topics, t.Name)
-		}
+	widened, err := writtenToAddedPartitions(ctx, target, opened, all)
+	if err != nil {
+		return err
 	}
+	use.Topics = slices.Concat(use.Topics, widened, r.createdOnTarget(img, all))
 	use.Topics = slices.Compact(slices.Sorted(slices.Values(use.Topics)))
 	err = r.askSource(ctx, job.State, opened, &use)
 	job.Facts.Use = use
@@ -71,6 +69,52 @@ func writtenOnTarget(ctx context.Context, target source.Client, img *meta.Image,
 		ends[m.Topic.ID] = append(ends[m.Topic.ID], end.Offset)
 	}
 	return ends, written, nil
+}
+
+// writtenToAddedPartitions returns the topics that have offsets in partitions that only the target has. Hawser's copy keeps the partitions that it
+// had at the switch, so only the target's own list of topics shows the later ones.
+func writtenToAddedPartitions(ctx context.Context, target source.Client, opened []stored.Mirror, all []source.Topic) (written []string, _ error) {
+	partitionsThere := map[string]int32{}
+	for _, t := range all {
+		partitionsThere[t.Name] = t.Partitions
+	}
+	var asked []kafka.TopicPartition
+	for _, m := range opened {
+		for p := m.Topic.Partitions; p < partitionsThere[m.Rec.SourceTopic]; p++ {
+			asked = append(asked, kafka.TopicPartition{Topic: m.Rec.SourceTopic, Partition: p})
+		}
+	}
+	for i, end := range target.Ends(ctx, asked) {
+		if end.Err != nil {
+			return nil, fmt.Errorf("read the end of %s on the target: %w", asked[i], end.Err)
+		}
+		if end.Offset > 0 {
+			written = append(written, asked[i].Topic)
+		}
+	}
+	return written, nil
+}
+
+// createdOnTarget returns the topics of the target that the link selects, but has not put there. A topic whose deletion waits is known by its ID,
+// because an application can create another one with its name.
+func (r *Runner) createdOnTarget(img *meta.Image, all []source.Topic) (created []string) {
+	waiting := map[string]kafka.TopicID{}
+	for _, a := range stored.WaitingOnStandby(img, r.ID) {
+		there, _ := a.OnStandby(img)
+		waiting[a.Name] = there.ID
+	}
+	selection := r.Tasks.Selection()
+	for _, t := range all {
+		id, hasWaitingName := waiting[t.Name]
+		isWaiting := hasWaitingName && (id.IsZero() || id == t.ID)
+		cover := selection.Cover(topicplan.SourceTopic{Name: t.Name})
+		// A selected topic has a problem if hawser cannot mirror it, as when one of hawser's own topics has its name.
+		isSelected := cover.Coverage == topicplan.Coming || cover.Problem.Code != ""
+		if isSelected && !isWaiting {
+			created = append(created, t.Name)
+		}
+	}
+	return created
 }
 
 // ClusterAtAddress returns the ID of the cluster that answers at the address of the link, also if it is another one than the link knows.
