@@ -22,8 +22,8 @@ var (
 		"'{{.Run `status`}}' shows the way back.")
 	AlarmMovedOn = kind("CLIENTS_ARRIVED", "The push of some topics is complete, so clients may use them on its target. The failover is not undone. "+
 		"'{{.Run `status`}}' names them.")
-	ClientsWrote = kind("CLIENTS_ARRIVED", "Clients have written to, created or deleted {{.Count `topic`}} on this cluster since the failover: {{.List}}. So it "+
-		"is not undone. '{{.Run `status`}}' shows the way back.")
+	ClientsWrote = kind("CLIENTS_ARRIVED", "Clients have written to, created, deleted or added partitions to {{.Count `topic`}} on this cluster since the "+
+		"failover: {{.List}}. So it is not undone. '{{.Run `status`}}' shows the way back.")
 	ClientsCommitted = kind("CLIENTS_ARRIVED", "Groups of the source have committed on this cluster since the failover: {{.List}}. So it is not undone. '{{.Run `status`}}' "+
 		"shows the way back.")
 	UseUnknown   = kind("CANNOT_COMPARE", "Hawser cannot tell whether clients have used this cluster: {{.Sentence}}")

@@ -3,6 +3,7 @@ package replay
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
@@ -42,13 +43,20 @@ var writtenQuery = leaders.Query[*local.Broker, leaders.None, bool]{Name: "repla
 		return list, nil
 	}}
 
-// WrittenByClients lists those of some STOPPED topics that have got other records since their failover than those of a repair.
+// WrittenByClients lists those of some STOPPED topics that have got other records since their failover than those of a repair. It also lists
+// those that have got partitions, because such a partition has no stop point to compare with, and cannot mirror the source as it is.
 func WrittenByClients(ctx context.Context, b *local.Broker, mirrors []stored.Mirror) (topics []string, _ error) {
-	found, err := writtenQuery.Await(ctx, b, leaders.Of(mirrors...), leaders.None{})
+	found, err := writtenQuery.Await(ctx, b, leaders.Of(slices.DeleteFunc(slices.Clone(mirrors), hasAddedPartitions)...), leaders.None{})
 	for _, m := range mirrors {
-		if !found.Every(m.Topic, func(written bool) bool { return !written }) {
+		if hasAddedPartitions(m) || !found.Every(m.Topic, func(written bool) bool { return !written }) {
 			topics = append(topics, m.Topic.Name)
 		}
 	}
 	return topics, err
+}
+
+// hasAddedPartitions reports whether a topic has more partitions than when its mirroring stopped.
+func hasAddedPartitions(m stored.Mirror) bool {
+	atStop := len(m.Rec.LastSourceFetchOffset)
+	return atStop > 0 && int(m.Topic.Partitions) > atStop
 }
