@@ -24,7 +24,10 @@ var (
 	ReplacesGaps     = kind("Replace", "{{.Count `topic`}} on {{.TargetName}} with new copies, because the gap has used offsets there that {{.SourceName}} "+
 		"needs: {{.List}}")
 	UnprotectedInCopy = kind("", "The replaced topics have no standby until their new copies are complete, which takes as long as their first copy.")
-	PairWasUsed       = kind("CLIENTS_ARRIVED", "Applications have written to, created or deleted {{.Count `topic`}} on {{.TargetName}} since the switch: "+
+	UndoesAdminWork   = kind("", "Hawser copies the ACLs, quotas and group offsets of {{.SourceName}} to {{.TargetName}} again. So an ACL "+
+		"that was revoked only on {{.TargetName}} is granted again, and other changes there can be overwritten. To keep a change, make it on "+
+		"{{.SourceName}} too.")
+	PairWasUsed = kind("CLIENTS_ARRIVED", "Applications have written to, created or deleted {{.Count `topic`}} on {{.TargetName}} since the switch: "+
 		"{{.List}}. So it is not undone. {{.UseFirst `REPAIR`}}.")
 	PairWasRepaired = kind("NO_FALSE_ALARM", "A repair has begun to make {{.SourceName}} the standby, so the switch is not undone. "+
 		"'{{.Run `status`}}' shows the way back.")
@@ -85,6 +88,7 @@ func (d *deciding) planPairUndo() {
 	d.Summary.add(Note{Kind: PairUndoesSwitch, Clusters: d.Clusters})
 	d.Lines.add(Note{Kind: LiftsOldFence, Clusters: d.Clusters})
 	d.Lines.add(Note{Kind: LocksAgain, Clusters: d.Clusters})
+	d.Warnings.add(Note{Kind: UndoesAdminWork, Clusters: d.Clusters})
 	if len(replaced) > 0 {
 		d.Lines.add(Note{Kind: ReplacesGaps, Names: replaced, Clusters: d.Clusters})
 		d.Warnings.say(UnprotectedInCopy)
