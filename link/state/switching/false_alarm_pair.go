@@ -29,6 +29,8 @@ var (
 		"{{.SourceName}} too.")
 	PairWasUsed = kind("CLIENTS_ARRIVED", "Applications have written to, created or deleted {{.Count `topic`}} on {{.TargetName}} since the switch: "+
 		"{{.List}}. So it is not undone. {{.UseFirst `REPAIR`}}.")
+	NoSwitchToUndo = kind("", "{{.SourceName}} is live already, and there is no emergency switch to undo. To make {{.TargetName}} live, stop the "+
+		"applications, and {{.Use `FAIL_OVER`}}.")
 	PairWasRepaired = kind("NO_FALSE_ALARM", "A repair has begun to make {{.SourceName}} the standby, so the switch is not undone. "+
 		"'{{.Run `status`}}' shows the way back.")
 	OldKafkaIsBack = kind("NO_STANDBY", "{{.SourceName}} answers again, and becomes the standby after a repair. If your applications have stayed there, "+
@@ -39,7 +41,7 @@ func (d *deciding) undoPairSwitch() {
 	d.Mode = api.FalseAlarm
 	if !d.Step.Open() {
 		d.Done = true
-		d.Summary.add(Note{Kind: IsLiveAlready, Clusters: d.Clusters})
+		d.Summary.add(Note{Kind: NoSwitchToUndo, Clusters: d.Clusters})
 		return
 	}
 	if why := d.whyPairStays(); why.Kind != None {
