@@ -39,13 +39,26 @@ func (j *judging) addDamage(test func(loss.Kind) bool) {
 	for _, notes := range []Notes{errors, warnings} {
 		for i := range notes {
 			notes[i].Yes = j.link.isPair()
-			if notes[i].Kind == DeletedTopics && slices.ContainsFunc(notes[i].Names, waitsOnLive) {
+			switch {
+			case notes[i].Kind != DeletedTopics:
+			case slices.ContainsFunc(notes[i].Names, waitsOnLive):
 				notes[i].Kind = DeletedOnStandby
+			default:
+				notes[i].Yes = j.link.standbyKeeps(notes[i].Names)
 			}
 		}
 	}
 	j.Errors = append(errors, j.Errors...)
 	j.Warnings = append(warnings, j.Warnings...)
+}
+
+// standbyKeeps reports whether the standby of a pair still has all of some deleted topics. A Kafka that was rebuilt since has none of them.
+func (s State) standbyKeeps(deleted []string) bool {
+	var kept []string
+	for _, a := range stored.WaitingOnStandby(s.Image, s.Link.ID) {
+		kept = append(kept, a.Name)
+	}
+	return len(without(deleted, kept)) == 0
 }
 
 // followsSource reports whether the link works with a live source, so that damage there is its own trouble.
