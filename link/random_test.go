@@ -20,11 +20,10 @@ import (
 // Whatever is ordered, fails, heals and restarts in whatever order: partitions open only as StopMirrors of
 // the rig allows, no state is left that a command cannot leave, and in the end everything can be failed over.
 func TestRandomLivesEndStopped(t *testing.T) {
-	for seed := range tier.Seeds(t, "HAWSER_LIVES", 3, 100) {
-		t.Run(fmt.Sprintf("seed %d", seed), func(t *testing.T) {
-			bubble.Test(t, func(t *testing.T) { randomLife(t, rand.New(rand.NewPCG(seed, 1))) })
-		})
-	}
+	tier.Search(t, tier.Seeds(t, "HAWSER_LIVES", 3, 100), func(t *testing.T, seed uint64) {
+		// Search runs the seeds in parallel itself, and must wait for each result.
+		bubble.Alone(t, func(t *testing.T) { randomLife(t, rand.New(rand.NewPCG(seed, 1))) })
+	})
 }
 
 func randomLife(t *testing.T, random *rand.Rand) {

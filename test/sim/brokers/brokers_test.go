@@ -19,9 +19,7 @@ func run(t *testing.T, seed uint64) (result Result) {
 
 // TestSchedules runs as many seeds as HAWSER_BROKER_RUNS says, from HAWSER_SEED on.
 func TestSchedules(t *testing.T) {
-	for seed := range tier.Seeds(t, "HAWSER_BROKER_RUNS", 150, 2000) {
-		search(t, seed, 1)
-	}
+	tier.Search(t, tier.Seeds(t, "HAWSER_BROKER_RUNS", 150, 2000), check)
 }
 
 // TestPlanted must fail with each fault that scripts/faults plants.
@@ -36,12 +34,19 @@ func TestPlanted(t *testing.T) {
 // search runs seeds until one fails.
 func search(t *testing.T, first uint64, runs int) {
 	for seed := first; seed < first+uint64(runs) && !t.Failed(); seed++ {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			if result := run(t, seed); result.Failure != "" {
-				t.Errorf("\n%s\nTo repeat this: HAWSER_SEED=%d HAWSER_BROKER_RUNS=1 go test ./test/sim/brokers -run TestSchedules",
-					strings.Join(result.Trace, "\n"), seed)
-			}
-		})
+		t.Run(fmt.Sprint(seed), func(t *testing.T) { check(t, seed) })
+	}
+}
+
+// check runs one seed, and prints its trace if it fails for the first time.
+func check(t *testing.T, seed uint64) {
+	switch result := run(t, seed); {
+	case result.Failure == "":
+	case tier.IsRepeat(t):
+		t.Error(result.Failure)
+	default:
+		t.Errorf("\n%s\nTo repeat this: HAWSER_SEED=%d HAWSER_BROKER_RUNS=1 go test ./test/sim/brokers -run TestSchedules",
+			strings.Join(result.Trace, "\n"), seed)
 	}
 }
 
