@@ -79,3 +79,28 @@ func TestWhereAPushPlacesAGroup(t *testing.T) {
 		})
 	}
 }
+
+func TestAPushRenewsOnlyTheCommitThatItHasFoundPastTheOldEnd(t *testing.T) {
+	at := ranges.Snapshot{Start: 4}
+	sides := GroupSides{Source: &GroupPosition{Commit: 4, State: at}, Want: at, There: at, End: 10, HasEpoch: true, PastOldEnd: true}
+	renews := func(c *CopiedOffset) bool {
+		c.Observe(sides)
+		_, gets := c.Place(sides, c.Moved)
+		return gets && c.Renews(sides)
+	}
+	c := NeverCopied(0)
+	if !renews(&c) {
+		t.Fatal("the commit on lost records stays")
+	}
+	if !renews(&c) {
+		t.Fatal("a failed commit is not repeated")
+	}
+	c.Written(sides)
+	if renews(&c) || !c.Moved {
+		t.Fatalf("a later commit of the group does not count as its move: %+v", c)
+	}
+	sides.PastOldEnd = false
+	if renews(new(NeverCopied(0))) {
+		t.Fatal("a commit within the old log loses its epoch")
+	}
+}

@@ -69,6 +69,8 @@ type GroupSides struct {
 	There    ranges.Snapshot
 	Metadata string
 	HasEpoch bool
+	// PastOldEnd says that There has a leader epoch, and is beyond the end at which the push has continued the target's log.
+	PastOldEnd bool
 	// Start and End, which is exclusive, limit the records of the target. Truncations is that of the PushPart.
 	Start, End  kafka.Offset
 	Truncations int64
@@ -191,7 +193,7 @@ func (c *CopiedOffset) Place(s GroupSides, groupMoved bool) (_ ranges.Snapshot, 
 	if !follows && (!c.Moved || isUndecided) {
 		return NoShare(), false
 	}
-	differs := follows && !s.There.Equal(s.Want)
+	differs := follows && (!s.There.Equal(s.Want) || c.hasLostEpoch(s))
 	awaitsWrite := differs && (c.Due || len(s.Want.Ranges) > 0)
 	c.Due = follows && (s.Short || awaitsWrite)
 	c.Offset, c.Finished, c.Replaces = s.Want.Start, s.Want.Finished(), kafka.NoOffset
@@ -199,6 +201,19 @@ func (c *CopiedOffset) Place(s GroupSides, groupMoved bool) (_ ranges.Snapshot, 
 		c.Replaces = s.There.Progress()
 	}
 	return s.Want, follows
+}
+
+// hasLostEpoch reports whether the target's commit was made on records that the target has lost, and that the push writes again. Its leader epoch
+// would take a consumer back to that loss. That is true only of the commit that the push has found. A later one shows that the group has moved.
+func (c *CopiedOffset) hasLostEpoch(s GroupSides) bool {
+	isFirstDecision := c.Offset == kafka.NoOffset
+	awaitsReplacement := c.Replaces == s.There.Progress()
+	return s.PastOldEnd && (isFirstDecision || awaitsReplacement)
+}
+
+// Renews reports whether the target must get the offset that it has already, so that the commit loses its leader epoch. It follows Place.
+func (c *CopiedOffset) Renews(s GroupSides) bool {
+	return s.PastOldEnd && c.Replaces == s.There.Progress() && s.There.Equal(s.Want)
 }
 
 // settleRaised notes the progress of a share group at the log start, if the target gets or has it. Observe takes that for no commit, and

@@ -203,7 +203,8 @@ type GroupPlan struct {
 	// Err says why a group of this topic has not got its position.
 	Err error
 
-	// Where the source has a failback's offset already, but with a leader epoch, it is either renewed or spared. See outdatesEpoch.
+	// Where the target has an offset already, but with a leader epoch, it can be renewed: it is committed again, without the epoch. A failback
+	// lists the other such commits as spared. See outdatesEpoch and isPastOldEnd.
 	renewed map[groupPartition]bool
 	spared  []groupPartition
 
@@ -279,7 +280,9 @@ func (v groupView) planOwnOffsets(t *Topic, p *GroupPlan, own map[string]bool, t
 			p.left = append(p.left, c.Group)
 		case verdict != offsetplan.Keep:
 			c.Group = key.group
-			if t.Failback && stop != nil && v.outdatesEpoch(t, key, s) {
+			outdatedByFailback := t.Failback && stop != nil && v.outdatesEpoch(t, key, s)
+			outdatedOnStandby := !t.Failback && stored.PolicyOf(t.Push).Final && v.isPastOldEnd(t, key, s.There)
+			if outdatedByFailback || outdatedOnStandby {
 				p.renewed[key] = true
 			}
 			if shown := v.shown[t]; i < len(shown) && shown[i] > c.Offset && !s.Separate {
@@ -305,6 +308,14 @@ func (v groupView) planOwnOffsets(t *Topic, p *GroupPlan, own map[string]bool, t
 			}
 		}
 	}
+}
+
+// isPastOldEnd reports whether a commit of the target has a leader epoch, and is beyond the end at which a push has continued the target's log.
+// Suppose that a group has committed offset 4 there, and that the target has then lost the offsets 2 and 3. The push writes those records again, and
+// they get a newer epoch than the commit has. Kafka's Java consumer takes that for a truncation, and goes back to offset 2. So even the same offset
+// must be committed again (rule H3). An earlier commit keeps its epoch, which can show the consumer a loss that this cluster has not seen.
+func (v groupView) isPastOldEnd(t *Topic, key groupPartition, there kafka.Offset) bool {
+	return v.epochThere(t, key) != kafka.NoEpoch && there > stored.PartOf(t.Push, key.partition).Base
 }
 
 // planTheirOffsets looks at the target's offsets that this cluster does not replace. Such an offset must be committed again if it is outside the

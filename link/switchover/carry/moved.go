@@ -86,6 +86,7 @@ func (v groupView) placesOf(t *Topic, p *GroupPlan) []*place {
 		one := at(groupPartition{c.Group, c.Partition})
 		one.Share, one.sides.There, one.sides.Metadata = false, ranges.Snapshot{Start: c.Offset}, c.Metadata
 		one.sides.HasEpoch = v.epochThere(t, groupPartition{c.Group, c.Partition}) != kafka.NoEpoch
+		one.sides.PastOldEnd = !t.Target.Created && v.isPastOldEnd(t, groupPartition{c.Group, c.Partition}, c.Offset)
 	}
 	for key, state := range v.presentShares(t) {
 		at(key).Share, at(key).sides.There = true, offsetplan.Settled(state)
@@ -154,7 +155,11 @@ func (p *GroupPlan) place(t *Topic, at *place) {
 	if !at.unread {
 		state, gets = at.Place(at.sides, at.groupMoved)
 	}
-	at.changes = gets && !state.Equal(at.sides.There)
+	renews := gets && at.Renews(at.sides)
+	if renews {
+		p.renewed[groupPartition{at.group, at.Partition}] = true
+	}
+	at.changes = renews || gets && !state.Equal(at.sides.There)
 	switch {
 	case !gets:
 	case !at.Share && at.Owed:
