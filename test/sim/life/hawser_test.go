@@ -8,6 +8,8 @@ import (
 	"maps"
 	"net"
 	"net/http"
+	"os"
+	"path/filepath"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -94,6 +96,7 @@ func hawserVerbs(w *world) {
 		maps.Copy(m.settings, pairs(args))
 		m.start()
 	})
+	w.act("disk loses-rpo", func([]string) { w.must(os.Remove(filepath.Join(m.dir, "mirrors.journal"))) })
 	w.act("disk full", func([]string) { m.full.Store(true) })
 	w.act("disk free", func([]string) { m.full.Store(false) })
 	w.act("old-broker", func(args []string) { m.oldLevel.Store(int64(w.number(args, 0))) })
