@@ -20,13 +20,16 @@ func TestLives(t *testing.T) {
 	n := countPositions(t)
 	tier.Search(t, tier.Seeds(t, "HAWSER_SIM_LIVES", 2*len(generators), 10_000), func(t *testing.T, seed uint64) {
 		t.Logf("HAWSER_SEED=%d HAWSER_SIM_LIVES=1 go test ./test/sim/life -run TestLives", seed)
-		simulate(t, seed, func(w *world) {
-			w.restful = seed/uint64(len(generators))%2 == 1
-			w.pickEvidence()
-			w.shaker = newShaker(w, n)
-			live(w)
-		})
+		simulate(t, seed, func(w *world) { liveWithLosses(w, n) })
 	})
+}
+
+// liveWithLosses also lets Kafka lose log ends, and judges the positions of groups.
+func liveWithLosses(w *world, n *positionCounts) {
+	w.restful = w.seed/uint64(len(generators))%2 == 1
+	w.pickEvidence()
+	w.shaker = newShaker(w, n)
+	live(w)
 }
 
 // These faults need an exact moment, which their seeds hit.
@@ -40,9 +43,16 @@ func TestLivesThatHaveFailed(t *testing.T) {
 		"a topic with stranded records is recreated": 179620771,
 		"a record follows one whose marker is lost":  179619275,
 		"a tombstone of a repair arrives late":       401613833,
-		"a failover follows a failback at once":      401615300,
 	} {
 		t.Run(name, func(t *testing.T) { simulate(t, seed, live) })
+	}
+	n := countPositions(t)
+	for name, seed := range map[string]uint64{
+		"a tombstone arrives late beside a loss": 401613833,
+		"a failover follows a failback at once":  401615300,
+		"a failover follows a restart at once":   401615804,
+	} {
+		t.Run(name, func(t *testing.T) { simulate(t, seed, func(w *world) { liveWithLosses(w, n) }) })
 	}
 }
 
