@@ -116,8 +116,8 @@ type failback struct {
 func (f failback) hasReplaced(l logged) bool { return f.isUnlogged && l.Ms < f.endedMs }
 
 
-// findFailbacks finds those that are newer than the synced offsets, or than the copy of the offsets log. Hawser keeps neither during an outage.
-// So just after a failback, both can have commits that it has replaced.
+// findFailbacks finds those that are newer than the synced offsets, or than the copy of the offsets log. Both can then still have commits that
+// the failback has replaced.
 func (c *consistent) findFailbacks(ctx context.Context) {
 	log, hasLog := c.hidden[stored.Offsets]
 	if !hasLog || c.plan.AsOfMs != 0 {
