@@ -118,7 +118,7 @@ func (f failback) hasReplaced(l logged) bool { return f.isUnlogged && l.Ms < f.e
 
 // findFailbacks finds those that are newer than the synced offsets, or than the copy of the offsets log. Both can then still have commits that
 // the failback has replaced.
-func (c *consistent) findFailbacks(ctx context.Context) {
+func (c *consistent) findFailbacks(ctx context.Context, decided cut.Cut) {
 	log, hasLog := c.hidden[stored.Offsets]
 	if !hasLog || c.plan.AsOfMs != 0 {
 		return
@@ -128,15 +128,24 @@ func (c *consistent) findFailbacks(ctx context.Context) {
 	c.failbacks = map[string]failback{}
 	for _, m := range c.mirrors {
 		p := img.FailbackOf(m.Topic.ID)
-		hasLeftPositions := p != nil && p.Positions != nil && stored.StageOf(p) == pushplan.Complete
-		if !hasLeftPositions || p.StageMs <= min(c.synced.AtMs, loggedMs) {
+		if p == nil || stored.StageOf(p) != pushplan.Complete || p.StageMs <= min(c.synced.AtMs, loggedMs) {
 			continue
 		}
-		if _, is := loaded[*p.Positions]; !is {
-			loaded[*p.Positions], _ = c.LoadReturned(ctx, *p.Positions) // without them, the older offsets count
+		f, isStored := failback{endedMs: p.StageMs, isUnlogged: loggedMs < p.StageMs}, false
+		if p.Positions != nil {
+			if _, is := loaded[*p.Positions]; !is {
+				loaded[*p.Positions], _ = c.LoadReturned(ctx, *p.Positions) // an error is handled like a failback that has stored none
+			}
+			f.Topic, isStored = loaded[*p.Positions][m.Topic.ID]
 		}
-		if left, is := loaded[*p.Positions][m.Topic.ID]; is {
-			c.failbacks[m.Rec.SourceTopic] = failback{Topic: left, endedMs: p.StageMs, isUnlogged: loggedMs < p.StageMs}
+		// Beside an older broker, a failback stores no positions. The present ones are the closest to those, unless the cut removes output.
+		presentIsCloser := f.isUnlogged && loggedMs != window.Never && decided.Dropped == 0
+		switch now := c.plan.Topics[m.Topic.ID]; {
+		case isStored:
+			c.failbacks[m.Rec.SourceTopic] = f
+		case presentIsCloser:
+			f.Topic = window.Topic{Groups: now.Groups, Shares: now.Shares}
+			c.failbacks[m.Rec.SourceTopic] = f
 		}
 	}
 }

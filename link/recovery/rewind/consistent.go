@@ -108,7 +108,7 @@ func (r *Rewinder) makeConsistent(ctx context.Context, p *Plan, mirrors []stored
 	if err := c.dropLaterCommits(ctx, decided); err != nil {
 		return fmt.Errorf("read the recent commits: %w", err)
 	}
-	c.findFailbacks(ctx)
+	c.findFailbacks(ctx, decided)
 	c.setGroups(ctx, decided)
 	c.setShares()
 	if !rq.isStanding() {

@@ -151,7 +151,7 @@ func (r *stager) mirrorAgain(ctx context.Context, jobs []*job) {
 }
 
 // storePositions returns meta.Push.Positions. It must run before offset sync can change them. The topics have no standby until the failback ends,
-// so an error does not delay that. A failover that follows at once then takes its offsets from before the outage.
+// so an error does not delay that. A failover that follows at once must then estimate them.
 func (r *stager) storePositions(ctx context.Context, jobs []*job) *kafka.Offset {
 	img, rewinder := r.broker.Metadata.Image(), r.link.RewinderOf(r.id)
 	if _, cutsOffsets := stored.Hidden(img, stored.Offsets, r.id); !cutsOffsets || rewinder == nil || len(jobs) == 0 {
