@@ -115,7 +115,6 @@ type failback struct {
 // hasReplaced reports whether the failback has replaced a commit of the offsets log with one that this cluster may lack.
 func (f failback) hasReplaced(l logged) bool { return f.isUnlogged && l.Ms < f.endedMs }
 
-
 // findFailbacks finds those that are newer than the synced offsets, or than the copy of the offsets log. Both can then still have commits that
 // the failback has replaced.
 func (c *consistent) findFailbacks(ctx context.Context, decided cut.Cut) {
