@@ -402,9 +402,11 @@ func TestStatusTellsTheTruthWhenNothingArrives(t *testing.T) {
 	began := time.Now()
 	w.h.WaitStatus("east", topic, "SOURCE_UNAVAILABLE", time.Minute)
 	down := time.Since(began)
-	if v, ok := w.h.Metric("hawser_link_state", `link="east"`, `state="UNAVAILABLE"`); !ok || v != 1 {
-		t.Errorf("hawser_link_state{state=UNAVAILABLE} is %v (%v)", v, ok)
-	}
+	// The topic can notice the outage before the link has failed its second check.
+	eventually.Within(t, 30*time.Second, "the metric of the link says UNAVAILABLE", func() (bool, string) {
+		v, ok := w.h.Metric("hawser_link_state", `link="east"`, `state="UNAVAILABLE"`)
+		return ok && v == 1, fmt.Sprint(v, ok)
+	})
 	w.allow()
 	began = time.Now()
 	w.h.WaitStatus("east", topic, "ACTIVE", time.Minute)
