@@ -8,7 +8,7 @@ import (
 
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/internal/backoff"
-	"github.com/hawserio/hawser/link/switchover/clients"
+	"github.com/hawserio/hawser/link/clients"
 	"github.com/hawserio/hawser/meta"
 )
 

@@ -11,8 +11,8 @@ import (
 	"github.com/hawserio/hawser/broker/routing"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link"
+	"github.com/hawserio/hawser/link/clients"
 	"github.com/hawserio/hawser/link/state/apps"
-	"github.com/hawserio/hawser/link/switchover/clients"
 	"github.com/hawserio/hawser/txn"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/hawserio/hawser/group"
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/switchover/clients"
+	"github.com/hawserio/hawser/link/clients"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
 	"github.com/twmb/franz-go/pkg/kmsg"

@@ -21,8 +21,8 @@ import (
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/group"
 	"github.com/hawserio/hawser/kafka/wire"
+	"github.com/hawserio/hawser/link/clients"
 	"github.com/hawserio/hawser/link/state/apps"
-	"github.com/hawserio/hawser/link/switchover/clients"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 

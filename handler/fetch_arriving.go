@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/commitlog"
-	"github.com/hawserio/hawser/link/switchover/clients"
+	"github.com/hawserio/hawser/link/clients"
 )
 
 // This file has the part of Fetch for members that have followed a failover with their old partitions. They could not commit what they read

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/switchover/clients"
+	"github.com/hawserio/hawser/link/clients"
 )
 
 // This file has the part of the group APIs for members that a link is about to send to its other cluster.

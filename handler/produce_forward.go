@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/switchover/forward"
+	"github.com/hawserio/hawser/link/clients/forward"
 	"github.com/hawserio/hawser/meta"
 )
 

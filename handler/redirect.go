@@ -14,10 +14,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/clients"
+	"github.com/hawserio/hawser/link/clients/forward"
 	"github.com/hawserio/hawser/link/remote/protocol"
 	"github.com/hawserio/hawser/link/state/apps"
-	"github.com/hawserio/hawser/link/switchover/clients"
-	"github.com/hawserio/hawser/link/switchover/forward"
 	"github.com/hawserio/hawser/meta"
 )
 

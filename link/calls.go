@@ -5,19 +5,19 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/check/verify"
+	"github.com/hawserio/hawser/link/clients"
+	"github.com/hawserio/hawser/link/clients/forward"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/mirroring/progress"
+	"github.com/hawserio/hawser/link/pushing/writer"
 	"github.com/hawserio/hawser/link/recovery/aside"
 	"github.com/hawserio/hawser/link/recovery/guard"
 	"github.com/hawserio/hawser/link/recovery/rehearsal"
 	"github.com/hawserio/hawser/link/recovery/rewind"
 	"github.com/hawserio/hawser/link/recovery/window"
+	"github.com/hawserio/hawser/link/repair/replay"
 	"github.com/hawserio/hawser/link/schemas"
-	"github.com/hawserio/hawser/link/switchover/clients"
-	"github.com/hawserio/hawser/link/switchover/forward"
-	"github.com/hawserio/hawser/link/switchover/replay"
-	"github.com/hawserio/hawser/link/switchover/writer"
 )
 
 // Calls returns what this broker answers when the coordinator of a link calls it; see Cluster.

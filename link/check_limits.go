@@ -7,9 +7,9 @@ import (
 
 	"github.com/hawserio/hawser/link/check/readiness"
 	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/local/outage"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/stored"
-	"github.com/hawserio/hawser/link/switchover/outage"
 )
 
 // planRest is how many times as long as its last plan a check waits before the next one, because a plan reads logs.

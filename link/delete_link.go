@@ -10,12 +10,12 @@ import (
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/check/readiness"
+	"github.com/hawserio/hawser/link/local"
+	"github.com/hawserio/hawser/link/local/outage"
+	"github.com/hawserio/hawser/link/pushing/push"
 	"github.com/hawserio/hawser/link/recovery/window"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/stored"
-	"github.com/hawserio/hawser/link/switchover/outage"
-	"github.com/hawserio/hawser/link/switchover/push"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -154,7 +154,7 @@ func (d deletion) removeSome(ctx context.Context) (more bool, err error) {
 		if img.Switchovers[rec.ID] != nil {
 			changes = append(changes, meta.DeleteSwitchover(rec.ID))
 		}
-		return append(changes, readiness.Forget(rec.ID), meta.DeleteLink(rec.ID, rec.Name)), nil
+		return append(changes, local.ForgetCheck(rec.ID), meta.DeleteLink(rec.ID, rec.Name)), nil
 	})
 	return more, err
 }

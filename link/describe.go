@@ -6,11 +6,11 @@ import (
 	"strings"
 
 	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/link/clients"
+	"github.com/hawserio/hawser/link/local/outage"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/stored"
-	"github.com/hawserio/hawser/link/switchover/clients"
-	"github.com/hawserio/hawser/link/switchover/outage"
 	"github.com/hawserio/hawser/meta"
 )
 

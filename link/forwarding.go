@@ -7,13 +7,13 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/clients/forward"
+	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/apps"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/stored"
-	"github.com/hawserio/hawser/link/switchover/failover"
-	"github.com/hawserio/hawser/link/switchover/forward"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -58,7 +58,7 @@ func (r *runner) forwards() bool { return settings.Forwards(r.ls.env.Metadata.Im
 
 // checkForwarded corrects what a promotion has found out about the records of a topic that forwards. Its own writes do not count as those of
 // other producers, and it has caught up only while no more can begin (rule W1).
-func (r *runner) checkForwarded(ctx context.Context, p *failover.Promotion) {
+func (r *runner) checkForwarded(ctx context.Context, p *local.Promotion) {
 	if len(p.Facts.Written) > 0 {
 		p.Facts.Written = r.forwarder.Written(ctx, p.Mirror)[p.Mirror.Topic.ID]
 	}
@@ -69,7 +69,7 @@ func (r *runner) checkForwarded(ctx context.Context, p *failover.Promotion) {
 
 // CheckOffsets implements failover.PromoteLink. With forwarding, consumers move before the promotion, so their groups do not block it. Rule G6
 // does not cover a group that has moved before its first sync.
-func (l procedureLink) CheckOffsets(ctx context.Context, list []*failover.Promotion) {
+func (l procedureLink) CheckOffsets(ctx context.Context, list []*local.Promotion) {
 	l.Tasks.CheckOffsets(ctx, list)
 	l.dropGone(ctx, list)
 	for _, p := range list {
@@ -81,9 +81,9 @@ func (l procedureLink) CheckOffsets(ctx context.Context, list []*failover.Promot
 	}
 }
 
-func (l procedureLink) dropGone(ctx context.Context, list []*failover.Promotion) {
-	synced := slices.DeleteFunc(slices.Clone(list), func(p *failover.Promotion) bool { return !p.Facts.OffsetsDone })
-	if err := l.DropGone(ctx, failover.Mirrors(synced)); err != nil {
+func (l procedureLink) dropGone(ctx context.Context, list []*local.Promotion) {
+	synced := slices.DeleteFunc(slices.Clone(list), func(p *local.Promotion) bool { return !p.Facts.OffsetsDone })
+	if err := l.DropGone(ctx, local.MirrorsOf(synced)); err != nil {
 		for _, p := range synced {
 			p.Facts.OffsetProblems = append(p.Facts.OffsetProblems, mirror.Problem{Code: errcode.Of(err), Text: "cannot compare the groups: " + err.Error()})
 		}

@@ -7,12 +7,12 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/check/verify"
+	"github.com/hawserio/hawser/link/clients"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/mirroring/connection"
+	"github.com/hawserio/hawser/link/repair/replay"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/stored"
-	"github.com/hawserio/hawser/link/switchover/clients"
-	"github.com/hawserio/hawser/link/switchover/replay"
 	"github.com/hawserio/hawser/link/switchover/rolechange"
 	"github.com/hawserio/hawser/meta"
 )

@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/pushing/carry"
 	"github.com/hawserio/hawser/link/recovery/rewind"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/access"
-	"github.com/hawserio/hawser/link/switchover/carry"
 )
 
 // SourceOf implements push.Link.

@@ -6,12 +6,12 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/pushing/fence"
+	"github.com/hawserio/hawser/link/pushing/writer"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/repair/overlap"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/state/topicplan"
-	"github.com/hawserio/hawser/link/switchover/fence"
-	"github.com/hawserio/hawser/link/switchover/overlap"
-	"github.com/hawserio/hawser/link/switchover/writer"
 	"github.com/hawserio/hawser/meta"
 )
 

@@ -10,9 +10,10 @@ import (
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/link/check/readiness"
+	"github.com/hawserio/hawser/link/local"
+	"github.com/hawserio/hawser/link/pushing/fence"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/stored"
-	"github.com/hawserio/hawser/link/switchover/fence"
 	"github.com/hawserio/hawser/link/switchover/preview"
 	"github.com/hawserio/hawser/meta"
 )
@@ -128,7 +129,7 @@ func (l *newLink) makeRoom(img *meta.Image) ([]meta.Change, error) {
 	if now == nil || !maps.Equal(settings.All(now), settings.All(old)) {
 		return nil, badRequest("The link was not created, because the link '%s' was changed meanwhile. Try again.", old.Name)
 	}
-	return []meta.Change{readiness.Forget(old.ID), meta.DeleteLink(old.ID, old.Name)}, checkUnused(img, now)
+	return []meta.Change{local.ForgetCheck(old.ID), meta.DeleteLink(old.ID, old.Name)}, checkUnused(img, now)
 }
 
 func releaseCommand(name string, of *meta.Link) string {

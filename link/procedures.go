@@ -6,15 +6,16 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/mirroring/connection"
 	"github.com/hawserio/hawser/link/mirroring/progress"
 	"github.com/hawserio/hawser/link/mirroring/recopy"
 	"github.com/hawserio/hawser/link/mirroring/task"
+	"github.com/hawserio/hawser/link/pushing/push"
 	"github.com/hawserio/hawser/link/remote/fetcher"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/failover"
-	"github.com/hawserio/hawser/link/switchover/push"
 	"github.com/hawserio/hawser/link/switchover/rolechange"
 	"github.com/hawserio/hawser/meta"
 )
@@ -53,8 +54,8 @@ func (l procedureLink) Storing() (done func()) {
 }
 
 // CheckRecords implements failover.PromoteLink.
-func (l procedureLink) CheckRecords(ctx context.Context, list []*failover.Promotion) {
-	all := l.CompareAll(ctx, failover.Mirrors(list))
+func (l procedureLink) CheckRecords(ctx context.Context, list []*local.Promotion) {
+	all := l.CompareAll(ctx, local.MirrorsOf(list))
 	target := l.runner.targetState(ctx)
 	for _, p := range list {
 		if target != nil {

@@ -9,19 +9,19 @@ import (
 
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/check/readiness"
+	"github.com/hawserio/hawser/link/local"
+	"github.com/hawserio/hawser/link/local/outage"
 	"github.com/hawserio/hawser/link/local/quarantine"
+	"github.com/hawserio/hawser/link/pushing/push"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/protocol"
 	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/state/explain"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/state/switching"
-	"github.com/hawserio/hawser/link/switchover/explain"
-	"github.com/hawserio/hawser/link/switchover/outage"
-	"github.com/hawserio/hawser/link/switchover/push"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -177,7 +177,7 @@ func candidates(img *meta.Image, link *meta.Link, cmd push.Command) func(*regexp
 	return func(pattern *regexp.Regexp) []string {
 		return slices.DeleteFunc(all(pattern), func(name string) bool {
 			rec := img.Mirrors[img.TopicIDs[name]]
-			return readiness.SplitOff(acknowledged, name) || rec != nil && switching.LiveBefore(rec, failoverMs)
+			return local.SplitOff(acknowledged, name) || rec != nil && switching.LiveBefore(rec, failoverMs)
 		})
 	}
 }

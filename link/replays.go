@@ -5,12 +5,12 @@ import (
 	"errors"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/remote/logins"
+	"github.com/hawserio/hawser/link/local/logins"
+	"github.com/hawserio/hawser/link/pushing/fence"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/repair/replay"
 	"github.com/hawserio/hawser/link/state/stored"
-	"github.com/hawserio/hawser/link/switchover/fence"
-	"github.com/hawserio/hawser/link/switchover/replay"
 	"github.com/hawserio/hawser/meta"
 )
 

@@ -11,11 +11,15 @@ import (
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/pushing/carry"
+	"github.com/hawserio/hawser/link/pushing/push"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/protocol"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/explain"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/offsetplan"
@@ -25,11 +29,7 @@ import (
 	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/link/state/wayback"
 	"github.com/hawserio/hawser/link/switchover/back"
-	"github.com/hawserio/hawser/link/switchover/carry"
-	"github.com/hawserio/hawser/link/switchover/explain"
-	"github.com/hawserio/hawser/link/switchover/failover"
 	"github.com/hawserio/hawser/link/switchover/protect"
-	"github.com/hawserio/hawser/link/switchover/push"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest/api"
 )
@@ -78,7 +78,7 @@ func (l returningLink) Mirror(ctx context.Context, link kafka.TopicID, name, sou
 }
 
 func (l returningLink) Examine(ctx context.Context, link kafka.TopicID, mirrors []stored.Mirror,
-	oldEnds map[kafka.TopicID][]kafka.Offset) ([]*failover.Promotion, error) {
+	oldEnds map[kafka.TopicID][]kafka.Offset) ([]*local.Promotion, error) {
 	r := l.runner.ls.runner(link)
 	if r == nil {
 		return nil, errLinkStarts
@@ -95,12 +95,12 @@ type quietLink struct {
 }
 
 // CheckRecords implements failover.PromoteLink.
-func (l quietLink) CheckRecords(ctx context.Context, list []*failover.Promotion) {
+func (l quietLink) CheckRecords(ctx context.Context, list []*local.Promotion) {
 	l.procedureLink.CheckRecords(ctx, list)
 	if len(l.oldEnds) == 0 {
 		return
 	}
-	states, _ := leaders.States(ctx, l.runner.ls.broker, leaders.Of(failover.Mirrors(list)...)) // a partition without an answer stays written
+	states, _ := leaders.States(ctx, l.runner.ls.broker, leaders.Of(local.MirrorsOf(list)...)) // a partition without an answer stays written
 	for _, one := range list {
 		ends := l.oldEnds[one.Mirror.Topic.ID]
 		one.Facts.Written = slices.DeleteFunc(one.Facts.Written, func(p int32) bool {

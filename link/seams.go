@@ -21,7 +21,7 @@ import (
 )
 
 // A mirror topic can begin at a seam, where its target ends, and its source can have kept records that the target lacks. This file has what the
-// commands and the check of a link must know about both. link/switchover/push/DESIGN.md explains them.
+// commands and the check of a link must know about both. link/pushing/push/DESIGN.md explains them.
 
 // expireEvery is the time between two looks at the log starts of a source that has kept records.
 const expireEvery = time.Minute

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/mirroring/task"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/mirror"
@@ -229,16 +230,16 @@ func (w linkMirrors) ChangeStates(ctx context.Context, job protect.Job) error {
 }
 
 // CheckLast asks its questions at the same time, because producers wait. Only a deletion of groups needs the results of the others.
-func (w linkMirrors) CheckLast(ctx context.Context, list []*failover.Promotion) {
+func (w linkMirrors) CheckLast(ctx context.Context, list []*local.Promotion) {
 	l, gone := w.procedures(), false
 	w.tasks.CheckTogether(ctx, list, func(read task.Answers) {
 		var groups sync.WaitGroup
-		groups.Go(func() { gone = w.tasks.MayHaveGone(ctx, failover.Mirrors(list), read) })
+		groups.Go(func() { gone = w.tasks.MayHaveGone(ctx, local.MirrorsOf(list), read) })
 		l.CheckRecords(ctx, list)
 		groups.Wait()
 	})
 	if gone {
-		l.dropGone(ctx, slices.DeleteFunc(slices.Clone(list), func(p *failover.Promotion) bool { return !p.Facts.CaughtUp || len(p.Facts.ConfigProblems) > 0 }))
+		l.dropGone(ctx, slices.DeleteFunc(slices.Clone(list), func(p *local.Promotion) bool { return !p.Facts.CaughtUp || len(p.Facts.ConfigProblems) > 0 }))
 	}
 }
 

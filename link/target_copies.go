@@ -7,14 +7,14 @@ import (
 
 	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/local"
+	"github.com/hawserio/hawser/link/pushing/push"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/moveplan"
 	"github.com/hawserio/hawser/link/state/promoteplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/state/topicplan"
-	"github.com/hawserio/hawser/link/switchover/failover"
-	"github.com/hawserio/hawser/link/switchover/push"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -50,8 +50,8 @@ func (e *execution) acceptedDifferences(m stored.Mirror, target *moveplan.Target
 }
 
 // checkHistory keeps topics from moving to a target if their mirror topics have deleted records that the source keeps.
-func (r *runner) checkHistory(ctx context.Context, list []*failover.Promotion) {
-	mirrors := slices.DeleteFunc(failover.Mirrors(list), func(m stored.Mirror) bool {
+func (r *runner) checkHistory(ctx context.Context, list []*local.Promotion) {
+	mirrors := slices.DeleteFunc(local.MirrorsOf(list), func(m stored.Mirror) bool {
 		return topicplan.Acknowledges(r.remote.Settings().Acknowledged, moveplan.RecordsNotCopied, m.Topic.Name)
 	})
 	later := r.laterStarts(ctx, mirrors)

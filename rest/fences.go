@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hawserio/hawser/link/switchover/fence"
+	"github.com/hawserio/hawser/link/pushing/fence"
 	"github.com/hawserio/hawser/rest/api"
 )
 

@@ -4,8 +4,8 @@ import (
 	"net/http"
 
 	"github.com/hawserio/hawser/link/check/readiness"
-	"github.com/hawserio/hawser/link/switchover/explain"
-	"github.com/hawserio/hawser/link/switchover/push"
+	"github.com/hawserio/hawser/link/pushing/push"
+	"github.com/hawserio/hawser/link/state/explain"
 	"github.com/hawserio/hawser/rest/api"
 )
 

@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/hawserio/hawser/link/switchover/replay"
+	"github.com/hawserio/hawser/link/repair/replay"
 	"github.com/hawserio/hawser/rest/api"
 )
 

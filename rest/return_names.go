@@ -4,9 +4,9 @@ import (
 	"strings"
 
 	"github.com/hawserio/hawser/event"
+	"github.com/hawserio/hawser/link/pushing/push"
+	"github.com/hawserio/hawser/link/state/explain"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/switchover/explain"
-	"github.com/hawserio/hawser/link/switchover/push"
 )
 
 // The list of pushes and the events also show the failback of moved topics. Its texts name groups, users and other topics, so a user gets them only

@@ -4,7 +4,7 @@ import (
 	"net/http"
 
 	"github.com/hawserio/hawser/link"
-	"github.com/hawserio/hawser/link/switchover/push"
+	"github.com/hawserio/hawser/link/pushing/push"
 )
 
 // route is one row of the API. Its path is the same as in openapi.yaml.

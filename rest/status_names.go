@@ -1,7 +1,7 @@
 package rest
 
 import (
-	"github.com/hawserio/hawser/link/switchover/explain"
+	"github.com/hawserio/hawser/link/state/explain"
 	"github.com/hawserio/hawser/rest/api"
 )
 

@@ -3,7 +3,7 @@ package backend
 import (
 	"context"
 
-	"github.com/hawserio/hawser/link/switchover/push"
+	"github.com/hawserio/hawser/link/pushing/push"
 )
 
 func trialCall(b *Backend) linkCall[push.TrialOutcome] {

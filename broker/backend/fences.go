@@ -3,7 +3,7 @@ package backend
 import (
 	"context"
 
-	"github.com/hawserio/hawser/link/switchover/fence"
+	"github.com/hawserio/hawser/link/pushing/fence"
 )
 
 func fenceCall(b *Backend) linkCall[[]fence.Info] {

@@ -9,11 +9,11 @@ import (
 	"github.com/hawserio/hawser/cluster/peers"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link"
+	"github.com/hawserio/hawser/link/pushing/fence"
+	"github.com/hawserio/hawser/link/pushing/push"
 	"github.com/hawserio/hawser/link/remote/protocol"
-	"github.com/hawserio/hawser/link/switchover/fence"
+	"github.com/hawserio/hawser/link/repair/replay"
 	"github.com/hawserio/hawser/link/switchover/protect"
-	"github.com/hawserio/hawser/link/switchover/push"
-	"github.com/hawserio/hawser/link/switchover/replay"
 	"github.com/hawserio/hawser/rest/api"
 )
 

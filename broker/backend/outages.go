@@ -3,8 +3,8 @@ package backend
 import (
 	"context"
 
+	"github.com/hawserio/hawser/link/repair/replay"
 	"github.com/hawserio/hawser/link/state/aclplan"
-	"github.com/hawserio/hawser/link/switchover/replay"
 	"github.com/hawserio/hawser/rest/api"
 )
 

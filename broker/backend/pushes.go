@@ -5,8 +5,8 @@ import (
 	"context"
 	"slices"
 
+	"github.com/hawserio/hawser/link/pushing/push"
 	"github.com/hawserio/hawser/link/state/stored"
-	"github.com/hawserio/hawser/link/switchover/push"
 )
 
 // Push implements rest.Pushes.

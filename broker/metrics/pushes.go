@@ -4,8 +4,8 @@ import (
 	"strconv"
 
 	"github.com/hawserio/hawser/link"
+	"github.com/hawserio/hawser/link/pushing/push"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/switchover/push"
 )
 
 // The metrics of pushes and failbacks.

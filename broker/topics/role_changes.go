@@ -4,9 +4,9 @@ import (
 	"cmp"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/local/outage"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/stored"
-	"github.com/hawserio/hawser/link/switchover/outage"
 )
 
 // roleChangeState returns the state of a topic with a mirror record. is is false if it has none, or one of a newer version.

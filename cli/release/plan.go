@@ -7,9 +7,9 @@ import (
 	"strconv"
 
 	"github.com/hawserio/hawser/cli"
+	"github.com/hawserio/hawser/link/remote/undo"
 	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/footprint"
-	"github.com/hawserio/hawser/link/switchover/undo"
 )
 
 // describeRelease lists each change of a release. If nothing vouches for its undo, most of them become commands for the operator.

@@ -15,7 +15,7 @@ import (
 	"github.com/hawserio/hawser/cluster/recovery"
 	"github.com/hawserio/hawser/demo"
 	"github.com/hawserio/hawser/docs"
-	"github.com/hawserio/hawser/link/remote/agent"
+	"github.com/hawserio/hawser/link/clients/agent"
 )
 
 // version is stamped by the build; a plain go install has its module's.

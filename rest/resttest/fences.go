@@ -5,10 +5,10 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/link"
+	"github.com/hawserio/hawser/link/pushing/fence"
+	"github.com/hawserio/hawser/link/pushing/push"
 	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/pushplan"
-	"github.com/hawserio/hawser/link/switchover/fence"
-	"github.com/hawserio/hawser/link/switchover/push"
 	"github.com/hawserio/hawser/rest/api"
 )
 

@@ -15,8 +15,8 @@ import (
 	"github.com/hawserio/hawser/link"
 	"github.com/hawserio/hawser/link/check/readiness"
 	"github.com/hawserio/hawser/link/check/verify"
-	"github.com/hawserio/hawser/link/switchover/fence"
-	"github.com/hawserio/hawser/link/switchover/push"
+	"github.com/hawserio/hawser/link/pushing/fence"
+	"github.com/hawserio/hawser/link/pushing/push"
 	"github.com/hawserio/hawser/rest/api"
 )
 

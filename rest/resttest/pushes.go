@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/link"
+	"github.com/hawserio/hawser/link/pushing/push"
 	"github.com/hawserio/hawser/link/state/pushplan"
-	"github.com/hawserio/hawser/link/switchover/push"
 )
 
 // Push implements rest.Pushes. A failback completes at once.

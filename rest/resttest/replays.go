@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/hawserio/hawser/kafka/batch"
-	"github.com/hawserio/hawser/link/switchover/replay"
+	"github.com/hawserio/hawser/link/repair/replay"
 )
 
 // Replay implements rest.Replays. The source of each named topic has one record.

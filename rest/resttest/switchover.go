@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/link"
+	"github.com/hawserio/hawser/link/state/explain"
 	"github.com/hawserio/hawser/link/state/switching"
-	"github.com/hawserio/hawser/link/switchover/explain"
 	"github.com/hawserio/hawser/link/switchover/protect"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest/api"

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/state/fetchplan"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -40,14 +41,14 @@ func (l stopLink) Report([]stored.Mirror, map[kafka.TopicID]*meta.LastStop) {}
 
 func (l stopLink) Blocked() (mirror.Problem, bool) { return (&roleLink{s: l.s}).Blocked() }
 
-func (l stopLink) CheckRecords(_ context.Context, list []*failover.Promotion) {
+func (l stopLink) CheckRecords(_ context.Context, list []*local.Promotion) {
 	for _, p := range list {
 		l.checkRecords(p)
 	}
 }
 
 // checkRecords asks the source where it ends. The answer comes later, and something else may happen meanwhile.
-func (l stopLink) checkRecords(p *failover.Promotion) {
+func (l stopLink) checkRecords(p *local.Promotion) {
 	s, c := l.s, l.s.c
 	source := p.Mirror.Rec.Link
 	other := c.w.record(&meta.Mirror{Link: source}, c).upstream
@@ -65,13 +66,13 @@ func (l stopLink) checkRecords(p *failover.Promotion) {
 	s.promised = there.list()
 }
 
-func (l stopLink) CheckConfigs(_ context.Context, list []*failover.Promotion) {
+func (l stopLink) CheckConfigs(_ context.Context, list []*local.Promotion) {
 	for _, p := range list {
 		p.Facts.SourcePartitions = p.Mirror.Topic.Partitions // caughtUp has compared them
 	}
 }
 
-func (l stopLink) CheckOffsets(_ context.Context, list []*failover.Promotion) {
+func (l stopLink) CheckOffsets(_ context.Context, list []*local.Promotion) {
 	c := l.s.c
 	for _, p := range list {
 		p.Facts.OffsetsWanted = true

@@ -46,15 +46,15 @@ var layers = [][]string{
 	{"link/remote/source", "link/mirroring/rpo", "link/state/stored"},
 	{"link/state/wayback", "link/state/reversal", "link/state/board"},
 	{"link/local", "link/remote/errcode", "link/state/switching", "link/state/footprint", "link/remote/settings"},
-	{"link/local/leaders", "link/switchover/undo", "link/switchover/explain", "link/remote/logins"},
-	{"link/recovery/window", "link/local/quarantine", "link/check/readiness", "link/check/stranded"},
+	{"link/local/leaders", "link/remote/undo", "link/state/explain", "link/local/logins"},
+	{"link/recovery/window", "link/local/quarantine", "link/check/readiness", "link/recovery/stranded"},
 	{"link/recovery/aside", "link/recovery/rewind"},
 	{"link/recovery/rescue", "link/recovery/waiting", "link/recovery/standing"},
-	{"link/recovery/guard", "link/switchover/outage"},
-	{"link/switchover/writer", "link/switchover/fence", "link/switchover/carry"},
-	{"link/schemas", "link/switchover/clients", "link/switchover/forward", "link/switchover/push", "link/switchover/replay", "link/switchover/failover", "link/mirroring/recopy", "link/remote/reverseconn", "link/switchover/rolechange", "link/check/verify"},
-	{"link/switchover/preview", "link/switchover/reverse", "link/remote/agent", "link/recovery/rehearsal", "link/mirroring/connection", "link/mirroring/progress", "link/mirroring/task"},
-	{"link/switchover/protect", "link/switchover/back", "link/switchover/overlap"},
+	{"link/recovery/guard", "link/local/outage"},
+	{"link/pushing/writer", "link/pushing/fence", "link/pushing/carry"},
+	{"link/schemas", "link/clients", "link/clients/forward", "link/pushing/push", "link/repair/replay", "link/switchover/failover", "link/mirroring/recopy", "link/remote/reverseconn", "link/switchover/rolechange", "link/check/verify"},
+	{"link/switchover/preview", "link/switchover/reverse", "link/clients/agent", "link/recovery/rehearsal", "link/mirroring/connection", "link/mirroring/progress", "link/mirroring/task"},
+	{"link/switchover/protect", "link/switchover/back", "link/repair/overlap"},
 	{"link"},
 	{"handler", "rest", "console", "cli"},
 	{"broker/clone", "broker/restored", "broker/routing", "broker/topics", "broker/damage"},
@@ -65,6 +65,9 @@ var layers = [][]string{
 	{"scripts/results", "scripts/tiers", "scripts/man", "scripts/pictures"},
 }
 
+// linkFolders is the order of the folders of link, from the bottom up. ARCHITECTURE.md shows it.
+var linkFolders = []string{"state", "remote", "local", "recovery", "check", "schemas", "mirroring", "clients", "pushing", "repair", "switchover"}
+
 // testOnly packages may import anything and are imported by tests only.
 var testOnly = []string{"auth/authtest", "schema/schematest", "store/storetest", "meta/metatest", "rest/resttest", "test/stubtest", "internal/distance", "internal/distance/wan", "internal/bubble", "internal/eventually", "internal/outage", "internal/ports", "internal/servers", "internal/tier", "manifest/livetest", "test/sim", "test/sim/brokers", "test/sim/life", "test/e2e", "test/e2e/history", "test/standby", "test/aged", "test/market", "test/permits", "test/twins", "test/tree", "test/compacted", "test/bench"}
 
@@ -74,7 +77,7 @@ var extra = map[string][]string{
 }
 
 // pure packages decide; time, randomness and the world come in as arguments.
-var pure = []string{"link/state/gapplan", "link/state/wayback", "link/state/reversal", "link/state/access", "link/state/board", "link/switchover/explain", "link/state/purpose", "link/state/obstacle", "link/schemas/merge", "kafka/batch", "rest/api", "link/state/mirror", "link/remote/protocol", "link/state/topicplan", "link/state/configplan", "link/state/offsetplan", "link/state/fetchplan", "link/state/agreement", "link/state/pushplan", "link/state/roleplan", "link/state/aclplan", "link/state/promoteplan", "link/state/moveplan", "link/state/switching", "link/state/footprint", "link/state/apps", "link/state/delivery", "link/state/position", "link/state/loss", "link/state/compare", "link/recovery/cut", "group/rebalance", "share/ranges", "commitlog/retain", "quota", "store/object/layout", "manifest", "cluster/placement"}
+var pure = []string{"link/state/gapplan", "link/state/wayback", "link/state/reversal", "link/state/access", "link/state/board", "link/state/explain", "link/state/purpose", "link/state/obstacle", "link/schemas/merge", "kafka/batch", "rest/api", "link/state/mirror", "link/remote/protocol", "link/state/topicplan", "link/state/configplan", "link/state/offsetplan", "link/state/fetchplan", "link/state/agreement", "link/state/pushplan", "link/state/roleplan", "link/state/aclplan", "link/state/promoteplan", "link/state/moveplan", "link/state/switching", "link/state/footprint", "link/state/apps", "link/state/delivery", "link/state/position", "link/state/loss", "link/state/compare", "link/recovery/cut", "group/rebalance", "share/ranges", "commitlog/retain", "quota", "store/object/layout", "manifest", "cluster/placement"}
 
 var impure = []string{"os", "net", "net/http", "sync", "context", "log", "log/slog", "math/rand", "math/rand/v2", "os/exec", "syscall"}
 
@@ -196,6 +199,50 @@ func TestLayers(t *testing.T) {
 				t.Errorf("%s: %s imports only %v of ours, not %s", s.path, s.pkg, extra[s.pkg], ours)
 			}
 		}
+	}
+}
+
+// linkFolderOf returns the folder of link that has a package, or "" if the package is not below link.
+func linkFolderOf(pkg string) string {
+	below, found := strings.CutPrefix(pkg, "link/")
+	if !found {
+		return ""
+	}
+	folder, _, _ := strings.Cut(below, "/")
+	return folder
+}
+
+func TestNoFolderOfLinkImportsOneAboveIt(t *testing.T) {
+	t.Chdir(root)
+	for _, s := range sources(t) {
+		own := linkFolderOf(s.pkg)
+		if s.test || own == "" {
+			continue
+		}
+		if !slices.Contains(linkFolders, own) {
+			t.Errorf("%s: linkFolders lacks %s", s.path, own)
+		}
+		for _, path := range importsOf(s) {
+			imported := linkFolderOf(strings.TrimPrefix(path, module+"/"))
+			if slices.Index(linkFolders, imported) > slices.Index(linkFolders, own) {
+				t.Errorf("%s: link/%s may not import link/%s, which is above it", s.path, own, imported)
+			}
+		}
+	}
+}
+
+func TestArchitectureShowsTheFoldersOfLinkInOrder(t *testing.T) {
+	t.Chdir(root)
+	page, err := os.ReadFile("ARCHITECTURE.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var shown []string
+	for _, row := range regexp.MustCompile("(?m)^\\| `link/([a-z]+)` \\|").FindAllSubmatch(page, -1) {
+		shown = append(shown, string(row[1]))
+	}
+	if !slices.Equal(shown, linkFolders) {
+		t.Errorf("ARCHITECTURE.md lists %v, want %v", shown, linkFolders)
 	}
 }
 

@@ -9,8 +9,8 @@ import (
 	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/remote/undo"
 	"github.com/hawserio/hawser/link/state/topicplan"
-	"github.com/hawserio/hawser/link/switchover/undo"
 )
 
 func readUndos(ctx context.Context, src Source, topics []topicplan.SourceTopic, there *There) error {

@@ -11,7 +11,6 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/state/aclplan"
-	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest/api"
 )
@@ -35,14 +34,9 @@ type Saved struct {
 	Link     kafka.TopicID
 }
 
-func entityOf(link kafka.TopicID) string { return "link-check:" + link.String() }
-
-// Forget removes the report of a link.
-func Forget(link kafka.TopicID) meta.Change { return meta.PutConfigs(entityOf(link), nil) }
-
 // load returns the stored report. Its time is zero if there is none.
 func (s Saved) load() (report Report) {
-	if json.Unmarshal([]byte(s.Metadata.Image().Configs[entityOf(s.Link)][savedKey]), &report) != nil {
+	if json.Unmarshal([]byte(s.Metadata.Image().Configs[local.CheckEntity(s.Link)][savedKey]), &report) != nil {
 		return Report{}
 	}
 	return report
@@ -72,9 +66,9 @@ func (s Saved) put(ctx context.Context, key string, value func(*meta.Image) any)
 			return nil, err
 		}
 		all := map[string]string{}
-		maps.Copy(all, img.Configs[entityOf(s.Link)])
+		maps.Copy(all, img.Configs[local.CheckEntity(s.Link)])
 		all[key] = string(text)
-		return []meta.Change{meta.PutConfigs(entityOf(s.Link), all), meta.KeepLink(s.Link)}, nil
+		return []meta.Change{meta.PutConfigs(local.CheckEntity(s.Link), all), meta.KeepLink(s.Link)}, nil
 	})
 }
 
@@ -95,7 +89,7 @@ type Scratch struct {
 func (s Saved) Trials() Trials { return s.trialsIn(s.Metadata.Image()) }
 
 func (s Saved) trialsIn(img *meta.Image) (t Trials) {
-	if json.Unmarshal([]byte(img.Configs[entityOf(s.Link)][trialsKey]), &t) != nil {
+	if json.Unmarshal([]byte(img.Configs[local.CheckEntity(s.Link)][trialsKey]), &t) != nil {
 		return Trials{}
 	}
 	return t
@@ -121,14 +115,4 @@ func shortened(all []Finding) []Finding {
 	}
 	return append(open[:savedMax:savedMax], Finding{Code: "NOT_CHECKED", Subject: "more findings", Severity: Warning, OfSource: true,
 		Text: fmt.Sprintf("The last check had %d more findings, which were not stored.", len(open)-savedMax), Fix: "check again when the source is back"})
-}
-
-// Moved reports whether the applications of a stopped topic have left the source, so that its cleanups must not reach them (rule G7).
-func Moved(acknowledged []string, m stored.Mirror) bool {
-	return m.Rec.Promoted || SplitOff(acknowledged, m.Topic.Name)
-}
-
-// SplitOff reports whether the operator has accepted that a topic has no standby, so that it no longer switches with its link.
-func SplitOff(acknowledged []string, topic string) bool {
-	return Finding{Code: api.Split, Subject: topic}.AcknowledgedBy(acknowledged)
 }

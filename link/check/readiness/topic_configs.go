@@ -9,6 +9,7 @@ import (
 
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -57,7 +58,7 @@ func (s Saved) storeRefused(ctx context.Context, protecting bool, d config.Descr
 }
 
 func refusedOver(img *meta.Image, link kafka.TopicID) (names []string) {
-	if json.Unmarshal([]byte(img.Configs[entityOf(link)][refusedKey]), &names) != nil {
+	if json.Unmarshal([]byte(img.Configs[local.CheckEntity(link)][refusedKey]), &names) != nil {
 		return nil
 	}
 	return names

@@ -8,10 +8,10 @@ import (
 	"strings"
 
 	"github.com/hawserio/hawser/event"
+	"github.com/hawserio/hawser/link/local/outage"
 	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/offsetplan"
 	"github.com/hawserio/hawser/link/state/stored"
-	"github.com/hawserio/hawser/link/switchover/outage"
 	"github.com/hawserio/hawser/meta"
 )
 

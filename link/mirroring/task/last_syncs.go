@@ -9,6 +9,7 @@ import (
 
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/aclplan"
@@ -16,7 +17,6 @@ import (
 	"github.com/hawserio/hawser/link/state/promoteplan"
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
-	"github.com/hawserio/hawser/link/switchover/failover"
 )
 
 // checkMax ends a sync that a promotion or a reversal waits for, if it hangs. Each request has a shorter limit. A large link on a busy machine
@@ -38,9 +38,9 @@ func (t *Tasks) lastSyncComes() bool {
 // LastSync syncs the configs and the groups of mirror topics once, as their promotion will. It returns what would block that, by topic. Its
 // round trips do not grow with the topics or groups.
 func (t *Tasks) LastSync(ctx context.Context, mirrors []stored.Mirror) map[kafka.TopicID][]mirror.Problem {
-	list := make([]*failover.Promotion, len(mirrors))
+	list := make([]*local.Promotion, len(mirrors))
 	for i, m := range mirrors {
-		list[i] = &failover.Promotion{Mirror: m}
+		list[i] = &local.Promotion{Mirror: m}
 	}
 	t.CheckTogether(ctx, list, func(Answers) {})
 	found := map[kafka.TopicID][]mirror.Problem{}
@@ -54,7 +54,7 @@ func (t *Tasks) LastSync(ctx context.Context, mirrors []stored.Mirror) map[kafka
 
 // CheckTogether is CheckConfigs and CheckOffsets in fewer round trips, because producers may be waiting. It calls next when both are
 // synced, because the records must be compared last (rule G2).
-func (t *Tasks) CheckTogether(ctx context.Context, list []*failover.Promotion, next func(Answers)) {
+func (t *Tasks) CheckTogether(ctx context.Context, list []*local.Promotion, next func(Answers)) {
 	var beside sync.WaitGroup
 	beside.Go(func() { t.CheckConfigs(ctx, list) })
 	read := Answers{}
@@ -66,7 +66,7 @@ func (t *Tasks) CheckTogether(ctx context.Context, list []*failover.Promotion, n
 }
 
 // CheckConfigs syncs the configs of topics once more before they are promoted. It fills in what prevents that.
-func (t *Tasks) CheckConfigs(ctx context.Context, list []*failover.Promotion) {
+func (t *Tasks) CheckConfigs(ctx context.Context, list []*local.Promotion) {
 	if len(list) == 0 {
 		return
 	}
@@ -114,8 +114,8 @@ func (t *Tasks) inEmergency() bool {
 
 // checkACLs syncs ACLs before a promotion, after which those of its topic are no longer synced (rule G7). It returns the disagreements of the
 // brokers, by mirror topic. A sync that fails delays no promotion: the task reports it.
-func (t *Tasks) checkACLs(ctx context.Context, list []*failover.Promotion) map[string][]mirror.Problem {
-	promoted := slices.DeleteFunc(slices.Clone(list), func(p *failover.Promotion) bool { return p.Mirror.State != mirror.PendingStopped })
+func (t *Tasks) checkACLs(ctx context.Context, list []*local.Promotion) map[string][]mirror.Problem {
+	promoted := slices.DeleteFunc(slices.Clone(list), func(p *local.Promotion) bool { return p.Mirror.State != mirror.PendingStopped })
 	if len(promoted) == 0 || !t.aclConditions().Runs() {
 		return nil
 	}
@@ -149,15 +149,15 @@ func offsetProblem(err error) []mirror.Problem {
 
 // CheckOffsets syncs the committed offsets of topics once more, after their records were complete. A later commit on the source does not start
 // another sync.
-func (t *Tasks) CheckOffsets(ctx context.Context, list []*failover.Promotion) {
-	ready := slices.DeleteFunc(slices.Clone(list), func(p *failover.Promotion) bool { return len(p.Facts.ConfigProblems) > 0 })
+func (t *Tasks) CheckOffsets(ctx context.Context, list []*local.Promotion) {
+	ready := slices.DeleteFunc(slices.Clone(list), func(p *local.Promotion) bool { return len(p.Facts.ConfigProblems) > 0 })
 	if t.checkOffsets(ctx, ready, nil) {
 		t.checkGroupConfigs(ctx, ready)
 	}
 }
 
 // checkGroupConfigs needs the list of groups that checkOffsets has read.
-func (t *Tasks) checkGroupConfigs(ctx context.Context, list []*failover.Promotion) {
+func (t *Tasks) checkGroupConfigs(ctx context.Context, list []*local.Promotion) {
 	if t.roles().Busy() { // in a reversal, producers wait
 		return
 	}
@@ -173,7 +173,7 @@ func (t *Tasks) checkGroupConfigs(ctx context.Context, list []*failover.Promotio
 }
 
 // checkOffsets reports whether it has read the groups of the source.
-func (t *Tasks) checkOffsets(ctx context.Context, ready []*failover.Promotion, kept Answers) bool {
+func (t *Tasks) checkOffsets(ctx context.Context, ready []*local.Promotion, kept Answers) bool {
 	wanted := t.link.Settings().Offsets.Wanted()
 	for _, p := range ready {
 		p.Facts.OffsetsWanted = wanted
@@ -211,7 +211,7 @@ func (t *Tasks) checkOffsets(ctx context.Context, ready []*failover.Promotion, k
 	return err == nil
 }
 
-func taskMirrors(list []*failover.Promotion) []Mirror {
+func taskMirrors(list []*local.Promotion) []Mirror {
 	mirrors := make([]Mirror, len(list))
 	for i, p := range list {
 		mirrors[i] = taskMirror(p.Mirror)
@@ -228,14 +228,14 @@ type batches struct {
 }
 
 type waiter struct {
-	promotion *failover.Promotion
+	promotion *local.Promotion
 	done      bool // written and read by the caller that has the slot
 }
 
 func newBatches() *batches { return &batches{slot: make(chan struct{}, 1)} }
 
 // do calls ask with p and others. An error means that ctx ended before that.
-func (b *batches) do(ctx context.Context, p *failover.Promotion, ask func(context.Context, []*failover.Promotion)) error {
+func (b *batches) do(ctx context.Context, p *local.Promotion, ask func(context.Context, []*local.Promotion)) error {
 	own := &waiter{promotion: p}
 	b.mu.Lock()
 	b.waiting = append(b.waiting, own)
@@ -254,7 +254,7 @@ func (b *batches) do(ctx context.Context, p *failover.Promotion, ask func(contex
 		next := b.waiting
 		b.waiting = nil
 		b.mu.Unlock()
-		list := make([]*failover.Promotion, len(next))
+		list := make([]*local.Promotion, len(next))
 		for i, one := range next {
 			list[i], one.done = one.promotion, true
 		}
@@ -270,7 +270,7 @@ func newLastSyncs() lastSyncs { return lastSyncs{newBatches(), newBatches(), new
 
 // SyncConfigs copies the configs of a source topic once more. It returns what prevents that.
 func (t *Tasks) SyncConfigs(ctx context.Context, m stored.Mirror) []mirror.Problem {
-	p := &failover.Promotion{Mirror: m}
+	p := &local.Promotion{Mirror: m}
 	if err := t.last.configs.do(ctx, p, t.CheckConfigs); err != nil {
 		return configProblem(err)
 	}
@@ -279,7 +279,7 @@ func (t *Tasks) SyncConfigs(ctx context.Context, m stored.Mirror) []mirror.Probl
 
 // SyncOffsets copies the committed offsets of a source topic once more. It returns what prevents that.
 func (t *Tasks) SyncOffsets(ctx context.Context, m stored.Mirror) []mirror.Problem {
-	p := &failover.Promotion{Mirror: m}
+	p := &local.Promotion{Mirror: m}
 	if err := t.last.offsets.do(ctx, p, t.CheckOffsets); err != nil {
 		return offsetProblem(err)
 	}
@@ -288,14 +288,14 @@ func (t *Tasks) SyncOffsets(ctx context.Context, m stored.Mirror) []mirror.Probl
 
 // SyncGroups is SyncOffsets for topics whose groups are known, so that it need not list all groups. If those of one topic are not known, it does.
 func (t *Tasks) SyncGroups(ctx context.Context, m stored.Mirror) []mirror.Problem {
-	p := &failover.Promotion{Mirror: m}
+	p := &local.Promotion{Mirror: m}
 	if err := t.last.groups.do(ctx, p, t.checkGroups); err != nil {
 		return offsetProblem(err)
 	}
 	return p.Facts.OffsetProblems
 }
 
-func (t *Tasks) checkGroups(ctx context.Context, list []*failover.Promotion) {
+func (t *Tasks) checkGroups(ctx context.Context, list []*local.Promotion) {
 	var groups []string
 	for _, p := range list {
 		some, known := t.roles().Groups(p.Mirror)

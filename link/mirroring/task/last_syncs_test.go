@@ -12,7 +12,6 @@ import (
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/stored"
-	"github.com/hawserio/hawser/link/switchover/failover"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/meta/metatest"
 )
@@ -23,7 +22,7 @@ func TestBatchesAskAfterEachCallerCame(t *testing.T) {
 	b := newBatches()
 	begun, goOn := make(chan struct{}), make(chan struct{})
 	var rounds []int
-	ask := func(_ context.Context, list []*failover.Promotion) {
+	ask := func(_ context.Context, list []*local.Promotion) {
 		rounds = append(rounds, len(list))
 		for _, p := range list {
 			if p.Facts.OffsetsDone {
@@ -36,9 +35,9 @@ func TestBatchesAskAfterEachCallerCame(t *testing.T) {
 			<-goOn
 		}
 	}
-	done := make(chan *failover.Promotion, n+1)
+	done := make(chan *local.Promotion, n+1)
 	one := func() {
-		p := &failover.Promotion{}
+		p := &local.Promotion{}
 		if err := b.do(t.Context(), p, ask); err != nil {
 			t.Error(err)
 		}
@@ -56,7 +55,7 @@ func TestBatchesAskAfterEachCallerCame(t *testing.T) {
 	}
 	gone, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := b.do(gone, &failover.Promotion{}, ask); !errors.Is(err, context.Canceled) {
+	if err := b.do(gone, &local.Promotion{}, ask); !errors.Is(err, context.Canceled) {
 		t.Errorf("who cannot wait is told %v", err)
 	}
 	close(goOn)
@@ -104,7 +103,7 @@ func TestRecordsAreComparedAfterBothSyncs(t *testing.T) {
 					offsets: &Offsets{Source: held("offsets")},
 					runners: runners{configs: NewRunner(TopicConfigsSync, nil, nil, nil), offsets: NewRunner(ConsumerOffsetSync, nil, nil, nil)},
 				}
-				list := []*failover.Promotion{{Mirror: stored.Mirror{Rec: &meta.Mirror{}, Topic: &meta.Topic{Name: "t"}}}}
+				list := []*local.Promotion{{Mirror: stored.Mirror{Rec: &meta.Mirror{}, Topic: &meta.Topic{Name: "t"}}}}
 				var compared atomic.Int32
 				go tasks.CheckTogether(t.Context(), list, func(Answers) { compared.Add(1) })
 				for _, name := range order {

@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/hawserio/hawser/link/check/readiness"
+	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/apps"
@@ -25,7 +25,7 @@ func (t *Tasks) movedFacts(ctx context.Context) (f aclplan.MovedFacts, err error
 	acknowledged := t.link.Settings().Acknowledged
 	f.Topics = map[string]bool{}
 	for _, m := range stored.Mirrors(img, t.id) {
-		f.Topics[m.Topic.Name] = readiness.Moved(acknowledged, m) && stored.SideOf(img, m.Rec) != apps.SideSource
+		f.Topics[m.Topic.Name] = local.Moved(acknowledged, m) && stored.SideOf(img, m.Rec) != apps.SideSource
 	}
 	f.ACLs = slices.Concat(thisCluster{t}.ACLs())
 	if f.Groups, err = leaders.UsesWithShares(ctx, t.broker, nil); err != nil {

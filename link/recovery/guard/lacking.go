@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/internal/backoff"
-	"github.com/hawserio/hawser/link/check/readiness"
+	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/recovery/aside"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
@@ -39,7 +39,7 @@ func (g *Guard) moveAfterRelease(ctx context.Context) error {
 	set := g.Link.Settings()
 	list, err := g.Lacking(ctx, slices.DeleteFunc(stored.Mirrors(img, g.ID), func(m stored.Mirror) bool {
 		p := img.FailbackOf(m.Topic.ID)
-		return m.State.Live() || p != nil && !stored.StageOf(p).Ended() || readiness.Moved(set.Acknowledged, m)
+		return m.State.Live() || p != nil && !stored.StageOf(p).Ended() || local.Moved(set.Acknowledged, m)
 	}))
 	if len(list) == 0 {
 		return err

@@ -27,7 +27,7 @@ const noStep = obstacle.Wait
 var unsure = all(isSilent, isComparing, lostItsFence, hasMovedOn)
 
 // verdicts is ordered. The first row that matches and has a state gives the state, and the first that has a next step gives that. The first rows
-// are the most urgent ones. 'go test ./link/switchover/explain -run StatusPage -rewrite' writes them into docs/internals/status.md.
+// are the most urgent ones. 'go test ./link/state/explain -run StatusPage -rewrite' writes them into docs/internals/status.md.
 var verdicts = []verdict{
 	// The source was made live without this cluster. Any other failback would put older records over those of the source.
 	{when: all(diesInOpening), next: obstacle.FailOver},

@@ -17,16 +17,15 @@ import (
 	"github.com/hawserio/hawser/internal/wakeup"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
+	"github.com/hawserio/hawser/link/local/logins"
+	"github.com/hawserio/hawser/link/pushing/push"
+	"github.com/hawserio/hawser/link/pushing/writer"
 	"github.com/hawserio/hawser/link/remote/errcode"
-	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/state/wayback"
-	"github.com/hawserio/hawser/link/switchover/failover"
-	"github.com/hawserio/hawser/link/switchover/push"
-	"github.com/hawserio/hawser/link/switchover/writer"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -47,7 +46,7 @@ type Links interface {
 	// CaughtUpOnceOver is that of push.Link.
 	CaughtUpOnceOver(ctx context.Context, link kafka.TopicID, mirrors []stored.Mirror) []stored.Mirror
 	// Examine makes the checks of a promotion, and changes no state. A partition that still ends where oldEnds says has had its quiet time.
-	Examine(ctx context.Context, link kafka.TopicID, mirrors []stored.Mirror, oldEnds map[kafka.TopicID][]kafka.Offset) ([]*failover.Promotion, error)
+	Examine(ctx context.Context, link kafka.TopicID, mirrors []stored.Mirror, oldEnds map[kafka.TopicID][]kafka.Offset) ([]*local.Promotion, error)
 	// Stop ends the mirroring without those checks.
 	Stop(ctx context.Context, link string, mirrors []stored.Mirror) error
 	// Unrepaired says which records of some moved topics the target lacks, unless the operator has given them up.

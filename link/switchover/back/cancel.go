@@ -6,10 +6,10 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/internal/brief"
+	"github.com/hawserio/hawser/link/pushing/push"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/state/wayback"
-	"github.com/hawserio/hawser/link/switchover/push"
 	"github.com/hawserio/hawser/meta"
 )
 

@@ -3,7 +3,7 @@ package back
 import (
 	"context"
 
-	"github.com/hawserio/hawser/link/remote/logins"
+	"github.com/hawserio/hawser/link/local/logins"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )

@@ -70,11 +70,11 @@ func (*fake) Note(kafka.TopicID, []mirror.Problem)                       {}
 func (*fake) WarnOfDeletions(context.Context, []stored.Mirror) error     { return nil }
 func (*fake) Report([]stored.Mirror, map[kafka.TopicID]*meta.LastStop)   {}
 func (*fake) Blocked() (mirror.Problem, bool)                            { return mirror.Problem{}, false }
-func (*fake) CheckConfigs(context.Context, []*Promotion)                 {}
-func (*fake) CheckOffsets(context.Context, []*Promotion)                 {}
+func (*fake) CheckConfigs(context.Context, []*local.Promotion)           {}
+func (*fake) CheckOffsets(context.Context, []*local.Promotion)           {}
 func (*fake) Storing() func()                                            { return func() {} }
 
-func (*fake) CheckRecords(_ context.Context, list []*Promotion) {
+func (*fake) CheckRecords(_ context.Context, list []*local.Promotion) {
 	for _, p := range list {
 		p.Facts.CaughtUp = true
 	}

@@ -19,23 +19,6 @@ import (
 // from ever being promoted.
 const promoteMax = 10 * time.Minute
 
-// Promotion is one topic that is being promoted, and what was found out about it.
-type Promotion struct {
-	Mirror stored.Mirror
-	Facts  promoteplan.PromoteFacts
-	// Inherited has the configs that the topic of a migration has not set on the source, as in promoteplan.Inherited.
-	Inherited map[string]string
-}
-
-// Mirrors returns the topics of promotions.
-func Mirrors(list []*Promotion) []stored.Mirror {
-	mirrors := make([]stored.Mirror, len(list))
-	for i, p := range list {
-		mirrors[i] = p.Mirror
-	}
-	return mirrors
-}
-
 // PromoteLink is what promotions need of the link that they belong to.
 type PromoteLink interface {
 	// Blocked says why nothing can be asked of the source now, if that is so.
@@ -43,10 +26,10 @@ type PromoteLink interface {
 	// Note shows what a topic waits for, instead of what was noted before.
 	Note(topic kafka.TopicID, problems []mirror.Problem)
 	// CheckRecords compares the records of topics with the source's.
-	CheckRecords(ctx context.Context, list []*Promotion)
+	CheckRecords(ctx context.Context, list []*local.Promotion)
 	// CheckConfigs and CheckOffsets sync configs and group offsets once more, and add any problems to the promotions.
-	CheckConfigs(ctx context.Context, list []*Promotion)
-	CheckOffsets(ctx context.Context, list []*Promotion)
+	CheckConfigs(ctx context.Context, list []*local.Promotion)
+	CheckOffsets(ctx context.Context, list []*local.Promotion)
 	// Storing keeps the link from stopping some of the topics while the others are still being stored (rule P5). It returns what ends that.
 	Storing() (done func())
 }
@@ -71,27 +54,24 @@ func (c *Promotions) Confirmed(link kafka.TopicID) (list []stored.Mirror) {
 	return list
 }
 
-// Obstacles returns what keeps the topic from stopping without loss.
-func (p *Promotion) Obstacles() []mirror.Problem { return promoteplan.PromoteObstacles(p.Facts) }
-
 // Examine checks mirror topics once, all together, and changes no state. The order is that of rule G2: records, then configs and offsets as they
 // are after that, then the records again, because the source may have been written to meanwhile.
-func (c *Promotions) Examine(ctx context.Context, mirrors []stored.Mirror) []*Promotion {
+func (c *Promotions) Examine(ctx context.Context, mirrors []stored.Mirror) []*local.Promotion {
 	list, blocked := c.begin(mirrors)
 	if blocked {
 		return list
 	}
 	c.Link.CheckRecords(ctx, list)
-	caughtUp := slices.DeleteFunc(slices.Clone(list), func(p *Promotion) bool { return !p.Facts.CaughtUp })
+	caughtUp := slices.DeleteFunc(slices.Clone(list), func(p *local.Promotion) bool { return !p.Facts.CaughtUp })
 	c.Link.CheckConfigs(ctx, caughtUp)
 	c.Link.CheckOffsets(ctx, caughtUp)
-	c.Link.CheckRecords(ctx, slices.DeleteFunc(caughtUp, func(p *Promotion) bool { return len(p.Obstacles()) > 0 }))
+	c.Link.CheckRecords(ctx, slices.DeleteFunc(caughtUp, func(p *local.Promotion) bool { return len(p.Obstacles()) > 0 }))
 	return list
 }
 
 // Confirm is Examine for topics whose log ends the caller has just found equal on both clusters. check makes the other checks, and compares the
 // records after it has read the offsets.
-func (c *Promotions) Confirm(ctx context.Context, mirrors []stored.Mirror, check func(context.Context, []*Promotion)) []*Promotion {
+func (c *Promotions) Confirm(ctx context.Context, mirrors []stored.Mirror, check func(context.Context, []*local.Promotion)) []*local.Promotion {
 	list, blocked := c.begin(mirrors)
 	if !blocked {
 		check(ctx, list)
@@ -99,10 +79,10 @@ func (c *Promotions) Confirm(ctx context.Context, mirrors []stored.Mirror, check
 	return list
 }
 
-func (c *Promotions) begin(mirrors []stored.Mirror) (list []*Promotion, blocked bool) {
+func (c *Promotions) begin(mirrors []stored.Mirror) (list []*local.Promotion, blocked bool) {
 	problem, blocked := c.Link.Blocked()
 	for _, m := range mirrors {
-		p := &Promotion{Mirror: m, Facts: promoteplan.PromoteFacts{Topic: m.Topic.Name, MirrorPartitions: m.Topic.Partitions}}
+		p := &local.Promotion{Mirror: m, Facts: promoteplan.PromoteFacts{Topic: m.Topic.Name, MirrorPartitions: m.Topic.Partitions}}
 		if blocked {
 			p.Facts.Blocked = &problem
 		}
@@ -121,7 +101,7 @@ func (c *Promotions) Check(ctx context.Context, mirrors []stored.Mirror) {
 	defer cancel()
 	list := c.Examine(ctx, pending)
 	var done []kafka.TopicID
-	read := map[kafka.TopicID]*Promotion{}
+	read := map[kafka.TopicID]*local.Promotion{}
 	for _, p := range list {
 		obstacles := p.Obstacles()
 		c.Link.Note(p.Mirror.Topic.ID, obstacles)
@@ -142,7 +122,7 @@ func (c *Promotions) Check(ctx context.Context, mirrors []stored.Mirror) {
 		rec.Promoted = marks && !stored.StepOf(img, rec.Link).Open()
 		return true
 	}
-	inherits := c.Broker.TopicConfigs != nil && slices.ContainsFunc(list, func(p *Promotion) bool { return len(p.Inherited) > 0 })
+	inherits := c.Broker.TopicConfigs != nil && slices.ContainsFunc(list, func(p *local.Promotion) bool { return len(p.Inherited) > 0 })
 	var configs func(*meta.Topic) map[string]string
 	if inherits && stored.TargetOf(c.Broker.Metadata.Image(), pending[0].Rec.Link) == nil { // a target has its own defaults
 		configs = func(t *meta.Topic) map[string]string {

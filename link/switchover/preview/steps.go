@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hawserio/hawser/link/state/explain"
 	"github.com/hawserio/hawser/link/state/topicplan"
-	"github.com/hawserio/hawser/link/switchover/explain"
 	"github.com/hawserio/hawser/rest/api"
 )
 

@@ -3,8 +3,8 @@ package protect
 import (
 	"context"
 
+	"github.com/hawserio/hawser/link/clients"
 	"github.com/hawserio/hawser/link/state/switching"
-	"github.com/hawserio/hawser/link/switchover/clients"
 )
 
 func (r *Runner) addApplications(o *switching.Observed) {

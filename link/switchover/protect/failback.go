@@ -8,15 +8,15 @@ import (
 	"strings"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/pushing/carry"
+	"github.com/hawserio/hawser/link/pushing/push"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/explain"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/state/switching"
 	"github.com/hawserio/hawser/link/state/topicplan"
-	"github.com/hawserio/hawser/link/switchover/carry"
-	"github.com/hawserio/hawser/link/switchover/explain"
-	"github.com/hawserio/hawser/link/switchover/push"
 )
 
 // identify asks whichever cluster answers at the address of the source.

@@ -12,10 +12,12 @@ import (
 	"github.com/hawserio/hawser/internal/wakeup"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/check/readiness"
+	"github.com/hawserio/hawser/link/clients"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/mirroring/connection"
 	"github.com/hawserio/hawser/link/mirroring/progress"
 	"github.com/hawserio/hawser/link/mirroring/task"
+	"github.com/hawserio/hawser/link/pushing/push"
 	"github.com/hawserio/hawser/link/recovery/guard"
 	"github.com/hawserio/hawser/link/recovery/rewind"
 	"github.com/hawserio/hawser/link/remote/settings"
@@ -26,9 +28,7 @@ import (
 	"github.com/hawserio/hawser/link/state/roleplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/state/switching"
-	"github.com/hawserio/hawser/link/switchover/clients"
 	"github.com/hawserio/hawser/link/switchover/failover"
-	"github.com/hawserio/hawser/link/switchover/push"
 	"github.com/hawserio/hawser/link/switchover/reverse"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest/api"
@@ -44,7 +44,7 @@ type Mirrors interface {
 	// ChangeStates carries out an action that stops, promotes, reverses or restores topics, or plans their restore.
 	ChangeStates(ctx context.Context, job Job) error
 	// CheckLast makes the checks of a promotion that follow its first comparison of the records.
-	CheckLast(ctx context.Context, list []*failover.Promotion)
+	CheckLast(ctx context.Context, list []*local.Promotion)
 	// Takeovers says which of two hawser clusters took each topic over last.
 	Takeovers(ctx context.Context) (map[string]roleplan.Pair, error)
 	// TargetState is nil for a link without a target.

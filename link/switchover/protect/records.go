@@ -6,16 +6,17 @@ import (
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/check/readiness"
+	"github.com/hawserio/hawser/link/local"
+	"github.com/hawserio/hawser/link/local/outage"
 	"github.com/hawserio/hawser/link/local/quarantine"
 	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/state/explain"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/promoteplan"
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/state/switching"
 	"github.com/hawserio/hawser/link/state/topicplan"
-	"github.com/hawserio/hawser/link/switchover/explain"
-	"github.com/hawserio/hawser/link/switchover/outage"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -90,7 +91,7 @@ func SettingsOf(link *meta.Link, set settings.Settings) switching.Settings {
 		Purpose: settings.PurposeOf(link), Lacks: lacksOfStandby(link, set), Manual: !set.AutoCreate.Enabled || set.AutoCreate.Filters.Empty(),
 		MayStrand:      func(topic string) bool { return accepted("RECORDS_STRANDED", topic) },
 		MayBeUncounted: func(topic string) bool { return accepted(promoteplan.RecordsMayBeMissing, topic) },
-		SplitOff:       func(topic string) bool { return readiness.SplitOff(set.Acknowledged, topic) },
+		SplitOff:       func(topic string) bool { return local.SplitOff(set.Acknowledged, topic) },
 		MaySkip:        func(group string) bool { return accepted(string(mirror.UnreadNotMirrored), group) },
 		Selects: func(topic string) bool {
 			return !topicplan.ServiceTopic(topic) && (!set.AutoCreate.Enabled || set.AutoCreate.Filters.Match(topic))

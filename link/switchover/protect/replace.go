@@ -5,9 +5,9 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/hawserio/hawser/link/state/explain"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/state/switching"
-	"github.com/hawserio/hawser/link/switchover/explain"
 	"github.com/hawserio/hawser/link/switchover/reverse"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest/api"

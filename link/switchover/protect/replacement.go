@@ -4,9 +4,9 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/hawserio/hawser/link/local/outage"
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
-	"github.com/hawserio/hawser/link/switchover/outage"
 	"github.com/hawserio/hawser/meta"
 )
 

@@ -15,14 +15,13 @@ import (
 
 	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/check/readiness"
 	"github.com/hawserio/hawser/link/local"
+	"github.com/hawserio/hawser/link/local/outage"
+	"github.com/hawserio/hawser/link/pushing/writer"
 	"github.com/hawserio/hawser/link/recovery/window"
 	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/reversal"
 	"github.com/hawserio/hawser/link/state/stored"
-	"github.com/hawserio/hawser/link/switchover/outage"
-	"github.com/hawserio/hawser/link/switchover/writer"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -252,7 +251,7 @@ func deleteLinks(img *meta.Image, work reversal.Work) (changes []meta.Change) {
 	if img.Switchovers[old.ID] != nil {
 		changes = append(changes, meta.DeleteSwitchover(old.ID))
 	}
-	return append(changes, readiness.Forget(old.ID), meta.DeleteLink(old.ID, old.Name))
+	return append(changes, local.ForgetCheck(old.ID), meta.DeleteLink(old.ID, old.Name))
 }
 
 // checkInTime has the new link checked once it has all its topics, because its first check has missed them.

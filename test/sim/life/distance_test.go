@@ -14,7 +14,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
-	"github.com/hawserio/hawser/link/remote/agent"
+	"github.com/hawserio/hawser/link/clients/agent"
 	"github.com/hawserio/hawser/test/stubtest"
 )
 

@@ -11,10 +11,10 @@ import (
 
 	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/pushing/fence"
 	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/footprint"
 	"github.com/hawserio/hawser/link/state/topicplan"
-	"github.com/hawserio/hawser/link/switchover/fence"
 	"github.com/hawserio/hawser/test/stubtest"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/switchover/undo"
+	"github.com/hawserio/hawser/link/remote/undo"
 	"github.com/hawserio/hawser/test/stubtest"
 )
 

@@ -10,9 +10,9 @@ import (
 
 	"github.com/hawserio/hawser/cli"
 	"github.com/hawserio/hawser/internal/tier"
+	"github.com/hawserio/hawser/link/state/explain"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/switching"
-	"github.com/hawserio/hawser/link/switchover/explain"
 )
 
 var (

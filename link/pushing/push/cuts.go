@@ -1,0 +1,95 @@
+package push
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/hawserio/hawser/group"
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/pushing/carry"
+	"github.com/hawserio/hawser/link/pushing/writer"
+	"github.com/hawserio/hawser/link/recovery/rewind"
+	"github.com/hawserio/hawser/link/recovery/standing"
+	"github.com/hawserio/hawser/link/recovery/window"
+	"github.com/hawserio/hawser/link/state/loss"
+	"github.com/hawserio/hawser/link/state/offsetplan"
+)
+
+// The standby of a pair gets only what is final. Package standing makes the cuts that say what that is, and this file passes them on: the records
+// of the last cut to the writers (rule B1), and its group offsets to the next point (rule B2).
+
+// finals returns the offsets below which the writers may send transactions.
+func (r *tracker) finals(jobs []*job) map[kafka.TopicID][]writer.Final {
+	last, _ := r.cuts.Last()
+	if last == nil {
+		return nil
+	}
+	finals := map[kafka.TopicID][]writer.Final{}
+	for _, j := range jobs {
+		t := last.Topics[j.Topic]
+		if t == nil {
+			continue
+		}
+		for p, below := range t.Stable {
+			finals[j.Topic] = append(finals[j.Topic], writer.Final{Below: below, Truncations: last.Now.Live[j.Topic][int32(p)].Truncations})
+		}
+	}
+	return finals
+}
+
+// pointOfCut returns the last cut as a point, or nil if its groups may have passed output that it lacks.
+func (r *standby) pointOfCut(jobs []*job) *point {
+	last, _ := r.cuts.Last()
+	if last == nil || len(last.LeftOut) > 0 || len(last.Unusable) > 0 || slices.ContainsFunc(jobs, func(j *job) bool { return last.Topics[j.Topic] == nil }) {
+		return nil
+	}
+	p := &point{at: time.UnixMilli(last.CompleteMs), logs: leaders.Parts[leaders.State]{}}
+	var commits []group.Position
+	shares, purged := map[string][]offsetplan.Share{}, map[kafka.TopicID]bool{}
+	for _, j := range jobs {
+		t := last.Topics[j.Topic]
+		purged[j.Topic] = loss.Purges(j.Target.Name)
+		commits = append(commits, rewind.Positions(j.topic.Name, t.Groups)...)
+		window.AddShares(shares, j.topic.Name, t.Shares)
+		p.logs[j.Topic] = map[int32]leaders.State{}
+		for n, part := range t.Parts {
+			p.logs[j.Topic][int32(n)] = leaders.State{Start: last.Now.Live[j.Topic][int32(n)].LogStart, End: min(part.To, part.End)}
+		}
+	}
+	p.groups = carry.PositionsOf(commits, shares)
+	p.deletable = r.starts.passedBy(last, purged, r.broker.Now())
+	return p
+}
+
+// cutStarts delays log starts until the groups have passed them. Kafka Streams deletes the records that it has committed, but a cut can have
+// older commits than that, because one of its partitions lags (rules B2 and F16).
+type cutStarts struct {
+	seen   leaders.Parts[leaders.State] // nil if none wait
+	seenAt time.Time
+	passed leaders.Parts[leaders.State]
+}
+
+// passedBy returns the log starts of a time whose commits all count in a cut. Hawser's own log starts also wait for the recovery window,
+// which the purged topics of Kafka Streams need not do on the standby, so those get the log starts of the source.
+func (s *cutStarts) passedBy(cut *standing.Cut, purged map[kafka.TopicID]bool, now time.Time) leaders.Parts[leaders.State] {
+	countedMs := min(cut.CompleteMs, cmp.Or(cut.DroppedMs, cut.CompleteMs))
+	if s.seen != nil && countedMs > s.seenAt.UnixMilli() {
+		s.passed, s.seen = s.seen, nil
+	}
+	if s.seen == nil {
+		s.seen, s.seenAt = leaders.Parts[leaders.State]{}, now
+		for id, parts := range cut.Now.Live {
+			s.seen[id] = map[int32]leaders.State{}
+			for n, part := range parts {
+				start := part.LogStart
+				if purged[id] {
+					start = max(start, part.Start)
+				}
+				s.seen[id][n] = leaders.State{Start: start}
+			}
+		}
+	}
+	return s.passed
+}

@@ -1,0 +1,82 @@
+package push
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/hawserio/hawser/internal/brief"
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/pushing/carry"
+	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/offsetplan"
+	"github.com/hawserio/hawser/link/state/stored"
+)
+
+// Someone deletes a group on the live Kafka of a pair, so that it starts again. If the standby kept its offsets, the group would continue there
+// after a switch, and skip records. But the live Kafka may also have lost them, and then the standby has the last copy. So the standby loses them
+// only in a switch, as hawser's own copy does (rule G8), and only if both Kafkas have had the group, and the live one still answers for it.
+
+// dropDeletedGroups never holds up a switch. It returns a warning for each push that keeps such offsets.
+func (r *finisher) dropDeletedGroups(ctx context.Context, target source.Target, jobs []*job, plans map[kafka.TopicID]*carry.GroupPlan) map[*job][]string {
+	img, pair := r.broker.Metadata.Image(), r.pairLink()
+	if pair == nil || stored.HasLoss(img, pair.ID) {
+		return nil
+	}
+	shared, surplus := stored.OwnersOf(img, pair.ID).Groups, map[string][]kafka.TopicPartition{}
+	for _, j := range jobs {
+		for _, c := range plans[j.Topic].OnlyThere {
+			if _, isShared := slices.BinarySearch(shared, c.Group); isShared {
+				surplus[c.Group] = append(surplus[c.Group], kafka.TopicPartition{Topic: j.Target.Name, Partition: c.Partition})
+			}
+		}
+	}
+	if len(surplus) == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, askSourceMax)
+	defer cancel()
+	groups := slices.Sorted(maps.Keys(surplus))
+	var answers map[string]source.GroupOffsets
+	live, err := r.link.SourceOf(pair.ID)
+	if err == nil {
+		answers, err = live.GroupOffsets(ctx, groups, targetNames(jobs))
+	}
+	if err != nil {
+		return nil
+	}
+	errs := make([]error, len(groups))
+	const atOnce = 16
+	leaders.AtOnce(r.broker, len(groups), atOnce, func(i int) {
+		if deleted := lackedBy(answers, groups[i], surplus[groups[i]]); len(deleted) > 0 {
+			errs[i] = leaders.Change(ctx, r.broker, func() error { return target.DeleteOffsets(ctx, groups[i], deleted) })
+		}
+	})
+	warnings := map[*job][]string{}
+	for _, j := range jobs {
+		var kept []string
+		for i, group := range groups {
+			if errs[i] != nil && slices.ContainsFunc(surplus[group], func(tp kafka.TopicPartition) bool { return tp.Topic == j.Target.Name }) {
+				kept, err = append(kept, group), errs[i]
+			}
+		}
+		if len(kept) > 0 {
+			warnings[j] = []string{fmt.Sprintf("The target keeps offsets of the groups %s, which the source has deleted. Delete them there with "+
+				"kafka-consumer-groups.sh. Hawser could not: %v", brief.Quoted(kept), err)}
+		}
+	}
+	return warnings
+}
+
+// lackedBy returns those of some partitions for which a cluster has said that a group has no offset.
+func lackedBy(answers map[string]source.GroupOffsets, group string, partitions []kafka.TopicPartition) []kafka.TopicPartition {
+	answer, isAnswered := answers[group]
+	if !isAnswered || answer.Err != nil && kafka.CodeOf(answer.Err) != kafka.GroupIDNotFound {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(partitions), func(tp kafka.TopicPartition) bool {
+		return slices.ContainsFunc(answer.List, func(c offsetplan.Commit) bool { return c.TopicPartition == tp })
+	})
+}
