@@ -104,7 +104,7 @@ func (c *cluster) giveCommand(e mirror.Event) {
 	})
 }
 
-// proven reports whether a FAILED mirror may be resumed: link/commands.go, prove.
+// proven reports whether a FAILED mirror may be resumed: link/topic_commands.go, prove.
 func (c *cluster) proven() bool {
 	source := c.topic.rec.upstream
 	if !c.w.reaches(c, source) {
