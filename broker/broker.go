@@ -53,8 +53,10 @@ type Config struct {
 	NewIdentity bool
 	// ForgetSecrets opens a directory whose key file is lost: links lose their credentials.
 	ForgetSecrets bool
-	Settings      map[string]string
-	Logger        *slog.Logger
+	// UndoUpgrade puts back the metadata from before the last upgrade. The broker then does not start.
+	UndoUpgrade bool
+	Settings    map[string]string
+	Logger      *slog.Logger
 	// LogLevel is the level of Logger, which hawser.log.level sets; nil: it cannot be changed.
 	LogLevel *slog.LevelVar
 	Version  string

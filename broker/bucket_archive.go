@@ -51,7 +51,7 @@ func (b *Broker) openArchive(ctx context.Context, cfg *object.Config) (object.Le
 	if err := w.Current(first); err != nil {
 		return nil, err
 	}
-	if err := b.key.RemovePlain(first, b.ClusterID(), func() bool { return b.meta.Require(first, meta.Recovery) == nil }); err != nil {
+	if err := b.key.RemovePlain(first, b.ClusterID()); err != nil {
 		return nil, fmt.Errorf("remove the key that is not locked: %w", err)
 	}
 	b.meta.SetArchive(w)

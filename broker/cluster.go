@@ -2,7 +2,6 @@ package broker
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strconv"
 	"time"
@@ -28,11 +27,6 @@ func (b *Broker) life() int64 {
 
 // openMoves makes this broker one of several that share a bucket, and takes back the partitions that it had.
 func (b *Broker) openMoves(ctx context.Context) error {
-	if len(b.meta.Image().Links) > 0 {
-		if err := b.meta.Require(ctx, meta.SharedLinks); err != nil {
-			return fmt.Errorf("join a cluster that has cluster links: %w", err)
-		}
-	}
 	b.mover = moves.New(moves.Env{
 		View:       b.view,
 		Life:       b.life(),
@@ -140,11 +134,6 @@ func (b *Broker) prepare(img *meta.Image, changes []meta.Change) ([]meta.Change,
 	}
 	changes = slices.Clone(changes)
 	for i, c := range changes {
-		if l := c.Link(); l != nil && img.Links[l.ID] == nil {
-			if err := b.meta.Require(context.Background(), meta.SharedLinks); err != nil { // it has its own time limit
-				return nil, err
-			}
-		}
 		if states := c.Partitions(); states != nil {
 			changes[i] = meta.PutPartitions(b.place(img, states))
 		}

@@ -12,7 +12,6 @@ import (
 	"github.com/hawserio/hawser/group"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link"
-	"github.com/hawserio/hawser/meta"
 )
 
 func (b *Broker) groupConfig(v config.Values) group.Config {
@@ -53,7 +52,6 @@ func (b *Broker) openGroups(ctx context.Context) error {
 		EpochsHiddenSince: b.epochsHiddenSince,
 		MayDescribe:       b.mayDescribe,
 		Configs:           b.groupConfigs,
-		AllowKinds:        func(ctx context.Context) error { return b.meta.Require(ctx, meta.NewGroupKinds) },
 	})
 	b.onClose(func() error { b.groups.Close(); return nil })
 	load := b.groups.Load

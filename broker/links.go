@@ -28,7 +28,6 @@ func (b *Broker) openLinks(context.Context) error {
 		Shares:       local.StoredShares{Store: b.shares.Store, States: b.shares.States},
 		OpenTopic:    b.topics.Open,
 		DeleteTopic:  b.topics.Delete,
-		Require:      b.require,
 		TopicConfigs: b.topics.Values,
 		ConfigsChanged: func(id kafka.TopicID) {
 			if topic := b.topics.ByID(id); topic != nil {

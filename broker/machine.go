@@ -19,15 +19,6 @@ type Machine struct {
 	Listen   func(address string) (net.Listener, error)
 	// Dial opens the connections of links.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
-	// Require tells links whether all brokers have a feature.
-	Require func(context.Context, meta.Feature) error
-}
-
-func (b *Broker) require(ctx context.Context, f meta.Feature) error {
-	if b.cfg.Machine.Require != nil {
-		return b.cfg.Machine.Require(ctx, f)
-	}
-	return b.meta.Require(ctx, f)
 }
 
 func (m Machine) openStore(dir string, log *slog.Logger) (store.Store, error) {

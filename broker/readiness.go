@@ -31,7 +31,7 @@ func (b *Broker) forChecks() readiness.Broker {
 		GroupValues:      b.groupValues,
 		Configs:          b.standbyConfigs,
 		StoreConfigs:     b.takeOver,
-		CountBrokers:     b.countBrokers,
+		CountBrokers:     func() int { return max(len(b.meta.Members()), 1) },
 	}
 }
 

@@ -41,6 +41,10 @@ func Run(ctx context.Context, cfg Config, stderr io.Writer) error {
 		cfg.Logger.Info("received a stop signal during the start", "interrupted", err)
 		return nil
 	}
+	if errors.Is(err, meta.ErrUpgradeUndone) {
+		fmt.Fprintln(stderr, "The metadata is as it was before the upgrade. Start the old version now.")
+		return nil
+	}
 	if err != nil {
 		return err
 	}

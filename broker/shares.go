@@ -8,7 +8,6 @@ import (
 	"github.com/hawserio/hawser/group"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link"
-	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/share"
 )
 
@@ -64,13 +63,10 @@ func (b *Broker) openShares(ctx context.Context) error {
 	return nil
 }
 
-// prepareShares creates the internal topics that a share group needs. An older broker would not coordinate its part of the state topic.
+// prepareShares creates the internal topics that a share group needs.
 func (b *Broker) prepareShares(ctx context.Context) error {
 	if b.topics.ByName(kafka.ShareStateTopic) != nil && b.topics.ByName(kafka.ConsumerOffsetsTopic) != nil {
 		return nil
-	}
-	if err := b.meta.Require(ctx, meta.NewGroupKinds); err != nil {
-		return err
 	}
 	if _, err := b.topics.Group(ctx, ""); err != nil {
 		return err

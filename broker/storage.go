@@ -103,6 +103,7 @@ func (b *Broker) openMeta(ctx context.Context) error {
 		NewIdentity:   b.cfg.FromCopy || b.cfg.NewIdentity,
 		MayBegin:      b.mayBegin,
 		ForgetSecrets: b.cfg.ForgetSecrets,
+		UndoUpgrade:   b.cfg.UndoUpgrade,
 		QuotaBytes:    quota,
 		Endpoints:     b.values.List("hawser.metadata.endpoints"),
 		TLS:           secured,

@@ -3,18 +3,15 @@ package broker
 import (
 	"context"
 	"maps"
-	"slices"
 	"strconv"
 
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/group"
 	"github.com/hawserio/hawser/handler"
-	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/txn"
 )
 
 // takenEntity has the broker configs that were taken over from a source. They outlive the link, because its applications stay after a migration.
-// Older versions ignore the entity, so it does not prevent a downgrade.
 const takenEntity = "taken-over"
 
 // staticConfigs is what follows from the broker's file and the configs that were taken over. Requests read it, so it is computed only after a change.
@@ -60,11 +57,4 @@ func (b *Broker) takeOver(ctx context.Context, changes map[string]string) error 
 		maps.Copy(next, changes)
 		return next, nil
 	})
-}
-
-// countBrokers returns the number of running brokers, and whether one of them ignores the configs that were taken over.
-func (b *Broker) countBrokers() (n int, ignoring bool) {
-	const since = 4
-	members := b.meta.Members()
-	return max(len(members), 1), len(members) > 1 && slices.ContainsFunc(members, func(m meta.Member) bool { return m.Level < since })
 }

@@ -25,6 +25,7 @@ type ServeOptions struct {
 	StartEmpty    bool // the metadata is lost
 	NewIdentity   bool // both of them
 	ForgetSecrets bool // the key file is lost
+	UndoUpgrade   bool // put back the metadata of the old version, and end
 
 	Settings map[string]string // of --config and then --set, by the broker keys' names; not yet checked against the table
 }
@@ -90,6 +91,8 @@ func (a *app) serve() *cobra.Command {
 	flags.BoolVar(&opts.NewIdentity, "new-identity", false, "same as --from-copy and --start-empty together")
 	flags.BoolVar(&opts.ForgetSecrets, "forget-secrets", false,
 		"start without the lost encryption key file. Links lose their stored credentials.")
+	flags.BoolVar(&opts.UndoUpgrade, "undo-upgrade", false,
+		"put back the metadata from before the last upgrade, and exit, so that the old version can start. Stop all brokers first.")
 	flags.StringVar(&file, "config", "", "properties `file` with broker configs, like Kafka's server.properties")
 	flags.StringVar(&late, "wait-for-config", "", "properties `file` that another program writes. The broker starts when the file has content. "+
 		"Overrides --set.")

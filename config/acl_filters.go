@@ -133,13 +133,6 @@ func checkACLFilters(text string) error {
 	return err
 }
 
-func aclFiltersLevel(text string) int {
-	if filters, _ := ParseACLFilters(text); len(filters) > 0 && !filters[0].Topics.Empty() {
-		return 7
-	}
-	return 0
-}
-
 // Match reports whether the filter matches the ACL, like Kafka's AclBindingFilter.
 func (f ACLFilter) Match(a ACL) bool {
 	is := func(want, have string) bool { return want == "ANY" || want == have }

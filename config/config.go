@@ -51,8 +51,6 @@ type Key struct {
 	Doc       string                   // a short description with the unit
 	BrokerKey string                   // for a topic or group config: the broker config with its default, for example log.retention.ms, or ""
 
-	// ValueLevel returns the feature level of a value that older brokers refuse, although they know the config. It can be nil.
-	ValueLevel func(value string) int
 }
 
 // Table has the configs of one kind of object, sorted by name.

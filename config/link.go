@@ -123,7 +123,7 @@ func linkIdentityKeys() []Key {
 func linkTaskKeys() []Key {
 	const hint = " If it is empty, nothing matches."
 	return []Key{
-		{Name: "acl.filters", Type: String, Default: "", Check: checkACLFilters, ValueLevel: aclFiltersLevel,
+		{Name: "acl.filters", Type: String, Default: "", Check: checkACLFilters,
 			Allowed: `{"aclFilters":[{"resourceFilter":{…},"accessFilter":{…}}]}`,
 			Doc: "Filters for the ACLs to sync from the source, as JSON." + hint + ` With "topicFilters" beside "aclFilters", in the format of ` +
 				"auto.create.mirror.topics.filters, the link syncs only ALLOWs that name one of these topics, and the DENYs that limit them. " +
@@ -166,7 +166,7 @@ func linkTaskKeys() []Key {
 				"here, 3 gives a client the same total."},
 		Key{Name: "quota.sync.ms", Type: Int, Default: "5000", Doc: "Interval in ms between syncs of client quotas."}.with(atLeast(100)),
 		{Name: "topic.config.sync.include", Type: List, Default: strings.Join(append(AlwaysSynced(), DefaultSynced()...), ","),
-			Check: checkInclude, ValueLevel: includeLevel,
+			Check:   checkInclude,
 			Allowed: "*, or topic config names, including " + strings.Join(AlwaysSynced(), ", "),
 			Doc: "Topic configs to sync from the source to all mirror topics of the link. Configs that are specific to a cluster (replicas, tiering, " +
 				"schemas) are skipped. With retention.ms and retention.bytes in the list, a mirror topic keeps all records that its source keeps, and " +
@@ -458,13 +458,6 @@ func checkInclude(text string) error {
 		}
 	}
 	return nil
-}
-
-func includeLevel(text string) int {
-	if slices.Contains(splitList(text), AllTopicConfigs) {
-		return 6
-	}
-	return 0
 }
 
 // StartSpec is where a mirror topic starts.

@@ -45,7 +45,7 @@ func Protection(set map[string]string, keep []string, can Protectable) map[strin
 			put(name, strconv.FormatInt(n, 10))
 		}
 	}
-	if _, is := set["protection.enable"]; is { // otherwise the other configs show it, which older brokers know too
+	if _, is := set["protection.enable"]; is { // otherwise the other configs show it
 		put("protection.enable", "true")
 	}
 	if _, is := set[LinkPurpose]; is { // the same

@@ -77,8 +77,8 @@ func TestEachTreatmentFitsItsConfig(t *testing.T) {
 func TestTopicDefinitionsOfKafka3(t *testing.T) {
 	own := pairs("remote.storage.enable=true segment.bytes=1000 message.format.version=0.10.2-IV0 message.timestamp.difference.max.ms=7")
 	for name, value := range own {
-		if err := Topic.CheckOne(name, value); err != nil || Topic.Level(name, value) != olderTopicsLevel {
-			t.Errorf("%s: %v, level %d", name, err, Topic.Level(name, value))
+		if err := Topic.CheckOne(name, value); err != nil {
+			t.Errorf("%s: %v", name, err)
 		}
 	}
 	own["message.timestamp.before.max.ms"] = "5"

@@ -52,7 +52,7 @@ func topicLogKeys() []Key {
 		Key{Name: "retention.ms", Type: Long, Default: week, BrokerKey: "log.retention.ms",
 			Doc: "Time in ms to keep records with cleanup.policy delete, measured from the newest timestamp of their segment. -1 keeps records " +
 				"without a time limit."}.with(atLeast(-1)),
-		Key{Name: "segment.bytes", Type: Int, Default: "1073741824", BrokerKey: "log.segment.bytes", ValueLevel: segmentBytesLevel,
+		Key{Name: "segment.bytes", Type: Int, Default: "1073741824", BrokerKey: "log.segment.bytes",
 			Doc: "Size of a segment file in bytes. Retention and compaction work on whole segments. A value below 1048576 counts as 1048576."}.
 			with(atLeast(14)),
 		Key{Name: "segment.index.bytes", Type: Int, Default: "10485760", BrokerKey: "log.index.size.max.bytes",
@@ -106,7 +106,7 @@ func topicOtherKeys() []Key {
 			Doc: "No effect. Accepted for compatibility with Kafka. hawser has no tiered storage."},
 		{Name: "remote.log.delete.on.disable", Type: Bool, Default: "false",
 			Doc: "No effect. Accepted for compatibility with Kafka. hawser has no tiered storage."},
-		{Name: "remote.storage.enable", Type: Bool, Default: "false", Idle: true, Doc: noTiers, ValueLevel: remoteStorageLevel},
+		{Name: "remote.storage.enable", Type: Bool, Default: "false", Idle: true, Doc: noTiers},
 		{Name: "unclean.leader.election.enable", Type: Bool, Default: "false", BrokerKey: "unclean.leader.election.enable",
 			Doc: "No effect. Accepted for compatibility with Kafka. hawser never elects a leader that lacks acknowledged records."},
 	}

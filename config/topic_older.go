@@ -3,17 +3,12 @@ package config
 import (
 	"cmp"
 	"regexp"
-	"strconv"
-	"strings"
 )
 
 // Applications create their topics with the same definitions after a failover. So hawser accepts what Kafka 2.8 to 3.9 accept.
 
 // SegmentBytesMin is the smallest size of a segment. A lower segment.bytes would only cost files.
 const SegmentBytesMin = 1 << 20
-
-// olderTopicsLevel is the feature level from which brokers accept these values.
-const olderTopicsLevel = 4
 
 const timestampDifference = "message.timestamp.difference.max.ms"
 
@@ -42,18 +37,4 @@ func (v Values) TimestampLimit(own map[string]string, name string) int64 {
 		return v.Int(timestampDifference)
 	}
 	return v.Int(name)
-}
-
-func segmentBytesLevel(value string) int {
-	if n, err := strconv.Atoi(value); err == nil && n < SegmentBytesMin {
-		return olderTopicsLevel
-	}
-	return 0
-}
-
-func remoteStorageLevel(value string) int {
-	if strings.EqualFold(value, "true") {
-		return olderTopicsLevel
-	}
-	return 0
 }

@@ -30,8 +30,6 @@ type Coordinator struct {
 	nextTicket atomic.Uint64
 	work       sync.WaitGroup
 	expiring   sync.Once
-	// kindsAllowed is set once Env.AllowKinds has succeeded.
-	kindsAllowed atomic.Bool
 }
 
 // group is one group of any kind.

@@ -53,8 +53,8 @@ type Env struct {
 	SkipGaps func(ctx context.Context, topics []kmsg.OffsetFetchResponseGroupTopic)
 	// Unsynced reports whether a link syncs the offsets of a group on a topic, but cannot now. They do not expire meanwhile. It may be nil.
 	Unsynced func(group, topic string) bool
-	// Marks reports whether a commit on a topic is stored as Own. marked says that the previous one was. It may be nil.
-	Marks func(topic string, marked bool) bool
+	// Marks reports whether a commit on a topic is stored as Own. It may be nil.
+	Marks func(topic string) bool
 	// TopicID returns the current id of a topic, so that the commits of a deleted topic do not apply to a new topic with its name.
 	TopicID func(name string) (kafka.TopicID, bool)
 	// Refuse returns the reason why nobody can commit on the partition now (rules T8, R8, F5). nil if there is no such check.
@@ -70,8 +70,6 @@ type Env struct {
 	MayDescribe func(from Client, topic string) bool
 	// Configs returns the configs that apply to a group. It is called for each heartbeat; nil: the defaults.
 	Configs func(group string) config.Values
-	// AllowKinds must succeed before the first record of a share group or streams group is written; nil: always.
-	AllowKinds func(ctx context.Context) error
 	// DeleteShareState deletes the delivery state of a share group that is being deleted. It is called as in WhileEmpty, and may be nil.
 	DeleteShareState func(ctx context.Context, group string) error
 }

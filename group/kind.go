@@ -107,11 +107,6 @@ func unknownMember(member, group string) error {
 // enterAs returns the locked group for a heartbeat to a share group or streams group. If the member joins, the group may still have to be converted.
 func (c *Coordinator) enterAs(ctx context.Context, kind Kind, id, member string, epoch int32) (*group, error) {
 	joins := epoch == rebalance.EpochJoin
-	if joins {
-		if err := c.allowKinds(ctx); err != nil {
-			return nil, err
-		}
-	}
 	g, err := c.enterFree(ctx, id, joins)
 	switch {
 	case err != nil:
@@ -127,18 +122,6 @@ func (c *Coordinator) enterAs(ctx context.Context, kind Kind, id, member string,
 		return nil, unknownMember(member, id)
 	}
 	return nil, notOfKind(id, kind)
-}
-
-// allowKinds returns a retriable error while a broker of the cluster would not understand the records of share groups and streams groups.
-func (c *Coordinator) allowKinds(ctx context.Context) error {
-	if c.env.AllowKinds == nil || c.kindsAllowed.Load() {
-		return nil
-	}
-	if err := c.env.AllowKinds(ctx); err != nil {
-		return kafka.Errorf(kafka.CoordinatorNotAvailable, "%s", *kafka.MessageOf(err))
-	}
-	c.kindsAllowed.Store(true)
-	return nil
 }
 
 // as returns a locked group as one of this kind, and the records that convert it. A group of another kind is empty.

@@ -219,17 +219,6 @@ func TestNobodyJoinsWhileTheStateOfAShareGroupChanges(t *testing.T) {
 	})
 }
 
-func TestNewKindsWaitForAllBrokers(t *testing.T) {
-	b := newBroker(t, "in")
-	b.Coordinator.env.AllowKinds = func(context.Context) error { return errors.New("broker 2 is too old") }
-	for i, code := range []int16{b.shareBeat(t, "g", "a", 0).ErrorCode, b.streamsBeat(t, "g", "a", nil).ErrorCode,
-		int16(kafka.CodeOf(b.Ensure(t.Context(), "g", KindStreams)))} {
-		if code != int16(kafka.CoordinatorNotAvailable) || b.groupLog("g").End() > 0 {
-			t.Errorf("request %d: %v", i, kafka.ErrorCode(code))
-		}
-	}
-}
-
 // OfKind lists the groups of one kind that this broker coordinates.
 func (c *Coordinator) OfKind(kind Kind) (ids []string) {
 	for _, g := range c.table.All() {

@@ -42,7 +42,7 @@ func (c *commit) readMark(tag uint32, field []byte) {
 
 // marked returns the commit of a client as it is stored. Each record has the base, because compaction removes the earlier ones.
 func (c *Coordinator) marked(g *group, tp kafka.TopicPartition, next commit) commit {
-	if c.env.Marks == nil || !c.env.Marks(tp.Topic, g.offsets[tp.Topic][tp.Partition].own) {
+	if c.env.Marks == nil || !c.env.Marks(tp.Topic) {
 		return next
 	}
 	next.own = true

@@ -21,7 +21,7 @@ func TestAnOwnOffsetKeepsItsBaseUntilItIsSynced(t *testing.T) {
 	want := func(own ...Own) {
 		t.Helper()
 		b.restart(t)
-		b.Coordinator.env.Marks = func(string, bool) bool { return true }
+		b.Coordinator.env.Marks = func(string) bool { return true }
 		if got := b.Uses(nil)["g"].Own; !slices.Equal(got, own) {
 			t.Fatalf("the own offsets are %v, and not %v", got, own)
 		}

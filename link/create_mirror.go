@@ -70,12 +70,6 @@ func (ls *Links) CreateMirror(ctx context.Context, link string, spec MirrorSpec)
 	if spec.ValidateOnly {
 		return MirrorInfo{Link: link, Topic: name, SourceTopic: made.mirror.SourceTopic, Partitions: made.topic.Partitions}, nil
 	}
-	if !made.topic.ShownID.IsZero() {
-		if err := ls.requireMoving(ctx); err != nil {
-			ls.env.Logger.Warn("new mirror topic does not show the ID of its source", "link", link, "topic", name, "error", err)
-			made.topic.ShownID = kafka.TopicID{}
-		}
-	}
 	if spec.Auto && stored.WasPaused(ls.env.Metadata.Image(), made.mirror.Link, name) {
 		made.mirror.State = mirror.Paused.String()
 	}

@@ -65,7 +65,7 @@ func (ls *Links) AlterConfigs(ctx context.Context, name string, changes []AlterC
 		err = checkTarget(img, next)
 	}
 	if err == nil {
-		err = ls.checkClients(ctx, rec, next, validateOnly)
+		err = ls.checkClients(rec, next)
 	}
 	if err != nil {
 		return err
@@ -78,7 +78,6 @@ func (ls *Links) AlterConfigs(ctx context.Context, name string, changes []AlterC
 		declared = ls.declaredTopics(ctx, img, next)
 	}
 	forgetsPreset := settings.HasPreset(rec) && !settings.HasPreset(next)
-	remember := forgetsPreset && (ls.env.Require == nil || ls.env.Require(ctx, meta.LastCopies) == nil) // during an upgrade, configs must still change
 	var warnings []string
 	err = ls.env.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
 		now := img.LinkByName(name) // a reversal may have replaced it
@@ -102,7 +101,7 @@ func (ls *Links) AlterConfigs(ctx context.Context, name string, changes []AlterC
 		if stored.TargetName(next) != stored.TargetName(now) {
 			next.Declared = declared
 		}
-		next.Protected = next.Protected || remember
+		next.Protected = next.Protected || forgetsPreset
 		warnings = config.LinkWarnings(settings.All(next))
 		return withTarget(img, next, settings.PutTyped(img, next)...)
 	})

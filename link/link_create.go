@@ -56,11 +56,6 @@ func (ls *Links) Create(ctx context.Context, spec CreateSpec) (Info, error) {
 	if spec.ValidateOnly {
 		return ls.preview(ctx, img, spec, made)
 	}
-	if stored.IsPair(made.rec) && ls.env.Require != nil {
-		if err := ls.env.Require(ctx, meta.Pairs); err != nil {
-			return Info{}, badRequest("%s", *kafka.MessageOf(err))
-		}
-	}
 	if spec.Validate {
 		made.rec.Declared = ls.declaredTopics(ctx, img, made.rec)
 	}
@@ -141,7 +136,7 @@ func (ls *Links) draft(ctx context.Context, spec CreateSpec) (*newLink, error) {
 	if settings.IsTrue(rec.Configs[settings.KeyPaused]) {
 		rec.PausedMs = rec.CreatedMs
 	}
-	if err := ls.checkClients(ctx, nil, rec, spec.ValidateOnly); err != nil {
+	if err := ls.checkClients(nil, rec); err != nil {
 		return nil, err
 	}
 	deal.warnings = append(config.LinkWarnings(set), deal.warnings...)

@@ -62,7 +62,7 @@ func (ls *Links) Delete(ctx context.Context, name string, force, validateOnly bo
 	if validateOnly {
 		return nil
 	}
-	d := deletion{ls: ls, link: rec, keeps: ls.requireOutages(ctx) == nil}
+	d := deletion{ls: ls, link: rec}
 	if err := d.openWaiting(ctx, force); err != nil {
 		return err
 	}
@@ -113,9 +113,8 @@ func (ls *Links) Delete(ctx context.Context, name string, force, validateOnly bo
 
 // deletion is the deletion of one link.
 type deletion struct {
-	ls    *Links
-	link  *meta.Link
-	keeps bool // the topics keep its records in their histories
+	ls   *Links
+	link *meta.Link
 }
 
 // askSource finds out whether the source was there at the failover, for the next link to that cluster. Without an answer, it counts as lost.
@@ -180,7 +179,7 @@ func (d deletion) retire(img *meta.Image) (changes []meta.Change, _ error) {
 	}
 	ids := slices.Collect(maps.Keys(topics))
 	for _, id := range ids[:outage.Fitting(ids, changesMax, func(id kafka.TopicID) any { return outage.Records(img, link, id) })] {
-		changes = append(changes, outage.Retire(img, link, id, d.keeps)...)
+		changes = append(changes, outage.Retire(img, link, id)...)
 		if topic, m := img.Topics[id], img.Mirrors[id]; topic != nil && m != nil && m.Link == link.ID {
 			changes = append(changes, meta.PutTopic(withOrigin(topic, m, link.RemoteClusterID)))
 		}

@@ -42,11 +42,6 @@ func (ls *Links) Fence(ctx context.Context, link string, cmd fence.Command) ([]f
 	if r == nil {
 		return nil, notRunning(link)
 	}
-	if ls.env.Require != nil && !cmd.ValidateOnly && !cmd.Lift {
-		if err := ls.env.Require(ctx, meta.Fences); err != nil {
-			return nil, refused(err)
-		}
-	}
 	if len(stuck) > 0 && !cmd.ValidateOnly {
 		if err := r.returns.ForgetFences(ctx, stuck); err != nil {
 			return nil, internal("carry out the command", err)

@@ -57,9 +57,6 @@ func (rs Rehearsals) StartRehearsal(ctx context.Context, name string, rq rehears
 	case len(mirrors) == 0:
 		return begun, badRequest("Cluster link '%s' has no mirror topic to rehearse with. STOPPED topics do not count.", name)
 	}
-	if err := r.rewinder.Require(ctx); err != nil {
-		return begun, err
-	}
 	leases := rehearsal.Leases{Broker: rs.Links.broker, Link: rec.ID}
 	id, err := leases.Begin(ctx)
 	if err != nil {

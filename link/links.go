@@ -48,7 +48,7 @@ func New(env Env) *Links {
 	ls.broker = &local.Broker{
 		Metadata: env.Metadata, Partitions: env.Partitions, Groups: env.Groups, Transactions: env.Transactions, OpenTopic: env.OpenTopic,
 		ConfigsChanged: env.ConfigsChanged, Events: ls.env.Events, Logger: ls.env.Logger, Now: ls.env.Now, NewID: kafka.NewTopicID,
-		Cluster: env.Cluster, CreatesAtOnce: env.CreatesAtOnce, DeleteTopic: env.DeleteTopic, Audit: env.Audit, Require: env.Require,
+		Cluster: env.Cluster, CreatesAtOnce: env.CreatesAtOnce, DeleteTopic: env.DeleteTopic, Audit: env.Audit,
 		TopicConfigs: env.TopicConfigs, Shares: env.Shares, Streams: env.Streams, Sinks: env.Sinks, Clusters: ls.clusters,
 	}
 	ls.local = &connection.Local{Broker: ls.broker, Version: env.Version, Dial: ls.env.Dial, Listener: env.Local, State: func(id kafka.TopicID) string { return stateOf(ls, id) }}

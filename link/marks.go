@@ -1,10 +1,7 @@
 package link
 
 import (
-	"context"
 	"strings"
-	"sync/atomic"
-	"time"
 
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/mirror"
@@ -12,29 +9,9 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-// marksRetry is how often Marks asks whether an upgrade has ended. A commit waits for the answer.
-const marksRetry = 10 * time.Second
-
 // Marks returns group.Env.Marks. It needs only metadata, because groups take commits before links run.
-func Marks(m *meta.Meta) func(topic string, marked bool) bool {
-	var allowed atomic.Bool
-	var refusedMs atomic.Int64
-	return func(topic string, marked bool) bool {
-		switch {
-		case !getsOffsets(m.Image(), topic):
-			return false
-		case marked || allowed.Load():
-			return true
-		case time.Since(time.UnixMilli(refusedMs.Load())) < marksRetry:
-			return false
-		}
-		if err := m.Require(context.Background(), meta.Moves); err != nil {
-			refusedMs.Store(time.Now().UnixMilli())
-			return false
-		}
-		allowed.Store(true)
-		return true
-	}
+func Marks(m *meta.Meta) func(topic string) bool {
+	return func(topic string) bool { return getsOffsets(m.Image(), topic) }
 }
 
 // getsOffsets reports whether a link may copy the positions of groups to a topic.

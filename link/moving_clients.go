@@ -50,8 +50,8 @@ func (r *runner) newMoving() moving {
 	b := r.ls.broker
 	return moving{
 		bootstrap: &clients.Bootstrap{Broker: b, Link: r.id, Listeners: r.ls.env.Listeners, Serve: r.ls.env.Serve},
-		decider:   &clients.Decider{Broker: b, Link: r.id, Courses: &r.ls.courses, Call: r.remote.Call, Require: r.ls.requireMoving, FindTransaction: r.findTransaction},
-		ids:       &clients.IDs{Broker: b, Link: r.id, Source: r.remote.Source, Require: r.ls.requireMoving},
+		decider:   &clients.Decider{Broker: b, Link: r.id, Courses: &r.ls.courses, Call: r.remote.Call, FindTransaction: r.findTransaction},
+		ids:       &clients.IDs{Broker: b, Link: r.id, Source: r.remote.Source},
 		census: &clients.Census{Broker: b, Link: r.id, Courses: &r.ls.courses, Sightings: &r.ls.sightings, Source: r.groupSource,
 			GroupPrefix: func() string { return r.remote.Settings().Offsets.GroupPrefix }},
 		bootstrapWakes: make(chan struct{}, 1), deciderWakes: make(chan struct{}, 1),
@@ -66,16 +66,8 @@ func (m moving) wake() {
 func (m moving) offerBootstrap(ctx context.Context) { m.bootstrap.Run(ctx, m.bootstrapWakes) }
 func (m moving) decide(ctx context.Context)         { m.decider.Run(ctx, m.deciderWakes) }
 
-// requireMoving returns an error while the cluster has brokers that would not understand the records for moving clients.
-func (ls *Links) requireMoving(ctx context.Context) error {
-	if ls.env.Require == nil {
-		return nil
-	}
-	return ls.env.Require(ctx, meta.MovingClients)
-}
-
 // checkClients returns an error if this cluster cannot apply what a link's configs say about clients. before is nil for a new link.
-func (ls *Links) checkClients(ctx context.Context, before, next *meta.Link, validateOnly bool) error {
+func (ls *Links) checkClients(before, next *meta.Link) error {
 	img, set := ls.env.Metadata.Image(), settings.ClientsOf(next.Configs)
 	changed := func(key string) bool { return before == nil || before.Configs[key] != next.Configs[key] }
 	if changed(settings.KeyRedirect) || changed(settings.KeyClientLocal) {
@@ -98,17 +90,6 @@ func (ls *Links) checkClients(ctx context.Context, before, next *meta.Link, vali
 	if settings.Forwards(next) && (changed(settings.KeyForward) || changed(settings.KeyForwardOpen)) {
 		if err := ls.checkForwarding(img, before, next); err != nil {
 			return err
-		}
-	}
-	// The update would refuse too, but as an internal error.
-	if needed := meta.ConfigsFeature(img, meta.PutLink(next)); !validateOnly && needed.Level > 0 && ls.env.Require != nil {
-		if err := ls.env.Require(ctx, needed); err != nil {
-			return refused(err)
-		}
-	}
-	if !validateOnly && (set.Moves() || settings.Forwards(next) || set.SourceIDs() == config.SourceIDsAll) {
-		if err := ls.requireMoving(ctx); err != nil {
-			return refused(err)
 		}
 	}
 	return nil

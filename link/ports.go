@@ -16,7 +16,6 @@ import (
 	"github.com/hawserio/hawser/link/remote/fetcher"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/apps"
-	"github.com/hawserio/hawser/meta"
 )
 
 // Env is what links need of the broker.
@@ -32,8 +31,6 @@ type Env struct {
 	OpenTopic func(ctx context.Context, id kafka.TopicID) error
 	// DeleteTopic deletes a topic that a link has created for its own use.
 	DeleteTopic func(ctx context.Context, id kafka.TopicID) error
-	// Require returns an error while the cluster has brokers without a feature; nil if there are no others.
-	Require func(ctx context.Context, f meta.Feature) error
 	// CreatesAtOnce is how many mirror topics the storage should get at the same time. 0 means a few.
 	CreatesAtOnce int
 	// ConfigsChanged applies a topic's stored configs to its open partitions; nil for none.

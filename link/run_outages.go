@@ -15,7 +15,7 @@ import (
 )
 
 func (r *runner) newOutages() *outage.Keeper {
-	return &outage.Keeper{Broker: r.ls.broker, Link: r.id, Require: r.ls.requireOutages, Answers: r.sourceAnswers, Resumed: r.tasks.Poke,
+	return &outage.Keeper{Broker: r.ls.broker, Link: r.id, Answers: r.sourceAnswers, Resumed: r.tasks.Poke,
 		Placed: r.tasks.HasPlaced, Forgotten: r.sourceLacksGroup, Doubts: r.tasks.Doubts, Wakes: make(chan struct{}, 1)}
 }
 
@@ -26,14 +26,6 @@ func (r *runner) sourceLacksGroup(group string) bool {
 	src, err := r.remote.KnownSource()
 	name, synced := strings.CutPrefix(group, r.remote.Settings().Offsets.GroupPrefix)
 	return err == nil && synced && src.Unlisted(name)
-}
-
-// requireOutages returns an error while the cluster has brokers that would not understand the records of an outage.
-func (ls *Links) requireOutages(ctx context.Context) error {
-	if ls.env.Require == nil {
-		return nil
-	}
-	return ls.env.Require(ctx, meta.Outages)
 }
 
 func (r *runner) sourceAnswers(ctx context.Context) bool {
@@ -78,9 +70,6 @@ func (ls *Links) ResumeSync(ctx context.Context, link string, validateOnly bool)
 	}
 	if validateOnly {
 		return changes, nil
-	}
-	if err := ls.requireOutages(ctx); err != nil { // the failover of an earlier version has no record yet
-		return nil, badRequest("%v", err)
 	}
 	if err := outage.Resume(ctx, ls.env.Metadata, rec.ID); err != nil {
 		return nil, internal("store the command", err)

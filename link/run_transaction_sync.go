@@ -74,10 +74,7 @@ func (t *transactionSync) follow(ctx context.Context, img *meta.Image, kind stri
 	if err != nil || len(found) == 0 || kafka.CodeOf(found[0].Err) == kafka.UnknownTopicOrPartition {
 		return err
 	}
-	if err = found[0].Err; err == nil {
-		err = t.rewinder.Require(ctx)
-	}
-	if err != nil {
+	if err := found[0].Err; err != nil {
 		return err
 	}
 	id, now := kafka.NewTopicID(), t.ls.env.Now().UnixMilli()

@@ -8,7 +8,6 @@ import (
 	"github.com/hawserio/hawser/internal/phrase"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
-	"github.com/hawserio/hawser/link/pushing/carry"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/offsetplan"
 	"github.com/hawserio/hawser/link/state/promoteplan"
@@ -41,14 +40,7 @@ func (l pushingLink) Heard(ctx context.Context, topics []kafka.TopicID) (map[kaf
 	}
 	ctx, cancel := context.WithTimeout(ctx, hearMax)
 	defer cancel()
-	found, err := heardCall.On(ctx, r, node, topics)
-	switch {
-	case err == nil:
-		return found, nil
-	case phrase.IsUnknownCall(err):
-		return nil, carry.ErrOldCoordinator
-	}
-	return nil, err
+	return heardCall.On(ctx, r, node, topics)
 }
 
 // compareGroups adds to some readers what the target has of them, if the link has one.

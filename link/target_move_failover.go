@@ -25,7 +25,7 @@ import (
 func (w linkMirrors) PlanOpening(ctx context.Context, job protect.Job) (err error) {
 	img, link, found := job.State.Image, job.State.Link, &job.Facts.Opening
 	e := newExecution(w.ls, link, Command{Verb: Failover, OfWholeLink: true, ValidateOnly: true}, mirror.FailoverAsked)
-	if err := e.chooseGap(ctx); err != nil {
+	if err := e.chooseGap(); err != nil {
 		return err
 	}
 	e.removed = job.Facts.Cut.Removed

@@ -25,34 +25,16 @@ func (e *execution) failsOverToTarget() bool {
 }
 
 // gapRule returns what the operator wants. Only the failover of a whole link sizes the gap if neither the command nor the link has one.
-func (e *execution) gapRule(ctx context.Context) gapplan.Rule {
+func (e *execution) gapRule() gapplan.Rule {
 	if !e.cmd.OfWholeLink || e.cmd.Gap != nil || settings.HasOffsetGap(e.link) {
 		return gapplan.Rule{Size: &e.gap, IsTyped: e.cmd.Gap != nil}
 	}
-	if e.cmd.ValidateOnly || e.ls.env.Require == nil || e.ls.env.Require(ctx, meta.ShortGaps) == nil {
-		return gapplan.Rule{}
-	}
-	if err := e.requireGaps(ctx); err != nil {
-		e.ls.env.Logger.Warn("the failover leaves no gap", "link", e.link.Name, "error", err)
-		return gapplan.Rule{Size: new(int64)}
-	}
-	return gapplan.Rule{IsEven: true}
-}
-
-// requireGaps returns an error while a broker would not leave the gap.
-func (e *execution) requireGaps(ctx context.Context) error {
-	if !e.failsOverToTarget() || e.ls.env.Require == nil {
-		return e.ls.requirePushes(ctx)
-	}
-	if err := e.ls.env.Require(ctx, meta.MoveFailovers); err != nil {
-		return refused(err)
-	}
-	return nil
+	return gapplan.Rule{}
 }
 
 // planGaps returns the gaps of some topics, whose outcomes have their lags. target can be nil.
 func (e *execution) planGaps(ctx context.Context, list []stored.Mirror, target *moveplan.TargetState) (gapplan.Gaps, error) {
-	rule := e.gapRule(ctx)
+	rule := e.gapRule()
 	var peaks leaders.Parts[float64]
 	if rule.Size == nil {
 		ctx, cancel := context.WithTimeout(ctx, dryAskMax)

@@ -102,9 +102,6 @@ func (ls *Links) declaredTopics(ctx context.Context, img *meta.Image, move *meta
 	ctx, cancel := context.WithTimeout(ctx, declaredTime)
 	defer cancel()
 	names, err := ls.topicsOfBoth(ctx, img, move, target)
-	if err == nil && len(names) > 0 && ls.env.Require != nil {
-		err = ls.env.Require(ctx, meta.DeclaredTopics)
-	}
 	if err != nil {
 		ls.env.Logger.Warn("topics that the target has already are locked only when the source has records", "link", move.Name, "error", err)
 		return nil

@@ -220,11 +220,6 @@ func (r *runner) commandReturns(ctx context.Context, cmd back.Command) (none bac
 				"let go of them, and create a second move from the target to the source.", link.Name)
 		}
 	}
-	if require := r.ls.env.Require; require != nil && !cmd.ValidateOnly && cmd.Verb == push.Failback {
-		if err := require(ctx, meta.Returns); err != nil {
-			return none, refused(err)
-		}
-	}
 	p, err := r.returns.Command(ctx, cmd)
 	switch {
 	case err == nil:

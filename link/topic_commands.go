@@ -54,7 +54,7 @@ func (ls *Links) Command(ctx context.Context, link string, cmd Command) ([]Outco
 		img = r.roles.CheckHolds(ctx, ls.roles.AwaitStops(ctx, rec.ID, names), names)
 	}
 	e := newExecution(ls, rec, cmd, event)
-	if err := cmp.Or(e.checkMove(), e.checkPair(stored.StepOf(img, e.link.ID)), e.chooseGap(ctx)); err != nil {
+	if err := cmp.Or(e.checkMove(), e.checkPair(stored.StepOf(img, e.link.ID)), e.chooseGap()); err != nil {
 		return nil, err
 	}
 	target := e.askTarget(ctx)

@@ -59,16 +59,6 @@ func (ls *Links) Push(ctx context.Context, link string, cmd push.Command) ([]pus
 		}
 		return r.returnTopics(ctx, cmd)
 	}
-	if !cmd.ValidateOnly {
-		if err := ls.requirePushes(ctx); err != nil {
-			return nil, err
-		}
-	}
-	if !cmd.ValidateOnly && (cmd.Verb == push.Failback || cmd.Verb == push.Create) {
-		if err := ls.requireOutages(ctx); err != nil {
-			return nil, refused(err)
-		}
-	}
 	outcomes, err := r.pushes.Command(ctx, cmd)
 	switch {
 	case errcode.Of(err) == string(mirror.BrokerUnavailable) && err != nil:
@@ -81,17 +71,6 @@ func (ls *Links) Push(ctx context.Context, link string, cmd push.Command) ([]pus
 	}
 	warnOfRedirection(ls.env.Metadata.Image(), rec, cmd, outcomes)
 	return outcomes, ls.stopLeft(ctx, rec, cmd)
-}
-
-// requirePushes returns an error while the cluster has brokers that would not understand the records of a push or a gap.
-func (ls *Links) requirePushes(ctx context.Context) error {
-	if ls.env.Require == nil {
-		return nil
-	}
-	if err := ls.env.Require(ctx, meta.Pushes); err != nil {
-		return refused(err)
-	}
-	return nil
 }
 
 func (ls *Links) checkPush(link *meta.Link, cmd push.Command) error {
@@ -281,12 +260,6 @@ func (e *execution) abandonFailbacks(ctx context.Context) error {
 		return notRunning(e.link.Name)
 	}
 	cmd := push.Command{Verb: push.Abandon, Topics: e.failbacks, Gap: e.gap}
-	if cmd.Gap > 0 && e.ls.env.Require != nil {
-		if err := e.ls.env.Require(ctx, meta.Replacements); err != nil {
-			e.ls.env.Logger.Warn("the failover leaves no gap in the topics of a failback", "link", e.link.Name, "error", err)
-			cmd.Gap = 0
-		}
-	}
 	outcomes, err := r.pushes.Command(ctx, cmd)
 	for _, one := range outcomes {
 		if one.Code != 0 { // it was completed meanwhile
@@ -299,8 +272,8 @@ func (e *execution) abandonFailbacks(ctx context.Context) error {
 	return nil
 }
 
-// chooseGap decides how many offsets a failover leaves unused. A gap that only the link's config asks for must not prevent the failover.
-func (e *execution) chooseGap(ctx context.Context) error {
+// chooseGap decides how many offsets a failover leaves unused.
+func (e *execution) chooseGap() error {
 	if e.cmd.Verb != Failover {
 		return nil
 	}
@@ -311,13 +284,5 @@ func (e *execution) chooseGap(ctx context.Context) error {
 	if e.gap < 0 || e.gap > config.OffsetGapMax {
 		return badRequest("The offset gap is %d. It must be between 0 and %d.", e.gap, config.OffsetGapMax)
 	}
-	if e.gap == 0 || e.cmd.ValidateOnly {
-		return nil
-	}
-	err := e.requireGaps(ctx)
-	if err != nil && e.cmd.Gap == nil {
-		e.ls.env.Logger.Warn("the failover leaves no gap", "link", e.link.Name, "error", err)
-		e.gap, err = 0, nil
-	}
-	return err
+	return nil
 }

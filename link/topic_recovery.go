@@ -46,12 +46,6 @@ func (r *runner) newRewinder() *rewind.Rewinder {
 				return time.Time{}
 			}
 			return r.partitions.Status(stored.NewMirror(rec, topic), p).CaughtUp
-		},
-		Require: func(ctx context.Context) error {
-			if r.ls.env.Require == nil {
-				return nil
-			}
-			return r.ls.env.Require(ctx, meta.Windows)
 		}}
 	return &rewind.Rewinder{Keeper: keeper, Note: r.notes.Note, Wake: r.Wake, Offsets: func() settings.Offsets { return r.remote.Settings().Offsets },
 		Selects: func(topic string) bool {

@@ -52,12 +52,6 @@ type Scram struct {
 	Disabled bool          `json:"disabled,omitempty"`
 }
 
-// FollowedUsers is needed for Scram.ImportedMs. Only credentials with that field get Scram.Link and Scram.Disabled.
-var FollowedUsers = Feature{4, "users that follow their source"}
-
-// ImportedUsers is needed for Scram.Origin and Scram.Plain.
-var ImportedUsers = Feature{3, "the import of users"}
-
 // ScramKey identifies the credentials of a user.
 type ScramKey struct{ User, Mechanism string }
 
@@ -68,9 +62,6 @@ type Quota struct {
 	// Link is the link that copied the quota. It is zero for one that was set on this cluster.
 	Link kafka.TopicID `json:"link,omitzero"`
 }
-
-// SyncedQuotas is needed for Quota.Link.
-var SyncedQuotas = Feature{3, "quota sync"}
 
 // QuotaEntity identifies whom a quota applies to. Missing parts are ignored. DefaultEntity means all clients without their own
 // quota.

@@ -2,9 +2,6 @@ package meta
 
 import "github.com/hawserio/hawser/kafka"
 
-// SettingAside is needed for Topic.Aside, Link.SetsAside and MassDeletion, the times of Spared, and for topics that change their names.
-var SettingAside = Feature{5, "setting aside what a source no longer has"}
-
 // Cause says why records were set aside. Stored by name.
 type Cause string
 

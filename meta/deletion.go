@@ -2,9 +2,6 @@ package meta
 
 import "github.com/hawserio/hawser/kafka"
 
-// Undelete is needed to keep deleted topics. An older broker would remove their files.
-var Undelete = Feature{2, "undeleting topics"}
-
 // Deletion remembers that a topic was deleted, so that its directories may be
 // removed after a crash (rule D7). It goes when they are gone.
 type Deletion struct {

@@ -6,15 +6,6 @@ import (
 	"github.com/hawserio/hawser/kafka"
 )
 
-// Fences is needed for fences.
-var Fences = Feature{2, "fences"}
-
-// LinkFences is needed for the fence AllTopics.
-var LinkFences = Feature{5, "fences of a whole link"}
-
-// SeenReleases is needed for Link.SeenReleases.
-var SeenReleases = Feature{7, "remembering the releases of a source"}
-
 // AllTopics is the name of the fence of a whole link. It has no topic, and its ACLs have patterns.
 const AllTopics = "*"
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// TestEveryStoredFieldHasAFeatureLevel finds new fields and kinds of records, at which older brokers of a cluster would stop.
+// TestEveryStoredFieldHasAFeatureLevel finds new fields and kinds of records, at which brokers of the previous release would stop.
 func TestEveryStoredFieldHasAFeatureLevel(t *testing.T) {
 	text, err := os.ReadFile("testdata/fields.txt")
 	if err != nil {
@@ -18,7 +18,7 @@ func TestEveryStoredFieldHasAFeatureLevel(t *testing.T) {
 	listed := map[string][]string{}
 	for line := range strings.Lines(string(text)) {
 		if words := strings.Fields(line); len(words) > 2 && words[0] != "#" {
-			if level, err := strconv.Atoi(words[0]); err != nil || level > Level {
+			if level, err := strconv.Atoi(words[0]); err != nil || level > Level || level < PreviousLevel {
 				t.Errorf("this version has no such level: %s", line)
 			}
 			listed[words[1]] = append(listed[words[1]], words[2:]...)

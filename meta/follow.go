@@ -1,6 +1,7 @@
 package meta
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,29 +22,63 @@ const drainMax = 256
 
 // load reads all records at one revision.
 func (m *Meta) load(ctx context.Context) (*Image, error) {
-	d := newDraft(m.schema, emptyImage())
-	from, revision := prefix, int64(0)
-	for {
-		resp, err := m.client.Get(ctx, from,
-			clientv3.WithRange(clientv3.GetPrefixRangeEnd(prefix)),
-			clientv3.WithLimit(loadPage), clientv3.WithRev(revision))
+	list, revision, err := m.readRecords(ctx, prefix, 0)
+	if err != nil {
+		return nil, err
+	}
+	return m.imageOf(list, revision)
+}
+
+// readRecords reads all keys with a prefix, in order, at a revision or at the newest one if that is 0. It returns the revision too.
+func (m *Meta) readRecords(ctx context.Context, prefix string, revision int64) (list []record, _ int64, _ error) {
+	for from := prefix; ; from = list[len(list)-1].key + "\x00" {
+		resp, err := m.client.Get(ctx, from, clientv3.WithRange(clientv3.GetPrefixRangeEnd(prefix)), clientv3.WithLimit(loadPage),
+			clientv3.WithRev(revision))
 		if err != nil {
-			return nil, fmt.Errorf("read metadata: %w", err)
+			return nil, 0, fmt.Errorf("read metadata: %w", err)
 		}
-		if revision == 0 {
-			revision = resp.Header.Revision
-		}
+		revision = cmp.Or(revision, resp.Header.Revision)
 		for _, kv := range resp.Kvs {
-			if err := d.apply(record{string(kv.Key), kv.Value, kv.ModRevision}); err != nil {
-				return nil, fmt.Errorf("%w: %w", errUnreadable, err)
-			}
+			list = append(list, record{string(kv.Key), kv.Value, kv.ModRevision})
 		}
 		if !resp.More || len(resp.Kvs) == 0 {
-			break
+			return list, revision, nil
 		}
-		from = string(resp.Kvs[len(resp.Kvs)-1].Key) + "\x00"
+	}
+}
+
+// valuesOf returns the values of records by key.
+func valuesOf(list []record) map[string][]byte {
+	values := make(map[string][]byte, len(list))
+	for _, r := range list {
+		values[r.key] = r.value
+	}
+	return values
+}
+
+func (m *Meta) imageOf(list []record, revision int64) (*Image, error) {
+	d := newDraft(m.schema, emptyImage())
+	for _, r := range list {
+		if err := d.apply(r); err != nil {
+			return nil, fmt.Errorf("%w: %w", errUnreadable, err)
+		}
 	}
 	d.img.Revision = revision
+	return &d.img, nil
+}
+
+// imageOfCopy decodes the records of a backup or of a stopped broker, which can have the forms of any release.
+func imageOfCopy(s schema, records map[string][]byte) (*Image, error) {
+	records, err := upgraded(records)
+	if err != nil {
+		return nil, err
+	}
+	d := newDraft(s, emptyImage())
+	for path, value := range records {
+		if err := d.apply(record{path, value, 1}); err != nil {
+			return nil, err
+		}
+	}
 	return &d.img, nil
 }
 

@@ -2,16 +2,6 @@ package meta
 
 import "github.com/hawserio/hawser/kafka"
 
-// LastCopies is needed for what a protecting link keeps although its source has lost or removed it.
-var LastCopies = Feature{4, "keeping what a source has lost"}
-
-// Rescue is a quarantine topic with records that the source of a mirror topic has lost.
-type Rescue struct {
-	Quarantine string `json:"quarantine"`
-	AtMs       int64  `json:"at_ms"` // Unix ms
-	Tails      []Tail `json:"tails"` // at most one for each partition
-}
-
 // Tail is the newest records of a mirror partition, which its source has lost.
 type Tail struct {
 	Partition  int32 `json:"partition"`
@@ -23,8 +13,7 @@ type Tail struct {
 	End     kafka.Offset `json:"end"`
 	Records int64        `json:"records"`
 	Before  *BeforeCut   `json:"before,omitempty"`
-	Saved   bool         `json:"saved,omitempty"`    // the quarantine topic has them, durably
-	GivenUp bool         `json:"given_up,omitempty"` // only feature level 4 has stored it
+	Saved   bool         `json:"saved,omitempty"` // the quarantine topic has them, durably
 }
 
 // Spared says that a mirror topic keeps records which its source has deleted before their time, or is about to.
@@ -45,8 +34,6 @@ type Spared struct {
 	Bytes   int64  `json:"bytes"`
 	// Configs has the values of the source that delete more. Without Link.HoldsRecords, the topic does not get them meanwhile.
 	Configs map[string]string `json:"configs,omitempty"`
-	// Groups is only read. Feature level 4 has stored it.
-	Groups []string `json:"groups,omitempty"`
 	// Severe says that the topic was emptied in a mass deletion. Crowded says that UntilMs is early for lack of space.
 	Severe  bool `json:"severe,omitempty"`
 	Crowded bool `json:"crowded,omitempty"`
@@ -89,23 +76,11 @@ func PutRemovedACL(r RemovedACL) Change {
 // DeleteRemovedACL forgets the removed ACL with the same content.
 func DeleteRemovedACL(a *ACL) Change { return Change{key: idKey(kindRemovedACL, a.Key())} }
 
-// HeldRecords is needed for Link.HoldsRecords, Mirror.Replaced, Copied and AppearedMs, and Partition.ShownStart.
-var HeldRecords = Feature{6, "keeping records while their topic gets the configs of its source"}
-
 // Replaced is one change of the configs with which a mirror topic removes records.
 type Replaced struct {
 	AtMs   int64             `json:"at_ms"`  // Unix ms at which the link found it
 	Before map[string]string `json:"before"` // the values that it has replaced
 }
-
-// KeptStates is needed for Spared.CompactedMs and RewindPart.Start.
-var KeptStates = Feature{7, "repairing a mistaken compaction, and the log starts of an earlier time"}
-
-// DatedCommits is needed for Mirror.DatedCommits.
-var DatedCommits = Feature{9, "remembering when a group has committed records that its source has lost"}
-
-// DoubtfulGroups is needed for Mirror.DoubtfulGroups.
-var DoubtfulGroups = Feature{10, "remembering the groups whose commits can be about lost records"}
 
 // DatedCommitsMax limits those of one topic.
 const DatedCommitsMax = 500

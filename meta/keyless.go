@@ -9,17 +9,17 @@ import (
 
 // ImageWithoutSecrets reads stored records without their key. The image has no users and no passwords.
 func ImageWithoutSecrets(records map[string][]byte) (*Image, error) {
-	d := newDraft(newSchema(nil), emptyImage())
+	plain := map[string][]byte{}
 	for path, value := range records {
 		value, _, err := ReplaceSecrets(path, value, func(string) string { return "" })
-		if err == nil && value != nil {
-			err = d.apply(record{path, value, 1})
-		}
 		if err != nil {
 			return nil, err
 		}
+		if value != nil {
+			plain[path] = value
+		}
 	}
-	return &d.img, nil
+	return imageOfCopy(newSchema(nil), plain)
 }
 
 // Links returns an image that has only the links, without their secrets, and the restore. It is empty during a recovery or a migration.

@@ -1,8 +1,5 @@
 package meta
 
-// RemembersBrokers is needed for Link.Brokers.
-var RemembersBrokers = Feature{5, "remembering the brokers of a source"}
-
 // KnownBrokers has addresses that the source of a link has advertised.
 type KnownBrokers struct {
 	// Route is a hash of the bootstrap servers, address map and protocol that led to them. No login with others uses them.

@@ -18,7 +18,7 @@ import (
 // Member is the registration of a broker in an external etcd.
 type Member struct {
 	Process
-	// Store is the bucket with the broker's records. It is "" for a broker with a disk, and for older versions.
+	// Store is the bucket with the broker's records. It is "" for a broker with a disk.
 	Store string `json:"store,omitempty"`
 	// Life is the number of this run of the broker. Later runs have higher numbers.
 	Life    int64  `json:"life,omitempty"`

@@ -41,6 +41,8 @@ type Config struct {
 	MayBegin func() error
 	// ForgetSecrets opens a store without its key file. The links lose their passwords, which must be set again.
 	ForgetSecrets bool
+	// UndoUpgrade makes Open put back the records from before the last upgrade. It then returns ErrUpgradeUndone.
+	UndoUpgrade bool
 	// Process registers at an external etcd, which only one process can use at a time. Without a token, it does not register.
 	Process Process
 	// Store is the bucket with the records, or "" for the broker's disk. Brokers with the same bucket can share an external etcd.
@@ -207,24 +209,38 @@ func (m *Meta) open(ctx context.Context) error {
 	if err := m.reach(ctx); err != nil {
 		return err
 	}
+	return m.start(ctx)
+}
+
+// start checks that this broker may use the store that it has reached, reads all records, and begins to follow them.
+func (m *Meta) start(ctx context.Context) error {
 	if m.embedded == nil || m.backed != nil {
 		if err := m.refuseUnfinished(ctx); err != nil {
 			return err
 		}
 	}
-	if m.registration != nil {
-		if err := m.checkLevel(ctx); err != nil {
-			return err
-		}
-		if err := m.awaitFirstBroker(ctx); err != nil {
-			return err
-		}
+	level, err := m.readLevel(ctx)
+	if err == nil && m.registration != nil && level < PreviousLevel {
+		err = m.awaitOlderBrokers(ctx)
+	}
+	if err == nil && m.registration != nil {
+		err = m.awaitFirstBroker(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	if m.cfg.UndoUpgrade {
+		return m.undoUpgrade(ctx)
+	}
+	_, identified, err := m.readCluster(ctx)
+	if err != nil {
+		return err
 	}
 	if err := m.identifyAndClaim(ctx); err != nil {
 		return err
 	}
 	m.schema = newSchema(m.sealer)
-	img, err := m.load(ctx)
+	img, err := m.loadUpgraded(ctx, identified == 0)
 	if err != nil {
 		return m.damagedBy(err)
 	}

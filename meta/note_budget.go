@@ -8,7 +8,6 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/store/object/layout"
 )
 
@@ -27,7 +26,6 @@ const (
 
 // The reasons why no notes are written.
 const (
-	StoppedForUpgrade    = "upgrade"
 	StoppedForCompaction = "compaction"
 	StoppedForSpace      = "space"
 	StoppedForEtcd       = "etcd"
@@ -35,28 +33,21 @@ const (
 
 // StopReasons says what each reason means.
 var StopReasons = map[string]string{
-	StoppedForUpgrade:    "a broker has an older version. Upgrade it",
 	StoppedForCompaction: "etcd does not let this broker compact its history or read its size. Grant the role root to the user",
 	StoppedForSpace:      "etcd uses more than 30 % of its quota. Raise the quota",
 	StoppedForEtcd:       "etcd does not respond in time",
 }
 
-// NoteObjects is needed for notes in buckets. An older broker could not take over from their writer, and would delete them.
-var NoteObjects = Feature{4, "fast acknowledgements through a bucket"}
-
 // NoteWriter is a store that writes notes.
 type NoteWriter interface {
 	SetNoteRate(bytesPerSecond int64)
 	NoteDemand() (spent int64, more bool)
-	AllowNoteObjects()
 }
 
 // NoteBudget gives this broker its part of the bytes per second that all brokers together may write as notes.
 type NoteBudget struct {
 	m       *Meta
 	total   int64
-	allowed bool // all brokers know notes
-	objects bool // all brokers know notes in buckets
 	rate    atomic.Int64
 	stopped atomic.Value
 }
@@ -118,26 +109,10 @@ func (b *NoteBudget) share(ctx context.Context, w NoteWriter) (rate int64, stopp
 	case space.ReadOnly || space.InUseBytes >= space.QuotaBytes/100*notesLimit:
 		return 0, StoppedForSpace
 	}
-	if !b.allowed {
-		err := b.m.Require(ctx, FastAcks)
-		if kafka.CodeOf(err) == kafka.InvalidRequest {
-			return 0, StoppedForUpgrade
-		}
-		b.allowed = err == nil
-		if err != nil {
-			return 0, StoppedForEtcd
-		}
-	}
 	spent, more := w.NoteDemand()
 	want := max(spent+spent/2, total/leastDemand)
 	if more {
 		want = total
-	}
-	if more && !b.objects { // not earlier, because an upgrade can be undone until then
-		b.objects = b.m.Require(ctx, NoteObjects) == nil
-	}
-	if b.objects {
-		w.AllowNoteObjects()
 	}
 	demands, own, err := b.m.exchangeDemand(ctx, want)
 	if err != nil {

@@ -8,9 +8,6 @@ import (
 	"github.com/hawserio/hawser/kafka"
 )
 
-// OffsetPages is needed for OffsetPage and WholeTopic.Pages.
-var OffsetPages = Feature{6, "setting aside a topic with very many group offsets"}
-
 // offsetPageBytes limits the JSON of the group offsets in one record, and so fits any offsets into a request of an external etcd.
 const offsetPageBytes = txnBytes * 3 / 4
 

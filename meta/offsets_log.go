@@ -2,9 +2,6 @@ package meta
 
 import "github.com/hawserio/hawser/kafka"
 
-// LostOffsets is needed for Link.OffsetsLog.
-var LostOffsets = Feature{7, "remembering that a source has lost its group offsets"}
-
 // OffsetsLog is what a protecting link has concluded from its copy of the source's __consumer_offsets. Times are Unix ms.
 type OffsetsLog struct {
 	// SoundMs says that no synced offset was lost with what has happened to the copy up to then.

@@ -6,9 +6,6 @@ import (
 	"github.com/hawserio/hawser/kafka"
 )
 
-// Outages is needed for the records of an outage, and for the pushes and failbacks that use them.
-var Outages = Feature{3, "records of outages"}
-
 // Outage is the time in which topics of a link accept writes here instead of on their source. Each topic's share is in its History, because
 // one record for 10,000 partitions would not fit into etcd. Both outlive the link.
 type Outage struct {
@@ -26,9 +23,6 @@ type Outage struct {
 	// LostCommits has the first LostCommitsMax, in the order of their arrival.
 	LostCommits []LostCommit `json:"lost_commits,omitempty"`
 }
-
-// NamesLostCommits is needed for Outage.LostCommits.
-var NamesLostCommits = Feature{5, "records of lost commits"}
 
 // LostCommitsMax keeps an outage below the size limit of etcd.
 const LostCommitsMax = 2000
@@ -52,9 +46,6 @@ type Access struct {
 	Quotas []Quota           `json:"quotas,omitempty"`
 	Users  map[string]string `json:"users,omitempty"` // a digest of the user's salts, which are new for each password
 }
-
-// PagedOutages is needed for an outage with pages.
-var PagedOutages = Feature{4, "records of outages with many ACLs"}
 
 // AccessPage is a part of the Access of an outage. It is stored before the outage, and never changes.
 type AccessPage struct {
@@ -96,12 +87,6 @@ type TopicAtStop struct {
 	// Back has those of them that continue where the source had lost records, sorted.
 	Back []string `json:"back,omitempty"`
 }
-
-// NamesGroupsGoneBack is needed for TopicAtStop.Back.
-var NamesGroupsGoneBack = Feature{7, "records of groups that have gone back to a loss"}
-
-// NamesForgottenGroups is needed for TopicAtStop.Forgotten.
-var NamesForgottenGroups = Feature{5, "records of groups that a source has forgotten"}
 
 // HistoryID is the key of a history in Image.Histories.
 func HistoryID(topic kafka.TopicID, cluster string) kafka.TopicID {

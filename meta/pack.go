@@ -15,7 +15,7 @@ const packedHead = `"gzip:`
 // unpackedMax limits the uncompressed size of a record in bytes.
 const unpackedMax = 64 << 20
 
-// pack compresses a record. Only large records are compressed, so that people and older versions can read the others.
+// pack compresses a record. Only large records are compressed, so that people can read the others.
 func pack(value []byte) ([]byte, error) {
 	at := bytes.Index(value, []byte(envelopeMid)) + len(envelopeMid)
 	var packed bytes.Buffer

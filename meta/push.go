@@ -6,18 +6,6 @@ import (
 	"github.com/hawserio/hawser/kafka"
 )
 
-// Pushes is needed for pushes, failbacks and failovers that leave a gap in the offsets.
-var Pushes = Feature{2, "failback, push and offset gaps"}
-
-// Replacements is needed for the last stages of a failback.
-var Replacements = Feature{3, "failbacks that keep the positions of consumers"}
-
-// Repairs is needed for failbacks that keep the transactions of their source, append what it has lost, and save what they overwrite.
-var Repairs = Feature{4, "failbacks that repair their source"}
-
-// Waves is needed for Copied, HidesStart and WasComplete of PushDetails.
-var Waves = Feature{7, "pushes that leave moved groups alone"}
-
 // Push copies a topic of this cluster into the other cluster of a link, which is its target. In a failback, the target is the former source,
 // and the topic mirrors it again afterwards. The record stays when the push has ended, so that a later one recognizes what was written.
 type Push struct {
@@ -58,11 +46,11 @@ type Push struct {
 	// Ranges has the offsets that are being copied into one of them, by partition.
 	Ranges []OffsetRange `json:"ranges,omitempty"`
 
-	// Merge is nil if a broker of feature level 2 began the push. Such a broker may still read the record.
+	// Merge is nil if a broker of feature level 2 began the push.
 	Merge *PushDetails `json:"merge,omitempty"`
 	// Whole is set if the failback belongs to the switchover of its link, or the push leads to the standby of a pair.
 	Whole *PushWhole `json:"whole,omitempty"`
-	// Standby is set if it has begun as such a failback or push, with feature level 4.
+	// Standby is set if it has begun as such a failback or push.
 	Standby PushStandby `json:"standby,omitzero"`
 
 	Error     string   `json:"error,omitempty"` // why the push has failed: an error code
@@ -71,9 +59,6 @@ type Push struct {
 	// Positions is the offset in the link's checkpoint topic that has the positions of the groups at the end of a failback, or nil.
 	Positions *kafka.Offset `json:"positions,omitempty"`
 }
-
-// Standbys is needed for PushStandby and Switchover.ReleasedMs.
-var Standbys = Feature{4, "failbacks that make their source a standby"}
 
 // PushStandby is what a failback knows of a source that must be able to take over without this cluster.
 type PushStandby struct {
@@ -220,9 +205,6 @@ type ChangedConfig struct {
 	Value string `json:"value"`
 	Set   bool   `json:"set,omitempty"` // on the topic. Otherwise, Value was the broker's default
 }
-
-// ReturnedPositions is needed for Push.Positions.
-var ReturnedPositions = Feature{10, "remembering the offsets that a failback has left"}
 
 // PushCommit is a committed offset of a group.
 type PushCommit struct {

@@ -116,9 +116,6 @@ func (p *Partition) GapEnd() kafka.Offset {
 	return p.Stop.GapEnd
 }
 
-// LoweredOffsets is needed for Mirror.Lowered.
-var LoweredOffsets = Feature{7, "remembering that committed offsets were lowered after a truncation"}
-
 // TruncatedTo returns the lowest offset to which a partition was truncated after its first n truncations. is is false if it was not.
 func (p Partition) TruncatedTo(n int64) (lowest kafka.Offset, is bool) {
 	later := p.Truncations - n
@@ -174,7 +171,7 @@ type StopPoint struct {
 	AwayMs int64 `json:"away_ms,omitempty"`
 	// GapEnd is the first offset for records of this cluster, if the failover left a gap for those that only the source has. Otherwise, it is 0.
 	GapEnd kafka.Offset `json:"gap_end,omitempty"`
-	// Marked says that the last offset of the gap gets a marker. Only a link config of feature level 5 leads to that.
+	// Marked says that the last offset of the gap gets a marker.
 	Marked bool `json:"marked,omitempty"`
 	// Returned is set if a failover has interrupted a failback. The source had got the records below it, and the gap begins there.
 	Returned kafka.Offset `json:"returned,omitempty"`
@@ -284,7 +281,7 @@ type Link struct {
 	Protected bool `json:"protected,omitempty"`
 	// SetsAside is set once the link has set aside the deleted topics that an earlier version had kept. Only later ones expire.
 	SetsAside bool `json:"sets_aside,omitempty"`
-	// HoldsRecords is set once all brokers can keep records although their topic has a config that deletes them. Until then, such configs wait.
+	// HoldsRecords is set once the link keeps records although their topic has a config that deletes them. Until then, such configs wait.
 	HoldsRecords bool `json:"holds_records,omitempty"`
 	// Unanswered is nil unless a change of the other cluster got no answer in the last minutes.
 	Unanswered *LateChanges `json:"unanswered,omitempty"`
@@ -354,9 +351,8 @@ type Mirror struct {
 	// Window is set while the topic has checkpoints. Rewind is what its last failover removes, or has removed.
 	Window *Window `json:"window,omitempty"`
 	Rewind *Rewind `json:"rewind,omitempty"`
-	// Rescues has the lost log ends that feature level 4 has saved. Halted has those that are not copied, until their topic is set aside.
-	Rescues []Rescue `json:"rescues,omitempty"`
-	Halted  []Tail   `json:"halted,omitempty"`
+	// Halted has the lost log ends that are not copied, until their topic is set aside.
+	Halted []Tail `json:"halted,omitempty"`
 	// Spared is set while a deletion of the source waits. Released has the offsets below which deletions wait no longer, by partition.
 	Spared   *Spared `json:"spared,omitempty"`
 	Released []Mark  `json:"released,omitempty"`
@@ -441,9 +437,6 @@ type RoleChange struct {
 	// Superseded says that the other cluster has begun a restore from this topic since. It needs OrdersRestores.
 	Superseded bool `json:"superseded,omitempty"`
 }
-
-// OrdersRestores is needed for RoleChange.Superseded.
-var OrdersRestores = Feature{6, "the order of restores"}
 
 // CompletedMax bounds how many links' completed reversals a record keeps.
 const CompletedMax = 8

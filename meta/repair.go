@@ -2,9 +2,6 @@ package meta
 
 import "github.com/hawserio/hawser/kafka"
 
-// LinkRepairs is needed for the types of this file, and for the fields that a repair adds to a Replay.
-var LinkRepairs = Feature{5, "repairs of a link"}
-
 // BeforeCut is what a mirror partition knew when its source lost the end of its log.
 type BeforeCut struct {
 	// Reused is the first offset that the source uses again. It can be below the log start of the mirror partition.

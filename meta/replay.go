@@ -7,9 +7,6 @@ import (
 	"github.com/hawserio/hawser/kafka"
 )
 
-// Replays is needed for the records of a replay.
-var Replays = Feature{3, "replays"}
-
 // Replay is how far the records of one partition of an origin were written to the live topic again. It stays as long as the topic.
 type Replay struct {
 	Topic     kafka.TopicID `json:"topic"` // of this cluster, also while its source is live
@@ -49,9 +46,6 @@ type ReplayMark struct {
 	Dense  kafka.Offset           `json:"dense,omitempty"`
 	Choice ReplayChoice           `json:"choice,omitzero"`
 }
-
-// Choices is needed for ReplayMark.Choice, Aside.Temporary, Mirror.Shape and Return.FalseAlarm, and for the notes in held-back records.
-var Choices = Feature{6, "the advised repair, and undoing a false alarm"}
 
 // ReplayChoice is what an advised repair has not written.
 type ReplayChoice struct {

@@ -69,19 +69,17 @@ func (t *Transfer) NewIdentity(records map[string][]byte) (opens func(sealed str
 // repeated.
 func (t *Transfer) Restore(ctx context.Context, r Restored) error {
 	t.m.schema = newSchema(t.m.sealer)
-	d := newDraft(t.m.schema, emptyImage())
-	for path, value := range r.Records {
-		if err := d.apply(record{path, value, 1}); err != nil {
-			return err
-		}
+	img, err := imageOfCopy(t.m.schema, r.Records)
+	if err != nil {
+		return err
 	}
-	all, err := t.m.restoredKeys(r, &d.img)
+	all, err := t.m.restoredKeys(r, img)
 	if err != nil {
 		return err
 	}
 	self := all[clusterKey.path()]
 	delete(all, clusterKey.path())
-	if err := t.Begin(ctx, Migration{Cluster: d.img.Cluster.ID, Store: r.Store, Recovery: true}); err != nil {
+	if err := t.Begin(ctx, Migration{Cluster: img.Cluster.ID, Store: r.Store, Recovery: true}); err != nil {
 		return err
 	}
 	if err := t.m.writeAll(ctx, all); err != nil {
@@ -121,14 +119,11 @@ func (m *Meta) restoredKeys(r Restored, img *Image) (map[string][]byte, error) {
 		value, err := json.Marshal(claim)
 		put(claimsPrefix+name, value, err)
 	}
+	all[levelKey] = []byte(strconv.Itoa(PreviousLevel)) // older brokers would not know all of these keys
 	if m.embedded != nil {
 		return all, errors.Join(errs...)
 	}
 	all[baseKey] = strconv.AppendInt(nil, (highest/baseStep+2)*baseStep, 10)
-	all[levelKey] = []byte(strconv.Itoa(Recovery.Level)) // earlier versions do not know the base
-	if img.Restore != nil {
-		all[levelKey] = []byte(strconv.Itoa(Restores.Level))
-	}
 	return all, errors.Join(errs...)
 }
 

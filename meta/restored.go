@@ -10,9 +10,6 @@ import (
 	"github.com/hawserio/hawser/kafka"
 )
 
-// Restores is needed for the record of a restore. An older broker would not wait.
-var Restores = Feature{3, "a start from a copy"}
-
 // Restore says that the cluster has returned to an earlier state. Its stored decisions may have been reversed since, so those that reach beyond
 // the cluster wait for an operator. Times are in Unix ms. The methods accept nil.
 type Restore struct {
@@ -80,9 +77,6 @@ func restoreKind() kind {
 func (m *Meta) markCopy(ctx context.Context, before *clusterRecord) ([]clientv3.Op, error) {
 	if !m.cfg.NewIdentity || before.ID == "" {
 		return nil, nil
-	}
-	if err := m.Require(ctx, Restores); err != nil {
-		return nil, err
 	}
 	path, value, err := (&Restore{AtMs: time.Now().UnixMilli()}).Record()
 	return []clientv3.Op{clientv3.OpPut(path, string(value))}, err

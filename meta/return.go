@@ -2,15 +2,6 @@ package meta
 
 import "github.com/hawserio/hawser/kafka"
 
-// Returns is needed for Link.Returns and Link.ReturnOf.
-var Returns = Feature{9, "the failback of moved topics"}
-
-// ShortGaps is needed for Mirror.Gaps, and for the switchover and the failover.offset.gap of a link with a target.
-var ShortGaps = Feature{10, "the failover of a whole link to its target, and its offset gap"}
-
-// MoveFailovers is needed for the gap of a topic that opens on a target, and for a push that is Diverged.
-var MoveFailovers = Feature{9, "failovers of a move with a gap or a lost log end"}
-
 // TopicReturn takes a topic that has moved back to the source of its move. "Source" and "target" are always those of the move. Package
 // link/state/wayback explains the stages. Times are Unix ms, and lists are by partition.
 type TopicReturn struct {

@@ -15,9 +15,6 @@ type SchemaSync struct {
 	Topics []string `json:"topics,omitempty"`
 }
 
-// RegistryTopics is needed for SchemaSync.Topics.
-var RegistryTopics = Feature{4, "leaving out the topic of a schema registry"}
-
 // BorrowedSubject is a subject whose mode must be restored.
 type BorrowedSubject struct {
 	Subject  string `json:"subject"`

@@ -2,9 +2,6 @@ package meta
 
 import "github.com/hawserio/hawser/kafka"
 
-// Seams is needed for Seam and KeptRange.
-var Seams = Feature{10, "failbacks that keep the records of the old Kafka"}
-
 // Seam is where the logs of a source and a target were known to be equal. A mirror topic can begin there, and the target is continued at its end.
 type Seam struct {
 	SourceID kafka.TopicID  `json:"source_id"`

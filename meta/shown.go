@@ -6,9 +6,6 @@ import (
 	"github.com/hawserio/hawser/kafka"
 )
 
-// MovingClients is needed for mirror topics that show the ID of their source, for links that move clients, and for forwarding.
-var MovingClients = Feature{2, "moving clients between clusters"}
-
 // Shown returns the ID of a topic as clients see it.
 func (t *Topic) Shown() kafka.TopicID {
 	if t.ShownID.IsZero() {

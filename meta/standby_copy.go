@@ -3,7 +3,7 @@ package meta
 import "github.com/hawserio/hawser/kafka"
 
 // StandbyCopy is a topic that the standby of a pair had before its link began. A reversal or the undo of an earlier hawser says that it is a copy
-// of the live Kafka's topic, so the link continues it. The entry goes when a push has compared the topic. It needs Pairs.
+// of the live Kafka's topic, so the link continues it. The entry goes when a push has compared the topic.
 type StandbyCopy struct {
 	// Seam.Ends has the offsets below which both logs were known to be equal. The standby can end later. Without Ends, both logs are compared
 	// whole. Seam.SourceID is zero if nobody knows which topic of the live Kafka was copied.

@@ -8,9 +8,6 @@ import (
 	"github.com/hawserio/hawser/kafka"
 )
 
-// Switchovers is needed for failovers and failbacks of a whole link, and for the credentials that a link stores for them.
-var Switchovers = Feature{3, "failovers and failbacks of a whole link"}
-
 // Switchover is the failover of a whole link, and its failback. It stays until the next failover, for its report.
 type Switchover struct {
 	Link   kafka.TopicID `json:"link"`
@@ -49,20 +46,6 @@ type Switchover struct {
 	// Emergencies has the reports of the last emergencies of a pair that have ended, the newest first. Its way home is a switch of its own, which
 	// replaces Report.
 	Emergencies []json.RawMessage `json:"emergencies,omitempty"`
-}
-
-// SwitchTerms is needed for Terms and Return.Principal. An older coordinator would not keep what the operator has confirmed.
-var SwitchTerms = Feature{4, "planned failovers with a time limit, and newer options of switches"}
-
-// Feature returns what a cluster needs to store the record.
-func (s Switchover) Feature() Feature {
-	if s.Return != nil && s.Return.FalseAlarm {
-		return Choices
-	}
-	if s.Terms != nil || s.LostACLs || s.LostQuotas || s.Return != nil && s.Return.Principal != "" {
-		return SwitchTerms
-	}
-	return Switchovers
 }
 
 // Terms is what the operator has confirmed about a failover.
@@ -121,9 +104,6 @@ type Return struct {
 	// Principal is the name of the failback's credentials on the source, if the command has named it.
 	Principal string `json:"principal,omitempty"`
 }
-
-// Pairs is needed for a link whose target is the standby of its source. An older broker would take it for a move.
-var Pairs = Feature{10, "a standby on another Kafka"}
 
 // Pair says with which right this cluster changes the standby of a link. The undo on the standby has the same ID and Count (rule B6).
 type Pair struct {

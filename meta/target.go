@@ -3,13 +3,7 @@ package meta
 import "github.com/hawserio/hawser/kafka"
 
 // The fields in this file, Shape.Inherited, and Move, Settled and Discards of PushDetails are stored only for a link that has or had the config
-// target.link. That config needs feature level 7.
-
-// DeclaredTopics is needed for Link.Declared and Link.SeenEmpty.
-var DeclaredTopics = Feature{9, "moves that lock the empty topics of their plan"}
-
-// LongMoves is needed for the fields that meta/testdata/fields.txt lists with level 8.
-var LongMoves = Feature{8, "moves to a target that is in use"}
+// target.link.
 
 // Move says that a mirror topic has stopped in order to open on the target of its link, and not on this cluster.
 type Move struct {

@@ -94,8 +94,11 @@ func (t *Transfer) Image(ctx context.Context) (*Image, error) {
 	if _, err := t.m.openKey(r.ID, r.KeyID); err != nil {
 		return nil, err
 	}
-	t.m.schema = newSchema(t.m.sealer)
-	return t.m.load(ctx)
+	records, err := t.m.readAll(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return imageOfCopy(newSchema(t.m.sealer), records)
 }
 
 // Begun is the migration that has not finished, nil if there is none.
@@ -141,6 +144,7 @@ func (t *Transfer) Begin(ctx context.Context, begun Migration) error {
 		clientv3.OpDelete(ledgerNote, clientv3.WithPrefix()),
 		clientv3.OpDelete(lastSeen, clientv3.WithPrefix()),
 		clientv3.OpDelete(claimsPrefix, clientv3.WithPrefix()),
+		clientv3.OpDelete(backupKey, clientv3.WithPrefix()),
 		clientv3.OpPut(migrationKey, string(value)),
 	).Commit()
 	if err != nil {
@@ -253,21 +257,8 @@ func (m *Meta) readAll(ctx context.Context) (map[string][]byte, error) { return 
 
 // readAllAt is readAll at a revision, or at the newest ones if it is 0.
 func (m *Meta) readAllAt(ctx context.Context, revision int64) (map[string][]byte, error) {
-	records := map[string][]byte{}
-	for from := prefix; ; {
-		resp, err := m.client.Get(ctx, from, clientv3.WithRange(clientv3.GetPrefixRangeEnd(prefix)), clientv3.WithLimit(loadPage),
-			clientv3.WithRev(revision))
-		if err != nil {
-			return nil, fmt.Errorf("read metadata: %w", m.storeError(err))
-		}
-		for _, kv := range resp.Kvs {
-			records[string(kv.Key)] = kv.Value
-			from = string(kv.Key) + "\x00"
-		}
-		if !resp.More || len(resp.Kvs) == 0 {
-			return records, nil
-		}
-	}
+	list, _, err := m.readRecords(ctx, prefix, revision)
+	return valuesOf(list), err
 }
 
 // writeAll writes records in transactions of a size that every etcd accepts.

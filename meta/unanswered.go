@@ -2,12 +2,6 @@ package meta
 
 import "github.com/hawserio/hawser/kafka"
 
-// UnansweredChanges is needed for Link.Unanswered.
-var UnansweredChanges = Feature{6, "remembering the changes of the other cluster that got no answer"}
-
-// UnansweredUndos is needed for LateChanges.Undos.
-var UnansweredUndos = Feature{7, "remembering the changes of an undo that got no answer"}
-
 // LateChanges has the changes that a link has sent to the other cluster, and that may still take effect.
 type LateChanges struct {
 	ACLs    []UnansweredACL    `json:"acls,omitempty"`

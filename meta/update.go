@@ -32,9 +32,6 @@ func (m *Meta) Update(ctx context.Context, decide func(*Image) ([]Change, error)
 		if err == nil && m.cfg.Prepare != nil {
 			changes, err = m.cfg.Prepare(img, changes)
 		}
-		if err == nil {
-			err = m.requireConfigs(ctx, img, changes)
-		}
 		if err != nil {
 			return nil, err
 		}

@@ -6,9 +6,6 @@ import (
 	"github.com/hawserio/hawser/kafka"
 )
 
-// Windows is needed for the recovery window, for failovers that remove records, and for rehearsals.
-var Windows = Feature{2, "recovery windows and rehearsals"}
-
 // Window is what a mirror topic keeps although its source may have removed it (rule K1). Offsets are by partition. A partition without one
 // keeps everything.
 type Window struct {

@@ -42,7 +42,6 @@ func meanWait(t *testing.T, cfg object.Config, inFlight int) (mean time.Duration
 		t.Cleanup(func() { _ = st.Close() })
 		if cfg.FastAcks {
 			st.SetNoteRate(1)
-			st.AllowNoteObjects()
 		}
 		b := newBedOver(t, meta.RoleOpen, 1, st)
 		b.cfg.Log.SegmentBytes = 1 << 30

@@ -35,8 +35,8 @@ type StoreEnv struct {
 	Open       func(ctx context.Context, n int32) (coordinator.Log, error)
 	// Refuse returns an error while the positions on a partition must not change, because they are handed to another cluster.
 	Refuse func(kafka.TopicPartition) error
-	Marks  func(topic string, marked bool) bool // as in group.Env
-	Alive  func() bool                          // see coordinator.Config
+	Marks  func(topic string) bool // as in group.Env
+	Alive  func() bool             // see coordinator.Config
 	Logger *slog.Logger
 }
 

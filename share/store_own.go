@@ -23,7 +23,7 @@ type Use struct {
 // marked returns a state that clients have changed, as it is stored.
 func (s *Store) marked(g *groupState, topic string, next ranges.Record) ranges.Record {
 	had, is := g.records[partitionOf(next.Key)]
-	next.Own = s.env.Marks != nil && s.env.Marks(topic, had.Own)
+	next.Own = s.env.Marks != nil && s.env.Marks(topic)
 	switch {
 	case !next.Own:
 	case !is:

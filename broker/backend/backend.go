@@ -93,8 +93,6 @@ const (
 	callScrub         = "bucket.scrub"
 	callSkipLost      = "partition.skip-lost"
 	callGraphs        = "trends.draw"
-	// callSearchRecords is callReadRecords with a search in values, which older brokers would ignore.
-	callSearchRecords = "records.search"
 )
 
 // AddTo lets other brokers ask this one about the partitions, groups, links and configs that it has.
@@ -108,9 +106,15 @@ func (b *Backend) AddTo(methods peers.Methods) {
 	methods[callScrub] = peers.On(restScrubs{b}.scrubHere)
 	methods[callSkipLost] = peers.On(restScrubs{b}.skipHere)
 	methods[callGraphs] = peers.On(b.graphsHere)
-	methods[callSearchRecords] = methods[callReadRecords]
 	b.AllLinks.addTo(methods)
+	for second, name := range secondNames {
+		methods[second] = methods[name]
+	}
 }
+
+// secondNames are the other names by which a broker of the previous release calls some methods during a rolling upgrade.
+var secondNames = map[string]string{"records.search": callReadRecords, "links.switch-with-terms": "links.switch",
+	"links.switch-false-alarm": "links.switch", "links.repair-with-choices": "links.repair"}
 
 // Serve returns deps with the resources of the cluster.
 func (b *Backend) Serve(deps rest.Deps) rest.Deps {

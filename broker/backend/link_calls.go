@@ -99,9 +99,6 @@ func (c linkCall[T]) ask(ctx context.Context, asked linkAsked) (none T, _ error)
 		return none, err
 	}
 	if id, is := c.b.Metadata.Image().LinkIDs[asked.Link]; is && c.b.Router.View != nil {
-		if err := checkCoordinator(c.b.Metadata.Members(), c.b.Router.CoordinatorOf(id.String()), c.name, asked.Link); err != nil {
-			return none, err
-		}
 		return c.askFor(ctx, id, asked)
 	}
 	return c.here(ctx, asked)

@@ -125,8 +125,7 @@ func newAllLinks(b *Backend) *Links {
 func (l *Links) addTo(methods peers.Methods) {
 	for _, call := range []interface{ addTo(peers.Methods) }{l.describe, l.mirrors, l.mirror, l.createMirror, l.validateMirror, l.entries, l.sourceTopics,
 		l.command, l.verify, l.verification, l.deleteLink, l.alterConfigs, l.mayDelete, l.answerCluster, l.push, l.pushes, l.readiness,
-		l.fence, l.fences, resumeSyncCall(l.b), followCall(l.b), trialCall(l.b),
-		repairCall(l.b, plainRepair), repairCall(l.b, repairWithChoices)} {
+		l.fence, l.fences, resumeSyncCall(l.b), followCall(l.b), trialCall(l.b), repairCall(l.b)} {
 		call.addTo(methods)
 	}
 	addSwitchoverCalls(l.b, methods)
@@ -246,11 +245,6 @@ func (l *Links) EntriesOf(name, topic string) []link.ConfigEntry {
 
 // Command implements rest.Links.
 func (l *Links) Command(ctx context.Context, name string, cmd link.Command) ([]link.Outcome, error) {
-	if cmd.Recovery != nil { // an older coordinator would ignore it, and fail over
-		if err := l.b.Metadata.Require(ctx, meta.Windows); err != nil {
-			return nil, err
-		}
-	}
 	return l.command.ask(ctx, linkAsked{Link: name, Command: &cmd})
 }
 

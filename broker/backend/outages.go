@@ -32,11 +32,8 @@ func (l *Links) FollowSource(ctx context.Context, name string, rq api.FollowRequ
 	return followCall(l.b).ask(ctx, linkAsked{Link: name, Follow: &rq, ValidateOnly: validateOnly})
 }
 
-// A broker of feature level 5 would ignore the newer options of a repair, and write more. It refuses a call with a name that it does not know.
-const plainRepair, repairWithChoices = "links.repair", "links.repair-with-choices"
-
-func repairCall(b *Backend, name string) linkCall[replay.Repaired] {
-	return linkCall[replay.Repaired]{b, name, true, func(ctx context.Context, a linkAsked) (replay.Repaired, error) {
+func repairCall(b *Backend) linkCall[replay.Repaired] {
+	return linkCall[replay.Repaired]{b, "links.repair", true, func(ctx context.Context, a linkAsked) (replay.Repaired, error) {
 		return b.Links.Repair(ctx, a.Link, *a.Repair)
 	}}
 }
@@ -45,9 +42,5 @@ func repairCall(b *Backend, name string) linkCall[replay.Repaired] {
 func (l *Links) Repair(ctx context.Context, name string, cmd replay.Repair) (replay.Repaired, error) {
 	ctx, cancel := context.WithTimeout(ctx, switchTime)
 	defer cancel()
-	call := plainRepair
-	if cmd.Advised || cmd.Decides() {
-		call = repairWithChoices
-	}
-	return repairCall(l.b, call).ask(ctx, linkAsked{Link: name, Repair: &cmd})
+	return repairCall(l.b).ask(ctx, linkAsked{Link: name, Repair: &cmd})
 }

@@ -16,7 +16,7 @@ func (l *Links) Push(ctx context.Context, name string, cmd push.Command) ([]push
 
 // Pushes implements rest.Pushes. The pushes of a link whose coordinator does not answer are shown as they are stored, without a lag.
 func (l *Links) Pushes(name string) ([]push.Info, error) {
-	if l.b.Router.View == nil || !stored.HasPushesOrReturns(l.b.Metadata.Image()) { // older brokers do not know the call
+	if l.b.Router.View == nil || !stored.HasPushesOrReturns(l.b.Metadata.Image()) {
 		return l.Links.Pushes(name)
 	}
 	names := l.names()

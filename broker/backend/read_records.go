@@ -46,11 +46,7 @@ func (g gate) do(ctx context.Context, work func() error) error {
 
 // Read implements rest.Records.
 func (r *restRecords) Read(ctx context.Context, search rest.RecordSearch) (rest.RecordsRead, error) {
-	method := callReadRecords
-	if search.Contains != "" {
-		method = callSearchRecords
-	}
-	return routing.OnLeader(ctx, r.b.Router, kafka.TopicPartition{Topic: search.Topic, Partition: search.Partition}, method, search, r.readHere)
+	return routing.OnLeader(ctx, r.b.Router, kafka.TopicPartition{Topic: search.Topic, Partition: search.Partition}, callReadRecords, search, r.readHere)
 }
 
 // readHere searches a partition that this broker leads.

@@ -24,14 +24,8 @@ func protectCall(b *Backend) linkCall[api.Protection] {
 	}}
 }
 
-// A broker of feature level 3 would ignore the newer options of a command. It refuses a call with a name that it does not know.
-const plainSwitch, switchWithTerms = "links.switch", "links.switch-with-terms"
-
-// undoAlarm is the same for feature level 5.
-const undoAlarm = "links.switch-false-alarm"
-
-func switchCall(b *Backend, name string) linkCall[api.SwitchPlan] {
-	return linkCall[api.SwitchPlan]{b, name, true, func(ctx context.Context, a linkAsked) (api.SwitchPlan, error) {
+func switchCall(b *Backend) linkCall[api.SwitchPlan] {
+	return linkCall[api.SwitchPlan]{b, "links.switch", true, func(ctx context.Context, a linkAsked) (api.SwitchPlan, error) {
 		return b.Links.Switch(ctx, a.Link, *a.Switch)
 	}}
 }
@@ -45,9 +39,7 @@ func outageReportCall(b *Backend) linkCall[string] {
 func addSwitchoverCalls(b *Backend, methods peers.Methods) {
 	statusCall(b).addTo(methods)
 	protectCall(b).addTo(methods)
-	switchCall(b, plainSwitch).addTo(methods)
-	switchCall(b, switchWithTerms).addTo(methods)
-	switchCall(b, undoAlarm).addTo(methods)
+	switchCall(b).addTo(methods)
 	outageReportCall(b).addTo(methods)
 }
 
@@ -65,14 +57,7 @@ func (l *Links) Protect(ctx context.Context, name string, rq protect.Request) (a
 func (l *Links) Switch(ctx context.Context, name string, cmd protect.Command) (api.SwitchPlan, error) {
 	ctx, cancel := context.WithTimeout(ctx, switchTime)
 	defer cancel()
-	call := plainSwitch
-	if cmd.HasTerms() {
-		call = switchWithTerms
-	}
-	if cmd.Failback != nil && cmd.Failback.FalseAlarm {
-		call = undoAlarm
-	}
-	return switchCall(l.b, call).ask(ctx, linkAsked{Link: name, Switch: &cmd})
+	return switchCall(l.b).ask(ctx, linkAsked{Link: name, Switch: &cmd})
 }
 
 // OutageReport implements rest.Switchovers.

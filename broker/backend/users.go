@@ -59,12 +59,7 @@ func (u *restUsers) SetUser(ctx context.Context, change rest.UserChange) error {
 func (u *restUsers) ImportUsers(ctx context.Context, rq api.ImportUsersRequest, validateOnly bool) ([]api.ImportResult, error) {
 	how := auth.Importing{ValidateOnly: validateOnly, Reserved: u.b.ReservedUsers()}
 	if !validateOnly {
-		if err := u.b.Metadata.Require(ctx, meta.ImportedUsers); err != nil {
-			return nil, err
-		}
-		if u.b.Metadata.Require(ctx, meta.FollowedUsers) == nil { // an import also works beside older brokers, and the check asks for another
-			how.NowMs = time.Now().UnixMilli()
-		}
+		how.NowMs = time.Now().UnixMilli()
 	}
 	return u.b.Security.Import(ctx, rq, how)
 }

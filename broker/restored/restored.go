@@ -35,7 +35,7 @@ type Cluster struct {
 	Now      func() time.Time
 }
 
-// change stores a changed copy of the record, if there is one. A record without effect is removed, because older versions cannot read it.
+// change stores a changed copy of the record, if there is one. A record without effect is removed.
 func (c Cluster) change(ctx context.Context, do func(*meta.Image, *meta.Restore)) error {
 	if c.Metadata.Image().Restore == nil {
 		return nil

@@ -19,13 +19,10 @@ func (t *Topics) Delete(ctx context.Context, id kafka.TopicID) error {
 	if err := t.env.CheckDeletion(ctx, id); err != nil {
 		return err
 	}
-	keep, err := t.mayKeep(ctx, id)
-	if err != nil {
-		return err
-	}
+	keep := t.mayKeep(id)
 	isHidden := stored.IsHiddenTopic(t.env.Metadata.Image(), id) // afterwards, nothing says so
 	var deletions []*meta.Deletion
-	err = t.env.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
+	err := t.env.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
 		topic, rec := img.Topics[id], img.Mirrors[id]
 		if topic == nil {
 			return nil, ErrNoTopic

@@ -33,16 +33,9 @@ func (t *Topics) KeepFor() time.Duration {
 }
 
 // mayKeep reports whether a topic can be undeleted after its deletion. One that a link has set aside has had its time.
-func (t *Topics) mayKeep(ctx context.Context, id kafka.TopicID) (bool, error) {
-	if topic := t.ByID(id); topic == nil || kafka.IsInternal(topic.Name) || topic.Aside != nil || t.KeepFor() == 0 {
-		return false, nil
-	}
-	err := t.env.Metadata.Require(ctx, meta.Undelete)
-	if errors.Is(err, kafka.InvalidRequest) { // deletions must still work during an upgrade
-		t.env.Logger.Warn("a topic is deleted for good", "topic_id", id.String(), "because", err)
-		return false, nil
-	}
-	return err == nil, err
+func (t *Topics) mayKeep(id kafka.TopicID) bool {
+	topic := t.ByID(id)
+	return topic != nil && !kafka.IsInternal(topic.Name) && topic.Aside == nil && t.KeepFor() != 0
 }
 
 // Shelve closes the partitions of a deleted topic whose files stay. In a cluster, only the mover calls it, which also opens them again.

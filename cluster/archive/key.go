@@ -96,12 +96,12 @@ func (k *KeyCopy) Save(cluster, key string) error {
 	return err
 }
 
-// RemovePlain removes the copy that is not locked, if there is a passphrase. allowed is asked first, because earlier versions need it.
-func (k *KeyCopy) RemovePlain(ctx context.Context, cluster string, allowed func() bool) error {
+// RemovePlain removes the copy that is not locked, if there is a passphrase.
+func (k *KeyCopy) RemovePlain(ctx context.Context, cluster string) error {
 	if k.Passphrase == "" {
 		return nil
 	}
-	if plain, err := k.get(cluster, plainKey); err != nil || plain == "" || !allowed() {
+	if plain, err := k.get(cluster, plainKey); err != nil || plain == "" {
 		return err
 	}
 	return object.Retrying(k.Below(cluster)).Delete(ctx, plainKey)

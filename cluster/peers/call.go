@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"github.com/hawserio/hawser/internal/phrase"
 	"github.com/hawserio/hawser/kafka"
 )
@@ -61,7 +59,7 @@ func (p *Peers) Call(ctx context.Context, node int32, method string, in, out any
 	rq := &Request{Cluster: p.cfg.ClusterID, Node: node, Method: method, TimeoutMillis: int32(timeout.Milliseconds()), Body: body}
 	answered, err := p.askWithin(gone, node, forQuestions, rq)
 	if err != nil {
-		return p.unanswered(gone, node, method, err)
+		return p.unanswered(gone, node, err)
 	}
 	resp := answered.(*Response)
 	if resp.Code != kafka.None {
@@ -113,7 +111,7 @@ func (p *Peers) watch(ctx context.Context, node int32) (context.Context, context
 }
 
 // unanswered explains why a broker did not respond.
-func (p *Peers) unanswered(ctx context.Context, node int32, method string, err error) error {
+func (p *Peers) unanswered(ctx context.Context, node int32, err error) error {
 	cause := context.Cause(ctx)
 	switch {
 	case kafka.CodeOf(err) == kafka.BrokerNotAvailable:
@@ -126,24 +124,8 @@ func (p *Peers) unanswered(ctx context.Context, node int32, method string, err e
 		err = errGone
 	case errors.Is(cause, context.DeadlineExceeded):
 		err = errors.New("it did not respond in time")
-	case p.isTooOld(ctx, node):
-		err = errors.New("its version " + phrase.UnknownCall(method))
 	}
 	return kafka.Errorf(kafka.BrokerNotAvailable, "Broker %d does not answer: %v. Try again.", node, err)
-}
-
-// isTooOld reports whether a broker does not offer calls. The client library says so in words only.
-func (p *Peers) isTooOld(ctx context.Context, node int32) bool {
-	answered, err := p.Ask(ctx, node, kmsg.NewPtrApiVersionsRequest())
-	if err != nil {
-		return false
-	}
-	for _, key := range answered.(*kmsg.ApiVersionsResponse).ApiKeys {
-		if key.ApiKey == CallKey {
-			return false
-		}
-	}
-	return true
 }
 
 // Answer responds to a call of another broker. It ends with ctx.

@@ -76,7 +76,7 @@ func Run(ctx context.Context, cfg Config) (Report, error) {
 		return Report{}, err
 	}
 	if cluster == "" {
-		return Report{}, fmt.Errorf("%s has no copy of a cluster's metadata. Correct --store. Brokers of feature level 1 write no such copy", cfg.Store.Name)
+		return Report{}, fmt.Errorf("%s has no copy of a cluster's metadata. Correct --store", cfg.Store.Name)
 	}
 	bucket := cfg.Store.Below(cluster)
 	key := &archive.KeyCopy{Below: cfg.Store.Below, Passphrase: cfg.Passphrase, Forget: cfg.ForgetSecrets}

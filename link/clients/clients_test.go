@@ -65,8 +65,6 @@ func (b *bed) configure(name, value string) {
 	b.store(meta.PutLink(&link))
 }
 
-func supported(context.Context) error { return nil }
-
 func TestTheSideFollowsTheTopics(t *testing.T) {
 	b := newBed(t, map[string]string{settings.KeyRedirect: "clients", settings.KeyMode: protocol.Bidirectional})
 	down := errors.New("the other cluster is down")
@@ -87,7 +85,7 @@ func TestTheSideFollowsTheTopics(t *testing.T) {
 	} {
 		b.enter(step.state)
 		b.configure(settings.KeyClientTarget, step.target)
-		d := Decider{Broker: b.broker, Courses: b.courses(), Link: b.link, Require: supported,
+		d := Decider{Broker: b.broker, Courses: b.courses(), Link: b.link,
 			Call: func(context.Context, protocol.Ask) ([]byte, error) {
 				return protocol.MirrorsAnswer{}.Encode(), step.other
 			}}
@@ -171,7 +169,7 @@ func TestWhichMirrorTopicsAdoptTheIDOfTheirSource(t *testing.T) {
 	} {
 		b := newBed(t, map[string]string{settings.KeySourceIDs: c.wanted})
 		b.store(meta.PutTopic(&meta.Topic{ID: taken, Name: "other", Partitions: 1}))
-		ids := IDs{Broker: b.broker, Link: b.link, Require: supported,
+		ids := IDs{Broker: b.broker, Link: b.link,
 			Source: func() (source.Client, error) {
 				return oneTopic{topic: source.Topic{Name: "t", ID: c.id, Shown: c.shown}}, nil
 			}}

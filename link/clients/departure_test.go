@@ -25,7 +25,7 @@ func TestClientsAreReadyBeforeTheyAreRedirected(t *testing.T) {
 	b, members, asked := newBed(t, map[string]string{settings.KeyRedirect: "clients"}), &threads{left: 1}, 0
 	now, answer := time.Now(), errors.New("denied")
 	b.broker.Streams, b.broker.Now = members, func() time.Time { return now }
-	d := Decider{Broker: b.broker, Courses: b.courses(), Link: b.link, Require: supported, FindTransaction: func(context.Context, string) error {
+	d := Decider{Broker: b.broker, Courses: b.courses(), Link: b.link, FindTransaction: func(context.Context, string) error {
 		asked++
 		return answer
 	}}

@@ -76,7 +76,7 @@ func stoppedAtFrozenEnds(img *meta.Image, m stored.Mirror) bool {
 }
 
 // NameLostCommit stores a refused commit with each present outage, because an unmirrored transaction does not show its link. named is false
-// if there is none, or if older brokers could not read the record.
+// if there is none.
 func NameLostCommit(ctx context.Context, b *local.Broker, lost meta.LostCommit) (named bool, _ error) {
 	if len(b.Metadata.Image().Outages) == 0 {
 		return false, nil
@@ -84,14 +84,6 @@ func NameLostCommit(ctx context.Context, b *local.Broker, lost meta.LostCommit) 
 	trace, err := Trace(ctx, b, lost.Producer, lost.Epoch)
 	if err != nil || trace.Mirroring {
 		return false, err
-	}
-	if b.Require != nil {
-		switch err := b.Require(ctx, meta.NamesLostCommits); {
-		case kafka.CodeOf(err) == kafka.InvalidRequest:
-			return false, nil
-		case err != nil:
-			return false, err
-		}
 	}
 	lost.ID = printable(lost.ID)
 	lost.Maybe = trace.SomeCommitted && !trace.Unfinished

@@ -52,9 +52,8 @@ type Decider struct {
 	Broker  *local.Broker
 	Link    kafka.TopicID
 	Courses *Courses
-	// Call sends a private request to the other cluster. Require succeeds if all brokers can read the side.
-	Call    func(context.Context, protocol.Ask) ([]byte, error)
-	Require func(context.Context) error
+	// Call sends a private request to the other cluster.
+	Call func(context.Context, protocol.Ask) ([]byte, error)
 	// FindTransaction asks the other cluster for the coordinator of a transactional ID. It succeeds also if that is not ready yet.
 	FindTransaction func(ctx context.Context, id string) error
 
@@ -155,11 +154,6 @@ func (d *Decider) isMirrored(ctx context.Context) (bool, error) {
 
 // store stores a side, unless what it follows from has changed meanwhile.
 func (d *Decider) store(ctx context.Context, read *meta.Link, facts apps.ClientFacts, side apps.Side) error {
-	if read.Clients == "" {
-		if err := d.Require(ctx); err != nil {
-			return err
-		}
-	}
 	var changes []meta.Change
 	err := d.Broker.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
 		changes = nil

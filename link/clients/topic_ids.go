@@ -25,10 +25,9 @@ func MayShow(img *meta.Image, id kafka.TopicID) bool {
 // IDs makes existing mirror topics of one link show the IDs of their sources: after the user has asked for that, and after they have got another
 // source topic. It runs on the broker that coordinates the link.
 type IDs struct {
-	Broker  *local.Broker
-	Link    kafka.TopicID
-	Source  func() (source.Client, error)
-	Require func(context.Context) error
+	Broker *local.Broker
+	Link   kafka.TopicID
+	Source func() (source.Client, error)
 
 	// compared has the source topic that each mirror topic was compared with. A source that is a hawser can show another ID than it tells links.
 	compared map[kafka.TopicID]kafka.TopicID
@@ -84,9 +83,6 @@ func (s *IDs) adopt(ctx context.Context, mirrors map[string]*meta.Mirror) error 
 		names = append(names, name)
 	}
 	topics, err := src.Topics(ctx, names)
-	if err == nil {
-		err = s.Require(ctx)
-	}
 	if err != nil {
 		return err
 	}

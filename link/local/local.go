@@ -38,8 +38,6 @@ type Broker struct {
 	Sinks func() (apps.Sinks, error)
 	// DeleteTopic deletes a topic that a link has created for its own use.
 	DeleteTopic func(ctx context.Context, id kafka.TopicID) error
-	// Require returns an error while the cluster has brokers without a feature; nil if there are no others.
-	Require func(ctx context.Context, f meta.Feature) error
 	// CreatesAtOnce is how many mirror topics the storage should get at the same time. 0 means a few.
 	CreatesAtOnce int
 	// ConfigsChanged applies a topic's stored configs to its open partitions; nil for none.

@@ -2,7 +2,6 @@ package schemas
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -89,11 +88,6 @@ func (r *run) noteTopics(ctx context.Context, source merge.Catalog) error {
 	slices.Sort(names)
 	if slices.Equal(names, before) {
 		return nil
-	}
-	if r.Broker.Require != nil {
-		if err := r.Broker.Require(ctx, meta.RegistryTopics); err != nil {
-			return fmt.Errorf("a fence would stop the source registry, whose topic is %s: %w", brief.Quoted(names), err)
-		}
 	}
 	return r.store(ctx, func(rec *meta.SchemaSync) { rec.Topics = names })
 }

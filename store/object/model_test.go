@@ -161,7 +161,6 @@ func (m *model) start(n *node) {
 	}
 	if m.fastBucket != nil {
 		st.SetNoteRate(100)
-		st.AllowNoteObjects()
 		st.ProbeFastBucket(m.Context())
 	}
 }

@@ -22,14 +22,6 @@ const (
 	gatherTime = time.Millisecond
 )
 
-// AllowNoteObjects lets notes above the rate go to a bucket. All brokers must be able to read them.
-func (s *Store) AllowNoteObjects() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.noting.queues.AllowObjects()
-	s.noting.work.Broadcast()
-}
-
 // uploadNotes starts the uploads of notes until the store's life ends.
 func (s *Store) uploadNotes() {
 	rooms := make(chan []byte, uploadsAtOnce)

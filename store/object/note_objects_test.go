@@ -29,7 +29,6 @@ func withNotesBed(t *testing.T, test func(*notesBed)) {
 		b := &notesBed{T: t, cloud: storetest.NewCloud(), fast: storetest.NewCloud()}
 		b.st = b.mustOpen("1", "fast")
 		b.st.SetNoteRate(1)
-		b.st.AllowNoteObjects()
 		dir, err := b.st.Dir(partition(1))
 		check(t, err)
 		b.file, err = dir.Create("a.log")

@@ -64,7 +64,6 @@ var limitTests = map[string]string{
 	"Links: schemas":                   "link/schemas.TestResponsesAreBounded",
 	"Failover: transactions":           "link/recovery/rewind.TestAScanHasALimit",
 	"Failover: recorded group":         "link/local/outage.TestTopicsWithTooManyOffsetsAreNamed",
-	"Failover: recorded ACLs":          "link/local/outage.TestOlderBrokersGetNoPages",
 	"Failback: unmirrored":             "link/pushing/writer.TestUnmirroredKeysAreLimited",
 	"Quarantine: lost":                 "link/state/loss.TestALargePartitionIsNotCopied",
 	"Links: rehearsals":                "link/recovery/rehearsal.TestALinkHasEightRehearsalsAtOnce",

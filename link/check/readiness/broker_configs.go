@@ -137,7 +137,7 @@ func (c *Checker) TakeOver(ctx context.Context, src Source, validateOnly bool) (
 	return c.takeover(c.Here(), false).Run(ctx, described, validateOnly)
 }
 
-// followLimits raises the limits that the source has raised since --protect. It also serves links that a file or an older version has created.
+// followLimits raises the limits that the source has raised since --protect. It also serves links that a file has created.
 func (c *Checker) followLimits(ctx context.Context, here Here, there There) {
 	if !here.Protecting || here.Configs == nil || here.hasStandby() {
 		return
@@ -206,9 +206,6 @@ func (f *findings) brokerConfigs(here Here, there There) {
 		f.add(Warning, "NOT_CHECKED", partBrokerConfigs, "compare the limits and logins of your service with hawser's config, and acknowledge this",
 			"The source shows only %d of its broker configs.", len(described))
 	}
-	if _, ignoring := here.CountBrokers(); ignoring && len(own.Taken) > 0 {
-		f.add(Warning, "CONFIGS_NEED_UPGRADE", "", "upgrade all brokers", "Older brokers ignore the broker configs that were taken over from the source.")
-	}
 }
 
 // stayBehind makes the last finding an error of a migration, after which nobody could look the setting up any more.
@@ -272,7 +269,7 @@ func (f *findings) quotaTotals(here Here, there There) {
 	if !perBroker || here.QuotaFactor == 0 || here.CountBrokers == nil {
 		return
 	}
-	brokers, _ := here.CountBrokers()
+	brokers := here.CountBrokers()
 	if needed := float64(there.Brokers.Count) / float64(brokers); here.QuotaFactor < needed {
 		f.advise(Warning, "QUOTAS_SHRINK", "", here.set("quota.sync.factor", fmt.Sprintf("%g", math.Ceil(needed*100)/100)),
 			"A quota counts for each broker. The source has %d, and this cluster has %d. So a client can be left with %.0f%% of its rate.",

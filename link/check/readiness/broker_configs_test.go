@@ -27,7 +27,7 @@ func withConfigs(ours, theirs string) (Here, There) {
 	here.Protecting = true
 	here.AllowsUnlisted = file[keyUnlisted] == "true"
 	here.Configs = func() config.Standby { return config.Standby{File: file} }
-	here.CountBrokers = func() (int, bool) { return 2, false }
+	here.CountBrokers = func() int { return 2 }
 	there.Brokers = Brokers{Count: 6, Configs: config.Described{keyAuthorizer: {}}, AllowsUnlisted: new(false)}
 	const common = "listeners=A://:1,C://:2 controller.listener.names=C listener.security.protocol.map=A:SASL_SSL,B:SSL,C:PLAINTEXT "
 	for word := range strings.FieldsSeq(common + theirs) {

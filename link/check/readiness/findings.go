@@ -47,7 +47,7 @@ type Finding struct {
 	Code, Subject, Severity string
 	Text, Fix               string
 	FixAll                  string `json:",omitempty"` // for several findings with this code, if Fix names the subject
-	// Advice is Fix as data, if that is one command. Older brokers ignore it, and have stored none.
+	// Advice is Fix as data, if that is one command.
 	Advice       switching.Advice `json:",omitzero"`
 	Acknowledged bool
 	OfSource     bool // it cannot be found without reading the source
@@ -80,8 +80,7 @@ type Broker struct {
 	// Configs is nil if they are unknown. StoreConfigs adds to those that were taken over.
 	Configs      func() config.Standby
 	StoreConfigs func(ctx context.Context, changes map[string]string) error
-	// CountBrokers also reports whether a broker is too old to apply such configs.
-	CountBrokers func() (n int, ignoring bool)
+	CountBrokers func() int
 }
 
 // Mirror is a topic that follows its source, over this link or another one to the same cluster.
@@ -231,7 +230,7 @@ func Evaluate(here Here, there There, acknowledged []string) []Finding {
 func Recall(here Here, earlier []Finding, acknowledged []string) []Finding {
 	outdated := func(one Finding) bool {
 		covered := one.Code == codeNotMirrored && !here.Cover(topicplan.SourceTopic{Name: one.Subject}).Coverage.Gap()
-		return !one.OfSource || slices.Contains(retired, one.Code) || covered || here.isCorrected(one) ||
+		return !one.OfSource || covered || here.isCorrected(one) ||
 			one.Code == codeNoCredentials && len(here.Users[strings.TrimPrefix(one.Subject, "User:")]) > 0
 	}
 	f := append(find(here, There{}), slices.DeleteFunc(slices.Clone(earlier), outdated)...)

@@ -25,9 +25,6 @@ type ShareGroup struct {
 // deadLetters is the group config that makes Kafka copy failed records to a topic.
 const deadLetters = "errors.deadletterqueue.topic.name"
 
-// retired are the codes of findings that an earlier version may have stored, and that no longer hold.
-var retired = []string{"SHARE_GROUP", "STREAMS_GROUP"}
-
 func readGroups(ctx context.Context, src Source, there *There) error {
 	names, listErr := src.Groups(ctx) // with an error, it has the groups of the other coordinators
 	offsets, err := src.GroupOffsets(ctx, names, nil)

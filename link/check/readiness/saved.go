@@ -26,9 +26,6 @@ const (
 )
 
 // Saved keeps the last report of a link in metadata, for a broker that starts or takes over while the source is down.
-//
-// The report is among the dynamic configs, where older versions ignore it. They would refuse a new kind of record, and a check that runs by itself
-// must not prevent a downgrade.
 type Saved struct {
 	Metadata local.Metadata
 	Link     kafka.TopicID

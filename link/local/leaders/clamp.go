@@ -102,7 +102,7 @@ type Clamping struct {
 }
 
 // ClampAll is Clamp for many topics, with few requests to other brokers. If a request fails, its topics are tried one by one. So a topic does not
-// delay the others, and brokers of older versions can take part.
+// delay the others.
 func ClampAll(ctx context.Context, b *local.Broker, list []*Clamping) {
 	_, many := b.Groups.(manyClamper)
 	for some := range slices.Chunk(list, clampsPerCall) {

@@ -164,7 +164,7 @@ type Sync struct {
 
 var commitCall = Call[*local.Broker, Sync, int]{"groups.sync", func(ctx context.Context, b *local.Broker, in Sync) (int, error) {
 	if in.Streams && b.Streams != nil {
-		// The offsets matter more, for example during an upgrade. The first member converts an empty classic group.
+		// The offsets matter more. The first member converts an empty classic group.
 		_ = b.Streams.Ensure(ctx, in.Group, group.KindStreams)
 	}
 	if len(in.Kept) > 0 {

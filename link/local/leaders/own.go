@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"github.com/hawserio/hawser/group"
-	"github.com/hawserio/hawser/internal/phrase"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/state/offsetplan"
@@ -27,7 +26,7 @@ func Uses(ctx context.Context, b *local.Broker, names []string) (map[string]offs
 	if b.Streams == nil {
 		return all, nil
 	}
-	found, err := usesCall.awaitNewer(ctx, b, names)
+	found, err := usesCall.await(ctx, b, names)
 	for _, some := range found {
 		for name, g := range some {
 			use := offsetplan.GroupUse{Topics: g.Topics, Members: g.Members}
@@ -46,7 +45,7 @@ func UsesWithShares(ctx context.Context, b *local.Broker, names []string) (map[s
 	if err != nil || !hasShares(b) {
 		return all, err
 	}
-	found, err := shareUsesCall.awaitNewer(ctx, b, None{})
+	found, err := shareUsesCall.await(ctx, b, None{})
 	for _, some := range found {
 		for name, g := range some {
 			use := all[name]
@@ -58,19 +57,6 @@ func UsesWithShares(ctx context.Context, b *local.Broker, names []string) (map[s
 		}
 	}
 	return all, err
-}
-
-// awaitNewer is await without the brokers that do not know the call, which they say only in words. While one of them runs, no position is
-// marked (meta.Moves).
-func (c coordinated[In, Out]) awaitNewer(ctx context.Context, b *local.Broker, in In) (values []Out, err error) {
-	err = whileMoving(ctx, b, func() error {
-		values, err = c.ask(ctx, b, in)
-		if phrase.IsUnknownCall(err) {
-			err = nil
-		}
-		return err
-	})
-	return values, err
 }
 
 var rebaseSharesCall = Call[*local.Broker, Sync, None]{"shares.rebase", func(ctx context.Context, b *local.Broker, in Sync) (None, error) {

@@ -11,9 +11,6 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-// UnpagedMax is how many ACLs, quotas and users an outage stores in a cluster that has brokers without meta.PagedOutages.
-const UnpagedMax = 20_000
-
 func accessOf(img *meta.Image) *meta.Access {
 	access, salts := &meta.Access{Users: map[string]string{}}, map[string][]string{}
 	for _, a := range img.ACLs {

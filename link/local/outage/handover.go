@@ -17,8 +17,8 @@ func Records(img *meta.Image, link *meta.Link, id kafka.TopicID) []any {
 		stored.LinkFence(img, link.ID)}
 }
 
-// Retire returns the changes that remove the records which a link has of a topic. With keep, the topic's history gets them.
-func Retire(img *meta.Image, link *meta.Link, id kafka.TopicID, keep bool) (changes []meta.Change) {
+// Retire returns the changes that remove the records which a link has of a topic. The topic's history gets them.
+func Retire(img *meta.Image, link *meta.Link, id kafka.TopicID) (changes []meta.Change) {
 	var h meta.History
 	topic := img.Topics[id]
 	if topic != nil {
@@ -33,7 +33,7 @@ func Retire(img *meta.Image, link *meta.Link, id kafka.TopicID, keep bool) (chan
 			h.Fence, changes = bequeath(img, f), append(changes, meta.DeleteFence(f))
 		}
 	}
-	if keep && topic != nil && !kafka.IsInternal(topic.Name) {
+	if topic != nil && !kafka.IsInternal(topic.Name) {
 		changes = append(changes, meta.PutHistory(h))
 	}
 	return changes

@@ -12,8 +12,7 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-// A link can be in an outage that it has not recorded. That is concluded from other records, and not stored: a task could run first, and a broker
-// must not raise the feature level just by starting.
+// A link can be in an outage that it has not recorded. That is concluded from other records, and not stored, because a task could run first.
 
 // Of returns the outage of a link, or nil.
 func Of(img *meta.Image, link kafka.TopicID) *meta.Outage {
@@ -52,7 +51,7 @@ func inherited(img *meta.Image, link *meta.Link) *meta.Outage {
 	return nil
 }
 
-// unrecorded returns the outage of a failover by feature level 2, or of one whose record could not be stored. All topics of the link have
+// unrecorded returns the outage of a failover whose record was not stored. All topics of the link have
 // stopped, or have failed back since.
 func unrecorded(img *meta.Image, link kafka.TopicID) *meta.Outage {
 	var downMs int64

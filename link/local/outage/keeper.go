@@ -29,8 +29,6 @@ const (
 type Keeper struct {
 	Broker *local.Broker
 	Link   kafka.TopicID
-	// Require fails while the cluster has brokers that cannot read the records.
-	Require func(context.Context) error
 	// Answers asks the source whether it is there now. The state of the link would say so only after several failed checks.
 	Answers func(context.Context) bool
 	// Placed reports whether a share group of this cluster is known to have begun on a topic with its state of the source.

@@ -37,7 +37,7 @@ func newCluster(t *testing.T) *cluster {
 	c := &cluster{t: t, img: empty.Image()}
 	c.img.Links[linkID] = &meta.Link{ID: linkID, RemoteClusterID: "kafka"}
 	c.keeper = &Keeper{Broker: &local.Broker{Metadata: c, Logger: slog.New(slog.DiscardHandler)}, Link: linkID, Resumed: func() {},
-		Require: func(context.Context) error { return nil }, Answers: func(context.Context) bool { return c.answers }}
+		Answers: func(context.Context) bool { return c.answers }}
 	for _, name := range []string{"a", "b"} {
 		c.create(name)
 		c.set(name, mirror.Active)
@@ -168,7 +168,7 @@ func TestANewLinkTakesOverTheOutageOfADeletedOne(t *testing.T) {
 	c.stop("a", false)
 	c.change(meta.PutPush(&meta.Push{Link: linkID, Topic: id, Failback: true, Attempt: 7, Login: "gone"}),
 		meta.PutFence(&meta.Fence{Link: linkID, Topic: id, Name: "a"}))
-	c.change(Retire(c.img, c.img.Links[linkID], id, true)...)
+	c.change(Retire(c.img, c.img.Links[linkID], id)...)
 	next, topic := &meta.Link{ID: kafka.TopicID{'n'}, RemoteClusterID: "kafka"}, c.img.Topics[id]
 	c.img.Links, topic.Origin = map[kafka.TopicID]*meta.Link{next.ID: next}, &meta.Origin{Cluster: "kafka", StoppedMs: c.nowMs}
 	c.keeper.Link = next.ID
@@ -200,7 +200,7 @@ func TestAPatternLeavesMigratedTopicsAlone(t *testing.T) {
 	for _, name := range []string{"a", "b"} {
 		c.stop(name, name == "a")
 		c.waits(name == "b", "after the stop")
-		c.change(Retire(c.img, link, idOf(name), true)...)
+		c.change(Retire(c.img, link, idOf(name))...)
 		c.img.Topics[idOf(name)].Origin = &meta.Origin{Cluster: "kafka", StoppedMs: c.nowMs}
 	}
 	if got := Awaited(c.img, link); !got[idOf("a")] || !got[idOf("b")] {

@@ -51,16 +51,9 @@ func (k *Keeper) prepare(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, recordMax)
 	defer cancel()
 	k.prepared = k.copyAccess(img)
-	if len(k.prepared.keys) > 0 && k.requirePages(ctx) == nil {
+	if len(k.prepared.keys) > 0 {
 		_ = k.writePages(ctx, k.prepared) // the stop writes what is missing
 	}
-}
-
-func (k *Keeper) requirePages(ctx context.Context) error {
-	if k.Broker.Require == nil {
-		return nil
-	}
-	return k.Broker.Require(ctx, meta.PagedOutages)
 }
 
 func (k *Keeper) writePages(ctx context.Context, c accessCopy) error {

@@ -90,9 +90,6 @@ func (k *Keeper) forgottenGroups(ctx context.Context, s *snapshot) map[string][]
 	if rec := s.img.Switchovers[k.Link]; rec == nil || !rec.Planned || !stored.StepOf(s.img, k.Link).Open() || stored.HasLoss(s.img, k.Link) {
 		return nil
 	}
-	if k.Broker.Require != nil && k.Broker.Require(ctx, meta.NamesForgottenGroups) != nil {
-		return nil
-	}
 	found := map[string][]string{}
 	for topic, groups := range s.groups {
 		found[topic] = slices.DeleteFunc(slices.Sorted(maps.Keys(groups)), func(name string) bool { return !k.Forgotten(name) })
@@ -116,17 +113,11 @@ func (k *Keeper) groupsGoneBack(ctx context.Context, s *snapshot) map[string][]s
 			s.sizes[gap.Topic] += len(gap.Group)
 		}
 	}
-	if len(found) == 0 || k.Broker.Require != nil && k.Broker.Require(ctx, meta.NamesGroupsGoneBack) != nil {
-		return nil
-	}
 	for _, groups := range found {
 		slices.Sort(groups)
 	}
 	return found
 }
-
-// hasOldBrokers reports whether a feature was refused. Other errors pass.
-func hasOldBrokers(err error) bool { return kafka.CodeOf(err) == kafka.InvalidRequest }
 
 // write stores snapshots for at most recordMax. The next call continues there. The caller holds mu.
 func (k *Keeper) write(ctx context.Context) error {
@@ -135,12 +126,6 @@ func (k *Keeper) write(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, recordMax)
 	defer cancel()
-	if err := k.Require(ctx); err != nil {
-		if hasOldBrokers(err) {
-			k.unwritten = nil
-		}
-		return err
-	}
 	for len(k.unwritten) > 0 {
 		s := k.unwritten[0]
 		img := k.Broker.Metadata.Image()
@@ -173,17 +158,6 @@ func (s *snapshot) lacks(img *meta.Image, m stored.Mirror) bool {
 }
 
 func (k *Keeper) writeOutage(ctx context.Context, s *snapshot) error {
-	if len(s.keys) > 0 {
-		switch err := k.requirePages(ctx); {
-		case hasOldBrokers(err):
-			s.keys = nil
-			if len(s.access.ACLs)+len(s.access.Quotas)+len(s.access.Users) > UnpagedMax {
-				s.access = nil
-			}
-		case err != nil:
-			return err
-		}
-	}
 	if err := k.writePages(ctx, s.accessCopy); err != nil {
 		return err
 	}

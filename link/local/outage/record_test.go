@@ -110,18 +110,6 @@ func TestALateRecordSkipsATopicThatHasReturned(t *testing.T) {
 	}
 }
 
-func TestOlderBrokersGetNoPages(t *testing.T) {
-	for _, acls := range []int{UnpagedMax, UnpagedMax + 1} {
-		c := withACLs(t, acls)
-		c.keeper.Broker.Require = func(context.Context, meta.Feature) error { return kafka.Errorf(kafka.InvalidRequest, "Upgrade it.") }
-		c.stop("a", false)
-		recorded := AccessAtStop(c.img, linkID) != nil
-		if len(c.img.AccessPages) > 0 || recorded != (acls == UnpagedMax) || stored.AtStop(c.img, c.img.Mirrors[idOf("a")]) == nil {
-			t.Errorf("%d ACLs have %d pages, recorded: %v", acls, len(c.img.AccessPages), recorded)
-		}
-	}
-}
-
 func TestTopicsWithTooManyOffsetsAreNamed(t *testing.T) {
 	var positions []group.Position
 	for topic, groups := range map[string]int{"fits": 200, "crowded": 210} {

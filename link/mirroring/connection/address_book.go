@@ -113,11 +113,6 @@ func (b *AddressBook) store(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, checkLeast)
 	defer cancel()
-	if b.Broker.Require != nil {
-		if err := b.Broker.Require(ctx, meta.RemembersBrokers); err != nil {
-			return err
-		}
-	}
 	return b.Broker.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) { return b.changes(img, heard), nil })
 }
 

@@ -7,8 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/local/leaders"
@@ -136,10 +134,7 @@ type Comparison struct {
 // compareMax limits the wait for a source broker. The topics of the others still get their results.
 const compareMax = 15 * time.Second
 
-// comparesAtOnce is how many topics a broker of an earlier version is asked about at the same time.
-const comparesAtOnce = 8
-
-// Brokers before feature level 4 have only the first query, and answer it only for one topic.
+// The first query is for one topic, and the second for many.
 var (
 	compareQuery    = leaders.Query[*Partitions, leaders.None, Comparison]{Name: "fetching.compare", Here: compareHere}
 	compareAllQuery = leaders.Query[*Partitions, leaders.None, Comparison]{Name: "fetching.compare-all", Here: compareHere}
@@ -221,33 +216,16 @@ func (f *Partitions) Compare(ctx context.Context, m stored.Mirror) Comparison {
 
 // CompareAll is Compare for many topics, with the round trips of one.
 func (f *Partitions) CompareAll(ctx context.Context, mirrors []stored.Mirror) map[kafka.TopicID]Comparison {
-	asking, cancel := context.WithTimeout(ctx, 2*compareMax)
+	ctx, cancel := context.WithTimeout(ctx, 2*compareMax)
 	defer cancel()
-	all, err := compareAllQuery.Ask(asking, f, leaders.Of(mirrors...), leaders.None{})
-	// A broker that does not know the query looks like one that has failed.
-	unanswered := kafka.CodeOf(err) == kafka.LeaderNotAvailable || asking.Err() != nil
-	list := make([]Comparison, len(mirrors))
-	var singly errgroup.Group
-	singly.SetLimit(comparesAtOnce)
-	for i, m := range mirrors {
-		switch {
-		case err == nil || all.Complete(m.Topic):
-			list[i] = joinComparisons(m, all)
-		case unanswered:
-			list[i].Text = err.Error()
-		default:
-			singly.Go(func() error {
-				ctx, cancel := context.WithTimeout(ctx, compareMax)
-				defer cancel()
-				list[i] = f.Compare(ctx, m)
-				return nil
-			})
-		}
-	}
-	_ = singly.Wait() // each comparison has its own error
+	all, err := compareAllQuery.Ask(ctx, f, leaders.Of(mirrors...), leaders.None{})
 	found := make(map[kafka.TopicID]Comparison, len(mirrors))
-	for i, m := range mirrors {
-		found[m.Topic.ID] = list[i]
+	for _, m := range mirrors {
+		if err == nil || all.Complete(m.Topic) {
+			found[m.Topic.ID] = joinComparisons(m, all)
+		} else {
+			found[m.Topic.ID] = Comparison{Text: err.Error()}
+		}
 	}
 	return found
 }

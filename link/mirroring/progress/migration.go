@@ -12,7 +12,7 @@ import (
 	"github.com/hawserio/hawser/link/state/stored"
 )
 
-// What the leaders know about a migration. A broker of an earlier version does not answer these queries, which then show nothing.
+// What the leaders know about a migration.
 
 // refusedFor is how long a refused write counts.
 const refusedFor = time.Minute

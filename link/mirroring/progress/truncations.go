@@ -175,9 +175,6 @@ func (t *truncations) noteDone(topic kafka.TopicID, partition int32, number int6
 
 // storeLowered keeps a restart from sending back the groups that have read on since. A failure only allows that.
 func (f *Partitions) storeLowered(ctx context.Context, done map[kafka.TopicID]map[int32]int64) {
-	if len(done) == 0 || f.broker.Require != nil && f.broker.Require(ctx, meta.LoweredOffsets) != nil {
-		return
-	}
 	for topics := range slices.Chunk(slices.Collect(maps.Keys(done)), stored.BatchMax) {
 		err := f.broker.Metadata.Update(ctx, func(img *meta.Image) (changes []meta.Change, _ error) {
 			for _, topic := range topics {

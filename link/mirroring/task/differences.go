@@ -289,9 +289,6 @@ func (c *comparison) dropGone(ctx context.Context, may func(context.Context) boo
 	if len(promoteplan.Differ(c.SwitchFacts).Gone) == 0 || !may(ctx) {
 		return nil
 	}
-	if c.broker.Require != nil && c.broker.Require(ctx, meta.HeldRecords) != nil {
-		return nil //nolint:nilerr // an older coordinator would not know the request
-	}
 	if c.Uses, err = leaders.Uses(ctx, c.broker, nil); err != nil {
 		return err
 	}

@@ -11,7 +11,6 @@ import (
 	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/loss"
 	"github.com/hawserio/hawser/link/state/stored"
-	"github.com/hawserio/hawser/meta"
 )
 
 // Guard keeps the tasks from copying the damage of a source. guard.Guard implements it.
@@ -79,11 +78,6 @@ func (t *Tasks) reviewACLs(ctx context.Context, facts aclplan.ACLFacts, changes 
 	})
 	t.guard.NoteHeld(held)
 	return changes, nil
-}
-
-// keepsRemoved reports whether the link keeps the ACLs that these changes remove. A revocation does not wait for the end of an upgrade.
-func (t *Tasks) keepsRemoved(ctx context.Context, changes []aclplan.ACLChange) bool {
-	return aclplan.Removes(changes) && t.protecting() && (t.broker.Require == nil || t.broker.Require(ctx, meta.LastCopies) == nil)
 }
 
 // reviewQuotas drops the changes of quota sync while the source may have lost its quotas.

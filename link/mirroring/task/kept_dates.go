@@ -83,7 +83,7 @@ func withDates(list, edits []meta.DatedCommit) []meta.DatedCommit {
 }
 
 func (t *Tasks) storeDates(ctx context.Context, edits dateEdits) {
-	storeJudgements(ctx, t, meta.DatedCommits, edits, func(rec *meta.Mirror, edits []meta.DatedCommit) (changed bool) {
+	storeJudgements(ctx, t, edits, func(rec *meta.Mirror, edits []meta.DatedCommit) (changed bool) {
 		before := rec.DatedCommits
 		rec.DatedCommits = withDates(before, edits)
 		return !slices.Equal(rec.DatedCommits, before)
@@ -92,15 +92,12 @@ func (t *Tasks) storeDates(ctx context.Context, edits dateEdits) {
 
 // storeJudgements applies the edits of each topic to a copy of its mirror record. It does not stop the sync if it fails, because the groups must
 // get their offsets all the same. The next sync tries again.
-func storeJudgements[E any](ctx context.Context, t *Tasks, f meta.Feature, edits map[kafka.TopicID]E, apply func(*meta.Mirror, E) (changed bool)) {
+func storeJudgements[E any](ctx context.Context, t *Tasks, edits map[kafka.TopicID]E, apply func(*meta.Mirror, E) (changed bool)) {
 	if len(edits) == 0 {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, storeDatesMax)
 	defer cancel()
-	if t.broker.Require != nil && t.broker.Require(ctx, f) != nil {
-		return
-	}
 	for topics := range slices.Chunk(slices.Collect(maps.Keys(edits)), stored.BatchMax) {
 		err := t.broker.Metadata.Update(ctx, func(img *meta.Image) (changes []meta.Change, _ error) {
 			for _, topic := range topics {

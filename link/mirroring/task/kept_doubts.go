@@ -68,7 +68,7 @@ func withDoubts(list []string, edits map[string]bool) []string {
 }
 
 func (t *Tasks) storeDoubts(ctx context.Context, edits doubtEdits) {
-	storeJudgements(ctx, t, meta.DoubtfulGroups, edits, func(rec *meta.Mirror, edits map[string]bool) (changed bool) {
+	storeJudgements(ctx, t, edits, func(rec *meta.Mirror, edits map[string]bool) (changed bool) {
 		before := rec.DoubtfulGroups
 		rec.DoubtfulGroups = withDoubts(before, edits)
 		return !slices.Equal(rec.DoubtfulGroups, before)

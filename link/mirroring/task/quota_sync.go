@@ -124,11 +124,6 @@ func (t *Tasks) mayChange(img *meta.Image, q *meta.Quota) bool {
 }
 
 func (t *Tasks) changeQuotas(ctx context.Context, changes aclplan.Quotas) error {
-	if require := t.broker.Require; require != nil && len(changes) > 0 {
-		if err := require(ctx, meta.SyncedQuotas); err != nil {
-			return err
-		}
-	}
 	for some := range slices.Chunk(changes.Entities(), stored.BatchMax-1) {
 		var entries []event.AuditEntry
 		err := t.broker.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {

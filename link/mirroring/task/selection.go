@@ -85,14 +85,6 @@ func (t *Tasks) noteListed(ctx context.Context, topics []topicplan.SourceTopic) 
 	if !due(t.broker.Metadata.Image()) {
 		return nil
 	}
-	if t.broker.Require != nil {
-		switch err := t.broker.Require(ctx, meta.Moves); {
-		case kafka.CodeOf(err) == kafka.InvalidRequest: // until the upgrade ends, all topics start at the end
-			return nil
-		case err != nil:
-			return err
-		}
-	}
 	return t.broker.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
 		if !due(img) {
 			return nil, nil

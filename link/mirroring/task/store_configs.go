@@ -87,7 +87,7 @@ func (l thisCluster) SetConfigs(ctx context.Context, changes []ConfigChange) err
 			waited.Configs, outdated.Configs = maps.Clone(s.Configs), maps.Clone(s.Configs)
 			maps.DeleteFunc(waited.Configs, func(name, value string) bool { return set[name] != value })
 			maps.DeleteFunc(outdated.Configs, func(name, value string) bool { return set[name] != "" && set[name] != value })
-			c, m.Rec.Spared = c.WithSpared(&waited, l.valuesOf(c.Set)), &outdated // the upgrade must not change the time of a change
+			c, m.Rec.Spared = c.WithSpared(&waited, l.valuesOf(c.Set)), &outdated // a change that has waited keeps its time
 		}
 		l.setConfigs(img, m, c.Change(set, l.valuesOf(c.Set), nowMs))
 	})
@@ -163,7 +163,7 @@ func (t *Tasks) settle(img *meta.Image, m stored.Mirror) {
 	if asOfMs := stored.AsOfMs(m.Rec); asOfMs != 0 {
 		c = c.AsOf(asOfMs)
 	}
-	keepsByConfigs := !img.Links[t.id].HoldsRecords && m.Rec.Spared != nil // below feature level 6, nothing else protects the last copy
+	keepsByConfigs := !img.Links[t.id].HoldsRecords && m.Rec.Spared != nil // nothing else protects the last copy yet
 	if len(c.Replaced) > 0 && (stored.Recovers(img, m.Rec) || keepsByConfigs) {
 		c = c.Recovered()
 	}

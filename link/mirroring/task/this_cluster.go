@@ -67,7 +67,7 @@ func (l thisCluster) mayAdopt(img *meta.Image, a *meta.ACL) bool {
 }
 
 func (l thisCluster) ChangeACLs(ctx context.Context, changes []aclplan.ACLChange) error {
-	keeps, atOnce := l.keepsRemoved(ctx, changes), stored.BatchMax-1
+	keeps, atOnce := aclplan.Removes(changes) && l.protecting(), stored.BatchMax-1
 	if keeps || len(l.broker.Metadata.Image().RemovedACLs) > 0 {
 		atOnce /= 2 // two operations each
 	}

@@ -14,7 +14,7 @@ import (
 )
 
 // WaitingConfig is a config of a source topic that deletes more than the mirror topic's, and so waits for the recovery window. That
-// happens only until all brokers can hold records instead (meta.Link.HoldsRecords).
+// happens only until the link holds records instead (meta.Link.HoldsRecords).
 type WaitingConfig struct {
 	Name, Value string
 	Since       time.Time

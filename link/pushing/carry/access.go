@@ -217,7 +217,7 @@ func (c Access) Follow(ctx context.Context, found AccessChanges) error {
 				}
 			}
 			changed := outage.ChangedUsers(img, c.ID)
-			// The link follows only users with this time. If one has it, the cluster has the feature level for it.
+			// The link follows only users with this time.
 			followed := slices.ContainsFunc(slices.Collect(maps.Values(img.Scrams)), func(s *meta.Scram) bool { return s.ImportedMs != 0 })
 			for key, s := range img.Scrams {
 				if next := *s; s.Origin == "" && slices.Contains(changed, key.User) {

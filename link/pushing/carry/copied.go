@@ -6,7 +6,6 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/outage"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/state/pushplan"
@@ -19,28 +18,6 @@ import (
 // copiedMax limits the offsets in one record. Further groups only go forward on the target.
 const copiedMax = 10_000
 
-// memory is how much all brokers of this cluster can store.
-type memory int
-
-const (
-	noMemory     memory = iota // each sync overwrites the target's offsets, which can only repeat records
-	copiesOnly                 // feature level 7: a group has moved while its position differs from the last copy
-	wholeHistory               // all of offsetplan.CopiedOffset
-)
-
-func (r Groups) memory(ctx context.Context) (memory, error) {
-	if r.Broker.Require == nil {
-		return wholeHistory, nil
-	}
-	if err := r.Broker.Require(ctx, meta.LongMoves); kafka.CodeOf(err) != kafka.InvalidRequest {
-		return wholeHistory, err
-	}
-	if err := r.Broker.Require(ctx, meta.Waves); kafka.CodeOf(err) != kafka.InvalidRequest {
-		return copiesOnly, err
-	}
-	return noMemory, nil
-}
-
 // merged returns what is stored now. A job does not get the changes of this file.
 func (v groupView) merged(t *Topic) meta.PushDetails {
 	if rec := v.img.Pushes[t.ID()]; rec != nil {
@@ -50,15 +27,12 @@ func (v groupView) merged(t *Topic) meta.PushDetails {
 }
 
 // copiedTo returns what a record gets. The groups that have moved come first, if there is no room for all.
-func (p *GroupPlan) copiedTo(t *Topic, m memory) (copied map[string][]meta.CopiedOffset, to meta.CopiedTo) {
+func (p *GroupPlan) copiedTo(t *Topic) (copied map[string][]meta.CopiedOffset, to meta.CopiedTo) {
 	copied, room := map[string][]meta.CopiedOffset{}, copiedMax
 	for _, moved := range []bool{true, false} {
 		for _, at := range p.places {
 			c := meta.CopiedOffset(at.CopiedOffset)
-			if m == copiesOnly {
-				c = meta.CopiedOffset{Partition: c.Partition, Offset: at.Progress(), Replaces: c.Replaces, UnansweredMs: c.UnansweredMs}
-			}
-			matters := at.unread || at.Matters(at.sides, at.groupMoved) && (m == wholeHistory || c.Offset != kafka.NoOffset)
+			matters := at.unread || at.Matters(at.sides, at.groupMoved)
 			if at.groupMoved == moved && matters && room > 0 {
 				copied[at.group] = append(copied[at.group], c)
 				room -= 1 + len(c.Own)/4 + len(c.Metadata)/16
@@ -68,13 +42,10 @@ func (p *GroupPlan) copiedTo(t *Topic, m memory) (copied map[string][]meta.Copie
 	if len(copied) == 0 {
 		return nil, to
 	}
-	if m == wholeHistory {
-		to = meta.CopiedTo{ID: t.Target.ID, Translated: t.method() == pushplan.TranslateOffsets}
-	}
-	return copied, to
+	return copied, meta.CopiedTo{ID: t.Target.ID, Translated: t.method() == pushplan.TranslateOffsets}
 }
 
-func (r Groups) storeCopied(ctx context.Context, topics []*Topic, plans map[*Topic]*GroupPlan, m memory) error {
+func (r Groups) storeCopied(ctx context.Context, topics []*Topic, plans map[*Topic]*GroupPlan) error {
 	built := map[*meta.Push]*meta.Push{} // by the stored record, because each is needed three times
 	next := func(img *meta.Image, t *Topic) *meta.Push {
 		now := img.Pushes[t.ID()]
@@ -85,7 +56,7 @@ func (r Groups) storeCopied(ctx context.Context, topics []*Topic, plans map[*Top
 			return new(*rec)
 		}
 		rec := *now
-		rec.ChangeMerge(func(merge *meta.PushDetails) { merge.Copied, merge.CopiedTo = plans[t].copiedTo(t, m) })
+		rec.ChangeMerge(func(merge *meta.PushDetails) { merge.Copied, merge.CopiedTo = plans[t].copiedTo(t) })
 		if reflect.DeepEqual(rec.Merge, now.Merge) {
 			return nil
 		}
@@ -93,7 +64,7 @@ func (r Groups) storeCopied(ctx context.Context, topics []*Topic, plans map[*Top
 		return &rec
 	}
 	img := r.Broker.Metadata.Image()
-	changed := slices.DeleteFunc(slices.Clone(topics), func(t *Topic) bool { return m == noMemory || len(plans[t].places) == 0 || next(img, t) == nil })
+	changed := slices.DeleteFunc(slices.Clone(topics), func(t *Topic) bool { return len(plans[t].places) == 0 || next(img, t) == nil })
 	for len(changed) > 0 {
 		some := changed[:outage.Fitting(changed, stored.BatchMax, func(t *Topic) any { return next(img, t) })]
 		err := r.Broker.Metadata.Update(ctx, func(img *meta.Image) (changes []meta.Change, _ error) {
@@ -113,7 +84,4 @@ func (r Groups) storeCopied(ctx context.Context, topics []*Topic, plans map[*Top
 }
 
 // GivesBack reports whether groups get their positions again in a new copy of a topic (rule G9).
-func (r Groups) GivesBack(ctx context.Context) bool {
-	m, err := r.memory(ctx)
-	return err == nil && m == wholeHistory && r.Settings().Push.Offsets.Wanted()
-}
+func (r Groups) GivesBack() bool { return r.Settings().Push.Offsets.Wanted() }

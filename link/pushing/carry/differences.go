@@ -144,7 +144,7 @@ func (r Groups) Late(ctx context.Context, target source.Target, topics []*Topic,
 		found.SinceMove, found.Late = p.SawAll(), append(found.Late, d.view.late(t, p)...)
 		all[t.Local.Name] = found
 	}
-	return all, r.storeCopied(ctx, d.topics, d.plans, d.memory)
+	return all, r.storeCopied(ctx, d.topics, d.plans)
 }
 
 func (v groupView) late(t *Topic, p *GroupPlan) (list []offsetplan.GroupOffset) {

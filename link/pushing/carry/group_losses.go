@@ -73,7 +73,7 @@ func (v groupView) wasSetBack(t *Topic, key groupPartition, here, there kafka.Of
 		}
 		hasDates = hasDates || c.Group == key.group
 	}
-	// The list can be full, and an older broker keeps fewer commits or none. The group must then repeat records, rather than skip some.
+	// The list can be full, or may not have been stored. The group must then repeat records, rather than skip some.
 	mayBeUnlisted := !hasDates || len(m.DatedCommits) >= meta.DatedCommitsMax
 	wentBack := slices.Contains(stored.GoneBack(v.img, m), v.set.Offsets.GroupPrefix+key.group)
 	return mayBeUnlisted && wentBack && v.sure(t, key.partition, position.Commit{Offset: there, Epoch: epoch, Synced: here}) == here

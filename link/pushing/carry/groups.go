@@ -76,7 +76,6 @@ type decision struct {
 	view   groupView
 	topics []*Topic // that the target still has
 	plans  map[*Topic]*GroupPlan
-	memory memory
 }
 
 // prepare reads the groups, and gives their positions the offsets of the target.
@@ -93,16 +92,13 @@ func (r Groups) prepare(ctx context.Context, target source.Target, topics []*Top
 			return d, err
 		}
 	}
-	if slices.ContainsFunc(d.topics, func(t *Topic) bool { return len(d.plans[t].places) > 0 }) {
-		d.memory, err = r.memory(ctx)
-	}
-	return d, err
+	return d, nil
 }
 
 // decide is prepare without the positions that stay.
 func (r Groups) decide(ctx context.Context, target source.Target, topics []*Topic) (decision, error) {
 	d, err := r.prepare(ctx, target, topics)
-	if err == nil && d.memory != noMemory {
+	if err == nil {
 		d.view.spareMoved(r.ID, d.plans)
 	}
 	return d, err
@@ -177,7 +173,7 @@ func (r Groups) Sync(ctx context.Context, target source.Target, topics []*Topic)
 		return nil, err
 	}
 	answered, unanswered := noteSent(plans, r.Broker.Now()), target.Unanswered()
-	if err := r.storeCopied(ctx, topics, plans, d.memory); err != nil {
+	if err := r.storeCopied(ctx, topics, plans); err != nil {
 		return nil, err
 	}
 	// While a push copies, one group that fails must not keep the others from being synced.
@@ -188,7 +184,7 @@ func (r Groups) Sync(ctx context.Context, target source.Target, topics []*Topic)
 	for _, p := range plans {
 		p.noteAnswers()
 	}
-	return byID, cmp.Or(err, r.storeCopied(ctx, topics, plans, d.memory))
+	return byID, cmp.Or(err, r.storeCopied(ctx, topics, plans))
 }
 
 // commitAll adds the groups that were left out to the plans. Only a failback that has written records insists on all of them.

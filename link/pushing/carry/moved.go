@@ -232,5 +232,5 @@ func (r Groups) Watch(ctx context.Context, target source.Target, topics []*Topic
 	if err != nil {
 		return nil, err
 	}
-	return d.plans, r.storeCopied(ctx, d.topics, d.plans, d.memory)
+	return d.plans, r.storeCopied(ctx, d.topics, d.plans)
 }

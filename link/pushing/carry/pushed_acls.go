@@ -162,16 +162,14 @@ func (c Access) Released(completed []string) []aclplan.ACL {
 	})
 }
 
-// StoreShared remembers the ALLOWs that both clusters of a move have, and returns those that only the target has kept. Beside an older broker,
-// it does nothing.
+// StoreShared remembers the ALLOWs that both clusters of a move have, and returns those that only the target has kept.
 func (c Access) StoreShared(ctx context.Context, copies access.Copies) (revoked []aclplan.ACL, _ error) {
 	link := c.Broker.Metadata.Image().Links[c.ID]
 	if link == nil {
 		return nil, nil
 	}
 	shared, revoked := copies.Shared(stored.PlanACLs(link.SharedACLs))
-	isStored := slices.Equal(link.SharedACLs, stored.MetaACLs(shared))
-	if mayStore := !isStored && (c.Broker.Require == nil || c.Broker.Require(ctx, meta.LongMoves) == nil); !mayStore {
+	if slices.Equal(link.SharedACLs, stored.MetaACLs(shared)) {
 		return revoked, nil
 	}
 	return revoked, c.Broker.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {

@@ -48,11 +48,6 @@ func StoreRevocations(ctx context.Context, b *local.Broker, move kafka.TopicID, 
 	if len(more)+len(settled) == 0 {
 		return nil
 	}
-	if b.Require != nil {
-		if err := b.Require(ctx, meta.Revocations); err != nil {
-			return err
-		}
-	}
 	return b.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
 		if img.Links[move] == nil {
 			return nil, nil

@@ -18,9 +18,6 @@ import (
 
 // Which positions a push copies: those of this cluster, but in a move those of the source itself.
 
-// ErrOldCoordinator is what Link.Heard returns if a broker of feature level 7 coordinates the migration.
-var ErrOldCoordinator = errors.New("the coordinator of the link does not keep the commits of its source")
-
 // readSources fills in own, ownShares, sources and logs.
 func (r Groups) readSources(ctx context.Context, v *groupView, topics []*Topic) (err error) {
 	known, local := r.hear(ctx, topics)
@@ -71,9 +68,8 @@ func (r Groups) hear(ctx context.Context, topics []*Topic) (known map[*Topic][]o
 		}
 	}
 	var heard map[kafka.TopicID][]offsetplan.GroupPosition
-	var err error
 	if len(asked) > 0 {
-		heard, err = r.Heard(ctx, asked)
+		heard, _ = r.Heard(ctx, asked) // the next sync asks again
 	}
 	known = map[*Topic][]offsetplan.GroupPosition{}
 	for _, t := range topics {
@@ -82,7 +78,7 @@ func (r Groups) hear(ctx context.Context, topics []*Topic) (known map[*Topic][]o
 			known[t] = t.given
 		case is:
 			known[t] = list
-		case !t.getsNewest(), t.stage() != pushplan.Copying, errors.Is(err, ErrOldCoordinator):
+		case !t.getsNewest(), t.stage() != pushplan.Copying:
 			local = append(local, t)
 		}
 	}

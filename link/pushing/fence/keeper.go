@@ -210,11 +210,10 @@ func (k *Keeper) reach(ctx context.Context, pushes []*meta.Push, withPatterns bo
 }
 
 // Begin is called once, before the first step.
-func (k *Keeper) Begin(ctx context.Context) {
+func (k *Keeper) Begin() {
 	l := k.view()
 	k.begunAt = k.Broker.Now()
-	unrecorded := len(l.Want(nil)) > 0 && !k.hasFeature(ctx, meta.UnansweredChanges)
-	k.doubt(func(d *footprint.Doubts) { d.Restart(l, k.begunAt, unrecorded) })
+	k.doubt(func(d *footprint.Doubts) { d.Restart(l, k.begunAt) })
 	k.begun.Store(true)
 	if link := l.Image.Links[k.Link]; link != nil && link.Unanswered != nil { // the credentials of their command may be gone
 		k.addDoubter(logins.Choose(k.Broker, k.Link, nil))

@@ -141,11 +141,6 @@ func (k *Keeper) release(ctx context.Context, e footprint.Effect) error {
 	if !e.Whole && len(e.Topics) == 0 {
 		return nil
 	}
-	if k.Broker.Require != nil {
-		if err := k.Broker.Require(ctx, meta.LinkFences); err != nil {
-			return k.showLifted(ctx, k.fencesOf(e), err)
-		}
-	}
 	if err := k.storeReleased(ctx, e.Topics, true); err != nil {
 		return err
 	}
@@ -183,7 +178,7 @@ func (k *Keeper) see(ctx context.Context, acls []aclplan.ACL, overrules bool) er
 	return k.storeSeen(ctx)
 }
 
-// storeSeen leaves the IDs in memory while a broker is too old. After a restart, their times then keep them from releasing a later failover.
+// storeSeen stores the IDs of the releases that were seen, so that they release no later failover.
 func (k *Keeper) storeSeen(ctx context.Context) error {
 	k.mu.Lock()
 	ids := slices.Collect(maps.Keys(k.marks.seen))
@@ -202,7 +197,7 @@ func (k *Keeper) storeSeen(ctx context.Context) error {
 		return []meta.Change{meta.PutLink(&next)}, nil
 	}
 	due, _ := changes(k.Broker.Metadata.Image())
-	if due == nil || !k.hasFeature(ctx, meta.SeenReleases) {
+	if due == nil {
 		return nil
 	}
 	if err := k.Broker.Metadata.Update(ctx, changes); err != nil {

@@ -1,7 +1,6 @@
 package fence
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -41,21 +40,7 @@ func (p *pass) withoutReleased(ctx context.Context, list []*meta.Fence) (rest []
 	if _, err := p.Send(ctx, p.Target, p.login, footprint.Change{Delete: stale}); err != nil || len(stopped) == 0 {
 		return rest, err
 	}
-	if p.Broker.Require != nil {
-		if err := p.Broker.Require(ctx, meta.LinkFences); err != nil {
-			return nil, p.showLifted(ctx, stopped, err)
-		}
-	}
 	return rest, p.storeReleased(ctx, p.topicsOf(stopped), true)
-}
-
-// showLifted is for a release that cannot be stored, as beside an old broker. The status must not call that source fenced.
-func (k *Keeper) showLifted(ctx context.Context, list []*meta.Fence, why error) error {
-	_, err := k.changeFences(ctx, list, func(_ *meta.Image, f *meta.Fence) bool {
-		f.State = string(aclplan.FencePending)
-		return true
-	})
-	return cmp.Or(err, errcode.Local(fmt.Errorf("the source was released, but this cluster accepts writes too: %w", why)))
 }
 
 func (k *Keeper) topicsOf(list []*meta.Fence) (ids []kafka.TopicID) {

@@ -123,15 +123,8 @@ func (k *Keeper) doubt(use func(*footprint.Doubts)) {
 	use(&k.doubts)
 }
 
-func (k *Keeper) hasFeature(ctx context.Context, f meta.Feature) bool {
-	return k.Broker.Require == nil || k.Broker.Require(ctx, f) == nil
-}
-
-// storeDoubts makes the record of the link have the doubts, and the requests that are on their way. Beside an older broker, it does nothing.
+// storeDoubts makes the record of the link have the doubts, and the requests that are on their way.
 func (k *Keeper) storeDoubts(ctx context.Context) error {
-	var hasUndos bool
-	k.doubt(func(d *footprint.Doubts) { hasUndos = len(d.UndoRecords()) > 0 })
-	storesUndos := hasUndos && k.hasFeature(ctx, meta.UnansweredUndos)
 	changed := func(img *meta.Image) *meta.Link {
 		var rec *meta.LateChanges
 		k.doubt(func(d *footprint.Doubts) {
@@ -139,11 +132,7 @@ func (k *Keeper) storeDoubts(ctx context.Context) error {
 			for f := range k.flights {
 				f.note(all, 2, f.at) // a client repeats a request by itself
 			}
-			var undos []meta.UnansweredUndo
-			if storesUndos { // without those on their way, because a restart doubts the present undo anyway
-				undos = d.UndoRecords()
-			}
-			rec = all.Record(undos)
+			rec = all.Record(d.UndoRecords()) // without the undos on their way, because a restart doubts the present undo anyway
 		})
 		if img.Links[k.Link] == nil || !k.begun.Load() || reflect.DeepEqual(img.Links[k.Link].Unanswered, rec) {
 			return nil
@@ -152,7 +141,7 @@ func (k *Keeper) storeDoubts(ctx context.Context) error {
 		next.Unanswered = rec
 		return &next
 	}
-	if changed(k.Broker.Metadata.Image()) == nil || !k.hasFeature(ctx, meta.UnansweredChanges) {
+	if changed(k.Broker.Metadata.Image()) == nil {
 		return nil
 	}
 	return k.Broker.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {

@@ -71,20 +71,15 @@ func (k *Keeper) NewUndo() string { return UndoName(k.Broker.NewID()) }
 // UndoName makes such a name of a random ID.
 func UndoName(id kafka.TopicID) string { return fmt.Sprintf("%s%x", topicplan.UndoPrefix, id[:8]) }
 
-// storeWhole gives the link its fence. Beside older brokers, or without the ACLs of the source, only its topics have theirs.
-func (p *pass) storeWhole(ctx context.Context) (err error) {
+// storeWhole gives the link its fence. Without the ACLs of the source, only its topics have theirs.
+func (p *pass) storeWhole(ctx context.Context) error {
 	p.cover.madeFor = ""
 	l := p.view()
 	own := stored.LinkFence(l.Image, p.Link)
 	if own == nil {
 		own = &meta.Fence{}
-		if p.Broker.Require != nil {
-			err = p.Broker.Require(ctx, meta.LinkFences)
-		}
-		if p.seen.Refusal != nil || kafka.CodeOf(err) == kafka.InvalidRequest {
+		if p.seen.Refusal != nil {
 			return nil //nolint:nilerr // the fences of its topics work without this one
-		} else if err != nil {
-			return errcode.Local(err)
 		}
 	}
 	name := cmp.Or(own.Undo, p.closing.Inherited)

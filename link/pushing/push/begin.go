@@ -62,7 +62,7 @@ func (e *execution) checkAssessed(ctx context.Context, target source.Target, lis
 		return err
 	}
 	rereadInputs(planned)
-	e.remember(ctx, planned)
+	e.remember(planned)
 	if err := e.chooseStandby(ctx, planned); err != nil {
 		return err
 	}
@@ -72,8 +72,8 @@ func (e *execution) checkAssessed(ctx context.Context, target source.Target, lis
 	for _, c := range planned {
 		reviewFence(c.assessment, c.out)
 		checks.describe(c.assessment, c.out)
-		e.planFirstCopy(ctx, c)
-		c.rec.Merge.WasComplete = stored.HasOpened(c.old) && c.target.Exists && e.knowsWaves(ctx)
+		e.planFirstCopy(c)
+		c.rec.Merge.WasComplete = stored.HasOpened(c.old) && c.target.Exists
 	}
 	e.assessor.warnOfLeftovers(ctx, target, checks, planned)
 	if err := cmp.Or(e.refuseBlind(ctx, planned), e.spareReaders(ctx, target, planned)); err != nil {
@@ -86,7 +86,7 @@ func (e *execution) checkAssessed(ctx context.Context, target source.Target, lis
 		return err
 	}
 	for _, c := range accepted(planned) {
-		e.limitMarkers(ctx, checks, c)
+		e.limitMarkers(checks, c)
 	}
 	for _, c := range accepted(planned) {
 		e.changes[c.out] = e.newRecord(c.assessment, c.out)
@@ -102,7 +102,7 @@ func (e *execution) startReview(ctx context.Context, target source.Target, list 
 		return checks, err
 	}
 	checks.noClients = e.cmd.NoLock && (e.cmd.Whole == nil || e.cmd.Whole.NoClients)
-	checks.move = e.moveTerms(ctx, e.cmd.ValidateOnly)
+	checks.move = e.moveTerms()
 	checks.move.byOperator = !e.cmd.ofMove
 	if e.cmd.ofMove {
 		checks.unlocked = checks.move.unlocked

@@ -88,11 +88,6 @@ func (e *execution) skipComplete(ctx context.Context, target source.Target, list
 	return list, outcomes, nil
 }
 
-// knowsWaves reports whether all brokers understand the records of pushes that open in waves.
-func (e *execution) knowsWaves(ctx context.Context) bool {
-	return e.cmd.ValidateOnly || e.broker.Require == nil || e.broker.Require(ctx, meta.Waves) == nil
-}
-
 // divergedSinceComplete reports whether the target's own records are those of applications that have moved, and no damage of a copy.
 func (a *assessment) divergedSinceComplete() bool {
 	return stored.HasOpened(a.old) && a.target.Exists && a.plan.Obstacle.Code == obstacle.OffsetsDiffer

@@ -116,13 +116,13 @@ func (j *job) cannotClean(t pushplan.Target, hasCleaner bool, nowMs int64) strin
 }
 
 // limitMarkers refuses a new copy of a move whose markers would be out of proportion.
-func (e *execution) limitMarkers(ctx context.Context, v review, c candidate) {
+func (e *execution) limitMarkers(v review, c candidate) {
 	hasBegun := slices.ContainsFunc(c.facts.Parts, func(s pushplan.Survey) bool { return s.Target.End > 0 })
 	if !e.cmd.ofMove || hasBegun || !c.plan.Method.KeepsOffsets() {
 		return
 	}
 	fill := c.rec.Merge.Fill
-	if saves := pushplan.ExcessMarkers(c.facts.Parts, false); fill != nil && saves > 0 && e.knowsLongMoves(ctx) {
+	if saves := pushplan.ExcessMarkers(c.facts.Parts, false); fill != nil && saves > 0 {
 		fill.Saves = saves
 	}
 	why, forLock := v.noFillers(c.assessment)
@@ -174,7 +174,7 @@ func (r *filler) noteMarkers(ctx context.Context, jobs []*job) error {
 		}
 		return false
 	})
-	if len(due) == 0 || !r.knowsLongMoves(ctx) {
+	if len(due) == 0 {
 		return nil
 	}
 	return r.amend(ctx, due, func(_ *job, rec *meta.Push) { rec.ChangeMerge(func(m *meta.PushDetails) { m.Marked = true }) })

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/hawserio/hawser/internal/brief"
@@ -33,13 +32,8 @@ type firstCopy struct {
 	ends     map[int32]kafka.Offset // its last stable offsets after that
 }
 
-// knowsLongMoves reports whether all brokers understand the records of feature level 8.
-func (r *tracker) knowsLongMoves(ctx context.Context) bool {
-	return r.broker.Require == nil || r.broker.Require(ctx, meta.LongMoves) == nil
-}
-
 // planFirstCopy decides whether a new push begins with fillers, and keeps consumers from them.
-func (e *execution) planFirstCopy(ctx context.Context, c candidate) {
+func (e *execution) planFirstCopy(c candidate) {
 	if c.rec.Failback {
 		return
 	}
@@ -53,11 +47,11 @@ func (e *execution) planFirstCopy(ctx context.Context, c candidate) {
 	if mayHaveReaders || m.Continued {
 		fills, m.Fill = false, nil
 	}
-	m.HidesStart = fills && e.knowsWaves(ctx)
+	m.HidesStart = fills
 	if m.HidesStart && !c.rec.NoLock {
 		c.out.Changes = append(c.out.Changes, "Until the copy has caught up, deny READ to others, because the offsets below the log start get empty records.")
 	}
-	if !e.cmd.ValidateOnly && e.knowsLongMoves(ctx) {
+	if !e.cmd.ValidateOnly {
 		m.Readable, m.Missed = !fills, c.missedBefore()
 	}
 }
@@ -166,9 +160,8 @@ func (j *job) hasReachedSource() bool {
 // endFirstCopies lets consumers in, and lets the target of a move remove records. Translated offsets are found by counting records, so those topics
 // keep theirs. It returns the jobs that readers can use.
 func (r *filler) endFirstCopies(ctx context.Context, target source.Target, caughtUp []*job) ([]*job, error) {
-	knows := sync.OnceValue(func() bool { return r.knowsLongMoves(ctx) })
 	due := where(caughtUp, func(j *job) bool {
-		return !j.Failback && j.Merge != nil && (stored.InFirstCopy(j.Push) || stored.FillsStart(j.Push) && knows()) && j.hasReachedSource()
+		return !j.Failback && j.Merge != nil && (stored.InFirstCopy(j.Push) || stored.FillsStart(j.Push)) && j.hasReachedSource()
 	})
 	errs := make([]error, len(due))
 	leaders.AtOnce(r.broker, len(due), replicasAtOnce, func(i int) { errs[i] = r.checkStarts(ctx, target, due[i]) })
@@ -177,11 +170,10 @@ func (r *filler) endFirstCopies(ctx context.Context, target source.Target, caugh
 	for _, j := range done {
 		j.live.syncedAt, j.live.lockedAt = time.Time{}, time.Time{}
 	}
-	readable := len(done) > 0 && knows()
 	err := r.amend(ctx, done, func(j *job, rec *meta.Push) {
 		storeProgress(j, rec)
 		settles := stored.OfMove(rec) && j.method().KeepsOffsets()
-		rec.ChangeMerge(func(m *meta.PushDetails) { m.HidesStart, m.Readable, m.Settled = false, readable, m.Settled || settles })
+		rec.ChangeMerge(func(m *meta.PushDetails) { m.HidesStart, m.Readable, m.Settled = false, true, m.Settled || settles })
 	})
 	return where(caughtUp, func(j *job) bool {
 		return !stored.InFirstCopy(j.Push) && !stored.StillDeniesRead(j.Push) && !slices.Contains(hidden, j)

@@ -32,7 +32,7 @@ func (r *locker) storeConfirmed(ctx context.Context, jobs []*job) error {
 	changed := where(jobs, func(j *job) bool {
 		return stored.OfMove(j.Push) && stored.Running(j.Push) && !slices.Equal(j.Merged().Confirmed, footprint.Closers(j.Push))
 	})
-	if len(changed) == 0 || !r.knowsLongMoves(ctx) {
+	if len(changed) == 0 {
 		return nil
 	}
 	return r.amend(ctx, changed, func(j *job, rec *meta.Push) {

@@ -117,11 +117,6 @@ func (e *execution) examine(ctx context.Context, target source.Target, list []*f
 	if len(list) == 0 || e.cmd.ofMove {
 		return "", nil
 	}
-	if e.broker.Require != nil {
-		if err := e.broker.Require(ctx, meta.LongMoves); err != nil {
-			return "", e.refuseUsed(ctx, target, list, *kafka.MessageOf(err))
-		}
-	}
 	progress = e.match(ctx, list)
 	if progress != "" {
 		return progress, nil

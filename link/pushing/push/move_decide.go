@@ -83,11 +83,6 @@ func (e *execution) leave(ctx context.Context, topic *meta.Topic, old *meta.Push
 	if !s.exists {
 		return nil, fmt.Errorf("The target has no topic '%s'. To copy it again, run %s.", topic.Name, e.command("create", topic.Name))
 	}
-	if e.broker.Require != nil && !e.cmd.ValidateOnly {
-		if err := e.broker.Require(ctx, meta.LongMoves); err != nil {
-			return nil, err
-		}
-	}
 	reached, err := writer.ReachQuery.Await(ctx, e.leader, leaders.Whole(topic), s.pushedEnds)
 	if err != nil {
 		return nil, err

@@ -45,7 +45,7 @@ func (r *shaper) checkDefinition(ctx context.Context, target source.Target, j *j
 		return err
 	}
 	lasting := j.lasting(t)
-	if why := r.moveTerms(ctx, false).refuseDefinition(j.Target.Name, original.Needs(lasting.Configs)); why != "" {
+	if why := r.moveTerms().refuseDefinition(j.Target.Name, original.Needs(lasting.Configs)); why != "" {
 		return definitionError{errcode.New(mirror.InvalidRequest, why)}
 	}
 	var notes []string
@@ -64,7 +64,7 @@ func (r *shaper) checkDefinition(ctx context.Context, target source.Target, j *j
 // handBack forgets the temporary values that are no longer in effect. Otherwise, the owner could not choose an equal one, such as retention.ms=-1.
 // One that is in effect stays for good if the definition needs exactly that, because nothing would show its correction.
 func (r *shaper) handBack(ctx context.Context, target source.Target, j *job, t pushplan.Target, needs map[string]string) error {
-	done, terms := map[string]*string{}, r.moveTerms(ctx, false)
+	done, terms := map[string]*string{}, r.moveTerms()
 	var notes []string
 	for name, value := range footprint.ConfigsOf(j.Push).Restored(t) {
 		need, isNeeded := needs[name]

@@ -58,7 +58,7 @@ func (e *execution) spareMovedGroups(ctx context.Context, img *meta.Image, out *
 		members, err = MembersOf(ctx, target, groups)
 	}
 	running := slices.DeleteFunc(slices.Clone(groups), func(group string) bool { return !members[group].Active })
-	switch givesBack := len(groups) > 0 && stored.MethodOf(next).KeepsOffsets() && e.groups.GivesBack(ctx); {
+	switch givesBack := len(groups) > 0 && stored.MethodOf(next).KeepsOffsets() && e.groups.GivesBack(); {
 	case err != nil:
 		out.refuse(obstacleOf(fmt.Errorf("read the groups of the target: %w", err)))
 	case givesBack && len(running) > 0:

@@ -72,11 +72,6 @@ func (j *job) cannotFit(now, before writer.Progress) bool {
 }
 
 func (r *Runner) endAtCut(ctx context.Context, j *job) error {
-	if r.broker.Require != nil {
-		if err := r.broker.Require(ctx, meta.MoveFailovers); err != nil {
-			return err
-		}
-	}
 	s, err := r.weigh(ctx, j.topic, j.Push)
 	if err != nil || !s.isCopy {
 		return err

@@ -145,11 +145,10 @@ func (r *copier) mayMove(ctx context.Context, j *job) (bool, error) {
 	if problem := j.blocker(img); m.Promoted && problem.Code != "" {
 		return false, errcode.New(mirror.DiffersFromSource, problem.Text)
 	}
-	knows := r.knowsLongMoves(ctx)
 	return true, r.amend(ctx, []*job{j}, func(_ *job, rec *meta.Push) {
 		for _, d := range list {
 			rec.Warnings = withNew(rec.Warnings, []string{"The topic has moved although " + d.text + "."})
-			rec.ChangeMerge(func(m *meta.PushDetails) { m.LacksHistory = d.ofHistory && knows })
+			rec.ChangeMerge(func(m *meta.PushDetails) { m.LacksHistory = d.ofHistory })
 		}
 	})
 }

@@ -194,9 +194,6 @@ func (r *Runner) lookAtNewTopic(ctx context.Context, target source.Target, m sto
 
 // storeSeenEmpty lets the ACLs of a topic that is in use follow the source after a restart too.
 func (r *Runner) storeSeenEmpty(ctx context.Context, topic kafka.TopicID) error {
-	if hasFeature := r.broker.Require == nil || r.broker.Require(ctx, meta.DeclaredTopics) == nil; !hasFeature {
-		return nil
-	}
 	err := r.broker.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
 		if img.Links[r.id] == nil {
 			return nil, nil
@@ -215,9 +212,6 @@ func (r *Runner) storeSeenEmpty(ctx context.Context, topic kafka.TopicID) error 
 
 // handOverNewTopic stores a push that begins after the copy, and has no lock.
 func (r *Runner) handOverNewTopic(ctx context.Context, m stored.Mirror, there pushplan.Target) error {
-	if !r.knowsLongMoves(ctx) {
-		return errcode.New(mirror.InvalidRequest, "The topic becomes writable when all brokers of hawser are upgraded.")
-	}
 	now := r.broker.Now().UnixMilli()
 	rec := &meta.Push{Link: r.id, Topic: m.Topic.ID, Run: r.broker.NewID(), Stage: string(pushplan.HandingOver), StageMs: now, SinceMs: now,
 		Method: string(pushplan.SameOffsets), Finish: true, NoLock: true,

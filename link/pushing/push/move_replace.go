@@ -139,8 +139,7 @@ func tryCopies(ctx context.Context, cluster source.Target, topics map[string]Rep
 		found[name] = t.Old
 		changes[name] = settingAll(j.copyConfigs(t.Old))
 	}
-	terms := MoveTerms{IsUpgraded: func() bool { return true }} // a return needs a later feature level
-	return terms.fitCopies(ctx, cluster.TryConfigs, jobs, found, changes)
+	return fitCopies(ctx, cluster.TryConfigs, jobs, found, changes)
 }
 
 // tryCreations validates each topic under another name, because Kafka does not look at the rest of a request for a topic that exists. A name with

@@ -262,7 +262,7 @@ func (r *Runner) advised(rec *meta.Push, problem mirror.Problem, s stakes) strin
 	if problem.Code == "" || s.known && !s.exists {
 		return problem.Text
 	}
-	parts := []string{strings.TrimSuffix(withoutStoredAdvice(problem.Text), ".") + ".", s.String()}
+	parts := []string{strings.TrimSuffix(problem.Text, ".") + ".", s.String()}
 	switch {
 	case !s.known, !needsNewCopy(rec, problem), stored.AwaitsCommand(rec):
 	case s.foreign.N > 0 && mayBeLeft(rec):

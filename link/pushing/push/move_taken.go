@@ -42,7 +42,7 @@ func (m MoveTerms) findOwners(ctx context.Context, target source.Target, list []
 		case a.hasEarlierCopy() && !stored.HasOpened(a.old): // after that, its configs are those of the target's owner
 			a.rec.Merge.Declared = a.old.Merged().Declared
 		default:
-			a.rec.Merge.Declared = m.IsUpgraded()
+			a.rec.Merge.Declared = true
 		}
 		if a.isNew() && !a.plan.Obstacle.Blocks() {
 			a.facts.KeepsPolicy = false
@@ -133,8 +133,6 @@ func (a *assessment) beginsAsCopy() bool {
 func (m MoveTerms) whyTaken(a *assessment) (none obstacle.Obstacle) {
 	const taken = "The target has a topic with this name already, "
 	switch name := a.topic.Name; {
-	case m.byOperator && a.replacesDefinition():
-		return topicRefused(taken + "with configs of its own. Hawser can keep those when all its brokers are upgraded. Repeat the command then.")
 	case m.byOperator && a.isTranslatedCopy():
 		return topicRefused(taken + "with its records. A translated copy cannot be continued. The status of the link says what else you can do.")
 	case m.byOperator:
@@ -166,8 +164,6 @@ func (m MoveTerms) whyTaken(a *assessment) (none obstacle.Obstacle) {
 	case len(a.hiddenGroups) > 0:
 		return topicRefused(taken + "without records. Hawser may not see whether these groups use it: " + brief.Quoted(a.hiddenGroups) + ". Give its user " +
 			"DESCRIBE on them, and on the topics that they read. If none does, you can also run " + m.create(name) + ".")
-	case !a.rec.Merge.Declared && !a.ofPair():
-		return topicRefused(taken + "without records. Hawser copies into it when all its brokers are upgraded.")
 	}
 	return none
 }
@@ -190,17 +186,4 @@ func (j *job) hasOwnDefinition(t pushplan.Target) bool {
 	return t.Partitions > j.topic.Partitions || slices.ContainsFunc(configplan.Portable(), func(name string) bool {
 		return t.Set[name] != "" && j.Target.Configs[name] == ""
 	})
-}
-
-// replacesDefinition reports whether a push would change configs of the target's owner, because an older broker keeps it from storing Declared.
-func (a *assessment) replacesDefinition() bool {
-	if a.rec.Merge.Declared || a.rec.Merge.Continued || a.hasEarlierCopy() || a.ofPair() {
-		return false
-	}
-	for name := range a.original.Changes(a.target, nil) {
-		if a.target.Set[name] != "" {
-			return true
-		}
-	}
-	return false
 }

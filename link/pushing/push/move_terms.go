@@ -1,7 +1,6 @@
 package push
 
 import (
-	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,22 +10,18 @@ import (
 	"github.com/hawserio/hawser/link/state/moveplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/state/topicplan"
-	"github.com/hawserio/hawser/meta"
 )
 
 // MoveTerms is what the review of a push knows of its move, whose links need not exist yet.
 type MoveTerms struct {
 	Link, TargetLink string
 	Acknowledged     []string
-	// IsUpgraded reports whether all brokers know meta.LongMoves.
-	IsUpgraded func() bool
 
 	byOperator bool // who accepts a topic that is in use
 }
 
-func (r *tracker) moveTerms(ctx context.Context, dryRun bool) MoveTerms {
+func (r *tracker) moveTerms() MoveTerms {
 	terms := MoveTerms{TargetLink: r.name}
-	terms.IsUpgraded = func() bool { return dryRun || r.broker.Require == nil || r.broker.Require(ctx, meta.LongMoves) == nil }
 	if move := stored.MoveOver(r.broker.Metadata.Image(), r.id); move != nil {
 		terms.Link, terms.Acknowledged = move.Name, settings.Acknowledged(move)
 	}

@@ -86,11 +86,11 @@ func (ask configTrials) checking(found map[string]pushplan.Target) configTrials 
 }
 
 // fitCopies replaces the temporary configs of moves by those that the target accepts.
-func (m MoveTerms) fitCopies(ctx context.Context, ask configTrials, jobs []*job, found map[string]pushplan.Target, changes topicChanges) (map[string]error, error) {
+func fitCopies(ctx context.Context, ask configTrials, jobs []*job, found map[string]pushplan.Target, changes topicChanges) (map[string]error, error) {
 	return ask.fitAll(ctx, changes, func(name string, want map[string]*string, try moveplan.ConfigTrial) (map[string]*string, error) {
 		j := jobs[slices.IndexFunc(jobs, func(j *job) bool { return j.Target.Name == name })]
 		terms := moveplan.CopyTerms{There: found[name].Configs, Own: j.ownConfigs(found[name]), Declared: j.Merged().Declared, Settled: j.Merged().Settled}
-		terms.MayExpire = j.mayExpire() && m.IsUpgraded()
+		terms.MayExpire = j.mayExpire()
 		terms.Ahead = j.fillsAhead()
 		return terms.Fit(want, try)
 	})
@@ -157,7 +157,7 @@ func (v review) tryMoves(ctx context.Context, target source.Target, list []candi
 		}
 	}
 	ask := asIfCreated(target, designs)
-	noCopy, errCopy := v.move.fitCopies(ctx, ask, jobs, found, temporary)
+	noCopy, errCopy := fitCopies(ctx, ask, jobs, found, temporary)
 	noCleaning, errCleaning := ask(ctx, cleaning)
 	unknown, errLasting := ask.checking(found).fitAll(ctx, lasting, func(_ string, want map[string]*string, try moveplan.ConfigTrial) (map[string]*string, error) {
 		got, _ := moveplan.FitLasting(want, try)
@@ -253,7 +253,7 @@ func (r *shaper) tryTemporary(ctx context.Context, target source.Target, jobs []
 	if _, err := tryCopyConfigs(ctx, target, changes); err != nil || len(moving) == 0 {
 		return err
 	}
-	if _, err := r.moveTerms(ctx, false).fitCopies(ctx, target.TryConfigs, moving, found, moved); err != nil {
+	if _, err := fitCopies(ctx, target.TryConfigs, moving, found, moved); err != nil {
 		return err
 	}
 	maps.Copy(changes, moved)

@@ -24,8 +24,6 @@ func (r *stager) replace(ctx context.Context, jobs []*job) {
 	if len(jobs) == 0 {
 		return
 	}
-	tooOld := r.requireReplacing(ctx) // an earlier version may have stored the stage
-	jobs = r.filter(ctx, jobs, func(*job) (bool, error) { return true, tooOld })
 	jobs = r.filter(ctx, jobs, func(j *job) (bool, error) { return true, r.saveUnstaged(ctx, j) })
 	img := r.broker.Metadata.Image()
 	var asked writer.RoleAsked
@@ -159,9 +157,6 @@ func (r *stager) storePositions(ctx context.Context, jobs []*job) *kafka.Offset 
 	}
 	ctx, cancel := context.WithTimeout(ctx, storePositionsMax)
 	defer cancel()
-	if r.broker.Require != nil && r.broker.Require(ctx, meta.ReturnedPositions) != nil {
-		return nil
-	}
 	mirrors := make([]stored.Mirror, len(jobs))
 	for i, j := range jobs {
 		mirrors[i] = stored.Mirror{Rec: img.Mirrors[j.Topic], Topic: j.topic}

@@ -157,7 +157,7 @@ func (r *Runner) Run(ctx context.Context) {
 	beside.Go(func() { r.cuts.Run(ctx) })
 	beside.Go(func() { r.watchCharge(ctx) })
 	beside.Go(func() { r.keepLiveUndo(ctx) })
-	r.fences.Begin(ctx)
+	r.fences.Begin()
 	for ctx.Err() == nil {
 		step, cancel := context.WithCancel(ctx)
 		r.mu.Lock()

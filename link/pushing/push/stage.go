@@ -11,7 +11,6 @@ import (
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/local/quarantine"
 	"github.com/hawserio/hawser/link/pushing/writer"
-	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/configplan"
@@ -26,9 +25,6 @@ type stager struct{ *tracker }
 // fetch reads what the source has above the cut into a staging topic. Until that is durable, the topic keeps its own records: the source could be
 // lost again.
 func (r *stager) fetch(ctx context.Context, _ source.Target, jobs []*job) ([]transition, error) {
-	if err := r.requireReplacing(ctx); err != nil {
-		return nil, err
-	}
 	jobs = r.filter(ctx, jobs, func(j *job) (bool, error) { return true, r.dropOldStaging(ctx, j) })
 	if err := r.planStaging(ctx, slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool { return j.Ranges != nil })); err != nil {
 		return nil, err
@@ -36,16 +32,6 @@ func (r *stager) fetch(ctx context.Context, _ source.Target, jobs []*job) ([]tra
 	jobs = where(jobs, func(j *job) bool { return j.Ranges != nil })
 	staging, staged := split(jobs, func(j *job) bool { return j.Staging != "" && !plant.On("replaced-before-staged") })
 	return r.endStaging(ctx, append(staged, r.stageAll(ctx, staging)...)), nil
-}
-
-func (r *stager) requireReplacing(ctx context.Context) error {
-	if r.broker.Require == nil {
-		return nil
-	}
-	if err := r.broker.Require(ctx, meta.Replacements); err != nil {
-		return errcode.Local(err)
-	}
-	return nil
 }
 
 // dropOldStaging begins the staging again if an earlier version has planned it, and has left out records that only this cluster has.

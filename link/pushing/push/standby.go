@@ -10,7 +10,6 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/pushing/writer"
-	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
@@ -73,20 +72,13 @@ func (r *tracker) locking(img *meta.Image) (list []*job) {
 
 func (r *tracker) undoName(img *meta.Image) string { return r.fences.View(img).UndoName() }
 
-// chooseStandby makes new failbacks of the whole link those of a standby, unless the cluster has older brokers.
+// chooseStandby makes new failbacks of the whole link those of a standby.
 func (e *execution) chooseStandby(ctx context.Context, list []candidate) error {
 	if slices.ContainsFunc(list, func(c candidate) bool { return stored.PolicyOf(c.rec).Final }) {
 		return e.joinPair(ctx, list)
 	}
 	if len(list) == 0 || !stored.PolicyOf(list[0].rec).Leads {
 		return nil
-	}
-	if e.broker.Require != nil && !e.cmd.ValidateOnly {
-		if err := e.broker.Require(ctx, meta.Standbys); kafka.CodeOf(err) == kafka.InvalidRequest {
-			return nil
-		} else if err != nil {
-			return errcode.Local(err)
-		}
 	}
 	name := cmp.Or(e.undoName(e.broker.Metadata.Image()), e.fences.NewUndo())
 	for _, c := range list {

@@ -12,7 +12,6 @@ import (
 	"github.com/hawserio/hawser/link/local/quarantine"
 	"github.com/hawserio/hawser/link/pushing/carry"
 	"github.com/hawserio/hawser/link/pushing/writer"
-	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/pushplan"
@@ -54,9 +53,9 @@ func (a *assessment) unmirrored() []meta.OffsetRange {
 	return list
 }
 
-// remember lets new failbacks leave their unmirrored records in the status, unless the cluster has older brokers.
-func (e *execution) remember(ctx context.Context, list []candidate) {
-	if len(list) == 0 || e.cmd.ValidateOnly || e.broker.Require != nil && e.broker.Require(ctx, meta.LinkRepairs) != nil {
+// remember lets new failbacks leave their unmirrored records in the status.
+func (e *execution) remember(list []candidate) {
+	if e.cmd.ValidateOnly {
 		return
 	}
 	for _, c := range list {
@@ -75,27 +74,9 @@ func (a *assessment) tailEnds() (ends []kafka.Offset) {
 	return ends
 }
 
-// repairs reports whether the replacement must begin before the stop point, which older brokers would not do.
-func (a *assessment) repairs() bool {
-	return a.plan.Method == pushplan.SameOffsets && slices.ContainsFunc(a.plan.Parts, func(part pushplan.PushPart) bool { return part.Floor < part.Kept })
-}
-
 // endCheck returns the plans of pushes that keep the target's topic, with what a replay needs later.
 func (r *preparer) endCheck(ctx context.Context, target source.Target, jobs []*job, found map[*job]*assessment) ([]transition, error) {
 	keeping := where(jobs, func(j *job) bool { return found[j].unmirrored() != nil })
-	var tooOld error
-	if r.broker.Require != nil && (len(keeping) > 0 || slices.ContainsFunc(jobs, func(j *job) bool { return found[j].repairs() })) {
-		tooOld = r.broker.Require(ctx, meta.Repairs)
-	}
-	if tooOld != nil && kafka.CodeOf(tooOld) != kafka.InvalidRequest {
-		return nil, errcode.Local(tooOld)
-	}
-	jobs = r.filter(ctx, jobs, func(j *job) (bool, error) {
-		if tooOld != nil && found[j].repairs() {
-			return false, errcode.Invalid(*kafka.MessageOf(tooOld))
-		}
-		return true, nil
-	})
 	groups, _ := carry.ReadSourceGroups(ctx, target, targetNames(keeping)) // they are only for a message
 	return on(pushplan.OnDone, jobs, func(j *job, rec *meta.Push) {
 		found[j].applyTo(rec)
@@ -104,10 +85,7 @@ func (r *preparer) endCheck(ctx context.Context, target source.Target, jobs []*j
 			if !m.LiveWins && !rec.Standby.Purges {
 				m.Overwritten = ""
 			}
-			if tooOld != nil || ranges == nil {
-				if m.Passes != nil || m.LiveWins && tooOld != nil {
-					rec.Warnings = withNew(rec.Warnings, []string{withoutRepairs})
-				}
+			if ranges == nil {
 				m.Passes = nil
 				return
 			}
@@ -121,8 +99,6 @@ func (r *preparer) endCheck(ctx context.Context, target source.Target, jobs []*j
 		})
 	}), nil
 }
-
-const withoutRepairs = "This cluster has older brokers. So overwritten values are not saved, and groups can read unmirrored transactions twice."
 
 // readBy returns meta.PushDetails.Read.
 func readBy(commits []meta.PushCommit, unmirrored []meta.OffsetRange) (read map[string]int64) {

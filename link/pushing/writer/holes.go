@@ -42,9 +42,9 @@ func (s *surveyor) countHoles(limits func() pushplan.FillLimits, enough func() b
 	return err
 }
 
-func (l *Leader) fillLimits(ctx context.Context, topic kafka.TopicID) pushplan.FillLimits {
+func (l *Leader) fillLimits(topic kafka.TopicID) pushplan.FillLimits {
 	img := l.Broker.Metadata.Image()
-	passes := stored.Moves(img, img.Mirrors[topic], l.Link) && (l.Broker.Require == nil || l.Broker.Require(ctx, meta.LongMoves) == nil)
+	passes := stored.Moves(img, img.Mirrors[topic], l.Link)
 	return pushplan.FillLimitsOf(cmp.Or(img.Topics[topic], &meta.Topic{}).Configs, l.Broker.Now().UnixMilli(), passes)
 }
 

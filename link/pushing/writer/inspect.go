@@ -10,7 +10,7 @@ import (
 
 // The comparison after each write says nothing about older records. So the copy of a move is inspected whenever it has caught up (rule F25).
 
-// Inspection is what the last one has found. A broker of feature level 7 leaves it empty.
+// Inspection is what the last one has found.
 type Inspection struct {
 	// Due says that its result is missing or outdated.
 	Due bool `json:",omitempty"`

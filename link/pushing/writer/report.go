@@ -23,7 +23,7 @@ import (
 // thousands of markers or a read from tiered storage can take seconds.
 const overdueAfter = 5 * RoundTime
 
-// Contact says how the target's leader of a partition responds. Brokers of earlier versions leave it empty.
+// Contact says how the target's leader of a partition responds.
 type Contact struct {
 	Located bool  `json:",omitempty"` // Broker is valid
 	Broker  int32 `json:",omitempty"`

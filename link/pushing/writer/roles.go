@@ -19,8 +19,6 @@ type RoleAsked struct {
 	// In other stages, they are frozen or made writable.
 	Source   string `json:",omitempty"`
 	Replaced bool   `json:",omitempty"`
-	// Cuts is sent by a coordinator of feature level 2, which truncates instead.
-	Cuts map[kafka.TopicID][]kafka.Offset `json:",omitempty"`
 }
 
 // RolesAtOnce is how many topics a broker changes at the same time. They share syncs and metadata transactions.
@@ -65,8 +63,6 @@ func (l *Leader) changeRoles(ctx context.Context, topic kafka.TopicID, in RoleAs
 		return err
 	case !is:
 		return errors.New("BUG: the partitions cannot be failed back")
-	case in.Cuts[topic] != nil:
-		return parts.FrozenBecomeMirror(ctx, topic, rec.Run.String(), in.Source, in.Cuts[topic])
 	case in.Replaced:
 		return parts.EndReplace(ctx, topic)
 	case stored.StageOf(rec) == pushplan.Replacing:

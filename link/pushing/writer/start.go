@@ -170,13 +170,6 @@ func (r *round) storeMissed(start kafka.Offset) error {
 	if !stored.OfMove(r.rec) || isCounted || isFirstStart {
 		return nil
 	}
-	if b.Require != nil {
-		if err := b.Require(r.ctx, meta.LongMoves); kafka.CodeOf(err) == kafka.InvalidRequest {
-			return nil
-		} else if err != nil {
-			return errcode.Local(err)
-		}
-	}
 	err := b.Metadata.Update(r.ctx, func(img *meta.Image) ([]meta.Change, error) {
 		now := img.Pushes[r.rec.ID()]
 		if now == nil || now.Run != r.rec.Run {

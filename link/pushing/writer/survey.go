@@ -81,7 +81,7 @@ func (l *Leader) survey(ctx context.Context, list []*partSurvey, in SurveyAsked)
 			s := &surveyor{ctx: part.ctx, Surveyed: in.Topics[part.ID.Topic], partition: part.ID.Partition}
 			err := s.run(part.Led, open, in.Login)
 			if err == nil && !s.Translate {
-				err = s.countHoles(func() pushplan.FillLimits { return l.fillLimits(ctx, part.ID.Topic) }, enough)
+				err = s.countHoles(func() pushplan.FillLimits { return l.fillLimits(part.ID.Topic) }, enough)
 			}
 			switch {
 			case err == nil:

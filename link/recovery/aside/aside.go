@@ -12,19 +12,8 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-// Require fails while the cluster has brokers that cannot set anything aside.
-func Require(ctx context.Context, b *local.Broker) error {
-	if b.Require == nil {
-		return nil
-	}
-	return b.Require(ctx, meta.SettingAside)
-}
-
 // Update changes the record of a quarantine topic, unless that is gone. One that a switch has left gets a record.
 func Update(ctx context.Context, b *local.Broker, link, id kafka.TopicID, change func(*meta.Image, *stored.Aside)) error {
-	if err := Require(ctx, b); err != nil {
-		return err
-	}
 	return b.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
 		a, is := stored.AsideOf(img, link, id)
 		if !is {

@@ -69,7 +69,6 @@ func Describe(ctx context.Context, b *local.Broker, mirrors []stored.Mirror) (li
 		a := meta.Aside{Link: m.Rec.Link, Name: m.Topic.Name, Original: m.Topic.ID, AtMs: nowMs, SinceMs: nowMs,
 			Whole: &meta.WholeTopic{Mirror: *m.Rec, ShownID: m.Topic.ShownID, Offsets: offsets[m.Topic.Name]}}
 		a.Whole.Mirror.Recopy = nil
-		a.Whole.Mirror.Rescues = nil
 		a.Whole.Mirror.Replaced = nil
 		for _, s := range sizes[m.Topic.ID] {
 			a.Whole.Records += s.Records
@@ -92,7 +91,7 @@ func withHeldConfigs(m stored.Mirror) *meta.Topic {
 	return &topic
 }
 
-// Move sets a described mirror topic aside, if a test of the metadata passes. Its name is free afterwards. Require must have succeeded.
+// Move sets a described mirror topic aside, if a test of the metadata passes. Its name is free afterwards.
 func Move(ctx context.Context, b *local.Broker, a stored.Aside, still func(*meta.Image) bool) error {
 	a, err := withPages(ctx, b, a)
 	if err != nil {
@@ -134,11 +133,6 @@ func moving(img *meta.Image, a stored.Aside) ([]meta.Change, error) {
 	}
 	if p := img.FailbackOf(id); p != nil {
 		changes = append(changes, meta.DeletePush(p))
-	}
-	for _, r := range rec.Rescues { // only the mirror record knows them
-		if saved, is := stored.AsideOf(img, a.Link, img.TopicIDs[r.Quarantine]); is && saved.Topic.Aside == nil {
-			changes = append(changes, saved.Put(img))
-		}
 	}
 	return changes, nil
 }

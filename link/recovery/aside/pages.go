@@ -13,8 +13,7 @@ import (
 // the description that names those records. The cleaner of topics deletes pages that no topic names.
 func withPages(ctx context.Context, b *local.Broker, a stored.Aside) (stored.Aside, error) {
 	pages := meta.PageOffsets(a.Topic.ID, a.Whole.Offsets)
-	mayPage := len(pages) > 0 && (b.Require == nil || b.Require(ctx, meta.OffsetPages) == nil)
-	if !mayPage { // during an upgrade, the compressed record of the topic may still fit
+	if len(pages) == 0 {
 		return a, nil
 	}
 	whole := *a.Whole

@@ -3,9 +3,7 @@ package aside
 import (
 	"context"
 	"crypto/rand"
-	"errors"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -51,13 +49,8 @@ func TestATopicWith100000GroupOffsetsFitsAnExternalEtcd(t *testing.T) {
 		}
 	}
 	always := func(*meta.Image) bool { return true }
-	b := &local.Broker{Metadata: m, Now: time.Now, OpenTopic: func(context.Context, kafka.TopicID) error { return nil },
-		Require: func(context.Context, meta.Feature) error { return errors.New("a broker is older") }}
+	b := &local.Broker{Metadata: m, Now: time.Now, OpenTopic: func(context.Context, kafka.TopicID) error { return nil }}
 	first := described()
-	if err := Move(ctx, b, first, always); err == nil || !strings.Contains(err.Error(), "large") || len(m.Image().OffsetPages) > 0 {
-		t.Fatalf("with an older broker, the offsets must stay in one record, which is too large: %v", err)
-	}
-	b.Require = nil
 	must(Move(ctx, b, first, always))
 	check(first)
 	pages := len(m.Image().OffsetPages)

@@ -38,9 +38,6 @@ func MoveDeleted(ctx context.Context, b *local.Broker, link kafka.TopicID, topic
 
 // moveStopped moves topics that accept writes, as mirror topics with these records.
 func moveStopped(ctx context.Context, b *local.Broker, mirrors []stored.Mirror, isLoss bool, still func(*meta.Image) bool) error {
-	if err := Require(ctx, b); err != nil {
-		return err
-	}
 	list, err := Describe(ctx, b, mirrors)
 	for _, a := range list {
 		a.Cause = meta.CauseDeleted

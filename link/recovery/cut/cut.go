@@ -40,7 +40,7 @@ type Log struct {
 	Runs []Run        // those of each producer are in order
 	// Whole says that the runs are all that the partition ever had. Lost says that the source has deleted some before they were mirrored.
 	Whole, Lost bool
-	// Gaps has the offsets of those, in rising order. An older broker reports only Lost.
+	// Gaps has the offsets of those, in rising order.
 	Gaps []Gap `json:",omitempty"`
 	// AtSeam says that the runs begin where a standby ended. It has the earlier transactions, however recent they are.
 	AtSeam bool `json:"-"`

@@ -36,9 +36,6 @@ func (g *Guard) setAside(ctx context.Context, list []gone) error {
 	if link == nil || g.opening(img) || len(list) == 0 && link.SetsAside {
 		return nil
 	}
-	if err := aside.Require(ctx, g.Broker); err != nil {
-		return err
-	}
 	moves, err := g.describe(ctx, list, !link.SetsAside)
 	if err != nil {
 		return err

@@ -13,7 +13,6 @@ import (
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
-	"github.com/hawserio/hawser/link/recovery/aside"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/loss"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -114,7 +113,7 @@ func (g *Guard) holdDeletions(ctx context.Context, hold settings.Hold) error {
 		case v.Hold && !plant.On("mistake-followed"):
 			v.Emptied = v.Emptied && whole
 			spared[id] = nextSpared(m.Rec.Spared, starts(m, found[id]), configs[id], v, g.Broker.Now().UnixMilli(), hold.Time)
-			if s := spared[id]; deletion.Compacts && s.CompactedMs == 0 && g.storesCompaction(ctx) {
+			if s := spared[id]; deletion.Compacts && s.CompactedMs == 0 {
 				s.CompactedMs = cmp.Or(s.ConfigsMs, s.SinceMs)
 			}
 		default:
@@ -131,10 +130,6 @@ func (g *Guard) holdDeletions(ctx context.Context, hold settings.Hold) error {
 	mirrors = slices.DeleteFunc(mirrors, func(m stored.Mirror) bool { return free[m.Topic.ID] == nil })
 	_, err := releaseQuery.Ask(ctx, g, leaders.Of(mirrors...), free)
 	return errors.Join(sweepErr, surveyErr, storeErr, err)
-}
-
-func (g *Guard) storesCompaction(ctx context.Context) bool {
-	return g.Broker.Require == nil || g.Broker.Require(ctx, meta.KeptStates) == nil
 }
 
 func (g *Guard) deletion(m stored.Mirror, parts map[int32]surveyed, changed map[string]string) loss.Deletion {
@@ -158,9 +153,6 @@ func starts(m stored.Mirror, parts map[int32]surveyed) (marks []meta.Mark) {
 // storeVerdicts also forgets the halts that have ended.
 func (g *Guard) storeVerdicts(ctx context.Context, mirrors []stored.Mirror, found leaders.Parts[surveyed], spared map[kafka.TopicID]*meta.Spared) error {
 	if len(spared) > 0 {
-		if err := aside.Require(ctx, g.Broker); err != nil {
-			return err
-		}
 		if err := g.judgeTopics(ctx, nil, spared); err != nil {
 			return err
 		}

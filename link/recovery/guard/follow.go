@@ -54,9 +54,6 @@ func (g *Guard) Follow(ctx context.Context, rq api.FollowRequest, validateOnly b
 	if validateOnly || len(p.Lines) == 0 {
 		return p, nil
 	}
-	if err := aside.Require(ctx, g.Broker); err != nil {
-		return p, refuse("%v", err)
-	}
 	for _, a := range f.erased {
 		if err := f.erase(ctx, a); err != nil {
 			return p, fmt.Errorf("topic '%s': %w", a.Topic.Name, err)

@@ -124,9 +124,6 @@ func (g *Guard) storeMass(ctx context.Context, sinceMs int64) error {
 	if known := stored.MassDeletion(img, g.ID); known != nil && known.SinceMs <= sinceMs || stored.HasLeftSource(img, g.ID) {
 		return nil
 	}
-	if err := aside.Require(ctx, g.Broker); err != nil {
-		return err
-	}
 	mass := &meta.MassDeletion{SinceMs: sinceMs, FoundMs: g.Broker.Now().UnixMilli()}
 	if err := g.updateLink(ctx, func(l *meta.Link) { l.MassDeletion = mass }); err != nil {
 		return fmt.Errorf("store the mass deletion: %w", err)

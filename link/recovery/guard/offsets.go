@@ -133,11 +133,6 @@ func (g *Guard) endLostOffsets(ctx context.Context) error {
 }
 
 func (g *Guard) storeOffsetsLog(ctx context.Context, log meta.OffsetsLog) error {
-	if require := g.Broker.Require; require != nil {
-		if err := require(ctx, meta.LostOffsets); err != nil {
-			return err
-		}
-	}
 	g.mu.Lock()
 	g.seen.lostOffsets = false
 	g.mu.Unlock()

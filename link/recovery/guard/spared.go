@@ -41,7 +41,6 @@ func nextSpared(old *meta.Spared, starts []meta.Mark, configs map[string]string,
 	s.Records = v.Records
 	s.Bytes = v.Bytes
 	s.Configs = configs
-	s.Groups = nil
 	if !s.Crowded {
 		s.UntilMs = firstMs(s) + hold.Milliseconds()
 	}

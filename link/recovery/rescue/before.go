@@ -19,7 +19,7 @@ func (p Partition) before(ctx context.Context, log *partition.Partition, cut kaf
 	img := p.Broker.Metadata.Image()
 	topic := img.Topics[p.ID.Topic]
 	rec := img.Mirrors[p.ID.Topic]
-	if topic == nil || rec == nil || img.Links[rec.Link] == nil || p.Broker.Require != nil && p.Broker.Require(ctx, meta.LinkRepairs) != nil {
+	if topic == nil || rec == nil || img.Links[rec.Link] == nil {
 		return nil
 	}
 	found := &meta.BeforeCut{Reused: cut, Epoch: log.EpochAt(log.Offsets().LogEnd - 1), Groups: map[string]kafka.Offset{}}

@@ -3,7 +3,6 @@
 package rescue
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,7 +14,6 @@ import (
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/local/quarantine"
-	"github.com/hawserio/hawser/link/recovery/aside"
 	"github.com/hawserio/hawser/link/recovery/window"
 	"github.com/hawserio/hawser/link/state/loss"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -53,13 +51,8 @@ func (p Partition) Save(ctx context.Context, generation int64, cut kafka.Offset)
 	if plant.On("lost-tail-not-saved") {
 		return "", nil
 	}
-	if require := p.Broker.Require; require != nil {
-		if err := require(ctx, meta.LastCopies); err != nil {
-			return "", err
-		}
-	}
 	tail := p.outline(ctx, log, cut)
-	if why := cmp.Or(p.fits(log, tail), aside.Require(ctx, p.Broker)); why != nil {
+	if why := p.fits(log, tail); why != nil {
 		return "", errors.Join(why, p.halt(ctx, tail))
 	}
 	if err := log.WaitSynced(ctx, tail.End); err != nil { // a copy reads only synced records

@@ -137,7 +137,7 @@ func (c *consistent) findFailbacks(ctx context.Context, decided cut.Cut) {
 			}
 			f.Topic, isStored = loaded[*p.Positions][m.Topic.ID]
 		}
-		// Beside an older broker, a failback stores no positions. The present ones are the closest to those, unless the cut removes output.
+		// A failback may have failed to store its positions. The present ones are the closest to those, unless the cut removes output.
 		presentIsCloser := f.isUnlogged && loggedMs != window.Never && decided.Dropped == 0
 		switch now := c.plan.Topics[m.Topic.ID]; {
 		case isStored:

@@ -78,9 +78,6 @@ func (p *Plan) stable(topic kafka.TopicID, states map[int32]leaders.State) (list
 
 // Store makes the topics of a plan STOPPING. Once one of them is, Finish does it for the others, also after a crash (rule K2).
 func (r *Rewinder) Store(ctx context.Context, p *Plan) (err error) {
-	if err := r.Require(ctx); err != nil {
-		return err
-	}
 	at := kafka.NoOffset
 	if p.setsGroups() {
 		if at, err = r.StorePlan(ctx, p); err != nil {

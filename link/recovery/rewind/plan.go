@@ -228,7 +228,7 @@ func (r *Rewinder) plan(ctx context.Context, mirrors []stored.Mirror, rq Request
 		}
 	}
 	if rq.AsOfMs != 0 {
-		r.returnStarts(ctx, p, target)
+		returnStarts(p, target)
 	}
 	switch {
 	case rq.Consistent:
@@ -249,9 +249,9 @@ func InCuts(img *meta.Image, m stored.Mirror) bool {
 	return m.State.Steady() && m.State != mirror.Failed && isCreated
 }
 
-// returnStarts keeps the records hidden that the source had deleted before a checkpoint (rule K8). Beside an older broker, clients get them.
-func (r *Rewinder) returnStarts(ctx context.Context, p *Plan, then window.Checkpoint) {
-	if r.Broker.Require != nil && r.Broker.Require(ctx, meta.KeptStates) != nil || plant.On("as-of-revives-purges") {
+// returnStarts keeps the records hidden that the source had deleted before a checkpoint (rule K8).
+func returnStarts(p *Plan, then window.Checkpoint) {
+	if plant.On("as-of-revives-purges") {
 		return
 	}
 	for id, t := range p.Topics {

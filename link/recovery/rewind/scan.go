@@ -37,7 +37,7 @@ type span struct{ From, To kafka.Offset }
 type scanAsked struct {
 	Spans  map[kafka.TopicID][]span // by partition
 	Topics map[string]bool          `json:",omitempty"` // of the source: only their partitions and commits are returned
-	// Fold asks for only the last of the plain commits that follow each other. Callers before feature level 4 need all of them.
+	// Fold asks for only the last of the plain commits that follow each other.
 	Fold bool `json:",omitempty"`
 	// Plain leaves out the plain commits beyond it, unless it is nil.
 	Plain *plainLimit `json:",omitempty"`
@@ -241,7 +241,7 @@ type logged struct {
 	Topic string       `json:"t"`
 	At    kafka.Offset `json:"a"`
 	Run   int          `json:"r"` // -1 outside of transactions
-	// NextEpoch is 1 more than the committed leader epoch, so that 0 means none, as from older brokers.
+	// NextEpoch is 1 more than the committed leader epoch, so that 0 means none.
 	NextEpoch kafka.LeaderEpoch `json:"e,omitempty"`
 	Dates     position.Dates    `json:"d,omitzero"`
 	Ms        int64             `json:"ms,omitempty"` // the timestamp of the record

@@ -131,7 +131,7 @@ func (w *world) start() {
 	b := &local.Broker{Metadata: w, Partitions: local.Owned{Owner: w.owner}, Groups: w, OpenTopic: w.open, Now: w.now, NewID: kafka.NewTopicID,
 		Logger: slog.New(slog.DiscardHandler), Events: event.Log(slog.New(slog.DiscardHandler)), InOrder: true}
 	w.rewinder = &Rewinder{Note: w.Note, Wake: func() {}, Keeper: &window.Keeper{Broker: b, Link: w.link, Reachable: func() bool { return true },
-		CaughtUp: func(*meta.Topic, int32) time.Time { return w.now() }, Require: func(context.Context) error { return nil }}}
+		CaughtUp: func(*meta.Topic, int32) time.Time { return w.now() }}}
 	w.stops = failover.Stops{Broker: b, Link: w, ID: w.link, Rewind: w.rewinder.Finish}
 }
 

@@ -96,7 +96,7 @@ var arrivedQuery = leaders.Query[*Keeper, int64, kafka.Offset]{Name: "window.arr
 // Arrived returns, for each partition of a copied internal topic, an offset below which it had all records at a time. That is 0 where the leader does
 // not know.
 func (k *Keeper) Arrived(ctx context.Context, log stored.Mirror, byMs int64) []kafka.Offset {
-	found, _ := arrivedQuery.Ask(ctx, k, leaders.Of(log), byMs) // an older broker keeps no such notes
+	found, _ := arrivedQuery.Ask(ctx, k, leaders.Of(log), byMs) // a leader that does not answer counts as one that does not know
 	ends := make([]kafka.Offset, log.Topic.Partitions)
 	for n := range ends {
 		ends[n] = found[log.Topic.ID][int32(n)]

@@ -18,10 +18,10 @@ import (
 
 // A topic gets the configs of its source at once. This file has the limits that protect its records from them (rules K1 and K8).
 
-// beginToHold stores that all brokers know these limits. It happens in calm times, because a failover must not wait for an upgrade.
+// beginToHold turns these limits on, once the link keeps deleted records. They stay on, so that a later change of its configs frees nothing at once.
 func (k *Keeper) beginToHold(ctx context.Context, link *meta.Link) error {
-	if link.HoldsRecords || settings.KeepsDeleted(link) == 0 || k.Broker.Require != nil && k.Broker.Require(ctx, meta.HeldRecords) != nil {
-		return nil //nolint:nilerr // the next round tries again
+	if link.HoldsRecords || settings.KeepsDeleted(link) == 0 {
+		return nil
 	}
 	return k.Broker.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
 		if img.Links[k.Link] == nil {

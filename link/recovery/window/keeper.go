@@ -38,8 +38,6 @@ type Keeper struct {
 	CaughtUp func(topic *meta.Topic, p int32) time.Time
 	// Reachable reports whether the source responds. Nothing expires while it does not.
 	Reachable func() bool
-	// Require fails while the cluster has brokers that do not support windows.
-	Require func(context.Context) error
 
 	// Only Run, or the caller of Round, uses these:
 	last      Checkpoint // as it is stored
@@ -146,11 +144,6 @@ func (k *Keeper) Round(ctx context.Context) error {
 	held := stored.Rehearsing(link, k.Broker.Now().UnixMilli()) || slices.ContainsFunc(all, func(m stored.Mirror) bool { return stored.Rewinding(m.Rec) })
 	if window == 0 {
 		return k.close(ctx, all, held)
-	}
-	if k.sinceFull == 0 {
-		if err := k.Require(ctx); err != nil {
-			return err
-		}
 	}
 	mirrors := slices.DeleteFunc(all, func(m stored.Mirror) bool { return !m.State.Steady() })
 	if err := k.checkpoint(ctx, mirrors); err != nil {

@@ -80,7 +80,7 @@ func (r *repairRun) createTopic(ctx context.Context, target source.Target, d *de
 		d.warn("The source cannot give the topic these settings: %s.", strings.Join(left, ", "))
 	}
 	if r.ValidateOnly {
-		if wanted := pushplan.TimestampConfigs(topic.Configs); len(wanted) > 0 && r.storesChanges() {
+		if wanted := pushplan.TimestampConfigs(topic.Configs); len(wanted) > 0 {
 			r.line("Set", "%s on %s, until its records are back", loss.Configs(wanted), name)
 		}
 		return there, nil
@@ -211,9 +211,6 @@ func (r *repairRun) sendLocks(ctx context.Context, c footprint.Change) error {
 	})
 }
 
-// storesChanges reports whether the metadata can have the temporary changes of a repair.
-func (r *repairRun) storesChanges() bool { return r.link.HoldsRecords }
-
 func (r *repairRun) noteChange(ctx context.Context, d *debt, how func(*meta.Temporary)) error {
 	if r.ValidateOnly {
 		return nil
@@ -232,7 +229,7 @@ func (r *repairRun) noteChange(ctx context.Context, d *debt, how func(*meta.Temp
 func (r *repairRun) admitOldRecords(ctx context.Context, target source.Target, d *debt, there pushplan.Target, added map[string]string) error {
 	wanted := pushplan.TimestampConfigs(d.topic.Configs)
 	stampsLive := d.emptied() && wanted[configplan.TimestampType] != "" // its producers still run, and may rely on that
-	if len(wanted) == 0 || stampsLive || !r.storesChanges() {
+	if len(wanted) == 0 || stampsLive {
 		return nil
 	}
 	r.line("Set", "%s on %s, until its records are back", loss.Configs(wanted), d.mirror.SourceTopic)
@@ -287,7 +284,7 @@ func (r *repairRun) closeTopics(ctx context.Context, debts []*debt, allows []acl
 			early = append(early, lock[0])
 			continue
 		}
-		if len(lock) == 0 || !r.storesChanges() {
+		if len(lock) == 0 {
 			early = append(early, slices.DeleteFunc(slices.Clone(allows), func(a aclplan.ACL) bool { return !applies(a) })...)
 			continue
 		}

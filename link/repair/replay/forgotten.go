@@ -78,13 +78,6 @@ func (p *partitionRun) findForgotten() error {
 	if p.job.moved == nil && !p.ofStandby {
 		return nil
 	}
-	if p.writes() && p.Broker.Require != nil {
-		if err := p.Broker.Require(p.ctx, meta.LongMoves); kafka.CodeOf(err) == kafka.InvalidRequest {
-			return nil
-		} else if err != nil {
-			return err
-		}
-	}
 	if err := p.openLive(); err != nil {
 		return err
 	}

@@ -26,43 +26,6 @@ const resultsMax, readingsMax = 1000, 8
 // results has the last COMMIT markers of a partition, by producer.
 type results map[kafka.ProducerID][]delivery.Ending
 
-// timesQuery is resultsQuery without the epochs, for brokers below feature level 6.
-var timesQuery = leaders.Query[*local.Broker, int64, map[kafka.ProducerID][]int64]{Name: "replay.results",
-	Here: func(ctx context.Context, b *local.Broker, led []leaders.Led, untilMs int64) (list []map[kafka.ProducerID][]int64, _ error) {
-		found, err := resultsQuery.Here(ctx, b, led, untilMs)
-		for _, one := range found {
-			times := map[kafka.ProducerID][]int64{}
-			for id, ends := range one {
-				for _, e := range ends {
-					times[id] = append(times[id], e.AtMs)
-				}
-			}
-			list = append(list, times)
-		}
-		return list, err
-	}}
-
-// askResults asks in the way that all brokers understand.
-func (r *repairRun) askResults(ctx context.Context, ranges []leaders.Range, untilMs int64) (leaders.Parts[results], error) {
-	if r.link.HoldsRecords {
-		return resultsQuery.Await(ctx, r.Broker, ranges, untilMs)
-	}
-	found, err := timesQuery.Await(ctx, r.Broker, ranges, untilMs)
-	all := leaders.Parts[results]{}
-	for topic, partitions := range found {
-		all[topic] = map[int32]results{}
-		for p, one := range partitions {
-			all[topic][p] = results{}
-			for id, times := range one {
-				for _, ms := range times {
-					all[topic][p][id] = append(all[topic][p][id], delivery.Ending{AtMs: ms, Epoch: -1})
-				}
-			}
-		}
-	}
-	return all, err
-}
-
 // resultsQuery takes a Unix time in ms, up to which markers count.
 var resultsQuery = leaders.Query[*local.Broker, int64, results]{Name: "replay.endings",
 	Here: func(_ context.Context, _ *local.Broker, led []leaders.Led, untilMs int64) ([]results, error) {
@@ -128,7 +91,7 @@ func (r *repairRun) resultsUntil(ctx context.Context, ms int64) ([]results, erro
 			}
 		}
 	}
-	found, err := r.askResults(ctx, ranges, ms)
+	found, err := resultsQuery.Await(ctx, r.Broker, ranges, ms)
 	if err != nil {
 		return nil, fmt.Errorf("find the transactions that have survived: %w", err)
 	}

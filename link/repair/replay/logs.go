@@ -80,7 +80,7 @@ var logQuery = leaders.Query[*local.Broker, logAsked, logAnswer]{Name: "replay.l
 
 // Methods lists the calls of this package.
 func Methods() []leaders.Method[*local.Broker] {
-	return []leaders.Method[*local.Broker]{logQuery, resultsQuery, timesQuery, writtenQuery}
+	return []leaders.Method[*local.Broker]{logQuery, resultsQuery, writtenQuery}
 }
 
 func answer(ctx context.Context, p *partition.Partition, in logAsked) (out logAnswer, _ error) {

@@ -270,7 +270,7 @@ func (p *pieceRun) flushChunk() error {
 	p.owed.noteWritten(write) // a new batch numbers them from 0
 	if p.writes() {
 		done := p.markAfter(write)
-		if p.facts.Advised && p.repair.storesNotes {
+		if p.facts.Advised {
 			done.Choice = choice
 			hold = withNotes(hold, notes)
 		}

@@ -74,8 +74,6 @@ type repairRun struct {
 
 	around      surroundings
 	lostSchemas schemaIDs
-	// storesNotes says that all brokers understand what the advised repair notes of its choices.
-	storesNotes bool
 	choices     map[string]*Choice                 // guarded by the mutex
 	readTo      map[kafka.PartitionID]kafka.Offset // on the source of a move; exclusive
 	decided     map[string]decision
@@ -133,12 +131,6 @@ func (r *repairRun) check(ctx context.Context) error {
 	if err := cmp.Or(r.readDecisions(), r.coverSelection(), checkSettled(r.img, r.link.ID)); err != nil || r.ValidateOnly {
 		return err
 	}
-	if require := r.Broker.Require; require != nil {
-		if err := require(ctx, meta.LinkRepairs); err != nil {
-			return err
-		}
-	}
-	r.storesNotes = r.cmd.Advised && (r.Broker.Require == nil || r.Broker.Require(ctx, meta.Choices) == nil)
 	return r.prepare(ctx)
 }
 

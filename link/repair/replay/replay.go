@@ -156,11 +156,6 @@ func (r *Replayer) Run(ctx context.Context, cmd Command) ([]Outcome, error) {
 
 // prepare also removes the records of topics and quarantine topics that are gone.
 func (r *Replayer) prepare(ctx context.Context) error {
-	if require := r.Broker.Require; require != nil {
-		if err := require(ctx, meta.Replays); err != nil {
-			return err
-		}
-	}
 	return r.Broker.Metadata.Update(ctx, func(img *meta.Image) (changes []meta.Change, _ error) {
 		gone := func(id kafka.TopicID) bool { return img.Topics[id] == nil && img.Deletions[id] == nil }
 		for _, rec := range img.Replays {

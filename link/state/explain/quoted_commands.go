@@ -8,7 +8,7 @@ import (
 	sw "github.com/hawserio/hawser/link/state/switching"
 )
 
-// A problem quotes its commands within its sentences, and can come from a stored record or an older broker. This file finds those commands, so that
+// A problem quotes its commands within its sentences, and can come from a stored record. This file finds those commands, so that
 // a terminal can give each a line of its own. That is only layout. No button and no next step is made of them.
 
 // quotedCommand matches a command with arguments, of which each is either quoted or means nothing to a shell.

@@ -43,7 +43,7 @@ func Restrict(s *api.LinkStatus, r Reader) {
 	if visible := r.migration(s); len(s.Details) > 0 {
 		s.Details = append(visible, "Further details need "+r.Lacks+".")
 	}
-	if s.View != nil { // a broker of an older version may have answered
+	if s.View != nil {
 		r.restrictView(s, hidden)
 	}
 }
@@ -65,9 +65,6 @@ func (r Reader) migration(s *api.LinkStatus) []string {
 	r.restrictRows(m)
 	wave, ofRegistry := sw.Wave(m)
 	ready := sw.ReadyGroups(m)
-	if len(m.TopicRows)+len(m.GroupRows) == 0 { // an older broker has answered
-		wave, ready = m.CanMove, m.OffsetsArrived
-	}
 	notes := sw.Notes{{Kind: sw.OffsetsArrived, Names: ready}, {Kind: sw.NotMirroredYet, Names: m.NotMirrored},
 		sw.NoteOfReturned(m), {Kind: sw.StopsRegistry, Names: ofRegistry}, {Kind: sw.CanMove, Names: wave}}
 	return messages(s.LinkName, naming(s.Clusters, slices.DeleteFunc(notes, func(n sw.Note) bool { return len(n.Names) == 0 }))...)

@@ -114,10 +114,10 @@ func (d *Doubts) SentUndo(name string, now time.Time) { add(&d.undos, name, unan
 // Expect notes that another change of a topic may be on its way, such as its creation.
 func (d *Doubts) Expect(topic string, now time.Time) { put(&d.recent, topic, now) }
 
-// Restart takes over the requests that the last process, or the last coordinator, has stored and got no answer to. If it could not store them
-// all, any stored change may be on its way. unrecorded says so, and so does a full record.
-func (d *Doubts) Restart(l Link, now time.Time, unrecorded bool) {
-	unrecorded = d.load(l, now) || unrecorded || plant.On("restart-doubts-all")
+// Restart takes over the requests that the last process, or the last coordinator, has stored and got no answer to. If the record is full,
+// any stored change may be on its way.
+func (d *Doubts) Restart(l Link, now time.Time) {
+	unrecorded := d.load(l, now) || plant.On("restart-doubts-all")
 	maybe := doubt{until: now.Add(restartMax), copies: 2} // a client repeats a request by itself
 	running := slices.DeleteFunc(stored.PushesOver(l.Image, l.ID), func(p *meta.Push) bool { return stored.StageOf(p).Ended() })
 	busy := len(l.Fences())+len(running) > 0

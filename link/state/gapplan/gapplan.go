@@ -85,8 +85,6 @@ type Rule struct {
 	Size *int64
 	// IsTyped says that Size comes from the command, and not from the link's configs.
 	IsTyped bool
-	// IsEven gives all partitions of a topic its largest short gap, for brokers that cannot store one for each.
-	IsEven bool
 }
 
 // Gap is the gap of one topic.
@@ -187,9 +185,6 @@ func (rule Rule) wanted(t Topic) Gap {
 		default:
 			g.Sizes[p] = Short(part)
 		}
-	}
-	if rule.IsEven {
-		g.Sizes = slices.Repeat([]int64{g.Largest()}, len(g.Sizes))
 	}
 	return g
 }

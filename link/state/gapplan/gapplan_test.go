@@ -51,7 +51,6 @@ func TestPlan(t *testing.T) {
 		want  Gap
 	}{
 		"each partition has its own":    {Rule{}, topic("t", -1, 900, 0), Gap{Sizes: []int64{1000, 100}}},
-		"old brokers store one":         {Rule{IsEven: true}, topic("t", -1, 900, 0), Gap{Sizes: []int64{1000, 1000}}},
 		"a config wins":                 {Rule{Size: new(int64(50))}, topic("t", -1, 900, 0), Gap{Sizes: []int64{50, 50}, IsBelowLag: true}},
 		"also if it is 0":               {Rule{Size: new(int64)}, topic("t", -1, 0), Gap{Sizes: []int64{0}}},
 		"an exempt topic has no limit":  {typed(1000), table, Gap{Exemption: Table, Sizes: []int64{0}, IsBelowLag: true}},

@@ -228,12 +228,11 @@ func (c *CopiedOffset) settleRaised(s GroupSides, follows bool) {
 
 // follows reports whether the target gets the position of the source.
 func (c *CopiedOffset) follows(s GroupSides, groupMoved bool) bool {
-	isPending := c.Source == nil && s.isPlaced() && s.There.Progress() == c.Replaces // feature level 7 does not store Due
 	hasAllItTakes := c.Share && s.There.Start == s.Want.Start && c.Progress() == s.Want.Progress()
 	switch {
 	case c.Moved: // it has started there before its last commit had arrived
 		return c.Due && s.isPlaced() && s.There.Progress() < s.Want.Progress()
-	case c.Due, isPending:
+	case c.Due:
 		return true
 	case groupMoved, hasAllItTakes && !s.Final:
 		return false

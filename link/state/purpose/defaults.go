@@ -8,7 +8,7 @@ import (
 )
 
 func standbyDefaults(given map[string]string, can config.Protectable) map[string]string {
-	can.TopicConfigs = true // a purpose needs the same feature level
+	can.TopicConfigs = true
 	set := config.Protection(given, slices.Collect(maps.Keys(given)), can)
 	if config.LacksRateLimit(given) {
 		set[config.BacklogLimit] = config.ConsiderateBacklog

@@ -18,7 +18,7 @@ type FillLimits struct {
 	Passes bool
 }
 
-// FillLimitsOf returns the limits for a topic with these configs. passes says that all brokers know FillPart.Ahead.
+// FillLimitsOf returns the limits for a topic with these configs. passes allows FillPart.Ahead.
 func FillLimitsOf(configs map[string]string, nowMs int64, passes bool) FillLimits {
 	if lag, _ := strconv.ParseInt(configs["min.compaction.lag.ms"], 10, 64); lag > 0 { // Kafka has checked the value
 		return FillLimits{CleanableMs: nowMs - lag}

@@ -16,20 +16,11 @@ type Aside struct {
 	Topic *meta.Topic
 }
 
-// SetAside lists what a link has set aside, oldest first. Feature level 4 has stored lost log ends with their mirror topics.
+// SetAside lists what a link has set aside, oldest first.
 func SetAside(img *meta.Image, link kafka.TopicID) (list []Aside) {
 	for id, topic := range img.Topics {
-		rec := img.Mirrors[id]
-		switch {
-		case rec == nil && topic.Aside != nil && topic.Aside.Link == link:
+		if img.Mirrors[id] == nil && topic.Aside != nil && topic.Aside.Link == link {
 			list = append(list, Aside{*topic.Aside, topic})
-		case rec != nil && rec.Link == link:
-			for _, r := range rec.Rescues {
-				if saved := img.TopicByName(r.Quarantine); saved != nil && saved.Aside == nil {
-					list = append(list, Aside{meta.Aside{Link: link, Name: topic.Name, Original: id, Cause: meta.CauseLostEnd, AtMs: r.AtMs, Loss: true,
-						Tails: r.Tails}, saved})
-				}
-			}
 		}
 	}
 	slices.SortFunc(list, func(a, b Aside) int {
@@ -42,11 +33,6 @@ func SetAside(img *meta.Image, link kafka.TopicID) (list []Aside) {
 func AsideOf(img *meta.Image, link, id kafka.TopicID) (_ Aside, is bool) {
 	if topic := img.Topics[id]; topic != nil && topic.Aside != nil {
 		return Aside{*topic.Aside, topic}, topic.Aside.Link == link && img.Mirrors[id] == nil
-	}
-	for _, a := range SetAside(img, link) {
-		if a.Topic.ID == id {
-			return a, true
-		}
 	}
 	return Aside{}, false
 }

@@ -124,7 +124,7 @@ func (c Configs) AsOf(ms int64) Configs {
 	return c.pruned()
 }
 
-// WithSpared adds the configs that have waited in the record of a topic, as they do until all brokers have feature level 6.
+// WithSpared adds the configs that have waited in the record of a topic, as they do until its link holds records.
 func (c Configs) WithSpared(s *meta.Spared, present func(name string) string) Configs {
 	if s == nil || len(s.Configs) == 0 {
 		return c

@@ -28,14 +28,6 @@ func (c Command) confirmsOtherMode(mode string) bool {
 	return confirmed != "" && mode != "" && mode != confirmed
 }
 
-// HasTerms reports whether the command has an option that feature level 3 lacks.
-func (c Command) HasTerms() bool {
-	if rq := c.Failover; rq != nil && (len(rq.Leave) > 0 || rq.MaxPauseMs != 0 || rq.AsOfMs != 0 || rq.SourcePrincipal != "") {
-		return true
-	}
-	return c.confirmed() != nil || c.Failback != nil && c.Failback.SourcePrincipal != ""
-}
-
 // Plan is what a command does. With an Action, the loop calls Decide again, and ignores the rest.
 type Plan struct {
 	Action *Action

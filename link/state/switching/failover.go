@@ -347,7 +347,7 @@ func (f *failover) emergency() {
 	}
 	f.Mode = api.Emergency
 	f.next.Event = EmergencyAsked
-	f.next.Record.Terms = nil // they need feature level 4, and a failover must work during an upgrade
+	f.next.Record.Terms = nil
 	if len(f.agreed.Leave) > 0 || f.agreed.AsOfMs != 0 || f.agreed.Principal != "" {
 		f.next.Record.Terms = &f.agreed
 	}

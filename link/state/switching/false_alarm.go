@@ -68,7 +68,7 @@ func (s State) whyNoFalseAlarm() Note {
 	return Note{}
 }
 
-// mayAdviseUndo knows that all brokers have feature level 6 only of a link that holds records.
+// mayAdviseUndo reports whether the status offers to undo a false alarm.
 func (s State) mayAdviseUndo() bool {
 	return s.Link.HoldsRecords && !s.undoesAlarm() && s.whyNoFalseAlarm().Kind == None && len(stored.OwedCommits(s.Image, s.Link.ID)) == 0
 }

@@ -219,12 +219,6 @@ func (s *survey) compareACLs(ctx context.Context, groups wayback.Groups) error {
 	if err := carry.CheckRevocations(img, s.id, revoked); err != nil {
 		block(obstacle.New(obstacle.TopicRefused, "The failback could undo revocations: %v.", err))
 	}
-	if len(revoked) == 0 || s.broker.Require == nil || s.cmd.ValidateOnly || s.plan.IsRefused() {
-		return nil
-	}
-	if err := s.broker.Require(ctx, meta.Revocations); err != nil {
-		block(obstacle.New(obstacle.TopicRefused, "%s", *kafka.MessageOf(err)))
-	}
 	return nil
 }
 

@@ -24,14 +24,6 @@ func (s *survey) keepOwn(ctx context.Context) error {
 	if !hasOwn {
 		return nil
 	}
-	if s.broker.Require != nil && !s.cmd.ValidateOnly {
-		if err := s.broker.Require(ctx, meta.Seams); kafka.CodeOf(err) == kafka.InvalidRequest {
-			keepNothing(list, *kafka.MessageOf(err))
-			return nil
-		} else if err != nil {
-			return err
-		}
-	}
 	s.keepTransactionsWhole(list)
 	hasNewOwn := slices.ContainsFunc(list, func(c *candidate) bool {
 		return slices.ContainsFunc(c.parts, func(p wayback.Partition) bool { return p.HasOwn })
@@ -69,16 +61,6 @@ func (c *candidate) producers() (all []kafka.ProducerID) {
 func (c *candidate) replace() {
 	c.planRecreation()
 	c.out.Method = methodOf(c.ret)
-}
-
-// keepNothing is for a cluster with older brokers, which would take the kept records for a difference. It does not replace such a topic instead:
-// a dry run cannot know of those brokers, so its plan has said that the source keeps the records.
-func keepNothing(list []*candidate, why string) {
-	for _, c := range list {
-		if c.keeps() {
-			refuse(c.out, obstacle.New(obstacle.TopicRefused, "The source has records of '%s' that the target lacks. %s", c.name, why))
-		}
-	}
 }
 
 // keepTransactionsWhole is for transactions that only the source has, and that wrote to a topic which it keeps and to one which is replaced.

@@ -207,15 +207,8 @@ func (w work) cancelWave(ctx context.Context, failed wayback.Topic, why string) 
 
 // noteOpened stores where the source has opened. Its push has just compared both logs up to there, so the move can continue the target at that seam.
 func (w work) noteOpened(ctx context.Context, wave []wayback.Topic) error {
-	var tooOld error // then the move mirrors and compares the whole topic
-	if w.broker.Require != nil {
-		tooOld = w.broker.Require(ctx, meta.Seams)
-	}
-	if tooOld != nil && kafka.CodeOf(tooOld) != kafka.InvalidRequest {
-		return errcode.Local(tooOld)
-	}
 	return w.advance(ctx, wave, stored.ReturnReleasing, func(t wayback.Topic, ret *meta.TopicReturn) {
-		if tooOld == nil && !settings.Translates(w.img.Links[w.id], t.Name) {
+		if !settings.Translates(w.img.Links[w.id], t.Name) {
 			ret.Seam = t.OpenedAt()
 		}
 	})

@@ -113,13 +113,12 @@ func (c *Promotions) Check(ctx context.Context, mirrors []stored.Mirror) {
 		return
 	}
 	now := c.Broker.Now().UnixMilli()
-	marks := c.Broker.Require == nil || c.Broker.Require(ctx, meta.Moves) == nil // a promotion does not wait for the end of an upgrade
 	defer c.Link.Storing()()
 	stop := func(img *meta.Image, rec *meta.Mirror) bool {
 		if !leaders.Unchanged(rec, read[rec.Topic].Mirror.Rec) || !stored.Step(rec, mirror.PendingStopped, mirror.ChecksPassed, now) {
 			return false
 		}
-		rec.Promoted = marks && !stored.StepOf(img, rec.Link).Open()
+		rec.Promoted = !stored.StepOf(img, rec.Link).Open()
 		return true
 	}
 	inherits := c.Broker.TopicConfigs != nil && slices.ContainsFunc(list, func(p *local.Promotion) bool { return len(p.Inherited) > 0 })

@@ -54,8 +54,7 @@ func (m Move) Plan(ctx context.Context) (none api.MovePlan, _ error) {
 	asked := push.MoveAsked{Begun: map[string]bool{}, Fills: settings.Fills(target), Now: m.Now,
 		Translates: func(topic string) bool { return settings.Translates(move, topic) }}
 	asked.Image, asked.MoveID, asked.TargetID = img, move.ID, target.ID
-	// Asking would raise the feature level. During an upgrade, a topic that needs it only waits.
-	asked.MoveTerms = push.MoveTerms{Link: move.Name, TargetLink: target.Name, Acknowledged: set.Acknowledged, IsUpgraded: func() bool { return true }}
+	asked.MoveTerms = push.MoveTerms{Link: move.Name, TargetLink: target.Name, Acknowledged: set.Acknowledged}
 	asked.IsPair = stored.IsPair(move)
 	asked.Start = mirrorStarts(img, from, move, set.StartSpec)
 	if move.Pair != nil {

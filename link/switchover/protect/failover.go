@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/link/local/leaders"
-	"github.com/hawserio/hawser/link/recovery/aside"
 	"github.com/hawserio/hawser/link/recovery/rewind"
 	"github.com/hawserio/hawser/link/state/promoteplan"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -131,7 +130,7 @@ func (r *Runner) askReturning(ctx context.Context, job Job) (err error) {
 
 // followSource lets the link catch up with the newest deletions, which a planned failover must not undo.
 func (r *Runner) followSource(ctx context.Context, job Job) error {
-	err := cmp.Or(r.Guard.Look(ctx), aside.Require(ctx, r.Broker)) // the look only logs that it cannot set a topic aside
+	err := r.Guard.Look(ctx)
 	job.Facts.Damage = r.Guard.Findings()
 	if err != nil {
 		return err

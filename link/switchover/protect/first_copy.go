@@ -16,8 +16,8 @@ import (
 	"github.com/hawserio/hawser/rest/api"
 )
 
-// spareSource says how large the first copy is, and limits its rate before the preset starts it. A link that protects already stays as it is.
-func (r *Runner) spareSource(ctx context.Context, src readiness.Source, link *meta.Link, preset map[string]string, dryRun bool, done *api.Protection) {
+// spareSource says how large the first copy is, and adds a limit for its rate to the preset. A link that protects already stays as it is.
+func (r *Runner) spareSource(ctx context.Context, src readiness.Source, link *meta.Link, preset map[string]string, done *api.Protection) {
 	if settings.Protecting(link) && len(stored.Mirrors(r.image(), r.ID)) > 0 {
 		return
 	}
@@ -26,14 +26,7 @@ func (r *Runner) spareSource(ctx context.Context, src readiness.Source, link *me
 	filters, _ := config.ParseTopicFilters(all[settings.KeyTopicFilters]) // the table has checked them
 	done.Set = append(done.Set, firstCopy(ctx, src, filters))
 	if config.LacksRateLimit(all) {
-		// On its own, because a cluster with older brokers refuses it, and must still get the rest.
-		limit := settings.Change{Name: config.BacklogLimit, Value: new(config.ConsiderateBacklog)}
-		if err := r.Mirrors.AlterConfigs(ctx, []settings.Change{limit}, dryRun); err != nil {
-			done.NotSet = append(done.NotSet, "A rate limit for the first copy: "+explain.Sentence(err.Error()))
-			return
-		}
-		all[limit.Name] = *limit.Value
-		done.Configs = append(done.Configs, api.ConfigData{Name: limit.Name, Value: limit.Value})
+		all[config.BacklogLimit], preset[config.BacklogLimit] = config.ConsiderateBacklog, config.ConsiderateBacklog
 	}
 	if rate := config.Link.Values(all).Int(config.BacklogLimit); rate > 0 {
 		done.Set[len(done.Set)-1] += fmt.Sprintf(" Each broker copies old records at up to %g MB/s (%s).", float64(rate)/1e6, config.BacklogLimit)

@@ -205,7 +205,7 @@ func (l *Loop) command(ctx context.Context, cmd Command) (s switching.State, p s
 	return s, p, err
 }
 
-// stopUnstored carries out an emergency failover on a cluster that cannot store its record, as during an upgrade.
+// stopUnstored carries out an emergency failover on a cluster that cannot store its record, as when its metadata store is full.
 func (l *Loop) stopUnstored(ctx context.Context, c switching.Change) error {
 	rec, err := c.Apply(l.Broker.Now().UnixMilli())
 	if err != nil {
@@ -226,13 +226,6 @@ func (l *Loop) stopUnstored(ctx context.Context, c switching.Change) error {
 func (l *Loop) store(ctx context.Context, s switching.State, c switching.Change, p switching.Plan, cmd Command) error {
 	c.Record = explain.Record(s, c, p, cmd.Principal)
 	rec, err := c.Apply(l.Broker.Now().UnixMilli())
-	if err == nil && l.Broker.Require != nil {
-		feature := rec.Feature()
-		if stored.TargetName(s.Link) != "" { // an older coordinator would take this cluster for the live one
-			feature = meta.ShortGaps
-		}
-		err = l.Broker.Require(ctx, feature)
-	}
 	if err != nil {
 		return err
 	}

@@ -68,14 +68,14 @@ func (r *Runner) configure(ctx context.Context, link *meta.Link, rq Request, don
 	if err != nil {
 		return refuse("The permissions on the source cannot be read: %v. Repeat the command.", err)
 	}
-	can.TopicConfigs = !settings.HasPreset(link) && r.mayHoldRecords(ctx, rq.ValidateOnly)
+	can.TopicConfigs = !settings.HasPreset(link)
 	set := config.Protection(link.Configs, rq.Keep, can)
+	r.spareSource(ctx, src, link, set, done)
 	var changes []settings.Change
 	for _, name := range slices.Sorted(maps.Keys(set)) {
 		changes = append(changes, settings.Change{Name: name, Value: new(set[name])})
 		done.Configs = append(done.Configs, api.ConfigData{Name: name, Value: new(set[name])})
 	}
-	r.spareSource(ctx, src, link, set, rq.ValidateOnly, done)
 	if err := r.Mirrors.AlterConfigs(ctx, changes, rq.ValidateOnly); err != nil {
 		return err
 	}
@@ -121,11 +121,6 @@ func (r *Runner) takeOverAlone(ctx context.Context, validateOnly bool, done *api
 		return refuse("The broker configs of the source were not taken over: %v. Repeat the command when the link's user can read them.", err)
 	}
 	return nil
-}
-
-// mayHoldRecords reports whether all brokers have feature level 6. A dry run must not raise the level to find that out.
-func (r *Runner) mayHoldRecords(ctx context.Context, dryRun bool) bool {
-	return dryRun || r.Broker.Require == nil || r.Broker.Require(ctx, meta.HeldRecords) == nil
 }
 
 // Allows finds out what a source lets a link sync, and adds the reasons for the rest to done.
@@ -273,11 +268,6 @@ func (r *Runner) TryStoredAdmin(ctx context.Context) error {
 
 // replaceAdmin stores credentials for good, or removes them.
 func (r *Runner) replaceAdmin(ctx context.Context, configs map[string]string) error {
-	if r.Broker.Require != nil {
-		if err := r.Broker.Require(ctx, meta.Switchovers); err != nil {
-			return refuse("%s", *kafka.MessageOf(err))
-		}
-	}
 	return r.Broker.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
 		if img.Links[r.ID] == nil {
 			return nil, errDeleted

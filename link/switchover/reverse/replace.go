@@ -45,11 +45,6 @@ const (
 
 // Replace hides the link and its target, and gives their names to new links.
 func (r *Runner) Replace(ctx context.Context, how Replacement) error {
-	if r.broker.Require != nil {
-		if err := r.broker.Require(ctx, meta.Pairs); err != nil {
-			return err
-		}
-	}
 	aborted, err := r.askAborted(ctx, how.Urgent)
 	if err != nil && !how.Urgent { // without the answer, the new link compares whole logs
 		return fmt.Errorf("read where hawser's copies have stopped: %w", err)

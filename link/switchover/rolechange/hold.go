@@ -33,8 +33,6 @@ func (r *Runner) answerHold(ctx context.Context, q Question) ([]byte, error) {
 	img := b.AwaitStops(ctx, q.Link, q.Topics)
 	now, asking := b.Now().UnixMilli(), meta.Ancestor{Cluster: q.Caller, Topic: rq.Topic}
 	found := b.learnAncestors(ctx, img, topic, asking)
-	// During an upgrade, the restore goes on without the mark. Then only records show which cluster has followed last.
-	marks := !rq.Validate && (b.Require == nil || b.Require(ctx, meta.OrdersRestores) == nil)
 	err = b.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
 		kept := img.Topics[topic.ID]
 		if kept == nil {
@@ -62,7 +60,7 @@ func (r *Runner) answerHold(ctx context.Context, q Question) ([]byte, error) {
 			}
 		}
 		next := *rec
-		if marks && rec.RoleChange != nil {
+		if rec.RoleChange != nil {
 			next.RoleChange = new(*rec.RoleChange)
 			next.RoleChange.Superseded = true
 		}

@@ -23,24 +23,13 @@ const (
 
 // noteObjects is the state of the notes that go to a bucket, of which the ledger gets only the names.
 type noteObjects struct {
-	allowed bool
 	until   map[bool]time.Time // when small queues (true) and large ones return to the ledger
 	stored  bytesByFlush
 	unnamed []*Note // oldest first
 }
 
-// AllowObjects lets notes above the budget become objects.
-func (qs *Queues) AllowObjects() { qs.objects.allowed = true }
-
 // usesObjects is false without a budget, because the ledger may then have no room even for names.
-func (qs *Queues) usesObjects() bool { return qs.objects.allowed && qs.budget.rate > 0 }
-
-func (qs *Queues) queueMax() int64 {
-	if qs.objects.allowed {
-		return NoteObjectMax
-	}
-	return NoteMax
-}
+func (qs *Queues) usesObjects() bool { return qs.budget.rate > 0 }
 
 // diverted returns the test for the queues that the ledger does not take now.
 func (qs *Queues) diverted(now time.Time) func(*queue) bool {

@@ -90,7 +90,7 @@ func (qs *Queues) Add(c Change) {
 	default:
 		q := qs.queue(c.Entry.Dir)
 		q.changes, q.bytes = append(q.changes, c), q.bytes+c.size()
-		if c.size() > NoteMax || q.bytes > qs.queueMax() {
+		if c.size() > NoteMax || q.bytes > NoteObjectMax {
 			q.skip(c.Number)
 		}
 	}

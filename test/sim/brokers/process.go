@@ -97,7 +97,6 @@ func (p *process) serve() (err error) {
 	}
 	if p.fast != nil {
 		p.store.SetNoteRate(paddingBytes / 4)
-		p.store.AllowNoteObjects()
 	}
 	_ = os.RemoveAll(cache) // the cache then uses memory, which is faster
 	mover := moves.New(moves.Env{View: &cluster.Several{ID: p.node, Source: p}, Life: p.life, Metadata: p, Partitions: p, Journal: journal{p.store},

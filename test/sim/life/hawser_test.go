@@ -18,7 +18,6 @@ import (
 
 	"github.com/hawserio/hawser/broker"
 	"github.com/hawserio/hawser/config"
-	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/store"
 	"github.com/hawserio/hawser/store/storetest"
@@ -35,7 +34,8 @@ type machine struct {
 	memory   *meta.Memory
 	store    storetest.Crashable
 	full     atomic.Bool
-	oldLevel atomic.Int64 // the feature level of another broker, or 0
+	// refusesSwitch makes the metadata refuse the next record of a switch.
+	refusesSwitch atomic.Bool
 	// otherWriter runs once, before the next write of metadata. See world.watch.
 	otherWriter func()
 	// landsLate says how long after its failure the next write of metadata is stored. It is nil or returns 0 for a normal write. See world.watch.
@@ -83,6 +83,22 @@ func (w *world) put(changes ...meta.Change) {
 	w.look()
 }
 
+type preparing = func(*meta.Image, []meta.Change) ([]meta.Change, error)
+
+// refusingSwitch acts as a metadata store that is out of space, for one update that begins a switch.
+func (m *machine) refusingSwitch(prepare preparing) preparing {
+	return func(img *meta.Image, changes []meta.Change) ([]meta.Change, error) {
+		if !m.refusesSwitch.Load() {
+			return prepare(img, changes)
+		}
+		if next, err := img.With(changes); err == nil && len(next.Switchovers) > len(img.Switchovers) {
+			m.refusesSwitch.Store(false)
+			return nil, meta.ErrReadOnly
+		}
+		return prepare(img, changes)
+	}
+}
+
 func hawserVerbs(w *world) {
 	m := w.hawser
 	w.act("crash", func([]string) { m.crash() })
@@ -99,14 +115,14 @@ func hawserVerbs(w *world) {
 	w.act("disk loses-rpo", func([]string) { w.must(os.Remove(filepath.Join(m.dir, "mirrors.journal"))) })
 	w.act("disk full", func([]string) { m.full.Store(true) })
 	w.act("disk free", func([]string) { m.full.Store(false) })
-	w.act("old-broker", func(args []string) { m.oldLevel.Store(int64(w.number(args, 0))) })
-}
-
-func (m *machine) require(_ context.Context, f meta.Feature) error {
-	if level := int(m.oldLevel.Load()); level != 0 && level < f.Level {
-		return kafka.Errorf(kafka.InvalidRequest, "Broker 2 does not support %s.", f.Name)
-	}
-	return nil
+	w.act("metadata refuses-switch", func([]string) { m.refusesSwitch.Store(true) })
+	w.act("metadata lacks-positions", func([]string) {
+		for _, p := range w.image().Pushes {
+			without := *p
+			without.Positions = nil
+			w.must(m.meta.Update(w.t.Context(), func(*meta.Image) ([]meta.Change, error) { return []meta.Change{meta.PutPush(&without)}, nil }))
+		}
+	})
 }
 
 func (m *machine) start() {
@@ -118,12 +134,12 @@ func (m *machine) start() {
 		Machine: broker.Machine{
 			Store: disk{m.store, &m.full},
 			Metadata: func(cfg meta.Config) (*meta.Meta, error) {
+				cfg.Prepare = m.refusingSwitch(cfg.Prepare)
 				p.meta, err = m.memory.Open(cfg, p.commit)
 				return p.meta, err
 			},
-			Listen:  func(address string) (net.Listener, error) { return w.network.Listen("tcp", address) },
-			Dial:    p.dial,
-			Require: m.require,
+			Listen: func(address string) (net.Listener, error) { return w.network.Listen("tcp", address) },
+			Dial:   p.dial,
 		}})
 	w.must(err)
 	m.process = p
