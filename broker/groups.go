@@ -11,7 +11,7 @@ import (
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/group"
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link"
+	"github.com/hawserio/hawser/link/clients"
 )
 
 func (b *Broker) groupConfig(v config.Values) group.Config {
@@ -43,7 +43,7 @@ func (b *Broker) openGroups(ctx context.Context) error {
 		Bounds:            b.topics.Bounds,
 		Mirrored:          b.topics.Mirrored,
 		SkipGaps:          b.skipGaps,
-		Marks:             link.Marks(b.meta),
+		Marks:             clients.Marks(b.meta),
 		Unsynced:          b.offsetsUnsynced,
 		TopicID:           b.topics.IDOf,
 		ConfirmTxn:        b.confirmTxn,

@@ -7,7 +7,7 @@ import (
 	coordinated "github.com/hawserio/hawser/coordinator"
 	"github.com/hawserio/hawser/group"
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link"
+	"github.com/hawserio/hawser/link/clients"
 	"github.com/hawserio/hawser/share"
 )
 
@@ -22,7 +22,7 @@ type shares struct {
 func (b *Broker) openShares(ctx context.Context) error {
 	refuse := func(tp kafka.TopicPartition) error { return b.topics.RefuseCommit(tp, false) }
 	store := share.NewStore(share.StoreEnv{
-		Marks:      link.Marks(b.meta),
+		Marks:      clients.Marks(b.meta),
 		Image:      b.meta.Image,
 		Partitions: b.topics.SharePartitions,
 		Open: func(ctx context.Context, n int32) (coordinated.Log, error) {

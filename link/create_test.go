@@ -17,6 +17,7 @@ import (
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/internal/bubble"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/mirroring/create"
 	"github.com/hawserio/hawser/link/mirroring/task"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
@@ -569,12 +570,12 @@ func TestInterruptedCreationIsFinished(t *testing.T) {
 		r.link("l")
 		rec := r.meta.Image().LinkByName("l")
 		topic := r.source.Topic("t")
-		made := &newMirror{
-			topic:  &meta.Topic{ID: kafka.NewTopicID(), Name: "t", Partitions: 2},
-			mirror: &meta.Mirror{Link: rec.ID, SourceTopic: "t", SourceTopicID: topic.ID, State: mirror.Active.String(), StartSpec: "earliest"},
+		made := &create.Draft{
+			Topic:  &meta.Topic{ID: kafka.NewTopicID(), Name: "t", Partitions: 2},
+			Mirror: &meta.Mirror{Link: rec.ID, SourceTopic: "t", SourceTopicID: topic.ID, State: mirror.Active.String(), StartSpec: "earliest"},
 		}
-		made.mirror.Topic = made.topic.ID
-		if err := r.links.runner(rec.ID).creation.store(t.Context(), made); err != nil {
+		made.Mirror.Topic = made.Topic.ID
+		if err := r.links.runner(rec.ID).creation.Store(t.Context(), made); err != nil {
 			t.Fatal(err)
 		}
 		r.restart()
@@ -689,11 +690,11 @@ func TestInterruptedCreationFailsIfTheSourceTopicIsGone(t *testing.T) {
 		r.link("l", settings.KeyRetryTimeout, "100")
 		rec, id := r.meta.Image().LinkByName("l"), kafka.NewTopicID()
 		began := time.Now()
-		made := &newMirror{
-			topic:  &meta.Topic{ID: id, Name: "t", Partitions: 2},
-			mirror: &meta.Mirror{Topic: id, Link: rec.ID, SourceTopic: "t", SourceTopicID: kafka.NewTopicID(), State: mirror.Active.String()},
+		made := &create.Draft{
+			Topic:  &meta.Topic{ID: id, Name: "t", Partitions: 2},
+			Mirror: &meta.Mirror{Topic: id, Link: rec.ID, SourceTopic: "t", SourceTopicID: kafka.NewTopicID(), State: mirror.Active.String()},
 		}
-		if err := r.links.runner(rec.ID).creation.store(t.Context(), made); err != nil {
+		if err := r.links.runner(rec.ID).creation.Store(t.Context(), made); err != nil {
 			t.Fatal(err)
 		}
 		if err := r.parts.open(t.Context(), id); err != nil { // as a broker does when it starts

@@ -9,8 +9,10 @@ import (
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/outage"
+	"github.com/hawserio/hawser/link/mirroring/create"
 	"github.com/hawserio/hawser/link/mirroring/progress"
 	"github.com/hawserio/hawser/link/recovery/rewind"
+	"github.com/hawserio/hawser/link/remote/failure"
 	"github.com/hawserio/hawser/link/remote/fetcher"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/mirror"
@@ -19,57 +21,26 @@ import (
 	"github.com/hawserio/hawser/rest/api"
 )
 
-// Kind is what the failure of a command means to a program. Package rest maps it to a status code.
-type Kind string
-
-// The kinds.
-const (
-	BadRequest  Kind = "bad request" // 400
-	NotFound    Kind = "not found"   // 404
-	Exists      Kind = "exists"      // 409 for links; 400/40002 for topics
-	InUse       Kind = "in use"      // 409/40903: a link with live mirrors
-	WrongState  Kind = "wrong state" // per-topic 400
-	Unreachable Kind = "unreachable" // 400: the source cannot be reached
-	Forbidden   Kind = "forbidden"   // 403/40301: the link's principal lacks a permission on the source
-	Internal    Kind = "internal"
+// What the callers of this package name of its parts.
+type (
+	Error       = failure.Error
+	Kind        = failure.Kind
+	CreateSpec  = create.LinkSpec
+	MirrorSpec  = create.MirrorSpec
+	SourceTopic = create.SourceTopic
 )
 
-// Error is a failed command: what failed, why, and what to do next.
-type Error struct {
-	Kind Kind
-	Code string // an error code of docs/codes.md, such as AUTHENTICATION_ERROR, or empty
-	Text string
-	Hint string
-	Err  error `json:"-"` // brokers send each other only the text
-}
-
-// Error is the sentence with its hint.
-func (e *Error) Error() string {
-	if e.Hint != "" {
-		return e.Text + " " + e.Hint
-	}
-	return e.Text
-}
-
-// Unwrap gives the cause.
-func (e *Error) Unwrap() error { return e.Err }
-
-// ReasonCode implements errcode.Reasoned.
-func (e *Error) ReasonCode() string { return e.Code }
-
-// CreateSpec describes a new link.
-type CreateSpec struct {
-	Name            string
-	RemoteClusterID string // source_cluster_id or remote_cluster_id; empty: taken from the source
-	LinkID          string // cluster_link_id, for a link that the other cluster has already
-	Configs         map[string]string
-	Validate        bool // reach the source first (validate_link)
-	ValidateOnly    bool
-	ListTopics      bool // with both of those, into Info.SourceTopics
-	PlanMove        bool // with both of those, into Info.Move
-	// Target is a link with the mode PUSH that is created with this one, as its target. Only its cluster ID and configs count. It can be nil.
-	Target *CreateSpec
-}
+// The kinds of an Error.
+const (
+	BadRequest  = failure.BadRequest
+	NotFound    = failure.NotFound
+	Exists      = failure.Exists
+	InUse       = failure.InUse
+	WrongState  = failure.WrongState
+	Unreachable = failure.Unreachable
+	Forbidden   = failure.Forbidden
+	Internal    = failure.Internal
+)
 
 // Info describes a link.
 type Info struct {
@@ -118,17 +89,6 @@ type ConfigEntry struct {
 
 // AlterConfig sets a config, or with a nil Value sets it back to its default.
 type AlterConfig = settings.Change
-
-// MirrorSpec describes a new mirror topic.
-type MirrorSpec struct {
-	SourceTopic       string            // empty: the mirror's name without the link's prefix
-	MirrorTopic       string            // empty: the source's name, or with the link's prefix an error that states the expected one
-	ReplicationFactor int16             // 0: the default
-	Configs           map[string]string // overrides
-	Auto              bool              // asked for by the auto-create task
-	AppearedMs        int64             // as in meta.Mirror
-	ValidateOnly      bool              // ask the source and check everything, make nothing
-}
 
 // MirrorInfo describes a mirror topic.
 type MirrorInfo struct {
@@ -276,7 +236,7 @@ func (c Command) event() (mirror.Event, error) {
 	event, is := verbEvents[c.Verb]
 	switch {
 	case !is:
-		return event, badRequest("Unknown command %q.", c.Verb)
+		return event, failure.OfRequest("Unknown command %q.", c.Verb)
 	case c.Verb == Failover && c.Force:
 		event = mirror.FailoverForced
 	}

@@ -10,6 +10,8 @@ import (
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/link/mirroring/connection"
+	"github.com/hawserio/hawser/link/mirroring/create"
+	"github.com/hawserio/hawser/link/remote/failure"
 	"github.com/hawserio/hawser/link/remote/protocol"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/configplan"
@@ -65,7 +67,7 @@ func (ls *Links) AlterConfigs(ctx context.Context, name string, changes []AlterC
 		err = checkTarget(img, next)
 	}
 	if err == nil {
-		err = ls.checkClients(rec, next)
+		err = ls.CheckClients(rec, next)
 	}
 	if err != nil {
 		return err
@@ -82,7 +84,7 @@ func (ls *Links) AlterConfigs(ctx context.Context, name string, changes []AlterC
 	err = ls.env.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
 		now := img.LinkByName(name) // a reversal may have replaced it
 		if now == nil {
-			return nil, noLink(name)
+			return nil, failure.NoLink(name)
 		}
 		now = settings.AsTyped(img, now)
 		next, err := ls.altered(now, changes)
@@ -106,7 +108,7 @@ func (ls *Links) AlterConfigs(ctx context.Context, name string, changes []AlterC
 		return withTarget(img, next, settings.PutTyped(img, next)...)
 	})
 	if err != nil {
-		return internal("store the link's configs", err)
+		return failure.OfBroker("store the link's configs", err)
 	}
 	for _, text := range warnings {
 		ls.env.Logger.Warn("link configs have no effect", "link", name, "warning", text)
@@ -164,34 +166,34 @@ func (ls *Links) TryConfigs(ctx context.Context, name string, changes []AlterCon
 	}
 	set, err := settings.Read(name, after)
 	if err != nil {
-		return badRequest("%v.", err)
+		return failure.OfRequest("%v.", err)
 	}
 	set.Source.Logger = ls.env.Logger
 	set.Source.Book = &connection.AddressBook{Broker: ls.broker, Link: settings.Connecting(img, img.Links[rec.ID]).ID}
 	src, err := ls.env.Dial(set.Source)
 	if err != nil {
-		return unreachable("use the link's configs", err)
+		return failure.OfSource("use the link's configs", err)
 	}
 	defer src.Close()
-	ctx, cancel := context.WithTimeout(ctx, reachMax)
+	ctx, cancel := context.WithTimeout(ctx, create.ReachMax)
 	defer cancel()
 	answer, err := src.Probe(ctx)
 	switch {
 	case err != nil:
-		return unreachable("reach the source cluster with these configs", err)
+		return failure.OfSource("reach the source cluster with these configs", err)
 	case answer.ClusterID == ls.env.Metadata.Image().Cluster.ID:
-		return unreachable("change the link", connection.SelfLink(answer.ClusterID))
+		return failure.OfSource("change the link", connection.SelfLink(answer.ClusterID))
 	case rec.RemoteClusterID != "" && answer.ClusterID != rec.RemoteClusterID:
-		return unreachable("change the link", connection.WrongCluster(rec.RemoteClusterID, answer.ClusterID))
+		return failure.OfSource("change the link", connection.WrongCluster(rec.RemoteClusterID, answer.ClusterID))
 	}
-	_, err = checkBrokers(ctx, src, answer, sideOf(after))
+	_, err = create.CheckBrokers(ctx, src, answer, create.SideOf(after))
 	return err
 }
 
 // checkFiles refuses configs that name a file which links may not use. It runs before the checks that open files.
 func (ls *Links) checkFiles(configs map[string]string) error {
 	if err := ls.env.Limits.CheckConfigs(configs); err != nil {
-		return badRequest("The configs cannot be used: %v.", err)
+		return failure.OfRequest("The configs cannot be used: %v.", err)
 	}
 	return nil
 }

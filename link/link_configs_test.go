@@ -1,6 +1,7 @@
 package link
 
 import (
+	"maps"
 	"strings"
 	"testing"
 
@@ -60,7 +61,8 @@ func TestSyncKeepsAConfigThatWasJustExcluded(t *testing.T) {
 		r.set(settings.KeyConfigInclude, strings.Join(config.AlwaysSynced(), ","))
 		err := r.meta.Update(t.Context(), func(img *meta.Image) ([]meta.Change, error) {
 			topic := *img.TopicByName("t")
-			topic.Configs = merged(topic.Configs, map[string]string{"retention.ms": "-1"})
+			topic.Configs = maps.Clone(topic.Configs)
+			topic.Configs["retention.ms"] = "-1"
 			return []meta.Change{meta.PutTopic(&topic)}, nil
 		})
 		if err != nil {

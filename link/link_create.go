@@ -13,6 +13,8 @@ import (
 	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/check/readiness"
+	"github.com/hawserio/hawser/link/mirroring/create"
+	"github.com/hawserio/hawser/link/remote/failure"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/purpose"
@@ -25,9 +27,9 @@ import (
 // Create creates a link, and its target if the command has one. One error names all mistakes in the command. Then, unless the command says
 // otherwise, the link asks the source for its cluster id, and connects to every broker that the source advertises.
 func (ls *Links) Create(ctx context.Context, spec CreateSpec) (Info, error) {
-	spec = spec.naming()
+	spec = naming(spec)
 	if spec.Target != nil && strings.TrimSpace(spec.Target.Name) == spec.Name {
-		return Info{}, badRequest("%s names the link itself. Give the link to the target another name.", config.TargetLink)
+		return Info{}, failure.OfRequest("%s names the link itself. Give the link to the target another name.", config.TargetLink)
 	}
 	made, err := ls.draft(ctx, spec)
 	if err != nil {
@@ -42,7 +44,7 @@ func (ls *Links) Create(ctx context.Context, spec CreateSpec) (Info, error) {
 		target.rec.CreatedWith = made.rec.ID
 		all = append(all, target)
 		if img, err = img.With([]meta.Change{meta.PutLink(target.rec)}); err != nil {
-			return Info{}, internal("check the target", err)
+			return Info{}, failure.OfBroker("check the target", err)
 		}
 	}
 	if err := checkTarget(img, made.rec); err != nil {
@@ -62,18 +64,18 @@ func (ls *Links) Create(ctx context.Context, spec CreateSpec) (Info, error) {
 	if err := ls.storeNew(ctx, all); err != nil {
 		return Info{}, err
 	}
-	taken := ls.takeOver(ctx, made.rec, made.brokers, false)
+	taken := ls.takeOver(ctx, made.rec, made.Brokers, false)
 	ls.follow(ls.env.Metadata.Image())
-	for _, text := range made.warnings {
+	for _, text := range made.Warnings {
 		ls.env.Logger.Warn("link created with a limitation", "link", made.rec.Name, "warning", text)
 	}
 	info := ls.info(ls.env.Metadata.Image(), made.rec, nil)
-	info.Warnings = append(made.warnings, taken...)
+	info.Warnings = append(made.Warnings, taken...)
 	return info, nil
 }
 
 // naming completes a command with a target: that gets a name and its mode, and the link is a migration, unless the command names its purpose.
-func (s CreateSpec) naming() CreateSpec {
+func naming(s CreateSpec) CreateSpec {
 	if s.Target == nil {
 		return s
 	}
@@ -101,7 +103,7 @@ func ofTarget(err error) error {
 // newLink is a link that has passed the checks of its command.
 type newLink struct {
 	rec *meta.Link
-	agreed
+	create.Agreed
 	// replaces is a stored link with the same name, or nil.
 	replaces *meta.Link
 }
@@ -117,37 +119,37 @@ func (ls *Links) draft(ctx context.Context, spec CreateSpec) (*newLink, error) {
 	if err := free(ls.env.Metadata.Image(), spec.Name, kafka.TopicID{}, settings.PrefixOf(set)); err != nil {
 		return nil, err
 	}
-	deal, err := (&introduction{ls: ls, spec: spec, configs: set}).agree(ctx)
+	deal, err := create.Introduce(ctx, ls.local, spec, set)
 	if err != nil {
 		return nil, err
 	}
-	if defaults := purpose.Of(set[config.LinkPurpose], false).Defaults(set, deal.can); len(defaults) > 0 {
+	if defaults := purpose.Of(set[config.LinkPurpose], false).Defaults(set, deal.Can); len(defaults) > 0 {
 		maps.Copy(defaults, set)
 		spec.Configs = defaults
 		if set, err = checkSpec(spec); err != nil {
 			return nil, err
 		}
 	}
-	if err := free(ls.env.Metadata.Image(), spec.Name, deal.id, settings.PrefixOf(set)); err != nil {
+	if err := free(ls.env.Metadata.Image(), spec.Name, deal.ID, settings.PrefixOf(set)); err != nil {
 		return nil, err
 	}
-	rec := &meta.Link{ID: deal.id, Name: spec.Name, RemoteClusterID: deal.remote, CreatedMs: ls.env.Now().UnixMilli()}
+	rec := &meta.Link{ID: deal.ID, Name: spec.Name, RemoteClusterID: deal.Remote, CreatedMs: ls.env.Now().UnixMilli()}
 	rec.Configs, rec.Secrets = settings.Split(set)
 	if settings.IsTrue(rec.Configs[settings.KeyPaused]) {
 		rec.PausedMs = rec.CreatedMs
 	}
-	if err := ls.checkClients(nil, rec); err != nil {
+	if err := ls.CheckClients(nil, rec); err != nil {
 		return nil, err
 	}
-	deal.warnings = append(config.LinkWarnings(set), deal.warnings...)
+	deal.Warnings = append(config.LinkWarnings(set), deal.Warnings...)
 	if stored.TargetName(rec) == "" || !spec.PlanMove && spec.ValidateOnly { // a move has them in its plan
-		deal.warnings = append(deal.warnings, deal.unmatched...)
+		deal.Warnings = append(deal.Warnings, deal.Unmatched...)
 	}
 	if does, seems := config.MirrorsSchemas(set); !does && canMirror(rec) && !settings.SchemasOf(rec).Enabled &&
-		(deal.hasSchemas || seems && !deal.asked) {
-		deal.warnings = append(deal.warnings, schemasWarning(rec))
+		(deal.HasSchemas || seems && !deal.Asked) {
+		deal.Warnings = append(deal.Warnings, schemasWarning(rec))
 	}
-	return &newLink{rec: rec, agreed: deal}, nil
+	return &newLink{rec: rec, Agreed: deal}, nil
 }
 
 func schemasWarning(link *meta.Link) string {
@@ -166,10 +168,10 @@ func schemasWarning(link *meta.Link) string {
 // preview describes a link that is not stored. img has its target.
 func (ls *Links) preview(ctx context.Context, img *meta.Image, spec CreateSpec, made *newLink) (Info, error) {
 	info := ls.info(img, made.rec, nil)
-	info.Warnings, info.SourceTopics = append(made.warnings, ls.takeOver(ctx, made.rec, made.brokers, true)...), made.topics
+	info.Warnings, info.SourceTopics = append(made.Warnings, ls.takeOver(ctx, made.rec, made.Brokers, true)...), made.Topics
 	if name := stored.TargetName(made.rec); name != "" && spec.PlanMove {
 		p, err := ls.planMove(ctx, img, made.rec, img.Links[img.LinkIDs[name]])
-		p.Warnings = append(made.unmatched, p.Warnings...)
+		p.Warnings = append(made.Unmatched, p.Warnings...)
 		info.Move = &p
 		return info, err
 	}
@@ -180,7 +182,7 @@ func (ls *Links) preview(ctx context.Context, img *meta.Image, spec CreateSpec, 
 func (ls *Links) storeNew(ctx context.Context, all []*newLink) error {
 	if others := ls.env.Cluster; others != nil {
 		if err := others.Prepare(ctx); err != nil {
-			return internal("store the link", err)
+			return failure.OfBroker("store the link", err)
 		}
 	}
 	err := ls.env.Metadata.Update(ctx, func(img *meta.Image) (changes []meta.Change, _ error) {
@@ -197,7 +199,7 @@ func (ls *Links) storeNew(ctx context.Context, all []*newLink) error {
 		return withTarget(img, all[0].rec, changes...)
 	})
 	if err != nil {
-		return internal("store the link", err)
+		return failure.OfBroker("store the link", err)
 	}
 	for _, one := range all {
 		ls.env.Events.Emit(event.LinkCreated{Link: one.rec.Name, ID: one.rec.ID.String(), Mode: settings.ModeOf(one.rec.Configs),
@@ -253,7 +255,7 @@ func free(img *meta.Image, name string, id kafka.TopicID, prefix string) error {
 	}
 	for _, other := range img.Links {
 		if settings.PrefixOf(other.Configs) == prefix {
-			return badRequest("The prefix '%s' already exists on cluster link '%s'. Choose another prefix, so that two links cannot create the "+
+			return failure.OfRequest("The prefix '%s' already exists on cluster link '%s'. Choose another prefix, so that two links cannot create the "+
 				"same topic.", prefix, other.Name)
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/hawserio/hawser/link/local/outage"
 	"github.com/hawserio/hawser/link/pushing/push"
 	"github.com/hawserio/hawser/link/recovery/window"
+	"github.com/hawserio/hawser/link/remote/failure"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
@@ -94,7 +95,7 @@ func (ls *Links) Delete(ctx context.Context, name string, force, validateOnly bo
 	for {
 		more, err := d.removeSome(ctx)
 		if err != nil {
-			return internal("delete the link", err)
+			return failure.OfBroker("delete the link", err)
 		}
 		if !more {
 			break
@@ -254,7 +255,7 @@ func (d deletion) stopPushes(ctx context.Context) error {
 		cmd.Topics = append(cmd.Topics, p.Topic)
 	}
 	if _, err := r.pushes.Command(ctx, cmd); err != nil {
-		return internal("end the pushes of the link", err)
+		return failure.OfBroker("end the pushes of the link", err)
 	}
 	watch, cancel := context.WithTimeout(ctx, undoMax)
 	defer cancel()
@@ -311,7 +312,7 @@ func (d deletion) releaseHolds(ctx context.Context) error {
 		return true
 	})
 	if err != nil {
-		return internal("release the topics", err)
+		return failure.OfBroker("release the topics", err)
 	}
 	return nil
 }

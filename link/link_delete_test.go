@@ -18,7 +18,7 @@ func TestLoopIsRefusedAfterItsLinkWasDeleted(t *testing.T) {
 		configs := map[string]string{
 			topicplan.ConfigMirrorLink: "back", topicplan.ConfigMirrorSourceCluster: r.meta.Image().Cluster.ID, topicplan.ConfigMirrorSourceTopic: "t",
 		}
-		if err := run.refuseLoop(t.Context(), "t", "t", configs); kindOf(err) != NotFound {
+		if err := run.creation.RefuseLoop(t.Context(), "t", "t", configs); kindOf(err) != NotFound {
 			t.Errorf("got %v, want that the link does not exist", err)
 		}
 	})

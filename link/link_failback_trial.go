@@ -6,6 +6,7 @@ import (
 	"github.com/hawserio/hawser/link/check/readiness"
 	"github.com/hawserio/hawser/link/pushing/push"
 	"github.com/hawserio/hawser/link/remote/errcode"
+	"github.com/hawserio/hawser/link/remote/failure"
 	"github.com/hawserio/hawser/link/remote/protocol"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/explain"
@@ -21,7 +22,7 @@ func (ls *Links) TryFailback(ctx context.Context, link string, cmd push.TrialCom
 		return out, err
 	}
 	if mode := settings.ModeOf(rec.Configs); mode != protocol.Destination {
-		return out, badRequest("Cluster link '%s' has the mode %s, so its way back is not a failback. Only a link with the mode DESTINATION can "+
+		return out, failure.OfRequest("Cluster link '%s' has the mode %s, so its way back is not a failback. Only a link with the mode DESTINATION can "+
 			"try one.", link, mode)
 	}
 	if err := ls.checkCredentials(rec, cmd.Configs); err != nil {
@@ -32,18 +33,18 @@ func (ls *Links) TryFailback(ctx context.Context, link string, cmd push.TrialCom
 	}
 	r := ls.runner(rec.ID)
 	if r == nil {
-		return out, notRunning(link)
+		return out, failure.NotRunning(link)
 	}
 	out, err = r.pushes.Trial(ctx, cmd)
 	switch {
 	case err == nil:
 		return out, nil
 	case obstacle.Of(err).Blocks():
-		return out, badRequest("%s", explain.ForTopic(link, obstacle.Of(err)))
+		return out, failure.OfRequest("%s", explain.ForTopic(link, obstacle.Of(err)))
 	case errcode.Of(err) == string(mirror.BrokerUnavailable):
-		return out, internal("try the failback", err)
+		return out, failure.OfBroker("try the failback", err)
 	}
-	return out, unreachable("try the failback", err)
+	return out, failure.OfSource("try the failback", err)
 }
 
 func (r *runner) checkedFailback(link *meta.Link) readiness.Failback {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hawserio/hawser/link/pushing/fence"
 	"github.com/hawserio/hawser/link/remote/errcode"
+	"github.com/hawserio/hawser/link/remote/failure"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/explain"
 	"github.com/hawserio/hawser/link/state/footprint"
@@ -40,11 +41,11 @@ func (ls *Links) Fence(ctx context.Context, link string, cmd fence.Command) ([]f
 	}
 	r := ls.runner(rec.ID)
 	if r == nil {
-		return nil, notRunning(link)
+		return nil, failure.NotRunning(link)
 	}
 	if len(stuck) > 0 && !cmd.ValidateOnly {
 		if err := r.returns.ForgetFences(ctx, stuck); err != nil {
-			return nil, internal("carry out the command", err)
+			return nil, failure.OfBroker("carry out the command", err)
 		}
 	}
 	list, err := r.pushes.Fence(ctx, cmd)
@@ -54,11 +55,11 @@ func (ls *Links) Fence(ctx context.Context, link string, cmd fence.Command) ([]f
 	case err == nil:
 		return list, nil
 	case obstacle.Of(err).Blocks():
-		return nil, badRequest("%s", explain.ForTopic(link, obstacle.Of(err)))
+		return nil, failure.OfRequest("%s", explain.ForTopic(link, obstacle.Of(err)))
 	case errcode.Of(err) == string(mirror.BrokerUnavailable):
-		return nil, internal("carry out the command", err)
+		return nil, failure.OfBroker("carry out the command", err)
 	}
-	return nil, unreachable("use the source cluster", err)
+	return nil, failure.OfSource("use the source cluster", err)
 }
 
 // Fences lists the fences of a link. Only its coordinator knows why one waits.
@@ -69,7 +70,7 @@ func (ls *Links) Fences(link string) ([]fence.Info, error) {
 	}
 	r := ls.runner(rec.ID)
 	if r == nil {
-		return nil, notRunning(link)
+		return nil, failure.NotRunning(link)
 	}
 	return r.pushes.Fences(), nil
 }

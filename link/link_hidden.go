@@ -3,6 +3,7 @@ package link
 import (
 	"fmt"
 
+	"github.com/hawserio/hawser/link/remote/failure"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/stored"
 )
@@ -12,7 +13,7 @@ import (
 func (ls *Links) RefuseHidden(link string, topics ...string) error {
 	img := ls.env.Metadata.Image()
 	if stored.IsHidden(img.LinkByName(link)) {
-		return noLink(link)
+		return failure.NoLink(link)
 	}
 	for _, name := range topics {
 		if stored.IsHiddenTopic(img, img.TopicIDs[name]) {

@@ -10,6 +10,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/recovery/rehearsal"
 	"github.com/hawserio/hawser/link/recovery/rewind"
+	"github.com/hawserio/hawser/link/remote/failure"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -51,11 +52,11 @@ func (rs Rehearsals) StartRehearsal(ctx context.Context, name string, rq rehears
 	configs, err := rs.Broker(rq.Listener)
 	switch {
 	case r == nil:
-		return begun, notRunning(name)
+		return begun, failure.NotRunning(name)
 	case err != nil:
-		return begun, badRequest("%v.", err)
+		return begun, failure.OfRequest("%v.", err)
 	case len(mirrors) == 0:
-		return begun, badRequest("Cluster link '%s' has no mirror topic to rehearse with. STOPPED topics do not count.", name)
+		return begun, failure.OfRequest("Cluster link '%s' has no mirror topic to rehearse with. STOPPED topics do not count.", name)
 	}
 	leases := rehearsal.Leases{Broker: rs.Links.broker, Link: rec.ID}
 	id, err := leases.Begin(ctx)
@@ -153,11 +154,11 @@ func (rs Rehearsals) EndRehearsal(ctx context.Context, name, id, principal strin
 	report := api.RehearsalReport{ClusterID: rs.Links.env.Metadata.Image().Cluster.ID, LinkName: name, ID: id, Principal: principal,
 		Ended: reportTime(rs.Links.env.Now().UnixMilli()), Observed: *observed}
 	if err := json.Unmarshal(ended.Summary, &report.Planned); err != nil {
-		return "", internal("read the plan of the rehearsal", err)
+		return "", failure.OfBroker("read the plan of the rehearsal", err)
 	}
 	text, err := json.Marshal(report)
 	if err != nil {
-		return "", internal("write the report", err)
+		return "", failure.OfBroker("write the report", err)
 	}
 	return rs.Sign(text)
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/logins"
 	"github.com/hawserio/hawser/link/pushing/fence"
+	"github.com/hawserio/hawser/link/remote/failure"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/repair/replay"
@@ -23,11 +24,11 @@ func (ls *Links) Replay(ctx context.Context, cmd replay.Command) ([]replay.Outco
 		}
 	}
 	if img.Restore.Unconfirmed() && !cmd.ValidateOnly { // the backup does not know what was replayed after it
-		return nil, badRequest("Nothing is replayed: %s.", meta.RestoreWaits)
+		return nil, failure.OfRequest("Nothing is replayed: %s.", meta.RestoreWaits)
 	}
 	outcomes, err := ls.replayer.Run(ctx, cmd)
 	if err != nil {
-		return nil, refused(err)
+		return nil, failure.Refused(err)
 	}
 	return outcomes, nil
 }
@@ -39,7 +40,7 @@ func (ls *Links) Repair(ctx context.Context, name string, cmd replay.Repair) (re
 		return replay.Repaired{}, err
 	}
 	if ls.env.Metadata.Image().Restore.Unconfirmed() && !cmd.ValidateOnly {
-		return replay.Repaired{}, badRequest("Nothing is repaired: %s.", meta.RestoreWaits)
+		return replay.Repaired{}, failure.OfRequest("Nothing is repaired: %s.", meta.RestoreWaits)
 	}
 	if err := ls.checkCredentials(rec, cmd.Configs); err != nil {
 		return replay.Repaired{}, err
@@ -50,9 +51,9 @@ func (ls *Links) Repair(ctx context.Context, name string, cmd replay.Repair) (re
 	done, err := ls.replayer.Repair(ctx, rec, cmd)
 	switch {
 	case errors.As(err, new(replay.Refusal)):
-		return done, badRequest("%v", err)
+		return done, failure.OfRequest("%v", err)
 	case err != nil:
-		return done, refused(err)
+		return done, failure.Refused(err)
 	}
 	if r := ls.runner(rec.ID); r != nil && !cmd.ValidateOnly {
 		r.tasks.Poke()
@@ -71,7 +72,7 @@ func (ls *Links) refuseOverruled(ctx context.Context, link *meta.Link) error {
 		}
 	}
 	if now := ls.env.Metadata.Image().Links[link.ID]; stored.PairEnd(now) != "" && !now.Pair.Released {
-		return badRequest("Nothing is repaired. %s", stored.PairEnd(now))
+		return failure.OfRequest("Nothing is repaired. %s", stored.PairEnd(now))
 	}
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/hawserio/hawser/link/clients"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/mirroring/connection"
+	"github.com/hawserio/hawser/link/remote/failure"
 	"github.com/hawserio/hawser/link/repair/replay"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -19,6 +20,8 @@ import (
 
 // Links is all links of this cluster.
 type Links struct {
+	*clients.Front
+
 	env    Env
 	cancel context.CancelFunc
 	wait   sync.WaitGroup
@@ -32,9 +35,6 @@ type Links struct {
 	led      map[int32]bool // partitions of __consumer_offsets that this broker leads. Links are coordinated there, as groups are
 
 	memory    atomic.Int64 // bytes of source answers that each link may hold
-	courses   clients.Courses
-	arrivals  clients.Arrivals
-	sightings clients.Sightings
 	verifying verify.Verifications
 	replayer  replay.Replayer
 	broker    *local.Broker      // what the parts of all links use of this cluster
@@ -59,10 +59,13 @@ func New(env Env) *Links {
 	ls.replayer.MirrorAgain = ls.mirrorAgain
 	ls.replayer.Late = ls.lateCommits
 	ls.replayer.Pairs = pairTopics{ls}
-	ls.arrivals.Broker = ls.broker
-	ls.courses.Broker = ls.broker
-	ls.courses.Listeners = ls.env.Listeners
-	ls.sightings.Broker = ls.broker
+	ls.Front = clients.NewFront(ls.broker, clients.Env{Listeners: ls.env.Listeners, Serve: env.Serve, HasAuthorizer: env.Broker.Authorizer,
+		LinkOf: func(id kafka.TopicID) *clients.Link {
+			if r := ls.runner(id); r != nil {
+				return r.clients
+			}
+			return nil
+		}})
 	ls.verifying.Broker, ls.verifying.Sign = ls.broker, ls.env.Sign
 	ls.roles = &rolechange.Broker{Broker: ls.broker, Ahead: true, Runner: func(link kafka.TopicID) *rolechange.Runner {
 		if r := ls.runner(link); r != nil {
@@ -137,7 +140,7 @@ func (ls *Links) named(name string) (*meta.Image, *meta.Link, error) {
 	img := ls.env.Metadata.Image()
 	rec := img.Links[img.LinkIDs[name]]
 	if rec == nil {
-		return img, nil, noLink(name)
+		return img, nil, failure.NoLink(name)
 	}
 	return img, rec, nil
 }

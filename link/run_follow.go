@@ -20,7 +20,7 @@ func (ls *Links) follow(img *meta.Image) {
 	}
 	told, all := news(ls.followed, img)
 	ls.followed = img
-	ls.courses.Follow(img)
+	ls.Courses().Follow(img)
 	for id, r := range ls.running {
 		if img.Links[id] == nil {
 			delete(ls.running, id)

@@ -7,6 +7,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/recovery/guard"
 	"github.com/hawserio/hawser/link/recovery/waiting"
+	"github.com/hawserio/hawser/link/remote/failure"
 	"github.com/hawserio/hawser/link/remote/fetcher"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
@@ -24,14 +25,14 @@ func (ls *Links) FollowSource(ctx context.Context, name string, rq api.FollowReq
 	}
 	r := ls.runner(rec.ID)
 	if r == nil {
-		return api.FollowPlan{}, notRunning(name)
+		return api.FollowPlan{}, failure.NotRunning(name)
 	}
 	p, err := r.guard.Follow(ctx, rq, validateOnly)
 	switch {
 	case errors.As(err, new(guard.Refusal)):
-		return p, badRequest("%v", err)
+		return p, failure.OfRequest("%v", err)
 	case err != nil:
-		return p, internal("follow the source", err)
+		return p, failure.OfBroker("follow the source", err)
 	case !validateOnly:
 		r.tasks.Poke()
 	}

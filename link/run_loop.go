@@ -12,10 +12,12 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/check/readiness"
 	"github.com/hawserio/hawser/link/check/verify"
+	"github.com/hawserio/hawser/link/clients"
 	"github.com/hawserio/hawser/link/clients/forward"
 	"github.com/hawserio/hawser/link/local/logins"
 	"github.com/hawserio/hawser/link/local/outage"
 	"github.com/hawserio/hawser/link/mirroring/connection"
+	"github.com/hawserio/hawser/link/mirroring/create"
 	"github.com/hawserio/hawser/link/mirroring/progress"
 	"github.com/hawserio/hawser/link/mirroring/recopy"
 	"github.com/hawserio/hawser/link/mirroring/task"
@@ -56,13 +58,12 @@ type runner struct {
 	verifier   *verify.Leader
 	pusher     *writer.Leader
 	targets    *logins.Connections
-	forwarder  *forward.Forwarder
-	moving     moving
+	clients    *clients.Link
 
 	// Once for the link, on the broker that coordinates it:
 	tasks      *task.Tasks
 	schemas    *schemas.Syncer
-	creation   *creation
+	creation   *create.Mirrors
 	roles      *rolechange.Runner // reversals and restores
 	pushes     *push.Runner       // pushes and failbacks
 	reversal   *reverse.Runner    // makes the old Kafka of a pair the standby
@@ -106,9 +107,10 @@ func newRunner(ls *Links, img *meta.Image, rec *meta.Link) *runner {
 	r.remote = connection.New(ls.local, rec, r)
 	r.partitions = progress.New(ls.broker, fetchLink{r.remote, r}, rec.ID, rec.Name, ls.env.NewPool, ls.env.RPOFile)
 	r.verifier = &verify.Leader{Broker: ls.broker, Link: rec.ID, Source: r.remote.Source}
-	r.creation = newCreation(r)
+	r.creation = &create.Mirrors{Broker: ls.broker, Remote: r.remote, Link: creatingLink{r}, ID: rec.ID, Name: rec.Name,
+		ReplicationFactor: ls.env.ReplicationFactor, ServesReturns: r.isHidden}
 	r.schemas = r.newSchemas()
-	r.tasks = task.New(ls.broker, r.remote, r.creation, func() task.Roles { return r.roles }, r.schemas, rec.ID, rec.Name)
+	r.tasks = task.New(ls.broker, r.remote, creatingLink{r}, func() task.Roles { return r.roles }, r.schemas, rec.ID, rec.Name)
 	procedures := r.procedures()
 	r.roles = rolechange.NewRunner(ls.roles, procedures, rec.ID, rec.Name)
 	r.targets = &logins.Connections{Broker: ls.broker, Link: rec.ID, Dial: r.remote.DialTarget}
@@ -119,10 +121,10 @@ func newRunner(ls *Links, img *meta.Image, rec *meta.Link) *runner {
 	r.reversal = reverse.NewRunner(r.pusher, reversingLink{r}, rec.Name)
 	r.tasks.Leftovers = r.leftovers
 	r.pushes.Schemas = r.schemas
-	r.pushes.Blind = r.ls.arrivals.Blind
+	r.pushes.Blind = r.ls.Arrivals().Blind
 	r.stranded = &stranded.Watcher{Broker: ls.broker, Link: rec.ID, Name: rec.Name, Source: r.readableSource, Back: r.sourceBack, Target: ls.clusterOf}
 	r.checker = r.newChecker()
-	r.forwarder, r.moving = forward.New(ls.broker, procedures, rec.ID, rec.Name), r.newMoving()
+	r.clients = clients.NewLink(ls.Front, rec.ID, r.remote, forward.New(ls.broker, procedures, rec.ID, rec.Name))
 	r.rewinder, r.hidden = r.newRewinder(), &transactionSync{runner: r, failed: map[string]string{}}
 	r.guard = guard.New(ls.broker, guardedLink{r}, rec.ID, rec.Name)
 	r.tasks.GuardWith(r.guard)
@@ -174,7 +176,7 @@ func (r *runner) start(ctx context.Context, coordinates bool) {
 	copyAgain := func(ctx context.Context) {
 		recopy.NewRunner(r.ls.broker, r.procedures(), r.id, r.name).Run(ctx, r.copies)
 	}
-	for _, run := range []func(context.Context){r.loop, r.remote.Run, r.partitions.Run, r.pusher.Follow, copyAgain, r.moving.offerBootstrap} {
+	for _, run := range []func(context.Context){r.loop, r.remote.Run, r.partitions.Run, r.pusher.Follow, copyAgain, r.clients.OfferBootstrap} {
 		r.wait.Go(func() { run(ctx) })
 	}
 }
@@ -182,7 +184,7 @@ func (r *runner) start(ctx context.Context, coordinates bool) {
 // coordinate starts the work of the link's coordinator. duty.leave ends it.
 func (r *runner) coordinate() {
 	list := []func(context.Context){r.tasks.Run, r.promoteLoop, r.roles.Run, r.stranded.Run, r.watchCommits, r.watchTargetMembers, r.checker.Run}
-	list = append(list, r.creation.mirrorCopies, r.moving.decide, r.moving.ids.Run, r.moving.census.Run, r.moving.census.WatchSource)
+	list = append(list, r.mirrorCopies, r.clients.Decide, r.clients.IDs.Run, r.clients.Census.Run, r.clients.Census.WatchSource)
 	list = append(list, r.keepWaiting)
 	list = append(list, r.keepWindow, r.guard.Run, r.hidden.run, rehearsal.Leases{Broker: r.ls.broker, Link: r.id}.Run)
 	list = append(list, r.outages.Run, r.whole.Run, r.whole.RunChecks, r.pushes.RunMove, r.pushes.RunReturns, r.returns.Run, r.expireKept, r.endOverlaps)
@@ -213,7 +215,7 @@ func (r *runner) close() {
 	r.retire()
 	r.duty.end()
 	r.wait.Wait()
-	r.forwarder.Close()
+	r.clients.Forwarder.Close()
 	r.verifier.Close()
 	r.targets.Close()
 	r.partitions.Close()
@@ -224,7 +226,7 @@ func (r *runner) close() {
 func (r *runner) Wake() {
 	wakeup.Send(r.here.wakes)
 	wakeup.Send(r.duty.looks.wakes)
-	r.moving.wake()
+	r.clients.Wake()
 }
 
 // hurry is Wake for urgent changes.
@@ -243,7 +245,7 @@ func (r *runner) loop(ctx context.Context) { r.here.run(ctx, r.reconcile) }
 
 // reconcile makes what runs match what is stored, once.
 func (r *runner) reconcile(ctx context.Context) {
-	r.forwarder.Follow()
+	r.clients.Forwarder.Follow()
 	r.configure()
 	r.remote.OpenConnections(ctx)
 	img := r.ls.env.Metadata.Image()
@@ -302,7 +304,7 @@ func (r *runner) lookAfterMirrors(ctx context.Context, img *meta.Image, mirrors 
 	}
 	r.removeOrphans(ctx, img)
 	waits := func(m stored.Mirror) bool {
-		return m.State == mirror.PendingStopped || r.creation.unfinished(img, m) || stored.Underway(img, m.Rec)
+		return m.State == mirror.PendingStopped || r.creation.Unfinished(img, m) || stored.Underway(img, m.Rec)
 	}
 	if slices.ContainsFunc(mirrors, waits) {
 		wakeup.Send(r.checks)
@@ -358,9 +360,9 @@ func (r *runner) promoteLoop(ctx context.Context) {
 		case <-r.checks:
 		}
 		bounded, cancel := context.WithTimeout(ctx, creationMax)
-		r.creation.finish(bounded)
+		r.creation.Finish(bounded)
 		cancel()
-		r.forwarder.Promote(ctx, r.promotions.Confirmed(r.id), r.promotions.Check)
+		r.clients.Forwarder.Promote(ctx, r.promotions.Confirmed(r.id), r.promotions.Check)
 		r.noteUnderway(ctx)
 		t := time.NewTimer(promoteEvery)
 		select {

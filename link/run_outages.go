@@ -8,6 +8,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/outage"
+	"github.com/hawserio/hawser/link/remote/failure"
 	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -60,19 +61,19 @@ func (ls *Links) ResumeSync(ctx context.Context, link string, validateOnly bool)
 	}
 	r := ls.runner(rec.ID)
 	if r == nil {
-		return nil, notRunning(link)
+		return nil, failure.NotRunning(link)
 	}
 	asking, cancel := context.WithTimeout(ctx, checkMax)
 	defer cancel()
 	changes, err := r.tasks.PendingACLs(asking)
 	if err != nil {
-		return nil, unreachable("compare the ACLs with those of the source", err)
+		return nil, failure.OfSource("compare the ACLs with those of the source", err)
 	}
 	if validateOnly {
 		return changes, nil
 	}
 	if err := outage.Resume(ctx, ls.env.Metadata, rec.ID); err != nil {
-		return nil, internal("store the command", err)
+		return nil, failure.OfBroker("store the command", err)
 	}
 	r.tasks.Poke()
 	return changes, nil

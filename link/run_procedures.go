@@ -2,16 +2,20 @@ package link
 
 import (
 	"context"
+	"errors"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/clients/forward"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/mirroring/connection"
 	"github.com/hawserio/hawser/link/mirroring/progress"
 	"github.com/hawserio/hawser/link/mirroring/recopy"
 	"github.com/hawserio/hawser/link/mirroring/task"
 	"github.com/hawserio/hawser/link/pushing/push"
+	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/fetcher"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -63,8 +67,8 @@ func (l procedureLink) CheckRecords(ctx context.Context, list []*local.Promotion
 		}
 		found := all[p.Mirror.Topic.ID]
 		p.Facts.Judged, p.Facts.CaughtUp, p.Facts.DataText, p.Facts.Written = found.Judged, found.CaughtUp, found.Text, found.Written
-		if l.runner.forwards() {
-			l.runner.checkForwarded(ctx, p)
+		if l.runner.clients.Forwards() {
+			l.runner.clients.CheckForwarded(ctx, p)
 		}
 	}
 	if target != nil {
@@ -161,4 +165,52 @@ func (n *notes) explained(topic kafka.TopicID) string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.uncopied[topic]
+}
+
+// Loop implements push.Link.
+func (l procedureLink) Loop(ctx context.Context, topic, source string, configs map[string]string) string {
+	var refusal *Error
+	if err := l.runner.creation.RefuseLoop(ctx, topic, source, configs); errors.As(err, &refusal) {
+		return refusal.Text + " " + refusal.Hint
+	}
+	return ""
+}
+
+// ForwardSource implements forward.Link.
+func (l procedureLink) ForwardSource() (forward.Source, error) {
+	return l.KnownSource()
+}
+
+// Quiet implements forward.Link.
+func (l procedureLink) Quiet() time.Duration { return l.Settings().PromoteQuiet }
+
+// CheckOffsets implements failover.PromoteLink. With forwarding, consumers move before the promotion, so their groups do not block it. Rule G6
+// does not cover a group that has moved before its first sync.
+func (l procedureLink) CheckOffsets(ctx context.Context, list []*local.Promotion) {
+	l.Tasks.CheckOffsets(ctx, list)
+	l.dropGone(ctx, list)
+	for _, p := range list {
+		if p.Mirror.Rec.HeldMs != 0 {
+			p.Facts.OffsetProblems = slices.DeleteFunc(p.Facts.OffsetProblems, func(one mirror.Problem) bool {
+				return one.Code == string(mirror.ConsumerGroupInUse)
+			})
+		}
+	}
+}
+
+func (l procedureLink) dropGone(ctx context.Context, list []*local.Promotion) {
+	synced := slices.DeleteFunc(slices.Clone(list), func(p *local.Promotion) bool { return !p.Facts.OffsetsDone })
+	if err := l.DropGone(ctx, local.MirrorsOf(synced)); err != nil {
+		for _, p := range synced {
+			p.Facts.OffsetProblems = append(p.Facts.OffsetProblems, mirror.Problem{Code: errcode.Of(err), Text: "cannot compare the groups: " + err.Error()})
+		}
+	}
+}
+
+// written lists the partitions whose sources still get records that a promotion would wait for.
+func (r *runner) written(ctx context.Context, mirrors []stored.Mirror) map[kafka.TopicID][]int32 {
+	if r.clients.Forwards() {
+		return r.clients.Forwarder.Written(ctx, mirrors...)
+	}
+	return r.partitions.Written(ctx, mirrors)
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/mirroring/task"
+	"github.com/hawserio/hawser/link/remote/failure"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/obstacle"
@@ -24,7 +25,7 @@ import (
 func (r *runner) newSwitchover() *protect.Runner {
 	return (&protect.Runner{Broker: r.ls.broker, ID: r.id, Name: r.name, Remote: r.remote, Mirrors: linkMirrors{r}, Partitions: r.partitions,
 		Promotions: &failover.Promotions{Broker: r.ls.broker, Link: r.procedures(), Name: r.name}, Pushes: r.pushes, Tasks: r.tasks,
-		Schemas: r.schemas, Checker: r.checker, Census: r.moving.census, Rewinder: r.rewinder, Guard: r.guard, Reversal: r.reversal,
+		Schemas: r.schemas, Checker: r.checker, Census: r.clients.Census, Rewinder: r.rewinder, Guard: r.guard, Reversal: r.reversal,
 		Sign: r.ls.env.Sign}).Init()
 }
 
@@ -35,15 +36,15 @@ func (ls *Links) whole(name string) (*protect.Runner, *meta.Link, error) {
 		return nil, nil, err
 	}
 	if move := stored.MoveOver(img, rec.ID); move != nil {
-		return nil, nil, badRequest("Cluster link '%s' is the target of link '%s'. Give the command to that one.", name, move.Name)
+		return nil, nil, failure.OfRequest("Cluster link '%s' is the target of link '%s'. Give the command to that one.", name, move.Name)
 	}
 	if !canMirror(rec) {
-		return nil, nil, badRequest("Cluster link '%s' has the mode %s, so this cluster is not a standby. Use the link on the cluster with the "+
+		return nil, nil, failure.OfRequest("Cluster link '%s' has the mode %s, so this cluster is not a standby. Use the link on the cluster with the "+
 			"mirror topics.", name, settings.ModeOf(rec.Configs))
 	}
 	r := ls.runner(rec.ID)
 	if r == nil {
-		return nil, nil, notRunning(name)
+		return nil, nil, failure.NotRunning(name)
 	}
 	return r.whole, rec, nil
 }
@@ -92,7 +93,7 @@ func (ls *Links) Protect(ctx context.Context, name string, rq protect.Request) (
 		err = ls.checkCredentials(rec, rq.Admin)
 	}
 	if err == nil && !rq.OnlyAdmin && stored.TargetName(rec) != "" && !stored.IsPair(rec) {
-		err = badRequest("Cluster link '%s' cannot protect its source: %s.", name, settings.NoStandby)
+		err = failure.OfRequest("Cluster link '%s' cannot protect its source: %s.", name, settings.NoStandby)
 	}
 	if err != nil {
 		return api.Protection{}, err
@@ -133,9 +134,9 @@ func switchError(err error) error {
 	case err == nil, errors.As(err, &given):
 		return err
 	case obstacle.Of(err).Blocks():
-		return badRequest("%v", err)
+		return failure.OfRequest("%v", err)
 	}
-	return internal("carry out the command", err)
+	return failure.OfBroker("carry out the command", err)
 }
 
 // OutageReport returns the signed report of a link's present or last outage.
@@ -244,7 +245,7 @@ func (w linkMirrors) CheckLast(ctx context.Context, list []*local.Promotion) {
 }
 
 func (w linkMirrors) CreateMirror(ctx context.Context, source string) error {
-	return w.creation.CreateMirror(ctx, source)
+	return creatingLink{w.runner}.CreateMirror(ctx, source)
 }
 
 func (w linkMirrors) AlterConfigs(ctx context.Context, changes []settings.Change, validateOnly bool) error {

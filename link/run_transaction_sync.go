@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/mirroring/create"
 	"github.com/hawserio/hawser/link/recovery/window"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/mirror"
@@ -58,13 +58,13 @@ func (t *transactionSync) follow(ctx context.Context, img *meta.Image, kind stri
 	if exists && !wanted {
 		return t.ls.broker.DeleteTopic(ctx, m.Topic.ID)
 	}
-	if _, blocked := t.remote.Blocked(); !wanted || blocked || exists && !t.creation.unfinished(img, m) {
+	if _, blocked := t.remote.Blocked(); !wanted || blocked || exists && !t.creation.Unfinished(img, m) {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, createMax)
+	ctx, cancel := context.WithTimeout(ctx, create.CommandMax)
 	defer cancel()
 	if exists {
-		return t.creation.setUp(ctx, m.Topic.ID)
+		return t.creation.SetUp(ctx, m.Topic.ID)
 	}
 	src, err := t.remote.KnownSource()
 	if err != nil {
@@ -78,16 +78,11 @@ func (t *transactionSync) follow(ctx context.Context, img *meta.Image, kind stri
 		return err
 	}
 	id, now := kafka.NewTopicID(), t.ls.env.Now().UnixMilli()
-	defer t.creation.begin(id)()
-	err = t.creation.store(ctx, &newMirror{
-		topic: &meta.Topic{ID: id, Name: stored.OwnTopic(kind, t.id), Partitions: found[0].Partitions, ReplicationFactor: 1,
+	return t.creation.Open(ctx, &create.Draft{
+		Starts: make([]kafka.Offset, found[0].Partitions), // Kafka only compacts these topics, so they start at 0
+		Topic: &meta.Topic{ID: id, Name: stored.OwnTopic(kind, t.id), Partitions: found[0].Partitions, ReplicationFactor: 1,
 			Configs: window.OwnConfigs(), CreatedMs: now},
-		mirror: &meta.Mirror{Topic: id, Link: t.id, SourceTopic: found[0].Name, SourceTopicID: found[0].ID, State: mirror.Active.String(), StateMs: now}})
-	if err != nil {
-		return err
-	}
-	defer t.Wake()
-	return leaders.Begin(ctx, t.ls.broker, id, make([]kafka.Offset, found[0].Partitions)) // Kafka only compacts these topics, so they start at 0
+		Mirror: &meta.Mirror{Topic: id, Link: t.id, SourceTopic: found[0].Name, SourceTopicID: found[0].ID, State: mirror.Active.String(), StateMs: now}})
 }
 
 func (t *transactionSync) note(kind string, err error) {

@@ -18,6 +18,7 @@ import (
 	"github.com/hawserio/hawser/link/clients"
 	"github.com/hawserio/hawser/link/mirroring/task"
 	"github.com/hawserio/hawser/link/pushing/carry"
+	"github.com/hawserio/hawser/link/remote/failure"
 	"github.com/hawserio/hawser/link/remote/protocol"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/aclplan"
@@ -39,15 +40,15 @@ func (ls *Links) Readiness(ctx context.Context, name string, refresh bool) (read
 		return readiness.Report{}, err
 	}
 	if move := stored.MoveOver(img, rec.ID); move != nil {
-		return readiness.Report{}, badRequest("Cluster link '%s' is the target of link '%s'. Check that one.", name, move.Name)
+		return readiness.Report{}, failure.OfRequest("Cluster link '%s' is the target of link '%s'. Check that one.", name, move.Name)
 	}
 	if !canMirror(rec) {
-		return readiness.Report{}, badRequest("Cluster link '%s' has the mode %s. It has no mirror topics that could fail over.", name,
+		return readiness.Report{}, failure.OfRequest("Cluster link '%s' has the mode %s. It has no mirror topics that could fail over.", name,
 			settings.ModeOf(rec.Configs))
 	}
 	r := ls.runner(rec.ID)
 	if r == nil {
-		return readiness.Report{}, notRunning(name)
+		return readiness.Report{}, failure.NotRunning(name)
 	}
 	if !refresh {
 		if report, is := r.checker.Current(); is {
@@ -150,7 +151,7 @@ func (r *runner) knownHere() readiness.Here {
 	}
 	here.MirroredBy = func(topic string) string { return mirroredBy(img, topic) }
 	here.AlsoSynced = alsoSynced(img, link, set.Offsets.GroupPrefix)
-	here.Clients = r.checkedClients(img, link)
+	here.Clients = r.clients.Checked(img, link)
 	here.Protecting = settings.Protecting(link)
 	here.Purpose = settings.PurposeOf(link)
 	if step := stored.StepOf(img, r.id); step.Open() && !step.Fences() && !here.Purpose.NoWayBack {

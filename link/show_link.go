@@ -119,3 +119,8 @@ func coded(problems []mirror.Problem) []Coded {
 	}
 	return list
 }
+
+// OwnClients describes the links that move clients or forward.
+func (ls *Links) OwnClients() []clients.ClientStatus {
+	return ls.ClientsOf(sortedLinks(ls.env.Metadata.Image(), nil))
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/hawserio/hawser/link/remote/failure"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/stored"
 )
@@ -49,7 +50,7 @@ func parseStatus(status string) (string, error) {
 	}
 	parsed, err := mirror.ParseStatus(status)
 	if err != nil {
-		return "", badRequest("%v.", err)
+		return "", failure.OfRequest("%v.", err)
 	}
 	return parsed, nil
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/link/remote/errcode"
+	"github.com/hawserio/hawser/link/remote/failure"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/mirror"
@@ -144,7 +145,7 @@ func (ls *Links) checkNothingLeft(ctx context.Context, link *meta.Link, force bo
 	}
 	r := ls.runner(link.ID)
 	if r == nil {
-		return notRunning(link.Name)
+		return failure.NotRunning(link.Name)
 	}
 	left := r.leftOnSource(ctx, link, r.movedTopics(ls.env.Metadata.Image()))
 	status, err := r.whole.Status(ctx, protect.Passive)

@@ -14,6 +14,7 @@ import (
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/errcode"
+	"github.com/hawserio/hawser/link/remote/failure"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/moveplan"
@@ -33,19 +34,19 @@ func checkTarget(img *meta.Image, link *meta.Link) error {
 	}
 	target := img.Links[img.LinkIDs[name]]
 	if target == nil || stored.IsHidden(target) && !stored.IsHidden(link) {
-		return badRequest("%s names the link '%s', which does not exist. Create it first, with --target-bootstrap-server.", config.TargetLink, name)
+		return failure.OfRequest("%s names the link '%s', which does not exist. Create it first, with --target-bootstrap-server.", config.TargetLink, name)
 	}
 	switch other := stored.MoveOver(img, target.ID); {
 	case settings.ModeOf(target.Configs) != config.ModePush:
-		return badRequest("%s needs a link with the mode PUSH, and '%s' has the mode %s.", config.TargetLink, name, settings.ModeOf(target.Configs))
+		return failure.OfRequest("%s needs a link with the mode PUSH, and '%s' has the mode %s.", config.TargetLink, name, settings.ModeOf(target.Configs))
 	case other != nil && other.ID != link.ID:
-		return badRequest("Cluster link '%s' is the target of '%s' already. Create another link to the same cluster.", name, other.Name)
+		return failure.OfRequest("Cluster link '%s' is the target of '%s' already. Create another link to the same cluster.", name, other.Name)
 	case target.RemoteClusterID != "" && target.RemoteClusterID == link.RemoteClusterID:
-		return badRequest("The source and the target have the same cluster ID, %s. If both addresses lead to one Kafka, correct them. Two Kafkas share an "+
+		return failure.OfRequest("The source and the target have the same cluster ID, %s. If both addresses lead to one Kafka, correct them. Two Kafkas share an "+
 			"ID if they come from one image or copied file, and hawser cannot tell them apart. If the target is still empty, format its storage again with "+
 			"an ID from 'kafka-storage.sh random-uuid'. In a container, set CLUSTER_ID.", link.RemoteClusterID)
 	case stored.StepOf(img, link.ID).Open():
-		return badRequest("Cluster link '%s' has failed over as a whole. To copy its topics to another Kafka, use 'hawser push create'.", link.Name)
+		return failure.OfRequest("Cluster link '%s' has failed over as a whole. To copy its topics to another Kafka, use 'hawser push create'.", link.Name)
 	}
 	return nil
 }
@@ -217,7 +218,7 @@ func showMove(img *meta.Image, m stored.Mirror, info *MirrorInfo) {
 // checkMove refuses what a failover can do only on this cluster.
 func (e *execution) checkMove() error {
 	if stored.TargetName(e.link) != "" && e.cmd.Recovery != nil && e.cmd.Recovery.Standby == nil {
-		return badRequest("Cluster link '%s' has a target, which cannot remove records. Fail over without choosing a state.",
+		return failure.OfRequest("Cluster link '%s' has a target, which cannot remove records. Fail over without choosing a state.",
 			e.link.Name)
 	}
 	return nil
@@ -266,7 +267,7 @@ func (e *execution) openHere(ctx context.Context) error {
 			return changes, nil
 		})
 		if err != nil {
-			return internal("make the topics writable on this cluster", err)
+			return failure.OfBroker("make the topics writable on this cluster", err)
 		}
 	}
 	if r := e.ls.runner(e.link.ID); r != nil {

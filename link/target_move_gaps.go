@@ -8,6 +8,7 @@ import (
 
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/remote/failure"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/configplan"
@@ -69,7 +70,7 @@ func (e *execution) planGaps(ctx context.Context, list []stored.Mirror, target *
 	}
 	gaps, err := gapplan.Plan(rule, topics)
 	if err != nil {
-		return nil, badRequest("%v", err)
+		return nil, failure.OfRequest("%v", err)
 	}
 	return gaps, nil
 }

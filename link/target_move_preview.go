@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/link/remote/failure"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/preview"
@@ -27,7 +28,7 @@ func (ls *Links) PlanMove(ctx context.Context, name string, changes []AlterConfi
 		return api.MovePlan{}, err
 	}
 	if stored.TargetName(next) == "" {
-		return api.MovePlan{}, badRequest("Cluster link '%s' has no target. Set %s.", name, config.TargetLink)
+		return api.MovePlan{}, failure.OfRequest("Cluster link '%s' has no target. Set %s.", name, config.TargetLink)
 	}
 	if err := checkTarget(img, next); err != nil {
 		return api.MovePlan{}, err
@@ -39,7 +40,7 @@ func (ls *Links) PlanMove(ctx context.Context, name string, changes []AlterConfi
 func (ls *Links) dial(link *meta.Link) (Source, settings.Settings, error) {
 	set, err := settings.Read(link.Name, settings.All(link))
 	if err != nil {
-		return nil, set, badRequest("%v.", err)
+		return nil, set, failure.OfRequest("%v.", err)
 	}
 	if r := ls.runner(link.ID); r != nil && set.Connection == config.Inbound {
 		src, err := r.remote.Source()
@@ -64,7 +65,7 @@ func (ls *Links) planMove(ctx context.Context, img *meta.Image, move, target *me
 	}
 	from, set, err := ls.dial(move)
 	if err != nil {
-		return none, unreachable(doing, err)
+		return none, failure.OfSource(doing, err)
 	}
 	defer from.Close()
 	if err := checkNotOpposite(ctx, img, preview.Side{Link: move, Settings: set, Client: from}); err != nil {
@@ -72,13 +73,13 @@ func (ls *Links) planMove(ctx context.Context, img *meta.Image, move, target *me
 	}
 	to, setThere, err := ls.dial(target)
 	if err != nil {
-		return none, unreachable(doing, err)
+		return none, failure.OfSource(doing, err)
 	}
 	defer to.Close()
 	p, err := preview.Move{Image: img, Now: ls.env.Now, Room: ls.broker.Partitions.Room,
 		From: preview.Side{Link: move, Settings: set, Client: from}, To: preview.Side{Link: target, Settings: setThere, Client: to}}.Plan(ctx)
 	if err != nil {
-		return none, unreachable(doing, err)
+		return none, failure.OfSource(doing, err)
 	}
 	for _, open := range ls.env.Broker.WaysIn(loginsOf(move, target), stored.IsPair(move)) {
 		p.Warnings = append(p.Warnings, open.Text+" To prevent that, "+open.Fix+".")

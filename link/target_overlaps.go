@@ -92,7 +92,7 @@ func (t pairTopics) Mirror(ctx context.Context, link kafka.TopicID, topic string
 	if r == nil {
 		return errLinkStarts
 	}
-	return r.creation.CreateMirror(ctx, topic)
+	return creatingLink{r}.CreateMirror(ctx, topic)
 }
 
 func (t pairTopics) Open(ctx context.Context, link kafka.TopicID, m stored.Mirror) error {

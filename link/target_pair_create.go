@@ -12,6 +12,7 @@ import (
 	"github.com/hawserio/hawser/link/check/readiness"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/pushing/fence"
+	"github.com/hawserio/hawser/link/remote/failure"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/preview"
@@ -69,7 +70,7 @@ func (ls *Links) succeed(ctx context.Context, img *meta.Image, made *newLink) (s
 			return refusal
 		}
 		if len(earlier.Locked) > 0 {
-			made.warnings = append(made.warnings, fmt.Sprintf("The last switch has left these topics locked on %s: %s. To open them, run '%s'.", live,
+			made.Warnings = append(made.Warnings, fmt.Sprintf("The last switch has left these topics locked on %s: %s. To open them, run '%s'.", live,
 				some(earlier.Locked), release))
 		}
 		target.Owners, successor = earlier.Owners, target
@@ -80,7 +81,7 @@ func (ls *Links) succeed(ctx context.Context, img *meta.Image, made *newLink) (s
 		return nil, refusal
 	}
 	if err != nil {
-		return nil, unreachable("read what an earlier hawser may have left", err)
+		return nil, failure.OfSource("read what an earlier hawser may have left", err)
 	}
 	return successor, nil
 }
@@ -103,7 +104,7 @@ func (ls *Links) preparePair(ctx context.Context, img *meta.Image, all []*newLin
 		}
 		all[1].rec = target
 		if img, err = img.With([]meta.Change{meta.PutLink(target)}); err != nil {
-			return nil, nil, internal("check the target", err)
+			return nil, nil, failure.OfBroker("check the target", err)
 		}
 	}
 	return img, all, ls.refuseOwnTopics(ctx, img, made.rec)
@@ -115,7 +116,7 @@ func checkUnused(img *meta.Image, target *meta.Link) error {
 	if !hasWritten && stored.MoveOver(img, target.ID) == nil {
 		return nil
 	}
-	return badRequest("The link was not created, because the Kafkas have the undo of an earlier link with this name. To take over from it, the link "+
+	return failure.OfRequest("The link was not created, because the Kafkas have the undo of an earlier link with this name. To take over from it, the link "+
 		"needs a target that has not been used. Delete the link '%s', create it again, and repeat this.", target.Name)
 }
 
@@ -127,7 +128,7 @@ func (l *newLink) makeRoom(img *meta.Image) ([]meta.Change, error) {
 	}
 	now := img.Links[old.ID]
 	if now == nil || !maps.Equal(settings.All(now), settings.All(old)) {
-		return nil, badRequest("The link was not created, because the link '%s' was changed meanwhile. Try again.", old.Name)
+		return nil, failure.OfRequest("The link was not created, because the link '%s' was changed meanwhile. Try again.", old.Name)
 	}
 	return []meta.Change{local.ForgetCheck(old.ID), meta.DeleteLink(old.ID, old.Name)}, checkUnused(img, now)
 }
@@ -149,7 +150,7 @@ func (ls *Links) refuseOwnTopics(ctx context.Context, img *meta.Image, link *met
 		return err
 	})
 	if err != nil {
-		return unreachable("read the topics of the standby", err)
+		return failure.OfSource("read the topics of the standby", err)
 	}
 	if len(own.Topics) == 0 {
 		return nil

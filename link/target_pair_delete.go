@@ -9,6 +9,7 @@ import (
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/link/recovery/waiting"
+	"github.com/hawserio/hawser/link/remote/failure"
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/reversal"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -56,7 +57,7 @@ func (d deletion) openWaiting(ctx context.Context, force bool) error {
 		return stored.ChangeWaiting(img, d.link.ID, func(w *meta.WaitingTopic) { w.End = cmp.Or(w.End, meta.WaitOpens) }), nil
 	})
 	if err != nil {
-		return internal("unlock the deleted topics", err)
+		return failure.OfBroker("unlock the deleted topics", err)
 	}
 	if waiting.AwaitEnds(ctx, d.ls.broker, d.link.ID) {
 		return nil

@@ -11,6 +11,7 @@ import (
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/pushing/fence"
 	"github.com/hawserio/hawser/link/recovery/rewind"
+	"github.com/hawserio/hawser/link/remote/failure"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -70,13 +71,13 @@ func (e *execution) checkPair(step pushplan.Step) error {
 	if !stored.IsPair(e.link) || !e.stops() || e.cmd.OfWholeLink || joinsFailover {
 		return nil
 	}
-	return badRequest("The target of cluster link '%s' is a standby, which becomes live with all topics at once. To do that, run '%s'.", e.link.Name,
+	return failure.OfRequest("The target of cluster link '%s' is a standby, which becomes live with all topics at once. To do that, run '%s'.", e.link.Name,
 		shellword.Command("hawser link "+map[bool]string{false: "failover", true: "failback"}[e.link.Swapped], e.link.Name))
 }
 
 // refuseReturn is for the failback of single topics.
 func refuseReturn(pair *meta.Link) error {
-	return badRequest("The standby of cluster link '%s' is a Kafka, and all topics return together. To do that, run '%s'.", pair.Name,
+	return failure.OfRequest("The standby of cluster link '%s' is a Kafka, and all topics return together. To do that, run '%s'.", pair.Name,
 		shellword.Command("hawser link failback", pair.Name))
 }
 
@@ -89,7 +90,7 @@ func checkFailbackOptions(link *meta.Link, rq *api.FailbackRequest) error {
 	if !hasOptionOfSwitch {
 		return nil
 	}
-	return badRequest("Cluster link '%s' has no Kafka as its standby, so its failback copies first, and loses nothing. Leave out --accept-loss, "+
+	return failure.OfRequest("Cluster link '%s' has no Kafka as its standby, so its failback copies first, and loses nothing. Leave out --accept-loss, "+
 		"--max-rpo, --max-pause and --no-fence.", link.Name)
 }
 
@@ -114,7 +115,7 @@ func (ls *Links) protectSwapped(ctx context.Context, link *meta.Link, rq protect
 	standby := settings.Connecting(ls.env.Metadata.Image(), link)
 	r := ls.runner(standby.ID)
 	if r == nil || standby == link {
-		return api.Protection{}, notRunning(link.Name)
+		return api.Protection{}, failure.NotRunning(link.Name)
 	}
 	if err := ls.checkCredentials(standby, rq.Admin); err != nil {
 		return api.Protection{}, err

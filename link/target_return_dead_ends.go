@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/internal/shellword"
+	"github.com/hawserio/hawser/link/remote/failure"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/state/switching"
 	"github.com/hawserio/hawser/link/state/wayback"
@@ -42,7 +44,7 @@ func (ls *Links) awaitCancellations(ctx context.Context, link string, topics []s
 			isMeant := len(topics) == 0 || slices.Contains(topics, t.Name)
 			return isMeant && t.Stage == stored.ReturnCanceling && !t.AwaitsOnlyTarget()
 		}
-		if !slices.ContainsFunc(wayback.Topics(img, img.LinkIDs[link]), isUndoing) || !backoff.Sleep(ctx, startPause) {
+		if !slices.ContainsFunc(wayback.Topics(img, img.LinkIDs[link]), isUndoing) || !backoff.Sleep(ctx, 100*time.Millisecond) {
 			return
 		}
 	}
@@ -76,7 +78,7 @@ func checkNotOpposite(ctx context.Context, img *meta.Image, from preview.Side) e
 	}
 	free, taken, err := preview.Topics(ctx, img, from.Client, from.Link, from.Settings)
 	if err != nil {
-		return unreachable("list the topics of the source cluster", err)
+		return failure.OfSource("list the topics of the source cluster", err)
 	}
 	copies := slices.DeleteFunc(slices.Sorted(maps.Keys(taken)), func(name string) bool {
 		m := img.Mirrors[img.TopicIDs[name]]

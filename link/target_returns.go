@@ -16,6 +16,7 @@ import (
 	"github.com/hawserio/hawser/link/pushing/carry"
 	"github.com/hawserio/hawser/link/pushing/push"
 	"github.com/hawserio/hawser/link/remote/errcode"
+	"github.com/hawserio/hawser/link/remote/failure"
 	"github.com/hawserio/hawser/link/remote/protocol"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/aclplan"
@@ -59,22 +60,17 @@ func (l returningLink) Mirror(ctx context.Context, link kafka.TopicID, name, sou
 	if r == nil {
 		return errLinkStarts
 	}
-	made, err := r.creation.readSource(ctx, r.remote.Settings(), MirrorSpec{SourceTopic: sourceTopic}, name)
+	made, err := r.creation.ReadSource(ctx, r.remote.Settings(), MirrorSpec{SourceTopic: sourceTopic}, name)
 	if err != nil {
 		return err
 	}
-	made.topic.ShownID = kafka.TopicID{}
-	for p := range min(len(starts), len(made.starts)) {
-		made.starts[p] = max(made.starts[p], starts[p])
+	made.Topic.ShownID = kafka.TopicID{}
+	for p := range min(len(starts), len(made.Starts)) {
+		made.Starts[p] = max(made.Starts[p], starts[p])
 	}
-	defer r.creation.begin(made.topic.ID)()
-	if err := r.creation.store(ctx, made); err != nil {
-		return err
-	}
-	defer r.Wake()
 	// The push begins when config sync has described the topic, which must not wait for its next period.
 	defer r.tasks.Poke()
-	return leaders.Begin(ctx, ls.broker, made.topic.ID, made.starts) // after an error, creation.finish does that
+	return r.creation.Open(ctx, made)
 }
 
 func (l returningLink) Examine(ctx context.Context, link kafka.TopicID, mirrors []stored.Mirror,
@@ -209,14 +205,14 @@ func (r *runner) returnTopics(ctx context.Context, cmd push.Command) ([]push.Out
 	return outcomes, err
 }
 
-var errReturnOption = badRequest("A moved topic returns with the records and offsets of the target. Of the options that choose a method, only " +
+var errReturnOption = failure.OfRequest("A moved topic returns with the records and offsets of the target. Of the options that choose a method, only " +
 	"--recreate applies.")
 
 func (r *runner) commandReturns(ctx context.Context, cmd back.Command) (none back.Plan, _ error) {
 	img := r.ls.env.Metadata.Image()
 	for _, link := range []*meta.Link{img.Links[r.id], stored.TargetOf(img, r.id)} {
 		if link != nil && settings.ConnectionOf(link.Configs) == protocol.Inbound {
-			return none, badRequest("Cluster link '%s' gets its connections from an agent, which serves only that link. To return its topics to the source, "+
+			return none, failure.OfRequest("Cluster link '%s' gets its connections from an agent, which serves only that link. To return its topics to the source, "+
 				"let go of them, and create a second move from the target to the source.", link.Name)
 		}
 	}
@@ -225,16 +221,16 @@ func (r *runner) commandReturns(ctx context.Context, cmd back.Command) (none bac
 	case err == nil:
 		return p, nil
 	case errcode.Of(err) == string(mirror.BrokerUnavailable):
-		return none, internal("carry out the command", err)
+		return none, failure.OfBroker("carry out the command", err)
 	}
-	return none, unreachable("plan the failback, which needs both the source and the target", err)
+	return none, failure.OfSource("plan the failback, which needs both the source and the target", err)
 }
 
 // returnAll is Switch for the failback of a link with a target.
 func (ls *Links) returnAll(ctx context.Context, link *meta.Link, whole protect.Command) (none api.SwitchPlan, _ error) {
 	r, rq := ls.runner(link.ID), cmp.Or(whole.Failback, &api.FailbackRequest{})
 	if r == nil {
-		return none, notRunning(link.Name)
+		return none, failure.NotRunning(link.Name)
 	}
 	if err := ls.checkSourceIsSame(ctx, link); err != nil && !whole.Cancel {
 		return none, err
@@ -253,7 +249,7 @@ func (ls *Links) returnAll(ctx context.Context, link *meta.Link, whole protect.C
 	all := returnable(img, link, cmd.Verb)
 	for _, name := range slices.Concat(rq.Recreate, rq.Leave) {
 		if !slices.Contains(all, name) && link.Returns[name] == nil {
-			return none, badRequest("Cluster link '%s' has no moved topic '%s'. Nothing was changed.", link.Name, name)
+			return none, failure.OfRequest("Cluster link '%s' has no moved topic '%s'. Nothing was changed.", link.Name, name)
 		}
 	}
 	cmd.Topics = slices.DeleteFunc(all, func(name string) bool { return slices.Contains(rq.Leave, name) })
@@ -324,10 +320,10 @@ func (d deletion) deleteHidden(ctx context.Context) error {
 		return nil
 	}
 	if err := r.reversal.GiveUp(ctx, unlockMax); err != nil {
-		return internal("end the reversal of the link", err)
+		return failure.OfBroker("end the reversal of the link", err)
 	}
 	if err := r.returns.GiveUp(ctx, unlockMax); err != nil {
-		return internal("end the failbacks of the link", err)
+		return failure.OfBroker("end the failbacks of the link", err)
 	}
 	for _, link := range back.HiddenLinks(d.ls.env.Metadata.Image(), d.link.ID) {
 		if stored.TargetName(link) != "" { // so that the deletion does not wait for the source

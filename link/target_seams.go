@@ -26,61 +26,27 @@ import (
 // expireEvery is the time between two looks at the log starts of a source that has kept records.
 const expireEvery = time.Minute
 
-// beginAt gives a new mirror topic what is known about its target.
-func (made *newMirror) beginAt(b stored.Beginning) {
-	made.mirror.Seam = b.Seam
-	made.mirror.OnlyOnSource = b.OnlyOnSource
-	made.mirror.OnlyOnTarget = b.OnlyOnTarget
-	made.mirror.Overlap = b.Overlap
-	if b.Seam != nil && made.mirror.CaughtUpMs != 0 {
-		made.mirror.CaughtUpMs = b.Seam.AtMs // the source may have removed tombstones since (rule T3)
-	}
-	raiseToSeam(made.starts, b.Seam)
-}
-
-// checkSeam drops the seam of a standby's topic that must be compared whole. That is a table which may have missed a tombstone, and a topic whose
-// live Kafka has lost records from before the seam (rule B7).
-func (c *creation) checkSeam(ctx context.Context, src Source, topic source.Topic, configs map[string]string, b *stored.Beginning) error {
-	if b.Seam == nil || !stored.IsPair(c.ls.env.Metadata.Image().Links[c.id]) {
-		return nil
-	}
-	if stored.MayLackTombstones(b.Seam, configs, c.ls.env.Now()) {
-		b.Seam = nil
-		return nil
-	}
-	ends, err := startsOf(ctx, src, topic.Name, int(topic.Partitions), func(int) bool { return true }, settings.StartLatest)
-	if err != nil {
-		return topicError(topic.Name, "READ and DESCRIBE it", err)
-	}
-	for p, end := range ends {
-		if end < stored.SeamEnd(b.Seam, int32(p)) {
-			b.Seam = nil
-		}
-	}
-	return nil
-}
-
 // mirrorCopies creates the mirror topics for those copies on a standby that auto-mirroring does not select, until ctx ends. An operator had added
 // them by hand.
-func (c *creation) mirrorCopies(ctx context.Context) {
+func (r *runner) mirrorCopies(ctx context.Context) {
 	for pause := time.Second; backoff.Sleep(ctx, pause); pause = min(2*pause, expireEvery) {
-		if _, isCutOff := c.remote.Blocked(); !isCutOff {
-			c.mirrorUnselected(ctx)
+		if _, isCutOff := r.remote.Blocked(); !isCutOff {
+			r.mirrorUnselected(ctx)
 		}
 	}
 }
 
-func (c *creation) mirrorUnselected(ctx context.Context) {
-	img, set := c.ls.env.Metadata.Image(), c.remote.Settings()
-	link := img.Links[c.id]
+func (r *runner) mirrorUnselected(ctx context.Context) {
+	img, set := r.ls.env.Metadata.Image(), r.remote.Settings()
+	link := img.Links[r.id]
 	if link == nil || link.Pair == nil || set.Paused || stored.PairEnd(link) != "" {
 		return
 	}
 	names := slices.DeleteFunc(slices.Sorted(maps.Keys(link.Pair.Copies)), func(name string) bool {
 		return img.TopicByName(name) != nil || set.AutoCreate.Enabled && preview.Selects(set, source.Topic{Name: name})
 	})
-	src, err := c.remote.Source()
-	if len(names) == 0 || err != nil || stored.StepOf(img, c.id).Open() {
+	src, err := r.remote.Source()
+	if len(names) == 0 || err != nil || stored.StepOf(img, r.id).Open() {
 		return
 	}
 	listing, cancel := context.WithTimeout(ctx, checkMax)
@@ -90,17 +56,8 @@ func (c *creation) mirrorUnselected(ctx context.Context) {
 		if t.Err != nil {
 			continue
 		}
-		if _, err := c.ls.CreateMirror(ctx, c.name, MirrorSpec{SourceTopic: t.Name}); err != nil && ctx.Err() == nil {
-			c.ls.env.Logger.Warn("a topic of the standby is not mirrored yet", "link", c.name, "topic", t.Name, "error", err)
-		}
-	}
-}
-
-// raiseToSeam changes the log starts of a source into those of its mirror topic. It leaves NoOffset as it is. seam can be nil.
-func raiseToSeam(starts []kafka.Offset, seam *meta.Seam) {
-	for p, start := range starts {
-		if start != kafka.NoOffset {
-			starts[p] = max(start, stored.SeamStart(seam, int32(p)))
+		if _, err := r.ls.CreateMirror(ctx, r.name, MirrorSpec{SourceTopic: t.Name}); err != nil && ctx.Err() == nil {
+			r.ls.env.Logger.Warn("a topic of the standby is not mirrored yet", "link", r.name, "topic", t.Name, "error", err)
 		}
 	}
 }
@@ -196,7 +153,7 @@ func (r *runner) storeExpired(ctx context.Context, src source.Client, keeping []
 	isGone := map[kafka.TopicID]bool{}
 	for _, m := range keeping {
 		ids = append(ids, m.Topic.ID)
-		isGone[m.Topic.ID] = err != nil && r.creation.sourceIsGone(ctx, m.Rec.SourceTopic)
+		isGone[m.Topic.ID] = err != nil && r.creation.SourceIsGone(ctx, m.Rec.SourceTopic)
 	}
 	return r.ls.broker.UpdateMirrors(ctx, ids, func(_ *meta.Image, rec *meta.Mirror) bool {
 		before := rec.OnlyOnSource

@@ -14,6 +14,7 @@ import (
 	"github.com/hawserio/hawser/internal/wakeup"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/remote/failure"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/fetchplan"
 	"github.com/hawserio/hawser/link/state/gapplan"
@@ -109,11 +110,11 @@ func (ls *Links) Matching(link string, cmd Command) ([]string, error) {
 func selected(topics []string, pattern string, match func(whole *regexp.Regexp) []string) ([]string, error) {
 	switch {
 	case len(topics) == 0 && pattern == "":
-		return nil, badRequest("No mirror topics are selected. Set mirror topic names, or a pattern that matches full names.")
+		return nil, failure.OfRequest("No mirror topics are selected. Set mirror topic names, or a pattern that matches full names.")
 	case len(topics) > topicsMax:
-		return nil, badRequest("The command has %d topics. The maximum is %d.", len(topics), topicsMax)
+		return nil, failure.OfRequest("The command has %d topics. The maximum is %d.", len(topics), topicsMax)
 	case len(pattern) > patternMax:
-		return nil, badRequest("The pattern has %d characters. The maximum is %d.", len(pattern), patternMax)
+		return nil, failure.OfRequest("The pattern has %d characters. The maximum is %d.", len(pattern), patternMax)
 	}
 	topics = slices.Compact(slices.Sorted(slices.Values(topics)))
 	if pattern == "" {
@@ -122,11 +123,11 @@ func selected(topics []string, pattern string, match func(whole *regexp.Regexp) 
 	// Compile it without brackets first. A pattern such as "a)|(b" would close them, and then match the beginnings of names.
 	_, err := regexp.Compile(pattern)
 	if err != nil {
-		return nil, badRequest("The pattern %q is not a valid regular expression: %v.", pattern, err)
+		return nil, failure.OfRequest("The pattern %q is not a valid regular expression: %v.", pattern, err)
 	}
 	whole, err := regexp.Compile(`\A(?:` + pattern + `)\z`)
 	if err != nil {
-		return nil, badRequest("The pattern %q cannot be used: %v.", pattern, err)
+		return nil, failure.OfRequest("The pattern %q cannot be used: %v.", pattern, err)
 	}
 	names := match(whole)
 	if len(topics) > 0 {
@@ -364,7 +365,7 @@ func (e *execution) store(ctx context.Context) error {
 		if errors.As(err, &given) {
 			return given
 		}
-		return internal("store the command", err)
+		return failure.OfBroker("store the command", err)
 	}
 	e.logStored()
 	return nil

@@ -2,6 +2,7 @@ package link
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
@@ -91,4 +92,25 @@ func (e *execution) showUnheard(m stored.Mirror, out *Outcome, unheard *mirror.P
 	case len(e.written[m.Topic.ID]) > 0:
 		out.Waits = coded([]mirror.Problem{promoteplan.StillWritten(e.written[m.Topic.ID])})
 	}
+}
+
+// losesForwarded warns that a failover leaves records on the source that this cluster has acknowledged.
+func (e *execution) losesForwarded(lags []Lag) []Coded {
+	var records int64
+	for _, lag := range lags {
+		records += lag.Unmirrored
+	}
+	if records == 0 || e.cmd.Verb != Failover {
+		return nil
+	}
+	return []Coded{{string(mirror.ForwardedNotMirrored), fmt.Sprintf("Up to %d forwarded records were acknowledged to their producers, but are "+
+		"only on the source. The topic lacks them after a failover.", records)}}
+}
+
+// staying warns of clients that will not follow the topics of a command.
+func (e *execution) staying(img *meta.Image, names []string) []Coded {
+	if !e.stops() {
+		return nil
+	}
+	return coded(e.ls.Staying(img, e.link, names))
 }

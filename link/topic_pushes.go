@@ -9,11 +9,13 @@ import (
 
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/clients"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/local/outage"
 	"github.com/hawserio/hawser/link/local/quarantine"
 	"github.com/hawserio/hawser/link/pushing/push"
 	"github.com/hawserio/hawser/link/remote/errcode"
+	"github.com/hawserio/hawser/link/remote/failure"
 	"github.com/hawserio/hawser/link/remote/protocol"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/explain"
@@ -49,7 +51,7 @@ func (ls *Links) Push(ctx context.Context, link string, cmd push.Command) ([]pus
 	}
 	r := ls.runner(rec.ID)
 	if r == nil {
-		return nil, notRunning(link)
+		return nil, failure.NotRunning(link)
 	}
 	ctx, cancel := context.WithTimeout(ctx, pushCommandMax)
 	defer cancel()
@@ -62,9 +64,9 @@ func (ls *Links) Push(ctx context.Context, link string, cmd push.Command) ([]pus
 	outcomes, err := r.pushes.Command(ctx, cmd)
 	switch {
 	case errcode.Of(err) == string(mirror.BrokerUnavailable) && err != nil:
-		return nil, internal("carry out the command", err)
+		return nil, failure.OfBroker("carry out the command", err)
 	case err != nil:
-		return nil, unreachable("use the other cluster", err)
+		return nil, failure.OfSource("use the other cluster", err)
 	}
 	for i, out := range outcomes {
 		outcomes[i] = out.Worded(func(o obstacle.Obstacle) string { return explain.ForTopic(link, o) })
@@ -77,19 +79,19 @@ func (ls *Links) checkPush(link *meta.Link, cmd push.Command) error {
 	pushes := settings.ModeOf(link.Configs) == config.ModePush
 	switch {
 	case cmd.Verb.OfFailbacks() && pushes:
-		return badRequest("Cluster link '%s' has the mode PUSH, so it has no mirror topics that could fail back.", link.Name)
+		return failure.OfRequest("Cluster link '%s' has the mode PUSH, so it has no mirror topics that could fail back.", link.Name)
 	case !cmd.Verb.OfFailbacks() && !pushes:
-		return badRequest("Cluster link '%s' does not have the mode PUSH. Create one with 'hawser link create NAME --target-bootstrap-server "+
+		return failure.OfRequest("Cluster link '%s' does not have the mode PUSH. Create one with 'hawser link create NAME --target-bootstrap-server "+
 			"HOST:PORT'. To return a topic to its source, use 'hawser mirror failback'.", link.Name)
 	case settings.ConnectionOf(link.Configs) == protocol.Inbound && settings.Bidirectional(link) || settings.ModeOf(link.Configs) == protocol.Source:
-		return badRequest("Cluster link '%s' opens no connections to a source, so it cannot fail back. Use truncate-and-restore on a "+
+		return failure.OfRequest("Cluster link '%s' opens no connections to a source, so it cannot fail back. Use truncate-and-restore on a "+
 			"BIDIRECTIONAL link.", link.Name)
 	case cmd.Prepare && (cmd.Verb != push.Failback || cmd.Method == pushplan.DiscardWrites):
-		return badRequest("Only a failback that writes records can be prepared.")
+		return failure.OfRequest("Only a failback that writes records can be prepared.")
 	case cmd.LiveWins && (cmd.Verb != push.Failback || cmd.Method == pushplan.DiscardWrites):
-		return badRequest("Only a failback that writes records can let the values of this cluster win.")
+		return failure.OfRequest("Only a failback that writes records can let the values of this cluster win.")
 	case cmd.Verb == push.Create && cmd.Method != "" && cmd.Method != pushplan.TranslateOffsets:
-		return badRequest("A push cannot use the method %s.", cmd.Method)
+		return failure.OfRequest("A push cannot use the method %s.", cmd.Method)
 	}
 	return ls.checkCredentials(link, cmd.Configs)
 }
@@ -100,14 +102,14 @@ func (ls *Links) checkCredentials(link *meta.Link, configs map[string]string) er
 		return nil
 	}
 	if settings.ConnectionOf(link.Configs) == protocol.Inbound {
-		return badRequest("Cluster link '%s' opens no connections, so it cannot use other credentials. Give the permissions to the user of its agent.",
+		return failure.OfRequest("Cluster link '%s' opens no connections, so it cannot use other credentials. Give the permissions to the user of its agent.",
 			link.Name)
 	}
 	if err := ls.checkFiles(configs); err != nil {
 		return err
 	}
 	if err := settings.CheckLogin(link, configs); err != nil {
-		return badRequest("The credentials cannot be used: %v.", err)
+		return failure.OfRequest("The credentials cannot be used: %v.", err)
 	}
 	return nil
 }
@@ -257,7 +259,7 @@ func (e *execution) endsFailback(img *meta.Image, m stored.Mirror) bool {
 func (e *execution) abandonFailbacks(ctx context.Context) error {
 	r := e.ls.runner(e.link.ID)
 	if r == nil {
-		return notRunning(e.link.Name)
+		return failure.NotRunning(e.link.Name)
 	}
 	cmd := push.Command{Verb: push.Abandon, Topics: e.failbacks, Gap: e.gap}
 	outcomes, err := r.pushes.Command(ctx, cmd)
@@ -267,7 +269,7 @@ func (e *execution) abandonFailbacks(ctx context.Context) error {
 		}
 	}
 	if err != nil {
-		return internal("end the failback", err)
+		return failure.OfBroker("end the failback", err)
 	}
 	return nil
 }
@@ -282,7 +284,19 @@ func (e *execution) chooseGap() error {
 		e.gap = *e.cmd.Gap
 	}
 	if e.gap < 0 || e.gap > config.OffsetGapMax {
-		return badRequest("The offset gap is %d. It must be between 0 and %d.", e.gap, config.OffsetGapMax)
+		return failure.OfRequest("The offset gap is %d. It must be between 0 and %d.", e.gap, config.OffsetGapMax)
 	}
 	return nil
+}
+
+// warnOfRedirection says what a failback does for running clients, and which of them cannot follow it.
+func warnOfRedirection(img *meta.Image, link *meta.Link, cmd push.Command, outcomes []push.Outcome) {
+	if cmd.Verb != push.Failback || len(outcomes) == 0 || !settings.ClientsOf(link.Configs).Moves() {
+		return
+	}
+	if first := slices.IndexFunc(outcomes, func(out push.Outcome) bool { return out.Code == 0 }); first >= 0 && clients.NeedsTransactionLog(img, link) {
+		outcomes[first].Changes = append(outcomes[first].Changes, "Create "+clients.TransactionLogText+".")
+	}
+	outcomes[0].Warnings = append(outcomes[0].Warnings, "Running clients are sent to the source when all topics of the link have returned. Groups "+
+		"then read the records since their last commit again, which 'hawser link failback' avoids. Restart transactional producers afterwards.")
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/hawserio/hawser/link/mirroring/task"
 	"github.com/hawserio/hawser/link/recovery/rewind"
 	"github.com/hawserio/hawser/link/recovery/window"
+	"github.com/hawserio/hawser/link/remote/failure"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -77,7 +78,7 @@ func (r *runner) showWindow(m stored.Mirror, info *MirrorInfo) {
 func (e *execution) recover(ctx context.Context, img *meta.Image, names []string) error {
 	r := e.ls.runner(e.link.ID)
 	if r == nil {
-		return notRunning(e.link.Name)
+		return failure.NotRunning(e.link.Name)
 	}
 	live, begun, err := e.recoverable(ctx, r, img, names)
 	if err != nil {
@@ -121,11 +122,11 @@ func (e *execution) recoverable(ctx context.Context, r *runner, img *meta.Image,
 	for _, name := range names {
 		out := e.outcomes[name]
 		if out.Code != 0 && !out.Already {
-			return nil, nil, badRequest("%s Nothing was changed.", out.Text)
+			return nil, nil, failure.OfRequest("%s Nothing was changed.", out.Text)
 		}
 		m, _ := mirrorNamed(img, e.link, name) // the check has found it
 		if err := stored.Activities(img, m.Topic).Allow(mirror.Rewind); err != nil {
-			return nil, nil, badRequest("%s Nothing was changed.", *kafka.MessageOf(err))
+			return nil, nil, failure.OfRequest("%s Nothing was changed.", *kafka.MessageOf(err))
 		}
 		switch {
 		case out.Already:
@@ -154,9 +155,9 @@ func recoveryError(action string, err error) error {
 		return nil
 	}
 	if refusal := rewind.Refusal(""); errors.As(err, &refusal) {
-		return badRequest("%s", refusal)
+		return failure.OfRequest("%s", refusal)
 	}
-	return internal(action, err)
+	return failure.OfBroker(action, err)
 }
 
 // groupsShown is how many changed group offsets a command lists for one topic at most.

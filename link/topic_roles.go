@@ -14,6 +14,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/quarantine"
 	"github.com/hawserio/hawser/link/remote/errcode"
+	"github.com/hawserio/hawser/link/remote/failure"
 	"github.com/hawserio/hawser/link/remote/protocol"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/mirror"
@@ -210,7 +211,7 @@ func (e *execution) storeRestores(ctx context.Context, nowMs int64) error {
 				out.Code, out.Text = 400, given.Text
 			}
 		case err != nil:
-			return internal("store the command", err)
+			return failure.OfBroker("store the command", err)
 		case changed != nil:
 			e.ls.env.Events.Emit(changed)
 		}

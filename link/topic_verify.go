@@ -2,6 +2,7 @@ package link
 
 import (
 	"github.com/hawserio/hawser/link/check/verify"
+	"github.com/hawserio/hawser/link/remote/failure"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
@@ -27,7 +28,7 @@ func (ls *Links) Verify(link, topic string) (verify.Verification, error) {
 	}
 	v, err := ls.verifying.Begin(img, rec, m)
 	if err != nil {
-		return verify.Verification{}, badRequest("%v", err)
+		return verify.Verification{}, failure.OfRequest("%v", err)
 	}
 	begun, _ := ls.verifying.Last(m.Topic.ID)
 	ls.wait.Go(func() { ls.verifying.Run(ls.ctx, v, r.verifier) })

@@ -90,8 +90,8 @@ func dropSparedGroups(_ *rewrite, mirror object) error {
 	return nil
 }
 
-// markDueCommits is for level 7, which is the only one that has stored copied offsets without "copied_to". It has shown that a commit was on its
-// way to the target only by the offset that the commit replaces.
+// markDueCommits is for level 7, which has stored copied offsets without "copied_to" and without the source's commit. Only the offset that a
+// commit replaces has shown that the commit was on its way to the target.
 func markDueCommits(_ *rewrite, push object) error {
 	merge := objectAt(push, "merge")
 	if merge["copied_to"] != nil {
@@ -99,7 +99,7 @@ func markDueCommits(_ *rewrite, push object) error {
 	}
 	for _, partitions := range objectAt(merge, "copied") {
 		for _, copied := range objects(partitions) {
-			if copied["r"] != json.Number("-1") {
+			if copied["s"] == nil && copied["r"] != json.Number("-1") {
 				copied["d"] = true
 			}
 		}

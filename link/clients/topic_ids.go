@@ -17,11 +17,6 @@ import (
 // idsEvery is how often the IDs of mirror topics are compared with those of their sources.
 const idsEvery = 2 * time.Second
 
-// MayShow reports whether a topic can begin to show an ID. No two topics must answer to the same one.
-func MayShow(img *meta.Image, id kafka.TopicID) bool {
-	return !id.IsZero() && img.TopicByAnyID(id) == nil
-}
-
 // IDs makes existing mirror topics of one link show the IDs of their sources: after the user has asked for that, and after they have got another
 // source topic. It runs on the broker that coordinates the link.
 type IDs struct {
@@ -101,7 +96,7 @@ func (s *IDs) adopt(ctx context.Context, mirrors map[string]*meta.Mirror) error 
 func (s *IDs) changes(img *meta.Image, mirrors map[string]*meta.Mirror, sources []source.Topic) (changes []meta.Change) {
 	taken := map[kafka.TopicID]bool{}
 	for _, t := range sources {
-		if id := mirrors[t.Name].Topic; stored.Follows(img, s.Link, id) && MayShow(img, t.Shown) && !taken[t.Shown] {
+		if id := mirrors[t.Name].Topic; stored.Follows(img, s.Link, id) && stored.MayShow(img, t.Shown) && !taken[t.Shown] {
 			next := *img.Topics[id]
 			next.ShownID, taken[t.Shown] = t.Shown, true
 			changes = append(changes, meta.PutTopic(&next))

@@ -121,14 +121,6 @@ func (c *Cluster) try(ctx context.Context, src source.Client, set settings.Setti
 	return err
 }
 
-// WrongClusterError says that another cluster than the link's answers.
-type WrongClusterError struct{ Text string }
-
-func (e *WrongClusterError) Error() string { return e.Text }
-
-// ReasonCode implements errcode.Reasoned.
-func (e *WrongClusterError) ReasonCode() string { return string(mirror.Misconfiguration) }
-
 // checkIdentity checks which cluster answers, and stores its id if the link does not know it yet.
 func (c *Cluster) checkIdentity(ctx context.Context, src source.Client, rec *meta.Link, id string) error {
 	if own := c.local.Metadata.Image().Cluster.ID; id == own {
@@ -156,7 +148,7 @@ func (c *Cluster) checkIdentity(ctx context.Context, src source.Client, rec *met
 
 // SelfLink is the error for a link whose source is its own cluster.
 func SelfLink(own string) error {
-	return &WrongClusterError{fmt.Sprintf("Source cluster ID matches local cluster ID %s. Cannot create cluster link to self. Set the bootstrap "+
+	return &errcode.WrongClusterError{Text: fmt.Sprintf("Source cluster ID matches local cluster ID %s. Cannot create cluster link to self. Set the bootstrap "+
 		"servers of the other cluster.", own)}
 }
 
@@ -165,7 +157,7 @@ func WrongCluster(want, got string) error {
 	if got == "" {
 		got = "not known"
 	}
-	return &WrongClusterError{fmt.Sprintf("This address belongs to another cluster. Its cluster ID is %s, but the link mirrors cluster %s. Check "+
+	return &errcode.WrongClusterError{Text: fmt.Sprintf("This address belongs to another cluster. Its cluster ID is %s, but the link mirrors cluster %s. Check "+
 		"bootstrap.servers, DNS and load balancers.", got, want)}
 }
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/protocol"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
@@ -52,7 +53,7 @@ func (c *Cluster) checkTopics(ctx context.Context, src source.Client, id string)
 			return nil
 		}
 	}
-	return &WrongClusterError{fmt.Sprintf("Cluster %s answers at this address. The source of this link had no cluster ID, and cluster %s has none of the "+
+	return &errcode.WrongClusterError{Text: fmt.Sprintf("Cluster %s answers at this address. The source of this link had no cluster ID, and cluster %s has none of the "+
 		"%d mirrored topics, by their topic IDs. Nothing is copied from it. Check bootstrap.servers, DNS and load balancers. If it is the right "+
 		"cluster, stop the mirror topics with 'hawser mirror failover', and create a new link.", id, id, len(ids))}
 }

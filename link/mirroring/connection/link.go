@@ -66,7 +66,7 @@ func (c *Cluster) compareLinks(ctx context.Context, src source.Client, rec *meta
 	if ctx.Err() != nil {
 		return nil
 	}
-	var wrong *WrongClusterError
+	var wrong *errcode.WrongClusterError
 	if errors.As(err, &wrong) {
 		return err
 	}
@@ -84,7 +84,7 @@ func (c *Cluster) compareLinks(ctx context.Context, src source.Client, rec *meta
 			Text: fmt.Sprintf("Cluster %s has no cluster link '%s'. Create it there.", rec.RemoteClusterID, rec.Name)}
 	default:
 		if misfit := protocol.Fit(c.local.Metadata.Image().Cluster.ID, own, *answer.Link); misfit != nil {
-			err = &WrongClusterError{"The links on the two clusters do not match: " + misfit.Error() + "."}
+			err = &errcode.WrongClusterError{Text: "The links on the two clusters do not match: " + misfit.Error() + "."}
 			found.problem = mirror.Problem{Code: string(mirror.Misconfiguration), Text: err.Error()}
 		}
 	}

@@ -71,9 +71,9 @@ func distinct(own, other protocol.Self, id string) error {
 	const remedy = "One of them is a copy of the other. Start the copy once with --from-copy."
 	switch {
 	case own.Incarnation == other.Incarnation:
-		return &WrongClusterError{fmt.Sprintf("Cluster %s has the same incarnation id, %s, as this cluster. %s", id, own.Incarnation, remedy)}
+		return &errcode.WrongClusterError{Text: fmt.Sprintf("Cluster %s has the same incarnation id, %s, as this cluster. %s", id, own.Incarnation, remedy)}
 	case own.ProducerPrefix == other.ProducerPrefix:
-		return &WrongClusterError{fmt.Sprintf("Cluster %s assigns producer ids with the same prefix, %d, as this one. %s", id,
+		return &errcode.WrongClusterError{Text: fmt.Sprintf("Cluster %s assigns producer ids with the same prefix, %d, as this one. %s", id,
 			own.ProducerPrefix, remedy)}
 	}
 	return nil

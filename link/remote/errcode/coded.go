@@ -72,3 +72,11 @@ func (e *localError) ReasonCode() string {
 	}
 	return string(mirror.BrokerUnavailable)
 }
+
+// WrongClusterError says that another cluster than the link's answers.
+type WrongClusterError struct{ Text string }
+
+func (e *WrongClusterError) Error() string { return e.Text }
+
+// ReasonCode implements Reasoned.
+func (e *WrongClusterError) ReasonCode() string { return string(mirror.Misconfiguration) }

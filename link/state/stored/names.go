@@ -19,3 +19,8 @@ func Taken(img *meta.Image, name string) string {
 	}
 	return ""
 }
+
+// MayShow reports whether a topic can begin to show an ID. No two topics must answer to the same one.
+func MayShow(img *meta.Image, id kafka.TopicID) bool {
+	return !id.IsZero() && img.TopicByAnyID(id) == nil
+}

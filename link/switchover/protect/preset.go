@@ -12,6 +12,7 @@ import (
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/check/readiness"
+	"github.com/hawserio/hawser/link/mirroring/create"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/explain"
@@ -64,7 +65,7 @@ func (r *Runner) configure(ctx context.Context, link *meta.Link, rq Request, don
 	if err != nil {
 		return refuse("The source cannot be read, so it is unknown what the link can sync: %v. Repeat the command when it answers.", err)
 	}
-	can, err := Allows(ctx, src, done)
+	can, err := create.Allows(ctx, src, done)
 	if err != nil {
 		return refuse("The permissions on the source cannot be read: %v. Repeat the command.", err)
 	}
@@ -121,35 +122,6 @@ func (r *Runner) takeOverAlone(ctx context.Context, validateOnly bool, done *api
 		return refuse("The broker configs of the source were not taken over: %v. Repeat the command when the link's user can read them.", err)
 	}
 	return nil
-}
-
-// Allows finds out what a source lets a link sync, and adds the reasons for the rest to done.
-func Allows(ctx context.Context, src source.Client, done *api.Protection) (can config.Protectable, err error) {
-	_, err = src.ACLs(ctx)
-	switch code := kafka.CodeOf(err); {
-	case code == kafka.SecurityDisabled:
-		done.NotSet = append(done.NotSet, "ACL sync: the source has no authorizer.")
-	case err != nil:
-		done.NotSet = append(done.NotSet, "ACL sync: "+explain.Sentence(err.Error()))
-	default:
-		can.ACLs = true
-	}
-	if _, err := src.Quotas(ctx); err != nil {
-		done.NotSet = append(done.NotSet, "Quota sync: "+explain.Sentence(err.Error()))
-	} else {
-		can.Quotas = true
-	}
-	internal := []string{kafka.TransactionStateTopic, kafka.ConsumerOffsetsTopic}
-	found, err := src.Permissions(ctx, internal)
-	if err != nil {
-		return can, err
-	}
-	if denied := slices.DeleteFunc(internal, func(name string) bool { return len(found[name].Missing(source.Read)) == 0 }); len(denied) > 0 {
-		done.NotSet = append(done.NotSet, "Transaction sync: the link's user needs READ on "+strings.Join(denied, " and ")+". A failover can tear transactions.")
-	} else {
-		can.Transactions = true
-	}
-	return can, nil
 }
 
 // describe says what a link with these configs does. showsLogs is false if the source hides its internal topics.

@@ -12,6 +12,8 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/clients"
 	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/mirroring/connection"
+	"github.com/hawserio/hawser/link/mirroring/create"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/protocol"
 	"github.com/hawserio/hawser/link/remote/settings"
@@ -124,6 +126,15 @@ func (q question) roleChange(ctx context.Context) ([]byte, error) {
 		return nil, kafka.Errorf(kafka.NotEnoughReplicas, "Cluster link '%s' of cluster %s is starting.", q.link.Name, q.img.Cluster.ID)
 	}
 	return r.roles.Answer(ctx, rolechange.Question{Request: q.Request, Image: q.img, LinkName: q.link.Name, TwoWay: settings.Bidirectional(q.link)})
+}
+
+func (q question) chain(ctx context.Context) ([]byte, error) {
+	return create.AnswerChain(ctx, q.img, q.Request, func(link kafka.TopicID) *connection.Cluster {
+		if r := q.ls.runner(link); r != nil {
+			return r.remote
+		}
+		return nil
+	})
 }
 
 func (q question) ancestors(context.Context) ([]byte, error) {

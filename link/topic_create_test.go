@@ -10,6 +10,7 @@ import (
 	"github.com/hawserio/hawser/internal/bubble"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
+	"github.com/hawserio/hawser/link/mirroring/create"
 	"github.com/hawserio/hawser/link/mirroring/task"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/test/stubtest"
@@ -86,12 +87,12 @@ func TestAutoMirroringTriesAFailedTopicAgainBeforeItsNextPeriod(t *testing.T) {
 		isSlow.Store(true)
 		r.source.Intercept(func(rq stubtest.Request) (fate stubtest.Fate) {
 			if rq.Key() == kmsg.ListOffsets.Int16() && isSlow.Load() {
-				fate.Delay = autoCreateMax + time.Second
+				fate.Delay = create.AutoMax + time.Second
 			}
 			return fate
 		})
 		r.link("l", settings.KeyAutoCreate, "true", settings.KeyTopicFilters, allTopics, settings.KeyAutoCreateMs, "3600000")
-		time.Sleep(autoCreateMax / 2)
+		time.Sleep(create.AutoMax / 2)
 		r.eventually("the first try fails", func() bool { return r.taskState(task.AutoCreateMirror) == task.StateInError })
 		isSlow.Store(false)
 		r.eventually("the second one works", func() bool { return r.taskState(task.AutoCreateMirror) == task.StateActive })

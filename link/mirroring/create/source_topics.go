@@ -1,4 +1,4 @@
-package link
+package create
 
 import (
 	"cmp"
@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/hawserio/hawser/link/remote/failure"
 	"github.com/hawserio/hawser/link/remote/protocol"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/meta"
@@ -20,29 +21,25 @@ type SourceTopic struct {
 	Obstacle    string // why no mirror topic can be created, "" if nothing is known to prevent it
 }
 
-// SourceTopics lists the topics of a link's source cluster by name.
-func (ls *Links) SourceTopics(ctx context.Context, name string) ([]SourceTopic, error) {
-	img, rec, err := ls.named(name)
-	if err != nil {
-		return nil, err
+// SourceTopics lists the topics of the link's source cluster by name.
+func (c *Mirrors) SourceTopics(ctx context.Context) ([]SourceTopic, error) {
+	img, set := c.Broker.Metadata.Image(), c.Remote.Settings()
+	rec := img.Links[c.ID]
+	if rec == nil {
+		return nil, failure.NoLink(c.Name)
 	}
-	r := ls.runner(rec.ID)
-	if r == nil {
-		return nil, unreachable("list the topics of the source cluster", errors.New("the link is not running yet"))
-	}
-	set := r.remote.Settings()
 	if set.Mode == protocol.Source {
-		return nil, badRequest("Cluster link '%s' has the mode SOURCE. It has no source topics. Use the link on cluster %s.", name, rec.RemoteClusterID)
+		return nil, failure.OfRequest("Cluster link '%s' has the mode SOURCE. It has no source topics. Use the link on cluster %s.", c.Name, rec.RemoteClusterID)
 	}
-	src, err := r.remote.Source()
+	src, err := c.Remote.Source()
 	if err != nil {
-		return nil, unreachable("list the topics of the source cluster", err)
+		return nil, failure.OfSource("list the topics of the source cluster", err)
 	}
-	ctx, cancel := context.WithTimeout(ctx, reachMax)
+	ctx, cancel := context.WithTimeout(ctx, ReachMax)
 	defer cancel()
 	list, err := src.Topics(ctx, nil)
 	if err != nil {
-		return nil, unreachable("list the topics of the source cluster", err)
+		return nil, failure.OfSource("list the topics of the source cluster", err)
 	}
 	return sourceTopicsOf(img, set.Prefix, list), nil
 }
@@ -64,7 +61,7 @@ func sourceTopicsOf(img *meta.Image, prefix string, list []source.Topic) []Sourc
 
 // obstacleText is an error without its hint: a list has no room for a hint in each row.
 func obstacleText(err error) string {
-	var e *Error
+	var e *failure.Error
 	if errors.As(err, &e) {
 		return e.Text
 	}
