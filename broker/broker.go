@@ -49,8 +49,6 @@ type Config struct {
 	FromCopy bool
 	// StartEmpty allows a new cluster although there are records without metadata.
 	StartEmpty bool
-	// NewIdentity is FromCopy and StartEmpty together.
-	NewIdentity bool
 	// ForgetSecrets opens a directory whose key file is lost: links lose their credentials.
 	ForgetSecrets bool
 	// UndoUpgrade puts back the metadata from before the last upgrade. The broker then does not start.

@@ -27,7 +27,7 @@ type earlyBootstrap struct {
 func (e *earlyBootstrap) start(ctx context.Context) (*Broker, error) {
 	cfg := e.cfg
 	cfg.beforeLinks = e.stop
-	if e.cancel == nil && !cfg.FromCopy && !cfg.NewIdentity { // a copy does not know yet that it must wait
+	if e.cancel == nil && !cfg.FromCopy { // a copy does not know yet that it must wait
 		var offering context.Context
 		offering, e.cancel = context.WithCancel(ctx)
 		e.running.Go(func() { e.offer(offering) })

@@ -115,7 +115,7 @@ func TestAuditNamesUsersAndACLs(t *testing.T) {
 func TestTheAuditLogShowsForcedFailovers(t *testing.T) {
 	dir := t.TempDir()
 	b := start(t, dir, nil)
-	for _, query := range []string{"", "?force=true", "?allow_two_writers=true", "?release_from_restore=true"} {
+	for _, query := range []string{"", "?allow_two_writers=true", "?release_from_restore=true"} {
 		url := "http://" + b.HTTPAddress() + "/kafka/v3/clusters/" + b.ClusterID() + "/links/east/mirrors:failover" + query
 		rs, err := http.Post(url, "application/json", strings.NewReader(`{"mirror_topic_names":["orders"]}`))
 		if err != nil {
@@ -127,7 +127,7 @@ func TestTheAuditLogShowsForcedFailovers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if first, rest, _ := strings.Cut(string(raw), "\n"); strings.Contains(first, "forced") || strings.Count(rest, `"forced":true`) != 3 {
+	if first, rest, _ := strings.Cut(string(raw), "\n"); strings.Contains(first, "forced") || strings.Count(rest, `"forced":true`) != 2 {
 		t.Errorf("want all entries but the first to be forced:\n%s", raw)
 	}
 }

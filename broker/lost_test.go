@@ -305,10 +305,10 @@ func TestLostMetadataIsNoNewBeginning(t *testing.T) {
 	}
 }
 
-// NewIdentity is FromCopy and StartEmpty together. Each of these does only its own part.
+// FromCopy and StartEmpty each do only their own part.
 func TestStartFromACopyOrEmpty(t *testing.T) {
 	t.Parallel()
-	for name, cfg := range map[string]broker.Config{"FromCopy": {FromCopy: true}, "StartEmpty": {StartEmpty: true}, "NewIdentity": {NewIdentity: true}} {
+	for name, cfg := range map[string]broker.Config{"FromCopy": {FromCopy: true}, "StartEmpty": {StartEmpty: true}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			cfg.Dir, cfg.Kafka, cfg.NodeID = t.TempDir(), "127.0.0.1:0", 1

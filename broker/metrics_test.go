@@ -171,7 +171,7 @@ func TestMetricsOfAMirrorWhoseSourceDies(t *testing.T) {
 		return rpo > 2, rpo
 	})
 	name := "orders"
-	if _, err := c.Order(t.Context(), "east", "promote", api.AlterMirrorsRequest{MirrorTopicNames: []string{name}}, restclient.Do); err != nil {
+	if _, err := c.AlterMirrors(t.Context(), "east", restclient.MirrorCommand{Verb: "promote"}, api.AlterMirrorsRequest{MirrorTopicNames: []string{name}}, restclient.Do); err != nil {
 		t.Fatal(err)
 	}
 	var last map[string]family
@@ -187,7 +187,7 @@ func TestMetricsOfAMirrorWhoseSourceDies(t *testing.T) {
 		})
 		last[name] = before[name]
 	}
-	if _, err := c.Order(t.Context(), "east", "failover", api.AlterMirrorsRequest{MirrorTopicNames: []string{name}}, restclient.Do); err != nil {
+	if _, err := c.AlterMirrors(t.Context(), "east", restclient.MirrorCommand{Verb: "failover"}, api.AlterMirrorsRequest{MirrorTopicNames: []string{name}}, restclient.Do); err != nil {
 		t.Fatal(err)
 	}
 	eventually.Within(t, 30*time.Second, "the RPO of the failover", func() (bool, any) {
@@ -252,7 +252,7 @@ func metricsOfTheWayBack(t *testing.T) map[string]family {
 		t.Fatal(report, err)
 	}
 	found["hawser_link_findings"] = scrape(t, b)["hawser_link_findings"]
-	if _, err := c.Order(t.Context(), "east", "failover", api.AlterMirrorsRequest{MirrorTopicNames: []string{"orders"}}, restclient.Do); err != nil {
+	if _, err := c.AlterMirrors(t.Context(), "east", restclient.MirrorCommand{Verb: "failover"}, api.AlterMirrorsRequest{MirrorTopicNames: []string{"orders"}}, restclient.Do); err != nil {
 		t.Fatal(err)
 	}
 	await("hawser_mirror_state", `error="NO_ERROR",link="east",state="STOPPED",topic="orders"`, 1)
@@ -538,7 +538,7 @@ func TestCommandsAreAudited(t *testing.T) {
 	if _, err := c.CreateLink(t.Context(), restclient.NewLink{Name: "l", Body: body, SkipValidate: true}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := c.Order(t.Context(), "l", "failover", api.AlterMirrorsRequest{MirrorTopicNames: []string{"gone"}}, restclient.ValidateOnly); err != nil {
+	if _, err := c.AlterMirrors(t.Context(), "l", restclient.MirrorCommand{Verb: "failover"}, api.AlterMirrorsRequest{MirrorTopicNames: []string{"gone"}}, restclient.ValidateOnly); err != nil {
 		t.Fatal(err)
 	}
 	var refused *restclient.Error

@@ -53,7 +53,6 @@ func mirrorSpec(spec handler.NewMirror) link.MirrorSpec {
 var verbs = map[string]link.Command{
 	"promote":              {Verb: link.Promote},
 	"failover":             {Verb: link.Failover},
-	"force-failover":       {Verb: link.Failover, Force: true},
 	"pause":                {Verb: link.Pause},
 	"resume":               {Verb: link.Resume},
 	"reverse-and-start":    {Verb: link.ReverseAndStart},

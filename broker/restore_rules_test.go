@@ -290,13 +290,13 @@ func TestAHoldForALostClusterIsReleased(t *testing.T) {
 	if err := b.rest.DeleteLink(within(t), "ab", rest.DeleteOptions{}); err == nil || !strings.Contains(err.Error(), "restores on the other cluster use") {
 		t.Errorf("deleting its link: %v", err)
 	}
-	dry := b.order("failover?force=true", rest.ValidateOnly, "t")[0]
+	dry := b.order("failover?release_from_restore=true", rest.ValidateOnly, "t")[0]
 	if dry.ErrorMessage != nil || dry.PledgeWithdrawn == nil || dry.PledgeWithdrawn.ClusterID != lost || dry.PledgeWithdrawn.ClusterSays != "SILENT" {
 		t.Fatalf("the dry run says %+v", dry)
 	}
 	b.transition("t", "in use by the restore")
-	b.must(b.commandByAdmin("t", "force-failover"))
-	b.refused("failover?force=true", "t", "already stopped")
+	b.mustCommand("failover?release_from_restore=true", "t")
+	b.refused("failover?release_from_restore=true", "t", "already stopped")
 	b.must(b.put("t", 1, 1, "on"))
 
 	a.b, err = broker.Start(t.Context(), broker.Config{Dir: a.dir, Kafka: address, HTTP: "127.0.0.1:0", NodeID: 1})
@@ -410,7 +410,7 @@ func TestRestoreByPattern(t *testing.T) {
 	b.status("t1", "STOPPED")
 	b.status("t2", "STOPPED")
 	a.must(a.put("t2", 1, 1, "cut off"))
-	done, err := a.rest.Order(within(t), "ab", "truncate-and-restore", api.AlterMirrorsRequest{MirrorTopicNamePattern: ".*"}, rest.Do)
+	done, err := a.rest.AlterMirrors(within(t), "ab", rest.MirrorCommand{Verb: "truncate-and-restore"}, api.AlterMirrorsRequest{MirrorTopicNamePattern: ".*"}, rest.Do)
 	a.must(err)
 	if len(done) != 2 || done[0].MirrorTopicName != "t1" || done[1].MirrorTopicName != "t2" || done[0].ErrorMessage != nil || *done[1].MessagesTruncated != 1 {
 		t.Fatalf("the pattern restored %+v", done)
@@ -515,7 +515,7 @@ func TestASourceIsRestoredFromTheMirrorOfItsMirror(t *testing.T) {
 	c.ends("t", 2, 5)
 	restore := func(mode rest.Mode) api.AlteredMirror {
 		t.Helper()
-		done, err := a.rest.Order(within(t), "ac", "truncate-and-restore", api.AlterMirrorsRequest{MirrorTopicNames: []string{"t"}}, mode)
+		done, err := a.rest.AlterMirrors(within(t), "ac", rest.MirrorCommand{Verb: "truncate-and-restore"}, api.AlterMirrorsRequest{MirrorTopicNames: []string{"t"}}, mode)
 		a.must(err)
 		return done[0]
 	}
@@ -550,7 +550,7 @@ func TestASourceIsRestoredFromTheMirrorOfItsMirror(t *testing.T) {
 	// C's topic is that of the link with A from now on, and the two change places like any others.
 	a.stored("t", func(m *meta.Mirror) bool { return m.State == mirror.Active.String() })
 	c.stored("t", func(m *meta.Mirror) bool { return m.Hold == nil })
-	done, err := a.rest.Order(within(t), "ac", "reverse-and-start-mirror", api.AlterMirrorsRequest{MirrorTopicNames: []string{"t"}}, rest.Do)
+	done, err := a.rest.AlterMirrors(within(t), "ac", rest.MirrorCommand{Verb: "reverse-and-start-mirror"}, api.AlterMirrorsRequest{MirrorTopicNames: []string{"t"}}, rest.Do)
 	a.must(err)
 	if done[0].ErrorMessage != nil {
 		t.Fatal(*done[0].ErrorMessage)

@@ -280,7 +280,7 @@ func TestAMirrorOfAMirrorIsNotReversed(t *testing.T) {
 	if err != nil {
 		return // a mirror topic that would close a loop is refused
 	}
-	done, err := a.rest.Order(within(t), "chain", "reverse-and-start-mirror", api.AlterMirrorsRequest{MirrorTopicNames: []string{"x_t"}}, rest.Do)
+	done, err := a.rest.AlterMirrors(within(t), "chain", rest.MirrorCommand{Verb: "reverse-and-start-mirror"}, api.AlterMirrorsRequest{MirrorTopicNames: []string{"x_t"}}, rest.Do)
 	a.must(err)
 	if done[0].ErrorMessage == nil {
 		t.Error("a mirror of a mirror was reversed")
@@ -600,7 +600,7 @@ func TestACompletedReversalIsNotConfusedWithTheNext(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.ends("t", 2, 10)
-	done, err := c.rest.Order(within(t), "bc", "reverse-and-start-mirror", api.AlterMirrorsRequest{MirrorTopicNames: []string{"t"}}, rest.Do)
+	done, err := c.rest.AlterMirrors(within(t), "bc", rest.MirrorCommand{Verb: "reverse-and-start-mirror"}, api.AlterMirrorsRequest{MirrorTopicNames: []string{"t"}}, rest.Do)
 	c.must(err)
 	if done[0].ErrorMessage != nil {
 		t.Fatal(*done[0].ErrorMessage)

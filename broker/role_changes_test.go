@@ -3,6 +3,7 @@ package broker_test
 import (
 	"context"
 	"fmt"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -112,10 +113,17 @@ func (s *site) must(err error) {
 	}
 }
 
-// order sends a command and returns the result for each topic.
-func (s *site) order(verb string, mode rest.Mode, topics ...string) []api.AlteredMirror {
+// order sends a command such as "promote" or "truncate-and-restore?paused=true", and returns the result for each topic.
+func (s *site) order(text string, mode rest.Mode, topics ...string) []api.AlteredMirror {
 	s.t.Helper()
-	done, err := s.rest.Order(within(s.t), "ab", verb, api.AlterMirrorsRequest{MirrorTopicNames: topics}, mode)
+	verb, option, _ := strings.Cut(text, "?")
+	cmd := rest.MirrorCommand{Verb: verb, Paused: option == "paused=true", ReleaseFromRestore: option == "release_from_restore=true"}
+	if number, is := strings.CutPrefix(option, "confirm_truncated="); is {
+		records, err := strconv.ParseInt(number, 10, 64)
+		s.must(err)
+		cmd.ConfirmTruncated = &records
+	}
+	done, err := s.rest.AlterMirrors(within(s.t), "ab", cmd, api.AlterMirrorsRequest{MirrorTopicNames: topics}, mode)
 	s.must(err)
 	return done
 }

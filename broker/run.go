@@ -132,7 +132,7 @@ func (b *Broker) startAgain(ctx context.Context, why error) (*Broker, error) {
 	if http := b.HTTPAddress(); http != "" {
 		cfg.HTTP = http
 	}
-	cfg.FromCopy, cfg.StartEmpty, cfg.NewIdentity, cfg.ForgetSecrets = false, false, false, false
+	cfg.FromCopy, cfg.StartEmpty, cfg.ForgetSecrets = false, false, false
 	ctx, cancel := context.WithTimeout(ctx, startAgainFor)
 	defer cancel()
 	early := &earlyBootstrap{cfg: cfg}

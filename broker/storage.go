@@ -62,7 +62,7 @@ func (b *Broker) openStore(ctx context.Context) error {
 // mayBegin rejects starting a new cluster in a directory that has partitions, unless this was requested. Lost or unmounted metadata
 // would otherwise look like a first start, and all topics would be gone.
 func (b *Broker) mayBegin() error {
-	if b.cfg.StartEmpty || b.cfg.NewIdentity {
+	if b.cfg.StartEmpty {
 		return nil
 	}
 	if b.bucket != nil {
@@ -100,7 +100,7 @@ func (b *Broker) openMeta(ctx context.Context) error {
 		Dir:           filepath.Join(b.cfg.Dir, "meta"),
 		NodeID:        b.cfg.NodeID,
 		ClusterID:     b.cfg.ClusterID,
-		NewIdentity:   b.cfg.FromCopy || b.cfg.NewIdentity,
+		NewIdentity:   b.cfg.FromCopy,
 		MayBegin:      b.mayBegin,
 		ForgetSecrets: b.cfg.ForgetSecrets,
 		UndoUpgrade:   b.cfg.UndoUpgrade,

@@ -45,7 +45,7 @@ func TestConfigsByCommand(t *testing.T) {
 	if got := ok(t, url, "config", "describe", "--broker", "1", "--all"); !strings.Contains(got, "node.id") || strings.Contains(got, "hidden-secret") {
 		t.Errorf("one: %s", got)
 	}
-	ok(t, url, "config", "alter", "--broker", "all", "--delete", "log.retention.ms")
+	ok(t, url, "config", "alter", "--broker", "all", "--remove", "log.retention.ms")
 	ok(t, url, "topic", "create", "orders")
 	ok(t, url, "config", "alter", "--topic", "orders", "--config", "retention.ms=7", "--dry-run")
 	ok(t, url, "config", "alter", "--topic", "orders", "--config", "retention.ms=8")

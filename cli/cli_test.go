@@ -583,14 +583,15 @@ func TestEachFlagOfAFailoverReachesTheCluster(t *testing.T) {
 func TestAReleasedHoldIsShown(t *testing.T) {
 	c, url := aCluster(t)
 	c.Links.ReleasedHold = &link.ReleasedTopic{Restore: "id/1", Cluster: "lost", Topic: "orders", SinceMs: 5, Says: "SILENT", Text: "The topic is released from the restore of cluster lost."}
-	if got := ok(t, url, "mirror", "failover", "orders", "--force", "--dry-run"); !strings.Contains(got, "orders: The topic is released from the restore of cluster lost.") {
+	if got := ok(t, url, "mirror", "failover", "orders", "--release-from-restore", "--dry-run"); !strings.Contains(got, "orders: The topic is released from the restore of cluster lost.") {
 		t.Errorf("the consequence is not in\n%s", got)
 	}
 	endpoint, err := client.New(url, client.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	done, err := endpoint.Order(t.Context(), "my-link", "failover?force=true", api.AlterMirrorsRequest{MirrorTopicNames: []string{"orders"}}, client.ValidateOnly)
+	done, err := endpoint.AlterMirrors(t.Context(), "my-link", client.MirrorCommand{Verb: "failover", ReleaseFromRestore: true},
+		api.AlterMirrorsRequest{MirrorTopicNames: []string{"orders"}}, client.ValidateOnly)
 	want := api.WithdrawnPledge{RestoreID: "id/1", ClusterID: "lost", TopicName: "orders", SinceMs: 5, ClusterSays: "SILENT", Consequence: "The topic is released from the restore of cluster lost."}
 	if err != nil || len(done) != 1 || done[0].PledgeWithdrawn == nil || *done[0].PledgeWithdrawn != want {
 		t.Errorf("REST answers %+v, %v", done, err)

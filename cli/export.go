@@ -45,7 +45,7 @@ func (a *app) export() *cobra.Command {
 
 // warnOfPushes names the pushes that the file would not begin again. Those of a move follow from target.link.
 func (a *app) warnOfPushes(ctx context.Context, c *client.Client, have manifest.Cluster) {
-	pushes, _ := c.Pushes(ctx, client.AnyLink) // an older broker has none
+	pushes, _ := c.Pushes(ctx, client.AnyLink) // the file is right without the warning
 	var topics []string
 	for _, p := range pushes {
 		if p.Type == api.TypePush && p.State != api.PushComplete && !have.IsTarget(p.LinkName) {

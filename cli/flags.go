@@ -37,11 +37,8 @@ func (o *oneName) String() string {
 
 func (o *oneName) Type() string { return "string" }
 
-// removeFlag defines --remove and its alias --delete.
 func removeFlag(cmd *cobra.Command, remove *[]string) {
 	cmd.Flags().StringSliceVar(remove, "remove", nil, "`CONFIGS` to reset to their defaults")
-	cmd.Flags().Var(cmd.Flags().Lookup("remove").Value, "delete", "same as --remove")
-	_ = cmd.Flags().MarkHidden("delete") // the flag is defined above
 }
 
 // checkNotEmpty rejects flags that limit what a command changes if they are set, but empty. An unset shell variable would otherwise

@@ -66,27 +66,22 @@ func caughtUp(m api.Mirror) *int64 {
 	return oldest
 }
 
-// rpoOf returns the largest RPO of the partitions, or nil if it is unknown for any of them. It uses the value of the server, because
-// the clock of this machine can differ. Only older servers do not send it.
-func rpoOf(lags []api.MirrorLag, now time.Time) *time.Duration {
+// rpoOf returns the largest RPO of the partitions, or nil if it is unknown for any of them.
+func rpoOf(lags []api.MirrorLag) *time.Duration {
 	if len(lags) == 0 {
 		return nil
 	}
 	var most time.Duration
 	for _, lag := range lags {
-		switch {
-		case lag.RPOMs != nil:
-			most = max(most, time.Duration(*lag.RPOMs)*time.Millisecond)
-		case lag.CaughtUpMs != nil:
-			most = max(most, now.Sub(time.UnixMilli(*lag.CaughtUpMs)))
-		default:
+		if lag.RPOMs == nil {
 			return nil
 		}
+		most = max(most, time.Duration(*lag.RPOMs)*time.Millisecond)
 	}
 	return &most
 }
 
-// rpoText formats an RPO for people. Older servers send none for stopped mirror topics.
+// rpoText formats an RPO for people.
 func rpoText(status string, rpo *time.Duration) string {
 	switch {
 	case rpo == nil && status == "STOPPED":

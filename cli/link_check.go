@@ -29,24 +29,24 @@ type findingRow struct {
 func (a *app) linkCheck() *cobra.Command {
 	var acknowledge []string
 	var all, try, dryRun bool
-	var configs, files []string
+	var admin adminFlag
 	var trial api.FailbackTrialRequest
 	cmd := &cobra.Command{Use: "check <link>", Short: "Show what applications would miss if the source died now", Args: exactArgs("<link>")}
 	cmd.Flags().StringArrayVar(&acknowledge, "acknowledge", nil, "accept a `finding` from now on: CODE, or CODE:SUBJECT. A subject can end with *.")
 	cmd.Flags().BoolVar(&all, "all", false, "print each finding, instead of each cause once")
 	cmd.Flags().BoolVar(&try, "try-failback", false, "try a failback on a scratch topic of the source, and remove that again. Later checks show the result.")
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show what --try-failback would do on the source, and change nothing")
-	loginFlags(cmd, &configs, &files, "for --try-failback")
+	admin.bind(cmd, "They are for --try-failback. "+withoutAdminConfig)
 	cmd.Flags().StringVar(&trial.Principal, "principal", "", "`name` of those credentials on the source, such as User:hawser, if hawser cannot tell it")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		hasTrialFlags := dryRun || trial.Principal != "" || len(configs)+len(files) > 0
+		hasTrialFlags := dryRun || trial.Principal != "" || len(admin.values) > 0
 		switch {
 		case hasTrialFlags && !try:
-			return errors.New("--dry-run, --config and --principal are for the trial. Add --try-failback")
+			return errors.New("--dry-run, --admin-config and --principal are for the trial. Add --try-failback")
 		case dryRun && len(acknowledge) > 0:
 			return errors.New("--acknowledge changes the link, so it cannot be used with --dry-run")
 		}
-		set, err := readLinkConfigs(a.err, files, configs)
+		login, err := admin.read(a)
 		if err != nil {
 			return err
 		}
@@ -55,7 +55,7 @@ func (a *app) linkCheck() *cobra.Command {
 			err = acknowledgeFindings(cmd.Context(), c, args[0], acknowledge)
 		}
 		if err == nil && try {
-			trial.Configs = configData(a.connectionConfigs(set))
+			trial.Configs = login
 			err = a.tryFailback(cmd.Context(), c, args[0], trial, dryRun)
 		}
 		if err != nil || dryRun {
@@ -82,7 +82,7 @@ func (a *app) linkCheck() *cobra.Command {
 		case report.Loss != nil:
 			return fmt.Errorf("%sthe source of link %q cannot be read", stored, args[0])
 		}
-		return fmt.Errorf("link %q is not ready for %s. Fix the errors above, or accept one with --acknowledge CODE:SUBJECT", args[0], readyFor(report))
+		return fmt.Errorf("link %q is not ready for %s. Fix the errors above, or accept one with --acknowledge CODE:SUBJECT", args[0], clean(report.ReadyFor))
 	}
 	return cmd
 }
@@ -202,9 +202,6 @@ func addressLines(report api.Readiness) (lines []string) {
 	return lines
 }
 
-// readyFor has a default for older brokers.
-func readyFor(report api.Readiness) string { return clean(cmp.Or(report.ReadyFor, "a failover")) }
-
 func readinessTotals(report api.Readiness, causes [][]api.Finding) []string {
 	open := map[string]int{}
 	for _, same := range causes {
@@ -225,9 +222,9 @@ func readinessTotals(report api.Readiness, causes [][]api.Finding) []string {
 	loss := report.Loss
 	switch {
 	case report.Ready:
-		return []string{fmt.Sprintf("Link %q is ready for %s. %s", report.LinkName, readyFor(report), totals), times}
+		return []string{fmt.Sprintf("Link %q is ready for %s. %s", report.LinkName, clean(report.ReadyFor), totals), times}
 	case loss == nil:
-		return []string{fmt.Sprintf("Link %q is not ready for %s. %s", report.LinkName, readyFor(report), totals), times}
+		return []string{fmt.Sprintf("Link %q is not ready for %s. %s", report.LinkName, clean(report.ReadyFor), totals), times}
 	case loss.Topics == 0:
 		return []string{fmt.Sprintf("The source of link %q cannot be read. The link has no mirror topics to fail over. %s", report.LinkName, totals), times}
 	}

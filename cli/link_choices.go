@@ -66,9 +66,6 @@ func writeOutcomes(out io.Writer, c api.RepairChoice) {
 	for _, g := range groups[:min(len(groups), choicesShown)] {
 		lack, twice, unsure := c.Lack[g], c.Twice[g], c.MaybeTwice[g]
 		unread := between(c.TwiceIfUnread[g], c.TwiceIfUnread[g]+unsure)
-		if c.TwiceIfUnread == nil {
-			unread = between(0, twice+unsure)
-		}
 		fmt.Fprintf(w, "  %s\t%s\tgets %s twice\tgets %s twice\tmisses %s\n", clean(g), between(lack, lack+unsure), unread, between(twice, twice+unsure),
 			between(0, lack+unsure))
 	}
@@ -181,7 +178,7 @@ func (r *repairRun) askChoice(ctx context.Context, c api.RepairChoice) (ended bo
 // viewChoices lets the broker match the topics, with a dry run.
 func (r *repairRun) viewChoices(ctx context.Context) error {
 	r.rq = api.RepairRequest{Discard: r.view, AdminConfigs: r.rq.AdminConfigs}
-	planned, err := r.plan(ctx)
+	planned, err := r.c.Repair(ctx, r.link, r.rq, mode(true))
 	if err != nil {
 		return err
 	}

@@ -24,7 +24,7 @@ func (a *app) linkFence() *cobra.Command {
 	return a.fenceCommand(false, &cobra.Command{Use: "fence <link> [topic …]", Short: "Deny writes on the source of topics that have left it",
 		Long: "Deny writes on the source of topics that were failed over or promoted, or are being promoted. Without names, it fences all of them.\n" +
 			"Hawser creates the ACLs as soon as it can reach the source. Super users cannot be fenced.",
-		Example: "  hawser link fence prod --config admin.properties --dry-run\n  hawser link fence prod orders --wait"})
+		Example: "  hawser link fence prod --admin-config admin.properties --dry-run\n  hawser link fence prod orders --wait"})
 }
 
 func (a *app) linkUnfence() *cobra.Command {
@@ -33,14 +33,14 @@ func (a *app) linkUnfence() *cobra.Command {
 
 func (a *app) fenceCommand(lift bool, cmd *cobra.Command) *cobra.Command {
 	var rq api.FenceRequest
-	var configs, files []string
+	var admin adminFlag
 	var dryRun, wait bool
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		return exactArgs("<link>")(cmd, args[:min(len(args), 1)])
 	}
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show who is locked out, and change nothing")
 	cmd.Flags().BoolVar(&wait, "wait", false, "wait until all brokers of the source show the change")
-	loginFlags(cmd, &configs, &files, "that may change ACLs on the source")
+	admin.bind(cmd, withoutAdminConfig)
 	send := (*client.Client).Unfence
 	if !lift {
 		send = (*client.Client).Fence
@@ -48,7 +48,7 @@ func (a *app) fenceCommand(lift bool, cmd *cobra.Command) *cobra.Command {
 			"without ACLs, if hawser cannot tell it.")
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		set, err := readLinkConfigs(a.err, files, configs)
+		login, err := admin.read(a)
 		if err != nil {
 			return err
 		}
@@ -56,7 +56,7 @@ func (a *app) fenceCommand(lift bool, cmd *cobra.Command) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		rq.TopicNames, rq.Configs = args[1:], configData(a.connectionConfigs(set))
+		rq.TopicNames, rq.Configs = args[1:], login
 		fences, err := send(c, cmd.Context(), args[0], rq, mode(dryRun))
 		if err == nil && wait && !dryRun {
 			fences, err = a.awaitFences(cmd.Context(), c, args[0], fences)

@@ -28,7 +28,7 @@ func (a *app) linkFences() *cobra.Command {
 		}
 		var things []api.FootprintItem
 		if a.format == "human" {
-			things, _ = c.Footprint(cmd.Context(), args[0]) // an older broker lists only its fences
+			things, _ = c.Footprint(cmd.Context(), args[0]) // the fences are of use without the summary
 		}
 		return a.printFences(fences, footprintSummary(args[0], things))
 	}

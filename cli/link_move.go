@@ -72,9 +72,6 @@ func (a *app) agreeToNewMove(ctx context.Context, c *client.Client, link *client
 	if err != nil {
 		return false, err
 	}
-	if preview.Move == nil {
-		return false, errors.New("this broker cannot move topics to a target. Upgrade it")
-	}
 	if shown := preview.Move.Acknowledgements; len(shown) > 0 {
 		set := map[string]string{}
 		for _, one := range link.Body.Configs {
@@ -115,7 +112,7 @@ func (a *app) agreeToMove(ctx context.Context, p api.MovePlan, dryRun bool, f pl
 		out = a.err
 	}
 	fmt.Fprintln(out, dryRunMark(dryRun)+clean(p.Summary))
-	writeMovePlan(out, p, f.steps || len(p.Overview) == 0) // an older broker has only the long form
+	writeMovePlan(out, p, f.steps)
 	question := "To begin the move, type yes: "
 	if f.ofStandby {
 		question = "To create the standby, type yes: "

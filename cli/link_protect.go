@@ -23,6 +23,8 @@ const protectPatience = 10 * time.Second
 // adminFlag names credentials that may change the source.
 type adminFlag struct{ values []string }
 
+const withoutAdminConfig = "Without it, the stored ones or else those of the link are used."
+
 func (f *adminFlag) bind(cmd *cobra.Command, usage string) {
 	cmd.Flags().StringArrayVar(&f.values, "admin-config", nil, "client properties `file` or key=value with credentials that may change ACLs and write "+
 		"to the source. "+usage)
@@ -179,13 +181,4 @@ func protectedConfigs(given map[string]string, rq api.ProtectRequest) []api.Conf
 		set[config.BacklogLimit] = config.ConsiderateBacklog
 	}
 	return configData(set)
-}
-
-// loginFlags is configFlags for a command whose configs are an admin login. Both names of the flag fill one list.
-func loginFlags(cmd *cobra.Command, configs, files *[]string, purpose string) {
-	configFlags(cmd, configs, files)
-	older := cmd.Flags().Lookup("config")
-	older.Usage = "the same as --admin-config `file`"
-	cmd.Flags().Var(older.Value, "admin-config", "client properties `file` or key=value with credentials "+purpose+". Without it, stored admin "+
-		"credentials are used, or else those of the link.")
 }

@@ -45,7 +45,6 @@ func (a *app) linkRepair() *cobra.Command {
 	flags.StringArrayVar(&r.rq.Discard, "discard", nil, "give up the held-back records of a `topic` or a regular expression")
 	flags.StringArrayVar(&r.view, "view", nil, "list the held-back records of a `topic` or a regular expression, and change nothing")
 	flags.StringSliceVar(&r.rq.Topics, "topics", nil, "repair only these `topics`, and bring them back if they were deleted")
-	flags.StringSliceVar(&r.rq.IncludeHeld, "include-held", nil, "also write the held-back records of these `topics`, after the newer records of their keys")
 	flags.BoolVar(&r.dryRun, "dry-run", false, "show the plan, and change nothing")
 	flags.BoolVar(&r.yes, "yes", false, "do not ask")
 	admin.bind(cmd, "They replace the stored ones for this command.")
@@ -53,7 +52,7 @@ func (a *app) linkRepair() *cobra.Command {
 		r.link = args[0]
 		a.endpoint.patience = switchTime
 		r.rq.AdminConfigs, err = admin.read(a)
-		if err := cmp.Or(err, checkNotEmpty(cmd, "topics"), checkNotEmpty(cmd, "include-held")); err != nil {
+		if err := cmp.Or(err, checkNotEmpty(cmd, "topics")); err != nil {
 			return err
 		}
 		if r.c, err = a.client(cmd.Context()); err != nil {
@@ -76,18 +75,8 @@ func (a *app) linkRepair() *cobra.Command {
 	}
 	for _, other := range []string{"deliver-unread", "deliver-all", "discard"} {
 		cmd.MarkFlagsMutuallyExclusive(other, "view", "topics")
-		cmd.MarkFlagsMutuallyExclusive(other, "view", "include-held")
 	}
 	return cmd
-}
-
-// plan refuses a broker that would ignore the options of the command, and write more.
-func (r *repairRun) plan(ctx context.Context) (api.Repair, error) {
-	planned, err := r.c.Repair(ctx, r.link, r.rq, mode(true))
-	if err == nil && planned.Choices == nil && (r.rq.Advised || r.decides()) {
-		err = errors.New("the broker is too old for this option. Nothing was changed. Upgrade it, or run the command without the option")
-	}
-	return planned, err
 }
 
 func (r *repairRun) decides() bool {
@@ -96,7 +85,7 @@ func (r *repairRun) decides() bool {
 
 // run returns the last response.
 func (r *repairRun) run(ctx context.Context) (none api.Repair, _ error) {
-	planned, err := r.plan(ctx)
+	planned, err := r.c.Repair(ctx, r.link, r.rq, mode(true))
 	if err != nil {
 		return none, err
 	}

@@ -64,7 +64,7 @@ func (r *switchRun) bind(cmd *cobra.Command, cancel string, run func(context.Con
 	flags.BoolVar(&r.cancel, "cancel", false, cancel)
 	flags.BoolVar(&r.noWait, "no-wait", false, "return when the command is stored. 'hawser link status' shows its progress.")
 	flags.DurationVar(&r.timeout, "timeout", 0, "stop waiting after this `time`, such as 10m. The command stays in effect.")
-	r.admin.bind(cmd, "Without it, the stored ones or else those of the link are used.")
+	r.admin.bind(cmd, withoutAdminConfig)
 	cmd.Args = exactArgs("<link>")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		admin, err := r.admin.read(r.app)
@@ -278,9 +278,6 @@ func (r *switchRun) failBack(ctx context.Context, rq api.FailbackRequest) error 
 	p, err := r.outwait(ctx, send)
 	if err != nil {
 		return err
-	}
-	if rq.FalseAlarm && p.Mode != api.FalseAlarm && len(p.Obstacles) == 0 {
-		return errors.New("the broker is too old for --false-alarm. Nothing was changed. Upgrade it, or follow 'hawser link status'")
 	}
 	if goOn, err := r.agree(ctx, p); !goOn {
 		return err

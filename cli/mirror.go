@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -105,7 +104,7 @@ func (a *app) mirrorList() *cobra.Command {
 			if row.Source == row.Topic && a.format == "human" && a.width() > 0 {
 				row.Source = ""
 			}
-			rpo := rpoOf(m.MirrorLags, time.Now())
+			rpo := rpoOf(m.MirrorLags)
 			row.RPO, row.RPOMs = rpoText(m.MirrorStatus, rpo), rpoMs(rpo)
 			row.Error = shownError(m.MirrorTopicError)
 			if row.Error != "" {
@@ -191,7 +190,7 @@ func (a *app) mirrorDescribe() *cobra.Command {
 		}
 		var rows []mirrorPartitionRow
 		for _, lag := range m.MirrorLags {
-			rpo := rpoOf([]api.MirrorLag{lag}, time.Now())
+			rpo := rpoOf([]api.MirrorLag{lag})
 			row := mirrorPartitionRow{
 				Link: m.LinkName, Topic: m.MirrorTopicName, Source: m.SourceTopicName, Status: m.MirrorStatus, Error: m.MirrorTopicError,
 				StatusTime: m.StateTimeMs, Partition: lag.Partition, Lag: lag.Lag, LastFetch: lag.LastSourceFetchOffset,
@@ -266,7 +265,7 @@ func lacked(m api.Mirror) string {
 	} else if sum.records == 0 { // a source can get records after its last response
 		line = "When it was stopped, it had all records that the source had reported"
 	}
-	if rpo := rpoOf(m.MirrorLags, time.Now()); rpo != nil {
+	if rpo := rpoOf(m.MirrorLags); rpo != nil {
 		line += fmt.Sprintf(" (RPO %s)", rpoText(m.MirrorStatus, rpo))
 	}
 	return line + "."

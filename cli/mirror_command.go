@@ -8,7 +8,6 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -170,7 +169,6 @@ func failoverFlags(cmd *cobra.Command, command *client.MirrorCommand, gap *int64
 		"other cluster may accept writes too. Use it only if that cluster is gone.")
 	cmd.Flags().BoolVar(&command.ReleaseFromRestore, "release-from-restore", false, "end the restore that another cluster runs from a STOPPED "+
 		"topic. Use it only if that cluster is gone.")
-	cmd.Flags().BoolVar(&command.Force, "force", false, "same as --allow-two-writers and --release-from-restore together")
 }
 
 func checkSelection(cmd *cobra.Command, topics []string, link, pattern string) error {
@@ -277,7 +275,7 @@ func resultTotals(v verb, done []api.AlteredMirror, dryRun bool) string {
 		return line
 	}
 	line += fmt.Sprintf(" Partitions: %d. Lag: %s.", len(lags), sumLag(lags))
-	if rpo := rpoOf(lags, time.Now()); rpo != nil {
+	if rpo := rpoOf(lags); rpo != nil {
 		line += fmt.Sprintf(" Highest RPO: %s.", rpoText("", rpo))
 	}
 	return line
@@ -355,7 +353,7 @@ func resultTopicRows(done []api.AlteredMirror) []resultTopicRow {
 	var rows []resultTopicRow
 	for _, topic := range done {
 		rows = append(rows, resultTopicRow{topic.MirrorTopicName, len(topic.MirrorLags), sumLag(topic.MirrorLags),
-			rpoText("", rpoOf(topic.MirrorLags, time.Now())), failure(topic)})
+			rpoText("", rpoOf(topic.MirrorLags)), failure(topic)})
 	}
 	return rows
 }
@@ -438,7 +436,7 @@ func stoppedTotals(v verb, mirrors []api.Mirror) string {
 		return ""
 	}
 	line := fmt.Sprintf("%s %s of the source that they are known to lack: %s.", accept, unit, sumLag(lags))
-	if rpo := rpoOf(lags, time.Now()); rpo != nil {
+	if rpo := rpoOf(lags); rpo != nil {
 		line += fmt.Sprintf(" Highest RPO: %s.", rpoText("STOPPED", rpo))
 	}
 	return line
@@ -448,7 +446,7 @@ func stoppedTotals(v verb, mirrors []api.Mirror) string {
 func unheardLine(topic api.AlteredMirror, why api.CodedError) string {
 	line := fmt.Sprintf("%s: the lag is %s, because the end offset of the source is unknown: %s.", topic.MirrorTopicName, sumLag(topic.MirrorLags),
 		strings.TrimSuffix(why.ErrorMessage, "."))
-	if rpo := rpoOf(topic.MirrorLags, time.Now()); rpo != nil {
+	if rpo := rpoOf(topic.MirrorLags); rpo != nil {
 		line += fmt.Sprintf(" Records of the last %s may be lost.", rpoText("", rpo))
 	}
 	return line

@@ -18,13 +18,13 @@ import (
 func (a *app) mirrorFailback() *cobra.Command {
 	r := &pushRun{app: a, command: client.Failback}
 	var translate, recreate, discard, cancel, force bool
-	var configs, files []string
+	var admin adminFlag
 	cmd := &cobra.Command{Use: "failback <topic-1> [topic-2 …]", Short: "Return STOPPED topics to their source, and mirror them again",
 		Long: "Return topics that were failed over or promoted to their source, which can be Kafka 2.8 or later.\n" +
 			"Hawser locks the source's topic, copies the new records and group offsets there, compares them, and mirrors the topic again.\n" +
 			"The records keep their offsets. If they cannot, the command changes nothing, and says which flag to use.\n" +
 			"In a move, it returns moved topics from the target. Name all topics of their applications, because they switch together.",
-		Example: "  hawser mirror failback orders --dry-run\n  hawser mirror failback orders --config admin.properties --prepare --wait\n" +
+		Example: "  hawser mirror failback orders --dry-run\n  hawser mirror failback orders --admin-config admin.properties --prepare --wait\n" +
 			"  hawser mirror failback orders --wait"}
 	r.bind(cmd, "wait until the topics are mirror topics again. With --prepare, wait until the copy has caught up.")
 	r.bindLock(cmd)
@@ -39,17 +39,17 @@ func (a *app) mirrorFailback() *cobra.Command {
 	flags.BoolVar(&r.request.LiveWins, "live-wins", false, "in compacted topics, give the keys of the source's unmirrored records the values of this cluster")
 	flags.BoolVar(&cancel, "cancel", false, "cancel the failback, and undo its changes of configs and ACLs. Records that were copied stay.")
 	flags.BoolVar(&force, "force", false, "with --recreate, do not ask for confirmation")
-	loginFlags(cmd, &configs, &files, "that may write to the source")
+	admin.bind(cmd, withoutAdminConfig)
 	flags.BoolVarP(&force, "yes", "y", false, "the same as --force")
 	flags.Bool("no-wait", false, "return when the command is stored, which is the default")
 	cmd.MarkFlagsMutuallyExclusive("wait", "no-wait")
 	cmd.MarkFlagsMutuallyExclusive("translate-offsets", "recreate", "discard-writes", "cancel")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		set, err := readLinkConfigs(a.err, files, configs)
+		login, err := admin.read(a)
 		if err != nil {
 			return err
 		}
-		r.request.Configs = configData(a.connectionConfigs(set))
+		r.request.Configs = login
 		switch {
 		case cancel:
 			r.command = client.CancelFailback

@@ -34,7 +34,7 @@ type replayedRow struct {
 func (a *app) mirrorReplay() *cobra.Command {
 	var rq api.ReplayRequest
 	var dryRun bool
-	var configs, files []string
+	var admin adminFlag
 	cmd := &cobra.Command{Use: "replay [topic-1 topic-2 …]", Short: "Write records that only the old side of a failover has to the live topic",
 		Long: "Write committed records that only the old side of a failover has to the end of the live topic, once.\n" +
 			"They can land after newer records of their keys, and double exactly-once results. 'hawser link repair' avoids both.\n" +
@@ -48,16 +48,16 @@ func (a *app) mirrorReplay() *cobra.Command {
 	flags.BoolVar(&dryRun, "dry-run", false, "list the records, and write nothing")
 	flags.IntVar(&rq.Limit, "limit", statesMost, "with --dry-run, list at most this `number` of records. -o json has their headers and long values.")
 	flags.BoolVar(&rq.OverwriteKeys, "overwrite-keys", false, "also replay into compacted topics, where the records replace newer values of their keys")
-	loginFlags(cmd, &configs, &files, "that may write to the source, if that is live")
+	admin.bind(cmd, withoutAdminConfig)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if len(args) == 0 && rq.LinkName == "" {
 			return errors.New("name topics, or a link with --link")
 		}
-		set, err := readLinkConfigs(a.err, files, configs)
+		login, err := admin.read(a)
 		if err != nil {
 			return err
 		}
-		rq.TopicNames, rq.Configs = args, configData(a.connectionConfigs(set))
+		rq.TopicNames, rq.Configs = args, login
 		c, err := a.client(cmd.Context())
 		if err != nil {
 			return err

@@ -159,7 +159,7 @@ func (t *topView) rows(mirrors []api.Mirror, now time.Time) (rows []topRow, coun
 			t.meters[key] = &bar{}
 		}
 		row := topRow{Topic: m.MirrorTopicName, Link: m.LinkName, Status: m.MirrorStatus, Lag: p.behind, Error: shownError(m.MirrorTopicError)}
-		row.RPO = rpoText(m.MirrorStatus, rpoOf(m.MirrorLags, now))
+		row.RPO = rpoText(m.MirrorStatus, rpoOf(m.MirrorLags))
 		if at := caughtUp(m); at != nil {
 			row.caughtUp = *at
 		}

@@ -20,7 +20,7 @@ const (
 	pollEvery = 500 * time.Millisecond
 	// emptyGrace is how long a partition must show neither a lag nor a fetch before its source counts as empty. A new mirror topic
 	// looks the same until its first fetch.
-	emptyGrace = 3 * time.Second // an older server does not report that the source is empty
+	emptyGrace = 3 * time.Second
 )
 
 // waitCaughtUp waits until a mirror topic has the records that its source had at the start, because a busy source always causes some

@@ -23,7 +23,6 @@ type ServeOptions struct {
 
 	FromCopy      bool // the data was copied or restored
 	StartEmpty    bool // the metadata is lost
-	NewIdentity   bool // both of them
 	ForgetSecrets bool // the key file is lost
 	UndoUpgrade   bool // put back the metadata of the old version, and end
 
@@ -88,7 +87,6 @@ func (a *app) serve() *cobra.Command {
 		"use once after you copy or restore the data. Producers get new ids, and old decisions wait for 'hawser cluster confirm-restore'")
 	flags.BoolVar(&opts.StartEmpty, "start-empty", false,
 		"use once if the metadata is lost. Starts a new cluster without topics, links and users. The old records are moved aside, not deleted.")
-	flags.BoolVar(&opts.NewIdentity, "new-identity", false, "same as --from-copy and --start-empty together")
 	flags.BoolVar(&opts.ForgetSecrets, "forget-secrets", false,
 		"start without the lost encryption key file. Links lose their stored credentials.")
 	flags.BoolVar(&opts.UndoUpgrade, "undo-upgrade", false,

@@ -71,8 +71,7 @@ Error:         Topic 'nope' is not a mirror topic of cluster link 'from-prod'.
 }
 
 func TestRPOIsTheOldestPartitions(t *testing.T) {
-	now := time.UnixMilli(1_700_000_000_000)
-	ago := func(d time.Duration) *int64 { at := now.Add(-d).UnixMilli(); return &at }
+	ago := func(d time.Duration) *int64 { return new(d.Milliseconds()) }
 	for _, row := range []struct {
 		status string
 		at     []*int64
@@ -85,13 +84,12 @@ func TestRPOIsTheOldestPartitions(t *testing.T) {
 		{"ACTIVE", []*int64{ago(0), nil}, "unknown"},
 		{"ACTIVE", nil, "unknown"},
 		{"STOPPED", []*int64{nil}, ""},
-		{"ACTIVE", []*int64{ago(-time.Minute)}, "0.0 s"}, // clocks differ
 	} {
 		m := api.Mirror{MirrorStatus: row.status}
 		for _, at := range row.at {
-			m.MirrorLags = append(m.MirrorLags, api.MirrorLag{CaughtUpMs: at})
+			m.MirrorLags = append(m.MirrorLags, api.MirrorLag{RPOMs: at})
 		}
-		if got := rpoText(m.MirrorStatus, rpoOf(m.MirrorLags, now)); got != row.want {
+		if got := rpoText(m.MirrorStatus, rpoOf(m.MirrorLags)); got != row.want {
 			t.Errorf("%s %v: got %q, want %q", row.status, row.at, got, row.want)
 		}
 	}

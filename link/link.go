@@ -213,8 +213,6 @@ type Command struct {
 	TwoWriters bool
 	// Release is for a failover. It releases a topic that a restore uses.
 	Release bool
-	// Force is TwoWriters and Release together.
-	Force bool
 	// Gap is for a failover. It is how many offsets stay unused for records that only the source has. nil: failover.offset.gap.
 	Gap *int64 `json:",omitempty"`
 	// OfWholeLink says that the command is a step of a switch of the whole link, whose failover to a target sizes its own gap.
@@ -234,11 +232,8 @@ type Command struct {
 
 func (c Command) event() (mirror.Event, error) {
 	event, is := verbEvents[c.Verb]
-	switch {
-	case !is:
+	if !is {
 		return event, failure.OfRequest("Unknown command %q.", c.Verb)
-	case c.Verb == Failover && c.Force:
-		event = mirror.FailoverForced
 	}
 	return event, nil
 }

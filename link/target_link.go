@@ -244,7 +244,7 @@ func (e *execution) showTarget(m stored.Mirror, out *Outcome, target *moveplan.T
 
 // opensHere reports whether the command is the failover of a topic that has stopped for a target which the link no longer has.
 func (e *execution) opensHere(img *meta.Image, m stored.Mirror) bool {
-	return (e.event == mirror.FailoverAsked || e.event == mirror.FailoverForced) && stored.MayOpenHere(img, m.Rec)
+	return e.event == mirror.FailoverAsked && stored.MayOpenHere(img, m.Rec)
 }
 
 // awaitsTarget reports whether the command repeats the stop of a topic that has not opened on its target yet. To users, that is still PENDING_STOPPED,

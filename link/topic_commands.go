@@ -147,10 +147,9 @@ func matched(img *meta.Image, link *meta.Link, event mirror.Event) func(*regexp.
 				names = append(names, m.Topic.Name)
 			}
 		}
-		isFailover := event == mirror.FailoverAsked || event == mirror.FailoverForced
 		for name, ret := range link.Returns { // such a topic may have no mirror topic, and must not stay closed unnoticed
 			isClosed := stored.ReturnIn(ret, stored.ReturnLocking, stored.ReturnOpening, stored.ReturnReleasing)
-			if isFailover && isClosed && whole.MatchString(name) {
+			if event == mirror.FailoverAsked && isClosed && whole.MatchString(name) {
 				names = append(names, name)
 			}
 		}
@@ -260,7 +259,7 @@ func (e *execution) check(ctx context.Context, img *meta.Image, names []string, 
 // already reports whether a promotion or failover has nothing to do, because the topic is STOPPED. This does not count for a topic that a restore uses:
 // a failover may be meant to release it, which needs Release.
 func (e *execution) already(m stored.Mirror) bool {
-	stops := e.event == mirror.PromoteAsked || e.event == mirror.FailoverAsked || e.event == mirror.FailoverForced
+	stops := e.event == mirror.PromoteAsked || e.event == mirror.FailoverAsked
 	staysRefused := m.Rec.Move != nil && stored.TargetName(e.link) == "" // the operator expects it to open here
 	return stops && m.State == mirror.Stopped && m.Rec.Hold == nil && !staysRefused
 }
@@ -380,7 +379,7 @@ func (e *execution) logStored() {
 // failoverStates reads the partitions of the link's mirror topics if the command is a failover. A broker that does not answer must not prevent the
 // failover: the lags in the outcome say which partitions are unknown.
 func (e *execution) failoverStates(ctx context.Context, img *meta.Image) leaders.Parts[leaders.State] {
-	if e.event != mirror.FailoverAsked && e.event != mirror.FailoverForced {
+	if e.event != mirror.FailoverAsked {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, hearMax)

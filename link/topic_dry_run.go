@@ -20,7 +20,7 @@ const dryAskMax = 4 * time.Second
 // stops reports whether the command ends mirroring, now or once nothing is left to copy.
 func (e *execution) stops() bool {
 	switch e.event {
-	case mirror.PromoteAsked, mirror.FailoverAsked, mirror.FailoverForced, mirror.ReverseAsked:
+	case mirror.PromoteAsked, mirror.FailoverAsked, mirror.ReverseAsked:
 		return true
 	}
 	return false

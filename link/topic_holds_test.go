@@ -138,7 +138,7 @@ func TestOnlyReleaseReleasesATopic(t *testing.T) {
 // forced fails a topic over by force.
 func (r *rig) forced(topic string) Outcome {
 	r.t.Helper()
-	list, err := r.links.Command(r.t.Context(), "l", Command{Verb: Failover, Force: true, Topics: []string{topic}})
+	list, err := r.links.Command(r.t.Context(), "l", Command{Verb: Failover, Release: true, Topics: []string{topic}})
 	if err != nil {
 		r.t.Fatal(err)
 	}
@@ -184,7 +184,7 @@ func holdReleased(t *testing.T, compared bool) {
 	told(t, "deleting it", b.links.CheckDeletion(t.Context(), b.meta.Image().TopicIDs["t"]).Error(), "in use by the restore", own, "force a failover")
 	told(t, "deleting its link", b.links.Delete(t.Context(), "l", false, false).Error(), "restores on the other cluster use", ": t.", "--with-live-mirrors")
 	told(t, "restoring it", b.order("l", TruncateAndRestore, "t")[0].Text, "in use by the restore", own, "force a failover")
-	dry, err := b.links.Command(t.Context(), "l", Command{Verb: Failover, Force: true, Topics: []string{"t"}, ValidateOnly: true})
+	dry, err := b.links.Command(t.Context(), "l", Command{Verb: Failover, Release: true, Topics: []string{"t"}, ValidateOnly: true})
 	if err != nil || dry[0].Code != 0 || dry[0].Released == nil || dry[0].Released.Says != roleplan.Silent.String() || dry[0].Released.Restore != id || dry[0].Released.Cluster != own {
 		t.Fatalf("the dry run: %+v, %v", dry, err)
 	}

@@ -251,7 +251,7 @@ func (r *runner) showFailback(img *meta.Image, m stored.Mirror, info *MirrorInfo
 
 // endsFailback reports whether the command is a failover of a topic that is in a failback.
 func (e *execution) endsFailback(img *meta.Image, m stored.Mirror) bool {
-	return (e.event == mirror.FailoverAsked || e.event == mirror.FailoverForced) && m.Rec != nil && m.Rec.Link == e.link.ID &&
+	return e.event == mirror.FailoverAsked && m.Rec != nil && m.Rec.Link == e.link.ID &&
 		stored.Running(img.FailbackOf(m.Topic.ID))
 }
 

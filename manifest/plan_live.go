@@ -156,7 +156,7 @@ func planLive(want Link, have *LinkState) ([]Step, error) {
 	case have == nil:
 		return nil, refuse("link %q does not exist, so it cannot fail over. Create it with live set to source first", want.Name)
 	case have.Status == nil:
-		return nil, refuse("the cluster does not say which side of link %q is live. Upgrade its brokers, or remove live", want.Name)
+		return nil, refuse("link %q only hands out topics, so it has no live side on this cluster. Remove live", want.Name)
 	case have.IsPair():
 		return planPair(want, *have)
 	case want.Live == Target:

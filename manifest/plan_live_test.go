@@ -133,7 +133,7 @@ func TestMistakesAboutTheLiveSide(t *testing.T) {
 		"links: [{name: l, live: kafka}]":                   "Use source, here",
 		"links: [{name: l, live: [here]}]":                  "should be a text",
 		"links: [{name: l, live: here}]":                    "Create it with live set to source",
-		"links: [{name: old, live: source}]":                "Upgrade its brokers",
+		"links: [{name: old, live: source}]":                "has no live side",
 		"links: [{name: l, configs: {live.applied.ms: 7}}]": "Remove the config",
 	} {
 		if _, err := compare(t, text, have); err == nil || !strings.Contains(err.Error(), says) {

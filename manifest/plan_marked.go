@@ -61,9 +61,6 @@ var howToStay = map[string]string{api.LiveSource: "Set live to source", api.Live
 
 // Outdated says that a manifest lacks the present mark of a link.
 func Outdated(want Link, s api.LinkStatus) error {
-	if s.LiveFrom == "" {
-		return refuse("the cluster cannot check live_from of link %q. Upgrade its brokers, or move the link by command", want.Name)
-	}
 	why := fmt.Sprintf("live_from is %s, and the link has switched since, or has tried to", want.LiveFrom)
 	if want.LiveFrom == "" {
 		why = "live_from is missing, so this may be an old file"

@@ -25,7 +25,7 @@ func alterMirrorTopics(c *call, verb link.Verb) error {
 	if err := c.readOptions(&cmd); err != nil {
 		return err
 	}
-	c.audited.forced = cmd.Force || cmd.TwoWriters || cmd.Release || cmd.ConfirmTruncated != nil
+	c.audited.forced = cmd.TwoWriters || cmd.Release || cmd.ConfirmTruncated != nil
 	c.audited.gap = *cmp.Or(cmd.Gap, new(int64))
 	rq, err := c.readSelection(&cmd)
 	if err != nil {
@@ -75,7 +75,6 @@ func (c *call) readOptions(cmd *link.Command) error {
 	}{
 		{"allow_two_writers", link.Failover, &cmd.TwoWriters},
 		{"release_from_restore", link.Failover, &cmd.Release},
-		{"force", link.Failover, &cmd.Force},
 		{"paused", link.TruncateAndRestore, &cmd.Paused},
 	} {
 		set, err := c.queryBool(option.name, false)

@@ -644,7 +644,6 @@ paths:
         - $ref: '#/components/parameters/validate_only'
         - $ref: '#/components/parameters/allow_two_writers'
         - $ref: '#/components/parameters/release_from_restore'
-        - $ref: '#/components/parameters/force_failover'
         - $ref: '#/components/parameters/offset_gap'
         - $ref: '#/components/parameters/include_partition_level_truncation_data'
       requestBody:
@@ -1852,7 +1851,6 @@ components:
     include_state_transition_errors: {name: include_state_transition_errors, in: query, schema: {type: boolean, default: false}}
     allow_two_writers: {name: allow_two_writers, in: query, description: 'hawser only. Fail over even if the topic was handed over in a reversal and the other cluster may accept writes', schema: {type: boolean, default: false}}
     release_from_restore: {name: release_from_restore, in: query, description: 'hawser only. Release a STOPPED topic from the restore of a cluster that is gone', schema: {type: boolean, default: false}}
-    force_failover: {name: force, in: query, description: 'hawser only. Same as allow_two_writers and release_from_restore together', schema: {type: boolean, default: false}}
     offset_gap: {name: offset_gap, in: query, description: 'hawser only. Number of offsets that stay unused in each partition, for a later failback. Default: failover.offset.gap of the link', schema: {type: integer, format: int64, minimum: 0, maximum: 100000000}}
     paused: {name: paused, in: query, description: 'hawser only. Leave the restored mirror topic paused', schema: {type: boolean, default: false}}
     include_partition_level_truncation_data: {name: include_partition_level_truncation_data, in: query, schema: {type: boolean, default: false}}
@@ -3739,7 +3737,6 @@ components:
         deliver_all: {type: array, items: {type: string}, description: The same for all of their held-back records}
         discard: {type: array, items: {type: string}, description: The same for none of them. An empty list in any of the three changes nothing}
         topics: {type: array, items: {type: string}, description: 'Repair only these, and bring them back if they were deleted'}
-        include_held: {type: array, items: {type: string}, description: Topics that also get their held-back records}
         plan_id: {type: string, description: That of a dry run. The request fails if there is more to repair than that has shown}
         admin_configs: {type: array, items: {$ref: '#/components/schemas/ConfigData'}, description: Credentials that replace the stored ones}
     Repair:

@@ -24,11 +24,11 @@ func repairLink(c *call) (err error) {
 	if err := c.body(&rq, bodyRequired); err != nil {
 		return err
 	}
-	c.audited.forced = len(rq.IncludeHeld)+len(rq.DeliverUnread)+len(rq.DeliverAll)+len(rq.Discard) > 0
+	c.audited.forced = len(rq.DeliverUnread)+len(rq.DeliverAll)+len(rq.Discard) > 0
 	if rq.Topics != nil && len(rq.Topics) == 0 {
 		return badRequest("The field 'topics' is empty. Name topics, or leave it out to repair all that the status names.")
 	}
-	cmd := replay.Repair{Topics: rq.Topics, IncludeHeld: rq.IncludeHeld, PlanID: rq.PlanID, Advised: rq.Advised,
+	cmd := replay.Repair{Topics: rq.Topics, PlanID: rq.PlanID, Advised: rq.Advised,
 		DeliverUnread: rq.DeliverUnread, DeliverAll: rq.DeliverAll, Discard: rq.Discard}
 	namesNothing := !cmd.Advised && !cmd.Decides() && rq.Topics == nil
 	if namesNothing && c.sent("deliver_unread", "deliver_all", "discard") {
@@ -38,8 +38,8 @@ func repairLink(c *call) (err error) {
 		return badRequest("The field '%.100s' is unknown, and without 'advised' the request would also write records that groups have read. "+
 			"Use 'advised', or remove the field.", name)
 	}
-	if cmd.Decides() && len(rq.Topics)+len(rq.IncludeHeld) > 0 {
-		return badRequest("A request that chooses for held-back records repairs nothing else. Leave out 'topics' and 'include_held'.")
+	if cmd.Decides() && len(rq.Topics) > 0 {
+		return badRequest("A request that chooses for held-back records repairs nothing else. Leave out 'topics'.")
 	}
 	if err := c.meansAll("topics", rq.Topics == nil && !cmd.Decides(), rq); err != nil {
 		return err

@@ -32,9 +32,7 @@ func getLinkStatus(c *call) error {
 	}
 	status.Metadata.Self = c.self("links", escape(c.linkName()), "status")
 	c.restrictStatus(&status)
-	if status.View != nil { // a broker of an older version may have answered
-		c.markDenied(status.View)
-	}
+	c.markDenied(status.View)
 	if status.NextAction == api.ActionFailover && status.Standby == nil && !c.allowed(Alter, Resource{Type: "CLUSTER"}) { // permissions on the topics are enough for this one
 		status.NextAction, status.NextCommand = api.ActionOther, "hawser mirror failover --pattern '.*' --wait --link "+shellword.Quote(c.linkName())
 	}

@@ -35,7 +35,7 @@ func serve(ctx context.Context, o cli.ServeOptions) error {
 	return broker.Run(ctx, broker.Config{
 		Dir: o.DataDir, Kafka: o.Kafka, Advertise: o.Advertise, HTTP: o.HTTP,
 		ClusterID: o.ClusterID, NodeID: o.NodeID, Settings: o.Settings, Version: programVersion(), Pages: docs.Pages,
-		FromCopy: o.FromCopy, StartEmpty: o.StartEmpty, NewIdentity: o.NewIdentity, ForgetSecrets: o.ForgetSecrets, UndoUpgrade: o.UndoUpgrade,
+		FromCopy: o.FromCopy, StartEmpty: o.StartEmpty, ForgetSecrets: o.ForgetSecrets, UndoUpgrade: o.UndoUpgrade,
 	}, os.Stderr)
 }
 

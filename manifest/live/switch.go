@@ -10,29 +10,22 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/internal/brief"
-	"github.com/hawserio/hawser/internal/phrase"
 	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/manifest"
 	"github.com/hawserio/hawser/rest/api"
 	"github.com/hawserio/hawser/rest/client"
 )
 
-// Status reads which side of a link is live. It returns nil if the cluster cannot tell: an older version, or a link that only hands out topics.
+// Status reads which side of a link is live. It returns nil if the link is gone, or only hands out topics.
 func Status(ctx context.Context, c *client.Client, link string) (*api.LinkStatus, error) {
 	s, err := c.LinkStatus(ctx, link, false)
-	if client.NotFound(err) || refusedAsWrong(err) || oldCoordinator(err) {
+	if client.NotFound(err) || refusedAsWrong(err) {
 		return nil, nil
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read the status of link %q: %w", link, err)
 	}
 	return &s, nil
-}
-
-// oldCoordinator reports that the broker which coordinates a link does not know its status, as during an upgrade. Only the text tells that
-// from a broker that has failed, whose link may be failed over.
-func oldCoordinator(err error) bool {
-	return errors.As(err, new(*client.Error)) && phrase.IsUnknownCall(err)
 }
 
 // FailedOver reports whether a link has left its source as a whole.
@@ -108,7 +101,7 @@ func forbids(ctx context.Context, c *client.Client, step manifest.Step, risk api
 	switch {
 	case risk.Code == api.RiskNoFence && step.OfPair && !want.AllowUnfenced:
 		return "Without a fence, both Kafkas would accept writes. Stop the producers of the live Kafka, and set allow_unfenced to true.", nil
-	case risk.Code == api.RiskNoFence && want.LiveFrom != "" && !want.AllowUnfenced: // older manifests cannot allow it, and keep working
+	case risk.Code == api.RiskNoFence && want.LiveFrom != "" && !want.AllowUnfenced: // allow_unfenced counts only with live_from
 		return "Without a fence, both clusters would accept writes. If it needs credentials, run 'hawser link update " + link +
 			" --admin-config FILE'. Or stop the producers of the source, and set allow_unfenced to true.", nil
 	case risk.Code == api.RiskLoss:

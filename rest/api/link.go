@@ -30,7 +30,7 @@ type Link struct {
 	DestinationClusterID *string  `json:"destination_cluster_id"`
 	RemoteClusterID      *string  `json:"remote_cluster_id"`
 	LinkName             string   `json:"link_name"`
-	LinkID               string   `json:"link_id"`         // the same 16 bytes as a UUID, for older clients
+	LinkID               string   `json:"link_id"`         // the same 16 bytes as a UUID, for older versions of Confluent's client
 	ClusterLinkID        string   `json:"cluster_link_id"` // 22 characters of URL-safe base64
 	TopicNames           []string `json:"topic_names"`
 	LinkError            string   `json:"link_error"`

@@ -28,7 +28,7 @@ type MovePlan struct {
 	Translated []string `json:"translated"`
 	Refused    []string `json:"refused"`
 	// Overview has the time, the disk, and what happens to each cluster. Notices has what applications can notice. With Refusals and Warnings,
-	// they are the short form of the plan. An older broker sends neither.
+	// they are the short form of the plan.
 	Overview []PlanLine `json:"overview,omitempty"`
 	Notices  []string   `json:"notices,omitempty"`
 	// Costs, Refusals and Steps say all of that for people.

@@ -41,7 +41,7 @@ type Migration struct {
 	GroupsOnTarget []string `json:"groups_on_target,omitempty"`
 	// Incomplete has the topics that have not opened on the target of the link.
 	Incomplete []string `json:"incomplete,omitempty"`
-	// TopicRows and GroupRows have all topics and groups, by name. An older broker sends neither.
+	// TopicRows and GroupRows have all topics and groups, by name.
 	TopicRows []TopicRow `json:"topic_rows,omitempty"`
 	GroupRows []GroupRow `json:"group_rows,omitempty"`
 }

@@ -11,8 +11,6 @@ type RepairRequest struct {
 	Discard       []string `json:"discard,omitzero"`
 	// Topics limits the repair to these topics. It also brings them back if the source has deleted them.
 	Topics []string `json:"topics,omitempty"`
-	// IncludeHeld has topics that also get the records that a repair holds back.
-	IncludeHeld []string `json:"include_held,omitempty"`
 	// PlanID is that of a dry run. The request then fails if there is more to repair than that has shown.
 	PlanID string `json:"plan_id,omitempty"`
 	// AdminConfigs replaces the link's admin credentials for this request.
@@ -36,7 +34,7 @@ type Repair struct {
 	Kept int64 `json:"kept,omitempty"`
 	// Quarantines has the topics with the held-back records that the request chooses for.
 	Quarantines []string `json:"quarantine_topic_names,omitempty"`
-	// Choices has the topics whose held-back records wait for their owner. It is nil if the broker is too old to know Advised.
+	// Choices has the topics whose held-back records wait for their owner.
 	Choices []RepairChoice `json:"choices,omitzero"`
 }
 
@@ -53,7 +51,7 @@ type RepairChoice struct {
 	Lack       map[string]int64 `json:"lack,omitempty"`
 	Twice      map[string]int64 `json:"twice,omitempty"`
 	MaybeTwice map[string]int64 `json:"maybe_twice,omitempty"`
-	// TwiceIfUnread is Twice if only the unread ones are delivered. It is nil from a broker of version 0.7.
+	// TwiceIfUnread is Twice if only the unread ones are delivered.
 	TwiceIfUnread map[string]int64 `json:"twice_if_unread"`
 	// AtOldOffsets counts the records of idle groups, which get them at their old offsets after the failback. The other fields leave them out.
 	AtOldOffsets map[string]int64 `json:"at_old_offsets,omitempty"`

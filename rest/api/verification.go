@@ -47,7 +47,7 @@ type VerificationPartition struct {
 	From             int64                    `json:"from_offset"`                   // first compared offset
 	To               int64                    `json:"to_offset"`                     // exclusive
 	At               int64                    `json:"at_offset"`                     // progress, exclusive
-	MirrorStart      *int64                   `json:"mirror_start_offset,omitempty"` // the source has deleted the records from here to From; null from older versions
+	MirrorStart      *int64                   `json:"mirror_start_offset,omitempty"` // the source has deleted the records from here to From
 	Verdict          string                   `json:"verdict"`
 	IdenticalBatches int64                    `json:"identical_batches"`
 	IdenticalBytes   int64                    `json:"identical_bytes"`

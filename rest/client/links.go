@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
-	"strings"
 
 	"github.com/hawserio/hawser/rest/api"
 )
@@ -150,7 +149,6 @@ type MirrorCommand struct {
 	Verb               string // as in the REST path, such as "promote" or "reverse-and-start-mirror"
 	AllowTwoWriters    bool   // for "failover": also if the other cluster may accept writes after a reversal
 	ReleaseFromRestore bool   // for "failover": release a STOPPED topic that the other cluster restores from
-	Force              bool   // for "failover": both of them
 	Paused             bool   // for "truncate-and-restore": leave the restored mirror topic paused
 	// ConfirmTruncated is for "truncate-and-restore": the number of records to remove from topics with api.AlteredMirror.NeedsConfirmation.
 	ConfirmTruncated *int64
@@ -165,7 +163,7 @@ func (c *Client) FailOverWithGap(ctx context.Context, link string, cmd MirrorCom
 }
 
 func (cmd MirrorCommand) query(mode Mode) url.Values {
-	query := flags(map[string]bool{"validate_only": mode == ValidateOnly, "force": cmd.Force, "paused": cmd.Paused,
+	query := flags(map[string]bool{"validate_only": mode == ValidateOnly, "paused": cmd.Paused,
 		"allow_two_writers": cmd.AllowTwoWriters, "release_from_restore": cmd.ReleaseFromRestore})
 	if n := cmd.ConfirmTruncated; n != nil {
 		query.Set("confirm_truncated", strconv.FormatInt(*n, 10))
@@ -177,16 +175,6 @@ func (cmd MirrorCommand) query(mode Mode) url.Values {
 func (c *Client) AlterMirrors(ctx context.Context, link string, cmd MirrorCommand, topics api.AlterMirrorsRequest,
 	mode Mode) ([]api.AlteredMirror, error) {
 	return c.alterMirrors(ctx, link, cmd.Verb, cmd.query(mode), topics)
-}
-
-// Order is AlterMirrors with the command as text, such as "promote" or "failover?force=true". Use AlterMirrors in new code.
-func (c *Client) Order(ctx context.Context, link, verb string, topics api.AlterMirrorsRequest, mode Mode) ([]api.AlteredMirror, error) {
-	query := mode.query()
-	verb, more, _ := strings.Cut(verb, "?")
-	if name, value, is := strings.Cut(more, "="); is {
-		query.Set(name, value)
-	}
-	return c.alterMirrors(ctx, link, verb, query, topics)
 }
 
 func (c *Client) alterMirrors(ctx context.Context, link, verb string, query url.Values, topics api.AlterMirrorsRequest) ([]api.AlteredMirror, error) {

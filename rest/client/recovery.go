@@ -16,7 +16,6 @@ func (c *Client) Recover(ctx context.Context, link string, topics api.AlterMirro
 		query.Set("offset_gap", strconv.FormatInt(*gap, 10))
 	}
 	var out api.List[api.AlteredMirror]
-	// It has its own path, because an older server would ignore the state and fail over.
 	err := c.do(ctx, request{method: http.MethodPost, path: linkPath(link, "mirrors:recover"), query: query,
 		body: api.RecoveryRequest{AlterMirrorsRequest: topics, Recovery: &state}}, &out)
 	return out.Data, err

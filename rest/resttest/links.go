@@ -494,8 +494,6 @@ func (ls *Links) Command(_ context.Context, name string, cmd link.Command) ([]li
 // shown is a command with its options, as REST has them.
 func shown(cmd link.Command) string {
 	switch {
-	case cmd.Force:
-		return string(cmd.Verb) + "?force=true"
 	case cmd.TwoWriters:
 		return string(cmd.Verb) + "?allow_two_writers=true"
 	case cmd.Release:
@@ -563,7 +561,7 @@ func (ls *Links) Readiness(_ context.Context, name string, _ bool) (readiness.Re
 	defer ls.mu.Unlock()
 	_, err := ls.find(name)
 	return readiness.Report{Findings: []readiness.Finding{{Code: "NO_OFFSET_GAP", Severity: readiness.Warning, Text: "No gap.", Fix: "Set one."}},
-		WayBack: &api.WayBack{Method: "SAME_OFFSETS", Needs: []string{"--no-lock"}, RoundTripMs: 50}}, err
+		ReadyFor: "a failover", WayBack: &api.WayBack{Method: "SAME_OFFSETS", Needs: []string{"--no-lock"}, RoundTripMs: 50}}, err
 }
 
 // RefuseHidden implements rest.Links. Nothing is hidden here.

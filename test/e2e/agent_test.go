@@ -160,7 +160,7 @@ func TestAgent_FromTheFirstRecordToTheFailback(t *testing.T) {
 	writeEveryKind(t, h.Kafka, topic, "during", 2)
 	const failback = "mirror failback agents --wait"
 	h.says(1, failback, "--allow-writes")
-	h.says(1, failback+" --config "+loginFile(t, "agents-admin"), "cannot use other credentials")
+	h.says(1, failback+" --admin-config "+loginFile(t, "agents-admin"), "cannot use other credentials")
 	h.says(0, "link fence east", "PENDING", "--allow-writes")
 	start("east", "--allow-writes").logs(serving)
 	h.says(0, "link fence east --wait", "FENCED")

@@ -91,7 +91,7 @@ func (l *chaosLinks) reverse(site int) bool {
 			seen[i], _ = l.anyBroker(i).Mirror(ctx, "ab", chaosReversed) // without an answer, the status is empty
 		}
 		if seen[site].MirrorStatus == "ACTIVE" {
-			_, _ = l.anyBroker(site).Order(ctx, "ab", "reverse-and-start-mirror", api.AlterMirrorsRequest{MirrorTopicNames: []string{chaosReversed}}, rest.Do)
+			_, _ = l.anyBroker(site).AlterMirrors(ctx, "ab", rest.MirrorCommand{Verb: "reverse-and-start-mirror"}, api.AlterMirrorsRequest{MirrorTopicNames: []string{chaosReversed}}, rest.Do)
 		}
 		cancel()
 		if seen[site].MirrorStatus == "STOPPED" && seen[1-site].MirrorStatus == "ACTIVE" {

@@ -134,7 +134,7 @@ func TestFailback_LocksTheSourceAndUndoesItsChanges(t *testing.T) {
 	commit(t, source, topic+"-hidden", topic, 0)
 	allowOn(t, source, kadm.NewACLs().Groups(topic+"-hidden"), topic+"-app", kadm.OpRead)
 	h.says(1, "mirror failback --no-lock --dry-run "+topic, "WRITE on TOPIC", "ALTER_CONFIGS on TOPIC", "ALTER on CLUSTER", "may not describe the groups")
-	h.says(0, "mirror failback --prepare --wait --config "+file+" "+topic, "DENY User:"+topic+"-app WRITE", "is prepared", "are left out: acks")
+	h.says(0, "mirror failback --prepare --wait --admin-config "+file+" "+topic, "DENY User:"+topic+"-app WRITE", "is prepared", "are left out: acks")
 	if err := app(); !errors.Is(err, kerr.TopicAuthorizationFailed) {
 		t.Fatalf("a write of the application to the locked topic gives %v", err)
 	}
@@ -152,7 +152,7 @@ func TestFailback_LocksTheSourceAndUndoesItsChanges(t *testing.T) {
 	sameText(t, fmt.Sprint(acls, configs), fmt.Sprint(topicACLs(t, source, topic), setConfigs(t, source, topic)))
 	produce(t, w.mirror, texts(topic, "third", 0, 10)...)
 	want := seen(visible(t, h.Kafka, topic, 0))
-	h.says(0, "mirror failback --wait --config "+file+" "+topic)
+	h.says(0, "mirror failback --wait --admin-config "+file+" "+topic)
 	sameText(t, want, seen(visible(t, k.Bootstrap(), topic, 0)))
 	sameText(t, fmt.Sprint(acls, configs), fmt.Sprint(topicACLs(t, source, topic), setConfigs(t, source, topic)))
 	fatal(t, app())

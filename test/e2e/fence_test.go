@@ -57,7 +57,7 @@ func TestFence_FromTheOutageToTheFailback(t *testing.T) {
 	source, proxy := Client(t, k.Bootstrap()), NewProxy(t, k.Logins())
 	CreateTopic(t, source, topic, 1, 1, nil)
 	fenceUsers(t, source, topic)
-	before, admin := fmt.Sprint(topicACLs(t, source, topic)), " --config "+loginFile(t, "fenced-admin")
+	before, admin := fmt.Sprint(topicACLs(t, source, topic)), " --admin-config "+loginFile(t, "fenced-admin")
 	h, _ := startSecured(t)
 	configs := loginConfigs("SCRAM-SHA-256", "fenced-link", "fenced-link-secret")
 	configs["bootstrap.address.map"], configs["acl.sync.enable"], configs["acl.sync.ms"] = k.Logins()+"="+proxy.Addr(), "true", "100"

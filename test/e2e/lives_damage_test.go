@@ -306,7 +306,7 @@ func (l *damagedLife) repair() {
 		out += l.insist("link repair dr --yes --topics %s", l.plain)
 	}
 	if l.newer && strings.Contains(out, "Hold back") {
-		l.insist("link repair dr --yes --include-held %s", names)
+		l.insist("link repair dr --yes --deliver-all %s", names)
 	}
 }
 

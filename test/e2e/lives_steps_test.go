@@ -278,9 +278,9 @@ func (l *life) changeNothing() {
 	commands := []string{"mirror reverse-and-start " + plain, "mirror reverse-and-pause " + plain, "mirror truncate-and-restore --link dr " + plain,
 		"mirror truncate-and-restore --paused --include-partitions " + everyTopic}
 	for _, command := range []string{"mirror pause " + everyTopic, "mirror resume " + everyTopic, "mirror promote " + everyTopic,
-		"mirror failover " + everyTopic, "mirror failback --recreate --force --config admin.properties " + everyTopic,
+		"mirror failover " + everyTopic, "mirror failback --recreate --force --admin-config admin.properties " + everyTopic,
 		"mirror failback --discard-writes " + everyTopic, "mirror failback --cancel " + everyTopic, "mirror update --remove segment.ms " + plain,
-		"link fence dr --config admin.properties", "link unfence dr --config admin.properties", "link switch dr --to here",
+		"link fence dr --admin-config admin.properties", "link unfence dr --admin-config admin.properties", "link switch dr --to here",
 		"link failover dr --accept-loss", "link failback dr --admin-config admin.properties --verbose",
 		"link update dr --sync-acls --auto-mirror *", "link delete dr --with-live-mirrors", "topic delete --force " + plain} {
 		commands = append(commands, command+" --dry-run")
@@ -323,20 +323,20 @@ func (l *life) mirrorAnew() {
 
 func (l *life) fence() {
 	if l.failingBack() || l.trip.byLink { // it has its own lock
-		l.try("link fence dr --config admin.properties --dry-run")
+		l.try("link fence dr --admin-config admin.properties --dry-run")
 		return
 	}
 	if l.trip.fenced && l.chance(2) {
-		l.try("link unfence dr --config admin.properties") // a failback may have lifted it
+		l.try("link unfence dr --admin-config admin.properties") // a failback may have lifted it
 		return
 	}
-	l.insist("link fence dr %s --config admin.properties", pick(l, "", l.here(l.plain), "--principal User:"+l.name+"link"))
+	l.insist("link fence dr %s --admin-config admin.properties", pick(l, "", l.here(l.plain), "--principal User:"+l.name+"link"))
 	l.trip.fenced = true
 }
 
 // loseConnections expects that a command does not fail because its idle connections were closed, as by a restart of Kafka.
 func (l *life) loseConnections() {
-	dryRun := "mirror failback " + everyTopic + " --config admin.properties --recreate --force --dry-run"
+	dryRun := "mirror failback " + everyTopic + " --admin-config admin.properties --recreate --force --dry-run"
 	if _, ok := l.try("%s", dryRun); !ok {
 		return
 	}
@@ -364,7 +364,7 @@ func (l *life) linkAnew() {
 		case !ok && strings.Contains(out, "have not ended"):
 			l.cancelFailback()
 		case !ok && strings.Contains(out, "unfence"):
-			l.try("link unfence dr --config admin.properties --wait")
+			l.try("link unfence dr --admin-config admin.properties --wait")
 		}
 		return ok
 	})

@@ -64,7 +64,7 @@ const everyTopic = "--link dr --pattern (eu.)?life.*"
 func (l *life) failOver() {
 	l.catchUp()
 	l.trip = lifeTrip{configs: map[string]string{}}
-	ways := []string{"promote", "", "", "--offset-gap 100", pick(l, "--force", "--allow-two-writers", "--release-from-restore"), "--at-offset", "link delete",
+	ways := []string{"promote", "", "", "--offset-gap 100", pick(l, "--allow-two-writers", "--release-from-restore"), "--at-offset", "link delete",
 		"link switch", "link switch", "link failover", "link failover", "link failover"}
 	if l.window {
 		ways = append(ways, "--consistent", "--consistent", "--consistent --as-of", "--as-of", "--discard-tail --as-of")
@@ -177,7 +177,7 @@ func (l *life) askFailback(more string) bool {
 	if slices.Contains(l.trip.flags, "--translate-offsets") || slices.Contains(l.trip.flags, "--discard-writes") {
 		l.endResidents() // as the manual says
 	}
-	out, ok := l.try("mirror failback %s --config admin.properties --force %s %s", everyTopic, strings.Join(l.trip.flags, " "), more)
+	out, ok := l.try("mirror failback %s --admin-config admin.properties --force %s %s", everyTopic, strings.Join(l.trip.flags, " "), more)
 	if ok || slices.ContainsFunc(l.failbacks(), func(p api.Push) bool { return p.Method == api.DiscardWrites }) {
 		l.trip.discarded = l.trip.discarded || slices.Contains(l.trip.flags, "--discard-writes")
 	}
@@ -186,7 +186,7 @@ func (l *life) askFailback(more string) bool {
 		return true
 	}
 	if strings.Contains(out, "Cancel it first") && more == "--wait" { // some topics have accepted other flags, so let those finish
-		l.try("mirror failback %s --config admin.properties --wait", everyTopic)
+		l.try("mirror failback %s --admin-config admin.properties --wait", everyTopic)
 		return false
 	}
 	if strings.Contains(out, "Cancel it first") {
@@ -234,7 +234,7 @@ func (l *life) cancelFailback() {
 		l.trip.byLink = false
 	}
 	l.until("cancel the failback", func() bool {
-		if out, _ := l.try("mirror failback %s --cancel --config admin.properties --wait", everyTopic); strings.Contains(out, "fail the topic over") {
+		if out, _ := l.try("mirror failback %s --cancel --admin-config admin.properties --wait", everyTopic); strings.Contains(out, "fail the topic over") {
 			l.try("mirror failover %s --wait", everyTopic)
 		}
 		return !l.failingBack()
@@ -258,7 +258,7 @@ func (l *life) failBack() {
 		l.letLiveWin()
 	}
 	if l.chance(4) {
-		l.try("mirror failback %s --config admin.properties --dry-run", everyTopic)
+		l.try("mirror failback %s --admin-config admin.properties --dry-run", everyTopic)
 	}
 	if l.chance(4) || l.ownsKafka() && l.chance(2) {
 		l.askFailback("") // some topics may begin although others are refused, so hawser gets no more records

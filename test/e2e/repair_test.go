@@ -49,7 +49,7 @@ func TestRepair_HoldsBackOlderRecords(t *testing.T) {
 	h.says(0, "link repair east --yes", "Wrote 1 record, and held back 1.")
 	wantValues(t, h.Kafka, "rows", "new old")
 	h.says(1, "link status east", "held back 1 record of rows", "Next: hawser link failback")
-	h.says(0, "link repair east --yes --include-held rows -o json", `"written": 1`)
+	h.says(0, "link repair east --yes --deliver-all rows -o json", `"written": 1`)
 	h.says(0, "link repair east --yes", "nothing to repair")
 	wantValues(t, h.Kafka, "rows", "new old old")
 	var audit []byte

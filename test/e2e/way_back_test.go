@@ -67,7 +67,7 @@ func TestLinkCheck_TellsAndTriesTheWayBack(t *testing.T) {
 		}
 	}
 
-	admin := "--config " + loginFile(t, topic+"-admin")
+	admin := "--admin-config " + loginFile(t, topic+"-admin")
 	allowOn(t, source, kadm.NewACLs().Topics(scratch), topic+"-admin", kadm.OpCreate, kadm.OpRead, kadm.OpWrite, kadm.OpAlterConfigs)
 	h.tries(admin, "The trial has no result", "lacks DELETE")
 	allowOn(t, source, kadm.NewACLs().Topics(scratch), topic+"-admin", kadm.OpDelete)

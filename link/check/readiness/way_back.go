@@ -128,7 +128,7 @@ func (f *findings) failback(here Here, there There) {
 		f.add(Warning, "FAILBACK_CHANGES_OFFSETS", "", services, "A failback needs --translate-offsets, because of the source: %s.", w.NoMarkers)
 	}
 	if lacks := lackedPermissions(here, there); len(lacks) > 0 {
-		f.add(Warning, "NO_FAILBACK_PERMISSION", "", "have other credentials ready for hawser mirror failback --config, and acknowledge this",
+		f.add(Warning, "NO_FAILBACK_PERMISSION", "", "have other credentials ready for hawser mirror failback --admin-config, and acknowledge this",
 			"For a failback, the link's user lacks %s.", strings.Join(lacks, ", and "))
 	}
 	if topics, why := unlockable(here, there); len(topics) > 0 {

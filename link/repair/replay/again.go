@@ -61,7 +61,7 @@ func (r *repairRun) tellAgain(ctx context.Context, debts []*debt) {
 func (r *repairRun) tellHeldOutput(debts []*debt) {
 	var topics []string
 	for _, d := range debts {
-		if d.counts[delivery.Output] > 0 && !slices.Contains(r.cmd.IncludeHeld, d.Topic) {
+		if d.counts[delivery.Output] > 0 {
 			topics = append(topics, d.Topic)
 		}
 	}

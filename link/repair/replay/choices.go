@@ -91,7 +91,7 @@ func (r *repairRun) listChoices(ctx context.Context) {
 	r.until = r.Broker.Now().Add(workTime)
 	var steps []step
 	for _, name := range r.names() {
-		if r.decision(name) != undecided && r.ValidateOnly || slices.Contains(r.cmd.IncludeHeld, name) && r.ValidateOnly {
+		if r.decision(name) != undecided && r.ValidateOnly {
 			delete(r.choices, name)
 			continue
 		}

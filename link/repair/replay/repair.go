@@ -32,10 +32,10 @@ const (
 
 // Repair is a command that gives the live side of a link what it lacks. See api.RepairRequest.
 type Repair struct {
-	Topics, IncludeHeld []string
-	Configs             map[string]string
-	PlanID              string
-	ValidateOnly        bool
+	Topics       []string
+	Configs      map[string]string
+	PlanID       string
+	ValidateOnly bool
 
 	Advised                            bool
 	DeliverUnread, DeliverAll, Discard []string
@@ -114,7 +114,6 @@ func (r *Replayer) Repair(ctx context.Context, link *meta.Link, cmd Repair) (Rep
 	} else if err != nil {
 		one.out.Errors = append(one.out.Errors, advised(err))
 	}
-	one.includeHeld(ctx)
 	one.listChoices(ctx)
 	one.tellKept()
 	one.shorten()
@@ -123,7 +122,7 @@ func (r *Replayer) Repair(ctx context.Context, link *meta.Link, cmd Repair) (Rep
 
 func (r *repairRun) check(ctx context.Context) error {
 	known := r.names()
-	for _, name := range slices.Concat(r.namedTopics(), r.cmd.IncludeHeld) {
+	for _, name := range r.namedTopics() {
 		if !slices.Contains(known, name) {
 			return Refusal(fmt.Sprintf("Link '%s' has no topic '%s', and keeps no deleted one with that name. Nothing was changed.", r.link.Name, name))
 		}
@@ -408,21 +407,4 @@ func (r *repairRun) settle(ctx context.Context, debts []*debt) error {
 		}
 	}
 	return nil
-}
-
-// includeHeld comes last, so that it also takes what this command has held back.
-func (r *repairRun) includeHeld(ctx context.Context) {
-	if len(r.cmd.IncludeHeld) == 0 || r.out.More && !r.ValidateOnly {
-		return
-	}
-	r.ledger = newLedger(r.Broker.Metadata.Image(), r.link)
-	var debts []*debt
-	for _, name := range distinct(r.cmd.IncludeHeld) {
-		debts = append(debts, r.heldDebts(name)...)
-	}
-	r.warn("Included records replace newer values of their keys, and can double the results of exactly-once applications.")
-	r.pay(ctx, debts)
-	if err := r.settle(ctx, debts); err != nil {
-		r.out.Errors = append(r.out.Errors, advised(err))
-	}
 }

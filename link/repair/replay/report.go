@@ -110,8 +110,6 @@ func (r *repairRun) report(d *debt) {
 			r.line("Write", "%s to %s on %s", records, d.Topic, d.side())
 		case v.Action() == delivery.Skip:
 			r.line("Skip", "%s of %s, because %s", records, d.Topic, reasonWords[v])
-		case slices.Contains(r.cmd.IncludeHeld, d.Topic):
-			r.line("Include", "%s of %s, although %s", records, d.Topic, reasonWords[v])
 		default:
 			r.line("Hold back", "%s of %s, because %s", records, d.Topic, reasonWords[v])
 			held += n

@@ -242,7 +242,7 @@ func (p *partitionRun) send(done meta.ReplayMark) error {
 	base, err := p.live.Append(b, func() error { return leaders.Change(p.ctx, p.Broker, func() error { return nil }) })
 	switch {
 	case p.job.OnSource && kafka.CodeOf(err) == kafka.TopicAuthorizationFailed:
-		return fmt.Errorf("%w. Give credentials with WRITE on the topic with --config", err)
+		return fmt.Errorf("%w. Give credentials with WRITE on the topic with --admin-config", err)
 	case err != nil:
 		return err
 	}

@@ -20,7 +20,7 @@ var topicRemedies = map[obstacle.Remedy]string{
 	obstacle.NoLock:           "To continue without a lock, stop its producers there, and use --no-lock.",
 	obstacle.NoClients:        "If no client uses the topic there, add --no-lock.",
 	obstacle.NamePrincipal:    "Name the principal with --principal.",
-	obstacle.AdminLogin:       "Grant the permissions, or use other credentials with --config.",
+	obstacle.AdminLogin:       "Grant the permissions, or use other credentials with --admin-config.",
 	obstacle.Prepare:          "To avoid that, begin with --prepare.",
 	obstacle.RunAgent:         "To remove that limit, run 'hawser agent --link LINK --allow-writes' beside the other cluster.",
 }

@@ -171,7 +171,7 @@ func TestARepairIsOnceWhereverItIsInterrupted(t *testing.T) {
 			w.hawser.planCrash(0)
 			w.script("pass 2s", "hawser link repair prod --yes")
 			w.shows("hawser link status prod", "held back 2 records")
-			w.do("hawser link repair prod --include-held t --yes")
+			w.do("hawser link repair prod --deliver-all t --yes")
 			w.shows("kafka read t", "[a=1 b=3 d a=2 c=2 e=2 f=2 b=2 d=2]")
 		})
 	}
