@@ -13,6 +13,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/dustin/go-humanize"
 	"go.yaml.in/yaml/v3"
 )
 
@@ -93,17 +94,7 @@ func cells(v reflect.Value, width int) []string {
 }
 
 // sizeText formats a number of bytes for people.
-func sizeText(bytes int64) string {
-	size, unit := float64(bytes), 0
-	units := []string{"B", "kB", "MB", "GB", "TB"}
-	for ; size >= 1000 && unit < len(units)-1; unit++ {
-		size /= 1000
-	}
-	if unit == 0 {
-		return fmt.Sprintf("%d B", bytes)
-	}
-	return fmt.Sprintf("%.1f %s", size, units[unit])
-}
+func sizeText(bytes int64) string { return humanize.Bytes(uint64(max(bytes, 0))) }
 
 // fieldsOf returns the columns of a row.
 func fieldsOf(t reflect.Type, width int) func(func(reflect.StructField) bool) {

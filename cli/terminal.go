@@ -4,7 +4,7 @@ import (
 	"os"
 	"unicode/utf8"
 
-	"golang.org/x/sys/unix"
+	"golang.org/x/term"
 )
 
 // The assumed size of a terminal that does not report its size.
@@ -16,41 +16,26 @@ const (
 // isTerminal reports whether a stream is a terminal.
 func isTerminal(stream any) bool {
 	file, is := stream.(*os.File)
-	if !is {
-		return false
-	}
-	info, err := file.Stat()
-	if err != nil || info.Mode()&os.ModeCharDevice == 0 {
-		return false
-	}
-	null, err := os.Stat(os.DevNull)
-	return err != nil || !os.SameFile(info, null)
+	return is && term.IsTerminal(int(file.Fd()))
 }
 
 // terminalSize returns the current number of columns and lines.
 func terminalSize(stream any) (width, height int) {
 	if file, is := stream.(*os.File); is {
-		size, err := unix.IoctlGetWinsize(int(file.Fd()), unix.TIOCGWINSZ)
-		if err == nil && size.Col > 0 && size.Row > 0 {
-			return int(size.Col), int(size.Row)
+		if width, height, err := term.GetSize(int(file.Fd())); err == nil && width > 0 && height > 0 {
+			return width, height
 		}
 	}
 	return usualWidth, usualHeight
 }
 
-// withoutEcho makes a terminal hide the input until the returned function is called.
-func withoutEcho(file *os.File) (again func()) {
-	fd := int(file.Fd())
-	before, err := unix.IoctlGetTermios(fd, getTermios)
-	if err != nil {
-		return func() {}
-	}
-	quiet := *before
-	quiet.Lflag &^= unix.ECHO
-	if err := unix.IoctlSetTermios(fd, setTermios, &quiet); err != nil {
-		return func() {}
-	}
-	return func() { _ = unix.IoctlSetTermios(fd, setTermios, before) }
+// hiddenInput is the descriptor of a terminal that does not show what is typed.
+type hiddenInput int
+
+// Read reads one line. A terminal limits its length.
+func (fd hiddenInput) Read(p []byte) (int, error) {
+	line, err := term.ReadPassword(int(fd))
+	return copy(p, append(line, '\n')), err
 }
 
 // width returns how many characters fit in a line of the output, or 0 if it is not a terminal.

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/term"
 
 	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/rest/api"
@@ -110,12 +111,17 @@ func (a *app) userSet() *cobra.Command {
 
 // readPassword reads one line. A flag would show the password to everybody on the machine. A terminal does not show the input.
 func (a *app) readPassword(ctx context.Context, user string) (string, error) {
-	if file, is := a.in().(*os.File); is && isTerminal(file) {
+	in := a.in()
+	if file, is := in.(*os.File); is && isTerminal(file) {
 		fmt.Fprintf(a.err, "Password of %s: ", clean(user))
 		defer fmt.Fprintln(a.err)
-		defer withoutEcho(file)()
+		fd := int(file.Fd())
+		if before, err := term.GetState(fd); err == nil {
+			defer func() { _ = term.Restore(fd, before) }() // an interrupted read would leave the terminal without echo
+		}
+		in = hiddenInput(fd)
 	}
-	line, err := bufio.NewReader(io.LimitReader(interruptible{ctx, a.in()}, passwordMax+2)).ReadString('\n')
+	line, err := bufio.NewReader(io.LimitReader(interruptible{ctx, in}, passwordMax+2)).ReadString('\n')
 	switch {
 	case ctx.Err() != nil:
 		return "", errors.New("interrupted: nothing was changed")

@@ -16,7 +16,8 @@ func Sleep(ctx context.Context, d time.Duration) bool {
 	return ctx.Err() == nil
 }
 
-// Doubled returns first, doubled n times, but at most last.
+// Doubled returns first, doubled n times, but at most last. Callers have n from a count of failures, so they cannot use cenkalti/backoff, which
+// only steps from one pause to the next.
 func Doubled(first, last time.Duration, n int) time.Duration {
 	for ; n > 0 && first > 0 && first < last; n-- {
 		first += min(first, last-first)

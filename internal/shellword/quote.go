@@ -13,6 +13,9 @@ import (
 var plain = regexp.MustCompile(`^[\w.@/:-]+$`)
 
 // Quote returns text as one argument, on one line.
+//
+// It does not use syntax.Quote of mvdan.cc/sh, which leaves ! unquoted or between double quotes. An interactive bash would replace the name
+// with a line of its history.
 func Quote(text string) string {
 	if plain.MatchString(text) {
 		return text

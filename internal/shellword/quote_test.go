@@ -15,6 +15,15 @@ func TestAShellReadsOneArgument(t *testing.T) {
 	}
 }
 
+// Only single quotes keep an interactive bash from expanding its history.
+func TestAnExclamationMarkIsInSingleQuotes(t *testing.T) {
+	for name, want := range map[string]string{"!rm": `'!rm'`, "it's!rm": `'it'\''s!rm'`} {
+		if got := Quote(name); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
 func TestANameIsNoFlag(t *testing.T) {
 	for name, want := range map[string]string{"orders": "create orders --link l", "--wait": "create --link l -- --wait"} {
 		if got := Command("create", name, "--link", "l"); got != want {

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
+
+	"golang.org/x/text/encoding/charmap"
 )
 
 // ReadProperties reads a properties file and resolves its config providers. Values have no blanks around them, as in Kafka. warn is told what
@@ -39,32 +41,21 @@ func ReadProperties(path string, warn func(text string)) (map[string]string, err
 
 // isUTF8 reports whether text that was read as Latin-1 was meant as UTF-8.
 func isUTF8(text string) bool {
-	var raw []byte
-	beyond := false
-	for _, c := range text {
-		if c > 0xff {
-			return false
-		}
-		raw, beyond = append(raw, byte(c)), beyond || c > 0x7f
-	}
-	return beyond && utf8.Valid(raw)
+	raw, err := charmap.ISO8859_1.NewEncoder().String(text)
+	return err == nil && raw != text && utf8.ValidString(raw)
 }
 
 // Trim removes what Java's String.trim does: all characters up to the blank, but no other Unicode blanks.
 func Trim(text string) string { return strings.TrimFunc(text, func(c rune) bool { return c <= ' ' }) }
 
 // Properties reads what java.util.Properties.load reads, with the same result. A file without a byte order mark is in Latin-1 there.
+//
+// It does not use magiconair/properties, whose version 1.19 splits a continued sasl.jaas.config with Windows line ends into three configs,
+// without an error.
 func Properties(raw []byte) (map[string]string, error) {
-	text, err := Text(raw)
+	text, err := decode(raw, charmap.ISO8859_1.NewDecoder())
 	if err != nil {
 		return nil, err
-	}
-	if !marked(raw) {
-		runes := make([]rune, len(raw))
-		for i, c := range raw {
-			runes[i] = rune(c)
-		}
-		text = []byte(string(runes))
 	}
 	set := map[string]string{}
 	for rest := string(text); rest != ""; {

@@ -4,12 +4,13 @@ package textfile
 
 import (
 	"bytes"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"os"
-	"unicode/utf16"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
 // SizeMax bounds a file, in bytes.
@@ -41,31 +42,21 @@ func readRaw(path string) ([]byte, error) {
 	return raw, err
 }
 
-var (
-	markUTF8  = []byte{0xef, 0xbb, 0xbf}
-	markUTF16 = map[string]binary.ByteOrder{"\xff\xfe": binary.LittleEndian, "\xfe\xff": binary.BigEndian}
-)
-
 // marked reports whether a text begins with a byte order mark, which says how it is encoded.
-func marked(raw []byte) bool {
-	return bytes.HasPrefix(raw, markUTF8) || len(raw) > 1 && markUTF16[string(raw[:2])] != nil
+func marked(raw []byte) bool { return bytes.HasPrefix(raw, []byte("\ufeff")) || isUTF16(raw) }
+
+func isUTF16(raw []byte) bool {
+	return bytes.HasPrefix(raw, []byte("\xff\xfe")) || bytes.HasPrefix(raw, []byte("\xfe\xff"))
 }
 
 // Text turns UTF-16 into UTF-8 and removes the byte order mark. Text without one is returned as it is.
-func Text(raw []byte) ([]byte, error) {
-	if rest, is := bytes.CutPrefix(raw, markUTF8); is {
-		return rest, nil
-	}
-	if !marked(raw) {
-		return raw, nil
-	}
-	if len(raw)%2 != 0 {
+func Text(raw []byte) ([]byte, error) { return decode(raw, transform.Nop) }
+
+// decode returns UTF-8. unmarked decodes a text without a byte order mark.
+func decode(raw []byte, unmarked transform.Transformer) ([]byte, error) {
+	if isUTF16(raw) && len(raw)%2 != 0 { // the library would silently change the last character, which may belong to a password
 		return nil, errors.New("the UTF-16 text ends within a character. Save the file as UTF-8")
 	}
-	order := markUTF16[string(raw[:2])]
-	units := make([]uint16, 0, len(raw)/2)
-	for i := 2; i < len(raw); i += 2 {
-		units = append(units, order.Uint16(raw[i:]))
-	}
-	return []byte(string(utf16.Decode(units))), nil
+	text, _, err := transform.Bytes(unicode.BOMOverride(unmarked), raw)
+	return text, err
 }

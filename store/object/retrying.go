@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/hawserio/hawser/internal/backoff"
+	"github.com/cenkalti/backoff/v5"
 )
 
 // retryingAttempts limits how often a request of Retrying is sent. The pauses add up to about half a minute.
@@ -18,15 +18,16 @@ type retrying struct{ bucket Bucket }
 
 // again repeats a request that may take this long.
 func again(ctx context.Context, limit time.Duration, do func(context.Context) error) error {
-	pause := backoff.Pause{First: retryFirst, Last: retryLast}
-	for attempt := 1; ; attempt++ {
+	pauses := &backoff.ExponentialBackOff{InitialInterval: retryFirst, MaxInterval: retryLast, Multiplier: 2}
+	_, err := backoff.Retry(ctx, func() (none struct{}, err error) {
 		try, cancel := context.WithTimeout(ctx, limit)
-		err := do(try)
-		cancel()
-		if err == nil || errors.Is(err, ErrNoObject) || errors.Is(err, ErrDenied) || attempt == retryingAttempts || !pause.Wait(ctx) {
-			return err
+		defer cancel()
+		if err = do(try); errors.Is(err, ErrNoObject) || errors.Is(err, ErrDenied) {
+			err = backoff.Permanent(err)
 		}
-	}
+		return none, err
+	}, backoff.WithBackOff(pauses), backoff.WithMaxTries(retryingAttempts), backoff.WithMaxElapsedTime(0))
+	return err
 }
 
 func (r retrying) Put(ctx context.Context, key string, body []byte) error {

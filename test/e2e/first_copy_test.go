@@ -25,7 +25,7 @@ func TestProtect_TheFirstCopyIsSizedLimitedAndShown(t *testing.T) {
 	}
 	h.CreateLink("prod", source.Kafka, nil)
 	said, _ := h.CLI("link", "update", "prod", "--protect", "--dry-run")
-	wantText(t, said, `The first copy has up to 9\.5\d* MiB.*up to 50 MB/s`)
+	wantText(t, said, `The first copy has up to 9\.[56] MiB.*up to 50 MB/s`)
 	said, _ = h.CLI("link", "update", "prod", "--protect", "--config", limit+"20000")
 	wantText(t, said, `up to 0\.02 MB/s`)
 	write(t, producer, "live", 0, 1, "new")

@@ -25,7 +25,7 @@ var (
 	// tutorialPlan is a line that says what a command does. Warnings have a colon after their first word.
 	tutorialPlan = regexp.MustCompile(`(?m)^  [A-Z][a-z]* .+`)
 	// tutorialMeasured are times, estimates, and the offsets after the gap, whose size depends on how fast the first records came.
-	tutorialMeasured = regexp.MustCompile(`[\d-]{10} [\d:]{8} UTC|about [\d.]+ s|\d+ KiB|(?m)^0:\d{3,}`)
+	tutorialMeasured = regexp.MustCompile(`[\d-]{10} [\d:]{8} UTC|about [\d.]+ s|[\d.]+ KiB|(?m)^0:\d{3,}`)
 	tutorialNoise    = regexp.MustCompile(`SLF4J: .*\n`)                // the tests run Kafka's tools without a logger
 	tutorialAlarm    = regexp.MustCompile(`^(SOURCE DOWN|FAILED OVER)`) // the status exits 1 in these states
 	tutorialLooks    = regexp.MustCompile(`^hawser \w+ (list|describe|status)`)

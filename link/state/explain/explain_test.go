@@ -65,7 +65,7 @@ func TestNoNextCommandAddsADeletion(t *testing.T) {
 }
 
 func TestASmallSizeHasNoExponent(t *testing.T) {
-	if got := Size(70); got != "1 KiB" {
+	if got := Size(70); got != "1.0 KiB" {
 		t.Errorf("70 bytes are %s", got)
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize"
+
 	"github.com/hawserio/hawser/internal/brief"
 )
 
@@ -44,19 +46,8 @@ func Duration(d *time.Duration) string {
 	return fmt.Sprintf("%.0f days", d.Hours()/24)
 }
 
-// Size returns a number of bytes for people.
-func Size(bytes int64) string {
-	if bytes < 1<<20 {
-		return fmt.Sprintf("%d KiB", (bytes+1023)>>10)
-	}
-	if bytes < 1<<30 {
-		return fmt.Sprintf("%.4g MiB", float64(bytes)/(1<<20))
-	}
-	if bytes >= 1<<40 {
-		return fmt.Sprintf("%.4g TiB", float64(bytes)/(1<<40))
-	}
-	return fmt.Sprintf("%.4g GiB", float64(bytes)/(1<<30))
-}
+// Size formats an estimate of bytes. It rounds them up to whole KiB, because single bytes would look exact.
+func Size(bytes int64) string { return humanize.IBytes((uint64(max(bytes, 0)) + 1023) &^ 1023) }
 
 // HoldTime returns failover.compaction.hold.ms, which can be longer than any duration.
 func HoldTime(ms int64) time.Duration {
