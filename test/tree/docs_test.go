@@ -79,16 +79,13 @@ func TestLinksBetweenPagesAreAlive(t *testing.T) {
 	}
 }
 
-// movedPages only point to their successors. They exist because texts of released versions name them.
-var movedPages = []string{"agent.md", "findings.md", "out-of-service.md", "readiness.md", "reasons.md"}
-
 // TestEveryPageIsInAnIndex checks that docs/README.md links to the pages for users, and docs/internals/README.md to the others.
 func TestEveryPageIsInAnIndex(t *testing.T) {
 	t.Chdir(root)
 	all := pages(t)
 	for path := range all {
 		below, is := strings.CutPrefix(path, "docs/")
-		if !is || filepath.Base(below) == "README.md" || slices.Contains(movedPages, below) {
+		if !is || filepath.Base(below) == "README.md" {
 			continue
 		}
 		index := "docs/README.md"
@@ -101,27 +98,29 @@ func TestEveryPageIsInAnIndex(t *testing.T) {
 	}
 }
 
-// releasedPages are the pages that messages, alerts and the OpenAPI document of released versions name, with the heading of their answer.
-var releasedPages = []string{"cluster-recovery.md#passwords", "cluster-recovery.md#damaged-objects", "cluster-recovery.md#etcd-is-full",
-	"cluster.md#choose-the-storage", "cluster.md#fast-acknowledgements", "config.md", "distance.md#services",
-	"distance.md#speed-up-a-failback-or-push", "failover.md#state-outside-of-kafka", "findings.md", "kubernetes.md", "logins.md#services",
-	"logins.md#google-managed-service-for-apache-kafka", "metrics.md", "offline.md#a-partition-is-offline",
-	"offline.md#a-coordinator-partition-is-damaged", "reasons.md", "schemas.md#which-registries-work", "security.md", "terraform.md",
-	"agent.md", "codes.md", "failback.md", "move-costs.md", "out-of-service.md", "readiness.md", "states.md", "switch-clients.md"}
-
-// TestPagesThatMessagesNameStay: a released broker keeps printing these names after the manual has changed.
-func TestPagesThatMessagesNameStay(t *testing.T) {
+// TestPagesThatMessagesNameExist looks for each page that the code, the alerts, the console and the OpenAPI document name.
+func TestPagesThatMessagesNameExist(t *testing.T) {
 	t.Chdir(root)
-	all, named := pages(t), slices.Clone(releasedPages)
-	inCode := regexp.MustCompile(`\bdocs/([a-z/-]+\.md(?:#[a-z-]+)?)`)
+	var texts []byte
 	for _, s := range sources(t) {
-		for _, m := range inCode.FindAllSubmatch(s.text, -1) {
-			if !s.test {
-				named = append(named, string(m[1]))
-			}
+		if !s.test {
+			texts = append(texts, s.text...)
 		}
 	}
-	for _, name := range named {
+	for _, pattern := range []string{"deploy/prometheus/*", "console/page/*.js", "rest/openapi.yaml"} {
+		files, _ := filepath.Glob(pattern) // the patterns are valid
+		for _, file := range files {
+			text, err := os.ReadFile(file)
+			if err != nil {
+				t.Fatal(err)
+			}
+			texts = append(texts, text...)
+		}
+	}
+	all := pages(t)
+	inCode := regexp.MustCompile(`\bdocs/([a-z/-]+\.md(?:#[a-z-]+)?)`)
+	for _, m := range inCode.FindAllSubmatch(texts, -1) {
+		name := string(m[1])
 		file, heading, _ := strings.Cut(name, "#")
 		if text, is := all["docs/"+file]; !is || heading != "" && !anchors(text)[heading] {
 			t.Errorf("a message or comment names docs/%s, which is not there", name)
