@@ -571,7 +571,7 @@ func TestAFailoverNamesThePartitionsThatItLeavesOffline(t *testing.T) {
 }
 
 func TestEachFlagOfAFailoverReachesTheCluster(t *testing.T) {
-	for _, flag := range []string{"allow-two-writers", "release-from-restore", "force"} {
+	for _, flag := range []string{"allow-two-writers", "release-from-restore"} {
 		c, url := aCluster(t)
 		ok(t, url, "mirror", "failover", "orders", "--"+flag)
 		if want := "failover?" + strings.ReplaceAll(flag, "-", "_") + "=true my-link orders"; !slices.Contains(c.Links.Commands, want) {

@@ -10,7 +10,7 @@ import (
 )
 
 func TestTheCheckPrintsEachCauseOnce(t *testing.T) {
-	report := api.Readiness{LinkName: "l", SourceReadMs: 1000}
+	report := api.Readiness{LinkName: "l", ReadyFor: "a failover", SourceReadMs: 1000}
 	for i := range 1000 {
 		name := fmt.Sprint("t", i)
 		report.Findings = append(report.Findings,
