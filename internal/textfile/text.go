@@ -50,7 +50,12 @@ func isUTF16(raw []byte) bool {
 }
 
 // Text turns UTF-16 into UTF-8 and removes the byte order mark. Text without one is returned as it is.
-func Text(raw []byte) ([]byte, error) { return decode(raw, transform.Nop) }
+func Text(raw []byte) ([]byte, error) {
+	if !marked(raw) {
+		return raw, nil // the library would copy it, and each body of a REST request comes here
+	}
+	return decode(raw, transform.Nop)
+}
 
 // decode returns UTF-8. unmarked decodes a text without a byte order mark.
 func decode(raw []byte, unmarked transform.Transformer) ([]byte, error) {
