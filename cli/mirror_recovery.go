@@ -131,9 +131,6 @@ func windowLines(m api.Mirror) (lines []string) {
 			line += fmt.Sprintf(" The recovery window keeps about %s for that.", sizeText(*w.Bytes))
 		}
 		lines = append(lines, line)
-		for _, c := range w.WaitingConfigs {
-			lines = append(lines, fmt.Sprintf("The source has %s=%s. That deletes more, so it waits for the window.", clean(c.Name), clean(text(c.Value))))
-		}
 	}
 	if line := removedLine(m.Recovered); line != "" {
 		lines = append(lines, line)

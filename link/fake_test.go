@@ -16,6 +16,7 @@ import (
 	"github.com/hawserio/hawser/group"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
+	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/mirroring/recopy"
 	"github.com/hawserio/hawser/link/remote/fetcher"
 	"github.com/hawserio/hawser/link/remote/settings"
@@ -250,14 +251,14 @@ type fakeParts struct {
 }
 
 type fakePart struct {
-	fetcher.Target // what links never call
-	Verifiable     // nor this, unless they verify
-	parts          *fakeParts
-	id             kafka.PartitionID
-	mu             sync.Mutex // guards at and err
-	at             partition.Offsets
-	err            error
-	producers      []partition.Producer
+	fetcher.Target   // what links never call
+	local.Verifiable // nor this, unless they verify
+	parts            *fakeParts
+	id               kafka.PartitionID
+	mu               sync.Mutex // guards at and err
+	at               partition.Offsets
+	err              error
+	producers        []partition.Producer
 }
 
 func (p *fakeParts) open(_ context.Context, id kafka.TopicID) error {
@@ -278,7 +279,7 @@ func (p *fakeParts) Turnover() uint64 { return fakeTurnover.Add(1) }
 
 var fakeTurnover atomic.Uint64
 
-func (p *fakeParts) Mirror(id kafka.PartitionID) MirrorPartition {
+func (p *fakeParts) Mirror(id kafka.PartitionID) local.MirrorPartition {
 	if part := p.get(id); part != nil {
 		return part
 	}

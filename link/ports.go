@@ -77,17 +77,15 @@ type Env struct {
 
 // What links use of the broker, and of their own parts.
 type (
-	Cluster         = local.Cluster
-	Metadata        = local.Metadata
-	Partitions      = local.Partitions
-	Transactions    = local.Transactions
-	MirrorPartition = local.MirrorPartition
-	Verifiable      = local.Verifiable
-	Groups          = local.Groups
-	Source          = source.Client
-	Pool            = progress.Pool
-	RPOFile         = progress.RPOFile
-	Listener        = connection.Listener
+	Cluster      = local.Cluster
+	Metadata     = local.Metadata
+	Partitions   = local.Partitions
+	Transactions = local.Transactions
+	Groups       = local.Groups
+	Source       = source.Client
+	Pool         = progress.Pool
+	RPOFile      = progress.RPOFile
+	Listener     = connection.Listener
 )
 
 // filled sets the fields that were left out.

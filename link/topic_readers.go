@@ -176,7 +176,7 @@ func (e *execution) warnOfPromotion(ctx context.Context, r *runner, list []store
 	w.aboutDifferences(differences)
 	w.aboutDoubts(ctx, tasks)
 	for _, m := range list {
-		if link := e.ls.env.Metadata.Image().Links[m.Rec.Link]; link != nil && link.HoldsRecords && m.Rec.Spared != nil && m.Rec.Spared.Records > 0 {
+		if m.Rec.Spared != nil && m.Rec.Spared.Records > 0 {
 			w.about(m.Topic.Name, mirror.DiffersFromSource, []string{strconv.FormatInt(m.Rec.Spared.Records, 10)}, "Applications do not get the records "+
 				"that the source has deleted early: about %s. 'hawser link repair --topics' can restore them, until the hold ends or the link is deleted.")
 		}

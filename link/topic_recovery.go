@@ -12,7 +12,6 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/check/readiness"
 	"github.com/hawserio/hawser/link/local/leaders"
-	"github.com/hawserio/hawser/link/mirroring/task"
 	"github.com/hawserio/hawser/link/recovery/rewind"
 	"github.com/hawserio/hawser/link/recovery/window"
 	"github.com/hawserio/hawser/link/remote/failure"
@@ -36,7 +35,6 @@ type Recovered struct {
 type WindowInfo struct {
 	SinceMs int64  // the earliest time for a failover
 	Bytes   *int64 // that it costs, approximately; nil if unknown
-	Waiting []task.WaitingConfig
 }
 
 func (r *runner) newRewinder() *rewind.Rewinder {
@@ -68,7 +66,7 @@ func (r *runner) showWindow(m stored.Mirror, info *MirrorInfo) {
 	if m.Rec.Window == nil || !m.State.Steady() {
 		return
 	}
-	info.Window = &WindowInfo{SinceMs: m.Rec.Window.SinceMs, Waiting: r.tasks.WaitingConfigs(m.Topic.ID)}
+	info.Window = &WindowInfo{SinceMs: m.Rec.Window.SinceMs}
 	if bytes, known := r.rewinder.Bytes(m.Topic.ID); known {
 		info.Window.Bytes = &bytes
 	}
@@ -234,13 +232,6 @@ func (r *runner) recoveryHere(img *meta.Image, link *meta.Link) readiness.Recove
 	for _, m := range live {
 		if hasTransactions(states[m.Topic.ID]) {
 			here.Transactional = append(here.Transactional, m.Topic.Name)
-		}
-		for _, w := range r.tasks.WaitingConfigs(m.Topic.ID) {
-			until := w.Since.Add(set.Window)
-			if s := m.Rec.Spared; s != nil && s.Configs[w.Name] == w.Value {
-				until = time.UnixMilli(s.UntilMs)
-			}
-			here.Waiting = append(here.Waiting, readiness.WaitingConfig{Topic: m.Topic.Name, Name: w.Name, Value: w.Value, Until: until})
 		}
 	}
 	if set.Transactions {

@@ -281,7 +281,7 @@ type Link struct {
 	Protected bool `json:"protected,omitempty"`
 	// SetsAside is set once the link has set aside the deleted topics that an earlier version had kept. Only later ones expire.
 	SetsAside bool `json:"sets_aside,omitempty"`
-	// HoldsRecords is set once the link keeps records although their topic has a config that deletes them. Until then, such configs wait.
+	// HoldsRecords is set once the link keeps records although their topic has a config that deletes them.
 	HoldsRecords bool `json:"holds_records,omitempty"`
 	// Unanswered is nil unless a change of the other cluster got no answer in the last minutes.
 	Unanswered *LateChanges `json:"unanswered,omitempty"`

@@ -40,8 +40,7 @@ var steps = []step{
 	{`"spared"`, mirrorPlaces, dropSparedGroups},
 	{`"copied"`, pushPlaces, markDueCommits},
 	{`"error_text"`, pushPlaces, dropStoredAdvice},
-	{`_GROUP`, map[string][]string{kindConfigs: nil}, dropRetiredFindings},
-	{`CONFIGS_NEED_UPGRADE`, map[string][]string{kindConfigs: nil}, dropRetiredFindings},
+	{`"report"`, map[string][]string{kindConfigs: nil}, dropRetiredFindings},
 }
 
 // setRescuesAside is for level 4, which has listed the quarantine topics with lost log ends in the record of their mirror topic. Now each
@@ -124,7 +123,7 @@ func dropRetiredFindings(_ *rewrite, configs object) error {
 	if err != nil {
 		return nil //nolint:nilerr // these are other configs, or the check ignores the report too
 	}
-	findings, retired := objects(report["Findings"]), []any{"SHARE_GROUP", "STREAMS_GROUP", "CONFIGS_NEED_UPGRADE"}
+	findings, retired := objects(report["Findings"]), []any{"SHARE_GROUP", "STREAMS_GROUP", "CONFIGS_NEED_UPGRADE", "CONFIG_WAITS"}
 	kept := slices.DeleteFunc(slices.Clone(findings), func(f object) bool { return slices.Contains(retired, f["Code"]) })
 	if len(kept) == len(findings) {
 		return nil

@@ -2167,7 +2167,6 @@ components:
       properties:
         earliest_ms: {type: integer, format: int64}
         bytes: {type: integer, format: int64, description: Estimated size of what the source has deleted or may have compacted. Absent if unknown}
-        waiting_configs: {type: array, items: {$ref: '#/components/schemas/ConfigData'}, description: Changes of the source topic that wait for the window}
     CreateTopicRequest:
       type: object
       additionalProperties: false

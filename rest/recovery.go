@@ -86,8 +86,5 @@ func windowJSON(w *link.WindowInfo) *api.RecoveryWindow {
 		return nil
 	}
 	out := &api.RecoveryWindow{EarliestMs: w.SinceMs, Bytes: w.Bytes}
-	for _, c := range w.Waiting {
-		out.WaitingConfigs = append(out.WaitingConfigs, api.ConfigData{Name: c.Name, Value: &c.Value})
-	}
 	return out
 }

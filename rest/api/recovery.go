@@ -51,6 +51,4 @@ type ChangedGroupOffset struct {
 type RecoveryWindow struct {
 	EarliestMs int64  `json:"earliest_ms"`     // Unix ms
 	Bytes      *int64 `json:"bytes,omitempty"` // estimated size of what the source has deleted or may have compacted; null if unknown
-	// WaitingConfigs are changes of the source topic that delete more. The mirror topic gets them when the window has passed.
-	WaitingConfigs []ConfigData `json:"waiting_configs,omitempty"`
 }

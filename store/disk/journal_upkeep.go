@@ -212,7 +212,7 @@ func (j *journal) closeFiles() error {
 	return err
 }
 
-// close leaves a directory without a journal, which older versions can open too.
+// close leaves a directory without a journal, so that all records are in their partitions.
 func (j *journal) close() error {
 	j.closing.Store(true)
 	j.upkeep.Lock()

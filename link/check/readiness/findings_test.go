@@ -127,7 +127,6 @@ func TestEachGapIsFoundAlone(t *testing.T) {
 		"NO_RECOVERY_WINDOW:":       func(h *Here, _ *There) { h.Recovery.Window = 0 },
 		"NOT_REHEARSED:":            func(h *Here, _ *There) { h.Now = h.Now.AddDate(0, 0, 91) },
 		"WINDOW_NOT_KEPT:":          func(h *Here, _ *There) { h.Recovery.WindowError = "disk full" },
-		"CONFIG_WAITS:orders":       func(h *Here, _ *There) { h.Recovery.Waiting = []WaitingConfig{{Topic: "orders"}} },
 		"TRANSACTIONS_MAY_TEAR:o":   func(h *Here, _ *There) { h.Recovery.Transactional = []string{"o"} },
 		"TRANSACTION_LOG_HIDDEN:t":  func(_ *Here, th *There) { th.HiddenLogs = []string{"t"} },
 		"OFFSETS_OVER_LIMIT:t":      func(_ *Here, th *There) { th.Limits.Crowded = []string{"t"} },

@@ -14,17 +14,10 @@ const rehearsalMax = 90 * 24 * time.Hour
 type Recovery struct {
 	Window          time.Duration
 	WindowError     string // why the last checkpoint has failed
-	Waiting         []WaitingConfig
 	TransactionSync bool
 	Transactional   []string          // mirror topics with transactions
 	Unsynced        map[string]string // what is wrong with the mirrors of internal topics, by their names
 	LastRehearsalMs int64             // 0 for never
-}
-
-// WaitingConfig is a change of a source topic that waits for the window, because it deletes records.
-type WaitingConfig struct {
-	Topic, Name, Value string
-	Until              time.Time
 }
 
 // Trouble says why a mirror topic does not have the newest records of its source. It is empty if it has.
@@ -55,10 +48,6 @@ func (f *findings) recovery(here Here) {
 	}
 	if r.WindowError != "" {
 		f.add(Error, "WINDOW_NOT_KEPT", "", "see the broker log", "The link writes no checkpoints: %s", r.WindowError)
-	}
-	for _, w := range r.Waiting {
-		f.add(Warning, "CONFIG_WAITS", w.Topic, "if it is a mistake, undo it on the source",
-			"The source has %s=%s, which deletes more. The mirror topic gets it at %s.", w.Name, w.Value, w.Until.UTC().Format(time.RFC3339))
 	}
 	for _, topic := range r.Transactional {
 		if !r.TransactionSync {

@@ -23,12 +23,11 @@ func (t *Tasks) aclsFromHere(ctx context.Context) (func(aclplan.ACL) bool, error
 	}, err
 }
 
-// copiedFromHere asks the source for the keys of the ACLs and quotas that it has copied from this cluster. Apache Kafka, and a version of hawser
-// that does not know the request yet, have copied none.
+// copiedFromHere asks the source for the keys of the ACLs and quotas that it has copied from this cluster. Apache Kafka has copied none.
 func (t *Tasks) copiedFromHere(ctx context.Context) (map[kafka.TopicID]bool, error) {
 	body, err := t.link.Call(ctx, protocol.Ask{Key: protocol.DescribeACLs})
 	switch {
-	case err != nil && (errcode.AnswerOf(err) == errcode.NotHawser || kafka.CodeOf(err) == kafka.UnsupportedVersion):
+	case err != nil && errcode.AnswerOf(err) == errcode.NotHawser:
 		return nil, nil
 	case err != nil:
 		return nil, err

@@ -107,7 +107,7 @@ func (t *configTurns) note(synced []Mirror, results map[string]TopicResult) {
 	t.run++
 	t.ended = time.Now()
 	for _, m := range synced {
-		if r, read := results[m.Topic]; read && !r.Changed && !r.Delayed && len(r.Problems) == 0 {
+		if r, read := results[m.Topic]; read && !r.Changed && len(r.Problems) == 0 {
 			t.equal[m.ID] = t.run
 		} else {
 			delete(t.equal, m.ID)

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/mirror"
 )
 
@@ -21,7 +20,7 @@ func TestALargeLinkReadsConfigsInTurn(t *testing.T) {
 	var include []string
 	read := map[string]int{}
 	c := &Configs{Source: s.get, Here: h, Include: func() []string { return include }, InTurn: func() bool { return true },
-		Delay: func(m Mirror, _ map[string]string) { read[m.Topic]++ }}
+		Seen: func(m Mirror, _ map[string]string) { read[m.Topic]++ }}
 	reads := func(what string, runs, want int) (last Result) {
 		t.Helper()
 		clear(read)
@@ -48,20 +47,6 @@ func TestALargeLinkReadsConfigsInTurn(t *testing.T) {
 	}
 	if res := c.Run(t.Context()); len(res.Problems) != 1 {
 		t.Errorf("the next run finds %+v", res)
-	}
-}
-
-func TestATopicWithADelayedConfigStaysDue(t *testing.T) {
-	m := Mirror{ID: kafka.NewTopicID(), Topic: "t", Source: "t", Partitions: 1, Configs: map[string]string{"retention.ms": "-1"}}
-	c := &Configs{Here: &fakeHere{}, Delay: func(_ Mirror, set map[string]string) { clear(set) }}
-	c.turns.equal = map[kafka.TopicID]int{}
-	for retention, waitsForTurn := range map[string]bool{"1000": false, "-1": true} {
-		there := source.TopicConfigs{Values: map[string]string{"retention.ms": retention}}
-		r, _ := c.compare(m, topicView{source.Topic{Name: "t", Partitions: 1}, there}, []string{"retention.ms"})
-		c.turns.note([]Mirror{m}, map[string]TopicResult{"t": r})
-		if _, waits := c.turns.equal[m.ID]; waits != waitsForTurn {
-			t.Errorf("with a retention of %s on the source, the topic waits for its turn: %v", retention, waits)
-		}
 	}
 }
 

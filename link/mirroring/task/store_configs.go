@@ -8,6 +8,7 @@ import (
 
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/recovery/window"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/configplan"
 	"github.com/hawserio/hawser/link/state/mirror"
@@ -18,6 +19,9 @@ import (
 // reconfigure stores the changes of some topics' configs. change gets copies of both records, and must not change what they point to. The
 // configs and what they have replaced are in one transaction, so no config can act before its limit does (rule K1).
 func (t *Tasks) reconfigure(ctx context.Context, ids []kafka.TopicID, change func(*meta.Image, stored.Mirror)) error {
+	if err := window.BeginToHold(ctx, t.broker, t.id); err != nil {
+		return err
+	}
 	changes := func(img *meta.Image, id kafka.TopicID) []meta.Change {
 		rec, topic := img.Mirrors[id], img.Topics[id]
 		if rec == nil || topic == nil || img.Links[t.id] == nil {
@@ -57,7 +61,7 @@ func (t *Tasks) reconfigure(ctx context.Context, ids []kafka.TopicID, change fun
 // setConfigs keeps the replaced ones only if the link holds records by them.
 func (t *Tasks) setConfigs(img *meta.Image, m stored.Mirror, c stored.Configs) {
 	m.Topic.Configs, m.Rec.Replaced = c.Set, nil
-	if link := img.Links[t.id]; link.HoldsRecords && settings.KeepsDeleted(link) > 0 {
+	if settings.KeepsDeleted(img.Links[t.id]) > 0 {
 		m.Rec.Replaced = c.Replaced
 	}
 }
@@ -82,7 +86,7 @@ func (l thisCluster) SetConfigs(ctx context.Context, changes []ConfigChange) err
 			return
 		}
 		set, c := sets[m.Topic.ID], stored.ConfigsOf(m)
-		if s := m.Rec.Spared; s != nil && len(s.Configs) > 0 && img.Links[l.id].HoldsRecords {
+		if s := m.Rec.Spared; s != nil && len(s.Configs) > 0 {
 			waited, outdated := *s, *s
 			waited.Configs, outdated.Configs = maps.Clone(s.Configs), maps.Clone(s.Configs)
 			maps.DeleteFunc(waited.Configs, func(name, value string) bool { return set[name] != value })
@@ -163,8 +167,7 @@ func (t *Tasks) settle(img *meta.Image, m stored.Mirror) {
 	if asOfMs := stored.AsOfMs(m.Rec); asOfMs != 0 {
 		c = c.AsOf(asOfMs)
 	}
-	keepsByConfigs := !img.Links[t.id].HoldsRecords && m.Rec.Spared != nil // nothing else protects the last copy yet
-	if len(c.Replaced) > 0 && (stored.Recovers(img, m.Rec) || keepsByConfigs) {
+	if len(c.Replaced) > 0 && stored.Recovers(img, m.Rec) {
 		c = c.Recovered()
 	}
 	t.setConfigs(img, m, c)

@@ -100,7 +100,7 @@ func New(broker *local.Broker, link Link, topics Topics, roles func() Roles, syn
 		first: firstSyncs{caughtUp: map[kafka.TopicID]bool{}}}
 	here := thisCluster{t}
 	src := link.KnownSource
-	t.configs = &Configs{Source: src, Here: here, Include: t.include, Delay: t.delayConfigs, CopySet: t.copySetConfigs, Hurried: t.inEmergency, InTurn: t.configsInTurn,
+	t.configs = &Configs{Source: src, Here: here, Include: t.include, Seen: t.noteConfigs, CopySet: t.copySetConfigs, Hurried: t.inEmergency, InTurn: t.configsInTurn,
 		KeepsShapes: t.keepsShapes, StoreShapes: t.storeShapes, HasTarget: t.hasTarget, Migrates: t.migrates}
 	t.offsets = &Offsets{
 		Source: src, Here: here,

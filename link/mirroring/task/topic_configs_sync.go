@@ -25,8 +25,8 @@ type Configs struct {
 	Source  func() (Source, error) // the current client; it changes with the credentials of the link
 	Here    Here
 	Include func() []string // topic.config.sync.include
-	// Delay removes the changes from set that must wait; nil for none.
-	Delay func(m Mirror, set map[string]string)
+	// Seen gets the changes of a topic before they are stored; nil for nobody.
+	Seen func(m Mirror, set map[string]string)
 	// CopySet stores the added configs that are set on the sources of some topics; nil for none.
 	CopySet func(ctx context.Context, there map[kafka.TopicID]map[string]string) error
 	// KeepsShapes reports whether StoreShapes is to get what some source topics need to be created again; nil for never.
@@ -50,7 +50,6 @@ type Configs struct {
 type TopicResult struct {
 	Problems   []mirror.Problem
 	Changed    bool  // something was changed, or will be when all brokers confirm it
-	Delayed    bool  // a change must wait
 	Partitions int32 // of the source; 0 if unknown
 
 	there    *source.TopicConfigs // nil if unknown
@@ -234,10 +233,8 @@ func (c *Configs) compare(m Mirror, view topicView, include []string) (r TopicRe
 		return r, nil
 	}
 	set, skipped := configplan.Reconfigure(configplan.ConfigFacts{Source: conf.Values, Mirror: m.Configs, Include: include, Check: c.Here.CheckConfig})
-	if c.Delay != nil {
-		differences := len(set)
-		c.Delay(m, set)
-		r.Delayed = len(set) < differences
+	if c.Seen != nil {
+		c.Seen(m, set)
 	}
 	r.Partitions, r.replicas, r.there = t.Partitions, t.Replicas, &conf
 	r.Changed = len(set) > 0 || t.Partitions > m.Partitions || c.addedDiffer(m, conf.Set, include)

@@ -13,28 +13,27 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-// WaitingConfig is a config of a source topic that deletes more than the mirror topic's, and so waits for the recovery window. That
-// happens only until the link holds records instead (meta.Link.HoldsRecords).
+// WaitingConfig is a config of a source topic that deletes more than the mirror topic's, from when config sync has read it until
+// it is stored. The guard and a failover must not miss such a change meanwhile.
 type WaitingConfig struct {
 	Name, Value string
 	Since       time.Time
 }
 
-// waitingConfigs is only in memory. After a restart the wait begins again, which loses nothing.
+// waitingConfigs is only in memory. After a restart, config sync reads the configs again.
 type waitingConfigs struct {
 	mu      sync.Mutex
 	byTopic map[kafka.TopicID][]WaitingConfig // guarded by mu
 }
 
-// delay removes the changes from set that must still wait. present returns the value that a config has now. held reports whether one
-// waits also after the window.
-func (w *waitingConfigs) delay(m Mirror, present func(string) string, set map[string]string, now time.Time, window time.Duration,
-	held func(name string) bool) {
+// note remembers the changes that delete more. present returns the value that a config has now. matters reports whether the link keeps the
+// records that it would delete.
+func (w *waitingConfigs) note(m Mirror, present func(string) string, set map[string]string, now time.Time, matters func(name string) bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	var list []WaitingConfig
 	for _, name := range slices.Sorted(maps.Keys(set)) {
-		if window == 0 && !held(name) || !configplan.DeletesMore(name, present(name), set[name]) {
+		if !matters(name) || !configplan.DeletesMore(name, present(name), set[name]) {
 			continue
 		}
 		one := WaitingConfig{name, set[name], now}
@@ -44,9 +43,6 @@ func (w *waitingConfigs) delay(m Mirror, present func(string) string, set map[st
 			}
 		}
 		list = append(list, one)
-		if now.Sub(one.Since) < window || held(name) {
-			delete(set, name)
-		}
 	}
 	if w.byTopic == nil {
 		w.byTopic = map[kafka.TopicID][]WaitingConfig{}
@@ -88,14 +84,12 @@ func (w *waitingConfigs) forget(img *meta.Image) {
 	}
 }
 
-func (t *Tasks) delayConfigs(m Mirror, set map[string]string) {
-	t.waiting.forget(t.broker.Metadata.Image())
-	if link := t.broker.Metadata.Image().Links[t.id]; link != nil {
-		if link.HoldsRecords {
-			set = maps.Clone(set) // nothing waits, but the guard must not miss a change before it is stored
-		}
-		t.waiting.delay(m, t.valuesOf(m.Configs), set, t.broker.Now(), settings.Window(link), func(name string) bool {
-			return t.guard != nil && t.guard.Holds(m.ID, name, set[name])
+func (t *Tasks) noteConfigs(m Mirror, set map[string]string) {
+	img := t.broker.Metadata.Image()
+	t.waiting.forget(img)
+	if link := img.Links[t.id]; link != nil {
+		t.waiting.note(m, t.valuesOf(m.Configs), set, t.broker.Now(), func(name string) bool {
+			return settings.Window(link) > 0 || t.guard != nil && t.guard.Holds(m.ID, name, set[name])
 		})
 	}
 }

@@ -1,7 +1,6 @@
 package task
 
 import (
-	"maps"
 	"testing"
 	"time"
 
@@ -11,8 +10,8 @@ import (
 func TestOnlyAConfigBelowThePresentValueWaits(t *testing.T) {
 	var w waitingConfigs
 	set := map[string]string{"cleanup.policy": "delete", "retention.ms": "604800000", "delete.retention.ms": "1000"}
-	w.delay(Mirror{}, config.Topic.Values(nil).Text, set, time.Now(), time.Minute, func(string) bool { return false })
-	if want := map[string]string{"cleanup.policy": "delete", "retention.ms": "604800000"}; !maps.Equal(set, want) {
-		t.Errorf("a topic with default values gets %v at once", set)
+	w.note(Mirror{}, config.Topic.Values(nil).Text, set, time.Now(), func(string) bool { return true })
+	if got := w.byTopic[Mirror{}.ID]; len(got) != 1 || got[0].Name != "delete.retention.ms" {
+		t.Errorf("for a topic with default values, these delete more: %v", got)
 	}
 }

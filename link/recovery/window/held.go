@@ -9,6 +9,7 @@ import (
 	"github.com/hawserio/hawser/commitlog/retain"
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/configplan"
 	"github.com/hawserio/hawser/link/state/mirror"
@@ -18,16 +19,20 @@ import (
 
 // A topic gets the configs of its source at once. This file has the limits that protect its records from them (rules K1 and K8).
 
-// beginToHold turns these limits on, once the link keeps deleted records. They stay on, so that a later change of its configs frees nothing at once.
-func (k *Keeper) beginToHold(ctx context.Context, link *meta.Link) error {
-	if link.HoldsRecords || settings.KeepsDeleted(link) == 0 {
+// BeginToHold turns these limits on, if the link keeps deleted records. It must precede each change of a mirror topic's configs. The limits stay
+// on, so that a later change of the link's configs frees nothing at once.
+func BeginToHold(ctx context.Context, b *local.Broker, id kafka.TopicID) error {
+	isDue := func(link *meta.Link) bool {
+		return link != nil && !link.HoldsRecords && settings.KeepsDeleted(link) > 0
+	}
+	if !isDue(b.Metadata.Image().Links[id]) {
 		return nil
 	}
-	return k.Broker.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
-		if img.Links[k.Link] == nil {
+	return b.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
+		if !isDue(img.Links[id]) {
 			return nil, nil
 		}
-		next := *img.Links[k.Link]
+		next := *img.Links[id]
 		next.HoldsRecords = true
 		return []meta.Change{meta.PutLink(&next)}, nil
 	})

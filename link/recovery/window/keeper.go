@@ -136,7 +136,7 @@ func (k *Keeper) Round(ctx context.Context) error {
 	if link == nil {
 		return nil
 	}
-	if err := k.beginToHold(ctx, link); err != nil {
+	if err := BeginToHold(ctx, k.Broker, k.Link); err != nil {
 		return err
 	}
 	all, window := stored.WithHidden(img, k.Link, stored.Mirrors(img, k.Link)), settings.Window(link)

@@ -124,7 +124,7 @@ func (c Configs) AsOf(ms int64) Configs {
 	return c.pruned()
 }
 
-// WithSpared adds the configs that have waited in the record of a topic, as they do until its link holds records.
+// WithSpared adds the configs that are only in the record of a waiting deletion, as after a crash before the topic has got them.
 func (c Configs) WithSpared(s *meta.Spared, present func(name string) string) Configs {
 	if s == nil || len(s.Configs) == 0 {
 		return c

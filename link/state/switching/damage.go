@@ -137,11 +137,8 @@ func (f *failover) planPurged() {
 			others = append(others, one)
 		}
 	}
-	if f.Link.HoldsRecords {
-		f.Lines.total(HidesDeleted, loss.SumAll(others))
-		others = nil
-	}
-	f.Lines.total(KeepsDeleted, loss.SumAll(append(returning, others...)))
+	f.Lines.total(HidesDeleted, loss.SumAll(others))
+	f.Lines.total(KeepsDeleted, loss.SumAll(returning))
 }
 
 // planWaiting names the deletions that have not reached the standby of a pair (rule B3). Kafka cannot hide records, so applications get them back.

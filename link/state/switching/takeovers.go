@@ -40,7 +40,7 @@ func (j *judging) contest() (c contest) {
 	case j.Pairs != nil:
 		c = contest{j.contested(j.link, roleplan.TakenHere), j.contested(j.link, roleplan.TakenThere), j.contested(j.link, roleplan.TakenByBoth),
 			j.contested(j.link, roleplan.TakeoverUnknown)}
-	case j.phase == liveOfTwo && j.isDeserted(): // an older version does not say whether it has mirrored them since
+	case j.phase == liveOfTwo && j.isDeserted(): // the other cluster has not said whether it has mirrored them since
 		c.unknown = names(j.topics, Topic.isHere)
 	}
 	return c

@@ -216,7 +216,7 @@ func (r *Runner) askOther(ctx context.Context, job Job) (err error) {
 			ctx, cancel := context.WithTimeout(ctx, otherEvery)
 			defer cancel()
 			other.mirrored, err = r.Tasks.MirroredThere(ctx)
-			if pairs, unknown := r.Mirrors.Takeovers(ctx); unknown == nil { // an older version does not know the question
+			if pairs, unknown := r.Mirrors.Takeovers(ctx); unknown == nil {
 				other.pairs = pairs
 			}
 		}

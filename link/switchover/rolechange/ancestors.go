@@ -53,7 +53,7 @@ func (r *Runner) FetchAncestors(ctx context.Context, topic string, id kafka.Topi
 }
 
 // learnAncestors asks the source of a mirror topic for its ancestors if the stored list lacks one: the mirror topic was created before its
-// source knew, or by an older version.
+// source knew.
 func (b *Broker) learnAncestors(ctx context.Context, img *meta.Image, topic *meta.Topic, wanted meta.Ancestor) []meta.Ancestor {
 	rec := img.Mirrors[topic.ID]
 	if rec == nil || slices.Contains(stored.Ancestors(img, topic), wanted) {
