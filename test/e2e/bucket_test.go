@@ -18,11 +18,15 @@ import (
 	"github.com/hawserio/hawser/internal/tier"
 )
 
+// toolCache is the folder into which scripts/tools installs.
+func toolCache() string {
+	home, _ := os.UserHomeDir() // without one the program is not found, which the test says
+	return cmp.Or(os.Getenv("HAWSER_CACHE"), filepath.Join(home, ".cache", "hawser"))
+}
+
 // cachedTool is a program that scripts/tools installs.
 func cachedTool(name, variable string) string {
-	home, _ := os.UserHomeDir() // without one the program is not found, which the test says
-	cache := cmp.Or(os.Getenv("HAWSER_CACHE"), filepath.Join(home, ".cache", "hawser"))
-	return cmp.Or(os.Getenv(variable), filepath.Join(cache, "bin", name))
+	return cmp.Or(os.Getenv(variable), filepath.Join(toolCache(), "bin", name))
 }
 
 // etcdServer is an external etcd.
@@ -37,16 +41,22 @@ type etcdServer struct {
 // startEtcd starts an etcd with an empty directory.
 func startEtcd(t *testing.T) *etcdServer {
 	t.Helper()
+	e := newEtcd(t)
+	e.Start()
+	return e
+}
+
+// newEtcd is startEtcd without the start.
+func newEtcd(t *testing.T) *etcdServer {
+	t.Helper()
 	ports, err := freePorts(2)
 	if err != nil {
 		t.Fatal(err)
 	}
 	dir := t.TempDir()
 	client, peer := fmt.Sprintf("http://127.0.0.1:%d", ports[0]), fmt.Sprintf("http://127.0.0.1:%d", ports[1])
-	e := &etcdServer{t: t, Address: strings.TrimPrefix(client, "http://"), log: filepath.Join(dir, "log"),
+	return &etcdServer{t: t, Address: strings.TrimPrefix(client, "http://"), log: filepath.Join(dir, "log"),
 		args: servers.Etcd{Dir: filepath.Join(dir, "data"), Client: client, Peer: peer}.Args()}
-	e.Start()
-	return e
 }
 
 // Start starts it again on its directory.

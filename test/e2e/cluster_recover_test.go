@@ -18,7 +18,7 @@ import (
 )
 
 // TestCluster_RecoversWithoutItsEtcd kills all brokers under load and deletes their disks. In turn, etcd is empty or last night's. If
-// HAWSER_OLD_BIN names the binary of an earlier version, the cluster starts with that and is upgraded first.
+// HAWSER_OLD_BIN names the binary of the previous release, the cluster starts with that and is upgraded first.
 func TestCluster_RecoversWithoutItsEtcd(t *testing.T) {
 	t.Parallel()
 	recoversWithoutEtcd(t, startS3(t), tier.Rounds(t, "HAWSER_RECOVERY_ROUNDS", 3, 50))

@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"strconv"
 	"sync"
@@ -12,19 +13,19 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/tier"
 )
 
-// TestCluster_RollingUpgrade restarts one broker after the other under load. No application may see an error. If HAWSER_OLD_BIN names the
-// binary of an earlier version, the cluster starts with that.
+// TestCluster_RollingUpgrade restarts one broker after the other under load. No application may see an error. In the nightly suites, the
+// cluster starts with the previous release.
 func TestCluster_RollingUpgrade(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, "--set", fastAcks, "--set", leastBudget)
-	if os.Getenv("HAWSER_OLD_BIN") != "" {
+	if tier.Size("HAWSER_FROM_RELEASE", 0, 1) == 1 {
 		for _, h := range c.brokers {
-			h.wrap = []string{"sh", "-c", `exec "$HAWSER_OLD_BIN" "$@"`}
+			h.wrap = runsInstead(releasedBinary(t, previousRelease))
 		}
 	}
 	c.start()
@@ -55,21 +56,44 @@ func TestCluster_RollingUpgrade(t *testing.T) {
 	t.Logf("%d records, longest wait %v; %d transactions; %d commits", sent, events.longest, len(apps.pairs), apps.commits.Load())
 }
 
-// TestCluster_LinksWaitForTheUpgrade has the registration of a broker without a feature level in etcd.
-func TestCluster_LinksWaitForTheUpgrade(t *testing.T) {
+// tooOldRelease is version 0.10, the last one that cannot run beside this version.
+const tooOldRelease = "8ad9055a"
+
+// TestCluster_UpgradeFromAnOlderReleaseNeedsAStop tries to mix that release and this version in both orders.
+func TestCluster_UpgradeFromAnOlderReleaseNeedsAStop(t *testing.T) {
+	tier.Nightly(t, "builds a released version")
 	t.Parallel()
-	etcd := startEtcd(t)
-	h, source := StartHawser(t, bucketArgs(etcd, startS3(t))...), StartHawser(t)
-	client, err := clientv3.New(clientv3.Config{Endpoints: []string{etcd.Address}})
-	fatal(t, err)
-	defer client.Close()
-	_, err = client.Put(testContext(t), "/hawser/reg/7", `{"node_id":7,"version":"old"}`)
-	fatal(t, err)
-	said, _ := h.CLI("link", "create", "east", "--source-bootstrap-server", source.Kafka)
-	wantText(t, said, `Broker 7 \(version old\) does not support cluster links on several brokers. Upgrade or stop it`)
-	_, err = client.Delete(testContext(t), "/hawser/reg/7")
-	fatal(t, err)
-	h.CreateLink("east", source.Kafka, nil)
+	c := newCluster(t, 2)
+	old, upgraded := c.brokers[0], c.brokers[1]
+	old.wrap = runsInstead(releasedBinary(t, tooOldRelease))
+	old.Start()
+	CreateTopics(t, Client(t, old.Kafka), "orders")
+	wantText(t, upgraded.refusal(), "Stop all brokers")
+	produce(t, Client(t, old.Kafka), texts("orders", "old", 0, 1)...) // the refused start has changed nothing
+	old.Stop()
+
+	upgraded.Start()
+	sameText(t, "[old-0]", fmt.Sprint(valuesOf(visible(t, upgraded.Kafka, "orders", 0))))
+	wantText(t, old.refusal(), "too old for the cluster")
+	upgraded.Stop()
+	wantText(t, old.refusal(), "too old for the cluster")
+}
+
+// refusal starts a broker that must fail, and returns what it has printed.
+func (h *Hawser) refusal() (said string) {
+	h.t.Helper()
+	before, _ := os.ReadFile(h.logPath())
+	h.launch()
+	eventually.Within(h.t, pushPatience, "the broker refuses to start", func() (bool, string) {
+		ended := h.process.ended()
+		log, _ := os.ReadFile(h.logPath())
+		said = string(log[len(before):])
+		if readyLine.MatchString(said) {
+			h.t.Fatalf("the broker has started:\n%s", said)
+		}
+		return ended && h.process.err != nil, said
+	})
+	return said
 }
 
 // applications are a transactional producer and a consumer with the default retries of their client. They handle no error.

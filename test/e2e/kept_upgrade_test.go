@@ -46,40 +46,15 @@ func TestLives_UpgradeWithKeptData(t *testing.T) {
 	tier.Nightly(t, "builds a released version")
 	t.Parallel()
 	old := releasedBinary(t, keptRelease)
-	wrap := []string{"sh", "-c", "exec '" + old + `' "$@"`}
-	t.Run("one broker", func(t *testing.T) {
-		t.Parallel()
-		h := newHawser(t, nil, "--set", quickCleaner)
-		for _, b := range h.brokers() {
-			b.wrap = wrap
-		}
-		h.Start()
-		k := keepData(t, old, h)
-		k.interruptRepair(h.Kill)
-		for _, b := range h.brokers() {
-			b.wrap = nil
-		}
-		h.Start()
-		k.checkKept()
-		k.giveBack()
-	})
-	t.Run("rolling", func(t *testing.T) {
-		t.Parallel()
-		c := newCluster(t, 3, "--set", quickCleaner, "--set", fastAcks)
-		for _, b := range c.brokers {
-			b.wrap = wrap
-		}
-		c.start()
-		k := keepData(t, old, c.brokers[0])
-		k.interruptRepair(func() {})
-		for _, b := range c.brokers {
-			b.Stop()
-			b.wrap = nil
-			b.Start()
-			k.checkKept()
-		}
-		k.giveBack()
-	})
+	h := newHawser(t, nil, "--set", quickCleaner)
+	h.wrap = runsInstead(old)
+	h.Start()
+	k := keepData(t, old, h)
+	k.interruptRepair()
+	h.wrap = nil
+	h.Start()
+	k.checkKept()
+	k.giveBack()
 }
 
 func (k *keptData) released(command string) *exec.Cmd {
@@ -135,8 +110,8 @@ func keepData(t *testing.T, old string, h *Hawser) *keptData {
 	return k
 }
 
-// interruptRepair ends the command when the source has a quarter of the records.
-func (k *keptData) interruptRepair(crash func()) {
+// interruptRepair kills the broker and the command when the source has a quarter of the records.
+func (k *keptData) interruptRepair() {
 	admin := kadm.NewClient(Client(k.t, k.source.Kafka, kgo.MetadataMinAge(10*time.Millisecond)))
 	end := func() int64 {
 		ends, _ := admin.ListEndOffsets(testContext(k.t), "half") // the topic may not exist yet
@@ -148,7 +123,7 @@ func (k *keptData) interruptRepair(crash func()) {
 	for limit := time.Now().Add(pushPatience); end() < halfRepaired/4 && time.Now().Before(limit); {
 		time.Sleep(5 * time.Millisecond)
 	}
-	crash()
+	k.h.Kill()
 	repair.Process.Kill()
 	repair.Wait()
 	if n := end(); n <= 0 || n >= halfRepaired {

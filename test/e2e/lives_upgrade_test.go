@@ -3,9 +3,6 @@
 package e2e
 
 import (
-	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -19,17 +16,6 @@ import (
 
 // outageRelease is the last release that kept no record of an outage.
 const outageRelease = "00b0b3b0"
-
-// releasedBinary returns HAWSER_OLD_BIN, or builds a commit.
-func releasedBinary(t *testing.T, commit string) string {
-	if path := os.Getenv("HAWSER_OLD_BIN"); path != "" {
-		return path
-	}
-	dir := t.TempDir()
-	runProgram(t, exec.CommandContext(testContext(t), "sh", "-ec",
-		`git -C ../.. archive "$0" | tar -xC "$1"; cd "$1"; go build -trimpath -o released ./cmd/hawser`, commit, dir))
-	return filepath.Join(dir, "released")
-}
 
 // TestLives_UpgradeDuringAnOutage lets a released version fail over, and kills it at some point of the way back. This version must finish that.
 func TestLives_UpgradeDuringAnOutage(t *testing.T) {

@@ -15,8 +15,8 @@ import (
 	"github.com/hawserio/hawser/internal/tier"
 )
 
-// moveReleases are the versions 0.8 to 0.10, which have the feature levels 7 to 9.
-var moveReleases = []string{"d95f3d65", "b403ad2a", returnRelease}
+// moveReleases are the versions 0.8 to 0.10, and the previous one.
+var moveReleases = []string{"d95f3d65", "b403ad2a", returnRelease, previousRelease}
 
 // halfMove is a move to an Apache Kafka, with a topic in each state:
 //

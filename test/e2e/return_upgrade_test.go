@@ -23,12 +23,12 @@ import (
 const returnRelease = "8ad9055a"
 
 // heldMove is a move of one topic by that release. The test slows the lines to both Kafkas down until the release has stored a stage, and then
-// cuts them. They work again once the first broker is upgraded.
+// cuts them. They work again once the broker is upgraded.
 type heldMove struct {
 	keptData
 	topic    string
 	from, to heldKafka
-	// finishes runs when all brokers are upgraded.
+	// finishes runs after the upgrade.
 	finishes func()
 }
 
@@ -123,21 +123,20 @@ func (m *heldMove) cutIn(state string, kafkas ...heldKafka) {
 func TestLives_UpgradeInEachStageOfAReturn(t *testing.T) {
 	tier.Nightly(t, "builds a released version")
 	t.Parallel()
-	old := releasedBinary(t, returnRelease)
 	// Each case waits for about a minute, so two pairs of Kafkas share the stages.
 	for name, stages := range map[string]string{"early": "SAVING RECREATING COPYING LOCKING", "late": "OPENING RELEASING REJOINING CANCELING ABANDONING"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			kafkas := startTwoKafkas(t)
 			for _, stage := range strings.Fields(stages) {
-				t.Run(stage, func(t *testing.T) { kafkas.upgradeIn(t, old, stage) })
+				t.Run(stage, func(t *testing.T) { kafkas.upgradeIn(t, returnRelease, stage) })
 			}
 		})
 	}
 }
 
 func (k *twoKafkas) upgradeIn(t *testing.T, release, stage string) {
-	upgradeBinary(t, release, func(t *testing.T, old string, h *Hawser) upgraded {
+	upgradeFrom(t, release, func(t *testing.T, old string, h *Hawser) upgraded {
 		m := k.beginMove(t, old, h)
 		m.holdReturnIn(stage)
 		return m
@@ -272,28 +271,4 @@ func TestLives_UpgradeWhileAGapIsFilled(t *testing.T) {
 		}
 		return m
 	})
-}
-
-// TestLives_UpgradeBeforeAStandbyWithATarget has a broker of the release, which would take that link for a move.
-func TestLives_UpgradeBeforeAStandbyWithATarget(t *testing.T) {
-	tier.Nightly(t, "builds a released version")
-	t.Parallel()
-	c := newCluster(t, 2)
-	upgraded, last := c.brokers[0], c.brokers[1]
-	last.wrap = runsInstead(releasedBinary(t, returnRelease))
-	c.start()
-	source, _ := startSecured(t)
-	target, _ := startSecured(t)
-	CreateTopics(t, Client(t, source.Kafka), "orders")
-	create := "link create prod --protect --yes --source-bootstrap-server " + source.Kafka + " --target-bootstrap-server " + target.Kafka
-	upgraded.says(1, create, "Broker 2", "does not support a standby on another Kafka", "Upgrade or stop it")
-	if links := upgraded.says(0, "link list"); strings.Contains(links, "prod") {
-		t.Errorf("the refused command has left a link:\n%s", links)
-	}
-	last.Stop()
-	last.wrap = nil
-	last.Start()
-	c.meet()
-	upgraded.says(0, create)
-	upgraded.waitSays("link status prod", "stands by with 1 topic")
 }

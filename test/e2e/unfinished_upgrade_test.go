@@ -28,11 +28,15 @@ type unfinished struct {
 	written          int      // to staying and to running
 }
 
-// TestLives_UpgradeWithUnfinishedWork lets that release begin them. This version must continue each, also beside brokers of that release.
+// TestLives_UpgradeWithUnfinishedWork lets that release, and the previous one, begin them. This version must continue each.
 func TestLives_UpgradeWithUnfinishedWork(t *testing.T) {
 	tier.Nightly(t, "builds a released version")
 	t.Parallel()
-	upgradeFrom(t, pushRelease, func(t *testing.T, old string, h *Hawser) upgraded { return leaveUnfinished(t, old, h) })
+	for _, release := range []string{pushRelease, previousRelease} {
+		t.Run(release, func(t *testing.T) {
+			upgradeFrom(t, release, func(t *testing.T, old string, h *Hawser) upgraded { return leaveUnfinished(t, old, h) })
+		})
+	}
 }
 
 // upgraded is work that a release has begun. check runs after the upgrade of each broker.
@@ -41,14 +45,9 @@ type upgraded interface {
 	finish()
 }
 
+// upgradeFrom upgrades a single broker. From the previous release, it also upgrades a cluster, one broker after the other.
 func upgradeFrom(t *testing.T, release string, begin func(t *testing.T, old string, h *Hawser) upgraded) {
-	upgradeBinary(t, releasedBinary(t, release), begin)
-}
-
-// runsInstead is the wrap of a broker that runs another binary.
-func runsInstead(binary string) []string { return []string{"sh", "-c", "exec '" + binary + `' "$@"`} }
-
-func upgradeBinary(t *testing.T, old string, begin func(t *testing.T, old string, h *Hawser) upgraded) {
+	old := releasedBinary(t, release)
 	wrap := func(brokers []*Hawser, line ...string) {
 		for _, b := range brokers {
 			b.wrap = line
@@ -66,6 +65,9 @@ func upgradeBinary(t *testing.T, old string, begin func(t *testing.T, old string
 		u.check()
 		u.finish()
 	})
+	if release != previousRelease {
+		return
+	}
 	t.Run("rolling", func(t *testing.T) {
 		c := newCluster(t, 3)
 		wrap(c.brokers, released...)

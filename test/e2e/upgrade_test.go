@@ -4,13 +4,16 @@ package e2e
 
 import (
 	"archive/tar"
+	"bytes"
 	"context"
 	"errors"
-	"flag"
 	"io"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -20,10 +23,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-var recordRelease = flag.String("record-release", "", "keep what this hawser leaves behind as testdata/releases/NAME.tar.zst, for later ones to open")
-
-// releases is where the directories are that earlier versions left. Written by, with HAWSER_BIN naming the version's binary:
-// go test -tags e2e ./test/e2e -run TestUpgradeFromAnEarlierRelease -record-release NAME
+// releases has what earlier versions have stored. TestReleases_Record writes its folders. The archives beside them are from leaveRelease.
 const releases = "testdata/releases"
 
 // TestUpgradeFromAnEarlierRelease opens the directories of a source and a destination, from earlier versions and from this one. All data
@@ -32,17 +32,11 @@ func TestUpgradeFromAnEarlierRelease(t *testing.T) {
 	t.Parallel()
 	archives, err := filepath.Glob(filepath.Join(releases, "*.tar.zst"))
 	fatal(t, err)
-	if len(archives) == 0 && *recordRelease == "" {
+	if len(archives) == 0 {
 		t.Fatalf("%s holds nothing", releases)
 	}
 	left := filepath.Join(t.TempDir(), "this.tar.zst")
 	t.Run("write", func(t *testing.T) { leaveRelease(t, left) })
-	if *recordRelease != "" {
-		raw, err := os.ReadFile(left)
-		fatal(t, err)
-		fatal(t, os.WriteFile(filepath.Join(releases, *recordRelease+".tar.zst"), raw, 0o644))
-		return
-	}
 	for _, archive := range append(archives, left) {
 		t.Run(filepath.Base(archive), func(t *testing.T) {
 			openRelease(t, func(part string) (*Hawser, string) { return openSecured(t, archive, part) })
@@ -249,6 +243,11 @@ func newSecured(t *testing.T, more ...string) (h *Hawser, secured string) {
 	return newHawser(t, nil, append(args, more...)...), secured
 }
 
+// fullSize is the PAX record with the size of a file in bytes. An archive leaves out the zeros at the end of a file, because etcd reserves
+// 128 MB of them.
+const fullSize = "HAWSER.size"
+
+// pack writes an archive with a folder for each directory in parts.
 func pack(t *testing.T, archive string, parts map[string]string) {
 	t.Helper()
 	file, err := os.Create(archive)
@@ -256,7 +255,8 @@ func pack(t *testing.T, archive string, parts map[string]string) {
 	z, err := zstd.NewWriter(file, zstd.WithEncoderLevel(zstd.SpeedBestCompression))
 	fatal(t, err)
 	out := tar.NewWriter(z)
-	for part, dir := range parts {
+	for _, part := range slices.Sorted(maps.Keys(parts)) {
+		dir := parts[part]
 		fatal(t, filepath.WalkDir(dir, func(path string, d os.DirEntry, err error) error {
 			if err != nil {
 				return err
@@ -272,7 +272,9 @@ func pack(t *testing.T, archive string, parts map[string]string) {
 			if err != nil {
 				return err
 			}
-			if err := out.WriteHeader(&tar.Header{Name: filepath.Join(part, within), Mode: 0o600, Size: int64(len(raw))}); err != nil {
+			records := map[string]string{fullSize: strconv.Itoa(len(raw))}
+			raw = bytes.TrimRight(raw, "\x00")
+			if err := out.WriteHeader(&tar.Header{Name: filepath.Join(part, within), Mode: 0o600, Size: int64(len(raw)), PAXRecords: records}); err != nil {
 				return err
 			}
 			_, err = out.Write(raw)
@@ -311,5 +313,8 @@ func unpack(t *testing.T, archive, part, dir string) {
 		fatal(t, err)
 		fatal(t, os.MkdirAll(filepath.Dir(to), 0o700))
 		fatal(t, os.WriteFile(to, raw, 0o600))
+		if size, err := strconv.ParseInt(head.PAXRecords[fullSize], 10, 64); err == nil {
+			fatal(t, os.Truncate(to, size))
+		}
 	}
 }
