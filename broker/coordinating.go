@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/kafka"
 )
 
@@ -50,12 +51,8 @@ func (c *coordinating) lead(n int32) *taking {
 		close(t.tried)
 		for err != nil && ctx.Err() == nil {
 			c.log.Warn("a coordinator cannot read its partition yet. This is tried again", "topic", c.topic, "partition", n, "error", err)
-			timer := time.NewTimer(takeRetry)
-			select {
-			case <-timer.C:
+			if backoff.Sleep(ctx, takeRetry) {
 				err = c.of.Take(ctx, n)
-			case <-ctx.Done():
-				timer.Stop()
 			}
 		}
 	}()

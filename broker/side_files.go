@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/store/object"
 )
 
@@ -94,15 +95,8 @@ func (s *sideCopies) restore(ctx context.Context, name string) error {
 }
 
 func (s *sideCopies) run(ctx context.Context) {
-	ticker := time.NewTicker(sideInterval)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ticker.C:
-			s.copyAll(ctx, false)
-		case <-ctx.Done():
-			return
-		}
+	for range backoff.Ticks(ctx, sideInterval) {
+		s.copyAll(ctx, false)
 	}
 }
 

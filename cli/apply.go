@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/internal/textfile"
 	"github.com/hawserio/hawser/manifest"
 	"github.com/hawserio/hawser/manifest/live"
@@ -277,10 +278,8 @@ func (a *app) settle(ctx context.Context, c *client.Client, want manifest.Manife
 				return err
 			}
 		}
-		select {
-		case <-ctx.Done():
+		if !backoff.Sleep(ctx, settleTime) {
 			return errors.New("interrupted. The cluster continues to apply the changes. To see their state, run the command again")
-		case <-time.After(settleTime):
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/rest/api"
 	"github.com/hawserio/hawser/rest/client"
 )
@@ -106,10 +107,8 @@ func (a *app) awaitFences(ctx context.Context, c *client.Client, link string, as
 			said = why.ErrorCode
 			fmt.Fprintf(a.err, "Waiting: %s: %s\n", said, clean(why.ErrorMessage))
 		}
-		select {
-		case <-ctx.Done():
+		if !backoff.Sleep(ctx, 200*time.Millisecond) {
 			return nil, errors.New("stopped waiting. The command stays in effect")
-		case <-time.After(200 * time.Millisecond):
 		}
 	}
 }

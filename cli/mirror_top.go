@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/rest/api"
 	"github.com/hawserio/hawser/rest/client"
 )
@@ -79,10 +80,8 @@ func (t *topView) run(ctx context.Context, every time.Duration, rounds int) erro
 		if n == rounds {
 			return nil
 		}
-		select {
-		case <-ctx.Done():
+		if !backoff.Sleep(ctx, every) {
 			return nil // Ctrl-C is the normal way to stop it
-		case <-time.After(every):
 		}
 	}
 }

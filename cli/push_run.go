@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/internal/phrase"
 	"github.com/hawserio/hawser/rest/api"
 	"github.com/hawserio/hawser/rest/client"
@@ -224,10 +225,8 @@ func (r *pushRun) follow(ctx context.Context, c *client.Client, topics []string,
 			return r.printEnd(pushes, topics, done)
 		}
 		r.showProgress(pushes, shown)
-		select {
-		case <-ctx.Done():
+		if !backoff.Sleep(ctx, pushPoll) {
 			return fmt.Errorf("stopped waiting, but the work continues. To see it, run 'hawser push list': %w", ctx.Err())
-		case <-time.After(pushPoll):
 		}
 	}
 }

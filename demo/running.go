@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/hawserio/hawser/internal/backoff"
 )
 
 // application is a producer that knows only the bootstrap address of the link, and is never restarted.
@@ -67,10 +69,8 @@ func (t *tour) runApplication(ctx context.Context) {
 	t.flow.Go(func() { trickle(ctx, t.app.Client, t.produced) })
 	t.flow.Go(func() {
 		for !t.app.writesTo(t.west) {
-			select {
-			case <-ctx.Done():
+			if !backoff.Sleep(ctx, 100*time.Millisecond) {
 				return
-			case <-time.After(100 * time.Millisecond):
 			}
 		}
 		fmt.Fprint(t.out, "\nThe application writes to west now. It was not restarted.\n")

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -297,10 +298,8 @@ func (t *tour) until(ctx context.Context, limit time.Duration, what string, ok f
 		if ctx.Err() == nil || words == "" {
 			words, last = now, err
 		}
-		select {
-		case <-ctx.Done():
+		if !backoff.Sleep(ctx, 50*time.Millisecond) {
 			return errors.Join(fmt.Errorf("waited %v for %s: %s", limit, what, words), last)
-		case <-time.After(50 * time.Millisecond):
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/hawserio/hawser/coordinator"
 	"github.com/hawserio/hawser/group/rebalance"
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 )
@@ -21,15 +22,8 @@ func (c *Coordinator) expireRegularly() {
 }
 
 func (c *Coordinator) expireForEver() {
-	ticker := time.NewTicker(min(cmp.Or(c.config().OffsetsCheck, expireEvery), max(c.config().OffsetsRetention/2, time.Second)))
-	defer ticker.Stop()
-	for {
-		select {
-		case <-c.table.Life.Done():
-			return
-		case <-ticker.C:
-			c.expire(time.Now())
-		}
+	for range backoff.Ticks(c.table.Life, min(cmp.Or(c.config().OffsetsCheck, expireEvery), max(c.config().OffsetsRetention/2, time.Second))) {
+		c.expire(time.Now())
 	}
 }
 

@@ -20,6 +20,7 @@ import (
 
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/group"
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/kafka/wire"
 	"github.com/hawserio/hawser/link/clients"
 	"github.com/hawserio/hawser/link/state/apps"
@@ -396,12 +397,7 @@ func (c *conn) delayRefusal(ctx context.Context) {
 	if c.server.Settings.FailedLoginDelay <= 0 {
 		return
 	}
-	timer := time.NewTimer(c.server.Settings.FailedLoginDelay)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
-	}
+	backoff.Sleep(ctx, c.server.Settings.FailedLoginDelay)
 }
 
 // streamed is a response that writes its own bytes.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/clients"
 )
@@ -68,10 +69,7 @@ func (c *call) holdJoin(ctx context.Context, rq *kmsg.JoinGroupRequest) *kmsg.Jo
 	defer cancel()
 	defer c.waiting()()
 	patience := time.Duration(max(rq.RebalanceTimeoutMillis, rq.SessionTimeoutMillis)) * time.Millisecond
-	select {
-	case <-ctx.Done():
-	case <-time.After(min(patience/2, joinHoldMax)):
-	}
+	backoff.Sleep(ctx, min(patience/2, joinHoldMax))
 	return joinElsewhere(rq)
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/meta"
 )
@@ -52,10 +53,8 @@ func (w *producing) awaitMove(ctx context.Context) {
 	}
 	moving := func(t *meta.Topic) bool { return w.delays(t) && !w.forwards(t) }
 	for begun := time.Now(); !w.away && w.rq.TransactionID == nil && time.Since(begun) < moveWait && w.anyTopic(moving); {
-		select {
-		case <-ctx.Done():
+		if !backoff.Sleep(ctx, movePause) {
 			return
-		case <-time.After(movePause):
 		}
 		w.findCourse()
 	}

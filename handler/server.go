@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/internal/descriptors"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/quota"
@@ -240,9 +241,7 @@ func (s *Server) accept(l *listener) error {
 			// There are no file descriptors left, or the client closed the connection already. Closed connections free descriptors,
 			// so the server must continue.
 			s.Logger.Warn("cannot accept a connection. hawser tries again", "listener", l.Name, "err", err)
-			select {
-			case <-time.After(pause):
-			case <-s.ctx.Done():
+			if !backoff.Sleep(s.ctx, pause) {
 				return nil
 			}
 			pause = min(2*pause, time.Second)

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/internal/wakeup"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/check/readiness"
@@ -364,12 +365,8 @@ func (r *runner) promoteLoop(ctx context.Context) {
 		cancel()
 		r.clients.Forwarder.Promote(ctx, r.promotions.Confirmed(r.id), r.promotions.Check)
 		r.noteUnderway(ctx)
-		t := time.NewTimer(promoteEvery)
-		select {
-		case <-ctx.Done():
-			t.Stop()
+		if !backoff.Sleep(ctx, promoteEvery) {
 			return
-		case <-t.C:
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/link/remote/failure"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -70,11 +71,7 @@ func (ls *Links) AwaitStart(ctx context.Context, name string) {
 		if err != nil || ls.runner(rec.ID) != nil {
 			return
 		}
-		pause := time.NewTimer(startCheck)
-		select {
-		case <-pause.C:
-		case <-ctx.Done():
-			pause.Stop()
+		if !backoff.Sleep(ctx, startCheck) {
 			return
 		}
 	}

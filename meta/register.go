@@ -247,11 +247,7 @@ func (r *Registration) keep(ctx context.Context) {
 				return
 			}
 		}
-		timer := time.NewTimer(wait)
-		select {
-		case <-timer.C:
-		case <-ctx.Done():
-			timer.Stop()
+		if !backoff.Sleep(ctx, wait) {
 			ending, cancel := context.WithTimeout(context.Background(), time.Second)
 			defer cancel()
 			_, _ = r.m.client.Revoke(ending, r.lease) // else it expires

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
@@ -132,15 +133,8 @@ func (l *Leader) allLanes() (list []*lane) {
 }
 
 func (l *Leader) tidyRegularly() {
-	tick := time.NewTicker(tidyEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-tick.C:
-			l.tidy()
-		case <-l.life.Done():
-			return
-		}
+	for range backoff.Ticks(l.life, tidyEvery) {
+		l.tidy()
 	}
 }
 

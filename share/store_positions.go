@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"time"
 
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/share/ranges"
 )
@@ -130,16 +130,9 @@ func (g *groupState) remove(ctx context.Context, gone func(kafka.TopicID) bool) 
 }
 
 func (s *Store) sweepRegularly() {
-	tick := time.NewTicker(sweepEvery)
-	defer tick.Stop()
 	var missing map[kafka.TopicID]bool
-	for {
-		select {
-		case <-tick.C:
-			missing = s.sweep(s.table.Life, missing)
-		case <-s.table.Life.Done():
-			return
-		}
+	for range backoff.Ticks(s.table.Life, sweepEvery) {
+		missing = s.sweep(s.table.Life, missing)
 	}
 }
 

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"time"
+
+	"github.com/hawserio/hawser/internal/backoff"
 )
 
 // graceAfterOutage is how long a producer has to end its transaction, if that has timed out while this broker could store nothing. An abort
@@ -68,15 +70,8 @@ func (c *Coordinator) expireRegularly() {
 }
 
 func (c *Coordinator) expireForEver() {
-	ticker := time.NewTicker(min(expireEvery, max(c.config().IDExpiration/2, time.Second)))
-	defer ticker.Stop()
-	for {
-		select {
-		case <-c.table.Life.Done():
-			return
-		case <-ticker.C:
-			c.expire(time.Now())
-		}
+	for range backoff.Ticks(c.table.Life, min(expireEvery, max(c.config().IDExpiration/2, time.Second))) {
+		c.expire(time.Now())
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/commitlog"
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/recovery/rehearsal"
@@ -44,10 +45,8 @@ func Retry(ctx context.Context, send func() error) error {
 		if err == nil || isFinal(err) {
 			return err
 		}
-		select {
-		case <-ctx.Done():
+		if !backoff.Sleep(ctx, readPause) {
 			return err
-		case <-time.After(readPause):
 		}
 	}
 }
@@ -72,10 +71,8 @@ func (m *Mirror) read(ctx context.Context, in rehearsal.Read) (out rehearsal.Rec
 func (m *Mirror) KeepAlive(ctx context.Context, lease time.Duration) {
 	const renewals = 6 // in each lease
 	for ctx.Err() == nil {
-		select {
-		case <-ctx.Done():
+		if !backoff.Sleep(ctx, lease/renewals) {
 			return
-		case <-time.After(lease / renewals):
 		}
 		bounded, cancel := context.WithTimeout(ctx, lease)
 		if err := Retry(bounded, func() error { return m.Client.RenewRehearsal(bounded, m.Link, m.ID) }); err != nil && ctx.Err() == nil {

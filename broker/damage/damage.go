@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/commitlog"
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/partition"
 	"github.com/hawserio/hawser/rest/api"
@@ -65,15 +66,8 @@ func New(env Env) *Watcher { return &Watcher{env: env} }
 
 // Run keeps the report current until ctx ends.
 func (w *Watcher) Run(ctx context.Context) {
-	ticker := time.NewTicker(lookEvery)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ticker.C:
-			w.look()
-		case <-ctx.Done():
-			return
-		}
+	for range backoff.Ticks(ctx, lookEvery) {
+		w.look()
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/kafka"
 )
 
@@ -73,11 +74,7 @@ func (r *Router) WhileMoving(ctx context.Context, do func() error) error {
 		if r.View == nil || !IsMoving(err) || time.Since(begun) > MoveTime {
 			return err
 		}
-		pause := time.NewTimer(movePause)
-		select {
-		case <-pause.C:
-		case <-ctx.Done():
-			pause.Stop()
+		if !backoff.Sleep(ctx, movePause) {
 			return err
 		}
 	}

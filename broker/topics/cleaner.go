@@ -11,6 +11,7 @@ import (
 
 	"github.com/hawserio/hawser/commitlog/retain"
 	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/partition"
 )
@@ -73,14 +74,7 @@ func (c *Cleaner) Stats() CleanerStats {
 }
 
 func (c *Cleaner) retention() {
-	tick := time.NewTicker(c.t.env.Values.Millis("log.retention.check.interval.ms"))
-	defer tick.Stop()
-	for {
-		select {
-		case <-tick.C:
-		case <-c.stop.Done():
-			return
-		}
+	for range backoff.Ticks(c.stop, c.t.env.Values.Millis("log.retention.check.interval.ms")) {
 		removed := c.t.env.Partitions.ApplyRetention(time.Now(), c.stop.Done())
 		c.removedBytes.Add(removed.Bytes)
 		c.removedSegments.Add(int64(removed.Segments))
@@ -103,12 +97,7 @@ func (c *Cleaner) compaction() {
 			c.compact(p, v)
 			continue
 		}
-		timer := time.NewTimer(max(v.Millis("log.cleaner.backoff.ms"), 10*time.Millisecond))
-		select {
-		case <-timer.C:
-		case <-c.stop.Done():
-			timer.Stop()
-		}
+		backoff.Sleep(c.stop, max(v.Millis("log.cleaner.backoff.ms"), 10*time.Millisecond))
 	}
 }
 
@@ -193,12 +182,7 @@ func (p *pace) spend(bytes int) {
 	if ahead < 0.01 {
 		return
 	}
-	timer := time.NewTimer(time.Duration(min(ahead, 1) * float64(time.Second)))
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-p.stop.Done():
-	}
+	backoff.Sleep(p.stop, time.Duration(min(ahead, 1)*float64(time.Second)))
 }
 
 // retainPolicy returns the retention rules in a topic's configs.

@@ -134,15 +134,8 @@ func (w *Writer) write(ctx context.Context, img *meta.Image, all bool) error {
 
 // Run copies changes that nobody waits for, and removes old objects, until ctx ends.
 func (w *Writer) Run(ctx context.Context) {
-	ticker := time.NewTicker(lookEvery)
-	defer ticker.Stop()
 	renewed := time.Now().Add(time.Minute - renewEvery) // a broker that restarts often must remove old objects too
-	for {
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
-			return
-		}
+	for range backoff.Ticks(ctx, lookEvery) {
 		all, err := w.keepUp(ctx, time.Since(renewed) >= renewEvery)
 		if all && err == nil {
 			renewed = time.Now()

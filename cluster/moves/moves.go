@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/hawserio/hawser/cluster"
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/meta"
@@ -143,10 +144,7 @@ func (m *Mover) Run(ctx context.Context) {
 		later, err := m.step(ctx, true)
 		if m.idle {
 			// A step reads all partitions, and most changes of the metadata move none. At most a fifth of the time is spent on finding that out.
-			select {
-			case <-time.After(min(4*time.Since(begun), restMax)):
-			case <-ctx.Done():
-			}
+			backoff.Sleep(ctx, min(4*time.Since(begun), restMax))
 		}
 		wait := time.Duration(1<<63 - 1)
 		switch {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/internal/phrase"
 	"github.com/hawserio/hawser/kafka"
 )
@@ -93,14 +94,7 @@ func (p *Peers) watch(ctx context.Context, node int32) (context.Context, context
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		tick := time.NewTicker(aliveEvery)
-		defer tick.Stop()
-		for {
-			select {
-			case <-ctx.Done():
-				return
-			case <-tick.C:
-			}
+		for range backoff.Ticks(ctx, aliveEvery) {
 			if now, err := p.cfg.Address(node); err != nil || now != address {
 				cancel(errGone)
 				return

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/hawserio/hawser/internal/backoff"
 )
 
 // lookEvery is how often a schedule looks whether a backup is due, and so repeats one that has failed.
@@ -33,14 +35,7 @@ func (s *Schedule) State() *ScheduleState { return s.state.Load() }
 
 // Run makes backups until ctx ends.
 func (s *Schedule) Run(ctx context.Context) {
-	ticker := time.NewTicker(min(lookEvery, s.Every))
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
-			return
-		}
+	for range backoff.Ticks(ctx, min(lookEvery, s.Every)) {
 		if !s.InCharge() {
 			s.state.Store(nil)
 			continue

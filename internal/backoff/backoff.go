@@ -1,4 +1,4 @@
-// Package backoff waits between attempts. Each wait ends with its context.
+// Package backoff waits between attempts, and between the rounds of regular work. Each wait ends with its context.
 package backoff
 
 import (
@@ -14,6 +14,25 @@ func Sleep(ctx context.Context, d time.Duration) bool {
 	case <-ctx.Done():
 	}
 	return ctx.Err() == nil
+}
+
+// Ticks is for a loop that does its work once in each interval, until ctx ends. The first round begins after one interval. As with a
+// time.Ticker, a slow round makes the loop skip ticks.
+func Ticks(ctx context.Context, interval time.Duration) func(yield func() bool) {
+	return func(yield func() bool) {
+		ticker := time.NewTicker(interval)
+		defer ticker.Stop()
+		for {
+			select {
+			case <-ctx.Done():
+				return
+			case <-ticker.C:
+			}
+			if !yield() {
+				return
+			}
+		}
+	}
 }
 
 // Doubled returns first, doubled n times, but at most last. Callers have n from a count of failures, so they cannot use cenkalti/backoff, which

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/mirror"
@@ -51,10 +52,8 @@ func (s *session) awaitTurn(ctx context.Context, method string) error {
 			return &failure{reason: mirror.RegistryUnavailable, status: http.StatusTooManyRequests,
 				text: fmt.Sprintf("the %s registry limits the rate of requests. The link continues in %.0f s", s.set.Side, wait.Seconds())}
 		}
-		select {
-		case <-ctx.Done():
+		if !backoff.Sleep(ctx, wait) {
 			return fmt.Errorf("wait for the rate limit of the %s registry: %w", s.set.Side, ctx.Err())
-		case <-time.After(wait):
 		}
 	}
 }

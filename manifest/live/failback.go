@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/manifest"
 	"github.com/hawserio/hawser/rest/api"
 	"github.com/hawserio/hawser/rest/client"
@@ -53,9 +53,6 @@ func awaitFailback(ctx context.Context, c *client.Client, m manifest.Mirror) err
 		if pushes[at].WaitingFor != nil {
 			last += " (" + pushes[at].WaitingFor.ErrorMessage + ")"
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(lookAgain):
-		}
+		backoff.Sleep(ctx, lookAgain)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/manifest"
 	"github.com/hawserio/hawser/rest/client"
 )
@@ -72,11 +73,9 @@ func Settle(ctx context.Context, c *client.Client, want manifest.Mirror) error {
 				}
 			}
 		}
-		select {
-		case <-ctx.Done():
+		if !backoff.Sleep(ctx, lookAgain) {
 			return fmt.Errorf("mirror topic %q is not %s yet: %s. The cluster continues with this. To see the state, run the command again", want.Topic,
 				orActive(want.Status), obstacles(c, want, waiting))
-		case <-time.After(lookAgain):
 		}
 	}
 }
@@ -128,10 +127,8 @@ func awaitStops(ctx context.Context, c *client.Client, link string) {
 		if stopping, err := c.Mirrors(ctx, link, "PENDING_STOPPED"); err != nil || len(stopping) == 0 {
 			return
 		}
-		select {
-		case <-ctx.Done():
+		if !backoff.Sleep(ctx, lookAgain) {
 			return
-		case <-time.After(lookAgain):
 		}
 	}
 }
@@ -156,10 +153,8 @@ func DeleteLink(ctx context.Context, c *client.Client, name string) error {
 		if err == nil {
 			return nil
 		}
-		select {
-		case <-ctx.Done():
+		if !backoff.Sleep(ctx, lookAgain) {
 			return errors.Join(fmt.Errorf("link %q is not deleted yet", name), err)
-		case <-time.After(lookAgain):
 		}
 	}
 }

@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/manifest"
@@ -209,9 +209,6 @@ func Complete(ctx context.Context, c *client.Client, step manifest.Step) error {
 		default:
 			return record(ctx, c, step.Link) // the time of the failover is final now
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(lookAgain):
-		}
+		backoff.Sleep(ctx, lookAgain)
 	}
 }

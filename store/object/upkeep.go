@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/store/object/layout"
 )
 
@@ -55,16 +56,9 @@ func (u *upkeep) drop(keys ...string) {
 
 // keepUp writes images, erases deleted records and forgets unused objects.
 func (s *Store) keepUp(ctx context.Context) {
-	ticker := time.NewTicker(s.cfg.UpkeepInterval)
-	defer ticker.Stop()
 	imaged := time.Now()
 	var erased erasing
-	for {
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
-			return
-		}
+	for range backoff.Ticks(ctx, s.cfg.UpkeepInterval) {
 		if s.upkeep.flushes.Load() >= s.cfg.ImageFlushes || s.upkeep.entryBytes.Load() >= max(imageLeast, 2*s.upkeep.imageBytes.Load()) ||
 			time.Since(imaged) >= imageEvery {
 			err := s.writeImage(ctx)

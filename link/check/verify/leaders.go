@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/local/leaders"
@@ -177,10 +178,8 @@ func (l *Leader) compare(ctx context.Context, partition kafka.PartitionID, show 
 			return err
 		}
 		id.Attempt = l.Broker.NewID()
-		select {
-		case <-ctx.Done():
+		if !backoff.Sleep(ctx, pollTime) {
 			return ctx.Err()
-		case <-time.After(pollTime):
 		}
 	}
 }

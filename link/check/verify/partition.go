@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/local"
@@ -312,10 +313,8 @@ func (j *verifying) patiently(ctx context.Context, do func(source.Client) error)
 		if err == nil || try == verifyTries {
 			return err
 		}
-		select {
-		case <-ctx.Done():
+		if !backoff.Sleep(ctx, verifyBackoff) {
 			return ctx.Err()
-		case <-time.After(verifyBackoff):
 		}
 	}
 }

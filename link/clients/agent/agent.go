@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/protocol"
 	"github.com/hawserio/hawser/link/remote/reverseconn"
@@ -83,10 +84,8 @@ func Run(ctx context.Context, cfg Config) (err error) {
 			a.Logger.Warn("the agent cannot serve the link, and keeps trying", "link", a.Link, "error", now)
 		}
 		said = now
-		select {
-		case <-ctx.Done():
+		if !backoff.Sleep(ctx, wait) {
 			return nil
-		case <-time.After(wait):
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/event"
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/local/leaders"
@@ -176,10 +177,7 @@ func (f *Forwarder) suspend(ctx context.Context, ids []kafka.TopicID, check func
 				return
 			}
 		}
-		select {
-		case <-bounded.Done():
-		case <-time.After(checkPause):
-		}
+		backoff.Sleep(bounded, checkPause)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/state/mirror"
@@ -189,10 +190,8 @@ func awaitMove(ctx context.Context, b *local.Broker) error {
 	if b.AwaitMove != nil {
 		return b.AwaitMove()
 	}
-	select {
-	case <-time.After(movePause):
-		return nil
-	case <-ctx.Done():
+	if !backoff.Sleep(ctx, movePause) {
 		return ctx.Err()
 	}
+	return nil
 }

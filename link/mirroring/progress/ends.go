@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/fetcher"
 	"github.com/hawserio/hawser/link/remote/source"
@@ -212,14 +213,7 @@ func (f *Partitions) SourceAt(topic *meta.Topic, p int32) (end kafka.Offset, rat
 
 // askLoop asks for the source's ends that the fetchers have not heard lately.
 func (f *Partitions) askLoop(ctx context.Context) {
-	t := time.NewTicker(askEvery)
-	defer t.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-t.C:
-		}
+	for range backoff.Ticks(ctx, askEvery) {
 		if !f.link.Reachable() {
 			f.inquire(ctx)
 			continue

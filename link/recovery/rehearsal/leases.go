@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/recovery/rewind"
@@ -96,15 +97,8 @@ const expireEvery = 10 * time.Second
 
 // Run removes rehearsals whose lease has ended, until ctx ends.
 func (ls Leases) Run(ctx context.Context) {
-	ticker := time.NewTicker(expireEvery)
-	defer ticker.Stop()
 	expired := func(r meta.Rehearsal) bool { return r.UntilMs <= ls.Broker.Now().UnixMilli() }
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-		}
+	for range backoff.Ticks(ctx, expireEvery) {
 		if link := ls.Broker.Metadata.Image().Links[ls.Link]; link == nil || !slices.ContainsFunc(link.Rehearsals, expired) {
 			continue
 		}

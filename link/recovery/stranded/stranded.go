@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/event"
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/remote/source"
@@ -258,14 +259,7 @@ func (w *Watcher) Comparing(rec *meta.Mirror) bool {
 
 // Run watches until ctx ends.
 func (w *Watcher) Run(ctx context.Context) {
-	ticker := time.NewTicker(lookEvery)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-		}
+	for range backoff.Ticks(ctx, lookEvery) {
 		_ = w.Look(ctx) // the counts stay
 	}
 }

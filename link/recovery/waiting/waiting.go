@@ -25,6 +25,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/event"
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/local/leaders"
@@ -87,10 +88,8 @@ func (k *Keeper) Run(ctx context.Context) {
 		} else if k.failures == warnAfter && ctx.Err() == nil {
 			k.Broker.Logger.Warn("cannot look after the deleted topics that a Kafka of the pair still has", "link", k.Link, "error", err)
 		}
-		select {
-		case <-ctx.Done():
+		if !backoff.Sleep(ctx, min(lookEvery*time.Duration(1+k.failures), askEvery)) {
 			return
-		case <-time.After(min(lookEvery*time.Duration(1+k.failures), askEvery)):
 		}
 	}
 }

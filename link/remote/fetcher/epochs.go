@@ -3,8 +3,8 @@ package fetcher
 import (
 	"errors"
 	"fmt"
-	"time"
 
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/partition"
@@ -84,9 +84,7 @@ func (p *Pool) refine(q *part, generation int64, gaps []epochGap) {
 func (q *part) askStarts(gap epochGap) []kafka.EpochStart {
 	for try := range refineTries {
 		if try > 0 {
-			select {
-			case <-time.After(q.pool.cfg.Load().Backoff << (try - 1)):
-			case <-q.ctx.Done():
+			if !backoff.Sleep(q.ctx, q.pool.cfg.Load().Backoff<<(try-1)) {
 				return nil
 			}
 		}

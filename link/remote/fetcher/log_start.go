@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"sync"
 	"sync/atomic"
-	"time"
 
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/partition"
 )
@@ -134,10 +134,7 @@ func (s *logStart) confirm() {
 			s.confirmed.Store(int64(start))
 		}
 		if err != nil || start < claimed {
-			select { // ask again, but not with each fetch
-			case <-time.After(confirmWait):
-			case <-s.of.ctx.Done():
-			}
+			backoff.Sleep(s.of.ctx, confirmWait) // ask again, but not with each fetch
 		}
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/link/state/fetchplan"
 )
 
@@ -309,12 +310,7 @@ func (l *loop) backOff(err error) {
 
 // sleepFull is like sleep, but new partitions do not shorten it.
 func (l *loop) sleepFull(wait time.Duration) {
-	timer := time.NewTimer(wait)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-l.pool.ctx.Done():
-	}
+	backoff.Sleep(l.pool.ctx, wait)
 }
 
 // connected clears the fault of the connection on its partitions. Those that are behind keep it until they receive records

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/quota"
 )
 
@@ -85,11 +86,7 @@ func (p *pace) wait(ctx context.Context, limit func() int64, expected int) (rese
 		if debt == 0 {
 			return expected, nil
 		}
-		timer := time.NewTimer(min(debt, paceLook))
-		select {
-		case <-timer.C:
-		case <-ctx.Done():
-			timer.Stop()
+		if !backoff.Sleep(ctx, min(debt, paceLook)) {
 			return 0, ctx.Err()
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/state/fetchplan"
@@ -40,10 +41,7 @@ func (p *Pool) startRepair(q *part) {
 // waitUntilDue waits until the partition can be checked. It reports false if the partition was dropped.
 func (q *part) waitUntilDue() bool {
 	if wait := time.Until(q.notBefore); wait > 0 {
-		select {
-		case <-time.After(wait):
-		case <-q.ctx.Done():
-		}
+		backoff.Sleep(q.ctx, wait)
 	}
 	return q.ctx.Err() == nil
 }

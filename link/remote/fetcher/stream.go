@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 )
@@ -213,12 +214,7 @@ func (s *stream) leave() {
 
 // pause waits before the next try. It reports false if the stream is no longer needed.
 func (s *stream) pause() bool {
-	select {
-	case <-time.After(stretchPause):
-		return true
-	case <-s.ctx.Done():
-		return false
-	}
+	return backoff.Sleep(s.ctx, stretchPause)
 }
 
 // after removes the batches that end at or below an offset.

@@ -108,10 +108,7 @@ func (o *Opener) followBrokers(ctx context.Context) {
 		if probe, err := o.spec.Remote.Probe(ctx); err == nil { // the link's own check reports an error
 			o.offerTo(ctx, probe.Brokers, offering)
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(findEvery):
-		}
+		backoff.Sleep(ctx, findEvery)
 	}
 }
 

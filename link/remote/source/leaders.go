@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/fetcher"
 )
@@ -118,10 +119,7 @@ func (l *lookup) await(ctx context.Context, topic string) cachedTopic {
 // resolve sends a shared lookup.
 func (c *Cluster) resolve(l *lookup) {
 	defer close(l.done)
-	select {
-	case <-time.After(gatherTime):
-	case <-c.ctx.Done():
-	}
+	backoff.Sleep(c.ctx, gatherTime)
 	c.mu.Lock()
 	if c.lookup == l {
 		c.lookup = nil

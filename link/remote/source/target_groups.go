@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/offsetplan"
 )
@@ -22,10 +23,8 @@ func (c *Cluster) DescribeGroups(ctx context.Context, groups []string) (map[stri
 		if try == tries || code != kafka.CoordinatorNotAvailable && code != kafka.CoordinatorLoadInProgress && code != kafka.NotCoordinator {
 			return all, err
 		}
-		select {
-		case <-ctx.Done():
+		if !backoff.Sleep(ctx, pause) {
 			return nil, err
-		case <-time.After(pause):
 		}
 	}
 }

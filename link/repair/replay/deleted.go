@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
@@ -36,9 +37,7 @@ func await(ctx context.Context, test func() error) error {
 		if err == nil || try == tries {
 			return err
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if !backoff.Sleep(ctx, pause) {
 			return err
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
@@ -143,9 +144,7 @@ func (p *pieceRun) mend(from kafka.Offset, producer kafka.ProducerID) (err error
 		case err != nil || len(offsets) == 0 && !open:
 			return err
 		case open:
-			select {
-			case <-time.After(mendPause):
-			case <-p.ctx.Done():
+			if !backoff.Sleep(p.ctx, mendPause) {
 				return p.ctx.Err()
 			}
 		default:

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/internal/wakeup"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/fetchplan"
@@ -169,12 +170,7 @@ func (l *lookahead) peek(ctx context.Context, m stored.Mirror, a *ahead, at []ti
 	var all sync.WaitGroup
 	for _, after := range at {
 		all.Go(func() {
-			t := time.NewTimer(after)
-			defer t.Stop()
-			select {
-			case <-ctx.Done():
-			case <-t.C:
-			}
+			backoff.Sleep(ctx, after)
 			var logs []fetchplan.LogFacts
 			err := ctx.Err()
 			if err == nil {

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/internal/wakeup"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
@@ -191,10 +192,7 @@ func (r *Runner) pace(ctx context.Context) time.Duration {
 		return 0
 	}
 	delay := min(time.Duration(r.busy.count())*restEach, restLong)
-	select {
-	case <-ctx.Done():
-	case <-time.After(delay):
-	}
+	backoff.Sleep(ctx, delay)
 	return delay
 }
 
