@@ -26,7 +26,6 @@ export function drawMove(plan) {
   const labelled = (/** @type {import("./types.js").PlanLine[]} */ lines) => lines.map((line) => namesTopics.includes(line.verb) ? line : { ...line, verb: line.verb + ":" });
   const rest = make("details", "", make("summary", "", "All costs and steps"),
     make("div", "parts-of-plan", part("What it costs", labelled(plan.costs), ""), part("What hawser does on the target", plan.steps, "")));
-  rest.open = !plan.overview; // an older broker has only the long form
   return [make("p", "", make("b", "", plan.summary)), make("dl", "overview", ...(plan.overview || []).flatMap((line) => [make("dt", "", line.verb), make("dd", "", line.text)])),
     ...(plan.warnings || []).map((text) => make("p", "message bad", text)),
     make("div", "parts-of-plan", part("What your applications can notice", (plan.notices || []).map((text) => ({ verb: "", text })), ""),

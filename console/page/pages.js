@@ -13,14 +13,6 @@ import { trendsPage } from "./trends_page.js";
 /** @type {Record<string, (box: any, rest: string) => any>} */
 const pages = { link: linkPage, new: newLinkPage, topics: topicsPage, groups: groupsPage, permissions: permissionsPage, brokers: brokersPage, trends: trendsPage };
 
-// moved returns the address of a page that earlier versions had. Runbooks link to them.
-/** @param {string} name @param {string[]} rest */
-function moved(name, rest) {
-  if (!["create", "disaster", "switch"].includes(name)) return "";
-  const links = state.seen.links, link = rest.slice(name === "switch" ? 1 : 0).join("/") || (links.length === 1 ? encodeURIComponent(links[0].link_name) : "");
-  return link ? "#link/" + link : name === "create" && links.length === 0 ? "#new" : "#";
-}
-
 // showPage shows the page of the address. Before the first response of the broker it shows nothing.
 export async function showPage() {
   const [name, ...rest] = location.hash.slice(1).split("/"), known = Object.hasOwn(pages, name);
@@ -34,10 +26,6 @@ export async function showPage() {
   const box = make("div", "", state.seen ? make("p", "quiet", "Loading …") : null);
   $("page").replaceChildren(box); // a page that still loads writes to a box that is gone
   if (!state.seen) return;
-  if (moved(name, rest)) {
-    location.replace(moved(name, rest));
-    return;
-  }
   try {
     await (known ? pages[name] : mapPage)(box, decodeURIComponent(rest.join("/")));
   } catch (e) {

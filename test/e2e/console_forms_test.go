@@ -53,7 +53,7 @@ func TestConsole_MirrorsWhatThePreviewShows(t *testing.T) {
 	for _, topic := range []string{"orders", "orders-test", "payments"} {
 		CreateTopic(t, byHand(t, src.Kafka), topic, 1, 1, nil)
 	}
-	person := atPage(t, h.HTTP+"/#create") // a page of earlier versions
+	person := atPage(t, h.HTTP+"/#new")
 	person.clicks("Share topics*")
 	person.clicks("Next: connection")
 	person.fills("Source brokers", src.Kafka)

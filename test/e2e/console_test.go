@@ -32,7 +32,7 @@ func TestConsole_ShowsMirrorsAndRunsCommands(t *testing.T) {
 	committed.AddOffset("shown", 0, 3, -1)
 	fatal(t, kadm.NewClient(byHand(t, h.Kafka)).CommitAllOffsets(testContext(t), markup, committed))
 
-	p := atPage(t, h.HTTP+"/#disaster") // a page of earlier versions
+	p := atPage(t, h.HTTP+"/#link/east")
 	p.sees("Link east\n", "mirrors 2 topics", markup)
 	if evaluate[bool](p, `Boolean(window.ran || document.querySelector("#page img, #bold"))`) {
 		t.Error("the name of a group has become markup")
