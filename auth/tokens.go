@@ -47,7 +47,6 @@ type Tokens struct {
 // Token has the content of a valid token.
 type Token struct {
 	Subject string
-	Scopes  []string
 	Until   time.Time // exp
 }
 
@@ -152,7 +151,7 @@ func (t *Tokens) judge(claims map[string]json.RawMessage) (Token, error) {
 	issuer, _ := words(claims["iss"])
 	audience, badAudience := words(claims["aud"])
 	subject, badSubject := words(claims[t.config.SubClaim])
-	scopes, badScopes := words(claims[t.config.ScopeClaim])
+	_, badScopes := words(claims[t.config.ScopeClaim])
 	switch {
 	case !hasEnd:
 		return made, errors.New("the token has no exp claim (expiry time)")
@@ -175,10 +174,7 @@ func (t *Tokens) judge(claims map[string]json.RawMessage) (Token, error) {
 	case badScopes != nil:
 		return made, fmt.Errorf("the %s claim of the token must be a string or a list of strings", t.config.ScopeClaim)
 	}
-	if len(scopes) == 1 {
-		scopes = strings.Fields(scopes[0])
-	}
-	return Token{Subject: strings.TrimSpace(subject[0]), Scopes: scopes, Until: until}, nil
+	return Token{Subject: strings.TrimSpace(subject[0]), Until: until}, nil
 }
 
 // forUs reports whether a token has one of the expected audiences. If none is configured, a token with an audience is rejected,

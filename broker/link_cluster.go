@@ -10,7 +10,6 @@ import (
 	"github.com/hawserio/hawser/broker/routing"
 	"github.com/hawserio/hawser/broker/topics"
 	"github.com/hawserio/hawser/cluster/peers"
-	"github.com/hawserio/hawser/internal/phrase"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link"
 	"github.com/hawserio/hawser/link/local"
@@ -131,7 +130,7 @@ func (b *Broker) linkSteps() peers.Method {
 	return peers.On(func(ctx context.Context, asked linkStep[json.RawMessage]) (result linkStep[any], err error) {
 		step := steps[asked.Name]
 		if step == nil {
-			return result, kafka.Errorf(kafka.BrokerNotAvailable, "The version of broker %d %s.", b.cfg.NodeID, phrase.UnknownCall(asked.Name))
+			return result, kafka.Errorf(kafka.BrokerNotAvailable, "The version of broker %d does not know %s. Upgrade it.", b.cfg.NodeID, asked.Name)
 		}
 		if _, err := b.router.AwaitMetadata(ctx, asked.Revision); err != nil {
 			return result, kafka.Errorf(kafka.BrokerNotAvailable, "Broker %d does not have the newest metadata yet.", b.cfg.NodeID)

@@ -51,7 +51,7 @@ func TestReadersAndSyncsBesideChanges(t *testing.T) {
 			for _, err := range []error{
 				f.log.Scan(start, true, func(batch.Batch) error { return nil }),
 				second(f.log.OffsetForTime(now.UnixMilli()+50, start+100)),
-				second(f.log.MaxTimestamp(start + 100)),
+				second(f.log.MaxTimestampFrom(0, start+100)),
 			} {
 				// A scan can fail if the log is truncated meanwhile.
 				if err != nil && !errors.Is(err, commitlog.ErrOutOfRange) && !strings.Contains(err.Error(), "meanwhile") {

@@ -504,7 +504,7 @@ func checkReads(l *commitlog.Log, start kafka.Offset, held []batch.Batch) error 
 			}
 		}
 	}
-	if got, err := l.MaxTimestamp(l.EndOffset()); err != nil || got != latest {
+	if got, err := l.MaxTimestampFrom(0, l.EndOffset()); err != nil || got != latest {
 		return fmt.Errorf("max timestamp is %v (%v), want %v", got, err, latest)
 	}
 	return nil

@@ -146,8 +146,7 @@ func (l *Log) Segments() []SegmentInfo {
 	defer l.mu.RUnlock()
 	infos := make([]SegmentInfo, len(l.segs))
 	for i, g := range l.segs {
-		infos[i] = SegmentInfo{Base: g.base, Next: g.next, Bytes: g.size, MaxTimestamp: l.newest(i), Created: g.created,
-			Active: i == len(l.segs)-1}
+		infos[i] = SegmentInfo{Base: g.base, Next: g.next, Bytes: g.size, MaxTimestamp: l.newest(i), Created: g.created}
 	}
 	return infos
 }
@@ -177,7 +176,6 @@ type SegmentInfo struct {
 	Bytes        int64
 	MaxTimestamp int64 // Unix ms; the time of the last append if no batch has one; -1 if unknown
 	Created      int64 // Unix ms of the first append; after a recovery the first batch's time, 0 if it had none
-	Active       bool
 }
 
 // Configure sets new limits for batches that are appended from now on.

@@ -498,7 +498,7 @@ func FuzzSmallFiles(f *testing.F) {
 			return
 		}
 		_ = l.Scan(l.StartOffset(), false, func(batch.Batch) error { return nil })
-		_, _ = l.MaxTimestamp(l.EndOffset())
+		_, _ = l.MaxTimestampFrom(0, l.EndOffset())
 	})
 }
 

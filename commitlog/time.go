@@ -47,13 +47,8 @@ func (l *Log) OffsetForTimeFrom(ms int64, from, upTo kafka.Offset) (TimedOffset,
 	return found, nil
 }
 
-// MaxTimestamp finds the record with the largest timestamp at or above StartOffset and below upTo (exclusive), and the first one of
-// equals (KIP-734).
-func (l *Log) MaxTimestamp(upTo kafka.Offset) (TimedOffset, error) {
-	return l.MaxTimestampFrom(0, upTo)
-}
-
-// MaxTimestampFrom is MaxTimestamp for the records from an offset on.
+// MaxTimestampFrom finds the record with the largest timestamp at or above both from and StartOffset, and below upTo (exclusive). Of
+// equals, it finds the first one (KIP-734).
 func (l *Log) MaxTimestampFrom(from, upTo kafka.Offset) (TimedOffset, error) {
 	found, err := l.retried(from, upTo, l.latest)
 	if err != nil {

@@ -54,7 +54,7 @@ func TestTimesAreFoundByRecord(t *testing.T) {
 						latest = r.TimedOffset
 					}
 				}
-				if got, err := f.log.MaxTimestamp(upTo); err != nil || got != latest {
+				if got, err := f.log.MaxTimestampFrom(0, upTo); err != nil || got != latest {
 					f.Fatalf("largest time in [%d, %d) is %+v (%v), want %+v", start, upTo, got, err, latest)
 				}
 				for _, ms := range []int64{0, 960, 1000, 1010, 1050, 1100, 1137, 1180, 1226, 1300} {
@@ -81,7 +81,7 @@ func TestTimesAreFoundByRecord(t *testing.T) {
 func TestEmptyLogHasNoTimestamps(t *testing.T) {
 	f, _ := inMemory(t)
 	f.open(small)
-	if got, err := f.log.MaxTimestamp(10); err != nil || got.Offset != kafka.NoOffset {
+	if got, err := f.log.MaxTimestampFrom(0, 10); err != nil || got.Offset != kafka.NoOffset {
 		t.Fatal(got, err)
 	}
 	if got, err := f.log.OffsetForTime(0, 10); err != nil || got.Offset != kafka.NoOffset || got.Epoch != kafka.NoEpoch {
@@ -102,7 +102,7 @@ func TestTimeLookupReadsLittle(t *testing.T) {
 	}
 	f.sync()
 	st.read.Store(0)
-	got, err := f.log.MaxTimestamp(f.log.EndOffset())
+	got, err := f.log.MaxTimestampFrom(0, f.log.EndOffset())
 	f.ok(err)
 	if got.Offset != 0 || got.Timestamp != ahead {
 		t.Fatalf("largest time is %+v", got)

@@ -2,7 +2,6 @@ package event_test
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -84,18 +83,6 @@ func TestRingKeepsTheNewest(t *testing.T) {
 	}
 	if r.Counts()["mirror_healed"] != 7 {
 		t.Fatalf("counts = %v", r.Counts())
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	waited := make(chan error)
-	go func() { waited <- r.Wait(ctx, 7) }()
-	r.Emit(event.TopicDeleted{Topic: "t"})
-	if err := <-waited; err != nil {
-		t.Fatal(err)
-	}
-	cancel()
-	if err := r.Wait(ctx, 8); !errors.Is(err, context.Canceled) {
-		t.Fatalf("Wait = %v", err)
 	}
 }
 

@@ -1,7 +1,6 @@
 package event
 
 import (
-	"context"
 	"maps"
 	"slices"
 	"sync"
@@ -30,7 +29,6 @@ type Ring struct {
 	wide   kept // events without a partition
 	last   int64
 	counts map[string]int64
-	more   chan struct{} // closed with the next event
 	now    func() time.Time
 	file   *ringFile // nil if events are not kept after a restart
 }
@@ -61,7 +59,7 @@ func NewRing(n int, now func() time.Time) *Ring {
 		now = time.Now
 	}
 	n = max(n, 1)
-	return &Ring{all: kept{most: n}, wide: kept{most: n}, counts: map[string]int64{}, more: make(chan struct{}), now: now}
+	return &Ring{all: kept{most: n}, wide: kept{most: n}, counts: map[string]int64{}, now: now}
 }
 
 // Emit adds an event. If the ring is full, the oldest one is removed.
@@ -75,8 +73,6 @@ func (r *Ring) Emit(e Event) {
 	defer r.mu.Unlock()
 	r.counts[l.Name]++
 	r.keep(entry)
-	close(r.more)
-	r.more = make(chan struct{})
 	r.file.wake()
 }
 
@@ -104,29 +100,9 @@ func (r *Ring) WideAfter(after int64, limit int) []Entry {
 	return r.wide.after(after, limit)
 }
 
-// Wait returns when there is an event whose Seq is higher than after, or when ctx ends.
-func (r *Ring) Wait(ctx context.Context, after int64) error {
-	for {
-		r.mu.Lock()
-		last, more := r.last, r.more
-		r.mu.Unlock()
-		if last > after {
-			return nil
-		}
-		select {
-		case <-more:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
-}
-
 // Counts returns how many events of each name happened since the start.
 func (r *Ring) Counts() map[string]int64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return maps.Clone(r.counts)
 }
-
-// Names returns the names in Counts, sorted.
-func (r *Ring) Names() []string { return slices.Sorted(maps.Keys(r.Counts())) }

@@ -29,8 +29,6 @@ const (
 // Summary describes a group of any kind.
 type Summary struct {
 	Kind    Kind
-	State   string
-	Epoch   int32    // or generation
 	Members []string // their IDs
 	Topics  []string // that the members read, sorted
 }
@@ -45,12 +43,12 @@ func (c *Coordinator) Summary(id string) (Summary, kafka.ErrorCode) {
 		return Summary{}, kafka.GroupIDNotFound
 	}
 	defer c.leave(g)
-	s := Summary{Kind: g.kind(), State: g.state(), Epoch: g.core.Generation()}
+	s := Summary{Kind: g.kind()}
 	for _, l := range g.leavers() {
 		s.Members = append(s.Members, l.MemberID)
 	}
 	if g.consumer != nil {
-		s.Epoch, s.Topics = g.consumer.Epoch(), g.consumer.Topics()
+		s.Topics = g.consumer.Topics()
 		return s, kafka.None
 	}
 	for topic := range g.subscription().topics {

@@ -19,7 +19,6 @@ type call struct {
 	conn     *conn
 	version  int16
 	from     group.Client
-	clientID *string
 	size     int           // bytes of the request
 	arrived  time.Time     // when its first bytes arrived
 	begun    time.Time     // when it began to be handled

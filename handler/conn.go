@@ -323,7 +323,7 @@ func (c *conn) answer(ctx context.Context, h wire.Header, rest []byte) error {
 	if err := dropRepeats(rq); err != nil {
 		return err
 	}
-	call := &call{Server: c.server, listener: c.listener, conn: c, version: h.Version, clientID: h.ClientID, size: c.size,
+	call := &call{Server: c.server, listener: c.listener, conn: c, version: h.Version, size: c.size,
 		begun: time.Now(), arrived: c.arrived}
 	call.from = group.Client{Host: c.host, Principal: c.login.principal, Librdkafka: c.software.IsLibrdkafka(), FranzGo: c.software.IsFranzGo()}
 	if h.ClientID != nil {

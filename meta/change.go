@@ -19,9 +19,6 @@ type Change struct {
 // Partitions returns the partition states that the change writes, or nil.
 func (c Change) Partitions() *Partitions { p, _ := c.value.(*Partitions); return p }
 
-// Link returns the link that the change writes, or nil.
-func (c Change) Link() *Link { l, _ := c.value.(*Link); return l }
-
 // PutTopic and the other Put functions write a complete record.
 func PutTopic(t *Topic) Change {
 	return Change{key: idKey(kindTopic, t.ID), name: recordKey{kindTopicName, t.Name}, owner: t.ID, value: t}

@@ -96,7 +96,7 @@ func TestABrokerThatHasRegisteredAgainIsNotEnded(t *testing.T) {
 	t.Parallel()
 	cfg, do := sharedEtcd(t)
 	m := metatest.Open(t, cfg)
-	revision, _ := m.Gone(2)
+	_, revision := m.MembersAt()
 	do(clientv3.OpPut("/hawser/reg/2", `{"node_id":2,"life":1}`))
 	if _, err := m.Ledger().Seal(t.Context(), "2", layout.Life(revision)); err == nil {
 		t.Error("its life was ended")

@@ -119,13 +119,6 @@ func (m *Meta) requiredLease(w *write) clientv3.LeaseID {
 	return clientv3.LeaseID(m.registration.currentLease.Load())
 }
 
-// Gone reports whether a broker is not registered, and a revision at which it was not. Lives that started before this revision can
-// be ended.
-func (m *Meta) Gone(node int32) (revision int64, gone bool) {
-	list, revision := m.MembersAt()
-	return revision, !slices.ContainsFunc(list, func(other Member) bool { return other.NodeID == node })
-}
-
 // Notify sends a value to wake after each change of the image or the members, until stop is called. wake needs room for one value.
 func (m *Meta) Notify(wake chan struct{}) (stop func()) {
 	m.mu.Lock()

@@ -45,9 +45,9 @@ const (
 
 // run is a checked sequence of mirrored batches.
 type run struct {
-	bytes       batch.Batches
-	first, last batch.Batch
-	count       int
+	bytes batch.Batches
+	first batch.Batch
+	count int
 }
 
 // AppendMirrored stores batches of the source unchanged, with their offsets, epochs, producer ids, timestamps and compression. It
@@ -109,7 +109,6 @@ func checkMirrored(bs batch.Batches, end kafka.Offset) (run, error) {
 		if r.count == 0 {
 			r.first = b
 		}
-		r.last = b
 		r.count++
 	}
 	r.bytes = bs[skipped:at]

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"slices"
 
 	"github.com/hawserio/hawser/cluster/peers"
 	"github.com/hawserio/hawser/kafka"
@@ -15,7 +14,6 @@ type Router interface {
 	LeaderOf(kafka.TopicPartition) (node int32, err error)
 	OffsetsPartitionOf(group string) kafka.TopicPartition
 	WhileMoving(ctx context.Context, do func() error) error
-	Nodes() []int32
 }
 
 // StatesEnv is what States uses of its broker.
@@ -43,33 +41,29 @@ func NewStates(store *Store, env StatesEnv) *States { return &States{env: env, s
 
 // The methods that brokers call. A name always keeps its meaning.
 const (
-	callOpen     = "shares.open"
-	callSave     = "shares.save"
-	callOf       = "shares.of"
-	callOnTopics = "shares.on-topics"
-	callClamp    = "shares.cut"
-	callPut      = "shares.store"
-	callDelete   = "shares.delete"
-	callMembers  = "shares.members"
-	callAlter    = "shares.alter"
+	callOpen    = "shares.open"
+	callSave    = "shares.save"
+	callOf      = "shares.of"
+	callPut     = "shares.store"
+	callDelete  = "shares.delete"
+	callMembers = "shares.members"
+	callAlter   = "shares.alter"
 )
 
 // AddTo lets other brokers call this one.
 func (s *States) AddTo(methods peers.Methods) {
 	maps.Copy(methods, peers.Methods{
-		callOpen: peers.On(s.store.open), callSave: peers.On(s.store.save), callOf: peers.On(s.ofHere), callOnTopics: peers.On(s.onTopicsHere),
-		callClamp: peers.On(s.clampHere), callPut: peers.On(s.putHere), callDelete: peers.On(s.deleteHere), callMembers: peers.On(s.membersHere),
-		callAlter: peers.On(s.alterHere),
+		callOpen: peers.On(s.store.open), callSave: peers.On(s.store.save), callOf: peers.On(s.ofHere), callPut: peers.On(s.putHere),
+		callDelete: peers.On(s.deleteHere), callMembers: peers.On(s.membersHere), callAlter: peers.On(s.alterHere),
 	})
 }
 
 // asked has the arguments of a call of a user or a link.
 type asked struct {
-	Group     string         `json:",omitempty"`
-	Topics    []string       // nil: all
-	Positions []Position     `json:",omitempty"`
-	Ends      []kafka.Offset `json:",omitempty"`
-	Delete    bool           `json:",omitempty"`
+	Group     string     `json:",omitempty"`
+	Topics    []string   // nil: all
+	Positions []Position `json:",omitempty"`
+	Delete    bool       `json:",omitempty"`
 }
 
 // Home returns the partition of the state topic whose leader has the states of a group.
@@ -98,51 +92,6 @@ func onLeader[In, Out any](ctx context.Context, s *States, tp kafka.TopicPartiti
 	return out, err
 }
 
-// portion is the result of one store, with the partitions of the state topic that it had during the whole call.
-type portion[Out any] struct {
-	Served []int32
-	Value  Out
-}
-
-func portionOf[Out any](s *Store, do func() (Out, error)) (portion[Out], error) {
-	before := s.Served()
-	value, err := do()
-	return portion[Out]{slices.DeleteFunc(s.Served(), func(p int32) bool { return !slices.Contains(before, p) }), value}, err
-}
-
-// onAll returns the results of all stores, and an error if they have not covered the whole state topic.
-func onAll[Out any](ctx context.Context, s *States, method string, in asked, here func(context.Context, asked) (portion[Out], error)) (
-	values []Out, err error) {
-	if !s.store.exists() {
-		return nil, nil
-	}
-	err = s.env.Router.WhileMoving(ctx, func() (failure error) {
-		values = nil
-		served := map[int32]bool{}
-		for _, node := range s.env.Router.Nodes() {
-			one, err := onBroker(ctx, s, node, method, in, here)
-			if err != nil {
-				failure = err
-				continue
-			}
-			values = append(values, one.Value)
-			for _, p := range one.Served {
-				served[p] = true
-			}
-		}
-		missing := int(s.store.env.Partitions()) - len(served)
-		switch {
-		case missing <= 0:
-			return nil
-		case failure != nil:
-			return failure
-		}
-		return kafka.Errorf(kafka.CoordinatorLoadInProgress, "The share groups in %d partitions of topic %s are unknown, because these are moving "+
-			"to another broker or are offline. Try again.", missing, kafka.ShareStateTopic)
-	})
-	return values, err
-}
-
 // Of returns the states of a group, in the order of topics and partitions.
 func (s *States) Of(ctx context.Context, group string) ([]Position, error) {
 	if !s.store.exists() {
@@ -152,36 +101,6 @@ func (s *States) Of(ctx context.Context, group string) ([]Position, error) {
 }
 
 func (s *States) ofHere(_ context.Context, in asked) ([]Position, error) { return s.store.Of(in.Group) }
-
-// OnTopics returns the states on some topics, by group. nil means all topics. The error says why some are missing.
-func (s *States) OnTopics(ctx context.Context, topics []string) (map[string][]Position, error) {
-	parts, err := onAll(ctx, s, callOnTopics, asked{Topics: topics}, s.onTopicsHere)
-	all := map[string][]Position{}
-	for _, some := range parts {
-		maps.Copy(all, some)
-	}
-	return all, err
-}
-
-func (s *States) onTopicsHere(_ context.Context, in asked) (portion[map[string][]Position], error) {
-	return portionOf(s.store, func() (map[string][]Position, error) { return s.store.OnTopics(in.Topics), nil })
-}
-
-// Clamp is Store.Clamp for all groups of the cluster.
-func (s *States) Clamp(ctx context.Context, topic string, ends []kafka.Offset) (lowered int, err error) {
-	counts, err := onAll(ctx, s, callClamp, asked{Topics: []string{topic}, Ends: ends}, s.clampHere)
-	for _, n := range counts {
-		lowered += n
-	}
-	return lowered, err
-}
-
-func (s *States) clampHere(ctx context.Context, in asked) (portion[int], error) {
-	if len(in.Topics) != 1 {
-		return portion[int]{}, kafka.InvalidRequest
-	}
-	return portionOf(s.store, func() (int, error) { return s.store.Clamp(ctx, in.Topics[0], in.Ends) })
-}
 
 // Claim creates a share group if it is missing. It returns NON_EMPTY_GROUP if the group has members, and GROUP_ID_NOT_FOUND if it is of
 // another kind.

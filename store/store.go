@@ -191,11 +191,8 @@ type Dir interface {
 	// WriteAtomic replaces the content of a small file. After a crash, the file has the old or the new content. If WriteAtomic
 	// returned nil, it has the new content.
 	WriteAtomic(name string, content []byte) error
-	// CopyPrefix durably creates a new file with the first size bytes of another one. A log is truncated in this way, so that the
-	// open files of readers do not change (rule T9).
-	CopyPrefix(from, to string, size int64) error
-	// Cut durably shortens a file. If the file is open somewhere, Cut works like CopyPrefix and Rename, so those readers keep the
-	// old bytes.
+	// Cut durably shortens a file. If the file is open somewhere, Cut replaces it with a shorter copy, so those readers keep the
+	// old bytes (rule T9).
 	Cut(name string, size int64) error
 	// WriteHint replaces the content of a small file (at most HintMax bytes) without waiting for the disk. After a crash, the file
 	// has any of its earlier contents, usually the last one, or is missing. Use it for data that may be outdated.

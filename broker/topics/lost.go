@@ -37,11 +37,11 @@ func (t *Topics) make(id kafka.TopicID, from, to int32) error {
 
 // unmake removes the directories that make created if the topic was then rejected. After other errors, the topic may exist, so
 // unused directories are removed at the next start.
-func (t *Topics) unmake(id kafka.TopicID, from, to int32, why error) {
+func (t *Topics) unmake(id kafka.TopicID, partitions int32, why error) {
 	if !errors.Is(why, kafka.TopicAlreadyExists) && !errors.Is(why, kafka.InvalidTopicException) {
 		return
 	}
-	for n := from; n < to; n++ {
+	for n := range partitions {
 		if err := t.env.Store.Remove(kafka.PartitionID{Topic: id, Partition: n}); err != nil {
 			t.env.Logger.Warn("cannot remove the empty directory of a rejected topic. It is removed at the next start", "error", err)
 		}

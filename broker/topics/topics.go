@@ -335,7 +335,7 @@ func (t *Topics) Create(ctx context.Context, spec handler.NewTopic) (*meta.Topic
 		return []meta.Change{meta.PutTopic(topic), meta.PutPartitions(states)}, nil
 	})
 	if err != nil {
-		t.unmake(topic.ID, 0, spec.Partitions, err)
+		t.unmake(topic.ID, spec.Partitions, err)
 		return nil, err
 	}
 	t.env.Events.Emit(event.TopicCreated{Topic: topic.Name, ID: topic.ID.String(), Partitions: topic.Partitions})

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/internal/backoff"
-	"github.com/hawserio/hawser/internal/phrase"
 	"github.com/hawserio/hawser/kafka"
 )
 
@@ -39,8 +38,8 @@ func On[In, Out any](answer func(context.Context, In) (Out, error)) Method {
 // Call has another broker answer a method. in and out are its JSON; out may be nil.
 //
 // It ends at the deadline of ctx, after Config.Timeout if there is none, and shortly after the broker is no longer alive. An error of the method is
-// a kafka.Error with the code and the text that the other broker gave it. For errors without a response, see Unanswered. The method may have
-// had its effect then.
+// a kafka.Error with the code and the text that the other broker gave it. If the broker does not respond, the error is BROKER_NOT_AVAILABLE or
+// that of the deadline. The method may have had its effect then, and the same call can succeed later.
 func (p *Peers) Call(ctx context.Context, node int32, method string, in, out any) error {
 	body, err := json.Marshal(in)
 	if err != nil {
@@ -73,13 +72,6 @@ func (p *Peers) Call(ctx context.Context, node int32, method string, in, out any
 		return fmt.Errorf("read the response of broker %d to %s: %w", node, method, err)
 	}
 	return nil
-}
-
-// Unanswered reports whether an error of Call means that the broker did not respond: it is not alive, cannot be reached, is too slow, or does
-// not know the method, because it has an older version. The same call can succeed later.
-func Unanswered(err error) bool {
-	code := kafka.CodeOf(err)
-	return code == kafka.BrokerNotAvailable || errors.Is(err, context.DeadlineExceeded)
 }
 
 var errGone = errors.New("it is no longer alive")
@@ -145,8 +137,7 @@ func (m Methods) answer(ctx context.Context, node int32, rq *Request) (any, erro
 	case rq.Node != node:
 		return nil, kafka.Errorf(kafka.BrokerNotAvailable, "Broker %d does not answer: broker %d has its address now. Try again.", rq.Node, node)
 	case method == nil:
-		return nil, kafka.Errorf(kafka.BrokerNotAvailable, "Broker %d does not answer: its version %s. Try again.", node,
-			phrase.UnknownCall(rq.Method))
+		return nil, kafka.Errorf(kafka.BrokerNotAvailable, "Broker %d does not answer: its version does not know %s. Upgrade it. Try again.", node, rq.Method)
 	}
 	ctx, cancel := context.WithTimeout(ctx, min(time.Duration(rq.TimeoutMillis)*time.Millisecond, callMost))
 	defer cancel()

@@ -75,7 +75,7 @@ func TestABrokerCallsAnother(t *testing.T) {
 	}
 	var refused *kafka.Error
 	err := p.Call(t.Context(), 2, "refuse", pair{}, nil)
-	if !errors.As(err, &refused) || refused.Code != kafka.GroupIDNotFound || refused.Message != "No such group." || peers.Unanswered(err) {
+	if !errors.As(err, &refused) || refused.Code != kafka.GroupIDNotFound || refused.Message != "No such group." || unanswered(err) {
 		t.Errorf("a method's error: %v", err)
 	}
 	big := make([]byte, 8<<20)
@@ -106,7 +106,7 @@ func TestCallsThatAreNotAnswered(t *testing.T) {
 		{"another cluster", "belongs to cluster other", false, 2, callable(t, methods, func(d *handler.Deps) { d.ClusterID = "other" })},
 	} {
 		err := caller(t, always(c.address)).Call(t.Context(), c.node, "newer", pair{}, nil)
-		if err == nil || !strings.Contains(err.Error(), c.text) || peers.Unanswered(err) != c.unanswered {
+		if err == nil || !strings.Contains(err.Error(), c.text) || unanswered(err) != c.unanswered {
 			t.Errorf("%s: %v", c.name, err)
 		}
 	}
@@ -134,13 +134,13 @@ func TestACallEndsWithItsBroker(t *testing.T) {
 	})
 	long, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	if err := p.Call(long, 2, "wait", nil, nil); !peers.Unanswered(err) || !strings.Contains(err.Error(), "Broker 2") || long.Err() != nil {
+	if err := p.Call(long, 2, "wait", nil, nil); !unanswered(err) || !strings.Contains(err.Error(), "Broker 2") || long.Err() != nil {
 		t.Errorf("a broker that is gone: %v", err)
 	}
 	<-ended
 	short, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
-	if err := caller(t, always(address)).Call(short, 2, "wait", nil, nil); !peers.Unanswered(err) || !strings.Contains(err.Error(), "Broker 2") {
+	if err := caller(t, always(address)).Call(short, 2, "wait", nil, nil); !unanswered(err) || !strings.Contains(err.Error(), "Broker 2") {
 		t.Errorf("a slow broker: %v", err)
 	}
 	<-ended
@@ -166,4 +166,9 @@ func TestCallsRunSideBySide(t *testing.T) {
 		})
 	}
 	callers.Wait()
+}
+
+// unanswered reports whether an error of Call means that the broker did not respond.
+func unanswered(err error) bool {
+	return kafka.CodeOf(err) == kafka.BrokerNotAvailable || errors.Is(err, context.DeadlineExceeded)
 }

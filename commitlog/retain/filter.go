@@ -51,8 +51,8 @@ type Filter struct {
 
 	// Unreadable is the number of batches that stay unchanged because their records cannot be read.
 	Unreadable int
-	// Removed and Kept count records.
-	Removed, Kept int64
+	// Removed counts records.
+	Removed int64
 }
 
 // NewFilter returns a filter that learns keys from offset from on (inclusive).
@@ -204,7 +204,6 @@ func (f *Filter) expired(b batch.Batch) bool {
 }
 
 func (f *Filter) count(b batch.Batch, kept int) {
-	f.Kept += int64(kept)
 	f.Removed += int64(b.Count()) - int64(kept)
 }
 

@@ -120,7 +120,6 @@ func (g *Classic) State() State         { return g.state }
 func (g *Classic) Generation() int32    { return g.generation }
 func (g *Classic) ProtocolType() string { return g.protocolType }
 func (g *Classic) Protocol() string     { return g.protocol }
-func (g *Classic) Leader() string       { return g.leader }
 func (g *Classic) Since() time.Time     { return g.since }
 
 // Idle reports whether the group has no members and nobody is joining.

@@ -1,7 +1,7 @@
 // Package phrase has the few words of hawser's messages that another program must recognize. All other wording can change freely.
 //
 // Code decides by a named error, a field or a remedy. But a released broker sends some facts only as text, so its peers and clients have nothing
-// else to go by. For example, a broker that lacks a call answers with the same error code as one that is down.
+// else to go by.
 //
 // Invariants:
 //   - The code that writes such a message takes the words from here, and one function here reads them.
@@ -9,18 +9,6 @@
 package phrase
 
 import "strings"
-
-// UnknownCall ends the answer of a broker whose version lacks a call.
-func UnknownCall(name string) string { return "does not know " + name + ". Upgrade it" }
-
-// IsUnknownCall reports whether an error has UnknownCall in it.
-func IsUnknownCall(err error) bool {
-	if err == nil {
-		return false
-	}
-	_, rest, _ := strings.Cut(err.Error(), "does not know ")
-	return strings.Contains(rest, ". Upgrade it")
-}
 
 // The warnings of 'push create' on which the operator must act topic by topic.
 const (

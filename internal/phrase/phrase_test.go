@@ -1,21 +1,15 @@
 package phrase
 
 import (
-	"errors"
 	"testing"
 )
 
 func TestMessagesOfReleasedVersions(t *testing.T) {
-	isUnknownCall := func(text string) bool { return IsUnknownCall(errors.New(text)) }
 	for _, c := range []struct {
 		read func(string) bool
 		text string
 		want bool
 	}{
-		{isUnknownCall, "The version of broker 2 does not know groups.heard. Upgrade it.", true},
-		{isUnknownCall, "Broker 2 does not answer: its version does not know link.status. Upgrade it. Try again.", true},
-		{isUnknownCall, UnknownCall("groups.uses"), true},
-		{isUnknownCall, "Broker 2 does not answer: it did not respond in time. Try again.", false},
 		{IsTask, "It may be live on the target. If it is not, give its name in place of the pattern.", true},
 		{IsTask, "An earlier move may have left the configs retention.ms=-1. They stay.", true},
 		{IsTask, "The topic is not locked against other writers.", false},

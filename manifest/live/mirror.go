@@ -138,8 +138,7 @@ func DeleteLink(ctx context.Context, c *client.Client, name string) error {
 	for {
 		states, err := MirrorsOf(ctx, c, name)
 		if err != nil {
-			_, err = absent(ctx, c, err)
-			return err
+			return unlessAbsent(ctx, c, err)
 		}
 		steps := manifest.PlanLinkDeletion(name, states)
 		for _, step := range steps {

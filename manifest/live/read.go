@@ -234,22 +234,21 @@ func quotas(ctx context.Context, c *client.Client) ([]manifest.Quota, error) {
 	return list, nil
 }
 
-// absent reports whether a request failed because the cluster lacks what it was about. A server of another cluster answers 404 to
-// everything: then nothing is known, and err is what it says.
-func absent(ctx context.Context, c *client.Client, failed error) (is bool, err error) {
+// unlessAbsent returns nil if a request failed because the cluster lacks what it was about, and otherwise its error. A server of another
+// cluster answers 404 to everything: then nothing is known, and the error is what it says.
+func unlessAbsent(ctx context.Context, c *client.Client, failed error) error {
 	if !client.NotFound(failed) {
-		return false, failed
+		return failed
 	}
-	_, err = c.Cluster(ctx)
-	return err == nil, err
+	_, err := c.Cluster(ctx)
+	return err
 }
 
 // Topic reads one topic; nil where there is none. A mirror topic is none until it is stopped.
 func Topic(ctx context.Context, c *client.Client, name string) (*manifest.TopicState, error) {
 	t, err := c.Topic(ctx, name)
 	if err != nil {
-		_, err = absent(ctx, c, err)
-		return nil, err
+		return nil, unlessAbsent(ctx, c, err)
 	}
 	state := topicState(t)
 	state.Configs, err = topicConfigs(ctx, c, name)
@@ -260,8 +259,7 @@ func Topic(ctx context.Context, c *client.Client, name string) (*manifest.TopicS
 func Link(ctx context.Context, c *client.Client, want manifest.Link) (*manifest.LinkState, error) {
 	l, err := c.Link(ctx, want.Name)
 	if err != nil {
-		_, err = absent(ctx, c, err)
-		return nil, err
+		return nil, unlessAbsent(ctx, c, err)
 	}
 	state, err := linkState(ctx, c, l)
 	if err != nil {
@@ -274,8 +272,7 @@ func Link(ctx context.Context, c *client.Client, want manifest.Link) (*manifest.
 func Mirror(ctx context.Context, c *client.Client, link, topic string) (*manifest.MirrorState, error) {
 	m, err := c.Mirror(ctx, link, topic)
 	if err != nil {
-		_, err = absent(ctx, c, err)
-		return nil, err
+		return nil, unlessAbsent(ctx, c, err)
 	}
 	state := mirrorState(m)
 	if state.Configs, err = topicConfigs(ctx, c, topic); client.NotFound(err) {

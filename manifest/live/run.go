@@ -74,8 +74,7 @@ func deleteWith(ctx context.Context, c *client.Client, name string, mode client.
 
 // DeleteTopic deletes a topic with its records. One that is not there is no error.
 func DeleteTopic(ctx context.Context, c *client.Client, name string) error {
-	_, err := absent(ctx, c, c.DeleteTopic(ctx, name))
-	return err
+	return unlessAbsent(ctx, c, c.DeleteTopic(ctx, name))
 }
 
 func linkRequest(l manifest.Link) api.CreateLinkRequest {
@@ -101,8 +100,7 @@ func runLink(ctx context.Context, c *client.Client, step manifest.Step, mode cli
 			return nil // its mirror topics go first
 		}
 		awaitStops(ctx, c, step.Name)
-		_, err := absent(ctx, c, c.DeleteLink(ctx, step.Name, client.DeleteOptions{}))
-		return err
+		return unlessAbsent(ctx, c, c.DeleteLink(ctx, step.Name, client.DeleteOptions{}))
 	case manifest.FailoverIt, manifest.FailbackIt, manifest.RecordIt:
 		return runLive(ctx, c, step, mode)
 	}

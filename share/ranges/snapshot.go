@@ -66,15 +66,6 @@ func (s Snapshot) Finished() (n int64) {
 	return n
 }
 
-// Lag counts the unfinished offsets below an exclusive end. It is -1 if the start or the end is unknown.
-func (s Snapshot) Lag(end kafka.Offset) int64 {
-	if s.Start < 0 || end < 0 {
-		return -1
-	}
-	s = s.Cut(end)
-	return int64(end-s.Start) - s.Finished()
-}
-
 // Cut forgets everything from an offset on, so that other records can get these offsets.
 func (s Snapshot) Cut(end kafka.Offset) Snapshot {
 	if s.End() <= end {

@@ -276,7 +276,8 @@ func TestGapDoesNotFillTheWindow(t *testing.T) {
 	if want := []Range{{0, 39, Acquired, 1}, {1_000_000, 1_000_079, Acquired, 1}}; !slices.Equal(take.Acquired, want) {
 		t.Errorf("acquired %+v", take.Acquired)
 	}
-	if lag := w.Snapshot().Lag(1_000_120); lag != 160 {
+	s := w.Snapshot().Cut(1_000_120)
+	if lag := int64(1_000_120-s.Start) - s.Finished(); lag != 160 {
 		t.Errorf("lag %d", lag)
 	}
 }

@@ -259,32 +259,6 @@ func (d *Dir) WriteHint(name string, content []byte) error {
 	return nil
 }
 
-// CopyPrefix copies the first bytes of a file to a new one.
-func (d *Dir) CopyPrefix(from, to string, size int64) error {
-	d.store.changing.RLock()
-	defer d.store.changing.RUnlock()
-	source, err := os.Open(d.join(from))
-	if err != nil {
-		return fmt.Errorf("copy start of file: %w", notExist(err))
-	}
-	defer source.Close()
-	if _, err := os.Lstat(d.join(to)); err == nil {
-		return fmt.Errorf("copy start of file: %s: %w", to, store.ErrExist)
-	}
-	err = writeTemp(d.join(to), func(f *os.File) error {
-		// With ReadFrom, the kernel copies the bytes, or shares the blocks if the file system can.
-		n, err := f.ReadFrom(io.LimitReader(source, size))
-		if err == nil && n < size {
-			return fmt.Errorf("%s has %d bytes, not %d", from, n, size)
-		}
-		return err
-	})
-	if err != nil {
-		return fmt.Errorf("copy start of file: %w", err)
-	}
-	return nil
-}
-
 // Cut truncates a file: in place if nobody uses it, otherwise by replacing it with a shorter copy.
 func (d *Dir) Cut(name string, size int64) error {
 	d.store.changing.RLock()

@@ -252,23 +252,15 @@ func (d *fileDir) WriteAtomic(name string, content []byte) error {
 
 func (d *fileDir) WriteHint(name string, content []byte) error { return d.WriteAtomic(name, content) }
 
-func (d *fileDir) CopyPrefix(from, to string, size int64) error {
-	return d.prefix(from, to, size, func(t *layout.Tree) error { return d.free(t, to) })
-}
-
 func (d *fileDir) Cut(name string, size int64) error {
-	return d.prefix(name, name, size, func(*layout.Tree) error { return nil })
-}
-
-func (d *fileDir) prefix(from, to string, size int64, check func(*layout.Tree) error) error {
-	return d.log.Do(&layout.Entry{Op: layout.OpPrefix, Dir: d.id, Name: from, To: to, Len: size}, nil, func(t *layout.Tree) error {
-		if err := d.exists(t, from); err != nil {
+	return d.log.Do(&layout.Entry{Op: layout.OpPrefix, Dir: d.id, Name: name, To: name, Len: size}, nil, func(t *layout.Tree) error {
+		if err := d.exists(t, name); err != nil {
 			return err
 		}
-		if have := t.Lookup(d.id, from).Size(); have < size {
-			return fmt.Errorf("%s has %d bytes, not %d", from, have, size)
+		if have := t.Lookup(d.id, name).Size(); have < size {
+			return fmt.Errorf("%s has %d bytes, not %d", name, have, size)
 		}
-		return check(t)
+		return nil
 	})
 }
 

@@ -26,7 +26,7 @@ const (
 // Scrub describes a pass that reads all objects of this broker from the bucket.
 type Scrub struct {
 	Running, Requested bool
-	Begun, Ended       time.Time // zero if that has not happened in this life
+	Begun              time.Time // zero if that has not happened in this life
 	Bytes, Checked     int64     // of all objects, and of those that were read
 	Unguarded          int       // objects of earlier versions, which have no checksums
 	Err                error     // why it has ended early
@@ -111,7 +111,7 @@ func (s *Store) scrubOnce(ctx context.Context, requested bool) error {
 	if err != nil && ctx.Err() == nil {
 		s.cfg.Logger.Warn("a scrub of the bucket has not finished", "error", err)
 	}
-	update(func(now *Scrub) { now.Running, now.Ended, now.Err = false, time.Now(), err })
+	update(func(now *Scrub) { now.Running, now.Err = false, err })
 	return err
 }
 

@@ -29,7 +29,6 @@ func Run(t *testing.T, open func(testing.TB) store.Store) {
 		{"an open file survives Remove", removed},
 		{"an open file survives when another one gets its name", renamedOver},
 		{"a renamed file keeps its bytes and its writer", renamed},
-		{"CopyPrefix copies, and rejects a name in use", copied},
 		{"Cut truncates, and open readers keep their bytes", cut},
 		{"a file can grow after Cut", appendAfterCut},
 		{"partitions are listed, removed and set aside", partitions},
@@ -113,7 +112,6 @@ func absent(h *harness) {
 	_, err = h.dir.ReadFile("a.log")
 	h.is(err, store.ErrNotExist)
 	h.is(h.dir.Rename("a.log", "b.log"), store.ErrNotExist)
-	h.is(h.dir.CopyPrefix("a.log", "b.log", 0), store.ErrNotExist)
 	h.is(h.dir.Cut("a.log", 0), store.ErrNotExist)
 	h.ok(h.dir.Remove("a.log"))
 }
@@ -259,19 +257,6 @@ func renamed(h *harness) {
 	h.holds(f, "onetwo")
 	h.named("b.log", "one")
 	h.ok(f.Close())
-}
-
-func copied(h *harness) {
-	h.ok(h.file("a.log", "onetwo").Close())
-	h.ok(h.dir.CopyPrefix("a.log", "b.log", 3))
-	h.named("b.log", "one")
-	h.named("a.log", "onetwo")
-	h.is(h.dir.CopyPrefix("a.log", "b.log", 3), store.ErrExist)
-	if err := h.dir.CopyPrefix("a.log", "c.log", 7); err == nil {
-		h.Fatal("copied more than there is")
-	}
-	_, err := h.dir.Open("c.log")
-	h.is(err, store.ErrNotExist)
 }
 
 func cut(h *harness) {

@@ -19,7 +19,7 @@ import (
 
 // Op is an operation on a store, for the hook of Memory.
 type Op struct {
-	Kind string // "append", "sync", "create", "rename", "remove", "syncdir", "atomic", "copy", "cut", "hint", "mkdir", "rmdir", "aside"
+	Kind string // "append", "sync", "create", "rename", "remove", "syncdir", "atomic", "cut", "hint", "mkdir", "rmdir", "aside"
 	Dir  kafka.PartitionID
 	Name string // empty for operations on the directory
 }
@@ -345,23 +345,6 @@ func (d *memoryDir) WriteAtomic(name string, content []byte) error {
 func (d *memoryDir) replace(name string, content []byte) {
 	d.bind(name, &inode{data: slices.Clone(content), synced: len(content)})
 	d.settle(name)
-}
-
-func (d *memoryDir) CopyPrefix(from, to string, size int64) error {
-	return d.op("copy", to, func() error {
-		n, err := d.find(from)
-		if err != nil {
-			return err
-		}
-		if d.names[to] != nil {
-			return fmt.Errorf("%s: %w", to, store.ErrExist)
-		}
-		if int64(len(n.data)) < size {
-			return fmt.Errorf("%s has %d bytes, not %d", from, len(n.data), size)
-		}
-		d.replace(to, n.data[:size])
-		return nil
-	})
 }
 
 func (d *memoryDir) Cut(name string, size int64) error {

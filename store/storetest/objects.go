@@ -333,30 +333,17 @@ func (d *objectsDir) WriteAtomic(name string, content []byte) error {
 	return d.whole(name, content)
 }
 
-func (d *objectsDir) CopyPrefix(from, to string, size int64) error {
-	d.store.mu.Lock()
-	defer d.store.mu.Unlock()
-	if d.names[to] != nil {
-		return fmt.Errorf("%s: %w", to, store.ErrExist)
-	}
-	return d.prefix(from, to, size)
-}
-
 func (d *objectsDir) Cut(name string, size int64) error {
 	d.store.mu.Lock()
 	defer d.store.mu.Unlock()
-	return d.prefix(name, name, size)
-}
-
-func (d *objectsDir) prefix(from, to string, size int64) error {
-	n, err := d.find(from)
+	n, err := d.find(name)
 	if err != nil {
 		return err
 	}
 	if int64(len(n.data)) < size {
-		return fmt.Errorf("%s has %d bytes, not %d", from, len(n.data), size)
+		return fmt.Errorf("%s has %d bytes, not %d", name, len(n.data), size)
 	}
-	return d.whole(to, n.data[:size])
+	return d.whole(name, n.data[:size])
 }
 
 // WriteHint keeps the content in memory until the next manifest is written.

@@ -124,17 +124,6 @@ func (rd reading) addTo(info *Info) {
 	}
 }
 
-// SilentBrokers lists the brokers of the target whose responses are overdue, or that cannot be reached.
-func (i Info) SilentBrokers() (ids []int32) {
-	for _, p := range i.Partitions {
-		if p.Silent && p.Broker != nil {
-			ids = append(ids, *p.Broker)
-		}
-	}
-	slices.Sort(ids)
-	return slices.Compact(ids)
-}
-
 // progressError is partitionError, but also names a broker that is silent.
 func progressError(partition int32, p writer.Progress) error {
 	if !p.Contact.Silent || !p.Contact.Located {

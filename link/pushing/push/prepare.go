@@ -74,8 +74,8 @@ func (r *preparer) check(ctx context.Context, target source.Target, jobs []*job)
 		transitions = append(transitions, planned...)
 		return true, err
 	})
-	kept, err := r.endCheck(ctx, target, others, found)
-	return append(transitions, kept...), err
+	kept := r.endCheck(ctx, target, others, found)
+	return append(transitions, kept...), nil
 }
 
 // planRecreate says what must be saved of the source's topic before it is deleted.

@@ -75,7 +75,7 @@ func (a *assessment) tailEnds() (ends []kafka.Offset) {
 }
 
 // endCheck returns the plans of pushes that keep the target's topic, with what a replay needs later.
-func (r *preparer) endCheck(ctx context.Context, target source.Target, jobs []*job, found map[*job]*assessment) ([]transition, error) {
+func (r *preparer) endCheck(ctx context.Context, target source.Target, jobs []*job, found map[*job]*assessment) []transition {
 	keeping := where(jobs, func(j *job) bool { return found[j].unmirrored() != nil })
 	groups, _ := carry.ReadSourceGroups(ctx, target, targetNames(keeping)) // they are only for a message
 	return on(pushplan.OnDone, jobs, func(j *job, rec *meta.Push) {
@@ -97,7 +97,7 @@ func (r *preparer) endCheck(ctx context.Context, target source.Target, jobs []*j
 				m.Overwritten = cmp.Or(m.Overwritten, quarantine.Name(r.broker.Metadata.Image(), j.topic, rec.SinceMs))
 			}
 		})
-	}), nil
+	})
 }
 
 // readBy returns meta.PushDetails.Read.

@@ -188,12 +188,12 @@ func each[V any](l *Leader, led []leaders.Led, do func(leaders.Led) V) []V {
 }
 
 // remote gives a partition of the target a connection of its own.
-func (l *Leader) remote(ctx context.Context, login logins.Login, target meta.PushTarget, partition int32, refresh bool) (source.Partition, error) {
+func (l *Leader) remote(ctx context.Context, login logins.Login, target meta.PushTarget, partition int32) (source.Partition, error) {
 	cluster, err := l.Connect(login)
 	if err != nil {
 		return nil, err
 	}
-	return cluster.Partition(ctx, kafka.TopicPartition{Topic: target.Name, Partition: partition}, target.ID, refresh)
+	return cluster.Partition(ctx, kafka.TopicPartition{Topic: target.Name, Partition: partition}, target.ID, true)
 }
 
 // roundOf returns a round that has not begun. It has no writer if the push has moved on, or if the partition has a problem here.

@@ -91,7 +91,7 @@ func (l *Leader) withValues(ctx context.Context, led leaders.Led, want Step, unt
 	if r.log, err = logOf(led.MirrorPartition); err != nil {
 		return false, errcode.Local(err)
 	}
-	if r.remote, err = l.remote(ctx, logins.Login{Name: rec.Login}, rec.Target, led.ID.Partition, true); err != nil {
+	if r.remote, err = l.remote(ctx, logins.Login{Name: rec.Login}, rec.Target, led.ID.Partition); err != nil {
 		return false, err
 	}
 	defer r.remote.Close()

@@ -51,7 +51,7 @@ func (r *round) reach(pushedEnd kafka.Offset) (Position, error) {
 	if err != nil || at.Local >= r.log.Offsets().LastStable || !configplan.Compacts(r.retention().Policy) {
 		return at, err
 	}
-	remote, err := r.leader.remote(r.ctx, logins.Login{}, meta.PushTarget{Name: r.rec.Target.Name}, r.partition, true)
+	remote, err := r.leader.remote(r.ctx, logins.Login{}, meta.PushTarget{Name: r.rec.Target.Name}, r.partition)
 	if err != nil {
 		return at, err
 	}

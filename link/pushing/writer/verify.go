@@ -27,7 +27,7 @@ func (l *Leader) Verify(ctx context.Context, id kafka.PartitionID, connected fun
 	if err != nil {
 		return found, err
 	}
-	remote, err := l.remote(ctx, logins.Login{}, rec.Target, id.Partition, true)
+	remote, err := l.remote(ctx, logins.Login{}, rec.Target, id.Partition)
 	if err != nil {
 		return found, err
 	}

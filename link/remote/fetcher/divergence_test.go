@@ -29,7 +29,7 @@ func TestMirrorSkipsRecordsThatTheSourceDeleted(t *testing.T) {
 				}
 				target := b.mirror(topicID, zero)[0]
 				b.reach(target, 1000)
-				b.pool.Drop("t")
+				b.pool.Assign(nil)
 				for range 100 {
 					b.stub.Partition(zero).Produce(10, "v")
 				}
@@ -90,7 +90,7 @@ func TestLogStartInsideABatch(t *testing.T) {
 				b.stub.Partition(zero).Produce(1000, "v")
 				target := b.mirror(topicID, zero)[0]
 				b.reach(target, 1000)
-				b.pool.Drop("t")
+				b.pool.Assign(nil)
 				b.stub.Partition(zero).Produce(1000, "v")
 				b.stub.Partition(zero).Trim(1500)
 				target.Restart()

@@ -100,8 +100,6 @@ type Fetched struct {
 	LogStart       kafka.Offset // of the source, -1 if it is not in the response
 	LastStable     kafka.Offset // of the source, -1 if it is not in the response
 	Diverging      bool
-	DivergingEpoch kafka.LeaderEpoch
-	DivergingEnd   kafka.Offset
 	Batches        batch.Batches // can end with an incomplete batch
 
 	asOf   time.Time // the source made the response at this time or later

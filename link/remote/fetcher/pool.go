@@ -146,20 +146,6 @@ func (p *Pool) Assign(list []Assignment) {
 	p.nudge()
 }
 
-// Drop removes the partitions of one mirror topic, with the same guarantees as Assign.
-func (p *Pool) Drop(mirrorTopic string) {
-	p.mu.Lock()
-	var dropped []*part
-	for mirror, old := range p.parts {
-		if mirror.Topic == mirrorTopic {
-			dropped = append(dropped, old)
-			delete(p.parts, mirror)
-		}
-	}
-	p.mu.Unlock()
-	drop(dropped)
-}
-
 // drop first cancels all of them, so that their appends end at the same time, and then waits for each.
 func drop(parts []*part) {
 	for _, q := range parts {

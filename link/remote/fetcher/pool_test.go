@@ -92,18 +92,18 @@ func TestDropWaitsForRunningAppends(t *testing.T) {
 			<-timer.C
 		}
 		done := make(chan struct{})
-		go func() { b.pool.Drop("t"); close(done) }()
+		go func() { b.pool.Assign(nil); close(done) }()
 		select {
 		case <-done:
 		case <-b.ctx.Done():
-			t.Fatal("Drop waits for an append that waits")
+			t.Fatal("Assign waits for an append that waits")
 		}
 		close(target.Stall)
 		b.stub.Partition(zero).Produce(1, "v")
 		timer := time.NewTimer(300 * time.Millisecond)
 		<-timer.C
 		if o := target.Offsets(); o.LogEnd != 0 {
-			t.Errorf("mirror ends at %d after Drop", o.LogEnd)
+			t.Errorf("mirror ends at %d after it was dropped", o.LogEnd)
 		}
 	})
 }
@@ -119,7 +119,7 @@ func TestNotCaughtUpBeforeTheLastBatchIsCompared(t *testing.T) {
 		source.Produce(5, "lost")
 		target := b.mirror(topicID, zero)[0]
 		b.reach(target, 15)
-		b.pool.Drop("t")
+		b.pool.Assign(nil)
 		source.Cut(10)
 		source.Lead(1, 3)
 		source.Produce(5, "other")

@@ -65,7 +65,7 @@ func TestWithheldResponseDoesNotEndAMirrorInsideABatch(t *testing.T) {
 		b.stub.Partition(zero).Produce(1000, "v")
 		target := b.mirror(topicID, zero)[0]
 		b.reach(target, 1000)
-		b.pool.Drop("t")
+		b.pool.Assign(nil)
 		b.stub.Partition(zero).Produce(1000, "v")
 		b.stub.Partition(zero).Trim(1500)
 		withheld := &once{most: 1}

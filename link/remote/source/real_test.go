@@ -186,7 +186,7 @@ func TestRealKafkaTrimsRecreatesAndIsCaughtUp(t *testing.T) {
 	}
 	trim(7)
 	until("start 7", func(o partition.Offsets) bool { return o.LogStart == 7 })
-	pool.Drop(b.topic)
+	pool.Assign(nil)
 	b.produce(20, "unseen")
 	trim(30)
 	pool.Assign([]fetcher.Assignment{a})

@@ -481,8 +481,6 @@ func (s *incremental) read(answer *kmsg.FetchResponse) []fetcher.Fetched {
 				LogStart:       kafka.Offset(p.LogStartOffset),
 				LastStable:     kafka.Offset(p.LastStableOffset),
 				Diverging:      p.DivergingEpoch.EndOffset >= 0,
-				DivergingEpoch: kafka.LeaderEpoch(p.DivergingEpoch.Epoch),
-				DivergingEnd:   kafka.Offset(p.DivergingEpoch.EndOffset),
 				Batches:        p.RecordBatches,
 			})
 		}

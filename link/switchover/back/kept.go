@@ -1,7 +1,6 @@
 package back
 
 import (
-	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -18,11 +17,11 @@ import (
 // adds that to the returns of a command, and says in the plan what it means for transactions and groups (rules F7 and F13).
 
 // keepOwn follows the drafts of the returns.
-func (s *survey) keepOwn(ctx context.Context) error {
+func (s *survey) keepOwn() {
 	list := s.accepted()
 	hasOwn := slices.ContainsFunc(list, func(c *candidate) bool { return len(c.kept()) > 0 })
 	if !hasOwn {
-		return nil
+		return
 	}
 	s.keepTransactionsWhole(list)
 	hasNewOwn := slices.ContainsFunc(list, func(c *candidate) bool {
@@ -35,7 +34,6 @@ func (s *survey) keepOwn(ctx context.Context) error {
 			c.ret.Kept = c.kept()
 		}
 	}
-	return nil
 }
 
 func (c *candidate) kept() (all []meta.KeptRange) {

@@ -223,7 +223,8 @@ func (s *survey) compare(ctx context.Context) error {
 	for _, c := range s.accepted() {
 		s.draft(c)
 	}
-	return s.keepOwn(ctx)
+	s.keepOwn()
+	return nil
 }
 
 // conflict says why the source's topic cannot be continued, or is empty.

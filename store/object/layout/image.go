@@ -172,15 +172,3 @@ func (t *Tree) Replay(f *Flush, ref Ref) error {
 	}
 	return nil
 }
-
-// Holds lists the directories that exist, for tests and tools, with the sizes of their files.
-func (t *Tree) Holds() map[kafka.PartitionID]map[string]int64 {
-	all := map[kafka.PartitionID]map[string]int64{}
-	for id, dir := range t.dirs {
-		all[id] = map[string]int64{}
-		for name, n := range dir {
-			all[id][name] = n.Size()
-		}
-	}
-	return all
-}
