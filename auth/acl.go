@@ -202,15 +202,7 @@ func isOwnGrant(acl *meta.ACL) bool {
 }
 
 func grants(granted, op kmsg.ACLOperation) bool {
-	if granted == op || granted == kmsg.ACLOperationAll {
-		return true
-	}
-	for _, wider := range implied[op] {
-		if granted == wider {
-			return true
-		}
-	}
-	return false
+	return granted == op || granted == kmsg.ACLOperationAll || slices.Contains(implied[op], granted)
 }
 
 // about iterates over the ACLs whose pattern covers the name.

@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"maps"
 	"net/netip"
 	"sync"
 	"time"
@@ -63,11 +64,7 @@ func (g *Guesses) keyOf(client netip.Addr, now time.Time) netip.Addr {
 	}
 	if now.Sub(g.swept) >= time.Second {
 		g.swept = now
-		for old, free := range g.free {
-			if free.Before(now) {
-				delete(g.free, old)
-			}
-		}
+		maps.DeleteFunc(g.free, func(_ netip.Addr, free time.Time) bool { return free.Before(now) })
 	}
 	if len(g.free) < guessersMax {
 		return key

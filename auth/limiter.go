@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"maps"
 	"strings"
 	"sync"
 	"time"
@@ -105,11 +106,7 @@ func (l *Limiter) of(name string, owner quota.Owner, now time.Time) *meter {
 // forget removes meters without recent measurements.
 func (l *Limiter) forget(now time.Time) {
 	span := max(l.cfg.Windows.Span(), l.cfg.Mutations.Span())
-	for key, m := range l.meters {
-		if now.Sub(m.used) >= span {
-			delete(l.meters, key)
-		}
-	}
+	maps.DeleteFunc(l.meters, func(_ meterKey, m *meter) bool { return now.Sub(m.used) >= span })
 	l.swept = now
 	l.sweep = min(max(metersSwept, 2*len(l.meters)), metersMax)
 }

@@ -9,6 +9,7 @@ import (
 	"crypto/sha512"
 	"fmt"
 	"hash"
+	"maps"
 	"slices"
 	"strings"
 
@@ -207,10 +208,7 @@ func (k *Keeper) DescribeUserSCRAMCredentials(_ context.Context,
 		users = append(users, u.Name)
 	}
 	if len(users) == 0 {
-		for user := range known {
-			users = append(users, user)
-		}
-		slices.Sort(users)
+		users = slices.Sorted(maps.Keys(known))
 	}
 	asked := map[string]int{}
 	for _, user := range users {

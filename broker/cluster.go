@@ -2,6 +2,7 @@ package broker
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strconv"
 	"time"
@@ -246,19 +247,7 @@ func (b *Broker) followCreated(old, now *meta.Image) {
 
 func sameConfigs(old, now *meta.Image, node string) bool {
 	for _, entity := range []string{"", node, takenEntity} {
-		if !sameTexts(old.Configs[entity], now.Configs[entity]) {
-			return false
-		}
-	}
-	return true
-}
-
-func sameTexts(a, b map[string]string) bool {
-	if len(a) != len(b) {
-		return false
-	}
-	for k, v := range a {
-		if w, is := b[k]; !is || v != w {
+		if !maps.Equal(old.Configs[entity], now.Configs[entity]) {
 			return false
 		}
 	}

@@ -48,10 +48,7 @@ func Run(ctx context.Context, cfg Config, stderr io.Writer) error {
 	if err != nil {
 		return err
 	}
-	http := b.HTTPAddress()
-	if http == "" {
-		http = "none"
-	}
+	http := cmp.Or(b.HTTPAddress(), "none")
 	fmt.Fprintf(stderr, "hawser ready kafka=%s http=%s cluster=%s node=%d version=%s advertised=%s\n", b.KafkaAddress(), http,
 		b.ClusterID(), cfg.NodeID, cfg.Version, b.kafka.Advertised(b.first))
 	for {

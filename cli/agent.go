@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -66,7 +67,7 @@ func (a *app) agent() *cobra.Command {
 			if err != nil {
 				return fmt.Errorf("--%s-config: %w", s.word, err)
 			}
-			set["bootstrap.servers"] = orElse(s.bootstrap, set["bootstrap.servers"])
+			set["bootstrap.servers"] = cmp.Or(s.bootstrap, set["bootstrap.servers"])
 			if set["bootstrap.servers"] == "" {
 				return fmt.Errorf("the address of %s is missing. Set --%s-bootstrap-server HOST:PORT", s.what, s.word)
 			}

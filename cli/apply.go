@@ -268,7 +268,7 @@ func (a *app) settle(ctx context.Context, c *client.Client, want manifest.Manife
 		if len(plan.Steps) == 0 {
 			return a.say("The cluster matches the file.")
 		}
-		now := "Waiting for " + plan.Steps[0].Name + ": " + orElse(plan.Steps[0].Note, string(plan.Steps[0].Action))
+		now := "Waiting for " + plan.Steps[0].Name + ": " + cmp.Or(plan.Steps[0].Note, string(plan.Steps[0].Action))
 		if now != told {
 			fmt.Fprintln(a.err, clean(now))
 			told = now

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -80,7 +81,7 @@ func (a *app) showPlan(plan manifest.Plan, steps []manifest.Step, prune bool) er
 var signs = map[manifest.Action]string{manifest.CreateIt: "+", manifest.DeleteIt: "-"}
 
 func (a *app) showStep(step manifest.Step) {
-	fmt.Fprintf(a.out, "%s %s", orElse(signs[step.Action], "~"), clean(step.String()))
+	fmt.Fprintf(a.out, "%s %s", cmp.Or(signs[step.Action], "~"), clean(step.String()))
 	if step.Note != "" {
 		fmt.Fprintf(a.out, " (%s)", clean(step.Note))
 	}
@@ -95,7 +96,7 @@ func (a *app) showStep(step manifest.Step) {
 		case step.Action == manifest.CreateIt:
 			fmt.Fprintf(a.out, "    %s: %s\n", clean(c.Name), to)
 		default:
-			fmt.Fprintf(a.out, "    %s: %s -> %s\n", clean(c.Name), orElse(from, "(not set)"), to)
+			fmt.Fprintf(a.out, "    %s: %s -> %s\n", clean(c.Name), cmp.Or(from, "(not set)"), to)
 		}
 	}
 	for _, line := range append(live.PlanLines(step.Shown), live.MoveLines(step)...) {

@@ -210,8 +210,7 @@ func atLeastOne(name string) cobra.PositionalArgs {
 
 // explain returns the message for an error, with what to do next.
 func (a *app) explain(err error) string {
-	var gone *client.Unreachable
-	if errors.As(err, &gone) {
+	if gone, ok := errors.AsType[*client.Unreachable](err); ok {
 		if errors.Is(err, context.Canceled) {
 			return "interrupted."
 		}
@@ -224,8 +223,7 @@ func (a *app) explain(err error) string {
 			"For the address of a Kafka listener, use --bootstrap-server.",
 			gone.URL, clean(gone.Err.Error()), envURL)
 	}
-	var refused *client.Error
-	if errors.As(err, &refused) {
+	if refused, ok := errors.AsType[*client.Error](err); ok {
 		text := cleanLines(strings.Replace(err.Error(), refused.Message, indented(refused.Message), 1))
 		if refused.Status == 401 || refused.Status == 403 && strings.Contains(text, "User:ANONYMOUS") {
 			if refused.Status == 403 {

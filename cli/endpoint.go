@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -120,19 +121,12 @@ func (d *endpoint) address(ctx context.Context) (address, cluster string, err er
 // login returns the user from the flags, otherwise the SASL user of --command-config.
 func (d *endpoint) login() (user, password string) {
 	if d.user != "" {
-		return d.user, orElse(d.password, os.Getenv(envPassword))
+		return d.user, cmp.Or(d.password, os.Getenv(envPassword))
 	}
 	if d.password != "" {
 		return "", d.password
 	}
 	return saslUser(d.kafka)
-}
-
-func orElse(text, otherwise string) string {
-	if text != "" {
-		return text
-	}
-	return otherwise
 }
 
 // transport uses TLS as set by the flags, otherwise by --command-config.

@@ -119,7 +119,7 @@ func (a *app) linkImport() *cobra.Command {
 				strings.Join(namesOf(links), ", "))
 		}
 		for i := range links {
-			links[i].Name = orElse(name, links[i].Name)
+			links[i].Name = cmp.Or(name, links[i].Name)
 			if err := links[i].finish(extra); err != nil {
 				return fmt.Errorf("link %q would not work: %w. Correct the file, or set values with --config", links[i].Name, err)
 			}
@@ -216,7 +216,7 @@ var notInLinkNames = regexp.MustCompile(`[^A-Za-z0-9._-]+`)
 func linkNameOf(text string) string {
 	text = strings.TrimSuffix(strings.TrimSuffix(strings.TrimSuffix(text, ".properties"), ".config"), ".conf")
 	text = strings.Trim(notInLinkNames.ReplaceAllString(text, "-"), "-.")
-	return orElse(text, "imported")
+	return cmp.Or(text, "imported")
 }
 
 // printImport shows what will be created, without secrets.

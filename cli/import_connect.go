@@ -40,7 +40,7 @@ func looksLikeConnector(set map[string]string) bool {
 }
 
 func (c connector) flow() flow {
-	return flow{orElse(c.set["source.cluster.alias"], "source"), orElse(c.set["target.cluster.alias"], "target")}
+	return flow{cmp.Or(c.set["source.cluster.alias"], "source"), cmp.Or(c.set["target.cluster.alias"], "target")}
 }
 
 // importConnectors returns a link for each source connector. A checkpoint connector of the same direction adds its offset sync.

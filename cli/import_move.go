@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -50,7 +51,7 @@ func (l imported) sourceLogsIn() bool {
 }
 
 func (l imported) commandWithTarget(flags ...string) string {
-	flags = append(flags, "--source-bootstrap-server", l.Configs["bootstrap.servers"], "--target-bootstrap-server", orElse(l.Move.TargetAddress, "HOST:PORT"))
+	flags = append(flags, "--source-bootstrap-server", l.Configs["bootstrap.servers"], "--target-bootstrap-server", cmp.Or(l.Move.TargetAddress, "HOST:PORT"))
 	if l.sourceLogsIn() {
 		flags = append(flags, "--config-file", sourceLoginFile)
 	}

@@ -48,7 +48,7 @@ func (d *endpoint) kafkaOptions(ctx context.Context, bootstrap string) ([]kgo.Op
 		more, err := d.userOptions(ctx, seeds)
 		return append(opts, more...), err
 	}
-	protocol := strings.ToUpper(orElse(d.kafka["security.protocol"], "PLAINTEXT"))
+	protocol := strings.ToUpper(cmp.Or(d.kafka["security.protocol"], "PLAINTEXT"))
 	switch protocol {
 	case "PLAINTEXT", "SASL_PLAINTEXT":
 	case "SSL", "SASL_SSL":
@@ -106,7 +106,7 @@ func (d *endpoint) mechanism() (kgo.Opt, error) {
 	if user == "" {
 		return nil, errors.New("sasl.jaas.config has no username. Use the format of Java clients: " + jaasExample)
 	}
-	name := strings.ToUpper(orElse(d.kafka["sasl.mechanism"], "PLAIN"))
+	name := strings.ToUpper(cmp.Or(d.kafka["sasl.mechanism"], "PLAIN"))
 	if login := saslOption(name, user, password); login != nil {
 		return login, nil
 	}
@@ -136,13 +136,13 @@ func tlsOf(set map[string]string) (stores.Client, error) {
 	algorithm, given := set["ssl.endpoint.identification.algorithm"]
 	c := stores.Client{
 		TrustStore: stores.Store{
-			Certificates: orElse(set["ssl.truststore.certificates"], set["ssl.ca.pem"]),
-			Location:     orElse(set["ssl.truststore.location"], set["ssl.ca.location"]),
+			Certificates: cmp.Or(set["ssl.truststore.certificates"], set["ssl.ca.pem"]),
+			Location:     cmp.Or(set["ssl.truststore.location"], set["ssl.ca.location"]),
 			Password:     set["ssl.truststore.password"],
 		},
 		KeyStore: stores.Store{
-			Certificates: orElse(set["ssl.keystore.certificate.chain"], set["ssl.certificate.pem"]),
-			Key:          orElse(set["ssl.keystore.key"], set["ssl.key.pem"]),
+			Certificates: cmp.Or(set["ssl.keystore.certificate.chain"], set["ssl.certificate.pem"]),
+			Key:          cmp.Or(set["ssl.keystore.key"], set["ssl.key.pem"]),
 			Location:     set["ssl.keystore.location"],
 			Password:     set["ssl.keystore.password"],
 			KeyPassword:  set["ssl.key.password"],
@@ -152,7 +152,7 @@ func tlsOf(set map[string]string) (stores.Client, error) {
 		NoHostCheck: given && (algorithm == "" || algorithm == "none"),
 	}
 	if cert, key := set["ssl.certificate.location"], set["ssl.key.location"]; cert != "" && !c.KeyStore.Given() {
-		pair, err := pemPair(cert, orElse(key, cert))
+		pair, err := pemPair(cert, cmp.Or(key, cert))
 		if err != nil {
 			return c, fmt.Errorf("--command-config: %w", err)
 		}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -105,7 +106,7 @@ func (a *app) toolCreate(cmd *cobra.Command, c *client.Client, f *mirrorsFlags) 
 	if err != nil {
 		return err
 	}
-	body := api.CreateMirrorRequest{SourceTopicName: orElse(f.source, f.mirrorTopic), Configs: configData(set)}
+	body := api.CreateMirrorRequest{SourceTopicName: cmp.Or(f.source, f.mirrorTopic), Configs: configData(set)}
 	if f.source != "" && f.source != f.mirrorTopic {
 		body.MirrorTopicName = f.mirrorTopic
 	}
@@ -121,10 +122,7 @@ func (a *app) toolCreate(cmd *cobra.Command, c *client.Client, f *mirrorsFlags) 
 
 // chosen returns the mirror topics that the flags select, sorted by name.
 func (f *mirrorsFlags) chosen(ctx context.Context, c *client.Client) ([]api.Mirror, error) {
-	link := f.link
-	if link == "" {
-		link = client.AnyLink
-	}
+	link := cmp.Or(f.link, client.AnyLink)
 	mirrors, err := c.Mirrors(ctx, link, "")
 	if err != nil {
 		return nil, err
@@ -179,7 +177,7 @@ func (a *app) toolDescribe(ctx context.Context, c *client.Client, f *mirrorsFlag
 		}
 		shown++
 		err := a.sayTabbed("", "Topic: %s\tLinkName: %s\tLinkId: %s\tSourceTopic: %s\tState: %s\tStateTime: %s", m.MirrorTopicName,
-			m.LinkName, orElse(ids[m.LinkName], "-1"), m.SourceTopicName,
+			m.LinkName, cmp.Or(ids[m.LinkName], "-1"), m.SourceTopicName,
 			m.MirrorStatus, time.UnixMilli(m.StateTimeMs).Format(time.DateTime))
 		if err != nil {
 			return err
@@ -211,7 +209,7 @@ func toolPartitionLine(m api.Mirror, lag api.MirrorLag) string {
 		localEnd = lag.LastSourceFetchOffset + 1
 	}
 	return fmt.Sprintf("Partition: %d\tState: %s\tLastSourceFetchOffset: %d\tLag: %d\tLocalLogEndOffset: %d\tLastFetchSourceHighWatermark: %s", lag.Partition,
-		state, lag.LastSourceFetchOffset, lag.Lag, localEnd, orElse(number(lag.SourceEndOffset), "-1"))
+		state, lag.LastSourceFetchOffset, lag.Lag, localEnd, cmp.Or(number(lag.SourceEndOffset), "-1"))
 }
 
 // sayTabbed prints fields with tabs between them.

@@ -339,8 +339,7 @@ func alterLink(ctx context.Context, c *client.Client, link string, changes []api
 		return c.AlterLinkConfigs(ctx, link, changes, mode)
 	}
 	err := c.TryLinkConfigs(ctx, link, changes, mode)
-	var refused *client.Error
-	if errors.As(err, &refused) && c.AlterLinkConfigs(ctx, link, changes, client.ValidateOnly) == nil {
+	if _, ok := errors.AsType[*client.Error](err); ok && c.AlterLinkConfigs(ctx, link, changes, client.ValidateOnly) == nil {
 		return fmt.Errorf("%w\nNothing was changed. To skip the connection test, use --no-validate.", err)
 	}
 	return err

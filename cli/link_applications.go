@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strings"
@@ -41,7 +42,7 @@ func writeApplications(out io.Writer, apps *api.Applications) {
 			if a.Place != place.code || len(entries) == applicationsMax {
 				continue
 			}
-			entry := orElse(applicationKinds[a.Kind], a.Kind) + " " + a.Name
+			entry := cmp.Or(applicationKinds[a.Kind], a.Kind) + " " + a.Name
 			if place.detailed {
 				entry += ": " + a.Detail
 			}

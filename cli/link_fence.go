@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -122,7 +123,7 @@ func (a *app) printFences(fences []api.Fence, summary string) error {
 	var notes []string
 	topics := map[string][]string{}
 	for _, f := range fences {
-		row := fenceRow{f.SourceTopicName, f.State, orElse(strings.Join(f.LockedOut, ", "), "nobody")}
+		row := fenceRow{f.SourceTopicName, f.State, cmp.Or(strings.Join(f.LockedOut, ", "), "nobody")}
 		if f.WaitingFor != nil {
 			f.Warnings = append(f.Warnings, f.WaitingFor.ErrorCode+": "+f.WaitingFor.ErrorMessage)
 			if len(f.LockedOut) == 0 {

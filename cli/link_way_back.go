@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -45,7 +46,7 @@ var failbackWords = map[string]string{
 // wayBackLines says what reading tells of the failback, and what the last trial has shown.
 func wayBackLines(report api.Readiness, now time.Time) (lines []string) {
 	if way := report.WayBack; way != nil {
-		line := fmt.Sprintf("Way back: %s. The round trip is %.1f ms.", orElse(failbackWords[way.Method], clean(way.Method)), way.RoundTripMs)
+		line := fmt.Sprintf("Way back: %s. The round trip is %.1f ms.", cmp.Or(failbackWords[way.Method], clean(way.Method)), way.RoundTripMs)
 		if way.Agent {
 			line += " An agent is connected."
 		}
@@ -61,7 +62,7 @@ func wayBackLines(report api.Readiness, now time.Time) (lines []string) {
 	if trial == nil {
 		return lines
 	}
-	found := []string{orElse(failbackWords[trial.Method], clean(trial.Method))}
+	found := []string{cmp.Or(failbackWords[trial.Method], clean(trial.Method))}
 	if trial.Lock && trial.Method != api.NoFailback {
 		found = append(found, "with a lock")
 	}

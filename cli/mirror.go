@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -90,9 +91,7 @@ func (a *app) mirrorList() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if link == "" {
-			link = client.AnyLink
-		}
+		link = cmp.Or(link, client.AnyLink)
 		mirrors, err := c.Mirrors(cmd.Context(), link, strings.ToUpper(status))
 		if err != nil {
 			return err

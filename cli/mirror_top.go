@@ -51,7 +51,7 @@ func (a *app) mirrorTop() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		top := &topView{app: a, client: c, link: orElse(link, client.AnyLink), meters: map[string]*bar{}}
+		top := &topView{app: a, client: c, link: cmp.Or(link, client.AnyLink), meters: map[string]*bar{}}
 		return top.run(cmd.Context(), every, rounds)
 	}
 	return cmd

@@ -115,8 +115,7 @@ func (r *Rewrite) copy(g *segment, st state, lastSegment bool, edit Edit) error 
 		if errors.Is(err, io.EOF) {
 			return nil
 		}
-		var failed *readError
-		if errors.As(err, &failed) {
+		if _, ok := errors.AsType[*readError](err); ok {
 			return fmt.Errorf("rewrite segment %s: %w", logName(g.base), err)
 		}
 		if err == nil {

@@ -272,8 +272,7 @@ func (o *opening) trust(st state, sealed bool) error {
 	}
 	defer f.release()
 	again, x, err := o.rescan(f, st)
-	var failed *readError
-	if errors.As(err, &failed) {
+	if _, ok := errors.AsType[*readError](err); ok {
 		return fmt.Errorf("rebuild index: %w", err)
 	}
 	if err != nil {

@@ -198,8 +198,7 @@ type place struct {
 // judge decides about a damaged region. It returns nil for a torn write, which can be removed, and otherwise an error that describes
 // the corruption.
 func (o *opening) judge(g *segment, f store.File, at place, last bool, why error) error {
-	var failed *readError
-	if errors.As(why, &failed) {
+	if _, ok := errors.AsType[*readError](why); ok {
 		return why
 	}
 	if at.good < at.floor {
@@ -324,8 +323,7 @@ func findBatch(f store.File, from, size int64, next kafka.Offset) (int64, error)
 		at := s.pos
 		b, n, err := s.next()
 		s.pos = at
-		var failed *readError
-		if errors.As(err, &failed) {
+		if _, ok := errors.AsType[*readError](err); ok {
 			return 0, err
 		}
 		if err != nil {

@@ -96,8 +96,7 @@ func salvageSegment(g *segment, take func(batch.Batch) error) error {
 			}
 			continue
 		}
-		var failed *readError
-		if errors.As(err, &failed) {
+		if _, ok := errors.AsType[*readError](err); ok {
 			return err
 		}
 		found, err := findBatch(f, at+1, s.end, next)

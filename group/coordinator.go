@@ -1,6 +1,7 @@
 package group
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"math"
@@ -75,9 +76,7 @@ func newCoordinator(cfg Config, env Env, open func(context.Context, int32) (coor
 			*size = math.MaxInt32
 		}
 	}
-	if cfg.Migration == "" {
-		cfg.Migration = MigrateBoth
-	}
+	cfg.Migration = cmp.Or(cfg.Migration, MigrateBoth)
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}

@@ -2,6 +2,7 @@ package group
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -51,10 +52,7 @@ func (c *Coordinator) Summary(id string) (Summary, kafka.ErrorCode) {
 		s.Topics = g.consumer.Topics()
 		return s, kafka.None
 	}
-	for topic := range g.subscription().topics {
-		s.Topics = append(s.Topics, topic)
-	}
-	slices.Sort(s.Topics)
+	s.Topics = slices.Sorted(maps.Keys(g.subscription().topics))
 	return s, kafka.None
 }
 

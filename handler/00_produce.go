@@ -200,8 +200,7 @@ func (w *producing) fail(out *kmsg.ProduceResponseTopicPartition, id kafka.Parti
 	case kafka.OutOfOrderSequenceNumber, kafka.InvalidProducerEpoch: // these errors are about the log
 		out.LogStartOffset = logStartOf(p)
 	}
-	var bad *partition.InvalidRecords
-	if errors.As(err, &bad) { // encoded from v8 on
+	if bad, ok := errors.AsType[*partition.InvalidRecords](err); ok { // encoded from v8 on
 		for _, r := range bad.Records {
 			record := kmsg.NewProduceResponseTopicPartitionErrorRecord()
 			record.RelativeOffset, record.ErrorMessage = r.Index, kmsg.StringPtr(r.Message)

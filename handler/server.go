@@ -1,6 +1,7 @@
 package handler
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -146,9 +147,7 @@ func (s *Server) Listen(cfg Listener) error {
 			l.host = "localhost"
 		}
 	}
-	if l.port == 0 {
-		l.port = int32(addr.Port)
-	}
+	l.port = cmp.Or(l.port, int32(addr.Port))
 	s.listeners = append(s.listeners, l)
 	return nil
 }

@@ -2,6 +2,7 @@ package handler
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/hawserio/hawser/cluster/peers"
@@ -132,14 +133,7 @@ func newTable(d *Deps) table {
 }
 
 // keys returns the sorted keys.
-func (t table) keys() []int16 {
-	keys := make([]int16, 0, len(t))
-	for key := range t {
-		keys = append(keys, key)
-	}
-	slices.Sort(keys)
-	return keys
-}
+func (t table) keys() []int16 { return slices.Sorted(maps.Keys(t)) }
 
 // request returns the row and an empty request for a supported key and version, otherwise nil. So no decoder runs for an unsupported
 // version.

@@ -334,8 +334,7 @@ func CodeOf(err error) ErrorCode {
 	if err == nil {
 		return None
 	}
-	var e *Error
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*Error](err); ok {
 		return e.Code
 	}
 	var c ErrorCode
@@ -350,8 +349,7 @@ func MessageOf(err error) *string {
 	if err == nil {
 		return nil
 	}
-	var e *Error
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*Error](err); ok {
 		return &e.Message
 	}
 	text := err.Error()

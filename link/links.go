@@ -2,6 +2,8 @@ package link
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -109,10 +111,7 @@ func (ls *Links) Close() {
 	if ls.cancel != nil {
 		ls.cancel()
 	}
-	list := make([]*runner, 0, len(ls.running))
-	for _, r := range ls.running {
-		list = append(list, r)
-	}
+	list := slices.Collect(maps.Values(ls.running))
 	ls.mu.Unlock()
 	for _, r := range list {
 		r.close()

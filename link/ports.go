@@ -1,6 +1,7 @@
 package link
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"net"
@@ -110,11 +111,7 @@ func (env Env) filled() Env {
 	if env.Now == nil {
 		env.Now = time.Now
 	}
-	if env.MemoryMax == 0 {
-		env.MemoryMax = 256 << 20
-	}
-	if env.ReplicationFactor == 0 {
-		env.ReplicationFactor = 1
-	}
+	env.MemoryMax = cmp.Or(env.MemoryMax, 256<<20)
+	env.ReplicationFactor = cmp.Or(env.ReplicationFactor, 1)
 	return env
 }

@@ -360,8 +360,7 @@ func (e *execution) store(ctx context.Context) error {
 		return e.command(m).Apply(rec, m.State, now)
 	})
 	if err != nil {
-		var given *Error
-		if errors.As(err, &given) {
+		if given, ok := errors.AsType[*Error](err); ok {
 			return given
 		}
 		return failure.OfBroker("store the command", err)

@@ -4,6 +4,7 @@
 package manifest
 
 import (
+	"cmp"
 	"math"
 	"strconv"
 	"strings"
@@ -167,7 +168,7 @@ func (a ACL) rules() []api.CreateACLRequest {
 	for _, operation := range a.Operations {
 		rules = append(rules, api.CreateACLRequest{
 			ResourceType: strings.ToUpper(a.ResourceType), ResourceName: a.resource(), PatternType: upperOr(a.PatternType, "LITERAL"),
-			Principal: a.Principal, Host: or(a.Host, "*"), Operation: strings.ToUpper(operation), Permission: upperOr(a.Permission, "ALLOW"),
+			Principal: a.Principal, Host: cmp.Or(a.Host, "*"), Operation: strings.ToUpper(operation), Permission: upperOr(a.Permission, "ALLOW"),
 		})
 	}
 	return rules
@@ -178,16 +179,9 @@ const clusterResource = "kafka-cluster"
 
 func (a ACL) resource() string {
 	if strings.EqualFold(a.ResourceType, "CLUSTER") {
-		return or(a.ResourceName, clusterResource)
+		return cmp.Or(a.ResourceName, clusterResource)
 	}
 	return a.ResourceName
 }
 
-func or(text, otherwise string) string {
-	if text == "" {
-		return otherwise
-	}
-	return text
-}
-
-func upperOr(text, otherwise string) string { return strings.ToUpper(or(text, otherwise)) }
+func upperOr(text, otherwise string) string { return strings.ToUpper(cmp.Or(text, otherwise)) }

@@ -1,6 +1,7 @@
 package manifest
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -212,7 +213,7 @@ func planSource(want Link, have LinkState) ([]Step, error) {
 
 // StatusText is the text of `hawser link status`.
 func StatusText(s api.LinkStatus) string {
-	lines := append([]string{strings.ReplaceAll(or(s.Headline, s.State), "_", " ") + ". " + s.Summary}, s.Details...)
+	lines := append([]string{strings.ReplaceAll(cmp.Or(s.Headline, s.State), "_", " ") + ". " + s.Summary}, s.Details...)
 	for _, cause := range s.Causes {
 		lines = append(lines, cause.Message)
 	}

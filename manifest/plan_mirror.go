@@ -1,6 +1,7 @@
 package manifest
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 )
@@ -57,8 +58,7 @@ func PlanMirror(want Mirror, have *MirrorState, exists bool) ([]Step, error) {
 }
 
 func withDefaults(want Mirror) (Status, Stop, Start) {
-	return Status(or(string(want.Status), string(Active))), Stop(or(string(want.StopWith), string(Promote))),
-		Start(or(string(want.StartWith), string(Create)))
+	return cmp.Or(want.Status, Active), cmp.Or(want.StopWith, Promote), cmp.Or(want.StartWith, Create)
 }
 
 // sameMirror refuses what no command changes. A stopped mirror topic is a regular topic, and may be restored over another link.

@@ -2,6 +2,8 @@ package partition
 
 import (
 	"errors"
+	"maps"
+	"slices"
 
 	"github.com/hawserio/hawser/kafka"
 )
@@ -72,9 +74,5 @@ func (o *Owner) Forget(ids []kafka.PartitionID) {
 func (o *Owner) Opened() []kafka.PartitionID {
 	o.mu.RLock()
 	defer o.mu.RUnlock()
-	list := make([]kafka.PartitionID, 0, len(o.partitions))
-	for id := range o.partitions {
-		list = append(list, id)
-	}
-	return list
+	return slices.Collect(maps.Keys(o.partitions))
 }

@@ -3,6 +3,8 @@ package partition
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -71,10 +73,7 @@ func (s *storer) writeQueue() (more bool) {
 			byTopic[c.p.id.Topic] = append(byTopic[c.p.id.Topic], c)
 		}
 	}
-	topics := make([]kafka.TopicID, 0, len(byTopic))
-	for topic := range byTopic {
-		topics = append(topics, topic)
-	}
+	topics := slices.Collect(maps.Keys(byTopic))
 	s.write(topics, byTopic)
 	for _, job := range jobs {
 		close(job.done)
@@ -181,10 +180,7 @@ func (r *reconciler) close() {
 func (r *reconciler) take() []*Partition {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	list := make([]*Partition, 0, len(r.todo))
-	for p := range r.todo {
-		list = append(list, p)
-	}
+	list := slices.Collect(maps.Keys(r.todo))
 	clear(r.todo)
 	return list
 }

@@ -143,8 +143,7 @@ func (c *call) wholeBody() ([]byte, error) {
 	}
 	raw, err := c.readBody()
 	if err != nil {
-		var tooBig *http.MaxBytesError
-		if errors.As(err, &tooBig) {
+		if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
 			return nil, err
 		}
 		return nil, badRequest("The request body is incomplete: %v. Send the whole body within %v.", err, bodyTime)
@@ -183,16 +182,14 @@ func checkContentType(r *http.Request) error {
 }
 
 func badJSON(err error) error {
-	var wrong *json.UnmarshalTypeError
-	if errors.As(err, &wrong) {
+	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
 		field := strings.TrimPrefix(wrong.Field, "AlterMirrorsRequest.") // Go names the struct that another one embeds
 		if field == "" {
 			return badRequest("The request body is a JSON %s. It must be an object.", wrong.Value)
 		}
 		return badRequest("The field '%s' is a JSON %s. It must be %s.", field, wrong.Value, jsonName(wrong.Type.String()))
 	}
-	var syntax *json.SyntaxError
-	if errors.As(err, &syntax) {
+	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
 		return badRequest("The request body is not JSON: %v at byte %d. Send one JSON object.", syntax, syntax.Offset)
 	}
 	return badRequest("The request body is not JSON: %v. Send one JSON object.", err)
@@ -300,8 +297,7 @@ func listPart[T any](c *call, kind, self string, data []T, missing string) error
 
 // incomplete separates what a list does not have from other errors.
 func incomplete(err error) (missing string, failed error) {
-	var part *Incomplete
-	if errors.As(err, &part) {
+	if part, ok := errors.AsType[*Incomplete](err); ok {
 		return part.Missing, nil
 	}
 	return "", err

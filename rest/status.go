@@ -79,12 +79,10 @@ const (
 
 // failureOf returns the response for an error.
 func failureOf(err error, about subject) *failure {
-	var own *failure
-	if errors.As(err, &own) {
+	if own, ok := errors.AsType[*failure](err); ok {
 		return own
 	}
-	var tooBig *http.MaxBytesError
-	if errors.As(err, &tooBig) {
+	if tooBig, ok := errors.AsType[*http.MaxBytesError](err); ok {
 		return &failure{status: 413, code: 413,
 			text: fmt.Sprintf("The request body is longer than %d bytes. Split it into several requests.", tooBig.Limit)}
 	}
@@ -203,8 +201,7 @@ func internalFailure(err error) *failure {
 
 // textOf returns the message of an error, without the name of its error code if there is other text.
 func textOf(err error) string {
-	var linkErr *link.Error
-	if errors.As(err, &linkErr) {
+	if linkErr, ok := errors.AsType[*link.Error](err); ok {
 		return linkErr.Error()
 	}
 	return *kafka.MessageOf(err)

@@ -3,6 +3,7 @@ package txn
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/hawserio/hawser/kafka"
@@ -36,14 +37,9 @@ func encodeValue(t transaction) []byte {
 
 // sorted returns the partitions by topic and number.
 func (t transaction) sorted() []kafka.TopicPartition {
-	list := make([]kafka.TopicPartition, 0, len(t.partitions))
-	for tp := range t.partitions {
-		list = append(list, tp)
-	}
-	slices.SortFunc(list, func(a, b kafka.TopicPartition) int {
+	return slices.SortedFunc(maps.Keys(t.partitions), func(a, b kafka.TopicPartition) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
-	return list
 }
 
 func decodeKey(key []byte) (string, error) {

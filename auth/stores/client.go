@@ -1,6 +1,7 @@
 package stores
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -102,9 +103,7 @@ func versions(names []string) (lowest, highest uint16, err error) {
 		}
 		highest = max(highest, version)
 	}
-	if lowest == 0 {
-		lowest = tls.VersionTLS12
-	}
+	lowest = cmp.Or(lowest, tls.VersionTLS12)
 	return lowest, highest, nil
 }
 

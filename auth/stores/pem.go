@@ -1,6 +1,7 @@
 package stores
 
 import (
+	"cmp"
 	"crypto"
 	"crypto/tls"
 	"crypto/x509"
@@ -36,12 +37,8 @@ func readCertificates(text string) ([]*x509.Certificate, error) {
 // readPair reads a certificate chain and its key. Both can be in one text, as in a key store file.
 func readPair(certText, keyText, password string) (tls.Certificate, error) {
 	var pair tls.Certificate
-	if certText == "" {
-		certText = keyText
-	}
-	if keyText == "" {
-		keyText = certText
-	}
+	certText = cmp.Or(certText, keyText)
+	keyText = cmp.Or(keyText, certText)
 	certs, err := readPEM(certText)
 	if err != nil {
 		return pair, err

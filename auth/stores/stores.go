@@ -4,6 +4,7 @@ package stores
 
 import (
 	"bytes"
+	"cmp"
 	"crypto"
 	"crypto/tls"
 	"crypto/x509"
@@ -93,12 +94,7 @@ func (s Store) Roots() (*x509.CertPool, error) {
 	return pool, nil
 }
 
-func (s Store) keyPassword() string {
-	if s.KeyPassword != "" {
-		return s.KeyPassword
-	}
-	return s.Password
-}
+func (s Store) keyPassword() string { return cmp.Or(s.KeyPassword, s.Password) }
 
 // file returns the content of the store's file, nil if there is text instead.
 func (s Store) file() ([]byte, error) {

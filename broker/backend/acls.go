@@ -21,15 +21,9 @@ func (b *Backend) restACLs() rest.ACLs {
 type restACLs struct{ b *Backend }
 
 func aclFilter(f rest.ACL) auth.Filter {
-	or := func(text string) string {
-		if text == "" {
-			return "ANY"
-		}
-		return text
-	}
 	return auth.Filter{
-		ResourceType: or(f.ResourceType), Resource: f.ResourceName, PatternType: or(f.PatternType),
-		Principal: f.Principal, Host: f.Host, Operation: or(f.Operation), Permission: or(f.Permission),
+		ResourceType: cmp.Or(f.ResourceType, "ANY"), Resource: f.ResourceName, PatternType: cmp.Or(f.PatternType, "ANY"),
+		Principal: f.Principal, Host: f.Host, Operation: cmp.Or(f.Operation, "ANY"), Permission: cmp.Or(f.Permission, "ANY"),
 	}
 }
 

@@ -3,6 +3,7 @@ package metrics
 import (
 	"compress/gzip"
 	"io"
+	"maps"
 	"net/http"
 	"slices"
 	"strconv"
@@ -61,11 +62,7 @@ var labelEscapes = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`)
 
 // writeTo writes the metrics, sorted by name.
 func (t metricsText) writeTo(w io.Writer) {
-	var all []*many
-	for m := range t {
-		all = append(all, m)
-	}
-	slices.SortFunc(all, func(a, b *many) int { return strings.Compare(a.name, b.name) })
+	all := slices.SortedFunc(maps.Keys(t), func(a, b *many) int { return strings.Compare(a.name, b.name) })
 	for _, m := range all {
 		_, _ = w.Write(t[m]) // the client has disconnected
 	}

@@ -150,9 +150,7 @@ func (g *Classic) insert(m *Member) {
 	}
 	g.count(m.Protocols, 1)
 	delete(g.pending, m.ID)
-	if g.leader == "" {
-		g.leader = m.ID
-	}
+	g.leader = cmp.Or(g.leader, m.ID)
 }
 
 // count adds n to the number of members that support each protocol.
@@ -229,12 +227,7 @@ func (g *Classic) accepts(protocolType string, protocols []Protocol) bool {
 	if protocolType != g.protocolType {
 		return false
 	}
-	for _, p := range protocols {
-		if g.supported[p.Name] == len(g.members) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(protocols, func(p Protocol) bool { return g.supported[p.Name] == len(g.members) })
 }
 
 // choose selects the protocol that all members support and most prefer. Between equals, the preference of the oldest member decides.

@@ -1,6 +1,7 @@
 package rebalance
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -122,9 +123,7 @@ func (d *draft) admitClassic(j ClassicJoin) (string, kafka.ErrorCode) {
 			return "", kafka.UnknownMemberID
 		}
 	}
-	if id == "" {
-		id = j.NewID
-	}
+	id = cmp.Or(id, j.NewID)
 	if d.members[id] == nil && len(d.members) >= d.limits.MaxSize {
 		return "", kafka.GroupMaxSizeReached
 	}

@@ -1,6 +1,7 @@
 package live
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -75,16 +76,9 @@ func Settle(ctx context.Context, c *client.Client, want manifest.Mirror) error {
 		}
 		if !backoff.Sleep(ctx, lookAgain) {
 			return fmt.Errorf("mirror topic %q is not %s yet: %s. The cluster continues with this. To see the state, run the command again", want.Topic,
-				orActive(want.Status), obstacles(c, want, waiting))
+				cmp.Or(want.Status, manifest.Active), obstacles(c, want, waiting))
 		}
 	}
-}
-
-func orActive(status manifest.Status) manifest.Status {
-	if status == "" {
-		return manifest.Active
-	}
-	return status
 }
 
 // askTime bounds the question why a mirror topic is not ready.

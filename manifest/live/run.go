@@ -1,6 +1,7 @@
 package live
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -139,9 +140,7 @@ func createMirror(ctx context.Context, c *client.Client, m manifest.Mirror, mode
 			source = strings.TrimPrefix(m.Topic, *cfg.Value)
 		}
 	}
-	if source == "" {
-		source = m.Topic
-	}
+	source = cmp.Or(source, m.Topic)
 	body := api.CreateMirrorRequest{SourceTopicName: source, MirrorTopicName: m.Topic, Configs: m.Configs.Data()}
 	if mode == client.ValidateOnly {
 		return c.ValidateMirror(ctx, m.Link, body)

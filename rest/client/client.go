@@ -4,6 +4,7 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -101,14 +102,10 @@ func New(address string, opts Options) (*Client, error) {
 		own.CheckRedirect = sameMethod
 		opts.HTTP = &own
 	}
-	if opts.UserAgent == "" {
-		opts.UserAgent = "hawser-client"
-	}
+	opts.UserAgent = cmp.Or(opts.UserAgent, "hawser-client")
 	path := strings.TrimRight(u.Path, "/")
 	path = strings.TrimSuffix(path, "/v3")
-	if path == "" {
-		path = "/kafka"
-	}
+	path = cmp.Or(path, "/kafka")
 	return &Client{root: u.Scheme + "://" + u.Host + path + "/v3", opts: opts, clusterID: opts.ClusterID}, nil
 }
 
@@ -198,8 +195,7 @@ func (c *Client) send(ctx context.Context, method, address string, body, out any
 	}
 	response, err := c.opts.HTTP.Do(rq)
 	if err != nil {
-		var inner *url.Error
-		if errors.As(err, &inner) {
+		if inner, ok := errors.AsType[*url.Error](err); ok {
 			err = inner.Err // Unreachable already has the address
 		}
 		return &Unreachable{URL: c.root, Err: err}

@@ -160,9 +160,7 @@ func (s *Store) sweep(ctx context.Context) error {
 	var next string
 	choose := func() (err error) {
 		s.upkeep.mu.Lock()
-		for key := range s.upkeep.shared {
-			shared = append(shared, key)
-		}
+		shared = slices.AppendSeq(shared, maps.Keys(s.upkeep.shared))
 		s.upkeep.mu.Unlock()
 		keys, next, err = s.listRound(ctx, s.upkeep.swept)
 		return err

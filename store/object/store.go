@@ -94,9 +94,7 @@ func (c Config) withDefaults() Config {
 	if c.random == nil {
 		c.random = rand.Text
 	}
-	if c.atOnce == 0 {
-		c.atOnce = readsAtOnce
-	}
+	c.atOnce = cmp.Or(c.atOnce, readsAtOnce)
 	return c
 }
 

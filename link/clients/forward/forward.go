@@ -188,12 +188,7 @@ func (f *Forwarder) Forward(ctx context.Context, w Write, batches []*Batch) {
 }
 
 func anySuspended(img *meta.Image, batches []*Batch) bool {
-	for _, b := range batches {
-		if WayOf(img, b.To.Topic) == apps.WriteLater {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(batches, func(b *Batch) bool { return WayOf(img, b.To.Topic) == apps.WriteLater })
 }
 
 // begin registers the batches that go to the source, unless a topic is suspended. It reads the metadata under the lock. So after BusyCall has

@@ -1,6 +1,7 @@
 package connection
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -154,9 +155,7 @@ func SelfLink(own string) error {
 
 // WrongCluster is the error for a link whose source is another cluster than before.
 func WrongCluster(want, got string) error {
-	if got == "" {
-		got = "not known"
-	}
+	got = cmp.Or(got, "not known")
 	return &errcode.WrongClusterError{Text: fmt.Sprintf("This address belongs to another cluster. Its cluster ID is %s, but the link mirrors cluster %s. Check "+
 		"bootstrap.servers, DNS and load balancers.", got, want)}
 }

@@ -1,6 +1,7 @@
 package carry
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -126,12 +127,7 @@ func (v groupView) planKinds(t *Topic, p *GroupPlan) {
 	}
 }
 
-func shownValue(value string) string {
-	if value == "" {
-		return "not set"
-	}
-	return value
-}
+func shownValue(value string) string { return cmp.Or(value, "not set") }
 
 // carries reports whether a group of the target gets a position of this cluster.
 func (p *GroupPlan) carries(group string) bool {

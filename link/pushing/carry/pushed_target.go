@@ -77,8 +77,7 @@ func probe(ctx context.Context, target source.Target, p *access.Probes) (err err
 		return err
 	}
 	p.Configs, err = target.BrokerConfigs(ctx, found.Brokers)
-	var lost *source.Error
-	if errors.As(err, &lost) {
+	if _, ok := errors.AsType[*source.Error](err); ok {
 		return err
 	}
 	return ctx.Err() // a service may show none

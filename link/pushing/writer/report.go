@@ -148,8 +148,7 @@ func isUnreached(err error) bool {
 	if err == nil {
 		return false
 	}
-	var failed *source.Error
-	if errors.As(err, &failed) {
+	if failed, ok := errors.AsType[*source.Error](err); ok {
 		return failed.Class == source.Timeout || failed.Class == source.Refused || failed.Class == source.Unresolvable
 	}
 	isOfTarget := errcode.Problem(err).Code == string(mirror.SourceUnreachable)

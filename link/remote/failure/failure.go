@@ -93,8 +93,7 @@ func OfSource(what string, err error) *Error {
 
 // OfBroker turns an error of this cluster into one for users.
 func OfBroker(what string, err error) *Error {
-	var given *Error
-	if errors.As(err, &given) {
+	if given, ok := errors.AsType[*Error](err); ok {
 		return given
 	}
 	hint := ""

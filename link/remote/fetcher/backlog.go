@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
@@ -197,10 +198,7 @@ func (p *Pool) forgetLanes(l *lanes) {
 // tidyLanes closes connections that have had nothing to read for this time, or all of them.
 func (p *Pool) tidyLanes(idle time.Duration) {
 	p.mu.Lock()
-	all := make([]*lanes, 0, len(p.lanes))
-	for _, l := range p.lanes {
-		all = append(all, l)
-	}
+	all := slices.Collect(maps.Values(p.lanes))
 	p.mu.Unlock()
 	for _, l := range all {
 		if l.close(idle) {

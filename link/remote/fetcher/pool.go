@@ -3,6 +3,8 @@ package fetcher
 import (
 	"context"
 	"hash/fnv"
+	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -203,10 +205,7 @@ func (p *Pool) Times() event.Times { return p.times.Read() }
 func (p *Pool) Close() {
 	p.mu.Lock()
 	p.closed = true
-	all := make([]*part, 0, len(p.parts))
-	for _, q := range p.parts {
-		all = append(all, q)
-	}
+	all := slices.Collect(maps.Values(p.parts))
 	clear(p.parts)
 	p.mu.Unlock()
 	p.cancel()

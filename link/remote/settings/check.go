@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -147,9 +148,7 @@ func Alter(rec *meta.Link, changes []Change) (*meta.Link, error) {
 
 // sameValue reports whether a change of a fixed config changes nothing. Clients often send all configs of a file.
 func sameValue(now string, want *string, key config.Key) bool {
-	if now == "" {
-		now = key.Default
-	}
+	now = cmp.Or(now, key.Default)
 	return want != nil && *want == now || want == nil && now == key.Default
 }
 

@@ -182,8 +182,7 @@ func (c *Cluster) askAny(ctx context.Context, req func() kmsg.Request) (kmsg.Res
 				return a.resp, nil
 			}
 			failure = worse(failure, a.err)
-			var known *Error
-			if errors.As(a.err, &known) && known.Class == Auth {
+			if known, ok := errors.AsType[*Error](a.err); ok && known.Class == Auth {
 				return nil, a.err
 			}
 			timer.Reset(0)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -143,12 +144,7 @@ func (w *commitWatch) groups(fetches kgo.Fetches) []string {
 			w.open[txn] = append(w.open[txn], group)
 		}
 	})
-	list := make([]string, 0, len(seen))
-	for group := range seen {
-		list = append(list, group)
-	}
-	slices.Sort(list)
-	return list
+	return slices.Sorted(maps.Keys(seen))
 }
 
 // committing returns the group if the record commits or deletes an offset.

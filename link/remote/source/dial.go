@@ -1,6 +1,7 @@
 package source
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -76,17 +77,14 @@ func (d dialer) dial(ctx context.Context, network, address string) (conn net.Con
 func (d dialer) connect(ctx context.Context, network, address, target string) (net.Conn, error) {
 	conn, err := d.base(ctx, network, target)
 	if err != nil {
-		var known *Error
-		if errors.As(err, &known) {
+		if known, ok := errors.AsType[*Error](err); ok {
 			return nil, known
 		}
 		class, hint := classOf(err)
 		if class == Other || class == Auth {
 			class = Refused
 		}
-		if hint == "" {
-			hint = hints[class]
-		}
+		hint = cmp.Or(hint, hints[class])
 		return nil, &Error{Class: class, Address: shown(address, target), Err: err, Hint: hint}
 	}
 	if tcp, ok := conn.(*net.TCPConn); ok && d.buffer > 0 {

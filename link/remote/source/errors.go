@@ -1,6 +1,7 @@
 package source
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -88,8 +89,7 @@ func (c *Cluster) classify(err error, address string) error {
 	if errors.Is(err, context.Canceled) && c.ctx.Err() == nil {
 		return err
 	}
-	var known *Error
-	if errors.As(err, &known) {
+	if known, ok := errors.AsType[*Error](err); ok {
 		c.noteDenied(known)
 		return known
 	}
@@ -103,14 +103,11 @@ func (c *Cluster) classify(err error, address string) error {
 		class, hint = Refused, "The broker closed the connection immediately, but it has responded before. "+hints[Refused]
 	}
 	if class == Other {
-		var ke *kerr.Error
-		if errors.As(err, &ke) {
+		if ke, ok := errors.AsType[*kerr.Error](err); ok {
 			return kafka.Errorf(kafka.ErrorCode(ke.Code), "%s, %s: %s", c.side(), address, ke.Description)
 		}
 	}
-	if hint == "" {
-		hint = hints[class]
-	}
+	hint = cmp.Or(hint, hints[class])
 	e := &Error{Class: class, Address: address, Err: err, Hint: hint}
 	c.noteDenied(e)
 	return e
@@ -214,8 +211,7 @@ func isNetwork(err error) bool {
 
 // codeOf returns the protocol error in an error of the client library, None if there is none.
 func codeOf(err error) kafka.ErrorCode {
-	var ke *kerr.Error
-	if errors.As(err, &ke) {
+	if ke, ok := errors.AsType[*kerr.Error](err); ok {
 		return kafka.ErrorCode(ke.Code)
 	}
 	return kafka.None

@@ -40,8 +40,7 @@ func (c *Cluster) askLeader(ctx context.Context, tp kafka.TopicPartition, build 
 }
 
 func movedOrGone(err error) bool {
-	var known *Error
-	if errors.As(err, &known) {
+	if known, ok := errors.AsType[*Error](err); ok {
 		return known.Class != Auth && known.Class != TLS
 	}
 	return kafka.CodeOf(err).Retriable()

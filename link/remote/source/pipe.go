@@ -270,8 +270,7 @@ func (p *pipe) encode(rq kmsg.Request, correlation int32) (pieces net.Buffers) {
 }
 
 func (p *pipe) broken(err error) error {
-	var hung *Error
-	if errors.As(err, &hung) {
+	if hung, ok := errors.AsType[*Error](err); ok {
 		return hung
 	}
 	class := Refused

@@ -65,8 +65,7 @@ func (s Security) secured() (*stores.ClientTLS, error) {
 	}
 	made, err := stores.Client{KeyStore: s.KeyStore, TrustStore: s.TrustStore, Versions: s.Versions, Ciphers: s.Ciphers,
 		NoHostCheck: s.NoHostCheck}.TLS()
-	var refused *stores.ClientError
-	if errors.As(err, &refused) {
+	if refused, ok := errors.AsType[*stores.ClientError](err); ok {
 		return nil, &Error{Class: TLS, Err: refused.Err, Hint: refused.Hint}
 	}
 	return made, err

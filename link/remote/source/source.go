@@ -4,9 +4,11 @@
 package source
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net"
 	"slices"
 	"strings"
@@ -178,9 +180,7 @@ func (cfg Config) withDefaults() Config {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
-	if cfg.ClientID == "" {
-		cfg.ClientID = "hawser"
-	}
+	cfg.ClientID = cmp.Or(cfg.ClientID, "hawser")
 	return cfg
 }
 
@@ -248,10 +248,7 @@ func (c *Cluster) Close() {
 		return
 	}
 	c.closed = true
-	clients := make([]*kgo.Client, 0, len(c.peers)+1)
-	for _, peer := range c.peers {
-		clients = append(clients, peer)
-	}
+	clients := slices.Collect(maps.Values(c.peers))
 	for _, own := range c.callers {
 		clients = append(clients, own.all...)
 	}

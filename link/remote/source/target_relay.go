@@ -179,8 +179,7 @@ func (l *leader) askAgent(request []byte) ([]byte, error) {
 		defer cancel()
 		conn, err := l.cluster.cfg.Agents.DialWriter(dialing, "tcp", "")
 		if err != nil {
-			var known *Error
-			if errors.As(err, &known) {
+			if known, ok := errors.AsType[*Error](err); ok {
 				err = known.Err // its hint is for links that depend on their agents
 			}
 			return nil, kafka.Errorf(kafka.NetworkException, "reach the agent: %v", err)
@@ -238,8 +237,7 @@ func decodeAppends(body []byte) (broker int32, limit time.Duration, calls []*Cal
 func encodeDone(calls []*Call) (b []byte) {
 	for _, c := range calls {
 		code, text := kafka.CodeOf(c.Err), ""
-		var unreached *Error
-		if errors.As(c.Err, &unreached) {
+		if _, ok := errors.AsType[*Error](c.Err); ok {
 			code = kafka.NetworkException
 		}
 		if c.Err != nil {

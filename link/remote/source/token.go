@@ -126,9 +126,7 @@ func (o OAuth) failed(err error) error {
 // bearerMechanism authenticates with tokens. options are those of the login module.
 func bearerMechanism(o OAuth, options map[string]string) (sasl.Mechanism, error) {
 	fill := func(field *string, option string) {
-		if *field == "" {
-			*field = options[option]
-		}
+		*field = cmp.Or(*field, options[option])
 	}
 	fill(&o.ClientID, "clientId")
 	fill(&o.ClientSecret, "clientSecret")

@@ -63,8 +63,7 @@ func (e *unreadConfigsError) Unwrap() error { return e.error }
 // DescribeEach is Describe for a caller that goes on with the other topics if the configs of one are Unread.
 func DescribeEach(ctx context.Context, target Target, topics []string) (map[string]pushplan.Target, error) {
 	found, err := target.Describe(ctx, topics)
-	var partly *unreadConfigsError
-	if errors.As(err, &partly) {
+	if partly, ok := errors.AsType[*unreadConfigsError](err); ok {
 		return partly.found, nil
 	}
 	return found, err

@@ -27,8 +27,7 @@ func StateSwitch(ctx context.Context, target source.Target, topic string, count 
 		return err
 	}
 	err = state(ctx, target, aclplan.Statements(topic, switchText+strconv.FormatInt(count, 10)))
-	var answer *kafka.Error
-	if errors.As(err, &answer) && !answer.Code.Retriable() {
+	if answer, ok := errors.AsType[*kafka.Error](err); ok && !answer.Code.Retriable() {
 		return nil
 	}
 	return err

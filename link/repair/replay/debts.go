@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/hawserio/hawser/config"
@@ -91,10 +92,8 @@ func newLedger(img *meta.Image, link *meta.Link) ledger {
 	return l
 }
 
-func (l ledger) names() (list []string) {
-	for name := range l.asides {
-		list = append(list, name)
-	}
+func (l ledger) names() []string {
+	list := slices.Collect(maps.Keys(l.asides))
 	for _, m := range stored.Mirrors(l.img, l.link.ID) {
 		list = append(list, m.Topic.Name)
 	}

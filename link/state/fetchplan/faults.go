@@ -1,6 +1,7 @@
 package fetchplan
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -131,10 +132,7 @@ func JudgeFault(f PartitionFault, now time.Time, lim Limits) Judged {
 	if f.Fault == SourceDenied && lim.Protects {
 		rule.patience = noLimit
 	}
-	text := f.Text
-	if text == "" {
-		text = string(f.Fault)
-	}
+	text := cmp.Or(f.Text, string(f.Fault))
 	if f.Fault == TopicMissing && !lim.Protects { // a standby sets such a topic aside by itself
 		text = strings.TrimSuffix(text, ".") + ". If the topic was deleted on purpose, delete its mirror topic too, or fail that over to keep its records"
 	}

@@ -1,6 +1,7 @@
 package promoteplan
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -44,10 +45,7 @@ func PromoteObstacles(f PromoteFacts) []mirror.Problem {
 		f.CaughtUp = true
 	}
 	if !f.CaughtUp {
-		text := f.DataText
-		if text == "" {
-			text = "the mirror topic has not caught up with its source"
-		}
+		text := cmp.Or(f.DataText, "the mirror topic has not caught up with its source")
 		list = append(list, mirror.Problem{Code: string(mirror.LagNotZero), Text: text})
 	}
 	if len(f.Written) > 0 {

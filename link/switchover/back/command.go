@@ -1,6 +1,7 @@
 package back
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -110,9 +111,7 @@ func (s *survey) chooseLogin() {
 	s.principal = s.cmd.Principal
 	if ret := anyRunning(move); ret != nil && !s.login.Replaces(ret.Login) {
 		s.login = logins.Login{Name: ret.Login, Configs: settings.Login(move, ret.Login)}
-		if s.principal == "" {
-			s.principal = ret.Principal
-		}
+		s.principal = cmp.Or(s.principal, ret.Principal)
 	}
 }
 

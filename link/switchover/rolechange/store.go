@@ -25,8 +25,7 @@ func (e *failure) Error() string { return e.what + ": " + e.err.Error() }
 func (e *failure) Unwrap() error { return e.err }
 
 func problemOf(err error) mirror.Problem {
-	var failed *failure
-	if errors.As(err, &failed) {
+	if failed, ok := errors.AsType[*failure](err); ok {
 		return mirror.Problem{Code: failed.code, Text: failed.Error()}
 	}
 	return mirror.Problem{Code: errcode.Of(err), Text: err.Error()}

@@ -4,6 +4,7 @@ package metalog
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -55,9 +56,7 @@ type Log struct {
 
 // Open reads the log. It writes nothing, so a running broker continues.
 func Open(ctx context.Context, cfg Config, bucket Bucket) (*Log, error) {
-	if cfg.SnapshotEntries == 0 {
-		cfg.SnapshotEntries = 512
-	}
+	cfg.SnapshotEntries = cmp.Or(cfg.SnapshotEntries, 512)
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
