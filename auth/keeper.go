@@ -125,13 +125,6 @@ func compareACLs(a, b *meta.ACL) int {
 	return 0
 }
 
-func text(p *string) string {
-	if p == nil {
-		return ""
-	}
-	return *p
-}
-
 // hasEmpty reports whether one of the names in the filter of a request is empty. Unlike null, this matches no ACL.
 func hasEmpty(names ...*string) bool {
 	return slices.ContainsFunc(names, func(name *string) bool { return name != nil && *name == "" })
@@ -141,8 +134,8 @@ func hasEmpty(names ...*string) bool {
 func (k *Keeper) DescribeACLs(_ context.Context, rq *kmsg.DescribeACLsRequest) *kmsg.DescribeACLsResponse {
 	resp := rq.ResponseKind().(*kmsg.DescribeACLsResponse)
 	f := Filter{
-		ResourceType: rq.ResourceType.String(), Resource: text(rq.ResourceName), PatternType: rq.ResourcePatternType.String(),
-		Principal: text(rq.Principal), Host: text(rq.Host), Operation: kafka.ACLOperation(int8(rq.Operation)),
+		ResourceType: rq.ResourceType.String(), Resource: kafka.OrEmpty(rq.ResourceName), PatternType: rq.ResourcePatternType.String(),
+		Principal: kafka.OrEmpty(rq.Principal), Host: kafka.OrEmpty(rq.Host), Operation: kafka.ACLOperation(int8(rq.Operation)),
 		Permission: rq.PermissionType.String(),
 	}
 	err := f.Check()
@@ -318,8 +311,8 @@ func (k *Keeper) DeleteACLs(ctx context.Context, rq *kmsg.DeleteACLsRequest) *km
 	for _, in := range rq.Filters {
 		result := kmsg.NewDeleteACLsResponseResult()
 		f := Filter{
-			ResourceType: in.ResourceType.String(), Resource: text(in.ResourceName), PatternType: in.ResourcePatternType.String(),
-			Principal: text(in.Principal), Host: text(in.Host), Operation: kafka.ACLOperation(int8(in.Operation)),
+			ResourceType: in.ResourceType.String(), Resource: kafka.OrEmpty(in.ResourceName), PatternType: in.ResourcePatternType.String(),
+			Principal: kafka.OrEmpty(in.Principal), Host: kafka.OrEmpty(in.Host), Operation: kafka.ACLOperation(int8(in.Operation)),
 			Permission: in.PermissionType.String(),
 		}
 		err := f.Check()

@@ -21,7 +21,7 @@ func (b *Broker) localListener(name, protocol string) (link.Listener, error) {
 	if err != nil {
 		return link.Listener{}, err
 	}
-	return link.Listener{Name: l.Name, Advertised: l.Advertised, Dial: reachable(l.Bound)}, nil
+	return link.Listener{Advertised: l.Advertised, Dial: reachable(l.Bound)}, nil
 }
 
 // pickListener returns the listener with this name, which must have the protocol. Without a name, it returns the first one with the protocol.

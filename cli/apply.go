@@ -194,9 +194,7 @@ func (a *app) agree(ctx context.Context, f applyFlags, steps []manifest.Step) er
 			break
 		}
 	}
-	fmt.Fprint(a.err, "Apply these changes? Type yes to continue: ")
-	var answer string
-	_, _ = fmt.Fscanln(interruptible{ctx, a.in()}, &answer)
+	answer := a.prompt(ctx, "Apply these changes? Type yes to continue: ")
 	switch {
 	case ctx.Err() != nil:
 		return errors.New("interrupted: nothing was changed")

@@ -3,7 +3,6 @@ package cli
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -171,9 +170,7 @@ func (a *app) confirmInPlace(ctx context.Context, name string) error {
 	if !isTerminal(a.in()) {
 		return errors.New("nothing was changed. --in-place deletes all that the cluster got after the backup. Confirm it with --force")
 	}
-	fmt.Fprint(a.err, "This deletes all records and changes after the backup. To confirm, type the name of the backup: ")
-	var answer string
-	_, _ = fmt.Fscanln(interruptible{ctx, a.in()}, &answer) // without an answer, nothing is changed
+	answer := a.prompt(ctx, "This deletes all records and changes after the backup. To confirm, type the name of the backup: ")
 	if answer != name {
 		return errors.New("nothing was changed")
 	}

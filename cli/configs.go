@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/hawserio/hawser/internal/textfile"
+	"github.com/hawserio/hawser/manifest"
 	"github.com/hawserio/hawser/rest/api"
 )
 
@@ -64,14 +65,7 @@ func readProperties(file string, set map[string]string) error {
 }
 
 // configData converts configs to the REST format, sorted by name.
-func configData(set map[string]string) []api.ConfigData {
-	out := []api.ConfigData{}
-	for _, name := range slices.Sorted(maps.Keys(set)) {
-		value := set[name]
-		out = append(out, api.ConfigData{Name: name, Value: &value})
-	}
-	return out
-}
+func configData(set map[string]string) []api.ConfigData { return manifest.Configs(set).Data() }
 
 // alterations converts changes to the REST format: first new values, then resets to the default.
 func alterations(set map[string]string, remove []string) []api.AlterConfig {

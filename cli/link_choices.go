@@ -148,9 +148,7 @@ func (r *repairRun) offerChoices(ctx context.Context, choices []api.RepairChoice
 // askChoice reports whether the owner has ended a choice.
 func (r *repairRun) askChoice(ctx context.Context, c api.RepairChoice) (ended bool, _ error) {
 	for ctx.Err() == nil {
-		fmt.Fprint(r.err, "Type unread or all to deliver those, discard, view, or nothing to choose later: ")
-		var answer string
-		_, _ = fmt.Fscanln(interruptible{ctx, r.in()}, &answer) // without an answer, nothing is changed
+		answer := r.prompt(ctx, "Type unread or all to deliver those, discard, view, or nothing to choose later: ")
 		one := &repairRun{app: r.app, c: r.c, link: r.link, yes: true, rq: api.RepairRequest{AdminConfigs: r.rq.AdminConfigs}}
 		switch topic := []string{c.TopicName}; answer {
 		case "":

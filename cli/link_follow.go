@@ -62,10 +62,7 @@ func (a *app) confirmFollow(ctx context.Context, link string, p api.FollowPlan) 
 	if !isTerminal(a.in()) {
 		return errors.New("nothing was deleted. To confirm this plan, add --yes")
 	}
-	fmt.Fprint(a.err, "To confirm, type the name of the link: ")
-	var answer string
-	_, _ = fmt.Fscanln(interruptible{ctx, a.in()}, &answer) // without an answer, nothing is changed
-	if answer != link {
+	if a.prompt(ctx, "To confirm, type the name of the link: ") != link {
 		return errors.New("nothing was deleted")
 	}
 	return nil

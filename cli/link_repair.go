@@ -141,10 +141,7 @@ func (r *repairRun) confirm(ctx context.Context) error {
 	if !isTerminal(r.in()) {
 		return errors.New("nothing was changed. To confirm this plan, add --yes")
 	}
-	fmt.Fprint(r.err, "To confirm, type the name of the link: ")
-	var answer string
-	_, _ = fmt.Fscanln(interruptible{ctx, r.in()}, &answer) // without an answer, nothing is changed
-	if answer != r.link {
+	if r.prompt(ctx, "To confirm, type the name of the link: ") != r.link {
 		return errors.New("nothing was changed")
 	}
 	return nil

@@ -484,10 +484,15 @@ func (r *switchRun) agree(ctx context.Context, p api.SwitchPlan) (bool, error) {
 	return true, nil
 }
 
-func (a *app) ask(ctx context.Context, question, want string) bool {
+// prompt asks a question, and returns the word that the person types. Without an answer it returns "", which confirms nothing.
+func (a *app) prompt(ctx context.Context, question string) (answer string) {
 	fmt.Fprint(a.err, question)
-	var answer string
-	_, _ = fmt.Fscanln(interruptible{ctx, a.in()}, &answer) // without an answer, nothing is changed
+	_, _ = fmt.Fscanln(interruptible{ctx, a.in()}, &answer)
+	return answer
+}
+
+func (a *app) ask(ctx context.Context, question, want string) bool {
+	answer := a.prompt(ctx, question)
 	switch {
 	case ctx.Err() != nil:
 		fmt.Fprintln(a.err)

@@ -90,10 +90,7 @@ func (a *app) confirmRecreate(ctx context.Context, planned []api.PushOutcome) er
 		for _, line := range outcomeLines(one, true) {
 			fmt.Fprintln(a.err, clean(line))
 		}
-		fmt.Fprint(a.err, "To delete the topic on the source and create it again, type its name: ")
-		var answer string
-		_, _ = fmt.Fscanln(interruptible{ctx, a.in()}, &answer) // without an answer, nothing is changed
-		if answer != one.TopicName {
+		if a.prompt(ctx, "To delete the topic on the source and create it again, type its name: ") != one.TopicName {
 			return errors.New("nothing was changed")
 		}
 	}

@@ -206,11 +206,9 @@ func (a *app) confirmMirrors(ctx context.Context, live map[string]api.Mirror) er
 			"'hawser mirror promote' or 'failover'. To delete it, use --force", someOf(slices.Sorted(maps.Keys(live))))
 	}
 	for _, name := range slices.Sorted(maps.Keys(live)) {
-		fmt.Fprintf(a.err, `Topic "%s" is a mirror topic of link "%s" (%s). Deleting it stops mirroring and deletes the copy. To confirm, type the `+
+		question := fmt.Sprintf(`Topic "%s" is a mirror topic of link "%s" (%s). Deleting it stops mirroring and deletes the copy. To confirm, type the `+
 			"topic name: ", clean(name), clean(live[name].LinkName), live[name].MirrorStatus)
-		var answer string
-		_, _ = fmt.Fscanln(interruptible{ctx, a.in()}, &answer)
-		if answer != name {
+		if a.prompt(ctx, question) != name {
 			return errors.New("nothing was deleted. To keep the topic and stop mirroring, use 'hawser mirror promote' or 'failover'. To delete it " +
 				"without a question, use --force")
 		}

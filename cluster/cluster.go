@@ -13,7 +13,6 @@ type Broker struct {
 	// Life is one run of the broker: a later run has a higher number. It is 0 with embedded storage.
 	Life      int64
 	Rack      string // "" for none
-	Version   string
 	Listeners []Listener
 }
 

@@ -28,7 +28,7 @@ func (s *Several) Brokers() []Broker {
 	var list []Broker
 	for _, m := range s.Source.Members() {
 		if len(m.Listeners) > 0 {
-			list = append(list, Broker{ID: m.NodeID, Life: m.Life, Rack: m.Rack, Version: m.Version, Listeners: m.Listeners})
+			list = append(list, Broker{ID: m.NodeID, Life: m.Life, Rack: m.Rack, Listeners: m.Listeners})
 		}
 	}
 	slices.SortFunc(list, func(a, b Broker) int { return cmp.Compare(a.ID, b.ID) })

@@ -183,11 +183,11 @@ func brokerRules() []rule {
 }
 
 func notAbove(low, high string) rule {
-	return func(v Values) (string, string) {
+	return func(v Values) (fault string) {
 		if v.Int(low) <= v.Int(high) {
-			return "", ""
+			return ""
 		}
-		return low, low + " (" + v.Text(low) + ") must not be more than " + high + " (" + v.Text(high) + ")"
+		return low + " (" + v.Text(low) + ") must not be more than " + high + " (" + v.Text(high) + ")"
 	}
 }
 
@@ -252,35 +252,35 @@ func checkProtocolMap(text string) error {
 	return err
 }
 
-func listenersAgree(v Values) (string, string) {
+func listenersAgree(v Values) (fault string) {
 	protocols, err := ParseProtocolMap(v.Text("listener.security.protocol.map"))
 	if err != nil {
-		return "listener.security.protocol.map", err.Error()
+		return err.Error()
 	}
 	listeners, err := v.Listeners()
 	if err != nil {
-		return "listeners", err.Error()
+		return err.Error()
 	}
 	known := map[string]bool{}
 	for _, l := range listeners {
 		known[l.Name] = true
 		if protocols[l.Name] == "" {
-			return "listeners", "listener " + l.Name + " has no entry in listener.security.protocol.map"
+			return "listener " + l.Name + " has no entry in listener.security.protocol.map"
 		}
 	}
 	advertised, err := v.Advertised()
 	if err != nil {
-		return "advertised.listeners", err.Error()
+		return err.Error()
 	}
 	for _, l := range advertised {
 		if !known[l.Name] {
-			return "advertised.listeners", "advertised listener " + l.Name + " is not in listeners"
+			return "advertised listener " + l.Name + " is not in listeners"
 		}
 		if l.Host == "" || l.Host == "0.0.0.0" || l.Host == "::" {
-			return "advertised.listeners", "advertised listener " + l.Name + " needs a host that clients can reach"
+			return "advertised listener " + l.Name + " needs a host that clients can reach"
 		}
 	}
-	return "", ""
+	return ""
 }
 
 func checkOverrides(text string) error {
@@ -294,17 +294,17 @@ func checkOverrides(text string) error {
 }
 
 // fastAcksFit rejects fast acknowledgements that would have no effect, or would fill etcd.
-func fastAcksFit(v Values) (key, fault string) {
+func fastAcksFit(v Values) (fault string) {
 	const enable = "hawser.store.fast.acks.enable"
 	const url = "hawser.store.fast.acks.url"
 	switch {
 	case !v.Bool(enable) && v.Text(url) != "":
-		return url, url + " has no effect without " + enable + "=true. Set that, or remove the URL"
+		return url + " has no effect without " + enable + "=true. Set that, or remove the URL"
 	case !v.Bool(enable):
 	case v.Text("hawser.store.url") == "" || len(v.List("hawser.metadata.endpoints")) == 0:
-		return enable, enable + " needs a bucket and an external etcd. Set hawser.store.url and hawser.metadata.endpoints, or remove it"
+		return enable + " needs a bucket and an external etcd. Set hawser.store.url and hawser.metadata.endpoints, or remove it"
 	case v.Int("hawser.metadata.compaction.interval.ms") == 0:
-		return enable, enable + " needs hawser to compact etcd. Remove hawser.metadata.compaction.interval.ms=0"
+		return enable + " needs hawser to compact etcd. Remove hawser.metadata.compaction.interval.ms=0"
 	}
-	return "", ""
+	return ""
 }

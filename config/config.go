@@ -64,8 +64,8 @@ type Table struct {
 	base func(name string) string
 }
 
-// rule checks several values together, after each of them was found valid. It returns the wrong config and the error, or "".
-type rule func(v Values) (key, fault string)
+// rule checks several values together, after each of them was found valid. It returns the error, or "".
+type rule func(v Values) (fault string)
 
 func newTable(kind string, rows []Key, rules ...rule) *Table {
 	t := &Table{kind: kind, keys: rows, index: make(map[string]int, len(rows)), rules: rules}
@@ -129,8 +129,8 @@ func (t *Table) Keys() []Key { return slices.Clone(t.keys) }
 
 // CheckOne returns an error if a single value is invalid.
 func (t *Table) CheckOne(name, value string) error {
-	if f := t.checkOne(name, value); f != nil {
-		return Faults{*f}
+	if fault := t.checkOne(name, value); fault != "" {
+		return Faults{fault}
 	}
 	return nil
 }
@@ -138,28 +138,29 @@ func (t *Table) CheckOne(name, value string) error {
 // masked matches the text that tools show instead of a secret, also as the password in a JAAS config.
 var masked = regexp.MustCompile(`^\s*(?:\*{3,}|\[hidden\])\s*$|password\s*=\s*"(?:\*{3,}|\[hidden\])"`)
 
-func (t *Table) checkOne(name, value string) *Fault {
+// checkOne returns the error of a value, or "".
+func (t *Table) checkOne(name, value string) string {
 	k, ok := t.Key(name)
 	if !ok {
-		return &Fault{Key: name, Unknown: true, Text: t.unknown(name)}
+		return t.unknown(name)
 	}
 	if k.Sensitive && masked.MatchString(value) {
-		return &Fault{Key: name, Text: "Invalid value for configuration " + name + ": it is the placeholder that is shown instead of a secret. " +
-			"Give the secret itself, or leave the config out to keep it"}
+		return "Invalid value for configuration " + name + ": it is the placeholder that is shown instead of a secret. " +
+			"Give the secret itself, or leave the config out to keep it"
 	}
 	err := k.Type.check(value)
 	if err == nil && k.Check != nil {
 		err = k.Check(strings.TrimSpace(value))
 	}
 	if err == nil {
-		return nil
+		return ""
 	}
 	shown := fmt.Sprintf("%.200q", value)
 	if k.Sensitive || strings.HasSuffix(name, ".url") && strings.Contains(value, "@") { // the audit log would get the login
 		shown = "(hidden)"
 	}
-	return &Fault{Key: name, Text: fmt.Sprintf("Invalid value %s for configuration %s: %s", shown, name,
-		strings.TrimPrefix(err.Error(), name+": "))}
+	return fmt.Sprintf("Invalid value %s for configuration %s: %s", shown, name,
+		strings.TrimPrefix(err.Error(), name+": "))
 }
 
 func (t *Table) unknown(name string) string {
@@ -182,8 +183,7 @@ func (t *Table) Check(set map[string]string) error { return t.check(set, t.Value
 func (t *Table) CheckChange(set map[string]string, before, after Values) error {
 	var existing []string
 	for _, r := range t.rules {
-		_, text := r(before)
-		existing = append(existing, text)
+		existing = append(existing, r(before))
 	}
 	return t.check(set, after, existing)
 }
@@ -192,14 +192,14 @@ func (t *Table) CheckChange(set map[string]string, before, after Values) error {
 func (t *Table) check(set map[string]string, v Values, ignored []string) error {
 	var faults Faults
 	for _, name := range slices.Sorted(maps.Keys(set)) {
-		if f := t.checkOne(name, set[name]); f != nil {
-			faults = append(faults, *f)
+		if fault := t.checkOne(name, set[name]); fault != "" {
+			faults = append(faults, fault)
 		}
 	}
 	if len(faults) == 0 {
 		for _, r := range t.rules {
-			if key, text := r(v); text != "" && !slices.Contains(ignored, text) {
-				faults = append(faults, Fault{Key: key, Text: text})
+			if fault := r(v); fault != "" && !slices.Contains(ignored, fault) {
+				faults = append(faults, fault)
 			}
 		}
 	}
@@ -209,21 +209,8 @@ func (t *Table) check(set map[string]string, v Values, ignored []string) error {
 	return faults
 }
 
-// Fault is one error in a set of values.
-type Fault struct {
-	Key     string
-	Unknown bool // there is no config with this name
-	Text    string
-}
-
 // Faults are all errors in a set of values.
-type Faults []Fault
+type Faults []string
 
 // Error returns the errors, one in each line.
-func (fs Faults) Error() string {
-	lines := make([]string, len(fs))
-	for i, f := range fs {
-		lines[i] = f.Text
-	}
-	return strings.Join(lines, "\n")
-}
+func (fs Faults) Error() string { return strings.Join(fs, "\n") }

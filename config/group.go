@@ -78,11 +78,11 @@ func streamsGroupKeys() []Key {
 func groupRules() (rules []rule) {
 	for _, kind := range groupKinds {
 		interval, session := kind+".heartbeat.interval.ms", kind+".session.timeout.ms"
-		rules = append(rules, func(v Values) (string, string) {
+		rules = append(rules, func(v Values) (fault string) {
 			if v.Int(interval) >= v.Int(session) {
-				return interval, session + " must be greater than " + interval
+				return session + " must be greater than " + interval
 			}
-			return "", ""
+			return ""
 		})
 	}
 	return rules
@@ -165,8 +165,8 @@ func CheckGroupLimits(own map[string]string, broker Values) error {
 	for _, l := range groupLimits {
 		least, most := l.of(broker)
 		if n := v.Int(l.key); !v.IsDefault(l.key) && (n < least || n > most) {
-			faults = append(faults, Fault{Key: l.key, Text: l.key + " must be in the range " + strconv.FormatInt(least, 10) + " to " +
-				strconv.FormatInt(most, 10) + " inclusive. To allow more, change the broker's " + strings.TrimPrefix(l.least+" or "+l.most, " or ")})
+			faults = append(faults, l.key+" must be in the range "+strconv.FormatInt(least, 10)+" to "+
+				strconv.FormatInt(most, 10)+" inclusive. To allow more, change the broker's "+strings.TrimPrefix(l.least+" or "+l.most, " or "))
 		}
 	}
 	if len(faults) == 0 {

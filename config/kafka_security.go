@@ -95,19 +95,19 @@ func (v Values) Advertised() (map[string]Listener, error) {
 }
 
 // isBroker rejects a file that is only for a controller.
-func isBroker(v Values) (key, fault string) {
+func isBroker(v Values) (fault string) {
 	if roles := v.List("process.roles"); len(roles) > 0 && !slices.Contains(roles, "broker") {
-		return "process.roles", "process.roles is " + v.Text("process.roles") + ": this file is for a Kafka controller. Hawser needs no " +
+		return "process.roles is " + v.Text("process.roles") + ": this file is for a Kafka controller. Hawser needs no " +
 			"controller. Use the file of a broker"
 	}
-	return "", ""
+	return ""
 }
 
 // kerberosNamed rejects a file whose clients log in with Kerberos, Kafka's default mechanism.
-func kerberosNamed(v Values) (key, fault string) {
+func kerberosNamed(v Values) (fault string) {
 	if v.IsDefault("sasl.enabled.mechanisms") && strings.Contains(v.Text("sasl.jaas.config"), "Krb5LoginModule") {
-		return "sasl.jaas.config", "sasl.jaas.config is for Kerberos (GSSAPI), which hawser does not support. Set sasl.enabled.mechanisms to " +
+		return "sasl.jaas.config is for Kerberos (GSSAPI), which hawser does not support. Set sasl.enabled.mechanisms to " +
 			strings.Join(saslMechanisms, ", ") + ", or to some of them"
 	}
-	return "", ""
+	return ""
 }

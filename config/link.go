@@ -311,25 +311,24 @@ func linkSecurityKeys(prefix string) []Key {
 
 func linkRules() []rule {
 	return []rule{
-		func(v Values) (string, string) {
+		func(v Values) (fault string) {
 			if v.Text("link.mode") == ModeSource && v.Text("connection.mode") == Inbound {
-				return "connection.mode", "connection.mode must be OUTBOUND if link.mode is SOURCE, because the source cluster opens the connections"
+				return "connection.mode must be OUTBOUND if link.mode is SOURCE, because the source cluster opens the connections"
 			}
-			return "", ""
+			return ""
 		},
-		func(v Values) (string, string) {
+		func(v Values) (fault string) {
 			if v.Text("link.mode") == ModeBidirectional && v.Bool("consumer.group.prefix.enable") {
-				return "consumer.group.prefix.enable",
-					"consumer.group.prefix.enable cannot be true on a BIDIRECTIONAL link, because each reversal would add another prefix to the groups"
+				return "consumer.group.prefix.enable cannot be true on a BIDIRECTIONAL link, because each reversal would add another prefix to the groups"
 			}
-			return "", ""
+			return ""
 		},
-		func(v Values) (string, string) {
+		func(v Values) (fault string) {
 			a, b := v.Text("cluster.link.prefix"), v.Text("link.prefix")
 			if a != "" && b != "" && a != b {
-				return "link.prefix", "link.prefix is another name for cluster.link.prefix. Set only one of them, or use the same value"
+				return "link.prefix is another name for cluster.link.prefix. Set only one of them, or use the same value"
 			}
-			return "", ""
+			return ""
 		},
 		saslRule(""), saslRule("local."),
 	}

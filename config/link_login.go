@@ -111,15 +111,15 @@ func TokenVendor(v Values) string {
 }
 
 func saslRule(prefix string) rule {
-	return func(v Values) (string, string) {
+	return func(v Values) (fault string) {
 		protocol := v.Text(prefix + "security.protocol")
 		if !strings.HasPrefix(protocol, "SASL_") {
-			return "", ""
+			return ""
 		}
 		mechanism, jaas, endpoint := prefix+"sasl.mechanism", prefix+"sasl.jaas.config", prefix+"sasl.oauthbearer.token.endpoint.url"
 		switch name := v.Text(mechanism); {
 		case name == "GSSAPI" && !strings.Contains(v.Text(jaas), "Krb5LoginModule"):
-			return mechanism, mechanism + " is GSSAPI, Kafka's default, which needs Krb5LoginModule in " + jaas + ". If you do not use Kerberos, " +
+			return mechanism + " is GSSAPI, Kafka's default, which needs Krb5LoginModule in " + jaas + ". If you do not use Kerberos, " +
 				"set it to PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or AWS_MSK_IAM"
 		case name == "OAUTHBEARER" && v.Text(endpoint) == "" && !strings.Contains(v.Text(jaas), "oauth.token.endpoint.uri") &&
 			(prefix != "" || TokenVendor(v) == ""):
@@ -127,11 +127,11 @@ func saslRule(prefix string) rule {
 			if class := v.Text(prefix + "sasl.login.callback.handler.class"); !slices.Contains(knownHandlers, class) {
 				text += ", because hawser cannot load the Java class " + class + ". See docs/logins.md"
 			}
-			return endpoint, text
+			return text
 		case name != "OAUTHBEARER" && name != "AWS_MSK_IAM" && v.Text(jaas) == "":
-			return jaas, jaas + " is required with " + prefix + "security.protocol " + protocol
+			return jaas + " is required with " + prefix + "security.protocol " + protocol
 		}
-		return "", ""
+		return ""
 	}
 }
 

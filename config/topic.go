@@ -113,12 +113,12 @@ func topicOtherKeys() []Key {
 }
 
 func topicRules() []rule {
-	return []rule{func(v Values) (string, string) {
+	return []rule{func(v Values) (fault string) {
 		low, high := v.Int("min.compaction.lag.ms"), v.Int("max.compaction.lag.ms")
 		if low <= high {
-			return "", ""
+			return ""
 		}
-		return "min.compaction.lag.ms", "conflict topic config setting min.compaction.lag.ms (" + strconv.FormatInt(low, 10) +
+		return "conflict topic config setting min.compaction.lag.ms (" + strconv.FormatInt(low, 10) +
 			") > max.compaction.lag.ms (" + strconv.FormatInt(high, 10) + ")"
 	}}
 }

@@ -149,7 +149,7 @@ func (c *Coordinator) records(g *group, list []asked, expires int64, transaction
 			continue
 		}
 		id, _ := c.env.TopicID(a.tp.Topic)
-		next := commit{offset: kafka.Offset(a.offset), epoch: kafka.LeaderEpoch(a.epoch), metadata: deref(a.metadata), at: now, expires: expires, topic: id}
+		next := commit{offset: kafka.Offset(a.offset), epoch: kafka.LeaderEpoch(a.epoch), metadata: kafka.OrEmpty(a.metadata), at: now, expires: expires, topic: id}
 		records = append(records, offsetRecord(g.ID, a.tp, c.marked(g, a.tp, next)))
 	}
 	return records

@@ -44,11 +44,7 @@ func oneTag(value, tag []byte) []byte {
 }
 
 func appendStrings(out []byte, list []string) []byte {
-	out = kbin.AppendCompactArrayLen(out, len(list))
-	for _, s := range list {
-		out = kbin.AppendCompactString(out, s)
-	}
-	return out
+	return appendList(out, list, kbin.AppendCompactString)
 }
 
 func appendSubscription(out []byte, s rebalance.Subscription) []byte {
@@ -142,8 +138,8 @@ func readHash(r *kbin.Reader) (hash int64) {
 func readSubscription(r *kbin.Reader) *rebalance.Subscription {
 	s := &rebalance.Subscription{InstanceID: r.CompactNullableString(), RackID: r.CompactNullableString(),
 		Client: rebalance.Client{ID: r.CompactString(), Host: r.CompactString()}, Topics: readStrings(r),
-		Regex: deref(r.CompactNullableString()), Rebalance: time.Duration(r.Int32()) * time.Millisecond}
-	s.Assignor = deref(r.CompactNullableString())
+		Regex: kafka.OrEmpty(r.CompactNullableString()), Rebalance: time.Duration(r.Int32()) * time.Millisecond}
+	s.Assignor = kafka.OrEmpty(r.CompactNullableString())
 	tags(r, func(number uint32, value []byte) {
 		if number == 0 {
 			inner := kbin.Reader{Src: bytes.Clone(value)} // the member would keep the whole batch or read buffer in memory

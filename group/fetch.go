@@ -86,7 +86,7 @@ func (c *Coordinator) fetchGroup(ctx context.Context, want kmsg.OffsetFetchReque
 		return resp
 	}
 	if g.consumer != nil && (want.MemberID != nil || want.MemberEpoch >= 0) {
-		if code := g.consumer.CheckEpoch(deref(want.MemberID), want.MemberEpoch); code != kafka.None {
+		if code := g.consumer.CheckEpoch(kafka.OrEmpty(want.MemberID), want.MemberEpoch); code != kafka.None {
 			c.leave(g)
 			resp.ErrorCode = int16(code)
 			return resp

@@ -2,8 +2,6 @@ package group
 
 import (
 	"context"
-	"maps"
-	"slices"
 	"strings"
 	"time"
 
@@ -31,7 +29,6 @@ const (
 type Summary struct {
 	Kind    Kind
 	Members []string // their IDs
-	Topics  []string // that the members read, sorted
 }
 
 // Summary returns GROUP_ID_NOT_FOUND if the group does not exist.
@@ -48,11 +45,6 @@ func (c *Coordinator) Summary(id string) (Summary, kafka.ErrorCode) {
 	for _, l := range g.leavers() {
 		s.Members = append(s.Members, l.MemberID)
 	}
-	if g.consumer != nil {
-		s.Topics = g.consumer.Topics()
-		return s, kafka.None
-	}
-	s.Topics = slices.Sorted(maps.Keys(g.subscription().topics))
 	return s, kafka.None
 }
 

@@ -80,7 +80,7 @@ func storable(rq *kmsg.JoinGroupRequest) bool {
 			return false
 		}
 	}
-	return len(rq.MemberID) <= nameMax && len(rq.ProtocolType) <= nameMax && len(deref(rq.InstanceID)) <= nameMax-room
+	return len(rq.MemberID) <= nameMax && len(rq.ProtocolType) <= nameMax && len(kafka.OrEmpty(rq.InstanceID)) <= nameMax-room
 }
 
 func joinOf(ticket rebalance.Ticket, from Client, rq *kmsg.JoinGroupRequest) rebalance.Join {

@@ -90,13 +90,6 @@ func optional(s string) *string {
 	return &s
 }
 
-func deref(s *string) string {
-	if s == nil {
-		return ""
-	}
-	return *s
-}
-
 // groupOf returns the group of a record, and false for unknown kinds of records.
 func groupOf(key []byte) (string, bool) {
 	if len(key) < 4 {
@@ -186,7 +179,7 @@ func (g *group) replayGroup(r batch.Record) error {
 
 func snapshotOf(value *kmsg.GroupMetadataValue) rebalance.Snapshot {
 	s := rebalance.Snapshot{ProtocolType: value.ProtocolType, Generation: value.Generation,
-		Protocol: deref(value.Protocol), Leader: deref(value.Leader), Since: time.UnixMilli(value.CurrentStateTimestamp)}
+		Protocol: kafka.OrEmpty(value.Protocol), Leader: kafka.OrEmpty(value.Leader), Since: time.UnixMilli(value.CurrentStateTimestamp)}
 	if value.CurrentStateTimestamp < 0 {
 		s.Since = time.Time{} // version 1 and older do not have it; offsets then expire by their own times
 	}

@@ -101,7 +101,7 @@ func (c *call) createInternal(ctx context.Context, missing []rebalance.InternalT
 		case kafka.TopicAuthorizationFailed:
 			failed = append(failed, t.Topic+" (the user needs the CREATE permission)")
 		default:
-			failed = append(failed, fmt.Sprintf("%s (%s)", t.Topic, cmp.Or(textOr(t.ErrorMessage), code.String())))
+			failed = append(failed, fmt.Sprintf("%s (%s)", t.Topic, cmp.Or(kafka.OrEmpty(t.ErrorMessage), code.String())))
 		}
 	}
 	if created { // failures come again with each heartbeat, and would fill the audit log

@@ -98,8 +98,8 @@ func aboutOthers(o *event.AuditEntry, rq kmsg.Request) bool {
 		}
 	case *kmsg.DeleteACLsRequest:
 		for _, a := range rq.Filters {
-			o.ACLs = append(o.ACLs, event.ACLText(a.PermissionType.String(), textOr(a.Principal), textOr(a.Host), a.Operation.String(),
-				a.ResourceType.String(), textOr(a.ResourceName), a.ResourcePatternType.String()))
+			o.ACLs = append(o.ACLs, event.ACLText(a.PermissionType.String(), kafka.OrEmpty(a.Principal), kafka.OrEmpty(a.Host), a.Operation.String(),
+				a.ResourceType.String(), kafka.OrEmpty(a.ResourceName), a.ResourcePatternType.String()))
 		}
 	case *kmsg.AlterUserSCRAMCredentialsRequest:
 		for _, d := range rq.Deletions {
@@ -112,7 +112,7 @@ func aboutOthers(o *event.AuditEntry, rq kmsg.Request) bool {
 		o.DryRun = rq.ValidateOnly
 		for _, entry := range rq.Entries {
 			for _, part := range entry.Entity {
-				o.Users = append(o.Users, part.Type+" "+textOr(part.Name))
+				o.Users = append(o.Users, part.Type+" "+kafka.OrEmpty(part.Name))
 			}
 			for _, op := range entry.Ops {
 				o.Configs = append(o.Configs, op.Key)
@@ -140,13 +140,6 @@ func aboutOthers(o *event.AuditEntry, rq kmsg.Request) bool {
 		return false
 	}
 	return true
-}
-
-func textOr(text *string) string {
-	if text == nil {
-		return ""
-	}
-	return *text
 }
 
 func noteResource(o *event.AuditEntry, kind kmsg.ConfigResourceType, name string) {

@@ -23,7 +23,7 @@ func dropRepeats(rq kmsg.Request) (err error) {
 	case *kmsg.MetadataRequest:
 		rq.Topics = uniqueBy(rq.Topics, func(t kmsg.MetadataRequestTopic) fetchKey {
 			if kafka.TopicID(t.TopicID).IsZero() {
-				return fetchKey{topic: textOr(t.Topic)}
+				return fetchKey{topic: kafka.OrEmpty(t.Topic)}
 			}
 			return fetchKey{id: t.TopicID}
 		})

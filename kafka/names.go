@@ -60,3 +60,11 @@ func CollisionKey(name string) string {
 func UnknownTopicError(name string) error {
 	return Errorf(UnknownTopicOrPartition, "Topic '%s' does not exist.", name)
 }
+
+// OrEmpty returns a nullable string of the protocol, or "" if it is null.
+func OrEmpty(text *string) string {
+	if text == nil {
+		return ""
+	}
+	return *text
+}

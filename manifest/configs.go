@@ -52,8 +52,7 @@ func (c *Configs) UnmarshalYAML(node *yaml.Node) error {
 func (c Configs) Data() []api.ConfigData {
 	data := []api.ConfigData{}
 	for _, name := range slices.Sorted(maps.Keys(c)) {
-		value := c[name]
-		data = append(data, api.ConfigData{Name: name, Value: &value})
+		data = append(data, api.ConfigData{Name: name, Value: new(c[name])})
 	}
 	return data
 }

@@ -28,10 +28,8 @@ var (
 
 // Describe implements prometheus.Collector.
 func (c bucketCollector) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{metricStoreFailing, metricStorePending, metricStoreUploads, metricStoreUploaded, metricStoreRead,
-		metricStoreObjects, metricStoreDamaged, metricStoreRepaired, metricCacheBytes, metricCacheReads} {
-		out <- d
-	}
+	describe(out, metricStoreFailing, metricStorePending, metricStoreUploads, metricStoreUploaded, metricStoreRead,
+		metricStoreObjects, metricStoreDamaged, metricStoreRepaired, metricCacheBytes, metricCacheReads)
 }
 
 // Collect implements prometheus.Collector.

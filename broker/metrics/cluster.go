@@ -17,9 +17,7 @@ var (
 
 // Describe implements prometheus.Collector.
 func (c clusterCollector) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{metricBrokers, metricLeaderless, metricMoving} {
-		out <- d
-	}
+	describe(out, metricBrokers, metricLeaderless, metricMoving)
 }
 
 // Collect implements prometheus.Collector.

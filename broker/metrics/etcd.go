@@ -17,9 +17,7 @@ var (
 
 // Describe implements prometheus.Collector.
 func (c etcdCollector) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{metricEtcdBytes, metricEtcdQuota, metricEtcdDenied} {
-		out <- d
-	}
+	describe(out, metricEtcdBytes, metricEtcdQuota, metricEtcdDenied)
 }
 
 // Collect implements prometheus.Collector.

@@ -24,9 +24,7 @@ var (
 
 // Describe implements prometheus.Collector.
 func (c fastAcksCollector) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{metricFastBytes, metricFastObjects, metricFastBucket, metricFastFailed, metricFastBudget, metricFastStopped} {
-		out <- d
-	}
+	describe(out, metricFastBytes, metricFastObjects, metricFastBucket, metricFastFailed, metricFastBudget, metricFastStopped)
 }
 
 // Collect implements prometheus.Collector.

@@ -84,12 +84,10 @@ type linkCollector struct{ links *link.Links }
 
 // Describe implements prometheus.Collector.
 func (c linkCollector) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{metricLinks, metricTasks, metricTaskError, metricFetches, metricLent, metricFindings, metricRehearsed,
+	describe(out, metricLinks, metricTasks, metricTaskError, metricFetches, metricLent, metricFindings, metricRehearsed,
 		metricSchemasMissing, metricSchemasSynced, metricReplayed, metricDamage, metricOnlyHere, metricHoldEnd, metricCrowded,
 		metricTruncated, metricHeldBack, metricLostCommits, metricProtected, metricApplications, metricTargetLag, metricTargetRPO, metricTargetFailing, metricFirstCopy,
-		metricTargetMissing, metricLive} {
-		out <- d
-	}
+		metricTargetMissing, metricLive)
 }
 
 func collectTarget(out chan<- prometheus.Metric, link string, flow api.TargetFlow) {

@@ -115,13 +115,17 @@ func desc(name, help string, labels ...string) *prometheus.Desc {
 	return prometheus.NewDesc(name, help, labels, nil)
 }
 
-// Describe implements prometheus.Collector.
-func (c *collector) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{metricUp, metricRestore, metricTopics, metricPartitions, metricUnsynced,
-		metricConns, metricRequests, metricBusy, metricThrottle, metricBytes, metricProduce, metricFetch, metricSyncs, metricEvents,
-		metricBuild, metricCertEnd, metricDiskSize, metricDiskFree, metricStalled} {
+func describe(out chan<- *prometheus.Desc, all ...*prometheus.Desc) {
+	for _, d := range all {
 		out <- d
 	}
+}
+
+// Describe implements prometheus.Collector.
+func (c *collector) Describe(out chan<- *prometheus.Desc) {
+	describe(out, metricUp, metricRestore, metricTopics, metricPartitions, metricUnsynced,
+		metricConns, metricRequests, metricBusy, metricThrottle, metricBytes, metricProduce, metricFetch, metricSyncs, metricEvents,
+		metricBuild, metricCertEnd, metricDiskSize, metricDiskFree, metricStalled)
 }
 
 // Collect implements prometheus.Collector.

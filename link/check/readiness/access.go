@@ -22,10 +22,6 @@ type Listener struct {
 	Advertised []string // host:port of each broker, sorted
 }
 
-func hasLogin(l apps.Listener) bool {
-	return strings.HasPrefix(l.Protocol, "SASL") || l.Protocol == "SSL" && l.Certificate
-}
-
 // logins is what all listeners accept together.
 type logins struct {
 	mechanisms, plainUsers map[string]bool
@@ -36,7 +32,7 @@ type logins struct {
 func loginsOf(listeners []Listener) logins {
 	all := logins{mechanisms: map[string]bool{}, plainUsers: map[string]bool{}}
 	for _, l := range listeners {
-		all.open = all.open || !hasLogin(l.Listener)
+		all.open = all.open || !l.HasLogin()
 		all.unnamed = all.unnamed || l.Protocol == "SSL" && l.Certificate || slices.Contains(l.Mechanisms, "OAUTHBEARER")
 		for _, name := range l.Mechanisms {
 			all.mechanisms[name] = true
@@ -117,7 +113,7 @@ func (f *findings) listeners(here Here, there There) {
 		return
 	}
 	// The link may use a listener for brokers, so its own protocol proves nothing about applications.
-	if there.Open && len(there.Users) == 0 && !hasLogin(link.Listener) && !loginsOf(here.Listeners).open {
+	if there.Open && len(there.Users) == 0 && !link.HasLogin() && !loginsOf(here.Listeners).open {
 		f.add(Error, "LOGIN_REQUIRED", "", "add a listener without a login, or give your applications users on this cluster, and acknowledge this",
 			"The source accepts clients without a login. All listeners of this cluster require one.")
 		return

@@ -50,8 +50,8 @@ func (f *findings) sourceListeners(here Here, there There) {
 	}
 	values := here.Configs().Values()
 	// A listener that was set aside for brokers usually has its own network. Without that name, clients share it.
-	setAside := there.Brokers.Configs["inter.broker.listener.name"].Value != "" && hasLogin(here.Login.Listener)
-	if !slices.ContainsFunc(theirs, func(l Listener) bool { return !hasLogin(l.Listener) && !(l.ForBrokers && setAside) }) {
+	setAside := there.Brokers.Configs["inter.broker.listener.name"].Value != "" && here.Login.HasLogin()
+	if !slices.ContainsFunc(theirs, func(l Listener) bool { return !l.HasLogin() && !(l.ForBrokers && setAside) }) {
 		f.withoutLogin(here, there, values)
 	}
 	plain := false
@@ -103,7 +103,7 @@ func (f *findings) withoutLogin(here Here, there There, values config.Values) {
 	}
 	const code, text = "LOGIN_NOT_REQUIRED", "Clients of the source must log in. On this cluster, they get in without a login, as User:ANONYMOUS."
 	for _, l := range here.Listeners {
-		if !hasLogin(l.Listener) {
+		if !l.HasLogin() {
 			f.add(here.severe(getsAccess), code, l.Name, "remove the listener, or require a login on it: see docs/security.md", text)
 		}
 	}

@@ -15,7 +15,7 @@ type Port struct{ Name, Address string }
 
 // WaysIn finds the ports through which others could get around the logins of a move.
 func (b Broker) WaysIn(logins []apps.Listener, isStandby bool) []Finding {
-	if b.OpenPorts == nil || !slices.ContainsFunc(logins, hasLogin) {
+	if b.OpenPorts == nil || !slices.ContainsFunc(logins, apps.Listener.HasLogin) {
 		return nil
 	}
 	what := "move"

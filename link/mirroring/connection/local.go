@@ -27,7 +27,6 @@ type Local struct {
 
 // Listener is one of this cluster's own listeners, as a link reaches it.
 type Listener struct {
-	Name       string
 	Advertised string // host:port as clients are told
 	Dial       string // host:port that reaches it from here
 }

@@ -44,7 +44,7 @@ func (w *Watcher) returnedUntil(ctx context.Context, src Source, rec *meta.Mirro
 	}
 	defer origin.Close()
 	var isCopy bool
-	err = Committed(origin, from, from+1).Batches(func(b batch.Batch) (bool, error) {
+	err = source.CommittedRange(origin, from, from+1).Batches(func(b batch.Batch) (bool, error) {
 		isCopy = pushplan.Pushed(b)
 		return false, nil
 	})
@@ -73,22 +73,11 @@ func equalUntil(origin, target source.Partition, from kafka.Offset) (kafka.Offse
 		return from, err
 	}
 	to, pages := max(min(ours.Stable, theirs.Stable), from), 0
-	found, err := compare.Visible{Ours: Committed(origin, from, to), Theirs: Committed(target, from, to),
+	found, err := compare.Visible{Ours: source.CommittedRange(origin, from, to), Theirs: source.CommittedRange(target, from, to),
 		Accept: func(kind compare.Mismatch, _ kafka.Offset) bool { return kind == compare.OnlyTheirs },
 		Enough: func() bool {
 			pages++
 			return pages >= pagesMax
 		}}.Run()
 	return found.Ours, err
-}
-
-// Committed returns the committed records in a range of a partition of another cluster.
-func Committed(remote source.Partition, from, to kafka.Offset) compare.Range {
-	return compare.Range{From: from, To: to, Read: func(at kafka.Offset) (compare.Page, error) {
-		read, aborted, err := remote.Fetch(at, kafka.ReadCommitted)
-		if err != nil {
-			return compare.Page{}, err
-		}
-		return compare.Committed(read, aborted, at)
-	}}
 }

@@ -282,7 +282,7 @@ func (c *Cluster) learn(answer *kmsg.MetadataResponse) {
 		keep[address] = true
 	}
 	c.mu.Lock()
-	c.brokers, c.id = brokers, orEmpty(answer.ClusterID)
+	c.brokers, c.id = brokers, kafka.OrEmpty(answer.ClusterID)
 	c.anonymous.Store(c.id == "")
 	var gone []*kgo.Client
 	for address, peer := range c.peers {

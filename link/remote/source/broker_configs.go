@@ -55,7 +55,7 @@ func (c *Cluster) describeBroker(ctx context.Context, id int32) (config.Describe
 			return nil, err
 		}
 		for _, entry := range r.Configs {
-			shown := config.Shown{Value: strings.TrimSpace(orEmpty(entry.Value)), Set: entry.Source != kmsg.ConfigSourceDefaultConfig}
+			shown := config.Shown{Value: strings.TrimSpace(kafka.OrEmpty(entry.Value)), Set: entry.Source != kmsg.ConfigSourceDefaultConfig}
 			if shown.Set && entry.IsSensitive || len(shown.Value) > shownValueMax {
 				shown = config.Shown{Set: true, Hidden: true}
 			}

@@ -30,7 +30,7 @@ func (c *Cluster) Conditions(ctx context.Context, names []string) (map[string]Co
 			return nil, err
 		}
 		for _, t := range answer.Topics {
-			name := orEmpty(t.Topic)
+			name := kafka.OrEmpty(t.Topic)
 			one := Condition{ID: t.TopicID, Missing: kafka.ErrorCode(t.ErrorCode) == kafka.UnknownTopicOrPartition}
 			for _, p := range t.Partitions {
 				if p.Leader < 0 {

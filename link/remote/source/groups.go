@@ -184,7 +184,7 @@ func (c *Cluster) offsetsOf(group kmsg.OffsetFetchResponseGroup, wants func(topi
 				g.List = append(g.List, offsetplan.Commit{
 					TopicPartition: kafka.TopicPartition{Topic: t.Topic, Partition: p.Partition},
 					Offset:         kafka.Offset(p.Offset),
-					Metadata:       orEmpty(p.Metadata),
+					Metadata:       kafka.OrEmpty(p.Metadata),
 				})
 			}
 		}

@@ -13,6 +13,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/hawserio/hawser/kafka"
 )
 
 const (
@@ -181,7 +183,7 @@ func (c *identified) ask() (string, error) {
 	if err := answer.ReadFrom(body); err != nil {
 		return "", fmt.Errorf("read the response: %w", err)
 	}
-	return orEmpty(answer.ClusterID), nil
+	return kafka.OrEmpty(answer.ClusterID), nil
 }
 
 // metadataVersion returns the latest version that the broker and the check support.

@@ -158,7 +158,7 @@ func (c *Cluster) resolve(l *lookup) {
 func (c *Cluster) refreshLeaders(topic *kmsg.MetadataResponseTopic) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if _, isCached := c.topics[orEmpty(topic.Topic)]; !isCached {
+	if _, isCached := c.topics[kafka.OrEmpty(topic.Topic)]; !isCached {
 		return
 	}
 	if known := readLeaders(topic, time.Now()); known.err == nil {

@@ -9,6 +9,8 @@ import (
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/hawserio/hawser/kafka"
 )
 
 // probesAtOnce limits how many brokers ProbeBrokers tries at the same time.
@@ -43,7 +45,7 @@ func (c *Cluster) Probe(ctx context.Context) (Probe, error) {
 	if err != nil {
 		return Probe{}, err
 	}
-	p := Probe{ClusterID: orEmpty(answer.ClusterID)}
+	p := Probe{ClusterID: kafka.OrEmpty(answer.ClusterID)}
 	for _, broker := range answer.Brokers {
 		p.Brokers = append(p.Brokers, Broker{ID: broker.NodeID, Address: net.JoinHostPort(broker.Host, strconv.Itoa(int(broker.Port)))})
 	}
@@ -57,17 +59,10 @@ func (c *Cluster) sameCluster(answer *kmsg.MetadataResponse, address string) err
 	c.mu.Lock()
 	want := c.id
 	c.mu.Unlock()
-	if got := orEmpty(answer.ClusterID); want != "" && got != want {
+	if got := kafka.OrEmpty(answer.ClusterID); want != "" && got != want {
 		return otherCluster(address, want, got)
 	}
 	return nil
-}
-
-func orEmpty(text *string) string {
-	if text == nil {
-		return ""
-	}
-	return *text
 }
 
 // ProbeBrokers tries to reach each advertised broker, and sets Err and WithoutEpochs. It uses open connections if there are any.

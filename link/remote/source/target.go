@@ -108,7 +108,7 @@ func refusal(code int16, text *string, what string, done ...kafka.ErrorCode) err
 	if code == 0 || slices.Contains(done, kafka.ErrorCode(code)) {
 		return nil
 	}
-	return kafka.Errorf(kafka.ErrorCode(code), "the other cluster refuses to %s: %.300s", what, cmp.Or(orEmpty(text), "it gave no reason"))
+	return kafka.Errorf(kafka.ErrorCode(code), "the other cluster refuses to %s: %.300s", what, cmp.Or(kafka.OrEmpty(text), "it gave no reason"))
 }
 
 // denied lists the operations that are missing in a set of authorized operations.
@@ -133,7 +133,7 @@ func (c *Cluster) Describe(ctx context.Context, topics []string) (map[string]pus
 		c.learn(resp.(*kmsg.MetadataResponse))
 		var readable []string
 		for _, t := range resp.(*kmsg.MetadataResponse).Topics {
-			name := orEmpty(t.Topic)
+			name := kafka.OrEmpty(t.Topic)
 			switch code := kafka.ErrorCode(t.ErrorCode); {
 			case code == kafka.UnknownTopicOrPartition:
 				if t.AuthorizedOperations != 0 { // whoever learns this may at least describe it

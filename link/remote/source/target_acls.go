@@ -104,7 +104,7 @@ func (c *Cluster) CreateACLs(ctx context.Context, list []aclplan.ACL) error {
 			err = cmp.Or(err, refusal(r.ErrorCode, r.ErrorMessage, "create ACLs"))
 			code := kafka.ErrorCode(r.ErrorCode)
 			if ofAll := code == kafka.ClusterAuthorizationFailed || code == kafka.SecurityDisabled; code != kafka.None && !code.Retriable() && !ofAll {
-				refused[some[i]] = fmt.Sprintf("%.300s", cmp.Or(orEmpty(r.ErrorMessage), "it gave no reason"))
+				refused[some[i]] = fmt.Sprintf("%.300s", cmp.Or(kafka.OrEmpty(r.ErrorMessage), "it gave no reason"))
 			}
 		}
 		if len(refused) > 0 {

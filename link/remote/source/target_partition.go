@@ -9,6 +9,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/remote/fetcher"
+	"github.com/hawserio/hawser/link/state/compare"
 	"github.com/hawserio/hawser/link/state/pushplan"
 )
 
@@ -313,4 +314,15 @@ func (s *seat) take() {
 func (s *seat) leave() {
 	s.lane.used.Add(-int64(s.held + s.queued + cap(s.fetched)))
 	s.call, s.fetched, s.spent, s.free = Call{}, nil, nil, nil
+}
+
+// CommittedRange returns the committed records in a range of a partition of another cluster.
+func CommittedRange(remote Partition, from, to kafka.Offset) compare.Range {
+	return compare.Range{From: from, To: to, Read: func(at kafka.Offset) (compare.Page, error) {
+		read, aborted, err := remote.Fetch(at, kafka.ReadCommitted)
+		if err != nil {
+			return compare.Page{}, err
+		}
+		return compare.Committed(read, aborted, at)
+	}}
 }

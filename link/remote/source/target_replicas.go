@@ -16,7 +16,7 @@ func (c *Cluster) Copies(ctx context.Context, topic string) ([]fetcher.Leaders, 
 	if err != nil {
 		return nil, err
 	}
-	if len(answer.Topics) != 1 || orEmpty(answer.Topics[0].Topic) != topic {
+	if len(answer.Topics) != 1 || kafka.OrEmpty(answer.Topics[0].Topic) != topic {
 		return nil, kafka.UnknownTopicError(topic)
 	}
 	found := readLeaders(&answer.Topics[0], time.Now())

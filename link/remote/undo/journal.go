@@ -16,7 +16,6 @@ import (
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/aclplan"
-	"github.com/hawserio/hawser/link/state/compare"
 	"github.com/hawserio/hawser/link/state/configplan"
 	"github.com/hawserio/hawser/link/state/footprint"
 	"github.com/hawserio/hawser/link/state/pushplan"
@@ -66,7 +65,7 @@ func (j *Journal) load(ctx context.Context, target source.Target) (exists bool, 
 		return false, err
 	}
 	values, size, records := map[string][]byte{}, 0, 0
-	all := rangeOf(remote, bounds.Start, bounds.Stable)
+	all := source.CommittedRange(remote, bounds.Start, bounds.Stable)
 	err = all.Batches(func(b batch.Batch) (bool, error) {
 		if size > valuesMax || records > offsetsMax {
 			return false, fmt.Errorf("topic '%s' is too large for an undo", j.Topic)
@@ -88,16 +87,6 @@ func (j *Journal) load(ctx context.Context, target source.Target) (exists bool, 
 	j.values = values
 	j.end = bounds.Stable
 	return true, nil
-}
-
-func rangeOf(remote source.Partition, from, to kafka.Offset) compare.Range {
-	return compare.Range{From: from, To: to, Read: func(at kafka.Offset) (compare.Page, error) {
-		read, aborted, err := remote.Fetch(at, kafka.ReadCommitted)
-		if err != nil {
-			return compare.Page{}, err
-		}
-		return compare.Committed(read, aborted, at)
-	}}
 }
 
 // Open reads the topic, unless it has done so. It creates a missing one with as many replicas as another topic has. Unless

@@ -150,7 +150,7 @@ func (w *watched) readOn(ctx context.Context, target source.Target, topic string
 	if err != nil {
 		return err
 	}
-	rest := rangeOf(remote, max(min(w.next, bounds.Stable), bounds.Start), bounds.Stable)
+	rest := source.CommittedRange(remote, max(min(w.next, bounds.Stable), bounds.Start), bounds.Stable)
 	return rest.Batches(func(b batch.Batch) (bool, error) {
 		err := rest.Records(b, func(r batch.Record) {
 			var link Link

@@ -259,7 +259,7 @@ func deleteFillers(remote source.Partition, limit kafka.Offset, limited bool) er
 		return err
 	}
 	filled := false
-	last := rangeOf(remote, bounds.Stable-1, bounds.Stable)
+	last := source.CommittedRange(remote, bounds.Stable-1, bounds.Stable)
 	err = last.Batches(func(b batch.Batch) (bool, error) {
 		return false, last.Records(b, func(r batch.Record) {
 			filled = b.ProducerID() == pushplan.PushProducer && r.Key == nil && r.Value == nil && len(r.Headers) == 1 && string(r.Headers[0].Key) == fillerHeader

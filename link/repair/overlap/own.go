@@ -7,7 +7,6 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/pushing/writer"
-	"github.com/hawserio/hawser/link/recovery/stranded"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/compare"
 	"github.com/hawserio/hawser/link/state/pushplan"
@@ -128,7 +127,7 @@ func (w work) findOwn(ctx context.Context, s search, t standbyTopic, of *meta.Mi
 		return ownRecords{}, err
 	}
 	defer onStandby.Close()
-	s.standby = stranded.Committed(onStandby, from, at.End)
+	s.standby = source.CommittedRange(onStandby, from, at.End)
 	if p >= livePartitions {
 		return s.run()
 	}
@@ -145,7 +144,7 @@ func (w work) findOwn(ctx context.Context, s search, t standbyTopic, of *meta.Mi
 	if err != nil {
 		return ownRecords{}, err
 	}
-	s.live = stranded.Committed(onLive, bounds.Start, bounds.Stable)
+	s.live = source.CommittedRange(onLive, bounds.Start, bounds.Stable)
 	return s.run()
 }
 

@@ -67,7 +67,7 @@ func (s *survey) lookAt(ctx context.Context, c *candidate, p int32) (found wayba
 		}
 	}
 	isAlone := func(at kafka.Offset) bool { return found.HasOwn && at >= own.aborted || stored.IsKept(found.Kept, at) }
-	last, err := stranded.Committed(onSource, max(found.Source.Start, found.Target.Start), end).LastBatch(isAlone)
+	last, err := source.CommittedRange(onSource, max(found.Source.Start, found.Target.Start), end).LastBatch(isAlone)
 	if err != nil {
 		return found, err
 	}
@@ -79,7 +79,7 @@ func (s *survey) lookAt(ctx context.Context, c *candidate, p int32) (found wayba
 	if from == kafka.NoOffset {
 		return found, nil
 	}
-	result, err := compare.Visible{Ours: stranded.Committed(onSource, from, end), Theirs: stranded.Committed(onTarget, from, end),
+	result, err := compare.Visible{Ours: source.CommittedRange(onSource, from, end), Theirs: source.CommittedRange(onTarget, from, end),
 		Accept: func(kind compare.Mismatch, at kafka.Offset) bool {
 			if kind == compare.OnlyOurs && found.HasOwn && at >= own.aborted {
 				own.from = min(own.from, at)
@@ -135,13 +135,13 @@ const (
 // readOwn adds the range of the source's own committed records, and their producers.
 func (c *candidate) readOwn(p int32, onSource, onTarget source.Partition, own ownEnd, found *wayback.Partition) error {
 	from := max(own.from, found.Source.Start)
-	last, err := stranded.Committed(onSource, from, own.to).LastBatch(nil)
+	last, err := source.CommittedRange(onSource, from, own.to).LastBatch(nil)
 	if err != nil || last.From == kafka.NoOffset {
 		return err
 	}
 	kept := meta.KeptRange{Partition: p, From: last.From, To: last.To}
 	bytes := 0
-	err = stranded.Committed(onSource, from, last.To).Batches(func(b batch.Batch) (bool, error) {
+	err = source.CommittedRange(onSource, from, last.To).Batches(func(b batch.Batch) (bool, error) {
 		kept.From = min(kept.From, max(b.BaseOffset(), from))
 		if b.IsTransactional() && len(found.Producers) < producersMax && !slices.Contains(found.Producers, b.ProducerID()) {
 			found.Producers = append(found.Producers, b.ProducerID())
@@ -153,7 +153,7 @@ func (c *candidate) readOwn(p int32, onSource, onTarget source.Partition, own ow
 		return err
 	}
 	start := min(found.Target.Start, found.Stop)
-	common, err := stranded.Committed(onTarget, start, min(found.Stop, found.Target.Stable)).LastBatch(nil)
+	common, err := source.CommittedRange(onTarget, start, min(found.Stop, found.Target.Stable)).LastBatch(nil)
 	repair := stored.ReplayOf(c.img, c.moved.Topic, p, c.moved.SourceTopicID, stored.StopOf(c.img, c.moved.Topic, p))
 	kept.Passes = wayback.Passes(kept, max(common.To, start), repair.Done.Next, len(found.Producers) > 0)
 	found.Kept = wayback.WithKept(found.Kept, kept)

@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/recovery/stranded"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/remote/undo"
 	"github.com/hawserio/hawser/link/state/aclplan"
@@ -205,7 +204,7 @@ func seamOf(remote source.Partition) (kafka.Offset, error) {
 	if err != nil {
 		return 0, err
 	}
-	last, err := stranded.Committed(remote, bounds.Start, bounds.Stable).LastBatch(nil)
+	last, err := source.CommittedRange(remote, bounds.Start, bounds.Stable).LastBatch(nil)
 	if last.From == kafka.NoOffset {
 		return bounds.Start, err
 	}
