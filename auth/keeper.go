@@ -8,9 +8,11 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/hawserio/hawser/internal/parallel"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/meta"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // Records stores ACLs, credentials and quotas. *meta.Meta implements it.
@@ -247,16 +249,7 @@ const updatesAtOnce = 32
 
 // inParts calls do with groups of ACLs that fit into one transaction, several in parallel.
 func inParts(acls []*meta.ACL, do func([]*meta.ACL)) {
-	var wg sync.WaitGroup
-	free := make(chan struct{}, updatesAtOnce)
-	for part := range slices.Chunk(acls, updateMax) {
-		free <- struct{}{}
-		wg.Go(func() {
-			defer func() { <-free }()
-			do(part)
-		})
-	}
-	wg.Wait()
+	parallel.Do(updatesAtOnce, slices.Collect(slices.Chunk(acls, updateMax)), func(_ int, part []*meta.ACL) { do(part) })
 }
 
 // Remove deletes the ACLs that match a filter, and returns them in the order of List.

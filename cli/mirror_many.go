@@ -9,9 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/hawserio/hawser/internal/backoff"
+	"github.com/hawserio/hawser/internal/parallel"
 	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/rest/api"
 	"github.com/hawserio/hawser/rest/client"
@@ -24,21 +23,6 @@ const (
 	// verifiesAtOnce leaves room for others, because a broker runs only four verifications.
 	verifiesAtOnce = 2
 )
-
-// forTopics calls do for some topics at a time, and returns their errors.
-func forTopics(topics []string, atOnce int, do func(i int) error) []error {
-	errs := make([]error, len(topics))
-	var g errgroup.Group
-	g.SetLimit(atOnce)
-	for i := range topics {
-		g.Go(func() error {
-			errs[i] = do(i)
-			return nil
-		})
-	}
-	_ = g.Wait() // each topic has its own error
-	return errs
-}
 
 func distinct(names []string) []string { return slices.Compact(slices.Sorted(slices.Values(names))) }
 
@@ -64,7 +48,7 @@ func (a *app) createMirrors(ctx context.Context, c *client.Client, link string, 
 	if err != nil {
 		return err
 	}
-	errs := forTopics(topics, createsAtOnce, func(i int) (err error) {
+	errs := parallel.Errors(createsAtOnce, topics, func(i int, _ string) (err error) {
 		one := body
 		source, is := strings.CutPrefix(topics[i], prefix)
 		if !is {
@@ -156,7 +140,7 @@ func (a *app) verifyMirrors(ctx context.Context, c *client.Client, link string, 
 	}
 	results := make([]api.Verification, len(topics))
 	throttled := a.quotaNotice(sides)
-	errs := forTopics(topics, verifiesAtOnce, func(i int) error {
+	errs := parallel.Errors(verifiesAtOnce, topics, func(i int, _ string) error {
 		v, err := c.StartVerification(ctx, link, topics[i])
 		if err == nil {
 			v, err = awaitVerified(ctx, c, link, v, func(string) {}, throttled)

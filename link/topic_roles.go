@@ -8,9 +8,8 @@ import (
 	"slices"
 	"sync"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/hawserio/hawser/event"
+	"github.com/hawserio/hawser/internal/parallel"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/quarantine"
 	"github.com/hawserio/hawser/link/remote/errcode"
@@ -38,15 +37,7 @@ func (e *execution) each(ctx context.Context, img *meta.Image, names []string, p
 			picked = append(picked, m)
 		}
 	}
-	var g errgroup.Group
-	g.SetLimit(rolechange.AsksAtOnce)
-	for _, m := range picked {
-		g.Go(func() error {
-			do(ctx, r.roles, m)
-			return nil
-		})
-	}
-	_ = g.Wait() // they return no error
+	parallel.Do(rolechange.AsksAtOnce, picked, func(_ int, m stored.Mirror) { do(ctx, r.roles, m) })
 }
 
 // askPeer asks the other cluster whether it would let topics be reversed, and whether topics that were handed over may be failed over (rule

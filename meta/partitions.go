@@ -6,8 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"golang.org/x/sync/errgroup"
-
+	"github.com/hawserio/hawser/internal/parallel"
 	"github.com/hawserio/hawser/kafka"
 )
 
@@ -115,20 +114,14 @@ func (m *Meta) planPartitions(img *Image, topics []kafka.TopicID,
 
 // commitAll makes the writes, several at a time, and returns the topics of those that must be decided again.
 func (m *Meta) commitAll(ctx context.Context, img *Image, writes []*partitionsWrite) ([]kafka.TopicID, error) {
-	var g errgroup.Group
-	g.SetLimit(concurrentWrites)
 	revs := make([]int64, len(writes))
 	failed := make([]error, len(writes))
-	for i, w := range writes {
-		g.Go(func() error {
-			revs[i], failed[i] = m.commit(ctx, &w.write)
-			if failed[i] != nil && isUnsure(failed[i]) && ctx.Err() == nil {
-				revs[i], failed[i] = m.settle(ctx, &w.write, failed[i])
-			}
-			return nil
-		})
-	}
-	_ = g.Wait() // each has its own error
+	parallel.Do(concurrentWrites, writes, func(i int, w *partitionsWrite) {
+		revs[i], failed[i] = m.commit(ctx, &w.write)
+		if failed[i] != nil && isUnsure(failed[i]) && ctx.Err() == nil {
+			revs[i], failed[i] = m.settle(ctx, &w.write, failed[i])
+		}
+	})
 	var again []kafka.TopicID
 	var errs []error
 	for i, err := range failed {

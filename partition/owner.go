@@ -18,6 +18,7 @@ import (
 	"github.com/hawserio/hawser/commitlog"
 	"github.com/hawserio/hawser/commitlog/retain"
 	"github.com/hawserio/hawser/event"
+	"github.com/hawserio/hawser/internal/parallel"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/store"
@@ -372,27 +373,11 @@ func (o *Owner) inParallel(list []*Partition, do func(*Partition) error) error {
 
 // upTo is inParallel with another limit.
 func (o *Owner) upTo(limit int, list []*Partition, do func(*Partition) error) error {
-	errs := make([]error, len(list))
 	if o.cfg.Workers == 1 {
 		limit = 1
 		slices.SortFunc(list, byID)
 	}
-	if limit == 1 || len(list) == 1 {
-		for i, p := range list {
-			errs[i] = do(p)
-		}
-		return errors.Join(errs...)
-	}
-	var g errgroup.Group
-	g.SetLimit(limit)
-	for i, p := range list {
-		g.Go(func() error {
-			errs[i] = do(p)
-			return nil
-		})
-	}
-	_ = g.Wait() // each has its own error
-	return errors.Join(errs...)
+	return errors.Join(parallel.Errors(limit, list, func(_ int, p *Partition) error { return do(p) })...)
 }
 
 func byID(a, b *Partition) int {

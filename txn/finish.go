@@ -11,6 +11,7 @@ import (
 
 	"github.com/hawserio/hawser/cluster/peers"
 	"github.com/hawserio/hawser/internal/backoff"
+	"github.com/hawserio/hawser/internal/parallel"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 )
@@ -144,8 +145,6 @@ func (w *ending) done(tp kafka.TopicPartition, err error) {
 // markAll writes markers to partitions of this broker: first all of them, then it waits until they are durable. done is called for each
 // partition, by its index, from several goroutines.
 func (c *Coordinator) markAll(ctx context.Context, partitions []kafka.TopicPartition, marker func(i int) marking, done func(i int, err error)) {
-	var work sync.WaitGroup
-	free := make(chan struct{}, markersAtOnce)
 	waits := make([]func(context.Context) error, len(partitions))
 	for i, tp := range partitions { // all appends come first, so that they share a sync
 		wait, err := c.mark(ctx, tp, marker(i))
@@ -155,17 +154,11 @@ func (c *Coordinator) markAll(ctx context.Context, partitions []kafka.TopicParti
 		}
 		waits[i] = wait
 	}
-	for i, wait := range waits {
-		if wait == nil {
-			continue
-		}
-		free <- struct{}{}
-		work.Go(func() {
+	parallel.Do(markersAtOnce, waits, func(i int, wait func(context.Context) error) {
+		if wait != nil {
 			done(i, wait(ctx))
-			<-free
-		})
-	}
-	work.Wait()
+		}
+	})
 }
 
 // mark appends one marker and returns a function that waits until it is durable. The group coordinator writes those of the offsets topic.

@@ -5,10 +5,10 @@ import (
 	"maps"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
-	"github.com/hawserio/hawser/kafka"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/hawserio/hawser/internal/parallel"
+	"github.com/hawserio/hawser/kafka"
 )
 
 // addition is a request to add partitions to a transaction.
@@ -51,15 +51,9 @@ func (c *Coordinator) AddPartitionsToTxn(ctx context.Context, rq *kmsg.AddPartit
 		return resp
 	}
 	resp.Transactions = make([]kmsg.AddPartitionsToTxnResponseTransaction, len(rq.Transactions))
-	var work errgroup.Group
-	work.SetLimit(transactionsAtOnce)
-	for i, txn := range rq.Transactions {
-		work.Go(func() error {
-			resp.Transactions[i] = c.addForBroker(ctx, txn, rq.Version)
-			return nil
-		})
-	}
-	_ = work.Wait()
+	parallel.Do(transactionsAtOnce, rq.Transactions, func(i int, txn kmsg.AddPartitionsToTxnRequestTransaction) {
+		resp.Transactions[i] = c.addForBroker(ctx, txn, rq.Version)
+	})
 	return resp
 }
 

@@ -12,14 +12,13 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"log/slog"
 
 	"github.com/hawserio/hawser/commitlog"
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/handler"
+	"github.com/hawserio/hawser/internal/parallel"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -78,20 +77,8 @@ func (t *Topics) OpenAll(ctx context.Context) error {
 	if err := t.Sweep(ctx, img); err != nil {
 		return err
 	}
-	limit := make(chan struct{}, store.AtOnce(t.env.Store, 8))
-	errs := make(chan error, len(img.Topics))
-	for id := range img.Topics {
-		limit <- struct{}{}
-		go func() {
-			defer func() { <-limit }()
-			errs <- t.openFrom(img, id)
-		}()
-	}
-	var all []error
-	for range img.Topics {
-		all = append(all, <-errs)
-	}
-	return errors.Join(all...)
+	open := func(_ int, id kafka.TopicID) error { return t.openFrom(img, id) }
+	return errors.Join(parallel.Errors(store.AtOnce(t.env.Store, 8), slices.Collect(maps.Keys(img.Topics)), open)...)
 }
 
 // Sweep removes the directories of deleted topics, and sets those of unknown topics aside.
@@ -102,15 +89,11 @@ func (t *Topics) Sweep(ctx context.Context, img *meta.Image) error {
 	}
 	kept := homes(img)
 	dropped := droppedCopies(img)
-	var g errgroup.Group
-	g.SetLimit(store.AtOnce(t.env.Store, directoriesAtOnce))
-	for _, id := range found {
-		if kept[id] {
-			continue
-		}
-		g.Go(func() error { return t.clearAway(id, img.Deletions[id.Topic] != nil || dropped[id.Topic]) })
-	}
-	if err := g.Wait(); err != nil {
+	stale := slices.DeleteFunc(found, func(id kafka.PartitionID) bool { return kept[id] })
+	err = parallel.All(store.AtOnce(t.env.Store, directoriesAtOnce), stale, func(_ int, id kafka.PartitionID) error {
+		return t.clearAway(id, img.Deletions[id.Topic] != nil || dropped[id.Topic])
+	})
+	if err != nil {
 		return err
 	}
 	if err := t.forgetCopies(ctx, dropped); err != nil {

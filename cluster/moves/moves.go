@@ -16,10 +16,9 @@ import (
 	"strconv"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/hawserio/hawser/cluster"
 	"github.com/hawserio/hawser/internal/backoff"
+	"github.com/hawserio/hawser/internal/parallel"
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/meta"
@@ -274,16 +273,7 @@ func (m *Mover) open(ctx context.Context, topics []kafka.TopicID) error {
 	if err := m.reclaim(ctx); err != nil {
 		return err
 	}
-	var g errgroup.Group
-	g.SetLimit(topicsAtOnce)
-	errs := make([]error, len(topics))
-	for i, topic := range topics {
-		g.Go(func() error {
-			errs[i] = m.env.Open(ctx, topic)
-			return nil
-		})
-	}
-	_ = g.Wait() // each has its own error
+	errs := parallel.Errors(topicsAtOnce, topics, func(_ int, topic kafka.TopicID) error { return m.env.Open(ctx, topic) })
 	wanted := map[kafka.TopicID]bool{}
 	for _, topic := range topics {
 		wanted[topic] = true

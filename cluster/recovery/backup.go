@@ -10,9 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/hawserio/hawser/cluster/archive"
+	"github.com/hawserio/hawser/internal/parallel"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/store"
 	"github.com/hawserio/hawser/store/object"
@@ -28,20 +27,6 @@ const (
 	// nameLayout makes the name of a backup from its time, so that names sort by age.
 	nameLayout = "20060102T150405.000Z"
 )
-
-func inParallel[T any](ctx context.Context, list []T, limit int, do func(context.Context, T) error) error {
-	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(limit)
-	for _, item := range list {
-		g.Go(func() error {
-			if err := ctx.Err(); err != nil {
-				return err
-			}
-			return do(ctx, item)
-		})
-	}
-	return g.Wait()
-}
 
 // withEtcd calls do with the etcd of a config, without registering there.
 func withEtcd(ctx context.Context, cfg meta.Config, do func(*meta.Transfer) error) (err error) {
@@ -213,7 +198,7 @@ func copyObjects(ctx context.Context, cfg Config, from, to object.Bucket, sizes 
 	var mu sync.Mutex
 	var lost error
 	copied, reported := 0, time.Now()
-	err = inParallel(ctx, absent, copiesAtOnce, func(ctx context.Context, o object.Info) error {
+	err = parallel.UntilError(ctx, copiesAtOnce, absent, func(ctx context.Context, _ int, o object.Info) error {
 		err := object.Copy(ctx, from, to, o.Key, o.Size)
 		mu.Lock()
 		defer mu.Unlock()

@@ -9,6 +9,7 @@ import (
 	"strconv"
 
 	"github.com/hawserio/hawser/cluster/archive"
+	"github.com/hawserio/hawser/internal/parallel"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/migrate"
 	"github.com/hawserio/hawser/store/disk"
@@ -78,7 +79,7 @@ func (r repository) copyFiles(ctx context.Context, snap *disk.Snapshot) (*layout
 	}
 	there, err := sizesIn(ctx, r)
 	if err == nil {
-		err = inParallel(ctx, chunks, copiesAtOnce, func(ctx context.Context, c *chunk) error { return r.copyChunk(ctx, snap, c, there) })
+		err = parallel.UntilError(ctx, copiesAtOnce, chunks, func(ctx context.Context, _ int, c *chunk) error { return r.copyChunk(ctx, snap, c, there) })
 	}
 	if err != nil {
 		return nil, err

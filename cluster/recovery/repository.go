@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/cluster/archive"
+	"github.com/hawserio/hawser/internal/parallel"
 	"github.com/hawserio/hawser/store/object"
 	"github.com/hawserio/hawser/store/object/layout"
 )
@@ -162,7 +163,7 @@ func removeOthers(ctx context.Context, bucket object.Bucket, needed map[string]b
 		return err
 	}
 	all = slices.DeleteFunc(all, func(o object.Info) bool { return needed[o.Key] || layout.LifeOf(o.Key) == 0 })
-	return inParallel(ctx, all, deletesAtOnce, func(ctx context.Context, o object.Info) error { return bucket.Delete(ctx, o.Key) })
+	return parallel.UntilError(ctx, deletesAtOnce, all, func(ctx context.Context, _ int, o object.Info) error { return bucket.Delete(ctx, o.Key) })
 }
 
 // List describes the backups in a store, oldest first. cluster can be "" if it has those of one cluster.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/internal/backoff"
+	"github.com/hawserio/hawser/internal/parallel"
 	"github.com/hawserio/hawser/link/check/readiness"
 	"github.com/hawserio/hawser/link/schemas/merge"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -128,7 +129,7 @@ func (r *registry) drop(ctx context.Context, set map[merge.Sighting]bool, known 
 	slices.SortFunc(list, compareSightings) // so that each check reports the same ones
 	list = list[:min(len(list), lookupsMax)]
 	found := make([]bool, len(list))
-	err = each(ctx, list, func(ctx context.Context, i int, one merge.Sighting) (err error) {
+	err = parallel.UntilError(ctx, readsAtOnce, list, func(ctx context.Context, i int, one merge.Sighting) (err error) {
 		found[i], err = r.resolves(ctx, one, contexts)
 		return err
 	})

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/internal/brief"
+	"github.com/hawserio/hawser/internal/parallel"
 	"github.com/hawserio/hawser/link/schemas/merge"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -164,7 +165,7 @@ func (r *run) compareConfigs(ctx context.Context, q *configQueue, from, to *regi
 		some := q.names[:min(len(q.names), stepsAtOnce)]
 		found := make([]configChange, len(some))
 		refusals := make([]error, len(some))
-		err := each(ctx, some, func(ctx context.Context, i int, name configName) (err error) {
+		err := parallel.UntilError(ctx, readsAtOnce, some, func(ctx context.Context, i int, name configName) (err error) {
 			found[i], err = compareConfig(ctx, from, to, name, to == r.target)
 			if failureOf(err).reason != mirror.SchemaRefused {
 				return err

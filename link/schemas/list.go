@@ -11,8 +11,8 @@ import (
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/sr"
-	"golang.org/x/sync/errgroup"
 
+	"github.com/hawserio/hawser/internal/parallel"
 	"github.com/hawserio/hawser/link/schemas/merge"
 	"github.com/hawserio/hawser/link/state/mirror"
 )
@@ -26,22 +26,6 @@ const (
 	subjectMax = 2000
 	textsMax   = 256 << 20 // bytes of all schemas of a registry
 )
-
-// each calls do for all items, some at a time, until one fails.
-func each[T any](ctx context.Context, items []T, do func(ctx context.Context, i int, item T) error) error {
-	group, running := errgroup.WithContext(ctx)
-	group.SetLimit(parallel)
-	for i, item := range items {
-		if running.Err() != nil {
-			break
-		}
-		group.Go(func() error { return do(running, i, item) })
-	}
-	if err := group.Wait(); err != nil {
-		return err
-	}
-	return ctx.Err()
-}
 
 // contexts returns the prefixes of its contexts.
 func (r *registry) contexts(ctx context.Context) ([]string, error) {
@@ -91,7 +75,7 @@ func (r *registry) list(ctx context.Context) (merge.Catalog, error) {
 
 func (r *registry) collect(ctx context.Context, contexts []string, read func(*listing, context.Context, string) error) (merge.Catalog, error) {
 	l := &listing{registry: r, versions: map[merge.Place]merge.Version{}}
-	if err := each(ctx, contexts, func(ctx context.Context, _ int, prefix string) error { return read(l, ctx, prefix) }); err != nil {
+	if err := parallel.UntilError(ctx, readsAtOnce, contexts, func(ctx context.Context, _ int, prefix string) error { return read(l, ctx, prefix) }); err != nil {
 		return merge.Catalog{}, err
 	}
 	return merge.NewCatalog(slices.Collect(maps.Values(l.versions))), nil
@@ -185,7 +169,7 @@ func (l *listing) walk(ctx context.Context, prefix string) error {
 		return err
 	}
 	subjects = slices.DeleteFunc(subjects, func(name string) bool { return merge.ContextOf(name) != prefix })
-	return each(ctx, subjects, func(ctx context.Context, _ int, subject string) error {
+	return parallel.UntilError(ctx, readsAtOnce, subjects, func(ctx context.Context, _ int, subject string) error {
 		var all, live []int
 		if err := ignoreNotFound(l.do(ctx, http.MethodGet, versionsPath(subject), nil, &all, sr.ShowDeleted)); err != nil {
 			return err

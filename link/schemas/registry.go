@@ -20,8 +20,8 @@ import (
 const (
 	requestMax = 30 * time.Second
 	connectMax = 5 * time.Second
-	// parallel is how many requests that only read are sent at once. Hosted registries limit their rate.
-	parallel = 8
+	// readsAtOnce is how many requests that only read are sent at once. Hosted registries limit their rate.
+	readsAtOnce = 8
 
 	modeImport    = "IMPORT"
 	modeReadWrite = "READWRITE"
@@ -76,7 +76,7 @@ type registry struct {
 
 // connect sends no request.
 func (s *Syncer) connect(set settings.Registry) *registry {
-	r := &registry{Registry: set, session: s.sessionOf(set), transport: &http.Transport{Proxy: http.ProxyFromEnvironment, MaxIdleConnsPerHost: parallel,
+	r := &registry{Registry: set, session: s.sessionOf(set), transport: &http.Transport{Proxy: http.ProxyFromEnvironment, MaxIdleConnsPerHost: readsAtOnce,
 		DialContext: (&net.Dialer{Timeout: connectMax}).DialContext, TLSHandshakeTimeout: connectMax, IdleConnTimeout: time.Minute}}
 	err := s.CheckFiles(map[string]string{"ssl.keystore.location": set.KeyStore.Location, "ssl.truststore.location": set.TrustStore.Location})
 	if err == nil {

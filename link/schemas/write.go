@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sr"
 
+	"github.com/hawserio/hawser/internal/parallel"
 	"github.com/hawserio/hawser/link/schemas/merge"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/meta"
@@ -101,7 +102,7 @@ func (w *writer) writeSome(ctx context.Context, steps []merge.Step) error {
 		}
 	}
 	borrowed = slices.Compact(borrowed)
-	err := each(ctx, borrowed, func(ctx context.Context, i int, b meta.BorrowedSubject) (err error) {
+	err := parallel.UntilError(ctx, readsAtOnce, borrowed, func(ctx context.Context, i int, b meta.BorrowedSubject) (err error) {
 		borrowed[i].Mode, err = w.to.mode(ctx, b.Subject)
 		return err
 	})
@@ -248,7 +249,7 @@ func (r *run) restoreModes(ctx context.Context, in *registry) error {
 	if len(borrowed) == 0 {
 		return nil
 	}
-	err := each(ctx, borrowed, func(ctx context.Context, _ int, b meta.BorrowedSubject) error {
+	err := parallel.UntilError(ctx, readsAtOnce, borrowed, func(ctx context.Context, _ int, b meta.BorrowedSubject) error {
 		mode, err := in.mode(ctx, b.Subject)
 		if err == nil && (mode == modeImport && b.Mode != modeImport || mode == "" && b.Mode == modeReadWrite) {
 			err = in.restoreMode(ctx, b.Subject, b.Mode)

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/hawserio/hawser/internal/backoff"
+	"github.com/hawserio/hawser/internal/parallel"
 	"github.com/hawserio/hawser/store/object/layout"
 )
 
@@ -167,26 +168,22 @@ func (s *Store) gather(ctx context.Context, sources map[layout.ObjectID]layout.O
 			parts[id] = append(parts[id], m)
 		}
 	}
-	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(min(aheadAtOnce, s.cfg.atOnce, 1+int(s.cfg.MergeMemory/(8*blockBytes))))
-	for _, id := range blocks {
-		g.Go(func() error {
-			if err := s.giveWay(ctx); err != nil {
-				return err
-			}
-			content, err := s.cache.readChecked(id, sources[parts[id][0].From].Size)
-			if err != nil {
-				return err
-			}
-			start := id.n * blockBytes
-			for _, m := range parts[id] {
-				from := max(m.At, start)
-				copy(body[m.ToAt+from-m.At:m.ToAt+m.Len], content[from-start:])
-			}
-			return nil
-		})
-	}
-	return g.Wait()
+	limit := min(aheadAtOnce, s.cfg.atOnce, 1+int(s.cfg.MergeMemory/(8*blockBytes)))
+	return parallel.UntilError(ctx, limit, blocks, func(ctx context.Context, _ int, id blockID) error {
+		if err := s.giveWay(ctx); err != nil {
+			return err
+		}
+		content, err := s.cache.readChecked(id, sources[parts[id][0].From].Size)
+		if err != nil {
+			return err
+		}
+		start := id.n * blockBytes
+		for _, m := range parts[id] {
+			from := max(m.At, start)
+			copy(body[m.ToAt+from-m.At:m.ToAt+m.Len], content[from-start:])
+		}
+		return nil
+	})
 }
 
 // recordMoves adds to the journal that bytes are in a new object.

@@ -6,9 +6,8 @@ import (
 	"fmt"
 	"hash/crc32"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/hawserio/hawser/internal/backoff"
+	"github.com/hawserio/hawser/internal/parallel"
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/store"
 	"github.com/hawserio/hawser/store/object/layout"
@@ -77,21 +76,17 @@ func (s *Store) readTree(ctx context.Context, at Committed) (*layout.Tree, error
 		}
 	}
 	flushes := make([]*layout.Flush, len(at.Flushes))
-	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(s.cfg.atOnce)
-	for i, ref := range at.Flushes {
-		g.Go(func() error {
-			entries, err := readEntries(ctx, s.bucket, ref)
-			if err != nil {
-				return err
-			}
-			if flushes[i], err = layout.DecodeFlush(entries); err != nil {
-				return fmt.Errorf("object %s: %w", ref.Key, err)
-			}
-			return nil
-		})
-	}
-	if err := g.Wait(); err != nil {
+	err := parallel.UntilError(ctx, s.cfg.atOnce, at.Flushes, func(ctx context.Context, i int, ref layout.Ref) error {
+		entries, err := readEntries(ctx, s.bucket, ref)
+		if err != nil {
+			return err
+		}
+		if flushes[i], err = layout.DecodeFlush(entries); err != nil {
+			return fmt.Errorf("object %s: %w", ref.Key, err)
+		}
+		return nil
+	})
+	if err != nil {
 		return nil, err
 	}
 	for i, f := range flushes {

@@ -6,8 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 
-	"golang.org/x/sync/errgroup"
-
+	"github.com/hawserio/hawser/internal/parallel"
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/store"
 	"github.com/hawserio/hawser/store/object/layout"
@@ -72,27 +71,22 @@ func Rebuild(ctx context.Context, bucket Bucket, stream string, at Committed, en
 func readFlushes(ctx context.Context, bucket Bucket, refs []layout.Ref) (flushes []*layout.Flush, damages []error, err error) {
 	flushes, damages = make([]*layout.Flush, len(refs)), make([]error, len(refs))
 	checked := &cache{checker: newChecker(bucket), log: Config{}.withDefaults().Logger}
-	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(readsAtOnce)
-	for i, ref := range refs {
-		g.Go(func() (err error) {
-			var entries []byte
-			if ref.Len > 0 {
-				entries, err = readEntries(ctx, bucket, ref)
-			} else {
-				entries, err = checked.entriesOf(ctx, ref)
-			}
-			if errors.Is(err, store.ErrLost) {
-				damages[i] = err
-				return nil
-			}
-			if err == nil {
-				flushes[i], err = layout.DecodeFlush(entries)
-			}
-			return err
-		})
-	}
-	return flushes, damages, g.Wait()
+	return flushes, damages, parallel.UntilError(ctx, readsAtOnce, refs, func(ctx context.Context, i int, ref layout.Ref) (err error) {
+		var entries []byte
+		if ref.Len > 0 {
+			entries, err = readEntries(ctx, bucket, ref)
+		} else {
+			entries, err = checked.entriesOf(ctx, ref)
+		}
+		if errors.Is(err, store.ErrLost) {
+			damages[i] = err
+			return nil
+		}
+		if err == nil {
+			flushes[i], err = layout.DecodeFlush(entries)
+		}
+		return err
+	})
 }
 
 // entriesOf reads the entries of a flush of which only the key and the size are known.

@@ -8,9 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/hawserio/hawser/internal/backoff"
+	"github.com/hawserio/hawser/internal/parallel"
 	"github.com/hawserio/hawser/store/object/layout"
 )
 
@@ -121,12 +120,8 @@ func (s *Store) putImage(ctx context.Context, n uint64, image []byte) (layout.Re
 
 // putTwins writes file lists twice. Nothing else says what the other objects hold, so one lost object would lose all their records.
 func (s *Store) putTwins(ctx context.Context, key string, lists []byte) (layout.Ref, error) {
-	var g errgroup.Group
-	g.SetLimit(s.cfg.atOnce)
-	for _, key := range []string{key, layout.Twin(key)} {
-		g.Go(func() error { return s.put(ctx, key, lists) })
-	}
-	if err := g.Wait(); err != nil {
+	err := parallel.All(s.cfg.atOnce, []string{key, layout.Twin(key)}, func(_ int, key string) error { return s.put(ctx, key, lists) })
+	if err != nil {
 		s.upkeep.dropTwins(key) // they may exist
 		return layout.Ref{}, err
 	}

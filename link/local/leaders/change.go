@@ -3,8 +3,7 @@ package leaders
 import (
 	"context"
 
-	"golang.org/x/sync/errgroup"
-
+	"github.com/hawserio/hawser/internal/parallel"
 	"github.com/hawserio/hawser/link/local"
 )
 
@@ -23,17 +22,8 @@ func Change(ctx context.Context, b *local.Broker, do func() error) error {
 
 // AtOnce calls do with each number below n, for at most limit of them at a time.
 func AtOnce(b *local.Broker, n, limit int, do func(int)) {
-	var g errgroup.Group
-	g.SetLimit(limit)
-	for i := range n {
-		if b.InOrder {
-			do(i)
-			continue
-		}
-		g.Go(func() error {
-			do(i)
-			return nil
-		})
+	if b.InOrder {
+		limit = 1
 	}
-	_ = g.Wait() // do keeps its errors
+	parallel.Do(limit, make([]None, n), func(i int, _ None) { do(i) })
 }

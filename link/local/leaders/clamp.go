@@ -4,9 +4,8 @@ import (
 	"context"
 	"slices"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/hawserio/hawser/group"
+	"github.com/hawserio/hawser/internal/parallel"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -81,15 +80,10 @@ var clampManyCall = onCoordinators("groups.clamp-many", kafka.ConsumerOffsetsTop
 
 func clampEach(ctx context.Context, b *local.Broker, list []clamp, lower lowerer) ([]int, error) {
 	lowered := make([]int, len(list))
-	var g errgroup.Group
-	g.SetLimit(clampsAtOnce)
-	for i, one := range list {
-		g.Go(func() (err error) {
-			lowered[i], err = clampHere(ctx, b, one, lower)
-			return err
-		})
-	}
-	return lowered, g.Wait()
+	return lowered, parallel.All(clampsAtOnce, list, func(i int, one clamp) (err error) {
+		lowered[i], err = clampHere(ctx, b, one, lower)
+		return err
+	})
 }
 
 // Clamping is a topic in ClampAll.
@@ -110,16 +104,10 @@ func ClampAll(ctx context.Context, b *local.Broker, list []*Clamping) {
 			clampShares(ctx, b, some)
 			continue
 		}
-		var g errgroup.Group
-		g.SetLimit(clampsAtOnce)
-		for _, c := range some {
-			g.Go(func() error {
-				lowered, err := Clamp(ctx, b, c.Mirror, c.Ends)
-				c.Lowered, c.Err = c.Lowered+lowered, err
-				return nil
-			})
-		}
-		_ = g.Wait() // each topic has its own error
+		parallel.Do(clampsAtOnce, some, func(_ int, c *Clamping) {
+			lowered, err := Clamp(ctx, b, c.Mirror, c.Ends)
+			c.Lowered, c.Err = c.Lowered+lowered, err
+		})
 	}
 }
 

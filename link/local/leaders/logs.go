@@ -5,8 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
+	"github.com/hawserio/hawser/internal/parallel"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/state/pushplan"
@@ -150,15 +149,13 @@ type tails struct {
 
 var copyTailQuery = Query[*local.Broker, tails, None]{"partitions.copy-tails",
 	func(ctx context.Context, b *local.Broker, led []Led, in tails) ([]None, error) {
-		var g errgroup.Group
-		g.SetLimit(copiesAtOnce)
-		for _, l := range led {
-			if cut, is := removed(in.Cuts, l.ID.Partition); is {
-				to := kafka.PartitionID{Topic: in.To, Partition: l.ID.Partition}
-				g.Go(func() error { return b.Partitions.CopyTail(ctx, l.ID, to, cut.Tail, cut.End) })
+		return make([]None, len(led)), parallel.All(copiesAtOnce, led, func(_ int, l Led) error {
+			cut, is := removed(in.Cuts, l.ID.Partition)
+			if !is {
+				return nil
 			}
-		}
-		return make([]None, len(led)), g.Wait()
+			return b.Partitions.CopyTail(ctx, l.ID, kafka.PartitionID{Topic: in.To, Partition: l.ID.Partition}, cut.Tail, cut.End)
+		})
 	}}
 
 // CopyTails copies the records that a restore removes to a quarantine topic. Its partitions first move to the leaders of the topic, which

@@ -9,11 +9,10 @@ import (
 	"slices"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/internal/brief"
+	"github.com/hawserio/hawser/internal/parallel"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/state/mirror"
@@ -134,24 +133,15 @@ var errExcluded = errors.New("the filters have changed")
 
 // createAll creates all of them, and returns an error for each. It skips topics whose configs are unread, because they may be mirror topics.
 func (a *AutoCreate) createAll(ctx context.Context, names []string, unread map[string]error) []error {
-	errs := make([]error, len(names))
-	var g errgroup.Group
-	g.SetLimit(max(createsAtOnce, a.AtOnce))
-	for i, name := range names {
-		g.Go(func() error {
-			if !a.Filters().Match(name) {
-				errs[i] = errExcluded
-			} else if err := cmp.Or(ctx.Err(), unread[name]); err != nil {
-				errs[i] = err
-			} else {
-				errs[i] = a.Here.CreateMirror(ctx, name)
-			}
-			return nil
-		})
-	}
-	// The functions return no error, because each one is in the list.
-	_ = g.Wait()
-	return errs
+	return parallel.Errors(max(createsAtOnce, a.AtOnce), names, func(_ int, name string) error {
+		if !a.Filters().Match(name) {
+			return errExcluded
+		}
+		if err := cmp.Or(ctx.Err(), unread[name]); err != nil {
+			return err
+		}
+		return a.Here.CreateMirror(ctx, name)
+	})
 }
 
 // topicsAtOnce is the number of topics in one request for configs.

@@ -9,8 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
+	"github.com/hawserio/hawser/internal/parallel"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/source"
@@ -344,18 +343,12 @@ type write struct {
 // writeAll writes the offsets of groups at the same time, so that they share a sync to disk or an upload.
 func (o *Offsets) writeAll(ctx context.Context, r *round, writes []write, counts *OffsetCounts) (problems []GroupProblem) {
 	prefix := o.Prefix()
-	var all errgroup.Group
-	all.SetLimit(groupsAtOnce)
-	for i := range writes {
+	parallel.Do(groupsAtOnce, writes, func(i int, _ write) {
 		if w := &writes[i]; len(w.plan.Copies)+len(w.plan.Kept) > 0 {
 			w.plan.Streams = w.streams
-			all.Go(func() error {
-				w.written, w.err = o.Here.Commit(ctx, offsetplan.GroupName(prefix, w.group), w.plan, r.bounds)
-				return nil
-			})
+			w.written, w.err = o.Here.Commit(ctx, offsetplan.GroupName(prefix, w.group), w.plan, r.bounds)
 		}
-	}
-	_ = all.Wait() // each write has its own error
+	})
 	for _, w := range writes {
 		counts.Written += w.written
 		counts.Lowered += w.plan.Lowered

@@ -9,8 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"golang.org/x/sync/errgroup"
-
+	"github.com/hawserio/hawser/internal/parallel"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/configplan"
 	"github.com/hawserio/hawser/link/state/moveplan"
@@ -44,25 +43,21 @@ func (ask configTrials) fitAll(ctx context.Context, changes topicChanges, fit fi
 	}
 	names := slices.DeleteFunc(slices.Sorted(maps.Keys(failed)), func(name string) bool { return !refusesConfig(failed[name]) })
 	got, left := make([]map[string]*string, len(names)), make([]error, len(names))
-	var all errgroup.Group
-	all.SetLimit(fittedAtOnce)
-	for i, name := range names {
-		all.Go(func() (lost error) {
-			got[i], left[i] = fit(name, changes[name], func(some map[string]*string) error {
-				if lost != nil {
-					return lost
-				}
-				one, err := ask(ctx, topicChanges{name: some})
-				err = cmp.Or(err, one[name])
-				if !refusesConfig(err) {
-					lost = err
-				}
-				return err
-			})
-			return lost
+	err = parallel.All(fittedAtOnce, names, func(i int, name string) (lost error) {
+		got[i], left[i] = fit(name, changes[name], func(some map[string]*string) error {
+			if lost != nil {
+				return lost
+			}
+			one, err := ask(ctx, topicChanges{name: some})
+			err = cmp.Or(err, one[name])
+			if !refusesConfig(err) {
+				lost = err
+			}
+			return err
 		})
-	}
-	if err := all.Wait(); err != nil {
+		return lost
+	})
+	if err != nil {
 		return nil, err
 	}
 	for i, name := range names {

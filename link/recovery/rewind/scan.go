@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"golang.org/x/sync/errgroup"
 
+	"github.com/hawserio/hawser/internal/parallel"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/local"
@@ -61,19 +61,14 @@ func scanQuery[V any](name string, read func(ctx context.Context, p *partition.P
 				}
 				return nil
 			}
-			var g errgroup.Group
-			g.SetLimit(scansAtOnce)
-			for i, l := range led {
-				g.Go(func() error {
-					p, err := l.Log()
-					if spans := in.Spans[l.ID.Topic]; err == nil && int(l.ID.Partition) < len(spans) {
-						s := spans[l.ID.Partition]
-						values[i], err = read(ctx, p, span{max(s.From, p.Offsets().LogStart), s.To}, in, count)
-					}
-					return err
-				})
-			}
-			return values, g.Wait()
+			return values, parallel.All(scansAtOnce, led, func(i int, l leaders.Led) error {
+				p, err := l.Log()
+				if spans := in.Spans[l.ID.Topic]; err == nil && int(l.ID.Partition) < len(spans) {
+					s := spans[l.ID.Partition]
+					values[i], err = read(ctx, p, span{max(s.From, p.Offsets().LogStart), s.To}, in, count)
+				}
+				return err
+			})
 		}}
 }
 

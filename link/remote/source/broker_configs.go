@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"golang.org/x/sync/errgroup"
 
 	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/internal/parallel"
 	"github.com/hawserio/hawser/kafka"
 )
 
@@ -29,15 +29,10 @@ func (c *Cluster) BrokerConfigs(ctx context.Context, brokers []Broker) (config.D
 	ctx, cancel := context.WithTimeout(ctx, brokerConfigsMax)
 	defer cancel()
 	all := make([]config.Described, len(brokers))
-	var asking errgroup.Group
-	asking.SetLimit(brokersAtOnce)
-	for i, b := range brokers {
-		asking.Go(func() (err error) {
-			all[i], err = c.describeBroker(ctx, b.ID)
-			return err
-		})
-	}
-	err := asking.Wait()
+	err := parallel.All(brokersAtOnce, brokers, func(i int, b Broker) (err error) {
+		all[i], err = c.describeBroker(ctx, b.ID)
+		return err
+	})
 	if combined := config.Combine(all...); len(combined) > 0 {
 		return combined, nil
 	}

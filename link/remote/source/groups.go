@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"golang.org/x/sync/errgroup"
 
+	"github.com/hawserio/hawser/internal/parallel"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/offsetplan"
 )
@@ -106,18 +106,14 @@ func (c *Cluster) GroupOffsets(ctx context.Context, groups []string, topics []st
 	wants := func(topic string) bool { return topics == nil || topic == "" || wanted[topic] }
 	all := make(map[string]GroupOffsets, len(groups))
 	var mu sync.Mutex // guards all
-	var requests errgroup.Group
-	requests.SetLimit(GroupsAtOnce / groupsAsked)
-	for some := range slices.Chunk(groups, groupsAsked) {
-		requests.Go(func() error {
-			found, err := c.fetchOffsets(ctx, some, wants)
-			mu.Lock()
-			defer mu.Unlock()
-			maps.Copy(all, found)
-			return err
-		})
-	}
-	return all, requests.Wait()
+	parts := slices.Collect(slices.Chunk(groups, groupsAsked))
+	return all, parallel.All(GroupsAtOnce/groupsAsked, parts, func(_ int, some []string) error {
+		found, err := c.fetchOffsets(ctx, some, wants)
+		mu.Lock()
+		defer mu.Unlock()
+		maps.Copy(all, found)
+		return err
+	})
 }
 
 func (c *Cluster) fetchOffsets(ctx context.Context, groups []string, wants func(topic string) bool) (map[string]GroupOffsets, error) {

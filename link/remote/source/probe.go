@@ -6,10 +6,10 @@ import (
 	"net"
 	"slices"
 	"strconv"
-	"sync"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/hawserio/hawser/internal/parallel"
 	"github.com/hawserio/hawser/kafka"
 )
 
@@ -68,25 +68,17 @@ func (c *Cluster) sameCluster(answer *kmsg.MetadataResponse, address string) err
 // ProbeBrokers tries to reach each advertised broker, and sets Err and WithoutEpochs. It uses open connections if there are any.
 func (c *Cluster) ProbeBrokers(ctx context.Context, brokers []Broker) []Broker {
 	tried := slices.Clone(brokers)
-	slots := make(chan struct{}, probesAtOnce)
-	var wg sync.WaitGroup
-	for i := range tried {
-		slots <- struct{}{}
-		wg.Go(func() {
-			defer func() { <-slots }()
-			req := kmsg.NewPtrMetadataRequest()
-			req.Topics = []kmsg.MetadataRequestTopic{}
-			var resp kmsg.Response
-			resp, tried[i].Err = c.ask(ctx, tried[i].Address, req)
-			if tried[i].Err == nil {
-				tried[i].Err = c.sameCluster(resp.(*kmsg.MetadataResponse), tried[i].Address)
-			}
-			if tried[i].Err == nil {
-				_, offered, err := c.offer(ctx, tried[i].Address, epochsKey)
-				tried[i].WithoutEpochs = err == nil && !offered
-			}
-		})
-	}
-	wg.Wait()
+	parallel.Do(probesAtOnce, brokers, func(i int, b Broker) {
+		req := kmsg.NewPtrMetadataRequest()
+		req.Topics = []kmsg.MetadataRequestTopic{}
+		resp, err := c.ask(ctx, b.Address, req)
+		if err == nil {
+			err = c.sameCluster(resp.(*kmsg.MetadataResponse), b.Address)
+		}
+		if tried[i].Err = err; err == nil {
+			_, offered, err := c.offer(ctx, b.Address, epochsKey)
+			tried[i].WithoutEpochs = err == nil && !offered
+		}
+	})
 	return tried
 }

@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"golang.org/x/sync/errgroup"
 
+	"github.com/hawserio/hawser/internal/parallel"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/aclplan"
 )
@@ -176,10 +176,5 @@ func (c *Cluster) hasACLs(ctx context.Context, broker int32, want map[aclplan.AC
 // inParts sends the requests for the parts of a list together, so that they share a round trip.
 func inParts[T any](list []T, size int, send func([]T) error) error {
 	const atOnce = 32
-	var g errgroup.Group
-	g.SetLimit(atOnce)
-	for some := range slices.Chunk(list, size) {
-		g.Go(func() error { return send(some) })
-	}
-	return g.Wait()
+	return parallel.All(atOnce, slices.Collect(slices.Chunk(list, size)), func(_ int, some []T) error { return send(some) })
 }

@@ -4,8 +4,7 @@ import (
 	"cmp"
 	"context"
 
-	"golang.org/x/sync/errgroup"
-
+	"github.com/hawserio/hawser/internal/parallel"
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/link/local/quarantine"
 	"github.com/hawserio/hawser/link/remote/errcode"
@@ -21,17 +20,11 @@ const copiesAtOnce = 16
 // mirrorTarget creates the mirror topics through which a wave reads the target.
 func (w work) mirrorTarget(ctx context.Context, wave []wayback.Topic) {
 	errs := make([]error, len(wave))
-	var g errgroup.Group
-	g.SetLimit(max(copiesAtOnce, w.broker.CreatesAtOnce))
-	for i, t := range wave {
-		g.Go(func() error {
-			if ctx.Err() == nil {
-				errs[i] = w.links.Mirror(ctx, w.back.ID, w.copyName(t), t.Name, t.Starts)
-			}
-			return nil
-		})
-	}
-	_ = g.Wait() // each error is in the list
+	parallel.Do(max(copiesAtOnce, w.broker.CreatesAtOnce), wave, func(i int, t wayback.Topic) {
+		if ctx.Err() == nil {
+			errs[i] = w.links.Mirror(ctx, w.back.ID, w.copyName(t), t.Name, t.Starts)
+		}
+	})
 	for i, t := range wave {
 		if errs[i] != nil {
 			w.met[t.Name] = mirror.Problem{Code: errcode.Of(errs[i]), Text: fromHidden(t, errs[i].Error())}

@@ -11,9 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/hawserio/hawser/internal/backoff"
+	"github.com/hawserio/hawser/internal/parallel"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/local/outage"
@@ -233,17 +232,12 @@ func dropRecords(img *meta.Image, work reversal.Work) (changes []meta.Change) {
 }
 
 func (r *Runner) deleteCopies(ctx context.Context, topics []kafka.TopicID) error {
-	var g errgroup.Group
-	g.SetLimit(max(topicsAtOnce, r.broker.CreatesAtOnce))
-	for _, id := range topics {
-		g.Go(func() error {
-			if err := r.broker.DeleteTopic(ctx, id); err != nil && r.broker.Metadata.Image().Topics[id] != nil {
-				return fmt.Errorf("delete hawser's old copies: %w", err)
-			}
-			return nil
-		})
-	}
-	return g.Wait()
+	return parallel.All(max(topicsAtOnce, r.broker.CreatesAtOnce), topics, func(_ int, id kafka.TopicID) error {
+		if err := r.broker.DeleteTopic(ctx, id); err != nil && r.broker.Metadata.Image().Topics[id] != nil {
+			return fmt.Errorf("delete hawser's old copies: %w", err)
+		}
+		return nil
+	})
 }
 
 func deleteLinks(img *meta.Image, work reversal.Work) (changes []meta.Change) {

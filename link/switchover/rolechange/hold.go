@@ -4,9 +4,8 @@ import (
 	"context"
 	"fmt"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/internal/parallel"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/protocol"
@@ -148,18 +147,11 @@ func (b *Broker) endHold(ctx context.Context, id kafka.TopicID, restore string) 
 func (r *Runner) CheckHolds(ctx context.Context, img *meta.Image, names []string) *meta.Image {
 	ctx, cancel := context.WithTimeout(ctx, commandAskMax)
 	defer cancel()
-	var g errgroup.Group
-	g.SetLimit(AsksAtOnce)
-	for _, name := range names {
+	parallel.Do(AsksAtOnce, names, func(_ int, name string) {
 		if rec := img.Mirrors[img.TopicIDs[name]]; r.isHeld(rec) {
-			g.Go(func() error {
-				r.checkHold(ctx, name, rec)
-				return nil
-			})
+			r.checkHold(ctx, name, rec)
 		}
-	}
-	// The functions return no error: each restore concerns its own topic.
-	_ = g.Wait()
+	})
 	return r.broker.Metadata.Image()
 }
 
