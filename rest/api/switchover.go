@@ -279,9 +279,9 @@ type SwitchPlan struct {
 	Lines     []PlanLine `json:"lines"`
 	Warnings  []string   `json:"warnings"`
 	Obstacles []Obstacle `json:"obstacles"`
-	// Parts is nil if the command has nothing to do, and from a broker that does not know that field.
+	// Parts is nil if the command has nothing to do.
 	Parts *PlanParts `json:"parts,omitempty"`
-	// Risks goes into Confirmed, to make the plan binding. It is nil only from a broker that does not know that field.
+	// Risks goes into Confirmed, to make the plan binding.
 	Risks []Risk `json:"risks,omitzero"`
 	// OffsetGap is the most offsets that a failover to a target leaves unused in a partition.
 	OffsetGap int64 `json:"offset_gap,omitempty"`

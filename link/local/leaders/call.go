@@ -149,7 +149,7 @@ func Serve[S Site](t Table, find func(link kafka.TopicID) (S, error), methods ..
 
 // Methods lists the calls of this package.
 func Methods() []Method[*local.Broker] {
-	return []Method[*local.Broker]{statesQuery, epochsQuery, datedEpochsQuery, historyQuery, tailQuery, copyTailQuery, openCall, beginQuery, roleQuery, dropCopyCall,
+	return []Method[*local.Broker]{statesQuery, epochsQuery, historyQuery, tailQuery, copyTailQuery, openCall, beginQuery, roleQuery, dropCopyCall,
 		informCall, clampCall, clampManyCall, committedCall, committedByCall, undecidedCall, commitCall, transactionsCall, abortCall,
 		positionsCall, setPositionsCall, rewindQuery, sharesCall, syncSharesCall, clampSharesCall, setSharesCall, topologiesCall,
 		passedGapQuery, peakRateQuery, dismissCall, inUseCall, usesCall, shareUsesCall, rebaseSharesCall}

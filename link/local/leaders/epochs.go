@@ -10,7 +10,7 @@ import (
 // datedMax is of how many of its last epochs a partition reads the first batch.
 const datedMax = 8
 
-var datedEpochsQuery = Query[*local.Broker, None, []position.Epoch]{"partitions.dated-epochs",
+var epochsQuery = Query[*local.Broker, None, []position.Epoch]{"partitions.dated-epochs",
 	func(_ context.Context, _ *local.Broker, led []Led, _ None) ([][]position.Epoch, error) {
 		return Each(led, datedEpochs), nil
 	}}
@@ -33,20 +33,7 @@ func datedEpochs(l Led) []position.Epoch {
 
 // Epochs returns the leader epochs of partitions, as seen now. The error says why some are missing.
 func Epochs(ctx context.Context, b *local.Broker, ranges []Range) (Parts[[]position.Epoch], error) {
-	found, err := datedEpochsQuery.Ask(ctx, b, ranges, None{})
-	if err != nil { // a broker of release 0.7 knows no times
-		starts, _ := epochsQuery.Ask(ctx, b, ranges, None{})
-		for topic, parts := range starts {
-			if found[topic] == nil {
-				found[topic] = map[int32][]position.Epoch{}
-			}
-			for p, list := range parts {
-				for _, start := range list[min(len(found[topic][p]), len(list)):] {
-					found[topic][p] = append(found[topic][p], position.Epoch{EpochStart: start})
-				}
-			}
-		}
-	}
+	found, err := epochsQuery.Ask(ctx, b, ranges, None{})
 	nowMs := b.Now().UnixMilli()
 	for _, parts := range found {
 		for _, list := range parts {

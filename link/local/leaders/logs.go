@@ -70,11 +70,6 @@ func AwaitTransactions(ctx context.Context, b *local.Broker, ranges []Range) (Pa
 	return statesQuery.Await(ctx, b, ranges, true)
 }
 
-var epochsQuery = Query[*local.Broker, None, []kafka.EpochStart]{"partitions.epochs",
-	func(_ context.Context, _ *local.Broker, led []Led, _ None) ([][]kafka.EpochStart, error) {
-		return Each(led, func(l Led) []kafka.EpochStart { return l.Epochs() }), nil
-	}}
-
 var historyQuery = Query[*local.Broker, map[int32]kafka.Offset, partition.History]{"partitions.histories",
 	func(_ context.Context, b *local.Broker, led []Led, below map[int32]kafka.Offset) (list []partition.History, err error) {
 		list = make([]partition.History, len(led))
