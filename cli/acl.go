@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/hawserio/hawser/rest/api"
+	"github.com/hawserio/hawser/rest/client"
 )
 
 func (a *app) acl() *cobra.Command {
@@ -101,11 +102,7 @@ func (a *app) aclList() *cobra.Command {
 	cmd := &cobra.Command{Use: "list", Short: "List ACLs. Use flags to filter the list.", Args: noArgs,
 		Example: "  hawser acl list\n  hawser acl list --principal User:alice --topic orders"}
 	f.bind(cmd)
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		c, err := a.client(cmd.Context())
-		if err != nil {
-			return err
-		}
+	cmd.RunE = a.withClient(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		var rows []aclRow
 		for _, filter := range f.rules() {
 			found, err := c.ACLs(cmd.Context(), filter)
@@ -115,7 +112,7 @@ func (a *app) aclList() *cobra.Command {
 			rows = append(rows, aclRows(found)...)
 		}
 		return printRows(a, rows)
-	}
+	})
 	return cmd
 }
 

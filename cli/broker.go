@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/rest/api"
 	"github.com/hawserio/hawser/rest/client"
 )
@@ -30,7 +31,7 @@ type brokerState struct {
 }
 
 func brokerStateOf(b api.Broker) brokerState {
-	row := brokerState{ID: b.BrokerID, Address: addressOf(b), Rack: text(b.Rack), State: b.State, Version: b.Version}
+	row := brokerState{ID: b.BrokerID, Address: addressOf(b), Rack: kafka.OrEmpty(b.Rack), State: b.State, Version: b.Version}
 	if b.Partitions != nil {
 		row.Partitions = *b.Partitions
 	}
@@ -39,11 +40,7 @@ func brokerStateOf(b api.Broker) brokerState {
 
 func (a *app) brokerList() *cobra.Command {
 	cmd := &cobra.Command{Use: "list", Short: "List the running brokers and how many partitions they lead", Args: noArgs}
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		c, err := a.client(cmd.Context())
-		if err != nil {
-			return err
-		}
+	cmd.RunE = a.withClient(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		brokers, err := c.Brokers(cmd.Context())
 		if err != nil {
 			return err
@@ -53,7 +50,7 @@ func (a *app) brokerList() *cobra.Command {
 			rows[i] = brokerStateOf(b)
 		}
 		return printRows(a, rows)
-	}
+	})
 	return cmd
 }
 

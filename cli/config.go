@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/rest/api"
 	"github.com/hawserio/hawser/rest/client"
 )
@@ -48,11 +49,7 @@ func (a *app) configDescribe() *cobra.Command {
 		Example: "  hawser config describe --topic orders\n  hawser config describe --broker 1 --all"}
 	t.bind(cmd)
 	cmd.Flags().BoolVar(&all, "all", false, "include configs that have their default value")
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		c, err := a.client(cmd.Context())
-		if err != nil {
-			return err
-		}
+	cmd.RunE = a.withClient(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		var rows []configRow
 		add := func(row configRow, isDefault bool) {
 			if all || !isDefault {
@@ -93,7 +90,7 @@ func (a *app) configDescribe() *cobra.Command {
 				cfg.IsDefault)
 		}
 		return printRows(a, rows)
-	}
+	})
 	return cmd
 }
 
@@ -144,7 +141,7 @@ func (a *app) configAlter() *cobra.Command {
 func synonymTexts(synonyms []api.ConfigSynonym) []string {
 	texts := []string{}
 	for _, one := range synonyms {
-		texts = append(texts, one.Name+"="+text(one.Value)+" ("+one.Source+")")
+		texts = append(texts, one.Name+"="+kafka.OrEmpty(one.Value)+" ("+one.Source+")")
 	}
 	return texts
 }

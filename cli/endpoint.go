@@ -60,6 +60,17 @@ func (d *endpoint) bind(cmd *cobra.Command) {
 	_ = flags.MarkHidden("no-authentication")
 }
 
+// withClient makes a command of run, which needs the REST API from its first step.
+func (a *app) withClient(run func(cmd *cobra.Command, c *client.Client, args []string) error) func(*cobra.Command, []string) error {
+	return func(cmd *cobra.Command, args []string) error {
+		c, err := a.client(cmd.Context())
+		if err != nil {
+			return err
+		}
+		return run(cmd, c, args)
+	}
+}
+
 // client returns a client for the REST API.
 func (a *app) client(ctx context.Context) (*client.Client, error) {
 	d := &a.endpoint

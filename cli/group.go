@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/rest/api"
 	"github.com/hawserio/hawser/rest/client"
 )
@@ -37,11 +38,7 @@ func (a *app) groupList() *cobra.Command {
 	cmd := &cobra.Command{Use: "list", Short: "List the consumer groups, share groups and streams groups", Args: noArgs, SuggestFor: []string{"lag", "lags"},
 		Example: "  hawser group list --lag"}
 	cmd.Flags().BoolVar(&lag, "lag", false, "show how many records each group is behind")
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		c, err := a.client(cmd.Context())
-		if err != nil {
-			return err
-		}
+	cmd.RunE = a.withClient(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		groups, err := c.Groups(cmd.Context())
 		if err != nil {
 			return err
@@ -57,7 +54,7 @@ func (a *app) groupList() *cobra.Command {
 			a.noteHidden(cmd.Context(), c, "groups")
 		}
 		return printRows(a, rows)
-	}
+	})
 	return cmd
 }
 
@@ -121,11 +118,7 @@ type groupDetail struct {
 
 func (a *app) groupDescribe() *cobra.Command {
 	cmd := &cobra.Command{Use: "describe <group>", Short: "Describe a consumer group and its lag", Args: exactArgs("<group>")}
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		c, err := a.client(cmd.Context())
-		if err != nil {
-			return err
-		}
+	cmd.RunE = a.withClient(func(cmd *cobra.Command, c *client.Client, args []string) error {
 		g, err := c.Group(cmd.Context(), args[0])
 		if err != nil {
 			return err
@@ -137,7 +130,7 @@ func (a *app) groupDescribe() *cobra.Command {
 		detail := groupDetail{groupRowOf(g), []groupLagRow{}}
 		for _, lag := range lags {
 			detail.Lags = append(detail.Lags, groupLagRow{lag.TopicName, lag.PartitionID, lag.CurrentOffset, lag.LogEndOffset, lag.Lag,
-				lag.ConsumerID, text(lag.InstanceID), lag.ClientID})
+				lag.ConsumerID, kafka.OrEmpty(lag.InstanceID), lag.ClientID})
 		}
 		if a.format != "human" {
 			return a.printData(detail)
@@ -156,7 +149,7 @@ func (a *app) groupDescribe() *cobra.Command {
 			rows = append(rows, shareLagRow{lag.Topic, lag.Partition, lag.Current, lag.End, lag.Lag})
 		}
 		return printRows(a, rows)
-	}
+	})
 	return cmd
 }
 
@@ -171,11 +164,7 @@ type groupMemberRow struct {
 func (a *app) groupMembers() *cobra.Command {
 	cmd := &cobra.Command{Use: "members <group>", Short: "List the members of a consumer group and their partitions",
 		Args: exactArgs("<group>")}
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		c, err := a.client(cmd.Context())
-		if err != nil {
-			return err
-		}
+	cmd.RunE = a.withClient(func(cmd *cobra.Command, c *client.Client, args []string) error {
 		members, err := c.Consumers(cmd.Context(), args[0])
 		if err != nil {
 			return err
@@ -186,10 +175,10 @@ func (a *app) groupMembers() *cobra.Command {
 			if err != nil && !client.NotFound(err) { // it may have left in the meantime
 				return err
 			}
-			rows = append(rows, groupMemberRow{m.ConsumerID, m.ClientID, text(m.InstanceID), ownedText(owned)})
+			rows = append(rows, groupMemberRow{m.ConsumerID, m.ClientID, kafka.OrEmpty(m.InstanceID), ownedText(owned)})
 		}
 		return printRows(a, rows)
-	}
+	})
 	return cmd
 }
 
@@ -231,11 +220,7 @@ type clusterDetail struct {
 
 func (a *app) clusterDescribe() *cobra.Command {
 	cmd := &cobra.Command{Use: "describe", Short: "Describe the cluster and its brokers", Args: noArgs}
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		c, err := a.client(cmd.Context())
-		if err != nil {
-			return err
-		}
+	cmd.RunE = a.withClient(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		cluster, err := c.Cluster(cmd.Context())
 		if err != nil {
 			return err
@@ -253,7 +238,7 @@ func (a *app) clusterDescribe() *cobra.Command {
 			detail.Controller = path.Base(cluster.Controller.Related)
 		}
 		for _, b := range brokers {
-			detail.Brokers = append(detail.Brokers, brokerRow{b.BrokerID, addressOf(b), text(b.Rack)})
+			detail.Brokers = append(detail.Brokers, brokerRow{b.BrokerID, addressOf(b), kafka.OrEmpty(b.Rack)})
 		}
 		if a.format != "human" {
 			return a.printData(detail)
@@ -263,7 +248,7 @@ func (a *app) clusterDescribe() *cobra.Command {
 			return err
 		}
 		return printRows(a, detail.Brokers)
-	}
+	})
 	return cmd
 }
 

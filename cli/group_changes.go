@@ -10,7 +10,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/hawserio/hawser/internal/shellword"
+	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/rest/api"
+	"github.com/hawserio/hawser/rest/client"
 )
 
 // offsetRow is a changed offset. In JSON and YAML, it is null if none is committed.
@@ -85,10 +87,10 @@ func (a *app) noteOffsets(rows []offsetRow) error {
 	notes, failed := 0, 0
 	warned := map[string]bool{}
 	for _, row := range rows {
-		why := text(row.Error)
+		why := kafka.OrEmpty(row.Error)
 		if row.Error != nil {
 			failed++
-		} else if note := text(row.Note); note != "" {
+		} else if note := kafka.OrEmpty(row.Note); note != "" {
 			why = "the new offset is " + row.New + ", because " + note + "."
 		}
 		if why != "" {
@@ -97,7 +99,7 @@ func (a *app) noteOffsets(rows []offsetRow) error {
 				fmt.Fprintf(a.err, "%s, partition %d: %s\n", clean(row.Topic), row.Partition, clean(why))
 			}
 		}
-		if by := text(row.Synced); by != "" && !warned[row.Group+"\n"+by] {
+		if by := kafka.OrEmpty(row.Synced); by != "" && !warned[row.Group+"\n"+by] {
 			warned[row.Group+"\n"+by] = true
 			fmt.Fprintf(a.err, "Warning: link \"%s\" syncs the offsets of consumer group \"%s\" from the source, and can undo this change: it copies "+
 				"missing offsets, and those of a group that works there. To prevent that, exclude the group, for example with: hawser link update %s --sync-groups %s\n", clean(by), clean(row.Group), clean(by), shellword.Quote("*,!"+row.Group))
@@ -151,17 +153,13 @@ func (a *app) groupDeleteOffsets() *cobra.Command {
 func (a *app) groupDelete() *cobra.Command {
 	cmd := &cobra.Command{Use: "delete <group-1> [group-2 …]", Short: "Delete consumer groups and their offsets", Args: atLeastOne("<group>"),
 		Long: "Delete consumer groups and their committed offsets. Stop their consumers first."}
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		c, err := a.client(cmd.Context())
-		if err != nil {
-			return err
-		}
+	cmd.RunE = a.withClient(func(cmd *cobra.Command, c *client.Client, args []string) error {
 		return a.each(slices.Compact(args), func(group string) error {
 			if err := c.DeleteGroup(cmd.Context(), group); err != nil {
 				return err
 			}
 			return a.say("Deleted consumer group \"%s\".", group)
 		})
-	}
+	})
 	return cmd
 }

@@ -187,7 +187,7 @@ func (d *endpoint) askKafka(ctx context.Context) (address, cluster string, err e
 	if len(meta.Brokers) == 0 {
 		return "", "", fmt.Errorf("read the REST URL from %s: the response lists no brokers", d.bootstrap)
 	}
-	if err := d.checkCluster(text(meta.ClusterID)); err != nil {
+	if err := d.checkCluster(kafka.OrEmpty(meta.ClusterID)); err != nil {
 		return "", "", err
 	}
 	answer, err := d.askRESTConfig(ctx, c, meta.Brokers)
@@ -201,7 +201,7 @@ func (d *endpoint) askKafka(ctx context.Context) (address, cluster string, err e
 		}
 		for _, entry := range r.Configs {
 			if entry.Name == advertisedKey && entry.Value != nil && *entry.Value != "" {
-				return *entry.Value, text(meta.ClusterID), nil
+				return *entry.Value, kafka.OrEmpty(meta.ClusterID), nil
 			}
 		}
 	}
@@ -292,7 +292,7 @@ func (d *endpoint) checkKafka(ctx context.Context, c *kgo.Client, bootstrap, rep
 	if err != nil {
 		return fmt.Errorf("read the cluster id: %w", err)
 	}
-	reached := text(meta.ClusterID)
+	reached := kafka.OrEmpty(meta.ClusterID)
 	if reported != "" && reached != reported {
 		return fmt.Errorf("cluster %s reports the Kafka address %s, but cluster %s answers there. Set advertised.listeners of the broker to an "+
 			"address that you can reach", reported, bootstrap, reached)

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/hawserio/hawser/internal/textfile"
+	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/rest/api"
 	"github.com/hawserio/hawser/rest/client"
 )
@@ -114,7 +115,7 @@ func (a *app) toolListLinks(ctx context.Context, c *client.Client, f *linksFlags
 	for _, l := range links {
 		line := fmt.Sprintf("Link name: '%s', link ID: '%s', remote cluster ID: '%s', local cluster ID: '%s', remote cluster "+
 			"available: '%t', link state: '%s'",
-			l.LinkName, l.ClusterLinkID, text(l.RemoteClusterID), local, l.LinkState == "ACTIVE", l.LinkState)
+			l.LinkName, l.ClusterLinkID, kafka.OrEmpty(l.RemoteClusterID), local, l.LinkState == "ACTIVE", l.LinkState)
 		if f.withTopics {
 			line += ", topics: [" + strings.Join(l.TopicNames, ", ") + "]"
 		}
@@ -142,14 +143,14 @@ func (a *app) toolDescribeLinks(ctx context.Context, c *client.Client, f *linksF
 		var pairs []string
 		values := map[string]string{}
 		for _, cfg := range configs {
-			values[cfg.Name] = text(cfg.Value)
+			values[cfg.Name] = kafka.OrEmpty(cfg.Value)
 			if !cfg.IsSensitive {
-				pairs = append(pairs, cfg.Name+"="+text(cfg.Value))
+				pairs = append(pairs, cfg.Name+"="+kafka.OrEmpty(cfg.Value))
 			}
 		}
 		err = a.say("Link name: '%s', link ID: '%s', remote cluster ID: '%s', local cluster ID: '%s', link mode: '%s', connection "+
 			"mode: '%s', link state: '%s'%s, topics: [%s]\nConfigs: %s",
-			l.LinkName, l.ClusterLinkID, text(l.RemoteClusterID), local, values["link.mode"], values["connection.mode"], l.LinkState,
+			l.LinkName, l.ClusterLinkID, kafka.OrEmpty(l.RemoteClusterID), local, values["link.mode"], values["connection.mode"], l.LinkState,
 			remoteState(l), strings.Join(l.TopicNames, ", "), strings.Join(pairs, ","))
 		if err != nil {
 			return err

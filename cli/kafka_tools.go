@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/rest/api"
 	"github.com/hawserio/hawser/rest/client"
 )
@@ -368,7 +369,7 @@ var commandWords = map[string]string{
 func (a *app) toolOutcome(v verb, topic api.AlteredMirror, partitions bool) error {
 	what := fmt.Sprintf(commandWords[v.name], topic.MirrorTopicName)
 	if refused(topic) {
-		return a.say("Error encountered while %s: %s", what, clean(text(topic.ErrorMessage)))
+		return a.say("Error encountered while %s: %s", what, clean(kafka.OrEmpty(topic.ErrorMessage)))
 	}
 	line := "Request for " + what + " was successfully scheduled."
 	switch v.name {

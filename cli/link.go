@@ -11,6 +11,7 @@ import (
 
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/internal/shellword"
+	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/rest/api"
 	"github.com/hawserio/hawser/rest/client"
 )
@@ -71,13 +72,6 @@ type linkDetail struct {
 	Outage       string `human:"Outage" json:"outage,omitempty"`
 }
 
-func text(s *string) string {
-	if s == nil {
-		return ""
-	}
-	return *s
-}
-
 // shownError returns an empty text for the name that means "no error".
 func shownError(name string) string {
 	if name == "NO_ERROR" {
@@ -88,8 +82,8 @@ func shownError(name string) string {
 
 func linkRowOf(l api.Link) linkRow {
 	return linkRow{
-		Name: l.LinkName, ID: l.ClusterLinkID, Source: text(l.SourceClusterID), Destination: text(l.DestinationClusterID),
-		Remote: text(l.RemoteClusterID), State: l.LinkState, Error: shownError(l.LinkError), ErrorMessage: text(l.LinkErrorMessage),
+		Name: l.LinkName, ID: l.ClusterLinkID, Source: kafka.OrEmpty(l.SourceClusterID), Destination: kafka.OrEmpty(l.DestinationClusterID),
+		Remote: kafka.OrEmpty(l.RemoteClusterID), State: l.LinkState, Error: shownError(l.LinkError), ErrorMessage: kafka.OrEmpty(l.LinkErrorMessage),
 	}
 }
 
@@ -97,11 +91,7 @@ func (a *app) linkList() *cobra.Command {
 	var withTopics bool
 	cmd := &cobra.Command{Use: "list", Short: "List links", Args: noArgs}
 	cmd.Flags().BoolVar(&withTopics, "include-topics", false, "show one row for each mirror topic")
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		c, err := a.client(cmd.Context())
-		if err != nil {
-			return err
-		}
+	cmd.RunE = a.withClient(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		links, err := c.Links(cmd.Context())
 		if err != nil {
 			return err
@@ -114,7 +104,7 @@ func (a *app) linkList() *cobra.Command {
 			rows = append(rows, linkRowOf(l))
 		}
 		return printRows(a, rows)
-	}
+	})
 	return cmd
 }
 
@@ -136,11 +126,7 @@ func linkTopicRows(links []api.Link) []linkTopicRow {
 
 func (a *app) linkDescribe() *cobra.Command {
 	cmd := &cobra.Command{Use: "describe <link>", Short: "Describe a link", Args: exactArgs("<link>")}
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		c, err := a.client(cmd.Context())
-		if err != nil {
-			return err
-		}
+	cmd.RunE = a.withClient(func(cmd *cobra.Command, c *client.Client, args []string) error {
 		l, err := c.Link(cmd.Context(), args[0])
 		if err != nil {
 			return err
@@ -153,7 +139,7 @@ func (a *app) linkDescribe() *cobra.Command {
 		return printOne(a, linkDetail{r.Name, r.ID, r.Source, r.Destination, r.Remote, storedConfig(cmd.Context(), c, args[0], "bootstrap.servers"),
 			r.State, r.Error, r.ErrorMessage,
 			strings.Join(counts, ", "), l.RemoteLinkState, l.RemoteLinkMessage, l.ClientTarget, outageText(l.Outage, hasStandbyTarget(cmd.Context(), c, l))})
-	}
+	})
 	return cmd
 }
 
@@ -171,18 +157,14 @@ func (a *app) linkDelete() *cobra.Command {
 		"In a move, it gives up, and they stay incomplete on the target.")
 	cmd.Flags().BoolVar(&quiet, "force", false, "no effect, accepted for compatibility with scripts. To delete a link with active mirror topics, use "+
 		"--with-live-mirrors.")
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		c, err := a.client(cmd.Context())
-		if err != nil {
-			return err
-		}
+	cmd.RunE = a.withClient(func(cmd *cobra.Command, c *client.Client, args []string) error {
 		return a.each(args, func(name string) error {
 			if err := a.deleteLink(cmd.Context(), c, name, client.DeleteOptions{Force: withMirrors, ValidateOnly: dryRun}); err != nil {
 				return err
 			}
 			return a.say("%sDeleted cluster link \"%s\".", dryRunMark(dryRun), name)
 		})
-	}
+	})
 	return cmd
 }
 
@@ -364,7 +346,7 @@ type configRow struct {
 }
 
 func (a *app) configRowOf(name string, value *string, readOnly, sensitive bool, source string, synonyms []string) configRow {
-	shown := a.fitting(text(value))
+	shown := a.fitting(kafka.OrEmpty(value))
 	return configRow{name, shown, readOnly, sensitive, source, synonyms, name, shown}
 }
 
@@ -372,11 +354,7 @@ func (a *app) linkConfigList() *cobra.Command {
 	cmd := &cobra.Command{Use: "list <link>", Short: "List the configs of a link", Args: exactArgs("<link>"),
 		Long: "List the configs of a link. A terminal shows those that are set, in full.\nThe table of all configs shortens long values, and -o json does not."}
 	all := cmd.Flags().Bool("all", false, "show the table of all configs also in a terminal")
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		c, err := a.client(cmd.Context())
-		if err != nil {
-			return err
-		}
+	cmd.RunE = a.withClient(func(cmd *cobra.Command, c *client.Client, args []string) error {
 		configs, err := c.LinkConfigs(cmd.Context(), args[0])
 		if err != nil {
 			return err
@@ -389,7 +367,7 @@ func (a *app) linkConfigList() *cobra.Command {
 			rows = append(rows, a.configRowOf(cfg.Name, cfg.Value, cfg.IsReadOnly, cfg.IsSensitive, cfg.Source, cfg.Synonyms))
 		}
 		return printRows(a, rows)
-	}
+	})
 	return cmd
 }
 
@@ -408,11 +386,7 @@ func (r codedRow) String() string { return fmt.Sprintf("%s: %q", r.Code, r.Messa
 
 func (a *app) linkTaskList() *cobra.Command {
 	cmd := &cobra.Command{Use: "list <link>", Short: "List the tasks of a link and their errors", Args: exactArgs("<link>")}
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		c, err := a.client(cmd.Context())
-		if err != nil {
-			return err
-		}
+	cmd.RunE = a.withClient(func(cmd *cobra.Command, c *client.Client, args []string) error {
 		l, err := c.Link(cmd.Context(), args[0])
 		if err != nil {
 			return err
@@ -428,6 +402,6 @@ func (a *app) linkTaskList() *cobra.Command {
 			}
 		}
 		return printRows(a, rows)
-	}
+	})
 	return cmd
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/internal/shellword"
+	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/rest/api"
 	"github.com/hawserio/hawser/rest/client"
 )
@@ -154,7 +155,7 @@ func acknowledged(ctx context.Context, c *client.Client, link string) (string, e
 	configs, err := c.LinkConfigs(ctx, link)
 	for _, cfg := range configs {
 		if cfg.Name == acknowledgedKey {
-			return text(cfg.Value), err
+			return kafka.OrEmpty(cfg.Value), err
 		}
 	}
 	return "", err

@@ -13,6 +13,7 @@ import (
 
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/internal/shellword"
+	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/rest/api"
 	"github.com/hawserio/hawser/rest/client"
 )
@@ -90,7 +91,7 @@ func (a *app) linkCreate() *cobra.Command {
 		}
 		given := map[string]string{}
 		for _, one := range body.Configs {
-			given[one.Name] = text(one.Value)
+			given[one.Name] = kafka.OrEmpty(one.Value)
 		}
 		if body.Target, err = f.newTarget(a.err); err != nil {
 			return err
@@ -274,7 +275,7 @@ func shownConfigs(configs []api.ConfigData) string {
 	lines := map[string]string{}
 	for _, cfg := range configs {
 		if slices.Contains(shown, cfg.Name) {
-			lines[cfg.Name] = fmt.Sprintf(`"%s"="%s"`, cfg.Name, text(cfg.Value))
+			lines[cfg.Name] = fmt.Sprintf(`"%s"="%s"`, cfg.Name, kafka.OrEmpty(cfg.Value))
 		}
 	}
 	if len(lines) == 0 {

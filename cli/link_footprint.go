@@ -14,11 +14,7 @@ func (a *app) linkFences() *cobra.Command {
 	var all bool
 	cmd := &cobra.Command{Use: "fences <link>", Short: "List the fences, and all else that hawser has put on the source", Args: exactArgs("<link>")}
 	cmd.Flags().BoolVar(&all, "all", false, "list each ACL, config and topic, with the command that removes it by hand")
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		c, err := a.client(cmd.Context())
-		if err != nil {
-			return err
-		}
+	cmd.RunE = a.withClient(func(cmd *cobra.Command, c *client.Client, args []string) error {
 		if all {
 			return a.printFootprint(cmd.Context(), c, args[0])
 		}
@@ -31,7 +27,7 @@ func (a *app) linkFences() *cobra.Command {
 			things, _ = c.Footprint(cmd.Context(), args[0]) // the fences are of use without the summary
 		}
 		return a.printFences(fences, footprintSummary(args[0], things))
-	}
+	})
 	return cmd
 }
 

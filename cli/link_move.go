@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/rest/api"
 	"github.com/hawserio/hawser/rest/client"
 )
@@ -75,7 +76,7 @@ func (a *app) agreeToNewMove(ctx context.Context, c *client.Client, link *client
 	if shown := preview.Move.Acknowledgements; len(shown) > 0 {
 		set := map[string]string{}
 		for _, one := range link.Body.Configs {
-			set[one.Name] = text(one.Value)
+			set[one.Name] = kafka.OrEmpty(one.Value)
 		}
 		set[acknowledgedKey] = withEntries(set[acknowledgedKey], shown)
 		link.Body.Configs = configData(set)

@@ -21,11 +21,7 @@ func (a *app) linkResumeSync() *cobra.Command {
 			"This command ends that wait. Synced ACLs that the source lacks are then deleted on this cluster, so run it with --dry-run first.",
 		Example: "  hawser link resume-sync prod --dry-run"}
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show which ACLs of this cluster would change")
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		c, err := a.client(cmd.Context())
-		if err != nil {
-			return err
-		}
+	cmd.RunE = a.withClient(func(cmd *cobra.Command, c *client.Client, args []string) error {
 		done, err := c.ResumeSync(cmd.Context(), args[0], mode(dryRun))
 		if err != nil {
 			return err
@@ -42,7 +38,7 @@ func (a *app) linkResumeSync() *cobra.Command {
 			err = cmp.Or(err, a.say("  create %s", acl))
 		}
 		return err
-	}
+	})
 	return cmd
 }
 

@@ -16,15 +16,11 @@ func (a *app) linkPause(paused bool) *cobra.Command {
 		cmd.Long = cmd.Short + ". The command sets the link config cluster.link.paused.\nThe source can meanwhile delete records that were not mirrored."
 		value, done = "true", "Paused"
 	}
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		c, err := a.client(cmd.Context())
-		if err != nil {
-			return err
-		}
+	cmd.RunE = a.withClient(func(cmd *cobra.Command, c *client.Client, args []string) error {
 		if err := c.AlterLinkConfigs(cmd.Context(), args[0], alterations(map[string]string{"cluster.link.paused": value}, nil), client.Do); err != nil {
 			return err
 		}
 		return a.say("%s cluster link \"%s\".", done, args[0])
-	}
+	})
 	return cmd
 }

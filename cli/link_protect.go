@@ -13,6 +13,7 @@ import (
 
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/internal/shellword"
+	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/rest/api"
 	"github.com/hawserio/hawser/rest/client"
 )
@@ -147,7 +148,7 @@ func allConfigs(configs []api.ConfigData) string {
 	}
 	out := " with configs:"
 	for _, one := range configs {
-		out += fmt.Sprintf("\n%s=%s", one.Name, text(one.Value))
+		out += fmt.Sprintf("\n%s=%s", one.Name, kafka.OrEmpty(one.Value))
 	}
 	return out
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/internal/shellword"
+	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/purpose"
 	"github.com/hawserio/hawser/rest/api"
 	"github.com/hawserio/hawser/rest/client"
@@ -23,7 +24,7 @@ func (a *app) createdFor(ctx context.Context, c *client.Client, link string, giv
 	stored, _ := c.LinkConfigs(ctx, link) // the link exists, also if the user may not read them
 	for _, one := range stored {
 		if !one.IsDefault {
-			set[one.Name] = text(one.Value)
+			set[one.Name] = kafka.OrEmpty(one.Value)
 		}
 	}
 	rest := shownConfigs(configData(set))

@@ -27,11 +27,7 @@ func (a *app) linkReport() *cobra.Command {
 	cmd.Flags().StringVar(&file, "report", "", "write the signed report to this `file`")
 	cmd.Flags().StringVar(&page, "page", "", "write the report as an HTML page to this `file`")
 	cmd.Flags().UintVar(&earlier, "earlier", 0, "show the earlier emergency with this `number`, where 1 is the newest")
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		c, err := a.client(cmd.Context())
-		if err != nil {
-			return err
-		}
+	cmd.RunE = a.withClient(func(cmd *cobra.Command, c *client.Client, args []string) error {
 		signed, err := c.OutageReport(cmd.Context(), args[0])
 		if err != nil {
 			return err
@@ -56,7 +52,7 @@ func (a *app) linkReport() *cobra.Command {
 			return a.printData(report)
 		}
 		return a.say("%s", shown.text())
-	}
+	})
 	return cmd
 }
 

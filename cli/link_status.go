@@ -33,11 +33,7 @@ func (a *app) linkStatus() *cobra.Command {
 			"usable standby: in the states PROTECTED and PREPARED."}
 	var all bool
 	cmd.Flags().BoolVar(&all, "all", false, "list all rows of the tables of topics and groups, however many there are")
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		c, err := a.client(cmd.Context())
-		if err != nil {
-			return err
-		}
+	cmd.RunE = a.withClient(func(cmd *cobra.Command, c *client.Client, args []string) error {
 		link, err := onlyLink(cmd.Context(), c, args)
 		if err != nil {
 			return err
@@ -57,7 +53,7 @@ func (a *app) linkStatus() *cobra.Command {
 			return errQuiet
 		}
 		return nil
-	}
+	})
 	return cmd
 }
 

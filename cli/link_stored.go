@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/rest/api"
 	"github.com/hawserio/hawser/rest/client"
 )
@@ -40,7 +41,7 @@ func storedConfig(ctx context.Context, c *client.Client, link, name string) stri
 	configs, _ := c.LinkConfigs(ctx, link)
 	for _, one := range configs {
 		if one.Name == name {
-			return text(one.Value)
+			return kafka.OrEmpty(one.Value)
 		}
 	}
 	return ""
@@ -87,7 +88,7 @@ func (a *app) keepSchemas(ctx context.Context, c *client.Client, link string, na
 func (a *app) printSetConfigs(configs []api.LinkConfig) error {
 	defaults := 0
 	for _, one := range configs {
-		value := text(one.Value)
+		value := kafka.OrEmpty(one.Value)
 		if one.IsSensitive {
 			value = "(hidden)"
 		}

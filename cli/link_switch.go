@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/rest/api"
 	"github.com/hawserio/hawser/rest/client"
 )
@@ -54,7 +55,7 @@ func checkSwitch(ctx context.Context, c *client.Client, link, to string) (warnin
 		return "", err
 	}
 	if !slices.ContainsFunc(configs, func(one api.LinkConfig) bool {
-		return (one.Name == "client.bootstrap.listener" || one.Name == "client.redirect.listeners") && text(one.Value) != ""
+		return (one.Name == "client.bootstrap.listener" || one.Name == "client.redirect.listeners") && kafka.OrEmpty(one.Value) != ""
 	}) {
 		return "", fmt.Errorf("link %q does not move clients. Set client.bootstrap.listener or client.redirect.listeners with 'hawser link update'", link)
 	}

@@ -86,11 +86,7 @@ func (a *app) mirrorList() *cobra.Command {
 		Long: "List the mirror topics. If the link has a target, the last column describes that, and the others hawser's own copy."}
 	cmd.Flags().StringVar(&link, "link", "", "show only mirror topics of this `link`")
 	cmd.Flags().StringVar(&status, "mirror-status", "", "show only mirror topics with this `status`: "+strings.ToLower(strings.Join(api.MirrorStatuses, ", ")))
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		c, err := a.client(cmd.Context())
-		if err != nil {
-			return err
-		}
+	cmd.RunE = a.withClient(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		link = cmp.Or(link, client.AnyLink)
 		mirrors, err := c.Mirrors(cmd.Context(), link, strings.ToUpper(status))
 		if err != nil {
@@ -116,7 +112,7 @@ func (a *app) mirrorList() *cobra.Command {
 		}
 		a.listErrors(rows)
 		return nil
-	}
+	})
 	return cmd
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/rest/api"
 	"github.com/hawserio/hawser/rest/client"
 )
@@ -185,7 +186,7 @@ func checkSelection(cmd *cobra.Command, topics []string, link, pattern string) e
 
 // refused reports whether the server did nothing for a topic.
 func refused(topic api.AlteredMirror) bool {
-	return topic.ErrorCode != nil && *topic.ErrorCode != 0 || text(topic.ErrorMessage) != ""
+	return topic.ErrorCode != nil && *topic.ErrorCode != 0 || kafka.OrEmpty(topic.ErrorMessage) != ""
 }
 
 func taken(topic api.AlteredMirror) bool { return !refused(topic) }
@@ -338,7 +339,7 @@ func (a *app) printResultRows(v verb, done []api.AlteredMirror, withPartitions b
 	case v.name == "truncate-and-restore":
 		var rows []restoreRow
 		for _, topic := range done {
-			rows = append(rows, restoreRow{topic.MirrorTopicName, text(topic.ErrorMessage), number(topic.ErrorCode),
+			rows = append(rows, restoreRow{topic.MirrorTopicName, kafka.OrEmpty(topic.ErrorMessage), number(topic.ErrorCode),
 				number(topic.MessagesTruncated)})
 		}
 		return printRows(a, rows)
@@ -491,7 +492,7 @@ func failure(topic api.AlteredMirror) string {
 	if !failed(topic) {
 		return ""
 	}
-	return text(topic.ErrorMessage)
+	return kafka.OrEmpty(topic.ErrorMessage)
 }
 
 func failureCode(topic api.AlteredMirror) string {
@@ -505,7 +506,7 @@ func restorePartitionRows(done []api.AlteredMirror) []restorePartitionRow {
 	var rows []restorePartitionRow
 	for _, topic := range done {
 		if failed(topic) || len(topic.PartitionLevelTruncationData) == 0 {
-			rows = append(rows, restorePartitionRow{topic.MirrorTopicName, -1, text(topic.ErrorMessage), number(topic.ErrorCode),
+			rows = append(rows, restorePartitionRow{topic.MirrorTopicName, -1, kafka.OrEmpty(topic.ErrorMessage), number(topic.ErrorCode),
 				number(topic.MessagesTruncated), ""})
 			continue
 		}

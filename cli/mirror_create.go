@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/rest/api"
 	"github.com/hawserio/hawser/rest/client"
 )
@@ -96,7 +97,7 @@ func linkPrefix(ctx context.Context, c *client.Client, link string) (string, err
 	configs, err := c.LinkConfigs(ctx, link)
 	for _, cfg := range configs {
 		if cfg.Name == "cluster.link.prefix" {
-			return text(cfg.Value), nil
+			return kafka.OrEmpty(cfg.Value), nil
 		}
 	}
 	return "", err

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/rest/api"
 	"github.com/hawserio/hawser/rest/client"
 )
@@ -27,7 +28,7 @@ func writesGap(cmd *cobra.Command, c *client.Client, link string, typed int64) b
 	}
 	values := map[string]string{}
 	for _, one := range configs {
-		values[one.Name] = text(one.Value)
+		values[one.Name] = kafka.OrEmpty(one.Value)
 	}
 	hasGap := typed > 0
 	if configured := values["failover.offset.gap"]; !cmd.Flags().Changed("offset-gap") {

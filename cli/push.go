@@ -95,11 +95,7 @@ func (a *app) pushList() *cobra.Command {
 	var link string
 	cmd := &cobra.Command{Use: "list", Short: "List the pushes and failbacks, with their state, lag and errors", Args: noArgs}
 	cmd.Flags().StringVar(&link, "link", client.AnyLink, "show only those of this `link`")
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		c, err := a.client(cmd.Context())
-		if err != nil {
-			return err
-		}
+	cmd.RunE = a.withClient(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		pushes, err := c.Pushes(cmd.Context(), link)
 		if err != nil {
 			return err
@@ -116,7 +112,7 @@ func (a *app) pushList() *cobra.Command {
 		}
 		a.warnOfSlowPushes(pushes)
 		return nil
-	}
+	})
 	return cmd
 }
 

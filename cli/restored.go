@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/hawserio/hawser/rest/api"
+	"github.com/hawserio/hawser/rest/client"
 )
 
 // showList prints nothing without lines.
@@ -45,17 +46,13 @@ func (a *app) showRestoreStatus(status api.RestoreStatus) error {
 
 func (a *app) restoreStatus() *cobra.Command {
 	return &cobra.Command{Use: "restore-status", Short: "Show what waits after a restore, and which records are deleted again", Args: noArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			c, err := a.client(cmd.Context())
-			if err != nil {
-				return err
-			}
+		RunE: a.withClient(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			status, err := c.RestoreStatus(cmd.Context())
 			if err != nil {
 				return err
 			}
 			return a.showRestoreStatus(status)
-		}}
+		})}
 }
 
 func (a *app) confirmRestore() *cobra.Command {

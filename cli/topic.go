@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/rest/api"
 	"github.com/hawserio/hawser/rest/client"
 )
@@ -34,11 +35,7 @@ func topicRowOf(t api.Topic) topicRow {
 func (a *app) topicList() *cobra.Command {
 	cmd := &cobra.Command{Use: "list", Short: "List topics", Args: noArgs}
 	deleted := cmd.Flags().Bool("deleted", false, "list the deleted topics that can be undeleted")
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		c, err := a.client(cmd.Context())
-		if err != nil {
-			return err
-		}
+	cmd.RunE = a.withClient(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		if *deleted {
 			return a.listDeleted(cmd.Context(), c)
 		}
@@ -54,7 +51,7 @@ func (a *app) topicList() *cobra.Command {
 			a.noteHidden(cmd.Context(), c, "topics")
 		}
 		return printRows(a, rows)
-	}
+	})
 	return cmd
 }
 
@@ -123,11 +120,7 @@ func (a *app) topicDelete() *cobra.Command {
 			"For a mirror topic that is not STOPPED, the command asks first in a terminal, and needs --force in a script.\n" +
 			"For a topic that was promoted or failed over, it asks only in a terminal."}
 	cmd.Flags().BoolVar(&quiet, "force", false, "delete present and former mirror topics without asking")
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		c, err := a.client(cmd.Context())
-		if err != nil {
-			return err
-		}
+	cmd.RunE = a.withClient(func(cmd *cobra.Command, c *client.Client, args []string) error {
 		live, stopped, err := mirrorsAmong(cmd.Context(), c, args)
 		if err != nil {
 			return err
@@ -156,7 +149,7 @@ func (a *app) topicDelete() *cobra.Command {
 			}
 			return nil
 		})
-	}
+	})
 	return cmd
 }
 
@@ -225,7 +218,7 @@ func (a *app) warnMirror(ctx context.Context, c *client.Client, m api.Mirror) {
 		return
 	}
 	for _, cfg := range configs {
-		if cfg.Name == "auto.create.mirror.topics.enable" && text(cfg.Value) == "true" {
+		if cfg.Name == "auto.create.mirror.topics.enable" && kafka.OrEmpty(cfg.Value) == "true" {
 			fmt.Fprintf(a.err, `Link "%s" creates mirror topics automatically. If its filters include source topic "%s", the mirror topic will be `+
 				"created and copied again. To prevent this, exclude the topic in auto.create.mirror.topics.filters.\n", clean(m.LinkName), clean(m.SourceTopicName))
 		}
@@ -245,22 +238,18 @@ type topicConfigRow struct {
 func (a *app) topicConfigList() *cobra.Command {
 	cmd := &cobra.Command{Use: "list <topic>", Short: "List all configs of a topic. Use -o json to see long values in full.",
 		Args: exactArgs("<topic>")}
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		c, err := a.client(cmd.Context())
-		if err != nil {
-			return err
-		}
+	cmd.RunE = a.withClient(func(cmd *cobra.Command, c *client.Client, args []string) error {
 		configs, err := c.TopicConfigs(cmd.Context(), args[0])
 		if err != nil {
 			return err
 		}
 		var rows []topicConfigRow
 		for _, cfg := range configs {
-			value := a.fitting(text(cfg.Value))
+			value := a.fitting(kafka.OrEmpty(cfg.Value))
 			rows = append(rows, topicConfigRow{cfg.Name, value, cfg.IsReadOnly, cfg.Source, cfg.Name, value})
 		}
 		return printRows(a, rows)
-	}
+	})
 	return cmd
 }
 

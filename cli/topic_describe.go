@@ -34,11 +34,7 @@ type topicDetail struct {
 
 func (a *app) topicDescribe() *cobra.Command {
 	cmd := &cobra.Command{Use: "describe <topic>", Short: "Describe a topic and its partitions", Args: exactArgs("<topic>")}
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		c, err := a.client(cmd.Context())
-		if err != nil {
-			return err
-		}
+	cmd.RunE = a.withClient(func(cmd *cobra.Command, c *client.Client, args []string) error {
 		t, err := c.Topic(cmd.Context(), args[0])
 		if err != nil {
 			return err
@@ -68,7 +64,7 @@ func (a *app) topicDescribe() *cobra.Command {
 			return err
 		}
 		return printRows(a, rows)
-	}
+	})
 	return cmd
 }
 

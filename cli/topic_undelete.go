@@ -45,11 +45,7 @@ func (a *app) topicUndelete() *cobra.Command {
 	cmd.Flags().StringVar(&rq.NewName, "as", "", "new `name`, if another topic has the old one now")
 	cmd.Flags().StringVar(&rq.TopicID, "id", "", "`ID` of the topic, if several had this name (default: the last deleted one)")
 	cmd.Flags().BoolVar(&rq.ValidateOnly, "dry-run", false, "validate the change without applying it")
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		c, err := a.client(cmd.Context())
-		if err != nil {
-			return err
-		}
+	cmd.RunE = a.withClient(func(cmd *cobra.Command, c *client.Client, args []string) error {
 		was, err := c.UndeleteTopic(cmd.Context(), args[0], rq)
 		if err != nil {
 			return err
@@ -57,6 +53,6 @@ func (a *app) topicUndelete() *cobra.Command {
 		fmt.Fprintf(a.err, "Note: the offsets of consumer groups were deleted with the topic, at %s. Set them before you start its consumers.\n",
 			deletedRowOf(was).Deleted)
 		return a.say("%sUndeleted topic \"%s\".", dryRunMark(rq.ValidateOnly), cmp.Or(rq.NewName, args[0]))
-	}
+	})
 	return cmd
 }

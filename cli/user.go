@@ -15,6 +15,7 @@ import (
 
 	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/rest/api"
+	"github.com/hawserio/hawser/rest/client"
 )
 
 // passwordMax limits the length of a password in bytes. A longer one is rejected, because nobody could log in with a shortened one.
@@ -42,11 +43,7 @@ func userRows(u api.User) []userRow {
 
 func (a *app) userList() *cobra.Command {
 	cmd := &cobra.Command{Use: "list", Short: "List the users and their SCRAM mechanisms", Args: noArgs}
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		c, err := a.client(cmd.Context())
-		if err != nil {
-			return err
-		}
+	cmd.RunE = a.withClient(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		users, err := c.Users(cmd.Context())
 		if err != nil {
 			return err
@@ -57,7 +54,7 @@ func (a *app) userList() *cobra.Command {
 		}
 		a.noteDisabled(users)
 		return printRows(a, rows)
-	}
+	})
 	return cmd
 }
 

@@ -6,9 +6,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kbin"
+
 	"github.com/hawserio/hawser/group/rebalance"
 	"github.com/hawserio/hawser/kafka"
-	"github.com/twmb/franz-go/pkg/kbin"
 )
 
 // Values of the records of the consumer protocol, in Kafka's formats: ConsumerGroupMetadata (key 3), ConsumerGroupMemberMetadata (5),
@@ -53,9 +54,9 @@ func appendSubscription(out []byte, s rebalance.Subscription) []byte {
 	out = kbin.AppendCompactString(out, s.Client.ID)
 	out = kbin.AppendCompactString(out, s.Client.Host)
 	out = appendStrings(out, s.Topics)
-	out = kbin.AppendCompactNullableString(out, optional(s.Regex))
+	out = kbin.AppendCompactNullableString(out, kafka.OrNull(s.Regex))
 	out = kbin.AppendInt32(out, int32(s.Rebalance.Milliseconds()))
-	out = kbin.AppendCompactNullableString(out, optional(s.Assignor))
+	out = kbin.AppendCompactNullableString(out, kafka.OrNull(s.Assignor))
 	if s.Classic == nil {
 		return noTags(out)
 	}

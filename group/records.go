@@ -6,11 +6,12 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/hawserio/hawser/coordinator"
 	"github.com/hawserio/hawser/group/rebalance"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // The records of the offsets topic have Kafka's formats, as Kafka 4.1 writes them: OffsetCommitKey 1 and OffsetCommitValue 1 or 4,
@@ -65,7 +66,7 @@ func groupKey(group string) []byte {
 
 func groupRecord(group string, s rebalance.Snapshot) batch.Record {
 	value := kmsg.GroupMetadataValue{Version: 3, ProtocolType: s.ProtocolType, Generation: s.Generation,
-		Protocol: optional(s.Protocol), Leader: optional(s.Leader), CurrentStateTimestamp: -1}
+		Protocol: kafka.OrNull(s.Protocol), Leader: kafka.OrNull(s.Leader), CurrentStateTimestamp: -1}
 	if !s.Since.IsZero() {
 		value.CurrentStateTimestamp = s.Since.UnixMilli()
 	}
@@ -81,13 +82,6 @@ func groupRecord(group string, s rebalance.Snapshot) batch.Record {
 			SessionTimeoutMillis: int32(m.Session.Milliseconds()), Subscription: subscription, Assignment: m.Assignment})
 	}
 	return batch.Record{Key: groupKey(group), Value: value.AppendTo(nil)}
-}
-
-func optional(s string) *string {
-	if s == "" {
-		return nil
-	}
-	return &s
 }
 
 // groupOf returns the group of a record, and false for unknown kinds of records.

@@ -7,10 +7,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/group/rebalance"
 	"github.com/hawserio/hawser/kafka"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // StreamsGroupHeartbeat handles a thread of a Kafka Streams application (KIP-1071). The caller creates the missing internal topics, with the
@@ -214,7 +215,7 @@ func (c *Coordinator) describeStreams(id string) kmsg.StreamsGroupDescribeRespon
 	}
 	defer c.leave(g)
 	core := g.consumer
-	d.State, d.Epoch, d.AssignmentEpoch, d.AssignorName = g.state(), core.Epoch(), core.TargetEpoch(), optional(core.Assignor())
+	d.State, d.Epoch, d.AssignmentEpoch, d.AssignorName = g.state(), core.Epoch(), core.TargetEpoch(), kafka.OrNull(core.Assignor())
 	d.Topology = &kmsg.StreamsGroupDescribeResponseGroupTopology{Subtopologies: []kmsg.StreamsGroupDescribeResponseGroupTopologySubtopology{}}
 	if t := core.Topology(); t != nil { // Java's admin client fails on a group without one
 		counts := core.Layout(catalog{c.env.Image()}).Internal

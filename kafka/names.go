@@ -68,3 +68,11 @@ func OrEmpty(text *string) string {
 	}
 	return *text
 }
+
+// OrNull returns text as a nullable string of the protocol, which is null if text is empty.
+func OrNull(text string) *string {
+	if text == "" {
+		return nil
+	}
+	return &text
+}

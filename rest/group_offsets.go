@@ -222,7 +222,7 @@ func (c *call) offsetChanges(changes []OffsetChange) error {
 		one := api.ChangedOffset{
 			Kind: api.KindChangedOffset, Metadata: c.metadata(c.groupSelf(c.groupID(), "lags", escape(change.Topic), "partitions", itoa(change.Partition)), ""),
 			ClusterID: c.Cluster.ID(), ConsumerGroupID: c.groupID(), TopicName: change.Topic, PartitionID: change.Partition,
-			CurrentOffset: known(change.Old), NewOffset: known(change.New), Note: orNull(change.Note), SyncedByLink: orNull(change.SyncedBy),
+			CurrentOffset: known(change.Old), NewOffset: known(change.New), Note: kafka.OrNull(change.Note), SyncedByLink: kafka.OrNull(change.SyncedBy),
 		}
 		if change.Err != nil {
 			code := int32(kafka.CodeOf(change.Err))

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/rest/api"
 )
 
@@ -91,7 +92,7 @@ func (c *call) consumerJSON(m Member) api.Consumer {
 		ClusterID:       c.Cluster.ID(),
 		ConsumerGroupID: group,
 		ConsumerID:      m.ID,
-		InstanceID:      orNull(m.InstanceID),
+		InstanceID:      kafka.OrNull(m.InstanceID),
 		ClientID:        m.ClientID,
 		Assignments:     api.Related{Related: at + "/assignments"},
 	}
@@ -175,7 +176,7 @@ func (c *call) lagJSON(lag GroupLag) api.Lag {
 		LogEndOffset:    lag.End,
 		Lag:             lag.Records(),
 		ConsumerID:      lag.Member.ID,
-		InstanceID:      orNull(lag.Member.InstanceID),
+		InstanceID:      kafka.OrNull(lag.Member.InstanceID),
 		ClientID:        lag.Member.ClientID,
 		SyncedByLink:    lag.SyncedBy,
 	}
@@ -237,7 +238,7 @@ func (c *call) lagSummaryJSON(group string, lags []GroupLag) api.LagSummary {
 		worst, out.MaxLag, out.TotalLag = lags[i], lagUnknown, lagUnknown
 	}
 	out.MaxLagTopicName, out.MaxLagPartitionID = worst.Topic, worst.Partition
-	out.MaxLagConsumerID, out.MaxLagClientID, out.MaxLagInstanceID = worst.Member.ID, worst.Member.ClientID, orNull(worst.Member.InstanceID)
+	out.MaxLagConsumerID, out.MaxLagClientID, out.MaxLagInstanceID = worst.Member.ID, worst.Member.ClientID, kafka.OrNull(worst.Member.InstanceID)
 	out.MaxLagConsumer = api.Related{Related: c.groupSelf(group, "consumers", escape(worst.Member.ID))}
 	out.MaxLagPartition = api.Related{Related: c.self("topics", escape(worst.Topic), "partitions", itoa(worst.Partition))}
 	return out

@@ -159,7 +159,7 @@ func (c *call) linkJSON(info link.Info) api.Link {
 	out := api.Link{
 		Kind:             api.KindLink,
 		Metadata:         api.Metadata{Self: c.self("links", escape(info.Name))},
-		RemoteClusterID:  orNull(info.RemoteClusterID),
+		RemoteClusterID:  kafka.OrNull(info.RemoteClusterID),
 		LinkName:         info.Name,
 		LinkID:           uuid(info.ID),
 		ClusterLinkID:    info.ID,
@@ -189,13 +189,6 @@ func (c *call) linkJSON(info link.Info) api.Link {
 		}
 	}
 	return out
-}
-
-func orNull(text string) *string {
-	if text == "" {
-		return nil
-	}
-	return &text
 }
 
 // uuid returns the older form of a link id: the same 16 bytes in hexadecimal.

@@ -19,7 +19,7 @@ func Activities(img *meta.Image, topic *meta.Topic) mirror.Activities {
 	if kafka.IsInternal(topic.Name) {
 		a.Add(mirror.Internal, "")
 	}
-	pushes := pushesOf(img, topic.ID)
+	pushes := pushesOf(img, topic.ID, Running)
 	moved := img.Mirrors[topic.ID] != nil && img.Mirrors[topic.ID].Move != nil
 	if moved {
 		a.Add(mirror.Moved, "")

@@ -46,16 +46,8 @@ func Pushed(p *meta.Push) bool { return StageOf(p) == pushplan.Complete && !p.Fa
 func HasOpened(p *meta.Push) bool { return Pushed(p) || p != nil && p.Merged().WasComplete }
 
 // OpenedPushes lists those of a topic, in no order.
-func OpenedPushes(img *meta.Image, topic kafka.TopicID) (list []*meta.Push) {
-	if len(img.Pushes) == 0 {
-		return nil
-	}
-	for link := range img.Links {
-		if p := img.Pushes[meta.PushID(link, topic)]; HasOpened(p) {
-			list = append(list, p)
-		}
-	}
-	return list
+func OpenedPushes(img *meta.Image, topic kafka.TopicID) []*meta.Push {
+	return pushesOf(img, topic, HasOpened)
 }
 
 // LockedOf returns what a running push keeps applications from on its target.
@@ -77,13 +69,13 @@ func FailingBack(img *meta.Image, topic kafka.TopicID) bool {
 	return p != nil && !StageOf(p).Ended() && (StageOf(p).ReadOnly() || FrozenFor(img, p))
 }
 
-// pushesOf lists the pushes of a topic that are running.
-func pushesOf(img *meta.Image, topic kafka.TopicID) (list []*meta.Push) {
+// pushesOf lists the pushes of a topic that are wanted. wanted must refuse nil.
+func pushesOf(img *meta.Image, topic kafka.TopicID, wanted func(*meta.Push) bool) (list []*meta.Push) {
 	if len(img.Pushes) == 0 {
 		return nil
 	}
 	for link := range img.Links {
-		if p := img.Pushes[meta.PushID(link, topic)]; Running(p) {
+		if p := img.Pushes[meta.PushID(link, topic)]; wanted(p) {
 			list = append(list, p)
 		}
 	}
@@ -94,7 +86,7 @@ func pushesOf(img *meta.Image, topic kafka.TopicID) (list []*meta.Push) {
 // record, so compaction waits until those were compared (rule F3). Translated offsets are found by counting records, so that push needs them all.
 func Unpushed(img *meta.Image, id kafka.PartitionID) kafka.Offset {
 	lowest := kafka.NoOffset
-	for _, p := range pushesOf(img, id.Topic) {
+	for _, p := range pushesOf(img, id.Topic, Running) {
 		var from kafka.Offset
 		if int(id.Partition) < len(p.Parts) {
 			from = p.Parts[id.Partition].Local
