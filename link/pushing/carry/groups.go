@@ -122,7 +122,7 @@ func (v groupView) planOnTarget(ctx context.Context, t *Topic) (_ *GroupPlan, er
 	p.carried = moved[:len(moved)-len(edges)]
 	p.moveEdges(moved[len(p.carried):])
 	v.mergeShares(t, p)
-	if !t.Failback && !stored.PolicyOf(t.Push).Final { // no group moves to a standby, so the live Kafka always wins
+	if t.hasPlaces() {
 		p.places = v.placesOf(t, p)
 	}
 	return p, nil

@@ -119,6 +119,9 @@ func (v groupView) complete(t *Topic, at *place) {
 	at.unread = v.present[at.group].Err != nil || v.described[at.group].Hidden && v.described[at.group].Denied
 }
 
+// hasPlaces reports whether groups can move to the target before the topic does. None moves to a standby, so the live Kafka always wins there.
+func (t *Topic) hasPlaces() bool { return !t.Failback && !stored.PolicyOf(t.Push).Final }
+
 // spareMoved leaves in the plans of pushes only what the target gets. A group that has moved on one topic has on all.
 func (v groupView) spareMoved(link kafka.TopicID, plans map[*Topic]*GroupPlan) {
 	moved, planned := map[string]bool{}, map[kafka.TopicID]bool{}
@@ -139,7 +142,7 @@ func (v groupView) spareMoved(link kafka.TopicID, plans map[*Topic]*GroupPlan) {
 		}
 	}
 	for t, p := range plans {
-		if t.Failback {
+		if !t.hasPlaces() {
 			continue
 		}
 		p.carried, p.shares = nil, map[string][]offsetplan.Share{}
