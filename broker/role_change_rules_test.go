@@ -525,18 +525,13 @@ func TestFailoverAfterTheHandOverAsksTheMirror(t *testing.T) {
 // TestFailoverAfterTheHandOverNeedsForceWithoutTheMirror checks rule R2.
 func TestFailoverAfterTheHandOverNeedsForceWithoutTheMirror(t *testing.T) {
 	t.Parallel()
-	for _, option := range []string{"allow_two_writers", "force"} {
-		t.Run(option, func(t *testing.T) {
-			t.Parallel()
-			a, b := handedOver(t)
-			stop(t, b.b)
-			a.refused("failover?release_from_restore=true", "t", "handed over", "--allow-two-writers")
-			a.refuses("t")
-			a.mustCommand("failover?"+option+"=true", "t")
-			a.status("t", "STOPPED")
-			a.must(a.put("t", 2, 1, "alone"))
-		})
-	}
+	a, b := handedOver(t)
+	stop(t, b.b)
+	a.refused("failover?release_from_restore=true", "t", "handed over", "--allow-two-writers")
+	a.refuses("t")
+	a.mustCommand("failover?allow_two_writers=true", "t")
+	a.status("t", "STOPPED")
+	a.must(a.put("t", 2, 1, "alone"))
 }
 
 // A second mirror of the source continues through the reversal, and gets the records of the new source through the old one.

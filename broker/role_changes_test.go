@@ -117,7 +117,8 @@ func (s *site) must(err error) {
 func (s *site) order(text string, mode rest.Mode, topics ...string) []api.AlteredMirror {
 	s.t.Helper()
 	verb, option, _ := strings.Cut(text, "?")
-	cmd := rest.MirrorCommand{Verb: verb, Paused: option == "paused=true", ReleaseFromRestore: option == "release_from_restore=true"}
+	cmd := rest.MirrorCommand{Verb: verb, Paused: option == "paused=true", ReleaseFromRestore: option == "release_from_restore=true",
+		AllowTwoWriters: option == "allow_two_writers=true"}
 	if number, is := strings.CutPrefix(option, "confirm_truncated="); is {
 		records, err := strconv.ParseInt(number, 10, 64)
 		s.must(err)

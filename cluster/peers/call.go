@@ -137,7 +137,7 @@ func (m Methods) answer(ctx context.Context, node int32, rq *Request) (any, erro
 	case rq.Node != node:
 		return nil, kafka.Errorf(kafka.BrokerNotAvailable, "Broker %d does not answer: broker %d has its address now. Try again.", rq.Node, node)
 	case method == nil:
-		return nil, kafka.Errorf(kafka.BrokerNotAvailable, "Broker %d does not answer: its version does not know %s. Upgrade it. Try again.", node, rq.Method)
+		return nil, kafka.Errorf(kafka.BrokerNotAvailable, "Broker %d does not answer: its version does not know %s. Upgrade it, and try again.", node, rq.Method)
 	}
 	ctx, cancel := context.WithTimeout(ctx, min(time.Duration(rq.TimeoutMillis)*time.Millisecond, callMost))
 	defer cancel()

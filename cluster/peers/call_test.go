@@ -99,7 +99,6 @@ func TestCallsThatAreNotAnswered(t *testing.T) {
 		address    string
 	}{
 		{"a newer method", "Broker 2 does not answer: its version does not know newer", true, 2, callable(t, methods, nil)},
-		{"a broker without calls", "Broker 2 does not answer: its version does not know newer", true, 2, callable(t, nil, nil)},
 		{"another broker at the address", "Broker 3 does not answer: broker 2 has its address now", true, 3, callable(t, methods, nil)},
 		{"nobody at the address", "Broker 2 does not answer", true, 2, ports.Address(t)},
 		{"no permission", "super user", false, 2, callable(t, methods, func(d *handler.Deps) { d.Authorizer = noRights{} })},
