@@ -89,7 +89,7 @@ func (t *Topics) Sweep(ctx context.Context, img *meta.Image) error {
 	}
 	kept := homes(img)
 	dropped := droppedCopies(img)
-	stale := slices.DeleteFunc(found, func(id kafka.PartitionID) bool { return kept[id] })
+	stale := slices.DeleteFunc(slices.Clone(found), func(id kafka.PartitionID) bool { return kept[id] })
 	err = parallel.All(store.AtOnce(t.env.Store, directoriesAtOnce), stale, func(_ int, id kafka.PartitionID) error {
 		return t.clearAway(id, img.Deletions[id.Topic] != nil || dropped[id.Topic])
 	})
