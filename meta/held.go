@@ -32,7 +32,7 @@ type Spared struct {
 	Starts  []Mark `json:"starts"`
 	Records int64  `json:"records"`
 	Bytes   int64  `json:"bytes"`
-	// Configs has the values of the source that delete more. Without Link.HoldsRecords, the topic does not get them meanwhile.
+	// Configs has the values of the source that delete more.
 	Configs map[string]string `json:"configs,omitempty"`
 	// Severe says that the topic was emptied in a mass deletion. Crowded says that UntilMs is early for lack of space.
 	Severe  bool `json:"severe,omitempty"`

@@ -21,7 +21,8 @@ const (
 	// Level is that of this release.
 	Level = 11
 	// PreviousLevel is that of the previous release. Each start brings the metadata to it, so its formats need no question.
-	PreviousLevel = 10
+	PreviousLevel   = 10
+	previousRelease = "0.11"
 )
 
 // ErrTooOld means that the metadata has formats that this version does not know.

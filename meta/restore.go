@@ -119,7 +119,7 @@ func (m *Meta) restoredKeys(r Restored, img *Image) (map[string][]byte, error) {
 		value, err := json.Marshal(claim)
 		put(claimsPrefix+name, value, err)
 	}
-	all[levelKey] = []byte(strconv.Itoa(PreviousLevel)) // older brokers would not know all of these keys
+	all[levelKey] = []byte(strconv.Itoa(PreviousLevel)) // earlier releases would not know all of these keys
 	if m.embedded != nil {
 		return all, errors.Join(errs...)
 	}

@@ -24,7 +24,8 @@ const (
 	backupKey = "/hawser/before-upgrade"
 	// backupTime is how long a backup is kept at least. The first start after that deletes it.
 	backupTime = 7 * 24 * time.Hour
-	wayBack    = "stop all brokers, run this version's 'hawser serve' once with its usual flags and --undo-upgrade, and start the old version"
+	wayBack    = "To go back to a version before " + previousRelease + ", stop all brokers, run this version's 'hawser serve' once with its usual " +
+		"flags and --undo-upgrade, and start the old version"
 )
 
 // ErrUpgradeUndone is how Open ends with Config.UndoUpgrade, because this version must not use the records that it has put back.
@@ -62,7 +63,7 @@ func (m *Meta) backUp(ctx context.Context, list []record, revision int64, level 
 	if err != nil {
 		return m.storeError(err)
 	}
-	m.log.Info("backed up the metadata, and upgrading it now. To go back, "+wayBack, "records", len(list), "backup_kept_days", backupTime.Hours()/24)
+	m.log.Info("backed up the metadata, and upgrading it now. "+wayBack, "records", len(list), "backup_kept_days", backupTime.Hours()/24)
 	return nil
 }
 
@@ -108,7 +109,8 @@ var undoneKinds = []string{kindTopic, kindLink, kindMirror, kindPush, kindFence,
 
 // undoUpgrade puts the backup back. It is safe to repeat, because it deletes the backup last.
 func (m *Meta) undoUpgrade(ctx context.Context) error {
-	const restoreInstead = "Restore a backup of the whole cluster from before the upgrade instead"
+	const restoreInstead = "Version " + previousRelease + " starts without an undo. To go back to an earlier version, use that version to restore " +
+		"a backup from before the upgrade"
 	head, err := m.readBackupHead(ctx)
 	if err != nil || head == nil {
 		return cmp.Or(err, errors.New("there is no upgrade to undo, or its backup has expired. "+restoreInstead))

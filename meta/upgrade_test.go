@@ -221,6 +221,7 @@ func TestTheWayBack(t *testing.T) {
 		}
 	}
 	refuses("in a new cluster", "no upgrade to undo")
+	refuses("for a user of the previous release, who would lose records by a restore", "starts without an undo")
 
 	var log bytes.Buffer
 	c.cfg.Logger = slog.New(slog.NewTextHandler(&log, nil))
