@@ -42,7 +42,7 @@ func (a *app) fenceCommand(lift bool, cmd *cobra.Command) *cobra.Command {
 	}
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show who is locked out, and change nothing")
 	cmd.Flags().BoolVar(&wait, "wait", false, "wait until all brokers of the source show the change")
-	admin.bind(cmd, withoutAdminConfig)
+	admin.bindBothNames(cmd)
 	send := (*client.Client).Unfence
 	if !lift {
 		send = (*client.Client).Fence

@@ -31,6 +31,12 @@ func (f *adminFlag) bind(cmd *cobra.Command, usage string) {
 		"to the source. "+usage)
 }
 
+// bindBothNames is bind for the commands that also call the flag --config.
+func (f *adminFlag) bindBothNames(cmd *cobra.Command) {
+	f.bind(cmd, withoutAdminConfig)
+	cmd.Flags().Var(cmd.Flags().Lookup("admin-config").Value, "config", "the same as --admin-config `file`")
+}
+
 func (f *adminFlag) read(a *app) ([]api.ConfigData, error) {
 	set, err := readLinkConfigs(a.err, nil, f.values)
 	if err != nil {

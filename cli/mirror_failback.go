@@ -39,7 +39,7 @@ func (a *app) mirrorFailback() *cobra.Command {
 	flags.BoolVar(&r.request.LiveWins, "live-wins", false, "in compacted topics, give the keys of the source's unmirrored records the values of this cluster")
 	flags.BoolVar(&cancel, "cancel", false, "cancel the failback, and undo its changes of configs and ACLs. Records that were copied stay.")
 	flags.BoolVar(&force, "force", false, "with --recreate, do not ask for confirmation")
-	admin.bind(cmd, withoutAdminConfig)
+	admin.bindBothNames(cmd)
 	flags.BoolVarP(&force, "yes", "y", false, "the same as --force")
 	flags.Bool("no-wait", false, "return when the command is stored, which is the default")
 	cmd.MarkFlagsMutuallyExclusive("wait", "no-wait")
