@@ -18,7 +18,8 @@ type Guard interface {
 	Holds(topic kafka.TopicID, config, value string) bool
 	Look(ctx context.Context) error
 	Orphans() []string
-	MayRemove(ctx context.Context, lacking []aclplan.ACL) (bool, error)
+	MayRemove(ctx context.Context) (bool, error)
+	MayRevoke(ctx context.Context, lacking []aclplan.ACL) (bool, error)
 	HasCompared(ctx context.Context) bool
 	NoteHeld(list []aclplan.ACL)
 	OffsetsIntact(ctx context.Context) bool
@@ -61,7 +62,7 @@ func (t *Tasks) reviewACLs(ctx context.Context, facts aclplan.ACLFacts, changes 
 			lacking = append(lacking, c.ACL)
 		}
 	}
-	may, err := t.guard.MayRemove(ctx, lacking)
+	may, err := t.guard.MayRevoke(ctx, lacking)
 	if err != nil {
 		return nil, err
 	}
@@ -84,7 +85,7 @@ func (t *Tasks) reviewACLs(ctx context.Context, facts aclplan.ACLFacts, changes 
 func (t *Tasks) reviewQuotas(ctx context.Context, changes aclplan.Quotas) (aclplan.Quotas, error) {
 	for _, limits := range changes {
 		if len(limits) == 0 && t.guard != nil && t.protecting() {
-			if may, err := t.guard.MayRemove(ctx, nil); !may {
+			if may, err := t.guard.MayRemove(ctx); !may {
 				return nil, err
 			}
 			break

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/aclplan"
@@ -20,7 +21,7 @@ const unsureMax = time.Minute
 
 // accessState is what a guard remembers of ACL sync and quota sync.
 type accessState struct {
-	unsure    span          // of the calls of MayRemove that had to wait for the fetchers
+	unsure    span          // of the calls of mayFollow that had to wait for the fetchers
 	following bool          // the operator has accepted the source as it is
 	held      []aclplan.ACL // that the source lacks, and that are still in effect here
 	heldMs    int64         // when ACL sync has last told that, in Unix ms
@@ -34,8 +35,18 @@ func (g *Guard) Orphans() (topics []string) {
 	return topics
 }
 
-// MayRemove reports whether what the source lacks was removed there, and not lost (rule L3). lacking has its ACLs. Afterwards, Orphans is up to date.
-func (g *Guard) MayRemove(ctx context.Context, lacking []aclplan.ACL) (bool, error) {
+// MayRemove reports whether what the source lacks was removed there, and not lost (rule L3).
+func (g *Guard) MayRemove(ctx context.Context) (bool, error) {
+	return g.mayFollow(ctx, nil, stored.HasLoss)
+}
+
+// MayRevoke is MayRemove for the ACLs that the source lacks. A revoked user must lose access to the standby too, so a loss of records delays
+// nothing, and only a mass deletion does. Afterwards, Orphans is up to date.
+func (g *Guard) MayRevoke(ctx context.Context, lacking []aclplan.ACL) (bool, error) {
+	return g.mayFollow(ctx, lacking, func(img *meta.Image, link kafka.TopicID) bool { return stored.MassDeletion(img, link) != nil })
+}
+
+func (g *Guard) mayFollow(ctx context.Context, lacking []aclplan.ACL, isDamaged func(*meta.Image, kafka.TopicID) bool) (bool, error) {
 	protects := g.protecting(g.Broker.Metadata.Image()) != nil
 	sure := !protects || g.HasCompared(ctx) // first, because a fetcher stores a loss before it goes on
 	if err := g.Look(ctx); err != nil {
@@ -56,7 +67,7 @@ func (g *Guard) MayRemove(ctx context.Context, lacking []aclplan.ACL) (bool, err
 	}
 	unmoved := g.unmoved(img)
 	restored := slices.ContainsFunc(unmoved, func(one gone) bool { return one.cause == meta.CauseLostEnd })
-	return sure && !restored && !loss.Most(len(unmoved), len(g.mirrors(img))) && !stored.HasLoss(img, g.ID), nil
+	return sure && !restored && !loss.Most(len(unmoved), len(g.mirrors(img))) && !isDamaged(img, g.ID), nil
 }
 
 // HasCompared reports whether the fetchers have compared their partitions with the source, or have had the time for that.
@@ -77,7 +88,7 @@ func (g *Guard) HasCompared(ctx context.Context) bool {
 	return !unsure || now.Sub(a.unsure.first) >= unsureMax
 }
 
-// NoteHeld tells which ACLs the last run of ACL sync has not removed, because MayRemove was false.
+// NoteHeld tells which ACLs the last run of ACL sync has not removed, because MayRevoke was false.
 func (g *Guard) NoteHeld(list []aclplan.ACL) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -106,12 +117,10 @@ func (g *Guard) accessFindings(img *meta.Image, hold settings.Hold) []loss.Findi
 		}
 	}
 	slices.SortFunc(removed.ACLs, func(a, b aclplan.ACL) int { return cmp.Compare(a.String(), b.String()) })
-	if stored.HasLoss(img, g.ID) {
+	if stored.MassDeletion(img, g.ID) != nil {
 		g.mu.Lock()
 		waiting.ACLs = g.access.held
 		g.mu.Unlock()
-	}
-	if stored.MassDeletion(img, g.ID) != nil {
 		lost.ACLs = append(lost.ACLs, waiting.ACLs...)
 	}
 	return slices.DeleteFunc([]loss.Finding{lost, removed, waiting}, func(f loss.Finding) bool { return len(f.ACLs) == 0 })

@@ -47,7 +47,7 @@ func (g *Guard) renewHidden(ctx context.Context) error {
 	if len(hidden) == 0 {
 		return nil
 	}
-	if may, err := g.MayRemove(ctx, nil); !may || loss.Damaged(g.Findings()) || stored.StepOf(g.Broker.Metadata.Image(), g.ID).Open() {
+	if may, err := g.MayRemove(ctx); !may || loss.Damaged(g.Findings()) || stored.StepOf(g.Broker.Metadata.Image(), g.ID).Open() {
 		return err
 	}
 	g.mu.Lock()

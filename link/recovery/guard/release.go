@@ -110,7 +110,7 @@ func (g *Guard) expire(ctx context.Context, hold settings.Hold) error {
 		return nil
 	}
 	_ = g.Link.SyncAccess(ctx) // it finds a mass deletion of ACLs, and reports its own errors
-	if may, err := g.MayRemove(ctx, nil); !may || g.keepsAll(g.Broker.Metadata.Image()) {
+	if may, err := g.MayRemove(ctx); !may || g.keepsAll(g.Broker.Metadata.Image()) {
 		return err
 	}
 	errs := []error{g.forgetACLs(ctx, now.Add(-hold.Time))}

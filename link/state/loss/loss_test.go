@@ -1,6 +1,7 @@
 package loss
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 
@@ -83,11 +84,17 @@ func TestMassOfTopics(t *testing.T) {
 }
 
 func TestMassOfACLs(t *testing.T) {
-	of := func(permission string, n int) []aclplan.ACL {
-		return slices.Repeat([]aclplan.ACL{{Permission: permission}}, n)
+	of := func(permission string, n int) (list []aclplan.ACL) {
+		for i := range n {
+			list = append(list, aclplan.ACL{Permission: permission, Principal: fmt.Sprint("User:", i)})
+		}
+		return list
 	}
 	if MassOfACLs(of("ALLOW", 1), nil) || MassOfACLs(of("ALLOW", 4), of("ALLOW", 4)) || MassOfACLs(of("DENY", 9), of("ALLOW", 1)) {
 		t.Error("a revocation counts as a mass deletion")
+	}
+	if MassOfACLs(slices.Repeat(of("ALLOW", 1), 9), of("ALLOW", 2)) {
+		t.Error("the revocation of one user counts, because that user has had most ACLs")
 	}
 	if !MassOfACLs(of("ALLOW", 5), append(of("ALLOW", 4), of("DENY", 9)...)) {
 		t.Error("five of nine ALLOWs do not count")

@@ -65,10 +65,16 @@ func mostWent(topics []Life, sinceMs int64) bool {
 	return noticed && used && Most(went, existed)
 }
 
-// MassOfACLs reports whether over half of the ALLOWs have gone. A single one is always a revocation.
+// MassOfACLs reports whether over half of the ALLOWs have gone. Those of a single user are always a revocation, however many they are.
 func MassOfACLs(gone, left []aclplan.ACL) bool {
+	users := map[string]bool{}
+	for _, a := range gone {
+		if !a.Denies() {
+			users[a.Principal] = true
+		}
+	}
 	n := allows(gone)
-	return n > 1 && Most(n, n+allows(left))
+	return len(users) > 1 && Most(n, n+allows(left))
 }
 
 func allows(list []aclplan.ACL) (n int) {
