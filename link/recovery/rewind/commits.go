@@ -117,10 +117,10 @@ func (f failback) hasReplaced(l logged) bool { return f.isUnlogged && l.Ms < f.e
 
 // findFailbacks finds those that are newer than the synced offsets, or than the copy of the offsets log. Both can then still have commits that
 // the failback has replaced.
-func (c *consistent) findFailbacks(ctx context.Context, decided cut.Cut) {
+func (c *consistent) findFailbacks(ctx context.Context, decided cut.Cut) error {
 	log, hasLog := c.hidden[stored.Offsets]
 	if !hasLog || c.plan.AsOfMs != 0 {
-		return
+		return nil
 	}
 	img, loaded := c.Broker.Metadata.Image(), map[kafka.Offset]map[kafka.TopicID]window.Topic{}
 	loggedMs := c.plan.Now.CaughtUpMs(log.Topic.ID)
@@ -133,7 +133,11 @@ func (c *consistent) findFailbacks(ctx context.Context, decided cut.Cut) {
 		f, isStored := failback{endedMs: p.StageMs, isUnlogged: loggedMs < p.StageMs}, false
 		if p.Positions != nil {
 			if _, is := loaded[*p.Positions]; !is {
-				loaded[*p.Positions], _ = c.LoadReturned(ctx, *p.Positions) // an error is handled like a failback that has stored none
+				topics, err := c.LoadReturned(ctx, *p.Positions)
+				if err != nil {
+					return err
+				}
+				loaded[*p.Positions] = topics
 			}
 			f.Topic, isStored = loaded[*p.Positions][m.Topic.ID]
 		}
@@ -147,6 +151,7 @@ func (c *consistent) findFailbacks(ctx context.Context, decided cut.Cut) {
 			c.failbacks[m.Rec.SourceTopic] = f
 		}
 	}
+	return nil
 }
 
 // earlier returns the positions on a topic that pass no output which the cut lacks, and their time.

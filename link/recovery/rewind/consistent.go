@@ -108,7 +108,9 @@ func (r *Rewinder) makeConsistent(ctx context.Context, p *Plan, mirrors []stored
 	if err := c.dropLaterCommits(ctx, decided); err != nil {
 		return fmt.Errorf("read the recent commits: %w", err)
 	}
-	c.findFailbacks(ctx, decided)
+	if err := c.findFailbacks(ctx, decided); err != nil {
+		return fmt.Errorf("read the offsets that the last failback has left: %w", err)
+	}
 	c.setGroups(ctx, decided)
 	c.setShares()
 	if !rq.isStanding() {

@@ -2,6 +2,7 @@ package window
 
 import (
 	"context"
+	"errors"
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -24,9 +25,12 @@ func (k *Keeper) StoreReturned(ctx context.Context, mirrors []stored.Mirror) (ka
 	return k.StorePlan(ctx, returned{topics})
 }
 
-// LoadReturned reads what StoreReturned has stored. It fails once the window has passed that time.
+// LoadReturned reads what StoreReturned has stored. It returns no topics once the window has passed that time.
 func (k *Keeper) LoadReturned(ctx context.Context, at kafka.Offset) (map[kafka.TopicID]Topic, error) {
 	var r returned
 	err := k.LoadPlan(ctx, at, &r)
+	if kafka.CodeOf(err) == kafka.OffsetOutOfRange || errors.Is(err, ErrNoLog) {
+		return nil, nil
+	}
 	return r.Topics, err
 }
