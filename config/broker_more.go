@@ -267,7 +267,7 @@ func storeKeys() []Key {
 			Doc: "Time in ms for which a broker keeps trying to start while its bucket or its external etcd does not answer."}.with(atLeast(0)),
 		Key{Name: "hawser.store.cache.bytes", Type: Long, Default: "10737418240", Fixed: true,
 			Doc: "Maximum size in bytes of the cache in the data directory for records in the bucket of hawser.store.url."}.with(atLeast(64 << 20)),
-		Key{Name: "hawser.store.erase.interval.ms", Type: Long, Default: "0", Fixed: true,
+		Key{Name: "hawser.store.erase.interval.ms", Type: Long, Default: "604800000", Fixed: true,
 			Doc: "Time in ms between two rewrites of all objects that have deleted or expired records. With 0, such records can stay in the bucket " +
 				"as long as others in the same object do."}.with(atLeast(0)),
 		Key{Name: "hawser.backup.interval.ms", Type: Long, Default: day, Fixed: true,
