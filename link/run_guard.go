@@ -43,7 +43,7 @@ func (ls *Links) FollowSource(ctx context.Context, name string, rq api.FollowReq
 type Damage struct {
 	// Unsaved counts the records that this broker has truncated without a copy since its start.
 	Unsaved int64
-	// Watches says that the link protects its source, and that this broker coordinates it. Only then there are Findings.
+	// Watches says that this broker coordinates the link, and that the link protects its source or has saved something. Only then there are Findings.
 	Watches  bool
 	Findings []loss.Finding
 	HeldBack int64 // records
@@ -60,7 +60,7 @@ func (ls *Links) OwnDamage() map[string]Damage {
 			continue
 		}
 		_, here := ls.coordinator(id)
-		d := Damage{Unsaved: r.partitions.Unsaved(), Watches: here && settings.Protecting(rec)}
+		d := Damage{Unsaved: r.partitions.Unsaved(), Watches: here && (settings.Protecting(rec) || len(r.guard.Findings()) > 0)}
 		if here {
 			d.LostCommits = len(stored.OwedCommits(ls.env.Metadata.Image(), id))
 		}

@@ -19,7 +19,7 @@ var (
 	metricCrowded   = desc("hawser_link_hold_shortened_topics", "Topics whose deleted records a protecting link gives up within 1 hour, for lack of space.", "link")
 	metricHeldBack  = desc("hawser_link_held_back_records", "Records that repairs have held back, until they are included or given up.", "link")
 	metricTruncated = desc("hawser_link_truncated_records_total", "Records that this broker has removed without a copy since its start, because the "+
-		"source had lost them. A protecting link saves them instead.", "link")
+		"source had lost them. Those of applications are saved instead.", "link")
 	metricLostCommits = desc("hawser_link_lost_commits", "Commits of Flink sinks that this cluster has refused after a failover, until a repair has "+
 		"looked for their records. One broker counts them.", "link")
 )

@@ -68,7 +68,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'The source of link {{ $labels.link }} has lost records, and hawser has removed its copy of them too'
-          description: The broker log names the partitions. A link with protection.enable=true saves such records.
+          description: The broker log names the partitions. Hawser saves such records only for the topics of applications.
       - alert: HawserLinkNotReady
         expr: hawser_link_findings{severity="ERROR"} > 0
         for: 15m

@@ -15,12 +15,15 @@ import (
 // Findings returns what the link keeps, and the outages of its source, by kind and topic. It asks nobody.
 func (g *Guard) Findings() []loss.Finding {
 	img := g.Broker.Metadata.Image()
-	link := g.protecting(img)
+	link := img.Links[g.ID]
 	if link == nil {
 		return nil
 	}
 	hold := settings.HoldOf(link)
 	list := slices.Concat(inQuarantine(img, g.ID, hold), inMirrors(g.mirrors(img)))
+	if !settings.Protecting(link) { // it follows deletions at once, and keeps only lost log ends
+		return slices.DeleteFunc(list, func(f loss.Finding) bool { return f.Kind != loss.RecordsLost && f.Kind != loss.PartitionHalted })
+	}
 	if !stored.HasLeftSource(img, g.ID) {
 		list = slices.Concat(list, g.accessFindings(img, hold), g.outages(img))
 	}

@@ -83,7 +83,7 @@ func (f *following) look(ctx context.Context) error {
 	img := f.Broker.Metadata.Image()
 	f.live = f.switching(img)
 	switch {
-	case f.protecting(img) == nil:
+	case f.protecting(img) == nil && len(stored.SetAside(img, f.ID)) == 0:
 		return refuse("Link '%s' does not protect its source, so it repeats the source's deletions by itself.", f.Name)
 	case stored.StepOf(img, f.ID).Fences(), f.live && len(stored.SetAside(img, f.ID)) == 0:
 		return refuse("Link '%s' has begun a failover, so it does not repeat the source's deletions. Delete records and topics on this cluster instead.", f.Name)

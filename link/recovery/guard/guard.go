@@ -183,11 +183,15 @@ func (g *Guard) Round(ctx context.Context) error {
 		return err
 	}
 	defer g.deciding.Release(1)
-	link := g.protecting(g.Broker.Metadata.Image())
+	link := g.Broker.Metadata.Image().Links[g.ID]
 	if link == nil {
-		return errors.Join(g.dropHolds(ctx), g.releaseConfigs(ctx), g.forgetACLs(ctx, g.Broker.Now()))
+		return g.forgetACLs(ctx, g.Broker.Now())
 	}
 	hold := settings.HoldOf(link)
+	if !settings.Protecting(link) {
+		return errors.Join(g.dropHolds(ctx), g.releaseConfigs(ctx), g.forgetACLs(ctx, g.Broker.Now()), g.settle(ctx),
+			aside.Confirm(ctx, g.Broker, g.ID, g.Link.HasCaughtUp), g.expire(ctx, hold))
+	}
 	err := errors.Join(g.holdDeletions(ctx, hold), g.settle(ctx), aside.Confirm(ctx, g.Broker, g.ID, g.Link.HasCaughtUp))
 	if log := link.OffsetsLog; log != nil && log.LostMs != 0 && g.hasFailedOver(g.Broker.Metadata.Image(), log.LostMs) {
 		err = errors.Join(err, g.endLostOffsets(ctx))

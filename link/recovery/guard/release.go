@@ -104,7 +104,11 @@ func (g *Guard) keepBudget(ctx context.Context, hold settings.Hold) error {
 // expire deletes the topics, records and ACLs whose time has ended. First, it makes sure that the source has not just returned with a loss.
 func (g *Guard) expire(ctx context.Context, hold settings.Hold) error {
 	img, now := g.Broker.Metadata.Image(), g.Broker.Now()
-	topics := slices.DeleteFunc(stored.SetAside(img, g.ID), func(a stored.Aside) bool { return endOf(a, hold).IsZero() || now.Before(endOf(a, hold)) })
+	topics := slices.DeleteFunc(stored.SetAside(img, g.ID), func(a stored.Aside) bool {
+		// The status of a link without protection does not announce the end of other quarantine topics, so those stay.
+		isForgotten := g.protecting(img) == nil && a.Cause != meta.CauseLostEnd && a.Cause != meta.CauseHeld
+		return isForgotten || endOf(a, hold).IsZero() || now.Before(endOf(a, hold))
+	})
 	mirrors := slices.DeleteFunc(g.spared(), func(m stored.Mirror) bool { return now.UnixMilli() < m.Rec.Spared.UntilMs })
 	if len(topics)+len(mirrors)+len(g.endedACLs(img, now.Add(-hold.Time))) == 0 || g.keepsAll(img) {
 		return nil
@@ -205,13 +209,12 @@ func (g *Guard) dropHolds(ctx context.Context) error {
 	}
 	var ids []kafka.TopicID
 	for id, rec := range g.Broker.Metadata.Image().Mirrors {
-		if rec.Link == g.ID && (rec.Spared != nil || len(rec.Halted) > 0) && stored.NewMirror(rec, nil).State.Steady() {
+		if rec.Link == g.ID && rec.Spared != nil && stored.NewMirror(rec, nil).State.Steady() {
 			ids = append(ids, id)
 		}
 	}
 	return g.Broker.UpdateMirrors(ctx, ids, func(_ *meta.Image, rec *meta.Mirror) bool {
 		rec.Spared = nil
-		rec.Halted = nil
 		return true
 	})
 }

@@ -1,4 +1,4 @@
-// Package rescue saves the records that the source of a protecting link has lost, before the mirror partition is truncated (rule L1). Fetchers
+// Package rescue saves the records that the source of a link has lost, before the mirror partition is truncated (rule L1). Fetchers
 // call it on the leader of the partition. Package replay writes the records to the live topic again.
 package rescue
 
@@ -37,7 +37,7 @@ type Partition struct {
 }
 
 // Saves implements fetcher.Saver.
-func (p Partition) Saves() bool { return window.Guarded(p.Broker.Metadata.Image(), p.ID.Topic) }
+func (p Partition) Saves() bool { return window.SavesLostEnd(p.Broker.Metadata.Image(), p.ID.Topic) }
 
 // Save implements fetcher.Saver.
 func (p Partition) Save(ctx context.Context, generation int64, cut kafka.Offset) (name string, _ error) {
@@ -83,7 +83,7 @@ func (p Partition) fits(log *partition.Partition, tail meta.Tail) error {
 // update changes the metadata, unless the partition no longer has the tail. decide gets a copy of the topic's record.
 func (p Partition) update(ctx context.Context, tail meta.Tail, decide func(*meta.Image, meta.Mirror) ([]meta.Change, error)) error {
 	return p.Broker.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
-		if !window.Guarded(img, p.ID.Topic) || img.Partitions[p.ID.Topic].List[tail.Partition].Generation != tail.Generation {
+		if !window.SavesLostEnd(img, p.ID.Topic) || img.Partitions[p.ID.Topic].List[tail.Partition].Generation != tail.Generation {
 			return nil, partition.ErrStale
 		}
 		return decide(img, *img.Mirrors[p.ID.Topic])

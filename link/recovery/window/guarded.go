@@ -12,10 +12,16 @@ import (
 	"github.com/hawserio/hawser/partition"
 )
 
-// Guarded reports whether a topic keeps what its source loses (rule L1). A restore saves by itself what it removes.
+// Guarded reports whether a topic keeps what its source deletes early (rule L2).
 func Guarded(img *meta.Image, id kafka.TopicID) bool {
+	return SavesLostEnd(img, id) && settings.Protecting(img.Links[img.Mirrors[id].Link])
+}
+
+// SavesLostEnd reports whether a mirror topic saves the last records that its source loses (rule L1). It has their last copy then, so that holds
+// for every link, except the hidden ones that only serve the return of a move. A restore saves by itself what it removes.
+func SavesLostEnd(img *meta.Image, id kafka.TopicID) bool {
 	rec, topic := img.Mirrors[id], img.Topics[id]
-	if rec == nil || topic == nil || img.Links[rec.Link] == nil || !settings.Protecting(img.Links[rec.Link]) {
+	if rec == nil || topic == nil || img.Links[rec.Link] == nil || !img.Links[rec.Link].ReturnOf.IsZero() {
 		return false
 	}
 	state := stored.NewMirror(rec, topic).State

@@ -45,7 +45,7 @@ type Histories struct {
 	Forgotten    bool         // the source has no epoch as old as the last one of the mirror
 	// Compacted: compaction may have removed records from the topic. Then the last batch does not prove anything about earlier ones.
 	Compacted bool
-	// Saves: the mirror is the standby of its source, and saves what a truncation removes.
+	// Saves: the mirror saves what a truncation removes.
 	Saves bool
 	// Untold: the source does not report where its epochs end. Shared is then MirrorEnd, because nothing better is known.
 	Untold bool
