@@ -255,9 +255,29 @@ func (l ledger) lostDebt(a stored.Aside, into *debt, obsolete bool) *debt {
 		if d.into != nil {
 			s.shared = 0
 		}
-		l.owe(d, owed{span: s, first: t.From, cut: t.Reused(), since: t.Reused(), atMs: t.AtMs, tail: t})
+		if first := max(t.From, l.endOnTarget(d, t)); first < t.End {
+			l.owe(d, owed{span: s, first: first, cut: t.Reused(), since: t.Reused(), atMs: t.AtMs, tail: t})
+		}
 	}
 	return d
+}
+
+// A target can have got records before the source lost them. If a failover has opened the target as it was, it still has those. endOnTarget
+// returns where they end, or 0. The copy stops at the first loss, so the target has nothing of a later one at the same offset.
+func (l ledger) endOnTarget(d *debt, t meta.Tail) kafka.Offset {
+	p := stored.MovePush(l.img, d.mirror)
+	if p == nil || !p.Merged().Diverged || !stored.MethodOf(p).KeepsOffsets() {
+		return 0
+	}
+	part := stored.PartOf(p, t.Partition)
+	isLaterLoss := slices.ContainsFunc(l.asides[d.Topic], func(a stored.Aside) bool {
+		other, is := stored.TailOf(a.Tails, t.Partition)
+		return is && other.Cut == t.Cut && other.Generation < t.Generation
+	})
+	if isLaterLoss || part.Local != t.Cut || part.Target <= part.Local {
+		return 0
+	}
+	return part.Target
 }
 
 // undone reports whether an operator has returned the topic to a state from before its log end was lost.
