@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -256,15 +257,28 @@ func (c *connection) leaveGroup(req *kmsg.LeaveGroupRequest, resp *kmsg.LeaveGro
 	}
 }
 
-// commitOffsets takes those of a client that is no member.
+// batchSizeOf returns about how many bytes a commit needs in the log of offsets.
+func batchSizeOf(req *kmsg.OffsetCommitRequest) int64 {
+	const batchHeader, recordOverhead = 61, 42
+	size := batchHeader
+	for _, t := range req.Topics {
+		for _, p := range t.Partitions {
+			size += recordOverhead + len(req.Group) + len(t.Topic) + len(orEmpty(p.Metadata))
+		}
+	}
+	return int64(size)
+}
+
+// commitOffsets takes those of a client that is no member. They must fit into one batch.
 func (c *connection) commitOffsets(req *kmsg.OffsetCommitRequest, resp *kmsg.OffsetCommitResponse) {
 	const metadataMax = 4096
+	isTooLarge := batchSizeOf(req) > must(strconv.ParseInt(c.defaults["max.message.bytes"], 10, 64))
 	for _, t := range req.Topics {
 		row := kmsg.OffsetCommitResponseTopic{Topic: t.Topic}
 		for _, p := range t.Partitions {
 			tp, value := at(t.Topic, p.Partition), kmsg.OffsetCommitValue{Offset: p.Offset, LeaderEpoch: p.LeaderEpoch, Metadata: orEmpty(p.Metadata)}
 			code := cmp.Or(c.mayCommit(c.user, req.Group, tp), c.onGroup("READ", req.Group), when(c.members[req.Group].active, kafka.UnknownMemberID),
-				when(len(value.Metadata) > metadataMax, kafka.OffsetMetadataTooLarge))
+				when(len(value.Metadata) > metadataMax, kafka.OffsetMetadataTooLarge), when(isTooLarge, kafka.UnknownServerError))
 			if code == kafka.None {
 				code = c.commit(noProducer, req.Group, tp, &value)
 			}

@@ -200,8 +200,10 @@ type GroupPlan struct {
 	Input              bool
 	// OnlyThere has the offsets of synced groups that the target has, and this cluster lacks.
 	OnlyThere []meta.PushCommit
-	// Err says why a group of this topic has not got its position.
-	Err error
+	// These say why a group of this topic has not got its position. Refusal is about the groups in refused, and lasts until somebody corrects its
+	// cause. Failure can end by itself.
+	Refusal, Failure error
+	refused          []string
 
 	// Where the target has an offset already, but with a leader epoch, it can be renewed: it is committed again, without the epoch. A failback
 	// lists the other such commits as spared. See outdatesEpoch and isPastOldEnd.
@@ -217,6 +219,22 @@ type GroupPlan struct {
 
 	repeated int64    // finished records that the groups in repeating get again
 	notes    []string // more warnings
+}
+
+// Err says why a group of the topic has not got its position. p can be nil.
+func (p *GroupPlan) Err() error {
+	if p == nil {
+		return nil
+	}
+	return cmp.Or(p.Refusal, p.Failure)
+}
+
+func (p *GroupPlan) fail(group string, err error) {
+	if source.IsRefusal(err) {
+		p.Refusal, p.refused = cmp.Or(p.Refusal, err), append(p.refused, group)
+	} else {
+		p.Failure = cmp.Or(p.Failure, err)
+	}
 }
 
 type groupPartition struct {
@@ -478,5 +496,9 @@ func (p *GroupPlan) Warnings() (list []string) {
 		"applications there. If it has no streams groups, set group.protocol=classic.")
 	say(p.repeating, "The share groups %s may get up to "+fmt.Sprint(p.repeated)+" finished records again, because an unfinished record is far before those. "+
 		"On Apache Kafka, CLUSTER_ACTION on the cluster prevents that.")
+	if p.Refusal != nil {
+		list = append(list, fmt.Sprintf("The groups %s lack their last offsets on the target, so they can repeat or skip records there. Set their "+
+			"offsets before you start them. The error was: %v", brief.Quoted(p.refused), p.Refusal))
+	}
 	return append(list, p.notes...)
 }

@@ -364,11 +364,11 @@ func (r Groups) setShares(ctx context.Context, target source.Target, v groupView
 		case code == kafka.NonEmptyGroup:
 			return errcode.New(mirror.ConsumerGroupInUse, Blockers{active: []string{w.group}}.Problem(t.Target.Name))
 		default:
-			p.Err = cmp.Or(p.Err, fmt.Errorf("set the state of share group '%s': %w", w.group, w.err))
+			p.fail(w.group, fmt.Errorf("set the state of share group '%s': %w", w.group, w.err))
 		}
 	}
 	for _, t := range topics {
-		if plans[t].Err != nil {
+		if plans[t].Err() != nil {
 			continue
 		}
 		if err := r.reopenGaps(ctx, t, plans[t]); err != nil {

@@ -128,18 +128,8 @@ func (v groupView) planOnTarget(ctx context.Context, t *Topic) (_ *GroupPlan, er
 	return p, nil
 }
 
-// Commit gives the groups of the target what differs there. It fails if one group does.
-func (r Groups) Commit(ctx context.Context, target source.Target, topics []*Topic) (map[kafka.TopicID]*GroupPlan, error) {
-	plans, err := r.Sync(ctx, target, topics)
-	for _, t := range topics {
-		if p := plans[t.Topic]; p != nil {
-			err = cmp.Or(err, p.Err)
-		}
-	}
-	return plans, err
-}
-
-// Sync is Commit, but the error of a group is only in the plans of its topics. A push that has lost its topic while it copies has no plan.
+// Sync gives the groups of the target what differs there. The error of a group is only in the plans of its topics, so that it holds up no other
+// topic. A push that has lost its topic while it copies has no plan.
 func (r Groups) Sync(ctx context.Context, target source.Target, topics []*Topic) (map[kafka.TopicID]*GroupPlan, error) {
 	d, err := r.decide(ctx, target, topics)
 	if err != nil {
@@ -176,7 +166,6 @@ func (r Groups) Sync(ctx context.Context, target source.Target, topics []*Topic)
 	if err := r.storeCopied(ctx, topics, plans); err != nil {
 		return nil, err
 	}
-	// While a push copies, one group that fails must not keep the others from being synced.
 	err = cmp.Or(r.commitAll(ctx, target, byGroup, v.present, plans), r.setShares(ctx, target, v, topics, plans))
 	if target.Unanswered() == unanswered && ctx.Err() == nil {
 		answered()
@@ -215,7 +204,7 @@ func (r Groups) commitAll(ctx context.Context, target source.Target, byGroup map
 			case inUse:
 				return errcode.New(mirror.ConsumerGroupInUse, Blockers{active: []string{group}}.Problem(t.Target.Name))
 			default:
-				plans[t].Err = cmp.Or(plans[t].Err, fmt.Errorf("commit the offsets of group '%s': %w", group, errs[i]))
+				plans[t].fail(group, fmt.Errorf("commit the offsets of group '%s': %w", group, errs[i]))
 			}
 		}
 	}

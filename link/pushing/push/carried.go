@@ -61,9 +61,8 @@ func (a *assessment) sharedOffsets(byTopic map[string][]meta.PushCommit) []meta.
 
 // syncGroupsInTime commits the group offsets of pushes on the target, once in each consumer.offset.sync.ms.
 func (r *copier) syncGroupsInTime(ctx context.Context, target source.Target, jobs []*job) {
-	now := r.broker.Now()
+	now, set := r.broker.Now(), r.link.Settings().Push.Offsets
 	jobs = slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool {
-		set := r.link.Settings().Push.Offsets
 		return !set.Wanted() || j.policy().Standby || now.Sub(j.live.committedAt) < set.Period || j.stage() != pushplan.Copying
 	})
 	if len(jobs) == 0 {
@@ -72,15 +71,41 @@ func (r *copier) syncGroupsInTime(ctx context.Context, target source.Target, job
 	plans, failed := r.groups.Sync(ctx, target, r.carried(jobs))
 	for _, j := range jobs {
 		j.live.committedAt = now
-		p, err := plans[j.Topic], failed
-		if p != nil {
-			err = cmp.Or(err, p.Err)
-		}
+		p := plans[j.Topic]
+		j.noteRefusedGroups(p)
 		if failed == nil && p.SawAll() {
 			j.live.groupsSeenAt, j.live.rememberedAt = now, now
 		}
-		if err != nil {
-			j.live.syncProblem = errcode.Problem(fmt.Errorf("sync group offsets: %w", err))
+		if err := cmp.Or(failed, p.Err()); err != nil {
+			j.live.syncProblem = groupsProblem(err)
+		}
+	}
+}
+
+func groupsProblem(err error) mirror.Problem {
+	return errcode.Problem(fmt.Errorf("sync group offsets: %w", err))
+}
+
+// noteRefusedGroups keeps a refusal of offsets in the status until the target has taken them. p is nil after a sync that has not asked the target.
+func (j *job) noteRefusedGroups(p *carry.GroupPlan) {
+	switch {
+	case p == nil:
+	case p.Refusal != nil:
+		j.live.groupsRefusal = groupsProblem(p.Refusal)
+		if !j.live.groupsRefusal.IsRefusal() { // Kafka has answered with a general error
+			j.live.groupsRefusal.Code = string(mirror.InvalidRequest)
+		}
+	case p.Failure == nil:
+		j.live.groupsRefusal = mirror.Problem{}
+	}
+}
+
+// forgetUnsyncedGroups ends those refusals if the user has turned off the sync of offsets.
+func (r *copier) forgetUnsyncedGroups(jobs []*job) {
+	ofPushes, ofPoints := r.link.Settings().Push.Offsets.Wanted(), r.standby.pointedGroups().Wanted()
+	for _, j := range jobs {
+		if isStandby := j.policy().Standby; isStandby && !ofPoints || !isStandby && !ofPushes {
+			j.live.groupsRefusal = mirror.Problem{}
 		}
 	}
 }

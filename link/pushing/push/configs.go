@@ -259,10 +259,11 @@ func (r *shaper) configure(ctx context.Context, target source.Target, jobs []*jo
 	return jobs, nil
 }
 
-// goesOnWithout reports whether a push leaves out a last change of configs that has this error. Producers wait for the end of a failback.
+// goesOnWithout reports whether a push leaves out a last change of configs that has this error. Producers wait for the end of a failback,
+// and of an emergency.
 func (r *shaper) goesOnWithout(j *job, err error) bool {
-	if j.stage() == pushplan.Opening && j.Failback && kafka.CodeOf(err) == kafka.TopicAuthorizationFailed {
-		return r.broker.Now().Sub(time.UnixMilli(j.StageMs)) >= readOnlyMax
+	if j.stage() == pushplan.Opening && kafka.CodeOf(err) == kafka.TopicAuthorizationFailed {
+		return r.isEmergency(j) || j.Failback && r.broker.Now().Sub(time.UnixMilli(j.StageMs)) >= readOnlyMax
 	}
 	return refusesConfig(err) && (j.stage() == pushplan.Opening || j.stage() == pushplan.Canceling)
 }

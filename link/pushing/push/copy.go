@@ -80,6 +80,7 @@ func (r *copier) copy(ctx context.Context, target source.Target, jobs []*job) ([
 		}
 	}
 	r.mu.Unlock()
+	r.forgetUnsyncedGroups(writing)
 	r.syncGroupsInTime(ctx, target, writing)
 	if slices.ContainsFunc(jobs, func(j *job) bool { return j.policy().Standby }) {
 		r.standby.syncPoint(ctx, target)
@@ -200,7 +201,7 @@ func (r *copier) round(ctx context.Context, target source.Target, jobs []*job, t
 			j.live.storedAt = now
 		}
 		if err == nil {
-			r.show(j, cmp.Or(j.live.syncProblem, r.measurePace(j, now, all)))
+			r.show(j, cmp.Or(j.live.syncProblem, j.live.groupsRefusal, r.measurePace(j, now, all)))
 		}
 		return all, err
 	})

@@ -7,6 +7,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/local/quarantine"
+	"github.com/hawserio/hawser/link/pushing/carry"
 	"github.com/hawserio/hawser/link/pushing/writer"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/pushplan"
@@ -17,7 +18,8 @@ import (
 // The target has all records of a topic, and they were compared. But the topic is still locked there, and has the temporary configs of the copy.
 // This file gives it to the applications, in two stages:
 //
-//   - HANDING_OVER commits the offsets of the groups on the target, so that no consumer can start without its position.
+//   - HANDING_OVER commits the offsets of the groups on the target, so that no consumer can start without its position. Only an emergency goes
+//     on without a group that the target refuses.
 //   - OPENING sets the final configs, copies the ACLs of the applications, and only then removes the lock.
 //
 // Applications can write to the target at any moment of OPENING, so a push cannot be canceled from then on. After a crash, a stage runs again from
@@ -65,10 +67,11 @@ func (r *finisher) handOver(ctx context.Context, target source.Target, jobs []*j
 	unsynced, jobs := split(jobs, (*job).keepsGroups)
 	transitions = append(transitions, on(pushplan.OnDone, unsynced, nil)...)
 	jobs = where(jobs, r.commitsHaveSettled)
-	handed, err := r.groups.Commit(ctx, target, r.carried(jobs))
+	handed, err := r.groups.Sync(ctx, target, r.carried(jobs))
 	if err != nil {
 		return transitions, err
 	}
+	jobs = r.filter(ctx, jobs, func(j *job) (bool, error) { return true, r.groupsObstacle(j, handed[j.Topic]) })
 	kept := r.dropDeletedGroups(ctx, target, jobs, handed)
 	noteGroups := func(j *job, rec *meta.Push) {
 		groups := handed[j.Topic]
@@ -87,6 +90,23 @@ func (r *finisher) handOver(ctx context.Context, target source.Target, jobs []*j
 	}
 	opening, waiting := split(where(jobs, r.commitsHaveSettled), mayOpen)
 	return slices.Concat(transitions, on(pushplan.OnDone, opening, noteGroups), on(pushplan.OnAmended, waiting, noteWaiting)), nil
+}
+
+// groupsObstacle says why the groups of a topic keep it closed. An emergency goes on once the target has repeated its refusal of a group, and the
+// warnings then name that group.
+func (r *finisher) groupsObstacle(j *job, groups *carry.GroupPlan) error {
+	wasRefused := j.live.groupsRefusal.Code != ""
+	j.noteRefusedGroups(groups)
+	if wasRefused && r.isEmergency(j) {
+		return groups.Failure
+	}
+	return groups.Err()
+}
+
+// isEmergency reports whether a failover that cannot wait has stopped the topic of a move or a pair.
+func (r *tracker) isEmergency(j *job) bool {
+	m := r.broker.Metadata.Image().Mirrors[j.Topic]
+	return m != nil && stored.OfMove(j.Push) && j.mustOpen(m)
 }
 
 // saveDiscarded copies the records that a failback with --discard-writes gives up to their quarantine topic.

@@ -131,7 +131,7 @@ func (r *shaper) restoreRefused(ctx context.Context, target source.Target, j *jo
 	}
 	r.fences.Restored(j.Target.Name, removals)
 	failed, err := r.fences.Configure(ctx, target, []*meta.Push{j.Push}, topicChanges{j.Target.Name: removals})
-	if refusesConfig(failed[j.Target.Name]) {
+	if r.goesOnWithout(j, failed[j.Target.Name]) {
 		return nil
 	}
 	maps.Copy(set, removals)

@@ -1,8 +1,8 @@
 package push
 
 import (
+	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
@@ -12,7 +12,6 @@ import (
 	"github.com/hawserio/hawser/link/local/quarantine"
 	"github.com/hawserio/hawser/link/pushing/carry"
 	"github.com/hawserio/hawser/link/recovery/rewind"
-	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/pushplan"
@@ -77,7 +76,7 @@ func (r *standby) syncPoint(ctx context.Context, target source.Target) {
 		err = r.commitPoint(ctx, target, jobs, p)
 	}
 	for i := 0; i < len(jobs) && err != nil; i++ {
-		jobs[i].live.syncProblem = errcode.Problem(fmt.Errorf("sync group offsets: %w", err))
+		jobs[i].live.syncProblem = groupsProblem(err)
 	}
 }
 
@@ -204,7 +203,15 @@ func (r *standby) commitPoint(ctx context.Context, target source.Target, jobs []
 		for _, t := range topics {
 			t.Earlier = p.groups
 		}
-		if _, err := r.groups.Commit(ctx, target, topics); err != nil {
+		plans, err := r.groups.Sync(ctx, target, topics)
+		isRefused := false
+		for _, j := range jobs {
+			if plan := plans[j.Topic]; plan != nil {
+				j.noteRefusedGroups(plan)
+				err, isRefused = cmp.Or(err, plan.Failure), isRefused || plan.Refusal != nil
+			}
+		}
+		if err != nil || isRefused { // the target has not reached the point. Only the topics of a refused group show its problem
 			return err
 		}
 	}

@@ -116,6 +116,8 @@ type live struct {
 	evicted      bool // old members were removed on the source
 	unread       bool // no group had members on the source before the lock
 
+	groupsRefusal mirror.Problem // carried.go: why the target refuses the offsets of a group
+
 	// Changes that others make on the target (reconsider.go, move_absence.go).
 	reconsideredAt time.Time
 	missingSince   time.Time // since when the target's topic is missing

@@ -79,7 +79,7 @@ type Target interface {
 	Groups(ctx context.Context) ([]string, error)
 	GroupOffsets(ctx context.Context, groups []string, topics []string) (map[string]GroupOffsets, error)
 	DescribeGroups(ctx context.Context, groups []string) (map[string]offsetplan.TargetGroup, error)
-	// Commit commits offsets for a group without members. ids has the IDs of their topics.
+	// Commit commits offsets for a group without members. ids has the IDs of their topics. After an error, it can have committed some of them.
 	Commit(ctx context.Context, group string, offsets []offsetplan.Commit, ids map[string]kafka.TopicID) error
 	// DeleteOffsets deletes offsets of a group. Kafka refuses that for the topics that its members read.
 	DeleteOffsets(ctx context.Context, group string, partitions []kafka.TopicPartition) error

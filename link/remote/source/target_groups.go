@@ -3,6 +3,7 @@ package source
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -149,8 +150,51 @@ func consumerGroup(g kmsg.ConsumerGroupDescribeResponseGroup) offsetplan.TargetG
 	return found
 }
 
-// Commit implements Target. The offsets get no leader epoch: with one of this cluster, a consumer would wait until the target reaches it.
-func (c *Cluster) Commit(ctx context.Context, group string, offsets []offsetplan.Commit, ids map[string]kafka.TopicID) error {
+// Commit implements Target. Kafka stores a commit as one batch, which its message.max.bytes limits. Each member of a group commits only its own
+// partitions, so those of all members may not fit together. They go in parts, which are halved for as long as Kafka finds them too large.
+func (c *Cluster) Commit(ctx context.Context, group string, offsets []offsetplan.Commit, ids map[string]kafka.TopicID) (refused error) {
+	most := len(offsets)
+	for len(offsets) > 0 {
+		part := firstCommitPart(group, offsets[:min(most, len(offsets))])
+		err := c.commitPart(ctx, group, part, ids)
+		switch code := kafka.CodeOf(err); {
+		case err == nil:
+		case !IsRefusal(err):
+			return err
+		case code == kafka.InvalidCommitOffsetSize, code == kafka.UnknownServerError: // Kafka 4 has no better code for a batch that is too large
+			if len(part) == 1 {
+				return err
+			}
+			most = len(part) / 2
+			continue
+		}
+		refused = cmp.Or(refused, err) // it can be about one partition, so the other parts still go
+		offsets = offsets[len(part):]
+	}
+	return refused
+}
+
+// firstCommitPart returns the first offsets that fit well into Kafka's default limit of 1 MB, and at least one.
+func firstCommitPart(group string, offsets []offsetplan.Commit) []offsetplan.Commit {
+	const partBytes, recordOverhead = 512 << 10, 64
+	size := 0
+	for i, o := range offsets {
+		size += recordOverhead + len(group) + len(o.TopicPartition.Topic) + len(o.Metadata)
+		if size > partBytes && i > 0 {
+			return offsets[:i]
+		}
+	}
+	return offsets
+}
+
+// IsRefusal reports whether the other cluster has answered with an error that waiting does not end.
+func IsRefusal(err error) bool {
+	answer, isAnswer := errors.AsType[*kafka.Error](err)
+	return isAnswer && !answer.Code.Retriable()
+}
+
+// commitPart sends one request. The offsets get no leader epoch: with one of this cluster, a consumer would wait until the target reaches it.
+func (c *Cluster) commitPart(ctx context.Context, group string, offsets []offsetplan.Commit, ids map[string]kafka.TopicID) error {
 	rq := kmsg.NewPtrOffsetCommitRequest()
 	rq.Group = group
 	index := map[string]int{}

@@ -191,6 +191,10 @@ func (s State) opensOnStandby() bool {
 	return slices.ContainsFunc(s.Topics, opens) || reversal.Opens(s.Image, s.Link, s.Clusters.Target.ID)
 }
 
+// refusalPatience is how long an emergency waits for a topic whose requests the standby refuses. Most refusals, such as that of a config, do not
+// stop a topic, so it gets this time to open together with the others.
+const refusalPatience = 15 * time.Second
+
 // arriveOnStandby decides that the standby is live, once each topic has all that it needs there. It does not wait for a topic that needs a
 // command: the status names that.
 func (d *stepping) arriveOnStandby() {
@@ -204,7 +208,12 @@ func (d *stepping) arriveOnStandby() {
 	if len(underway) > 0 && d.needs(Action{Verb: Observe}) {
 		return
 	}
-	if waiting := names(underway, func(t Topic) bool { return d.refusedByTarget(t) == "" }); len(waiting) > 0 {
+	mayOvertake := !d.Record.Planned && d.Target != nil && d.since(d.Record.StepMs) > refusalPatience
+	isAwaited := func(t Topic) bool {
+		isOvertaken := mayOvertake && d.Target.Topics[t.Name].Problem.IsRefusal()
+		return d.refusedByTarget(t) == "" && !isOvertaken
+	}
+	if waiting := names(underway, isAwaited); len(waiting) > 0 {
 		d.wait(Note{Kind: StandbyLacksRecords, Names: waiting})
 		d.Idle = d.since(d.Record.StepMs) > lateFence // a large gap takes minutes
 		return

@@ -18,6 +18,7 @@ import (
 // accessVerbs are about who may use the target.
 func accessVerbs(w *world) {
 	w.act("target deny", func(args []string) { w.target.Load().grant(acls("DENY", args)) })
+	w.act("target undeny", func(args []string) { w.target.Load().Revoke(acls("DENY", args)...) })
 	w.act("target refuse-acls", func(args []string) { w.target.Load().RefuseACLs(args[0]) })
 	w.act("target account", func(args []string) { w.target.Load().Account(args[0], args[1]) })
 	w.act("target unbound", func([]string) { w.target.Load().IgnoreACLs() })
