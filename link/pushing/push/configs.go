@@ -67,6 +67,7 @@ func (r *shaper) storeCopyConfigs(ctx context.Context, target source.Target, job
 	if err := r.storeOversized(ctx, jobs); err != nil {
 		return nil, err
 	}
+	r.noteKeptConfigs(ctx, jobs, found)
 	changes, targets := map[string]map[string]*string{}, map[*job]meta.PushTarget{}
 	for _, j := range jobs {
 		for name, value := range j.copyConfigs(found[j.Target.Name]) {

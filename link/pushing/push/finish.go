@@ -186,6 +186,9 @@ func (r *finisher) restore(ctx context.Context, target source.Target, jobs []*jo
 		return nil, err
 	}
 	jobs = r.filter(ctx, jobs, func(j *job) (bool, error) { return true, checkVisible(j, found[j.Target.Name]) })
+	if carry {
+		r.noteKeptConfigs(ctx, jobs, found)
+	}
 	changes := map[string]map[string]*string{}
 	for _, j := range jobs {
 		if t := found[j.Target.Name]; t.Exists && t.ID == j.Target.ID {

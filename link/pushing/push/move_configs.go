@@ -48,7 +48,9 @@ func (r *shaper) movedConfigs(j *job, t pushplan.Target) map[string]*string {
 		}
 	}
 	changes := r.originalOf(j.topic).Changes(lasting, r.defaults)
-	maps.DeleteFunc(changes, func(name string, value *string) bool { return value != nil && j.live.refused[name] == *value })
+	maps.DeleteFunc(changes, func(name string, value *string) bool {
+		return value != nil && j.live.refused[name] == *value || slices.Contains(j.live.keptConfigs, name)
+	})
 	return changes
 }
 

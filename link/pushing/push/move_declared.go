@@ -3,6 +3,7 @@ package push
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -19,6 +20,13 @@ import (
 
 // ownConfigs returns the configs from which those for the copy follow.
 func (j *job) ownConfigs(t pushplan.Target) map[string]string {
+	if t.Configs != nil && j.live != nil && len(j.live.keptConfigs) > 0 {
+		own, lasting := maps.Clone(j.topic.Configs), j.lastingConfigs(t)
+		for _, name := range j.live.keptConfigs {
+			own = with(own, name, lasting[name])
+		}
+		return own
+	}
 	if !j.Merged().Declared || t.Configs == nil {
 		return j.topic.Configs
 	}

@@ -254,7 +254,7 @@ func (r *standby) configsAtRelease(j *job) map[string]string {
 		}
 	}
 	for name, value := range r.originalOf(j.topic).Changes(before, nil) {
-		if value != nil && j.live.refused[name] != *value {
+		if value != nil && !slices.Contains(j.live.keptConfigs, name) && j.live.refused[name] != *value {
 			final = with(final, name, *value)
 		}
 	}

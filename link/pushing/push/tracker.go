@@ -23,6 +23,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/undo"
 	"github.com/hawserio/hawser/link/state/configplan"
 	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/moveplan"
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
@@ -107,6 +108,8 @@ type live struct {
 	carried      map[string]string // the configs that the target gets at the end
 	refused      map[string]string // the configs of a move that the target does not accept
 	notes        []string          // for the warnings at the end
+	keptConfigs  []string          // pair_configs.go: those in which the first Kafka of a pair does not follow the live one
+	takenByLive  moveplan.Taken
 
 	// Groups (carried.go, move_groups.go, members.go).
 	committedAt  time.Time // when their offsets were last copied
