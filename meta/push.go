@@ -72,7 +72,8 @@ type PushStandby struct {
 
 // PushDetails is what a push knows about the changes that both clusters have made since they were the same.
 type PushDetails struct {
-	// StartsThere has the log starts, by partition, that the standby of a pair had when the push continued its topic. It needs Pairs.
+	// StartsThere has the log starts, by partition, that the standby of a pair had when the push continued its topic. From
+	// the hand-over on, it has those with which the standby becomes live.
 	StartsThere []kafka.Offset `json:"starts_there,omitempty"`
 	// Appended has the partitions of an earlier run with translated offsets. Its records stay on the target, whichever run follows.
 	Appended []PushPart `json:"appended,omitempty"`

@@ -12,7 +12,8 @@ type Seam struct {
 	Broken bool `json:"broken,omitempty"`
 }
 
-// KeptRange has committed records of one Kafka at whose offsets the other one has markers. It can also span records that both have.
+// KeptRange has committed records of one Kafka at whose offsets the other one has markers, or which the other one had lost before it became
+// live. It can also span records that both have.
 type KeptRange struct {
 	Partition int32        `json:"partition,omitempty"`
 	From      kafka.Offset `json:"from"`

@@ -333,7 +333,11 @@ func (r *copier) drain(ctx context.Context, target source.Target, jobs []*job) (
 	found, err := r.assessor.reassess(ctx, target, others)
 	others = where(others, func(j *job) bool { return found[j] != nil })
 	discard := func(j *job, rec *meta.Push) { r.planDiscard(j, found[j], rec) }
-	return slices.Concat(on(pushplan.OnDone, sealed, storeProgress), on(pushplan.OnDone, others, discard)), err
+	seal := func(j *job, rec *meta.Push) {
+		storeProgress(j, rec)
+		storeLastStarts(j, rec)
+	}
+	return slices.Concat(on(pushplan.OnDone, sealed, seal), on(pushplan.OnDone, others, discard)), err
 }
 
 // freeze ends the open transactions of failbacks, and has their partitions store their ends. It returns the jobs that need no more of that.

@@ -2,8 +2,10 @@ package push
 
 import (
 	"context"
+	"slices"
 	"time"
 
+	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/meta"
 )
@@ -35,4 +37,19 @@ func (r *Runner) storeStarts(ctx context.Context) {
 			}
 		})
 	})
+}
+
+// storeLastStarts notes where the logs of a standby begin when it becomes live. Nobody has deleted the older records on a live Kafka, so the
+// reversal must not delete them on the other one.
+func storeLastStarts(j *job, rec *meta.Push) {
+	if !j.policy().Final {
+		return
+	}
+	starts := make([]kafka.Offset, j.topic.Partitions)
+	for p := range j.topic.Partitions {
+		starts[p] = j.live.parts[p].TargetStart
+	}
+	if slices.Max(starts) > 0 {
+		rec.ChangeMerge(func(m *meta.PushDetails) { m.StartsThere = starts })
+	}
 }

@@ -122,10 +122,11 @@ func (r *round) deletable(to kafka.Offset) kafka.Offset {
 	if !hasStopped {
 		released = r.log.Released()
 	}
-	if m := r.leader.Broker.Metadata.Image().Mirrors[r.rec.Topic]; m != nil && int(r.partition) < len(m.Released) {
+	m := cmp.Or(r.leader.Broker.Metadata.Image().Mirrors[r.rec.Topic], &meta.Mirror{})
+	if int(r.partition) < len(m.Released) {
 		released = max(released, m.Released[r.partition].Offset) // it also holds if the last cut has truncated the log's end since
 	}
-	return min(to, released)
+	return stored.SpareKept(stored.KeptIn(m.OnlyOnTarget, r.partition), min(to, released))
 }
 
 func (r *round) deleteBefore(to kafka.Offset) error {

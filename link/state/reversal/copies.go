@@ -14,8 +14,17 @@ import (
 // Kafka may have committed those transactions.
 type Aborted = map[kafka.TopicID]map[int32]kafka.Offset
 
+// Lost has, by topic, the records that the standby had lost before it became live, and that the old Kafka still has.
+type Lost = map[kafka.TopicID][]meta.KeptRange
+
+// Stop is what a reversal has asked the logs about the switch.
+type Stop struct {
+	Aborted Aborted
+	Lost    Lost
+}
+
 // Copies returns meta.Pair.Copies for the successor of a pair. turns says that its source and its standby change places.
-func Copies(img *meta.Image, old *meta.Link, turns bool, aborted Aborted) map[string]*meta.StandbyCopy {
+func Copies(img *meta.Image, old *meta.Link, turns bool, stop Stop) map[string]*meta.StandbyCopy {
 	copies := map[string]*meta.StandbyCopy{}
 	if old.Pair != nil { // no push has taken these over, so what an earlier reversal has said still holds
 		for name, c := range old.Pair.Copies {
@@ -31,8 +40,8 @@ func Copies(img *meta.Image, old *meta.Link, turns bool, aborted Aborted) map[st
 		if p == nil || p.Target.ID.IsZero() && len(p.Parts) == 0 && len(p.Target.Lock) == 0 {
 			continue
 		}
-		c := meta.StandbyCopy{OnlyOnSource: m.Rec.OnlyOnSource, OnlyOnTarget: m.Rec.OnlyOnTarget}
-		c.Seam = meta.Seam{SourceID: m.Rec.SourceTopicID, TargetID: p.Target.ID, Ends: equalEnds(img, m, p, aborted[m.Topic.ID]), AtMs: completeAt(m, p)}
+		c := meta.StandbyCopy{OnlyOnSource: withLost(m.Rec.OnlyOnSource, stop.Lost[m.Topic.ID]), OnlyOnTarget: m.Rec.OnlyOnTarget}
+		c.Seam = meta.Seam{SourceID: m.Rec.SourceTopicID, TargetID: p.Target.ID, Ends: equalEnds(img, m, p, stop.Aborted[m.Topic.ID]), AtMs: completeAt(m, p)}
 		if !stored.StageOf(p).Ended() {
 			c.Lock, c.Changed, c.Temporary = p.Target.Lock, p.Target.Changed, p.Merged().Temporary
 		}
@@ -46,6 +55,16 @@ func Copies(img *meta.Image, old *meta.Link, turns bool, aborted Aborted) map[st
 		stored.AddOverlaps(copies, old.Pair.Overlaps)
 	}
 	return copies
+}
+
+// withLost adds lost records to those that only the old Kafka has. They come first, because they are the oldest. An earlier reversal may have
+// listed some of them.
+func withLost(kept, lost []meta.KeptRange) []meta.KeptRange {
+	isRepeated := func(k meta.KeptRange) bool {
+		covers := func(l meta.KeptRange) bool { return l.Partition == k.Partition && k.To <= l.To }
+		return k.Passes == meta.OffsetRange{} && slices.ContainsFunc(lost, covers)
+	}
+	return slices.Concat(lost, slices.DeleteFunc(slices.Clone(kept), isRepeated))
 }
 
 // turned returns a copy as the link in the other direction sees it. That link finds an overlap by itself, and has set nothing on its standby yet.

@@ -56,6 +56,18 @@ func Unexpired(all []meta.KeptRange, start func(partition int32) kafka.Offset) (
 	return left
 }
 
+// SpareKept limits a log start for the Kafka with the kept records of a partition. The live Kafka never had those, so its own log start deletes them
+// only once it has passed a later record (rule B3).
+func SpareKept(ofPartition []meta.KeptRange, start kafka.Offset) kafka.Offset {
+	spared := start
+	for _, r := range ofPartition {
+		if start <= r.To {
+			spared = min(spared, r.From)
+		}
+	}
+	return spared
+}
+
 // PassKept returns where a group continues that comes to the Kafka with the kept records of a partition (rule F13).
 func PassKept(ofPartition []meta.KeptRange, offset kafka.Offset) kafka.Offset {
 	for _, r := range ofPartition {

@@ -19,7 +19,7 @@ var (
 		"{{if .Text}} That fails for now: {{.Sentence}}{{end}}")
 	OverlapIsCopied = kind("STANDBY_OVERLAP", "Hawser mirrors {{.List}} from the beginning, and then replaces the standby's copy."+
 		"{{if .Text}} That waits: {{.Sentence}}{{end}}")
-	KeptOnOneKafka = kind("RECORDS_KEPT", "Since an emergency, only {{if .Yes}}the live Kafka{{else}}the standby{{end}} has up to {{.Number `record`}} of "+
+	KeptOnOneKafka = kind("RECORDS_KEPT", "Since a switch, only {{if .Yes}}the live Kafka{{else}}the standby{{end}} has up to {{.Number `record`}} of "+
 		"{{.List}} at their offsets. The other Kafka has only those that a repair has delivered. This warning ends when retention has deleted the records.")
 )
 

@@ -36,7 +36,7 @@ type Replacement struct {
 }
 
 const (
-	// askMax limits the question to the partitions of hawser's copies, and askMaxUrgent does so while applications wait.
+	// askMax limits the questions about the partitions, and askMaxUrgent does so while applications wait.
 	askMax       = 30 * time.Second
 	askMaxUrgent = 3 * time.Second
 	// replacedMax limits the hidden links of a pair. Only commands that overtake a reversal add more than two.
@@ -45,7 +45,7 @@ const (
 
 // Replace hides the link and its target, and gives their names to new links.
 func (r *Runner) Replace(ctx context.Context, how Replacement) error {
-	aborted, err := r.askAborted(ctx, how.Urgent)
+	stop, err := r.askStop(ctx, how)
 	if err != nil && !how.Urgent { // without the answer, the new link compares whole logs
 		return fmt.Errorf("read where hawser's copies have stopped: %w", err)
 	}
@@ -59,7 +59,7 @@ func (r *Runner) Replace(ctx context.Context, how Replacement) error {
 		if err := how.Holds(img); err != nil {
 			return nil, err
 		}
-		return r.replacing(img, how, ids, aborted)
+		return r.replacing(img, how, ids, stop)
 	})
 	// The replacement ends the work of this link, and with it ctx.
 	if r.broker.Metadata.Image().Links[ids.link] == nil {
@@ -83,19 +83,23 @@ func (how Replacement) auditVerb() string {
 	return "switch-undone"
 }
 
-func (r *Runner) askAborted(ctx context.Context, urgent bool) (reversal.Aborted, error) {
+func (r *Runner) askStop(ctx context.Context, how Replacement) (stop reversal.Stop, err error) {
 	limit := askMax
-	if urgent {
+	if how.Urgent {
 		limit = askMaxUrgent
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	stopped := slices.DeleteFunc(stored.Mirrors(r.broker.Metadata.Image(), r.id), func(m stored.Mirror) bool { return m.Rec.Move == nil })
-	return writer.AbortedQuery.Await(ctx, r.leader, leaders.Of(stopped...), leaders.None{})
+	stop.Aborted, err = writer.AbortedQuery.Await(ctx, r.leader, leaders.Of(stopped...), leaders.None{})
+	if how.Turns {
+		stop.Lost = r.links.LostOnStandby(ctx)
+	}
+	return stop, err
 }
 
 // replacing returns the one transaction of the replacement.
-func (r *Runner) replacing(img *meta.Image, how Replacement, ids newIDs, aborted reversal.Aborted) ([]meta.Change, error) {
+func (r *Runner) replacing(img *meta.Image, how Replacement, ids newIDs, stop reversal.Stop) ([]meta.Change, error) {
 	old, oldTarget, earlier := img.Links[r.id], stored.TargetOf(img, r.id), stored.Predecessors(img, r.id)
 	switch {
 	case !stored.IsPair(old) || oldTarget == nil || stored.IsHidden(old):
@@ -106,7 +110,7 @@ func (r *Runner) replacing(img *meta.Image, how Replacement, ids newIDs, aborted
 	}
 	link, target := successors(old, oldTarget, how.Turns, ids, r.broker.Now().UnixMilli())
 	link.Pair = nextPair(old.Pair, how, ids, r.links.NewUndo())
-	link.Pair.Copies = reversal.Copies(img, old, how.Turns, aborted)
+	link.Pair.Copies = reversal.Copies(img, old, how.Turns, stop)
 	stored.AddOverlaps(link.Pair.Copies, how.Overlaps)
 	target.Owners = stored.CarryOwners(img, old)
 	if how.Rebuilt != "" {

@@ -44,6 +44,8 @@ type Links interface {
 	NewUndo() string
 	// Check begins a new check of the link.
 	Check()
+	// LostOnStandby returns the records that the source should still have, and that the standby had deleted before it became live.
+	LostOnStandby(ctx context.Context) reversal.Lost
 }
 
 // Runner reverses one link.
