@@ -22,6 +22,9 @@ import (
 // CodeNoLock is the finding for a standby or its source without an authorizer. Whoever confirms the plan of the link acknowledges it.
 const CodeNoLock = "PRODUCERS_NOT_KEPT_OUT"
 
+// CodeOwnTopic is the finding for a topic that only the standby has. Whoever acknowledges it lets a planned failover take the topic into the link.
+const CodeOwnTopic = "STANDBY_OWN_TOPIC"
+
 // Standby is what a check knows of a target that stands by.
 type Standby struct {
 	// IsSwitching says that a failover has begun. The source is fenced from then on, and the standby gets topics of its own.
@@ -143,8 +146,8 @@ func (f *findings) standby(here Here, live, standby There) {
 		f.add(Warning, "NO_UNDO_TOPIC", "standby", "allow compacted topics that begin with '"+topicplan.UndoPrefix+"' on the standby", "%s", NoUndo(why))
 	}
 	for _, topic := range standby.OwnTopics {
-		f.add(Warning, "STANDBY_OWN_TOPIC", topic, "exclude it in --auto-mirror and its groups in --sync-groups, or delete it on the standby",
-			"Only the standby has this topic, and the link's filters select it. If the live Kafka gets a topic with its name, the two conflict.")
+		f.add(Warning, CodeOwnTopic, topic, "exclude it in --auto-mirror and its groups in --sync-groups, or delete it on the standby",
+			"Only the standby has this topic, and the link's filters select it. A planned failover is refused, and an emergency takes it into the link.")
 	}
 	if w := live.Writes; w != nil && w.NoRecords == "" && w.NoMarkers != "" {
 		f.add(Warning, "NO_FAILBACK", "", "upgrade the source, or acknowledge this",

@@ -29,6 +29,7 @@ const (
 	Probe         Verb = "probe"          // fails if the source does not answer
 	ProbeTarget   Verb = "probe-target"   // the same for the target
 	ListSource    Verb = "list-source"    // Missing, Coming, Taken
+	ListStandby   Verb = "list-standby"   // StandbyOwn
 	AskAhead      Verb = "ask-ahead"      // Ahead, Doubts
 	Compare       Verb = "compare"        // Differences
 	AskFence      Verb = "ask-fence"      // Fencing
@@ -128,6 +129,7 @@ type Facts struct {
 	// mirror, under their names there.
 	Missing, Coming []string
 	Taken           []string // topics that applications would mistake for those of the source
+	StandbyOwn      []string // topics that only the standby of a pair has, although the link selects them
 	Ahead           []offsetplan.GroupGap
 	Doubts          offsetplan.Doubts
 	Differences     promoteplan.Differences

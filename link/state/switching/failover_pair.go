@@ -79,6 +79,20 @@ func (f *failover) planStandby() {
 	if list := those(f.diverged(f.moving), not(f.agreed.MayLoseAny)); len(list) > 0 {
 		f.block(Note{Kind: StandbyDiverged, Names: list}, obstacle.AcceptLoss, obstacle.Leave)
 	}
+	f.planOwnTopics()
+}
+
+// planOwnTopics blocks a drill that would take the second Kafka's own topics into the link, which mirrors all that it selects on the live Kafka. A
+// failback is not blocked, because the topics of the first Kafka do belong to the link.
+func (f *failover) planOwnTopics() {
+	if f.Link.Swapped || f.Step.Open() || f.needs(Action{Verb: ListStandby}) {
+		return
+	}
+	if f.failed(ListStandby) {
+		f.block(Note{Kind: CannotCompare, Text: f.Results[ListStandby].Text}, obstacle.Wait)
+	} else if len(f.StandbyOwn) > 0 {
+		f.block(Note{Kind: StandbyHasOwn, Names: f.StandbyOwn})
+	}
 }
 
 // diverged lists the topics of which the standby has records that the live Kafka has lost. Their copies never catch up.

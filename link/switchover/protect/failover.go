@@ -119,6 +119,12 @@ func (r *Runner) askStandby(ctx context.Context, job Job) error {
 	return r.Mirrors.AskStandby(ctx, job)
 }
 
+func (r *Runner) listStandby(ctx context.Context, job Job) error {
+	ctx, cancel := context.WithTimeout(ctx, askMax)
+	defer cancel()
+	return r.Mirrors.ListStandby(ctx, job)
+}
+
 func (r *Runner) changeStates(ctx context.Context, job Job) error {
 	return r.Mirrors.ChangeStates(ctx, job)
 }

@@ -53,6 +53,8 @@ type Mirrors interface {
 	PlanOpening(ctx context.Context, job Job) error
 	// AskStandby does the same for a pair.
 	AskStandby(ctx context.Context, job Job) error
+	// ListStandby carries out that action.
+	ListStandby(ctx context.Context, job Job) error
 	// CountStranded carries out that action.
 	CountStranded(ctx context.Context, job Job) error
 	// ProbeTarget returns an error unless the target answers.
@@ -216,6 +218,7 @@ var actions = map[switching.Verb]func(*Runner, context.Context, Job) error{
 	switching.SyncBefore:       (*Runner).syncBefore,
 	switching.SyncLast:         (*Runner).syncLast,
 	switching.PlanCut:          (*Runner).planCut,
+	switching.ListStandby:      (*Runner).listStandby,
 	switching.AskStandby:       (*Runner).askStandby,
 	switching.PlanOpening:      func(r *Runner, ctx context.Context, job Job) error { return r.Mirrors.PlanOpening(ctx, job) },
 	switching.AskReturning:     (*Runner).askReturning,
