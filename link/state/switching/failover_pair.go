@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/reversal"
@@ -67,19 +68,26 @@ func (f *failover) planStandby() {
 		f.block(Note{Kind: TargetIsDown, Text: f.Target.Problem.Text}, obstacle.Wait)
 		return
 	}
-	var closed []TopicText
-	for _, t := range f.moving {
-		if why := f.refusedByTarget(t); why != "" && !has(f.Returning, t.Name) {
-			closed = append(closed, TopicText{t.Name, why})
-		}
-	}
-	if len(closed) > 0 {
+	if closed := f.notReady(those(f.moving, func(t Topic) bool { return !has(f.Returning, t.Name) })); len(closed) > 0 {
 		f.block(aboutEach(StandbyRefuses, closed), obstacle.Wait, obstacle.Leave)
 	}
 	if list := those(f.diverged(f.moving), not(f.agreed.MayLoseAny)); len(list) > 0 {
 		f.block(Note{Kind: StandbyDiverged, Names: list}, obstacle.AcceptLoss, obstacle.Leave)
 	}
 	f.planOwnTopics()
+}
+
+// notReady lists the topics for which a planned switch would stop the producers, and then wait, with the reasons.
+func (a *asking) notReady(topics []Topic) (list []TopicText) {
+	differences := []mirror.Reason{mirror.DiffersFromSource, mirror.DeletionsMissed, mirror.UnreadNotMirrored}
+	for _, t := range topics {
+		problem := a.Target.Topics[t.Name].Problem
+		lasts := problem.IsRefusal() || slices.Contains(differences, mirror.Reason(problem.Code))
+		if a.refusedByTarget(t) != "" || lasts && !stored.MayOpenDiverged(a.pushToTarget(t)) {
+			list = append(list, TopicText{t.Name, problem.Text})
+		}
+	}
+	return list
 }
 
 // planOwnTopics blocks a drill that would take the second Kafka's own topics into the link, which mirrors all that it selects on the live Kafka. A
@@ -111,6 +119,10 @@ func (d *stepping) awaitsNearStandby(topics []Topic) bool {
 	}
 	if d.Target.Problem.Code != "" {
 		d.wait(Note{Kind: TargetIsDown, Text: d.Target.Problem.Text})
+		return true
+	}
+	if list := d.notReady(those(topics, func(t Topic) bool { return !d.yieldsToOlder(t) })); len(list) > 0 { // since the plan was made
+		d.wait(Note{Kind: StandbyNotReady, Names: aboutEach(None, list).Names, Text: list[0].Text})
 		return true
 	}
 	behind := names(topics, func(t Topic) bool {
