@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/errcode"
@@ -21,6 +22,35 @@ import (
 type locker struct {
 	*tracker
 	granter *granter
+
+	// principal is the name under which the link has logged in over the connection namedOver. Without an answer, it is asked for again at askAt.
+	principal string
+	namedOver source.Target
+	askAt     time.Time
+	// former has the names that the link has had while this runner worked.
+	former []string
+}
+
+// followLogin gives the pushes of a move or a pair the link's present user, who changes with 'hawser link update'. Their locks then let that user
+// in, and keep the old one out. New credentials have a new connection, so the target is asked only once for each.
+func (r *locker) followLogin(ctx context.Context, target source.Target, jobs []*job) error {
+	const askAgain = 30 * time.Second
+	jobs = where(jobs, func(j *job) bool {
+		return stored.OfMove(j.Push) && j.Login == "" && j.Principal != "" && stored.Running(j.Push)
+	})
+	if len(jobs) == 0 || stored.IsHidden(r.broker.Metadata.Image().Links[r.id]) { // the way back has the user of its command
+		return nil
+	}
+	if target != r.namedOver || r.principal == "" && !r.broker.Now().Before(r.askAt) {
+		r.principal = r.Principal(ctx, nil)
+		r.namedOver, r.askAt = target, r.broker.Now().Add(askAgain)
+		r.former = withNew(r.former, []string{r.principal})
+	}
+	outdated := where(jobs, func(j *job) bool {
+		isOfLink := j.policy().Final || slices.Contains(r.former, j.Principal) // in a move, --principal can have named another one
+		return isOfLink && r.principal != "" && j.Principal != r.principal
+	})
+	return r.amend(ctx, outdated, func(_ *job, rec *meta.Push) { rec.Principal = r.principal })
 }
 
 // lock keeps other writers out.

@@ -280,6 +280,9 @@ func (r *Runner) runStage(ctx context.Context, stage pushplan.Stage, jobs []*job
 	defer cancel()
 	target, err := r.leader.Connect(logins.Login{Name: jobs[0].Login})
 	if err == nil {
+		err = r.locker.followLogin(bounded, target, jobs)
+	}
+	if err == nil {
 		jobs, err = r.watched(bounded, target, jobs)
 	}
 	if err == nil {
