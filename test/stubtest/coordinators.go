@@ -92,7 +92,12 @@ func decode[T any, P interface {
 func (c *Cluster) logOf(topic, key string) kafka.TopicPartition {
 	const partitions = 2
 	if c.topics[topic] == nil {
-		_ = c.create(topic, configplan.NewTopic{Partitions: partitions, Replicas: -1, Configs: map[string]string{"cleanup.policy": "compact"}}, false)
+		replicas := int16(-1)
+		if factor := "transaction.state.log.replication.factor"; topic == kafka.TransactionStateTopic && c.settings[factor] != "" {
+			replicas = int16(c.number(factor))
+		}
+		// With too few brokers, the topic stays missing, and so does its coordinator.
+		_ = c.create(topic, configplan.NewTopic{Partitions: partitions, Replicas: replicas, Configs: map[string]string{"cleanup.policy": "compact"}}, false)
 	}
 	return at(topic, kafka.PartitionFor(key, partitions))
 }

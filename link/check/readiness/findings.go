@@ -191,6 +191,7 @@ type There struct {
 	// These are only for a target that stands by. LacksToWrite is about its source.
 	OwnTopics                 []string
 	LacksToRead, LacksToWrite []string
+	LacksTransactions         bool
 }
 
 func (f Finding) equal(other Finding) bool { return reflect.DeepEqual(f, other) }

@@ -6,7 +6,9 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/kafka"
@@ -97,6 +99,29 @@ func (r rights) lacking(ctx context.Context, c source.Target, topics, groups []s
 	return list, err
 }
 
+// lacksTransactions reports whether no transaction can begin on a Kafka. Kafka creates the topic of its transaction coordinators when a client first
+// asks for one, and hawser's copy never does. So this asks, which creates the topic before a disaster, or shows that Kafka cannot.
+func lacksTransactions(ctx context.Context, c Source) (bool, error) {
+	const ofTransactions, tries, pause = 1, 10, 500 * time.Millisecond
+	for range tries {
+		_, err := c.Coordinator(ctx, ofTransactions, probeName)
+		if kafka.CodeOf(err) != kafka.CoordinatorNotAvailable {
+			return false, err
+		}
+		found, err := c.Topics(ctx, []string{kafka.TransactionStateTopic})
+		if err != nil || len(found) == 0 {
+			return false, err
+		}
+		if kafka.CodeOf(found[0].Err) != kafka.UnknownTopicOrPartition { // the topic exists, and only this coordinator is away
+			return false, found[0].Err
+		}
+		if !backoff.Sleep(ctx, pause) {
+			return false, ctx.Err()
+		}
+	}
+	return true, nil
+}
+
 // readStandby tries the direction that the link does not use yet. The copy itself proves the other one.
 func readStandby(ctx context.Context, standby Source, here Here, from There, there *There, note func(part string, err error)) {
 	s := here.Target.Standby
@@ -109,6 +134,10 @@ func readStandby(ctx context.Context, standby Source, here Here, from There, the
 	note(partTopics, err)
 	if err := undo.Try(ctx, standby); err != nil {
 		there.Refusals.Undo = *kafka.MessageOf(err)
+	}
+	if len(here.Recovery.Transactional) > 0 {
+		there.LacksTransactions, err = lacksTransactions(ctx, standby)
+		note("transactions", err)
 	}
 	topics := slices.DeleteFunc(slices.Sorted(slices.Values(from.Topics)), func(name string) bool { return !here.serves(name) })
 	if !there.Open {
@@ -144,6 +173,11 @@ func (f *findings) standby(here Here, live, standby There) {
 	}
 	if why := standby.Refusals.Undo; why != "" {
 		f.add(Warning, "NO_UNDO_TOPIC", "standby", "allow compacted topics that begin with '"+topicplan.UndoPrefix+"' on the standby", "%s", NoUndo(why))
+	}
+	if standby.LacksTransactions {
+		f.add(Error, "STANDBY_WITHOUT_TRANSACTIONS", "", "start the standby's missing brokers, or lower transaction.state.log.replication.factor and "+
+			"transaction.state.log.min.isr there", "The applications use transactions, but none can begin on the standby, because it cannot create its topic %s.",
+			kafka.TransactionStateTopic)
 	}
 	for _, topic := range standby.OwnTopics {
 		f.add(Warning, CodeOwnTopic, topic, "exclude it in --auto-mirror and its groups in --sync-groups, or delete it on the standby",
