@@ -229,6 +229,9 @@ func (p *GroupPlan) Err() error {
 	return cmp.Or(p.Refusal, p.Failure)
 }
 
+// InUse lists the groups that have not got their offsets, because they have members on the target.
+func (p *GroupPlan) InUse() []string { return distinct(p.inUse) }
+
 func (p *GroupPlan) fail(group string, err error) {
 	if source.IsRefusal(err) {
 		p.Refusal, p.refused = cmp.Or(p.Refusal, err), append(p.refused, group)

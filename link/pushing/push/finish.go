@@ -71,6 +71,7 @@ func (r *finisher) handOver(ctx context.Context, target source.Target, jobs []*j
 	if err != nil {
 		return transitions, err
 	}
+	jobs = r.removeOldMembers(ctx, target, jobs, handed)
 	jobs = r.filter(ctx, jobs, func(j *job) (bool, error) { return true, r.groupsObstacle(j, handed[j.Topic]) })
 	kept := r.dropDeletedGroups(ctx, target, jobs, handed)
 	noteGroups := func(j *job, rec *meta.Push) {

@@ -6,7 +6,9 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/event"
+	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/pushing/carry"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/mirror"
@@ -41,15 +43,34 @@ func (r *locker) awaitMembers(ctx context.Context, target source.Target, jobs []
 			r.failed(ctx, j, errcode.New(mirror.ConsumerGroupInUse, why))
 		}
 	}
-	if len(expired) > 0 {
-		if err := leaders.Change(ctx, r.broker, func() error { return target.RemoveMembers(ctx, expired) }); err != nil {
-			r.broker.Logger.Warn("cannot remove old members on the source, so the failback waits until they expire", "link", r.name, "error", err)
-		}
-		if r.broker.Audit != nil {
-			r.broker.Audit(event.AuditEntry{Verb: "failback-remove-members", Link: r.name, Groups: expired})
-		}
-	}
+	r.removeMembers(ctx, target, expired)
 	return slices.DeleteFunc(slices.Clone(jobs), (*job).awaitsMembers), nil
+}
+
+// removeOldMembers returns the jobs whose hand-over need not be repeated. Static members and Kafka Streams stay in their group for up to half an hour
+// after they have stopped, and Kafka refuses hawser's commits meanwhile. So the switch of a pair removes the members on the standby once, and commits
+// again. A group that still has members then is running there, and keeps its offsets.
+func (r *finisher) removeOldMembers(ctx context.Context, target source.Target, jobs []*job, plans map[kafka.TopicID]*carry.GroupPlan) []*job {
+	repeating, others := split(jobs, func(j *job) bool { return j.policy().Final && !j.live.evicted && len(plans[j.Topic].InUse()) > 0 })
+	var groups []string
+	for _, j := range repeating {
+		groups = withNew(groups, plans[j.Topic].InUse())
+		j.live.evicted, r.busy = true, true
+	}
+	r.removeMembers(ctx, target, groups)
+	return others
+}
+
+func (r *tracker) removeMembers(ctx context.Context, target source.Target, groups []string) {
+	if len(groups) == 0 {
+		return
+	}
+	if err := leaders.Change(ctx, r.broker, func() error { return target.RemoveMembers(ctx, groups) }); err != nil {
+		r.broker.Logger.Warn("cannot remove old members of groups on the other cluster", "link", r.name, "error", err)
+	}
+	if r.broker.Audit != nil {
+		r.broker.Audit(event.AuditEntry{Verb: "failback-remove-members", Link: r.name, Groups: groups})
+	}
 }
 
 // Waits implements fence.Pushes.
