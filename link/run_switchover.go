@@ -245,7 +245,7 @@ func (w linkMirrors) CheckLast(ctx context.Context, list []*local.Promotion) {
 }
 
 func (w linkMirrors) CreateMirror(ctx context.Context, source string) error {
-	return creatingLink{w.runner}.CreateMirror(ctx, source)
+	return creatingLink(w).CreateMirror(ctx, source)
 }
 
 func (w linkMirrors) AlterConfigs(ctx context.Context, changes []settings.Change, validateOnly bool) error {

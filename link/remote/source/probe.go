@@ -75,7 +75,8 @@ func (c *Cluster) ProbeBrokers(ctx context.Context, brokers []Broker) []Broker {
 		if err == nil {
 			err = c.sameCluster(resp.(*kmsg.MetadataResponse), b.Address)
 		}
-		if tried[i].Err = err; err == nil {
+		tried[i].Err = err
+		if err == nil {
 			_, offered, err := c.offer(ctx, b.Address, epochsKey)
 			tried[i].WithoutEpochs = err == nil && !offered
 		}
