@@ -164,12 +164,13 @@ func (p *Partition) leaveUnapplied() {
 	p.owner.reconciler.add(p)
 }
 
-// applyUnsure reads the entry again and applies it. It needs the transition lock.
+// A write that has timed out can still be stored later, so reading the entry proves nothing. applyUnsure stores the present entry again, which
+// makes such a write fail, and then applies it. It needs the transition lock.
 func (p *Partition) applyUnsure() error {
-	read := &change{p: p, mutate: func(now meta.Partition) (meta.Partition, error) { return now, errNothingToDo }}
-	p.owner.storer.store([]*change{read})
-	if !errors.Is(read.err, errNothingToDo) {
-		return read.err
+	again := &change{p: p, mutate: func(now meta.Partition) (meta.Partition, error) { return now, nil }}
+	p.owner.storer.store([]*change{again})
+	if again.err != nil {
+		return again.err
 	}
 	if err := p.applyEntry(); err != nil {
 		return err
