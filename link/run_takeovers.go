@@ -3,6 +3,7 @@ package link
 import (
 	"context"
 	"fmt"
+	"maps"
 
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/internal/shellword"
@@ -19,10 +20,14 @@ import (
 // run only warns, so that it shows that number.
 func (e *execution) guardRestores(ctx context.Context, img *meta.Image) {
 	r := e.ls.runner(e.link.ID)
-	if len(e.restores) == 0 || r == nil || plant.On("live-side-restored") {
+	if len(e.restores) == 0 || r == nil {
 		return
 	}
-	pairs, _ := r.roles.Takeovers(ctx) // after an error, they say that they are unknown
+	pairs, err := r.roles.Takeovers(ctx) // after an error, they say that they are unknown
+	e.keepPatternToLink(img, pairs, err)
+	if plant.On("live-side-restored") {
+		return
+	}
 	doubtful := map[kafka.TopicID]roleplan.Takeover{}
 	var total int64
 	for id, found := range e.restores {
@@ -45,9 +50,29 @@ func (e *execution) guardRestores(ctx context.Context, img *meta.Image) {
 	}
 }
 
+// The other cluster can have mirrored a topic over a second link. A restore would move that topic to this link, so a command must name it.
+// keepPatternToLink removes such topics from what a pattern has selected. unknown is why the other cluster has not listed its copies, or nil.
+func (e *execution) keepPatternToLink(img *meta.Image, pairs map[string]roleplan.Pair, unknown error) {
+	if e.cmd.Pattern == "" {
+		return
+	}
+	for id := range e.restores {
+		name := img.Topics[id].Name
+		if pair, isCopy := pairs[name]; isCopy && !pair.OfOtherLink {
+			continue
+		}
+		delete(e.restores, id)
+		e.unrelated[name] = unknown == nil
+		e.refusals[id] = fmt.Errorf("Hawser cannot tell whether topic '%s' belongs to link '%s'. To restore it anyway, name it instead of a pattern.",
+			name, e.link.Name)
+	}
+}
+
 // Takeovers implements protect.Mirrors.
 func (w linkMirrors) Takeovers(ctx context.Context) (map[string]roleplan.Pair, error) {
-	return w.roles.Takeovers(ctx)
+	pairs, err := w.roles.Takeovers(ctx)
+	maps.DeleteFunc(pairs, func(_ string, pair roleplan.Pair) bool { return pair.OfOtherLink })
+	return pairs, err
 }
 
 // unfenced tells the user of a protecting link what a failover of single topics leaves out.

@@ -98,4 +98,6 @@ type Pair struct {
 	Last Takeover
 	// Contested says that it accepts writes on both clusters.
 	Contested bool
+	// OfOtherLink says that this cluster has mirrored it over a second link, which was deleted since.
+	OfOtherLink bool
 }

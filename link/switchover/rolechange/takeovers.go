@@ -28,6 +28,13 @@ func related(img *meta.Image, link *meta.Link, topic *meta.Topic) bool {
 	return rec == nil || rec.Link == link.ID || img.Links[rec.Link] == nil || img.Links[rec.Link].RemoteClusterID != link.RemoteClusterID
 }
 
+// ofDeletedLink reports whether a topic was still mirrored over a second link to the same cluster when this link was created. Deleting that
+// link does not hand the topic to this one. A link that is created after the topic has stopped is different, because it is there to restore from it.
+func ofDeletedLink(img *meta.Image, link *meta.Link, topic *meta.Topic) bool {
+	origin := topic.Origin
+	return img.Mirrors[topic.ID] == nil && origin != nil && origin.Cluster == link.RemoteClusterID && origin.StoppedMs > link.CreatedMs
+}
+
 // AnswerCopies lists the topics that are or were mirrors of the calling cluster's topics.
 func AnswerCopies(img *meta.Image, link *meta.Link, body []byte) ([]byte, error) {
 	rq, err := protocol.DecodeMirrorsRequest(body)
@@ -37,7 +44,7 @@ func AnswerCopies(img *meta.Image, link *meta.Link, body []byte) ([]byte, error)
 	var answer protocol.CopiesAnswer
 	for _, topic := range img.Topics {
 		c, of := stored.CopyOf(img, link, topic)
-		if of.IsZero() || topic.Name <= rq.After || !related(img, link, topic) {
+		if of.IsZero() || topic.Name <= rq.After || !related(img, link, topic) || ofDeletedLink(img, link, topic) {
 			continue
 		}
 		told := protocol.Copy{Name: topic.Name, Topic: topic.ID, Of: of, Open: c.Open, Followed: c.Followed, OpenedIn: c.OpenedIn}
@@ -68,12 +75,13 @@ func (r *Runner) Takeovers(ctx context.Context) (map[string]roleplan.Pair, error
 		switch {
 		case !related(img, link, topic), !told && of.IsZero():
 		case err != nil:
-			pairs[topic.Name] = roleplan.Pair{Last: roleplan.LastTakeover(here, nil)}
+			pairs[topic.Name] = roleplan.Pair{Last: roleplan.LastTakeover(here, nil), OfOtherLink: ofDeletedLink(img, link, topic)}
 		case !told:
 			there = roleplan.Original
 			fallthrough
 		default:
-			pairs[topic.Name] = roleplan.Pair{Last: roleplan.LastTakeover(here, &there), Contested: here.Open && there.Open}
+			pairs[topic.Name] = roleplan.Pair{Last: roleplan.LastTakeover(here, &there), Contested: here.Open && there.Open,
+				OfOtherLink: ofDeletedLink(img, link, topic)}
 		}
 	}
 	return pairs, err
