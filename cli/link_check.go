@@ -78,6 +78,8 @@ func (a *app) linkCheck() *cobra.Command {
 		switch {
 		case err != nil || report.Ready:
 			return err
+		case slices.ContainsFunc(report.Findings, func(f api.Finding) bool { return f.Code == api.TargetDown }):
+			return fmt.Errorf("link %q is not ready for %s, because hawser cannot use its target", args[0], clean(report.ReadyFor))
 		case report.Loss != nil && report.Loss.Topics > 0:
 			return fmt.Errorf("%sthe source of link %q cannot be read. No finding prevents a failover", stored, args[0])
 		case report.Loss != nil:

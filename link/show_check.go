@@ -24,6 +24,7 @@ import (
 	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/apps"
 	"github.com/hawserio/hawser/link/state/configplan"
+	"github.com/hawserio/hawser/link/state/explain"
 	"github.com/hawserio/hawser/link/state/footprint"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/moveplan"
@@ -50,12 +51,17 @@ func (ls *Links) Readiness(ctx context.Context, name string, refresh bool) (read
 	if r == nil {
 		return readiness.Report{}, failure.NotRunning(name)
 	}
+	report, isKnown := readiness.Report{}, false
 	if !refresh {
-		if report, is := r.checker.Current(); is {
-			return report, nil
-		}
+		report, isKnown = r.checker.Current()
 	}
-	return r.checker.Check(ctx), nil
+	if !isKnown {
+		report = r.checker.Check(ctx)
+	}
+	if target := r.checkedTarget(ls.env.Metadata.Image()); target != nil {
+		report = target.Confirm(ctx, report, stored.TargetName(rec), refresh)
+	}
+	return report, nil
 }
 
 // OwnReadiness returns the last results of the links that this broker coordinates, by name.
@@ -320,8 +326,8 @@ func (e *execution) notReady() (list []Coded) {
 	}
 	last, _ := r.checker.Last()
 	if n := last.Open(readiness.Error); n > 0 {
-		list = append(list, Coded{string(mirror.LinkNotReady), fmt.Sprintf("The last check of the link has found %d errors. To see what applications "+
-			"would miss, run 'hawser link check %s'.", n, e.link.Name)})
+		list = append(list, Coded{string(mirror.LinkNotReady), fmt.Sprintf("The last check of the link has found %s. To see what applications "+
+			"would miss, run 'hawser link check %s'.", explain.Count(n, "error"), e.link.Name)})
 	}
 	if e.event != mirror.PromoteAsked {
 		return list

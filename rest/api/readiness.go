@@ -74,3 +74,6 @@ type Finding struct {
 	// Action does what Fix says, if that is a command for the link.
 	Action *Action `json:"action,omitempty"`
 }
+
+// TargetDown is the code of the finding that hawser cannot use the target of a link. No acknowledgement accepts it.
+const TargetDown = "TARGET_DOWN"

@@ -8,13 +8,17 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/apps"
+	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/purpose"
+	"github.com/hawserio/hawser/link/state/switching"
+	"github.com/hawserio/hawser/rest/api"
 )
 
 // The applications of a migration with a target never use this cluster. So its check compares the source with the target, where hawser changes no
@@ -22,6 +26,8 @@ import (
 
 const (
 	partTarget = "target"
+	// probeMax limits the time for finding out whether the target answers.
+	probeMax = 10 * time.Second
 	// onTarget is followed by a line of a properties file.
 	onTarget = "acknowledge this if your applications work with it. Otherwise, set on the target's brokers: "
 )
@@ -42,6 +48,25 @@ type Target struct {
 	Logins []apps.Listener
 	// Standby is nil for a migration.
 	Standby *Standby
+}
+
+// Confirm adds an error to a report if the target cannot be used now. A check keeps what it has last read of the target, so it would
+// otherwise be ready while the target is dead. link leads to the target. Without ask, Confirm relies on the last contact of that link.
+func (t *Target) Confirm(ctx context.Context, report Report, link string, ask bool) Report {
+	target, err := t.Connect()
+	if err == nil && ask {
+		ctx, cancel := context.WithTimeout(ctx, probeMax)
+		defer cancel()
+		_, err = target.Probe(ctx)
+	}
+	if err == nil {
+		return report
+	}
+	down := Finding{Code: api.TargetDown, Severity: Error, Text: fmt.Sprintf("Hawser cannot use the target, so applications cannot move there: %v", err)}
+	f := findings{down}
+	f.fixWith(printed(link, switching.Advice{Remedy: obstacle.Describe}))
+	report.Findings = slices.Concat(f, report.Findings)
+	return report
 }
 
 // readTarget reads the target as a check reads a source. A part that cannot be read is in Unread.
