@@ -86,6 +86,12 @@ func (s *SASL) PlainUsers() []string {
 	return slices.Sorted(maps.Keys(s.plain))
 }
 
+// HasOtherPassword reports whether sasl.jaas.config lets a user log in with another password than this one.
+func (s *SASL) HasOtherPassword(user, password string) bool {
+	configured, isKnown := s.plain[user]
+	return isKnown && slices.Contains(s.mechanisms, Plain) && subtle.ConstantTimeCompare([]byte(configured), []byte(password)) == 0
+}
+
 // HasUsers reports whether the configs let users log in, with PLAIN or with tokens. SCRAM users are in metadata.
 func (s *SASL) HasUsers() bool { return len(s.plain) > 0 || s.tokens != nil }
 

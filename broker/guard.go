@@ -146,7 +146,8 @@ func (b *Broker) openConfigs(entity string, set map[string]string) (map[string]s
 func (b *Broker) sealConfigs(entity string, before, wanted map[string]string) (map[string]string, error) {
 	sealed := maps.Clone(wanted)
 	for name, text := range wanted {
-		if key, ok := config.Broker.Key(name); !ok || !key.Sensitive || before[name] == text {
+		stored, wasSet := before[name]
+		if key, ok := config.Broker.Key(name); !ok || !key.Sensitive || wasSet && stored == text {
 			continue
 		}
 		var err error
@@ -238,6 +239,14 @@ func (b *Broker) knows(user, password string) bool {
 	return slices.ContainsFunc(b.guards, func(g *guard) bool {
 		logins := g.logins.Load()
 		return logins != nil && logins.CheckPassword(user, password)
+	})
+}
+
+// hasOtherPassword reports whether the sasl.jaas.config of a listener has another password for a user.
+func (b *Broker) hasOtherPassword(user, password string) bool {
+	return slices.ContainsFunc(b.guards, func(g *guard) bool {
+		logins := g.logins.Load()
+		return logins != nil && logins.HasOtherPassword(user, password)
 	})
 }
 

@@ -71,7 +71,7 @@ func (b *Broker) openBackend(context.Context) error {
 		return err
 	}
 	b.backend = backend.New(backend.Env{
-		ReservedUsers: b.reservedUsers,
+		ReservedUsers: b.reservedUsers, HasOtherPassword: b.hasOtherPassword,
 
 		Schemas:    schemas,
 		Samples:    func(now time.Time) ([]trend.Sample, error) { return b.trends.Load().Read(now) },

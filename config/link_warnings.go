@@ -8,6 +8,9 @@ func LinkWarnings(set map[string]string) []string {
 		texts = append(texts, "consumer.offset.sync.enable is true, but no consumer offsets are synced until consumer.offset.group.filters "+
 			"includes consumer groups. For all groups, run 'hawser link update LINK --sync-groups '*''.")
 	}
+	if v.Bool("acl.sync.enable") && v.Text("acl.filters") == "" {
+		texts = append(texts, "acl.sync.enable is true, but no ACLs are synced until acl.filters selects some.")
+	}
 	if filters, err := ParseTopicFilters(v.Text("auto.create.mirror.topics.filters")); err == nil {
 		texts = append(texts, filters.Useless()...)
 	}

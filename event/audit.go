@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// AuditEntry is an entry of the audit log: a command and its result. It contains the names of changed configs, but not their values.
+// AuditEntry is an entry of the audit log: a command and its result. It contains no secrets, and no keys or values of records.
 type AuditEntry struct {
 	At        time.Time `json:"at"`
 	Principal string    `json:"principal"`        // User:alice; User:ANONYMOUS without authentication
@@ -29,10 +29,22 @@ type AuditEntry struct {
 	DryRun    bool      `json:"dry_run,omitempty"`
 	Forced    bool      `json:"forced,omitempty"` // a failover that may leave two writable topics, or end a restore
 	Err       string    `json:"error,omitempty"`
+	// Values has the new values of those Configs that are no secrets. Nil is a reset to the default.
+	Values map[string]*string `json:"values,omitempty"`
+	// Offsets has the committed offsets that were changed, and the offsets of records that were produced in the console.
+	Offsets []AuditedOffset `json:"offsets,omitempty"`
 	// Gap is the most offsets that a failover leaves unused in a partition, as far as its command knows that.
 	Gap int64 `json:"offset_gap,omitempty"`
 	// Stopped is what a mirror topic was missing when a command stopped it. It belongs to the verb mirror-stopped.
 	Stopped []StoppedPartition `json:"stopped,omitempty"`
+}
+
+// AuditedOffset is an offset in a partition. Old or New is nil if there was or is none.
+type AuditedOffset struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	Old       *int64 `json:"old,omitempty"`
+	New       *int64 `json:"new,omitempty"`
 }
 
 // VerbStopped is the verb of an entry that follows a command: the mirror topic has stopped, and this is what it was missing.

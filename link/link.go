@@ -100,6 +100,7 @@ type MirrorInfo struct {
 	ErrText                  string
 	StateMs                  int64
 	TransitionErrors         []Coded
+	Selected                 bool `json:",omitempty"` // by the link's filters, so the link creates it again after a deletion
 	// Stranded is how many records the source of a STOPPED topic has beyond the stop, at most. It is nil if that is unknown.
 	Stranded *int64
 	// GoneBack has the groups that continue a STOPPED topic where the source had lost records.

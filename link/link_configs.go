@@ -150,7 +150,8 @@ func (ls *Links) CompareConfigs(name string, changes []AlterConfig) ([]string, e
 }
 
 // TryConfigs connects to the other cluster with changes to the link's configs, and changes nothing. Otherwise a mistake in an address or password
-// would stop a working link. It tries only changes of the connection, and only for a link that opens connections.
+// would stop a working link. It skips changes that leave the connection as it is, and a link that opens no connections. Without any changes, it
+// tries the stored connection.
 func (ls *Links) TryConfigs(ctx context.Context, name string, changes []AlterConfig) error {
 	img, rec, err := ls.namedAsTyped(name)
 	if err != nil {
@@ -161,7 +162,8 @@ func (ls *Links) TryConfigs(ctx context.Context, name string, changes []AlterCon
 		return err
 	}
 	before, after := settings.All(rec), settings.All(next)
-	if settings.ConnectionOf(after) == protocol.Inbound || settings.SameConnection(before, after) {
+	keepsConnection := len(changes) > 0 && settings.SameConnection(before, after)
+	if settings.ConnectionOf(after) == protocol.Inbound || keepsConnection {
 		return nil
 	}
 	set, err := settings.Read(name, after)

@@ -160,6 +160,8 @@ func (ls *Links) mirrorInfo(img *meta.Image, link *meta.Link, m stored.Mirror, h
 		showMove(img, m, &info)
 		return info
 	}
+	auto := r.remote.Settings().AutoCreate
+	info.Selected = auto.Enabled && !auto.Filters.Empty() && topicplan.Selects(auto.Filters, m.Rec.SourceTopic)
 	v := r.view(img, m, h)
 	info.Status = v.status(m.State)
 	info.StateMs = v.sinceMs(info.Status, m.Rec.StateMs)

@@ -1,6 +1,8 @@
 package partition
 
 import (
+	"slices"
+
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 )
@@ -20,4 +22,11 @@ func (p *Partition) Committed(from kafka.Offset, maxBytes int, room []byte) (bat
 	}
 	bytes, err := answer.Slice.BytesIn(room)
 	return bytes, answer.Aborted, err
+}
+
+// IsAborted reports whether the record that a transactional producer has written at an offset was aborted.
+func (p *Partition) IsAborted(producer kafka.ProducerID, at kafka.Offset) bool {
+	p.visible.mu.RLock()
+	defer p.visible.mu.RUnlock()
+	return slices.ContainsFunc(p.visible.aborted.between(at, at+1), func(a kafka.Aborted) bool { return a.Producer == producer })
 }

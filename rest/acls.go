@@ -46,6 +46,7 @@ func (c *call) aclsJSON(acls []ACL) []api.ACL {
 			Kind: api.KindACL, Metadata: c.metadata(self, ""), ClusterID: c.Cluster.ID(),
 			ResourceType: a.ResourceType, ResourceName: a.ResourceName, PatternType: a.PatternType,
 			Principal: a.Principal, Host: a.Host, Operation: a.Operation, Permission: a.Permission, SyncedByLink: a.Synced,
+			Warning: api.CreateACLRequest{ResourceName: a.ResourceName, PatternType: a.PatternType, Principal: a.Principal, Host: a.Host}.Mistake(),
 		})
 	}
 	return out
@@ -76,8 +77,15 @@ func (c *call) makeACLs(wanted []api.CreateACLRequest) error {
 	if c.ACLs == nil {
 		return errNoACLs
 	}
+	refuses, err := c.queryBool("refuse_mistakes", false)
+	if err != nil {
+		return err
+	}
 	var acls []ACL
 	for _, w := range wanted {
+		if mistake := w.Mistake(); refuses && mistake != "" {
+			return unconfirmed(mistake)
+		}
 		acls = append(acls, ACL{
 			ResourceType: strings.ToUpper(w.ResourceType), ResourceName: w.ResourceName, PatternType: strings.ToUpper(w.PatternType),
 			Principal: w.Principal, Host: w.Host, Operation: strings.ToUpper(w.Operation), Permission: strings.ToUpper(w.Permission),

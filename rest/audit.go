@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/rest/api"
 )
@@ -89,7 +90,8 @@ func auditName(method, path string) string {
 
 // audit records a change with its result. Requests that only read are not recorded.
 func (c *call) audit(rt route, failed error) {
-	if c.Audit == nil || rt.method == http.MethodGet || rt.path == atRecords || strings.HasSuffix(rt.path, ":compare") {
+	isApplication := rt.path == atRecords && !isFromConsole(c.r) // its records would fill the log
+	if c.Audit == nil || rt.method == http.MethodGet || isApplication || strings.HasSuffix(rt.path, ":compare") {
 		return
 	}
 	if failed == nil && (rt.path == atRehearsal+"/reads" || rt.path == atRehearsal+"/renewal") {
@@ -103,8 +105,12 @@ func (c *call) audit(rt route, failed error) {
 		At: time.Now(), Principal: principal, Client: c.r.RemoteAddr, Interface: "rest", Verb: auditName(rt.method, rt.path),
 		Link: c.r.PathValue("link_name"), Topics: c.audited.topics, Configs: c.audited.configs, Users: c.audited.users,
 		ACLs: c.audited.acls, DryRun: c.audited.dryRun, Forced: c.audited.forced, Err: c.audited.failed, Gap: c.audited.gap,
+		Offsets: c.audited.offsets,
 	}
-	if c.r.Header.Get(consoleHeader) != "" {
+	if failed == nil { // a refused value can be a password in the wrong field
+		o.Values = c.audited.values
+	}
+	if isFromConsole(c.r) {
 		o.Interface = "console"
 	}
 	if o.Link == "" {
@@ -141,8 +147,8 @@ func (c *call) audit(rt route, failed error) {
 // anonymous is Kafka's name for clients without authentication.
 const anonymous = "User:ANONYMOUS"
 
-// consoleHeader is a header that marks requests of the console.
-const consoleHeader = "X-Hawser-Console"
+// isFromConsole reports whether a request has the header that the console adds.
+func isFromConsole(r *http.Request) bool { return r.Header.Get("X-Hawser-Console") != "" }
 
 // audited has the details of a command for the audit log.
 type audited struct {
@@ -151,12 +157,14 @@ type audited struct {
 	dryRun, forced  bool
 	link, failed    string
 	gap             int64
+	values          map[string]*string
+	offsets         []event.AuditedOffset
 }
 
 // auditedMax limits the names in one entry, because a command can have a hundred thousand topics.
 const auditedMax = 1000
 
-// note reads the names for the audit log from a request body. It does not record the values of configs.
+// note reads the names for the audit log from a request body.
 func (o *audited) note(raw []byte) {
 	var body struct {
 		Topics  []string         `json:"mirror_topic_names"`
@@ -200,6 +208,23 @@ func (o *audited) note(raw []byte) {
 		}
 	}
 	o.topics, o.configs = o.topics[:min(len(o.topics), auditedMax)], o.configs[:min(len(o.configs), auditedMax)]
+}
+
+// noteValues records the new values of configs. It leaves out secrets, and configs of which the table does not know whether they are secrets.
+func (o *audited) noteValues(table *config.Table, changes []ConfigChange) {
+	o.values = map[string]*string{}
+	for _, change := range changes[:min(len(changes), auditedMax)] {
+		key, isKnown := table.Key(change.Name)
+		if change.Value == nil || isKnown && !key.IsSecret(*change.Value) {
+			o.values[change.Name] = change.Value
+		}
+	}
+}
+
+func (o *audited) noteOffset(offset event.AuditedOffset) {
+	if len(o.offsets) < auditedMax {
+		o.offsets = append(o.offsets, offset)
+	}
 }
 
 // noteQuota records whose limits are changed, in the same words as for Kafka clients.

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/rest/api"
 )
 
@@ -100,6 +101,7 @@ func alterBrokerConfigs(c *call) error {
 }
 
 func (c *call) alterBroker(changes []ConfigChange, validateOnly bool) error {
+	c.audited.noteValues(config.Broker, changes)
 	broker, err := c.brokerScope()
 	if err != nil {
 		return err

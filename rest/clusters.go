@@ -11,14 +11,13 @@ import (
 )
 
 func listClusters(c *call) error {
-	withOperations, err := c.queryBool("include_authorized_operations", false)
+	operations, err := c.operationsOn(Resource{Type: "CLUSTER"}, Alter, AlterConfigs, Create, Describe, DescribeConfigs)
 	if err != nil {
 		return err
 	}
 	cluster := c.clusterJSON()
-	if withOperations {
-		cluster.AuthorizedOperations = c.clusterOperations()
-	}
+	cluster.AuthorizedOperations = operations
+	cluster.CreatesTopics = operations != nil && c.createsTopics()
 	return list(c, api.KindClusterList, c.root(), []api.Cluster{cluster})
 }
 

@@ -2,7 +2,9 @@ package rest
 
 import (
 	"net/http"
+	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/rest/api"
@@ -30,7 +32,8 @@ func listEvents(c *call) error {
 	if c.Timeline != nil {
 		most, link := int(min(max(limit, 1), eventsMost)), c.r.URL.Query().Get("link_name")
 		search := EventSearch{After: after, Limit: most, Wide: !partitions}
-		if link != "" {
+		seesAll := c.allowed(Alter, Resource{Type: "CLUSTER"}) || c.describesAll()
+		if link != "" || !seesAll {
 			search.Limit = eventsMost
 		}
 		events, err := c.Timeline.Events(c.r.Context(), search)
@@ -40,6 +43,9 @@ func listEvents(c *call) error {
 		reader := c.readerOfMoves()
 		for _, e := range events {
 			e, isShown := reader.event(e)
+			if isShown && !seesAll {
+				e, isShown = c.withoutHiddenNames(e)
+			}
 			if isShown && (link == "" || e.Link == link) {
 				out = append(out, eventJSON(e))
 			}
@@ -47,6 +53,28 @@ func listEvents(c *call) error {
 		out = out[max(len(out)-most, 0):]
 	}
 	return listPart(c, api.KindEventList, c.self("events"), out, missing)
+}
+
+// An event has its topic in a field, but other topics and groups only in its text. These lists say which texts can have such names.
+var (
+	// namelessEvents have no topic, and name none. Any other event without a topic is hidden, so that a new kind of event leaks nothing.
+	namelessEvents = []string{"broker_ready", "broker_stopping", "certificate_expires", "metadata_read_only", "clients_moved", "writes_held",
+		"link_created", "link_deleted", "link_configs_changed", "link_state_changed", "link_switched"}
+	eventsOfGroups = []string{"offsets_replaced", "offsets_skipped"}
+	// eventsWithReasons end with a colon and an error, which can name anything.
+	eventsWithReasons = []string{"task_state_changed", "push_stage_changed", "mirror_state_changed"}
+)
+
+// withoutHiddenNames returns an event for a caller who may describe only some topics and groups.
+func (c *call) withoutHiddenNames(e event.Entry) (_ event.Entry, isShown bool) {
+	hasReason := slices.Contains(eventsWithReasons, e.Name)
+	if change, _, isCut := strings.Cut(e.Text, ": "); isCut && hasReason {
+		e.Text = change + ". The details need DESCRIBE on all topics and groups."
+	}
+	if e.Topic == "" {
+		return e, hasReason || slices.Contains(namelessEvents, e.Name)
+	}
+	return e, !slices.Contains(eventsOfGroups, e.Name) && c.allowed(Describe, topicResource(e.Topic))
 }
 
 func eventJSON(e event.Entry) api.Event {

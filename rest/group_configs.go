@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/rest/api"
 )
 
@@ -30,6 +31,7 @@ func alterGroupConfigs(c *call) error {
 	if err != nil {
 		return err
 	}
+	c.audited.noteValues(config.Group, changes)
 	if err := c.Configs.AlterGroupConfigs(c.r.Context(), c.groupID(), changes, validateOnly); err != nil {
 		return err
 	}

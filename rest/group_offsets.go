@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/rest/api"
 )
@@ -228,6 +229,8 @@ func (c *call) offsetChanges(changes []OffsetChange) error {
 			code := int32(kafka.CodeOf(change.Err))
 			one.ErrorCode, one.ErrorMessage = &code, kafka.MessageOf(change.Err)
 			c.audited.failed = *one.ErrorMessage
+		} else {
+			c.audited.noteOffset(event.AuditedOffset{Topic: change.Topic, Partition: change.Partition, Old: one.CurrentOffset, New: one.NewOffset})
 		}
 		out = append(out, one)
 	}

@@ -33,7 +33,11 @@ func getGroup(c *call) error {
 	if err != nil {
 		return err
 	}
-	return c.json(http.StatusOK, c.groupJSON(g))
+	out := c.groupJSON(g)
+	if out.AuthorizedOperations, err = c.operationsOn(groupResource(g.ID), Delete, Describe, Read); err != nil {
+		return err
+	}
+	return c.json(http.StatusOK, out)
 }
 
 func (c *call) groupID() string { return c.r.PathValue("consumer_group_id") }
@@ -120,12 +124,15 @@ func (c *call) visibleLags(lags []GroupLag) []GroupLag {
 	return visible
 }
 
-// lagUnknown is the lag on an offline partition, whose end offset is unknown, and on one without a committed offset.
+// lagUnknown is the lag on an offline partition, whose end offset is unknown, and on one with records but without a committed offset.
 const lagUnknown = -1
 
 // Records returns the lag in records, or -1 if it is unknown.
 func (lag GroupLag) Records() int64 {
-	if lag.End < 0 || lag.Committed < 0 {
+	switch {
+	case lag.Empty && lag.Committed < 0: // many clients commit nothing until they have read a record
+		return 0
+	case lag.End < 0 || lag.Committed < 0:
 		return lagUnknown
 	}
 	return max(lag.End-lag.Committed-lag.Unused, 0)

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/link"
 	"github.com/hawserio/hawser/rest/api"
 )
@@ -109,11 +110,29 @@ func linkChanges(changes []ConfigChange) []link.AlterConfig {
 }
 
 func (c *call) alterLink(changes []ConfigChange, validateOnly bool) error {
-	orders := linkChanges(changes)
-	if err := c.Links.AlterConfigs(c.r.Context(), c.linkName(), orders, validateOnly); err != nil {
+	c.audited.noteValues(config.Link, changes)
+	before := config.LinkWarnings(c.storedConfigs())
+	if err := c.Links.AlterConfigs(c.r.Context(), c.linkName(), linkChanges(changes), validateOnly); err != nil {
 		return err
 	}
+	for _, text := range config.LinkWarnings(c.storedConfigs()) {
+		if !slices.Contains(before, text) {
+			c.warn(text)
+		}
+	}
 	return c.noContent()
+}
+
+// storedConfigs returns the configs that are set on the link, without secrets. It is empty for a link that is missing.
+func (c *call) storedConfigs() map[string]string {
+	entries, _ := c.Links.Configs(c.linkName())
+	set := map[string]string{}
+	for _, e := range entries {
+		if e.Value != nil && !e.Default && !e.Sensitive {
+			set[e.Name] = *e.Value
+		}
+	}
+	return set
 }
 
 func (c *call) linkConfigJSON(entry link.ConfigEntry) api.LinkConfig {

@@ -134,6 +134,7 @@ func (c *call) mirrorJSON(info link.MirrorInfo) api.Mirror {
 		MirrorTopicError:        cmp.Or(info.Err, "NO_ERROR"),
 		MirrorTopicErrorMessage: info.ErrText,
 		StateTimeMs:             info.StateMs,
+		SelectedByFilters:       info.Selected,
 		TargetLink:              info.Target,
 		TargetIsStandby:         info.OfPair,
 		LiveOn:                  info.LiveOn,

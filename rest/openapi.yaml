@@ -6,6 +6,8 @@ info:
     Kafka REST v3 API with cluster links and mirror topics. Lists are complete (next is always null) and sorted.
     A command on mirror topics returns 200, with an error for each topic that failed.
     A command without the parameter validate_only has no dry run, and returns 400 for validate_only=true.
+    The configs of a link, topic or broker, and the dry run of the deletion of a link, return a version in the header ETag (hawser only).
+    Send it in the header If-Match of the change or deletion. That then fails with 412 if a config or a mirror topic has changed meanwhile.
 servers:
   - url: /kafka/v3
     description: Path of Confluent Server and Confluent Cloud
@@ -20,7 +22,7 @@ paths:
     get:
       operationId: listClusters
       parameters:
-        - {name: include_authorized_operations, in: query, schema: {type: boolean, default: false}, description: Add what the caller may do with the cluster (hawser only)}
+        - $ref: '#/components/parameters/include_authorized_operations'
       summary: List the clusters. The list has only this cluster
       responses:
         '200':
@@ -240,6 +242,7 @@ paths:
     get:
       operationId: listEvents
       summary: List recent events, oldest first (hawser only)
+      description: A caller without ALTER on the cluster gets no events that name topics or groups which it may not describe.
       parameters:
         - {name: after, in: query, schema: {type: integer, format: int64, minimum: 0, default: 0}, description: Only events with a higher number}
         - {name: limit, in: query, schema: {type: integer, format: int64, minimum: 0, default: 100}, description: 'Number of newest events to return, at most 1000'}
@@ -256,7 +259,7 @@ paths:
     get:
       operationId: listTrends
       summary: Get lag, RPO and rates over time, as shown in the graphs of the console (hawser only)
-      description: Each broker stores a sample a minute for 24 hours. It has the totals, and the links, mirror topics and consumer groups with the most problems. The response adds up the samples of the running brokers.
+      description: Each broker stores a sample a minute for 24 hours. It has the totals, and the links, mirror topics and consumer groups with the most problems. The response adds up the samples of the running brokers. It leaves out graphs that include a topic or group which the caller may not describe.
       parameters:
         - {name: minutes, in: query, schema: {type: integer, format: int64, minimum: 0, default: 1440}, description: 'Length of the time until now, from 1 to 1440 minutes'}
       responses:
@@ -1097,6 +1100,8 @@ paths:
     get:
       operationId: getTopic
       summary: Get a topic
+      parameters:
+        - $ref: '#/components/parameters/include_authorized_operations'
       responses:
         '200':
           description: OK
@@ -1270,6 +1275,7 @@ paths:
       parameters:
         - {name: offset, in: query, schema: {type: integer, format: int64, minimum: 0, default: 0}, description: Lowest offset to return}
         - {name: timestamp, in: query, schema: {type: integer, format: int64, minimum: 0}, description: 'Start at the first record with this timestamp or a later one, in ms since 1970. Cannot be used with offset'}
+        - {name: before_offset, in: query, schema: {type: integer, format: int64, minimum: 0}, description: Return only records with lower offsets}
         - {name: key, in: query, schema: {type: string}, description: Return only records with this key}
         - {name: value_contains, in: query, schema: {type: string}, description: 'Return only records whose value, or its decoded JSON, contains this text'}
         - {name: limit, in: query, schema: {type: integer, format: int64, minimum: 0, default: 50}, description: 'Number of records to return, at most 100'}
@@ -1327,6 +1333,8 @@ paths:
     post:
       operationId: createAcl
       summary: Create an ACL
+      parameters:
+        - $ref: '#/components/parameters/refuse_mistakes'
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: '#/components/schemas/CreateAclRequest'}}}
@@ -1355,6 +1363,8 @@ paths:
     post:
       operationId: createAcls
       summary: Create ACLs. If one is not valid, none is created
+      parameters:
+        - $ref: '#/components/parameters/refuse_mistakes'
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: '#/components/schemas/CreateAclsRequest'}}}
@@ -1406,6 +1416,8 @@ paths:
     get:
       operationId: getConsumerGroup
       summary: Get a consumer group
+      parameters:
+        - $ref: '#/components/parameters/include_authorized_operations'
       responses:
         '200':
           description: OK
@@ -1602,6 +1614,7 @@ paths:
     post:
       operationId: setUser
       summary: Create a user or change a password
+      description: With the header "If-None-Match" set to *, the request fails with 412 if the user exists.
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: '#/components/schemas/SetUserRequest'}}}
@@ -1839,8 +1852,10 @@ components:
     user_name: {name: user_name, in: path, required: true, schema: {type: string}}
     consumer_group_id: {name: consumer_group_id, in: path, required: true, schema: {type: string}}
     link_name_query: {name: link_name, in: query, required: true, schema: {type: string}, description: 'Name of the new link: 1 to 200 ASCII letters, digits, ".", "_" and "-"'}
+    include_authorized_operations: {name: include_authorized_operations, in: query, schema: {type: boolean, default: false}, description: Add what the caller may do with the resource}
+    refuse_mistakes: {name: refuse_mistakes, in: query, schema: {type: boolean, default: false}, description: 'hawser only. Fail with 412 if an ACL cannot match what it seems to mean, such as the literal name ord* or the host localhost'}
     validate_link: {name: validate_link, in: query, schema: {type: boolean, default: true}, description: Test the connection to the other cluster first}
-    try_link: {name: validate_link, in: query, schema: {type: boolean, default: false}, description: 'hawser only. If a change affects the connection to the other cluster, test the new connection first. If the test fails, nothing is changed'}
+    try_link: {name: validate_link, in: query, schema: {type: boolean, default: false}, description: 'hawser only. If a change affects the connection to the other cluster, test the new connection first. If the test fails, nothing is changed. An empty list of changes tests the stored connection'}
     validate_only: {name: validate_only, in: query, schema: {type: boolean, default: false}, description: Check the request without changing anything. A field of this name in the body has the same effect}
     include_tasks: {name: include_tasks, in: query, schema: {type: boolean, default: false}}
     force: {name: force, in: query, schema: {type: boolean, default: false}, description: 'Delete the link even if it has mirror topics that are not STOPPED. These topics are failed over'}
@@ -2199,6 +2214,7 @@ components:
         topics: {$ref: '#/components/schemas/Related'}
         partition_reassignments: {$ref: '#/components/schemas/Related'}
         authorized_operations: {type: array, items: {type: string}}
+        creates_topics: {type: boolean, description: 'hawser only. Comes with authorized_operations. The caller may create topics, at least under some names'}
     ClusterList:
       type: object
       additionalProperties: false
@@ -2668,6 +2684,7 @@ components:
         live_on: {$ref: '#/components/schemas/ClusterOfLink'}
         copy_on: {$ref: '#/components/schemas/ClusterOfLink'}
         missing: {$ref: '#/components/schemas/Missing'}
+        selected_by_filters: {type: boolean, description: 'hawser only. The filters of the link select the source topic, so the link creates the mirror topic again after a deletion'}
         target_is_standby: {type: boolean, description: 'hawser only. The target is the standby of the source, or was until a failover'}
         target_link: {type: string, description: "hawser only. The link that leads to the cluster on which a stopped topic opens. Absent if that is this cluster"}
         target:
@@ -3454,6 +3471,7 @@ components:
         state: {$ref: '#/components/schemas/GroupState'}
         type: {type: string, enum: [CLASSIC, CONSUMER, SHARE, STREAMS, UNKNOWN]}
         is_mixed_consumer_group: {type: boolean}
+        authorized_operations: {type: array, items: {type: string}}
         coordinator: {$ref: '#/components/schemas/Related'}
         consumers: {$ref: '#/components/schemas/Related'}
         lag_summary: {$ref: '#/components/schemas/Related'}
@@ -3603,6 +3621,7 @@ components:
       properties:
         offset: {type: integer, format: int64}
         timestamp_ms: {type: integer, format: int64, description: Milliseconds since 1970}
+        aborted: {type: boolean, description: 'Its transaction was aborted, so consumers with read_committed skip it'}
         headers: {type: array, items: {$ref: '#/components/schemas/RecordHeader'}}
         key: {allOf: [{$ref: '#/components/schemas/RecordData'}], nullable: true}
         value: {allOf: [{$ref: '#/components/schemas/RecordData'}], nullable: true}
@@ -3932,6 +3951,7 @@ components:
       properties:
         kind: {type: string, enum: [KafkaAcl]}
         synced_by_link: {type: boolean, description: "hawser only. A link has copied the ACL from its source"}
+        warning: {type: string, description: hawser only. Why the ACL cannot match what it seems to mean}
         metadata: {$ref: '#/components/schemas/Metadata'}
         cluster_id: {type: string}
         resource_type: {type: string, enum: [TOPIC, GROUP, CLUSTER, TRANSACTIONAL_ID, DELEGATION_TOKEN, USER]}

@@ -31,6 +31,7 @@ type RecordSearch struct {
 	Key       []byte // nil: all records
 	Contains  string // text in the value or in its decoded form; empty: all records
 	Limit     int
+	Before    *int64 `json:",omitempty"` // offset at which the search ends, exclusive; nil: the end of the partition
 }
 
 // RecordsRead is the result of a search and says where it ended. Next can be below End, the end of the readable records, exclusive: a search
@@ -63,6 +64,13 @@ func readRecords(c *call) error {
 			return err
 		}
 		search.Since = &since
+	}
+	if query.Has("before_offset") {
+		before, err := c.queryNumber("before_offset", 0)
+		if err != nil {
+			return err
+		}
+		search.Before = &before
 	}
 	if query.Has("key") {
 		search.Key = []byte(query.Get("key"))

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/rest/api"
 )
 
@@ -117,6 +118,11 @@ func (c *call) answerRecords(results <-chan outcome) {
 				stamp := at.Timestamp.UTC()
 				r.Offset, r.Timestamp = &at.Offset, &stamp
 			}
+		}
+		if r.Offset != nil {
+			c.audited.noteOffset(event.AuditedOffset{Topic: r.TopicName, Partition: *r.PartitionID, New: r.Offset})
+		} else {
+			c.audited.failed = r.Message
 		}
 		line, err := json.Marshal(r.ProduceResponse)
 		if err != nil { // a time that JSON cannot represent

@@ -330,6 +330,7 @@ type GroupLag struct {
 	Partition int32
 	Committed int64  // -1 for none
 	End       int64  // high watermark of the partition, exclusive; -1 if it is offline
+	Empty     bool   // the partition has no records
 	Unused    int64  // offsets between the two that a failover has left unused, or that a share group has finished
 	Member    Member // zero if no member owns the partition
 	SyncedBy  string // the link that syncs the offset from its source cluster; empty if there is none

@@ -88,6 +88,9 @@ func (s *server) dispatch(c *call, methods map[string]route) {
 		err = c.checkDryRun(rt)
 	}
 	if err == nil {
+		err = c.checkVersion(rt)
+	}
+	if err == nil {
 		err = rt.do(c)
 	}
 	c.audit(rt, err)
@@ -223,7 +226,7 @@ func (s *server) fail(w http.ResponseWriter, r *http.Request, err error, about s
 	if f.allow != "" {
 		w.Header().Set("Allow", f.allow)
 	}
-	if f.status == http.StatusUnauthorized {
+	if f.status == http.StatusUnauthorized && !isFromConsole(r) { // the header would make a browser cover the console's form with its own
 		w.Header().Set("WWW-Authenticate", `Basic realm="hawser", charset="UTF-8", Bearer realm="hawser"`)
 	}
 	writeJSON(w, f.status, f.body())

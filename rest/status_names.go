@@ -35,14 +35,22 @@ func (c *call) restrictedReader() (_ explain.Reader, isRestricted bool) {
 
 // describesAll reports whether the caller may describe any topic and group, also one that only the source has. Only an ACL can make an exception.
 func (c *call) describesAll() bool {
-	asked := map[Resource]bool{{Type: "TOPIC", Name: unnamed}: true, {Type: "GROUP", Name: unnamed}: true}
-	var acls []ACL
-	if c.ACLs != nil {
-		var err error
-		if acls, err = c.ACLs.ListACLs(c.r.Context(), ACL{}); err != nil {
+	examples, err := c.exampleResources()
+	for resource := range examples {
+		if !c.allowed(Describe, resource) {
 			return false
 		}
 	}
+	return err == nil
+}
+
+// exampleResources has a topic or group for each name and prefix in the ACLs, and one that no ACL names. Any other one is treated like one of them.
+func (c *call) exampleResources() (map[Resource]bool, error) {
+	asked := map[Resource]bool{{Type: "TOPIC", Name: unnamed}: true, {Type: "GROUP", Name: unnamed}: true}
+	if c.ACLs == nil {
+		return asked, nil
+	}
+	acls, err := c.ACLs.ListACLs(c.r.Context(), ACL{})
 	for _, a := range acls {
 		if a.PatternType == "PREFIXED" {
 			a.ResourceName += unnamed
@@ -51,10 +59,5 @@ func (c *call) describesAll() bool {
 			asked[Resource{Type: a.ResourceType, Name: a.ResourceName}] = true
 		}
 	}
-	for resource := range asked {
-		if !c.allowed(Describe, resource) {
-			return false
-		}
-	}
-	return true
+	return asked, err
 }

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/rest/api"
 )
@@ -100,6 +101,7 @@ func alterTopicConfigs(c *call) error {
 }
 
 func (c *call) alterTopic(changes []ConfigChange, validateOnly bool) error {
+	c.audited.noteValues(config.Topic, changes)
 	change := TopicConfigChange{Topic: c.r.PathValue("topic_name"), Changes: changes, ValidateOnly: validateOnly}
 	if err := c.Topics.AlterTopicConfigs(c.r.Context(), change); err != nil {
 		return err

@@ -112,7 +112,13 @@ func getTopic(c *call) error {
 	if err != nil {
 		return err
 	}
-	return c.json(http.StatusOK, c.topicJSON(topic))
+	operations, err := c.operationsOn(topicResource(topic.Name), Alter, AlterConfigs, Delete, Describe, DescribeConfigs, Read, Write)
+	if err != nil {
+		return err
+	}
+	out := c.topicJSON(topic)
+	out.AuthorizedOperations = append(out.AuthorizedOperations, operations...)
+	return c.json(http.StatusOK, out)
 }
 
 func patchTopic(c *call) error {

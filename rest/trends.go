@@ -2,6 +2,7 @@ package rest
 
 import (
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/hawserio/hawser/rest/api"
@@ -13,7 +14,7 @@ var subjects = map[trend.Kind]string{
 	trend.Link: api.SubjectLink, trend.Mirror: api.SubjectMirror, trend.Group: api.SubjectGroup,
 }
 
-// listTrends lists the numbers of the last minutes (hawser only). It leaves out groups that the caller may not DESCRIBE.
+// listTrends lists the numbers of the last minutes (hawser only). It leaves out those that include what the caller may not DESCRIBE.
 func listTrends(c *call) error {
 	most := int64(trend.Keep / time.Minute)
 	minutes, err := c.queryNumber("minutes", most)
@@ -33,12 +34,47 @@ func listTrends(c *call) error {
 	}
 	out := api.TrendList{StartTimeMs: graphs.Start.UnixMilli(), IntervalMs: graphs.Interval.Milliseconds()}
 	out.Kind, out.Metadata, out.Data = api.KindTrendList, api.ListMetadata{Self: c.self("trends"), Missing: missing}, []api.Trend{}
+	isVisible, err := c.visibleTrends()
+	if err != nil {
+		return err
+	}
 	for _, s := range graphs.Series {
-		if subjects[s.Kind] != "" && (s.Kind != trend.Group || c.allowed(Describe, groupResource(s.Name))) {
+		if subjects[s.Kind] != "" && isVisible(s) {
 			out.Data = append(out.Data, trendJSON(s))
 		}
 	}
 	return c.json(http.StatusOK, out)
+}
+
+// visibleTrends returns which graphs the caller may see. A stored sum cannot be divided again, so one hidden part hides all of it.
+func (c *call) visibleTrends() (func(trend.Series) bool, error) {
+	if c.Access == nil || c.describesAll() {
+		return func(trend.Series) bool { return true }, nil
+	}
+	isHidden := func(topic string) bool { return !c.allowed(Describe, topicResource(topic)) }
+	hiddenLinks := map[string]bool{}
+	for _, info := range c.Links.List() {
+		if slices.ContainsFunc(info.Topics, isHidden) {
+			hiddenLinks[info.Name] = true
+		}
+	}
+	lags, err := c.Groups.AllLags(c.r.Context())
+	if _, err = incomplete(err); err != nil {
+		return nil, err
+	}
+	return func(s trend.Series) bool {
+		switch s.Kind {
+		case trend.Mirror:
+			return !isHidden(s.Name)
+		case trend.Link:
+			return !hiddenLinks[s.Link]
+		case trend.Mirrors:
+			return len(hiddenLinks) == 0
+		case trend.Group:
+			return c.allowed(Describe, groupResource(s.Name)) && len(c.visibleLags(lags[s.Name])) == len(lags[s.Name])
+		}
+		return s.Kind == trend.Broker // the sum of all groups can include a hidden one that was deleted since
+	}, nil
 }
 
 func trendJSON(s trend.Series) api.Trend {

@@ -20,7 +20,7 @@ func (s trends) Graphs(_ context.Context, now time.Time, length time.Duration) (
 	return trend.Draw(s, now, length), nil
 }
 
-// onlyGroup lets everyone DESCRIBE the cluster and one group.
+// onlyGroup lets everyone DESCRIBE the cluster, all topics and one group.
 type onlyGroup string
 
 // Login implements rest.Access.
@@ -28,7 +28,7 @@ func (onlyGroup) Login(*http.Request) (string, error) { return "User:alice", nil
 
 // Allowed implements rest.Access.
 func (g onlyGroup) Allowed(_ *http.Request, _ string, _ rest.Operation, res rest.Resource) bool {
-	return res.Type == "CLUSTER" || res.Name == string(g)
+	return res.Type != "GROUP" || res.Name == string(g)
 }
 
 func TestTrends(t *testing.T) {

@@ -2,6 +2,7 @@ package rest
 
 import (
 	"cmp"
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -59,6 +60,11 @@ func setUser(c *call) error {
 	case rq.Password == "":
 		return badRequest("The field 'password' is missing. To delete the credentials of a user, use DELETE.")
 	}
+	if c.r.Header.Get("If-None-Match") == "*" {
+		if err := c.checkNewUser(rq.UserName); err != nil {
+			return err
+		}
+	}
 	change := UserChange{Name: rq.UserName, Password: rq.Password, Iterations: defaultIterations}
 	if rq.Iterations != nil {
 		change.Iterations = *rq.Iterations
@@ -74,6 +80,15 @@ func setUser(c *call) error {
 		return err
 	}
 	return c.created(c.self("users", escape(u.Name)), c.userJSON(u))
+}
+
+// checkNewUser keeps a caller who means to add a user from replacing a password.
+func (c *call) checkNewUser(name string) error {
+	users, err := c.Users.Users(c.r.Context())
+	if slices.ContainsFunc(users, func(u User) bool { return u.Name == name }) {
+		return unconfirmed(fmt.Sprintf("User '%s' already exists. Clients that have its present password cannot log in after a change.", name))
+	}
+	return err
 }
 
 // importUsers stores credentials of another cluster. AlterUserScramCredentials cannot, because it needs the salted password.

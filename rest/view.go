@@ -16,15 +16,33 @@ import (
 // sizedMax limits the topics whose sizes one request reads.
 const sizedMax = 100
 
-// clusterOperations lists what the caller may do with the cluster.
-func (c *call) clusterOperations() []string {
+// operationsOn lists those of some operations that the caller may do with a resource. It returns nil unless the query asks for them.
+func (c *call) operationsOn(res Resource, ops ...Operation) ([]string, error) {
+	isAsked, err := c.queryBool("include_authorized_operations", false)
+	if !isAsked {
+		return nil, err
+	}
 	list := []string{}
-	for _, op := range []Operation{Alter, AlterConfigs, Create, Describe, DescribeConfigs} {
-		if c.allowed(op, Resource{Type: "CLUSTER"}) {
+	for _, op := range ops {
+		if c.allowed(op, res) {
 			list = append(list, string(op))
 		}
 	}
-	return list
+	return list, nil
+}
+
+// createsTopics reports whether there is any name under which the caller may create a topic.
+func (c *call) createsTopics() bool {
+	if c.allowed(Create, Resource{Type: "CLUSTER"}) {
+		return true
+	}
+	examples, err := c.exampleResources()
+	for res := range examples {
+		if res.Type == "TOPIC" && c.allowed(Create, res) {
+			return true
+		}
+	}
+	return err != nil // the command itself will tell
 }
 
 // markDenied says of each action that the caller cannot run which permission is missing.

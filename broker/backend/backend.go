@@ -45,6 +45,8 @@ type Env struct {
 	Schemas    *schema.Decoder // nil without a schema registry
 	// ReservedUsers returns the names of the super users, and of the users in sasl.jaas.config.
 	ReservedUsers func() map[string]bool
+	// HasOtherPassword reports whether sasl.jaas.config has another password for a user.
+	HasOtherPassword func(user, password string) bool
 	// Samples returns those of this broker's graphs for the day before now, oldest first.
 	Samples func(now time.Time) ([]trend.Sample, error)
 	// AlterBroker checks and changes the configs of a broker, as a Kafka request does.

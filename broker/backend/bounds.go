@@ -156,9 +156,11 @@ func (b *Backend) hasLeft(id kafka.PartitionID, node int32) bool {
 	return !led || now != node
 }
 
-// endsOf returns the high watermarks of partitions, NoOffset where it is unknown. Partitions that do not exist are left out.
-func (b *Backend) endsOf(ctx context.Context, partitions []kafka.TopicPartition) map[kafka.TopicPartition]kafka.Offset {
-	ends := make(map[kafka.TopicPartition]kafka.Offset, len(partitions))
+// endsOf returns the high watermarks of partitions, NoOffset where it is unknown, and which of them have no records. Partitions that
+// do not exist are left out.
+func (b *Backend) endsOf(ctx context.Context, partitions []kafka.TopicPartition) (ends map[kafka.TopicPartition]kafka.Offset,
+	empty map[kafka.TopicPartition]bool) {
+	ends, empty = make(map[kafka.TopicPartition]kafka.Offset, len(partitions)), map[kafka.TopicPartition]bool{}
 	names := make(map[kafka.PartitionID]kafka.TopicPartition, len(partitions))
 	var asked boundsAsked
 	for _, tp := range partitions {
@@ -176,7 +178,9 @@ func (b *Backend) endsOf(ctx context.Context, partitions []kafka.TopicPartition)
 		ends[names[id]] = m.End
 		if m.Problem != "" {
 			ends[names[id]] = kafka.NoOffset
+		} else if m.Start == m.End {
+			empty[names[id]] = true
 		}
 	}
-	return ends
+	return ends, empty
 }

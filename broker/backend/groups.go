@@ -78,7 +78,7 @@ func (b *Backend) lagsOf(ctx context.Context, reports []groupReport) map[string]
 			used[tp] = true
 		}
 	}
-	ends := b.endsOf(ctx, slices.Collect(maps.Keys(used)))
+	ends, empty := b.endsOf(ctx, slices.Collect(maps.Keys(used)))
 	all := make(map[string][]rest.GroupLag, len(reports))
 	for i := range reports {
 		if reports[i].Unknown {
@@ -102,7 +102,7 @@ func (b *Backend) lagsOf(ctx context.Context, reports []groupReport) map[string]
 				unused = stored.Unused(b.Metadata.Image(), tp, kafka.Offset(offset), end)
 			}
 			list = append(list, rest.GroupLag{Topic: tp.Topic, Partition: tp.Partition, Committed: offset, End: int64(end), Member: owners[i][tp],
-				SyncedBy: syncs[tp.Topic], Unused: unused})
+				SyncedBy: syncs[tp.Topic], Unused: unused, Empty: empty[tp]})
 		}
 		all[id] = list
 	}

@@ -74,17 +74,22 @@ func (r *restRecords) readHere(ctx context.Context, search rest.RecordSearch) (r
 			s.at = end
 		}
 	}
-	err = r.b.searching.do(ctx, func() error { return s.read(ctx, p, end) })
+	s.partition, s.end = p, end
+	if search.Before != nil {
+		s.end = min(end, kafka.Offset(*search.Before))
+	}
+	err = r.b.searching.do(ctx, func() error { return s.read(ctx) })
 	return rest.RecordsRead{Records: s.found, Next: int64(s.at), End: int64(end)}, err
 }
 
-// recordSearch is a search in progress. at is the offset where it continues.
+// recordSearch is a search in progress. It continues at the offset at, and stops before the offset end.
 type recordSearch struct {
 	rest.RecordSearch
+	partition *partition.Partition
 	schemas   *schema.Decoder
 	unpacking gate
 	until     time.Time // when the request returns what it has
-	at        kafka.Offset
+	at, end   kafka.Offset
 	found     []api.Record
 	size      int // of what was found, in bytes
 }
@@ -115,8 +120,9 @@ func (s *recordSearch) decode(ctx context.Context, part schema.Part, raw []byte,
 }
 
 // add adds a record to the result. It counts the size after escaping, which can be six times as large.
-func (s *recordSearch) add(ctx context.Context, r batch.Record) error {
+func (s *recordSearch) add(ctx context.Context, b batch.Batch, r batch.Record) error {
 	one := rest.RecordJSON(r)
+	one.Aborted = b.IsTransactional() && s.partition.IsAborted(b.ProducerID(), r.Offset)
 	decoded, err := s.decode(ctx, schema.Key, r.Key, r.Headers)
 	rest.AddDecoded(one.Key, decoded, err)
 	decoded, err = s.decode(ctx, schema.Value, r.Value, r.Headers)
@@ -128,21 +134,21 @@ func (s *recordSearch) add(ctx context.Context, r batch.Record) error {
 
 // done reports whether the request returns what it has.
 func (s *recordSearch) done() bool {
-	return len(s.found) >= s.Limit || s.size > foundMost || time.Now().After(s.until)
+	return s.at >= s.end || len(s.found) >= s.Limit || s.size > foundMost || time.Now().After(s.until)
 }
 
-func (s *recordSearch) read(ctx context.Context, p *partition.Partition, end kafka.Offset) error {
+func (s *recordSearch) read(ctx context.Context) error {
 	s.until = time.Now().Add(searchedFor)
-	for size := 0; s.at < end && size < searchedMost && !s.done(); {
+	for size := 0; size < searchedMost && !s.done(); {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		batches, err := p.Batches(s.at)
+		batches, err := s.partition.Batches(s.at)
 		if err != nil {
 			return err
 		}
 		if len(batches) == 0 { // the rest is a gap
-			s.at = end
+			s.at = s.end
 		}
 		size += len(batches)
 		for b, err := range batches.All() {
@@ -157,7 +163,7 @@ func (s *recordSearch) read(ctx context.Context, p *partition.Partition, end kaf
 			}
 			if err != nil {
 				return kafka.Errorf(kafka.CorruptMessage, "The records of partition %s at offset %d cannot be read: %v. To skip them, use a higher offset.",
-					p.Name(), s.at, err)
+					s.partition.Name(), s.at, err)
 			}
 			if s.done() {
 				return nil
@@ -182,10 +188,14 @@ func (s *recordSearch) readBatch(ctx context.Context, b batch.Batch) error {
 		if one.Offset < s.at {
 			continue
 		}
+		if one.Offset >= s.end {
+			s.at = s.end
+			return nil
+		}
 		s.at = one.Offset + 1
 		wanted, err := s.matches(ctx, one)
 		if wanted {
-			err = s.add(ctx, one)
+			err = s.add(ctx, b, one)
 		}
 		if err != nil || s.done() {
 			return err

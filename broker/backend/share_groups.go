@@ -69,7 +69,7 @@ func (b *Backend) ShareLags(ctx context.Context, list []share.Position) []int64 
 	for i, p := range list {
 		partitions[i] = p.TopicPartition
 	}
-	ends := b.endsOf(ctx, partitions)
+	ends, _ := b.endsOf(ctx, partitions)
 	for i, p := range list {
 		lags[i] = -1
 		if end, is := ends[p.TopicPartition]; is && end >= 0 {

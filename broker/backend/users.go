@@ -40,6 +40,10 @@ func (u *restUsers) Users(ctx context.Context) ([]rest.User, error) {
 
 // SetUser implements rest.Users.
 func (u *restUsers) SetUser(ctx context.Context, change rest.UserChange) error {
+	if u.b.HasOtherPassword(change.Name, change.Password) {
+		return kafka.Errorf(kafka.InvalidRequest, "The password was not changed, because the broker config sasl.jaas.config has another one for user '%s', "+
+			"which would keep working. Change or remove the user in that config first.", change.Name)
+	}
 	mechanisms := change.Mechanisms
 	if len(mechanisms) == 0 {
 		mechanisms = []string{auth.ScramSHA256, auth.ScramSHA512}

@@ -22,6 +22,8 @@ type Cluster struct {
 	PartitionReassignments Related  `json:"partition_reassignments"`
 	// AuthorizedOperations is what the caller may do with the cluster. It is set only if the request asks for it.
 	AuthorizedOperations []string `json:"authorized_operations,omitzero"`
+	// CreatesTopics comes with AuthorizedOperations. It says that the caller may create topics, at least under some names.
+	CreatesTopics bool `json:"creates_topics,omitempty"`
 }
 
 // Broker is a broker, at the address it advertises.

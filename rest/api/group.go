@@ -29,6 +29,8 @@ type Group struct {
 	Coordinator          Related  `json:"coordinator"`
 	Consumers            Related  `json:"consumers"`
 	LagSummary           Related  `json:"lag_summary"`
+	// AuthorizedOperations is what the caller may do with the group. It is set only if the request asks for it.
+	AuthorizedOperations []string `json:"authorized_operations,omitzero"`
 }
 
 // Consumer is a member of a group.

@@ -37,6 +37,8 @@ type Mirror struct {
 	MirrorTopicErrorMessage     string        `json:"mirror_topic_error_message,omitempty"`
 	StateTimeMs                 int64         `json:"state_time_ms"` // Unix ms
 	MirrorStateTransitionErrors *[]CodedError `json:"mirror_state_transition_errors,omitempty"`
+	// SelectedByFilters says that the link creates the mirror topic again if it is deleted.
+	SelectedByFilters bool `json:"selected_by_filters,omitempty"`
 	// TargetLink leads to the cluster on which a stopped topic opens. It is empty if that is this cluster.
 	TargetLink string `json:"target_link,omitempty"`
 	// Target is set until the topic has opened on the target of its link.

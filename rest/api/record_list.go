@@ -19,6 +19,7 @@ type Record struct {
 	Headers     []RecordHeader `json:"headers"`
 	Key         *RecordData    `json:"key"`
 	Value       *RecordData    `json:"value"`
+	Aborted     bool           `json:"aborted,omitempty"` // with its transaction, so consumers with read_committed skip it
 }
 
 // RecordHeader is a header of a record.

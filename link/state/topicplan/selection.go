@@ -52,11 +52,17 @@ type TopicCoverage struct {
 	Why string
 }
 
+// Selects reports whether filters select a source topic. The topics of a schema registry or a service need a filter with their exact name.
+func Selects(filters config.Filters, name string) bool {
+	needsName := name == schemasTopic || ServiceTopic(name)
+	return filters.Match(name) && (!needsName || filters.NamesLiterally(name))
+}
+
 // Cover says whether the link must hold a topic, and whether it does.
 func (s Selection) Cover(t SourceTopic) TopicCoverage {
 	c := TopicCoverage{Name: t.Name}
 	name := s.Prefix + t.Name
-	named := !s.Manual && s.Filters.Match(t.Name) && (t.Name != schemasTopic && !ServiceTopic(t.Name) || s.Filters.NamesLiterally(t.Name))
+	named := !s.Manual && Selects(s.Filters, t.Name)
 	// With a prefix, links in a circle would create longer names each time.
 	creates := named && !t.Denied && (s.Prefix == "" || !t.IsMirror)
 	switch taken := s.Taken(name, t.Name); {
