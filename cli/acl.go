@@ -142,6 +142,12 @@ func (a *app) aclCreate() *cobra.Command {
 				rules[i].Host = "*"
 			}
 		}
+		if mistake := rules[0].Mistake(); mistake != "" {
+			fmt.Fprintln(a.err, "Warning:", clean(mistake))
+			if isTerminal(a.in()) && !a.ask(cmd.Context(), "To create the ACL anyway, type yes: ", "yes") {
+				return errors.New("nothing was changed")
+			}
+		}
 		c, err := a.client(cmd.Context())
 		if err != nil {
 			return err

@@ -115,7 +115,7 @@ func (a *app) mirrorCommand(v verb) *cobra.Command {
 		}
 		topics := api.AlterMirrorsRequest{MirrorTopicNames: args, MirrorTopicNamePattern: pattern}
 		if v.name == "promote" && !dryRun && !yes && isTerminal(a.in()) {
-			if err := a.confirmPromotion(cmd.Context(), c, link, topics); err != nil {
+			if err := a.confirmPromotion(cmd.Context(), c, link, &topics); err != nil {
 				return err
 			}
 		}
@@ -124,11 +124,12 @@ func (a *app) mirrorCommand(v verb) *cobra.Command {
 			if err = cmp.Or(err, a.confirmGap(cmd.Context(), planned)); err != nil {
 				return err
 			}
+			keepToPlan(&topics, planned)
 		}
 		if cmd.Flags().Changed("confirm-truncated") {
 			command.ConfirmTruncated = &truncated
 		} else if v.restores() && !dryRun && isTerminal(a.in()) {
-			if command.ConfirmTruncated, err = a.confirmTruncation(cmd.Context(), c, link, topics); err != nil {
+			if command.ConfirmTruncated, err = a.confirmTruncation(cmd.Context(), c, link, &topics); err != nil {
 				return err
 			}
 		}
@@ -161,6 +162,18 @@ func (a *app) mirrorCommand(v verb) *cobra.Command {
 		return failedTopics(done)
 	}
 	return cmd
+}
+
+// keepToPlan replaces a pattern by the topics of its dry run. Otherwise, the command would also change a topic that has appeared while a person
+// read the plan.
+func keepToPlan(topics *api.AlterMirrorsRequest, planned []api.AlteredMirror) {
+	if topics.MirrorTopicNamePattern == "" || len(planned) == 0 {
+		return
+	}
+	topics.MirrorTopicNamePattern = ""
+	for _, topic := range planned {
+		topics.MirrorTopicNames = append(topics.MirrorTopicNames, topic.MirrorTopicName)
+	}
 }
 
 func failoverFlags(cmd *cobra.Command, command *client.MirrorCommand, gap *int64) {

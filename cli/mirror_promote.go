@@ -12,11 +12,12 @@ import (
 )
 
 // confirmPromotion asks a person whether to go on, if groups would miss records.
-func (a *app) confirmPromotion(ctx context.Context, c *client.Client, link string, topics api.AlterMirrorsRequest) error {
-	planned, err := c.AlterMirrors(ctx, link, client.MirrorCommand{Verb: "promote"}, topics, mode(true))
+func (a *app) confirmPromotion(ctx context.Context, c *client.Client, link string, topics *api.AlterMirrorsRequest) error {
+	planned, err := c.AlterMirrors(ctx, link, client.MirrorCommand{Verb: "promote"}, *topics, mode(true))
 	if err != nil {
 		return err
 	}
+	keepToPlan(topics, planned)
 	var lines []string
 	for _, topic := range planned {
 		for _, w := range topic.Warnings {

@@ -29,8 +29,9 @@ func (v verb) waitHelp() string {
 
 // confirmTruncation asks a person for the number of records that a restore removes from topics that may be live. It returns nil if there are no
 // such topics.
-func (a *app) confirmTruncation(ctx context.Context, c *client.Client, link string, topics api.AlterMirrorsRequest) (*int64, error) {
-	planned, err := c.AlterMirrors(ctx, link, client.MirrorCommand{Verb: "truncate-and-restore"}, topics, client.ValidateOnly)
+func (a *app) confirmTruncation(ctx context.Context, c *client.Client, link string, topics *api.AlterMirrorsRequest) (*int64, error) {
+	planned, err := c.AlterMirrors(ctx, link, client.MirrorCommand{Verb: "truncate-and-restore"}, *topics, client.ValidateOnly)
+	keepToPlan(topics, planned)
 	planned = slices.DeleteFunc(planned, func(topic api.AlteredMirror) bool { return !topic.NeedsConfirmation || topic.MessagesTruncated == nil })
 	if err != nil || len(planned) == 0 {
 		return nil, err

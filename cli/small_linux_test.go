@@ -3,6 +3,8 @@ package cli_test
 import (
 	"context"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"strings"
 	"testing"
@@ -72,7 +74,7 @@ func TestATerminalHidesOnlyThePassword(t *testing.T) {
 		var out strings.Builder
 		ended := make(chan int, 1)
 		go func() {
-			ended <- cli.Main(ctx, []string{"user", "add", "alice", "--url", url}, &out, &out, cli.Hooks{In: terminal})
+			ended <- cli.Main(ctx, []string{"user", "add", fmt.Sprint("alice-", interrupted), "--url", url}, &out, &out, cli.Hooks{In: terminal})
 		}()
 		eventually.Within(t, time.Minute, "the terminal hides the input", func() (bool, any) { return !echoes(), nil })
 		if interrupted {
@@ -83,5 +85,43 @@ func TestATerminalHidesOnlyThePassword(t *testing.T) {
 		if code := <-ended; (code != 0) != interrupted || !echoes() {
 			t.Errorf("interrupted %v: exit %d, echo %v: %s", interrupted, code, echoes(), out.String())
 		}
+	}
+}
+func TestOnlyAPersonIsAskedBeforeAPasswordIsReplaced(t *testing.T) {
+	_, url := aCluster(t)
+	for _, try := range []struct {
+		command, typed string
+		code           int
+		isAsked        bool
+	}{{"add", "first", 0, false}, {"add", "no", 1, true}, {"add", "yes\nsecond", 0, true}, {"update", "third", 0, false}} {
+		if shown, code := typing(t, url, try.typed, "user "+try.command+" eve"); code != try.code || strings.Contains(shown, "already exists") != try.isAsked {
+			t.Errorf("%+v: exit %d: %s", try, code, shown)
+		}
+	}
+}
+
+func TestAnACLThatCannotMatchIsQuestioned(t *testing.T) {
+	_, url := aCluster(t)
+	if shown, code := typing(t, url, "no", "acl create --deny --principal User:eve --operations READ --topic ord*"); code != 1 ||
+		!strings.Contains(shown, "no wildcard") || !strings.Contains(shown, "nothing was changed") {
+		t.Errorf("exit %d: %s", code, shown)
+	}
+}
+
+func TestAPatternChangesOnlyTheTopicsOfItsPlan(t *testing.T) {
+	c, _ := aCluster(t)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		c.Handler.ServeHTTP(w, r)
+		if r.URL.Query().Get("validate_only") == "true" {
+			c.Links.PutMirror(link.MirrorInfo{Link: "my-link", Topic: "late", SourceTopic: "late", Partitions: 1, Status: "ACTIVE"})
+		}
+	}))
+	defer server.Close()
+	c.Links.PutMirror(link.MirrorInfo{Link: "my-link", Topic: "launch", SourceTopic: "launch", Partitions: 1, Status: "ACTIVE"})
+	if shown, code := typing(t, server.URL, "yes", "mirror promote --link my-link --pattern la.*"); code != 0 || !strings.Contains(shown, "launch") {
+		t.Errorf("exit %d: %s", code, shown)
+	}
+	if late, err := c.Links.Mirror("my-link", "late"); err != nil || late.Status != "ACTIVE" {
+		t.Errorf("the topic that has appeared after the plan is %s, %v", late.Status, err)
 	}
 }

@@ -85,6 +85,11 @@ func (a *app) userSet() *cobra.Command {
 	flags.StringSliceVar(&mechanisms, "mechanism", nil, "`name` of the mechanism: SCRAM-SHA-256 or SCRAM-SHA-512 (default: both)")
 	flags.Int32Var(&iterations, "iterations", 0, "number of hash iterations, 4096 to 16384 (default: set by the broker)")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if cmd.CalledAs() != "update" && isTerminal(a.in()) {
+			if err := a.confirmReplacing(cmd.Context(), args[0]); err != nil {
+				return err
+			}
+		}
 		password, err := a.readPassword(cmd.Context(), args[0])
 		if err != nil {
 			return err
@@ -104,6 +109,22 @@ func (a *app) userSet() *cobra.Command {
 		return printRows(a, userRows(u))
 	}
 	return cmd
+}
+
+// confirmReplacing asks a person who adds a user that exists.
+func (a *app) confirmReplacing(ctx context.Context, user string) error {
+	c, err := a.client(ctx)
+	if err != nil {
+		return err
+	}
+	users, err := c.Users(ctx)
+	if err != nil || !slices.ContainsFunc(users, func(u api.User) bool { return u.UserName == user }) {
+		return err
+	}
+	if !a.ask(ctx, fmt.Sprintf("User %q already exists. To replace its password, type yes: ", clean(user)), "yes") {
+		return errors.New("nothing was changed")
+	}
+	return nil
 }
 
 // readPassword reads one line. A flag would show the password to everybody on the machine. A terminal does not show the input.
