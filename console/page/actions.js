@@ -1,12 +1,14 @@
 // What the buttons of a link do. The broker says which to show.
-import { ask, call, lacks, look, send } from "./api.js";
+import { alterLink, ask, exchange, lacks, look, readConfigs, send } from "./api.js";
 import { some } from "./commands.js";
-import { adminFields } from "./connection_form.js";
+import { adminFields, asList } from "./connection_form.js";
 import { make } from "./dom.js";
 import { explanation } from "./explain.js";
 import { failBackTopics } from "./failback.js";
 import { count, lagWords, live, several, totalLag } from "./figures.js";
+import { filtersIn, topicFiltersKey } from "./filters.js";
 import { checkbox, more, notices, press, table, whyOff } from "./form.js";
+import { syncFields } from "./link_sync.js";
 import { repair } from "./repair.js";
 import { isPair, sourceName, targetName } from "./standby.js";
 import { state } from "./state.js";
@@ -19,33 +21,42 @@ import { commandTopics } from "./topic_commands.js";
 
 const findingsMax = 100;
 
-/** @param {LinkPage} page @param {{name: string, value: string | null}[]} configs @param {boolean} [dry] */
-const alter = (page, configs, dry) => send("PUT", page.at + "/configs:alter", { validate_only: dry, data: configs.map((c) => c.value === null ? { name: c.name, operation: "DELETE" } : c) });
+// No acknowledgement makes a link ready while one of its clusters does not answer.
+const unacceptable = ["SOURCE_NOT_READ", "TARGET_DOWN"];
 
-/** @param {LinkPage} page @param {string} name @returns {Promise<string>} */
-const configOf = async (page, name) => (await ask(page.at + "/configs/" + name)).value || "";
+/** planConfigs is the plan of a change. @param {LinkPage} page @param {Action["configs"]} configs @param {Record<string, string>} [before] the values from which a form has started */
+async function planConfigs(page, configs, before) {
+  if (configs.length === 0) return { nodes: [make("p", "", "Change something below, and check again to see the plan.")] };
+  const { values, unchanged } = await readConfigs(page.at);
+  await alterLink(page.at, configs, unchanged, true);
+  const overwritten = configs.filter((c) => before && before[c.name] !== values[c.name]).map((c) => "Since you opened this form, " + c.name + " has become " + values[c.name] + ". This plan replaces that.");
+  return { nodes: [drawLines("ul", configs.map((c) => c.value === null ? { verb: "Remove", text: c.name } : { verb: "Set", text: c.name + "=" + c.value })), ...notices("bad", overwritten)],
+    go: [{ title: "Confirm: apply", run: async () => ["The configs of the link are changed.", ...(await alterLink(page.at, configs, unchanged)).warnings].join("\n") }] };
+}
 
 /** @param {LinkPage} page @param {Action} a */
-const configure = (page, a) => page.panel.open({ title: a.title, fixed: true, check: async () => {
-  await alter(page, a.configs, true);
-  return { nodes: [drawLines("ul", a.configs.map((c) => c.value === null ? { verb: "Remove", text: c.name } : { verb: "Set", text: c.name + "=" + c.value }))],
-    go: [{ title: "Confirm: apply", run: () => alter(page, a.configs).then(() => "The configs of the link are changed.") }] };
-} });
+const configure = (page, a) => page.panel.open({ title: a.title, fixed: true, check: () => planConfigs(page, a.configs) });
+
+/** @param {LinkPage} page @param {Action} a */
+async function changeSync(page, a) {
+  const fields = await syncFields(page.at);
+  await page.panel.open({ title: a.title, form: fields.nodes, check: async () => planConfigs(page, fields.read(), fields.before) });
+}
 
 /** @param {LinkPage} page @param {Action} a */
 const acknowledge = (page, a) => page.panel.open({ title: "Accept a finding", fixed: true, check: async () => ({
   nodes: [make("p", "", "The link no longer counts this as a problem: " + a.names.join(", ") + ". To undo that, edit its config check.acknowledged.")],
   go: [{ title: "Confirm: accept", run: async () => {
-    const all = new Set([...(await configOf(page, "check.acknowledged")).split(",").filter(Boolean), ...a.names]);
-    await alter(page, [{ name: "check.acknowledged", value: [...all].join(",") }]);
+    const { values, unchanged } = await readConfigs(page.at), all = new Set([...values["check.acknowledged"].split(",").filter(Boolean), ...a.names]);
+    await alterLink(page.at, [{ name: "check.acknowledged", value: [...all].join(",") }], unchanged);
     return "The finding is accepted.";
   } }] }) });
 
 /** @param {LinkPage} page */
 const check = (page) => page.panel.open({ title: "Check of link " + page.name, check: async () => {
-  const report = await call(page.at + "/readiness?refresh=true", {}, {}, 60000), open = report.findings.filter((/** @type {any} */ f) => !f.acknowledged), denied = lacks("ALTER");
+  const report = await ask(page.at + "/readiness?refresh=true", 60000), open = report.findings.filter((/** @type {any} */ f) => !f.acknowledged), denied = lacks("ALTER");
   const row = (/** @type {any} */ f) => {
-    const accept = { name: "ACKNOWLEDGE", title: "Accept", names: [f.acknowledgement], denied }, fix = f.action && f.action.name !== "CHECK" && { ...f.action, denied };
+    const accept = !unacceptable.includes(f.code) && { name: "ACKNOWLEDGE", title: "Accept", names: [f.acknowledgement], denied }, fix = f.action && f.action.name !== "CHECK" && { ...f.action, denied };
     return [make("span", "badge " + (f.severity === "ERROR" ? "bad" : "wait"), f.severity.toLowerCase()),
       make("span", "", f.subject ? make("b", "", f.subject + ": ") : null, f.message, fix ? null : make("span", "line quiet", f.fix), ...explanation(f.code, f.subject)),
       make("div", "buttons", ...[fix, accept].filter(Boolean).map((one) => actionButton(page, one, "small")))];
@@ -77,12 +88,15 @@ async function fence(page, a) {
   } });
 }
 
+/** @param {Record<string, string>} configs */
+const createsMirrors = (configs) => configs["auto.create.mirror.topics.enable"].trim().toLowerCase() === "true";
+
 /** mirrorByFilters asks first if the link would mirror less afterwards. @param {LinkPage} page @param {Record<string, string>} chosen */
 async function mirrorByFilters(page, chosen) {
-  const [enabled, now] = await Promise.all(["enable", "filters"].map((name) => configOf(page, "auto.create.mirror.topics." + name)));
-  const { configs, narrows, excluded } = addFilters(chosen, now, enabled.trim().toLowerCase() === "true");
+  const { values, unchanged } = await readConfigs(page.at);
+  const { configs, narrows, excluded } = addFilters(chosen, filtersIn(values, topicFiltersKey), createsMirrors(values));
   const run = async () => {
-    await alter(page, Object.entries(configs).map(([name, value]) => ({ name, value })));
+    await alterLink(page.at, asList(configs), unchanged);
     return "The link now creates these mirror topics, and finds new ones by itself." + (excluded.length ? " Its filters still exclude " + some(excluded).join(", ") + "." : "");
   };
   return narrows.length === 0 ? run() : { go: [{ title: "Confirm: exclude", classes: "main grave", run }],
@@ -91,8 +105,8 @@ async function mirrorByFilters(page, chosen) {
 
 /** @param {LinkPage} page */
 const addTopics = (page) => page.panel.open({ title: "Add topics", fixed: true, check: async () => {
-  const [list, automatic] = await Promise.all([call(page.at + "/source-topics", {}, {}, 30000), configOf(page, "auto.create.mirror.topics.enable")]);
-  const choice = topicChoice(list.data, "", "hand", new Set(page.mirrors.filter(live).map((m) => m.source_topic_name)));
+  const [list, { values }] = await Promise.all([ask(page.at + "/source-topics", 30000), readConfigs(page.at)]);
+  const choice = topicChoice(list.data, "", "hand", new Set(page.mirrors.filter(live).map((m) => m.source_topic_name)), filtersIn(values, topicFiltersKey));
   const run = async (/** @type {(text: string) => void} */ say) => {
     const { configs, topics } = choice.read();
     if (Object.keys(configs).length > 0) return mirrorByFilters(page, configs);
@@ -100,7 +114,7 @@ const addTopics = (page) => page.panel.open({ title: "Add topics", fixed: true, 
     const failed = await createMirrors(page.at, topics, say), says = "Created " + count(topics.length - failed.length) + " of " + several(topics.length, "mirror topic") + ".";
     return failed.length ? { nodes: [make("p", "", says), ...notices("bad", some(failed))] } : says;
   };
-  return { nodes: [choice.node, automatic === "true" ? make("p", "quiet", "The link has filters for new topics. All topics and Topics by prefix add to them.") : null], go: [{ title: "Mirror these topics", run }] };
+  return { nodes: [choice.node, createsMirrors(values) ? make("p", "quiet", "The link has filters for new topics. All topics and Topics by prefix add to them.") : null], go: [{ title: "Mirror these topics", run }] };
 } });
 
 /** @param {LinkPage} page */
@@ -128,6 +142,8 @@ function deletionOfPair(s, copies, warnings, run) {
 
 /** @param {LinkPage} page @param {boolean} force */
 async function planDeletion(page, force) {
+  // The version comes before the list, so that the broker refuses the deletion if the list lacks a topic.
+  const { unchanged } = await exchange("DELETE", page.at + "?force=true&validate_only=true");
   /** @type {import("./types.js").Mirror[]} */
   const mirrors = (await ask(page.at + "/mirrors?include_state_transition_errors=true")).data;
   // The request that fails mirror topics over also passes all other refusals of the broker.
@@ -136,10 +152,10 @@ async function planDeletion(page, force) {
     return { blocked: true, nodes: [make("h3", "blocked", "Blocked. Nothing was changed"), ...notices("bad", bound), make("p", "", "End that first. If the source is gone for good, force the deletion under More options.")] };
   }
   const owed = (page.status?.view?.lines || []).filter((line) => line.actions?.some((a) => a.name === "REPAIR" || a.name === "CHOOSE")).map((line) => line.text + " Without the link, no repair is possible.");
-  const request = page.at + "?force=" + (force || active.length > 0); // so that a mirror topic that is created meanwhile is not failed over unasked
-  await send("DELETE", request + "&validate_only=true", undefined);
+  const isForced = force || active.length > 0;
+  if (!isForced) await send("DELETE", page.at + "?validate_only=true", undefined);
   const run = async () => {
-    await send("DELETE", request, undefined, 120000);
+    await exchange("DELETE", page.at + "?force=" + isForced, undefined, unchanged, 120000);
     state.seen = await look().catch(() => state.seen);
     location.hash = "";
     return "";
@@ -154,7 +170,7 @@ async function planDeletion(page, force) {
 
 /** @type {Record<string, (page: LinkPage, a: Action, offer: (other: Action) => any) => any>} */
 const runs = {
-  PROTECT: protect, REPAIR: repair, CHOOSE: repair, FOLLOW: follow, FENCE: fence, UNFENCE: fence, CONFIGURE: configure, ACKNOWLEDGE: acknowledge, CHECK: check,
+  PROTECT: protect, REPAIR: repair, CHOOSE: repair, FOLLOW: follow, FENCE: fence, UNFENCE: fence, CONFIGURE: configure, CHANGE_SYNC: changeSync, ACKNOWLEDGE: acknowledge, CHECK: check,
   ADD_TOPICS: addTopics, DELETE_LINK: deleteLink, MIRROR_AGAIN: (page, a) => failBackTopics(page, a.names || [], true),
   PROMOTE: (page, a) => commandTopics(page, "promote", a.names), RESUME: (page, a) => commandTopics(page, "resume", a.names || []),
   SHOW_TOPICS: (page) => page.reveal("topics"), SHOW_SETTINGS: (page) => page.reveal("settings"),

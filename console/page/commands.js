@@ -36,13 +36,13 @@ export const some = (lines) => lines.length <= 11 ? lines : [...lines.slice(0, 1
 const records = (n, is, are) => count(n) + (n === 1 ? " record " + is : " records " + are);
 
 // leftLines say what a mirror does not have yet.
-/** @param {import("./types.js").Outcome} would */
-export function leftLines(would) {
+/** @param {import("./types.js").Outcome} would @param {boolean} ends the command ends mirroring, so the rest can be lost */
+export function leftLines(would, ends) {
   const left = totalLag(would), rpo = age(would);
   if (!left.unknown) return [left.records === 0 ? "Nothing is left to copy." : records(left.records, "is", "are") + " not mirrored yet."];
   const lines = [left.records === 0 ? "How many records are not mirrored yet is unknown." : "At least " + records(left.records, "is", "are") + " not mirrored yet."];
   if (would.source_error) lines.push("The source cluster does not report its end offsets: " + would.source_error.error_message.replace(/\.$/, "") + ".");
-  lines.push(rpo === null ? "The RPO is unknown." : "Records of the last " + seconds(rpo) + " may be lost.");
+  if (ends) lines.push(rpo === null ? "The RPO is unknown." : "Records of the last " + seconds(rpo) + " may be lost.");
   return lines;
 }
 

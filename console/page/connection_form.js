@@ -1,5 +1,5 @@
 // The fields for the connection of a link: address, authentication, TLS and other configs.
-import { ask } from "./api.js";
+import { readConfigs } from "./api.js";
 import { make } from "./dom.js";
 import { checkbox, field, input, Mistake, select, textArea } from "./form.js";
 import { clientConfigs, passwordLogin, quoted } from "./properties.js";
@@ -119,7 +119,7 @@ export function otherUser(now, hint) {
 
 /** adminFields is otherUser for a link that exists. @param {string} at its path @param {string} hint */
 export async function adminFields(at, hint) {
-  return otherUser(Object.fromEntries((await ask(at + "/configs")).data.filter((/** @type {any} */ c) => !c.is_sensitive).map((/** @type {any} */ c) => [c.name, c.value || ""])), hint);
+  return otherUser((await readConfigs(at)).values, hint);
 }
 
 /** asList is the form of configs in requests. @param {Configs} configs */

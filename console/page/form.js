@@ -44,23 +44,33 @@ export function select(options) {
   return node;
 }
 
+/** turnOff leaves a button where the keyboard reaches it, so that a screen reader says why it is off. @param {any} node @param {string | undefined} reason */
+function turnOff(node, reason) {
+  if (!reason) return node;
+  node.onclick = null;
+  node.classList.add("off");
+  node.setAttribute("aria-disabled", "true");
+  node.title = reason;
+  return node;
+}
+
 /**
- * button runs act when it is clicked, once at a time.
- * @param {string} text @param {() => any} act @param {string} [classes] @returns {any}
+ * button runs act when it is clicked, once at a time. With a reason, it is off.
+ * @param {string} text @param {() => any} act @param {string} [classes] @param {string} [reason] @returns {any}
  */
-export function button(text, act, classes) {
+export function button(text, act, classes, reason) {
   const node = make("button", "button " + (classes || ""), text);
   node.type = "button";
-  node.addEventListener("click", async () => {
-    if (node.getAttribute("aria-disabled") === "true") return;
-    node.setAttribute("aria-disabled", "true"); // keeps the focus, unlike disabled
+  node.onclick = async (/** @type {any} */ { currentTarget: clicked }) => { // after a patch, that is an older node
+    if (clicked.getAttribute("aria-disabled") === "true") return;
+    clicked.setAttribute("aria-disabled", "true"); // keeps the focus, unlike disabled
     try {
       await act();
     } finally {
-      node.removeAttribute("aria-disabled");
+      clicked.removeAttribute("aria-disabled");
     }
-  });
-  return node;
+  };
+  return turnOff(node, reason);
 }
 
 /**
@@ -71,12 +81,37 @@ export function press(text, id, act, classes, reason) {
   const node = make("button", (classes === "sort" || classes === "toggle" ? "" : "button ") + (classes || ""), text);
   node.type = "button";
   node.dataset.id = id;
-  node.onclick = reason ? null : act;
-  if (!reason) return node;
-  node.classList.add("off");
-  node.setAttribute("aria-disabled", "true"); // the keyboard still reaches it, and a screen reader says why
-  node.title = reason;
+  node.onclick = act;
+  return turnOff(node, reason);
+}
+
+/** named gives a button a longer name for screen readers, which also identifies it when its list is drawn again. @param {any} node @param {string} name */
+export function named(node, name) {
+  node.setAttribute("aria-label", name);
+  node.dataset.id = name;
   return node;
+}
+
+/** formFor is a form in which Enter presses a button. @param {any} go @param {...any} children */
+export function formFor(go, ...children) {
+  const form = make("form", "", ...children);
+  form.addEventListener("submit", (/** @type {Event} */ e) => e.preventDefault());
+  form.addEventListener("keydown", (/** @type {any} */ e) => {
+    if (e.key !== "Enter" || !e.target.matches("input:not([type=search])")) return;
+    e.preventDefault(); // the key must not also answer a dialog that the button opens
+    go.click();
+  });
+  return form;
+}
+
+/** timeInput takes a time in UTC, which is the zone of all times on the page. read returns Unix ms. */
+export function timeInput() {
+  const node = Object.assign(input("datetime-local"), { step: "1" });
+  const read = () => {
+    if (!node.value) throw new Mistake(node, "Enter a date and a time.");
+    return Date.parse(node.value + "Z");
+  };
+  return { node, read };
 }
 
 /** whyOff says why the buttons beside it are off. @param {string | undefined} reason */

@@ -1,8 +1,8 @@
 // The form that resets the committed offsets of a consumer group, with a preview.
 import { send } from "./api.js";
 import { make } from "./dom.js";
-import { count } from "./figures.js";
-import { button, card, field, input, message, select, table } from "./form.js";
+import { count, several } from "./figures.js";
+import { attempt, button, field, formFor, input, message, select, table, timeInput, whyOff } from "./form.js";
 
 /** @typedef {{topic_name: string, partition_id: number, current_offset: number | null, new_offset: number | null, note: string | null, synced_by_link: string | null, error_message: string | null}} Changed */
 
@@ -12,15 +12,14 @@ const shownMost = 200;
 const offsetWords = (offset) => offset === null ? "none" : count(offset);
 
 /**
- * resetCard is the form. lags has the current offsets, and changed is called after a reset.
- * @param {string} at the path of the group @param {() => import("./types.js").GroupLag[]} lags @param {() => Promise<void>} changed
+ * resetForm is the form. lags has the current offsets, and changed is called after a reset.
+ * @param {string} at the path of the group @param {() => import("./types.js").GroupLag[]} lags @param {string} denied @param {() => Promise<void>} changed
  */
-export function resetCard(at, lags, changed) {
+export function resetForm(at, lags, denied, changed) {
   const to = select([["EARLIEST", "Earliest record"], ["LATEST", "Latest record"], ["OFFSET", "Offset"], ["TIMESTAMP", "Time"], ["SHIFT", "Shift by a number of records"]]);
   const topic = select([["", "All topics of the group"], ...[...new Set(lags().map((l) => l.topic_name))].map((name) => /** @type {[string, string]} */ ([name, name]))]);
-  const partition = input("text"), number = input("number"), time = input("datetime-local"), result = make("div"), said = message();
-  time.step = 1;
-  const numberField = field("Offset", number), timeField = field("Time", time, "Your local time. The group starts at the first record that is not older."), partitionField = field("Partitions", partition, "Separated by commas. Empty means all partitions.");
+  const partition = input("text"), number = input("number"), time = timeInput(), result = make("div"), said = message();
+  const numberField = field("Offset", number), timeField = field("Time (UTC)", time.node, "The group starts at the first record that is not older."), partitionField = field("Partitions", partition, "Separated by commas. Empty means all partitions.");
   const adapt = () => {
     numberField.hidden = to.value !== "OFFSET" && to.value !== "SHIFT";
     numberField.firstChild.textContent = to.value === "SHIFT" ? "Number of records" : "Offset";
@@ -29,19 +28,15 @@ export function resetCard(at, lags, changed) {
     result.replaceChildren();
     said.say("");
   };
-  for (const one of [to, topic, partition, number, time]) one.addEventListener("input", adapt);
-  /** @param {boolean} validate */
-  const request = (validate) => {
+  for (const one of [to, topic, partition, number, time.node]) one.addEventListener("input", adapt);
+  const plan = () => {
     /** @type {any} */
-    const body = { to: to.value, validate_only: validate };
+    const body = { to: to.value, validate_only: true };
     if (to.value === "OFFSET" || to.value === "SHIFT") {
       if (number.value === "") throw new Error(to.value === "OFFSET" ? "Enter an offset." : "Enter a number of records. A negative number moves the group back.");
       body.value = Number(number.value);
     }
-    if (to.value === "TIMESTAMP") {
-      if (!time.value) throw new Error("Enter a date and a time.");
-      body.value = new Date(time.value).getTime();
-    }
+    if (to.value === "TIMESTAMP") body.value = time.read();
     if (topic.value) {
       const parts = partition.value.split(",").map((/** @type {string} */ one) => one.trim()).filter(Boolean);
       if (parts.some((/** @type {string} */ one) => !/^\d+$/.test(one))) throw new Error("Enter the partitions as numbers, separated by commas, such as 0,3.");
@@ -51,30 +46,25 @@ export function resetCard(at, lags, changed) {
     }
     return send("POST", at + "/offsets:reset", body);
   };
-  const apply = async () => {
-    try {
-      const done = /** @type {Changed[]} */ ((await request(false)).data), failed = done.filter((one) => one.error_message);
-      await changed();
-      result.replaceChildren();
-      said.say("The offsets of " + count(done.length - failed.length) + " of " + count(done.length) + " partitions are reset. " + failed.slice(0, 5).map((one) => one.error_message).join(" "), failed.length ? "bad" : "good");
-    } catch (e) {
-      said.say(e.message, "bad");
-    }
-  };
-  const preview = button("Preview the reset", async () => {
-    said.say("");
+  // The reset gets the offsets of its preview. "Latest record" or a shift would give other ones by now.
+  /** @param {Changed[]} planned */
+  const apply = (planned) => attempt(said, async () => {
+    const offsets = planned.map((one) => ({ topic_name: one.topic_name, partition_id: one.partition_id, offset: one.new_offset }));
+    const done = /** @type {Changed[]} */ ((await send("POST", at + "/offsets:reset", { offsets })).data), failed = done.filter((one) => one.error_message);
+    await changed();
     result.replaceChildren();
-    try {
-      const would = /** @type {Changed[]} */ ((await request(true)).data), links = [...new Set(would.map((one) => one.synced_by_link).filter(Boolean))];
-      const rows = would.slice(0, shownMost).map((one) => [one.topic_name, String(one.partition_id), offsetWords(one.current_offset), offsetWords(one.new_offset), one.error_message || one.note || ""]);
-      result.replaceChildren(table("Preview", ["Topic", "#Partition", "#Current offset", "#New offset", "Note"], rows), would.length > shownMost ? make("p", "quiet", "Showing " + shownMost + " of " + count(would.length) + " partitions.") : "",
-        links.length ? make("p", "why", "Link " + links.join(", ") + " syncs this group and will replace the new offsets if the group runs or commits on the source cluster.") : "",
-        make("div", "buttons", button("Reset the offsets of " + count(would.length) + (would.length === 1 ? " partition" : " partitions"), apply, "grave main")));
-    } catch (e) {
-      said.say(e.message, "bad");
-    }
-  }, "main");
+    said.say("The offsets of " + count(done.length - failed.length) + " of " + several(done.length, "partition") + " are reset. " + failed.slice(0, 5).map((one) => one.error_message).join(" "), failed.length ? "bad" : "good");
+  });
+  const preview = button("Preview the reset", () => attempt(said, async () => {
+    adapt();
+    const would = /** @type {Changed[]} */ ((await plan()).data), links = [...new Set(would.map((one) => one.synced_by_link).filter(Boolean))];
+    const rows = would.slice(0, shownMost).map((one) => [one.topic_name, String(one.partition_id), offsetWords(one.current_offset), offsetWords(one.new_offset), one.error_message || one.note || ""]);
+    const planned = would.filter((one) => !one.error_message && one.new_offset !== null);
+    result.replaceChildren(table("Preview", ["Topic", "#Partition", "#Current offset", "#New offset", "Note"], rows), would.length > shownMost ? make("p", "quiet", "Showing " + shownMost + " of " + count(would.length) + " partitions.") : "",
+      links.length ? make("p", "why", "Link " + links.join(", ") + " syncs this group and will replace the new offsets if the group runs or commits on the source cluster.") : "",
+      planned.length ? make("div", "buttons", button("Reset the offsets of " + several(planned.length, "partition"), () => apply(planned), "grave main")) : "");
+  }), "main", denied);
   adapt();
-  return card("Reset offsets", make("p", "quiet", "Stop the consumers of the group first. The preview changes nothing."), make("div", "fields", field("Move the group to", to), numberField, timeField), make("div", "fields", field("Topics", topic), partitionField),
-    make("div", "buttons", preview), said.node, result);
+  return formFor(preview, make("p", "quiet", "The preview changes nothing."), make("div", "fields", field("Move the group to", to), numberField, timeField), make("div", "fields", field("Topics", topic), partitionField),
+    make("div", "buttons", preview), whyOff(denied), said.node, result);
 }

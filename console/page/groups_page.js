@@ -1,11 +1,11 @@
 // The list of consumer groups, and the page about one group.
-import { ask, linkPath, send } from "./api.js";
+import { ask, lacksOn, linkPath, send } from "./api.js";
 import { sure } from "./dialog.js";
-import { make } from "./dom.js";
+import { make, patch } from "./dom.js";
 import { count } from "./figures.js";
-import { button, card, message } from "./form.js";
-import { resetCard } from "./group_reset.js";
-import { again, back, listCard, listed, number, pageLink, root, words } from "./list.js";
+import { attempt, button, card, message, whyOff } from "./form.js";
+import { resetForm } from "./group_reset.js";
+import { again, back, figuresEvery, listed, number, pageLink, root, words } from "./list.js";
 import { hasTarget, movingGroups } from "./move.js";
 import { badge } from "./status.js";
 import { nextStep } from "./steps.js";
@@ -13,32 +13,36 @@ import { groupLags } from "./topic_groups.js";
 
 /** @typedef {import("./types.js").GroupLag} GroupLag */
 
-const lagEvery = 5000; // ms
-
 /** @param {any} box @param {string} name */
 export async function groupsPage(box, name) {
   if (name) return groupPage(box, name);
-  const [{ data: groups }, all, moving] = await Promise.all([ask(root() + "/consumer-groups?all_types=true"), groupLags(), movingGroups()]);
-  const lags = new Map(all.data.map((g) => [g.consumer_group_id, g.total_lag]));
-  const standing = (/** @type {any} */ g) => {
-    const inMove = moving.get(g.consumer_group_id);
-    return [inMove?.place || words(g.state), inMove && !inMove.hasLag ? "–" : number(lags.get(g.consumer_group_id))];
+  const list = listed({ title: "Consumer groups", columns: ["Group", "Type", "State", hasTarget() ? "#Lag on this cluster" : "#Lag"], items: /** @type {string[][]} */ ([]), name: ([id]) => id,
+    row: ([id, ...cells]) => [pageLink("groups", id), ...cells], empty: "No consumer groups yet. A group appears here when its first consumer joins or commits an offset." });
+  const refresh = async () => {
+    const [{ data: groups }, all, moving] = await Promise.all([ask(root() + "/consumer-groups?all_types=true"), groupLags(), movingGroups()]);
+    const lags = new Map(all.data.map((g) => [g.consumer_group_id, g.total_lag]));
+    list.update(groups.map((/** @type {any} */ g) => {
+      const id = g.consumer_group_id, inMove = moving.get(id);
+      return [id, words(g.type), inMove?.place || words(g.state), inMove && !inMove.hasLag ? "–" : number(lags.get(id))];
+    }));
   };
-  box.replaceChildren(listCard({ title: "Consumer groups", columns: ["Group", "Type", "State", hasTarget() ? "#Lag on this cluster" : "#Lag"], items: groups, name: (/** @type {any} */ g) => g.consumer_group_id,
-    row: (/** @type {any} */ g) => [pageLink("groups", g.consumer_group_id), words(g.type), ...standing(g)], empty: "No consumer groups yet. A group appears here when its first consumer joins or commits an offset." }));
+  await refresh();
+  box.replaceChildren(card("Consumer groups", list.node));
+  again(box, figuresEvery, refresh);
 }
 
 /** @param {any} box @param {string} name */
 async function groupPage(box, name) {
   const at = root() + "/consumer-groups/" + encodeURIComponent(name);
   const load = async () => {
-    const [group, lags, members, moving] = await Promise.all([ask(at), ask(at + "/lags"), ask(at + "/consumers"), movingGroups()]);
+    const [group, lags, members, moving] = await Promise.all([ask(at + "?include_authorized_operations=true"), ask(at + "/lags"), ask(at + "/consumers"), movingGroups()]);
     const names = new Set(lags.data.map((/** @type {GroupLag} */ l) => l.synced_by_link).filter(Boolean));
     const links = await Promise.all([...names].map((one) => ask(linkPath(one) + "?include_tasks=true").catch(() => ({ link_name: one }))));
     return { group, links, place: moving.get(name)?.place, lags: /** @type {GroupLag[]} */ (lags.data), members: /** @type {any[]} */ (members.data) };
   };
   let now = await load();
   const summary = make("p", "quiet"), sync = make("div"), said = message();
+  const denied = (/** @type {string} */ operation) => lacksOn(now.group.authorized_operations, operation, "this group"), running = make("p", "quiet");
   const shared = now.group.type === "SHARE", kind = shared ? "Share group" : now.group.type === "STREAMS" ? "Streams group" : "Consumer group";
   const unlessShared = (/** @type {string} */ cell) => shared ? [] : [cell]; // the members of a share group have no partitions of their own
   const lagList = listed({ title: "Lag by partition", columns: ["Topic", "#Partition", shared ? "#Start offset" : "#Committed offset", "#End offset", "#Lag", ...unlessShared("Member")], items: now.lags, name: (l) => l.topic_name,
@@ -48,7 +52,8 @@ async function groupPage(box, name) {
   const draw = () => {
     const total = now.lags.some((l) => l.lag < 0) ? "unknown" : count(now.lags.reduce((n, l) => n + l.lag, 0));
     summary.textContent = now.place ? now.place + ". The table shows hawser's copy of the source's offsets, not the lag on the target." : "State " + words(now.group.state) + ", " + words(now.group.type) + " protocol, total lag " + total + (hasTarget() ? " on this cluster, not on the target" : "") + (shared ? ". The lag leaves out finished records above the start offset." : "");
-    sync.replaceChildren(...syncStatus(name, now.lags, now.links));
+    running.textContent = now.members.length > 0 ? "Stop the consumers of the group first." : "";
+    patch(sync, ...syncStatus(name, now.lags, now.links));
   };
   const refresh = async () => {
     now = await load();
@@ -56,19 +61,16 @@ async function groupPage(box, name) {
     memberList.update(now.members);
     draw();
   };
-  const remove = button("Delete the group", async () => {
+  const remove = button("Delete the group", () => attempt(said, async () => {
+    await refresh();
     if (!await sure("Delete " + kind.toLowerCase() + " " + name + "?", ["Its " + count(now.lags.length) + (shared ? " start" : " committed") + " offsets are deleted. Consumers that join later start as configured by " + (shared ? "share." : "") + "auto.offset.reset."], "Delete")) return;
-    try {
-      await send("DELETE", at, undefined);
-      location.hash = "#groups";
-    } catch (e) {
-      said.say(e.message + " Stop its consumers first.", "bad");
-    }
-  }, "grave");
+    await send("DELETE", at, undefined);
+    location.hash = "#groups";
+  }), "grave", denied("DELETE"));
   draw();
   box.replaceChildren(back("groups", "All consumer groups"), card(kind + " " + name, summary, lagList.node), card("Members", memberList.node), card("Offset sync", sync),
-    resetCard(at, () => now.lags, refresh), card("Delete", make("div", "buttons", remove), said.node));
-  again(box, lagEvery, refresh);
+    card("Reset offsets", running, resetForm(at, () => now.lags, denied("READ"), refresh)), card("Delete", make("div", "buttons", remove), whyOff(denied("DELETE")), said.node));
+  again(box, figuresEvery, refresh);
 }
 
 /** @param {GroupLag[]} lags @param {string} member */

@@ -42,8 +42,23 @@ function drawPushes(pushes) {
       "If this link leads to the target of a move or standby, the page of that link has the actions. Other pushes need the command line.")];
 }
 
+/** pairOver returns the link whose standby another link leads to, or undefined. @param {string} name */
+async function pairOver(name) {
+  const all = state.seen.links;
+  if (!all.find((l) => l.link_name === name)?.destination_cluster_id) return undefined;
+  const owners = all.filter((l) => l.source_cluster_id), statuses = await Promise.all(owners.map(statusOf));
+  return owners.find((_, i) => isPair(statuses[i]) && statuses[i].clusters.target_link === name)?.link_name;
+}
+
 /** @param {any} box @param {string} name */
 export async function linkPage(box, name) {
+  const pair = await pairOver(name);
+  if (!box.isConnected) return;
+  if (pair) { // an error has sent the person here, to repair the connection
+    state.left = { link: pair, text: "", part: "settings" };
+    location.replace("#link/" + encodeURIComponent(pair));
+    return;
+  }
   const title = make("div", "title"), top = make("div"), groups = make("div"), events = make("div");
   let plots = history(name);
   /** @type {import("./types.js").LinkPage} */
@@ -112,7 +127,9 @@ export async function linkPage(box, name) {
     page.draw();
     if (!top.isConnected) box.replaceChildren(back("", "All links"), title, page.panel.told, top, page.panel.node, topics.node, groupsCard, pushesCard, card("Events", events), settings.node);
     loadRest();
+    await settings.refresh();
   });
+  if (state.left?.link === name && state.left.part) page.reveal(state.left.part);
   if (state.left?.link === name && state.left.text) page.panel.tell(state.left.text, "bad");
   state.left = null;
 }

@@ -13,6 +13,7 @@ import { hasSwitched, isPair, targetName, targetRole } from "./standby.js";
 import { badgeWord, bothWays, plainWords, topicMood, topicState } from "./status.js";
 import { nextStep } from "./steps.js";
 import { commandTopics } from "./topic_commands.js";
+import { deleteTopics } from "./topic_deletion.js";
 
 /** @typedef {import("./types.js").Mirror} Mirror @typedef {import("./types.js").LinkPage} LinkPage */
 
@@ -76,7 +77,13 @@ function drawCommands(page) {
     // ALTER on the topics is enough for these four. Their dry run says if that is missing.
     return press(names[verb], verb, guarded(page, run), "small", ["promote", "failover", "pause", "resume"].includes(verb) ? "" : page.denied);
   };
-  return [make("b", "", count(picked.length) + " selected"), ...Object.keys(names).filter((verb) => verbs.has(verb)).map(button)];
+  const remove = async () => {
+    if (!await deleteTopics(picked.map((m) => m.mirror_topic_name))) return;
+    page.selected.clear();
+    page.panel.tell("Deleted " + several(picked.length, "topic") + ".");
+  };
+  return [make("b", "", count(picked.length) + " selected"), ...Object.keys(names).filter((verb) => verbs.has(verb)).map(button),
+    press("Delete topics", "delete topics", guarded(page, remove), "small grave", page.denied)];
 }
 
 /** @param {LinkPage} page */

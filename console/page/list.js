@@ -1,9 +1,10 @@
 // Lists of topics, groups and other objects of the cluster, with a filter and pages.
-import { make } from "./dom.js";
+import { make, patch } from "./dom.js";
 import { count } from "./figures.js";
-import { button, card, field, input, press, table } from "./form.js";
+import { button, field, input, press, table } from "./form.js";
 import { state } from "./state.js";
 
+export const figuresEvery = 3000; // ms for which a page keeps its figures
 const pageRows = 100; // a cluster can have 10,000 topics
 
 // root is the path of this cluster in the REST API.
@@ -33,11 +34,12 @@ export const number = (n) => n === null || n === undefined || n < 0 ? "unknown" 
 
 /**
  * listed is a table with a filter and pages, so that the browser has only the rows that are shown. update replaces the items.
+ * The rows are patched, so a refresh keeps the focus and the selected text.
  * @template T @param {Listed<T>} of
  */
 export function listed(of) {
   const filter = input("search"), filterField = field("Filter by name", filter), rows = make("div"), pages = make("div", "buttons"), where = make("span", "quiet");
-  let items = of.items, first = 0;
+  let items = of.items, first = 0, draws = 0;
   const draw = async () => {
     const wanted = filter.value.trim().toLowerCase(), fits = wanted ? items.filter((item) => of.name(item).toLowerCase().includes(wanted)) : items;
     first = Math.max(0, Math.min(first, Math.floor((fits.length - 1) / pageRows) * pageRows));
@@ -45,12 +47,12 @@ export function listed(of) {
     filterField.hidden = items.length <= 5;
     pages.hidden = fits.length <= pageRows;
     where.textContent = count(first + 1) + " to " + count(first + shown.length) + " of " + count(fits.length);
-    const put = () => rows.replaceChildren(shown.length ? table(of.title, of.columns, shown.map(of.row)) : make("p", "quiet", items.length ? "Nothing matches the filter." : of.empty || "None."));
+    const put = () => patch(rows, shown.length ? table(of.title, of.columns, shown.map(of.row)) : make("p", "quiet", items.length ? "Nothing matches the filter." : of.empty || "None."));
     put();
     if (!of.load) return;
-    const before = first + filter.value;
+    const mine = ++draws;
     await of.load(shown);
-    if (before === first + filter.value) put();
+    if (mine === draws) put();
   };
   const turn = (/** @type {number} */ by) => () => {
     first += by;
@@ -72,17 +74,17 @@ export function listed(of) {
   };
 }
 
-/** listCard is a card with a list. @template T @param {Listed<T>} of @param {...any} more */
-export const listCard = (of, ...more) => card(of.title, listed(of).node, ...more);
-
-/** again refreshes a page while it is shown. @param {any} box @param {number} every ms @param {() => Promise<void>} refresh */
-export async function again(box, every, refresh) {
-  for (;;) {
-    await new Promise((go) => setTimeout(go, every));
-    if (!box.isConnected) return;
-    const busy = document.visibilityState !== "visible" || !getSelection().isCollapsed || box.querySelector(".scroll:focus-within"); // do not take away what a person reads or selects
-    if (!busy) await refresh().catch(() => {}); // the top of the page says that the broker does not respond
-  }
+/** again lets the refreshes read a page again, but not more often than its figures need. A failure marks the page as out of date.
+ * @param {any} box @param {number} every ms @param {() => Promise<any>} refresh */
+export function again(box, every, refresh) {
+  if (!box.isConnected) return;
+  let last = Date.now();
+  state.follow = async () => {
+    const now = Date.now();
+    if (now - last < every) return;
+    await refresh();
+    last = now;
+  };
 }
 
 /** pager turns the pages of a list that is drawn again. @param {number} first @param {number} rows @param {number} all @param {(first: number) => any} turn */

@@ -36,5 +36,6 @@ export function takeOver() {
 export function logOut() {
   takeOver(); // removes what an earlier visit of another page has left
   state.login = "";
+  history.replaceState(null, "", location.pathname); // the address can name a topic that the next user may not see
   location.reload();
 }

@@ -3,7 +3,7 @@ import { make } from "./dom.js";
 import { rate, seconds, several } from "./figures.js";
 import { pageLink } from "./list.js";
 import { missingWords } from "./move.js";
-import { hasSwitched, isPair } from "./standby.js";
+import { hasSwitched, isPair, targetSide } from "./standby.js";
 import { state } from "./state.js";
 import { moods, viewOf } from "./status.js";
 
@@ -90,7 +90,7 @@ function onward(j) {
   const to = targetOf(j), flow = j.status.flow?.target, done = isPair(j.status) ? hasSwitched(j.status) : !j.status.migration?.incomplete?.length;
   const cut = !done && Boolean(j.view.target.down);
   const returning = (j.status.migration?.topic_rows || []).filter((row) => row.copy_on === "SOURCE").length;
-  if (done && returning) return [backward(j, returning), box(to, "Target cluster", [[j.view.target, j.link.link_name]])];
+  if (done && returning) return [backward(j, returning), box(to, "Target cluster", [[targetSide(j.status), j.link.link_name]])];
   const line = make("div", "shaft" + (done ? " idle" : " to-here") + (cut ? " cut" : "")), lag = flow?.lag ?? null;
   line.setAttribute("role", "img");
   line.setAttribute("aria-label", done ? "No direction" : "From " + j.here.name + " to " + to.name);
@@ -100,7 +100,7 @@ function onward(j) {
   const below = done ? [] : ["From end to end:", "lag " + (lag === null ? "unknown" : several(lag, "record")), "RPO " + seconds(flow?.rpo_ms ?? null)];
   if (flow?.missing) below.push("lacks " + missingWords(flow.missing));
   return [make("div", "arrow", make("div", "above", make("b", "", above)), line, make("div", "below", ...below.map((text) => make("div", "", text)))),
-    box(to, kindOf(j, "Target"), [[j.view.target, j.link.link_name]])];
+    box(to, kindOf(j, "Target"), [[targetSide(j.status), j.link.link_name]])];
 }
 
 /** pair draws one link, and its target if it has one. When a standby is reversed, its Kafkas keep their places, and the arrows turn. @param {Joined} j @param {boolean} named */
@@ -111,10 +111,15 @@ export function pair(j, named) {
   return make("div", "map pair" + (j.view.target ? " trio" : "") + (reversed ? " reversed" : ""), ...reversed ? parts.reverse() : parts);
 }
 
-/** map draws a move in a row of its own, which includes the link to its target. @param {Joined[]} all */
+/** withoutTargets leaves out the links to targets, because each is a part of its move or standby. @param {Joined[]} all */
+export function withoutTargets(all) {
+  const targets = new Set(all.filter((j) => j.view.target).map((j) => j.status.clusters?.target_link));
+  return all.filter((j) => !targets.has(j.link.link_name));
+}
+
+/** map draws a move in a row of its own. @param {Joined[]} all */
 export function map(all) {
-  const moves = all.filter((j) => j.view.target), targets = new Set(moves.map((j) => j.status.clusters?.target_link));
-  const others = all.filter((j) => !j.view.target && !targets.has(j.link.link_name));
+  const moves = all.filter((j) => j.view.target), others = all.filter((j) => !j.view.target);
   return moves.length === 0 ? joint(others) : make("div", "pairs", ...moves.map((j) => pair(j, true)), others.length ? joint(others) : null);
 }
 

@@ -5,7 +5,7 @@ import { drawEvents } from "./events.js";
 import { count, several } from "./figures.js";
 import { card, input, press, table, whyOff } from "./form.js";
 import { follow, pageLink, pager } from "./list.js";
-import { figures, joined, map, targetOf, verdict } from "./map.js";
+import { figures, joined, map, targetOf, verdict, withoutTargets } from "./map.js";
 import { drawStarts, whereTheyRun } from "./starts.js";
 import { state } from "./state.js";
 import { mood } from "./status.js";
@@ -42,9 +42,9 @@ export async function mapPage(box) {
     const all = state.seen.links, many = all.length > mapMax, failing = (/** @type {import("./types.js").Link} */ l) => Number(mood(l.link_state) === "bad");
     const fits = !many ? all : all.filter((l) => l.link_name.toLowerCase().includes(filter.value.trim().toLowerCase())).sort((a, b) => failing(b) - failing(a));
     if (first >= fits.length) first = 0;
-    const [events, ...shown] = await Promise.all([eventsOf(""), ...fits.slice(first, first + pageRows).map(async (l) => joined(l, await statusOf(l)))]);
+    const [events, ...read] = await Promise.all([eventsOf(""), ...fits.slice(first, first + pageRows).map(async (l) => joined(l, await statusOf(l)))]);
     if (!current()) return;
-    const bad = shown.filter((j) => j.view.mood === "BAD").length;
+    const shown = withoutTargets(read), bad = shown.filter((j) => j.view.mood === "BAD").length;
     document.title = (bad > 0 ? "(" + count(bad) + ") " : "") + "hawser";
     announce("states", many ? "" : shown.map((j) => "Link " + j.link.link_name + ": " + j.view.title + ".").join(" "));
     filter.hidden = !many;
@@ -53,7 +53,7 @@ export async function mapPage(box) {
       return state.follow();
     };
     const links = !many ? map(shown) : make("div", "", table("Links", ["Link", "State", "Other cluster", "Takes writes", "#Throughput", "#Lag"], shown.map(row)), pager(first, pageRows, fits.length, turn));
-    const drawn = all.length - (many ? 0 : shown.filter((j) => j.view.target).length); // the map shows the link to a target as a part of its owner
+    const drawn = all.length - (read.length - shown.length);
     const says = bad > 0 ? make("span", "badge bad", count(bad) + (bad === 1 ? " link needs" : " links need") + " attention") : null;
     patch(top, all.length === 0 ? null : make("div", "title", make("h2", "", several(drawn, "link")), says, start("New link", "", "end")), all.length ? whyOff(lacks("ALTER")) : null);
     patch(rest, all.length === 0 ? empty() : make("section", many ? "links" : "card canvas", links), events.length > 0 ? card("Events", drawEvents(events)) : null);

@@ -3,7 +3,8 @@ import { lacks, linkPath, look, send } from "./api.js";
 import { some } from "./commands.js";
 import { asList, connectionFields, otherUser } from "./connection_form.js";
 import { make } from "./dom.js";
-import { attempt, button, checkbox, field, focusTitle, input, message, Mistake, notices, press, radioGroup, select, stepList, whyOff } from "./form.js";
+import { allACLs, asConfig, filterOf, groupFiltersKey } from "./filters.js";
+import { attempt, button, checkbox, field, focusTitle, formFor, input, message, Mistake, notices, radioGroup, select, stepList, whyOff } from "./form.js";
 import { back } from "./list.js";
 import { acknowledge, drawMove, targetStep } from "./new_move.js";
 import { ownThings } from "./new_standby.js";
@@ -13,10 +14,9 @@ import { state } from "./state.js";
 import { purposes } from "./status.js";
 import { createMirrors, topicChoice } from "./topic_choice.js";
 
-const allGroups = { "consumer.offset.sync.enable": "true", "consumer.offset.group.filters": JSON.stringify({ groupFilters: [{ name: "*", patternType: "LITERAL", filterType: "INCLUDE" }] }) };
+const syncsGroups = { "consumer.offset.sync.enable": "true", [groupFiltersKey]: asConfig(groupFiltersKey, [filterOf("*")]) };
 
-const allACLs = { "acl.sync.enable": "true",
-  "acl.filters": JSON.stringify({ aclFilters: [{ resourceFilter: { resourceType: "any", patternType: "any" }, accessFilter: { operation: "any", permissionType: "any" } }] }) };
+const syncsACLs = { "acl.sync.enable": "true", "acl.filters": allACLs };
 
 /** @typedef {import("./starts.js").Start} Start */
 
@@ -50,8 +50,8 @@ function connectionStep() {
     const chosen = { ...direction.value ? { "link.mode": "BIDIRECTIONAL" } : {}, ...prefix.value.trim() ? { "cluster.link.prefix": prefix.value.trim() } : {} };
     /** @type {Record<string, string>} */
     const configs = { "link.purpose": purpose, ...hasTarget ? {} : chosen,
-      ...called.value.trim() ? { "remote.cluster.name": called.value.trim() } : {}, ...purpose === "sharing" && groups.box.checked ? allGroups : {},
-      ...purpose === "sharing" && acls.box.checked ? allACLs : {}, ...connection.read() };
+      ...called.value.trim() ? { "remote.cluster.name": called.value.trim() } : {}, ...purpose === "sharing" && groups.box.checked ? syncsGroups : {},
+      ...purpose === "sharing" && acls.box.checked ? syncsACLs : {}, ...connection.read() };
     return { name: String(name.value.trim()), configs, admin: purpose === "standby" ? admin.read(configs["security.protocol"]) : undefined };
   };
   /** @param {Start} start */
@@ -85,23 +85,45 @@ function summary(d, topics, warnings, move) {
     d.target?.secrets.length ? make("p", "quiet", "Put the target's " + d.target.secrets.join(", ") + " into the file target-secrets.properties.") : ""];
 }
 
+/** stepsInHistory gives each step an entry in the browser's history, so that its Back button keeps the input. @param {any} box */
+function stepsInHistory(box) {
+  /** @type {(() => void)[]} */
+  const draws = [];
+  let at = Infinity;
+  const returned = (/** @type {PopStateEvent} */ e) => {
+    if (!box.isConnected) removeEventListener("popstate", returned);
+    else if (e.state?.step < at && draws[e.state.step]) draws[at = e.state.step](); // a later step needs the checks of its button again
+  };
+  addEventListener("popstate", returned);
+  /** @param {number} step @param {() => void} draw */
+  const show = (step, draw) => {
+    if (!box.isConnected) return;
+    history[step > at ? "pushState" : "replaceState"]({ step }, "");
+    draws[at = step] = draw;
+    draw();
+  };
+  return { show };
+}
+
 /** @param {any} box @param {string} wanted the name of a start */
 export function newLinkPage(box, wanted) {
   const known = Boolean(startNamed(wanted)), connection = connectionStep(), target = targetStep(), own = ownThings(), said = message(), denied = lacks("ALTER");
   const starts = radioGroup("Purpose", known ? wanted : "", () => said.say("")), purpose = starts.around(drawStarts((s) => starts.option(s.name, s.title, s.text)));
   const start = () => startNamed(purpose.read()), question = () => questions[purpose.read()] || usualQuestions;
   /** @type {ReturnType<typeof topicChoice>} */
-  let choice, chosenFor = "";
+  let choice, chosenFor = "", unanswered = "";
+  const steps = stepsInHistory(box);
   /** @param {string} step @param {string} asks @param {any[]} nodes @param {string} go @param {() => Promise<void>} next @param {() => void} [previous] */
   const show = (step, asks, nodes, go, next, previous) => {
-    const run = button(go, () => attempt(said, next), "main");
-    const form = make("form", "card padded", stepList(titlesOf(start()).map((title) => ({ title, current: title === step }))), make("h2", "", asks), ...nodes,
-      make("div", "buttons last", denied ? press(go, "go", next, "", denied) : run, previous ? button("Back", previous) : null), whyOff(denied), said.node);
-    form.addEventListener("submit", (/** @type {Event} */ e) => e.preventDefault());
-    form.addEventListener("keydown", (/** @type {any} */ e) => e.key === "Enter" && e.target.matches("input:not([type=search])") && !denied && run.click());
-    said.say("");
-    box.replaceChildren(back("", "All links"), make("div", "title", make("h2", "", "New link")), form);
-    focusTitle(form);
+    const run = button(go, () => attempt(said, next), "main", denied), titles = titlesOf(start());
+    steps.show(titles.indexOf(step), () => {
+      const form = formFor(run, stepList(titles.map((title) => ({ title, current: title === step }))), make("h2", "", asks), ...nodes,
+        make("div", "buttons last", run, previous ? button("Back", previous) : null), whyOff(denied), said.node);
+      form.className = "card padded";
+      said.say("");
+      box.replaceChildren(back("", "All links"), make("div", "title", make("h2", "", "New link")), form);
+      focusTitle(form);
+    });
   };
   const askPurpose = () => show("Purpose", whereTheyRun, [purpose.node], "Next: connection", async () => {
     if (!purpose.read()) throw new Error("Choose what the link is for.");
@@ -142,7 +164,13 @@ export function newLinkPage(box, wanted) {
   /** @param {import("./recipe.js").Draft} d @param {object[] | undefined} admin */
   const create = async (d, admin) => {
     said.say("Creating the link …");
-    await send("POST", state.seen.root + "?link_name=" + encodeURIComponent(d.name), request(d));
+    const sent = JSON.stringify([d.name, request(d)]);
+    await send("POST", state.seen.root + "?link_name=" + encodeURIComponent(d.name), request(d)).catch((e) => {
+      if (e.status === 409 && sent === unanswered) return; // the last attempt has created it, and its topics are still missing
+      if (e.answered && e.status < 500) throw e;
+      unanswered = sent;
+      throw new Error(e.message + ". The link may exist already, but without its topics. Press the button again.");
+    });
     const failed = await createMirrors(linkPath(d.name), d.topics, said.say);
     if (admin) await send("POST", linkPath(d.name) + "/protection", { only_admin: true, admin_configs: admin }).catch((e) => failed.unshift("The credentials for a failback were not stored: " + e.message));
     state.left = { link: d.name, text: some(failed).join("\n") };

@@ -1,13 +1,11 @@
 // What a new link needs if another Kafka is its standby: leaving out the topics and groups which that Kafka has of its own.
 import { make } from "./dom.js";
+import { asConfig, filterOf, filtersIn, groupFiltersKey, splitNames, topicFiltersKey } from "./filters.js";
 import { field, input } from "./form.js";
 import { everyTopic } from "./topic_choice.js";
 
-const topicsKey = "auto.create.mirror.topics.filters";
-
-/** exclusions also reads the value of a flag that the broker has advised, such as *,!connect-offsets. @param {string} list @returns {import("./topic_choice.js").Filter[]} */
-const exclusions = (list) => list.replaceAll("'", "").split(",").map((name) => name.trim().replace(/^!/, "")).filter((name) => name && name !== "*")
-  .map((name) => ({ name: name.replace(/\*$/, ""), patternType: name.endsWith("*") ? "PREFIXED" : "LITERAL", filterType: "EXCLUDE" }));
+/** exclusions also reads the value of a flag that the broker has advised, such as *,!connect-offsets. @param {string} list */
+const exclusions = (list) => splitNames(list.replaceAll("'", "")).map((name) => name.replace(/^!/, "")).filter((name) => name && name !== "*").map((name) => filterOf("!" + name));
 
 export function ownThings() {
   const topics = input("text"), groups = input("text"), hint = "Names, separated by commas. One can end with *.";
@@ -19,11 +17,11 @@ export function ownThings() {
   const leaveOut = (chosen) => {
     const configs = { ...chosen.configs }, words = [chosen.words], noTopics = exclusions(topics.value), noGroups = exclusions(groups.value);
     if (noTopics.length) {
-      configs[topicsKey] = JSON.stringify({ topicFilters: [...configs[topicsKey] ? JSON.parse(configs[topicsKey]).topicFilters : everyTopic, ...noTopics] });
+      configs[topicFiltersKey] = asConfig(topicFiltersKey, [...configs[topicFiltersKey] ? filtersIn(configs, topicFiltersKey) : everyTopic, ...noTopics]);
       words.push("Not the topics " + topics.value.trim() + ".");
     }
     if (noGroups.length) {
-      configs["consumer.offset.group.filters"] = JSON.stringify({ groupFilters: [{ name: "*", patternType: "LITERAL", filterType: "INCLUDE" }, ...noGroups] });
+      configs[groupFiltersKey] = asConfig(groupFiltersKey, [filterOf("*"), ...noGroups]);
       words.push("Not the groups " + groups.value.trim() + ".");
     }
     return { ...chosen, configs, words: words.join(" ") };

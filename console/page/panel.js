@@ -43,10 +43,12 @@ export function panel(changed) {
       asked++;
       said.say("Sending the command …");
       // The person can close the plan meanwhile.
-      const result = await go.run(said.say).finally(() => running = false).catch((e) => {
+      const result = await go.run(said.say).finally(() => running = false).catch(/** @returns {null} */ (e) => {
         if (!whole.isConnected) tell(q.title + ": " + e.message, "bad");
+        else if (e.unconfirmed) return null;
         throw e;
       });
+      if (result === null) return check("Nothing was changed, because the link has changed since the plan. This is the new plan.");
       if (typeof result === "string") return close(result);
       if (!whole.isConnected) return tell(q.title + ": something is left to do. Open the plan again to see what.", "bad");
       show(result);

@@ -2,13 +2,13 @@
 import { send } from "./api.js";
 import { make } from "./dom.js";
 import { count } from "./figures.js";
-import { attempt, button, card, checkbox, field, input, message, Mistake, textArea } from "./form.js";
+import { attempt, button, card, checkbox, field, input, message, Mistake, textArea, whyOff } from "./form.js";
 
 /** @param {string} text */
 const base64 = (text) => btoa(Array.from(new TextEncoder().encode(text), (b) => String.fromCharCode(b)).join(""));
 
-/** produceCard writes text as it is typed, without a schema. @param {string} at the path of the topic */
-export function produceCard(at) {
+/** produceCard writes text as it is typed, without a schema. @param {string} at the path of the topic @param {string} denied */
+export function produceCard(at, denied) {
   const key = input("text"), partition = input("number"), value = textArea(3), headers = textArea(3), tombstone = checkbox("Write a tombstone, which has no value"), said = message();
   partition.min = "0";
   tombstone.box.addEventListener("change", () => value.disabled = tombstone.box.checked);
@@ -24,5 +24,5 @@ export function produceCard(at) {
   });
   return card("Produce a record", make("div", "fields", field("Key of the record", key, "Empty means no key."), field("Partition of the record", partition, "Empty means by the key.")),
     make("div", "fields", field("Value of the record", value, "Text, without a schema."), field("Headers", headers, "One name=value on each line.")),
-    make("div", "field", tombstone.node), make("div", "buttons", button("Produce", produce)), said.node);
+    make("div", "field", tombstone.node), make("div", "buttons", button("Produce", produce, "", denied)), whyOff(denied), said.node);
 }

@@ -5,7 +5,7 @@ import { bytes } from "./figures.js";
 const shortText = 160; // letters of a value in the table
 
 /** @typedef {{type: string, data: string, size: number, decoded?: {schema_id: number, schema_guid?: string, type_name?: string, schema_type: string, json: string, truncated?: boolean}, decode_error?: string}} Data */
-/** @typedef {{partition: number, offset: number, timestamp_ms: number, headers: {name: string, value: Data | null}[], key: Data | null, value: Data | null}} Found */
+/** @typedef {{partition: number, offset: number, timestamp_ms: number, headers: {name: string, value: Data | null}[], key: Data | null, value: Data | null, aborted?: boolean}} Found */
 
 /** visible writes control characters as escapes. A browser shows all of them as the same box. @param {string} raw */
 const visible = (raw) => raw.replace(/(?![\t\n\r])\p{Cc}/gu, (c) => "\\x" + c.charCodeAt(0).toString(16).padStart(2, "0"));

@@ -1,56 +1,33 @@
 // The records of a topic: by offset, time, key or value, and new ones as they arrive.
 import { ask } from "./api.js";
 import { make } from "./dom.js";
-import { count, moment } from "./figures.js";
-import { attempt, button, card, each, field, input, message, Mistake, select, table } from "./form.js";
+import { count, moment, several } from "./figures.js";
+import { attempt, button, card, each, field, formFor, input, message, Mistake, select, table, timeInput, whyOff } from "./form.js";
 import { short, value } from "./record.js";
+import { byTime, filters, paged, pageRecords, readForward } from "./record_search.js";
 
-const shownMost = 50; // records that one search shows
-const searchBack = 10000; // offsets of each partition that a search among the latest records reads
 const followEvery = 1000; // ms
 
-/** @typedef {import("./record.js").Found} Found @typedef {import("./types.js").Partition} Partition */
-/** @typedef {{partition: number, from: number, since?: number, end: number, done: boolean}} Place where the search continues in a partition */
-/** @typedef {{at: string, filter: Record<string, string>, places: Place[]}} Search at is the path of the topic */
+/** @typedef {import("./record.js").Found} Found @typedef {import("./types.js").Partition} Partition @typedef {import("./record_search.js").Search} Search */
 
-/** @param {Search} s */
-const filters = (s) => Object.keys(s.filter).length > 0;
-
-/** @param {Search} s */
-const unread = (s) => s.places.filter((p) => !p.done);
-
-/** step reads the next records of each partition. @param {Search} s @param {number} limit for each partition */
-async function step(s, limit) {
-  /** @type {Found[]} */
-  const found = [];
-  await each(unread(s), async (p) => {
-    const query = new URLSearchParams({ limit: String(limit), ...s.filter, ...p.since === undefined ? { offset: String(p.from) } : { timestamp: String(p.since) } });
-    const got = await ask(s.at + "/partitions/" + p.partition + "/records?" + query);
-    found.push(...got.data.map((/** @type {any} */ r) => ({ ...r, partition: p.partition })));
-    Object.assign(p, { since: undefined, from: got.next_offset, end: got.end_offset, done: got.next_offset >= got.end_offset });
-  });
-  return found;
-}
-
-/** @param {Found} a @param {Found} b */
-const byTime = (a, b) => a.timestamp_ms - b.timestamp_ms || a.partition - b.partition || a.offset - b.offset;
+/** @param {Found} r */
+const offsetOf = (r) => make("span", "", r.aborted ? make("span", "badge wait", "aborted") : null, r.aborted ? " " : null, count(r.offset));
 
 /** @type {WeakMap<Found, any[]>} */
 const rows = new WeakMap(); // so that a record stays open when new ones arrive
 
 /** @param {Found[]} found */
 function recordTable(found) {
-  for (const r of found) if (!rows.has(r)) rows.set(r, [String(r.partition), count(r.offset), moment(r.timestamp_ms), short(r.key), value(r)]);
+  for (const r of found) if (!rows.has(r)) rows.set(r, [String(r.partition), offsetOf(r), moment(r.timestamp_ms), short(r.key), value(r)]);
   return found.length ? table("Records", ["#Partition", "#Offset", "Time", "Key", "Value"], found.map((r) => rows.get(r))) : "";
 }
 
 /** searchFields are the fields of a search. read returns the search that they describe. @param {string} at */
 function searchFields(at) {
   const start = select([["latest", "Latest records"], ["earliest", "Earliest records"], ["offset", "Offset"], ["time", "Time"]]);
-  const partition = input("number"), offset = input("number", "0"), time = input("datetime-local"), key = input("text"), text = input("text");
-  time.step = 1;
+  const partition = input("number"), offset = input("number", "0"), time = timeInput(), key = input("text"), text = input("text");
   partition.min = offset.min = "0";
-  const offsetField = field("First offset", offset), timeField = field("First time", time, "Your local time.");
+  const offsetField = field("First offset", offset), timeField = field("First time (UTC)", time.node);
   const adapt = () => {
     offsetField.hidden = start.value !== "offset";
     timeField.hidden = start.value !== "time";
@@ -61,18 +38,18 @@ function searchFields(at) {
   const read = async (from) => {
     const parts = /** @type {Partition[]} */ ((await ask(at + "/partitions")).data).filter((p) => partition.value === "" || p.partition_id === Number(partition.value));
     if (parts.length === 0) throw new Mistake(partition, "The topic has no partition " + partition.value + ".");
-    if (from === "time" && !time.value) throw new Mistake(time, "Enter a date and a time.");
-    const filter = { ...key.value ? { key: key.value } : {}, ...text.value ? { value_contains: text.value } : {} };
-    const back = from === "end" ? 0 : key.value || text.value ? searchBack : Math.ceil(shownMost / parts.length);
-    return { at, filter, places: parts.map((p) => ({ partition: p.partition_id, end: p.end_offset || 0, done: false, since: from === "time" ? new Date(time.value).getTime() : undefined,
-      from: from === "latest" || from === "end" ? Math.max(p.start_offset || 0, (p.end_offset || 0) - back) : from === "offset" ? Number(offset.value) : 0 })) };
+    const unknown = parts.find((p) => p.end_offset === undefined);
+    if (unknown) throw new Mistake(partition, "Partition " + unknown.partition_id + " cannot be read now. Enter another partition, or try again.");
+    const filter = { ...key.value ? { key: key.value } : {}, ...text.value ? { value_contains: text.value } : {} }, since = from === "time" ? time.read() : undefined;
+    return { at, filter, places: parts.map((p) => ({ partition: p.partition_id, since, to: p.end_offset,
+      from: from === "end" ? p.end_offset : Math.max(p.start_offset, from === "offset" ? Number(offset.value) : 0) })) };
   };
   return { start, read, node: make("div", "fields four", field("Start at", start), offsetField, timeField, field("Partition", partition, "Empty means all."),
     field("Key", key, "Empty means all."), field("Value contains", text, "Upper and lower case differ.")) };
 }
 
-/** recordsCard searches the records of a topic. @param {string} at the path of the topic */
-export function recordsCard(at) {
+/** recordsCard searches the records of a topic. @param {string} at the path of the topic @param {string} denied */
+export function recordsCard(at, denied) {
   const fields = searchFields(at), said = message(), result = make("div"), next = make("div", "buttons");
   let last = 0; // number of the last search: an older one that still runs stops
   /** @param {(wanted: () => boolean) => Promise<void>} act */
@@ -82,22 +59,26 @@ export function recordsCard(at) {
     next.replaceChildren();
     return act(() => own === last && result.isConnected);
   });
-  /** @param {Search} s @param {boolean} latest @param {() => boolean} wanted */
-  const show = async (s, latest, wanted) => {
-    /** @type {Found[]} */
-    let found = [];
-    do {
-      found.push(...await step(s, filters(s) ? 2 * shownMost : Math.ceil(shownMost / s.places.length)));
+  /** @param {Search} s @param {boolean} latest */
+  const browse = (s, latest) => {
+    const pages = paged(s, latest);
+    let passed = 0; // records on earlier pages
+    /** @param {() => boolean} wanted */
+    const show = async (wanted) => {
+      const found = await pages.next((unread) => {
+        if (filters(s) && wanted()) said.say("Searching. " + count(unread) + " offsets are left …");
+        return wanted();
+      });
       if (!wanted()) return;
-      if (latest) found = found.sort(byTime).slice(-shownMost); // the search goes on to the end, where the latest are
-      const left = unread(s).reduce((n, p) => n + p.end - p.from, 0);
-      if (filters(s) && left) said.say("Searching. " + count(left) + " offsets are left …");
-    } while (filters(s) && (latest || found.length < shownMost) && unread(s).length > 0);
-    const among = latest && filters(s) ? " among the latest " + count(searchBack) + " offsets of each partition" : "";
-    said.say(found.length > 0 ? count(found.length) + (found.length === 1 ? " record" : " records") + among :
-      !filters(s) ? "There are no records here." : "No record with this " + (s.filter.value_contains ? "value" : "key") + " was found" + among + ".");
-    result.replaceChildren(recordTable(latest ? found.reverse() : found.sort(byTime)));
-    if (!latest && unread(s).length > 0) next.append(button("Show the next records", () => run((still) => show(s, false, still))));
+      const none = passed > 0 ? "No more records were found." : !filters(s) ? "There are no records here." : "No record with this " + (s.filter.value_contains ? "value" : "key") + " was found.";
+      const shown = found.length === 0 ? none : passed > 0 ? "Records " + count(passed + 1) + " to " + count(passed + found.length) + "." : several(found.length, "record") + ".";
+      const isCutShort = found.length < pageRecords && pages.hasMore();
+      said.say(shown + (isCutShort ? " The search has not read the other " + several(pages.unread(), "offset") + " yet." : ""));
+      passed += found.length;
+      if (found.length > 0 || passed === 0) result.replaceChildren(recordTable(found));
+      if (pages.hasMore()) next.append(button(isCutShort ? "Search on" : latest ? "Show older records" : "Show the next records", () => run(show)));
+    };
+    return show;
   };
   /** @param {() => boolean} wanted */
   const follow = async (wanted) => {
@@ -105,16 +86,16 @@ export function recordsCard(at) {
     /** @type {Found[]} */
     let shown = [];
     result.replaceChildren();
-    said.say("Following. The latest " + shownMost + " new records are shown.");
+    said.say("Following. The latest " + pageRecords + " new records are shown.");
     while (wanted()) {
       const found = await arrivals(s);
       if (!wanted()) return;
-      shown = [...found.sort(byTime).reverse(), ...shown].slice(0, shownMost);
+      shown = [...found.sort(byTime).reverse(), ...shown].slice(0, pageRecords);
       if (found.length) result.replaceChildren(recordTable(shown));
       await new Promise((go) => setTimeout(go, followEvery));
     }
   };
-  const search = () => run(async (wanted) => show(await fields.read(fields.start.value), fields.start.value === "latest", wanted));
+  const search = button("Show records", () => run(async (wanted) => browse(await fields.read(fields.start.value), fields.start.value === "latest")(wanted)), "main", denied);
   const live = button("Follow live", () => {
     if (live.textContent === "Follow live") {
       live.textContent = "Stop following";
@@ -123,21 +104,19 @@ export function recordsCard(at) {
     }
     last++;
     said.say("Stopped following.");
-  });
-  const form = make("form", "", fields.node, make("div", "buttons", button("Show records", search, "main"), live));
-  form.addEventListener("submit", (/** @type {Event} */ e) => {
-    e.preventDefault();
-    search();
-  });
-  return card("Records", form, said.node, result, next);
+  }, "", denied);
+  return card("Records", formFor(search, fields.node, make("div", "buttons", search, live)), whyOff(denied), said.node, result, next);
 }
 
 /** arrivals reads the new records. Without a filter, it skips those that would not be shown anyway. @param {Search} s */
 async function arrivals(s) {
   const ends = new Map(/** @type {Partition[]} */ ((await ask(s.at + "/partitions")).data).map((p) => [p.partition_id, p.end_offset || 0]));
   for (const p of s.places) {
-    p.done = p.from >= ends.get(p.partition);
-    if (!filters(s)) p.from = Math.max(p.from, ends.get(p.partition) - shownMost);
+    p.to = ends.get(p.partition);
+    if (!filters(s)) p.from = Math.max(p.from, p.to - 2 * pageRecords); // a transaction can have a marker for each record
   }
-  return step(s, 2 * shownMost);
+  /** @type {Found[]} */
+  const found = [];
+  await each(s.places.filter((p) => p.from < p.to), async (p) => void found.push(...await readForward(s, p)));
+  return found;
 }

@@ -1,18 +1,16 @@
 // A failover that chooses its state: the options, and what it removes.
 import { make } from "./dom.js";
 import { count } from "./figures.js";
-import { field } from "./form.js";
+import { field, input, timeInput } from "./form.js";
 
 /** recoveryOptions asks for the state of a failover. read returns null for all that was mirrored. */
 export function recoveryOptions() {
-  const time = make("input"), whole = make("input");
-  Object.assign(time, { type: "datetime-local", step: "1" });
-  whole.type = "checkbox";
-  const node = make("div", "", field("Return to a time (UTC)", time, "Leave it empty to keep the newest records. The link needs recovery.window.ms."),
+  const time = timeInput(), whole = input("checkbox");
+  const node = make("div", "", field("Return to a time (UTC)", time.node, "Leave it empty to keep the newest records. The link needs recovery.window.ms."),
     make("label", "choice", whole, make("span", "", make("b", "", "Keep transactions whole"), make("span", "quiet", "The link needs transaction.sync.enable."))));
   const read = () => {
-    if (time.validity.badInput) throw new Error("The time is not complete.");
-    return time.value || whole.checked ? { as_of_ms: time.value ? Date.parse(time.value + "Z") : 0, consistent: whole.checked } : null;
+    if (time.node.validity.badInput) throw new Error("The time is not complete.");
+    return time.node.value || whole.checked ? { as_of_ms: time.node.value ? time.read() : 0, consistent: whole.checked } : null;
   };
   return { node, read };
 }

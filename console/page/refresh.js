@@ -2,12 +2,24 @@
 import { look } from "./api.js";
 import { $, announce } from "./dom.js";
 import { long } from "./figures.js";
-import { showPage } from "./pages.js";
+import { offerPages, showPage } from "./pages.js";
 import { state } from "./state.js";
 import { loadEntries } from "./explain.js";
 import { loadSteps } from "./steps.js";
 
 const every = 2000; // ms between two looks
+
+/** followPage reads the present page again. If its topic or group is gone or hidden now, the page must say so instead of its old figures. */
+const followPage = () => state.follow?.().catch((e) => [403, 404].includes(e.status) && !e.login ? showPage() : Promise.reject(e));
+
+/** askForLogin removes all that the last user has seen, because the next one can be somebody else. @param {Error} e */
+function askForLogin(e) {
+  if (state.login) $("login-says").textContent = e.message;
+  Object.assign(state, { login: "", seen: null, answered: 0 });
+  showPage();
+  $("logout").hidden = $("trouble").hidden = true;
+  $("pulse").textContent = "not logged in";
+}
 
 export async function once() {
   try {
@@ -15,21 +27,23 @@ export async function once() {
     state.seen = await look();
     if (first) loadSteps(state.seen.cluster);
     if (first) loadEntries();
-    await (first ? showPage() : state.follow?.());
+    offerPages();
+    $("logout").hidden = !state.login;
+    $("login").hidden = true;
+    $("login-says").textContent = "";
+    await (first ? showPage() : followPage());
     state.answered = Date.now();
     $("pulse").className = "pulse";
     announce("pulse", "page up to date");
-    $("logout").hidden = !state.login;
-    $("login").hidden = true;
     $("trouble").hidden = state.seen.trouble === "";
     announce("trouble", state.seen.trouble);
     document.body.classList.remove("stale");
   } catch (e) {
     $("pulse").className = "pulse lost";
     $("login").hidden = !e.login;
-    if (e.login && state.login) $("login-says").textContent = e.message;
-    $("pulse").textContent = e.login ? "not logged in" : state.answered ? "data is " + long(Date.now() - state.answered) + " old" : "no data";
-    $("trouble").hidden = Boolean(e.login);
+    if (e.login) return askForLogin(e);
+    $("pulse").textContent = state.answered ? "data is " + long(Date.now() - state.answered) + " old" : "no data";
+    $("trouble").hidden = false;
     announce("trouble", (e.answered ? "The broker answers with an error: " + e.message : "This console has lost its broker (" + e.message + "), and keeps trying.") +
       (state.answered ? " What you see below is out of date." : ""));
     document.body.classList.add("stale");

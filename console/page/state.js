@@ -8,8 +8,8 @@ export const state = {
   answered: 0, // when they came
   ahead: 0, // ms by which this machine's clock is ahead of the server's
   /** @type {(() => Promise<void>) | null} */
-  follow: null, // reads and draws the present page again, if that shows links
-  /** @type {{link: string, text: string} | null} */
-  left: null, // what went wrong while a link was created, for its page
+  follow: null, // reads and draws the present page again
+  /** @type {{link: string, text: string, part?: string} | null} */
+  left: null, // for the page of a link that opens next: what went wrong while it was created, or the part to show
   login: "", // the Authorization header of this page's user
 };

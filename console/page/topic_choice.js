@@ -2,6 +2,7 @@
 import { send } from "./api.js";
 import { make } from "./dom.js";
 import { count, several } from "./figures.js";
+import { asConfig, excludes, filterOf, filtersIn, matches, splitNames, topicFiltersKey } from "./filters.js";
 import { button, checkbox, each, field, input, Mistake, radios, table } from "./form.js";
 
 const schemasTopic = "_schemas"; // no pattern selects it
@@ -10,53 +11,55 @@ const shownMax = 200; // rows: a cluster may have 10,000 topics
 /** @typedef {{source_topic_name: string, mirror_topic_name: string, partitions_count: number, is_internal: boolean, obstacle?: string}} SourceTopic */
 /** @typedef {{configs: Record<string, string>, topics: SourceTopic[], words: string}} Chosen configs of the link, and mirror topics to create */
 
-/** @param {string} list */
-const prefixes = (list) => list.split(",").map((one) => one.trim()).filter(Boolean);
+/** @typedef {import("./filters.js").Filter} Filter */
 
 /** @param {string} include @param {string} exclude prefixes, separated by commas. "*" is all topics */
-function automatic(include, exclude) {
-  const filters = (/** @type {string} */ list, /** @type {string} */ filterType) => prefixes(list).map((name) => ({ name, patternType: name === "*" ? "LITERAL" : "PREFIXED", filterType }));
-  return { "auto.create.mirror.topics.enable": "true",
-    "auto.create.mirror.topics.filters": JSON.stringify({ topicFilters: [...filters(include, "INCLUDE"), ...filters(exclude, "EXCLUDE")] }) };
-}
+const prefixFilters = (include, exclude) => [...splitNames(include), ...splitNames(exclude).map((name) => "!" + name)].map((name) => filterOf(name.endsWith("*") ? name : name + "*"));
 
-/** @typedef {{name: string, patternType: string, filterType: string}} Filter */
+/** @param {Filter[]} filters */
+const automatic = (filters) => ({ "auto.create.mirror.topics.enable": "true", [topicFiltersKey]: asConfig(topicFiltersKey, filters) });
 
 // everyTopic is what a standby selects if it has no filters of its own.
-export const everyTopic = ["*", schemasTopic].map((name) => ({ name, patternType: "LITERAL", filterType: "INCLUDE" }));
+export const everyTopic = ["*", schemasTopic].map(filterOf);
 
 /**
  * addFilters returns configs that add the chosen filters to those of a link, and the exclusions that are new or stay.
- * @param {Record<string, string>} chosen @param {string} now the link's filters @param {boolean} enabled otherwise its inclusions select nothing, and must not begin to
+ * @param {Record<string, string>} chosen @param {Filter[]} old the link's filters @param {boolean} enabled otherwise its inclusions select nothing, and must not begin to
  */
-export function addFilters(chosen, now, enabled) {
-  const key = "auto.create.mirror.topics.filters", excludes = (/** @type {Filter} */ f) => String(f.filterType).toUpperCase() === "EXCLUDE";
-  /** @type {Filter[] | undefined} */
-  const old = now.trim() ? JSON.parse(now).topicFilters : [];
-  if (!old) throw new Error("The filters of the link cannot be read. Edit " + key + " in its settings.");
+export function addFilters(chosen, old, enabled) {
   const kept = old.filter((f) => enabled || excludes(f));
-  const added = /** @type {Filter[]} */ (JSON.parse(chosen[key]).topicFilters).filter((f) => !kept.some((k) => k.name === f.name && k.patternType === f.patternType && k.filterType === f.filterType));
-  return { configs: { ...chosen, [key]: JSON.stringify({ topicFilters: [...kept, ...added] }) },
-    narrows: enabled ? added.filter(excludes).map((f) => f.name) : [], excluded: kept.filter(excludes).map((f) => f.name) };
+  const added = filtersIn(chosen, topicFiltersKey).filter((f) => !kept.some((k) => k.name === f.name && k.patternType === f.patternType && k.filterType === f.filterType));
+  return { configs: { ...chosen, ...automatic([...kept, ...added]) }, narrows: enabled ? added.filter(excludes).map((f) => f.name) : [], excluded: kept.filter(excludes).map((f) => f.name) };
 }
 
 /** @param {string[]} names */
 const listed = (names) => names.slice(0, 20).join(", ") + (names.length > 20 ? " …" : "");
 
-/** @param {SourceTopic[]} topics */
-function byPrefix(topics) {
-  const include = input("text"), exclude = input("text"), preview = make("p", "quiet");
+/** @typedef {(t: SourceTopic) => string} Hindrance says why a topic gets no copy although a new filter selects it, or is empty */
+
+/** leftOut names the topics that have a hindrance, by its cause. @param {SourceTopic[]} topics @param {Hindrance} hindrance */
+const leftOut = (topics, hindrance) => [...new Set(topics.map(hindrance))].filter(Boolean)
+  .map((why) => " No copy of " + listed(topics.filter((t) => hindrance(t) === why).map((t) => t.source_topic_name)) + ": " + why + ".").join("");
+
+/** @param {SourceTopic[]} topics @param {Hindrance} hindrance */
+function byPrefix(topics, hindrance) {
+  const include = input("text"), exclude = input("text"), preview = make("p", "quiet"), filters = () => prefixFilters(include.value, exclude.value);
   const draw = () => {
-    const begins = (/** @type {string} */ name, /** @type {string} */ list) => prefixes(list).some((one) => one === "*" || name.startsWith(one));
-    const names = topics.map((t) => t.source_topic_name).filter((name) => begins(name, include.value) && !begins(name, exclude.value));
-    preview.textContent = names.length === 0 ? "Selects none of the current topics." : "Selects " + count(names.length) + " of " + count(topics.length) + " current topics: " + listed(names);
+    const now = filters(), matching = (/** @type {SourceTopic} */ t) => now.filter((f) => matches(f, t.source_topic_name));
+    const selected = topics.filter((t) => matching(t).length > 0 && !matching(t).some(excludes)), names = selected.filter((t) => !hindrance(t)).map((t) => t.source_topic_name);
+    const selects = names.length === 0 ? "Selects none of the current topics." : "Selects " + count(names.length) + " of " + count(topics.length) + " current topics: " + listed(names) + ".";
+    preview.textContent = selects + leftOut(selected, hindrance);
   };
   for (const one of [include, exclude]) one.addEventListener("input", draw);
   draw();
   /** @returns {Chosen} */
   const read = () => {
-    if (prefixes(include.value).length === 0) throw new Mistake(include, "Enter at least one prefix, or * for all topics.");
-    return { configs: automatic(include.value, exclude.value), topics: [], words: preview.textContent + " Also new topics with these prefixes." };
+    if (splitNames(include.value).length === 0) throw new Mistake(include, "Enter at least one prefix, or * for all topics.");
+    for (const node of [include, exclude]) {
+      const wrong = splitNames(node.value).find((prefix) => !/^[\w.-]*\*?$/.test(prefix));
+      if (wrong) throw new Mistake(node, "No topic can start with " + wrong + ". A prefix has only letters, digits, '.', '_' and '-'.");
+    }
+    return { configs: automatic(filters()), topics: [], words: preview.textContent + " Also new topics with these prefixes." };
   };
   return { read, node: make("div", "", make("div", "fields", field("Topics that start with", include, "Prefixes, separated by commas. * is all topics."), field("Except those that start with", exclude)), preview) };
 }
@@ -97,15 +100,25 @@ function byHand(topics, mirrored) {
   return { read, node: make("div", "", make("div", "buttons", filter, all, none), list, make("p", "", total)) };
 }
 
-/** @param {SourceTopic[]} all @param {string} purpose the name of a start @param {string} first the way that is chosen at first @param {Set<string>} mirrored names of source topics */
-export function topicChoice(all, purpose, first, mirrored) {
+/** @param {SourceTopic[]} all @param {string} purpose the name of a start @param {string} first the way that is chosen at first @param {Set<string>} mirrored names of source topics
+ * @param {Filter[]} [old] the filters that the link has */
+export function topicChoice(all, purpose, first, mirrored, old = []) {
   const isRegistry = (/** @type {SourceTopic} */ t) => purpose === "move" && t.source_topic_name === schemasTopic;
   const registry = all.some(isRegistry) ? checkbox("Also move " + schemasTopic + ", the topic of the schema registry. If it stays, the check asks you to acknowledge that", false) : null;
   const topics = all.filter((t) => !t.is_internal && !isRegistry(t)), standby = purpose === "standby" || purpose === "pair";
+  /** @type {Hindrance} */
+  const hindrance = ({ source_topic_name: name, obstacle }) => {
+    if (mirrored.has(name)) return "";
+    if (old.some((f) => excludes(f) && matches(f, name))) return "a filter of the link excludes that";
+    if (name === schemasTopic) return "only its exact name selects it";
+    return obstacle ? "the name is taken or cannot be used on this cluster" : "";
+  };
   // The purpose standby has filters of its own, which include the topic of a schema registry.
-  const every = { node: make("div"), read: () => /** @type {Chosen} */ ({ configs: standby ? {} : automatic("*", ""), topics: [], words: "All " + (purpose === "move" ? "topics" : several(topics.length, "topic")) + ", and new ones." }) };
+  const hindranceOfAll = (/** @type {SourceTopic} */ t) => standby && t.source_topic_name === schemasTopic ? "" : hindrance(t), gaps = leftOut(topics, hindranceOfAll);
+  const total = purpose === "move" || gaps || topics.length < 2 ? "topics" : several(topics.length, "topic");
+  const every = { node: make("p", "quiet", gaps), read: () => /** @type {Chosen} */ ({ configs: standby ? {} : automatic([filterOf("*")]), topics: [], words: "All " + total + ", and new ones." + gaps }) };
   /** @type {Record<string, typeof every>} */
-  const ways = { all: every, prefix: byPrefix(topics), hand: byHand(topics, mirrored) }, shown = make("div", "", ways[first].node);
+  const ways = { all: every, prefix: byPrefix(topics, hindrance), hand: byHand(topics, mirrored) }, shown = make("div", "", ways[first].node);
   const way = radios("Which topics", [["all", "All topics", "The source has " + count(topics.length) + ". New ones are mirrored too."], ["prefix", "Topics by prefix", "New ones that match are mirrored too."],
     ...standby || purpose === "move" ? [] : /** @type {[string, string, string][]} */ ([["hand", "Choose topics", "Only the topics that you select."]])], first, (value) => shown.replaceChildren(ways[value].node));
   return { node: make("div", "", way.node, shown, registry?.node), read: () => registry?.box.checked ? withRegistry(ways[way.read()].read()) : ways[way.read()].read() };
@@ -113,8 +126,7 @@ export function topicChoice(all, purpose, first, mirrored) {
 
 /** @param {Chosen} chosen @returns {Chosen} */
 function withRegistry(chosen) {
-  const named = JSON.stringify({ topicFilters: [{ name: schemasTopic, patternType: "LITERAL", filterType: "INCLUDE" }] });
-  return { ...chosen, configs: addFilters(chosen.configs, named, true).configs, words: chosen.words + " Also " + schemasTopic + "." };
+  return { ...chosen, configs: addFilters(chosen.configs, [filterOf(schemasTopic)], true).configs, words: chosen.words + " Also " + schemasTopic + "." };
 }
 
 /** createMirrors returns an error text for each topic that failed. @param {string} at the path of the link @param {SourceTopic[]} topics @param {(text: string) => void} say */

@@ -49,18 +49,24 @@ async function groupsLine(page) {
   return "Consumer groups that the link syncs continue at their last synced offsets, and may read records again. The offset sync is " + sync + ".";
 }
 
-/** @param {LinkPage} page @param {string} verb @param {Outcome[]} can @param {(topic: string) => any} cell */
-async function drawPlan(page, verb, can, cell) {
-  const opens = verb === "promote" || verb === "failover" || verb.startsWith("reverse"), lost = losses(verb, can), effects = sideEffects(can);
+/** @param {string} verb @param {Outcome[]} picked */
+function drawLosses(verb, picked) {
+  const lost = losses(verb, picked), effects = sideEffects(picked);
+  return make("div", "part-of-plan" + (lost || effects.length ? " loses" : ""), make("h3", "", "What you can lose"),
+    make("p", "", lost || (verb === "promote" ? "Only records that producers write to the source afterwards. They stay there." : effects.length ? "" : "Nothing.")), ...effects.map((text) => make("p", "", text)));
+}
+
+/** @param {LinkPage} page @param {string} verb @param {Outcome[]} can @param {(topic: string) => any} cell @param {Node} lost */
+async function drawPlan(page, verb, can, cell, lost) {
+  const opens = verb === "promote" || verb === "failover" || verb.startsWith("reverse");
   const clusters = page.status?.clusters, [where, address] = clusters?.target_link ? ["the target", clusters.target?.address] : ["this cluster", clusters?.here?.address];
-  const lines = (/** @type {Outcome} */ one) => [...verb === "truncate-and-restore" ? cutLines(one) : leftLines(one), ...alsoLines(one)].map(drawLine);
+  const lines = (/** @type {Outcome} */ one) => [...verb === "truncate-and-restore" ? cutLines(one) : leftLines(one, grave(verb)), ...alsoLines(one)].map(drawLine);
   const duties = opens ? [verb === "failover" ? "Keep producers away from the source topics. This command sets no fence." : "Stop the producers and consumers of these topics on the source.",
     "Confirm below. When the topics are writable (STOPPED), start their applications with the address of " + where + (address ? " (bootstrap.servers=" + address + ")." : "."),
     await groupsLine(page).catch((e) => "The state of the offset sync is unknown: " + e.message)] : [];
   const there = clusters?.target_link && opens ? " The topics become writable on the target. Their copies on this cluster stay read-only." : "";
   return [make("p", "", consequences[verb] + there), !grave(verb) ? null : make("div", "parts-of-plan",
-    make("div", "part-of-plan" + (lost || effects.length ? " loses" : ""), make("h3", "", "What you can lose"), make("p", "", lost || (verb === "promote" ? "Only records that producers write to the source afterwards. They stay there." : effects.length ? "" : "Nothing.")),
-      ...effects.map((text) => make("p", "", text))),
+    lost,
     make("div", "part-of-plan", make("h3", "", "What you must do, in order"), duties.length ? make("ol", "steps-of-plan", ...duties.slice(0, 2).map((text) => make("li", "", text))) : make("p", "", "Move the producers of these topics to the other cluster."),
       duties.length ? make("p", "quiet", duties[2]) : null)),
   table("Plan", ["Topic", "What hawser finds and does"], can.slice(0, rowsMax).map((one) => [cell(one.mirror_topic_name), make("span", "", ...lines(one))])),
@@ -94,13 +100,18 @@ export function commandTopics(page, verb, topics) {
     if (can.length === 0) return { nodes: [make("p", "", "No topic can take this command now."), ...refused] };
     const live = can.filter((one) => one.needs_confirmation).map((one) => one.mirror_topic_name);
     if (topics.length === 0) for (const topic of live) left.add(topic); // nobody has chosen them
+    const ticked = () => can.filter((one) => !left.has(one.mirror_topic_name));
+    let lost = drawLosses(verb, ticked());
     const pick = (/** @type {string} */ topic) => {
       const one = checkbox(topic, !left.has(topic));
-      one.box.addEventListener("change", () => left.delete(topic) || left.add(topic));
+      one.box.addEventListener("change", () => {
+        if (!left.delete(topic)) left.add(topic);
+        lost.replaceWith(lost = drawLosses(verb, ticked()));
+      });
       return one.node;
     };
     const run = async () => {
-      const picked = can.filter((one) => !left.has(one.mirror_topic_name)), unsure = picked.filter((one) => one.needs_confirmation);
+      const picked = ticked(), unsure = picked.filter((one) => one.needs_confirmation);
       if (picked.length === 0) throw new Error("Select at least one topic.");
       /** @type {Outcome[]} */
       const done = await sendCommand(verb, page.name, { mirror_topic_names: picked.map((one) => one.mirror_topic_name), recovery }, queryOf(unsure.length ? "confirm_truncated=" + truncated(unsure) : "", gap))
@@ -111,7 +122,7 @@ export function commandTopics(page, verb, topics) {
     };
     const aboutLink = would.flatMap((one) => one.warnings || []).filter((w) => w.about_link).map((w) => w.error_message);
     return { nodes: [...notices("wait", [...whole, ...aboutLink]), ...notices("bad", live.length ? ["This cluster is or may be the live one for " + some(live).join(", ") + ". A restore belongs on the other cluster." + (topics.length ? "" : " So they are not selected.")] : []),
-      ...await drawPlan(page, verb, can, topics.length ? (topic) => topic : pick), ...refused],
+      ...await drawPlan(page, verb, can, topics.length ? (topic) => topic : pick, lost), ...refused],
     go: [{ title: "Confirm: " + names[verb].toLowerCase(), classes: verb === "failover" || verb === "truncate-and-restore" ? "main grave" : "main", run }] };
   } });
 }

@@ -60,7 +60,9 @@ export async function trendsPage(box, of) {
     const one = (/** @type {string} */ subject) => trends.data.find((t) => t.subject === subject);
     const shown = of ? lines(trends.data.find((t) => kinds[t.subject] && path(t) === of), "Lag in records") :
       [...lines(one("MIRROR_TOPICS"), "Lag of all mirror topics"), ...lines(one("CONSUMER_GROUPS"), "Lag of all consumer groups"), ...lines(one("BROKER"), "")];
+    const showsTable = Boolean(graphs.querySelector("details[open]"));
     graphs.replaceChildren(trends.metadata.missing ? make("p", "message bad", "These numbers can be too low. " + trends.metadata.missing) : "", ...draw(shown, trends, choice.value === "", of !== ""));
+    graphs.querySelector("details")?.toggleAttribute("open", showsTable);
     const objects = trends.data.filter((t) => kinds[t.subject]);
     others.hidden = of !== "" || objects.length === 0;
     if (list) list.update(objects);

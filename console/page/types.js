@@ -6,7 +6,7 @@
  * @typedef {{link_name: string, mirror_topic_name: string, source_topic_name: string, num_partitions: number, mirror_lags: PartitionLag[],
  *   recovery_window?: {earliest_ms: number, bytes?: number},
  *   mirror_status: string, mirror_topic_error: string, mirror_topic_error_message?: string, state_time_ms: number, failback?: Failback, released?: boolean,
- *   target_link?: string, target_is_standby?: boolean, target?: TargetCopy, missing?: Missing}} Mirror
+ *   target_link?: string, target_is_standby?: boolean, target?: TargetCopy, missing?: Missing, selected_by_filters?: boolean}} Mirror
  * @typedef {{caught_up: boolean, lag: number | null, rpo_ms: number | null, left_ms: number | null, problem?: {error_message: string}}} TargetCopy
  * @typedef {{state: string, lag: number, error?: CodedError, waiting_for?: CodedError, quarantine_topic_name?: string, warnings?: string[]}} Failback
  * @typedef {{arrived: number, left_behind: number, refused: number, missing: number, source_known: boolean, incomplete?: boolean,
@@ -47,7 +47,7 @@
  * @typedef {{title?: string, summary: string, losses: PlanLine[], duties: PlanLine[], duties_before?: number, steps: PlanLine[], steps_summary: string, changes_source: boolean, warnings: string[]}} PlanParts
  * @typedef {{mode?: string, done: boolean, summary: string, lines: PlanLine[], warnings: string[], obstacles: Obstacle[], parts?: PlanParts,
  *   topics?: {topic_name: string, changes?: string[]}[], acls?: PlanLine[], risks?: {code: string, names?: string[]}[]}} SwitchPlan
- * @typedef {{cluster: string, root: string, links: Link[], may?: string[], trouble: string}} Seen what every page needs. may has the user's operations on
+ * @typedef {{cluster: string, root: string, links: Link[], may?: string[], createsTopics: boolean, trouble: string}} Seen what every page needs. may has the user's operations on
  *   the cluster. trouble is what fails in the broker's bucket or etcd, or waits after a restore
  * @typedef {{name: string, at: string, link: Link, status?: LinkStatus, mirrors: Mirror[], selected: Set<string>, denied: string, draw: () => void,
  *   reveal: (part: string) => void, panel: ReturnType<typeof import("./panel.js").panel>}} LinkPage denied says why the user cannot change the link
@@ -58,6 +58,7 @@
  * @typedef {{subject: string, link_name?: string, mirror_topic_name?: string, consumer_group_id?: string, lag?: (number | null)[], rpo_ms?: (number | null)[],
  *   mirrored_bytes_per_second?: (number | null)[], produced_bytes_per_second?: (number | null)[], fetched_bytes_per_second?: (number | null)[]}} Trend
  * @typedef {{metadata: {missing?: string}, start_time_ms: number, interval_ms: number, data: Trend[]}} Trends
+ * @typedef {{name: string, value: string | null, is_default: boolean, is_read_only: boolean, is_sensitive: boolean, source: string}} Config
  * @typedef {{records: number, unknown: boolean}} Lag records known to be missing, and whether there may be more
  */
 

@@ -38,7 +38,7 @@ func TestConsole_FindsRecords(t *testing.T) {
 	finds("3 records", "order-3", "order-5")
 
 	person.chooses("Start at", "time")
-	person.chooses("First time", first.Add(90*time.Minute).Format("2006-01-02T15:04:05"))
+	person.chooses("First time (UTC)", first.Add(90*time.Minute).UTC().Format("2006-01-02T15:04:05"))
 	finds("4 records", "order-2", "order-5")
 
 	person.chooses("Start at", "earliest")

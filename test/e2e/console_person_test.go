@@ -196,6 +196,16 @@ func (p *person) inspects(name string) {
 	}
 }
 
+// inspectsOnAPhoneToo is inspects in a wide and in a narrow window.
+func (p *person) inspectsOnAPhoneToo(name string) {
+	p.t.Helper()
+	for _, width := range []int{390, p.width} {
+		p.width = width
+		fatal(p.t, p.page.Resize(width, 900))
+		p.inspects(name)
+	}
+}
+
 // findings lists what axe-core calls serious or critical, and what breaks the console's own rules.
 func findings(t *testing.T, page *browser.Page) string {
 	t.Helper()
@@ -209,6 +219,7 @@ func findings(t *testing.T, page *browser.Page) string {
 			...shown(".card").filter((card) => card.scrollWidth > card.clientWidth + 1).map((card) => "a card cuts its content off: " + card.innerText.slice(0, 40)),
 			shown(".status").length > 0 && shown("#page .main").length > 1 && "more than one button is highlighted",
 			...shown(".good, .wait, .bad, .live, .down").filter((node) => !node.textContent.trim()).map((node) => "only a color tells: " + node.className),
+			...shown("div").filter((node) => [...node.childNodes].some((child) => ["null", "undefined", "false"].includes(child.data))).map(() => "a missing part is shown as a word"),
 			...shown(".cut").filter((node) => !node.parentNode.textContent.includes("Interrupted")).map(() => "only a color says that a link is interrupted"),
 			...shown(".status").filter((node) => /'hawser (link|mirror) (?!release)/.test(node.innerText)).map((node) => "the status quotes a command: " + node.innerText),
 		].filter(Boolean));

@@ -51,7 +51,7 @@ func TestConsole_DecodesFollowsAndProducesRecords(t *testing.T) {
 	person.photographs("records")
 	person.fills("Value contains", "SHIPPED") // only the decoded value has the name of the enum
 	person.clicks("Show records")
-	person.sees("1 record among")
+	person.sees("1 record.")
 
 	person.fills("Value contains", "by hand")
 	person.clicks("Follow live")

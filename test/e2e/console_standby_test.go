@@ -38,7 +38,7 @@ func TestConsole_StandbyBetweenTwoKafkas(t *testing.T) {
 	j.takesTheWizard()
 	j.switches("Fail over to ", "Confirm: fail over", s.a, s.b, "drill-there")
 	j.clicks("Settings")
-	j.sees("These states are those of the connection to "+j.names[s.b], "The fields below are for east.", "Connects to "+s.a.logins)
+	j.sees("Kafka "+j.names[s.b]+"\n\nTakes writes.", "Kafka east\n\nStandby.", "Connects to "+s.a.logins)
 	j.inspects("standby-settings-reversed")
 	j.looksAtMap("standby-map-reversed", j.names[s.b])
 	j.switches("Fail back to ", "Confirm: fail back", s.b, s.a, "drill-back")

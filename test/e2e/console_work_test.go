@@ -43,7 +43,7 @@ func TestConsole_DailyWork(t *testing.T) {
 	person.sees("total lag 2")
 	person.clicks("Preview the reset")
 	person.clicks("Reset the offsets of 1 partition")
-	person.sees("The offsets of 1 of 1 partitions are reset.")
+	person.sees("The offsets of 1 of 1 partition are reset.")
 	now, err := admin.FetchOffsets(testContext(t), "billing")
 	fatal(t, err)
 	if at, _ := now.Lookup("orders", 0); at.At != 0 {

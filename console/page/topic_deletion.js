@@ -1,0 +1,47 @@
+// The deletion of topics, from the page of a topic or of a link.
+import { allMirrors, alterLink, ask, lacks, linkPath, readConfigs, send } from "./api.js";
+import { some } from "./commands.js";
+import { sure } from "./dialog.js";
+import { bytes, live, several } from "./figures.js";
+import { asConfig, filterOf, filtersIn, topicFiltersKey } from "./filters.js";
+import { checkbox, each } from "./form.js";
+import { root } from "./list.js";
+
+/** @typedef {import("./types.js").Mirror} Mirror */
+
+/** @param {string} name */
+const pathOf = (name) => root() + "/topics/" + encodeURIComponent(name);
+
+/** sizeWords is empty if the size is unknown. @param {string} name */
+async function sizeWords(name) {
+  const size = (await ask(root() + "/topics?size_of=" + encodeURIComponent(name))).data[0]?.size_bytes;
+  return size === undefined ? "" : " (" + bytes(size) + ")";
+}
+
+/** @param {Mirror[]} mirrors of one link */
+async function exclude(mirrors) {
+  const at = linkPath(mirrors[0].link_name), { values, unchanged } = await readConfigs(at);
+  const filters = [...filtersIn(values, topicFiltersKey), ...mirrors.map((m) => filterOf("!" + m.source_topic_name))];
+  await alterLink(at, [{ name: topicFiltersKey, value: asConfig(topicFiltersKey, filters) }], unchanged);
+}
+
+/** @param {Mirror[]} mirrors @param {(names: string, link: string) => string} sentence */
+const about = (mirrors, sentence) => mirrors.length ? [sentence(some(mirrors.map((m) => m.mirror_topic_name)).join(", "), mirrors[0].link_name)] : [];
+
+/** deleteTopics asks first, and reports whether it has deleted them. @param {string[]} names one topic, or mirror topics of one link */
+export async function deleteTopics(names) {
+  const [all, size] = await Promise.all([allMirrors(), names.length === 1 ? sizeWords(names[0]) : ""]);
+  const mirrors = names.map((name) => all?.get(name)).filter(Boolean), returning = mirrors.filter((m) => m.selected_by_filters);
+  const excluded = checkbox("Exclude from the filters of the link"), offers = returning.length > 0 && !lacks("ALTER");
+  const lines = ["All " + (names.length === 1 ? "its" : "their") + " records are deleted" + size + ". This cannot be undone.",
+    ...about(mirrors.filter(live), (list, link) => "Link " + link + " mirrors " + list + ". The topics on the source cluster stay."),
+    ...about(mirrors.filter((m) => !live(m)), (list) => "Mirroring has stopped for " + list + ", so this cluster can have the only copy of newer records."),
+    ...about(returning, (list, link) => "The filters of link " + link + " select " + list + ". Unless they exclude a topic, the link creates it again within minutes, and copies all its records.")];
+  if (!await sure("Delete " + (names.length === 1 ? "topic " + names[0] : several(names.length, "topic")) + "?", offers ? [...lines, excluded.node] : lines, "Delete")) return false;
+  if (excluded.box.checked) await exclude(returning); // first, or the link could be faster
+  /** @type {string[]} */
+  const failed = [];
+  await each(names, (name) => send("DELETE", pathOf(name), undefined).catch((e) => failed.push(name + ": " + e.message)));
+  if (failed.length) throw new Error(some(failed).join("\n"));
+  return true;
+}
