@@ -129,6 +129,9 @@ func View(s sw.Status) *api.LinkView {
 	if s.NotAStandby && titles[state] == "" {
 		out.Title += v.caveat()
 	}
+	if state == api.Protected && s.HasTwoWriters() {
+		out.Title = "Some topics accept writes on both clusters"
+	}
 	if s.Standby != nil {
 		v.wordPair(out)
 	}

@@ -77,7 +77,7 @@ func (s Status) rolesIfAnswering() Roles {
 		return Roles{Here: RoleHandsOver, Source: RoleTakesOver, Direction: api.LiveSource}
 	case s.Says.has(IsCopying), s.Says.has(IsPrepared):
 		return Roles{Here: RoleLive, Source: follower, Direction: api.LiveSource, CopiesBack: true}
-	case s.Says.has(IsLiveOfTwo) && there == 0:
+	case s.Says.has(IsLiveOfTwo) && there == 0, s.NotAStandby && s.IsMirroredThere:
 		return Roles{Here: RoleLive, Source: follower, Direction: api.LiveSource}
 	case s.Says.has(IsOpening), s.Says.has(IsRestoring):
 		return Roles{Here: RoleCopy, Source: RoleLive, Direction: api.LiveHere}
@@ -133,6 +133,11 @@ func (s Status) OnlyPaused() []string {
 	return nil
 }
 
+// HasTwoWriters reports whether some topics accept writes on both hawsers, while the state is about the topics that are still mirrored.
+func (s Status) HasTwoWriters() bool {
+	return s.Warnings.hasAny([]Kind{Overtaken, Overtakes, BothForced, TakeoverUnknown})
+}
+
 // Mood says whether somebody must look at the link.
 func (s Status) Mood() string {
 	waiting := func(n Note) bool { return n.Kind == NotChecked }
@@ -140,6 +145,8 @@ func (s Status) Mood() string {
 	switch {
 	// The headline of a standby is a promise, which a warning does not take back, and which a paused topic breaks.
 	case s.NotAStandby && (s.Healthy && slices.ContainsFunc(s.Warnings, lasting) || len(s.OnlyPaused()) > 0):
+		return api.MoodWarn
+	case s.Healthy && s.HasTwoWriters():
 		return api.MoodWarn
 	case s.Healthy:
 		return api.MoodGood

@@ -36,6 +36,8 @@ type Status struct {
 	Next, Button Advice
 	// Places is nil for a link without a target.
 	Places *Places
+	// IsMirroredThere says that the other hawser mirrors each topic of the link from this cluster.
+	IsMirroredThere bool `json:",omitempty"`
 }
 
 type judging struct {
@@ -94,6 +96,7 @@ func measure(s State, w Wait, f *Facts) judging {
 	j.LinkStatus = api.LinkStatus{Kind: api.KindLinkStatus, LinkName: s.Link.Name, Protects: s.Settings.Protects, HasAdmin: s.Settings.HasAdmin,
 		Clusters: s.Clusters, HasReport: s.Record.Report != nil || len(s.Record.Emergencies) > 0, RPOMs: millis(j.figures.RPO),
 		TopicsHere: j.count(Topic.isHere), TopicsOnSource: j.count(onSource), LiveTopics: f.LiveTopics(), Purpose: s.Settings.Purpose.Name}
+	j.IsMirroredThere = f.isMirroredThere()
 	j.phase = j.phaseOfLink()
 	j.Progress = j.progress()
 	j.Switching = j.goesOn()

@@ -27,6 +27,15 @@ func (f *Facts) LiveTopics() *api.LiveTopics {
 		Unknown: f.taken(roleplan.TakeoverUnknown)}
 }
 
+func (f *Facts) isMirroredThere() bool {
+	for _, pair := range f.Pairs {
+		if pair.Last != roleplan.TakenHere || pair.Contested {
+			return false
+		}
+	}
+	return len(f.Pairs) > 0
+}
+
 // contest has the topics that accept writes on both of two hawsers, by the cluster that took them over last. Each cluster alone would take
 // itself for the live one.
 type contest struct{ here, there, both, unknown []string }
