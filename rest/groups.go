@@ -143,6 +143,7 @@ func listLags(c *call) error {
 	if err != nil {
 		return err
 	}
+	c.sendVersion(offsetLines(lags))
 	var out []api.Lag
 	for _, lag := range lags {
 		out = append(out, c.lagJSON(lag))

@@ -6,8 +6,10 @@ info:
     Kafka REST v3 API with cluster links and mirror topics. Lists are complete (next is always null) and sorted.
     A command on mirror topics returns 200, with an error for each topic that failed.
     A command without the parameter validate_only has no dry run, and returns 400 for validate_only=true.
-    The configs of a link, topic or broker, and the dry run of the deletion of a link, return a version in the header ETag (hawser only).
-    Send it in the header If-Match of the change or deletion. That then fails with 412 if a config or a mirror topic has changed meanwhile.
+    Some responses have a version in the header ETag (hawser only). If you send it in the header If-Match of a command, the command fails
+    with 412 if what you have read has changed meanwhile. The configs of a link, topic or broker have the version for their changes, a topic
+    for its deletion, and the lags of a group for its deletion. A dry run has the version for the deletion of a link, for the promotion or
+    failover of the same mirror topics, and for a reset of offsets.
 servers:
   - url: /kafka/v3
     description: Path of Confluent Server and Confluent Cloud

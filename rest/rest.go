@@ -152,8 +152,10 @@ type Topics interface {
 
 // Topic describes a topic.
 type Topic struct {
+	ID                string
 	Name              string
 	Internal          bool
+	IsMirror          bool // a link still copies its records
 	ReplicationFactor int32
 	Partitions        []Partition
 }

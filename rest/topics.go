@@ -116,6 +116,7 @@ func getTopic(c *call) error {
 	if err != nil {
 		return err
 	}
+	c.sendVersion(topicLines(topic))
 	out := c.topicJSON(topic)
 	out.AuthorizedOperations = append(out.AuthorizedOperations, operations...)
 	return c.json(http.StatusOK, out)

@@ -1,11 +1,14 @@
 package rest
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"fmt"
 	"net/http"
 	"slices"
 	"strings"
+
+	"github.com/hawserio/hawser/rest/api"
 )
 
 // A person looks at configs or at a plan, and confirms some time later. Somebody else can change the cluster in between. So a read or a dry run
@@ -22,6 +25,12 @@ func versionedBy(rt route) versioned {
 	switch {
 	case rt.path == atLink && rt.method == http.MethodDelete:
 		return mirrorStates
+	case rt.path == atMirrors+":promote", rt.path == atMirrors+":failover", rt.path == atMirrors+":recover":
+		return selectedMirrorStates
+	case rt.path == atTopic && rt.method == http.MethodDelete:
+		return deletedTopic
+	case rt.path == atGroup && rt.method == http.MethodDelete, rt.path == atGroup+"/offsets:reset":
+		return committedOffsets
 	case isBelow(atLinkConfigs):
 		return linkConfigLines
 	case isBelow(atConfigs):
@@ -55,15 +64,20 @@ func (c *call) checkVersion(rt route) error {
 	if err != nil {
 		return err
 	}
-	slices.Sort(list)
-	version := fmt.Sprintf(`"%.12x"`, sha256.Sum256(fmt.Appendf(nil, "%q", list)))
-	if wanted != "" && strings.TrimPrefix(wanted, "W/") != version { // a proxy that compresses adds that prefix
+	if wanted != "" && strings.TrimPrefix(wanted, "W/") != versionOf(list) { // a proxy that compresses adds that prefix
 		return unconfirmed("Nothing was changed, because the cluster has changed since this request was planned. Look at it again, and repeat the request.")
 	}
 	if onlyShows {
-		c.w.Header().Set("ETag", version)
+		c.sendVersion(list)
 	}
 	return nil
+}
+
+// sendVersion is also for a handler that has read the lines anyway, and whose response is the plan of a command without a dry run.
+func (c *call) sendVersion(lines []string) { c.w.Header().Set("ETag", versionOf(lines)) }
+
+func versionOf(lines []string) string {
+	return fmt.Sprintf(`"%.12x"`, sha256.Sum256(fmt.Appendf(nil, "%q", slices.Sorted(slices.Values(lines)))))
 }
 
 // unconfirmed refuses a command that would do more than its caller has agreed to.
@@ -72,14 +86,57 @@ func unconfirmed(text string) error {
 }
 
 // mirrorStates has what the deletion of a link fails over. The state counts, because a topic that was paused meanwhile loses more records.
-func mirrorStates(c *call) (lines []string, _ error) {
+func mirrorStates(c *call) ([]string, error) {
+	return c.statesOf(func(string) bool { return true })
+}
+
+// selectedMirrorStates has only the topics that a command names, so that other topics of a busy link do not delay a failover. A pattern can
+// select any topic.
+func selectedMirrorStates(c *call) ([]string, error) {
+	var rq api.RecoveryRequest
+	if err := c.body(&rq, bodyRequired); err != nil {
+		return nil, err
+	}
+	isNamed := map[string]bool{}
+	for _, name := range rq.MirrorTopicNames {
+		isNamed[name] = true
+	}
+	return c.statesOf(func(topic string) bool {
+		return (len(isNamed) == 0 || isNamed[topic]) && c.allowed(Describe, topicResource(topic))
+	})
+}
+
+func (c *call) statesOf(counts func(topic string) bool) (lines []string, _ error) {
 	mirrors, err := c.Links.Mirrors(c.linkName(), "")
 	for _, m := range mirrors {
-		if m.Status != "STOPPED" {
+		if m.Status != "STOPPED" && counts(m.Topic) {
 			lines = append(lines, m.Topic+" "+m.Status)
 		}
 	}
 	return lines, err
+}
+
+func deletedTopic(c *call) ([]string, error) {
+	topic, err := c.Topics.Topic(c.r.Context(), c.r.PathValue("topic_name"))
+	return topicLines(topic), err
+}
+
+// topicLines change if another topic gets the name, or if a mirror topic stops, because it can then have the only copy of its records.
+func topicLines(topic Topic) []string { return []string{fmt.Sprint(topic.ID, topic.IsMirror)} }
+
+func committedOffsets(c *call) ([]string, error) {
+	lags, err := c.lags()
+	return offsetLines(lags), err
+}
+
+// offsetLines leaves out the value of an offset that a link syncs, because that changes faster than a person can confirm a plan.
+func offsetLines(lags []GroupLag) (lines []string) {
+	for _, lag := range lags {
+		if lag.Committed >= 0 {
+			lines = append(lines, fmt.Sprintln(lag.Topic, lag.Partition, cmp.Or(lag.SyncedBy, fmt.Sprint(lag.Committed))))
+		}
+	}
+	return lines
 }
 
 func linkConfigLines(c *call) (lines []string, _ error) {

@@ -57,8 +57,38 @@ func TestALinkIsDeletedOnlyWithTheTopicsOfItsDryRun(t *testing.T) {
 
 func TestACommandWithoutVersionsDoesNotIgnoreOne(t *testing.T) {
 	c, _ := withAudit(t)
-	if got := askWith(t, c, "DELETE", "/consumer-groups/g", "", "If-Match", `"1"`); got.status != 400 || len(c.Groups.List) != 1 {
-		t.Errorf("got %d %s", got.status, got.body)
+	got := askWith(t, c, "POST", "/links/l/mirrors:pause", `{"mirror_topic_names":["m"]}`, "If-Match", `"1"`)
+	if m, _ := c.Links.Mirror("l", "m"); got.status != 400 || m.Status != "ACTIVE" {
+		t.Errorf("got %d %s, and the topic is %s", got.status, got.body, m.Status)
+	}
+}
+
+func TestOnlyAChangeOfItsOwnTopicsOutdatesAFailover(t *testing.T) {
+	const body = `{"mirror_topic_names":["m"]}`
+	for _, verb := range []string{"promote", "failover"} {
+		for changed, want := range map[string]int{"m": http.StatusPreconditionFailed, "other": http.StatusOK} {
+			c, _ := withAudit(t)
+			planned := ask(t, c, "POST", base+"/links/l/mirrors:"+verb+"?validate_only=true", body).header.Get("ETag")
+			c.Links.PutMirror(link.MirrorInfo{Link: "l", Topic: changed, Status: "PAUSED"})
+			if got := askWith(t, c, "POST", "/links/l/mirrors:"+verb, body, "If-Match", planned); got.status != want {
+				t.Errorf("%s after %s was paused: %d %s", verb, changed, got.status, got.body)
+			}
+		}
+	}
+}
+
+func TestACommitOutdatesThePlansForItsGroupUnlessALinkHasSyncedIt(t *testing.T) {
+	for _, command := range [][2]string{{"DELETE", "/consumer-groups/g"}, {"POST", "/consumer-groups/g/offsets:reset"}} {
+		for syncedBy, isRefused := range map[string]bool{"": true, "l": false} {
+			c, _ := withAudit(t)
+			c.Groups.LagsOf["g"][0].SyncedBy = syncedBy
+			planned := ask(t, c, "GET", base+"/consumer-groups/g/lags", "").header.Get("ETag")
+			c.Groups.LagsOf["g"][0].Committed++
+			got := askWith(t, c, command[0], command[1], `{"to":"LATEST"}`, "If-Match", planned)
+			if isRefused && got.status != http.StatusPreconditionFailed || !isRefused && got.status >= 300 {
+				t.Errorf("%s, synced by %q: %d %s", command, syncedBy, got.status, got.body)
+			}
+		}
 	}
 }
 

@@ -61,8 +61,14 @@ func (t *restTopics) find(name string) (*meta.Topic, error) {
 	return topic, nil
 }
 
+func (t *restTopics) isMirror(topic *meta.Topic) bool {
+	m := t.b.Metadata.Image().Mirrors[topic.ID]
+	return m != nil && stored.NewMirror(m, nil).State.Live()
+}
+
 func (t *restTopics) describe(topic *meta.Topic) rest.Topic {
-	shown := rest.Topic{Name: topic.Name, Internal: kafka.IsInternal(topic.Name), ReplicationFactor: int32(topic.ReplicationFactor)}
+	shown := rest.Topic{ID: topic.ID.String(), Name: topic.Name, Internal: kafka.IsInternal(topic.Name), IsMirror: t.isMirror(topic),
+		ReplicationFactor: int32(topic.ReplicationFactor)}
 	for n := range topic.Partitions {
 		id := kafka.PartitionID{Topic: topic.ID, Partition: n}
 		on, leader := t.b.Router.Self, t.b.Router.Self
@@ -123,7 +129,7 @@ func (t *restTopics) DeleteTopic(ctx context.Context, name string) error {
 		return err
 	}
 	values := config.Broker.Values(t.b.Configs.Broker())
-	if m := t.b.Metadata.Image().Mirrors[topic.ID]; meta.IsOwnTopic(name) || m != nil && stored.NewMirror(m, nil).State.Live() {
+	if meta.IsOwnTopic(name) || t.isMirror(topic) {
 		values = t.b.Values // a config of the source must not keep the operator from removing copies
 	}
 	if !values.Bool("delete.topic.enable") {

@@ -1,5 +1,5 @@
 // Commands to mirror topics: which are offered, and what each would do.
-import { send } from "./api.js";
+import { exchange } from "./api.js";
 import { age, count, seconds, totalLag } from "./figures.js";
 import { recoveredLines } from "./recovery.js";
 import { state } from "./state.js";
@@ -18,12 +18,13 @@ export function commandsFor(m, bidirectional) {
   return ["pause", "promote", "failover"];
 }
 
-// sendCommand sends a command or a dry run to mirror topics of a link. It returns a result for each topic.
-/** @param {string} verb @param {string} link @param {{mirror_topic_names?: string[], mirror_topic_name_pattern?: string, recovery?: object | null}} topics @param {string} query */
-export async function sendCommand(verb, link, topics, query) {
+// sendCommand sends a command or a dry run to mirror topics of a link. It returns a result for each topic, and the version of a dry run.
+/** @param {string} verb @param {string} link @param {{mirror_topic_names?: string[], mirror_topic_name_pattern?: string, recovery?: object | null}} topics @param {string} query
+ * @param {Record<string, string>} [version] @returns {Promise<{outcomes: import("./types.js").Outcome[], unchanged: Record<string, string>}>} */
+export async function sendCommand(verb, link, topics, query, version) {
   const path = state.seen.root + "/" + encodeURIComponent(link) + "/mirrors:" + (topics.recovery ? "recover" : verb.startsWith("reverse-") ? verb + "-mirror" : verb);
-  const body = await send("POST", path + query, topics, 120000);
-  return body.data;
+  const { body, unchanged } = await exchange("POST", path + query, topics, version, 120000);
+  return { outcomes: body.data, unchanged };
 }
 
 export const trying = "?validate_only=true&include_partition_level_truncation_data=true";

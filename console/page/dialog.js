@@ -9,6 +9,9 @@ export async function sure(title, lines, yes, light) {
   return await answer(title, lines.map((line) => make("p", "", line))) === "yes";
 }
 
+/** changedMeanwhile begins a dialog that asks again, because the broker has refused its outdated confirmation. @param {string} what */
+export const changedMeanwhile = (what) => make("b", "", "Changed meanwhile, and therefore not deleted: " + what + ". Read this again.");
+
 /**
  * unlessRefused sends a command that the broker refuses if it would surprise the person. It then asks, with the broker's reason, and sends the command
  * without that guard. It reports whether the command has run.

@@ -1,5 +1,5 @@
 // The form that resets the committed offsets of a consumer group, with a preview.
-import { send } from "./api.js";
+import { exchange } from "./api.js";
 import { make } from "./dom.js";
 import { count, several } from "./figures.js";
 import { attempt, button, field, formFor, input, message, select, table, timeInput, whyOff } from "./form.js";
@@ -44,26 +44,34 @@ export function resetForm(at, lags, denied, changed) {
     } else if (lags().every((l) => l.current_offset < 0)) { // without committed offsets, the broker needs the names
       body.topics = [...new Set(lags().map((l) => l.topic_name))].map((name) => ({ topic_name: name }));
     }
-    return send("POST", at + "/offsets:reset", body);
+    return exchange("POST", at + "/offsets:reset", body);
   };
   // The reset gets the offsets of its preview. "Latest record" or a shift would give other ones by now.
-  /** @param {Changed[]} planned */
-  const apply = (planned) => attempt(said, async () => {
+  /** @param {Changed[]} planned @param {Record<string, string>} unchanged */
+  const apply = (planned, unchanged) => attempt(said, async () => {
     const offsets = planned.map((one) => ({ topic_name: one.topic_name, partition_id: one.partition_id, offset: one.new_offset }));
-    const done = /** @type {Changed[]} */ ((await send("POST", at + "/offsets:reset", { offsets })).data), failed = done.filter((one) => one.error_message);
+    const answer = await exchange("POST", at + "/offsets:reset", { offsets }, unchanged).catch((e) => e.unconfirmed ? null : Promise.reject(e));
+    if (!answer) {
+      await showPreview();
+      said.say("Nothing was reset, because the offsets of the group have changed meanwhile. This is the new preview.", "bad");
+      return;
+    }
+    const done = /** @type {Changed[]} */ (answer.body.data), failed = done.filter((one) => one.error_message);
     await changed();
     result.replaceChildren();
     said.say("The offsets of " + count(done.length - failed.length) + " of " + several(done.length, "partition") + " are reset. " + failed.slice(0, 5).map((one) => one.error_message).join(" "), failed.length ? "bad" : "good");
   });
-  const preview = button("Preview the reset", () => attempt(said, async () => {
+  /** @returns {Promise<void>} */
+  const showPreview = async () => {
     adapt();
-    const would = /** @type {Changed[]} */ ((await plan()).data), links = [...new Set(would.map((one) => one.synced_by_link).filter(Boolean))];
+    const { body, unchanged } = await plan(), would = /** @type {Changed[]} */ (body.data), links = [...new Set(would.map((one) => one.synced_by_link).filter(Boolean))];
     const rows = would.slice(0, shownMost).map((one) => [one.topic_name, String(one.partition_id), offsetWords(one.current_offset), offsetWords(one.new_offset), one.error_message || one.note || ""]);
     const planned = would.filter((one) => !one.error_message && one.new_offset !== null);
     result.replaceChildren(table("Preview", ["Topic", "#Partition", "#Current offset", "#New offset", "Note"], rows), would.length > shownMost ? make("p", "quiet", "Showing " + shownMost + " of " + count(would.length) + " partitions.") : "",
       links.length ? make("p", "why", "Link " + links.join(", ") + " syncs this group and will replace the new offsets if the group runs or commits on the source cluster.") : "",
-      planned.length ? make("div", "buttons", button("Reset the offsets of " + several(planned.length, "partition"), () => apply(planned), "grave main")) : "");
-  }), "main", denied);
+      planned.length ? make("div", "buttons", button("Reset the offsets of " + several(planned.length, "partition"), () => apply(planned, unchanged), "grave main")) : "");
+  };
+  const preview = button("Preview the reset", () => attempt(said, showPreview), "main", denied);
   adapt();
   return formFor(preview, make("p", "quiet", "The preview changes nothing."), make("div", "fields", field("Move the group to", to), numberField, timeField), make("div", "fields", field("Topics", topic), partitionField),
     make("div", "buttons", preview), whyOff(denied), said.node, result);

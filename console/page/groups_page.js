@@ -1,8 +1,8 @@
 // The list of consumer groups, and the page about one group.
-import { ask, lacksOn, linkPath, send } from "./api.js";
-import { sure } from "./dialog.js";
+import { ask, exchange, lacksOn, linkPath } from "./api.js";
+import { changedMeanwhile, sure } from "./dialog.js";
 import { make, patch } from "./dom.js";
-import { count } from "./figures.js";
+import { count, several } from "./figures.js";
 import { attempt, button, card, message, whyOff } from "./form.js";
 import { resetForm } from "./group_reset.js";
 import { again, back, figuresEvery, listed, number, pageLink, root, words } from "./list.js";
@@ -35,10 +35,10 @@ export async function groupsPage(box, name) {
 async function groupPage(box, name) {
   const at = root() + "/consumer-groups/" + encodeURIComponent(name);
   const load = async () => {
-    const [group, lags, members, moving] = await Promise.all([ask(at + "?include_authorized_operations=true"), ask(at + "/lags"), ask(at + "/consumers"), movingGroups()]);
+    const [group, { body: lags, unchanged }, members, moving] = await Promise.all([ask(at + "?include_authorized_operations=true"), exchange("GET", at + "/lags"), ask(at + "/consumers"), movingGroups()]);
     const names = new Set(lags.data.map((/** @type {GroupLag} */ l) => l.synced_by_link).filter(Boolean));
     const links = await Promise.all([...names].map((one) => ask(linkPath(one) + "?include_tasks=true").catch(() => ({ link_name: one }))));
-    return { group, links, place: moving.get(name)?.place, lags: /** @type {GroupLag[]} */ (lags.data), members: /** @type {any[]} */ (members.data) };
+    return { group, links, unchanged, place: moving.get(name)?.place, lags: /** @type {GroupLag[]} */ (lags.data), members: /** @type {any[]} */ (members.data) };
   };
   let now = await load();
   const summary = make("p", "quiet"), sync = make("div"), said = message();
@@ -61,12 +61,14 @@ async function groupPage(box, name) {
     memberList.update(now.members);
     draw();
   };
-  const remove = button("Delete the group", () => attempt(said, async () => {
-    await refresh();
-    if (!await sure("Delete " + kind.toLowerCase() + " " + name + "?", ["Its " + count(now.lags.length) + (shared ? " start" : " committed") + " offsets are deleted. Consumers that join later start as configured by " + (shared ? "share." : "") + "auto.offset.reset."], "Delete")) return;
-    await send("DELETE", at, undefined);
-    location.hash = "#groups";
-  }), "grave", denied("DELETE"));
+  /** @param {Node[]} news why it asks again @returns {Promise<void>} */
+  const deleteGroup = async (news) => {
+    const { lags, unchanged } = await load(), offsets = several(lags.filter((l) => l.current_offset >= 0).length, shared ? "start offset" : "committed offset");
+    const effect = "The group loses " + offsets + ". Consumers that join later start as configured by " + (shared ? "share." : "") + "auto.offset.reset.";
+    if (!await sure("Delete " + kind.toLowerCase() + " " + name + "?", [...news, effect], "Delete")) return;
+    await exchange("DELETE", at, undefined, unchanged).then(() => location.hash = "#groups", (e) => e.unconfirmed ? deleteGroup([changedMeanwhile(name)]) : Promise.reject(e));
+  };
+  const remove = button("Delete the group", () => attempt(said, () => deleteGroup([])), "grave", denied("DELETE"));
   draw();
   box.replaceChildren(back("groups", "All consumer groups"), card(kind + " " + name, summary, lagList.node), card("Members", memberList.node), card("Offset sync", sync),
     card("Reset offsets", running, resetForm(at, () => now.lags, denied("READ"), refresh)), card("Delete", make("div", "buttons", remove), whyOff(denied("DELETE")), said.node));

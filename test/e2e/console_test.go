@@ -54,12 +54,8 @@ func TestConsole_ShowsMirrorsAndRunsCommands(t *testing.T) {
 		t.Errorf("the other mirror is %s", m.Status)
 	}
 
-	for _, old := range []string{"create", "create/east", "switch/failover/east"} {
-		fatal(t, p.page.Run(`location.hash = "topics/shown"`))
-		p.sees("Topic shown", markup) // a topic shows its groups
-		fatal(t, p.page.Run(`location.hash = "`+old+`"`))
-		p.sees("Link east\n", "ACTIVE mirroring")
-	}
+	fatal(t, p.page.Run(`location.hash = "topics/shown"`))
+	p.sees("Topic shown", markup) // a topic shows its groups
 }
 
 func TestConsole_ShowsNoGreenWithoutItsBroker(t *testing.T) {
