@@ -60,10 +60,15 @@ func (ls *Links) Delete(ctx context.Context, name string, force, validateOnly bo
 		}
 		return err
 	}
+	d := deletion{ls: ls, link: rec}
+	if force {
+		if err := d.checkTargetAnswers(ctx); err != nil {
+			return err
+		}
+	}
 	if validateOnly {
 		return nil
 	}
-	d := deletion{ls: ls, link: rec}
 	if err := d.openWaiting(ctx, force); err != nil {
 		return err
 	}

@@ -304,9 +304,6 @@ const unlockMax = 20 * time.Second
 // leaveTarget ends the pushes of a move. A forced deletion first removes the target, so that its failovers complete none of them.
 func (d deletion) leaveTarget(ctx context.Context, force bool) error {
 	if force && stored.TargetName(d.link) != "" {
-		if err := d.checkTargetAnswers(ctx); err != nil {
-			return err
-		}
 		if err := d.ls.AlterConfigs(ctx, d.link.Name, []AlterConfig{{Name: config.TargetLink}}, false); err != nil {
 			return err
 		}

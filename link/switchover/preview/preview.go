@@ -111,7 +111,8 @@ func Topics(ctx context.Context, img *meta.Image, from source.Client, move *meta
 			taken[t.Name] = "Hawser still has its copy from link '" + other + "'. To return the topic to the source of that link, use '" +
 				shellword.Command("hawser link failback", other) + "'."
 		case isSelected && (m == nil || m.Link != move.ID):
-			taken[t.Name] = "This cluster has a topic with this name already."
+			taken[t.Name] = "Hawser itself has a topic with this name, for example the copy from a deleted link. If a Kafka has its records, " +
+				"delete it on hawser."
 		}
 	}
 	slices.Sort(topics)

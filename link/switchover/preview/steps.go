@@ -35,16 +35,18 @@ func byReason(verb string, reasons map[string]string) (lines []api.PlanLine) {
 	}
 	for _, why := range slices.Sorted(maps.Keys(topics)) {
 		names := topics[why]
-		if len(names) == 1 {
-			why = reasons[names[0]]
+		if first := reasons[names[0]]; len(names) == 1 {
+			why = first
+		} else if why != first { // the reason names its topic
+			why = "For example: " + first
 		}
 		lines = append(lines, line(verb, "%s: %s", strings.Join(names, ", "), why))
 	}
 	return lines
 }
 
-// withPlaceholder replaces the name of a topic by TOPIC, where it is in quotes or in a command. Elsewhere, a name such as "records" or
-// "retention" can be a word of the sentence.
+// withPlaceholder makes reasons comparable. It replaces the name of a topic by TOPIC, where it is in quotes or in a command. Elsewhere, a name
+// such as "records" or "retention" can be a word of the sentence.
 func withPlaceholder(text, topic string) string {
 	return strings.NewReplacer(
 		"'"+topic+"'", "'TOPIC'",
