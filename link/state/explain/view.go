@@ -225,7 +225,7 @@ func kafkaSide(role sw.Role, topics int) api.ViewSide {
 
 func (v viewing) lines(severity string, notes sw.Notes) (list []api.ViewLine) {
 	for _, n := range naming(v.Clusters, notes) {
-		if slices.Contains(unsaid, n.Kind) {
+		if slices.Contains(unsaid, n.Kind) || v.IsStillLooking(n) {
 			continue
 		}
 		for _, one := range byCause(n) {

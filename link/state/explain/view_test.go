@@ -95,6 +95,7 @@ func TestAViewHighlightsWhatComesFirst(t *testing.T) {
 	for want, s := range map[string]sw.Status{
 		"WARN Some topics accept writes on both clusters: ": {LinkStatus: api.LinkStatus{State: api.Protected, Healthy: true},
 			Warnings: sw.Notes{{Kind: sw.Overtakes, Names: []string{"a"}}}},
+		"BUSY Checking both clusters: ":               {LinkStatus: api.LinkStatus{State: api.NotProtected}, Errors: sw.Notes{{Kind: sw.NoTopics}, {Kind: sw.NotChecked}}},
 		"GOOD Sharing: ":                              {LinkStatus: healthy, Warnings: sw.Notes{{Kind: sw.NotChecked}}},
 		"WARN Sharing, with warnings: ":               {LinkStatus: healthy, Warnings: sw.Notes{{Kind: sw.NoTopics}}},
 		"WARN Sharing, with 1 paused topic: Resume a": {LinkStatus: sharing, Errors: problems(paused), Next: list, Button: resume},

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/pushplan"
@@ -118,7 +119,7 @@ func (f *failover) begin(inOutage bool) {
 	default:
 		f.emergency()
 	}
-	f.Lines.about(KeepsMirroring, union(f.agreed.Leave, names(f.LeftOut, every)))
+	f.planLeft()
 	if f.Settings.HasAddress && !f.Settings.PinsClients {
 		f.Warnings.about(LeftClientsMove, f.agreed.Leave)
 	}
@@ -175,6 +176,17 @@ func (f *failover) planned() {
 		restart.Names = f.ActiveGroups
 	}
 	f.Lines.add(restart)
+}
+
+// planLeft names the topics that stay on the source, also in the line that restarts the applications.
+func (f *failover) planLeft() {
+	left := union(f.agreed.Leave, names(f.LeftOut, every))
+	for i, line := range f.Lines {
+		if line.Kind == Restarts || line.Kind == RestartsAll {
+			f.Lines[i].Text = brief.List(left, 20)
+		}
+	}
+	f.Lines.about(KeepsMirroring, left)
 }
 
 // planFence says whether the source can be fenced, which answers.

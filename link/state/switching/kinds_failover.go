@@ -35,9 +35,9 @@ var (
 	Misses         = kind("Miss", "{{.Count `topic`}} that only the source has: {{.List}}"+
 		"{{if not .Clusters.TargetIsStandby}}. Producers cannot create them on this cluster{{end}}")
 	Restarts = kind("Restart", "all producers{{if .Names}}, and the consumers of {{.Count `group`}} ({{.List}}),{{else}} and consumers{{end}} with "+
-		"{{.Address}}. Running clients do not leave a Kafka that is alive")
+		"{{.Address}}. Running clients do not leave a Kafka that is alive"+exceptOfLeft)
 	RestartsOfTwo = kind("Restart", "the clients of the other cluster with {{.Address}}, unless its link redirects them")
-	RestartsAll   = kind("Restart", "all producers and consumers with {{.HereAddress}}{{if .Names}}. These groups were active: {{.First 20}}{{end}}")
+	RestartsAll   = kind("Restart", "all producers and consumers with {{.HereAddress}}{{if .Names}}. These groups were active: {{.First 20}}{{end}}"+exceptOfLeft)
 	SendsClients  = kind("Send", "the clients of the link's bootstrap address to this cluster. Restart those that the status then shows as missing or left behind, with {{.HereAddress}}")
 	OpensRegistry = kind("Open", "the schema registry {{.Text}} for new schemas. Give applications its URL")
 	CannotFence   = kind("", "The source cannot be fenced. {{.Why}} Stop its producers: the switch waits until they are quiet, and their later records "+
@@ -70,3 +70,6 @@ var (
 	CheckHasFound = kind("", "The last check of the link has found {{.List}}. 'hawser link check' says what that costs.")
 	NotStored     = kind("", "The topics fail over without a fence and a report. {{.Sentence}}")
 )
+
+// exceptOfLeft ends a line that sends all applications away from the source. Text lists the topics that stay there.
+const exceptOfLeft = "{{with .Text}}. Only the applications of {{.}} stay on the source{{end}}"

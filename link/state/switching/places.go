@@ -107,6 +107,9 @@ func (s Status) rolesByPlace() Roles {
 	if s.LiveOn == api.OnSeveral {
 		r.TopicsThere, r.TopicsHere, r.TopicsOnTarget = p.LiveOn(stored.Source), p.LiveOn(stored.Here), p.LiveOn(stored.Target)
 	}
+	if left := s.leftOut(); left > 0 && r.Source == RoleFenced { // the fence does not cover these topics
+		r.Source, r.TopicsThere, r.TopicsOnTarget = RoleLive, left, p.LiveOn(stored.Target)
+	}
 	if p.LiveOn(stored.Here) > 0 { // they had opened here before the link got its target
 		r.Here = RoleLive
 	}

@@ -138,9 +138,12 @@ func (s Status) HasTwoWriters() bool {
 	return s.Warnings.hasAny([]Kind{Overtaken, Overtakes, BothForced, TakeoverUnknown})
 }
 
+// IsStillLooking reports whether a note says that a link has no topics, although it has not looked at its source yet.
+func (s Status) IsStillLooking(n Note) bool { return n.Kind == NoTopics && s.Errors.has(NotChecked) }
+
 // Mood says whether somebody must look at the link.
 func (s Status) Mood() string {
-	waiting := func(n Note) bool { return n.Kind == NotChecked }
+	waiting := func(n Note) bool { return n.Kind == NotChecked || s.IsStillLooking(n) }
 	lasting := func(n Note) bool { return n.Kind != NotChecked && n.Kind != CheckingAgain }
 	switch {
 	// The headline of a standby is a promise, which a warning does not take back, and which a paused topic breaks.
