@@ -1,13 +1,12 @@
 // The start of the console: what keys and the login do.
 import { $ } from "./dom.js";
-import { handOver, logOut, takeOver } from "./login.js";
+import { handOver, logIn, logOut, takeOver } from "./login.js";
 import { showPage } from "./pages.js";
 import { once, refresh } from "./refresh.js";
-import { state } from "./state.js";
 
 $("login").addEventListener("submit", (/** @type {Event} */ e) => {
   e.preventDefault();
-  state.login = "Basic " + btoa(String.fromCharCode(...new TextEncoder().encode($("user").value + ":" + $("password").value)));
+  logIn($("user").value, $("password").value);
   $("password").value = "";
   once();
 });

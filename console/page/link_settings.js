@@ -4,7 +4,7 @@ import { linkPath, readConfigs, send } from "./api.js";
 import { configsCard } from "./configs.js";
 import { asList, connectionFields } from "./connection_form.js";
 import { make, patch, refocus } from "./dom.js";
-import { attempt, button, checkbox, message, named, whyOff } from "./form.js";
+import { attempt, button, checkbox, formFor, message, named, whyOff } from "./form.js";
 import { pageLink } from "./list.js";
 import { hasSwitched, isPair, sourceName, targetName, targetSide } from "./standby.js";
 import { state } from "./state.js";
@@ -64,8 +64,8 @@ async function connectionPart(page, link) {
     const how = accepts ? "The other cluster opens the connections." : "Connects to " + now["bootstrap.servers"] + " with " + now["security.protocol"] + ".";
     isTyped = false;
     form.replaceChildren(make("p", "quiet", how + " Passwords, keys and certificates are never shown. Leave their fields empty to keep them."),
-      target ? make("p", "quiet", "The connection to the other Kafka is in the settings of ", pageLink("link", target), ".") : "", ...fields.nodes, make("div", "field", blind.node), fields.more,
-      make("div", "buttons last", save, accepts ? null : act("Test connection", true)));
+      target ? make("p", "quiet", "The connection to the other Kafka is in the settings of ", pageLink("link", target), ".") : "",
+      formFor(save, ...fields.nodes, make("div", "field", blind.node), fields.more, make("div", "buttons last", save, accepts ? null : act("Test connection", true))));
   };
   form.addEventListener("input", () => isTyped = true);
   const [configs] = await Promise.all([configsCard(pair ? "Configs of link " + link : "Configs", at, page.denied, () => isTyped || drawForm()), drawForm()]);

@@ -33,6 +33,11 @@ export function takeOver() {
   }
 }
 
+/** logIn makes the Authorization header of all requests. No other module knows its scheme. @param {string} user @param {string} password */
+export function logIn(user, password) {
+  state.login = "Basic " + btoa(String.fromCharCode(...new TextEncoder().encode(user + ":" + password)));
+}
+
 export function logOut() {
   takeOver(); // removes what an earlier visit of another page has left
   state.login = "";

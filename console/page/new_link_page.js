@@ -2,6 +2,7 @@
 import { lacks, linkPath, look, send } from "./api.js";
 import { some } from "./commands.js";
 import { asList, connectionFields, otherUser } from "./connection_form.js";
+import { sure } from "./dialog.js";
 import { make } from "./dom.js";
 import { allACLs, asConfig, filterOf, groupFiltersKey } from "./filters.js";
 import { attempt, button, checkbox, field, focusTitle, formFor, input, message, Mistake, notices, radioGroup, select, stepList, whyOff } from "./form.js";
@@ -77,7 +78,7 @@ function summary(d, topics, warnings, move) {
   const c = d.configs, purpose = c["link.purpose"], also = [c["consumer.offset.sync.enable"] === "true" && "group offsets", c["acl.sync.enable"] === "true" && "ACLs"].filter(Boolean);
   const cluster = (/** @type {Record<string, string>} */ set) => [set["remote.cluster.name"], set["bootstrap.servers"], set["security.protocol"]].filter(Boolean).join(" · ");
   const rows = [["Link", d.name], ["Purpose", purposes[purpose]], ["Source", cluster(c)], ...d.target ? [["Target", cluster(d.target.configs)]] : [],
-    ["Topics", topics], ["Also synced", synced[purpose] || ["Topic configs", ...also].join(", ")],
+    ["Topics", topics + (move?.refused.length ? " No copy of " + some(move.refused).join(", ") + ", for the reasons above." : "")], ["Also synced", synced[purpose] || ["Topic configs", ...also].join(", ")],
     ["Changes on the source", purpose === "standby" && d.target ? "None until a failover, which denies writes there, and makes it the standby." : "None. The link only reads."]];
   return [...move ? drawMove(move) : [], make("dl", "plan", ...rows.flatMap(([term, text]) => [make("dt", "", term), make("dd", "", text)])), ...notices("wait", warnings),
     make("div", "fields", code("The same as a command", commands(d)), code("The same as YAML, for hawser apply", yaml(d))),
@@ -159,7 +160,12 @@ export function newLinkPage(box, wanted) {
       said.say(hasTarget() ? "Reading both clusters. Nothing is changed …" : "");
       const planned = hasTarget() ? await preview(link.name, request(draft)) : found;
       acknowledge(draft.configs, planned.move);
-      show("Summary", "Check, and create the link", summary(draft, chosen.words, planned.warnings || [], planned.move), "Create link", () => create(draft, link.admin), () => askTopics(link, found));
+      const copiesNothing = planned.move?.topics === 0 && planned.move.refused.length > 0;
+      const confirm = async () => {
+        if (copiesNothing && !await sure("Create a link that copies no topic?", ["None of the selected topics can be copied now. The summary says why."], "Create it anyway")) return;
+        await create(draft, link.admin);
+      };
+      show("Summary", "Check, and create the link", summary(draft, copiesNothing ? "None." : chosen.words, planned.warnings || [], planned.move), "Create link", confirm, () => askTopics(link, found));
     }, hasTarget() ? () => askTarget(link, found) : askConnection);
   /** @param {import("./recipe.js").Draft} d @param {object[] | undefined} admin */
   const create = async (d, admin) => {

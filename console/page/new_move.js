@@ -29,7 +29,7 @@ export function drawMove(plan) {
   return [make("p", "", make("b", "", plan.summary)), make("dl", "overview", ...(plan.overview || []).flatMap((line) => [make("dt", "", line.verb), make("dd", "", line.text)])),
     ...(plan.warnings || []).map((text) => make("p", "message bad", text)),
     make("div", "parts-of-plan", part("What your applications can notice", (plan.notices || []).map((text) => ({ verb: "", text })), ""),
-      part("What the target refuses", labelled(plan.refusals || []), "loses")), rest];
+      part("What stops or changes a copy", labelled(plan.refusals || []), "loses")), rest];
 }
 
 // acknowledge adds the findings that a plan shows to the configs of its link.

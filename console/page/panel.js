@@ -1,6 +1,6 @@
 // The place on the page of a link where an action shows its plan. Nothing is changed before its button is pressed.
 import { make, refocus } from "./dom.js";
-import { attempt, button, focusTitle, message } from "./form.js";
+import { attempt, button, focusTitle, formFor, message } from "./form.js";
 
 /** @typedef {{title: string, classes?: string, run: (say: (text: string) => void) => Promise<string | Plan>}} Go run returns what was done, or what is left */
 /** @typedef {{nodes: any[], go?: Go[], blocked?: boolean, waits?: boolean}} Plan waits says that its obstacles usually end by themselves */
@@ -24,8 +24,8 @@ export function panel(changed) {
   };
   /** @param {Question} q */
   const open = async (q) => {
-    const opener = /** @type {HTMLElement} */ (document.activeElement)?.dataset?.id, said = message(), shown = make("div"), form = make("div", "", ...(q.form || []).filter(Boolean)), gos = make("span", "gos");
-    const again = button("Check again", () => check());
+    const opener = /** @type {HTMLElement} */ (document.activeElement)?.dataset?.id, said = message(), shown = make("div"), gos = make("span", "gos");
+    const again = button("Check again", () => check()), form = formFor(again, ...(q.form || []).filter(Boolean)); // Enter never confirms a plan
     let asked = 0, running = false;
     /** @param {string} [done] */
     const close = async (done) => {

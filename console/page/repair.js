@@ -96,10 +96,11 @@ export async function repair(page, action) {
       const next = await post(request, false);
       done = { ...next, warnings: [...new Set([...done.warnings, ...next.warnings])], written: done.written + next.written, held: done.held + next.held };
     }
-    const result = "Records written: " + count(done.written) + ". Held back: " + count(done.held) + ".";
+    const isDiscard = "discard" in request && done.written === 0;
+    const result = isDiscard ? "The held-back records are not delivered." : "Records written: " + count(done.written) + ". Held back: " + count(done.held) + ".";
     if (done.errors.length > 0) return { nodes: [make("p", "", result + " Correct the errors, and check again."), ...drawRepair(done)] };
     if (!done.choices?.length) return ["The repair is complete. " + result, ...done.warnings].join("\n");
-    return { nodes: [make("p", "", done.held > 0 ? "The repair is complete. " + result : "Records written: " + count(done.written) + ". Other records still wait for your choice."),
+    return { nodes: [make("p", "", done.held > 0 ? "The repair is complete. " + result : (isDiscard ? result : "Records written: " + count(done.written) + ".") + " Other records still wait for your choice."),
       hasSwitched(page.status) ? make("p", "", make("b", "", sourceName(page.status) + " becomes the standby after your choice.")) : null, ...await choices(done)] };
   };
   await page.panel.open({ title: action.name === "CHOOSE" ? "Held-back records" : "Repair", form: [admin.node, more(options.nodes)], check: async (run) => {

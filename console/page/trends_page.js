@@ -33,6 +33,9 @@ function lines(t, lag) {
   return /** @type {Line[]} */ (all.filter((line) => line.values));
 }
 
+/** highestOf is null if all values are unknown. @param {(number | null)[]} values */
+const highestOf = (values) => values.reduce((best, v) => v === null ? best : Math.max(v, best || 0), null);
+
 /** firstValue is the index of the earliest known value. @param {((number | null)[] | undefined)[]} lists */
 const firstValue = (lists) => Math.min(...lists.map((values) => values ? values.findIndex((v) => v !== null) : -1).filter((i) => i >= 0));
 
@@ -83,7 +86,7 @@ export async function trendsPage(box, of) {
 
 /** @param {Trend[]} objects */
 function objectList(objects) {
-  const most = (/** @type {(number | null)[] | undefined} */ values, /** @type {(n: number | null) => string} */ words) => values ? words(Math.max(...values.map((v) => v || 0))) : "–";
+  const most = (/** @type {(number | null)[] | undefined} */ values, /** @type {(n: number | null) => string} */ words) => values ? words(highestOf(values)) : "–";
   const name = (/** @type {Trend} */ t) => t.consumer_group_id || t.mirror_topic_name || t.link_name;
   return listed({ title: "Links, mirror topics and consumer groups", columns: ["Name", "Kind", "#Highest lag", "#Highest RPO"], items: objects, name,
     row: (t) => [pageLink("trends", path(t), name(t)), kinds[t.subject] + (t.subject === "MIRROR_TOPIC" ? " of " + t.link_name : ""), most(t.lag, records), most(t.rpo_ms, seconds)] });
@@ -100,7 +103,7 @@ function draw(shown, trends, fit, single) {
   const span = long((length - first) * trends.interval_ms);
   const graphs = shown.map((line) => graph({ ...line, span, from: at(first), time: clock, points: line.values.map((value, i) => ({ at: at(i), value })).slice(first) }));
   for (let i = 0; i < length; i += step) {
-    const highest = shown.map((line) => line.values.slice(i, i + step).reduce((best, v) => v === null ? best : Math.max(v, best || 0), null));
+    const highest = shown.map((line) => highestOf(line.values.slice(i, i + step)));
     if (highest.some((v) => v !== null)) rows.push([clock(at(i)), ...highest.map((v, n) => shown[n].words(v))]);
   }
   const values = make("details", "", make("summary", "", "Show as a table"), table("Highest value from each time on", ["From", ...shown.map((line) => "#" + line.title)], rows.reverse()));

@@ -146,6 +146,20 @@ func (p *person) fills(label, text string) {
 	p.types(text)
 }
 
+// pastes fills a field with the text of a file.
+func (p *person) pastes(label, file string) {
+	p.t.Helper()
+	text, err := os.ReadFile(file)
+	fatal(p.t, err)
+	p.fills(label, string(text))
+}
+
+// opens goes to the page with an address, which follows the #.
+func (p *person) opens(page string) {
+	p.t.Helper()
+	fatal(p.t, p.page.Run(fmt.Sprintf("location.hash = %q", page)))
+}
+
 // chooses sets a list or a date. Their pop-ups are not part of the page, so the test cannot click in them.
 func (p *person) chooses(label, value string) {
 	p.t.Helper()

@@ -51,9 +51,13 @@ func TestConsole_ALinkLeavesTheTopicsOfAnotherAlone(t *testing.T) {
 	p.seesNot("foreign")
 	p.clicks("second")
 	p.sees("10 records removed from this cluster")
+	CreateTopic(t, source, "late", 1, 1, nil)
+	b.CreateMirror("both", "late")
+	b.Command("both", "failover", "late")
+	a.eventuallyOrder("both", "truncate-and-restore?validate_only=true", "late")
 	p.follows("Confirm: restore")
 	a.WaitStatus("both", "own", "ACTIVE", time.Minute)
-	for _, topic := range []string{"second", "foreign"} {
+	for _, topic := range []string{"second", "foreign", "late"} {
 		write(t, source, topic, 0, 1, "it is still writable")
 	}
 }
@@ -118,7 +122,7 @@ func TestConsole_ConfirmsOnlyWhatItHasShown(t *testing.T) {
 	p.clicks("Change what is copied")
 	p.clicks("Sync the committed offsets of consumer groups")
 	p.fills("Groups to sync", "billing, !test*")
-	p.clicks("Check again")
+	p.presses("Enter")
 	p.highlights("Confirm: apply")
 	set("consumer.offset.group.filters", `{"groupFilters":[{"name":"other","patternType":"LITERAL","filterType":"INCLUDE"}]}`)
 	p.clicks("Confirm: apply")

@@ -60,7 +60,8 @@ func TestConsole_DecodesFollowsAndProducesRecords(t *testing.T) {
 	person.fills("Key of the record", "k")
 	person.fills("Value of the record", "written by hand")
 	person.fills("Headers", "from=Zürich")
-	person.clicks("Produce")
+	person.clicks("Key of the record")
+	person.presses("Enter")
 	person.sees("The record is in partition 0 at offset 6.")
 	person.sees("written by hand")
 	if text, err := person.page.Text(); err != nil || strings.Contains(text, "not wanted") {

@@ -5,6 +5,7 @@ package e2e
 import (
 	"fmt"
 	"os"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -212,4 +213,37 @@ func TestConsole_AcceptsARebuiltStandby(t *testing.T) {
 	p.follows("Confirm: make it the standby")
 	p.sees("Protected\n")
 	WaitCaughtUp(t, byHand(t, a.Kafka), Client(t, b.Kafka), "orders", 1, time.Minute)
+}
+
+// TestConsole_DeletesAStandbyWithHawsersCopies keeps the copies while a Kafka is down. It has hawsers in the place of both Kafkas.
+func TestConsole_DeletesAStandbyWithHawsersCopies(t *testing.T) {
+	t.Parallel()
+	a, b, h := StartHawser(t), StartHawser(t), StartHawser(t)
+	CreateTopics(t, byHand(t, a.Kafka), "orders")
+	write(t, byHand(t, a.Kafka), "orders", 0, 5, "v")
+	h.says(0, "link create prod --protect --yes --source-bootstrap-server "+a.Kafka+" --target-bootstrap-server "+b.Kafka)
+	p := atPage(t, h.HTTP+"/#link/prod")
+	const offer = "Also delete hawser's own copies of 1 topic: orders"
+	p.sees("Protected\n")
+	p.clicks("Settings")
+	p.clicks("Delete this link")
+	p.checksUntil(offer)
+	p.inspectsOnAPhoneToo("delete-pair")
+	a.Stop()
+	p.sees("The live Kafka does not answer")
+	p.clicks("Confirm: give up the standby")
+	p.sees("This is the new plan.", "Hawser keeps its own copies")
+
+	a.Start()
+	p.checksUntil(offer)
+	p.clicks("Confirm: give up the standby")
+	p.sees("No cluster links yet")
+	if topics := h.says(0, "topic list"); strings.Contains(topics, "orders") {
+		t.Errorf("hawser still has\n%s", topics)
+	}
+	for _, kafka := range []*Hawser{a, b} {
+		if _, end := Ends(t, Client(t, kafka.Kafka), "orders", 0); end != 5 {
+			t.Errorf("the topic ends at %d on %s", end, kafka.Kafka)
+		}
+	}
 }

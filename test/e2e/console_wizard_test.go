@@ -35,7 +35,7 @@ func checkedConsole(t *testing.T, h *Hawser) string {
 
 // kafkaWithLogin has the user mover, whose permissions come from ACLs.
 func kafkaWithLogin(t *testing.T) *Kafka {
-	k := NewKafka(t, KafkaOptions{Brokers: 1, Guarded: []plainUser{{"mover", "secret"}}})
+	k := NewKafka(t, KafkaOptions{Brokers: 1, Guarded: []plainUser{{"mover", "secret"}, {"nobody", "secret"}}})
 	acl(t, kadm.NewClient(Client(t, k.Bootstrap())), "add", may("mover", "*", kadm.OpAll).Groups("*").TransactionalIDs("*").Clusters())
 	return k
 }
@@ -52,6 +52,24 @@ func TestConsole_WizardWithLoginsAndACLs(t *testing.T) {
 	t.Parallel()
 	from, to := kafkaWithLogin(t), kafkaWithLogin(t)
 	CreateTopics(t, Client(t, from.Bootstrap()), "orders")
+	t.Run("A target user without permissions", func(t *testing.T) {
+		CreateTopics(t, Client(t, from.Bootstrap()), "payments")
+		_, p := journeyWith(false, 1240)(t)
+		p.clicks("Make a Kafka the standby")
+		p.connects("prod", from.Logins())
+		p.logsInAsMover()
+		p.clicks("Next: target")
+		p.fills("Target brokers", to.Logins())
+		p.logsInAsMover()
+		p.fills("User", "nobody")
+		p.clicks("Next: topics")
+		p.clicks("Next: summary")
+		p.sees("None. No copy of orders, payments")
+		p.seesNot("'TOPIC'")
+		p.inspectsOnAPhoneToo("summary-refused")
+		p.clicks("Create link")
+		p.sees("Create a link that copies no topic?")
+	})
 	const move, share = "Move to a new Kafka", "Share topics"
 	for _, purpose := range []string{"Move to hawser", share, "Make hawser the standby", move} {
 		t.Run(purpose, func(t *testing.T) {
