@@ -81,11 +81,9 @@ func TestConsole_ManagesALink(t *testing.T) {
 	person.chooses("Authentication", "")
 	person.fills("Source brokers", certified)
 	person.clicks("Use TLS")
-	for label, file := range map[string]string{"CA certificate": cert, "Client certificate": cert, "Client key": key} {
-		text, err := os.ReadFile(file)
-		fatal(t, err)
-		person.fills(label, string(text))
-	}
+	person.pastes("CA certificate", cert)
+	person.pastes("Client certificate", cert)
+	person.pastes("Client key", key)
 	person.clicks("Save connection")
 	person.sees("Connects to " + certified + " with SSL.")
 	person.sees("The connection is saved.")

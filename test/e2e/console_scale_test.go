@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+
 	"github.com/hawserio/hawser/internal/eventually"
 	"github.com/hawserio/hawser/internal/tier"
 )
@@ -80,38 +82,81 @@ func TestConsole_DrawsLittleOfALargeCluster(t *testing.T) {
 	isSmall("topics", linkRequestsMax+3)
 }
 
-// TestConsole_ManyMirrorTopics measures the time from the navigation until the page of a link shows its state and its topics.
-func TestConsole_ManyMirrorTopics(t *testing.T) {
-	tier.Bench(t) // it measures, so it runs alone
-	n := tier.Size("HAWSER_CONSOLE_TOPICS", 5000, 5000)
+// growingStandby starts a standby with the link prod. grow gives its source the topics with the numbers from and to, exclusive, and waits for their copies.
+func growingStandby(t *testing.T) (h *Hawser, grow func(from, to int)) {
 	src, h := StartHawser(t), StartHawser(t)
-	create := func(from, to int) {
+	h.says(0, "link create prod --protect --source-bootstrap-server "+src.Kafka+" --config auto.create.mirror.topics.interval.ms=1000,check.interval.ms=5000")
+	source := byHand(t, src.Kafka)
+	return h, func(from, to int) {
 		var names []string
 		for i := from; i < to; i++ {
 			names = append(names, fmt.Sprintf("topic-%04d", i))
 		}
-		for some := range slices.Chunk(names, 500) {
-			CreateTopics(t, byHand(t, src.Kafka), some...)
+		for some := range slices.Chunk(names, 100) { // a larger request can time out on a busy machine
+			CreateTopics(t, source, some...)
 		}
-		eventually.Within(t, 5*time.Minute, "the link has all topics", func() (bool, any) {
+		eventually.Within(t, 15*time.Minute, "the link has all topics", func() (bool, any) {
 			status := h.Must("GET", h.path("/links/prod/status"), nil)
 			return status["topics_on_source"] == float64(to) && status["state"] == "PROTECTED", status["summary"]
 		})
 	}
-	h.says(0, "link create prod --protect --source-bootstrap-server "+src.Kafka+" --config auto.create.mirror.topics.interval.ms=1000,check.interval.ms=5000")
-	p := atPage(t, h.HTTP+"/#link/prod")
-	fatal(t, p.page.Call("Page.enable", map[string]any{}, nil))
-	fatal(t, p.page.Call("Page.addScriptToEvaluateOnNewDocument", map[string]any{"source": `new MutationObserver((_, observer) => {
-		if (!document.querySelector(".verdict") || !document.querySelector(".topics tbody tr")) return;
+}
+
+// reloadsUntil loads the page again, and returns the ms from the navigation until the browser has drawn a text.
+func (p *person) reloadsUntil(text string) (ms float64) {
+	p.t.Helper()
+	var script map[string]any
+	fatal(p.t, p.page.Call("Page.enable", map[string]any{}, nil))
+	fatal(p.t, p.page.Call("Page.addScriptToEvaluateOnNewDocument", map[string]any{"source": fmt.Sprintf(`new MutationObserver((_, observer) => {
+		if (!document.getElementById("page")?.textContent.includes(%q)) return;
 		observer.disconnect();
 		requestAnimationFrame(() => setTimeout(() => window.usable = performance.now()));
-	}).observe(document, { childList: true, subtree: true })`}, nil))
+	}).observe(document, { childList: true, subtree: true })`, text)}, &script))
+	fatal(p.t, p.page.Run(`window.usable = 0; setTimeout(() => location.reload())`))
+	eventually.Within(p.t, time.Minute, "the page has "+text, func() (bool, error) {
+		err := p.page.Eval("window.usable || 0", &ms)
+		return ms > 0, err
+	})
+	fatal(p.t, p.page.Call("Page.removeScriptToEvaluateOnNewDocument", script, nil))
+	return ms
+}
+
+// TestConsole_EachPageWithManyTopics measures how long each page takes to load, if a link mirrors 10,000 topics.
+func TestConsole_EachPageWithManyTopics(t *testing.T) {
+	tier.Bench(t) // it measures, so it runs alone
+	n := tier.Size("HAWSER_CONSOLE_TOPICS", 10_000, 10_000)
+	h, grow := growingStandby(t)
+	grow(0, n)
+	var committed kadm.Offsets
+	for i := range n {
+		committed.AddOffset(fmt.Sprintf("topic-%04d", i), 0, 0, -1)
+	}
+	fatal(t, kadm.NewClient(Client(t, h.Kafka)).CommitAllOffsets(testContext(t), "billing", committed))
+	p := atPage(t, h.HTTP)
+	p.sees("1 link")
+	for _, at := range []struct{ page, shows string }{
+		{"", "1 link"}, {"link/prod", "Select topics to"}, {"new", "Where will the applications run?"}, {"topics", "topic-0003"}, {"topics/topic-0003", "Show records"},
+		{"groups", "billing"}, {"groups/billing", "Preview the reset"}, {"trends", "Time"}, {"permissions", "Save user"}, {"brokers", "Rack"}, {"brokers/1", "Configs of broker 1"},
+	} {
+		p.opens(at.page)
+		p.sees(at.shows)
+		times := []float64{p.reloadsUntil(at.shows), p.reloadsUntil(at.shows), p.reloadsUntil(at.shows)}
+		slices.Sort(times)
+		t.Logf("#%s with %d topics: %.0f ms", at.page, n, times)
+		if times[1] > 2000 {
+			tier.TooSlow(t, "#%s is usable after %.0f ms, want 2,000 at most", at.page, times[1])
+		}
+	}
+}
+
+// TestConsole_ManyMirrorTopics measures the time from the navigation until the page of a link shows its state and its topics.
+func TestConsole_ManyMirrorTopics(t *testing.T) {
+	tier.Bench(t) // it measures, so it runs alone
+	n := tier.Size("HAWSER_CONSOLE_TOPICS", 5000, 5000)
+	h, create := growingStandby(t)
+	p := atPage(t, h.HTTP+"/#link/prod")
 	load := func() (ms float64, requests int) {
-		fatal(t, p.page.Run(`window.usable = 0; setTimeout(() => location.reload())`))
-		eventually.Within(t, time.Minute, "the page is usable", func() (bool, error) {
-			err := p.page.Eval("window.usable || 0", &ms)
-			return ms > 0, err
-		})
+		ms = p.reloadsUntil("Select topics to")
 		p.sees("No group has committed", "Link prod")
 		p.refreshes()
 		return ms, p.requests()

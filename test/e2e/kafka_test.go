@@ -60,6 +60,8 @@ type KafkaOptions struct {
 	ZooKeeper  bool     // Libs has a version that needs it
 	Java       []string // options of the brokers' JVMs
 	Properties []string // lines added to each broker's server.properties
+	// Listeners has further listeners of a single broker, such as SSL://localhost:9093.
+	Listeners []string
 	// Guarded adds a listener for logins (PLAIN and SCRAM) to each broker, an authorizer to all of them, and lets who does
 	// not log in do everything.
 	Guarded []plainUser
@@ -173,6 +175,10 @@ func (k *Kafka) properties(node *kafkaNode, controllers []int, options KafkaOpti
 		advertised += "," + fmt.Sprintf("SASL_PLAINTEXT://127.0.0.1:%d", node.guarded)
 		b.WriteString(guard(options.Guarded))
 	}
+	for _, listener := range options.Listeners {
+		listeners += "," + listener
+		advertised += "," + listener
+	}
 	var voters []string
 	for i, port := range controllers {
 		voters = append(voters, fmt.Sprintf("%d@127.0.0.1:%d", i+1, port))
@@ -180,7 +186,7 @@ func (k *Kafka) properties(node *kafkaNode, controllers []int, options KafkaOpti
 	replicas := min(3, options.Brokers)
 	fmt.Fprintf(&b, "process.roles=%s\nnode.id=%d\ncontroller.quorum.voters=%s\n", roles, node.id, strings.Join(voters, ","))
 	fmt.Fprintf(&b, "listeners=%s\nadvertised.listeners=%s\n", listeners, advertised)
-	fmt.Fprintf(&b, "controller.listener.names=CONTROLLER\nlistener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT\n")
+	fmt.Fprintf(&b, "controller.listener.names=CONTROLLER\nlistener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT,SSL:SSL,SASL_SSL:SASL_SSL\n")
 	fmt.Fprintf(&b, "log.dirs=%s\n", filepath.Join(k.dir, fmt.Sprintf("data-%d", node.id)))
 	fmt.Fprintf(&b, "offsets.topic.replication.factor=%d\noffsets.topic.num.partitions=8\n", replicas)
 	b.WriteString("offsets.commit.timeout.ms=60000\n") // a busy machine can take longer than the default of 5 s
