@@ -12,7 +12,7 @@ import (
 
 // The ports are below those that Linux and macOS choose from. A process owns a block while it listens on the block's first port.
 const (
-	lowest  = 10_000
+	lowest  = 10_100 // browsers refuse to open port 10080
 	highest = 32_000 // exclusive
 	block   = 100
 )
