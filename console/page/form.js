@@ -235,12 +235,24 @@ export class Mistake extends Error {
   }
 }
 
+/** showBeside puts a mistake below its field, because the end of a long form is out of view once the field has the focus. @param {Mistake} e */
+function showBeside(e) {
+  const note = make("span", "why mistake", e.message), folded = e.node.closest("details");
+  note.setAttribute("role", "alert");
+  if (folded) folded.open = true;
+  e.node.after(note);
+  e.node.addEventListener("input", () => note.remove(), { once: true });
+  e.node.focus();
+}
+
 /** attempt runs act, and shows its error. @param {ReturnType<typeof message>} said @param {() => Promise<void>} act */
 export async function attempt(said, act) {
+  for (const old of document.querySelectorAll(".mistake")) old.remove();
   try {
     await act();
   } catch (e) {
-    if (e instanceof Mistake) e.node.focus();
-    said.say(e.message, "bad");
+    const hasField = e instanceof Mistake && e.node.isConnected;
+    if (hasField) showBeside(e);
+    said.say(hasField ? "" : e.message, "bad");
   }
 }

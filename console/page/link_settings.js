@@ -49,8 +49,11 @@ function kafkaOf({ name, link: own, status: s }, link) {
 async function connectionPart(page, link) {
   const at = linkPath(link), head = make("div"), form = make("div"), said = message(), pair = isPair(page.status);
   let isTyped = false;
-  const drawForm = async () => {
-    const now = (await readConfigs(at)).values, fields = connectionFields(now, pair ? "Kafka" : "Source"), blind = checkbox("Save without a test, for a cluster that is down");
+  /** @param {boolean} [keepsInput] the person can also begin to type while the configs are read */
+  const drawForm = async (keepsInput) => {
+    const now = (await readConfigs(at)).values;
+    if (keepsInput && isTyped) return;
+    const fields = connectionFields(now, pair ? "Kafka" : "Source"), blind = checkbox("Save without a test, for a cluster that is down");
     /** @param {boolean} only test the connection only */
     const request = (only) => () => attempt(said, async () => {
       const data = asList(fields.read()).filter((c) => c.value !== now[c.name]);
@@ -68,7 +71,7 @@ async function connectionPart(page, link) {
       formFor(save, ...fields.nodes, make("div", "field", blind.node), fields.more, make("div", "buttons last", save, accepts ? null : act("Test connection", true))));
   };
   form.addEventListener("input", () => isTyped = true);
-  const [configs] = await Promise.all([configsCard(pair ? "Configs of link " + link : "Configs", at, page.denied, () => isTyped || drawForm()), drawForm()]);
+  const [configs] = await Promise.all([configsCard(pair ? "Configs of link " + link : "Configs", at, page.denied, () => drawForm(true)), drawForm()]);
   const draw = () => {
     const kafka = pair && isPair(page.status) && kafkaOf(page, link);
     patch(head, make("h3", "", kafka ? "Kafka " + kafka.name : "Connection"), kafka && kafka.link ? make("p", "", make("b", "", kafka.role + ". "), ...drawState(kafka.link)) : null);

@@ -58,7 +58,7 @@ func TestCluster_ConsoleShowsTheWholeClusterOnEachBroker(t *testing.T) {
 		p.clicks("east")
 		p.sees("ACTIVE mirroring", "billing")
 		p.clicks("Topics")
-		p.sees("Create a topic", " B\n")
+		p.sees("Create a topic", " KiB\n")
 		p.clicks("orders")
 		p.sees("Topic orders")
 		p.clicks("Show records")

@@ -130,5 +130,11 @@ func TestConsole_FiguresFollowTheBroker(t *testing.T) {
 	p.fills("Filter by name", "ssl.key.password")
 	p.clicks("Edit ssl.key.password")
 	p.clicks("Save")
-	p.sees("ssl.key.password is now changed.") // to an empty value
+	p.sees("Cancel\n\nThese security configs can be dynamically updated only per-listener") // beside the field
+	p.clicks("Cancel")
+	const hidden = "listener.name.plaintext.ssl.key.password"
+	h.Must("PUT", h.path("/brokers/1/configs/%s", hidden), map[string]any{"value": ""})
+	p.clicks("Edit " + hidden)
+	p.clicks("Save")
+	p.sees(hidden + " is now changed.") // to an empty value
 }

@@ -61,6 +61,14 @@ func TestConsole_TopicsChangeBeforeTheirConfirmation(t *testing.T) {
 	p.clicks("Cancel")
 	write(t, here, "payments", 0, 1, "it still exists")
 
+	src.Kill()
+	p.sees("The source does not answer")
+	p.clicks("Select stock")
+	p.clicks("Resume")
+	p.checksUntil("is unknown.") // the last lag counts as current for some seconds
+	p.seesNot("may be lost") // unlike a failover
+	p.seesNot("The RPO is unknown")
+
 	CreateTopic(t, here, "own", 1, 1, nil)
 	p.opens("topics/own")
 	p.clicks("Add partitions")

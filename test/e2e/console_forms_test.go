@@ -110,6 +110,8 @@ func TestConsole_FailsBackToKafka(t *testing.T) {
 			person.sees("cannot be locked")
 			person.clicks("Do not lock the source topics*")
 		}
+		person.sees(last)
+		produce(t, w.mirror, texts(topic, last, 0, 2)...) // the plan has not counted these, and the source must get them too
 		person.clicks(last)
 		person.sees(map[string]string{"Confirm: prepare 1 topic": "writable, copying back", "Confirm: fail back 1 topic": "ACTIVE mirroring"}[last])
 	}

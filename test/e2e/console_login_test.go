@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 )
@@ -131,4 +132,34 @@ func TestConsole_EachKafkaOfAPairHasItsOwnConnection(t *testing.T) {
 	h.says(1, "link check prod", "TARGET_DOWN")
 	p.clicks("Links")
 	p.sees("1 link needs attention")
+}
+
+// TestConsole_RepairsTheLoginOfAStandby gives hawser a wrong password for the standby, which is a hawser in the place of a Kafka.
+func TestConsole_RepairsTheLoginOfAStandby(t *testing.T) {
+	t.Parallel()
+	args, secured := securedArgs(t)
+	a, h := StartHawser(t), StartHawser(t)
+	StartHawser(t, append(args, "--set", "super.users=User:ANONYMOUS;User:bob")...)
+	CreateTopics(t, byHand(t, a.Kafka), "orders")
+	var login []string
+	for name, value := range loginConfigs("PLAIN", "bob", "bob-secret") {
+		login = append(login, "--target-config", name+"="+value)
+	}
+	if out, code := h.CLI(append(strings.Fields("link create prod --protect --yes --source-bootstrap-server "+a.Kafka+" --target-bootstrap-server "+secured), login...)...); code != 0 {
+		t.Fatal(out)
+	}
+	h.WaitStatus("prod", "orders", "ACTIVE", time.Minute)
+	h.alter("prod-target", loginConfigs("PLAIN", "bob", "wrong"))
+
+	p := atPage(t, h.HTTP+"/#link/prod")
+	p.clicks("Settings")
+	p.sees("Kafka " + secured + "\n\nRefuses the login.")
+	p.seesNot("Does not answer")
+	h.says(1, "link check prod", "TARGET_DOWN")
+	p.clicks("Test connection to " + secured)
+	p.sees("Cannot reach")
+	p.fills("User", "bob") // the other Kafka has no login, and so no such field
+	p.fills("Password", "bob-secret")
+	p.clicks("Save connection to " + secured)
+	p.sees("The connection is saved.", "Kafka "+secured+"\n\nStandby.")
 }

@@ -59,7 +59,7 @@ func TestConsole_ExplainsWrongInput(t *testing.T) {
 		}
 		var said string
 		eventually.Within(t, time.Minute, "an error after "+c.steps, func() (bool, error) {
-			err := person.page.Eval(`document.querySelector(".message.bad")?.textContent || ""`, &said)
+			err := person.page.Eval(`document.querySelector(".message.bad, .mistake")?.textContent || ""`, &said)
 			return said != "", err
 		})
 		if !strings.Contains(said, c.want) {

@@ -91,6 +91,10 @@ func TestConsole_ConfirmsOnlyWhatItHasShown(t *testing.T) {
 	p.fills("Topics that start with", "pay.*x")
 	p.clicks("Mirror these topics")
 	p.sees("No topic can start with pay.*x")
+	if beside := evaluate[string](p, `document.activeElement.closest(".field").innerText`); !strings.Contains(beside, "No topic can start") {
+		t.Errorf("the field with the focus says %q", beside)
+	}
+	p.inspectsOnAPhoneToo("mistake")
 	p.fills("Topics that start with", "pay-e")
 	p.clicks("Mirror these topics")
 	p.sees("The link now creates these mirror topics")
