@@ -195,7 +195,7 @@ func (b *Broker) openMixed(set map[string]string) (map[string]string, error) {
 	stored := b.meta.Image().Configs[entity]
 	old := map[string]string{}
 	for name, text := range set {
-		if stored[name] == text {
+		if sealed, wasSet := stored[name]; wasSet && sealed == text {
 			old[name] = text
 		}
 	}
