@@ -80,7 +80,7 @@ func openAloud(address, asked string) string {
 		return ""
 	}
 	return "the HTTP port " + address + " has no authentication (hawser.http.authentication=" + asked +
-		"). Anyone who can reach it has full access. " +
+		"). Anyone who can reach it can use all topics and links, except the links with a login and their copies. " +
 		"Listen on 127.0.0.1 (--http), or set hawser.http.authentication=required and create users, or set authorizer.class.name"
 }
 

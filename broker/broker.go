@@ -61,6 +61,10 @@ type Config struct {
 	Machine  Machine
 	// Pages is the manual, from which the console explains codes. It can be nil.
 	Pages fs.FS
+	// KeyDir is where the command line of the same system user finds a key for this broker. Empty: nowhere.
+	KeyDir string
+	// ShowsToken lets Run print the URL of the console with the token. It is for a terminal, because logs are read by others.
+	ShowsToken bool
 
 	beforeLinks func()        // frees the ports that links need. It can be nil
 	clone       *cloning      // nil except in a rehearsal
@@ -114,6 +118,8 @@ type Broker struct {
 	httpAccess   atomic.Pointer[access]         // nil until the HTTP port serves
 	bound        atomic.Pointer[handler.Server] // kafka, once its listeners are bound: links start before
 	http         *httpPort
+	localKey     meta.Secret // set before the HTTP port serves
+	lastClosed   atomic.Pointer[closedIn]
 	ready        atomic.Bool
 	started      time.Time
 	trends       atomic.Pointer[metrics.Trends] // nil if its file cannot be opened. Other brokers can ask before it is set
@@ -152,8 +158,8 @@ func Start(ctx context.Context, cfg Config) (_ *Broker, err error) {
 	}()
 	steps := []func(context.Context) error{b.openDir, b.openStore, b.openMeta, b.openBucket, b.startRestored, b.openRouter, b.openPartitions, b.openShares,
 		b.openGroups, b.openTransactions, b.bindHTTP, b.openAudit, b.openLinks, b.openDamage, b.openSecurity, b.openClone, b.openBackend,
-		b.startLinks, b.watchDamage, b.openCleaner, b.openReopener,
-		b.openKafka, b.serveSnapshots, b.scheduleBackups, b.openTrends, b.openHTTP, b.openCertificates, b.joinCluster}
+		b.noteFirstStart, b.startLinks, b.watchDamage, b.openCleaner, b.openReopener,
+		b.openKafka, b.serveSnapshots, b.scheduleBackups, b.openTrends, b.writeTokens, b.openHTTP, b.openCertificates, b.joinCluster}
 	for _, step := range steps {
 		if err := step(ctx); err != nil {
 			return nil, err

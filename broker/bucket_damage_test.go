@@ -16,7 +16,7 @@ import (
 // run runs a command against a broker, and returns its exit code and all its output with single spaces.
 func (s *cloud) run(b *broker.Broker, args ...string) (int, string) {
 	var out bytes.Buffer
-	code := cli.Main(s.t.Context(), append(args, "--url", "http://"+b.HTTPAddress()), &out, &out, cli.Hooks{})
+	code := cli.Main(s.t.Context(), append(args, "--url", "http://"+b.HTTPAddress(), "--user", "token", "--password", b.Token()), &out, &out, cli.Hooks{})
 	return code, strings.Join(strings.Fields(strings.ReplaceAll(out.String(), "|", " ")), " ")
 }
 

@@ -133,6 +133,7 @@ func (s *several) call(b *broker.Broker, method, path, body string) (status int,
 	if err != nil {
 		s.t.Fatal(err)
 	}
+	rq.Header.Set("Authorization", "Bearer "+b.Token())
 	resp, err := http.DefaultClient.Do(rq)
 	if err != nil {
 		s.t.Fatal(err)

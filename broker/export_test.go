@@ -103,3 +103,13 @@ func (b *Broker) Image() *meta.Image { return b.meta.Image() }
 
 // CloseLinks stops the work of all links.
 func (b *Broker) CloseLinks() { b.links.Close() }
+
+// ForgetFirstStart leaves the metadata as the previous release would have stored it.
+func (b *Broker) ForgetFirstStart(ctx context.Context) error {
+	return b.meta.Update(ctx, func(*meta.Image) ([]meta.Change, error) {
+		return []meta.Change{meta.PutConfigs("closed:since", nil)}, nil
+	})
+}
+
+// OwnerClientID is the Kafka client ID that the holder of the token gets.
+func (b *Broker) OwnerClientID() string { return owner{b}.Credentials().KafkaClientID }

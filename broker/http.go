@@ -90,6 +90,7 @@ func (b *Broker) openHTTP(context.Context) error {
 	listener := b.http.listener
 	routes := rest.Handler(b.backend.Serve(rest.Deps{
 		Access: b.restAccess(b.listening), KnownHost: b.knownHost(),
+		Owner: owner{b}, Closed: b.closed, IsSuperUser: b.isSuperUser, MachineLimits: b.linkLimits(),
 		Metrics: metrics.Handler(b.metricsEnv()), MetricsAccess: b.metricsAccess(),
 		Console: console.Handler(b.cfg.Pages), Profiles: b.values.Bool("hawser.http.profiles.enable"),
 		Audit: b.recordCommand, Rehearsals: b.rehearsals(),

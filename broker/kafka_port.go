@@ -49,6 +49,8 @@ func (b *Broker) openKafka(context.Context) error {
 		OffsetsSet:    b.links.OffsetsSet,
 		Transactions:  transactions{b.txns},
 		Authorizer:    b.authorizer(),
+		Closed:        b.closed,
+		CheckPass:     b.checkPass,
 		Security:      b.keeper,
 		Quotas:        auth.NewLimiter(b.meta.Image, limiterConfig(b.values)),
 		Audit:         b.recordCommand,

@@ -51,7 +51,7 @@ func (b *Broker) openLinks(context.Context) error {
 		Logger:            b.log,
 		Cluster:           b.linkCluster(),
 		Listeners:         b.openListeners,
-		Limits:            b.linkLimits(),
+		Limits:            b.linkLimits("*"),
 		Serve:             b.serveBootstrap,
 	})
 	b.onClose(func() error { b.links.Close(); return nil })

@@ -102,7 +102,7 @@ func watched(t *testing.T) (source, b *broker.Broker, c *restclient.Client) {
 	b = start(t, t.TempDir(), map[string]string{"listeners": plainListener + ",SSL://127.0.0.1:0", "ssl.keystore.location": keyStore(t, "b")})
 	from := manual(t, source)
 	create(t, from, "orders", 2)
-	c, err := restclient.New("http://"+b.HTTPAddress(), restclient.Options{})
+	c, err := restclient.New("http://"+b.HTTPAddress(), restclient.Options{Token: b.Token()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -510,7 +510,7 @@ func checkAlerts(t *testing.T, all map[string]family) {
 // happened expects an event with this name and these words.
 func happened(t *testing.T, b *broker.Broker, name, words string) {
 	t.Helper()
-	c, err := restclient.New("http://"+b.HTTPAddress(), restclient.Options{})
+	c, err := restclient.New("http://"+b.HTTPAddress(), restclient.Options{Token: b.Token()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -524,7 +524,7 @@ func happened(t *testing.T, b *broker.Broker, name, words string) {
 func TestCommandsAreAudited(t *testing.T) {
 	dir := t.TempDir()
 	b := start(t, dir, nil)
-	c, err := restclient.New("http://"+b.HTTPAddress(), restclient.Options{})
+	c, err := restclient.New("http://"+b.HTTPAddress(), restclient.Options{Token: b.Token()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -550,6 +550,7 @@ func TestCommandsAreAudited(t *testing.T) {
 		t.Fatal(err)
 	}
 	var got []string
+	principals := map[string]string{"kafka": "User:ANONYMOUS", "rest": "Token:owner"}
 	for line := range strings.Lines(string(raw)) {
 		var o struct {
 			At                                 time.Time
@@ -557,7 +558,7 @@ func TestCommandsAreAudited(t *testing.T) {
 			Topics, Configs                    []string
 			DryRun                             bool `json:"dry_run"`
 		}
-		if err := json.Unmarshal([]byte(line), &o); err != nil || time.Since(o.At) > time.Minute || o.Principal != "User:ANONYMOUS" {
+		if err := json.Unmarshal([]byte(line), &o); err != nil || time.Since(o.At) > time.Minute || o.Principal != principals[o.Door] {
 			t.Errorf("line %q: %v", line, err)
 		}
 		got = append(got, fmt.Sprintf("%s %s %s %v %v %v %s", o.Door, o.Verb, o.Link, o.Topics, o.Configs, o.DryRun, o.Error))

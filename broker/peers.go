@@ -42,6 +42,7 @@ func (b *Broker) newPeers(view cluster.View) *peers.Peers {
 			return net.JoinHostPort(host, strconv.Itoa(int(port))), nil
 		},
 		ClusterID: b.ClusterID(),
+		ClientID:  b.clientIDFor,
 		Options:   b.peerOptions,
 		Logger:    b.log,
 	})

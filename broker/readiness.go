@@ -8,8 +8,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/hawserio/hawser/auth"
-	"github.com/hawserio/hawser/handler"
 	"github.com/hawserio/hawser/link/check/readiness"
 	"github.com/hawserio/hawser/link/state/mirror"
 )
@@ -17,21 +15,23 @@ import (
 // forChecks describes this broker for the check of a link.
 func (b *Broker) forChecks() readiness.Broker {
 	return readiness.Broker{
-		Authorizer:       b.values.Text("authorizer.class.name") != "",
-		AllowsUnlisted:   b.values.Bool("allow.everyone.if.no.acl.found"),
-		AnonymousIsSuper: auth.ParseSuperUsers(b.values.Text("super.users"))[handler.Anonymous],
-		ClientListeners:  b.clientListeners,
-		OpenPorts:        b.openPorts,
-		ReservedUsers:    b.reservedUsers,
-		OneDisk:          b.bucket == nil,
-		SlowAcks:         b.bucket != nil && !b.fastAcks(),
-		FlushInterval:    b.values.Millis("hawser.store.flush.interval.ms"),
-		FastAcksMax:      b.fastAcksMax,
-		FastBucket:       b.values.Text(fastBucketConfig) != "",
-		GroupValues:      b.groupValues,
-		Configs:          b.standbyConfigs,
-		StoreConfigs:     b.takeOver,
-		CountBrokers:     func() int { return max(len(b.meta.Members()), 1) },
+		Authorizer:         b.values.Text("authorizer.class.name") != "",
+		AllowsUnlisted:     b.values.Bool("allow.everyone.if.no.acl.found"),
+		AnonymousIsSuper:   b.isAnonymousSuper(),
+		ClientListeners:    b.clientListeners,
+		Closed:             b.closed,
+		AnonymousTopics:    b.anonymousTopics,
+		HTTPTakesAnonymous: b.servesAnonymous,
+		ReservedUsers:      b.reservedUsers,
+		OneDisk:            b.bucket == nil,
+		SlowAcks:           b.bucket != nil && !b.fastAcks(),
+		FlushInterval:      b.values.Millis("hawser.store.flush.interval.ms"),
+		FastAcksMax:        b.fastAcksMax,
+		FastBucket:         b.values.Text(fastBucketConfig) != "",
+		GroupValues:        b.groupValues,
+		Configs:            b.standbyConfigs,
+		StoreConfigs:       b.takeOver,
+		CountBrokers:       func() int { return max(len(b.meta.Members()), 1) },
 	}
 }
 
@@ -56,19 +56,6 @@ func (b *Broker) clientListeners() (list []readiness.Listener) {
 			}
 		}
 		list = append(list, one)
-	}
-	return list
-}
-
-// openPorts includes the listener for brokers, because it serves records too.
-func (b *Broker) openPorts() (list []readiness.Port) {
-	for _, l := range b.openListeners() {
-		if address := b.bound.Load().Addr(l.Name); !l.HasLogin() && !isLoopback(address) {
-			list = append(list, readiness.Port{Name: l.Name, Address: address})
-		}
-	}
-	if address := b.HTTPAddress(); address != "" && !isLoopback(address) && b.servesAnonymous() {
-		list = append(list, readiness.Port{Name: "HTTP", Address: address})
 	}
 	return list
 }

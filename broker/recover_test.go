@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/hawserio/hawser/broker"
 	"github.com/hawserio/hawser/cluster/archive"
@@ -71,7 +72,7 @@ func (s *cloud) cannotRecover(cfg broker.RecoverConfig, want string) {
 // addSecrets creates a user, and a link with a password.
 func (s *cloud) addSecrets(b *broker.Broker, user string) {
 	s.t.Helper()
-	_, err := kadm.NewClient(client(s.t, b)).AlterUserSCRAMs(within(s.t), nil,
+	_, err := kadm.NewClient(client(s.t, b, kgo.ClientID(b.OwnerClientID()))).AlterUserSCRAMs(within(s.t), nil,
 		[]kadm.UpsertSCRAM{{User: user, Mechanism: kadm.ScramSha256, Iterations: 4096, Password: "user-password"}})
 	s.ok(err)
 	s.says(b, 0, "", "link", "create", "of-"+user, "--no-validate", "--source-cluster", "AAAAAAAAAAAAAAAAAAAAAw", "--source-bootstrap-server", "127.0.0.1:1",

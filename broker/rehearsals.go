@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hawserio/hawser/auth"
 	"github.com/hawserio/hawser/broker/clone"
 	"github.com/hawserio/hawser/handler"
 	"github.com/hawserio/hawser/link"
@@ -14,20 +13,10 @@ import (
 	"github.com/hawserio/hawser/rest/api"
 )
 
-// rehearsals serves the clones of this cluster's mirror topics. It implements rest.Rehearsals.
-type rehearsals struct {
-	link.Rehearsals
-	b *Broker
-}
-
-func (b *Broker) rehearsals() rehearsals {
+// rehearsals serves the clones of this cluster's mirror topics.
+func (b *Broker) rehearsals() link.Rehearsals {
 	sign := func(text []byte) (string, error) { return api.SignRehearsal(b.meta.SigningKey(), text) }
-	return rehearsals{link.Rehearsals{Links: b.links, Broker: b.forClone, Sign: sign}, b}
-}
-
-// IsSuperUser implements rest.Rehearsals.
-func (r rehearsals) IsSuperUser(principal string) bool {
-	return r.b.acls == nil || auth.ParseSuperUsers(r.b.values.Text("super.users"))[principal]
+	return link.Rehearsals{Links: b.links, Broker: b.forClone, Sign: sign}
 }
 
 // forClone returns the configs for the clients of a listener. Without a name, that is the first one with a login or TLS, if there is any.

@@ -51,6 +51,9 @@ func Run(ctx context.Context, cfg Config, stderr io.Writer) error {
 	http := cmp.Or(b.HTTPAddress(), "none")
 	fmt.Fprintf(stderr, "hawser ready kafka=%s http=%s cluster=%s node=%d version=%s advertised=%s\n", b.KafkaAddress(), http,
 		b.ClusterID(), cfg.NodeID, cfg.Version, b.kafka.Advertised(b.first))
+	if url := b.ConsoleURL(); url != "" && cfg.ShowsToken {
+		fmt.Fprintln(stderr, "The console, with the token that gives full access:", url)
+	}
 	for {
 		var failed error
 		reason := "received a stop signal"

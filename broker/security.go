@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/hawserio/hawser/auth"
 	"github.com/hawserio/hawser/auth/stores"
 	"github.com/hawserio/hawser/config"
@@ -17,7 +19,6 @@ import (
 	"github.com/hawserio/hawser/handler"
 	"github.com/hawserio/hawser/link"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // openSecurity creates the authorizer, if one is configured, and loads ACLs, credentials and quotas.
@@ -37,13 +38,25 @@ func (b *Broker) openSecurity(context.Context) error {
 	return nil
 }
 
-func (b *Broker) linkLimits() *source.Limits {
-	return &source.Limits{Files: b.values.List("hawser.link.files"), AWS: b.values.List("hawser.link.aws.identities")}
+// linkLimits returns what links may use of the machine. unlisted applies to a list that is not set.
+func (b *Broker) linkLimits(unlisted ...string) *source.Limits {
+	list := func(name string) []string {
+		if !b.values.Set(name) {
+			return unlisted
+		}
+		return b.values.List(name)
+	}
+	return &source.Limits{Files: list("hawser.link.files"), AWS: list("hawser.link.aws.identities")}
+}
+
+// isSuperUser reports whether no ACL limits a principal.
+func (b *Broker) isSuperUser(principal string) bool {
+	return b.acls == nil || auth.ParseSuperUsers(b.values.Text("super.users"))[principal]
 }
 
 // dialSource connects a link. The link can use only those credentials of the machine that the broker's configs allow.
 func (b *Broker) dialSource(cfg source.Config) (link.Source, error) {
-	if err := b.linkLimits().Check(cfg.Security); err != nil {
+	if err := b.linkLimits("*").Check(cfg.Security); err != nil {
 		return nil, err
 	}
 	cfg.Security.OAuth.Allowed = source.Allowed{Files: b.values.List("hawser.link.token.files"),
@@ -68,6 +81,9 @@ func (b *Broker) authorizer() handler.Authorizer {
 
 // mayDescribe reports whether a client may see a topic that matches the regular expression of its subscription.
 func (b *Broker) mayDescribe(from group.Client, topic string) bool {
+	if from.Principal == handler.Anonymous && b.closed().Hides(topic) {
+		return false
+	}
 	return b.acls == nil || b.acls.Allowed(from.Principal, from.Host, kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeTopic, topic)
 }
 

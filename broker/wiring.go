@@ -132,6 +132,7 @@ func (b *Broker) metricsEnv() *metrics.Env {
 		Shares:       b.shares.Leader.Stats,
 		GroupLags:    b.backend.OwnLags,
 		Certificates: b.certificates.all,
+		AliasOf:      b.aliasOf,
 		Logger:       b.log,
 	}
 }

@@ -50,6 +50,8 @@ type Hooks struct {
 	In io.Reader
 	// HTTP sends the requests to the REST API. nil means the network.
 	HTTP http.RoundTripper
+	// KeyDir has the keys of the brokers that this system user runs. Empty: the command line looks for none.
+	KeyDir string
 }
 
 // errReported ends a command that has already printed its errors.
@@ -104,7 +106,7 @@ func (a *app) root(withAliases bool) *cobra.Command {
 	root.AddCommand(idle())
 	section("Mirror, rehearse and switch", a.link(), a.mirror(), a.agent(), a.rehearse(), a.push())
 	section("Use topics", a.topic(), a.produce("produce"), a.consume("consume"), a.consumerGroup())
-	section("Operate", a.cluster(), a.broker(), a.config(), a.acl(), a.user(), a.backup(), a.recoverEtcd(), a.scrub(), a.migrate())
+	section("Operate", a.cluster(), a.broker(), a.config(), a.acl(), a.user(), a.token(), a.backup(), a.recoverEtcd(), a.scrub(), a.migrate())
 	section("Automate", a.apply(), a.export(), a.kafkaMirrors(), a.kafkaClusterLinks())
 	section("Get help", a.explainCommand(), a.version())
 	root.SetHelpCommandGroupID("Get help")
@@ -231,6 +233,9 @@ func (a *app) explain(err error) string {
 			}
 			if phrase.AsksForCertificate(text) {
 				return text + "\nSet the client certificate with --client-cert-path and --client-key-path, and an https address with --url."
+			}
+			if strings.Contains(text, "hawser token") {
+				return text + "\nSet the token with " + envToken + "."
 			}
 			text += fmt.Sprintf("\nSet a SASL user of the cluster with --user or %s, and its password with %s.", envUser, envPassword)
 		}

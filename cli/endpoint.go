@@ -82,6 +82,7 @@ func (a *app) client(ctx context.Context) (*client.Client, error) {
 		return nil, err
 	}
 	user, password := d.login()
+	token, address := a.tokenFor(address)
 	http, err := d.transport()
 	if err != nil {
 		return nil, err
@@ -94,7 +95,7 @@ func (a *app) client(ctx context.Context) (*client.Client, error) {
 	stalled := func(why string) {
 		once.Do(func() { fmt.Fprintf(a.err, "Warning: the answer may be outdated. %s\n", clean(why)) })
 	}
-	c, err := client.New(address, client.Options{User: user, Password: password, ClusterID: d.cluster, HTTP: http, Stalled: stalled,
+	c, err := client.New(address, client.Options{User: user, Password: password, Token: token, ClusterID: d.cluster, HTTP: http, Stalled: stalled,
 		UserAgent:  "hawser-cli/" + a.hooks.Version,
 		Incomplete: func(missing string) { fmt.Fprintf(a.err, "Warning: the list is incomplete. %s\n", clean(missing)) }})
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 	"github.com/hawserio/hawser/auth/stores"
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/rest/api"
 )
 
 const (
@@ -43,7 +45,7 @@ func (d *endpoint) kafkaOptions(ctx context.Context, bootstrap string) ([]kgo.Op
 	if err != nil {
 		return nil, err
 	}
-	opts := []kgo.Opt{kgo.SeedBrokers(seeds...), kgo.ClientID("hawser-cli"), kgo.RetryTimeout(askTime)}
+	opts := []kgo.Opt{kgo.SeedBrokers(seeds...), kgo.ClientID(api.CLIClientID), kgo.RetryTimeout(askTime)}
 	if d.commandConfig == "" && (d.user != "" || d.ofEnvURL(envServerName) != "") {
 		more, err := d.userOptions(ctx, seeds)
 		return append(opts, more...), err
@@ -278,6 +280,11 @@ func (a *app) kafkaClient(ctx context.Context, more ...kgo.Opt) (*kgo.Client, er
 	if err := a.endpoint.checkKafka(ask, c, bootstrap, cluster); err != nil {
 		c.Close()
 		return nil, err
+	}
+	// The ID is a secret, so it is used only now that the listener has turned out to belong to the cluster.
+	if id := a.clientID(ctx); id != api.CLIClientID {
+		c.Close()
+		return kgo.NewClient(slices.Concat(opts, more, []kgo.Opt{kgo.ClientID(id)})...)
 	}
 	return c, nil
 }

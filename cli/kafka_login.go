@@ -13,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
+
+	"github.com/hawserio/hawser/rest/api"
 )
 
 // probeTime limits each request that finds out what a listener needs.
@@ -47,7 +49,7 @@ func (d *endpoint) userOptions(ctx context.Context, seeds []string) ([]kgo.Opt, 
 	}
 	for _, seed := range seeds {
 		for _, transport := range [][]kgo.Opt{nil, {kgo.DialTLSConfig(config)}} {
-			opts := append([]kgo.Opt{kgo.SeedBrokers(seed), kgo.ClientID("hawser-cli")}, transport...)
+			opts := append([]kgo.Opt{kgo.SeedBrokers(seed), kgo.ClientID(api.CLIClientID)}, transport...)
 			offered, err := offeredMechanisms(ctx, opts)
 			if err != nil {
 				continue

@@ -206,6 +206,7 @@ func (a *app) linkUpdate(use, short string) *cobra.Command {
 	var files, configs, remove []string
 	var names nameFlags
 	var protect protectFlags
+	var anonymous anonymousFlag
 	var dryRun, noValidate bool
 	var apiKey, apiSecret string
 	cmd := &cobra.Command{Use: use + " <link>", Short: short, Args: exactArgs("<link>"),
@@ -216,6 +217,7 @@ func (a *app) linkUpdate(use, short string) *cobra.Command {
 	configFlags(cmd, &configs, &files)
 	names.bind(cmd)
 	protect.bind(cmd)
+	anonymous.bind(cmd)
 	cmd.Flags().BoolVar(&protect.brokerConfigs, "take-broker-configs", false, "give this cluster the limits and defaults of the source's brokers, as "+
 		"a new standby or migration does")
 	cmd.Flags().BoolVar(&protect.removeAdmin, "remove-admin-config", false, "delete the stored credentials of --admin-config")
@@ -240,7 +242,7 @@ func (a *app) linkUpdate(use, short string) *cobra.Command {
 				fmt.Fprintf(a.err, "Warning: %s\n", clean(text))
 			}
 		}
-		if len(set)+len(remove) == 0 && apiKey+apiSecret == "" && !protect.used() {
+		if len(set)+len(remove)+len(anonymous.topics) == 0 && apiKey+apiSecret == "" && !protect.used() {
 			return fmt.Errorf("nothing to change. Set --config key=value or --remove key")
 		}
 		protection, err := protect.request(a, set)
@@ -260,6 +262,9 @@ func (a *app) linkUpdate(use, short string) *cobra.Command {
 		}
 		givenUp := lossGivenUp(cmd.Context(), c, args[0], set, remove)
 		if err := alterLink(cmd.Context(), c, args[0], alterations(set, remove), mode(dryRun), noValidate); err != nil {
+			return err
+		}
+		if err := anonymous.apply(cmd.Context(), c, args[0], mode(dryRun)); err != nil {
 			return err
 		}
 		if givenUp != "" {

@@ -14,6 +14,7 @@ import (
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/state/purpose"
 	"github.com/hawserio/hawser/rest/api"
 	"github.com/hawserio/hawser/rest/client"
 )
@@ -34,6 +35,7 @@ type linkCreateFlags struct {
 	names                               nameFlags
 	protect                             protectFlags
 	move                                moveFlags
+	anonymous                           anonymousFlag
 	dryRun, noValidate                  bool
 }
 
@@ -82,6 +84,7 @@ func (a *app) linkCreate() *cobra.Command {
 	f.names.bind(cmd)
 	f.protect.bind(cmd)
 	f.move.bind(cmd)
+	f.anonymous.bind(cmd)
 	flags.BoolVar(&f.dryRun, "dry-run", false, "validate the link without creating it")
 	flags.BoolVar(&f.noValidate, "no-validate", false, "skip the connection test")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -125,12 +128,25 @@ func (a *app) linkCreate() *cobra.Command {
 				return err
 			}
 		}
+		takesOver := f.protect.on || purpose.Of(given[config.LinkPurpose], false).TakesOver
+		if takesOver && !hasTarget && config.LogsIn(given) {
+			if err := a.chooseWayIn(cmd.Context(), c, request, &f.anonymous); err != nil {
+				return err
+			}
+		}
+		if err := f.anonymous.apply(cmd.Context(), c, args[0], client.ValidateOnly); err != nil {
+			return err
+		}
 		made, err := c.CreateLink(cmd.Context(), request)
 		if err != nil {
 			return err
 		}
+		if err := f.anonymous.apply(cmd.Context(), c, args[0], mode(f.dryRun)); err != nil {
+			return fmt.Errorf("%w\nThe link was created. Repeat the flag with 'hawser link update'.", err)
+		}
 		for _, text := range made.Warnings {
-			if !f.protect.on || text != config.SchemasWarning {
+			isSettled := f.protect.on && text == config.SchemasWarning || len(f.anonymous.topics) > 0 && text == config.NoWayToLogIn
+			if !isSettled {
 				fmt.Fprintf(a.err, "Warning: %s\n", text)
 			}
 		}

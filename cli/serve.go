@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/hawserio/hawser/config"
 )
 
 // ServeOptions is what `hawser serve` was told.
@@ -25,6 +27,8 @@ type ServeOptions struct {
 	StartEmpty    bool // the metadata is lost
 	ForgetSecrets bool // the key file is lost
 	UndoUpgrade   bool // put back the metadata of the old version, and end
+
+	ShowsToken bool // the log goes to a terminal
 
 	Settings map[string]string // of --config and then --set, by the broker keys' names; not yet checked against the table
 }
@@ -61,6 +65,10 @@ func (a *app) serve() *cobra.Command {
 			if err := a.awaitConfig(cmd.Context(), late, opts.Settings); err != nil {
 				return err
 			}
+			if token := strings.TrimSpace(os.Getenv(envServeToken)); token != "" && opts.Settings[config.TokenKey] == "" {
+				opts.Settings[config.TokenKey] = token
+			}
+			opts.ShowsToken = isTerminal(a.err)
 			if err := opts.fromSettings(cmd.Flags().Changed); err != nil {
 				return err
 			}

@@ -12,7 +12,7 @@ func brokerKeys() []Key {
 	for _, group := range [][]Key{
 		brokerServerKeys(), brokerSocketKeys(), brokerLogKeys(), brokerCleanerKeys(), brokerTopicKeys(),
 		brokerGroupKeys(), brokerOffsetsKeys(), brokerTransactionKeys(), brokerSecurityKeys(), brokerPeerKeys(), brokerQuotaKeys(), brokerOwnKeys(),
-		brokerLinkKeys(), brokerLoggingKeys(), storeKeys(),
+		accessKeys(), brokerLinkKeys(), brokerLoggingKeys(), storeKeys(),
 		brokerGroupKindKeys(), brokerIdleKeys(), brokerPluginKeys(), brokerControllerKeys(),
 	} {
 		all = append(all, group...)

@@ -199,7 +199,8 @@ func brokerOwnKeys() []Key {
 				"Without an authorizer, authentication is required if any Kafka listener requires it when the broker starts (SASL, or " +
 				"ssl.client.auth=required). required: always required. none: never required. Metrics have their own config, " +
 				"hawser.http.metrics.authentication.enable. Health and the API description need no " +
-				"authentication. Without an authorizer, each authenticated user has all permissions, as on the Kafka listeners."}.with(oneOf("auto", "required", "none")),
+				"authentication. Without an authorizer, each authenticated user has all permissions, as on the Kafka listeners. " +
+				"A link with a login always needs a user or the token."}.with(oneOf("auto", "required", "none")),
 		{Name: "hawser.quarantine.list.client.ids", Type: List, Default: "", Fixed: true,
 			Doc: "Client IDs that find quarantine topics when they list all topics. An entry can end with *, and * alone matches all clients. " +
 				"Leave out consumers that subscribe by a pattern, because they would read the quarantined records."},
@@ -210,8 +211,8 @@ func brokerOwnKeys() []Key {
 		{Name: "hawser.http.listener", Type: String, Default: "127.0.0.1:8090", Fixed: true, Check: checkAddress, Allowed: "host:port, or empty",
 			Doc: "Address of the HTTP port for REST, the console, metrics and health. Port 0 means any free port. Empty turns the HTTP port off."},
 		{Name: "hawser.http.metrics.authentication.enable", Type: Bool, Default: "false", Fixed: true,
-			Doc: "Requires a login for /metrics, which shows the names of topics, groups and links. With an authorizer, the user needs DESCRIBE on " +
-				"the cluster."},
+			Doc: "Requires a login or the token for /metrics, which shows the names of links, and of topics and groups that are not closed. " +
+				"With an authorizer, the user needs DESCRIBE on the cluster."},
 		{Name: "hawser.http.profiles.enable", Type: Bool, Default: "false", Fixed: true,
 			Doc: "Serves Go profiles of this process at /debug/pprof/ on the HTTP port. Users need ALTER on the cluster. Without an authorizer, all " +
 				"users can read the profiles."},
@@ -317,12 +318,13 @@ func brokerLinkKeys() []Key {
 		Key{Name: "hawser.link.memory.bytes", Type: Long, Default: "268435456", Fixed: true,
 			Doc: "Maximum memory in bytes for records that all links have fetched and not yet written to the log. Each link gets an equal share of at " +
 				"least 4194304 bytes."}.with(atLeast(16 << 20)),
-		{Name: "hawser.link.files", Type: List, Default: "*", Fixed: true, Check: checkLinkFiles, Allowed: "absolute paths, comma separated, or *",
+		{Name: "hawser.link.files", Type: List, Unset: true, Fixed: true, Check: checkLinkFiles, Allowed: "absolute paths, comma separated, or *",
 			Doc: "Files and directories from which links can take key stores, trust stores, keytabs and krb5.conf. Whoever can create a link " +
-				"can log in with them. Empty: none."},
-		{Name: "hawser.link.aws.identities", Type: List, Default: "*", Fixed: true,
+				"can log in with them. Empty: none. Unset: all, but only the holder of the token and super users can give them to a link."},
+		{Name: "hawser.link.aws.identities", Type: List, Unset: true, Fixed: true,
 			Doc: "AWS identities of this machine that links can log in with: role ARNs, profile names, default for its own credentials, or * " +
-				"for all. Whoever can create a link can get their tokens for Amazon MSK. Empty: none."},
+				"for all. Whoever can create a link can get their tokens for Amazon MSK. Empty: none. Unset: all, but only the holder of the " +
+				"token and super users can give them to a link."},
 		{Name: "hawser.link.token.files", Type: List, Default: "", Fixed: true,
 			Doc: "Files, as file:///path, that links can use for OAuth tokens and assertions. Links cannot read other files, because the " +
 				"content is sent to the source cluster."},

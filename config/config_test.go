@@ -101,10 +101,10 @@ func TestUnusedKeysSayThatTheyHaveNoEffect(t *testing.T) {
 			code.Write(text)
 		}
 	}
-	// These keys are read by a part of their name, by the rules of the table, or through flags.
+	// These keys are read by a part of their name, by the rules of the table, through flags, or by a constant.
 	elsewhere := []string{"controller.quota.window.", "hawser.metadata.ssl.", "hawser.schema.registry.", "log.retention.hours", "log.retention.minutes",
 		"log.roll.hours", "message.timestamp.difference.max.ms",
-		"controller.listener.names", "process.roles"}
+		"controller.listener.names", "process.roles", config.TokenKey, config.AnonymousTopicsKey}
 	read := func(name string) bool { return strings.Contains(code.String(), strconv.Quote(name)) }
 	for _, k := range config.Link.Keys() {
 		// The code reads the configs for connections to this cluster and to registries without their prefixes. TokenVendor reads the handlers.

@@ -3,6 +3,7 @@ package demo
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -24,6 +25,7 @@ type cluster struct {
 	kafka string // host:port
 	http  string // host:port
 	rest  *client.Client
+	token string
 	cmd   *exec.Cmd
 	done  chan struct{} // closed when the process has ended
 	lost  bool          // stopped by the demo
@@ -32,16 +34,24 @@ type cluster struct {
 
 var readyLine = regexp.MustCompile(`hawser ready kafka=(\S+) http=(\S+) cluster=(\S+)`)
 
+// hawserName is the name of the process between two Kafkas.
+const hawserName = "hawser"
+
 const anyPort = "127.0.0.1:0"
 
 // startTime limits the start of a broker. It allows for slow machines.
 const startTime = 20 * time.Second
 
 func startCluster(ctx context.Context, program, name, dir, kafka string, flags ...string) (*cluster, error) {
-	c := &cluster{name: name, dir: filepath.Join(dir, name), done: make(chan struct{}), log: &tail{ready: make(chan struct{})}}
+	c := &cluster{name: name, dir: filepath.Join(dir, name), token: rand.Text(), done: make(chan struct{}), log: &tail{ready: make(chan struct{})}}
 	c.cmd = exec.Command(program, "serve", "--data", c.dir, "--kafka", kafka, "--http", anyPort,
 		"--set", "hawser.cluster.name="+name, "--set", "group.initial.rebalance.delay.ms=0", "--set", "num.partitions=3")
 	c.cmd.Args = append(c.cmd.Args, flags...)
+	c.cmd.Env = append(os.Environ(), "HAWSER_TOKEN="+c.token)
+	if name != hawserName { // the demo kills the others, which would leave their keys for the command line in the user's home
+		state, _ := filepath.Abs(dir) // without it, they use the home
+		c.cmd.Env = append(c.cmd.Env, "XDG_STATE_HOME="+state)
+	}
 	c.cmd.Stderr = c.log
 	c.cmd.SysProcAttr = childAttributes()
 	if err := c.cmd.Start(); err != nil {
@@ -64,7 +74,7 @@ func startCluster(ctx context.Context, program, name, dir, kafka string, flags .
 	found := readyLine.FindStringSubmatch(c.log.text())
 	c.kafka, c.http = found[1], found[2]
 	var err error
-	c.rest, err = client.New("http://"+c.http, client.Options{ClusterID: found[3]})
+	c.rest, err = client.New("http://"+c.http, client.Options{ClusterID: found[3], Token: c.token})
 	return c, err
 }
 

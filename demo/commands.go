@@ -20,6 +20,7 @@ type typed struct {
 // hawser runs a command on west.
 func (t *tour) hawser(ctx context.Context, args ...string) (typed, error) {
 	cmd := exec.CommandContext(ctx, t.o.Program, append(args, "--url", "http://"+t.west.http)...)
+	cmd.Env = append(os.Environ(), "HAWSER_REST_TOKEN="+t.west.token)
 	// The user's variables can have the login or the ID of another cluster.
 	cmd.Env = slices.DeleteFunc(os.Environ(), func(entry string) bool { return strings.HasPrefix(entry, "HAWSER_") })
 	cmd.SysProcAttr = childAttributes()

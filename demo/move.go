@@ -60,7 +60,7 @@ func (m *moveTour) startClusters(ctx context.Context) (err error) {
 	if m.target, err = startCluster(ctx, m.o.Program, "new", m.dir, anyPort); err != nil {
 		return err
 	}
-	if m.west, err = startCluster(ctx, m.o.Program, "hawser", m.dir, anyPort); err != nil {
+	if m.west, err = startCluster(ctx, m.o.Program, hawserName, m.dir, anyPort); err != nil {
 		return err
 	}
 	m.say("Two hawser processes stand in for the Kafkas: old at %s, and new at %s.", m.east.kafka, m.target.kafka)

@@ -77,14 +77,14 @@ func (s *standbyTour) startClusters(ctx context.Context) (err error) {
 	if s.north, err = s.startKafka(ctx, "north", anyPort); err != nil {
 		return err
 	}
-	if s.west, err = startCluster(ctx, s.o.Program, "hawser", s.dir, anyPort); err != nil {
+	if s.west, err = startCluster(ctx, s.o.Program, hawserName, s.dir, anyPort); err != nil {
 		return err
 	}
 	if err := errors.Join(s.guard.admitHawser(ctx, s.east), s.guard.admitHawser(ctx, s.north)); err != nil {
 		return err
 	}
 	s.say("Two hawser processes with logins and ACLs stand in for the Kafkas: east at %s, and north at %s.", s.east.kafka, s.north.kafka)
-	s.say("A third one keeps the standby. Its console is at http://%s", s.west.http)
+	s.say("A third one keeps the standby. Its console is at %s", api.ConsoleURL("http://"+s.west.http, s.west.token))
 	return nil
 }
 
@@ -226,7 +226,7 @@ func (s *standbyTour) checkLedger(ctx context.Context) error {
 
 func (s *standbyTour) stay(ctx context.Context) error {
 	s.say("An application makes about 10 payments a second, and is restarted on the other Kafka when one refuses it.")
-	s.say("Open the console at http://%s/#link/%s, or try:", s.west.http, standbyLink)
+	s.say("Open the console at %s, or try:", api.ConsoleURL("http://"+s.west.http, s.west.token))
 	for _, verb := range []string{"status", "failover", "failback"} {
 		s.say("  %s link %s %s --url http://%s", shellword.Quote(s.called()), verb, standbyLink, s.west.http)
 	}

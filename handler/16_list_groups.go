@@ -11,12 +11,11 @@ import (
 //	v3 flexible encoding. v4 by state. v5 by type.
 func listGroups(ctx context.Context, c *call, rq *kmsg.ListGroupsRequest) (kmsg.Response, error) {
 	resp := c.Groups.ListGroups(ctx, rq)
-	if c.clusterAllowed(kmsg.ACLOperationDescribe) {
-		return resp, nil
-	}
+	seesAll := c.clusterAllowed(kmsg.ACLOperationDescribe)
 	kept := resp.Groups[:0]
 	for _, group := range resp.Groups {
-		if c.groupAllowed(kmsg.ACLOperationDescribe, group.Group) {
+		hasACL := seesAll || c.hasACL(kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeGroup, group.Group)
+		if hasACL && !c.isClosed(kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeGroup, group.Group) {
 			kept = append(kept, group)
 		}
 	}

@@ -6,11 +6,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/quota"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // createPartitionsMax limits the number of partitions that one request can create (Kafka's MAX_PARTITIONS_PER_BATCH).
@@ -154,7 +155,9 @@ func (c *call) createMirror(ctx context.Context, in *kmsg.CreateTopicsRequestTop
 		return nil, kafka.Errorf(kafka.InvalidConfig, "%s needs the name of a cluster link. Set %s.", MirrorSourceConfig, MirrorLinkConfig)
 	case in.NumPartitions > 0 || len(in.ReplicaAssignment) > 0:
 		return nil, kafka.Errorf(kafka.InvalidRequest, "A mirror topic has the same number of partitions as its source. Do not set the number.")
-	case !c.clusterAllowed(kmsg.ACLOperationAlter) || !c.clusterAllowed(kmsg.ACLOperationAlterConfigs):
+	case c.closedNow().Link(mirror[MirrorLinkConfig]):
+		return nil, errClosedLink
+	case !c.hasClusterACL(kmsg.ACLOperationAlter) || !c.hasClusterACL(kmsg.ACLOperationAlterConfigs):
 		return nil, errClusterDenied
 	}
 	spec := NewMirror{Topic: in.Topic, Link: mirror[MirrorLinkConfig], SourceTopic: mirror[MirrorSourceConfig],

@@ -3,8 +3,9 @@ package handler
 import (
 	"context"
 
-	"github.com/hawserio/hawser/kafka"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/hawserio/hawser/kafka"
 )
 
 // DescribeAcls, key 29, versions 0-3. Lists the ACLs that match a filter.
@@ -26,7 +27,7 @@ func (c *call) mayManage(op kmsg.ACLOperation) error {
 	switch {
 	case c.Security == nil:
 		return errNoAuthorizer
-	case !c.clusterAllowed(op):
+	case !c.clusterAllowed(op), c.Authorizer != nil && !c.mayListAccess(op): // without an authorizer, the answer is that there is none
 		return errClusterDenied
 	}
 	return nil

@@ -3,9 +3,10 @@ package handler
 import (
 	"context"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/meta"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // DescribeLogDirs, key 35, versions 0-5. Shows the data directory and how large each partition in it is.
@@ -26,12 +27,12 @@ func describeLogDirs(_ context.Context, c *call, rq *kmsg.DescribeLogDirsRequest
 		dir.TotalBytes, dir.UsableBytes = c.LogDir.Space()
 	}
 	if rq.Topics == nil {
-		for _, t := range c.Topics.All() {
+		for _, t := range c.listedTopics() {
 			dir.Topics = append(dir.Topics, c.logDirTopic(t, nil))
 		}
 	}
 	for _, in := range rq.Topics {
-		if t := c.Topics.ByName(in.Topic); t != nil {
+		if t := c.Topics.ByName(in.Topic); t != nil && !c.hides(t) {
 			dir.Topics = append(dir.Topics, c.logDirTopic(t, in.Partitions))
 		}
 	}

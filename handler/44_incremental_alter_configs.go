@@ -5,9 +5,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // IncrementalAlterConfigs, key 44, versions 0-1. Sets, deletes, appends to or subtracts from configs.
@@ -164,7 +165,9 @@ func (c *call) commandMirror(ctx context.Context, topic, command string, validat
 	switch {
 	case !c.clusterAllowed(kmsg.ACLOperationDescribe):
 		return errClusterDenied
-	case c.clusterAllowed(kmsg.ACLOperationAlter):
+	case c.closedNow().LinkOf(topic):
+		return errClosedLink
+	case c.hasClusterACL(kmsg.ACLOperationAlter):
 	case right == kmsg.ACLOperationAlter || !c.topicAllowed(kmsg.ACLOperationAlter, topic):
 		return errClusterDenied
 	}

@@ -4,9 +4,10 @@ import (
 	"context"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/meta"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // ListPartitionReassignments, key 46, version 0. Lists the partitions that move to another broker.
@@ -27,12 +28,12 @@ func listPartitionReassignments(_ context.Context, c *call, rq *kmsg.ListPartiti
 		return resp, nil
 	}
 	if rq.Topics == nil {
-		for _, t := range c.Topics.All() {
+		for _, t := range c.listedTopics() {
 			resp.Topics = c.addMoving(resp.Topics, t, nil)
 		}
 	}
 	for _, in := range rq.Topics {
-		if t := c.Topics.ByName(in.Topic); t != nil {
+		if t := c.Topics.ByName(in.Topic); t != nil && !c.hides(t) {
 			resp.Topics = c.addMoving(resp.Topics, t, in.Partitions)
 		}
 	}

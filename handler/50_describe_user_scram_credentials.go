@@ -3,13 +3,14 @@ package handler
 import (
 	"context"
 
-	"github.com/hawserio/hawser/kafka"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/hawserio/hawser/kafka"
 )
 
 // DescribeUserScramCredentials, key 50, version 0. Shows which users have SCRAM credentials (KIP-554); no secret is shown.
 func describeUserScramCredentials(ctx context.Context, c *call, rq *kmsg.DescribeUserSCRAMCredentialsRequest) (kmsg.Response, error) {
-	if c.clusterAllowed(kmsg.ACLOperationDescribe) {
+	if c.mayListAccess(kmsg.ACLOperationDescribe) {
 		return c.Security.DescribeUserSCRAMCredentials(ctx, rq), nil
 	}
 	resp := kmsg.NewPtrDescribeUserSCRAMCredentialsResponse()

@@ -4,8 +4,9 @@ import (
 	"context"
 	"strconv"
 
-	"github.com/hawserio/hawser/kafka"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/hawserio/hawser/kafka"
 )
 
 // ListConfigResources, key 74, versions 0-1. Lists what has configs: topics, groups and client-metrics subscriptions of which
@@ -40,12 +41,14 @@ func listConfigResources(_ context.Context, c *call, rq *kmsg.ListConfigResource
 		row.Name, row.Type = name, int8(kind)
 		resp.ConfigResources = append(resp.ConfigResources, row)
 	}
-	for _, t := range c.Topics.All() {
+	for _, t := range c.listedTopics() {
 		add(kmsg.ConfigResourceTypeTopic, t.Name)
 	}
 	for _, kind := range []kmsg.ConfigResourceType{kmsg.ConfigResourceTypeGroupConfig, kmsg.ConfigResourceTypeClientMetrics} {
 		for _, name := range c.Configs.Resources(kind) {
-			add(kind, name)
+			if kind != kmsg.ConfigResourceTypeGroupConfig || !c.isClosed(kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeGroup, name) {
+				add(kind, name)
+			}
 		}
 	}
 	brokers := c.places().live

@@ -5,9 +5,10 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/hawserio/hawser/kafka/wire"
 	"github.com/hawserio/hawser/meta"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // metadataAtOnce is how many responses about all topics are built at a time.
@@ -34,6 +35,7 @@ type listingKey struct {
 	throttle        int32
 	topics, cluster bool   // with the operations that the client may do
 	principal, host string // only with ACLs
+	isAnonymous     bool   // so closed topics are left out
 	quarantine      visibility
 	forgets         bool // without the leader epochs of topics that fail back
 }
@@ -70,6 +72,7 @@ func (a *allTopics) key() listingKey {
 	key := listingKey{listener: a.m.listener, version: a.m.version, throttle: a.ThrottleMillis, quarantine: a.listsQuarantine(),
 		topics: a.m.rq.IncludeTopicAuthorizedOperations, cluster: a.m.rq.IncludeClusterAuthorizedOperations}
 	key.forgets = a.m.course.OneWay && a.m.software().MustForgetEarly()
+	key.isAnonymous = a.m.isAnonymous
 	if a.m.Authorizer != nil {
 		key.principal, key.host = a.m.from.Principal, a.m.from.Host
 	}

@@ -15,6 +15,8 @@ var brokerCallRow = api{key: peers.CallKey, name: peers.CallName, min: 0, max: p
 // brokerCall answers another broker of this cluster. The broker hangs up if nobody waits for the response any longer.
 func brokerCall(ctx context.Context, c *call, rq *peers.Request) (kmsg.Response, error) {
 	switch {
+	case c.closedNow() != nil: // a call can do anything, also store a login
+		return &peers.Response{Code: kafka.ClusterAuthorizationFailed, Text: "Only the brokers of this cluster may call each other."}, nil
 	case !c.clusterAllowed(kmsg.ACLOperationClusterAction):
 		return &peers.Response{Code: kafka.ClusterAuthorizationFailed, Text: "Broker calls need CLUSTER_ACTION on the cluster. Make the user of the " +
 			"brokers, " + c.from.Principal + ", a super user (super.users)."}, nil

@@ -4,12 +4,13 @@ import (
 	"context"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/hawserio/hawser/group"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/clients"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // call is one request with its server, client and listener.
@@ -25,6 +26,8 @@ type call struct {
 	waited   time.Duration // time in it that was only waiting
 	resting  time.Duration // how long the client must wait before its next request, because of quotas
 	away     bool          // its client belongs to the other cluster of a link, so this broker leads and coordinates nothing for it
+	// isAnonymous says that the client has neither a login nor a pass, so that Deps.Closed applies to it.
+	isAnonymous bool
 	// course is what a link does with the client.
 	course clients.Course
 	// finish is set by a handler whose response must wait for a sync. It waits, and adds errors to the response.
@@ -33,6 +36,10 @@ type call struct {
 
 // allowed checks a permission of the caller.
 func (c *call) allowed(op kmsg.ACLOperation, kind kmsg.ACLResourceType, name string) bool {
+	return c.hasACL(op, kind, name) && !c.isClosed(op, kind, name)
+}
+
+func (c *call) hasACL(op kmsg.ACLOperation, kind kmsg.ACLResourceType, name string) bool {
 	return c.Authorizer == nil || c.Authorizer.Allowed(c.from.Principal, c.from.Host, op, kind, name)
 }
 

@@ -18,13 +18,14 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/group"
 	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/kafka/wire"
 	"github.com/hawserio/hawser/link/clients"
 	"github.com/hawserio/hawser/link/state/apps"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 const (
@@ -326,9 +327,7 @@ func (c *conn) answer(ctx context.Context, h wire.Header, rest []byte) error {
 	call := &call{Server: c.server, listener: c.listener, conn: c, version: h.Version, size: c.size,
 		begun: time.Now(), arrived: c.arrived}
 	call.from = group.Client{Host: c.host, Principal: c.login.principal, Librdkafka: c.software.IsLibrdkafka(), FranzGo: c.software.IsFranzGo()}
-	if h.ClientID != nil {
-		call.from.ID = *h.ClientID
-	}
+	call.identify(h.ClientID)
 	if h.Key != c.later.key {
 		c.waitForEarlier()
 	}

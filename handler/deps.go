@@ -7,15 +7,17 @@ import (
 	"net"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/hawserio/hawser/cluster"
 	"github.com/hawserio/hawser/cluster/peers"
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/group"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/local/closed"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
 	"github.com/hawserio/hawser/quota"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // Deps has everything that the server needs from the broker. Fields without "nil" in their comment are required.
@@ -60,6 +62,10 @@ type Deps struct {
 	Authorizer   Authorizer   // nil: all users have all permissions
 	Security     Security     // nil: ACLs, credentials and quotas cannot be managed
 	Quotas       Quotas       // nil: nobody is throttled
+	// Closed returns what anonymous clients may not use; nil: nothing. CheckPass returns a client ID without the pass that exempts its client
+	// from that; nil: there are no passes.
+	Closed    func() *closed.Set
+	CheckPass func(clientID string) (name string, isValid bool)
 	// Audit is called after every request that changes something; nil: no audit log.
 	Audit func(event.AuditEntry)
 	// Observe is called after every request; nil except in a clone.

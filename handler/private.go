@@ -8,10 +8,11 @@ import (
 	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/wire"
 	"github.com/hawserio/hawser/link/remote/protocol"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // Peers handles requests of the other cluster of a link, which uses private API keys. The broker implements it with package link.
@@ -170,7 +171,11 @@ func (c *call) mayAsk(row protocol.Row, rq *protocol.Request) error {
 		return kafka.Errorf(kafka.InconsistentClusterID, "This is cluster %s, not %s. Check the bootstrap.servers of the link.",
 			c.ClusterID, rq.Callee)
 	}
-	if row.Cluster != kmsg.ACLOperationUnknown && !c.Peers.IsAgent(c.from.Principal, rq) && !c.clusterAllowed(row.Cluster) {
+	needsCluster := row.Cluster != kmsg.ACLOperationUnknown && !c.Peers.IsAgent(c.from.Principal, rq)
+	if needsCluster && c.asksClosedLink(rq) {
+		return errClosedLink
+	}
+	if needsCluster && !c.hasClusterACL(row.Cluster) {
 		return kafka.Errorf(kafka.ClusterAuthorizationFailed, "%s needs %s on cluster %s. Grant it to the link's principal, %s.",
 			row.Name, row.Cluster, c.ClusterID, c.from.Principal)
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/hawserio/hawser/cluster/peers"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/clients"
 	"github.com/hawserio/hawser/link/clients/forward"
@@ -64,7 +65,7 @@ func (c *call) isLink() bool { return strings.HasPrefix(c.from.ID, protocol.Link
 
 // follows reports whether the client may be sent to another cluster. Links, brokers and the command line mean this one.
 func (c *call) follows() bool {
-	return c.Clients != nil && !c.isLink() && c.from.ID != "hawser-broker" && c.from.ID != "hawser-cli"
+	return c.Clients != nil && !c.isLink() && c.from.ID != peers.ClientID && c.from.ID != "hawser-cli"
 }
 
 // idOf returns the ID of a topic as the client sees it.

@@ -149,6 +149,9 @@ func (ls *Links) draft(ctx context.Context, spec CreateSpec) (*newLink, error) {
 		(deal.HasSchemas || seems && !deal.Asked) {
 		deal.Warnings = append(deal.Warnings, schemasWarning(rec))
 	}
+	if canMirror(rec) && stored.TargetName(rec) == "" && ls.env.Broker.LocksOut(rec.Name, set) {
+		deal.Warnings = append(deal.Warnings, config.NoWayToLogIn)
+	}
 	return &newLink{rec: rec, Agreed: deal}, nil
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
+	"github.com/hawserio/hawser/link/local/closed"
 	"github.com/hawserio/hawser/link/local/outage"
 	"github.com/hawserio/hawser/link/pushing/push"
 	"github.com/hawserio/hawser/link/recovery/window"
@@ -68,6 +69,12 @@ func (ls *Links) Delete(ctx context.Context, name string, force, validateOnly bo
 	}
 	if validateOnly {
 		return nil
+	}
+	err = ls.env.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
+		return closed.Deleting(img, rec, ls.env.Now().UnixMilli()), nil
+	})
+	if err != nil {
+		return failure.OfBroker("delete the link", err)
 	}
 	if err := d.openWaiting(ctx, force); err != nil {
 		return err

@@ -22,7 +22,6 @@ import (
 	"github.com/hawserio/hawser/link/remote/protocol"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/aclplan"
-	"github.com/hawserio/hawser/link/state/apps"
 	"github.com/hawserio/hawser/link/state/configplan"
 	"github.com/hawserio/hawser/link/state/explain"
 	"github.com/hawserio/hawser/link/state/footprint"
@@ -158,6 +157,7 @@ func (r *runner) knownHere() readiness.Here {
 	here.MirroredBy = func(topic string) string { return mirroredBy(img, topic) }
 	here.AlsoSynced = alsoSynced(img, link, set.Offsets.GroupPrefix)
 	here.Clients = r.clients.Checked(img, link)
+	here.Closure = here.ClosureOf(link)
 	here.Protecting = settings.Protecting(link)
 	here.Purpose = settings.PurposeOf(link)
 	if step := stored.StepOf(img, r.id); step.Open() && !step.Fences() && !here.Purpose.NoWayBack {
@@ -205,7 +205,7 @@ func (r *runner) checkedTarget(img *meta.Image) *readiness.Target {
 		return target.remote.Source()
 	}}
 	t.Topics = func() []readiness.MovingTopic { return readiness.MovingTopics(img, r.id) }
-	t.Move, t.Logins = r.id, loginsOf(img.Links[r.id], stored.TargetOf(img, r.id))
+	t.Move = r.id
 	t.Standby = r.checkedStandby(img)
 	t.Access = func(ctx context.Context) []aclplan.AccessNote {
 		return cmp.Or(r.targetState(ctx), &moveplan.TargetState{}).Access
@@ -221,10 +221,6 @@ func (r *runner) checkedTarget(img *meta.Image) *readiness.Target {
 		}
 	}
 	return t
-}
-
-func loginsOf(move, target *meta.Link) []apps.Listener {
-	return []apps.Listener{settings.Entrance(move).Link, settings.Entrance(target).Link}
 }
 
 func (r *runner) addUsers(here *readiness.Here, img *meta.Image) {

@@ -81,9 +81,6 @@ func (ls *Links) planMove(ctx context.Context, img *meta.Image, move, target *me
 	if err != nil {
 		return none, failure.OfSource(doing, err)
 	}
-	for _, open := range ls.env.Broker.WaysIn(loginsOf(move, target), stored.IsPair(move)) {
-		p.Warnings = append(p.Warnings, open.Text+" To prevent that, "+open.Fix+".")
-	}
 	return p, nil
 }
 

@@ -36,7 +36,7 @@ type Image struct {
 	RemovedACLs map[kafka.TopicID]*RemovedACL // by ACL.Key
 	// Configs has the dynamic configs of brokers, with a node id as the key, or "" for the cluster-wide default. It also has those
 	// of groups (group:NAME) and client metrics subscriptions (client-metrics:NAME), with names in the form of a URL path,
-	// and the last report of each link's check (link-check:ID).
+	// the last report of each link's check (link-check:ID), and what link/local/closed stores (closed:NAME).
 	Configs map[string]map[string]string
 	ACLs    map[kafka.TopicID]*ACL // by ACL.Key
 	Scrams  map[ScramKey]*Scram

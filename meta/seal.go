@@ -36,6 +36,7 @@ type sealer struct {
 	aead, notes cipher.AEAD
 	keyID       string // names the key without telling it
 	signing     ed25519.PrivateKey
+	tokens      Tokens
 	log         *slog.Logger
 	forget      bool                   // a secret sealed with another key is dropped instead of refused
 	forgot      map[kafka.TopicID]bool // links that lost secrets so; only written while the store is read first
@@ -59,8 +60,12 @@ func newSealer(key []byte, log *slog.Logger) (*sealer, error) {
 	if err != nil {
 		return nil, err
 	}
+	tokens, err := tokensOf(key)
+	if err != nil {
+		return nil, err
+	}
 	sum := sha256.Sum256(append([]byte("hawser key id\n"), key...))
-	return &sealer{aead: aead, notes: notes, signing: signing, keyID: hex.EncodeToString(sum[:6]), log: log, forgot: map[kafka.TopicID]bool{},
+	return &sealer{aead: aead, notes: notes, signing: signing, tokens: tokens, keyID: hex.EncodeToString(sum[:6]), log: log, forgot: map[kafka.TopicID]bool{},
 		forgotUsers: map[ScramKey]bool{}}, nil
 }
 

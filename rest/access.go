@@ -65,17 +65,35 @@ var (
 	deleteGroupRight = []right{{Delete, "GROUP"}}
 )
 
-// login authenticates the client and checks the permissions of the route.
-func (c *call) login(needs []right) error {
-	if c.Access == nil {
-		return nil
+// identify finds out who has sent the request, and what is closed to that caller. access can be nil.
+func (c *call) identify(access Access) error {
+	principal := anonymous
+	isOwner, err := c.isOfOwner(c.r)
+	if isOwner {
+		principal = ownerPrincipal
+	} else if err == nil && access != nil {
+		principal, err = access.Login(c.r)
 	}
-	principal, err := c.Access.Login(c.r)
 	if err != nil {
 		return unauthenticated(err)
 	}
 	c.principal = principal
-	for _, need := range needs {
+	hasCertificate := access == nil && c.r.TLS != nil && len(c.r.TLS.VerifiedChains) > 0
+	if c.Closed != nil && principal == anonymous && !hasCertificate {
+		c.closed = c.Closed()
+	}
+	return nil
+}
+
+// login authenticates the client and checks the permissions of the route.
+func (c *call) login(rt route) error {
+	if err := c.identify(c.Access); err != nil {
+		return err
+	}
+	if err := c.checkClosed(rt.path); err != nil {
+		return err
+	}
+	for _, need := range rt.needs {
 		res := Resource{Type: need.resource}
 		switch need.resource {
 		case "TOPIC":
@@ -92,12 +110,29 @@ func (c *call) login(needs []right) error {
 
 // allow returns an error that names the missing ACL if the caller does not have the permission.
 func (c *call) allow(op Operation, res Resource) error {
-	if c.allowed(op, res) {
-		return nil
+	switch {
+	case !c.hasACL(c.Access, op, res):
+		return forbidden(c.principal, op, res)
+	case c.isClosed(op, res):
+		return errClosed(res)
 	}
-	return forbidden(c.principal, op, res)
+	return nil
 }
 
 func (c *call) allowed(op Operation, res Resource) bool {
-	return c.Access == nil || c.Access.Allowed(c.r, c.principal, op, res)
+	return c.hasACL(c.Access, op, res) && !c.isClosed(op, res)
+}
+
+func (c *call) hasACL(access Access, op Operation, res Resource) bool {
+	return access == nil || c.principal == ownerPrincipal || access.Allowed(c.r, c.principal, op, res)
+}
+
+// mayDoAll reports whether no permission needs to be checked.
+func (c *call) mayDoAll() bool {
+	return (c.Access == nil || c.principal == ownerPrincipal) && !c.closed.Any()
+}
+
+// isUnlimited reports whether no ACL limits the caller.
+func (c *call) isUnlimited() bool {
+	return c.principal == ownerPrincipal || c.IsSuperUser == nil || c.IsSuperUser(c.principal)
 }

@@ -97,12 +97,8 @@ func (c *call) audit(rt route, failed error) {
 	if failed == nil && (rt.path == atRehearsal+"/reads" || rt.path == atRehearsal+"/renewal") {
 		return // they belong to the entry of its start
 	}
-	principal := c.principal
-	if c.Access == nil {
-		principal = anonymous
-	}
 	o := event.AuditEntry{
-		At: time.Now(), Principal: principal, Client: c.r.RemoteAddr, Interface: "rest", Verb: auditName(rt.method, rt.path),
+		At: time.Now(), Principal: c.principal, Client: c.r.RemoteAddr, Interface: "rest", Verb: auditName(rt.method, rt.path),
 		Link: c.r.PathValue("link_name"), Topics: c.audited.topics, Configs: c.audited.configs, Users: c.audited.users,
 		ACLs: c.audited.acls, DryRun: c.audited.dryRun, Forced: c.audited.forced, Err: c.audited.failed, Gap: c.audited.gap,
 		Offsets: c.audited.offsets,

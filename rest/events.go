@@ -46,7 +46,7 @@ func listEvents(c *call) error {
 			if isShown && !seesAll {
 				e, isShown = c.withoutHiddenNames(e)
 			}
-			if isShown && (link == "" || e.Link == link) {
+			if isShown && !c.hidesEvent(e) && (link == "" || e.Link == link) {
 				out = append(out, eventJSON(e))
 			}
 		}

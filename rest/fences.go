@@ -33,7 +33,7 @@ func fenceCommand(lift bool) func(*call) error {
 		if cmd.ValidateOnly, err = c.validateOnly(); err != nil {
 			return err
 		}
-		if cmd.Configs, err = credentialsOf(rq.Configs); err != nil {
+		if cmd.Configs, err = c.credentialsOf(c.linkName(), rq.Configs); err != nil {
 			return err
 		}
 		infos, err := c.Links.Fence(c.r.Context(), c.linkName(), cmd)

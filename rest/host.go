@@ -23,6 +23,9 @@ func (s *server) checkHost(r *http.Request) error {
 	if host == "" || s.KnownHost(host) {
 		return nil
 	}
+	if isOwner, _ := s.isOfOwner(r); isOwner { // a wrong token is refused like none
+		return nil
+	}
 	return &failure{status: http.StatusForbidden, code: codeForbidden, text: fmt.Sprintf("The host name %.100q is not allowed, because a web page "+
 		"could use it to control this cluster. If this is a name of your broker, add it to the broker config hawser.http.hosts, or use an IP "+
 		"address.", host)}

@@ -45,7 +45,11 @@ func putLinkConfig(c *call) error {
 	if rq.Value == nil {
 		return badRequest("The field 'value' is missing. To reset a config to its default, use DELETE.")
 	}
-	return c.alterLink([]ConfigChange{{Name: c.r.PathValue("config_name"), Value: rq.Value}}, false)
+	changes := []ConfigChange{{Name: c.r.PathValue("config_name"), Value: rq.Value}}
+	if err := c.mayChange(changes); err != nil {
+		return err
+	}
+	return c.alterLink(changes, false)
 }
 
 func deleteLinkConfig(c *call) error {
@@ -59,7 +63,7 @@ func alterLinkConfigs(c *call) error {
 	if err != nil {
 		return err
 	}
-	changes, validateOnly, err := c.alterRequest()
+	changes, validateOnly, err := c.linkAlterRequest()
 	if err != nil {
 		return err
 	}
@@ -74,7 +78,7 @@ func alterLinkConfigs(c *call) error {
 // compareLinkConfigs returns the configs that an update would change. A program that has a secret can find out whether the link has
 // the same one, without storing anything.
 func compareLinkConfigs(c *call) error {
-	changes, _, err := c.alterRequest()
+	changes, _, err := c.linkAlterRequest()
 	if err != nil {
 		return err
 	}
@@ -90,7 +94,7 @@ func compareLinkConfigs(c *call) error {
 
 // planMove returns what a link would move to its target after an update.
 func planMove(c *call) error {
-	changes, _, err := c.alterRequest()
+	changes, _, err := c.linkAlterRequest()
 	if err != nil {
 		return err
 	}
@@ -99,6 +103,14 @@ func planMove(c *call) error {
 		return err
 	}
 	return c.json(http.StatusOK, p)
+}
+
+// linkAlterRequest is alterRequest for a link. Even a dry run is checked, because it opens files and logs in.
+func (c *call) linkAlterRequest() (changes []ConfigChange, validateOnly bool, err error) {
+	if changes, validateOnly, err = c.alterRequest(); err != nil {
+		return nil, false, err
+	}
+	return changes, validateOnly, c.mayChange(changes)
 }
 
 func linkChanges(changes []ConfigChange) []link.AlterConfig {
@@ -111,11 +123,11 @@ func linkChanges(changes []ConfigChange) []link.AlterConfig {
 
 func (c *call) alterLink(changes []ConfigChange, validateOnly bool) error {
 	c.audited.noteValues(config.Link, changes)
-	before := config.LinkWarnings(c.storedConfigs())
+	before := config.LinkWarnings(c.storedConfigs(c.linkName()))
 	if err := c.Links.AlterConfigs(c.r.Context(), c.linkName(), linkChanges(changes), validateOnly); err != nil {
 		return err
 	}
-	for _, text := range config.LinkWarnings(c.storedConfigs()) {
+	for _, text := range config.LinkWarnings(c.storedConfigs(c.linkName())) {
 		if !slices.Contains(before, text) {
 			c.warn(text)
 		}
@@ -123,9 +135,9 @@ func (c *call) alterLink(changes []ConfigChange, validateOnly bool) error {
 	return c.noContent()
 }
 
-// storedConfigs returns the configs that are set on the link, without secrets. It is empty for a link that is missing.
-func (c *call) storedConfigs() map[string]string {
-	entries, _ := c.Links.Configs(c.linkName())
+// storedConfigs returns the configs that are set on a link, without secrets. It is empty for a link that is missing.
+func (c *call) storedConfigs(name string) map[string]string {
+	entries, _ := c.Links.Configs(name)
 	set := map[string]string{}
 	for _, e := range entries {
 		if e.Value != nil && !e.Default && !e.Sensitive {

@@ -20,7 +20,7 @@ func listLinks(c *call) error {
 	for _, info := range infos {
 		out = append(out, c.linkJSON(info))
 	}
-	return list(c, api.KindLinkList, c.self("links"), out)
+	return listOfLinks(c, api.KindLinkList, c.self("links"), out, func(l api.Link) string { return l.LinkName })
 }
 
 func createLink(c *call) error {
@@ -30,6 +30,9 @@ func createLink(c *call) error {
 	}
 	if err := checkLinkName(name); err != nil {
 		return err
+	}
+	if c.closed.Link(name) {
+		return errClosedLink(name)
 	}
 	validate, err := c.queryBool("validate_link", true)
 	if err != nil {
@@ -61,6 +64,12 @@ func createLink(c *call) error {
 		if spec.Target.Configs, err = settings(rq.Target.Configs); err != nil {
 			return err
 		}
+		if err := c.mayGive(spec.Target.Configs, nil); err != nil {
+			return err
+		}
+	}
+	if err := c.mayGive(configs, nil); err != nil {
+		return err
 	}
 	if preview {
 		return c.previewLink(spec)

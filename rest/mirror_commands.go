@@ -46,7 +46,7 @@ func alterMirrorTopics(c *call, verb link.Verb) error {
 		return &link.Error{Kind: link.Forbidden, Text: denied[0].Text, Hint: "Nothing was changed."}
 	}
 	outcomes := denied
-	if len(cmd.Topics) > 0 || c.Access == nil {
+	if len(cmd.Topics) > 0 || c.mayDoAll() {
 		done, err := c.Links.Command(c.r.Context(), c.linkName(), cmd)
 		if err != nil {
 			return err
@@ -123,7 +123,7 @@ func badPattern(err error) error {
 // pattern is first resolved to names, in the same way as by the command. If no topic is left, the command does not run.
 func (c *call) permittedTopics(cmd link.Command, rq api.AlterMirrorsRequest) (topics []string, denied []link.Outcome, err error) {
 	names := slices.Compact(slices.Sorted(slices.Values(rq.MirrorTopicNames)))
-	if c.Access == nil {
+	if c.mayDoAll() {
 		return names, nil, nil
 	}
 	told := func(string) bool { return true }

@@ -33,7 +33,7 @@ func listMirrors(c *call) error {
 	for _, m := range mirrors {
 		out = append(out, c.mirrorJSON(m))
 	}
-	return list(c, api.KindMirrorList, c.self("links", escape(c.linkName()), "mirrors"), out)
+	return listOfLinks(c, api.KindMirrorList, c.self("links", escape(c.linkName()), "mirrors"), out, func(m api.Mirror) string { return m.LinkName })
 }
 
 // mirrorStatus reads the status filter of a list. "" means all.

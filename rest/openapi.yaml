@@ -19,6 +19,7 @@ security:
   - {}
   - basic: []
   - bearer: []
+  - token: []
 paths:
   /clusters:
     get:
@@ -52,6 +53,17 @@ paths:
         '200':
           description: OK
           content: {application/json: {schema: {$ref: '#/components/schemas/ReportKey'}}}
+        default: {$ref: '#/components/responses/Failure'}
+  /clusters/{cluster_id}/token:
+    parameters:
+      - $ref: '#/components/parameters/cluster_id'
+    get:
+      operationId: getToken
+      summary: Get the token of the cluster. Only its holder, and the command line of the broker's system user, may ask
+      responses:
+        '200':
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/Token'}}}
         default: {$ref: '#/components/responses/Failure'}
   /clusters/{cluster_id}/brokers:
     parameters:
@@ -1840,8 +1852,9 @@ paths:
           content: {application/json: {schema: {$ref: '#/components/schemas/Health'}}}
 components:
   securitySchemes:
-    basic: {type: http, scheme: basic, description: A SASL user of the cluster}
-    bearer: {type: http, scheme: bearer, bearerFormat: JWT, description: A token as for the SASL mechanism OAUTHBEARER}
+    basic: {type: http, scheme: basic, description: 'A SASL user of the cluster, or any name with the token of the cluster as its password'}
+    bearer: {type: http, scheme: bearer, bearerFormat: JWT, description: 'A token as for the SASL mechanism OAUTHBEARER, or the token of the cluster'}
+    token: {type: apiKey, in: header, name: Hawser-Token, description: 'The token of the cluster, which gives all permissions. Without any credential, requests about a link with a login, or about its copies, fail with 401'}
   parameters:
     cluster_id: {name: cluster_id, in: path, required: true, schema: {type: string}}
     link_name: {name: link_name, in: path, required: true, schema: {type: string}}
@@ -2469,6 +2482,12 @@ components:
         verdict: {$ref: '#/components/schemas/Verdict'}
         partitions: {type: array, items: {$ref: '#/components/schemas/VerificationPartition'}}
         signed_report: {type: string}
+    Token:
+      type: object
+      required: [token, kafka_client_id]
+      properties:
+        token: {type: string}
+        kafka_client_id: {type: string, description: A secret client.id with which a client can use closed topics on a Kafka listener without logins}
     ReportKey:
       type: object
       additionalProperties: false

@@ -19,7 +19,7 @@ func (s *server) mountProfiles() {
 	} {
 		s.mux.HandleFunc(path, func(w http.ResponseWriter, r *http.Request) {
 			c := &call{server: s, w: w, r: r}
-			if err := c.login(profiling); err != nil {
+			if err := c.login(route{path: path, needs: profiling}); err != nil {
 				s.fail(w, r, err, aboutLink)
 				return
 			}

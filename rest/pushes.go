@@ -78,12 +78,13 @@ func (c *call) readPush(verb push.Verb) (cmd push.Command, err error) {
 	case rq.ReplicationFactor < 0:
 		return cmd, badRequest("The field 'replication_factor' is %d. Leave it out to use the default of the other cluster.", rq.ReplicationFactor)
 	}
-	cmd.Configs, err = credentialsOf(rq.Configs)
+	cmd.Configs, err = c.credentialsOf(c.linkName(), rq.Configs)
 	return cmd, err
 }
 
 // credentialsOf returns the credentials of a command, or nil.
-func credentialsOf(list []api.ConfigData) (configs map[string]string, _ error) {
+// credentialsOf reads the login that a request gives to a command of a link.
+func (c *call) credentialsOf(link string, list []api.ConfigData) (configs map[string]string, _ error) {
 	for _, one := range list {
 		if one.Value == nil {
 			return nil, badRequest("The config '%s' has no value.", one.Name)
@@ -93,7 +94,10 @@ func credentialsOf(list []api.ConfigData) (configs map[string]string, _ error) {
 		}
 		configs[one.Name] = *one.Value
 	}
-	return configs, nil
+	if len(configs) == 0 {
+		return nil, nil
+	}
+	return configs, c.mayGive(configs, c.storedConfigs(link))
 }
 
 // permitPush resolves the pattern of a command, and removes the topics that the caller may not use. It returns their outcomes. A push sends all
@@ -161,7 +165,7 @@ func listPushes(c *call) error {
 			out = append(out, c.pushJSON(info))
 		}
 	}
-	return list(c, api.KindPushList, c.self("links", escape(c.linkName()), "pushes"), out)
+	return listOfLinks(c, api.KindPushList, c.self("links", escape(c.linkName()), "pushes"), out, func(p api.Push) string { return p.LinkName })
 }
 
 func (c *call) pushJSON(info push.Info) api.Push {

@@ -56,7 +56,7 @@ func tryFailback(c *call) (err error) {
 	if cmd.ValidateOnly, err = c.validateOnly(); err != nil {
 		return err
 	}
-	if cmd.Configs, err = credentialsOf(rq.Configs); err != nil {
+	if cmd.Configs, err = c.credentialsOf(c.linkName(), rq.Configs); err != nil {
 		return err
 	}
 	out, err := c.Links.TryFailback(c.r.Context(), c.linkName(), cmd)

@@ -16,8 +16,6 @@ type Rehearsals interface {
 	ReadForRehearsal(ctx context.Context, name, id string, read rehearsal.Read) (rehearsal.Records, error)
 	// EndRehearsal returns a signed report, unless observed is nil.
 	EndRehearsal(ctx context.Context, name, id, principal string, observed *api.RehearsalObserved) (string, error)
-	// IsSuperUser reports whether a principal may do everything.
-	IsSuperUser(principal string) bool
 }
 
 // ofRehearsal admits only super users, because a clone gets all records, and the credentials of all users.
@@ -26,7 +24,9 @@ func ofRehearsal(do func(c *call, id string) error) func(*call) error {
 		switch {
 		case c.Rehearsals == nil:
 			return &link.Error{Kind: link.BadRequest, Text: "This server has no rehearsals."}
-		case c.Access != nil && !c.Rehearsals.IsSuperUser(c.principal):
+		case c.closed.Any():
+			return errClosed(Resource{Type: "CLUSTER"})
+		case !c.isUnlimited():
 			return &link.Error{Kind: link.Forbidden, Text: c.principal + " is not in super.users.",
 				Hint: "A rehearsal needs that, because its clone gets all records and the credentials of all users."}
 		}

@@ -47,7 +47,7 @@ func repairLink(c *call) (err error) {
 	if cmd.ValidateOnly, err = c.validateOnly(); err != nil {
 		return err
 	}
-	if cmd.Configs, err = credentialsOf(rq.AdminConfigs); err != nil {
+	if cmd.Configs, err = c.credentialsOf(c.linkName(), rq.AdminConfigs); err != nil {
 		return err
 	}
 	done, err := c.Links.Repair(c.r.Context(), c.linkName(), cmd)
@@ -103,10 +103,13 @@ func replayRecords(c *call) (err error) {
 	case rq.Limit < 0 || rq.Limit > api.ReplayListMax:
 		return badRequest("The field 'limit' is %d. Use 0 to %d.", rq.Limit, api.ReplayListMax)
 	}
+	if c.closed.Link(rq.LinkName) || slices.ContainsFunc(rq.TopicNames, c.closed.LinkOf) {
+		return errClosed(Resource{Type: "CLUSTER"})
+	}
 	if err := c.Links.RefuseHidden(rq.LinkName, rq.TopicNames...); err != nil {
 		return err
 	}
-	if cmd.Configs, err = credentialsOf(rq.Configs); err != nil {
+	if cmd.Configs, err = c.credentialsOf(rq.LinkName, rq.Configs); err != nil {
 		return err
 	}
 	outcomes, err := c.Links.Replay(c.r.Context(), cmd)

@@ -14,7 +14,9 @@ import (
 	"github.com/hawserio/hawser/link"
 	"github.com/hawserio/hawser/link/check/readiness"
 	"github.com/hawserio/hawser/link/check/verify"
+	"github.com/hawserio/hawser/link/local/closed"
 	"github.com/hawserio/hawser/link/pushing/push"
+	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/rest/api"
 	"github.com/hawserio/hawser/trend"
 )
@@ -31,9 +33,17 @@ type Deps struct {
 	Quotas  Quotas // nil: there are no quotas
 	ACLs    ACLs   // nil: the broker has no authorizer
 	Access  Access // nil: all users have all permissions
+	Owner   Owner  // nil: there is no token
+	// Closed returns what callers without a credential may not use; nil: all callers count as having one.
+	Closed func() *closed.Set
+	// IsSuperUser reports whether no ACL limits a principal; nil: that is so for all.
+	IsSuperUser func(principal string) bool
+	// MachineLimits has the files and identities of the machine that others than super users may give to a link; nil: all.
+	MachineLimits *source.Limits
 	// KnownHost reports whether a client without authentication can use a host name; nil: all names are allowed.
 	KnownHost func(host string) bool
-	Metrics   http.Handler // serves /metrics; nil: status 404
+	// Metrics returns what serves /metrics without the names in a set; nil: status 404.
+	Metrics func(*closed.Set) http.Handler
 	// MetricsAccess decides who may read /metrics; nil: everybody, without a login.
 	MetricsAccess Access
 	Console       http.Handler // serves / and /console/; nil: status 404

@@ -39,6 +39,7 @@ const (
 	atBroker      = atBrokers + "/{broker_id}"
 	atACLs        = atCluster + "/acls"
 	atUsers       = atCluster + "/users"
+	atReplays     = atCluster + "/replays"
 	atQuotas      = atCluster + "/client-quotas"
 	atConsumer    = atGroup + "/consumers/{consumer_id}"
 	atGroups      = atCluster + "/consumer-groups"
@@ -50,6 +51,7 @@ var routes = []route{
 	{"GET", "/clusters", open, aboutTopic, listClusters},
 	{"GET", atCluster, open, aboutTopic, getCluster},
 	{"GET", atCluster + "/report-key", open, aboutTopic, getReportKey},
+	{"GET", atCluster + "/token", open, aboutTopic, getToken},
 	{"GET", atCluster + "/scrub", readBrokers, aboutTopic, getScrub},
 	{"POST", atCluster + "/scrub", writeBrokers, aboutTopic, startScrub},
 	{"POST", atPartition + "/skip-lost", skipRecords, aboutTopic, skipLost},
@@ -133,7 +135,7 @@ var routes = []route{
 	{"GET", atLink + "/footprint", describeCluster, aboutLink, listFootprint},
 	{"POST", atLink + "/fences:create", alterCluster, aboutLink, fenceCommand(false)},
 	{"POST", atLink + "/fences:delete", alterCluster, aboutLink, fenceCommand(true)},
-	{"POST", atCluster + "/replays", alterCluster, aboutLink, replayRecords},
+	{"POST", atReplays, alterCluster, aboutLink, replayRecords},
 	{"GET", atPushes, describeCluster, aboutTopic, listPushes},
 	{"POST", atPushes + ":create", alterCluster, aboutTopic, pushCommand(push.Create)},
 	{"POST", atPushes + ":complete", alterCluster, aboutTopic, pushCommand(push.Complete)},

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/link/local/closed"
 	"github.com/hawserio/hawser/rest/api"
 )
 
@@ -33,9 +34,12 @@ type call struct {
 	r         *http.Request
 	prefix    string // the prefix in the request
 	principal string
-	sentBody  []byte // as the client sent it, after wholeBody has read it
-	rawBody   []byte // the JSON, after body has read it
-	audited   audited
+	closed    *closed.Set // nil for a caller with a credential
+	// isOfOpenLink says that the request concerns only a link that is not closed.
+	isOfOpenLink bool
+	sentBody     []byte // as the client sent it, after wholeBody has read it
+	rawBody      []byte // the JSON, after body has read it
+	audited      audited
 }
 
 // mount adds the routes to the mux. It checks methods itself, so that the error for a wrong method is JSON too.
@@ -77,7 +81,7 @@ func (s *server) dispatch(c *call, methods map[string]route) {
 		c.r.Body = http.MaxBytesReader(c.w, c.r.Body, bodyMax)
 	}
 	begun := time.Now()
-	err := c.login(rt.needs)
+	err := c.login(rt)
 	if err == nil {
 		err = cmp.Or(c.checkPath(), c.checkQuery())
 	}

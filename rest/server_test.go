@@ -17,6 +17,7 @@ import (
 	"github.com/hawserio/hawser/console"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link"
+	"github.com/hawserio/hawser/link/local/closed"
 	"github.com/hawserio/hawser/rest"
 	"github.com/hawserio/hawser/rest/api"
 	"github.com/hawserio/hawser/rest/resttest"
@@ -82,7 +83,9 @@ func TestBesideTheAPI(t *testing.T) {
 	var notReady error
 	c := resttest.New(t, func(d *rest.Deps) {
 		d.Console = console.Handler(nil)
-		d.Metrics = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "up 1\n") })
+		d.Metrics = func(*closed.Set) http.Handler {
+			return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "up 1\n") })
+		}
 		d.Ready = func() error { return notReady }
 	})
 	for path, words := range map[string]string{"/": "<!doctype html>", "/console/console.js": "import ", "/metrics": "up 1", "/openapi.yaml": "openapi: 3", "/health/live": `"ok"`, "/health/ready": `"ok"`} {

@@ -35,6 +35,9 @@ func (c *call) restrictedReader() (_ explain.Reader, isRestricted bool) {
 
 // describesAll reports whether the caller may describe any topic and group, also one that only the source has. Only an ACL can make an exception.
 func (c *call) describesAll() bool {
+	if c.closed.Any() && !c.isOfOpenLink {
+		return false
+	}
 	examples, err := c.exampleResources()
 	for resource := range examples {
 		if !c.allowed(Describe, resource) {

@@ -69,7 +69,7 @@ func (c *call) adminOf(list *[]api.ConfigData) (map[string]string, error) {
 		c.audited.configs = append(c.audited.configs, "admin:"+one.Name)
 	}
 	defer func() { *list = nil }()
-	return credentialsOf(*list)
+	return c.credentialsOf(c.linkName(), *list)
 }
 
 const pauseMax = 24 * time.Hour
@@ -144,9 +144,6 @@ func (c *call) switchLink(cmd protect.Command) (err error) {
 		return err
 	}
 	cmd.Principal = c.principal
-	if c.Access == nil {
-		cmd.Principal = anonymous
-	}
 	p, err := c.Links.Switch(c.r.Context(), c.linkName(), cmd)
 	if err != nil {
 		return err

@@ -48,13 +48,13 @@ func listTrends(c *call) error {
 
 // visibleTrends returns which graphs the caller may see. A stored sum cannot be divided again, so one hidden part hides all of it.
 func (c *call) visibleTrends() (func(trend.Series) bool, error) {
-	if c.Access == nil || c.describesAll() {
+	if c.mayDoAll() || c.describesAll() {
 		return func(trend.Series) bool { return true }, nil
 	}
 	isHidden := func(topic string) bool { return !c.allowed(Describe, topicResource(topic)) }
 	hiddenLinks := map[string]bool{}
 	for _, info := range c.Links.List() {
-		if slices.ContainsFunc(info.Topics, isHidden) {
+		if c.hidesLink(info.Name) || slices.ContainsFunc(info.Topics, isHidden) {
 			hiddenLinks[info.Name] = true
 		}
 	}
@@ -65,13 +65,14 @@ func (c *call) visibleTrends() (func(trend.Series) bool, error) {
 	return func(s trend.Series) bool {
 		switch s.Kind {
 		case trend.Mirror:
-			return !isHidden(s.Name)
+			return !isHidden(s.Name) && !c.hidesLink(s.Link)
 		case trend.Link:
-			return !hiddenLinks[s.Link]
+			return !hiddenLinks[s.Link] && !c.hidesLink(s.Link)
 		case trend.Mirrors:
 			return len(hiddenLinks) == 0
 		case trend.Group:
-			return c.allowed(Describe, groupResource(s.Name)) && len(c.visibleLags(lags[s.Name])) == len(lags[s.Name])
+			isGone := c.closed.Any() && len(lags[s.Name]) == 0 // it may have been closed
+			return !isGone && c.allowed(Describe, groupResource(s.Name)) && len(c.visibleLags(lags[s.Name])) == len(lags[s.Name])
 		}
 		return s.Kind == trend.Broker // the sum of all groups can include a hidden one that was deleted since
 	}, nil

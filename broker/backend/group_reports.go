@@ -7,12 +7,13 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/hawserio/hawser/broker/routing"
 	"github.com/hawserio/hawser/group"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/rest"
 	"github.com/hawserio/hawser/share"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // groupsAsked asks the coordinator of groups about them.
@@ -242,4 +243,21 @@ type movingGroups struct{ rest.Incomplete }
 // Unwrap lets routing.Router.WhileMoving recognize it.
 func (m *movingGroups) Unwrap() []error {
 	return []error{&m.Incomplete, kafka.CoordinatorLoadInProgress}
+}
+
+// TopicsOfGroup returns the topics on which a group has offsets, with repetitions. It returns none if the coordinator does not answer, because
+// then no request about the group gets an answer either.
+func (b *Backend) TopicsOfGroup(ctx context.Context, id string) (topics []string) {
+	summary, _ := b.Groups.Summary(id) // CommittedBy reports the same error
+	if committed, code := b.Groups.CommittedBy(id); code == kafka.None && summary.Kind != group.KindShare {
+		for _, o := range committed {
+			topics = append(topics, o.TopicPartition.Topic)
+		}
+		return topics
+	}
+	report, _ := b.group(ctx, id, true)
+	for _, o := range report.Offsets {
+		topics = append(topics, o.Topic)
+	}
+	return topics
 }

@@ -5,9 +5,14 @@ package metrics
 import (
 	"context"
 	"net/http"
+	"slices"
 	"time"
 
 	"log/slog"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/hawserio/hawser/broker/damage"
 	"github.com/hawserio/hawser/broker/routing"
@@ -17,15 +22,13 @@ import (
 	"github.com/hawserio/hawser/handler"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link"
+	"github.com/hawserio/hawser/link/local/closed"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
 	"github.com/hawserio/hawser/rest"
 	"github.com/hawserio/hawser/share"
 	"github.com/hawserio/hawser/store"
 	"github.com/hawserio/hawser/store/object"
-	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/collectors"
-	"github.com/prometheus/client_golang/prometheus/promhttp"
 )
 
 // Env has the parts of the broker that are measured.
@@ -51,11 +54,14 @@ type Env struct {
 	Space func() (total, usable int64)
 	// Certificates returns when each certificate of the broker expires.
 	Certificates func() map[string]time.Time
-	Logger       *slog.Logger
+	// AliasOf returns what is shown instead of a closed name.
+	AliasOf func(name string) string
+	Logger  *slog.Logger
 }
 
 // Handler serves /metrics. It reads all values at each scrape, so the data path does no extra work.
-func Handler(env *Env) http.Handler {
+// The names that a set closes are replaced by aliases, so that each series stays, and alerts still fire.
+func Handler(env *Env) func(*closed.Set) http.Handler {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 		&collector{env}, linkCollector{env.Links}, cleanerCollector{env.Cleaner})
@@ -74,14 +80,48 @@ func Handler(env *Env) http.Handler {
 	if env.Router.View != nil {
 		registry.MustRegister(clusterCollector{env})
 	}
-	return withMany(promhttp.HandlerFor(registry, promhttp.HandlerOpts{DisableCompression: true}), func(text metricsText) {
-		env.collectLogs(text)
-		env.collectGroups(text)
-		env.collectShares(text)
-		collectMirrors(env.Links, text)
-		collectPushes(env.Links, text)
-		collectClients(env.Links, text)
-	})
+	library := promhttp.HandlerFor(registry, promhttp.HandlerOpts{DisableCompression: true})
+	return func(set *closed.Set) http.Handler {
+		return withMany(library, env.aliases(set), func(text metricsText) {
+			env.collectLogs(text)
+			env.collectGroups(text)
+			env.collectShares(text)
+			collectMirrors(env.Links, text)
+			collectPushes(env.Links, text)
+			collectClients(env.Links, text)
+		})
+	}
+}
+
+// aliases returns what replaces the closed names among the labels of a series, or nil if there are none. The series of a group on a closed
+// topic hides that group too.
+func (env *Env) aliases(set *closed.Set) renaming {
+	if !set.Any() {
+		return nil
+	}
+	known := map[string]string{} // a topic has many series
+	return func(labels, values []string) []string {
+		topic := slices.Index(labels, "topic")
+		if topic < 0 {
+			return values
+		}
+		name := values[topic]
+		if known[name] == "" {
+			known[name] = name
+			if set.Hides(name) {
+				known[name] = env.AliasOf(name)
+			}
+		}
+		if known[name] == name {
+			return values
+		}
+		values = slices.Clone(values)
+		values[topic] = known[name]
+		if group := slices.Index(labels, "group"); group >= 0 {
+			values[group] = env.AliasOf(values[group])
+		}
+		return values
+	}
 }
 
 // collector reads the metrics of the broker at each scrape.

@@ -36,11 +36,22 @@ func newMany(name, kind, help string, labels []string) *many {
 }
 
 // metricsText has the series of one scrape for each metric, as required by the text format.
-type metricsText map[*many][]byte
+type metricsText struct {
+	series map[*many][]byte
+	rename renaming // nil: all names are shown
+}
+
+// renaming returns the values to show for the labels of a series.
+type renaming func(labels, values []string) []string
+
+func newText(rename renaming) metricsText { return metricsText{map[*many][]byte{}, rename} }
 
 // add appends a series. The label values must be in the same order as in the metric.
 func (t metricsText) add(m *many, value float64, labels ...string) {
-	text := t[m]
+	if t.rename != nil {
+		labels = t.rename(m.labels, labels)
+	}
+	text := t.series[m]
 	if text == nil {
 		text = append(text, "# HELP "+m.name+" "+m.help+"\n# TYPE "+m.name+" "+m.kind+"\n"...)
 	}
@@ -55,21 +66,21 @@ func (t metricsText) add(m *many, value float64, labels ...string) {
 		text = append(text, '}')
 	}
 	text = append(text, ' ')
-	t[m] = append(strconv.AppendFloat(text, value, 'g', -1, 64), '\n')
+	t.series[m] = append(strconv.AppendFloat(text, value, 'g', -1, 64), '\n')
 }
 
 var labelEscapes = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`)
 
 // writeTo writes the metrics, sorted by name.
 func (t metricsText) writeTo(w io.Writer) {
-	all := slices.SortedFunc(maps.Keys(t), func(a, b *many) int { return strings.Compare(a.name, b.name) })
+	all := slices.SortedFunc(maps.Keys(t.series), func(a, b *many) int { return strings.Compare(a.name, b.name) })
 	for _, m := range all {
-		_, _ = w.Write(t[m]) // the client has disconnected
+		_, _ = w.Write(t.series[m]) // the client has disconnected
 	}
 }
 
 // withMany serves the metrics of the client library, followed by those with a series for each topic or partition.
-func withMany(library http.Handler, collect func(metricsText)) http.Handler {
+func withMany(library http.Handler, rename renaming, collect func(metricsText)) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		plain := r.Clone(r.Context())
 		plain.Header.Set("Accept", "text/plain") // the other formats are not supported here
@@ -83,7 +94,7 @@ func withMany(library http.Handler, collect func(metricsText)) http.Handler {
 		}
 		library.ServeHTTP(out, plain)
 		if out.status < http.StatusBadRequest {
-			text := metricsText{}
+			text := newText(rename)
 			collect(text)
 			text.writeTo(out)
 		}

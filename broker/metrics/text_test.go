@@ -18,7 +18,7 @@ func TestSeriesAreWrittenAsTheLibraryWritesThem(t *testing.T) {
 	labels := []string{"topic", "partition", "link"}
 	desc := prometheus.NewDesc("hawser_test", help, labels, nil)
 	m := gaugeOfMany("hawser_test", help, labels...)
-	text := metricsText{}
+	text := newText(nil)
 	var samples collected
 	for i, value := range []float64{0, 1, -1, 0.25, 1e21, 123456789, math.Inf(1), math.NaN()} {
 		row := []string{"quote \" and \\ and \n", fmt.Sprint(i), "l"}

@@ -29,6 +29,9 @@ const (
 	questionsMost = 64
 )
 
+// ClientID begins the client ID of the requests between brokers.
+const ClientID = "hawser-broker"
+
 // Option is an option of the Kafka client, for TLS and authentication.
 type Option = kgo.Opt
 
@@ -37,6 +40,8 @@ type Config struct {
 	// Address returns the host:port of a broker, or why this broker cannot connect to it.
 	Address   func(node int32) (string, error)
 	ClusterID string
+	// ClientID returns the client ID for the requests to a broker. nil: the constant ClientID.
+	ClientID func(node int32) string
 	// Options returns the present settings for TLS and authentication. nil means none.
 	Options func() ([]Option, error)
 	Timeout time.Duration // of a request, 10 s if zero
@@ -61,9 +66,10 @@ type Peers struct {
 // line is one connection to a broker. Brokers answer the requests of a connection one after another, so each question under way has its own,
 // and so have requests that wait for a disk.
 type line struct {
-	address string
-	use     use
-	number  int // of a question: the lowest that was free
+	address  string
+	clientID string
+	use      use
+	number   int // of a question: the lowest that was free
 }
 
 type use int8
@@ -79,6 +85,9 @@ func New(cfg Config) *Peers {
 	cfg.Timeout = cmp.Or(max(cfg.Timeout, 0), defaultTimeout)
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
+	}
+	if cfg.ClientID == nil {
+		cfg.ClientID = func(int32) string { return ClientID }
 	}
 	if cfg.Options == nil {
 		cfg.Options = func() ([]Option, error) { return nil, nil }
@@ -122,7 +131,7 @@ func (p *Peers) askWithin(ctx context.Context, node int32, use use, rq kmsg.Requ
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(p.life, cancel)()
-	at := line{address: address, use: use}
+	at := line{address: address, clientID: p.cfg.ClientID(node), use: use}
 	if use == forQuestions {
 		free, err := p.take(ctx, &at)
 		if err != nil {
@@ -217,7 +226,7 @@ func (p *Peers) client(at line) (*kgo.Client, error) {
 		return client, nil
 	}
 	client, err = kgo.NewClient(append([]kgo.Opt{
-		kgo.ClientID("hawser-broker"), kgo.SeedBrokers(at.address), kgo.RequestTimeoutOverhead(p.cfg.Timeout), kgo.RequestRetries(0),
+		kgo.ClientID(at.clientID), kgo.SeedBrokers(at.address), kgo.RequestTimeoutOverhead(p.cfg.Timeout), kgo.RequestRetries(0),
 		kgo.RetryTimeout(p.cfg.Timeout), kgo.ConnIdleTimeout(idle), kgo.BrokerMaxReadBytes(answerMost), kgo.MetadataMaxAge(time.Hour),
 		kgo.DisableClientMetrics(), kgo.MaxVersions(offered()),
 	}, options...)...)

@@ -15,6 +15,7 @@ import (
 	"github.com/hawserio/hawser/cluster/recovery"
 	"github.com/hawserio/hawser/demo"
 	"github.com/hawserio/hawser/docs"
+	"github.com/hawserio/hawser/internal/localkey"
 	"github.com/hawserio/hawser/link/clients/agent"
 )
 
@@ -25,7 +26,7 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	code := cli.Main(ctx, os.Args[1:], os.Stdout, os.Stderr, cli.Hooks{
 		Serve: serve, Agent: runAgent, Release: release.Hook(nil), Demo: tour, Rehearse: rehearse, Migrate: migrate, Recover: recoverEtcd, Backups: backups{},
-		Version: programVersion(), Program: os.Args[0], Pages: docs.Pages,
+		Version: programVersion(), Program: os.Args[0], Pages: docs.Pages, KeyDir: localkey.Dir(),
 	})
 	stop()
 	os.Exit(code)
@@ -36,6 +37,7 @@ func serve(ctx context.Context, o cli.ServeOptions) error {
 		Dir: o.DataDir, Kafka: o.Kafka, Advertise: o.Advertise, HTTP: o.HTTP,
 		ClusterID: o.ClusterID, NodeID: o.NodeID, Settings: o.Settings, Version: programVersion(), Pages: docs.Pages,
 		FromCopy: o.FromCopy, StartEmpty: o.StartEmpty, ForgetSecrets: o.ForgetSecrets, UndoUpgrade: o.UndoUpgrade,
+		KeyDir: localkey.Dir(), ShowsToken: o.ShowsToken,
 	}, os.Stderr)
 }
 

@@ -1,6 +1,6 @@
 // The start of the console: what keys and the login do.
 import { $ } from "./dom.js";
-import { handOver, logIn, logOut, takeOver } from "./login.js";
+import { handOver, logIn, logOut, takeOver, takeToken } from "./login.js";
 import { showPage } from "./pages.js";
 import { once, refresh } from "./refresh.js";
 
@@ -17,6 +17,7 @@ document.addEventListener("keydown", (/** @type {any} */ e) => {
   search.focus();
 });
 addEventListener("hashchange", () => {
+  if (takeToken()) location.reload(); // the page may show what another user has seen
   showPage();
   scrollTo(0, 0);
   $("page").focus({ preventScroll: true }); // the link that had the focus may be gone
@@ -24,5 +25,6 @@ addEventListener("hashchange", () => {
 $("logout").addEventListener("click", logOut);
 addEventListener("pagehide", handOver);
 takeOver();
+takeToken();
 showPage();
 refresh();

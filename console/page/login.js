@@ -38,6 +38,15 @@ export function logIn(user, password) {
   state.login = "Basic " + btoa(String.fromCharCode(...new TextEncoder().encode(user + ":" + password)));
 }
 
+// takeToken logs in with the token in the URL that hawser prints, and removes it from the address bar.
+export function takeToken() {
+  const token = location.hash.startsWith("#token=") && new URLSearchParams(location.hash.slice(1)).get("token");
+  if (!token) return false;
+  logIn("", token); // the broker accepts it as the password of any name
+  history.replaceState(null, "", location.pathname);
+  return true;
+}
+
 export function logOut() {
   takeOver(); // removes what an earlier visit of another page has left
   state.login = "";

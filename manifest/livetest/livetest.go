@@ -57,6 +57,7 @@ type Broker struct {
 	URL   string // of REST
 	Kafka string
 	args  []string
+	home  string
 
 	mu      sync.Mutex // guards the following fields
 	process *servers.Process
@@ -66,7 +67,7 @@ type Broker struct {
 // Start runs a broker until the test ends. args are more flags of `hawser serve`.
 func Start(tb testing.TB, args ...string) *Broker {
 	tb.Helper()
-	b := &Broker{tb: tb, Dir: tb.TempDir(), URL: "http://" + ports.Address(tb), Kafka: ports.Address(tb), args: args}
+	b := &Broker{tb: tb, Dir: tb.TempDir(), home: tb.TempDir(), URL: "http://" + ports.Address(tb), Kafka: ports.Address(tb), args: args}
 	tb.Cleanup(func() { b.end(syscall.SIGTERM) })
 	b.Restart()
 	return b
@@ -82,6 +83,7 @@ func (b *Broker) Restart() {
 	}
 	args := append([]string{"serve", "--data", b.Dir, "--kafka", b.Kafka, "--http", b.URL[len("http://"):]}, b.args...)
 	cmd := exec.Command(Binary(b.tb), args...)
+	cmd.Env = b.env()
 	cmd.Stdout, cmd.Stderr = &b.log, &b.log
 	if err := cmd.Start(); err != nil {
 		b.tb.Fatal(err)
@@ -115,10 +117,23 @@ func (b *Broker) end(signal os.Signal) {
 	}
 }
 
+// env gives the broker and its commands a home of their own, in which the commands find the broker's key.
+func (b *Broker) env() []string { return append(os.Environ(), "XDG_STATE_HOME="+b.home) }
+
+// Token returns what the broker has written into its data directory.
+func (b *Broker) Token() string {
+	b.tb.Helper()
+	text, err := os.ReadFile(filepath.Join(b.Dir, "token"))
+	if err != nil {
+		b.tb.Fatal(err)
+	}
+	return strings.TrimSpace(string(text))
+}
+
 // Client speaks to the broker.
 func (b *Broker) Client() *client.Client {
 	b.tb.Helper()
-	c, err := client.New(b.URL, client.Options{})
+	c, err := client.New(b.URL, client.Options{Token: b.Token()})
 	if err != nil {
 		b.tb.Fatal(err)
 	}
@@ -128,7 +143,9 @@ func (b *Broker) Client() *client.Client {
 // Hawser runs a command against the broker, and answers its output.
 func (b *Broker) Hawser(args ...string) string {
 	b.tb.Helper()
-	out, err := exec.Command(Binary(b.tb), append(args, "--url", b.URL)...).CombinedOutput()
+	cmd := exec.Command(Binary(b.tb), append(args, "--url", b.URL)...)
+	cmd.Env = b.env()
+	out, err := cmd.CombinedOutput()
 	if err != nil {
 		b.tb.Fatalf("hawser %v: %v: %s", args, err, out)
 	}

@@ -34,6 +34,7 @@ const redirectsMax = 10
 // Options has the optional settings of a client.
 type Options struct {
 	User, Password string       // sent with HTTP Basic authentication if User is not empty
+	Token          string       // the token of the cluster, which gives all permissions. It is sent unless there is a User
 	ClusterID      string       // empty: the client asks the server once
 	HTTP           *http.Client // nil: a client with a timeout of 60 s. Without CheckRedirect, it does not follow redirects that change the method
 	UserAgent      string       // empty: "hawser-client"
@@ -115,11 +116,24 @@ func sameMethod(next *http.Request, before []*http.Request) error {
 	if next.Method != before[0].Method || len(before) >= redirectsMax {
 		return http.ErrUseLastResponse
 	}
+	if first := before[0].URL; next.URL.Host != first.Host || next.URL.Scheme != first.Scheme {
+		next.Header.Del(api.TokenHeader) // the library does that only for the standard headers
+	}
 	return nil
 }
 
 // URL returns the root of the API, such as http://127.0.0.1:8090/kafka/v3.
 func (c *Client) URL() string { return c.root }
+
+// HasToken reports whether the client sends a token.
+func (c *Client) HasToken() bool { return c.opts.Token != "" && c.opts.User == "" }
+
+// Token returns the credentials of the cluster's owner. The client must have a token.
+func (c *Client) Token(ctx context.Context) (api.Token, error) {
+	var out api.Token
+	err := c.do(ctx, request{method: http.MethodGet, path: []string{"token"}}, &out)
+	return out, err
+}
 
 // ClusterID returns the id of the cluster. It asks the server once.
 func (c *Client) ClusterID(ctx context.Context) (string, error) {
@@ -192,6 +206,9 @@ func (c *Client) send(ctx context.Context, method, address string, body, out any
 	}
 	if c.opts.User != "" {
 		rq.SetBasicAuth(c.opts.User, c.opts.Password)
+	}
+	if c.HasToken() {
+		rq.Header.Set(api.TokenHeader, c.opts.Token)
 	}
 	response, err := c.opts.HTTP.Do(rq)
 	if err != nil {

@@ -119,3 +119,24 @@ func TestAnswersThatAreNotOurs(t *testing.T) {
 		}
 	}
 }
+
+func TestTheTokenFollowsNoRedirectToAnotherServer(t *testing.T) {
+	got := make(chan string, 2)
+	other := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { got <- r.Header.Get(api.TokenHeader) }))
+	defer other.Close()
+	first := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		got <- r.Header.Get(api.TokenHeader)
+		http.Redirect(w, r, other.URL, http.StatusTemporaryRedirect)
+	}))
+	defer first.Close()
+	c, err := client.New(first.URL, client.Options{ClusterID: "c", Token: "secret"})
+	if err == nil {
+		_, err = c.Brokers(t.Context())
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	if atFirst, atOther := <-got, <-got; atFirst != "secret" || atOther != "" {
+		t.Errorf("the servers get %q and %q", atFirst, atOther)
+	}
+}

@@ -136,6 +136,7 @@ func plotLoss(ctx context.Context, dir string) error {
 func serve(ctx context.Context, data, id, kafka, http string) (*exec.Cmd, error) {
 	cmd := exec.CommandContext(ctx, program, "serve", "--data", filepath.Join(data, id), "--kafka", kafka, "--http", http, "--cluster-id", id,
 		"--set", "hawser.cluster.name="+id)
+	cmd.Env = append(os.Environ(), "XDG_STATE_HOME="+data) // so it leaves no key in the home
 	if err := cmd.Start(); err != nil {
 		return nil, fmt.Errorf("start a broker ('make build' makes it): %w", err)
 	}

@@ -20,7 +20,7 @@ func TestAgent_WritesForALinkThatConnectsDirectly(t *testing.T) {
 	CreateTopic(t, source, topic, 2, 1, nil)
 	fenceUsers(t, source, topic)
 	allowOn(t, source, kadm.NewACLs().Clusters(), topic+"-app", kadm.OpAlter)
-	h.says(0, "link create east --source-bootstrap-server "+k.Logins()+" --config "+loginFile(t, topic+"-admin"))
+	h.says(0, "link create east --allow-anonymous * --config agent.principals=User:ANONYMOUS --source-bootstrap-server "+k.Logins()+" --config "+loginFile(t, topic+"-admin"))
 	h.says(0, "mirror create --link east --wait "+topic)
 	start := func(user string, more ...string) agent {
 		return startAgent(t, append(more, "--link", "east", "--destination-bootstrap-server", h.Kafka, "--source-bootstrap-server", k.Logins(),

@@ -12,11 +12,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/rest/api"
 	rest "github.com/hawserio/hawser/rest/client"
-	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // chaosLinks has the failing cluster mirror a topic of Apache Kafka, and reverse another topic with a second cluster again and again.
@@ -47,7 +48,7 @@ func startChaosLinks(c *chaos, source *Kafka, pace time.Duration) *chaosLinks {
 	t.Cleanup(cancel)
 	for site, brokers := range [][]*Hawser{c.brokers, l.sites[1:]} {
 		for _, h := range brokers {
-			client, err := rest.New(h.HTTP, rest.Options{})
+			client, err := rest.New(h.HTTP, rest.Options{Token: h.Token()})
 			fatal(t, err)
 			l.brokers[site] = append(l.brokers[site], client)
 		}

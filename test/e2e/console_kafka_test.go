@@ -59,7 +59,9 @@ func TestConsole_ConnectsToASecuredKafka(t *testing.T) {
 		WaitCaughtUp(t, source, Client(t, h.Kafka), "orders", 1, 2*time.Minute)
 	}
 
-	p := atPage(t, checkedConsole(t, h)+"/#new/standby")
+	p := atPage(t, checkedConsole(t, h))
+	p.sees("No cluster links yet")
+	p.pastesToken(h, "#new/standby")
 	p.fills("Source brokers", logins)
 	p.chooses("Authentication", "SCRAM-SHA-512")
 	p.fills("User", "link")
@@ -76,6 +78,7 @@ func TestConsole_ConnectsToASecuredKafka(t *testing.T) {
 	p.clicks("Next: summary")
 	p.clicks("Create link")
 	p.sees("ACTIVE mirroring")
+	h.says(0, "link update prod --allow-anonymous orders")
 	mirrorsWith("sasl.mechanism", "SCRAM-SHA-512")
 
 	p.clicks("Settings")

@@ -39,7 +39,9 @@ func TestConsole_ManagesALink(t *testing.T) {
 		}
 	}
 
-	person := atPage(t, h.HTTP+"/#new/sharing")
+	person := atPage(t, h.console())
+	person.sees("Log out")
+	person.opens("#new/sharing")
 	person.clicks("More options")
 	person.clicks("Sync all ACLs")
 	person.clicks("Paste a client properties file, or set other configs")
@@ -55,6 +57,7 @@ func TestConsole_ManagesALink(t *testing.T) {
 	person.clicks("Create link")
 	person.sees("ACTIVE mirroring")
 	configIs("acl.sync.enable", "true")
+	h.says(0, "link update prod --allow-anonymous orders")
 
 	person.sees("The task AclSync has an error.") // the source has no authorizer
 	person.clicks("Settings")

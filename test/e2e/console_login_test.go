@@ -13,6 +13,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
+// pastesToken enters the URL of 'hawser token --console' in an open console, and goes to a page.
+func (p *person) pastesToken(h *Hawser, page string) {
+	p.t.Helper()
+	p.opens("#token=" + h.Token())
+	p.sees("Log out")
+	p.opens(page)
+}
+
 func (p *person) logsInAs(user, password string) {
 	p.t.Helper()
 	p.sees("not logged in")
@@ -151,7 +159,9 @@ func TestConsole_RepairsTheLoginOfAStandby(t *testing.T) {
 	h.WaitStatus("prod", "orders", "ACTIVE", time.Minute)
 	h.alter("prod-target", loginConfigs("PLAIN", "bob", "wrong"))
 
-	p := atPage(t, h.HTTP+"/#link/prod")
+	p := atPage(t, h.HTTP)
+	p.sees("not logged in")
+	p.pastesToken(h, "#link/prod")
 	p.clicks("Settings")
 	p.sees("Kafka " + secured + "\n\nRefuses the login.")
 	p.seesNot("Does not answer")

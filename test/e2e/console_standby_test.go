@@ -35,6 +35,7 @@ func TestConsole_StandbyBetweenTwoKafkas(t *testing.T) {
 	j.shop.login = []kgo.Opt{asApplication}
 	j.runsOn(s.a)
 	s.h, j.person = journeyWith(false, 1240)(t)
+	j.pastesToken(s.h, "")
 
 	j.takesTheWizard()
 	j.switches("Fail over to ", "Confirm: fail over", s.a, s.b, "drill-there")

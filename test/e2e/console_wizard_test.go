@@ -54,7 +54,8 @@ func TestConsole_WizardWithLoginsAndACLs(t *testing.T) {
 	CreateTopics(t, Client(t, from.Bootstrap()), "orders")
 	t.Run("A target user without permissions", func(t *testing.T) {
 		CreateTopics(t, Client(t, from.Bootstrap()), "payments")
-		_, p := journeyWith(false, 1240)(t)
+		h, p := journeyWith(false, 1240)(t)
+		p.pastesToken(h, "")
 		p.clicks("Make a Kafka the standby")
 		p.connects("prod", from.Logins())
 		p.logsInAsMover()
@@ -74,6 +75,7 @@ func TestConsole_WizardWithLoginsAndACLs(t *testing.T) {
 	for _, purpose := range []string{"Move to hawser", share, "Make hawser the standby", move} {
 		t.Run(purpose, func(t *testing.T) {
 			h, p := journeyWith(false, 1240)(t)
+			p.pastesToken(h, "")
 			p.clicks(purpose)
 			p.connects("prod", from.Logins())
 			p.logsInAsMover()

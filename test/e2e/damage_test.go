@@ -165,7 +165,7 @@ func TestDamage_UnknownServiceDoesNotBlock(t *testing.T) {
 
 // watchForDamage fails the test if the link counts its source as damaged at any time before the returned function is called.
 func watchForDamage(t *testing.T, h *Hawser) (stop func()) {
-	c, err := rest.New(h.HTTP, rest.Options{})
+	c, err := rest.New(h.HTTP, rest.Options{Token: h.Token()})
 	fatal(t, err)
 	ctx, cancel := context.WithCancel(t.Context())
 	var watching sync.WaitGroup

@@ -43,7 +43,7 @@ func (h *Hawser) says(code int, command string, texts ...string) string {
 // waitPush waits until the push or failback of a topic passes a test.
 func (h *Hawser) waitPush(topic, what string, ok func(api.Push) bool) (found api.Push) {
 	h.t.Helper()
-	c, err := rest.New(h.HTTP, rest.Options{})
+	c, err := rest.New(h.HTTP, rest.Options{Token: h.Token()})
 	fatal(h.t, err)
 	eventually.Within(h.t, pushPatience, what, func() (bool, string) {
 		pushes, err := c.Pushes(testContext(h.t), rest.AnyLink)

@@ -21,7 +21,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/rest/api"
 	"github.com/hawserio/hawser/rest/resttest"
 )
 
@@ -39,6 +41,11 @@ func run(m *testing.M) int {
 		return 1
 	}
 	defer os.RemoveAll(dir)
+	// The brokers and commands of the tests share this part of a home, as those of one user do.
+	if err := os.Setenv("XDG_STATE_HOME", dir); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		return 1
+	}
 	binary = os.Getenv("HAWSER_BIN")
 	if binary == "" {
 		binary = filepath.Join(dir, "hawser")
@@ -147,6 +154,33 @@ func (h *Hawser) brokers() []*Hawser { return append([]*Hawser{h}, h.others...) 
 // data is its data directory.
 func (h *Hawser) data() string { return filepath.Join(h.dir, "data") }
 
+// Token returns what the broker has written into its data directory. An earlier release has none.
+func (h *Hawser) Token() string {
+	for _, b := range h.brokers() {
+		if text, err := os.ReadFile(filepath.Join(b.data(), "token")); err == nil {
+			return strings.TrimSpace(string(text))
+		}
+	}
+	return ""
+}
+
+// send sends an HTTP request with the token.
+func (h *Hawser) send(rq *http.Request) (*http.Response, error) {
+	rq.Header.Set(api.TokenHeader, h.Token())
+	return http.DefaultClient.Do(rq)
+}
+
+// console returns the URL that logs a person in with the token.
+func (h *Hawser) console() string { return api.ConsoleURL(h.HTTP, h.Token()) }
+
+// allowAnonymous opens the copies of a new link with a login, because the clients of most tests have no login on hawser.
+func (h *Hawser) allowAnonymous(link string, configs map[string]string) {
+	h.t.Helper()
+	if config.LogsIn(configs) {
+		h.says(0, "link update "+link+" --allow-anonymous *")
+	}
+}
+
 func (h *Hawser) logPath() string { return h.log }
 
 func (h *Hawser) printLog() {
@@ -251,7 +285,7 @@ func (h *Hawser) Call(method, path string, body any) (int, map[string]any) {
 		h.t.Fatal(err)
 	}
 	rq.Header.Set("Content-Type", "application/json")
-	rs, err := http.DefaultClient.Do(rq)
+	rs, err := h.send(rq)
 	if err != nil {
 		h.t.Fatal(err)
 	}
@@ -318,6 +352,7 @@ func (h *Hawser) CreateLink(name, bootstrap string, configs map[string]string) {
 	}
 	add(configs)
 	h.Must("POST", h.path("/links?link_name=%s", name), map[string]any{"configs": list})
+	h.allowAnonymous(name, configs)
 }
 
 // CreateMirror makes a mirror of a topic of the same name.

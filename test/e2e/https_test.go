@@ -139,7 +139,9 @@ super.users=User:dora;User:bob;User:ANONYMOUS
 		{"a certificate", []string{"--certificate-authority-path", f.path("ca.pem"), "--client-cert-path", f.path("dora.pem"), "--client-key-path", f.path("dora.key")}, "by-dora", true},
 	} {
 		args := append([]string{"topic", "list", "--url", address}, c.args...)
-		out, err := bounded(t, exec.CommandContext(testContext(t), binary, args...))
+		cmd := exec.CommandContext(testContext(t), binary, args...)
+		cmd.Env = append(cmd.Environ(), "XDG_STATE_HOME="+t.TempDir()) // as another user, who does not find the broker's key
+		out, err := bounded(t, cmd)
 		if (err == nil) != c.ok || !strings.Contains(out, c.want) {
 			t.Errorf("the command line as %s: %v, want %q in\n%s", c.name, err, c.want, out)
 		}

@@ -158,7 +158,7 @@ func TestShareGroups_PermissionsConfigsAndKinds(t *testing.T) {
 	}
 	stream(q.source)
 	q.from = k.Logins()
-	q.link("--source-api-key " + q.name + " --source-api-secret secret --config security.protocol=SASL_PLAINTEXT,sasl.mechanism=SCRAM-SHA-512")
+	q.link("--allow-anonymous * --source-api-key " + q.name + " --source-api-secret secret --config security.protocol=SASL_PLAINTEXT,sasl.mechanism=SCRAM-SHA-512")
 	q.from = k.Bootstrap()
 	eventually.Within(t, pushPatience, "the standby has both groups", func() (bool, any) {
 		at := shareStarts(t, q.here, q.name, q.name)

@@ -81,7 +81,7 @@ func TestLogins_Kerberos(t *testing.T) {
 	allowOn(t, source, kadm.NewACLs().Topics("orders"), "link", kadm.OpRead, kadm.OpDescribeConfigs)
 	h := StartHawser(t)
 	create := func(replace ...string) string {
-		return "link create east --config " + documentedLogin(t, dir, "kerberos.properties", k.Logins(), replace...)
+		return "link create east --allow-anonymous * --config " + documentedLogin(t, dir, "kerberos.properties", k.Logins(), replace...)
 	}
 	h.says(1, create("name=kafka", "name=other"), "ticket of link@EXAMPLE.COM for other/127.0.0.1", "PRINCIPAL_UNKNOWN")
 	h.says(1, create("link.keytab", "krb5.conf"), "krb5.conf is not a keytab")

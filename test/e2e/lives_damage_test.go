@@ -127,7 +127,7 @@ func (l *damagedLife) protect() {
 	}
 	l.h.Start()
 	var err error
-	l.rest, err = rest.New(l.h.HTTP, rest.Options{})
+	l.rest, err = rest.New(l.h.HTTP, rest.Options{Token: l.h.Token()})
 	fatal(l.t, err)
 	l.home = l.placeAt("Kafka", l.source.Bootstrap(), lifePrefixes{})
 	l.away = l.placeAt("hawser", l.h.Kafka, lifePrefixes{})

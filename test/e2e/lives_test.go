@@ -227,7 +227,7 @@ func (l *life) placeAt(name, address string, prefixes lifePrefixes) *place {
 func (l *life) begin() {
 	l.h.Start()
 	var err error
-	l.rest, err = rest.New(l.h.HTTP, rest.Options{})
+	l.rest, err = rest.New(l.h.HTTP, rest.Options{Token: l.h.Token()})
 	fatal(l.t, err)
 	l.home, l.away = l.placeAt("Kafka", l.source.Bootstrap(), lifePrefixes{}), l.placeAt("hawser", l.h.Kafka, l.prefixes)
 	l.live = l.home

@@ -183,7 +183,7 @@ func TestLogins_OfCloudServices(t *testing.T) {
 		})
 		name := fmt.Sprint("l", i)
 		args := []string{"link", "create", name, "--config", documentedLogin(t, dir, c.file+".properties", source.Kafka, "https://login.example/token", tokens+"/token"),
-			"--config", gates + ",cluster.link.prefix=" + name + "."}
+			"--config", gates + ",cluster.link.prefix=" + name + ".", "--allow-anonymous", "*"}
 		if c.more != "" {
 			args = append(args, "--config", c.more)
 		}

@@ -69,7 +69,7 @@ func newRealMarket(t *testing.T, seed uint64, streams *watched) *realMarket {
 	m := &realMarket{t: t, h: StartHawser(t, "--set", "group.initial.rebalance.delay.ms=0"), streams: streams, repartitions: seed%2 == 1,
 		k: NewKafka(t, KafkaOptions{Brokers: 1, Properties: []string{"offsets.topic.num.partitions=2", "auto.create.topics.enable=false"}})}
 	var err error
-	m.rest, err = rest.New(m.h.HTTP, rest.Options{})
+	m.rest, err = rest.New(m.h.HTTP, rest.Options{Token: m.h.Token()})
 	fatal(t, err)
 	m.use(m.k.Bootstrap())
 	return m

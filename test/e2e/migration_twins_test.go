@@ -80,7 +80,7 @@ func (m *realMigration) Migrate() {
 
 func (m *realMigration) Status() (api.LinkStatus, string) {
 	screen, _ := m.h.CLI("link", "status", "prod")
-	client, err := rest.New(m.h.HTTP, rest.Options{})
+	client, err := rest.New(m.h.HTTP, rest.Options{Token: m.h.Token()})
 	fatal(m.t, err)
 	status, err := client.LinkStatus(testContext(m.t), "prod", false)
 	fatal(m.t, err)

@@ -41,7 +41,7 @@ func killAtEachStep(t *testing.T, source string, h *Hawser, crash func()) {
 		CreateTopic(t, Client(t, source), topic, 1, 1, nil)
 	}
 	h.says(0, "link create prod --protect --source-bootstrap-server "+source+quickLink)
-	c, err := rest.New(h.HTTP, rest.Options{})
+	c, err := rest.New(h.HTTP, rest.Options{Token: h.Token()})
 	fatal(t, err)
 	var want []string
 	move := func(from, command, step, live string) {

@@ -226,7 +226,7 @@ func (l *leftLink) killAt(old, step, command string) (hit bool) {
 
 // awaitLive gives no command, so the link must finish by itself.
 func (l *leftLink) awaitLive(live string) {
-	c, err := rest.New(l.h.HTTP, rest.Options{})
+	c, err := rest.New(l.h.HTTP, rest.Options{Token: l.h.Token()})
 	fatal(l.t, err)
 	eventually.Within(l.t, pushPatience, "the live side is "+live, func() (bool, string) {
 		s, err := c.LinkStatus(testContext(l.t), "prod", false)

@@ -121,7 +121,7 @@ func (f *facts) list(path string) []map[string]any {
 	t := f.h.t
 	rq, err := http.NewRequestWithContext(testContext(t), http.MethodGet, f.h.HTTP+f.h.path("%s", path), nil)
 	fatal(t, err)
-	rs, err := http.DefaultClient.Do(rq)
+	rs, err := f.h.send(rq)
 	fatal(t, err)
 	defer rs.Body.Close()
 	var body struct{ Data []map[string]any }

@@ -93,7 +93,7 @@ func TestRepair_LargeLogs(t *testing.T) {
 	source, h := failedOverPair(t)
 	writeRows(t, source.Kafka, "old", 0, n)
 	writeRows(t, h.Kafka, "new", n-n/10, 11*n-n/10)
-	c, err := rest.New(h.HTTP, rest.Options{})
+	c, err := rest.New(h.HTTP, rest.Options{Token: h.Token()})
 	fatal(t, err)
 	begun := time.Now()
 	cpu := cpuSeconds(t, h.Pid)

@@ -93,7 +93,7 @@ func (m *heldMove) isWritable(k heldKafka) bool {
 
 // returnState is the state of the topic's failback, as the REST API shows a stage of its return. It is empty while there is none.
 func (m *heldMove) returnState() string {
-	c, err := restclient.New(m.h.HTTP, restclient.Options{})
+	c, err := restclient.New(m.h.HTTP, restclient.Options{Token: m.h.Token()})
 	fatal(m.t, err)
 	pushes, _ := c.Pushes(m.t.Context(), "move") // the caller asks again
 	if i := slices.IndexFunc(pushes, func(p api.Push) bool { return p.TopicName == m.topic }); i >= 0 {

@@ -51,6 +51,7 @@ func TestSites_DrillBetweenRegions(t *testing.T) {
 	}
 	s.startOn(s.a)
 	s.create()
+	s.must("link update prod --config agent.principals=User:ANONYMOUS")
 	for _, k := range s.both() {
 		startAgent(t, "--link", "prod", "--allow-writes", "--source-bootstrap-server", k.logins, "--source-config", k.direct,
 			"--destination-bootstrap-server", toHawser.Addr()).logs(serving)

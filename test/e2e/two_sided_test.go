@@ -5,6 +5,7 @@ package e2e
 import (
 	"fmt"
 	"maps"
+	"net/http"
 	"regexp"
 	"strings"
 	"testing"
@@ -32,7 +33,11 @@ func (h *Hawser) tryCreateLink(name, remote string, configs map[string]string) (
 	if remote != "" {
 		body["remote_cluster_id"] = remote
 	}
-	return h.Call("POST", h.path("/links?link_name=%s", name), body)
+	status, answer := h.Call("POST", h.path("/links?link_name=%s", name), body)
+	if status == http.StatusCreated {
+		h.allowAnonymous(name, configs)
+	}
+	return status, answer
 }
 
 // mustCreateLink creates the link on this cluster, and returns its id.

@@ -54,7 +54,7 @@ func TestLinkCheck_TellsAndTriesTheWayBack(t *testing.T) {
 	source, h := Client(t, k.Bootstrap()), StartHawser(t)
 	CreateTopic(t, source, topic, 1, 1, nil)
 	fenceUsers(t, source, topic)
-	h.says(0, "link create east --source-bootstrap-server "+k.Logins()+" --config "+loginFile(t, topic+"-link"))
+	h.says(0, "link create east --allow-anonymous * --source-bootstrap-server "+k.Logins()+" --config "+loginFile(t, topic+"-link"))
 	h.says(0, "mirror create --link east --wait "+topic)
 	h.checks("Way back: a failback at the same offsets", "It needs more permissions", "NO_FAILBACK_PERMISSION", "It was not tried")
 	h.says(1, "link check east --dry-run", "Add --try-failback")
@@ -113,7 +113,7 @@ func TestOtherKafkaVersionsTakeAPushAndAFailback(t *testing.T) {
 			allowOn(t, source, kadm.NewACLs().Topics("orders"), "app", kadm.OpWrite)
 			writeEveryKind(t, k.Bootstrap(), "orders", "before", 2)
 			login := " --sync-groups * --config security.protocol=SASL_PLAINTEXT,sasl.mechanism=PLAIN,sasl.username=link,sasl.password=secret"
-			h.says(0, "link create east --source-bootstrap-server "+k.Logins()+login)
+			h.says(0, "link create east --allow-anonymous * --source-bootstrap-server "+k.Logins()+login)
 			h.says(0, "mirror create orders --link east --wait")
 			if !c.alterMarks {
 				h.checks("CLUSTER_ACTION on the cluster")

@@ -14,12 +14,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hawserio/hawser/internal/eventually"
-	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/kafka/batch"
 )
 
 // pair is a stock Kafka and a hawser with a link "east" to it, and a client for each.
@@ -235,7 +236,9 @@ func (h *Hawser) Metric(name string, labels ...string) (sum float64, found bool)
 
 func (h *Hawser) ownMetric(name string, labels []string) (float64, bool) {
 	h.t.Helper()
-	rs, err := http.Get(h.HTTP + "/metrics")
+	rq, err := http.NewRequestWithContext(testContext(h.t), http.MethodGet, h.HTTP+"/metrics", nil)
+	fatal(h.t, err)
+	rs, err := h.send(rq)
 	if err != nil {
 		h.t.Fatal(err)
 	}

@@ -27,12 +27,17 @@ func (l *Lab) newHawser(t *testing.T, owner user) *hawser {
 	return &hawser{cluster: cluster{t: t, name: "hawser", owner: owner, dir: t.TempDir(), logins: ports.Address(t)}, binary: l.binary, http: ports.Address(t)}
 }
 
+// env gives the broker and its commands a home of their own, in which the commands find the broker's key.
+func (h *hawser) env() []string { return append(os.Environ(), "XDG_STATE_HOME="+h.dir) }
+
 // serve starts the broker, or starts it again.
 func (h *hawser) serve(flags ...string) {
 	if h.process != nil {
 		h.process.Kill()
 	}
-	h.process = start(h.t, exec.Command(h.binary, append([]string{"serve", "--data", h.dir, "--http", h.http}, flags...)...))
+	cmd := exec.Command(h.binary, append([]string{"serve", "--data", h.dir, "--http", h.http}, flags...)...)
+	cmd.Env = h.env()
+	h.process = start(h.t, cmd)
 	h.awaitLogin(h.owner)
 	h.await("topic", "list")
 }
@@ -50,7 +55,7 @@ func (h *hawser) serveSecured(s setup) {
 
 func (h *hawser) try(args ...string) (string, error) {
 	cmd := exec.CommandContext(h.t.Context(), h.binary, args...)
-	cmd.Env = append(os.Environ(), "HAWSER_REST_URL=http://"+h.http)
+	cmd.Env = append(h.env(), "HAWSER_REST_URL=http://"+h.http)
 	if h.owner != anonymous {
 		cmd.Env = append(cmd.Env, "HAWSER_REST_USER="+h.owner.name, "HAWSER_REST_PASSWORD="+h.owner.password())
 	}

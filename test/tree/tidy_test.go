@@ -26,7 +26,7 @@ const root = "../.."
 // layers is the import direction: a package may import packages of rows above
 // its own only. THINK before adding a row: a cycle of meaning shows here first.
 var layers = [][]string{
-	{"kafka", "link/state/obstacle", "auth/awskeys", "internal/aclhost", "internal/backoff", "internal/brief", "internal/browser", "internal/cause", "internal/descriptors", "internal/invariant", "internal/parallel", "internal/phrase", "internal/plant", "internal/shellword", "internal/textfile", "internal/wakeup"},
+	{"kafka", "link/state/obstacle", "auth/awskeys", "internal/aclhost", "internal/backoff", "internal/brief", "internal/browser", "internal/cause", "internal/descriptors", "internal/invariant", "internal/localkey", "internal/parallel", "internal/phrase", "internal/plant", "internal/shellword", "internal/textfile", "internal/wakeup"},
 	{"kafka/batch", "kafka/wire", "rest/api", "config", "internal/manual"},
 	{"link/schemas/merge", "link/state/position", "link/state/mirror", "link/state/purpose", "link/remote/protocol", "group/rebalance", "share/ranges", "commitlog/retain", "quota", "cluster/placement"},
 	{"link/state/topicplan", "link/state/configplan", "link/state/offsetplan", "link/state/fetchplan"},
@@ -46,7 +46,7 @@ var layers = [][]string{
 	{"link/remote/source", "link/mirroring/rpo", "link/state/stored"},
 	{"link/state/wayback", "link/state/reversal", "link/state/board"},
 	{"link/local", "link/remote/errcode", "link/state/switching", "link/state/footprint", "link/remote/settings"},
-	{"link/local/leaders", "link/remote/failure", "link/remote/undo", "link/state/explain", "link/local/logins"},
+	{"link/local/closed", "link/local/leaders", "link/remote/failure", "link/remote/undo", "link/state/explain", "link/local/logins"},
 	{"link/recovery/window", "link/local/quarantine", "link/check/readiness", "link/recovery/stranded"},
 	{"link/recovery/aside", "link/recovery/rewind"},
 	{"link/recovery/rescue", "link/recovery/waiting", "link/recovery/standing"},
@@ -74,7 +74,7 @@ var testOnly = []string{"auth/authtest", "schema/schematest", "store/storetest",
 
 // extra narrows a row: what these packages may import of ours, beside their layer's rule.
 var extra = map[string][]string{
-	"cli": {"rest/client", "rest/api", "link/state/purpose", "kafka", "config", "auth/stores", "auth/userfiles", "manifest", "manifest/live", "internal/backoff", "internal/brief", "internal/cause", "internal/manual", "internal/parallel", "internal/phrase", "internal/shellword", "internal/textfile", "schema"},
+	"cli": {"rest/client", "rest/api", "link/state/purpose", "kafka", "config", "auth/stores", "auth/userfiles", "manifest", "manifest/live", "internal/backoff", "internal/brief", "internal/cause", "internal/localkey", "internal/manual", "internal/parallel", "internal/phrase", "internal/shellword", "internal/textfile", "schema"},
 }
 
 // pure packages decide; time, randomness and the world come in as arguments.

@@ -15,6 +15,7 @@ import (
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/local/closed"
 	"github.com/hawserio/hawser/link/remote/fetcher"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/remote/undo"
@@ -69,8 +70,10 @@ type Broker struct {
 	OneDisk                          bool              // records are not in a bucket
 	SlowAcks                         bool              // producers wait for the bucket
 	FlushInterval                    time.Duration
-	// OpenPorts returns those that need no login, and that other machines can reach. nil for none.
-	OpenPorts func() []Port
+	// Closed returns what callers without a credential may not use, and AnonymousTopics the exceptions. Both are nil if nothing is closed.
+	Closed             func() *closed.Set
+	AnonymousTopics    func() config.AnonymousTopics
+	HTTPTakesAnonymous func() bool // nil if it does not
 	// ReservedUsers returns the names that an import leaves out. nil for none.
 	ReservedUsers func() map[string]bool
 	FastAcksMax   func() int64 // the bytes per second of the cluster through etcd
@@ -147,6 +150,7 @@ type Here struct {
 	Left       map[aclplan.ACL]bool // by the fences of deleted links
 	Undo       string               // the topic on the source that lists them
 	PairID     kafka.TopicID        // zero unless the standby is a Kafka
+	Closure    Closure
 	Route      BootstrapRoute
 	Target     *Target // nil for none
 }
@@ -268,6 +272,7 @@ func find(here Here, there There) (f findings) {
 	f.acls(here, there)
 	f.movedACLs(here, there)
 	f.listeners(here, there)
+	f.wayIn(here)
 	f.users(here, there)
 	f.quotas(here, there)
 	f.schemas(here, there)

@@ -14,7 +14,6 @@ import (
 	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/aclplan"
-	"github.com/hawserio/hawser/link/state/apps"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/purpose"
 	"github.com/hawserio/hawser/link/state/switching"
@@ -43,9 +42,8 @@ type Target struct {
 	Access func(context.Context) []aclplan.AccessNote
 	// Marked has the topics that have got markers there.
 	Marked []string
-	// Move is the ID of the migration. Logins are how the two links log in.
-	Move   kafka.TopicID
-	Logins []apps.Listener
+	// Move is the ID of the migration.
+	Move kafka.TopicID
 	// Standby is nil for a migration.
 	Standby *Standby
 }
@@ -113,7 +111,8 @@ func (f findings) forTarget(here Here, there There) findings {
 		matters := purpose.ConcernsTarget(one.Code) || here.hasStandby() && purpose.ConcernsPair(one.Code)
 		return ofBrokers || !matters
 	})
-	f.wayIn(here, there)
+	f.anonymousSuper(here)
+	f.ownQuotas(here, there)
 	target := there.Target
 	if target == nil {
 		return f

@@ -41,6 +41,31 @@ func (l *Limits) CheckConfigs(configs map[string]string) error {
 	return l.checkFiles(paths...)
 }
 
+// Change has the configs of a link after a change, and those of them that are new.
+type Change struct{ All, New map[string]string }
+
+// CheckChange returns an error if a change would let a link use another file or AWS identity.
+func (l *Limits) CheckChange(change Change) error {
+	if err := l.CheckConfigs(change.New); err != nil {
+		return err
+	}
+	for name := range change.New {
+		prefix, _, isOfSASL := strings.Cut(name, "sasl.")
+		if protocol, is := strings.CutSuffix(name, "security.protocol"); is {
+			prefix, isOfSASL = protocol, true
+		}
+		login := Security{Mechanism: strings.TrimSpace(change.All[prefix+"sasl.mechanism"])}
+		login.OAuth.Vendor = config.TokenVendor(config.Link.Values(change.All))
+		if !isOfSASL || !login.usesAWS() {
+			continue
+		}
+		if err := l.checkAWS(loginOptions(change.All[prefix+"sasl.jaas.config"])); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 func loginOptions(jaas string) map[string]string {
 	login, err := config.ParseJAAS(jaas)
 	if err != nil {
