@@ -192,7 +192,7 @@ spec:
 `, strings.Replace(s3, kubetest.Host, "s3.example", 1), etcd), "create", "-f", "-")
 	step := k.reconciler(t, "one")
 	k.settled(t, "one", step)
-	one := &outside{t, "http://one.growing.svc:8090"}
+	one := k.outside(t, "one", "http://one.growing.svc:8090")
 	one.hawser("", "topic", "create", "orders", "--partitions", "2")
 	one.hawser("0\n", "produce", "orders")
 

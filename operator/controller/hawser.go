@@ -62,6 +62,9 @@ func (r *hawserReconciler) make(ctx context.Context, h *v1alpha1.Hawser) (workin
 	if err != nil {
 		return "", err
 	}
+	if err := r.createToken(ctx, h); err != nil {
+		return "", err
+	}
 	if err := r.applyServices(ctx, h); err != nil {
 		return "", err
 	}

@@ -36,7 +36,7 @@ func TestFromYAMLToAMirror(t *testing.T) {
 	}
 
 	// A change of the resource, and drift.
-	dr := &outside{t, "http://dr.disk.svc:8090"}
+	dr := k.outside(t, "dr", "http://dr.disk.svc:8090")
 	k.documented(t, `kubectl patch -n streaming mirrortopic orders --type=merge -p '{"spec":{"status":"Paused"`)
 	k.until(t, "mirrortopic/orders", "{.status.status}", "PAUSED")
 	k.patch(t, "mirrortopic/orders", `{"status":"Active"}`)

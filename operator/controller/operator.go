@@ -125,6 +125,8 @@ func (o *Operator) connect(ctx context.Context, h *v1alpha1.Hawser) (*rest.Clien
 		if opts.User == "" {
 			return nil, problemf("WrongSecret", "Secret %q has no key username. Add username and password", h.Spec.CredentialsSecret)
 		}
+	} else if opts.Token, err = o.token(ctx, h); err != nil {
+		return nil, err
 	}
 	return rest.New(httpURL(h), opts)
 }

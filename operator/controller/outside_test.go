@@ -98,13 +98,22 @@ func (k *kubernetes) startStorage(t *testing.T, etcd, s3 string) {
 
 // outside is the command line of a user.
 type outside struct {
-	t   *testing.T
-	url string
+	t     *testing.T
+	url   string
+	token string
+}
+
+// outside takes the token from the Secret of a Hawser, as the manual says.
+func (k *kubernetes) outside(t *testing.T, hawser, url string) *outside {
+	t.Helper()
+	var secret corev1.Secret
+	must(t, k.Get(t.Context(), client.ObjectKey{Namespace: k.namespace, Name: hawser + "-token"}, &secret))
+	return &outside{t, url, string(secret.Data["token"])}
 }
 
 func (o *outside) try(input string, args ...string) (string, error) {
 	cmd := exec.Command(livetest.Binary(o.t), append(args, "--url", o.url)...)
-	cmd.Stdin = strings.NewReader(input)
+	cmd.Stdin, cmd.Env = strings.NewReader(input), append(os.Environ(), "HAWSER_REST_TOKEN="+o.token)
 	out, err := cmd.CombinedOutput()
 	return string(out), err
 }

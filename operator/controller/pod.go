@@ -122,7 +122,8 @@ func envOf(h *v1alpha1.Hawser, g given) []corev1.EnvVar {
 		set["log.dirs"] = dataDir
 	}
 	text, _ := json.Marshal(set) //nolint:errchkjson // strings always encode
-	own := map[string]string{"HAWSER_REST_URL": httpScheme(h) + "://" + hostPort("127.0.0.1", httpPort), "HAWSER_BROKER_SET": string(text)}
+	own := map[string]string{"HAWSER_REST_URL": httpScheme(h) + "://" + hostPort("127.0.0.1", httpPort), "HAWSER_BROKER_SET": string(text),
+		"XDG_STATE_HOME": dataDir + "/.local/state"} // with another user ID, the home would be read-only
 	if h.Spec.ConfigSecret != "" {
 		own["HAWSER_BROKER_CONFIG"] = configDir + "/" + configFile
 	}
@@ -160,7 +161,7 @@ func containerOf(h *v1alpha1.Hawser, g given) corev1.Container {
 	}
 	c := corev1.Container{
 		Name: brokerContainer, Image: h.Spec.Image, ImagePullPolicy: h.Spec.Pod.ImagePullPolicy, Args: argsOf(h, g), Resources: h.Spec.Resources,
-		Env: envOf(h, g), VolumeMounts: []corev1.VolumeMount{{Name: dataVolume, MountPath: dataDir}},
+		Env: append(envOf(h, g), tokenEnv(h)...), VolumeMounts: []corev1.VolumeMount{{Name: dataVolume, MountPath: dataDir}},
 		Ports:        []corev1.ContainerPort{port("kafka", kafkaPort), port("http", httpPort)},
 		StartupProbe: probe("/health/live", 1, startTime), ReadinessProbe: probe("/health/ready", 5, 3), LivenessProbe: probe("/health/live", 5, 12),
 		TerminationMessagePolicy: corev1.TerminationMessageFallbackToLogsOnError, // the condition of the Hawser shows it

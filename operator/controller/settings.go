@@ -73,6 +73,9 @@ func checkConfigs(h *v1alpha1.Hawser, configs map[string]string) error {
 				"Remove the config, and use securityProtocol and external", name)
 		}
 	}
+	if _, set := configs["hawser.token"]; set {
+		return problemf("ConflictingConfig", "the operator sets hawser.token. Remove the config, and put the token into Secret %q", tokenSecret(h))
+	}
 	if textfile.Trim(configs[httpProtocol]) == "SSL" && h.Spec.TLS == nil {
 		return problemf("ConflictingConfig", "with %s=SSL, the probes and the operator cannot reach the broker. Remove the config, and set tls", httpProtocol)
 	}

@@ -114,6 +114,12 @@ func (w *worker) environment(ctx context.Context) (map[string]string, error) {
 			env[one.Name] = expand(one.Value, env)
 		case one.ValueFrom.FieldRef != nil:
 			env[one.Name] = w.field(one.ValueFrom.FieldRef.FieldPath)
+		case one.ValueFrom.SecretKeyRef != nil:
+			data, err := w.secret(ctx, one.ValueFrom.SecretKeyRef.Name)
+			if err != nil {
+				return nil, err
+			}
+			env[one.Name] = string(data[one.ValueFrom.SecretKeyRef.Key])
 		default:
 			return nil, fmt.Errorf("package kubetest does not support the source of %s", one.Name)
 		}

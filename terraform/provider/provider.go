@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/datasource"
@@ -26,6 +27,7 @@ const (
 	envURL      = "HAWSER_REST_URL"
 	envUser     = "HAWSER_REST_USER"
 	envPassword = "HAWSER_REST_PASSWORD"
+	envToken    = "HAWSER_REST_TOKEN"
 	// requestTime bounds one request. To create a link, the cluster reaches the other cluster first.
 	requestTime = time.Minute
 )
@@ -41,6 +43,7 @@ type settings struct {
 	URL       types.String `tfsdk:"url"`
 	User      types.String `tfsdk:"user"`
 	Password  types.String `tfsdk:"password"`
+	Token     types.String `tfsdk:"token"`
 	ClusterID types.String `tfsdk:"cluster_id"`
 	CAFile    types.String `tfsdk:"ca_file"`
 	CertFile  types.String `tfsdk:"cert_file"`
@@ -58,13 +61,15 @@ func (p *hawser) Schema(_ context.Context, _ provider.SchemaRequest, resp *provi
 		return schema.StringAttribute{Optional: true, MarkdownDescription: about}
 	}
 	password := text("Password of `user`. Default: the environment variable `" + envPassword + "`.")
-	password.Sensitive = true
+	token := text("Output of `hawser token`. A link with a login needs it, or a `user`. Default: the environment variable `" + envToken + "`.")
+	password.Sensitive, token.Sensitive = true, true
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "Manages links, mirror topics, topics and ACLs of hawser clusters. Use one provider configuration for each cluster.",
 		Attributes: map[string]schema.Attribute{
 			"url":        text("URL of the cluster's REST API, such as `http://broker-1:8090`. Default: the environment variable `" + envURL + "`."),
 			"user":       text("SASL user of the cluster. Default: the environment variable `" + envUser + "`."),
 			"password":   password,
+			"token":      token,
 			"cluster_id": text("Expected id of the cluster. Every request fails if the URL leads to another cluster."),
 			"ca_file":    text("PEM file with the CA certificates of an https URL. Default: those of the machine."),
 			"cert_file":  text("PEM file with the client certificate."),
@@ -80,7 +85,7 @@ func (p *hawser) Configure(ctx context.Context, req provider.ConfigureRequest, r
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	for _, value := range []types.String{s.URL, s.User, s.Password, s.ClusterID} {
+	for _, value := range []types.String{s.URL, s.User, s.Password, s.Token, s.ClusterID} {
 		if value.IsUnknown() {
 			return // a plan goes on without the cluster, and an apply knows the value
 		}
@@ -96,7 +101,7 @@ func (p *hawser) Configure(ctx context.Context, req provider.ConfigureRequest, r
 		resp.Diagnostics.AddError("The TLS files cannot be used", err.Error())
 		return
 	}
-	c, err := client.New(url, client.Options{User: or(s.User, envUser), Password: or(s.Password, envPassword),
+	c, err := client.New(url, client.Options{User: or(s.User, envUser), Password: or(s.Password, envPassword), Token: strings.TrimSpace(or(s.Token, envToken)),
 		ClusterID: s.ClusterID.ValueString(), HTTP: transport, UserAgent: "terraform-provider-hawser/" + p.version})
 	if err != nil {
 		resp.Diagnostics.AddAttributeError(path.Root("url"), "The URL of the cluster is wrong", err.Error())

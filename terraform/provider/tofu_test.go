@@ -155,7 +155,7 @@ func (w *workspace) outputs() map[string]any {
 }
 
 func provider(alias string, b *livetest.Broker) string {
-	text := "provider \"hawser\" {\n  url = \"" + b.URL + "\"\n"
+	text := "provider \"hawser\" {\n  url = \"" + b.URL + "\"\n  token = \"" + b.Token() + "\"\n"
 	if alias != "" {
 		text += "  alias = \"" + alias + "\"\n"
 	}

@@ -95,7 +95,7 @@ type HawserSpec struct {
 	// +optional
 	ExternalTrafficPolicy corev1.ServiceExternalTrafficPolicy `json:"externalTrafficPolicy,omitempty"`
 	// ExposeHTTP adds the HTTP port to a Service of the type NodePort or LoadBalancer. Unless the brokers require a login, everybody who
-	// reaches it has full access.
+	// reaches it can use all but the links with a login and their copies.
 	// +optional
 	ExposeHTTP bool `json:"exposeHTTP,omitempty"`
 	// ServiceAnnotations are added to the Service.

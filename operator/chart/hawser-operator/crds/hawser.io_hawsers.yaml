@@ -115,7 +115,7 @@ spec:
               exposeHTTP:
                 description: |-
                   ExposeHTTP adds the HTTP port to a Service of the type NodePort or LoadBalancer. Unless the brokers require a login, everybody who
-                  reaches it has full access.
+                  reaches it can use all but the links with a login and their copies.
                 type: boolean
               external:
                 description: External gives each broker an address outside of Kubernetes.

@@ -48,7 +48,7 @@ rules:
     verbs: [get, create, patch, delete]
   - apiGroups: [""]
     resources: [secrets]
-    verbs: [get]
+    verbs: [get, create]
   - apiGroups: [events.k8s.io]
     resources: [events]
     verbs: [create, patch]
