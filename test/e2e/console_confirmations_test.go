@@ -66,7 +66,7 @@ func TestConsole_TopicsChangeBeforeTheirConfirmation(t *testing.T) {
 	p.clicks("Select stock")
 	p.clicks("Resume")
 	p.checksUntil("is unknown.") // the last lag counts as current for some seconds
-	p.seesNot("may be lost") // unlike a failover
+	p.seesNot("may be lost")     // unlike a failover
 	p.seesNot("The RPO is unknown")
 
 	CreateTopic(t, here, "own", 1, 1, nil)
