@@ -33,26 +33,22 @@ func (g *Guard) setAside(ctx context.Context, list []gone) error {
 	if stored.StepOf(img, g.ID) == pushplan.StepFencing { // the plan of the failover has said what becomes of the others
 		list = slices.DeleteFunc(slices.Clone(list), func(one gone) bool { return one.cause == meta.CauseLostEnd })
 	}
-	if link == nil { // the mirror topics of such a link stay FAILED under their names, unless they wait with a lost log end
-		list = slices.DeleteFunc(slices.Clone(list), func(one gone) bool { return one.cause != meta.CauseLostEnd || !isHalted(one.Mirror) })
-	}
-	isFirstLook := link != nil && !link.SetsAside
-	if g.opening(img) || len(list) == 0 && !isFirstLook {
+	if link == nil || g.opening(img) || len(list) == 0 && link.SetsAside {
 		return nil
 	}
-	moves, err := g.describe(ctx, list, isFirstLook)
+	moves, err := g.describe(ctx, list, !link.SetsAside)
 	if err != nil {
 		return err
 	}
 	// Deletions that an earlier version has kept are old news, unless most topics are still gone.
-	if link != nil && (!isFirstLook || loss.Most(len(list), len(g.mirrors(img)))) {
+	if link.SetsAside || loss.Most(len(list), len(g.mirrors(img))) {
 		if err := g.judgeTopics(ctx, moves, nil); err != nil {
 			return err
 		}
 	}
 	errs := make([]error, len(moves))
 	leaders.AtOnce(g.Broker, len(moves), aside.AtOnce, func(i int) { errs[i] = g.move(ctx, moves[i]) })
-	if err := cmp.Or(errs...); err != nil || !isFirstLook {
+	if err := cmp.Or(errs...); err != nil || link.SetsAside {
 		return err
 	}
 	return g.updateLink(ctx, func(l *meta.Link) { l.SetsAside = true })

@@ -22,7 +22,7 @@ func (g *Guard) Findings() []loss.Finding {
 	hold := settings.HoldOf(link)
 	list := slices.Concat(inQuarantine(img, g.ID, hold), inMirrors(g.mirrors(img)))
 	if !settings.Protecting(link) { // it follows deletions at once, and keeps only lost log ends
-		return slices.DeleteFunc(list, func(f loss.Finding) bool { return f.Kind != loss.RecordsLost && f.Kind != loss.PartitionHalted })
+		return slices.DeleteFunc(list, func(f loss.Finding) bool { return f.Kind != loss.RecordsLost })
 	}
 	if !stored.HasLeftSource(img, g.ID) {
 		list = slices.Concat(list, g.accessFindings(img, hold), g.outages(img))

@@ -209,12 +209,13 @@ func (g *Guard) dropHolds(ctx context.Context) error {
 	}
 	var ids []kafka.TopicID
 	for id, rec := range g.Broker.Metadata.Image().Mirrors {
-		if rec.Link == g.ID && rec.Spared != nil && stored.NewMirror(rec, nil).State.Steady() {
+		if rec.Link == g.ID && (rec.Spared != nil || len(rec.Halted) > 0) && stored.NewMirror(rec, nil).State.Steady() {
 			ids = append(ids, id)
 		}
 	}
 	return g.Broker.UpdateMirrors(ctx, ids, func(_ *meta.Image, rec *meta.Mirror) bool {
 		rec.Spared = nil
+		rec.Halted = nil
 		return true
 	})
 }

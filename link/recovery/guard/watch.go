@@ -51,7 +51,7 @@ func (s span) severe() bool { return s.last.Sub(s.first) >= loss.OutageGrace }
 
 func (g *Guard) watchTopics(ctx context.Context) time.Duration {
 	img := g.Broker.Metadata.Image()
-	if g.protecting(img) == nil && !slices.ContainsFunc(g.mirrors(img), isHalted) {
+	if g.protecting(img) == nil {
 		return lookLeast
 	}
 	err := cmp.Or(g.lookUnlessSound(ctx, g.mirrors(img)), g.whileLooking(ctx, g.resumeFound), g.renewHidden(ctx), g.moveAfterRelease(ctx),
@@ -168,15 +168,12 @@ func causeOf(m stored.Mirror, found map[string]source.Condition) meta.Cause {
 		return meta.CauseDeleted
 	case hasIDs && c.ID != m.Rec.SourceTopicID, !hasIDs && failedWith(m, mirror.SourceTopicIDChanged, mirror.SourceTopicMayBeDeleted):
 		return meta.CauseReplaced
-	case isHalted(m), failedWith(m, mirror.SourceTopicIDChanged, mirror.UnexpectedTruncation, mirror.NonMonotonicSourceEpoch,
+	case len(m.Rec.Halted) > 0, failedWith(m, mirror.SourceTopicIDChanged, mirror.UnexpectedTruncation, mirror.NonMonotonicSourceEpoch,
 		mirror.NonMonotonicLogAppendEpoch, mirror.SourcePartitionsDecreased):
 		return meta.CauseLostEnd
 	}
 	return ""
 }
-
-// isHalted reports whether a partition of a mirror topic keeps a lost log end that is too large for a second copy.
-func isHalted(m stored.Mirror) bool { return len(m.Rec.Halted) > 0 }
 
 // unmoved returns the topics that the last look has found gone, and that are still mirror topics.
 func (g *Guard) unmoved(img *meta.Image) []gone {

@@ -52,8 +52,8 @@ func (p Partition) Save(ctx context.Context, generation int64, cut kafka.Offset)
 		return "", nil
 	}
 	tail := p.outline(ctx, log, cut)
-	if why := p.fits(log, tail); why != nil {
-		return "", errors.Join(why, p.halt(ctx, tail))
+	if err := p.makeSureItFits(ctx, log, tail); err != nil {
+		return "", err
 	}
 	if err := log.WaitSynced(ctx, tail.End); err != nil { // a copy reads only synced records
 		return "", err
@@ -72,12 +72,21 @@ func (p Partition) Save(ctx context.Context, generation int64, cut kafka.Offset)
 	return into.Name, p.confirm(ctx, into.ID, tail, log.BytesBetween(tail.From, tail.End))
 }
 
-func (p Partition) fits(log *partition.Partition, tail meta.Tail) error {
+// A protecting link sets a topic aside and mirrors it again, if its tail is too large for a second copy. Groups can run on the topics of other
+// links, and would lose their offsets that way. So those copy a tail of any size, and their partition waits until there is room.
+func (p Partition) makeSureItFits(ctx context.Context, log *partition.Partition, tail meta.Tail) error {
 	bytes := log.BytesBetween(tail.From, tail.End)
-	if !loss.Copies(bytes, log.BytesBetween(0, tail.End)) {
-		return errTooLarge
+	why := p.Broker.Partitions.Room(bytes)
+	if !window.Guarded(p.Broker.Metadata.Image(), p.ID.Topic) {
+		return why
 	}
-	return p.Broker.Partitions.Room(bytes)
+	if !loss.Copies(bytes, log.BytesBetween(0, tail.End)) {
+		why = errTooLarge
+	}
+	if why == nil {
+		return nil
+	}
+	return errors.Join(why, p.halt(ctx, tail))
 }
 
 // update changes the metadata, unless the partition no longer has the tail. decide gets a copy of the topic's record.
