@@ -31,7 +31,10 @@ func (v verb) waitHelp() string {
 // such topics.
 func (a *app) confirmTruncation(ctx context.Context, c *client.Client, link string, topics *api.AlterMirrorsRequest) (*int64, error) {
 	planned, err := c.AlterMirrors(ctx, link, client.MirrorCommand{Verb: "truncate-and-restore"}, *topics, client.ValidateOnly)
-	keepToPlan(topics, planned)
+	// The broker refuses a pattern's topics that may belong to another link, and would accept them by their names.
+	if !slices.ContainsFunc(planned, refused) {
+		keepToPlan(topics, planned)
+	}
 	planned = slices.DeleteFunc(planned, func(topic api.AlteredMirror) bool { return !topic.NeedsConfirmation || topic.MessagesTruncated == nil })
 	if err != nil || len(planned) == 0 {
 		return nil, err
