@@ -49,7 +49,7 @@ func (r *locker) awaitMembers(ctx context.Context, target source.Target, jobs []
 
 // removeOldMembers returns the jobs whose hand-over need not be repeated. Static members and Kafka Streams stay in their group for up to half an hour
 // after they have stopped, and Kafka refuses hawser's commits meanwhile. So the switch of a pair removes the members on the standby once, and commits
-// again. A group that still has members then is running there, and keeps its offsets.
+// again. As for all groups on a standby, the live Kafka's offsets win, also if a member was still running.
 func (r *finisher) removeOldMembers(ctx context.Context, target source.Target, jobs []*job, plans map[kafka.TopicID]*carry.GroupPlan) []*job {
 	repeating, others := split(jobs, func(j *job) bool { return j.policy().Final && !j.live.evicted && len(plans[j.Topic].InUse()) > 0 })
 	var groups []string
