@@ -70,12 +70,21 @@ func (t *Tasks) reviewACLs(ctx context.Context, facts aclplan.ACLFacts, changes 
 		facts.Orphans = orphans
 		changes, _ = aclplan.SyncACLs(facts) // the problems are the same
 	}
+	// A source that has lost records may be in an older state, which lacks a newer DENY, or has an ALLOW that was revoked since.
+	mayOpen := may
+	if may && stored.HasLoss(t.broker.Metadata.Image(), t.id) {
+		if mayOpen, err = t.guard.MayRemove(ctx); err != nil {
+			return nil, err
+		}
+	}
 	var held []aclplan.ACL
 	changes = slices.DeleteFunc(changes, func(c aclplan.ACLChange) bool {
-		if !may && c.Remove {
+		opens := c.Remove == c.ACL.Denies()
+		waits := opens && !mayOpen || c.Remove && !may
+		if waits && c.Remove {
 			held = append(held, c.ACL)
 		}
-		return !may && (c.Remove || !c.ACL.Denies()) // an older state can have ALLOWs that were revoked since
+		return waits
 	})
 	t.guard.NoteHeld(held)
 	return changes, nil

@@ -40,7 +40,7 @@ func (g *Guard) MayRemove(ctx context.Context) (bool, error) {
 	return g.mayFollow(ctx, nil, stored.HasLoss)
 }
 
-// MayRevoke is MayRemove for the ACLs that the source lacks. A revoked user must lose access to the standby too, so a loss of records delays
+// MayRevoke is MayRemove for the ALLOWs that the source lacks. A revoked user must lose access to the standby too, so a loss of records delays
 // nothing, and only a mass deletion does. Afterwards, Orphans is up to date.
 func (g *Guard) MayRevoke(ctx context.Context, lacking []aclplan.ACL) (bool, error) {
 	return g.mayFollow(ctx, lacking, func(img *meta.Image, link kafka.TopicID) bool { return stored.MassDeletion(img, link) != nil })
@@ -117,10 +117,12 @@ func (g *Guard) accessFindings(img *meta.Image, hold settings.Hold) []loss.Findi
 		}
 	}
 	slices.SortFunc(removed.ACLs, func(a, b aclplan.ACL) int { return cmp.Compare(a.String(), b.String()) })
-	if stored.MassDeletion(img, g.ID) != nil {
+	if stored.HasLoss(img, g.ID) {
 		g.mu.Lock()
 		waiting.ACLs = g.access.held
 		g.mu.Unlock()
+	}
+	if stored.MassDeletion(img, g.ID) != nil {
 		lost.ACLs = append(lost.ACLs, waiting.ACLs...)
 	}
 	return slices.DeleteFunc([]loss.Finding{lost, removed, waiting}, func(f loss.Finding) bool { return len(f.ACLs) == 0 })

@@ -207,9 +207,9 @@ func (f *following) plan() api.FollowPlan {
 			for _, group := range f.groups {
 				add("Delete", "the last copy of the offsets that the source lacks of group %s", group)
 			}
-		case one.Kind == loss.ACLsRemoved:
+		case one.Kind == loss.ACLsRemoved, stored.MassDeletion(f.Broker.Metadata.Image(), f.ID) == nil:
 			for _, a := range one.ACLs {
-				add("Forget", "ACL %s", a)
+				add(map[loss.Kind]string{loss.ACLsRemoved: "Forget", loss.SyncWaits: "Remove"}[one.Kind], "ACL %s", a)
 			}
 		}
 	}
