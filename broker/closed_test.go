@@ -299,6 +299,23 @@ func TestOneSettingOpensTopics(t *testing.T) {
 	has(t, w.run(w.cfg.KeyDir, 1, "link update vault --allow-anonymous a*b"), "only at the end")
 }
 
+func TestNobodyOpensTheTopicsOfALaterLink(t *testing.T) {
+	w := &twoLinks{t: t, cfg: broker.Config{Dir: t.TempDir(), KeyDir: t.TempDir(), Kafka: ports.Address(t), HTTP: ports.Address(t), NodeID: 1}}
+	w.start()
+	has(t, w.stranger(1, "config alter --broker 1 --config hawser.anonymous.topics=*"), "credential")
+	admin := kadm.NewClient(client(t, w.b))
+	for name, isRefused := range map[string]bool{config.AnonymousTopicsKey: true, "log.retention.ms": false} {
+		done, err := admin.AlterBrokerConfigs(within(t), []kadm.AlterConfig{{Name: name, Value: new("100000000")}})
+		if err == nil {
+			err = done[0].Err
+		}
+		if (err != nil) != isRefused {
+			t.Errorf("an anonymous Kafka client changes %s: %v", name, err)
+		}
+	}
+	w.owner("config alter --broker 1 --config hawser.anonymous.topics=*")
+}
+
 func TestAFailoverLocksNobodyOut(t *testing.T) {
 	w := newTwoLinks(t)
 	_, loginsAt := guardedSource(t, names{topic: "orders", group: "billing"})

@@ -6,10 +6,11 @@ import (
 	"maps"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/meta"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // AlterConfigs, key 33, versions 0-2. Replaces all that was set of a topic's or broker's configs.
@@ -139,7 +140,7 @@ func (c *call) alterBroker(ctx context.Context, name string, validateOnly bool, 
 	if !c.clusterAllowed(kmsg.ACLOperationAlterConfigs) {
 		return errClusterDenied
 	}
-	return c.changeBroker(ctx, name, validateOnly, change)
+	return c.changeBroker(ctx, name, validateOnly, c.keepingTopicsClosed(change))
 }
 
 // AlterBroker changes the dynamic configs of a broker, or the defaults of all brokers for "". The caller's permissions were checked

@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/closed"
 	"github.com/hawserio/hawser/link/remote/protocol"
@@ -65,3 +66,20 @@ func (c *call) asksClosedLink(rq *protocol.Request) bool {
 
 var errClosedLink = kafka.Errorf(kafka.ClusterAuthorizationFailed, "The link stores a login, so requests about it need a login too. For an agent, "+
 	"you can add "+Anonymous+" to the link's agent.principals instead. See 'Upgrade from 0.11' in CHANGELOG.md.")
+
+// keepingTopicsClosed refuses an anonymous change of the broker config that opens topics. That also holds before the first link has a login,
+// because an entry can open the topics of later links.
+func (c *call) keepingTopicsClosed(change ConfigChange) ConfigChange {
+	if c.closedNow() == nil {
+		return change
+	}
+	return func(set map[string]string) (map[string]string, error) {
+		before := set[config.AnonymousTopicsKey]
+		wanted, err := change(set)
+		if err == nil && wanted[config.AnonymousTopicsKey] != before {
+			return nil, kafka.Errorf(kafka.ClusterAuthorizationFailed, "Only a client with a login can change %s. Use 'hawser config alter' "+
+				"as hawser's system user.", config.AnonymousTopicsKey)
+		}
+		return wanted, err
+	}
+}

@@ -102,6 +102,10 @@ func alterBrokerConfigs(c *call) error {
 
 func (c *call) alterBroker(changes []ConfigChange, validateOnly bool) error {
 	c.audited.noteValues(config.Broker, changes)
+	// That also holds before the first link has a login, because an entry can open the topics of later links.
+	if c.closed != nil && slices.ContainsFunc(changes, func(one ConfigChange) bool { return one.Name == config.AnonymousTopicsKey }) {
+		return needsCredential("Only a caller with a credential can change %s.", config.AnonymousTopicsKey)
+	}
 	broker, err := c.brokerScope()
 	if err != nil {
 		return err
