@@ -5,11 +5,12 @@ import (
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/partition"
 	"github.com/hawserio/hawser/share"
 	"github.com/hawserio/hawser/share/ranges"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // What the requests of share consumers have in common. Package share has their sessions.
@@ -37,7 +38,7 @@ func (c *call) newShareRequest(group, member *string, epoch int32, renews bool) 
 	switch {
 	case group == nil || *group == "" || len(*group) > 1<<15-1:
 		return nil, kafka.Errorf(kafka.InvalidRequest, "The request has no valid group ID.")
-	case !c.groupAllowed(kmsg.ACLOperationRead, *group):
+	case !c.hasACL(kmsg.ACLOperationRead, kmsg.ACLResourceTypeGroup, *group): // sharedPartition refuses closed topics, which costs less
 		return nil, errGroupDenied
 	case member == nil || *member == "" || len(*member) > shareMemberMax:
 		return nil, kafka.Errorf(kafka.InvalidRequest, "The member ID must have 1 to %d characters.", shareMemberMax)
