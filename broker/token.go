@@ -133,7 +133,10 @@ func (b *Broker) checkPass(clientID string) (name string, isValid bool) {
 	return name, slices.ContainsFunc(b.meta.Members(), isOfPreviousRelease)
 }
 
-func isOfPreviousRelease(m meta.Member) bool { return m.Level < meta.Level }
+// passLevel is the first feature level whose brokers send a pass.
+const passLevel = 11
+
+func isOfPreviousRelease(m meta.Member) bool { return m.Level < passLevel }
 
 // clientIDFor returns the client ID for requests to another broker. One of the previous release would take a pass for the ID of an application.
 func (b *Broker) clientIDFor(node int32) string {
