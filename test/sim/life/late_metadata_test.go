@@ -20,7 +20,10 @@ var errLateWrite = errors.New("etcd has not answered in time")
 
 // isWriteOfLink reports whether a link has made the present write. The others are never late here: a partition tries again after a pause, while a
 // group's mutex is held, and that stops the simulated clock.
-func isWriteOfLink() bool { return bytes.Contains(debug.Stack(), []byte("hawser/link")) }
+func isWriteOfLink() bool {
+	stack := debug.Stack()
+	return bytes.Contains(stack, []byte("hawser/link")) && !bytes.Contains(stack, []byte("hawser/partition"))
+}
 
 func (p *process) storeLate(transaction func() error, delay time.Duration) error {
 	w := p.m.w
