@@ -34,9 +34,14 @@ func (r *hawserReconciler) createToken(ctx context.Context, h *v1alpha1.Hawser) 
 	return client.IgnoreAlreadyExists(r.Create(ctx, secret))
 }
 
+// token returns "" until the Secret exists. Links without a login need no token, so they do not wait for it.
 func (o *Operator) token(ctx context.Context, h *v1alpha1.Hawser) (string, error) {
-	secret, err := o.secret(ctx, h.Namespace, tokenSecret(h))
-	token := strings.TrimSpace(string(secret[tokenKey]))
+	var secret corev1.Secret
+	err := o.Uncached.Get(ctx, client.ObjectKey{Namespace: h.Namespace, Name: tokenSecret(h)}, &secret)
+	if apierrors.IsNotFound(err) {
+		return "", nil
+	}
+	token := strings.TrimSpace(string(secret.Data[tokenKey]))
 	if err == nil && token == "" {
 		return "", problemf("WrongSecret", "Secret %q has no key %s. Add it, or delete the Secret", tokenSecret(h), tokenKey)
 	}
