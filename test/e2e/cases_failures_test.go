@@ -308,7 +308,7 @@ func TestThrottledLinkPrincipal(t *testing.T) {
 	if err != nil || rs[0].Err != nil {
 		t.Fatal(err, rs)
 	}
-	here, err := kadm.NewClient(mirror).AlterClientQuotas(testContext(t), []kadm.AlterClientQuotaEntry{{
+	here, err := kadm.NewClient(Client(t, h.Kafka, h.asOwner())).AlterClientQuotas(testContext(t), []kadm.AlterClientQuotaEntry{{
 		Entity: kadm.ClientQuotaEntity{{Type: "user"}}, Ops: []kadm.AlterClientQuotaOp{{Key: "producer_byte_rate", Value: 1000}},
 	}})
 	if err != nil || here[0].Err != nil {

@@ -278,7 +278,7 @@ func TestGroupOffsetAge(t *testing.T) {
 		var ages []time.Duration
 		for range rounds {
 			at++
-			ages = append(ages, offsetAges(t, admin, h.Kafka, groups, at)...)
+			ages = append(ages, offsetAges(t, admin, h, groups, at)...)
 		}
 		slices.Sort(ages)
 		p50, p99 := ages[len(ages)/2], ages[len(ages)*99/100]
@@ -310,7 +310,7 @@ func TestGroupOffsetAge(t *testing.T) {
 }
 
 // offsetAges commits an offset for each group, and measures how long each takes to reach the offsets topic of the destination.
-func offsetAges(t *testing.T, there *kadm.Client, mirror string, groups int, at int64) []time.Duration {
+func offsetAges(t *testing.T, there *kadm.Client, mirror *Hawser, groups int, at int64) []time.Duration {
 	t.Helper()
 	arrivals := commitArrivals(t, mirror, groups, at)
 	acked := make([]time.Time, groups)
@@ -344,8 +344,9 @@ func ageGroup(i int) string { return fmt.Sprintf("age-%d", i) }
 
 // commitArrivals begins to read a cluster's offsets topic at its end and gives, once all groups have committed the
 // offset, when each did.
-func commitArrivals(t *testing.T, bootstrap string, groups int, at int64) <-chan map[string]time.Time {
+func commitArrivals(t *testing.T, h *Hawser, groups int, at int64) <-chan map[string]time.Time {
 	t.Helper()
+	bootstrap := h.Kafka
 	topics, err := kadm.NewClient(Client(t, bootstrap)).ListTopicsWithInternal(testContext(t), "__consumer_offsets")
 	if err != nil {
 		t.Fatal(err)
@@ -359,7 +360,7 @@ func commitArrivals(t *testing.T, bootstrap string, groups int, at int64) <-chan
 		end, _ := listed.Lookup("__consumer_offsets", p)
 		ends[p] = kgo.NewOffset().At(end.Offset)
 	}
-	reader := Client(t, bootstrap, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{"__consumer_offsets": ends}))
+	reader := Client(t, bootstrap, h.asOwner(), kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{"__consumer_offsets": ends}))
 	done := make(chan map[string]time.Time, 1)
 	ctx, cancel := context.WithTimeout(testContext(t), 60*time.Second)
 	go func() {

@@ -21,6 +21,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/internal/eventually"
 	"github.com/hawserio/hawser/rest/api"
@@ -172,6 +174,11 @@ func (h *Hawser) send(rq *http.Request) (*http.Response, error) {
 
 // console returns the URL that logs a person in with the token.
 func (h *Hawser) console() string { return api.ConsoleURL(h.HTTP, h.Token()) }
+
+// asOwner lets a Kafka client do what a link with a login closes, such as reading __consumer_offsets or changing quotas.
+func (h *Hawser) asOwner() kgo.Opt {
+	return kgo.ClientID(fmt.Sprint(h.Must("GET", h.path("/token"), nil)["kafka_client_id"]))
+}
 
 // allowAnonymous opens the copies of a new link with a login, because the clients of most tests have no login on hawser.
 func (h *Hawser) allowAnonymous(link string, configs map[string]string) {
