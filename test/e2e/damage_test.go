@@ -48,7 +48,7 @@ func TestDamage_FollowOrFailOver(t *testing.T) {
 		CreateTopic(t, there, topic, 1, 1, nil)
 		produce(t, there, texts(topic, "before", 0, 5)...)
 	}
-	application := may("bob", "orders", kadm.OpRead, kadm.OpWrite).Allow("User:bob", "User:carol") // those of one user would be a revocation
+	application := may("bob", "orders", kadm.OpRead, kadm.OpWrite).Allow("User:bob", "User:eve") // those of one user would be a revocation
 	acl(t, kadm.NewClient(there), "add", application)
 	h.says(0, "link create prod --protect --source-bootstrap-server "+source.Kafka+quickLink+",acl.sync.ms=500")
 	h.waitSays("link status prod", "PROTECTED. The source is live. This cluster mirrors 2 topics")
@@ -70,11 +70,11 @@ func TestDamage_FollowOrFailOver(t *testing.T) {
 	emptyPartition(t, there, "orders")
 	acl(t, kadm.NewClient(there), "remove", application)
 	h.waitSays("link status prod", "User:bob")
-	h.waitSays("link status prod", "User:carol")
+	h.waitSays("link status prod", "User:eve")
 	h.waitSays("link status prod", "5 records")
 	h.says(1, "link status prod", "SOURCE DAMAGED", "hawser link failover prod")
 	h.says(0, "link failover prod --yes", "Keep", "User:bob", "FAILED OVER")
-	sameText(t, "[ALLOW User:bob READ ALLOW User:bob WRITE ALLOW User:carol READ ALLOW User:carol WRITE]", fmt.Sprint(topicACLs(t, here, "orders")))
+	sameText(t, "[ALLOW User:bob READ ALLOW User:bob WRITE ALLOW User:eve READ ALLOW User:eve WRITE]", fmt.Sprint(topicACLs(t, here, "orders")))
 	waitStart(t, here, "orders", 0)
 	h.says(1, "link follow prod --yes", "has begun a failover")
 }
