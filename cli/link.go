@@ -150,7 +150,8 @@ func (a *app) linkDelete() *cobra.Command {
 		Long: "Delete links. The command fails if a link still has mirror topics that are not STOPPED, and lists them.\n" +
 			"The topics are kept. The mirror status of stopped topics is deleted, and the bootstrap address of the link closes.\n" +
 			"Records that wait for a repair or a choice can no longer be delivered. A dry run names them.\n" +
-			"A move also removes its locks and temporary configs from the target, and the link that was created for that.",
+			"A move also removes its locks and temporary configs from the target, and the link that was created for that.\n" +
+			"If a second Kafka is the standby, and both Kafkas have all records, hawser also deletes its own copies.",
 	}
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "validate the change without applying it")
 	cmd.Flags().BoolVar(&withMirrors, "with-live-mirrors", false, "delete the link even if it has mirror topics that are not STOPPED. These topics are failed over. "+
@@ -168,23 +169,9 @@ func (a *app) linkDelete() *cobra.Command {
 	return cmd
 }
 
-// deleteLink deletes a link, and warns of what its clients lose.
 func (a *app) deleteLink(ctx context.Context, c *client.Client, name string, opts client.DeleteOptions) error {
-	configs, _ := c.LinkConfigs(ctx, name) // the deletion reports a link that is missing
-	status, _ := c.LinkStatus(ctx, name, false)
-	warnings := append(status.DeletionWarnings(), leftByStandby(ctx, c, name, configs, status)...)
-	if err := c.DeleteLink(ctx, name, opts); err != nil {
-		return err
-	}
-	for _, warning := range warnings {
-		fmt.Fprintln(a.err, "Warning:", clean(warning))
-	}
-	for _, one := range configs {
-		if warning := config.DeletionWarning(one.Name, one.Value); warning != "" {
-			fmt.Fprintln(a.err, "Warning:", clean(warning))
-		}
-	}
-	return nil
+	opts.Warn = func(text string) { fmt.Fprintln(a.err, "Warning:", clean(text)) }
+	return c.DeleteLink(ctx, name, opts)
 }
 
 func dryRunMark(dryRun bool) string {

@@ -70,7 +70,7 @@ func (d deletion) openWaiting(ctx context.Context, force bool) error {
 func standsBy(link *meta.Link, live []string) error {
 	return &Error{Kind: InUse, Text: fmt.Sprintf("Cluster link '%s' cannot be deleted: it still copies these topics to its standby: %s.", link.Name, some(live)),
 		Hint: "To give up the standby, use 'hawser link delete --with-live-mirrors' or force=true in REST. The standby then loses its locks, and keeps " +
-			"its incomplete topics. Hawser's own copies then accept writes too."}
+			"its topics. A dry run says what becomes of hawser's own copies."}
 }
 
 func fencesOldKafka(link *meta.Link) error {

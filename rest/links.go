@@ -121,45 +121,7 @@ func getLink(c *call) error {
 	return c.json(http.StatusOK, out)
 }
 
-func deleteLink(c *call) error {
-	force, err := c.queryBool("force", false)
-	if err != nil {
-		return err
-	}
-	validateOnly, err := c.validateOnly()
-	if err != nil {
-		return err
-	}
-	configs, _ := c.Links.Configs(c.linkName()) // Delete reports a link that is missing
-	status, _ := c.Links.Status(c.r.Context(), c.linkName(), false)
-	set := map[string]string{}
-	for _, one := range configs {
-		if one.Value != nil {
-			set[one.Name] = *one.Value
-		}
-	}
-	left := purpose.LeftByStandby(c.linkName(), set, status, func() bool {
-		fences, _ := c.Links.Fences(c.linkName())
-		return len(fences) > 0
-	})
-	if err := c.Links.Delete(c.r.Context(), c.linkName(), force, validateOnly); err != nil {
-		return err
-	}
-	for _, text := range append(status.DeletionWarnings(), left...) {
-		c.warn(text)
-	}
-	for _, one := range configs {
-		if text := config.DeletionWarning(one.Name, one.Value); text != "" {
-			c.warn(text)
-		}
-	}
-	return c.noContent()
-}
 
-// warn adds a warning to a response that has no body.
-func (c *call) warn(text string) {
-	c.w.Header().Add("Warning", api.WarningPrefix+strconv.QuoteToASCII(text))
-}
 
 // linkName returns the link name in the path.
 func (c *call) linkName() string { return c.r.PathValue("link_name") }

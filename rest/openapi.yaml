@@ -9,7 +9,7 @@ info:
     Some responses have a version in the header ETag (hawser only). If you send it in the header If-Match of a command, the command fails
     with 412 if what you have read has changed meanwhile. The configs of a link, topic or broker have the version for their changes, a topic
     for its deletion, and the lags of a group for its deletion. A dry run has the version for the deletion of a link, for the promotion or
-    failover of the same mirror topics, and for a reset of offsets.
+    failover of the same mirror topics, for setting or lifting fences, and for a reset of offsets.
 servers:
   - url: /kafka/v3
     description: Path of Confluent Server and Confluent Cloud

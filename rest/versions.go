@@ -24,7 +24,11 @@ func versionedBy(rt route) versioned {
 	}
 	switch {
 	case rt.path == atLink && rt.method == http.MethodDelete:
-		return mirrorStates
+		return deletedLink
+	case rt.path == atLink+"/fences:create":
+		return fenceableTopics
+	case rt.path == atLink+"/fences:delete":
+		return fencedTopics
 	case rt.path == atMirrors+":promote", rt.path == atMirrors+":failover", rt.path == atMirrors+":recover":
 		return selectedMirrorStates
 	case rt.path == atTopic && rt.method == http.MethodDelete:
@@ -85,9 +89,30 @@ func unconfirmed(text string) error {
 	return &failure{status: http.StatusPreconditionFailed, code: http.StatusPreconditionFailed, text: text}
 }
 
-// mirrorStates has what the deletion of a link fails over. The state counts, because a topic that was paused meanwhile loses more records.
-func mirrorStates(c *call) ([]string, error) {
-	return c.statesOf(func(string) bool { return true })
+// deletedLink has what the deletion of a link fails over or deletes. The state counts, because a topic that was paused meanwhile loses more records.
+func deletedLink(c *call) ([]string, error) {
+	lines, err := c.statesOf(func(string) bool { return true })
+	status, _ := c.Links.Status(c.r.Context(), c.linkName(), false) // a link that only hands out topics has none
+	return append(lines, c.spareCopies(status)...), err
+}
+
+// fenceableTopics has the topics that have left their source, or are leaving it. A fence without names is for all of them.
+func fenceableTopics(c *call) (names []string, _ error) {
+	mirrors, err := c.Links.Mirrors(c.linkName(), "")
+	for _, m := range mirrors {
+		if m.Status == "STOPPED" || m.Status == "PENDING_STOPPED" {
+			names = append(names, m.Topic)
+		}
+	}
+	return names, err
+}
+
+func fencedTopics(c *call) (names []string, _ error) {
+	fences, err := c.Links.Fences(c.linkName())
+	for _, f := range fences {
+		names = append(names, f.SourceTopic)
+	}
+	return names, err
 }
 
 // selectedMirrorStates has only the topics that a command names, so that other topics of a busy link do not delay a failover. A pattern can

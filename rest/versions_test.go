@@ -55,6 +55,24 @@ func TestALinkIsDeletedOnlyWithTheTopicsOfItsDryRun(t *testing.T) {
 	}
 }
 
+func TestFencesChangeOnlyForTheTopicsOfTheirDryRun(t *testing.T) {
+	c, _ := withAudit(t)
+	const create, lift = "/links/l/fences:create", "/links/l/fences:delete"
+	plan := func(path string) string { return ask(t, c, "POST", base+path+"?validate_only=true", "{}").header.Get("ETag") }
+	gets := func(status int, path, version string) {
+		t.Helper()
+		if got := askWith(t, c, "POST", path, "{}", "If-Match", version); got.status != status {
+			t.Fatalf("%s: %d %s, want %d", path, got.status, got.body, status)
+		}
+	}
+	fencing, lifting := plan(create), plan(lift)
+	c.Links.PutMirror(link.MirrorInfo{Link: "l", Topic: "late", SourceTopic: "late", Status: "STOPPED"})
+	gets(http.StatusPreconditionFailed, create, fencing)
+	gets(http.StatusOK, create, plan(create))
+	gets(http.StatusPreconditionFailed, lift, lifting)
+	gets(http.StatusOK, lift, plan(lift))
+}
+
 func TestACommandWithoutVersionsDoesNotIgnoreOne(t *testing.T) {
 	c, _ := withAudit(t)
 	got := askWith(t, c, "POST", "/links/l/mirrors:pause", `{"mirror_topic_names":["m"]}`, "If-Match", `"1"`)

@@ -1,5 +1,5 @@
 // What the buttons of a link do. The broker says which to show.
-import { alterLink, ask, lacks, readConfigs, send } from "./api.js";
+import { alterLink, ask, exchange, lacks, readConfigs, send } from "./api.js";
 import { some } from "./commands.js";
 import { adminFields, asList } from "./connection_form.js";
 import { make } from "./dom.js";
@@ -78,12 +78,13 @@ async function fence(page, a) {
   const principal = principalOption();
   await page.panel.open({ title: a.title, form: [admin.node, more([principal.node])], check: async () => {
     const request = { topic_names: a.names, configs: admin.read(), principal: principal.read() }, path = page.at + "/fences:" + (lifts ? "delete" : "create");
+    const { body, unchanged } = await exchange("POST", path + "?validate_only=true", request, {}, 120000);
     /** @type {{source_topic_name: string, locked_out: string[], warnings?: string[]}[]} */
-    const fences = (await send("POST", path + "?validate_only=true", request, 120000)).data;
+    const fences = body.data;
     if (fences.length === 0) return { nodes: [make("p", "", lifts ? "The link has no fence." : "No topic can be fenced now.")] };
     return { nodes: [make("p", "", lifts ? "This removes hawser's ACLs from the source. Producers can then write to these topics there again:" : "This adds ACLs on the source that deny writes to these topics:"),
       make("p", "", some(fences.map((f) => f.source_topic_name)).join(", ")), ...notices("wait", [...new Set(fences.flatMap((f) => f.warnings || []))])],
-    go: [{ title: lifts ? "Confirm: lift the fence" : "Confirm: fence", run: () => send("POST", path, request, 120000).then(() => lifts ? "The fence is being lifted." : "The source is being fenced.") }] };
+    go: [{ title: lifts ? "Confirm: lift the fence" : "Confirm: fence", run: () => exchange("POST", path, request, unchanged, 120000).then(() => lifts ? "The fence is being lifted." : "The source is being fenced.") }] };
   } });
 }
 

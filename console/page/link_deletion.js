@@ -1,19 +1,17 @@
 // The deletion of a link, and its plan.
-import { ask, exchange, look, RequestError, send } from "./api.js";
+import { ask, exchange, look, send } from "./api.js";
 import { some } from "./commands.js";
-import { sure } from "./dialog.js";
 import { make } from "./dom.js";
-import { count, lagWords, live, several, totalLag } from "./figures.js";
+import { count, lagWords, live, totalLag } from "./figures.js";
 import { checkbox, more, notices } from "./form.js";
-import { isPair, sourceName, targetName } from "./standby.js";
+import { isPair, sourceName } from "./standby.js";
 import { state } from "./state.js";
-import { sendDeletions } from "./topic_deletion.js";
 
 /** @typedef {import("./types.js").LinkPage} LinkPage */
 
 /** @param {LinkPage} page */
 export function deleteLink(page) {
-  const force = checkbox("Delete it although it has fences or failbacks, whose changes then stay on the source (--with-live-mirrors)");
+  const force = checkbox("Delete it although it has fences or failbacks, whose changes then stay on the source");
   return page.panel.open({ title: "Delete link " + page.name, form: [more([make("div", "field", force.node)])], check: () => planDeletion(page, force.box.checked) });
 }
 
@@ -27,32 +25,18 @@ async function bonds(page, mirrors) {
     ...about("The other cluster is still restoring its topic from ", mirrors.filter((m) => m.mirror_state_transition_errors?.some((/** @type {any} */ e) => e.error_code === "PLEDGED_TO_RESTORE")).map((m) => m.mirror_topic_name))];
 }
 
-/** bothHaveTheRecords says that hawser's copies of a pair have nothing that is missing on the Kafkas. @param {LinkPage} page */
-async function bothHaveTheRecords(page) {
-  /** @type {import("./types.js").LinkStatus} */
-  const s = await ask(page.at + "/status");
-  return s.state === "PROTECTED" && s.view.lines.every((line) => line.severity === "INFO");
-}
 
-// Hawser's copies would keep a new link from copying topics of the same names. So they go with the link, unless they may have the last copy of a record.
-/** @param {LinkPage} page @param {string[]} copies the topics that the standby still gets @param {string[]} warnings @param {(copies: string[]) => Promise<string>} remove */
-async function deletionOfPair(page, copies, warnings, remove) {
-  const s = page.status, areSpare = copies.length > 0 && await bothHaveTheRecords(page);
-  const also = checkbox("Also delete hawser's own copies of " + several(copies.length, "topic") + ": " + some(copies).join(", "), areSpare);
-  const run = async () => {
-    if (also.box.checked && !await bothHaveTheRecords(page)) throw new RequestError(412, "The link is no longer protected.");
-    return remove(also.box.checked ? copies : []);
-  };
-  const losesStandby = sourceName(s) + " has no standby afterwards. " + targetName(s) + " gets no more records, and loses its locks, so producers can write to both Kafkas.";
-  return { nodes: [make("p", "", "The link and its credentials are deleted. All topics stay on both Kafkas, with their records."),
-    areSpare ? make("div", "field", also.node) : make("p", "", "Hawser keeps its own copies, because they may have records that a Kafka lacks. They then accept writes."),
-    ...notices("wait", warnings), ...notices("bad", copies.length ? [losesStandby] : [])], go: [{ title: copies.length ? "Confirm: give up the standby" : "Confirm: delete", classes: "main grave", run }] };
+/** @param {LinkPage} page @param {boolean} standsBy the standby still gets records @param {string[]} warnings @param {() => Promise<string>} run */
+function deletionOfPair(page, standsBy, warnings, run) {
+  const losesStandby = sourceName(page.status) + " has no standby afterwards, and producers can write to both Kafkas.";
+  return { nodes: [make("p", "", "The link and its credentials are deleted. All topics stay on both Kafkas, with their records."), ...notices("wait", warnings),
+    ...notices("bad", standsBy ? [losesStandby] : [])], go: [{ title: standsBy ? "Confirm: give up the standby" : "Confirm: delete", classes: "main grave", run }] };
 }
 
 /** @param {LinkPage} page @param {boolean} force */
 async function planDeletion(page, force) {
   // The version comes before the list, so that the broker refuses the deletion if the list lacks a topic.
-  const { unchanged } = await exchange("DELETE", page.at + "?force=true&validate_only=true");
+  const { unchanged, warnings } = await exchange("DELETE", page.at + "?force=true&validate_only=true");
   /** @type {import("./types.js").Mirror[]} */
   const mirrors = (await ask(page.at + "/mirrors?include_state_transition_errors=true")).data;
   // The request that fails mirror topics over also passes all other refusals of the broker.
@@ -63,18 +47,16 @@ async function planDeletion(page, force) {
   const owed = (page.status?.view?.lines || []).filter((line) => line.actions?.some((a) => a.name === "REPAIR" || a.name === "CHOOSE")).map((line) => line.text + " Without the link, no repair is possible.");
   const isForced = force || active.length > 0;
   if (!isForced) await send("DELETE", page.at + "?validate_only=true", undefined);
-  /** @param {string[]} topics to delete after the link */
-  const remove = async (topics) => {
+  const remove = async () => {
     await exchange("DELETE", page.at + "?force=" + isForced, undefined, unchanged, 120000);
-    await sendDeletions(topics).catch((e) => sure("The link is deleted, but hawser still has these copies", [e.message], "Go on", true));
     state.seen = await look().catch(() => state.seen);
     location.hash = "";
     return "";
   };
-  if (isPair(page.status)) return deletionOfPair(page, active.map((m) => m.mirror_topic_name), [...bound, ...owed], remove);
+  if (isPair(page.status)) return deletionOfPair(page, active.length > 0, [...bound, ...warnings], remove);
   const incomplete = page.status?.migration?.incomplete || [];
   if (incomplete.length > 0) owed.push("These topics have not moved: " + some(incomplete).join(", ") + ". Hawser's copies of them stay incomplete on the target, and lose their locks. Do not delete a topic that the target had before.");
   return { nodes: [make("p", "", "The link and its credentials are deleted. All topics stay, with their records."), ...notices("wait", [...bound, ...owed]), ...notices("bad", active.length === 0 || incomplete.length > 0 ? [] :
     [count(active.length) + (active.length === 1 ? " mirror topic is" : " mirror topics are") + " failed over first. Records that are not mirrored yet are never copied:",
-      ...some(active.map((m) => m.mirror_topic_name + ": lag " + lagWords(totalLag(m))))])], go: [{ title: incomplete.length ? "Confirm: give up the move" : active.length ? "Confirm: fail over and delete" : "Confirm: delete", classes: "main grave", run: () => remove([]) }] };
+      ...some(active.map((m) => m.mirror_topic_name + ": lag " + lagWords(totalLag(m))))])], go: [{ title: incomplete.length ? "Confirm: give up the move" : active.length ? "Confirm: fail over and delete" : "Confirm: delete", classes: "main grave", run: remove }] };
 }

@@ -37,11 +37,11 @@ async function versionsOf(names) {
   return versions;
 }
 
-/** sendDeletions returns the topics that have changed, and therefore still exist. @param {string[]} names @param {Versions} [versions] */
-export async function sendDeletions(names, versions) {
+/** sendDeletions returns the topics that have changed, and therefore still exist. @param {string[]} names @param {Versions} versions */
+async function sendDeletions(names, versions) {
   const changed = /** @type {string[]} */ ([]), failed = /** @type {string[]} */ ([]);
   await each(names, async (name) => {
-    await exchange("DELETE", pathOf(name), undefined, versions?.get(name)).catch((e) => e.unconfirmed ? changed.push(name) : failed.push(name + ": " + e.message));
+    await exchange("DELETE", pathOf(name), undefined, versions.get(name)).catch((e) => e.unconfirmed ? changed.push(name) : failed.push(name + ": " + e.message));
   });
   if (failed.length) throw new Error(some(failed).join("\n"));
   return changed;

@@ -47,12 +47,21 @@ func (c *Client) Link(ctx context.Context, name string) (api.Link, error) {
 type DeleteOptions struct {
 	Force        bool // even with mirror topics that are not STOPPED, which are failed over
 	ValidateOnly bool
+	// Warn gets each sentence about what the deletion leaves or removes. It can be nil.
+	Warn func(string)
 }
 
 // DeleteLink deletes a link.
 func (c *Client) DeleteLink(ctx context.Context, name string, opts DeleteOptions) error {
 	query := flags(map[string]bool{"force": opts.Force, "validate_only": opts.ValidateOnly})
-	return c.do(ctx, request{method: http.MethodDelete, path: linkPath(name), query: query}, nil)
+	var out api.Link
+	err := c.do(ctx, request{method: http.MethodDelete, path: linkPath(name), query: query}, &out)
+	if opts.Warn != nil {
+		for _, text := range out.Warnings {
+			opts.Warn(text)
+		}
+	}
+	return err
 }
 
 // LinkConfigs lists all configs of a link.

@@ -224,7 +224,7 @@ func TestConsole_DeletesAStandbyWithHawsersCopies(t *testing.T) {
 	write(t, byHand(t, a.Kafka), "orders", 0, 5, "v")
 	h.says(0, "link create prod --protect --yes --source-bootstrap-server "+a.Kafka+" --target-bootstrap-server "+b.Kafka)
 	p := atPage(t, h.HTTP+"/#link/prod")
-	const offer = "Also delete hawser's own copies of 1 topic: orders"
+	const offer = "Hawser deletes its own copies with the link, because both Kafkas have their records: orders."
 	p.sees("Protected\n")
 	p.clicks("Settings")
 	p.clicks("Delete this link")
@@ -233,7 +233,7 @@ func TestConsole_DeletesAStandbyWithHawsersCopies(t *testing.T) {
 	a.Stop()
 	p.sees("The live Kafka does not answer")
 	p.clicks("Confirm: give up the standby")
-	p.sees("This is the new plan.", "Hawser keeps its own copies")
+	p.sees("This is the new plan.", "Hawser keeps them")
 
 	a.Start()
 	p.checksUntil(offer)

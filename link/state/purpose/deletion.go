@@ -4,13 +4,17 @@ import (
 	"cmp"
 
 	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/rest/api"
 )
 
+// copiesShown limits the topics that a warning names.
+const copiesShown = 10
+
 // LeftByStandby says what the deletion of a link leaves on each cluster, if its target stands by. The arguments are from before the deletion.
-// hasFences is called only for such a link.
-func LeftByStandby(link string, configs map[string]string, status api.LinkStatus, hasFences func() bool) (warnings []string) {
+// spare names the copies that go with the link. hasFences is called only for such a link.
+func LeftByStandby(link string, configs map[string]string, status api.LinkStatus, spare []string, hasFences func() bool) (warnings []string) {
 	if configs[config.TargetLink] == "" || configs[config.LinkPurpose] != api.PurposeStandby {
 		return nil
 	}
@@ -21,6 +25,9 @@ func LeftByStandby(link string, configs map[string]string, status api.LinkStatus
 	} else if status.State != api.FailedOver {
 		warnings = append(warnings, "Without the link, the standby gets no more records, and has no locks. Keep applications away from its topics.")
 	}
-	return append(warnings, "Without the link, hawser's own copies of the topics accept writes. No application should use them, so delete them "+
-		"with 'hawser topic delete'.")
+	if len(spare) > 0 {
+		return append(warnings, "Hawser deletes its own copies with the link, because both Kafkas have their records: "+brief.List(spare, copiesShown)+".")
+	}
+	return append(warnings, "Without the link, hawser's own copies of the topics accept writes. Hawser keeps them, because they may have records "+
+		"that a Kafka lacks. No application should use them, so delete them when you no longer need them.")
 }
