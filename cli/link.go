@@ -151,7 +151,7 @@ func (a *app) linkDelete() *cobra.Command {
 			"The topics are kept. The mirror status of stopped topics is deleted, and the bootstrap address of the link closes.\n" +
 			"Records that wait for a repair or a choice can no longer be delivered. A dry run names them.\n" +
 			"A move also removes its locks and temporary configs from the target, and the link that was created for that.\n" +
-			"If a second Kafka is the standby, and both Kafkas have all records, hawser also deletes its own copies.",
+			"If a second Kafka is the standby, and the live Kafka has all records, hawser also deletes its own copies.",
 	}
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "validate the change without applying it")
 	cmd.Flags().BoolVar(&withMirrors, "with-live-mirrors", false, "delete the link even if it has mirror topics that are not STOPPED. These topics are failed over. "+

@@ -103,7 +103,9 @@ type guardedLink struct{ *runner }
 
 func (l guardedLink) Settings() settings.Settings { return l.remote.Settings() }
 
-func (l guardedLink) Watched() guard.Source {
+func (l guardedLink) Watched() guard.Source { return l.Live() }
+
+func (l guardedLink) Live() source.Client {
 	src, err := l.remote.KnownSource()
 	if err == nil && l.remote.Reachable() && !l.Settings().Paused {
 		return src

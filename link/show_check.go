@@ -215,6 +215,7 @@ func (r *runner) checkedTarget(img *meta.Image) *readiness.Target {
 			t.Marked = append(t.Marked, p.Target.Name)
 		}
 	}
+	t.Banned, _ = stored.SortUsers(stored.OwnersOf(img, r.id).Users, img.Links[r.id].RemoteClusterID, nil)
 	for _, a := range img.ACLs {
 		if carry.OfMove(img, r.id, a) {
 			t.Copied[stored.PlanACL(a)] = true

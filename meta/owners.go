@@ -10,10 +10,20 @@ type Owners struct {
 	Waiting []WaitingTopic `json:"waiting,omitempty"`
 	// Groups has the sorted names of the groups that the standby has, or is about to get, from the live Kafka.
 	Groups []string `json:"groups,omitempty"`
+	// Users has the SCRAM users that both Kafkas have had, by name. It needs Level.
+	Users []SharedUser `json:"users,omitempty"`
 	// Link is the protecting link whose ACLs and quotas on this cluster have been filled from these lists. Former has the links from before a
 	// reversal whose ACLs and quotas are still to be removed from this cluster.
 	Link   kafka.TopicID   `json:"link,omitzero"`
 	Former []kafka.TopicID `json:"former,omitempty"`
+}
+
+// SharedUser is a SCRAM user of both Kafkas. The other fields are zero until the live Kafka deletes it.
+type SharedUser struct {
+	Name      string `json:"name"`
+	DeletedMs int64  `json:"deleted_ms,omitempty"`
+	KeptOn    string `json:"kept_on,omitempty"` // the cluster ID of the Kafka that still has its password
+	Wiped     bool   `json:"wiped,omitempty"`   // most users were deleted at that time
 }
 
 // Owned says whose an ACL or a quota is. Kind is a link/state/access.Kind, and Kafka is empty if both Kafkas have had it.

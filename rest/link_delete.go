@@ -52,16 +52,16 @@ func deleteLink(c *call) error {
 	return c.noContent()
 }
 
-// spareCopies names hawser's own copies of a standby, if both Kafkas have their records and the caller may delete them all. They go with the link,
+// spareCopies names hawser's own copies of a standby, if the live Kafka has their records and the caller may delete them all. They go with the link,
 // because they would accept writes, and take the names that a new link needs.
 func (c *call) spareCopies(status api.LinkStatus) (names []string) {
-	bothHaveTheRecords := status.Standby != nil && status.State == api.Protected && len(status.DeletionWarnings()) == 0
-	if !bothHaveTheRecords {
+	standsBy := status.Standby != nil && (status.State == api.Protected || status.State == api.NotProtected)
+	if !standsBy || len(status.DeletionWarnings()) > 0 {
 		return nil
 	}
-	mirrors, _ := c.Links.Mirrors(c.linkName(), "ACTIVE") // without an answer, they stay
+	mirrors, _ := c.Links.Mirrors(c.linkName(), "") // without an answer, they stay
 	for _, m := range mirrors {
-		if !c.allowed(Delete, topicResource(m.Topic)) {
+		if m.Status != "ACTIVE" || !c.allowed(Delete, topicResource(m.Topic)) {
 			return nil
 		}
 		names = append(names, m.Topic)

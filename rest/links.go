@@ -5,12 +5,9 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strconv"
 
-	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link"
-	"github.com/hawserio/hawser/link/state/purpose"
 	"github.com/hawserio/hawser/rest/api"
 )
 
@@ -120,8 +117,6 @@ func getLink(c *call) error {
 	}
 	return c.json(http.StatusOK, out)
 }
-
-
 
 // linkName returns the link name in the path.
 func (c *call) linkName() string { return c.r.PathValue("link_name") }

@@ -91,6 +91,7 @@ type Metadata interface {
 	Image() *meta.Image
 	Update(ctx context.Context, decide func(*meta.Image) ([]meta.Change, error)) error
 	Watch(ctx context.Context, fn func(old, new *meta.Image))
+	RequireUpgraded(ctx context.Context) error
 }
 
 // Partitions is what links use of partition.Owner.

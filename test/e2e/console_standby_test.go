@@ -224,7 +224,7 @@ func TestConsole_DeletesAStandbyWithHawsersCopies(t *testing.T) {
 	write(t, byHand(t, a.Kafka), "orders", 0, 5, "v")
 	h.says(0, "link create prod --protect --yes --source-bootstrap-server "+a.Kafka+" --target-bootstrap-server "+b.Kafka)
 	p := atPage(t, h.HTTP+"/#link/prod")
-	const offer = "Hawser deletes its own copies with the link, because both Kafkas have their records: orders."
+	const offer = "Hawser deletes its own copies with the link, because the live Kafka has their records: orders."
 	p.sees("Protected\n")
 	p.clicks("Settings")
 	p.clicks("Delete this link")

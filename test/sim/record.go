@@ -287,3 +287,5 @@ func (c *cluster) restoreFrom(other *cluster, paused bool) {
 		c.put(func() { c.setRecord(rec) })
 	}
 }
+
+func (metadata) RequireUpgraded(context.Context) error { return nil }

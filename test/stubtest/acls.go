@@ -172,9 +172,18 @@ func (c *connection) createToken(req *kmsg.CreateDelegationTokenRequest, resp *k
 		when(len(req.Renewers) > 0 && req.Renewers[0].PrincipalType != "User", kafka.InvalidPrincipalType), kafka.DelegationTokenAuthDisabled))
 }
 
-// describeUsers lists nobody, because all log in with PLAIN.
+// SetUsers says who has a SCRAM password. Nobody can use it, because all log in with PLAIN.
+func (c *Cluster) SetUsers(names ...string) { c.change(func() { c.scramUsers = names }) }
+
 func (c *connection) describeUsers(_ *kmsg.DescribeUserSCRAMCredentialsRequest, resp *kmsg.DescribeUserSCRAMCredentialsResponse) {
 	resp.ErrorCode = int16(c.onCluster("DESCRIBE"))
+	if resp.ErrorCode != 0 {
+		return
+	}
+	for _, name := range c.scramUsers {
+		resp.Results = append(resp.Results, kmsg.DescribeUserSCRAMCredentialsResponseResult{User: name,
+			CredentialInfos: []kmsg.DescribeUserSCRAMCredentialsResponseResultCredentialInfo{{Mechanism: 1, Iterations: 4096}}})
+	}
 }
 
 func (c *connection) listTransactions(req *kmsg.ListTransactionsRequest, resp *kmsg.ListTransactionsResponse) {

@@ -51,6 +51,7 @@ type contents struct {
 	coordinators
 	topics       map[string]*topic
 	acls         []aclplan.ACL
+	scramUsers   []string
 	quotas       aclplan.Quotas
 	groupConfigs map[string]map[string]string
 	members      map[string]member // by group

@@ -42,6 +42,8 @@ type Target struct {
 	Access func(context.Context) []aclplan.AccessNote
 	// Marked has the topics that have got markers there.
 	Marked []string
+	// Banned has the principals that the target had deleted before it became the standby. The live Kafka denies them all access.
+	Banned []string
 	// Move is the ID of the migration.
 	Move kafka.TopicID
 	// Standby is nil for a migration.
@@ -230,7 +232,7 @@ func (f *findings) targetUsers(here Here, source, target There) {
 		const fix = "create the user on the target with kafka-configs.sh, or acknowledge this if it logs in another way there"
 		switch {
 		case len(missing) == 0:
-		case here.isOwnUser(name):
+		case here.isOwnUser(name), here.Target != nil && slices.Contains(here.Target.Banned, "User:"+name):
 		case len(missing) == len(mechanisms) && len(target.Users[name]) > 0:
 			f.add(severity, codeNoCredentials, "User:"+name, "add that password on the target with kafka-configs.sh, or change sasl.mechanism of its clients",
 				"The user has a password for %s on the source, but only for %s on the target.", brief.List(missing, 2), brief.List(target.Users[name], 2))

@@ -35,7 +35,12 @@ func pairOf(img *meta.Image, target kafka.TopicID, set settings.Push) *access.Pa
 		Select: func(list []aclplan.ACL) []aclplan.ACL {
 			return aclplan.ACLFacts{Source: list, Match: set.ACLs.Match, OfTopics: set.ACLs.OfTopics()}.Selected()
 		}}
-	for _, one := range stored.OwnersOf(img, link.ID).ACLs {
+	owners := stored.OwnersOf(img, link.ID)
+	p.Groups = owners.Groups
+	if set.ACLs.Enabled {
+		p.Banned, p.LostUsers = stored.SortUsers(owners.Users, p.Standby, stored.MassDeletion(img, link.ID))
+	}
+	for _, one := range owners.ACLs {
 		p.Owners[stored.PlanACL(&one.ACL)] = access.Owner{Kind: access.Kind(one.Kind), Kafka: one.Kafka}
 	}
 	for _, r := range img.RemovedACLs {

@@ -37,16 +37,18 @@ type granter struct {
 	dueAt, surveyedAt, refusedAt time.Time
 	stepMs                       int64 // when the last step of a pair's switch began that has made a sync due
 
-	target   access.Target
-	bound    *bool // the result of access.Trial
-	onSource access.Names
-	refused  map[aclplan.ACL]string
-	last     *access.Copies // nil before the first decision
-	spared   []aclplan.ACL  // see access.Move
-	sparedAt time.Time
-	decided  access.Facts        // of the last decision
-	changes  int                 // counts the decisions that have changed the target, or what the undo of a pair must have
-	waiting  []aclplan.ACLChange // the result of atRelease after the last decision
+	target     access.Target
+	bound      *bool // the result of access.Trial
+	onSource   access.Names
+	refused    map[aclplan.ACL]string
+	last       *access.Copies // nil before the first decision
+	spared     []aclplan.ACL  // see access.Move
+	sparedAt   time.Time
+	decided    access.Facts         // of the last decision
+	changes    int                  // counts the decisions that have changed the target, or what the undo of a pair must have
+	waiting    []aclplan.ACLChange  // the result of atRelease after the last decision
+	inUndo     map[aclplan.ACL]bool // the barriers that the last update of the undo has listed
+	isUpgraded bool                 // all brokers can read barriers
 
 	shown accessState // guarded by mu
 }
@@ -57,7 +59,7 @@ func (g *granter) syncInTime(ctx context.Context) {
 	now, set := g.broker.Now(), g.link.Settings()
 	pushes := set.Push.ACLs.Enabled && slices.ContainsFunc(stored.PushesOver(g.broker.Metadata.Image(), g.id), stored.Running)
 	// What only the standby of a pair has when it becomes live stays its own, so each step of a switch looks at its ACLs again.
-	if img := g.broker.Metadata.Image(); stored.IsPair(img.Links[set.Push.Move]) && stored.StepOf(img, set.Push.Move).Fences() {
+	if img := g.broker.Metadata.Image(); stored.IsPair(img.Links[set.Push.Move]) && stored.StepOf(img, set.Push.Move).Open() {
 		if stepMs := img.Switchovers[set.Push.Move].StepMs; stepMs != g.stepMs {
 			g.stepMs, g.dueAt = stepMs, now
 		}
@@ -144,10 +146,12 @@ func (g *granter) round(ctx context.Context, target source.Target) (shown, chang
 		return false, false, err
 	}
 	wanted := aclplan.WithoutACLs(copies.Wanted, copies.Refused())
+	before := g.changes
 	if shown, err = g.fences.Copy(ctx, target, seen, wanted, g.target.Principal); err == nil {
 		err = g.report(ctx, copies, set)
 	}
-	changed = differs(facts, copies)
+	hasNewOwners := g.changes != before
+	changed = differs(facts, copies) || hasNewOwners && copies.AwaitsOwners()
 	if changed {
 		g.changes++
 	}
@@ -170,6 +174,8 @@ func (g *granter) gather(ctx context.Context, target source.Target, set settings
 	if facts.Pair == nil || !set.ACLs.Enabled {
 		return facts, nil
 	}
+	g.isUpgraded = g.isUpgraded || g.broker.Metadata.RequireUpgraded(ctx) == nil
+	facts.Pair.GetsBarriers, facts.Pair.InUndo = g.isUpgraded, g.inUndo
 	claimed := facts.Claims()
 	facts.Copied = append(facts.Copied, claimed...)
 	return facts, g.fences.Claim(ctx, claimed)
@@ -291,9 +297,14 @@ func (g *granter) tryDeny(ctx context.Context, target source.Target, facts acces
 	return true, err
 }
 
-// dropTrial removes that entry for a move that is given up, and so gets no further decision.
-func (g *granter) dropTrial(ctx context.Context, target source.Target) (gone bool, _ error) {
-	left := slices.DeleteFunc(footprint.Copied(g.broker.Metadata.Image(), g.id), func(a aclplan.ACL) bool { return a != access.Trial(a.Principal) })
+// dropTemporary removes that entry for a move that is given up, and so gets no further decision. A standby that is given up also loses its barriers.
+func (g *granter) dropTemporary(ctx context.Context, target source.Target) (gone bool, _ error) {
+	img := g.broker.Metadata.Image()
+	left := slices.DeleteFunc(footprint.Copied(img, g.id), func(a aclplan.ACL) bool { return a != access.Trial(a.Principal) })
+	if !stored.IsPair(stored.MoveOver(img, g.id)) {
+		left = append(left, stored.CreatedBarriers(img.Links[g.id])...)
+		g.inUndo = nil
+	}
 	if len(left) == 0 {
 		return true, nil
 	}

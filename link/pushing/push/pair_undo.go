@@ -169,6 +169,9 @@ func (r *standby) storePairUndo(ctx context.Context, at time.Time) {
 	now := r.broker.Now()
 	s.hasPoint, s.changes = !at.IsZero(), r.granter.changes
 	if isStored {
+		if grants != nil {
+			r.granter.noteUndo(stored.Barriers(img.Links[r.id]))
+		}
 		s.dueAt, s.failures = now.Add(undoEvery), 0
 		s.served.Store(asked)
 		return
@@ -196,7 +199,7 @@ func (r *Runner) AwaitUndo(ctx context.Context) {
 }
 
 // atRelease returns the ACLs of applications that the standby gets only when its topics open, such as an ALLOW to write to one of them. Hawser's
-// own ALLOWs come first, then the DENYs, and then the other ALLOWs, so that nobody has too much access in between.
+// own ALLOWs come first, then the DENYs, and then the other ALLOWs, so that nobody has too much access in between. The barriers go last.
 func (g *granter) atRelease(img *meta.Image) (changes []aclplan.ACLChange) {
 	facts, opens := g.decided, map[string]bool{}
 	if facts.Move == nil {
@@ -212,7 +215,7 @@ func (g *granter) atRelease(img *meta.Image) (changes []aclplan.ACLChange) {
 	facts.Move = new(*facts.Move)
 	facts.Move.Unfinished = len(facts.Locked) > 0 || stored.OthersMoveTo(img, g.id)
 	copies := access.Decide(facts)
-	missing := aclplan.WithoutACLs(copies.Wanted, slices.Concat(copies.Refused(), footprint.Copied(img, g.id)))
+	missing := aclplan.WithoutACLs(copies.WhenLive(), slices.Concat(copies.Refused(), footprint.Copied(img, g.id)))
 	wish := make([]footprint.Entry, len(missing))
 	for i, a := range missing {
 		wish[i] = footprint.Entry{ACL: a, Owner: footprint.Owner{Kind: footprint.OfCopy}, Need: footprint.Set}
@@ -223,7 +226,18 @@ func (g *granter) atRelease(img *meta.Image) (changes []aclplan.ACLChange) {
 			changes = append(changes, aclplan.ACLChange{ACL: a})
 		}
 	}
+	for _, a := range stored.Barriers(img.Links[g.id]) {
+		changes = append(changes, aclplan.ACLChange{ACL: a, Remove: true})
+	}
 	return changes
+}
+
+// noteUndo lets the next sync create the barriers that a release would now remove.
+func (g *granter) noteUndo(barriers []aclplan.ACL) {
+	if slices.ContainsFunc(barriers, func(a aclplan.ACL) bool { return !g.inUndo[a] }) {
+		g.dueAt = g.broker.Now()
+	}
+	g.inUndo = aclplan.ACLSet(barriers, true)
 }
 
 // noteFinalConfigs remembers the configs of the original that the topic of a pair gets only when it opens, because they would disturb the copy.

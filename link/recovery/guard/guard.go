@@ -48,6 +48,8 @@ type Link interface {
 	Settings() settings.Settings
 	// Watched returns the source, or nil while it does not respond.
 	Watched() Source
+	// Live is Watched with all requests.
+	Live() source.Client
 	// Standby returns the target of a pair, or nil while it does not respond.
 	Standby() source.Client
 	// Status describes a partition of this broker.
@@ -143,6 +145,7 @@ func (g *Guard) Run(ctx context.Context) {
 	var loops sync.WaitGroup
 	loops.Go(func() { repeat(ctx, g.watchTopics) })
 	loops.Go(func() { repeat(ctx, g.watchController) })
+	loops.Go(func() { repeat(ctx, g.watchUsers) })
 	repeat(ctx, func(bounded context.Context) time.Duration {
 		if err := g.Round(bounded); ctx.Err() == nil {
 			g.note("cannot follow the deletions of the source. Their records stay meanwhile", err)

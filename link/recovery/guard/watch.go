@@ -88,7 +88,12 @@ func (g *Guard) watchController(ctx context.Context) time.Duration {
 }
 
 // Look asks the source about its topics, and sets aside those that are gone.
-func (g *Guard) Look(ctx context.Context) error { return g.whileLooking(ctx, g.look) }
+func (g *Guard) Look(ctx context.Context) error {
+	if g.sharesUsers() && g.switching(g.Broker.Metadata.Image()) { // a drill can begin right after a user was deleted
+		_ = g.followUsers(ctx) // the switch does not wait for a Kafka that refuses this
+	}
+	return g.whileLooking(ctx, g.look)
+}
 
 func (g *Guard) whileLooking(ctx context.Context, do func(context.Context) error) error {
 	if err := g.looking.Acquire(ctx, 1); err != nil {

@@ -144,6 +144,8 @@ func (w *world) open(_ context.Context, id kafka.TopicID) error {
 
 func (w *world) Image() *meta.Image { return w.memory.Image() }
 
+func (*world) RequireUpgraded(context.Context) error { return nil }
+
 func (w *world) Watch(ctx context.Context, fn func(old, new *meta.Image)) { w.memory.Watch(ctx, fn) }
 
 func (w *world) Update(ctx context.Context, decide func(*meta.Image) ([]meta.Change, error)) error {

@@ -7,8 +7,8 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-// A hawser on an empty disk cannot tell a revoked ACL from one of the standby's own. So the undo of a pair also says whose each ACL, quota, group and
-// deleted topic is (rule B9). A release ignores these records.
+// A hawser on an empty disk cannot tell a revoked ACL from one of the standby's own. So the undo of a pair also says whose each ACL, quota, group, user
+// and deleted topic is (rule B9). A release ignores these records.
 
 // KeyOwners begins their keys. They are replaced together with the other records of KeyAccess.
 const KeyOwners = KeyAccess + "owners/"
@@ -19,6 +19,7 @@ type owned struct {
 	Quota   *meta.OwnedQuota   `json:"owned_quota,omitempty"`
 	Waiting *meta.WaitingTopic `json:"waiting,omitempty"`
 	Group   string             `json:"group,omitempty"`
+	User    *meta.SharedUser   `json:"user,omitempty"`
 }
 
 // WithOwners adds them to the result of AccessRecords.
@@ -35,6 +36,9 @@ func WithOwners(records map[string]any, owners meta.Owners) map[string]any {
 	}
 	for _, group := range owners.Groups {
 		records[KeyOwners+"group/"+group] = owned{Group: group}
+	}
+	for _, user := range owners.Users {
+		records[KeyOwners+"user/"+user.Name] = owned{User: &user}
 	}
 	return records
 }
@@ -54,6 +58,8 @@ func (u *Undo) addOwner(value []byte) error {
 		o.Quotas = append(o.Quotas, *one.Quota)
 	case one.Group != "": // the keys are read in their order
 		o.Groups = append(o.Groups, one.Group)
+	case one.User != nil:
+		o.Users = append(o.Users, *one.User)
 	case one.Waiting != nil:
 		o.Waiting = append(o.Waiting, *one.Waiting)
 		return kafka.CheckTopicName(one.Waiting.Name)

@@ -63,12 +63,15 @@ type decision struct {
 	onLive     entries
 	unguarded  []aclplan.ACL
 	exceptions entries
+	// added has the barriers and bans that are due or not gone yet, and dueBans the bans that are due.
+	added   map[aclplan.ACL]Kind
+	dueBans []aclplan.ACL
 }
 
 // Decide returns what the target should have now. Hawser's own ALLOWs must arrive first, then the DENYs, and then the other ALLOWs. Entries go
 // after that, in the opposite order. The next decision may then remove what they have replaced.
 func Decide(f Facts) Copies {
-	d := newDecision(f)
+	d := newDecision(f.withoutAdditions())
 	list := d.source.list()
 	for _, a := range list {
 		if why := d.obstacle(a); why == fits || why == shutsHawser && d.obstacle(d.pass(scopeOf(a))) == fits {
@@ -94,6 +97,9 @@ func Decide(f Facts) Copies {
 	d.keepCopies(true)
 	d.spareRevoked()
 	wanted := slices.DeleteFunc(d.wanted.list(), func(a aclplan.ACL) bool { return d.has[a] && !d.copied[a] })
+	if f.Pair != nil {
+		wanted = append(wanted, d.additions(f, CopiesMax-len(wanted))...)
+	}
 	return Copies{wanted, d}
 }
 

@@ -14,6 +14,7 @@
 //  6. In a pair, an entry that both Kafkas have had follows the live one, whoever has created it. What only the standby had when it became live,
 //     what hawser has made of a pattern, and the entries of hawser's users are never copied. If the live Kafka revokes a part of a
 //     pattern of the standby, the standby gets a DENY for that part (rule B9).
+//  7. A standby keeps out the consumers of the live Kafka's groups until it becomes live, and deleted users also afterwards (rule B11).
 //
 // # Example
 //

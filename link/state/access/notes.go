@@ -16,6 +16,7 @@ const (
 	CodeRefused     = "ACL_REFUSED"
 	CodeRevoked     = "ACL_REVOKED_ON_SOURCE"
 	CodeDiffers     = "ACLS_DIFFER"
+	CodeUserDeleted = "USER_DELETED_ON_SOURCE"
 	CodeUnknownIDs  = "TRANSACTIONAL_IDS_UNKNOWN"
 	CodeUnbound     = "LOCK_MAY_NOT_BIND"
 	CodeQuotaLeft   = "QUOTA_LEFT_OUT"

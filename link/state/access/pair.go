@@ -28,6 +28,9 @@ const (
 	Original  Kind = "ORIGINAL"  // a Kafka has had it while it was live, and the other one has not got it as it is
 	Made      Kind = "MADE"      // hawser has narrowed or expanded an entry of the other Kafka into it
 	Exception Kind = "EXCEPTION" // hawser has added this DENY to a pattern of the standby, because the live Kafka has revoked a part of that
+	// Hawser has added these to a standby: see pair_additions.go. They need meta.Level.
+	Barrier Kind = "BARRIER"
+	Ban     Kind = "BAN"
 )
 
 // OwnersMax is the maximum number of ACLs whose owners a pair remembers, and also that of quotas. They are all in one record.
@@ -51,6 +54,13 @@ type Pair struct {
 	Switched bool
 	// Removed has the entries that ACL sync has seen disappear from the live Kafka.
 	Removed map[aclplan.ACL]bool
+	// Groups has those that both Kafkas have had. With GetsBarriers, the standby keeps their consumers out. InUndo has the barriers that a release
+	// is known to remove.
+	Groups       []string
+	GetsBarriers bool
+	InUndo       map[aclplan.ACL]bool
+	// Banned and LostUsers are the results of stored.SortUsers.
+	Banned, LostUsers []string
 }
 
 func (p *Pair) standsBy() bool { return p != nil && !p.Switched }
@@ -63,7 +73,7 @@ func (f Facts) isUnused() bool {
 // isMadeOnStandby reports whether hawser has derived an entry of the standby from those of the live Kafka.
 func (p *Pair) isMadeOnStandby(a aclplan.ACL) bool {
 	o := p.Owners[a]
-	return o.Kafka == p.Standby && (o.Kind == Made || o.Kind == Exception)
+	return o.Kafka == p.Standby && (o.Kind == Made || o.Kind == Exception) || p.isAdded(a)
 }
 
 func (p *Pair) isHawsers(a aclplan.ACL) bool {
@@ -73,7 +83,7 @@ func (p *Pair) isHawsers(a aclplan.ACL) bool {
 // staysOnLive reports whether an entry is one of the live Kafka that the standby must not get.
 func (p *Pair) staysOnLive(a aclplan.ACL) bool {
 	o := p.Owners[a]
-	return o.Kafka == p.Live && (o.Kind == Own || o.Kind == Made) && !plant.On("own-acls-are-copied")
+	return o.Kafka == p.Live && slices.Contains([]Kind{Own, Made, Barrier, Ban}, o.Kind) && !plant.On("own-acls-are-copied")
 }
 
 // IsNeverCopied reports whether an entry of the live Kafka belongs to hawser's users, or stays there.
@@ -91,7 +101,7 @@ func (f Facts) lasting() entries {
 func (f Facts) LastKnown() []aclplan.ACL {
 	has, known := f.lasting(), entries{}
 	for a, o := range f.Pair.Owners {
-		wasOnLive := o.Kafka == f.Pair.Live || o.Kind == Both && (a.Denies() || has.includes(a))
+		wasOnLive := o.Kafka == f.Pair.Live && o.Kind != Barrier || o.Kind == Both && (a.Denies() || has.includes(a))
 		if wasOnLive && !f.Pair.hasException(a) {
 			known[a] = true
 		}
@@ -167,6 +177,7 @@ func (c Copies) Owners() (owners map[aclplan.ACL]Owner, isComplete bool) {
 	} else {
 		owners = c.d.ownersOnStandby()
 	}
+	c.d.withAdditions(owners)
 	isComplete = len(owners) <= OwnersMax
 	for _, kind := range []Kind{Original, Both, Own, Made, Exception} { // a forgotten one of the first kinds does the least harm
 		if len(owners) <= OwnersMax {
@@ -249,7 +260,7 @@ func (c Copies) Differences() (notes []aclplan.AccessNote) {
 	onLive, onStandby := setOf(d.unguarded), entries{}
 	for a, o := range owners {
 		switch {
-		case len(brought.within(scopeOf(a))) == 0:
+		case len(brought.within(scopeOf(a))) == 0, o.Kind == Ban:
 		case p.staysOnLive(a) && d.onLive[a] && !has.includes(a):
 			onLive[a] = true
 		case o == Owner{Own, p.Standby} && !d.onLive.includes(a):
@@ -265,7 +276,7 @@ func (c Copies) Differences() (notes []aclplan.AccessNote) {
 	}
 	add("source", "live Kafka", onLive)
 	add("standby", "standby", onStandby)
-	notes = append(notes, d.exceptionNotes()...)
+	notes = slices.Concat(notes, d.exceptionNotes(), d.userNotes())
 	if !isComplete {
 		notes = append(notes, aclplan.AccessNote{Code: CodeDiffers, Subject: "limit", Fix: "leave some out of acl.filters, or acknowledge this",
 			Text: fmt.Sprintf("The Kafkas have more than %d different ACLs, so hawser cannot remember which of them both have had. The standby can keep "+

@@ -26,8 +26,8 @@ func LeftByStandby(link string, configs map[string]string, status api.LinkStatus
 		warnings = append(warnings, "Without the link, the standby gets no more records, and has no locks. Keep applications away from its topics.")
 	}
 	if len(spare) > 0 {
-		return append(warnings, "Hawser deletes its own copies with the link, because both Kafkas have their records: "+brief.List(spare, copiesShown)+".")
+		return append(warnings, "Hawser deletes its own copies with the link, because the live Kafka has their records: "+brief.List(spare, copiesShown)+".")
 	}
 	return append(warnings, "Without the link, hawser's own copies of the topics accept writes. Hawser keeps them, because they may have records "+
-		"that a Kafka lacks. No application should use them, so delete them when you no longer need them.")
+		"that the Kafkas lack. No application should use them, so delete them when you no longer need them.")
 }

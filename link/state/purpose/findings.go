@@ -42,7 +42,7 @@ var ofApplications = []string{"ACLS_NOT_SYNCED", "ADDRESS_NOT_REACHABLE", "BOOTS
 
 // ofAccess has the findings about the ACLs and quotas that a target gets.
 var ofAccess = []string{"ACLS_NARROWED", "ACLS_LEFT_OUT", "ACL_REFUSED", "ACL_REVOKED_ON_SOURCE", "TRANSACTIONAL_IDS_UNKNOWN",
-	"LOCK_MAY_NOT_BIND", "QUOTA_LEFT_OUT", "QUOTA_LIMITS_HAWSER", "ACLS_DIFFER"}
+	"LOCK_MAY_NOT_BIND", "QUOTA_LEFT_OUT", "QUOTA_LIMITS_HAWSER", "ACLS_DIFFER", "USER_DELETED_ON_SOURCE"}
 
 // Concerned returns the purposes for which a finding counts. It is nil for a code that is in none of the lists, which a test forbids.
 func Concerned(code string) []string {

@@ -64,12 +64,12 @@ func Awaits(img *meta.Image, link *meta.Link) (_ Wait, topics []string) {
 	return Nothing, nil
 }
 
-// hasWork reports whether a push still changes the live Kafka. The new links take over only those whose deletion waits.
+// hasWork reports whether a push or ACL sync still changes the live Kafka. The new links take over only the pushes whose deletion waits.
 func hasWork(img *meta.Image, target *meta.Link) bool {
 	for _, p := range img.Pushes {
 		if p.Link == target.ID && !stored.StageOf(p).Ended() && !stored.AwaitsDeletion(img, p) {
 			return true
 		}
 	}
-	return false
+	return len(stored.CreatedBarriers(target)) > 0
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/state/access"
 	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/meta"
 )
@@ -16,6 +17,29 @@ func OwnersOf(img *meta.Image, link kafka.TopicID) meta.Owners {
 		return *target.Owners
 	}
 	return meta.Owners{}
+}
+
+// Barriers returns the ACLs that keep consumers out of a standby, or are about to. target is the link to that Kafka, and can be nil.
+func Barriers(target *meta.Link) (list []aclplan.ACL) {
+	if target == nil || target.Owners == nil {
+		return nil
+	}
+	for _, a := range target.Owners.ACLs {
+		if access.Kind(a.Kind) == access.Barrier && a.Kafka == target.RemoteClusterID {
+			list = append(list, PlanACL(&a.ACL))
+		}
+	}
+	return list
+}
+
+// CreatedBarriers returns those of them that the link has created, or has asked for.
+func CreatedBarriers(target *meta.Link) []aclplan.ACL {
+	list := Barriers(target)
+	if len(list) == 0 {
+		return nil
+	}
+	created := aclplan.ACLSet(PlanACLs(target.PushedACLs), true)
+	return slices.DeleteFunc(list, func(a aclplan.ACL) bool { return !created[a] })
 }
 
 // PutOwners returns the change that stores that record, or none if the link has lost its target.

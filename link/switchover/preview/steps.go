@@ -68,6 +68,9 @@ func (w moveWords) steps(translated []string) []api.PlanLine {
 	if !w.Unlocked {
 		steps = append(steps, line("Lock", "each topic against other writers with ACLs, until %s.", w.ifStandby("a failover", "you promote it")))
 	}
+	if w.isStandby && !w.Unlocked {
+		steps = append(steps, line("Deny", "consumers the groups whose offsets it copies, until a failover, and everything to SCRAM users whom the source deletes."))
+	}
 	if w.isStandby {
 		steps = append(steps, line("Store", "these changes in a topic %sID, with ACLs that protect it. 'hawser link release' needs that if hawser is lost.",
 			topicplan.UndoPrefix))

@@ -125,9 +125,18 @@ func kafkaVerbs(w *world) {
 	w.verbs["kafka topics"] = func([]string) (string, error) { return fmt.Sprint(k.Topics()), nil }
 	w.verbs["kafka acls"] = func([]string) (string, error) { return fmt.Sprint(w.addedACLs()), nil }
 	w.verbs["kafka allows"] = func(args []string) (string, error) {
-		return fmt.Sprint(k.Allows(args[0], args[1], "TOPIC", args[2])), nil
+		return fmt.Sprint(allows(k, args)), nil
 	}
+	w.act("kafka users", func(args []string) { k.SetUsers(args...) })
 	damageVerbs(w)
+}
+
+// allows reads USER OPERATION [TYPE] NAME. Without a type, the name is that of a topic.
+func allows(k *stubtest.Cluster, args []string) bool {
+	if len(args) > 3 {
+		return k.Allows(args[0], args[1], args[2], args[3])
+	}
+	return k.Allows(args[0], args[1], "TOPIC", args[2])
 }
 
 // damageVerbs are what goes wrong with Kafka.

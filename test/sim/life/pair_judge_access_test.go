@@ -148,11 +148,14 @@ func (j *pairJudge) closedOn(k *pairKafka) string {
 }
 
 // accessDiffers wants each Kafka to allow what the shared ACLs and its own do, except that nobody writes to the standby or to a deleted topic.
+// Nor may the consumers of the live Kafka join their groups on the standby.
 func (j *pairJudge) accessDiffers() string {
 	for _, k := range j.kafkas() {
 		rules := permits.Rules{ACLs: slices.Concat(j.shared, k.own)}
 		for _, q := range pairQuestions() {
-			want := rules.Allows(q) && (k == j.active || q.Kind != permits.Topic || q.Operation != "WRITE")
+			writes := q.Kind == permits.Topic && q.Operation == "WRITE"
+			worksTwice := q.Kind == permits.Group && permits.Rules{ACLs: j.shared}.Allows(q)
+			want := rules.Allows(q) && (k == j.active || !writes && !worksTwice)
 			if is := k.allows(q); is != want {
 				return fmt.Sprintf("on %s, %v is %v", k.name, q, is)
 			}

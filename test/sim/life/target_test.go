@@ -103,7 +103,8 @@ func targetVerbs(w *world) {
 	shows("acls", func(k *target, _ []string) (any, error) { // without those that both clusters have
 		return aclplan.WithoutACLs(aclplan.WithoutACLs(k.ACLs(), k.own), w.acls), nil
 	})
-	shows("allows", func(k *target, args []string) (any, error) { return k.Allows(args[0], args[1], "TOPIC", args[2]), nil })
+	shows("allows", func(k *target, args []string) (any, error) { return allows(k.Cluster, args), nil })
+	does("users", func(k *target, args []string) { k.SetUsers(args...) })
 	shows("read", func(k *target, args []string) (any, error) {
 		return texts(read(there{k.Cluster}, w.partition(args[0]))), nil
 	})
@@ -118,7 +119,7 @@ func targetVerbs(w *world) {
 		return "none", nil
 	})
 	shows("commit", func(k *target, args []string) (any, error) {
-		return "", k.Commit(app, args[1], w.partition(args[0]), kafka.Offset(w.number(args, 2)))
+		return "", k.Commit(cmp.Or(pairs(args)["--user"], app), args[1], w.partition(args[0]), kafka.Offset(w.number(args, 2)))
 	})
 	shows("write", func(k *target, args []string) (any, error) {
 		key, value, hasValue := strings.Cut(args[1], "=")
