@@ -55,7 +55,7 @@ func deleteLink(c *call) error {
 // spareCopies names hawser's own copies of a standby, if the live Kafka has their records and the caller may delete them all. They go with the link,
 // because they would accept writes, and take the names that a new link needs.
 func (c *call) spareCopies(status api.LinkStatus) (names []string) {
-	standsBy := status.Standby != nil && (status.State == api.Protected || status.State == api.NotProtected)
+	standsBy := status.Standby != nil && status.LiveOn != api.OnSeveral && (status.State == api.Protected || status.State == api.NotProtected)
 	if !standsBy || len(status.DeletionWarnings()) > 0 {
 		return nil
 	}

@@ -37,9 +37,8 @@ func pairOf(img *meta.Image, target kafka.TopicID, set settings.Push) *access.Pa
 		}}
 	owners := stored.OwnersOf(img, link.ID)
 	p.Groups = owners.Groups
-	if set.ACLs.Enabled {
-		p.Banned, p.LostUsers = stored.SortUsers(owners.Users, p.Standby, stored.MassDeletion(img, link.ID))
-	}
+	p.Banned, p.LostUsers = stored.SortUsers(owners.Users, p.Standby, stored.MassDeletion(img, link.ID))
+	p.BannedOnLive, _ = stored.SortUsers(owners.Users, p.Live, nil)
 	for _, one := range owners.ACLs {
 		p.Owners[stored.PlanACL(&one.ACL)] = access.Owner{Kind: access.Kind(one.Kind), Kafka: one.Kafka}
 	}
@@ -94,6 +93,32 @@ func (c Access) StoreOwners(ctx context.Context, copies access.Copies) (changed 
 		return bytes.Compare(x[:], y[:])
 	})
 	return c.changeOwners(ctx, func(o *meta.Owners) { o.ACLs = list })
+}
+
+// Recall takes over the barriers, bans and users of an undo that the record lacks. This cluster may be a backup from before hawser added them, and
+// would take such an ACL for one of the standby's own, which it never removes.
+func (c Access) Recall(ctx context.Context, noted meta.Owners) error {
+	_, err := c.changeOwners(ctx, func(o *meta.Owners) {
+		hasOwner, hasUser := map[meta.ACL]bool{}, map[string]bool{}
+		for _, a := range o.ACLs {
+			hasOwner[a.ACL] = true
+		}
+		for _, u := range o.Users {
+			hasUser[u.Name] = true
+		}
+		o.ACLs, o.Users = slices.Clip(o.ACLs), slices.Clip(o.Users)
+		for _, a := range noted.ACLs {
+			if access.Kind(a.Kind).IsAddition() && !hasOwner[a.ACL] {
+				o.ACLs = append(o.ACLs, a)
+			}
+		}
+		for _, u := range noted.Users {
+			if !hasUser[u.Name] {
+				o.Users = append(o.Users, u)
+			}
+		}
+	})
+	return err
 }
 
 // StoreGroups remembers the groups that both Kafkas have had, until neither has them. A switch forgets none, because it deletes their offsets.

@@ -15,11 +15,14 @@ import (
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/remote/undo"
 	"github.com/hawserio/hawser/link/state/access"
 	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/footprint"
 	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
 )
 
 const (
@@ -165,20 +168,41 @@ func (g *granter) gather(ctx context.Context, target source.Target, set settings
 		maps.Copy(facts.Locks, g.fences.Doubted())
 		return facts
 	}
+	if err := g.recall(ctx, target); err != nil {
+		return access.Facts{}, err
+	}
 	facts := read()
 	if inherited, err := g.access.Inherit(ctx, target, facts); err != nil {
 		return facts, err
 	} else if inherited {
 		facts = read()
 	}
-	if facts.Pair == nil || !set.ACLs.Enabled {
+	if facts.Pair == nil {
 		return facts, nil
 	}
-	g.isUpgraded = g.isUpgraded || g.broker.Metadata.RequireUpgraded(ctx) == nil
-	facts.Pair.GetsBarriers, facts.Pair.InUndo = g.isUpgraded, g.inUndo
+	facts.Pair.Adds, facts.Pair.InUndo = set.ACLs.Enabled && g.mayStoreAdditions(ctx), g.inUndo
 	claimed := facts.Claims()
 	facts.Copied = append(facts.Copied, claimed...)
 	return facts, g.fences.Claim(ctx, claimed)
+}
+
+func (g *granter) mayStoreAdditions(ctx context.Context) bool {
+	g.isUpgraded = g.isUpgraded || g.broker.Metadata.RequireUpgraded(ctx) == nil
+	return g.isUpgraded
+}
+
+// recall reads the undo of a pair before the first decision. A failover must also work if that cannot be read.
+func (g *granter) recall(ctx context.Context, target source.Target) error {
+	link := g.pairLink()
+	if g.last != nil || link == nil || link.Pair == nil || link.Pair.Undo == "" {
+		return nil
+	}
+	reading, cancel := context.WithTimeout(ctx, pairUndoMax)
+	defer cancel()
+	if u, err := undo.Read(reading, target, link.Pair.Undo); err == nil && u.Vouched && u.Owners != nil && g.mayStoreAdditions(ctx) {
+		return g.access.Recall(ctx, *u.Owners)
+	}
+	return nil
 }
 
 // differs reports whether a decision changes the target or the record.
@@ -297,11 +321,12 @@ func (g *granter) tryDeny(ctx context.Context, target source.Target, facts acces
 	return true, err
 }
 
-// dropTemporary removes that entry for a move that is given up, and so gets no further decision. A standby that is given up also loses its barriers.
+// dropTemporary removes that entry for a move that is given up, and so gets no further decision. The barriers of a standby go with its last locks.
 func (g *granter) dropTemporary(ctx context.Context, target source.Target) (gone bool, _ error) {
 	img := g.broker.Metadata.Image()
 	left := slices.DeleteFunc(footprint.Copied(img, g.id), func(a aclplan.ACL) bool { return a != access.Trial(a.Principal) })
-	if !stored.IsPair(stored.MoveOver(img, g.id)) {
+	goesOn := func(p *meta.Push) bool { return stored.StageOf(p) != pushplan.Canceling }
+	if !slices.ContainsFunc(g.fences.View(img).Locking(), goesOn) {
 		left = append(left, stored.CreatedBarriers(img.Links[g.id])...)
 		g.inUndo = nil
 	}

@@ -64,8 +64,9 @@ type decision struct {
 	unguarded  []aclplan.ACL
 	exceptions entries
 	// added has the barriers and bans that are due or not gone yet, and dueBans the bans that are due.
-	added   map[aclplan.ACL]Kind
-	dueBans []aclplan.ACL
+	added    map[aclplan.ACL]Kind
+	dueBans  []aclplan.ACL
+	unbanned []string // the principals of the bans that the standby cannot get
 }
 
 // Decide returns what the target should have now. Hawser's own ALLOWs must arrive first, then the DENYs, and then the other ALLOWs. Entries go

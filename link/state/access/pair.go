@@ -54,13 +54,13 @@ type Pair struct {
 	Switched bool
 	// Removed has the entries that ACL sync has seen disappear from the live Kafka.
 	Removed map[aclplan.ACL]bool
-	// Groups has those that both Kafkas have had. With GetsBarriers, the standby keeps their consumers out. InUndo has the barriers that a release
-	// is known to remove.
-	Groups       []string
-	GetsBarriers bool
-	InUndo       map[aclplan.ACL]bool
-	// Banned and LostUsers are the results of stored.SortUsers.
-	Banned, LostUsers []string
+	// Adds says that the standby may get barriers and new bans. Groups has those that both Kafkas have had, and InUndo the barriers that a
+	// release is known to remove.
+	Groups []string
+	Adds   bool
+	InUndo map[aclplan.ACL]bool
+	// Banned and LostUsers are the results of stored.SortUsers for the standby. BannedOnLive has the users that it had deleted while it was live.
+	Banned, LostUsers, BannedOnLive []string
 }
 
 func (p *Pair) standsBy() bool { return p != nil && !p.Switched }
@@ -126,7 +126,7 @@ func (f Facts) offered() (source, unguarded []aclplan.ACL) {
 	p, has, brought := f.Pair, f.lasting(), f.Move.Brought.scopes()
 	var denies []aclplan.ACL
 	for _, a := range f.Source {
-		if a.Denies() && p.staysOnLive(a) && !has.includes(a) && len(brought.within(scopeOf(a))) > 0 {
+		if a.Denies() && p.staysOnLive(a) && p.Owners[a].Kind != Ban && !has.includes(a) && len(brought.within(scopeOf(a))) > 0 {
 			denies = append(denies, a)
 		}
 	}
@@ -260,7 +260,7 @@ func (c Copies) Differences() (notes []aclplan.AccessNote) {
 	onLive, onStandby := setOf(d.unguarded), entries{}
 	for a, o := range owners {
 		switch {
-		case len(brought.within(scopeOf(a))) == 0, o.Kind == Ban:
+		case len(brought.within(scopeOf(a))) == 0, o.Kind == Ban && slices.Contains(p.BannedOnLive, a.Principal):
 		case p.staysOnLive(a) && d.onLive[a] && !has.includes(a):
 			onLive[a] = true
 		case o == Owner{Own, p.Standby} && !d.onLive.includes(a):

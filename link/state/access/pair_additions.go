@@ -20,10 +20,13 @@ import (
 // barriersMax limits the barriers of a standby. Each is in the record of the link twice, and in the undo.
 const barriersMax = 2000
 
+// IsAddition reports whether a kind is one of the two.
+func (k Kind) IsAddition() bool { return k == Barrier || k == Ban }
+
 // isAdded reports whether an entry of the standby is a barrier or a ban.
 func (p *Pair) isAdded(a aclplan.ACL) bool {
 	o := p.Owners[a]
-	return o.Kafka == p.Standby && (o.Kind == Barrier || o.Kind == Ban)
+	return o.Kafka == p.Standby && o.Kind.IsAddition()
 }
 
 func (f Facts) withoutAdditions() Facts {
@@ -46,7 +49,13 @@ func (d *decision) additions(all Facts, room int) (wanted []aclplan.ACL) {
 	d.added = map[aclplan.ACL]Kind{}
 	for i, a := range slices.Concat(bans, barriers) {
 		isBan := i < len(bans)
-		if len(d.added) >= room || d.has[a] || d.wanted[a] || !isBan && d.Refused[a] != "" {
+		if d.has[a] || d.wanted[a] {
+			continue
+		}
+		if len(d.added) >= room || d.Refused[a] != "" { // no topic waits for it
+			if isBan {
+				d.unbanned = append(d.unbanned, a.Principal)
+			}
 			continue
 		}
 		d.added[a] = Barrier
@@ -90,7 +99,7 @@ func (d *decision) isOwnUser(principal string) bool {
 // barriers keeps the users of the live Kafka out of the groups whose offsets the standby gets. They can still describe those groups, because an
 // ALLOW to read includes that. Hawser must commit there, so a DENY for everybody is impossible.
 func (d *decision) barriers(standby index) (list []aclplan.ACL) {
-	if !d.Pair.standsBy() || !d.Pair.GetsBarriers || len(d.Locked) == 0 {
+	if !d.Pair.standsBy() || !d.Pair.Adds || len(d.Locked) == 0 {
 		return nil
 	}
 	live := indexOf(d.onLive.list())
@@ -116,9 +125,7 @@ func (d *decision) barriers(standby index) (list []aclplan.ACL) {
 
 // withAdditions replaces the owners of the standby's additions.
 func (d *decision) withAdditions(owners map[aclplan.ACL]Owner) {
-	maps.DeleteFunc(owners, func(_ aclplan.ACL, o Owner) bool {
-		return o.Kafka == d.Pair.Standby && (o.Kind == Barrier || o.Kind == Ban)
-	})
+	maps.DeleteFunc(owners, func(_ aclplan.ACL, o Owner) bool { return o.Kafka == d.Pair.Standby && o.Kind.IsAddition() })
 	for a, kind := range d.added {
 		owners[a] = Owner{kind, d.Pair.Standby}
 	}
@@ -136,6 +143,9 @@ func (c Copies) WhenLive() []aclplan.ACL {
 }
 
 func (d *decision) userNotes() (notes []aclplan.AccessNote) {
+	if !d.Pair.Adds {
+		return nil
+	}
 	if banned := slices.DeleteFunc(slices.Clone(d.Pair.Banned), d.isOwnUser); len(banned) > 0 {
 		notes = append(notes, aclplan.AccessNote{Code: CodeUserDeleted, Subject: "denied",
 			Fix: "delete their passwords on the standby too. Hawser then removes those DENYs",
@@ -147,6 +157,11 @@ func (d *decision) userNotes() (notes []aclplan.AccessNote) {
 			Fix: "create them on the live Kafka again, or delete their passwords on the standby too",
 			Text: "The live Kafka has lost these SCRAM users in a mass deletion, so they keep their access to the standby: " +
 				brief.List(d.Pair.LostUsers, entriesShown) + "."})
+	}
+	if len(d.unbanned) > 0 {
+		notes = append(notes, aclplan.AccessNote{Code: CodeUserDeleted, Subject: "refused", IsError: true, Fix: "delete their passwords on the standby too",
+			Text: "The live Kafka has deleted these SCRAM users, but the standby does not take all DENYs for them: " +
+				brief.List(slices.Compact(slices.Sorted(slices.Values(d.unbanned))), entriesShown) + "."})
 	}
 	return notes
 }

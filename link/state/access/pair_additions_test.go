@@ -11,7 +11,7 @@ import (
 // added returns what a standby gets for the group billing and the deleted user eve, beside the copies of the live Kafka's ACLs.
 func added(unlisted access.Default, onLive, onStandby []aclplan.ACL, switched bool) []aclplan.ACL {
 	pair := &access.Pair{Live: "A", Standby: "B", OwnUsers: []string{"User:hawser"}, Select: slices.Clone[[]aclplan.ACL], Groups: []string{"billing"},
-		GetsBarriers: true, Banned: []string{"User:eve", "User:hawser"}, Switched: switched}
+		Adds: true, Banned: []string{"User:eve", "User:hawser"}, Switched: switched}
 	move := &access.Move{Target: access.Target{Authorizer: access.Authorizer{Default: unlisted}, Principal: "User:hawser"},
 		Brought: access.Names{access.Topic: {"orders"}, access.Group: {"billing"}}}
 	facts := access.Facts{Source: onLive, Seen: slices.Concat(onLive, onStandby), Move: move, Pair: pair, Locked: []aclplan.Locked{{Topic: "orders"}}}
