@@ -28,18 +28,17 @@ type repairRun struct {
 }
 
 func (a *app) linkRepair() *cobra.Command {
-	r := &repairRun{app: a}
+	r := &repairRun{app: a, rq: api.RepairRequest{Advised: true}}
 	var admin adminFlag
 	cmd := &cobra.Command{Use: "repair <link>", Short: "Give the live cluster the records, topics and ACLs that it lacks", Args: exactArgs("<link>"),
 		Long: "Give the live cluster, on either side, what it lacks: unmirrored records, lost log ends, and the topics and ACLs of a mass deletion.\n" +
 			"The command shows its plan and asks first. You can repeat it, and it needs no failover.\n" +
-			"With --advised, it holds back each record that could harm a reader, and shows who lacks it and who would get it twice. You then choose.\n" +
-			"In a move, --advised also copies the offsets that a stopped group has committed on the source after its topic has moved.\n" +
-			"Without --advised, it also writes records that groups have read.",
-		Example: "  hawser link repair prod --advised\n  hawser link repair prod --advised --topics customers\n" +
+			"It holds back each record that could harm a reader, and shows who lacks it and who would get it twice. You then choose.\n" +
+			"In a move, it also copies the offsets that a stopped group has committed on the source after its topic has moved.",
+		Example: "  hawser link repair prod\n  hawser link repair prod --topics customers\n" +
 			"  hawser link repair prod --deliver-unread 'clicks-.*'"}
 	flags := cmd.Flags()
-	flags.BoolVar(&r.rq.Advised, "advised", false, "write only records that no group gets twice. The others wait for your choice.")
+	flags.Bool("advised", false, "write only records that no group gets twice, which is the default")
 	flags.StringArrayVar(&r.rq.DeliverUnread, "deliver-unread", nil, "write the held-back records that some reader lacks, for a `topic` or a regular expression")
 	flags.StringArrayVar(&r.rq.DeliverAll, "deliver-all", nil, "write all held-back records of a `topic` or a regular expression")
 	flags.StringArrayVar(&r.rq.Discard, "discard", nil, "give up the held-back records of a `topic` or a regular expression")

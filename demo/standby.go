@@ -183,7 +183,7 @@ func (s *standbyTour) repair(ctx context.Context) error {
 	if err := s.showStatusWhen(ctx, "hawser to fence east, and to count its records", canRepair); err != nil {
 		return err
 	}
-	if err := s.typeAndShow(ctx, "link", "repair", standbyLink, "--advised", "--yes"); err != nil {
+	if err := s.typeAndShow(ctx, "link", "repair", standbyLink, "--yes"); err != nil {
 		return err
 	}
 	s.say("the application does not repeat a payment that Kafka has acknowledged, so the right choice is to deliver all")

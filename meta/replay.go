@@ -47,7 +47,7 @@ type ReplayMark struct {
 	Choice ReplayChoice           `json:"choice,omitzero"`
 }
 
-// ReplayChoice is what an advised repair has not written.
+// ReplayChoice is what a repair has not written.
 type ReplayChoice struct {
 	// KeptTo is the end of the records that it has skipped, because every group had them and their topic kept them. They come first.
 	KeptTo kafka.Offset `json:"kept_to,omitempty"`

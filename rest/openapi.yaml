@@ -3771,7 +3771,7 @@ components:
       type: object
       additionalProperties: false
       properties:
-        advised: {type: boolean, description: Write only records that no group gets twice. The others wait for a choice}
+        advised: {type: boolean, description: 'Has no effect. A repair always writes only records that no group gets twice, and the others wait for a choice'}
         deliver_unread: {type: array, items: {type: string}, description: 'Topics or regular expressions. Writes the held-back records that some reader lacks, and repairs nothing else'}
         deliver_all: {type: array, items: {type: string}, description: The same for all of their held-back records}
         discard: {type: array, items: {type: string}, description: The same for none of them. An empty list in any of the three changes nothing}

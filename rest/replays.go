@@ -28,15 +28,14 @@ func repairLink(c *call) (err error) {
 	if rq.Topics != nil && len(rq.Topics) == 0 {
 		return badRequest("The field 'topics' is empty. Name topics, or leave it out to repair all that the status names.")
 	}
-	cmd := replay.Repair{Topics: rq.Topics, PlanID: rq.PlanID, Advised: rq.Advised,
+	cmd := replay.Repair{Topics: rq.Topics, PlanID: rq.PlanID, Advised: true,
 		DeliverUnread: rq.DeliverUnread, DeliverAll: rq.DeliverAll, Discard: rq.Discard}
-	namesNothing := !cmd.Advised && !cmd.Decides() && rq.Topics == nil
+	namesNothing := !rq.Advised && !cmd.Decides() && rq.Topics == nil
 	if namesNothing && c.sent("deliver_unread", "deliver_all", "discard") {
 		cmd.Discard = []string{} // many libraries write an empty list as null
 	}
-	if name := c.unknownField(rq); name != "" && !cmd.Advised && !cmd.Decides() {
-		return badRequest("The field '%.100s' is unknown, and without 'advised' the request would also write records that groups have read. "+
-			"Use 'advised', or remove the field.", name)
+	if name := c.unknownField(rq); name != "" && !cmd.Decides() {
+		return badRequest("The field '%.100s' is unknown, so nothing was repaired. Remove it. For a dry run, use the parameter validate_only.", name)
 	}
 	if cmd.Decides() && len(rq.Topics) > 0 {
 		return badRequest("A request that chooses for held-back records repairs nothing else. Leave out 'topics'.")

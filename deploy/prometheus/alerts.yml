@@ -42,7 +42,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'A repair of link {{ $labels.link }} has held back {{ $value }} records, which wait for a choice'
-          description: 'To see who lacks them, and to choose, run `hawser link repair {{ $labels.link }} --advised`.'
+          description: 'To see who lacks them, and to choose, run `hawser link repair {{ $labels.link }}`.'
       - alert: HawserSourcePartlyDown
         expr: sum by (cluster, namespace, service, job, link) (hawser_link_source_damage{severity="ERROR", code=~"SOURCE_NO_LEADER|SOURCE_UNDER_MIN_ISR|SOURCE_NO_CONTROLLER"}) > 0
         for: 5m
@@ -117,7 +117,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: 'A producer still writes to the source of {{ $labels.topic }}, which was failed over or promoted'
-          description: Consumers that have moved do not get those records. Move the producer to the live cluster, which in a move is the target. Then copy its records with `hawser link repair {{ $labels.link }} --advised`.
+          description: Consumers that have moved do not get those records. Move the producer to the live cluster, which in a move is the target. Then copy its records with `hawser link repair {{ $labels.link }}`.
       - alert: HawserFenceMissing
         expr: max by (cluster, namespace, service, job, link) (hawser_link_fences{state="MISSING"}) > 0
         labels: {severity: critical}

@@ -2,7 +2,7 @@ package api
 
 // RepairRequest is the body of POST …/links/{link}/repairs.
 type RepairRequest struct {
-	// Advised writes only records that no group gets twice. The others wait for a choice.
+	// Advised names the default, which writes only records that no group gets twice. A broker of 0.11 needs it.
 	Advised bool `json:"advised,omitempty"`
 	// DeliverUnread, DeliverAll and Discard end the choices of some topics. Each entry is a name, or a regular expression for whole names. A
 	// request with one of them repairs nothing else, also if that list is empty.

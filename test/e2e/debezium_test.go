@@ -64,8 +64,8 @@ func TestClients_DebeziumThroughAnEmergency(t *testing.T) {
 	sinkReads(h.Kafka)
 
 	k.Start(t, 1)
-	h.waitSays("link status prod", "Next: hawser link repair prod --advised")
-	h.says(0, "link repair prod --advised --yes", "Choose for "+changesTopic)
+	h.waitSays("link status prod", "Next: hawser link repair prod")
+	h.says(0, "link repair prod --yes", "Choose for "+changesTopic)
 	h.says(0, "link repair prod --discard .* --yes") // the rows that have changed again
 	c.awaitRows(c.live, 0)
 	c.connect.stop()

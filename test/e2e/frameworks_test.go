@@ -80,7 +80,7 @@ func (f *frameworks) drill() {
 	f.start(f.h.Kafka)
 	f.work("drill", 20, 10)
 	f.stop("savepoint")
-	f.h.says(1, "link failback prod --yes", "of this cluster: enrich.", "add --new-sink-uids", "Run 'hawser link repair prod --advised' first")
+	f.h.says(1, "link failback prod --yes", "of this cluster: enrich.", "add --new-sink-uids", "Run 'hawser link repair prod' first")
 	f.h.says(0, "link repair prod --yes") // without a fence, the commit of the savepoint was not proven
 	f.h.says(0, "link failback prod --yes --new-sink-uids")
 	f.sinkUID = "second"

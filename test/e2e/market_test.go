@@ -170,7 +170,7 @@ func (m *realMarket) Type(command string) string {
 
 func (m *realMarket) Choices() []api.RepairChoice {
 	var plan api.Repair
-	shown, _ := m.h.CLI(strings.Fields("link repair prod --advised --dry-run -o json")...)
+	shown, _ := m.h.CLI(strings.Fields("link repair prod --dry-run -o json")...)
 	fatal(m.t, json.NewDecoder(strings.NewReader(shown[max(strings.Index(shown, "{\n"), 0):])).Decode(&plan))
 	return plan.Choices
 }

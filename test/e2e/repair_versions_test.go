@@ -48,7 +48,7 @@ func TestRepair_ADeletedTopicReturnsAsItWas(t *testing.T) {
 			_, err = admin.DeleteACLs(t.Context(), kadm.NewACLs().Topics("pay").ResourcePatternType(kadm.ACLPatternLiteral).Allow().AllowHosts().Operations(kadm.OpAny))
 			fatal(t, err)
 			h.waitSays("link status east", "has deleted 1 topic")
-			h.says(0, "link repair east --advised --topics pay --yes", "Wrote 2 records, and held back 0.")
+			h.says(0, "link repair east --topics pay --yes", "Wrote 2 records, and held back 0.")
 			eventually.Within(t, time.Minute, "the topic is "+before, func() (bool, string) {
 				now := describe()
 				return now == before, now

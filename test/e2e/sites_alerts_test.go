@@ -67,7 +67,7 @@ func (s watchedSites) disaster(live, standby *kafkaSite, command, liveOn string)
 	s.follow("the status advises a repair", func(status api.LinkStatus) bool { return status.NextAction == api.ActionRepair })
 	s.expectAlerts("while only "+live.name+" has some records", "HawserNoStandby", "HawserRecordsStranded", "HawserTargetLacksRecords")
 
-	s.must("link repair prod --advised --yes") // no group reads the topic, so it cannot tell who lacks the records
+	s.must("link repair prod --yes") // no group reads the topic, so it cannot tell who lacks the records
 	s.expectAlerts("while the repair waits for a choice", "HawserChoiceOpen", "HawserNoStandby", "HawserTargetLacksRecords")
 	s.must("link repair prod --deliver-all orders --yes")
 	s.awaitStandby(liveOn)

@@ -82,10 +82,10 @@ func (s *sites) obeyUntilProtected() {
 			has := func(code string) bool {
 				return slices.ContainsFunc(status.Causes, func(c api.Cause) bool { return c.Code == code })
 			}
-			if has("RECORDS_HELD_BACK") && !has("RECORDS_STRANDED") { // the advised repair then only shows the choices
+			if has("RECORDS_HELD_BACK") && !has("RECORDS_STRANDED") { // the repair then only shows the choices
 				line = "link repair prod --discard .* --yes"
-			} else if strings.HasPrefix(status.NextCommand, "hawser link repair prod --advised") {
-				line = "link repair prod --advised --yes"
+			} else if strings.HasPrefix(status.NextCommand, "hawser link repair prod") {
+				line = "link repair prod --yes"
 			}
 			return status.State == api.Protected || line != ""
 		})

@@ -1,4 +1,4 @@
-// Package market runs ordinary applications through a mishap, and judges what the advised repair does to their results. The life simulator
+// Package market runs ordinary applications through a mishap, and judges what the repair does to their results. The life simulator
 // and a stock Kafka are its two worlds. Staying and Migrating run random graphs of such applications on Kafka, and through a migration. Only
 // tests use it.
 //

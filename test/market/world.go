@@ -44,7 +44,7 @@ type Operator interface {
 	// Type runs a command, confirms its plan, and returns its output. It fails the test if the command fails.
 	Type(command string) string
 	Status() api.LinkStatus
-	// Choices returns those that an advised repair would leave open.
+	// Choices returns those that a repair would leave open.
 	Choices() []api.RepairChoice
 	// Held returns the records that are in an open choice, by their topic.
 	Held() map[string][]Record

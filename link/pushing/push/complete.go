@@ -79,7 +79,7 @@ func (e *execution) skipComplete(ctx context.Context, target source.Target, list
 			outcomes[i].warn(skipped)
 		case stored.EndedEarly(old) && move != nil:
 			outcomes[i].refuse(obstacle.New(obstacle.TopicRefused, "Topic '%s' is live on the target, and a push could write records there twice. "+
-				"'%s' delivers only those that it lacks.", old.Target.Name, shellword.Command("hawser link repair", move.Name, "--advised")))
+				"'%s' delivers only those that it lacks.", old.Target.Name, shellword.Command("hawser link repair", move.Name)))
 		default:
 			continue
 		}

@@ -80,7 +80,7 @@ func nameOverlap(img *meta.Image, info Info, c *moveplan.TargetCopy) {
 		return
 	}
 	if o := stored.OverlapOf(img, m); o != nil && c.Problem.Code != "" {
-		c.Problem.Text = "the standby needs a new copy, because " + o.Why + ". Run '" + shellword.Command("hawser link repair", img.Links[m.Link].Name, "--advised") + "'"
+		c.Problem.Text = "the standby needs a new copy, because " + o.Why + ". Run '" + shellword.Command("hawser link repair", img.Links[m.Link].Name) + "'"
 	} else if !stored.Running(stored.PushToStandby(img, m)) && info.Problem.Code == string(mirror.TargetDiffers) {
 		c.Problem = info.Error
 	}

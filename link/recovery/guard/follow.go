@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/event"
+	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/recovery/aside"
 	"github.com/hawserio/hawser/link/state/loss"
@@ -275,6 +276,8 @@ func (f *following) followTopic(ctx context.Context, m stored.Mirror) error {
 	parts := f.found[m.Topic.ID]
 	err := f.release(ctx, m, released{starts: starts(m, parts), configs: f.waitingConfigs(m)}, func(rec *meta.Mirror) {
 		rec.Unmirrored = nil
+		// The plan has counted the older records that only the standby has, so they go too.
+		rec.OnlyOnTarget = stored.Unexpired(rec.OnlyOnTarget, func(p int32) kafka.Offset { return parts[p].Start.Offset })
 		if f.named && rec.Window != nil {
 			rec.Window = &meta.Window{SinceMs: f.Broker.Now().UnixMilli()}
 			for p := range m.Topic.Partitions {

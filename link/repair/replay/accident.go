@@ -54,11 +54,6 @@ func (r *repairRun) sourceNames() map[string]bool {
 	return names
 }
 
-// looksAround reports whether the repair needs its surroundings. That of earlier releases needs them only for the topics of Streams.
-func (r *repairRun) looksAround() bool {
-	return r.cmd.Advised || slices.ContainsFunc(r.names(), apps.IsOwnTopic)
-}
-
 // lookAround needs the history of the commits on all topics.
 func (r *repairRun) lookAround(ctx context.Context, debts []*debt) (err error) {
 	s := &r.around
@@ -298,15 +293,15 @@ func (s *surroundings) anyWentBack(a *accident, group string) bool {
 }
 
 // ofOwn returns Own and DerivedFromMs of delivery.Partition.
-func (s *surroundings) ofOwn(a *accident, tp kafka.TopicPartition, advised bool) (delivery.Reason, int64) {
+func (s *surroundings) ofOwn(a *accident, tp kafka.TopicPartition) (delivery.Reason, int64) {
 	owner := apps.OwnerOf(tp.Topic, s.groups)
 	if owner == "" {
 		return delivery.Lacking, 0
 	}
 	switch fromMs, lacks := s.lacksInput(a, owner, tp.Partition); {
-	case s.wentBack(a, owner, tp.Partition), !advised && lacks:
+	case s.wentBack(a, owner, tp.Partition):
 		return delivery.Derived, fromMs
-	case advised && (a.back[owner] || lacks):
+	case a.back[owner], lacks:
 		return delivery.OwnTopic, 0
 	}
 	return delivery.Lacking, 0
@@ -323,7 +318,7 @@ func (s *surroundings) rereading(a *accident, topic string) bool {
 	return false
 }
 
-// writesAgain reports whether an exactly-once producer gets all input of its unmirrored transactions again from the advised repair.
+// writesAgain reports whether an exactly-once producer gets all input of its unmirrored transactions again from the repair.
 func (s *surroundings) writesAgain(a *accident, producer kafka.ProducerID) bool {
 	group, known := s.groupOf[producer]
 	if !known {

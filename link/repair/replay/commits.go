@@ -279,8 +279,7 @@ func (p *pieceRun) judgeTransaction(b batch.Batch) (delivery.Reason, error) {
 		return delivery.Lacking, nil
 	case !hasInput && p.repair.sinks.wrote(b):
 		return delivery.Lacking, nil
-	case kind == unmirrored && hasInput && !p.debt.torn &&
-		(!p.facts.Advised || p.writesAgain(b.ProducerID())):
+	case kind == unmirrored && hasInput && !p.debt.torn && p.writesAgain(b.ProducerID()):
 		return delivery.Derived, nil
 	case kind != lostEnd || !hasInput || p.debt.torn:
 		return delivery.Output, nil
@@ -294,7 +293,7 @@ func (p *pieceRun) judgeTransaction(b batch.Batch) (delivery.Reason, error) {
 		return delivery.Output, nil
 	}
 	switch fate := delivery.FateOf(m.ends, i, b.ProducerEpoch(), kept); {
-	case fate == delivery.CommitSurvived, fate == delivery.CommitLikely && !p.facts.Advised:
+	case fate == delivery.CommitSurvived:
 		return delivery.Lacking, nil
 	case fate == delivery.CommitLost && b.BaseOffset() >= p.origin.High-markersRead:
 		return delivery.Derived, nil

@@ -73,7 +73,6 @@ type owed struct {
 	moved     bool
 	processed kafka.Offset
 	planned   kafka.Offset // where the last piece has ended
-	written   Part         // by this request, in the offsets of the origin
 }
 
 // ledger lists the debts of a link.

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/internal/backoff"
-	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/local/leaders"
@@ -18,7 +17,6 @@ import (
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/aclplan"
-	"github.com/hawserio/hawser/link/state/apps"
 	"github.com/hawserio/hawser/link/state/delivery"
 	"github.com/hawserio/hawser/link/state/loss"
 	"github.com/hawserio/hawser/link/state/mirror"
@@ -278,7 +276,6 @@ func (r *repairRun) usedByOthers(ctx context.Context, d *debt, partitions int32)
 
 // judgeReaders finds the groups that cannot be placed after the records that they had read. moved says that keys have other partitions now.
 func (r *repairRun) judgeReaders(ctx context.Context, d *debt, used, moved bool) error {
-	var again []string
 	d.inUse = used
 	for _, o := range d.parts {
 		tp := kafka.TopicPartition{Topic: d.aside.Whole.Mirror.SourceTopic, Partition: o.partition}
@@ -288,7 +285,6 @@ func (r *repairRun) judgeReaders(ctx context.Context, d *debt, used, moved bool)
 			group := strings.TrimPrefix(c.Group, r.groupPrefix)
 			now, reads := r.groups.commits[tp][group]
 			if c.Offset > 0 && (used || r.groups.described[group].Active || reads && now.Offset == 0) {
-				again = append(again, group)
 				o.rereaders = append(o.rereaders, delivery.Group{Name: group, Read: c.Offset})
 				r.noteRereader(o, tp, group, c.Offset)
 			}
@@ -296,14 +292,6 @@ func (r *repairRun) judgeReaders(ctx context.Context, d *debt, used, moved bool)
 		if err := r.storeLimits(ctx, d, o); err != nil {
 			return err
 		}
-	}
-	r.mu.Lock()
-	for _, group := range again {
-		r.readAgain[group] = r.readAgain[group] || !apps.IsOwnTopic(d.Topic)
-	}
-	r.mu.Unlock()
-	if len(again) > 0 && !r.cmd.Advised {
-		d.warn("The topic is in use again, so these groups can read its records a second time: %s.", brief.Quoted(distinct(again)))
 	}
 	return nil
 }

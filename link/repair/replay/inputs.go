@@ -142,7 +142,7 @@ func (p *pieceRun) haveResults(s suspects, untilMs int64, known map[kafka.Produc
 			s.add(id, s[kafka.NoProducerID])
 			from, _ := slices.BinarySearchFunc(ends, s[id], byTime)
 			to, _ := slices.BinarySearchFunc(ends, untilMs+1, byTime)
-			if orphaned, guessed := delivery.Orphaned(ends[min(from, to):to], known[id]); orphaned || guessed && p.facts.Advised {
+			if orphaned, guessed := delivery.Orphaned(ends[min(from, to):to], known[id]); orphaned || guessed && !p.facts.Chosen {
 				return true, nil
 			}
 		}

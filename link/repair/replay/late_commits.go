@@ -13,7 +13,7 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-// A group can read the rest of a topic on the source after the topic has moved. The advised repair gives the target those commits (rule G10).
+// A group can read the rest of a topic on the source after the topic has moved. The repair gives the target those commits (rule G10).
 
 // LateCommits has the commits of one group that the target of a move lacks on one topic.
 type LateCommits struct {
@@ -28,7 +28,7 @@ func (c LateCommits) equals(other LateCommits) bool {
 
 // planLateCommits adds them to the plan, before anything is written. Groups that cannot be read do not keep records from being repaired.
 func (r *repairRun) planLateCommits(ctx context.Context) ([]LateCommits, error) {
-	if !r.cmd.Advised || r.Late == nil {
+	if r.Late == nil {
 		return nil, nil
 	}
 	list, err := r.Late(ctx, r.link, r.namedTopics())

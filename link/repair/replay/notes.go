@@ -10,7 +10,7 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-// A held-back record has other offsets than its groups have committed. So the advised repair notes its readers in the copy itself, where a crash
+// A held-back record has other offsets than its groups have committed. So the repair notes its readers in the copy itself, where a crash
 // cannot separate the two. The notes are its last headers, and are removed before it is delivered.
 const (
 	// noteHeader is on the first record of each batch, and on each one whose readers differ from those of the record before.
@@ -30,7 +30,7 @@ type note struct {
 var noNote = note{Readers: delivery.Readers{Unseen: true}, Since: kafka.NoOffset}
 
 func (p *pieceRun) noteOf(r judged) note {
-	if !p.facts.Advised {
+	if p.facts.Chosen {
 		return noNote
 	}
 	return note{Readers: p.facts.ReadersOf(r.Offset), Since: p.live.High, outdated: r.Key != nil && p.sieve.marked(r.Key)}

@@ -258,7 +258,7 @@ func (p *pieceRun) flushChunk() error {
 		case why.Action() == delivery.Ask:
 			hold = append(hold, r.Record)
 			notes = append(notes, p.noteOf(r))
-			choice.Asked = choice.Asked || p.facts.Advised
+			choice.Asked = choice.Asked || !p.facts.Chosen
 		}
 	}
 	if err := p.tryWrite(write); err != nil {
@@ -267,10 +267,9 @@ func (p *pieceRun) flushChunk() error {
 	if len(write) > 0 {
 		p.nameIdle()
 	}
-	p.owed.noteWritten(write) // a new batch numbers them from 0
 	if p.writes() {
 		done := p.markAfter(write)
-		if p.facts.Advised {
+		if !p.facts.Chosen {
 			done.Choice = choice
 			hold = withNotes(hold, notes)
 		}

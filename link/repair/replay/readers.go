@@ -9,7 +9,6 @@ import (
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/settings"
-	"github.com/hawserio/hawser/link/state/apps"
 	"github.com/hawserio/hawser/link/state/configplan"
 	"github.com/hawserio/hawser/link/state/delivery"
 	"github.com/hawserio/hawser/link/state/offsetplan"
@@ -23,16 +22,13 @@ import (
 func (p *pieceRun) findReaders() (err error) {
 	around, a := &p.repair.around, p.repair.around.accidents[p.debt]
 	f := &p.facts
-	*f = delivery.Partition{Advised: p.repair.cmd.Advised && p.debt.kind != heldBack, Table: configplan.Compacts(p.job.topic.Configs["cleanup.policy"])}
+	*f = delivery.Partition{Chosen: p.debt.kind == heldBack, Table: configplan.Compacts(p.job.topic.Configs["cleanup.policy"])}
 	if p.debt.kind == deletedTopic {
 		f.Groups = p.owed.rereaders // the others get their positions back
 		f.Unseen = p.debt.inUse && settings.ListedForGap(p.repair.link, p.job.Topic)
-		if !f.Advised && apps.OwnerOf(p.job.Topic, p.repair.readAgain) != "" {
-			f.Own = delivery.Derived
-		}
 		return nil
 	}
-	if p.debt.kind == ofStandby && p.job.mirror != nil && f.Advised {
+	if p.debt.kind == ofStandby && p.job.mirror != nil {
 		return p.readersOnStandby()
 	}
 	if a == nil || p.job.mirror == nil {
@@ -40,10 +36,7 @@ func (p *pieceRun) findReaders() (err error) {
 		return nil
 	}
 	topic := p.job.mirror.SourceTopic
-	f.Own, f.DerivedFromMs = around.ofOwn(a, p.sourcePartition(), f.Advised)
-	if !f.Advised {
-		return nil
-	}
+	f.Own, f.DerivedFromMs = around.ofOwn(a, p.sourcePartition())
 	switch {
 	case p.released: // the positions of this cluster at the release are gone
 	case p.debt.kind == lostEnd:
@@ -235,7 +228,7 @@ func (p *pieceRun) findLastValues(from kafka.Offset) error {
 	for _, g := range p.facts.Groups {
 		read = max(read, g.Read)
 	}
-	if !p.facts.Advised || !p.facts.Table || read <= from {
+	if !p.facts.Table || read <= from {
 		return nil
 	}
 	last := map[uint64]kafka.Offset{}

@@ -37,6 +37,7 @@ type Repair struct {
 	PlanID       string
 	ValidateOnly bool
 
+	// Advised is always set, because the broker that gets the command may have the previous release, which otherwise ignores the readers.
 	Advised                            bool
 	DeliverUnread, DeliverAll, Discard []string
 }
@@ -65,9 +66,7 @@ type repairRun struct {
 	groupPrefix string
 	// rereads says that an application of which nothing is known reads a deleted topic again.
 	rereads bool
-	// readAgain has the groups that get the records of a deleted topic a second time.
-	readAgain map[string]bool
-	holding   chan struct{} // is full while a topic for held-back records is created
+	holding chan struct{} // is full while a topic for held-back records is created
 	// results has the COMMIT markers up to some Unix times in ms. surveying is full while they are used.
 	results   map[int64][]results
 	surveying chan struct{}
@@ -97,7 +96,7 @@ func (r *Replayer) Repair(ctx context.Context, link *meta.Link, cmd Repair) (Rep
 	one := &repairRun{cmd: cmd, ledger: newLedger(r.Broker.Metadata.Image(), link), groupPrefix: settings.GroupPrefixOf(link),
 		run: &run{Replayer: r, Command: Command{Configs: cmd.Configs, ValidateOnly: cmd.ValidateOnly}, repairs: true}, holding: make(chan struct{}, 1),
 		surveying: make(chan struct{}, 1), choices: map[string]*Choice{}, readTo: map[kafka.PartitionID]kafka.Offset{},
-		readAgain: map[string]bool{}, out: Repaired{PlanID: planPrefix}}
+		out: Repaired{PlanID: planPrefix}}
 	if err := one.check(ctx); err != nil {
 		return Repaired{}, err
 	}
@@ -127,7 +126,7 @@ func (r *repairRun) check(ctx context.Context) error {
 			return Refusal(fmt.Sprintf("Link '%s' has no topic '%s', and keeps no deleted one with that name. Nothing was changed.", r.link.Name, name))
 		}
 	}
-	if err := cmp.Or(r.readDecisions(), r.coverSelection(), checkSettled(r.img, r.link.ID)); err != nil || r.ValidateOnly {
+	if err := cmp.Or(r.readDecisions(), checkSettled(r.img, r.link.ID)); err != nil || r.ValidateOnly {
 		return err
 	}
 	return r.prepare(ctx)
@@ -281,9 +280,7 @@ func (r *repairRun) learn(ctx context.Context, debts []*debt) error {
 	if err := r.readTargets(ctx, debts); err != nil {
 		return err
 	}
-	if r.looksAround() {
-		maps.Copy(topics, r.sourceNames())
-	}
+	maps.Copy(topics, r.sourceNames())
 	logs, err := r.sourceOffsets(ctx)
 	if err == nil {
 		r.history, err = r.readHistory(logs, topics, lastMs)
@@ -294,7 +291,7 @@ func (r *repairRun) learn(ctx context.Context, debts []*debt) error {
 	case err == nil && needed:
 		r.groups, err = r.readGroups(ctx, topics)
 	}
-	if err != nil || !r.looksAround() {
+	if err != nil {
 		return err
 	}
 	return r.lookAround(ctx, debts)
@@ -325,7 +322,7 @@ func (r *repairRun) pay(ctx context.Context, debts []*debt) {
 			r.noteError(s, err)
 		}
 	})
-	r.tellAgain(ctx, debts)
+	r.tellUnseenReaders(debts)
 	r.tellHeldOutput(debts)
 	for _, d := range debts {
 		r.report(d)

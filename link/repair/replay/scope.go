@@ -34,18 +34,6 @@ func (r *repairRun) cover(part ...any) error {
 	return nil
 }
 
-// coverSelection keeps the plan of an advised repair from confirming another one, which writes more.
-func (r *repairRun) coverSelection() error {
-	const advised = "-advised"
-	if r.cmd.Advised && !r.cmd.Decides() {
-		r.out.PlanID += advised
-	}
-	if r.cmd.PlanID != "" && strings.Contains(r.cmd.PlanID, advised) != strings.Contains(r.out.PlanID, advised) {
-		return Refusal("The plan_id is that of a request with another value of 'advised'. Nothing was changed.")
-	}
-	return nil
-}
-
 func (r *repairRun) coverDebts(debts []*debt, chosen func(*debt) bool) error {
 	for _, d := range debts {
 		if !chosen(d) {

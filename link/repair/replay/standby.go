@@ -64,7 +64,7 @@ func (r *repairRun) readStandbyGroups(ctx context.Context, debts []*debt) error 
 	needsGroups := func(d *debt) bool {
 		return d.kind == ofStandby && d.Err == nil && d.mirror != nil && d.mirror.Overlap != nil
 	}
-	if !r.cmd.Advised || !slices.ContainsFunc(debts, needsGroups) {
+	if !slices.ContainsFunc(debts, needsGroups) {
 		return nil
 	}
 	standby, err := r.standby()

@@ -3,7 +3,7 @@
 // Invariants:
 //   - A record is skipped only if its application writes it again, or if a regular topic keeps it and every reader has it. A table
 //     needs only the last value of a key.
-//   - The advised repair writes no record that a group has committed, except the last value of a key in a table. A group that gets the
+//   - Without a choice, a repair writes no record that a group has committed, except the last value of a key in a table. A group that gets the
 //     record at its old offset anyway does not count.
 //   - An own topic of a Streams application is not written while that application gets its input again.
 //   - What is not known leads to a question.
@@ -89,10 +89,10 @@ type Group struct {
 
 // Partition is what is known around the records of one partition.
 type Partition struct {
-	// Advised is false for the repair of earlier releases, which does not ask who has read a record.
-	Advised bool
-	Table   bool // it is compacted
-	Kept    bool // a regular topic keeps these records at their old offsets
+	// Chosen says that the records were held back, and that their owner has chosen to deliver them, whoever has read them.
+	Chosen bool
+	Table  bool // it is compacted
+	Kept   bool // a regular topic keeps these records at their old offsets
 	// Own is Derived or OwnTopic for a changelog or a repartition topic whose application reads its input again, or may do so.
 	// A record is derived only from DerivedFromMs on, which is the time of the first input that is read again. Streams gives it that of its input.
 	Own           Reason
@@ -113,7 +113,7 @@ func Decide(p Partition, r Record) Reason {
 			harm = OwnTopic
 		}
 	}
-	if !p.Advised || harm == Derived {
+	if p.Chosen || harm == Derived {
 		return harm
 	}
 	var has, unsure bool

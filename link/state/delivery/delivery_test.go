@@ -8,7 +8,7 @@ import (
 )
 
 func ExampleDecide() {
-	p := Partition{Advised: true, Kept: true, Groups: []Group{{Name: "mail", Read: 15}, {Name: "billing", Read: 12}}}
+	p := Partition{Kept: true, Groups: []Group{{Name: "mail", Read: 15}, {Name: "billing", Read: 12}}}
 	for _, offset := range []kafka.Offset{11, 12, 15} {
 		action := Decide(p, Record{Offset: offset}).Action()
 		fmt.Println(offset, []string{"write", "skip", "ask"}[action], p.ReadersOf(offset).Lack)
@@ -24,7 +24,7 @@ func each(check func(Partition, Record)) {
 	has, lacks, unsure := Group{Name: "has", Read: 6}, Group{Name: "lacks", Read: 5}, Group{Name: "unsure", Read: 5, Unsure: true}
 	for bits := range 1 << 10 {
 		is := func(n int) bool { return bits>>n&1 == 1 }
-		p := Partition{Advised: is(0), Table: is(1), Kept: is(2), Unseen: is(3), Rereading: is(4)}
+		p := Partition{Chosen: is(0), Table: is(1), Kept: is(2), Unseen: is(3), Rereading: is(4)}
 		for i, g := range []Group{has, lacks, unsure} {
 			if is(5 + i) {
 				p.Groups = append(p.Groups, g)
@@ -48,9 +48,9 @@ func TestTheInvariantsHoldForAllFacts(t *testing.T) {
 			"skips a record that nothing keeps, or that is unread": action == Skip && !derived && (!p.Kept || readers.Unread()),
 			"writes in spite of a harm":                            action == Write && r.Harm != Lacking,
 			"writes an own topic beside its input":                 action == Write && p.Own != Lacking && !r.Transactional,
-			"may repeat a record":                                  action == Write && p.Advised && !value && doubted,
+			"may repeat a record":                                  action == Write && !p.Chosen && !value && doubted,
 			"does not write what all lack":                         action != Write && r.Harm == Lacking && p.Own == Lacking && (value || !doubted),
-			"changes the selection of earlier releases":            !p.Advised && p.Own == Lacking && Decide(p, r) != r.Harm,
+			"asks again about the readers":                         p.Chosen && p.Own == Lacking && Decide(p, r) != r.Harm,
 		} {
 			if broken {
 				t.Fatalf("%+v, %+v: it %s", p, r, what)
@@ -60,7 +60,7 @@ func TestTheInvariantsHoldForAllFacts(t *testing.T) {
 }
 
 func TestATableGetsOnlyTheLastOfTheValuesThatWereRead(t *testing.T) {
-	p := Partition{Advised: true, Table: true, Groups: []Group{{Name: "cache", Read: 6}}}
+	p := Partition{Table: true, Groups: []Group{{Name: "cache", Read: 6}}}
 	for r, want := range map[Record]Reason{{Offset: 4, Replaced: true}: Replaced, {Offset: 5}: Lacking, {Offset: 6, Replaced: true}: Lacking} {
 		r.Keyed = true
 		if Decide(p, r) != want {

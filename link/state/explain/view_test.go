@@ -34,8 +34,8 @@ func TestACommandAndItsButtonDoTheSame(t *testing.T) {
 		"hawser link failover prod: FAILOVER Fail over to west []":                                 about(obstacle.FailOver),
 		"hawser mirror promote a b --link=prod --wait: PROMOTE Promote 2 topics [a b]":             about(obstacle.Promote, "a", "b"),
 		"hawser mirror promote --link=prod --wait -- -a: PROMOTE Promote -a [-a]":                  about(obstacle.Promote, "-a"),
-		"hawser link repair prod --advised --topics TOPIC: REPAIR Repair [TOPIC]":                  about(obstacle.RepairTopics, "TOPIC"),
-		"hawser link repair prod --advised --topics TOPIC":                                         about(obstacle.RepairTopics), // a person must choose
+		"hawser link repair prod --topics TOPIC: REPAIR Repair [TOPIC]":                            about(obstacle.RepairTopics, "TOPIC"),
+		"hawser link repair prod --topics TOPIC":                                                   about(obstacle.RepairTopics), // a person must choose
 		"hawser link check prod --acknowledge 'SPLIT:a b': ACKNOWLEDGE Accept [SPLIT:a b]":         about(obstacle.Acknowledge, "SPLIT:a b"),
 		"hawser link update prod --config cluster.link.paused=false: CONFIGURE Resume the link []": about(obstacle.ResumeLink),
 		"hawser user create a": {Typed: "hawser user create a"},

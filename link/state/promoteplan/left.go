@@ -65,7 +65,7 @@ func (t MovingTopic) Outside(o Outside) (texts []string) {
 	}
 	if o.Uncounted {
 		texts = append(texts, fmt.Sprintf("It is unknown whether the target has got all records of the moved topic '%s', because retention has "+
-			"removed those that show where the copy ended. First run any advised repair. Then look on the source for other records from after the "+
+			"removed those that show where the copy ended. First run any repair. Then look on the source for other records from after the "+
 			"promotion, copy those that you need, and run %s.", t.Name, t.acknowledge(RecordsStranded, t.Name)))
 	}
 	return texts
@@ -81,7 +81,7 @@ func records(n int64) string {
 // Stranded is for records that a repair can deliver.
 func (t MovingTopic) Stranded(n int64) string {
 	return fmt.Sprintf("Only the source has up to %s of %s. '%s' delivers them, and %s gives them up.", records(n), t.Name,
-		shellword.Command("hawser link repair", t.Link, "--advised"), t.acknowledge(RecordsStranded, t.Name))
+		shellword.Command("hawser link repair", t.Link), t.acknowledge(RecordsStranded, t.Name))
 }
 
 // Uncompared is for a topic whose groups could not be read.
@@ -101,7 +101,7 @@ func (t MovingTopic) Late(g offsetplan.TargetGroups) []Remark {
 // catchUp says how the target gets the late commits of a group. A repair lowers no offset, so the others need Kafka's tool.
 func (t MovingTopic) catchUp(list []offsetplan.GroupOffset) string {
 	others := slices.DeleteFunc(slices.Clone(list), func(o offsetplan.GroupOffset) bool { return o.Raises })
-	repair := "run '" + shellword.Command("hawser link repair", t.Link, "--advised") + "'"
+	repair := "run '" + shellword.Command("hawser link repair", t.Link) + "'"
 	switch len(others) {
 	case 0:
 		return repair

@@ -58,7 +58,7 @@ var (
 		"gone for good, run '{{.Run `update` `--remove` `target.link`}}', and fail them over to this cluster.{{else}}The move continues when it can.{{end}}")
 	StopsOnTarget = kind("TARGET_PROBLEM", "{{.Text}}")
 	StrandedHere  = kind("RECORDS_STRANDED", "The target may lack records that the source had when these topics became writable on the target: {{.List}}. These are "+
-		"up to {{.Number `record`}}. '{{.Run `repair` `--advised`}}' delivers those that no earlier repair has. If nobody needs them, acknowledge "+
+		"up to {{.Number `record`}}. '{{.Run `repair`}}' delivers those that no earlier repair has. If nobody needs them, acknowledge "+
 		"RECORDS_STRANDED for the topic.")
 	LeftOnTarget = kind("TARGET_INCOMPLETE", "The target keeps a locked copy of these failed topics: {{.List}}. {{.Text}} To make one writable there as it is, run "+
 		"'{{.OnMirror `failover`}}'. To delete it there, run '{{.OnTarget `delete`}}', and then delete the mirror topic. If you have created "+

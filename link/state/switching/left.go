@@ -62,7 +62,7 @@ func (j *judging) groupsOnTarget() (list []string) {
 	return list
 }
 
-// hasRepairableCommits reports whether the advised repair would settle an error about late commits.
+// hasRepairableCommits reports whether the repair would settle an error about late commits.
 func (j *judging) hasRepairableCommits() bool {
 	return slices.ContainsFunc(j.Findings, func(f Finding) bool {
 		topic, group, _ := strings.Cut(f.Subject, "/")

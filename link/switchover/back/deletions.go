@@ -151,7 +151,7 @@ func (s *survey) checkDeletions(ctx context.Context) error {
 			accept := promoteplan.OffsetsStranded + ":" + c.name + "/" + late[c.name][0]
 			refuse(c.out, obstacle.New(obstacle.TopicRefused, "These groups have newer offsets on the source, and would lose them with its topic: %s. "+
 				"'%s' copies them. To give up those of a group, run '%s'.", brief.Quoted(late[c.name]),
-				shellword.Command("hawser link repair", s.name, "--advised"), shellword.Command("hawser link check", s.name, "--acknowledge", accept)))
+				shellword.Command("hawser link repair", s.name), shellword.Command("hawser link check", s.name, "--acknowledge", accept)))
 		case len(lost) > 0:
 			c.out.Warnings = append(c.out.Warnings, "These groups lose their offsets with the source's topic, and get none from the target: "+brief.Quoted(lost)+".")
 		}

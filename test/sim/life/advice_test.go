@@ -34,10 +34,10 @@ func TestARepairLeavesNothingOnKafkaWhereverItIsInterrupted(t *testing.T) {
 				"kafka revoke app READ,WRITE TOPIC *", "kafka create pay 1 message.timestamp.before.max.ms=60000", "kafka create u 1", "kafka create v 1",
 				"kafka grant team READ TOPIC pay", "kafka write pay a=1", "protect", "pass 70s", "kafka delete pay", "kafka revoke team READ TOPIC pay", "pass 20s")
 			w.do("crash in %d", at)
-			_, done := w.try("hawser link repair prod --advised --yes --topics pay")
+			_, done := w.try("hawser link repair prod --yes --topics pay")
 			crashed = !done
 			w.hawser.planCrash(0)
-			w.script("pass 2s", "hawser link repair prod --advised --yes --topics pay")
+			w.script("pass 2s", "hawser link repair prod --yes --topics pay")
 			w.shows("kafka read pay", "[a=1]")
 			w.shows("kafka configs pay", "map[message.timestamp.before.max.ms:60000]")
 			if added := w.addedACLs(); len(added) != 1 || added[0].Principal != "User:team" {

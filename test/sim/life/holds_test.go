@@ -179,7 +179,7 @@ func (h *holdLife) event() {
 	}
 	h.do("here write v a=#")
 	if h.repairs && h.chance(2) {
-		h.do("hawser link repair prod --advised --topics t --yes")
+		h.do("hawser link repair prod --topics t --yes")
 	}
 	if h.chance(3) {
 		h.do("crash")
@@ -196,7 +196,7 @@ func (h *holdLife) correct() {
 	}
 }
 
-var printedRepair = regexp.MustCompile(`hawser link repair prod --advised( --topics \w+)?`)
+var printedRepair = regexp.MustCompile(`hawser link repair prod( --topics \w+)?`)
 
 func (h *holdLife) repair() {
 	h.correct()

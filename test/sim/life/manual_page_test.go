@@ -7,8 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/hawserio/hawser/cli"
 	"github.com/spf13/cobra"
+
+	"github.com/hawserio/hawser/cli"
 )
 
 // printed is a command as a page has it.
@@ -150,7 +151,7 @@ func (p *page) write() error {
 
 func TestAPageHidesNoCommand(t *testing.T) {
 	const text = "Run `hawser link status prod`, which `hawser link status` is, or `hawser link nothing`.\n" +
-		"Not `hawser link repair --advised`, but `hawser link repair --nothing`.\n## Steps\n" +
+		"Not `hawser link repair`, but `hawser link repair --nothing`.\n## Steps\n" +
 		"1. Look.\n   ```console\n   $ hawser mirror list\n   a\n     b\n   ```\n```\nmake demo   # why\n```\n```text\nno command\n```\n```sh\nsleep 1\n```\n"
 	var got []string
 	for _, c := range readPage("", text).commands {

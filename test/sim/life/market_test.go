@@ -55,7 +55,7 @@ func (m simulatedMarket) Type(command string) string {
 
 func (m simulatedMarket) Choices() []api.RepairChoice {
 	var plan api.Repair
-	shown, _ := m.command(strings.Fields("link repair prod --advised --dry-run -o json"))
+	shown, _ := m.command(strings.Fields("link repair prod --dry-run -o json"))
 	m.must(json.NewDecoder(strings.NewReader(shown[max(strings.Index(shown, "{\n"), 0):])).Decode(&plan))
 	return plan.Choices
 }

@@ -312,7 +312,7 @@ func (d *detour) rollProducers() {
 			send(pick(d.world, d.kafka, d.to.Cluster))
 		}
 		d.do("pass 3s")
-		d.persist("hawser link repair prod --advised --yes")
+		d.persist("hawser link repair prod --yes")
 	}
 	d.do("pass %v", lateMax)
 	if got := texts(read(there{d.to.Cluster}, events)); !slices.Equal(slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(sent))) {

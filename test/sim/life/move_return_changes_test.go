@@ -107,7 +107,7 @@ func (d *detour) replaceUnderClients() {
 	d.persist("hawser mirror promote carts --link prod --wait")
 	d.script("target write carts b=2", "kafka write carts c=3")
 	d.awaitStatus(linkName, "hawser link repair")
-	d.persist("hawser link repair prod --advised --yes")
+	d.persist("hawser link repair prod --yes")
 	d.persist("hawser link repair prod --deliver-all carts --yes")
 	stop := d.askFor("carts", pick(d.world, int32(1), 4), pick(d.world, 7*time.Millisecond, 300*time.Millisecond))
 	defer stop()

@@ -132,7 +132,7 @@ func (d *detour) failBack() {
 		if d.chance(2) {
 			d.persist(command + " --cancel")
 			d.work(d.to.Cluster)
-			d.persist("hawser link repair prod --advised --yes")
+			d.persist("hawser link repair prod --yes")
 		}
 	}
 	d.do("crash in %d", 1+d.random.IntN(150))
@@ -201,7 +201,7 @@ func (d *detour) surviveDisaster() {
 	stopWatching := d.neverOpenOnBoth("deals")
 	defer stopWatching()
 	d.awaitStatus(linkName, "hawser link repair")
-	d.persist("hawser link repair prod --advised --yes")
+	d.persist("hawser link repair prod --yes")
 	d.persist("hawser link repair prod --deliver-unread .* --yes")
 	d.do("crash in %d", 1+d.random.IntN(150))
 	d.persist("hawser mirror failback deals --link prod --recreate --yes --wait")

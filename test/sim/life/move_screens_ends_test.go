@@ -95,7 +95,7 @@ func (s *screensStory) loseSource() {
 	if missing := s.watch(40).Flow.Target.Missing; missing == nil || !missing.Counted {
 		s.fail("the source is back, and the missing records are %s", asJSON(missing))
 	}
-	s.switchBy("hawser link repair prod --advised --yes")
+	s.switchBy("hawser link repair prod --yes")
 	s.watch(10)
 	s.try("hawser link repair prod --deliver-all .* --yes") // nothing may have been held back
 	if status := s.watch(20); status.State != api.Migrated || status.Flow.Target.Missing != nil {

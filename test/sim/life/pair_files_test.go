@@ -145,7 +145,7 @@ func TestAnExportOfAPairIsNoDriftInAnyState(t *testing.T) {
 			{"stop", "target write stock s=2", "target down", "start"},
 			{"hawser link failback prod --yes", "kafka write stock s=3"},
 			{"target up"},
-			{"hawser link repair prod --advised --yes"},
+			{"hawser link repair prod --yes"},
 			{"hawser link repair prod --discard stock --yes", "pass 1m"},
 		} {
 			w.script(append(lines, "pass 30s")...)

@@ -10,7 +10,7 @@ import (
 	"github.com/hawserio/hawser/test/stubtest"
 )
 
-func TestOnlyAPlainRequestIsTheUnadvisedRepair(t *testing.T) {
+func TestAMistakenRequestRepairsNothing(t *testing.T) {
 	t.Parallel()
 	simulate(t, 0, func(w *world) {
 		w.protectThree()

@@ -90,7 +90,7 @@ func (k *weeks) isCalm(s api.LinkStatus) bool {
 // remedy reports whether it has done something.
 func (k *weeks) remedy(s api.LinkStatus) (acted bool) {
 	if strings.Contains(s.NextCommand, "link fence") { // the producers have stopped, so the operator takes the other way that the status names
-		s.NextCommand = "hawser link repair prod --advised"
+		s.NextCommand = "hawser link repair prod"
 	}
 	for _, c := range s.Causes {
 		for _, t := range k.topics {

@@ -387,7 +387,7 @@ func (y *year) endBadly(disaster chore) {
 	y.checkRecoverable() // what the disaster has removed needs no repair
 	maps.Copy(y.deleted, ofChores)
 	if hidden := hiddenTopics.FindStringSubmatch(shown); hidden != nil { // readers get those records only after the printed repair
-		y.do("hawser link repair prod --advised --topics %s --yes", strings.ReplaceAll(hidden[1], " ", ""))
+		y.do("hawser link repair prod --topics %s --yes", strings.ReplaceAll(hidden[1], " ", ""))
 	}
 	y.checkRecoverable()
 }
