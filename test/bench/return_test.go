@@ -48,6 +48,7 @@ func TestReturn(t *testing.T) {
 		}
 		begun := time.Now()
 		h.mustSay(t, "link repair east --yes --topics "+repaired.topic, "Wrote")
+		h.mustSay(t, "link repair east --yes --deliver-all "+repaired.topic, "Wrote") // the topic has no group, so its readers are unknown
 		f.add(repairRate, float64(repaired.records)/time.Since(begun).Seconds())
 		if n, err := landed(t.Context(), h.client, repaired.topic, bulkPartitions); n < repaired.records {
 			t.Errorf("the repair has left %d of %d records: %v", n, repaired.records, err)

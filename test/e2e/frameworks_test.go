@@ -8,7 +8,6 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -82,6 +81,7 @@ func (f *frameworks) drill() {
 	f.stop("savepoint")
 	f.h.says(1, "link failback prod --yes", "of this cluster: enrich.", "add --new-sink-uids", "Run 'hawser link repair prod' first")
 	f.h.says(0, "link repair prod --yes") // without a fence, the commit of the savepoint was not proven
+	f.h.says(0, "link repair prod --yes --deliver-all .*")
 	f.h.says(0, "link failback prod --yes --new-sink-uids")
 	f.sinkUID = "second"
 	f.start(f.k.Bootstrap())
@@ -134,8 +134,9 @@ func (f *frameworks) groupIsAtEnd() bool {
 func (f *frameworks) repairAndReturn() {
 	f.k.Start(f.t, 1)
 	f.h.waitSays("link status prod", "Next: hawser link repair prod")
-	f.readPlan(f.h.says(0, "link repair prod --dry-run", "Flink or Spark, gets those again", "get those again: 'enrich' 10."))
-	f.h.says(0, "link repair prod --yes")
+	f.noteReadAlready()
+	f.h.says(0, "link repair prod --yes", "Hold back")
+	f.h.says(0, "link repair prod --yes --deliver-all .*")
 	f.work("repaired", 20, 5)
 	f.h.says(1, "link failback prod --yes", "Stop the input of each job, wait for a checkpoint")
 	f.flink.do("checkpoint")
@@ -151,15 +152,13 @@ func (f *frameworks) repairAndReturn() {
 	f.output = append(f.output, slices.DeleteFunc(visible(f.t, f.live, "out", 0), func(r *kgo.Record) bool { return r.Offset <= last })...)
 }
 
-// readPlan compares the offsets that a repair names with the checkpoints, as an operator would.
-func (f *frameworks) readPlan(plan string) {
+// noteReadAlready lists the unmirrored records that the checkpoints cover. The jobs get them again if the operator delivers all.
+func (f *frameworks) noteReadAlready() {
 	f.again = map[string][]string{}
 	for topic, position := range f.checkpoint {
-		var first, last int64
-		_, err := fmt.Sscanf(regexp.MustCompile(`\d+ to \d+ of `+topic+`-0`).FindString(plan), "%d to %d", &first, &last)
-		fatal(f.t, err)
+		mirrored := valuesOf(visible(f.t, f.live, topic, 0))
 		f.again[topic] = valuesOf(slices.DeleteFunc(visible(f.t, f.k.Bootstrap(), topic, 0), func(r *kgo.Record) bool {
-			return r.Offset < first || r.Offset > last || r.Offset >= position
+			return slices.Contains(mirrored, string(r.Value)) || r.Offset >= position
 		}))
 	}
 }

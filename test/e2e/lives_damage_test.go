@@ -50,7 +50,6 @@ type damagedLife struct {
 	*life
 	seed  uint64
 	names []string // of its topics, which have two partitions
-	newer bool     // Kafka has got records after its damage
 }
 
 type lifeDamage struct {
@@ -238,7 +237,6 @@ func (l *damagedLife) strikes(state string) bool {
 // noticed lets the applications go on, until the status tells of the damage.
 func (l *damagedLife) noticed() {
 	if l.chance(2) {
-		l.newer = true
 		l.send()
 	}
 	l.until("the status names the damage", func() bool {
@@ -305,7 +303,7 @@ func (l *damagedLife) repair() {
 	if l.damage().cure == byRecreate { // a failover hides purged records until a repair names their topic (rule K8)
 		out += l.insist("link repair dr --yes --topics %s", l.plain)
 	}
-	if l.newer && strings.Contains(out, "Hold back") {
+	if strings.Contains(out, "Hold back") {
 		l.insist("link repair dr --yes --deliver-all %s", names)
 	}
 }

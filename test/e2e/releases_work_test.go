@@ -259,7 +259,7 @@ func (r *recording) beginDamage() {
 func (r *recording) finishDamage() {
 	prod := r.others["prod"]
 	there, _ := r.clients("prod")
-	r.h.says(0, "link repair prod --topics lost,gone,purged --yes", "held back 2")
+	r.h.says(0, "link repair prod --advised --topics lost,gone,purged --yes", "held back 2")
 	r.h.says(0, "link repair prod --deliver-all lost --yes")
 	r.awaitValues(prod, "lost", "old-0 old-1 old-2 after-0 last-0 last-1")
 	r.awaitValues(prod, "gone", "old-0 old-1 old-2")

@@ -46,10 +46,10 @@ func TestRepair_HoldsBackOlderRecords(t *testing.T) {
 	writeRows(t, source.Kafka, "old", 0, 2)
 	writeRows(t, h.Kafka, "new", 1, 2)
 	h.waitSays("link status east", "Next: hawser link repair east")
-	h.says(0, "link repair east --yes", "Wrote 1 record, and held back 1.")
-	wantValues(t, h.Kafka, "rows", "new old")
-	h.says(1, "link status east", "held back 1 record of rows", "Next: hawser link failback")
-	h.says(0, "link repair east --yes --deliver-all rows -o json", `"written": 1`)
+	h.says(0, "link repair east --yes", "Wrote 0 records, and held back 2.", "their keys have newer records") // no group reads the topic
+	wantValues(t, h.Kafka, "rows", "new")
+	h.says(1, "link status east", "held back 2 records of rows", "Next: hawser link failback")
+	h.says(0, "link repair east --yes --deliver-all rows -o json", `"written": 2`)
 	h.says(0, "link repair east --yes", "nothing to repair")
 	wantValues(t, h.Kafka, "rows", "new old old")
 	var audit []byte
@@ -87,6 +87,7 @@ func TestConsole_Repair(t *testing.T) {
 }
 
 // One partition has all records, which is the slowest case. The live log has ten times as many keys, among them a tenth of the repaired ones.
+// No group shows who has read them, so the repair copies all to a quarantine topic.
 func TestRepair_LargeLogs(t *testing.T) {
 	tier.Bench(t) // it measures, so it runs alone
 	n := tier.Size("HAWSER_REPAIR_RECORDS", 1_000_000, 1_000_000)
@@ -109,7 +110,7 @@ func TestRepair_LargeLogs(t *testing.T) {
 	}
 	peak := statusKB(t, h.Pid, "VmHWM:") >> 10
 	t.Logf("%d records against %d live keys: %.1f s, %.1f CPU s, with at most %d MiB", n, 10*n, time.Since(begun).Seconds(), cpuSeconds(t, h.Pid)-cpu, peak)
-	if written != int64(n-n/10) || held != int64(n/10) || peak > 512_000_000>>20 {
+	if written != 0 || held != int64(n) || peak > 512_000_000>>20 {
 		t.Errorf("it has written %d records and held back %d, with %d MiB", written, held, peak)
 	}
 }
@@ -137,5 +138,6 @@ func TestRelease_BetweenTwoHawsers(t *testing.T) {
 	b.says(0, mirrorAgain)
 	b.waitSays("link status prod", "Next: hawser link repair prod")
 	b.says(0, "link repair prod --yes")
+	b.says(0, "link repair prod --yes --deliver-all rows") // no group shows who has read the record
 	wantValues(t, a.Kafka, "rows", "before after outage")
 }

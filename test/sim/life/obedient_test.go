@@ -157,7 +157,7 @@ func TestTheObedientOperator(t *testing.T) {
 
 // lostTable leaves a table whose Kafka has lost changes of all keys, in several batches of a repair. b and d have changed again.
 func (w *world) lostTable() {
-	w.script("kafka create t 1 max.message.bytes=220", "kafka write t a=1", "protect", "kafka write t a=2 b=2 c=2 d=2 e=2 f=2", "pass 3s",
+	w.script("kafka create t 1 max.message.bytes=220", "kafka write t a=1", "kafka commit t g 1", "protect", "kafka write t a=2 b=2 c=2 d=2 e=2 f=2", "pass 3s",
 		"kafka lose t 1", "pass 5s", "kafka write t b=3 d", "pass 2s")
 }
 
@@ -198,7 +198,7 @@ func TestARecordThatRacesARepairStaysTheLast(t *testing.T) {
 
 func TestARepairReadsALongLogInSeveralRequests(t *testing.T) {
 	simulate(t, 1, func(w *world) {
-		w.script("kafka create t 1", "kafka write t a=1", "protect", "kafka write t a=2 b=2", "pass 3s", "kafka lose t 1", "pass 5s",
+		w.script("kafka create t 1", "kafka write t a=1", "kafka commit t g 1", "protect", "kafka write t a=2 b=2", "pass 3s", "kafka lose t 1", "pass 5s",
 			"kafka write t k#=1 --bytes=900000 --batches=50", "kafka write t b=3", "pass 5s", "network slow Fetch 8s")
 		w.shows("hawser link repair prod --yes", "Records written so far: 0", "Wrote 1 record, and held back 1.")
 	})
