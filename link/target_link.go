@@ -355,14 +355,36 @@ func (d deletion) checkTargetAnswers(ctx context.Context) error {
 	if r == nil || target == nil || stored.CheckNoPushes(img, target) == nil {
 		return nil
 	}
-	state := r.targetState(ctx)
-	if state == nil || state.Problem.Code == "" {
+	problem := cmp.Or(r.targetState(ctx), &moveplan.TargetState{}).Problem
+	if problem.Code == "" {
+		problem = r.probeTarget(ctx, img)
+	}
+	if problem.Code == "" {
 		return nil
 	}
 	return &Error{Kind: InUse, Text: fmt.Sprintf("Cluster link '%s' cannot remove its locks from the target, so nothing was changed: %s", d.link.Name,
-		state.Problem.Text), Hint: "Try again later. If the target is gone for good, first run '" +
+		problem.Text), Hint: "Try again later. If the target is gone for good, first run '" +
 		shellword.Command("hawser link update", d.link.Name, "--remove", config.TargetLink) + "' and '" +
 		shellword.Command("hawser link delete", target.Name, "--with-live-mirrors") + "'."}
+}
+
+// probeTarget asks the target itself, because its state needs some seconds to show a failure.
+func (r *runner) probeTarget(ctx context.Context, img *meta.Image) (none mirror.Problem) {
+	const probeMax = 5 * time.Second
+	target := r.targetRunner(img)
+	if target == nil {
+		return none
+	}
+	ctx, cancel := context.WithTimeout(ctx, probeMax)
+	defer cancel()
+	cluster, err := target.remote.Source()
+	if err == nil {
+		_, err = cluster.Probe(ctx)
+	}
+	if err != nil {
+		return errcode.OnTarget(errcode.Problem(err))
+	}
+	return none
 }
 
 // deleteTarget deletes the link that was created together with this one, unless the operator has found another use for it.

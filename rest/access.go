@@ -127,6 +127,22 @@ func (c *call) hasACL(access Access, op Operation, res Resource) bool {
 	return access == nil || c.principal == ownerPrincipal || access.Allowed(c.r, c.principal, op, res)
 }
 
+// seesTopic reports whether the answers about a link may name one of its topics. Whoever may alter the cluster could grant that permission anyway.
+func (c *call) seesTopic(name string) bool {
+	if c.administers == nil {
+		c.administers = new(c.hasACL(c.Access, Alter, Resource{Type: "CLUSTER"}))
+	}
+	return *c.administers || c.hasACL(c.Access, Describe, topicResource(name))
+}
+
+// checkSeesMirror is for the routes of one mirror topic.
+func (c *call) checkSeesMirror() error {
+	if name := c.r.PathValue("mirror_topic_name"); !c.seesTopic(name) {
+		return forbidden(c.principal, Describe, topicResource(name))
+	}
+	return nil
+}
+
 // mayDoAll reports whether no permission needs to be checked.
 func (c *call) mayDoAll() bool {
 	return (c.Access == nil || c.principal == ownerPrincipal) && !c.closed.Any()

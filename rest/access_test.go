@@ -77,7 +77,7 @@ func TestWhoMayDoWhat(t *testing.T) {
 		{"GET", "/links/live", "", [4]int{200, 200, 200, 403}},
 		{"GET", "/links/live/configs", "", [4]int{200, 200, 200, 403}},
 		{"GET", "/links/-/mirrors", "", [4]int{200, 200, 200, 403}},
-		{"GET", "/links/live/mirrors/orders", "", [4]int{200, 200, 200, 403}},
+		{"GET", "/links/live/mirrors/orders", "", [4]int{200, 403, 200, 403}},
 		{"POST", "/links?link_name=new&validate_only=true", `{"configs":[{"name":"bootstrap.servers","value":"a:1"}]}`, [4]int{204, 403, 204, 403}},
 		{"DELETE", "/links/live?force=true&validate_only=true", "", [4]int{204, 403, 204, 403}},
 		{"PUT", "/links/live/configs/acl.filters", `{"value":""}`, [4]int{204, 403, 204, 403}},

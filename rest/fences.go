@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -61,7 +62,7 @@ func listFences(c *call) error {
 	if err != nil {
 		return err
 	}
-	return c.fenceList(infos)
+	return c.fenceList(slices.DeleteFunc(slices.Clone(infos), func(f fence.Info) bool { return !c.seesTopic(cmp.Or(f.Topic, f.SourceTopic)) }))
 }
 
 func listFootprint(c *call) error {
@@ -69,6 +70,9 @@ func listFootprint(c *call) error {
 	if err != nil {
 		return err
 	}
+	items = slices.DeleteFunc(items, func(one api.FootprintItem) bool {
+		return one.SourceTopicName != "" && !c.seesTopic(one.SourceTopicName)
+	})
 	return list(c, api.KindFootprintList, c.self("links", escape(c.linkName()), "footprint"), items)
 }
 

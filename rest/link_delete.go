@@ -1,8 +1,10 @@
 package rest
 
 import (
+	"context"
 	"fmt"
 	"strconv"
+	"time"
 
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/internal/parallel"
@@ -10,8 +12,12 @@ import (
 	"github.com/hawserio/hawser/rest/api"
 )
 
-// copiesAtOnce is how many copies of a standby are deleted at the same time.
-const copiesAtOnce = 16
+const (
+	// copiesAtOnce is how many copies of a standby are deleted at the same time.
+	copiesAtOnce = 16
+	// askLiveMax is how long the live Kafka may take to show that it has their topics.
+	askLiveMax = 3 * time.Second
+)
 
 func deleteLink(c *call) error {
 	force, err := c.queryBool("force", false)
@@ -60,8 +66,15 @@ func (c *call) spareCopies(status api.LinkStatus) (names []string) {
 		return nil
 	}
 	mirrors, _ := c.Links.Mirrors(c.linkName(), "") // without an answer, they stay
+	ctx, cancel := context.WithTimeout(c.r.Context(), askLiveMax)
+	defer cancel()
+	topics, _ := c.Links.SourceTopics(ctx, c.linkName()) // the status needs seconds to notice that a Kafka hangs
+	isOnLive := map[string]bool{}
+	for _, t := range topics {
+		isOnLive[t.Name] = true
+	}
 	for _, m := range mirrors {
-		if m.Status != "ACTIVE" || !c.allowed(Delete, topicResource(m.Topic)) {
+		if m.Status != "ACTIVE" || !isOnLive[m.SourceTopic] || !c.allowed(Delete, topicResource(m.Topic)) {
 			return nil
 		}
 		names = append(names, m.Topic)

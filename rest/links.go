@@ -141,6 +141,7 @@ func (c *call) linkJSON(info link.Info) api.Link {
 	if o := info.Outage; o != nil {
 		out.Outage = &api.Outage{SinceMs: o.SinceMs, TopicsHere: o.Here, TopicsOnSource: o.OnSource, SyncWaits: o.SyncWaits}
 	}
+	out.TopicNames = slices.DeleteFunc(out.TopicNames, func(name string) bool { return !c.seesTopic(name) })
 	slices.Sort(out.TopicNames)
 	switch info.Mode {
 	case "SOURCE", "PUSH":

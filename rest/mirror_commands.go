@@ -47,6 +47,9 @@ func alterMirrorTopics(c *call, verb link.Verb) error {
 	}
 	outcomes := denied
 	if len(cmd.Topics) > 0 || c.mayDoAll() {
+		if err := c.checkTruncationLimit(cmd); err != nil {
+			return err
+		}
 		done, err := c.Links.Command(c.r.Context(), c.linkName(), cmd)
 		if err != nil {
 			return err
@@ -64,6 +67,29 @@ func alterMirrorTopics(c *call, verb link.Verb) error {
 	}
 	c.audited.noteFailures(out)
 	return list(c, api.KindAlterMirrorsList, c.self("links", escape(c.linkName()), "mirrors"), out)
+}
+
+// checkTruncationLimit refuses a restore that would remove more records than its plan has shown. A person can choose some topics of a plan, so
+// the version of a dry run could not say that.
+func (c *call) checkTruncationLimit(cmd link.Command) error {
+	limit, err := c.queryNumber("max_truncated", -1)
+	if err != nil || limit < 0 || cmd.Verb != link.TruncateAndRestore || cmd.ValidateOnly {
+		return err
+	}
+	cmd.ValidateOnly = true
+	planned, err := c.Links.Command(c.r.Context(), c.linkName(), cmd)
+	if err != nil {
+		return err
+	}
+	var total int64
+	for _, one := range planned {
+		total += *cmp.Or(one.Truncated, new(int64))
+	}
+	if total > limit {
+		return unconfirmed(fmt.Sprintf("Nothing was changed, because the restore would now remove %d records, and max_truncated allows %d. "+
+			"Stop the producers, and plan it again.", total, limit))
+	}
+	return nil
 }
 
 // readOptions reads the queries that only some commands have. Other commands ignore them.

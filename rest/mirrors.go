@@ -31,7 +31,9 @@ func listMirrors(c *call) error {
 	})
 	var out []api.Mirror
 	for _, m := range mirrors {
-		out = append(out, c.mirrorJSON(m))
+		if c.seesTopic(m.Topic) {
+			out = append(out, c.mirrorJSON(m))
+		}
 	}
 	return listOfLinks(c, api.KindMirrorList, c.self("links", escape(c.linkName()), "mirrors"), out, func(m api.Mirror) string { return m.LinkName })
 }
@@ -99,7 +101,7 @@ func mirrorSpec(rq api.CreateMirrorRequest) (link.MirrorSpec, error) {
 
 func getMirror(c *call) error {
 	withErrors, err := c.queryBool("include_state_transition_errors", false)
-	if err != nil {
+	if err := cmp.Or(err, c.checkSeesMirror()); err != nil {
 		return err
 	}
 	info, err := c.Links.Mirror(c.linkName(), c.r.PathValue("mirror_topic_name"))

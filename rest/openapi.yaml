@@ -9,7 +9,8 @@ info:
     Some responses have a version in the header ETag (hawser only). If you send it in the header If-Match of a command, the command fails
     with 412 if what you have read has changed meanwhile. The configs of a link, topic or broker have the version for their changes, a topic
     for its deletion, and the lags of a group for its deletion. A dry run has the version for the deletion of a link, for the promotion or
-    failover of the same mirror topics, for setting or lifting fences, and for a reset of offsets.
+    failover of the same mirror topics, for a failback that discards the writes of the same topics,
+    for setting or lifting fences, and for a reset of offsets.
 servers:
   - url: /kafka/v3
     description: Path of Confluent Server and Confluent Cloud
@@ -1068,6 +1069,10 @@ paths:
         - name: confirm_truncated
           in: query
           description: hawser only. The sum of messages_truncated of the topics for which a dry run says needs_confirmation. Without it, those are refused
+          schema: {type: integer, format: int64, minimum: 0}
+        - name: max_truncated
+          in: query
+          description: hawser only. The command fails with 412 if it would remove more records than this from all its topics together
           schema: {type: integer, format: int64, minimum: 0}
         - $ref: '#/components/parameters/include_partition_level_truncation_data'
       requestBody:

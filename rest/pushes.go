@@ -161,7 +161,7 @@ func listPushes(c *call) error {
 			if reader.Topic(info.Topic) {
 				out = append(out, c.pushJSON(reader.withoutDetails(info)))
 			}
-		case info.Failback, c.allowed(Describe, topicResource(info.Topic)): // the list of mirror topics has the others too
+		case info.Failback && c.seesTopic(info.Topic), c.allowed(Describe, topicResource(info.Topic)):
 			out = append(out, c.pushJSON(info))
 		}
 	}

@@ -201,6 +201,7 @@ func (s *server) mountBeside() {
 	}
 	if s.Console != nil {
 		s.mux.HandleFunc("/{$}", func(w http.ResponseWriter, r *http.Request) { s.reading(w, r, s.Console) })
+		s.mux.Handle("/console", http.RedirectHandler("/", http.StatusFound))
 		s.mux.HandleFunc("/console/", func(w http.ResponseWriter, r *http.Request) { s.reading(w, r, s.Console) })
 	}
 }

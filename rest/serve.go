@@ -40,6 +40,7 @@ type call struct {
 	sentBody     []byte // as the client sent it, after wholeBody has read it
 	rawBody      []byte // the JSON, after body has read it
 	audited      audited
+	administers  *bool // the result of a check for ALTER on the cluster
 }
 
 // mount adds the routes to the mux. It checks methods itself, so that the error for a wrong method is JSON too.

@@ -19,6 +19,9 @@ func startVerification(c *call) error {
 }
 
 func getVerification(c *call) error {
+	if err := c.checkSeesMirror(); err != nil {
+		return err
+	}
 	v, err := c.Links.Verification(c.linkName(), c.r.PathValue("mirror_topic_name"))
 	if err != nil {
 		return err

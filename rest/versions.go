@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hawserio/hawser/link"
 	"github.com/hawserio/hawser/rest/api"
 )
 
@@ -31,6 +32,8 @@ func versionedBy(rt route) versioned {
 		return fencedTopics
 	case rt.path == atMirrors+":promote", rt.path == atMirrors+":failover", rt.path == atMirrors+":recover":
 		return selectedMirrorStates
+	case rt.path == atMirrors+":failback":
+		return discardedEnds
 	case rt.path == atTopic && rt.method == http.MethodDelete:
 		return deletedTopic
 	case rt.path == atGroup && rt.method == http.MethodDelete, rt.path == atGroup+"/offsets:reset":
@@ -135,10 +138,40 @@ func (c *call) statesOf(counts func(topic string) bool) (lines []string, _ error
 	mirrors, err := c.Links.Mirrors(c.linkName(), "")
 	for _, m := range mirrors {
 		if m.Status != "STOPPED" && counts(m.Topic) {
-			lines = append(lines, m.Topic+" "+m.Status)
+			lines = append(lines, m.Topic+" "+m.Status+growingLag(m))
 		}
 	}
 	return lines, err
+}
+
+// growingLag describes what a topic that copies nothing would lose. Its source can be busy, so only the order of magnitude counts. Otherwise, nobody
+// could confirm a plan in time.
+func growingLag(m link.MirrorInfo) string {
+	if !slices.Contains([]string{"PAUSED", "LINK_PAUSED", "FAILED"}, m.Status) {
+		return ""
+	}
+	lag := link.MaxLag(m.Lags)
+	if lag <= 0 {
+		return fmt.Sprint(" lag ", lag)
+	}
+	return fmt.Sprint(" digits ", len(fmt.Sprint(lag)))
+}
+
+// discardedEnds has the log ends of the topics whose records a failback moves to quarantine. The other methods keep all records.
+func discardedEnds(c *call) (lines []string, _ error) {
+	var rq api.PushRequest
+	if err := c.body(&rq, bodyRequired); err != nil || rq.Method != api.DiscardWrites {
+		return nil, err
+	}
+	for _, name := range rq.TopicNames {
+		topic, _ := c.Topics.Topic(c.r.Context(), name) // the command reports a topic that is missing
+		for _, p := range topic.Partitions {
+			if p.Log != nil && c.allowed(Describe, topicResource(name)) {
+				lines = append(lines, fmt.Sprintln(name, p.ID, p.Log.End))
+			}
+		}
+	}
+	return lines, nil
 }
 
 func deletedTopic(c *call) ([]string, error) {

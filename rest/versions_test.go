@@ -55,10 +55,30 @@ func TestALinkIsDeletedOnlyWithTheTopicsOfItsDryRun(t *testing.T) {
 	}
 }
 
+func TestAPausedTopicThatLosesFarMoreNeedsANewPlan(t *testing.T) {
+	c, _ := withAudit(t)
+	lags := func(n int64) {
+		c.Links.PutMirror(link.MirrorInfo{Link: "l", Topic: "m", Status: "PAUSED", Lags: []link.Lag{{Records: n}}})
+	}
+	for _, step := range []struct {
+		planned, now int64
+		status       int
+	}{{0, 1, http.StatusPreconditionFailed}, {5, 5000, http.StatusPreconditionFailed}, {5000, 5100, http.StatusNoContent}} {
+		lags(step.planned)
+		version := ask(t, c, "DELETE", base+"/links/l?force=true&validate_only=true", "").header.Get("ETag")
+		lags(step.now)
+		if got := askWith(t, c, "DELETE", "/links/l?force=true", "", "If-Match", version); got.status != step.status {
+			t.Errorf("%+v: %d %s", step, got.status, got.body)
+		}
+	}
+}
+
 func TestFencesChangeOnlyForTheTopicsOfTheirDryRun(t *testing.T) {
 	c, _ := withAudit(t)
 	const create, lift = "/links/l/fences:create", "/links/l/fences:delete"
-	plan := func(path string) string { return ask(t, c, "POST", base+path+"?validate_only=true", "{}").header.Get("ETag") }
+	plan := func(path string) string {
+		return ask(t, c, "POST", base+path+"?validate_only=true", "{}").header.Get("ETag")
+	}
 	gets := func(status int, path, version string) {
 		t.Helper()
 		if got := askWith(t, c, "POST", path, "{}", "If-Match", version); got.status != status {

@@ -145,3 +145,23 @@ func TestAnEmptyPartitionWithoutACommitHasNoLag(t *testing.T) {
 		}
 	}
 }
+
+func TestLinksNameOnlyTheTopicsThatTheCallerMayDescribe(t *testing.T) {
+	c := resttest.New(t, func(d *rest.Deps) { d.Access = viewers })
+	as(t, c, "root", "POST", base+"/links?link_name=east", `{"source_cluster_id":"src","configs":[{"name":"bootstrap.servers","value":"a:1"}]}`)
+	for _, topic := range []string{"orders", "salaries"} {
+		c.Links.PutMirror(link.MirrorInfo{Link: "east", Topic: topic, SourceTopic: topic, Status: "STOPPED"})
+	}
+	as(t, c, "root", "POST", base+"/links/east/fences:create", "{}")
+	for _, path := range []string{"/links", "/links/east", "/links/east/mirrors", "/links/-/mirrors", "/links/east/fences"} {
+		if got := as(t, c, "some", "GET", base+path, "").body; strings.Contains(got, "salaries") || !strings.Contains(got, "orders") {
+			t.Errorf("%s shows %s", path, got)
+		}
+		if got := as(t, c, "all", "GET", base+path, "").body; !strings.Contains(got, "salaries") {
+			t.Errorf("%s shows a user who may describe everything %s", path, got)
+		}
+	}
+	if got := as(t, c, "some", "GET", base+"/links/east/mirrors/salaries", ""); got.status != 403 {
+		t.Errorf("a hidden mirror topic: %d %s", got.status, got.body)
+	}
+}

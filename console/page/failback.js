@@ -1,5 +1,5 @@
 // The failback of single topics: its options and its plan.
-import { send } from "./api.js";
+import { exchange, send } from "./api.js";
 import { some } from "./commands.js";
 import { adminFields } from "./connection_form.js";
 import { make } from "./dom.js";
@@ -27,8 +27,11 @@ const warnings = {
 /** @param {Planned[]} list */
 const refusals = (list) => some(list.filter((one) => one.error_message).map((one) => one.error_message));
 
-/** @param {LinkPage} page @param {object} request @param {boolean} dry @returns {Promise<Planned[]>} */
-const post = async (page, request, dry) => (await send("POST", page.at + "/mirrors:failback?validate_only=" + dry, request, 120000)).data;
+/** @param {LinkPage} page @param {object} request @param {boolean} dry @param {Record<string, string>} [unchanged] */
+const command = (page, request, dry, unchanged) => exchange("POST", page.at + "/mirrors:failback?validate_only=" + dry, request, unchanged, 120000);
+
+/** @param {LinkPage} page @param {object} request @param {boolean} dry @param {Record<string, string>} [unchanged] @returns {Promise<Planned[]>} */
+const post = async (page, request, dry, unchanged) => (await command(page, request, dry, unchanged)).body.data;
 
 /** @param {Planned[]} list @param {string} title */
 function drawPlan(list, title) {
@@ -70,16 +73,19 @@ export async function failBackTopics(page, names, again) {
     const partial = can.length > 0 && can.length < would.length, words = several(can.length, "topic");
     splitRow.hidden = !partial;
     if (can.length === 0) return { nodes: [make("p", "", "No topic can fail back now."), ...notices("bad", refusals(would))] };
-    const nodes = [...drawPlan(can, "Changes on the source"),
+    // A version is valid for the topics that its dry run has named.
+    const request = { ...options, topic_names: can.map((one) => one.topic_name) }, discards = method.value === "DISCARD_WRITES";
+    const planned = discards ? await command(page, request, true) : null;
+    const nodes = [...drawPlan(planned?.body.data || can, discards ? "Changes" : "Changes on the source"),
       make("p", "quiet", "Prepare copies the records while the topics accept writes. Fail back makes them read-only on this cluster: stop your clients first."),
       ...notices("wait", warnings[method.value] ? [warnings[method.value]] : []),
       ...notices("bad", !partial ? [] : ["Only " + count(can.length) + " of " + count(would.length) + " topics can fail back. They would become read-only on this cluster, while clients still use it for the others. " +
         "The failback of the whole link moves all topics or none.", ...refusals(would)])];
     const run = (/** @type {boolean} */ prepare) => async () => {
-      const refused = refusals(await post(page, { ...options, prepare, topic_names: can.map((one) => one.topic_name) }, false));
+      const refused = refusals(await post(page, { ...request, prepare }, false, planned?.unchanged));
       return refused.length ? { nodes: notices("bad", refused) } : prepare ? "The records of " + words + " are copied until you fail back or cancel." : "The failback of " + words + " has begun. When they are ACTIVE, move their clients to the source.";
     };
-    const prepare = method.value === "DISCARD_WRITES" ? [] : [{ title: "Confirm: prepare " + words, classes: "", run: run(true) }];
+    const prepare = discards ? [] : [{ title: "Confirm: prepare " + words, classes: "", run: run(true) }];
     return { nodes, go: partial && !split.box.checked ? [] : [{ title: "Confirm: fail back " + words, classes: "main grave", run: run(false) }, ...prepare] };
   } });
 }

@@ -26,6 +26,9 @@ async function bonds(page, mirrors) {
 }
 
 
+/** withoutCommands leaves out the sentences for the command line, because the status above has buttons for them. @param {string} text */
+const withoutCommands = (text) => text.split(/(?<=\.) (?=[A-Z'])/).filter((sentence) => !/hawser link (repair|follow)/.test(sentence)).join(" ");
+
 /** @param {LinkPage} page @param {boolean} standsBy the standby still gets records @param {string[]} warnings @param {() => Promise<string>} run */
 function deletionOfPair(page, standsBy, warnings, run) {
   const losesStandby = sourceName(page.status) + " has no standby afterwards, and producers can write to both Kafkas.";
@@ -53,7 +56,7 @@ async function planDeletion(page, force) {
     location.hash = "";
     return "";
   };
-  if (isPair(page.status)) return deletionOfPair(page, active.length > 0, [...bound, ...warnings], remove);
+  if (isPair(page.status)) return deletionOfPair(page, active.length > 0, [...bound, ...warnings.map(withoutCommands)], remove);
   const incomplete = page.status?.migration?.incomplete || [];
   if (incomplete.length > 0) owed.push("These topics have not moved: " + some(incomplete).join(", ") + ". Hawser's copies of them stay incomplete on the target, and lose their locks. Do not delete a topic that the target had before.");
   return { nodes: [make("p", "", "The link and its credentials are deleted. All topics stay, with their records."), ...notices("wait", [...bound, ...owed]), ...notices("bad", active.length === 0 || incomplete.length > 0 ? [] :

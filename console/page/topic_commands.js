@@ -115,7 +115,8 @@ export function commandTopics(page, verb, topics) {
     const run = async () => {
       const picked = ticked(), unsure = picked.filter((one) => one.needs_confirmation);
       if (picked.length === 0) throw new Error("Select at least one topic.");
-      const { outcomes: done } = await sendCommand(verb, page.name, { mirror_topic_names: picked.map((one) => one.mirror_topic_name), recovery }, queryOf(unsure.length ? "confirm_truncated=" + truncated(unsure) : "", gap), unchanged)
+      const isCounted = verb === "truncate-and-restore" && picked.every((one) => one.messages_truncated !== null), limit = isCounted ? "max_truncated=" + truncated(picked) : "";
+      const { outcomes: done } = await sendCommand(verb, page.name, { mirror_topic_names: picked.map((one) => one.mirror_topic_name), recovery }, queryOf(unsure.length ? "confirm_truncated=" + truncated(unsure) : "", limit, gap), unchanged)
         .catch((e) => Promise.reject(e.answered ? e : new Error(e.message + ". The command may have reached some topics. Check again before you repeat it.")));
       const failed = done.filter((one) => one.error_message), says = "“" + names[verb] + "” was accepted for " + several(done.length - failed.length, "topic") + ".";
       page.selected.clear();

@@ -19,9 +19,9 @@ func (ls *Links) Fence(_ context.Context, name string, cmd fence.Command) (list 
 	if _, err := ls.find(name); err != nil {
 		return nil, err
 	}
-	for topic, m := range ls.mirrors {
-		if m.Link == name && m.Status == "STOPPED" && (len(cmd.Topics) == 0 || slices.Contains(cmd.Topics, topic)) {
-			list = append(list, fence.Info{Topic: topic, SourceTopic: m.SourceTopic, State: aclplan.Fenced,
+	for _, m := range ls.mirrors {
+		if m.Link == name && m.Status == "STOPPED" && (len(cmd.Topics) == 0 || slices.Contains(cmd.Topics, m.Topic)) {
+			list = append(list, fence.Info{Topic: m.Topic, SourceTopic: m.SourceTopic, State: aclplan.Fenced,
 				ACLs: []aclplan.ACL{{Principal: "User:app", Permission: "DENY"}}})
 		}
 	}

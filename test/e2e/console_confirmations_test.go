@@ -91,6 +91,29 @@ func TestConsole_TopicsChangeBeforeTheirConfirmation(t *testing.T) {
 	p.sees("Create a topic")
 }
 
+// TestConsole_RecordsArriveBeforeTheyAreDiscarded writes to a topic while the plan of its failback is open.
+func TestConsole_RecordsArriveBeforeTheyAreDiscarded(t *testing.T) {
+	t.Parallel()
+	src, h := StartHawser(t), StartHawser(t)
+	CreateTopics(t, byHand(t, src.Kafka), "orders")
+	h.CreateLink("east", src.Kafka, nil)
+	h.says(0, "mirror create orders --link east --wait")
+	h.says(0, "mirror failover orders --wait")
+	here := byHand(t, h.Kafka)
+	write(t, here, "orders", 0, 3, "before the plan")
+	p := atPage(t, h.HTTP+"/#link/east")
+	p.clicks("Select orders")
+	p.clicks("Fail back")
+	p.highlights("Confirm: fail back 1 topic")
+	p.chooses("Method", "DISCARD_WRITES")
+	p.checksUntil("Move up to 3 records of this cluster")
+	write(t, here, "orders", 0, 4, "after the plan")
+	p.clicks("Confirm: fail back 1 topic")
+	p.sees("This is the new plan.", "Move up to 7 records of this cluster")
+	p.clicks("Confirm: fail back 1 topic")
+	h.WaitStatus("east", "orders", "ACTIVE", time.Minute)
+}
+
 // TestConsole_GroupsAndAccessChangeBeforeTheirConfirmation does the same for the buttons of groups, users and ACLs.
 func TestConsole_GroupsAndAccessChangeBeforeTheirConfirmation(t *testing.T) {
 	t.Parallel()

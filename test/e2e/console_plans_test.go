@@ -55,6 +55,11 @@ func TestConsole_ALinkLeavesTheTopicsOfAnotherAlone(t *testing.T) {
 	b.CreateMirror("both", "late")
 	b.Command("both", "failover", "late")
 	a.eventuallyOrder("both", "truncate-and-restore?validate_only=true", "late")
+	write(t, source, "own", 0, 5, "after the plan")
+	p.follows("Confirm: restore")
+	p.sees("This is the new plan.", "25 records removed from this cluster")
+	p.clicks("second")
+	p.clicks("late")
 	p.follows("Confirm: restore")
 	a.WaitStatus("both", "own", "ACTIVE", time.Minute)
 	for _, topic := range []string{"second", "foreign", "late"} {

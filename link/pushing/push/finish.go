@@ -44,11 +44,25 @@ func (r *copier) planDiscard(j *job, a *assessment, rec *meta.Push) {
 	}
 	rec.Ranges = make([]meta.OffsetRange, len(rec.Parts))
 	for p, s := range a.facts.Parts {
-		rec.Ranges[p] = meta.OffsetRange{From: min(max(rec.Parts[p].Kept, s.Start), s.End), To: s.End}
+		rec.Ranges[p] = discardedRange(rec.Parts[p].Kept, s)
 		if s.Written || rec.Parts[p].Kept == kafka.NoOffset {
 			rec.Quarantine = quarantine.Name(r.broker.Metadata.Image(), j.topic, rec.SinceMs)
 		}
 	}
+}
+
+// discardedRange returns the offsets of a partition that this cluster gives up. The source has those below kept.
+func discardedRange(kept kafka.Offset, s pushplan.Survey) meta.OffsetRange {
+	return meta.OffsetRange{From: min(max(kept, s.Start), s.End), To: s.End}
+}
+
+// discarded counts them for a plan. Some can be unused, as in a gap.
+func (a *assessment) discarded() (n int64) {
+	for p, part := range a.plan.Parts {
+		r := discardedRange(part.Kept, a.facts.Parts[p])
+		n += int64(r.To - r.From)
+	}
+	return n
 }
 
 // handOver commits the group offsets on the target, and saves the records that a failback discards. Topics that must open together

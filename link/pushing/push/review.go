@@ -17,6 +17,7 @@ import (
 	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/configplan"
 	"github.com/hawserio/hawser/link/state/footprint"
+	"github.com/hawserio/hawser/link/state/loss"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -166,6 +167,9 @@ func (v review) describeUndo(a *assessment, out *Outcome, changed bool) {
 	if a.facts.Whole {
 		out.warn("Only the source has got records since the failover. So the topic is not locked there, and is mirrored as it is.")
 		return
+	}
+	if a.plan.Method == pushplan.DiscardWrites {
+		out.Changes = append(out.Changes, fmt.Sprintf("Move up to %s of this cluster to a quarantine topic.", loss.Records(a.discarded())))
 	}
 	pastGap := func(s pushplan.Survey) bool { return s.Own > s.Stop && s.End >= s.Own && s.End > s.Target.End }
 	if a.plan.Method == pushplan.MirrorAgain && slices.ContainsFunc(a.facts.Parts, pastGap) { // feature level 2 did not only reserve a gap

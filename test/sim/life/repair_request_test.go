@@ -37,6 +37,21 @@ func TestAMistakenRequestRepairsNothing(t *testing.T) {
 		w.must(err)
 		w.shows("kafka read a", "[1=v]")
 		post(`{}`)
-		w.shows("kafka read a", "[1=v 2=v 3=v]")
+		w.shows("kafka read a", "[1=v 3=v]") // a group has read the second record
+	})
+}
+
+func TestNothingIsGivenUpThatThePlanHasNotShown(t *testing.T) {
+	t.Parallel()
+	simulate(t, 0, func(w *world) {
+		w.protectThree()
+		w.script("kafka delete a", "pass 20s")
+		plan, err := w.restClient().FollowSource(w.t.Context(), linkName, api.FollowRequest{}, rest.ValidateOnly)
+		w.must(err)
+		w.script("kafka trim b 1", "pass 20s")
+		if _, err := w.restClient().FollowSource(w.t.Context(), linkName, api.FollowRequest{PlanID: plan.ID}, rest.Do); err == nil {
+			w.fail("the old plan has confirmed another deletion")
+		}
+		w.shows("here read b", "[4=v 5=v 6=v]")
 	})
 }
