@@ -6,8 +6,9 @@ LDFLAGS := -s -w -X main.version=$(VERSION)
 
 .PHONY: build demo check test test-long lint e2e nightly release-check bench coverage dist man pictures fmt clean tools
 
+# The linker drops the information for debuggers, so the compiler need not write it.
 build: ## bin/hawser
-	CGO_ENABLED=0 $(GO) build -trimpath -ldflags '$(LDFLAGS)' -o bin/hawser ./cmd/hawser
+	CGO_ENABLED=0 $(GO) build -trimpath -gcflags=all=-dwarf=false -ldflags '$(LDFLAGS)' -o bin/hawser ./cmd/hawser
 
 demo: build ## two clusters, a link, live traffic; Ctrl-C ends it
 	./bin/hawser demo
