@@ -3,6 +3,8 @@ package link
 import (
 	"context"
 	"errors"
+	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/hawserio/hawser/kafka"
@@ -12,13 +14,29 @@ import (
 	"github.com/hawserio/hawser/link/repair/overlap"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/state/topicplan"
+	"github.com/hawserio/hawser/link/switchover/protect"
 	"github.com/hawserio/hawser/meta"
 )
 
 // This file connects the two links of a pair with the procedure that ends overlaps, and with the repair after an emergency.
 
-func (r *runner) endOverlaps(ctx context.Context) {
-	(&overlap.Runner{Broker: r.ls.broker, Link: overlappingLink{guardedLink{r}}, ID: r.id, Name: r.name}).Run(ctx)
+func (r *runner) newOverlaps() *overlap.Runner {
+	return &overlap.Runner{Broker: r.ls.broker, Link: overlappingLink{guardedLink{r}}, ID: r.id, Name: r.name}
+}
+
+func (r *runner) endOverlaps(ctx context.Context) { r.newOverlaps().Run(ctx) }
+
+// RepeatPurges implements protect.Mirrors.
+func (w linkMirrors) RepeatPurges(ctx context.Context, job protect.Job) error {
+	failed, err := w.guard.RepeatPurges(ctx, job.Topics, job.Urgent, w.newOverlaps().SavePurged)
+	for _, name := range slices.Sorted(maps.Keys(failed)) {
+		text := fmt.Sprintf("It cannot do that for %s yet: %v", name, failed[name])
+		if ctx.Err() != nil { // the action gets only a few seconds at a time
+			text = "That takes longer for large topics"
+		}
+		job.Refuse(name, text)
+	}
+	return err
 }
 
 // expireKeptOnStandby forgets the records that only the standby has kept after an emergency, once its retention has deleted them.

@@ -14,6 +14,7 @@ const (
 	CauseHeld     Cause = "held"     // a repair has left them out
 	CauseOverlap  Cause = "overlap"  // only the standby of a pair had the Tails, in a topic that is copied anew
 	CauseHistory  Cause = "history"  // they are the older records of the quarantine topic Original, which only the standby had
+	CausePurged   Cause = "purged"   // a switch has repeated a purge on the standby of a pair. It has deleted each Tail from From to Cut
 )
 
 // Aside describes a quarantine topic that a protecting link keeps. Times are Unix ms.
@@ -31,6 +32,8 @@ type Aside struct {
 	Settled bool   `json:"settled,omitempty"`
 	Bytes   int64  `json:"bytes,omitempty"`
 	Tails   []Tail `json:"tails,omitempty"` // at most one for each partition
+	// OldConfigs has the values by which the original kept the records of a purge. A repair restores them.
+	OldConfigs map[string]string `json:"old_configs,omitempty"`
 	// ACLs applied to the original. A reader needs their permission too.
 	ACLs []ACL `json:"acls,omitempty"`
 	// Whole is set if the quarantine topic is the original under another name, with its ID, configs and share groups.

@@ -52,6 +52,12 @@ func inQuarantine(img *meta.Image, link kafka.TopicID, hold settings.Hold) (list
 		case f.Severe && a.Whole != nil && a.Whole.Emptied != nil:
 			f.Kind = loss.RecordsLost
 			f.Records = a.Whole.Mirror.Spared.Records
+		case a.HasPurged():
+			f.Kind = loss.RecordsDeleted
+			if f.Severe { // the live Kafka has lost them again after their repair
+				f.Kind = loss.RecordsLost
+			}
+			addTails(&f, a.Tails)
 		case isDeletion(a), a.Cause == meta.CauseSwitch && a.Whole != nil && a.SinceMs == 0:
 			f.Records = a.Whole.Records
 		default:

@@ -145,16 +145,16 @@ func (f *following) choose(ctx context.Context, topics []string) (err error) {
 	return err
 }
 
-// waitingConfigs returns the configs of the source that the command applies. A switch would leave a standby with all old values for good, so a
-// pair also gets those that wait only for the recovery window.
-func (f *following) waitingConfigs(m stored.Mirror) map[string]string {
+// waitingConfigs returns the configs of the source that a topic gets when its wait ends early. The standby of a pair has none of them yet, so it
+// also gets those that wait only for the recovery window.
+func (g *Guard) waitingConfigs(m stored.Mirror) map[string]string {
 	configs := map[string]string{}
-	if stored.IsPair(f.Broker.Metadata.Image().Links[f.ID]) {
+	if stored.IsPair(g.Broker.Metadata.Image().Links[g.ID]) {
 		for name := range stored.ConfigsOf(m).Held() {
 			configs[name] = m.Topic.Configs[name]
 		}
 	}
-	maps.Copy(configs, f.changed(m))
+	maps.Copy(configs, g.changed(m))
 	return configs
 }
 

@@ -160,6 +160,11 @@ func (g *Guard) survey(ctx context.Context, m stored.Mirror, n int32, p *partiti
 	if spared := m.Rec.Spared; spared != nil { // after a restart, the partition does not know it yet
 		log.Deleted = max(log.Deleted, meta.MarkedOffset(spared.Starts, n, entry.Truncations))
 	}
+	// An emergency can end the wait of a pair before the source has answered again. The guard's limit keeps the records until then.
+	isUntold := log.Deleted > p.SourceStart() && stored.IsPair(g.Broker.Metadata.Image().Links[g.ID])
+	if isUntold && p.FollowLogStart(ctx, at.Generation, log.Deleted) != nil {
+		return surveyed{}
+	}
 	older, err := g.olderOnStandby(ctx, m, n, p)
 	if err != nil {
 		return surveyed{}

@@ -3,6 +3,7 @@ package guard
 import (
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"time"
@@ -157,7 +158,15 @@ func (g *Guard) release(ctx context.Context, m stored.Mirror, r released, also f
 		rec.Replaced = stored.Configs{Set: topic.Configs, Replaced: rec.Replaced}.Release(slices.Collect(maps.Keys(r.configs))...).Replaced
 		topic.Configs = maps.Collect(maps.All(topic.Configs))
 		maps.Copy(topic.Configs, r.configs)
-		return []meta.Change{meta.PutMirror(&rec), meta.PutTopic(&topic)}, nil
+		changes := []meta.Change{meta.PutMirror(&rec), meta.PutTopic(&topic)}
+		if r.savedIn.IsZero() {
+			return changes, nil
+		}
+		a, exists := stored.AsideOf(img, g.ID, r.savedIn)
+		if !exists {
+			return nil, errors.New("the quarantine topic with its saved records was deleted")
+		}
+		return append(changes, a.AsSaved(g.Broker.Now().UnixMilli()).Put(img)), nil
 	})
 	if err != nil {
 		return err

@@ -64,6 +64,8 @@ type released struct {
 	starts  []meta.Mark
 	configs map[string]string
 	rest    *meta.Spared
+	// savedIn is the quarantine topic that has got the last copy of those records, or zero.
+	savedIn kafka.TopicID
 }
 
 // expired splits a record whose UntilMs has come.

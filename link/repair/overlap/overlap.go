@@ -1,5 +1,5 @@
 // Package overlap gives the standby of a pair a new copy of a topic that cannot be continued (rule B4). It also saves the older records of a
-// deleted topic, before its successor takes the name on the standby (rule B3).
+// deleted topic, before its successor takes the name on the standby, and the records that a switch purges there (rule B3).
 //
 // Invariants:
 //   - The standby's topic is deleted only after a plan has shown that, and only by its ID.

@@ -275,7 +275,7 @@ type markers struct {
 func (p *pieceRun) judgeTransaction(b batch.Batch) (delivery.Reason, error) {
 	kept, hasInput := p.repair.history.transactions[b.ProducerID()]
 	switch kind := p.debt.kind; {
-	case !b.IsTransactional(), kind == heldBack, kind == deletedTopic && !p.repair.rereads, plant.On("repair-writes-derived-output"):
+	case !b.IsTransactional(), kind == heldBack, kind == purged, kind == deletedTopic && !p.repair.rereads, plant.On("repair-writes-derived-output"):
 		return delivery.Lacking, nil
 	case !hasInput && p.repair.sinks.wrote(b):
 		return delivery.Lacking, nil

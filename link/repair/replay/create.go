@@ -169,15 +169,21 @@ func (r *repairRun) configure(ctx context.Context, target source.Target, name st
 
 // sendConfigs is configure for values that can be the temporary ones of owner. If those arrive after their undoing, the link undoes them again.
 func (r *repairRun) sendConfigs(ctx context.Context, target source.Target, owner footprint.Configs, values map[string]*string) error {
+	return r.sendConfigsOver(ctx, r.link.ID, logins.Login{Configs: r.Configs}, target, owner, values)
+}
+
+// sendConfigsOver is sendConfigs for the other cluster of any link.
+func (r *repairRun) sendConfigsOver(ctx context.Context, link kafka.TopicID, login logins.Login, target source.Target, owner footprint.Configs,
+	values map[string]*string) error {
 	if len(values) == 0 || r.ValidateOnly {
 		return nil
 	}
-	keeper, err := r.Footprint(r.link.ID)
+	keeper, err := r.Footprint(link)
 	if err != nil {
 		return err
 	}
 	configs := map[string]map[string]*string{owner.Topic: values}
-	refused, err := keeper.SendConfigs(ctx, target, logins.Login{Configs: r.Configs}, []footprint.Configs{owner}, configs)
+	refused, err := keeper.SendConfigs(ctx, target, login, []footprint.Configs{owner}, configs)
 	if err := cmp.Or(err, refused[owner.Topic]); err != nil {
 		return err
 	}

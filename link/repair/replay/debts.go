@@ -27,6 +27,7 @@ const (
 	deletedTopic
 	heldBack
 	ofStandby
+	purged
 )
 
 // debt is the records of one origin that a live topic lacks.
@@ -402,6 +403,11 @@ func chain(steps []step, others []delivery.Break) (list []step) {
 	}
 	var entries []entry
 	for _, s := range steps {
+		if s.debt.kind == purged { // the live log has not used their offsets again, so they are no break
+			s.Piece = purgedPiece
+			list = append(list, s)
+			continue
+		}
 		entries = append(entries, entry{delivery.Break{AtMs: s.owed.atMs, Cut: s.owed.cut, Owed: true}, s})
 	}
 	for _, b := range others {

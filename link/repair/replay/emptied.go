@@ -69,7 +69,8 @@ func (r *repairRun) addEmptied(ctx context.Context) error {
 // owesOther is also true until the mirror topic has the records of an earlier repair (rule H4).
 func (r *repairRun) owesOther(l ledger, name string) bool {
 	wanted, _ := l.wantedDeletion(name, r.cmd.Topics)
-	return len(l.debtsOf(name, wanted)) > 0 || slices.ContainsFunc(l.asides[name], func(a stored.Aside) bool { return len(a.Awaited) > 0 })
+	owes := len(l.debtsOf(name, wanted))+len(l.purgedDebts(name, len(r.cmd.Topics) > 0)) > 0
+	return owes || slices.ContainsFunc(l.asides[name], func(a stored.Aside) bool { return len(a.Awaited) > 0 })
 }
 
 func (r *repairRun) coverRefill(a stored.Aside) error {
@@ -215,16 +216,7 @@ func (r *repairRun) endCompaction(ctx context.Context, d *debt) error {
 // restoreRetention sets the configs back by which the mirror topic has kept its records, also in there. It compares them with what the source
 // has now, because config sync may not have read that yet.
 func (r *repairRun) restoreRetention(ctx context.Context, target source.Target, a stored.Aside, there pushplan.Target) error {
-	old := map[string]string{}
-	for _, key := range configplan.Synced(settings.SyncedConfigs(r.link)) {
-		value, had := a.Topic.Configs[key]
-		now, has := there.Configs[key]
-		keepsTable := key == cleanupPolicy && strings.Contains(value, "delete") && !strings.Contains(now, "delete") // rule K6
-		judged := had && has && loss.Judged(key)
-		if judged && configplan.DeletesMore(key, value, now) && !keepsTable {
-			old[key] = value
-		}
-	}
+	old := r.keepingMore(a.Topic.Configs, there.Configs)
 	if len(old) == 0 {
 		return nil
 	}
@@ -232,6 +224,21 @@ func (r *repairRun) restoreRetention(ctx context.Context, target source.Target, 
 	r.line("Set", "%s on %s", loss.Configs(old), name)
 	maps.Copy(there.Configs, old)
 	return r.configure(ctx, target, name, valuesOf(old))
+}
+
+// keepingMore returns those of a topic's earlier configs that keep more records than its present ones.
+func (r *repairRun) keepingMore(earlier, present map[string]string) map[string]string {
+	old := map[string]string{}
+	for _, key := range configplan.Synced(settings.SyncedConfigs(r.link)) {
+		value, had := earlier[key]
+		now, has := present[key]
+		keepsTable := key == cleanupPolicy && strings.Contains(value, "delete") && !strings.Contains(now, "delete") // rule K6
+		judged := had && has && loss.Judged(key)
+		if judged && configplan.DeletesMore(key, value, now) && !keepsTable {
+			old[key] = value
+		}
+	}
+	return old
 }
 
 // markKept marks the keys of a refill that have newer records in its origin. The source may have compacted a tombstone among those (rule H1).

@@ -61,6 +61,8 @@ type span struct {
 	unpushed bool
 	// ofStandby says that the origin has the standby's own records of an overlap. displaced says that none of those is from a push.
 	ofStandby, displaced bool
+	// purged says that the origin has the first records of the live topic, which may still have some of them at the same offsets.
+	purged bool
 }
 
 // fail ends a job before it begins. err can be nil.

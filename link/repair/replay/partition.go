@@ -88,6 +88,8 @@ func (p *partitionRun) openOwn() (err error) {
 	var own *reader
 	if (p.released || p.repairs && p.rescued) && p.job.OnSource {
 		own, err = p.remote(false) // the mirror topic may still be fetching
+	} else if p.purged && p.job.moved != nil {
+		own, err = p.openTarget()
 	} else {
 		own, err = p.local(p.job.topic.ID)
 	}
@@ -267,6 +269,8 @@ func (p *partitionRun) lacks(b batch.Batch, record batch.Record) (bool, error) {
 		return false, nil
 	case record.Offset < p.mirrored && (record.Offset < p.own.Start || compacted && !b.IsTransactional()):
 		return false, nil // it was mirrored, and has been removed here since
+	case p.purged && record.Offset < p.own.Start:
+		return true, nil
 	case p.released && record.Offset < p.own.Start:
 		return true, nil // nothing says that it was copied
 	}

@@ -28,6 +28,9 @@ func (p *pieceRun) findReaders() (err error) {
 		f.Unseen = p.debt.inUse && settings.ListedForGap(p.repair.link, p.job.Topic)
 		return nil
 	}
+	if p.debt.kind == purged {
+		return p.readersOfPurged()
+	}
 	if p.debt.kind == ofStandby && p.job.mirror != nil {
 		return p.readersOnStandby()
 	}

@@ -193,6 +193,7 @@ func (r *repairRun) repairAll(ctx context.Context) error {
 		return err
 	}
 	r.restoreTopics(ctx, debts)
+	r.restorePurgedRetention(ctx, debts)
 	if err := cmp.Or(r.findLostSchemas(ctx, debts), r.readLimits(ctx, debts), r.readStandbyGroups(ctx, debts)); err != nil {
 		return err
 	}

@@ -35,7 +35,7 @@ type Line struct{ Verb, Text string }
 const errorsMax = 20
 
 var debtWords = map[debtKind]string{unmirrored: "unmirrored record", lostEnd: "lost record", deletedTopic: "deleted record", heldBack: "held-back record",
-	ofStandby: "standby record"}
+	ofStandby: "standby record", purged: "purged record"}
 
 var reasonWords = [delivery.Reasons]string{
 	delivery.Derived:   "their application writes them again from its input",

@@ -31,7 +31,7 @@ func rescued(img *meta.Image, rec *meta.Mirror) (names []string) {
 		return nil
 	}
 	for _, a := range stored.SetAside(img, rec.Link) {
-		if len(a.Tails) > 0 && img.TopicIDs[a.Name] == rec.Topic {
+		if len(a.Tails) > 0 && a.Cause != meta.CausePurged && img.TopicIDs[a.Name] == rec.Topic {
 			names = append(names, a.Topic.Name)
 		}
 	}

@@ -84,6 +84,7 @@ func (r *repairRun) chooseDebts(ctx context.Context) (debts []*debt, err error) 
 		if older != "" {
 			r.warn("%s: An older topic with this name stays deleted. To add its records, use --topics=%s.", name, older)
 		}
+		debts = append(debts, r.purgedDebts(name, len(r.cmd.Topics) > 0)...)
 		debts = append(debts, r.debtsOf(name, wanted)...)
 	}
 	if err := r.coverDebts(debts, func(d *debt) bool { return !stopped(d) }); err != nil {

@@ -92,6 +92,7 @@ func Record(s sw.State, c sw.Change, p sw.Plan, principal string) meta.Switchove
 	case (c.Event == sw.Opened || c.Event == sw.Moved) && r.Failover != nil:
 		r.stops()
 		r.Failover.Writable = now
+		r.Failover.Warnings = with(r.Failover.Warnings, messages(link, c.Warnings...))
 	case c.Event == sw.HandedOver && r.Failback != nil:
 		r.copies()
 		AddLostCommits(&r.OutageReport, s.Image, s.Link) // the record of the outage ends with the failback

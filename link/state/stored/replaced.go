@@ -141,7 +141,7 @@ func AsOfMs(rec *meta.Mirror) int64 {
 }
 
 // Recovers reports whether the failover of a topic brings back all records that its source has deleted. It does so after a mass deletion, unless
-// it returns to a time before that. A pair always does, because Kafka cannot hide records.
+// it returns to a time before that. A pair brings back all that still wait at its stop, because Kafka cannot hide records.
 func Recovers(img *meta.Image, rec *meta.Mirror) bool {
 	if IsPair(img.Links[rec.Link]) {
 		return true

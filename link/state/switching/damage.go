@@ -1,7 +1,6 @@
 package switching
 
 import (
-	"maps"
 	"slices"
 	"time"
 
@@ -31,9 +30,14 @@ func (o Observed) damage(kinds ...loss.Kind) loss.Total {
 // addDamage adds one cause for each kind and severity of damage that passes a test. They come before all other causes.
 func (j *judging) addDamage(test func(loss.Kind) bool) {
 	var errors, warnings Notes
+	isSavedPurge := func(f loss.Finding) bool { return f.Kind == loss.RecordsDeleted && f.Quarantine != "" }
+	others := slices.DeleteFunc(slices.Clone(j.Damage), isSavedPurge)
 	for _, kind := range those(loss.Kinds(), test) {
-		errors.total(damageKinds[kind], loss.Sum(j.Damage, kind, true))
-		warnings.total(damageKinds[kind], loss.Sum(j.Damage, kind, false))
+		errors.total(damageKinds[kind], loss.Sum(others, kind, true))
+		warnings.total(damageKinds[kind], loss.Sum(others, kind, false))
+		if kind == loss.RecordsDeleted {
+			warnings.total(PurgedOnBoth, loss.SumAll(those(j.Damage, isSavedPurge)))
+		}
 	}
 	waitsOnLive := func(topic string) bool { return stored.WaitsOnSource(j.link.Image, j.link.Link.ID, topic) }
 	for _, notes := range []Notes{errors, warnings} {
@@ -141,19 +145,9 @@ func (f *failover) planPurged() {
 	f.Lines.total(KeepsDeleted, loss.SumAll(returning))
 }
 
-// planWaiting names the deletions that have not reached the standby of a pair (rule B3). Kafka cannot hide records, so applications get them back.
+// planWaiting says what becomes of the deletions that have not reached the standby of a pair (rule B3).
 func (f *failover) planWaiting() {
-	purged := those(f.Damage, func(one loss.Finding) bool { return one.Kind == loss.RecordsDeleted && one.Records != 0 })
-	f.Lines.total(RevivesPurged, loss.SumAll(purged))
-	var held []loss.Finding
-	for _, t := range f.moving {
-		if c := stored.ConfigsOf(t.Mirror); len(c.Replaced) > 0 {
-			differing := c.OnStandby(false)
-			maps.DeleteFunc(differing, func(name, value string) bool { return c.Set[name] == value })
-			held = append(held, loss.Finding{Topic: t.Name, Configs: differing})
-		}
-	}
-	f.Lines.total(KeepsOldConfigs, loss.SumAll(held))
+	f.planPurges()
 	var locked, opened []string
 	for _, a := range stored.WaitingOnStandby(f.Image, f.Link.ID) {
 		switch _, hasRecord := a.WaitingTopic(f.Image); {
@@ -165,9 +159,6 @@ func (f *failover) planWaiting() {
 	}
 	f.Lines.about(OpensDeleted, union(opened, nil))
 	f.Lines.about(KeepsLocked, union(locked, nil))
-	if revived := union(loss.SumAll(purged).Topics, loss.SumAll(held).Topics); len(revived) > 0 && f.Mode != api.Emergency {
-		f.Warnings.add(Note{Kind: FollowFirst, Names: revived})
-	}
 }
 
 // yieldsToOlder reports whether the standby has an older topic with the name of a mirror topic, which a failover may bring back in its place.

@@ -114,7 +114,7 @@ func (d *stepping) prepare(terms meta.Terms) bool {
 		return false
 	}
 	if d.stopsProducers() || terms.Damaged {
-		return true
+		return !d.needsUrgentPurges(d.Now.Add(urgentSaveMax))
 	}
 	if d.awaitsFor(SyncBefore, names(d.Topics, sound)) {
 		d.Memory.Wait.Remedies = []obstacle.Remedy{obstacle.AcceptLoss}
@@ -125,7 +125,7 @@ func (d *stepping) prepare(terms meta.Terms) bool {
 		d.giveUp(Note{Kind: SyncTooSlow, Remedies: []obstacle.Remedy{obstacle.LongerPause}}, terms)
 		return false
 	}
-	return true
+	return !d.awaitsPurges(names(d.Topics, sound))
 }
 
 // awaitsStorage reports whether a topic could not take the records of its producers.
@@ -213,7 +213,10 @@ func (d *stepping) drain(terms meta.Terms) {
 	refused := d.Refused[SyncLast]
 	switch {
 	case !d.failed(SyncLast) && len(refused) == 0:
-		d.drained(event)
+		// An administrator can purge a topic until the last moment, because the fence stops only applications.
+		if terms.Damaged || !d.awaitsPurges(those(complete, not(terms.MayLoseAny))) {
+			d.drained(event)
+		}
 	case terms.Damaged && late:
 		d.drained(DrainedInPart)
 	case len(refused) > 0:

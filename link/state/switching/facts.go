@@ -75,6 +75,7 @@ const (
 	FollowSource   Verb = "follow-source" // sets deleted topics aside, as the link does anyway. It fills Damage again, and Deleted
 	BringBack      Verb = "bring-back"    // topics that were set aside
 	RestoreACLs    Verb = "restore-acls"
+	RepeatPurges   Verb = "repeat-purges" // on the standby of a pair, after saving their records
 	PromoteTopics  Verb = "promote"
 	ReverseTopics  Verb = "reverse"
 	RestoreTopics  Verb = "restore"
@@ -102,6 +103,8 @@ type Action struct {
 	Cached bool
 	// Last makes AskStandby wait until the standby gets no more records.
 	Last bool
+	// Urgent makes RepeatPurges leave out what the guard has not stored yet.
+	Urgent bool
 	// AsOfMs and Consistent choose the state of PlanCut and StopAtCut.
 	AsOfMs     int64
 	Consistent bool

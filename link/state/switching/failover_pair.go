@@ -244,7 +244,7 @@ func (d *stepping) arriveOnStandby() {
 		d.Idle = d.since(d.Record.StepMs) > lateFence // a large gap takes minutes
 		return
 	}
-	d.store(Opened)
+	d.store(Opened).Warnings = d.undonePurges()
 }
 
 func (s State) hasLeftStandby() bool { return stored.PairEnd(s.Link) != "" }

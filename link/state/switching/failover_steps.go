@@ -55,7 +55,8 @@ func (d *stepping) promote() {
 
 // stop opens the topics without the source.
 func (d *stepping) stop() {
-	if d.awaitsReturn() {
+	begun := time.UnixMilli(max(d.Record.StepMs, d.Memory.SinceMs))
+	if d.awaitsReturn() || d.needsUrgentPurges(begun.Add(urgentSaveMax)) {
 		return
 	}
 	if cut := d.cut(); len(cut.Topics) > 0 {

@@ -43,7 +43,7 @@ func (s State) whyNoFalseAlarm() Note {
 		return Note{Kind: NoEmergency}
 	}
 	lost := names(s.Topics, func(t Topic) bool {
-		if s.isPair() { // its failover always brings purged records back
+		if s.isPair() { // purged records that have returned without a mass deletion are no loss
 			return t.Rec.Spared.Lost() || stored.MassDeletion(s.Image, s.Link.ID) != nil
 		}
 		return stored.Recovers(s.Image, t.Rec)

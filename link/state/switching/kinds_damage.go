@@ -23,6 +23,8 @@ var (
 	DeletedRecords = kind(string(loss.RecordsDeleted), "The source {{if .Damage.Records}}has deleted {{.Records}}{{else}}removes records{{end}} of "+
 		"{{.List}} before their time{{with .Configs}}, by {{.}}{{end}}. Within their old retention, "+
 		"{{if .Yes}}the standby{{else}}this cluster{{end}} keeps them {{.Kept}}"+undoDeletion)
+	PurgedOnBoth = kind(string(loss.RecordsDeleted), "One Kafka has removed records of {{.List}} before their time, and a switch has repeated that "+
+		"on the other Kafka. "+keptTopics)
 	RemovedACLs  = kind(string(loss.ACLsRemoved), "The source has removed {{.ACLs}}. {{.Do `PLAN_FOLLOW`}} lists them {{.Kept}}")
 	ACLSyncWaits = kind(string(loss.SyncWaits), "ACL sync waits until the loss is repaired or given up. The source lacks {{.ACLs}}, still in effect on "+
 		"{{if .Yes}}the standby{{else}}this cluster{{end}}.")
@@ -49,8 +51,13 @@ var (
 	KeepsOldConfigs = kind("Keep", "{{.Configs}} in {{.List}}, because the present configs of the source remove more records")
 	KeepsLocked     = kind("Keep", "{{.Count `topic`}} locked that the source has deleted: {{.List}}")
 	OpensDeleted    = kind("Restore", "{{.Count `topic`}} that the source has lost in a mass deletion: {{.List}}")
-	FollowFirst     = kind("", "The switch undoes the waiting deletions of {{.List}}. If they were meant, first "+
-		"{{if .OnlyTopic}}{{.Use `FOLLOW_TOPICS` .OnlyTopic}}{{else}}{{.Use `FOLLOW`}}{{end}}.")
+	SavesPurged     = kind("Save", "the purged records of {{.List}} in quarantine, from where {{.Do `REPAIR_TOPICS` .OnlyTopic}} can restore them"+
+		"{{if .Yes}}. A topic that needs more than {{.Duration}} for that opens with its purged records and older configs{{end}}")
+	RepeatsPurge     = kind("Delete", "{{.Records}} of {{.List}} on the standby, which the source has deleted early")
+	RepeatsConfigs   = kind("Set", "{{.Configs}} in {{.List}} on the standby, as on the source")
+	SavingPurged     = kind("", "Hawser saves the purged records of {{.List}} before it deletes them on the standby. {{.Sentence}}")
+	OpenedWithPurged = kind("", "These topics have opened with records or configs that the old Kafka had given up: {{.List}}. If the purge or the "+
+		"change was meant, repeat it on the live Kafka.")
 )
 
 const (

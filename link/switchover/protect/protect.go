@@ -53,6 +53,8 @@ type Mirrors interface {
 	PlanOpening(ctx context.Context, job Job) error
 	// AskStandby does the same for a pair.
 	AskStandby(ctx context.Context, job Job) error
+	// RepeatPurges does the same.
+	RepeatPurges(ctx context.Context, job Job) error
 	// ListStandby carries out that action.
 	ListStandby(ctx context.Context, job Job) error
 	// CountStranded carries out that action.
@@ -225,6 +227,7 @@ var actions = map[switching.Verb]func(*Runner, context.Context, Job) error{
 	switching.FollowSource:     (*Runner).followSource,
 	switching.BringBack:        func(r *Runner, ctx context.Context, job Job) error { return r.Guard.BringBack(ctx, job.AsOfMs) },
 	switching.RestoreACLs:      func(r *Runner, ctx context.Context, job Job) error { return r.Guard.RestoreACLs(ctx, job.AsOfMs) },
+	switching.RepeatPurges:     func(r *Runner, ctx context.Context, job Job) error { return r.Mirrors.RepeatPurges(ctx, job) },
 	switching.StopDrained:      (*Runner).changeStates,
 	switching.StopTopics:       (*Runner).changeStates,
 	switching.StopAtCut:        (*Runner).changeStates,

@@ -10,10 +10,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/state/stored"
 )
 
 // This part of the judge of a pair wants deletions to wait. Hawser may delete a topic only if the guard has let go of it, if the live Kafka has
 // another one with its name, or if a plan has shown it. In the last two cases, the records that only this topic has must be saved.
+// A purge waits only until a switch. That must save the records, and a planned switch must then delete them.
 
 // saveMax is how long after a crash hawser may take to serve what it has saved.
 const saveMax = 10 * time.Second
@@ -36,6 +38,13 @@ type hold struct {
 	since   time.Time
 	// mayGo says that the guard may have let go, and mustGo that it has.
 	mayGo, mustGo bool
+
+	// The rest is about a purge. before has the records that the live Kafka had, until the next switch is judged. mayRepeat says that a switch to
+	// the keeper was asked for. saved has the records that the judge has found in quarantine, and unsavedSince is when it first missed one there.
+	before       map[placedRecord]bool
+	mayRepeat    bool
+	saved        map[placedRecord]bool
+	unsavedSince time.Time
 }
 
 // deletion is a request of hawser to delete a topic.
@@ -67,6 +76,7 @@ func (j *pairJudge) hold(topic string, kind holdKind) {
 	j.holds = append(j.holds, h)
 	if kind == purged {
 		maps.Copy(j.apart, h.records)
+		h.before, h.saved = placedIn(j.active, topic), map[placedRecord]bool{}
 	}
 }
 
@@ -108,6 +118,12 @@ func (j *pairJudge) isTail(r placedRecord) bool {
 
 // endHolds runs when the standby has opened. A deleted topic must stay locked, but an emergency can come before hawser has seen the deletion.
 func (j *pairJudge) endHolds(isPlanned bool) {
+	for _, h := range j.holds {
+		if isPlanned && h.before != nil && h.keeper == j.standby {
+			j.judgeRepeated(h)
+		}
+		h.before = nil
+	}
 	j.holds = slices.DeleteFunc(j.holds, func(h *hold) bool {
 		hasOpened := h.kind == deleted && j.waiting(j.standby, h.topic) == h && j.standby.Allows(app, "WRITE", "TOPIC", h.topic) && j.standby.Topic(h.topic).Exists
 		if !hasOpened {
@@ -119,6 +135,48 @@ func (j *pairJudge) endHolds(isPlanned bool) {
 		j.watch(func() { j.inUse[h.topic] = true })
 		return true
 	})
+}
+
+// judgeRepeated wants the Kafka that a planned switch has opened to have the log start and the retention of the other one.
+func (j *pairJudge) judgeRepeated(h *hold) {
+	old, opened := j.active.Topic(h.topic), j.standby.Topic(h.topic)
+	if !old.Exists || opened.ID != h.id {
+		return
+	}
+	if a, b := old.Configs["retention.ms"], opened.Configs["retention.ms"]; a != b {
+		j.fail("a planned switch has changed the retention of %s from %s to %s", h.topic, a, b)
+	}
+	for r := range placedIn(j.standby, h.topic) {
+		if h.before[r] && r.offset < j.active.Partition(r.tp).Bounds().Start {
+			j.fail("a planned switch has brought back %s at offset %d of %s, which was purged", r.text, r.offset, r.tp)
+		}
+	}
+}
+
+// judgeSaved is for purged records that their keeper has lost in a switch. A quarantine topic must have them.
+func (j *pairJudge) judgeSaved(h *hold, gone []placedRecord) {
+	if len(gone) == 0 || j.hawser.process == nil {
+		h.unsavedSince = time.Time{}
+		return
+	}
+	inQuarantine := j.onHawser(stored.QuarantinePrefix+h.topic+".", kafka.ReadCommitted)
+	for _, r := range gone {
+		h.saved[r] = inQuarantine[r.text]
+		switch {
+		case h.saved[r]:
+		case h.unsavedSince.IsZero():
+			h.unsavedSince = time.Now()
+		case time.Since(h.unsavedSince) > saveMax:
+			j.fail("a switch has deleted %s at offset %d of %s on %s without saving it", r.text, r.offset, r.tp, h.keeper.name)
+		}
+	}
+}
+
+// allowPurges is called before a command that makes a Kafka live.
+func (j *pairJudge) allowPurges(k *pairKafka) {
+	for _, h := range j.holds {
+		h.mayRepeat = h.mayRepeat || h.kind == purged && h.keeper == k
+	}
 }
 
 // forgetQuarantine is called before hawser loses its disk, and with it what it has saved.
@@ -138,11 +196,17 @@ func (j *pairJudge) judgeHolds() {
 			j.fail("%s accepts writes to %s, whose deletion waits", h.keeper.name, h.topic)
 		}
 		has := placedIn(h.keeper, h.topic)
+		var gone []placedRecord
 		for r := range h.records {
-			if !has[r] && !j.mayHaveExpired(h) {
+			switch {
+			case has[r], h.saved[r], j.mayHaveExpired(h):
+			case h.mayRepeat:
+				gone = append(gone, r)
+			default:
 				j.fail("%s has lost %s at offset %d of %s, whose deletion must wait", h.keeper.name, r.text, r.offset, r.tp)
 			}
 		}
+		j.judgeSaved(h, gone)
 	}
 }
 

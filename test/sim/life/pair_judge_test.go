@@ -247,6 +247,7 @@ func (j *pairJudge) judgeCut() {
 
 // beginSwitch is called before each command that makes a Kafka live.
 func (j *pairJudge) beginSwitch(k *pairKafka) {
+	j.allowPurges(k)
 	j.watch(func() { j.asked, k.mayOpen = k, true })
 }
 
