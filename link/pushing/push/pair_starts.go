@@ -10,7 +10,7 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-// Someone purges a topic on A, and a switch brings those records back on B (rule B3). A then stands by without them, and Kafka cannot take older
+// Someone purges a topic on A, and an emergency brings those records back on B (rule B3). A then stands by without them, and Kafka cannot take older
 // records. That is no fault of the standby, but a later loss of records is. So a continued push stores where the standby's logs have begun.
 
 // startsSettle is how long the standby may still delete by the shorter retention that it had while it was live.

@@ -36,7 +36,7 @@ func (a *asking) repeatable(topics []Topic, isUrgent bool) (list []Topic) {
 		}
 		if s := t.Rec.Spared; isUrgent && s != nil && s.Records != 0 {
 			isTooLarge := records+s.Records > urgentRecordsMax || bytes+s.Bytes > urgentBytesMax
-			if isTooLarge || !a.hasGroupsOf(time.UnixMilli(cmp.Or(s.StartsMs, s.SinceMs))) {
+			if isTooLarge || !a.hasGroupsOf(t, time.UnixMilli(cmp.Or(s.StartsMs, s.SinceMs))) {
 				continue
 			}
 			records, bytes = records+s.Records, bytes+s.Bytes
@@ -48,12 +48,15 @@ func (a *asking) repeatable(topics []Topic, isUrgent bool) (list []Topic) {
 
 // hasGroupsOf reports whether the standby has the commits from before a purge. An application can purge its input as soon as it has committed it.
 // If its group continues at an earlier commit, it needs that input again (rule F16).
-func (o Observed) hasGroupsOf(purge time.Time) bool {
+func (o Observed) hasGroupsOf(t Topic, purge time.Time) bool {
 	if o.Target == nil || o.Target.Standing == nil {
 		return false
 	}
-	settled := purge.Add(purgeSettles)
-	return settled.Before(o.LastContact) && settled.Before(o.At.Add(-o.Target.Standing.GroupsAge))
+	settled, heard := purge.Add(purgeSettles), o.LastContact
+	if rpo := o.Seen[t.Name].Mirror.RPO; heard.IsZero() && rpo != nil { // this broker has started after the source has died
+		heard = o.At.Add(-*rpo)
+	}
+	return settled.Before(heard) && settled.Before(o.At.Add(-o.Target.Standing.GroupsAge))
 }
 
 // purgedIn adds up the records that the source has deleted early in some topics.

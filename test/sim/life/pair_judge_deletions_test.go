@@ -70,7 +70,7 @@ type pairDeletions struct {
 // hold is called before an administrator deletes a topic or its records.
 func (j *pairJudge) hold(topic string, kind holdKind) {
 	maps.DeleteFunc(j.owed, func(_, of string) bool { return of == topic })
-	// A switch has brought back what the live Kafka kept of this topic, so the administrator may delete that too.
+	// An emergency can have brought back what the live Kafka kept of this topic, so the administrator may delete that too.
 	j.holds = slices.DeleteFunc(j.holds, func(h *hold) bool { return h.keeper == j.active && h.topic == topic && h.kind == purged })
 	h := &hold{kind: kind, keeper: j.standby, topic: topic, id: j.standby.Topic(topic).ID, records: placedIn(j.standby, topic), since: time.Now()}
 	j.holds = append(j.holds, h)

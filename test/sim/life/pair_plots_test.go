@@ -13,6 +13,15 @@ var plots = map[string]func(*pairStory){
 		s.recover()
 		s.switchTo(s.standby)
 	},
+	"purges": func(s *pairStory) {
+		for _, purge := range []func(){s.purgeNotes, s.shortenRetention} {
+			s.createNotes()
+			s.recover()
+			purge()
+			s.switchTo(s.standby)
+			s.recover()
+		}
+	},
 	"outage": func(s *pairStory) {
 		s.toggle("boss READ TOPIC *")
 		s.recover()
