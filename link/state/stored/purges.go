@@ -34,6 +34,19 @@ func isPurgedTable(m Mirror) bool {
 	return s != nil && s.Records != 0 && s.CompactedMs == 0 && configplan.Compacts(policy) && !loss.RetentionOf(func(string) string { return policy }).Deletes
 }
 
+// PurgedRecords returns how many records the standby loses at most when the wait of a topic ends. It keeps those that the live Kafka never had,
+// although they are below that Kafka's log start.
+func PurgedRecords(rec *meta.Mirror) int64 {
+	if rec.Spared == nil {
+		return 0
+	}
+	n := rec.Spared.Records
+	for p, start := range rec.Spared.Starts {
+		n -= int64(start.Offset - SpareKept(KeptIn(rec.OnlyOnTarget, int32(p)), start.Offset))
+	}
+	return max(n, 0)
+}
+
 // PurgedRange returns the offsets of a partition that the standby can lose when the wait ends. onStandby has the bounds of its log there.
 func PurgedRange(rec *meta.Mirror, d loss.Deletion, partition int32, onStandby pushplan.Bounds) meta.OffsetRange {
 	early, kept := d.Parts[partition], KeptIn(rec.OnlyOnTarget, partition)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/hawserio/hawser/link/state/loss"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest/api"
 )
 
@@ -59,15 +60,21 @@ func (o Observed) hasGroupsOf(t Topic, purge time.Time) bool {
 	return settled.Before(heard) && settled.Before(o.At.Add(-o.Target.Standing.GroupsAge))
 }
 
-// purgedIn adds up the records that the source has deleted early in some topics.
-func purgedIn(topics []Topic) loss.Total {
+// purgedIn adds up the purged records of some topics.
+func purgedIn(topics []Topic, count func(*meta.Mirror) int64) loss.Total {
 	var list []loss.Finding
 	for _, t := range topics {
-		if s := t.Rec.Spared; s != nil && s.Records != 0 {
-			list = append(list, loss.Finding{Topic: t.Name, Records: s.Records})
+		if t.Rec.Spared != nil && count(t.Rec) != 0 {
+			list = append(list, loss.Finding{Topic: t.Name, Records: count(t.Rec)})
 		}
 	}
 	return loss.SumAll(list)
+}
+
+// needsSaving reports whether the standby can lose records of a topic when its wait ends.
+func needsSaving(t Topic) bool {
+	s := t.Rec.Spared
+	return s != nil && (stored.PurgedRecords(t.Rec) > 0 || len(s.Configs) > 0 || s.CompactedMs != 0)
 }
 
 // waitingConfigsOf returns the configs in which both Kafkas differ for that reason, with the values of the source and those of the standby.
@@ -96,12 +103,12 @@ func (f *failover) planPurges() {
 	undone := those(those(f.moving, hasWaitingPurge), func(t Topic) bool { return !has(names(repeated, every), t.Name) })
 	newConfigs, _ := waitingConfigsOf(repeated)
 	_, oldConfigs := waitingConfigsOf(undone)
-	if saved := names(repeated, func(t Topic) bool { return t.Rec.Spared != nil }); len(saved) > 0 {
+	if saved := names(repeated, needsSaving); len(saved) > 0 {
 		f.Lines.add(Note{Kind: SavesPurged, Names: saved, Yes: isUrgent, Span: new(urgentSaveMax)})
 	}
-	f.Lines.total(RepeatsPurge, purgedIn(repeated))
+	f.Lines.total(RepeatsPurge, purgedIn(repeated, stored.PurgedRecords))
 	f.Lines.total(RepeatsConfigs, newConfigs)
-	f.Lines.total(RevivesPurged, purgedIn(undone))
+	f.Lines.total(RevivesPurged, purgedIn(undone, func(rec *meta.Mirror) int64 { return rec.Spared.Records }))
 	f.Lines.total(KeepsOldConfigs, oldConfigs)
 }
 

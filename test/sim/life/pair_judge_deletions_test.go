@@ -182,6 +182,14 @@ func (j *pairJudge) allowPurges(k *pairKafka) {
 // forgetQuarantine is called before hawser loses its disk, and with it what it has saved.
 func (j *pairJudge) forgetQuarantine() {
 	j.watch(func() { j.deletions = nil })
+	for _, h := range j.holds {
+		if h.mayRepeat { // nobody can tell any more whether the records that are gone by now were saved
+			has := placedIn(h.keeper, h.topic)
+			for r := range h.records {
+				h.saved[r] = !has[r]
+			}
+		}
+	}
 }
 
 // judgeHolds wants each Kafka to keep what waits there. judgeDeletions is for the topics that are gone.
