@@ -14,13 +14,15 @@ import (
 	"github.com/hawserio/hawser/link/pushing/fence"
 	"github.com/hawserio/hawser/link/remote/failure"
 	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/footprint"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/preview"
 	"github.com/hawserio/hawser/meta"
 )
 
-// A link whose target stands by must not select topics that the standby has of its own. Its creation refuses them, and its check names later ones.
-// The copies of an earlier hawser are not among them, because the new link takes those over.
+// A link whose target stands by must not select topics that the standby has of its own. Its creation and a change of its filters refuse them,
+// and its check names later ones. The copies of an earlier hawser are not among them, because the new link takes those over.
 
 // withBothKafkas connects to the two Kafkas of a link that need not be stored.
 func (ls *Links) withBothKafkas(ctx context.Context, img *meta.Image, link, target *meta.Link, do func(context.Context, preview.Move) error) error {
@@ -49,11 +51,16 @@ func (ls *Links) succeed(ctx context.Context, img *meta.Image, made *newLink) (s
 		if earlier == nil {
 			return err
 		}
-		if earlier.Orphan != nil {
+		switch {
+		case earlier.Orphan != nil:
 			refusal = standsByForAnother(made.rec.Name, earlier.Orphan)
-			return refusal
+		case earlier.Untrusted != nil:
+			refusal = undoIsUntrusted(*earlier.Untrusted, made.rec, target)
+		case len(earlier.Rivals) > 0:
+			refusal = undosAreRivals(earlier.Rivals, made.rec, target)
+		default:
+			refusal = checkUnused(img, target)
 		}
-		refusal = checkUnused(img, target)
 		if refusal != nil {
 			return refusal
 		}
@@ -63,7 +70,7 @@ func (ls *Links) succeed(ctx context.Context, img *meta.Image, made *newLink) (s
 			both.From.Client, both.To.Client = both.To.Client, both.From.Client
 		}
 		live := settings.SourceOf(made.rec).Label()
-		release := releaseCommand(made.rec.Name, made.rec)
+		release := releaseCommand(earlier.Name, made.rec)
 		if earlier.Fence != "" {
 			refusal = &Error{Kind: BadRequest, Text: fmt.Sprintf("The link was not created, because an earlier hawser has fenced %s for a switch that "+
 				"it has not finished. That Kafka is still the live one.", live), Hint: "Open it, and then repeat this command:\n  " + release}
@@ -107,7 +114,11 @@ func (ls *Links) preparePair(ctx context.Context, img *meta.Image, all []*newLin
 			return nil, nil, failure.OfBroker("check the target", err)
 		}
 	}
-	return img, all, ls.refuseOwnTopics(ctx, img, made.rec)
+	own, err := ls.ownTopics(ctx, img, made.rec, nil)
+	if err != nil {
+		return nil, nil, failure.OfSource("read the topics of the standby", err)
+	}
+	return img, all, refuseOwnTopics("created", own, made.rec.Pair != nil)
 }
 
 // checkUnused refuses a takeover over a link that has written to its Kafka, because the new link would not know what that one has left there.
@@ -116,7 +127,7 @@ func checkUnused(img *meta.Image, target *meta.Link) error {
 	if !hasWritten && stored.MoveOver(img, target.ID) == nil {
 		return nil
 	}
-	return failure.OfRequest("The link was not created, because the Kafkas have the undo of an earlier link with this name. To take over from it, the link "+
+	return failure.OfRequest("The link was not created, because the Kafkas have the undo of an earlier link. To take over from it, the link "+
 		"needs a target that has not been used. Delete the link '%s', create it again, and repeat this.", target.Name)
 }
 
@@ -143,20 +154,55 @@ func standsByForAnother(name string, standby *meta.Link) error {
 		"the standby has the last copy. Make it live, and then repeat this command:\n  " + releaseCommand(name, standby)}
 }
 
-func (ls *Links) refuseOwnTopics(ctx context.Context, img *meta.Image, link *meta.Link) error {
-	var own preview.OwnTopics
-	err := ls.withBothKafkas(ctx, img, link, img.Links[img.LinkIDs[stored.TargetName(link)]], func(ctx context.Context, both preview.Move) (err error) {
-		own, err = both.OwnTopics(ctx)
+// describeUndo says in a refusal what an undo claims about the Kafkas of a link and its target.
+func describeUndo(u footprint.FoundUndo, link, target *meta.Link) string {
+	if u.Pair == nil {
+		return fmt.Sprintf("Topic %s says that link '%s' has fenced that Kafka.", u.Topic, u.Link)
+	}
+	live := link
+	if u.Pair.Live == target.RemoteClusterID {
+		live = target
+	}
+	return fmt.Sprintf("Topic %s says that %s is the live Kafka of link '%s'.", u.Topic, settings.SourceOf(live).Label(), u.Link)
+}
+
+func undoIsUntrusted(u preview.Untrusted, link, target *meta.Link) error {
+	on := settings.SourceOf(u.On)
+	hint := "Make sure that hawser's user has DESCRIBE on that cluster."
+	if u.Voucher != nil {
+		hint = "That happens when the ACLs of a Kafka are reset. If the undo is right, and only hawser can have written it, confirm it with this ACL, " +
+			"and repeat the command:\n  " + footprint.Typed(footprint.ACLCommand(aclplan.ACLChange{ACL: *u.Voucher}), on.Address)
+	}
+	return &Error{Kind: BadRequest, Hint: hint + "\nIf an application has written to " + u.Topic + ", delete that topic, and check in the next plan " +
+		"which Kafka becomes the standby.", Text: fmt.Sprintf("The link was not created, because %s has the undo of an earlier link, and no ACL "+
+		"confirms that hawser has written it. %s", on.Label(), describeUndo(footprint.FoundUndo{Topic: u.Topic, Link: u.Name, Pair: u.Pair}, link, target))}
+}
+
+func undosAreRivals(rivals []footprint.FoundUndo, link, target *meta.Link) error {
+	text := "The link was not created, because the Kafkas have the undos of several earlier links that may be about its topics."
+	for _, u := range rivals {
+		text += " " + describeUndo(u, link, target)
+	}
+	return &Error{Kind: BadRequest, Text: text, Hint: "A link can replace only one of them, so select only the topics of that one with --auto-mirror. " +
+		"If an undo is left of a link that was replaced long ago, delete that undo on both Kafkas."}
+}
+
+// ownTopics returns the topics of the standby that a link must not select. before is as in preview.Move.OwnTopics.
+func (ls *Links) ownTopics(ctx context.Context, img *meta.Image, link *meta.Link, before *settings.Settings) (own preview.OwnTopics, err error) {
+	err = ls.withBothKafkas(ctx, img, link, img.Links[img.LinkIDs[stored.TargetName(link)]], func(ctx context.Context, both preview.Move) (err error) {
+		own, err = both.OwnTopics(ctx, before)
 		return err
 	})
-	if err != nil {
-		return failure.OfSource("read the topics of the standby", err)
-	}
+	return own, err
+}
+
+// refuseOwnTopics returns nil if there are none. done is what has not happened to the link.
+func refuseOwnTopics(done string, own preview.OwnTopics, takesOver bool) error {
 	if len(own.Topics) == 0 {
 		return nil
 	}
-	return &Error{Kind: BadRequest, Hint: waysAround(own, link.Pair != nil), Text: fmt.Sprintf("The link was not created, because the standby has "+
-		"topics of its own that the link would select: %s. A switch would take them for topics of the live Kafka.", some(own.Topics))}
+	return &Error{Kind: BadRequest, Hint: waysAround(own, takesOver), Text: fmt.Sprintf("The link was not %s, because the standby has "+
+		"topics of its own that the link would select: %s. A switch would take them for topics of the live Kafka.", done, some(own.Topics))}
 }
 
 func waysAround(own preview.OwnTopics, takesOver bool) string {
@@ -176,7 +222,11 @@ func waysAround(own preview.OwnTopics, takesOver bool) string {
 		ways = append(ways, "If the standby was live until an emergency, it can have the only copy of its newest topics. To keep such a topic, create it "+
 			"on the live Kafka, and repeat the command. A repair then delivers its records.")
 	}
-	ways = append(ways, "Otherwise, delete them on the standby, and repeat the command.")
+	if own.AreEmpty {
+		ways = append(ways, "They have no records, so you can also delete them on the standby, and repeat the command.")
+	} else {
+		ways = append(ways, "The standby can have the only copy of their records. If they are MirrorMaker's copies, see docs/mirrormaker.md.")
+	}
 	if slices.Contains(own.Topics, config.SchemasTopic) {
 		ways = append(ways, "If the standby has a schema registry of its own, keep its topic "+config.SchemasTopic+", and let hawser sync the schemas "+
 			"into that registry (schema.sync.enable): see docs/schemas.md.")

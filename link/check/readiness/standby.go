@@ -180,7 +180,7 @@ func (f *findings) standby(here Here, live, standby There) {
 			kafka.TransactionStateTopic)
 	}
 	for _, topic := range standby.OwnTopics {
-		f.add(Warning, CodeOwnTopic, topic, "exclude it in --auto-mirror and its groups in --sync-groups, or delete it on the standby",
+		f.add(Warning, CodeOwnTopic, topic, "exclude it in --auto-mirror and its groups in --sync-groups",
 			"Only the standby has this topic, and the link's filters select it. A planned failover is refused, and an emergency takes it into the link.")
 	}
 	if w := live.Writes; w != nil && w.NoRecords == "" && w.NoMarkers != "" {

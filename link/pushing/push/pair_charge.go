@@ -138,17 +138,21 @@ func (r *standby) heedSource(ctx context.Context, target source.Target, link *me
 	return cmp.Or(r.storeEnd(ctx, false), errUnlocked)
 }
 
-// refuseOtherPair keeps a link that was created without a look at the Kafkas from beginning a second pair with the same name.
-func (e *execution) refuseOtherPair(ctx context.Context, link *meta.Link) error {
+// refuseOtherPair keeps a link that was created without a look at the Kafkas from beginning a second pair with the topics of an earlier one.
+func (e *execution) refuseOtherPair(ctx context.Context, link *meta.Link, list []candidate) error {
 	target, err := e.leader.Connect(logins.Login{})
 	if err != nil {
 		return err
 	}
-	list, err := undo.OfLink(ctx, target, link.Name)
-	clusters := []string{link.RemoteClusterID, e.broker.Metadata.Image().Links[e.id].RemoteClusterID}
-	if slices.ContainsFunc(list, func(u undo.Undo) bool { return u.Pair != nil && slices.Contains(clusters, u.Pair.Live) }) {
+	undos, err := undo.All(ctx, target)
+	img := e.broker.Metadata.Image()
+	pair := footprint.NewPair{Name: link.Name, Source: link.RemoteClusterID, Target: img.Links[e.id].RemoteClusterID, InUse: stored.PairUndos(img),
+		Selects: func(topic string) bool {
+			return slices.ContainsFunc(list, func(c candidate) bool { return c.rec.Target.Name == topic })
+		}}
+	if earlier := pair.Predecessors(undo.Summaries(undos)); len(earlier) > 0 {
 		return errcode.Invalid(fmt.Sprintf("The target has the undo of an earlier link '%s', and may be live. To take over from that link, run '%s', "+
-			"delete hawser's copies of the topics, and create the link again while both Kafkas answer.", link.Name,
+			"delete hawser's copies of the topics, and create the link again while both Kafkas answer.", earlier[0].Newest().Link,
 			shellword.Command("hawser link delete", link.Name, "--with-live-mirrors")))
 	}
 	return err

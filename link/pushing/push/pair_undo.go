@@ -79,7 +79,7 @@ func (e *execution) joinPair(ctx context.Context, list []candidate) error {
 		return nil
 	}
 	if link.Pair == nil {
-		if err := e.refuseOtherPair(ctx, link); err != nil {
+		if err := e.refuseOtherPair(ctx, link, list); err != nil {
 			return err
 		}
 		first := meta.Pair{ID: e.broker.NewID(), Undo: e.fences.NewUndo()}

@@ -1,7 +1,9 @@
 package undo
 
 import (
+	"cmp"
 	"context"
+	"maps"
 	"encoding/json"
 	"slices"
 	"strings"
@@ -18,20 +20,23 @@ import (
 // Both Kafkas of a pair have an undo with the same name. That of the standby lists its copies and locks, and that of the live Kafka only says since
 // which switch it is live. A hawser reads them to learn whether it is still in charge, and a new one to take over (rule B6).
 
-// pairStrangersMax limits the undos that OfLink reads although no ACL names them. A Kafka without an authorizer has only such ones.
-const pairStrangersMax = 32
-
-// OfLink returns the undos of a link that an administrator of a Kafka has written, also those with nothing to undo.
-func OfLink(ctx context.Context, target source.Target, link string) ([]Undo, error) {
+// All returns the undos of a Kafka, also those with nothing to undo, and those that nobody vouches for. It fails if it cannot read one, because
+// that undo may be the only sign that the Kafka is live.
+func All(ctx context.Context, target source.Target) ([]Undo, error) {
 	topics, err := target.Topics(ctx, nil)
 	if err != nil {
 		return nil, err
 	}
-	found, err := Find(ctx, target, topics, pairStrangersMax)
-	if err == nil {
-		err = found.Unread
+	found, err := Find(ctx, target, topics, len(topics))
+	return append(found.Undos, found.Live...), cmp.Or(err, found.Unread, found.Doubt)
+}
+
+// Summaries returns what a new pair needs in order to recognize its predecessor among some undos.
+func Summaries(list []Undo) (found []footprint.FoundUndo) {
+	for _, u := range list {
+		found = append(found, footprint.FoundUndo{Topic: u.Topic, Link: u.Name, Pair: u.Pair, Topics: slices.Sorted(maps.Keys(u.Topics))})
 	}
-	return slices.DeleteFunc(append(found.Undos, found.Live...), func(u Undo) bool { return !u.Vouched || u.Name != link }), err
+	return found
 }
 
 // WasReleased reports whether an undo has the marks of a release. They stay, so no later standby can use its name.

@@ -35,7 +35,8 @@ type Cluster interface {
 // Found is what a source has of undos.
 type Found struct {
 	Undos []Undo // that have something to undo
-	// Released has the names of the links for which the cluster was a standby until a release or a switch. Live has their undos.
+	// Released has the names of the links for which the cluster was a standby until a release or a switch. Live has their undos, and
+	// those that claim the same without a voucher.
 	Released []string
 	Live     []Undo
 	// Unread names the first topic that cannot be read although an ACL names it, and Doubt another one. Any application may have created that.
@@ -66,8 +67,11 @@ func Find(ctx context.Context, target source.Target, topics []source.Topic, stra
 			*failure = cmp.Or(*failure, fmt.Errorf("read topic '%s': %w", t.Name, err))
 		} else if len(u.Topics) > 0 {
 			found.Undos = append(found.Undos, u)
-		} else if u.Vouched && u.Pair != nil {
-			found.Released, found.Live = append(found.Released, u.Name), append(found.Live, u)
+		} else if u.Pair != nil {
+			found.Live = append(found.Live, u)
+			if u.Vouched {
+				found.Released = append(found.Released, u.Name)
+			}
 		}
 	}
 	return found, nil

@@ -95,6 +95,9 @@ type Undo struct {
 	Owners *meta.Owners
 	// Vouched says that an administrator of the source has written it. Otherwise, an earlier version or any application may have.
 	Vouched bool
+	// Voucher is the ACL with which an administrator can vouch for the content. It is nil if that would not help, because the credentials may not
+	// list ACLs, or a record is not one of hawser's.
+	Voucher *aclplan.ACL
 	// MissesSwitch says that only an ACL shows that the Kafka has become live. Pair is corrected, but the records are those of a standby.
 	MissesSwitch bool
 	// Locks has the ACLs that a release deletes. Doubted has those that it leaves, although they exist and the undo names them.
@@ -126,9 +129,12 @@ func Read(ctx context.Context, target source.Target, topic string) (Undo, error)
 	}
 	authority, err := ReadAuthority(ctx, target)
 	u.Vouched = authority.vouches(topic, j.values)
+	if authority.Refusal == nil {
+		u.Voucher = &voucher(topic, j.values)[0]
+	}
 	for _, key := range slices.Sorted(maps.Keys(j.values)) {
 		if u.add(key, j.values[key]) != nil { // one foreign record must not prevent the release
-			u.Vouched = false
+			u.Vouched, u.Voucher = false, nil
 		}
 	}
 	if u.Vouched && u.Version > Version {

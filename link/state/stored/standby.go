@@ -67,3 +67,13 @@ func PairEnd(link *meta.Link) string {
 		"Save the records that you need from the mirror topics, and then run '" + shellword.Command("hawser link delete", link.Name, "--with-live-mirrors") +
 		"'. If no other hawser is in charge, create the link again on a hawser without these topics. It finds out which Kafka is live."
 }
+
+// PairUndos returns the names of the undos that the pairs of this cluster use.
+func PairUndos(img *meta.Image) (topics []string) {
+	for _, link := range img.Links {
+		if link.Pair != nil {
+			topics = append(topics, link.Pair.Undo)
+		}
+	}
+	return topics
+}

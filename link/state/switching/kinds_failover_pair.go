@@ -8,7 +8,7 @@ var (
 		"is not possible: {{.List}}.")
 	StandbyNotReady = kind("TOPIC_REFUSED", "The standby is not ready for {{.List}}. {{.Sentence}}")
 	StandbyHasOwn   = kind("TOPIC_REFUSED", "The standby has topics of its own that the link selects: {{.List}}. The link would copy them to the source, "+
-		"and lock them at the failback. Exclude them in --auto-mirror of 'hawser link update', or delete them on the standby. If they belong to the link, "+
+		"and lock them at the failback. Exclude them in --auto-mirror of 'hawser link update'. If they belong to the link, "+
 		"acknowledge STANDBY_OWN_TOPIC with 'hawser link check'.")
 	TearsWithClosed   = kind("", "Transactions that have also written to a topic that stays closed are incomplete until it opens: {{.List}}.")
 	TearsWithDiverged = kind("", "The standby has got no records of some topics since they began to differ from the source. So a transaction that has used "+

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/state/topicplan"
@@ -20,6 +21,8 @@ import (
 type OwnTopics struct {
 	Topics []string
 	Groups []string // that have offsets for them
+	// AreEmpty says that hawser has seen that none of the topics has ever had a record.
+	AreEmpty bool
 }
 
 // OnlyOnStandby returns the selected topics of the standby that the live Kafka lacks, and those that both have. It leaves out hawser's copies, also
@@ -44,9 +47,8 @@ func (m Move) OnlyOnStandby(ctx context.Context) (only, ofBoth []string, _ error
 		isCopy[a.Name] = true
 	}
 	for _, t := range there {
-		isSelected := m.From.Settings.AutoCreate.Enabled && Selects(m.From.Settings, t)
 		switch {
-		case !isSelected, isCopy[t.Name], isListed(m.From.Link, t), kafka.IsInternal(t.Name), topicplan.Temporary(t.Name):
+		case !m.mirrorsAutomatically(t), isCopy[t.Name], isListed(m.From.Link, t), kafka.IsInternal(t.Name), topicplan.Temporary(t.Name):
 		case isLive[t.Name]:
 			ofBoth = append(ofBoth, t.Name)
 		default:
@@ -57,20 +59,30 @@ func (m Move) OnlyOnStandby(ctx context.Context) (only, ofBoth []string, _ error
 	return only, ofBoth, nil
 }
 
-// OwnTopics reads both Kafkas.
-func (m Move) OwnTopics(ctx context.Context) (own OwnTopics, _ error) {
+func (m Move) mirrorsAutomatically(t source.Topic) bool {
+	return m.From.Settings.AutoCreate.Enabled && Selects(m.From.Settings, t)
+}
+
+// OwnTopics reads both Kafkas. before has the settings of a link that is being changed, and is nil for a new one. The topics that those select
+// already are left out.
+func (m Move) OwnTopics(ctx context.Context, before *settings.Settings) (own OwnTopics, _ error) {
 	only, ofBoth, err := m.OnlyOnStandby(ctx)
 	if err != nil {
 		return own, err
 	}
-	written, err := everWritten(ctx, m.To.Client, ofBoth)
+	wasSelected := func(name string) bool {
+		return before != nil && before.AutoCreate.Enabled && Selects(*before, source.Topic{Name: name})
+	}
+	only, ofBoth = slices.DeleteFunc(only, wasSelected), slices.DeleteFunc(ofBoth, wasSelected)
+	written, unread, err := everWritten(ctx, m.To.Client, slices.Concat(only, ofBoth))
 	if err != nil {
 		return own, err
 	}
-	own.Topics = slices.Sorted(slices.Values(slices.Concat(only, written)))
+	own.Topics = slices.Compact(slices.Sorted(slices.Values(slices.Concat(only, written))))
 	if len(own.Topics) == 0 {
 		return own, nil
 	}
+	own.AreEmpty = len(written)+len(unread) == 0
 	groups, _ := m.To.Client.Groups(ctx) // they only complete the advice
 	groups = slices.DeleteFunc(groups, func(name string) bool {
 		return topicplan.ServiceGroup(name) || !m.From.Settings.Offsets.Filters.MatchLocal(name)
@@ -83,18 +95,21 @@ func (m Move) OwnTopics(ctx context.Context) (own OwnTopics, _ error) {
 	return own, nil
 }
 
-// everWritten leaves out the topics that hawser may not read, because the plan refuses those with their own reason.
-func everWritten(ctx context.Context, c source.Client, topics []string) (written []string, _ error) {
+// everWritten returns the topics that have got records, and apart from them those that hawser may not read. The plan refuses those with their own
+// reason.
+func everWritten(ctx context.Context, c source.Client, topics []string) (written, unread []string, _ error) {
 	found, err := c.Describe(ctx, topics)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	var all []kafka.TopicPartition
 	for _, name := range topics {
+		if slices.Contains(found[name].Denied, string(source.Read)) {
+			unread = append(unread, name)
+			continue
+		}
 		for p := range found[name].Partitions {
-			if !slices.Contains(found[name].Denied, string(source.Read)) {
-				all = append(all, kafka.TopicPartition{Topic: name, Partition: p})
-			}
+			all = append(all, kafka.TopicPartition{Topic: name, Partition: p})
 		}
 	}
 	hasRecords, errs := make([]bool, len(all)), make([]error, len(all))
@@ -112,7 +127,7 @@ func everWritten(ctx context.Context, c source.Client, topics []string) (written
 			written = append(written, tp.Topic)
 		}
 	}
-	return slices.Compact(written), cmp.Or(errs...)
+	return slices.Compact(written), unread, cmp.Or(errs...)
 }
 
 // isListed reports whether a topic of the standby is a copy that the link has taken over, and has no push for yet.

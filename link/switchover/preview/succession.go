@@ -16,13 +16,23 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-// Hawser can be lost with its disk. The same 'link create' then finds the undos of its predecessor on both Kafkas. The one with the highest count
-// says which Kafka is live, and that of the standby lists its copies, with their locks and temporary configs (rule B6). This file reads them.
+// Hawser can be lost with its disk. A 'link create' for the same Kafkas and topics then finds the undos of its predecessor on both
+// Kafkas. The one with the highest count says which Kafka is live, and that of the standby lists its copies, with their locks and temporary configs
+// (rule B6). This file reads them.
 
 // Predecessor is what an earlier hawser has left of a link.
 type Predecessor struct {
-	// Orphan is the link to a Kafka that stands by for a third one, such as a live Kafka that was rebuilt since. The other fields are empty then.
+	// If one of the first three fields is set, the link cannot be created, and the others mean nothing.
+	//
+	// Orphan is the link to a Kafka that stands by for a third one, such as a live Kafka that was rebuilt since.
 	Orphan *meta.Link
+	// Rivals has the newest undo of each earlier link, if several of them claim the topics.
+	Rivals []footprint.FoundUndo
+	// Untrusted is an undo of the earlier link that no administrator vouches for.
+	Untrusted *Untrusted
+
+	// Name is the link whose release applies the undos on the live Kafka.
+	Name string
 	// TargetIsLive says that the two links must swap their connections.
 	TargetIsLive bool
 	// Fence is the undo of a fence on the live Kafka, or "". Locked has the topics that a switch has not opened there.
@@ -34,39 +44,54 @@ type Predecessor struct {
 	onLive, onStandby []undo.Undo
 }
 
-// Predecessor returns nil if no undo is about these two Kafkas. The typed source is live then.
+// Untrusted is such an undo, with the link to the Kafka that has it.
+type Untrusted struct {
+	undo.Undo
+	On *meta.Link
+}
+
+// Predecessor returns nil if no undo is about these two Kafkas and the topics of the link. The typed source is live then.
 func (m Move) Predecessor(ctx context.Context) (*Predecessor, error) {
-	name, clusters := m.From.Link.Name, []string{m.From.Link.RemoteClusterID, m.To.Link.RemoteClusterID}
 	p := &Predecessor{}
 	var err error
-	if p.onStandby, err = undo.OfLink(ctx, m.To.Client, name); err != nil {
+	if p.onStandby, err = undo.All(ctx, m.To.Client); err != nil {
 		return nil, fmt.Errorf("the target: %w", err)
 	}
-	if p.onLive, err = undo.OfLink(ctx, m.From.Client, name); err != nil {
+	if p.onLive, err = undo.All(ctx, m.From.Client); err != nil {
 		return nil, fmt.Errorf("the source: %w", err)
 	}
-	for i, list := range [][]undo.Undo{p.onLive, p.onStandby} {
-		if slices.ContainsFunc(list, func(u undo.Undo) bool { return u.Pair != nil && !slices.Contains(clusters, u.Pair.Live) }) {
-			return &Predecessor{Orphan: []Side{m.From, m.To}[i].Link}, nil
+	links, err := m.earlierLinks(ctx, slices.Concat(p.onStandby, p.onLive))
+	if err != nil {
+		return nil, err
+	}
+	if obstacle := cmp.Or(m.obstacleOn(m.From, p.onLive, links), m.obstacleOn(m.To, p.onStandby, links)); obstacle != nil || len(links) == 0 {
+		return obstacle, nil
+	}
+	if len(links) > 1 {
+		for _, l := range links {
+			p.Rivals = append(p.Rivals, l.Newest())
+		}
+		return p, nil
+	}
+	isForeign := func(u undo.Undo) bool { return !links[0].Has(u.Topic) }
+	p.onLive, p.onStandby = slices.DeleteFunc(p.onLive, isForeign), slices.DeleteFunc(p.onStandby, isForeign)
+	newest := links[0].Newest()
+	for _, u := range slices.Concat(p.onStandby, p.onLive) {
+		if u.Pair == newest.Pair {
+			p.newest = u
+			p.Owners = cmp.Or(u.Owners, p.Owners)
+		} else {
+			p.Owners = cmp.Or(p.Owners, u.Owners)
 		}
 	}
-	pairs := slices.DeleteFunc(slices.Concat(p.onStandby, p.onLive), func(u undo.Undo) bool {
-		return u.Pair == nil || !slices.Contains(clusters, u.Pair.Own)
-	})
-	if len(pairs) == 0 {
-		return nil, nil
-	}
-	slices.SortStableFunc(pairs, func(a, b undo.Undo) int { // with the same count, the standby's undo is the newer one
-		return cmp.Or(cmp.Compare(b.Pair.Count, a.Pair.Count), cmp.Compare(rank(b), rank(a)))
-	})
-	p.newest, p.TargetIsLive = pairs[0], pairs[0].Pair.Live == m.To.Link.RemoteClusterID
-	for _, u := range pairs {
-		p.Owners = cmp.Or(p.Owners, u.Owners)
-	}
+	p.TargetIsLive = newest.Pair.Live == m.To.Link.RemoteClusterID
 	if p.TargetIsLive {
 		p.onLive, p.onStandby = p.onStandby, p.onLive
 	}
 	for _, u := range p.onLive {
+		if len(u.Topics) > 0 {
+			p.Name = u.Name
+		}
 		if u.Pair == nil {
 			p.Fence = u.Topic
 		} else {
@@ -78,6 +103,38 @@ func (m Move) Predecessor(ctx context.Context) (*Predecessor, error) {
 		live = m.To
 	}
 	return p, p.forgetOpened(ctx, live)
+}
+
+// earlierLinks returns the links that have left some undos, and that the new link would replace.
+func (m Move) earlierLinks(ctx context.Context, list []undo.Undo) ([]footprint.EarlierLink, error) {
+	link := footprint.NewPair{Name: m.From.Link.Name, Source: m.From.Link.RemoteClusterID, Target: m.To.Link.RemoteClusterID,
+		Selects: func(topic string) bool { return m.mirrorsAutomatically(source.Topic{Name: topic}) }, InUse: stored.PairUndos(m.Image)}
+	if slices.ContainsFunc(list, func(u undo.Undo) bool { return u.Name != link.Name }) {
+		_, ofBoth, err := m.OnlyOnStandby(ctx)
+		if err != nil {
+			return nil, err
+		}
+		written, _, err := everWritten(ctx, m.To.Client, ofBoth)
+		if err != nil {
+			return nil, err
+		}
+		link.SharesTopics = len(written) > 0
+	}
+	return link.Predecessors(undo.Summaries(list)), nil
+}
+
+// obstacleOn returns nil unless one of the undos of a Kafka keeps the link from being created.
+func (m Move) obstacleOn(side Side, list []undo.Undo, links []footprint.EarlierLink) *Predecessor {
+	kafkas := []string{m.From.Link.RemoteClusterID, m.To.Link.RemoteClusterID}
+	for _, u := range list {
+		if u.Name == m.From.Link.Name && u.Pair != nil && !slices.Contains(kafkas, u.Pair.Live) {
+			return &Predecessor{Orphan: side.Link}
+		}
+		if !u.Vouched && slices.ContainsFunc(links, func(l footprint.EarlierLink) bool { return l.Has(u.Topic) }) {
+			return &Predecessor{Untrusted: &Untrusted{Undo: u, On: side.Link}}
+		}
+	}
+	return nil
 }
 
 // forgetOpened ends the waiting deletions of the topics that a release has opened on the live Kafka, because applications may use those again.
@@ -100,13 +157,6 @@ func (p *Predecessor) forgetOpened(ctx context.Context, live Side) error {
 		return isOnLive(w) && !slices.ContainsFunc(seen, mayLock)
 	})
 	return nil
-}
-
-func rank(u undo.Undo) int {
-	if u.Pair.Live == u.Pair.Own {
-		return 0
-	}
-	return 1
 }
 
 // Succeed returns the record with which a new link takes over. From is the live Kafka by now. id is new, and so is the name of an undo, which

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -50,6 +51,39 @@ func (k *target) grant(list []aclplan.ACL) {
 	k.own = append(k.own, list...)
 }
 
+// runACLCommands runs a line, and then adds the ACLs of each kafka-acls.sh command that it prints, as Kafka's tool would.
+func (w *world) runACLCommands(line string) {
+	shown, _ := w.try("%s", line)
+	commands := regexp.MustCompile(`(?m)^ *kafka-acls\.sh .*`).FindAllString(shown, -1)
+	if len(commands) == 0 {
+		w.t.Fatalf("%s prints no kafka-acls.sh command:\n%s", line, shown)
+	}
+	for _, command := range commands {
+		values := map[string][]string{}
+		words := append(strings.Fields(strings.ReplaceAll(command, "'", "")), "")
+		for i, flag := range words[:len(words)-1] {
+			values[flag] = append(values[flag], words[i+1])
+		}
+		if values["--cluster"] != nil {
+			values["--cluster"] = []string{"kafka-cluster"}
+		}
+		cluster, permission := w.kafka, "ALLOW"
+		if k := w.target.Load(); strings.HasPrefix(values["--bootstrap-server"][0], k.Bootstrap()[0]) {
+			cluster = k.Cluster
+		}
+		if values["--deny-principal"] != nil {
+			permission = "DENY"
+		}
+		user := strings.TrimPrefix(values["--"+strings.ToLower(permission)+"-principal"][0], "User:")
+		operations := strings.ReplaceAll(strings.ToUpper(strings.Join(values["--operation"], ",")), "CONFIGS", "_CONFIGS")
+		for flag, kind := range map[string]string{"--topic": "TOPIC", "--group": "GROUP", "--transactional-id": "TRANSACTIONAL_ID", "--cluster": "CLUSTER"} {
+			for _, name := range values[flag] {
+				cluster.Grant(acls(permission, []string{user, operations, kind, name})...)
+			}
+		}
+	}
+}
+
 // targetVerbs are what the administrators and applications of that Kafka do. The ledger does not follow them.
 func targetVerbs(w *world) {
 	ownerVerbs(w)
@@ -58,6 +92,7 @@ func targetVerbs(w *world) {
 		return w.command(append(strings.Fields("link create prod --source-bootstrap-server KAFKA --config-file testdata/admin.properties "+
 			"--target-bootstrap-server TARGET --target-config-file testdata/target.properties"), args...))
 	}
+	w.act("grant-as-printed", func(args []string) { w.runACLCommands(strings.Join(args, " ")) })
 	w.verbs["apply"] = func(args []string) (string, error) { // FILE FLAG…
 		text, err := os.ReadFile(args[0])
 		w.must(err)
