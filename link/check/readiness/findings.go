@@ -194,7 +194,7 @@ type There struct {
 
 	// These are only for a target that stands by. LacksToWrite is about its source.
 	OwnTopics                 []string
-	LacksToRead, LacksToWrite []string
+	LacksToRead, LacksToWrite []aclplan.Permission
 	LacksTransactions         bool
 }
 

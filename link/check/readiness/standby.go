@@ -45,60 +45,6 @@ type Standby struct {
 
 func (h Here) hasStandby() bool { return h.Target != nil && h.Target.Standby != nil }
 
-// rights are the operations that hawser needs on a Kafka in order to mirror it or to copy into it. Both need ALTER on the cluster, for ACLs.
-type rights struct {
-	onTopics, onCluster []string
-	commits             bool
-}
-
-var (
-	forReading = rights{onTopics: []string{"READ", "DESCRIBE_CONFIGS"}, onCluster: []string{"DESCRIBE", "DESCRIBE_CONFIGS", "ALTER"}}
-	forWriting = rights{onTopics: []string{"READ", "WRITE", "DELETE", "ALTER", "DESCRIBE_CONFIGS", "ALTER_CONFIGS"},
-		onCluster: []string{"DESCRIBE", "ALTER", "ALTER_CONFIGS"}, commits: true}
-)
-
-// lacking lists the rights that a login does not have. Kafka tells them for a topic only if it has that topic, or hides it.
-func (r rights) lacking(ctx context.Context, c source.Target, topics, groups []string) (list []string, _ error) {
-	onCluster, err := c.Denied(ctx)
-	if err != nil {
-		return nil, err
-	}
-	found, err := c.Describe(ctx, topics)
-	if err != nil {
-		return nil, err
-	}
-	if r.commits && slices.Contains(onCluster, "CREATE") { // the permission on the topics suffices too
-		r.onTopics = append(slices.Clone(r.onTopics), "CREATE")
-	}
-	denied := func(needed, denied []string) string {
-		return strings.Join(slices.DeleteFunc(slices.Clone(needed), func(op string) bool { return !slices.Contains(denied, op) }), ", ")
-	}
-	if ops := denied(r.onCluster, onCluster); ops != "" {
-		list = append(list, ops+" on the cluster")
-	}
-	byOps := map[string][]string{}
-	for _, name := range topics {
-		needed := r.onTopics
-		if kafka.IsInternal(name) {
-			needed = []string{"READ"}
-		}
-		if ops := denied(needed, slices.Concat(found[name].Denied, found[name].DeniedIfCreated)); ops != "" {
-			byOps[ops] = append(byOps[ops], name)
-		}
-	}
-	for _, ops := range slices.Sorted(maps.Keys(byOps)) {
-		list = append(list, ops+" on "+brief.Quoted(byOps[ops]))
-	}
-	if !r.commits || len(groups) == 0 {
-		return list, nil
-	}
-	described, err := c.DescribeGroups(ctx, groups)
-	if closed := slices.DeleteFunc(slices.Clone(groups), func(name string) bool { return !described[name].Denied }); len(closed) > 0 {
-		list = append(list, "READ on the groups "+brief.Quoted(closed))
-	}
-	return list, err
-}
-
 // lacksTransactions reports whether no transaction can begin on a Kafka. Kafka creates the topic of its transaction coordinators when a client first
 // asks for one, and hawser's copy never does. So this asks, which creates the topic before a disaster, or shows that Kafka cannot.
 func lacksTransactions(ctx context.Context, c Source) (bool, error) {
@@ -142,7 +88,7 @@ func readStandby(ctx context.Context, standby Source, here Here, from There, the
 	topics := slices.DeleteFunc(slices.Sorted(slices.Values(from.Topics)), func(name string) bool { return !here.serves(name) })
 	if !there.Open {
 		logs := []string{kafka.ConsumerOffsetsTopic, kafka.TransactionStateTopic}
-		there.LacksToRead, err = forReading.lacking(ctx, standby, slices.Concat(topics, logs), nil)
+		there.LacksToRead, err = forReading.Lacking(ctx, standby, slices.Concat(topics, logs), nil)
 		note("permissions", err)
 	}
 	if from.Open || from.AdminProblem != "" {
@@ -150,7 +96,7 @@ func readStandby(ctx context.Context, standby Source, here Here, from There, the
 	}
 	groups := slices.DeleteFunc(slices.Sorted(maps.Keys(from.Groups)), func(name string) bool { return !here.SyncsGroup(name) })
 	err = s.AsAdmin(ctx, func(ctx context.Context, admin source.Target) (err error) {
-		there.LacksToWrite, err = forWriting.lacking(ctx, admin, topics, groups)
+		there.LacksToWrite, err = forWriting.Lacking(ctx, admin, topics, groups)
 		return err
 	})
 	if err != nil {
@@ -165,11 +111,11 @@ func (f *findings) standby(here Here, live, standby There) {
 	}
 	if len(standby.LacksToWrite) > 0 {
 		f.add(Warning, "ONE_WAY_PERMISSIONS", "source", "grant them, or store a login that has them: "+here.update("--admin-config", "FILE"),
-			"Hawser must fence the source in a failover, and write to it afterwards. Its login there lacks %s.", strings.Join(standby.LacksToWrite, "; "))
+			"Hawser must fence the source in a failover, and write to it afterwards. Its login there lacks %s.", ListRights(standby.LacksToWrite))
 	}
 	if len(standby.LacksToRead) > 0 {
 		f.add(Warning, "ONE_WAY_PERMISSIONS", "standby", "grant them on the standby",
-			"Hawser must read the standby when that is live. Its login there lacks %s.", strings.Join(standby.LacksToRead, "; "))
+			"Hawser must read the standby when that is live. Its login there lacks %s.", ListRights(standby.LacksToRead))
 	}
 	if why := standby.Refusals.Undo; why != "" {
 		f.add(Warning, "NO_UNDO_TOPIC", "standby", "allow compacted topics that begin with '"+topicplan.UndoPrefix+"' on the standby", "%s", NoUndo(why))

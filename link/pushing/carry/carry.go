@@ -8,6 +8,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/configplan"
 	"github.com/hawserio/hawser/link/state/offsetplan"
 	"github.com/hawserio/hawser/link/state/pushplan"
@@ -34,7 +35,7 @@ type Groups Link
 type Access Link
 
 // Permission is an operation on a resource of the other cluster, with Kafka's names.
-type Permission struct{ Operation, ResourceType, Resource string }
+type Permission = aclplan.Permission
 
 // Topic is a push, stored or planned.
 type Topic struct {

@@ -3,8 +3,8 @@ package undo
 import (
 	"cmp"
 	"context"
-	"maps"
 	"encoding/json"
+	"maps"
 	"slices"
 	"strings"
 	"sync"

@@ -5,9 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
-	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/pushing/push"
 	"github.com/hawserio/hawser/link/remote/settings"
@@ -158,33 +156,9 @@ func (s *survey) refuseMissing() {
 	if len(missing) == 0 {
 		return
 	}
-	address, _, _ := strings.Cut(settings.SourceOf(s.img.Links[s.id]).Address, ",")
+	address := settings.SourceOf(s.img.Links[s.id]).Address
 	why := obstacle.New(obstacle.LacksPermissions, "%s lacks permissions on the source. If no DENY is the cause, an administrator grants them with '%s'.",
-		cmp.Or(s.principal, "The user"), grantCommand(address, s.principal, missing)).With(obstacle.AdminLogin)
+		cmp.Or(s.principal, "The user"), aclplan.GrantCommand(address, s.principal, missing)).With(obstacle.AdminLogin)
 	why.Topics = topics
 	s.plan.Obstacles = append(s.plan.Obstacles, why)
-}
-
-// grantCommand returns one command for some rights. Kafka's tool gives each of its operations on each of its resources, and refuses an operation
-// that one of their types does not have. So a mix of types needs the operation All.
-func grantCommand(address, principal string, missing []push.Permission) string {
-	flags := map[string]string{access.Topic: "--topic ", access.Group: "--group "}
-	var operations, resources, types []string
-	for _, p := range missing {
-		resource := "--cluster"
-		if flag, hasName := flags[p.ResourceType]; hasName {
-			resource = flag + shellword.Quote(p.Resource)
-		}
-		operations = append(operations, "--operation "+strings.ReplaceAll(p.Operation, "_", ""))
-		resources = append(resources, resource)
-		types = append(types, p.ResourceType)
-	}
-	distinct := func(list []string) []string { return slices.Compact(slices.Sorted(slices.Values(list))) }
-	operations = distinct(operations)
-	if len(distinct(types)) > 1 && len(operations) > 1 {
-		operations = []string{"--operation All"}
-	}
-	words := []string{"kafka-acls.sh --bootstrap-server", shellword.Quote(cmp.Or(address, "ADDRESS")), "--command-config FILE --add --allow-principal",
-		shellword.Quote(cmp.Or(principal, "User:NAME"))}
-	return strings.Join(slices.Concat(words, operations, distinct(resources)), " ")
 }

@@ -81,6 +81,7 @@ func (m Move) Plan(ctx context.Context) (none api.MovePlan, _ error) {
 	p := w.plan()
 	if w.isStandby {
 		m.addStandby(ctx, w, &p)
+		m.addRights(ctx, asked.Topics, &p)
 	}
 	denied, _ := deniedGroups(ctx, from, to, set, asked.Topics) // the plan says that it tries no writes, and the status names such a group later
 	p.Refusals = append(p.Refusals, denied...)
