@@ -58,7 +58,8 @@ func (a *app) linkCreate() *cobra.Command {
 			"--target-bootstrap-server       this cluster pushes topics into the other one, which can be Kafka 2.8 or later\n" +
 			"--destination-bootstrap-server  the other hawser mirrors topics of this cluster, but cannot open connections to it\n" +
 			"With both a source and a target, the link moves topics from one Kafka to the other. With --protect, the other Kafka becomes\n" +
-			"the standby instead. Both show what that costs, and ask.",
+			"the standby instead. Both show what that costs, and ask.\n" +
+			"The address of the source can also be bootstrap.servers in --config, and that of the target in --target-config.",
 		Example: "  hawser link create prod --source-bootstrap-server broker-1.example:9092 --protect --admin-config admin.properties\n" +
 			"  hawser link create move --source-bootstrap-server old:9092 --target-bootstrap-server new:9092 --auto-mirror '*'\n" +
 			"  hawser link create move --source-bootstrap-server broker-1.example:9092 --purpose migration --auto-mirror '*'\n" +
@@ -189,6 +190,10 @@ func (f *linkCreateFlags) body(warnings io.Writer) (api.CreateLinkRequest, error
 		set["link.mode"] = other.mode
 	}
 	if set["bootstrap.servers"] == "" && set["connection.mode"] != "INBOUND" {
+		if f.moves() {
+			return rq, errors.New("the address of the source is missing. Set --source-bootstrap-server HOST:PORT, or bootstrap.servers in --config. " +
+				"For a link with only a target, give its configs with --config, and leave out --protect")
+		}
 		return rq, errors.New("the address of the other cluster is missing. Set --source-bootstrap-server HOST:PORT (or --remote-bootstrap-server for " +
 			"a bidirectional link)")
 	}

@@ -38,19 +38,19 @@ func (f *planFlags) bind(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&f.yes, "yes", false, "confirm the plan of a move to a target without asking")
 }
 
-// moves reports whether the flags name both Kafkas.
-func (f *linkCreateFlags) moves() bool { return f.source.used() && f.target.used() }
+// moves reports whether the flags are about two Kafkas. The address of each can be in its file.
+func (f *linkCreateFlags) moves() bool {
+	hasTargetConfigs := len(f.move.files)+len(f.move.configs) > 0
+	return hasTargetConfigs || f.target.used() && (f.source.used() || f.protect.on)
+}
 
 // newTarget returns the target of a move, or nil.
 func (f *linkCreateFlags) newTarget(warnings io.Writer) (*api.NewTarget, error) {
-	hasConfigs := len(f.move.files)+len(f.move.configs) > 0
 	switch {
-	case !f.moves() && f.target.used() && f.protect.on:
-		return nil, errors.New("--protect needs the Kafka to protect. Add --source-bootstrap-server")
-	case !f.moves() && hasConfigs:
-		return nil, errors.New("--target-config needs both --source-bootstrap-server and --target-bootstrap-server. With only a target, use --config")
 	case !f.moves():
 		return nil, nil
+	case f.destination.used() || f.remote.used():
+		return nil, errors.New("a link with a target needs a source. Use --source-bootstrap-server for the other Kafka")
 	case f.noValidate:
 		return nil, errors.New("--no-validate cannot be used with a source and a target, because the plan needs both clusters")
 	}
@@ -60,6 +60,9 @@ func (f *linkCreateFlags) newTarget(warnings io.Writer) (*api.NewTarget, error) 
 	}
 	if f.target.bootstrap != "" {
 		set["bootstrap.servers"] = f.target.bootstrap
+	}
+	if set["bootstrap.servers"] == "" && set["connection.mode"] != "INBOUND" {
+		return nil, errors.New("the address of the target is missing. Set --target-bootstrap-server HOST:PORT, or bootstrap.servers in --target-config")
 	}
 	if err := credentials(set, "", "target-api", f.target.apiKey, f.target.apiSecret); err != nil {
 		return nil, err
