@@ -200,7 +200,7 @@ func (a *app) linkUpdate(use, short string) *cobra.Command {
 		Example: "  hawser link update my-link --config cluster.link.paused=true\n" +
 			"  hawser link update my-link --sync-groups 'billing,fraud-*'\n  hawser link update my-link --remove acl.filters",
 		Long: short + ". If a change affects the connection to the other cluster, the new connection is tested first.\n" +
-			"If the test fails, nothing is changed."}
+			"Changed filters are compared with the topics and groups of the clusters. If a test fails, nothing is changed."}
 	configFlags(cmd, &configs, &files)
 	names.bind(cmd)
 	protect.bind(cmd)
@@ -215,7 +215,7 @@ func (a *app) linkUpdate(use, short string) *cobra.Command {
 	var movePlan planFlags
 	movePlan.bind(cmd)
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "validate the change without applying it")
-	cmd.Flags().BoolVar(&noValidate, "no-validate", false, "skip the connection test")
+	cmd.Flags().BoolVar(&noValidate, "no-validate", false, "skip the tests of the connection and the filters")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		set, err := readLinkConfigs(a.err, files, configs)
 		if err != nil {
@@ -224,10 +224,9 @@ func (a *app) linkUpdate(use, short string) *cobra.Command {
 		if err := names.into(set); err != nil {
 			return err
 		}
+		warn := a.warnOnce()
 		if set["security.protocol"] != "" { // otherwise the stored configs decide, and the broker logs the warnings
-			for _, text := range config.LoginWarnings(set) {
-				fmt.Fprintf(a.err, "Warning: %s\n", clean(text))
-			}
+			warn(config.LoginWarnings(set))
 		}
 		if len(set)+len(remove)+len(anonymous.topics) == 0 && apiKey+apiSecret == "" && !protect.used() {
 			return fmt.Errorf("nothing to change. Set --config key=value or --remove key")
@@ -248,9 +247,11 @@ func (a *app) linkUpdate(use, short string) *cobra.Command {
 			return err
 		}
 		givenUp := lossGivenUp(cmd.Context(), c, args[0], set, remove)
-		if err := alterLink(cmd.Context(), c, args[0], alterations(set, remove), mode(dryRun), noValidate); err != nil {
+		warnings, err := alterLink(cmd.Context(), c, args[0], alterations(set, remove), mode(dryRun), noValidate)
+		if err != nil {
 			return err
 		}
+		warn(warnings)
 		if err := anonymous.apply(cmd.Context(), c, args[0], mode(dryRun)); err != nil {
 			return err
 		}
@@ -261,9 +262,7 @@ func (a *app) linkUpdate(use, short string) *cobra.Command {
 			a.noteAdminAddress(cmd.Context(), c, args[0])
 		}
 		if filters, err := config.ParseTopicFilters(set["auto.create.mirror.topics.filters"]); err == nil {
-			for _, text := range filters.Useless() {
-				fmt.Fprintf(a.err, "Warning: %s\n", text)
-			}
+			warn(filters.Useless())
 		}
 		if protect.used() {
 			if _, err := c.Protect(cmd.Context(), args[0], protection, client.ValidateOnly); err != nil {
@@ -276,6 +275,19 @@ func (a *app) linkUpdate(use, short string) *cobra.Command {
 		return a.protect(cmd.Context(), c, args[0], protection, dryRun)
 	}
 	return cmd
+}
+
+// warnOnce returns a function that prints warnings, but none twice, because the broker can find the same ones as this command.
+func (a *app) warnOnce() func(texts []string) {
+	printed := map[string]bool{}
+	return func(texts []string) {
+		for _, text := range texts {
+			if !printed[text] {
+				fmt.Fprintln(a.err, "Warning:", clean(text))
+			}
+			printed[text] = true
+		}
+	}
 }
 
 // lossGivenUp says what the target lacks, if an update removes it from its link. No screen can show that afterwards.
@@ -305,18 +317,18 @@ func (a *app) noteAdminAddress(ctx context.Context, c *client.Client, link strin
 
 // alterLink changes the configs of a link. If the other cluster does not respond with the new configs, the error says how to change
 // them anyway.
-func alterLink(ctx context.Context, c *client.Client, link string, changes []api.AlterConfig, mode client.Mode, noValidate bool) error {
+func alterLink(ctx context.Context, c *client.Client, link string, changes []api.AlterConfig, mode client.Mode, noValidate bool) (warnings []string, _ error) {
 	if len(changes) == 0 {
-		return nil
+		return nil, nil
 	}
 	if noValidate {
-		return c.AlterLinkConfigs(ctx, link, changes, mode)
+		return nil, c.AlterLinkConfigs(ctx, link, changes, mode)
 	}
-	err := c.TryLinkConfigs(ctx, link, changes, mode)
+	warnings, err := c.UpdateLink(ctx, link, changes, mode)
 	if _, ok := errors.AsType[*client.Error](err); ok && c.AlterLinkConfigs(ctx, link, changes, client.ValidateOnly) == nil {
-		return fmt.Errorf("%w\nNothing was changed. To skip the connection test, use --no-validate.", err)
+		return nil, fmt.Errorf("%w\nNothing was changed. To skip this test, use --no-validate.", err)
 	}
-	return err
+	return warnings, err
 }
 
 func configFlags(cmd *cobra.Command, configs, files *[]string) {

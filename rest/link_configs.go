@@ -71,6 +71,13 @@ func alterLinkConfigs(c *call) error {
 		if err := c.Links.TryConfigs(c.r.Context(), c.linkName(), linkChanges(changes)); err != nil {
 			return err
 		}
+		warnings, err := c.Links.TryFilters(c.r.Context(), c.linkName(), linkChanges(changes))
+		if err != nil {
+			return err
+		}
+		for _, text := range warnings {
+			c.warn(text)
+		}
 	}
 	return c.alterLink(changes, validateOnly)
 }

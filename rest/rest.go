@@ -104,6 +104,8 @@ type Links interface {
 	AlterConfigs(ctx context.Context, name string, changes []link.AlterConfig, validateOnly bool) error
 	// TryConfigs connects to the other cluster with the changed configs, without changing the link.
 	TryConfigs(ctx context.Context, name string, changes []link.AlterConfig) error
+	// TryFilters compares the changed filters with the names on the clusters, without changing the link. It returns warnings.
+	TryFilters(ctx context.Context, name string, changes []link.AlterConfig) ([]string, error)
 	// CompareConfigs returns the configs whose values the changes would change, including secrets.
 	CompareConfigs(name string, changes []link.AlterConfig) ([]string, error)
 	// PlanMove says what the link would move to its target after the changes.

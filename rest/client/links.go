@@ -73,20 +73,29 @@ func (c *Client) LinkConfigs(ctx context.Context, name string) ([]api.LinkConfig
 
 // AlterLinkConfigs changes configs of a link. If one change is not valid, none is made.
 func (c *Client) AlterLinkConfigs(ctx context.Context, name string, changes []api.AlterConfig, mode Mode) error {
-	return c.alterLink(ctx, name, changes, mode.query())
+	_, err := c.alterLink(ctx, name, changes, mode.query())
+	return err
 }
 
 // TryLinkConfigs is like AlterLinkConfigs, but first tests the connection with the changed configs. If the test fails, nothing is
 // changed.
 func (c *Client) TryLinkConfigs(ctx context.Context, name string, changes []api.AlterConfig, mode Mode) error {
+	_, err := c.UpdateLink(ctx, name, changes, mode)
+	return err
+}
+
+// UpdateLink is TryLinkConfigs, and also returns the warnings about the change, such as one about a filter that matches nothing.
+func (c *Client) UpdateLink(ctx context.Context, name string, changes []api.AlterConfig, mode Mode) (warnings []string, _ error) {
 	query := mode.query()
 	query.Set("validate_link", "true")
 	return c.alterLink(ctx, name, changes, query)
 }
 
-func (c *Client) alterLink(ctx context.Context, name string, changes []api.AlterConfig, query url.Values) error {
-	return c.do(ctx, request{method: http.MethodPut, path: linkPath(name, "configs:alter"), query: query,
-		body: api.AlterConfigsRequest{Data: changes}}, nil)
+func (c *Client) alterLink(ctx context.Context, name string, changes []api.AlterConfig, query url.Values) (warnings []string, _ error) {
+	var out api.Link // the response has no body, so this gets only the warnings
+	err := c.do(ctx, request{method: http.MethodPut, path: linkPath(name, "configs:alter"), query: query,
+		body: api.AlterConfigsRequest{Data: changes}}, &out)
+	return out.Warnings, err
 }
 
 // Mode says whether a request makes a change or only validates it.

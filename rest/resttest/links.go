@@ -267,6 +267,11 @@ func (ls *Links) TryConfigs(_ context.Context, _ string, changes []link.AlterCon
 	return nil
 }
 
+// TryFilters accepts all filters.
+func (ls *Links) TryFilters(context.Context, string, []link.AlterConfig) ([]string, error) {
+	return nil, nil
+}
+
 // PlanMove plans a move of the link's mirror topics.
 func (ls *Links) PlanMove(_ context.Context, name string, _ []link.AlterConfig) (api.MovePlan, error) {
 	ls.mu.Lock()

@@ -11,9 +11,9 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-// filterWarnings compares the filters in the configs of a new link with the names on its source. A list that cannot be read gives no warning,
+// FilterWarnings compares the filters in the configs of a link with the names on its source. A list that cannot be read gives no warning,
 // because the tasks of the link report that.
-func filterWarnings(ctx context.Context, src source.Client, configs map[string]string) (warnings []string) {
+func FilterWarnings(ctx context.Context, src source.Client, configs map[string]string) (warnings []string) {
 	topics, _ := config.ParseTopicFilters(configs["auto.create.mirror.topics.filters"]) // checkSpec has accepted both
 	groups, _ := config.ParseGroupFilters(configs["consumer.offset.group.filters"])
 	if stored.IsPair(&meta.Link{Configs: configs}) {

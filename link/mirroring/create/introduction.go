@@ -168,7 +168,7 @@ func (i *introduction) connect(ctx context.Context, deal Agreed) (Agreed, error)
 		deal.Brokers, _ = src.BrokerConfigs(ctx, answer.Brokers) // the check names what is not taken over
 	}
 	if i.other() == "source" && settings.ModeOf(i.configs) != protocol.Source {
-		deal.Unmatched = filterWarnings(ctx, src, i.configs)
+		deal.Unmatched = FilterWarnings(ctx, src, i.configs)
 	}
 	if spec.ListTopics {
 		list, err := src.Topics(ctx, nil)
