@@ -166,7 +166,7 @@ func (w linkMirrors) Seen() map[string]switching.Seen {
 	if link == nil {
 		return seen
 	}
-	source := protect.PeerOf(link)
+	source := protect.PeerOf(img, link)
 	h := hearOf(w.ls, img, []string{w.name})
 	for _, m := range mirrors {
 		info := w.ls.mirrorInfo(img, link, m, h)

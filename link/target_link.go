@@ -148,12 +148,15 @@ func (r *runner) targetState(ctx context.Context) *moveplan.TargetState {
 	if err != nil {
 		return &moveplan.TargetState{Problem: errcode.Problem(errcode.Local(err))}
 	}
-	peer := protect.PeerOf(stored.TargetOf(img, r.id))
+	peer := protect.PeerOf(img, stored.TargetOf(img, r.id))
 	named := func(p mirror.Problem) mirror.Problem {
 		return peer.Problem(mirror.Problem{Code: p.Code, Text: phrase.AboutTarget(p.Text)})
 	}
 	state.Problem = named(state.Problem)
 	state.QuotaProblem = named(state.QuotaProblem)
+	if problem := target.remote.Health().Problem; problem.Code == string(mirror.Authentication) {
+		state.RefusedLogin = named(problem).Text
+	}
 	for name, c := range state.Topics {
 		c.Problem = named(c.Problem)
 		c.Warnings = slices.Clone(c.Warnings) // they can belong to a stored record

@@ -15,6 +15,8 @@ type Peer struct {
 	Role    string // such as "source" or "target"
 	Cluster api.LinkCluster
 	User    string // the link's principal there; empty if unknown
+	// Link is the link whose configs have the login. It is empty if the problem can be one of another login.
+	Link string
 }
 
 // Text returns a message with the names of the cluster and the user.
@@ -30,12 +32,17 @@ func (p Peer) Text(text string) string {
 		"he principal lacks", user+" lacks").Replace(text)
 }
 
-// Problem is Text for a problem. A refused login or permission always gets the user, also if its text is Kafka's.
+// Problem is Text for a problem. A refused login or permission always gets the user, also if its text is Kafka's. A refused
+// login gets the command that replaces it.
 func (p Peer) Problem(problem mirror.Problem) mirror.Problem {
 	problem.Text = p.Text(problem.Text)
 	isRefusal := problem.Code == string(mirror.Authentication) || problem.Code == string(mirror.Authorization)
 	if isRefusal && !strings.Contains(problem.Text, p.User) {
 		problem.Text = strings.TrimSuffix(problem.Text, ".") + ". Hawser logs in to the " + p.Role + apposed(p.Cluster) + " as " + p.User + "."
+	}
+	if problem.Code == string(mirror.Authentication) && p.Link != "" {
+		problem.Text = strings.TrimSuffix(problem.Text, ".") + ". To store a new login, run '" +
+			Line("hawser link update", []string{p.Link}, "--config", "FILE") + "'."
 	}
 	return problem
 }

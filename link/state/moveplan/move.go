@@ -227,6 +227,8 @@ type TargetState struct {
 	// The link of the source adds these too. Members is set while the source cannot be read. IsSilent says that no broker of the target answers.
 	Members  *Members `json:"-"`
 	IsSilent bool     `json:"-"`
+	// RefusedLogin is the error with which the target refuses hawser's login, or empty. It is also known when nothing is copied any more.
+	RefusedLogin string `json:"-"`
 }
 
 // Members is what the target alone has said of the groups of a move.

@@ -98,15 +98,16 @@ var (
 
 // A Kafka as the standby.
 var (
-	standbyIsKafka = sign{"the standby is a Kafka", (*judging).isPair}
-	pairHasEnded   = sign{"that Kafka was released, or another hawser has taken it over", (*judging).pairHasEnded}
-	liveIsRebuilt  = blamed("another cluster answers at the address of the live Kafka", LiveWasRebuilt)
-	otherIsRebuilt = blamed("another cluster answers at the address of the other Kafka", RebuiltAnswers)
-	fenceIsComing  = noted("hawser has yet to fence the source", NotFencedYet)
-	standbyFails   = blamed("hawser cannot use the Kafka that is the standby, or has become live", StandbyFails, LiveKafkaIsSilent)
-	liveIsSilent   = blamed("that Kafka has become live, and does not answer", LiveKafkaIsSilent)
-	isReversing    = sign{"hawser is making the old Kafka the standby", (*judging).isReversing}
-	awaitsFence    = sign{"the source has an authorizer and no fence, and hawser sets none by itself", (*judging).awaitsFence}
+	standbyIsKafka   = sign{"the standby is a Kafka", (*judging).isPair}
+	pairHasEnded     = sign{"that Kafka was released, or another hawser has taken it over", (*judging).pairHasEnded}
+	liveIsRebuilt    = blamed("another cluster answers at the address of the live Kafka", LiveWasRebuilt)
+	otherIsRebuilt   = blamed("another cluster answers at the address of the other Kafka", RebuiltAnswers)
+	fenceIsComing    = noted("hawser has yet to fence the source", NotFencedYet)
+	standbyFails     = blamed("hawser cannot use the Kafka that is the standby, or has become live", StandbyFails, LiveKafkaIsSilent)
+	liveIsSilent     = blamed("that Kafka has become live, and does not answer", LiveKafkaIsSilent)
+	liveRefusesLogin = blamed("that Kafka has become live, and refuses hawser's login", LiveKafkaRefusesLogin)
+	isReversing      = sign{"hawser is making the old Kafka the standby", (*judging).isReversing}
+	awaitsFence      = sign{"the source has an authorizer and no fence, and hawser sets none by itself", (*judging).awaitsFence}
 
 	lacksPartitions  = blamed("a repair needs partitions that only the standby has", OverlapNeedsPartitions)
 	copyAwaitsChoice = blamed("the new copy of a topic on the standby waits for a choice about held-back records", OverlapNeedsChoice)

@@ -143,9 +143,12 @@ func (j *judging) pairFailedOver() {
 		fence.Kind = PairWillFence
 		j.Says.add(fence)
 	}
-	if j.Target.IsSilent {
+	switch {
+	case j.Target.RefusedLogin != "":
+		j.Errors.add(Note{Kind: LiveKafkaRefusesLogin, Text: j.Target.RefusedLogin})
+	case j.Target.IsSilent:
 		j.Errors.say(LiveKafkaIsSilent)
-	} else {
+	default:
 		j.standbyCopies() // of the topics that have not opened
 	}
 	j.missing()

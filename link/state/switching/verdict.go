@@ -52,6 +52,7 @@ var verdicts = []verdict{
 	// The standby is a Kafka. No command helps while hawser cannot use it. After a failover, the fence comes before the repair, which
 	// would miss the later records of the source.
 	{when: all(liveIsSilent, answers), next: obstacle.FailBack},
+	{when: all(liveRefusesLogin), next: noStep},
 	{when: all(liveIsRebuilt), unless: all(standbyFails), next: obstacle.FailOver},
 	{when: all(otherIsRebuilt), unless: all(standbyFails), next: obstacle.AcceptCluster, details: (*judging).rebuiltCluster},
 	{when: all(standbyFails), unless: all(owesRepair, hasDeleted, isPaused), next: noStep},

@@ -58,7 +58,7 @@ func (r *Runner) observe(ctx context.Context, job Job) error {
 	o.Target = r.Mirrors.TargetState(ctx)
 	o.ReversalProblem = r.Reversal.Problem()
 	r.addCheck(o, s.Settings.Purpose.Moves)
-	source := PeerOf(s.Link)
+	source := PeerOf(s.Image, s.Link)
 	o.Problem = source.Problem(o.Problem)
 	for i, f := range o.Findings {
 		o.Findings[i].Text = source.Text(f.Text)
@@ -233,9 +233,9 @@ func (r *Runner) keepOther(other otherCluster) {
 	r.other = other
 }
 
-// PeerOf returns the other cluster of a link, as errors name it.
-func PeerOf(link *meta.Link) explain.Peer {
-	p := explain.Peer{Role: "source", Cluster: settings.SourceOf(link)}
+// PeerOf returns the other cluster of a link, as errors name it. After a reversal, the other link of the pair has its login.
+func PeerOf(img *meta.Image, link *meta.Link) explain.Peer {
+	p := explain.Peer{Role: "source", Cluster: settings.SourceOf(link), Link: settings.Connecting(img, link).Name}
 	switch settings.ModeOf(link.Configs) {
 	case config.ModePush:
 		p.Role = "target"
