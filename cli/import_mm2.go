@@ -226,10 +226,14 @@ func (m *mm2) groups() {
 	}
 }
 
-// ignoreGroups marks the settings of an offset sync that is off as read, because the note about the sync covers them.
+// ignoreGroups is for a file that syncs no offsets. A standby or a move syncs them nevertheless, so the file's filters for groups get a note.
 func (m *mm2) ignoreGroups() {
-	for _, name := range []string{"groups", "groups.exclude", "groups.blacklist", "sync.group.offsets.interval.seconds"} {
-		m.get(name, "")
+	m.get("sync.group.offsets.interval.seconds", "") // the note about the sync covers it
+	for _, name := range []string{"groups", "groups.exclude", "groups.blacklist"} {
+		if value := m.get(name, ""); value != "" && (name != "groups" || value != ".*") {
+			m.link.note(m.key(name), value, "this filter is left out, because the file syncs no offsets. A standby or a move copies the offsets of "+
+				"all groups. To limit that, add --sync-groups to its command")
+		}
 	}
 }
 

@@ -241,5 +241,8 @@ func TestLinkImportFollowsWhatTheFileTurnsOff(t *testing.T) {
 		if strings.Contains(move, "acl.sync.enable=false") != (acls == "false") || strings.Contains(got, "no such config") {
 			t.Errorf("with sync.topic.acls.enabled=%s:\n%s", acls, got)
 		}
+		if !strings.Contains(got, "groups.exclude") || !strings.Contains(got, "--sync-groups") {
+			t.Errorf("the import does not say that it leaves out the filter for groups:\n%s", got)
+		}
 	}
 }
