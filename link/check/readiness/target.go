@@ -252,6 +252,9 @@ func (f *findings) targetQuotas(here Here, source, target There) {
 		f.advise(Warning, "QUOTA_DIFFERS", "", here.set("quota.sync.enable", "true"), "The link does not copy the client quotas of the source.")
 		return
 	}
+	if here.hasStandby() { // each Kafka of a pair keeps its own limits for hawser
+		source.Quotas = source.Quotas.WithoutUsers(here.Target.Standby.OwnUsers)
+	}
 	for entity, limits := range source.Quotas {
 		if want, has := aclplan.ScaleQuota(limits, here.QuotaFactor), target.Quotas[entity]; len(has) > 0 && !maps.Equal(has, want) {
 			f.add(Warning, "QUOTA_DIFFERS", entity.String(), "change it on the target, or acknowledge this", "By the source, it should have %v. The target has %v.",

@@ -40,7 +40,9 @@ func (c Access) SyncQuotas(ctx context.Context, target source.Target, principal 
 			return nil, nil
 		}
 		q := pairQuotas(img, set.Move, pair)
-		q.Source, q.There, q.Given = here, there, given
+		// Hawser reads one Kafka and writes to the other, so each Kafka keeps its own limits for hawser's user, also if the names are equal.
+		maps.DeleteFunc(given, func(e aclplan.QuotaEntity, _ []map[string]float64) bool { return e.IsOfAny(pair.OwnUsers) })
+		q.Source, q.There, q.Given = here.WithoutUsers(pair.OwnUsers), there.WithoutUsers(pair.OwnUsers), given
 		if err := c.storeQuotaOwners(ctx, q.Next()); err != nil {
 			return nil, err
 		}

@@ -72,3 +72,15 @@ func SyncQuotas(source, copied, others Quotas, factor float64) Quotas {
 	}
 	return changes
 }
+
+// WithoutUsers leaves out the quotas that name one of some principals.
+func (q Quotas) WithoutUsers(principals []string) Quotas {
+	rest := maps.Clone(q)
+	maps.DeleteFunc(rest, func(e QuotaEntity, _ map[string]float64) bool { return e.IsOfAny(principals) })
+	return rest
+}
+
+// IsOfAny reports whether the entity names one of some principals.
+func (e QuotaEntity) IsOfAny(principals []string) bool {
+	return slices.Contains(principals, "User:"+e.User)
+}

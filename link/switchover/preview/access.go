@@ -151,6 +151,9 @@ func (a accessPlan) quotaNotes(ctx context.Context, copies access.Copies) []aclp
 	}
 	q := access.Quotas{Given: carry.GivenQuotas(a.target), HasOwnTopics: copies.HasOwnTopics(), Principal: a.principal, ClientID: a.setThere.Source.ClientID}
 	q.Source, _ = a.from.Quotas(ctx) // the check names quotas that cannot be read
+	if stored.IsPair(a.move) {
+		q.Source = q.Source.WithoutUsers(settings.PairUsers(a.move, a.target))
+	}
 	q.There, _ = a.to.Quotas(ctx)
 	_, notes := q.Select()
 	return notes
