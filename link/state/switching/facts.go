@@ -98,7 +98,7 @@ type Action struct {
 	Within time.Duration
 	// Patient makes AskEnds wait out an election, and AskFence test the controller.
 	Patient bool
-	// Cached lets AskOther and AskUse return their last answers.
+	// Cached lets AskOther, AskUse and AskTargetUse return their last answers.
 	Cached bool
 	// Last makes AskStandby wait until the standby gets no more records.
 	Last bool

@@ -33,8 +33,8 @@ var (
 		"applications, and {{.Use `FAIL_OVER`}}.")
 	PairWasRepaired = kind("NO_FALSE_ALARM", "A repair has begun to make {{.SourceName}} the standby, so the switch is not undone. "+
 		"'{{.Run `status`}}' shows the way back.")
-	OldKafkaIsBack = kind("NO_STANDBY", "{{.SourceName}} answers again, and becomes the standby after a repair. If your applications have stayed there, "+
-		"and none has written to {{.TargetName}}, skip the repair, and {{.Use `UNDO_FAILOVER`}}.")
+	OldKafkaIsBack = kind("NO_STANDBY", "{{.SourceName}} answers again, and becomes the standby after a repair.{{if .Yes}} If your applications have "+
+		"stayed there, and none has written to {{.TargetName}}, skip the repair, and {{.Use `UNDO_FAILOVER`}}.{{end}}")
 )
 
 func (d *deciding) undoPairSwitch() {
@@ -49,7 +49,7 @@ func (d *deciding) undoPairSwitch() {
 		d.block(why, why.Remedies...)
 		return
 	}
-	if !d.mayReplace(Probe, d.Clusters) || d.needs(Action{Verb: AskTargetUse, Topics: names(d.Topics, Topic.isHere)}) {
+	if !d.mayReplace(Probe, d.Clusters) || d.needs(d.askTargetUse(false)) {
 		return
 	}
 	switch {
@@ -62,6 +62,10 @@ func (d *deciding) undoPairSwitch() {
 	default:
 		d.planPairUndo()
 	}
+}
+
+func (s State) askTargetUse(cached bool) Action {
+	return Action{Verb: AskTargetUse, Topics: names(s.Topics, Topic.isHere), Cached: cached}
 }
 
 // whyPairStays returns what the stored records have against an undo, or a note without a kind.
@@ -115,9 +119,10 @@ func (d *deciding) gapOverlap(t Topic) *meta.Overlap {
 	return &meta.Overlap{TargetID: p.Target.ID, From: common, Why: "a switch that was undone has left its gap there", FoundMs: d.nowMs(), Confirmed: true}
 }
 
-// oldKafkaIsBack explains why the status advises a repair, even if no record is missing.
+// oldKafkaIsBack explains why the status advises a repair, even if no record is missing. It offers the undo unless that is known to
+// be refused.
 func (j *judging) oldKafkaIsBack() {
 	if j.phase == failedOver && j.sourceAnswers() && !j.Target.IsSilent && j.link.whyPairStays().Kind == None {
-		j.Warnings.add(Note{Kind: OldKafkaIsBack, Clusters: j.Clusters})
+		j.Warnings.add(Note{Kind: OldKafkaIsBack, Clusters: j.Clusters, Yes: len(j.Use.Topics)+len(j.Use.Lost) == 0})
 	}
 }

@@ -57,6 +57,9 @@ func StatusNeeds(s State) []Action {
 	if s.Settings.TwoWay {
 		return []Action{{Verb: Observe}, {Verb: AskOther, Cached: true}}
 	}
+	if s.isPair() && s.whyPairStays().Kind == None {
+		return []Action{{Verb: Observe}, s.askTargetUse(true)}
+	}
 	if s.mayAdviseUndo() {
 		return []Action{{Verb: Observe}, s.askUse(true)}
 	}

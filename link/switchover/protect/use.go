@@ -25,7 +25,7 @@ import (
 // useEvery is how long a status believes that no client has used this cluster. That one has stays true until the next failover.
 const useEvery = 2 * time.Second
 
-// lastUse is the last answer of askUse.
+// lastUse is the last answer of askUse, or of askTargetUse in a pair.
 type lastUse struct {
 	switching.Use
 	failoverMs int64
@@ -35,8 +35,8 @@ type lastUse struct {
 	at         time.Time
 }
 
-// askUse finds the topics that clients have written to since the failover, and the groups that have moved.
-func (r *Runner) askUse(ctx context.Context, job Job) (err error) {
+// rememberUse gives a job the answer of ask. A status gets the last answer while that is recent, and otherwise waits only a moment.
+func (r *Runner) rememberUse(ctx context.Context, job Job, ask func(context.Context, Job) (switching.Use, error)) error {
 	r.mu.Lock()
 	last := r.use
 	r.mu.Unlock()
@@ -56,6 +56,26 @@ func (r *Runner) askUse(ctx context.Context, job Job) (err error) {
 		ctx, cancel = context.WithTimeout(ctx, useEvery)
 		defer cancel()
 	}
+	use, err := ask(ctx, job)
+	if err == nil && !use.Known { // nobody was asked, so the next status must try again
+		return nil
+	}
+	if err != nil {
+		use = switching.Use{}
+	}
+	job.Facts.Use = withCompared(use)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.use.Use, r.use.failoverMs, r.use.at = use, failoverMs, now
+	return err
+}
+
+func (r *Runner) askUse(ctx context.Context, job Job) error {
+	return r.rememberUse(ctx, job, r.useHere)
+}
+
+// useHere finds the topics that clients have written to since the failover, and the groups that have moved.
+func (r *Runner) useHere(ctx context.Context, job Job) (_ switching.Use, err error) {
 	mirrors := slices.DeleteFunc(job.mirrors(), func(m stored.Mirror) bool { return m.Rec == nil })
 	use := switching.Use{Known: true}
 	var positions []group.Position
@@ -70,18 +90,11 @@ func (r *Runner) askUse(ctx context.Context, job Job) (err error) {
 	use.Groups = slices.Compact(slices.Sorted(slices.Values(use.Groups)))
 	if err == nil && len(use.Topics) == 0 {
 		if job.Cached && r.Remote.Health().Problem.Code != "" { // a status does not wait for a source that is down
-			return nil
+			return switching.Use{}, nil
 		}
 		err = r.askSource(ctx, job.State, mirrors, &use)
 	}
-	if err != nil {
-		use = switching.Use{}
-	}
-	job.Facts.Use = withCompared(use)
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.use.Use, r.use.failoverMs, r.use.at = use, failoverMs, now
-	return err
+	return use, err
 }
 
 // noteLoss keeps the status from advising what the comparison of the records refuses.

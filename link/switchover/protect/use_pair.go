@@ -18,31 +18,39 @@ import (
 
 // askTargetUse finds the topics that applications have changed on the target, and those of which the source has lost mirrored records.
 func (r *Runner) askTargetUse(ctx context.Context, job Job) error {
+	if job.Cached && r.Remote.Health().Problem.Code != "" { // the status offers no undo while the old Kafka is down
+		return nil
+	}
+	return r.rememberUse(ctx, job, r.useOnTarget)
+}
+
+func (r *Runner) useOnTarget(ctx context.Context, job Job) (none switching.Use, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, adminMax)
 	defer cancel()
 	target, err := r.Mirrors.Target()
 	if err != nil {
-		return err
+		return none, err
 	}
 	img := job.State.Image
 	opened := slices.DeleteFunc(job.mirrors(), func(m stored.Mirror) bool { return m.Rec == nil || !stored.Pushed(stored.MovePush(img, m.Rec)) })
 	use := switching.Use{Known: true}
 	if job.Facts.Pushed, use.Topics, err = writtenOnTarget(ctx, target, img, opened); err != nil {
-		return err
+		return none, err
 	}
 	all, err := target.Topics(ctx, nil)
 	if err != nil {
-		return err
+		return none, err
 	}
 	widened, err := writtenToAddedPartitions(ctx, target, opened, all)
 	if err != nil {
-		return err
+		return none, err
 	}
 	use.Topics = slices.Concat(use.Topics, widened, r.createdOnTarget(img, all))
 	use.Topics = slices.Compact(slices.Sorted(slices.Values(use.Topics)))
-	err = r.askSource(ctx, job.State, opened, &use)
-	job.Facts.Use = use
-	return err
+	if len(use.Topics) == 0 {
+		err = r.askSource(ctx, job.State, opened, &use)
+	}
+	return use, err
 }
 
 // writtenOnTarget returns the log ends of some topics there, and the topics that have got offsets, or were deleted, since they opened.
