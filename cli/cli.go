@@ -128,8 +128,10 @@ func (a *app) root(withAliases bool) *cobra.Command {
 		"    --source-bootstrap-server broker-1:9092 --target-bootstrap-server new-1:9092\n" +
 		"  hawser link status move\n" +
 		"  hawser mirror promote orders --link move --wait\n" +
-		"\n  # Keep a standby\n" +
-		"  hawser link create prod --source-bootstrap-server broker-1:9092 --protect\n" +
+		"\n  # Keep a second Kafka as the standby, and try a failover\n" +
+		"  hawser link create prod --protect \\\n" +
+		"    --source-bootstrap-server broker-1:9092 --target-bootstrap-server new-1:9092\n" +
+		"  hawser link status prod\n" +
 		"  hawser link failover prod\n" +
 		"  hawser link failback prod"
 	root.Version = a.hooks.Version

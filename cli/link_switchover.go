@@ -121,13 +121,14 @@ func (a *app) linkFailover() *cobra.Command {
 	var rq api.FailoverRequest
 	var limits switchFlags
 	var recovery recoveryFlags
-	cmd := &cobra.Command{Use: "failover <link>", Short: "Make this cluster, or the target of a move, the live one for all topics of a link",
-		Long: "Make this cluster the live one for all topics of a link. The command shows its plan, asks, and waits.\n" +
+	cmd := &cobra.Command{Use: "failover <link>", Short: "Make the standby, or the target of a move, live for all topics of a link",
+		Long: "Make the standby live for all topics of a link. That is a second Kafka, or this cluster. The command shows its plan, asks, and waits.\n" +
 			"If the source answers, hawser fences it and copies its last records. The plan names the topics for which it cannot.\n" +
 			"If not, hawser keeps transactions whole where it can, and fences the source when that returns.\n" +
-			"In a move whose source is lost, the command makes the remaining topics writable on the target, after a short gap. It sets no fence.\n" +
-			"With a Kafka as the standby, the command makes that Kafka live, and the old one then becomes its standby.",
-		Example: "  hawser link failover prod\n  hawser link failover prod --dry-run\n  hawser link failover prod --yes --max-rpo 5m"}
+			"If a second Kafka becomes live, the old one then becomes its standby. After an emergency, that needs 'hawser link repair'.\n" +
+			"In a move whose source is lost, the command makes the remaining topics writable on the target, after a short gap. It sets no fence.",
+		Example: "  hawser link failover prod --dry-run\n  hawser link failover prod\n  hawser link failover prod --accept-loss\n" +
+			"  hawser link failover prod --yes --max-rpo 5m"}
 	flags := cmd.Flags()
 	flags.BoolVar(&limits.acceptLoss, "accept-loss", false, "fail over at once, also if the source answers. Its unmirrored records stay there.")
 	flags.DurationVar(&limits.maxRPO, "max-rpo", 0, "refuse if the records of more than this `time` may be lost, or if that is unknown. It includes the "+
