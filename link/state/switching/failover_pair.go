@@ -74,7 +74,23 @@ func (f *failover) planStandby() {
 	if list := those(f.diverged(f.moving), not(f.agreed.MayLoseAny)); len(list) > 0 {
 		f.block(Note{Kind: StandbyDiverged, Names: list}, obstacle.AcceptLoss, obstacle.Leave)
 	}
+	if why := f.awaitedRepair(f.moving); why.Kind != None {
+		f.block(why)
+	}
 	f.planOwnTopics()
+}
+
+// awaitedRepair returns a note if the standby gets some topics only after a repair. No repair runs during a switch, so the switch must not wait.
+func (s State) awaitedRepair(topics []Topic) Note {
+	asides := stored.SetAside(s.Image, s.Link.ID)
+	waiting := names(topics, func(t Topic) bool {
+		step := stored.OverlapStepOf(s.Image, t.Rec, asides)
+		return step == stored.OverlapRepairing || step == stored.OverlapChoosing
+	})
+	if len(waiting) == 0 {
+		return Note{}
+	}
+	return Note{Kind: StandbyAwaitsRepair, Names: waiting}
 }
 
 // notReady lists the topics for which a planned switch would stop the producers, and then wait, with the reasons.
@@ -115,6 +131,10 @@ func (d *stepping) awaitsNearStandby(topics []Topic) bool {
 	}
 	if list := d.diverged(topics); len(list) > 0 {
 		d.giveUp(Note{Kind: StandbyDiverged, Names: list, Remedies: []obstacle.Remedy{obstacle.AcceptLoss}}, d.terms())
+		return true
+	}
+	if why := d.awaitedRepair(topics); why.Kind != None {
+		d.giveUp(why, d.terms())
 		return true
 	}
 	if d.Target.Problem.Code != "" {

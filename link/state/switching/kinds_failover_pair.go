@@ -6,8 +6,9 @@ var (
 	StandbyRefuses  = kind("TOPIC_REFUSED", "The topic cannot become writable on the target. {{.Sentence}}")
 	StandbyDiverged = kind("TOPIC_REFUSED", "The standby has records that the source has lost or never had, and lacks all later ones, so a switch without loss "+
 		"is not possible: {{.List}}.")
-	StandbyNotReady = kind("TOPIC_REFUSED", "The standby is not ready for {{.List}}. {{.Sentence}}")
-	StandbyHasOwn   = kind("TOPIC_REFUSED", "The standby has topics of its own that the link selects: {{.List}}. The link would copy them to the source, "+
+	StandbyNotReady     = kind("TOPIC_REFUSED", "The standby is not ready for {{.List}}. {{.Sentence}}")
+	StandbyAwaitsRepair = kind("STANDBY_OVERLAP", "The standby needs a new copy of {{.List}}, which only a repair can begin. {{.UseFirst `REPAIR`}}.")
+	StandbyHasOwn       = kind("TOPIC_REFUSED", "The standby has topics of its own that the link selects: {{.List}}. The link would copy them to the source, "+
 		"and lock them at the failback. Exclude them in --auto-mirror of 'hawser link update'. If they belong to the link, "+
 		"acknowledge STANDBY_OWN_TOPIC with 'hawser link check'.")
 	TearsWithClosed   = kind("", "Transactions that have also written to a topic that stays closed are incomplete until it opens: {{.List}}.")
