@@ -243,7 +243,7 @@ func (r *repairRun) askStopped(ctx context.Context, debts []*debt) []*debt {
 			r.oweSpans(d)
 		}
 	}
-	return debts
+	return r.withoutDeleted(ctx, debts)
 }
 
 // reachSource also fails for a source that has died so recently that the link does not know it yet.

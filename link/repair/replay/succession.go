@@ -180,6 +180,42 @@ func (r *repairRun) newOverlap(id kafka.TopicID, why string) *meta.Overlap {
 	return &meta.Overlap{TargetID: id, Why: why, FoundMs: r.Broker.Now().UnixMilli(), Confirmed: true}
 }
 
+// withoutDeleted leaves out the unmirrored records of the topics that somebody has deleted on the live Kafka since the failover. No repair can
+// write them, so they must not keep the old Kafka from becoming the standby. The next link keeps them, as after any other deletion.
+func (r *repairRun) withoutDeleted(ctx context.Context, debts []*debt) []*debt {
+	isOwed := func(d *debt) bool { return stopped(d) && d.Err == nil && d.moved != nil && len(d.parts) > 0 }
+	opened := map[string]kafka.TopicID{} // the IDs that the topics have had on the live Kafka
+	for _, d := range debts {
+		if isOwed(d) {
+			opened[d.Topic] = d.moved.Target.ID
+		}
+	}
+	if r.next == nil || len(opened) == 0 {
+		return debts
+	}
+	live, err := r.standby()
+	if err != nil { // writing the records reports that
+		return debts
+	}
+	listed, _ := live.Topics(ctx, slices.Sorted(maps.Keys(opened)))
+	var deleted []string
+	for _, t := range listed {
+		isRecreated := t.Err == nil && t.ID != opened[t.Name]
+		if !isRecreated && kafka.CodeOf(t.Err) != kafka.UnknownTopicOrPartition {
+			continue
+		}
+		deleted = append(deleted, t.Name)
+		if o := r.next.replaced[t.Name]; o != nil {
+			o.Repaired = nil
+		}
+	}
+	if len(deleted) > 0 {
+		r.warn("These topics were deleted on the live Kafka, so their unmirrored records are not delivered: %s. Those records are kept "+
+			"for as long as the deletion waits.", explain.List(distinct(deleted)))
+	}
+	return slices.DeleteFunc(debts, func(d *debt) bool { return isOwed(d) && slices.Contains(deleted, d.Topic) })
+}
+
 // isReplaced reports whether the old Kafka will lose its own records of a topic.
 func (r *repairRun) isReplaced(topic string) bool {
 	return r.next != nil && r.next.replaced[topic] != nil
