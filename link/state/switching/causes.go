@@ -265,7 +265,7 @@ func (j *judging) stranded() {
 	n := Note{Kind: Stranded}
 	var quarantines []string
 	for _, t := range j.topics {
-		count := j.Seen[t.Name].Stranded - j.Seen[t.Name].Outside.Records
+		count := j.Seen[t.Name].Stranded - j.beyondRepair(t).Records
 		if w := t.Rec.Rewind; w != nil && w.AsOfMs != 0 && t.isHere() && j.link.Image.TopicByName(w.Quarantine) != nil {
 			quarantines = append(quarantines, w.Quarantine)
 			for _, part := range w.Parts {

@@ -16,7 +16,7 @@ import (
 func (j *judging) outside() {
 	var open []TopicText
 	for _, t := range j.topics {
-		o := j.Seen[t.Name].Outside
+		o := j.beyondRepair(t)
 		if !j.sourceAnswers() { // another note says that
 			o.Unknown = ""
 		}
@@ -27,6 +27,16 @@ func (j *judging) outside() {
 		}
 	}
 	j.Errors.each(StrandedOutside, open)
+}
+
+// beyondRepair returns what the source has of a topic in partitions that were never mirrored. A pair saves such records when the old Kafka becomes
+// the standby, and a second repair delivers them. So whoever copied them by hand would double them.
+func (j *judging) beyondRepair(t Topic) promoteplan.Outside {
+	o := j.Seen[t.Name].Outside
+	if j.isPair() {
+		o.Records = 0
+	}
+	return o
 }
 
 // targetGroups names the groups that are elsewhere on the target than on the source. It returns those that have moved.
