@@ -3,7 +3,10 @@ package link
 import (
 	"context"
 	"errors"
+	"slices"
+	"time"
 
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/logins"
 	"github.com/hawserio/hawser/link/pushing/fence"
@@ -60,8 +63,27 @@ func (ls *Links) Repair(ctx context.Context, name string, cmd replay.Repair) (re
 		if done.Commits > 0 { // the status must not advise this repair again
 			r.checker.Check(ctx)
 		}
+		if stored.IsPair(rec) && !done.More {
+			ls.awaitRestored(ctx, rec.ID)
+		}
 	}
 	return done, nil
+}
+
+// restoredMax limits the wait of awaitRestored. The repair has succeeded either way.
+const restoredMax = 10 * time.Second
+
+// awaitRestored waits until the deleted topics that a repair has created again are mirrored. Until then, the plan of a switch would offer to bring
+// them back from their quarantine topics, and to set the repaired ones aside.
+func (ls *Links) awaitRestored(ctx context.Context, link kafka.TopicID) {
+	ctx, cancel := context.WithTimeout(ctx, restoredMax)
+	defer cancel()
+	isAwaited := func(a stored.Aside) bool { return a.Whole != nil && len(a.Awaited) > 0 }
+	for slices.ContainsFunc(stored.SetAside(ls.env.Metadata.Image(), link), isAwaited) {
+		if !backoff.Sleep(ctx, 100*time.Millisecond) {
+			return
+		}
+	}
 }
 
 // refuseOverruled keeps a hawser that was replaced, or has missed a switch, from writing to the Kafka that it takes for live (rule B6).
