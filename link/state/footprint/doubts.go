@@ -290,6 +290,10 @@ func (d *Doubts) Deleted(name string) {
 
 // Undos lists the deleted ones whose topic or ACLs may appear again.
 func (d *Doubts) Undos(l Link) (names []string) {
+	// A pair deletes its undo if it replaces all topics, and then creates it again. After a switch, that undo says which Kafka is live (rule B6).
+	if pair := l.Pair(); pair != nil && pair.Live == pair.Own {
+		return nil
+	}
 	for name, one := range d.undos {
 		if one.known && name != l.UndoName() {
 			names = append(names, name)
