@@ -1,6 +1,7 @@
 package controller_test
 
 import (
+	"crypto/rand"
 	"fmt"
 	"net"
 	"strings"
@@ -23,7 +24,10 @@ func TestTheLiveSideAndTheBootstrapAddress(t *testing.T) {
 	k.namespace = "sides"
 	k.kubectl(t, "", "create", "namespace", k.namespace)
 	source := livetest.Start(t, "--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "--set", "super.users=User:ANONYMOUS")
-	here, address := livetest.Start(t, "--set", "hawser.http.hosts=standby.sides.svc,standby-http.sides.svc"), ports.Address(t)
+	token := rand.Text() // a pod would get it from the Secret
+	k.putSecret(t, "standby-token", map[string]string{"token": token})
+	here := livetest.Start(t, "--set", "hawser.http.hosts=standby.sides.svc,standby-http.sides.svc", "--set", "hawser.token="+token)
+	address := ports.Address(t)
 	source.Hawser("topic", "create", "orders")
 	k.put("standby", here)
 	k.put("standby-http", here) // its name with a node port

@@ -104,7 +104,7 @@ func TestConsole_RecordsArriveBeforeTheyAreDiscarded(t *testing.T) {
 	p := atPage(t, h.HTTP+"/#link/east")
 	p.clicks("Select orders")
 	p.clicks("Fail back")
-	p.highlights("Confirm: fail back 1 topic")
+	p.sees("No topic can fail back now.") // the source has no authorizer for a lock
 	p.chooses("Method", "DISCARD_WRITES")
 	p.checksUntil("Move up to 3 records of this cluster")
 	write(t, here, "orders", 0, 4, "after the plan")
