@@ -167,7 +167,15 @@ func (w *twoLinks) kafka(clientID string, rq kmsg.Request) kmsg.Response {
 	must(w.t, err)
 	defer conn.Close()
 	must(w.t, conn.SetDeadline(time.Now().Add(time.Minute)))
-	_, err = conn.Write(kmsg.NewRequestFormatter(kmsg.FormatterClientID(clientID)).AppendRequest(nil, rq, 1))
+	if ack, is := rq.(*kmsg.ShareAcknowledgeRequest); is { // it needs a session, which lasts as long as its connection
+		w.exchange(conn, clientID, &kmsg.ShareFetchRequest{Version: 1, GroupID: ack.GroupID, MemberID: ack.MemberID})
+	}
+	return w.exchange(conn, clientID, rq)
+}
+
+func (w *twoLinks) exchange(conn net.Conn, clientID string, rq kmsg.Request) kmsg.Response {
+	w.t.Helper()
+	_, err := conn.Write(kmsg.NewRequestFormatter(kmsg.FormatterClientID(clientID)).AppendRequest(nil, rq, 1))
 	must(w.t, err)
 	var size uint32
 	if err := binary.Read(conn, binary.BigEndian, &size); err != nil {
@@ -234,6 +242,11 @@ func (w *twoLinks) request(offered kmsg.ApiVersionsResponseApiKey, n names, topi
 		rq.Acks = -1
 	case *kmsg.FetchRequest:
 		rq.ForgottenTopics, rq.Topics[0].Partitions[0].PartitionMaxBytes = nil, 1<<20
+	case *kmsg.ShareFetchRequest:
+		rq.MemberID, rq.MaxRecords, rq.MaxBytes, rq.ForgottenTopicsData = new("fetching"), 1, 1<<20, nil
+		rq.Topics[0].Partitions[0].AcknowledgementBatches = nil
+	case *kmsg.ShareAcknowledgeRequest:
+		rq.MemberID, rq.ShareSessionEpoch = new("acknowledging"), 1
 	case *kmsg.MetadataRequest:
 		rq.Topics[0].TopicID = [16]byte{}
 	case *kmsg.DeleteTopicsRequest:
