@@ -109,7 +109,7 @@ func (v groupView) planKinds(t *Topic, p *GroupPlan) {
 		case t.Failback && v.separate(t, name) && !carries(name):
 		case err != nil && maps.Equal(g.Here, g.Common): // nothing has changed here
 		case kafka.CodeOf(err) == kafka.GroupAuthorizationFailed:
-			p.Needed = append(p.Needed, Permission{"DESCRIBE_CONFIGS", "GROUP", group})
+			p.Needed = append(p.Needed, Permission{Operation: "DESCRIBE_CONFIGS", ResourceType: "GROUP", Resource: group})
 			p.noConfigs(group, "the principal may not read them")
 		case err != nil:
 			p.noConfigs(group, err.Error())
@@ -174,7 +174,7 @@ func (r Groups) configureGroups(ctx context.Context, target source.Target, p *Gr
 		case code.Retriable():
 			return failed[group]
 		case code == kafka.GroupAuthorizationFailed && validateOnly:
-			p.Needed = append(p.Needed, Permission{"ALTER_CONFIGS", "GROUP", group})
+			p.Needed = append(p.Needed, Permission{Operation: "ALTER_CONFIGS", ResourceType: "GROUP", Resource: group})
 		default:
 			p.noConfigs(group, failed[group].Error())
 		}

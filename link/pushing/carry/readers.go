@@ -69,7 +69,7 @@ func (r Groups) Preview(ctx context.Context, img *meta.Image, target source.Targ
 				b.active = append(b.active, group)
 			}
 			if v.described[group].Denied {
-				b.Needed = append(b.Needed, Permission{"READ", "GROUP", group})
+				b.Needed = append(b.Needed, Permission{Operation: "READ", ResourceType: "GROUP", Resource: group})
 			}
 		}
 	}
