@@ -1,5 +1,5 @@
 # From the top of the repository: docker build -f operator/Dockerfile -t hawser-operator .
-FROM golang:1.26 AS build
+FROM golang:1.27 AS build
 WORKDIR /src
 COPY . .
 RUN cd operator && CGO_ENABLED=0 go build -trimpath -ldflags "-s -w" -o /hawser-operator ./cmd/hawser-operator

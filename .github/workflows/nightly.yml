@@ -15,7 +15,7 @@ jobs:
       - uses: actions/checkout@v4
         with: {persist-credentials: false}
       - uses: actions/setup-go@v5
-        with: {go-version: "1.26"}
+        with: {go-version: "1.27"}
       - id: list
         run: echo "suites=$(scripts/nightly --list | jq -Rnc '[inputs]')" >>"$GITHUB_OUTPUT"
   suite:
@@ -31,7 +31,7 @@ jobs:
       - uses: actions/checkout@v4
         with: {persist-credentials: false, fetch-depth: 0} # upgrade tests build earlier commits
       - uses: actions/setup-go@v5
-        with: {go-version: "1.26"}
+        with: {go-version: "1.27"}
       - uses: mamba-org/setup-micromamba@v2
       - name: Run the suite as root, because some tests create namespaces
         if: matrix.suite != 'kubelet'
@@ -43,7 +43,7 @@ jobs:
         if: matrix.suite == 'kubelet'
         run: |
           docker run --rm --init --privileged --cgroupns=host --volume /var/cache/hawser-node --volume "$PWD:$PWD" --workdir "$PWD" \
-            --volume "$(command -v micromamba):/usr/local/bin/micromamba:ro" golang:1.26-bookworm sh -ec '
+            --volume "$(command -v micromamba):/usr/local/bin/micromamba:ro" golang:1.27-bookworm sh -ec '
               apt-get update -qq
               apt-get install -y -qq python3-venv
               git config --system --add safe.directory "$PWD"

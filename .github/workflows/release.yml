@@ -22,7 +22,7 @@ jobs:
       - uses: actions/checkout@v4
         with: {persist-credentials: false}
       - uses: actions/setup-go@v5
-        with: {go-version: "1.26"}
+        with: {go-version: "1.27"}
       - uses: mamba-org/setup-micromamba@v2
       - name: Read the notes
         run: |

@@ -20,7 +20,7 @@ jobs:
       - uses: actions/checkout@v4
         with: {persist-credentials: false, fetch-depth: 0} # upgrade tests build earlier commits
       - uses: actions/setup-go@v5
-        with: {go-version: "1.26"}
+        with: {go-version: "1.27"}
       - if: matrix.target != 'e2e'
         run: make ${{ matrix.target }}
       - if: matrix.target == 'e2e'

@@ -1,6 +1,6 @@
 """Writes records.json. Run it in this directory after
 
-    pip install 'confluent-kafka[avro,json,protobuf]==2.11.1' grpcio-tools
+    pip install 'confluent-kafka[avro,json,protobuf]==2.16.2' grpcio-tools
 """
 import base64
 import json

@@ -1,6 +1,6 @@
 module github.com/hawserio/hawser/test/e2e/testdata/kafkarest014
 
-go 1.26.0
+go 1.27.0
 
 require github.com/confluentinc/ccloud-sdk-go-v2/kafkarest v0.14.0
 
