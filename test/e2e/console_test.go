@@ -91,6 +91,7 @@ func TestConsole_SaysWhyAButtonIsOff(t *testing.T) {
 		t.Fatalf("%s: %v", out, err)
 	}
 	h.says(0, "acl create --allow --operations DESCRIBE,DESCRIBE_CONFIGS --cluster-scope --principal User:viewer")
+	h.says(0, "acl create --allow --operations DESCRIBE --topic orders --principal User:viewer")
 	target, err := url.Parse(h.HTTP)
 	fatal(t, err)
 	proxy := httputil.NewSingleHostReverseProxy(target)
