@@ -76,6 +76,16 @@ func (t *topic) grow(partitions int32, replicas int, brokers []*Broker) {
 	}
 }
 
+// AddReplica gives each partition of a topic one more replica, as a reassignment does.
+func (c *Cluster) AddReplica(name string) {
+	c.change(func() {
+		for _, q := range c.topics[name].parts {
+			free := slices.DeleteFunc(c.registered(), func(b *Broker) bool { return slices.Contains(q.replicas, b.id) })
+			q.replicas = append(q.replicas, free[0].id)
+		}
+	})
+}
+
 // Widen adds partitions up to this number.
 func (c *Cluster) Widen(name string, partitions int32) error {
 	defer c.lock()()

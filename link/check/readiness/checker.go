@@ -153,7 +153,7 @@ func (c *Checker) Check(ctx context.Context) Report {
 		there.Schemas = c.Schemas(ctx)
 	}
 	if here.Target != nil {
-		there.Target = readTarget(bounded, here, there)
+		there.Target = readTarget(bounded, here, there, src.RecentTopics(time.Since(here.Now)+againAfter))
 	}
 	c.followLimits(ctx, here, there)
 	if c.Limits != nil {

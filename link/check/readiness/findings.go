@@ -191,6 +191,8 @@ type There struct {
 	AdminProblem string                     // why the stored admin credentials do not work
 	Moved        map[string]pushplan.Target // of a target: the topics that have opened there
 	Target       *There                     // what the target of the link has; nil if it has none
+	// FewerReplicas is only for a target.
+	FewerReplicas map[string]FewerReplicas
 
 	// These are only for a target that stands by. LacksToWrite is about its source.
 	OwnTopics                 []string

@@ -13,6 +13,7 @@ import (
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/purpose"
@@ -70,7 +71,7 @@ func (t *Target) Confirm(ctx context.Context, report Report, link string, ask bo
 }
 
 // readTarget reads the target as a check reads a source. A part that cannot be read is in Unread.
-func readTarget(ctx context.Context, here Here, from There) *There {
+func readTarget(ctx context.Context, here Here, from There, originals map[string]source.Topic) *There {
 	there := &There{Unread: map[string]string{}}
 	note := func(part string, err error) {
 		if err != nil && kafka.CodeOf(err) != kafka.SecurityDisabled {
@@ -94,6 +95,8 @@ func readTarget(ctx context.Context, here Here, from There) *There {
 	note("quotas", err)
 	there.Moved, err = readMoved(ctx, target, here.Target.Topics())
 	note(partTopics, err)
+	there.FewerReplicas, err = readReplicas(ctx, target, here, originals)
+	note("replicas", err)
 	here.Failback.ByAgents = false
 	err = readBrokers(ctx, target, here, there)
 	if err == nil && !there.Brokers.Configs.Complete() {
@@ -132,6 +135,7 @@ func (f findings) forTarget(here Here, there There) findings {
 	}
 	f.targetConfigs(here, there.Brokers, target.Brokers)
 	f.targetDefaults(here.Target.Topics(), *target)
+	f.targetReplicas(*target)
 	f.targetAuthorizer(here, there, *target)
 	f.targetUsers(here, there, *target)
 	f.targetQuotas(here, there, *target)

@@ -193,8 +193,7 @@ func (c candidate) fit(want configplan.NewTopic, askedReplicas bool, try func(co
 	case err != nil:
 		c.out.refuse(changeRefused(c.rec, *kafka.MessageOf(err)))
 	case len(left) > 0:
-		c.out.warn("The other cluster cannot give the topic these settings, so it gets the defaults: " +
-			strings.Join(left, ", ") + ".")
+		c.out.warn("The topic gets less than its original, because the other cluster cannot give it " + strings.Join(left, ", ") + ".")
 	}
 	return got
 }

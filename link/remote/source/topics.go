@@ -72,8 +72,8 @@ func inChunks[T any](ctx context.Context, names []string, each int, ask func(con
 
 func byName(a, b Topic) int { return strings.Compare(a.Name, b.Name) }
 
-// replicasOf returns the lowest count, because a partition that moves has more.
-func replicasOf(partitions []kmsg.MetadataResponseTopicPartition) (n int16) {
+// ReplicasOf returns the lowest count, because a partition that moves has more.
+func ReplicasOf(partitions []kmsg.MetadataResponseTopicPartition) (n int16) {
 	for _, p := range partitions {
 		if count := int16(len(p.Replicas)); count > 0 && (n == 0 || count < n) {
 			n = count
@@ -93,7 +93,7 @@ func readTopics(answer *kmsg.MetadataResponse) (list []Topic) {
 			ID:         kafka.TopicID(t.TopicID),
 			Shown:      shownID(&t),
 			Partitions: int32(len(t.Partitions)),
-			Replicas:   replicasOf(t.Partitions),
+			Replicas:   ReplicasOf(t.Partitions),
 			Internal:   t.IsInternal || topicplan.Temporary(*t.Topic),
 			Err:        answered(t.ErrorCode, "topic '%s'", *t.Topic),
 		})

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/hawserio/hawser/kafka"
 )
 
 // NewTopic is a topic that a push creates.
@@ -46,7 +48,8 @@ func CopyOf(original, own map[string]string) (configs map[string]string, left []
 }
 
 // Fit returns as much of a topic as a target accepts, and what it has left out. try asks the target. The error is a refusal of something that
-// the topic cannot do without: the configs that decide which records it keeps, or replicas that the user has asked for.
+// the topic cannot do without: the configs that decide which records it keeps, or replicas that the user has asked for. It can also be one that
+// ends by itself, such as a quota, because that says nothing about the topic.
 func Fit(want NewTopic, askedReplicas bool, try func(NewTopic) error) (got NewTopic, left []string, _ error) {
 	got = NewTopic{Partitions: want.Partitions, Replicas: want.Replicas, Configs: maps.Clone(want.Configs)}
 	vital := Synced(nil)
@@ -54,25 +57,35 @@ func Fit(want NewTopic, askedReplicas bool, try func(NewTopic) error) (got NewTo
 		return !slices.Contains(vital, name) || name == TimestampBefore || name == TimestampAfter
 	})
 	err := try(got)
-	if err != nil && !askedReplicas && got.Replicas > 0 {
-		got.Replicas, left = -1, append(left, fmt.Sprintf("%d replicas", want.Replicas))
+	for err != nil && !isTemporary(err) && !askedReplicas && got.Replicas > 0 {
+		got.Replicas = ReplicasFor(got.Replicas - 1)
 		err = try(got)
 	}
 	if err != nil {
 		return want, nil, err
+	}
+	if got.Replicas != want.Replicas {
+		left = append(left, fmt.Sprintf("%d replicas", want.Replicas))
 	}
 	for _, name := range slices.Sorted(maps.Keys(want.Configs)) {
 		if _, has := got.Configs[name]; has {
 			continue
 		}
 		got.Configs[name] = want.Configs[name]
-		if got.MayRefuseWrites() || try(got) != nil {
-			delete(got.Configs, name)
-			left = append(left, name+"="+want.Configs[name])
+		if !got.MayRefuseWrites() {
+			if err = try(got); err == nil {
+				continue
+			} else if isTemporary(err) {
+				return want, nil, err
+			}
 		}
+		delete(got.Configs, name)
+		left = append(left, name+"="+want.Configs[name])
 	}
 	return got, left, nil
 }
+
+func isTemporary(err error) bool { return kafka.CodeOf(err).Retriable() }
 
 // MayRefuseWrites reports whether the topic may have fewer replicas than acks=all needs. Kafka creates such a topic without an error.
 func (t NewTopic) MayRefuseWrites() bool {

@@ -31,3 +31,31 @@ func TestFitLeavesOutOnlyWhatTheTargetRefuses(t *testing.T) {
 		t.Error("cleanup.policy was left out")
 	}
 }
+
+func TestFitTakesAsManyReplicasAsTheTargetHasBrokers(t *testing.T) {
+	twoBrokers := func(t NewTopic) error {
+		if t.Replicas > 2 {
+			return kafka.InvalidReplicationFactor
+		}
+		return nil
+	}
+	got, left, err := Fit(NewTopic{Partitions: 1, Replicas: 3, Configs: map[string]string{MinInSync: "2"}}, false, twoBrokers)
+	if text := fmt.Sprint(got, left, err); text != "{1 2 map[min.insync.replicas:2]} [3 replicas] <nil>" {
+		t.Errorf("got %s", text)
+	}
+}
+
+func TestFitLeavesNothingOutForAQuota(t *testing.T) {
+	for throttled := range 2 {
+		tries := 0
+		_, left, err := Fit(NewTopic{Partitions: 1, Replicas: 3, Configs: map[string]string{MinInSync: "2"}}, false, func(NewTopic) error {
+			if tries++; tries-1 == throttled {
+				return kafka.ThrottlingQuotaExceeded
+			}
+			return nil
+		})
+		if err == nil {
+			t.Errorf("a quota in try %d has left out %v", throttled, left)
+		}
+	}
+}

@@ -87,6 +87,7 @@ func kafkaVerbs(w *world) {
 		}
 	})
 	w.verbs["kafka widen"] = func(args []string) (string, error) { return "", k.Widen(args[0], int32(w.number(args, 1))) }
+	w.act("kafka add-replica", func(args []string) { k.AddReplica(args[0]) })
 	w.verbs["kafka set"] = func(args []string) (string, error) {
 		name, value, _ := strings.Cut(args[1], "=")
 		err := k.SetConfig(args[0], name, value)

@@ -36,6 +36,7 @@ func copyVerbs(w *world) {
 		w.target.Load().Partition(w.partition(args[0])).Trim(kafka.Offset(w.number(args, 1)))
 	})
 	w.act("target widen", func(args []string) { w.must(w.target.Load().Widen(args[0], int32(w.number(args, 1)))) })
+	w.act("target add-replica", func(args []string) { w.target.Load().AddReplica(args[0]) })
 	w.act("target set", func(args []string) {
 		for name, value := range pairs(args[1:]) {
 			w.must(w.target.Load().SetConfig(args[0], name, value))
