@@ -171,6 +171,7 @@ func (a *app) printVerified(topics []string, results []api.Verification, sides v
 	var verdicts []string
 	var notes causes
 	for i, v := range results {
+		sides = sides.of(v)
 		row := verifiedRow{Topic: topics[i], Verdict: cmp.Or(v.Verdict, "FAILED"), Partitions: len(v.Partitions)}
 		for _, p := range v.Partitions {
 			row.Bytes, row.Differences = row.Bytes+p.IdenticalBytes, row.Differences+p.Differences

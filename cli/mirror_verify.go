@@ -43,7 +43,8 @@ func (a *app) mirrorVerify() *cobra.Command {
 			"INCOMPLETE  some data could not be compared\n" +
 			"DIFFERENT   the mirror topic is not a copy of its source; the first differences are listed\n\n" +
 			"The result is for the offsets that both sides have. The command names all others.\n" +
-			"With --link of a push, it compares the pushed records with the target's. They are EQUIVALENT at best, because their batches differ.\n" +
+			"If a Kafka stands by, it compares the live Kafka with that standby, and also reports the old records that the standby lacks.\n" +
+			"With --link of a push, it compares the pushed records with the target's. A copy on a Kafka is EQUIVALENT at best, because its batches differ.\n" +
 			"The link needs only READ on the source topic. The exit code is 0 for IDENTICAL and EQUIVALENT, otherwise 1.\n" +
 			"Use --report to save a signed report. Check it with 'hawser mirror check-report'.",
 	}
@@ -84,7 +85,7 @@ func (a *app) mirrorVerify() *cobra.Command {
 				return fmt.Errorf("write the report: %w", err)
 			}
 		}
-		return a.printVerification(v, sides)
+		return a.printVerification(v, sides.of(v))
 	}
 	return cmd
 }
@@ -92,7 +93,19 @@ func (a *app) mirrorVerify() *cobra.Command {
 // verifiedSides has the words for the topic here and for the other cluster.
 type verifiedSides struct{ topic, other string }
 
-var mirrorSides, pushSides = verifiedSides{"mirror topic", "source"}, verifiedSides{"topic", "target"}
+var (
+	mirrorSides = verifiedSides{"mirror topic", "source"}
+	pushSides   = verifiedSides{"topic", "target"}
+	pairSides   = verifiedSides{"standby topic", "live Kafka"}
+)
+
+// of returns the words for a result. Only the broker knows whether it has compared two Kafkas.
+func (s verifiedSides) of(v api.Verification) verifiedSides {
+	if v.StandbyClusterID != "" {
+		return pairSides
+	}
+	return s
+}
 
 func sidesOf(ctx context.Context, c *client.Client, link string) verifiedSides {
 	found, err := c.Link(ctx, link) // after an error, the verification says what is wrong
@@ -103,11 +116,15 @@ func sidesOf(ctx context.Context, c *client.Client, link string) verifiedSides {
 }
 
 func (s verifiedSides) verdict(verdict string) string {
-	if s == pushSides && isCopy(verdict) {
+	switch {
+	case s == pushSides && isCopy(verdict):
 		return "the target has the same records at the same offsets, as far as both sides keep them"
-	}
-	if s == pushSides && verdict == "DIFFERENT" {
+	case s == pushSides && verdict == "DIFFERENT":
 		return "the target has other records"
+	case s == pairSides && isCopy(verdict):
+		return "both Kafkas have the same records at the same offsets"
+	case s == pairSides && verdict == "DIFFERENT":
+		return "it is not a copy of the live Kafka's topic"
 	}
 	return verdictWords[verdict]
 }
@@ -173,7 +190,10 @@ func awaitVerified(ctx context.Context, c *client.Client, link string, v api.Ver
 				throttled(p.Quota)
 			}
 		}
-		line := fmt.Sprintf("%s: %d of %d offsets compared, %.1f MB the same", v.MirrorName, done, all, float64(bytes)/1e6)
+		line := fmt.Sprintf("%s: %d of %d offsets compared", v.MirrorName, done, all)
+		if v.StandbyClusterID == "" {
+			line += fmt.Sprintf(", %.1f MB the same", float64(bytes)/1e6)
+		}
 		if line != last && all > 0 {
 			show(line)
 			last = line
@@ -201,7 +221,7 @@ func (a *app) printVerification(v api.Verification, sides verifiedSides) error {
 		return err
 	}
 	if a.format == "human" && sides != mirrorSides {
-		fmt.Fprintf(a.out, "Records compared: %d. A target has other batches, so none count as identical.\n", compared)
+		fmt.Fprintf(a.out, "Records compared: %d. A copy on a Kafka has other batches, so none count as identical.\n", compared)
 	}
 	if a.format == "human" {
 		title, part := strings.ToUpper(sides.topic[:1])+sides.topic[1:], ""

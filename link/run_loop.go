@@ -107,7 +107,7 @@ func newRunner(ls *Links, img *meta.Image, rec *meta.Link) *runner {
 	r.inCharge, r.retire = context.WithCancel(context.Background())
 	r.remote = connection.New(ls.local, rec, r)
 	r.partitions = progress.New(ls.broker, fetchLink{r.remote, r}, rec.ID, rec.Name, ls.env.NewPool, ls.env.RPOFile)
-	r.verifier = &verify.Leader{Broker: ls.broker, Link: rec.ID, Source: r.remote.Source}
+	r.verifier = &verify.Leader{Broker: ls.broker, Link: rec.ID, Source: r.remote.Source, Pair: r.verifyPair}
 	r.creation = &create.Mirrors{Broker: ls.broker, Remote: r.remote, Link: creatingLink{r}, ID: rec.ID, Name: rec.Name,
 		ReplicationFactor: ls.env.ReplicationFactor, ServesReturns: r.isHidden}
 	r.schemas = r.newSchemas()

@@ -1,8 +1,13 @@
 package link
 
 import (
+	"context"
+	"errors"
+
+	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/check/verify"
 	"github.com/hawserio/hawser/link/remote/failure"
+	"github.com/hawserio/hawser/link/state/compare"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
@@ -18,6 +23,9 @@ func (ls *Links) Verify(link, topic string) (verify.Verification, error) {
 	m, err := verifiable(img, rec, topic)
 	if err != nil {
 		return verify.Verification{}, err
+	}
+	if own := img.Mirrors[m.Topic.ID]; verify.ComparesKafkas(img, own) && stored.TargetName(img.Links[own.Link]) == link { // both links of a pair give the same result
+		rec, m.Rec = img.Links[own.Link], own
 	}
 	r := ls.runner(rec.ID)
 	ls.mu.Lock()
@@ -51,6 +59,19 @@ func (ls *Links) Verification(link, topic string) (verify.Verification, error) {
 			Hint: "Start a verification with POST …:verify or 'hawser mirror verify'."}
 	}
 	return v, nil
+}
+
+// verifyPair implements verify.Pair.
+func (r *runner) verifyPair(ctx context.Context, id kafka.PartitionID, show func(compare.Verified)) (compare.Verified, error) {
+	live, err := r.remote.Source()
+	if err != nil {
+		return compare.Verified{}, err
+	}
+	target := r.targetRunner(r.ls.env.Metadata.Image())
+	if target == nil {
+		return compare.Verified{}, errors.New("the link to the standby is starting or stopping")
+	}
+	return target.pusher.VerifyPair(ctx, live, id, show)
 }
 
 // verifiable finds a mirror topic of a link, or a topic that the link pushes. Its target then takes the place of the source.

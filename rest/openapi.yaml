@@ -2487,6 +2487,7 @@ components:
         verdict: {$ref: '#/components/schemas/Verdict'}
         partitions: {type: array, items: {$ref: '#/components/schemas/VerificationPartition'}}
         signed_report: {type: string}
+        standby_cluster_id: {type: string, description: 'Set if the source was compared with this Kafka, and not with the mirror topic'}
     Token:
       type: object
       required: [token, kafka_client_id]

@@ -33,7 +33,7 @@ func (c *call) verificationJSON(v verify.Verification) api.Verification {
 	out := api.Verification{
 		Kind:     api.KindVerification,
 		Metadata: api.Metadata{Self: c.self("links", escape(v.Link), "mirrors", escape(v.Topic), "verification")},
-		LinkName: v.Link, MirrorName: v.Topic, SourceName: v.SourceTopic,
+		LinkName: v.Link, MirrorName: v.Topic, SourceName: v.SourceTopic, StandbyClusterID: v.StandbyCluster,
 		Started: v.Started.UTC().Format(time.RFC3339Nano), Verdict: string(v.Verdict), SignedReport: v.Signed,
 		Partitions: []api.VerificationPartition{},
 	}

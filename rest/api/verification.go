@@ -27,6 +27,8 @@ type Verification struct {
 	// SignedReport is the result as a JSON Web Signature in compact form (RFC 7515, EdDSA). CheckReport reads it. It is "" while the
 	// verification runs.
 	SignedReport string `json:"signed_report"`
+	// StandbyClusterID is set if the source was compared with that Kafka, and not with the mirror topic.
+	StandbyClusterID string `json:"standby_cluster_id,omitempty"`
 }
 
 // KindReportKey is the kind of a report key.

@@ -30,6 +30,7 @@ type Leader struct {
 	Link   kafka.TopicID
 	Source Source
 	Pushed Pushed // for the topics of a link that pushes; nil for none
+	Pair   Pair   // for the topics of ComparesKafkas
 
 	running sync.WaitGroup
 	mu      sync.Mutex // guards the fields below, and the progress of jobs
@@ -132,6 +133,10 @@ func (l *Leader) job(id jobID) (*job, error) {
 		defer close(j.done)
 		if pushed {
 			work.tell(progress{l.Pushed.run(ctx, id.Partition, j.target.Store), true})
+			return
+		}
+		if ComparesKafkas(img, rec) {
+			work.tell(progress{l.Pair.run(ctx, id.Partition, work.tell), true})
 			return
 		}
 		work.m = stored.NewMirror(rec, topic)

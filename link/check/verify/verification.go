@@ -30,15 +30,17 @@ type Verification struct {
 	LinkID        kafka.TopicID `json:"link_id"`
 	Cluster       string        `json:"cluster_id"`
 	SourceCluster string        `json:"source_cluster_id"`
-	Topic         string        `json:"mirror_topic"`
-	TopicID       kafka.TopicID `json:"mirror_topic_id"`
-	SourceTopic   string        `json:"source_topic"`
-	SourceTopicID kafka.TopicID `json:"source_topic_id"`
-	Started       time.Time     `json:"started"`
-	Finished      time.Time     `json:"finished"` // zero while it runs
-	Verdict       Verdict       `json:"verdict"`
-	Partitions    []Part        `json:"partitions"`
-	Signed        string        `json:"-"` // the whole as a JWS, once finished
+	// StandbyCluster is set if the source was compared with that Kafka, and not with the mirror topic.
+	StandbyCluster string        `json:"standby_cluster_id,omitempty"`
+	Topic          string        `json:"mirror_topic"`
+	TopicID        kafka.TopicID `json:"mirror_topic_id"`
+	SourceTopic    string        `json:"source_topic"`
+	SourceTopicID  kafka.TopicID `json:"source_topic_id"`
+	Started        time.Time     `json:"started"`
+	Finished       time.Time     `json:"finished"` // zero while it runs
+	Verdict        Verdict       `json:"verdict"`
+	Partitions     []Part        `json:"partitions"`
+	Signed         string        `json:"-"` // the whole as a JWS, once finished
 }
 
 // Part is one partition's part of a verification.

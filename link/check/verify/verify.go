@@ -45,6 +45,9 @@ func (vs *Verifications) Begin(img *meta.Image, link *meta.Link, m stored.Mirror
 		Topic: m.Topic.Name, TopicID: m.Topic.ID, SourceTopic: m.Rec.SourceTopic, SourceTopicID: m.Rec.SourceTopicID,
 		Started: vs.Broker.Now(), Partitions: make([]Part, m.Topic.Partitions),
 	}
+	if target := stored.TargetOf(img, link.ID); target != nil && ComparesKafkas(img, m.Rec) {
+		v.StandbyCluster = target.RemoteClusterID
+	}
 	for p := range v.Partitions {
 		v.Partitions[p] = newPart(int32(p))
 	}

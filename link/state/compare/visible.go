@@ -2,7 +2,6 @@ package compare
 
 import (
 	"bytes"
-	"fmt"
 	"slices"
 
 	"github.com/hawserio/hawser/kafka"
@@ -54,12 +53,17 @@ type Verified struct {
 
 // Difference describes the mismatch. other names the other cluster.
 func (a Agreement) Difference(other string) Difference {
+	return a.DifferenceBetween("this cluster", "the "+other)
+}
+
+// DifferenceBetween describes the mismatch with the names of both sides.
+func (a Agreement) DifferenceBetween(ours, theirs string) Difference {
 	why := map[Mismatch]string{
-		OnlyOurs:   "the %s lacks the record that this cluster has",
-		OnlyTheirs: "the %s has a record that this cluster lacks",
-		Unequal:    "the %s has another record than this cluster",
+		OnlyOurs:   theirs + " lacks the record that " + ours + " has",
+		OnlyTheirs: theirs + " has a record that " + ours + " lacks",
+		Unequal:    theirs + " has another record than " + ours,
 	}[a.Mismatch]
-	return Difference{Offset: a.Theirs, Why: fmt.Sprintf(why, other)}
+	return Difference{Offset: a.Theirs, Why: why}
 }
 
 // cursor walks through the visible records of a range.
