@@ -3,7 +3,6 @@ package push
 import (
 	"context"
 	"slices"
-	"time"
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/pushplan"
@@ -12,9 +11,6 @@ import (
 
 // Someone purges a topic on A, and an emergency brings those records back on B (rule B3). A then stands by without them, and Kafka cannot take older
 // records. That is no fault of the standby, but a later loss of records is. So a continued push stores where the standby's logs have begun.
-
-// startsSettle is how long the standby may still delete by the shorter retention that it had while it was live.
-const startsSettle = time.Minute
 
 // storeStarts stores that once for each continued topic of a pair. After an error, the next step tries again.
 func (r *Runner) storeStarts(ctx context.Context) {
@@ -27,7 +23,7 @@ func (r *Runner) storeStarts(ctx context.Context) {
 				return false
 			}
 		}
-		return r.broker.Now().Sub(time.UnixMilli(j.StageMs)) >= startsSettle
+		return true
 	})
 	_ = r.amend(ctx, due, func(j *job, rec *meta.Push) {
 		rec.ChangeMerge(func(m *meta.PushDetails) {
