@@ -49,7 +49,8 @@ func TestFitLeavesNothingOutForAQuota(t *testing.T) {
 	for throttled := range 2 {
 		tries := 0
 		_, left, err := Fit(NewTopic{Partitions: 1, Replicas: 3, Configs: map[string]string{MinInSync: "2"}}, false, func(NewTopic) error {
-			if tries++; tries-1 == throttled {
+			tries++
+			if tries-1 == throttled {
 				return kafka.ThrottlingQuotaExceeded
 			}
 			return nil
