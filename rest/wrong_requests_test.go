@@ -29,7 +29,7 @@ var wrongBodies = []wrongUse{
 	{"POST links/live/mirrors", `{"source_topic_name":5}`, 400, "'source_topic_name' is a JSON number", "It must be a string"},
 	{"POST links/live/mirrors", `{"source_topic_name":"more","replication_factor":"3"}`, 400, "'replication_factor' is a JSON string", "It must be a whole number"},
 	{"POST links/live/mirrors", `{"source_topic_name":"more","configs":{"k":"v"}}`, 400, "'configs' is a JSON object", "It must be an array"},
-	{"POST links/live/mirrors", `{"source_topic_name":"more","configs":[{"name":"k","value":1}]}`, 400, "configs.value' is a JSON number", "It must be a string"},
+	{"POST links/live/mirrors", `{"source_topic_name":"more","configs":[{"name":"k","value":1}]}`, 400, "configs.0.value' is a JSON number", "It must be a string"},
 	{"POST links/live/mirrors", `{"source_topic_name":"more","configs":[{"value":"1"}]}`, 400, "'configs[0].name' is missing", "Set the name of a config"},
 	{"POST links/live/mirrors", `{"source_topic_name":"more","configs":[{"name":"k","value":"1"},{"name":"k","value":"2"}]}`, 400, "'k' is set twice", "Set it only once"},
 	{"POST links/live/mirrors", `{}`, 400, "'source_topic_name' is missing", "Set the name of the topic on the source cluster"},
