@@ -70,9 +70,8 @@ func kafkaJSClient() client {
 	return programClient(nodeProgram("kafkajs.js"), []string{"none", "gzip"})
 }
 
-// platformaticClient has zstd only on Node 22 and later.
 func platformaticClient() client {
-	return programClient(nodeProgram("platformatic.js"), []string{"none", "gzip", "snappy", "lz4"})
+	return programClient(nodeProgram("platformatic.js"), []string{"none", "gzip", "snappy", "lz4", "zstd"})
 }
 
 func pythonProgram(t *testing.T, script string, args ...string) *exec.Cmd {

@@ -1,10 +1,4 @@
 // @platformatic/kafka, driven as Client.java says. NODE_PATH names the folder it is installed in.
-// The client is made for Node 22; what it uses of that, Node 20 is given here.
-Promise.withResolvers ??= function () {
-  let resolve, reject
-  const promise = new this((a, b) => { resolve = a; reject = b })
-  return { promise, resolve, reject }
-}
 const { Admin, Consumer, Producer, MessagesStreamModes, MessagesStreamFallbackModes, stringDeserializers, stringSerializers } = require('@platformatic/kafka')
 
 const [mode, bootstrap, topic, ...rest] = process.argv.slice(2)
