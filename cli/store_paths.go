@@ -91,8 +91,11 @@ func withFullPath(body []byte, message string) (changed []byte, full string) {
 		if err != nil {
 			return entry
 		}
+		quoted, err := json.Marshal(path)
+		if err != nil {
+			return entry
+		}
 		full = path
-		quoted, _ := json.Marshal(path) // a string always has a JSON form
 		return append(bytes.Clone(found[1]), quoted...)
 	})
 	return changed, full

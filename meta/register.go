@@ -156,11 +156,12 @@ func (r *Registration) try(ctx context.Context) (*obstacle, error) {
 	var writes []clientv3.Op
 	for _, kv := range found.Kvs {
 		other, err := readMember(kv, r.m.base)
+		isReadable := err == nil // a newer version may write it in another way
 		why := other.obstructs(r.self)
 		switch {
 		case why == nil:
 			continue
-		case err != nil || !other.HasEnded(r.self.Process): // a newer version may write it in another way
+		case !isReadable || !other.HasEnded(r.self.Process):
 			return &obstacle{Member: other, lease: clientv3.LeaseID(kv.Lease), why: why}, nil
 		case string(kv.Key) != own: // one transaction changes a key once
 			writes = append(writes, clientv3.OpDelete(string(kv.Key)))

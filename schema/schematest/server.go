@@ -137,7 +137,9 @@ func (s *Server) Handler() http.Handler {
 				}
 				w.WriteHeader(status)
 			}
-			_ = json.NewEncoder(w).Encode(answer) // the client reports a short response
+			if err := json.NewEncoder(w).Encode(answer); err != nil {
+				panic(http.ErrAbortHandler) // the client reports a short response
+			}
 		})
 	}
 	return mux

@@ -93,7 +93,10 @@ func reassignment(t kmsg.MetadataResponseTopic, brokers []kmsg.MetadataResponseB
 		list = append(list, assignment{*t.Topic, p.Partition, replicas})
 	}
 	slices.SortFunc(list, func(a, b assignment) int { return int(a.Partition - b.Partition) })
-	file, _ := json.Marshal(map[string]any{"version": 1, "partitions": list}) // these types cannot fail
+	file, err := json.Marshal(map[string]any{"version": 1, "partitions": list})
+	if err != nil {
+		return ""
+	}
 	return string(file)
 }
 
