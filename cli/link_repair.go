@@ -64,13 +64,13 @@ func (a *app) linkRepair() *cobra.Command {
 			return r.viewChoices(cmd.Context())
 		}
 		done, err := r.run(cmd.Context())
-		switch {
-		case r.format != "human", err != nil && len(done.Choices) == 0:
+		if r.format != "human" {
 			return err
-		case len(done.Choices) == 0:
-			return r.showStandby(cmd.Context(), done)
 		}
-		return errors.Join(err, r.offerChoices(cmd.Context(), done.Choices))
+		if err := errors.Join(err, r.offerChoices(cmd.Context(), done.Choices)); err != nil {
+			return err
+		}
+		return r.showStandby(cmd.Context(), done)
 	}
 	for _, other := range []string{"deliver-unread", "deliver-all", "discard"} {
 		cmd.MarkFlagsMutuallyExclusive(other, "view", "topics")

@@ -14,6 +14,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/repair/replay"
+	"github.com/hawserio/hawser/link/state/reversal"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -38,6 +39,15 @@ func (ls *Links) Replay(ctx context.Context, cmd replay.Command) ([]replay.Outco
 
 // Repair gives the live side of a link what it lacks, or plans that. The broker that coordinates the link runs it.
 func (ls *Links) Repair(ctx context.Context, name string, cmd replay.Repair) (replay.Repaired, error) {
+	done, err := ls.repair(ctx, name, cmd)
+	if errors.Is(err, replay.ErrReversed) {
+		return ls.repair(ctx, name, cmd)
+	}
+	return done, err
+}
+
+func (ls *Links) repair(ctx context.Context, name string, cmd replay.Repair) (replay.Repaired, error) {
+	ls.awaitHeldBack(ctx, name)
 	_, rec, err := ls.named(name)
 	if err != nil {
 		return replay.Repaired{}, err
@@ -52,7 +62,9 @@ func (ls *Links) Repair(ctx context.Context, name string, cmd replay.Repair) (re
 		return replay.Repaired{}, err
 	}
 	done, err := ls.replayer.Repair(ctx, rec, cmd)
-	switch {
+	switch now := ls.env.Metadata.Image().Links[rec.ID]; {
+	case errors.Is(err, replay.ErrReversed), cmd.ValidateOnly && (now == nil || stored.IsReplaced(now)):
+		return replay.Repaired{}, replay.ErrReversed
 	case errors.As(err, new(replay.Refusal)):
 		return done, failure.OfRequest("%v", err)
 	case err != nil:
@@ -68,6 +80,22 @@ func (ls *Links) Repair(ctx context.Context, name string, cmd replay.Repair) (re
 		}
 	}
 	return done, nil
+}
+
+// heldBackMax limits the wait of awaitHeldBack. After that, the repair says which topics are not mirrored yet.
+const heldBackMax = 30 * time.Second
+
+// The owner often chooses right after a repair, while the old Kafka of a pair becomes the standby. awaitHeldBack waits until the new link has the
+// held-back records, and mirrors their topics.
+func (ls *Links) awaitHeldBack(ctx context.Context, name string) {
+	ctx, cancel := context.WithTimeout(ctx, heldBackMax)
+	defer cancel()
+	for {
+		img := ls.env.Metadata.Image()
+		if !reversal.MovesHeldBack(img, img.LinkByName(name)) || !backoff.Sleep(ctx, 100*time.Millisecond) {
+			return
+		}
+	}
 }
 
 // restoredMax limits the wait of awaitRestored. The repair has succeeded either way.

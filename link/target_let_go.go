@@ -40,17 +40,10 @@ func (ls *Links) checkLetGo(ctx context.Context, img *meta.Image, m stored.Mirro
 	return ls.letGo(ctx, link, name)
 }
 
-// letGo comes before the deletion of a copy. The progress of repairs goes with that copy. So if a crash has kept a repair from settling held-back
-// records that it has delivered, they would look undelivered again.
+// letGo comes before the deletion of a copy.
 func (ls *Links) letGo(ctx context.Context, link *meta.Link, topic string) error {
-	img := ls.env.Metadata.Image()
-	for _, a := range stored.SetAside(img, link.ID) {
-		if a.Name != topic || a.Cause != meta.CauseHeld || a.Settled || a.Held(img) > 0 {
-			continue
-		}
-		if err := aside.Settle(ctx, ls.broker, link.ID, a.Topic); err != nil {
-			return err
-		}
+	if err := aside.SettleDelivered(ctx, ls.broker, link.ID); err != nil {
+		return err
 	}
 	return ls.forgetAcknowledged(ctx, link, topic)
 }

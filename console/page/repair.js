@@ -6,7 +6,6 @@ import { count, moment, several } from "./figures.js";
 import { button, more, notices, table } from "./form.js";
 import { pageLink, root } from "./list.js";
 import { short, value } from "./record.js";
-import { hasSwitched, sourceName } from "./standby.js";
 import { repairOptions } from "./switch_options.js";
 import { drawLines } from "./switch_plan.js";
 
@@ -101,7 +100,7 @@ export async function repair(page, action) {
     if (done.errors.length > 0) return { nodes: [make("p", "", result + " Correct the errors, and check again."), ...drawRepair(done)] };
     if (!done.choices?.length) return ["The repair is complete. " + result, ...done.warnings].join("\n");
     return { nodes: [make("p", "", done.held > 0 ? "The repair is complete. " + result : (isDiscard ? result : "Records written: " + count(done.written) + ".") + " Other records still wait for your choice."),
-      hasSwitched(page.status) ? make("p", "", make("b", "", sourceName(page.status) + " becomes the standby after your choice.")) : null, ...await choices(done)] };
+      ...await choices(done)] };
   };
   await page.panel.open({ title: action.name === "CHOOSE" ? "Held-back records" : "Repair", form: [admin.node, more(options.nodes)], check: async (run) => {
     press = run;

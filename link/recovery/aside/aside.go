@@ -42,6 +42,21 @@ func Settle(ctx context.Context, b *local.Broker, link kafka.TopicID, seen *meta
 	})
 }
 
+// SettleDelivered must come before the deletion of a link's copies, because the progress of repairs goes with those. If a crash has kept a repair
+// from settling held-back records that it has delivered, they would look undelivered again.
+func SettleDelivered(ctx context.Context, b *local.Broker, link kafka.TopicID) error {
+	img := b.Metadata.Image()
+	for _, a := range stored.SetAside(img, link) {
+		if !a.IsChosen(img) || a.Held(img) > 0 {
+			continue
+		}
+		if err := Settle(ctx, b, link, a.Topic); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 func savedTails(a *meta.Aside) (n int) {
 	for _, t := range a.Tails {
 		if t.Saved {

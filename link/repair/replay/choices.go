@@ -84,9 +84,10 @@ func (p *pieceRun) foresee(records []batch.Record, notes []note) {
 
 // listChoices reads the records that wait. It has its own time, and then leaves the keys uncounted.
 func (r *repairRun) listChoices(ctx context.Context) {
-	if r.out.More && !r.ValidateOnly {
+	if r.hasListed || r.out.More && !r.ValidateOnly {
 		return
 	}
+	r.hasListed = true
 	r.ledger = newLedger(r.Broker.Metadata.Image(), r.link)
 	r.until = r.Broker.Now().Add(workTime)
 	var steps []step
@@ -258,6 +259,12 @@ func (r *repairRun) decide(ctx context.Context) error {
 			}
 		}
 	}
+	if err := r.beginChoices(ctx, slices.Concat(discarded, delivered)); err != nil {
+		return err
+	}
+	if err := r.reportChoices(ctx, discarded); err != nil {
+		return fmt.Errorf("add the choices to the report: %w", err)
+	}
 	for _, d := range discarded {
 		r.line("Discard", "%s of %s. %s keeps them until protection.hold.ms has passed", explain.Count(int(d.aside.Held(r.img)), debtWords[heldBack]), d.Topic, d.Origin)
 		r.out.Topics = append(r.out.Topics, d.Topic)
@@ -272,5 +279,8 @@ func (r *repairRun) decide(ctx context.Context) error {
 		return err
 	}
 	r.pay(ctx, delivered)
+	if err := r.reportChoices(ctx, delivered); err != nil {
+		return fmt.Errorf("add the choices to the report: %w", err)
+	}
 	return r.settle(ctx, delivered)
 }

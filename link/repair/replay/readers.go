@@ -56,8 +56,9 @@ func (p *pieceRun) findReaders() (err error) {
 	}
 	shares, failed := leaders.Shares(p.ctx, p.Broker, p.job.Topic)
 	f.Unseen = len(f.Groups) == 0 || len(shares) > 0 || settings.ListedForGap(p.repair.link, p.job.Topic)
-	f.Kept = p.debt.kind == unmirrored && p.job.quarantine == nil && settings.Protecting(p.repair.link) && p.repair.link.HoldsRecords &&
-		!p.repair.isReplaced(p.job.Topic)
+	// A failback from hawser makes the source live again. The live Kafka of a pair can stay live for good, and would never get those records.
+	returnsToSource := settings.Protecting(p.repair.link) && p.repair.link.HoldsRecords && !stored.IsPair(p.repair.link)
+	f.Kept = p.debt.kind == unmirrored && p.job.quarantine == nil && returnsToSource
 	if !f.Kept || !slices.ContainsFunc(f.Groups, func(g delivery.Group) bool { return !g.InPlace }) { // all applications may still be starting
 		for i := range f.Groups {
 			f.Groups[i].InPlace = false

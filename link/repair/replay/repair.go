@@ -76,6 +76,7 @@ type repairRun struct {
 	choices     map[string]*Choice                 // guarded by the mutex
 	readTo      map[kafka.PartitionID]kafka.Offset // on the source of a move; exclusive
 	decided     map[string]decision
+	hasListed   bool // out has the choices
 
 	// next is set if the link is a pair whose old Kafka is to become the standby. standbyGroups is read only for overlaps.
 	next          *succession
@@ -108,7 +109,7 @@ func (r *Replayer) Repair(ctx context.Context, link *meta.Link, cmd Repair) (Rep
 	if !one.out.More {
 		err = cmp.Or(err, one.undoChanges(ctx))
 	}
-	if errors.Is(err, errOutgrown) {
+	if errors.Is(err, errOutgrown) || errors.Is(err, ErrReversed) {
 		return Repaired{}, err
 	} else if err != nil {
 		one.out.Errors = append(one.out.Errors, advised(err))

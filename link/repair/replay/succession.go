@@ -336,14 +336,11 @@ func (r *repairRun) confirmSuccession(ctx context.Context, debts []*debt) error 
 		sizes = sizesOf(ctx, r.next.old)
 		r.tellReplaced(debts, names, sizes)
 	}
-	var when string
-	if r.out.Held > 0 || slices.ContainsFunc(r.names(), func(name string) bool { return len(r.heldDebts(name)) > 0 }) {
-		when = ", once you have chosen about the held-back records"
-	}
-	r.line("Then", "make %s the standby%s. That %s.", old, when, r.replacements(names, sizes))
+	r.line("Then", "make %s the standby. That %s.", old, r.replacements(names, sizes))
 	if r.ValidateOnly {
 		return nil
 	}
+	r.listChoices(ctx) // now, because the reversal gives the quarantine topics to another link
 	return r.Broker.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
 		if !stored.AwaitsRepair(img, r.link.ID) {
 			return nil, nil

@@ -92,7 +92,7 @@ type Partition struct {
 	// Chosen says that the records were held back, and that their owner has chosen to deliver them, whoever has read them.
 	Chosen bool
 	Table  bool // it is compacted
-	Kept   bool // a regular topic keeps these records at their old offsets
+	Kept   bool // the source keeps these records at their old offsets, and a failback makes it live again
 	// Own is Derived or OwnTopic for a changelog or a repartition topic whose application reads its input again, or may do so.
 	// A record is derived only from DerivedFromMs on, which is the time of the first input that is read again. Streams gives it that of its input.
 	Own           Reason

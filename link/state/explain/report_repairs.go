@@ -1,6 +1,7 @@
 package explain
 
 import (
+	"encoding/json"
 	"maps"
 	"slices"
 	"time"
@@ -33,6 +34,37 @@ func AddRepairs(report *api.OutageReport, img *meta.Image, link *meta.Link) {
 			report.Repairs = append(report.Repairs, one)
 		}
 	}
+}
+
+// WithChoice returns a record whose finished reports say what has become of the held-back records in a quarantine topic.
+func WithChoice(rec meta.Switchover, img *meta.Image, held stored.Aside) meta.Switchover {
+	var all, delivered int64
+	for _, t := range held.Tails {
+		all += int64(t.End)
+		delivered += stored.ReplayOf(img, img.TopicIDs[held.Name], t.Partition, held.Topic.ID, 0).Done.Records
+	}
+	heldAt := timeText(held.AtMs)
+	update := func(text json.RawMessage) json.RawMessage {
+		report := Report(meta.Switchover{Report: text})
+		i := slices.IndexFunc(report.Repairs, func(r api.ReportedRepair) bool { return r.Topic == held.Name && r.Waiting > 0 })
+		if i < 0 || report.Failover == nil || heldAt < report.Failover.At || heldAt > report.Ended {
+			return text
+		}
+		one := &report.Repairs[i]
+		chosen := min(all, one.Waiting)
+		one.Waiting -= chosen
+		one.Delivered += min(delivered, chosen)
+		one.Discarded += chosen - min(delivered, chosen)
+		if next, err := json.Marshal(report); err == nil { // it has only texts and numbers
+			return next
+		}
+		return text
+	}
+	rec.Report, rec.Emergencies = update(rec.Report), slices.Clone(rec.Emergencies)
+	for i, text := range rec.Emergencies {
+		rec.Emergencies[i] = update(text)
+	}
+	return rec
 }
 
 // repairsOf returns the counts by topic.

@@ -198,6 +198,23 @@ func Unmirrored(img *meta.Image, link *meta.Link) []string {
 	})
 }
 
+// MovesHeldBack reports whether a reversal has yet to give a link some held-back records, or the topic that they belong to. link can be nil.
+func MovesHeldBack(img *meta.Image, link *meta.Link) bool {
+	if link == nil || link.Reversal == nil {
+		return false
+	}
+	unmirrored := Unmirrored(img, link)
+	for _, owner := range append(stored.Predecessors(img, link.ID), link) {
+		for _, a := range stored.SetAside(img, owner.ID) {
+			isOnItsWay := owner != link || stored.Clears(img, link.ID) || slices.Contains(unmirrored, a.Name)
+			if isOnItsWay && a.Held(img) > 0 {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // Opens reports whether an old link still has ACLs on a Kafka that are about to go. Applications cannot use that Kafka until then.
 func Opens(img *meta.Image, link *meta.Link, cluster string) bool {
 	fences := FencesOf(img, stored.FencersOf(img, link.ID, cluster)...)

@@ -101,10 +101,14 @@ func WasDrained(img *meta.Image, link kafka.TopicID) bool {
 }
 
 // IsRepaired reports whether nothing of a repair keeps the old Kafka of a pair from becoming the standby. The reversal deletes hawser's copies,
-// and with them the progress of each repair. So it also waits for the choices about held-back records.
+// and with them the progress of each repair. So it waits for a delivery of held-back records that has begun, but for no open choice.
 func IsRepaired(img *meta.Image, link kafka.TopicID) bool {
-	isHeld := func(a Aside) bool { return a.Held(img) > 0 }
-	return !AwaitsRepair(img, link) && !(HasRepairedOutage(img, link) && slices.ContainsFunc(SetAside(img, link), isHeld))
+	return !AwaitsRepair(img, link) && !IsDelivering(img, link)
+}
+
+// IsDelivering reports whether a choice has begun, and some of its held-back records are left.
+func IsDelivering(img *meta.Image, link kafka.TopicID) bool {
+	return slices.ContainsFunc(SetAside(img, link), func(a Aside) bool { return a.IsChosen(img) && a.Held(img) > 0 })
 }
 
 // HasRepairedOutage reports whether a repair has finished with the old Kafka of a pair since its last failover.

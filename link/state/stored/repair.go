@@ -163,6 +163,14 @@ func (a Aside) Held(img *meta.Image) (n int64) {
 	return n
 }
 
+// IsChosen reports whether the owner has made a choice about held-back records that is not carried out to its end.
+func (a Aside) IsChosen(img *meta.Image) bool {
+	return a.Cause == meta.CauseHeld && !a.Settled && slices.ContainsFunc(a.Tails, func(t meta.Tail) bool {
+		key := meta.Replay{Topic: img.TopicIDs[a.Name], Partition: t.Partition, Origin: a.Topic.ID}
+		return img.Replays[key.ID()] != nil
+	})
+}
+
 // NoPushAfterStop reports whether no push has written to the source of a partition beyond its stop. Kafka lets any application use a push's producer ID.
 func NoPushAfterStop(img *meta.Image, rec *meta.Mirror, partition int32) bool {
 	topic, link, states := img.Topics[rec.Topic], img.Links[rec.Link], img.Partitions[rec.Topic]

@@ -30,9 +30,8 @@ var (
 	AwaitsOpening = kind("", "Hawser is finishing that switch.")
 	AwaitsClosed  = kind("TOPIC_CLOSED", "The old Kafka becomes the standby only after all topics have opened on the live one, and these are closed: {{.List}}. "+
 		"To open one as it is, run '{{.OnTopic `failover`}}'.")
-	AwaitsFence  = kind("NOT_FENCED", "The old Kafka becomes the standby only after it is fenced{{if .Names}} for {{.List}}{{end}}.")
-	AwaitsRepair = kind("", "The old Kafka becomes the standby only after a repair, and after your choice about held-back records. "+
-		"{{.UseFirst `REPAIR`}}.")
+	AwaitsFence   = kind("NOT_FENCED", "The old Kafka becomes the standby only after it is fenced{{if .Names}} for {{.List}}{{end}}.")
+	AwaitsRepair  = kind("", "The old Kafka becomes the standby only after a repair has finished. {{.UseFirst `REPAIR`}}.")
 	AwaitsResume  = kind("", "The old Kafka becomes the standby only after the link is resumed.")
 	AwaitsCharge  = kind("", "Hawser does not reverse the link by itself, because it may not be in charge any more.")
 	ReversalFails = kind("REVERSAL_FAILS", "The old Kafka cannot become the standby yet: {{.Sentence}} Hawser keeps trying.")

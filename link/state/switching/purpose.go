@@ -81,6 +81,8 @@ func (j *judging) stepOfStandby() string {
 		return purpose.StepRepair
 	case j.Clusters.Reversed && !j.Warnings.has(HeldBack):
 		return purpose.StepFailBack
+	case next == obstacle.Choose && j.isPair():
+		return purpose.StepRepair
 	case j.State == api.Protected:
 		return purpose.StepStandBy
 	case j.State == api.NotProtected:

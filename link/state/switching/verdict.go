@@ -136,6 +136,7 @@ var verdicts = []verdict{
 	{when: all(isSharing), state: api.Sharing},
 	{when: all(isNoStandby), state: api.Mirroring},
 	{when: all(hasErrors), state: api.NotProtected},
+	{when: all(standbyIsKafka, awaitsChoice), state: api.Protected, next: obstacle.Choose, button: obstacle.Choose},
 	{state: api.Protected, next: noStep},
 }
 

@@ -23,6 +23,9 @@ func (l *Loop) replace(ctx context.Context, s switching.State, how switching.Rep
 		if link == nil || stored.IsReplaced(link) || !sameDecision(*now, s.Record) || stored.PairEnd(link) != "" {
 			return errOvertaken
 		}
+		if isReversal := how.Turns && p.Replacement == nil; isReversal && stored.IsDelivering(img, l.ID) {
+			return errOvertaken
+		}
 		return nil
 	}
 	err := l.runner.Reversal.Replace(ctx, reverse.Replacement{Turns: how.Turns, Urgent: how.Urgent, Last: lastRecord(s, how, p, cmd), Holds: holds,

@@ -13,6 +13,7 @@ import (
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/pushing/writer"
+	"github.com/hawserio/hawser/link/recovery/aside"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/reversal"
@@ -48,6 +49,9 @@ func (r *Runner) Replace(ctx context.Context, how Replacement) error {
 	stop, err := r.askStop(ctx, how)
 	if err != nil && !how.Urgent { // without the answer, the new link compares whole logs
 		return fmt.Errorf("read where hawser's copies have stopped: %w", err)
+	}
+	if err := aside.SettleDelivered(ctx, r.broker, r.id); err != nil && !how.Urgent {
+		return fmt.Errorf("store that held-back records are delivered: %w", err)
 	}
 	var ids newIDs
 	if ids.link, err = r.broker.IDBeside(r.id); err != nil {
