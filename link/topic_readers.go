@@ -93,7 +93,7 @@ func (w readerWarnings) aboutDoubts(ctx context.Context, tasks *task.Tasks) {
 			w.about(topic, mirror.DiffersFromSource, groups, format)
 		}
 	}
-	about(doubts.Back, "These groups continue where the source has lost records, so they can get some twice: %s.")
+	about(doubts.Back, "These groups continue where the source may have lost records, so they can get some twice: %s.")
 	about(doubts.Doubtful, keepOldEpochs)
 }
 

@@ -80,6 +80,9 @@ func (j *judge) locate(ctx context.Context, src Source, r *round, answers Answer
 	var undated []*hearing
 	for _, h := range hearings {
 		h.log = j.parts[h.id].log(h.bound)
+		if topic := img.Topics[h.id.Topic]; topic != nil {
+			h.log.MirroredMs = topic.CreatedMs
+		}
 		h.Synced = h.log.Settled(h.Synced, h.judgedMs)
 		if h.log.Locate(h.Commit).Proven < h.Offset && !h.dated && r.begunMs >= h.retryMs {
 			undated = append(undated, h)

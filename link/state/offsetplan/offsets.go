@@ -26,7 +26,7 @@ type Bound struct {
 
 // Doubts has the groups whose positions are not exact, by their names on this cluster (rule H3).
 type Doubts struct {
-	Back     []GroupGap // continue where the source has lost records, so they can get some twice
+	Back     []GroupGap // continue where the source may have lost records, so they can get some twice
 	Doubtful []GroupGap // stay at their commits, although those may be about lost records
 }
 

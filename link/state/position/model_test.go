@@ -19,6 +19,8 @@ type model struct {
 	groups         [3]group
 }
 
+const beginMs = 1e9
+
 type record struct {
 	epoch      kafka.LeaderEpoch
 	ms, seenMs int64
@@ -43,7 +45,9 @@ func (m *model) present() Log {
 			epochs = append(epochs, Epoch{kafka.EpochStart{Epoch: r.epoch, Start: kafka.Offset(i)}, r.ms, r.seenMs})
 		}
 	}
-	return NewLog(m.losses, epochs)
+	log := NewLog(m.losses, epochs)
+	log.MirroredMs = beginMs
+	return log
 }
 
 // next is where a group continues on Kafka.
@@ -81,7 +85,7 @@ func (m *model) lose() {
 }
 
 func newModel(seed uint64) *model {
-	m := &model{Rand: rand.New(rand.NewPCG(seed, 93)), nowMs: 1e9}
+	m := &model{Rand: rand.New(rand.NewPCG(seed, 93)), nowMs: beginMs}
 	m.clockMs = []int64{0, 0, 3600_000, -3600_000}[m.IntN(4)]
 	for kind := range m.groups {
 		m.groups[kind].got = map[int64]bool{}
@@ -116,12 +120,12 @@ func TestNoGroupSkipsWhatItWouldGetOnKafka(t *testing.T) {
 			r, there := m.present().Locate(g.Commit), m.next(kind)
 			here := min(int(r.Sure), len(m.log))
 			skips := here > there && slices.ContainsFunc(m.log[there:here], func(r record) bool { return !g.got[r.seenMs] })
-			blind := m.unseen && (!dated || m.clockMs != 0)
+			blind := m.unseen && m.clockMs < 0 && g.Epoch == 0 // the loss looks older than the mirror
 			positions++
 			switch {
 			case r.Proven > r.Sure || r.Sure > r.Maybe || r.Maybe > g.Offset:
 				t.Fatalf("seed %d: %+v gives %+v", seed, g.Commit, r)
-			case !m.lost && r.Sure != g.Offset:
+			case !m.lost && r.Sure != g.Offset && kind != fixedEpoch && (kind == rightEpoch || m.clockMs <= 0):
 				t.Fatalf("seed %d: without a loss, %+v gives %+v", seed, g.Commit, r)
 			case skips && (!blind || int(r.Proven) > there):
 				t.Fatalf("seed %d: %+v gives %+v in %+v, but Kafka continues at %d", seed, g.Commit, r, m.present(), there)
@@ -133,7 +137,7 @@ func TestNoGroupSkipsWhatItWouldGetOnKafka(t *testing.T) {
 		}
 	}
 	t.Logf("%d positions: %d repeat records, and %d skip some without evidence", positions, repeats, exceptions)
-	if repeats*10 > positions {
+	if repeats*8 > positions { // a third of the groups always commits epoch 0, and those go back whenever they are in doubt
 		t.Error("too many groups repeat records")
 	}
 }
@@ -165,9 +169,12 @@ func TestTheEvidenceOfACommit(t *testing.T) {
 		"it has found the cut":             {known, at(-1, 110, before, 100, during, 120, during), exactly(120)},
 		"an earlier reset to the cut":      {known, at(-1, 110, before, 100, before, 120, during), doubted},
 		"an earlier judgement":             {known, Commit{Offset: 120, Epoch: -1, Synced: 110}, exactly(120)},
-		"an old epoch alone":               {unseen, Commit{Offset: 120, Epoch: 4}, Read{100, 120, 120}},
+		"an old epoch alone":               {unseen, Commit{Offset: 120, Epoch: 4}, doubted},
+		"epoch 0 ends in the mirror":       {unseen, Commit{Offset: 120}, doubted},
+		"it had ended before the mirror":   {Log{Epochs: known.Epochs, MirroredMs: during}, Commit{Offset: 120}, Read{100, 120, 120}},
+		"it was trusted before a restart":  {unseen, Commit{Offset: 120, Synced: 110}, Read{100, 120, 120}},
 		"an old epoch and an old time":     {unseen, at(4, 120, before), doubted},
-		"an old time alone":                {unseen, at(-1, 120, before), Read{100, 120, 120}},
+		"an old time alone":                {unseen, at(-1, 120, before), doubted},
 		"below the loss of an emptied log": {emptied, at(4, 90, before), exactly(90)},
 	} {
 		if got := c.log.Locate(c.commit); got != c.want {

@@ -3,7 +3,8 @@
 //
 // Invariants:
 //   - A commit beyond a known loss counts only with evidence that it is about the new records. A producer's timestamp is no such evidence.
-//   - Without a known loss, a commit counts unless its epoch and its time both contradict the log. Some clients always commit the same epoch.
+//   - Without a known loss, a commit beyond the end of its epoch goes back to that end, unless the group has read on since. Some clients always
+//     commit epoch 0, so such a commit stays if epoch 0 had ended before the mirror began. Otherwise, each new link would make them repeat the log.
 //   - Proven <= Sure <= Maybe <= the committed offset.
 //
 // For example, the source loses the offsets 100 to 129 of epoch 4 at noon, and writes new records there in epoch 5. A group that has stood at 120
@@ -43,6 +44,8 @@ type Epoch struct {
 type Log struct {
 	Losses []Loss
 	Epochs []Epoch // rising
+	// MirroredMs is the Unix time in ms at which the mirror topic was created.
+	MirroredMs int64
 }
 
 // NewLog returns the log of a mirror partition with all its epochs. An emptied one has lost only what its newer epochs have replaced.
@@ -92,14 +95,19 @@ func (l Log) Locate(c Commit) Read {
 	}
 	newer := c.ByMs != 0 && next.FirstMs > c.ByMs+aheadMs
 	believable := next.FirstMs <= next.SeenMs+aheadMs
+	isInDoubt, goesBack := newer, newer && believable
+	if c.Epoch != kafka.NoEpoch {
+		mayBeStale := c.readsSinceMs() <= next.SeenMs
+		looksFixed := c.Epoch == 0 && next.FirstMs < l.MirroredMs
+		// A known loss may have ended that epoch. The commit has then passed it, or Sure would be there.
+		hasPassedLoss := slices.ContainsFunc(l.Losses, func(loss Loss) bool { return loss.Offset == next.Start && c.Epoch <= loss.LastEpoch })
+		goesBack = goesBack || mayBeStale && !looksFixed && !hasPassedLoss
+		isInDoubt = mayBeStale
+	}
 	switch {
-	case c.Epoch == kafka.NoEpoch:
-		if newer { // on the source, it skips those records too
-			r.Proven = next.Start
-		}
-	case newer && believable && c.Synced <= next.Start:
+	case goesBack && c.Synced <= next.Start: // a restart forgets the dates, and must not take back what an earlier judgement has given
 		r.Proven, r.Sure = next.Start, next.Start
-	case c.readsSinceMs() <= next.SeenMs:
+	case isInDoubt:
 		r.Proven = next.Start
 	}
 	return r

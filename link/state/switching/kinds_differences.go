@@ -5,7 +5,7 @@ var (
 	DropsGroups = kind("Delete", "the offsets of {{.Count `group`}} that the source no longer has: {{.First 20}}")
 	GroupsStay  = kind("", "The source lacks the offsets of some groups, and may have lost them, so this cluster keeps them. If a group was deleted in order "+
 		"to start again, run its command: {{.First 20}}.")
-	GroupsGoBack   = kind("", "These groups continue where the source has lost records, so they can get some twice: {{.First 20}}.")
+	GroupsGoBack   = kind("", "These groups continue where the source may have lost records, so they can get some twice: {{.First 20}}.")
 	GroupsDoubtful = kind("", "These groups keep commits with an old leader epoch. Some clients always commit one. Otherwise, "+
 		"the source has lost records, and they skip newer ones: {{.First 20}}.")
 	GroupsBeyond = kind("", "These groups have committed beyond the end of the source, so it may have lost records. They continue at the end, and "+

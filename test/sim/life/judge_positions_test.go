@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -14,7 +15,8 @@ import (
 )
 
 // Rule H3: a group skips no record on hawser that it would get on Kafka. In doubt, it repeats records, and the plan names it. Without a loss, its
-// position is exact. Only where no evidence shows a loss, its position stays, and the plan names it as doubtful.
+// position is exact, unless it always commits epoch 0. Only where a wrong clock makes an unseen loss look older than the link, its position stays,
+// and the plan names it as doubtful.
 
 // lostEnds is what the applications know of the log ends that a partition has lost.
 type lostEnds struct {
@@ -137,9 +139,10 @@ func (w *world) judgeReading(r reading, plan string, n *positionCounts) {
 	l := w.lostEndsOf(r.tp)
 	skips, repeats := len(r.skipped) > 0, len(r.repeated) > 0
 	unnamed := repeats && !names(plan, "can get some twice")
-	blind := l.unseen && (w.hidesLogs || l.wrongClock || l.sudden)
+	blind := l.unseen && l.wrongClock
 	due := slices.DeleteFunc(slices.Clone(r.here), func(text string) bool { return slices.Contains(r.tooLate, text) })
-	inexact := l.count == 0 && !r.mayLag && !slices.Equal(r.there, due)
+	mayGoBack := strings.HasPrefix(r.group, "zero") && repeats
+	inexact := l.count == 0 && !r.mayLag && !mayGoBack && !slices.Equal(r.there, due)
 	switch {
 	case inexact, skips && !blind:
 		w.fail("group %s gets %v of %s on Kafka, and %v here", r.group, r.there, r.tp, r.here)
