@@ -90,6 +90,8 @@ func (e *execution) exemptionOf(m stored.Mirror, target *moveplan.TargetState) g
 		return gapplan.Unused
 	case configplan.Compacts(m.Topic.Configs["cleanup.policy"]) && !isNamed:
 		return gapplan.Table
+	case stored.IsSchemaHistory(m.Topic, m.Rec) && !isNamed:
+		return gapplan.History
 	}
 	return ""
 }

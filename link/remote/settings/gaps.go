@@ -6,6 +6,7 @@ import (
 
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -36,8 +37,9 @@ func GapsOf(img *meta.Image, link *meta.Link) (g Gaps) {
 			continue
 		}
 		all += int64(t.Partitions)
-		// A registry waits for a record at the last offset. Its topic is compacted, and can have any name.
-		byPattern := isListed(patterns, t.Name) && !strings.Contains(t.Configs["cleanup.policy"], "compact")
+		// A registry waits for a record at the last offset. Its topic is compacted, and can have any name. Debezium does the same with its history.
+		awaitsLastOffset := strings.Contains(t.Configs["cleanup.policy"], "compact") || stored.IsSchemaHistory(t, rec)
+		byPattern := isListed(patterns, t.Name) && !awaitsLastOffset
 		if (byPattern || slices.Contains(patterns, t.Name)) && rec.SourceTopic != config.SchemasTopic {
 			marked += int64(t.Partitions)
 			g.Marked = append(g.Marked, t.Name)

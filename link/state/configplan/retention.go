@@ -4,6 +4,7 @@ import (
 	"math"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // A policy that forbids "no limit" may allow 100 years, or an exbibyte.
@@ -27,6 +28,17 @@ func Exceeds(a, b map[string]string, name string) bool {
 
 // Compacts reports whether a cleanup.policy includes compact.
 func Compacts(policy string) bool { return strings.Contains(policy, "compact") }
+
+// historyRetention is the shortest retention that Debezium accepts for its schema history without a warning.
+const historyRetention = 5 * 365 * 24 * time.Hour
+
+// IsSchemaHistory reports whether a topic looks like the schema history of Debezium, which can have any name. set has the configs that are set on
+// the topic itself. retention.ms=-1 alone is no sign, because many ordinary topics have it.
+func IsSchemaHistory(partitions int32, set map[string]string) bool {
+	ms, err := strconv.ParseInt(set["retention.ms"], 10, 64)
+	keepsAll := err == nil && (ms < 0 || ms >= historyRetention.Milliseconds()) && set["retention.bytes"] == "-1"
+	return partitions == 1 && keepsAll && !Compacts(set["cleanup.policy"])
+}
 
 // DeletesMore reports whether a topic removes records with the new value of a config that it keeps with the old one. The deletions of such a
 // change wait for the recovery window (rule K1).

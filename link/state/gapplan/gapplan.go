@@ -67,6 +67,7 @@ const (
 	Registry   Exemption = "a schema registry waits for a record at the last offset"
 	Translated Exemption = "its offsets are translated"
 	Table      Exemption = "it is compacted, and some readers of a table wait for a record at the last offset. To give it one, fail it over by its name"
+	History    Exemption = "it has the configs of a schema history, and Debezium waits for a record at the last offset. To give it one, fail it over by its name"
 	Unused     Exemption = "it has never had a record on the source, and is writable on the target already"
 )
 

@@ -8,6 +8,7 @@ import (
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/state/configplan"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/moveplan"
 	"github.com/hawserio/hawser/meta"
@@ -149,6 +150,15 @@ func OriginalOf(topic *meta.Topic, rec *meta.Mirror) moveplan.OriginalConfigs {
 		return moveplan.OriginalOf(topic.Configs, nil, topic.Configs)
 	}
 	return moveplan.OriginalOf(rec.Shape.Set, rec.Shape.Inherited, topic.Configs)
+}
+
+// IsSchemaHistory reports whether the source of a mirror topic has the configs of a schema history.
+func IsSchemaHistory(topic *meta.Topic, rec *meta.Mirror) bool {
+	set := topic.Configs
+	if rec.Shape != nil {
+		set = rec.Shape.Set
+	}
+	return configplan.IsSchemaHistory(topic.Partitions, set)
 }
 
 // Removes reports whether the target of a push deletes and compacts records while it is written to.

@@ -213,6 +213,9 @@ func (f *failover) planGapsOnTarget() {
 	} else if f.Settings.HasGap && f.Settings.Gap == 0 {
 		f.Warnings.say(GapDeclined)
 	}
+	if declined := f.Settings.HasGap && f.Settings.Gap == 0; !declined {
+		f.Warnings.about(HistoryNoGap, gaps.Topics(func(g gapplan.Gap) bool { return g.Exemption == gapplan.History }))
+	}
 	f.Warnings.about(GapBelowLag, gaps.Topics(func(g gapplan.Gap) bool { return g.IsBelowLag }))
 	f.Warnings.about(GapShortened, gaps.Topics(func(g gapplan.Gap) bool { return g.IsShortened }))
 }

@@ -18,6 +18,8 @@ var (
 		"{{.MarkerSize}} for each replica, and about {{.Duration}}")
 	LargestGap   = kind("", "at most {{.N}} in a partition")
 	LeavesNoGap  = kind("Leave", "no gap in {{.Count `topic`}}, because it could harm readers: {{.List}}")
+	HistoryNoGap = kind("", "These topics get no gap, because they have the configs of a schema history, which Debezium cannot read with one: "+
+		"{{.First 20}}. If another job reads them with its own offsets, it can skip new records.")
 	GapMayHarm   = kind("", "The gap is too short if the source has gone on accepting records. "+markersHarm+" For no gap, set failover.offset.gap=0.")
 	GapBelowLag  = kind("", "The gap is below the known lag of these topics, so a job that stores its own offsets can skip new records: {{.First 20}}.")
 	GapShortened = kind("", "The gap of these topics is shortened, because more markers would not fit into the target: {{.First 20}}.")
