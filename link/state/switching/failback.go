@@ -184,6 +184,9 @@ func (f *failback) planReplacement() bool {
 	}
 	f.rec.Rebuilt = true
 	f.Lines.add(Note{Kind: Accepts, Names: []string{f.Cluster}, Text: f.Link.RemoteClusterID})
+	if !f.Record.Planned {
+		f.Warnings.add(Note{Kind: GivesUpOld, Text: f.Link.RemoteClusterID})
+	}
 	if f.rq.NewClusterID != f.Cluster {
 		f.block(Note{Kind: OtherCluster, Names: []string{f.Cluster}, Text: f.Link.RemoteClusterID}, obstacle.NewClusterID)
 	}
