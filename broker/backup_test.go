@@ -186,6 +186,31 @@ func TestARestoreInPlaceReturnsToTheBackup(t *testing.T) {
 	s.says(b, 0, "", "scrub")
 }
 
+func TestARestoredClusterDeletesOnlyItsOwnBackups(t *testing.T) {
+	t.Parallel()
+	s, backups, ctx := newCloud(t), storetest.StartS3(t), t.Context()
+	b := s.start(1)
+	s.addSecrets(b, "alice") // with a link, the restore needs a confirmation
+	cfg := broker.BackupConfig{Backups: backups.URL, Settings: s.config(1).Settings, InPlace: true, Keep: 1}
+	backUp := func() string {
+		made, err := broker.CreateBackup(ctx, cfg, io.Discard)
+		s.ok(err)
+		return made.Name
+	}
+	original := backUp()
+	stop(t, b)
+	cfg.Name = original
+	_, err := broker.RestoreBackup(ctx, cfg, io.Discard)
+	s.ok(err)
+	s.says(s.start(1), 0, "", "cluster", "confirm-restore")
+	backUp()
+	newest := backUp()
+	list, err := broker.ListBackups(ctx, cfg)
+	if err != nil || len(list) != 2 || list[0].Name != original || list[1].Name != newest {
+		t.Errorf("the backups are %+v, and not %s and %s: %v", list, original, newest, err)
+	}
+}
+
 func TestABrokerOnADiskIsBackedUpUnderLoad(t *testing.T) {
 	t.Parallel()
 	s, backups, dir, ctx := newCloud(t), storetest.StartS3(t), t.TempDir(), t.Context()

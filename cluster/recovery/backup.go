@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"strings"
+	"slices"
 	"sync"
 	"time"
 
@@ -79,19 +79,27 @@ func addBackup(ctx context.Context, to Store, cluster string, keep int, create f
 		if made, err = create(r); err != nil || keep == 0 {
 			return err
 		}
-		found, err := r.List(ctx, backupsDir, "")
-		if err != nil {
-			return err
-		}
-		var old []string
-		for _, o := range found[:max(len(found)-keep, 0)] {
-			if name := strings.TrimPrefix(o.Key, backupsDir); name != made.Name { // the clock may have gone back
-				old = append(old, name)
-			}
-		}
-		return r.remove(ctx, old...)
+		return r.prune(ctx, made.Name, keep)
 	})
 	return made, err
+}
+
+// prune deletes the older backups of the cluster that has just made one. A restored cluster has the ID of its original, which may still run, as
+// in a drill. So only the backups with the same incarnation count.
+func (r repository) prune(ctx context.Context, made string, keep int) error {
+	var names []string
+	incarnations := map[string]string{}
+	err := r.each(ctx, nil, func(name string, b *archive.Backup) {
+		if contents, _ := meta.ContentsOf(b.Hidden()); contents.Incarnation != "" { // a backup of unknown origin stays
+			names, incarnations[name] = append(names, name), contents.Incarnation
+		}
+	})
+	if err != nil {
+		return fmt.Errorf("find the older backups of this cluster: %w", err)
+	}
+	own := slices.DeleteFunc(names, func(name string) bool { return incarnations[name] != incarnations[made] })
+	old := slices.DeleteFunc(own[:max(len(own)-keep, 0)], func(name string) bool { return name == made }) // the clock may have gone back
+	return r.remove(ctx, old...)
 }
 
 // finish writes a backup whose objects were copied.
