@@ -26,7 +26,7 @@ var verbs = []verb{
 	{"promote", "promote", "Stop mirroring after the mirror topics have caught up, and make them writable"},
 	{"failover", "failover", "Stop mirroring now, and make the mirror topics writable"},
 	{"pause", "pause", "Pause mirroring"},
-	{"resume", "resume", "Resume paused or failed mirror topics"},
+	{"resume", "resume", "Resume paused or failed mirror topics, or cancel their promotion"},
 	{"reverse-and-start", "reverse-and-start-mirror", "Swap the source and mirror roles, and start mirroring in the other direction"},
 	{"reverse-and-pause", "reverse-and-pause-mirror", "Swap the source and mirror roles, and leave the new mirror topic paused"},
 	{"truncate-and-restore", "truncate-and-restore", "Truncate topics to the offsets shared with the other cluster, and mirror them from that cluster"},

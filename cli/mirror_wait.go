@@ -109,6 +109,9 @@ func (a *app) waitStopped(ctx context.Context, c *client.Client, link string, to
 			if err != nil {
 				return err
 			}
+			if last != "" && isResumed(m) {
+				return canceledError(m)
+			}
 			if line := stopLine(m); line != last {
 				fmt.Fprintln(a.err, clean(line))
 				last = line
@@ -124,6 +127,13 @@ func (a *app) waitStopped(ctx context.Context, c *client.Client, link string, to
 		}
 	}
 	return offline
+}
+
+// isResumed does not count at the first look, because the broker that answers may not know of the command yet.
+func isResumed(m api.Mirror) bool { return m.MirrorStatus == "ACTIVE" || m.MirrorStatus == "PAUSED" }
+
+func canceledError(m api.Mirror) error {
+	return fmt.Errorf("stopped waiting, because the promotion of %q was canceled, and the topic is %s", m.MirrorTopicName, m.MirrorStatus)
 }
 
 // writeRepeats ends a switch with the groups that have gone back. Its plan could not know those of a later loss.
@@ -173,6 +183,9 @@ func (a *app) waitManyStopped(ctx context.Context, c *client.Client, link string
 			}
 			return fmt.Errorf("stopped waiting, because mirror topic %q was deleted. To see the others, run 'hawser mirror list --link %s'",
 				slices.Min(slices.Collect(maps.Keys(of))), link)
+		}
+		if i := slices.IndexFunc(mirrors, isResumed); last != "" && i >= 0 {
+			return canceledError(mirrors[i])
 		}
 		left := slices.IndexFunc(mirrors, func(m api.Mirror) bool { return m.MirrorStatus != "STOPPED" })
 		if line := fmt.Sprintf("%d mirror topics: %s", len(mirrors), countStates(mirrors)); line != last {

@@ -160,7 +160,7 @@ func (r *Refusal) hint() string {
 	case r.State == Stopping || r.State == Reopening:
 		return "it is stopping. Wait until it is STOPPED. If it does not stop, see its state-transition errors"
 	case r.State == PendingStopped:
-		return "it is stopping. To stop it immediately, use failover"
+		return "it is stopping. To stop it immediately, use failover. To cancel the promotion, use resume"
 	case r.State == HandedOver:
 		return "its reversal can no longer be canceled. Wait until it is a mirror topic, or use failover with --allow-two-writers if the other cluster is gone"
 	case strings.HasPrefix(r.State.String(), "PENDING_"):

@@ -55,10 +55,10 @@ var table = [numStates][numEvents]cell{
 		FailedBack:          same,
 	},
 	// A failure of the source does not end a promotion. It is shown as a state-transition error, and the promotion continues when the source
-	// recovers. A failover is possible at any time.
+	// recovers. A failover is possible at any time, and a resume cancels the promotion.
 	PendingStopped: {
 		PauseAsked:          no,
-		ResumeAsked:         no,
+		ResumeAsked:         to(Active),
 		ResumeProven:        no,
 		PromoteAsked:        same,
 		FailoverAsked:       to(Stopping),

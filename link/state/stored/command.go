@@ -65,6 +65,10 @@ func (c Command) Check(img *meta.Image, m Mirror) error {
 		}
 		return errors.New(already + " It is a regular topic now. To return it to its source and mirror again, use 'hawser mirror failback'.")
 	}
+	if c.Event == mirror.ResumeAsked && m.State == mirror.PendingStopped && StepOf(img, m.Rec.Link).Fences() {
+		return fmt.Errorf("Topic '%s' stops with the failover of its whole link, so its promotion cannot be canceled. See 'hawser link status %s'.",
+			m.Topic.Name, c.Link.Name)
+	}
 	if c.Refusal != nil {
 		return c.Refusal
 	}
