@@ -77,6 +77,8 @@ var expectedDifferences = regexp.MustCompile(strings.Join([]string{
 	// A prepared failback keeps writing to its undo, which is compacted.
 	`: record hawser.undo.`,
 	`: topic hawser.undo.\S+ has the offsets`,
+	// 0.4 had no undo, so this version creates it some time after its start.
+	`^added +dr: topic hawser.undo.\S+ has (the ID|cleanup.policy=compact)`,
 	// The undo of 0.5 lacks its seal.
 	`^added +dr: ACL TOPIC LITERAL hawser.undo.\S+sha256`,
 	// The deleted topic of 0.5 gets a new ID when it is set aside, and takes its group's offset along. finishDamage checks that offset.
