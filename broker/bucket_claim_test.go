@@ -47,6 +47,8 @@ func (s *cloud) ok(err error) {
 func (s *cloud) config(id int32) broker.Config {
 	settings := map[string]string{"hawser.metadata.endpoints": s.etcd.Endpoint, "hawser.store.url": s.bucket.URL, "hawser.store.flush.interval.ms": "5",
 		"offsets.topic.num.partitions": "2", "transaction.state.log.num.partitions": "2"}
+	// A pass that erases begins a second after each start. It would move the records that a test has just damaged, or is about to.
+	settings["hawser.store.erase.interval.ms"] = "0"
 	for name, value := range s.more {
 		settings[name] = value
 	}
