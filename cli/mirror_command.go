@@ -71,7 +71,7 @@ type restorePartitionRow struct {
 
 func (a *app) mirrorCommand(v verb) *cobra.Command {
 	var link, pattern string
-	var dryRun, withPartitions, wait, yes bool
+	var dryRun, withPartitions, wait, yes, noFence bool
 	var gap, truncated int64
 	var recovery recoveryFlags
 	command := client.MirrorCommand{Verb: v.name}
@@ -97,6 +97,10 @@ func (a *app) mirrorCommand(v verb) *cobra.Command {
 	if v.name == "promote" {
 		cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask if groups would miss records. Without a terminal, the command never asks.")
 	}
+	if v.name == "promote" || v.name == "failover" {
+		cmd.Flags().BoolVar(&noFence, "no-fence", false, "leave the topics writable on the source. Otherwise, a standby, move or migration denies "+
+			"writes there with ACLs, if its login may.")
+	}
 	if v.changes() {
 		cmd.Flags().BoolVar(&wait, "wait", false, v.waitHelp())
 	}
@@ -113,7 +117,7 @@ func (a *app) mirrorCommand(v verb) *cobra.Command {
 				return err
 			}
 		}
-		topics := api.AlterMirrorsRequest{MirrorTopicNames: args, MirrorTopicNamePattern: pattern}
+		topics := api.AlterMirrorsRequest{MirrorTopicNames: args, MirrorTopicNamePattern: pattern, NoFence: noFence}
 		if v.name == "promote" && !dryRun && !yes && isTerminal(a.in()) {
 			if err := a.confirmPromotion(cmd.Context(), c, link, &topics); err != nil {
 				return err

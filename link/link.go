@@ -214,6 +214,8 @@ type Command struct {
 	TwoWriters bool
 	// Release is for a failover. It releases a topic that a restore uses.
 	Release bool
+	// NoFence is for a promotion or failover. It leaves the source writable.
+	NoFence bool `json:",omitempty"`
 	// Gap is for a failover. It is how many offsets stay unused for records that only the source has. nil: failover.offset.gap.
 	Gap *int64 `json:",omitempty"`
 	// OfWholeLink says that the command is a step of a switch of the whole link, whose failover to a target sizes its own gap.

@@ -127,10 +127,12 @@ func (ls *Links) CountFences() map[string]map[string]int {
 	return counts
 }
 
-// checkNoFences refuses to delete a link whose fences could not be lifted afterwards.
+// checkNoFences refuses to delete a link whose fences could not be lifted afterwards. Topics that have moved for good keep theirs.
 func checkNoFences(img *meta.Image, link *meta.Link) error {
-	for _, f := range img.Fences {
-		if f.Link == link.ID && f.Name != meta.AllTopics {
+	keepsFences := settings.PurposeOf(link).Moves && stored.LinkFence(img, link.ID) == nil
+	view := fence.Stored(img, link.ID)
+	for _, f := range view.Fences() {
+		if !keepsFences || view.Lifts(f) {
 			return &Error{Kind: InUse, Text: "Cluster link '" + link.Name + "' cannot be deleted: it has fences on its source.",
 				Hint: "Lift them with 'hawser link unfence'. To keep their ACLs on the source, use 'hawser link delete --with-live-mirrors' or " +
 					"force=true in REST."}

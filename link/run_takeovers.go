@@ -6,11 +6,8 @@ import (
 	"maps"
 
 	"github.com/hawserio/hawser/internal/plant"
-	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/explain"
-	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/roleplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
@@ -73,13 +70,4 @@ func (w linkMirrors) Takeovers(ctx context.Context) (map[string]roleplan.Pair, e
 	pairs, err := w.roles.Takeovers(ctx)
 	maps.DeleteFunc(pairs, func(_ string, pair roleplan.Pair) bool { return pair.OfOtherLink })
 	return pairs, err
-}
-
-// unfenced tells the user of a protecting link what a failover of single topics leaves out.
-func (e *execution) unfenced(img *meta.Image) []Coded {
-	if e.cmd.Verb != Failover || !settings.Protects(e.link) || settings.Bidirectional(e.link) || stored.StepOf(img, e.link.ID).Open() {
-		return nil
-	}
-	return []Coded{{string(mirror.InvalidRequest), fmt.Sprintf("A failover of single topics does not keep producers away from the source. '%s' "+
-		"fails all topics over, and fences the source. You can also run it afterwards.", shellword.Command("hawser link failover", e.link.Name))}}
 }

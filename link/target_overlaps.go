@@ -121,7 +121,7 @@ func (t pairTopics) Open(ctx context.Context, link kafka.TopicID, m stored.Mirro
 	if m.Rec.Shape == nil || !(guardedLink{r}).HasCaughtUp(ctx, m) || !stored.Running(stored.PushToStandby(t.ls.env.Metadata.Image(), m.Rec)) {
 		return nil
 	}
-	outcomes, err := t.ls.Command(ctx, r.name, Command{Verb: Failover, Topics: []string{m.Topic.Name}, Gap: new(int64)})
+	outcomes, err := t.ls.Command(ctx, r.name, Command{Verb: Failover, Topics: []string{m.Topic.Name}, NoFence: true, Gap: new(int64)})
 	if err == nil && outcomes[0].Code != 0 && !outcomes[0].Already {
 		return errors.New(outcomes[0].Text)
 	}

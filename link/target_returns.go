@@ -109,7 +109,7 @@ func (l quietLink) CheckRecords(ctx context.Context, list []*local.Promotion) {
 }
 
 func (l returningLink) Stop(ctx context.Context, link string, mirrors []stored.Mirror) error {
-	cmd := Command{Verb: Failover}
+	cmd := Command{Verb: Failover, Gap: new(int64)}
 	for _, m := range mirrors {
 		cmd.Topics = append(cmd.Topics, m.Topic.Name)
 	}

@@ -58,6 +58,11 @@ func (ls *Links) Command(ctx context.Context, link string, cmd Command) ([]Outco
 	if err := cmp.Or(e.checkMove(), e.checkPair(stored.StepOf(img, e.link.ID)), e.chooseGap()); err != nil {
 		return nil, err
 	}
+	if e.declinesFence() && !cmd.ValidateOnly {
+		if err := ls.env.Metadata.RequireUpgraded(ctx); err != nil {
+			return nil, failure.OfRequest("A promotion with --no-fence needs all brokers to run this version. %v", err)
+		}
+	}
 	target := e.askTarget(ctx)
 	e.check(ctx, img, names, target)
 	if err := e.planLoss(ctx, img, target); err != nil {
@@ -83,6 +88,7 @@ func (ls *Links) Command(ctx context.Context, link string, cmd Command) ([]Outco
 			return nil, err
 		}
 	}
+	e.fenceSource(ctx, img)
 	list := make([]Outcome, 0, len(names))
 	for _, name := range names {
 		if out := e.outcomes[name]; cmd.Pattern == "" || !e.unrelated[name] {
@@ -227,7 +233,7 @@ func (e *execution) check(ctx context.Context, img *meta.Image, names []string, 
 		out.Missing, out.Warnings = missing[m.Topic.ID], slices.Concat(e.warnings(m), e.mayTear(m, states), e.disturbs(img, m), readers[name])
 		out.Warnings = slices.Concat(out.Warnings, e.losesForwarded(out.Lags), e.acceptedDifferences(m, target), e.lackedRecords(img, m))
 		if name == names[0] { // it is about the link
-			aboutLink := slices.Concat(e.notReady(), e.staying(img, names), e.unfenced(img))
+			aboutLink := slices.Concat(e.notReady(), e.staying(img, names))
 			if target != nil {
 				out.LinkWarnings = aboutLink
 			} else {
@@ -271,7 +277,7 @@ func (e *execution) command(m stored.Mirror) stored.Command {
 	return stored.Command{
 		Event: e.event, Name: e.cmd.Verb.name(), Link: e.link, TwoWay: settings.Bidirectional(e.link),
 		Paused: e.cmd.Verb == ReverseAndPause || e.cmd.Paused, TwoWriters: e.cmd.TwoWriters, Release: e.cmd.Release,
-		Proven: e.proven[id], Gap: gap, Gaps: gaps, Refusal: e.refusals[id],
+		NoFence: e.declinesFence(), Proven: e.proven[id], Gap: gap, Gaps: gaps, Refusal: e.refusals[id],
 		Ended: change != nil && change.ID == e.ended[id], // the topic may have been handed over again since (rule R2)
 	}
 }

@@ -338,6 +338,8 @@ type Mirror struct {
 	LastStop *LastStop `json:"last_stop,omitempty"`
 	// Promoted says that a promotion of this topic has stopped it, and no failover.
 	Promoted bool `json:"promoted,omitempty"`
+	// NoFence says that the last promotion was asked not to fence the source. It needs Level.
+	NoFence bool `json:"no_fence,omitempty"`
 	// Move is nil unless the link had a target when the topic stopped.
 	Move *Move `json:"move,omitempty"`
 	// UnfencedMs is the Unix time in ms at which a release of this single topic was found. It counts until the state changes.

@@ -37,10 +37,8 @@ func deleteLink(c *call) error {
 		}
 	}
 	spare := c.spareCopies(status)
-	left := purpose.LeftByStandby(c.linkName(), set, status, spare, func() bool {
-		fences, _ := c.Links.Fences(c.linkName())
-		return len(fences) > 0
-	})
+	fences, _ := c.Links.Fences(c.linkName())
+	left := append(purpose.LeftByStandby(c.linkName(), set, status, spare, len(fences) > 0), purpose.LeftByMove(c.linkName(), set, len(fences) > 0)...)
 	if err := c.Links.Delete(c.r.Context(), c.linkName(), force, validateOnly); err != nil {
 		return err
 	}

@@ -37,7 +37,10 @@ func alterMirrorTopics(c *call, verb link.Verb) error {
 	if err := checkSelection(rq); err != nil {
 		return err
 	}
-	cmd.Pattern = rq.MirrorTopicNamePattern
+	cmd.Pattern, cmd.NoFence = rq.MirrorTopicNamePattern, rq.NoFence
+	if rq.NoFence {
+		c.audited.configs = append(c.audited.configs, "no-fence")
+	}
 	var denied []link.Outcome
 	if cmd.Topics, denied, err = c.permittedTopics(cmd, rq); err != nil {
 		return err

@@ -2067,6 +2067,7 @@ components:
       properties:
         mirror_topic_names: {type: array, items: {type: string}}
         mirror_topic_name_pattern: {type: string}
+        no_fence: {type: boolean, default: false, description: 'hawser only. The promotion or failover of a standby or migration creates no ACLs on the source'}
     RecoveryRequest:
       type: object
       additionalProperties: false
@@ -2074,6 +2075,7 @@ components:
       properties:
         mirror_topic_names: {type: array, items: {type: string}}
         mirror_topic_name_pattern: {type: string}
+        no_fence: {type: boolean, default: false, description: 'hawser only. The promotion or failover of a standby or migration creates no ACLs on the source'}
         recovery: {$ref: '#/components/schemas/Recovery'}
     Recovery:
       type: object

@@ -19,7 +19,7 @@ export function commandsFor(m, bidirectional) {
 }
 
 // sendCommand sends a command or a dry run to mirror topics of a link. It returns a result for each topic, and the version of a dry run.
-/** @param {string} verb @param {string} link @param {{mirror_topic_names?: string[], mirror_topic_name_pattern?: string, recovery?: object | null}} topics @param {string} query
+/** @param {string} verb @param {string} link @param {{mirror_topic_names?: string[], mirror_topic_name_pattern?: string, recovery?: object | null, no_fence?: boolean}} topics @param {string} query
  * @param {Record<string, string>} [version] @returns {Promise<{outcomes: import("./types.js").Outcome[], unchanged: Record<string, string>}>} */
 export async function sendCommand(verb, link, topics, query, version) {
   const path = state.seen.root + "/" + encodeURIComponent(link) + "/mirrors:" + (topics.recovery ? "recover" : verb.startsWith("reverse-") ? verb + "-mirror" : verb);

@@ -20,6 +20,8 @@ type CreateMirrorRequest struct {
 type AlterMirrorsRequest struct {
 	MirrorTopicNames       []string `json:"mirror_topic_names,omitempty"`
 	MirrorTopicNamePattern string   `json:"mirror_topic_name_pattern,omitempty"`
+	// NoFence is hawser only. With it, a promotion or failover leaves the source writable.
+	NoFence bool `json:"no_fence,omitempty"`
 }
 
 // Mirror is a mirror topic. STOPPED mirror topics stay in the list while their link exists. mirror_topic_error_message, and all

@@ -83,6 +83,8 @@ func (l stopLink) CheckOffsets(_ context.Context, list []*local.Promotion) {
 	}
 }
 
+func (l stopLink) Fence(context.Context, []stored.Mirror) bool { return false }
+
 func (l stopLink) Storing() (done func()) { return func() {} }
 
 // view is a topic as a source shows it.

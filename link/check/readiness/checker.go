@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/event"
+	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/promoteplan"
 	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/rest/api"
@@ -117,6 +118,13 @@ func (c *Checker) SourceHasAuthorizer() *bool {
 		return nil
 	}
 	return new(!c.there.Open)
+}
+
+// SourceDeniesFence reports whether the last check has found that the link's login may not change ACLs, and the link has no other one.
+func (c *Checker) SourceDeniesFence() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Contains(c.there.Denied, string(source.Alter))
 }
 
 // Hurry has Run check within seconds, after a change that may have broken something.

@@ -33,8 +33,10 @@ type Command struct {
 	Configs      map[string]string
 	Principal    string
 	ValidateOnly bool
-	// OfFailover says that a step of a failover gives the command. Only a person overrules the signs of a release.
+	// OfFailover says that a failover or promotion gives the command. Only a person overrules the signs of a release.
 	OfFailover bool
+	// AskMax replaces previewMax, unless it is 0.
+	AskMax time.Duration
 }
 
 // Info describes a fence, or what a command would make of it.
@@ -192,7 +194,9 @@ func (k *Keeper) fenceable(img *meta.Image, cmd Command) (list []*meta.Fence) {
 		}
 		// A topic that forwards writes to its source until it stops.
 		leaves := m.State == mirror.PendingStopped || footprint.Mirrors(m.State) && stored.StepOf(img, k.Link).Fences()
-		if m.State != mirror.Stopped && m.State != mirror.Stopping && (!leaves || settings.Forwards(img.Links[k.Link])) {
+		hasLeft := m.State == mirror.Stopped || m.State == mirror.Stopping || leaves && !settings.Forwards(img.Links[k.Link])
+		isInPlan := cmd.OfFailover && cmd.ValidateOnly // of the command that will stop the topic
+		if !hasLeft && !isInPlan {
 			continue
 		}
 		f := meta.Fence{Link: k.Link, Name: m.Rec.SourceTopic, Reader: reader}
@@ -208,7 +212,7 @@ func (k *Keeper) fenceable(img *meta.Image, cmd Command) (list []*meta.Fence) {
 
 // preview adds to list what the fences will do. It refuses those that cannot work. A source that cannot be reached is only a warning.
 func (k *Keeper) preview(ctx context.Context, cmd Command, fences []*meta.Fence, list []Info) error {
-	ctx, cancel := context.WithTimeout(ctx, previewMax)
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(cmd.AskMax, previewMax))
 	defer cancel()
 	login := logins.Login{Configs: cmd.Configs}
 	if len(cmd.Configs) == 0 {

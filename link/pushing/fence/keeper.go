@@ -150,6 +150,10 @@ func (k *Keeper) keepFences(ctx context.Context) time.Duration {
 	if ctx.Err() != nil {
 		return 0
 	}
+	if kafka.CodeOf(err) == kafka.SecurityDisabled && !stored.StepOf(l.Image, k.Link).Open() {
+		// These were stored while the source was down. A failover of the whole link forgets its own, after it has stored the reason.
+		_, _ = k.changeFences(ctx, p.fences, func(_ *meta.Image, f *meta.Fence) bool { return len(f.ACLs) > 0 }) // the next look tries again
+	}
 	rest := momentRest
 	if unlessMoment(err) != nil {
 		waiting := p.fences

@@ -79,7 +79,9 @@ func (l Link) Closing() (c Closing) {
 	step := stored.StepOf(img, l.ID)
 	c.Opens = c.Opens || step == pushplan.StepOpening
 	returned := step == pushplan.StepOpening && (finished > 0 || running == 0)
-	if img.Links[l.ID] == nil || l.TwoWay || !step.Open() || returned || stored.Released(img, l.ID) {
+	link := img.Links[l.ID]
+	hasOnlyTopics := link == nil || l.TwoWay || stored.TargetName(link) != "" && !stored.IsPair(link) // a move leaves new topics of its source open
+	if hasOnlyTopics || !step.Open() || returned || stored.Released(img, l.ID) {
 		c.Closed = nil
 	}
 	c.Ends = len(c.Closed) == 0 && finished == 0 && len(l.Locking()) == 0

@@ -2,8 +2,8 @@
 // commands of its status. It has no clock and no I/O.
 //
 // Two invariants hold. Nothing that mirrors, syncs or protects reads a purpose: the defaults are stored as configs when the link is created, so a
-// later change of the purpose changes only how the link is judged, and which configs a promoted topic inherits. The exception is a link with
-// a target, whose purpose cannot change (stored.IsPair). And no status advises a command that works against its purpose.
+// later change of the purpose changes only how the link is judged, which configs a promoted topic inherits, and whether its source is fenced. The
+// exception is a link with a target, whose purpose cannot change (stored.IsPair). And no status advises a command that works against its purpose.
 //
 //	row := purpose.Of(link.Configs[config.LinkPurpose], protecting)
 //	if row.Advises(obstacle.FailBack) { … }
@@ -31,7 +31,7 @@ type Row struct {
 	Moves bool
 	// NoWayBack says that nobody plans a failback, or is paged because the link is no standby.
 	NoWayBack bool
-	// TakesOver says that applications will continue here, so that a new link takes over the broker configs of its source.
+	// TakesOver says that applications will leave the source. So a new link takes over its broker configs, and a topic that opens fences it.
 	TakesOver bool
 	Steps     []api.PurposeStep
 

@@ -23,6 +23,8 @@ type Command struct {
 	Ended  bool       // the other cluster has ended the reversal of a topic that was handed over
 	// TwoWriters forces the failover of a topic that was handed over, and Release that of a regular topic that a restore uses.
 	TwoWriters, Release bool
+	// NoFence says that a promotion leaves the source writable.
+	NoFence bool
 	// Gap is how many offsets a failover leaves unused. Gaps replaces it by partition, unless it is nil.
 	Gap  int64
 	Gaps []int64
@@ -85,6 +87,10 @@ func (c Command) Check(img *meta.Image, m Mirror) error {
 // beside its state. A restore has Restore instead.
 func (c Command) Apply(rec *meta.Mirror, state mirror.State, nowMs int64) bool {
 	e := c.event(state)
+	if e == mirror.PromoteAsked && state == mirror.PendingStopped && c.NoFence {
+		rec.NoFence = true
+		return true
+	}
 	if !Step(rec, state, e, nowMs) {
 		return false
 	}
@@ -102,6 +108,9 @@ func (c Command) Apply(rec *meta.Mirror, state mirror.State, nowMs int64) bool {
 	}
 	if rec.State != state.String() {
 		rec.Gap, rec.Gaps = c.Gap, c.Gaps
+	}
+	if e == mirror.PromoteAsked {
+		rec.NoFence = c.NoFence
 	}
 	if e == mirror.ReverseAsked {
 		rec.RoleChange = NewRoleChange(rec, nowMs)

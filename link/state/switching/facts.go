@@ -203,16 +203,17 @@ type Observed struct {
 	// ReversalProblem says why the last step of a reversal has failed.
 	ReversalProblem string
 	// LastMissing is what the link has last known of the topics that only the source has.
-	LastMissing    []string
-	LastTaken      []string
-	LastAuthorizer *bool             // whether the source had one at the last check; nil if unknown
-	Unselected     int               // topics of the source that the filters leave out
-	FenceProblems  map[string]string // by source topic
-	ChangedUsers   []string          // have other passwords since the failover
-	Registry       Registry
-	Damage         []loss.Finding
-	Standby        pushplan.Standby
-	Outlook        pushplan.Outlook // zero if unknown
+	LastMissing     []string
+	LastTaken       []string
+	LastDeniesFence bool              // whether the last check has found that the link's own login may not change ACLs
+	LastAuthorizer  *bool             // whether the source had one at the last check; nil if unknown
+	Unselected      int               // topics of the source that the filters leave out
+	FenceProblems   map[string]string // by source topic
+	ChangedUsers    []string          // have other passwords since the failover
+	Registry        Registry
+	Damage          []loss.Finding
+	Standby         pushplan.Standby
+	Outlook         pushplan.Outlook // zero if unknown
 	// TransactionLog describes the topic that a failback lets the source create for transactions, if any.
 	TransactionLog string
 	// LastGroups had members on the source when that was last live. Census is nil while the status lists no applications.

@@ -88,8 +88,7 @@ func (f *failover) begin(inOutage bool) {
 		*rec = f.Record
 		rec.Fence = rec.Fence && !f.rq.NoFence
 	}
-	if f.isMove() { // its status asks for the fence when the source is back
-		rec.Fence = false
+	if f.isMove() {
 		rec.FailoverMs = f.nowMs()
 	}
 	if f.rq.NoFence {
@@ -409,16 +408,35 @@ func (f *failover) saySourceFails() {
 
 // planLaterFence says whether an emergency failover fences the source once that answers.
 func (f *failover) planLaterFence() {
-	switch {
+	// The fence of a standby waits for a login that may set it, because its way back needs one anyway.
+	isDenied := f.isMove() && f.LastDeniesFence && !f.Settings.HasAdmin && len(f.cmd.Admin) == 0
+	switch whyNot := WhyNoFence(f.LastAuthorizer, isDenied); {
 	case !f.next.Record.Fence:
 		f.riskAll(api.RiskNoFence)
-	case f.LastAuthorizer != nil && !*f.LastAuthorizer:
+	case whyNot != nil:
 		f.next.Record.Fence = false
-		f.next.Unfenced = &Note{Kind: NoAuthorizer}
+		f.next.Unfenced = whyNot
+		if f.isMove() {
+			f.Warnings.add(Note{Kind: StaysUnfenced, Cause: whyNot})
+			f.riskAll(api.RiskNoFence)
+		}
 	default:
 		f.Lines.add(Note{Kind: FencesLater, Yes: f.LastAuthorizer != nil})
-		f.planUndo(StoresUndoLater)
+		if !f.isMove() {
+			f.planUndo(StoresUndoLater)
+		}
 	}
+}
+
+// WhyNoFence returns why a source cannot be fenced, by what the last check has found, or nil. hasAuthorizer is nil if that is unknown.
+func WhyNoFence(hasAuthorizer *bool, isDenied bool) *Note {
+	switch {
+	case hasAuthorizer != nil && !*hasAuthorizer:
+		return &Note{Kind: NoAuthorizer}
+	case isDenied:
+		return &Note{Kind: FenceDenied}
+	}
+	return nil
 }
 
 func (o Observed) atRisk(rpo *time.Duration) Note {

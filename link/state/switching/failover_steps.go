@@ -136,6 +136,9 @@ func (d *stepping) arrive() {
 func (d *stepping) fenceWritable() (done bool) {
 	open := func(t Topic) bool { return t.Fence == nil || aclplan.FenceState(t.Fence.State) == aclplan.FenceLifting } // that of an earlier attempt
 	todo := those(d.Topics, func(t Topic) bool { return open(t) && !t.returns() && in(mirror.Stopping, mirror.Stopped)(t) })
+	if d.isMove() { // a topic that had moved before can be on its way back, or have had --no-fence
+		todo = those(todo, func(t Topic) bool { return t.Rec.StateMs >= d.Record.StepMs })
+	}
 	if len(todo) > 0 && d.needs(Action{Verb: AskHere}) {
 		return false
 	}

@@ -242,7 +242,9 @@ func (d *stepping) arriveOnTarget() {
 	switch {
 	case slices.ContainsFunc(underway, func(t Topic) bool { return d.refusedByTarget(t) == "" }):
 		d.Idle = d.since(d.Record.StepMs) > lateFence // a large gap takes minutes
+	case d.Settings.Purpose.Moves && d.Record.Fence && !d.fenceWritable():
 	case d.Settings.Purpose.Moves:
+		d.Record.Fence = false
 		d.Record.Terms = nil // the topics that were left out are ordinary topics of the move again
 		d.store(Moved)
 	default:

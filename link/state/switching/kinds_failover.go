@@ -42,6 +42,7 @@ var (
 	OpensRegistry = kind("Open", "the schema registry {{.Text}} for new schemas. Give applications its URL")
 	CannotFence   = kind("", "The source cannot be fenced. {{.Why}} Stop its producers: the switch waits until they are quiet, and their later records "+
 		"stay there.")
+	StaysUnfenced       = kind("", "The source cannot be fenced, so keep producers away from it when it is back. {{.Why}}")
 	FenceDeclined       = kind("", "The failover had --no-fence.")
 	NoAuthorizer        = kind("", "It has no authorizer.")
 	NoController        = kind("", "Its controller does not answer. Hawser sets the fence when the controller is back.")

@@ -84,7 +84,7 @@ var (
 	OtherNeedsLink      = kind("", "Keep the link while the other cluster mirrors topics of this one.")
 	FenceBeforeDeletion = kind("", "A fence keeps producers away from the source. {{if .Yes}}To stay on the target, {{.Use `UNFENCE`}}, and then delete "+
 		"the link. A failback lifts the fence by itself.{{else}}When all have moved, lift it, so that the link can be deleted.{{end}}")
-	LinkIsDone = kind("", "Nothing is left to move, and the source keeps its data. The topics, groups and ACLs stay {{.Where}} when you delete the link."+
+	LinkIsDone = kind("", "Nothing is left to move, and the source keeps its data{{if .N}} and its fence{{end}}. The topics, groups and ACLs stay {{.Where}} when you delete the link."+
 		"{{if .Yes}} To stay on the target, {{.Use `DELETE_LINK`}}.{{end}}"+
 		"{{if .Names}} Groups with offsets but no members on the source: {{.List}}. A reader that assigns its own partitions is no member, so "+
 		"make sure that they have moved.{{end}}")

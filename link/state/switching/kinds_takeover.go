@@ -11,8 +11,7 @@ var (
 		"Keep them away from it. To return, {{.FailBackThere}}.")
 	BothForced      = kind("BOTH_FORCED_OPEN", "Both clusters were forced to accept writes for {{.List}}, so neither is the live one. "+compareBoth)
 	TakeoverUnknown = kind("LIVE_UNKNOWN", "Hawser cannot tell which cluster took over {{.List}} last. "+compareBoth)
-	NotFencedSingly = kind("NOT_FENCED", "The source is not fenced, because commands for single topics set no fence. Keep producers away from it. "+
-		"To fence it, {{.Use `FAIL_OVER`}}.")
+	NotFencedSingly = kind("NOT_FENCED", "The source is not fenced, so keep producers away from it. To fence it, {{.Use `FAIL_OVER`}}.")
 )
 
 const compareBoth = "To see how many records only one cluster has, run '{{.OnTopic `truncate-and-restore` `--link` .LinkName `--dry-run`}}'. " +

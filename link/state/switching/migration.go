@@ -151,14 +151,14 @@ func (j *judging) afterMoving() {
 		j.Details.say(ComparesAfterMove)
 	case s.Settings.TwoWay && (j.MirroredThere == nil || len(j.MirroredThere) > 0), j.count(func(t Topic) bool { return t.Rec.Hold != nil }) > 0:
 		j.Details.say(OtherNeedsLink)
-	case len(s.Fences) > 0:
+	case len(s.Fences) > 0 && stored.LinkFence(s.Image, s.Link.ID) != nil: // its patterns would close new topics of the source for good
 		j.Details.add(Note{Kind: FenceBeforeDeletion, Yes: j.Details.has(MayReturn)})
 	case stored.LinkFence(s.Image, s.Link.ID) == nil && stored.CheckNoPushes(s.Image, s.Link) == nil && j.Registry.Unfinished == "":
 		var idle []string
 		for _, t := range j.topics {
 			idle = append(idle, j.Readers[t.Name].Idle...)
 		}
-		j.Details.add(Note{Kind: LinkIsDone, Names: union(idle, nil), Yes: j.Details.has(MayReturn)})
+		j.Details.add(Note{Kind: LinkIsDone, Names: union(idle, nil), Yes: j.Details.has(MayReturn), N: int64(len(s.Fences))})
 	}
 }
 

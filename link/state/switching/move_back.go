@@ -93,7 +93,9 @@ func (j *judging) isCountedOrAccepted(t Topic) bool {
 }
 
 func (j *judging) unfencedAfterFailover() Advice {
-	open := names(j.topics, func(t Topic) bool { return j.hasFailedOver(t) && t.Fence == nil })
+	open := names(j.topics, func(t Topic) bool {
+		return j.hasFailedOver(t) && (t.Fence == nil || j.FenceProblems[t.Fence.Name] != "")
+	})
 	return Advice{Names: open[:min(len(open), promotedMax)], NeedsLogin: !j.HasAdmin}
 }
 

@@ -119,6 +119,9 @@ func (j *judging) troubles() {
 	if j.link.Step.Open() && !j.link.isMove() {
 		j.oldSource(IsFenced)
 	} else {
+		if _, pending, _, problem := j.fences(); pending > 0 && problem != "" && j.sourceAnswers() {
+			j.Warnings.add(j.fence())
+		}
 		j.stranded()
 	}
 	j.damages()

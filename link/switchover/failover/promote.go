@@ -9,6 +9,8 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/promoteplan"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -30,6 +32,8 @@ type PromoteLink interface {
 	// CheckConfigs and CheckOffsets sync configs and group offsets once more, and add any problems to the promotions.
 	CheckConfigs(ctx context.Context, list []*local.Promotion)
 	CheckOffsets(ctx context.Context, list []*local.Promotion)
+	// Fence makes the source deny writes to some topics. It reports whether that is worth waiting for, which it is not if the source refuses.
+	Fence(ctx context.Context, mirrors []stored.Mirror) (isUnderway bool)
 	// Storing keeps the link from stopping some of the topics while the others are still being stored (rule P5). It returns what ends that.
 	Storing() (done func())
 }
@@ -99,17 +103,32 @@ func (c *Promotions) Check(ctx context.Context, mirrors []stored.Mirror) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, promoteMax)
 	defer cancel()
+	before := c.Broker.Metadata.Image()
 	list := c.Examine(ctx, pending)
 	var done []kafka.TopicID
+	var unfenced []stored.Mirror
 	read := map[kafka.TopicID]*local.Promotion{}
 	for _, p := range list {
 		obstacles := p.Obstacles()
 		c.Link.Note(p.Mirror.Topic.ID, obstacles)
 		if len(obstacles) == 0 || plant.On("promoted-with-lag") {
 			done, read[p.Mirror.Topic.ID] = append(done, p.Mirror.Topic.ID), p
+			if lacksFence(before, p.Mirror) {
+				unfenced = append(unfenced, p.Mirror)
+			}
 		}
 	}
 	if len(done) == 0 || ctx.Err() != nil {
+		return
+	}
+	// The fence comes last, so that a promotion which cannot finish stops no producer. The next check then compares the records behind the
+	// fence, so the source acknowledges none that the copy lacks. A link that forwards writes is itself a producer until its topics have stopped.
+	switch {
+	case len(unfenced) == 0:
+	case settings.Forwards(before.Links[unfenced[0].Rec.Link]):
+		defer c.Link.Fence(ctx, unfenced)
+	case c.Link.Fence(ctx, unfenced):
+		c.noteLateFences(before, unfenced)
 		return
 	}
 	now := c.Broker.Now().UnixMilli()
@@ -130,5 +149,22 @@ func (c *Promotions) Check(ctx context.Context, mirrors []stored.Mirror) {
 	}
 	if err := stored.UpdateWithConfigs(ctx, c.Broker.Metadata, c.Broker.Events, done, stop, configs); err != nil {
 		c.Broker.Logger.Warn("store that promotions passed their checks", "link", c.Name, "error", err)
+	}
+}
+
+// lacksFence reports whether a promotion must fence the source of its topic, and that fence is not in effect.
+func lacksFence(img *meta.Image, m stored.Mirror) bool {
+	link, f := img.Links[m.Rec.Link], img.Fences[meta.FenceID(m.Rec.Link, m.Rec.SourceTopic)]
+	isWanted := link != nil && settings.FencesSource(img, link) && !m.Rec.NoFence && !stored.StaysOnSource(img, link.ID, m.Rec.SourceTopic)
+	return isWanted && (f == nil || aclplan.FenceState(f.State) != aclplan.Fenced)
+}
+
+// noteLateFences explains the wait for the fences that an earlier check has stored already.
+func (c *Promotions) noteLateFences(before *meta.Image, unfenced []stored.Mirror) {
+	for _, m := range unfenced {
+		if before.Fences[meta.FenceID(m.Rec.Link, m.Rec.SourceTopic)] != nil {
+			c.Link.Note(m.Topic.ID, []mirror.Problem{{Code: string(mirror.LagNotZero),
+				Text: "the source can still get records, because not all of its brokers have the fence yet"}})
+		}
 	}
 }

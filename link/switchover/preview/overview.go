@@ -30,7 +30,7 @@ func (c moveCosts) overview() []api.PlanLine {
 	if !c.Unlocked {
 		target.Text += " Producers cannot write to a topic there until " + c.ifStandby("a failover.", "you promote it.")
 	}
-	source := line("The source", "%s", c.ifStandby("is only read, until a failover.", "is only read."))
+	source := line("The source", "%s", c.ifStandby("is only read, until a failover.", c.fence))
 	first := line("First copy", "%s.", about(c.sum.Time(c.in)))
 	if limited := c.sum.LimitTime(c.in); limited >= costlyFrom && limited > c.sum.Time(c.in)/2 {
 		first.Text += " To make it faster, raise " + c.limit + "."

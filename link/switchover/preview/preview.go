@@ -78,6 +78,9 @@ func (m Move) Plan(ctx context.Context) (none api.MovePlan, _ error) {
 	w.isStandby = asked.IsPair
 	w.brokers = len(to.BrokerIDs())
 	w.fits = survey.Bytes == nil || m.Room(*survey.Bytes) == nil
+	if !w.isStandby {
+		w.fence = m.fenceWords(ctx)
+	}
 	p := w.plan()
 	if w.isStandby {
 		m.addStandby(ctx, w, &p)
@@ -133,8 +136,9 @@ type moveWords struct {
 	push.MoveSurvey
 	set      settings.Settings
 	from, to api.LinkCluster
-	fits     bool // on the disk
-	brokers  int  // of the target
+	fits     bool   // on the disk
+	brokers  int    // of the target
+	fence    string // what happens to the source of a move
 
 	isStandby bool
 }

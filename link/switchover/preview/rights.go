@@ -52,3 +52,18 @@ func (s Side) grantLines(ctx context.Context, topics, groups []string, remark st
 		line("", "%s", aclplan.GrantCommand(cluster.Address, principal, granted)),
 	}
 }
+
+// fenceWords says whether the promotions of a move can fence its source.
+func (m Move) fenceWords(ctx context.Context) string {
+	const stillWrites = "so a producer that you forget to move can keep writing there."
+	_, err := m.From.Client.ACLs(ctx)
+	denied, _ := m.From.Client.Denied(ctx) // before Kafka 2.8, it is unknown
+	isDenied := kafka.CodeOf(err) == kafka.ClusterAuthorizationFailed || slices.Contains(denied, string(source.Alter))
+	switch {
+	case kafka.CodeOf(err) == kafka.SecurityDisabled:
+		return "is only read. It has no authorizer, " + stillWrites
+	case isDenied && settings.Admin(m.From.Link) == nil:
+		return "is only read. Hawser's user may not change its ACLs, " + stillWrites + " To prevent that, give the link an --admin-config."
+	}
+	return "is only read, until you promote a topic. ACLs then deny writes to that topic there."
+}

@@ -142,6 +142,7 @@ func (r *Runner) addCheck(o *switching.Observed, moves bool) {
 		o.CheckedMs = last.Read.UnixMilli()
 	}
 	o.LastAuthorizer = r.Checker.SourceHasAuthorizer()
+	o.LastDeniesFence = r.Checker.SourceDeniesFence()
 	o.Readers = last.Readers
 	o.ReadersAt = last.ReadersAt
 	set := r.Remote.Settings()
