@@ -182,7 +182,7 @@ func keepToPlan(topics *api.AlterMirrorsRequest, planned []api.AlteredMirror) {
 
 func failoverFlags(cmd *cobra.Command, command *client.MirrorCommand, gap *int64) {
 	cmd.Flags().Int64Var(gap, "offset-gap", 0, "leave this `number` of offsets unused in each partition. If the source has fewer records that were "+
-		"not mirrored, a failback keeps them and all offsets. In a move, the target gets a marker for each. Without it, the link's failover.offset.gap applies.")
+		"not mirrored, a failback keeps them and all offsets. In a move, the target gets a marker for each. Without it, the link's failover.offset.gap applies, or hawser sizes the gap.")
 	cmd.Flags().BoolVar(&command.AllowTwoWriters, "allow-two-writers", false, "fail over a source topic at the end of a reversal, although the "+
 		"other cluster may accept writes too. Use it only if that cluster is gone.")
 	cmd.Flags().BoolVar(&command.ReleaseFromRestore, "release-from-restore", false, "end the restore that another cluster runs from a STOPPED "+

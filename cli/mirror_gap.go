@@ -26,13 +26,13 @@ func writesGap(cmd *cobra.Command, c *client.Client, link string, typed int64) b
 	if err != nil { // a user may fail topics over without the permission to read those
 		return typed > 0
 	}
-	values := map[string]string{}
+	values, isSet := map[string]string{}, map[string]bool{}
 	for _, one := range configs {
-		values[one.Name] = kafka.OrEmpty(one.Value)
+		values[one.Name], isSet[one.Name] = kafka.OrEmpty(one.Value), !one.IsDefault
 	}
 	hasGap := typed > 0
 	if configured := values["failover.offset.gap"]; !cmd.Flags().Changed("offset-gap") {
-		hasGap = configured != "" && configured != "0"
+		hasGap = configured != "0" || !isSet["failover.offset.gap"]
 	}
 	return hasGap && values[config.TargetLink] != ""
 }

@@ -71,7 +71,8 @@ func linkIdentityKeys() []Key {
 				"max.compaction.lag.ms of a topic still applies. 0: compaction goes on."}.with(atLeast(0)),
 		Key{Name: "failover.offset.gap", Type: Long, Default: "0",
 			Doc: "Number of offsets that a failover leaves unused in each partition. If the source has fewer records that were not mirrored, a " +
-				"failback keeps them and all offsets. 0: no gap. If a link with a target does not set it, 'hawser link failover' sizes the gap."}.with(between(0, OffsetGapMax)),
+				"failback keeps them and all offsets. 0: no gap. If it is not set, a failover sizes a short gap, unless the source " +
+				"answers and the copy is complete."}.with(between(0, OffsetGapMax)),
 		{Name: "failover.offset.gap.marked.topics", Type: List, Unset: true,
 			Doc: "Topics whose end offsets move past the gap at the failover, as Spark needs. An entry can end with *, and then leaves out " +
 				"compacted topics. Do not list topics that a schema registry or segmentio/kafka-go reads."},

@@ -143,6 +143,7 @@ func (r *runner) knownHere() readiness.Here {
 		return here
 	}
 	here.OffsetGap, here.Recovery = settings.OffsetGapMax(link), r.recoveryHere(img, link)
+	here.HasNoGapConfig = !settings.HasOffsetGap(link)
 	here.SizesGaps = here.OffsetGap > settings.OffsetGap(link)
 	here.Failback = r.checkedFailback(link)
 	here.GroupConfigs = func(group string, there map[string]string) offsetplan.GroupConfigs {

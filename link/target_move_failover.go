@@ -92,9 +92,9 @@ func (r *runner) triedGroups(ctx context.Context, list []stored.Mirror) (remarks
 	return remarks
 }
 
-// planLoss decides the gaps of a failover to a target, and adds to the outcomes what it means for the applications.
+// planLoss decides the gaps of a failover. If that opens a target, it adds to the outcomes what it means for the applications.
 func (e *execution) planLoss(ctx context.Context, img *meta.Image, target *moveplan.TargetState) error {
-	if !e.failsOverToTarget() {
+	if !e.plansGaps() {
 		return nil
 	}
 	var list []stored.Mirror
@@ -113,9 +113,14 @@ func (e *execution) planLoss(ctx context.Context, img *meta.Image, target *movep
 	}
 	for i, m := range list {
 		e.gaps[m.Topic.Name] = gaps[i]
-		e.showGap(m, gaps[i])
+		e.outcomes[m.Topic.Name].Gap = gaps[i].Largest()
 	}
-	e.warnOfLoss(ctx, list, gaps)
+	if e.failsOverToTarget() {
+		for i, m := range list {
+			e.showGap(m, gaps[i])
+		}
+		e.warnOfLoss(ctx, list, gaps)
+	}
 	return nil
 }
 
@@ -136,16 +141,17 @@ func (e *execution) warnOfStoredGaps(img *meta.Image) {
 
 func (e *execution) showGap(m stored.Mirror, g gapplan.Gap) {
 	out := e.outcomes[m.Topic.Name]
-	out.Gap, out.Markers = g.Largest(), g.Markers()
+	out.Markers = g.Markers()
 	switch {
-	case g.Exemption != "" && e.gap > 0:
+	case g.Exemption == gapplan.Complete:
+	case g.Exemption != "" && !e.declinesGap():
 		out.warn("The topic gets no gap, because " + string(g.Exemption) + ".")
 	case g.IsShortened:
 		out.warn(fmt.Sprintf("The gap is shortened to %d offsets, because more markers would not fit into the target.", g.Largest()))
 	case g.Crowds:
 		out.warn("The markers of the gap take more than a tenth of the topic's retention.bytes, so the target may delete its oldest records early.")
 	}
-	if g.IsBelowLag && e.gap > 0 {
+	if g.IsBelowLag && !e.declinesGap() {
 		out.warn("The gap is smaller than the last known lag of the topic.")
 	}
 	if e.opensDiverged(m) {
@@ -165,7 +171,7 @@ func (e *execution) warnOfLoss(ctx context.Context, list []stored.Mirror, gaps g
 		texts = append(texts, explain.Note(e.link.Name, switching.AboutMarkers(switching.GapCosts, gaps)))
 	}
 	if mayLose := MaxLag(lags) != 0; mayLose && e.cmd.ValidateOnly {
-		if e.gap == 0 {
+		if e.declinesGap() {
 			texts = append(texts, readersCanSkip+" To prevent that, add --offset-gap with more offsets than a partition can lack.")
 		}
 		oldest := slices.MinFunc(lags, func(a, b Lag) int { return a.CaughtUp.Compare(b.CaughtUp) }).CaughtUp
@@ -173,7 +179,7 @@ func (e *execution) warnOfLoss(ctx context.Context, list []stored.Mirror, gaps g
 			texts = append(texts, explain.Note(e.link.Name, n))
 		}
 	}
-	if e.gap == 0 && !e.cmd.ValidateOnly { // only a dry run asks the source, so a lag of 0 can be old here
+	if e.declinesGap() && !e.cmd.ValidateOnly { // only a dry run asks the source, so a lag of 0 can be old here
 		texts = append(texts, "The failover leaves no gap. "+readersCanSkip+" If such a reader has passed the target's end offsets, reset it to them "+
 			"before you start any producer.")
 	}
@@ -188,6 +194,9 @@ func (e *execution) warnOfLoss(ctx context.Context, list []stored.Mirror, gaps g
 		}
 	}
 }
+
+// declinesGap reports whether the operator has asked for a gap of 0.
+func (e *execution) declinesGap() bool { return e.gap == 0 && !e.sizesGap() }
 
 const readersCanSkip = "The target gives new records the offsets of those that only the source has. So a reader that stores its own offsets, such as " +
 	"Flink or Spark, can skip new records."

@@ -3,6 +3,7 @@ package link
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -18,19 +19,40 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-// When the source of a move dies, a failover opens its topics on the target with the records that hawser has. The source had more, and the target
+// When a source dies, a failover opens its topics with the records that hawser has. The source had more, and the target or hawser
 // would give their offsets to new records. A gap prevents that. Package gapplan decides its size, and this file collects the facts for that.
 
 func (e *execution) failsOverToTarget() bool {
 	return e.cmd.Verb == Failover && stored.TargetName(e.link) != ""
 }
 
-// gapRule returns what the operator wants. Only the failover of a whole link sizes the gap if neither the command nor the link has one.
+// sizesGap reports whether the command is a failover for which neither the operator nor the link has a gap.
+func (e *execution) sizesGap() bool {
+	return e.cmd.Verb == Failover && e.cmd.Gap == nil && !settings.HasOffsetGap(e.link)
+}
+
+// plansGaps reports whether each topic gets its own gap. Otherwise, the partitions on hawser size theirs by the link's configs when they stop.
+func (e *execution) plansGaps() bool { return e.sizesGap() || e.failsOverToTarget() }
+
+// gapRule returns what the operator wants.
 func (e *execution) gapRule() gapplan.Rule {
-	if !e.cmd.OfWholeLink || e.cmd.Gap != nil || settings.HasOffsetGap(e.link) {
-		return gapplan.Rule{Size: &e.gap, IsTyped: e.cmd.Gap != nil}
+	if e.sizesGap() {
+		return gapplan.Rule{}
 	}
-	return gapplan.Rule{}
+	return gapplan.Rule{Size: &e.gap, IsTyped: e.cmd.Gap != nil}
+}
+
+// mayOmitGap reports whether the failover should ask the source if the copy is complete. That of a whole link with a target is an emergency.
+func (e *execution) mayOmitGap() bool {
+	return e.sizesGap() && !(e.cmd.OfWholeLink && e.failsOverToTarget())
+}
+
+// isComplete reports whether the source has just said that it has no offset beyond those which a topic keeps.
+func (e *execution) isComplete(m stored.Mirror) bool {
+	lags := e.outcomes[m.Topic.Name].Lags
+	mayLack := func(l Lag) bool { return l.Records != 0 || l.LastContact.Before(e.begun) }
+	isCut := slices.ContainsFunc(e.removed[m.Topic.Name], func(n int64) bool { return n > 0 })
+	return e.mayOmitGap() && len(lags) > 0 && !slices.ContainsFunc(lags, mayLack) && !isCut
 }
 
 // planGaps returns the gaps of some topics, whose outcomes have their lags. target can be nil.
@@ -76,11 +98,17 @@ func (e *execution) planGaps(ctx context.Context, list []stored.Mirror, target *
 }
 
 func (e *execution) exemptionOf(m stored.Mirror, target *moveplan.TargetState) gapplan.Exemption {
+	if e.isComplete(m) {
+		return gapplan.Complete
+	}
+	if !e.failsOverToTarget() { // hawser only reserves the offsets, which no reader notices
+		return ""
+	}
 	translates := settings.Translates(e.link, m.Topic.Name)
 	if p := e.pushOf(m); stored.Running(p) {
 		translates = !stored.MethodOf(p).KeepsOffsets()
 	}
-	isNamed := e.cmd.Pattern == "" && !e.cmd.OfWholeLink
+	isNamed := e.cmd.Pattern == "" && !e.cmd.OfWholeLink && !e.sizesGap()
 	switch {
 	case m.Rec.SourceTopic == config.SchemasTopic:
 		return gapplan.Registry
@@ -120,6 +148,9 @@ func (e *execution) declaredLimits(ctx context.Context, list []stored.Mirror) ma
 
 // retentionBytes returns the size limit of a topic on the target, or -1. That is the limit of the source, unless the target's owner has another.
 func (e *execution) retentionBytes(m stored.Mirror, declared map[string]source.TopicConfigs) int64 {
+	if !e.failsOverToTarget() { // a gap on hawser takes no space
+		return -1
+	}
 	configs := stored.OriginalOf(m.Topic, m.Rec).Values
 	if p, own := e.pushOf(m), declared[m.Topic.Name].Values["retention.bytes"]; p != nil && own != "" {
 		if before, isLifted := p.Target.Changed["retention.bytes"]; !isLifted {
@@ -137,7 +168,7 @@ func (e *execution) retentionBytes(m stored.Mirror, declared map[string]source.T
 
 // gapOf returns the gap that a topic stores. byPartition is nil if all of its partitions get the largest one.
 func (e *execution) gapOf(m stored.Mirror) (largest int64, byPartition []int64) {
-	if !e.failsOverToTarget() {
+	if !e.plansGaps() {
 		return e.gap, nil
 	}
 	g := e.gaps[m.Topic.Name]

@@ -248,7 +248,7 @@ func warnOfTwoLive(img *meta.Image, link *meta.Link, lifted []fence.Info) []fenc
 	return lifted
 }
 
-// addGaps gives each topic of the last cut of a pair its own gap.
+// addGaps gives each topic of a cut its own gap, which also covers what the cut removes.
 func (e *execution) addGaps(ctx context.Context, p *rewind.Plan, mirrors []stored.Mirror) error {
 	e.removed = p.Removed(mirrors)
 	gaps, err := e.planGaps(ctx, mirrors, e.askTarget(ctx))
@@ -259,6 +259,7 @@ func (e *execution) addGaps(ctx context.Context, p *rewind.Plan, mirrors []store
 		e.gaps[m.Topic.Name] = gaps[i]
 		t := p.Topics[m.Topic.ID]
 		t.Gap, t.Gaps = e.gapOf(m)
+		e.outcomes[m.Topic.Name].Gap = t.Gap
 	}
 	return nil
 }

@@ -48,10 +48,13 @@ func (e *execution) disturbs(img *meta.Image, m stored.Mirror) (list []Coded) {
 }
 
 // askEnds requests the source's end offsets for the dry run of a promotion or failover, also if the topics or the link are paused.
-// It returns an error for each topic whose end offsets stay unknown.
+// It returns an error for each topic whose end offsets stay unknown. A failover also asks if that can save its gap, but only a source that is up.
 func (e *execution) askEnds(ctx context.Context, img *meta.Image, names []string) map[kafka.TopicID]*mirror.Problem {
 	r := e.ls.runner(e.link.ID)
-	if !e.cmd.ValidateOnly || !e.stops() || r == nil {
+	if r == nil || !e.stops() {
+		return nil
+	}
+	if maySaveGap := e.mayOmitGap() && r.remote.Reachable(); !e.cmd.ValidateOnly && !maySaveGap {
 		return nil
 	}
 	var list []stored.Mirror
@@ -63,7 +66,11 @@ func (e *execution) askEnds(ctx context.Context, img *meta.Image, names []string
 	if e.event == mirror.PromoteAsked {
 		e.written = r.written(ctx, list)
 	}
-	return r.partitions.RefreshEnds(ctx, list, dryAskMax)
+	unheard := r.partitions.RefreshEnds(ctx, list, dryAskMax)
+	if !e.cmd.ValidateOnly {
+		return nil
+	}
+	return unheard
 }
 
 // showUnheard adds to a dry run that the lag is unknown because the source did not respond, and what else a promotion would wait for.

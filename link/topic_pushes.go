@@ -19,6 +19,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/protocol"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/explain"
+	"github.com/hawserio/hawser/link/state/gapplan"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/pushplan"
@@ -262,6 +263,9 @@ func (e *execution) abandonFailbacks(ctx context.Context) error {
 		return failure.NotRunning(e.link.Name)
 	}
 	cmd := push.Command{Verb: push.Abandon, Topics: e.failbacks, Gap: e.gap}
+	if e.sizesGap() {
+		cmd.Gap = gapplan.Least
+	}
 	outcomes, err := r.pushes.Command(ctx, cmd)
 	for _, one := range outcomes {
 		if one.Code != 0 { // it was completed meanwhile

@@ -98,7 +98,7 @@ func (e *execution) recover(ctx context.Context, img *meta.Image, names []string
 		return recoveryError("plan the failover", err)
 	}
 	e.showPlan(p, live)
-	if !e.failsOverToTarget() {
+	if !e.plansGaps() {
 		p.Gap = e.gap
 	} else if err := e.addGaps(ctx, p, live); err != nil {
 		return err

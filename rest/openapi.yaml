@@ -1886,7 +1886,7 @@ components:
     include_state_transition_errors: {name: include_state_transition_errors, in: query, schema: {type: boolean, default: false}}
     allow_two_writers: {name: allow_two_writers, in: query, description: 'hawser only. Fail over even if the topic was handed over in a reversal and the other cluster may accept writes', schema: {type: boolean, default: false}}
     release_from_restore: {name: release_from_restore, in: query, description: 'hawser only. Release a STOPPED topic from the restore of a cluster that is gone', schema: {type: boolean, default: false}}
-    offset_gap: {name: offset_gap, in: query, description: 'hawser only. Number of offsets that stay unused in each partition, for a later failback. Default: failover.offset.gap of the link', schema: {type: integer, format: int64, minimum: 0, maximum: 100000000}}
+    offset_gap: {name: offset_gap, in: query, description: 'hawser only. Number of offsets that stay unused in each partition, for a later failback. Default: failover.offset.gap of the link, or a gap that hawser sizes', schema: {type: integer, format: int64, minimum: 0, maximum: 100000000}}
     paused: {name: paused, in: query, description: 'hawser only. Leave the restored mirror topic paused', schema: {type: boolean, default: false}}
     include_partition_level_truncation_data: {name: include_partition_level_truncation_data, in: query, schema: {type: boolean, default: false}}
   responses:

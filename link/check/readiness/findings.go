@@ -131,11 +131,13 @@ type Here struct {
 	Certificate time.Time // when the link's own ends; zero for none
 	OffsetGap   int64     // the largest that a failover leaves
 	SizesGaps   bool
-	Failback    Failback
-	HasRoom     func(bytes int64) bool // on the disk
-	Clients     Clients
-	Recovery    Recovery
-	Registries  Registries
+	// HasNoGapConfig says that a failover sizes its gap without failover.offset.gap.
+	HasNoGapConfig bool
+	Failback       Failback
+	HasRoom        func(bytes int64) bool // on the disk
+	Clients        Clients
+	Recovery       Recovery
+	Registries     Registries
 
 	GroupConfigs func(group string, there map[string]string) offsetplan.GroupConfigs // for a name on the source
 

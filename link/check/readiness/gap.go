@@ -13,6 +13,9 @@ import (
 const gapSeconds, suggestedSeconds = 10, 30
 
 func (f *findings) gap(here Here, there There) {
+	if here.HasNoGapConfig {
+		return
+	}
 	var rate int64
 	var busiest string
 	for _, topic := range slices.Sorted(maps.Keys(there.Traffic)) {

@@ -1,4 +1,5 @@
-// Package gapplan decides how many offsets a failover leaves unused on a target, which is a stock Kafka.
+// Package gapplan decides how many offsets a failover leaves unused on a target, which is a stock Kafka. It also sizes the gap on hawser, for a
+// link without failover.offset.gap.
 //
 // Suppose that a job has read up to offset 102 when the source dies, and that the target ends at 99. New records would get the offsets 100 to
 // 102, and the job would skip them. A gap prevents that. But Kafka cannot skip offsets, so each offset of a gap costs a transaction marker, and
@@ -25,10 +26,11 @@ const (
 	// Unknown is a lag that was not measured.
 	Unknown = -1
 
-	// A short gap has room for margin times the peak rate during lead, and for at least least offsets.
+	// Least is the smallest short gap.
+	Least = 100
+	// A short gap has room for margin times the peak rate during lead.
 	margin = 2
 	lead   = 20 * time.Second
-	least  = 100
 	// A gap that hawser may shorten takes at most one of retentionShares parts of retention.bytes.
 	retentionShares = 10
 )
@@ -55,7 +57,7 @@ func Short(p Partition) int64 {
 		lacked += p.PeakRate * p.Unheard.Seconds()
 	}
 	lacked += float64(p.Removed)
-	room := max(margin*p.PeakRate*lead.Seconds(), least)
+	room := max(margin*p.PeakRate*lead.Seconds(), Least)
 	return int64(min(lacked+room, config.OffsetGapMax))
 }
 
@@ -66,8 +68,9 @@ type Exemption string
 const (
 	Registry   Exemption = "a schema registry waits for a record at the last offset"
 	Translated Exemption = "its offsets are translated"
-	Table      Exemption = "it is compacted, and some readers of a table wait for a record at the last offset. To give it one, fail it over by its name"
-	History    Exemption = "it has the configs of a schema history, and Debezium waits for a record at the last offset. To give it one, fail it over by its name"
+	Table      Exemption = "it is compacted, and some readers of a table wait for a record at the last offset. To give it one, fail it over by its name, with --offset-gap"
+	History    Exemption = "it has the configs of a schema history, and Debezium waits for a record at the last offset. To give it one, fail it over by its name, with --offset-gap"
+	Complete   Exemption = "the source answers, and has no record that the copy lacks"
 	Unused     Exemption = "it has never had a record on the source, and is writable on the target already"
 )
 

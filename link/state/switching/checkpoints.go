@@ -1,6 +1,7 @@
 package switching
 
 import (
+	"github.com/hawserio/hawser/link/state/gapplan"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
@@ -10,16 +11,19 @@ import (
 
 // planGap says which gap a failover leaves in some topics. The list is sorted.
 func (f *failover) planGap(topics []string) {
-	if f.Settings.Gap == 0 {
+	floor, markedFloor := f.GapFloor, f.MarkedFloor
+	if !f.Settings.HasGap {
+		floor, markedFloor = gapplan.Least, gapplan.Least
+	} else if f.Settings.Gap == 0 {
 		f.Warnings.say(NoGap)
 		return
 	}
 	marked := those(f.Marked, func(name string) bool { return has(topics, name) })
-	if len(marked) < len(topics) && f.GapFloor > 0 {
-		f.Lines.add(Note{Kind: LeavesGap, N: f.GapFloor, Yes: len(f.Marked) == 0})
+	if len(marked) < len(topics) && floor > 0 {
+		f.Lines.add(Note{Kind: LeavesGap, N: floor, Yes: len(f.Marked) == 0})
 	}
 	if len(marked) > 0 {
-		f.Lines.add(Note{Kind: MarksGap, Names: marked, N: f.MarkedFloor})
+		f.Lines.add(Note{Kind: MarksGap, Names: marked, N: markedFloor})
 	}
 }
 

@@ -50,7 +50,7 @@ var (
 	FenceLoginFails     = kind("", "Hawser cannot use its credentials for a fence: {{.Sentence}}")
 	FenceNeedsPrincipal = kind("", "{{.Sentence}} Name the link's user with --principal.")
 	SourceMayLive       = kind("", "The source may still be live: {{.Sentence}} Make sure that no producer writes there.")
-	NoGap               = kind("", "The link has no failover.offset.gap. If the source has unmirrored records, a failback must create their topics again or "+
+	NoGap               = kind("", "The link has failover.offset.gap=0. If the source has unmirrored records, a failback must create their topics again or "+
 		"change offsets.")
 	MayTear           = kind("", "The last transactions of {{.List}} can be committed in only some partitions. {{.Why}}")
 	TornAsked         = kind("", "The failover has --keep-torn.")
