@@ -63,7 +63,7 @@ func (m Move) fenceWords(ctx context.Context) string {
 	case kafka.CodeOf(err) == kafka.SecurityDisabled:
 		return "is only read. It has no authorizer, " + stillWrites
 	case isDenied && settings.Admin(m.From.Link) == nil:
-		return "is only read. Hawser's user may not change its ACLs, " + stillWrites + " To prevent that, give the link an --admin-config."
+		return "is only read, unless --admin-config has a login that may change its ACLs. Hawser's own user may not, " + stillWrites
 	}
 	return "is only read, until you promote a topic. ACLs then deny writes to that topic there."
 }
