@@ -80,30 +80,16 @@ func (a *app) runApply(ctx context.Context, f applyFlags) error {
 		return held
 	}
 	if len(steps) == 0 {
-		a.requireMarks(ctx, c, want, plan.Have, true)
 		return held
 	}
 	if err := a.agree(ctx, f, steps); err != nil {
 		return err
 	}
-	a.requireMarks(ctx, c, want, plan.Have, true) // before the wait for a move, which can be interrupted
 	err = a.carryOut(ctx, c, plan.Plan, plan.Prunes)
-	a.requireMarks(ctx, c, want, plan.Have, false)
 	if err := errors.Join(err, held); err != nil || !f.wait {
 		return err
 	}
 	return a.settle(ctx, c, want)
-}
-
-// requireMarks calls live.RequireMark for the links that existed before, or for the new ones.
-func (a *app) requireMarks(ctx context.Context, c *client.Client, want manifest.Manifest, have manifest.Cluster, existing bool) {
-	for _, l := range want.Links {
-		if state, exists := have.Links[l.Name]; exists == existing {
-			if err := live.RequireMark(ctx, c, l, &state); err != nil {
-				fmt.Fprintln(a.err, "Warning:", clean(err.Error()))
-			}
-		}
-	}
 }
 
 // readManifest reads the file and all files that it refers to.

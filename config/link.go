@@ -96,10 +96,10 @@ func linkIdentityKeys() []Key {
 		{Name: "link.prefix", Type: String, Unset: true, Fixed: true, Check: CheckPrefix, Allowed: "letters, digits, '.', '_' and '-'",
 			Doc: "Another name for cluster.link.prefix, accepted when you create a link."},
 		Key{Name: "live.applied.ms", Type: Long, Unset: true,
-			Doc: "Unix time in ms of the failover that `hawser apply`, Terraform or the operator may fail back. They set it when they apply " +
+			Doc: "Unix time in ms of the failover that a file has accepted. `hawser apply`, Terraform and the operator set it when they apply " +
 				"`live: here`. Do not set it yourself."}.with(atLeast(0)),
 		{Name: "live.from.required", Type: Bool, Unset: true,
-			Doc: "Lets only files with `live_from` move the link. `hawser apply`, Terraform and the operator set it when they apply such a file."},
+			Doc: "No effect, because a file always needs `live_from` to move a link. Stored links can have it."},
 		{Name: "local.listener", Type: String, Unset: true,
 			Doc: "No effect. Accepted for compatibility with tools that set it together with local.* credentials. Use local.listener.name."},
 		{Name: "local.listener.name", Type: String, Unset: true,

@@ -34,6 +34,7 @@ type LinkState struct {
 type MirrorState struct {
 	Link, SourceTopic string
 	Status            string // as in REST, for example PENDING_STOPPED
+	StateMs           int64  // the Unix time in ms at which it got that status
 	Message           string // the error, if it failed
 	Configs           map[string]Config
 }

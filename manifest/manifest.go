@@ -56,6 +56,8 @@ type Mirror struct {
 	StopWith    Stop    `yaml:"stop_with,omitempty"`    // empty: promote
 	StartWith   Start   `yaml:"start_with,omitempty"`   // empty: create
 	Configs     Configs `yaml:"configs,omitempty"`
+	// LiveFrom is the mark of the failover that a failback ends.
+	LiveFrom string `yaml:"live_from,omitempty"`
 	// TranslateOffsets and NoLock are the options of a failback.
 	TranslateOffsets bool `yaml:"translate_offsets,omitempty"`
 	NoLock           bool `yaml:"no_lock,omitempty"`

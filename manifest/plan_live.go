@@ -4,17 +4,13 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/rest/api"
 )
 
-// Side is the cluster of a link that applications use.
-//
-// Only a change of a link's side in the manifest moves it. To tell a change from a manifest that is behind the cluster, the link stores in
-// AppliedConfig that Here was applied.
+// Side is the cluster of a link that applications use. Only a manifest with the link's present mark changes it (plan_marked.go).
 type Side string
 
 // The sides.
@@ -27,17 +23,9 @@ const (
 // Sides lists them.
 func Sides() []Side { return []Side{Source, Here, Target} }
 
-// AppliedConfig is the link config that is set from the apply of Here to the apply of Source. It has the time of the failover, so a value
-// that nobody has removed does not allow the failback of a later one.
+// AppliedConfig is the link config that is set from the apply of Here to the apply of Source. It says that all topics of the link belong
+// together, also if commands for single topics have moved them. Its value is the time of the failover.
 const AppliedConfig = "live.applied.ms"
-
-// AppliedValue returns the value of AppliedConfig for the present failover. A reversal ends the failover of a pair, so its mark gives the time.
-func AppliedValue(s api.LinkStatus) string {
-	if _, ms, isMark := strings.Cut(s.LiveFrom, "-"); isMark && s.Standby != nil {
-		return ms
-	}
-	return strconv.FormatInt(s.FailoverMs, 10)
-}
 
 // Switching says that a link fails over or back, and cannot be compared until that has ended.
 type Switching string
@@ -65,22 +53,13 @@ func (m Manifest) Holding(link string) Manifest {
 
 func (s LinkState) appliedHere() bool { return s.Configs[AppliedConfig].Value != "" }
 
-// knowsFailover reports whether Here was applied during the present failover.
-func (s LinkState) knowsFailover() bool {
-	return s.appliedHere() && s.Configs[AppliedConfig].Value == AppliedValue(*s.Status)
-}
-
-// Applied returns the side that was last applied to a link. A mark needs no such memory, so it is the live side then.
+// Applied returns the live side of a link. The other cluster of a bidirectional link switches it too, so there it is the side that was last applied.
 func (s LinkState) Applied() Side {
-	if s.Marked() && s.Status != nil && !s.bidirectional() {
+	switch {
+	case s.Status != nil && !s.bidirectional():
 		return s.liveSide()
-	}
-	standby := Here
-	if s.IsPair() {
-		standby = Target
-	}
-	if s.appliedHere() && (s.Status == nil || s.liveSide() != standby || s.knowsFailover()) {
-		return standby
+	case s.appliedHere():
+		return Here
 	}
 	return Source
 }
@@ -150,8 +129,8 @@ func planLive(want Link, have *LinkState) ([]Step, error) {
 	switch {
 	case want.Live == "", want.held, have == nil && want.Live == Source:
 		return nil, nil
-	case have == nil && want.IsPair():
-		return liveStep(RecordIt, want, "", "a new link switches nothing. The target is live only if an earlier link has made it so"), nil
+	case have == nil && want.IsPair(): // its target is live only if an earlier link has made it so
+		return nil, nil
 	case have == nil && bidirectional(want.Configs["link.mode"]):
 		return liveStep(RecordIt, want, "", nothingMoves), nil
 	case have == nil:
@@ -162,53 +141,8 @@ func planLive(want Link, have *LinkState) ([]Step, error) {
 		return planPair(want, *have)
 	case want.Live == Target:
 		return nil, refuse("link %q has no target yet. Apply the file with live set to source first", want.Name)
-	case want.LiveFrom != "" || have.Marked():
-		return planMarked(want, *have)
-	case want.Live == Here:
-		return planHere(want, *have)
 	}
-	return planSource(want, *have)
-}
-
-func planHere(want Link, have LinkState) ([]Step, error) {
-	s := *have.Status
-	startsLive := have.startsLive()
-	switch {
-	case leaves(s) && have.appliedHere():
-		return nil, switching(s)
-	case leaves(s), s.Live == api.LiveHere && !have.knowsFailover(), startsLive && !have.appliedHere():
-		return liveStep(RecordIt, want, Source, nothingMoves), nil
-	case s.Live == api.LiveHere, startsLive:
-		return nil, nil
-	case have.appliedHere():
-		return nil, refuse("live of link %q is here, but its source accepts writes: the link was failed back, or its failover was canceled. "+
-			"Set live to source and apply that. To fail over again, then change it to here", want.Name)
-	}
-	return failoverStep(want), nil
-}
-
-func planSource(want Link, have LinkState) ([]Step, error) {
-	s := *have.Status
-	onSource := have.onSource()
-	switch {
-	case s.Live == api.LiveSource && onSource && have.appliedHere():
-		return liveStep(RecordIt, want, Here, nothingMoves), nil
-	case onSource && !have.appliedHere():
-		return nil, nil
-	case s.State == api.FailingOver:
-		return nil, refuse("link %q is failing over, but live is source. Set live to here", want.Name)
-	case have.bidirectional() && have.appliedHere():
-		return liveStep(RecordIt, want, Here, "the other cluster takes the topics when its own link has live set to here"), nil
-	case have.knowsFailover():
-		return failbackStep(want), nil
-	case s.State == api.Returning:
-		return nil, switching(s)
-	case have.bidirectional():
-		return nil, refuse("this cluster is the live side of link %q, but live is source. Set live to here, or let the other cluster take "+
-			"the topics. To see how, run 'hawser link status %s' there", want.Name, shellword.Quote(want.Name))
-	}
-	return nil, refuse("link %q was failed over, but live is still source. That does not start a failback. Set live to here and apply "+
-		"that. To fail back later, change it to source again, or run 'hawser link failback %s'", want.Name, shellword.Quote(want.Name))
+	return planMarked(want, *have)
 }
 
 // StatusText is the text of `hawser link status`.

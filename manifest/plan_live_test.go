@@ -2,7 +2,6 @@ package manifest_test
 
 import (
 	"errors"
-	"fmt"
 	"strings"
 	"testing"
 
@@ -23,45 +22,6 @@ func linkIn(state, live, mode, applied string) manifest.LinkState {
 	}
 	l.Configs[manifest.AppliedConfig] = manifest.Config{Value: applied, HasValue: true} // REST has an empty value for an unset config
 	return l
-}
-
-func TestOnlyAChangeOfTheLiveSideMovesALink(t *testing.T) {
-	// The plans for source and for here, when here was not applied, was applied in this failover, and in an earlier one. ! is an error.
-	rows := []struct {
-		state, live  string
-		source, here [3]string
-	}{
-		{api.Protected, api.LiveSource, [3]string{"", "record", "record"}, [3]string{"failover", "!", "!"}},
-		{api.NotProtected, api.LiveSource, [3]string{"", "record", "record"}, [3]string{"failover", "!", "!"}},
-		{api.SourceDown, api.LiveSource, [3]string{"", "record", "record"}, [3]string{"failover", "!", "!"}},
-		{api.SourceDamaged, api.LiveSource, [3]string{"", "record", "record"}, [3]string{"failover", "!", "!"}},
-		{api.FailingOver, api.LiveSource, [3]string{"!", "!", "!"}, [3]string{"record", "wait", "wait"}},
-		{api.FailedOver, api.LiveHere, [3]string{"!", "failback", "!"}, [3]string{"record", "", "record"}},
-		{api.Prepared, api.LiveHere, [3]string{"!", "failback", "!"}, [3]string{"record", "", "record"}},
-		{api.Returning, api.LiveHere, [3]string{"wait", "failback", "wait"}, [3]string{"record", "wait", "wait"}},
-		{api.Split, api.LiveBoth, [3]string{"!", "failback", "!"}, [3]string{"failover", "!", "!"}},
-		{api.Migrating, api.LiveSource, [3]string{"", "record", "record"}, [3]string{"failover", "!", "!"}},
-		{api.Migrated, api.LiveHere, [3]string{"!", "failback", "!"}, [3]string{"record", "", "record"}},
-		{api.Sharing, api.LiveSource, [3]string{"", "record", "record"}, [3]string{"failover", "!", "!"}},
-	}
-	if len(rows) != len(api.SwitchStates()) {
-		t.Errorf("the table has %d of the states %v", len(rows), api.SwitchStates())
-	}
-	for _, row := range rows {
-		for i, applied := range []string{"", "7", "3"} {
-			have := linkIn(row.state, row.live, "DESTINATION", applied)
-			for side, want := range map[manifest.Side]string{"": "", manifest.Source: row.source[i], manifest.Here: row.here[i]} {
-				steps, err := manifest.PlanLink(manifest.Link{Name: "l", Live: side}, &have)
-				got := actions(steps, err)
-				if errors.As(err, new(manifest.Switching)) {
-					got = "wait"
-				}
-				if got != want {
-					t.Errorf("%s, applied %q, live %q: planned %q, want %q (%v)", row.state, applied, side, got, want, err)
-				}
-			}
-		}
-	}
 }
 
 func compare(t *testing.T, text string, have manifest.Cluster) (string, error) {
@@ -85,7 +45,7 @@ func TestNoFileUndoesTheFailoverOfALink(t *testing.T) {
 		Mirrors: map[string]manifest.MirrorState{"orders": {Link: "l", Status: "STOPPED"}},
 	}
 	const rest = "\ntopics: []\nmirrors: [{topic: orders, link: l, start_with: failback}, {topic: gone, link: l}]"
-	for link, want := range map[string]string{"": "", "links: [{name: l}]": "", "links: [{name: l, live: here}]": "record"} {
+	for link, want := range map[string]string{"": "", "links: [{name: l}]": "", "links: [{name: l, live: here}]": ""} {
 		if got, err := compare(t, link+rest, have); got != want || err != nil {
 			t.Errorf("%q: planned %q, %v", link, got, err)
 		}
@@ -102,6 +62,9 @@ func TestTheLiveSideOfABidirectionalLink(t *testing.T) {
 	have := manifest.Cluster{Topics: map[string]manifest.TopicState{"orders": {}}}
 	step := func(side, want string) {
 		t.Helper()
+		for _, l := range have.Links {
+			l.Status.LiveFrom = "source-9"
+		}
 		got, err := compare(t, "topics: [{name: orders}]\nmirrors: []\nlinks: [{name: l, live: "+side+", configs: {link.mode: BIDIRECTIONAL}}]", have)
 		if err != nil {
 			got = "!"
@@ -116,14 +79,15 @@ func TestTheLiveSideOfABidirectionalLink(t *testing.T) {
 	step("source", "") // it has no mirror topics yet
 	have.Links = map[string]manifest.LinkState{"l": linkIn(api.Protected, api.LiveHere, "BIDIRECTIONAL", "7")}
 	step("here", "")
-	step("source", "record") // the other cluster moves the topics
+	step("source, live_from: source-9", "record") // the other cluster moves the topics
 	have.Links["l"] = linkIn(api.Protected, api.LiveSource, "BIDIRECTIONAL", "7")
 	have.Topics, have.Mirrors = nil, map[string]manifest.MirrorState{"orders": {Link: "l", Status: "ACTIVE"}}
 	step("here", "!")
 	step("source", "record")
 	have.Links["l"] = linkIn(api.Protected, api.LiveSource, "BIDIRECTIONAL", "")
 	step("source", "")
-	step("here", "failover")
+	step("here", "!")
+	step("here, live_from: source-9", "failover")
 }
 
 func TestMistakesAboutTheLiveSide(t *testing.T) {
@@ -159,7 +123,6 @@ func TestOnlyThePresentMarkMovesALink(t *testing.T) {
 			have := linkIn(row.state, row.live, "DESTINATION", "")
 			have.Status.LiveFrom = "here-9"
 			have.Status.Progress = &api.SwitchProgress{Step: row.step}
-			have.Configs[manifest.MarkedConfig] = manifest.Config{Value: fmt.Sprint(mark == "")}
 			for side, want := range map[manifest.Side]string{manifest.Source: row.source[min(i, 1)], manifest.Here: row.here[min(i, 1)]} {
 				steps, err := manifest.PlanLink(manifest.Link{Name: "l", Live: side, LiveFrom: mark, Configs: manifest.Configs{"a": "b"}}, &have)
 				if len(steps) == 0 || actions(steps[1:], err) != want || err != nil && !errors.As(err, new(manifest.Held)) {
@@ -167,5 +130,19 @@ func TestOnlyThePresentMarkMovesALink(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+func TestTheEntryOfAnEarlierFailbackDoesNotUndoAFailover(t *testing.T) {
+	have := manifest.Cluster{Topics: map[string]manifest.TopicState{"orders": {}}, Links: map[string]manifest.LinkState{"l": {}},
+		Mirrors: map[string]manifest.MirrorState{"orders": {Link: "l", Status: "STOPPED", StateMs: 9}}}
+	for _, old := range []string{"", ", live_from: here-3"} {
+		_, err := compare(t, "mirrors: [{topic: orders, link: l, start_with: failback"+old+"}]", have)
+		if err == nil || !strings.Contains(err.Error(), "set its live_from to here-9") {
+			t.Errorf("with %q: %v", old, err)
+		}
+	}
+	if got, err := compare(t, "mirrors: [{topic: orders, link: l, start_with: failback, live_from: here-9}]", have); got != "failback" || err != nil {
+		t.Errorf("with the present mark: planned %q, %v", got, err)
 	}
 }

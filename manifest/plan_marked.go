@@ -10,11 +10,8 @@ import (
 // A side has two values, so an old manifest looks like a new order. The mark of a link changes with each step of a switch, whoever has begun
 // that, and never returns. A manifest with the present mark was therefore written after the last switch. See ADR 68.
 
-// MarkedConfig is the link config that is true once a manifest with a mark was applied. Those without one can then no longer move the link.
-const MarkedConfig = "live.from.required"
-
 // OwnConfig reports whether a link config follows the field live, so that it is never exported, imported or pruned.
-func OwnConfig(name string) bool { return name == AppliedConfig || name == MarkedConfig }
+func OwnConfig(name string) bool { return name == AppliedConfig || name == "live.from.required" }
 
 var markForm = regexp.MustCompile(`^(source|here|target|both)-[0-9]+$`)
 
@@ -25,10 +22,7 @@ func (l Link) checkMark() error {
 	return nil
 }
 
-// Marked reports whether only a manifest with the mark can move a link.
-func (s LinkState) Marked() bool { return s.on(MarkedConfig) }
-
-// planMarked is planLive for a manifest or a link with a mark.
+// planMarked is planLive for an existing link whose standby is hawser.
 func planMarked(want Link, have LinkState) ([]Step, error) {
 	s := *have.Status
 	current := want.LiveFrom != "" && want.LiveFrom == s.LiveFrom
@@ -67,4 +61,14 @@ func Outdated(want Link, s api.LinkStatus) error {
 	}
 	return refuse("link %q is not moved to %s: %s. %s to leave it where it is. To move it now, set live_from to %s", want.Name, want.Live, why,
 		howToStay[s.Live], s.LiveFrom)
+}
+
+// checkStopMark refuses the failback of a topic unless the manifest was written after its last failover. Otherwise, the entry of an earlier
+// failback would undo the next failover.
+func checkStopMark(want Mirror, have *MirrorState) error {
+	if mark := fmt.Sprintf("%s-%d", Here, have.StateMs); want.LiveFrom != mark {
+		return refuse("mirror topic %q is not failed back, because the file may be older than its failover. Set its status to stopped to leave it "+
+			"where it is. To fail it back now, set its live_from to %s", want.Topic, mark)
+	}
+	return nil
 }

@@ -139,6 +139,9 @@ func planRun(want Mirror, have *MirrorState) ([]Step, error) {
 		step.Note = restoreNote
 		return []Step{step}, nil
 	case have.Status == statusStopped && want.StartWith == Failback:
+		if err := checkStopMark(want, have); err != nil {
+			return nil, err
+		}
 		step := command(FailbackIt, want)
 		step.Note = "new records and group offsets are written to the source, and the topic becomes read-only on this cluster"
 		return []Step{step}, nil

@@ -44,28 +44,17 @@ func checkSide(want Link, have *LinkState) error {
 // planPair is planLive for an existing pair. Its failback is the same planned switch as its failover.
 func planPair(want Link, have LinkState) ([]Step, error) {
 	s, live := *have.Status, have.liveSide()
-	usesMarks := want.LiveFrom != "" || have.Marked()
 	switch {
 	case s.State == api.FailingOver, s.Switching && want.Live != live:
 		return nil, switching(s)
-	case want.Live == live && (usesMarks || have.remembersLiveSide()):
-		return nil, nil
 	case want.Live == live:
-		return liveStep(RecordIt, want, "", nothingMoves), nil
-	case usesMarks && (want.LiveFrom == "" || want.LiveFrom != s.LiveFrom):
+		return nil, nil
+	case want.LiveFrom == "" || want.LiveFrom != s.LiveFrom:
 		return nil, Outdated(want, s)
-	case !usesMarks && !have.remembersLiveSide():
-		return nil, refuse("live of link %q is %s, but the link has switched since a file has set that, or has tried to. %s to leave it where it is. "+
-			"To move it now, set live_from to %s", want.Name, want.Live, howToStay[s.Live], s.LiveFrom)
 	case want.Live == Target:
 		return liveStep(FailoverIt, want, live, "planned: the target gets the last records and accepts writes, and the source becomes its standby"), nil
 	}
 	return liveStep(FailbackIt, want, live, "planned: the source gets the last records and accepts writes, and the target becomes its standby"), nil
-}
-
-// remembersLiveSide reports whether the last manifest has agreed with the live side of a pair. Only then is another side a change of the manifest.
-func (s LinkState) remembersLiveSide() bool {
-	return s.liveSide() == Source && !s.appliedHere() || s.liveSide() == Target && s.knowsFailover()
 }
 
 // checkPairEnds refuses to end a pair. That needs a plan, which says what happens to the locks and copies on the standby.

@@ -9,11 +9,11 @@ import (
 	"github.com/hawserio/hawser/rest/api"
 )
 
-// pairIn is a pair whose mark has the time 7. applied is its AppliedConfig, or empty.
-func pairIn(state, live string, switching bool, applied string) manifest.LinkState {
+// pairIn is a pair whose mark has the time 7.
+func pairIn(state, live string, switching bool) manifest.LinkState {
 	set := func(value string) manifest.Config { return manifest.Config{Value: value, HasValue: true, Set: true} }
 	return manifest.LinkState{
-		Configs: map[string]manifest.Config{"link.purpose": set("standby"), "target.link": set("b"), manifest.AppliedConfig: {Value: applied}},
+		Configs: map[string]manifest.Config{"link.purpose": set("standby"), "target.link": set("b")},
 		Status: &api.LinkStatus{LinkName: "l", State: state, Live: live, Switching: switching, Protects: true, Standby: &api.Standby{},
 			LiveFrom: strings.ToLower(live) + "-7"}}
 }
@@ -28,46 +28,37 @@ func pairPlan(want manifest.Link, have manifest.LinkState) string {
 }
 
 func TestOnlyAPresentFileSwitchesAPair(t *testing.T) {
-	// The plans are those with the present mark, and with an old one. Then come those without a mark, when target was not applied, was applied
-	// since the last switch, and before it.
+	// The plans are those with the present mark, with an old one, and without one.
 	for _, row := range []struct {
 		state, live    string
 		switching      bool
 		source, target string
 	}{
-		{api.Protected, api.LiveSource, false, ",,,record,record", "failover,!,failover,!,!"},
-		{api.SourceDown, api.LiveSource, false, ",,,record,record", "failover,!,failover,!,!"},
-		{api.Protected, api.LiveTarget, false, "failback,!,!,failback,!", ",,record,,record"},
-		{api.FailedOver, api.LiveTarget, false, "failback,!,!,failback,!", ",,record,,record"},
-		{api.FailedOver, api.LiveSource, false, ",,,record,record", "failover,!,failover,!,!"},
-		{api.FailingOver, api.LiveSource, true, "wait,wait,wait,wait,wait", "wait,wait,wait,wait,wait"},
-		{api.FailingOver, api.LiveTarget, false, "!,!,!,!,!", "!,!,!,!,!"},
-		{api.NotProtected, api.LiveTarget, true, "wait,wait,wait,wait,wait", ",,record,,record"},
-		{api.NotProtected, api.LiveSource, true, ",,,record,record", "wait,wait,wait,wait,wait"},
+		{api.Protected, api.LiveSource, false, ",,", "failover,!,!"},
+		{api.SourceDown, api.LiveSource, false, ",,", "failover,!,!"},
+		{api.Protected, api.LiveTarget, false, "failback,!,!", ",,"},
+		{api.FailedOver, api.LiveTarget, false, "failback,!,!", ",,"},
+		{api.FailedOver, api.LiveSource, false, ",,", "failover,!,!"},
+		{api.FailingOver, api.LiveSource, true, "wait,wait,wait", "wait,wait,wait"},
+		{api.FailingOver, api.LiveTarget, false, "!,!,!", "!,!,!"},
+		{api.NotProtected, api.LiveTarget, true, "wait,wait,wait", ",,"},
+		{api.NotProtected, api.LiveSource, true, ",,", "wait,wait,wait"},
 	} {
-		for side, want := range map[manifest.Side]string{"": ",,,,", manifest.Source: row.source, manifest.Target: row.target} {
+		for side, want := range map[manifest.Side]string{"": ",,", manifest.Source: row.source, manifest.Target: row.target} {
 			var plans []string
-			have := pairIn(row.state, row.live, row.switching, "")
-			for _, mark := range []string{have.Status.LiveFrom, strings.ToLower(row.live) + "-3"} {
+			have := pairIn(row.state, row.live, row.switching)
+			for _, mark := range []string{have.Status.LiveFrom, strings.ToLower(row.live) + "-3", ""} {
 				plans = append(plans, pairPlan(manifest.Link{Name: "l", Live: side, LiveFrom: mark}, have))
-			}
-			for _, applied := range []string{"", "7", "3"} {
-				plans = append(plans, pairPlan(manifest.Link{Name: "l", Live: side}, pairIn(row.state, row.live, row.switching, applied)))
 			}
 			if got := strings.Join(plans, ","); got != want {
 				t.Errorf("%s on %s, switching %v, live %q: planned %q, want %q", row.state, row.live, row.switching, side, got, want)
 			}
 		}
 	}
-	marked := pairIn(api.Protected, api.LiveSource, false, "")
-	marked.Configs[manifest.MarkedConfig] = manifest.Config{Value: "true"}
-	if got := pairPlan(manifest.Link{Name: "l", Live: manifest.Target}, marked); got != "!" {
-		t.Errorf("after a file with a mark, one without it plans %q", got)
-	}
 }
 
 func TestMistakesAboutAPair(t *testing.T) {
-	have := manifest.Cluster{Links: map[string]manifest.LinkState{"pair": pairIn(api.Protected, api.LiveSource, false, ""),
+	have := manifest.Cluster{Links: map[string]manifest.LinkState{"pair": pairIn(api.Protected, api.LiveSource, false),
 		"plain": linkIn(api.Protected, api.LiveSource, "DESTINATION", "")}}
 	for text, says := range map[string]string{
 		"links: [{name: pair, live: here}]":                                                 "Set live to source or target",
@@ -83,7 +74,7 @@ func TestMistakesAboutAPair(t *testing.T) {
 
 // During a reversal, hawser deletes its copies and mirrors them again. A file that created one meanwhile would be in the way.
 func TestAFileLeavesTheCopiesOfAPairAlone(t *testing.T) {
-	failedOver := pairIn(api.FailedOver, api.LiveTarget, false, "")
+	failedOver := pairIn(api.FailedOver, api.LiveTarget, false)
 	have := manifest.Cluster{Links: map[string]manifest.LinkState{"l": failedOver}, Topics: map[string]manifest.TopicState{"orders": {}},
 		Mirrors: map[string]manifest.MirrorState{"orders": {Link: "l", SourceTopic: "orders", Status: "STOPPED"}}}
 	exported := manifest.Export(have)
@@ -97,7 +88,7 @@ func TestAFileLeavesTheCopiesOfAPairAlone(t *testing.T) {
 		t.Error("a file can delete the link before the repair")
 	}
 	for switching, want := range map[bool]int{true: 0, false: 1} {
-		have := manifest.Cluster{Links: map[string]manifest.LinkState{"l": pairIn(api.NotProtected, api.LiveTarget, switching, "")}}
+		have := manifest.Cluster{Links: map[string]manifest.LinkState{"l": pairIn(api.NotProtected, api.LiveTarget, switching)}}
 		plan, err := manifest.Compare(manifest.Manifest{Mirrors: []manifest.Mirror{{Topic: "orders", Link: "l"}}}, have)
 		if err != nil || len(plan.Steps) != want {
 			t.Errorf("with switching %v, a missing mirror topic plans %v, %v", switching, plan.Steps, err)

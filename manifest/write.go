@@ -59,7 +59,7 @@ func exportLive(l LinkState) Side {
 		return Target
 	case l.Status.Live == api.LiveHere && l.FailedOver():
 		return Here
-	case l.Status.Live == api.LiveSource && (l.Status.Protects || l.Marked() || l.IsPair()):
+	case l.Status.Live == api.LiveSource && (l.Status.Protects || l.Status.HasReport || l.IsPair()):
 		return Source
 	}
 	return ""

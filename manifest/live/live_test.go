@@ -2,6 +2,7 @@ package live_test
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -121,7 +122,9 @@ func TestAFailbackOverAnOrdinaryLink(t *testing.T) {
 	east.apply("topics: [{name: orders, partitions: 2}]")
 	west.apply("links: [{name: both, configs: {bootstrap.servers: '" + east.kafka + "'}}]\nmirrors: [{topic: orders, link: both}]")
 	west.apply("mirrors: [{topic: orders, link: both, status: stopped, stop_with: failover}]")
-	steps := west.apply("mirrors: [{topic: orders, link: both, start_with: failback}]")
+	_, refusal := west.plan("mirrors: [{topic: orders, link: both, start_with: failback}]")
+	_, mark, _ := strings.Cut(fmt.Sprint(refusal), "live_from to ")
+	steps := west.apply("mirrors: [{topic: orders, link: both, start_with: failback, live_from: " + mark + "}]")
 	if got := west.mirror("orders"); got != "ACTIVE" || strings.Join(steps, "") != `failback mirror topic "orders"` {
 		t.Errorf("after %v, the mirror topic is %s", steps, got)
 	}

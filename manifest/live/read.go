@@ -136,7 +136,8 @@ func topicState(t api.Topic) manifest.TopicState {
 }
 
 func mirrorState(m api.Mirror) manifest.MirrorState {
-	return manifest.MirrorState{Link: m.LinkName, SourceTopic: m.SourceTopicName, Status: m.MirrorStatus, Message: m.MirrorTopicErrorMessage}
+	return manifest.MirrorState{Link: m.LinkName, SourceTopic: m.SourceTopicName, Status: m.MirrorStatus, StateMs: m.StateTimeMs,
+		Message: m.MirrorTopicErrorMessage}
 }
 
 func linkState(ctx context.Context, c *client.Client, l api.Link) (manifest.LinkState, error) {

@@ -37,9 +37,6 @@ func (s side) review(m manifest.Manifest, held string) (plan live.Reviewed) {
 			s.t.Fatalf("%s: %v", step, err)
 		}
 	}
-	if err := live.RequireMark(s.t.Context(), s.Client, m.Links[0], nil); err != nil {
-		s.t.Fatal(err)
-	}
 	return plan
 }
 

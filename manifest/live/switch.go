@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/hawserio/hawser/internal/backoff"
@@ -101,7 +102,7 @@ func forbids(ctx context.Context, c *client.Client, step manifest.Step, risk api
 	switch {
 	case risk.Code == api.RiskNoFence && step.OfPair && !want.AllowUnfenced:
 		return "Without a fence, both Kafkas would accept writes. Stop the producers of the live Kafka, and set allow_unfenced to true.", nil
-	case risk.Code == api.RiskNoFence && want.LiveFrom != "" && !want.AllowUnfenced: // allow_unfenced counts only with live_from
+	case risk.Code == api.RiskNoFence && !want.AllowUnfenced:
 		return "Without a fence, both clusters would accept writes. If it needs credentials, run 'hawser link update " + link +
 			" --admin-config FILE'. Or stop the producers of the source, and set allow_unfenced to true.", nil
 	case risk.Code == api.RiskLoss:
@@ -148,32 +149,19 @@ func runLive(ctx context.Context, c *client.Client, step manifest.Step, mode cli
 			return err
 		}
 	}
+	if step.OfPair { // its topics always belong together
+		return nil
+	}
 	return record(ctx, c, step.Link)
 }
 
 // checkMark compares the mark once more, because a plan can wait long for its confirmation.
 func checkMark(ctx context.Context, c *client.Client, want manifest.Link) error {
-	if want.LiveFrom == "" {
-		return nil
-	}
 	s, err := c.LinkStatus(ctx, want.Name, false)
 	if err == nil && s.LiveFrom != want.LiveFrom {
 		return manifest.Outdated(want, s)
 	}
 	return err
-}
-
-// RequireMark lets a link remember that it has seen a manifest with a mark. That is no step of a plan, because an export must not differ from
-// its cluster. have is nil for a link that was just created. An error is only worth a warning.
-func RequireMark(ctx context.Context, c *client.Client, want manifest.Link, have *manifest.LinkState) error {
-	if want.LiveFrom == "" || have != nil && have.Marked() {
-		return nil
-	}
-	changes := manifest.Alterations([]manifest.Change{{Name: manifest.MarkedConfig, To: "true"}})
-	if err := c.AlterLinkConfigs(ctx, want.Name, changes, client.Do); err != nil && !client.NotFound(err) {
-		return fmt.Errorf("files without live_from can still move link %q: %w", want.Name, err)
-	}
-	return nil
 }
 
 func record(ctx context.Context, c *client.Client, want manifest.Link) error {
@@ -183,7 +171,7 @@ func record(ctx context.Context, c *client.Client, want manifest.Link) error {
 		if err != nil {
 			return err
 		}
-		change.Reset, change.To = false, manifest.AppliedValue(s)
+		change.Reset, change.To = false, strconv.FormatInt(s.FailoverMs, 10)
 	}
 	return c.AlterLinkConfigs(ctx, want.Name, manifest.Alterations([]manifest.Change{change}), client.Do)
 }

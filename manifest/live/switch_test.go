@@ -38,6 +38,16 @@ func (s side) move(text, steps string) {
 	}
 }
 
+// now returns the fields that move a link to a side, with its present mark.
+func (s side) now(link, side string) string {
+	s.t.Helper()
+	status, err := s.LinkStatus(s.t.Context(), link, false)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return side + ", allow_unfenced: true, live_from: " + status.LiveFrom
+}
+
 func (s side) refuses(text, says string) {
 	s.t.Helper()
 	if _, err := s.plan(text); err == nil || !strings.Contains(err.Error(), says) {
@@ -52,13 +62,14 @@ func TestTheLiveSideFollowsChangesOfAFile(t *testing.T) {
 		return "links: [{name: l, live: " + side + ", configs: {bootstrap.servers: '" + east.kafka + "', promote.quiet.ms: 0}}]\nmirrors: [{topic: orders, link: l}]"
 	}
 	west.apply(file("source"))
-	west.move(file("here"), `failover link "l"`)
+	west.refuses(file("here"), "live_from is missing")
+	west.move(file(west.now("l", "here")), `failover link "l"`)
 	if s := west.reaches("l", api.LiveHere); s.FailoverMode != api.Planned {
 		t.Errorf("the failover was %s", s.FailoverMode)
 	}
 	west.prune(file("here"))
 
-	// After a failback by command, the file is behind. What it has applied must not allow the failback of the next failover.
+	// After a failback by command, the file is behind.
 	eventually.Within(t, time.Minute, "the failback begins", func() (bool, any) {
 		plan, err := west.FailBackLink(t.Context(), "l", api.FailbackRequest{}, client.Do)
 		return err == nil && len(plan.Obstacles) == 0, []any{plan, err}
@@ -74,8 +85,7 @@ func TestTheLiveSideFollowsChangesOfAFile(t *testing.T) {
 		t.Errorf("the mirror topic has the steps %v, %v", steps, err)
 	}
 
-	west.move(file("here"), `record link "l"`)
-	west.move(file("source"), `failback link "l"`)
+	west.move(file(west.now("l", "source")), `failback link "l"`)
 	if m, err := live.Mirror(t.Context(), west.Client, "l", "orders"); err != nil || m.Status != "ACTIVE" {
 		t.Errorf("after the failback, the mirror topic is %+v, %v", m, err)
 	}
@@ -90,14 +100,14 @@ func TestTwoFilesSwapTwoClusters(t *testing.T) {
 	east.apply(file(west, "here", topics))
 	west.apply(file(east, "source", mirrors))
 
-	east.move(file(west, "source", topics), `record link "both"`)
-	west.move(file(east, "here", mirrors), `failover link "both"`)
+	east.move(file(west, east.now("both", "source"), topics), `record link "both"`)
+	west.move(file(east, west.now("both", "here"), mirrors), `failover link "both"`)
 	eventually.Within(t, time.Minute, "east follows west", func() (bool, error) {
 		_, err := east.plan(file(west, "source", topics))
 		return err == nil && east.mirror("orders") == "ACTIVE", err
 	})
 
-	east.move(file(west, "here", topics), `failover link "both"`)
+	east.move(file(west, east.now("both", "here"), topics), `failover link "both"`)
 	eventually.Within(t, time.Minute, "west follows east", func() (bool, string) { return west.mirror("orders") == "ACTIVE", west.mirror("orders") })
 	west.refuses(file(east, "here", mirrors), "Set live to source")
 	west.move(file(east, "source", mirrors), `record link "both"`)

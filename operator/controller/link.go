@@ -148,9 +148,6 @@ func (r *linkReconciler) follow(ctx context.Context, l *v1alpha1.ClusterLink) (w
 		l.Status.BootstrapServers = hostPort(clientsService(l.Spec.Hawser)+"."+l.Namespace+".svc", port)
 	}
 	unprotected := r.protect(ctx, c, l, want, have) // it must not keep the link from moving
-	if err := live.RequireMark(ctx, c, want, have); err != nil {
-		r.warn(l, "NotMarked", fieldNames.Replace(err.Error()))
-	}
 	if i := slices.IndexFunc(steps, manifest.Step.Switches); i >= 0 {
 		working = "the cluster is working on: " + steps[i].String()
 		held = r.move(ctx, c, l, steps[i])

@@ -56,7 +56,7 @@ spec: {link: prod}
 		k.until(t, resource, path, want, run(links, "prod"), run(mirrors, "orders"))
 	}
 	const link, orders, protection = "clusterlink/prod", "mirrortopic/orders", "{.status.protection}" + isReady
-	failOver := func() { k.patch(t, link, `{"live":"Here"}`) }
+	failOver := func() { k.patch(t, link, `{"live":"Here","liveFrom":"`+k.get(t, link, "{.status.liveFrom}")+`"}`) }
 	until(orders, "{.status.status}"+isReady, "ACTIVETrue")
 
 	_, port, err := net.SplitHostPort(address)

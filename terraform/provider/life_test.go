@@ -2,6 +2,7 @@ package provider_test
 
 import (
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -149,7 +150,11 @@ func TestFailbackOverAnOrdinaryLink(t *testing.T) {
 	w.apply(mirror(""))
 	w.apply(mirror(`  status = "stopped"`))
 	here.Produce("orders", "during")
-	if out := w.apply(mirror("  start_with = \"failback\"\n  no_lock = true")); !strings.Contains(out, "read-only") {
+	const failback = "  start_with = \"failback\"\n  no_lock = true\n"
+	w.write(mirror(failback))
+	_, refusal := w.tofu("plan")
+	mark := regexp.MustCompile(`here-\d+`).FindString(refusal)
+	if out := w.apply(mirror(failback + `  live_from = "` + mark + `"`)); !strings.Contains(out, "read-only") {
 		t.Errorf("nothing warns of the failback: %s", out)
 	}
 	if got := source.Hawser("consume", "orders", "--from-beginning", "--exit-at-end"); !strings.Contains(got, "during") {

@@ -64,9 +64,9 @@ func (r *linkResource) Schema(_ context.Context, _ resource.SchemaRequest, resp 
 					"If a command has moved the link, an apply fails for this resource until this says the same."},
 			"live_from": schema.StringAttribute{Optional: true,
 				MarkdownDescription: "The mark that `hawser export` shows for the link when you change `live`. Each switch changes the mark, so an " +
-					"older configuration cannot move the link. Once it was applied, the link moves only with it."},
+					"older configuration cannot move the link. The link moves only with it."},
 			"allow_unfenced": schema.BoolAttribute{Optional: true,
-				MarkdownDescription: "With `live_from`: fail over also if the live cluster cannot be fenced. Both clusters then accept writes."},
+				MarkdownDescription: "Fail over also if the live cluster cannot be fenced. Both clusters then accept writes."},
 			"configs": schema.MapAttribute{Optional: true, ElementType: types.StringType,
 				MarkdownDescription: "Configs of the link, such as `bootstrap.servers`. Other configs of the link are left alone. Put secrets into `secrets`."},
 			"secrets": schema.MapAttribute{Optional: true, Sensitive: true, WriteOnly: true, ElementType: types.StringType,
@@ -233,9 +233,6 @@ func (r *linkResource) run(ctx context.Context, want manifest.Link, have *manife
 			return err
 		}
 	}
-	if err := live.RequireMark(ctx, r.c, want, have); err != nil {
-		diags.AddWarning("The link "+want.Name+" does not require live_from yet", err.Error())
-	}
 	if i := slices.IndexFunc(steps, manifest.Step.Switches); i >= 0 {
 		return r.move(ctx, steps[i], diags)
 	}
@@ -292,7 +289,6 @@ func (r *linkResource) Read(ctx context.Context, req resource.ReadRequest, resp 
 	}
 	state.ClusterID = types.StringValue(have.ClusterID)
 	if !state.Live.IsNull() {
-		// With the side that is live, every failover by command would look like drift that an apply undoes.
 		state.Live = types.StringValue(string(have.Applied()))
 	}
 	if !state.Purpose.IsNull() {

@@ -41,7 +41,16 @@ resource "hawser_mirror_topic" "orders" {
 	refused("kafka", "Use source, here, target.")
 	w.apply(config("source"))
 
+	presentMark := func() string {
+		t.Helper()
+		status, err := here.Client().LinkStatus(t.Context(), "prod", false)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return `live_from = "` + status.LiveFrom + `"`
+	}
 	source.Kill()
+	mark = presentMark()
 	refused("here", "Cannot change the live side") // it would lose records
 	here.Hawser("link", "failover", "prod", "--yes")
 	here.Produce("orders", "during the outage")
@@ -57,6 +66,7 @@ resource "hawser_mirror_topic" "orders" {
 	source.Restart()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
+	mark = presentMark()
 	w.write(config("source"))
 	livetest.Until(ctx, t, "the link has found its source", func() bool {
 		_, out := w.tofu("plan")
@@ -67,11 +77,7 @@ resource "hawser_mirror_topic" "orders" {
 		t.Errorf("after the failback, the source has %q", got)
 	}
 
-	before, err := here.Client().LinkStatus(ctx, "prod", false)
-	if err != nil {
-		t.Fatal(err)
-	}
-	mark = `live_from = "` + before.LiveFrom + `"`
+	mark = presentMark()
 	if out := w.apply(config("here")); !strings.Contains(out, "change their cluster") {
 		t.Errorf("the plan does not warn: %s", out)
 	}

@@ -42,6 +42,7 @@ type mirrorModel struct {
 	StartWith        types.String `tfsdk:"start_with"`
 	TranslateOffsets types.Bool   `tfsdk:"translate_offsets"`
 	NoLock           types.Bool   `tfsdk:"no_lock"`
+	LiveFrom         types.String `tfsdk:"live_from"`
 	OnDestroy        types.String `tfsdk:"on_destroy"`
 	Timeout          types.String `tfsdk:"timeout"`
 }
@@ -78,6 +79,8 @@ func (r *mirrorResource) Schema(_ context.Context, _ resource.SchemaRequest, res
 				"topic. `failback` writes the records since the failover to the source, which can be any Kafka, and mirrors it again. Default: `create`."),
 			"translate_offsets": schema.BoolAttribute{Optional: true,
 				MarkdownDescription: "For `failback`: append the records to those of the source, and translate the offsets of groups."},
+			"live_from": schema.StringAttribute{Optional: true,
+				MarkdownDescription: "For `failback`: the mark of the failover that it ends. A plan without it names the value. So an older configuration cannot undo the next failover."},
 			"no_lock": schema.BoolAttribute{Optional: true,
 				MarkdownDescription: "For `failback`: do not keep other writers out of the source topic with ACLs."},
 			"on_destroy": schema.StringAttribute{Optional: true,
@@ -120,7 +123,8 @@ func (r *mirrorResource) ValidateConfig(ctx context.Context, req resource.Valida
 func (m mirrorModel) wanted() manifest.Mirror {
 	return manifest.Mirror{Topic: m.Topic.ValueString(), Link: m.Link.ValueString(), SourceTopic: m.SourceTopic.ValueString(),
 		Status: manifest.Status(m.Status.ValueString()), StopWith: manifest.Stop(m.StopWith.ValueString()),
-		StartWith: manifest.Start(m.StartWith.ValueString()), TranslateOffsets: m.TranslateOffsets.ValueBool(), NoLock: m.NoLock.ValueBool()}
+		StartWith: manifest.Start(m.StartWith.ValueString()), TranslateOffsets: m.TranslateOffsets.ValueBool(), NoLock: m.NoLock.ValueBool(),
+		LiveFrom: m.LiveFrom.ValueString()}
 }
 
 // ModifyPlan says before an apply what cannot be done, and what is lost.

@@ -45,7 +45,7 @@ type ClusterLinkSpec struct {
 	// +optional
 	Live string `json:"live,omitempty"`
 	// LiveFrom is the value of status.liveFrom when you change live. Each switch changes that, so an older resource cannot move the link.
-	// Once it was set, the link moves only with it.
+	// The link moves only with it.
 	// +optional
 	LiveFrom string `json:"liveFrom,omitempty"`
 	// AllowUnfenced lets a link with liveFrom fail over from a source that cannot be fenced. Both clusters then accept writes.

@@ -100,8 +100,7 @@ func TestAFileSwitchesAPairBothWays(t *testing.T) {
 	t.Parallel()
 	simulate(t, 0, func(w *world) {
 		p := declarePair(w)
-		p.switches(p.fileWith("target", ""), api.LiveTarget)
-		p.switches(p.fileWith("source", ""), api.LiveSource)
+		p.refuses(p.fileWith("target", ""), "live_from is missing")
 
 		first, there := p.fileWith("source", w.status().LiveFrom), p.fileWith("target", w.status().LiveFrom)
 		p.switches(there, api.LiveTarget)

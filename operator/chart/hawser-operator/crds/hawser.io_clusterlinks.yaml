@@ -119,7 +119,7 @@ spec:
               liveFrom:
                 description: |-
                   LiveFrom is the value of status.liveFrom when you change live. Each switch changes that, so an older resource cannot move the link.
-                  Once it was set, the link moves only with it.
+                  The link moves only with it.
                 type: string
               name:
                 description: 'Name of the link on the Hawser. Default: the name of
