@@ -52,6 +52,12 @@ func GapRules(img *meta.Image) map[kafka.TopicID]partition.GapRule {
 	return rules
 }
 
+// OpensAsTable reports whether a compacted mirror topic has stopped for the target of its link.
+func OpensAsTable(img *meta.Image, id kafka.TopicID) bool {
+	rec, topic := img.Mirrors[id], img.Topics[id]
+	return rec != nil && topic != nil && rec.Move != nil && configplan.Compacts(topic.Configs[configplan.CleanupPolicy])
+}
+
 // CompactionHold returns for how long a topic keeps the records uncompacted that it has got since it stopped mirroring.
 func CompactionHold(img *meta.Image, topic kafka.TopicID) retain.Hold {
 	rec := img.Mirrors[topic]

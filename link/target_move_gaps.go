@@ -16,6 +16,7 @@ import (
 	"github.com/hawserio/hawser/link/state/gapplan"
 	"github.com/hawserio/hawser/link/state/moveplan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -77,6 +78,7 @@ func (e *execution) planGaps(ctx context.Context, list []stored.Mirror, target *
 		topics[i] = gapplan.Topic{Name: m.Topic.Name, Exemption: e.exemptionOf(m, target), RetentionBytes: e.retentionBytes(m, declared)}
 		for _, l := range e.outcomes[m.Topic.Name].Lags {
 			p := gapplan.Partition{Lag: l.AtLeast, PeakRate: max(peaks[m.Topic.ID][l.Partition], float64(l.Traffic.OffsetsPerSecond))}
+			p.IsEmptyTable = l.SourceEnd == 0 && isTable(m) && e.failsOverToTarget()
 			if l.SourceEnd < 0 {
 				p.Lag = gapplan.Unknown
 			}
@@ -116,12 +118,16 @@ func (e *execution) exemptionOf(m stored.Mirror, target *moveplan.TargetState) g
 		return gapplan.Translated
 	case target != nil && target.Topics[m.Topic.Name].IsOpen: // rule F34
 		return gapplan.Unused
-	case configplan.Compacts(m.Topic.Configs["cleanup.policy"]) && !isNamed:
-		return gapplan.Table
+	case isTable(m) && topicplan.IsStreamsState(m.Rec.SourceTopic) && !isNamed:
+		return gapplan.Changelog
 	case stored.IsSchemaHistory(m.Topic, m.Rec) && !isNamed:
 		return gapplan.History
 	}
 	return ""
+}
+
+func isTable(m stored.Mirror) bool {
+	return configplan.Compacts(m.Topic.Configs[configplan.CleanupPolicy])
 }
 
 // declaredLimits asks the target for the size limits of the topics that its owner has created. It lacks those without an answer.

@@ -3,6 +3,7 @@ package link
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -46,10 +47,9 @@ func (e *execution) fenceSource(ctx context.Context, img *meta.Image) {
 	if e.cmd.ValidateOnly {
 		cmd.AskMax = dryAskMax
 	}
-	for _, id := range e.ids {
-		m := stored.NewMirror(img.Mirrors[id], img.Topics[id])
-		if m.State.Live() && e.outcomes[m.Topic.Name].Code == 0 && !stored.StaysOnSource(img, e.link.ID, m.Rec.SourceTopic) {
-			cmd.Topics = append(cmd.Topics, m.Topic.Name)
+	for _, name := range slices.Sorted(maps.Keys(e.outcomes)) {
+		if m, err := mirrorNamed(img, e.link, name); err == nil && e.leavesSource(img, m) {
+			cmd.Topics = append(cmd.Topics, name)
 		}
 	}
 	if len(cmd.Topics) == 0 {
@@ -67,6 +67,15 @@ func (e *execution) fenceSource(ctx context.Context, img *meta.Image) {
 	}
 }
 
+// leavesSource reports whether the command stops a topic, or repeats a failover that has no fence, as when a crash has ended the first command.
+func (e *execution) leavesSource(img *meta.Image, m stored.Mirror) bool {
+	out := e.outcomes[m.Topic.Name]
+	isAccepted := (out.Code == 0 || out.Already) && !slices.Contains(e.failbacks, m.Topic.Name)
+	lacksFence := img.Fences[meta.FenceID(e.link.ID, m.Rec.SourceTopic)] == nil && !m.Rec.Promoted && !stored.Unfenced(m.Rec)
+	isDue := m.State.Live() || e.cmd.Verb == Failover && lacksFence
+	return isAccepted && isDue && !stored.StaysOnSource(img, e.link.ID, m.Rec.SourceTopic)
+}
+
 // fenceOrSayWhyNot relies on the last check while the source is down, so that no fence waits for a permission that the link never had.
 func (r *runner) fenceOrSayWhyNot(ctx context.Context, cmd fence.Command) string {
 	if !r.remote.Reachable() {
@@ -80,6 +89,10 @@ func (r *runner) fenceOrSayWhyNot(ctx context.Context, cmd fence.Command) string
 	return ""
 }
 
+// refusalsOfFences are the problems that only an administrator can end. A promotion goes on without such a fence, and the status names it.
+var refusalsOfFences = []mirror.Reason{mirror.Authentication, mirror.Authorization, mirror.SecurityDisabled, mirror.Misconfiguration,
+	mirror.InvalidRequest, mirror.PolicyViolation, mirror.ACLLimitExceeded}
+
 // Fence implements failover.PromoteLink.
 func (l procedureLink) Fence(ctx context.Context, mirrors []stored.Mirror) (isUnderway bool) {
 	r, img := l.runner, l.runner.ls.env.Metadata.Image()
@@ -91,7 +104,9 @@ func (l procedureLink) Fence(ctx context.Context, mirrors []stored.Mirror) (isUn
 		}
 	}
 	if len(cmd.Topics) == 0 {
-		return slices.ContainsFunc(r.pushes.Fences(), func(f fence.Info) bool { return asked[f.Topic] && f.Problem.Code == "" })
+		return slices.ContainsFunc(r.pushes.Fences(), func(f fence.Info) bool {
+			return asked[f.Topic] && !slices.Contains(refusalsOfFences, mirror.Reason(f.Problem.Code))
+		})
 	}
 	_, err := r.pushes.Fence(ctx, cmd)
 	if err != nil {

@@ -140,7 +140,7 @@ func (p *Partition) nextOffset(b batch.Batch, entry *meta.Partition) kafka.Offse
 	return max(p.end(), entry.GapEnd())
 }
 
-// markGap writes a marker at the last offset of a marked gap, unless the log has passed it. It has no producer, so it ends no transaction.
+// markGap uses the last offset of a marked gap, unless the log has passed it. Its marker has no producer, so it ends no transaction.
 // It needs mu.
 func (p *Partition) markGap(entry meta.Partition, now time.Time) error {
 	end := p.end()
@@ -148,12 +148,46 @@ func (p *Partition) markGap(entry meta.Partition, now time.Time) error {
 		return nil
 	}
 	spec := batch.Spec{BaseOffset: entry.GapEnd() - 1, LeaderEpoch: entry.Epoch, ProducerID: kafka.NoProducerID, ProducerEpoch: -1}
-	marker := batch.BuildMarker(spec, batch.Abort, 0, now.UnixMilli())
-	if err := p.appendAtStop(marker, now); err != nil {
+	last, err := p.repeatLastRecord(spec)
+	if err != nil {
 		return err
 	}
-	p.passedGap(end, marker)
+	if last == nil {
+		last = batch.BuildMarker(spec, batch.Abort, 0, now.UnixMilli())
+	}
+	if err := p.appendAtStop(last, now); err != nil {
+		return err
+	}
+	p.passedGap(end, last)
 	return nil
+}
+
+// repeatLastRecord returns a batch with a copy of the last record of a table, or nil. Some readers of a table wait for a record at its last
+// offset, and the copy changes no key. A table that ends with a transaction needs none, because its readers are used to markers. It needs mu.
+func (p *Partition) repeatLastRecord(spec batch.Spec) (repeated batch.Batch, _ error) {
+	isTable, end := p.owner.cfg.RepeatsLastRecord, p.log.EndOffset()
+	if isTable == nil || !isTable(p.id.Topic) || end == p.log.StartOffset() {
+		return nil, nil
+	}
+	err := p.log.Scan(end-1, false, func(b batch.Batch) (err error) {
+		if b.IsControl() || b.IsTransactional() {
+			return nil
+		}
+		var last []batch.Record
+		for record, err := range b.Records(decompressedMax) {
+			if err != nil {
+				return nil // a batch that hawser cannot decode must not keep the topic closed
+			}
+			record.Offset = spec.BaseOffset
+			last = append(last[:0], record)
+		}
+		if len(last) > 0 {
+			spec.Codec, spec.BaseSequence, spec.LogAppendTime = b.Codec(), -1, b.IsLogAppendTime()
+			repeated, err = batch.Build(spec, last)
+		}
+		return err
+	})
+	return repeated, err
 }
 
 // passedGap notes that the batch which was just written has left the offsets from end on unused. It needs mu.

@@ -51,6 +51,8 @@ type Config struct {
 	Gap func(topic kafka.TopicID) int64
 	// GapMax returns up to which size that gap grows with the rate and the RPO of a partition. nil: it does not.
 	GapMax func(topic kafka.TopicID) int64
+	// RepeatsLastRecord reports whether the marked gaps of a topic end with a copy of its last record, in place of a marker. nil: none does.
+	RepeatsLastRecord func(topic kafka.TopicID) bool
 	// GapRules returns the rules of all mirror topics. A stop calls it once. nil: there are none.
 	GapRules func() map[kafka.TopicID]GapRule
 	// Source returns the last known end of a mirror partition's source, and its offsets per second then. Each is 0 if unknown. nil: both are.

@@ -81,7 +81,7 @@ function gapOption() {
     if (!gap.validity.valid) throw new Mistake(gap, "Enter the offsets as a whole number.");
     return gap.value ? "offset_gap=" + Number(gap.value) : "";
   };
-  return { read, node: field("Offsets to leave unused (--offset-gap)", gap, "Leave it empty, and hawser sizes the gap. With 0, a reader that stores its own offsets can skip new records. Compacted topics get a gap that you enter too, and some of their readers then wait for a new record.") };
+  return { read, node: field("Offsets to leave unused (--offset-gap)", gap, "Leave it empty, and hawser sizes the gap. With 0, a reader that stores its own offsets can skip new records.") };
 }
 
 /** @param {...string} parts */

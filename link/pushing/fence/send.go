@@ -273,6 +273,9 @@ func (k *Keeper) sweep(ctx context.Context) {
 	if len(acls)+len(topics)+len(undos) == 0 {
 		return
 	}
+	for _, a := range footprint.Left(l.Image, k.Link) { // the deletion of a link forgets its fences in steps, and they stay on the source
+		delete(acls, a)
+	}
 	ctx, cancel := context.WithTimeout(ctx, sweepMax)
 	defer cancel()
 	for _, login := range doubters {

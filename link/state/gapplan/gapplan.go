@@ -44,6 +44,8 @@ type Partition struct {
 	Unheard time.Duration
 	// Removed is how many mirrored offsets the failover removes, to keep transactions whole. The source has those too.
 	Removed int64
+	// IsEmptyTable says that the partition is compacted, and had never had a record. So it has none to end a gap with, and gets no short gap.
+	IsEmptyTable bool
 	// PeakRate is in offsets per second. It is 0 if it is unknown.
 	PeakRate float64
 }
@@ -68,7 +70,7 @@ type Exemption string
 const (
 	Registry   Exemption = "a schema registry waits for a record at the last offset"
 	Translated Exemption = "its offsets are translated"
-	Table      Exemption = "it is compacted, and some readers of a table wait for a record at the last offset. To give it one, fail it over by its name, with --offset-gap"
+	Changelog  Exemption = "it is a changelog of Kafka Streams. To give it one, fail it over by its name, with --offset-gap"
 	History    Exemption = "it has the configs of a schema history, and Debezium waits for a record at the last offset. To give it one, fail it over by its name, with --offset-gap"
 	Complete   Exemption = "the source answers, and has no record that the copy lacks"
 	Unused     Exemption = "it has never had a record on the source, and is writable on the target already"
@@ -186,7 +188,7 @@ func (rule Rule) wanted(t Topic) Gap {
 		case t.Exemption != "":
 		case rule.Size != nil:
 			g.Sizes[p] = *rule.Size
-		default:
+		case !part.IsEmptyTable:
 			g.Sizes[p] = Short(part)
 		}
 	}

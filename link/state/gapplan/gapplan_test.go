@@ -42,7 +42,7 @@ func typed(size int64) Rule { return Rule{Size: &size, IsTyped: true} }
 
 func TestPlan(t *testing.T) {
 	table := topic("t", 10, 5)
-	table.Exemption = Table
+	table.Exemption = Changelog
 	wide := topic("t", -1, make([]int64, 20)...)
 	huge := topic("t", -1, append(slices.Repeat([]int64{90_000_000}, 20), 0)...)
 	for name, c := range map[string]struct {
@@ -53,7 +53,7 @@ func TestPlan(t *testing.T) {
 		"each partition has its own":    {Rule{}, topic("t", -1, 900, 0), Gap{Sizes: []int64{1000, 100}}},
 		"a config wins":                 {Rule{Size: new(int64(50))}, topic("t", -1, 900, 0), Gap{Sizes: []int64{50, 50}, IsBelowLag: true}},
 		"also if it is 0":               {Rule{Size: new(int64)}, topic("t", -1, 0), Gap{Sizes: []int64{0}}},
-		"an exempt topic has no limit":  {typed(1000), table, Gap{Exemption: Table, Sizes: []int64{0}, IsBelowLag: true}},
+		"an exempt topic has no limit":  {typed(1000), table, Gap{Exemption: Changelog, Sizes: []int64{0}, IsBelowLag: true}},
 		"a computed gap takes a tenth":  {Rule{}, topic("t", 780_000, 5000, 0), Gap{Sizes: []int64{1000, 100}, IsShortened: true, IsBelowLag: true}},
 		"so does a configured one":      {Rule{Size: new(int64(100_000))}, topic("t", 780_000, 0), Gap{Sizes: []int64{1000}, IsShortened: true}},
 		"a topic that keeps nothing":    {Rule{}, topic("t", 0, 0), Gap{Sizes: []int64{0}, IsShortened: true}},

@@ -60,7 +60,7 @@ func StatusNeeds(s State) []Action {
 	if s.isPair() && s.whyPairStays().Kind == None {
 		return []Action{{Verb: Observe}, s.askTargetUse(true)}
 	}
-	if s.mayAdviseUndo() {
+	if !s.isPair() && s.mayAdviseUndo() {
 		return []Action{{Verb: Observe}, s.askUse(true)}
 	}
 	return []Action{{Verb: Observe}}

@@ -164,7 +164,7 @@ func (c *Promotions) noteLateFences(before *meta.Image, unfenced []stored.Mirror
 	for _, m := range unfenced {
 		if before.Fences[meta.FenceID(m.Rec.Link, m.Rec.SourceTopic)] != nil {
 			c.Link.Note(m.Topic.ID, []mirror.Problem{{Code: string(mirror.LagNotZero),
-				Text: "the source can still get records, because not all of its brokers have the fence yet"}})
+				Text: "the source can still get records, because not all of its brokers have the fence yet. To go on without it, promote with --no-fence"}})
 		}
 	}
 }

@@ -114,6 +114,7 @@ type detour struct {
 	*moveTwin
 	wave       *wave
 	sourceACLs []aclplan.ACL
+	unfenced   string // the topic whose producers have moved one by one
 	configs    string
 	leftovers  string // the screen with the commands that remove them
 }
@@ -191,9 +192,9 @@ func (d *detour) deleteCopies(topics string) {
 	}
 }
 
-func (d *detour) promote(link string) {
+func (d *detour) promote(link, flags string) {
 	d.awaitStatus(link, waveTopics+" --link")
-	d.persist("hawser mirror promote " + waveTopics + " --link " + link + " --wait")
+	d.persist("hawser mirror promote " + waveTopics + " --link " + link + " --wait " + flags)
 	for _, words := range leftoverCommand.FindAllStringSubmatch(d.leftovers, -1) {
 		for topic := range strings.FieldsSeq(strings.Replace(words[1], "TOPIC", waveTopics, 1)) { // many topics share one line
 			d.must(d.to.SetConfig(topic, words[2], d.kafka.Topic(topic).Configs[words[2]]))
@@ -206,10 +207,11 @@ var leftoverCommand = regexp.MustCompile(`--entity-name (in|out|rows|TOPIC) --\w
 
 // moveAndLetGo returns what lifts the fence, if it has set one.
 func (d *detour) moveAndLetGo() (unfence func()) {
-	d.promote(linkName)
 	unfence = func() {}
 	if d.chance(2) {
-		d.persist("hawser link fence prod " + waveTopics + " --wait")
+		d.promote(linkName, "--no-fence")
+	} else {
+		d.promote(linkName, "")
 		unfence = func() {
 			d.expectClosed(d.kafka)
 			d.persist("hawser link unfence prod "+waveTopics+" --wait", "that has a fence")
@@ -254,7 +256,7 @@ func (d *detour) bringBack() {
 	unfence()
 	d.continueWave("back", d.kafka)
 	d.work(d.to.Cluster)
-	d.promote("back")
+	d.promote("back", "--no-fence") // the wave moves again later
 	d.work(d.kafka)
 	d.awaitStatus("back", "Next: hawser link delete")
 	d.deleteLink("back", "")
@@ -306,7 +308,8 @@ func (d *detour) rollProducers() {
 	d.awaitStatus(linkName, "offsets are copied: mail")
 	d.script("target join mail events", "target commit events mail 2")
 	send(d.kafka)
-	d.persist("hawser mirror failover events --link prod --wait")
+	d.unfenced = events.Topic
+	d.persist("hawser mirror failover events --link prod --no-fence --wait")
 	for range 1 + d.random.IntN(3) {
 		for range 1 + d.random.IntN(5) {
 			send(pick(d.world, d.kafka, d.to.Cluster))
@@ -353,8 +356,9 @@ func (d *detour) finish() {
 	d.work(d.to.Cluster)
 	d.deleteLink(linkName, "")
 	d.script("stop", "pass "+lateMax.String())
-	if now := d.kafka.ACLs(); len(now) != len(d.sourceACLs) || len(aclplan.WithoutACLs(now, d.sourceACLs)) > 0 || d.sourceConfigs() != d.configs {
-		d.fail("the source ends with the ACLs %v and the configs %s", now, d.sourceConfigs())
+	d.expectOnlyFences(d.sourceACLs, slices.DeleteFunc(d.kafka.Topics(), func(name string) bool { return name == d.unfenced }))
+	if d.sourceConfigs() != d.configs {
+		d.fail("the source ends with the configs %s", d.sourceConfigs())
 	}
 	if slices.ContainsFunc(d.to.ACLs(), aclplan.ACL.Denies) {
 		d.fail("the target ends with a DENY: %v", d.to.ACLs())

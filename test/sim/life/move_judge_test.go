@@ -259,7 +259,17 @@ func (j *moveJudge) atTheEnd() {
 		j.fail("the target has the ACLs %v too, and lacks %v", extra, lacking)
 	}
 	j.shows("target quotas", "map[user=both:map[producer_byte_rate:5] user=local:map[producer_byte_rate:7] user=web:map[producer_byte_rate:1000]]")
-	if added := j.addedACLs(); len(added) > 0 {
-		j.fail("the source has got the ACLs %v", added)
+	j.expectOnlyFences(j.acls, j.kafka.Topics())
+}
+
+// expectOnlyFences wants the source to have its earlier ACLs, the fences of some topics, and no others.
+func (w *world) expectOnlyFences(earlier []aclplan.ACL, topics []string) {
+	want := slices.Clone(earlier)
+	for _, name := range topics {
+		fence, _ := aclplan.Fence(earlier, name, "User:hawser")
+		want = append(want, fence...)
+	}
+	if extra, lacking := aclplan.WithoutACLs(w.kafka.ACLs(), want), aclplan.WithoutACLs(want, w.kafka.ACLs()); len(extra)+len(lacking) > 0 {
+		w.fail("the source has the ACLs %v too, and lacks %v", extra, lacking)
 	}
 }

@@ -115,9 +115,10 @@ func (d *detour) returnToSource() {
 func (d *detour) failBack() {
 	expectSlow := d.leaveBehind(kafka.TopicPartition{Topic: "in"})
 	changes := d.grantBeforeMove()
-	d.promote(linkName)
 	if d.chance(2) {
-		d.persist("hawser link fence prod " + waveTopics + " --wait")
+		d.promote(linkName, "--no-fence")
+	} else {
+		d.promote(linkName, "")
 		d.do("pass %v", lateMax) // a late request of the promotion would remove an equal lock
 		defer d.neverOpenOnBoth(waveTopics)()
 	}
@@ -189,7 +190,7 @@ func (d *detour) surviveDisaster() {
 	work(d.kafka)
 	acknowledged := read(there{d.kafka}, deals)
 	d.script("kafka down", "pass 20s")
-	if !isTable && d.chance(2) { // it sizes the gap by itself, and gives a table none
+	if !isTable && d.chance(2) { // it sizes the gap by itself
 		d.failOverLink()
 	} else {
 		d.persist("hawser mirror failover deals --link prod --offset-gap 50 --wait")
@@ -197,7 +198,6 @@ func (d *detour) surviveDisaster() {
 	work(d.to.Cluster)
 	d.persist("hawser link status prod", "RECORDS_MAY_BE_MISSING")
 	d.script("kafka up", "pass "+lateMax.String())
-	d.persist("hawser link fence prod deals --wait")
 	stopWatching := d.neverOpenOnBoth("deals")
 	defer stopWatching()
 	d.awaitStatus(linkName, "hawser link repair")

@@ -234,18 +234,22 @@ func (k *weeks) moveTopic(t *weekTopic) {
 		k.fail("the status has not named the records of %s that the source has deleted before they were copied", t.name)
 	}
 	forgets := k.oneIn(3)
+	flags := " --link prod --wait"
+	if forgets {
+		flags += " --no-fence"
+	}
 	k.moveJobs(func(j *weekJob) bool { return j.input == t && (j.share || !forgets) })
 	if k.oneIn(4) {
 		k.count("failover")
 		k.script("crash in 0", "stop")
 		k.write(t, k.kafka)
 		k.script("kafka down", "start")
-		k.enter("hawser mirror failover " + t.name + " --link prod --wait")
+		k.enter("hawser mirror failover " + t.name + flags)
 		k.do("kafka up")
 		t.at = k.to.Cluster
 		k.await(onlyOnSource)
 	} else {
-		k.enter("hawser mirror promote " + t.name + " --link prod --wait")
+		k.enter("hawser mirror promote " + t.name + flags)
 		t.at = k.to.Cluster
 		k.compare(t)
 	}
