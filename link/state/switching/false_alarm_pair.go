@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/state/configplan"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/reversal"
@@ -116,7 +117,11 @@ func (d *deciding) gapOverlap(t Topic) *meta.Overlap {
 	if p == nil || !hasGap {
 		return nil
 	}
-	return &meta.Overlap{TargetID: p.Target.ID, From: common, Why: "a switch that was undone has left its gap there", FoundMs: d.nowMs(), Confirmed: true}
+	o := &meta.Overlap{TargetID: p.Target.ID, From: common, Why: "a switch that was undone has left its gap there", FoundMs: d.nowMs(), Confirmed: true}
+	if configplan.Compacts(t.Topic.Configs[configplan.CleanupPolicy]) { // its gap ends with a copy of a record, which no repair must deliver
+		o.Repaired = ends
+	}
+	return o
 }
 
 // oldKafkaIsBack explains why the status advises a repair, even if no record is missing. It offers the undo unless that is known to
