@@ -49,10 +49,11 @@ function kafkaOf({ name, link: own, status: s }, link) {
 async function connectionPart(page, link) {
   const at = linkPath(link), head = make("div"), form = make("div"), said = message(), pair = isPair(page.status);
   let isTyped = false;
-  /** @param {boolean} [keepsInput] the person can also begin to type while the configs are read */
+  /** @param {boolean} [keepsInput] the person can also click into the form, or begin to type, while the configs are read */
   const drawForm = async (keepsInput) => {
     const now = (await readConfigs(at)).values;
-    if (keepsInput && isTyped) return;
+    const isInUse = isTyped || form.contains(document.activeElement);
+    if (keepsInput && isInUse) return;
     const fields = connectionFields(now, pair ? "Kafka" : "Source"), blind = checkbox("Save without a test, for a cluster that is down");
     /** @param {boolean} only test the connection only */
     const request = (only) => () => attempt(said, async () => {

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/hawserio/hawser/internal/eventually"
 )
 
 // TestConsole_ALinkLeavesTheTopicsOfAnotherAlone has two links between the same clusters.
@@ -106,9 +108,28 @@ func TestConsole_ConfirmsOnlyWhatItHasShown(t *testing.T) {
 	p.fills("Filter by name", topicFilters)
 	p.sees(`"name":"pay-e"`)
 	p.clicks("Edit " + topicFilters)
+	// After a change, the page reads the configs twice: for their list, and then for the form of the connection.
+	// The second read is held up, so that it ends between a click into that form and the first key.
+	evaluate[any](p, `{
+		const plain = fetch;
+		let reads = -Infinity;
+		window.fetch = async (url, options) => {
+			if (options?.method === "PUT") reads = 0;
+			const isForForm = String(url).endsWith("/configs") && document.body.innerText.includes(" is now") && reads++ === 0;
+			const response = await plain(url, options);
+			if (isForForm) await new Promise((resolve) => window.endRead = () => (window.fetch = plain, resolve()));
+			return response;
+		};
+	}`)
 	p.clicks("Save")
 	p.sees(topicFilters + " is now")
 	has(topicFilters, "pay-e")
+	p.clicks("Source brokers")
+	eventually.Within(t, time.Minute, "the form reads the configs", func() (bool, string) { return evaluate[bool](p, `"endRead" in window`), "" })
+	evaluate[any](p, `endRead(); new Promise((resolve) => setTimeout(resolve, 200))`)
+	if !evaluate[bool](p, `document.activeElement.matches("input")`) {
+		t.Error("saving a config has taken the focus out of the form of the connection")
+	}
 
 	p.fills("Source brokers", "typed:1")
 	p.fills("Filter by name", syncMs)
