@@ -24,9 +24,8 @@ func (f *recoveryFlags) bind(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.StringVar(&f.asOf, "as-of", "", "return to the records and group offsets of this `time`, such as 2026-12-26T14:05:00Z or 15m. The link "+
 		"needs recovery.window.ms.")
-	flags.BoolVar(&f.state.Consistent, "consistent", false, "keep each transaction in all of its partitions or in none. The link needs "+
-		"transaction.sync.enable.")
-	flags.BoolVar(&f.state.AllowUnproven, "allow-unproven", false, "with --consistent, continue although transactions may be torn")
+	flags.BoolVar(&f.state.Consistent, "consistent", false, "keep each transaction in all of its partitions or in none, as a failover does by default")
+	flags.BoolVar(&f.state.AllowUnproven, "allow-unproven", false, "continue although transactions may be torn, which is the default")
 }
 
 func (f *recoveryFlags) bindFailover(cmd *cobra.Command) {
@@ -34,6 +33,8 @@ func (f *recoveryFlags) bindFailover(cmd *cobra.Command) {
 	cmd.Flags().StringSliceVar(&f.offsets, "at-offset", nil, "remove the records of one topic from this `PARTITION=OFFSET` on, with the whole batch "+
 		"that has it. Can be repeated.")
 	cmd.Flags().BoolVar(&f.state.DiscardTail, "discard-tail", false, "do not save the removed records in a quarantine topic. They are lost.")
+	cmd.Flags().BoolVar(&f.state.KeepTorn, "keep-torn", false, "keep every mirrored record, also parts of transactions")
+	cmd.MarkFlagsMutuallyExclusive("keep-torn", "consistent")
 }
 
 // read returns the chosen state, and whether there is one.
@@ -58,22 +59,24 @@ func (f *recoveryFlags) read(cmd *cobra.Command) (api.Recovery, bool, error) {
 		}
 		state.AtOffsets = append(state.AtOffsets, api.AtOffset{PartitionID: int32(partition), Offset: offset})
 	}
-	chosen := state.AsOfMs != 0 || len(state.AtOffsets) > 0 || state.Consistent
+	namesState := state.AsOfMs != 0 || len(state.AtOffsets) > 0
 	switch {
 	case cmd.Flags().Changed("at-offset") && len(state.AtOffsets) == 0:
 		return state, false, errors.New("--at-offset is empty. Use PARTITION=OFFSET, such as 3=120000")
-	case state.AllowUnproven && !state.Consistent:
-		return state, false, errors.New("--allow-unproven needs --consistent")
-	case state.DiscardTail && !chosen:
-		return state, false, errors.New("--discard-tail needs --as-of, --at-offset or --consistent")
+	case state.DiscardTail && state.KeepTorn && !namesState:
+		return state, false, errors.New("--discard-tail has no effect with --keep-torn, because the failover then removes no record")
+	case state.DiscardTail && !namesState: // the removed records are those of incomplete transactions
+		state.Consistent = true
 	}
-	return state, chosen, nil
+	state.AllowUnproven = state.AllowUnproven && state.Consistent
+	return state, namesState || state.Consistent, nil
 }
 
 // send gives a command to mirror topics, with the options that only a failover has.
 func (f *recoveryFlags) send(cmd *cobra.Command, c *client.Client, link string, command client.MirrorCommand, gap int64,
 	topics api.AlterMirrorsRequest, mode client.Mode) ([]api.AlteredMirror, error) {
 	state, chosen, err := f.read(cmd)
+	command.KeepTorn = state.KeepTorn
 	switch gapped := cmd.Flags().Changed("offset-gap"); {
 	case err != nil:
 		return nil, err

@@ -218,8 +218,10 @@ type Command struct {
 	Gap *int64 `json:",omitempty"`
 	// OfWholeLink says that the command is a step of a switch of the whole link, whose failover to a target sizes its own gap.
 	OfWholeLink bool `json:"-"`
-	// Recovery is for a failover. It chooses the state that the topics have afterwards. nil: all that was mirrored.
+	// Recovery is for a failover. It chooses the state that the topics have afterwards. nil: the newest one.
 	Recovery *rewind.Request `json:",omitempty"`
+	// KeepTorn is for a failover. It keeps the transactions of which only a part was mirrored.
+	KeepTorn bool `json:",omitempty"`
 	// Paused is for a restore. The restored mirror topic begins paused.
 	Paused bool
 	// ConfirmTruncated is for a restore. It is how many records the command may remove from topics that are, or may be, live on this cluster.

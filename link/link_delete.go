@@ -286,7 +286,7 @@ func (d deletion) stopMirrors(ctx context.Context) error {
 	if len(live) == 0 {
 		return nil
 	}
-	if _, err := ls.Command(ctx, rec.Name, Command{Verb: Failover, TwoWriters: true, Release: true, Topics: live}); err != nil {
+	if _, err := ls.Command(ctx, rec.Name, Command{Verb: Failover, TwoWriters: true, Release: true, KeepTorn: true, Topics: live}); err != nil {
 		return err
 	}
 	watch, cancel := context.WithTimeout(ctx, stopMax)

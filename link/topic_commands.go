@@ -67,6 +67,8 @@ func (ls *Links) Command(ctx context.Context, link string, cmd Command) ([]Outco
 		if err := e.recover(ctx, img, names); err != nil {
 			return nil, err
 		}
+	} else {
+		e.removeTorn(ctx, img)
 	}
 	if !cmd.ValidateOnly && len(e.failbacks) > 0 {
 		if err := e.abandonFailbacks(ctx); err != nil {
@@ -174,8 +176,9 @@ type execution struct {
 	gaps      map[string]gapplan.Gap // replace gap if the link has a target
 
 	// Results of the checks before the command is stored:
-	proven    map[kafka.TopicID]bool   // FAILED, but the source is still the one that was mirrored
-	ended     map[kafka.TopicID]string // the reversal that the mirror topic has ended for this failover, after the hand-over
+	states    leaders.Parts[leaders.State] // of all mirror topics, in a failover
+	proven    map[kafka.TopicID]bool       // FAILED, but the source is still the one that was mirrored
+	ended     map[kafka.TopicID]string     // the reversal that the mirror topic has ended for this failover, after the hand-over
 	restores  map[kafka.TopicID]*rolechange.PlannedRestore
 	doubts    map[kafka.TopicID]string // why a restore may be on the wrong cluster
 	unrelated map[string]bool          // topics that the other cluster never mirrored, so a pattern does not select them
@@ -196,8 +199,8 @@ func newExecution(ls *Links, link *meta.Link, cmd Command, event mirror.Event) *
 // check checks the command for each topic, and changes nothing. A dry run ends here.
 func (e *execution) check(ctx context.Context, img *meta.Image, names []string, target *moveplan.TargetState) {
 	e.prove(ctx, img, names)
-	states := e.failoverStates(ctx, img)
-	open := e.openTransactions(img, names, states)
+	e.states = e.failoverStates(ctx, img)
+	open := e.openTransactions(img, names, e.states)
 	e.askPeer(ctx, img, names, open)
 	e.askRestoring(ctx, img, names)
 	e.planRestores(ctx, img, names)
@@ -224,7 +227,7 @@ func (e *execution) check(ctx context.Context, img *meta.Image, names []string, 
 			e.showTarget(m, out, target)
 		}
 		out.Open, out.Released = open[m.Topic.ID], e.released[m.Topic.ID]
-		out.Missing, out.Warnings = missing[m.Topic.ID], slices.Concat(e.warnings(m), e.mayTear(m, states), e.disturbs(img, m), readers[name])
+		out.Missing, out.Warnings = missing[m.Topic.ID], slices.Concat(e.warnings(m), e.mayTear(m), e.disturbs(img, m), readers[name])
 		out.Warnings = slices.Concat(out.Warnings, e.losesForwarded(out.Lags), e.acceptedDifferences(m, target), e.lackedRecords(img, m))
 		if name == names[0] { // it is about the link
 			aboutLink := slices.Concat(e.notReady(), e.staying(img, names), e.unfenced(img))
@@ -234,7 +237,7 @@ func (e *execution) check(ctx context.Context, img *meta.Image, names []string, 
 				out.Warnings = append(out.Warnings, aboutLink...)
 			}
 		}
-		out.Offline = failover.OfflineOf(m, states)
+		out.Offline = failover.OfflineOf(m, e.states)
 		e.showRestore(m.Topic.ID, out)
 		if e.endsFailback(img, m) {
 			e.failbacks = append(e.failbacks, name)

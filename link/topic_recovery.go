@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
@@ -90,28 +91,102 @@ func (e *execution) recover(ctx context.Context, img *meta.Image, names []string
 	if len(live) == 0 {
 		return nil
 	}
-	p, err := r.rewinder.Plan(ctx, live, *e.cmd.Recovery)
-	if err == nil {
-		err = r.rewinder.Check(ctx, p)
-	}
+	rq := *e.cmd.Recovery
+	rq.Consistent = rq.Consistent || e.keepsWhole() && e.haveTransactions(live)
+	p, err := planRewind(ctx, r, live, rq)
 	if err != nil {
 		return recoveryError("plan the failover", err)
 	}
-	e.showPlan(p, live)
+	return e.carryOut(ctx, r, p, live)
+}
+
+func planRewind(ctx context.Context, r *runner, mirrors []stored.Mirror, rq rewind.Request) (*rewind.Plan, error) {
+	p, err := r.rewinder.Plan(ctx, mirrors, rq)
+	if err != nil {
+		return nil, err
+	}
+	return p, r.rewinder.Check(ctx, p)
+}
+
+// carryOut stores a plan unless the command is a dry run, and adds it to the outcomes.
+func (e *execution) carryOut(ctx context.Context, r *runner, p *rewind.Plan, mirrors []stored.Mirror) error {
 	if !e.failsOverToTarget() {
 		p.Gap = e.gap
-	} else if err := e.addGaps(ctx, p, live); err != nil {
+	} else if err := e.addGaps(ctx, p, mirrors); err != nil {
 		return err
 	}
-	if e.cmd.ValidateOnly {
-		return nil
+	if !e.cmd.ValidateOnly {
+		defer r.procedures().Storing()()
+		if err := r.rewinder.Store(ctx, p); err != nil {
+			return recoveryError("store the command", err)
+		}
+		e.logStored()
 	}
-	defer r.procedures().Storing()()
-	if err := r.rewinder.Store(ctx, p); err != nil {
-		return recoveryError("store the command", err)
-	}
-	e.logStored()
+	e.showPlan(p, mirrors)
 	return nil
+}
+
+// keepsWhole reports whether the command is a failover that removes incomplete transactions by default. The failover of a whole link has
+// decided that in its own plan.
+func (e *execution) keepsWhole() bool {
+	namesOffsets := e.cmd.Recovery != nil && len(e.cmd.Recovery.Offsets) > 0
+	if e.event != mirror.FailoverAsked || e.cmd.KeepTorn || e.cmd.OfWholeLink || namesOffsets {
+		return false
+	}
+	return settings.RecoveryOf(e.link).Transactions && stored.TargetName(e.link) == ""
+}
+
+func (e *execution) haveTransactions(mirrors []stored.Mirror) bool {
+	return slices.ContainsFunc(mirrors, func(m stored.Mirror) bool { return hasTransactions(e.states[m.Topic.ID]) })
+}
+
+// removeTorn stops the topics of a failover at a cut that keeps their transactions whole, and takes them out of e.ids. A failover must succeed
+// in any case. So if that cut is not possible, the topics stay in e.ids, and a warning says why.
+func (e *execution) removeTorn(ctx context.Context, img *meta.Image) {
+	r := e.ls.runner(e.link.ID)
+	if r == nil || !e.keepsWhole() {
+		return
+	}
+	var cutting []stored.Mirror
+	for _, id := range e.ids {
+		m := stored.NewMirror(img.Mirrors[id], img.Topics[id])
+		if rewind.InCuts(img, m) && stored.Activities(img, m.Topic).Allow(mirror.Rewind) == nil {
+			cutting = append(cutting, m)
+		} else if m.State != mirror.Stopping && hasTransactions(e.states[id]) {
+			e.warnOfTear(m, "It has failed, or another command is changing it, so the failover removes none of its records.")
+		}
+	}
+	if !e.haveTransactions(cutting) {
+		return
+	}
+	bounded, cancel := context.WithTimeout(ctx, rewind.PlanMax)
+	defer cancel()
+	p, err := planRewind(bounded, r, cutting, rewind.Request{Consistent: true})
+	if err == nil && !p.Consistent {
+		err = errors.New(strings.Join(p.Unproven, " "))
+	}
+	if err == nil {
+		err = e.carryOut(ctx, r, p, cutting)
+	}
+	if err == nil {
+		e.ids = slices.DeleteFunc(e.ids, func(id kafka.TopicID) bool { return p.Topics[id] != nil })
+		return
+	}
+	for _, m := range cutting {
+		if hasTransactions(e.states[m.Topic.ID]) {
+			e.warnOfTear(m, rewind.Reason(err))
+		}
+	}
+}
+
+func (e *execution) warnOfTear(m stored.Mirror, why string) {
+	out := e.outcomes[m.Topic.Name]
+	out.Warnings = append(out.Warnings, tearWarning(why))
+}
+
+func tearWarning(why string) Coded {
+	return Coded{string(mirror.TransactionsMayTear), "The topic has transactions. The failover can leave the last ones committed in some " +
+		"partitions and not in others, and their group offsets may not match. " + why}
 }
 
 // recoverable returns the topics whose state the command chooses, and those whose failover is removing records already.
@@ -164,7 +239,9 @@ const groupsShown = 100
 func (e *execution) showPlan(p *rewind.Plan, mirrors []stored.Mirror) {
 	for _, m := range mirrors {
 		t, out := p.Topics[m.Topic.ID], e.outcomes[m.Topic.Name]
-		out.Open = nil // those at the log end, which is not where the topic stops
+		if e.cmd.Recovery != nil {
+			out.Open = nil // those at the log end, which is not where the topic stops
+		}
 		out.Recovered = &Recovered{AsOfMs: p.AsOfMs, Consistent: p.Consistent, Parts: t.Parts, Discarded: p.Discard}
 		type key struct {
 			group     string
@@ -190,23 +267,26 @@ func (e *execution) showPlan(p *rewind.Plan, mirrors []stored.Mirror) {
 	}
 	first := e.outcomes[mirrors[0].Topic.Name]
 	for _, why := range p.Unproven {
+		if !e.cmd.OfWholeLink { // the report of a link has its own words for that
+			why = "Hawser cannot prove that no transaction is cut in two. " + why
+		}
 		first.Warnings = append(first.Warnings, Coded{string(mirror.TransactionsMayTear), why})
 	}
 }
 
-// mayTear returns a warning for the dry run of a plain failover, if producers have written transactions to the topic lately.
-func (e *execution) mayTear(m stored.Mirror, states leaders.Parts[leaders.State]) []Coded {
-	if !e.cmd.ValidateOnly || e.cmd.Recovery != nil && e.cmd.Recovery.Consistent || !m.State.Live() || !hasTransactions(states[m.Topic.ID]) {
+// mayTear returns a warning for a failover that does not try to keep transactions whole, if producers have written some to the topic lately.
+func (e *execution) mayTear(m stored.Mirror) []Coded {
+	isAsked := e.cmd.Recovery != nil && e.cmd.Recovery.Consistent
+	if isAsked || e.keepsWhole() || e.cmd.OfWholeLink || !m.State.Live() || !hasTransactions(e.states[m.Topic.ID]) {
 		return nil
 	}
-	remedy := "Use --consistent to keep them whole."
+	why := "The command keeps all records up to the offsets at which it stops."
 	if stored.TargetName(e.link) != "" {
-		remedy = "If the source returns, a repair completes them."
+		why = "If the source returns, a repair completes them."
 	} else if !settings.RecoveryOf(e.link).Transactions {
-		remedy = fmt.Sprintf("To keep them whole in later failovers, set %s=true and use --consistent.", settings.KeyTransactionSync)
+		why = fmt.Sprintf("To keep them whole in later failovers, set %s=true.", settings.KeyTransactionSync)
 	}
-	return []Coded{{string(mirror.TransactionsMayTear), "The topic has transactions. The failover can leave the last ones committed in some " +
-		"partitions and not in others, and their group offsets may not match. " + remedy}}
+	return []Coded{tearWarning(why)}
 }
 
 func hasTransactions(states map[int32]leaders.State) bool {

@@ -101,6 +101,7 @@ func (c *call) readOptions(cmd *link.Command) error {
 	}{
 		{"allow_two_writers", link.Failover, &cmd.TwoWriters},
 		{"release_from_restore", link.Failover, &cmd.Release},
+		{"keep_torn", link.Failover, &cmd.KeepTorn},
 		{"paused", link.TruncateAndRestore, &cmd.Paused},
 	} {
 		set, err := c.queryBool(option.name, false)

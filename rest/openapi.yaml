@@ -662,6 +662,7 @@ paths:
         - $ref: '#/components/parameters/validate_only'
         - $ref: '#/components/parameters/allow_two_writers'
         - $ref: '#/components/parameters/release_from_restore'
+        - $ref: '#/components/parameters/keep_torn'
         - $ref: '#/components/parameters/offset_gap'
         - $ref: '#/components/parameters/include_partition_level_truncation_data'
       requestBody:
@@ -678,7 +679,7 @@ paths:
       - $ref: '#/components/parameters/link_name'
     post:
       operationId: recoverMirrors
-      summary: hawser only. Fail over as of a time, at offsets, or with whole transactions. It changes all topics or none
+      summary: hawser only. Fail over as of a time, or at offsets. It changes all topics or none
       parameters:
         - $ref: '#/components/parameters/validate_only'
         - $ref: '#/components/parameters/offset_gap'
@@ -1886,6 +1887,7 @@ components:
     include_state_transition_errors: {name: include_state_transition_errors, in: query, schema: {type: boolean, default: false}}
     allow_two_writers: {name: allow_two_writers, in: query, description: 'hawser only. Fail over even if the topic was handed over in a reversal and the other cluster may accept writes', schema: {type: boolean, default: false}}
     release_from_restore: {name: release_from_restore, in: query, description: 'hawser only. Release a STOPPED topic from the restore of a cluster that is gone', schema: {type: boolean, default: false}}
+    keep_torn: {name: keep_torn, in: query, description: 'hawser only. Keep every mirrored record, also parts of transactions', schema: {type: boolean, default: false}}
     offset_gap: {name: offset_gap, in: query, description: 'hawser only. Number of offsets that stay unused in each partition, for a later failback. Default: failover.offset.gap of the link', schema: {type: integer, format: int64, minimum: 0, maximum: 100000000}}
     paused: {name: paused, in: query, description: 'hawser only. Leave the restored mirror topic paused', schema: {type: boolean, default: false}}
     include_partition_level_truncation_data: {name: include_partition_level_truncation_data, in: query, schema: {type: boolean, default: false}}
@@ -2091,8 +2093,9 @@ components:
             properties:
               partition_id: {type: integer, format: int32}
               offset: {type: integer, format: int64}
-        consistent: {type: boolean, description: Keep each transaction in all of its partitions or in none}
-        allow_unproven: {type: boolean, description: Continue although transactions may be torn}
+        consistent: {type: boolean, description: 'Keep each transaction in all of its partitions or in none, which a failover does by default'}
+        allow_unproven: {type: boolean, description: 'Continue although transactions may be torn, which is the default'}
+        keep_torn: {type: boolean, description: Keep the transactions of which the state has only a part}
         discard_tail: {type: boolean, description: Do not save the removed records in a quarantine topic}
     Recovered:
       type: object

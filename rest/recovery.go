@@ -22,8 +22,7 @@ func recoveryOf(r *api.Recovery) (*rewind.Request, error) {
 	if r.AsOfMs == 0 && len(r.AtOffsets) == 0 && !r.Consistent {
 		return nil, badRequest("allow_unproven and discard_tail need a state to return to. Add as_of_ms, at_offsets or consistent.")
 	}
-	rq := &rewind.Request{AsOfMs: r.AsOfMs, Consistent: r.Consistent, AllowUnproven: r.AllowUnproven, DiscardTail: r.DiscardTail,
-		Offsets: map[int32]kafka.Offset{}}
+	rq := &rewind.Request{AsOfMs: r.AsOfMs, Consistent: r.Consistent, DiscardTail: r.DiscardTail, Offsets: map[int32]kafka.Offset{}}
 	for _, at := range r.AtOffsets {
 		if _, twice := rq.Offsets[at.PartitionID]; twice {
 			return nil, badRequest("The field 'at_offsets' has partition %d twice.", at.PartitionID)
@@ -46,14 +45,20 @@ func (c *call) readSelection(cmd *link.Command) (api.AlterMirrorsRequest, error)
 		err = badRequest("The field 'recovery' chooses no state. Set as_of_ms, at_offsets or consistent in it.")
 	case !recovers && cmd.Recovery != nil:
 		err = badRequest("Only mirrors:recover has the field 'recovery'. Nothing was changed.")
+	case recovers && rq.Recovery.KeepTorn && rq.Recovery.Consistent:
+		err = badRequest("The request asks for whole transactions, and has keep_torn. Leave out one of the two.")
 	case recovers:
 		c.auditRecovery(rq.Recovery)
+		cmd.KeepTorn = rq.Recovery.KeepTorn
+		if r := cmd.Recovery; r.AsOfMs == 0 && len(r.Offsets) == 0 && !r.DiscardTail { // whole transactions alone are the default
+			cmd.Recovery = nil
+		}
 	}
 	return rq.AlterMirrorsRequest, err
 }
 
 func (c *call) auditRecovery(r *api.Recovery) {
-	c.audited.forced = c.audited.forced || r.AllowUnproven || r.DiscardTail
+	c.audited.forced = c.audited.forced || r.DiscardTail
 	if r.AsOfMs != 0 {
 		c.audited.configs = append(c.audited.configs, "as-of "+time.UnixMilli(r.AsOfMs).UTC().Format(time.RFC3339Nano))
 	}

@@ -1,18 +1,18 @@
 // A failover that chooses its state: the options, and what it removes.
 import { make } from "./dom.js";
 import { count } from "./figures.js";
-import { field, input, timeInput } from "./form.js";
+import { checkbox, field, timeInput } from "./form.js";
 
-/** recoveryOptions asks for the state of a failover. read returns null for all that was mirrored. */
+/** recoveryOptions asks for the state of a failover. read returns null for the newest one, and query has the rest. */
 export function recoveryOptions() {
-  const time = timeInput(), whole = input("checkbox");
+  const time = timeInput(), torn = checkbox("Keep every mirrored record, also parts of transactions (--keep-torn)");
   const node = make("div", "", field("Return to a time (UTC)", time.node, "Leave it empty to keep the newest records. The link needs recovery.window.ms."),
-    make("label", "choice", whole, make("span", "", make("b", "", "Keep transactions whole"), make("span", "quiet", "The link needs transaction.sync.enable."))));
+    make("div", "field", torn.node));
   const read = () => {
     if (time.node.validity.badInput) throw new Error("The time is not complete.");
-    return time.node.value || whole.checked ? { as_of_ms: time.node.value ? time.read() : 0, consistent: whole.checked } : null;
+    return time.node.value ? { as_of_ms: time.read(), keep_torn: torn.box.checked } : null;
   };
-  return { node, read };
+  return { node, read, query: () => (torn.box.checked ? "keep_torn=true" : "") };
 }
 
 /** @param {number} ms */

@@ -93,8 +93,8 @@ export function commandTopics(page, verb, topics) {
   const gapField = verb === "failover" && page.status?.clusters?.target_link ? gapOption() : null;
   const whole = verb === "failover" && page.status?.protects ? ["This link is a standby. To move the whole cluster with a fence, close this plan, and fail over the link at the top of the page."] : [];
   return page.panel.open({ title: names[verb] + " " + (topics.length === 1 ? topics[0] : topics.length ? several(topics.length, "topic") : "topics"), form: [earlier && more([earlier.node]), gapField?.node], check: async () => {
-    const recovery = earlier?.read() || undefined, gap = gapField?.read() || "", left = new Set();
-    const dryRun = (/** @type {string[]} */ named) => sendCommand(verb, page.name, named.length ? { mirror_topic_names: named, recovery } : { mirror_topic_name_pattern: ".*" }, queryOf(trying, gap));
+    const recovery = earlier?.read() || undefined, gap = gapField?.read() || "", torn = earlier?.query() || "", left = new Set();
+    const dryRun = (/** @type {string[]} */ named) => sendCommand(verb, page.name, named.length ? { mirror_topic_names: named, recovery } : { mirror_topic_name_pattern: ".*" }, queryOf(trying, gap, torn));
     const planned = await dryRun(topics), would = planned.outcomes;
     const can = would.filter((one) => !one.error_message).sort((a, b) => urgency(b) - urgency(a)), refused = notices("bad", some(would.filter((one) => one.error_message).map((one) => one.error_message)));
     if (can.length === 0) return { nodes: [make("p", "", "No topic can take this command now."), ...refused] };
@@ -116,7 +116,7 @@ export function commandTopics(page, verb, topics) {
       const picked = ticked(), unsure = picked.filter((one) => one.needs_confirmation);
       if (picked.length === 0) throw new Error("Select at least one topic.");
       const isCounted = verb === "truncate-and-restore" && picked.every((one) => one.messages_truncated !== null), limit = isCounted ? "max_truncated=" + truncated(picked) : "";
-      const { outcomes: done } = await sendCommand(verb, page.name, { mirror_topic_names: picked.map((one) => one.mirror_topic_name), recovery }, queryOf(unsure.length ? "confirm_truncated=" + truncated(unsure) : "", limit, gap), unchanged)
+      const { outcomes: done } = await sendCommand(verb, page.name, { mirror_topic_names: picked.map((one) => one.mirror_topic_name), recovery }, queryOf(unsure.length ? "confirm_truncated=" + truncated(unsure) : "", limit, gap, torn), unchanged)
         .catch((e) => Promise.reject(e.answered ? e : new Error(e.message + ". The command may have reached some topics. Check again before you repeat it.")));
       const failed = done.filter((one) => one.error_message), says = "“" + names[verb] + "” was accepted for " + several(done.length - failed.length, "topic") + ".";
       page.selected.clear();

@@ -1,13 +1,15 @@
 package api
 
-// Recovery is the state that a failover or a rehearsal is to leave. Without any field, it is all that was mirrored.
+// Recovery is the state that a failover or a rehearsal is to leave. Without any field, it is the newest one.
 type Recovery struct {
 	AsOfMs int64 `json:"as_of_ms,omitempty"` // Unix ms within the recovery window
 	// AtOffsets has the first offset to remove in some partitions of one topic.
 	AtOffsets     []AtOffset `json:"at_offsets,omitempty"`
-	Consistent    bool       `json:"consistent,omitempty"`     // keeps transactions whole
-	AllowUnproven bool       `json:"allow_unproven,omitempty"` // even if that cannot be proven
+	Consistent    bool       `json:"consistent,omitempty"`     // keeps transactions whole, which a failover does by default
+	AllowUnproven bool       `json:"allow_unproven,omitempty"` // lets a broker of 0.11 go on without proof, as later ones always do
 	DiscardTail   bool       `json:"discard_tail,omitempty"`   // the removed records are not saved
+	// KeepTorn keeps the transactions of which that state has only a part.
+	KeepTorn bool `json:"keep_torn,omitempty"`
 }
 
 // AtOffset is an offset in a partition.

@@ -167,6 +167,7 @@ type MirrorCommand struct {
 	Verb               string // as in the REST path, such as "promote" or "reverse-and-start-mirror"
 	AllowTwoWriters    bool   // for "failover": also if the other cluster may accept writes after a reversal
 	ReleaseFromRestore bool   // for "failover": release a STOPPED topic that the other cluster restores from
+	KeepTorn           bool   // for "failover": keep the transactions of which only a part was mirrored
 	Paused             bool   // for "truncate-and-restore": leave the restored mirror topic paused
 	// ConfirmTruncated is for "truncate-and-restore": the number of records to remove from topics with api.AlteredMirror.NeedsConfirmation.
 	ConfirmTruncated *int64
@@ -182,7 +183,7 @@ func (c *Client) FailOverWithGap(ctx context.Context, link string, cmd MirrorCom
 
 func (cmd MirrorCommand) query(mode Mode) url.Values {
 	query := flags(map[string]bool{"validate_only": mode == ValidateOnly, "paused": cmd.Paused,
-		"allow_two_writers": cmd.AllowTwoWriters, "release_from_restore": cmd.ReleaseFromRestore})
+		"allow_two_writers": cmd.AllowTwoWriters, "release_from_restore": cmd.ReleaseFromRestore, "keep_torn": cmd.KeepTorn})
 	if n := cmd.ConfirmTruncated; n != nil {
 		query.Set("confirm_truncated", strconv.FormatInt(*n, 10))
 	}

@@ -142,7 +142,7 @@ func TestConsistent_StreamsSurvivesKills(t *testing.T) {
 			k.KillAll()
 			stopInput()
 			_ = app.process.end(syscall.SIGKILL, time.Minute) // it cannot close without its brokers
-			h.says(0, "mirror failover --pattern .* --link east --consistent --wait")
+			h.says(0, "mirror failover --pattern .* --link east --wait")
 			s.finish(h.Kafka)
 		})
 		if !passed {

@@ -165,8 +165,8 @@ func mirrorTransfers(t *testing.T, bootstrap string, h *Hawser, name string) *tr
 	a.waitFor(t, 20)
 	mirror := Client(t, h.Kafka)
 	eventually.Within(t, 2*time.Minute, "all is mirrored", func() (bool, string) {
-		out, code := h.CLI("mirror", "failover", "--pattern", ".*", "--link", "east", "--consistent", "--dry-run")
-		return code == 0 && stable(t, mirror, name+"-credits") >= 20, out
+		out, code := h.CLI("mirror", "failover", "--pattern", ".*", "--link", "east", "--dry-run")
+		return code == 0 && !doubtsTransactions(out) && stable(t, mirror, name+"-credits") >= 20, out
 	})
 	return a
 }
@@ -183,13 +183,13 @@ func tearAndRecover(t *testing.T, a *transfers, h *Hawser, takeAway func()) {
 	})
 	takeAway()
 	a.stop()
-	h.says(0, "mirror failover --pattern .* --link east --dry-run", "The topic has transactions", "--consistent")
+	h.says(0, "mirror failover --pattern .* --link east --keep-torn --dry-run", "The topic has transactions")
 	d := h.rehearse("--consistent")
 	rehearsed := a.check(t, d.kafka)
 	if planned := d.finish(h).Planned; planned.TransactionsRemoved == 0 {
 		t.Errorf("the report says %+v", planned)
 	}
-	h.says(0, "mirror failover --pattern .* --link east --consistent --wait", "to a quarantine topic")
+	h.says(0, "mirror failover --pattern .* --link east --wait", "to a quarantine topic")
 	if kept := a.check(t, h.Kafka); kept < 10 || kept != rehearsed {
 		t.Errorf("%d transactions are kept, and %d were in the rehearsal", kept, rehearsed)
 	}
@@ -234,8 +234,13 @@ func TestConsistent_AsOfAnEarlierTime(t *testing.T) {
 	asOf, most := time.Now().UTC().Format(time.RFC3339Nano), a.committed.Load()
 	w.h.says(0, "mirror resume "+name+"-credits")
 	a.waitFor(t, 50)
-	w.h.says(0, "mirror failover --pattern .* --link east --consistent --wait --as-of "+asOf)
+	w.h.says(0, "mirror failover --pattern .* --link east --wait --as-of "+asOf)
 	if kept := int64(a.check(t, w.h.Kafka)); kept < least || kept > most {
 		t.Errorf("%d transactions are kept, want %d to %d", kept, least, most)
 	}
+}
+
+// doubtsTransactions reports whether a failover has warned that it cannot prove its transactions to be whole.
+func doubtsTransactions(out string) bool {
+	return strings.Contains(out, "cannot prove") || strings.Contains(out, "The topic has transactions")
 }

@@ -71,6 +71,10 @@ func (l *life) failOver() {
 	}
 	way := pick(l, ways...)
 	l.trip.whole = way == "promote" || strings.Contains(way, "--consistent")
+	var torn string // the ledger expects the other ways to keep all that was mirrored
+	if l.window && !l.trip.whole {
+		torn = "--keep-torn"
+	}
 	if strings.HasSuffix(way, "--as-of") {
 		way += " " + l.checkpointed()
 		l.trip.recovered = true
@@ -93,16 +97,15 @@ func (l *life) failOver() {
 	case "--at-offset":
 		l.loseSource()
 		l.insist("mirror failover %s --at-offset 0=%d --wait", l.here(l.plain), end)
-		l.insist("mirror failover %s --wait", everyTopic)
+		l.insist("mirror failover %s %s --wait", everyTopic, torn)
 	default:
 		l.loseSource()
-		l.try("mirror failover %s %s --dry-run", everyTopic, way)
+		way += " " + torn
+		plan, _ := l.try("mirror failover %s %s --dry-run", everyTopic, way)
 		l.until("fail over", func() bool {
 			out, ok := l.try("mirror failover %s %s %s", everyTopic, way, pick(l, "", "--wait"))
 			l.stopNamedConsumers(out)
-			if !ok && strings.Contains(out, "add --allow-unproven") {
-				way, l.trip.whole = way+" --allow-unproven", false
-			}
+			l.trip.whole = l.trip.whole && !doubtsTransactions(plan+out)
 			return ok
 		})
 		if l.chance(5) {
@@ -125,7 +128,7 @@ func (l *life) failOver() {
 func (l *life) checkpointed() (asOf string) {
 	l.until("a checkpoint has the present state", func() bool {
 		asOf = time.Now().UTC().Format(time.RFC3339Nano)
-		out, ok := l.try("mirror failover %s --dry-run --as-of %s", everyTopic, asOf)
+		out, ok := l.try("mirror failover %s --dry-run --keep-torn --as-of %s", everyTopic, asOf)
 		l.stopNamedConsumers(out)
 		return ok && !strings.Contains(out, "would go")
 	})

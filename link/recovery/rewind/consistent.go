@@ -74,10 +74,6 @@ func (r *Rewinder) makeConsistent(ctx context.Context, p *Plan, mirrors []stored
 	}
 	decided := cut.Decide(c.facts)
 	p.Dropped, p.Unproven = decided.Dropped, c.doubts(decided)
-	if len(p.Unproven) > 0 && !rq.AllowUnproven {
-		return refuse("Hawser cannot prove that no transaction is cut in two. %s Nothing was changed. To fail over with the best cut that "+
-			"is known, add --allow-unproven.", strings.Join(p.Unproven, " "))
-	}
 	defer maps.DeleteFunc(p.Topics, func(id kafka.TopicID, _ *Topic) bool {
 		return img.Topics[id] == nil || kafka.IsInternal(img.Topics[id].Name)
 	})

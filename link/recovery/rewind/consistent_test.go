@@ -101,7 +101,7 @@ func TestAHalfMirroredTransactionGoesToQuarantine(t *testing.T) {
 	}
 }
 
-func TestAnUnprovenCutNeedsConsent(t *testing.T) {
+func TestACutNamesWhatItCannotProve(t *testing.T) {
 	t.Parallel()
 	for want, kinds := range map[string][]string{
 		"not mirrored __transaction_state": {stored.Offsets}, "not mirrored __consumer_offsets": {stored.Transactions},
@@ -112,11 +112,11 @@ func TestAnUnprovenCutNeedsConsent(t *testing.T) {
 			w.rewinder.CaughtUp = func(*meta.Topic, int32) time.Time { return time.Time{} }
 		}
 		w.transfer(1, "first", "t00", "t01")
-		if err := w.failOver(Request{Consistent: true}); err == nil || !strings.Contains(err.Error(), want) || w.mirrors()[0].State != mirror.Active {
-			t.Errorf("the failover gives %v, want %q", err, want)
+		if p, err := w.rewinder.Plan(t.Context(), w.mirrors(), Request{Consistent: true}); err != nil || !strings.Contains(strings.Join(p.Unproven, " "), want) {
+			t.Errorf("the plan is %+v with the error %v, want %q", p, err, want)
 		}
-		if err := w.failOver(Request{Consistent: true, AllowUnproven: true}); err != nil || w.mirrors()[0].State != mirror.Stopped {
-			t.Errorf("with consent, the failover gives %v", err)
+		if err := w.failOver(Request{Consistent: true}); err != nil || w.mirrors()[0].State != mirror.Stopped {
+			t.Errorf("the failover gives %v", err)
 		}
 	}
 }

@@ -16,7 +16,7 @@ const trialMax = PlanMax / 4
 func (r *Rewinder) OverLimit(ctx context.Context, mirrors []stored.Mirror) string {
 	bounded, cancel := context.WithTimeout(ctx, trialMax)
 	defer cancel()
-	_, err := r.Plan(bounded, mirrors, Request{Consistent: true, AllowUnproven: true, SpareHealthy: true})
+	_, err := r.Plan(bounded, mirrors, Request{Consistent: true, SpareHealthy: true})
 	switch code := kafka.CodeOf(err); {
 	case err == nil || ctx.Err() != nil:
 	case bounded.Err() != nil:

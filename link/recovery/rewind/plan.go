@@ -24,11 +24,10 @@ import (
 
 // Request is the state that a failover is to leave.
 type Request struct {
-	AsOfMs        int64                  `json:",omitempty"` // Unix ms; 0 for now
-	Offsets       map[int32]kafka.Offset `json:",omitempty"` // exclusive ends by partition, for one topic
-	Consistent    bool                   `json:",omitempty"`
-	AllowUnproven bool                   `json:",omitempty"`
-	DiscardTail   bool                   `json:",omitempty"` // the removed records are not saved
+	AsOfMs      int64                  `json:",omitempty"` // Unix ms; 0 for now
+	Offsets     map[int32]kafka.Offset `json:",omitempty"` // exclusive ends by partition, for one topic
+	Consistent  bool                   `json:",omitempty"`
+	DiscardTail bool                   `json:",omitempty"` // the removed records are not saved
 	// SpareHealthy lets Consistent leave transactions torn if their removal would take many later records from healthy partitions.
 	SpareHealthy bool `json:",omitempty"`
 	// Standby is set if Consistent is for a Kafka that stands by (rule B1).
@@ -270,8 +269,6 @@ func (rq Request) check(link *meta.Link, mirrors []stored.Mirror, now time.Time)
 		return refuse("--at-offset cannot be used together with --as-of or --consistent.")
 	case len(rq.Offsets) > 0 && len(mirrors) != 1:
 		return refuse("--at-offset is for one topic, but the command has %d.", len(mirrors))
-	case rq.AllowUnproven && !rq.Consistent:
-		return refuse("--allow-unproven needs --consistent.")
 	case rq.Consistent && !set.Transactions && rq.Standby == nil:
 		return advise(refuse("Cluster link '%s' does not have %s=true, so it does not know the transactions of its source.", link.Name,
 			settings.KeyTransactionSync), "Fail over without --consistent.")
@@ -303,7 +300,7 @@ func checkUsable(m stored.Mirror, now window.Now) error {
 		}
 		if live.Unusable != "" {
 			return advise(refuse("Partition %d of topic '%s' %s.", p, m.Topic.Name, live.Unusable),
-				"Nothing was changed. Try again, or use a plain failover.")
+				"Nothing was changed. Try again, or fail over without choosing a state.")
 		}
 	}
 	return nil

@@ -167,7 +167,7 @@ func TestImpossibleRequestsChangeNothing(t *testing.T) {
 	w.offsets[0].Members = true
 	one := map[int32]kafka.Offset{0: 1}
 	for want, rq := range map[string]Request{
-		"cannot be used together": {Offsets: one, AsOfMs: before}, "is for one topic": {Offsets: one}, "needs --consistent": {AllowUnproven: true},
+		"cannot be used together": {Offsets: one, AsOfMs: before}, "is for one topic": {Offsets: one},
 		"have members on this cluster": {AsOfMs: before},
 	} {
 		if err := w.failOver(rq); err == nil || !strings.Contains(err.Error(), want) || w.mirrors()[0].State != mirror.Active {

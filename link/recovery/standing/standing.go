@@ -157,7 +157,7 @@ func (c *Cutter) plan(ctx context.Context) (*rewind.Plan, error) {
 	if last, _ := c.Last(); last != nil { // a transaction whose last marker does not come must not slip out of what the cuts read
 		terms.ReadFromMs = last.DroppedMs
 	}
-	p, err := r.Plan(ctx, mirrors, rewind.Request{Consistent: true, AllowUnproven: true, Standby: terms})
+	p, err := r.Plan(ctx, mirrors, rewind.Request{Consistent: true, Standby: terms})
 	if err != nil {
 		return nil, err
 	}

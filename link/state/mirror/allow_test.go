@@ -49,6 +49,6 @@ func allowed() string {
 		}
 		b.WriteString(" |\n")
 	}
-	b.WriteString("\n¹ With `--as-of`, `--at-offset` or `--consistent`. ² The command runs on the other cluster, and needs this topic.\n\n")
+	b.WriteString("\n¹ With `--as-of` or `--at-offset`. ² The command runs on the other cluster, and needs this topic.\n\n")
 	return b.String()
 }

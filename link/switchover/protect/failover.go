@@ -87,9 +87,9 @@ func (r *Runner) syncLast(ctx context.Context, job Job) error {
 func (j Job) Recovery() rewind.Request {
 	if stored.IsPair(j.State.Link) {
 		standby := &rewind.Standby{Pushed: j.Facts.Pushed, Preview: j.Verb == switching.PlanCut, Unread: j.Facts.Results[switching.AskStandby].Text != ""}
-		return rewind.Request{Consistent: true, AllowUnproven: true, Standby: standby}
+		return rewind.Request{Consistent: true, Standby: standby}
 	}
-	return rewind.Request{AsOfMs: j.AsOfMs, Consistent: j.Consistent, AllowUnproven: j.Consistent, SpareHealthy: j.Consistent}
+	return rewind.Request{AsOfMs: j.AsOfMs, Consistent: j.Consistent, SpareHealthy: j.Consistent}
 }
 
 func (r *Runner) planCut(ctx context.Context, job Job) error {
