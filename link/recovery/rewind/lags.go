@@ -17,6 +17,9 @@ import (
 
 // A cut waits for its slowest partition. But a first copy, or one dead broker of the source, must not hold back all groups, or a whole standby. So
 // a partition that is far behind the others is left out: nothing waits for it, and the plan says what is in doubt because of that.
+//
+// A Kafka that stands by could not take back half of a transaction, though. So if the source uses transactions, its cuts wait for each partition
+// that has once had all records, for as long as the recovery window reaches back (rule B1).
 
 const (
 	// LeftOutAfter is how far a partition must be behind the newest one.
@@ -40,7 +43,7 @@ type lags struct {
 	completeMs, newestMs int64
 	// behind has the partitions that lag, and leftOut a part of them.
 	behind, leftOut map[kafka.TopicPartition]int64
-	// most is how far the slowest partition is behind the newest one.
+	// most is how far the slowest partition that a cut may leave out is behind the newest one.
 	most time.Duration
 }
 
@@ -50,6 +53,7 @@ func (l lags) waits() bool { return len(l.behind) > len(l.leftOut) }
 func (c *consistent) findLags(target window.Checkpoint) {
 	l := lags{completeMs: target.AtMs, behind: map[kafka.TopicPartition]int64{}, leftOut: map[kafka.TopicPartition]int64{}}
 	var list []Lag
+	awaited := map[kafka.TopicPartition]bool{}
 	for _, m := range c.all() {
 		for p := range m.Topic.Partitions {
 			one := Lag{kafka.TopicPartition{Topic: m.Rec.SourceTopic, Partition: p}, c.plan.Now.Live[m.Topic.ID][p].CaughtUpMs}
@@ -57,6 +61,7 @@ func (c *consistent) findLags(target window.Checkpoint) {
 				one.CaughtUpMs = target.CaughtUpMs(m.Topic.ID)
 			}
 			l.newestMs = max(l.newestMs, one.CaughtUpMs)
+			awaited[one.TopicPartition] = c.awaits(m, one.CaughtUpMs)
 			if one.CaughtUpMs == window.Never {
 				one.CaughtUpMs = m.Topic.CreatedMs
 			}
@@ -65,17 +70,32 @@ func (c *consistent) findLags(target window.Checkpoint) {
 	}
 	for _, one := range list {
 		behind := time.Duration(l.newestMs-one.CaughtUpMs) * time.Millisecond
-		l.most = max(l.most, behind)
+		mayLeaveOut := !awaited[one.TopicPartition]
+		if mayLeaveOut {
+			l.most = max(l.most, behind)
+		}
 		if behind > lagsAfter {
 			l.behind[one.TopicPartition] = one.CaughtUpMs
 		}
-		if c.leavesOut(one.TopicPartition, behind) {
+		if mayLeaveOut && c.leavesOut(one.TopicPartition, behind) {
 			l.leftOut[one.TopicPartition] = one.CaughtUpMs
 		} else {
 			l.completeMs = min(l.completeMs, one.CaughtUpMs)
 		}
 	}
 	c.lags = l
+}
+
+// awaits reports whether a cut waits for a partition of a topic, however far that is behind. The last cut gives that up if it takes too long.
+func (c *consistent) awaits(m stored.Mirror, caughtUpMs int64) bool {
+	log, usesTransactions := c.hidden[stored.Transactions]
+	s := c.rq.Standby
+	if s == nil || !s.Standing && !s.isThorough || !usesTransactions || !window.IsAwaited(m, caughtUpMs) {
+		return false
+	}
+	w := log.Rec.Window
+	hasWholeLog := w == nil || w.Starts == nil
+	return hasWholeLog || w.SinceMs <= caughtUpMs-window.BeforeLag.Milliseconds()
 }
 
 func (c *consistent) leavesOut(tp kafka.TopicPartition, behind time.Duration) bool {

@@ -4,8 +4,8 @@
 // Three invariants hold:
 //
 //   - A cut changes nothing, and nothing of it is stored. After a restart, transactions wait for the first new cut.
-//   - More records never make a later cut drop what an earlier one has kept, with two exceptions. One is a partition that was left out because
-//     it was far behind. The other is a transaction of the last 10 s whose marker was purged, or is before a seam: cut/missing.go says when a
+//   - More records never make a later cut drop what an earlier one has kept, with two exceptions. One is a partition that was left out, as in
+//     its first copy. The other is a transaction of the last 10 s whose marker was purged, or is before a seam: cut/missing.go says when a
 //     cut waits for it again. In both cases, the failover keeps what the standby has, and names the transactions that may be torn (rule B1).
 //   - The group offsets of a cut pass no output that the cut lacks, unless it has left out a partition (rule B2).
 //
@@ -38,7 +38,7 @@ const (
 	// logWait is how long transactions wait for the copy of an internal topic. A source creates those when they are first used, so a missing one
 	// means only after some time that the source hides it.
 	logWait = 10 * time.Second
-	// staysBehind is how long the cuts wait for a partition that lags. It lags only some seconds after it has stopped.
+	// staysBehind is how long the cuts wait for a lagging partition that they may leave out. It lags only some seconds after it has stopped.
 	staysBehind = rewind.LeftOutAfter - 10*time.Second
 )
 

@@ -146,25 +146,53 @@ func (k *Keeper) Round(ctx context.Context) error {
 		return k.close(ctx, all, held)
 	}
 	mirrors := slices.DeleteFunc(all, func(m stored.Mirror) bool { return !m.State.Steady() })
-	if err := k.checkpoint(ctx, mirrors); err != nil {
+	seen, err := k.Look(ctx, mirrors)
+	if err != nil {
+		return err
+	}
+	if err := k.checkpoint(ctx, mirrors, seen); err != nil {
 		return err
 	}
 	now := k.Broker.Now()
 	if held || img.Restore.Keeps(k.Broker.Now) || !k.Reachable() || now.Sub(k.expired).Abs() < min(window/10, expireMax) {
 		return nil
 	}
-	if err := k.expire(ctx, mirrors, now.Add(-window).UnixMilli()); err != nil {
+	horizonMs := now.Add(-window).UnixMilli()
+	if _, usesTransactions := stored.Hidden(img, stored.Transactions, k.Link); usesTransactions && stored.IsPair(link) {
+		earliestMs := now.Add(-settings.HoldOf(link).Time).UnixMilli()
+		horizonMs = min(horizonMs, max(awaitedSince(mirrors, seen), earliestMs))
+	}
+	if err := k.expire(ctx, mirrors, horizonMs); err != nil {
 		return fmt.Errorf("move the window: %w", err)
 	}
 	k.expired = now
 	return nil
 }
 
-func (k *Keeper) checkpoint(ctx context.Context, mirrors []stored.Mirror) error {
-	now, err := k.Look(ctx, mirrors)
-	if err != nil {
-		return err
+// BeforeLag is how much a cut reads from before the time at which a partition fell behind.
+const BeforeLag = 2 * time.Minute
+
+// IsAwaited reports whether the transactions for a Kafka that stands by wait for a partition of a topic, which last had all records at a time.
+// They wait for none that is copied from its beginning, because a cut would have to read all of it.
+func IsAwaited(m stored.Mirror, caughtUpMs int64) bool {
+	return caughtUpMs != Never && m.State != mirror.Failed && m.Rec.Recopy == nil && m.Rec.Overlap == nil
+}
+
+// awaitedSince returns the time from which the cuts for such a standby read, in Unix ms. The window must not pass it, because the transactions
+// that wait for a lagging partition would then look settled (rule B1).
+func awaitedSince(mirrors []stored.Mirror, now Now) int64 {
+	sinceMs := now.AtMs
+	for _, m := range mirrors {
+		for _, part := range now.Live[m.Topic.ID] {
+			if IsAwaited(m, part.CaughtUpMs) {
+				sinceMs = min(sinceMs, part.CaughtUpMs)
+			}
+		}
 	}
+	return sinceMs - BeforeLag.Milliseconds()
+}
+
+func (k *Keeper) checkpoint(ctx context.Context, mirrors []stored.Mirror, now Now) error {
 	changed, bytes := Checkpoint{Topics: map[kafka.TopicID]Topic{}}, map[kafka.TopicID]int64{}
 	var begun []kafka.TopicID
 	for _, m := range mirrors {

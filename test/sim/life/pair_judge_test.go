@@ -71,7 +71,7 @@ type reasons struct {
 	// their markers.
 	lost             kafka.TopicPartition
 	lostFrom, keptTo kafka.Offset
-	// mayLeaveOut says that a partition can have been a minute behind at the switch, and wentOn that the old Kafka has accepted records after it
+	// mayLeaveOut says that the cuts can have gone on without a topic whose log end was lost, and wentOn that the old Kafka has accepted records after it
 	// fell silent. isReleased says that the standby was opened without hawser.
 	mayLeaveOut, wentOn, isReleased bool
 	// wasNoStandby says that the Kafka which becomes live may not have been the standby yet.

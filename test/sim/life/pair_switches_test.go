@@ -35,7 +35,6 @@ func (s *pairStory) drillWithChores() {
 // disaster lets the live Kafka die, usually after a part of it has had trouble.
 func (s *pairStory) disaster() {
 	s.live(10) // the gap is sized by the recent rate, and the applications may have rested
-	began := time.Now()
 	if !s.chance(5) {
 		s.begin(s.lag())
 		s.live(pick(s.world, 4, 12, 30, 75, 75))
@@ -48,7 +47,6 @@ func (s *pairStory) disaster() {
 		s.createNotes() // hawser will not know of it
 	}
 	s.kill(s.active)
-	s.mayLeaveOut = s.mayLeaveOut || time.Since(began) > leftOutAfter
 	s.live(pick(s.world, 1, 10, 20))
 	s.makeLive(s.standby)
 	s.judgeCut()

@@ -39,8 +39,6 @@ func TestTwinsOfReversals(t *testing.T) {
 const (
 	// appsStep is the time between two steps of the applications. It is no divisor of a second, so they meet each moment of a cut.
 	appsStep = 370 * time.Millisecond
-	// leftOutAfter is a little less than the time after which the standby goes on without a partition that lags.
-	leftOutAfter = 55 * time.Second
 	// patience is how long a story waits for something that must happen.
 	patience = 3 * time.Minute
 )
