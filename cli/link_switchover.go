@@ -116,6 +116,8 @@ func (f switchFlags) read(cmd *cobra.Command, mode *string, maxRPOMs **int64, ma
 	return nil
 }
 
+const keepTailsHelp = "with a Kafka as the standby, copy no topic again of which it has kept records from before an emergency. Consumers can get those twice."
+
 func (a *app) linkFailover() *cobra.Command {
 	r := &switchRun{app: a}
 	var rq api.FailoverRequest
@@ -135,6 +137,7 @@ func (a *app) linkFailover() *cobra.Command {
 		"time since the source last answered.")
 	flags.BoolVar(&rq.KeepTorn, "keep-torn", false, "keep every mirrored record, also parts of transactions")
 	flags.BoolVar(&rq.NoFence, "no-fence", false, "create no ACLs on the source")
+	flags.BoolVar(&rq.KeepTails, "keep-tails", false, keepTailsHelp)
 	flags.StringSliceVar(&rq.Leave, "leave", nil, "leave these `topics` on the source. They stay mirror topics, and are not fenced.")
 	flags.DurationVar(&limits.maxPause, "max-pause", 0, "lift the fence if the topics cannot become writable within this `time`. The default is 1m.")
 	flags.StringVar(&recovery.asOf, "as-of", "", "return all topics and groups to this `time`, such as 2026-12-26T14:05:00Z or 15m. Later records go to "+
@@ -251,6 +254,7 @@ func (a *app) linkFailback() *cobra.Command {
 	flags.DurationVar(&limits.maxRPO, "max-rpo", 0, ofPair+"refuse if the records of more than this `time` may be lost, or if that is unknown")
 	flags.DurationVar(&limits.maxPause, "max-pause", 0, ofPair+"lift the fence if the topics cannot become writable within this `time`. The default is 1m.")
 	flags.BoolVar(&rq.NoFence, "no-fence", false, ofPair+"do not fence the Kafka that is live now")
+	flags.BoolVar(&rq.KeepTails, "keep-tails", false, keepTailsHelp)
 	flags.BoolVar(&r.verbose, "verbose", false, "show each change of each topic, and each ACL")
 	r.bind(cmd, "cancel the failback, and undo its configs and locks on the source", func(ctx context.Context, admin []api.ConfigData) error {
 		if err := checkNotEmpty(cmd, "recreate", "translate-offsets", "delete", "leave"); err != nil {

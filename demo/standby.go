@@ -207,10 +207,11 @@ func (s *standbyTour) failBack(ctx context.Context) error {
 	return s.standsBy(ctx, s.north, s.east)
 }
 
-// checkLedger expects the stranded payments twice on east, because Kafka cannot remove them from their old offsets.
+// checkLedger expects even the stranded payments only once on east, because the failback has copied their topics again.
 func (s *standbyTour) checkLedger(ctx context.Context) error {
 	paid := s.ledger.paid
-	for on, want := range map[*cluster]tally{s.north: {once: paid}, s.east: {once: paid - s.stranded, twice: s.stranded}} {
+	want := tally{once: paid}
+	for _, on := range []*cluster{s.north, s.east} {
 		err := s.until(ctx, standbyWait, on.name+" to have all payments", func(ctx context.Context) (bool, string, error) {
 			got, err := s.ledger.audit(ctx, on)
 			return err == nil && got == want, fmt.Sprintf("it has %+v, and should have %+v", got, want), err
@@ -220,7 +221,6 @@ func (s *standbyTour) checkLedger(ctx context.Context) error {
 		}
 	}
 	s.say("both Kafkas have all %d payments, each with its debit and its credit. The group has booked each once", paid)
-	s.say("east also keeps the %d repaired payments at their old offsets, so a reader that starts from the beginning gets those twice", s.stranded)
 	return nil
 }
 

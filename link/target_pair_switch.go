@@ -57,12 +57,7 @@ func (w linkMirrors) ListStandby(ctx context.Context, job protect.Job) error {
 
 // AskStandby implements protect.Mirrors.
 func (w linkMirrors) AskStandby(ctx context.Context, job protect.Job) error {
-	var mirrors []stored.Mirror
-	for _, name := range job.Topics {
-		if m, err := mirrorNamed(job.State.Image, job.State.Link, name); err == nil {
-			mirrors = append(mirrors, m)
-		}
-	}
+	mirrors := mirrorsOfJob(job)
 	here, err := leaders.AwaitStates(ctx, w.ls.broker, leaders.Of(mirrors...))
 	if err != nil {
 		return err
@@ -102,12 +97,12 @@ func checkFailbackOptions(link *meta.Link, rq *api.FailbackRequest) error {
 	if rq == nil || stored.IsPair(link) {
 		return nil
 	}
-	hasOptionOfSwitch := rq.Mode == api.Emergency || rq.MaxRPOMs != nil || rq.MaxPauseMs != 0 || rq.NoFence
+	hasOptionOfSwitch := rq.Mode == api.Emergency || rq.MaxRPOMs != nil || rq.MaxPauseMs != 0 || rq.NoFence || rq.KeepTails
 	if !hasOptionOfSwitch {
 		return nil
 	}
 	return failure.OfRequest("Cluster link '%s' has no Kafka as its standby, so its failback copies first, and loses nothing. Leave out --accept-loss, "+
-		"--max-rpo, --max-pause and --no-fence.", link.Name)
+		"--keep-tails, --max-rpo, --max-pause and --no-fence.", link.Name)
 }
 
 // onPresentLink repeats a request if a reversal has replaced its link meanwhile. The old link has then stored nothing.

@@ -64,6 +64,8 @@ type Terms struct {
 	AsOfMs int64    `json:"as_of_ms,omitempty"`
 	// Principal is the link's own name on the source, if the command has named it.
 	Principal string `json:"principal,omitempty"`
+	// Replace has the topics that the standby of a pair gets again before the pause, because it has kept a tail of each. It is sorted, and needs Level.
+	Replace []string `json:"replace,omitempty"`
 }
 
 // Pause returns PauseMs.

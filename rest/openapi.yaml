@@ -3107,6 +3107,7 @@ components:
         max_rpo_ms: {type: integer, format: int64, minimum: 0}
         keep_torn: {type: boolean}
         no_fence: {type: boolean}
+        keep_tails: {type: boolean, description: 'With a Kafka as the standby: copy no topic again of which it has kept records from before an emergency'}
         admin_configs: {$ref: '#/components/schemas/AdminConfigs'}
         leave: {type: array, items: {type: string}, description: 'Topics that stay mirror topics, and are not fenced'}
         max_pause_ms: {type: integer, format: int64, minimum: 0, maximum: 86400000, description: Limits the time in which no cluster accepts writes. 0 is the default}
@@ -3132,6 +3133,7 @@ components:
         max_rpo_ms: {type: integer, format: int64}
         max_pause_ms: {type: integer, format: int64}
         no_fence: {type: boolean}
+        keep_tails: {type: boolean, description: 'With a Kafka as the standby: copy no topic again of which it has kept records from before an emergency'}
         no_lock: {type: boolean}
         accept_difference: {type: boolean}
         admin_configs: {$ref: '#/components/schemas/AdminConfigs'}

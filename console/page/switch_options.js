@@ -52,10 +52,11 @@ function pauseOption() {
 export function pairOptions(source) {
   const loss = checkbox("Do not wait for " + source + ". Records that are not copied stay there until a repair (--accept-loss)");
   const open = checkbox("Do not fence " + source + ". Its producers can still write there (--no-fence)"), left = input("text"), pause = pauseOption(), principal = principalOption();
+  const tails = checkbox("Copy no topic again after an emergency. Consumers can get repaired records twice (--keep-tails)");
   left.autocomplete = "off";
   return {
-    read: () => ({ mode: loss.box.checked ? "EMERGENCY" : undefined, no_fence: open.box.checked, leave: namesIn(left.value), source_principal: principal.read(), max_pause_ms: pause.read() }),
-    nodes: [...rows(loss, open), make("div", "fields", field("Topics to leave on " + source + " (--leave)", left, "Names separated by commas."), pause.node, principal.node)],
+    read: () => ({ mode: loss.box.checked ? "EMERGENCY" : undefined, keep_tails: tails.box.checked, no_fence: open.box.checked, leave: namesIn(left.value), source_principal: principal.read(), max_pause_ms: pause.read() }),
+    nodes: [...rows(loss, open, tails), make("div", "fields", field("Topics to leave on " + source + " (--leave)", left, "Names separated by commas."), pause.node, principal.node)],
   };
 }
 

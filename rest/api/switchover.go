@@ -205,6 +205,8 @@ type FailoverRequest struct {
 	KeepTorn     bool         `json:"keep_torn,omitempty"`
 	NoFence      bool         `json:"no_fence,omitempty"`
 	AdminConfigs []ConfigData `json:"admin_configs,omitempty"`
+	// KeepTails lets a Kafka that stands by keep its last records from before an emergency. Otherwise, a planned switch copies those topics again.
+	KeepTails bool `json:"keep_tails,omitempty"`
 	// Leave has topics that stay mirror topics, and are not fenced.
 	Leave []string `json:"leave,omitempty"`
 	// MaxPauseMs limits the time in which a planned failover lets no cluster accept writes. 0 is the default.
@@ -248,6 +250,7 @@ type FailbackRequest struct {
 	MaxRPOMs      *int64 `json:"max_rpo_ms,omitempty"`
 	MaxPauseMs    int64  `json:"max_pause_ms,omitempty"`
 	NoFence       bool   `json:"no_fence,omitempty"`
+	KeepTails     bool   `json:"keep_tails,omitempty"`
 }
 
 // The codes of risks.

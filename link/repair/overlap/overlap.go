@@ -87,10 +87,12 @@ func (r *Runner) mayWork(img *meta.Image) bool {
 
 func (r *Runner) look(ctx context.Context, img *meta.Image) {
 	asides := stored.SetAside(img, r.ID)
-	// The plan of a switch has counted on the topics that the standby has. But it waits for a recreated topic, whose old records must be saved.
+	// The plan of a switch has counted on the topics that the standby has. But it waits for a recreated topic, whose old records must be saved,
+	// and for the topics that it replaces itself.
 	isSwitching := stored.StepOf(img, r.ID).Fences()
 	for _, m := range stored.Mirrors(img, r.ID) {
-		if isSwitching || stored.OverlapOf(img, m.Rec) == nil && !stored.AwaitsCommand(stored.PushToStandby(img, m.Rec)) {
+		isCountedOn := isSwitching && !stored.ReplacesTail(img, m)
+		if isCountedOn || stored.OverlapOf(img, m.Rec) == nil && !stored.AwaitsCommand(stored.PushToStandby(img, m.Rec)) {
 			continue
 		}
 		r.try(ctx, m.Topic.ID, func(w work) error {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
@@ -149,15 +148,11 @@ func (r *repairRun) confirmOverlaps(ctx context.Context, debts []*debt) error {
 	})
 }
 
-// assumedRate is the speed of a new copy in bytes per second, for the estimate of a plan. It was not measured for these clusters.
-const assumedRate = 20e6
-
 // tellReplaced says what the new copies of some topics cost.
 func (r *repairRun) tellReplaced(debts []*debt, names []string, sizes topicSizes) {
 	takes := "Hawser may not read their size."
 	if sum, isKnown := sizes.sum(names); isKnown {
-		both := max(time.Duration(2*float64(sum)/assumedRate*float64(time.Second)), 10*time.Second) // hawser first mirrors them, and then writes them
-		takes = fmt.Sprintf("At %d MB/s, that takes about %s.", int(assumedRate/1e6), explain.Duration(&both))
+		takes = fmt.Sprintf("At %d MB/s, that takes about %s.", int(pushplan.AssumedRate/1e6), explain.Duration(new(pushplan.NewCopyTime(sum))))
 	}
 	r.warn("These topics have no standby until their new copy is complete: %s. %s", explain.List(names), takes)
 	var left int64

@@ -165,6 +165,36 @@ func LockAgain(p *meta.Push) {
 	p.ChangeMerge(func(m *meta.PushDetails) { m.Confirmed = nil })
 }
 
+// ReplacesTail reports whether a planned switch waits for the standby to get a new copy of a topic.
+func ReplacesTail(img *meta.Image, m Mirror) bool {
+	s := img.Switchovers[m.Rec.Link]
+	isPreparing := StepOf(img, m.Rec.Link) == pushplan.StepFencing && s.Terms != nil && s.Terms.DrainMs == 0
+	return isPreparing && slices.Contains(s.Terms.Replace, m.Topic.Name)
+}
+
+// ReplaceTail returns the changes that begin that copy: a confirmed overlap, and a push that halts with its lock. The repair before the reversal
+// has decided about the kept records, so no repair offers them again.
+func ReplaceTail(img *meta.Image, topic *meta.Topic, nowMs int64) []meta.Change {
+	old := img.Mirrors[topic.ID]
+	if old == nil || old.Overlap != nil || len(old.OnlyOnTarget) == 0 || !ReplacesTail(img, NewMirror(old, topic)) {
+		return nil
+	}
+	p := PushToStandby(img, old)
+	if !Running(p) || p.Error != "" {
+		return nil
+	}
+	rec, halted := *old, *p
+	rec.Overlap = &meta.Overlap{TargetID: p.Target.ID, Why: "it has kept its last records from before an emergency", FoundMs: nowMs, Confirmed: true,
+		Repaired: make([]kafka.Offset, topic.Partitions)}
+	for n := range topic.Partitions {
+		for _, kept := range KeptIn(old.OnlyOnTarget, n) {
+			rec.Overlap.Repaired[n] = max(rec.Overlap.Repaired[n], kept.To)
+		}
+	}
+	halted.Error, halted.ErrorText = string(mirror.TargetDiffers), "the standby gets a new copy of the topic, because "+rec.Overlap.Why
+	return []meta.Change{meta.PutMirror(&rec), meta.PutPush(&halted)}
+}
+
 // HistoryOf returns the quarantine topic that has the older records of a deleted topic, or is getting them.
 func (a Aside) HistoryOf(img *meta.Image) (_ Aside, exists bool) {
 	for _, other := range SetAside(img, a.Link) {

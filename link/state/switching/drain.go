@@ -105,6 +105,9 @@ func (d *stepping) prepare(terms meta.Terms) bool {
 	if d.rests() || d.followsDeletions() && d.needs(Action{Verb: FollowSource, Within: lookMax}) || d.awaitsTopics() || d.needs(Action{Verb: Observe}) {
 		return false
 	}
+	if d.awaitsNewCopy(terms) {
+		return false
+	}
 	sound := func(t Topic) bool { return follows(t) && !terms.MayLoseAny(t.Name) }
 	if behind := names(d.Topics, func(t Topic) bool { return sound(t) && d.Seen[t.Name].behind(nearRPO) }); len(behind) > 0 {
 		d.wait(Note{Kind: CatchingUp, Names: behind})
@@ -125,7 +128,8 @@ func (d *stepping) prepare(terms meta.Terms) bool {
 		d.giveUp(Note{Kind: SyncTooSlow, Remedies: []obstacle.Remedy{obstacle.LongerPause}}, terms)
 		return false
 	}
-	return !d.awaitsPurges(names(d.Topics, sound))
+	// Hawser mirrors no topic from its beginning while it keeps purged records of it, so the purges come first.
+	return !d.awaitsPurges(names(d.Topics, sound)) && !d.replacesNextTail(terms)
 }
 
 // awaitsStorage reports whether a topic could not take the records of its producers.

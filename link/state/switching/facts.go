@@ -30,6 +30,7 @@ const (
 	ProbeTarget   Verb = "probe-target"   // the same for the target
 	ListSource    Verb = "list-source"    // Missing, Coming, Taken
 	ListStandby   Verb = "list-standby"   // StandbyOwn
+	AskTails      Verb = "ask-tails"      // Tails
 	AskAhead      Verb = "ask-ahead"      // Ahead, Doubts
 	Compare       Verb = "compare"        // Differences
 	AskFence      Verb = "ask-fence"      // Fencing
@@ -76,6 +77,7 @@ const (
 	BringBack      Verb = "bring-back"    // topics that were set aside
 	RestoreACLs    Verb = "restore-acls"
 	RepeatPurges   Verb = "repeat-purges" // on the standby of a pair, after saving their records
+	ReplaceTails   Verb = "replace-tails" // gives topics an overlap, which ends with a new copy on the standby
 	PromoteTopics  Verb = "promote"
 	ReverseTopics  Verb = "reverse"
 	RestoreTopics  Verb = "restore"
@@ -126,8 +128,9 @@ type Facts struct {
 	Results map[Verb]Result
 	Refused map[Verb][]TopicText
 	Observed
-	Here map[string]Local
-	Ends map[string]Ends
+	Here  map[string]Local
+	Ends  map[string]Ends
+	Tails map[string]Tail
 	// Missing has the topics that only the source has, under the names that they would have here. Coming has those that the link is about to
 	// mirror, under their names there.
 	Missing, Coming []string

@@ -26,7 +26,7 @@ func (c Command) SwitchRequest() api.FailoverRequest {
 		return *c.Failover
 	case rq != nil:
 		return api.FailoverRequest{Mode: rq.Mode, ConfirmedMode: rq.ConfirmedMode, MaxRPOMs: rq.MaxRPOMs, MaxPauseMs: rq.MaxPauseMs, NoFence: rq.NoFence,
-			Leave: rq.Leave, SourcePrincipal: rq.SourcePrincipal, Confirmed: rq.Confirmed}
+			KeepTails: rq.KeepTails, Leave: rq.Leave, SourcePrincipal: rq.SourcePrincipal, Confirmed: rq.Confirmed}
 	}
 	return api.FailoverRequest{}
 }

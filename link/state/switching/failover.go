@@ -167,6 +167,7 @@ func (f *failover) planned() {
 	f.planCoverage()
 	f.planLosses()
 	f.planObstacles()
+	f.planTails()
 	f.planStandby()
 	f.Lines.about(MirrorsFirst, f.Coming)
 	f.planMissing(f.staysMissing())

@@ -71,7 +71,7 @@ func (f *failover) planStandby() {
 	if closed := f.notReady(those(f.moving, func(t Topic) bool { return !has(f.Returning, t.Name) })); len(closed) > 0 {
 		f.block(aboutEach(StandbyRefuses, closed), obstacle.Wait, obstacle.Leave)
 	}
-	if list := those(f.diverged(f.moving), not(f.agreed.MayLoseAny)); len(list) > 0 {
+	if list := without(those(f.diverged(f.moving), not(f.agreed.MayLoseAny)), f.agreed.Replace); len(list) > 0 {
 		f.block(Note{Kind: StandbyDiverged, Names: list}, obstacle.AcceptLoss, obstacle.Leave)
 	}
 	if why := f.awaitedRepair(f.moving); why.Kind != None {

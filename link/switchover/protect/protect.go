@@ -55,6 +55,9 @@ type Mirrors interface {
 	AskStandby(ctx context.Context, job Job) error
 	// RepeatPurges does the same.
 	RepeatPurges(ctx context.Context, job Job) error
+	// AskTails and ReplaceTails do the same.
+	AskTails(ctx context.Context, job Job) error
+	ReplaceTails(ctx context.Context, job Job) error
 	// ListStandby carries out that action.
 	ListStandby(ctx context.Context, job Job) error
 	// CountStranded carries out that action.
@@ -228,6 +231,8 @@ var actions = map[switching.Verb]func(*Runner, context.Context, Job) error{
 	switching.BringBack:        func(r *Runner, ctx context.Context, job Job) error { return r.Guard.BringBack(ctx, job.AsOfMs) },
 	switching.RestoreACLs:      func(r *Runner, ctx context.Context, job Job) error { return r.Guard.RestoreACLs(ctx, job.AsOfMs) },
 	switching.RepeatPurges:     func(r *Runner, ctx context.Context, job Job) error { return r.Mirrors.RepeatPurges(ctx, job) },
+	switching.AskTails:         func(r *Runner, ctx context.Context, job Job) error { return r.Mirrors.AskTails(ctx, job) },
+	switching.ReplaceTails:     func(r *Runner, ctx context.Context, job Job) error { return r.Mirrors.ReplaceTails(ctx, job) },
 	switching.StopDrained:      (*Runner).changeStates,
 	switching.StopTopics:       (*Runner).changeStates,
 	switching.StopAtCut:        (*Runner).changeStates,

@@ -194,3 +194,20 @@ func (j *pairJudge) forget(k *pairKafka) {
 	})
 	j.widenAccess(nil)
 }
+
+// judgeTails wants the Kafka that a planned switch makes live to have no record of its own from before an emergency, unless the plan has named
+// its topic.
+func (j *pairJudge) judgeTails() {
+	for _, topic := range pairTopics {
+		if j.names("consumers can get those twice", topic) {
+			continue
+		}
+		others := placedIn(j.active, topic)
+		for r := range placedIn(j.standby, topic) {
+			isPurged := r.offset < j.active.Partition(r.tp).Bounds().Start
+			if !others[r] && !isPurged {
+				j.fail("after a planned switch, only %s has %s at offset %d of %s", j.standby.name, r.text, r.offset, r.tp)
+			}
+		}
+	}
+}

@@ -260,6 +260,7 @@ func (j *pairJudge) judgeSwitch() {
 		if differs := j.recordsDiffer(); differs != "" {
 			j.fail("after a planned switch, %s", differs)
 		}
+		j.judgeTails()
 	} else {
 		j.judgeLack()
 	}
