@@ -21,8 +21,8 @@ func linkRecoveryKeys() []Key {
 		Key{Name: "source.clock.skew.max.ms", Type: Int, Default: "20",
 			Doc: "Largest difference in ms between the clocks of the source's brokers. A consistent failover needs it for producers without " +
 				"KIP-890."}.with(between(0, 5000)),
-		{Name: "transaction.sync.enable", Type: Bool, Default: "false",
-			Doc: "Mirrors the source's transaction log and offsets topic, so that a failover can keep transactions whole. Needs READ on both, " +
-				"and a recovery.window.ms of at least 300000."},
+		{Name: "transaction.sync.enable", Type: Bool, Unset: true,
+			Doc: "Mirrors the source's transaction log and offsets topic, so that a failover can keep transactions whole. Needs READ on both. " +
+				"If it is not set, each link but a sharing one begins that at its first transaction. true needs a recovery.window.ms of at least 300000."},
 	}
 }

@@ -3,6 +3,9 @@ package link
 import (
 	"cmp"
 	"context"
+	"fmt"
+	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -30,19 +33,52 @@ type transactionSync struct {
 	failed map[string]string // guarded by mu: why a topic is not created, by kind
 	// idle says that the last look has wanted none. So a missing topic does not yet mean that the source lacks it.
 	idle atomic.Bool
+
+	// Only run uses these. They say whether the last look has found a transaction in a mirror topic, and when the next look is due.
+	seesTransactions bool
+	nextLook         time.Time
+}
+
+// A link that tracks no transactions looks for the first one at most every lookEvery, and spends a thousandth of its time on that. If its
+// source refuses the transaction log, it asks again after refusedRest, because each refusal is a line in the source's log.
+const (
+	lookEvery   = 2 * time.Second
+	lookRest    = 1000
+	refusedRest = time.Minute
+)
+
+// beginsByItself reports whether a link without transaction.sync.enable wants the hidden topics. It keeps them as long as it mirrors anything.
+func (t *transactionSync) beginsByItself(ctx context.Context, img *meta.Image) bool {
+	_, hasLog := stored.Hidden(img, stored.Transactions, t.id)
+	began := time.Now()
+	if began.Before(t.nextLook) {
+		return hasLog && t.seesTransactions
+	}
+	live := slices.DeleteFunc(stored.Mirrors(img, t.id), func(m stored.Mirror) bool { return !m.State.Live() })
+	t.seesTransactions = len(live) > 0 && (hasLog || len(t.transactional(ctx, live)) > 0)
+	t.nextLook = time.Now().Add(min(max(lookEvery, lookRest*time.Since(began)), refusedRest))
+	return t.seesTransactions
 }
 
 func (t *transactionSync) run(ctx context.Context) {
 	var link *meta.Link
-	wanted := false
+	var isAsked, mayBegin bool
 	for ticker := time.NewTicker(hiddenEvery); ; {
 		img := t.ls.env.Metadata.Image()
 		if now := img.Links[t.id]; now != link && now != nil {
-			link, wanted = now, settings.RecoveryOf(now).Transactions && canMirror(now)
+			link, t.nextLook = now, time.Time{}
+			isAsked, mayBegin = settings.RecoveryOf(now).Transactions && canMirror(now), settings.MayTrackTransactions(now) && canMirror(now)
 		}
-		for kind := range hiddenSources {
-			t.note(kind, t.follow(ctx, img, kind, wanted))
+		wanted := isAsked || mayBegin && t.beginsByItself(ctx, img)
+		_, hasLog := stored.Hidden(img, stored.Transactions, t.id)
+		err := t.follow(ctx, img, stored.Transactions, wanted)
+		if wanted || !mayBegin { // the check shows a refusal until the next attempt
+			t.note(stored.Transactions, err)
 		}
+		if !isAsked && kafka.CodeOf(err) == kafka.TopicAuthorizationFailed {
+			t.nextLook = time.Now().Add(refusedRest)
+		}
+		t.note(stored.Offsets, t.follow(ctx, img, stored.Offsets, isAsked || wanted && hasLog))
 		t.idle.Store(!wanted && link != nil && canMirror(link))
 		select {
 		case <-ctx.Done():
@@ -95,6 +131,26 @@ func (t *transactionSync) note(kind string, err error) {
 	t.failed[kind] = err.Error()
 }
 
+// refusal says why a link that has found transactions cannot track them. It is empty if nothing is known to prevent that.
+func (t *transactionSync) refusal(img *meta.Image, link *meta.Link) string {
+	for _, kind := range []string{stored.Transactions, stored.Offsets} {
+		t.mu.Lock()
+		why := t.failed[kind]
+		t.mu.Unlock()
+		if m, is := stored.Hidden(img, kind, t.id); is {
+			why = t.infoOf(img, link, m).ErrText
+		}
+		if why != "" {
+			return fmt.Sprintf("The link cannot read %s: %s.", hiddenSources[kind], strings.TrimSuffix(why, "."))
+		}
+	}
+	return ""
+}
+
+func (t *transactionSync) infoOf(img *meta.Image, link *meta.Link, hidden stored.Mirror) MirrorInfo {
+	return t.ls.mirrorInfo(img, link, hidden, hear(t.ls, ReportAsked{Links: []kafka.TopicID{t.id}, Topic: hidden.Topic.ID}))
+}
+
 // problems says what keeps the internal topics of the source from being mirrored, by their names.
 func (t *transactionSync) problems(img *meta.Image, link *meta.Link) map[string]string {
 	all, idle := map[string]string{}, t.idle.Load()
@@ -103,8 +159,7 @@ func (t *transactionSync) problems(img *meta.Image, link *meta.Link) map[string]
 		why := t.failed[kind]
 		t.mu.Unlock()
 		if m, is := stored.Hidden(img, kind, t.id); is {
-			info := t.ls.mirrorInfo(img, link, m, hear(t.ls, ReportAsked{Links: []kafka.TopicID{t.id}, Topic: m.Topic.ID}))
-			why = cmp.Or(why, t.checkedMirror(info, m.Topic).Trouble())
+			why = cmp.Or(why, t.checkedMirror(t.infoOf(img, link, m), m.Topic).Trouble())
 		} else if idle {
 			why = "Its mirror has not begun."
 		}

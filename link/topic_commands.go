@@ -175,6 +175,8 @@ type execution struct {
 	removed   map[string][]int64     // offsets that the last cut of a pair removes, by topic and partition
 	gaps      map[string]gapplan.Gap // replace gap if the link has a target
 
+	tracksTransactions bool // it is read once, so that all parts of the command agree
+
 	// Results of the checks before the command is stored:
 	states    leaders.Parts[leaders.State] // of all mirror topics, in a failover
 	proven    map[kafka.TopicID]bool       // FAILED, but the source is still the one that was mirrored
@@ -192,7 +194,7 @@ func newExecution(ls *Links, link *meta.Link, cmd Command, event mirror.Event) *
 		ls: ls, link: link, cmd: cmd, event: event, begun: ls.env.Now(), outcomes: map[string]*Outcome{}, proven: map[kafka.TopicID]bool{},
 		ended: map[kafka.TopicID]string{}, restores: map[kafka.TopicID]*rolechange.PlannedRestore{}, unrelated: map[string]bool{},
 		refusals: map[kafka.TopicID]error{}, released: map[kafka.TopicID]*ReleasedTopic{}, doubts: map[kafka.TopicID]string{},
-		gaps: map[string]gapplan.Gap{},
+		gaps: map[string]gapplan.Gap{}, tracksTransactions: settings.TracksTransactions(ls.env.Metadata.Image(), link),
 	}
 }
 

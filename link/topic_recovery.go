@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -64,7 +63,8 @@ func (r *runner) showWindow(m stored.Mirror, info *MirrorInfo) {
 	if w := m.Rec.Rewind; w != nil && (m.State == mirror.Stopped || stored.Rewinding(m.Rec)) {
 		info.Recovered = &Recovered{AsOfMs: w.AsOfMs, Consistent: w.Consistent, Parts: w.Parts, Discarded: w.Discard, Quarantine: w.Quarantine}
 	}
-	if m.Rec.Window == nil || !m.State.Steady() {
+	link := r.ls.env.Metadata.Image().Links[r.id]
+	if m.Rec.Window == nil || !m.State.Steady() || link == nil || settings.Window(link) == 0 {
 		return
 	}
 	info.Window = &WindowInfo{SinceMs: m.Rec.Window.SinceMs}
@@ -133,7 +133,7 @@ func (e *execution) keepsWhole() bool {
 	if e.event != mirror.FailoverAsked || e.cmd.KeepTorn || e.cmd.OfWholeLink || namesOffsets {
 		return false
 	}
-	return settings.RecoveryOf(e.link).Transactions && stored.TargetName(e.link) == ""
+	return e.tracksTransactions && stored.TargetName(e.link) == ""
 }
 
 func (e *execution) haveTransactions(mirrors []stored.Mirror) bool {
@@ -283,8 +283,8 @@ func (e *execution) mayTear(m stored.Mirror) []Coded {
 	why := "The command keeps all records up to the offsets at which it stops."
 	if stored.TargetName(e.link) != "" {
 		why = "If the source returns, a repair completes them."
-	} else if !settings.RecoveryOf(e.link).Transactions {
-		why = fmt.Sprintf("To keep them whole in later failovers, set %s=true.", settings.KeyTransactionSync)
+	} else if !e.tracksTransactions {
+		why = "The link does not track transactions. 'hawser link check' says why."
 	}
 	return []Coded{tearWarning(why)}
 }
@@ -306,16 +306,24 @@ func (r *runner) recoveryHere(img *meta.Image, link *meta.Link) readiness.Recove
 		here.WindowError = err.Error()
 	}
 	live := slices.DeleteFunc(stored.Mirrors(img, r.id), func(m stored.Mirror) bool { return !m.State.Live() })
-	ctx, cancel := context.WithTimeout(context.Background(), hearMax)
-	defer cancel()
-	states, _ := leaders.StatesWithTransactions(ctx, r.ls.broker, leaders.Of(live...)) // another finding names partitions without a leader
-	for _, m := range live {
-		if hasTransactions(states[m.Topic.ID]) {
-			here.Transactional = append(here.Transactional, m.Topic.Name)
-		}
-	}
+	here.Transactional = r.transactional(context.Background(), live)
 	if set.Transactions {
 		here.Unsynced = r.hidden.problems(img, link)
+	} else if settings.MayTrackTransactions(link) && len(here.Transactional) > 0 {
+		here.TracksByItself, here.Refusal = true, r.hidden.refusal(img, link)
 	}
 	return here
+}
+
+// transactional names the topics to which producers have written transactions lately.
+func (r *runner) transactional(ctx context.Context, mirrors []stored.Mirror) (names []string) {
+	ctx, cancel := context.WithTimeout(ctx, hearMax)
+	defer cancel()
+	states, _ := leaders.StatesWithTransactions(ctx, r.ls.broker, leaders.Of(mirrors...)) // the check names partitions without a leader
+	for _, m := range mirrors {
+		if hasTransactions(states[m.Topic.ID]) {
+			names = append(names, m.Topic.Name)
+		}
+	}
+	return names
 }

@@ -17,7 +17,10 @@ type Recovery struct {
 	TransactionSync bool
 	Transactional   []string          // mirror topics with transactions
 	Unsynced        map[string]string // what is wrong with the mirrors of internal topics, by their names
-	LastRehearsalMs int64             // 0 for never
+	// TracksByItself says that the link needs no config to track transactions. Refusal says why it cannot, or is empty.
+	TracksByItself  bool
+	Refusal         string
+	LastRehearsalMs int64 // 0 for never
 }
 
 // Trouble says why a mirror topic does not have the newest records of its source. It is empty if it has.
@@ -50,9 +53,11 @@ func (f *findings) recovery(here Here) {
 		f.add(Error, "WINDOW_NOT_KEPT", "", "see the broker log", "The link writes no checkpoints: %s", r.WindowError)
 	}
 	for _, topic := range r.Transactional {
-		if !r.TransactionSync {
-			f.advise(Warning, "TRANSACTIONS_MAY_TEAR", topic, here.set(whole...),
-				"The topic has transactions. A failover can leave the last ones committed in only some of their partitions.")
+		const mayTear = "The topic has transactions. A failover can leave the last ones committed in only some of their partitions."
+		if r.Refusal != "" {
+			f.add(Warning, "TRANSACTIONS_MAY_TEAR", topic, "give the link's user READ on __transaction_state and __consumer_offsets", mayTear+" %s", r.Refusal)
+		} else if !r.TransactionSync && !r.TracksByItself {
+			f.advise(Warning, "TRANSACTIONS_MAY_TEAR", topic, here.set(whole...), mayTear)
 		}
 	}
 	for topic, why := range r.Unsynced {

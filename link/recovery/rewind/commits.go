@@ -10,6 +10,7 @@ import (
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/recovery/cut"
 	"github.com/hawserio/hawser/link/recovery/window"
+	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 )
@@ -51,6 +52,10 @@ func (c *consistent) limitPlain(ctx context.Context, target window.Checkpoint) {
 	c.plain = &plainLimit{CaughtUpMs: c.lags.completeMs - clocksApart.Milliseconds(), DroppedMs: math.MaxInt64}
 	if link := c.Broker.Metadata.Image().Links[c.Link]; link != nil && isOwnStandby { // the commits from before a young link have arrived late
 		c.plain.CaughtUpMs = max(c.plain.CaughtUpMs, link.CreatedMs)
+		// On a link that only tracks transactions by itself, a topic can be paused for any reason. Its groups go back only with a dropped transaction.
+		if !settings.RecoveryOf(link).Transactions {
+			c.plain.CaughtUpMs = math.MaxInt64
+		}
 	}
 	c.plain.Arrived = c.arrivedInTime(ctx, log, target)
 }

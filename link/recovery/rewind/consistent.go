@@ -16,6 +16,7 @@ import (
 	"github.com/hawserio/hawser/link/recovery/cut"
 	"github.com/hawserio/hawser/link/recovery/window"
 	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/state/loss"
 	"github.com/hawserio/hawser/link/state/offsetplan"
 	"github.com/hawserio/hawser/link/state/position"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -55,11 +56,15 @@ func (r *Rewinder) makeConsistent(ctx context.Context, p *Plan, mirrors []stored
 	img := r.Broker.Metadata.Image()
 	c := &consistent{Rewinder: r, rq: rq, sources: map[string]bool{}, plan: p, mirrors: mirrors, hidden: map[string]stored.Mirror{},
 		facts: cut.Facts{Logs: map[kafka.TopicPartition]cut.Log{}, SpareHealthy: rq.SpareHealthy}}
-	if link := img.Links[r.Link]; link != nil {
-		c.facts.SkewMs = settings.RecoveryOf(link).ClockSkew.Milliseconds()
-	}
+	set := settings.RecoveryOf(cmp.Or(img.Links[r.Link], &meta.Link{}))
+	c.facts.SkewMs = set.ClockSkew.Milliseconds()
 	for _, kind := range []string{stored.Transactions, stored.Offsets} {
-		if m, is := stored.Hidden(img, kind, r.Link); is && p.Topics[m.Topic.ID] != nil {
+		m, is := stored.Hidden(img, kind, r.Link)
+		if !is || p.Topics[m.Topic.ID] == nil {
+			continue
+		}
+		// A link that has just begun to track transactions, or may not read them, would remove all recent ones as unknown.
+		if isUseless := !set.Transactions && p.Now.CaughtUpMs(m.Topic.ID) == window.Never; !isUseless {
 			c.hidden[kind] = m
 		}
 	}
@@ -78,7 +83,7 @@ func (r *Rewinder) makeConsistent(ctx context.Context, p *Plan, mirrors []stored
 		return img.Topics[id] == nil || kafka.IsInternal(img.Topics[id].Name)
 	})
 	if lacking := c.lackingLog(); lacking != "" && !plant.On("cut-without-logs") {
-		p.AwaitsLog = settings.RecoveryOf(cmp.Or(img.Links[r.Link], &meta.Link{})).Transactions
+		p.AwaitsLog = set.Transactions
 		c.cutNothing(lacking)
 		if rq.Standby != nil {
 			c.setEarlierGroups()
@@ -112,6 +117,25 @@ func (r *Rewinder) makeConsistent(ctx context.Context, p *Plan, mirrors []stored
 	if !rq.isStanding() {
 		c.nameLeftOut(ctx)
 		c.nameUnsure(decided)
+	}
+	if set.Window == 0 && decided.Dropped > 0 && !rq.isStanding() {
+		return c.checkInputIsKept()
+	}
+	return nil
+}
+
+// checkInputIsKept is for a link without a recovery window, whose topics follow each purge at once. Kafka Streams purges what it has read, so it
+// could not write the output again that the cut removes.
+func (c *consistent) checkInputIsKept() error {
+	for _, m := range c.mirrors {
+		if !loss.Purges(m.Rec.SourceTopic) {
+			continue
+		}
+		for _, commit := range c.plan.Topics[m.Topic.ID].Groups {
+			if commit.Offset < c.plan.Now.Live[m.Topic.ID][commit.Partition].LogStart {
+				return refuse("Group '%s' would have to read records of topic '%s' again that the source has purged.", commit.Group, m.Topic.Name)
+			}
+		}
 	}
 	return nil
 }

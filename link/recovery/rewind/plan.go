@@ -187,7 +187,7 @@ func (r *Rewinder) plan(ctx context.Context, mirrors []stored.Mirror, rq Request
 	if link == nil {
 		return nil, refuse("The link was deleted.")
 	}
-	if err := rq.check(link, mirrors, r.Broker.Now()); err != nil {
+	if err := rq.check(img, link, mirrors, r.Broker.Now()); err != nil {
 		return nil, err
 	}
 	read := mirrors
@@ -262,14 +262,14 @@ func returnStarts(p *Plan, then window.Checkpoint) {
 
 func timeText(ms int64) string { return time.UnixMilli(ms).UTC().Format("2006-01-02T15:04:05.000Z") }
 
-func (rq Request) check(link *meta.Link, mirrors []stored.Mirror, now time.Time) error {
+func (rq Request) check(img *meta.Image, link *meta.Link, mirrors []stored.Mirror, now time.Time) error {
 	set := settings.RecoveryOf(link)
 	switch {
 	case len(rq.Offsets) > 0 && (rq.AsOfMs != 0 || rq.Consistent):
 		return refuse("--at-offset cannot be used together with --as-of or --consistent.")
 	case len(rq.Offsets) > 0 && len(mirrors) != 1:
 		return refuse("--at-offset is for one topic, but the command has %d.", len(mirrors))
-	case rq.Consistent && !set.Transactions && rq.Standby == nil:
+	case rq.Consistent && !settings.TracksTransactions(img, link) && rq.Standby == nil:
 		return advise(refuse("Cluster link '%s' does not have %s=true, so it does not know the transactions of its source.", link.Name,
 			settings.KeyTransactionSync), "Fail over without --consistent.")
 	case rq.AsOfMs != 0 && set.Window == 0:

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -79,7 +80,8 @@ func Kept(img *meta.Image, id kafka.PartitionID, now func() time.Time) (kept par
 	if holdsCleaner(img, rec) && !plant.On("new-config-acts-at-once") {
 		kept.Floor = 0
 	}
-	return kept, guarded || settings.Window(link) > 0
+	isHidden := img.Topics[id.Topic] != nil && strings.HasPrefix(img.Topics[id.Topic].Name, kafka.OwnPrefix)
+	return kept, guarded || isHidden || settings.Window(link) > 0
 }
 
 // Run writes checkpoints and moves the window until ctx ends.
@@ -139,7 +141,7 @@ func (k *Keeper) Round(ctx context.Context) error {
 	if err := BeginToHold(ctx, k.Broker, k.Link); err != nil {
 		return err
 	}
-	all, window := stored.WithHidden(img, k.Link, stored.Mirrors(img, k.Link)), settings.Window(link)
+	all, window := stored.WithHidden(img, k.Link, stored.Mirrors(img, k.Link)), settings.CheckpointWindow(img, link)
 	// A failover that is not finished needs its plan, and the state that the plan was made for.
 	held := stored.Rehearsing(link, k.Broker.Now().UnixMilli()) || slices.ContainsFunc(all, func(m stored.Mirror) bool { return stored.Rewinding(m.Rec) })
 	if window == 0 {

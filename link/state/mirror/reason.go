@@ -195,7 +195,7 @@ var reasons = []Explained{
 		"Create them on this cluster before you delete them on the source."},
 	{SavingRecords, "A failover copies the records that it removes to a quarantine topic.", "Wait, or repeat the command with `--discard-tail`."},
 	{TransactionsMayTear, "A failover warns that transactions can end up committed in only some of their partitions.",
-		"Set `transaction.sync.enable` while the source works."},
+		"While the source works, give the link's user READ on `__transaction_state` and `__consumer_offsets`."},
 	{RegistryUnavailable, "A schema registry does not answer, or refuses the login.",
 		"Start it, or correct its schema.sync.* configs. The link tries again by itself."},
 	{RegistryUnsuitable, "A schema registry does not keep the IDs that it is given, or the target registry seems to be in use.",

@@ -53,7 +53,7 @@ var (
 		"change offsets.")
 	MayTear           = kind("", "The last transactions of {{.List}} can be committed in only some partitions. {{.Why}}")
 	TornAsked         = kind("", "The failover has --keep-torn.")
-	NoTransactionSync = kind("", "The link has no transaction.sync.enable, so exactly-once applications can repeat their last output.")
+	NoTransactionSync = kind("", "The link does not track transactions, so exactly-once applications can repeat their last output.")
 	NoTransactionLog  = kind("", "The link has no copy of the source's internal topics, so the failover removes no transaction. Exactly-once "+
 		"applications can repeat their last output.")
 	Unproven      = kind("", "Hawser cannot prove that no transaction is cut in two. {{.Text}}")

@@ -60,7 +60,9 @@ func (l *Loop) read(unstored *meta.Switchover) (s switching.State, err error) {
 }
 
 func (r *Runner) settings(link *meta.Link) switching.Settings {
-	return SettingsOf(link, r.Remote.Settings())
+	set := SettingsOf(link, r.Remote.Settings())
+	set.SyncsTransactions = settings.TracksTransactions(r.image(), link)
+	return set
 }
 
 func lacksOfStandby(link *meta.Link, set settings.Settings) (list []switching.Lack) {
