@@ -34,7 +34,7 @@ func (ls *Links) stopLeft(ctx context.Context, target *meta.Link, cmd push.Comma
 	if len(left) == 0 {
 		return nil
 	}
-	_, err := ls.Command(ctx, move.Name, Command{Verb: Failover, Topics: left, Gap: new(int64)})
+	_, err := ls.Command(ctx, move.Name, Command{Verb: Failover, Topics: left, Gap: new(int64), KeepTorn: true})
 	return err
 }
 

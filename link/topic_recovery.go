@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -133,7 +134,7 @@ func (e *execution) keepsWhole() bool {
 	if e.event != mirror.FailoverAsked || e.cmd.KeepTorn || e.cmd.OfWholeLink || namesOffsets {
 		return false
 	}
-	return e.tracksTransactions && stored.TargetName(e.link) == ""
+	return e.tracksTransactions && !stored.IsPair(e.link)
 }
 
 func (e *execution) haveTransactions(mirrors []stored.Mirror) bool {
@@ -161,7 +162,7 @@ func (e *execution) removeTorn(ctx context.Context, img *meta.Image) {
 	}
 	bounded, cancel := context.WithTimeout(ctx, rewind.PlanMax)
 	defer cancel()
-	p, err := planRewind(bounded, r, cutting, rewind.Request{Consistent: true})
+	p, err := e.planWhole(bounded, r, cutting)
 	if err == nil && !p.Consistent {
 		err = errors.New(strings.Join(p.Unproven, " "))
 	}
@@ -177,6 +178,25 @@ func (e *execution) removeTorn(ctx context.Context, img *meta.Image) {
 			e.warnOfTear(m, rewind.Reason(err))
 		}
 	}
+}
+
+// planWhole plans that cut. A target cannot take a record back, so the cut must know its ends. They stay true only while no record arrives, because
+// this command does not stop the writers first.
+func (e *execution) planWhole(ctx context.Context, r *runner, mirrors []stored.Mirror) (*rewind.Plan, error) {
+	rq := rewind.Request{Consistent: true}
+	if e.failsOverToTarget() {
+		if r.remote.Reachable() {
+			return nil, errors.New("The source still answers. To keep them whole, promote the topics, or use 'hawser link failover'.")
+		}
+		asking, cancel := context.WithTimeout(ctx, hearMax)
+		defer cancel()
+		pushed, err := linkMirrors{runner: r}.standbyEnds(asking, mirrors, false)
+		if err != nil {
+			return nil, fmt.Errorf("The target does not say which records it has: %w.", err)
+		}
+		rq.Standby = &rewind.Standby{Pushed: pushed}
+	}
+	return planRewind(ctx, r, mirrors, rq)
 }
 
 func (e *execution) warnOfTear(m stored.Mirror, why string) {

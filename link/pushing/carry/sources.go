@@ -61,9 +61,12 @@ func (t *Topic) getsNewest() bool { return t.moves() && !stored.PolicyOf(t.Push)
 // hear returns the positions that are known of the source, and the topics that get those of this cluster. A topic of a move gets them only if it
 // must open without its source.
 func (r Groups) hear(ctx context.Context, topics []*Topic) (known map[*Topic][]offsetplan.GroupPosition, local []*Topic) {
+	img := r.Broker.Metadata.Image()
+	// The newest commits of the source can be those of the transactions that a failover has removed.
+	isCut := func(m *meta.Mirror) bool { return m.Rewind != nil && m.Move != nil }
 	var asked []kafka.TopicID
 	for _, t := range topics {
-		if t.getsNewest() && t.given == nil {
+		if m := img.Mirrors[t.Topic]; t.getsNewest() && t.given == nil && (m == nil || !isCut(m)) {
 			asked = append(asked, t.Topic)
 		}
 	}

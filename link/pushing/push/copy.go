@@ -147,7 +147,6 @@ func (r *copier) round(ctx context.Context, target source.Target, jobs []*job, t
 	byTopic, ranges := steps(jobs)
 	asked := writer.RoundAsked{Steps: byTopic, OldAfter: r.oldAfter, Time: writer.RoundTime, Passed: r.standby.passed}
 	asked.Unfinished = r.unfinished(ctx, jobs)
-	asked.Final = r.finals(jobs)
 	extraAfter := lateAfter
 	isCopying := jobs[0].stage() == pushplan.Copying
 	if isCopying {
@@ -162,6 +161,7 @@ func (r *copier) round(ctx context.Context, target source.Target, jobs []*job, t
 			asked.Rate = r.fetchRate()
 		}
 	}
+	asked.Final = r.finals(jobs)
 	if jobs[0].isHalted() { // only copyIntact passes such jobs
 		asked.Time = haltedRound
 	}

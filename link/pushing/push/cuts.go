@@ -20,8 +20,17 @@ import (
 // The standby of a pair gets only what is final. Package standing makes the cuts that say what that is, and this file passes them on: the records
 // of the last cut to the writers (rule B1), and its group offsets to the next point (rule B2).
 
+// noteCut starts a step after each cut. If the last step is still waiting for a slow broker, an extra round passes the cut on, so that the
+// transactions on the other brokers do not wait too.
+func (r *Runner) noteCut() {
+	r.hasNewCut.Store(true)
+	r.late.Reset(restIdle)
+	r.Wake()
+}
+
 // finals returns the offsets below which the writers may send transactions.
 func (r *tracker) finals(jobs []*job) map[kafka.TopicID][]writer.Final {
+	r.hasNewCut.Store(false)
 	last, _ := r.cuts.Last()
 	if last == nil {
 		return nil

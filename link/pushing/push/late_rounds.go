@@ -68,6 +68,9 @@ func (r *tracker) awaitTurn(ctx context.Context) error {
 
 // endTurn lets an extra round begin after some time, unless a step comes first.
 func (r *tracker) endTurn(after time.Duration) {
+	if r.hasNewCut.Load() {
+		after = min(after, restIdle)
+	}
 	r.late.Reset(after)
 	<-r.turn
 }

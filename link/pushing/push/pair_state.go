@@ -33,6 +33,9 @@ type pairWatch struct {
 // watchMembers finds the synced groups that have members on the standby. No lock stops a consumer, and a group that is idle on the live Kafka has
 // no commit that the standby could refuse.
 func (r *Runner) watchMembers(ctx context.Context) {
+	if !stored.IsPair(stored.MoveOver(r.broker.Metadata.Image(), r.id)) {
+		return
+	}
 	last, _ := r.cuts.Last()
 	now := r.broker.Now()
 	r.mu.Lock()

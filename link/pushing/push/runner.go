@@ -113,7 +113,7 @@ func NewRunner(leader *writer.Leader, link Link, name string) *Runner {
 	t.late = time.NewTimer(lateAfter)
 	r := &Runner{tracker: t, wakes: make(chan struct{}, 1), moveWakes: make(chan struct{}, 1), refusals: map[kafka.TopicID]refusal{}}
 	r.returnWakes = make(chan struct{}, 1)
-	t.cuts = &standing.Cutter{Broker: leader.Broker, Target: leader.Link, Rewinder: link.RewinderOf, Wake: r.Wake}
+	t.cuts = &standing.Cutter{Broker: leader.Broker, Target: leader.Link, Rewinder: link.RewinderOf, Wake: r.noteCut}
 	r.assessor = &assessor{tracker: t, surveys: map[surveyKey]*survey{}}
 	r.prober = &prober{tracker: t}
 	r.stager = &stager{tracker: t}

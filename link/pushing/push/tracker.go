@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hawserio/hawser/event"
@@ -44,6 +45,7 @@ type tracker struct {
 	broker    *local.Broker
 	leader    *writer.Leader
 	cuts      *standing.Cutter
+	hasNewCut atomic.Bool // no round has given the last cut to the writers yet
 	pair      pairWatch
 	undoWatch undo.Watch
 	fences    *fence.Keeper

@@ -13,9 +13,10 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-// Kafka cannot take a record back, so the standby of a pair gets a record only when no failover could remove it (rule B1). The coordinator says
-// below which offset the last cut has kept all transactions. From there on, the writer stops at the first committed batch of a transaction, and
-// waits for a later cut. Plain records before that batch need no cut: a failover removes only what follows a transaction that it drops.
+// Kafka cannot take a record back, so the standby of a pair, or the target of a move, gets a record only when no failover could remove it (rule
+// B1). The coordinator says below which offset the last cut has kept all transactions. From there on, the writer stops at the first committed
+// batch of a transaction, and waits for a later cut. Plain records before that batch need no cut: a failover removes only what follows a
+// transaction that it drops.
 //
 // Suppose that the last cut ends at offset 50, and the log has plain records up to offset 59, a transaction at offset 60, and more plain records.
 // The target then gets the offsets up to 59 at once, and the others when a cut has passed offset 60.
@@ -50,9 +51,6 @@ func (r *round) finalBelow() kafka.Offset {
 
 // heldAt returns the offset from which records wait for a cut, if any do.
 func (r *round) heldAt() (_ kafka.Offset, is bool) {
-	if !stored.PolicyOf(r.rec).Final {
-		return 0, false
-	}
 	switch img := r.leader.Broker.Metadata.Image(); {
 	case !stored.AwaitsCuts(img, r.rec):
 		return 0, false

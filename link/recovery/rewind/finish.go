@@ -114,8 +114,8 @@ func (r *Rewinder) stop(ctx context.Context, p *Plan, at kafka.Offset) error {
 			return false
 		}
 		rec.Gap, rec.Gaps = cmp.Or(p.Gap, p.Topics[rec.Topic].Gap), p.Topics[rec.Topic].Gaps
-		// A pair never returns to an earlier state. So its cut must not look like a recovery, even if it has had no transaction log to go by.
-		isCut := p.Consistent || stored.IsPair(img.Links[rec.Link])
+		// A target never returns to an earlier state. So its cut must not look like a recovery, even if it has had no transaction log to go by.
+		isCut := p.Consistent || stored.TargetName(img.Links[rec.Link]) != ""
 		rec.Rewind = &meta.Rewind{SinceMs: p.SinceMs, AsOfMs: p.AsOfMs, Consistent: isCut, Plan: at, Parts: p.Topics[rec.Topic].Parts,
 			Discard: p.Discard}
 		return true

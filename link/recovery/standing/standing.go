@@ -1,4 +1,4 @@
-// Package standing makes the cuts of a pair, whose standby is a Kafka. About once a second, it plans a failover with whole transactions, and does
+// Package standing makes the cuts for a Kafka that is a standby or a target. About once a second, it plans a failover with whole transactions, and does
 // not carry it out. The plan says which records and group offsets no later failover would take back, so the standby may get those.
 //
 // Three invariants hold:
@@ -75,12 +75,12 @@ func (c *Cutter) Last() (*Cut, error) {
 	return c.last, c.problem
 }
 
-// Run makes cuts until ctx ends. It only waits while the link does not lead to a standby.
+// Run makes cuts until ctx ends. It only waits while the link is no target that needs any.
 func (c *Cutter) Run(ctx context.Context) {
 	defer c.keep(nil, nil)
 	var recent pace
 	for ctx.Err() == nil {
-		c.awaitPair(ctx)
+		c.awaitWork(ctx)
 		began := c.Broker.Now()
 		bounded, cancel := context.WithTimeout(ctx, rewind.PlanMax)
 		p, err := c.plan(bounded)
@@ -107,16 +107,16 @@ func (p *pace) restAfter(took time.Duration) time.Duration {
 	return max(every-took, min(restFactor*slices.Min(*p), rewind.PlanMax))
 }
 
-// awaitPair returns when a pair names the link as its target, or when ctx ends.
-func (c *Cutter) awaitPair(ctx context.Context) {
-	isPair := func(img *meta.Image) bool { return stored.IsPair(stored.MoveOver(img, c.Target)) }
-	if isPair(c.Broker.Metadata.Image()) {
+// awaitWork returns when the link is a target that needs cuts, or when ctx ends.
+func (c *Cutter) awaitWork(ctx context.Context) {
+	needsCuts := func(img *meta.Image) bool { return stored.CutsForTarget(img, stored.MoveOver(img, c.Target)) }
+	if needsCuts(c.Broker.Metadata.Image()) {
 		return
 	}
 	watch, cancel := context.WithCancel(ctx)
 	defer cancel()
 	c.Broker.Metadata.Watch(watch, func(_, img *meta.Image) {
-		if isPair(img) {
+		if needsCuts(img) {
 			cancel()
 		}
 	})
@@ -138,7 +138,7 @@ var (
 func (c *Cutter) plan(ctx context.Context) (*rewind.Plan, error) {
 	img := c.Broker.Metadata.Image()
 	link := stored.MoveOver(img, c.Target)
-	if !stored.IsPair(link) || ctx.Err() != nil {
+	if !stored.CutsForTarget(img, link) || ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
 	mirrors := slices.DeleteFunc(stored.Mirrors(img, link.ID), func(m stored.Mirror) bool { return !rewind.InCuts(img, m) })

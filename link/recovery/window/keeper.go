@@ -160,7 +160,7 @@ func (k *Keeper) Round(ctx context.Context) error {
 		return nil
 	}
 	horizonMs := now.Add(-window).UnixMilli()
-	if _, usesTransactions := stored.Hidden(img, stored.Transactions, k.Link); usesTransactions && stored.IsPair(link) {
+	if _, usesTransactions := stored.Hidden(img, stored.Transactions, k.Link); usesTransactions && stored.TargetName(link) != "" {
 		earliestMs := now.Add(-settings.HoldOf(link).Time).UnixMilli()
 		horizonMs = min(horizonMs, max(awaitedSince(mirrors, seen), earliestMs))
 	}

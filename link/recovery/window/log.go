@@ -194,7 +194,7 @@ var atQuery = onLog("window.at", func(ctx context.Context, k *Keeper, p *partiti
 		r, err := readRecord(p, offset)
 		return r, cmp.Or(err, ctx.Err())
 	}
-	if link := k.Broker.Metadata.Image().Links[k.Link]; link == nil || !stored.IsPair(link) { // other links ask too seldom to spend memory on it
+	if img := k.Broker.Metadata.Image(); !stored.CutsForTarget(img, img.Links[k.Link]) { // other links ask too seldom to spend memory on it
 		return readBack(at.LogStart, last, nil, read)
 	}
 	return k.recent.readBack(logVersion{p.ID().Topic, at.Generation}, at.LogStart, last, read)

@@ -59,7 +59,7 @@ func MayTrackTransactions(link *meta.Link) bool {
 	if isChosen || hasWindow && Window(link) < transactionWindowLeast {
 		return false
 	}
-	return PurposeOf(link).Name != api.PurposeSharing && !stored.IsHidden(link) && stored.TargetName(link) == ""
+	return PurposeOf(link).Name != api.PurposeSharing && !stored.IsHidden(link) && !stored.IsPair(link)
 }
 
 // TracksTransactions reports whether a failover of a link can know the transactions of its source. If the link has begun that by itself, the

@@ -60,7 +60,7 @@ func Concerned(code string) []string {
 // ofTheWay has those of ofApplications that are about what a link copies, and not about what this cluster offers.
 var ofTheWay = []string{"ACLS_NOT_SYNCED", "DEAD_LETTER_TOPIC", "GROUP_AHEAD", "GROUP_NOT_SYNCED", "NOT_CHECKED", "READERS_LEFT_BEHIND", "RECORDS_NOT_COPIED",
 	"RECORDS_STRANDED", "SCHEMAS_NOT_MIRRORED", "SCHEMAS_UNRESOLVED", "SHARE_GROUP_WITHOUT_POSITION", "SHARE_STATE_NOT_READ", "SOURCE_LEFTOVER",
-	"SOURCE_LOCKED", "TABLE_INCOMPLETE", "UNREAD_NOT_MIRRORED", "OFFSETS_LOST", "OFFSETS_STRANDED"}
+	"SOURCE_LOCKED", "TABLE_INCOMPLETE", "UNREAD_NOT_MIRRORED", "OFFSETS_LOST", "OFFSETS_STRANDED", "TRANSACTIONS_MAY_TEAR"}
 
 // ConcernsTarget reports whether a finding about this cluster also matters to applications that continue on the target of a link.
 func ConcernsTarget(code string) bool {
@@ -68,7 +68,7 @@ func ConcernsTarget(code string) bool {
 }
 
 // ofPairs has those of ofDisasters that do not depend on this cluster being the standby.
-var ofPairs = []string{"TRANSACTIONS_MAY_TEAR", "TRANSACTIONS_OVER_LIMIT", "TRANSACTION_LOG_HIDDEN", "PRINCIPAL_UNKNOWN", "NO_UNDO_TOPIC", "NO_ACL_CHANGES",
+var ofPairs = []string{"TRANSACTIONS_OVER_LIMIT", "TRANSACTION_LOG_HIDDEN", "PRINCIPAL_UNKNOWN", "NO_UNDO_TOPIC", "NO_ACL_CHANGES",
 	"ACLS_MAY_NOT_BIND", "REPAIR_CANNOT_CREATE", "NO_FAILBACK"}
 
 // ConcernsPair reports whether a finding that does not concern the target of a move matters if that target stands by.

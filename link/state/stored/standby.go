@@ -24,19 +24,41 @@ func IsPair(link *meta.Link) bool {
 // Owner returns the link to which the operator gives the commands for a push.
 func Owner(p *meta.Push) kafka.TopicID { return cmp.Or(p.Merged().Move, p.Link) }
 
-// AwaitsCuts reports whether a failover could still remove records that a push has not written yet (rule B1).
-func AwaitsCuts(img *meta.Image, p *meta.Push) bool {
-	if !PolicyOf(p).Final {
+// CutsForTarget reports whether the target of a link gets only whole transactions (rule B1). A move needs the transaction log of its source for
+// that. link can be nil.
+func CutsForTarget(img *meta.Image, link *meta.Link) bool {
+	if TargetName(link) == "" {
 		return false
 	}
+	_, hasLog := Hidden(img, Transactions, link.ID)
+	return hasLog || IsPair(link)
+}
+
+// AwaitsCuts reports whether a failover could still remove records that a push has not written yet (rule B1). A move holds back neither its first
+// copy, whose backlog no cut can read, nor a topic that is being promoted.
+func AwaitsCuts(img *meta.Image, p *meta.Push) bool {
 	rec := img.Mirrors[p.Topic]
-	return rec == nil || rec.State != mirror.Stopped.String()
+	if PolicyOf(p).Final {
+		return rec == nil || rec.State != mirror.Stopped.String()
+	}
+	if !OfMove(p) || rec == nil {
+		return false
+	}
+	mirrors := rec.State == mirror.Active.String() || rec.State == mirror.Paused.String()
+	return AwaitsLastCut(img, p) || mirrors && !InFirstCopy(p) && CutsForTarget(img, img.Links[Owner(p)])
 }
 
 // AwaitsLastCut reports whether a failover is choosing which records of a push stay. The push must write nothing meanwhile, because the records
 // that arrive after that choice are removed (rule B1).
 func AwaitsLastCut(img *meta.Image, p *meta.Push) bool {
-	return AwaitsCuts(img, p) && StepOf(img, Owner(p)) == pushplan.StepStopping
+	rec, isStopping := img.Mirrors[p.Topic], StepOf(img, Owner(p)) == pushplan.StepStopping
+	if PolicyOf(p).Final {
+		return isStopping && AwaitsCuts(img, p)
+	}
+	if !OfMove(p) || rec == nil {
+		return false
+	}
+	return Rewinding(rec) || isStopping && img.Switchovers[Owner(p)].Consistent && NewMirror(rec, nil).State.Steady()
 }
 
 // PairOver returns the pair whose pushes go over a link, or nil. A pair that is being deleted has lost its target, and only its pushes name it.

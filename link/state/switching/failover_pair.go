@@ -222,7 +222,7 @@ func (f *failover) planLastCut(topics []Topic) {
 
 // awaitsLastWrites reports whether the last cut cannot be made yet, because it is unknown what the standby has.
 func (d *stepping) awaitsLastWrites(cut Action) bool {
-	return d.isPair() && d.awaits(Action{Verb: AskStandby, Topics: cut.Topics, Last: true})
+	return d.hasTarget() && d.awaits(Action{Verb: AskStandby, Topics: cut.Topics, Last: true})
 }
 
 // opensOnStandby reports whether the standby is decided to be live, and some of its topics have not opened yet.

@@ -51,6 +51,11 @@ func (s State) hasTarget() bool { return stored.TargetName(s.Link) != "" }
 
 func (s State) isMove() bool { return s.hasTarget() && s.Settings.Purpose.Moves }
 
+// makesLastCut reports whether a failover removes incomplete transactions before the target gets hawser's last records.
+func (f *failover) makesLastCut() bool {
+	return f.isPair() || f.Settings.SyncsTransactions && !f.rq.KeepTorn
+}
+
 // failOverMove is for a move, which has no planned failover: its promotions do that.
 func (f *failover) failOverMove() {
 	switch {
@@ -102,7 +107,7 @@ func (f *failover) leaveClosed() bool {
 			closed = append(closed, TopicText{t.Name, firstCopyUnfinished})
 		}
 	}
-	if f.isPair() { // the gap must also cover what the cut removes
+	if f.makesLastCut() { // the gap must also cover what the cut removes
 		f.agreed.Leave = union(f.agreed.Leave, aboutEach(None, closed).Names)
 		f.planLastCut(those(f.moving, func(t Topic) bool { return !has(f.agreed.Leave, t.Name) }))
 	}
@@ -191,7 +196,7 @@ func (f *failover) planLackOnTarget() {
 	f.Report.RPOMs = millis(rpo)
 	f.Summary.about(TargetLacksTopics, those(f.LastMissing, not(f.Settings.Unneeded)))
 	f.Warnings.about(OpensAsOnTarget, f.diverged(f.moving))
-	if f.isPair() || f.needs(Action{Verb: AskHere}) { // the last cut of a pair keeps transactions and groups whole
+	if f.makesLastCut() || f.needs(Action{Verb: AskHere}) { // the last cut keeps transactions and groups whole
 		return
 	}
 	f.Report.Transactions = api.TransactionsNone

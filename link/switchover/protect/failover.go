@@ -85,7 +85,7 @@ func (r *Runner) syncLast(ctx context.Context, job Job) error {
 
 // Recovery returns the state that the action chooses. The plan has said if it is unproven.
 func (j Job) Recovery() rewind.Request {
-	if stored.IsPair(j.State.Link) {
+	if stored.TargetName(j.State.Link) != "" {
 		standby := &rewind.Standby{Pushed: j.Facts.Pushed, Preview: j.Verb == switching.PlanCut, Unread: j.Facts.Results[switching.AskStandby].Text != ""}
 		return rewind.Request{Consistent: true, Standby: standby}
 	}

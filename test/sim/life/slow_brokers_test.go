@@ -3,6 +3,7 @@ package life
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -59,6 +60,17 @@ func slowBrokersPart(m *moveTwin, dice *rand.Rand) movePart {
 type slowBrokersStory struct {
 	*world
 	led map[int][]string // partitions, by broker of the target
+	// lastTransactions has the transactions of the last transactionWait, by partition, the oldest first.
+	lastTransactions map[string][]writtenTransaction
+}
+
+// transactionWait is how long a transaction, and the records behind it, may take. It waits up to a second for a cut that keeps it, and a round that
+// a slow broker prolongs can delay that cut by another one.
+const transactionWait = 3 * time.Second
+
+type writtenTransaction struct {
+	first kafka.Offset
+	at    time.Time
 }
 
 func moveWithSlowBrokers(w *world) {
@@ -71,7 +83,7 @@ func moveWithSlowBrokers(w *world) {
 }
 
 func beginSlowBrokers(w *world) slowBrokersStory {
-	s := slowBrokersStory{w, map[int][]string{1: {"one/0", "both/0"}, 2: {"two/0", "both/1"}}}
+	s := slowBrokersStory{w, map[int][]string{1: {"one/0", "both/0"}, 2: {"two/0", "both/1"}}, map[string][]writtenTransaction{}}
 	w.do("target start")
 	for _, topic := range []string{"one 1", "two 1", "both 2"} {
 		w.do("kafka create %s max.message.bytes=30000", topic) // a joined batch must fit into the small quotas
@@ -97,6 +109,7 @@ func (s slowBrokersStory) finish() {
 func (s slowBrokersStory) writeAll() {
 	for i, p := range append(s.led[1], s.led[2]...) {
 		if s.chance(5) {
+			s.lastTransactions[p] = append(s.lastTransactions[p], writtenTransaction{s.end(s.kafka, p), time.Now()})
 			s.do("kafka write %s a=# --in=p", p)
 			s.do("%s p", pick(s.world, "commit", "abort"))
 		}
@@ -109,10 +122,19 @@ func (s slowBrokersStory) end(k *stubtest.Cluster, p string) kafka.Offset {
 	return k.Partition(s.partition(p)).Bounds().End
 }
 
-// lacking returns a partition of a broker whose records are not all on the target, or "".
+// due returns the offset below which the target must have a partition a second after its last write.
+func (s slowBrokersStory) due(p string) kafka.Offset {
+	s.lastTransactions[p] = slices.DeleteFunc(s.lastTransactions[p], func(t writtenTransaction) bool { return time.Since(t.at) >= transactionWait })
+	if waiting := s.lastTransactions[p]; len(waiting) > 0 {
+		return waiting[0].first
+	}
+	return s.end(s.kafka, p)
+}
+
+// lacking returns a partition of a broker whose due records are not all on the target, or "".
 func (s slowBrokersStory) lacking(broker int) string {
 	for _, p := range s.led[broker] {
-		if s.end(s.target.Load().Cluster, p) != s.end(s.kafka, p) {
+		if s.end(s.target.Load().Cluster, p) < s.due(p) {
 			return p
 		}
 	}
