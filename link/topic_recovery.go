@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
@@ -63,7 +64,8 @@ func (r *runner) showWindow(m stored.Mirror, info *MirrorInfo) {
 	if w := m.Rec.Rewind; w != nil && (m.State == mirror.Stopped || stored.Rewinding(m.Rec)) {
 		info.Recovered = &Recovered{AsOfMs: w.AsOfMs, Consistent: w.Consistent, Parts: w.Parts, Discarded: w.Discard, Quarantine: w.Quarantine}
 	}
-	if m.Rec.Window == nil || !m.State.Steady() {
+	link := r.ls.env.Metadata.Image().Links[r.id]
+	if m.Rec.Window == nil || !m.State.Steady() || link == nil || settings.Window(link) == 0 {
 		return
 	}
 	info.Window = &WindowInfo{SinceMs: m.Rec.Window.SinceMs}
@@ -90,28 +92,121 @@ func (e *execution) recover(ctx context.Context, img *meta.Image, names []string
 	if len(live) == 0 {
 		return nil
 	}
-	p, err := r.rewinder.Plan(ctx, live, *e.cmd.Recovery)
-	if err == nil {
-		err = r.rewinder.Check(ctx, p)
-	}
+	rq := *e.cmd.Recovery
+	rq.Consistent = rq.Consistent || e.keepsWhole() && e.haveTransactions(live)
+	p, err := planRewind(ctx, r, live, rq)
 	if err != nil {
 		return recoveryError("plan the failover", err)
 	}
-	e.showPlan(p, live)
+	return e.carryOut(ctx, r, p, live)
+}
+
+func planRewind(ctx context.Context, r *runner, mirrors []stored.Mirror, rq rewind.Request) (*rewind.Plan, error) {
+	p, err := r.rewinder.Plan(ctx, mirrors, rq)
+	if err != nil {
+		return nil, err
+	}
+	return p, r.rewinder.Check(ctx, p)
+}
+
+// carryOut stores a plan unless the command is a dry run, and adds it to the outcomes.
+func (e *execution) carryOut(ctx context.Context, r *runner, p *rewind.Plan, mirrors []stored.Mirror) error {
 	if !e.plansGaps() {
 		p.Gap = e.gap
-	} else if err := e.addGaps(ctx, p, live); err != nil {
+	} else if err := e.addGaps(ctx, p, mirrors); err != nil {
 		return err
 	}
-	if e.cmd.ValidateOnly {
-		return nil
+	if !e.cmd.ValidateOnly {
+		defer r.procedures().Storing()()
+		if err := r.rewinder.Store(ctx, p); err != nil {
+			return recoveryError("store the command", err)
+		}
+		e.logStored()
 	}
-	defer r.procedures().Storing()()
-	if err := r.rewinder.Store(ctx, p); err != nil {
-		return recoveryError("store the command", err)
-	}
-	e.logStored()
+	e.showPlan(p, mirrors)
 	return nil
+}
+
+// keepsWhole reports whether the command is a failover that removes incomplete transactions by default. The failover of a whole link has
+// decided that in its own plan.
+func (e *execution) keepsWhole() bool {
+	namesOffsets := e.cmd.Recovery != nil && len(e.cmd.Recovery.Offsets) > 0
+	if e.event != mirror.FailoverAsked || e.cmd.KeepTorn || e.cmd.OfWholeLink || namesOffsets {
+		return false
+	}
+	return e.tracksTransactions && !stored.IsPair(e.link)
+}
+
+func (e *execution) haveTransactions(mirrors []stored.Mirror) bool {
+	return slices.ContainsFunc(mirrors, func(m stored.Mirror) bool { return hasTransactions(e.states[m.Topic.ID]) })
+}
+
+// removeTorn stops the topics of a failover at a cut that keeps their transactions whole, and takes them out of e.ids. A failover must succeed
+// in any case. So if that cut is not possible, the topics stay in e.ids, and a warning says why.
+func (e *execution) removeTorn(ctx context.Context, img *meta.Image) {
+	r := e.ls.runner(e.link.ID)
+	if r == nil || !e.keepsWhole() {
+		return
+	}
+	var cutting []stored.Mirror
+	for _, id := range e.ids {
+		m := stored.NewMirror(img.Mirrors[id], img.Topics[id])
+		if rewind.InCuts(img, m) && stored.Activities(img, m.Topic).Allow(mirror.Rewind) == nil {
+			cutting = append(cutting, m)
+		} else if m.State != mirror.Stopping && hasTransactions(e.states[id]) {
+			e.warnOfTear(m, "It has failed, or another command is changing it, so the failover removes none of its records.")
+		}
+	}
+	if !e.haveTransactions(cutting) {
+		return
+	}
+	bounded, cancel := context.WithTimeout(ctx, rewind.PlanMax)
+	defer cancel()
+	p, err := e.planWhole(bounded, r, cutting)
+	if err == nil && !p.Consistent {
+		err = errors.New(strings.Join(p.Unproven, " "))
+	}
+	if err == nil {
+		err = e.carryOut(ctx, r, p, cutting)
+	}
+	if err == nil {
+		e.ids = slices.DeleteFunc(e.ids, func(id kafka.TopicID) bool { return p.Topics[id] != nil })
+		return
+	}
+	for _, m := range cutting {
+		if hasTransactions(e.states[m.Topic.ID]) {
+			e.warnOfTear(m, rewind.Reason(err))
+		}
+	}
+}
+
+// planWhole plans that cut. A target cannot take a record back, so the cut must know its ends. They stay true only while no record arrives, because
+// this command does not stop the writers first.
+func (e *execution) planWhole(ctx context.Context, r *runner, mirrors []stored.Mirror) (*rewind.Plan, error) {
+	rq := rewind.Request{Consistent: true}
+	if e.failsOverToTarget() {
+		if r.remote.Reachable() {
+			return nil, errors.New("The source still answers. To keep them whole, promote the topics, or use 'hawser link failover'.")
+		}
+		asking, cancel := context.WithTimeout(ctx, hearMax)
+		defer cancel()
+		pushed, err := linkMirrors{runner: r}.standbyEnds(asking, mirrors, false)
+		if err != nil {
+			return nil, fmt.Errorf("The target does not say which records it has: %w.", err)
+		}
+		rq.Standby = &rewind.Standby{Pushed: pushed}
+	}
+	return planRewind(ctx, r, mirrors, rq)
+}
+
+func (e *execution) warnOfTear(m stored.Mirror, why string) {
+	out := e.outcomes[m.Topic.Name]
+	out.Warnings = append(out.Warnings, tearWarning(why))
+}
+
+func tearWarning(why string) Coded {
+	return Coded{string(mirror.TransactionsMayTear), "The topic has transactions. The failover can leave the last ones committed in some " +
+		"partitions and not in others, and their group offsets may not match. " + why}
 }
 
 // recoverable returns the topics whose state the command chooses, and those whose failover is removing records already.
@@ -164,7 +259,9 @@ const groupsShown = 100
 func (e *execution) showPlan(p *rewind.Plan, mirrors []stored.Mirror) {
 	for _, m := range mirrors {
 		t, out := p.Topics[m.Topic.ID], e.outcomes[m.Topic.Name]
-		out.Open = nil // those at the log end, which is not where the topic stops
+		if e.cmd.Recovery != nil {
+			out.Open = nil // those at the log end, which is not where the topic stops
+		}
 		out.Recovered = &Recovered{AsOfMs: p.AsOfMs, Consistent: p.Consistent, Parts: t.Parts, Discarded: p.Discard}
 		type key struct {
 			group     string
@@ -190,23 +287,26 @@ func (e *execution) showPlan(p *rewind.Plan, mirrors []stored.Mirror) {
 	}
 	first := e.outcomes[mirrors[0].Topic.Name]
 	for _, why := range p.Unproven {
+		if !e.cmd.OfWholeLink { // the report of a link has its own words for that
+			why = "Hawser cannot prove that no transaction is cut in two. " + why
+		}
 		first.Warnings = append(first.Warnings, Coded{string(mirror.TransactionsMayTear), why})
 	}
 }
 
-// mayTear returns a warning for the dry run of a plain failover, if producers have written transactions to the topic lately.
-func (e *execution) mayTear(m stored.Mirror, states leaders.Parts[leaders.State]) []Coded {
-	if !e.cmd.ValidateOnly || e.cmd.Recovery != nil && e.cmd.Recovery.Consistent || !m.State.Live() || !hasTransactions(states[m.Topic.ID]) {
+// mayTear returns a warning for a failover that does not try to keep transactions whole, if producers have written some to the topic lately.
+func (e *execution) mayTear(m stored.Mirror) []Coded {
+	isAsked := e.cmd.Recovery != nil && e.cmd.Recovery.Consistent
+	if isAsked || e.keepsWhole() || e.cmd.OfWholeLink || !m.State.Live() || !hasTransactions(e.states[m.Topic.ID]) {
 		return nil
 	}
-	remedy := "Use --consistent to keep them whole."
+	why := "The command keeps all records up to the offsets at which it stops."
 	if stored.TargetName(e.link) != "" {
-		remedy = "If the source returns, a repair completes them."
-	} else if !settings.RecoveryOf(e.link).Transactions {
-		remedy = fmt.Sprintf("To keep them whole in later failovers, set %s=true and use --consistent.", settings.KeyTransactionSync)
+		why = "If the source returns, a repair completes them."
+	} else if !e.tracksTransactions {
+		why = "The link does not track transactions. 'hawser link check' says why."
 	}
-	return []Coded{{string(mirror.TransactionsMayTear), "The topic has transactions. The failover can leave the last ones committed in some " +
-		"partitions and not in others, and their group offsets may not match. " + remedy}}
+	return []Coded{tearWarning(why)}
 }
 
 func hasTransactions(states map[int32]leaders.State) bool {
@@ -226,16 +326,24 @@ func (r *runner) recoveryHere(img *meta.Image, link *meta.Link) readiness.Recove
 		here.WindowError = err.Error()
 	}
 	live := slices.DeleteFunc(stored.Mirrors(img, r.id), func(m stored.Mirror) bool { return !m.State.Live() })
-	ctx, cancel := context.WithTimeout(context.Background(), hearMax)
-	defer cancel()
-	states, _ := leaders.StatesWithTransactions(ctx, r.ls.broker, leaders.Of(live...)) // another finding names partitions without a leader
-	for _, m := range live {
-		if hasTransactions(states[m.Topic.ID]) {
-			here.Transactional = append(here.Transactional, m.Topic.Name)
-		}
-	}
+	here.Transactional = r.transactional(context.Background(), live)
 	if set.Transactions {
 		here.Unsynced = r.hidden.problems(img, link)
+	} else if settings.MayTrackTransactions(link) && len(here.Transactional) > 0 {
+		here.TracksByItself, here.Refusal = true, r.hidden.refusal(img, link)
 	}
 	return here
+}
+
+// transactional names the topics to which producers have written transactions lately.
+func (r *runner) transactional(ctx context.Context, mirrors []stored.Mirror) (names []string) {
+	ctx, cancel := context.WithTimeout(ctx, hearMax)
+	defer cancel()
+	states, _ := leaders.StatesWithTransactions(ctx, r.ls.broker, leaders.Of(mirrors...)) // the check names partitions without a leader
+	for _, m := range mirrors {
+		if hasTransactions(states[m.Topic.ID]) {
+			names = append(names, m.Topic.Name)
+		}
+	}
+	return names
 }

@@ -1,11 +1,11 @@
-// Package standing makes the cuts of a pair, whose standby is a Kafka. About once a second, it plans a failover with whole transactions, and does
+// Package standing makes the cuts for a Kafka that is a standby or a target. About once a second, it plans a failover with whole transactions, and does
 // not carry it out. The plan says which records and group offsets no later failover would take back, so the standby may get those.
 //
 // Three invariants hold:
 //
 //   - A cut changes nothing, and nothing of it is stored. After a restart, transactions wait for the first new cut.
-//   - More records never make a later cut drop what an earlier one has kept, with two exceptions. One is a partition that was left out because
-//     it was far behind. The other is a transaction of the last 10 s whose marker was purged, or is before a seam: cut/missing.go says when a
+//   - More records never make a later cut drop what an earlier one has kept, with two exceptions. One is a partition that was left out, as in
+//     its first copy. The other is a transaction of the last 10 s whose marker was purged, or is before a seam: cut/missing.go says when a
 //     cut waits for it again. In both cases, the failover keeps what the standby has, and names the transactions that may be torn (rule B1).
 //   - The group offsets of a cut pass no output that the cut lacks, unless it has left out a partition (rule B2).
 //
@@ -38,7 +38,7 @@ const (
 	// logWait is how long transactions wait for the copy of an internal topic. A source creates those when they are first used, so a missing one
 	// means only after some time that the source hides it.
 	logWait = 10 * time.Second
-	// staysBehind is how long the cuts wait for a partition that lags. It lags only some seconds after it has stopped.
+	// staysBehind is how long the cuts wait for a lagging partition that they may leave out. It lags only some seconds after it has stopped.
 	staysBehind = rewind.LeftOutAfter - 10*time.Second
 )
 
@@ -75,12 +75,12 @@ func (c *Cutter) Last() (*Cut, error) {
 	return c.last, c.problem
 }
 
-// Run makes cuts until ctx ends. It only waits while the link does not lead to a standby.
+// Run makes cuts until ctx ends. It only waits while the link is no target that needs any.
 func (c *Cutter) Run(ctx context.Context) {
 	defer c.keep(nil, nil)
 	var recent pace
 	for ctx.Err() == nil {
-		c.awaitPair(ctx)
+		c.awaitWork(ctx)
 		began := c.Broker.Now()
 		bounded, cancel := context.WithTimeout(ctx, rewind.PlanMax)
 		p, err := c.plan(bounded)
@@ -107,16 +107,16 @@ func (p *pace) restAfter(took time.Duration) time.Duration {
 	return max(every-took, min(restFactor*slices.Min(*p), rewind.PlanMax))
 }
 
-// awaitPair returns when a pair names the link as its target, or when ctx ends.
-func (c *Cutter) awaitPair(ctx context.Context) {
-	isPair := func(img *meta.Image) bool { return stored.IsPair(stored.MoveOver(img, c.Target)) }
-	if isPair(c.Broker.Metadata.Image()) {
+// awaitWork returns when the link is a target that needs cuts, or when ctx ends.
+func (c *Cutter) awaitWork(ctx context.Context) {
+	needsCuts := func(img *meta.Image) bool { return stored.CutsForTarget(img, stored.MoveOver(img, c.Target)) }
+	if needsCuts(c.Broker.Metadata.Image()) {
 		return
 	}
 	watch, cancel := context.WithCancel(ctx)
 	defer cancel()
 	c.Broker.Metadata.Watch(watch, func(_, img *meta.Image) {
-		if isPair(img) {
+		if needsCuts(img) {
 			cancel()
 		}
 	})
@@ -138,7 +138,7 @@ var (
 func (c *Cutter) plan(ctx context.Context) (*rewind.Plan, error) {
 	img := c.Broker.Metadata.Image()
 	link := stored.MoveOver(img, c.Target)
-	if !stored.IsPair(link) || ctx.Err() != nil {
+	if !stored.CutsForTarget(img, link) || ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
 	mirrors := slices.DeleteFunc(stored.Mirrors(img, link.ID), func(m stored.Mirror) bool { return !rewind.InCuts(img, m) })
@@ -157,7 +157,7 @@ func (c *Cutter) plan(ctx context.Context) (*rewind.Plan, error) {
 	if last, _ := c.Last(); last != nil { // a transaction whose last marker does not come must not slip out of what the cuts read
 		terms.ReadFromMs = last.DroppedMs
 	}
-	p, err := r.Plan(ctx, mirrors, rewind.Request{Consistent: true, AllowUnproven: true, Standby: terms})
+	p, err := r.Plan(ctx, mirrors, rewind.Request{Consistent: true, Standby: terms})
 	if err != nil {
 		return nil, err
 	}

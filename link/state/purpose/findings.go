@@ -23,7 +23,7 @@ func (r Row) Finds(f Finding) bool { return r.finds == nil || r.finds(f) }
 func (r Row) Blames(f Finding) bool { return r.blames == nil || r.blames(f) }
 
 // ofDisasters has the findings that matter only to an emergency failover, or to a failback.
-var ofDisasters = []string{"NO_RECOVERY_WINDOW", "NOT_REHEARSED", "TRANSACTIONS_MAY_TEAR", "TRANSACTIONS_OVER_LIMIT", "OFFSETS_OVER_LIMIT", "NO_OFFSET_GAP",
+var ofDisasters = []string{"NO_RECOVERY_WINDOW", "NOT_REHEARSED", "TRANSACTIONS_OVER_LIMIT", "OFFSETS_OVER_LIMIT", "NO_OFFSET_GAP",
 	"OFFSET_GAP_TOO_SMALL", "NO_FAILBACK", "FAILBACK_CHANGES_OFFSETS", "NO_FAILBACK_PERMISSION", "NO_FAILBACK_LOCK", "FAILBACK_TOO_SLOW",
 	"FAILBACK_TRIAL_FAILED", "TRANSACTION_LOG_HIDDEN", "PRINCIPAL_UNKNOWN", "NO_UNDO_TOPIC", "NO_ACL_CHANGES", "ACLS_MAY_NOT_BIND",
 	"REPAIR_CANNOT_CREATE", "LOGIN_NOT_CONFIRMED", "ONE_WAY_PERMISSIONS", "PRODUCERS_NOT_KEPT_OUT", "STANDBY_OWN_TOPIC", "AGENT_NEEDED",
@@ -38,7 +38,7 @@ var ofApplications = []string{"ACLS_NOT_SYNCED", "ADDRESS_NOT_REACHABLE", "BOOTS
 	"SOURCE_LEFTOVER", "OLD_CLIENTS", "OLD_LAG_MONITORS", "OWN_TOPIC_IDS", "PRODUCERS_SLOWED", "PRODUCER_ID_REFUSED", "QUOTAS_SHRINK", "QUOTA_DIFFERS",
 	"READERS_LEFT_BEHIND", "SHARE_GROUP_WITHOUT_POSITION", "SHARE_STATE_NOT_READ", "SLOW_ACKS", "TOPIC_CONFIG_DIFFERS", "TOPIC_CONFIG_UNSUPPORTED",
 	"TWO_PHASE_COMMIT", "DELEGATION_TOKENS", "USER_IMPORT_OLD", "USER_NOT_ON_SOURCE", "OFFSETS_LOST", "OFFSETS_STRANDED", "REPLICATION_WEAKENED",
-	"MARKERS_ON_TARGET", "FEWER_REPLICAS", "NO_WAY_TO_LOG_IN"}
+	"MARKERS_ON_TARGET", "FEWER_REPLICAS", "NO_WAY_TO_LOG_IN", "TRANSACTIONS_MAY_TEAR"}
 
 // ofAccess has the findings about the ACLs and quotas that a target gets.
 var ofAccess = []string{"ACLS_NARROWED", "ACLS_LEFT_OUT", "ACL_REFUSED", "ACL_REVOKED_ON_SOURCE", "TRANSACTIONAL_IDS_UNKNOWN",
@@ -60,7 +60,7 @@ func Concerned(code string) []string {
 // ofTheWay has those of ofApplications that are about what a link copies, and not about what this cluster offers.
 var ofTheWay = []string{"ACLS_NOT_SYNCED", "DEAD_LETTER_TOPIC", "GROUP_AHEAD", "GROUP_NOT_SYNCED", "NOT_CHECKED", "READERS_LEFT_BEHIND", "RECORDS_NOT_COPIED",
 	"RECORDS_STRANDED", "SCHEMAS_NOT_MIRRORED", "SCHEMAS_UNRESOLVED", "SHARE_GROUP_WITHOUT_POSITION", "SHARE_STATE_NOT_READ", "SOURCE_LEFTOVER",
-	"SOURCE_LOCKED", "TABLE_INCOMPLETE", "UNREAD_NOT_MIRRORED", "OFFSETS_LOST", "OFFSETS_STRANDED"}
+	"SOURCE_LOCKED", "TABLE_INCOMPLETE", "UNREAD_NOT_MIRRORED", "OFFSETS_LOST", "OFFSETS_STRANDED", "TRANSACTIONS_MAY_TEAR"}
 
 // ConcernsTarget reports whether a finding about this cluster also matters to applications that continue on the target of a link.
 func ConcernsTarget(code string) bool {
@@ -68,7 +68,7 @@ func ConcernsTarget(code string) bool {
 }
 
 // ofPairs has those of ofDisasters that do not depend on this cluster being the standby.
-var ofPairs = []string{"TRANSACTIONS_MAY_TEAR", "TRANSACTIONS_OVER_LIMIT", "TRANSACTION_LOG_HIDDEN", "PRINCIPAL_UNKNOWN", "NO_UNDO_TOPIC", "NO_ACL_CHANGES",
+var ofPairs = []string{"TRANSACTIONS_OVER_LIMIT", "TRANSACTION_LOG_HIDDEN", "PRINCIPAL_UNKNOWN", "NO_UNDO_TOPIC", "NO_ACL_CHANGES",
 	"ACLS_MAY_NOT_BIND", "REPAIR_CANNOT_CREATE", "NO_FAILBACK"}
 
 // ConcernsPair reports whether a finding that does not concern the target of a move matters if that target stands by.

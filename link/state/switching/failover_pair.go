@@ -71,7 +71,7 @@ func (f *failover) planStandby() {
 	if closed := f.notReady(those(f.moving, func(t Topic) bool { return !has(f.Returning, t.Name) })); len(closed) > 0 {
 		f.block(aboutEach(StandbyRefuses, closed), obstacle.Wait, obstacle.Leave)
 	}
-	if list := those(f.diverged(f.moving), not(f.agreed.MayLoseAny)); len(list) > 0 {
+	if list := without(those(f.diverged(f.moving), not(f.agreed.MayLoseAny)), f.agreed.Replace); len(list) > 0 {
 		f.block(Note{Kind: StandbyDiverged, Names: list}, obstacle.AcceptLoss, obstacle.Leave)
 	}
 	if why := f.awaitedRepair(f.moving); why.Kind != None {
@@ -222,7 +222,7 @@ func (f *failover) planLastCut(topics []Topic) {
 
 // awaitsLastWrites reports whether the last cut cannot be made yet, because it is unknown what the standby has.
 func (d *stepping) awaitsLastWrites(cut Action) bool {
-	return d.isPair() && d.awaits(Action{Verb: AskStandby, Topics: cut.Topics, Last: true})
+	return d.hasTarget() && d.awaits(Action{Verb: AskStandby, Topics: cut.Topics, Last: true})
 }
 
 // opensOnStandby reports whether the standby is decided to be live, and some of its topics have not opened yet.
