@@ -25,6 +25,12 @@ func (l pushingLink) RewinderOf(link kafka.TopicID) *rewind.Rewinder {
 	return nil
 }
 
+// OffsetsIntactOver implements push.Link.
+func (l pushingLink) OffsetsIntactOver(ctx context.Context, link kafka.TopicID) bool {
+	r := l.runner.ls.runner(link)
+	return r != nil && r.guard.OffsetsIntact(ctx)
+}
+
 // clusterOf returns the other cluster of a link, for reading.
 func (ls *Links) clusterOf(link kafka.TopicID) (source.Target, error) {
 	r := ls.runner(link)

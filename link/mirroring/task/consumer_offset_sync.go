@@ -52,7 +52,12 @@ func (o *Offsets) Run(ctx context.Context) Result {
 
 // Over syncs some mirror topics once.
 func (o *Offsets) Over(ctx context.Context, mirrors []Mirror) Result {
-	problems, counts, err := o.Sync(ctx, mirrors)
+	return o.over(ctx, mirrors, nil)
+}
+
+// over adds what it reads to kept, unless that is nil.
+func (o *Offsets) over(ctx context.Context, mirrors []Mirror, kept Answers) Result {
+	problems, counts, err := o.sync(ctx, mirrors, kept)
 	if o.Count != nil {
 		o.Count(counts)
 	}
@@ -77,12 +82,7 @@ type GroupProblem struct {
 // Answers are the committed offsets of the source, by group.
 type Answers = map[string]source.GroupOffsets
 
-// Sync syncs some mirror topics once. The error is about the whole run.
-func (o *Offsets) Sync(ctx context.Context, mirrors []Mirror) ([]GroupProblem, OffsetCounts, error) {
-	return o.sync(ctx, mirrors, nil)
-}
-
-// sync adds what it reads to kept, unless that is nil.
+// sync syncs some mirror topics once, and adds what it reads to kept, unless that is nil. The error is about the whole run.
 func (o *Offsets) sync(ctx context.Context, mirrors []Mirror, kept Answers) ([]GroupProblem, OffsetCounts, error) {
 	var counts OffsetCounts
 	if o.judge != nil {

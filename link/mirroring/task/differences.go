@@ -36,6 +36,7 @@ type comparison struct {
 	mirrors []stored.Mirror                    // in the order of Topics
 	sides   map[string]*promoteplan.TopicSides // by source topic
 	answers Answers                            // of readSynced, which asks only for the groups that it lacks
+	spares  func(group, topic string) bool     // says which offsets dropGone leaves alone. It can be nil
 }
 
 func (t *Tasks) newComparison(mirrors []stored.Mirror) (*comparison, error) {
@@ -225,12 +226,62 @@ func (c *comparison) readConfigs(ctx context.Context) error {
 	return err
 }
 
-// DropGone deletes the positions that only the sync has written, if they were deleted on the source (rule G8). Only a planned switch may call it.
+// DropGone deletes the positions that only the sync has written, if they were deleted on the source (rule G8). A planned switch calls it for the
+// deletions that no periodic sync has seen.
 func (t *Tasks) DropGone(ctx context.Context, mirrors []stored.Mirror) error {
 	if !t.mayProveDeletions() || plant.On("deleted-group-stays") {
 		return nil
 	}
 	return t.drop(ctx, mirrors, t.wereDeleted)
+}
+
+// syncAndDrop is the periodic sync of all groups. An emergency cannot ask the source which groups it has deleted, so this cluster must follow
+// while the source answers. A link with a target does that in dropUnheard.
+func (t *Tasks) syncAndDrop(ctx context.Context) Result {
+	if t.hasTarget() || t.broker.Streams == nil || !t.mayProveDeletions() || plant.On("deleted-group-stays") {
+		return t.offsets.Run(ctx)
+	}
+	mirrors, read := t.offsets.Here.Mirrors(), Answers{}
+	res := t.offsets.over(ctx, mirrors, read)
+	if res.Err != nil || len(mirrors) == 0 {
+		return res
+	}
+	wasRead := map[kafka.TopicID]bool{}
+	for _, m := range mirrors {
+		wasRead[m.ID] = true
+	}
+	all := stored.Mirrors(t.broker.Metadata.Image(), t.id)
+	c, err := t.newComparison(slices.DeleteFunc(all, func(m stored.Mirror) bool { return !wasRead[m.Topic.ID] }))
+	if err == nil {
+		c.answers, c.spares = read, t.mayHaveBegunHere
+		err = c.dropGone(ctx, t.wereDeleted)
+		t.noteSourceGroups(read, c.answers)
+	}
+	if err != nil && ctx.Err() == nil { // the next run tries again
+		t.broker.Logger.Debug("cannot look for groups that the source has deleted", "link", t.name, "error", err)
+	}
+	return res
+}
+
+// mayHaveBegunHere is for a topic that was live on this cluster. The commits of that time look like copied ones, and a failback after a false alarm
+// does not give them to the source. So the source's lack of such a group is a deletion only if a sync has seen the group there.
+func (t *Tasks) mayHaveBegunHere(group, topic string) bool {
+	img := t.broker.Metadata.Image()
+	rec := img.Mirrors[img.TopicIDs[topic]]
+	return rec == nil || rec.LastStop != nil && !t.sourceGroups[group]
+}
+
+// noteSourceGroups remembers the groups that a sync has read. One that the source lacks stays known while it is asked for, because it has offsets here.
+func (t *Tasks) noteSourceGroups(read, asked Answers) {
+	prefix, next := t.offsets.Prefix(), map[string]bool{}
+	for _, answers := range []Answers{read, asked} {
+		for group, answer := range answers {
+			if name := offsetplan.GroupName(prefix, group); len(answer.List) > 0 || t.sourceGroups[name] {
+				next[name] = true
+			}
+		}
+	}
+	t.sourceGroups = next
 }
 
 // DropLacked is DropGone for an operator who has accepted that the source has lost them.
@@ -297,7 +348,18 @@ func (c *comparison) dropGone(ctx context.Context, may func(context.Context) boo
 		list = append(list, taskMirror(m))
 	}
 	r := c.offsets.newRound(ctx, list)
-	return cmp.Or(c.deleteOffsets(ctx, r, promoteplan.Differ(c.SwitchFacts).Gone), r.unknown)
+	gone := promoteplan.Differ(c.SwitchFacts).Gone
+	for name, list := range gone {
+		isSpared := func(one offsetplan.Commit) bool { return c.spares != nil && c.spares(name, one.TopicPartition.Topic) }
+		gone[name] = slices.DeleteFunc(list, isSpared)
+		if len(gone[name]) == 0 {
+			delete(gone, name)
+		}
+	}
+	if err := c.spareDeleted(ctx, r, gone); err != nil {
+		return err
+	}
+	return cmp.Or(c.deleteOffsets(ctx, r, gone), r.unknown)
 }
 
 func (t *Tasks) deleteOffsets(ctx context.Context, r *round, byGroup map[string][]offsetplan.Commit) error {

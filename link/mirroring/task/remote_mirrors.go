@@ -14,7 +14,7 @@ import (
 // syncOffsets is a run of ConsumerOffsetSync. It copies offsets to the mirror topics here (LOCAL_MIRROR). On a bidirectional link, it also copies
 // offsets from the other cluster's mirror topics to the topics here that they mirror (REMOTE_MIRROR).
 func (t *Tasks) syncOffsets(ctx context.Context) Result {
-	res := t.offsets.Run(ctx)
+	res := t.syncAndDrop(ctx)
 	if res.Err == nil && len(t.offsets.Here.Mirrors()) > 0 {
 		if err := t.syncGroupConfigs(ctx); err != nil {
 			res.Problems = append(res.Problems, mirror.Problem{Code: errcode.Of(err), Text: err.Error()})

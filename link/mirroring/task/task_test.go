@@ -269,7 +269,7 @@ func TestGroupSyncedInBothDirectionsIsRejected(t *testing.T) {
 	s.commit("other", 5, "idle")
 	crosses := func(g string) bool { return g != "a" }
 	o := &Offsets{Source: s.get, Here: h, Matches: everyGroup, Crosses: func() func(string) bool { return crosses }, Prefix: func() string { return "" }}
-	problems, counts, err := o.Sync(t.Context(), h.mirrors)
+	problems, counts, err := o.sync(t.Context(), h.mirrors, nil)
 	if err != nil || counts.Written != 1 || len(h.commits) != 1 {
 		t.Errorf("%+v, %v, commits %v", counts, err, h.commits)
 	}
@@ -286,7 +286,7 @@ func TestGroupSyncedInBothDirectionsIsRejected(t *testing.T) {
 		}
 	}
 	h.commits["both"] = map[kafka.TopicPartition]offsetplan.Commit{{Topic: "s"}: {TopicPartition: kafka.TopicPartition{Topic: "s"}, Offset: 5}}
-	if problems, _, _ := o.Sync(t.Context(), h.mirrors); len(problems) != 2 || len(problems[0].Topics) != 0 {
+	if problems, _, _ := o.sync(t.Context(), h.mirrors, nil); len(problems) != 2 || len(problems[0].Topics) != 0 {
 		t.Errorf("a group that stands where it should has problems %+v", problems)
 	}
 }

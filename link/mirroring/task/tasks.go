@@ -76,6 +76,7 @@ type Tasks struct {
 	first         firstSyncs
 	rest          offsetsRest
 	heard         heard
+	sourceGroups  map[string]bool // see noteSourceGroups. Only the periodic offset sync uses it
 	waiting       waitingConfigs
 	appeared      appearances
 	listed        atomic.Pointer[[]topicplan.SourceTopic]

@@ -11,7 +11,8 @@ import (
 )
 
 // dropUnheard follows a sync of a move that has read all groups. It deletes the synced offsets that the source no longer has. A topic that opens
-// after a restart gets the offsets of this cluster, and would bring them back. The target keeps its copies, so this needs no proof (rule G8).
+// after a restart gets the offsets of this cluster, and would bring them back. The target of a move keeps its copies, so this needs no proof
+// (rule G8).
 func (t *Tasks) dropUnheard(ctx context.Context, r *round) error {
 	img, set := t.broker.Metadata.Image(), t.link.Settings().Offsets
 	if stored.HasLoss(img, t.id) {
@@ -41,6 +42,11 @@ func (t *Tasks) dropUnheard(ctx context.Context, r *round) error {
 		if use.Members || len(use.Own) > 0 {
 			delete(gone, group)
 		}
+	}
+	// A standby follows this cluster. And the guard can tell that the source has lost offsets only while this cluster still has them.
+	log := stored.OffsetsLogOf(img, t.id)
+	if needsProof := stored.IsPair(img.Links[t.id]) && log.HasCopy && !log.Late; needsProof && (len(gone) == 0 || !t.wereDeleted(ctx)) {
+		return nil
 	}
 	if t.protecting() {
 		if err := t.spareDeleted(ctx, r, gone); err != nil {

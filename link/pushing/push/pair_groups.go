@@ -16,15 +16,21 @@ import (
 )
 
 // Someone deletes a group on the live Kafka of a pair, so that it starts again. If the standby kept its offsets, the group would continue there
-// after a switch, and skip records. But the live Kafka may also have lost them, and then the standby has the last copy. So the standby loses them
-// only in a switch, as hawser's own copy does (rule G8), and only if both Kafkas have had the group, and the live one still answers for it.
+// after a switch, and skip records. An emergency cannot ask the live Kafka, so the standby must follow before that, with each point. But the live
+// Kafka may also have lost the offsets, and then the standby has the last copy. So a point needs the proof that its log of offsets is intact
+// (rule G8). Without that proof, only a switch deletes them. Either does so only if both Kafkas have had the group, and the live one answers for it.
 
-// dropDeletedGroups never holds up a switch. It returns a warning for each push that keeps such offsets.
-func (r *finisher) dropDeletedGroups(ctx context.Context, target source.Target, jobs []*job, plans map[kafka.TopicID]*carry.GroupPlan) map[*job][]string {
+// dropDeletedGroups never holds up a switch or a point. It returns a warning for each push that keeps such offsets.
+func (r *tracker) dropDeletedGroups(ctx context.Context, target source.Target, jobs []*job, plans map[kafka.TopicID]*carry.GroupPlan,
+	needsProof bool) map[*job][]string {
 	img, pair := r.broker.Metadata.Image(), r.pairLink()
 	if pair == nil || stored.HasLoss(img, pair.ID) {
 		return nil
 	}
+	if log := stored.OffsetsLogOf(img, pair.ID); log.LostMs != 0 || needsProof && !log.Whole() {
+		return nil
+	}
+	jobs = where(jobs, func(j *job) bool { return plans[j.Topic] != nil && len(plans[j.Topic].OnlyThere) > 0 })
 	shared, surplus := stored.OwnersOf(img, pair.ID).Groups, map[string][]kafka.TopicPartition{}
 	for _, j := range jobs {
 		for _, c := range plans[j.Topic].OnlyThere {
@@ -45,6 +51,10 @@ func (r *finisher) dropDeletedGroups(ctx context.Context, target source.Target, 
 		answers, err = live.GroupOffsets(ctx, groups, targetNames(jobs))
 	}
 	if err != nil {
+		return nil
+	}
+	maps.DeleteFunc(surplus, func(group string, list []kafka.TopicPartition) bool { return len(lackedBy(answers, group, list)) == 0 })
+	if len(surplus) == 0 || needsProof && !r.provesDeletion(ctx, pair.ID, live, jobs) {
 		return nil
 	}
 	errs := make([]error, len(groups))
@@ -68,6 +78,18 @@ func (r *finisher) dropDeletedGroups(ctx context.Context, target source.Target, 
 		}
 	}
 	return warnings
+}
+
+// provesDeletion reports whether somebody has deleted the offsets that the live Kafka has just lacked. Kafka also deletes offsets with their
+// topic, which the guard may not have noticed yet. The standby keeps those for as long as it keeps the topic.
+func (r *tracker) provesDeletion(ctx context.Context, pair kafka.TopicID, live source.Target, jobs []*job) bool {
+	found, err := live.Describe(ctx, targetNames(jobs))
+	img := r.broker.Metadata.Image()
+	isGone := func(j *job) bool {
+		rec, there := img.Mirrors[j.Topic], found[j.Target.Name]
+		return rec == nil || !there.Exists || there.ID != rec.SourceTopicID
+	}
+	return err == nil && !slices.ContainsFunc(jobs, isGone) && r.link.OffsetsIntactOver(ctx, pair)
 }
 
 // lackedBy returns those of some partitions for which a cluster has said that a group has no offset.

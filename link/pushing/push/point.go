@@ -214,6 +214,7 @@ func (r *standby) commitPoint(ctx context.Context, target source.Target, jobs []
 		if err != nil || isRefused { // the target has not reached the point. Only the topics of a refused group show its problem
 			return err
 		}
+		r.dropDeletedGroups(ctx, target, jobs, plans, true) // the next point tries again, and a switch names what is left
 	}
 	r.passed = map[kafka.TopicID]map[int32]kafka.Offset{}
 	for _, j := range where(jobs, func(j *job) bool { return j.Standby.Purges || j.Target.Created }) {
