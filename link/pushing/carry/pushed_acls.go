@@ -81,7 +81,7 @@ func isTheTargets(p *meta.Push) bool {
 
 func addMove(l footprint.Link, move kafka.TopicID, f *access.Facts) {
 	img, m := l.Image, &access.Move{Brought: access.Names{}, Unfinished: stored.OthersMoveTo(l.Image, l.ID)}
-	f.Move = m
+	f.Move, m.OwnUsers = m, settings.PairUsers(img.Links[move], img.Links[l.ID])
 	for _, one := range stored.Mirrors(img, move) {
 		switch p, name := img.Pushes[meta.PushID(l.ID, one.Topic.ID)], one.Topic.Name; {
 		case isTheTargets(p):

@@ -55,7 +55,7 @@ func (g *granter) report(ctx context.Context, copies access.Copies, set settings
 	var warnings, acknowledged []string
 	wayOut := func(string, string) string { return "leave it out of acl.filters." }
 	if move := img.Links[set.Move]; move != nil {
-		notes, acknowledged = copies.Notes(settings.OwnUsers(move, img.Links[g.id])...), settings.Acknowledged(move)
+		notes, acknowledged = copies.Notes(), settings.Acknowledged(move)
 		wayOut = func(code, subject string) string {
 			return "accept the difference with '" + shellword.Command("hawser link check", move.Name, "--acknowledge", code+":"+subject) + "'."
 		}

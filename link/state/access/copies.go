@@ -86,7 +86,10 @@ func Decide(f Facts) Copies {
 		}
 	}
 	for _, a := range list {
-		if !a.Denies() {
+		switch {
+		case d.allowsHawser(a): // on a target that is open without ACLs, a pass closes what this entry has closed on the source
+			d.close(d.narrow(d.pass(scopeOf(a)), d.isFree))
+		case !a.Denies():
 			d.addAllow(a)
 		}
 	}
@@ -102,6 +105,11 @@ func Decide(f Facts) Copies {
 		wanted = append(wanted, d.additions(f, CopiesMax-len(wanted))...)
 	}
 	return Copies{wanted, d}
+}
+
+// allowsHawser reports whether an entry is an ALLOW for one of hawser's own users. No application needs it, and it would outlast the move.
+func (f Facts) allowsHawser(a aclplan.ACL) bool {
+	return f.Move != nil && !a.Denies() && slices.Contains(f.Move.OwnUsers, a.Principal)
 }
 
 // listsEverything reports whether the target's own ACLs cover all resources. No probe can show its default then, but the default never applies.

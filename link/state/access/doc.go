@@ -6,7 +6,8 @@
 //  1. Access to a topic, group or transactional ID of the target's own, and to a topic that has moved, never changes (rules G7 and G11). A
 //     pattern that would change it is narrowed. One that the source revokes leaves an entry for each such name.
 //  2. No ALLOW reaches further than the DENYs that limit it, and none opens a locked topic (rule G12).
-//  3. Hawser keeps its own access. It gets no DENY, and an ALLOW wherever a copy could close something that was open.
+//  3. Hawser keeps its own access. It gets no DENY, and an ALLOW wherever a copy could close something that was open. The source's ALLOWs
+//     for its users are not copied.
 //  4. A copy goes only if the source no longer grants or denies that, or if a wider entry has replaced it. An ALLOW that a transactional ID
 //     may need on the target stays even then (rule G15).
 //  5. An ALLOW that the target had lost when its topic or group returned is not copied again (rule G17). Until then, no ALLOW gives

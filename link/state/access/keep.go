@@ -14,6 +14,7 @@ func (d *decision) keepCopies(passes bool) {
 		case isPass != passes, !d.seen[a], d.wanted[a], d.isReplaced(a), d.isOverruled(a):
 		case d.stillHolds(a), d.Ignores != nil && d.Ignores(a), d.locksRelyOn(a):
 			d.wanted[a] = true
+		case d.allowsHawser(a) && !d.mayBeOpen(): // an earlier version has copied it
 		case d.Move != nil:
 			d.preserve(a)
 		case !a.Denies() && !a.IsPattern() && a.ResourceType == Topic && slices.Contains(d.Open, a.Resource):
@@ -41,7 +42,7 @@ func (d *decision) isOverruled(a aclplan.ACL) bool {
 // stillHolds reports whether a copy is a part of an entry of the source, or its shield.
 func (d *decision) stillHolds(a aclplan.ACL) bool {
 	if !a.Denies() {
-		return d.source.includes(a) && d.isGuarded(a)
+		return d.source.includes(a) && d.isGuarded(a) && !d.allowsHawser(a)
 	}
 	isShield := a.ResourceType == Transactional && a.Operation == all && len(d.listed[scopeOf(a)]) > 0 && len(d.live.within(scopeOf(a))) == 0
 	return isShield || d.source.includes(a) || d.source.includes(forEverybody(a))

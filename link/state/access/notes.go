@@ -53,9 +53,9 @@ func listed(list []aclplan.ACL) string {
 
 // Notes says how the ACLs of a move's target differ from those of its source. It leaves out what only spares the topics that have moved.
 // It also leaves out the ALLOWs of hawser's own users, because no application misses them.
-func (c Copies) Notes(ownUsers ...string) (notes []aclplan.AccessNote) {
+func (c Copies) Notes() (notes []aclplan.AccessNote) {
 	d := c.d
-	source := slices.DeleteFunc(slices.Clone(d.source.list()), func(a aclplan.ACL) bool { return !a.Denies() && slices.Contains(ownUsers, a.Principal) })
+	source := slices.DeleteFunc(slices.Clone(d.source.list()), d.allowsHawser)
 	those := func(test func(aclplan.ACL) bool) []aclplan.ACL {
 		return slices.DeleteFunc(slices.Clone(source), func(a aclplan.ACL) bool { return !test(a) })
 	}

@@ -33,6 +33,8 @@ type Move struct {
 	// Spared has the ALLOWs for transactional IDs that the source has revoked, and that this cluster keeps because their principals have moved.
 	// They are not in Facts.Source.
 	Spared []aclplan.ACL
+	// OwnUsers are those with which hawser logs in to either cluster.
+	OwnUsers []string
 }
 
 // estate says whose the resources of the target are.

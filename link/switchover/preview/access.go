@@ -37,7 +37,7 @@ func (a accessPlan) addTo(ctx context.Context, w moveWords, p *api.MovePlan) err
 		return err
 	}
 	copies := access.Decide(facts)
-	notes := append(copies.Notes(settings.OwnUsers(a.move, a.target)...), a.quotaNotes(ctx, copies)...)
+	notes := append(copies.Notes(), a.quotaNotes(ctx, copies)...)
 	for _, n := range notes {
 		if verb := accessVerbs[n.Code]; verb != "" {
 			step := line(verb, "%s", n.Text)
@@ -72,12 +72,14 @@ func (a accessPlan) addTo(ctx context.Context, w moveWords, p *api.MovePlan) err
 	return nil
 }
 
-// withoutWriters lists the topics that may be open to everybody on the source, and to no application on the target.
+// withoutWriters lists the topics that no application may write on the target, and that get no ACL. They may be open to everybody on the source, or
+// their applications may log in with one of hawser's users.
 func (a accessPlan) withoutWriters(facts access.Facts) []string {
 	if facts.Move.Default == access.Open || !a.set.ACLs.Enabled {
 		return nil
 	}
-	from, to := aclplan.IndexACLs(facts.Source), aclplan.IndexACLs(facts.Seen)
+	isHawsers := func(one aclplan.ACL) bool { return slices.Contains(facts.Move.OwnUsers, one.Principal) }
+	from, to := aclplan.IndexACLs(slices.DeleteFunc(slices.Clone(facts.Source), isHawsers)), aclplan.IndexACLs(facts.Seen)
 	return slices.DeleteFunc(slices.Clone(a.topics), func(name string) bool {
 		letsWrite := func(one aclplan.ACL) bool { return one.LetsWrite(name) && one.Principal != a.principal }
 		return len(from.Of(name)) > 0 || slices.ContainsFunc(to.Of(name), letsWrite)
@@ -96,7 +98,7 @@ func readableACLs(ctx context.Context, from source.Client) ([]aclplan.ACL, bool,
 func (a accessPlan) read(ctx context.Context) (facts access.Facts, hasACLs bool, _ error) {
 	seen, hasACLs, err := readableACLs(ctx, a.to)
 	facts = carry.ACLFacts(fence.Stored(a.img, a.target.ID), settings.Push{Move: a.move.ID}, seen)
-	m := &access.Move{Brought: access.Names{access.Topic: a.topics}}
+	m := &access.Move{Brought: access.Names{access.Topic: a.topics}, OwnUsers: settings.PairUsers(a.move, a.target)}
 	if facts.Move != nil {
 		m.MovedTopics = facts.Move.MovedTopics
 	}

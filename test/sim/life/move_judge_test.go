@@ -254,7 +254,8 @@ func (j *moveJudge) atTheEnd() {
 	for _, name := range j.kafka.Topics() {
 		j.checkMoved(name)
 	}
-	want := slices.Concat(j.to.own, j.acls)
+	isHawsers := func(a aclplan.ACL) bool { return a.Principal == "User:hawser" }
+	want := slices.Concat(j.to.own, slices.DeleteFunc(slices.Clone(j.acls), isHawsers))
 	if extra, lacking := aclplan.WithoutACLs(j.to.ACLs(), want), aclplan.WithoutACLs(want, j.to.ACLs()); len(extra)+len(lacking) > 0 {
 		j.fail("the target has the ACLs %v too, and lacks %v", extra, lacking)
 	}
