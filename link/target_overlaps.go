@@ -72,6 +72,8 @@ type overlappingLink struct{ guardedLink }
 
 func (l overlappingLink) KnownSource() (source.Client, error) { return l.remote.KnownSource() }
 
+func (l overlappingLink) Live() *writer.Leader { return l.pusher }
+
 func (l overlappingLink) Standby() *writer.Leader {
 	if target := l.targetRunner(l.ls.env.Metadata.Image()); target != nil {
 		return target.pusher

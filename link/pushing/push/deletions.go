@@ -16,12 +16,13 @@ import (
 )
 
 // Suppose that someone deletes the topic orders on the live Kafka of a pair. The guard renames hawser's copy to a quarantine topic, and its push
-// stays in its stage without doing any work. So the standby keeps orders, with its lock and its groups (rule B3). The wait ends in one of three ways:
+// stays in its stage without doing any work. So the standby keeps orders, with its lock and its groups (rule B3). The wait ends in one of four ways:
 //
 //   - A failover or a repair gives hawser's copy its name back, and the push goes on.
 //   - The guard lets go. It cancels the push, which then deletes the topic on the standby by its ID.
 //   - The live Kafka gets a new topic orders, which needs the name on the standby. This file cancels the old push in the same way. The old
 //     records stay in the quarantine topic.
+//   - A switch makes the standby live, where applications may want to create orders again. This file does the same then.
 //
 // After a reversal, a record takes the place of that push, and package waiting keeps the topic. This file ends such a wait too.
 
@@ -51,28 +52,37 @@ func (r *Runner) successorOf(img *meta.Image, a stored.Aside) (_ stored.Mirror, 
 	return stored.NewMirror(rec, img.Topics[rec.Topic]), true
 }
 
-// freeNames ends the wait of the topics whose successors need their names on the standby.
+// freeNames ends the wait of the topics whose names are needed: by their successors on the standby, or by the applications.
 func (r *Runner) freeNames(ctx context.Context) error {
 	img := r.broker.Metadata.Image()
 	move := stored.MoveOver(img, r.id)
-	if move == nil {
+	if !stored.IsPair(move) {
 		return nil
 	}
-	for _, a := range stored.WaitingOnStandby(img, move.ID) {
+	for _, a := range stored.SetAside(img, move.ID) {
+		_, isOnStandby := a.OnStandby(img)
 		successor, exists := r.successorOf(img, a)
-		if !exists || !a.MayDeleteOnKafka(img) || a.LacksHistory(img) || !r.keepsName(ctx, img, a, successor) {
+		isNeeded := a.BlocksName(img) || exists && isOnStandby && a.MayDeleteOnKafka(img)
+		if !isNeeded || a.LacksHistory(img) || exists && !r.keepsName(ctx, img, a, successor) {
 			continue
 		}
 		var changes []meta.Change
 		err := r.broker.Metadata.Update(ctx, func(img *meta.Image) (_ []meta.Change, err error) {
-			changes, err = a.EndOfWait(img, r.broker.Now().UnixMilli())
+			changes = nil
+			if now, is := stored.AsideOf(img, a.Link, a.Topic.ID); exists || is && now.BlocksName(img) { // a mass deletion may have been found since
+				changes, err = a.EndOfWait(img, r.broker.Now().UnixMilli())
+			}
 			return changes, err
 		})
 		if err != nil {
 			return fmt.Errorf("free the name of topic '%s' on the standby: %w", a.Name, err)
 		}
 		if len(changes) > 0 && r.broker.Audit != nil {
-			r.broker.Audit(event.AuditEntry{Verb: "sync-replace-topic", Link: move.Name, Topics: []string{a.Name, a.Topic.Name}})
+			verb := "sync-delete-topic"
+			if exists {
+				verb = "sync-replace-topic"
+			}
+			r.broker.Audit(event.AuditEntry{Verb: verb, Link: move.Name, Topics: []string{a.Name, a.Topic.Name}})
 		}
 		r.Wake()
 	}

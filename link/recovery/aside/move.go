@@ -236,6 +236,7 @@ func Opening(b *local.Broker) func(*meta.Mirror) {
 	return func(rec *meta.Mirror) {
 		stored.Step(rec, mirror.Failed, mirror.FailoverAsked, b.Now().UnixMilli())
 		stored.ClearError(rec)
+		stored.StopForStandby(b.Metadata.Image(), rec)
 		rec.Rewind = nil // that of an earlier failover
 	}
 }

@@ -70,6 +70,14 @@ func (g *Guard) BringBack(ctx context.Context, asOfMs int64) error {
 	if err := g.markLost(ctx); err != nil {
 		return err
 	}
+	img := g.Broker.Metadata.Image()
+	for _, a := range stored.SetAside(img, g.ID) { // before the others return, because the switch would then take these for meant
+		if a.JoinsLoss(img) {
+			if err := aside.Update(ctx, g.Broker, g.ID, a.Topic.ID, func(_ *meta.Image, a *stored.Aside) { a.Loss = true }); err != nil {
+				return err
+			}
+		}
+	}
 	all, err := g.comebacks(ctx, asOfMs)
 	for _, c := range all {
 		if c.successor != nil && c.successor.Whole.Records != 0 { // the source may never return

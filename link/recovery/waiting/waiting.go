@@ -5,15 +5,16 @@
 //
 //  1. The topic is locked until its record has an end, and nothing mirrors it or copies into it. Its groups keep their offsets.
 //  2. It has a quarantine topic, which can be empty. So the guard reports the deletion, and ends it, as it does with any other.
-//  3. Hawser deletes it only by its ID, after the guard has let go, and while this hawser is in charge of the pair.
+//  3. Hawser deletes it only by its ID, after the guard has let go or its records are saved, and while this hawser is in charge of the pair.
 //  4. A lock is stored before it is created, also in the undo of a standby. It is forgotten when no broker shows it.
 //
 // # Example
 //
-// Someone deletes orders on A, and a drill makes B live. The reversal turns the push of orders into a record, which names B. After the failback,
-// the same record keeps orders on B as the standby. Seven days after the deletion, the guard stores the end, and this package deletes the topic.
+// Someone deletes orders on B during an outage of A, so the reversal finds it only on A. This package then creates the record, which names A.
+// Seven days after the deletion, the guard stores the end, and this package deletes the topic. A failback to A saves the records, and stores that
+// end earlier.
 //
-// If orders is deleted on B during an outage of A, the reversal finds it only on A. This package then creates the record, which names A.
+// An emergency can also make a Kafka live before hawser has saved such a topic there. The reversal then turns its push into a record.
 package waiting
 
 import (

@@ -3,23 +3,38 @@ package overlap
 import (
 	"context"
 
+	"github.com/hawserio/hawser/link/local/logins"
 	"github.com/hawserio/hawser/link/local/quarantine"
 	"github.com/hawserio/hawser/link/recovery/aside"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
-// After a reversal, hawser's copy of a topic begins at a seam. If the live Kafka deletes that topic and creates it again, the standby must give up
-// the name, although only it has the older records. So they first get a quarantine topic of their own, which lasts as long as hawser's copy.
+// After a reversal, hawser's copy of a topic begins at a seam. If the live Kafka deletes that topic and creates it again, or a switch follows, the
+// standby must give up the name, although only it has the older records. So they first get a quarantine topic of their own, which lasts as long as
+// hawser's copy.
 
-// needsHistory reports whether a successor waits for that.
+// needsHistory reports whether a successor, a planned switch or the applications wait for that. After an emergency, they wait until the
+// reversal, because a repair before it would create the topic from hawser's copy alone.
 func needsHistory(img *meta.Image, a stored.Aside) bool {
 	_, isOnStandby := a.OnStandby(img)
-	return a.LacksHistory(img) && isOnStandby && img.Mirrors[img.TopicIDs[a.Name]] != nil
+	hasSuccessor := isOnStandby && img.Mirrors[img.TopicIDs[a.Name]] != nil
+	step := stored.StepOf(img, a.Link)
+	isInTheWay := a.BlocksName(img) && (step == pushplan.StepFencing || !step.Open())
+	return (hasSuccessor || isInTheWay) && a.LacksHistory(img)
 }
 
 func (w work) saveHistory(ctx context.Context, img *meta.Image, deleted stored.Aside) error {
-	there, _ := deleted.OnStandby(img)
+	there, isOnStandby := deleted.OnStandby(img)
+	if !isOnStandby { // the Kafka that has it is live
+		waiting, _ := deleted.WaitingTopic(img)
+		there, w.leader = meta.PushTarget{Name: waiting.Name, ID: waiting.ID}, w.Link.Live()
+		var err error
+		if w.standby, err = w.leader.Connect(logins.Login{}); err != nil {
+			return err
+		}
+	}
 	t, err := w.describe(ctx, there.Name, there.ID)
 	if err != nil {
 		return err

@@ -1,5 +1,5 @@
 // Package overlap gives the standby of a pair a new copy of a topic that cannot be continued (rule B4). It also saves the older records of a
-// deleted topic, before its successor takes the name on the standby, and the records that a switch purges there (rule B3).
+// deleted topic, before a Kafka frees its name, and the records that a switch purges there (rule B3).
 //
 // Invariants:
 //   - The standby's topic is deleted only after a plan has shown that, and only by its ID.
@@ -44,6 +44,8 @@ type Link interface {
 	KnownSource() (source.Client, error)
 	// Standby returns what reads and writes the other Kafka, or nil while its link starts.
 	Standby() *writer.Leader
+	// Live returns what reads the live Kafka.
+	Live() *writer.Leader
 	// HasCaughtUp reports whether a mirror topic has had all records of the live Kafka once.
 	HasCaughtUp(ctx context.Context, m stored.Mirror) bool
 	// CheckInCharge returns an error unless the standby's undo still names this cluster (rule B6).

@@ -49,8 +49,16 @@ func (r *repairRun) bringBack(ctx context.Context, debts []*debt) ([]*debt, erro
 			continue
 		}
 		back[d.Topic] = d
-		r.line("Restore", "topic %s on this cluster, with %s, its configs, group offsets and ACLs", d.Topic, loss.Records(d.aside.Whole.Records))
+		where := "this cluster"
+		if stored.IsPair(r.link) {
+			where = "the live Kafka"
+		}
+		r.line("Restore", "topic %s on %s, with %s, its configs, group offsets and ACLs", d.Topic, where, loss.Records(d.aside.Whole.Records))
 		r.out.Topics = append(r.out.Topics, d.Topic)
+		if history, exists := d.aside.HistoryOf(r.img); exists && len(history.Tails) > 0 {
+			r.warn("Topic %s returns without its older records, which stay in %s. To restore those too, repair it when the old Kafka stands by.",
+				d.Topic, history.Topic.Name)
+		}
 		if r.ValidateOnly {
 			continue
 		}

@@ -58,6 +58,13 @@ func OthersMoveTo(img *meta.Image, target kafka.TopicID) bool {
 	return false
 }
 
+// StopForStandby marks a topic of a pair that stops without a command, so that it opens on the standby, and not on this cluster.
+func StopForStandby(img *meta.Image, rec *meta.Mirror) {
+	if IsPair(img.Links[rec.Link]) {
+		rec.Move = moveOf(img, rec)
+	}
+}
+
 // moveOf returns what a mirror topic stores when it stops now, or nil.
 func moveOf(img *meta.Image, rec *meta.Mirror) *meta.Move {
 	target := TargetOf(img, rec.Link)

@@ -80,6 +80,62 @@ func mayDelete(p *meta.Push) bool {
 	return p != nil && !AwaitsCommand(p) && !HasOpened(p) && !p.Merged().Left
 }
 
+// isHeldDeletion reports whether a Kafka of a pair still has a topic that the other one has deleted, and that no loss or repair has claimed.
+func (a Aside) isHeldDeletion(img *meta.Image) bool {
+	if a.Cause != meta.CauseDeleted || a.Loss || a.Settled || len(a.Awaited) > 0 || img.TopicByName(a.Name) != nil {
+		return false
+	}
+	_, hasRecord := a.WaitingTopic(img)
+	return hasRecord || a.WaitingPush(img) != nil
+}
+
+// HasLostTopics reports whether the source of a link has deleted or emptied topics in a mass deletion that is still open.
+func HasLostTopics(img *meta.Image, link kafka.TopicID) bool {
+	if MassDeletion(img, link) == nil {
+		return false
+	}
+	isLost := func(a Aside) bool { return a.Loss && (a.Cause == meta.CauseDeleted || a.Cause == meta.CauseReplaced) }
+	return slices.ContainsFunc(SetAside(img, link), isLost) || slices.ContainsFunc(Mirrors(img, link), func(m Mirror) bool { return m.Rec.Spared.Lost() })
+}
+
+// JoinsLoss reports whether a failover opens a topic that was deleted before a mass deletion. Nobody knows when that accident has begun.
+func (a Aside) JoinsLoss(img *meta.Image) bool {
+	_, isOnStandby := a.OnStandby(img)
+	return isOnStandby && a.isHeldDeletion(img) && HasLostTopics(img, a.Link)
+}
+
+// StaysDeleted reports whether a switch deletes the topic on the Kafka that still has it, so that applications can use its name again.
+func (a Aside) StaysDeleted(img *meta.Image) bool {
+	return a.isHeldDeletion(img) && a.MayDeleteOnKafka(img) && !HasLostTopics(img, a.Link)
+}
+
+// BlocksName reports whether that deletion is due, because the Kafka is live, or a switch is making it live. The older records must be saved first.
+func (a Aside) BlocksName(img *meta.Image) bool {
+	_, isOnStandby := a.OnStandby(img)
+	step := StepOf(img, a.Link)
+	becomesLive := isOnStandby && (step.Fences() || step == pushplan.StepHere)
+	return (becomesLive || a.WaitsOnLive(img)) && a.StaysDeleted(img)
+}
+
+// BeingDeleted names the topics whose wait has ended, and that the standby of a pair may still have.
+func BeingDeleted(img *meta.Image, link kafka.TopicID) (names []string) {
+	target := TargetOf(img, link)
+	if target == nil {
+		return nil
+	}
+	for _, p := range PushesOver(img, target.ID) {
+		if IsOfQuarantine(img, p) && p.Merged().Discards && !StageOf(p).Ended() {
+			names = append(names, p.Target.Name)
+		}
+	}
+	for _, w := range WaitingOn(img, target.ID) {
+		if w.End == meta.WaitDeletes {
+			names = append(names, w.Name)
+		}
+	}
+	return names
+}
+
 // EndOfWait returns the change that has a Kafka delete what it still has of a quarantine topic, or none.
 func (a Aside) EndOfWait(img *meta.Image, nowMs int64) ([]meta.Change, error) {
 	p := a.WaitingPush(img)

@@ -148,16 +148,20 @@ func (f *failover) planPurged() {
 // planWaiting says what becomes of the deletions that have not reached the standby of a pair (rule B3).
 func (f *failover) planWaiting() {
 	f.planPurges()
-	var locked, opened []string
+	var locked, opened, deleted []string
+	isUrgent := f.Mode == api.Emergency || f.agreed.Damaged
 	for _, a := range stored.WaitingOnStandby(f.Image, f.Link.ID) {
 		switch _, hasRecord := a.WaitingTopic(f.Image); {
-		case hasRecord && a.Loss:
+		case hasRecord && (a.Loss || a.JoinsLoss(f.Image)):
 			opened = append(opened, a.Name)
+		case a.StaysDeleted(f.Image) && !(isUrgent && a.LacksHistory(f.Image)):
+			deleted = append(deleted, a.Name)
 		case !has(f.Returning, a.Name) && f.Image.TopicByName(a.Name) == nil:
 			locked = append(locked, a.Name)
 		}
 	}
 	f.Lines.about(OpensDeleted, union(opened, nil))
+	f.Lines.about(RepeatsDeletion, union(deleted, nil))
 	f.Lines.about(KeepsLocked, union(locked, nil))
 }
 
@@ -207,7 +211,8 @@ func (d *stepping) awaitsReturn() bool {
 		d.store(Amended)
 		return true
 	}
-	if len(list) == 0 && !slices.ContainsFunc(d.Topics, func(t Topic) bool { return t.Topic.Aside != nil }) {
+	joins := slices.ContainsFunc(stored.WaitingOnStandby(d.Image, d.Link.ID), func(a stored.Aside) bool { return a.JoinsLoss(d.Image) })
+	if len(list) == 0 && !joins && !slices.ContainsFunc(d.Topics, func(t Topic) bool { return t.Topic.Aside != nil }) {
 		return false
 	}
 	back := Action{Verb: BringBack, AsOfMs: asOfMs}

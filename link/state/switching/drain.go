@@ -125,7 +125,7 @@ func (d *stepping) prepare(terms meta.Terms) bool {
 		d.giveUp(Note{Kind: SyncTooSlow, Remedies: []obstacle.Remedy{obstacle.LongerPause}}, terms)
 		return false
 	}
-	return !d.awaitsPurges(names(d.Topics, sound))
+	return !d.awaitsPurges(names(d.Topics, sound)) && !d.awaitsDeletions()
 }
 
 // awaitsStorage reports whether a topic could not take the records of its producers.

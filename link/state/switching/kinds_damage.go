@@ -53,9 +53,12 @@ var (
 	OpensDeleted    = kind("Restore", "{{.Count `topic`}} that the source has lost in a mass deletion: {{.List}}")
 	SavesPurged     = kind("Save", "the purged records of {{.List}} in quarantine, from where {{.Do `REPAIR_TOPICS` .OnlyTopic}} can restore them"+
 		"{{if .Yes}}. A topic that needs more than {{.Duration}} for that opens with its purged records and older configs{{end}}")
-	RepeatsPurge     = kind("Delete", "{{.Records}} of {{.List}} on the standby, which the source has deleted early")
-	RepeatsConfigs   = kind("Set", "{{.Configs}} in {{.List}} on the standby, as on the source")
-	SavingPurged     = kind("", "Hawser saves the purged records of {{.List}} before it deletes them on the standby. {{.Sentence}}")
+	RepeatsPurge    = kind("Delete", "{{.Records}} of {{.List}} on the standby, which the source has deleted early")
+	RepeatsConfigs  = kind("Set", "{{.Configs}} in {{.List}} on the standby, as on the source")
+	SavingPurged    = kind("", "Hawser saves the purged records of {{.List}} before it deletes them on the standby. {{.Sentence}}")
+	RepeatsDeletion = kind("Delete", "{{.Count `topic`}} on the standby that the source has deleted: {{.List}}. "+
+		"{{.Do `REPAIR_TOPICS` .OnlyTopic}} can restore the records from quarantine")
+	DeletingTopics   = kind("", "The source has deleted {{.List}}. Hawser saves the records, and then repeats that deletion on the standby.")
 	OpenedWithPurged = kind("", "These topics have opened with records or configs that the old Kafka had given up: {{.List}}. If the purge or the "+
 		"change was meant, repeat it on the live Kafka.")
 )

@@ -131,6 +131,24 @@ func (d *stepping) awaitsPurges(topics []string) bool {
 	return true
 }
 
+// awaitsDeletions reports whether the standby still has topics that the live Kafka has deleted. The link saves and deletes those by itself as soon
+// as a switch has begun (stored.Aside.BlocksName).
+func (d *stepping) awaitsDeletions() bool {
+	if !d.isPair() {
+		return false
+	}
+	left := stored.BeingDeleted(d.Image, d.Link.ID)
+	for _, a := range stored.WaitingOnStandby(d.Image, d.Link.ID) {
+		if a.StaysDeleted(d.Image) {
+			left = append(left, a.Name)
+		}
+	}
+	if len(left) > 0 {
+		d.wait(Note{Kind: DeletingTopics, Names: union(left, nil)})
+	}
+	return len(left) > 0
+}
+
 // needsUrgentPurges gives an urgent switch one attempt in each look, until a time. It goes on after an error.
 func (d *stepping) needsUrgentPurges(until time.Time) bool {
 	waiting := those(d.Topics, func(t Topic) bool { return t.State.Steady() && hasWaitingPurge(t) && !d.terms().MayLoseAny(t.Name) })

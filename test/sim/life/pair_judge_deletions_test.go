@@ -15,7 +15,7 @@ import (
 
 // This part of the judge of a pair wants deletions to wait. Hawser may delete a topic only if the guard has let go of it, if the live Kafka has
 // another one with its name, or if a plan has shown it. In the last two cases, the records that only this topic has must be saved.
-// A purge waits only until a switch. That must save the records, and a planned switch must then delete them.
+// A purge or a deletion waits only until a switch. That must save the records, and a planned switch must then delete them.
 
 // saveMax is how long after a crash hawser may take to serve what it has saved.
 const saveMax = 10 * time.Second
@@ -38,6 +38,8 @@ type hold struct {
 	since   time.Time
 	// mayGo says that the guard may have let go, and mustGo that it has.
 	mayGo, mustGo bool
+	// mayFreeName says that a switch to the keeper of a deleted topic was asked for.
+	mayFreeName bool
 
 	// The rest is about a purge. before has the records that the live Kafka had, until the next switch is judged. mayRepeat says that a switch to
 	// the keeper was asked for. saved has the records that the judge has found in quarantine, and unsavedSince is when it first missed one there.
@@ -123,6 +125,10 @@ func (j *pairJudge) endHolds(isPlanned bool) {
 			j.judgeRepeated(h)
 		}
 		h.before = nil
+		isKept := h.kind == deleted && j.waiting(j.standby, h.topic) == h && j.standby.Topic(h.topic).Exists
+		if isPlanned && isKept && h.mayFreeName && !j.names("from quarantine", h.topic) && !j.names("locked that the source has deleted", h.topic) {
+			j.fail("a planned switch has left the name of %s taken, which was deleted", h.topic)
+		}
 	}
 	j.holds = slices.DeleteFunc(j.holds, func(h *hold) bool {
 		hasOpened := h.kind == deleted && j.waiting(j.standby, h.topic) == h && j.standby.Allows(app, "WRITE", "TOPIC", h.topic) && j.standby.Topic(h.topic).Exists
@@ -176,6 +182,7 @@ func (j *pairJudge) judgeSaved(h *hold, gone []placedRecord) {
 func (j *pairJudge) allowPurges(k *pairKafka) {
 	for _, h := range j.holds {
 		h.mayRepeat = h.mayRepeat || h.kind == purged && h.keeper == k
+		h.mayFreeName = h.mayFreeName || h.kind == deleted && h.keeper == k
 	}
 }
 
@@ -260,7 +267,7 @@ func (j *pairJudge) judgeDeletions() {
 		// An address has dots too, and a long list ends with the number of its other topics.
 		isShown := regexp.MustCompile(`(Replace|That replaces)([^.]|\.\d)*\b(` + d.topic + `|and \d+ more)\b`).MatchString(j.screensShown)
 		d.wasShown = d.wasShown || isShown
-		if !d.wasShown && !isHeld(func(h *hold) bool { return h.kind == recreated }) {
+		if !d.wasShown && !isHeld(func(h *hold) bool { return h.kind == recreated || h.mayFreeName }) {
 			j.fail("hawser deletes %s on %s, although no plan has shown that, and the guard has not let go", d.topic, d.of.name)
 		}
 		isGivenUp := func(r placedRecord) bool { return isHeld(func(h *hold) bool { return h.mayGo && h.records[r] }) }
