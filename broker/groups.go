@@ -68,3 +68,8 @@ func (b *Broker) openGroups(ctx context.Context) error {
 func (b *Broker) offsetsUnsynced(group, topic string) bool {
 	return !b.ready.Load() || b.meta.Image().Restore.Keeps(time.Now) || b.links.CannotSync(group, topic)
 }
+
+// standsByFor is handler.Deps.StandsByFor. A group that another broker coordinates has no offsets here, and its member is sent there.
+func (b *Broker) standsByFor(id string) string {
+	return clients.StandsByFor(b.meta.Image(), id, func() group.Use { return b.groups.Uses([]string{id})[id] })
+}

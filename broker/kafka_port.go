@@ -51,6 +51,7 @@ func (b *Broker) openKafka(context.Context) error {
 		Authorizer:    b.authorizer(),
 		Closed:        b.closed,
 		CheckPass:     b.checkPass,
+		StandsByFor:   b.standsByFor,
 		Security:      b.keeper,
 		Quotas:        auth.NewLimiter(b.meta.Image, limiterConfig(b.values)),
 		Audit:         b.recordCommand,

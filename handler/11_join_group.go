@@ -11,7 +11,8 @@ import (
 //	v1 rebalance time-out. v4 a member id is asked for first (KIP-394). v5 static members. v6 flexible encoding.
 //	v7 protocol type in the response. v8 a reason. v9 a leader may be told to skip the assignment (KIP-814).
 func joinGroup(ctx context.Context, c *call, rq *kmsg.JoinGroupRequest) (kmsg.Response, error) {
-	if !c.groupAllowed(kmsg.ACLOperationRead, rq.Group) {
+	isNew := rq.MemberID == ""
+	if !c.groupAllowed(kmsg.ACLOperationRead, rq.Group) || isNew && c.mayEnter(rq.Group) != nil {
 		resp := kmsg.NewPtrJoinGroupResponse()
 		resp.ErrorCode, resp.Generation, resp.MemberID = code(errGroupDenied), -1, rq.MemberID
 		if c.version < 7 {

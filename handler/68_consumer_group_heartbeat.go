@@ -12,7 +12,11 @@ import (
 //
 //	v1 subscription by a regular expression; the member draws its own id (KIP-1082).
 func consumerGroupHeartbeat(ctx context.Context, c *call, rq *kmsg.ConsumerGroupHeartbeatRequest) (kmsg.Response, error) {
-	if refuse := c.mayJoin(rq.Group, rq.SubscribedTopicNames); refuse != nil {
+	refuse := c.mayJoin(rq.Group, rq.SubscribedTopicNames)
+	if refuse == nil && rq.MemberEpoch == rebalance.EpochJoin {
+		refuse = c.mayEnter(rq.Group)
+	}
+	if refuse != nil {
 		resp := kmsg.NewPtrConsumerGroupHeartbeatResponse()
 		resp.ErrorCode, resp.ErrorMessage = code(refuse), kafka.MessageOf(refuse)
 		return resp, nil

@@ -23,6 +23,9 @@ func streamsGroupHeartbeat(ctx context.Context, c *call, rq *kmsg.StreamsGroupHe
 		return resp, nil
 	}
 	if rq.MemberEpoch == rebalance.EpochJoin {
+		if err := c.mayEnter(rq.Group); err != nil {
+			return streamsRefusal(err), nil
+		}
 		c.noteJoin()
 	}
 	resp, missing := c.Groups.StreamsGroupHeartbeat(ctx, c.from, rq)

@@ -46,6 +46,19 @@ func (c *call) mayJoin(group string, topics []string) error {
 	return nil
 }
 
+// mayEnter returns an error if a new member would run a group on this cluster while that stands by for the group. A client that a link leads is
+// sent to the live cluster instead, and must not get an error that ends it.
+func (c *call) mayEnter(group string) error {
+	if c.StandsByFor == nil || !c.course.Link.IsZero() {
+		return nil
+	}
+	if link := c.StandsByFor(group); link != "" {
+		return kafka.Errorf(kafka.GroupAuthorizationFailed, "This cluster is the standby of link '%s', which copies the offsets of this group. "+
+			"Connect to the live cluster, or use another group ID.", link)
+	}
+	return nil
+}
+
 // splitGroups separates the groups that the caller may describe from the others.
 func (c *call) splitGroups(names []string) (allowed, denied []string) {
 	for _, name := range names {

@@ -33,11 +33,11 @@ func releaseVerbs(w *world) {
 			w.fail("the link is %s, and advises %q", status.State, status.NextCommand)
 		}
 	})
-	w.act("here join", func(args []string) {
+	w.verbs["here join"] = func(args []string) (string, error) {
 		joined := ask[*kmsg.JoinGroupResponse](here{w}, app, &kmsg.JoinGroupRequest{Version: 2, Group: args[0], SessionTimeoutMillis: 45_000,
 			RebalanceTimeoutMillis: 45_000, ProtocolType: "consumer", Protocols: []kmsg.JoinGroupRequestProtocol{{Name: "range"}}})
-		w.must(refusal(joined.ErrorCode))
-	})
+		return "", refusal(joined.ErrorCode)
+	}
 	w.act("kafka forge", func(args []string) {
 		b, err := batch.Build(batch.Spec{ProducerID: pushplan.PushProducer}, []batch.Record{{Key: []byte("forged"), Value: []byte("1"), Timestamp: time.Now().UnixMilli()}})
 		w.must(err)

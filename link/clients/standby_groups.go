@@ -1,0 +1,57 @@
+package clients
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/hawserio/hawser/group"
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
+	"github.com/hawserio/hawser/rest/api"
+)
+
+// Suppose that the group billing runs on Kafka, and one instance starts with the address of the hawser that stands by. It would process each
+// record a second time, and its membership would stop the sync of the group's offsets. So a standby takes no new member of such a group
+// (rule B11). In a migration, consumers may move first, and a sharing link is there to be read.
+
+// StandsByFor returns the name of the link that keeps new members out of a group, or "". useOf is called only if a link stands by.
+func StandsByFor(img *meta.Image, id string, useOf func() group.Use) string {
+	for _, link := range img.Links {
+		standsBy := settings.PurposeOf(link).Name == api.PurposeStandby && !stored.StepOf(img, link.ID).Open()
+		if standsBy && syncsGroup(link, id) && hasOnlyCopies(img, link.ID, useOf()) && !hasLiveTopic(img, link.ID) {
+			return link.Name
+		}
+	}
+	return ""
+}
+
+func syncsGroup(link *meta.Link, id string) bool {
+	set := settings.OffsetsOf(link)
+	name, hasPrefix := strings.CutPrefix(id, set.GroupPrefix)
+	return set.Wanted() && hasPrefix && set.Filters.MatchLocal(name)
+}
+
+// hasOnlyCopies reports whether a group has offsets only on the mirror topics of a link, and has got some of those from the source. The filter of
+// a standby matches all groups, also one that exists only here.
+func hasOnlyCopies(img *meta.Image, link kafka.TopicID, use group.Use) bool {
+	hasCopied := false
+	for _, topic := range use.Topics {
+		if img.TopicByName(topic) == nil {
+			continue
+		}
+		if rec := img.Mirrors[img.TopicIDs[topic]]; rec == nil || rec.Link != link {
+			return false
+		}
+		beganHere := slices.ContainsFunc(use.Own, func(own group.Own) bool { return own.Topic == topic && own.Base == kafka.NoOffset })
+		hasCopied = hasCopied || !beganHere
+	}
+	return hasCopied
+}
+
+// hasLiveTopic reports whether a topic of a link has failed over by itself, or is being promoted. Any group may have to read that topic here.
+func hasLiveTopic(img *meta.Image, link kafka.TopicID) bool {
+	return slices.ContainsFunc(stored.Mirrors(img, link), func(m stored.Mirror) bool { return !m.State.Steady() || m.State == mirror.PendingStopped })
+}
