@@ -2,6 +2,7 @@ package push
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/hawserio/hawser/kafka"
@@ -87,7 +88,8 @@ func (r *finisher) handOver(ctx context.Context, target source.Target, jobs []*j
 	}
 	jobs = r.removeOldMembers(ctx, target, jobs, handed)
 	jobs = r.filter(ctx, jobs, func(j *job) (bool, error) { return true, r.groupsObstacle(j, handed[j.Topic]) })
-	kept := r.dropDeletedGroups(ctx, target, jobs, handed, false)
+	kept := r.repeatGroupDeletions(ctx, target, jobs)
+	maps.Copy(kept, r.dropDeletedGroups(ctx, target, jobs, handed, false))
 	noteGroups := func(j *job, rec *meta.Push) {
 		groups := handed[j.Topic]
 		rec.Ranges = nil

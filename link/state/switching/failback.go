@@ -135,7 +135,7 @@ func (f *failback) plan() {
 	if f.needs(Action{Verb: AskDeletedGroups, Topics: f.topics.old}) {
 		return
 	}
-	f.Warnings.about(KeepsGroupsThere, f.DeletedGroups)
+	f.Lines.about(DropsGroupsThere, f.DeletedGroups)
 	if f.needs(Action{Verb: PlanSchemas}) || f.needs(Action{Verb: PlanAccess, Topics: f.lacking(), Rebuilt: f.rec.Rebuilt}) || !f.compared(PlanAccess) {
 		return
 	}

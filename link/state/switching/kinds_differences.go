@@ -18,6 +18,6 @@ var (
 		"afterwards.")
 	PositionsOutside = kind("", "These programs keep state outside of Kafka, which can be ahead of the mirrored records: {{.First 20}}. "+
 		"docs/failover.md#state-outside-of-kafka has the remedies.")
-	KeepsGroupsThere = kind("", "These groups were deleted only on this cluster, so they continue from their old offsets on the source: {{.First 20}}. "+
-		"Delete them there too if they must start again.")
+	DropsGroupsThere = kind("Delete", "the offsets of {{.Count `group`}} on the source, as on this cluster, unless the source has later commits: "+
+		"{{.First 20}}")
 )

@@ -10,8 +10,8 @@ import (
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/link/check/readiness"
 	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/local/outage"
 	"github.com/hawserio/hawser/link/mirroring/task"
-	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/state/topicplan"
 )
 
@@ -104,14 +104,8 @@ func (r *Runner) askDeletedGroups(ctx context.Context, job Job) error {
 	}
 	deleted := map[string]bool{}
 	for _, m := range job.mirrors() {
-		stop := stored.AtStop(job.State.Image, m.Rec)
-		if stop == nil {
-			continue
-		}
-		for name := range stop.Groups {
-			if !slices.Contains(uses[name].Topics, m.Topic.Name) && !slices.Contains(stop.Forgotten, name) {
-				deleted[name] = true
-			}
+		for name := range outage.DeletedGroups(job.State.Image, m, uses) {
+			deleted[name] = true
 		}
 	}
 	job.Facts.DeletedGroups = slices.Sorted(maps.Keys(deleted))
