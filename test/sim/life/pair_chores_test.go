@@ -28,6 +28,7 @@ func (s *pairStory) chores() {
 	if s.events["acls"] {
 		pick(s.world, s.toggleGrant, s.toggleGrant, s.grantOwn)()
 	}
+	s.mayDeleteUser()
 	if s.events["deletions"] && len(s.notes()) > 1 {
 		pick(s.world, append(s.deletionChores(), func() {})...)()
 	}

@@ -153,7 +153,7 @@ func (j *pairJudge) unrepaired() string {
 
 // difference says why the standby is not yet what the live Kafka is, or returns "". The cheap tests come first.
 func (j *pairJudge) difference() string {
-	for _, differs := range []func() string{j.topicsDiffer, j.accessDiffers, j.settingsDiffer, j.recordsDiffer, j.unrepaired} {
+	for _, differs := range []func() string{j.topicsDiffer, j.accessDiffers, j.usersDiffer, j.settingsDiffer, j.recordsDiffer, j.unrepaired} {
 		if how := differs(); how != "" {
 			return how
 		}
@@ -188,6 +188,7 @@ func (j *pairJudge) forget(k *pairKafka) {
 	clear(j.owed)
 	j.mayCopyAnew = true
 	j.holds = slices.DeleteFunc(j.holds, func(h *hold) bool { return h.keeper == k })
+	j.forgetUsers(func(l *leaver) bool { return l.keeper == k })
 	j.watch(func() {
 		maps.DeleteFunc(j.inUse, func(name string, _ bool) bool { return !j.otherThan(k).Topic(name).Exists })
 		k.own = slices.DeleteFunc(k.own, func(a aclplan.ACL) bool { return a.Principal != "User:"+k.user })

@@ -62,6 +62,7 @@ type pairJudge struct {
 
 	pairAccess
 	pairDeletions
+	pairUsers
 	screens *pairScreens
 }
 
@@ -128,6 +129,7 @@ func (j *pairJudge) otherThan(k *pairKafka) *pairKafka {
 func (j *pairJudge) judgeNow(isDisturbed bool) {
 	j.judgeBoth()
 	j.judgeHolds()
+	j.judgeUsers()
 	j.judgeDeletions()
 	if j.asked == nil && !j.mayCopyAnew {
 		j.judgeGroups(j.standby)
@@ -264,6 +266,7 @@ func (j *pairJudge) judgeSwitch() {
 		j.judgeLack()
 	}
 	j.endHolds(isPlanned)
+	j.judgeOpenedUsers(isPlanned)
 	j.watch(func() { j.active, j.standby = j.standby, j.active })
 	j.screens.turn()
 	j.stranded = j.onlyOn(j.standby)

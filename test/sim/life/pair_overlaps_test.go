@@ -115,5 +115,6 @@ func (s *pairStory) rebuild() {
 	s.forget(k)
 	k.Rebuild(fmt.Sprint(k.name, "-", s.serial))
 	k.Grant(k.own...)
+	k.SetUsers(s.passwords[k]...)
 	s.revive(k)
 }

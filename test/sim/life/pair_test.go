@@ -66,7 +66,7 @@ var episodes = []episode{
 }
 
 // sideEvents can happen in any episode. A table gets no gap, so its tail is an overlap after each disaster.
-var sideEvents = []string{"accidents", "crashes", "chores", "deletions", "acls", "table"}
+var sideEvents = []string{"accidents", "crashes", "chores", "deletions", "acls", "users", "table"}
 
 // openToAll lets everybody write to a topic. The standby gets that ACL only with the switch. But the old Kafka cannot be locked, and stays fenced.
 const openToAll = "open-to-all"
@@ -110,7 +110,7 @@ type pairStory struct {
 }
 
 func standByAndSwitch(w *world) {
-	s := beginPair(w, map[string]bool{"accidents": true, "crashes": true, "deletions": true, "acls": true, openToAll: true})
+	s := beginPair(w, map[string]bool{"accidents": true, "crashes": true, "deletions": true, "acls": true, "users": true, openToAll: true})
 	defer s.stop()
 	s.storm()
 	s.accidents(pick(w, 3, 8, 20))
@@ -123,6 +123,7 @@ func standByAndSwitch(w *world) {
 		s.deletionChores()[w.seed/2%4]()
 		s.live(20)
 	}
+	s.mayDeleteUser()
 	old := s.active
 	s.storm()
 	if w.seed%2 == 0 {
@@ -180,7 +181,15 @@ func beginPair(w *world, events map[string]bool) *pairStory {
 	for _, k := range w.sides() {
 		k.SetBrokerConfig("transaction.version", pick(w, "0", "2"))
 	}
+	if events["users"] {
+		for _, name := range leavers {
+			w.do("kafka grant %s READ TOPIC orders", name)
+		}
+	}
 	s := &pairStory{pairJudge: newPairJudge(w, apps), events: events, stopApps: func() {}}
+	if events["users"] {
+		s.beginUsers()
+	}
 	s.watchSteps()
 	for range 3 {
 		s.createNotes()
