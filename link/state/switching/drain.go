@@ -129,7 +129,7 @@ func (d *stepping) prepare(terms meta.Terms) bool {
 		return false
 	}
 	// Hawser mirrors no topic from its beginning while it keeps purged records of it, so the purges come first.
-	return !d.awaitsPurges(names(d.Topics, sound)) && !d.replacesNextTail(terms)
+	return !d.awaitsPurges(names(d.Topics, sound)) && !d.awaitsDeletions() && !d.replacesNextTail(terms)
 }
 
 // awaitsStorage reports whether a topic could not take the records of its producers.
