@@ -59,11 +59,16 @@ func (e *execution) fenceSource(ctx context.Context, img *meta.Image) {
 	tell := func(text string) {
 		first.LinkWarnings = append(first.LinkWarnings, Coded{string(mirror.InvalidRequest), text})
 	}
-	switch whyNot := r.fenceOrSayWhyNot(ctx, cmd); {
+	switch list, whyNot := r.fenceOrSayWhyNot(ctx, cmd); {
 	case whyNot != "":
 		tell("The source cannot be fenced, so keep producers away from it yourself. " + whyNot)
 	case e.cmd.ValidateOnly:
 		tell("The command fences the source: ACLs there deny writes to these topics. To leave the source as it is, add --no-fence.")
+		for _, f := range slices.DeleteFunc(list, func(f fence.Info) bool { return f.Problem.Code != "" }) { // other warnings say that it is down
+			for _, text := range f.Warnings {
+				e.outcomes[f.Topic].Warnings = append(e.outcomes[f.Topic].Warnings, Coded{string(mirror.InvalidRequest), text})
+			}
+		}
 	}
 }
 
@@ -77,16 +82,17 @@ func (e *execution) leavesSource(img *meta.Image, m stored.Mirror) bool {
 }
 
 // fenceOrSayWhyNot relies on the last check while the source is down, so that no fence waits for a permission that the link never had.
-func (r *runner) fenceOrSayWhyNot(ctx context.Context, cmd fence.Command) string {
+func (r *runner) fenceOrSayWhyNot(ctx context.Context, cmd fence.Command) (_ []fence.Info, whyNot string) {
 	if !r.remote.Reachable() {
-		if whyNot := switching.WhyNoFence(r.checker.SourceHasAuthorizer(), r.checker.SourceDeniesFence()); whyNot != nil {
-			return explain.Note(r.name, *whyNot)
+		if note := switching.WhyNoFence(r.checker.SourceHasAuthorizer(), r.checker.SourceDeniesFence()); note != nil {
+			return nil, explain.Note(r.name, *note)
 		}
 	}
-	if _, err := r.pushes.Fence(ctx, cmd); err != nil {
-		return cmp.Or(obstacle.Of(err).Reason, err.Error())
+	list, err := r.pushes.Fence(ctx, cmd)
+	if err != nil {
+		return nil, cmp.Or(obstacle.Of(err).Reason, err.Error())
 	}
-	return ""
+	return list, ""
 }
 
 // refusalsOfFences are the problems that only an administrator can end. A promotion goes on without such a fence, and the status names it.

@@ -80,6 +80,9 @@ func (p *Partition) PeakRate() float64 {
 	if source := p.owner.cfg.Source; source != nil {
 		_, measured = source(p.id)
 	}
+	if p.Err() != nil { // an offline partition may have no log
+		return float64(measured)
+	}
 	rate, _, _ := p.peakRate(float64(measured), p.away())
 	return rate
 }

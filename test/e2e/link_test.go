@@ -199,7 +199,7 @@ func TestGroupOffsetsFollow(t *testing.T) {
 	write(t, source, "l-groups", 0, 20, "later")
 	commitText(t, from, "lg-ahead", "l-groups", 0, 115, "")
 	waitCommittedAt(t, here, "lg-ahead", "l-groups", 0, 100)
-	h.Command("l", "failover", "l-groups")
+	h.Command("l", "failover?offset_gap=0", "l-groups")
 	h.WaitStatus("l", "l-groups", "STOPPED", time.Minute)
 	write(t, mirror, "l-groups", 0, 10, "here")
 	if got := committedAt(t, here, "lg-ahead", "l-groups", 0).At; got != 100 {

@@ -279,6 +279,12 @@ func runbookKafka(t *testing.T) *Kafka {
 		})
 	}
 	CreateTopic(t, Client(t, k.Bootstrap()), "orders", 1, 1, nil)
+	t.Cleanup(func() { // a promotion leaves its fence
+		fence := kadm.NewACLs().Topics("orders").ResourcePatternType(kadm.ACLPatternLiteral).Operations().Allow().AllowHosts().Deny().DenyHosts()
+		if _, err := admin.DeleteACLs(context.Background(), fence); err != nil {
+			t.Error(err)
+		}
+	})
 	return k
 }
 
