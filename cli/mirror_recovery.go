@@ -24,7 +24,7 @@ func (f *recoveryFlags) bind(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.StringVar(&f.asOf, "as-of", "", "return to the records and group offsets of this `time`, such as 2026-12-26T14:05:00Z or 15m. The link "+
 		"needs recovery.window.ms.")
-	flags.BoolVar(&f.state.Consistent, "consistent", false, "keep each transaction in all of its partitions or in none, as a failover does by default")
+	flags.BoolVar(&f.state.Consistent, "consistent", false, "keep each transaction in all of its partitions or in none, even if that removes many later records")
 	flags.BoolVar(&f.state.AllowUnproven, "allow-unproven", false, "continue although transactions may be torn, which is the default")
 }
 

@@ -76,6 +76,7 @@ func (ls *Links) Delete(ctx context.Context, name string, force, validateOnly bo
 	if err != nil {
 		return failure.OfBroker("delete the link", err)
 	}
+	d.liftUnmoved(ctx)
 	if err := d.openWaiting(ctx, force); err != nil {
 		return err
 	}

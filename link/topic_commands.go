@@ -68,6 +68,8 @@ func (ls *Links) Command(ctx context.Context, link string, cmd Command) ([]Outco
 	if err := e.planLoss(ctx, img, target); err != nil {
 		return nil, err
 	}
+	stopsAreStored := e.fenceSource(ctx, img)
+	defer stopsAreStored()
 	if cmd.Recovery != nil {
 		if err := e.recover(ctx, img, names); err != nil {
 			return nil, err
@@ -90,7 +92,6 @@ func (ls *Links) Command(ctx context.Context, link string, cmd Command) ([]Outco
 			return nil, err
 		}
 	}
-	e.fenceSource(ctx, img)
 	list := make([]Outcome, 0, len(names))
 	for _, name := range names {
 		if out := e.outcomes[name]; cmd.Pattern == "" || !e.unrelated[name] {

@@ -3,7 +3,6 @@ package link
 import (
 	"cmp"
 	"context"
-	"maps"
 	"slices"
 	"time"
 
@@ -36,49 +35,79 @@ func (e *execution) declinesFence() bool {
 	return e.cmd.Verb == Promote && e.cmd.NoFence && settings.PurposeOf(e.link).TakesOver
 }
 
-// fenceSource runs after the command is stored. A promotion sets its fence later, when it has nothing else to wait for.
-func (e *execution) fenceSource(ctx context.Context, img *meta.Image) {
+// fenceSource stores the fences of a failover before its topics stop, so that no crash opens a topic without one. The keeper lifts the fence of a
+// topic that still mirrors, so it must wait until the caller has stored the command, and calls done.
+//
+// A promotion only asks here whether it can fence. It sets its fence later, when it has nothing else to wait for.
+func (e *execution) fenceSource(ctx context.Context, img *meta.Image) (done func()) {
 	r := e.ls.runner(e.link.ID)
-	isDue := e.cmd.ValidateOnly || e.cmd.Verb == Failover
-	if r == nil || !isDue || !e.fences(img) {
-		return
+	if r == nil || !e.fences(img) {
+		return func() {}
 	}
-	cmd := fence.Command{OfFailover: true, ValidateOnly: e.cmd.ValidateOnly, AskMax: fenceAskMax}
-	if e.cmd.ValidateOnly {
-		cmd.AskMax = dryAskMax
+	cmd := fence.Command{OfFailover: true, BeforeStop: true, ValidateOnly: e.cmd.ValidateOnly || e.cmd.Verb == Promote, AskMax: dryAskMax}
+	if !cmd.ValidateOnly {
+		cmd.AskMax = fenceAskMax
 	}
-	for _, name := range slices.Sorted(maps.Keys(e.outcomes)) {
-		if m, err := mirrorNamed(img, e.link, name); err == nil && e.leavesSource(img, m) {
-			cmd.Topics = append(cmd.Topics, name)
+	for _, id := range e.ids {
+		if m := stored.NewMirror(img.Mirrors[id], img.Topics[id]); m.State.Live() && !stored.StaysOnSource(img, e.link.ID, m.Rec.SourceTopic) {
+			cmd.Topics = append(cmd.Topics, m.Topic.Name)
 		}
 	}
-	if len(cmd.Topics) == 0 {
-		return
+	keeper := r.pushes.Footprint()
+	keeper.Storing.Add(1)
+	if len(cmd.Topics) > 0 {
+		list, whyNot := r.fenceOrSayWhyNot(ctx, cmd)
+		e.tellOfFences(e.outcomes[cmd.Topics[0]], list, whyNot)
 	}
-	first := e.outcomes[cmd.Topics[0]]
-	tell := func(text string) {
-		first.LinkWarnings = append(first.LinkWarnings, Coded{string(mirror.InvalidRequest), text})
+	return func() {
+		keeper.Storing.Add(-1)
+		r.pushes.Wake()
 	}
-	switch list, whyNot := r.fenceOrSayWhyNot(ctx, cmd); {
+}
+
+func (e *execution) tellOfFences(first *Outcome, list []fence.Info, whyNot string) {
+	warning := func(text string) Coded { return Coded{string(mirror.InvalidRequest), text} }
+	switch {
 	case whyNot != "":
-		tell("The source cannot be fenced, so keep producers away from it yourself. " + whyNot)
+		first.LinkWarnings = append(first.LinkWarnings, warning("The source cannot be fenced, so keep producers away from it yourself. "+whyNot))
 	case e.cmd.ValidateOnly:
-		tell("The command fences the source: ACLs there deny writes to these topics. To leave the source as it is, add --no-fence.")
-		for _, f := range slices.DeleteFunc(list, func(f fence.Info) bool { return f.Problem.Code != "" }) { // other warnings say that it is down
-			for _, text := range f.Warnings {
-				e.outcomes[f.Topic].Warnings = append(e.outcomes[f.Topic].Warnings, Coded{string(mirror.InvalidRequest), text})
-			}
+		first.LinkWarnings = append(first.LinkWarnings, warning("The command fences the source: ACLs there deny writes to these topics. "+
+			"To leave the source as it is, add --no-fence."))
+	}
+	for _, f := range list {
+		if f.Problem.Code != "" { // other warnings say that the source is down
+			continue
+		}
+		for _, text := range f.Warnings {
+			e.outcomes[f.Topic].Warnings = append(e.outcomes[f.Topic].Warnings, warning(text))
 		}
 	}
 }
 
-// leavesSource reports whether the command stops a topic, or repeats a failover that has no fence, as when a crash has ended the first command.
-func (e *execution) leavesSource(img *meta.Image, m stored.Mirror) bool {
-	out := e.outcomes[m.Topic.Name]
-	isAccepted := (out.Code == 0 || out.Already) && !slices.Contains(e.failbacks, m.Topic.Name)
-	lacksFence := img.Fences[meta.FenceID(e.link.ID, m.Rec.SourceTopic)] == nil && !m.Rec.Promoted && !stored.Unfenced(m.Rec)
-	isDue := m.State.Live() || e.cmd.Verb == Failover && lacksFence
-	return isAccepted && isDue && !stored.StaysOnSource(img, e.link.ID, m.Rec.SourceTopic)
+// liftUnmoved cancels the promotions that wait behind their fences, before a move is given up. Their producers stay on the source.
+func (d deletion) liftUnmoved(ctx context.Context) {
+	waiting := func(img *meta.Image) (names []string) {
+		for _, m := range stored.Mirrors(img, d.link.ID) {
+			if footprint.Mirrors(m.State) && img.Fences[meta.FenceID(d.link.ID, m.Rec.SourceTopic)] != nil {
+				names = append(names, m.Topic.Name)
+			}
+		}
+		return names
+	}
+	names := waiting(d.ls.env.Metadata.Image())
+	if len(names) == 0 || stored.TargetName(d.link) == "" || stored.IsPair(d.link) {
+		return
+	}
+	watch, cancel := context.WithTimeout(ctx, undoMax)
+	defer cancel()
+	if _, err := d.ls.Command(watch, d.link.Name, Command{Verb: Resume, Topics: names}); err != nil {
+		return // the deletion warns of each fence that was there
+	}
+	d.ls.env.Metadata.Watch(watch, func(_, img *meta.Image) {
+		if len(waiting(img)) == 0 {
+			cancel()
+		}
+	})
 }
 
 // fenceOrSayWhyNot relies on the last check while the source is down, so that no fence waits for a permission that the link never had.
@@ -87,6 +116,7 @@ func (r *runner) fenceOrSayWhyNot(ctx context.Context, cmd fence.Command) (_ []f
 		if note := switching.WhyNoFence(r.checker.SourceHasAuthorizer(), r.checker.SourceDeniesFence()); note != nil {
 			return nil, explain.Note(r.name, *note)
 		}
+		cmd.AskMax = time.Millisecond // an emergency does not wait for a source that is known to be down
 	}
 	list, err := r.pushes.Fence(ctx, cmd)
 	if err != nil {
@@ -97,7 +127,7 @@ func (r *runner) fenceOrSayWhyNot(ctx context.Context, cmd fence.Command) (_ []f
 
 // refusalsOfFences are the problems that only an administrator can end. A promotion goes on without such a fence, and the status names it.
 var refusalsOfFences = []mirror.Reason{mirror.Authentication, mirror.Authorization, mirror.SecurityDisabled, mirror.Misconfiguration,
-	mirror.InvalidRequest, mirror.PolicyViolation, mirror.ACLLimitExceeded}
+	mirror.InvalidRequest, mirror.PolicyViolation, mirror.ACLLimitExceeded, mirror.InternalError, mirror.Unknown}
 
 // Fence implements failover.PromoteLink.
 func (l procedureLink) Fence(ctx context.Context, mirrors []stored.Mirror) (isUnderway bool) {

@@ -183,7 +183,7 @@ func (e *execution) removeTorn(ctx context.Context, img *meta.Image) {
 // planWhole plans that cut. A target cannot take a record back, so the cut must know its ends. They stay true only while no record arrives, because
 // this command does not stop the writers first.
 func (e *execution) planWhole(ctx context.Context, r *runner, mirrors []stored.Mirror) (*rewind.Plan, error) {
-	rq := rewind.Request{Consistent: true}
+	rq := rewind.Request{Consistent: true, SpareHealthy: !e.failsOverToTarget()}
 	if e.failsOverToTarget() {
 		if r.remote.Reachable() {
 			return nil, errors.New("The source still answers. To keep them whole, promote the topics, or use 'hawser link failover'.")

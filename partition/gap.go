@@ -184,7 +184,7 @@ func (p *Partition) repeatLastRecord(spec batch.Spec) (repeated batch.Batch, _ e
 			record.Offset = spec.BaseOffset
 			last = append(last[:0], record)
 		}
-		if len(last) > 0 {
+		if len(last) > 0 && last[0].Key != nil { // a topic that was not always compacted can have a record without a key, which it now refuses
 			spec.Codec, spec.BaseSequence, spec.LogAppendTime = b.Codec(), -1, b.IsLogAppendTime()
 			repeated, err = batch.Build(spec, last)
 		}

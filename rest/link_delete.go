@@ -10,7 +10,6 @@ import (
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/internal/parallel"
 	"github.com/hawserio/hawser/link/pushing/fence"
-	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/purpose"
 	"github.com/hawserio/hawser/rest/api"
 )
@@ -41,7 +40,7 @@ func deleteLink(c *call) error {
 	}
 	spare := c.spareCopies(status)
 	fences, _ := c.Links.Fences(c.linkName())
-	isFenced := slices.ContainsFunc(fences, func(f fence.Info) bool { return f.State == aclplan.Fenced })
+	isFenced := slices.ContainsFunc(fences, func(f fence.Info) bool { return len(f.ACLs) > 0 && f.Problem.Code == "" })
 	left := append(purpose.LeftByStandby(c.linkName(), set, status, spare, len(fences) > 0), purpose.LeftByMove(c.linkName(), set, isFenced)...)
 	if err := c.Links.Delete(c.r.Context(), c.linkName(), force, validateOnly); err != nil {
 		return err

@@ -321,7 +321,7 @@ func TestGroupOffsetAboveTheMirrorsEndIsClamped(t *testing.T) {
 		waitCommitted(t, w.mirror, "c21-B", topic, 90)
 	}
 	want()
-	w.h.Command("east", "failover", topic)
+	w.h.Command("east", "failover?offset_gap=0", topic)
 	w.h.WaitStatus("east", topic, "STOPPED", time.Minute)
 	want()
 	produce(t, w.mirror, texts(topic, "new", 0, 10)...)

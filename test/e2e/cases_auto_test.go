@@ -146,7 +146,12 @@ func TestAutoCreateOfAwkwardNames(t *testing.T) {
 	h.Kill()
 	h.Start()
 	here = Client(t, h.Kafka)
-	if now := topicIDs(t, here); len(ids) <= len(want) || !maps.Equal(now, ids) { // also those of mirrors and internal topics
+	now := topicIDs(t, here)
+	maps.DeleteFunc(now, func(name string, _ kadm.TopicID) bool { // the links begin to track transactions at a moment of their own
+		_, wasThere := ids[name]
+		return !wasThere && strings.HasPrefix(name, "__hawser_")
+	})
+	if len(ids) <= len(want) || !maps.Equal(now, ids) { // also those of mirrors and internal topics
 		t.Errorf("the topics' ids were %v and are %v after a restart", ids, now)
 	}
 	for mirror, of := range map[string]string{longer: longer, prefix + long: long} {

@@ -60,7 +60,7 @@ func TestCluster_FailsOverManyPartitions(t *testing.T) {
 	}
 	source.Kill()
 	begun := time.Now()
-	h.Command("l", "failover", topics...)
+	h.Command("l", "failover?offset_gap=0", topics...)
 	t.Logf("the command took %v", time.Since(begun))
 	// Listing all topics is slow, so it begins when the last one is stopped.
 	h.WaitStatus("l", slices.Max(topics), "STOPPED", 2*time.Minute)

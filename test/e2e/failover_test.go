@@ -26,7 +26,7 @@ func TestFailover_SourceDead100Topics(t *testing.T) {
 	t.Parallel()
 	const topics = 100
 	k := NewKafka(t, KafkaOptions{Brokers: 1})
-	w := newPairTo(t, k, map[string]string{"consumer.offset.sync.enable": "true",
+	w := newPairTo(t, k, map[string]string{"consumer.offset.sync.enable": "true", "failover.offset.gap": "0", // the checks count offsets
 		"consumer.offset.group.filters": `{"groupFilters":[{"name":"*","patternType":"LITERAL","filterType":"INCLUDE"}]}`})
 	var names []string
 	for i := range topics {
@@ -378,7 +378,7 @@ func TestFailover_KilledRightAfterTheCommand(t *testing.T) {
 		return idle < 0, fmt.Sprint("none yet in topic ", idle)
 	})
 	w.refuse()
-	w.h.Command("east", "failover", names...)
+	w.h.Command("east", "failover?offset_gap=0", names...) // so each further offset is a marker
 	for range tier.Rounds(t, "HAWSER_STOP_KILLS", 4, 20) {
 		w.h.Kill()
 		w.h.Start()

@@ -56,8 +56,8 @@ func (p *person) losesTheSource(h *Hawser, from, to *Kafka) {
 	}
 	click, apples := keyed("clicks", "late", "d")[0], keyed("stock", "6", "apples")[0]
 	produce(t, target, click, apples)
-	if click.Offset < clicks || apples.Offset != 1 {
-		t.Errorf("a new click has the offset %d, and the source has used %d. The table, which gets no gap, goes on at %d", click.Offset, clicks, apples.Offset)
+	if click.Offset < clicks || apples.Offset != 101 {
+		t.Errorf("a new click has the offset %d, and the source has used %d. The table goes on at %d", click.Offset, clicks, apples.Offset)
 	}
 	if at := committed(t, target, "analytics", "clicks"); at != 2 {
 		t.Errorf("the group continues at %d, and not at 2", at)

@@ -35,6 +35,8 @@ type Command struct {
 	ValidateOnly bool
 	// OfFailover says that a failover or promotion gives the command. Only a person overrules the signs of a release.
 	OfFailover bool
+	// BeforeStop says that the caller is about to stop the topics, and has raised Keeper.Storing until then.
+	BeforeStop bool
 	// AskMax replaces previewMax, unless it is 0.
 	AskMax time.Duration
 }
@@ -195,8 +197,7 @@ func (k *Keeper) fenceable(img *meta.Image, cmd Command) (list []*meta.Fence) {
 		// A topic that forwards writes to its source until it stops.
 		leaves := m.State == mirror.PendingStopped || footprint.Mirrors(m.State) && stored.StepOf(img, k.Link).Fences()
 		hasLeft := m.State == mirror.Stopped || m.State == mirror.Stopping || leaves && !settings.Forwards(img.Links[k.Link])
-		isInPlan := cmd.OfFailover && cmd.ValidateOnly // of the command that will stop the topic
-		if !hasLeft && !isInPlan {
+		if !hasLeft && !cmd.BeforeStop {
 			continue
 		}
 		f := meta.Fence{Link: k.Link, Name: m.Rec.SourceTopic, Reader: reader}

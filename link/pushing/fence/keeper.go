@@ -58,6 +58,7 @@ type Keeper struct {
 	Settings func() settings.Settings
 	Pushes   Pushes
 	// Storing counts the commands that have stored only some of their topics. The missing ones would split the patterns.
+	// It also counts those that have stored a fence, and not yet the stop of its topic.
 	Storing atomic.Int32
 	// Due makes the next Step look at all fences. Any goroutine may set it.
 	Due atomic.Bool

@@ -25,7 +25,7 @@ func (p *pass) beginLifting(ctx context.Context) ([]*meta.Fence, error) {
 	l := p.view()
 	due := slices.DeleteFunc(slices.Clone(p.fences), func(f *meta.Fence) bool { return l.RoleOf(f) != footprint.Goes })
 	going, err := p.changeFences(ctx, due, func(img *meta.Image, f *meta.Fence) bool {
-		if p.View(img).Lifts(f) {
+		if p.Storing.Load() == 0 && p.View(img).Lifts(f) {
 			f.State = string(aclplan.FenceLifting)
 		}
 		return true

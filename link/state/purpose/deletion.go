@@ -37,6 +37,6 @@ func LeftByMove(link string, configs map[string]string, hasFences bool) []string
 	if !hasFences || !Of(configs[config.LinkPurpose], false).Moves {
 		return nil
 	}
-	return []string{"The source keeps the ACLs that deny writes to the topics that have moved. To allow writes there again, delete those DENY ACLs, " +
-		"or run '" + shellword.Command("hawser link unfence", link) + "' before you delete the link."}
+	return []string{"The source keeps the ACLs that deny writes to the topics that have moved. To allow writes there again, delete the ACLs that " +
+		"'" + shellword.Command("hawser link fences", link, "--all") + "' lists, or run '" + shellword.Command("hawser link unfence", link) + "' before you delete the link."}
 }

@@ -68,7 +68,7 @@ func (j *judging) fences() (fenced, pending int, leftover []string, problem stri
 		rec := cmp.Or(img.Mirrors[f.Topic], img.Mirrors[img.TopicIDs[j.link.Settings.Prefix+f.Name]])
 		switch {
 		case stored.OutlivesCopy(img, f):
-		case rec == nil || stored.SideOf(img, rec) == apps.SideSource:
+		case rec == nil || stored.SideOf(img, rec) == apps.SideSource && rec.State != mirror.PendingStopped.String():
 			leftover = append(leftover, f.Name)
 		case aclplan.FenceState(f.State) == aclplan.Fenced:
 			fenced++

@@ -79,7 +79,7 @@ var (
 	AddressInUse   = kind("", "Keep the link while applications start with its bootstrap address. When all have {{.HereAddress}}, "+
 		"{{.Remove `client.bootstrap.listener`}}.")
 	DownAfterMove = kind("SOURCE_DOWN", "The link cannot read the source, so it is unknown whether that has got more records. If it is gone for good, "+
-		"delete the link. That needs --with-live-mirrors if it has fences. Otherwise, a repair delivers such records when the source answers.")
+		"delete the link. Otherwise, a repair delivers such records when the source answers.")
 	ComparesAfterMove   = kind("", "The link is checking that nothing is left on the source.")
 	OtherNeedsLink      = kind("", "Keep the link while the other cluster mirrors topics of this one.")
 	FenceBeforeDeletion = kind("", "A fence keeps producers away from the source. {{if .Yes}}To stay on the target, {{.Use `UNFENCE`}}, and then delete "+
