@@ -185,6 +185,8 @@ func TestAdminClientReversesAndRestores(t *testing.T) {
 	b.mirror("t")
 	b.ends("t", 1, 2)
 	order := func(s *site, verb string) error { return s.commandByAdmin("t", verb) }
+	byDefault := []api.AlterConfig{{Name: "failover.offset.gap", Operation: new("DELETE")}} // a complete copy gets no gap, also in a cluster
+	b.must(b.rest.AlterLinkConfigs(within(t), "ab", byDefault, rest.Do))
 	b.must(order(b, "failover"))
 	b.status("t", "STOPPED")
 	b.must(b.put("t", 1, 1, "kept"))

@@ -71,6 +71,7 @@ func (s *site) link(to *site, id string, configs []api.ConfigData) string {
 	set := func(name, value string) api.ConfigData { return api.ConfigData{Name: name, Value: &value} }
 	all := append([]api.ConfigData{
 		set("bootstrap.servers", to.b.KafkaAddress()), set("link.mode", "BIDIRECTIONAL"),
+		set("failover.offset.gap", "0"), // the tests count records by their offsets
 		set("topic.config.sync.ms", "1000"), set("consumer.offset.sync.ms", "1000"), set("metadata.max.age.ms", "1000"),
 	}, configs...)
 	made, err := s.rest.CreateLink(within(s.t), rest.NewLink{Name: "ab", Body: api.CreateLinkRequest{RemoteClusterID: to.b.ClusterID(), ClusterLinkID: id, Configs: all}})
@@ -157,6 +158,7 @@ func (s *site) follow(source *site) {
 	set := func(name, value string) api.ConfigData { return api.ConfigData{Name: name, Value: &value} }
 	_, err := s.rest.CreateLink(within(s.t), rest.NewLink{Name: "ab", Body: api.CreateLinkRequest{SourceClusterID: source.b.ClusterID(), Configs: []api.ConfigData{
 		set("bootstrap.servers", source.b.KafkaAddress()), set("metadata.max.age.ms", "1000"), set("topic.config.sync.ms", "1000"),
+		set("failover.offset.gap", "0"), // the tests count records by their offsets
 	}}})
 	s.must(err)
 }

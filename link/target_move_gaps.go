@@ -51,9 +51,9 @@ func (e *execution) mayOmitGap() bool {
 // isComplete reports whether the source has just said that it has no offset beyond those which a topic keeps.
 func (e *execution) isComplete(m stored.Mirror) bool {
 	lags := e.outcomes[m.Topic.Name].Lags
-	mayLack := func(l Lag) bool { return l.Records != 0 || l.LastContact.Before(e.begun) }
+	mayLack := func(l Lag) bool { return l.Records != 0 }
 	isCut := slices.ContainsFunc(e.removed[m.Topic.Name], func(n int64) bool { return n > 0 })
-	return e.mayOmitGap() && len(lags) > 0 && !slices.ContainsFunc(lags, mayLack) && !isCut
+	return e.mayOmitGap() && e.answered[m.Topic.ID] && len(lags) > 0 && !slices.ContainsFunc(lags, mayLack) && !isCut
 }
 
 // planGaps returns the gaps of some topics, whose outcomes have their lags. target can be nil.

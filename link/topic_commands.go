@@ -193,6 +193,7 @@ type execution struct {
 	unrelated map[string]bool          // topics that the other cluster never mirrored, so a pattern does not select them
 	refusals  map[kafka.TopicID]error  // why the other cluster, or its state, does not allow the command
 	released  map[kafka.TopicID]*ReleasedTopic
+	answered  map[kafka.TopicID]bool    // the source has told its end offsets during the command
 	written   map[kafka.TopicID][]int32 // in the dry run of a promotion: the partitions that are not quiet
 }
 
@@ -201,7 +202,8 @@ func newExecution(ls *Links, link *meta.Link, cmd Command, event mirror.Event) *
 		ls: ls, link: link, cmd: cmd, event: event, begun: ls.env.Now(), outcomes: map[string]*Outcome{}, proven: map[kafka.TopicID]bool{},
 		ended: map[kafka.TopicID]string{}, restores: map[kafka.TopicID]*rolechange.PlannedRestore{}, unrelated: map[string]bool{},
 		refusals: map[kafka.TopicID]error{}, released: map[kafka.TopicID]*ReleasedTopic{}, doubts: map[kafka.TopicID]string{},
-		gaps: map[string]gapplan.Gap{}, tracksTransactions: settings.TracksTransactions(ls.env.Metadata.Image(), link),
+		answered: map[kafka.TopicID]bool{}, gaps: map[string]gapplan.Gap{},
+		tracksTransactions: settings.TracksTransactions(ls.env.Metadata.Image(), link),
 	}
 }
 

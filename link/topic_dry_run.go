@@ -67,6 +67,9 @@ func (e *execution) askEnds(ctx context.Context, img *meta.Image, names []string
 		e.written = r.written(ctx, list)
 	}
 	unheard := r.partitions.RefreshEnds(ctx, list, dryAskMax)
+	for _, m := range list {
+		e.answered[m.Topic.ID] = unheard[m.Topic.ID] == nil
+	}
 	if !e.cmd.ValidateOnly {
 		return nil
 	}

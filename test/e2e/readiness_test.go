@@ -78,7 +78,7 @@ func TestLinkCheck_NamesWhatAFailoverWouldMiss(t *testing.T) {
 	h.says(0, "mirror pause paused")
 	gaps := []string{"TOPIC_NOT_MIRRORED:users", "SCHEMAS_NOT_MIRRORED:_schemas", "MIRROR_NOT_ACTIVE:paused", "GROUP_NOT_SYNCED:billing",
 		"DELEGATION_TOKENS", "ACLS_NOT_SYNCED:User:reader", "ACLS_NOT_SYNCED:User:link", "NO_CREDENTIALS:User:reader", "NO_CREDENTIALS:User:link",
-		"QUOTA_DIFFERS:user=reader", "NO_OFFSET_GAP", "NO_FAILBACK_PERMISSION"}
+		"QUOTA_DIFFERS:user=reader", "NO_FAILBACK_PERMISSION"}
 	if os.Getenv("HAWSER_E2E_STORE") == "" {
 		gaps = append(gaps, "DISK_TOO_SMALL")
 	}

@@ -242,9 +242,10 @@ func (s *shop) settle(most int) {
 // keepOnly forgets the records that a cluster lacks. They were lost with the other cluster, as the manual says.
 func (s *shop) keepOnly(bootstrap string) {
 	s.t.Helper()
-	client := Client(s.t, bootstrap)
-	_, end := Ends(s.t, client, "orders", 0)
-	there := values(s.t, bootstrap, "orders", kgo.ReadUncommitted(), int(end))
+	var there []string
+	for _, r := range visible(s.t, bootstrap, "orders", 0) {
+		there = append(there, string(r.Value))
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	lost := 0

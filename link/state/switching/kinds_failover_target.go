@@ -11,7 +11,8 @@ var (
 	PassedInput       = kind("", "These groups may have passed input whose output the target lacks: {{if .Yes}}hawser cannot list them now{{else}}{{.List}}{{end}}. "+
 		"If no repair delivers it, reset them, so that they repeat what they have read{{if not .Time.IsZero}} since {{.Date}}{{end}}.")
 	OpensOnTarget   = kind("Open", "{{.Count `topic`}} for writes on {{.TheTarget}}")
-	OpensAsOnTarget = kind("", "The target cannot get the rest of these topics, so they become writable with the records that it has: {{.List}}. "+
+	OpensAsOnTarget = kind("", "The source has lost records of these topics, or their new copy is unfinished, so they become writable with the "+
+		"records that the target has: {{.List}}. "+
 		"A repair delivers those that only hawser has.")
 	StaysClosed       = kind("", "Cannot become writable on the target: {{.Sentence}}")
 	LeavesGapOnTarget = kind("Leave", "a gap of {{.Number `offset`}}, {{.Why}}, so that jobs with their own offsets skip no new record. Its markers take "+

@@ -72,6 +72,7 @@ func (*fake) Report([]stored.Mirror, map[kafka.TopicID]*meta.LastStop)   {}
 func (*fake) Blocked() (mirror.Problem, bool)                            { return mirror.Problem{}, false }
 func (*fake) CheckConfigs(context.Context, []*local.Promotion)           {}
 func (*fake) CheckOffsets(context.Context, []*local.Promotion)           {}
+func (*fake) Fence(context.Context, []stored.Mirror) bool                { return false }
 func (*fake) Storing() func()                                            { return func() {} }
 
 func (*fake) CheckRecords(_ context.Context, list []*local.Promotion) {
