@@ -104,7 +104,7 @@ func (d *detour) replaceUnderClients() {
 	carts := kafka.TopicPartition{Topic: "carts"}
 	d.script("kafka create carts 1 max.message.bytes=2000000", "kafka write carts a=1")
 	d.awaitStatus(linkName, "carts   can move")
-	d.persist("hawser mirror promote carts --link prod --wait")
+	d.persist("hawser mirror promote carts --link prod --no-fence --wait")
 	d.script("target write carts b=2", "kafka write carts c=3")
 	d.awaitStatus(linkName, "hawser link repair")
 	d.persist("hawser link repair prod --yes")
