@@ -115,7 +115,7 @@ func TestConsole_ConfirmsOnlyWhatItHasShown(t *testing.T) {
 		let reads = -Infinity;
 		window.fetch = async (url, options) => {
 			if (options?.method === "PUT") reads = 0;
-			const isForForm = String(url).endsWith("/configs") && document.body.innerText.includes(" is now") && reads++ === 0;
+			const isForForm = String(url).endsWith("/configs") && document.body.innerText.includes("`+topicFilters+` is now") && reads++ === 0;
 			const response = await plain(url, options);
 			if (isForForm) await new Promise((resolve) => window.endRead = () => (window.fetch = plain, resolve()));
 			return response;
