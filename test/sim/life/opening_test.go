@@ -34,6 +34,7 @@ func TestEveryWayToOpenACopyIsSafe(t *testing.T) {
 			simulate(t, 0, func(w *world) {
 				w.script("target start", "kafka create debits 1", "kafka create credits 1", "kafka create orders 1",
 					"kafka write debits a=1 --in=first", "kafka write credits a=1 --in=first", "commit first", "kafka write orders o=1",
+					"kafka commit orders billing 1",
 					c.create, "pass 70s", "hawser mirror pause credits orders",
 					"kafka write debits b=2 --in=second", "kafka write credits b=2 --in=second", "commit second",
 					"kafka write orders o=2 o=3 o=4", "kafka commit orders billing 4", "pass 10s", "kafka down", "pass 40s",
