@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"slices"
 	"time"
 )
 
@@ -92,6 +93,12 @@ func (p *Page) Prefer(scheme string) error {
 	return p.Call("Emulation.setEmulatedMedia", map[string]any{"features": features}, nil)
 }
 
+// ErrNavigated says that the page has loaded another document during a command.
+var ErrNavigated = errors.New("the page has loaded another document")
+
+// navigationErrors are Chromium's texts for that. Which one it sends depends on how far the command had got.
+var navigationErrors = []string{"Inspected target navigated or closed", "Execution context was destroyed.", "Cannot find default execution context"}
+
 // Call sends a command and waits for its answer; events on the way are passed over.
 func (p *Page) Call(method string, params map[string]any, out any) error {
 	p.n++
@@ -124,6 +131,8 @@ func (p *Page) Call(method string, params map[string]any, out any) error {
 		switch {
 		case answer.ID != p.n:
 			continue
+		case answer.Error != nil && slices.Contains(navigationErrors, answer.Error.Message):
+			return fmt.Errorf("chromium refuses %s: %w", method, ErrNavigated)
 		case answer.Error != nil:
 			return fmt.Errorf("chromium refuses %s: %s", method, answer.Error.Message)
 		case out == nil:

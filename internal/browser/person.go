@@ -105,7 +105,7 @@ func (p *Page) Eval(script string, out any) error {
 func (p *Page) until(ctx context.Context, what string, holds func() (bool, error)) error {
 	for {
 		ok, err := holds()
-		if ok || err != nil {
+		if isLoading := errors.Is(err, ErrNavigated); !isLoading && (ok || err != nil) {
 			return err
 		}
 		select {

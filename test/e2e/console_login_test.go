@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -11,12 +12,22 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/hawserio/hawser/internal/browser"
+	"github.com/hawserio/hawser/internal/eventually"
 )
 
 // pastesToken enters the URL of 'hawser token --console' in an open console, and goes to a page.
 func (p *person) pastesToken(h *Hawser, page string) {
 	p.t.Helper()
-	p.opens("#token=" + h.Token())
+	// The console loads again for a token. Until then, the old document can already show "Log out".
+	if err := p.page.Run(fmt.Sprintf("window.isOld = true; location.hash = %q", "#token="+h.Token())); !errors.Is(err, browser.ErrNavigated) {
+		fatal(p.t, err)
+	}
+	eventually.Within(p.t, 2*time.Minute, "the console has loaded again", func() (isNew bool, err error) {
+		err = p.page.Eval("!window.isOld", &isNew)
+		return isNew, err
+	})
 	p.sees("Log out")
 	p.opens(page)
 }
