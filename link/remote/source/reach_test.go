@@ -25,6 +25,7 @@ import (
 
 	"github.com/hawserio/hawser/auth/stores"
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/ports"
 	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/fetcher"
@@ -80,17 +81,6 @@ func silent(t *testing.T) string {
 	return accepting(t, func(conn net.Conn) { t.Cleanup(func() { conn.Close() }) })
 }
 
-// closed returns an address without a listener.
-func closed(t *testing.T) string {
-	t.Helper()
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer listener.Close()
-	return listener.Addr().String()
-}
-
 func TestEachConnectionErrorHasItsClass(t *testing.T) {
 	stub := stubtest.NewCluster(t, 1)
 	stub.Password("right")
@@ -105,7 +95,7 @@ func TestEachConnectionErrorHasItsClass(t *testing.T) {
 		want    source.Class
 	}{
 		{"name", []string{"no-such-host.invalid:9092"}, source.Security{}, source.Unresolvable},
-		{"port", []string{closed(t)}, source.Security{}, source.Refused},
+		{"port", []string{ports.Address(t)}, source.Security{}, source.Refused},
 		{"silence", []string{silent(t)}, source.Security{}, source.Timeout},
 		{"password", stub.Bootstrap(), plain("wrong"), source.Auth},
 		{"TLS to plaintext", stub.Bootstrap(), source.Security{Protocol: "SSL"}, source.TLS},
@@ -173,7 +163,7 @@ func TestDialRejectsInvalidConfigs(t *testing.T) {
 
 func TestDeadBootstrapServersAreSkipped(t *testing.T) {
 	stub := stubtest.NewCluster(t, 1)
-	cluster := dial(t, source.Config{Bootstrap: []string{silent(t), silent(t), closed(t), "SASL_SSL://" + stub.Bootstrap()[0]}})
+	cluster := dial(t, source.Config{Bootstrap: []string{silent(t), silent(t), ports.Address(t), "SASL_SSL://" + stub.Bootstrap()[0]}})
 	begun := time.Now()
 	if _, err := cluster.Probe(t.Context()); err != nil {
 		t.Fatal(err)
@@ -262,7 +252,7 @@ func TestOnlyANewLoginEndsAWrongPassword(t *testing.T) {
 
 func TestProbeBrokersNamesUnreachableBrokers(t *testing.T) {
 	stub := stubtest.NewCluster(t, 2)
-	dead := closed(t)
+	dead := ports.Address(t)
 	cluster := dial(t, source.Config{Bootstrap: stub.Bootstrap(), Map: map[string]string{stub.Broker(2).Address(): dead}})
 	p, err := cluster.Probe(t.Context())
 	if err != nil {
