@@ -21,7 +21,10 @@ import (
 func StandsByFor(img *meta.Image, id string, useOf func() group.Use) string {
 	for _, link := range img.Links {
 		standsBy := settings.PurposeOf(link).Name == api.PurposeStandby && !stored.StepOf(img, link.ID).Open()
-		if standsBy && syncsGroup(link, id) && hasOnlyCopies(img, link.ID, useOf()) && !hasLiveTopic(img, link.ID) {
+		if !standsBy || !syncsGroup(link, id) {
+			continue
+		}
+		if hasOnlyCopies(img, link.ID, useOf()) && !hasLiveTopic(img, link.ID) {
 			return link.Name
 		}
 	}

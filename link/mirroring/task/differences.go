@@ -229,16 +229,18 @@ func (c *comparison) readConfigs(ctx context.Context) error {
 // DropGone deletes the positions that only the sync has written, if they were deleted on the source (rule G8). A planned switch calls it for the
 // deletions that no periodic sync has seen.
 func (t *Tasks) DropGone(ctx context.Context, mirrors []stored.Mirror) error {
-	if !t.mayProveDeletions() || plant.On("deleted-group-stays") {
+	if !t.dropsGone() {
 		return nil
 	}
 	return t.drop(ctx, mirrors, t.wereDeleted)
 }
 
+func (t *Tasks) dropsGone() bool { return t.mayProveDeletions() && !plant.On("deleted-group-stays") }
+
 // syncAndDrop is the periodic sync of all groups. An emergency cannot ask the source which groups it has deleted, so this cluster must follow
 // while the source answers. A link with a target does that in dropUnheard.
 func (t *Tasks) syncAndDrop(ctx context.Context) Result {
-	if t.hasTarget() || t.broker.Streams == nil || !t.mayProveDeletions() || plant.On("deleted-group-stays") {
+	if t.hasTarget() || t.broker.Streams == nil || !t.dropsGone() {
 		return t.offsets.Run(ctx)
 	}
 	mirrors, read := t.offsets.Here.Mirrors(), Answers{}

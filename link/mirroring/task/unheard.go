@@ -45,7 +45,8 @@ func (t *Tasks) dropUnheard(ctx context.Context, r *round) error {
 	}
 	// A standby follows this cluster. And the guard can tell that the source has lost offsets only while this cluster still has them.
 	log := stored.OffsetsLogOf(img, t.id)
-	if needsProof := stored.IsPair(img.Links[t.id]) && log.HasCopy && !log.Late; needsProof && (len(gone) == 0 || !t.wereDeleted(ctx)) {
+	needsProof := stored.IsPair(img.Links[t.id]) && log.HasCopy && !log.Late
+	if needsProof && (len(gone) == 0 || !t.wereDeleted(ctx)) {
 		return nil
 	}
 	if t.protecting() {

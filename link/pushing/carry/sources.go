@@ -63,10 +63,10 @@ func (t *Topic) getsNewest() bool { return t.moves() && !stored.PolicyOf(t.Push)
 func (r Groups) hear(ctx context.Context, topics []*Topic) (known map[*Topic][]offsetplan.GroupPosition, local []*Topic) {
 	img := r.Broker.Metadata.Image()
 	// The newest commits of the source can be those of the transactions that a failover has removed.
-	isCut := func(m *meta.Mirror) bool { return m.Rewind != nil && m.Move != nil }
+	isCut := func(m *meta.Mirror) bool { return m != nil && m.Rewind != nil && m.Move != nil }
 	var asked []kafka.TopicID
 	for _, t := range topics {
-		if m := img.Mirrors[t.Topic]; t.getsNewest() && t.given == nil && (m == nil || !isCut(m)) {
+		if t.getsNewest() && t.given == nil && !isCut(img.Mirrors[t.Topic]) {
 			asked = append(asked, t.Topic)
 		}
 	}

@@ -196,7 +196,8 @@ func (k *Keeper) fenceable(img *meta.Image, cmd Command) (list []*meta.Fence) {
 		}
 		// A topic that forwards writes to its source until it stops.
 		leaves := m.State == mirror.PendingStopped || footprint.Mirrors(m.State) && stored.StepOf(img, k.Link).Fences()
-		hasLeft := m.State == mirror.Stopped || m.State == mirror.Stopping || leaves && !settings.Forwards(img.Links[k.Link])
+		stops := m.State == mirror.Stopped || m.State == mirror.Stopping
+		hasLeft := stops || leaves && !settings.Forwards(img.Links[k.Link])
 		if !hasLeft && !cmd.BeforeStop {
 			continue
 		}

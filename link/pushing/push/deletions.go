@@ -62,8 +62,12 @@ func (r *Runner) freeNames(ctx context.Context) error {
 	for _, a := range stored.SetAside(img, move.ID) {
 		_, isOnStandby := a.OnStandby(img)
 		successor, exists := r.successorOf(img, a)
-		isNeeded := a.BlocksName(img) || exists && isOnStandby && a.MayDeleteOnKafka(img)
-		if !isNeeded || a.LacksHistory(img) || exists && !r.keepsName(ctx, img, a, successor) {
+		blocksSuccessor := exists && isOnStandby && a.MayDeleteOnKafka(img)
+		isNeeded := a.BlocksName(img) || blocksSuccessor
+		if !isNeeded || a.LacksHistory(img) {
+			continue
+		}
+		if exists && !r.keepsName(ctx, img, a, successor) {
 			continue
 		}
 		var changes []meta.Change

@@ -90,7 +90,8 @@ func (c *consistent) findLags(target window.Checkpoint) {
 func (c *consistent) awaits(m stored.Mirror, caughtUpMs int64) bool {
 	log, usesTransactions := c.hidden[stored.Transactions]
 	s := c.rq.Standby
-	if s == nil || !s.Standing && !s.isThorough || !usesTransactions || !window.IsAwaited(m, caughtUpMs) {
+	mayWait := s != nil && (s.Standing || s.isThorough)
+	if !mayWait || !usesTransactions || !window.IsAwaited(m, caughtUpMs) {
 		return false
 	}
 	w := log.Rec.Window

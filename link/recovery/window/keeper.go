@@ -177,7 +177,8 @@ const BeforeLag = 2 * time.Minute
 // IsAwaited reports whether the transactions for a Kafka that stands by wait for a partition of a topic, which last had all records at a time.
 // They wait for none that is copied from its beginning, because a cut would have to read all of it.
 func IsAwaited(m stored.Mirror, caughtUpMs int64) bool {
-	return caughtUpMs != Never && m.State != mirror.Failed && m.Rec.Recopy == nil && m.Rec.Overlap == nil
+	isCopiedAgain := m.Rec.Recopy != nil || m.Rec.Overlap != nil
+	return caughtUpMs != Never && m.State != mirror.Failed && !isCopiedAgain
 }
 
 // awaitedSince returns the time from which the cuts for such a standby read, in Unix ms. The window must not pass it, because the transactions

@@ -80,7 +80,8 @@ func (l Link) Closing() (c Closing) {
 	c.Opens = c.Opens || step == pushplan.StepOpening
 	returned := step == pushplan.StepOpening && (finished > 0 || running == 0)
 	link := img.Links[l.ID]
-	hasOnlyTopics := link == nil || l.TwoWay || stored.TargetName(link) != "" && !stored.IsPair(link) // a move leaves new topics of its source open
+	isMove := link != nil && stored.TargetName(link) != "" && !stored.IsPair(link)
+	hasOnlyTopics := link == nil || l.TwoWay || isMove // a move leaves new topics of its source open
 	if hasOnlyTopics || !step.Open() || returned || stored.Released(img, l.ID) {
 		c.Closed = nil
 	}
