@@ -128,4 +128,8 @@ func (rd reading) late() *time.Duration {
 
 // lacksUndated reports whether the target lacks records of unknown age. Suppose that hawser restarts while the source hangs. The target soon has
 // all that is here, and minutes later the records of the whole outage arrive. How long those have waited here then says nothing about the RPO.
-func (rd reading) lacksUndated() bool { return rd.pursuit.wasEarly && rd.late() == nil }
+// Nor does the time since a restart, if the target has been behind ever since.
+func (rd reading) lacksUndated() bool {
+	mayBeOlder := rd.pursuit.wasEarly || rd.pursuit.reachedAt.IsZero()
+	return mayBeOlder && rd.late() == nil
+}

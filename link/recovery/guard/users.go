@@ -33,6 +33,17 @@ func (g *Guard) watchUsers(ctx context.Context) time.Duration {
 	return usersRarely
 }
 
+// FollowUsersLast is for a planned switch, which must not come before the next look. A login that may not list users does not hold it up.
+func (g *Guard) FollowUsersLast(ctx context.Context) error {
+	if !g.sharesUsers() {
+		return nil
+	}
+	if err := g.followUsers(ctx); err != nil && kafka.CodeOf(err) != kafka.ClusterAuthorizationFailed {
+		return fmt.Errorf("compare the SCRAM users of both Kafkas: %w", err)
+	}
+	return nil
+}
+
 func (g *Guard) sharesUsers() bool {
 	return len(stored.OwnersOf(g.Broker.Metadata.Image(), g.ID).Users) > 0
 }

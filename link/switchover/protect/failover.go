@@ -73,6 +73,7 @@ func (r *Runner) syncBefore(ctx context.Context, job Job) error {
 // syncLast makes the checks of a promotion, whose first comparison AskEnds has made. Topics that cannot catch up get only their configs and
 // groups.
 func (r *Runner) syncLast(ctx context.Context, job Job) error {
+	usersErr := r.Guard.FollowUsersLast(ctx)
 	for _, p := range r.Promotions.Confirm(ctx, job.mirrors(), r.Mirrors.CheckLast) {
 		if list := promoteplan.PromoteObstacles(p.Facts); len(list) > 0 {
 			job.Refuse(p.Mirror.Topic.Name, list[0].Text)
@@ -80,7 +81,7 @@ func (r *Runner) syncLast(ctx context.Context, job Job) error {
 	}
 	job.Topics = job.Incomplete
 	r.Tasks.LastSync(ctx, job.mirrors()) // its problems would not keep those topics closed
-	return ctx.Err()
+	return cmp.Or(ctx.Err(), usersErr)
 }
 
 // Recovery returns the state that the action chooses. The plan has said if it is unproven.

@@ -34,6 +34,40 @@ func (s *pairStory) chores() {
 	}
 }
 
+// takeAway revokes an ACL, and can delete a user and do one of some deletions, as far as the events allow that.
+func (s *pairStory) takeAway(deletions ...func()) {
+	if s.events["acls"] {
+		s.revokeGrant()
+	}
+	s.mayDeleteUser()
+	if s.events["deletions"] && len(s.notes()) > 1 {
+		pick(s.world, deletions...)()
+	}
+}
+
+// choresDuringLoss begins before or after hawser has noticed that the live Kafka has lost records. The standby must refuse the users although
+// nobody has repaired that loss.
+func (s *pairStory) choresDuringLoss() {
+	s.live(pick(s.world, 0, 1, 8, 60))
+	s.takeAway(s.deletionChores()...)
+	s.live(pick(s.world, 20, 30))
+	if how := s.keptAccess(); how != "" {
+		s.fail("during a loss, %s", how)
+	}
+}
+
+// choresDuringSwitch works on the Kafka that is still live, at the latest when its fence appears.
+func (s *pairStory) choresDuringSwitch() {
+	isFenced := func() bool { return !s.active.isOpen("orders") }
+	hasChores := s.events["acls"] || s.events["users"] || s.events["deletions"]
+	if !hasChores || s.asked != s.standby || !s.isDrained() || isFenced() || s.chance(2) {
+		return
+	}
+	s.passUntil(time.Duration(s.random.IntN(2000))*time.Millisecond, isFenced)
+	s.takeAway(s.purgeNotes, s.shortenRetention, func() {})
+	s.allowPurges(s.standby)
+}
+
 func (s *pairStory) deletionChores() []func() {
 	return []func(){s.deleteNotes, s.shortenRetention, s.purgeNotes, s.recreateNotes}
 }
@@ -95,7 +129,15 @@ func (s *pairStory) setQuota() {
 
 // toggleGrant grants or revokes an ACL that both Kafkas are to have.
 func (s *pairStory) toggleGrant() {
-	s.toggle(pick(s.world, "web READ TOPIC credits", "web WRITE TOPIC notes*", "web WRITE TOPIC mails", "boss READ TOPIC *", "boss READ GROUP mailing"))
+	s.toggle(pick(s.world, slices.Sorted(maps.Keys(grants))...))
+}
+
+// revokeGrant revokes one of the grants, if any is left.
+func (s *pairStory) revokeGrant() {
+	isMissing := func(grant string) bool { return !slices.Contains(s.shared, acls("ALLOW", strings.Fields(grant))[0]) }
+	if left := slices.DeleteFunc(slices.Sorted(maps.Keys(grants)), isMissing); len(left) > 0 {
+		s.toggle(pick(s.world, left...))
+	}
 }
 
 func (s *pairStory) toggle(grant string) {
@@ -104,8 +146,10 @@ func (s *pairStory) toggle(grant string) {
 		s.note("an administrator of %s revokes %v", s.active.name, list)
 		s.active.Revoke(list...)
 		s.shared = aclplan.WithoutACLs(s.shared, list)
+		s.noteRevoked(grant)
 		return
 	}
+	delete(s.revoked, grant)
 	s.note("an administrator of %s grants %v", s.active.name, list)
 	s.shared = append(s.shared, list...)
 	s.widenAccess(list)

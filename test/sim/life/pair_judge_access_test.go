@@ -13,6 +13,7 @@ import (
 type pairAccess struct {
 	// shared has the ACLs that both Kafkas are to have. granted also has those that were revoked since the Kafkas were last equal.
 	shared, granted []aclplan.ACL
+	revoked         map[string]revocation // by its key in grants
 	// mayBothOpen lasts from an emergency until the old Kafka is fenced. sawBoth is a topic that has been open on both without that excuse.
 	// See world.watch.
 	mayBothOpen bool
@@ -53,7 +54,7 @@ func (j *pairJudge) beginAccess() {
 	for _, k := range j.kafkas() {
 		k.own = slices.DeleteFunc(k.ACLs(), func(a aclplan.ACL) bool { return a.Principal != "User:"+k.user })
 	}
-	j.shared = aclplan.WithoutACLs(j.active.ACLs(), j.active.own)
+	j.shared, j.revoked = aclplan.WithoutACLs(j.active.ACLs(), j.active.own), map[string]revocation{}
 	j.widenAccess(j.shared)
 }
 

@@ -1,6 +1,7 @@
 package life
 
 import (
+	"fmt"
 	"maps"
 	"regexp"
 	"slices"
@@ -121,8 +122,8 @@ func (j *pairJudge) isTail(r placedRecord) bool {
 // endHolds runs when the standby has opened. A deleted topic must stay locked, but an emergency can come before hawser has seen the deletion.
 func (j *pairJudge) endHolds(isPlanned bool) {
 	for _, h := range j.holds {
-		if isPlanned && h.before != nil && h.keeper == j.standby {
-			j.judgeRepeated(h)
+		if h.before != nil && h.keeper == j.standby {
+			j.judgeRepeated(h, isPlanned)
 		}
 		h.before = nil
 		isKept := h.kind == deleted && j.waiting(j.standby, h.topic) == h && j.standby.Topic(h.topic).Exists
@@ -143,20 +144,47 @@ func (j *pairJudge) endHolds(isPlanned bool) {
 	})
 }
 
-// judgeRepeated wants the Kafka that a planned switch has opened to have the log start and the retention of the other one.
-func (j *pairJudge) judgeRepeated(h *hold) {
+// judgeRepeated wants the Kafka that a switch has opened to have the log start and the retention of the other one. An emergency may instead name
+// the topic, and it cannot know a purge of the last seconds before the live Kafka has died.
+func (j *pairJudge) judgeRepeated(h *hold, isPlanned bool) {
+	undone := j.undoneOf(h)
+	isUnseen := j.isReleased || j.wasNoStandby || j.active.isSilent() && j.active.silentSince.Sub(h.since) < noticeMax
+	if undone != "" && (isPlanned || !isUnseen && !j.namesUndone(h.topic)) {
+		j.fail("a switch has %s", undone)
+	}
+}
+
+// undoneOf says what the standby has of a topic although an administrator has taken it away, or returns "".
+func (j *pairJudge) undoneOf(h *hold) string {
 	old, opened := j.active.Topic(h.topic), j.standby.Topic(h.topic)
 	if !old.Exists || opened.ID != h.id {
-		return
+		return ""
 	}
 	if a, b := old.Configs["retention.ms"], opened.Configs["retention.ms"]; a != b {
-		j.fail("a planned switch has changed the retention of %s from %s to %s", h.topic, a, b)
+		return fmt.Sprintf("changed the retention of %s from %s to %s", h.topic, a, b)
 	}
 	for r := range placedIn(j.standby, h.topic) {
 		if h.before[r] && r.offset < j.active.Partition(r.tp).Bounds().Start {
-			j.fail("a planned switch has brought back %s at offset %d of %s, which was purged", r.text, r.offset, r.tp)
+			return fmt.Sprintf("brought back %s at offset %d of %s, which was purged", r.text, r.offset, r.tp)
 		}
 	}
+	return ""
+}
+
+// namesUndone reports whether the plan says that a topic opens with purged records or older configs. If the purge has come after the plan, or
+// saving has taken too long, the report must say so.
+func (j *pairJudge) namesUndone(topic string) bool {
+	if regexp.MustCompile(`\b` + topic + `\b[^.]*(\. Consumers can read them again|, because the present configs)`).MatchString(j.told) {
+		return true
+	}
+	isNamed := regexp.MustCompile(`that the old Kafka had given up:[^.]*\b` + topic + `\b`)
+	for range 10 { // the report is complete when all topics have opened
+		if report, _ := j.try("hawser link report prod"); isNamed.MatchString(oneLine(report)) {
+			return true
+		}
+		j.do("pass 2s")
+	}
+	return false
 }
 
 // judgeSaved is for purged records that their keeper has lost in a switch. A quarantine topic must have them.

@@ -130,6 +130,7 @@ func (j *pairJudge) judgeNow(isDisturbed bool) {
 	j.judgeBoth()
 	j.judgeHolds()
 	j.judgeUsers()
+	j.judgeRevoked()
 	j.judgeDeletions()
 	if j.asked == nil && !j.mayCopyAnew {
 		j.judgeGroups(j.standby)
@@ -253,6 +254,11 @@ func (j *pairJudge) beginSwitch(k *pairKafka) {
 	j.watch(func() { j.asked, k.mayOpen = k, true })
 }
 
+// isDrained reports whether the present switch fences the live Kafka first, and then reads what is left there.
+func (j *pairJudge) isDrained() bool {
+	return !j.isReleased && !j.active.isSilent() && !unfenced.MatchString(j.told)
+}
+
 // judgeSwitch runs when the standby is open, before applications use it. The Kafkas change their roles.
 func (j *pairJudge) judgeSwitch() {
 	j.readAll(j.active)
@@ -267,7 +273,7 @@ func (j *pairJudge) judgeSwitch() {
 		j.judgeLack()
 	}
 	j.endHolds(isPlanned)
-	j.judgeOpenedUsers(isPlanned)
+	j.judgeOpenedAccess()
 	j.watch(func() { j.active, j.standby = j.standby, j.active })
 	j.screens.turn()
 	j.stranded = j.onlyOn(j.standby)

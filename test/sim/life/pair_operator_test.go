@@ -49,6 +49,9 @@ func (s *pairStory) makeLive(k *pairKafka) {
 		}
 		if !isAccepted || !s.glance().Switching {
 			isAccepted = s.typeSwitch(k)
+			if isAccepted {
+				s.choresDuringSwitch()
+			}
 		}
 		s.liveUntil(2*time.Second, func() bool { return isAccepted && isOpen() })
 	}

@@ -2,6 +2,7 @@ package life
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"slices"
@@ -184,6 +185,11 @@ func beginPair(w *world, events map[string]bool) *pairStory {
 			w.do("kafka grant %s READ TOPIC orders", name)
 		}
 	}
+	for _, grant := range slices.Sorted(maps.Keys(grants)) {
+		if events["acls"] && w.chance(2) {
+			w.do("kafka grant %s", grant)
+		}
+	}
 	s := &pairStory{pairJudge: newPairJudge(w, apps), events: events, stopApps: func() {}}
 	if events["users"] {
 		s.beginUsers()
@@ -277,5 +283,5 @@ func (s *pairStory) loseLogEnd() {
 		s.note("%s loses %s from offset %d on", s.active.name, tp, p.Bounds().End)
 	}
 	s.startApps()
-	s.live(pick(s.world, 20, 30, 80))
+	s.choresDuringLoss()
 }

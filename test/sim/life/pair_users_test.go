@@ -71,15 +71,6 @@ func (j *pairJudge) usersDiffer() string {
 	return ""
 }
 
-// judgeOpenedUsers runs when the standby has opened. Only an emergency can come before hawser has seen a deletion.
-func (j *pairJudge) judgeOpenedUsers(isPlanned bool) {
-	j.judgeUsers()
-	if how := j.usersDiffer(); isPlanned && how != "" {
-		j.fail("after a planned switch, %s", how)
-	}
-	j.forgetUsers((*leaver).canRead)
-}
-
 // forgetUsers deletes the second password of some deleted users.
 func (j *pairJudge) forgetUsers(test func(*leaver) bool) {
 	j.left = slices.DeleteFunc(j.left, func(l *leaver) bool {
