@@ -12,6 +12,8 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/recovery/aside"
+	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/loss"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
@@ -36,6 +38,7 @@ type following struct {
 	findings []loss.Finding
 	groups   []string // whose offsets the source has lost
 	found    leaders.Parts[surveyed]
+	onKafka  map[kafka.TopicID]int64 // see countOnKafka
 }
 
 // Follow gives up what this cluster keeps although the source has lost or deleted it. It can be repeated after an error.
@@ -141,8 +144,47 @@ func (f *following) choose(ctx context.Context, topics []string) (err error) {
 			return refuse("The offsets of the source cannot be read: %v. Repeat the command.", err)
 		}
 	}
+	f.onKafka = f.countOnKafka(ctx, img)
 	f.found, err = surveyQuery.Await(ctx, f.Guard, leaders.Of(f.chosen...), nil)
 	return err
+}
+
+// countOnKafka counts the offsets of the deleted topics that a Kafka of a pair still has, by their quarantine topics. After a reversal, hawser's
+// own copy has only the newer ones. A Kafka that does not answer loses its topic later, so the plan goes on without those counts.
+func (f *following) countOnKafka(ctx context.Context, img *meta.Image) map[kafka.TopicID]int64 {
+	ctx, cancel := context.WithTimeout(ctx, askMax)
+	defer cancel()
+	counts := map[kafka.TopicID]int64{}
+	for _, a := range f.erased {
+		cluster := f.Link.Live()
+		if _, isOnStandby := a.OnStandby(img); isOnStandby {
+			cluster = f.Link.Standby()
+		}
+		if cluster != nil && a.MayDeleteOnKafka(img) {
+			counts[a.Topic.ID] = countOffsets(ctx, cluster, a.Name)
+		}
+	}
+	return counts
+}
+
+// countOffsets returns 0 unless all partitions of a topic answer.
+func countOffsets(ctx context.Context, cluster source.Client, topic string) (n int64) {
+	found, err := cluster.Topics(ctx, []string{topic})
+	if err != nil || len(found) == 0 {
+		return 0
+	}
+	var all []kafka.TopicPartition
+	for p := range found[0].Partitions {
+		all = append(all, kafka.TopicPartition{Topic: topic, Partition: p})
+	}
+	ends := cluster.Ends(ctx, all)
+	for p, start := range cluster.ListOffsets(ctx, all, settings.StartEarliest) {
+		if start.Err != nil || ends[p].Err != nil {
+			return 0
+		}
+		n += int64(ends[p].Offset - start.Offset)
+	}
+	return n
 }
 
 // waitingConfigs returns the configs of the source that a topic gets when its wait ends early. The standby of a pair has none of them yet, so it
@@ -225,7 +267,11 @@ func (f *following) plan() api.FollowPlan {
 		add("Delete", "quarantine topic %s%s", a.Topic.Name, last[a.Topic.Name])
 		if img := f.Broker.Metadata.Image(); a.MayDeleteOnKafka(img) {
 			where := map[bool]string{true: "the live Kafka, where it is locked", false: "the standby"}[a.WaitsOnLive(img)]
-			add("Delete", "topic %s on %s, with the offsets of its groups", a.Name, where)
+			var records string
+			if n := f.onKafka[a.Topic.ID]; n > 0 {
+				records = "up to " + loss.Records(n) + ", and "
+			}
+			add("Delete", "topic %s on %s, with %sthe offsets of its groups", a.Name, where, records)
 		}
 	}
 	id := fmt.Sprint(p.Lines) // without the counts of deleted records, which grow while a wrong retention is in effect
