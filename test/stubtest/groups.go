@@ -11,6 +11,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
+	"github.com/hawserio/hawser/link/state/aclplan"
 )
 
 // member stands for all consumers that a group has or had.
@@ -21,7 +22,7 @@ type member struct {
 	modern       bool // it has group.protocol=consumer
 }
 
-// Join gives a group a member that reads these topics. If it runs, it joins again when somebody removes it.
+// Join gives a group a member that reads these topics. If it runs, it joins again when somebody removes it, unless a DENY forbids that.
 func (c *Cluster) Join(group string, runs bool, topics ...string) {
 	defer c.lock()()
 	c.logOf(kafka.ConsumerOffsetsTopic, group)
@@ -46,6 +47,10 @@ func (c *Cluster) Leave(group string) {
 // DeleteGroup deletes a consumer group with its offsets.
 func (c *Cluster) DeleteGroup(group string) {
 	defer c.lock()()
+	c.deleteGroup(group)
+}
+
+func (c *Cluster) deleteGroup(group string) {
 	delete(c.members, group)
 	c.deleteOffsets(func(name string, _ kafka.TopicPartition) bool { return name == group })
 	c.deleteShares(group)
@@ -252,7 +257,11 @@ func (c *connection) describeConsumerGroups(req *kmsg.ConsumerGroupDescribeReque
 
 func (c *connection) leaveGroup(req *kmsg.LeaveGroupRequest, resp *kmsg.LeaveGroupResponse) {
 	resp.ErrorCode = int16(c.onGroup("READ", req.Group))
-	if m := c.members[req.Group]; resp.ErrorCode == 0 && m.active && !m.runs {
+	// A member has no user here. So a DENY for the group stands for one that keeps this member from joining again.
+	isShutOut := slices.ContainsFunc(c.acls, func(a aclplan.ACL) bool {
+		return a.Denies() && a.ResourceType == "GROUP" && a.Resource == req.Group && a.Operation == "READ"
+	})
+	if m := c.members[req.Group]; resp.ErrorCode == 0 && m.active && (!m.runs || isShutOut) {
 		c.members[req.Group] = member{leftMs: nowMs()}
 	}
 }
@@ -304,6 +313,17 @@ func (c *connection) deleteGroupOffsets(req *kmsg.OffsetDeleteRequest, resp *kms
 			row.Partitions = append(row.Partitions, kmsg.OffsetDeleteResponseTopicPartition{Partition: p.Partition, ErrorCode: int16(code)})
 		}
 		resp.Topics = append(resp.Topics, row)
+	}
+}
+
+func (c *connection) deleteGroups(req *kmsg.DeleteGroupsRequest, resp *kmsg.DeleteGroupsResponse) {
+	for _, group := range req.Groups {
+		code := cmp.Or(c.onGroup("DELETE", group), when(!slices.Contains(c.groups(), group), kafka.GroupIDNotFound),
+			when(c.members[group].active, kafka.NonEmptyGroup))
+		if code == kafka.None {
+			c.deleteGroup(group)
+		}
+		resp.Groups = append(resp.Groups, kmsg.DeleteGroupsResponseGroup{Group: group, ErrorCode: int16(code)})
 	}
 }
 

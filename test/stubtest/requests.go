@@ -50,6 +50,7 @@ var handlers = map[kmsg.Key]handler{
 	kmsg.ConsumerGroupDescribe:        on(0, 1, (*connection).describeConsumerGroups),
 	kmsg.LeaveGroup:                   on(3, 5, (*connection).leaveGroup),
 	kmsg.OffsetCommit:                 on(2, 9, (*connection).commitOffsets),
+	kmsg.DeleteGroups:                 on(0, 2, (*connection).deleteGroups),
 	kmsg.OffsetDelete:                 on(0, 0, (*connection).deleteGroupOffsets),
 	kmsg.OffsetFetch:                  on(8, 9, (*connection).fetchOffsets),
 	kmsg.ShareGroupDescribe:           on(1, 1, (*connection).describeShareGroups),

@@ -215,6 +215,9 @@ func (r *standby) commitPoint(ctx context.Context, target source.Target, jobs []
 			return err
 		}
 		r.dropDeletedGroups(ctx, target, jobs, plans, true) // the next point tries again, and a switch names what is left
+		if err := r.recreateGroups(ctx, target, jobs, plans); err != nil {
+			return err
+		}
 	}
 	r.passed = map[kafka.TopicID]map[int32]kafka.Offset{}
 	for _, j := range where(jobs, func(j *job) bool { return j.Standby.Purges || j.Target.Created }) {

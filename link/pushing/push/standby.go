@@ -34,6 +34,8 @@ type standbyState struct {
 	passed  map[kafka.TopicID]map[int32]kafka.Offset // the log starts of the last point that was reached
 	starts  cutStarts
 
+	recreatedAt time.Time // see recreateGroups
+
 	storedAt time.Time // of the undo
 	pairUndo pairUndo
 	// hasStoredSwitch says that the standby of a pair knows that it is live.

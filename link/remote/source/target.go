@@ -81,6 +81,12 @@ type Target interface {
 	DescribeGroups(ctx context.Context, groups []string) (map[string]offsetplan.TargetGroup, error)
 	// Commit commits offsets for a group without members. ids has the IDs of their topics. After an error, it can have committed some of them.
 	Commit(ctx context.Context, group string, offsets []offsetplan.Commit, ids map[string]kafka.TopicID) error
+	// Recommit is Commit for offsets that were read from this cluster. They keep their leader epochs.
+	Recommit(ctx context.Context, group string, read GroupOffsets, ids map[string]kafka.TopicID) error
+	// JoinedGroups lists the consumer groups that have or have had members, sorted. After an error, it can lack some.
+	JoinedGroups(ctx context.Context) ([]string, error)
+	// DeleteGroup deletes a group with all its offsets. Kafka refuses that while it has members.
+	DeleteGroup(ctx context.Context, group string) error
 	// DeleteOffsets deletes offsets of a group. Kafka refuses that for the topics that its members read.
 	DeleteOffsets(ctx context.Context, group string, partitions []kafka.TopicPartition) error
 	// RemoveMembers ends the sessions of the members of classic groups. Those that still run join again.

@@ -152,11 +152,17 @@ func consumerGroup(g kmsg.ConsumerGroupDescribeResponseGroup) offsetplan.TargetG
 
 // Commit implements Target. Kafka stores a commit as one batch, which its message.max.bytes limits. Each member of a group commits only its own
 // partitions, so those of all members may not fit together. They go in parts, which are halved for as long as Kafka finds them too large.
-func (c *Cluster) Commit(ctx context.Context, group string, offsets []offsetplan.Commit, ids map[string]kafka.TopicID) (refused error) {
+func (c *Cluster) Commit(ctx context.Context, group string, offsets []offsetplan.Commit, ids map[string]kafka.TopicID) error {
+	return c.Recommit(ctx, group, GroupOffsets{List: offsets}, ids)
+}
+
+// Recommit implements Target.
+func (c *Cluster) Recommit(ctx context.Context, group string, read GroupOffsets, ids map[string]kafka.TopicID) (refused error) {
+	offsets := read.List
 	most := len(offsets)
 	for len(offsets) > 0 {
 		part := firstCommitPart(group, offsets[:min(most, len(offsets))])
-		err := c.commitPart(ctx, group, part, ids)
+		err := c.commitPart(ctx, group, GroupOffsets{List: part, epochs: read.epochs}, ids)
 		switch code := kafka.CodeOf(err); {
 		case err == nil:
 		case !IsRefusal(err):
@@ -193,12 +199,13 @@ func IsRefusal(err error) bool {
 	return isAnswer && !answer.Code.Retriable()
 }
 
-// commitPart sends one request. The offsets get no leader epoch: with one of this cluster, a consumer would wait until the target reaches it.
-func (c *Cluster) commitPart(ctx context.Context, group string, offsets []offsetplan.Commit, ids map[string]kafka.TopicID) error {
+// commitPart sends one request. Only offsets that were read from the target have a leader epoch: with one of this cluster, a consumer would wait
+// until the target reaches it.
+func (c *Cluster) commitPart(ctx context.Context, group string, offsets GroupOffsets, ids map[string]kafka.TopicID) error {
 	rq := kmsg.NewPtrOffsetCommitRequest()
 	rq.Group = group
 	index := map[string]int{}
-	for _, o := range offsets {
+	for _, o := range offsets.List {
 		i, is := index[o.TopicPartition.Topic]
 		if !is {
 			i, index[o.TopicPartition.Topic] = len(rq.Topics), len(rq.Topics)
@@ -206,6 +213,7 @@ func (c *Cluster) commitPart(ctx context.Context, group string, offsets []offset
 		}
 		p := kmsg.NewOffsetCommitRequestTopicPartition()
 		p.Partition, p.Offset, p.Metadata = o.TopicPartition.Partition, int64(o.Offset), &o.Metadata
+		p.LeaderEpoch = int32(offsets.EpochOf(o.TopicPartition))
 		rq.Topics[i].Partitions = append(rq.Topics[i].Partitions, p)
 	}
 	resp, err := change[*kmsg.OffsetCommitResponse](ctx, c, rq)
@@ -221,6 +229,24 @@ func (c *Cluster) commitPart(ctx context.Context, group string, offsets []offset
 		}
 	}
 	return err
+}
+
+// JoinedGroups implements Target.
+func (c *Cluster) JoinedGroups(ctx context.Context) ([]string, error) {
+	byKind, err := c.groupsByKind(ctx)
+	return slices.Sorted(slices.Values(byKind["consumer"])), err
+}
+
+// DeleteGroup implements Target.
+func (c *Cluster) DeleteGroup(ctx context.Context, group string) error {
+	resp, err := change[*kmsg.DeleteGroupsResponse](ctx, c, &kmsg.DeleteGroupsRequest{Groups: []string{group}})
+	if err != nil {
+		return err
+	}
+	if len(resp.Groups) == 0 {
+		return c.errLacking("the deletion of group '%s'", group)
+	}
+	return refusal(resp.Groups[0].ErrorCode, nil, "delete group '"+group+"'", kafka.GroupIDNotFound)
 }
 
 // DeleteOffsets implements Target.
