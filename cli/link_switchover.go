@@ -173,6 +173,9 @@ func (r *switchRun) failOver(ctx context.Context, rq api.FailoverRequest) error 
 	if goOn, err := r.agree(ctx, p); !goOn {
 		return err
 	}
+	if p.Prepares {
+		return r.reverseFirst(ctx, send, func() error { return r.failOver(ctx, rq) })
+	}
 	if err := r.start(ctx, send); err != nil || r.noWait {
 		return err
 	}
@@ -293,6 +296,9 @@ func (r *switchRun) failBack(ctx context.Context, rq api.FailbackRequest) error 
 	if (rq.FalseAlarm || rq.NewClusterID != "") && hasKafkaStandby(ctx, r.c, r.link) {
 		return r.keepLive(ctx, send)
 	}
+	if p.Prepares {
+		return r.reverseFirst(ctx, send, func() error { return r.failBack(ctx, rq) })
+	}
 	if isSwitchOfPair(p.Mode) {
 		return r.switchBack(ctx, send, rq.Leave)
 	}
@@ -338,6 +344,19 @@ func (r *switchRun) failBack(ctx context.Context, rq api.FailbackRequest) error 
 
 // isSwitchOfPair reports whether the plan of a failback has a mode that only a link with a Kafka as its standby gives it.
 func isSwitchOfPair(mode string) bool { return mode == api.Planned || mode == api.Emergency }
+
+// reverseFirst carries out a plan that only makes the destination the standby. The switch then gets a plan of its own.
+func (r *switchRun) reverseFirst(ctx context.Context, send func(client.Mode) (api.SwitchPlan, error), thenSwitch func() error) error {
+	if err := r.start(ctx, send); err != nil || r.noWait {
+		return err
+	}
+	if _, err := r.follow(ctx, nil); err != nil {
+		return err
+	}
+	fmt.Fprintln(r.people())
+	r.confirmed, r.confirmedMode = nil, ""
+	return thenSwitch()
+}
 
 func (r *switchRun) switchBack(ctx context.Context, send func(client.Mode) (api.SwitchPlan, error), leave []string) error {
 	if err := r.start(ctx, send); err != nil || r.noWait {

@@ -115,6 +115,15 @@ func checkFilters(key, field, text string, list *[]Filter) (Filters, error) {
 // Empty reports whether there are no filters, so nothing matches.
 func (f Filters) Empty() bool { return len(f.list) == 0 }
 
+// Without returns filters that also exclude some names.
+func (f Filters) Without(names []string) Filters {
+	list := slices.Clip(f.list)
+	for _, name := range names {
+		list = append(list, Filter{Name: name, PatternType: patternLiteral, FilterType: filterExclude})
+	}
+	return Filters{list}
+}
+
 // Match reports whether a name is included and not excluded.
 func (f Filters) Match(name string) bool { return f.match(name, func(Filter) bool { return true }) }
 

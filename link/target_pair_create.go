@@ -244,19 +244,3 @@ func (r *runner) checkedStandby(img *meta.Image) *readiness.Standby {
 	return &readiness.Standby{IsSwitching: stored.StepOf(img, r.id).Open(), IsSwapped: link.Swapped, OwnUsers: settings.PairUsers(link, target),
 		AsAdmin: r.whole.AsAdmin, HasAgent: pushing != nil && pushing.remote.HasAgent(), OwnTopics: r.ownTopics}
 }
-
-// ownTopics returns the topics that only the standby has, although the link selects them.
-func (r *runner) ownTopics(ctx context.Context, standby readiness.Source) ([]string, error) {
-	img := r.ls.env.Metadata.Image()
-	link, target := img.Links[r.id], stored.TargetOf(img, r.id)
-	if link == nil || target == nil {
-		return nil, errTargetStarts
-	}
-	live, err := r.remote.Source()
-	if err != nil {
-		return nil, err
-	}
-	both := preview.Move{Image: img, From: preview.Side{Link: link, Settings: r.remote.Settings(), Client: live}, To: preview.Side{Link: target, Client: standby}}
-	only, _, err := both.OnlyOnStandby(ctx) // the status names a topic of both Kafkas that cannot be copied
-	return only, err
-}

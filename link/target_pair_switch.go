@@ -4,12 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
 
 	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/check/readiness"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/pushing/fence"
 	"github.com/hawserio/hawser/link/recovery/rewind"
@@ -17,7 +15,6 @@ import (
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
-	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/link/switchover/protect"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest/api"
@@ -40,19 +37,6 @@ func (w linkMirrors) standbyEnds(ctx context.Context, mirrors []stored.Mirror, a
 		}
 	}
 	return target.pushes.EndsOnTarget(ctx, mirrors)
-}
-
-// ListStandby implements protect.Mirrors. It leaves out the topics that the operator has acknowledged.
-func (w linkMirrors) ListStandby(ctx context.Context, job protect.Job) error {
-	standby, err := w.Target()
-	if err != nil {
-		return err
-	}
-	own, err := w.ownTopics(ctx, standby)
-	job.Facts.StandbyOwn = slices.DeleteFunc(own, func(topic string) bool {
-		return topicplan.Acknowledges(w.remote.Settings().Acknowledged, readiness.CodeOwnTopic, topic)
-	})
-	return err
 }
 
 // AskStandby implements protect.Mirrors.

@@ -125,6 +125,12 @@ type Pair struct {
 	Overlaps   map[string]*Overlap `json:"overlaps,omitempty"`
 	// Copies has the topics of the standby that wait for a push to continue them, by name.
 	Copies map[string]*StandbyCopy `json:"copies,omitempty"`
+	// OwnTopics has the sorted names of the topics that only the typed target had when it last stood by, although the filters select them. The
+	// link leaves them out while that Kafka is live. It needs Level.
+	OwnTopics []string `json:"own_topics,omitempty"`
+	// Left has the topics that the last switch has left on the Kafka that stands by now, by name. Applications use them there, so the link leaves
+	// them out, and their copies stay locked on the live Kafka. The next reversal makes them Copies. It needs Level.
+	Left map[string]*StandbyCopy `json:"left,omitempty"`
 	// OldUndos and OldACLs are the fence that an earlier hawser has left on the standby. They go once the Copies are locked.
 	OldUndos []string `json:"old_undos,omitempty"`
 	OldACLs  []ACL    `json:"old_acls,omitempty"`

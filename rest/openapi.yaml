@@ -3216,6 +3216,7 @@ components:
         next_command: {type: string}
         offset_gap: {type: integer, format: int64, description: The most offsets that a failover to a target leaves unused in a partition}
         needs_choice: {type: boolean, description: A person must decide whether the options of next_command are right}
+        prepares: {type: boolean, description: The command only makes its destination the standby. Repeat it afterwards to switch}
         topics: {type: array, items: {$ref: '#/components/schemas/PushOutcome'}}
         acls: {type: array, items: {$ref: '#/components/schemas/PlanLine'}}
     SignedOutageReport:

@@ -282,6 +282,8 @@ type SwitchPlan struct {
 	Lines     []PlanLine `json:"lines"`
 	Warnings  []string   `json:"warnings"`
 	Obstacles []Obstacle `json:"obstacles"`
+	// Prepares says that the command only makes its destination the standby, and switches when it is repeated after that.
+	Prepares bool `json:"prepares,omitempty"`
 	// Parts is nil if the command has nothing to do.
 	Parts *PlanParts `json:"parts,omitempty"`
 	// Risks goes into Confirmed, to make the plan binding.

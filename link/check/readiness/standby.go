@@ -15,6 +15,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/remote/undo"
 	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/state/topicplan"
 )
 
@@ -23,9 +24,6 @@ import (
 
 // CodeNoLock is the finding for a standby or its source without an authorizer. Whoever confirms the plan of the link acknowledges it.
 const CodeNoLock = "PRODUCERS_NOT_KEPT_OUT"
-
-// CodeOwnTopic is the finding for a topic that only the standby has. Whoever acknowledges it lets a planned failover take the topic into the link.
-const CodeOwnTopic = "STANDBY_OWN_TOPIC"
 
 // Standby is what a check knows of a target that stands by.
 type Standby struct {
@@ -126,8 +124,8 @@ func (f *findings) standby(here Here, live, standby There) {
 			kafka.TransactionStateTopic)
 	}
 	for _, topic := range standby.OwnTopics {
-		f.add(Warning, CodeOwnTopic, topic, "exclude it in --auto-mirror and its groups in --sync-groups",
-			"Only the standby has this topic, and the link's filters select it. A planned failover is refused, and an emergency takes it into the link.")
+		f.add(Warning, stored.CodeOwnTopic, topic, "exclude it in --auto-mirror and its groups in --sync-groups. If it belongs to the link, acknowledge this",
+			"Only the standby has this topic, although the link's filters select it. A failover does not take it into the link.")
 	}
 	if w := live.Writes; w != nil && w.NoRecords == "" && w.NoMarkers != "" {
 		f.add(Warning, "NO_FAILBACK", "", "upgrade the source, or acknowledge this",

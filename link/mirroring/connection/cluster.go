@@ -17,6 +17,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/fetchplan"
 	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -79,6 +80,7 @@ func (c *Cluster) Configure(rec *meta.Link, memory int64) (Change, bool) {
 	set.Source.Logger, set.Fetch.MemoryMax = c.local.Logger, memory
 	// Once the link knows its source cluster, every connection checks that it leads there. So the link connects again when it learns the ID.
 	set.Source.ClusterID = rec.RemoteClusterID
+	set.AutoCreate.Filters = set.AutoCreate.Filters.Without(stored.Unselected(rec, set.Acknowledged))
 	before := c.set
 	change := Change{First: c.rec == nil, Before: before, Now: set}
 	change.Reconnect = change.First || c.src == nil || err != nil || !reflect.DeepEqual(before.Source, set.Source) ||

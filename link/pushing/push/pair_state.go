@@ -1,14 +1,11 @@
 package push
 
 import (
-	"context"
-	"maps"
 	"slices"
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/pushing/writer"
-	"github.com/hawserio/hawser/link/recovery/standing"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/moveplan"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -17,63 +14,6 @@ import (
 
 // The status of a pair needs more than that of a move: whether the cuts work, what holds back each topic, and what the groups of the standby do.
 // This file collects that. No step decides anything by it.
-
-const (
-	// The members of the standby's groups are read each membersEvery, and may take membersMax.
-	membersEvery = 10 * time.Second
-	membersMax   = 5 * time.Second
-)
-
-// pairWatch is what besideSteps has seen of a standby. tracker.mu guards it.
-type pairWatch struct {
-	since, membersAt time.Time // of the first cut that it has seen, and of its last look at the groups
-	inUse            []string
-}
-
-// watchMembers finds the synced groups that have members on the standby. No lock stops a consumer, and a group that is idle on the live Kafka has
-// no commit that the standby could refuse.
-func (r *Runner) watchMembers(ctx context.Context) {
-	if !stored.IsPair(stored.MoveOver(r.broker.Metadata.Image(), r.id)) {
-		return
-	}
-	last, _ := r.cuts.Last()
-	now := r.broker.Now()
-	r.mu.Lock()
-	isDue := last != nil && now.Sub(r.pair.membersAt) >= membersEvery
-	if isDue {
-		r.pair.membersAt = now
-	}
-	if last != nil && r.pair.since.IsZero() {
-		r.pair.since = now
-	}
-	r.mu.Unlock()
-	if !isDue {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, membersMax)
-	defer cancel()
-	groups := groupsOfCut(last)
-	members, err := r.Members(ctx, groups)
-	if err != nil { // the status has the problems of the standby, and keeps the last answer
-		return
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.pair.inUse = slices.DeleteFunc(groups, func(group string) bool { return !members[group].Active })
-}
-
-func groupsOfCut(cut *standing.Cut) []string {
-	groups := map[string]bool{}
-	for _, t := range cut.Topics {
-		for _, c := range t.Groups {
-			groups[c.Group] = true
-		}
-		for _, s := range t.Shares {
-			groups[s.Group] = true
-		}
-	}
-	return slices.Sorted(maps.Keys(groups))
-}
 
 // standingOf returns nil unless the link leads to the standby of a pair.
 func (r *Runner) standingOf(img *meta.Image, infos []Info) *moveplan.Standing {
@@ -100,6 +40,7 @@ func (r *Runner) standingOf(img *meta.Image, infos []Info) *moveplan.Standing {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	s.GroupsInUse = r.pair.inUse
+	s.MembersStay = r.pair.stayedMs != 0 && r.pair.stayedMs == preparedSince(img, r.id)
 	if !standby.At.IsZero() {
 		s.GroupsAge = now.Sub(standby.At)
 	} else if !r.pair.since.IsZero() {

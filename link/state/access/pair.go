@@ -59,6 +59,8 @@ type Pair struct {
 	Groups []string
 	Adds   bool
 	InUndo map[aclplan.ACL]bool
+	// HasLiveTopics says that a switch has left topics on the standby. Their consumers run there, so it gets no barriers.
+	HasLiveTopics bool
 	// Banned and LostUsers are the results of stored.SortUsers for the standby. BannedOnLive has the users that it had deleted while it was live.
 	Banned, LostUsers, BannedOnLive []string
 }

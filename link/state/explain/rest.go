@@ -11,7 +11,8 @@ import (
 
 // Plan returns the plan of a command as the REST API shows it.
 func Plan(link string, cmd sw.Command, p sw.Plan) api.SwitchPlan {
-	out := api.SwitchPlan{Mode: p.Mode, OffsetGap: p.Gap, Done: p.Done, Summary: strings.Join(messages(link, p.Summary...), " "), Lines: lines(link, naming(p.Clusters, p.Lines)),
+	out := api.SwitchPlan{Mode: p.Mode, OffsetGap: p.Gap, Done: p.Done, Prepares: p.Prepares,
+		Summary: strings.Join(messages(link, p.Summary...), " "), Lines: lines(link, naming(p.Clusters, p.Lines)),
 		Parts:    parts(link, cmd, p),
 		Warnings: messages(link, p.Warnings...), Obstacles: []api.Obstacle{}, Risks: append([]api.Risk{}, p.Risks...)}
 	for _, n := range p.Obstacles {

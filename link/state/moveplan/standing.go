@@ -17,6 +17,8 @@ type Standing struct {
 	GroupsAge time.Duration `json:",omitempty"`
 	// GroupsInUse has the synced groups that have members on the standby, sorted.
 	GroupsInUse []string `json:",omitempty"`
+	// MembersStay says that the present switch has removed those members, and that they are there again.
+	MembersStay bool `json:",omitempty"`
 	// Unlocked has the topics whose locks hawser cannot complete, with the reasons.
 	Unlocked map[string]string `json:",omitempty"`
 	// Waits has the topics whose records wait for something.

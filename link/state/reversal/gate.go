@@ -5,6 +5,7 @@ import (
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
+	"slices"
 )
 
 // The new links compare both logs from where the old ones have stopped. So the old Kafka must get no more records, and nobody may still need
@@ -27,6 +28,22 @@ const (
 // Awaits returns what the stored records say about that, with the topics that it is about. Both Kafkas must also answer, and the old one must
 // have no open transaction.
 func Awaits(img *meta.Image, link *meta.Link) (_ Wait, topics []string) {
+	return AwaitsBeside(img, link, nil)
+}
+
+// Left lists the topics that a switch has left on the old Kafka, and that accept writes there.
+func Left(img *meta.Image, link *meta.Link) (names []string) {
+	for _, m := range stored.Mirrors(img, link.ID) {
+		isOpen := img.Fences[meta.FenceID(link.ID, m.Rec.SourceTopic)] == nil
+		if isOpen && stored.LeftOut(img, m.Rec) && !stored.StaysOnSource(img, link.ID, m.Rec.SourceTopic) {
+			names = append(names, m.Topic.Name)
+		}
+	}
+	return names
+}
+
+// AwaitsBeside is Awaits for a reversal that leaves out some topics.
+func AwaitsBeside(img *meta.Image, link *meta.Link, left []string) (_ Wait, topics []string) {
 	s, target := img.Switchovers[link.ID], stored.TargetOf(img, link.ID)
 	if target == nil || stored.StepOf(img, link.ID) != pushplan.StepHere || stored.PairEnd(link) != "" || stored.Released(img, link.ID) ||
 		img.Restore.Waits(link.ID) {
@@ -40,7 +57,7 @@ func Awaits(img *meta.Image, link *meta.Link) (_ Wait, topics []string) {
 		switch {
 		case stored.Unfenced(m.Rec):
 			return InCharge, nil
-		case stored.StaysOnSource(img, link.ID, m.Rec.SourceTopic):
+		case stored.StaysOnSource(img, link.ID, m.Rec.SourceTopic), slices.Contains(left, m.Topic.Name):
 		case stored.Underway(img, m.Rec) && stored.Running(p) && p.Error == "":
 			opening = append(opening, m.Topic.Name)
 		case m.Rec.Move == nil || !stored.OnTarget(img, m.Rec):
@@ -52,7 +69,7 @@ func Awaits(img *meta.Image, link *meta.Link) (_ Wait, topics []string) {
 	switch {
 	case len(closed) > 0:
 		return Closed, closed
-	case len(opening) > 0 || hasWork(img, target) || Opens(img, link, target.RemoteClusterID):
+	case len(opening) > 0 || hasWork(img, target, left) || Opens(img, link, target.RemoteClusterID):
 		return Opening, opening
 	case s.Fence || len(unfenced) > 0:
 		return Fence, unfenced
@@ -64,10 +81,12 @@ func Awaits(img *meta.Image, link *meta.Link) (_ Wait, topics []string) {
 	return Nothing, nil
 }
 
-// hasWork reports whether a push or ACL sync still changes the live Kafka. The new links take over only the pushes whose deletion waits.
-func hasWork(img *meta.Image, target *meta.Link) bool {
+// hasWork reports whether a push or ACL sync still changes the live Kafka. The new links take over only the pushes whose deletion waits, and
+// those of the topics that are left out.
+func hasWork(img *meta.Image, target *meta.Link, left []string) bool {
 	for _, p := range img.Pushes {
-		if p.Link == target.ID && !stored.StageOf(p).Ended() && !stored.AwaitsDeletion(img, p) {
+		isTakenOver := stored.AwaitsDeletion(img, p) || slices.Contains(left, p.Target.Name)
+		if p.Link == target.ID && !stored.StageOf(p).Ended() && !isTakenOver {
 			return true
 		}
 	}

@@ -49,6 +49,8 @@ type Plan struct {
 	Change      *Change
 	Then        *Action
 	Replacement *Replacement
+	// Prepares is as in api.SwitchPlan.
+	Prepares bool
 }
 
 // Reported is what the report of the outage takes from a plan, beside its texts.

@@ -135,7 +135,7 @@ type Facts struct {
 	// mirror, under their names there.
 	Missing, Coming []string
 	Taken           []string // topics that applications would mistake for those of the source
-	StandbyOwn      []string // topics that only the standby of a pair has, although the link selects them
+	StandbyOwn      []string // topics that the second Kafka of a pair keeps for itself
 	Ahead           []offsetplan.GroupGap
 	Doubts          offsetplan.Doubts
 	Differences     promoteplan.Differences

@@ -159,16 +159,37 @@ func (d *deciding) isEmergency(rq api.FailoverRequest, probe Action, clusters ap
 	return true
 }
 
-// awaitReversal blocks a planned switch back to a Kafka that is no standby yet.
+// awaitReversal blocks a planned switch back to a Kafka that is no standby yet. A reversal would take the standby from the topics that the last
+// switch has left out, so it has waited for this command. The command then only begins the reversal, and must be repeated after it.
 func (d *deciding) awaitReversal() {
-	wait, why := d.reversalWaits()
+	left := reversal.Left(d.Image, d.Link)
+	wait, why := d.reversalWaitsBeside(left)
 	n := Note{Kind: NotStandingYet, Cause: &why, Clusters: d.Clusters}
+	if len(left) > 0 && (wait == reversal.Nothing || wait == reversal.Count) {
+		d.reverseBeside(left, wait)
+		return
+	}
 	if d.reversesAlone(wait) {
 		n.Cause = &Note{Kind: AwaitsOpening}
 		d.block(n, obstacle.Wait, obstacle.SwitchAtOnce)
 		return
 	}
 	d.block(n, obstacle.SwitchAtOnce)
+}
+
+func (d *deciding) reverseBeside(left []string, wait reversal.Wait) {
+	switch why, isKnown := d.lastLookBeforeReversal(wait); {
+	case !isKnown:
+	case why.Kind == AwaitsRepair:
+		d.block(Note{Kind: NotStandingYet, Cause: &why, Clusters: d.Clusters}, obstacle.SwitchAtOnce)
+	case why.Kind != None:
+		d.block(Note{Kind: NotStandingYet, Cause: &why, Clusters: d.Clusters}, obstacle.Wait, obstacle.SwitchAtOnce)
+	default:
+		d.Summary.add(Note{Kind: ReversesFirst, Clusters: d.Clusters})
+		d.Lines.add(Note{Kind: CopiesBack, Names: names(d.Topics, every), Clusters: d.Clusters})
+		d.Warnings.add(Note{Kind: LeftHaveNoStandby, Names: left, Clusters: turned(d.Clusters)})
+		d.Prepares, d.Replacement = true, &Replacement{Turns: true, Left: left}
+	}
 }
 
 // loseSince says what that Kafka lacks. Hawser has mirrored none of it.

@@ -106,17 +106,15 @@ func (a *asking) notReady(topics []Topic) (list []TopicText) {
 	return list
 }
 
-// planOwnTopics blocks a drill that would take the second Kafka's own topics into the link, which mirrors all that it selects on the live Kafka. A
-// failback is not blocked, because the topics of the first Kafka do belong to the link.
+// planOwnTopics names the second Kafka's own topics, which the link leaves out while that Kafka is live.
 func (f *failover) planOwnTopics() {
-	if f.Link.Swapped || f.Step.Open() || f.needs(Action{Verb: ListStandby}) {
+	if f.Step.Open() || f.needs(Action{Verb: ListStandby}) {
 		return
 	}
 	if f.failed(ListStandby) {
 		f.block(Note{Kind: CannotCompare, Text: f.Results[ListStandby].Text}, obstacle.Wait)
-	} else if len(f.StandbyOwn) > 0 {
-		f.block(Note{Kind: StandbyHasOwn, Names: f.StandbyOwn})
 	}
+	f.Warnings.about(KeepsOwnTopics, f.StandbyOwn)
 }
 
 // diverged lists the topics of which the standby has records that the live Kafka has lost. Their copies never catch up.
@@ -152,7 +150,21 @@ func (d *stepping) awaitsNearStandby(topics []Topic) bool {
 	if len(behind) > 0 {
 		d.wait(Note{Kind: StandbyCatchingUp, Names: behind})
 	}
-	return len(behind) > 0
+	return len(behind) > 0 || d.awaitsMembers()
+}
+
+// awaitsMembers reports whether groups have members on the standby, which would keep them from getting their offsets.
+func (d *stepping) awaitsMembers() bool {
+	s := d.Target.Standing
+	switch {
+	case s == nil || len(s.GroupsInUse) == 0:
+		return false
+	case s.MembersStay:
+		d.giveUp(Note{Kind: StandbyKeepsMembers, Names: s.GroupsInUse}, d.terms())
+	default:
+		d.wait(Note{Kind: StandbyLosesMembers, Names: s.GroupsInUse})
+	}
+	return true
 }
 
 // awaitsStandbyRecords reports whether the standby lacks records of topics that are drained.

@@ -8,11 +8,13 @@ var (
 		"is not possible: {{.List}}.")
 	StandbyNotReady     = kind("TOPIC_REFUSED", "The standby is not ready for {{.List}}. {{.Sentence}}")
 	StandbyAwaitsRepair = kind("STANDBY_OVERLAP", "The standby needs a new copy of {{.List}}, which only a repair can begin. {{.UseFirst `REPAIR`}}.")
-	StandbyHasOwn       = kind("TOPIC_REFUSED", "The standby has topics of its own that the link selects: {{.List}}. The link would copy them to the source, "+
-		"and lock them at the failback. Exclude them in --auto-mirror of 'hawser link update'. If they belong to the link, "+
-		"acknowledge STANDBY_OWN_TOPIC with 'hawser link check'.")
-	TearsWithClosed   = kind("", "Transactions that have also written to a topic that stays closed are incomplete until it opens: {{.List}}.")
-	TearsWithDiverged = kind("", "The standby has got no records of some topics since they began to differ from the source. So a transaction that has used "+
+	KeepsOwnTopics      = kind("STANDBY_OWN_TOPIC", "The second Kafka had these topics of its own, so the link does not copy them to the first one: {{.List}}. "+
+		"If they belong to the link, acknowledge STANDBY_OWN_TOPIC with 'hawser link check'.")
+	StandbyKeepsMembers = kind("STANDBY_IN_USE", "These groups still have members on the standby, so they cannot get their offsets there: {{.List}}. "+
+		"Stop those consumers, and repeat the command.")
+	StandbyLosesMembers = kind("", "Hawser removes the old members of {{.List}} on the standby, and waits whether they return.")
+	TearsWithClosed     = kind("", "Transactions that have also written to a topic that stays closed are incomplete until it opens: {{.List}}.")
+	TearsWithDiverged   = kind("", "The standby has got no records of some topics since they began to differ from the source. So a transaction that has used "+
 		"one of them can be incomplete, and a group can have passed input whose output is missing there: {{.List}}.")
 	GapUnknown        = kind("", "Hawser cannot calculate the gap now, and tries again before the topics open. {{.Sentence}}")
 	OutputStaysClosed = kind("", "A group that writes to a topic that stays closed can have passed input whose output the target lacks: {{.List}}.")

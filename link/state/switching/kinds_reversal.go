@@ -22,6 +22,12 @@ var (
 	StopsOtherProducers = kind("Stop", "the producers of {{.TargetName}}. Until it is locked, it accepts records that {{.SourceName}} does not get")
 	RestartsOnOld       = kind("Restart", "all producers and consumers with bootstrap.servers={{.Clusters.Source.Address}}")
 
+	ReversesFirst = kind("", "The last switch has left some topics on {{.SourceName}}, so that Kafka is no standby of the others yet. The way back has "+
+		"two steps, and this is the first one. It stops no application. The same command then switches.")
+	CopiesBack        = kind("Copy", "the new records and group offsets of {{.Count `topic`}} from {{.TargetName}} to {{.SourceName}}: {{.List}}")
+	LeftHaveNoStandby = kind("NO_STANDBY", "These topics stay live on {{.TargetName}}, and have no standby until the others have returned there: "+
+		"{{.List}}. Their copies on {{.SourceName}} keep hawser's DENY ACLs meanwhile.")
+
 	StandbyTooSlow = kind("", "The standby could not be opened within {{.Duration}}.{{if .Cause}} {{.Why}}{{end}}")
 )
 

@@ -22,6 +22,8 @@ type Replacement struct {
 	Urgent bool
 	// Undone says why the switch is given up, if no command has asked for that.
 	Undone *Note
+	// Left has the topics that stay live on the Kafka that becomes the standby.
+	Left []string
 	// Overlaps has the topics of the standby whose new copies the operator has confirmed with this decision.
 	Overlaps map[string]*meta.Overlap
 	// Rebuilt is the ID of the cluster that takes the place of the standby, or "".
@@ -32,8 +34,10 @@ type Replacement struct {
 const answerMax = 10 * time.Second
 
 // reversalWaits returns what the stored records keep the reversal waiting for. The note is empty if that is nothing.
-func (s State) reversalWaits() (reversal.Wait, Note) {
-	wait, topics := reversal.Awaits(s.Image, s.Link)
+func (s State) reversalWaits() (reversal.Wait, Note) { return s.reversalWaitsBeside(nil) }
+
+func (s State) reversalWaitsBeside(left []string) (reversal.Wait, Note) {
+	wait, topics := reversal.AwaitsBeside(s.Image, s.Link, left)
 	if s.Settings.Paused && (wait == reversal.Nothing || wait == reversal.Count) {
 		return reversal.InCharge, Note{Kind: AwaitsResume}
 	}
@@ -52,33 +56,47 @@ func (d *stepping) reversePair() {
 		d.awaits(Action{Verb: FenceTopics, Topics: joined, Principal: d.terms().Principal})
 		return
 	}
-	// The end of an open transaction would take another offset on the old Kafka.
-	questions := []Action{{Verb: ProbeTarget, Within: answerMax}, {Verb: AskTransactions, Topics: names(d.Topics, every)}}
-	switch wait, _ := d.reversalWaits(); {
-	case wait == reversal.Count && !d.needs(Action{Verb: Observe}) && d.reversesAlone(wait):
-		questions = append(questions, Action{Verb: CountStranded, Topics: names(d.Topics, every)})
-	case wait != reversal.Nothing:
+	wait, _ := d.reversalWaits()
+	needsOnlyCount := wait == reversal.Count && !d.needs(Action{Verb: Observe}) && d.reversesAlone(wait)
+	if wait != reversal.Nothing && !needsOnlyCount {
 		d.Idle = wait != reversal.Opening || d.since(d.Record.StepMs) > lateFence
 		return
 	}
-	for _, question := range questions {
-		if d.needs(question) {
-			return
-		}
-		if d.failed(question.Verb) {
-			d.wait(Note{Kind: ReversalFails, Text: d.Results[question.Verb].Text})
-			d.Memory.Wait.Stuck = d.before.Kind == ReversalFails // a single failure can be an election
-			return
-		}
-	}
-	open := those(slices.Sorted(maps.Keys(d.Unended)), func(name string) bool { return len(d.Unended[name]) > 0 })
-	if len(open) > 0 {
-		d.wait(Note{Kind: TransactionOpen, Names: open, Cause: &Note{Kind: OfTransactionalIDs, Names: d.Unended[open[0]]}})
-		return
-	}
-	if len(d.Refused[CountStranded]) == 0 {
+	switch why, isKnown := d.lastLookBeforeReversal(wait); {
+	case !isKnown, why.Kind == AwaitsRepair:
+	case why.Kind == None:
 		d.Replacement = &Replacement{Turns: true}
+	default:
+		d.wait(why)
+		if why.Kind == ReversalFails {
+			d.Memory.Wait.Stuck = d.before.Kind == ReversalFails // a single failure can be an election
+		}
 	}
+}
+
+// lastLookBeforeReversal asks both Kafkas. The note is empty if they have nothing against the reversal.
+func (a *asking) lastLookBeforeReversal(wait reversal.Wait) (why Note, isKnown bool) {
+	// The end of an open transaction would take another offset on the old Kafka.
+	questions := []Action{{Verb: ProbeTarget, Within: answerMax}, {Verb: AskTransactions, Topics: names(a.Topics, every)}}
+	if wait == reversal.Count {
+		questions = append(questions, Action{Verb: CountStranded, Topics: names(a.Topics, every)})
+	}
+	for _, question := range questions {
+		if a.needs(question) {
+			return why, false
+		}
+		if a.failed(question.Verb) {
+			return Note{Kind: ReversalFails, Text: a.Results[question.Verb].Text}, true
+		}
+	}
+	open := those(slices.Sorted(maps.Keys(a.Unended)), func(name string) bool { return len(a.Unended[name]) > 0 })
+	if len(open) > 0 {
+		return Note{Kind: TransactionOpen, Names: open, Cause: &Note{Kind: OfTransactionalIDs, Names: a.Unended[open[0]]}}, true
+	}
+	if len(a.Refused[CountStranded]) > 0 {
+		return Note{Kind: AwaitsRepair}, true
+	}
+	return why, true
 }
 
 // reversesAlone reports whether the reversal needs no command, as far as the link has seen.

@@ -47,6 +47,8 @@ type Settings struct {
 	SplitOff func(topic string) bool
 	// Selects reports whether the link would mirror a topic of the source with this name.
 	Selects func(sourceTopic string) bool
+	// OwnTopics is the result of stored.OwnTopics.
+	OwnTopics []string
 	// Unneeded reports whether nobody misses a topic that only the source has.
 	Unneeded func(topic string) bool
 	// MaySkip reports whether the operator has accepted that a group skips records which are not mirrored.

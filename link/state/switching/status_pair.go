@@ -77,6 +77,7 @@ func (j *judging) collectOfPair() {
 	j.registries()
 	j.repairs()
 	j.keptOnOneKafka()
+	j.unselected()
 	j.oldKafkaIsBack()
 	j.rebuiltKafka()
 	j.movedOn()
@@ -84,6 +85,17 @@ func (j *judging) collectOfPair() {
 	j.lacksProtection()
 	j.wayHome()
 	j.LinkStatus.Standby.Behind = j.rowsBehind()
+}
+
+// unselected names the topics that have no standby while the link is reversed.
+func (j *judging) unselected() {
+	link := j.link.Link
+	if link.Swapped {
+		j.Warnings.about(KeepsOwnTopics, j.link.Settings.OwnTopics)
+	}
+	if left := stored.LeftOnStandby(link); len(left) > 0 {
+		j.Warnings.add(Note{Kind: LeftHaveNoStandby, Names: left, Clusters: j.Clusters})
+	}
 }
 
 // wayHome names the failback once that would work. It is no next step, because the applications can stay where they are.

@@ -93,6 +93,7 @@ func SettingsOf(link *meta.Link, set settings.Settings) switching.Settings {
 		Purpose: settings.PurposeOf(link), Lacks: lacksOfStandby(link, set), Manual: !set.AutoCreate.Enabled || set.AutoCreate.Filters.Empty(),
 		MayStrand:      func(topic string) bool { return accepted("RECORDS_STRANDED", topic) },
 		MayBeUncounted: func(topic string) bool { return accepted(promoteplan.RecordsMayBeMissing, topic) },
+		OwnTopics:      stored.OwnTopics(link, set.Acknowledged),
 		SplitOff:       func(topic string) bool { return local.SplitOff(set.Acknowledged, topic) },
 		MaySkip:        func(group string) bool { return accepted(string(mirror.UnreadNotMirrored), group) },
 		Selects: func(topic string) bool {

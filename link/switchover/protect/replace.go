@@ -23,13 +23,13 @@ func (l *Loop) replace(ctx context.Context, s switching.State, how switching.Rep
 		if link == nil || stored.IsReplaced(link) || !sameDecision(*now, s.Record) || stored.PairEnd(link) != "" {
 			return errOvertaken
 		}
-		if isReversal := how.Turns && p.Replacement == nil; isReversal && stored.IsDelivering(img, l.ID) {
+		if isReversal := how.Turns && (p.Replacement == nil || len(how.Left) > 0); isReversal && stored.IsDelivering(img, l.ID) {
 			return errOvertaken
 		}
 		return nil
 	}
 	err := l.runner.Reversal.Replace(ctx, reverse.Replacement{Turns: how.Turns, Urgent: how.Urgent, Last: lastRecord(s, how, p, cmd), Holds: holds,
-		Overlaps: how.Overlaps, Rebuilt: how.Rebuilt})
+		Left: how.Left, Overlaps: how.Overlaps, Rebuilt: how.Rebuilt})
 	if err != nil {
 		return fmt.Errorf("store the new direction of the link: %w", err)
 	}
@@ -46,7 +46,7 @@ func lastRecord(s switching.State, how switching.Replacement, p switching.Plan, 
 	switch {
 	case how.Rebuilt != "" && !how.Turns: // nothing switches
 		return rec
-	case how.Rebuilt != "":
+	case how.Rebuilt != "", len(how.Left) > 0:
 	case p.Replacement != nil && how.Turns: // the link has not failed over, so the command is a switch of its own
 		rec.Report, rec.FailoverMs = nil, s.Now.UnixMilli()
 		rec = explain.Record(s, switching.Change{Event: switching.EmergencyAsked, Record: rec}, p, cmd.Principal)

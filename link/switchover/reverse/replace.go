@@ -29,7 +29,8 @@ type Replacement struct {
 	Urgent bool
 	// Last is the switchover with which the new link begins. It has the report of the last switch.
 	Last meta.Switchover
-	// Overlaps and Rebuilt are as in switching.Replacement.
+	// Left, Overlaps and Rebuilt are as in switching.Replacement.
+	Left     []string
 	Overlaps map[string]*meta.Overlap
 	Rebuilt  string
 	// Holds returns an error if the records have changed since the decision.
@@ -46,6 +47,11 @@ const (
 
 // Replace hides the link and its target, and gives their names to new links.
 func (r *Runner) Replace(ctx context.Context, how Replacement) error {
+	if len(how.Left) > 0 {
+		if err := r.broker.Metadata.RequireUpgraded(ctx); err != nil {
+			return err
+		}
+	}
 	stop, err := r.askStop(ctx, how)
 	if err != nil && !how.Urgent { // without the answer, the new link compares whole logs
 		return fmt.Errorf("read where hawser's copies have stopped: %w", err)
@@ -116,7 +122,9 @@ func (r *Runner) replacing(img *meta.Image, how Replacement, ids newIDs, stop re
 	link.Pair = nextPair(old.Pair, how, ids, r.links.NewUndo())
 	link.Pair.Copies = reversal.Copies(img, old, how.Turns, stop)
 	stored.AddOverlaps(link.Pair.Copies, how.Overlaps)
+	reversal.PassUnselected(img, old, link.Pair, how.Turns, how.Left)
 	target.Owners = stored.CarryOwners(img, old)
+	target.Owners.ACLs = reversal.WithLeftLocks(target.Owners.ACLs, link.Pair, link.RemoteClusterID)
 	if how.Rebuilt != "" {
 		acceptRebuilt(link, target, how.Rebuilt)
 	}

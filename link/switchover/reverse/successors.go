@@ -60,5 +60,8 @@ func acceptRebuilt(link, target *meta.Link, cluster string) {
 	gone := target.RemoteClusterID
 	target.RemoteClusterID, target.Brokers, target.SeenReleases = cluster, nil, nil
 	link.Pair.Copies = nil
+	if !link.Swapped {
+		link.Pair.OwnTopics = nil
+	}
 	target.Owners.Waiting = slices.DeleteFunc(slices.Clone(target.Owners.Waiting), func(w meta.WaitingTopic) bool { return w.Kafka == gone })
 }
