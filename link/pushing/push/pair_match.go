@@ -141,7 +141,7 @@ func (r *preparer) judgeCopy(ctx context.Context, target source.Target, j *job, 
 	}
 	j.live.matches = nil // a log can change before the check ends, and the leaders remember how far they were
 	entry := cmp.Or(stored.CopyOn(r.pairLink(), j.Target.Name), &meta.StandbyCopy{})
-	overlap := overlapIn(matches, m.Seam, there, entry.Unrepaired && !j.Finish)
+	overlap := overlapIn(matches, m, entry, there, entry.Unrepaired && !j.Finish)
 	switch {
 	case overlap != nil && j.mustOpen(m):
 		return false, r.openAsItIs(ctx, target, j, there, overlap.From)
@@ -162,18 +162,15 @@ func (r *preparer) judgeCopy(ctx context.Context, target source.Target, j *job, 
 	return true, nil
 }
 
-// overlapIn returns nil if the standby's topic can be continued. seam can be nil. If its own records need a repair, they count as an
+// overlapIn returns nil if the standby's topic can be continued. If its own records need a repair, they count as an
 // overlap even inside a gap, because only that procedure can offer them without the copies of the hawser that has failed over.
-func overlapIn(matches []writer.Match, seam *meta.Seam, there pushplan.Target, needsRepair bool) *meta.Overlap {
+func overlapIn(matches []writer.Match, m *meta.Mirror, entry *meta.StandbyCopy, there pushplan.Target, needsRepair bool) *meta.Overlap {
 	overlap := &meta.Overlap{TargetID: there.ID}
 	for p, one := range matches {
 		from := one.Target.End
 		if one.Refusal != "" {
 			overlap.Why = cmp.Or(overlap.Why, fmt.Sprintf("in partition %d, %s", p, one.Refusal))
-			from = one.OwnFrom
-			if from < stored.SeamEnd(seam, int32(p)) { // the logs differ where they were thought to be equal, and nothing older was compared
-				from = one.Target.Start
-			}
+			from = ownFrom(one, int32(p), m, entry)
 		}
 		if one.Own.To > 0 {
 			from = min(from, one.Own.From)
@@ -191,6 +188,17 @@ func overlapIn(matches []writer.Match, seam *meta.Seam, there pushplan.Target, n
 		return nil
 	}
 	return overlap
+}
+
+// ownFrom returns the offset from which a partition that cannot be continued may have records of its own.
+func ownFrom(one writer.Match, p int32, m *meta.Mirror, entry *meta.StandbyCopy) kafka.Offset {
+	switch {
+	case one.MissedTombstone && entry.Seam.SourceID == m.SourceTopicID: // the live Kafka had the older records too, until it compacted them
+		return min(max(one.OwnFrom, stored.SeamEnd(&entry.Seam, p)), one.Target.End)
+	case one.OwnFrom < stored.SeamEnd(m.Seam, p): // the logs differ where they were thought to be equal, and nothing older was compared
+		return one.Target.Start
+	}
+	return one.OwnFrom
 }
 
 // storeOverlap also stores the standby's own records inside gaps. Common records can follow them, so the search for its last ones would not save them.

@@ -43,6 +43,8 @@ type Match struct {
 	// OwnFrom is the offset from which a refused partition can have records of its own. Own has those that a standby may keep.
 	OwnFrom kafka.Offset `json:",omitempty"`
 	Own     OwnRecords   `json:",omitzero"`
+	// MissedTombstone says that the refusal is about a key that the source has deleted. That is no sign that the logs ever differed.
+	MissedTombstone bool `json:",omitempty"`
 }
 
 // matching is the comparison of one partition between rounds.
@@ -190,6 +192,7 @@ func (r *matchRound) compare(ctx context.Context, own log, remote source.Partiti
 	case p.Flaw != 0:
 		if f.Done {
 			f.Refusal, f.OwnFrom = fmt.Sprintf(flawTexts[p.Flaw], p.At), p.At
+			f.MissedTombstone = p.Flaw == compare.StaleValue && !r.of.isAhead
 		}
 		if p.Table { // its flaws are not found in the order of their offsets
 			f.OwnFrom = f.Target.Start
