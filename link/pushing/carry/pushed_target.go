@@ -1,19 +1,22 @@
 package carry
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/access"
 	"github.com/hawserio/hawser/link/state/aclplan"
 )
 
-// The plan of a move and its sync read both clusters in the same way. Nothing here changes them.
+// The plan of a move and its sync read both clusters in the same way.
 
 // ReadTarget finds out what a target has, and how it decides. probes has what is known already.
 func ReadTarget(ctx context.Context, target source.Target, set settings.Settings, probes access.Probes) (t access.Target, err error) {
@@ -46,6 +49,41 @@ func IsClosed(ctx context.Context, target source.Target, acls []aclplan.ACL) (bo
 		return false, fmt.Errorf("read the permissions on the target: %w", err)
 	}
 	return probes.Authorizer().Default == access.Closed, nil
+}
+
+// IsOpen reports whether a cluster with these ACLs is known to allow everybody a resource that has none. A super user gets the same answers from a
+// closed cluster, so it may have to try whether a DENY binds the principal.
+func IsOpen(ctx context.Context, target source.Target, acls []aclplan.ACL, principal string) (bool, error) {
+	probes := access.Probes{Principal: principal, ACLs: acls, Describes: map[string]bool{}}
+	err := probe(ctx, target, &probes)
+	if err == nil && probes.Authorizer().Undecided && principal != "" {
+		probes.Bound, err = tryDeny(ctx, target, access.Trial(principal))
+	}
+	return err == nil && probes.Authorizer().Default == access.Open, err
+}
+
+// trialMax limits the wait until all brokers have the entry of a trial.
+const trialMax = 10 * time.Second
+
+// tryDeny creates an entry for a moment. It has no other effect, and the next try removes it after a crash.
+func tryDeny(ctx context.Context, target source.Target, trial aclplan.ACL) (binds *bool, err error) {
+	entries := []aclplan.ACL{trial}
+	defer func() { err = cmp.Or(err, target.DeleteACLs(ctx, entries)) }()
+	if err := target.CreateACLs(ctx, entries); err != nil {
+		return nil, err
+	}
+	waiting, cancel := context.WithTimeout(ctx, trialMax)
+	defer cancel()
+	for isShown := false; !isShown; {
+		if !backoff.Sleep(waiting, 50*time.Millisecond) {
+			return nil, waiting.Err()
+		}
+		if isShown, err = target.Settled(waiting, nil, aclplan.ACLSet(entries, true)); err != nil {
+			return nil, err
+		}
+	}
+	allowed, err := MayDescribe(ctx, target, trial.Resource)
+	return new(!allowed), err
 }
 
 // readIDs notes in describes whether hawser may see any ID, if the cluster lists them at all.

@@ -259,7 +259,7 @@ func (k *Keeper) preview(ctx context.Context, cmd Command, fences []*meta.Fence,
 			return obstacle.New(obstacle.CannotFence, "Topic '%s' cannot be fenced: %s.", info.Topic, whyNot).With(obstacle.NamePrincipal).Err()
 		}
 		info.ACLs = append(slices.DeleteFunc(info.ACLs, func(a aclplan.ACL) bool { return slices.Contains(more, a) }), more...)
-		if aclplan.Unlisted(existing, f.Name) {
+		if link := k.Broker.Metadata.Image().Links[k.Link]; link != nil && settings.Protecting(link) && aclplan.Unlisted(existing, f.Name) {
 			info.Warnings = append(info.Warnings, "The topic has no ACL. If the source has allow.everyone.if.no.acl.found=true, the fence locks out "+
 				"all its writers, and also its readers except "+f.Reader+".")
 		}

@@ -57,6 +57,8 @@ type Keeper struct {
 	Connect  logins.Connect
 	Settings func() settings.Settings
 	Pushes   Pushes
+	// IsOpen reports whether a cluster with these ACLs allows everybody a topic that has none.
+	IsOpen func(ctx context.Context, cluster source.Target, acls []aclplan.ACL, principal string) (bool, error)
 	// Storing counts the commands that have stored only some of their topics. The missing ones would split the patterns.
 	// It also counts those that have stored a fence, and not yet the stop of its topic.
 	Storing atomic.Int32

@@ -10,6 +10,7 @@ import (
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/errcode"
+	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/footprint"
@@ -51,9 +52,16 @@ func (p *pass) storeFences(ctx context.Context) error {
 	list = slices.DeleteFunc(list, func(f *meta.Fence) bool { return p.waiting[f.Name] })
 	index, has := aclplan.IndexACLs(p.foreign), aclplan.ACLSet(p.seen.ACLs, true)
 	reader, removed := p.readerOf(ctx, list, index), map[string]bool{}
+	keepsReaders, err := p.keepsReaders(ctx, list, index)
+	if err != nil {
+		return err
+	}
 	p.closed, err = p.changeFences(ctx, list, func(_ *meta.Image, f *meta.Fence) bool {
 		f.Reader = cmp.Or(f.Reader, reader)
 		more, whyNot := l.GrowFence(f, index.Of(f.Name))
+		if keepsReaders && whyNot == "" && isFirstACL(f, index) {
+			more = append(more, aclplan.ReadAll(f.Name))
+		}
 		if whyNot != "" {
 			p.problems[f.Name] = mirror.Problem{Code: string(mirror.InvalidRequest), Text: whyNot}
 		}
@@ -70,6 +78,20 @@ func (p *pass) storeFences(ctx context.Context) error {
 	}
 	p.giveTurn(p.closed, p.going)
 	return err
+}
+
+func isFirstACL(f *meta.Fence, acls aclplan.ACLIndex) bool {
+	return len(f.ACLs) == 0 && len(acls.Of(f.Name)) == 0
+}
+
+// keepsReaders reports whether the fence of a topic without ACLs must also allow everybody to read it. The first ACL of a topic closes it on
+// an open source, where consumers may stay after their topic has moved. Those of a standby must leave.
+func (p *pass) keepsReaders(ctx context.Context, list []*meta.Fence, acls aclplan.ACLIndex) (bool, error) {
+	link := p.Broker.Metadata.Image().Links[p.Link]
+	if link == nil || settings.Protecting(link) || !slices.ContainsFunc(list, func(f *meta.Fence) bool { return isFirstACL(f, acls) }) {
+		return false, nil
+	}
+	return p.IsOpen(ctx, p.Target, p.seen.ACLs, p.principalOf(ctx, p.connection.name))
 }
 
 // storePasses prepares the fences of failbacks. They are PENDING from then on, so they close again if their failback is canceled.

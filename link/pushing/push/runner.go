@@ -109,7 +109,8 @@ type Runner struct {
 func NewRunner(leader *writer.Leader, link Link, name string) *Runner {
 	of := carry.Link{Broker: leader.Broker, ID: leader.Link, Name: name, Settings: link.Settings, Heard: link.Heard}
 	t := &tracker{broker: leader.Broker, leader: leader, link: link, id: leader.Link, name: name,
-		fences: &fence.Keeper{Broker: leader.Broker, Link: leader.Link, Name: name, Connect: leader.Connect, Settings: link.Settings},
+		fences: &fence.Keeper{Broker: leader.Broker, Link: leader.Link, Name: name, Connect: leader.Connect, Settings: link.Settings,
+			IsOpen: carry.IsOpen},
 		groups: carry.Groups(of), access: carry.Access(of), lives: map[kafka.TopicID]*live{}}
 	t.turn = make(chan struct{}, 1)
 	t.late = time.NewTimer(lateAfter)
