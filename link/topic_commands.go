@@ -183,6 +183,7 @@ type execution struct {
 	gaps      map[string]gapplan.Gap // replace gap if the link has a target
 
 	tracksTransactions bool // it is read once, so that all parts of the command agree
+	willFence          bool // the source accepts the fences of the command
 
 	// Results of the checks before the command is stored:
 	states    leaders.Parts[leaders.State] // of all mirror topics, in a failover

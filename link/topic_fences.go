@@ -57,6 +57,7 @@ func (e *execution) fenceSource(ctx context.Context, img *meta.Image) (done func
 	keeper.Storing.Add(1)
 	if len(cmd.Topics) > 0 {
 		list, whyNot := r.fenceOrSayWhyNot(ctx, cmd)
+		e.willFence = whyNot == ""
 		e.tellOfFences(e.outcomes[cmd.Topics[0]], list, whyNot)
 	}
 	return func() {

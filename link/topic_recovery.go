@@ -180,17 +180,20 @@ func (e *execution) removeTorn(ctx context.Context, img *meta.Image) {
 	}
 }
 
-// planWhole plans that cut. A target cannot take a record back, so the cut must know its ends. They stay true only while no record arrives, because
-// this command does not stop the writers first.
+// planWhole plans that cut. A target cannot take a record back, so the cut must know its ends. They stay true if no record arrives, or if the
+// fences of this command have stopped the writers.
 func (e *execution) planWhole(ctx context.Context, r *runner, mirrors []stored.Mirror) (*rewind.Plan, error) {
 	rq := rewind.Request{Consistent: true, SpareHealthy: !e.failsOverToTarget()}
 	if e.failsOverToTarget() {
-		if r.remote.Reachable() {
-			return nil, errors.New("The source still answers. To keep them whole, promote the topics, or use 'hawser link failover'.")
+		img := e.ls.env.Metadata.Image()
+		lacksFence := func(m stored.Mirror) bool { return !stored.IsFencedToStop(img, m.Rec) }
+		mustRest := r.remote.Reachable() && !(e.cmd.ValidateOnly && e.willFence)
+		if mustRest && slices.ContainsFunc(mirrors, lacksFence) {
+			return nil, errors.New("The source still answers, and gets no fence. To keep them whole, promote the topics, or use 'hawser link failover'.")
 		}
 		asking, cancel := context.WithTimeout(ctx, hearMax)
 		defer cancel()
-		pushed, err := linkMirrors{runner: r}.standbyEnds(asking, mirrors, false)
+		pushed, err := linkMirrors{runner: r}.standbyEnds(asking, mirrors, mustRest)
 		if err != nil {
 			return nil, fmt.Errorf("The target does not say which records it has: %w.", err)
 		}

@@ -7,6 +7,7 @@ import (
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/meta"
@@ -58,7 +59,18 @@ func AwaitsLastCut(img *meta.Image, p *meta.Push) bool {
 	if !OfMove(p) || rec == nil {
 		return false
 	}
-	return Rewinding(rec) || isStopping && img.Switchovers[Owner(p)].Consistent && NewMirror(rec, nil).State.Steady()
+	ofWholeLink := isStopping && img.Switchovers[Owner(p)].Consistent && NewMirror(rec, nil).State.Steady()
+	return Rewinding(rec) || ofWholeLink || IsFencedToStop(img, rec)
+}
+
+// IsFencedToStop reports whether the failover of single topics has stored the fence of one that still mirrors. If that command does not go on to
+// stop the topic, the fence is lifted.
+func IsFencedToStop(img *meta.Image, rec *meta.Mirror) bool {
+	f := img.Fences[meta.FenceID(rec.Link, rec.SourceTopic)]
+	if f == nil || f.Topic != rec.Topic || f.State == string(aclplan.FenceLifting) {
+		return false
+	}
+	return NewMirror(rec, nil).State.Steady() && !StepOf(img, rec.Link).Fences()
 }
 
 // PairOver returns the pair whose pushes go over a link, or nil. A pair that is being deleted has lost its target, and only its pushes name it.
