@@ -49,6 +49,9 @@ type Release struct {
 	// Standby says that the cluster is the standby of another Kafka. Incomplete has its topics whose copy has never caught up, or has stopped.
 	Standby    bool     `json:"standby,omitempty"`
 	Incomplete []string `json:"incomplete_topics,omitempty"`
+	// Gap is the most offsets that a partition of such a standby leaves unused. WithoutGap has its topics that leave none.
+	Gap        int64    `json:"gap,omitempty"`
+	WithoutGap []string `json:"topics_without_gap,omitempty"`
 	// Repeated says that such a standby was released before.
 	Repeated bool `json:"repeated,omitempty"`
 }
@@ -187,10 +190,12 @@ func (p Release) lines() []string {
 		}
 		lines = append(lines, change)
 	}
+	if p.Gap > 0 {
+		lines = append(lines, fmt.Sprintf("  Leave    a gap of at most %d offsets in a partition, so that jobs with their own offsets skip no new record", p.Gap),
+			"Warning: The gap is too short if the other Kafka has gone on accepting records after hawser was lost.")
+	}
 	if p.Standby {
 		lines = append(lines, "Warning: The last transactions can be torn, because the standby may have got only a part of each.",
-			"Warning: There is no gap, so new records get offsets that the other Kafka may have used. Restart all clients, and check those that "+
-				"store their own offsets.",
 			"Warning: Nothing fences the other Kafka. Keep the applications away from it if it comes back.")
 	}
 	if p.Undo != "" && !p.Vouched {
@@ -208,6 +213,7 @@ func (p Release) lines() []string {
 			lines = append(lines, "Warning: "+text+": "+clean(strings.Join(names, ", "))+".")
 		}
 	}
+	warn(p.WithoutGap, "These topics get no gap, so new records get offsets that the other Kafka may have used")
 	warn(p.WithFillers, "These incomplete copies have records without key and value, and stay locked. Save what you need, then delete them and hawser's ACLs")
 	warn(p.Incomplete, "The copies of these topics are not complete, so they can also lack older records and group offsets")
 	warn(p.Temporary, "These configs may be temporary. Compare them with your definitions, and remember that a shorter retention deletes records")

@@ -74,8 +74,9 @@ func linkIdentityKeys() []Key {
 				"failback keeps them and all offsets. 0: no gap. If it is not set, a failover sizes a short gap, unless the source " +
 				"answers and the copy is complete."}.with(between(0, OffsetGapMax)),
 		{Name: "failover.offset.gap.marked.topics", Type: List, Unset: true,
-			Doc: "Topics whose end offsets move past the gap at the failover, as Spark needs. An entry can end with *, and then leaves out " +
-				"compacted topics. Do not list topics that a schema registry or segmentio/kafka-go reads."},
+			Doc: "Compacted topics whose end offsets move past the gap at a failover, as Spark needs. Those of other topics always do. Any " +
+				"listed topic gets a larger gap. An entry can end with *, and then leaves out compacted topics. Do not list the topic of a " +
+				"schema registry."},
 		Key{Name: "failover.offset.gap.max", Type: Long, Default: "0",
 			Doc: "If this is above failover.offset.gap, each partition gets a gap between the two, sized from its rate, its RPO and the " +
 				"number of partitions."}.

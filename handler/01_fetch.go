@@ -171,6 +171,7 @@ func (f *fetching) readOne(part *fetchPart) {
 		Consumer:     !f.isLink(),
 		Client:       true,
 		ToEnd:        true,
+		HidesGap:     f.mayMisreadMarkers(),
 	})
 	if part.redirected {
 		part.ans.Slice.Close()
@@ -180,17 +181,24 @@ func (f *fetching) readOne(part *fetchPart) {
 	f.bytes += part.size()
 }
 
+// mayMisreadMarkers reports whether the request has a version that segmentio/kafka-go and kafka-python 2.0 use. They deliver a transaction marker
+// as a record. After an empty batch, kafka-go asks for the same offset again, so it must not get that batch before its wait is over.
+func (f *fetching) mayMisreadMarkers() bool { return f.version <= 10 }
+
 // satisfied reports whether the response can be sent now.
 func (f *fetching) satisfied() bool {
-	waitable := f.plan.changed != nil
+	waitable, bytes := f.plan.changed != nil, f.bytes
 	for i := range f.parts {
 		part := &f.parts[i]
 		if part.failed || part.ans.Diverging || part.redirected {
 			return true
 		}
 		waitable = waitable || part.p != nil || part.located != nil
+		if part.ans.IsPlaceholder && f.mayMisreadMarkers() {
+			bytes -= part.size()
+		}
 	}
-	return !waitable || f.bytes >= f.minBytes
+	return !waitable || bytes >= f.minBytes
 }
 
 // wait waits for min bytes, for max wait at most.

@@ -7,6 +7,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/configplan"
+	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
 )
@@ -39,9 +40,9 @@ func GapRules(img *meta.Image) map[kafka.TopicID]partition.GapRule {
 	for _, link := range img.Links {
 		gaps := settings.GapsOf(img, link)
 		for id, rec := range img.Mirrors {
-			if rec.Link == link.ID {
+			if t := img.Topics[id]; rec.Link == link.ID && t != nil {
 				isPushed := rec.Move != nil && rec.Gap > 0 // a push copies only up to the log end
-				rules[id] = partition.GapRule{Floor: gaps.Floor, Marked: isPushed, Sizes: rec.Gaps}
+				rules[id] = partition.GapRule{Floor: gaps.Floor, Marked: isPushed || !settings.AwaitsLastOffset(t, rec), Sizes: rec.Gaps}
 			}
 		}
 		for _, name := range gaps.Marked {
@@ -55,7 +56,7 @@ func GapRules(img *meta.Image) map[kafka.TopicID]partition.GapRule {
 // OpensAsTable reports whether a compacted mirror topic has stopped for the target of its link.
 func OpensAsTable(img *meta.Image, id kafka.TopicID) bool {
 	rec, topic := img.Mirrors[id], img.Topics[id]
-	return rec != nil && topic != nil && rec.Move != nil && configplan.Compacts(topic.Configs[configplan.CleanupPolicy])
+	return rec != nil && topic != nil && rec.Move != nil && stored.IsTable(topic)
 }
 
 // CompactionHold returns for how long a topic keeps the records uncompacted that it has got since it stopped mirroring.

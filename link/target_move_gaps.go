@@ -4,10 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"strconv"
-	"strings"
 
-	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/failure"
 	"github.com/hawserio/hawser/link/remote/settings"
@@ -16,7 +13,6 @@ import (
 	"github.com/hawserio/hawser/link/state/gapplan"
 	"github.com/hawserio/hawser/link/state/moveplan"
 	"github.com/hawserio/hawser/link/state/stored"
-	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -78,7 +74,6 @@ func (e *execution) planGaps(ctx context.Context, list []stored.Mirror, target *
 		topics[i] = gapplan.Topic{Name: m.Topic.Name, Exemption: e.exemptionOf(m, target), RetentionBytes: e.retentionBytes(m, declared)}
 		for _, l := range e.outcomes[m.Topic.Name].Lags {
 			p := gapplan.Partition{Lag: l.AtLeast, PeakRate: max(peaks[m.Topic.ID][l.Partition], float64(l.Traffic.OffsetsPerSecond))}
-			p.IsEmptyTable = l.SourceEnd == 0 && isTable(m) && e.failsOverToTarget()
 			if l.SourceEnd < 0 {
 				p.Lag = gapplan.Unknown
 			}
@@ -111,23 +106,18 @@ func (e *execution) exemptionOf(m stored.Mirror, target *moveplan.TargetState) g
 		translates = !stored.MethodOf(p).KeepsOffsets()
 	}
 	isNamed := e.cmd.Pattern == "" && !e.cmd.OfWholeLink && !e.sizesGap()
+	ofReaders := stored.GapExemption(m.Topic, m.Rec)
 	switch {
-	case m.Rec.SourceTopic == config.SchemasTopic:
-		return gapplan.Registry
+	case ofReaders == gapplan.Registry:
+		return ofReaders
 	case translates:
 		return gapplan.Translated
 	case target != nil && target.Topics[m.Topic.Name].IsOpen: // rule F34
 		return gapplan.Unused
-	case isTable(m) && topicplan.IsStreamsState(m.Rec.SourceTopic) && !isNamed:
-		return gapplan.Changelog
-	case stored.IsSchemaHistory(m.Topic, m.Rec) && !isNamed:
-		return gapplan.History
+	case isNamed:
+		return ""
 	}
-	return ""
-}
-
-func isTable(m stored.Mirror) bool {
-	return configplan.Compacts(m.Topic.Configs[configplan.CleanupPolicy])
+	return ofReaders
 }
 
 // declaredLimits asks the target for the size limits of the topics that its owner has created. It lacks those without an answer.
@@ -165,11 +155,7 @@ func (e *execution) retentionBytes(m stored.Mirror, declared map[string]source.T
 			configs["retention.bytes"] = before.Value
 		}
 	}
-	limit, err := strconv.ParseInt(configs["retention.bytes"], 10, 64)
-	if deletes := strings.Contains(cmp.Or(configs["cleanup.policy"], "delete"), "delete"); err != nil || !deletes {
-		return -1
-	}
-	return limit
+	return configplan.SizeLimit(configs)
 }
 
 // gapOf returns the gap that a topic stores. byPartition is nil if all of its partitions get the largest one.

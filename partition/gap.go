@@ -10,8 +10,9 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-// The gap of a failover is only reserved (rule F10). The log ends where mirroring stopped until the first record arrives, which gets the offset
-// GapEnd. Only the operator can ask for a marker: some clients deliver it as a record, and others wait for a record at the last offset.
+// The first record after a failover gets the offset GapEnd (rule F10). Most gaps end with a marker, which moves the end offset there at once.
+// The others are only reserved, because their readers may wait for a record at the last offset. Such a log ends where mirroring stopped until the
+// first record arrives.
 
 // GapRule is what a link asks of the gaps of one topic.
 type GapRule struct {
@@ -165,29 +166,14 @@ func (p *Partition) markGap(entry meta.Partition, now time.Time) error {
 	return nil
 }
 
-// repeatLastRecord returns a batch with a copy of the last record of a table, or nil. Some readers of a table wait for a record at its last
-// offset, and the copy changes no key. A table that ends with a transaction needs none, because its readers are used to markers. It needs mu.
+// repeatLastRecord returns a batch with a copy of the last record of a table, or nil. It needs mu.
 func (p *Partition) repeatLastRecord(spec batch.Spec) (repeated batch.Batch, _ error) {
 	isTable, end := p.owner.cfg.RepeatsLastRecord, p.log.EndOffset()
 	if isTable == nil || !isTable(p.id.Topic) || end == p.log.StartOffset() {
 		return nil, nil
 	}
 	err := p.log.Scan(end-1, false, func(b batch.Batch) (err error) {
-		if b.IsControl() || b.IsTransactional() {
-			return nil
-		}
-		var last []batch.Record
-		for record, err := range b.Records(decompressedMax) {
-			if err != nil {
-				return nil // a batch that hawser cannot decode must not keep the topic closed
-			}
-			record.Offset = spec.BaseOffset
-			last = append(last[:0], record)
-		}
-		if len(last) > 0 && last[0].Key != nil { // a topic that was not always compacted can have a record without a key, which it now refuses
-			spec.Codec, spec.BaseSequence, spec.LogAppendTime = b.Codec(), -1, b.IsLogAppendTime()
-			repeated, err = batch.Build(spec, last)
-		}
+		repeated, err = b.RepeatLast(spec)
 		return err
 	})
 	return repeated, err

@@ -19,6 +19,7 @@ type Read struct {
 	Consumer     bool              // LastEpoch is checked as in ConsumerEpochEnd
 	Client       bool              // the log begins at the start for clients (rule K8)
 	ToEnd        bool              // if the end of the partition has no batches, return an empty one that moves the reader to the end
+	HidesGap     bool              // the reader would take the marker at the end of a gap for a record, so it does not get it
 }
 
 // Answer is the result of a read. The caller must close Slice.
@@ -29,6 +30,7 @@ type Answer struct {
 	Diverging      bool            // the reader has another history (KIP-595): no data
 	DivergingEpoch kafka.LeaderEpoch
 	DivergingEnd   kafka.Offset
+	IsPlaceholder  bool // Slice is the empty batch of Read.ToEnd
 }
 
 // view is a consistent copy of the offsets.
@@ -39,6 +41,7 @@ type view struct {
 	aborted   abortedIndex
 	replacing *meta.Replacing
 	gapEnd    kafka.Offset
+	isMarked  bool // the gap ends with a marker
 }
 
 func (p *Partition) view() (view, error) { return p.viewOf(false) }
@@ -54,7 +57,8 @@ func (p *Partition) viewOf(client bool) (view, error) {
 	if client {
 		offsets = offsets.forClients(&m.entry)
 	}
-	return view{offsets, m.entry.Cuts, m.entry.Jumps, m.aborted, m.entry.Replacing, m.entry.GapEnd()}, nil
+	isMarked := m.entry.GapEnd() > 0 && m.entry.Stop.Marked
+	return view{offsets, m.entry.Cuts, m.entry.Jumps, m.aborted, m.entry.Replacing, m.entry.GapEnd(), isMarked}, nil
 }
 
 // end is how far a reader with this isolation level can read, exclusive.
@@ -147,12 +151,17 @@ func (p *Partition) readAt(r Read, v *view) (Answer, error) {
 		return answer, err
 	}
 	for at := first; ; at = answer.Slice.Next {
-		from, upTo := v.unbroken(at, end)
+		limit := end
+		if r.HidesGap {
+			at, limit = v.aroundGapMarker(at, end)
+		}
+		from, upTo := v.unbroken(at, limit)
 		// A gap at the end is not in the log yet.
 		if at >= upTo || at >= p.log.EndOffset() {
 			var err error
 			if r.ToEnd && r.From < end {
 				answer.Slice, err = p.lastOffset(end)
+				answer.IsPlaceholder = true
 			}
 			return answer, err
 		}
@@ -172,6 +181,18 @@ func (p *Partition) readAt(r Read, v *view) (Answer, error) {
 		}
 		return answer, nil
 	}
+}
+
+// aroundGapMarker narrows the offsets of a read, so that they do not include the marker at the end of a gap.
+func (v *view) aroundGapMarker(at, end kafka.Offset) (from, upTo kafka.Offset) {
+	marker := v.gapEnd - 1
+	switch {
+	case !v.isMarked || at > marker:
+		return at, end
+	case at == marker:
+		return v.gapEnd, end
+	}
+	return at, min(end, marker)
 }
 
 // unbroken returns how far a response that begins at an offset can reach, exclusive, and from which offset on it needs aborted

@@ -17,6 +17,14 @@ func describeRelease(r undo.Release, address string) cli.Release {
 	p := cli.Release{Undo: r.Topic, Vouched: r.Vouched, Users: r.Users, Topics: r.Where(func(t undo.Topic) bool { return !t.Fillers }),
 		WithFillers: r.Where(func(t undo.Topic) bool { return t.Fillers }), Contested: r.Where(func(t undo.Topic) bool { return t.Contested })}
 	p.Standby = r.Pair != nil
+	hasGap := map[string]bool{}
+	for _, g := range r.Gaps {
+		hasGap[g.Topic] = g.Largest() > 0
+	}
+	if p.Standby {
+		p.Gap = r.Gaps.Largest()
+		p.WithoutGap = slices.DeleteFunc(slices.Clone(p.Topics), func(name string) bool { return hasGap[name] })
+	}
 	p.Incomplete = r.Where(func(t undo.Topic) bool { return t.Incomplete && !t.Fillers })
 	if r.AtMs > 0 {
 		p.CompleteMs = &r.AtMs

@@ -114,9 +114,7 @@ func (f *frameworks) loseKafka() {
 
 	f.h.Start()
 	f.h.waitSays("link status prod", "Next: hawser link failover prod")
-	f.h.says(0, "link failover prod --dry-run", "failover.offset.gap.marked.topics")
-	f.h.says(0, "link update prod --config failover.offset.gap.marked.topics=clicks,quiet")
-	f.h.says(0, "link failover prod --yes", "clicks, quiet, with a marker")
+	f.h.says(0, "link failover prod --yes")
 	f.start(f.h.Kafka)
 	f.work("outage", burst, 20)
 	f.flink.do("checkpoint")

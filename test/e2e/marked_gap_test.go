@@ -10,15 +10,12 @@ import (
 	"github.com/hawserio/hawser/internal/tier"
 )
 
-// gapMarkerKey is that of an ABORT marker.
-const gapMarkerKey = "\x00\x00\x00\x00"
-
-// Each client waits at the marker of a quiet gap, and then reads on. Only kafka-go takes it for a record.
+// Each client waits at the marker of a quiet gap, and then reads on. None takes it for a record.
 func TestClients_AtAMarkedGap(t *testing.T) {
 	tier.Nightly(t, "it starts all clients")
 	t.Parallel()
 	source, h := StartHawser(t), StartHawser(t)
-	h.CreateLink("dr", source.Kafka, map[string]string{"failover.offset.gap": "100", "failover.offset.gap.marked.topics": "*"})
+	h.CreateLink("dr", source.Kafka, map[string]string{"failover.offset.gap": "100"})
 	for topic, c := range map[string]client{"java": javaClient(t), "librdkafka": librdkafkaClient(), "kcat": kcatClient(), "franz-go": franzClient(),
 		"sarama": saramaClient(), "kafka-go": segmentioClient(), "kafka-python": kafkaPythonClient(), "kafkajs": kafkaJSClient(),
 		"platformatic": platformaticClient()} {
@@ -34,7 +31,6 @@ func TestClients_AtAMarkedGap(t *testing.T) {
 			send(source.Kafka, "before")
 			h.CreateMirror("dr", topic)
 			member := c.join(t, h.Kafka, topic, topic)
-			member.mayGetMarkers = topic == "kafka-go"
 			sawAll(t, want, member)
 			h.Command("dr", "failover", topic)
 			h.WaitStatus("dr", topic, "STOPPED", time.Minute)
@@ -47,11 +43,7 @@ func TestClients_AtAMarkedGap(t *testing.T) {
 			send(h.Kafka, "after")
 			sawAll(t, want, member)
 			member.stop()
-			want[gapMarkerKey] = member.mayGetMarkers
 			readOnce(t, want, member)
-			if member.mayGetMarkers && member.keys()[gapMarkerKey] == 0 {
-				t.Error("the client has skipped the marker, so the docs can drop their warning")
-			}
 		})
 	}
 }

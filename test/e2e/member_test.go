@@ -50,7 +50,7 @@ func (m *groupMember) keys() map[string]int {
 	if m.wrong != "" {
 		m.t.Fatal(m.wrong)
 	}
-	if m.read[commitMarkerKey]+m.read[gapMarkerKey] > 0 && !m.mayGetMarkers {
+	if m.read[commitMarkerKey]+m.read[abortMarkerKey] > 0 && !m.mayGetMarkers {
 		m.t.Fatal("the client has delivered a marker as a record")
 	}
 	return maps.Clone(m.read)
@@ -80,7 +80,7 @@ func (m *groupMember) own(partitions []int32) {
 func (m *groupMember) got(partition int32, offset int64, key, value string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if value != valueOf(key) && key != commitMarkerKey && key != gapMarkerKey && m.wrong == "" {
+	if value != valueOf(key) && key != commitMarkerKey && key != abortMarkerKey && m.wrong == "" {
 		m.wrong = fmt.Sprintf("the value of %s, partition %d offset %d, is %q", key, partition, offset, value)
 	}
 	m.read[key]++

@@ -98,8 +98,8 @@ func TestMirrorClients_KafkaGoReturnsWithTranslatedOffsets(t *testing.T) {
 	readOnce(t, want, moved)
 }
 
-// commitMarkerKey is what a client delivers that takes the markers of a failback for records.
-const commitMarkerKey = "\x00\x00\x00\x01"
+// A client that takes transaction markers for records delivers these keys.
+const abortMarkerKey, commitMarkerKey = "\x00\x00\x00\x00", "\x00\x00\x00\x01"
 
 // failOverWith is one client's disaster. passed is told of each step that it got through, from 1.
 func failOverWith(t *testing.T, k *Kafka, h *Hawser, c client, topic string, passed func(step int)) {

@@ -12,11 +12,17 @@ import (
 
 type gapped interface{ PassedGap() meta.OffsetRange }
 
-var passedGapQuery = Query[*local.Broker, None, meta.OffsetRange]{"partitions.passed-gap",
-	func(_ context.Context, _ *local.Broker, led []Led, _ None) ([]meta.OffsetRange, error) {
-		return Each(led, func(l Led) (gap meta.OffsetRange) {
+type passedGap struct {
+	meta.OffsetRange
+	EndsLog bool `json:",omitempty"` // no record follows
+}
+
+var passedGapQuery = Query[*local.Broker, None, passedGap]{"partitions.passed-gap",
+	func(_ context.Context, _ *local.Broker, led []Led, _ None) ([]passedGap, error) {
+		return Each(led, func(l Led) (gap passedGap) {
 			if p, is := l.MirrorPartition.(gapped); is {
-				gap = p.PassedGap()
+				gap.OffsetRange = p.PassedGap()
+				gap.EndsLog = l.Offsets().LogEnd == gap.To
 			}
 			return gap
 		}), nil
@@ -45,23 +51,38 @@ type GroupOffset struct {
 	Offset    *kafka.Offset
 }
 
-// SkipGaps raises each offset in a gap that the log has passed to the end of that gap. It asks no broker unless an offset may be in one. An offset
-// stays if its leader does not answer, which loses no record.
+// SkipGaps raises each offset in a gap that the log has passed to the end of that gap. An offset stays if its leader does not answer, which loses
+// no record.
 func SkipGaps(ctx context.Context, b *local.Broker, list []GroupOffset) {
+	eachInGap(ctx, b, list, func(offset *kafka.Offset, gap passedGap) { *offset = gap.To })
+}
+
+// SkipUsedGaps is SkipGaps for a failback. If no record follows a gap, a group has read nothing here that is newer than the source's unmirrored
+// records. So its offset goes to the start of the gap, from where it reads those in their order.
+func SkipUsedGaps(ctx context.Context, b *local.Broker, list []GroupOffset) {
+	eachInGap(ctx, b, list, func(offset *kafka.Offset, gap passedGap) {
+		if *offset = gap.To; gap.EndsLog {
+			*offset = gap.From
+		}
+	})
+}
+
+// eachInGap finds the offsets that are in a passed gap, or at its end. It asks no broker unless an offset may be there.
+func eachInGap(ctx context.Context, b *local.Broker, list []GroupOffset, found func(*kafka.Offset, passedGap)) {
 	img := b.Metadata.Image()
 	var ranges []Range
 	asked := map[kafka.PartitionID]bool{}
 	for _, c := range list {
 		id := kafka.PartitionID{Topic: img.TopicIDs[c.Partition.Topic], Partition: c.Partition.Partition}
-		if !asked[id] && MayBeInGap(img, c.Partition, *c.Offset) {
+		if !asked[id] && (MayBeInGap(img, c.Partition, *c.Offset) || MayBeInGap(img, c.Partition, *c.Offset-1)) {
 			asked[id] = true
 			ranges = append(ranges, Range{id.Topic, id.Partition, id.Partition + 1})
 		}
 	}
 	gaps, _ := passedGapQuery.Ask(ctx, b, ranges, None{})
 	for _, c := range list {
-		if gap := gaps[img.TopicIDs[c.Partition.Topic]][c.Partition.Partition]; gap.From <= *c.Offset && *c.Offset < gap.To {
-			*c.Offset = gap.To
+		if gap := gaps[img.TopicIDs[c.Partition.Topic]][c.Partition.Partition]; gap.To > 0 && gap.From <= *c.Offset && *c.Offset <= gap.To {
+			found(c.Offset, gap)
 		}
 	}
 }

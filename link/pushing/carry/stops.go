@@ -175,6 +175,7 @@ func (p *GroupPlan) pass(one meta.OffsetRange, c meta.PushCommit) kafka.Offset {
 
 // pastGaps returns the offsets that OffsetFetch shows for own, in the same order. A group that is carried gets those, so the gap is no lag on the
 // target either, and a repair finds that the group has skipped the unmirrored records. Only its commits tell whether it has moved here.
+// A commit at a gap that no record follows is lowered in own instead, because reading the gap's marker is no progress.
 func (r Groups) pastGaps(ctx context.Context, own map[*Topic][]meta.PushCommit) map[*Topic][]kafka.Offset {
 	shown := map[*Topic][]kafka.Offset{}
 	var list []leaders.GroupOffset
@@ -187,7 +188,12 @@ func (r Groups) pastGaps(ctx context.Context, own map[*Topic][]meta.PushCommit) 
 			}
 		}
 	}
-	leaders.SkipGaps(ctx, r.Broker, list)
+	leaders.SkipUsedGaps(ctx, r.Broker, list)
+	for t, commits := range own {
+		for i := range commits {
+			commits[i].Offset = min(commits[i].Offset, shown[t][i])
+		}
+	}
 	return shown
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/gapplan"
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/topicplan"
 )
@@ -30,6 +31,8 @@ const (
 type Cluster interface {
 	source.Target
 	AlterQuotas(ctx context.Context, limits aclplan.Quotas) error
+	Ends(ctx context.Context, list []kafka.TopicPartition) []source.End
+	ListOffsets(ctx context.Context, list []kafka.TopicPartition, spec int64) []source.End
 }
 
 // Found is what a source has of undos.
@@ -82,6 +85,7 @@ type Release struct {
 	Undo
 	Configs map[string]map[string]*string // a nil value removes the config
 	Purged  map[string]pushplan.Target    // the topics that may end with fillers
+	Gaps    gapplan.Gaps
 
 	unread error // of the configs of a topic
 }
@@ -95,7 +99,7 @@ func (u Undo) Plan(ctx context.Context, c Cluster) (Release, error) {
 	if u.unlisted != nil {
 		return r, u.unlisted
 	}
-	found, err := c.Describe(ctx, u.Where(func(t Topic) bool { return len(t.Changed)+len(t.Carried) > 0 || t.Purged }))
+	found, err := c.Describe(ctx, u.Where(func(t Topic) bool { return len(t.Changed)+len(t.Carried) > 0 || t.Purged || t.Gap != 0 }))
 	for name, t := range u.Topics {
 		now := found[name]
 		if slices.Contains(now.Denied, string(source.DescribeConfigs)) {
@@ -112,6 +116,7 @@ func (u Undo) Plan(ctx context.Context, c Cluster) (Release, error) {
 			r.Purged[name] = now
 		}
 	}
+	r.planGaps(ctx, c, found)
 	return r, err
 }
 
@@ -170,12 +175,12 @@ func (u Release) Finish(ctx context.Context, c Cluster) error {
 	return Drop(ctx, c, u.Topic, time.Now())
 }
 
-// restoreTopics removes fillers, and sets the final configs. It returns those that were accepted.
+// restoreTopics removes fillers, leaves the gaps, and sets the final configs. It returns those that were accepted.
 func (u Release) restoreTopics(ctx context.Context, c Cluster) (map[string]map[string]*string, error) {
 	configs := maps.Clone(u.Configs)
 	purged := maps.Clone(u.Purged)
 	maps.DeleteFunc(purged, func(name string, _ pushplan.Target) bool { return !u.Empties(name) })
-	failure := cmp.Or(DeleteFillers(ctx, c, purged, nil), u.unread)
+	failure := cmp.Or(DeleteFillers(ctx, c, purged, nil), u.leaveGaps(ctx, c), u.unread)
 	refused, err := c.Configure(ctx, configs)
 	if err != nil {
 		return nil, err

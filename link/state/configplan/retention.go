@@ -1,6 +1,7 @@
 package configplan
 
 import (
+	"cmp"
 	"math"
 	"strconv"
 	"strings"
@@ -57,3 +58,12 @@ func DeletesMore(name, before, after string) bool {
 
 // RemovesRecords reports whether DeletesMore can be true for a config.
 func RemovesRecords(name string) bool { return DeletesMore(name, "", "1") || name == CleanupPolicy }
+
+// SizeLimit returns the bytes at which a partition with these configs deletes its oldest records, or -1.
+func SizeLimit(configs map[string]string) int64 {
+	limit, err := strconv.ParseInt(configs[RetentionBytes], 10, 64)
+	if deletes := strings.Contains(cmp.Or(configs[CleanupPolicy], "delete"), "delete"); err != nil || !deletes {
+		return -1
+	}
+	return limit
+}

@@ -2,6 +2,8 @@ package footprint
 
 import (
 	"maps"
+	"strconv"
+	"strings"
 
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
@@ -78,6 +80,9 @@ type UndoTopic struct {
 	// retention that the guard of its link allows.
 	Incomplete bool `json:"incomplete,omitempty"`
 	Settled    bool `json:"settled,omitempty"`
+	// Gap is how many offsets a release leaves unused in each partition, or ShortGap. Table says that the topic is compacted.
+	Gap   int64 `json:"gap,omitempty"`
+	Table bool  `json:"table,omitempty"`
 	// A later hawser needs these to continue the topic (rule B7). SourceID is that of the live Kafka's topic, and Differs says that both must be
 	// compared whole. The next three are those of a meta.StandbyCopy that was not compared yet. The ranges are those of meta.Mirror.
 	SourceID     kafka.TopicID    `json:"source_id,omitzero"`
@@ -87,6 +92,22 @@ type UndoTopic struct {
 	Unrepaired   bool             `json:"unrepaired,omitempty"`
 	OnlyOnSource []meta.KeptRange `json:"only_on_source,omitempty"`
 	OnlyOnTarget []meta.KeptRange `json:"only_on_target,omitempty"`
+}
+
+// ShortGap asks a release to size the gap by the rate of each partition.
+const ShortGap = -1
+
+// withGap adds the gap that an emergency failover would leave in the standby's copy of a topic.
+func (u UndoTopic) withGap(img *meta.Image, id kafka.TopicID) UndoTopic {
+	topic, rec := img.Topics[id], img.Mirrors[id]
+	if topic == nil || rec == nil || img.Links[rec.Link] == nil || stored.GapExemption(topic, rec) != "" {
+		return u
+	}
+	u.Gap, u.Table = ShortGap, stored.IsTable(topic)
+	if size, err := strconv.ParseInt(strings.TrimSpace(img.Links[rec.Link].Configs["failover.offset.gap"]), 10, 64); err == nil {
+		u.Gap = size
+	}
+	return u
 }
 
 // Copy returns what a later hawser stores of the topic. The standby had all records up to atMs, except in incomplete topics.
@@ -188,7 +209,7 @@ func (l Link) Undo(carried func(*meta.Push) map[string]string) Undo {
 			Temporary: merged.Temporary, Carried: carried(p), Fillers: StaysLocked(p),
 			Purged: MayEndWithFillers(p), Contested: merged.LiveWins && merged.Contested && !p.Standby.Repaired}
 		if stored.PolicyOf(p).Final {
-			u.Topics[name] = ofPair(u.Topics[name], p, copied.Of(name)).continuing(entry, l.Image.Mirrors[p.Topic])
+			u.Topics[name] = ofPair(u.Topics[name], p, copied.Of(name)).continuing(entry, l.Image.Mirrors[p.Topic]).withGap(l.Image, p.Topic)
 		}
 		if Locks(p) {
 			put(&u.Principals, p.Login, p.Principal)

@@ -44,8 +44,6 @@ type Partition struct {
 	Unheard time.Duration
 	// Removed is how many mirrored offsets the failover removes, to keep transactions whole. The source has those too.
 	Removed int64
-	// IsEmptyTable says that the partition is compacted, and had never had a record. So it has none to end a gap with, and gets no short gap.
-	IsEmptyTable bool
 	// PeakRate is in offsets per second. It is 0 if it is unknown.
 	PeakRate float64
 }
@@ -73,6 +71,7 @@ const (
 	Changelog  Exemption = "it is a changelog of Kafka Streams. To give it one, fail it over by its name, with --offset-gap"
 	History    Exemption = "it has the configs of a schema history, and Debezium waits for a record at the last offset. To give it one, fail it over by its name, with --offset-gap"
 	Complete   Exemption = "the source answers, and has no record that the copy lacks"
+	Unwritable Exemption = "it is compacted, and these credentials may not write the record that ends its gap"
 	Unused     Exemption = "it has never had a record on the source, and is writable on the target already"
 )
 
@@ -188,7 +187,7 @@ func (rule Rule) wanted(t Topic) Gap {
 		case t.Exemption != "":
 		case rule.Size != nil:
 			g.Sizes[p] = *rule.Size
-		case !part.IsEmptyTable:
+		default:
 			g.Sizes[p] = Short(part)
 		}
 	}

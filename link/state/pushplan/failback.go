@@ -110,7 +110,8 @@ func (p *PushPlan) UseFillers(parts []Survey) {
 // PlanPush decides how a topic gets to the target, and where each partition begins.
 func PlanPush(f PushFacts) PushPlan {
 	p := PushPlan{Method: cmp.Or(f.Asked, SameOffsets)}
-	if f.Failback && f.Asked == "" && (!f.Prepare && !f.ChangesSource() || f.stayedOnSource()) {
+	needsCopy := f.Prepare || f.ChangesSource() || f.endsBeforeGap()
+	if f.Failback && f.Asked == "" && (!needsCopy || f.stayedOnSource()) {
 		f.LiveWins = false
 		p.Method = MirrorAgain
 	}
@@ -150,8 +151,13 @@ func PlanPush(f PushFacts) PushPlan {
 // ChangesSource reports whether the source needs something from this cluster, or has another state than the applications had here.
 func (f PushFacts) ChangesSource() bool {
 	return f.LiveWins && f.Unmirrored().Keys > 0 || slices.ContainsFunc(f.Parts, func(s Survey) bool {
-		return s.Written || s.Marked && s.Target.End < s.End || s.intact() < s.Stop || s.Committed != kafka.NoOffset && !f.Whole
+		return s.Written || s.intact() < s.Stop || s.Committed != kafka.NoOffset && !f.Whole
 	})
+}
+
+// endsBeforeGap reports whether readers may have stored an end offset of this cluster that the source has not reached.
+func (f PushFacts) endsBeforeGap() bool {
+	return slices.ContainsFunc(f.Parts, func(s Survey) bool { return s.Marked && s.Target.End < s.End })
 }
 
 // stayedOnSource reports whether the only writer of a topic has gone on there since the failover of the whole link. It may be a part of that

@@ -20,7 +20,7 @@ func (f *failover) planGap(topics []string) {
 	}
 	marked := those(f.Marked, func(name string) bool { return has(topics, name) })
 	if len(marked) < len(topics) && floor > 0 {
-		f.Lines.add(Note{Kind: LeavesGap, N: floor, Yes: len(f.Marked) == 0})
+		f.Lines.add(Note{Kind: LeavesGap, N: floor, Yes: len(f.Marked) == 0 && len(f.UnmarkedTables) > 0})
 	}
 	if len(marked) > 0 {
 		f.Lines.add(Note{Kind: MarksGap, Names: marked, N: markedFloor})

@@ -22,7 +22,7 @@ func (d *deciding) planDuties() {
 	if d.Summary.has(TakesBack) {
 		d.Before.say(StopsStale)
 	}
-	// Only its consumer groups show Spark. It fails at a gap without a marker.
+	// Only its consumer groups show Spark. It fails at the gap of a table, which has no marker.
 	spark := those(d.LastGroups, func(group string) bool { return strings.HasPrefix(group, "spark-kafka-") })
 	if len(spark) > 0 && slices.ContainsFunc(d.Lines, func(n Note) bool { return n.Kind == LeavesGap && n.Yes }) {
 		d.Before = slices.Insert(d.Before, 0, Note{Kind: MarksForSpark, Names: spark})

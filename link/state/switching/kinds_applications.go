@@ -16,8 +16,8 @@ var (
 		"before the failover, delete their local state, and start them afterwards. These have state: {{.First 20}}.")
 
 	LeavesGap = kind("Reserve", "at least {{.Number `offset`}} in each partition for unmirrored records, so that a failback keeps all offsets{{if .Yes}}. If Spark "+
-		"reads topics, first list them in the link config failover.offset.gap.marked.topics{{end}}")
-	MarksGap      = kind("Reserve", "at least {{.Number `offset`}} in each partition of {{.List}}, with a marker for Spark")
+		"reads compacted topics, first list them in the link config failover.offset.gap.marked.topics{{end}}")
+	MarksGap      = kind("Reserve", "at least {{.Number `offset`}} in each partition of {{.List}}, which Spark reads")
 	OffsetsReused = kind("OFFSETS_REUSED", "The source has written beyond the gap, so these offsets are used twice: {{.First 20}}. A reader that has "+
 		"brought such a position from the source skips this cluster's records below it. Let it read these offsets again.")
 	CommitsLost     = kind("COMMITS_LOST", "The failover has lost the last transaction of {{.First 50}}."+afterLostCommits)

@@ -9,7 +9,7 @@ var (
 		"cluster{{.HereLabel}} before the switch. Afterwards, it refuses their writes")
 	StopsStale        = kind("Stop", "the applications that still use this cluster{{.HereLabel}}, before you confirm")
 	RepairsLater      = kind("Run", "{{.Do `REPAIR`}} when the source answers. That delivers the unmirrored records that it still has")
-	MarksForSpark     = kind("List", "the topics that Spark reads in the link config failover.offset.gap.marked.topics, before you confirm: {{.List}}")
+	MarksForSpark     = kind("List", "the compacted topics that Spark reads in the link config failover.offset.gap.marked.topics, before you confirm: {{.List}}")
 	UnmirroredSkipped = kind("", "Only the source has up to {{.Number `unmirrored record`}} in {{.Count `topic`}}: {{.List}}. Consumer groups get them "+
 		"only from a repair. A reader of the whole history gets repaired records twice.")
 	WrittenLater = kind("", "Records that producers write to the source after the switch. They stay there.")

@@ -68,6 +68,8 @@ type Records struct {
 	// GapFloor is the smallest gap of a failover now, and MarkedFloor that of the topics in Marked.
 	GapFloor, MarkedFloor int64
 	Marked                []string
+	// UnmarkedTables has the compacted topics whose end offsets stay before their gaps.
+	UnmarkedTables []string
 	// Began returns when the outage began whose first topic stopped at this time, in Unix ms.
 	Began func(stoppedMs int64) int64
 }

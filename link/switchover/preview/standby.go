@@ -40,11 +40,11 @@ func (m Move) addStandby(ctx context.Context, w moveWords, p *api.MovePlan) {
 		p.Overview = append(p.Overview, line("Emergency", "A failover leaves no gap, because %s is 0. So new records get the offsets of those that "+
 			"only the source has, and a reader that stores its own offsets can skip some.", key))
 	case settings.HasOffsetGap(link):
-		p.Overview = append(p.Overview, line("Emergency", "A failover skips %s in each partition, except in compacted topics.",
+		p.Overview = append(p.Overview, line("Emergency", "A failover skips %s in each partition.",
 			explain.Count(int(gap), "offset")))
 	default:
 		p.Overview = append(p.Overview, line("Emergency", "A failover skips the offsets that only the source may have used: at least 100 in each "+
-			"partition, and none in compacted topics."))
+			"partition."))
 	}
 	if !settings.HasOffsetGap(link) || settings.OffsetGap(link) > 0 {
 		p.Notices = append(p.Notices, "An emergency failover fills its gap with transaction markers. Some clients, such as segmentio/kafka-go, deliver "+

@@ -42,6 +42,7 @@ func (l *Loop) read(unstored *meta.Switchover) (s switching.State, err error) {
 	r.GapFloor = gaps.Floor
 	r.MarkedFloor = gaps.MarkedFloor
 	r.Marked = gaps.Marked
+	r.UnmarkedTables = gaps.Tables
 	if rec := img.Switchovers[l.ID]; rec != nil && pushplan.Step(rec.Step).Fences() {
 		report := explain.Report(*rec)
 		r.Arrived = report.Failback != nil || report.Failover != nil && report.Failover.Writable != ""

@@ -214,8 +214,8 @@ func (j *pairJudge) excusesTear(id string, topics ...string) bool {
 
 // excusesMeaning is for an offset at which the new live Kafka has a record that a job has passed on the old one.
 func (j *pairJudge) excusesMeaning(tp kafka.TopicPartition, offset kafka.Offset) bool {
-	return j.excusesLost(tp, offset) || j.wentOn && strings.Contains(j.told, "gap is too short if the source has gone on") ||
-		j.isReleased && strings.Contains(j.told, "There is no gap") ||
+	return j.excusesLost(tp, offset) || j.wentOn && strings.Contains(j.told, "gap is too short if the") ||
+		j.isReleased && j.names("topics get no gap, so", tp.Topic) ||
 		j.wasNoStandby && (strings.Contains(j.told, "leaves no gap, so") || j.names("leaves no gap in", tp.Topic))
 }
 

@@ -41,7 +41,7 @@ func (c cell) story() []string {
 	special := map[cell][]string{
 		{pushplan.Locking, pushplan.OnError}:      then(single, "as-service-topic"),
 		{pushplan.Preparing, pushplan.OnError}:    then(single, "kafka delete t", "kafka create t 1"),
-		{pushplan.HandingOver, pushplan.OnError}:  {"outage a=1", "here commit t g 0", "hawser mirror failback t", "until HANDING_OVER", "network down"},
+		{pushplan.HandingOver, pushplan.OnError}:  {"outage a=1 cleanup.policy=compact", "here commit t g 0", "hawser mirror failback t", "until HANDING_OVER", "network down"},
 		{pushplan.Preparing, pushplan.OnYielded}:  then(idle, "network down", foreign, "pass 3s", "network up"),
 		{pushplan.Canceling, pushplan.OnReleased}: then(whole[:7], "until COPYING", "network down", "hawser link failback prod --cancel", "until CANCELING", "stop", "release", "start"),
 		{pushplan.Copying, pushplan.OnDiscarded}:  then(whole, "kafka rebuild new", "hawser link failback prod --new-cluster-id=new --yes --no-wait", "obey"),
