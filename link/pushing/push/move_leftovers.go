@@ -105,8 +105,8 @@ func (e *execution) nameLeft(t *foundTopic, defaults map[string]string) {
 		t.out.Changes = append(t.out.Changes, "Take over the ACL "+a.String()+" as the lock of an earlier move. It is gone after the promotion.")
 	}
 	if slices.ContainsFunc(t.lock.Complete, aclplan.ACL.Denies) {
-		t.out.Changes = append(t.out.Changes, "Check these entries, because hawser cannot tell the DENY of a lock from one that the target's owner has "+
-			"created. To keep one, first create it on the source too.")
+		t.out.Changes = append(t.out.Changes, "If you have created one of these DENYs yourself since the earlier hawser has stopped, first create it "+
+			"on the source too, so that it stays.")
 	}
 	for _, a := range t.lock.Others {
 		t.out.warn(phrase.LeftByAMove + "the ACL " + a.String() + ". It is no complete lock, so hawser leaves it. To remove it after the " +

@@ -20,13 +20,13 @@ type FoundLock struct {
 	Complete, Others []ACL
 }
 
-// FindLock returns the entries that equal those of a lock, and that the source lacks.
+// FindLock returns the entries that equal those of a lock, that the source lacks, and that no mark gives to the owner.
 func FindLock(f LockFacts) (found FoundLock) {
 	pass, _ := Lock(nil, f.Topic, f.Principal)
 	if pass == nil {
 		return found
 	}
-	extra := WithoutACLs(f.Target, f.Source)
+	marks, extra := splitMarked(WithoutACLs(f.Target, f.Source))
 	writers, stopsWriters := f.denies(aclWrite, extra)
 	readers, stopsReaders := f.denies(aclRead, extra)
 	var allows []ACL
@@ -43,15 +43,15 @@ func FindLock(f LockFacts) (found FoundLock) {
 		return a.LetsWrite(f.Topic) && a.Principal != f.Principal
 	})
 	closesAlone := len(allows) > 0 && len(allows) == len(f.Target)
-	hasSignOfMove := len(writers) > 0 || withheld || closesAlone
+	hasSignOfMove := len(writers)+len(marks) > 0 || withheld || closesAlone
 	found.Closed = stopsWriters && hasSignOfMove
 	if found.Closed {
-		found.Complete = slices.Concat(writers, allows)
+		found.Complete = slices.Concat(writers, marks, allows)
 	}
 	if found.Closed && stopsReaders {
 		found.Complete = append(found.Complete, readers...)
 	}
-	found.Others = WithoutACLs(slices.Concat(writers, readers, allows), found.Complete)
+	found.Others = WithoutACLs(slices.Concat(writers, readers, marks, allows), found.Complete)
 	return found
 }
 

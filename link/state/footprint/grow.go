@@ -93,6 +93,9 @@ func GrowLock(p *meta.Push, around TopicACLs) Lock {
 		more = append(more, readers...)
 	}
 	more = append(more, aclplan.WithoutACLs(Awaiting(p, coming), others)...)
+	if stored.OfMove(p) && !stored.PolicyOf(p).Final { // the undo of a pair lists its locks
+		more = append(more, aclplan.MarksFor(others, p.Target.Name)...)
+	}
 	if len(aclplan.WithoutACLs(others, around.Copied)) == 0 {
 		first, _ := aclplan.Lock(nil, p.Target.Name, p.Principal)
 		more = append(more, first...)

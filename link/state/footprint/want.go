@@ -140,10 +140,17 @@ func (l Link) lockNeeds(p *meta.Push, a aclplan.ACL) Need {
 		return Drop
 	case !stored.Running(p), !Locks(p): // it still restores its topic, or has yielded to a writer
 		return Keep
+	case a.IsMark() && !marksOwnEntry(p, a):
+		return Try
 	case isNeeded(p, a), a == aclplan.ReadAll(p.Target.Name) && admitsReaders(p) && !l.Listed[p.Target.Name]:
 		return Set
 	}
 	return Lift
+}
+
+// marksOwnEntry reports whether the owner has deleted a marked DENY, so that the lock has got the same one.
+func marksOwnEntry(p *meta.Push, mark aclplan.ACL) bool {
+	return slices.ContainsFunc(stored.PlanACLs(p.Target.Lock), func(a aclplan.ACL) bool { return a.Mark() == mark })
 }
 
 // Locks reports whether a push keeps other writers out of its target.
@@ -151,7 +158,8 @@ func Locks(p *meta.Push) bool { return !p.NoLock && stored.MethodOf(p).Writes() 
 
 // isNeeded reports whether an entry of a lock must exist now to keep others out.
 func isNeeded(p *meta.Push, a aclplan.ACL) bool {
-	return a != aclplan.ReadAll(p.Target.Name) && !a.Shuts(p.Principal) && (!a.IsReadLock() || hidesFillers(p))
+	keepsNobodyOut := a == aclplan.ReadAll(p.Target.Name) || a.IsMark()
+	return !keepsNobodyOut && !a.Shuts(p.Principal) && (!a.IsReadLock() || hidesFillers(p))
 }
 
 func admitsReaders(p *meta.Push) bool {
