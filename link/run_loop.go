@@ -186,7 +186,7 @@ func (r *runner) start(ctx context.Context, coordinates bool) {
 func (r *runner) coordinate() {
 	list := []func(context.Context){r.tasks.Run, r.promoteLoop, r.roles.Run, r.stranded.Run, r.watchCommits, r.watchTargetMembers, r.checker.Run}
 	list = append(list, r.mirrorCopies, r.clients.Decide, r.clients.IDs.Run, r.clients.Census.Run, r.clients.Census.WatchSource)
-	list = append(list, r.keepWaiting)
+	list = append(list, r.keepWaiting, r.dropDeletedCopies)
 	list = append(list, r.keepWindow, r.guard.Run, r.hidden.run, rehearsal.Leases{Broker: r.ls.broker, Link: r.id}.Run)
 	list = append(list, r.outages.Run, r.whole.Run, r.whole.RunChecks, r.pushes.RunMove, r.pushes.RunReturns, r.returns.Run, r.expireKept, r.endOverlaps)
 	if r.isHidden { // nobody sees its checks, and it has no clients

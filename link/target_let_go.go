@@ -26,6 +26,9 @@ func (ls *Links) checkLetGo(ctx context.Context, img *meta.Image, m stored.Mirro
 	if link == nil || r == nil {
 		return kafka.Errorf(kafka.LeaderNotAvailable, "The link of topic '%s' is starting. Try again.", name)
 	}
+	if len(r.deletedOnBoth(ctx, img, []stored.Mirror{m})) > 0 {
+		return ls.letGo(ctx, link, name)
+	}
 	if auto := r.remote.Settings().AutoCreate; auto.Enabled && auto.Filters.Match(m.Rec.SourceTopic) {
 		return kafka.Errorf(kafka.InvalidRequest, "Topic '%s' has moved to the target of its link, which would mirror it again. First add '!%s' to the "+
 			"list of '%s'. Without this copy, the link no longer notices forgotten producers.", name, name,
