@@ -70,6 +70,12 @@ func (b *Broker) offsetsUnsynced(group, topic string) bool {
 }
 
 // standsByFor is handler.Deps.StandsByFor. A group that another broker coordinates has no offsets here, and its member is sent there.
-func (b *Broker) standsByFor(id string) string {
-	return clients.StandsByFor(b.meta.Image(), id, func() group.Use { return b.groups.Uses([]string{id})[id] })
+func (b *Broker) standsByFor(ctx context.Context, id string, isShare bool) string {
+	return clients.StandsByFor(b.meta.Image(), id, func() map[string]bool {
+		if !isShare {
+			return clients.CopiedTopics(b.groups.Uses([]string{id})[id])
+		}
+		topics, _ := b.shares.States.Copied(ctx, id) // without its states, the group cannot fetch either
+		return topics
+	})
 }

@@ -20,7 +20,8 @@ func offsetCommit(ctx context.Context, c *call, rq *kmsg.OffsetCommitRequest) (k
 		n += len(rq.Topics[i].Partitions)
 	}
 	codes := make([]int16, n) // of the partitions of the request, in order
-	if !c.groupAllowed(kmsg.ACLOperationRead, rq.Group) {
+	isOutsider := rq.Generation < 0
+	if !c.groupAllowed(kmsg.ACLOperationRead, rq.Group) || isOutsider && c.mayEnter(ctx, rq.Group, false) != nil {
 		for i := range codes {
 			codes[i] = code(errGroupDenied)
 		}

@@ -12,7 +12,7 @@ import (
 //	v7 protocol type in the response. v8 a reason. v9 a leader may be told to skip the assignment (KIP-814).
 func joinGroup(ctx context.Context, c *call, rq *kmsg.JoinGroupRequest) (kmsg.Response, error) {
 	isNew := rq.MemberID == ""
-	if !c.groupAllowed(kmsg.ACLOperationRead, rq.Group) || isNew && c.mayEnter(rq.Group) != nil {
+	if !c.groupAllowed(kmsg.ACLOperationRead, rq.Group) || isNew && c.mayEnter(ctx, rq.Group, false) != nil {
 		resp := kmsg.NewPtrJoinGroupResponse()
 		resp.ErrorCode, resp.Generation, resp.MemberID = code(errGroupDenied), -1, rq.MemberID
 		if c.version < 7 {

@@ -18,6 +18,8 @@ func txnOffsetCommit(ctx context.Context, c *call, rq *kmsg.TxnOffsetCommitReque
 		refuse = errTxnDenied
 	case !c.groupAllowed(kmsg.ACLOperationRead, rq.Group):
 		refuse = errGroupDenied
+	case rq.Generation < 0:
+		refuse = c.mayEnter(ctx, rq.Group, false)
 	}
 	forward := *rq
 	forward.Topics = nil

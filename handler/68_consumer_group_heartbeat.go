@@ -14,7 +14,7 @@ import (
 func consumerGroupHeartbeat(ctx context.Context, c *call, rq *kmsg.ConsumerGroupHeartbeatRequest) (kmsg.Response, error) {
 	refuse := c.mayJoin(rq.Group, rq.SubscribedTopicNames)
 	if refuse == nil && rq.MemberEpoch == rebalance.EpochJoin {
-		refuse = c.mayEnter(rq.Group)
+		refuse = c.mayEnter(ctx, rq.Group, false)
 	}
 	if refuse != nil {
 		resp := kmsg.NewPtrConsumerGroupHeartbeatResponse()

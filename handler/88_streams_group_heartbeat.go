@@ -23,7 +23,7 @@ func streamsGroupHeartbeat(ctx context.Context, c *call, rq *kmsg.StreamsGroupHe
 		return resp, nil
 	}
 	if rq.MemberEpoch == rebalance.EpochJoin {
-		if err := c.mayEnter(rq.Group); err != nil {
+		if err := c.mayEnter(ctx, rq.Group, false); err != nil {
 			return streamsRefusal(err), nil
 		}
 		c.noteJoin()

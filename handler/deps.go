@@ -66,8 +66,8 @@ type Deps struct {
 	// from that; nil: there are no passes.
 	Closed    func() *closed.Set
 	CheckPass func(clientID string) (name string, isValid bool)
-	// StandsByFor returns the link that keeps new members out of a group, or "". It can be nil.
-	StandsByFor func(group string) string
+	// StandsByFor returns the link that keeps new consumers out of a group, or "". It can be nil.
+	StandsByFor func(ctx context.Context, group string, isShare bool) string
 	// Audit is called after every request that changes something; nil: no audit log.
 	Audit func(event.AuditEntry)
 	// Observe is called after every request; nil except in a clone.

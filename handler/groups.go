@@ -1,6 +1,7 @@
 package handler
 
 import (
+	"context"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -46,13 +47,13 @@ func (c *call) mayJoin(group string, topics []string) error {
 	return nil
 }
 
-// mayEnter returns an error if a new member would run a group on this cluster while that stands by for the group. A client that a link leads is
-// sent to the live cluster instead, and must not get an error that ends it.
-func (c *call) mayEnter(group string) error {
+// mayEnter returns an error if a new member, or a consumer that assigns its own partitions, would run a group on this cluster while that stands by for
+// the group. A client that a link leads is sent to the live cluster instead, and must not get an error that ends it.
+func (c *call) mayEnter(ctx context.Context, group string, isShare bool) error {
 	if c.StandsByFor == nil || !c.course.Link.IsZero() {
 		return nil
 	}
-	if link := c.StandsByFor(group); link != "" {
+	if link := c.StandsByFor(ctx, group, isShare); link != "" {
 		return kafka.Errorf(kafka.GroupAuthorizationFailed, "This cluster is the standby of link '%s', which copies the offsets of this group. "+
 			"Connect to the live cluster, or use another group ID.", link)
 	}

@@ -48,13 +48,14 @@ const (
 	callDelete  = "shares.delete"
 	callMembers = "shares.members"
 	callAlter   = "shares.alter"
+	callCopied  = "shares.copied"
 )
 
 // AddTo lets other brokers call this one.
 func (s *States) AddTo(methods peers.Methods) {
 	maps.Copy(methods, peers.Methods{
 		callOpen: peers.On(s.store.open), callSave: peers.On(s.store.save), callOf: peers.On(s.ofHere), callPut: peers.On(s.putHere),
-		callDelete: peers.On(s.deleteHere), callMembers: peers.On(s.membersHere), callAlter: peers.On(s.alterHere),
+		callDelete: peers.On(s.deleteHere), callMembers: peers.On(s.membersHere), callAlter: peers.On(s.alterHere), callCopied: peers.On(s.copiedHere),
 	})
 }
 
@@ -101,6 +102,18 @@ func (s *States) Of(ctx context.Context, group string) ([]Position, error) {
 }
 
 func (s *States) ofHere(_ context.Context, in asked) ([]Position, error) { return s.store.Of(in.Group) }
+
+// Copied returns the topics on which a group has a state, and for each whether a link has written the first one.
+func (s *States) Copied(ctx context.Context, group string) (map[string]bool, error) {
+	if !s.store.exists() {
+		return nil, nil
+	}
+	return onLeader(ctx, s, s.Home(group), callCopied, asked{Group: group}, s.copiedHere)
+}
+
+func (s *States) copiedHere(_ context.Context, in asked) (map[string]bool, error) {
+	return s.store.copied(in.Group)
+}
 
 // Claim creates a share group if it is missing. It returns NON_EMPTY_GROUP if the group has members, and GROUP_ID_NOT_FOUND if it is of
 // another kind.

@@ -62,6 +62,24 @@ func (s *Store) Uses() map[string]Use {
 	return all
 }
 
+// copied is States.Copied. A state without a start offset says only that members have subscribed to its topic.
+func (s *Store) copied(group string) (map[string]bool, error) {
+	isCopied, beganHere := map[string]bool{}, map[string]bool{}
+	err := s.change(group, func(g *groupState) error {
+		img := s.env.Image()
+		for id, r := range g.records {
+			if entryOf(img, id) == nil {
+				continue
+			}
+			name := img.Topics[id.Topic].Name
+			beganHere[name] = beganHere[name] || r.Own && r.Base == kafka.NoOffset
+			isCopied[name] = !beganHere[name] && (isCopied[name] || r.Snapshot.Start != kafka.NoOffset)
+		}
+		return nil
+	}).err
+	return isCopied, err
+}
+
 // Rebase gives own states of a group other bases. Their leaders go on undisturbed.
 func (s *Store) Rebase(ctx context.Context, group string, list []Own) error {
 	return s.change(group, func(g *groupState) error {

@@ -38,6 +38,21 @@ func releaseVerbs(w *world) {
 			RebalanceTimeoutMillis: 45_000, ProtocolType: "consumer", Protocols: []kmsg.JoinGroupRequestProtocol{{Name: "range"}}})
 		return "", refusal(joined.ErrorCode)
 	}
+	w.verbs["here join-share"] = func(args []string) (string, error) {
+		joined := ask[*kmsg.ShareGroupHeartbeatResponse](here{w}, app, &kmsg.ShareGroupHeartbeatRequest{Version: 1, GroupID: args[0],
+			MemberID: kafka.NewTopicID().String(), SubscribedTopicNames: args[1:]})
+		return "", refusal(joined.ErrorCode)
+	}
+	w.verbs["here finished"] = func(args []string) (string, error) {
+		found := ask[*kmsg.DescribeShareGroupOffsetsResponse](here{w}, app, &kmsg.DescribeShareGroupOffsetsRequest{
+			Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: args[1]}}}).Groups[0]
+		for _, t := range found.Topics {
+			if t.Topic == args[0] {
+				return fmt.Sprint(t.Partitions[0].StartOffset), nil
+			}
+		}
+		return "none", refusal(found.ErrorCode)
+	}
 	w.act("kafka forge", func(args []string) {
 		b, err := batch.Build(batch.Spec{ProducerID: pushplan.PushProducer}, []batch.Record{{Key: []byte("forged"), Value: []byte("1"), Timestamp: time.Now().UnixMilli()}})
 		w.must(err)

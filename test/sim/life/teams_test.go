@@ -42,7 +42,11 @@ func TestTeamsMoveInAnyOrder(t *testing.T) {
 func migration(w *world) {
 	c := foundCompany(w, "shop", "billing", "audit")
 	c.business()
-	w.do("%s", pick(w, "protect", "mirror"))
+	if w.chance(2) { // a standby lets the groups in only when one of its topics is live
+		w.script("kafka create pilot 1", "protect", "hawser mirror promote pilot --wait")
+	} else {
+		w.do("mirror")
+	}
 	var plans [][]func()
 	for _, t := range c.teams {
 		plans = append(plans, []func(){func() { c.moveGroup(t) }, func() { c.moveTopic(t.name) }, func() { c.cleanUp(t) }})
