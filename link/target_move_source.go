@@ -25,10 +25,10 @@ func (l pushingLink) RewinderOf(link kafka.TopicID) *rewind.Rewinder {
 	return nil
 }
 
-// OffsetsIntactOver implements push.Link.
-func (l pushingLink) OffsetsIntactOver(ctx context.Context, link kafka.TopicID) bool {
+// WereDeletedOver implements push.Link.
+func (l pushingLink) WereDeletedOver(ctx context.Context, link kafka.TopicID, lacking int) bool {
 	r := l.runner.ls.runner(link)
-	return r != nil && r.guard.OffsetsIntact(ctx)
+	return r != nil && r.guard.WereDeleted(ctx, lacking)
 }
 
 // clusterOf returns the other cluster of a link, for reading.

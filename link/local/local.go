@@ -151,6 +151,7 @@ type Shares interface {
 	Put(ctx context.Context, group string, list []share.Position, live func(kafka.TopicPartition) bool) (written int, err error)
 	Clamp(ctx context.Context, topic string, ends []kafka.Offset) (lowered int, err error)
 	Claim(ctx context.Context, group string) error
+	Remove(ctx context.Context, group string, topics []string) error
 	Home(group string) kafka.TopicPartition
 	Uses() map[string]share.Use
 	Rebase(ctx context.Context, group string, list []share.Own) error
@@ -165,6 +166,11 @@ type StoredShares struct {
 // Claim implements Shares.
 func (s StoredShares) Claim(ctx context.Context, group string) error {
 	return s.States.Claim(ctx, group)
+}
+
+// Remove implements Shares.
+func (s StoredShares) Remove(ctx context.Context, group string, topics []string) error {
+	return s.States.Remove(ctx, group, topics)
 }
 
 // Home implements Shares.

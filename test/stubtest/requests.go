@@ -56,6 +56,7 @@ var handlers = map[kmsg.Key]handler{
 	kmsg.ShareGroupDescribe:           on(1, 1, (*connection).describeShareGroups),
 	kmsg.DescribeShareGroupOffsets:    on(0, 0, (*connection).describeShareOffsets),
 	kmsg.AlterShareGroupOffsets:       on(0, 0, (*connection).alterShareOffsets),
+	kmsg.DeleteShareGroupOffsets:      on(0, 0, (*connection).deleteShareOffsets),
 	kmsg.ShareFetch:                   on(1, 1, (*connection).shareFetch),
 	kmsg.ShareAcknowledge:             on(1, 1, (*connection).shareAcknowledge),
 	kmsg.ReadShareGroupStateSummary:   on(0, 0, (*connection).readShareSummary),

@@ -40,10 +40,11 @@ func (c *Cluster) storeShare(k ranges.Key, s ranges.Snapshot) kafka.ErrorCode {
 	return c.storeShareRecord(ranges.Record{Key: k, Snapshot: s})
 }
 
-func (c *Cluster) deleteShares(group string) {
+// deleteShares is for some topics, or for all if none is named.
+func (c *Cluster) deleteShares(group string, topics ...string) {
 	for _, q := range c.parts() {
 		key := c.shareKey(group, at(q.name, int32(slices.Index(q.parts, q))))
-		if _, is := c.shares[key]; is {
+		if _, is := c.shares[key]; is && (len(topics) == 0 || slices.Contains(topics, q.name)) {
 			_ = c.storeShareRecord(ranges.Record{Key: key, Deleted: true}) // without a coordinator, the state stays
 		}
 	}
@@ -96,6 +97,22 @@ func (c *connection) alterShareOffsets(req *kmsg.AlterShareGroupOffsetsRequest, 
 			row.Partitions = append(row.Partitions, kmsg.AlterShareGroupOffsetsResponseTopicPartition{Partition: p.Partition, ErrorCode: int16(code)})
 		}
 		resp.Topics = append(resp.Topics, row)
+	}
+}
+
+func (c *connection) deleteShareOffsets(req *kmsg.DeleteShareGroupOffsetsRequest, resp *kmsg.DeleteShareGroupOffsetsResponse) {
+	group := req.GroupID
+	resp.ErrorCode = int16(cmp.Or(c.onGroup("DELETE", group), when(!c.isShareGroup(group), kafka.GroupIDNotFound),
+		when(c.members[group].active, kafka.NonEmptyGroup)))
+	if resp.ErrorCode != 0 {
+		return
+	}
+	for _, t := range req.Topics {
+		code := c.may("READ", "TOPIC", t.Topic)
+		if code == kafka.None {
+			c.deleteShares(group, t.Topic)
+		}
+		resp.Topics = append(resp.Topics, kmsg.DeleteShareGroupOffsetsResponseTopic{Topic: t.Topic, ErrorCode: int16(code)})
 	}
 }
 

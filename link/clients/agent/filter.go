@@ -30,7 +30,7 @@ var (
 	writes = []kmsg.Key{kmsg.Produce, kmsg.WriteTxnMarkers, kmsg.OffsetCommit, kmsg.CreateTopics, kmsg.DeleteTopics, kmsg.CreatePartitions,
 		kmsg.DeleteRecords, kmsg.IncrementalAlterConfigs, kmsg.CreateACLs, kmsg.DeleteACLs, kmsg.AlterShareGroupOffsets, kmsg.AlterClientQuotas,
 		kmsg.ShareFetch, kmsg.ShareAcknowledge, kmsg.ReadShareGroupStateSummary, kmsg.WriteShareGroupState, kmsg.StreamsGroupHeartbeat, kmsg.LeaveGroup,
-		kmsg.CreateDelegationToken, kmsg.OffsetDelete}
+		kmsg.CreateDelegationToken, kmsg.OffsetDelete, kmsg.DeleteShareGroupOffsets}
 )
 
 // inspectedMax is the largest request that is decoded, in bytes. A Fetch of 200,000 partitions fits.

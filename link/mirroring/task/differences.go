@@ -81,7 +81,7 @@ func (t *Tasks) Compare(ctx context.Context, mirrors []stored.Mirror, scope Scop
 	}
 	d := promoteplan.Differ(c.SwitchFacts)
 	d.Beyond, d.Doubtful = beyond, doubtful
-	if len(d.Gone) > 0 && !c.wereDeleted(ctx) {
+	if len(d.Gone) > 0 && !c.wereDeleted(ctx, len(d.Gone)) {
 		d.Gone, d.Stay = nil, d.Gone
 	}
 	return d, cmp.Or(errs[:]...)
@@ -91,12 +91,16 @@ func (t *Tasks) Compare(ctx context.Context, mirrors []stored.Mirror, scope Scop
 // has meant.
 func (t *Tasks) mayProveDeletions() bool {
 	img := t.broker.Metadata.Image()
-	return t.guard != nil && !stored.HasLoss(img, t.id) && stored.OffsetsLogOf(img, t.id).Whole()
+	log := stored.OffsetsLogOf(img, t.id)
+	return t.guard != nil && !stored.HasLoss(img, t.id) && (log.Whole() || log.IsUnseen() && t.protecting())
 }
 
+// proof reports whether the positions that the source lacks of so many groups may be deleted here.
+type proof func(ctx context.Context, groups int) bool
+
 // wereDeleted reports whether the positions that the source has just lacked were deleted there, and not lost (rule G8).
-func (t *Tasks) wereDeleted(ctx context.Context) bool {
-	return t.mayProveDeletions() && t.guard.OffsetsIntact(ctx)
+func (t *Tasks) wereDeleted(ctx context.Context, groups int) bool {
+	return t.mayProveDeletions() && t.guard.WereDeleted(ctx, groups)
 }
 
 func setPosition(values *promoteplan.TopicValues, group string, partition int32, offset kafka.Offset) {
@@ -117,9 +121,8 @@ func (c *comparison) addPositions(group string, there []offsetplan.Commit) {
 	}
 }
 
-// readSynced reads the positions here, and then asks the source for the same groups by name. Its list would also lack those that the link may
-// not see.
-func (c *comparison) readSynced(ctx context.Context) error {
+// syncedMirrors returns the topics on which the positions that no client has committed are copies of the source's.
+func (c *comparison) syncedMirrors() []stored.Mirror {
 	img := c.broker.Metadata.Image()
 	rec := img.Switchovers[c.id]
 	damaged := rec != nil && rec.Terms != nil && rec.Terms.Damaged && stored.StepOf(img, c.id).Open()
@@ -127,9 +130,25 @@ func (c *comparison) readSynced(ctx context.Context) error {
 		return nil
 	}
 	// A topic that was a source can have positions of that time. Nothing tells them from those that the sync has written.
-	following := slices.DeleteFunc(slices.Clone(c.mirrors), func(m stored.Mirror) bool {
+	return slices.DeleteFunc(slices.Clone(c.mirrors), func(m stored.Mirror) bool {
 		return !m.State.Follows() || m.Rec.RoleChange != nil
 	})
+}
+
+func (c *comparison) taskMirrors() (list []Mirror) {
+	for _, m := range c.mirrors {
+		list = append(list, taskMirror(m))
+	}
+	return list
+}
+
+// readSynced reads the positions here, and then asks the source for the same groups by name. Its list would also lack those that the link may
+// not see.
+func (c *comparison) readSynced(ctx context.Context) error {
+	img, following := c.broker.Metadata.Image(), c.syncedMirrors()
+	if len(following) == 0 {
+		return nil
+	}
 	positions, err := leaders.Positions(ctx, c.broker, following)
 	asked := map[string]bool{}
 	for _, p := range positions {
@@ -240,8 +259,15 @@ func (t *Tasks) dropsGone() bool { return t.mayProveDeletions() && !plant.On("de
 // syncAndDrop is the periodic sync of all groups. An emergency cannot ask the source which groups it has deleted, so this cluster must follow
 // while the source answers. A link with a target does that in dropUnheard.
 func (t *Tasks) syncAndDrop(ctx context.Context) Result {
-	if t.hasTarget() || t.broker.Streams == nil || !t.dropsGone() {
+	if t.broker.Streams == nil || !t.dropsGone() {
 		return t.offsets.Run(ctx)
+	}
+	if t.hasTarget() {
+		res := t.offsets.Run(ctx)
+		if res.Err == nil {
+			t.noteUndropped(ctx, t.dropSharesOfPair(ctx))
+		}
+		return res
 	}
 	mirrors, read := t.offsets.Here.Mirrors(), Answers{}
 	res := t.offsets.over(ctx, mirrors, read)
@@ -259,10 +285,14 @@ func (t *Tasks) syncAndDrop(ctx context.Context) Result {
 		err = c.dropGone(ctx, t.wereDeleted)
 		t.noteSourceGroups(read, c.answers)
 	}
+	t.noteUndropped(ctx, err)
+	return res
+}
+
+func (t *Tasks) noteUndropped(ctx context.Context, err error) {
 	if err != nil && ctx.Err() == nil { // the next run tries again
 		t.broker.Logger.Debug("cannot look for groups that the source has deleted", "link", t.name, "error", err)
 	}
-	return res
 }
 
 // mayHaveBegunHere is for a topic that was live on this cluster. The commits of that time look like copied ones, and a failback after a false alarm
@@ -288,10 +318,10 @@ func (t *Tasks) noteSourceGroups(read, asked Answers) {
 
 // DropLacked is DropGone for an operator who has accepted that the source has lost them.
 func (t *Tasks) DropLacked(ctx context.Context) error {
-	return t.drop(ctx, stored.Mirrors(t.broker.Metadata.Image(), t.id), func(context.Context) bool { return true })
+	return t.drop(ctx, stored.Mirrors(t.broker.Metadata.Image(), t.id), func(context.Context, int) bool { return true })
 }
 
-func (t *Tasks) drop(ctx context.Context, mirrors []stored.Mirror, may func(context.Context) bool) error {
+func (t *Tasks) drop(ctx context.Context, mirrors []stored.Mirror, may proof) error {
 	if len(mirrors) == 0 || t.broker.Streams == nil {
 		return nil
 	}
@@ -332,24 +362,28 @@ func (t *Tasks) MayHaveGone(ctx context.Context, mirrors []stored.Mirror, read A
 	defer cancel()
 	c, err := t.newComparison(mirrors)
 	c.answers = read
-	return err != nil || c.readSynced(ctx) != nil || len(promoteplan.Differ(c.SwitchFacts).Gone) > 0
+	if err != nil || c.readSynced(ctx) != nil || len(promoteplan.Differ(c.SwitchFacts).Gone) > 0 {
+		return true
+	}
+	shares, err := c.goneShares(ctx)
+	return err != nil || len(shares) > 0
 }
 
-func (c *comparison) dropGone(ctx context.Context, may func(context.Context) bool) (err error) {
+func (c *comparison) dropGone(ctx context.Context, may proof) error {
+	return cmp.Or(c.dropGoneOffsets(ctx, may), c.dropGoneShares(ctx, may))
+}
+
+func (c *comparison) dropGoneOffsets(ctx context.Context, may proof) (err error) {
 	if err := c.readSynced(ctx); err != nil {
 		return err
 	}
-	if len(promoteplan.Differ(c.SwitchFacts).Gone) == 0 || !may(ctx) {
+	if n := len(promoteplan.Differ(c.SwitchFacts).Gone); n == 0 || !may(ctx, n) {
 		return nil
 	}
 	if c.Uses, err = leaders.Uses(ctx, c.broker, nil); err != nil {
 		return err
 	}
-	var list []Mirror
-	for _, m := range c.mirrors {
-		list = append(list, taskMirror(m))
-	}
-	r := c.offsets.newRound(ctx, list)
+	r := c.offsets.newRound(ctx, c.taskMirrors())
 	gone := promoteplan.Differ(c.SwitchFacts).Gone
 	for name, list := range gone {
 		isSpared := func(one offsetplan.Commit) bool { return c.spares != nil && c.spares(name, one.TopicPartition.Topic) }

@@ -22,7 +22,7 @@ type Guard interface {
 	MayRevoke(ctx context.Context, lacking []aclplan.ACL) (bool, error)
 	HasCompared(ctx context.Context) bool
 	NoteHeld(list []aclplan.ACL)
-	OffsetsIntact(ctx context.Context) bool
+	WereDeleted(ctx context.Context, lacking int) bool
 }
 
 // GuardWith must be called before Run.

@@ -46,7 +46,7 @@ func (t *Tasks) dropUnheard(ctx context.Context, r *round) error {
 	// A standby follows this cluster. And the guard can tell that the source has lost offsets only while this cluster still has them.
 	log := stored.OffsetsLogOf(img, t.id)
 	needsProof := stored.IsPair(img.Links[t.id]) && log.HasCopy && !log.Late
-	if needsProof && (len(gone) == 0 || !t.wereDeleted(ctx)) {
+	if needsProof && (len(gone) == 0 || !t.wereDeleted(ctx, len(gone))) {
 		return nil
 	}
 	if t.protecting() {

@@ -198,8 +198,8 @@ type GroupPlan struct {
 	// Translated and Behind are those of meta.PushDetails, and Input is that of pushplan.Returning.
 	Translated, Behind []meta.PushCommit
 	Input              bool
-	// OnlyThere has the offsets of synced groups that the target has, and this cluster lacks.
-	OnlyThere []meta.PushCommit
+	// OnlyThere has the offsets of synced groups that the target has, and this cluster lacks. SharesOnlyThere is for share groups.
+	OnlyThere, SharesOnlyThere []meta.PushCommit
 	// These say why a group of this topic has not got its position. Refusal is about the groups in refused, and lasts until somebody corrects its
 	// cause. Failure can end by itself.
 	Refusal, Failure error
@@ -264,6 +264,7 @@ func (v groupView) plan(t *Topic) *GroupPlan {
 	v.planTheirOffsets(t, p, own, theirs, there)
 	v.planDiscarded(t, p, theirs)
 	v.chooseShares(t, p)
+	p.SharesOnlyThere = v.sharesOnlyThere(t)
 	v.planKinds(t, p)
 	return p
 }

@@ -128,6 +128,18 @@ func (v groupView) formerShares(t *Topic) shareStates {
 	return states
 }
 
+// sharesOnlyThere returns the start offsets that the target has of synced share groups which have no state on the topic here.
+func (v groupView) sharesOnlyThere(t *Topic) (list []meta.PushCommit) {
+	for _, name := range slices.Sorted(maps.Keys(v.theirShares)) {
+		for _, s := range v.theirShares[name].List {
+			if s.Topic == t.Target.Name && v.syncs(name) && v.ownShares[t][v.set.Offsets.GroupPrefix+name] == nil {
+				list = append(list, meta.PushCommit{Group: name, Partition: s.Partition, Offset: s.Start})
+			}
+		}
+	}
+	return list
+}
+
 // chooseShares decides by their start offsets which states of this cluster go to the target, as plan does for committed offsets.
 func (v groupView) chooseShares(t *Topic, p *GroupPlan) {
 	there, stop := v.formerShares(t), stored.AtStop(v.img, v.img.Mirrors[t.Topic])

@@ -65,8 +65,8 @@ type Link interface {
 	SourceOf(link kafka.TopicID) (source.Target, error)
 	// RewinderOf returns what plans the failovers of another link, or nil while that link is starting.
 	RewinderOf(link kafka.TopicID) *rewind.Rewinder
-	// OffsetsIntactOver reports whether the source of another link is known to have lost none of the group offsets that were read before.
-	OffsetsIntactOver(ctx context.Context, link kafka.TopicID) bool
+	// WereDeletedOver is guard.Guard.WereDeleted for the source of another link.
+	WereDeletedOver(ctx context.Context, link kafka.TopicID, lacking int) bool
 	// HasAgent reports whether an agent can write the copies now.
 	HasAgent() bool
 	// Wake makes the link read what is stored.

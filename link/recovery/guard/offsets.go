@@ -9,6 +9,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/state/fetchplan"
+	"github.com/hawserio/hawser/link/state/loss"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
@@ -31,10 +32,25 @@ var provenEndQuery = leaders.Query[*Guard, leaders.None, kafka.Offset]{Name: "gu
 		})
 	}}
 
-// OffsetsIntact reports whether the source is known to have its whole log of group offsets. It holds for the offsets that were read before.
-func (g *Guard) OffsetsIntact(ctx context.Context) bool {
-	log := stored.OffsetsLogOf(g.Broker.Metadata.Image(), g.ID)
+// WereDeleted reports whether somebody has deleted the offsets that the source has just lacked. lacking is the number of their groups. The proof
+// is that the source has its whole log of offsets. A standby that may not read that log takes only a mass deletion for a loss.
+func (g *Guard) WereDeleted(ctx context.Context, lacking int) bool {
+	img := g.Broker.Metadata.Image()
+	log := stored.OffsetsLogOf(img, g.ID)
+	isDenied := log.Whole() && g.Link.Status(log.Copy, 0).Fault == fetchplan.SourceDenied
+	if g.protecting(img) != nil && (log.IsUnseen() || isDenied) {
+		return g.hasMostGroups(ctx, lacking)
+	}
 	return log.Whole() && g.followsOffsets(ctx, log.Copy) && stored.OffsetsLogOf(g.Broker.Metadata.Image(), g.ID).Whole()
+}
+
+func (g *Guard) hasMostGroups(ctx context.Context, lacking int) bool {
+	live := g.Link.Live()
+	if live == nil {
+		return false
+	}
+	left, err := live.AllGroups(ctx)
+	return err == nil && !loss.Most(lacking, lacking+len(left))
 }
 
 // followsOffsets also asks the source, because a fetcher can need a moment to notice that its log is shorter.

@@ -89,6 +89,8 @@ type Target interface {
 	DeleteGroup(ctx context.Context, group string) error
 	// DeleteOffsets deletes offsets of a group. Kafka refuses that for the topics that its members read.
 	DeleteOffsets(ctx context.Context, group string, partitions []kafka.TopicPartition) error
+	// DeleteShares deletes the state of a share group without members on the whole topics of some partitions.
+	DeleteShares(ctx context.Context, group string, partitions []kafka.TopicPartition) error
 	// RemoveMembers ends the sessions of the members of classic groups. Those that still run join again.
 	RemoveMembers(ctx context.Context, groups []string) error
 	// OtherGroups describes all share groups and streams groups.

@@ -97,6 +97,26 @@ func (c *Cluster) setStarts(ctx context.Context, group string, list []offsetplan
 	return err
 }
 
+// DeleteShares implements Target.
+func (c *Cluster) DeleteShares(ctx context.Context, group string, partitions []kafka.TopicPartition) error {
+	rq := &kmsg.DeleteShareGroupOffsetsRequest{GroupID: group}
+	for _, tp := range partitions {
+		if !slices.ContainsFunc(rq.Topics, func(t kmsg.DeleteShareGroupOffsetsRequestTopic) bool { return t.Topic == tp.Topic }) {
+			rq.Topics = append(rq.Topics, kmsg.DeleteShareGroupOffsetsRequestTopic{Topic: tp.Topic})
+		}
+	}
+	resp, err := change[*kmsg.DeleteShareGroupOffsetsResponse](ctx, c, rq)
+	if err != nil {
+		return err
+	}
+	what := "delete the state of share group '" + group + "'"
+	err = refusal(resp.ErrorCode, resp.ErrorMessage, what, kafka.GroupIDNotFound)
+	for _, t := range resp.Topics {
+		err = cmp.Or(err, refusal(t.ErrorCode, t.ErrorMessage, what))
+	}
+	return err
+}
+
 // acceptFinished acknowledges the finished ranges as a consumer. It returns how many offsets of them the leaders have not offered.
 func (c *Cluster) acceptFinished(ctx context.Context, group string, id kafka.TopicID, list []offsetplan.Share) (left int64, _ error) {
 	if len(list) == 0 {

@@ -45,5 +45,8 @@ func OffsetsLogOf(img *meta.Image, link kafka.TopicID) (l OffsetsLog) {
 // Whole reports whether the copy has each commit that offset sync has seen, unless the source has deleted it on purpose.
 func (l OffsetsLog) Whole() bool { return l.HasCopy && l.LostMs == 0 && !l.Late && len(l.Cuts) == 0 }
 
+// IsUnseen reports whether the link has no copy, and has seen no damage of an earlier one.
+func (l OffsetsLog) IsUnseen() bool { return !l.HasCopy && l.LostMs == 0 && l.Spent.IsZero() }
+
 // IsSpent reports whether the copy must be replaced.
 func (l OffsetsLog) IsSpent() bool { return l.HasCopy && l.Spent == l.Copy.Topic.ID }
