@@ -72,7 +72,7 @@ func (g *Guard) BringBack(ctx context.Context, asOfMs int64) error {
 	}
 	img := g.Broker.Metadata.Image()
 	for _, a := range stored.SetAside(img, g.ID) { // before the others return, because the switch would then take these for meant
-		if a.JoinsLoss(img) {
+		if asOfMs == 0 && a.JoinsLoss(img) {
 			if err := aside.Update(ctx, g.Broker, g.ID, a.Topic.ID, func(_ *meta.Image, a *stored.Aside) { a.Loss = true }); err != nil {
 				return err
 			}

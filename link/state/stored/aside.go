@@ -162,7 +162,8 @@ func (a Aside) ExistedAt(ms int64) bool { return a.Topic.CreatedMs <= ms && ms <
 func Returnable(img *meta.Image, link kafka.TopicID, asOfMs int64) (list []Aside) {
 	taken := map[string]bool{}
 	for _, a := range SetAside(img, link) {
-		wanted := a.ExistedAt(asOfMs) || (a.Owed(img) || len(a.Awaited) > 0 || a.JoinsLoss(img)) && (asOfMs == 0 || a.AtMs <= asOfMs)
+		isLost := (a.Owed(img) || len(a.Awaited) > 0) && (asOfMs == 0 || a.AtMs <= asOfMs)
+		wanted := a.ExistedAt(asOfMs) || isLost || asOfMs == 0 && a.JoinsLoss(img)
 		_, hasRecord := a.WaitingTopic(img) // a Kafka has the topic, and it opens there without hawser's copy
 		if a.Whole != nil && a.Cause != meta.CauseSwitch && wanted && !hasRecord && !taken[a.Name] {
 			taken[a.Name] = true

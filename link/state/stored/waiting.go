@@ -80,13 +80,15 @@ func mayDelete(p *meta.Push) bool {
 	return p != nil && !AwaitsCommand(p) && !HasOpened(p) && !p.Merged().Left
 }
 
-// isHeldDeletion reports whether a Kafka of a pair still has a topic that the other one has deleted, and that no loss or repair has claimed.
+// isUnclaimedDeletion reports whether the source has deleted the topic, and no loss, repair or successor has claimed its name.
+func (a Aside) isUnclaimedDeletion(img *meta.Image) bool {
+	return a.Cause == meta.CauseDeleted && !a.Loss && !a.Settled && len(a.Awaited) == 0 && img.TopicByName(a.Name) == nil
+}
+
+// isHeldDeletion reports whether a Kafka of a pair still has such a topic.
 func (a Aside) isHeldDeletion(img *meta.Image) bool {
-	if a.Cause != meta.CauseDeleted || a.Loss || a.Settled || len(a.Awaited) > 0 || img.TopicByName(a.Name) != nil {
-		return false
-	}
 	_, hasRecord := a.WaitingTopic(img)
-	return hasRecord || a.WaitingPush(img) != nil
+	return a.isUnclaimedDeletion(img) && (hasRecord || a.WaitingPush(img) != nil)
 }
 
 // HasLostTopics reports whether the source of a link has deleted or emptied topics in a mass deletion that is still open.
@@ -101,7 +103,8 @@ func HasLostTopics(img *meta.Image, link kafka.TopicID) bool {
 // JoinsLoss reports whether a failover opens a topic that was deleted before a mass deletion. Nobody knows when that accident has begun.
 func (a Aside) JoinsLoss(img *meta.Image) bool {
 	_, isOnStandby := a.OnStandby(img)
-	return isOnStandby && a.isHeldDeletion(img) && HasLostTopics(img, a.Link)
+	isOnlyHere := TargetOf(img, a.Link) == nil // this cluster is the standby
+	return (isOnStandby || isOnlyHere) && a.isUnclaimedDeletion(img) && HasLostTopics(img, a.Link)
 }
 
 // StaysDeleted reports whether a switch deletes the topic on the Kafka that still has it, so that applications can use its name again.
