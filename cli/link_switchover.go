@@ -250,7 +250,7 @@ func (a *app) linkFailback() *cobra.Command {
 	flags.StringVar(&rq.NewClusterID, "new-cluster-id", "", "accept a source that was built again with this `id`. With a Kafka as the standby, "+
 		"the rebuilt Kafka becomes the standby, and nothing switches.")
 	flags.BoolVar(&rq.NoLock, "no-lock", false, "do not lock the source's topics with ACLs during the copy")
-	flags.BoolVar(&rq.AcceptDifference, "accept-difference", false, "fail back although that undoes a recovery, or tears a transaction that only the source has")
+	flags.BoolVar(&rq.AcceptDifference, "accept-difference", false, "fail back although that undoes a recovery or a deletion, or tears a transaction that only the source has")
 	flags.StringVar(&rq.SourcePrincipal, "principal", "", "`principal` of the credentials on the source, such as User:hawser, if the plan asks for it")
 	const ofPair = "with a Kafka as the standby, "
 	flags.BoolVar(&limits.acceptLoss, "accept-loss", false, ofPair+"switch at once, also if the live Kafka answers. Its unmirrored records stay there.")

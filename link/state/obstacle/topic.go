@@ -12,6 +12,7 @@ const (
 	SchemaIDsDiffer   Code = "SCHEMA_IDS_DIFFER"
 	TooManyKeys       Code = "TOO_MANY_KEYS"
 	UndoesRecovery    Code = "UNDOES_RECOVERY"
+	UndoesDeletion    Code = "UNDOES_DELETION"
 	MorePartitions    Code = "MORE_PARTITIONS"
 	TearsTransactions Code = "TEARS_TRANSACTIONS"
 	OpenTransaction   Code = "OPEN_TRANSACTION"

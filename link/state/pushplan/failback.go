@@ -20,6 +20,8 @@ type Survey struct {
 	Stop, Own kafka.Offset
 	Written   bool // this cluster has had records of its own since
 	Recovered bool // it has mirrored records that the target has deleted before their retention time
+	// PurgedTo is the offset below which this cluster has deleted mirrored records before their retention time, if the target has some. Otherwise, it is 0.
+	PurgedTo kafka.Offset `json:",omitempty"`
 
 	Target Bounds // zero if the target lacks the partition
 	// Diverged says how the target's records below Stop differ, and Committed where it has records of a transaction that the failover aborted.
@@ -228,6 +230,8 @@ func (f PushFacts) refusal(method Method) obstacle.Obstacle {
 			"topic on this cluster, and mirror it again. Adding them there would change the partition of each key.", f.Topic).With(obstacle.AcceptDifference)
 	case method == DiscardWrites:
 		return obstacle.Obstacle{}
+	case f.undoesPurge().Blocks():
+		return f.undoesPurge()
 	case f.twoHistories(method).Blocks():
 		return f.twoHistories(method)
 	case f.Failback && !f.Known && method != TranslateOffsets:

@@ -227,7 +227,11 @@ func (f *failback) planDeletions() {
 	deleted := slices.Sorted(maps.Keys(f.options.Delete))
 	f.Lines.about(Deletes, deleted)
 	f.risk(api.RiskDeleteTopic, deleted)
-	f.Lines.about(MirrorsDeleted, kept)
+	if len(kept) > 0 && !f.rq.Prepare && !f.options.AcceptDifference {
+		f.block(Note{Kind: DeletedReturn, Names: kept}, obstacle.AcceptDifference)
+	} else {
+		f.Lines.about(MirrorsDeleted, kept)
+	}
 }
 
 // planSchemas says what a failback writes to the source registry.

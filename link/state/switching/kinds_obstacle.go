@@ -1,5 +1,7 @@
 package switching
 
+import "github.com/hawserio/hawser/link/state/obstacle"
+
 // Mistakes in a command, and the obstacles of plans.
 var (
 	LeavesUnknown  = kind("", "Topic '{{.Name}}' of --leave does not mirror the source of this link.")
@@ -52,6 +54,8 @@ var (
 		"failback would give the source the older state of this cluster.")
 	LoginRefused     = kind("NEEDS_CREDENTIALS", "The source refuses the credentials: {{.Sentence}}")
 	LacksPermissions = kind("NEEDS_CREDENTIALS", "The credentials lack permissions on the source: {{.Text}}.")
+	DeletedReturn    = kind(string(obstacle.UndoesDeletion), "You have deleted {{.Count `topic`}} on this cluster that would return from the source: "+
+		"{{.List}}. --delete NAME deletes one there too.")
 	MayNotDelete     = kind("NEEDS_CREDENTIALS", "The credentials may not delete these topics on the source: {{.List}}.")
 	MayNotReadAccess = kind("NEEDS_CREDENTIALS", "The credentials may not read the ACLs and quotas of the source. They need DESCRIBE and DESCRIBE_CONFIGS "+
 		"on the cluster.")
