@@ -3002,6 +3002,16 @@ components:
               items: {$ref: '#/components/schemas/TopicRow'}
         clusters: {$ref: '#/components/schemas/LinkClusters'}
         has_standby: {type: boolean, description: The live cluster has a usable standby}
+        chores:
+          type: array
+          description: Set if the link is not protected only because single topics or users are not ready. It has up to 20 of them
+          items:
+            type: object
+            additionalProperties: false
+            required: [code, subject]
+            properties:
+              code: {type: string}
+              subject: {type: string, description: A topic or a principal}
         summary: {type: string}
         causes:
           type: array

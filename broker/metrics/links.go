@@ -44,6 +44,8 @@ var (
 	metricTargetFailing = desc("hawser_link_target_failing_topics", "Topics of a link whose copy to the target has a problem.", "link")
 	metricProtected     = desc("hawser_link_protected", "1 if the live cluster of a link has a usable standby, else 0. The state is that of 'hawser link "+
 		"status'. Only for standbys, and for links without a purpose in an outage.", "link", "state")
+	metricChore = desc("hawser_link_chore", "1 for each topic or user that the standby is not ready for, up to 20, if nothing else keeps the link from "+
+		"being protected.", "link", "code", "subject")
 	metricApplications = desc("hawser_link_applications", "Groups and producers by where they are, during an outage and shortly after it.", "link", "place")
 	metricFences       = desc("hawser_link_fences", "Topics on the source of a link that have a fence in this state. MISSING ones wait for a command.", "link", "state")
 	metricLent         = desc("hawser_link_lent_connections",
@@ -86,7 +88,8 @@ type linkCollector struct{ links *link.Links }
 func (c linkCollector) Describe(out chan<- *prometheus.Desc) {
 	describe(out, metricLinks, metricTasks, metricTaskError, metricFetches, metricLent, metricFindings, metricRehearsed,
 		metricSchemasMissing, metricSchemasSynced, metricReplayed, metricDamage, metricOnlyHere, metricHoldEnd, metricCrowded,
-		metricTruncated, metricHeldBack, metricLostCommits, metricProtected, metricApplications, metricTargetLag, metricTargetRPO, metricTargetFailing, metricFirstCopy,
+		metricTruncated, metricHeldBack, metricLostCommits, metricProtected, metricChore, metricApplications,
+		metricTargetLag, metricTargetRPO, metricTargetFailing, metricFirstCopy,
 		metricTargetMissing, metricLive)
 }
 
@@ -135,6 +138,9 @@ func (c linkCollector) Collect(out chan<- prometheus.Metric) {
 	for _, status := range c.links.OwnStatuses(context.Background()) {
 		if !purpose.Of(status.Purpose, false).NoWayBack {
 			gauge(metricProtected, map[bool]float64{true: 1}[status.HasStandby], status.LinkName, status.State)
+		}
+		for _, chore := range status.Chores {
+			gauge(metricChore, 1, status.LinkName, chore.Code, chore.Subject)
 		}
 		if namesLiveCluster(status) {
 			gauge(metricLive, 1, status.LinkName, status.LiveOn)

@@ -61,6 +61,8 @@ type LinkStatus struct {
 	HasStandby bool    `json:"has_standby"`
 	Summary    string  `json:"summary"` // it follows the state in a sentence
 	Causes     []Cause `json:"causes"`
+	// Chores is set if the link is not protected only because single topics or users are not ready. A failover would work for all others.
+	Chores []Chore `json:"chores,omitempty"`
 	// NextAction and NextCommand are empty if there is nothing to do but wait.
 	NextAction  string `json:"next_action,omitempty"`
 	NextCommand string `json:"next_command,omitempty"`
@@ -136,6 +138,12 @@ type Cause struct {
 	Message  string `json:"message"`
 	// Commands has those that Message quotes, in its order, for the layout. Only the message says whether one should be run.
 	Commands []string `json:"commands,omitempty"`
+}
+
+// Chore is a topic or a user that the standby is not ready for. Code is that of its cause.
+type Chore struct {
+	Code    string `json:"code"`
+	Subject string `json:"subject"`
 }
 
 // DeletionWarnings names the records that the live cluster lacks, and that no repair can deliver after the link is deleted.

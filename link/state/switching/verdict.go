@@ -158,6 +158,7 @@ func (j *judging) verdict() {
 	}
 	j.State, j.Headline = state, state
 	j.HasStandby = state == api.Protected || state == api.Prepared
+	j.Chores = j.chores()
 	judgedByErrors := j.NotAStandby || row.Explicit && row.Headline != ""
 	j.Healthy = j.HasStandby || judgedByErrors && len(j.Errors) == 0
 	j.Next, j.Button = step.advice(j)

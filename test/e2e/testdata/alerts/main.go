@@ -206,6 +206,10 @@ func move(name string, rpo, firstCopy []float64) []series {
 }
 
 // tookOver is a standby with a target after an emergency.
+func chore(values []float64) []series {
+	return one("hawser_link_chore", values, on("code", "STANDBY_BEHIND", "subject", "clicks")...)
+}
+
 var tookOver = append(move("live", always(gone), always(0)), one("hawser_link_protected", always(0), "link", "live", "state", "FAILED_OVER")...)
 
 // otherReasons has more series for the rules that fire for several reasons.
@@ -249,7 +253,8 @@ var cases = map[string]row{
 	"HawserRecordsStranded":         {one("hawser_mirror_stranded_records", always(65), on("topic", "orders")...), one("hawser_mirror_stranded_records", always(0), on("topic", "orders")...)},
 	"HawserDown":                    {one("up", always(0), "job", "hawser"), one("up", always(1), "job", "hawser")},
 	"HawserLinkNotReady":            {one("hawser_link_findings", always(2), on("severity", "ERROR")...), one("hawser_link_findings", always(2), on("severity", "WARNING")...)},
-	"HawserNoStandby":               {one("hawser_link_protected", always(0), on("state", "FAILED_OVER")...), one("hawser_link_protected", always(1), on("state", "PROTECTED")...)},
+	"HawserNoStandby":               {one("hawser_link_protected", always(0), on("state", "FAILED_OVER")...), append(one("hawser_link_protected", always(0), on("state", "NOT_PROTECTED")...), chore(always(1))...)},
+	"HawserStandbyIncomplete":       {chore(always(1)), chore([]float64{1, gone})},
 	"HawserPartitionOutOfService":   {one("hawser_partitions", brief(1), "state", "out of service"), one("hawser_partitions", always(9), "state", "open")},
 	"HawserSlowDisk":                {buckets(50), buckets(0)},
 	"HawserCertificateExpires":      {one("hawser_certificate_end_seconds", always(1), "of", "listener SSL"), one("hawser_certificate_end_seconds", always(4e9), "of", "listener SSL")},
