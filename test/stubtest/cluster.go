@@ -28,6 +28,7 @@ type Cluster struct {
 	brokers                []*Broker     // by ID, from 1
 	serial                 int32         // of the last topic or fetch session
 	producersKeptMs        int64         // see KeepProducers
+	clockAhead             time.Duration // see SetClock
 	before4                bool
 	noController           bool
 	aclsFixed, aclsIgnored bool

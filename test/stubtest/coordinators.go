@@ -3,6 +3,7 @@ package stubtest
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -108,6 +109,7 @@ func (c *Cluster) store(topic, key string, spec batch.Spec, r batch.Record) kafk
 	if q.writable() != kafka.None {
 		return kafka.CoordinatorNotAvailable
 	}
+	r.Timestamp = cmp.Or(r.Timestamp, nowMs()+c.clockAhead.Milliseconds())
 	q.add(pack(spec, r))
 	return kafka.None
 }
@@ -128,4 +130,10 @@ func (c *connection) findCoordinator(req *kmsg.FindCoordinatorRequest, resp *kms
 		}
 		resp.Coordinators = append(resp.Coordinators, row)
 	}
+}
+
+// SetClock shifts the timestamps of transaction markers, and of the records in internal topics.
+func (c *Cluster) SetClock(ahead time.Duration) {
+	defer c.lock()()
+	c.clockAhead = ahead
 }

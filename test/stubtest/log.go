@@ -128,7 +128,7 @@ func (q *part) mark(m pushplan.Marker, commit bool) kafka.ErrorCode {
 	if commit {
 		kind = batch.Commit
 	}
-	q.add(batch.BuildMarker(batch.Spec{ProducerID: m.Producer, ProducerEpoch: m.Epoch}, kind, m.CoordinatorEpoch, nowMs()))
+	q.add(batch.BuildMarker(batch.Spec{ProducerID: m.Producer, ProducerEpoch: m.Epoch}, kind, m.CoordinatorEpoch, nowMs()+q.cluster.clockAhead.Milliseconds()))
 	return kafka.None
 }
 

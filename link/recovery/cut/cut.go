@@ -56,6 +56,7 @@ type State struct {
 	Producer kafka.ProducerID `json:"p"`
 	Epoch    int16            `json:"e,omitempty"`
 	AtMs     int64            `json:"t"`
+	Offset   kafka.Offset     `json:"a,omitempty"` // in its partition of the transaction log
 	Prepares bool             `json:"s,omitempty"` // it is a PrepareCommit. The next other record of the ID follows its markers
 	// OwnEpoch says that no other transaction of the producer has this epoch (KIP-890).
 	OwnEpoch   bool                   `json:"v,omitempty"`

@@ -24,8 +24,8 @@ import (
 )
 
 const (
-	// clocksApart is how far the clocks of this cluster and of the source may differ. A transaction that ended this long before the
-	// slowest partition was caught up is in all of them.
+	// clocksApart is how far the clocks of this cluster and of the source may differ beyond what sourceClock has measured. A transaction that
+	// ended this long before the slowest partition was caught up is in all of them.
 	clocksApart = 10 * time.Second
 	// readBefore is how much earlier than that partition the logs are read: for the clocks in both directions, and for a slow commit.
 	readBefore = 3 * clocksApart
@@ -276,6 +276,7 @@ func (c *consistent) read(ctx context.Context) error {
 			return err
 		}
 		c.facts.States = slices.Concat(slices.Collect(maps.Values(states[m.Topic.ID]))...)
+		c.facts.SettledMs -= c.clock.measure(m.Topic.ID, states[m.Topic.ID], c.begin, c.plan.Now) // last, because aheadMs needs this cluster's time
 	}
 	if c.rq.Standby != nil {
 		c.awaitNew()

@@ -161,6 +161,8 @@ type Rewinder struct {
 	Note func(topic kafka.TopicID, problems []mirror.Problem)
 	// Wake makes the link call Finish again soon.
 	Wake func()
+
+	clock sourceClock
 }
 
 // Plan decides where each partition ends, and what its groups have committed there. It changes nothing. It refuses all topics if one of them

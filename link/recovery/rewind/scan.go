@@ -197,7 +197,7 @@ var statesQuery = scanQuery("rewind.states", func(ctx context.Context, p *partit
 			if err = cmp.Or(err, count()); err != nil {
 				return err
 			}
-			state.AfterGap, state.Overtaken = gap, r.Offset < overtakenBelow
+			state.Offset, state.AfterGap, state.Overtaken = r.Offset, gap, r.Offset < overtakenBelow
 			list = append(list, state)
 		}
 		return nil
