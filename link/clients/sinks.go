@@ -24,6 +24,12 @@ var SinksCall = leaders.Call[*local.Broker, leaders.None, apps.Sinks]{Name: "cli
 // be missing.
 func PendingSinks(ctx context.Context, b *local.Broker, topics []string) ([]string, error) {
 	shares, incomplete := SinksCall.All(ctx, b, leaders.None{})
+	names, err := PendingOf(ctx, b, shares, topics)
+	return names, cmp.Or(incomplete, err)
+}
+
+// PendingOf is PendingSinks for what some transaction coordinators know, which can be those of another cluster.
+func PendingOf(ctx context.Context, b *local.Broker, shares []apps.Sinks, topics []string) ([]string, error) {
 	all := apps.Sinks{}
 	for _, share := range shares {
 		for prefix, subtasks := range share {
@@ -39,5 +45,5 @@ func PendingSinks(ctx context.Context, b *local.Broker, topics []string) ([]stri
 		names = append(names, printable(pending[w.Producer]))
 	}
 	slices.Sort(names)
-	return slices.Compact(names), cmp.Or(incomplete, err)
+	return slices.Compact(names), err
 }

@@ -153,6 +153,12 @@ func (p *Producer) enlist(tp kafka.TopicPartition) kafka.ErrorCode {
 	return code
 }
 
+// Init gets a producer ID for the transactional ID, and begins no transaction.
+func (p *Producer) Init() error {
+	defer p.c.lock()()
+	return failure(p.initialize())
+}
+
 // initialize is InitProducerId.
 func (p *Producer) initialize() kafka.ErrorCode {
 	c, id := p.c, p.transactionalID

@@ -414,5 +414,5 @@ func (t *Topic) finish(topic *meta.Topic, now window.Now) error {
 
 // Methods lists the calls of this package.
 func Methods() []leaders.Method[*local.Broker] {
-	return []leaders.Method[*local.Broker]{batchStartQuery, runsQuery, statesQuery, commitsQuery}
+	return []leaders.Method[*local.Broker]{batchStartQuery, runsQuery, statesQuery, commitsQuery, sinksQuery}
 }

@@ -5,6 +5,8 @@ import (
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
+	"github.com/hawserio/hawser/rest/api"
+	"time"
 )
 
 // Flink and Spark keep offsets and transactions in checkpoints, which no link can change. These notes say what a switch means for them.
@@ -45,6 +47,27 @@ func (f *failback) planSinks() {
 	f.Warnings.about(CommitsOwed, union(owed, nil))
 	if f.failed(AskSinks) {
 		f.Warnings.add(Note{Kind: SinksUnknown, Text: f.Results[AskSinks].Text})
+	}
+}
+
+// sinksMax limits the search for sinks, because an emergency must not wait for it.
+const sinksMax = 3 * time.Second
+
+// planClientsOfPair says what clients need because the other Kafka has other leader epochs, and knows no transaction of this one.
+func (f *failover) planClientsOfPair() {
+	if f.Change == nil || f.needs(Action{Verb: AskSinks, Topics: names(f.moving, every), Within: sinksMax}) {
+		return
+	}
+	for i, line := range f.Lines {
+		if line.Kind == Restarts || line.Kind == RestartsAll {
+			f.Lines[i].Cause = &Note{Kind: StopsBeforeNewAddress}
+		}
+	}
+	if len(f.Sinks) > 0 {
+		f.Lines.add(Note{Kind: ResetsSinksOfPair, Names: f.Sinks, Yes: f.Mode == api.Emergency})
+	}
+	if f.failed(AskSinks) {
+		f.Warnings.add(Note{Kind: SinksOfPairUnknown, Text: f.Results[AskSinks].Text})
 	}
 }
 

@@ -44,6 +44,7 @@ func (f *failover) failOverPair(inOutage bool) {
 	default:
 		f.begin(inOutage)
 		f.planUnfinishedReversal()
+		f.planClientsOfPair()
 		if f.failed(PlanOpening) {
 			f.Warnings.add(Note{Kind: GapUnknown, Text: f.Results[PlanOpening].Text})
 		}

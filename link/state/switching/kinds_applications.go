@@ -28,7 +28,13 @@ var (
 		"aborted them: {{.First 50}}.")
 	SinksPending = kind("FLINK_TRANSACTIONS", "These Flink sinks would restart without end on the source, because their last checkpoint has a transaction "+
 		"of this cluster: {{.First 50}}. Stop the input of each job, wait for a checkpoint, stop it with a savepoint, and repeat this command.")
-	ResetsSinks  = kind("Restart", "{{.Count `Flink sink`}} with a new uid and --allowNonRestoredState, after a stop with a savepoint: {{.First 50}}")
+	ResetsSinks       = kind("Restart", "{{.Count `Flink sink`}} with a new uid and --allowNonRestoredState, after a stop with a savepoint: {{.First 50}}")
+	ResetsSinksOfPair = kind("Restart", "{{.Count `Flink sink`}} with a new uid and --allowNonRestoredState: {{.First 50}}. The last checkpoint of each has "+
+		"a transaction that the other Kafka does not know, so the job would restart without end{{if .Yes}}. The output of that checkpoint can be "+
+		"missing{{else}}. Stop each job with a savepoint before you confirm{{end}}")
+	StopsBeforeNewAddress = kind("", "Stop clients before you point a DNS name or a load balancer there, or consumers can skip records")
+	SinksOfPairUnknown    = kind("", "Hawser cannot tell whether Flink's exactly-once sinks have written lately. Those need a new uid on the other "+
+		"Kafka. {{.Sentence}}")
 	SinksUnknown = kind("", "Hawser cannot tell whether the checkpoints of Flink jobs have transactions of this cluster. {{.Sentence}}")
 )
 

@@ -35,9 +35,9 @@ var (
 	Misses         = kind("Miss", "{{.Count `topic`}} that only the source has: {{.List}}"+
 		"{{if not .Clusters.TargetIsStandby}}. Producers cannot create them on this cluster{{end}}")
 	Restarts = kind("Restart", "all producers{{if .Names}}, and the consumers of {{.Count `group`}} ({{.List}}),{{else}} and consumers{{end}} with "+
-		"{{.Address}}. Running clients do not leave a Kafka that is alive"+exceptOfLeft)
+		"{{.Address}}. Running clients do not leave a Kafka that is alive"+exceptOfLeft+withAdvice)
 	RestartsOfTwo = kind("Restart", "the clients of the other cluster with {{.Address}}, unless its link redirects them")
-	RestartsAll   = kind("Restart", "all producers and consumers with {{.HereAddress}}{{if .Names}}. These groups were active: {{.First 20}}{{end}}"+exceptOfLeft)
+	RestartsAll   = kind("Restart", "all producers and consumers with {{.HereAddress}}{{if .Names}}. These groups were active: {{.First 20}}{{end}}"+exceptOfLeft+withAdvice)
 	SendsClients  = kind("Send", "the clients of the link's bootstrap address to this cluster. Restart those that the status then shows as missing or left behind, with {{.HereAddress}}")
 	OpensRegistry = kind("Open", "the schema registry {{.Text}} for new schemas. Give applications its URL")
 	CannotFence   = kind("", "The source cannot be fenced. {{.Why}} Stop its producers: the switch waits until they are quiet, and their later records "+
@@ -74,3 +74,6 @@ var (
 
 // exceptOfLeft ends a line that sends all applications away from the source. Text lists the topics that stay there.
 const exceptOfLeft = "{{with .Text}}. Only the applications of {{.}} stay on the source{{end}}"
+
+// withAdvice ends a line with its Cause, if it has one.
+const withAdvice = "{{if .Cause}}. {{.Why}}{{end}}"

@@ -4,6 +4,8 @@ import (
 	"context"
 
 	"github.com/hawserio/hawser/link/clients"
+	"github.com/hawserio/hawser/link/recovery/rewind"
+	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/state/switching"
 )
 
@@ -20,7 +22,14 @@ func (r *Runner) askApplications(ctx context.Context, job Job) error {
 }
 
 func (r *Runner) askSinks(ctx context.Context, job Job) (err error) {
-	job.Facts.Sinks, err = clients.PendingSinks(ctx, r.Broker, job.Topics)
+	if !stored.IsPair(job.State.Link) {
+		job.Facts.Sinks, err = clients.PendingSinks(ctx, r.Broker, job.Topics)
+		return err
+	}
+	shares, err := rewind.SinksOfSource(ctx, r.Broker, r.ID)
+	if err == nil {
+		job.Facts.Sinks, err = clients.PendingOf(ctx, r.Broker, shares, job.Topics)
+	}
 	return err
 }
 

@@ -24,5 +24,6 @@ func flinkVerbs(w *world) {
 		ask[*kmsg.ApiVersionsResponse](h, app, &kmsg.ApiVersionsRequest{Version: 3, ClientSoftwareName: "apache-kafka-java", ClientSoftwareVersion: "3.4.0"})
 		return kafka.ErrorCode(ask[*kmsg.EndTxnResponse](h, app, saved).ErrorCode).String(), nil
 	}
+	w.act("kafka init", func(args []string) { w.must(w.kafka.Producer(app, args[0]).Init()) })
 	w.act("flink init", func(args []string) { h.producer(app, args[0]) })
 }
