@@ -29,6 +29,7 @@ type Cluster struct {
 	serial                 int32         // of the last topic or fetch session
 	producersKeptMs        int64         // see KeepProducers
 	clockAhead             time.Duration // see SetClock
+	hasDeadDisk            bool          // see FailDisk
 	before4                bool
 	noController           bool
 	aclsFixed, aclsIgnored bool

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -106,10 +107,22 @@ func (c *connection) deleteRecords(req *kmsg.DeleteRecordsRequest, resp *kmsg.De
 				q.trim(max(q.start, kafka.Offset(p.Offset)))
 				out.LowWatermark = int64(q.start)
 			}
+			if code == kafka.None && c.hasDeadDisk {
+				out.ErrorCode = int16(kafka.RequestTimedOut)
+			}
 			row.Partitions = append(row.Partitions, out)
 		}
 		resp.Topics = append(resp.Topics, row)
 	}
+	if c.hasDeadDisk {
+		c.unlocked(func() { time.Sleep(time.Duration(req.TimeoutMillis) * time.Millisecond) })
+	}
+}
+
+// FailDisk makes each deletion of records wait in vain for a follower, whose broker runs.
+func (c *Cluster) FailDisk() {
+	defer c.lock()()
+	c.hasDeadDisk = true
 }
 
 func (c *connection) listOffsets(req *kmsg.ListOffsetsRequest, resp *kmsg.ListOffsetsResponse) {

@@ -113,6 +113,8 @@ type writer struct {
 	served    time.Time    // when the partition last had its turn
 	contacted time.Time    // when the target last told all bounds of its log
 	expected  int32        // the sequence number after the last batch that was written
+	// producerKeptUntil is until when the target is sure to know the producer of that batch. It is zero if that is unknown.
+	producerKeptUntil time.Time
 
 	// attempt numbers the markers. While markersInDoubt is set, some of them may still arrive, so the next ones need another number.
 	attempt        int64
@@ -275,6 +277,9 @@ func (r *round) resume() error {
 	r.bounds = found.Bounds
 	r.sequence = found.Sequence
 	r.knownProducer = found.Known
+	if !found.Known || found.Sequence != r.expected {
+		r.producerKeptUntil = time.Time{}
+	}
 	if !found.Known && found.End <= r.filled.To {
 		r.sequence = sequenceAt(found.End) // so that a cancellation can tell that nobody else has written
 	}
@@ -288,6 +293,7 @@ func (r *round) resume() error {
 		return errcode.Differs("the target ends at offset %d, but had records up to offset %d. It has lost them", r.bounds.End, r.Compared.Target)
 	}
 	r.TargetStart = r.bounds.Start
+	r.start = min(r.start, r.bounds.Start) // a new leader may have missed the last deletion
 	r.contacted = r.leader.Broker.Now()
 	r.Known = r.Known && r.bounds.End == r.Pushed.Target
 	return r.checkTruncations()

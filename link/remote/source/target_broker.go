@@ -181,7 +181,10 @@ func (l *leader) Exchange(calls []*Call) {
 	l.mark(with(WriteMarkers))
 	l.deleteRecords(with(DeleteRecords))
 	l.listOffsets(with(AskProducer), consumer, kafka.ReadUncommitted, latest, func(c *Call) *kafka.Offset { return &c.HighBefore })
-	l.describeProducers(with(AskProducer, AskTip))
+	described := slices.DeleteFunc(with(AskProducer, AskTip), func(c *Call) bool { return c.Producer == kafka.NoProducerID })
+	for some := range slices.Chunk(described, describedAtOnce) {
+		l.describeProducers(some)
+	}
 	bounded := with(AskBounds, AskProducer)
 	l.listOffsets(bounded, consumer, kafka.ReadUncommitted, earliest, func(c *Call) *kafka.Offset { return &c.Start })
 	l.listOffsets(bounded, consumer, kafka.ReadCommitted, latest, func(c *Call) *kafka.Offset { return &c.Stable })
@@ -380,6 +383,9 @@ func (l *leader) listOffsets(calls []*Call, replica int32, isolation kafka.Isola
 	})
 }
 
+// describedAtOnce limits the size of a response. Kafka lists all producers of the last day, which can take 100 KB for one partition.
+const describedAtOnce = 200
+
 func (l *leader) describeProducers(calls []*Call) {
 	rq := &kmsg.DescribeProducersRequest{Topics: byTopic(calls, func(c *Call) int32 { return c.Partition.Partition },
 		func(name string, list []int32) kmsg.DescribeProducersRequestTopic {
@@ -400,8 +406,12 @@ func (l *leader) describeProducers(calls []*Call) {
 	})
 }
 
+// deletionWait is how long a deletion waits for the followers. One with a failed disk never answers, and all partitions of the connection wait
+// meanwhile. The leader has deleted the records by then, and a follower that is in sync learns that with its next fetch.
+const deletionWait = time.Second
+
 func (l *leader) deleteRecords(calls []*Call) {
-	rq := &kmsg.DeleteRecordsRequest{TimeoutMillis: l.cluster.timeoutMillis(), Topics: byTopic(calls,
+	rq := &kmsg.DeleteRecordsRequest{TimeoutMillis: min(l.cluster.timeoutMillis(), int32(deletionWait.Milliseconds())), Topics: byTopic(calls,
 		func(c *Call) kmsg.DeleteRecordsRequestTopicPartition {
 			return kmsg.DeleteRecordsRequestTopicPartition{Partition: c.Partition.Partition, Offset: int64(c.Offset)}
 		},
@@ -412,7 +422,9 @@ func (l *leader) deleteRecords(calls []*Call) {
 		for _, t := range resp.Topics {
 			for _, p := range t.Partitions {
 				c := open.of(t.Topic, p.Partition)
-				c.fail(c.refused(p.ErrorCode, "delete records of", nil))
+				if kafka.ErrorCode(p.ErrorCode) != kafka.RequestTimedOut {
+					c.fail(c.refused(p.ErrorCode, "delete records of", nil))
+				}
 			}
 		}
 	})
