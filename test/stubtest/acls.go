@@ -237,13 +237,26 @@ func (c *connection) createACLs(req *kmsg.CreateACLsRequest, resp *kmsg.CreateAC
 	c.grant(list...)
 }
 
+func matchOf(a aclplan.ACL) kmsg.DeleteACLsResponseResultMatchingACL {
+	return kmsg.DeleteACLsResponseResultMatchingACL{ResourceType: must(kmsg.ParseACLResourceType(a.ResourceType)), ResourceName: a.Resource,
+		ResourcePatternType: must(kmsg.ParseACLResourcePatternType(a.PatternType)), Principal: a.Principal, Host: a.Host,
+		Operation: kmsg.ACLOperation(must(kafka.ParseACLOperation(a.Operation))), PermissionType: must(kmsg.ParseACLPermissionType(a.Permission))}
+}
+
 func (c *connection) deleteACLs(req *kmsg.DeleteACLsRequest, resp *kmsg.DeleteACLsResponse) {
 	code := c.mayChangeACLs()
 	if c.aclsFixed && code == kafka.None {
 		return
 	}
 	for _, filter := range req.Filters {
-		c.acls = slices.DeleteFunc(c.acls, func(a aclplan.ACL) bool { return code == kafka.None && matches(filter, a) })
-		resp.Results = append(resp.Results, kmsg.DeleteACLsResponseResult{ErrorCode: int16(code)})
+		result := kmsg.DeleteACLsResponseResult{ErrorCode: int16(code)}
+		c.acls = slices.DeleteFunc(c.acls, func(a aclplan.ACL) bool {
+			goes := code == kafka.None && matches(filter, a)
+			if goes {
+				result.MatchingACLs = append(result.MatchingACLs, matchOf(a))
+			}
+			return goes
+		})
+		resp.Results = append(resp.Results, result)
 	}
 }

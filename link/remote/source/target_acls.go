@@ -114,9 +114,12 @@ func (c *Cluster) CreateACLs(ctx context.Context, list []aclplan.ACL) error {
 	})
 }
 
-// DeleteACLs implements Target. Each filter matches exactly one ACL.
+// DeleteACLs implements Target. Each filter matches exactly one ACL, unless there are many.
 func (c *Cluster) DeleteACLs(ctx context.Context, list []aclplan.ACL) error {
-	list, err := c.withStoredForms(ctx, list)
+	list, err := c.deleteAlike(ctx, list)
+	if err == nil {
+		list, err = c.withStoredForms(ctx, list)
+	}
 	if err != nil {
 		return err
 	}
@@ -127,22 +130,30 @@ func (c *Cluster) DeleteACLs(ctx context.Context, list []aclplan.ACL) error {
 			if err != nil {
 				return err
 			}
-			rq.Filters = append(rq.Filters, kmsg.DeleteACLsRequestFilter{ResourceType: one.ResourceType, ResourceName: &one.ResourceName,
-				ResourcePatternType: one.ResourcePatternType, Principal: &one.Principal, Host: &one.Host, Operation: one.Operation,
-				PermissionType: one.PermissionType})
+			rq.Filters = append(rq.Filters, filterOf(one, &one.ResourceName))
 		}
 		resp, err := change[*kmsg.DeleteACLsResponse](ctx, c, rq)
 		if err != nil {
 			return err
 		}
-		for _, r := range resp.Results {
-			err = cmp.Or(err, refusal(r.ErrorCode, r.ErrorMessage, "delete ACLs"))
-			for _, match := range r.MatchingACLs {
-				err = cmp.Or(err, refusal(match.ErrorCode, match.ErrorMessage, "delete ACLs"))
-			}
-		}
-		return cmp.Or(err, checkResults(len(resp.Results), len(some), "delete ACLs"))
+		return checkDeletions(resp, len(some))
 	})
+}
+
+// filterOf returns a filter for the entries with a name, or with any name for nil.
+func filterOf(a kmsg.CreateACLsRequestCreation, name *string) kmsg.DeleteACLsRequestFilter {
+	return kmsg.DeleteACLsRequestFilter{ResourceType: a.ResourceType, ResourceName: name, ResourcePatternType: a.ResourcePatternType,
+		Principal: &a.Principal, Host: &a.Host, Operation: a.Operation, PermissionType: a.PermissionType}
+}
+
+func checkDeletions(resp *kmsg.DeleteACLsResponse, filters int) (err error) {
+	for _, r := range resp.Results {
+		err = cmp.Or(err, refusal(r.ErrorCode, r.ErrorMessage, "delete ACLs"))
+		for _, match := range r.MatchingACLs {
+			err = cmp.Or(err, refusal(match.ErrorCode, match.ErrorMessage, "delete ACLs"))
+		}
+	}
+	return cmp.Or(err, checkResults(len(resp.Results), filters, "delete ACLs"))
 }
 
 // checkResults returns an error for an authorizer that only lists its ACLs, and answers changes without a result.
