@@ -140,10 +140,12 @@ func (a *app) verifyMirrors(ctx context.Context, c *client.Client, link string, 
 	}
 	results := make([]api.Verification, len(topics))
 	throttled := a.quotaNotice(sides)
+	b := newTopicsBar(a.err, len(topics))
 	errs := parallel.Errors(verifiesAtOnce, topics, func(i int, _ string) error {
+		defer b.advance(i, 1, 1)
 		v, err := c.StartVerification(ctx, link, topics[i])
 		if err == nil {
-			v, err = awaitVerified(ctx, c, link, v, func(string) {}, throttled)
+			v, err = awaitVerified(ctx, c, link, v, func(_ string, done, all int64) { b.advance(i, done, all) }, throttled)
 		}
 		if err != nil {
 			return err
@@ -163,6 +165,7 @@ func (a *app) verifyMirrors(ctx context.Context, c *client.Client, link string, 
 		}
 		return nil
 	})
+	b.end()
 	return cmp.Or(a.printVerified(topics, results, sides), failures(topics, errs))
 }
 

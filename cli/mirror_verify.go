@@ -77,7 +77,10 @@ func (a *app) mirrorVerify() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if v, err = awaitVerified(cmd.Context(), c, link, v, func(line string) { fmt.Fprintln(a.err, clean(line)) }, a.quotaNotice(sides)); err != nil {
+		b := newBar(a.err)
+		v, err = awaitVerified(cmd.Context(), c, link, v, b.showCount, a.quotaNotice(sides))
+		b.end()
+		if err != nil {
 			return err
 		}
 		if report != "" {
@@ -180,7 +183,8 @@ func (a *app) quotaNotice(sides verifiedSides) func(quota string) {
 }
 
 // awaitVerified waits for the end of a verification. It shows each change, and gives throttled the quotas that slow it down.
-func awaitVerified(ctx context.Context, c *client.Client, link string, v api.Verification, show, throttled func(string)) (api.Verification, error) {
+func awaitVerified(ctx context.Context, c *client.Client, link string, v api.Verification, show func(line string, done, all int64),
+	throttled func(string)) (api.Verification, error) {
 	last := ""
 	for v.Finished == nil {
 		var done, all, bytes int64
@@ -195,7 +199,7 @@ func awaitVerified(ctx context.Context, c *client.Client, link string, v api.Ver
 			line += fmt.Sprintf(", %.1f MB the same", float64(bytes)/1e6)
 		}
 		if line != last && all > 0 {
-			show(line)
+			show(line, done, all)
 			last = line
 		}
 		if !backoff.Sleep(ctx, pollEvery) {

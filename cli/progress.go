@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -51,13 +52,29 @@ func (b *bar) show(p progress, now time.Time) {
 	total := p.fetched + p.lag
 	switch {
 	case b.terminal && total > 0:
-		done := int(p.fetched * barWidth / total)
-		line = fmt.Sprintf("[%s%s] %d %% %s: %s, lag %d", strings.Repeat("#", done), strings.Repeat("-", barWidth-done),
-			p.fetched*100/total, p.topic, p.status, p.lag)
+		line = fmt.Sprintf("%s %s, lag %d", filled(p.fetched, total), line, p.lag)
 	case total > 0:
 		line += fmt.Sprintf(", lag %d (%d %%)", p.lag, p.fetched*100/total)
 	}
-	line = clean(line + pace(rate, p.lag))
+	b.draw(line + pace(rate, p.lag))
+}
+
+// showCount shows a line that counts records. Only a terminal gets the bar and the remaining time.
+func (b *bar) showCount(line string, done, all int64) {
+	if b.terminal {
+		line = filled(done, all) + " " + line + pace(b.rate(done, time.Now()), all-done)
+	}
+	b.draw(line)
+}
+
+func filled(done, all int64) string {
+	done = min(max(done, 0), all)
+	n := int(done * barWidth / all)
+	return fmt.Sprintf("[%s%s] %d %%", strings.Repeat("#", n), strings.Repeat("-", barWidth-n), done*100/all)
+}
+
+func (b *bar) draw(line string) {
+	line = clean(line)
 	if b.terminal { // a line that wraps could not be replaced
 		width, _ := terminalSize(b.out)
 		line = fit(line, width)
@@ -87,4 +104,31 @@ func (b *bar) end() {
 		fmt.Fprintln(b.out)
 		b.drawn = false
 	}
+}
+
+// topicsBar shows on a terminal how far the work on several topics is. Each topic has the same weight, because their sizes are unknown at first.
+type topicsBar struct {
+	*bar
+	mu     sync.Mutex // guards the bar and shares
+	shares []int64    // how much of each topic is done, from 0 to wholeShare
+}
+
+const wholeShare = 1000
+
+func newTopicsBar(out io.Writer, topics int) *topicsBar {
+	return &topicsBar{bar: newBar(out), shares: make([]int64, topics)}
+}
+
+func (b *topicsBar) advance(topic int, done, all int64) {
+	if !b.terminal {
+		return
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.shares[topic] = int64(float64(done) / float64(all) * wholeShare)
+	var sum, finished int64
+	for _, share := range b.shares {
+		sum, finished = sum+share, finished+share/wholeShare
+	}
+	b.draw(fmt.Sprintf("%s %d of %d topics", filled(sum, wholeShare*int64(len(b.shares))), finished, len(b.shares)))
 }

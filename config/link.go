@@ -211,7 +211,8 @@ func linkFetchKeys() []Key {
 			Doc: "Maximum time in ms for a request to the source, including all retries. Unless you set it, request.timeout.ms also limits it."}.with(atLeast(1)),
 		Key{Name: "link.backlog.max.bytes.per.second", Type: Long, Default: "-1",
 			Doc: "Maximum rate in bytes per second, per broker, at which this link catches up with partitions that are far behind, as in the first " +
-				"copy. New records do not count. Changes apply immediately. -1 is no limit. A new standby or migration gets 50000000."}.with(atLeast(1).orMinusOne()),
+				"copy. It also limits 'hawser mirror verify' between two Kafkas. New records do not count. Changes apply immediately. -1 is no limit. " +
+				"A new standby or migration gets 50000000."}.with(atLeast(1).orMinusOne()),
 		Key{Name: "link.max.bytes.per.second", Type: Long, Default: "-1",
 			Doc: "Maximum rate in bytes per second at which this link fetches records, per broker, for all mirror topics together. Bursts of up to " +
 				"one second are possible. Changes apply immediately. -1 is no limit."}.with(atLeast(1).orMinusOne()),

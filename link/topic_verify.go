@@ -71,7 +71,7 @@ func (r *runner) verifyPair(ctx context.Context, id kafka.PartitionID, show func
 	if target == nil {
 		return compare.Verified{}, errors.New("the link to the standby is starting or stopping")
 	}
-	return target.pusher.VerifyPair(ctx, live, id, show)
+	return target.pusher.VerifyPair(ctx, live, id, func() int64 { return r.remote.Settings().Fetch.BacklogMax }, show)
 }
 
 // verifiable finds a mirror topic of a link, or a topic that the link pushes. Its target then takes the place of the source.

@@ -48,6 +48,7 @@ type Leader struct {
 	fillers  fillerCache
 	matches  matches
 	surveys  surveys
+	verified readPace // see VerifyPair
 	trips    trips
 
 	permitsChange signal

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"sync"
 	"time"
 
 	"github.com/hawserio/hawser/internal/backoff"
@@ -29,33 +30,49 @@ const (
 	catchUpPause = 250 * time.Millisecond
 )
 
-// VerifyPair compares the committed records of a partition on both Kafkas of a pair. In the result, Here is the standby, and There the live Kafka.
-// show gets the progress.
-func (l *Leader) VerifyPair(ctx context.Context, live source.Client, id kafka.PartitionID, show func(compare.Verified)) (compare.Verified, error) {
+// openPair connects to a partition on both Kafkas. The caller closes the comparison.
+func (l *Leader) openPair(ctx context.Context, live source.Target, id kafka.PartitionID) (*pairComparison, error) {
 	img := l.Broker.Metadata.Image()
 	m, topic, rec := img.Mirrors[id.Topic], img.Topics[id.Topic], img.Pushes[meta.PushID(l.Link, id.Topic)]
 	if m == nil || topic == nil || rec == nil || rec.Target.ID.IsZero() {
-		return compare.Verified{}, errors.New("the standby has no copy of the topic yet")
+		return nil, errors.New("the standby has no copy of the topic yet")
 	}
 	onStandby, err := l.remote(ctx, logins.Login{}, rec.Target, id.Partition)
 	if err != nil {
-		return compare.Verified{}, err
+		return nil, err
 	}
-	defer onStandby.Close()
-	tp := kafka.TopicPartition{Topic: m.SourceTopic, Partition: id.Partition}
-	onLive, err := live.Partition(ctx, tp, m.SourceTopicID, true)
+	onLive, err := live.Partition(ctx, kafka.TopicPartition{Topic: m.SourceTopic, Partition: id.Partition}, m.SourceTopicID, true)
+	if err != nil {
+		onStandby.Close()
+		return nil, err
+	}
+	return &pairComparison{live: pairSide{remote: onLive}, standby: pairSide{remote: onStandby}, mirror: stored.NewMirror(m, topic),
+		show: func(compare.Verified) {}, kept: keptIn(m.OnlyOnSource, m.OnlyOnTarget, id.Partition),
+		isTable: configplan.Compacts(topic.Configs[configplan.CleanupPolicy])}, nil
+}
+
+func (c *pairComparison) close() {
+	c.live.remote.Close()
+	c.standby.remote.Close()
+}
+
+// VerifyPair compares the committed records of a partition on both Kafkas of a pair. In the result, Here is the standby, and There the live Kafka.
+// show gets the progress. All verifications of the link together read at most rate bytes a second from the live Kafka, if that is positive.
+func (l *Leader) VerifyPair(ctx context.Context, live source.Client, id kafka.PartitionID, rate func() int64,
+	show func(compare.Verified)) (compare.Verified, error) {
+	c, err := l.openPair(ctx, live, id)
 	if err != nil {
 		return compare.Verified{}, err
 	}
-	defer onLive.Close()
-	c := &pairComparison{live: pairSide{remote: onLive}, standby: pairSide{remote: onStandby}, show: show,
-		kept: keptIn(m.OnlyOnSource, m.OnlyOnTarget, id.Partition), isTable: configplan.Compacts(topic.Configs[configplan.CleanupPolicy])}
+	defer c.close()
+	c.show = show
+	c.live.afterRead = func(bytes int) error { return l.verified.await(ctx, l.Broker.Now(), bytes, rate()) }
 	if err := c.findEnd(ctx); err != nil {
 		return compare.Verified{}, err
 	}
 	c.from = max(c.live.Start, c.standby.Start)
 	if c.standby.Start > c.live.Start {
-		needed, err := firstNeeded(ctx, live, tp, stored.NewMirror(m, topic), l.Broker.Now())
+		needed, err := firstNeeded(ctx, live, kafka.TopicPartition{Topic: c.mirror.Rec.SourceTopic, Partition: id.Partition}, c.mirror, l.Broker.Now())
 		if err != nil {
 			return compare.Verified{}, err
 		}
@@ -84,6 +101,31 @@ func firstNeeded(ctx context.Context, live source.Client, tp kafka.TopicPartitio
 type pairSide struct {
 	pushplan.Bounds
 	remote source.Partition
+	// afterRead gets the size of each page. It can be nil.
+	afterRead func(bytes int) error
+}
+
+// readPace spreads the reads of several goroutines over time. Old records come from the disks of a Kafka, which its applications need too.
+type readPace struct {
+	mu   sync.Mutex // guards next
+	next time.Time  // when all reads so far are paid for
+}
+
+func (p *readPace) await(ctx context.Context, now time.Time, bytes int, perSecond int64) error {
+	if perSecond <= 0 {
+		return nil
+	}
+	p.mu.Lock()
+	if earliest := now.Add(-time.Second); p.next.Before(earliest) { // the time of the read itself counts
+		p.next = earliest
+	}
+	p.next = p.next.Add(time.Duration(float64(bytes) / float64(perSecond) * float64(time.Second)))
+	wait := p.next.Sub(now)
+	p.mu.Unlock()
+	if wait > 0 && !backoff.Sleep(ctx, wait) {
+		return ctx.Err()
+	}
+	return nil
 }
 
 func (s *pairSide) look() (err error) {
@@ -94,6 +136,7 @@ func (s *pairSide) look() (err error) {
 // pairComparison is the verification of one partition.
 type pairComparison struct {
 	live, standby pairSide
+	mirror        stored.Mirror
 	kept          keptRecords
 	isTable       bool
 	show          func(compare.Verified)
@@ -134,6 +177,9 @@ func (c *pairComparison) records(s *pairSide, from, to kafka.Offset) compare.Ran
 		}
 		if s == &c.standby && at < c.to {
 			c.show(c.result(compare.Agreement{Ours: at}))
+		}
+		if err == nil && s.afterRead != nil {
+			err = s.afterRead(bytesOf(page))
 		}
 		return page, err
 	}}
