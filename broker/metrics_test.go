@@ -408,7 +408,7 @@ func checkExpression(t *testing.T, where, expression string, all map[string]fami
 			return nil
 		}
 		name := strings.TrimSuffix(selector.Name, "_bucket")
-		if regexp.MustCompile(`^hawser_(store|cluster|etcd|fast_acks|backup)_`).MatchString(name) { // a broker without a bucket has none
+		if regexp.MustCompile(`^hawser_(store_|cluster_|etcd_|fast_acks_|backup_|link_chore$)`).MatchString(name) { // the page lists them by hand
 			if page, err := os.ReadFile(metricsPage); err != nil || !strings.Contains(string(page), "`"+name+"`") {
 				t.Errorf("%s: docs/metrics.md does not list the metric %s (%v)", where, name, err)
 			}

@@ -3000,6 +3000,16 @@ components:
               type: array
               description: The topics with which it is more than 10 s behind, or of which it is known to lack records
               items: {$ref: '#/components/schemas/TopicRow'}
+            sample:
+              type: object
+              description: The old records that hawser has compared on both Kafkas at random, since the last switch or restart
+              additionalProperties: false
+              required: [at_ms, records]
+              properties:
+                at_ms: {type: integer, format: int64, description: The time of the last sample}
+                records: {type: integer, format: int64}
+                topic: {type: string, description: Present while a difference lasts}
+                difference: {type: string}
         clusters: {$ref: '#/components/schemas/LinkClusters'}
         has_standby: {type: boolean, description: The live cluster has a usable standby}
         chores:

@@ -46,6 +46,9 @@ var (
 		"status'. Only for standbys, and for links without a purpose in an outage.", "link", "state")
 	metricChore = desc("hawser_link_chore", "1 for each topic or user that the standby is not ready for, up to 20, if nothing else keeps the link from "+
 		"being protected.", "link", "code", "subject")
+	metricSampled = desc("hawser_link_sampled_records", "Old records that hawser has compared on both Kafkas of a pair at random, since the last "+
+		"switch or restart.", "link")
+	metricSampledAt    = desc("hawser_link_sample_timestamp_seconds", "Time of the last such sample. Absent before the first one.", "link")
 	metricApplications = desc("hawser_link_applications", "Groups and producers by where they are, during an outage and shortly after it.", "link", "place")
 	metricFences       = desc("hawser_link_fences", "Topics on the source of a link that have a fence in this state. MISSING ones wait for a command.", "link", "state")
 	metricLent         = desc("hawser_link_lent_connections",
@@ -88,7 +91,7 @@ type linkCollector struct{ links *link.Links }
 func (c linkCollector) Describe(out chan<- *prometheus.Desc) {
 	describe(out, metricLinks, metricTasks, metricTaskError, metricFetches, metricLent, metricFindings, metricRehearsed,
 		metricSchemasMissing, metricSchemasSynced, metricReplayed, metricDamage, metricOnlyHere, metricHoldEnd, metricCrowded,
-		metricTruncated, metricHeldBack, metricLostCommits, metricProtected, metricChore, metricApplications,
+		metricTruncated, metricHeldBack, metricLostCommits, metricProtected, metricChore, metricSampled, metricSampledAt, metricApplications,
 		metricTargetLag, metricTargetRPO, metricTargetFailing, metricFirstCopy,
 		metricTargetMissing, metricLive)
 }
@@ -139,9 +142,7 @@ func (c linkCollector) Collect(out chan<- prometheus.Metric) {
 		if !purpose.Of(status.Purpose, false).NoWayBack {
 			gauge(metricProtected, map[bool]float64{true: 1}[status.HasStandby], status.LinkName, status.State)
 		}
-		for _, chore := range status.Chores {
-			gauge(metricChore, 1, status.LinkName, chore.Code, chore.Subject)
-		}
+		collectEvidence(out, status)
 		if namesLiveCluster(status) {
 			gauge(metricLive, 1, status.LinkName, status.LiveOn)
 		}
@@ -282,4 +283,16 @@ func histogram(d *prometheus.Desc, t event.Times, labels ...string) prometheus.M
 		t = (&event.Histogram{}).Read()
 	}
 	return prometheus.MustNewConstHistogram(d, t.Count, t.Sum.Seconds(), t.Buckets, labels...)
+}
+
+// collectEvidence adds what the standby is not ready for, and what was compared with it.
+func collectEvidence(out chan<- prometheus.Metric, status api.LinkStatus) {
+	gauge := emitter(out, prometheus.GaugeValue)
+	for _, chore := range status.Chores {
+		gauge(metricChore, 1, status.LinkName, chore.Code, chore.Subject)
+	}
+	if s := status.Standby; s != nil && s.Sample.AtMs != 0 {
+		gauge(metricSampled, float64(s.Sample.Records), status.LinkName)
+		gauge(metricSampledAt, float64(s.Sample.AtMs)/1000, status.LinkName)
+	}
 }

@@ -119,6 +119,17 @@ type TopicRow struct {
 type Standby struct {
 	// Behind has the topics with which it is more than 10 s behind, or of which it is known to lack records, by name.
 	Behind []TopicRow `json:"behind,omitempty"`
+	// Sample is missing until the first one.
+	Sample Sample `json:"sample,omitzero"`
+}
+
+// Sample sums up the old records that hawser has compared on both Kafkas at random, since the last switch or restart.
+type Sample struct {
+	AtMs    int64 `json:"at_ms"` // of the last one
+	Records int64 `json:"records"`
+	// Topic and Difference are empty unless a difference lasts.
+	Topic      string `json:"topic,omitempty"`
+	Difference string `json:"difference,omitempty"`
 }
 
 // Where the members of a group are.

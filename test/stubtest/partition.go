@@ -1,7 +1,9 @@
 package stubtest
 
 import (
+	"encoding/binary"
 	"fmt"
+	"hash/crc32"
 	"slices"
 
 	"github.com/hawserio/hawser/kafka"
@@ -169,4 +171,15 @@ func (p *Partition) Lose(end kafka.Offset) {
 	}
 	q.elect(q.leader)
 	p.c.loadCoordinators()
+}
+
+// Corrupt changes the last byte of the last value in each batch, which must be uncompressed and without headers. Their checksums stay right.
+func (p *Partition) Corrupt() {
+	const crcAt, checkedFrom = 17, 21
+	p.c.change(func() {
+		for _, b := range p.part().between(0, p.part().end()) {
+			b[len(b)-2] ^= 1
+			binary.BigEndian.PutUint32(b[crcAt:], crc32.Checksum(b[checkedFrom:], crc32.MakeTable(crc32.Castagnoli)))
+		}
+	})
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
+	"github.com/hawserio/hawser/rest/api"
 )
 
 // Kafka refuses hawser's commits for a group that has members, so such a group on the standby would keep its old offsets in a switch. A member may
@@ -30,6 +31,7 @@ type pairWatch struct {
 	inUse            []string
 	// These are results of preparedSince: of the last switch that has removed members, and of the last one that has found some afterwards.
 	removedMs, stayedMs int64
+	sample              api.Sample
 }
 
 // preparedSince returns when a planned switch has begun, in Unix ms, as long as it has stopped no producer. Otherwise, it returns 0.

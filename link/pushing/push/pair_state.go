@@ -39,7 +39,7 @@ func (r *Runner) standingOf(img *meta.Image, infos []Info) *moveplan.Standing {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	s.GroupsInUse = r.pair.inUse
+	s.GroupsInUse, s.Sample = r.pair.inUse, r.pair.sample
 	s.MembersStay = r.pair.stayedMs != 0 && r.pair.stayedMs == preparedSince(img, r.id)
 	if !standby.At.IsZero() {
 		s.GroupsAge = now.Sub(standby.At)

@@ -159,6 +159,7 @@ func (r *Runner) Run(ctx context.Context) {
 	beside.Go(func() { r.extraRounds(ctx) })
 	beside.Go(func() { r.cuts.Run(ctx) })
 	beside.Go(func() { r.watchCharge(ctx) })
+	beside.Go(func() { r.sampleStandby(ctx) })
 	beside.Go(func() { r.keepLiveUndo(ctx) })
 	r.fences.Begin()
 	for ctx.Err() == nil {

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/rest/api"
 )
 
 // Standing is what the link to the standby of a pair knows beyond the copies of its topics.
@@ -18,7 +19,8 @@ type Standing struct {
 	// GroupsInUse has the synced groups that have members on the standby, sorted.
 	GroupsInUse []string `json:",omitempty"`
 	// MembersStay says that the present switch has removed those members, and that they are there again.
-	MembersStay bool `json:",omitempty"`
+	MembersStay bool       `json:",omitempty"`
+	Sample      api.Sample `json:",omitzero"`
 	// Unlocked has the topics whose locks hawser cannot complete, with the reasons.
 	Unlocked map[string]string `json:",omitempty"`
 	// Waits has the topics whose records wait for something.

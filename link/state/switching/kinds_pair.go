@@ -25,7 +25,9 @@ var (
 	LiveKafkaRefusesLogin = kind("AUTHENTICATION_ERROR", "Hawser cannot log in to the live Kafka, so it can neither repair nor protect it: {{.Sentence}}")
 	StandbyLacksACLs      = kind("TARGET_PROBLEM", "The ACLs cannot be copied to the standby, so applications could be refused there: {{.Sentence}}")
 	StandbyIsUnlocked     = kind("STANDBY_UNLOCKED", "Hawser cannot lock a topic on the standby, so producers may be able to write to it. {{.Sentence}}")
-	StandbyInUse          = kind("STANDBY_IN_USE", "These groups have members on the standby: {{.List}}. Those get each record a second time, and keep the "+
+	SampleDiffers         = kind("STANDBY_DIFFERS", "A sample of old records differs in topic {{.Name}}: {{.Text}}. If the live Kafka is right, delete the topic "+
+		"on the standby, so that hawser copies it again.")
+	StandbyInUse = kind("STANDBY_IN_USE", "These groups have members on the standby: {{.List}}. Those get each record a second time, and keep the "+
 		"group's offsets from being copied. Stop them, or give them the address of the live Kafka.")
 
 	FirstCopyToStandby = kind("STANDBY_BEHIND", "The first copy of {{.Count `topic`}} is not finished: {{.List}}.{{if .Span}} At the measured rates, "+

@@ -55,7 +55,7 @@ func (j *judging) liveOfPair() string {
 }
 
 func (j *judging) collectOfPair() {
-	j.LinkStatus.Standby = &api.Standby{}
+	j.LinkStatus.Standby = &api.Standby{Sample: j.standing().Sample}
 	if j.pairHasEnded() {
 		j.LiveOn = api.OnSeveral
 		j.Says.say(PairHasEnded)
@@ -113,6 +113,7 @@ func (j *judging) pairStandsBy() {
 	if j.standbyAnswers() {
 		j.standbyCopies()
 		j.standbyLock()
+		j.standbySample()
 		if connects {
 			j.standbyKeepsUp()
 		}
@@ -236,6 +237,13 @@ func (j *judging) standbyLock() {
 	}
 	j.Errors.each(StandbyIsUnlocked, unlocked)
 	j.Errors.about(StandbyInUse, s.GroupsInUse)
+}
+
+// standbySample names a difference between old records of both Kafkas.
+func (j *judging) standbySample() {
+	if s := j.standing().Sample; s.Topic != "" {
+		j.Errors.add(Note{Kind: SampleDiffers, Names: []string{s.Topic}, Text: s.Difference})
+	}
 }
 
 // standbyKeepsUp names what the standby lacks although no other error explains it.

@@ -22,12 +22,19 @@ spec:
             summary: 'Task {{ $labels.task }} of link {{ $labels.link }} is in error'
             description: 'To see the errors, run `hawser link task list {{ $labels.link }}`.'
         - alert: HawserNoStandby
-          expr: min by (cluster, namespace, service, job, link) (hawser_link_protected{state!="SOURCE_DAMAGED"}) == 0
+          expr: min by (cluster, namespace, service, job, link) (hawser_link_protected{state!="SOURCE_DAMAGED"}) == 0 unless on (cluster, namespace, service, job, link) hawser_link_chore
           for: 5m
           labels: {severity: critical}
           annotations:
             summary: 'The live cluster of link {{ $labels.link }} has no usable standby'
             description: 'The source is down, or applications could not continue on the standby. To see why, and the next command, run `hawser link status {{ $labels.link }}`.'
+        - alert: HawserStandbyIncomplete
+          expr: max by (cluster, namespace, service, job, link, code, subject) (hawser_link_chore) > 0
+          for: 15m
+          labels: {severity: warning}
+          annotations:
+            summary: 'The standby of link {{ $labels.link }} is not ready for {{ $labels.subject }}'
+            description: 'A failover would work for the other topics and users. To see what is missing, run `hawser link status {{ $labels.link }}`.'
         - alert: HawserStandbyRemoved
           expr: max by (cluster, namespace, service, job, link) (max_over_time(hawser_link_protected[1d])) unless on (cluster, namespace, service, job, link) hawser_link_protected
           for: 5m
@@ -89,7 +96,8 @@ spec:
             summary: 'Mirror topic {{ $labels.topic }} of link {{ $labels.link }} has failed: {{ $labels.error }}'
             description: 'To see the reason and the solution, run `hawser mirror describe {{ $labels.topic }}`.'
         - alert: HawserMirrorRPOTooHigh
-          expr: max by (cluster, namespace, service, job, link, topic) (hawser_mirror_rpo_seconds) > 60
+          # The RPO is infinite in the first copy of a topic. HawserStandbyIncomplete covers that while the rest of the standby is well.
+          expr: max by (cluster, namespace, service, job, link, topic) (hawser_mirror_rpo_seconds) > 60 unless (max by (cluster, namespace, service, job, link, topic) (hawser_mirror_rpo_seconds) == +Inf and on (cluster, namespace, service, job, link) hawser_link_chore)
           for: 2m
           labels: {severity: critical}
           annotations:

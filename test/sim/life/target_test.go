@@ -125,6 +125,7 @@ func targetVerbs(w *world) {
 	does("join", func(k *target, args []string) { k.Join(args[0], true, args[1:]...) })
 	w.act("kafka clock", func(args []string) { w.kafka.SetClock(w.duration(args[0])) })
 	does("dead-disk", func(k *target, _ []string) { k.FailDisk() })
+	does("corrupt", func(k *target, args []string) { k.Partition(w.partition(args[0])).Corrupt() })
 	does("leave", func(k *target, args []string) { k.Leave(args[0]) })
 	does("password", func(k *target, args []string) { k.Password(args[0]) })
 	does("refuse", func(k *target, refused []string) { k.Policy(refusing(refused)) })
