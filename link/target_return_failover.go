@@ -10,7 +10,7 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-// From the moment in which a return closes the target until the source is mirrored again, hawser has no copy that could continue the target's
+// From the moment in which a return closes the target until the move has a new mirror topic, hawser has no copy that could continue the target's
 // log. A failover could neither copy records nor leave a gap. So it is refused, and names the command that makes the target writable as it is.
 
 // heldByReturns says, by topic, why a return keeps the command from making the target writable.
@@ -20,7 +20,7 @@ func (e *execution) heldByReturns(ctx context.Context, img *meta.Image) map[stri
 	}
 	held := map[string]string{}
 	for _, t := range wayback.Topics(img, e.link.ID) {
-		awaitsPush := t.Stage == stored.ReturnRejoining && t.Again != nil && t.MayAbandon()
+		awaitsPush := t.Stage == stored.ReturnRejoining && t.Again != nil && t.MayAbandon() && !t.CanFailOver()
 		switch {
 		case t.ClosesTarget() && !t.MayHaveOpened():
 			held[t.Name] = fmt.Sprintf("Topic '%s' is returning to the source. To keep it on the target, repeat its failback with --cancel.", t.Name)

@@ -73,6 +73,15 @@ func (l returningLink) Mirror(ctx context.Context, link kafka.TopicID, name, sou
 	return r.creation.Open(ctx, made)
 }
 
+func (l returningLink) MirrorWithoutSource(ctx context.Context, back kafka.TopicID, name string, seam *meta.Seam) error {
+	r := l.runner.ls.runner(back)
+	if r == nil {
+		return errLinkStarts
+	}
+	defer l.runner.tasks.Poke()
+	return l.runner.creation.CreateWithoutSource(ctx, r.creation, name, seam)
+}
+
 func (l returningLink) Examine(ctx context.Context, link kafka.TopicID, mirrors []stored.Mirror,
 	oldEnds map[kafka.TopicID][]kafka.Offset) ([]*local.Promotion, error) {
 	r := l.runner.ls.runner(link)

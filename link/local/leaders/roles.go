@@ -210,3 +210,29 @@ func Begin(ctx context.Context, b *local.Broker, topic kafka.TopicID, starts []k
 		return err
 	})
 }
+
+var skipQuery = Query[*local.Broker, beginning, None]{"partitions.skip",
+	func(ctx context.Context, b *local.Broker, led []Led, in beginning) ([]None, error) {
+		leave, err := in.Stages.enter(b)
+		if err != nil {
+			return nil, err
+		}
+		defer leave()
+		for _, l := range led {
+			at, start := l.Offsets(), in.Starts[l.ID.Partition]
+			if l.Err() != nil || at.Role != meta.RoleMirror || at.LogEnd >= start {
+				continue
+			}
+			if _, err := l.JumpTo(ctx, at.Generation, start, false); err != nil {
+				return nil, fmt.Errorf("skip the offsets of partition %d: %w", l.ID.Partition, err)
+			}
+		}
+		return make([]None, len(led)), nil
+	}}
+
+// SkipTo empties the mirror partitions that end before these offsets, and lets them start there. Nothing may fetch them any more.
+func SkipTo(ctx context.Context, b *local.Broker, m stored.Mirror, starts []kafka.Offset) error {
+	ranges := []Range{{Topic: m.Topic.ID, End: min(int32(len(starts)), m.Topic.Partitions)}}
+	_, err := skipQuery.Await(ctx, b, ranges, beginning{stages{m.Topic.ID: stageOf(m.Rec)}, starts})
+	return err
+}

@@ -3,6 +3,7 @@ package create
 import (
 	"context"
 
+	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
@@ -53,4 +54,26 @@ func raiseToSeam(starts []kafka.Offset, seam *meta.Seam) {
 			starts[p] = max(start, stored.SeamStart(seam, int32(p)))
 		}
 	}
+}
+
+// CreateWithoutSource creates a mirror topic at its seam while the source does not answer, so that the topic can fail over. The target has the same
+// partitions and configs, so ofTarget, which can mirror the target, describes the topic instead.
+func (c *Mirrors) CreateWithoutSource(ctx context.Context, ofTarget *Mirrors, name string, seam *meta.Seam) error {
+	made, err := ofTarget.ReadSource(ctx, ofTarget.Remote.Settings(), MirrorSpec{SourceTopic: name}, name)
+	if err != nil {
+		return err
+	}
+	made.Topic.Partitions = int32(len(seam.Ends))
+	made.Topic.ShownID = kafka.TopicID{}
+	made.Mirror.Link = c.ID
+	made.Mirror.SourceTopicID = seam.SourceID
+	made.Mirror.StartSpec = c.Remote.Settings().StartSpec
+	made.Mirror.Ancestors = nil
+	made.Starts = make([]kafka.Offset, len(seam.Ends))
+	made.beginAt(stored.BeginningOf(c.Broker.Metadata.Image(), c.ID, name, seam.SourceID))
+	if err := c.Open(ctx, made); err != nil {
+		return err
+	}
+	c.Broker.Events.Emit(event.MirrorCreated{Link: c.Name, Topic: name, SourceTopic: name, Partitions: made.Topic.Partitions})
+	return nil
 }

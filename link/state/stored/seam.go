@@ -25,7 +25,17 @@ func SeamEnd(seam *meta.Seam, partition int32) kafka.Offset {
 // IsSeamStart reports whether the log start of a mirror partition only says where this cluster has begun to copy. The source and the target may
 // both have older records. rec can be nil.
 func IsSeamStart(rec *meta.Mirror, partition int32, start kafka.Offset) bool {
-	return rec != nil && start > 0 && start <= SeamStart(rec.Seam, partition)
+	if rec == nil || start == 0 {
+		return false
+	}
+	skippedToSeam := rec.Move != nil && start == SeamEnd(rec.Seam, partition) // see RejoinsAtSeam
+	return start <= SeamStart(rec.Seam, partition) || skippedToSeam
+}
+
+// RejoinsAtSeam reports whether a mirror topic follows a return that has not completed, and begins at its seam. The target has all records up to
+// there, so a failover skips those that the mirror topic has not fetched. ret can be nil.
+func RejoinsAtSeam(ret *meta.TopicReturn, rec *meta.Mirror) bool {
+	return ReturnIn(ret, ReturnRejoining) && rec.Seam != nil && !rec.Seam.Broken && rec.Recopy == nil
 }
 
 // StartForGroups returns the offset below which the groups of a mirror partition can have no records left to read. It is the log start, unless

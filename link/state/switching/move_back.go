@@ -165,7 +165,7 @@ func (j *judging) returns() {
 func (j *judging) strandedReturns() (list []string) {
 	for _, t := range wayback.Topics(j.link.Image, j.link.Link.ID) {
 		t.Overdue = j.Target.Returns[t.Name].Overdue
-		canFailOver := t.Again != nil && (t.Again.Move != nil || j.Seen[t.Name].Mirror.RPO != nil)
+		canFailOver := t.CanFailOver() || t.Again != nil && (t.Again.Move != nil || j.Seen[t.Name].Mirror.RPO != nil)
 		awaitsAbandoning := t.MayAbandon() && t.Stage != stored.ReturnAbandoning
 		if awaitsAbandoning && !canFailOver && t.SeemsLost(!j.sourceIsDown()) {
 			list = append(list, t.Name)

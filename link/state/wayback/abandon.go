@@ -5,8 +5,13 @@ import (
 	"github.com/hawserio/hawser/link/state/stored"
 )
 
-// The source can die after it may have opened, and before the move has a push to the target again. Then no Kafka accepts writes. Hawser cannot
-// tell a dead source from one that only it cannot reach, so the operator decides to abandon the return. The target then opens as it is.
+// The source can die after it may have opened, and before the move has a push to the target again. Then no Kafka accepts writes. If hawser
+// knows where the source has opened, the topic fails over from there. Otherwise, the operator can abandon the return, and the target opens as it is.
+
+// CanFailOver reports whether the move has a mirror topic that a failover can continue at the seam, even if it has fetched nothing.
+func (t Topic) CanFailOver() bool {
+	return t.Again != nil && t.Again.Move == nil && stored.RejoinsAtSeam(t.TopicReturn, t.Again)
+}
 
 // MayAbandon reports whether a return is between those two moments.
 func (t Topic) MayAbandon() bool {

@@ -43,6 +43,8 @@ type Links interface {
 	Pushes(link kafka.TopicID) *push.Runner
 	// Mirror creates a mirror topic with any name. Without starts, it has the whole log.
 	Mirror(ctx context.Context, link kafka.TopicID, name, source string, starts []kafka.Offset) error
+	// MirrorWithoutSource creates the move's mirror topic at a seam, from what the hidden link back finds on the target.
+	MirrorWithoutSource(ctx context.Context, back kafka.TopicID, name string, seam *meta.Seam) error
 	// CaughtUpOnceOver is that of push.Link.
 	CaughtUpOnceOver(ctx context.Context, link kafka.TopicID, mirrors []stored.Mirror) []stored.Mirror
 	// Examine makes the checks of a promotion, and changes no state. A partition that still ends where oldEnds says has had its quiet time.

@@ -63,7 +63,7 @@ func (s *survey) checkAbandon(t wayback.Topic, out *push.Outcome) {
 	case t.Stage == stored.ReturnOpening && !seemsLost:
 		refuse(out, obstacle.New(obstacle.TopicRefused, tooLate, t.Name, "If it has not ended in a minute, repeat this command."))
 		return
-	case !t.MayAbandon(), !seemsLost:
+	case !t.MayAbandon(), !seemsLost, t.CanFailOver():
 		refuse(out, obstacle.New(obstacle.TopicRefused, tooLate, t.Name, "To use the target again, promote the topic once it can move, or fail it over."))
 		return
 	case !s.cmd.AcceptDifference:

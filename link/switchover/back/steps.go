@@ -215,6 +215,9 @@ func (w work) noteOpened(ctx context.Context, wave []wayback.Topic) error {
 }
 
 func (w work) mirrorSource(ctx context.Context, t wayback.Topic) error {
+	if t.Seam != nil && !w.links.SourceAnswers() {
+		return w.links.MirrorWithoutSource(ctx, w.back.ID, t.Name, t.Seam)
+	}
 	return w.links.Mirror(ctx, w.id, t.Name, t.Name, nil)
 }
 

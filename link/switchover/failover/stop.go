@@ -52,6 +52,7 @@ func (s *Stops) Finish(ctx context.Context, stopping []stored.Mirror) {
 	if s.Rewind != nil {
 		stopping = s.Rewind(ctx, stopping)
 	}
+	stopping = s.reachSeams(ctx, stopping)
 	ready, lasts, skipped := s.clamp(ctx, stopping)
 	clamped := s.Broker.Now()
 	unchecked := ready
@@ -102,6 +103,21 @@ func (s *Stops) Finish(ctx context.Context, stopping []stored.Mirror) {
 	s.Link.Report(slices.DeleteFunc(ready, func(m stored.Mirror) bool { return !stopped[m.Topic.ID] }), stops)
 	s.Broker.Logger.Info("mirrors stopped", "link", s.Name, "topics", len(done),
 		"clamp", clamped.Sub(begun), "open", opened.Sub(clamped), "store", s.Broker.Now().Sub(opened))
+}
+
+// reachSeams lets topics that have just returned end where their target does. It returns the topics that may go on.
+func (s *Stops) reachSeams(ctx context.Context, stopping []stored.Mirror) (ready []stored.Mirror) {
+	img := s.Broker.Metadata.Image()
+	for _, m := range stopping {
+		if stored.RejoinsAtSeam(stored.ReturnOf(img, s.ID, m.Rec.SourceTopic), m.Rec) {
+			if err := leaders.SkipTo(ctx, s.Broker, m, m.Rec.Seam.Ends); err != nil {
+				s.failed([]kafka.TopicID{m.Topic.ID}, "continue where the target ends", err)
+				continue
+			}
+		}
+		ready = append(ready, m)
+	}
+	return ready
 }
 
 func byID(mirrors []stored.Mirror) map[kafka.TopicID]*meta.Mirror {
