@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	mathrand "math/rand/v2"
 	"strconv"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -178,11 +179,28 @@ func (m *Meta) ProducerIDs(ctx context.Context, n int64) (kafka.ProducerID, erro
 		return 0, fmt.Errorf("draw producer ids: %d at once is not between 1 and %d", n, 1<<20)
 	}
 	var first int64
-	err := m.moveProducers(ctx, func(next int64) int64 { first = next; return next + n })
+	isFirstDraw := !m.hasDrawnProducers.Load()
+	err := m.moveProducers(ctx, func(next int64) int64 {
+		first = next
+		if isFirstDraw {
+			first += skippedAtStart(next)
+		}
+		return first + n
+	})
 	if err != nil {
 		return 0, fmt.Errorf("draw producer ids: %w", err)
 	}
+	m.hasDrawnProducers.Store(true)
 	return kafka.ProducerID(int64(m.Image().Cluster.ProducerPrefix)<<32 | first), nil
+}
+
+// skippedAtStart returns how many ids a process leaves out before its first ones. Its metadata may be a snapshot, whose counter lacks the ids of
+// producers that still run. A new producer with such an id would lose its records as duplicates. The number is random, because each start of that
+// snapshot needs other ids. It is a share of the ids that are left, up to a million, so no series of restarts uses them up.
+func skippedAtStart(next int64) int64 {
+	const share = 8192
+	least := (producerIDsPerPrefix - next) / share
+	return least + mathrand.Int64N(least+1)
 }
 
 // RaiseProducerIDs ensures that ids up to seen are never assigned. seen is the highest id with this cluster's prefix in a local log

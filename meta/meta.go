@@ -121,6 +121,8 @@ type Meta struct {
 	watchers map[chan struct{}]struct{}
 	failed   error         // why the store has stopped, or nil
 	stopped  chan struct{} // closed after the first error and by Close
+
+	hasDrawnProducers atomic.Bool // see skippedAtStart
 }
 
 // Open starts the embedded etcd or connects to an external one, and reads all records. ctx limits only this.

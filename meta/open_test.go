@@ -57,6 +57,34 @@ func TestIdentityStays(t *testing.T) {
 	}
 }
 
+// The producers that got their ids after the snapshot may still run when it starts.
+func TestASnapshotGivesNoProducerIDTwice(t *testing.T) {
+	const block = 1000
+	dir, snapshot := t.TempDir(), t.TempDir()
+	draw := func(dir string) kafka.ProducerID {
+		m, err := meta.Open(t.Context(), meta.Config{Dir: dir})
+		if err != nil {
+			t.Fatal(err)
+		}
+		first, err := m.ProducerIDs(t.Context(), block)
+		if err := errors.Join(err, m.Close()); err != nil {
+			t.Fatal(err)
+		}
+		return first
+	}
+	before := draw(dir)
+	if err := os.CopyFS(snapshot, os.DirFS(dir)); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Chmod(filepath.Join(snapshot, "secret.key"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	lost, again := draw(dir), draw(snapshot)
+	if again < before+100*block || again == lost {
+		t.Fatalf("the ids begin at %d before the snapshot, at %d after it, and at %d in its copy", before, lost, again)
+	}
+}
+
 func TestNewerFormatsAreRefusedWithWords(t *testing.T) {
 	for name, c := range map[string]struct{ key, value, want string }{
 		"newer version": {"/hawser/1/topic/" + kafka.NewTopicID().String(), `{"v":9,"r":{}}`, "format 9 is newer than format 1"},

@@ -382,7 +382,7 @@ func testProducerIDs(t *testing.T, ctx context.Context, m *meta.Meta) {
 		})
 	}
 	wg.Wait()
-	high := kafka.ProducerID(prefix)<<32 + 1_000_000
+	high := kafka.ProducerID(prefix)<<32 + 100_000_000
 	must(t, m.RaiseProducerIDs(ctx, high))
 	must(t, m.RaiseProducerIDs(ctx, high-5))
 	must(t, m.RaiseProducerIDs(ctx, kafka.ProducerID(prefix+1)<<32+1<<31))
