@@ -49,6 +49,8 @@ type Config struct {
 	FromCopy bool
 	// StartEmpty allows a new cluster although there are records without metadata.
 	StartEmpty bool
+	// NeedsStoreKey refuses a new cluster in a bucket that has no store key. Only tests of the clusters of earlier releases go without.
+	NeedsStoreKey bool
 	// ForgetSecrets opens a directory whose key file is lost: links lose their credentials.
 	ForgetSecrets bool
 	// UndoUpgrade puts back the metadata from before the last upgrade. The broker then does not start.

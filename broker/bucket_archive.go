@@ -2,6 +2,7 @@ package broker
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -11,9 +12,22 @@ import (
 	"github.com/hawserio/hawser/store/object"
 )
 
-// optionalPassphrase is readPassphrase for a cluster with an external etcd, which needs none.
+func hasStoreKey(values config.Values) bool {
+	return values.Text("hawser.store.passphrase") != "" || values.Text("hawser.store.key.file") != ""
+}
+
+// checkStoreKey is for a new cluster. Without a store key, the loss of etcd would take all passwords, and no backup would have them.
+func (b *Broker) checkStoreKey() error {
+	if b.bucket == nil || !b.cfg.NeedsStoreKey || hasStoreKey(b.values) {
+		return nil
+	}
+	return errors.New("a new cluster in a bucket needs a store key, which encrypts the passwords in the bucket and in backups. Create one with " +
+		"'openssl rand -hex 32 > hawser.key', keep a copy elsewhere, and give all brokers hawser.store.key.file=hawser.key")
+}
+
+// optionalPassphrase is readPassphrase for a cluster with an external etcd. If an earlier release has created it, it can have none.
 func optionalPassphrase(values config.Values) (string, error) {
-	if values.Text("hawser.store.passphrase") == "" && values.Text("hawser.store.key.file") == "" {
+	if !hasStoreKey(values) {
 		return "", nil
 	}
 	return readPassphrase(values)

@@ -207,3 +207,19 @@ func TestEtcdRestoredUnderARunningBrokerIsNamedAsTheCause(t *testing.T) {
 		t.Error("the broker does not stop")
 	}
 }
+
+func TestOnlyANewClusterNeedsAStoreKey(t *testing.T) {
+	s := newCloud(t)
+	strict := func() (*broker.Broker, error) {
+		cfg := s.config(1)
+		cfg.NeedsStoreKey = true
+		return broker.Start(t.Context(), cfg)
+	}
+	if _, err := strict(); err == nil || !strings.Contains(err.Error(), "needs a store key") {
+		t.Fatalf("a new cluster without a key: %v", err)
+	}
+	stop(t, s.start(1))
+	b, err := strict()
+	s.ok(err)
+	stop(t, b)
+}

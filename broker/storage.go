@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -63,10 +64,10 @@ func (b *Broker) openStore(ctx context.Context) error {
 // would otherwise look like a first start, and all topics would be gone.
 func (b *Broker) mayBegin() error {
 	if b.cfg.StartEmpty {
-		return nil
+		return b.checkStoreKey()
 	}
 	if b.bucket != nil {
-		return b.bucketIsFree()
+		return cmp.Or(b.bucketIsFree(), b.checkStoreKey())
 	}
 	found, err := b.store.Partitions()
 	if err != nil {

@@ -293,7 +293,7 @@ func storeKeys() []Key {
 				"upload, even with acks=1. A shorter time reduces their latency but needs more requests."}.with(between(1, 60000)),
 		{Name: "hawser.store.key.file", Type: String, Unset: true, Fixed: true,
 			Doc: "File with 16 to 4096 secret bytes that encrypt the stored passwords, for a bucket. Keep a copy on another machine. " +
-				"With an external etcd, it is optional, and lets 'hawser recover' restore the passwords."},
+				"A new cluster in a bucket needs it. With a disk, it lets backups have the passwords."},
 		{Name: "hawser.schema.registry.url", Type: List, Unset: true, Fixed: true,
 			Doc: "URLs of a schema registry. The console and REST then show Avro, Protobuf and JSON Schema records as JSON. hawser only reads from it."},
 		{Name: "hawser.schema.registry.basic.auth.user.info", Type: Password, Unset: true, Fixed: true, Doc: "USER:PASSWORD for the schema registry."},

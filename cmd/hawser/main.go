@@ -37,7 +37,7 @@ func serve(ctx context.Context, o cli.ServeOptions) error {
 		Dir: o.DataDir, Kafka: o.Kafka, Advertise: o.Advertise, HTTP: o.HTTP,
 		ClusterID: o.ClusterID, NodeID: o.NodeID, Settings: o.Settings, Version: programVersion(), Pages: docs.Pages,
 		FromCopy: o.FromCopy, StartEmpty: o.StartEmpty, ForgetSecrets: o.ForgetSecrets, UndoUpgrade: o.UndoUpgrade,
-		KeyDir: localkey.Dir(), ShowsToken: o.ShowsToken,
+		KeyDir: localkey.Dir(), ShowsToken: o.ShowsToken, NeedsStoreKey: true,
 	}, os.Stderr)
 }
 

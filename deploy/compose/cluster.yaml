@@ -16,16 +16,19 @@ services:
     build: {context: ../.., dockerfile: deploy/Dockerfile} # only here, because parallel builds of one tag can fail
     command: [serve, --node-id, '1', --data, /var/lib/hawser, --kafka, '127.0.0.1:9092', --http, '127.0.0.1:8090',
       --set, 'hawser.metadata.endpoints=127.0.0.1:2379', --set, hawser.store.fast.acks.enable=true,
+      --set, hawser.store.passphrase=only-for-trying-hawser,
       --store, 's3://hawser/cluster?endpoint=http://127.0.0.1:7070']
   broker2:
     <<: *broker
     command: [serve, --node-id, '2', --data, /var/lib/hawser, --kafka, '127.0.0.1:9093', --http, '127.0.0.1:8091',
       --set, 'hawser.metadata.endpoints=127.0.0.1:2379', --set, hawser.store.fast.acks.enable=true,
+      --set, hawser.store.passphrase=only-for-trying-hawser,
       --store, 's3://hawser/cluster?endpoint=http://127.0.0.1:7070']
   broker3:
     <<: *broker
     command: [serve, --node-id, '3', --data, /var/lib/hawser, --kafka, '127.0.0.1:9094', --http, '127.0.0.1:8092',
       --set, 'hawser.metadata.endpoints=127.0.0.1:2379', --set, hawser.store.fast.acks.enable=true,
+      --set, hawser.store.passphrase=only-for-trying-hawser,
       --store, 's3://hawser/cluster?endpoint=http://127.0.0.1:7070']
   etcd:
     image: quay.io/coreos/etcd:v3.5.21

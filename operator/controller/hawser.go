@@ -65,6 +65,9 @@ func (r *hawserReconciler) make(ctx context.Context, h *v1alpha1.Hawser) (workin
 	if err := r.createToken(ctx, h); err != nil {
 		return "", err
 	}
+	if given.getsStoreKey, err = r.provideStoreKey(ctx, h, given); err != nil {
+		return "", err
+	}
 	if err := r.applyServices(ctx, h); err != nil {
 		return "", err
 	}

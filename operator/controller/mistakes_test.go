@@ -113,7 +113,8 @@ spec:
 `, "create", "-f", "-")
 	k.until(t, "deployments.apps/cloud", "{.metadata.name}", "cloud", k.reconciler(t, "cloud"))
 	got := k.kubectl(t, "", "get", "deployment", "cloud", "-o", "jsonpath={.spec.strategy.type} {.spec.template.spec.containers[0].args} {.spec.template.spec.containers[0].envFrom} {.spec.template.spec.volumes}")
-	for _, want := range []string{"Recreate", "hawser.store.url=s3://records/dr?endpoint=https://s3.example", "hawser.metadata.endpoints=etcd-0:2379,etcd-1:2379",
+	for _, want := range []string{"Recreate", "hawser.store.key.file=/etc/hawser-store-key/hawser.key",
+		"hawser.store.url=s3://records/dr?endpoint=https://s3.example", "hawser.metadata.endpoints=etcd-0:2379,etcd-1:2379",
 		"hawser.store.cache.bytes=8589934592", "hawser.http.hosts=proxy.example,cloud,cloud.streaming,cloud.streaming.svc", `"name":"s3"`, "emptyDir"} {
 		if !strings.Contains(got, want) {
 			t.Errorf("the Deployment does not have %q: %s", want, got)

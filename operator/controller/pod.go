@@ -76,7 +76,7 @@ func podOf(h *v1alpha1.Hawser, g given) corev1.PodTemplateSpec {
 				WhenUnsatisfiable: corev1.ScheduleAnyway, LabelSelector: &metav1.LabelSelector{MatchLabels: labelsOf(h)}})
 		}
 	}
-	mountFiles(h, &pod)
+	mountFiles(h, g, &pod)
 	// The root is read-only, and backups, restores and migrations need temporary files.
 	pod.Volumes = append(pod.Volumes, corev1.Volume{Name: "tmp", VolumeSource: corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{}}})
 	pod.Containers[0].VolumeMounts = append(pod.Containers[0].VolumeMounts, corev1.VolumeMount{Name: "tmp", MountPath: "/tmp"})
@@ -89,7 +89,7 @@ func podOf(h *v1alpha1.Hawser, g given) corev1.PodTemplateSpec {
 }
 
 // mountFiles adds the volumes that a broker only reads.
-func mountFiles(h *v1alpha1.Hawser, pod *corev1.PodSpec) {
+func mountFiles(h *v1alpha1.Hawser, g given, pod *corev1.PodSpec) {
 	mount := func(name, dir string, source corev1.VolumeSource) {
 		pod.Volumes = append(pod.Volumes, corev1.Volume{Name: name, VolumeSource: source})
 		pod.Containers[0].VolumeMounts = append(pod.Containers[0].VolumeMounts, corev1.VolumeMount{Name: name, MountPath: dir, ReadOnly: true})
@@ -105,6 +105,9 @@ func mountFiles(h *v1alpha1.Hawser, pod *corev1.PodSpec) {
 		if name := h.Spec.TLS.ExternalSecret; name != "" {
 			mount("tls-external", externalDir, secret(name))
 		}
+	}
+	if g.getsStoreKey {
+		mount("store-key", storeKeyDir, secret(storeKeySecret(h)))
 	}
 	for i, name := range h.Spec.Pod.Secrets {
 		mount("secret-"+strconv.Itoa(i), secretsDir+"/"+name, secret(name))

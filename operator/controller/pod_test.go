@@ -21,7 +21,7 @@ func hawserWith(spec v1alpha1.HawserSpec) *v1alpha1.Hawser {
 func TestEachPodCanRunCommands(t *testing.T) {
 	h, g := hawserWith(v1alpha1.HawserSpec{Bucket: &v1alpha1.Bucket{URL: "s3://b/$(P)"}, TLS: &v1alpha1.TLS{Secret: "tls"}, ConfigSecret: "config",
 		Resources: corev1.ResourceRequirements{Limits: corev1.ResourceList{corev1.ResourceMemory: resource.MustParse("1G")}},
-		Pod:       v1alpha1.Pod{Env: []corev1.EnvVar{{Name: "HAWSER_REST_CA_PATH", Value: "/own"}}}}), given{hasCA: true}
+		Pod:       v1alpha1.Pod{Env: []corev1.EnvVar{{Name: "HAWSER_REST_CA_PATH", Value: "/own"}}}}), given{hasCA: true, getsStoreKey: true}
 	for role, pod := range map[string]corev1.PodTemplateSpec{"broker": podOf(h, g), toolsRole: toolsOf(h, g).Spec.Template, migrateRole: migrationOf(h, g).Spec.Template} {
 		c := pod.Spec.Containers[0]
 		if !slices.ContainsFunc(c.VolumeMounts, func(m corev1.VolumeMount) bool { return m.MountPath == "/tmp" && !m.ReadOnly }) {
@@ -32,7 +32,7 @@ func TestEachPodCanRunCommands(t *testing.T) {
 			env += one.Name + "=" + one.Value + "\n"
 		}
 		for _, want := range []string{"URL=https://127.0.0.1:8090\n", "SERVER_NAME=dr.ns.svc\n", "CA_PATH=", "CA_PATH=/own\n", "GOMEMLIMIT=900000000\n",
-			"CONFIG=/etc/hawser/server.properties\n", `"hawser.store.url":"s3://b/$$(P)"`} {
+			"CONFIG=/etc/hawser/server.properties\n", `"hawser.store.url":"s3://b/$$(P)"`, "/etc/hawser-store-key/hawser.key"} {
 			if strings.Count(env, want) != 1 {
 				t.Errorf("%s must have %q once:\n%s", role, want, env)
 			}

@@ -25,6 +25,7 @@ type given struct {
 	configs       map[string]string // of configSecret and config
 	configVersion string            // changes with configSecret
 	hasCA         bool
+	getsStoreKey  bool // from the Secret of the operator
 }
 
 // readSecrets reads and checks the Secrets of a Hawser.
@@ -102,6 +103,9 @@ func settings(h *v1alpha1.Hawser, g given) map[string]string {
 		// A part of the volume stays free for the rest of the data directory.
 		size := sizeOr(b.CacheSize, defaultSize)
 		set["hawser.store.cache.bytes"] = strconv.FormatInt(size.Value()*8/10, 10)
+	}
+	if g.getsStoreKey {
+		set["hawser.store.key.file"] = storeKeyDir + "/" + storeKeyFile
 	}
 	unlessGiven := func(name, value string) {
 		if _, has := g.configs[name]; !has {

@@ -75,7 +75,7 @@ func (c cloud) url() string { return "s3://hawser/x?endpoint=http://" + c.s3 }
 
 // settings keep a broker's records in the bucket.
 func (c cloud) settings(interval int) []string {
-	return []string{"hawser.metadata.endpoints=" + c.etcd, "hawser.store.url=" + c.url(),
+	return []string{"hawser.store.passphrase=the passphrase of the tests", "hawser.metadata.endpoints=" + c.etcd, "hawser.store.url=" + c.url(),
 		"hawser.store.flush.interval.ms=" + strconv.Itoa(interval)}
 }
 

@@ -336,7 +336,8 @@ func TestBucket_ClearErrors(t *testing.T) {
 	args := bucketArgs(etcd, s3)
 	first := StartHawser(t, args...)
 	second := func(etcd *etcdServer, store string) []string {
-		return []string{"serve", "--data", t.TempDir(), "--kafka", "127.0.0.1:0", "--http", "127.0.0.1:0", "--set", "hawser.metadata.endpoints=" + etcd.Address, "--store", store}
+		return []string{"serve", "--data", t.TempDir(), "--kafka", "127.0.0.1:0", "--http", "127.0.0.1:0",
+			"--set", storeKey, "--set", "hawser.metadata.endpoints=" + etcd.Address, "--store", store}
 	}
 	refused := func(args []string, want string, env ...string) {
 		t.Helper()

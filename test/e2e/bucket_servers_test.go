@@ -33,7 +33,8 @@ import (
 // onBucket checks that records survive the loss of the disk.
 func onBucket(t *testing.T, store string, env ...string) {
 	t.Helper()
-	keepsRecords(t, startHawserIn(t, env, "--set", "hawser.metadata.endpoints="+startEtcd(t).Address, "--set", "hawser.store.flush.interval.ms=20", "--store", store))
+	keepsRecords(t, startHawserIn(t, env, "--set", storeKey, "--set", "hawser.metadata.endpoints="+startEtcd(t).Address,
+		"--set", "hawser.store.flush.interval.ms=20", "--store", store))
 }
 
 func keepsRecords(t *testing.T, h *Hawser) {

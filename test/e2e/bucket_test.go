@@ -138,9 +138,12 @@ func (s *bucketServer) run() *process {
 // flushInterval is short, so that tests wait little. HAWSER_E2E_FLUSH_MS=250 runs them with the default.
 var flushInterval = fmt.Sprint("hawser.store.flush.interval.ms=", envInt("HAWSER_E2E_FLUSH_MS", 20))
 
+// storeKey is the config that a new cluster in a bucket needs.
+const storeKey = "hawser.store.key.file=testdata/store.key"
+
 // bucketArgs are the arguments of a broker that keeps all data in the bucket and an etcd of its own.
 func bucketArgs(etcd *etcdServer, bucket *bucketServer) []string {
-	return []string{"--set", "hawser.metadata.endpoints=" + etcd.Address, "--set", flushInterval,
+	return []string{"--set", "hawser.metadata.endpoints=" + etcd.Address, "--set", flushInterval, "--set", storeKey,
 		"--store", bucket.store(strings.ReplaceAll(etcd.Address, ":", "-"))}
 }
 

@@ -69,7 +69,7 @@ func startChaos(t *testing.T, server *bucketServer, brokers int, seed uint64) *c
 	c := &chaos{T: t, rng: rand.New(rand.NewPCG(seed, 1)), etcd: etcd, bucket: NewProxy(t, strings.TrimPrefix(server.URL, "http://"))}
 	c.fast = NewProxy(t, strings.TrimPrefix(server.URL, "http://"))
 	for id := range brokers {
-		args := []string{"--node-id", fmt.Sprint(id + 1), "--set", "hawser.metadata.endpoints=" + addresses,
+		args := []string{"--node-id", fmt.Sprint(id + 1), "--set", storeKey, "--set", "hawser.metadata.endpoints=" + addresses,
 			"--set", "offsets.topic.num.partitions=6", "--set", "transaction.state.log.num.partitions=6",
 			"--store", server.behind("http://" + c.bucket.Addr()).store("chaos")}
 		if id == 2 { // brokers without fast acknowledgements must read notes too

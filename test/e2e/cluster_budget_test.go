@@ -46,7 +46,8 @@ func TestCluster_EtcdWithstandsTwiceTheBudget(t *testing.T) {
 	tier.Nightly(t, "it keeps both CPUs busy for minutes")
 	addresses, _ := startEtcds(t, 3)
 	s3 := startS3(t)
-	c := newBrokers(t, 3, []string{"--set", "hawser.metadata.endpoints=" + addresses, "--set", fastAcks, "--set", "hawser.store.cache.bytes=268435456",
+	c := newBrokers(t, 3, []string{"--set", storeKey, "--set", "hawser.metadata.endpoints=" + addresses, "--set", fastAcks,
+		"--set", "hawser.store.cache.bytes=268435456",
 		"--set", "log.retention.check.interval.ms=5000", "--store", "s3://hawser/budget?endpoint=" + s3.URL})
 	c.start()
 	const partitions, size = 192, 5000 // through the bucket, a partition takes only about 200 KB/s

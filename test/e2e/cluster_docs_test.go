@@ -60,6 +60,8 @@ func TestCluster_StartsAsDocumented(t *testing.T) {
 	t.Run("compose", func(t *testing.T) { startAll(t, composed) })
 }
 
+var documentedStorage = regexp.MustCompile(`^hawser\.(metadata\.endpoints|store\.key\.file|store\.passphrase)=`)
+
 var documentedAddress = regexp.MustCompile(`^(--kafka|--advertise|--http|--data|--store)$`)
 
 // startAll starts brokers with their arguments, but with addresses, an etcd and a bucket of the test.
@@ -72,7 +74,7 @@ func startAll(t *testing.T, commands [][]string) {
 		var args []string
 		for n := 1; n < len(words); n++ {
 			switch {
-			case documentedAddress.MatchString(words[n]), words[n] == "--set" && strings.HasPrefix(words[n+1], "hawser.metadata.endpoints="):
+			case documentedAddress.MatchString(words[n]), words[n] == "--set" && documentedStorage.MatchString(words[n+1]):
 				n++
 			default:
 				args = append(args, words[n])

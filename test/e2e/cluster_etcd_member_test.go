@@ -107,7 +107,8 @@ func TestCluster_KeepsItsRateWithoutAMemberOfEtcd(t *testing.T) {
 
 func withoutAMember(t *testing.T, leader, frozen bool) {
 	etcd := startGatedEtcd(t)
-	c := newBrokers(t, 3, []string{"--set", "hawser.metadata.endpoints=" + strings.Join(etcd.clients, ","), "--store", "s3://hawser/member?endpoint=" + startS3(t).URL})
+	c := newBrokers(t, 3, []string{"--set", storeKey, "--set", "hawser.metadata.endpoints=" + strings.Join(etcd.clients, ","),
+		"--store", "s3://hawser/member?endpoint=" + startS3(t).URL})
 	c.start()
 	CreateTopic(t, Client(t, c.all.Kafka), "t", 3, 3, nil)
 	var acked atomic.Int64

@@ -111,7 +111,7 @@ func TestCluster_RecordsThatOnlyTheFastBucketHas(t *testing.T) {
 	refused.Store(false)
 	must(args, "recover")
 	h.Start()
-	copyArgs := []string{"--set", "hawser.metadata.endpoints=" + startEtcd(t).Address, "--store", s3.store("copy")}
+	copyArgs := []string{"--set", storeKey, "--set", "hawser.metadata.endpoints=" + startEtcd(t).Address, "--store", s3.store("copy")}
 	must(copyArgs, "backup", "restore", backup, "--backups", s3.store("backups"))
 	for name, broker := range map[string]*Hawser{"recovered": h, "restored": StartHawser(t, copyArgs...)} {
 		if got := values(t, broker.Kafka, "orders", kgo.ReadUncommitted(), len(sent)); !slices.Equal(got, sent) {

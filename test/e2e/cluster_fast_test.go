@@ -61,7 +61,7 @@ func replaceEtcd(t *testing.T, addresses string, members []*process, n int) {
 func TestCluster_FastAcksSurviveABrokerAndAMemberOfEtcd(t *testing.T) {
 	t.Parallel()
 	addresses, etcd := startEtcds(t, 3)
-	c := newBrokers(t, 3, []string{"--set", "hawser.metadata.endpoints=" + addresses, "--set", fastAcks,
+	c := newBrokers(t, 3, []string{"--set", storeKey, "--set", "hawser.metadata.endpoints=" + addresses, "--set", fastAcks,
 		"--store", "s3://hawser/fast?endpoint=" + startS3(t).URL})
 	c.start()
 	const partitions = 3

@@ -47,7 +47,7 @@ func newCluster(t *testing.T, n int, args ...string) *cluster {
 func startProductionCluster(t *testing.T) *cluster {
 	t.Helper()
 	etcd, _ := startEtcds(t, 3)
-	c := newBrokers(t, 3, []string{"--set", "hawser.metadata.endpoints=" + etcd, "--store", "s3://hawser/production?endpoint=" + startS3(t).URL})
+	c := newBrokers(t, 3, []string{"--set", storeKey, "--set", "hawser.metadata.endpoints=" + etcd, "--store", "s3://hawser/production?endpoint=" + startS3(t).URL})
 	c.start()
 	return c
 }
