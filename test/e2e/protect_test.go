@@ -78,7 +78,8 @@ func TestProtect_TheCommandsOfTheREADME(t *testing.T) {
 	h.says(1, failback, "does not answer", "Nothing was changed")
 
 	k.Start(t, 1)
-	h.says(0, failback, "at the same offsets", "Create   1 topic", "up to 4 unmirrored records", "before the outage: local")
+	h.says(1, failback, "overwrite them with older ones")
+	h.says(0, failback+" --accept-difference", "at the same offsets", "Create   1 topic", "up to 4 unmirrored records", "before the outage: local")
 	h.waitSays(status, "PROTECTED. The source is live. This cluster mirrors 3 topics")
 	returned := visible(t, k.Bootstrap(), "orders", 0)
 	sameText(t, seen(written[:5])+seen(written[5:]), seen(returned[:5])+seen(returned[8:]))

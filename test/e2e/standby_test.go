@@ -83,7 +83,7 @@ func TestProtect_HawserIsDestroyedWhilePrepared(t *testing.T) {
 	copiesInput(t, h.Kafka, "outage-49")
 	produce(t, here, texts("events", "copied", 0, 5)...)
 	h.says(0, "acl create --allow --principal User:new --operations READ --topic in")
-	h.says(0, "link failback prod --prepare --yes", "PREPARED", "Its RPO is")
+	h.says(0, "link failback prod --prepare --yes --accept-difference", "PREPARED", "Its RPO is")
 	sameText(t, "86400000 producer", configsOf())
 
 	// Kafka gets more input, but an open transaction keeps its output back.

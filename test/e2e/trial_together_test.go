@@ -132,7 +132,7 @@ func replayAfterFailback(t *testing.T, k *Kafka) {
 	p.says(0, "link failover east --yes", "FAILED OVER")
 	produce(t, producerFor(t, front), texts(p.orders, "here", 0, 1)...)
 	p.wire.Allow()
-	p.says(0, "link failback east --yes --timeout 2m", "PROTECTED")
+	p.says(0, "link failback east --yes --timeout 2m --accept-difference", "PROTECTED")
 	produce(t, producerFor(t, front), texts(p.orders, "after", 0, 1)...)
 	p.says(0, "mirror replay --link east --dry-run", "unmirrored-1")
 	for range 2 {

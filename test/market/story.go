@@ -14,7 +14,7 @@ var mishaps = [...]func(*market){
 	(*market).outage,
 	func(m *market) { // an outage, whose repair comes after the failback
 		m.outage()
-		m.Type("hawser link failback prod")
+		m.Type("hawser link failback prod --accept-difference")
 	},
 	func(m *market) { // a false alarm
 		m.Line(false)
@@ -106,7 +106,7 @@ func (m *market) returnToKafka(repairs bool) {
 			return
 		case isRepair && !repairs:
 			readOn(status)
-			m.Type("hawser link failback prod")
+			m.Type("hawser link failback prod --accept-difference")
 		case isRepair:
 			m.Type(next)
 			readOn(status)

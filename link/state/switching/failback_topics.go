@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -37,7 +38,25 @@ func (f *failback) assess() bool {
 		return false // the remedies of other obstacles would destroy what the applications use
 	}
 	f.Report.Assessed = f.Assessed
+	if topics := f.unrepairedTables(); len(topics) > 0 && !f.options.AcceptDifference {
+		f.block(Note{Kind: KeysAwaitRepair, Names: topics}, obstacle.Repair, obstacle.AcceptDifference)
+	}
 	return true
+}
+
+// unrepairedTables lists the topics in which a failback could replace a newer value of the source by an older one. A repair brings the newer
+// values here first, except for schemas. One repair is enough, as in the status, because a producer may have stayed on the source.
+func (f *failback) unrepairedTables() (topics []string) {
+	awaitsRepair := names(f.Topics, func(t Topic) bool {
+		return t.Rec.SourceTopic != config.SchemasTopic && !stored.Recovered(t.Rec) && !stored.RepairedSinceStop(f.Image, t.Rec)
+	})
+	for _, a := range f.Assessed {
+		hasPlainRecords := a.Unmirrored > a.Transactional // applications repeat their transactions, so the values here are the right ones
+		if a.Keys > 0 && hasPlainRecords && !a.Repaired && has(awaitsRepair, a.Topic) {
+			topics = append(topics, a.Topic)
+		}
+	}
+	return topics
 }
 
 // wentOnAlone lists the topics that have got records on the source, if none has got any here, and if a failback would disturb the source. It

@@ -52,6 +52,8 @@ var (
 	NamesTaken    = kind("NEEDS_METHOD", "The new cluster has other topics with these names: {{.List}}.")
 	FalseAlarm    = kind("FALSE_ALARM", "No record was written on this cluster since the failover, but the source has new ones in {{.Count `topic`}}: {{.List}}. A "+
 		"failback would give the source the older state of this cluster.")
+	KeysAwaitRepair = kind("RECORDS_STRANDED", "Only the source has the last values of some keys in {{.Count `topic`}}: {{.List}}. A failback would "+
+		"overwrite them with older ones, so {{.Use `REPAIR`}} first.")
 	LoginRefused     = kind("NEEDS_CREDENTIALS", "The source refuses the credentials: {{.Sentence}}")
 	LacksPermissions = kind("NEEDS_CREDENTIALS", "The credentials lack permissions on the source: {{.Text}}.")
 	DeletedReturn    = kind(string(obstacle.UndoesDeletion), "You have deleted {{.Count `topic`}} on this cluster that would return from the source: "+

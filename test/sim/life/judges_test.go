@@ -253,7 +253,8 @@ func TestTheLedgerReadsThePromiseOfAPlan(t *testing.T) {
 func TestTheJudgesObject(t *testing.T) {
 	simulate(t, 0, func(w *world) {
 		w.script("kafka create u 1", "kafka create table 1 cleanup.policy=compact", "link outage a=1", "kafka write table k=old", "here write table k=new",
-			"here write t a=2 a=3", "here write u b=1", "here consume t g 1", "here consume t h 1", "hawser link failback prod --yes", "judge", "network down")
+			"here write t a=2 a=3", "here write u b=1", "here consume t g 1", "here consume t h 1",
+			"hawser link failback prod --yes --accept-difference", "judge", "network down")
 		w.kafka.Write(app, w.partition("table"), batch.Record{Key: []byte("k"), Value: []byte("old")})
 		w.kafka.Write(app, w.partition("t"), batch.Record{Key: []byte("a"), Value: []byte("3")})
 		w.kafka.Commit(app, "g", w.partition("t"), 23)
