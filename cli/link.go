@@ -150,12 +150,12 @@ func (a *app) linkDelete() *cobra.Command {
 		Long: "Delete links. The command fails if a link still has mirror topics that are not STOPPED, and lists them.\n" +
 			"The topics are kept. The mirror status of stopped topics is deleted, and the bootstrap address of the link closes.\n" +
 			"Records that wait for a repair or a choice can no longer be delivered. A dry run names them.\n" +
-			"A move also removes its locks and temporary configs from the target, and the link that was created for that.\n" +
+			"A move also removes its temporary configs from the target, and the link that was created for that.\n" +
 			"If a second Kafka is the standby, and the live Kafka has all records, hawser also deletes its own copies.",
 	}
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "validate the change without applying it")
 	cmd.Flags().BoolVar(&withMirrors, "with-live-mirrors", false, "delete the link even if it has mirror topics that are not STOPPED. These topics are failed over. "+
-		"In a move, it gives up, and they stay incomplete on the target.")
+		"In a move, it gives up, and they stay incomplete and locked on the target.")
 	cmd.Flags().BoolVar(&quiet, "force", false, "no effect, accepted for compatibility with scripts. To delete a link with active mirror topics, use "+
 		"--with-live-mirrors.")
 	cmd.RunE = a.withClient(func(cmd *cobra.Command, c *client.Client, args []string) error {

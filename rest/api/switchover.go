@@ -153,8 +153,9 @@ func (s LinkStatus) DeletionWarnings() (list []string) {
 		if m.Topics-m.TopicsMoved > len(m.Incomplete) { // the list has a limit
 			topics += ", and any other that has not moved"
 		}
-		list = append(list, "These topics have not moved: "+topics+". Hawser's copies of them stay incomplete on the target, and lose their locks. "+
-			"It deletes only a copy that still has fillers. Do not delete a topic that the target had before.")
+		list = append(list, "These topics have not moved: "+topics+". Hawser's copies of them stay incomplete on the target, so the ACLs that "+
+			"keep producers out stay too. Delete those ACLs when you delete a copy. Hawser deletes only a copy that still has fillers. Do not "+
+			"delete a topic that the target had before.")
 	}
 	for _, c := range s.Causes {
 		switch c.Code {

@@ -78,7 +78,8 @@ type story struct {
 	judge        *Judge
 	dice, hosts  *rand.Rand
 	own, brought []Resource
-	left, moved  []string // topics
+	left, moved  []string      // topics
+	ownersACLs   []aclplan.ACL // of the target, before the move
 }
 
 // Run moves three topics while the ACLs of the source change. Most stories give the move up, and begin again.
@@ -88,6 +89,7 @@ func Run(plot Plot, w World, j *Judge) {
 	s.dice.Shuffle(len(s.left), func(a, b int) { s.left[a], s.left[b] = s.left[b], s.left[a] })
 	s.furnishSource()
 	s.furnishTarget()
+	s.ownersACLs = s.Target().ACLs()
 	s.link()
 	givesUpAt := s.dice.IntN(4)
 	for n := 0; len(s.left) > 0; n++ {
@@ -266,6 +268,17 @@ func (s *story) promote() {
 	s.give(Resource{Topic, name})
 }
 
+// removeLock does what the guide demands for a copy that is deleted. It leaves the ACLs that the owner of either cluster has created.
+func (s *story) removeLock(topic string) {
+	pass, _ := aclplan.Lock(nil, topic, "User:"+Hawser)
+	for _, a := range aclplan.WithoutACLs(s.Target().ACLs(), slices.Concat(s.ownersACLs, s.Source().ACLs())) {
+		stops := a.Denies() && a.ResourceType == Topic && a.Resource == topic && (a.Operation == "WRITE" || a.Operation == "READ")
+		if stops || a == aclplan.ReadAll(topic) || a == pass[0] {
+			s.Target().Revoke(a)
+		}
+	}
+}
+
 // beginAgain also leaves the fences on the source that a lost hawser would.
 func (s *story) beginAgain() {
 	s.Note("the move is given up")
@@ -273,6 +286,7 @@ func (s *story) beginAgain() {
 	s.Unlink()
 	for _, name := range s.left {
 		s.Target().Delete(name)
+		s.removeLock(name)
 	}
 	for _, name := range s.moved {
 		s.Source().Grant(aclplan.DenyAll(name))

@@ -52,6 +52,9 @@ func (r *finisher) undo(ctx context.Context, target source.Target, jobs []*job) 
 	if err := r.amend(ctx, reset, func(_ *job, rec *meta.Push) { rec.Target.Changed = nil }); err != nil {
 		return nil, err
 	}
+	if err := r.leaveLocks(ctx, target, jobs); err != nil {
+		return nil, err
+	}
 	if gone, err := r.granter.dropTemporary(ctx, target); !gone {
 		return nil, err
 	}

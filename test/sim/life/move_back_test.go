@@ -264,7 +264,7 @@ func (d *detour) bringBack() {
 	d.moveAgain()
 }
 
-// loseHawser also stands for giving up, which leaves no lock.
+// loseHawser also stands for giving up, which leaves the same locks.
 func (d *detour) loseHawser() {
 	d.awaitStatus(linkName, waveTopics+" --link")
 	d.wave.work(d.kafka)

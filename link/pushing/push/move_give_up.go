@@ -1,0 +1,69 @@
+package push
+
+import (
+	"context"
+	"slices"
+
+	"github.com/hawserio/hawser/link/local"
+	"github.com/hawserio/hawser/link/local/outage"
+	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
+)
+
+// If the operator gives up a move, its copies on the target lack all later records. Without their locks, they would look like whole topics, and a
+// producer could begin to use one. So the locks stay, as they do when hawser is lost, and a later move can take them over (rule F32).
+
+// KeepLocks notes that for the running pushes of a move. It must succeed before they are canceled.
+func KeepLocks(ctx context.Context, b *local.Broker, move *meta.Link) error {
+	if stored.IsPair(move) || stored.IsHidden(move) {
+		return nil
+	}
+	isDue := func(p *meta.Push) bool {
+		return stored.Running(p) && p.Merged().Move == move.ID && !p.Merged().KeepsLock && !stored.StageOf(p).Opened()
+	}
+	var due []*meta.Push
+	for _, p := range b.Metadata.Image().Pushes {
+		if isDue(p) {
+			due = append(due, p)
+		}
+	}
+	if len(due) == 0 {
+		return nil
+	}
+	if err := b.Metadata.RequireUpgraded(ctx); err != nil {
+		return err
+	}
+	for len(due) > 0 {
+		some := due[:outage.Fitting(due, stored.BatchMax, func(p *meta.Push) any { return p })]
+		due = due[len(some):]
+		err := b.Metadata.Update(ctx, func(img *meta.Image) (changes []meta.Change, _ error) {
+			for _, p := range some {
+				if now := img.Pushes[p.ID()]; isDue(now) {
+					rec := *now
+					rec.ChangeMerge(func(m *meta.PushDetails) { m.KeepsLock = true })
+					changes = append(changes, meta.PutPush(&rec))
+				}
+			}
+			return changes, nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// leaveLocks makes such pushes forget their locks, so that nothing removes them. A topic that is gone, or that the push has not used, needs none.
+func (r *finisher) leaveLocks(ctx context.Context, target source.Target, jobs []*job) error {
+	jobs = where(jobs, func(j *job) bool { return j.Merged().KeepsLock && len(j.Target.Lock) > 0 && !j.Target.ID.IsZero() })
+	if len(jobs) == 0 {
+		return nil
+	}
+	found, err := target.Describe(ctx, targetNames(jobs))
+	if err != nil {
+		return err
+	}
+	jobs = slices.DeleteFunc(jobs, func(j *job) bool { return found[j.Target.Name].ID != j.Target.ID })
+	return r.amend(ctx, jobs, func(_ *job, rec *meta.Push) { rec.Target.Lock = nil })
+}
