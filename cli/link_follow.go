@@ -17,9 +17,13 @@ func (a *app) linkFollow() *cobra.Command {
 	var dryRun, yes bool
 	cmd := &cobra.Command{Use: "follow <link>", Short: "Delete what the source has lost or deleted, without waiting", Args: exactArgs("<link>"),
 		Long: "Delete the records, topics and ACLs that a protecting link keeps although its source has lost or deleted them.\n" +
-			"This can delete their last copy. The command shows its plan and asks first. To keep them, run 'hawser link repair' instead.",
+			"This can delete their last copy, so the command deletes only what you name, and asks first. Without a name, it lists what the link keeps.\n" +
+			"To restore that instead, run 'hawser link repair'.",
 		Example: "  hawser link follow prod --dry-run\n  hawser link follow prod --topics customers --yes"}
-	cmd.Flags().StringSliceVar(&rq.Topics, "topics", nil, "give up the data of only these `topics`, and skip their recovery window too (default: all that the link keeps)")
+	cmd.Flags().StringSliceVar(&rq.Topics, "topics", nil, "give up the data of these `topics`, and skip their recovery window too")
+	cmd.Flags().BoolVar(&rq.Offsets, "offsets", false, "give up the group offsets that the source has lost")
+	cmd.Flags().BoolVar(&rq.ACLs, "acls", false, "give up the ACLs that the source has removed, also in a mass deletion")
+	cmd.Flags().BoolVar(&rq.All, "all", false, "give up everything that the link keeps")
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show the plan, and change nothing")
 	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -28,7 +32,11 @@ func (a *app) linkFollow() *cobra.Command {
 		if err = cmp.Or(checkNotEmpty(cmd, "topics"), err); err != nil {
 			return err
 		}
-		p, err := c.FollowSource(ctx, link, rq, mode(dryRun || !yes))
+		p, err := c.FollowSource(ctx, link, rq, mode(dryRun || !yes || rq.NamesNothing()))
+		if mustName := rq.NamesNothing() && !dryRun && len(p.Lines) > 0; err == nil && mustName {
+			writeFollowPlan(a.err, p)
+			return errors.New("nothing was deleted. Name what to give up with --topics, --offsets, --acls or --all")
+		}
 		if err == nil && !dryRun && !yes && len(p.Lines) > 0 {
 			if err := a.confirmFollow(ctx, link, p); err != nil {
 				return err

@@ -3174,8 +3174,11 @@ components:
     FollowRequest:
       type: object
       properties:
-        topics: {type: array, minItems: 1, items: {type: string}, description: They also skip their recovery window. The default is all that the link keeps}
-        plan_id: {type: string, description: The id of a dry run. The command fails if the damage has changed since}
+        topics: {type: array, minItems: 1, items: {type: string}, description: They also skip their recovery window}
+        offsets: {type: boolean, description: The group offsets that the source has lost}
+        acls: {type: boolean, description: The ACLs that the source has removed}
+        all: {type: boolean, description: Everything that the link keeps}
+        plan_id: {type: string, description: 'The id of a dry run. The command fails if the damage has changed since. A request that names nothing needs it, and gives up all that its plan lists'}
     FollowPlan:
       type: object
       additionalProperties: false

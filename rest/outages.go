@@ -45,7 +45,7 @@ func followSource(c *call) error {
 		return err
 	}
 	if rq.Topics != nil && len(rq.Topics) == 0 {
-		return badRequest("The field 'topics' is empty. Name topics, or leave it out to give up all that the link keeps.")
+		return badRequest("The field 'topics' is empty. Name topics, or leave it out.")
 	}
 	if err := c.meansAll("topics", rq.Topics == nil, rq); err != nil {
 		return err

@@ -59,11 +59,11 @@ func TestDamage_FollowOrFailOver(t *testing.T) {
 	if n, _ := h.Metric("hawser_link_only_copy_records"); n != 5 {
 		t.Errorf("the metric has %v records", n)
 	}
-	h.says(1, "link follow prod", "5 records of customers", "add --yes")
+	h.says(1, "link follow prod --all", "5 records of customers", "add --yes")
 	h.says(1, "link follow prod --yes --topics nothing", "Nothing was changed")
 	h.says(0, "link follow prod --dry-run", "would follow")
 	waitStart(t, here, "customers", 0)
-	h.says(0, "link follow prod --yes")
+	h.says(0, "link follow prod --all --yes")
 	waitStart(t, here, "customers", 5)
 	h.says(0, "link status prod")
 
@@ -76,7 +76,7 @@ func TestDamage_FollowOrFailOver(t *testing.T) {
 	h.says(0, "link failover prod --yes", "Keep", "User:bob", "FAILED OVER")
 	sameText(t, "[ALLOW User:bob READ ALLOW User:bob WRITE ALLOW User:eve READ ALLOW User:eve WRITE]", fmt.Sprint(topicACLs(t, here, "orders")))
 	waitStart(t, here, "orders", 0)
-	h.says(1, "link follow prod --yes", "has begun a failover")
+	h.says(1, "link follow prod --all --yes", "has begun a failover")
 }
 
 func TestDamage_ADeletedTopicReturnsWithItsDenies(t *testing.T) {

@@ -373,7 +373,7 @@ func (l *damagedLife) giveUp() {
 	l.until("the link follows Kafka", func() bool {
 		l.try("mirror replay --link dr")
 		l.checkRule()
-		out, _ := l.try("link follow dr --yes")
+		out, _ := l.try("link follow dr --all --yes")
 		there := l.on(l.home, l.names...)
 		l.ledger.each(func(e *entry) { e.gone = e.gone || len(there[e.id]) == 0 && strings.Contains(out, e.topic) })
 		status, _ := l.try("link status dr")

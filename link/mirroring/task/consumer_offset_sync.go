@@ -170,7 +170,7 @@ func (o *Offsets) syncFrom(ctx context.Context, src Source, round *round, groups
 		o.readHere(ctx, round, answers)
 		own := answers
 		if o.judge != nil {
-			answers = o.judge.locate(ctx, src, round, answers)
+			answers = o.judge.tasks.keepLost(round, o.judge.locate(ctx, src, round, answers))
 		}
 		var writes []write
 		matches = o.Matches() // a group may have been excluded meanwhile, to move it to this cluster

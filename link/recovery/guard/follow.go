@@ -30,7 +30,9 @@ func refuse(format string, args ...any) error { return Refusal(fmt.Sprintf(forma
 // following is one command to follow the source.
 type following struct {
 	*Guard
-	named    bool
+	// named is false if the command is for everything. Otherwise, it is for some topics, and for what the other two fields say.
+	named, withOffsets, withACLs bool
+
 	live     bool // this cluster is live, so its ACLs stay
 	erased   []stored.Aside
 	chosen   []stored.Mirror
@@ -47,7 +49,8 @@ func (g *Guard) Follow(ctx context.Context, rq api.FollowRequest, validateOnly b
 		return api.FollowPlan{}, err
 	}
 	defer g.deciding.Release(1)
-	f := &following{Guard: g, named: len(rq.Topics) > 0}
+	all := rq.All || rq.NamesNothing()
+	f := &following{Guard: g, named: !all, withOffsets: all || rq.Offsets, withACLs: all || rq.ACLs}
 	if err := f.choose(ctx, rq.Topics); err != nil {
 		return api.FollowPlan{}, err
 	}
@@ -58,28 +61,35 @@ func (g *Guard) Follow(ctx context.Context, rq api.FollowRequest, validateOnly b
 	if validateOnly || len(p.Lines) == 0 {
 		return p, nil
 	}
+	if rq.NamesNothing() && rq.PlanID == "" {
+		return p, refuse("Nothing was deleted. Name what to give up with the fields topics, offsets, acls or all.")
+	}
+	return p, f.carryOut(ctx)
+}
+
+func (f *following) carryOut(ctx context.Context) error {
 	for _, a := range f.erased {
 		if err := f.erase(ctx, a); err != nil {
-			return p, fmt.Errorf("topic '%s': %w", a.Topic.Name, err)
+			return fmt.Errorf("topic '%s': %w", a.Topic.Name, err)
 		}
 	}
 	for _, m := range f.chosen {
 		if err := f.followTopic(ctx, m); err != nil {
-			return p, fmt.Errorf("topic '%s': %w", m.Topic.Name, err)
+			return fmt.Errorf("topic '%s': %w", m.Topic.Name, err)
 		}
-	}
-	if f.named || f.live {
-		return p, f.forget(ctx, f.acls)
 	}
 	if f.acceptsOffsets() {
 		if err := f.Link.DropLacked(ctx); err != nil {
-			return p, fmt.Errorf("delete the offsets that the source has lost: %w", err)
+			return fmt.Errorf("delete the offsets that the source has lost: %w", err)
 		}
 		if err := f.endLostOffsets(ctx); err != nil {
-			return p, err
+			return err
 		}
 	}
-	return p, f.followAccess(ctx)
+	if !f.withACLs || f.live {
+		return f.forget(ctx, f.acls)
+	}
+	return f.followAccess(ctx)
 }
 
 // look makes sure that the link knows what its source has now.
@@ -201,7 +211,7 @@ func (g *Guard) waitingConfigs(m stored.Mirror) map[string]string {
 }
 
 func (f *following) acceptsOffsets() bool {
-	return !f.named && !f.live && slices.ContainsFunc(f.findings, func(one loss.Finding) bool { return one.Kind == loss.OffsetsLost })
+	return f.withOffsets && !f.live && slices.ContainsFunc(f.findings, func(one loss.Finding) bool { return one.Kind == loss.OffsetsLost })
 }
 
 // wasForDeletedTopic reports whether a removed ACL concerns only one topic, which is gone. After a mass deletion, a repair needs them all.
@@ -242,14 +252,14 @@ func (f *following) plan() api.FollowPlan {
 	for _, one := range f.findings {
 		last[one.Quarantine] = ", with the last copy of " + loss.Records(one.Records)
 		switch {
-		case f.named:
-		case one.Kind == loss.MassDeletion:
-			add("Accept", "the mass deletion, so that ACL sync continues")
-		case one.Kind == loss.OffsetsLost:
+		case one.Kind == loss.OffsetsLost && f.withOffsets:
 			add("Accept", "the loss of the source's group offsets")
 			for _, group := range f.groups {
 				add("Delete", "the last copy of the offsets that the source lacks of group %s", group)
 			}
+		case !f.withACLs:
+		case one.Kind == loss.MassDeletion:
+			add("Accept", "the mass deletion, so that ACL sync continues")
 		case one.Kind == loss.ACLsRemoved, stored.MassDeletion(f.Broker.Metadata.Image(), f.ID) == nil:
 			for _, a := range one.ACLs {
 				add(map[loss.Kind]string{loss.ACLsRemoved: "Forget", loss.SyncWaits: "Remove"}[one.Kind], "ACL %s", a)

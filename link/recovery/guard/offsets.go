@@ -96,7 +96,7 @@ func (g *Guard) examineOffsets(ctx context.Context, diverged bool) error {
 	logIsGone := (emptied || diverged) && !hidden
 	switch {
 	case damaged && len(lacking) > 0, logIsGone && !repairable && g.Link.Settings().Offsets.Wanted():
-		err := g.storeOffsetsLog(ctx, meta.OffsetsLog{LostMs: now.UnixMilli()})
+		err := g.storeOffsetsLog(ctx, g.lossOf(ctx, lacking, now))
 		g.mu.Lock()
 		g.seen.lostOffsets = err != nil
 		g.mu.Unlock()
@@ -111,6 +111,22 @@ func (g *Guard) examineOffsets(ctx context.Context, diverged bool) error {
 		return g.storeOffsetsLog(ctx, meta.OffsetsLog{SoundMs: now.UnixMilli()})
 	}
 	return nil // a late copy cannot tell why they are missing
+}
+
+// keptGroupsMax limits the names in the record of the link.
+const keptGroupsMax = 2_000
+
+// lossOf returns the record of a new loss. The next commits of its groups must not overwrite the last copy of their offsets.
+func (g *Guard) lossOf(ctx context.Context, groups []string, now time.Time) meta.OffsetsLog {
+	log := meta.OffsetsLog{LostMs: now.UnixMilli()}
+	switch {
+	case len(groups) == 0, g.Broker.Metadata.RequireUpgraded(ctx) != nil: // the alarm must not wait for an upgrade
+	case len(groups) > keptGroupsMax:
+		log.AllGroups = true
+	default:
+		log.Groups = groups
+	}
+	return log
 }
 
 // lateEvery is the pause between two examinations of a late copy. The offsets that keep it from counting can stay for days.

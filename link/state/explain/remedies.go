@@ -44,7 +44,7 @@ var linkRemedies = map[obstacle.Remedy]remedy{
 	obstacle.ResumeLink:   {sentence: "To resume it, run '%'."},
 	obstacle.ResumeTopics: {sentence: "To resume them, run '%'."},
 	obstacle.NoSchemaSync: {sentence: "To fail back without them, run '%'."},
-	obstacle.Follow:       {sentence: "'%' would delete the last copy of what the source no longer has."},
+	obstacle.Follow:       {sentence: "'%' lists what you can give up instead."},
 	obstacle.Choose:       {sentence: "To see who lacks them, and to choose, run '%'."},
 	obstacle.UndoFailover: {sentence: "If your applications have stayed there, the next command undoes the failover."},
 	obstacle.Fence:        {sentence: "To try a fence with the stored credentials, run '%'."},

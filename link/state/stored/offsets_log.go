@@ -1,6 +1,8 @@
 package stored
 
 import (
+	"slices"
+
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/meta"
 )
@@ -50,3 +52,15 @@ func (l OffsetsLog) IsUnseen() bool { return !l.HasCopy && l.LostMs == 0 && l.Sp
 
 // IsSpent reports whether the copy must be replaced.
 func (l OffsetsLog) IsSpent() bool { return l.HasCopy && l.Spent == l.Copy.Topic.ID }
+
+// KeepsLostOffsets reports whether a group stays where it was on a mirror topic, because the source has lost its offsets. group is its name on
+// this cluster. A failover has used those offsets, which ends that.
+func KeepsLostOffsets(link *meta.Link, rec *meta.Mirror, group string) bool {
+	if link == nil || link.OffsetsLog == nil || rec == nil {
+		return false
+	}
+	log := link.OffsetsLog
+	_, isListed := slices.BinarySearch(log.Groups, group)
+	hasFailedOver := rec.LastStop != nil && rec.LastStop.AtMs >= log.LostMs
+	return (isListed || log.AllGroups) && !hasFailedOver
+}

@@ -87,7 +87,7 @@ func (j *judging) damages() {
 func (j *judging) damageSummary() Notes {
 	keeps := slices.ContainsFunc(j.Damage, func(f loss.Finding) bool { return f.Kind.Keeps() })
 	notes := Notes{{Kind: IsDamaged, Yes: keeps}}
-	if keeps { // a mere deletion expires by itself, and its status must not begin with the command that destroys it
+	if keeps { // a mere deletion expires by itself
 		notes.add(Note{Kind: Quoted, Remedies: []obstacle.Remedy{obstacle.Follow}})
 	}
 	return notes

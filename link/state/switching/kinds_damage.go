@@ -11,7 +11,7 @@ var (
 	DeletedMost = kind(string(loss.MassDeletion), "The source has deleted most of its topics, records or ACLs at once. Nothing expires meanwhile. "+
 		"{{.Do `FAIL_OVER`}} would continue with them on {{if .Yes}}the standby{{else}}this cluster{{end}}.")
 	LostOffsets = kind(string(loss.OffsetsLost), "The source has lost offsets of groups, so their consumers there start as auto.offset.reset says. "+
-		"Stop them, because their next commits replace the offsets that this cluster keeps. {{.Do `FAIL_OVER`}} would continue with the kept offsets.")
+		"This cluster keeps those groups where they were, and {{.Do `FAIL_OVER`}} would continue from there.")
 	HaltedPartitions = kind(string(loss.PartitionHalted), "The source has lost {{.Records}} of {{.List}}, too many for a second copy. Mirroring of "+
 		"{{.Partitions}} continues when the topic was compared with the source and set aside.")
 	ReplacedTopics = kind(string(loss.TopicReplaced), "The source has deleted {{.List}}, and created it again. "+keptTopics)

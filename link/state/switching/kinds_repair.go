@@ -3,7 +3,7 @@ package switching
 // What the live cluster still lacks.
 var (
 	Unrepaired = kind("RECORDS_STRANDED", "Groups have not got the records of {{.List}} that only one cluster had after an outage. "+
-		"To deliver what they lack, {{.Use `REPAIR`}}. To give those records up, {{.Use `FOLLOW`}}.")
+		"To deliver what they lack, {{.Use `REPAIR`}}. To give those records up, {{.Use `FOLLOW_TOPICS` .OnlyTopic}}.")
 	Disputed = kind("NAME_HAS_NEW_READERS", "A repair has left out {{.List}}, because the name of the deleted topic has new readers. To give them its "+
 		"records, {{.Use `REPAIR_TOPICS` .Name}}. To delete the records, {{.Use `FOLLOW_TOPICS` .Name}}.")
 	HeldBack = kind("RECORDS_HELD_BACK", "A repair has held back {{.Number `record`}} of {{.List}}, which could help one reader and harm another. "+

@@ -51,7 +51,7 @@ func (j *judging) overlaps() {
 		case step == stored.OverlapChoosing:
 			k, text = OverlapNeedsChoice, ""
 		case t.Rec.Seam != nil && t.Rec.Spared != nil:
-			text = "hawser keeps records of the topic that the live Kafka has purged. 'hawser link follow' gives them up"
+			text = "hawser keeps records of the topic that the live Kafka has purged. 'hawser link follow --topics' gives them up"
 		}
 		if i := slices.IndexFunc(notes, func(n Note) bool { return n.Kind == k && (n.Text == text || len(notes) >= failedShown) }); i >= 0 {
 			notes[i].Names = append(notes[i].Names, t.Name)

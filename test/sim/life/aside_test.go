@@ -167,7 +167,7 @@ func TestWhatFeatureLevel4HasKeptWaitsForACommand(t *testing.T) {
 		w.shows("hawser link status prod", "PROTECTED. The", "Those of a stay until you decide")
 		w.script("skip 1000h", "pass 15s")
 		w.shows("here aside", "[1=v 2=v 3=v]")
-		w.do("hawser link follow prod --yes")
+		w.do("hawser link follow prod --all --yes")
 		w.shows("here aside", "[]")
 	})
 }

@@ -193,7 +193,7 @@ func (s *pairStory) follow() {
 	for _, h := range s.holds {
 		h.mayGo = true
 	}
-	if _, ok := s.typeCommand("hawser link follow prod --yes"); ok {
+	if _, ok := s.typeCommand("hawser link follow prod --all --yes"); ok {
 		s.noteFollowed()
 	}
 }
