@@ -171,7 +171,7 @@ func (f *fetching) readOne(part *fetchPart) {
 		Consumer:     !f.isLink(),
 		Client:       true,
 		ToEnd:        true,
-		HidesGap:     f.mayMisreadMarkers(),
+		OnlyRecords:  f.mayMisreadMarkers(),
 	})
 	if part.redirected {
 		part.ans.Slice.Close()
@@ -181,24 +181,21 @@ func (f *fetching) readOne(part *fetchPart) {
 	f.bytes += part.size()
 }
 
-// mayMisreadMarkers reports whether the request has a version that segmentio/kafka-go and kafka-python 2.0 use. They deliver a transaction marker
-// as a record. After an empty batch, kafka-go asks for the same offset again, so it must not get that batch before its wait is over.
-func (f *fetching) mayMisreadMarkers() bool { return f.version <= 10 }
+// mayMisreadMarkers reports whether the request looks like those of segmentio/kafka-go and kafka-python 2.0: old, and without a session. They
+// deliver a transaction marker as a record. After a response with only an empty batch, kafka-go also reads its partition again from offset 1.
+func (f *fetching) mayMisreadMarkers() bool { return f.version <= 10 && f.plan.session == nil }
 
 // satisfied reports whether the response can be sent now.
 func (f *fetching) satisfied() bool {
-	waitable, bytes := f.plan.changed != nil, f.bytes
+	waitable := f.plan.changed != nil
 	for i := range f.parts {
 		part := &f.parts[i]
 		if part.failed || part.ans.Diverging || part.redirected {
 			return true
 		}
 		waitable = waitable || part.p != nil || part.located != nil
-		if part.ans.IsPlaceholder && f.mayMisreadMarkers() {
-			bytes -= part.size()
-		}
 	}
-	return !waitable || bytes >= f.minBytes
+	return !waitable || f.bytes >= f.minBytes
 }
 
 // wait waits for min bytes, for max wait at most.

@@ -19,7 +19,8 @@ type Read struct {
 	Consumer     bool              // LastEpoch is checked as in ConsumerEpochEnd
 	Client       bool              // the log begins at the start for clients (rule K8)
 	ToEnd        bool              // if the end of the partition has no batches, return an empty one that moves the reader to the end
-	HidesGap     bool              // the reader would take the marker at the end of a gap for a record, so it does not get it
+	// OnlyRecords says that the reader misreads the marker of a gap, and an empty batch. In their place, the partition ends where it reads.
+	OnlyRecords bool
 }
 
 // Answer is the result of a read. The caller must close Slice.
@@ -30,7 +31,6 @@ type Answer struct {
 	Diverging      bool            // the reader has another history (KIP-595): no data
 	DivergingEpoch kafka.LeaderEpoch
 	DivergingEnd   kafka.Offset
-	IsPlaceholder  bool // Slice is the empty batch of Read.ToEnd
 }
 
 // view is a consistent copy of the offsets.
@@ -152,16 +152,17 @@ func (p *Partition) readAt(r Read, v *view) (Answer, error) {
 	}
 	for at := first; ; at = answer.Slice.Next {
 		limit := end
-		if r.HidesGap {
+		if r.OnlyRecords {
 			at, limit = v.aroundGapMarker(at, end)
 		}
 		from, upTo := v.unbroken(at, limit)
 		// A gap at the end is not in the log yet.
 		if at >= upTo || at >= p.log.EndOffset() {
 			var err error
-			if r.ToEnd && r.From < end {
+			if r.OnlyRecords && r.From < end {
+				answer.Offsets.HighWatermark, answer.Offsets.LastStable = r.From, r.From
+			} else if r.ToEnd && r.From < end {
 				answer.Slice, err = p.lastOffset(end)
-				answer.IsPlaceholder = true
 			}
 			return answer, err
 		}

@@ -12,7 +12,6 @@ import (
 
 // Each client waits at the marker of a quiet gap, and then reads on. None takes it for a record.
 func TestClients_AtAMarkedGap(t *testing.T) {
-	tier.Nightly(t, "it starts all clients")
 	t.Parallel()
 	source, h := StartHawser(t), StartHawser(t)
 	h.CreateLink("dr", source.Kafka, map[string]string{"failover.offset.gap": "100"})
@@ -20,6 +19,9 @@ func TestClients_AtAMarkedGap(t *testing.T) {
 		"sarama": saramaClient(), "kafka-go": segmentioClient(), "kafka-python": kafkaPythonClient(), "kafkajs": kafkaJSClient(),
 		"platformatic": platformaticClient()} {
 		t.Run(topic, func(t *testing.T) {
+			if topic != "kafka-go" { // the only one that needs a rule of its own
+				tier.Nightly(t, "it starts all clients")
+			}
 			want := map[string]bool{}
 			send := func(address, prefix string) {
 				franzClient().produce(t, address, topic, "none", prefix, 5)
