@@ -134,7 +134,7 @@ func (f *frameworks) repairAndReturn() {
 	f.h.waitSays("link status prod", "Next: hawser link repair prod")
 	f.noteReadAlready()
 	f.h.says(0, "link repair prod --yes", "Hold back")
-	f.h.says(0, "link repair prod --yes --deliver-all .*")
+	f.h.says(0, "link repair prod --yes --deliver-all clicks|out --discard rows|connect-.*") // those keys have newer values
 	f.work("repaired", 20, 5)
 	f.h.says(1, "link failback prod --yes", "Stop the input of each job, wait for a checkpoint")
 	f.flink.do("checkpoint")
@@ -243,7 +243,7 @@ func (f *frameworks) compare() {
 	const begins = "<!-- made by TestClients_FlinkSparkAndConnect -->\n"
 	table := "| Application | Final output | Twice, as the repair's plan says |\n|---|---|---|\n" +
 		"| Flink 1.20.2, source and exactly-once sink | " + f.tally(f.sent["in"], f.again["in"], valuesOf(f.output)) + " |\n" +
-		"| Spark 3.5.1, Structured Streaming | " + f.tally(slices.Concat(f.sent["clicks"], f.sent["quiet"]), f.again["clicks"], f.spark.said("value ")) + " |\n" +
+		"| Spark 4.3.0, Structured Streaming | " + f.tally(slices.Concat(f.sent["clicks"], f.sent["quiet"]), f.again["clicks"], f.spark.said("value ")) + " |\n" +
 		fmt.Sprintf("| Kafka Connect %s, source of keyed changes | all %d rows have their last value | none |\n", kafkaVersion(f.t), len(f.table))
 	page, err := os.ReadFile(clientsPage)
 	fatal(f.t, err)

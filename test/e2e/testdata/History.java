@@ -9,7 +9,7 @@ public class History extends KafkaSchemaHistory {
     public static void main(String[] args) throws InterruptedException {
         var history = new History();
         history.configure(Configuration.create().with(BOOTSTRAP_SERVERS, args[0]).with(TOPIC, "tables-of-the-shop").with(NAME, "shop")
-            .with(INTERNAL_CONNECTOR_CLASS, "none").with(INTERNAL_CONNECTOR_ID, "shop").build(), null, SchemaHistoryListener.NOOP, true);
+            .with(INTERNAL_CONNECTOR_CLASS, "io.debezium.connector.postgresql.PostgresConnector").with(INTERNAL_CONNECTOR_ID, "shop").build(), null, SchemaHistoryListener.NOOP, true);
         history.start();
         if (!history.storageExists()) {
             history.initializeStorage();
