@@ -61,7 +61,8 @@ func SkipGaps(ctx context.Context, b *local.Broker, list []GroupOffset) {
 // records. So its offset goes to the start of the gap, from where it reads those in their order.
 func SkipUsedGaps(ctx context.Context, b *local.Broker, list []GroupOffset) {
 	eachInGap(ctx, b, list, func(offset *kafka.Offset, gap passedGap) {
-		if *offset = gap.To; gap.EndsLog {
+		*offset = gap.To
+		if gap.EndsLog {
 			*offset = gap.From
 		}
 	})

@@ -88,7 +88,7 @@ func (r *finisher) handOver(ctx context.Context, target source.Target, jobs []*j
 	}
 	jobs = r.removeOldMembers(ctx, target, jobs, handed)
 	jobs = r.filter(ctx, jobs, func(j *job) (bool, error) { return true, r.groupsObstacle(j, handed[j.Topic]) })
-	r.renewOffsets(ctx, target, jobs, handed)
+	jobs = r.renewOffsets(ctx, target, jobs, handed)
 	kept := r.repeatGroupDeletions(ctx, target, jobs)
 	maps.Copy(kept, r.dropDeletedGroups(ctx, target, jobs, handed, false))
 	noteGroups := func(j *job, rec *meta.Push) {

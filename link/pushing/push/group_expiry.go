@@ -64,11 +64,25 @@ func (r *standby) recreateGroups(ctx context.Context, target source.Target, jobs
 	})
 }
 
-// renewOffsets is for the hand-over of a pair or a move. The groups have their offsets already, so an error holds up nothing.
-func (r *finisher) renewOffsets(ctx context.Context, target source.Target, jobs []*job, handed map[kafka.TopicID]*carry.GroupPlan) {
+// renewOffsets is for the hand-over of a pair, and returns the jobs that may open. The groups have their offsets already, so an error only
+// delays them: a commit without an answer can still arrive, and must not take a group back that has started. A move renews nothing, because
+// its groups can start on the target at any time.
+func (r *finisher) renewOffsets(ctx context.Context, target source.Target, jobs []*job, handed map[kafka.TopicID]*carry.GroupPlan) []*job {
+	due := where(jobs, func(j *job) bool { return stored.PolicyOf(j.Push).Final && handed[j.Topic] != nil && j.live.renewedBy.IsZero() })
+	unanswered := target.Unanswered()
+	isInDoubt := r.recommit(ctx, target, due, handed) || target.Unanswered() != unanswered
+	for _, j := range due {
+		j.live.renewedBy = r.broker.Now()
+		if isInDoubt {
+			j.live.renewedBy = j.live.renewedBy.Add(carry.CommitQuiet)
+		}
+	}
+	return where(jobs, func(j *job) bool { return !r.broker.Now().Before(j.live.renewedBy) })
+}
+
+func (r *finisher) recommit(ctx context.Context, target source.Target, jobs []*job, handed map[kafka.TopicID]*carry.GroupPlan) (wasCutOff bool) {
 	ctx, cancel := context.WithTimeout(ctx, renewMax)
 	defer cancel()
-	jobs = where(jobs, func(j *job) bool { return stored.OfMove(j.Push) && handed[j.Topic] != nil })
 	plans := map[kafka.TopicID]*carry.GroupPlan{}
 	for _, j := range jobs {
 		plans[j.Topic] = handed[j.Topic]
@@ -80,6 +94,7 @@ func (r *finisher) renewOffsets(ctx context.Context, target source.Target, jobs 
 	if err != nil {
 		r.broker.Logger.Warn("some group offsets can expire early on the target, because hawser could not commit them again", "link", r.name, "error", err)
 	}
+	return ctx.Err() != nil
 }
 
 // withOffsets reads the offsets of some groups on some topics, or on all for nil. It calls change for each group that has some.

@@ -91,6 +91,8 @@ type live struct {
 
 	matches []writer.Match // pair_match.go: how far the comparison of a continued topic is, by partition
 
+	renewedBy time.Time // group_expiry.go: when the last commits of the hand-over have arrived; zero before they are sent
+
 	isSurveyed bool // assess.go: a quota holds its survey up
 
 	// The speed of the copy, and new commands (pace.go).
